@@ -17,6 +17,11 @@ bench: $(PROGRAMS)
 	@tests/lib/deps
 	@$(PROVE) tests/bench/bench.py
 
+## make bench-released   the rows of make bench beside the released version; fails if one is worse; ROUNDS=5
+.PHONY: bench-released
+bench-released: $(PROGRAMS)
+	@ROUNDS=$(or $(ROUNDS),5) $(PROVE) tests/bench/released.py
+
 # Our servers alone, with much in them, into docs/bench.md: tree children herd values memory snapshots, about 12 minutes.
 # PARTS=tree,herd NODES=10000000 CHILDREN=1000000 SESSIONS=10000 MEMORY_NODES=3000000 SPREAD_NODES=1000000 LARGE_MS=6000 WRITE=1
 .PHONY: bench-large

@@ -111,8 +111,9 @@ def with_mib(row):
 
 
 def run_load(cluster, row):
+    """A lone client goes to a follower, whoever was elected: the leader would spare it two messages."""
     return with_mib(bench(cluster, row.options[-1], "-t", f"{WINDOW_MS}ms", "-w", f"{WARM_MS}ms", "--clean",
-                          *row.options[:-1]))
+                          *row.options[:-1], servers=[*cluster.followers(), cluster.leader()]))
 
 
 def run_fan_out(cluster, row):
@@ -198,8 +199,8 @@ TOGETHER = ("load", "fan-out", "failover")      # rows for which both clusters r
 class Results:
     """results.jsonl: one line for each pair, of the programs and sizes that it was measured with."""
 
-    def __init__(self):
-        self.folder = os.path.join(BUILD, "bench")
+    def __init__(self, name: str = "bench"):
+        self.folder = os.path.join(BUILD, name)
         self.path = os.path.join(self.folder, "results.jsonl")
         os.makedirs(self.folder, exist_ok=True)
         self.id = self.identity()
@@ -325,15 +326,19 @@ def rows_asked():
     return rows
 
 
+def allow_many_files() -> None:
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    if files != resource.RLIM_INFINITY and files < MANY + FILES_SPARE:
+        sys.exit(f"bench: {MANY} sessions need as many open files, here {files} are allowed (ulimit -Hn): "
+                 "or say MANY=n")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))      # the servers inherit it
+
+
 def main():
     on_signals_exit()
     ensemble.COMMANDS["reference"] = reference_at_full_speed
     rows = rows_asked()
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    if files != resource.RLIM_INFINITY and files < MANY + FILES_SPARE:
-        print(f"bench: {MANY} sessions need as many open files, here {files} are allowed (ulimit -Hn): or say MANY=n")
-        return 1
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))      # the servers inherit it
+    allow_many_files()
     results = Results()
     run = Run(rows, results)
     kept = sum(results.has(r, n) for r in rows for n in range(ROUNDS))
