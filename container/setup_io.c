@@ -347,13 +347,13 @@ static int probe_gpus(struct probe *p)
 /* An Engine that is away stops no agent: its containers may well be running. */
 static int probe_docker(struct probe *p)
 {
-	struct engine engine = { .a = p->a, .socket = p->o->docker_socket, .timeout_ms = 10000 };
+	struct engine engine = { .a = p->a, .socket = p->o->docker_socket, .timeout_ms = 30000 };
 	bool live_restore = false;
 
 	if (!p->s->docker && !p->automatic)
 		return 0;
 	if (engine_live_restore(&engine, &live_restore, p->err) != 0) {
-		if (p->s->docker)
+		if (p->s->docker || access(engine.socket, F_OK) == 0)
 			LOG_WARN("docker.unreachable", "why=\"%s\"", p->err->text);
 		return 0;
 	}
