@@ -1,11 +1,13 @@
-/* paddock node update, paddock cluster update. Both go on from wherever an earlier run stopped. */
+/* The commands that send bundles to nodes. An update goes on from wherever an earlier run stopped. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "cli/node_io.h"
 #include "cli/rollout.h"
+#include "seed/form.h"
 
 #define MANIFEST_BYTES 4096 /* a bundle's first page: image/bundle.h */
 #define POLL_MS        500
@@ -40,6 +42,16 @@ static int open_bundle(struct update *u, const char *path)
 	return *u->version != '\0'
 		       ? 0
 		       : pk_err_set(&u->remote->err, PK_EINVAL, "%s is no update bundle", path);
+}
+
+static int open_update(struct update *u, const char *path)
+{
+	int rc = open_bundle(u, path);
+
+	if (rc != 0 || value_at(u->manifest, "extension") == NULL)
+		return rc;
+	return pk_err_set(&u->remote->err, PK_EINVAL,
+			  "%s is an extension: paddock node extend installs it", path);
 }
 
 static void update_release(struct update *u)
@@ -78,19 +90,24 @@ static int order(struct update *u, const char *node, const char *method, const c
 	return node_ask(u->remote, node, q, NULL);
 }
 
-static int install(struct update *u, const char *node)
+static int upload(struct update *u, const char *node, const char *target)
 {
-	const struct cli_settings *set = &u->remote->cli->set;
 	const struct node_request q = {
 		.method = "POST",
-		.target = set->force_update ? "/v1/update?force" : "/v1/update",
+		.target = target,
 		.body = pk_bytes(u->bundle, u->bundle_bytes),
 		.upload = true,
-		.timeout_ms = set->node_wait_ms,
+		.timeout_ms = u->remote->cli->set.node_wait_ms,
 	};
 
-	cli_say("%s: installing %s", node, u->version);
 	return node_ask(u->remote, node, q, NULL);
+}
+
+static int install(struct update *u, const char *node)
+{
+	cli_say("%s: installing %s", node, u->version);
+	return upload(u, node,
+		      u->remote->cli->set.force_update ? "/v1/update?force" : "/v1/update");
 }
 
 /* PK_EAGAIN while the outcome is open. */
@@ -158,10 +175,37 @@ static int update_alone(struct update *u, const char *node)
 int cmd_node_update(struct remote *r)
 {
 	struct update u = { .remote = r };
-	int rc = open_bundle(&u, r->cli->args.items[1]);
+	int rc = open_update(&u, r->cli->args.items[1]);
 
 	if (rc == 0)
 		rc = update_alone(&u, r->cli->args.items[0]);
+	update_release(&u);
+	return rc;
+}
+
+static int remove_extension(struct update *u, const char *node, const char *name)
+{
+	if (!form_spelled(name, FORM_ALNUM "-", UINT8_MAX))
+		return pk_err_set(&u->remote->err, PK_EINVAL,
+				  "%s: want the name of an extension, such as docker", name);
+	char *target = pk_asprintf("/v1/extensions?name=%s", name);
+	int rc = order(u, node, "DELETE", target);
+	free(target);
+	return rc;
+}
+
+int cmd_node_extend(struct remote *r)
+{
+	const char *node = r->cli->args.items[0], *what = r->cli->args.items[1];
+	struct update u = { .remote = r };
+	int rc;
+
+	if (r->cli->set.remove_extension)
+		rc = remove_extension(&u, node, what);
+	else if ((rc = open_bundle(&u, what)) == 0)
+		rc = upload(&u, node, "/v1/extensions");
+	if (rc == 0)
+		cli_say("saved; in effect after: paddock node reboot %s", node);
 	update_release(&u);
 	return rc;
 }
@@ -256,7 +300,7 @@ static int update_in_turn(struct update *u, size_t index)
 int cmd_cluster_update(struct remote *r)
 {
 	struct update u = { .remote = r, .statuses = json_array() };
-	int rc = open_bundle(&u, r->cli->args.items[0]);
+	int rc = open_update(&u, r->cli->args.items[0]);
 
 	if (rc == 0)
 		rc = node_names(r, 1, &u.nodes);

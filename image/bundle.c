@@ -31,9 +31,9 @@ static bool get_size(const json_t *object, const char *key, size_t *out)
 	return value > 0;
 }
 
-static bool get_parts(const json_t *object, struct bundle_part parts[PART_COUNT])
+static bool get_parts(const json_t *object, struct bundle_part *parts, int count)
 {
-	for (int i = 0; i < PART_COUNT; i++) {
+	for (int i = 0; i < count; i++) {
 		const json_t *part = json_object_get(object, part_names[i]);
 
 		parts[i].name = part_names[i];
@@ -43,6 +43,28 @@ static bool get_parts(const json_t *object, struct bundle_part parts[PART_COUNT]
 			return false;
 	}
 	return true;
+}
+
+bool bundle_is_extension_name(const char *name)
+{
+	size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+	return len > 0 && len < BUNDLE_WORD_BYTES && name[len] == '\0' && *name != '-';
+}
+
+static bool get_content(const json_t *root, struct manifest *m)
+{
+	const json_t *parts = json_object_get(root, "parts");
+	const json_t *extension = json_object_get(root, "extension");
+
+	if (extension == NULL)
+		return get_word(root, "variant", m->variant) &&
+		       get_parts(parts, m->parts, PART_COUNT);
+	return get_word(extension, "name", m->extension.name) &&
+	       bundle_is_extension_name(m->extension.name) &&
+	       get_word(extension, "hash", m->extension.hash) &&
+	       get_size(extension, "blocks", &m->extension.blocks) &&
+	       get_parts(parts, m->parts, PART_ROOT + 1);
 }
 
 static int not_a_bundle(struct pk_err *err)
@@ -57,8 +79,7 @@ int manifest_decode(struct manifest *out, struct pk_bytes page, struct pk_err *e
 	size_t format;
 	json_t *root = json_loadb((const char *)page.data, page.len, JSON_REJECT_DUPLICATES, NULL);
 	bool whole = get_size(root, "format", &format) && get_word(root, "version", m.version) &&
-		     get_word(root, "variant", m.variant) &&
-		     get_parts(json_object_get(root, "parts"), m.parts);
+		     get_content(root, &m);
 
 	json_decref(root);
 	if (format > BUNDLE_FORMAT)

@@ -8,6 +8,9 @@
  *     8192  the parts. They overlap: what GRUB loads lies inside the unified kernel image.
  *
  * Unknown keys and parts are ignored, so that an older node installs a newer bundle.
+ *
+ * An extension has the part "root" alone, and in place of the variant
+ * "extension":{"name":..,"hash":..,"blocks":..}: what dm-verity needs to open that part.
  */
 #ifndef PK_IMAGE_BUNDLE_H
 #define PK_IMAGE_BUNDLE_H
@@ -31,7 +34,12 @@ struct bundle_part {
 struct manifest {
 	char version[BUNDLE_WORD_BYTES]; /* letters, digits and ._+~- */
 	char variant[BUNDLE_WORD_BYTES];
-	struct bundle_part parts[PART_COUNT];
+	struct {
+		char name[BUNDLE_WORD_BYTES]; /* "" in an update */
+		char hash[BUNDLE_WORD_BYTES];
+		size_t blocks; /* of data, of 4096 bytes each; the hashes follow */
+	} extension;
+	struct bundle_part parts[PART_COUNT]; /* empty where an extension has none */
 };
 
 struct bundle {
@@ -44,5 +52,7 @@ PK_CHECKED int manifest_decode(struct manifest *out, struct pk_bytes page, struc
 /* On success all parts lie within `file`. Signature and digests are the caller's to check. */
 PK_CHECKED int bundle_decode(struct bundle *out, struct pk_bytes file, struct pk_err *err);
 struct pk_bytes bundle_content(const struct bundle *b, int part);
+/* Small letters, digits and inner dashes: it names a file, a device and a unit. */
+bool bundle_is_extension_name(const char *name);
 
 #endif

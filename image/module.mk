@@ -1,13 +1,13 @@
 image_DEPS := net base
 image_PKGS := jansson
 image_PROGRAMS := paddock-slot=main
-image_SRCS := bundle.c loader_io.c payload_io.c slots_io.c
+image_SRCS := bundle.c extensions_io.c loader_io.c payload_io.c slots_io.c
 image_FUZZERS := bundle
 
 VARIANT ?= vm
 IMAGE_STAGED = $(O)/staged
 IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py --variant $(VARIANT) --out $(O)/image \
-	$(if $(IMAGE_VERSION),--version '$(IMAGE_VERSION)')
+	$(if $(IMAGE_VERSION),--version '$(IMAGE_VERSION)') $(if $(EXTENSION),--extension '$(EXTENSION)')
 
 # Alone in the initrd, so static.
 $(O)/image/init: $(O)/image/main_initrd.o
@@ -19,8 +19,8 @@ image-staged: all $(O)/image/init
 	@$(MAKE) -s --no-print-directory install DESTDIR=$(IMAGE_STAGED) PREFIX=/usr SYSCONFDIR=/etc >/dev/null
 	@cp $(O)/paddock-slot $(IMAGE_STAGED)/usr/bin/ && cp $(O)/image/init $(IMAGE_STAGED)/
 
-## make image         the appliance, into build/image; VARIANT=metal, IMAGE_VERSION=, OVERLAY=folder
-image: image-staged
+## make image         the appliance, into build/image; VARIANT=metal, EXTENSION=docker, IMAGE_VERSION=, OVERLAY=folder
+image: $(if $(EXTENSION),,image-staged)
 	@$(IMAGE_BUILDER) build --staged $(IMAGE_STAGED) $(if $(OVERLAY),--overlay '$(OVERLAY)')
 
 ## make image-sign    KEY=release.key signs it into build/image/signed; with CERT= also for Secure Boot

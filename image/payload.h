@@ -9,8 +9,10 @@
 
 #define PAYLOAD_FILE "efi/paddock/%c/%s" /* slot letter, and the name of a part or "manifest" */
 
-/* Map the file and verify it. PK_EAUTH: no key in etc/paddock/update-keys signed it. */
+/* Map the file and verify its manifest. PK_EAUTH: no key in etc/paddock/update-keys signed it. */
 PK_CHECKED int payload_open(struct bundle *b, const char *path, struct pk_err *err);
+/* Reads all parts. PK_ECORRUPT: one is not what the manifest says. */
+PK_CHECKED int payload_verify(const struct bundle *b, struct pk_err *err);
 void payload_close(struct bundle *b);
 
 /* Write the root and the files that the loader needs, sync them, and read them back from the disk. */

@@ -91,10 +91,18 @@ int payload_open(struct bundle *b, const char *path, struct pk_err *err)
 	rc = bundle_decode(b, b->file, err);
 	if (rc == 0)
 		rc = check_signature(b, err);
-	for (int part = 0; part < PART_COUNT && rc == 0; part++)
-		rc = check_digest(b, part, err);
 	if (rc != 0)
 		payload_close(b);
+	return rc;
+}
+
+int payload_verify(const struct bundle *b, struct pk_err *err)
+{
+	int rc = 0;
+
+	for (int part = 0; part < PART_COUNT && rc == 0; part++)
+		if (b->manifest.parts[part].bytes > 0)
+			rc = check_digest(b, part, err);
 	return rc;
 }
 

@@ -115,6 +115,9 @@ static int admit(const struct slots *s, const struct manifest *next, bool force,
 {
 	const struct manifest *now = &s->manifests[s->running];
 
+	if (*next->extension.name != '\0')
+		return pk_err_set(err, PK_ESTATE,
+				  "the bundle is an extension: `paddock node extend` installs it");
 	if (strcmp(next->variant, now->variant) != 0)
 		return pk_err_set(err, PK_ESTATE, "the bundle is for %s, and this node runs %s",
 				  next->variant, now->variant);
@@ -137,6 +140,8 @@ int slots_install(struct slots *s, const char *path, bool force, struct pk_err *
 	if (rc != 0)
 		return rc;
 	rc = admit(s, &b.manifest, force, err);
+	if (rc == 0)
+		rc = payload_verify(&b, err);
 	if (rc == 0)
 		rc = loader_set(&s->loader, s->other, TRIES_EMPTY, err); /* I2 */
 	if (rc == 0)

@@ -168,6 +168,8 @@ static const struct api_route {
 	{ "GET", "/v1/logs", TRUST_ADMIN, get_logs, false },
 	{ "GET", "/v1/support", TRUST_ADMIN, support_collect, false },
 	{ "POST", "/v1/update", TRUST_ADMIN, update_upload, true },
+	{ "POST", "/v1/extensions", TRUST_ADMIN, update_extend, true },
+	{ "DELETE", "/v1/extensions", TRUST_ADMIN, update_remove_extension, false },
 	{ "POST", "/v1/reboot", TRUST_ADMIN, post_reboot, false },
 	{ "POST", "/v1/reset", TRUST_ADMIN, post_reset, false },
 	{ "PUT", "/v1/drain", TRUST_ADMIN, drain, false },

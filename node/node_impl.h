@@ -103,7 +103,8 @@ void api_json(struct net_http_req *r, json_t *body); /* takes body */
 json_t *api_status(const struct node *n);            /* returns owned */
 
 typedef void api_handler_f(struct node *n, struct net_http_req *r);
-api_handler_f admit_members, admit_join, update_upload, support_collect;
+api_handler_f admit_members, admit_join, support_collect;
+api_handler_f update_upload, update_extend, update_remove_extension;
 void support_release(struct node *n);
 
 #endif

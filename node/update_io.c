@@ -1,4 +1,4 @@
-/* Receiving a bundle, and ending the trial of a new version. The disk is paddock-slot's business. */
+/* Receiving bundles, and ending the trial of a new version. The disk is paddock-slot's business. */
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -6,13 +6,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/node_impl.h"
+#include "seed/form.h"
 
 #define BUNDLE           MACHINE_STATE_DIR "/update.bundle"
 #define BUNDLE_BYTES_MAX (UINT64_C(1) << 30)
 
+/* A request that changes slots or extensions; one at a time. */
 struct upload {
 	struct net_http_req *request; /* NULL: the client has left */
-	int fd;
+	const char *verb;             /* of paddock-slot */
+	int fd;                       /* -1: it brings no bundle */
 	uint64_t bytes;
 	bool force, installing;
 	struct pk_err err;
@@ -80,7 +83,8 @@ void update_observe(struct node *n)
 
 static void upload_free(struct node *n)
 {
-	close(n->upload->fd);
+	if (n->upload->fd >= 0)
+		close(n->upload->fd);
 	pk_ignore(machine_remove(&n->machine, BUNDLE, &PK_ERR_INIT),
 		  "the next upload overwrites it");
 	free(n->upload);
@@ -142,8 +146,8 @@ static void on_bundle_end(void *owner)
 	}
 	n->upload->installing = true;
 	machine_run(&n->machine,
-		    n->upload->force ? ARGV("paddock-slot", "install", "--force", path.text)
-				     : ARGV("paddock-slot", "install", path.text),
+		    ARGV("paddock-slot", n->upload->verb, path.text,
+			 n->upload->force ? "--force" : NULL),
 		    NULL, on_installed, n);
 }
 
@@ -157,17 +161,22 @@ static void on_client_gone(void *owner, const char *reason)
 		upload_free(n);
 }
 
-void update_upload(struct node *n, struct net_http_req *r)
+static bool refused_as_busy(const struct node *n, struct net_http_req *r)
+{
+	if (n->upload != NULL)
+		api_say(r, 409, "another update is under way");
+	return n->upload != NULL;
+}
+
+static void receive(struct node *n, struct net_http_req *r, const char *verb)
 {
 	static const struct net_http_stream_ops ops = { .on_bytes = on_bundle_bytes,
 							.on_end = on_bundle_end,
 							.on_close = on_client_gone };
 	struct pk_err err = PK_ERR_INIT;
 
-	if (n->upload != NULL) {
-		api_say(r, 409, "another update is under way");
+	if (refused_as_busy(n, r))
 		return;
-	}
 	int fd = open(machine_path(&n->machine, BUNDLE).text,
 		      O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, READ_ROOT);
 	if (fd < 0) {
@@ -176,10 +185,35 @@ void update_upload(struct node *n, struct net_http_req *r)
 		return;
 	}
 	n->upload = pk_alloc(sizeof(*n->upload));
-	*n->upload = (struct upload){ .request = r,
-				      .fd = fd,
-				      .force = net_http_query(r, "force") != NULL };
+	*n->upload = (struct upload){
+		.request = r, .verb = verb, .fd = fd, .force = net_http_query(r, "force") != NULL
+	};
 	net_http_take_body(r, &ops, n);
+}
+
+void update_upload(struct node *n, struct net_http_req *r)
+{
+	receive(n, r, "install");
+}
+
+void update_extend(struct node *n, struct net_http_req *r)
+{
+	receive(n, r, "extend");
+}
+
+void update_remove_extension(struct node *n, struct net_http_req *r)
+{
+	const char *name = net_http_query(r, "name");
+
+	if (name == NULL || *name == '-' || !form_spelled(name, FORM_ALNUM "-", NAME_MAX)) {
+		api_say(r, 400, "name: want that of an extension, such as docker");
+		return;
+	}
+	if (refused_as_busy(n, r))
+		return;
+	n->upload = pk_alloc(sizeof(*n->upload));
+	*n->upload = (struct upload){ .request = r, .fd = -1 };
+	machine_run(&n->machine, ARGV("paddock-slot", "remove", name), NULL, on_installed, n);
 }
 
 void update_release(struct node *n)

@@ -2,13 +2,28 @@
 import hashlib
 import json
 from pathlib import Path
+from typing import Any
 
 from common import run, write
 from kernel import sections_of
+from rootfs import Verity
 
 FORMAT = 1
 PAGE_BYTES = 4096
 HEADER_BYTES = 2 * PAGE_BYTES
+
+
+def assemble(path: Path, facts: dict[str, Any], payload: bytes, spans: dict[str, tuple[int, int]]) -> None:
+    parts = {name: {"offset": HEADER_BYTES + start, "bytes": length,
+                    "sha256": hashlib.sha256(payload[start:start + length]).hexdigest()}
+             for name, (start, length) in spans.items()}
+    manifest = json.dumps({"format": FORMAT, **facts, "parts": parts})
+    write(path, manifest.encode().ljust(PAGE_BYTES) + bytes(PAGE_BYTES) + payload)
+
+
+def create_extension(path: Path, version: str, name: str, root: bytes, verity: Verity) -> None:
+    assemble(path, {"version": version, "extension": {"name": name, **verity._asdict()}}, root,
+             {"root": (0, len(root))})
 
 
 def create(path: Path, version: str, variant: str, root: bytes, unified: Path) -> None:
@@ -19,12 +34,7 @@ def create(path: Path, version: str, variant: str, root: bytes, unified: Path) -
     script = b"set arguments='%s'\n" % payload[start:start + length]
     spans = {"root": (0, len(root)), "kernel.efi": (len(root), len(kernel)), "linux": sections[".linux"],
              "initrd": sections[".initrd"], "args.cfg": (len(payload), len(script))}
-    payload += script
-    parts = {name: {"offset": HEADER_BYTES + start, "bytes": length,
-                    "sha256": hashlib.sha256(payload[start:start + length]).hexdigest()}
-             for name, (start, length) in spans.items()}
-    manifest = json.dumps({"format": FORMAT, "version": version, "variant": variant, "parts": parts})
-    write(path, manifest.encode().ljust(PAGE_BYTES) + bytes(PAGE_BYTES) + payload)
+    assemble(path, {"version": version, "variant": variant}, payload + script, spans)
 
 
 def read(path: Path, name: str) -> bytes:

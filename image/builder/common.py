@@ -12,6 +12,7 @@ MIB = 1 << 20
 
 CONTENTS = configparser.ConfigParser(interpolation=configparser.ExtendedInterpolation())
 CONTENTS.read(SOURCE / "contents.ini", encoding="utf-8-sig")
+EXTENSIONS = [section.split()[1] for section in CONTENTS if section.startswith("extension ")]
 
 
 class Failure(Exception):

@@ -1,4 +1,5 @@
 """Builds and signs the appliance image. `make image`, `make image-sign` and `make image-lock` call it."""
+import abc
 import argparse
 import os
 import re
@@ -14,55 +15,48 @@ import kernel
 import packages
 import rootfs
 import spdx
-from common import SOURCE, VARIANTS, Failure, run, say, sha256, words, write
+from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words, write
 
 LARGEST_SHOWN = 8
 
 
-class Release:
-    """The files of one version and variant."""
+class Release(abc.ABC):
+    """The files of one version of an image or an extension."""
 
-    def __init__(self, options: argparse.Namespace, work: Path) -> None:
+    def __init__(self, options: argparse.Namespace, work: Path, kind: str, wanted: set[str]) -> None:
         self.options = options
         self.work = work
-        self.name = f"paddock-{options.version}-{options.variant}"
+        self.name = f"paddock-{options.version}-{kind}"
         self.epoch = packages.read_lock()[0]
         os.environ["SOURCE_DATE_EPOCH"] = str(self.epoch)
-        self.packages = packages.fetch(options.variant, options.cache)
+        self.packages = packages.fetch(wanted, options.cache)
         self.unpacked: dict[str, Path] = {name: options.cache / p.sha256 for name, p in self.packages.items()}
-        self.efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
         self.folder: Path = options.out / "signed" if options.command == "sign" else options.out
         self.outputs: list[Path] = []
+
+    @abc.abstractmethod
+    def build(self) -> None:
+        """The unsigned files."""
+
+    @abc.abstractmethod
+    def sign(self, unsigned: Path) -> None:
+        """The signed ones, from that bundle."""
 
     def output(self, ending: str) -> Path:
         self.outputs.append(self.folder / (self.name + ending))
         return self.outputs[-1]
 
-    def build(self) -> None:
-        options, work = self.options, self.work
-        say(f"building {self.name}")
-        linux = kernel.Kernel(options.variant, self.unpacked)
-        tree = rootfs.Tree(work / "root", self.unpacked)
-        tree.populate(options.staged, options.version, options.variant)
-        linux.add_modules(tree)
+    def pack(self, tree: rootfs.Tree) -> tuple[bytes, rootfs.Verity]:
         tree.add_notices()
-        if options.overlay:
-            tree.overlay(options.overlay)
-        root_argument = rootfs.pack(tree.path, work / "root.img", self.epoch, options.quick)
-        kernel.unify(self.efi / "linuxx64.efi.stub", {
-            ".osrel": tree.path / "usr/lib/os-release",
-            ".cmdline": write(work / "cmdline", f"{kernel.ARGUMENTS} {root_argument} {options.append}".strip()),
-            ".initrd": linux.make_initrd(options.staged / "init", work, self.epoch),
-            ".linux": linux.image,
-        }, work / "kernel.efi")
-        update = self.output(".bundle")
-        bundle.create(update, options.version, options.variant, (work / "root.img").read_bytes(), work / "kernel.efi")
-        self.list_parts(tree, update)
-        self.finish(update, self.efi / "systemd-bootx64.efi")
+        if self.options.overlay:
+            tree.overlay(self.options.overlay)
+        verity = rootfs.pack(tree.path, self.work / "root.img", self.epoch, self.options.quick)
+        return (self.work / "root.img").read_bytes(), verity
 
-    def list_parts(self, tree: rootfs.Tree, update: Path) -> None:
+    def list_parts(self, tree: rootfs.Tree, update: Path, outside: list[str]) -> None:
+        """`outside` names packages whose files are not in the tree."""
         sizes = tree.sizes()
-        used = [p for name, p in self.packages.items() if name in sizes or name in words("packages", "loaders")]
+        used = [p for name, p in self.packages.items() if name in sizes or name in outside]
         write(self.output(".spdx.json"),
               spdx.document(self.name, self.options.version, sha256(update), used, self.epoch))
         lines = [f"{size / 1e6:8.2f} MB  {name}\n" for name, size in sizes.most_common()]
@@ -70,6 +64,69 @@ class Release:
         say(f"root: {sizes.total() / 1e6:.1f} MB of files from {len(sizes)} packages, "
             f"{(self.work / 'root.img').stat().st_size / 1e6:.1f} MB packed; the largest:")
         print("".join(lines[:LARGEST_SHOWN]), end="")
+
+    def write_checksums(self) -> Path:
+        sums = {file: sha256(file) for file in self.outputs}
+        for file, digest in sums.items():
+            print(f"{file.stat().st_size / 1e6:8.2f} MB  {digest[:16]}  {os.path.relpath(file)}")
+        return write(self.folder / f"{self.name}.sha256", "".join(f"{sums[file]}  {file.name}\n" for file in sums))
+
+    def run(self) -> None:
+        options = self.options
+        if options.command == "build":
+            say(f"building {self.name}")
+            self.build()
+        else:
+            unsigned = options.out / f"{self.name}.bundle"
+            if not unsigned.exists():
+                raise Failure(f"{unsigned} is missing: run `make image` first")
+            self.sign(unsigned)
+            shutil.copyfile(options.out / f"{self.name}.spdx.json", self.output(".spdx.json"))
+        if options.quick:
+            return
+        sums = self.write_checksums()
+        if options.command == "sign":
+            run("openssl", "dgst", "-sha256", "-sign", options.key, "-out", f"{sums}.sig", sums)
+
+
+class Extension(Release):
+    def __init__(self, options: argparse.Namespace, work: Path) -> None:
+        super().__init__(options, work, options.extension, set(CONTENTS[f"extension {options.extension}"]))
+
+    def build(self) -> None:
+        tree = rootfs.Tree(self.work / "root", self.unpacked)
+        tree.populate_extension(self.options.extension)
+        file = self.output(".bundle")
+        bundle.create_extension(file, self.options.version, self.options.extension, *self.pack(tree))
+        self.list_parts(tree, file, [])
+
+    def sign(self, unsigned: Path) -> None:
+        bundle.sign(write(self.output(".bundle"), unsigned.read_bytes()), self.options.key, self.work)
+
+
+class Image(Release):
+    def __init__(self, options: argparse.Namespace, work: Path) -> None:
+        super().__init__(options, work, options.variant, {CONTENTS[options.variant]["kernel"]})
+        self.efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
+
+    def build(self) -> None:
+        options, work = self.options, self.work
+        linux = kernel.Kernel(options.variant, self.unpacked)
+        tree = rootfs.Tree(work / "root", self.unpacked)
+        tree.populate(options.staged, options.version, options.variant)
+        linux.add_modules(tree)
+        root, verity = self.pack(tree)
+        arguments = f"{kernel.ARGUMENTS} paddock_root={verity.hash}:{verity.blocks} {options.append}"
+        kernel.unify(self.efi / "linuxx64.efi.stub", {
+            ".osrel": tree.path / "usr/lib/os-release",
+            ".cmdline": write(work / "cmdline", arguments.strip()),
+            ".initrd": linux.make_initrd(options.staged / "init", work, self.epoch),
+            ".linux": linux.image,
+        }, work / "kernel.efi")
+        update = self.output(".bundle")
+        bundle.create(update, options.version, options.variant, root, work / "kernel.efi")
+        self.list_parts(tree, update, words("packages", "loaders"))
+        self.write_disks(update, self.efi / "systemd-bootx64.efi")
 
     def sign_program(self, program: Path) -> Path:
         if not self.options.cert:
@@ -79,35 +136,26 @@ class Release:
             "sbsign", "--key", self.options.key, "--cert", self.options.cert, "--output", signed, program)
         return signed
 
-    def sign(self) -> None:
+    def sign(self, unsigned: Path) -> None:
         options = self.options
-        unsigned = options.out / f"{self.name}.bundle"
-        if not unsigned.exists():
-            raise Failure(f"{unsigned} is missing: run `make image` first")
         if not options.cert:
             say("no CERT given: signing for updates, not for Secure Boot")
         unified = self.sign_program(write(self.work / "kernel.efi", bundle.read(unsigned, "kernel.efi")))
         update = self.output(".bundle")
         bundle.create(update, options.version, options.variant, bundle.read(unsigned, "root"), unified)
         bundle.sign(update, options.key, self.work)
-        shutil.copyfile(options.out / f"{self.name}.spdx.json", self.output(".spdx.json"))
-        if sums := self.finish(update, self.sign_program(self.efi / "systemd-bootx64.efi")):
-            run("openssl", "dgst", "-sha256", "-sign", options.key, "-out", f"{sums}.sig", sums)
+        self.write_disks(update, self.sign_program(self.efi / "systemd-bootx64.efi"))
 
-    def finish(self, update: Path, systemd_boot: Path) -> Path | None:
-        """Write the disk images and, unless --quick, their downloads and the checksum file, which is returned."""
+    def write_disks(self, update: Path, systemd_boot: Path) -> None:
+        """And, unless --quick, their downloads."""
         uefi, bios = self.output(".raw"), self.output("-bios.raw")
         disk.create_uefi(uefi, update, systemd_boot, self.work)
         disk.create_bios(bios, update, self.unpacked["grub-pc-bin"] / "usr/lib/grub/i386-pc", self.work)
         if self.options.quick:
-            return None
+            return
         say("compressing")
         for image, ending in ((uefi, ".raw.zst"), (bios, "-bios.raw.zst")):
             run("zstd", "-qf", "-9", "-T0", image, "-o", self.output(ending))
-        sums = {file: sha256(file) for file in self.outputs}
-        for file, digest in sums.items():
-            print(f"{file.stat().st_size / 1e6:8.2f} MB  {digest[:16]}  {os.path.relpath(file)}")
-        return write(self.folder / f"{self.name}.sha256", "".join(f"{sums[file]}  {file.name}\n" for file in sums))
 
 
 def absolute(text: str) -> Path:
@@ -118,6 +166,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("command", choices=("build", "sign", "lock"))
     parser.add_argument("--variant", choices=VARIANTS, default="vm")
+    parser.add_argument("--extension", choices=EXTENSIONS, help="this extension in place of the image")
     parser.add_argument("--version", default=(SOURCE.parent / "VERSION").read_text().strip())
     parser.add_argument("--staged", type=absolute, default="build/staged", help="made by `make image-staged`")
     parser.add_argument("--cache", type=absolute, default=os.environ.get("IMAGE_CACHE", "build/debs"))
@@ -147,11 +196,7 @@ def main() -> None:
         packages.renew_lock()
         return
     with tempfile.TemporaryDirectory(prefix="paddock-image-") as work:
-        release = Release(options, Path(work))
-        if options.command == "sign":
-            release.sign()
-        else:
-            release.build()
+        (Extension if options.extension else Image)(options, Path(work)).run()
 
 
 if __name__ == "__main__":

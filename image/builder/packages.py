@@ -9,10 +9,11 @@ from typing import Any, NamedTuple
 
 import apt
 
-from common import CONTENTS, SOURCE, VARIANTS, Failure, run, say, sha256, words
+from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words
 
 LOCK = SOURCE / "packages.lock"
 KERNELS = {CONTENTS[variant]["kernel"] for variant in VARIANTS}
+EXTENDING = {package for name in EXTENSIONS for package in CONTENTS[f"extension {name}"]}
 
 
 class Package(NamedTuple):
@@ -47,7 +48,7 @@ def current(name: str) -> Package:
 
 def renew_lock() -> None:
     names = KERNELS | set(words("packages", "loaders"))
-    pending = [*CONTENTS["root"], *words("packages", "libraries")]
+    pending = [*CONTENTS["root"], *EXTENDING, *words("packages", "libraries")]
     while pending:
         name = pending.pop()
         if name not in names:
@@ -85,12 +86,12 @@ def unpack(package: Package, downloads: Path, cache: Path) -> None:
     tree.rename(cache / package.sha256)
 
 
-def fetch(variant: str, cache: Path) -> dict[str, Package]:
-    """The packages of a variant, each unpacked in cache/SHA256."""
-    unused = KERNELS - {CONTENTS[variant]["kernel"]}
+def fetch(wanted: set[str], cache: Path) -> dict[str, Package]:
+    """Those and all that an image always has, each unpacked in cache/SHA256."""
+    unused = (KERNELS | EXTENDING) - wanted
     packages = {name: package if (cache / package.sha256).exists() else obtainable(name, package)
                 for name, package in read_lock()[1].items() if name not in unused}
-    if unlocked := sorted(set(CONTENTS["root"]) - set(packages)):
+    if unlocked := sorted({*wanted, *CONTENTS["root"]} - set(packages)):
         raise Failure(f"{LOCK.name} lacks {', '.join(unlocked)}: run `make image-lock`")
     missing = [package for package in packages.values() if not (cache / package.sha256).exists()]
     if missing:

@@ -4,6 +4,7 @@ import shutil
 import uuid
 from collections import Counter
 from pathlib import Path
+from typing import NamedTuple
 
 from common import CONTENTS, SOURCE, Failure, files_below, run, words, write
 
@@ -115,12 +116,21 @@ class Tree:
             for notice in self.unpacked[package].glob("usr/share/doc/*/copyright"):
                 self.add(package, self.unpacked[package], notice)
 
+    def take_section(self, section: str) -> None:
+        for package in CONTENTS[section]:
+            for pattern in words(section, package):
+                self.take(package, pattern)
+
+    def populate_extension(self, name: str) -> None:
+        """With its libraries, so that it runs on a root that has dropped one."""
+        self.take_section(f"extension {name}")
+        self.add_libraries()
+        self.overlay(SOURCE / "extensions" / name)
+
     def populate(self, staged: Path, version: str, variant: str) -> None:
         for folder in FOLDERS:
             (self.path / folder).mkdir(parents=True)
-        for package in CONTENTS["root"]:
-            for pattern in words("root", package):
-                self.take(package, pattern)
+        self.take_section("root")
         self.add_product(staged)
         self.add_libraries()
         self.empty_unicode_tables()
@@ -138,8 +148,13 @@ class Tree:
         return sizes
 
 
-def pack(tree: Path, image: Path, epoch: int, quick: bool) -> str:
-    """Write the content of a slot; return the kernel argument by which the initrd finds and verifies it."""
+class Verity(NamedTuple):
+    hash: str
+    blocks: int     # of the file system; a superblock and the hashes follow
+
+
+def pack(tree: Path, image: Path, epoch: int, quick: bool) -> Verity:
+    """Write the content of a slot, or of an extension."""
     run("mkfs.erofs", "-zlz4" if quick else "-zlz4hc", "-C65536", "-x-1", f"-T{epoch}", "--all-root",
         f"-U{uuid.UUID(int=epoch)}", image, tree)
     data_bytes = image.stat().st_size
@@ -148,4 +163,4 @@ def pack(tree: Path, image: Path, epoch: int, quick: bool) -> str:
     with image.open("r+b") as file:
         file.seek(data_bytes + VERITY_UUID_OFFSET)
         file.write(bytes.fromhex(root_hash)[:16])
-    return f"paddock_root={root_hash}:{data_bytes // BLOCK_BYTES}"
+    return Verity(root_hash, data_bytes // BLOCK_BYTES)

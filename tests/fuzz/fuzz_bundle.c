@@ -11,6 +11,7 @@ static void decode(struct pk_bytes file)
 		return;
 	PK_ASSERT(b.signature.len < BUNDLE_PAGE_BYTES);
 	PK_ASSERT(strpbrk(b.manifest.version, "/\n ") == NULL);
+	PK_ASSERT(strpbrk(b.manifest.extension.name, "./\n ") == NULL);
 	for (int part = 0; part < PART_COUNT; part++) {
 		struct pk_bytes content = bundle_content(&b, part);
 

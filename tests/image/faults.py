@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 from typing import Callable
 
+from guide import Operator, write_and_read
 from lab.scenarios import expect, scenario
 from machine import Machine, Rack
 from releases import SHELL_ONLY, command, release
@@ -87,10 +88,17 @@ def cut_power(machine: Machine, begin: Callable[[], object], finish: Callable[[]
 
 @scenario
 def cut_first_boot() -> None:
+    """From the first write until the store serves; the node must still become what its seed says."""
+    def check() -> None:
+        operator.healthy(machine)
+        write_and_read([machine], "/after")
+        machine.shell("[ -b /dev/paddock/b ] && [ ! -e /efi/paddock/format ] && [ ! -e /efi/seed/node.conf ]")
+
     with Rack() as rack:
-        machine = rack.add(release("1.0", SHELL_ONLY), FIRMWARE)
-        cut_power(machine, lambda: machine.see("partitioning"), machine.booted,
-                  lambda: machine.shell("[ -b /dev/paddock/b ] && [ ! -e /efi/paddock/format ]"))
+        operator, machine = Operator(rack), rack.add(release("1.0"), FIRMWARE)
+        command(*operator.env, "paddock", "image", "flash", machine.disk, machine.release.image(FIRMWARE), "--yes",
+                "--seed", operator.seed_single(machine, ".conf", "services=store"))
+        cut_power(machine, lambda: machine.see("partitioning"), lambda: machine.see("node.healthy"), check)
 
 
 @scenario

@@ -51,11 +51,11 @@ class Operator:
         def status() -> Any:
             done = self.node("status", machine, "--json", "--timeout=10s")
             return done.returncode == 0 and json.loads(done.stdout)
-        machine.wait("node.healthy", lambda: "node.healthy" in machine.console())
+        machine.wait("node.healthy", lambda: "node.healthy" in machine.console().rpartition("paddock: version")[2])
         return machine.wait("health", status, 1)
 
-    def found_cluster(self, firmware: str) -> list[Machine]:
-        machines = [self.rack.add(release("1.0"), firmware) for _ in range(3)]
+    def found_cluster(self) -> list[Machine]:
+        machines = [self.rack.add(release("1.0"), "uefi") for _ in range(3)]
         self.follow("First boot")
         for machine in machines:
             machine.power_on()
@@ -63,13 +63,16 @@ class Operator:
             self.healthy(machine)
         return machines
 
-    def start_single(self, machine: Machine, *settings: str) -> Machine:
-        """A cluster of one, seeded by a volume."""
-        seed = machine.seed.with_suffix(".img")
+    def seed_single(self, machine: Machine, ending: str, *settings: str) -> Path:
+        """For a cluster of one."""
+        seed = machine.seed.with_suffix(ending)
         command(*self.env, "paddock", "image", "seed", seed, "--update-key", key().with_suffix(".pem"),
                 f"name={machine.name}", "role=both", f"net.eth0.address={machine.ip}/24", f"members={machine.ip}",
                 *SETTINGS, *settings)
-        machine.attach(seed, "seed")
+        return seed
+
+    def start_single(self, machine: Machine, *settings: str) -> Machine:
+        machine.attach(self.seed_single(machine, ".img", *settings), "seed")
         machine.power_on()
         return machine
 
@@ -120,7 +123,7 @@ def run_task(machine: Machine, name: str, shell: str) -> None:
 def cluster() -> None:
     with Rack() as rack:
         operator = Operator(rack)
-        machines = operator.found_cluster("direct")
+        machines = operator.found_cluster()
         write_and_read(machines, "/formed")
         run_task(machines[0], "sleeper", "sleep 3600")
 
@@ -134,7 +137,7 @@ def cluster() -> None:
         expect("what it missed", children(leader, "/two"), {dead.name, survivor.name})
 
         dead.power_off()
-        fourth = rack.add(release("1.0"))
+        fourth = rack.add(release("1.0"), "uefi")
         operator.follow("Replace", ALIVE=survivor.ip, DEAD=dead.ip)
         fourth.power_on()
         fourth.see("node.joined")
@@ -147,7 +150,7 @@ def cluster() -> None:
 def update_keeps_sessions() -> None:
     with ThreadPoolExecutor() as pool, Rack() as rack:
         operator = Operator(rack)
-        machines = operator.found_cluster("uefi")
+        machines = operator.found_cluster()
         with client(*machines) as zk:
             session = zk.client_id[0]
             zk.create("/writes/mine", ephemeral=True, makepath=True)
@@ -193,6 +196,7 @@ def waiting_join_reset() -> None:
         operator.follow("Reset", WAITING=worker.address(NODE))
         worker.see("formatting the data partition")
         worker.see("Code: ")
+        expect("failures on the way down", "FAILED" in worker.console(), False)
 
 
 @scenario

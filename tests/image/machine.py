@@ -43,7 +43,7 @@ class Machine:
         self.process: Optional[subprocess.Popen[bytes]] = None
         self._read = 0
         self._prompted = False
-        self.flash(release.file("-bios.raw" if firmware == "bios" else ".raw"))
+        self.flash(release.image(firmware))
 
     def flash(self, image: Path) -> None:
         command("cp", "--sparse=always", image, self.disk)

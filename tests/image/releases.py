@@ -29,12 +29,12 @@ def builder(*words: object) -> None:
     command(sys.executable, "image/builder/main.py", "--staged", f"{BUILD}/staged", *words)
 
 
-@functools.cache
 def key(name: str = "release") -> Path:
     """The private key; the public one has the suffix .pem."""
     path = FOLDER / f"{name}.key"
-    command("openssl", "ecparam", "-genkey", "-noout", "-name", "prime256v1", "-out", path)
-    command("openssl", "pkey", "-in", path, "-pubout", "-out", path.with_suffix(".pem"))
+    if not path.exists():
+        command("openssl", "ecparam", "-genkey", "-noout", "-name", "prime256v1", "-out", path)
+        command("openssl", "pkey", "-in", path, "-pubout", "-out", path.with_suffix(".pem"))
     return path
 
 
@@ -42,14 +42,18 @@ def key(name: str = "release") -> Path:
 class Release:
     folder: Path
     version: str
-    variant: str
+    variant: str    # or the name of an extension
+    kind: str = "--variant"
 
     def file(self, ending: str) -> Path:
         return self.folder / f"paddock-{self.version}-{self.variant}{ending}"
 
+    def image(self, firmware: str) -> Path:
+        return self.file("-bios.raw" if firmware == "bios" else ".raw")
+
     def sign(self, *options: object) -> "Release":
-        builder("sign", "--quick", "--out", self.folder, "--version", self.version, "--variant", self.variant, *options)
-        return Release(self.folder / "signed", self.version, self.variant)
+        builder("sign", "--quick", "--out", self.folder, "--version", self.version, self.kind, self.variant, *options)
+        return Release(self.folder / "signed", self.version, self.variant, self.kind)
 
     @functools.cached_property
     def update(self) -> Path:
@@ -69,6 +73,12 @@ def release(version: str, arguments: str = EMULATED, failing: str = "", variant:
     builder("build", "--quick", "--out", folder, "--version", version, "--variant", variant, "--overlay", overlay,
             f"--append={arguments}")
     return Release(folder, version, variant)
+
+
+@functools.cache
+def extension(name: str) -> Release:
+    builder("build", "--quick", "--out", FOLDER / name, "--version", "1.0", "--extension", name)
+    return Release(FOLDER / name, "1.0", name, "--extension")
 
 
 def shipped() -> Release:

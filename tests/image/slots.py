@@ -11,7 +11,8 @@ import bundle
 import disk
 from lab.basics import BUILD
 from lab.scenarios import expect, scenario
-from releases import command, key, release
+from releases import SHELL_ONLY, command, key, release
+from rootfs import Verity
 
 
 class Folder:
@@ -38,13 +39,14 @@ class Folder:
 
 @contextlib.contextmanager
 def flashed(ending: str) -> Iterator[Folder]:
+    image = release("1.0", SHELL_ONLY).file(ending)
     with tempfile.TemporaryDirectory() as name:
         path = Path(name)
         for folder in ("dev/paddock", "efi", "etc/paddock/update-keys", "var/lib/paddock"):
             (path / folder).mkdir(parents=True)
         for slot in "ab":
             (path / "dev/paddock" / slot).touch()
-        command("mcopy", "-s", "-i", f"{release('1.0').file(ending)}@@{disk.extent('esp')[0]}", "::*", path / "efi")
+        command("mcopy", "-s", "-i", f"{image}@@{disk.extent('esp')[0]}", "::*", path / "efi")
         shutil.copy(key().with_suffix(".pem"), path / "etc/paddock/update-keys")
         node = Folder(path)
         node.boot("a")
@@ -53,7 +55,7 @@ def flashed(ending: str) -> Iterator[Folder]:
 
 @scenario
 def slot_states() -> None:
-    update = release("1.1").update
+    update = release("1.1", SHELL_ONLY).update
     for ending in (".raw", "-bios.raw"):
         with flashed(ending) as node:
             node.refuses("not on trial", "reject")
@@ -67,17 +69,18 @@ def slot_states() -> None:
             node.run("install", "--force", update)
             node.boot("b")
             expect("blessed", node.run("bless"), {"version": "1.1", "slot": "b", "state": "good", "variant": "vm",
-                                                  "other": {"version": "1.0", "slot": "a", "state": "good"}, "bad": []})
+                                                  "other": {"version": "1.0", "slot": "a", "state": "good"}, "bad": [],
+                                                  "extensions": {}})
             node.refuses("running already", "install", update)
 
 
 @scenario
 def slot_refusals() -> None:
-    update = release("1.1").update
+    update = release("1.1", SHELL_ONLY).update
     good = update.read_bytes()
     with flashed(".raw") as node:
-        node.refuses("not signed", "install", release("1.1").file(".bundle"))
-        node.refuses("not an update bundle", "install", release("1.1").file(".raw"))
+        node.refuses("not signed", "install", release("1.1", SHELL_ONLY).file(".bundle"))
+        node.refuses("not an update bundle", "install", release("1.1", SHELL_ONLY).file(".raw"))
         for reason, content in {"empty": b"", "cut short": good[:-1], "is damaged": good[:-1] + b"?",
                                 "matches no key": good.replace(b'"1.1"', b'"1.9"', 1),
                                 "format 2": good.replace(b'"format": 1', b'"format": 2', 1)}.items():
@@ -93,3 +96,30 @@ def slot_refusals() -> None:
         for text in (other + ours, b"\xef\xbb\xbf" + ours.replace(b"\n", b" \r\n")):
             keys.write_bytes(text)
             node.run("install", update)
+
+
+@scenario
+def slot_extensions() -> None:
+    with flashed(".raw") as node:
+        def extension(version: str, name: str = "tool", signer: str = "release") -> Path:
+            file = node.path / "bundle"
+            bundle.create_extension(file, version, name, b"its file system", Verity("00ff", 7))
+            bundle.sign(file, key(signer), node.path)
+            return file
+
+        node.refuses("matches no key", "extend", extension("1", signer="other"))
+        node.refuses("not an update bundle", "extend", extension("1", "../tool"))
+        node.refuses("is an extension", "install", extension("1"))
+        node.refuses("is an update", "extend", release("1.1", SHELL_ONLY).update)
+        damaged = extension("1")
+        damaged.write_bytes(damaged.read_bytes()[:-1] + b"?")
+        node.refuses("is damaged", "extend", damaged)
+        for version in "12":
+            expect("installed", node.run("extend", extension(version))["extensions"], {"tool": version})
+        expect("its place", command(*node.tool, "locate", "tool"), "8192 7 00ff\n")
+
+        (node.path / "etc/paddock/update-keys/release.pem").unlink()
+        expect("without its key", node.run("status")["extensions"], {"tool": None})
+        node.refuses("trusts no update key", "locate", "tool")
+        node.refuses("no extension ../tool", "remove", "../tool")
+        expect("removed", node.run("remove", "tool")["extensions"], {})

@@ -1,16 +1,18 @@
-.PHONY: image-check image-test image-faults image-reproduce
+.PHONY: image-test image-test-all image-faults image-reproduce
 
-## make image-test    the appliance under QEMU: cluster, updates, boot loaders, two power cuts of each kind; ONLY=boot
+IMAGE_TESTS := slot,damaged,cluster,cut
+
+## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
-	@$(PROVE) tests/image/run.py
+	@ONLY=$(or $(ONLY),$(IMAGE_TESTS)) $(PROVE) tests/image/run.py
 
-## make image-check   its quick part: the build, paddock-slot, and one boot
-image-check: image-staged
-	@ONLY=slot,damaged $(PROVE) tests/image/run.py
+## make image-test-all   also updates, boot loaders, containers, the Engine, migration and the rest of its guide
+image-test-all: image-staged
+	@$(PROVE) tests/image/run.py
 
 ## make image-faults  power cuts in first boots and updates; ROUNDS=30 SEED=1 FIRMWARE=bios
 image-faults: image-staged
-	@ONLY=cut ROUNDS=$(or $(ROUNDS),30) $(PROVE) tests/image/run.py
+	@ONLY=$(or $(ONLY),cut) ROUNDS=$(or $(ROUNDS),30) $(PROVE) tests/image/run.py
 
 ## make image-reproduce   two clean clones build the same bytes
 image-reproduce:

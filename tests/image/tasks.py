@@ -35,11 +35,11 @@ def check_sizes(image: Release) -> None:
 
 
 @contextlib.contextmanager
-def serve_image(machine: Machine) -> Iterator[list[str]]:
+def serve_image(machine: Machine, program: bytes = SERVER) -> Iterator[list[str]]:
     """A registry with a password and a CA of its own; gives the settings that a node needs for it."""
     folder = machine.rack.folder
     registry = Registry(str(folder))
-    registry.push("nginx", layer({"serve": SERVER}), Cmd=["/serve"])
+    registry.push("nginx", layer({"serve": program}), Cmd=["/serve"])
     front = Front(registry, self_signed(folder / "tls", OUTSIDE))
     front.url, machine.servers[443] = f"https://{OUTSIDE}", front.host
     (folder / "logins").write_text(logins(OUTSIDE))
@@ -57,6 +57,7 @@ def check_system(operator: Operator, machine: Machine) -> None:
     memory = machine.shell("free -m | awk '/^Mem/ { print $3 }'")
     print(f"      healthy {seconds:.0f} s after power, {memory} MiB in use", flush=True)
     expect("failed units", machine.shell("systemctl --failed --no-legend"), "")
+    expect("settings that systemd ignores", machine.shell("dmesg | grep -i 'unknown key' || :"), "")
     expect("what the agent has found", machine.shell("cat /var/lib/paddock/agent/containerizer/features"),
            "mesos (cgroups v2, images, AppArmor paddock-default, bridge networks)")
     operator.follow("Status")
