@@ -8,6 +8,7 @@
 
 #include "consensus/bootstrap.h"
 #include "store/peer_greet.h"
+#include "store/room.h"
 #include "tests/lib/sim_disk.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/cluster_log.h"
@@ -120,7 +121,8 @@ struct sim_server {
 	} kept; /* a copy of its folders, the other one beside them */
 	uint64_t space_bytes;
 	int64_t disk_check_ms, started_wall_ms;
-	bool rewind, disk_low;
+	bool rewind;
+	struct room room;
 	struct raft_member list[SIM_SERVERS_MAX]; /* its configuration file's */
 	size_t list_count;
 	struct touch *touched; /* as the leader heard of them */

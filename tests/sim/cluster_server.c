@@ -620,21 +620,24 @@ static void disk_step(struct sim *s, struct event *e)
 	}
 }
 
-/* As node_io.c: writes are refused before the log can fail for want of room. */
+/* The rule of store/room.h, on the one disk that is simulated: that of the log. */
 static void disk_check(struct sim_server *n)
 {
 	const struct disk *d = sim_disk_disk(n->disk);
-	uint64_t low = DISK_LOW_SEGMENTS * n->sim->o.segment_bytes, room;
+	bool was_low = n->room.low;
 
 	if (n->sim->now_us / SIM_MS < n->disk_check_ms)
 		return;
 	n->disk_check_ms = n->sim->now_us / SIM_MS + DISK_CHECK_MS;
-	room = d->free_bytes(d->impl);
-	if (n->disk_low == (room < low))
+	rlog_retry(n->log);
+	const struct room_disk disk = { .free_bytes = d->free_bytes(d->impl) };
+	const struct room_seen seen = {
+		.state = disk, .log = disk, .one_disk = true, .log_short = rlog_is_short(n->log)
+	};
+	if (!room_look(&n->room, &seen) || n->room.low == was_low)
 		return;
-	n->disk_low = room < low;
-	sim_say(n->sim, "server %d: %s room", n->index, n->disk_low ? "little" : "enough");
-	server_refuse_writes(n->server, n->disk_low);
+	sim_say(n->sim, "server %d: %s room", n->index, n->room.low ? "little" : "enough");
+	server_refuse_writes(n->server, n->room.low);
 }
 
 static void tick(struct sim *s, struct event *e)
@@ -930,7 +933,9 @@ void sim_start(struct sim *s, int i)
 		n->rewind = false;
 	}
 	n->started_wall_ms = wall_ms(n);
-	n->disk_low = n->damaged = false;
+	n->damaged = false;
+	room_init(&n->room, (int64_t)(DISK_LOW_SEGMENTS * n->sim->o.segment_bytes),
+		  n->sim->o.segment_bytes);
 	n->disk_check_ms = 0;
 	n->life++;
 	n->up = true;
