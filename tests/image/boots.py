@@ -56,6 +56,20 @@ def damaged_root() -> None:
         expect("reading it", machine.see(r"served \d|dm-verity device corrupted")[0], "dm-verity device corrupted")
 
 
+@scenario
+def torn_superblock() -> None:
+    mount_time = sum(disk.extent("root-b")) + 1024 + 0x2c   # in its first sector; the checksum is in the second
+    with Rack() as rack:
+        machine = rack.add(release("1.0", SHELL_ONLY))
+        machine.power_on()
+        machine.shell("echo kept >/var/note; sync")
+        machine.power_off()
+        disk.put(machine.disk, mount_time, b"torn")
+        machine.power_on()
+        expect("the boot", machine.see("mending|cannot start")[0], "mending")
+        expect("data", machine.shell("cat /var/note"), "kept")
+
+
 def begins_with_luks(image: Path) -> bool:
     with image.open("rb") as file:
         file.seek(sum(disk.extent("root-b")))
