@@ -72,6 +72,15 @@ def waiting_and_api() -> None:
         site.paddock("node", "update", node.api, site.bundle("unsigned"), status=1, says="not signed")
         site.paddock("node", "update", node.api, seed, status=2, says="no update bundle")
 
+        extension = site.folder / "tool.bundle"
+        extension.write_text('{"version": "1", "extension": {"name": "tool"}}'.ljust(8192))
+        site.paddock("node", "update", node.api, extension, status=2, says="paddock node extend")
+        site.paddock("node", "extend", node.api, extension, says="in effect after")
+        expect("the extension", node.read("slot/extension"), extension.read_text())
+        site.paddock("node", "extend", node.api, "--remove", "a&b", status=2, says="name of an extension")
+        site.paddock("node", "extend", node.api, "--remove", "tool")
+        site.paddock("node", "extend", node.api, "--remove", "tool", status=1, says="No such file")
+
         site.paddock("image", "seed", "x.conf", "--secrets=other", "name=x", f"address={node.ip}", f"members={node.ip}")
         shutil.copy(site.folder / "secrets/ca.pem", site.folder / "other")
         site.paddock("node", "reboot", node.api, "--secrets=other", status=3)
