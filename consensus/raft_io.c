@@ -6,7 +6,6 @@
 #include "base/mem.h"
 
 #define RIO_MAGIC 0x52494f31u
-#define ACK_SHARE 8 /* an acknowledgement stays fresh for this part of a heartbeat */
 
 struct rio_sent {
 	TAILQ_ENTRY(rio_sent) link;
@@ -235,29 +234,6 @@ static void manifest_sent(struct raft *r, const struct raft_message *m)
 	}
 }
 
-/*
- * Each commit is announced by a heartbeat, and libraft answers that with the acknowledgement which it
- * has just sent. The leader would be woken to learn nothing; the answer to a true heartbeat is later.
- */
-static bool repeats_ack(struct rio *io, const struct raft_message *m)
-{
-	const struct raft_append_entries_result *result = &m->append_entries_result;
-
-	if (m->type != RAFT_IO_APPEND_ENTRIES_RESULT)
-		return false;
-	if (result->rejected != 0) {
-		io->ack = (struct rio_ack){ 0 };
-		return false;
-	}
-	if (io->ack.leader_id == m->server_id && io->ack.term == result->term &&
-	    io->ack.index == result->last_log_index &&
-	    io->now_ms - io->ack.at_ms < io->raft->heartbeat_timeout / ACK_SHARE)
-		return true;
-	io->ack = (struct rio_ack){ m->server_id, result->term, result->last_log_index,
-				    io->now_ms };
-	return false;
-}
-
 static int io_send(struct raft_io *raft_io, struct raft_io_send *req,
 		   const struct raft_message *message, raft_io_send_cb cb)
 {
@@ -270,7 +246,7 @@ static int io_send(struct raft_io *raft_io, struct raft_io_send *req,
 	 * before and after a send that fails at once. */
 	if (io->failed || !raft_guard_send(&io->guard, io->raft, &m)) {
 		s->status = RAFT_NOCONNECTION;
-	} else if (!repeats_ack(io, &m)) {
+	} else {
 		pk_buf_clear(&io->scratch);
 		if (m.type == RAFT_IO_APPEND_ENTRIES)
 			m.append_entries.n_entries = entries_to_send(io, &m.append_entries);

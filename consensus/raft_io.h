@@ -62,10 +62,6 @@ struct rio {
 		struct raft_message m;
 		char address[RAFT_MSG_ADDRESS_BYTES_MAX + 1];
 	} heartbeat;
-	struct rio_ack { /* the last acknowledgement that was sent */
-		uint64_t leader_id, term, index;
-		int64_t at_ms;
-	} ack;
 	struct pk_buf scratch;
 };
 

@@ -357,7 +357,6 @@ static size_t results_of_a_late_write(uint32_t guard)
 
 	say_append(l, 2, 2, 1, 1, 1, 1, (uint64_t[]){ 2 });
 	say_append(l, 3, 3, 1, 1, 1, 0, NULL);
-	elapse(l, 25);
 	forget_sent(l);
 	stored(l);
 	size_t count = l->sent_count;
@@ -974,29 +973,6 @@ static void test_a_second_leader_of_our_term_is_refused(void **state)
 	lone_free(l);
 }
 
-static void test_a_commit_is_not_answered_by_the_same_acknowledgement_again(void **state)
-{
-	(void)state;
-	struct lone *l = lone_new(RAFT_GUARD_ALL, 3);
-
-	say_append(l, 2, 2, 1, 1, 1, 1, (uint64_t[]){ 2 });
-	stored(l);
-	assert_non_null(last_sent(l, RAFT_IO_APPEND_ENTRIES_RESULT));
-	forget_sent(l);
-	say_append(l, 2, 2, 2, 2, 2, 0, NULL);
-	assert_int_equal(l->applied, 2);
-	assert_int_equal(l->sent_count, 0);
-
-	say_append(l, 2, 2, 9, 2, 2, 0, NULL); /* a refusal is news */
-	assert_int_equal(l->sent_count, 1);
-	for (size_t beats = 1; beats <= 3; beats++) { /* and each true heartbeat has its answer */
-		elapse(l, 50);
-		say_append(l, 2, 2, 2, 2, 2, 0, NULL);
-		assert_int_equal(l->sent_count, 1 + beats);
-	}
-	lone_free(l);
-}
-
 static void test_a_large_backlog_travels_in_parts(void **state)
 {
 	(void)state;
@@ -1097,7 +1073,6 @@ int main(void)
 		cmocka_unit_test(test_g19_a_manifest_is_answered_with_what_is_stored),
 		cmocka_unit_test(test_the_term_of_an_entry_is_told_before_a_manifest_replaces_it),
 		cmocka_unit_test(test_a_second_leader_of_our_term_is_refused),
-		cmocka_unit_test(test_a_commit_is_not_answered_by_the_same_acknowledgement_again),
 		cmocka_unit_test(test_a_large_backlog_travels_in_parts),
 		cmocka_unit_test(test_who_joins_takes_nothing_from_a_leader_below_its_floor),
 	};
