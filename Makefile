@@ -146,9 +146,9 @@ endef
 $(foreach m,$(MODULES),$(foreach f,$($(m)_FUZZERS),$(eval $(call fuzzer,$(m),$(f)))))
 .PHONY: fuzz fuzz-programs
 fuzz-programs: $(if $(F),$(addprefix $(O)/tests/fuzz/,$(F)),$(FUZZERS))
-# F=fuzz_zk_frame runs one; ALSO=programs has clang build those too, from the same objects
+# F=fuzz_zk_frame runs one
 fuzz:
-	@$(MAKE) --no-print-directory CC=clang SAN=fuzzer-no-link,address,undefined O=build/fuzz fuzz-programs $(ALSO)
+	@$(MAKE) --no-print-directory CC=clang SAN=fuzzer-no-link,address,undefined O=build/fuzz fuzz-programs
 	@FUZZ_SECONDS=$(FUZZ_SECONDS) tests/run-fuzz build/fuzz/tests/fuzz $(F)
 
 .PHONY: check

@@ -66,7 +66,7 @@ def cut_power(machine: Machine, begin: Callable[[], object], finish: Callable[[]
     points = chance.sample(range(len(batches)), len(batches))
     for number in range(ROUNDS):
         machine.flash(before)
-        if number % 4 == 1:
+        if number % 4 == 3:
             delay = chance.uniform(0, seconds)
             print(f"      killed after {delay:.1f} of {seconds:.1f} s", end=": ", flush=True)
             machine.power_on()

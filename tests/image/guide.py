@@ -20,7 +20,7 @@ from machine import MARATHON, NODE, SECONDS, SSH, STORE, Machine, Rack
 from releases import command, key, release
 
 SETTINGS = ["shell=true", "health.hold=3s", "store.maxSessionTimeout=300000", "agent.resources=cpus:2;mem:400",
-            "agent.cgroups_enable_cfs=true"]
+            "agent.cgroups_enable_cfs=true", "store.paddock.heartbeatMs=500"]    # each beat costs an emulator much
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 
 

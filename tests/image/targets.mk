@@ -1,10 +1,9 @@
 .PHONY: image-test image-test-all image-faults image-reproduce
 
-IMAGE_TESTS := slot,damaged,cluster,cut
-
 ## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
-	@ONLY=$(or $(ONLY),$(IMAGE_TESTS)) $(PROVE) tests/image/run.py
+	@printf '%s\n' $(or $(ONLY),cluster slot$(comma)damaged$(comma)cut) | \
+		xargs -P2 -I{} env ONLY={} $(PROVE) tests/image/run.py
 
 ## make image-test-all   also updates, boot loaders, containers, the Engine, migration and the rest of its guide
 image-test-all: image-staged
