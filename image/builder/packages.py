@@ -1,4 +1,5 @@
 """The lock file, and the cache of unpacked packages. The mirror is whichever this machine's apt uses."""
+import fcntl
 import functools
 import shutil
 import tempfile
@@ -86,6 +87,15 @@ def unpack(package: Package, downloads: Path, cache: Path) -> None:
     tree.rename(cache / package.sha256)
 
 
+def download(packages: list[Package], cache: Path) -> None:
+    with tempfile.TemporaryDirectory(dir=cache) as downloads, ThreadPoolExecutor() as pool:
+        say(f"downloading {len(packages)} packages")
+        run("apt-get", "-o", "Acquire::Retries=3", "download", *(f"{p.name}={p.version}" for p in packages),
+            cwd=Path(downloads))
+        say("unpacking them")
+        list(pool.map(lambda package: unpack(package, Path(downloads), cache), packages))
+
+
 def fetch(wanted: set[str], cache: Path) -> dict[str, Package]:
     """Those and all that an image always has, each unpacked in cache/SHA256."""
     unused = (KERNELS | EXTENDING) - wanted
@@ -93,13 +103,9 @@ def fetch(wanted: set[str], cache: Path) -> dict[str, Package]:
                 for name, package in read_lock()[1].items() if name not in unused}
     if unlocked := sorted({*wanted, *CONTENTS["root"]} - set(packages)):
         raise Failure(f"{LOCK.name} lacks {', '.join(unlocked)}: run `make image-lock`")
-    missing = [package for package in packages.values() if not (cache / package.sha256).exists()]
-    if missing:
-        cache.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=cache) as downloads, ThreadPoolExecutor() as pool:
-            say(f"downloading {len(missing)} packages")
-            run("apt-get", "-o", "Acquire::Retries=3", "download", *(f"{p.name}={p.version}" for p in missing),
-                cwd=Path(downloads))
-            say("unpacking them")
-            list(pool.map(lambda package: unpack(package, Path(downloads), cache), missing))
+    cache.mkdir(parents=True, exist_ok=True)
+    with (cache / "lock").open("w") as lock:    # builds may run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if missing := [package for package in packages.values() if not (cache / package.sha256).exists()]:
+            download(missing, cache)
     return packages
