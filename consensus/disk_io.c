@@ -646,11 +646,7 @@ int disk_io_open(struct disk_io **out, const char *path, struct net_loop *loop, 
 	pthread_mutex_init(&d->opens, NULL);
 	pthread_mutex_init(&d->lock, NULL);
 	sem_init(&d->wake, 0, 0);
-	d->async = net_async_new(loop, on_async, d, err);
-	if (d->async == NULL) {
-		release(d);
-		return PK_EIO;
-	}
+	d->async = net_async_new(loop, on_async, d);
 	int rc = pthread_create(&d->thread, NULL, log_thread, d);
 	if (rc != 0) {
 		release(d);

@@ -12,6 +12,7 @@
 
 #define LOOP_MAGIC   0x4c4f4f50u
 #define TIMER_MAGIC  0x54494d52u
+#define ASYNC_MAGIC  0x4153594eu
 #define SIGNAL_MAGIC 0x5349474eu
 #define HOOK_MAGIC   0x484f4f4bu
 #define WORK_MAGIC   0x574f524bu
@@ -22,6 +23,14 @@ struct net_timer {
 	net_call_f *call;
 	void *owner;
 	uv_timer_t uv;
+};
+
+struct net_async {
+	struct net_handle h;
+	struct net_loop *loop;
+	net_call_f *call;
+	void *owner;
+	uv_async_t uv;
 };
 
 struct net_signal {
@@ -471,6 +480,60 @@ void net_timer_free(struct net_timer *t)
 {
 	if (t != NULL)
 		timer_abandon(&t->h);
+}
+
+/* ---- wake-ups -------------------------------------------------------------------------------- */
+
+static void on_async_closed(uv_handle_t *uv)
+{
+	free(PK_CONTAINER(uv, struct net_async, uv));
+}
+
+static void async_abandon(struct net_handle *h)
+{
+	struct net_async *a = (struct net_async *)(void *)h;
+
+	PK_ASSERT(h->magic == ASYNC_MAGIC);
+	h->magic = 0;
+	uv_close((uv_handle_t *)&a->uv, on_async_closed);
+}
+
+static void on_async(uv_async_t *uv)
+{
+	struct net_async *a = PK_CONTAINER(uv, struct net_async, uv);
+
+	PK_ASSERT(a->h.magic == ASYNC_MAGIC);
+	loop_enter(a->loop);
+	a->call(a->owner);
+}
+
+struct net_async *net_async_new(struct net_loop *l, net_call_f *call, void *owner)
+{
+	struct net_async *a = pk_alloc(sizeof(*a));
+	int rc = uv_async_init(&l->uv, &a->uv, on_async);
+
+	PK_ASSERT(rc == 0); /* needs a descriptor only once per loop, taken by uv_loop_init */
+	a->h = (struct net_handle){ .magic = ASYNC_MAGIC, .abandon = async_abandon };
+	a->uv.data = &a->h;
+	a->loop = l;
+	a->call = call;
+	a->owner = owner;
+	return a;
+}
+
+void net_async_send(struct net_async *a)
+{
+	int rc;
+
+	PK_ASSERT(a->h.magic == ASYNC_MAGIC);
+	rc = uv_async_send(&a->uv);
+	PK_ASSERT(rc == 0);
+}
+
+void net_async_free(struct net_async *a)
+{
+	if (a != NULL)
+		async_abandon(&a->h);
 }
 
 /* ---- signals --------------------------------------------------------------------------------- */

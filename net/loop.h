@@ -75,9 +75,8 @@ bool net_timer_active(const struct net_timer *t);
 void net_timer_free(struct net_timer *t);
 
 /* Wake-ups. net_async_send may be called from any thread until net_async_free; sends that come
- * before the callback has run are coalesced into one call. NULL with err: no descriptor is free. */
-struct net_async *net_async_new(struct net_loop *l, net_call_f *call, void *owner,
-				struct pk_err *err);
+ * before the callback has run are coalesced into one call. */
+struct net_async *net_async_new(struct net_loop *l, net_call_f *call, void *owner);
 void net_async_send(struct net_async *a);
 void net_async_free(struct net_async *a);
 

@@ -100,11 +100,7 @@ int applier_start(struct applier **out, struct net_loop *loop, applier_done_f *d
 	a->magic = APPLIER_MAGIC;
 	a->done = done;
 	a->owner = owner;
-	a->wake = net_async_new(loop, on_wake, a, err);
-	if (a->wake == NULL) {
-		free(a);
-		return PK_EIO;
-	}
+	a->wake = net_async_new(loop, on_wake, a);
 	int rc = pthread_mutex_init(&a->lock, NULL);
 	PK_ASSERT(rc == 0);
 	rc = pthread_cond_init(&a->changed, NULL);

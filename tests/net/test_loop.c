@@ -97,7 +97,7 @@ static void test_the_turn_hook_runs_once_per_turn_after_all_callbacks(void **sta
 	struct log g = { .loop = test_loop() }, h = { .loop = g.loop };
 	struct net_timer *t = net_timer_new(g.loop, on_call, &g);
 	struct net_timer *u = net_timer_new(g.loop, on_call, &h);
-	struct net_async *a = net_async_new(g.loop, on_call, &g, NULL);
+	struct net_async *a = net_async_new(g.loop, on_call, &g);
 	struct net_hook *hook = net_loop_on_turn(g.loop, on_turn, &g);
 
 	(void)state;
@@ -154,7 +154,7 @@ static void *send_thread(void *arg)
 static void test_wakeups_from_another_thread_arrive_and_coalesce(void **state)
 {
 	struct log g = { .loop = test_loop() };
-	struct net_async *a = net_async_new(g.loop, on_call, &g, NULL);
+	struct net_async *a = net_async_new(g.loop, on_call, &g);
 	pthread_t thread;
 
 	(void)state;
@@ -284,7 +284,7 @@ static void test_freeing_the_loop_frees_what_is_still_open(void **state)
 
 	(void)state;
 	net_timer_start(net_timer_new(g.loop, on_call, &g), 0, 1);
-	assert_non_null(net_async_new(g.loop, on_call, &g, NULL));
+	assert_non_null(net_async_new(g.loop, on_call, &g));
 	assert_non_null(net_signal_on(g.loop, SIGUSR2, on_usr1, &g, &err));
 	assert_non_null(net_loop_on_turn(g.loop, on_turn, &g));
 	net_work_run(g.loop, on_work, on_call, &g);
