@@ -204,7 +204,7 @@ bool net_http_call_write(struct net_http_call *call, struct pk_bytes piece)
 		return false;
 	add_chunk(&call->request, piece);
 	if (call->link != NULL)
-		link_send(call->link);
+		http_link_send(call->link);
 	call->stopped = call->request.len - call->sent > 0;
 	return !call->stopped;
 }
@@ -217,7 +217,7 @@ void net_http_call_end(struct net_http_call *call)
 		return;
 	pk_buf_add_str(&call->request, "0\r\n\r\n");
 	if (call->link != NULL)
-		link_send(call->link);
+		http_link_send(call->link);
 }
 
 void net_http_call_pause(struct net_http_call *call)
@@ -261,7 +261,7 @@ static struct http_link *link_for_call(struct net_http_client *c)
 	size_t count = 0;
 
 	TAILQ_FOREACH (k, &c->links, entry) {
-		if (link_is_free(k))
+		if (http_link_is_free(k))
 			return k;
 		/* In order, a new one waits until all calls of the old one are answered or back. */
 		count += c->opts.in_order || !k->last;
@@ -272,7 +272,7 @@ static struct http_link *link_for_call(struct net_http_client *c)
 		client_due(c, c->connect_at_ms);
 		return NULL;
 	}
-	return link_new(c);
+	return http_link_new(c);
 }
 
 void client_step(struct net_http_client *c)
@@ -283,7 +283,7 @@ void client_step(struct net_http_client *c)
 	while (!c->closing && (call = TAILQ_FIRST(&c->waiting)) != NULL &&
 	       (k = link_for_call(c)) != NULL) {
 		TAILQ_REMOVE(&c->waiting, call, entry);
-		link_take(k, call);
+		http_link_take(k, call);
 	}
 }
 
@@ -323,7 +323,7 @@ static void calls_expire(struct net_http_client *c, struct http_calls *calls, in
 			call_fail(call, PK_ETIMEDOUT, "%s: nobody answers in time%s%s",
 				  c->host_field, c->why[0] != '\0' ? ": " : "", c->why);
 		if (k != NULL)
-			link_close(k, "an answer did not come in time");
+			http_link_close(k, "an answer did not come in time");
 	}
 }
 
@@ -342,7 +342,7 @@ static void on_due(uv_timer_t *uv)
 		if (!k->opened || !TAILQ_EMPTY(&k->calls) || k->last)
 			continue;
 		if (k->idle_since_ms + c->opts.idle_ms <= now_ms)
-			link_close(k, "idle");
+			http_link_close(k, "idle");
 		else
 			client_due(c, k->idle_since_ms + c->opts.idle_ms);
 	}
@@ -408,7 +408,7 @@ void net_http_client_free(struct net_http_client *c)
 	TAILQ_FOREACH (k, &c->links, entry) {
 		calls_free(&k->calls);
 		k->sending = NULL;
-		link_close(k, "the client is closed");
+		http_link_close(k, "the client is closed");
 	}
 	if (TAILQ_EMPTY(&c->links))
 		client_link_gone(c);
@@ -423,7 +423,7 @@ static void client_abandon(struct net_handle *handle)
 	client_stop(c);
 	while ((k = TAILQ_FIRST(&c->links)) != NULL) {
 		calls_free(&k->calls);
-		link_free(k);
+		http_link_free(k);
 	}
 	client_link_gone(c);
 }

@@ -79,19 +79,19 @@ struct http_link {
 void client_step(
 	struct net_http_client *c); /* calls that wait, to connections that can take them */
 void client_due(struct net_http_client *c, int64_t at_ms);
-void client_link_gone(struct net_http_client *c); /* after link_free */
+void client_link_gone(struct net_http_client *c); /* after http_link_free */
 /* Takes it out of wherever it is; its owner is told in the next turn. */
 void call_fail(struct net_http_call *call, int code, const char *fmt, ...) PK_PRINTF(3, 4);
 void call_wait(struct net_http_call *call, bool first); /* for another connection */
 void call_free(struct net_http_call *call);
 
 /* http_link.c */
-struct http_link *link_new(struct net_http_client *c); /* connects */
+struct http_link *http_link_new(struct net_http_client *c); /* connects */
 /* Its calls get another connection, or fail, once it is closed. */
-void link_close(struct http_link *k, const char *why);
-void link_free(struct http_link *k);          /* its stream is closed, or closes without telling */
-bool link_is_free(const struct http_link *k); /* it can take a call now */
-void link_take(struct http_link *k, struct net_http_call *call);
-void link_send(struct http_link *k); /* what it can of k->sending */
+void http_link_close(struct http_link *k, const char *why);
+void http_link_free(struct http_link *k); /* its stream is closed, or closes without telling */
+bool http_link_is_free(const struct http_link *k); /* it can take a call now */
+void http_link_take(struct http_link *k, struct net_http_call *call);
+void http_link_send(struct http_link *k); /* what it can of k->sending */
 
 #endif

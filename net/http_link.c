@@ -15,7 +15,7 @@ static struct http_link *link_of(void *owner)
 	return k;
 }
 
-void link_close(struct http_link *k, const char *why)
+void http_link_close(struct http_link *k, const char *why)
 {
 	k->last = true;
 	net_stream_close(k->stream, "%s", why);
@@ -28,7 +28,7 @@ static bool link_has_room(const struct http_link *k)
 	return net_stream_queued_bytes(k->stream) <= NET_DRAIN_BYTES;
 }
 
-bool link_is_free(const struct http_link *k)
+bool http_link_is_free(const struct http_link *k)
 {
 	if (k->last || net_stream_is_closing(k->stream) || k->sending != NULL)
 		return false;
@@ -49,7 +49,7 @@ static void on_room(struct net_defer *d)
 		call->ops->on_drain(call->owner);
 }
 
-void link_send(struct http_link *k)
+void http_link_send(struct http_link *k)
 {
 	struct net_http_call *call = k->sending;
 
@@ -76,20 +76,20 @@ void link_send(struct http_link *k)
 		loop_defer(k->client->loop, &k->room, on_room);
 }
 
-void link_take(struct http_link *k, struct net_http_call *call)
+void http_link_take(struct http_link *k, struct net_http_call *call)
 {
 	PK_ASSERT(k->sending == NULL && call->link == NULL);
 	call->link = k;
 	TAILQ_INSERT_TAIL(&k->calls, call, entry);
 	k->sending = call;
-	link_send(k);
+	http_link_send(k);
 }
 
 static void on_drain(void *owner)
 {
 	struct http_link *k = link_of(owner);
 
-	link_send(k);
+	http_link_send(k);
 	client_step(k->client);
 }
 
@@ -112,7 +112,7 @@ static void on_head(struct http_link *k)
 	if (k->interim)
 		return;
 	if (call == NULL || head->status == 101) {
-		link_close(k, "an answer that nobody asked for");
+		http_link_close(k, "an answer that nobody asked for");
 		return;
 	}
 	if (call->is_head)
@@ -148,7 +148,7 @@ static void on_body(struct http_link *k, struct pk_bytes piece)
 	} else if (piece.len > k->client->opts.body_bytes_max - call->body.len) {
 		call_fail(call, PK_ELIMIT, "%s: the answer is longer than %zu bytes",
 			  k->client->host_field, k->client->opts.body_bytes_max);
-		link_close(k, "an answer was too long");
+		http_link_close(k, "an answer was too long");
 	} else {
 		pk_buf_add_bytes(&call->body, piece);
 	}
@@ -184,7 +184,7 @@ static void on_end(struct http_link *k)
 	if (k->last) {
 		/* RFC 9112, section 9.6: who announces that he closes reads nothing more. */
 		calls_return(k);
-		link_close(k, "answered for the last time");
+		http_link_close(k, "answered for the last time");
 	} else if (TAILQ_EMPTY(&k->calls)) {
 		client_due(k->client, k->idle_since_ms + k->client->opts.idle_ms);
 	}
@@ -223,7 +223,7 @@ static void on_bytes(void *owner, struct pk_bytes in)
 			call = TAILQ_FIRST(&k->calls);
 			if (call != NULL)
 				call_fail(call, PK_EPROTO, "%s: %s", k->client->host_field, why);
-			link_close(k, "what came is no HTTP");
+			http_link_close(k, "what came is no HTTP");
 			break;
 		}
 	}
@@ -235,7 +235,7 @@ static void on_eof(void *owner)
 
 	if (http_parser_eof(k->parser) == PARSED_END)
 		on_end(k);
-	link_close(k, "closed by the server");
+	http_link_close(k, "closed by the server");
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
@@ -294,11 +294,11 @@ static void on_close(void *owner, const char *reason)
 	calls_lost(k, reason);
 	if (k->opened && !c->closing && c->opts.on_lost != NULL)
 		c->opts.on_lost(c->opts.owner, reason);
-	link_free(k);
+	http_link_free(k);
 	client_link_gone(c);
 }
 
-struct http_link *link_new(struct net_http_client *c)
+struct http_link *http_link_new(struct net_http_client *c)
 {
 	static const struct net_stream_ops ops = {
 		.on_open = on_open,
@@ -323,7 +323,7 @@ struct http_link *link_new(struct net_http_client *c)
 	return k;
 }
 
-void link_free(struct http_link *k)
+void http_link_free(struct http_link *k)
 {
 	PK_ASSERT(TAILQ_EMPTY(&k->calls));
 	TAILQ_REMOVE(&k->client->links, k, entry);
