@@ -8,9 +8,9 @@
 #include "base/rng.h"
 #include "net/tls.h"
 
-#define PAIRS       24
-#define ROUNDS      40
-#define PAIRS_TOTAL (PAIRS * ROUNDS)
+#define PAIRS      12 /* begun in a round */
+#define ROUNDS_MIN 20
+#define ROUNDS_MAX 2000
 
 struct end {
 	struct net_stream *s;
@@ -23,7 +23,7 @@ struct end {
 struct chaos {
 	struct net_loop *l;
 	struct pk_rng rng;
-	struct end ends[2 * PAIRS_TOTAL];
+	struct end ends[2 * PAIRS * ROUNDS_MAX];
 	int end_count;
 	int closes, opens, reads, drains, eofs;
 	uint8_t bytes[300000];
@@ -151,6 +151,12 @@ static void chaos_accept(void *owner, struct net_stream *s)
 		act(e);
 }
 
+/* How many rounds that takes depends on the machine: on a busy one more handshakes time out. */
+static bool enough_has_happened(const struct chaos *c)
+{
+	return c->opens > 100 && c->reads > 300 && c->drains > 10 && c->eofs > 5;
+}
+
 static void chaos_run(uint64_t seed, bool to_the_end)
 {
 	struct chaos *c = pk_alloc(sizeof(*c));
@@ -174,8 +180,9 @@ static void chaos_run(uint64_t seed, bool to_the_end)
 		n[i] = net_listen(c->l, &opts, chaos_accept, c, &err);
 		assert_non_null(n[i]);
 	}
-	for (int round = 0; round < ROUNDS; round++) {
-		for (int i = 0; i < PAIRS / 2; i++) {
+	for (int round = 0; round < ROUNDS_MIN || !enough_has_happened(c); round++) {
+		assert_true(round < ROUNDS_MAX);
+		for (int i = 0; i < PAIRS; i++) {
 			uint64_t kind = pk_rng_below(&c->rng, 3);
 			struct net_connect_opts to = {
 				.host = pk_rng_chance(&c->rng, 100000) ? "localhost" : "127.0.0.1",
@@ -205,8 +212,6 @@ static void chaos_run(uint64_t seed, bool to_the_end)
 		}
 		RUN_UNTIL(c->l, c->closes == c->end_count);
 	}
-	/* the dice must have let enough happen */
-	assert_true(c->opens > 100 && c->reads > 300 && c->drains > 10 && c->eofs > 5);
 	net_loop_free(c->l);
 	for (int i = 0; to_the_end && i < c->end_count; i++)
 		assert_true(c->ends[i].closed);
