@@ -300,10 +300,11 @@ static void test_without_descriptors_the_log_waits(void **state)
 	assert_int_equal(r.answered, 0);
 	close(taken[--count]);
 	net_loop_run(r.loop);
-	assert_int_equal(r.last_rc, 0);
 	while (count > 0)
 		close(taken[--count]);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+	if (r.last_rc != 0)
+		fail_msg("%s", r.last_text);
 	check_bytes(&r, "meta", 0, "2");
 	rig_close(&r);
 	remove_dir(&r);
