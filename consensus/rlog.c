@@ -80,20 +80,14 @@ void rlog_mark_truncate(struct rlog *l, uint64_t index)
 		l->mark_count--;
 }
 
-void rlog_cut(struct rlog *l, uint64_t index)
+/*
+ * Segments with nothing above `index` go: one by one, oldest first, and each time what is left must be
+ * a log that starts at or below index + 1. After truncations a later segment may start lower than this one.
+ */
+static void retire_segments(struct rlog *l, uint64_t index)
 {
-	/* They go one by one, oldest first, and each time what is left must be a log that starts at
-	 * or below index + 1: after truncations a later segment may start lower than this one. */
 	size_t keep = 0;
 
-	while (l->mark_first < l->mark_count && l->marks[l->mark_first].index <= index)
-		l->cut_bytes = l->marks[l->mark_first++].bytes;
-	if (l->mark_first > 1024 && l->mark_first > l->mark_count / 2) {
-		memmove(l->marks, l->marks + l->mark_first,
-			(l->mark_count - l->mark_first) * sizeof(l->marks[0]));
-		l->mark_count -= l->mark_first;
-		l->mark_first = 0;
-	}
 	while (keep + 1 < l->segment_count && l->segments[keep + 1].first_index <= index + 1)
 		keep++;
 	for (size_t i = 0; i < keep; i++) {
@@ -104,6 +98,19 @@ void rlog_cut(struct rlog *l, uint64_t index)
 	memmove(l->segments, l->segments + keep,
 		(l->segment_count - keep) * sizeof(l->segments[0]));
 	l->segment_count -= keep;
+}
+
+void rlog_cut(struct rlog *l, uint64_t index)
+{
+	while (l->mark_first < l->mark_count && l->marks[l->mark_first].index <= index)
+		l->cut_bytes = l->marks[l->mark_first++].bytes;
+	if (l->mark_first > 1024 && l->mark_first > l->mark_count / 2) {
+		memmove(l->marks, l->marks + l->mark_first,
+			(l->mark_count - l->mark_first) * sizeof(l->marks[0]));
+		l->mark_count -= l->mark_first;
+		l->mark_first = 0;
+	}
+	retire_segments(l, index);
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -371,13 +378,30 @@ static bool spare_due(struct rlog *l)
 	return false;
 }
 
+/* A spare saves writing a segment's zeros, so a disk with plenty of room keeps a burst's worth. */
+static size_t spares_most(const struct rlog *l)
+{
+	return has_room(l, RLOG_PLENTY_SEGMENTS * l->segment_bytes) ? RLOG_SPARES_MAX
+								    : RLOG_SPARES_SCARCE;
+}
+
+static void shed_spares(struct rlog *l)
+{
+	char name[DISK_NAME_BYTES_MAX];
+
+	while (l->spare_count > RLOG_SPARES_SCARCE && l->spare_count > spares_most(l)) {
+		rlog_spare_name(name, l->spares[--l->spare_count]);
+		rlog_garbage_add(l, name, 0);
+	}
+}
+
 /* A file that the log has left behind becomes a spare, or goes. */
 static void launch_sweep(struct rlog *l)
 {
 	struct rlog_file *f = &l->garbage[l->garbage_first++];
 	const char *name = keep_name(l, f->name);
 
-	if (f->bytes == l->segment_bytes && l->spare_count < RLOG_SPARES_MAX) {
+	if (f->bytes == l->segment_bytes && l->spare_count < spares_most(l)) {
 		char spare[DISK_NAME_BYTES_MAX];
 		rlog_spare_name(spare, l->next_spare);
 		l->spares[l->spare_count++] = l->next_spare++;
@@ -489,8 +513,24 @@ static void item_free(struct rlog_item *item)
 	free(item);
 }
 
+/*
+ * Up to which record no start will read, once a manifest of `index` is the newer of the two. Should
+ * that one rot, the older one counts, and needs all behind itself.
+ */
+static uint64_t unread_index(const struct rlog *l, uint64_t index)
+{
+	if (!l->has_manifest || l->covered_count == 0 || index <= l->covered_count)
+		return 0;
+	index -= l->covered_count;
+	return index < l->manifest.index ? index : l->manifest.index;
+}
+
 static void manifest_stored(struct rlog *l, struct rlog_item *item)
 {
+	uint64_t unread = unread_index(l, item->manifest.index);
+
+	if (unread > 0 && !item->reset)
+		retire_segments(l, unread);
 	pk_buf_release(&l->manifest_memory);
 	l->manifest = item->manifest;
 	l->manifest_memory = item->memory;
@@ -738,6 +778,7 @@ void rlog_retry(struct rlog *l)
 {
 	PK_ASSERT(l->magic == RLOG_MAGIC);
 	l->no_room = false;
+	shed_spares(l);
 	rlog_step(l);
 }
 

@@ -37,7 +37,8 @@ struct rlog_config {
 	uint64_t secret;
 	/* At start, of the records that the newest manifest covers, no more than the last so many
 	 * are loaded, of no more than so many bytes; segments that hold nothing else are not read,
-	 * and go. `covered_count` 0: all are loaded, and all stay. */
+	 * and go, at start or once both manifests cover them. `covered_count` 0: all are loaded, and
+	 * all stay. */
 	uint64_t covered_count, covered_bytes;
 };
 #define RLOG_SEGMENT_BYTES_DEFAULT (4u << 20)
@@ -126,7 +127,8 @@ uint64_t rlog_last_index(const struct rlog *l);
  * segment becomes the next. So a log that is cut in time goes on with a full disk.
  */
 bool rlog_is_short(const struct rlog *l);
-void rlog_retry(struct rlog *l); /* there may be room again */
+/* The disk may have room again, or less: then spares that it can do without go. About once a second. */
+void rlog_retry(struct rlog *l);
 /* Wait for nothing, forget everything: after the disk has stopped calling back. No callback of ours
  * is called any more. NULL may be closed. */
 void rlog_close(struct rlog *l);

@@ -14,7 +14,9 @@
 
 enum {
 	RLOG_BATCH_BYTES_MAX = 1 << 20, /* what one write gathers; a larger record goes alone */
-	RLOG_SPARES_MAX = 2,            /* kept for recycling */
+	RLOG_SPARES_MAX = 16,           /* kept for recycling */
+	RLOG_SPARES_SCARCE = 2,         /* instead, on a disk without plenty of room */
+	RLOG_PLENTY_SEGMENTS = 128,     /* free, for that */
 	RLOG_PIECE_BYTES = 256 << 10,   /* zeros written at a time when a spare is prepared */
 	RLOG_PIECES_MAX = 4,            /* of these in one request */
 	RLOG_OPS_MAX = 8,
@@ -76,7 +78,7 @@ struct rlog {
 	uint32_t magic;
 	struct disk *disk;
 	struct rlog_owner who;
-	uint64_t segment_bytes;
+	uint64_t segment_bytes, covered_count; /* rlog_config */
 	struct rlog_meta meta;
 	unsigned meta_first; /* the copy to write first, 0 or 1: after damage, the bad one */
 

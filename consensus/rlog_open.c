@@ -26,7 +26,7 @@ static void drop_covered(struct rlog_opening *o)
 	size_t drop = 0;
 	uint64_t bytes = 0;
 
-	if (!l->has_manifest || o->covered_count == 0)
+	if (!l->has_manifest || l->covered_count == 0)
 		return;
 	if (out->start_index <= l->manifest.index)
 		drop = (size_t)(l->manifest.index - out->start_index + 1);
@@ -71,10 +71,7 @@ int rlog_open(struct rlog **out, struct disk *disk, const struct rlog_config *cf
 {
 	struct rlog_loaded found = { 0 };
 	struct rlog *l = pk_alloc(sizeof(*l));
-	struct rlog_opening o = { .l = l,
-				  .out = &found,
-				  .covered_count = cfg->covered_count,
-				  .covered_bytes = cfg->covered_bytes };
+	struct rlog_opening o = { .l = l, .out = &found, .covered_bytes = cfg->covered_bytes };
 	struct pk_err unwanted = PK_ERR_INIT;
 
 	if (err == NULL)
@@ -89,6 +86,7 @@ int rlog_open(struct rlog **out, struct disk *disk, const struct rlog_config *cf
 	if (l->segment_bytes < RLOG_SEGMENT_BYTES_MIN)
 		l->segment_bytes = RLOG_SEGMENT_BYTES_MIN;
 	l->segment_bytes = rlog_align(l->segment_bytes, 4096);
+	l->covered_count = cfg->covered_count;
 	l->next_index = l->start_index = found.start_index = 1;
 	l->head = rlog_aligned(&l->head_memory, RLOG_SEGMENT_HEAD_BYTES);
 	STAILQ_INIT(&l->queue);

@@ -397,9 +397,9 @@ void rlog_leave_covered(struct rlog_opening *o)
 	uint64_t covered = l->manifest.index, bytes = 0;
 	size_t front = 0;
 
-	if (!l->has_manifest || o->covered_count == 0)
+	if (!l->has_manifest || l->covered_count == 0)
 		return;
-	o->not_wanted = covered > o->covered_count ? covered - o->covered_count : 0;
+	o->not_wanted = covered > l->covered_count ? covered - l->covered_count : 0;
 	while (front + 1 < o->segment_count && o->segments[front + 1].first_index <= covered + 1)
 		front++;
 	bytes = covered_in(o, front, covered);

@@ -932,6 +932,70 @@ static void test_segments_are_recycled_over_hundreds_of_rolls(void **state)
 	rig_free(&r);
 }
 
+/* `rounds` times 60 records, eight segments or so, and a manifest of the last that lets none go. */
+static struct rig rig_with_checkpoints(uint64_t seed, uint64_t rounds)
+{
+	struct rig r = { .disk = sim_disk_new(seed), .covered_count = 4, .covered_bytes = 1 << 20 };
+
+	open_log(&r);
+	for (uint64_t i = 1; i <= 60 * rounds; i++) {
+		append(&r, i, 1, 1, 1000);
+		if (i % 60 == 0)
+			put_manifest(&r, i, 1, i, false);
+		sim_disk_run(r.disk);
+	}
+	return r;
+}
+
+static void test_segments_that_both_manifests_cover_go(void **state)
+{
+	(void)state;
+	struct rig first = rig_with_checkpoints(24, 1), r = rig_with_checkpoints(24, 9);
+	size_t len;
+
+	assert_true(segments_of(r.disk) <= segments_of(first.disk) + 1);
+	assert_int_equal(rlog_bytes(r.log), 9 * rlog_bytes(first.log)); /* still in memory */
+	close_log(&r);
+	sim_disk_file(r.disk, "manifest-2", &len)[20] ^= 1; /* the newer */
+	open_log(&r);
+	assert_int_equal(r.got.manifest.index, 480);
+	check_record(&r.got, 481, 1, 1000);
+	check_record(&r.got, 540, 1, 1000);
+	rig_free(&first);
+	rig_free(&r);
+}
+
+static void test_steady_writes_need_no_new_files(void **state)
+{
+	(void)state;
+	struct rig r = rig_with_checkpoints(25, 3);
+	size_t files = sim_disk_file_count(r.disk);
+
+	assert_true(files >= 4 + 2 * (segments_of(r.disk) - 1));
+	for (uint64_t i = 181; i <= 230; i++) {
+		append(&r, i, 1, 1, 1000);
+		sim_disk_run(r.disk);
+		assert_int_equal(sim_disk_file_count(r.disk), files);
+	}
+	rig_free(&r);
+}
+
+static void test_spares_go_when_room_gets_scarce(void **state)
+{
+	(void)state;
+	struct rig r = rig_with_checkpoints(26, 3);
+	size_t files = sim_disk_file_count(r.disk);
+
+	rlog_retry(r.log);
+	sim_disk_run(r.disk);
+	assert_int_equal(sim_disk_file_count(r.disk), files);
+	sim_disk_set_faults(r.disk, &(struct sim_disk_faults){ .space_bytes = 64 * SEGMENT_BYTES });
+	rlog_retry(r.log);
+	sim_disk_run(r.disk);
+	assert_int_equal(sim_disk_file_count(r.disk), 4 + segments_of(r.disk) + 2);
+	rig_free(&r);
+}
+
 static void test_a_segment_is_ready_before_it_is_needed(void **state)
 {
 	(void)state;
@@ -1106,6 +1170,9 @@ int main(void)
 		cmocka_unit_test(test_a_misdirected_write_is_noticed),
 		cmocka_unit_test(test_a_bit_flipped_in_reading_never_loses_a_record_in_silence),
 		cmocka_unit_test(test_segments_are_recycled_over_hundreds_of_rolls),
+		cmocka_unit_test(test_segments_that_both_manifests_cover_go),
+		cmocka_unit_test(test_steady_writes_need_no_new_files),
+		cmocka_unit_test(test_spares_go_when_room_gets_scarce),
 		cmocka_unit_test(test_a_segment_is_ready_before_it_is_needed),
 		cmocka_unit_test(test_after_any_failed_operation_everything_fails),
 		cmocka_unit_test(test_what_a_full_disk_cannot_take_waits_until_there_is_room),
