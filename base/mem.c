@@ -1,5 +1,6 @@
 #include "base/mem.h"
 
+#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -64,4 +65,9 @@ char *pk_asprintf(const char *fmt, ...)
 	if (len < 0)
 		out_of_memory(0);
 	return text;
+}
+
+void pk_mem_give_back(void)
+{
+	pk_ignore(malloc_trim(0), "there may have been nothing to give");
 }

@@ -19,4 +19,8 @@ char *pk_strdup(const char *text);               /* returns owned */
 char *pk_strndup(const char *text, size_t len);  /* returns owned, NUL-terminated */
 char *pk_asprintf(const char *fmt, ...) PK_PRINTF(1, 2); /* returns owned */
 
+/* What was freed goes back to the system. Others who allocate wait meanwhile, a millisecond for some
+ * MiB: for a quiet moment, and not for a loop's thread. */
+void pk_mem_give_back(void);
+
 #endif

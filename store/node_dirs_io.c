@@ -303,16 +303,6 @@ void node_look_at_room(struct node *n)
 		disks_ask_again(n->disks, seen.log_short);
 }
 
-/* Once nothing was written for a while, damage to the last write is made to differ from tearing. */
-void node_seal_when_quiet(struct node *n)
-{
-	uint64_t last = rlog_last_index(n->log);
-
-	if (last == n->quiet_index)
-		rlog_seal(n->log, NULL, NULL);
-	n->quiet_index = last;
-}
-
 /* It has a state, and did not just fetch it. */
 static bool needs_log(const struct node *n)
 {

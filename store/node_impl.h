@@ -77,6 +77,8 @@ struct node {
 	bool stopping, told_to_go, committed, sealing, sealed;
 	uint64_t quiet_index; /* the log's end a moment ago */
 	int64_t quiet_look_ms;
+	uint64_t trimmed_index; /* the state's, when memory was last given back */
+	bool trimming;          /* on a pool thread */
 	int64_t stop_by_ms;
 	net_call_f *stopped;
 	void *stopped_owner;
@@ -101,7 +103,6 @@ PK_CHECKED int node_write_joining(const struct node *n, struct pk_err *err);
 void node_joined(void *owner); /* as server_owner.joined */
 void node_drop_initialize(const struct node *n);
 void node_look_at_room(struct node *n);
-void node_seal_when_quiet(struct node *n);
 /* Whether damaged data may be set aside: 0, or PK_EFOREIGN with the reason. */
 PK_CHECKED int node_may_heal(const struct node *n, struct pk_err *err);
 void node_set_aside(struct node *n); /* then calls n->healed */

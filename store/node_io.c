@@ -194,7 +194,7 @@ static void stop_step(struct node *n)
 		return;
 	if (!n->committed)
 		n->committed = server_commit_now(n->server);
-	if (!n->committed || applier_busy(n->applier) || n->importing || n->taking)
+	if (!n->committed || applier_busy(n->applier) || n->importing || n->taking || n->trimming)
 		return;
 	if (!n->sealing) {
 		n->sealing = true;
@@ -206,6 +206,40 @@ static void stop_step(struct node *n)
 		return;
 	net_timer_stop(n->tick);
 	n->stopped(n->stopped_owner);
+}
+
+static void trim(void *owner)
+{
+	(void)owner;
+	pk_mem_give_back();
+}
+
+static void trimmed(void *owner)
+{
+	struct node *n = owner;
+
+	n->trimming = false;
+}
+
+/*
+ * Once nothing was written for a while, damage to the last write is made to differ from tearing, and
+ * the memory that the commits since the last such moment have freed goes back to the system.
+ */
+static void rest_when_quiet(struct node *n)
+{
+	uint64_t last = rlog_last_index(n->log);
+	const struct rlog_manifest *durable = rlog_manifest_get(n->log);
+
+	if (last != n->quiet_index) {
+		n->quiet_index = last;
+		return;
+	}
+	rlog_seal(n->log, NULL, NULL);
+	if (durable == NULL || durable->index == n->trimmed_index || n->trimming || n->stopping)
+		return;
+	n->trimmed_index = durable->index;
+	n->trimming = true;
+	net_work_run(n->loop, trim, trimmed, n);
 }
 
 static void on_tick(void *owner)
@@ -223,7 +257,7 @@ static void on_tick(void *owner)
 	node_places_tick(n);
 	if (net_now_ms(n->loop) >= n->quiet_look_ms) {
 		n->quiet_look_ms = net_now_ms(n->loop) + QUIET_LOOK_MS;
-		node_seal_when_quiet(n);
+		rest_when_quiet(n);
 		rlog_retry(n->log);
 	}
 	if (n->stopping)

@@ -15,6 +15,7 @@ from collections.abc import Callable
 
 from lab.basics import BUILD, die_with_parent, wait_for
 from lab.ensemble import Ensemble, Server, our_command
+from lab.load import bench
 from lab.scenarios import Broken, expect, run, scenario
 from kazoo.client import KazooClient
 
@@ -57,6 +58,24 @@ def descriptors() -> None:
         wait_for("room for another client", lambda: server.mode() == "standalone")
         client.stop()
         client.close()
+        server.stop()
+
+
+def share_of_peak(server: Server) -> float:
+    """Its resident memory against the most that it ever had."""
+    with open(f"/proc/{server.process.pid}/status") as f:
+        kib = dict(re.findall(r"(Vm\w+):\s*(\d+)", f.read()))
+    return int(kib["VmRSS"]) / int(kib["VmHWM"])
+
+
+@scenario
+def memory_at_rest() -> None:
+    """What a burst of writes needed goes back to the system once it is over."""
+    with Ensemble("ours", 1, {"paddock.snapshotLogBytes": 1 << 30}) as cluster:
+        cluster.start()
+        server = cluster.servers[0]
+        bench(cluster, "fill", "-n", 200000, "-c", 16, "-p", 16)
+        wait_for("less memory than at its peak", lambda: share_of_peak(server) < 0.85, 30)
         server.stop()
 
 
