@@ -160,6 +160,7 @@ class Rack:
     def __init__(self) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="paddock-rack-"))
         self.machines: list[Machine] = []
+        self.stations: list[Callable[[bytes], Optional[bytes]]] = []   # each sees every frame, and may answer it
         self._switch = socket.socket(type=socket.SOCK_DGRAM)
         self._switch.bind(("127.0.0.1", 0))
         self.port = self._switch.getsockname()[1]
@@ -176,6 +177,9 @@ class Rack:
             for machine in self.machines:
                 if machine.number != sender and (to_all or machine.number == receiver):
                     self._switch.sendto(frame, machine.cable)
+            for station in self.stations:
+                if answer := station(frame):
+                    self._switch.sendto(answer, ("127.0.0.1", self.port))
 
     def __enter__(self) -> "Rack":
         return self
