@@ -44,6 +44,7 @@ FAN_OUT_ROUNDS = 5
 KILLS = 2               # of the leader, for one measurement
 REST_SHARE = 0.1        # of a core, all servers together: nothing goes on behind a fill any more
 REST_STEP_S = 1
+REST_LOOKS = 4
 REST_S = 30             # by then
 GAP_LOAD_S = 9          # what a fail-over may take, at most
 FILL = ["-c", 64, "-p", 16]
@@ -68,12 +69,12 @@ def cpu_s(servers):
 
 
 def wait_for_rest(servers):
-    """Until they used less than REST_SHARE of a core from one look to the next."""
-    used = [float("-inf")]
+    """Until they used less than REST_SHARE of a core over the last REST_LOOKS looks."""
+    used = [float("-inf")] * REST_LOOKS
 
     def at_rest():
         used.append(cpu_s(servers))
-        return used[-1] - used[-2] < REST_SHARE * REST_STEP_S
+        return used[-1] - used[-1 - REST_LOOKS] < REST_SHARE * REST_STEP_S * REST_LOOKS
     wait_for("the servers to come to rest", at_rest, REST_S, REST_STEP_S)
 
 
