@@ -381,8 +381,9 @@ static bool spare_due(struct rlog *l)
 /* A spare saves writing a segment's zeros, so a disk with plenty of room keeps a burst's worth. */
 static size_t spares_most(const struct rlog *l)
 {
-	return has_room(l, RLOG_PLENTY_SEGMENTS * l->segment_bytes) ? RLOG_SPARES_MAX
-								    : RLOG_SPARES_SCARCE;
+	if (!has_room(l, RLOG_PLENTY_SEGMENTS * l->segment_bytes))
+		return RLOG_SPARES_SCARCE;
+	return l->sealed ? RLOG_SPARES_RESTING : RLOG_SPARES_MAX;
 }
 
 static void shed_spares(struct rlog *l)
@@ -519,10 +520,17 @@ static void item_free(struct rlog_item *item)
  */
 static uint64_t unread_index(const struct rlog *l, uint64_t index)
 {
-	if (!l->has_manifest || l->covered_count == 0 || index <= l->covered_count)
+	size_t i = l->mark_count;
+
+	if (!l->has_manifest || l->covered_count == 0)
 		return 0;
-	index -= l->covered_count;
-	return index < l->manifest.index ? index : l->manifest.index;
+	uint64_t unread = index > l->covered_count ? index - l->covered_count : 0;
+	while (i > l->mark_first && l->marks[i - 1].index > index)
+		i--;
+	for (size_t last = i; i > l->mark_first && l->marks[i - 1].index > unread; i--)
+		if (l->marks[last - 1].bytes - l->marks[i - 1].bytes >= l->covered_bytes)
+			unread = l->marks[i - 1].index;
+	return unread < l->manifest.index ? unread : l->manifest.index;
 }
 
 static void manifest_stored(struct rlog *l, struct rlog_item *item)
@@ -711,6 +719,18 @@ void rlog_manifest_put(struct rlog *l, const struct rlog_manifest *m, uint64_t k
 	}
 	enqueue(l, item);
 	rlog_step(l);
+}
+
+void rlog_rest(struct rlog *l)
+{
+	PK_ASSERT(l->magic == RLOG_MAGIC);
+	uint64_t unread = unread_index(l, l->manifest.index);
+	bool newest = l->flight != RLOG_PUT && STAILQ_EMPTY(&l->queue);
+
+	if (newest && unread > 0 && l->segment_count > 1 &&
+	    l->segments[1].first_index <= unread + 1)
+		rlog_manifest_put(l, &l->manifest, l->manifest.index, false, NULL, NULL);
+	rlog_seal(l, NULL, NULL);
 }
 
 const struct rlog_manifest *rlog_manifest_get(const struct rlog *l)

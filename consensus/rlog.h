@@ -102,10 +102,12 @@ void rlog_truncate(struct rlog *l, uint64_t index);
 /*
  * The last write is the one whose damage cannot be told from a torn write that never completed.
  * This writes an empty batch behind it, unless one is there already, after which damage is
- * recognized. Worth calling when the log has been quiet for a while, and before a planned stop.
- * `done` may be NULL.
+ * recognized. Worth calling before a planned stop. `done` may be NULL.
  */
 void rlog_seal(struct rlog *l, rlog_done_f *done, void *owner);
+/* For a log that has been quiet for a while: seals it, and stores the newest manifest over the older
+ * one if only that keeps a segment. */
+void rlog_rest(struct rlog *l);
 /*
  * Store a manifest; then records up to manifest.index - keep_count may go (keep_count 0 with
  * reset=true: an installed snapshot replaces the whole log, whose next index is manifest.index + 1;

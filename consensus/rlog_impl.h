@@ -15,6 +15,7 @@
 enum {
 	RLOG_BATCH_BYTES_MAX = 1 << 20, /* what one write gathers; a larger record goes alone */
 	RLOG_SPARES_MAX = 16,           /* kept for recycling */
+	RLOG_SPARES_RESTING = 4,        /* instead, while the log is sealed */
 	RLOG_SPARES_SCARCE = 2,         /* instead, on a disk without plenty of room */
 	RLOG_PLENTY_SEGMENTS = 128,     /* free, for that */
 	RLOG_PIECE_BYTES = 256 << 10,   /* zeros written at a time when a spare is prepared */
@@ -78,7 +79,7 @@ struct rlog {
 	uint32_t magic;
 	struct disk *disk;
 	struct rlog_owner who;
-	uint64_t segment_bytes, covered_count; /* rlog_config */
+	uint64_t segment_bytes, covered_count, covered_bytes; /* rlog_config */
 	struct rlog_meta meta;
 	unsigned meta_first; /* the copy to write first, 0 or 1: after damage, the bad one */
 

@@ -31,7 +31,7 @@ static void drop_covered(struct rlog_opening *o)
 	if (out->start_index <= l->manifest.index)
 		drop = (size_t)(l->manifest.index - out->start_index + 1);
 	PK_ASSERT(drop <= out->record_count);
-	while (drop > 0 && bytes + out->records[drop - 1].data.len <= o->covered_bytes)
+	while (drop > 0 && bytes + out->records[drop - 1].data.len <= l->covered_bytes)
 		bytes += out->records[--drop].data.len;
 	out->start_index += drop;
 	out->record_count -= drop;
@@ -71,7 +71,7 @@ int rlog_open(struct rlog **out, struct disk *disk, const struct rlog_config *cf
 {
 	struct rlog_loaded found = { 0 };
 	struct rlog *l = pk_alloc(sizeof(*l));
-	struct rlog_opening o = { .l = l, .out = &found, .covered_bytes = cfg->covered_bytes };
+	struct rlog_opening o = { .l = l, .out = &found };
 	struct pk_err unwanted = PK_ERR_INIT;
 
 	if (err == NULL)
@@ -87,6 +87,7 @@ int rlog_open(struct rlog **out, struct disk *disk, const struct rlog_config *cf
 		l->segment_bytes = RLOG_SEGMENT_BYTES_MIN;
 	l->segment_bytes = rlog_align(l->segment_bytes, 4096);
 	l->covered_count = cfg->covered_count;
+	l->covered_bytes = cfg->covered_bytes;
 	l->next_index = l->start_index = found.start_index = 1;
 	l->head = rlog_aligned(&l->head_memory, RLOG_SEGMENT_HEAD_BYTES);
 	STAILQ_INIT(&l->queue);

@@ -24,7 +24,6 @@ struct rlog_opening {
 	uint64_t void_number;        /* the last of those that a reset made void; 0: none */
 	bool copies_differ;          /* meta must be written again */
 	bool any_meta, any_manifest; /* files of that name, good or bad */
-	uint64_t covered_bytes;      /* rlog_config */
 	uint64_t not_wanted;         /* records up to this index are not loaded */
 
 	size_t record_cap;

@@ -384,7 +384,7 @@ static uint64_t covered_in(const struct rlog_opening *o, size_t i, uint64_t inde
 	uint64_t records = o->segments[i].first_index - o->segments[i - 1].first_index;
 	uint64_t each = o->heads[i].prev_end / records;
 	uint64_t count = index - o->segments[i].first_index + 1;
-	return each > 0 && count > o->covered_bytes / each ? o->covered_bytes : count * each;
+	return each > 0 && count > o->l->covered_bytes / each ? o->l->covered_bytes : count * each;
 }
 
 /*
@@ -404,7 +404,7 @@ void rlog_leave_covered(struct rlog_opening *o)
 		front++;
 	bytes = covered_in(o, front, covered);
 	while (front > 0 && o->segments[front].first_index > o->not_wanted + 1 &&
-	       bytes < o->covered_bytes) {
+	       bytes < l->covered_bytes) {
 		bytes += o->heads[front].prev_end;
 		front--;
 	}

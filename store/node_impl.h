@@ -69,6 +69,8 @@ struct node {
 	struct net_hook *turn;
 	struct disks *disks;
 	struct room room;
+	uint64_t room_index;      /* the log's end at the last look */
+	int64_t room_look_ms;     /* the next one, if nothing is written */
 	struct state_ahead ahead; /* while `taking`, on a pool thread */
 	bool taking;
 	bool importing; /* finish is running on a pool thread */

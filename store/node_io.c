@@ -26,6 +26,7 @@
 #define INSTALL_TIMEOUT_MS 600000
 #define WATCHES_MAX        (16u << 20)
 #define QUIET_LOOK_MS      1000
+#define ROOM_LOOK_MS       200
 
 uint64_t node_id(const struct store_config *cfg)
 {
@@ -234,12 +235,24 @@ static void rest_when_quiet(struct node *n)
 		n->quiet_index = last;
 		return;
 	}
-	rlog_seal(n->log, NULL, NULL);
+	rlog_rest(n->log);
 	if (durable == NULL || durable->index == n->trimmed_index || n->trimming || n->stopping)
 		return;
 	n->trimmed_index = durable->index;
 	n->trimming = true;
 	net_work_run(n->loop, trim, trimmed, n);
+}
+
+/* With each tick amid writes; else only others fill the disk, and a look costs eight calls of the kernel. */
+static void look_at_room_if_due(struct node *n)
+{
+	uint64_t last = rlog_last_index(n->log);
+
+	if (last == n->room_index && net_now_ms(n->loop) < n->room_look_ms)
+		return;
+	n->room_index = last;
+	n->room_look_ms = net_now_ms(n->loop) + ROOM_LOOK_MS;
+	node_look_at_room(n);
 }
 
 static void on_tick(void *owner)
@@ -248,7 +261,7 @@ static void on_tick(void *owner)
 
 	node_now(n);
 	if (n->log != NULL)
-		node_look_at_room(n);
+		look_at_room_if_due(n);
 	server_tick(n->server);
 	peers_tick(n->peers);
 	commands_tick(n->commands);

@@ -6,7 +6,7 @@
 #define MARK_SHARE       8
 #define MARK_MOST        (256 * MIB)
 #define RESERVE_SHARE    2 /* of the mark */
-#define RESERVE_MOST     (64 * MIB)
+#define RESERVE_MOST     (32 * MIB)
 #define ABOVE_SHARE      4 /* of the mark, and so much at most: how far above it `low` ends */
 #define ABOVE_MOST       (64 * MIB)
 #define SPARING_SEGMENTS 3

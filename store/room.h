@@ -52,7 +52,7 @@ bool room_look(struct room *r, const struct room_seen *seen);
 uint64_t room_mark_bytes(uint64_t disk_bytes);
 /* How long the file `spare` on a disk should be, which is `bytes` long now. */
 uint64_t room_spare_bytes(const struct room_disk *d, uint64_t bytes);
-/* Free pages that the state keeps: half of that mark, 1 to 64 MiB. They are part of what the mark
+/* Free pages that the state keeps: half of that mark, 1 to 32 MiB. They are part of what the mark
  * leaves free, not on top of it. */
 uint64_t room_reserve_bytes(uint64_t disk_bytes);
 

@@ -965,6 +965,25 @@ static void test_segments_that_both_manifests_cover_go(void **state)
 	rig_free(&r);
 }
 
+static void test_large_covered_records_stay_up_to_a_size(void **state)
+{
+	(void)state;
+	struct rig r = { .disk = sim_disk_new(28), .covered_count = 1000, .covered_bytes = 3500 };
+
+	open_log(&r);
+	for (uint64_t i = 1; i <= 100; i++) {
+		append(&r, i, 1, 1, 1000);
+		sim_disk_run(r.disk);
+	}
+	put_manifest(&r, 98, 1, 98, false);
+	put_manifest(&r, 99, 1, 99, false);
+	sim_disk_run(r.disk);
+	assert_true(segments_of(r.disk) <= 2);
+	crash_and_open(&r);
+	assert_int_equal(r.got.start_index, 97);
+	rig_free(&r);
+}
+
 static void test_steady_writes_need_no_new_files(void **state)
 {
 	(void)state;
@@ -977,6 +996,29 @@ static void test_steady_writes_need_no_new_files(void **state)
 		sim_disk_run(r.disk);
 		assert_int_equal(sim_disk_file_count(r.disk), files);
 	}
+	rig_free(&r);
+}
+
+static void test_a_log_at_rest_keeps_few_files(void **state)
+{
+	(void)state;
+	struct rig r = rig_with_checkpoints(27, 3);
+	size_t len;
+
+	rlog_rest(r.log);
+	rlog_retry(r.log);
+	sim_disk_run(r.disk);
+	assert_true(segments_of(r.disk) <= 2);
+	assert_int_equal(sim_disk_file_count(r.disk), 4 + segments_of(r.disk) + 4);
+	uint64_t ops = sim_disk_ops(r.disk);
+	rlog_rest(r.log);
+	sim_disk_run(r.disk);
+	assert_int_equal(sim_disk_ops(r.disk), ops);
+	close_log(&r);
+	sim_disk_file(r.disk, "manifest-1", &len)[20] ^= 1; /* the newer */
+	open_log(&r);
+	assert_int_equal(r.got.manifest.index, 180);
+	check_record(&r.got, 177, 1, 1000);
 	rig_free(&r);
 }
 
@@ -1171,7 +1213,9 @@ int main(void)
 		cmocka_unit_test(test_a_bit_flipped_in_reading_never_loses_a_record_in_silence),
 		cmocka_unit_test(test_segments_are_recycled_over_hundreds_of_rolls),
 		cmocka_unit_test(test_segments_that_both_manifests_cover_go),
+		cmocka_unit_test(test_large_covered_records_stay_up_to_a_size),
 		cmocka_unit_test(test_steady_writes_need_no_new_files),
+		cmocka_unit_test(test_a_log_at_rest_keeps_few_files),
 		cmocka_unit_test(test_spares_go_when_room_gets_scarce),
 		cmocka_unit_test(test_a_segment_is_ready_before_it_is_needed),
 		cmocka_unit_test(test_after_any_failed_operation_everything_fails),

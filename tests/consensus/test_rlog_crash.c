@@ -306,7 +306,7 @@ static bool run_one(struct run *r)
 	else if (die < 88)
 		do_manifest(r, true);
 	else if (die < 94)
-		rlog_seal(r->log, NULL, NULL);
+		rlog_rest(r->log);
 	else
 		do_vote(r);
 	for (uint64_t n = pk_rng_below(&r->rng, 12); n > 0; n--)

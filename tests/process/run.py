@@ -63,6 +63,7 @@ def descriptors() -> None:
 
 def share_of_peak(server: Server) -> float:
     """Its resident memory against the most that it ever had."""
+    assert server.process
     with open(f"/proc/{server.process.pid}/status") as f:
         kib = dict(re.findall(r"(Vm\w+):\s*(\d+)", f.read()))
     return int(kib["VmRSS"]) / int(kib["VmHWM"])
