@@ -151,11 +151,12 @@ fuzz:
 	@$(MAKE) --no-print-directory CC=clang SAN=fuzzer-no-link,address,undefined O=build/fuzz fuzz-programs
 	@FUZZ_SECONDS=$(FUZZ_SECONDS) tests/run-fuzz build/fuzz/tests/fuzz $(F)
 
-.PHONY: check
+.PHONY: check check-programs
 # MOD=store runs one module's tests, T='test_kv test_tree' those programs.
-check: $(if $(T),$(filter $(addprefix %/,$(T)),$(TESTS)),$(if $(MOD),$($(MOD)_TESTS),$(TESTS)))
-check: $(if $(T)$(MOD)$(SAN),$(O)/paddock-store,$(PROGRAMS))
-	@O=$(O) tests/run-units $(filter $(O)/tests/%,$^)
+CHECKED := $(if $(T),$(filter $(addprefix %/,$(T)),$(TESTS)),$(if $(MOD),$($(MOD)_TESTS),$(TESTS)))
+check-programs: $(CHECKED) $(if $(T)$(MOD)$(SAN),$(O)/paddock-store,$(PROGRAMS))
+check: check-programs
+	@O=$(O) tests/run-units $(CHECKED)
 
 .PHONY: docs fmt fmt-check tidy clean help deps install
 # without git (an unpacked archive, somebody else's clone) all that is there
