@@ -100,7 +100,7 @@ def filled(client, count=NODES):
 
 def take_in(client, server):
     client.reconfig(joining=line_of(server), leaving=None, new_members=None)
-    wait_for(f"server {server.number} follows", lambda: server.mode() == "follower", 30)
+    wait_for(f"server {server.number} serves", lambda: server.mode() in ("follower", "leader"), 30)
 
 
 def same_everywhere(cluster):
