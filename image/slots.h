@@ -29,7 +29,10 @@ void slots_close(struct slots *s);
 /* "good", "trial" or "rejected"; NULL for an empty slot. */
 const char *slots_state(const struct slots *s, int slot);
 
-/* Verify, write to the other slot, read back, activate. `force` admits a bad version. */
+/*
+ * Verify, write to the other slot, read back, activate. `force` admits a bad version, and a kernel
+ * that secure_boot_check refuses.
+ */
 PK_CHECKED int slots_install(struct slots *s, const char *path, bool force, struct pk_err *err);
 PK_CHECKED int slots_bless(struct slots *s, struct pk_err *err);
 PK_CHECKED int slots_reject(struct slots *s, struct pk_err *err);

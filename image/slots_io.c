@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "image/payload.h"
+#include "image/secure_boot.h"
 
 #define DEVICES       "dev/paddock"
 #define FORMAT_MARK   "efi/paddock/format"
@@ -142,6 +143,8 @@ int slots_install(struct slots *s, const char *path, bool force, struct pk_err *
 	rc = admit(s, &b.manifest, force, err);
 	if (rc == 0)
 		rc = payload_verify(&b, err);
+	if (rc == 0 && !force && !s->loader.grub)
+		rc = secure_boot_check(bundle_content(&b, PART_UNIFIED), err);
 	if (rc == 0)
 		rc = loader_set(&s->loader, s->other, TRIES_EMPTY, err); /* I2 */
 	if (rc == 0)

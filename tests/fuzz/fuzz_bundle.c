@@ -1,5 +1,6 @@
-/* The input as the manifest of a small bundle, and as a whole file. */
+/* The input as the manifest of a small bundle, as a whole file, as its kernel and as a db. */
 #include "image/bundle.h"
+#include "image/efi.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -19,6 +20,17 @@ static void decode(struct pk_bytes file)
 	}
 }
 
+static void decode_efi(struct pk_bytes in)
+{
+	struct pk_bytes signature = efi_signature(in);
+	struct pk_buf certificates = PK_BUF_INIT;
+
+	PK_ASSERT(signature.len == 0 || signature.data + signature.len <= in.data + in.len);
+	efi_certificates(in, &certificates);
+	PK_ASSERT(certificates.len <= in.len);
+	pk_buf_release(&certificates);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	uint8_t file[BUNDLE_HEADER_BYTES + BUNDLE_PAGE_BYTES] = { 0 };
@@ -27,5 +39,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	memcpy(file, data, size < sizeof(file) ? size : sizeof(file));
 	decode(pk_bytes(file, sizeof(file)));
 	decode(pk_bytes(data, size));
+	decode_efi(pk_bytes(data, size));
 	return 0;
 }

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import bundle
 import disk
+import releases
 from lab.scenarios import expect, scenario
 from machine import DISK_BYTES, Machine, Rack
 from releases import SHELL_ONLY, command, release
@@ -110,15 +111,23 @@ def secure_boot() -> None:
     with Rack() as rack:
         key = rack.folder / "key"
         command("openssl", "pkey", "-in", f"{OVMF_TEST_KEY}.key", "-passin", "pass:snakeoil", "-out", key)
-        signed = release("1.0", SHELL_ONLY).sign("--key", key, "--cert", f"{OVMF_TEST_KEY}.pem")
+        signed, update = (release(version, SHELL_ONLY).sign("--key", key, "--cert", f"{OVMF_TEST_KEY}.pem")
+                          for version in ("1.4", "1.5"))
+        bundle.sign(update.file(".bundle"), releases.key(), rack.folder)
         machine = rack.add(signed, "secure")
+        machine.attach(release("1.1", SHELL_ONLY).update, "plain")
+        machine.attach(update.file(".bundle"), "signed")
         machine.power_on()
         machine.shell("dmesg | grep 'Secure boot enabled'")
+        machine.receive("plain")
+        machine.shell("paddock-slot install /tmp/bundle 2>&1 | grep 'not signed for it'")
+        install(machine, "signed")
+        expect("after the update", machine.booted(), "1.5 in slot b: trial")
         machine.power_off()
 
         altered = rack.folder / "kernel.efi"
-        altered.write_bytes(bundle.read(signed.file(".bundle"), "kernel.efi").replace(b" panic=3 ", b" panic=4 "))
-        command("mcopy", "-o", "-i", f"{machine.disk}@@{disk.extent('esp')[0]}", altered, "::paddock/a")
+        altered.write_bytes(bundle.read(update.file(".bundle"), "kernel.efi").replace(b" panic=3 ", b" panic=4 "))
+        command("mcopy", "-o", "-i", f"{machine.disk}@@{disk.extent('esp')[0]}", altered, "::paddock/b")
         machine.power_on()
         expect("an altered image", machine.see("Access Denied|paddock: version")[0], "Access Denied")
 

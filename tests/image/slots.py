@@ -4,6 +4,7 @@ import json
 import shutil
 import subprocess
 import tempfile
+import uuid
 from pathlib import Path
 from typing import Any, Iterator
 
@@ -96,6 +97,43 @@ def slot_refusals() -> None:
         for text in (other + ours, b"\xef\xbb\xbf" + ours.replace(b"\n", b" \r\n")):
             keys.write_bytes(text)
             node.run("install", update)
+
+
+@scenario
+def slot_secure_boot() -> None:
+    with flashed(".raw") as node:
+        def certify(name: str, *issuer: object) -> None:
+            command("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}",
+                    "-keyout", f"{name}.key", "-out", f"{name}.pem", *issuer, cwd=node.path)
+            command("openssl", "x509", "-in", f"{name}.pem", "-outform", "der", "-out", "der", cwd=node.path)
+            command("sbsiglist", "--owner", uuid.UUID(int=1), "--type", "x509", "--output", name, "der", cwd=node.path)
+
+        def firmware(enforced: bool, *enrolled: str) -> None:
+            variables = node.path / "sys/firmware/efi/efivars"
+            variables.mkdir(parents=True, exist_ok=True)
+            for name, value in {"SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c": bytes([enforced]),
+                                "db-d719b2cb-3d3a-4596-a3bc-dad00e67656f":
+                                b"".join((node.path / name).read_bytes() for name in enrolled)}.items():
+                (variables / name).write_bytes(bytes(4) + value)
+
+        certify("stranger")
+        certify("authority")
+        certify("signer", "-CA", "authority.pem", "-CAkey", "authority.key")
+        plain, signed, kernel = release("1.1", SHELL_ONLY).update, node.path / "bundle", node.path / "kernel.efi"
+        kernel.write_bytes(bundle.read(plain, "kernel.efi"))
+        command("sbsign", "--key", "signer.key", "--cert", "signer.pem", "--output", kernel, kernel, cwd=node.path)
+        bundle.create(signed, "1.2", "vm", b"its root", kernel)
+        bundle.sign(signed, key(), node.path)
+
+        firmware(True, "stranger")
+        node.refuses("not signed for it", "install", plain)
+        node.refuses("lacks the certificate", "install", signed)
+        node.run("install", "--force", signed)
+        for enrolled in ("signer", "authority"):
+            firmware(True, "stranger", enrolled)
+            node.run("install", signed)
+        firmware(False, "stranger")
+        expect("without Secure Boot", node.run("install", plain)["other"]["version"], "1.1")
 
 
 @scenario
