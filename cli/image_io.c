@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/secrets_io.h"
+#include "net/signature.h"
 #include "seed/word.h"
 
 #define WORD_BYTES_MAX 1750 /* beside the image's own arguments */
@@ -75,22 +76,41 @@ int image_read_seed(struct remote *r, const char *path, struct pk_buf *out)
 	return 0;
 }
 
+static bool mentions(struct pk_bytes text, const char *words)
+{
+	return memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+/* A useless key would show only when a node cannot be updated or entered. NULL: it is good. */
+static const char *key_fault(struct pk_bytes text, bool for_ssh)
+{
+	if (mentions(text, "PRIVATE KEY") || mentions(text, "Private-Lines:"))
+		return "is a private key; give the public one";
+	if (!for_ssh && !net_signature_has_key(text))
+		return "holds no RSA or EC key or certificate in PEM; `openssl x509 -inform der` "
+		       "converts DER";
+	/* The key, in base64, begins with the 32-bit length of its type's name. */
+	if (for_ssh && !mentions(text, " AAAA") && !mentions(text, "\tAAAA"))
+		return "holds no line such as \"ssh-ed25519 AAAA...\"; `ssh-keygen -i -f` converts "
+		       "a key of PuTTY";
+	return NULL;
+}
+
 static int add_file(struct remote *r, const char *key, const char *path, struct pk_buf *out)
 {
 	struct pk_buf content = PK_BUF_INIT;
-	bool is_public = seed_suffix(key, "update.key.") != NULL ||
-			 seed_suffix(key, "ssh.key.") != NULL;
+	bool for_ssh = seed_suffix(key, "ssh.key.") != NULL;
+	bool is_key = for_ssh || seed_suffix(key, "update.key.") != NULL;
 	int rc = pk_file_read(path, SEED_BYTES_MAX, &content, &r->err);
-	bool has_private = strstr(pk_buf_str(&content), "PRIVATE KEY") != NULL;
 	struct pk_bytes bytes = pk_buf_bytes(&content);
 
-	if (rc == 0 && is_public && pk_text_unmark(&bytes, &r->err) != 0)
+	if (rc == 0 && is_key && pk_text_unmark(&bytes, &r->err) != 0)
 		rc = pk_err_wrap(&r->err, "%s", path);
-	if (rc == 0 && is_public && has_private)
-		rc = pk_err_set(&r->err, PK_EINVAL, "%s is a private key; give the public one",
-				path);
 	if (rc == 0 && bytes.len == 0)
 		rc = pk_err_set(&r->err, PK_EINVAL, "%s is empty", path);
+	const char *fault = rc == 0 && is_key ? key_fault(bytes, for_ssh) : NULL;
+	if (fault != NULL)
+		rc = pk_err_set(&r->err, PK_EINVAL, "%s %s", path, fault);
 	if (rc == 0)
 		pk_base64_encode(bytes, out);
 	pk_buf_release(&content);

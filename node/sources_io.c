@@ -127,6 +127,7 @@ static const struct {
 	{ "SMBIOS", from_smbios, "/sys/firmware/dmi/entries/11-*/raw" },
 	{ "fw_cfg", from_file, "/sys/firmware/qemu_fw_cfg/by_name/opt/paddock/seed/raw" },
 	{ "volume SEED", from_volume, "SEED" },
+	{ "volume seed", from_volume, "seed" },
 	{ "volume CIDATA", from_volume, "CIDATA" },
 	{ "volume cidata", from_volume, "cidata" },
 	{ "boot partition", from_file, SOURCES_BOOT_SEED },

@@ -38,6 +38,7 @@ def sources() -> None:
             "sys/firmware/dmi/entries/11-0/raw": b"\x0b\x05\x00\x0e\x02" + b"\0".join(words) + b"\0\0",
             "sys/firmware/qemu_fw_cfg/by_name/opt/paddock/seed/raw": seed,
             "volumes/SEED/node.conf": b"\xef\xbb\xbf" + seed.replace(b"\n", b" \r\n"),
+            "volumes/seed/node.conf": seed,
             "volumes/cidata/user-data": seed,
             "efi/seed/node.conf": seed,
         }.items():
@@ -52,6 +53,26 @@ def sources() -> None:
         expect("the name after a second seed", machine.read("etc/hostname"), "n1\n")
         plain = subprocess.run([f"{BUILD}/paddock-node", "configure", f"--root={site.folder}"], capture_output=True)
         expect("on what is no appliance", (plain.returncode, b"nothing was changed" in plain.stderr), (2, True))
+
+
+@scenario
+def key_files() -> None:
+    need("/usr/bin/ssh-keygen", "openssh-client")
+    with new_site() as site:
+        subprocess.run(["sh", "-ec", """
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a -keyout key -out cert
+            openssl x509 -in cert -outform der -out der
+            openssl pkey -in key -pubout | sed 's/$/\r/' >public
+            openssl genpkey -algorithm ed25519 | openssl pkey -pubout -out ed25519
+            ssh-keygen -i -m PKCS8 -f public >ssh
+            ssh-keygen -e -f ssh >putty"""], cwd=site.folder, check=True, capture_output=True)
+        seed = ("image", "seed", "n.conf", "name=n", "role=worker", "join=127.0.77.1")
+        site.add().seed("members=127.0.77.1")
+        site.paddock(*seed, "--update-key=cert", "--update-key=public", "--ssh-key=ssh")
+        for option, cure in {"--update-key=key": "give the public one", "--update-key=der": "-inform der",
+                             "--update-key=ed25519": "no RSA or EC key", "--update-key=ssh": "no RSA or EC key",
+                             "--ssh-key=putty": "ssh-keygen -i", "--ssh-key=cert": "ssh-ed25519 AAAA"}.items():
+            site.paddock(*seed, option, status=2, says=cure)
 
 
 @scenario
