@@ -26,6 +26,11 @@ def engine_extension() -> None:
                "docker" in machine.shell(FEATURES), True)
         expect("its settings", "172.30.0.1/24" in machine.shell("ip address show docker0"), True)
 
+        machine.shell("systemctl mask --runtime --now docker && systemctl restart paddock-agent")
+        expect("an Engine that does not start", "docker" in machine.shell(FEATURES), False)
+        machine.shell("systemctl unmask --runtime docker && systemctl start docker")
+        machine.wait("the agent to find a late Engine", lambda: "docker" in machine.shell(FEATURES), 3)
+
         container = {"type": "DOCKER", "docker": {"image": IMAGE},
                      "portMappings": [{"containerPort": 80, "hostPort": TASK}]}
         app_call(machine, "PUT", "nginx", {"cpus": 0.5, "mem": 64, "user": "root", **ONCE, "container": container,
