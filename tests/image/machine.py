@@ -38,6 +38,8 @@ class Machine:
         self.disk, self.seed = self.folder / "disk", self.folder / "seed"
         self.ports = {port: free_port() for port in PORTS}
         self.cable = ("127.0.0.1", free_port())
+        self.controller = ["virtio-blk-pci"]    # the devices that lead to the disk, which is the last
+        self.arguments = ""     # for the kernel of a direct boot
         self.devices: list[str] = []
         self.servers: dict[int, str] = {}   # by port of OUTSIDE, a test's server as HOST:PORT
         self.process: Optional[subprocess.Popen[bytes]] = None
@@ -64,7 +66,7 @@ class Machine:
             for part in ("linux", "initrd"):
                 (self.folder / part).write_bytes(bundle.read(source, part))
             arguments = bundle.read(source, "args.cfg").decode().split("'")[1]
-            return ["-kernel", "linux", "-initrd", "initrd", "-append", arguments]
+            return ["-kernel", "linux", "-initrd", "initrd", "-append", f"{arguments} {self.arguments}"]
         code, variables = (need(f"/usr/share/OVMF/{name}", "ovmf") for name in OVMF[self.firmware])
         shutil.copyfile(variables, self.folder / "variables")
         return ["-drive", f"if=pflash,format=raw,readonly=on,file={code}",
@@ -90,7 +92,9 @@ class Machine:
                 need("/usr/bin/qemu-system-x86_64", "qemu-system-x86"), "-machine", "q35,accel=tcg,sata=off",
                 "-cpu", "qemu64,+rdrand", "-m", "768", "-nodefaults", "-display", "none", "-serial", "stdio",
                 "-monitor", "unix:monitor,server=on,wait=off",
-                "-drive", f"if=none,id=disk,{drive}", "-device", "virtio-blk-pci,drive=disk,bootindex=1",
+                "-drive", f"if=none,id=disk,{drive}",
+                *(word for device in self.controller[:-1] for word in ("-device", device)),
+                "-device", f"{self.controller[-1]},drive=disk,bootindex=1",
                 *self._firmware_options(), *self._network_options(), *self.devices,
             ], cwd=self.folder, bufsize=0, stdin=subprocess.PIPE, stdout=console, stderr=console,
                 preexec_fn=die_with_parent)
