@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		PK_ASSERT(server_set_parse(&again, pk_buf_bytes(&out), &err) == 0);
 		PK_ASSERT(server_set_eq(&set, &again) && set.version == again.version);
 		for (size_t i = 1; i < set.count; i++)
-			PK_ASSERT(set.all[i - 1].id < set.all[i].id);
+			PK_ASSERT(server_number(set.all[i - 1].id) < server_number(set.all[i].id));
 		server_set_release(&again);
 		server_set_release(&set);
 	}
