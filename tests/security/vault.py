@@ -7,24 +7,20 @@ import ssl
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
-from lab import web
-from lab.basics import BUILD, die_with_parent, free_port, wait_for
+from lab import conda, web
+from lab.basics import die_with_parent, free_port, wait_for
 from lab.scenarios import expect, scenario
 from master.secrets import search
 from secret_site import SECONDS, STACK, contains, key_file, main, site, variable, wait_key_file
 
-INSTALLED = os.path.join(BUILD, "tools/vault")
 POLICY = "".join(f'path "{path}" {{ capabilities = ["read"] }}\n' for path in ("secret/data/*", "old/*", "cubbyhole/*"))
 
 
 @functools.cache
-def program() -> Optional[str]:
-    found = shutil.which("vault") or shutil.which(f"{INSTALLED}/bin/vault")
-    if found is None and shutil.which("micromamba") is not None:
-        subprocess.run(["micromamba", "create", "-qy", "-p", INSTALLED, "-c", "conda-forge", "vault"], check=False)
-    return found or shutil.which(f"{INSTALLED}/bin/vault")
+def program() -> str:
+    return shutil.which("vault") or conda.program("vault")
 
 
 class Vault:
@@ -58,7 +54,7 @@ class Vault:
                 return self.request("GET", "sys/seal-status").status == 200
             except web.FAILURES:
                 return False
-        self._process = subprocess.Popen([str(program()), "server", f"-config={self.folder}/config.json"],
+        self._process = subprocess.Popen([program(), "server", f"-config={self.folder}/config.json"],
                                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                                          env={"HOME": self.folder}, preexec_fn=die_with_parent)
         wait_for("Vault to listen", listens, SECONDS, 0.1)
@@ -209,7 +205,5 @@ def tokens_are_renewed() -> None:
 
 
 if __name__ == "__main__":
-    if program() is None:
-        print("vault: NOT RUN, because there is no vault on PATH, and micromamba cannot install it from conda-forge")
-        sys.exit(77)
+    program()
     sys.exit(main("vault"))

@@ -1,0 +1,59 @@
+"""Programs that Debian lacks, from conda-forge, each in the one version that the tests were written for.
+
+    spark_home = conda.package("pyspark") + "/pyspark"
+    vault = conda.program("vault")
+
+A package is installed once, without its dependencies, into PADDOCK_TEST_TOOLS (default: tools/ in the build folder).
+Where it cannot be had, the test ends with exit status 77 and says why. Call these functions before starting a cluster.
+"""
+import fcntl
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import NoReturn, Optional
+
+from lab.basics import BUILD
+
+NOT_RUN = 77
+VERSIONS = {
+    "apache-flink-libraries": "1.20.1",
+    "kubernetes-client": "1.34.3",
+    "kubernetes-node": "1.34.3",
+    "kubernetes-server": "1.34.3",
+    "pyspark": "3.5.5",
+    "vault": "2.0.1",
+}
+
+
+def not_run(reason: str) -> NoReturn:
+    print(f"NOT RUN, because {reason}", flush=True)
+    sys.exit(NOT_RUN)
+
+
+def package(name: str, version: Optional[str] = None) -> str:
+    """Return the folder that holds the package. Its programs are in bin/, and a Python package is at the top."""
+    spec = f"{name}={version or VERSIONS[name]}"
+    cache = Path(os.environ.get("PADDOCK_TEST_TOOLS") or Path(BUILD, "tools")).absolute()
+    prefix = cache / spec.replace("=", "-")
+    complete = prefix / ".complete"
+    cache.mkdir(parents=True, exist_ok=True)
+    with open(f"{prefix}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)    # suites run side by side, and may need the same package
+        if complete.exists():
+            return str(prefix)
+        if shutil.which("micromamba") is None:
+            not_run(f"{spec} comes from conda-forge, and there is no micromamba on PATH to install it")
+        shutil.rmtree(prefix, ignore_errors=True)
+        done = subprocess.run(["micromamba", "create", "-qy", "-p", str(prefix), "--override-channels", "-c",
+                               "conda-forge", "--no-deps", spec], capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            not_run(f"micromamba cannot install {spec} from conda-forge:\n{done.stderr.strip()}")
+        complete.touch()
+    return str(prefix)
+
+
+def program(name: str, package_name: Optional[str] = None, version: Optional[str] = None) -> str:
+    """Return the path of a program of a package, which by default has the program's name."""
+    return os.path.join(package(package_name or name, version), "bin", name)
