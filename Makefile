@@ -55,6 +55,7 @@ FUZZ_CC ?= clang
 # $(1)_PKGS    pkg-config packages; $(1)_LIBS what has no .pc file; $(1)_TEST_PKGS what only its tests need
 # $(1)_PROTOS  messages of protobuf: their C is made in $(O)/gen, included as "MODULE/NAME.pb-c.h"
 # $(1)_PROGRAMS  NAME=file_with_main; $(1)_FUZZERS  X of each tests/fuzz/fuzz_X.c that is linked with it
+# $(1)_LIBRARIES FILE=version_script of each shared library that is made of the module
 mains = $(foreach p,$($(1)_PROGRAMS),$(lastword $(subst =, ,$(p))).c)
 generated = $(foreach d,$(1) $($(1)_DEPS),$(addprefix $(O)/gen/$(d)/,$($(d)_PROTOS:.proto=.pb-c.h)))
 define module
@@ -108,9 +109,26 @@ PROGRAMS :=
 $(foreach p,$(foreach m,$(MODULES),$(addprefix $(m)=,$($(m)_PROGRAMS))),$(eval \
   $(call program,$(word 2,$(subst =, ,$(p))),$(word 1,$(subst =, ,$(p))),$(word 3,$(subst =, ,$(p))))))
 
+# ---- shared libraries: libNAME.so[.N] = module/version_script -------------------------------------
+# They are linked from the same objects as the programs, and export only what the version script names. They are never
+# unloaded, because their threads may outlive their user. clang leaves a sanitizer's symbols to the program.
+SHARED_LDFLAGS := -shared -Wl,--as-needed,--gc-sections,-z,nodelete $(if $(SAN),,-Wl$(comma)-z$(comma)defs)
+link_library = @mkdir -p $(@D) && $(SAY) "  LD   $@" && $(CC) $(LDFLAGS) $(SHARED_LDFLAGS) $(2) \
+	-Wl,-soname,$(@F),--version-script,$< -o $@ $(filter-out $<,$^) $(call libs,$(1))
+define library
+$(O)/$(1): $($(2)_DIR)/$(3) $($(2)_OBJS) $(call archives,$(2))
+	$$(call link_library,$(2))
+$(O)/portable/lib/$(1): $($(2)_DIR)/$(3) $($(2)_OBJS) $(call archives,$(2))
+	$$(call link_library,$(2),$$(PORTABLE_LDFLAGS))
+LIBRARIES += $(O)/$(1)
+endef
+LIBRARIES :=
+$(foreach l,$(foreach m,$(MODULES),$(addprefix $(m)=,$($(m)_LIBRARIES))),$(eval \
+  $(call library,$(word 2,$(subst =, ,$(l))),$(word 1,$(subst =, ,$(l))),$(word 3,$(subst =, ,$(l))))))
+
 .PHONY: all programs
 all: programs
-programs: $(PROGRAMS)
+programs: $(PROGRAMS) $(LIBRARIES)
 
 # ---- unit tests: tests/FOLDER_OF_THE_MODULE/test_X.c, one program each ---------------------------------------
 TEST_LIB_OBJS := $(patsubst %.c,$(O)/%.o,$(wildcard tests/lib/*.c))

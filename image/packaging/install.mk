@@ -3,6 +3,7 @@ PREFIX ?= /usr
 SYSCONFDIR ?= /etc
 DESTDIR ?=
 BINDIR = $(PREFIX)/bin
+LIBDIR = $(PREFIX)/lib
 MANDIR = $(PREFIX)/share/man
 UNITDIR = $(PREFIX)/lib/systemd/system
 SYSUSERSDIR = $(PREFIX)/lib/sysusers.d
@@ -16,6 +17,7 @@ USER_FILES := $(sort $(wildcard docs/*.svg docs/pictures/* examples/*.cfg exampl
 
 # Each file of image/packaging/parts/ says what one part of the product installs, by these:
 #   $(call install_program,NAME,OTHER NAMES)    a program of the build, and links to it
+#   $(call install_library,FILE,OTHER NAMES)    a shared library of the build, and links to it
 #   $(call install_man,NAME,SECTION,SUMMARY)    from image/packaging/man/NAME.SECTION.md, or from a fourth argument
 #   $(call install_own_man,NAME)                the page that a daemon prints with --help=man
 #   $(call install_unit,NAME.service)           from image/packaging/systemd/, with @BINDIR@ and @SYSCONFDIR@ filled in
@@ -23,6 +25,7 @@ USER_FILES := $(sort $(wildcard docs/*.svg docs/pictures/* examples/*.cfg exampl
 #   USER_FILES += ...                           examples, which go beside the manual
 install_file = $(eval INSTALLED += $(1):$(2):$(3))$(eval install: $(2))
 install_program = $(call install_file,755,$(O)/$(1),$(BINDIR)/$(1))$(eval LINKS += $(addprefix $(1):$(BINDIR)/,$(2)))
+install_library = $(call install_file,644,$(O)/$(1),$(LIBDIR)/$(1))$(eval LINKS += $(addprefix $(1):$(LIBDIR)/,$(2)))
 install_unit = $(call install_file,644,$(O)/systemd/$(1),$(UNITDIR)/$(1))
 install_man = $(eval $(man_rule))$(call install_file,644,$(O)/man/$(1).$(2),$(MANDIR)/man$(2)/$(1).$(2))
 install_own_man = $(eval man: $(O)/man/$(1).8)$(call install_file,644,$(O)/man/$(1).8,$(MANDIR)/man8/$(1).8)
