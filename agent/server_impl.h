@@ -49,6 +49,7 @@ struct agent_server {
 	int work_dir_fd;   /* valid while work_dir_timer exists */
 	bool records_lost; /* the core must save everything again */
 	struct containerizer *containers;
+	struct sampler *sampler; /* agent/sampler_io.h */
 	struct gc *gc;
 	struct leader *leader;
 	struct links *links;

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "agent/isolation_io.h"
+#include "agent/sampler_io.h"
 #include "agent/senders_io.h"
 #include "api/program_io.h"
 
@@ -155,7 +156,10 @@ static int open_work_dir(struct agent_server *s, struct pk_err *err)
 	s->gc = gc_new(s->loop, &gc);
 	s->containers = containerizer_open(s->loop, &s->o.container, s->work_dir, &containers_ops,
 					   s, err);
-	return s->containers != NULL ? 0 : err->code;
+	if (s->containers == NULL)
+		return err->code;
+	s->sampler = sampler_new(s->loop, s->containers, s->o.usage_interval_ms);
+	return 0;
 }
 
 static int make_core(struct agent_server *s, struct pk_err *err)
@@ -267,6 +271,7 @@ static void on_ended(void *owner)
 	attachments_release(s);
 	waiters_release(s);
 	launches_release(s);
+	sampler_free(s->sampler);
 	containerizer_close(s->containers);
 	gc_free(s->gc);
 	work_dir_release(s);

@@ -8,8 +8,8 @@
 #include <uthash.h>
 
 #include "base/backoff.h"
-#include "container/pids.h"
 #include "container/plan.h"
+#include "container/usage.h"
 #include "net/proc.h"
 
 struct containerizer {
@@ -18,9 +18,9 @@ struct containerizer {
 	void *owner;
 	struct pk_arena arena;
 	struct setup setup;
-	struct container *all;      /* by name; parents first */
-	struct net_timer *review;   /* for changes that no FIFO reports */
-	struct pid_table processes; /* one reading serves all containers of a request */
+	struct container *all;            /* by name; parents first */
+	struct net_timer *review;         /* for changes that no FIFO reports */
+	struct usage_processes processes; /* one reading serves all containers of a request */
 	int64_t processes_until_ms;
 };
 

@@ -259,7 +259,7 @@ void containerizer_close(struct containerizer *z)
 		container_free(c);
 	}
 	net_timer_free(z->review);
-	pid_table_release(&z->processes);
+	pid_table_release(&z->processes.table);
 	pk_arena_release(&z->arena);
 	free(z);
 }

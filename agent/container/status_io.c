@@ -81,19 +81,18 @@ Mesos__ContainerStatus *container_status(const struct container *c, struct pk_ar
 
 /* Measures from /proc the usage that no cgroup counts. The command of a held container descends
  * from its runner. */
-static void usage_of_processes(struct containerizer *z, const struct record *r,
+static void usage_of_processes(struct usage_processes *processes, const struct record *r,
 			       Mesos__ResourceStatistics *s)
 {
 	const Ct__Process *root = r->plan->hold ? r->run->runner : r->state->supervisor;
 	double hz = (double)sysconf(_SC_CLK_TCK);
 	struct pid_usage sum = { 0 };
 
-	if (net_now_ms(z->loop) >= z->processes_until_ms) {
-		pid_table_read(&z->processes);
-		z->processes_until_ms = net_now_ms(z->loop) + PROCESSES_FRESH_MS;
-	}
+	if (!processes->is_read)
+		pid_table_read(&processes->table);
+	processes->is_read = true;
 	if (root != NULL)
-		pid_table_walk(&z->processes, root->pid, 0, &sum);
+		pid_table_walk(&processes->table, root->pid, 0, &sum);
 	STATISTIC_SET(s, processes, sum.processes);
 	STATISTIC_SET(s, threads, sum.threads);
 	STATISTIC_SET(s, cpus_user_time_secs, sum.user_ticks / hz);
@@ -152,11 +151,12 @@ static void usage_of_limits(const Ct__Limits *l, Mesos__ResourceStatistics *s)
 		STATISTIC_SET(s, mem_limit_bytes, l->mem_limit_bytes);
 }
 
-Mesos__ResourceStatistics *container_usage(const struct container *c, struct pk_arena *a)
+Mesos__ResourceStatistics *usage_read(const char *dir, struct usage_processes *processes,
+				      struct pk_arena *a)
 {
 	struct record r;
 
-	if (!container_running(c) || record_load(&r, a, c->dir, &PK_ERR_INIT) != 0)
+	if (record_load(&r, a, dir, &PK_ERR_INIT) != 0)
 		return NULL;
 	Mesos__ResourceStatistics *s = ARENA_NEW(a, mesos__resource_statistics);
 	const Ct__Place *place = record_place(&r);
@@ -165,11 +165,22 @@ Mesos__ResourceStatistics *container_usage(const struct container *c, struct pk_
 	s->timestamp = (double)net_wall_ms() / 1000;
 	usage_of_limits(r.limits, s);
 	if (cgroup_dir(own, CGROUP_CPU) == NULL || cgroup_dir(own, CGROUP_MEMORY) == NULL)
-		usage_of_processes(c->z, &r, s);
+		usage_of_processes(processes, &r, s);
 	cgroup_usage(a, own, s);
 	if ((r.plan->own_namespaces & CLONE_NEWNET) && place->init != NULL)
 		usage_of_network(&r, place->init->pid, s);
 	if (r.plan->disk_watch_ms > 0)
 		usage_of_disk(&r, s);
 	return s;
+}
+
+Mesos__ResourceStatistics *container_usage(const struct container *c, struct pk_arena *a)
+{
+	struct containerizer *z = c->z;
+
+	if (net_now_ms(z->loop) >= z->processes_until_ms) {
+		z->processes.is_read = false;
+		z->processes_until_ms = net_now_ms(z->loop) + PROCESSES_FRESH_MS;
+	}
+	return container_running(c) ? usage_read(c->dir, &z->processes, a) : NULL;
 }
