@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/isolation_io.h"
+#include "agent/java_library_io.h"
 #include "container/sys.h"
 #include "mesosproto/sandbox_io.h"
 
@@ -220,10 +221,12 @@ static void fill_spec(struct launch *l, const struct launch_request *r)
 	spec->hold = r->kind == LAUNCH_TASK;
 	spec->debug = r->kind == LAUNCH_SESSION;
 	spec->stdio[0] = r->session;
-	if (!spec->debug)
+	if (!spec->debug) {
 		spec->env = environment_make(
 			s, r->run, spec->sandbox,
 			r->kind == LAUNCH_CUSTOM ? ENVIRONMENT_CUSTOM : ENVIRONMENT_TASK, a);
+		spec->host_variable = java_library_variable(s, r->command, a);
+	}
 	spec->monitor = monitor_of(l, r);
 	if (spec->monitor != NULL)
 		spec->monitor_env = environment_make(s, r->run, spec->sandbox, ENVIRONMENT_BUILTIN,

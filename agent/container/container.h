@@ -75,6 +75,9 @@ struct container_spec { /* borrowed for the call */
 	/* "NAME=value", ends with NULL; may be NULL. It overrides the image's environment and is
 	 * overridden by the command's. MESOS_SANDBOX and a default PATH are added here. */
 	const char *const *env;
+	/* "NAME=value" or NULL. Its value is a path of the host, so a container with an image does
+	 * not get it. `env` overrides it. */
+	const char *host_variable;
 
 	const char *const *monitor; /* argv with an absolute argv[0]; ends with NULL */
 	/* The monitor's whole environment; CONTAINER_DIR_ENV is added. */

@@ -115,6 +115,8 @@ static int plan_process(struct planner *p)
 	Ct__Plan *plan = p->plan;
 	bool image = (plan->debug ? p->parent->plan : plan)->pull != NULL;
 
+	if (!image && p->spec->host_variable != NULL)
+		ARENA_ADD(p->a, plan->command, env, p->spec->host_variable);
 	for (const char *const *e = p->spec->env; e != NULL && *e != NULL; e++) {
 		if (!image || !names_host_path(*e))
 			ARENA_ADD(p->a, plan->command, env, *e);

@@ -1,10 +1,12 @@
 """Commands, groups, checks and custom executors."""
 import os
+import shutil
 import signal
 import sys
+from pathlib import Path
 
 from agent_node import FOREVER, UNTIL_GO, custom_task, duration, encoded, expect_in, node, wait_gone
-from lab.basics import free_port, wait_for
+from lab.basics import BUILD, free_port, wait_for
 from lab.framework import scalars, task
 from lab.scenarios import expect, scenario
 from lab.web import Json
@@ -30,6 +32,36 @@ def command_outcomes() -> None:
         wait_gone(n.pid_of("stray"))
         wait_for("the executors to leave", lambda: n.metric("slave/frameworks_active") == 0)
         expect("completed", len(n.call("GET_TASKS").json()["get_tasks"]["completed_tasks"]), 5)
+
+
+@scenario
+def java_library() -> None:
+    show = "echo $MESOS_NATIVE_JAVA_LIBRARY"
+    with node() as n:
+        def seen(name: str, **variables: str) -> str:
+            own = [{"name": key, "value": value} for key, value in variables.items()]
+            n.run(task(name, "", command={"value": show, "environment": {"variables": own}}), "TASK_FINISHED")
+            return n.read(name).strip()
+        prefix = Path(n.cluster.folder, "prefix").resolve()
+        installed, beside = prefix / "lib/libmesos.so", prefix / "bin/libmesos.so"
+        for folder in (installed.parent, beside.parent):
+            folder.mkdir(parents=True)
+        n.agent.stop()
+        n.agent.command[0] = shutil.copy(f"{BUILD}/paddock-agent", beside.parent)
+        n.agent.env["PATH"] = f"{BUILD}:{os.environ['PATH']}"
+        n.start()
+        installed.touch()
+        expect("the installed library", seen("installed"), str(installed))
+        beside.touch()
+        expect("the library beside the agent", seen("beside"), str(beside))
+        n.run(custom_task("custom", show), "TASK_FAILED")
+        expect("a custom executor's library", n.read("custom").strip(), str(beside))
+        expect("the task's choice", seen("own", MESOS_NATIVE_JAVA_LIBRARY="/task.so"), "/task.so")
+        expect("the task's choice under the older name", seen("older", MESOS_NATIVE_LIBRARY="/task.so"), "")
+        n.agent.stop()
+        n.agent.command.append('--executor_environment_variables={"MESOS_NATIVE_JAVA_LIBRARY": "/operator.so"}')
+        n.start()
+        expect("the operator's choice", seen("operator"), "/operator.so")
 
 
 @scenario

@@ -201,6 +201,25 @@ static void test_an_env_file_names_its_wrong_line(void **state)
 	assert_string_equal(command.env[0], "A=b c ");
 }
 
+static bool has_variable(const Ct__Plan *p, const char *variable)
+{
+	for (size_t i = 0; i < p->command->n_env; i++)
+		if (strcmp(p->command->env[i], variable) == 0)
+			return true;
+	return false;
+}
+
+static void test_an_image_gets_the_operators_variables_but_no_path_of_the_host(void **state)
+{
+	(void)state;
+	spec.host_variable = "LIBRARY=/of/the/host";
+	spec.env = (const char *const[]){ "MESOS_NATIVE_JAVA_LIBRARY=/inside", NULL };
+	assert_true(has_variable(plan("{'type':'MESOS'}", NULL), spec.host_variable));
+	assert_false(has_variable(plan(DOCKER(""), NULL), spec.host_variable));
+	assert_false(has_variable(plan(MESOS(IMAGE), NULL), spec.host_variable));
+	assert_true(has_variable(plan(MESOS(IMAGE), NULL), spec.env[0]));
+}
+
 static void test_limits_go_over_requests(void **state)
 {
 	(void)state;
@@ -296,6 +315,7 @@ int main(void)
 		TEST(test_nothing_leads_an_unprivileged_task_to_root),
 		TEST(test_host_paths_lie_in_those_of_the_flag),
 		TEST(test_an_env_file_names_its_wrong_line),
+		TEST(test_an_image_gets_the_operators_variables_but_no_path_of_the_host),
 		TEST(test_limits_go_over_requests),
 		TEST(test_gpus_are_whole_and_free_ones),
 		TEST(test_a_nested_container_shares_network_and_names),
