@@ -154,6 +154,9 @@ void agent_exited(struct agent *a, const char *container_id, const struct agent_
 const char *agent_id(const struct agent *a); /* NULL before the first registration */
 /* Finds the executor of a container, or returns false. *run is borrowed until the next input. */
 bool agent_run_find(struct agent *a, const char *container_id, struct agent_run *run);
+/* Calls `visit` for each executor that is not completed, oldest first. `visit` borrows the run. */
+void agent_runs_each(struct agent *a, void (*visit)(void *owner, const struct agent_run *run),
+		     void *owner);
 /* Returns false only if the call names a custom executor from before security was enforced. */
 bool agent_executor_needs_token(struct agent *a, const Mesos__Executor__Call *c);
 /* Returns the user of a command: its own, else the executor's, else the framework's. Each argument

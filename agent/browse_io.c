@@ -13,7 +13,8 @@
 #include "api/program_io.h"
 #include "mesosproto/sandbox_io.h"
 
-#define LOG_PATH "/slave/log"
+#define LOG_PATH             "/slave/log"
+#define COMPLETED_LISTED_MAX 10000 /* sandboxes in one answer of /files/debug */
 
 enum { PART_AGENT, PART_FRAMEWORK, PART_EXECUTOR, PART_RUN, PARTS };
 
@@ -147,28 +148,67 @@ struct files browse_files(const struct request *q)
 	return (struct files){ q->http, resolve, q };
 }
 
-void browse_debug(void *owner, const struct request *q)
-{
-	const struct agent_server *s = owner;
-	struct pk_buf body = PK_BUF_INIT;
-	struct pk_json j = { .out = &body };
-	struct agent_run run;
-	char *log = log_file(s);
+struct listing {
+	const struct agent_server *server;
+	json_t *places; /* by virtual path, so that an executor's newer run replaces its older run */
+};
 
-	pk_json_object(&j, NULL);
-	if (log != NULL)
-		pk_json_str(&j, LOG_PATH, log);
-	for (struct container *c = NULL; (c = container_next(s->containers, c)) != NULL;) {
-		if (container_id(c)->parent != NULL ||
-		    !agent_run_find(s->agent, container_id(c)->value, &run))
-			continue;
+static void list_place(struct listing *l, const char *name, const char *place)
+{
+	json_object_set_new_nocheck(l->places, name, json_string_nocheck(place));
+}
+
+/* Adds an executor's sandbox, whose path is relative to the work directory. */
+static void list_sandbox(void *owner, const char *relative)
+{
+	struct listing *l = owner;
+	const char *ids[PARTS], *agent = agent_id(l->server->agent);
+	char *sandbox = pk_asprintf("%s/%s", l->server->work_dir, relative);
+	char *parts = pk_strdup(sandbox);
+	const char *rest = split(l->server, parts, ids);
+	bool of_executor = rest != NULL && *rest == 0; /* not of a nested container */
+
+	if (of_executor)
+		list_place(l, sandbox, sandbox);
+	if (of_executor && agent != NULL && strcmp(ids[PART_AGENT], agent) == 0) {
 		char *latest = pk_asprintf("/frameworks/%s/executors/%s/runs/latest",
-					   run.framework->id->value,
-					   run.executor->executor_id->value);
-		pk_json_str(&j, latest, container_sandbox(c));
-		pk_json_str(&j, container_sandbox(c), container_sandbox(c));
+					   ids[PART_FRAMEWORK], ids[PART_EXECUTOR]);
+
+		list_place(l, latest, sandbox);
 		free(latest);
 	}
+	free(parts);
+	free(sandbox);
+}
+
+static void list_run(void *owner, const struct agent_run *run)
+{
+	const struct listing *l = owner;
+	char *sandbox = agent_sandbox(l->server->agent, run);
+
+	list_sandbox(owner, sandbox);
+	free(sandbox);
+}
+
+/* Lists the sandboxes of completed executors too: Toil looks here for a failed executor's output. */
+void browse_debug(void *owner, const struct request *q)
+{
+	struct agent_server *s = owner;
+	json_auto_t *places = json_object();
+	struct listing l = { s, places };
+	struct pk_buf body = PK_BUF_INIT;
+	struct pk_json j = { .out = &body };
+	char *log = log_file(s);
+	const char *name;
+	json_t *place;
+
+	if (log != NULL)
+		list_place(&l, LOG_PATH, log);
+	gc_each(s->gc, COMPLETED_LISTED_MAX, list_sandbox, &l);
+	agent_runs_each(server_core(s), list_run, &l);
+	pk_json_object(&j, NULL);
+	json_object_foreach (places, name, place)
+		pk_json_str(&j, name, json_string_value(place));
 	pk_json_end(&j);
 	answer_json(q->http, &body);
 	free(log);

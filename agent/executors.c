@@ -173,6 +173,16 @@ bool agent_run_find(struct agent *a, const char *container_id, struct agent_run 
 	return x != NULL;
 }
 
+void agent_runs_each(struct agent *a, void (*visit)(void *owner, const struct agent_run *run),
+		     void *owner)
+{
+	for (const struct ag_executor *x = a->executors; x != NULL; x = x->hh.next) {
+		struct agent_run run = ag_executor_run(a, x);
+
+		visit(owner, &run);
+	}
+}
+
 static void destroy(struct agent *a, struct ag_executor *x, const struct ag_cause *cause)
 {
 	x->cause = cause;

@@ -235,6 +235,19 @@ void gc_unschedule(struct gc *g, const char *path)
 	free(item);
 }
 
+void gc_each(const struct gc *g, size_t count_max, void (*visit)(void *owner, const char *path),
+	     void *owner)
+{
+	const struct garbage *item;
+	size_t left = 0;
+
+	for (item = STAILQ_FIRST(&g->scheduled); item != NULL; item = STAILQ_NEXT(item, link))
+		left++;
+	for (item = STAILQ_FIRST(&g->scheduled); item != NULL; item = STAILQ_NEXT(item, link))
+		if (left-- <= count_max)
+			visit(owner, item->path);
+}
+
 static int64_t age_allowed(const struct gc *g, double share_used)
 {
 	return llround((double)g->cfg.delay_ms * fmax(0, 1 - g->cfg.headroom - share_used));
@@ -275,6 +288,14 @@ static int oldest_first(const void *left, const void *right)
 	return ((*l)->since_ms > (*r)->since_ms) - ((*l)->since_ms < (*r)->since_ms);
 }
 
+/* Returns the modification time, or the present time if that is earlier. */
+static int64_t modified_ms(const struct stat *st)
+{
+	double ms = (double)st->st_mtim.tv_sec * 1000 + (double)st->st_mtim.tv_nsec / 1e6;
+
+	return (int64_t)fmin(ms, (double)net_wall_ms());
+}
+
 static void scan_work(void *owner)
 {
 	struct job *j = owner;
@@ -286,9 +307,8 @@ static void scan_work(void *owner)
 	struct garbage **all = pk_alloc((runs.gl_pathc + 1) * sizeof(*all));
 	for (size_t i = 0; i < runs.gl_pathc; i++)
 		if (lstat(runs.gl_pathv[i], &st) == 0 && S_ISDIR(st.st_mode))
-			all[count++] = garbage_new(
-				runs.gl_pathv[i] + strlen(j->path) + 1,
-				(int64_t)fmin((double)st.st_mtime * 1000, (double)net_wall_ms()));
+			all[count++] = garbage_new(runs.gl_pathv[i] + strlen(j->path) + 1,
+						   modified_ms(&st));
 	qsort(all, count, sizeof(*all), oldest_first);
 	for (size_t i = 0; i < count; i++)
 		STAILQ_INSERT_TAIL(&j->found, all[i], link);

@@ -29,6 +29,9 @@ void gc_free(struct gc *g);  /* after the loop has ended; NULL is allowed */
 void gc_schedule(struct gc *g, const char *path);
 void gc_unschedule(struct gc *g, const char *path); /* the path is in use again */
 void gc_remove_now(struct gc *g, const char *path);
+/* Calls `visit` for the newest `count_max` paths that wait for their removal, oldest first. */
+void gc_each(const struct gc *g, size_t count_max, void (*visit)(void *owner, const char *path),
+	     void *owner);
 /* Removes an entry of any trusted folder. */
 PK_CHECKED int gc_discard(struct gc *g, const char *folder, const char *name, struct pk_err *err);
 void gc_metrics(const struct gc *g, const struct gauges *out);

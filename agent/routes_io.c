@@ -186,7 +186,7 @@ const struct route agent_routes[] = {
 	{ "/files/download", "GET", REALM_READONLY, 0, on_files,
 	  .help = "A whole file: ?path=.", .need = NEED_PATH_OPERATOR },
 	{ "/files/debug", "GET", REALM_READONLY, ROUTE_ACL, browse_debug,
-	  .help = "The virtual paths of running executors, and where they lead.", .need = NEED_VIEWER },
+	  .help = "The virtual paths of sandboxes that are not yet removed, and where they lead.", .need = NEED_VIEWER },
 };
 /* clang-format on */
 const size_t agent_route_count = PK_COUNT(agent_routes);

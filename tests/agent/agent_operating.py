@@ -3,6 +3,7 @@ import base64
 import concurrent.futures
 import http.client
 import json
+import os
 import random
 import signal
 import tempfile
@@ -71,6 +72,29 @@ def sandbox_files() -> None:
         for name in ("out", "pipe", "", "../" * 8 + "meta/boot_id"):
             expect(f"reading {name!r}", n.get("/files/read", path=f"{top}/{name}", offset=0).status, 400)
         expect("work folder", n.get("/files/browse", path=f"{n.work_dir}/meta").status, 404)
+
+
+@scenario
+def sandbox_list() -> None:
+    with node() as n:
+        def latest() -> Any:
+            return n.get("/files/debug").json().get(n.virtual("e"))
+        runs = []
+        for name in ("first", "second"):
+            n.run(custom_task(name, f"echo {name} >&2; exit 1", executor="e"), "TASK_FAILED")
+            runs.append(latest())
+            expect("the failed run's output", n.get("/files/download", path=f"{runs[-1]}/stderr").text, name + "\n")
+            wait_for("the executor to complete", lambda: n.metric("slave/frameworks_active") == 0)
+        listed = {runs[0]: runs[0], runs[1]: runs[1], n.virtual("e"): runs[1]}
+        expect("the list", n.get("/files/debug").json(), listed)
+        n.agent.stop()
+        n.start()
+        wait_for("the same list after a restart", lambda: n.get("/files/debug").json() == listed)
+        n.agent.stop()
+        n.agent.command.append("--gc_delay=1secs")
+        n.start()
+        wait_for("both sandboxes to go", lambda: not any(os.path.exists(run) for run in runs))
+        expect("the list after their removal", n.get("/files/debug").json(), {})
 
 
 @scenario
