@@ -1,5 +1,5 @@
 /*
- * net/cert_time.h - how long a peer's certificate is valid.
+ * net/cert_time.h - how long a certificate is valid.
  */
 #ifndef PK_NET_CERT_TIME_H
 #define PK_NET_CERT_TIME_H
@@ -12,5 +12,7 @@ struct net_validity {
 
 /* Returns the validity of the peer's verified certificate; both are 0 without one. */
 struct net_validity net_stream_peer_validity(const struct net_stream *s);
+/* Returns the validity of the certificate that a context shows; both are 0 without one, and for NULL. */
+struct net_validity net_tls_validity(const struct net_tls *t);
 
 #endif
