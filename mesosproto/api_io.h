@@ -31,6 +31,11 @@ struct mesos_api {
 	bool (*message)(void *owner, struct net_http_req *r, const char *from, const char *to,
 			const char *name);
 	void (*metrics)(void *owner, const struct gauges *out);
+	/* These three are optional, and add to /metrics what /metrics/snapshot does not have. `expose`
+	 * appends whole families, and may run in a snapshot. */
+	const struct gauge_alias *aliases;
+	size_t alias_count;
+	void (*expose)(void *owner, struct pk_buf *out);
 	/* Says whether the state is large, for mesosproto/reply_io.h. NULL: never. */
 	bool (*is_large)(void *owner);
 

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "mesosproto/answer_io.h"
 #include "mesosproto/descriptor.h"
+#include "mesosproto/gauge_page.h"
 #include "mesosproto/master.pb-c.h"
 #include "mesosproto/model.h"
 #include "mesosproto/reply_io.h"
@@ -62,17 +63,16 @@ static void render_system(const struct request *q, struct document *d)
 	pk_json_end(&d->json);
 }
 
-static void add_prometheus_metric(void *owner, const char *name, double value)
-{
-	struct document *d = owner;
-
-	gauge_to_prometheus(name, value, &d->pending);
-	document_flush(d);
-}
-
 static void render_prometheus(const struct request *q, struct document *d)
 {
-	all_metrics(mesos_api_of(q), &(struct gauges){ add_prometheus_metric, d });
+	const struct mesos_api *t = mesos_api_of(q);
+	struct gauge_page page = { .aliases = t->aliases, .alias_count = t->alias_count };
+
+	all_metrics(t, &(struct gauges){ gauge_page_add, &page });
+	while (gauge_page_take(&page, &d->pending))
+		document_flush(d);
+	if (t->expose != NULL)
+		t->expose(t->router.owner, &d->pending);
 	router_metrics(q->router, &d->pending);
 }
 
@@ -222,8 +222,9 @@ const struct route common_routes[] = {
 	  .need = NEED_VIEWER },
 	{ "/metrics/snapshot", "GET", REALM_READONLY, ROUTE_ACL, get_snapshot,
 	  .help = "Metrics by Mesos's names.", .need = NEED_VIEWER, .daemons = METRICS_READERS },
-	{ "/metrics", "GET", REALM_READONLY, 0, get_prometheus, .help = "The same for Prometheus.",
-	  .need = NEED_VIEWER, .daemons = METRICS_READERS },
+	{ "/metrics", "GET", REALM_READONLY, 0, get_prometheus,
+	  .help = "The same and more, for Prometheus.", .need = NEED_VIEWER,
+	  .daemons = METRICS_READERS },
 	{ "/system/stats.json", "GET", REALM_OPEN, 0, get_system,
 	  .help = "Load and memory of the machine.", .need = NEED_VIEWER },
 	{ "/logging/toggle", "GET, POST", REALM_READWRITE, ROUTE_ACL | ROUTE_OWN_AUDIT,

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/exposition.h"
 #include "base/number.h"
 
 #define NAME_BYTES 2048
@@ -40,13 +41,7 @@ static void add_name(struct pk_buf *out, const char *from, const char *to)
 
 static void add_label(struct pk_buf *labels, const char *name, const char *from, const char *to)
 {
-	pk_buf_printf(labels, "%s%s=\"", labels->len > 0 ? "," : "{", name);
-	for (; from < to; from++) {
-		if (strchr("\\\"\n", *from) != NULL)
-			pk_buf_add_u8(labels, '\\');
-		pk_buf_add_u8(labels, *from == '\n' ? 'n' : (uint8_t)*from);
-	}
-	pk_buf_add_u8(labels, '"');
+	pk_label_add(labels, name, pk_bytes(from, (size_t)(to - from)));
 }
 
 /* Each of these takes a part from the front of the path, if it is there, and returns the rest. */
@@ -113,7 +108,7 @@ void gauge_to_prometheus(const char *name, double value, struct pk_buf *out)
 	name = take_percentile(name, out, &labels);
 	add_name(out, name, name + strlen(name));
 	if (labels.len > 0)
-		pk_buf_printf(out, "%s}", pk_buf_str(&labels));
+		pk_buf_printf(out, "{%s}", pk_buf_str(&labels));
 	pk_buf_printf(out, " %s\n", pk_real_text(value, number));
 	pk_buf_release(&labels);
 }
