@@ -160,8 +160,12 @@ static int docker_prepare(struct record *r, struct pk_err *err)
 		return err->code;
 	int rc = plan->pull->force ? PK_ENOENT : create(r, err);
 
-	if (rc == PK_ENOENT && (rc = pull(r, err)) == 0)
-		rc = create(r, err);
+	if (rc == PK_ENOENT) {
+		record_pull_begins(r);
+		rc = record_pull_ended(r, pull(r, err));
+		if (rc == 0)
+			rc = create(r, err);
+	}
 	for (size_t i = 1; i < plan->net->n_networks && rc == 0; i++)
 		rc = join(r, plan->net->networks[i]->name, err);
 	return rc != 0 ? rc : docker_hand_over(r, err);

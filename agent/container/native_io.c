@@ -112,7 +112,8 @@ static const Ct__Image *provide_image(struct record *r, struct pk_err *err)
 		r->state->place->upper_dir = record_path(r, ROOTFS_UPPER);
 	if (image != NULL)
 		return image;
-	if (sys_run(r->a, &call, err) == 0)
+	record_pull_begins(r);
+	if (record_pull_ended(r, sys_run(r->a, &call, err)) == 0)
 		return record_read(r->a, r->dir, "image", &ct__image__descriptor, err);
 	if (text_set(call.output))
 		pk_err_set(err, PK_EIO, "%s", call.output);

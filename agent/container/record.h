@@ -39,6 +39,10 @@ struct record {
 PK_CHECKED int record_load(struct record *r, struct pk_arena *a, const char *dir,
 			   struct pk_err *err);
 PK_CHECKED int record_save_state(const struct record *r, struct pk_err *err);
+/* Note in r->state that the pull of the image begins, or has ended with the code `rc`, which is
+ * returned. The state is saved later, with the outcome of the launch. */
+void record_pull_begins(const struct record *r);
+int record_pull_ended(const struct record *r, int rc);
 const Ct__Place *record_place(const struct record *r);
 const char *record_path(const struct record *r, const char *file);
 

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -87,6 +88,26 @@ int record_load(struct record *r, struct pk_arena *a, const char *dir, struct pk
 int record_save_state(const struct record *r, struct pk_err *err)
 {
 	return record_write(r->dir, "state", r->state, err);
+}
+
+static int64_t wall_ms(void)
+{
+	struct timespec now;
+
+	pk_ignore(clock_gettime(CLOCK_REALTIME, &now), "this clock always exists");
+	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+void record_pull_begins(const struct record *r)
+{
+	r->state->pull_began_ms = wall_ms();
+}
+
+int record_pull_ended(const struct record *r, int rc)
+{
+	r->state->pull_ended_ms = wall_ms();
+	r->state->pull_failed = rc != 0;
+	return rc;
 }
 
 const Ct__Place *record_place(const struct record *r)

@@ -184,3 +184,16 @@ Mesos__ResourceStatistics *container_usage(const struct container *c, struct pk_
 	}
 	return container_running(c) ? usage_read(c->dir, &z->processes, a) : NULL;
 }
+
+bool usage_read_pull(const char *dir, struct usage_pull *out)
+{
+	struct pk_arena a = { 0 };
+	const Ct__State *state = record_read(&a, dir, "state", &ct__state__descriptor, NULL);
+	bool pulled = state != NULL && state->pull_ended_ms != 0;
+
+	if (pulled)
+		*out = (struct usage_pull){ state->pull_began_ms, state->pull_ended_ms,
+					    state->pull_failed };
+	pk_arena_release(&a);
+	return pulled;
+}

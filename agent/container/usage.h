@@ -1,8 +1,8 @@
 /*
  * container/usage.h - the resource usage of a container, read from its folder alone.
  *
- * container_usage serves the agent's loop. This function touches nothing of the containerizer, so
- * another thread may call it for many containers.
+ * container_usage serves the agent's loop. These functions touch nothing of the containerizer, so
+ * another thread may call them for many containers.
  */
 #ifndef PK_CONTAINER_USAGE_H
 #define PK_CONTAINER_USAGE_H
@@ -20,5 +20,14 @@ struct usage_processes {
  * record is gone. The usage includes that of nested containers. */
 Mesos__ResourceStatistics *usage_read(const char *dir, struct usage_processes *processes,
 				      struct pk_arena *a);
+
+struct usage_pull {
+	int64_t began_ms, ended_ms; /* since 1970 */
+	bool failed;
+};
+
+/* Reads when the container's image was pulled. Call it when the container was launched or has ended.
+ * Returns false if no pull was needed. */
+bool usage_read_pull(const char *dir, struct usage_pull *out);
 
 #endif
