@@ -142,38 +142,65 @@ static bool ssl_switch(const char *name)
 	return value != NULL;
 }
 
-int listen_tls_init(struct listen_tls *t, struct pk_err *err)
+static bool requires_client_certificate(void)
 {
-	bool require = ssl_switch("REQUIRE_CLIENT_CERT") || ssl_switch("REQUIRE_CERT");
-	bool verify = require || ssl_switch("VERIFY_SERVER_CERT") || ssl_switch("VERIFY_CERT");
-	struct net_tls_opts opts = {
-		.server = true,
+	return ssl_switch("REQUIRE_CLIENT_CERT") || ssl_switch("REQUIRE_CERT");
+}
+
+/* Reads the options that servers and clients share. */
+static int read_tls_opts(struct net_tls_opts *opts, struct pk_err *err)
+{
+	*opts = (struct net_tls_opts){
 		.cert_file = ssl_setting("CERT_FILE"),
 		.key_file = ssl_setting("KEY_FILE"),
 		.trust_file = ssl_setting("CA_FILE"),
 		.ciphers = ssl_setting("CIPHERS"),
-		.client_auth = require ? NET_CLIENT_AUTH_NEED : NET_CLIENT_AUTH_NONE,
+		.client_auth = requires_client_certificate() ? NET_CLIENT_AUTH_NEED
+							     : NET_CLIENT_AUTH_NONE,
 	};
+	if (opts->trust_file == NULL && ssl_setting("CA_DIR") != NULL)
+		return pk_err_set(err, PK_EINVAL,
+				  "LIBPROCESS_SSL_CA_DIR is not read: use LIBPROCESS_SSL_CA_FILE");
+	return 0;
+}
+
+int listen_tls_client(struct net_tls **out, bool https, struct pk_err *err)
+{
+	struct net_tls_opts opts;
+
+	*out = NULL;
+	if (!https && !ssl_switch("ENABLED"))
+		return 0;
+	if (read_tls_opts(&opts, err) != 0)
+		return PK_EINVAL;
+	opts.no_verify = !https && !requires_client_certificate() &&
+			 !ssl_switch("VERIFY_SERVER_CERT") && !ssl_switch("VERIFY_CERT");
+	opts.name_for_address = true; /* libprocess addresses its peers by number */
+	*out = net_tls_new(&opts, err);
+	return *out != NULL ? 0 : pk_err_wrap(err, "TLS");
+}
+
+int listen_tls_init(struct listen_tls *t, struct pk_err *err)
+{
+	struct net_tls_opts opts;
 
 	*t = (struct listen_tls){ 0 };
 	if (!ssl_switch("ENABLED"))
 		return 0;
-	if (opts.cert_file == NULL)
+	if (ssl_setting("CERT_FILE") == NULL)
 		return pk_err_set(err, PK_EINVAL,
 				  "TLS needs LIBPROCESS_SSL_CERT_FILE and LIBPROCESS_SSL_KEY_FILE");
-	if (opts.trust_file == NULL && ssl_setting("CA_DIR") != NULL)
-		return pk_err_set(err, PK_EINVAL,
-				  "LIBPROCESS_SSL_CA_DIR is not read: use LIBPROCESS_SSL_CA_FILE");
+	if (read_tls_opts(&opts, err) != 0)
+		return PK_EINVAL;
+	opts.server = true;
 	t->plain_too = ssl_switch("SUPPORT_DOWNGRADE");
 	t->server = net_tls_new(&opts, err);
-	opts.server = false;
-	opts.no_verify = !verify;
-	opts.name_for_address = true; /* libprocess addresses its peers by number */
-	t->client = t->server != NULL ? net_tls_new(&opts, err) : NULL;
-	if (t->client != NULL)
-		return 0;
-	listen_tls_release(t);
-	return pk_err_wrap(err, "TLS");
+	if (t->server == NULL)
+		return pk_err_wrap(err, "TLS");
+	int rc = listen_tls_client(&t->client, false, err);
+	if (rc != 0)
+		listen_tls_release(t);
+	return rc;
 }
 
 int listen_tls_init_trusting(struct listen_tls *t, struct trust *trust, unsigned kinds,

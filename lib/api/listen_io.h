@@ -56,6 +56,12 @@ PK_CHECKED int listen_tls_init(struct listen_tls *t, struct pk_err *err);
  * servers of these kinds. Fails if the environment enables TLS as well. */
 PK_CHECKED int listen_tls_init_trusting(struct listen_tls *t, struct trust *trust, unsigned kinds,
 					struct pk_err *err);
+/*
+ * Builds only a client's context from the same variables, for a program that opens no port and so needs no
+ * certificate. *out is owned, or NULL if TLS is off. `https` turns TLS on and verifies the server, whatever
+ * the switches say.
+ */
+PK_CHECKED int listen_tls_client(struct net_tls **out, bool https, struct pk_err *err);
 void listen_tls_reload(struct listen_tls *t); /* on SIGHUP; a failure is logged */
 void listen_tls_release(struct listen_tls *t);
 

@@ -87,6 +87,23 @@ bool detector_next(struct detector *d, struct master_location *out)
 	return true;
 }
 
+int detector_explain(const struct detector *d, struct pk_err *why)
+{
+	struct zkc_info session = { .state = ZKC_CLOSED };
+
+	if (d->elected.port != 0 || d->given.count > 0)
+		return 0;
+	if (d->zk != NULL)
+		zkc_info(zkc_io_client(d->zk), &session);
+	if (session.state != ZKC_CONNECTED)
+		return pk_err_set(why, PK_EIO, "no ZooKeeper server at %s gives us a session",
+				  d->url.servers);
+	return pk_err_set(why, PK_ENOENT,
+			  "no master is elected at %s%s: start one, or compare the path with the "
+			  "masters' --zk",
+			  d->url.servers, d->url.path);
+}
+
 void detector_redirect(struct detector *d, const char *location)
 {
 	pk_ignore(location_parse(&d->redirected, location, NULL), "then the next master is tried");

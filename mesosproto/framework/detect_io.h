@@ -69,6 +69,8 @@ void detector_free(struct detector *d); /* NULL is allowed */
  * the list. Returns false if there is none; `leader` is called when that changes.
  */
 bool detector_next(struct detector *d, struct master_location *out);
+/* Returns 0 if detector_next has a master to name. Otherwise it fails, and `why` gives the cause. */
+int detector_explain(const struct detector *d, struct pk_err *why);
 /* Takes the Location of a master's redirect. One that cannot be read is ignored. */
 void detector_redirect(struct detector *d, const char *location);
 /* Returns how many masters stand for election, the leader first; if none is known to, those of the list.

@@ -23,12 +23,32 @@ struct executor_driver_owner {
 struct executor_driver *executor_driver_new(struct net_loop *loop,
 					    const struct executor_driver_owner *o,
 					    struct pk_err *err);
+/*
+ * Like executor_driver_new, for other people's executors. This driver sends updates without waiting for the
+ * one before, never merges them, remembers the tasks that have no acknowledged update, and logs why it
+ * has lost the agent. `disconnected` is called when a subscription ends, and `call_failed` with the reason
+ * when the agent refuses an update or misses a message.
+ */
+struct executor_driver_custom {
+	net_call_f *disconnected;
+	void (*call_failed)(void *owner, const char *reason);
+};
+struct executor_driver *executor_driver_new_custom(struct net_loop *loop,
+						   const struct executor_driver_owner *o,
+						   const struct executor_driver_custom *custom,
+						   struct pk_err *err);
 void executor_driver_free(struct executor_driver *d);
 
 /* Sends a copy of the status, and adds source, time and uuid. */
 void executor_driver_update(struct executor_driver *d, const Mesos__TaskStatus *status);
 /* Returns whether all updates are acknowledged, or the driver has given up on the agent. */
 bool executor_driver_settled(const struct executor_driver *d);
+
+/* Sends a message to the scheduler, at most once. Only a custom executor's driver can do this. */
+void executor_driver_message(struct executor_driver *d, struct pk_bytes data);
+/* Returns about how much memory unacknowledged updates and unanswered messages take; 0 means that there
+ * are none, or that the driver has given up on the agent. */
+size_t executor_driver_waiting_bytes(const struct executor_driver *d);
 
 /* Makes one call of the agent's operator API, without retries. `task_id` is the value of
  * CONSOLE_TASK_HEADER, or NULL. */

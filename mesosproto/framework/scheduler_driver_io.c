@@ -1,5 +1,7 @@
 #include "framework/scheduler_driver_io.h"
 
+#include <stdio.h>
+
 #include "api/client_io.h"
 #include "api/login_io.h"
 #include "base/log.h"
@@ -10,11 +12,13 @@
 #include "mesosproto/recordio.h"
 #include "net/backoff.h"
 
-#define EVENT_BYTES_MAX (256u << 20)
-#define SILENCE_MS      75000 /* five heartbeats */
-#define SUBSCRIBE_MS    10000
-#define CALL_MS         120000
-#define PROTOBUF        "application/x-protobuf"
+#define EVENT_BYTES_MAX   (256u << 20)
+#define SILENCE_MS        75000 /* five heartbeats */
+#define SUBSCRIBE_MS      10000
+#define CALL_MS           120000
+#define COMPLAIN_FIRST_MS 1000
+#define COMPLAIN_MS       10000
+#define PROTOBUF          "application/x-protobuf"
 
 struct scheduler_driver {
 	struct net_loop *loop;
@@ -34,17 +38,56 @@ struct scheduler_driver {
 	struct pk_buf id_field; /* while subscribed: an encoded Call with only the framework id */
 	struct net_timer *drop, *retry;
 	struct pk_backoff backoff;
+	unsigned status; /* of the answer to SUBSCRIBE */
+	bool paused;
+
+	/* Only a steady driver has these. */
+	const struct scheduler_driver_steady *steady;
+	struct call_queue *queue;
+	bool probing;   /* the attempt is an empty call, which only the leader answers with 400 */
+	bool torn_down; /* TEARDOWN was sent, so the end of the stream is no failure */
+	char master_pid[PID_TEXT_BYTES]; /* as SUBSCRIBED named it */
+	struct pk_err trouble;           /* of the last attempt */
+	struct net_timer *complain;
 };
+
+static void end_attempt(struct scheduler_driver *d)
+{
+	net_timer_start(d->drop, 0, 0);
+}
 
 static void fail(struct scheduler_driver *d, const char *reason)
 {
-	if (!net_timer_active(d->drop))
+	if (net_timer_active(d->drop))
+		return;
+	if (d->steady != NULL && scheduler_driver_master(d) == NULL)
+		pk_err_set(&d->trouble, PK_EIO, "%s: %s", d->master.address, reason);
+	else if (!d->torn_down)
 		LOG_WARN("driver.lost", "master=%s reason=\"%s\"", d->master.address, reason);
-	scheduler_driver_resubscribe(d);
+	end_attempt(d);
 }
 
+/* A steady driver writes into another program's log, so it sums up its attempts now and then. */
+static void on_complain(void *owner)
+{
+	struct scheduler_driver *d = owner;
+	struct pk_err why = d->trouble;
+
+	if (detector_explain(d->detector, &why) == 0 && why.code == 0)
+		pk_err_set(&why, PK_ETIMEDOUT, "%s has not answered yet", d->master.address);
+	LOG_WARN("driver.no_master", "reason=\"%s\"", why.text);
+}
+
+static void stop_complaining(struct scheduler_driver *d)
+{
+	d->trouble = PK_ERR_INIT;
+	net_timer_stop(d->complain);
+}
+
+/* ---- calls ----------------------------------------------------------------------------------- */
+
 static void post(struct scheduler_driver *d, struct api_client *client, struct net_http_ask ask,
-		 const struct net_http_call_ops *ops)
+		 const struct net_http_call_ops *ops, void *owner)
 {
 	const struct net_http_field stream = { "Mesos-Stream-Id", d->stream_id };
 
@@ -52,7 +95,31 @@ static void post(struct scheduler_driver *d, struct api_client *client, struct n
 	ask.target = "/api/v1/scheduler";
 	ask.fields = &stream;
 	ask.field_count = d->stream_id != NULL;
-	api_client_call(client, ask, PROTOBUF, ops, d);
+	api_client_call(client, ask, PROTOBUF, ops, owner);
+}
+
+static void post_call(void *driver, struct pk_bytes call, const struct net_http_call_ops *ops,
+		      void *owner)
+{
+	struct scheduler_driver *d = driver;
+	struct pk_buf body = PK_BUF_INIT;
+
+	/* Protobuf messages merge when they are joined. */
+	pk_buf_add_bytes(&body, pk_buf_bytes(&d->id_field));
+	pk_buf_add_bytes(&body, call);
+	post(d, &d->calls,
+	     (struct net_http_ask){ .body = pk_buf_bytes(&body), .timeout_ms = CALL_MS }, ops,
+	     owner);
+	pk_buf_release(&body);
+}
+
+static void on_call_failed(void *owner, const struct call_failure *failure)
+{
+	struct scheduler_driver *d = owner;
+
+	if (failure->status == 307)
+		fail(d, "it leads no more");
+	d->steady->call_failed(d->o.owner, failure);
 }
 
 static void on_call_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
@@ -68,19 +135,21 @@ static void on_call_done(void *owner, const struct net_http_answer *a, const str
 	}
 }
 
-void scheduler_driver_call_encoded(struct scheduler_driver *d, struct pk_bytes call)
+static void send_call(struct scheduler_driver *d, struct pk_bytes call, bool repeatable)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_call_done };
-	struct pk_buf body = PK_BUF_INIT;
 
 	if (scheduler_driver_master(d) == NULL)
 		return;
-	/* Protobuf messages merge when they are joined. */
-	pk_buf_add_bytes(&body, pk_buf_bytes(&d->id_field));
-	pk_buf_add_bytes(&body, call);
-	post(d, &d->calls,
-	     (struct net_http_ask){ .body = pk_buf_bytes(&body), .timeout_ms = CALL_MS }, &ops);
-	pk_buf_release(&body);
+	if (d->steady != NULL)
+		call_queue_add(d->queue, call, repeatable);
+	else
+		post_call(d, call, &ops, d);
+}
+
+void scheduler_driver_call_encoded(struct scheduler_driver *d, struct pk_bytes call)
+{
+	send_call(d, call, false);
 }
 
 void scheduler_driver_call(struct scheduler_driver *d, const Mesos__Scheduler__Call *call)
@@ -88,9 +157,19 @@ void scheduler_driver_call(struct scheduler_driver *d, const Mesos__Scheduler__C
 	struct pk_buf bytes = PK_BUF_INIT;
 
 	message_encode(call, &bytes);
-	scheduler_driver_call_encoded(d, pk_buf_bytes(&bytes));
+	/* A second ACCEPT would report running tasks as lost, and a second MESSAGE would arrive. */
+	send_call(d, pk_buf_bytes(&bytes), call->accept == NULL && call->message == NULL);
 	pk_buf_release(&bytes);
+	if (d->steady != NULL && call->type == MESOS__SCHEDULER__CALL__TYPE__TEARDOWN)
+		d->torn_down = true;
 }
+
+size_t scheduler_driver_waiting_bytes(const struct scheduler_driver *d)
+{
+	return call_queue_bytes(d->queue);
+}
+
+/* ---- the subscription ------------------------------------------------------------------------ */
 
 /* Each event's member has the name of its type, in lower case. */
 static bool has_member(const Mesos__Scheduler__Event *e)
@@ -109,8 +188,13 @@ static bool has_member(const Mesos__Scheduler__Event *e)
 static void deliver(struct scheduler_driver *d, const Mesos__Scheduler__Event *e)
 {
 	if (e->type == MESOS__SCHEDULER__EVENT__TYPE__SUBSCRIBED) {
+		const Mesos__MasterInfo *master = e->subscribed->master_info;
 		Mesos__Scheduler__Call call = MESOS__SCHEDULER__CALL__INIT;
 
+		snprintf(d->master_pid, sizeof(d->master_pid), "%s",
+			 master != NULL && master->pid != NULL ? master->pid : "");
+		stop_complaining(d);
+		d->torn_down = false;
 		call.framework_id = e->subscribed->framework_id;
 		pk_buf_clear(&d->id_field);
 		message_encode(&call, &d->id_field);
@@ -125,13 +209,15 @@ static void deliver(struct scheduler_driver *d, const Mesos__Scheduler__Event *e
 
 static int on_record(void *owner, struct pk_bytes record, struct pk_err *err)
 {
+	struct scheduler_driver *d = owner;
 	struct pk_arena a = { .limit = 4 * (size_t)EVENT_BYTES_MAX };
 	const Mesos__Scheduler__Event *e = message_decode(&mesos__scheduler__event__descriptor,
 							  record, &a, err);
 	int rc = e != NULL ? 0 : err->code;
 
-	if (e != NULL && has_member(e))
-		deliver(owner, e);
+	if (e != NULL && (has_member(e) || (d->steady != NULL &&
+					    e->type == MESOS__SCHEDULER__EVENT__TYPE__HEARTBEAT)))
+		deliver(d, e);
 	pk_arena_release(&a);
 	return rc;
 }
@@ -142,15 +228,42 @@ static void on_stream_head(void *owner, const struct net_http_answer *a)
 	const char *stream_id = net_http_answer_header(a, "Mesos-Stream-Id");
 	const char *location = net_http_answer_header(a, "Location");
 
+	d->status = a->status;
 	if (a->status == 200 && stream_id != NULL) {
 		d->stream_id = pk_strdup(stream_id);
 	} else if (a->status == 307 && location != NULL) {
 		detector_redirect(d->detector, location);
-		scheduler_driver_resubscribe(d);
+		pk_err_set(&d->trouble, PK_EIO, "%s redirects to %s", d->master.address, location);
+		end_attempt(d);
 	} else {
 		pk_buf_printf(&d->refusal, "SUBSCRIBE was answered %u ", a->status);
 		if (a->status == 401 && d->login_hint != NULL)
 			pk_buf_printf(&d->refusal, "(%s) ", d->login_hint);
+	}
+}
+
+/* Ends an attempt that got no stream. `words` is the first line of the answer's body. */
+static void on_refusal(struct scheduler_driver *d, struct pk_bytes words)
+{
+	bool is_final = d->status == 400 || d->status == 401 || d->status == 403;
+
+	if (d->steady == NULL || !is_final) {
+		pk_buf_add_bytes(&d->refusal, words);
+		fail(d, pk_buf_str(&d->refusal));
+		return;
+	}
+	scheduler_driver_pause(d);
+	if (d->probing && d->status == 400) {
+		d->steady->reachable(d->o.owner);
+	} else if (d->status == 401) {
+		LOG_WARN("driver.login_refused", "master=%s reason=\"%s\"", d->master.address,
+			 pk_buf_str(&d->refusal));
+		d->steady->refused(d->o.owner, "Master refused authentication");
+	} else {
+		if (words.len > 0)
+			pk_buf_clear(&d->refusal);
+		pk_buf_add_bytes(&d->refusal, words);
+		d->steady->refused(d->o.owner, pk_buf_str(&d->refusal));
 	}
 }
 
@@ -161,23 +274,24 @@ static void on_stream_bytes(void *owner, struct pk_bytes piece)
 
 	if (net_timer_active(d->drop))
 		return;
-	if (d->stream_id == NULL) {
-		pk_buf_add_bytes(&d->refusal, pk_text_line(piece));
-		fail(d, pk_buf_str(&d->refusal));
-	} else if (recordio_feed(&d->records, piece, on_record, d, &err) != 0) {
+	if (d->stream_id == NULL)
+		on_refusal(d, pk_text_line(piece));
+	else if (recordio_feed(&d->records, piece, on_record, d, &err) != 0)
 		fail(d, err.text);
-	}
 }
 
 static void on_stream_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
 	struct scheduler_driver *d = owner;
 
+	if (net_timer_active(d->drop))
+		return;
 	if (a == NULL)
 		fail(d, err->text);
+	else if (d->stream_id == NULL)
+		on_refusal(d, PK_BYTES_NONE);
 	else
-		fail(d,
-		     d->refusal.len > 0 ? pk_buf_str(&d->refusal) : "the master ended the stream");
+		fail(d, "the master ended the stream");
 }
 
 static void subscribe(struct scheduler_driver *d)
@@ -190,18 +304,22 @@ static void subscribe(struct scheduler_driver *d)
 	struct pk_buf body = PK_BUF_INIT;
 	struct pk_arena a = { 0 };
 
-	member.framework_info = d->o.info(d->o.owner, &a);
-	call.has_type = true;
-	call.type = MESOS__SCHEDULER__CALL__TYPE__SUBSCRIBE;
-	call.framework_id = member.framework_info->id;
-	call.subscribe = &member;
-	message_encode(&call, &body);
+	if (d->steady == NULL)
+		member.framework_info = d->o.info(d->o.owner, &a);
+	call.subscribe = d->steady != NULL ? d->steady->subscription(d->o.owner) : &member;
+	d->probing = call.subscribe == NULL;
+	if (!d->probing) {
+		call.has_type = true;
+		call.type = MESOS__SCHEDULER__CALL__TYPE__SUBSCRIBE;
+		call.framework_id = call.subscribe->framework_info->id;
+		message_encode(&call, &body);
+	}
 	d->records = (struct recordio){ .record_bytes_max = EVENT_BYTES_MAX };
 	post(d, &d->events,
 	     (struct net_http_ask){ .body = pk_buf_bytes(&body),
 				    .timeout_ms = SUBSCRIBE_MS,
 				    .silence_ms = SILENCE_MS },
-	     &ops);
+	     &ops, d);
 	pk_buf_release(&body);
 	pk_arena_release(&a);
 }
@@ -215,7 +333,11 @@ static void on_retry(void *owner)
 					      .authorization = d->authorization,
 					      .in_order = true };
 
-	if (net_timer_active(d->drop) || !detector_next(d->detector, &d->master))
+	if (d->paused || net_timer_active(d->drop))
+		return;
+	if (d->steady != NULL && !net_timer_active(d->complain))
+		net_timer_start(d->complain, COMPLAIN_FIRST_MS, COMPLAIN_MS);
+	if (!detector_next(d->detector, &d->master))
 		return;
 	api_client_open_at(&d->events, d->loop, d->master.host, d->master.port, &opts);
 	api_client_open_at(&d->calls, d->loop, d->master.host, d->master.port, &opts);
@@ -242,16 +364,38 @@ static void on_drop(void *owner)
 	net_timer_start(d->retry, net_backoff_next(&d->backoff), 0);
 	if (was_subscribed)
 		d->o.disconnected(d->o.owner);
+	call_queue_clear(d->queue, "the subscription ended");
 }
 
 void scheduler_driver_resubscribe(struct scheduler_driver *d)
 {
-	net_timer_start(d->drop, 0, 0);
+	if (d->paused)
+		pk_backoff_reset(&d->backoff);
+	d->paused = false;
+	end_attempt(d);
+}
+
+void scheduler_driver_pause(struct scheduler_driver *d)
+{
+	d->paused = true;
+	stop_complaining(d);
+	end_attempt(d);
 }
 
 const char *scheduler_driver_master(const struct scheduler_driver *d)
 {
 	return d->id_field.len > 0 ? d->master.address : NULL;
+}
+
+/* Returns whether the election's news leaves the present attempt of a steady driver intact. A master
+ * that has lost its leadership ends its streams itself, so an empty election proves nothing. */
+static bool stays_with_master(const struct scheduler_driver *d,
+			      const struct master_location *leader)
+{
+	if (d->steady == NULL || d->events.http == NULL)
+		return false;
+	return leader == NULL || strcmp(d->master.address, leader->address) == 0 ||
+	       (scheduler_driver_master(d) != NULL && strcmp(d->master_pid, leader->pid) == 0);
 }
 
 static void on_leader(void *owner, const struct master_location *leader)
@@ -261,8 +405,10 @@ static void on_leader(void *owner, const struct master_location *leader)
 
 	if (leader != NULL && current != NULL && strcmp(current, leader->address) == 0)
 		return;
+	if (stays_with_master(d, leader))
+		return;
 	pk_backoff_reset(&d->backoff);
-	scheduler_driver_resubscribe(d);
+	end_attempt(d);
 }
 
 static void on_trouble(void *owner, const char *reason)
@@ -270,6 +416,8 @@ static void on_trouble(void *owner, const char *reason)
 	pk_ignore(owner, "the detector goes on by itself");
 	LOG_WARN("driver.detection", "reason=\"%s\"", reason);
 }
+
+/* ---- life ------------------------------------------------------------------------------------ */
 
 int scheduler_driver_check_master(const char *master, struct pk_err *err)
 {
@@ -294,6 +442,7 @@ struct scheduler_driver *scheduler_driver_new(struct net_loop *l,
 					.tls_name = cfg->tls_name,
 					.backoff = { .least_ms = 20, .most_ms = 1000 } };
 	d->login_hint = cfg->login_hint;
+	d->steady = cfg->steady;
 	if (cfg->trust != NULL)
 		d->tls = trust_client_tls(cfg->trust, TRUST_KIND_MASTER);
 	d->detector = detector_new(
@@ -311,6 +460,8 @@ struct scheduler_driver *scheduler_driver_new(struct net_loop *l,
 		d->authorization = pk_strdup(cfg->authorization);
 	d->drop = net_timer_new(l, on_drop, d);
 	d->retry = net_timer_new(l, on_retry, d);
+	d->complain = net_timer_new(l, on_complain, d);
+	d->queue = call_queue_new(l, &(struct call_queue_owner){ d, post_call, on_call_failed });
 	net_timer_start(d->retry, 0, 0);
 	return d;
 }
@@ -323,6 +474,8 @@ void scheduler_driver_free(struct scheduler_driver *d)
 	detector_free(d->detector);
 	net_timer_free(d->drop);
 	net_timer_free(d->retry);
+	net_timer_free(d->complain);
+	call_queue_free(d->queue);
 	free(d->authorization);
 	free(d);
 }

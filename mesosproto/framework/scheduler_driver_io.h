@@ -7,17 +7,34 @@
  * Calls arrive in their order. A call that may have been lost ends the subscription, and calls made
  * without one are dropped: so an owner that reconciles after every SUBSCRIBED misses nothing.
  * Callbacks come from the loop, and must not free the driver.
+ *
+ * A *steady* driver serves other people's frameworks, whose tasks may die with the subscription. It never
+ * ends a subscription that works: it repeats or reports a failed call (framework/call_queue_io.h), and it
+ * stays with its master until the election names another one.
  */
 #ifndef PK_FRAMEWORK_SCHEDULER_DRIVER_IO_H
 #define PK_FRAMEWORK_SCHEDULER_DRIVER_IO_H
 
 #include "base/arena.h"
+#include "framework/call_queue_io.h"
 #include "mesosproto/scheduler.pb-c.h"
 #include "net/loop.h"
 #include "net/tls.h"
 #include "trust/trust_io.h"
 
 struct scheduler_driver;
+
+/* The further callbacks of a steady driver. They get the `owner` of struct scheduler_driver_owner. */
+struct scheduler_driver_steady {
+	/* Replaces `info`. Returns the body of SUBSCRIBE, borrowed. If it returns NULL, the driver only
+	 * looks for the leader, calls `reachable`, and waits for scheduler_driver_resubscribe. */
+	Mesos__Scheduler__Call__Subscribe *(*subscription)(void *owner);
+	void (*reachable)(void *owner);
+	/* The master has refused the login or the SUBSCRIBE itself. The driver waits for
+	 * scheduler_driver_resubscribe. */
+	void (*refused)(void *owner, const char *reason);
+	void (*call_failed)(void *owner, const struct call_failure *failure);
+};
 
 struct scheduler_driver_config { /* copied */
 	/* "zk://h1:2181,h2:2181/mesos", or "host:5050,host:5050" with an optional http(s):// each. */
@@ -32,6 +49,7 @@ struct scheduler_driver_config { /* copied */
 	const char *tls_name;      /* as in struct api_client_opts */
 	const char *
 		login_hint; /* logged when the master refuses the login; may be NULL. Borrowed for life */
+	const struct scheduler_driver_steady *steady; /* may be NULL. Borrowed for life */
 };
 
 struct scheduler_driver_owner {
@@ -39,7 +57,8 @@ struct scheduler_driver_owner {
 	/* Called at every attempt to subscribe. Returns the FrameworkInfo in the arena, with its id
 	 * once it has one. */
 	Mesos__FrameworkInfo *(*info)(void *owner, struct pk_arena *a);
-	/* Receives every event but HEARTBEAT, with the member that its type names. Borrowed. */
+	/* Receives every event, with the member that its type names. Borrowed. Only a steady driver
+	 * passes HEARTBEAT on. */
 	void (*event)(void *owner, const Mesos__Scheduler__Event *e);
 	void (*disconnected)(void *owner); /* once after each SUBSCRIBED: its offers are void */
 };
@@ -56,10 +75,15 @@ void scheduler_driver_free(struct scheduler_driver *d);
 
 /* Sends the call, and adds the framework id. */
 void scheduler_driver_call(struct scheduler_driver *d, const Mesos__Scheduler__Call *call);
-/* Like scheduler_driver_call, for a call that message_encode has written. */
+/* Like scheduler_driver_call, for a call that message_encode has written. A steady driver
+ * sends it at most once. */
 void scheduler_driver_call_encoded(struct scheduler_driver *d, struct pk_bytes call);
 /* Call this when the FrameworkInfo has changed. */
 void scheduler_driver_resubscribe(struct scheduler_driver *d);
+/* Ends the subscription, and makes no further attempt until scheduler_driver_resubscribe. */
+void scheduler_driver_pause(struct scheduler_driver *d);
+/* Returns the memory that a steady driver's unanswered calls take; 0 means that there are none. */
+size_t scheduler_driver_waiting_bytes(const struct scheduler_driver *d);
 /* Returns the master's "host:port" while subscribed, else NULL. */
 const char *scheduler_driver_master(const struct scheduler_driver *d);
 
