@@ -142,6 +142,7 @@ void accept_offers(struct master *m, struct framework *f,
 	}
 	PK_ASSERT(a.agent != NULL);
 	f->counts.offers_accepted += accept->n_offer_ids;
+	m->counts.offers_accepted += accept->n_offer_ids;
 	for (size_t i = 0; i < accept->n_operations; i++)
 		operate(m, &a, accept->operations[i]);
 	if (until_ms > 0 && a.left.count > 0 && !leaves_new_resources(&a))

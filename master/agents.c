@@ -277,6 +277,7 @@ void agent_disconnect(struct master *m, struct agent *g)
 	master_notef(m, PK_LOG_INFO, "agent.disconnect", "id=%s host=%s", g->id, g->info->hostname);
 	g->connected = false;
 	g->disconnected_ms = m->now_ms;
+	m->counts.agent_disconnections++;
 	agent_refresh(m, g);
 	agent_rescind(m, g);
 	TAILQ_FOREACH_SAFE (t, &g->tasks, of_agent)

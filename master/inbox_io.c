@@ -144,6 +144,7 @@ static void audit(const struct master_server *s, const struct queued_message *l)
 static void deliver(struct master_server *s, const struct queued_message *l)
 {
 	struct pk_err err = PK_ERR_INIT;
+	int64_t begun_us = net_now_fresh_us();
 
 	if (authenticator_receive(s->authenticator, &l->peer, l->from, l->name, l->body))
 		s->metrics.logins += strcmp(l->name, INTERNAL "AuthenticateMessage") == 0;
@@ -155,6 +156,7 @@ static void deliver(struct master_server *s, const struct queued_message *l)
 		LOG_WARN("message.refused", "from=%s error=\"%s\"", l->from, err.text);
 	else
 		audit(s, l);
+	pk_durations_add(&s->metrics.messages, net_now_fresh_us() - begun_us);
 }
 
 static void deliver_next(struct master_server *s, struct queue *q)

@@ -396,6 +396,7 @@ static void start(struct master *m, struct launch *l)
 		t->secret_launch = is_secret && i == l->count - 1;
 		task_save(m, t);
 		watch_task_added(m, t);
+		m->counts.tasks_launched++;
 	}
 	enum executor_hint hint = l->executor_runs ? EXECUTOR_RUNNING : EXECUTOR_NEW;
 	launch_send(m, l->from->framework, g, launch,

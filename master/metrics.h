@@ -4,6 +4,7 @@
 #ifndef PK_MASTER_METRICS_H
 #define PK_MASTER_METRICS_H
 
+#include "base/exposition.h"
 #include "master/master.h"
 #include "mesosproto/gauges.h"
 
@@ -29,6 +30,8 @@ struct shell_metrics {
 	struct timing store, allocation, allocation_latency;
 	uint64_t allocation_runs;
 	int64_t step_due_ms;
+	struct pk_durations messages; /* libprocess messages and scheduler calls */
+	int64_t page_state_us;        /* of the latest state for a WebSocket, which the pages use */
 };
 
 /* Times the allocation that this step ended, if any. due_ms is what master_step returned. */

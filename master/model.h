@@ -254,6 +254,8 @@ struct master_counts {
 	uint64_t task_reasons[TASK_STATES][TASK_SOURCES][TASK_REASONS]; /* terminal states only */
 	uint64_t operations[OPERATION_TYPES][OPERATION_STATES];
 	size_t agents[AGENT_STATES];
+	uint64_t offers_sent, offers_accepted, offers_declined, offers_rescinded;
+	uint64_t tasks_launched, framework_disconnections, agent_disconnections;
 	int64_t allocation_run_ms; /* from the first slice of the last run to its last */
 	struct resources total, used, offered; /* quantities */
 };

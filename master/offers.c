@@ -150,6 +150,7 @@ static void tell_framework(struct master *m, struct framework *f)
 			f->gate = o->agent->total_gate;
 	}
 	f->counts.offers_sent += count;
+	m->counts.offers_sent += count;
 	framework_send(m, f, EVENT(OFFERS), e);
 	pk_arena_reset(&m->scratch);
 }
@@ -185,6 +186,7 @@ void offer_rescind(struct master *m, struct offer *o)
 		e->rescind = NEW(m, scheduler__event__rescind);
 		e->rescind->offer_id = offer_id_of(&m->scratch, o->id);
 		o->framework->counts.offers_rescinded++;
+		m->counts.offers_rescinded++;
 		framework_send(m, o->framework, EVENT(RESCIND), e);
 	}
 	allocator_ask(m->allocator, o->agent->alloc);
@@ -213,6 +215,7 @@ void offers_decline(struct master *m, struct framework *f, Mesos__OfferID *const
 		if (o == NULL || o->framework != f)
 			continue;
 		f->counts.offers_declined++;
+		m->counts.offers_declined++;
 		offer_end(m, o, until_ms);
 	}
 }

@@ -132,9 +132,12 @@ static void handle_call(struct master_server *s, const struct request *q,
 void scheduler_request(void *owner, const struct request *q)
 {
 	struct pk_arena a = { .limit = CALL_BYTES_MAX };
+	struct master_server *s = owner;
+	int64_t begun_us = net_now_fresh_us();
 	const void *call = answer_read(q->http, &mesos__scheduler__call__descriptor, &a);
 
 	if (call != NULL)
-		handle_call(owner, q, call);
+		handle_call(s, q, call);
 	pk_arena_release(&a);
+	pk_durations_add(&s->metrics.messages, net_now_fresh_us() - begun_us);
 }

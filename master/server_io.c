@@ -3,11 +3,13 @@
 #include "base/fds.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "master/exposition.h"
 #include "master/server_impl.h"
 #include "master/webui_io.h"
 #include "master/whitelist_io.h"
 #include "net/pages.h"
 #include "net/relay.h"
+#include "trust/vitals_io.h"
 
 static uint64_t count_heartbeats(const void *stream)
 {
@@ -20,6 +22,17 @@ static void on_metrics(void *owner, const struct gauges *out)
 
 	/* The loop's time, which stands still while a reply is measured and written. */
 	metrics_write(s->serves ? s->master : NULL, &s->metrics, net_now_ms(s->loop), out);
+}
+
+static void on_expose(void *owner, struct pk_buf *out)
+{
+	const struct master_server *s = owner;
+
+	master_expose(s->serves ? s->master : NULL, &s->metrics, out);
+	vitals_expose(&(struct vitals){ .trust = s->trust,
+					.server = s->tls.server,
+					.directories = { { "work", s->o->work_dir } } },
+		      out);
 }
 
 static bool is_large(void *owner)
@@ -56,6 +69,9 @@ static int set_up_router(struct master_server *s, struct pk_err *err)
 		.options = o,
 		.message = inbox_receive,
 		.metrics = on_metrics,
+		.aliases = master_aliases,
+		.alias_count = master_alias_count,
+		.expose = on_expose,
 		.is_large = is_large,
 	};
 	if (o->authenticate_readonly)

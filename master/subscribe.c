@@ -188,6 +188,7 @@ void framework_lost(struct master *m, struct framework *f)
 {
 	master_notef(m, PK_LOG_INFO, "framework.disconnect", "id=%s failover_timeout_s=%.0f", f->id,
 		     f->info->failover_timeout);
+	m->counts.framework_disconnections++;
 	framework_disconnect(m, f);
 	watch_framework_updated(m, f);
 }

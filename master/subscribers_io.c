@@ -30,6 +30,7 @@ struct subscriber {
 	struct net_snapshot *snapshot;
 	struct pk_buf held; /* events, each after its length in 32 bits */
 	struct net_timer *heartbeat;
+	int64_t started_us;
 };
 
 struct subscribers {
@@ -197,6 +198,12 @@ static bool on_piece(void *owner, struct pk_bytes piece)
 	return subscriber_write(owner, piece, false);
 }
 
+static void note_state_written(const struct subscriber *u)
+{
+	if (u->kind == SUBSCRIBE_WEBSOCKET)
+		u->all->server->metrics.page_state_us = net_now_fresh_us() - u->started_us;
+}
+
 static void on_snapshot_end(void *owner, bool whole)
 {
 	struct subscriber *u = owner;
@@ -206,6 +213,7 @@ static void on_snapshot_end(void *owner, bool whole)
 		subscriber_end(u);
 		return;
 	}
+	note_state_written(u);
 	subscriber_write(u, PK_BYTES_NONE, true);
 	while (held.in.len > 0)
 		subscriber_write(u, pk_rd_bytes(&held, pk_rd_le32(&held)), true);
@@ -217,6 +225,7 @@ static void subscriber_start(struct subscriber *u)
 	static const struct net_snapshot_ops ops = { produce, on_piece, on_snapshot_end };
 	struct master_server *s = u->all->server;
 
+	u->started_us = net_now_fresh_us();
 	if (view_is_large(s->master)) {
 		u->snapshot = net_snapshot_new(s->loop, &ops, u, NULL);
 		if (u->snapshot == NULL) {
@@ -228,6 +237,7 @@ static void subscriber_start(struct subscriber *u)
 		struct pk_buf event = PK_BUF_INIT;
 
 		write_subscribed(u, &event);
+		note_state_written(u);
 		subscriber_write(u, pk_buf_bytes(&event), true);
 		pk_buf_release(&event);
 	}
