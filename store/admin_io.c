@@ -4,6 +4,7 @@
 #include "base/startup.h"
 #include "store/admin_commands_io.h"
 #include "store/metrics_io.h"
+#include "trust/vitals_io.h"
 #include "trust/zones.h"
 
 /* Fewer than clients leave free: how a server is can be asked when they took all that they may. */
@@ -29,6 +30,11 @@ static void reply_metrics(struct commands *c, struct net_http_req *req)
 	if (c->cfg.cfg->metrics_provider != STORE_METRICS_NULL) {
 		metrics_gather(c);
 		pk_metrics_prometheus(server_metrics(c->cfg.server), &page);
+		vitals_expose(&(struct vitals){ .trust = c->cfg.trust,
+						.server = c->cfg.admin_tls,
+						.directories = { { "data", c->cfg.cfg->data_dir },
+								 { "log", c->cfg.cfg->log_dir } } },
+			      &page);
 	}
 	net_http_reply(req, 200, METRICS_TYPE, pk_buf_bytes(&page));
 	pk_buf_release(&page);
@@ -108,6 +114,35 @@ static const char *listen_host(const char *address)
 	return server_host_is_any(address) ? NULL : address;
 }
 
+static int open_metrics_port(struct commands *c, struct pk_err *err)
+{
+	const struct store_config *cfg = c->cfg.cfg;
+	const struct net_http_opts opts = { .host = listen_host(cfg->metrics_address),
+					    .port = (uint16_t)cfg->metrics_port,
+					    .tls = trust_server_tls(c->cfg.trust, 0),
+					    .fds_kept = ADMIN_FDS_KEPT };
+	struct pk_err why = PK_ERR_INIT;
+
+	if (cfg->metrics_required) {
+		c->prometheus = net_http_listen(c->cfg.loop, &opts, on_prometheus, c, err);
+	} else {
+		bool waiting = pk_startup_set_waiting(false);
+
+		c->prometheus = net_http_listen(c->cfg.loop, &opts, on_prometheus, c, &why);
+		pk_startup_set_waiting(waiting);
+	}
+	if (c->prometheus != NULL)
+		LOG_INFO("metrics.start", "port=%u", net_http_port(c->prometheus));
+	else if (cfg->metrics_required)
+		return pk_err_wrap(err, "metricsProvider.httpPort %d", cfg->metrics_port);
+	else
+		LOG_WARN("metrics.listen",
+			 "metricsProvider.httpPort=%d error=\"%s\" "
+			 "note=\"going on without the metrics port\"",
+			 cfg->metrics_port, why.text);
+	return 0;
+}
+
 int admin_start(struct commands *c, struct pk_err *err)
 {
 	const struct store_config *cfg = c->cfg.cfg;
@@ -136,17 +171,7 @@ int admin_start(struct commands *c, struct pk_err *err)
 			LOG_INFO("admin.start", "port=%u url=%s", net_http_port(c->admin),
 				 cfg->admin_url);
 	}
-	if (cfg->metrics_provider != STORE_METRICS_PROMETHEUS)
-		return 0;
-	opts = (struct net_http_opts){ .host = listen_host(cfg->metrics_address),
-				       .port = (uint16_t)cfg->metrics_port,
-				       .tls = trust_server_tls(c->cfg.trust, 0),
-				       .fds_kept = ADMIN_FDS_KEPT };
-	c->prometheus = net_http_listen(c->cfg.loop, &opts, on_prometheus, c, err);
-	if (c->prometheus == NULL)
-		return pk_err_wrap(err, "metricsProvider.httpPort %d", cfg->metrics_port);
-	LOG_INFO("metrics.start", "port=%u", net_http_port(c->prometheus));
-	return 0;
+	return cfg->metrics_provider == STORE_METRICS_PROMETHEUS ? open_metrics_port(c, err) : 0;
 }
 
 void admin_stop(struct commands *c)

@@ -84,7 +84,7 @@ static int check_ports(const struct store_config *cfg, struct pk_buf *notes, str
 					cfg->client_port_effective };
 	ports[count++] = (struct port){ "secureClientPort", cfg->secure_client_host,
 					cfg->secure_client_port };
-	if (cfg->metrics_provider == STORE_METRICS_PROMETHEUS)
+	if (cfg->metrics_provider == STORE_METRICS_PROMETHEUS && cfg->metrics_required)
 		ports[count++] = (struct port){ "metricsProvider.httpPort", cfg->metrics_address,
 						cfg->metrics_port };
 	for (size_t i = 0;
