@@ -5,6 +5,7 @@
 #include "node/etc.h"
 #include "node/node_impl.h"
 #include "seed/form.h"
+#include "trust/vitals_io.h"
 
 #define STALL_MS        120000
 #define CONNECTIONS_MAX 8192 /* each worker of a secure cluster keeps two open */
@@ -150,7 +151,11 @@ static void post_reset(struct node *n, struct net_http_req *r)
 static void get_metrics(struct node *n, struct net_http_req *r)
 {
 	struct pk_buf text = PK_BUF_INIT;
+	const struct machine_path state = machine_path(&n->machine, MACHINE_STATE_DIR);
 
+	vitals_expose(&(struct vitals){ .trust = authority_trust(n),
+					.directories = { { "state", state.text } } },
+		      &text);
 	router_metrics(&n->router, &text);
 	net_http_reply_buf(r, 200, MEDIA_PROMETHEUS, &text);
 	pk_buf_release(&text);
@@ -215,7 +220,7 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/trust/secrets", CLIENT, CONTROL | ADMIN, 0, authority_get_secrets, "The keys of the authorities, and the cluster keys."),
 	ROUTE("POST", "/v1/trust/begin", READWRITE, ADMIN, 0, authority_post_begin, "Gives a control node of an open cluster its certificates."),
 	ROUTE("POST", "/v1/trust/steps", READWRITE, ADMIN, 0, authority_post_step, "Takes one step in closing the cluster or replacing a key."),
-	ROUTE("GET", "/metrics", READONLY, ADMIN, 0, get_metrics, "Metrics of this API, for Prometheus."),
+	ROUTE("GET", "/metrics", READONLY, GATEWAY | ADMIN, 0, get_metrics, "Metrics for Prometheus."),
 	ROUTE_OPENAPI(REALM_READONLY),
 };
 /* clang-format on */

@@ -410,6 +410,11 @@ struct net_tls *authority_client_tls(const struct node *n, unsigned kinds)
 	return authority_secure(n) ? trust_client_tls(n->authority->trust, kinds) : NULL;
 }
 
+struct trust *authority_trust(const struct node *n)
+{
+	return authority_secure(n) ? n->authority->trust : NULL;
+}
+
 struct net_tls *authority_server_tls(const struct node *n)
 {
 	return authority_secure(n) ? trust_server_tls(n->authority->trust, 0) : NULL;

@@ -29,6 +29,7 @@ bool authority_ready(const struct node *n);
 /* Returns why certificates are missing or cannot be renewed, or NULL. */
 const char *authority_problem(const struct node *n);
 enum trust_mode authority_mode(const struct node *n);
+struct trust *authority_trust(const struct node *n); /* borrowed; NULL: the node is not secure */
 const char *authority_node_id(const struct node *n); /* "" until the node has one */
 /* Returns whether the cluster has told this machine that it was removed. */
 bool authority_is_removed(const struct node *n);

@@ -171,6 +171,10 @@ static json_t *store_keys(const struct etc_input *in)
 		{ "standaloneEnabled", "false" },
 		{ "reconfigEnabled", "true" },
 		{ "admin.enableServer", "false" }, /* its port is marathon's */
+		{ "metricsProvider.className",
+		  "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider" },
+		{ "metricsProvider.httpHost", in->ip },
+		{ "paddock.metricsPortRequired", "false" }, /* Cassandra also likes port 7000 */
 		{ WORDS_KEY, "ruok,mntr,isro" },
 	};
 	json_t *keys = json_pack("{s:s+}", "dataDir", in->root, ETC_STORE_DIR);
