@@ -2,6 +2,7 @@
 #include "api/answer_io.h"
 #include "base/mem.h"
 #include "discovery/dns_impl.h"
+#include "trust/vitals_io.h"
 
 static void write_host(struct pk_json *out, const char *host, const char *ip)
 {
@@ -174,6 +175,7 @@ static void get_metrics(void *server, const struct request *q)
 	pk_gauge_set(s->metrics, DNS_METRIC_RECORDS, (double)zone_count(s->naming.zone));
 	pk_gauge_set(s->metrics, DNS_METRIC_CONNECTED, master_watch_connected(s->watch));
 	pk_metrics_prometheus(s->metrics, &body);
+	vitals_expose(&(struct vitals){ .trust = s->trust }, &body);
 	router_metrics(q->router, &body);
 	answer_body(q->http, 200, MEDIA_PROMETHEUS, &body);
 }

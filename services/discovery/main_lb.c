@@ -21,7 +21,7 @@
 #include "discovery/hosts_io.h"
 #include "discovery/registry_io.h"
 #include "mesosproto/model.h"
-#include "trust/trust_io.h"
+#include "trust/vitals_io.h"
 
 #define HOSTS_REFRESH_MS   60000
 #define TEMPLATE_PREFIX    "HAPROXY_"
@@ -35,6 +35,8 @@ struct lb {
 	json_t *apps, *templates;
 	struct services services;
 	struct pk_metrics *metrics;
+	struct certificate_files
+		certificates; /* of --ssl_certs, as of the start or the last SIGHUP */
 	struct hosts *hosts;
 	struct app_watch *watch;
 	char *name;
@@ -188,6 +190,10 @@ static void get_metrics(void *owner, const struct request *q)
 	struct pk_buf body = PK_BUF_INIT;
 
 	pk_metrics_prometheus(lb->metrics, &body);
+	vitals_expose(&(struct vitals){ .trust = lb->trust,
+					.files = &lb->certificates,
+					.directories = { { "work", lb->cfg.work_dir } } },
+		      &body);
 	router_metrics(q->router, &body);
 	answer_body(q->http, 200, TEXT_TYPE, &body);
 }
@@ -300,6 +306,7 @@ static void on_ended(void *owner)
 	json_decref(lb->apps);
 	json_decref(lb->templates);
 	pk_metrics_free(lb->metrics);
+	certificate_files_release(&lb->certificates);
 	auth_close(lb->auth);
 	trust_close(lb->trust);
 }
@@ -374,6 +381,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 		follow_security(lb);
 	lb->loop = loop;
 	lb->templates = json_object();
+	certificate_files_read(&lb->certificates, lb->cfg.certs);
 	lb->metrics = pk_metrics_new(metric_rows, PK_COUNT(metric_rows));
 	lb->hosts = hosts_new(loop, HOSTS_REFRESH_MS, update, lb);
 	lb->name = balancer_name(&lb->cfg);
@@ -394,6 +402,7 @@ static void on_reload(void *owner)
 	struct lb *lb = owner;
 	struct pk_err err = PK_ERR_INIT;
 
+	certificate_files_read(&lb->certificates, lb->cfg.certs);
 	if (read_templates(lb, &err) != 0)
 		LOG_ERROR("lb.templates", "error=\"%s\"", err.text);
 	if (lb->balancer != NULL && lb->loaded)
