@@ -11,6 +11,7 @@
 #include "migrate/render.h"
 #include "migrate/view.h"
 #include "net/pages.h"
+#include "trust/vitals_io.h"
 
 #define JOBS_MAX    32 /* child processes at once, for logged-in callers */
 #define SCRAPES_MAX 4  /* child processes at once, for /metrics */
@@ -139,6 +140,7 @@ static void reply_metrics(const struct rest_job *job, const json_t *list)
 	struct pk_buf body = PK_BUF_INIT;
 
 	mig_render_metrics(all, &body);
+	vitals_expose(&(struct vitals){ .directories = { { "state", job->rest->home } } }, &body);
 	router_metrics(&job->rest->router, &body);
 	answer_field(job->request, "Cache-Control", "no-store");
 	net_http_reply_buf(job->request, 200, MEDIA_PROMETHEUS, &body);
