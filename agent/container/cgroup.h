@@ -45,6 +45,8 @@ PK_CHECKED int cgroup_join(struct pk_arena *a, const Ct__Cgroup *g, struct pk_er
 void cgroup_destroy(const Ct__Cgroup *g);
 
 uint64_t cgroup_oom_kills(struct pk_arena *a, const Ct__Cgroup *g);
+/* Returns whether the cgroup exists, and has never reached its own memory limit. */
+bool cgroup_within_limit(struct pk_arena *a, const Ct__Cgroup *g);
 /* Sets the fields of `s` that the cgroup's controllers count. */
 void cgroup_usage(struct pk_arena *a, const Ct__Cgroup *g, Mesos__ResourceStatistics *s);
 

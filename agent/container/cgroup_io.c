@@ -375,6 +375,22 @@ uint64_t cgroup_oom_kills(struct pk_arena *a, const Ct__Cgroup *g)
 	return keyed(get(a, home(a, g, CGROUP_MEMORY), file), "oom_kill");
 }
 
+bool cgroup_within_limit(struct pk_arena *a, const Ct__Cgroup *g)
+{
+	const char *dir = cgroup_dir(g, CGROUP_MEMORY);
+
+	if (dir == NULL)
+		return false;
+	if (g->v2) {
+		const char *events = get(a, dir, "memory.events");
+
+		return text_set(events) && keyed(events, "oom") == 0;
+	}
+	return strcmp(get(a, dir, "memory.failcnt"), "0\n") == 0 &&
+	       get_number(a, dir, "memory.max_usage_in_bytes") <
+		       get_number(a, dir, "memory.limit_in_bytes");
+}
+
 static void usage_cpu(struct pk_arena *a, const Ct__Cgroup *g, Mesos__ResourceStatistics *s)
 {
 	const char *stat = get(a, g->dirs[CGROUP_CPU], "cpu.stat");

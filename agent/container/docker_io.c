@@ -15,6 +15,7 @@
 #include "container/plan.h"
 #include "container/reference.h"
 #include "container/sys.h"
+#include "container/yield.h"
 
 #define PULL_SILENCE_MS (10 * 60000) /* the Engine is silent while it registers a large layer */
 
@@ -151,7 +152,7 @@ static int docker_prepare(struct record *r, struct pk_err *err)
 	struct engine e = engine_of(r);
 	bool live_restore;
 
-	if (engine_live_restore(&e, &live_restore, err) != 0)
+	if (engine_live_restore(&e, &live_restore, err) != 0 || yield_fit_engine(r, &e, err) != 0)
 		return err->code;
 	r->state->live_restore = live_restore;
 	r->state->engine_called = true;

@@ -22,6 +22,7 @@
 #include "container/rootfs.h"
 #include "container/sys.h"
 #include "container/volumes.h"
+#include "container/yield.h"
 
 #define GROUP_POLL_MS 20 /* no event tells that a process group is empty */
 
@@ -46,6 +47,8 @@ static int step_inside(struct entry *e, struct syscall_filter **filter, struct p
 
 	sys_new_session();
 	if (syscall_filter_new(filter, e->a, c, err) != 0 || cgroup_join(e->a, cgroup, err) != 0)
+		return err->code;
+	if (yield_enter(e->a, e->plan, err) != 0)
 		return err->code;
 	if (text_set(c->apparmor) && apparmor_enter_on_exec(e->a, c->apparmor, err) != 0)
 		return err->code;

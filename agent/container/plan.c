@@ -205,6 +205,8 @@ static int plan_cgroup(struct planner *p)
 
 	if (p->engine || above == NULL)
 		return 0;
+	if (p->parent == NULL && plan->yield != NULL && text_set(plan->yield->idle_dir))
+		above = p->s->idle_cgroup;
 	plan->cgroup_shared = p->parent != NULL && p->linux_info->share_cgroups;
 	plan->cgroup = plan->cgroup_shared ? above : ARENA_NEW(p->a, ct__cgroup);
 	if (plan->cgroup_shared)
@@ -262,9 +264,9 @@ Ct__Plan *plan_make(struct pk_arena *a, const struct setup *s, const struct cont
 		    const struct record *parent, uint64_t free_gpus, struct pk_err *err)
 {
 	static int (*const steps[])(struct planner *) = {
-		plan_containerizer, plan_image,       plan_group,   plan_process,
-		plan_volumes,       plan_confinement, plan_devices, plan_parameters,
-		plan_networks,      plan_namespaces,  plan_cgroup,  plan_unprivileged,
+		plan_containerizer, plan_image,   plan_group,        plan_process,  plan_volumes,
+		plan_confinement,   plan_devices, plan_parameters,   plan_networks, plan_namespaces,
+		plan_yield,         plan_cgroup,  plan_unprivileged,
 	};
 	Mesos__ContainerInfo plain = MESOS__CONTAINER_INFO__INIT;
 	struct planner p = { .a = a,

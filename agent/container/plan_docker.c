@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "container/cgroup.h"
+#include "container/yield.h"
 
 enum section { IN_CONFIG, IN_HOST, IN_LOG, IN_ENDPOINT, IN_HEALTH };
 enum shape { TEXT, NUMBER, SWITCH, LIST, MAP, DURATION, SHELL_TEST, NO_TEST };
@@ -386,10 +387,19 @@ static void write_groups(struct pk_json *j, const Ct__User *user)
 	pk_json_end(j);
 }
 
+static void write_yield(struct pk_json *j, const Ct__Yield *yield)
+{
+	pk_json_int(j, "OomScoreAdj", YIELD_OOM_SCORE_ADJ);
+	if (text_set(yield->docker_parent))
+		pk_json_str(j, "CgroupParent", yield->docker_parent);
+}
+
 static void write_host_config(struct pk_json *j, const struct record *r)
 {
 	pk_json_object(j, "HostConfig");
 	write_limits(j, r->limits);
+	if (r->plan->yield != NULL)
+		write_yield(j, r->plan->yield);
 	write_files(j, r->plan);
 	write_confinement(j, r);
 	write_network(j, r);

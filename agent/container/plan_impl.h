@@ -37,6 +37,7 @@ int plan_devices(struct planner *p);
 int plan_networks(struct planner *p);
 int plan_parameters(struct planner *p);
 int plan_unprivileged(struct planner *p);
+int plan_yield(struct planner *p);
 
 int plan_add_volume(struct planner *p, const Mesos__Volume *volume);
 void plan_add_device(struct planner *p, const char *source, const char *target, const char *access);

@@ -123,6 +123,36 @@ Ct__Limits *plan_limits(struct pk_arena *a, const struct setup *s,
 	return l;
 }
 
+static bool has_revocable(const struct container_resources *r, const char *name)
+{
+	for (size_t i = 0; i < r->count; i++)
+		if (r->all[i]->revocable != NULL && strcmp(r->all[i]->name, name) == 0)
+			return true;
+	return false;
+}
+
+int plan_yield(struct planner *p)
+{
+	const struct setup *s = p->s;
+	bool cpus = has_revocable(&p->spec->resources, "cpus");
+
+	if (p->parent != NULL) {
+		p->plan->yield = p->parent->plan->yield;
+		return 0;
+	}
+	if (!s->o->revocable_yields || !(cpus || has_revocable(&p->spec->resources, "mem")))
+		return 0;
+	Ct__Yield *yield = p->plan->yield = ARENA_NEW(p->a, ct__yield);
+
+	yield->idle = cpus && s->o->revocable_low;
+	if (!yield->idle || s->idle_cgroup == NULL || !(p->engine || (s->isolators & ISOLATE_CPU)))
+		return 0;
+	yield->idle_dir = s->idle_cgroup->dirs[CGROUP_CPU];
+	yield->docker_parent = yield->idle_dir + strlen(s->o->cgroups_hierarchy) +
+			       (s->idle_cgroup->v2 ? 0 : strlen("/cpu"));
+	return 0;
+}
+
 /* ---- limits by Docker's parameters, for which 0 means that the task's own limit stays ---- */
 
 static Ct__Limits *limit_parameters(struct planner *p)

@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "container/cgroup.h"
 #include "container/sys.h"
 
 void *record_read(struct pk_arena *a, const char *dir, const char *file,
@@ -140,6 +141,9 @@ Ct__End *end_out_of_memory(const struct record *r)
 	int64_t limit = r->limits->mem_limit_bytes;
 	const char *message = "The kernel killed a process: the machine is out of memory (OOM)";
 
+	if (r->plan->yield != NULL && cgroup_within_limit(r->a, record_place(r)->cgroup))
+		return end_new(r->a, CT__END__CAUSE__EVICTED,
+			       "Evicted by the kernel because the machine ran out of memory (OOM)");
 	if (limit > 0)
 		message = arena_printf(
 			r->a,
@@ -183,6 +187,8 @@ struct container_end end_export(const Ct__End *end, bool launched, struct pk_are
 	} else if (end->cause == CT__END__CAUSE__DISK) {
 		out.reason = MESOS__TASK_STATUS__REASON__REASON_CONTAINER_LIMITATION_DISK;
 		out.limitation = limitation(a, "disk", end->used_bytes);
+	} else if (end->cause == CT__END__CAUSE__EVICTED) {
+		out.reason = MESOS__TASK_STATUS__REASON__REASON_CONTAINER_PREEMPTED;
 	}
 	return out;
 }

@@ -33,9 +33,10 @@ struct setup {
 	bool user_namespaces;       /* images can run in a user namespace */
 	bool images;                /* the mesos containerizer can run images */
 	unsigned isolators;
-	Ct__Cgroup *cgroup; /* NULL: none are used */
-	Ct__Pull *pull;     /* the pull settings that do not depend on the task */
-	Ct__Quota *quota;   /* NULL: no hard disk limits */
+	Ct__Cgroup *cgroup;      /* NULL: none are used */
+	Ct__Cgroup *idle_cgroup; /* the parent of containers with revocable cpus, or NULL */
+	Ct__Pull *pull;          /* the pull settings that do not depend on the task */
+	Ct__Quota *quota;        /* NULL: no hard disk limits */
 	const char *seccomp_dir, *cni_config_dir;
 	const char *apparmor;     /* the profile of the mesos containerizer; NULL: none */
 	uint64_t gpus;            /* a bit for each GPU */

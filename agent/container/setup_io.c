@@ -21,6 +21,7 @@
 #include "container/quota.h"
 #include "container/rootfs.h"
 #include "container/sys.h"
+#include "container/yield.h"
 #include "mesosproto/json.h"
 
 #define GPUS_MAX 64
@@ -287,7 +288,7 @@ static int probe_user_namespaces(struct probe *p)
 			  "5.19 or --image_provisioner_backend=copy");
 }
 
-static Ct__Cgroup *open_cgroups(const struct probe *p, unsigned isolators)
+static Ct__Cgroup *open_cgroups(const struct probe *p, const char *root, unsigned isolators)
 {
 	unsigned controllers = 1u << CGROUP_FREEZER;
 
@@ -295,8 +296,7 @@ static Ct__Cgroup *open_cgroups(const struct probe *p, unsigned isolators)
 	controllers |= isolators & ISOLATE_MEMORY ? 1u << CGROUP_MEMORY : 0;
 	controllers |= isolators & ISOLATE_PIDS ? 1u << CGROUP_PIDS : 0;
 	controllers |= isolators & ISOLATE_DEVICES ? 1u << CGROUP_DEVICES : 0;
-	return cgroup_open_root(p->a, p->o->cgroups_hierarchy, p->o->cgroups_root, controllers,
-				p->err);
+	return cgroup_open_root(p->a, p->o->cgroups_hierarchy, root, controllers, p->err);
 }
 
 static int probe_cgroups(struct probe *p)
@@ -304,11 +304,12 @@ static int probe_cgroups(struct probe *p)
 	const unsigned usual = ISOLATE_CPU | ISOLATE_MEMORY | ISOLATE_PIDS;
 	struct setup *s = p->s;
 
-	if (p->automatic && p->o->launcher != LAUNCHER_POSIX && open_cgroups(p, usual) != NULL)
+	if (p->automatic && p->o->launcher != LAUNCHER_POSIX &&
+	    open_cgroups(p, p->o->cgroups_root, usual) != NULL)
 		s->isolators |= usual;
 	if ((s->isolators & ISOLATE_CGROUPS) == 0 && p->o->launcher != LAUNCHER_LINUX)
 		return 0;
-	s->cgroup = open_cgroups(p, s->isolators);
+	s->cgroup = open_cgroups(p, p->o->cgroups_root, s->isolators);
 	return s->cgroup != NULL ? 0 : p->err->code;
 }
 
@@ -424,6 +425,29 @@ static int probe_docker(struct probe *p)
 	return 0;
 }
 
+/* Without cgroups/cpu, the mesos containerizer makes processes idle instead of their cgroups. */
+static int probe_idle_cgroup(struct probe *p)
+{
+	struct setup *s = p->s;
+	bool needed = s->isolators & ISOLATE_CPU;
+
+	if (!p->o->revocable_yields || !p->o->revocable_low || (!needed && !s->docker))
+		return 0;
+	s->idle_cgroup = open_cgroups(
+		p, arena_printf(p->a, "%s" YIELD_ROOT_SUFFIX, p->o->cgroups_root),
+		needed ? s->isolators : ISOLATE_CPU);
+	if (s->idle_cgroup == NULL && needed)
+		return pk_err_wrap(p->err, "--paddock.oversubscribe");
+	if (s->idle_cgroup == NULL)
+		LOG_WARN("slack.docker_not_idle",
+			 "why=\"%s\" note=\"revocable cpus get a hundredth of the usual share\"",
+			 p->err->text);
+	else if (!yield_make_idle(p->a, cgroup_dir(s->idle_cgroup, CGROUP_CPU)))
+		LOG_WARN("slack.no_idle_class",
+			 "note=\"cpu.idle needs Linux 5.15; revocable cpus get the least weight\"");
+	return 0;
+}
+
 static const char *describe_mesos(const struct probe *p)
 {
 	const struct setup *s = p->s;
@@ -469,7 +493,7 @@ int setup_open(struct setup *s, struct pk_arena *a, const struct container_optio
 		read_pull_flags,       read_network_flags, probe_namespaces,
 		probe_user_namespaces, probe_confinement,  probe_apparmor,
 		probe_quota,           probe_gpus,         probe_cgroups,
-		probe_docker,          announce,
+		probe_docker,          probe_idle_cgroup,  announce,
 	};
 	struct probe p = { .s = s, .a = a, .o = o, .err = err };
 

@@ -24,6 +24,7 @@
 #include "container/quota.h"
 #include "container/sys.h"
 #include "container/volumes.h"
+#include "container/yield.h"
 
 #define TICK_MS         500
 #define STOP_WAIT_MS    30000 /* for a runner or a nested container that was told to end */
@@ -245,6 +246,7 @@ static void tick(struct supervisor *s)
 		}
 	}
 	poll_memory(s, &a);
+	yield_keep_idle(&a, plan);
 	pk_arena_release(&a);
 }
 
@@ -338,6 +340,7 @@ static void stop_processes(const struct record *r)
 	if (r->plan->monitor != NULL) /* first, or it would report the kill as a failure */
 		pid_signal(r->state->child, SIGKILL, 0);
 	pid_signal(run->runner, SIGNAL_FORWARD, SIGKILL);
+	yield_reclaim(r->a, r->plan, run->place != NULL ? run->place->cgroup : r->plan->cgroup);
 	stop_nested(r);
 	pid_await(run->runner, STOP_WAIT_MS);
 	pid_await(r->state->child, STOP_WAIT_MS);
