@@ -13,6 +13,7 @@
 #include <uthash.h>
 
 #include "agent/agent.h"
+#include "agent/oversubscription.h"
 #include "base/log.h"
 #include "base/rng.h"
 #include "mesosproto/fields.h"
@@ -53,6 +54,18 @@ struct ag_cause {
 	Mesos__TaskResourceLimitation *limitation;
 };
 
+/* What oversubscription knows of an executor's container. */
+struct ag_usage {
+	struct slack_load load;
+	int64_t cpu_since_ms, cpu_us; /* the sample from which the next mean of cpus is taken */
+};
+
+struct ag_slack {
+	struct oversubscription_config cfg; /* zero while oversubscription is off */
+	struct slack_amounts estimate;      /* the newest one, which the master is told */
+	int64_t estimate_ms;                /* when the next one is due */
+};
+
 /*     launched --> subscribed <--> disconnected --> stopping --> exited --> completed */
 struct ag_executor {
 	UT_hash_handle hh; /* in the agent, by container, until it is completed */
@@ -68,6 +81,7 @@ struct ag_executor {
 	bool excused;                 /* its deadline was put off after a pause of the agent */
 	int64_t deadline_ms;          /* when its container will be destroyed */
 	const struct ag_cause *cause; /* why the agent destroys it, or NULL */
+	struct ag_usage usage;
 };
 
 struct ag_framework {
@@ -83,7 +97,7 @@ struct ag_framework {
 
 struct ag_counters {
 	uint64_t tasks_ended[AG_STATES];
-	uint64_t executors_ended, launch_errors;
+	uint64_t executors_ended, executors_evicted, launch_errors;
 	uint64_t updates_valid, updates_invalid, messages_valid, messages_invalid;
 };
 
@@ -113,6 +127,7 @@ struct agent {
 	Checkpoint__Resources *converted;
 	struct ag_retry operations_retry;
 	Mesos__UUID *resource_version;
+	struct ag_slack slack;
 };
 
 struct ag_message {
@@ -145,6 +160,13 @@ void ag_register_again(struct agent *a);
 void ag_registered(struct agent *a, const Mesos__AgentID *id,
 		   const Mesos__Internal__MasterSlaveConnection *connection);
 void ag_registration_step(struct agent *a);
+void ag_send_update_slave(struct agent *a);
+
+/* oversubscription.c */
+/* Lists the fixed and the estimated revocable resources, in the scratch arena. */
+void ag_revocable(struct agent *a, Mesos__Resource ***all, size_t *count);
+/* Turns the terminal update of an evicted task into TASK_KILLED with REASON_CONTAINER_PREEMPTED. */
+void ag_mark_eviction(const struct ag_task *t, Mesos__TaskStatus *s);
 
 /* frameworks.c */
 struct ag_framework *ag_framework_find(const struct agent *a, const Mesos__FrameworkID *id);

@@ -38,9 +38,12 @@ static void add_resources(struct agent *a, const struct gauges *out)
 	static const char *const names[] = { "cpus", "gpus", "mem", "disk" };
 	struct resources used = { 0 }, extra = { 0 };
 	char twin[sizeof("disk_revocable")];
+	Mesos__Resource **revocable;
+	size_t revocable_count;
 
 	ag_resources_used(a, &used);
-	add_checked(a, &extra, a->cfg.revocable, a->cfg.n_revocable);
+	ag_revocable(a, &revocable, &revocable_count);
+	add_checked(a, &extra, revocable, revocable_count);
 	for (size_t i = 0; i < PK_COUNT(names); i++) {
 		const char *name = names[i];
 
@@ -96,6 +99,7 @@ static void add_executors(const struct agent *a, const struct gauges *out)
 	gauges_add(out, running, "slave/executors_running");
 	gauges_add(out, terminating, "slave/executors_terminating");
 	gauges_add(out, a->counters.executors_ended, "slave/executors_terminated");
+	gauges_add(out, a->counters.executors_evicted, "slave/executors_preempted");
 }
 
 void agent_view_metrics(struct agent *a, const struct gauges *out)

@@ -89,14 +89,14 @@ static void send_reregister(struct agent *a)
 	ag_to_master(a, &m);
 }
 
-static void send_update_slave(struct agent *a)
+void ag_send_update_slave(struct agent *a)
 {
 	Mesos__Internal__UpdateSlaveMessage m = MESOS__INTERNAL__UPDATE_SLAVE_MESSAGE__INIT;
 
 	m.slave_id = a->saved->info->id;
-	FIELD_SET(&m, update_oversubscribed_resources, a->cfg.n_revocable > 0);
-	m.oversubscribed_resources = a->cfg.revocable;
-	m.n_oversubscribed_resources = a->cfg.n_revocable;
+	FIELD_SET(&m, update_oversubscribed_resources,
+		  a->cfg.n_revocable > 0 || a->slack.cfg.window_ms > 0);
+	ag_revocable(a, &m.oversubscribed_resources, &m.n_oversubscribed_resources);
 	m.operations = message_new(&mesos__internal__update_slave_message__operations__descriptor,
 				   &a->scratch);
 	m.operations->operations = a->converted->operations;
@@ -168,7 +168,7 @@ void ag_registered(struct agent *a, const Mesos__AgentID *id,
 		return;
 	ag_note(a, PK_LOG_INFO, "agent.registered", "id=%s master=%s", id->value, a->master);
 	a->registered = true;
-	send_update_slave(a);
+	ag_send_update_slave(a);
 	for (struct ag_framework *f = a->frameworks; f != NULL; f = f->hh.next)
 		ag_updates_resend(a, f);
 	a->operations_retry = (struct ag_retry){ 0 };

@@ -49,7 +49,8 @@ struct agent_server {
 	int work_dir_fd;   /* valid while work_dir_timer exists */
 	bool records_lost; /* the core must save everything again */
 	struct containerizer *containers;
-	struct sampler *sampler; /* agent/sampler_io.h */
+	struct sampler *sampler;                   /* agent/sampler_io.h */
+	struct oversubscription *oversubscription; /* agent/oversubscription_io.h; may be NULL */
 	struct gc *gc;
 	struct leader *leader;
 	struct links *links;

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "agent/isolation_io.h"
+#include "agent/oversubscription_io.h"
 #include "agent/sampler_io.h"
 #include "agent/senders_io.h"
 #include "api/program_io.h"
@@ -251,6 +252,7 @@ static int run(struct agent_server *s, struct pk_err *err)
 	} else {
 		gc_start(s->gc);
 		work_dir_watch(s);
+		oversubscription_start(s);
 		leader_follow(s->leader);
 	}
 	return 0;
@@ -271,6 +273,7 @@ static void on_ended(void *owner)
 	attachments_release(s);
 	waiters_release(s);
 	launches_release(s);
+	oversubscription_close(s);
 	sampler_free(s->sampler);
 	containerizer_close(s->containers);
 	gc_free(s->gc);
@@ -292,8 +295,8 @@ static void on_ended(void *owner)
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 {
 	static int (*const steps[])(struct agent_server * s, struct pk_err * err) = {
-		leader_open,        host_prepare, open_work_dir, routes_open,
-		routes_open_socket, make_core,    recover,       run,
+		oversubscription_open, leader_open, host_prepare, open_work_dir, routes_open,
+		routes_open_socket,    make_core,   recover,      run,
 	};
 	struct agent_server *s = owner;
 	int rc = trust_open(&s->trust, loop, s->o.security_dir, TRUST_KIND_AGENT, err);

@@ -55,6 +55,7 @@ static void complete_status(struct agent *a, const struct ag_task *t, Mesos__Tas
 	s->agent_id = a->saved->info->id;
 	if (!s->has_timestamp)
 		FIELD_SET(s, timestamp, (double)a->wall_ns / 1e9);
+	ag_mark_eviction(t, s);
 	if (drain != NULL && (s->state == STATE(KILLING) || s->state == STATE(KILLED))) {
 		FIELD_SET(s, reason, REASON(AGENT_DRAINING));
 		if (drain->mark_gone && s->state == STATE(KILLED))
