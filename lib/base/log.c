@@ -1,6 +1,8 @@
 #include "base/log.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -13,9 +15,12 @@
 
 #include "base/json.h"
 #include "base/log_out.h"
+#include "base/trace_context.h"
 #include "base/utf8.h"
 
-#define LINE_BYTES 2048
+#define LINE_BYTES    2048
+/* The message repeats the keys, and a line should still fit into one write to a pipe. */
+#define MESSAGE_BYTES 1024
 
 static _Atomic int level_now = PK_LOG_INFO;
 static _Atomic int format_now = PK_LOG_TEXT;
@@ -88,11 +93,12 @@ static char *unquote(char *at, struct pk_bytes *value)
 }
 
 /* `key=value key="a \"b\""` as one text for each key; bare words between them, joined, as "text".
- * Uses up `text`: the words gather in the part that was read. */
-static void write_keys(struct pk_json *j, char *text)
+ * Uses up `text`: the words gather in the part that was read. Returns whether a key is "message". */
+static bool write_keys(struct pk_json *j, char *text)
 {
 	char *at = text;
 	size_t words = 0;
+	bool has_message = false;
 
 	while (*(at += strspn(at, " ")) != 0) {
 		size_t len = strcspn(at, "= ");
@@ -107,6 +113,7 @@ static void write_keys(struct pk_json *j, char *text)
 			at += len;
 			continue;
 		}
+		has_message = has_message || pk_bytes_is(pk_bytes(at, len), "message");
 		pk_json_name(j, pk_bytes(at, len));
 		at += len + 1;
 		if (*at == '"') {
@@ -119,6 +126,42 @@ static void write_keys(struct pk_json *j, char *text)
 	}
 	if (words > 0)
 		pk_json_bytes(j, "text", pk_bytes(text, words));
+	return has_message;
+}
+
+/* The name of the program's file, which is the same under each of its aliases. */
+static char component[NAME_MAX + 1];
+
+static void find_component(void)
+{
+	char path[PATH_MAX] = "";
+	bool found = readlink("/proc/self/exe", path, sizeof(path) - 1) > 0;
+	const char *name = found ? basename(path) : program_invocation_short_name;
+
+	/* The kernel appends " (deleted)" when an upgrade has replaced the file. */
+	snprintf(component, sizeof(component), "%.*s", (int)strcspn(name, " "), name);
+}
+
+/* Adds the fields that follow the time. Uses up `text`. */
+static void write_fields(struct pk_json *j, enum pk_log_level level, const char *event, char *text)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct pk_trace trace = pk_trace_current();
+	struct pk_buf message = PK_BUF_INIT;
+	char id[PK_TRACE_ID_TEXT_BYTES];
+
+	pthread_once(&once, find_component);
+	pk_buf_printf(&message, "%s%s%s", event, *text != 0 ? " " : "", text);
+	pk_json_str(j, "level", level_names[level]);
+	pk_json_str(j, "component", component);
+	pk_json_str(j, "event", event);
+	if (!write_keys(j, text))
+		pk_json_bytes(j, "message", pk_utf8_cut(pk_buf_bytes(&message), MESSAGE_BYTES));
+	if (pk_trace_is_set(trace)) {
+		pk_json_str(j, "trace_id", pk_trace_id_text(trace, id));
+		pk_json_str(j, "span_id", pk_span_id_text(trace.span_id, id));
+	}
+	pk_buf_release(&message);
 }
 
 static void add_line(struct pk_buf *line, enum pk_log_level level, const char *event, char *text)
@@ -136,9 +179,8 @@ static void add_line(struct pk_buf *line, enum pk_log_level level, const char *e
 
 		pk_json_object(&j, NULL);
 		pk_json_printf(&j, "ts", "%s.%03ldZ", stamp, now.tv_nsec / 1000000);
-		pk_json_str(&j, "level", level_names[level]);
-		pk_json_str(&j, "event", event);
-		write_keys(&j, text);
+		pk_json_printf(&j, "timestamp", "%s.%03ldZ", stamp, now.tv_nsec / 1000000);
+		write_fields(&j, level, event, text);
 		pk_json_end(&j);
 	} else {
 		pk_buf_printf(line, "%s.%03ldZ %-5s %s ", stamp, now.tv_nsec / 1000000,

@@ -5,7 +5,7 @@
  *
  * error: a person must act. warn: we coped, and a counter moved. info: leadership, membership,
  * start and stop. debug: each request. Cores do not log; shells log the effects they run.
- * Lines go to standard error, as text or as JSON objects {"ts","level","event",...keys}; a value
+ * Lines go to standard error, as text or as JSON objects (docs/operations/logs.md); a value
  * with a space or a quote in it is written "quoted". Where systemd's journal reads them, it is told
  * the level, so journalctl -p warning finds them. Safe from any thread.
  *

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/log.h"
+#include "base/trace_context.h"
 
 /* What `line` writes to standard error, up to 4095 bytes. */
 #define CAUGHT(text, line)                                                                         \
@@ -62,7 +63,27 @@ static void test_keys_become_fields(void **state)
 	expect(line, "path", "/a \"b\"");
 	expect(line, "x", "");
 	expect(line, "text", "one =two three");
-	assert_int_equal(json_object_size(line), 7);
+	expect(line, "component", "test_log");
+	expect(line, "message", "disk.full one  free_bytes=17 path=\"/a \\\"b\\\"\" =two x= three");
+	expect(line, "timestamp", json_string_value(json_object_get(line, "ts")));
+	assert_int_equal(json_object_size(line), 10);
+	json_decref(line);
+}
+
+static void test_a_line_names_the_current_trace_and_keeps_its_own_message(void **state)
+{
+	char text[4096];
+	struct pk_trace before = pk_trace_enter(
+		pk_traceparent_parse("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"));
+
+	(void)state;
+	pk_log_setup(PK_LOG_INFO, PK_LOG_JSON);
+	CAUGHT(text, LOG_INFO("task.failed", "message=\"out of memory\""));
+	pk_trace_enter(before);
+	json_t *line = read_line(text);
+	expect(line, "trace_id", "4bf92f3577b34da6a3ce929d0e0e4736");
+	expect(line, "span_id", "00f067aa0ba902b7");
+	expect(line, "message", "out of memory");
 	json_decref(line);
 }
 
@@ -216,6 +237,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_keys_become_fields),
+		cmocka_unit_test(test_a_line_names_the_current_trace_and_keeps_its_own_message),
 		cmocka_unit_test(test_the_journal_hears_how_much_a_line_matters),
 		cmocka_unit_test(test_a_line_is_json_whatever_is_logged),
 		cmocka_unit_test(test_text_lines_stay_as_they_are),
