@@ -57,11 +57,11 @@ struct run {
 	json_t *secrets;   /* the job's, at the launch; not stored */
 	struct secret_files files;
 	int attempts, failures;
-	/* Counts the attempts that ended with TASK_DROPPED. It is not stored, because `attempts`
+	/* Counts the attempts that were dropped or evicted. It is not stored, because `attempts`
 	 * and `failures` imply it. */
 	int drops;
 	int64_t due_at, created_at, started_at, finished_at;
-	int64_t retry_at, start_by;
+	int64_t retry_at, start_by, queued_at;
 	int64_t progress; /* Chronos's count of processed elements */
 	struct alarm alarm;
 };
@@ -100,6 +100,7 @@ struct jobs {
 	TAILQ_HEAD(, job) dirty;
 	struct run *by_task;
 	struct runs queue;
+	struct requests *requests;
 	json_t *outputs; /* record name -> text, or null while it is fetched */
 	bool parents_changed;
 	char *framework_id;
@@ -189,7 +190,11 @@ bool run_has_secrets(struct jobs *all, struct run *r);
 void run_note_secret_files(struct jobs *all, struct run *r); /* at its launch */
 void jobs_take_message(struct jobs *all, const Mesos__Scheduler__Event__Message *e);
 
-/* ---- launch.c, output.c, record.c ---- */
+/* ---- ask.c, launch.c, output.c, record.c ---- */
+
+/* Sends the list of waiting runs by REQUEST if it is due. Returns when to call it again. Call it also
+ * before an ACCEPT, so that the master never holds a request for a run that is already launched. */
+int64_t jobs_ask(struct jobs *all);
 
 void launch_on_offers(struct jobs *all, Mesos__Offer *const *offers, size_t count);
 

@@ -1,4 +1,5 @@
 /* The core's life, its turn, and its subscription to Mesos. */
+#include "framework/requests.h"
 #include "jobs/engine.h"
 
 #define RECONCILE_MS 600000
@@ -33,6 +34,7 @@ struct jobs *jobs_new(const struct jobs_config *cfg, const struct jobs_owner *o,
 		.suppressed = true,
 		.reconcile.ring = reconcile,
 	};
+	all->requests = requests_new(&all->calls, o->read);
 	pk_rng_seed(&all->rng, seed);
 	TAILQ_INIT(&all->dirty);
 	TAILQ_INIT(&all->queue);
@@ -46,6 +48,7 @@ void jobs_free(struct jobs *all)
 	for (size_t dialect = 0; dialect < DIALECTS; dialect++)
 		while (all->by_id[dialect] != NULL)
 			job_free(all, all->by_id[dialect]);
+	requests_free(all->requests);
 	json_decref(all->outputs);
 	pk_metrics_free(all->metrics);
 	free(all->framework_id);
@@ -92,7 +95,7 @@ int64_t jobs_step(struct jobs *all)
 	}
 	jobs_store_touched(all);
 	ask_for_offers(all);
-	return alarms_next_ms(&all->alarms);
+	return least(jobs_ask(all), alarms_next_ms(&all->alarms));
 }
 
 bool jobs_need_mesos(const struct jobs *all)
@@ -116,6 +119,7 @@ void jobs_mesos_event(struct jobs *all, const Mesos__Scheduler__Event *e)
 		jobs_store_framework(all);
 		all->suppressed = false;
 		all->revive = true;
+		requests_subscribed(all->requests);
 		reconcile(all, &all->reconcile);
 	} else if (e->type == EVENT(OFFERS)) {
 		launch_on_offers(all, e->offers->offers, e->offers->n_offers);

@@ -37,6 +37,8 @@ struct jobs_owner { /* arguments are borrowed for the call */
 	task_secret_f *secret;
 	zone_offset_f *zone_offset;
 	void (*note)(void *owner, int level, const char *event, const char *text);
+	/* Reads a JSON document from the leading master; answer with jobs_master_answer. */
+	void (*read)(void *owner, const char *target);
 };
 
 struct jobs *jobs_new(const struct jobs_config *cfg, const struct jobs_owner *o, uint64_t seed);
@@ -56,6 +58,8 @@ void jobs_check(const struct jobs *all);
 bool jobs_need_mesos(const struct jobs *all); /* true once a job has been defined */
 Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_arena *a);
 void jobs_mesos_event(struct jobs *all, const Mesos__Scheduler__Event *e);
+/* Delivers what `read` was asked for; NULL after a failure. */
+void jobs_master_answer(struct jobs *all, const char *target, const json_t *answer);
 /* Asks for the secrets again: runs that waited go on, and the files of active runs are updated. Returns true if
  * it should be called again very soon. */
 bool jobs_review_secrets(struct jobs *all);

@@ -2,7 +2,7 @@
  * The life of a run.
  *
  *     WAITING ──offer──> STARTING ──> ACTIVE ──> SUCCEEDED
- *      │  ^──dropped, or to be retried──┴──────> FAILED
+ *      │  ^──dropped, evicted, retried──┴──────> FAILED
  *      └──stopped, or past its deadline────────^
  *
  * MISSED stands in the history for due times at which no run began.
@@ -10,6 +10,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "framework/requests.h"
 #include "jobs/engine.h"
 
 #define KILL_AGAIN_MS  10000
@@ -51,8 +52,10 @@ static bool has_task(const struct run *r)
 
 static void leave_state(struct jobs *all, struct run *r)
 {
-	if (r->queued)
+	if (r->queued) {
 		TAILQ_REMOVE(&all->queue, r, next_queued);
+		requests_outdate(all->requests, all->now_ms - r->queued_at >= REQUESTS_AFTER_MS);
+	}
 	r->queued = false;
 	if (has_task(r))
 		HASH_DEL(all->by_task, r);
@@ -219,6 +222,7 @@ static void wait_for_offer(struct jobs *all, struct run *r)
 		else
 			TAILQ_INSERT_TAIL(&all->queue, r, next_queued);
 		r->queued = all->revive = true;
+		r->queued_at = all->now_ms;
 	}
 	alarm_set(&all->alarms, &r->alarm, r->queued ? deadline : least(r->retry_at, deadline));
 }
@@ -254,7 +258,8 @@ static void retry_or_fail(struct jobs *all, struct run *r)
 		run_enter(all, r, RUN_WAITING);
 }
 
-/* Only TASK_DROPPED proves that nothing ran. Any other loss is a failure, never a silent repeat. */
+/* Only TASK_DROPPED proves that nothing ran, and an evicted task is known to have ended. Any other loss
+ * is a failure, never a silent repeat. */
 static void end_attempt(struct jobs *all, struct run *r, const Mesos__TaskStatus *status)
 {
 	bool unheard = r->state == RUN_STARTING &&
@@ -272,6 +277,10 @@ static void end_attempt(struct jobs *all, struct run *r, const Mesos__TaskStatus
 	free(message);
 	if (status->state == TASK(FINISHED)) {
 		finish(all, r, RUN_SUCCEEDED);
+	} else if (status_is_eviction(status)) {
+		r->drops++;
+		r->start_by = 0; /* the run did start in time */
+		run_enter(all, r, RUN_WAITING);
 	} else if (status->state == TASK(DROPPED) && r->state == RUN_STARTING) {
 		r->drops++;
 		r->retry_at = all->now_ms + RETRY_FIRST_MS;

@@ -2,9 +2,11 @@
 
 #include "admission/gatekeeper_io.h"
 #include "api/program_io.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "framework/alarm.h"
 #include "framework/leading_io.h"
+#include "framework/master_reader_io.h"
 #include "framework/rest_io.h"
 #include "jobs/tail_io.h"
 #include "jobs/zone_io.h"
@@ -21,6 +23,7 @@ struct jobs_server {
 	struct jobs *core;    /* these three exist only on the leader */
 	struct tails *tails;
 	struct scheduler_driver *driver;
+	struct master_reader *reader; /* exists while the driver does */
 };
 
 static struct jobs *core_of(struct jobs_server *s)
@@ -51,6 +54,11 @@ static void on_remove(void *owner, const char *name)
 static void on_fetch(void *owner, const char *agent, const char *path, const char *key)
 {
 	tails_add(((struct jobs_server *)owner)->tails, agent, path, key);
+}
+
+static void on_read(void *owner, const char *target)
+{
+	master_reader_get(((struct jobs_server *)owner)->reader, target);
 }
 
 static struct secret_answer on_secret(void *owner, const struct secret_ask *ask)
@@ -86,6 +94,17 @@ static void on_tail(void *owner, const char *key, const char *text)
 
 	if (leadership_is_held(s->leadership))
 		jobs_output(core_of(s), key, text);
+}
+
+static void on_master_answer(void *owner, const char *target, const json_t *answer,
+			     const char *error)
+{
+	struct jobs_server *s = owner;
+
+	if (error != NULL)
+		LOG_DEBUG("master.read", "target=%s error=\"%s\"", target, error);
+	if (leadership_is_held(s->leadership))
+		jobs_master_answer(core_of(s), target, answer);
 }
 
 bool jobs_server_review_secrets(struct jobs_server *s)
@@ -162,8 +181,8 @@ static void open_router(struct jobs_server *s)
 static void on_elected(void *owner)
 {
 	struct jobs_server *s = owner;
-	struct jobs_owner effects = { s,        on_call,   on_put,      on_remove,
-				      on_fetch, on_secret, zone_offset, program_note };
+	struct jobs_owner effects = { s,         on_call,     on_put,       on_remove, on_fetch,
+				      on_secret, zone_offset, program_note, on_read };
 	uint64_t seed;
 
 	random_bytes(s, &seed, sizeof(seed));
@@ -194,6 +213,8 @@ static int64_t on_turn(void *owner)
 			&(struct scheduler_driver_owner){ s, on_info, on_event, on_disconnected },
 			&err);
 		PK_ASSERT(s->driver != NULL);
+		s->reader = master_reader_new(s->loop, &s->cfg.mesos, s->driver, on_master_answer,
+					      s);
 	}
 	int64_t next_ms = jobs_step(core_of(s));
 	return least(next_ms - net_wall_ms(), CLOCK_REVIEW_MS);
@@ -203,7 +224,9 @@ static void on_leadership_lost(void *owner)
 {
 	struct jobs_server *s = owner;
 
+	master_reader_free(s->reader);
 	scheduler_driver_free(s->driver);
+	s->reader = NULL;
 	s->driver = NULL;
 	tails_free(s->tails);
 	jobs_free(s->core);

@@ -1,4 +1,5 @@
 /* The launch queue: what waits for offers, and why offers did not suit. */
+#include "framework/requests.h"
 #include "marathon/secrets.h"
 #include "marathon/view.h"
 
@@ -86,6 +87,13 @@ static void demand_free(struct marathon *m, struct demand *d)
 
 void demand_set(struct marathon *m, struct service *s, struct spec *spec, int count, int reservable)
 {
+	/* Scaling makes a new version, and must not withdraw the requests of the instances that wait. */
+	bool asks = s->demand != NULL && s->demand->asks && count > 0 &&
+		    s->demand->spec->configured_at == spec->configured_at;
+
+	if (s->demand != NULL && s->demand->asks &&
+	    (count < s->demand->count || s->demand->spec != spec))
+		requests_outdate(m->requests, false);
 	if (s->demand != NULL && (count == 0 || s->demand->spec != spec)) {
 		demand_free(m, s->demand);
 		s->demand = NULL;
@@ -95,6 +103,7 @@ void demand_set(struct marathon *m, struct service *s, struct spec *spec, int co
 	if (s->demand == NULL)
 		s->demand = demand_new(m, s, spec);
 	m->offers_stale |= count > s->demand->count;
+	s->demand->asks = asks;
 	s->demand->count = count;
 	s->demand->reservable = reservable;
 }

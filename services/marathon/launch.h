@@ -52,6 +52,7 @@ struct demand {
 	int count;
 	int reservable; /* for a resident service: how many instances may get a new reservation */
 	char *missing_secret; /* why it cannot launch, or NULL: see secrets.h */
+	bool asks;            /* it is in the list of ask.h */
 	/* These three are NULL until demand_prepare, so that a long queue stays small. */
 	json_t *workload, *roles;
 	struct constraints *constraints;

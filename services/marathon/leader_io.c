@@ -47,6 +47,11 @@ static void on_probe(void *owner, const struct marathon_probe *probe)
 	prober_add(((struct server *)owner)->prober, probe);
 }
 
+static void on_read(void *owner, const char *target)
+{
+	master_reader_get(((struct server *)owner)->reader, target);
+}
+
 struct secret_answer leader_secret(void *owner, const struct secret_ask *ask)
 {
 	return secret_client_find(((struct server *)owner)->secrets, ask);
@@ -70,6 +75,15 @@ static void on_mesos_event(void *owner, const Mesos__Scheduler__Event *e)
 static void on_disconnected(void *owner)
 {
 	marathon_disconnected(leader_core(owner));
+}
+
+static void on_master_answer(void *owner, const char *target, const json_t *answer,
+			     const char *error)
+{
+	struct server *s = owner;
+
+	if (leadership_is_held(s->leadership))
+		marathon_master_answer(leader_core(s), target, answer, error);
 }
 
 static void on_probed(void *owner, const char *task_id, size_t index,
@@ -105,7 +119,8 @@ static void on_reads(void *owner)
 					  .secret = leader_secret,
 					  .note = program_note,
 					  .wants_full_plan = stream_wants_full_plan,
-					  .plan_event = stream_publish_plan };
+					  .plan_event = stream_publish_plan,
+					  .read = on_read };
 	uint64_t seed;
 
 	random_bytes(s, &seed, sizeof(seed));
@@ -143,6 +158,7 @@ static int on_loaded(void *owner, struct pk_err *err)
 		s->loop, &mesos,
 		&(struct scheduler_driver_owner){ s, on_info, on_mesos_event, on_disconnected },
 		err);
+	s->reader = master_reader_new(s->loop, &mesos, s->driver, on_master_answer, s);
 	s->prober = prober_new(s->loop, (size_t)o->probes_max, on_probed, s, err);
 	return s->driver != NULL && s->prober != NULL ? marathon_lead(leader_core(s), err)
 						      : err->code;
@@ -165,9 +181,11 @@ static void on_leadership_lost(void *owner)
 	struct server *s = owner;
 
 	stream_end_all(s);
+	master_reader_free(s->reader);
 	scheduler_driver_free(s->driver);
 	prober_free(s->prober);
 	marathon_free(s->core);
+	s->reader = NULL;
 	s->driver = NULL;
 	s->prober = NULL;
 	s->core = NULL;

@@ -3,7 +3,8 @@
 #include <stdio.h>
 
 #include "base/base64.h"
-#include "marathon/launch.h"
+#include "framework/requests.h"
+#include "marathon/ask.h"
 #include "marathon/move.h"
 #include "marathon/secrets.h"
 #include "mesosproto/drain.h"
@@ -45,6 +46,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->options = options;
 	m->o = *o;
 	m->calls = (struct calls){ o->call, o->owner };
+	m->requests = requests_new(&m->calls, o->read);
 	m->metrics = pk_metrics_new(metric_rows, PK_COUNT(metric_rows));
 	m->unread = json_object();
 	m->places = json_object();
@@ -78,6 +80,7 @@ void marathon_free(struct marathon *m)
 	groups_free(m);
 	for (size_t b = 0; b < MARATHON_BALANCERS_MAX; b++)
 		free(m->balancers[b].name);
+	requests_free(m->requests);
 	json_decref(m->places);
 	json_decref(m->roles);
 	json_decref(m->offering);
@@ -142,6 +145,7 @@ int64_t marathon_step(struct marathon *m)
 	}
 	record_remove_expired(m);
 	int64_t next_ms = least(offers_step(m), alarms_next_ms(&m->alarms));
+	next_ms = least(next_ms, ask_step(m));
 	if (m->advances == ADVANCES_MAX)
 		next_ms = m->now_ms + 1;
 	m->advances = 0;
@@ -204,6 +208,7 @@ static void on_subscribed(struct marathon *m, const Mesos__Scheduler__Event__Sub
 	learn_master(m, e->master_info);
 	m->subscribed = m->offers_stale = true;
 	m->suppressed = false;
+	requests_subscribed(m->requests);
 	resume_instances(m);
 	move_subscribed(m);
 	on_reconcile(m, &m->reconcile);
@@ -217,6 +222,14 @@ void marathon_disconnected(struct marathon *m)
 	m->subscribed = false;
 	alarm_set(&m->alarms, &m->reconcile, ALARM_NEVER);
 	event_send(m, "scheduler_disconnected_event", json_object());
+}
+
+void marathon_master_answer(struct marathon *m, const char *target, const json_t *answer,
+			    const char *error)
+{
+	if (requests_take_answer(m->requests, target, answer) && error != NULL)
+		marathon_note(m, PK_LOG_DEBUG, "master.read", "target=%s error=\"%s\"", target,
+			      error);
 }
 
 static bool has_reservations(const struct marathon *m)

@@ -59,6 +59,8 @@ struct marathon_owner { /* arguments are borrowed for the call */
 	 * wanted. */
 	void (*plan_event)(void *owner, const char *type, json_t *event, const char *light,
 			   const char *full);
+	/* Reads a JSON document from the leading master; answer with marathon_master_answer. */
+	void (*read)(void *owner, const char *target);
 };
 
 /* Returns owned. The options are borrowed for life, with hostname and mesos_user set. */
@@ -94,6 +96,9 @@ void marathon_check(struct marathon *m);
 Mesos__FrameworkInfo *marathon_framework_info(const struct marathon *m, struct pk_arena *a);
 void marathon_mesos_event(struct marathon *m, const Mesos__Scheduler__Event *e);
 void marathon_disconnected(struct marathon *m);
+/* Delivers what `read` was asked for. After a failure `answer` is NULL, and `error` names the cause. */
+void marathon_master_answer(struct marathon *m, const char *target, const json_t *answer,
+			    const char *error);
 
 /* Asks for the secrets again: launches that waited go on, and the files of running tasks are updated. Returns
  * true if it should be called again very soon. */

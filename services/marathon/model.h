@@ -208,7 +208,8 @@ struct marathon {
 	char *audited_id; /* the last service that audit.c has looked at, or NULL */
 
 	TAILQ_HEAD(, demand) queue;
-	bool offers_stale; /* offers that were declined may suit now */
+	struct requests *requests; /* ask.h */
+	bool offers_stale;         /* offers that were declined may suit now */
 	int64_t revived_at, sweep_until, tokens_at;
 	int tokens;
 	json_t *offering; /* spread.h: agent id -> the round of its last offer */

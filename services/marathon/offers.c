@@ -1,4 +1,6 @@
 /* Asking for offers, and sharing them out. No offer is kept: each is answered at once. */
+#include "framework/requests.h"
+#include "marathon/ask.h"
 #include "marathon/secrets.h"
 #include "marathon/spread.h"
 
@@ -43,6 +45,8 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 	spread_launched(d, b);
 	b->launches++;
 	d->count--;
+	if (d->asks)
+		requests_outdate(m->requests, true);
 	m->tokens--;
 	m->offers_stale = true; /* GROUP_BY may now admit an agent that it refused */
 }
@@ -149,6 +153,7 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 	marathon_settle(m);
 	spread_begin_round(m, bids, count);
 	serve_queue(m, bids, count);
+	pk_ignore(ask_step(m), "marathon_step follows");
 	for (struct bid *b = bids; b < bids + count; b++) {
 		bool used = b->operation_count > 0;
 

@@ -12,6 +12,7 @@
 #include "admission/gatekeeper_io.h"
 #include "api/credentials.h"
 #include "api/listen_io.h"
+#include "framework/master_reader_io.h"
 #include "framework/rest_io.h"
 #include "framework/scheduler_driver_io.h"
 #include "framework/secret_client_io.h"
@@ -54,6 +55,7 @@ struct server {                          /* set the options, and zero the rest *
 	/* The time of the core's last step, and the latest time for its next; 0: none. */
 	int64_t turn_ms, turn_due_ms;
 	struct scheduler_driver *driver;
+	struct master_reader *reader;
 	struct prober *prober;
 	LIST_HEAD(, subscriber) subscribers;
 };

@@ -65,7 +65,8 @@ bool spread_waits(struct marathon *m, struct demand *d, int64_t crowd)
 	json_t *round;
 	void *next;
 
-	if (d->spread_over || d->spec->resident)
+	/* An offer to a demand that asks may be the place that an eviction has made for it. */
+	if (d->spread_over || d->spec->resident || d->asks)
 		return false;
 	json_object_foreach_safe (m->offering, next, agent, round) {
 		if (json_integer_value(round) == m->offer_round || crowd_of(d, agent) >= crowd ||

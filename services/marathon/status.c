@@ -1,4 +1,5 @@
 /* Status updates from Mesos, and reconciliation. */
+#include "framework/requests.h"
 #include "marathon/launch.h"
 
 #define REASON(name)        MESOS__TASK_STATUS__REASON__REASON_##name
@@ -103,6 +104,12 @@ static void judge_end(struct marathon *m, struct instance *i, size_t task,
 
 	if (is_lost_launch(i, status))
 		return;
+	if (status_is_eviction(status)) { /* no fault of the app's: no failure, and no backoff */
+		marathon_note(m, PK_LOG_INFO, "task.evicted", "task=%s message=\"%s\"",
+			      instance_task_id(i, task).text,
+			      status->message != NULL ? status->message : "");
+		return;
+	}
 	if (state != TASK(FINISHED) && (state != TASK(KILLED) || unhealthy))
 		status_note_failure(m, i, task, state,
 				    status->message != NULL ? status->message : "");

@@ -15,6 +15,9 @@
  *     mesos {...}                         any other event of the master
  *     tasks -> [...]                      the TaskInfos of what is alive, by launch
  *     events -> [...]                     since the last such line
+ *     requests -> [...]                   what the last REQUEST asks for
+ *     document /slaves {...}              what the master answers when that target is read
+ *     evict                               evicts every task
  *     reserved -> 2                       idle reservations
  *
  * In a pattern, an object may leave members out, and null means absent. An array that ends with "..."
@@ -113,6 +116,16 @@ static inline json_t *story_do(struct world *w, const char *command)
 
 		json_array_extend(shown, list);
 		json_array_clear(list);
+	} else if (strncmp(command, "document ", 9) == 0) {
+		size_t len = strcspn(command + 9, " ");
+
+		assert_int_equal(json_object_setn_new(w->documents, command + 9, len,
+						      json_loads(command + 9 + len, 0, NULL)),
+				 0);
+	} else if (strcmp(command, "evict") == 0) {
+		world_evict_all(w);
+	} else if (strcmp(command, "requests") == 0) {
+		json_array_extend(shown, w->requests);
 	} else if (strcmp(command, "fields") == 0) {
 		json_decref(shown);
 		shown = json_incref(w->fields);

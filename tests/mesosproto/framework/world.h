@@ -30,6 +30,8 @@ struct world {
 	json_t *tasks;    /* id -> {info, state, healthy, killed, acknowledged} */
 	json_t *reserved; /* holder -> the TaskInfo that last used the reservation */
 	json_t *events, *notes;
+	json_t *requests;            /* the list of the last REQUEST */
+	json_t *documents, *reads;   /* target -> what the master answers; the targets being read */
 	const struct caller *caller; /* of requests; NULL: security is off */
 	json_t *policy;              /* of admission; NULL: the default */
 	json_t *fields;              /* the header fields of the last reply, as one string */
@@ -70,6 +72,20 @@ static inline void world_call(void *world, const Mesos__Scheduler__Call *call)
 	json_array_append_new(((struct world *)world)->calls,
 			      json_loads(pk_buf_str(&text), 0, NULL));
 	pk_buf_release(&text);
+}
+
+static inline void world_read(void *world, const char *target)
+{
+	json_array_append_new(((struct world *)world)->reads, json_string(target));
+}
+
+/* Returns owned: the next target that the core has asked for, or NULL. */
+static inline json_t *world_next_read(struct world *w)
+{
+	json_t *target = json_incref(json_array_get(w->reads, 0));
+
+	json_array_remove(w->reads, 0);
+	return target;
 }
 
 static inline struct secret_answer world_secret(void *world, const struct secret_ask *ask)
@@ -123,7 +139,18 @@ static inline void world_report(struct world *w, const char *id, bool to_be_ackn
 				   value_at(task, "healthy"), "uuid",
 				   to_be_acknowledged ? "AAAA" : NULL);
 
+	if (value_flag(task, "evicted") && !world_is_alive(task))
+		json_object_set_new(status, "reason", json_string("REASON_CONTAINER_PREEMPTED"));
 	world_send(w, json_pack("{ss s{so}}", "type", "UPDATE", "update", "status", status));
+}
+
+static inline void world_evict_all(struct world *w)
+{
+	const char *id;
+	json_t *task;
+
+	json_object_foreach (w->tasks, id, task)
+		json_object_update_new(task, json_pack("{sb sb}", "evicted", true, "killed", true));
 }
 
 static inline void world_report_all(struct world *w)
@@ -182,6 +209,10 @@ static inline void world_obey(struct world *w, const json_t *call)
 
 	if (value_is(call, "type", "SUPPRESS") || value_is(call, "type", "REVIVE"))
 		w->suppressed = value_is(call, "type", "SUPPRESS");
+	if (value_is(call, "type", "REQUEST")) {
+		json_array_clear(w->requests);
+		json_array_extend(w->requests, value_at(call, "request.requests"));
+	}
 	if (value_is(call, "type", "KILL"))
 		world_kill(w, value_text(call, "kill.task_id.value"));
 	if (value_is(call, "type", "RECONCILE") && value_at(call, "reconcile.tasks") == NULL)
@@ -315,6 +346,8 @@ static inline void world_wait(struct world *w, int64_t ms)
 
 static inline void world_elect(struct world *w)
 {
+	json_array_clear(w->requests);
+	json_array_clear(w->reads);
 	core_start(w);
 	w->suppressed = false;
 	world_send(w, json_pack("{ss s{s{ss}}}", "type", "SUBSCRIBED", "subscribed", "framework_id",
@@ -425,6 +458,9 @@ static inline void world_init(struct world *w, uint64_t seed)
 			     .reserved = json_object(),
 			     .events = json_array(),
 			     .notes = json_array(),
+			     .requests = json_array(),
+			     .documents = json_object(),
+			     .reads = json_array(),
 			     .fields = json_string("") };
 	pk_rng_seed(&w->rng, seed);
 	world_elect(w);
@@ -434,8 +470,9 @@ static inline void world_release(struct world *w)
 {
 	w->ends = true;
 	core_free(w);
-	json_decref(json_pack("[oooooooo]", w->store, w->writes, w->calls, w->tasks, w->reserved,
-			      w->events, w->notes, w->fields));
+	json_decref(json_pack("[ooooooooooo]", w->requests, w->documents, w->reads, w->store,
+			      w->writes, w->calls, w->tasks, w->reserved, w->events, w->notes,
+			      w->fields));
 	caller_unref(w->caller);
 	json_decref(w->policy);
 }

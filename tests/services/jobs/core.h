@@ -33,8 +33,9 @@ static void core_start(struct world *w)
 				   .history_max = 3,
 				   .retry_ms = 60000,
 				   .labels_paths = w->caller != NULL };
-	struct jobs_owner owner = { w,    world_call,   world_put,   world_remove,
-				    NULL, world_secret, zone_offset, core_note };
+	struct jobs_owner owner = { w,         world_call,   world_put,   world_remove,
+				    NULL,      world_secret, zone_offset, core_note,
+				    world_read };
 	const char *name;
 	json_t *value;
 
@@ -55,8 +56,10 @@ static void core_free(struct world *w)
 
 static void core_step(struct world *w)
 {
+	for (json_t *read; (read = world_next_read(w)) != NULL; json_decref(read))
+		jobs_master_answer(core_of(w), json_string_value(read),
+				   json_object_get(w->documents, json_string_value(read)));
 	int64_t next_ms = jobs_step(core_of(w));
-
 	PK_ASSERT(next_ms > w->now_ms);
 	jobs_check(w->core);
 }

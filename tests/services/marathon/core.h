@@ -82,7 +82,8 @@ static void core_new_standby(struct world *w)
 					world_secret,
 					world_note,
 					core_wants_full_plan,
-					core_publish_plan };
+					core_publish_plan,
+					world_read };
 	struct core *c = w->core;
 
 	marathon_free(c->standby);
@@ -175,6 +176,12 @@ static void core_step(struct world *w)
 				&(struct marathon_probe_result){
 					.status = (unsigned)value_int(probe, "status") });
 	json_array_clear(c->probes);
+	for (json_t *read; (read = world_next_read(w)) != NULL; json_decref(read)) {
+		const json_t *answer = json_object_get(w->documents, json_string_value(read));
+
+		marathon_master_answer(core_of(w), json_string_value(read), answer,
+				       answer == NULL ? "the master answered 404" : NULL);
+	}
 	int64_t next_ms = marathon_step(core_of(w));
 	PK_ASSERT(next_ms > w->now_ms);
 	marathon_check(c->m);

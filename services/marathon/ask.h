@@ -1,0 +1,14 @@
+/*
+ * marathon/ask.h - tells the master which instances wait for resources (framework/requests.h), so that it
+ * can evict tasks of a lower priority for them.
+ */
+#ifndef PK_MARATHON_ASK_H
+#define PK_MARATHON_ASK_H
+
+#include "marathon/launch.h"
+
+/* Sends the list of waiting instances if it is due. Returns when to call it again. Call it also before
+ * an ACCEPT, so that the master never holds a request for an instance that is already launched. */
+int64_t ask_step(struct marathon *m);
+
+#endif
