@@ -244,29 +244,44 @@ static int probe_master(struct remote *r)
 	return r->status == 400 ? 0 : rc;
 }
 
-static int start_driver(struct launch *l)
+int launch_find_master(struct remote *r, struct scheduler_driver_config *out,
+		       struct pk_buf *masters)
 {
-	struct scheduler_driver_owner owner = { l, on_info, on_event, on_disconnected };
-	struct pk_buf masters = PK_BUF_INIT;
-	struct remote *r = l->r;
+	int rc = probe_master(r);
 
-	peer_format(&r->masters.current, &masters);
+	if (rc != 0)
+		return rc;
+	peer_format(&r->masters.current, masters);
 	for (size_t i = 0; i < r->masters.count; i++) {
-		pk_buf_add_str(&masters, ",");
-		peer_format(&r->masters.all[i], &masters);
+		pk_buf_add_str(masters, ",");
+		peer_format(&r->masters.all[i], masters);
 	}
-	struct scheduler_driver_config config = {
-		.master = r->zk_url != NULL ? r->zk_url : pk_buf_str(&masters),
-		.principal = l->spec.secret != NULL ? l->spec.principal : NULL,
-		.secret = l->spec.secret,
+	*out = (struct scheduler_driver_config){
+		.master = r->zk_url != NULL ? r->zk_url : pk_buf_str(masters),
 		.authorization = r->authorization,
 		.prefix = r->masters.current.prefix,
 		.tls = r->masters.current.https ? r->tls : NULL,
 		.tls_name = r->tls_name,
 	};
-	l->driver = scheduler_driver_new(r->loop, &config, &owner, &r->err);
+	return 0;
+}
+
+static int start_driver(struct launch *l)
+{
+	struct scheduler_driver_owner owner = { l, on_info, on_event, on_disconnected };
+	struct scheduler_driver_config config;
+	struct pk_buf masters = PK_BUF_INIT;
+	struct remote *r = l->r;
+	int rc = launch_find_master(r, &config, &masters);
+
+	if (rc == 0) {
+		config.principal = l->spec.secret != NULL ? l->spec.principal : NULL;
+		config.secret = l->spec.secret;
+		l->driver = scheduler_driver_new(r->loop, &config, &owner, &r->err);
+		rc = l->driver != NULL ? 0 : r->err.code;
+	}
 	pk_buf_release(&masters);
-	return l->driver != NULL ? 0 : r->err.code;
+	return rc;
 }
 
 int launch_open(struct launch **out, struct remote *r, const struct launch_spec *spec)
@@ -282,8 +297,6 @@ int launch_open(struct launch **out, struct remote *r, const struct launch_spec 
 	if (spec->principal != NULL)
 		json_object_set_new(spec->framework, "principal", value_string(spec->principal));
 	int rc = launch_check(spec, &r->err);
-	if (rc == 0)
-		rc = probe_master(r);
 	if (rc == 0)
 		rc = start_driver(l);
 	if (rc != 0) {

@@ -29,6 +29,12 @@ json_t *launch_container(const char *image, bool docker, bool force_pull); /* im
 void launch_add_capability(json_t *framework, const char *name);
 void launch_add_variable(json_t *task, const char *name, const char *value);
 
+struct scheduler_driver_config;
+/* Waits for a leading master that takes the login, and fills *out with the way to it. *out borrows from `r`
+ * and from `masters`, which the caller releases. */
+PK_CHECKED int launch_find_master(struct remote *r, struct scheduler_driver_config *out,
+				  struct pk_buf *masters);
+
 /* Starts the framework, and takes the spec's JSON. From here on SIGINT, SIGTERM and SIGHUP kill the
  * tasks. */
 PK_CHECKED int launch_open(struct launch **out, struct remote *r, const struct launch_spec *spec);

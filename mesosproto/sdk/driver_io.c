@@ -429,10 +429,10 @@ struct paddock_driver *sdk_driver_or_error(struct paddock_driver *d, const struc
 	return d;
 }
 
-void paddock_stop(struct paddock_driver *d)
+/* Lets the loop deliver the queued calls, and waits for the end of its thread. */
+static void end_thread(struct paddock_driver *d)
 {
 	pthread_mutex_lock(&d->lock);
-	silence(d);
 	if (!d->stopping)
 		net_async_send(d->wake);
 	d->stopping = true;
@@ -443,6 +443,20 @@ void paddock_stop(struct paddock_driver *d)
 		pthread_join(d->thread, NULL);
 	d->joined = true;
 	pthread_mutex_unlock(&d->stop_lock);
+}
+
+void sdk_driver_finish(struct paddock_driver *d)
+{
+	end_thread(d);
+	sdk_driver_tell(d, PADDOCK_STOPPED, "");
+}
+
+void paddock_stop(struct paddock_driver *d)
+{
+	pthread_mutex_lock(&d->lock);
+	silence(d);
+	pthread_mutex_unlock(&d->lock);
+	end_thread(d);
 }
 
 void paddock_close(struct paddock_driver *d)

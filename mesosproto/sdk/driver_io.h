@@ -41,6 +41,9 @@ struct paddock_driver *sdk_driver_open(const struct driver_role *role, unsigned 
 struct paddock_driver *sdk_driver_or_error(struct paddock_driver *d, const struct pk_err *err,
 					   struct paddock_error *error);
 
+/* Stops the driver as paddock_stop does, but lets the program receive the results that are queued. */
+void sdk_driver_finish(struct paddock_driver *d);
+
 enum driver_delivery {
 	DELIVER_ALWAYS,
 	DELIVER_IF_ROOM, /* for messages, which the protocol may lose anyway */
