@@ -41,6 +41,7 @@ void agent_drop(struct master *m, struct agent *g)
 	m->counts.agents[g->state]--;
 	HASH_DEL(m->agents, g);
 	resources_release(&g->total);
+	resources_release(&g->estimate);
 	pk_arena_release(&g->memory);
 	free(g->id);
 	free(g);

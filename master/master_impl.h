@@ -298,6 +298,9 @@ void agent_rescind(struct master *m, struct agent *g); /* offers and inverse off
  * a change of its total. */
 void agent_let_go_all(struct master *m, struct agent *g);
 void agent_hold_all(struct master *m, struct agent *g);
+/* These two are in revocable.c. Trimming takes free revocable resources above the estimate away. */
+void agent_take_estimate(struct master *m, struct agent *g, const struct resources *estimate);
+void agent_trim_revocable(struct master *m, struct agent *g);
 void agent_disconnect(struct master *m, struct agent *g);
 void agent_shut_down(struct master *m, const char *pid, const char *why);
 void agent_mark_unreachable(struct master *m, struct agent *g, const char *why);

@@ -87,28 +87,6 @@ static void on_unregister(struct master *m, const char *from, void *message)
 	agent_remove(m, g, "the agent unregistered");
 }
 
-static void add_if_revocable(struct resources *to, const struct resources *from, bool revocable)
-{
-	for (size_t i = 0; i < from->count; i++)
-		if (from->all[i].kind->revocable == revocable)
-			resources_add_one(to, &from->all[i]);
-}
-
-static void take_estimate(struct master *m, struct agent *g, const struct resources *estimate)
-{
-	struct resources total = { 0 };
-
-	add_if_revocable(&total, &g->total, false);
-	add_if_revocable(&total, estimate, true);
-	if (!resources_contain(&total, &g->total)) {
-		agent_rescind(m, g);
-		agent_let_go_all(m, g);
-	}
-	agent_set_total(m, g, &total);
-	agent_hold_all(m, g);
-	resources_release(&total);
-}
-
 static void on_agent_update(struct master *m, const char *from, void *message)
 {
 	const Mesos__Internal__UpdateSlaveMessage *u = message;
@@ -121,7 +99,7 @@ static void on_agent_update(struct master *m, const char *from, void *message)
 		return;
 	if (resources_add_messages(&estimate, m->kinds, u->oversubscribed_resources,
 				   u->n_oversubscribed_resources, NULL) == 0)
-		take_estimate(m, g, &estimate);
+		agent_take_estimate(m, g, &estimate);
 	else
 		COUNT(m, DROPPED);
 	resources_release(&estimate);

@@ -189,6 +189,7 @@ struct agent {
 	uint64_t total_gate;         /* the commit that its offers wait for */
 	struct alloc_agent *alloc;   /* while it is recovered or registered */
 	struct resources total;      /* with reservations, volumes and revocable resources */
+	struct resources estimate;   /* the revocable resources that it announced last */
 	bool unconfirmed;            /* it may have missed a change of reservations or volumes */
 	bool confirming;             /* the next pong proves that it has missed none */
 	struct tasks tasks;

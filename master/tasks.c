@@ -113,6 +113,7 @@ void task_set_state(struct master *m, struct task *t, Mesos__TaskState state)
 	if (!state_is_terminal(state))
 		return;
 	usage_let_go(m, &t->usage, t->agent);
+	agent_trim_revocable(m, t->agent);
 	pk_buf_release(&t->launch);
 	pk_buf_release(&t->kill);
 }
@@ -162,7 +163,11 @@ void task_free(struct task *t)
 
 void task_drop(struct master *m, struct task *t)
 {
+	bool held = t->usage.held;
+
 	usage_let_go(m, &t->usage, t->agent);
+	if (held)
+		agent_trim_revocable(m, t->agent);
 	if (!state_is_terminal(t->state))
 		count_state(m, t, -1);
 	task_free(t);
@@ -224,6 +229,7 @@ void executor_remove(struct master *m, struct executor *x)
 	struct agent *g = x->agent;
 
 	usage_let_go(m, &x->usage, g);
+	agent_trim_revocable(m, g);
 	executor_erase(m, x);
 	executor_free(x);
 	agent_refresh(m, g);

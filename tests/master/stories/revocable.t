@@ -22,3 +22,12 @@ f1 $launch($task(t|$spare(1), <mem:32>), $task(mixed|$spare(1), <cpus:1>))
 a1 UpdateSlave {slave_id: $agent}
 	f1 <- RESCIND m1-O3
 	f1 <- OFFERS m1-O4 m1-S0 <cpus:1; mem:224> a
+# An offer without revocable resources outlives a falling estimate.
+a1 UpdateSlave {slave_id: $agent, oversubscribed_resources: [$spare(3)]}
+	f1 <- OFFERS m1-O5 m1-S0 <cpus{REV}:2> a
+a1 UpdateSlave {slave_id: $agent, oversubscribed_resources: [$spare(0.5)]}
+	f1 <- RESCIND m1-O5
+# What the task leaves behind is offered only up to the estimate.
+a1 $update(t|FINISHED|A)
+	f1 <- UPDATE t TASK_FINISHED m1-S0 +uuid
+	f1 <- OFFERS m1-O6 m1-S0 <mem:32; cpus{REV}:0.5> a
