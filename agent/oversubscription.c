@@ -125,12 +125,6 @@ bool agent_has_revocable(const struct agent *a)
 
 /* ---- eviction -------------------------------------------------------------------------------- */
 
-static struct ag_executor *executor_of(struct slack_load *load)
-{
-	return (struct ag_executor *)(void *)((char *)load -
-					      offsetof(struct ag_executor, usage.load));
-}
-
 /* The executor gets no grace period, because the memory is needed now. */
 static void evict(struct agent *a, struct ag_executor *x, int64_t shortage_milli)
 {
@@ -253,7 +247,7 @@ void agent_usage(struct agent *a, agent_sample_f *sample_of, void *owner, int64_
 	bool is_due = take_turn(a) || slack_shortage(&m) > 0;
 
 	for (struct slack_load *victim; (victim = slack_victim(&m)) != NULL;)
-		evict(a, executor_of(victim), slack_shortage(&m));
+		evict(a, PK_CONTAINER(victim, struct ag_executor, usage.load), slack_shortage(&m));
 	if (is_due)
 		estimate(a, &m);
 }
