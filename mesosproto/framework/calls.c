@@ -156,6 +156,9 @@ Mesos__FrameworkInfo *calls_framework_info(const struct calls_framework *f, cons
 	for (size_t k = 0; k < PK_COUNT(capabilities); k++)
 		json_array_append_new(value_at(v, "capabilities"),
 				      json_pack("{ss}", "type", capabilities[k]));
+	if (f->revocable)
+		json_array_append_new(value_at(v, "capabilities"),
+				      json_pack("{ss}", "type", "REVOCABLE_RESOURCES"));
 	if (id != NULL)
 		json_object_set_new(v, "id", json_pack("{ss}", "value", id));
 	Mesos__FrameworkInfo *info = value_to_message(&mesos__framework_info__descriptor, v, a);

@@ -43,6 +43,7 @@ struct calls_framework {
 	const char *hostname, *principal, *webui_url; /* may be NULL */
 	int64_t failover_seconds;
 	bool checkpoint;
+	bool revocable; /* it is offered revocable resources too */
 };
 /* Builds the FrameworkInfo for SUBSCRIBE in the arena. `id` is NULL the first time. The keys of
  * `roles` are the framework's roles. */

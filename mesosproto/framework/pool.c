@@ -51,7 +51,7 @@ static void add_items(struct pool *p, const Mesos__Offer *offer, bool reserved)
 		const Mesos__Resource *r = offer->resources[i];
 		int64_t milli = r->scalar != NULL ? to_milli(r->scalar->value) : 0;
 
-		if (r->revocable != NULL || (r->disk != NULL && r->disk->persistence != NULL))
+		if (r->disk != NULL && r->disk->persistence != NULL)
 			continue;
 		if ((strcmp(pool_role(r), "*") != 0) == reserved)
 			p->items[p->count++] = (struct item){ r, pool_label(r, POOL_HOLDER_LABEL),
@@ -83,12 +83,17 @@ void pool_undo(struct pool *p)
 		p->items[i].milli = p->items[i].committed_milli;
 }
 
-static bool admitted(const struct item *item, const struct pool_filter *f)
+static bool passes(const struct item *item, const struct pool_filter *f)
 {
 	if (f != NULL && f->holder != NULL)
 		return item->holder != NULL && strcmp(item->holder, f->holder) == 0;
 	return item->holder == NULL &&
 	       (f == NULL || f->roles == NULL || value_lists(f->roles, pool_role(item->resource)));
+}
+
+static bool admitted(const struct item *item, const struct pool_filter *f)
+{
+	return item->resource->revocable == NULL && passes(item, f);
 }
 
 static bool usable(const struct item *item, const struct pool_filter *f, const char *name)
@@ -158,6 +163,29 @@ bool pool_take(struct pool *p, const struct pool_filter *f, const char *name, do
 		}
 	}
 	return missing == 0;
+}
+
+bool pool_take_slack(struct pool *p, const struct pool_filter *f, const char *name, double amount,
+		     struct pool_share *to)
+{
+	int64_t milli = to_milli(amount);
+
+	for (struct item *item = p->items; milli > 0 && item < p->items + p->count; item++) {
+		if (item->resource->revocable != NULL && item->milli >= milli && passes(item, f) &&
+		    strcmp(item->resource->name, name) == 0 && disk_source(item) == NULL) {
+			take_scalar(p, item, milli, to);
+			return true;
+		}
+	}
+	return pool_take(p, f, name, amount, to);
+}
+
+bool pool_offer_has_slack(const Mesos__Offer *offer)
+{
+	for (size_t i = 0; i < offer->n_resources; i++)
+		if (offer->resources[i]->revocable != NULL)
+			return true;
+	return false;
 }
 
 bool pool_take_disk(struct pool *p, const struct pool_filter *f, double size_mib,

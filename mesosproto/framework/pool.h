@@ -10,8 +10,8 @@
  *             pool_undo(p);
  *
  * Everything lives in the arena and borrows from the offer. Reserved resources are used before
- * unreserved ones; revocable resources and persistent volumes are never handed out. Resources have
- * the form that frameworks with the capability RESERVATION_REFINEMENT get.
+ * unreserved ones; only pool_take_slack hands out revocable resources, and persistent volumes are
+ * never handed out. Resources have the form that frameworks with the capability RESERVATION_REFINEMENT get.
  */
 #ifndef PK_FRAMEWORK_POOL_H
 #define PK_FRAMEWORK_POOL_H
@@ -48,6 +48,11 @@ double pool_left(const struct pool *p, const struct pool_filter *f, const char *
  * false if there is too little. */
 bool pool_take(struct pool *p, const struct pool_filter *f, const char *name, double amount,
 	       struct pool_share *to);
+/* Works like pool_take, but takes revocable resources if those alone suffice. A task may not mix both
+ * kinds of one name. Only frameworks with the capability REVOCABLE_RESOURCES are offered any. */
+bool pool_take_slack(struct pool *p, const struct pool_filter *f, const char *name, double amount,
+		     struct pool_share *to);
+bool pool_offer_has_slack(const Mesos__Offer *offer);
 /* Takes the port `wanted`, or a random port if that is 0. Returns the port, or 0 if there is
  * none. */
 uint16_t pool_take_port(struct pool *p, const struct pool_filter *f, uint16_t wanted,

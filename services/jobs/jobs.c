@@ -107,9 +107,11 @@ bool jobs_need_mesos(const struct jobs *all)
 Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_arena *a)
 {
 	json_auto_t *roles = json_object();
+	struct calls_framework framework = all->cfg.framework;
 
+	framework.revocable = true;
 	value_set_add(roles, all->cfg.role);
-	return calls_framework_info(&all->cfg.framework, all->framework_id, roles, a);
+	return calls_framework_info(&framework, all->framework_id, roles, a);
 }
 
 void jobs_mesos_event(struct jobs *all, const Mesos__Scheduler__Event *e)

@@ -20,12 +20,16 @@ struct offered {
 static const char *take(struct offered *o, const struct job *j, struct pool_share *share)
 {
 	static const char *const resources[] = { "cpus", "mem", "disk", "gpus" };
+	const json_t *task = value_at(j->plan, "task");
+	bool revocable = value_flag(task, "revocable");
 
 	if (constraints_refuse(j->constraints, o->place) >= 0)
 		return "a constraint";
 	for (size_t k = 0; k < PK_COUNT(resources); k++) {
-		if (!pool_take(o->pool, NULL, resources[k],
-			       value_real(value_at(j->plan, "task"), resources[k]), share)) {
+		double amount = value_real(task, resources[k]);
+
+		if (!(revocable ? pool_take_slack : pool_take)(o->pool, NULL, resources[k], amount,
+							       share)) {
 			pool_undo(o->pool);
 			return resources[k];
 		}
@@ -145,6 +149,13 @@ void launch_on_offers(struct jobs *all, Mesos__Offer *const *offers, size_t coun
 {
 	size_t first = count > 0 ? pk_rng_below(&all->rng, count) : 0;
 
-	for (size_t k = 0; k < count; k++)
-		use_offer(all, offers[(first + k) % count]);
+	/* Offers with slack come first, so that revocable runs leave ordinary resources to others. */
+	for (int with_slack = 1; with_slack >= 0; with_slack--) {
+		for (size_t k = 0; k < count; k++) {
+			const Mesos__Offer *offer = offers[(first + k) % count];
+
+			if (pool_offer_has_slack(offer) == (with_slack == 1))
+				use_offer(all, offer);
+		}
+	}
 }

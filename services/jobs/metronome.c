@@ -118,6 +118,8 @@ static json_t *task_of(const json_t *job)
 	json_object_set_new(task, "container", container_of(run));
 	json_object_set(task, "fetch", value_at(run, "artifacts"));
 	json_object_set(task, "labels", value_at(job, "labels"));
+	if (value_at(run, "revocable") == NULL && value_flag(job, "revocable"))
+		json_object_set_new(task, "revocable", json_true());
 	return task;
 }
 

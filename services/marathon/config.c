@@ -64,5 +64,5 @@ struct calls_framework config_framework(const struct marathon_options *o)
 {
 	return (struct calls_framework){ o->framework_name, o->mesos_user, o->hostname,
 					 o->principal,      o->webui_url,  o->failover_seconds,
-					 o->checkpoint };
+					 o->checkpoint,     false };
 }

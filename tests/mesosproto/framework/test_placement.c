@@ -74,6 +74,29 @@ static void test_scalars_add_up_exactly_and_reserved_ones_go_first(void **state)
 	pk_arena_release(&a);
 }
 
+static void test_slack_is_taken_whole_and_only_by_those_who_ask(void **state)
+{
+	struct pool_share share = { 0 }, refused = { 0 };
+	struct pk_arena a = { 0 };
+	json_t *offer = json_pack("{s{ss} s{ss} s{ss} ss s[{ss ss s{sf}} {ss ss s{sf} s{}}]}", "id",
+				  "value", "o", "framework_id", "value", "f", "agent_id", "value",
+				  "a", "hostname", "h", "resources", "name", "cpus", "type",
+				  "SCALAR", "scalar", "value", 1.0, "name", "cpus", "type",
+				  "SCALAR", "scalar", "value", 1.5, "revocable");
+	struct pool *p = pool_new(value_to_message(&mesos__offer__descriptor, offer, &a), &a);
+
+	(void)state;
+	assert_false(pool_take(p, NULL, "cpus", 1.5, &refused));
+	pool_undo(p);
+	assert_true(pool_take_slack(p, NULL, "cpus", 1, &share));
+	assert_true(pool_take_slack(p, NULL, "cpus", 0.75, &share));
+	assert_int_equal(share.count, 2);
+	assert_non_null(share.all[0]->revocable);
+	assert_null(share.all[1]->revocable);
+	assert_false(pool_take_slack(p, NULL, "cpus", 0.75, &refused));
+	pk_arena_release(&a);
+}
+
 static void test_a_port_is_given_once_unless_undone(void **state)
 {
 	struct pool_share share = { 0 };
@@ -98,6 +121,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_operator_admits_the_right_agents),
 		cmocka_unit_test(test_scalars_add_up_exactly_and_reserved_ones_go_first),
+		cmocka_unit_test(test_slack_is_taken_whole_and_only_by_those_who_ask),
 		cmocka_unit_test(test_a_port_is_given_once_unless_undone),
 	};
 
