@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 
 #include <uthash.h>
 
@@ -28,7 +29,16 @@ struct sampler {
 	bool in_round;
 	atomic_bool closing;
 	int64_t interval_ms, begun_us, round_us;
+	int64_t shown_cpu_us, next_cpu_us; /* of a round; the thread owns the second */
 };
+
+static int64_t thread_cpu_us(void)
+{
+	struct timespec used = { 0 };
+
+	pk_ignore(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used), "the round then seems free");
+	return (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
+}
 
 static void *read_all(void *sampler)
 {
@@ -52,6 +62,7 @@ static void *read_all(void *sampler)
 	}
 	pk_arena_release(&memory);
 	pid_table_release(&processes.table);
+	s->next_cpu_us = thread_cpu_us();
 	net_async_send(s->round_ended);
 	return NULL;
 }
@@ -105,6 +116,7 @@ static void list_containers(struct sampler *s)
 static void publish(struct sampler *s)
 {
 	s->round_us = net_now_fresh_us() - s->begun_us;
+	s->shown_cpu_us = s->next_cpu_us;
 	for (struct entry *e = s->all; e != NULL; e = e->hh.next)
 		e->shown = e->next;
 	if (s->watcher != NULL)
@@ -131,6 +143,7 @@ static void on_timer(void *sampler)
 	if (s->in_round)
 		return;
 	s->begun_us = net_now_fresh_us();
+	s->next_cpu_us = 0;
 	list_containers(s);
 	if (s->all == NULL) {
 		publish(s);
@@ -192,4 +205,9 @@ const struct usage_sample *sampler_find(const struct sampler *s, const Mesos__Co
 int64_t sampler_round_us(const struct sampler *s)
 {
 	return s->round_us;
+}
+
+double sampler_cpu_share(const struct sampler *s)
+{
+	return (double)s->shown_cpu_us / 1000 / (double)s->interval_ms;
 }

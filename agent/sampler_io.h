@@ -30,5 +30,7 @@ void sampler_hurry(struct sampler *s);
 const struct usage_sample *sampler_find(const struct sampler *s, const Mesos__ContainerID *id);
 /* Returns how long the latest round took. */
 int64_t sampler_round_us(const struct sampler *s);
+/* Returns the processor time of the latest round, divided by the interval. */
+double sampler_cpu_share(const struct sampler *s);
 
 #endif
