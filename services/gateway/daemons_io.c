@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "gateway/metadata_io.h"
 #include "gateway/modules_io.h"
+#include "gateway/scraping_io.h"
 #include "survey/survey_io.h"
 #include "zkproto/server_spec.h"
 
@@ -58,6 +59,7 @@ static void on_census(void *owner, json_t *census)
 
 	for (size_t i = 0; i < g->daemons->waiting_count; i++)
 		metadata_answer(g->daemons->waiting[i], json_incref(census));
+	scraping_on_census(g->scraping, census);
 	daemons_close(g);
 }
 
@@ -66,9 +68,10 @@ static struct net_tls *tls_for(void *owner, enum trust_kind kind)
 	return gateway_client_tls(owner, kind);
 }
 
-/* Leaves g->daemons NULL if it fails. */
-static void begin_survey(struct gateway *g, struct pk_err *err)
+int daemons_survey(struct gateway *g, struct pk_err *err)
 {
+	if (g->daemons != NULL)
+		return 0;
 	struct daemons *d = g->daemons = pk_alloc(sizeof(*d));
 
 	d->authorization = g->cfg.login != NULL ? pk_basic_authorization(pk_bytes_str(g->cfg.login))
@@ -79,8 +82,10 @@ static void begin_survey(struct gateway *g, struct pk_err *err)
 					   .tls_for = tls_for,
 					   .authorization = d->authorization };
 	d->survey = survey_start(g->loop, &cfg, known_daemons(g), on_census, g, err);
-	if (d->survey == NULL)
-		daemons_close(g);
+	if (d->survey != NULL)
+		return 0;
+	daemons_close(g);
+	return PK_EINVAL;
 }
 
 void daemons_get(void *owner, const struct request *q)
@@ -88,9 +93,7 @@ void daemons_get(void *owner, const struct request *q)
 	struct pk_err err = PK_ERR_INIT;
 	struct gateway *g = owner;
 
-	if (g->daemons == NULL)
-		begin_survey(g, &err);
-	if (g->daemons == NULL)
+	if (daemons_survey(g, &err) != 0)
 		request_refuse(q, 503, err.text);
 	else if (g->daemons->waiting_count == DAEMONS_WAITING_MAX)
 		request_refuse(q, 503,

@@ -12,6 +12,8 @@
 
 route_f daemons_get;
 route_f daemons_get_own; /* this gateway's version and ports, for the surveys of all */
+/* Begins a survey, unless one runs. Its census also goes to scraping_on_census. PK_EINVAL. */
+PK_CHECKED int daemons_survey(struct gateway *g, struct pk_err *err);
 void daemons_close(struct gateway *g); /* right after the ports close */
 
 #endif

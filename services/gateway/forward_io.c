@@ -238,6 +238,14 @@ static bool on_answer_head(struct passage *p)
 				 p->plan->server, answer->status));
 		return false;
 	}
+	if (p->refuses_redirects && answer->status / 100 == 3) {
+		fail(p, 502,
+		     pk_asprintf(
+			     "The %s answered with a redirect, which is not passed on. Name the "
+			     "final path instead.\n",
+			     p->plan->server));
+		return false;
+	}
 	if (is_unserved(p, answer)) {
 		retry(p, answer->status == 307 ? "it no longer leads" : "it is not ready");
 		return false;
@@ -411,6 +419,7 @@ static void connect_to(struct passage *p, const struct destination *to)
 	if (to->keeps_prefix || to->base != NULL)
 		p->base = pk_strdup(to->keeps_prefix ? p->prefix : to->base);
 	p->avoid_loopback = to->avoid_loopback;
+	p->refuses_redirects = to->refuses_redirects;
 	net_timer_free(p->timer);
 	p->timer = NULL;
 	set_state(p, CONNECTING);

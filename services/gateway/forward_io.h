@@ -25,6 +25,7 @@ struct destination {
 	bool keeps_prefix;   /* the server wants the whole path */
 	const char *trouble; /* with LOCATE_LATER: what is missing; may be NULL */
 	bool avoid_loopback; /* a user has chosen the address, so it must not lead into this machine */
+	bool refuses_redirects; /* the client would take its login along to where the server says */
 };
 
 struct attempt {

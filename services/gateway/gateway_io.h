@@ -38,7 +38,8 @@ struct gateway {
 	size_t mount_count;
 	struct modules *modules;
 	struct prefixes *prefixes;
-	struct daemons *daemons; /* NULL unless a survey runs */
+	struct scraping *scraping; /* lives as long as `prefixes` */
+	struct daemons *daemons;   /* NULL unless a survey runs */
 };
 
 extern const struct net_daemon_ops gateway_ops; /* their owner is a zeroed struct gateway */

@@ -25,7 +25,7 @@ struct passage {
 	char *prefix; /* encoded */
 	char *base;   /* or NULL */
 	const char *rest;
-	bool avoid_loopback;
+	bool avoid_loopback, refuses_redirects;
 	bool heard; /* the server has sent something */
 
 	struct pk_buf body; /* framed; all that has come, while `replayable` */

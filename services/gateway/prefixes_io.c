@@ -9,12 +9,14 @@
 #include "gateway/browser_io.h"
 #include "gateway/forward_io.h"
 #include "gateway/lookup_io.h"
+#include "gateway/scraping_io.h"
 #include "gateway/service_names.h"
 
 #define AGENT_ID_BYTES_MAX 255
 #define SERVER_TRIES       3 /* among the tasks of a service, or the DNS servers */
 
 struct prefixes {
+	struct gateway *gateway;
 	struct leaders *leaders;
 	struct lookups *lookups;
 	struct forwarder *forwarder;
@@ -283,7 +285,11 @@ const struct route_table prefix_routes = { routes, PK_COUNT(routes) };
 
 static void on_answered(void *owner)
 {
-	forwarder_wake(((struct prefixes *)owner)->forwarder);
+	const struct prefixes *s = owner;
+
+	forwarder_wake(s->forwarder);
+	if (s->gateway->scraping != NULL)
+		scraping_wake(s->gateway->scraping);
 }
 
 static void on_leader_change(void *owner, const struct leader_address *deposed)
@@ -292,13 +298,14 @@ static void on_leader_change(void *owner, const struct leader_address *deposed)
 
 	if (deposed != NULL)
 		forwarder_depose(s->forwarder, deposed->host, deposed->port);
-	forwarder_wake(s->forwarder);
+	on_answered(s);
 }
 
 int prefixes_open(struct gateway *g, struct pk_err *err)
 {
 	struct prefixes *s = g->prefixes = pk_alloc(sizeof(*s));
 
+	s->gateway = g;
 	s->forwarder = forwarder_new(
 		g->loop, &(struct forwarder_config){ .owner = g,
 						     .wait_ms = g->cfg.leader_wait_ms,
@@ -313,6 +320,7 @@ int prefixes_open(struct gateway *g, struct pk_err *err)
 	asking.clients[LEADER_MASTER] = gateway_client_opts(g, TRUST_KIND_MASTER);
 	asking.clients[LEADER_SERVICES] = gateway_client_opts(g, TRUST_KIND_SCHEDULER);
 	s->lookups = lookups_new(g->loop, &asking);
+	g->scraping = scraping_new(g, s->lookups, s->forwarder);
 	return 0;
 }
 
@@ -322,6 +330,8 @@ void prefixes_close(struct gateway *g)
 
 	if (s == NULL)
 		return;
+	scraping_free(g->scraping);
+	g->scraping = NULL;
 	forwarder_free(s->forwarder);
 	lookups_free(s->lookups);
 	leaders_free(s->leaders);

@@ -9,6 +9,9 @@
 #include "gateway/metadata_io.h"
 #include "gateway/modules_io.h"
 #include "gateway/prefixes_io.h"
+#include "gateway/scraping_io.h"
+#include "survey/targets.h"
+#include "trust/vitals_io.h"
 
 static void get_root(void *owner, const struct request *q)
 {
@@ -38,6 +41,7 @@ static void get_metrics(void *owner, const struct request *q)
 		stats[1 + i] = g->mounts[i].router->stats;
 	prefixes_metrics(g, &body);
 	modules_metrics(g, &body);
+	vitals_expose(&(struct vitals){ .trust = g->trust, .server = g->own_tls }, &body);
 	route_stats_prometheus_all(stats, 1 + g->mount_count, &body);
 	answer_body(q->http, 200, MEDIA_PROMETHEUS, &body);
 }
@@ -64,6 +68,12 @@ static void get_openapi(void *owner, const struct request *q)
 	answer_body(q->http, 200, MEDIA_JSON, &body);
 }
 
+#define RELAY(kind, text)                                                                          \
+	{                                                                                          \
+		TARGETS_PATH "/" kind, "GET", REALM_OPEN, ROUTE_SUBTREE | ROUTE_STREAMED,          \
+			scraping_relay, .help = (text), .need = NEED_VIEWER                        \
+	}
+
 static const struct route routes[] = {
 	{ "/", "GET", REALM_OPEN, 0, get_root,
 	  .help = "Leads a browser to the pages, or to the login.", .need = NEED_PUBLIC },
@@ -84,6 +94,12 @@ static const struct route routes[] = {
 	  .help = "Every daemon of the cluster, and what is wrong.", .need = NEED_VIEWER },
 	{ "/paddock/v1/info", "GET", REALM_OPEN, 0, daemons_get_own,
 	  .help = "This gateway's version and further ports.", .need = NEED_VIEWER },
+	{ TARGETS_PATH, "GET", REALM_OPEN, 0, scraping_get_targets,
+	  .help = "All daemons, and the tasks that ask for it, for Prometheus's HTTP discovery.",
+	  .need = NEED_VIEWER },
+	RELAY("store", "The metrics of a listed store server, below it at /HOST:PORT/metrics."),
+	RELAY("node", "The metrics of a listed paddock-node, below it at /HOST:PORT/metrics."),
+	RELAY("task", "The metrics of a listed task, below it at /TASK/PATH."),
 	{ "/metrics", "GET", REALM_READONLY, 0, get_metrics, .help = "Metrics for Prometheus.",
 	  .need = NEED_VIEWER },
 	{ "/openapi.json", "GET", REALM_READONLY, 0, get_openapi,
