@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "net/tracer.h"
 
 /* Prints what the argument asks for; false: it is an ordinary flag. */
 static bool print_about(const struct program *p, const char *argument)
@@ -82,6 +83,16 @@ static int set_up_log(const struct program *p, struct pk_err *err)
 	return 0;
 }
 
+int program_set_up_tracer(const char *name, const struct pk_settings_table *table,
+			  const void *options, struct pk_err *err)
+{
+	const struct pk_trace_flags flags = pk_trace_flags_of(table->opts, table->opts_count,
+							      options, environ);
+
+	net_tracer_close();
+	return net_tracer_open(name, &flags, err);
+}
+
 static int configure(const struct program *p, int argc, char *const *argv, struct pk_err *err)
 {
 	const struct flag_sources from = { p->folder, p->zk_flag, environ, argc, argv, p->habits };
@@ -94,7 +105,7 @@ static int configure(const struct program *p, int argc, char *const *argv, struc
 		rc = set_up_log(p, err);
 	pk_settings_log(pk_buf_bytes(&notes));
 	pk_buf_release(&notes);
-	return rc;
+	return rc == 0 ? program_set_up_tracer(p->name, p->flags, p->options, err) : rc;
 }
 
 int program_main(const struct program *p, int argc, char **argv)
@@ -113,6 +124,7 @@ int program_main(const struct program *p, int argc, char **argv)
 		LOG_ERROR("process.start", "error=\"%s\"", err.text);
 	else
 		status = EXIT_SUCCESS;
+	net_tracer_close();
 	pk_opt_release(p->flags->opts, p->flags->opts_count, p->options);
 	return status;
 }

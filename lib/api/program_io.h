@@ -1,9 +1,10 @@
 /*
  * api/program_io.h - the main function of a daemon with Mesos's flags (api/flags_io.h):
- * help, log, and the frame of net/daemon.h.
+ * help, log, tracer, and the frame of net/daemon.h.
  *
  * --help=man prints the manual page, --help=markdown the tables of flags and endpoints. The rows
- * "log_dir" (STRING) and "quiet" (BOOL) are honoured here if the table has them.
+ * "log_dir" (STRING) and "quiet" (BOOL) are honoured here if the table has them, and so are the
+ * rows of base/trace_options.tbl.
  */
 #ifndef PK_API_PROGRAM_IO_H
 #define PK_API_PROGRAM_IO_H
@@ -32,6 +33,9 @@ struct program {
 
 /* Returns the exit status: as in Mesos, 1 for wrong flags or a failed start. Releases the options. */
 int program_main(const struct program *p, int argc, char **argv);
+/* Opens the tracer anew. Only a daemon that reads more settings during its start needs to call this. */
+PK_CHECKED int program_set_up_tracer(const char *name, const struct pk_settings_table *table,
+				     const void *options, struct pk_err *err);
 /* Returns the owned path of the log file that the program `name` writes in --log_dir. */
 char *program_log_path(const char *log_dir, const char *name);
 

@@ -149,7 +149,8 @@ static bool pass_on(struct passage *p, const char *leader)
 	static const struct net_http_call_ops ops = { .on_done = on_done,
 						      .on_head = on_head,
 						      .on_bytes = on_bytes };
-	static const char *const passed[] = { "Accept", "Accept-Encoding", "Content-Type" };
+	static const char *const passed[] = { "Accept", "Accept-Encoding", "Content-Type",
+					      "tracestate" };
 	struct net_http_field fields[4 + PK_COUNT(passed)] = { { PROXY_VIA, p->proxy->via } };
 	struct net_http_req *r = p->request;
 	struct net_http_ask ask = { .method = net_http_method(r),
@@ -186,7 +187,9 @@ static bool pass_on(struct passage *p, const char *leader)
 	}
 	p->leader = pk_strdup(leader);
 	p->client = net_http_client_new(p->proxy->loop, &opts);
+	struct pk_trace outer = pk_trace_enter(p->routed->trace);
 	p->call = net_http_call(p->client, &ask, &ops, p);
+	pk_trace_enter(outer);
 	return true;
 }
 

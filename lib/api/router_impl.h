@@ -1,11 +1,12 @@
 /*
- * api/router_impl.h - what router_io.c and authenticator_io.c share.
+ * api/router_impl.h - what router_io.c, router_trace_io.c and authenticator_io.c share.
  */
 #ifndef PK_API_ROUTER_IMPL_H
 #define PK_API_ROUTER_IMPL_H
 
 #include "api/authenticator_io.h"
 #include "api/router_io.h"
+#include "net/tracer.h"
 
 /* One request on its way. The HTTP server holds it, and so does each of our functions that may answer. */
 struct exchange {
@@ -20,6 +21,8 @@ struct exchange {
 	struct net_addr peer;
 	bool checked;  /* it has passed all checks of its head */
 	bool answered; /* at least the head of the answer is written */
+	struct net_span span;
+	char span_method[16]; /* a copy, because the span may end after the request */
 
 	/* With an authenticator. */
 	LIST_ENTRY(exchange) link;
@@ -33,9 +36,15 @@ struct exchange {
 };
 
 /* router_io.c */
+bool method_is_change(const char *method);
 void exchange_let_go(struct exchange *x);
 /* Runs the checks that follow the login, and then the handler. */
 void exchange_resume(struct exchange *x);
+
+/* router_trace_io.c */
+void exchange_trace_begin(struct exchange *x); /* sets x->q.trace */
+/* Ends the request's span, unless it has ended. A status of 0 means that no answer was given. */
+void exchange_trace_end(struct exchange *x, unsigned status);
 
 /* authenticator_io.c */
 /* Asks the router's authenticator, if any, for the caller. Afterwards x->identifying may be true. */

@@ -47,22 +47,26 @@ void exchange_let_go(struct exchange *x)
 static void on_answer(void *owner, unsigned status)
 {
 	struct exchange *x = owner;
+	struct pk_trace outer = pk_trace_enter(x->q.trace);
 
 	x->answered = true;
 	route_stats_record(x->q.router->stats, x->match.index, x->q.method, status,
 			   net_now_fresh_us() - x->begun_us);
 	write_audit(x, status);
+	exchange_trace_end(x, status);
+	pk_trace_enter(outer);
 }
 
 /* The router may be gone by now. */
 static void on_free(void *owner)
 {
 	write_audit(owner, 0);
+	exchange_trace_end(owner, 0);
 	exchange_unlist(owner);
 	exchange_let_go(owner);
 }
 
-static bool is_change(const char *method)
+bool method_is_change(const char *method)
 {
 	return strcmp(method, "GET") != 0 && strcmp(method, "OPTIONS") != 0;
 }
@@ -93,6 +97,7 @@ static struct exchange *exchange_new(struct router *t, struct net_http_req *r)
 	x->peer = *net_http_peer(r);
 	x->holds = 2;
 	x->begun_us = net_now_fresh_us();
+	exchange_trace_begin(x);
 	net_http_observe(r, &observer, x);
 	return x;
 }
@@ -223,9 +228,12 @@ static bool check_guards(struct exchange *x)
 
 static void call_handler(struct exchange *x, route_f *handle, void *owner)
 {
-	x->audit_due = is_change(x->q.method) && x->match.has_method &&
+	struct pk_trace outer = pk_trace_enter(x->q.trace);
+
+	x->audit_due = method_is_change(x->q.method) && x->match.has_method &&
 		       (x->q.route->flags & ROUTE_OWN_AUDIT) == 0;
 	handle(owner, &x->q);
+	pk_trace_enter(outer);
 }
 
 static void serve_here(void *exchange)
@@ -263,16 +271,19 @@ static void dispatch(struct exchange *x)
 		return;
 	}
 	/* The leader writes a record too, but sees our address in place of the client's. */
-	x->audit_due = is_change(x->q.method);
+	x->audit_due = method_is_change(x->q.method);
 	request_audit_note(&x->q, "forwarded", "true");
 	proxy_request(t->proxy, &x->q, &ops, x);
 }
 
 void exchange_resume(struct exchange *x)
 {
+	struct pk_trace outer = pk_trace_enter(x->q.trace);
+
 	x->suspended = x->identifying;
 	if (!x->suspended && (x->checked || check_head(x)))
 		dispatch(x);
+	pk_trace_enter(outer);
 }
 
 void router_request(void *router, struct net_http_req *r)
@@ -364,6 +375,7 @@ void router_release(struct router *t)
 void router_metrics(const struct router *t, struct pk_buf *out)
 {
 	route_stats_prometheus(t->stats, out);
+	net_tracer_metrics(out);
 }
 
 void router_serve_openapi(void *owner, const struct request *q)

@@ -15,6 +15,7 @@
 #include "api/guard_io.h"
 #include "api/proxy_io.h"
 #include "api/route.h"
+#include "base/trace_context.h"
 
 #define MEDIA_PROMETHEUS "text/plain; version=0.0.4"
 
@@ -34,6 +35,9 @@ struct request {
 	const struct net_addr *peer; /* the client's address, also behind the gateway */
 	const void *detail;          /* NULL; a handler may set it in its copy */
 	struct exchange *exchange;   /* the router's own */
+	/* The handler runs with this as the current context. Work that goes on in a later turn must
+	 * enter it again to stay in the trace. */
+	struct pk_trace trace;
 };
 
 /* The access rules of a router. The routers of one daemon may have copies of the same rules. */
@@ -111,7 +115,9 @@ void request_audit_refusal(const struct request *q, const char *principal, const
 /* Adds a word to the audit record of a change, whose path may not name what it changes. */
 void request_audit_note(const struct request *q, const char *name, const char *value);
 
-/* Appends the families of api/route_stats.h to a daemon's metrics. */
+int64_t request_age_us(const struct request *q); /* returns the time since its head arrived */
+
+/* Appends the families of api/route_stats.h and net/tracer.h to a daemon's metrics. */
 void router_metrics(const struct router *t, struct pk_buf *out);
 /* The handler of /openapi.json, for a daemon that does not describe its bodies. */
 void router_serve_openapi(void *owner, const struct request *q);

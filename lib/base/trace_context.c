@@ -45,13 +45,6 @@ struct pk_trace pk_traceparent_parse(const char *text)
 	return t;
 }
 
-struct pk_trace pk_trace_id_parse(const char *text)
-{
-	struct pk_trace t = PK_TRACE_NONE;
-
-	return text != NULL && read_id(&text, &t) && *text == '\0' ? t : PK_TRACE_NONE;
-}
-
 const char *pk_traceparent_text(struct pk_trace t, char text[PK_TRACEPARENT_TEXT_BYTES])
 {
 	snprintf(text, PK_TRACEPARENT_TEXT_BYTES,

@@ -39,8 +39,6 @@ static inline bool pk_trace_has_same_id(struct pk_trace a, struct pk_trace b)
 /* Reads a traceparent. Returns PK_TRACE_NONE for NULL and for anything invalid, because the standard
  * tells a receiver to ignore such a header. */
 struct pk_trace pk_traceparent_parse(const char *text);
-/* Reads a trace id of 32 lowercase hexadecimal digits. Returns PK_TRACE_NONE for anything else. */
-struct pk_trace pk_trace_id_parse(const char *text);
 
 /* These three write lowercase hexadecimal digits, and return `text`. */
 const char *pk_traceparent_text(struct pk_trace t, char text[PK_TRACEPARENT_TEXT_BYTES]);

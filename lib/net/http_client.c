@@ -41,10 +41,11 @@ static bool target_is_valid(const char *target)
 	return *target != '\0';
 }
 
-static bool add_fields(struct pk_buf *out, const struct net_http_client *c,
+static bool add_fields(struct pk_buf *out, const struct net_http_call *call,
 		       const struct net_http_ask *ask)
 {
-	bool host = false;
+	bool host = false, passes_trace = pk_trace_is_set(call->span.trace);
+	char traceparent[PK_TRACEPARENT_TEXT_BYTES];
 
 	for (size_t i = 0; i < ask->field_count; i++) {
 		const struct net_http_field *f = &ask->fields[i];
@@ -54,10 +55,14 @@ static bool add_fields(struct pk_buf *out, const struct net_http_client *c,
 		    strcasecmp(f->name, "Transfer-Encoding") == 0)
 			return false;
 		host = host || strcasecmp(f->name, "Host") == 0;
+		passes_trace = passes_trace && strcasecmp(f->name, "traceparent") != 0;
 		pk_buf_printf(out, "%s: %s\r\n", f->name, f->value);
 	}
 	if (!host)
-		pk_buf_printf(out, "Host: %s\r\n", c->host_field);
+		pk_buf_printf(out, "Host: %s\r\n", call->client->host_field);
+	if (passes_trace)
+		pk_buf_printf(out, "traceparent: %s\r\n",
+			      pk_traceparent_text(call->span.trace, traceparent));
 	return true;
 }
 
@@ -71,15 +76,16 @@ static void add_chunk(struct pk_buf *out, struct pk_bytes piece)
 }
 
 /* false: it cannot be written. */
-static bool add_request(struct pk_buf *out, const struct net_http_client *c, const char *method,
+static bool add_request(struct net_http_call *call, const char *method,
 			const struct net_http_ask *ask)
 {
+	struct pk_buf *out = &call->request;
 	bool body = ask->body.len > 0 || ask->more;
 
 	if (!http_name_is_valid(method) || !target_is_valid(ask->target))
 		return false;
 	pk_buf_printf(out, "%s %s HTTP/1.1\r\n", method, ask->target);
-	if (!add_fields(out, c, ask))
+	if (!add_fields(out, call, ask))
 		return false;
 	if (body && ask->chunked)
 		pk_buf_add_str(out, "Transfer-Encoding: chunked\r\n");
@@ -100,7 +106,8 @@ static bool add_request(struct pk_buf *out, const struct net_http_client *c, con
 
 void call_free(struct net_http_call *call)
 {
-	pk_buf_release(&call_check(call)->request);
+	call_trace_end(call_check(call), 0, "The call was cancelled.");
+	pk_buf_release(&call->request);
 	pk_buf_release(&call->body);
 	http_head_release(&call->head);
 	free(call->err);
@@ -147,6 +154,7 @@ void call_fail(struct net_http_call *call, int code, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	call_trace_end(call, 0, text);
 	call->err = pk_alloc(sizeof(*call->err));
 	pk_ignore(pk_err_set(call->err, code, "%s", text), "told by on_done");
 	TAILQ_INSERT_TAIL(&c->over, call, entry);
@@ -187,7 +195,8 @@ struct net_http_call *net_http_call(struct net_http_client *c, const struct net_
 	call->silence_ms = ask->silence_ms;
 	call->deadline_ms = net_now_ms(c->loop) + call->timeout_ms;
 	call_wait(call, false);
-	if (!add_request(&call->request, c, method, ask)) {
+	call_trace_begin(call, method, ask->target);
+	if (!add_request(call, method, ask)) {
 		call_fail(call, PK_EINVAL, "%.20s %.80s: cannot be written as an HTTP request",
 			  method, ask->target);
 		return call;

@@ -25,6 +25,8 @@
  * A connection that was kept may close just when it is used again: what can be repeated without harm
  * (GET, HEAD, PUT, DELETE, OPTIONS), or was certainly not read, is then sent once more by itself.
  * Redirects are answers like others.
+ *
+ * A call that is made within a trace (base/trace_context.h) carries `traceparent`, and gets a span.
  */
 #ifndef PK_NET_HTTP_CLIENT_H
 #define PK_NET_HTTP_CLIENT_H

@@ -1,6 +1,6 @@
 /*
  * net/http_client_impl.h - what the files of the HTTP client share: http_client.c (calls, and which
- * connection takes them), http_link.c (one connection: requests out, answers in).
+ * connection takes them), http_link.c (one connection: requests out, answers in), http_client_trace.c.
  */
 #ifndef PK_NET_HTTP_CLIENT_IMPL_H
 #define PK_NET_HTTP_CLIENT_IMPL_H
@@ -9,6 +9,7 @@
 #include "net/http_client.h"
 #include "net/http_parser.h"
 #include "net/loop_impl.h"
+#include "net/tracer.h"
 
 TAILQ_HEAD(http_links, http_link);
 TAILQ_HEAD(http_calls, net_http_call);
@@ -55,6 +56,8 @@ struct net_http_call {
 	struct http_head head;
 	struct pk_buf body;
 	struct pk_err *err; /* the failure, while the call is in client->over */
+	struct net_span span;
+	char *span_method, *span_url; /* owned while the span is open */
 	TAILQ_ENTRY(net_http_call) entry;
 };
 
@@ -86,6 +89,12 @@ void call_fail(struct net_http_call *call, int code, const char *fmt, ...) PK_PR
  * start. */
 void call_wait(struct net_http_call *call, bool first);
 void call_free(struct net_http_call *call);
+
+/* http_client_trace.c */
+/* Sets call->span.trace to the context that the request passes on, which may be none. */
+void call_trace_begin(struct net_http_call *call, const char *method, const char *target);
+/* Ends the call's span, unless it has ended. Give the status of the answer, or else 0 and an error. */
+void call_trace_end(struct net_http_call *call, unsigned status, const char *error);
 
 /* http_link.c */
 struct http_link *http_link_new(struct net_http_client *c); /* connects */

@@ -122,6 +122,7 @@ static void on_head(struct http_link *k)
 	call->head = *head;
 	*head = mine;
 	call->headed = true;
+	call_trace_end(call, call->head.status, NULL);
 	if (call->ops == NULL || call->ops->on_bytes == NULL)
 		return;
 	call->deadline_ms = call->silence_ms > 0 ? net_now_ms(k->client->loop) + call->silence_ms
