@@ -291,3 +291,27 @@ enum dns_outcome dns_answer(struct dns_authority *a, struct pk_bytes query, bool
 	ldns_pkt_free(decoded);
 	return outcome;
 }
+
+struct dns_summary dns_summarize(struct pk_bytes reply)
+{
+	struct dns_summary s = { .rcode = ldns_pkt_rcode2str(
+					 (ldns_pkt_rcode)LDNS_RCODE_WIRE(reply.data)),
+				 .answer_count = LDNS_ANCOUNT(reply.data) };
+	size_t at = DNS_HEADER_BYTES;
+	ldns_rr *question = NULL;
+
+	if (LDNS_QDCOUNT(reply.data) > 0 && ldns_wire2rr(&question, reply.data, reply.len, &at,
+							 LDNS_SECTION_QUESTION) == LDNS_STATUS_OK) {
+		s.name = ldns_rdf2str(ldns_rr_owner(question));
+		s.type = ldns_rr_type2str(ldns_rr_get_type(question));
+		ldns_rr_free(question);
+	}
+	return s;
+}
+
+void dns_summary_release(struct dns_summary *s)
+{
+	free(s->name);
+	free(s->type);
+	free(s->rcode);
+}

@@ -37,6 +37,15 @@ void dns_fail(struct pk_bytes query, enum dns_rcode rcode, struct pk_buf *out);
 /* Returns whether the reply says that the server could not or would not answer. The reply must have
  * a whole header. */
 bool dns_is_failure(struct pk_bytes reply);
+
+struct dns_summary {               /* owns its texts, which are NULL if the reply lacks them */
+	char *name, *type, *rcode; /* "web.marathon.mesos.", "SRV", "NOERROR" */
+	uint16_t answer_count;
+};
+/* Describes a reply, which must have a whole header. */
+struct dns_summary dns_summarize(struct pk_bytes reply);
+void dns_summary_release(struct dns_summary *s);
+
 /* Returns the serial of the SOA record, which rises with each change of the zone. */
 uint32_t dns_serial(const struct dns_authority *a);
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "discovery/dns_forward_io.h"
 #include "discovery/dns_impl.h"
+#include "discovery/dns_trace_io.h"
 #include "net/udp.h"
 
 #define CONNS_MAX        2000
@@ -19,6 +20,7 @@ struct client {
 	struct net_stream *stream; /* NULL once it is closed */
 	struct net_timer *idle;
 	struct pk_buf received;
+	struct dns_trace trace;
 	size_t holders; /* the connection, and each query that is unanswered */
 };
 
@@ -51,17 +53,21 @@ static void client_let_go(struct client *c)
 	free(c);
 }
 
-static void client_reply(const struct client *c, struct pk_bytes reply)
+static void client_reply(struct client *c, struct pk_bytes reply, bool forwarded)
 {
+	if (!c->udp && c->stream == NULL)
+		return;
+	dns_trace_reply(&c->trace, reply, c->udp ? &c->path.peer : net_stream_peer(c->stream),
+			forwarded);
 	if (c->udp)
 		net_udp_reply(c->port->udp, &c->path, reply);
-	else if (c->stream != NULL)
+	else
 		dns_frame_write(c->stream, reply);
 }
 
 static void on_forwarded(void *owner, struct pk_bytes reply)
 {
-	client_reply(owner, reply);
+	client_reply(owner, reply, true);
 	client_let_go(owner);
 }
 
@@ -81,18 +87,19 @@ static void client_query(struct client *c, struct pk_bytes query)
 {
 	struct dns_port *p = c->port;
 
+	dns_trace_query(&c->trace, query);
 	pk_buf_clear(&p->out);
 	switch (dns_answer(&p->server->authority, query, c->udp, &p->out)) {
 	case DNS_ANSWERED:
 		pk_counter_add(p->server->metrics, DNS_METRIC_ANSWERED, 1);
-		client_reply(c, pk_buf_bytes(&p->out));
+		client_reply(c, pk_buf_bytes(&p->out), false);
 		break;
 	case DNS_FOREIGN:
 		pk_counter_add(p->server->metrics, DNS_METRIC_FOREIGN, 1);
 		if (is_stranger(c)) {
 			pk_buf_clear(&p->out);
 			dns_fail(query, DNS_REFUSED, &p->out);
-			client_reply(c, pk_buf_bytes(&p->out));
+			client_reply(c, pk_buf_bytes(&p->out), false);
 			break;
 		}
 		c->holders++;

@@ -17,6 +17,8 @@
 static const struct pk_metric_row metric_rows[] = {
 #define METRIC PK_METRIC_ROW
 #include "discovery/dns_metrics.tbl"
+
+#define DNS_PROGRAM "paddock-dns"
 };
 
 static uint32_t sha1_head(const char *text)
@@ -48,7 +50,7 @@ static int read_config_file(struct dns_server *s, struct pk_err *err)
 	pk_settings_log(pk_buf_bytes(&notes));
 	pk_buf_release(&notes);
 	pk_buf_release(&text);
-	return rc;
+	return rc == 0 ? program_set_up_tracer(DNS_PROGRAM, &dns_settings, &s->cfg, err) : rc;
 }
 
 static void add_own_address(struct dns_server *s, const struct net_addr *addr, bool named)
@@ -210,7 +212,7 @@ int main(int argc, char **argv)
 	struct dns_server s = { .argc = argc, .argv = argv };
 	struct pk_arena words = { 0 };
 	const struct program p = {
-		.name = "paddock-dns",
+		.name = DNS_PROGRAM,
 		.summary = "names for the tasks of a cluster",
 		.usage = "--zk=zk://HOST:PORT/mesos | --config=config.json [--FLAG=VALUE ...]\n\n"
 			 "Answers DNS as Mesos-DNS does: a running task web of the framework "

@@ -82,6 +82,8 @@ void passage_write_request(const struct passage *p, bool secure, struct pk_buf *
 {
 	const struct http_head *h = net_http_request_head(p->q.http);
 	const char *connection = http_head_get(h, "Connection");
+	char traceparent[PK_TRACEPARENT_TEXT_BYTES];
+	bool is_traced = p->q.trace.sampled; /* then our span takes the place of the client's */
 
 	pk_buf_add_str(out, h->method);
 	pk_buf_add_str(out, " ");
@@ -93,8 +95,12 @@ void passage_write_request(const struct passage *p, bool secure, struct pk_buf *
 		write_for_task(p, out);
 	else
 		write_for_daemon(p, secure, out);
+	if (is_traced)
+		pk_buf_printf(out, "traceparent: %s\r\n",
+			      pk_traceparent_text(p->q.trace, traceparent));
 	for (size_t i = 0; i < http_head_count(h); i++)
-		if (!is_for_this_hop(h, connection, http_head_name(h, i)))
+		if (!is_for_this_hop(h, connection, http_head_name(h, i)) &&
+		    !(is_traced && strcasecmp(http_head_name(h, i), "traceparent") == 0))
 			rules_add_request_field(p->plan->audience, http_head_name(h, i),
 						http_head_value(h, i), out);
 	if (passage_wants_websocket(p))
