@@ -75,10 +75,13 @@ struct fitting {
 	struct pool *pool;
 	struct pk_rng *rng;
 	struct pk_arena *arena;
+	bool revocable;
 };
 
 static bool take(struct fitting *f, const Mesos__Resource *r, struct pool_share *share)
 {
+	if (r->scalar != NULL && f->revocable)
+		return pool_take_slack(f->pool, NULL, r->name, r->scalar->value, share);
 	if (r->scalar != NULL)
 		return pool_take(f->pool, NULL, r->name, r->scalar->value, share);
 	for (size_t i = 0; i < r->ranges->n_range; i++) {
@@ -141,7 +144,7 @@ static Mesos__ExecutorInfo *fit_executor(struct fitting *f)
 Mesos__Offer__Operation *launch_fit(const struct launch_spec *spec, const Mesos__Offer *offer,
 				    struct pk_rng *rng, struct pk_arena *a)
 {
-	struct fitting f = { offer, pool_new(offer, a), rng, a };
+	struct fitting f = { offer, pool_new(offer, a), rng, a, spec->revocable };
 	size_t count = json_array_size(spec->tasks);
 	Mesos__TaskInfo **tasks = pk_arena_alloc(a, count * sizeof(*tasks));
 	Mesos__Offer__Operation *op = value_to_message(

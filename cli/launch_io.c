@@ -6,7 +6,10 @@
 #include "cli/launch_fit.h"
 #include "cli/local_io.h"
 #include "cli/task_io.h"
+#include "cli/utilisation.h"
 #include "framework/calls.h"
+#include "framework/pool.h"
+#include "framework/requests.h"
 #include "framework/scheduler_driver_io.h"
 #include "framework/value_message.h"
 
@@ -24,6 +27,7 @@ struct launch {
 	struct launch_spec spec;
 	struct scheduler_driver *driver;
 	struct calls calls;
+	struct requests *requests;
 	struct net_signal *signals[PK_COUNT(stop_signals)];
 	struct pk_rng rng;
 	json_t *updates; /* not yet taken */
@@ -75,6 +79,7 @@ static void on_subscribed(struct launch *l, const char *framework_id)
 	l->subscribed = true;
 	json_object_set_new(l->spec.framework, "id",
 			    json_pack("{s:o}", "value", value_string(framework_id)));
+	requests_subscribed(l->requests);
 	if (l->agent_id == NULL)
 		return;
 	calls_suppress(&l->calls);
@@ -94,8 +99,20 @@ static void on_offer(struct launch *l, const Mesos__Offer *offer)
 	if (op != NULL) {
 		l->agent_id = pk_strdup(offer->agent_id->value);
 		calls_suppress(&l->calls);
+		requests_outdate(l->requests, true);
 	}
 	pk_arena_release(&a);
+}
+
+/* Offers with slack come first, so that a revocable task leaves ordinary resources to others. */
+static void on_offers(struct launch *l, const Mesos__Scheduler__Event__Offers *all)
+{
+	for (int with_slack = 1; with_slack >= 0; with_slack--) {
+		for (size_t i = 0; i < all->n_offers; i++) {
+			if (pool_offer_has_slack(all->offers[i]) == (with_slack == 1))
+				on_offer(l, all->offers[i]);
+		}
+	}
 }
 
 static void on_update(struct launch *l, const Mesos__TaskStatus *status)
@@ -115,8 +132,8 @@ static void on_event(void *owner, const Mesos__Scheduler__Event *e)
 	l->news = l->news || e->offers == NULL;
 	if (e->subscribed != NULL)
 		on_subscribed(l, e->subscribed->framework_id->value);
-	for (size_t i = 0; e->offers != NULL && i < e->offers->n_offers; i++)
-		on_offer(l, e->offers->offers[i]);
+	if (e->offers != NULL)
+		on_offers(l, e->offers);
 	if (e->update != NULL)
 		on_update(l, e->update->status);
 	if (e->error != NULL)
@@ -172,18 +189,53 @@ static void say_once(struct launch *l, const struct pk_strs *lines)
 	l->explained = all;
 }
 
+static const char *role_of(const struct launch *l)
+{
+	return json_string_value(doc_last(value_at(l->spec.framework, "roles")));
+}
+
+/* Tells the master what the launch waits for, so that tasks of a lower priority can be evicted. */
+static void request_place(struct launch *l, int64_t now_ms)
+{
+	bool waits = l->agent_id == NULL && !l->killing &&
+		     now_ms - l->begin_ms >= REQUESTS_AFTER_MS;
+
+	if (!requests_are_due(l->requests, waits, now_ms))
+		return;
+	json_auto_t *wanted = launch_wanted(&l->spec);
+	struct request_want want = { .role = role_of(l), .count = 1 };
+
+	for (enum scalar s = 0; s < SCALARS; s++)
+		want.amounts[s] = value_real(wanted, scalar_names[s]);
+	if (waits)
+		requests_add(l->requests, &want);
+	requests_send(l->requests, now_ms);
+}
+
+/* Adds a line for each place that the master clears for this launch or keeps for another role. */
+static void explain_evictions(struct launch *l, struct pk_strs *lines)
+{
+	json_auto_t *places = NULL;
+
+	if (remote_master_list(l->r, "/paddock/evictions", "places", &places) == 0)
+		places_explain(places, launch_framework_id(l), lines);
+}
+
 /* Returns false when no agent is large enough. */
 static bool explain(struct launch *l)
 {
-	const char *role = json_string_value(doc_last(value_at(l->spec.framework, "roles")));
 	json_t *wanted = launch_wanted(&l->spec), *agents = NULL, *roles = NULL;
 	struct pk_strs lines = PK_STRS_INIT;
 	bool possible = true;
 
 	if (agent_list(l->r, &agents) == 0 &&
 	    remote_master_list(l->r, "/roles", "roles", &roles) == 0 && l->agent_id == NULL) {
-		possible = wait_explain(wanted, role, agents, roles, &lines);
-		say_once(l, &lines);
+		possible = wait_explain(wanted, role_of(l), agents, roles, &lines);
+		if (l->spec.revocable)
+			possible |= slack_explain(wanted, agents, &lines);
+		explain_evictions(l, &lines);
+		if (l->agent_id == NULL)
+			say_once(l, &lines);
 	}
 	pk_strs_release(&lines);
 	json_decref(wanted);
@@ -228,6 +280,8 @@ int launch_next(struct launch *l, json_t **status)
 	if (!l->subscribed && now_ms >= l->give_up_ms)
 		return pk_err_set(err, PK_ETIMEDOUT,
 				  "no master accepts the subscription; --verbose shows each try");
+	if (l->subscribed)
+		request_place(l, now_ms);
 	return l->subscribed && l->agent_id == NULL ? check_waiting(l, now_ms) : 0;
 }
 
@@ -293,6 +347,7 @@ int launch_open(struct launch **out, struct remote *r, const struct launch_spec 
 			      .calls = { send_call, l },
 			      .updates = json_array(),
 			      .ended = json_object() };
+	l->requests = requests_new(&l->calls, NULL);
 	pk_rng_seed(&l->rng, (uint64_t)net_now_fresh_us());
 	if (spec->principal != NULL)
 		json_object_set_new(spec->framework, "principal", value_string(spec->principal));
@@ -337,6 +392,7 @@ void launch_close(struct launch *l, bool stay)
 	if (l->subscribed)
 		sign_off(l, stay);
 	scheduler_driver_free(l->driver);
+	requests_free(l->requests);
 	for (size_t i = 0; i < PK_COUNT(l->signals); i++)
 		net_signal_free(l->signals[i]);
 	json_decref(l->spec.framework);

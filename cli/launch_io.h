@@ -15,7 +15,8 @@ struct launch_spec {
 	json_t *framework; /* FrameworkInfo, from launch_framework */
 	json_t *tasks;     /* TaskInfo without agent_id; several only in a group */
 	bool group;
-	int ports;                      /* number of free ports for a single task, in $PORT0... */
+	bool revocable; /* a single task takes revocable resources where they suffice */
+	int ports;      /* number of free ports for a single task, in $PORT0... */
 	const char *principal, *secret; /* optional */
 	/* How long to wait for a place. 0: without end, unless no agent is large enough. */
 	int64_t wait_ms;

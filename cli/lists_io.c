@@ -46,7 +46,13 @@ static void add_resources(struct table *t, const json_t *resources, const json_t
 	static const char *const names[] = { "cpus", "mem", "disk" };
 
 	for (size_t i = 0; i < PK_COUNT(names); i++) {
-		struct amount has = amount_of(names[i], value_real(resources, names[i]));
+		char revocable[sizeof("disk_revocable")];
+
+		/* An agent's total is its ordinary resources, so only those are set against it. */
+		snprintf(revocable, sizeof(revocable), "%s_revocable", names[i]);
+		struct amount has = amount_of(
+			names[i], value_real(resources, names[i]) +
+					  (totals == NULL ? value_real(resources, revocable) : 0));
 
 		if (value_at(totals, names[i]) != NULL)
 			table_cell(t, "%s/%s", has.text,

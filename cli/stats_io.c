@@ -1,12 +1,14 @@
 /*
  * paddock stats: what tasks really use. CPU is the difference of two samples of the agents'
  * /monitor/statistics, which counts by executor: the tasks of one group show the group's figures.
+ * Agents and evictions follow the tasks in a cluster that has revocable resources or has evicted.
  */
 #include <stdio.h>
 
 #include "base/mem.h"
 #include "cli/local_io.h"
 #include "cli/task_io.h"
+#include "cli/utilisation.h"
 
 #define SAMPLE_MS 1000
 #define MIB       1048576.0
@@ -74,19 +76,27 @@ static double growth(const json_t *before, const json_t *after, const char *name
 	return value_real(after, name) - value_real(before, name);
 }
 
-static json_t *usage_of(const json_t *task, const json_t *first, const json_t *second)
+/* Returns the cpus in use between two samples of an executor, or -1 if one sample is missing. */
+static double cpus_between(const json_t *before, const json_t *after)
 {
-	char *key = sample_key(doc_text(task, "slave_id"), task, task_executor_id(task));
-	json_t *before = json_object_get(first, key), *after = json_object_get(second, key);
 	double seconds = before != NULL ? growth(before, after, "timestamp") : 0;
 	double busy = growth(before, after, "cpus_user_time_secs") +
 		      growth(before, after, "cpus_system_time_secs");
 
+	return seconds <= 0 ? -1 : busy > 0 ? busy / seconds : 0;
+}
+
+static json_t *usage_of(const json_t *task, const json_t *first, const json_t *second)
+{
+	char *key = sample_key(doc_text(task, "slave_id"), task, task_executor_id(task));
+	json_t *before = json_object_get(first, key), *after = json_object_get(second, key);
+	double cpus = cpus_between(before, after);
+
 	free(key);
 	return json_pack("{s:s, s:s, s:o, s:O?, s:O?}", "id", doc_text(task, "id"), "slave_id",
 			 doc_text(task, "slave_id"), "cpus_used",
-			 seconds > 0 ? json_real(busy > 0 ? busy / seconds : 0) : json_null(),
-			 "resources", value_at(task, "resources"), "statistics", after);
+			 cpus >= 0 ? json_real(cpus) : json_null(), "resources",
+			 value_at(task, "resources"), "statistics", after);
 }
 
 static void add_bytes(struct table *t, const json_t *usage, const char *path)
@@ -98,24 +108,96 @@ static void add_bytes(struct table *t, const json_t *usage, const char *path)
 
 static void print_usage(const json_t *list)
 {
-	struct table t = table_new("id cpus-used cpus mem-used mem disk-used received sent");
+	struct table t = table_new(
+		"id cpus-used cpus mem-used mem disk-used received sent revocable");
 
 	DOC_EACH (usage, list) {
 		const json_t *cpus = value_at(usage.at, "cpus_used");
+		double spare_cpus = value_real(usage.at, "resources.cpus_revocable"),
+		       spare_mem = value_real(usage.at, "resources.mem_revocable");
 
 		table_text(&t, doc_text(usage.at, "id"));
 		if (json_is_number(cpus))
 			table_cell(&t, "%.2f", json_number_value(cpus));
 		else
 			table_text(&t, "");
-		table_cell(&t, "%g", value_real(usage.at, "resources.cpus"));
+		table_cell(&t, "%g", value_real(usage.at, "resources.cpus") + spare_cpus);
 		add_bytes(&t, usage.at, "statistics.mem_rss_bytes");
-		table_text(&t, amount_size(value_real(usage.at, "resources.mem")).text);
+		table_text(&t, amount_size(value_real(usage.at, "resources.mem") + spare_mem).text);
 		add_bytes(&t, usage.at, "statistics.disk_used_bytes");
 		add_bytes(&t, usage.at, "statistics.net_rx_bytes");
 		add_bytes(&t, usage.at, "statistics.net_tx_bytes");
+		table_cell(&t, "%s%s%s", spare_cpus > 0 ? "cpus" : "",
+			   spare_cpus > 0 && spare_mem > 0 ? "," : "", spare_mem > 0 ? "mem" : "");
 	}
 	table_print(&t, "no task is running");
+}
+
+/* Returns {"cpus", "mem"} by agent id. It adds executors up, so that a group counts once. */
+static json_t *use_by_agent(const json_t *first, json_t *second)
+{
+	json_t *all = json_object(), *after;
+	const char *key;
+
+	json_object_foreach (second, key, after) {
+		char *id = pk_strndup(key, strcspn(key, "/"));
+		const json_t *sum = json_object_get(all, id);
+		double cpus = cpus_between(json_object_get(first, key), after);
+
+		json_object_set_new(all, id,
+				    json_pack("{s:f, s:f}", "cpus",
+					      value_real(sum, "cpus") + (cpus > 0 ? cpus : 0),
+					      "mem",
+					      value_real(sum, "mem") +
+						      value_real(after, "mem_rss_bytes") / MIB));
+		free(id);
+	}
+	return all;
+}
+
+/* Returns owned, or NULL. Apache Mesos and older masters have no such route. */
+static json_t *read_evictions(struct remote *r)
+{
+	json_t *evictions = NULL;
+
+	if (remote_master(r, &(struct request){ .target = "/paddock/evictions" }, &evictions) == 0)
+		return evictions;
+	if (r->status != 404 && r->cli->set.by_agent)
+		cli_note("the evictions are not known: %s", r->err.text);
+	json_decref(evictions);
+	return NULL;
+}
+
+static void print_evictions(const json_t *evictions, const json_t *agents)
+{
+	struct table t = evictions_table(evictions, agents, (double)net_wall_ms() / 1000);
+	struct pk_buf sentence = PK_BUF_INIT;
+
+	evictions_sentence(evictions, &sentence);
+	cli_say("\n%s", pk_buf_str(&sentence));
+	table_print(&t, "you may see none of the evicted tasks");
+	pk_buf_release(&sentence);
+}
+
+static void print_agents(struct remote *r, const json_t *agents, const json_t *used)
+{
+	json_auto_t *list = utilisation_of(agents, used), *evictions = read_evictions(r);
+	bool has_evicted = value_real(evictions, "counts.priority") > 0 ||
+			   value_real(evictions, "counts.memory") > 0;
+
+	if (r->cli->set.json) {
+		doc_print_line(json_pack("{s:O, s:O?}", "agents", list, "evictions", evictions));
+		return;
+	}
+	if (!r->cli->set.by_agent && !has_evicted && !utilisation_has_revocable(list))
+		return;
+	struct table t = utilisation_table(list);
+
+	if (!r->cli->set.by_agent)
+		putchar('\n');
+	table_print(&t, "the cluster has no agent");
+	if (has_evicted)
+		print_evictions(evictions, agents);
 }
 
 static void measure(struct remote *r, const json_t *tasks, const json_t *agents)
@@ -126,10 +208,15 @@ static void measure(struct remote *r, const json_t *tasks, const json_t *agents)
 	json_t *second = sample_all(r, tasks, agents), *list = json_array();
 	DOC_EACH (task, tasks)
 		json_array_append_new(list, usage_of(task.at, first, second));
-	if (r->cli->set.json)
+	json_auto_t *used = use_by_agent(first, second);
+	const struct cli_settings *set = &r->cli->set;
+
+	if (!set->by_agent && set->json)
 		doc_print_line(json_incref(list));
-	else
+	else if (!set->by_agent)
 		print_usage(list);
+	if (set->by_agent || (!set->json && r->cli->args.count == 0))
+		print_agents(r, agents, used);
 	json_decref(first);
 	json_decref(second);
 	json_decref(list);
@@ -139,6 +226,8 @@ int cmd_stats(struct remote *r)
 {
 	int rc;
 
+	if (r->cli->set.by_agent && r->cli->args.count > 0)
+		return pk_err_set(&r->err, PK_EINVAL, "--by-agent adds up all tasks: name none");
 	do {
 		json_t *tasks = json_array(), *agents = NULL;
 

@@ -92,6 +92,7 @@ static int start(struct remote *r, struct launch **out)
 							    FAILOVER_DETACHED_S)
 					 : launch_framework("paddock-run", set->role, FAILOVER_S),
 		.tasks = json_pack("[o]", task),
+		.revocable = set->revocable,
 		.ports = set->ports,
 		.principal = principal,
 		.secret = colon != NULL ? colon + 1 : NULL,
@@ -106,6 +107,8 @@ static int start(struct remote *r, struct launch **out)
 	}
 	if (doc_find(value_at(task, "resources"), "name", "gpus") != NULL)
 		launch_add_capability(spec.framework, "GPU_RESOURCES");
+	if (set->revocable)
+		launch_add_capability(spec.framework, "REVOCABLE_RESOURCES");
 	int rc = launch_open(out, r, &spec);
 	free(principal);
 	return rc;
