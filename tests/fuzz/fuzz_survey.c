@@ -1,9 +1,11 @@
 /*
  * tests/fuzz/fuzz_survey.c - the input as everything that a survey is told: the store's configuration and
- * words, the master's agents, the trust document, and the report of each kind of daemon.
+ * words, the master's agents, the trust document, and the report of each kind of daemon. It is also the
+ * scheduler's list of apps and of pods, from which Prometheus's targets are made.
  */
 #include "api/value.h"
 #include "survey/census.h"
+#include "survey/targets.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -16,6 +18,26 @@ static void check_ports(const json_t *daemon)
 		  strpbrk(value_str(daemon, "host"), " /\r\n") == NULL);
 	json_array_foreach (value_at(daemon, "ports"), i, port)
 		PK_ASSERT(value_int(port, "port") > 0 && value_int(port, "port") <= UINT16_MAX);
+}
+
+static void check_targets(const json_t *census, const json_t *answer)
+{
+	json_auto_t *daemons = json_object(), *apps = targets_of_apps(answer);
+	json_auto_t *pods = targets_of_pods(answer);
+	json_t *const tables[] = { daemons, apps, pods };
+	const json_t *group;
+	size_t i;
+
+	targets_remember(daemons, census, 1);
+	json_auto_t *groups = targets_document(tables, PK_COUNT(tables),
+					       &(struct targets_view){ .own_address = "g:1" });
+	json_array_foreach (groups, i, group) {
+		const char *path = value_str(group, "labels.__metrics_path__");
+
+		PK_ASSERT(path[0] == '/' && strpbrk(path, " ?#\r\n") == NULL);
+		PK_ASSERT(!value_is(group, "labels.daemon", "task") ||
+			  strncmp(path, TARGETS_PATH, strlen(TARGETS_PATH)) == 0);
+	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -36,5 +58,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	census_conclude(census);
 	json_array_foreach (value_at(census, "daemons"), i, daemon)
 		check_ports(daemon);
+	check_targets(census, report);
 	return 0;
 }
