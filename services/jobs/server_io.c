@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "framework/alarm.h"
 #include "framework/leading_io.h"
+#include "framework/local_metrics_io.h"
 #include "framework/master_reader_io.h"
 #include "framework/rest_io.h"
 #include "jobs/tail_io.h"
@@ -131,7 +132,22 @@ static void get_ping(void *owner, const struct request *q)
 	answer_text(q->http, 200, "pong");
 }
 
+static void get_local_metrics(void *owner, const struct request *q)
+{
+	struct jobs_server *s = owner;
+
+	local_metrics_serve(&(struct local_metrics){ .leader_gauge = "jobs_leader",
+						     .leads = leadership_is_held(s->leadership) &&
+							      s->driver != NULL,
+						     .core = on_request,
+						     .owner = s,
+						     .vitals.trust = s->cfg.leadership.trust },
+			    q);
+}
+
 static const struct route shell_routes[] = {
+	{ "/metrics/local", "GET", REALM_READONLY, 0, get_local_metrics,
+	  .help = "Show this scheduler's own metrics for Prometheus.", .need = NEED_VIEWER },
 	{ "/ping", "GET", REALM_OPEN, 0, get_ping, .help = "Answer pong, without a login.",
 	  .need = NEED_PUBLIC },
 	ROUTE_OPENAPI(REALM_READONLY),
