@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/catalog_io.h"
 #include "agent/server_impl.h"
 #include "base/file.h"
 #include "container/group_ids.h"
@@ -60,6 +61,7 @@ void containers_ended(struct agent_server *s, const Mesos__ContainerID *id,
 
 	launches_cancel(s, id);
 	waiters_wake(s, id, end);
+	catalog_note_end(s, id);
 	if (id->parent != NULL)
 		return;
 	if (end->has_reason) {

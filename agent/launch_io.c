@@ -11,12 +11,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/catalog_io.h"
 #include "agent/isolation_io.h"
 #include "agent/java_library_io.h"
 #include "container/sys.h"
 #include "mesosproto/sandbox_io.h"
 
-#define MONITOR_ARGS_MAX 9
+#define MONITOR_ARGS_MAX 12
 
 struct launch {
 	LIST_ENTRY(launch) link;
@@ -138,6 +139,7 @@ static int make_sandbox(struct launch *l, const struct launch_request *r, struct
 		l->sandbox = pk_arena_text(&l->memory, pk_bytes_str(r->sandbox));
 		sys_close(sandbox_append(fd, "stdout"));
 		sys_close(sandbox_append(fd, "stderr"));
+		catalog_note_launch(l->server, r);
 		if (r->kind != LAUNCH_COMMAND && r->kind != LAUNCH_SESSION)
 			link_sandbox(l, r);
 		if (l->server->trust != NULL && r->run != NULL && r->id->parent == NULL)
@@ -167,7 +169,14 @@ static const char *const *monitor_of(struct launch *l, const struct launch_reque
 	if (o->output_bytes > 0) {
 		*next++ = number_flag(l, "output-size", o->output_bytes);
 		*next++ = number_flag(l, "output-files", o->output_files);
+		if (o->output_compress)
+			*next++ = "--output-compress";
+		if (o->output_retention_ms > 0)
+			*next++ = number_flag(l, "output-retention", o->output_retention_ms);
 	}
+	if (r->kind == LAUNCH_BUILTIN || (r->kind == LAUNCH_CUSTOM && o->output_bytes > 0))
+		*next++ = server_keep(&l->memory,
+				      pk_asprintf("--work-dir=%s", l->server->work_dir));
 	if (r->kind == LAUNCH_BUILTIN)
 		return argv;
 	if (r->kind == LAUNCH_SESSION)

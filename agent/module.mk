@@ -1,5 +1,5 @@
 agent_PROTOS := checkpoint.proto
-agent_DEPS := auth container framework recipes mesosproto zkproto api trust net base
+agent_DEPS := output auth container framework recipes mesosproto zkproto api trust net base
 agent_PKGS := libprotobuf-c jansson
 agent_PROGRAMS := paddock-agent=main
 agent_FUZZERS := agent

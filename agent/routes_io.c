@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "agent/search_io.h"
 #include "agent/senders_io.h"
 #include "agent/server_impl.h"
 #include "mesosproto/common_io.h"
@@ -185,6 +186,10 @@ const struct route agent_routes[] = {
 	  .help = "Up to 64 KiB of a file: ?path=&offset=&length=; offset -1 gives its size.", .need = NEED_PATH_OPERATOR },
 	{ "/files/download", "GET", REALM_READONLY, 0, on_files,
 	  .help = "A whole file: ?path=.", .need = NEED_PATH_OPERATOR },
+	{ "/output/tasks", "GET", REALM_READONLY, 0, search_tasks,
+	  .help = "The containers of an app whose output is still here, ended ones too: ?app=&since=.", .need = NEED_PATH_OPERATOR },
+	{ "/output/lines", "GET", REALM_READONLY, 0, search_lines,
+	  .help = "One page of a container's matching lines: ?container=&stream=&since=&text=&from=&unfinished=.", .need = NEED_PATH_OPERATOR },
 	{ "/files/debug", "GET", REALM_READONLY, ROUTE_ACL, browse_debug,
 	  .help = "The virtual paths of sandboxes that are not yet removed, and where they lead.", .need = NEED_VIEWER },
 };

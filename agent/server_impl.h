@@ -52,6 +52,7 @@ struct agent_server {
 	struct sampler *sampler;                   /* agent/sampler_io.h */
 	struct oversubscription *oversubscription; /* agent/oversubscription_io.h; may be NULL */
 	struct gc *gc;
+	struct catalog_keeper *catalog_keeper;
 	struct leader *leader;
 	struct links *links;
 	struct links *executor_links; /* plain, for v0 executors; NULL without --security_dir */
@@ -65,6 +66,7 @@ struct agent_server {
 	struct net_signal *unregister;
 	LIST_HEAD(, launch) launches; /* launches that have no container yet */
 	LIST_HEAD(, waiter) waiters;
+	LIST_HEAD(, search) searches;
 	LIST_HEAD(, attachment) attachments;
 	bool refused;  /* the agent cannot join this master: the process fails, and tasks go on */
 	bool finished; /* the process ends with the last container */

@@ -1,9 +1,11 @@
 /* The daemon: its start, recovery and end, and the core's turn in the loop. */
 #include <signal.h>
 
+#include "agent/catalog_io.h"
 #include "agent/isolation_io.h"
 #include "agent/oversubscription_io.h"
 #include "agent/sampler_io.h"
+#include "agent/search_io.h"
 #include "agent/senders_io.h"
 #include "api/program_io.h"
 
@@ -251,6 +253,7 @@ static int run(struct agent_server *s, struct pk_err *err)
 		agent_shutdown(server_core(s), false);
 	} else {
 		gc_start(s->gc);
+		s->catalog_keeper = catalog_keeper_new(s);
 		work_dir_watch(s);
 		oversubscription_start(s);
 		leader_follow(s->leader);
@@ -272,6 +275,8 @@ static void on_ended(void *owner)
 	feeds_release(&s->feeds);
 	attachments_release(s);
 	waiters_release(s);
+	searches_release(s);
+	catalog_keeper_free(s->catalog_keeper);
 	launches_release(s);
 	oversubscription_close(s);
 	sampler_free(s->sampler);
@@ -295,8 +300,16 @@ static void on_ended(void *owner)
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 {
 	static int (*const steps[])(struct agent_server * s, struct pk_err * err) = {
-		oversubscription_open, leader_open, host_prepare, open_work_dir, routes_open,
-		routes_open_socket,    make_core,   recover,      run,
+		catalog_check_flags,
+		oversubscription_open,
+		leader_open,
+		host_prepare,
+		open_work_dir,
+		routes_open,
+		routes_open_socket,
+		make_core,
+		recover,
+		run,
 	};
 	struct agent_server *s = owner;
 	int rc = trust_open(&s->trust, loop, s->o.security_dir, TRUST_KIND_AGENT, err);

@@ -14,6 +14,9 @@
 static const struct pk_opt rows[] = {
 	ROW(rotation.file_bytes, "output-size", BYTES, "0", INT64_MAX, "Size at which stdout and stderr are rotated; 0: never.")
 	ROW(rotation.files, "output-files", INT, "1", 1000, "Files kept of each.")
+	ROW(rotation.compress, "output-compress", BOOL, "false", 1, "Compresses rotated files, from the second on.")
+	ROW(rotation.retention_ms, "output-retention", MS, "0", INT64_MAX, "Time after which a rotated file is removed; 0: never.")
+	ROW(rotation.work_dir, "work-dir", STRING, NULL, 4096, "The agent's work directory, in which the times of the output are kept.")
 	ROW(wrap, "wrap", BOOL, "false", 1, "Runs the container's command at once, and ends as it ends.")
 	ROW(session, "session", BOOL, "false", 1, "With --wrap: standard input is the socket of a client.")
 	ROW(terminal, "terminal", BOOL, "false", 1, "With --wrap: gives the command a terminal.")

@@ -31,7 +31,7 @@ struct switchboard {
 	struct net_loop *loop;
 	struct switchboard_opts opts;
 	int folder, theirs[3];
-	struct output files[2];
+	struct output *files[2];
 	struct port input, outputs[2], listener, clients[CLIENTS_MAX];
 	struct pk_buf unwritten; /* input that the command has not taken */
 	struct net_timer *finishing;
@@ -110,7 +110,7 @@ static bool pass_output(struct switchboard *s, struct port *p)
 		return false;
 	}
 	if (s->opts.session <= 0)
-		output_write(&s->files[index], pk_bytes(data, (size_t)got));
+		output_write(s->files[index], pk_bytes(data, (size_t)got));
 	for (struct port *c = s->clients; c < s->clients + CLIENTS_MAX; c++)
 		if (c->follows &&
 		    !console_send(c->fd, CONSOLE_STDOUT + index, pk_bytes(data, (size_t)got)))
@@ -277,8 +277,9 @@ struct switchboard *switchboard_open(struct net_loop *loop, const struct switchb
 	s->opts = *opts;
 	s->folder = folder;
 	s->finishing = net_timer_new(loop, on_finishing, s);
-	output_open(&s->files[0], folder, "stdout", opts->rotation);
-	output_open(&s->files[1], folder, "stderr", opts->rotation);
+	const char *container = basename(*opts->below != '\0' ? opts->below : opts->sandbox);
+	s->files[0] = output_open(loop, folder, "stdout", container, opts->rotation);
+	s->files[1] = output_open(loop, folder, "stderr", container, opts->rotation);
 	if (!open_ports(s)) {
 		pk_err_sys(err, errno, "set up the command's input and output");
 		switchboard_close(s);
@@ -309,7 +310,7 @@ void switchboard_close(struct switchboard *s)
 		port_close(&s->clients[i]);
 	for (size_t i = 0; i < PK_COUNT(s->outputs); i++) {
 		port_close(&s->outputs[i]);
-		output_close(&s->files[i]);
+		output_close(s->files[i]);
 	}
 	for (size_t i = 0; i < PK_COUNT(s->theirs); i++)
 		if (s->theirs[i] > 0)

@@ -1,0 +1,2 @@
+output_DEPS := api trust net base
+output_PKGS := jansson zlib
