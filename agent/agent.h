@@ -66,6 +66,9 @@ struct agent_owner {
 	void (*completed)(void *owner, const struct agent_run *run); /* its sandbox is garbage */
 	/* Adds addresses and process id to a status that names its container. */
 	void (*describe)(void *owner, Mesos__ContainerStatus *status, struct pk_arena *a);
+	/* Reports the update that ends the launch of a task with a trace context. It may add data to the status. */
+	void (*launch_ended)(void *owner, const Mesos__TaskInfo *task, Mesos__TaskStatus *status,
+			     struct pk_arena *a);
 	/* Makes or removes the folder of a persistent volume. */
 	int (*volume)(void *owner, const Mesos__Resource *volume, bool make, struct pk_err *err);
 	/* Overwrites the secret file at `path` in a container. Sets `err` if that fails. */

@@ -40,13 +40,23 @@ void ag_send_subscribed(struct agent *a, const struct ag_executor *x, bool again
 	send_either(a, x, &e, again ? &v0_again.base : &v0.base);
 }
 
+/* An executor that reads JSON strictly would refuse a field that Mesos does not have. */
+static Mesos__TaskInfo *without_trace(struct agent *a, const Mesos__TaskInfo *task)
+{
+	Mesos__TaskInfo *copy = pk_arena_alloc(&a->scratch, sizeof(*copy));
+
+	*copy = *task;
+	copy->paddock_trace = NULL;
+	return copy;
+}
+
 void ag_send_launch(struct agent *a, const struct ag_executor *x, Mesos__TaskInfo *task)
 {
 	Mesos__Executor__Event e = event_of(EVENT(LAUNCH));
 	Mesos__Executor__Event__Launch v1 = MESOS__EXECUTOR__EVENT__LAUNCH__INIT;
 	Mesos__Internal__RunTaskMessage v0 = MESOS__INTERNAL__RUN_TASK_MESSAGE__INIT;
 
-	v1.task = v0.task = task;
+	v1.task = v0.task = without_trace(a, task);
 	v0.framework = x->framework->saved->info;
 	v0.framework_id = v0.framework->id; /* old drivers require these two */
 	v0.pid = "@0.0.0.0:0";
@@ -59,6 +69,8 @@ void ag_send_group(struct agent *a, const struct ag_executor *x, Mesos__TaskGrou
 	Mesos__Executor__Event e = event_of(EVENT(LAUNCH_GROUP));
 	Mesos__Executor__Event__LaunchGroup v1 = MESOS__EXECUTOR__EVENT__LAUNCH_GROUP__INIT;
 
+	for (size_t i = 0; i < group->n_tasks; i++)
+		group->tasks[i] = without_trace(a, group->tasks[i]);
 	v1.task_group = group;
 	e.launch_group = &v1;
 	send_either(a, x, &e, NULL);

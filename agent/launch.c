@@ -161,6 +161,8 @@ static bool add_tasks(struct agent *a, const struct order *o, struct ag_framewor
 		saved.info = o->tasks[i];
 		if (ag_task_find(f, saved.info->task_id) != NULL)
 			continue;
+		if (saved.info->paddock_trace != NULL)
+			FIELD_SET(saved.info->paddock_trace, received_us, a->wall_ns / 1000);
 		struct ag_task *t = ag_task_add(f, x, ++a->serial, &saved);
 		durable = durable &&
 			  (x == NULL || MUTANT(agent_task_not_saved) || ag_save_task(a, t));

@@ -2,6 +2,7 @@
 #include "agent/agent_impl.h"
 
 #include "base/mutant.h"
+#include "mesosproto/task_trace.h"
 
 /* Unacknowledged updates of one task. At this limit the newest replaces the one before it. */
 #define UPDATES_MAX  256
@@ -85,6 +86,9 @@ static void enqueue(struct agent *a, struct ag_task *t, Mesos__TaskStatus *s)
 
 	PK_ASSERT(ag_task_live(t)); /* A3 */
 	complete_status(a, t, s);
+	if (saved->info->paddock_trace != NULL && a->out.launch_ended != NULL &&
+	    launch_is_ended_by(ag_task_state(t), s->state))
+		a->out.launch_ended(a->out.owner, saved->info, s, &a->scratch);
 	remember_status(saved, s);
 	if (saved->n_updates >= UPDATES_MAX)
 		heap_message_free(saved->updates[--saved->n_updates]);

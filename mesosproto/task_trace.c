@@ -109,7 +109,7 @@ size_t launch_spans(const Mesos__LaunchTimes *times, const Mesos__TaskStatus *st
 	if (times->fetched_us != 0)
 		spans[count++] = step("fetch", times->received_us, times->fetched_us);
 	if (times->pull_ended_us != 0) {
-		spans[count] = step("image pull", times->pull_began_us, times->pull_ended_us);
+		spans[count] = step(LAUNCH_PULL, times->pull_began_us, times->pull_ended_us);
 		spans[count++].attributes[1] = (struct pk_span_attribute){ "container.image.name",
 									   times->image, 0 };
 	}

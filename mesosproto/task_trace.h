@@ -16,6 +16,7 @@
 #include "mesosproto/message.h"
 
 #define LAUNCH_SPANS_MAX 3
+#define LAUNCH_PULL      "image pull" /* the name of that span */
 
 /* Makes the spans of the task's launch children of `parent`. Returns the task's new field, in the arena. */
 Mesos__TaskTrace *task_trace_set(Mesos__TaskInfo *task, struct pk_trace parent, struct pk_arena *a);

@@ -43,6 +43,7 @@ PK_CHECKED int record_save_state(const struct record *r, struct pk_err *err);
  * returned. The state is saved later, with the outcome of the launch. */
 void record_pull_begins(const struct record *r);
 int record_pull_ended(const struct record *r, int rc);
+void record_work_begins(const struct record *r); /* notes the time in the state */
 const Ct__Place *record_place(const struct record *r);
 const char *record_path(const struct record *r, const char *file);
 

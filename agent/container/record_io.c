@@ -99,6 +99,11 @@ static int64_t wall_ms(void)
 	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+void record_work_begins(const struct record *r)
+{
+	r->state->began_ms = wall_ms();
+}
+
 void record_pull_begins(const struct record *r)
 {
 	r->state->pull_began_ms = wall_ms();

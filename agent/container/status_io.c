@@ -185,6 +185,16 @@ Mesos__ResourceStatistics *container_usage(const struct container *c, struct pk_
 	return container_running(c) ? usage_read(c->dir, &z->processes, a) : NULL;
 }
 
+int64_t usage_read_began_ms(const char *dir)
+{
+	struct pk_arena a = { 0 };
+	const Ct__State *state = record_read(&a, dir, "state", &ct__state__descriptor, NULL);
+	int64_t began_ms = state != NULL ? state->began_ms : 0;
+
+	pk_arena_release(&a);
+	return began_ms;
+}
+
 bool usage_read_pull(const char *dir, struct usage_pull *out)
 {
 	struct pk_arena a = { 0 };

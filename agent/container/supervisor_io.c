@@ -124,6 +124,7 @@ static int start(struct supervisor *s, struct pk_err *err)
 	struct record *r = s->r;
 
 	r->state->supervisor = pid_identify(r->a, getpid());
+	record_work_begins(r);
 	publish(r);
 	/* Later changes come with a signal. */
 	r->limits = record_read(r->a, r->dir, "limits", &ct__limits__descriptor, err);

@@ -21,6 +21,9 @@ struct usage_processes {
 Mesos__ResourceStatistics *usage_read(const char *dir, struct usage_processes *processes,
 				      struct pk_arena *a);
 
+/* Returns when the work on the container began, in milliseconds since 1970, or 0 if that is unknown. */
+int64_t usage_read_began_ms(const char *dir);
+
 struct usage_pull {
 	int64_t began_ms, ended_ms; /* since 1970 */
 	bool failed;
