@@ -7,6 +7,7 @@
 #include "api/route.h"
 #include "api/schema.h"
 #include "base/metrics.h"
+#include "base/trace_context.h"
 
 struct rest_request {
 	const char *method, *path; /* decoded; HEAD arrives as GET */
@@ -16,6 +17,8 @@ struct rest_request {
 	const struct caller *caller; /* NULL: security is off */
 	bool wants_text;             /* Accept: text/plain */
 	struct gate *gate;           /* admission/gate.h; NULL: security is off */
+	struct pk_trace trace;       /* the request's, or none */
+	int64_t age_us;              /* the time since it arrived */
 };
 
 #define REST_LATER 1 /* in place of a status: the core did nothing, and must be asked again */

@@ -126,6 +126,8 @@ bool rest_repeat(struct leadership *leadership, const struct request *q, rest_f 
 		.body = net_http_body(r),
 		.client_ip = net_addr_ip_text(q->peer, ip),
 		.caller = q->caller,
+		.trace = q->trace,
+		.age_us = request_age_us(q),
 		.wants_text = net_http_header_lists(r, "Accept", "text/plain") &&
 			      !net_http_header_lists(r, "Accept", MEDIA_JSON),
 	};

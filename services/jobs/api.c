@@ -165,8 +165,10 @@ void jobs_request(struct jobs *all, const struct rest_request *request, struct r
 
 	/* Runs that are due start with the old definition. */
 	alarms_ring(&all->alarms, all->now_ms, all);
+	all->request_trace = request->trace;
 	for (size_t k = 0; !served && k < PK_COUNT(apis); k++)
 		served = dispatch(&c, &apis[k], path, &allowed);
+	all->request_trace = PK_TRACE_NONE;
 	if (!served && allowed.len > 0)
 		pk_buf_printf(&reply->fields, "Allow: %s\n", pk_buf_str(&allowed));
 	if (!served)

@@ -51,6 +51,7 @@ struct run {
 	char *id, *arguments, *message;
 	/* These describe the last attempt. `agent` is "host:port". */
 	char *task_id, *agent_id, *agent;
+	char *traceparent; /* of the request that started the run, if that was traced; or NULL */
 	enum run_state state;
 	bool queued, stopping;
 	bool lacks_secret; /* `message` says which */
@@ -96,6 +97,7 @@ struct jobs {
 	struct pk_metrics *metrics;
 	struct alarms alarms;
 	int64_t now_ms;
+	struct pk_trace request_trace; /* set while a request is served */
 	struct job *by_id[DIALECTS];
 	TAILQ_HEAD(, job) dirty;
 	struct run *by_task;

@@ -12,6 +12,7 @@
 #include "api/need.h"
 #include "api/rest.h"
 #include "base/arena.h"
+#include "base/span.h"
 #include "framework/calls.h"
 #include "framework/task.h"
 #include "jobs/schedule.h"
@@ -39,6 +40,9 @@ struct jobs_owner { /* arguments are borrowed for the call */
 	void (*note)(void *owner, int level, const char *event, const char *text);
 	/* Reads a JSON document from the leading master; answer with jobs_master_answer. */
 	void (*read)(void *owner, const char *target);
+	/* `span` is NULL unless runs are traced. `enter_trace` is pk_trace_enter, for the notes. */
+	pk_span_f *span;
+	struct pk_trace (*enter_trace)(struct pk_trace trace);
 };
 
 struct jobs *jobs_new(const struct jobs_config *cfg, const struct jobs_owner *o, uint64_t seed);

@@ -3,7 +3,7 @@
 
 #include "framework/pool.h"
 #include "framework/value_message.h"
-#include "jobs/engine.h"
+#include "jobs/trace.h"
 
 #define REFUSE_MS       2000 /* while runs wait; an agent's free resources may grow */
 #define OFFER_TASKS_MAX 100
@@ -68,6 +68,7 @@ static void begin_attempt(struct jobs *all, struct run *r, const Mesos__Offer *o
 	run_set_text(&r->agent_id, offer->agent_id->value);
 	run_set_text(&r->message, NULL);
 	r->attempts++;
+	run_trace_offer(all, r);
 	r->started_at = all->now_ms;
 	run_enter(all, r, RUN_STARTING);
 }
@@ -115,6 +116,7 @@ static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offer
 	begin_attempt(all, r, o->offer);
 	Mesos__TaskInfo *info = task_info(all, r, o);
 	run_note_secret_files(all, r);
+	run_trace_task(all, r, info, &o->arena);
 	info->resources = share.all;
 	info->n_resources = share.count;
 	return info;

@@ -35,6 +35,7 @@ static const struct member run_members[] = {
 	RUN("taskId", TEXT, task_id),
 	RUN("agentId", TEXT, agent_id),
 	RUN("agent", TEXT, agent),
+	RUN("traceparent", TEXT, traceparent),
 	RUN("dueAt", NUMBER, due_at),
 	RUN("createdAt", NUMBER, created_at),
 	RUN("startedAt", NUMBER, started_at),

@@ -11,7 +11,7 @@
 #include <inttypes.h>
 
 #include "framework/requests.h"
-#include "jobs/engine.h"
+#include "jobs/trace.h"
 
 #define KILL_AGAIN_MS  10000
 #define RETRY_FIRST_MS INT64_C(1000)
@@ -87,6 +87,7 @@ void run_free(struct jobs *all, struct runs *list, struct run *r)
 	free(r->task_id);
 	free(r->agent_id);
 	free(r->agent);
+	free(r->traceparent);
 	json_decref(r->secrets);
 	free(r);
 }
@@ -123,6 +124,7 @@ struct run *run_start(struct jobs *all, struct job *j, int64_t due_at, int64_t s
 		return NULL;
 	r = add_run(all, j, due_at);
 	r->start_by = start_by;
+	run_trace_begin(all, r);
 	run_enter(all, r, RUN_WAITING);
 	return r;
 }
@@ -163,8 +165,7 @@ static void finish(struct jobs *all, struct run *r, enum run_state outcome)
 	char *note = pk_asprintf("job=%s run=%s message=\"%s\"", j->id, r->id,
 				 r->message != NULL ? r->message : "");
 
-	all->o.note(all->o.owner, outcome == RUN_SUCCEEDED ? PK_LOG_INFO : PK_LOG_WARN,
-		    events[outcome], note);
+	run_trace_end(all, r, outcome, events[outcome], note);
 	free(note);
 	leave_state(all, r);
 	r->state = outcome;
@@ -296,6 +297,8 @@ void run_update(struct jobs *all, const Mesos__TaskStatus *status)
 	struct run *r;
 
 	HASH_FIND_STR(all->by_task, status->task_id->value, r);
+	if (r != NULL)
+		run_trace_update(all, r, status);
 	if (r == NULL) {
 		if (!over && status->state != TASK(KILLING))
 			calls_kill(&all->calls, status->task_id->value, NULL);

@@ -11,6 +11,7 @@
 #include "framework/rest_io.h"
 #include "jobs/tail_io.h"
 #include "jobs/zone_io.h"
+#include "net/tracer.h"
 
 #define CLOCK_REVIEW_MS 1000 /* schedules follow the wall clock, which may be set */
 
@@ -197,8 +198,17 @@ static void open_router(struct jobs_server *s)
 static void on_elected(void *owner)
 {
 	struct jobs_server *s = owner;
-	struct jobs_owner effects = { s,         on_call,     on_put,       on_remove, on_fetch,
-				      on_secret, zone_offset, program_note, on_read };
+	struct jobs_owner effects = { s,
+				      on_call,
+				      on_put,
+				      on_remove,
+				      on_fetch,
+				      on_secret,
+				      zone_offset,
+				      program_note,
+				      on_read,
+				      net_tracer_is_on() ? net_tracer_record : NULL,
+				      pk_trace_enter };
 	uint64_t seed;
 
 	random_bytes(s, &seed, sizeof(seed));

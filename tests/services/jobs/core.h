@@ -33,9 +33,9 @@ static void core_start(struct world *w)
 				   .history_max = 3,
 				   .retry_ms = 60000,
 				   .labels_paths = w->caller != NULL };
-	struct jobs_owner owner = { w,         world_call,   world_put,   world_remove,
-				    NULL,      world_secret, zone_offset, core_note,
-				    world_read };
+	struct jobs_owner owner = { w,          world_call,   world_put,   world_remove,
+				    NULL,       world_secret, zone_offset, core_note,
+				    world_read, NULL,         NULL };
 	const char *name;
 	json_t *value;
 
