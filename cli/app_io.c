@@ -137,6 +137,30 @@ static void print_instances(const json_t *tasks)
 	table_print(&t, "no instances");
 }
 
+static void print_autoscaling(struct remote *r, const char *id)
+{
+	char *target = pk_asprintf("/v2/autoscale%s", id);
+	json_t *state = NULL;
+
+	if (remote_scheduler(r, &(struct request){ .target = target }, &state) == 0) {
+		struct table t = table_new("autoscaled from to reason");
+
+		DOC_EACH (step, value_at(state, "steps")) {
+			table_text(&t, doc_text(step.at, "version"));
+			table_cell(&t, "%.0f", value_real(step.at, "from"));
+			table_cell(&t, "%.0f", value_real(step.at, "to"));
+			table_text(&t, doc_text(step.at, "reason"));
+		}
+		putchar('\n');
+		table_print(&t, "autoscaling has made no step yet");
+		cli_say("autoscaling from %.0f to %.0f instances: %s",
+			value_real(state, "autoscale.min"), value_real(state, "autoscale.max"),
+			doc_text(state, "status"));
+	}
+	json_decref(state);
+	free(target);
+}
+
 static void print_app(struct remote *r, const json_t *app)
 {
 	struct table t = table_new(APP_HEADINGS);
@@ -147,6 +171,8 @@ static void print_app(struct remote *r, const json_t *app)
 	table_print(&t, "");
 	putchar('\n');
 	print_instances(value_at(app, "tasks"));
+	if (value_at(app, "autoscale") != NULL)
+		print_autoscaling(r, doc_text(app, "id"));
 	if (remote_scheduler(r, &(struct request){ .target = APP_QUEUE }, &queue) == 0)
 		app_explain_wait(doc_find(value_at(queue, "queue"), "app.id", doc_text(app, "id")),
 				 &why);

@@ -24,6 +24,7 @@ enum route_flag {
 	ROUTE_OWN_AUDIT =
 		16, /* the handler writes the audit line, since the body names the change */
 	ROUTE_STREAMED = 32,  /* with router_head: the handler runs before the body has come */
+	ROUTE_NO_CHANGE = 64, /* it only takes figures, so it is audited like a GET */
 	ROUTE_FLAG_FREE = 256 /* this bit and higher ones are the daemon's own */
 };
 

@@ -11,6 +11,12 @@
 
 /* ---- what follows an answer ------------------------------------------------------------------ */
 
+static bool is_change(const struct request *q)
+{
+	return method_is_change(q->method) &&
+	       (q->route == NULL || (q->route->flags & ROUTE_NO_CHANGE) == 0);
+}
+
 /* Returns whether the scope asks for a record of a request that is not a change. */
 static bool is_in_scope(const struct exchange *x, unsigned status)
 {
@@ -230,7 +236,7 @@ static void call_handler(struct exchange *x, route_f *handle, void *owner)
 {
 	struct pk_trace outer = pk_trace_enter(x->q.trace);
 
-	x->audit_due = method_is_change(x->q.method) && x->match.has_method &&
+	x->audit_due = is_change(&x->q) && x->match.has_method &&
 		       (x->q.route->flags & ROUTE_OWN_AUDIT) == 0;
 	handle(owner, &x->q);
 	pk_trace_enter(outer);
@@ -271,7 +277,7 @@ static void dispatch(struct exchange *x)
 		return;
 	}
 	/* The leader writes a record too, but sees our address in place of the client's. */
-	x->audit_due = method_is_change(x->q.method);
+	x->audit_due = is_change(&x->q);
 	request_audit_note(&x->q, "forwarded", "true");
 	proxy_request(t->proxy, &x->q, &ops, x);
 }

@@ -269,19 +269,15 @@ static void on_reported(void *owner, const struct net_http_answer *a, const stru
 		fail(owner, err->text);
 }
 
-void app_watch_drained(struct app_watch *w, json_t *task_ids)
+static void report(struct app_watch *w, const char *what, const char *member, const json_t *value)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_reported };
+	char *target = pk_asprintf("/v2/balancers/%s/%s", w->cfg.balancer, what);
 	struct pk_buf body = PK_BUF_INIT;
 	struct pk_json out = { .out = &body };
 
-	if (w->remote.http == NULL || json_array_size(task_ids) == 0)
-		return;
-	for (size_t i = 0; i < json_array_size(task_ids); i++)
-		json_object_del(w->leaving, json_string_value(json_array_get(task_ids, i)));
-	char *target = pk_asprintf("/v2/balancers/%s/drained", w->cfg.balancer);
 	pk_json_object(&out, NULL);
-	value_write(&out, "taskIds", task_ids);
+	value_write(&out, member, value);
 	pk_json_end(&out);
 	api_client_call(&w->remote,
 			(struct net_http_ask){
@@ -289,6 +285,21 @@ void app_watch_drained(struct app_watch *w, json_t *task_ids)
 			MEDIA_JSON, &ops, w);
 	pk_buf_release(&body);
 	free(target);
+}
+
+void app_watch_drained(struct app_watch *w, json_t *task_ids)
+{
+	if (w->remote.http == NULL || json_array_size(task_ids) == 0)
+		return;
+	for (size_t i = 0; i < json_array_size(task_ids); i++)
+		json_object_del(w->leaving, json_string_value(json_array_get(task_ids, i)));
+	report(w, "drained", "taskIds", task_ids);
+}
+
+void app_watch_requests(struct app_watch *w, const json_t *rates)
+{
+	if (w->remote.http != NULL)
+		report(w, "requests", "requestsPerSecond", rates);
 }
 
 struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_config *cfg,

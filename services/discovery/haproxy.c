@@ -187,7 +187,9 @@ void haproxy_config_init(struct haproxy_config *c, const struct haproxy_input *i
 	json_auto_t *names = json_object();
 	size_t count = 0;
 
-	*c = (struct haproxy_config){ .problems = json_object(), .parts = json_array() };
+	*c = (struct haproxy_config){ .problems = json_object(),
+				      .metered = json_object(),
+				      .parts = json_array() };
 	for (size_t i = 0; i < in->services->count; i++)
 		if (proxy_init(&proxies[count], &in->services->all[i], &w))
 			share_backend(proxies, count++);
@@ -208,6 +210,8 @@ void haproxy_config_init(struct haproxy_config *c, const struct haproxy_input *i
 			write_userlist(&w, p);
 		write_backend(&w, p);
 		c->backend_count++;
+		if (service_is_metered(p->service->listed))
+			json_object_set(c->metered, p->name, value_at(p->service->listed, "id"));
 	}
 	write_held(&w, &claims);
 	writer_rename_frontends(&w);
@@ -222,6 +226,7 @@ void haproxy_config_release(struct haproxy_config *c)
 	pk_buf_release(&c->text);
 	json_decref(c->problems);
 	json_decref(c->parts);
+	json_decref(c->metered);
 	json_decref(c->held);
 	*c = (struct haproxy_config){ 0 };
 }

@@ -20,6 +20,7 @@
 #include "discovery/balancer_io.h"
 #include "discovery/hosts_io.h"
 #include "discovery/registry_io.h"
+#include "discovery/traffic_io.h"
 #include "mesosproto/model.h"
 #include "trust/vitals_io.h"
 
@@ -41,6 +42,7 @@ struct lb {
 	struct app_watch *watch;
 	char *name;
 	struct balancer *balancer;
+	struct traffic_meter *traffic;
 	struct registry *registries[REGISTRY_KINDS];
 	struct router router;
 	struct net_http *http;
@@ -127,6 +129,23 @@ static void print_config(struct lb *lb)
 static void on_drained(void *owner, json_t *task_ids)
 {
 	app_watch_drained(((struct lb *)owner)->watch, task_ids);
+}
+
+static json_t *metered_backends(void *owner)
+{
+	const struct lb *lb = owner;
+	const struct haproxy_config *config = lb->balancer != NULL ? balancer_config(lb->balancer)
+								   : NULL;
+
+	for (size_t k = 0; k < json_array_size(lb->apps); k++)
+		if (service_is_metered(json_array_get(lb->apps, k)))
+			return config != NULL ? json_incref(config->metered) : json_object();
+	return NULL;
+}
+
+static void on_rates(void *owner, json_t *rates)
+{
+	app_watch_requests(((struct lb *)owner)->watch, rates);
 }
 
 static void update(void *owner)
@@ -298,6 +317,7 @@ static void on_ended(void *owner)
 	router_release(&lb->router);
 	for (int kind = 0; kind < REGISTRY_KINDS; kind++)
 		registry_close(lb->registries[kind]);
+	traffic_meter_free(lb->traffic);
 	balancer_close(lb->balancer);
 	app_watch_free(lb->watch);
 	free(lb->name);
@@ -324,6 +344,8 @@ static bool open_outputs(struct lb *lb, struct pk_err *err)
 		    (lb->registries[kind] = registry_open(lb->loop, kind, &lb->cfg, &lb->services,
 							  err)) == NULL)
 			return false;
+	lb->traffic = traffic_meter_new(lb->loop, lb->cfg.work_dir,
+					&(struct traffic_owner){ lb, metered_backends, on_rates });
 	open_router(lb);
 	lb->http = net_http_listen(lb->loop,
 				   &(struct net_http_opts){ .host = lb->cfg.ip,

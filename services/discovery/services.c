@@ -68,6 +68,12 @@ bool service_take_port(struct service *s, const json_t *definition, size_t port_
 	return s->port != NULL;
 }
 
+bool service_is_metered(const json_t *definition)
+{
+	return value_at(definition, "autoscale.requestsPerSecond") != NULL &&
+	       value_text(definition, "id") != NULL;
+}
+
 bool service_is_suspended(const json_t *definition)
 {
 	return value_at(definition, "instances") != NULL && value_int(definition, "instances") == 0;

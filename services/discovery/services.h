@@ -56,6 +56,7 @@ json_t *services_fit_tasks(const json_t *apps, const json_t *before);
 /* Sets the service's app and port to that port of the definition. Returns false if there is no such port. */
 bool service_take_port(struct service *s, const json_t *definition, size_t port_index);
 bool service_is_suspended(const json_t *definition); /* is the app scaled to zero? */
+bool service_is_metered(const json_t *definition);   /* does the app scale by its requests? */
 
 /* Returns the port at which the instance is reached: the container port if the task has its own
  * address, else the host port. Returns 0 if the task has no such port. */

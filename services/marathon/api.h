@@ -35,6 +35,7 @@ enum api_subject { SUBJECT_NONE, SUBJECT_APP, SUBJECT_POD, SUBJECT_GROUP, SUBJEC
 #define API_NEED_VIEWER     .need = NEED_VIEWER
 #define API_NEED_ADMIN      .need = NEED_ADMIN
 #define API_NEED_BALANCER   .need = NEED_OPERATOR, .daemons = "lb"
+#define API_NEED_FIGURES    API_NEED_BALANCER /* changes nothing, and leaves no audit record */
 #define API_NEED_READ       .need = NEED_PATH_VIEWER
 #define API_NEED_CHANGE     .need = NEED_PATH_OPERATOR
 #define API_NEED_UPDATE     .need = NEED_PATH_OPERATOR
@@ -42,6 +43,7 @@ enum api_subject { SUBJECT_NONE, SUBJECT_APP, SUBJECT_POD, SUBJECT_GROUP, SUBJEC
 #define API_RIGHTS_USER     0
 #define API_RIGHTS_VIEWER   0
 #define API_RIGHTS_BALANCER 0
+#define API_RIGHTS_FIGURES  0
 #define API_RIGHTS_READ     0
 #define API_RIGHTS_CHANGE   0
 #define API_RIGHTS_UPDATE   RIGHT_SERVICE_UPDATE
@@ -90,6 +92,9 @@ bool api_new_id(struct api_call *c);
 /* Returns the array of strings at `member` of the body, or the body itself if `member` is NULL. If
  * that value is not an array of strings, it answers 422 and returns NULL. */
 const json_t *api_ids(struct api_call *c, const char *member);
+/* Returns the index of the balancer that the path names. If it is not connected, it answers 404 and
+ * returns -1. */
+int api_balancer(struct api_call *c);
 /* Returns owned: {clientIp, uri} for an event. A secure cluster adds podId, by which it filters. */
 json_t *api_origin(const struct api_call *c);
 

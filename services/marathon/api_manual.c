@@ -15,6 +15,9 @@ static void add_schemas(json_t *doc)
 	static const struct schema_field drained[] = {
 		{ "taskIds", .shape = SCHEMA_LIST, .required = true }, { 0 }
 	};
+	static const struct schema_field requests[] = { { "requestsPerSecond", .type = SCHEMA_REAL,
+							  .shape = SCHEMA_MAP, .required = true },
+							{ 0 } };
 	static const struct schema_field detail[] = { { .name = "path" },
 						      { "errors", .shape = SCHEMA_LIST },
 						      { 0 } };
@@ -34,6 +37,7 @@ static void add_schemas(json_t *doc)
 	openapi_schema(doc, "Ids", array_of(json_pack("{ss}", "type", "string")));
 	openapi_schema(doc, "TaskList", schema_describe(task_list));
 	openapi_schema(doc, "Drained", schema_describe(drained));
+	openapi_schema(doc, "Requests", schema_describe(requests));
 	openapi_schema(doc, "Error", schema_describe(error));
 }
 

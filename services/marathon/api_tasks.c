@@ -193,19 +193,26 @@ void api_tasks_kill(struct api_call *c)
 		kill_and_list(c, victims);
 }
 
-void api_drained(struct api_call *c)
+int api_balancer(struct api_call *c)
 {
 	int balancer = balancer_find(c->m, c->part);
-	size_t k, task;
-	json_t *id;
 
-	if (balancer < 0) {
+	if (balancer < 0)
 		rest_error(c->reply, 404,
 			   "Balancer '%.100s' is not connected: subscribe to "
 			   "/v2/events?balancer=NAME first.",
 			   c->part);
+	return balancer;
+}
+
+void api_drained(struct api_call *c)
+{
+	int balancer = api_balancer(c);
+	size_t k, task;
+	json_t *id;
+
+	if (balancer < 0)
 		return;
-	}
 	const json_t *ids = api_ids(c, "taskIds");
 	json_array_foreach (ids, k, id) {
 		struct instance *i = instance_of_task(c->m, json_string_value(id), &task);

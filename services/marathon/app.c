@@ -3,6 +3,7 @@
 
 #include "marathon/id.h"
 #include "marathon/rules.h"
+#include "marathon/scaling.h"
 
 struct reading {
 	json_t *app;
@@ -455,6 +456,7 @@ json_t *app_read(const json_t *in, const struct definition_context *c, struct fa
 	read_container(&r, f);
 	read_checks(&r, f);
 	read_replacement(&r, f);
+	scaling_check(app, f);
 	drop_empty(app, "acceptedResourceRoles");
 	rules_role(app, value_at(app, "acceptedResourceRoles"), r.resident, c, f);
 	rules_resources(app, value_at(app, "resourceLimits"), f);

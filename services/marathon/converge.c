@@ -247,6 +247,8 @@ static bool scale(struct marathon *m, struct service *s, const struct census *c)
 	/* Without over-capacity, a replacement waits until its predecessor has gone. */
 	launch(m, s, s->active, instances - c->fresh - (s->active->over_max == 0 ? c->leaving : 0),
 	       c);
+	if (s->change != NULL && s->change->deployment->automatic)
+		return true;
 	return c->fresh <= instances && c->leaving == 0 && (shrinks || c->fresh_good == instances);
 }
 

@@ -1,6 +1,7 @@
 #include "marathon/edit.h"
 
 #include "marathon/audit.h"
+#include "marathon/scaling.h"
 
 void edit_init(struct edit *e, struct marathon *m)
 {
@@ -126,6 +127,8 @@ void edit_read(struct edit *e, const char *id, const json_t *in, enum edit_input
 	json_auto_t *definition = read_definition(e, id, merged != NULL ? merged : in,
 						  kind == EDIT_POD);
 
+	scaling_settle(definition, value_at(in, "instances") != NULL,
+		       current != NULL ? current->instances : -1, &e->faults);
 	if (usable)
 		json_object_set(e->definitions, id, definition);
 }

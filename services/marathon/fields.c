@@ -146,6 +146,16 @@ TABLE(rollout,
 	{ "canaryShare", REAL, .least = 1e-6, .most = 1 },
 	{ "approve", BOOL },
 	{ "returnAfterSeconds", INT, .least = 1 });
+TABLE(autoscale,
+	{ "min", INT, .least = 1, .most = DEFINITION_INSTANCES_MAX },
+	{ "max", INT, .least = 1, .most = DEFINITION_INSTANCES_MAX },
+	{ "cpu", REAL, .least = 0.001 },
+	{ "mem", REAL, .least = 0.001 },
+	{ "requestsPerSecond", REAL, .least = 0.001 },
+	{ "scaleDownAfterSeconds", INT, .least = 1 },
+	{ "warmupSeconds", INT },
+	{ "cpus", REFUSED("use cpu") },
+	{ "memory", REFUSED("use mem") });
 
 const struct schema_field app_fields[] = {
 	{ "id", TEXT, DEFAULT("/") },
@@ -175,6 +185,7 @@ const struct schema_field app_fields[] = {
 	{ "dependencies", TEXT, LIST, DEFAULT([]) },
 	{ "upgradeStrategy", OBJECT(upgrade) },
 	{ "rollout", OBJECT(rollout) },
+	{ "autoscale", OBJECT(autoscale) },
 	{ "residency", OBJECT(residency) },
 	REPLACEMENT,
 	{ "taskKillGracePeriodSeconds", INT },

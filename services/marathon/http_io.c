@@ -150,11 +150,22 @@ static void get_page(void *server, const struct request *q)
 #define REALM_OF_PATCH  REALM_READWRITE
 #define REALM_OF_DELETE REALM_READWRITE
 
+enum {
+	FLAGS_OF_USER = 0,
+	FLAGS_OF_VIEWER = 0,
+	FLAGS_OF_READ = 0,
+	FLAGS_OF_CHANGE = 0,
+	FLAGS_OF_UPDATE = 0,
+	FLAGS_OF_DELETE = 0,
+	FLAGS_OF_BALANCER = 0,
+	FLAGS_OF_FIGURES = ROUTE_NO_CHANGE,
+};
+
 /* The core looks its routes up again: which of two paths is meant may depend on its apps. */
 /* clang-format off */
 static const struct route routes[] = {
 #define ROUTE(method, path, handler, access, subject, body, status, query, summary) \
-	{ path, #method, REALM_OF_##method, ROUTE_FORWARD | ROUTE_LONG_ID, ask_core, .help = (summary), API_NEED_##access },
+	{ path, #method, REALM_OF_##method, ROUTE_FORWARD | ROUTE_LONG_ID | FLAGS_OF_##access, ask_core, .help = (summary), API_NEED_##access },
 #define SHELL(method, path, handler, access, realm, flags, query, summary) \
 	{ path, #method, REALM_##realm, flags, handler, .help = (summary), API_NEED_##access },
 #include "marathon/routes.tbl"

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "framework/requests.h"
 #include "marathon/ask.h"
+#include "marathon/autoscale.h"
 #include "marathon/move.h"
 #include "marathon/secrets.h"
 #include "mesosproto/drain.h"
@@ -59,6 +60,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	TAILQ_INIT(&m->running);
 	TAILQ_INIT(&m->ended);
 	TAILQ_INIT(&m->queue);
+	autoscale_init(m);
 	marathon_use_role(m, options->role);
 	return m;
 }
@@ -80,6 +82,7 @@ void marathon_free(struct marathon *m)
 	groups_free(m);
 	for (size_t b = 0; b < MARATHON_BALANCERS_MAX; b++)
 		free(m->balancers[b].name);
+	autoscale_release(m);
 	requests_free(m->requests);
 	json_decref(m->places);
 	json_decref(m->roles);
@@ -227,7 +230,9 @@ void marathon_disconnected(struct marathon *m)
 void marathon_master_answer(struct marathon *m, const char *target, const json_t *answer,
 			    const char *error)
 {
-	if (requests_take_answer(m->requests, target, answer) && error != NULL)
+	if (!requests_take_answer(m->requests, target, answer))
+		autoscale_take_usage(m, target, answer, error);
+	if (error != NULL)
 		marathon_note(m, PK_LOG_DEBUG, "master.read", "target=%s error=\"%s\"", target,
 			      error);
 }

@@ -36,6 +36,7 @@ struct spec {
 	bool single;               /* two instances must never run at once */
 	json_t *exclusive_volumes; /* names of external volumes that are not shared, or NULL */
 	json_t *entrances;         /* entrances.h; NULL without --security_dir */
+	json_t *autoscale;         /* that member of the definition, or NULL */
 	char *role;
 	int instances;
 	double health_min, over_max;
@@ -117,6 +118,8 @@ struct service {
 	struct change *proposed; /* while a deployment is planned */
 	TAILQ_HEAD(, instance) instances;
 	struct demand *demand;
+	struct autoscaler
+		*autoscaler; /* autoscale.h; NULL unless the wanted version has autoscale */
 	bool dirty;
 	double delay_ms; /* the last backoff */
 	int64_t launch_at;
@@ -162,9 +165,10 @@ struct deployment {
 	int start_step; /* the step that only announces new services; -1: none */
 	size_t pending; /* changes of this step that are not done */
 	int64_t step_at;
-	bool approved; /* the current step is approved */
-	bool rollback; /* this is a rollback: no gate and no deadline applies */
-	char *reason;  /* why the deployment failed, or why it rolls back */
+	bool approved;  /* the current step is approved */
+	bool rollback;  /* this is a rollback: no gate and no deadline applies */
+	bool automatic; /* a step of autoscale.h, which waits for no instance; not stored */
+	char *reason;   /* why the deployment failed, or why it rolls back */
 	struct alarm alarm;
 };
 TAILQ_HEAD(deployments, deployment);
@@ -221,6 +225,7 @@ struct marathon {
 		struct alarm review;
 	} moves;
 
+	struct autoscaling *autoscaling;
 	struct balancer balancers[MARATHON_BALANCERS_MAX];
 	struct alarm balancers_overdue;
 };

@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 
+#include "marathon/autoscale.h"
 #include "marathon/engine.h"
 
 struct writing {
@@ -110,6 +111,8 @@ void record_service(struct marathon *m, const struct service *s)
 	write_version(j, "wanted", s->wanted);
 	write_version(j, "active", s->active);
 	value_write(j, "lastFailure", s->last_failure);
+	if (autoscale_steps(s) != NULL)
+		value_write(j, "autoscaleSteps", autoscale_steps(s));
 	put(m, &w, RECORD_SERVICE, s->id);
 }
 

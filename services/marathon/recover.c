@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "marathon/audit.h"
+#include "marathon/autoscale.h"
 
 #define CATCH_UP_MAX 2000 /* records in one turn */
 
@@ -146,6 +147,7 @@ static bool read_service(struct marathon *m, const json_t *v)
 	s->last_failure = json_incref(value_at(v, "lastFailure"));
 	service_want(m, s, wanted);
 	spec_assign(m, &s->active, active);
+	autoscale_recover_steps(s, value_at(v, "autoscaleSteps"));
 	return true;
 }
 

@@ -1,4 +1,5 @@
 /* The table of apps and pods, their wanted and active versions, and their backoff. */
+#include "marathon/autoscale.h"
 #include "marathon/launch.h"
 
 static int service_cmp(const struct service *a, const struct service *b)
@@ -96,6 +97,7 @@ void service_want(struct marathon *m, struct service *s, struct spec *spec)
 		spec_list(m, spec, true);
 		marathon_use_role(m, spec->role);
 	}
+	autoscale_review(m, s);
 	if (m->leads) /* until then, records that name old versions are still being read */
 		specs_trim(m, s->id, m->options->versions_max);
 	record_service(m, s);
@@ -149,6 +151,7 @@ void service_free(struct marathon *m, struct service *s)
 	if (s->dirty)
 		TAILQ_REMOVE(&m->dirty, s, next_dirty);
 	demand_set(m, s, NULL, 0, 0);
+	autoscale_stop(m, s);
 	alarm_set(&m->alarms, &s->alarm, ALARM_NEVER);
 	spec_unref(m, s->wanted);
 	spec_unref(m, s->active);

@@ -115,6 +115,7 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		.single = app_is_single(definition) && !value_flag(w, "pod"),
 		.exclusive_volumes = app_exclusive_volumes(definition),
 		.entrances = m->options->security_dir != NULL ? entrances_of(m->options, w) : NULL,
+		.autoscale = json_incref(value_at(definition, "autoscale")),
 		.role = pk_strdup(value_text_or(w, "role", "*")),
 		.instances = (int)value_int(w, "instances"),
 		.port_count = value_count(w, "ports"),
@@ -148,6 +149,7 @@ void spec_unref(struct marathon *m, struct spec *s)
 	RB_REMOVE(spec_tree, &m->specs, s);
 	json_decref(s->exclusive_volumes);
 	json_decref(s->entrances);
+	json_decref(s->autoscale);
 	json_decref(s->dependencies);
 	json_decref(s->task_names);
 	json_decref(s->secrets);

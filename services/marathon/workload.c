@@ -254,5 +254,7 @@ bool definition_same_config(const json_t *a, const json_t *b)
 
 	definition_set_instances(first, 0);
 	definition_set_instances(second, 0);
+	json_object_del(first, "autoscale");
+	json_object_del(second, "autoscale");
 	return json_equal(first, second);
 }

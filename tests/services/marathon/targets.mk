@@ -10,3 +10,8 @@ marathon-check: programs $(O)/marathon-clients/package-lock.json
 ## make bench-marathon   launches, an update, a listing, memory and takeover on simulated agents; PERCENT=10
 bench-marathon: programs $(O)/tests/master/swarm/swarm
 	@$(PROVE) tests/services/marathon/bench_marathon.py
+
+.PHONY: autoscale-check
+## make autoscale-check   apps of a secure cluster follow a real load, by cpu and by requests
+autoscale-check: programs
+	@$(PROVE) tests/services/marathon/autoscaling.py
