@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/catalog_io.h"
+#include "agent/measures_io.h"
 #include "agent/server_impl.h"
 #include "base/file.h"
 #include "container/group_ids.h"
@@ -48,6 +49,7 @@ static void on_launched(void *owner, struct container *c)
 {
 	const Mesos__ContainerID *id = container_id(c);
 
+	measures_launched(((struct agent_server *)owner)->measures, c);
 	if (id->parent == NULL)
 		agent_started(server_core(owner), id->value);
 	waiters_wake(owner, id, NULL);
@@ -59,6 +61,8 @@ void containers_ended(struct agent_server *s, const Mesos__ContainerID *id,
 	struct agent_exit told = { .status = end->has_status ? end->status : -1 };
 	char *message = NULL;
 
+	if (!end->launched)
+		measures_launch_failed(s->measures, id, container_find(s->containers, id));
 	launches_cancel(s, id);
 	waiters_wake(s, id, end);
 	catalog_note_end(s, id);
@@ -140,6 +144,7 @@ static void on_launch(void *owner, const struct agent_run *run)
 		       run->executor->type == MESOS__EXECUTOR_INFO__TYPE__DEFAULT;
 	char *sandbox = agent_sandbox(s->agent, run);
 
+	measures_launch_begins(s->measures, run->container_id);
 	launch_begin(s, &(struct launch_request){
 				.kind = builtin ? LAUNCH_BUILTIN : LAUNCH_CUSTOM,
 				.id = run->container_id,

@@ -2,6 +2,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "agent/exposition.h"
+#include "agent/measures_io.h"
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
 #include "agent/server_impl.h"
@@ -329,6 +331,9 @@ int routes_open(struct agent_server *s, struct pk_err *err)
 		.options = o,
 		.message = on_message,
 		.metrics = on_metrics,
+		.aliases = agent_aliases,
+		.alias_count = agent_alias_count,
+		.expose = measures_expose,
 		.is_large = is_large,
 	};
 	if (mesos_api_init(&s->api, err) != 0 ||

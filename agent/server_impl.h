@@ -51,6 +51,7 @@ struct agent_server {
 	struct containerizer *containers;
 	struct sampler *sampler;                   /* agent/sampler_io.h */
 	struct oversubscription *oversubscription; /* agent/oversubscription_io.h; may be NULL */
+	struct measures *measures;                 /* agent/measures_io.h */
 	struct gc *gc;
 	struct catalog_keeper *catalog_keeper;
 	struct leader *leader;

@@ -3,6 +3,7 @@
 
 #include "agent/catalog_io.h"
 #include "agent/isolation_io.h"
+#include "agent/measures_io.h"
 #include "agent/oversubscription_io.h"
 #include "agent/sampler_io.h"
 #include "agent/search_io.h"
@@ -156,6 +157,7 @@ static int open_work_dir(struct agent_server *s, struct pk_err *err)
 	if (checkpoints_open(&s->checkpoints, s->work_dir, err) != 0 || token_key_load(s, err) != 0)
 		return err->code;
 	fetch_empty_cache(s);
+	s->measures = measures_new();
 	s->gc = gc_new(s->loop, &gc);
 	s->containers = containerizer_open(s->loop, &s->o.container, s->work_dir, &containers_ops,
 					   s, err);
@@ -281,6 +283,7 @@ static void on_ended(void *owner)
 	oversubscription_close(s);
 	sampler_free(s->sampler);
 	containerizer_close(s->containers);
+	measures_free(s->measures);
 	gc_free(s->gc);
 	work_dir_release(s);
 	agent_free(s->agent);
