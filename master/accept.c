@@ -1,4 +1,5 @@
 /* ACCEPT: the offers become one, the operations use it in order, and the rest goes back. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 #include "master/rights.h"
 
@@ -125,6 +126,7 @@ void accept_offers(struct master *m, struct framework *f,
 	int64_t until_ms = refusal_end_ms(m, accept->filters);
 
 	if (accept->n_operations == 0 && fault != NULL) { /* how v0 drivers decline */
+		places_declined(m, f, accept->offer_ids, accept->n_offer_ids);
 		offers_decline(m, f, accept->offer_ids, accept->n_offer_ids, until_ms);
 		return;
 	}
@@ -138,6 +140,7 @@ void accept_offers(struct master *m, struct framework *f,
 		a.agent = o->agent;
 		a.role = o->role;
 		resources_add(&a.left, &o->resources);
+		places_accept(o);
 		offer_free(m, o);
 	}
 	PK_ASSERT(a.agent != NULL);
@@ -145,6 +148,7 @@ void accept_offers(struct master *m, struct framework *f,
 	m->counts.offers_accepted += accept->n_offer_ids;
 	for (size_t i = 0; i < accept->n_operations; i++)
 		operate(m, &a, accept->operations[i]);
+	places_accepted(m, a.agent, a.launched, a.made.count > 0);
 	if (until_ms > 0 && a.left.count > 0 && !leaves_new_resources(&a))
 		allocator_refuse(m->allocator, a.role->claim, a.agent->alloc, &a.left, until_ms);
 	if (until_ms > 0 || accept->n_operations > 0)

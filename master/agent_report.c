@@ -6,6 +6,7 @@
  *     the master alone launched again if the launch is provably lost; else the agent is asked, for
  *                      the launch may have crossed the report on the wire; gone if it had run there
  */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 
 #include "base/mutant.h"
@@ -93,7 +94,7 @@ static struct task *adopt(struct master *m, struct agent *g, struct framework *f
 	if (!usage_init(m, &u, f, info->resources, info->n_resources))
 		return NULL;
 	struct task *t = task_new(m, g, info->task_id->value, info->state, &u);
-	task_set_path(t, info->labels);
+	task_set_origin(t, info->labels, info->executor_id);
 	bare.agent_id = g->info->id;
 	bare.n_statuses = 0;
 	bare.has_status_update_state = bare.has_status_update_uuid = false;
@@ -139,8 +140,13 @@ static void take_task(struct master *m, const struct report *r, const Mesos__Tas
 	struct framework *f = owner_of(m, info);
 	struct task *t = f != NULL ? task_find(f, info->task_id->value) : NULL;
 
-	if (t != NULL && t->agent == r->agent)
-		take_known(m, t, info);
+	if (t != NULL && t->agent == r->agent) {
+		Mesos__Task seen = *info;
+
+		seen.state = eviction_state(t, info->state);
+		seen.status_update_state = eviction_state(t, info->status_update_state);
+		take_known(m, t, &seen);
+	}
 	/* An ended task that we have forgotten: its acknowledgement may have crossed the report. */
 	if (f == NULL || t != NULL ||
 	    (state_is_terminal(told_by(info)) && r->past == WAS_CONNECTED))

@@ -1,4 +1,5 @@
 /* Agents: their states, their resources, and the ways in which they leave. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 
 struct agent *agent_find(const struct master *m, const char *id)
@@ -31,6 +32,7 @@ struct agent *agent_add(struct master *m, const char *id)
 	TAILQ_INIT(&g->executors);
 	TAILQ_INIT(&g->offers);
 	TAILQ_INIT(&g->inverse_offers);
+	TAILQ_INIT(&g->places);
 	HASH_ADD_KEYPTR(hh, m->agents, g->id, strlen(g->id), g);
 	return g;
 }
@@ -39,6 +41,7 @@ void agent_drop(struct master *m, struct agent *g)
 {
 	PK_ASSERT(m->agents != NULL && TAILQ_EMPTY(&g->tasks) && TAILQ_EMPTY(&g->executors));
 	m->counts.agents[g->state]--;
+	places_release(m, g);
 	HASH_DEL(m->agents, g);
 	resources_release(&g->total);
 	resources_release(&g->estimate);

@@ -222,6 +222,15 @@ static void give(struct allocator *a, struct alloc_claim *c, struct alloc_agent 
 	resources_release(&what);
 }
 
+void allocator_give_rest(struct allocator *a, struct alloc_claim *c, struct alloc_agent *g)
+{
+	struct portion p = { 0 };
+
+	portion_of(a, c, g, &p);
+	if (p.what.count > 0)
+		give(a, c, g, &p);
+}
+
 /* Gives the claim its portion of the agent. Returns false if nothing is left for other claims. */
 static bool try_claim(struct allocator *a, struct alloc_claim *c, struct alloc_agent *g)
 {

@@ -154,6 +154,14 @@ int64_t allocator_consumed(const struct allocator *a, const char *role, const ch
 	return 0;
 }
 
+int64_t allocator_open_free(const struct allocator *a, const char *name)
+{
+	for (uint32_t i = 0; i < a->name_count; i++)
+		if (strcmp(a->names[i], name) == 0)
+			return a->open_free[i];
+	return 0;
+}
+
 /* ---- life ------------------------------------------------------------------------------------ */
 
 struct allocator *allocator_new(const struct allocator_config *cfg, const struct allocator_owner *o)
@@ -380,6 +388,18 @@ void allocator_let_go(struct allocator *a, struct alloc_claim *c, struct alloc_a
 		alloc_pair_drop_if_empty(p);
 	alloc_node_touch(&c->node);
 	g->free_changed = true;
+}
+
+void allocator_promise(struct allocator *a, struct alloc_claim *c, const struct resources *what,
+		       int sign)
+{
+	for (size_t i = 0; i < what->count; i++) {
+		uint32_t name = alloc_kind_name(a, what->all[i].kind);
+
+		if (name != ALLOC_NO_NAME && is_open(what->all[i].kind))
+			top_add(a, c->node.top, &c->node.top->held[name], name,
+				sign * what->all[i].milli);
+	}
 }
 
 /* ---- agents ---------------------------------------------------------------------------------- */

@@ -47,7 +47,7 @@ struct alloc_minimum {
 struct allocator_owner {
 	void *owner;
 	/* Tells the owner to offer `what`, which the claim already holds. Called from
-	 * allocator_step. It must not call back into the allocator. */
+	 * allocator_step and allocator_give_rest. It must not call back into the allocator. */
 	void (*give)(void *owner, struct alloc_claim *claim, struct alloc_agent *agent,
 		     const struct resources *what);
 	/* Returns whether the claim's framework may get offers of this agent (GPUs, regions, offer
@@ -85,6 +85,9 @@ void allocator_set_quota(struct allocator *a, const char *role,
 double allocator_share(const struct allocator *a, const char *role);
 /* Returns how much of the resource `name` counts against the role's limit, in thousandths. */
 int64_t allocator_consumed(const struct allocator *a, const char *role, const char *name);
+
+/* Returns how much of `name` is free on active agents and neither reserved nor revocable. */
+int64_t allocator_open_free(const struct allocator *a, const char *name);
 
 /* Returns the number of the role's refusals that are in force. */
 size_t allocator_filter_count(const struct allocator *a, const char *role);
@@ -138,6 +141,10 @@ void allocator_hold(struct allocator *a, struct alloc_claim *claim, struct alloc
 		    const struct resources *what);
 void allocator_let_go(struct allocator *a, struct alloc_claim *claim, struct alloc_agent *agent,
 		      const struct resources *what);
+/* Counts resources that the claim is about to get against its role's quota (sign 1), or takes that
+ * back (-1). */
+void allocator_promise(struct allocator *a, struct alloc_claim *claim, const struct resources *what,
+		       int sign);
 /* Records that the claim refused `what`. Neither these resources nor any part of them are offered
  * to the claim before until_ms. Runs are faster if the caller lets go of them first. */
 void allocator_refuse(struct allocator *a, struct alloc_claim *claim, struct alloc_agent *agent,
@@ -155,6 +162,9 @@ void allocator_ask(struct allocator *a, struct alloc_agent *agent);
  * allocator_ask begins a run. Each call sees the changes since the previous call.
  */
 bool allocator_step(struct allocator *a, int64_t now_ms, size_t agents);
+/* Gives the claim what its role and its quota allow on the agent, whatever its refusals and
+ * minimums. It calls `give` at once, unless that is nothing. */
+void allocator_give_rest(struct allocator *a, struct alloc_claim *claim, struct alloc_agent *agent);
 /* Returns whether another run was asked for. */
 bool allocator_is_asked(const struct allocator *a);
 /* Returns, as a constant phrase, why an active and admitted claim gets nothing on the agent; or

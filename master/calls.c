@@ -1,4 +1,5 @@
 /* Calls of a subscribed framework: validation, and the way to the file that handles each. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 #include "master/rights.h"
 
@@ -98,6 +99,7 @@ unsigned call_dispatch(struct master *m, struct framework *f, const Mesos__Sched
 		break;
 	case CALL(DECLINE):
 		COUNT(m, DECLINE_OFFERS);
+		places_declined(m, f, c->decline->offer_ids, c->decline->n_offer_ids);
 		offers_decline(m, f, c->decline->offer_ids, c->decline->n_offer_ids,
 			       refusal_end_ms(m, c->decline->filters));
 		break;
@@ -136,9 +138,9 @@ unsigned call_dispatch(struct master *m, struct framework *f, const Mesos__Sched
 	case CALL(MESSAGE):
 		message_executor(m, f, c->message);
 		break;
-	case CALL(REQUEST): /* a hint that Mesos's allocator ignores too */
+	case CALL(REQUEST):
 		COUNT(m, RESOURCE_REQUEST);
-		break;
+		return requests_replace(m, f, c->request, err);
 	case CALL(UPDATE_FRAMEWORK):
 		return framework_update(m, f, c->update_framework, err);
 	default:

@@ -112,6 +112,8 @@ static void on_request(struct master *m, const char *from, void *message)
 	Mesos__Scheduler__Call *c = call_new(m, CALL(REQUEST), r->framework_id);
 
 	c->request = NEW(m, scheduler__call__request);
+	c->request->requests = r->requests;
+	c->request->n_requests = r->n_requests;
 	on_call(m, from, c);
 }
 

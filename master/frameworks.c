@@ -1,5 +1,7 @@
 /* Frameworks: their roles, and what happens when they go away. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
+#include "master/priorities.h"
 
 #include <math.h>
 
@@ -52,6 +54,7 @@ struct framework_role *framework_role(struct master *m, struct framework *f, con
 	r->name = pk_strdup(name);
 	r->framework = f;
 	r->left = true;
+	r->priority = role_priority(m, name);
 	r->claim = allocator_claim_add(m->allocator, name, f->id, r);
 	f->roles = pk_realloc(f->roles, (f->role_count + 1) * sizeof(*f->roles));
 	f->roles[f->role_count++] = r;
@@ -180,6 +183,7 @@ struct framework *framework_new(struct master *m, const char *id, const Mesos__F
 
 void framework_free(struct master *m, struct framework *f)
 {
+	requests_clear(m, f);
 	while (f->tasks != NULL)
 		task_free(f->tasks);
 	while (f->operations != NULL)
@@ -232,6 +236,7 @@ void framework_disconnect(struct master *m, struct framework *f)
 {
 	f->connected = false;
 	f->stream = NULL;
+	requests_clear(m, f);
 	framework_activate(m, f, false);
 	framework_await(m, f, 0);
 }

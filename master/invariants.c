@@ -1,4 +1,5 @@
 /* The invariants of README.md, for tests and the simulator. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 
 /* M2: subtracting one by one also finds a port that is given twice. */
@@ -71,11 +72,33 @@ static void check_sum(struct resources *counted, const struct resources *kept)
 	resources_release(counted);
 }
 
+/* M7 */
+static void check_places(const struct master *m)
+{
+	size_t unaccounted = 0;
+
+	for (const struct framework *f = m->frameworks; f != NULL; f = f->hh.next) {
+		for (const struct resource_request *r = f->requests != NULL ? f->requests->all
+									    : NULL;
+		     r != NULL; r = r->hh.next) {
+			PK_ASSERT(f->connected && r->placed <= r->count);
+			unaccounted += r->placed;
+		}
+	}
+	TAILQ_FOREACH_SAFE (p, &m->evictions->places, of_master) {
+		PK_ASSERT(p->holder == NULL && !p->accepted);
+		PK_ASSERT(!p->whole || p->victim_count == 0);
+		unaccounted -= p->request != NULL;
+	}
+	PK_ASSERT(unaccounted == 0);
+}
+
 void master_check(const struct master *m)
 {
 	struct master_counts sums = { 0 };
 
 	allocator_check(m->allocator);
+	check_places(m);
 	for (const struct agent *g = m->agents; g != NULL; g = g->hh.next)
 		check_agent(m, g, &sums);
 	for (int s = 0; s < TASK_STATES; s++) /* M6 */

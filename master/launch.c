@@ -1,4 +1,5 @@
 /* LAUNCH and LAUNCH_GROUP. A single task is handled as a group of one: all start, or none. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 #include "master/rights.h"
 #include "mesosproto/secrets.h"
@@ -389,7 +390,8 @@ static void start(struct master *m, struct launch *l)
 			task_complete(m, t);
 		allocate_usage(m, l, &l->usages[i]);
 		t = task_new(m, g, id, STATE(STAGING), &l->usages[i]);
-		task_set_path(t, l->tasks[i]->labels);
+		task_set_origin(t, l->tasks[i]->labels,
+				l->executor != NULL ? l->executor->executor_id : NULL);
 		blob_encode(&t->info,
 			    message_without_secrets(task_message(m, t, l->tasks[i]), &m->scratch));
 		blob_encode(&t->launch, i == l->count - 1 ? launch : member);
@@ -401,6 +403,25 @@ static void start(struct master *m, struct launch *l)
 	enum executor_hint hint = l->executor_runs ? EXECUTOR_RUNNING : EXECUTOR_NEW;
 	launch_send(m, l->from->framework, g, launch,
 		    l->executor != NULL ? hint : EXECUTOR_AS_NEEDED);
+}
+
+/* The place ends after the tasks are stored. A leader that dies in between must not leave a framework
+ * with neither, for then it would evict again. */
+static void start_and_use_place(struct master *m, struct launch *l)
+{
+	struct resources tasks = { 0 }, executor = { 0 };
+	bool asked = l->from->framework->requests != NULL || !TAILQ_EMPTY(&l->from->agent->places);
+
+	for (size_t i = 0; asked && i < l->count; i++)
+		resources_add(&tasks, &l->usages[i].resources);
+	if (asked)
+		resources_copy(&executor, &l->executor_usage.resources);
+	start(m, l);
+	l->from->launched = true;
+	if (asked)
+		requests_launched(m, l->from->role, l->from->agent, &tasks, &executor);
+	resources_release(&tasks);
+	resources_release(&executor);
 }
 
 static void validate_and_launch(struct master *m, struct launch *l,
@@ -421,7 +442,7 @@ static void validate_and_launch(struct master *m, struct launch *l,
 		v.message = launch_fault(m, l);
 	}
 	if (v.message == NULL)
-		start(m, l);
+		start_and_use_place(m, l);
 	for (size_t i = 0; v.message != NULL && i < l->count; i++) {
 		task_refuse(m, l->from->framework, tasks[i], v);
 		resources_release(&l->usages[i].resources);

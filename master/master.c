@@ -1,5 +1,6 @@
 /* The master's life and its turn, and small things that all its files use. */
 #include "base/uuid.h"
+#include "master/eviction.h"
 #include "master/master_impl.h"
 
 #include <stdarg.h>
@@ -157,6 +158,7 @@ struct master *master_new(const struct master_config *cfg, const struct master_o
 	m->out = *o;
 	m->input.limit = MESSAGE_MEMORY_MAX;
 	m->kinds = resource_kinds_new();
+	m->evictions = evictions_new();
 	m->allocator = allocator_new(&rules, &offers);
 	allocator_randomize(m->allocator, cfg->random_roles, cfg->random_frameworks);
 	TAILQ_INIT(&m->completed);
@@ -181,6 +183,7 @@ void master_free(struct master *m)
 	HASH_CLEAR(by_pid, m->agents_by_pid);
 	while (m->agents != NULL)
 		agent_drop(m, m->agents);
+	evictions_free(m->evictions);
 	outbox_release(m);
 	roles_release(m);
 	maintenance_release(m);
@@ -221,11 +224,13 @@ int64_t master_step(struct master *m)
 		m->frameworks_ms = m->now_ms + TICK_MS;
 		frameworks_step(m);
 	}
+	int64_t evictions_ms = evictions_step(m);
 	int64_t offers_ms = offers_step(m);
 	registry_step(m);
 	outbox_flush(m);
 	pk_arena_reset(&m->scratch);
 	if (more)
 		return m->now_ms;
-	return offers_ms < m->frameworks_ms ? offers_ms : m->frameworks_ms;
+	int64_t due_ms = offers_ms < m->frameworks_ms ? offers_ms : m->frameworks_ms;
+	return evictions_ms < due_ms ? evictions_ms : due_ms;
 }

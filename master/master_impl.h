@@ -180,6 +180,13 @@ struct allocator_owner offers_allocator_owner(struct master *m);
 int64_t offers_step(struct master *m); /* returns when it is due again */
 struct offer *offer_find(const struct master *m, const char *id);
 void offer_next_id(struct master *m, char id[OFFER_ID_BYTES]);
+/* Returns why the framework may never use the agent in that role, as a constant phrase; or NULL. */
+const char *admission_obstacle(const struct master *m, const struct framework_role *role,
+			       const struct agent *g);
+/* Sends an offer outside a run, whatever the role's filters. It has `held`, which the role's claim
+ * holds already, and all else that the role could get on the agent. */
+const struct offer *offer_make(struct master *m, struct framework_role *role, struct agent *g,
+			       const struct resources *held);
 void offer_free(struct master *m, struct offer *o); /* its resources are free again */
 void offer_rescind(struct master *m, struct offer *o);
 void offers_decline(struct master *m, struct framework *f, Mesos__OfferID *const *ids, size_t count,
@@ -194,6 +201,7 @@ struct acceptance {
 	struct agent *agent;
 	struct resources left;
 	struct resources made; /* the resources that its operations have made */
+	bool launched;
 };
 void accept_offers(struct master *m, struct framework *f,
 		   const Mesos__Scheduler__Call__Accept *accept);
@@ -247,7 +255,10 @@ void task_set_state(struct master *m, struct task *t, Mesos__TaskState state);
 void task_add_status(struct task *t, const Mesos__TaskStatus *status);
 void task_complete(struct master *m, struct task *t); /* may free it */
 void task_drop(struct master *m, struct task *t);     /* frees it, as if it had never existed */
-void task_set_path(struct task *t, const Mesos__Labels *labels); /* once, for a new task */
+/* Sets the group path and the executor, which may be NULL. Call it once, for a new task. */
+void task_set_origin(struct task *t, const Mesos__Labels *labels,
+		     const Mesos__ExecutorID *executor);
+bool task_runs_in(const struct task *t, const struct executor *x); /* x is on the task's agent */
 void task_free(struct task *t);
 struct executor *executor_find(const struct agent *g, const struct framework *f, const char *id);
 struct executor *executor_new(struct master *m, struct agent *g, const Mesos__ExecutorInfo *info,

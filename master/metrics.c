@@ -6,6 +6,7 @@
 #include "base/encode.h"
 #include "base/mem.h"
 #include "master/role_sums.h"
+#include "master/state_evictions.h"
 #include "master/view.h"
 
 struct word {
@@ -332,6 +333,7 @@ void metrics_write(const struct master *m, const struct shell_metrics *s, int64_
 		m = &empty;
 	write_counters(&m->counts, s, out);
 	write_membership(m, out);
+	evictions_write_metrics(m, out);
 	write_operations(&m->counts, out);
 	for (size_t i = 0; i < PK_COUNT(resources); i++)
 		write_resource(&m->counts, resources[i], out);

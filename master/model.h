@@ -35,6 +35,7 @@ struct framework_role {
 	char *name;
 	struct framework *framework;
 	struct alloc_claim *claim;
+	int32_t priority; /* role_priority of the name */
 	bool suppressed;
 	bool left;                      /* the framework has left the role; tasks may remain */
 	struct resources used, offered; /* quantities */
@@ -56,13 +57,15 @@ struct task {
 	Mesos__TaskState state;
 	Mesos__TaskState told; /* the state of the last status, which may lag behind */
 	struct usage usage;
-	char *path;               /* its group path; NULL for "/" */
-	struct pk_buf info;       /* a Task without statuses and secret values */
-	struct pk_buf statuses;   /* a registry.StatusList */
-	uint32_t last_status_at;  /* the offset of the last status in `statuses` */
-	struct pk_buf launch;     /* a registry.Launch, until the agent reports the task */
-	struct pk_buf kill;       /* a KillTaskMessage, repeated when the agent comes back */
-	uint8_t uuid[UUID_BYTES]; /* of the last update */
+	char *path;                /* its group path; NULL for "/" */
+	char *executor_id;         /* NULL for a command */
+	struct eviction *eviction; /* NULL unless the master has evicted it */
+	struct pk_buf info;        /* a Task without statuses and secret values */
+	struct pk_buf statuses;    /* a registry.StatusList */
+	uint32_t last_status_at;   /* the offset of the last status in `statuses` */
+	struct pk_buf launch;      /* a registry.Launch, until the agent reports the task */
+	struct pk_buf kill;        /* a KillTaskMessage, repeated when the agent comes back */
+	uint8_t uuid[UUID_BYTES];  /* of the last update */
 	bool has_uuid;
 	bool unsaved;       /* the task is newer than its record */
 	bool secret_launch; /* `launch` holds the value of a secret, so it is not stored */
@@ -84,6 +87,7 @@ struct executor {
 	struct usage usage;
 	struct pk_buf info; /* an ExecutorInfo without secret values */
 	bool reported;
+	bool runs_groups;   /* the default executor, which ends with its last task */
 	bool presumed;      /* not reported, but its launch may have crossed the report */
 	bool secret_record; /* an older master stored the value of a secret in its record */
 	char id[];
@@ -160,6 +164,8 @@ struct framework {
 	struct offers offers; /* offers that are not sent yet come last */
 	struct inverse_offers inverse_offers;
 	struct operation *operations;
+	struct request_set *requests; /* NULL: none */
+	int64_t declined_place_ns;    /* since 1970; 0: never */
 	struct framework_counts counts;
 };
 
@@ -174,6 +180,8 @@ enum agent_state {
 	AGENT_GONE, /* for good, by an operator's call */
 	AGENT_STATES,
 };
+
+TAILQ_HEAD(places, place); /* eviction.h */
 
 struct agent {
 	UT_hash_handle hh, by_pid; /* in master.agents by id, in master.agents_by_pid */
@@ -197,6 +205,7 @@ struct agent {
 	size_t executor_count;
 	struct offers offers;
 	struct inverse_offers inverse_offers;
+	struct places places;
 	const struct machine *machine; /* NULL: no maintenance is scheduled */
 	int64_t ping_ms, disconnected_ms;
 	int unanswered;
@@ -219,6 +228,8 @@ TAILQ_HEAD(agents, agent);
 struct role {
 	UT_hash_handle hh; /* in master.roles, by name */
 	double weight;     /* 0: not set, which counts as 1 */
+	bool has_priority;
+	int32_t priority;
 	struct pk_arena memory;
 	Mesos__Quota__QuotaConfig *quota; /* NULL: never set; without entries: removed */
 	char name[];
@@ -278,6 +289,8 @@ struct master {
 	struct agent *agents, *agents_by_pid;
 	struct offer *offers;
 	struct role *roles;
+	size_t priority_count; /* of roles that have a priority of their own */
+	struct evictions *evictions;
 	struct pk_arena maintenance_memory;
 	Mesos__Maintenance__Schedule *schedule; /* NULL: none */
 	struct machine *machines;
@@ -312,6 +325,8 @@ bool state_is_terminal(Mesos__TaskState s);
 struct framework *framework_find(const struct master *m, const char *id);
 struct agent *agent_find(const struct master *m, const char *id);
 struct task *task_find(const struct framework *f, const char *id);
+/* Returns the newest completed task with that id, or NULL. It walks the list. */
+const struct task *task_find_completed(const struct framework *f, const char *id);
 struct role *role_find(const struct master *m, const char *name);
 
 /* ---- describe.c: the state as messages of the v1 API. They live in the arena, and borrow from the

@@ -1,4 +1,6 @@
 /* Offers: the allocator's resources on their way to a framework and back. */
+#include "base/mutant.h"
+#include "master/eviction.h"
 #include "master/master_impl.h"
 
 #include <inttypes.h>
@@ -76,8 +78,8 @@ static const char *region_of(const Mesos__DomainInfo *d)
 	return d != NULL && d->fault_domain != NULL ? d->fault_domain->region->name : NULL;
 }
 
-static const char *admission_obstacle(const struct master *m, const struct framework_role *role,
-				      const struct agent *g)
+const char *admission_obstacle(const struct master *m, const struct framework_role *role,
+			       const struct agent *g)
 {
 	const struct framework *f = role->framework;
 	const char *here = region_of(m->cfg.domain), *there = region_of(g->info->domain);
@@ -155,6 +157,16 @@ static void tell_framework(struct master *m, struct framework *f)
 	pk_arena_reset(&m->scratch);
 }
 
+const struct offer *offer_make(struct master *m, struct framework_role *role, struct agent *g,
+			       const struct resources *held)
+{
+	on_give(m, role->claim, g->alloc, held);
+	allocator_give_rest(m->allocator, role->claim, g->alloc);
+	const struct offer *o = untold_offer(role, g);
+	tell_framework(m, role->framework);
+	return o;
+}
+
 /* Ends the offer. If until_ms is above 0, the framework refuses its resources until then. */
 static void offer_end(struct master *m, struct offer *o, int64_t until_ms)
 {
@@ -224,7 +236,10 @@ void offers_decline(struct master *m, struct framework *f, Mesos__OfferID *const
 
 static void run_slice(struct master *m)
 {
+	if (!MUTANT(master_keeps_no_place))
+		places_hold(m);
 	m->allocating = allocator_step(m->allocator, m->now_ms, ALLOC_SLICE_AGENTS);
+	places_let_go(m);
 	if (m->untold_count >= (m->allocating ? UNTOLD_MAX : 1)) {
 		m->untold_count = 0;
 		for (struct framework *f = m->frameworks; f != NULL; f = f->hh.next)

@@ -1,5 +1,6 @@
 /* POST /api/v1 */
 #include "base/mem.h"
+#include "master/priorities.h"
 #include "master/server_impl.h"
 #include "master/state_v1.h"
 #include "mesosproto/answer_io.h"
@@ -38,6 +39,21 @@ void operator_abandon_changes(struct master_server *s)
 	}
 }
 
+/* Answers a refusal at once, with `text`. */
+static void answer_when_durable(struct master_server *s, const struct request *q, unsigned status,
+				const char *text)
+{
+	if (status >= 400) {
+		answer_text(q->http, status, text);
+		return;
+	}
+	struct change *c = pk_alloc(sizeof(*c));
+	c->http = q->http;
+	c->status = status;
+	LIST_INSERT_HEAD(&s->changes, c, link);
+	leader_when_durable(s, on_durable, c);
+}
+
 void operator_change(struct master_server *s, const struct request *q,
 		     const Mesos__Master__Call *call)
 {
@@ -51,15 +67,26 @@ void operator_change(struct master_server *s, const struct request *q,
 		    message_enum_name(&mesos__master__call__type__descriptor, call->type), status,
 		    pk_buf_str(&detail));
 	pk_buf_release(&detail);
-	if (status >= 400) {
-		answer_text(q->http, status, err.text);
-		return;
+	answer_when_durable(s, q, status, err.text);
+}
+
+void operator_priorities(struct master_server *s, const struct request *q)
+{
+	struct pk_buf detail = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+	json_auto_t *list = value_parse(net_http_body(q->http), &err);
+	unsigned status = 400;
+
+	if (list == NULL) {
+		pk_err_wrap(&err, "Failed to parse the priorities");
+	} else {
+		status = master_set_priorities(leader_core_for(s, q->caller, q->peer), list,
+					       q->principal, &err);
+		value_format(list, &detail);
 	}
-	struct change *c = pk_alloc(sizeof(*c));
-	c->http = q->http;
-	c->status = status;
-	LIST_INSERT_HEAD(&s->changes, c, link);
-	leader_when_durable(s, on_durable, c);
+	audit_write(q->principal, q->peer, "UPDATE_PRIORITIES", status, pk_buf_str(&detail));
+	pk_buf_release(&detail);
+	answer_when_durable(s, q, status, err.text);
 }
 
 /* ---- reads ----------------------------------------------------------------------------------- */

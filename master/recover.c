@@ -5,7 +5,9 @@
  * or operation may name a framework or an agent that is not there. Such records wait in
  * master.early_records until master_lead, which removes those that still make no sense.
  */
+#include "master/eviction.h"
 #include "master/master_impl.h"
+#include "master/priorities.h"
 
 #include "mesosproto/libprocess.h"
 #include "mesosproto/secrets.h"
@@ -168,6 +170,7 @@ static const char *recover_framework(struct master *m, const void *record)
 	f->registered_s = r->registered_time;
 	f->reregistered_s = r->reregistered_time;
 	f->unregistered_s = r->unregistered_time;
+	f->declined_place_ns = r->declined_place_ns;
 	if (r->removed)
 		give_up_framework(m, f);
 	return NULL;
@@ -227,6 +230,7 @@ static const char *recover_agent(struct master *m, const void *record)
 	memset(&g->drain, 0, sizeof(g->drain));
 	if (r->drain != NULL)
 		recover_drain(g, r);
+	places_recover(m, g, r);
 	if (r->gone)
 		give_up_agent(m, g);
 	else
@@ -281,7 +285,9 @@ static const char *recover_task(struct master *m, const void *record)
 	    !usage_init(m, &u, f, info->resources, info->n_resources))
 		return "its id or its resources are not valid";
 	struct task *t = task_new(m, g, info->task_id->value, r->state, &u);
-	task_set_path(t, info->labels);
+	task_set_origin(t, info->labels, info->executor_id);
+	if (r->evicted_for != NULL)
+		eviction_mark(m, t, r->evicted_for);
 	blob_set(&t->info, bytes_of(r->task));
 	blob_set(&t->statuses, bytes_of(r->statuses));
 	blob_set(&t->launch, bytes_of(r->launch));
@@ -342,6 +348,7 @@ static const char *recover_role(struct master *m, const void *record)
 		role_set_weight(m, r->name, r->weight);
 	if (r->quota != NULL)
 		role_set_quota(m, r->quota);
+	role_set_priority(m, r->name, r->has_priority ? &r->priority : NULL);
 	return NULL;
 }
 
@@ -490,6 +497,8 @@ void master_lead(struct master *m)
 	for (struct agent *g = m->agents; g != NULL; g = g->hh.next)
 		agent_hold_all(m, g);
 	scrub_records(m);
+	priorities_refresh(m);
+	evictions_lead(m);
 	master_notef(m, PK_LOG_INFO, "master.lead", "id=%s agents=%u frameworks=%u", m->cfg.id,
 		     HASH_COUNT(m->agents), HASH_COUNT(m->frameworks));
 }

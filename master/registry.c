@@ -1,4 +1,5 @@
 /* Writing the records of mesosproto/registry.proto. recover.c reads them. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 #include "mesosproto/secrets.h"
 
@@ -27,6 +28,8 @@ void framework_save(struct master *m, const struct framework *f)
 	r->reregistered_time = f->reregistered_s;
 	r->unregistered_time = f->unregistered_s;
 	r->removed = f->removed;
+	if (f->declined_place_ns != 0)
+		SET(r, declined_place_ns, f->declined_place_ns);
 	PUT(m, scratch_printf(m, "f/%s", f->id), r);
 }
 
@@ -60,6 +63,7 @@ void agent_save(struct master *m, const struct agent *g)
 		SET(r, drain_started_ns, g->drain.started_ns);
 	if (drain_is_moving(g))
 		SET(r, drain_wait_ns, g->drain.wait_ns);
+	places_describe(g, r, &m->scratch);
 	PUT(m, scratch_printf(m, "a/%s", g->id), r);
 }
 
@@ -124,6 +128,7 @@ void task_save(struct master *m, struct task *t)
 	r.uuid = (ProtobufCBinaryData){ t->has_uuid ? UUID_BYTES : 0, t->uuid };
 	r.launch = stored_launch(m, t);
 	r.kill = binary(&t->kill);
+	r.evicted_for = t->eviction != NULL ? t->eviction->role : NULL;
 	PUT(m, task_name(m, t), &r);
 }
 
@@ -191,6 +196,8 @@ void role_save(struct master *m, const struct role *role)
 	r->name = role->name;
 	r->weight = role->weight;
 	r->quota = role->quota;
+	if (role->has_priority)
+		SET(r, priority, role->priority);
 	PUT(m, scratch_printf(m, "r/%s", role->name), r);
 }
 

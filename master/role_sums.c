@@ -111,6 +111,8 @@ static void add_framework(struct role_sums *s, const struct framework *f)
 
 static void add_settings(struct role_sums *s, const struct role *role)
 {
+	if (role->has_priority)
+		sum_of(s, pk_bytes_str(role->name));
 	if (role->weight != 0)
 		sum_of(s, pk_bytes_str(role->name))->weight = role->weight;
 	if (role->quota != NULL && role->quota->n_guarantees + role->quota->n_limits > 0)

@@ -2,7 +2,7 @@
  * master/role_sums.h - every known role with what it and the roles below it hold. A view.
  *
  * A role is known if it is on the list of --roles, or if it or a role below it has a framework, a
- * reservation, a weight or a quota.
+ * reservation, a weight, a priority or a quota.
  */
 #ifndef PK_MASTER_ROLE_SUMS_H
 #define PK_MASTER_ROLE_SUMS_H

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "master/server_impl.h"
 #include "master/state.h"
+#include "master/state_evictions.h"
 #include "master/state_v1.h"
 #include "master/webui_io.h"
 #include "mesosproto/answer_io.h"
@@ -111,6 +112,7 @@ static void render_state(const struct request *q, struct document *d)
 		{ "/registrar(1)/registry", state_write_registry },
 		{ "/allocator/offer_constraints_debug", state_write_constraints },
 		{ "/paddock/waiting", state_write_waiting },
+		{ "/paddock/evictions", state_write_evictions },
 	};
 	const struct state_query query = request_query(q);
 	const struct view v = request_view(q);
@@ -186,6 +188,21 @@ static void get_or_set(void *owner, const struct request *q, reply_render_f *get
 static void on_weights(void *owner, const struct request *q)
 {
 	get_or_set(owner, q, render_weights, form_weights);
+}
+
+static void render_priorities(const struct request *q, struct document *d)
+{
+	const struct view v = request_view(q);
+
+	state_write_priorities(&v, &d->json);
+}
+
+static void on_priorities(void *owner, const struct request *q)
+{
+	if (strcmp(q->method, "GET") == 0)
+		reply_small(q, REPLY_JSON, render_priorities);
+	else
+		operator_priorities(owner, q);
 }
 
 static void on_quota(void *owner, const struct request *q)
@@ -337,6 +354,13 @@ const struct route master_routes[] = {
 	  .need = NEED_VIEWER },
 	{ "/paddock/waiting", "GET", REALM_READONLY, ROUTE_ADMIT, get_waiting,
 	  .help = "Why each agent is not offered; `?framework_id=ID&resources=cpus:1;mem:64`.",
+	  .need = NEED_PATH_VIEWER },
+	{ "/paddock/priorities", "GET", REALM_READONLY, ROUTE_ADMIT, on_priorities,
+	  .help = "The priorities of roles.", .need = NEED_PATH_VIEWER },
+	{ "/paddock/priorities", "PUT", REALM_READWRITE, CHANGES, on_priorities,
+	  .help = "Sets them; `[{\"role\": \"prod\", \"priority\": 100}]`, and null removes one." },
+	{ "/paddock/evictions", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
+	  .help = "Recent evictions with their cause, kept places, and the requests of frameworks.",
 	  .need = NEED_PATH_VIEWER },
 	{ "/paddock/kill", "POST", REALM_READWRITE, CHANGES, form_kill,
 	  .help = "Kills a task; a form of `frameworkId` and `taskId`.",

@@ -121,6 +121,7 @@ void scheduler_audit(const Mesos__Scheduler__Call *call, const char *principal,
 route_f operator_request;
 void operator_change(struct master_server *s, const struct request *q,
 		     const Mesos__Master__Call *call);
+void operator_priorities(struct master_server *s, const struct request *q); /* sets them */
 void operator_abandon_changes(struct master_server *s);
 
 /* ---- forms_io.c: the older endpoints that change something ---- */

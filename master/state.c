@@ -1,6 +1,7 @@
 #include "master/state.h"
 
 #include "base/mem.h"
+#include "master/priorities.h"
 #include "master/role_sums.h"
 #include "mesosproto/json.h"
 #include "mesosproto/model.h"
@@ -255,19 +256,21 @@ static void write_quota(const struct role_sum *r, struct pk_json *j)
 	pk_json_end(j);
 }
 
-static void write_role(const struct role_sum *r, struct pk_json *j)
+static void write_role(const struct master *m, const struct role_sum *r, struct pk_json *j)
 {
 	pk_json_object(j, NULL);
 	pk_json_str(j, "name", r->name);
 	pk_json_real(j, "weight", r->weight);
+	if (m->priority_count > 0)
+		pk_json_int(j, "priority", role_priority(m, r->name));
 	write_quota(r, j);
 	write_amounts(r, "resources", ROLE_HELD, j);
 	write_amounts(r, "allocated", ROLE_ALLOCATED, j);
 	write_amounts(r, "offered", ROLE_OFFERED, j);
 	write_amounts(r, "reserved", ROLE_RESERVED, j);
 	pk_json_array(j, "frameworks");
-	for (const struct role_member *m = r->members; m != NULL; m = m->next)
-		pk_json_str(j, NULL, m->framework->id);
+	for (const struct role_member *member = r->members; member != NULL; member = member->next)
+		pk_json_str(j, NULL, member->framework->id);
 	pk_json_end(j);
 	pk_json_end(j);
 }
@@ -281,7 +284,7 @@ void state_write_roles(const struct view *v, const struct state_query *q, struct
 	pk_json_array(&d->json, "roles");
 	for (const struct role_sum *r = sums.all; r != NULL; r = r->hh.next) {
 		if (view_allows(v, ACL_VIEW_ROLE, r->name))
-			write_role(r, &d->json);
+			write_role(v->master, r, &d->json);
 		document_flush(d);
 	}
 	pk_json_end(&d->json);

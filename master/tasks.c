@@ -1,4 +1,5 @@
 /* Tasks and executors in the master's tables, and the resources that they hold. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/secrets.h"
@@ -58,6 +59,8 @@ void usage_let_go(struct master *m, struct usage *u, struct agent *g)
 	allocator_let_go(m->allocator, u->role->claim, g->alloc, &u->resources);
 	allocator_ask(m->allocator, g->alloc);
 	count_used(m, u, -1);
+	if (!TAILQ_EMPTY(&g->places))
+		evictions_wake(m);
 }
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
@@ -67,6 +70,15 @@ struct task *task_find(const struct framework *f, const char *id)
 	struct task *t;
 
 	HASH_FIND_STR(f->tasks, id, t);
+	return t;
+}
+
+const struct task *task_find_completed(const struct framework *f, const char *id)
+{
+	const struct task *t = TAILQ_LAST(&f->completed, tasks);
+
+	while (t != NULL && strcmp(t->id, id) != 0)
+		t = TAILQ_PREV(t, tasks, of_completed);
 	return t;
 }
 
@@ -96,11 +108,18 @@ struct task *task_new(struct master *m, struct agent *g, const char *id, Mesos__
 	return t;
 }
 
-void task_set_path(struct task *t, const Mesos__Labels *labels)
+void task_set_origin(struct task *t, const Mesos__Labels *labels, const Mesos__ExecutorID *executor)
 {
 	const char *path = group_path_of(labels);
 
 	t->path = strcmp(path, "/") != 0 ? pk_strdup(path) : NULL;
+	t->executor_id = executor != NULL ? pk_strdup(executor->value) : NULL;
+}
+
+bool task_runs_in(const struct task *t, const struct executor *x)
+{
+	return t->framework == x->framework && t->executor_id != NULL &&
+	       strcmp(t->executor_id, x->id) == 0;
 }
 
 void task_set_state(struct master *m, struct task *t, Mesos__TaskState state)
@@ -157,6 +176,8 @@ void task_free(struct task *t)
 	pk_buf_release(&t->statuses);
 	pk_buf_release(&t->launch);
 	pk_buf_release(&t->kill);
+	eviction_free(t->eviction);
+	free(t->executor_id);
 	free(t->path);
 	free(t);
 }
@@ -204,6 +225,7 @@ struct executor *executor_new(struct master *m, struct agent *g, const Mesos__Ex
 	memcpy(x->id, info->executor_id->value, len);
 	x->framework = u->role->framework;
 	x->agent = g;
+	x->runs_groups = info->type == MESOS__EXECUTOR_INFO__TYPE__DEFAULT;
 	x->usage = *u;
 	*u = (struct usage){ 0 };
 	blob_encode(&x->info, message_without_secrets(info, &m->scratch));

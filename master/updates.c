@@ -1,4 +1,5 @@
 /* Status updates: those of agents with their acknowledgements, the master's own, reconciliation. */
+#include "master/eviction.h"
 #include "master/master_impl.h"
 
 #include "base/mutant.h"
@@ -161,8 +162,10 @@ static void record_update(struct master *m, struct task *t, Mesos__TaskStatus *s
 {
 	bool news = latest != t->state || s->state != t->told || health_changes(m, t, s);
 
-	if (s->state != t->told)
+	if (s->state != t->told) {
 		count_reason(m, s);
+		eviction_count_reported(m, t, s);
+	}
 	if (t->launch.len > 0)
 		settle_executor(m, t, s);
 	pk_buf_release(&t->launch);
@@ -213,6 +216,9 @@ void task_updated(struct master *m, struct agent *g, const Mesos__Internal__Stat
 			acknowledge(m, f, g, s.task_id, s.uuid);
 		return;
 	}
+	eviction_relabel(m, f, t, &s);
+	if (t != NULL)
+		latest = eviction_state(t, latest);
 	if (t != NULL && (!is_last_update(t, s.uuid) || latest != t->state))
 		record_update(m, t, &s, latest);
 	tell(m, f, &s);

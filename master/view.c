@@ -115,7 +115,7 @@ struct agent_counts view_count_agents(const struct master *m)
 	return counts;
 }
 
-static bool shows_task(const struct view *v, const struct task *t)
+bool view_shows_task(const struct view *v, const struct task *t)
 {
 	struct pk_arena a = { 0 };
 
@@ -140,13 +140,13 @@ void view_each_task(const struct view *v, const struct framework *f, enum task_l
 		bool unreachable = t->state == MESOS__TASK_STATE__TASK_UNREACHABLE;
 
 		if ((lists & (unreachable ? TASKS_UNREACHABLE : TASKS_ACTIVE)) != 0 &&
-		    shows_task(v, t))
+		    view_shows_task(v, t))
 			visit(arg, t);
 	}
 	if ((lists & TASKS_COMPLETED) == 0)
 		return;
 	TAILQ_FOREACH (t, &f->completed, of_completed) {
-		if (shows_task(v, t))
+		if (view_shows_task(v, t))
 			visit(arg, t);
 	}
 }
@@ -214,7 +214,7 @@ static bool shows_task_id(const struct view *v, const Mesos__FrameworkID *framew
 	const struct framework *f = framework_find(v->master, framework->value);
 	const struct task *t = f != NULL ? task_find(f, id->value) : NULL;
 
-	return t != NULL && view_shows_framework(v, f->info) && shows_task(v, t);
+	return t != NULL && view_shows_framework(v, f->info) && view_shows_task(v, t);
 }
 
 static bool shows_event(const struct view *v, const Mesos__Master__Event *e)

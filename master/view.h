@@ -39,6 +39,7 @@ struct agent_counts {
 };
 struct agent_counts view_count_agents(const struct master *m);
 
+bool view_shows_task(const struct view *v, const struct task *t);
 enum task_list { TASKS_ACTIVE = 1, TASKS_UNREACHABLE = 2, TASKS_COMPLETED = 4, TASKS_ALL = 7 };
 typedef void view_task_f(void *arg, const struct task *t);
 void view_each_task(const struct view *v, const struct framework *f, enum task_list lists,

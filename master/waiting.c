@@ -1,6 +1,7 @@
 /* Why a task waits: the resource or the rule that keeps each agent from a framework. */
 #include "master/master_impl.h"
 #include "master/state.h"
+#include "master/state_evictions.h"
 
 #define WANTED_MAX 32
 
@@ -44,6 +45,7 @@ int state_check_waiting(const struct view *v, const struct state_query *q, struc
 /* ---- one agent and one role ------------------------------------------------------------------ */
 
 struct pairing {
+	const struct view *view;
 	const struct master *master;
 	const struct framework_role *role;
 	const struct agent *agent;
@@ -134,27 +136,31 @@ static bool explain_quota(const struct pairing *p, const struct resource *need)
 
 static void explain(const struct pairing *p, const struct resources *wanted)
 {
+	if (state_explain_places(p->view, p->role, p->agent, true, p->json))
+		return;
 	for (size_t i = 0; p->agent->alloc != NULL && i < wanted->count; i++) {
 		if (explain_shortage(p, &wanted->all[i]) || explain_quota(p, &wanted->all[i]))
 			return;
 	}
+	if (state_explain_places(p->view, p->role, p->agent, false, p->json))
+		return;
 	const char *obstacle = offer_obstacle(p->master, p->role, p->agent);
 	pk_json_str(p->json, "reason", obstacle != NULL ? "rule" : "turn");
 	pk_json_str(p->json, "message",
 		    obstacle != NULL ? obstacle : "it will be offered in the framework's turn");
 }
 
-static void write_pairings(const struct master *m, const struct framework_role *role,
+static void write_pairings(const struct view *v, const struct framework_role *role,
 			   const struct resources *wanted, struct document *d)
 {
-	for (const struct agent *g = m->agents; g != NULL; g = g->hh.next) {
+	for (const struct agent *g = v->master->agents; g != NULL; g = g->hh.next) {
 		if (g->state == AGENT_GONE)
 			continue;
 		pk_json_object(&d->json, NULL);
 		pk_json_str(&d->json, "id", g->id);
 		pk_json_str(&d->json, "hostname", g->info->hostname);
 		pk_json_str(&d->json, "role", role->name);
-		explain(&(struct pairing){ m, role, g, &d->json }, wanted);
+		explain(&(struct pairing){ v, v->master, role, g, &d->json }, wanted);
 		pk_json_end(&d->json);
 		document_flush(d);
 	}
@@ -169,7 +175,7 @@ void state_write_waiting(const struct view *v, const struct state_query *q, stru
 	pk_json_array(&d->json, "agents");
 	for (size_t i = 0; f != NULL && !f->removed && i < f->role_count; i++) {
 		if (!f->roles[i]->left)
-			write_pairings(v->master, f->roles[i], &w.resources, d);
+			write_pairings(v, f->roles[i], &w.resources, d);
 	}
 	pk_json_end(&d->json);
 	wanted_release(&w);

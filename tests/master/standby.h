@@ -6,7 +6,7 @@
 #define PK_TESTS_MASTER_STANDBY_H
 
 #include "base/rng.h"
-#include "master/model.h"
+#include "master/eviction.h"
 #include "tests/master/table.h"
 
 struct standby {
@@ -31,6 +31,7 @@ static inline void standby_init(struct standby *s, uint64_t seed)
 	pk_rng_seed(&s->rng, seed);
 	s->m = master_new(&cfg, &(struct master_owner){ .owner = s,
 							.remove = pending_remove,
+							.put = pending_put,
 							.note = standby_note });
 }
 
@@ -101,7 +102,8 @@ static inline uint64_t standby_lead(struct standby *s, const struct rows *table)
 	for (const struct framework *f = s->m->frameworks; f != NULL; f = f->hh.next) {
 		sum += message_digest(framework_describe(f, &a)) + f->removed;
 		for (const struct task *t = f->tasks; t != NULL; t = t->hh.next)
-			sum += message_digest(task_describe(t, &a)) + t->launch.len + t->kill.len;
+			sum += message_digest(task_describe(t, &a)) + t->launch.len + t->kill.len +
+			       (t->eviction != NULL);
 		for (const struct executor *x = TAILQ_FIRST(&f->executors); x != NULL;
 		     x = TAILQ_NEXT(x, of_framework))
 			sum += digest_of(pk_buf_bytes(&x->info));
@@ -109,8 +111,11 @@ static inline uint64_t standby_lead(struct standby *s, const struct rows *table)
 			sum += digest_of(pk_buf_bytes(&op->info));
 	}
 	for (const struct role *r = s->m->roles; r != NULL; r = r->hh.next)
-		sum += message_digest(r->quota) +
+		sum += message_digest(r->quota) + r->has_priority + 2 * (uint64_t)r->priority +
 		       (uint64_t)(r->weight < 1e9 ? 1000 * r->weight : 1);
+	for (const struct place *p = TAILQ_FIRST(&s->m->evictions->places); p != NULL;
+	     p = TAILQ_NEXT(p, of_master))
+		sum += digest_of(pk_bytes_str(p->text)) + p->victim_count;
 	sum += message_digest(maintenance_describe(s->m, &a)) + s->m->completed_count;
 	for (const struct row *r = TAILQ_FIRST(&s->pending); r != NULL; r = TAILQ_NEXT(r, next))
 		sum += digest_of(pk_bytes_str(r->name));

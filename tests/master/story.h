@@ -5,6 +5,8 @@
  *   f1 SUBSCRIBE {..}, f1 KILL {..}   a call with its body; $offer is the actor's last offer
  *   a1 RegisterSlave {..}             a message of an agent or a v0 driver
  *   o1 UPDATE_QUOTA {..}              an operator's call
+ *   o1 priorities [..]                sets priorities; the list is plain JSON
+ *   evictions                         prints /paddock/evictions as the caller sees it
  *   f1 cut, a1 cut                    the connection breaks
  *   a1 sleeps                         it answers no pings until it sends something
  *   let NAME TEXT, deny ACTION, set FLAG VALUE (for the next master), elapse MS, watch, status
@@ -24,6 +26,8 @@
 #include <ctype.h>
 
 #include "auth/admission.h"
+#include "master/priorities.h"
+#include "master/state_evictions.h"
 #include "master/view.h"
 #include "tests/master/standby.h"
 #include "tests/master/story_text.h"
@@ -113,7 +117,8 @@ static inline void on_random(void *owner, void *to, size_t len)
 static inline void on_note(void *owner, int level, const char *event, const char *text)
 {
 	(void)level;
-	if (strcmp(event, "agent.refused") == 0 || strcmp(event, "agent.overcommitted") == 0)
+	if (strcmp(event, "agent.refused") == 0 || strcmp(event, "agent.overcommitted") == 0 ||
+	    strcmp(event, "place.end") == 0)
 		pk_buf_printf(((struct story *)owner)->said, "\t%s %s\n", event, text);
 }
 
@@ -237,6 +242,7 @@ static inline void process_sends(struct story *s, const char *pid, const char *v
 		KIND(status_update_acknowledgement),
 		KIND(framework_to_executor),
 		KIND(reconcile_tasks),
+		KIND(resource_request),
 		&mesos__scheduler__call__descriptor,
 	};
 #undef KIND
@@ -283,6 +289,11 @@ static inline void story_act(struct story *s, char letter, int number, const cha
 		status = master_kill_task(s->m, a->framework_id, body, story_principal(s), &err);
 	} else if (letter == 'f') {
 		status = framework_acts(s, a, verb, body, &err);
+	} else if (letter == 'o' && strcmp(verb, "priorities") == 0) {
+		json_auto_t *list = value_parse(pk_bytes_str(body), &err);
+
+		status = list != NULL ? master_set_priorities(s->m, list, story_principal(s), &err)
+				      : 0;
 	} else if (letter == 'o') {
 		const Mesos__Master__Call *c = parse_call(s, &mesos__master__call__descriptor, verb,
 							  body, &err);
@@ -388,6 +399,18 @@ static inline void story_sees(struct story *s)
 	}
 }
 
+static inline void story_evictions(struct story *s)
+{
+	const struct view v = { .master = s->m, .caller = view_limit(s->caller) };
+	struct document d = { .json.out = s->said };
+
+	pk_buf_add_str(s->said, "\t");
+	pk_json_object(&d.json, NULL);
+	state_write_evictions(&v, NULL, &d);
+	pk_json_end(&d.json);
+	pk_buf_add_str(s->said, "\n");
+}
+
 static inline void story_command(struct story *s, char *rest)
 {
 	const char *word = next_word(&rest);
@@ -406,6 +429,8 @@ static inline void story_command(struct story *s, char *rest)
 		story_admit(s, rest);
 	else if (strcmp(word, "sees") == 0)
 		story_sees(s);
+	else if (strcmp(word, "evictions") == 0)
+		story_evictions(s);
 	else if (strcmp(word, "elapse") == 0)
 		story_elapse(s, duration_ms(rest));
 	else if (strcmp(word, "freeze") == 0)
@@ -447,6 +472,10 @@ static const char *const common_macros[] = {
 	"update StatusUpdate {update: {framework_id: $fw, timestamp: 1, uuid: $uuid(%3), status: "
 	"{task_id: #%1, state: TASK_%2 %4}}}",
 	"ack ACKNOWLEDGE {agent_id: $agent, task_id: #%1, uuid: $uuid(%2)}",
+	"rank priorities [{\"role\": \"%1\", \"priority\": %2}]",
+	"wants REQUEST {requests: [%1]}",
+	"one {resources: [<%1>] %2}",
+	"decline DECLINE {offer_ids: [$offer], filters: {refuse_seconds: 1000}}",
 	"reserved {name: %1, type: SCALAR, scalar: #%2, reservations: [{type: DYNAMIC, role: r}] "
 	"%3}",
 	"volume $reserved(disk|%2|, disk: {persistence: {id: %1}, volume: {mode: RW, "
