@@ -53,6 +53,7 @@ FUZZ_CC ?= clang
 # $(1)_SRCS    sources in its folder; all but those of its PROGRAMS when not set
 # $(1)_DEPS    modules whose headers it may include; order: nearest first, for linking
 # $(1)_PKGS    pkg-config packages; $(1)_LIBS what has no .pc file; $(1)_TEST_PKGS what only its tests need
+# $(1)_INCLUDES  the compiler's options for headers that have no .pc file
 # $(1)_PROTOS  messages of protobuf: their C is made in $(O)/gen, included as "MODULE/NAME.pb-c.h"
 # $(1)_PROGRAMS  NAME=file_with_main; $(1)_FUZZERS  X of each tests/fuzz/fuzz_X.c that is linked with it
 # $(1)_LIBRARIES FILE=version_script of each shared library that is made of the module
@@ -62,7 +63,7 @@ define module
 $(1)_SRCS ?= $(filter-out $(call mains,$(1)),$(notdir $(sort $(wildcard $($(1)_DIR)/*.c))))
 $(1)_OBJS := $$(addprefix $(O)/$(1)/,$$($(1)_SRCS:.c=.o) $$($(1)_PROTOS:.proto=.pb-c.o))
 $(1)_CFLAGS := $$(if $$($(1)_PKGS),$$(shell pkg-config --cflags $$($(1)_PKGS) 2>/dev/null))
-$(1)_CFLAGS += $$(if $(strip $(call generated,$(1))),-isystem $(O)/gen)
+$(1)_CFLAGS += $$($(1)_INCLUDES) $$(if $(strip $(call generated,$(1))),-isystem $(O)/gen)
 $(1)_LINK := $$(if $$($(1)_PKGS),$$(shell pkg-config --libs $$($(1)_PKGS) 2>/dev/null)) $$($(1)_LIBS)
 $(O)/inc/$(1)/.made: $($(1)_DIR)/module.mk $(call generated,$(1))
 	@$(BEGIN) "  building $(1)" && rm -rf $$(@D) && mkdir -p $$(@D) && \
