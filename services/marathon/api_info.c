@@ -1,6 +1,7 @@
 /* /v2/info and the metrics. Only members that Debian's Python client knows may be added to
  * /v2/info. */
 #include "marathon/api.h"
+#include "marathon/measures.h"
 
 /* A zk:// address may hold a password. */
 static void write_address(struct pk_json *j, const char *name, const char *url)
@@ -123,4 +124,5 @@ void api_prometheus(struct api_call *c)
 	measure(c->m);
 	c->reply->content_type = "text/plain; version=0.0.4";
 	pk_metrics_prometheus(c->m->metrics, &c->reply->body);
+	measures_expose(c->m, &c->reply->body);
 }

@@ -8,6 +8,7 @@
  * The last --zk_max_versions ended ones are kept: they say why, and are the history of groups.
  */
 #include "marathon/engine.h"
+#include "marathon/measures.h"
 
 /* Past the deadline, a batch that awaits approval is checked for health this often. */
 #define APPROVAL_REVIEW_MS 1000
@@ -157,6 +158,7 @@ static void end(struct marathon *m, struct deployment *d, enum deploy_state stat
 		c->service = NULL;
 	}
 	d->state = state;
+	measures_deployment_ended(m->measures, d);
 	alarm_set(&m->alarms, &d->alarm, ALARM_NEVER);
 	record_deployment(m, d);
 	TAILQ_REMOVE(&m->running, d, next);

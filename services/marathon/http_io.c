@@ -2,6 +2,7 @@
 #include "api/flags_io.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "framework/local_metrics_io.h"
 #include "marathon/api.h"
 #include "marathon/server_io.h"
 #include "mesosproto/libprocess.h"
@@ -100,6 +101,20 @@ static void get_config(void *server, const struct request *q)
 	flags_each(&marathon_settings, &s->options, add_flag, flags);
 	answer_field(q->http, VERSION_FIELD, PADDOCK_VERSION);
 	answer_value(q->http, flags);
+}
+
+static void get_local_metrics(void *server, const struct request *q)
+{
+	struct server *s = server;
+
+	local_metrics_serve(
+		&(struct local_metrics){ .leader_gauge = "marathon_leader",
+					 .leads = leadership_is_held(s->leadership) &&
+						  s->driver != NULL,
+					 .core = on_core_request,
+					 .owner = s,
+					 .vitals = { .trust = s->trust, .server = s->tls } },
+		q);
 }
 
 static void serve_logging(void *server, const struct request *q)

@@ -6,6 +6,7 @@
 #include "framework/requests.h"
 #include "marathon/ask.h"
 #include "marathon/autoscale.h"
+#include "marathon/measures.h"
 #include "marathon/move.h"
 #include "marathon/secrets.h"
 #include "mesosproto/drain.h"
@@ -49,6 +50,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->calls = (struct calls){ o->call, o->owner };
 	m->requests = requests_new(&m->calls, o->read);
 	m->metrics = pk_metrics_new(metric_rows, PK_COUNT(metric_rows));
+	m->measures = measures_new();
 	m->unread = json_object();
 	m->places = json_object();
 	m->roles = json_object();
@@ -90,6 +92,7 @@ void marathon_free(struct marathon *m)
 	json_decref(m->moves.notices);
 	json_decref(m->region);
 	pk_metrics_free(m->metrics);
+	free(m->measures);
 	json_decref(m->unread);
 	pk_strs_release(&m->expired);
 	free(m->audited_id);

@@ -184,6 +184,7 @@ struct marathon {
 	struct calls calls;
 	struct pk_rng rng;
 	struct pk_metrics *metrics;
+	struct measures *measures;
 	struct alarms alarms;
 	int64_t now_ms, version; /* the latest version given out */
 	bool leads;

@@ -1,6 +1,7 @@
 /* Asking for offers, and sharing them out. No offer is kept: each is answered at once. */
 #include "framework/requests.h"
 #include "marathon/ask.h"
+#include "marathon/measures.h"
 #include "marathon/secrets.h"
 #include "marathon/spread.h"
 
@@ -90,7 +91,9 @@ static int64_t serve_up_to(struct marathon *m, struct demand *d, struct bid *bid
 		struct verdict v = match_offer(m, d, b, &match);
 		demand_note(m, d, b, v);
 		b->refused = v.refusals != 0;
-		if (!b->refused) {
+		if (b->refused) {
+			measures_offer_refused(m->measures, verdict_first(v));
+		} else {
 			launch_instance(m, d, b, &match);
 			misses = 0;
 		}

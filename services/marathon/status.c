@@ -1,6 +1,7 @@
 /* Status updates from Mesos, and reconciliation. */
 #include "framework/requests.h"
 #include "marathon/launch.h"
+#include "marathon/measures.h"
 
 #define REASON(name)        MESOS__TASK_STATUS__REASON__REASON_##name
 #define RECONCILE_TASKS_MAX 1000 /* tasks in one call */
@@ -126,6 +127,7 @@ static void enter_phase(struct marathon *m, struct instance *i, enum phase phase
 	i->phase_at = m->now_ms;
 	if (phase == PHASE_RUNNING && i->started_at == 0) {
 		i->started_at = m->now_ms;
+		measures_instance_started(m->measures, i);
 		health_begin(m, i, false);
 	}
 	if (i->goal != GOAL_RUN && i->draining == 0 &&
