@@ -145,13 +145,15 @@ static void forget_offers(struct scheduler_session *s, Mesos__OfferID *const *id
 		json_object_del(s->offers, ids[i]->value);
 }
 
-static void decline(struct scheduler_session *s, Mesos__OfferID **ids, size_t count)
+static void decline(struct scheduler_session *s, Mesos__OfferID **ids, size_t count,
+		    Mesos__Filters *filters)
 {
 	Mesos__Scheduler__Call call = MESOS__SCHEDULER__CALL__INIT;
 	Mesos__Scheduler__Call__Decline member = MESOS__SCHEDULER__CALL__DECLINE__INIT;
 
 	member.offer_ids = ids;
 	member.n_offer_ids = count;
+	member.filters = filters;
 	FIELD_SET(&call, type, CALL(DECLINE));
 	call.decline = &member;
 	if (count > 0)
@@ -164,7 +166,7 @@ static void decline_held_offers(struct scheduler_session *s)
 	json_t *member;
 
 	json_object_foreach (s->offers, id.value, member)
-		decline(s, &ids, 1);
+		decline(s, &ids, 1, NULL);
 	json_object_clear(s->offers);
 }
 
@@ -442,7 +444,8 @@ void scheduler_session_call_failed(struct scheduler_session *s, const Mesos__Sch
 		return;
 	each_launch(s, call->accept, in_doubt ? doubt : report_lost, &loss);
 	if (is_subscribed(s)) {
-		decline(s, call->accept->offer_ids, call->accept->n_offer_ids);
+		decline(s, call->accept->offer_ids, call->accept->n_offer_ids,
+			call->accept->filters);
 		reconcile_doubtful(s);
 	}
 }
