@@ -13,7 +13,8 @@
 #include "net/backoff.h"
 
 #define EVENT_BYTES_MAX   (256u << 20)
-#define SILENCE_MS        75000 /* five heartbeats */
+#define HEARTBEAT_MS      15000
+#define SILENT_BEATS_MAX  5
 #define SUBSCRIBE_MS      10000
 #define CALL_MS           120000
 #define COMPLAIN_FIRST_MS 1000
@@ -36,7 +37,8 @@ struct scheduler_driver {
 	struct recordio records;
 	struct pk_buf refusal;
 	struct pk_buf id_field; /* while subscribed: an encoded Call with only the framework id */
-	struct net_timer *drop, *retry;
+	struct net_timer *drop, *retry, *beat;
+	unsigned silent_beats;
 	struct pk_backoff backoff;
 	unsigned status; /* of the answer to SUBSCRIBE */
 	bool paused;
@@ -222,12 +224,29 @@ static int on_record(void *owner, struct pk_bytes record, struct pk_err *err)
 	return rc;
 }
 
+/* This counts ticks and not time, so that a process which was stopped for a while first reads what has
+ * arrived meanwhile. */
+static void on_beat(void *owner)
+{
+	struct scheduler_driver *d = owner;
+
+	if (++d->silent_beats >= SILENT_BEATS_MAX)
+		fail(d, "the master has sent no heartbeat for more than a minute");
+}
+
+static void expect_heartbeats(struct scheduler_driver *d)
+{
+	d->silent_beats = 0;
+	net_timer_start(d->beat, HEARTBEAT_MS, HEARTBEAT_MS);
+}
+
 static void on_stream_head(void *owner, const struct net_http_answer *a)
 {
 	struct scheduler_driver *d = owner;
 	const char *stream_id = net_http_answer_header(a, "Mesos-Stream-Id");
 	const char *location = net_http_answer_header(a, "Location");
 
+	expect_heartbeats(d);
 	d->status = a->status;
 	if (a->status == 200 && stream_id != NULL) {
 		d->stream_id = pk_strdup(stream_id);
@@ -274,6 +293,7 @@ static void on_stream_bytes(void *owner, struct pk_bytes piece)
 
 	if (net_timer_active(d->drop))
 		return;
+	expect_heartbeats(d);
 	if (d->stream_id == NULL)
 		on_refusal(d, pk_text_line(piece));
 	else if (recordio_feed(&d->records, piece, on_record, d, &err) != 0)
@@ -316,10 +336,8 @@ static void subscribe(struct scheduler_driver *d)
 	}
 	d->records = (struct recordio){ .record_bytes_max = EVENT_BYTES_MAX };
 	post(d, &d->events,
-	     (struct net_http_ask){ .body = pk_buf_bytes(&body),
-				    .timeout_ms = SUBSCRIBE_MS,
-				    .silence_ms = SILENCE_MS },
-	     &ops, d);
+	     (struct net_http_ask){ .body = pk_buf_bytes(&body), .timeout_ms = SUBSCRIBE_MS }, &ops,
+	     d);
 	pk_buf_release(&body);
 	pk_arena_release(&a);
 }
@@ -361,6 +379,7 @@ static void on_drop(void *owner)
 	bool was_subscribed = scheduler_driver_master(d) != NULL;
 
 	hang_up(d);
+	net_timer_stop(d->beat);
 	net_timer_start(d->retry, net_backoff_next(&d->backoff), 0);
 	if (was_subscribed)
 		d->o.disconnected(d->o.owner);
@@ -460,6 +479,7 @@ struct scheduler_driver *scheduler_driver_new(struct net_loop *l,
 		d->authorization = pk_strdup(cfg->authorization);
 	d->drop = net_timer_new(l, on_drop, d);
 	d->retry = net_timer_new(l, on_retry, d);
+	d->beat = net_timer_new(l, on_beat, d);
 	d->complain = net_timer_new(l, on_complain, d);
 	d->queue = call_queue_new(l, &(struct call_queue_owner){ d, post_call, on_call_failed });
 	net_timer_start(d->retry, 0, 0);
@@ -474,6 +494,7 @@ void scheduler_driver_free(struct scheduler_driver *d)
 	detector_free(d->detector);
 	net_timer_free(d->drop);
 	net_timer_free(d->retry);
+	net_timer_free(d->beat);
 	net_timer_free(d->complain);
 	call_queue_free(d->queue);
 	free(d->authorization);

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from command import Filter
 from guide import script_of
+from lab import web
 from lab.basics import BUILD, READY_SECONDS, ROOT, die_with_parent, wait_for
 from lab.cluster import Cluster
 from lab.scenarios import Broken, expect, scenario
@@ -89,7 +90,8 @@ def examples_retry_and_survive_a_master_and_an_eviction() -> None:
                  lambda: sum(f["connected"] for f in cluster.get("/state")["frameworks"]) == 3)
         cluster.wait_for_agents()
 
-        shell("paddock priority urgent 100", MESOS_MASTER=cluster.zk)
+        expect("setting a priority", web.request("PUT", cluster.leader().url + "/paddock/priorities",
+                                                 [{"role": "urgent", "priority": 100}]).status, 200)
         with Filter(f"--master={cluster.zk}", "--name=urgent", "--role=urgent") as urgent:
             urgent.call("REQUEST", requests=[{"resources": scalars(cpus=1)}])
             place = urgent.next("OFFERS", lambda o: any(r["name"] == "cpus" and r["scalar"]["value"] == 1

@@ -199,10 +199,11 @@ def executor_passes_large_messages_and_its_last_update() -> None:
 
 @scenario
 def leaves_no_thread_descriptor_or_handler() -> None:
-    def footprint() -> tuple[int, int, list[str]]:
+    def footprint() -> set[str]:
         status = Path("/proc/self/status").read_text().splitlines()
-        return (len(os.listdir("/proc/self/task")), len(os.listdir("/proc/self/fd")),
-                [line for line in status if line.startswith(("SigCgt", "SigIgn", "SigBlk"))])
+        return {*(f"thread {number}" for number in os.listdir("/proc/self/task")),
+                *(f"descriptor {number}" for number in os.listdir("/proc/self/fd")),
+                *(line for line in status if line.startswith(("SigCgt", "SigIgn", "SigBlk")))}
 
     def use() -> None:
         with Driver(cluster.zk) as driver:
@@ -214,5 +215,5 @@ def leaves_no_thread_descriptor_or_handler() -> None:
         before = footprint()
         for _ in range(20):
             use()
-        wait_for("the same threads, descriptors and signals as before", lambda: footprint() == before)
+        wait_for("no new thread, descriptor or signal setting", lambda: footprint() <= before)
         signal.signal(signal.SIGPIPE, previous)
