@@ -8,10 +8,10 @@ from typing import Callable
 
 from lab.basics import BUILD, ROOT, free_port, wait_for
 from lab.cluster import Cluster
+from lab.relay import Relay
 from lab.scenarios import Broken, expect, scenario
 from lab.web import Json
 from libpaddock import EXPLICIT, MANUAL, Driver, Refused, captured_log, launch_of, lib, scalars
-from relay import Relay
 
 
 def framework_of(cluster: Cluster, framework_id: str) -> Json:
