@@ -7,6 +7,7 @@
 #include "agent/catalog_io.h"
 #include "agent/measures_io.h"
 #include "agent/server_impl.h"
+#include "agent/trace_io.h"
 #include "base/file.h"
 #include "container/group_ids.h"
 
@@ -287,6 +288,7 @@ void containers_serve(struct agent_owner *o)
 	o->resize = on_resize;
 	o->completed = on_completed;
 	o->describe = on_describe;
+	o->launch_ended = trace_launch_ended;
 	o->volume = on_volume;
 	o->secret_file = on_secret_file;
 }

@@ -6,6 +6,7 @@
 #include "master/authenticator_io.h"
 #include "master/local_records_io.h"
 #include "master/server_impl.h"
+#include "master/trace_io.h"
 #include "master/whitelist_io.h"
 #include "zkproto/client_io.h"
 
@@ -44,6 +45,7 @@ static void on_end_stream(void *owner, void *stream)
 
 static void on_send(void *owner, const char *to, const char *from, const ProtobufCMessage *m)
 {
+	trace_send(m);
 	links_send(((struct master_server *)owner)->links, to, from, m);
 }
 

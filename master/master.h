@@ -152,6 +152,8 @@ unsigned master_subscribe(struct master *m, const Mesos__Scheduler__Call *call,
  * stream_id may be NULL. */
 unsigned master_call(struct master *m, const Mesos__Scheduler__Call *call, const char *principal,
 		     const char *stream_id, struct pk_err *err);
+/* Returns how long ago the offer was made, or -1 if no such offer is outstanding. */
+int64_t master_offer_age_ms(const struct master *m, const char *offer_id);
 void master_stream_closed(struct master *m, void *stream);
 
 /* ---- operators ---- */

@@ -20,6 +20,13 @@ struct offer *offer_find(const struct master *m, const char *id)
 	return o;
 }
 
+int64_t master_offer_age_ms(const struct master *m, const char *offer_id)
+{
+	const struct offer *o = offer_find(m, offer_id);
+
+	return o != NULL ? m->now_ms - o->made_ms : -1;
+}
+
 void offer_next_id(struct master *m, char id[OFFER_ID_BYTES])
 {
 	snprintf(id, OFFER_ID_BYTES, "%.40s-O%" PRIu64, m->cfg.id, m->next_offer++);

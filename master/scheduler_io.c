@@ -1,5 +1,6 @@
 /* POST /api/v1/scheduler */
 #include "master/server_impl.h"
+#include "master/trace_io.h"
 #include "mesosproto/answer_io.h"
 
 #define STREAM_ID_FIELD "Mesos-Stream-Id"
@@ -131,13 +132,16 @@ static void handle_call(struct master_server *s, const struct request *q,
 
 void scheduler_request(void *owner, const struct request *q)
 {
-	struct pk_arena a = { .limit = CALL_BYTES_MAX };
+	struct pk_arena a = { .limit = CALL_BYTES_MAX }, marks = { 0 };
 	struct master_server *s = owner;
 	int64_t begun_us = net_now_fresh_us();
 	const void *call = answer_read(q->http, &mesos__scheduler__call__descriptor, &a);
 
-	if (call != NULL)
+	if (call != NULL) {
+		trace_call(s, call, &marks);
 		handle_call(s, q, call);
+	}
+	pk_arena_release(&marks);
 	pk_arena_release(&a);
 	pk_durations_add(&s->metrics.messages, net_now_fresh_us() - begun_us);
 }
