@@ -10,7 +10,7 @@
 static enum net_span_policy policy_of(const struct exchange *x)
 {
 	bool is_change = x->match.has_method && method_is_change(x->q.method) &&
-			 (x->q.route->flags & ROUTE_OWN_AUDIT) == 0;
+			 (x->q.route->flags & (ROUTE_OWN_AUDIT | ROUTE_NO_CHANGE)) == 0;
 
 	return is_change ? NET_SPAN_ALWAYS : NET_SPAN_SAMPLED;
 }

@@ -33,6 +33,7 @@ struct app_watch {
 	struct api_client remote;
 	struct net_timer *connect_timer, *list_timer;
 	bool listing, stale;
+	bool takes_no_serving; /* this scheduler is Marathon, or an older version of ours */
 	int64_t asked_ms;
 	struct pk_buf line;
 	/* The list that waits for versions, and the versions yet to be fetched. */
@@ -49,7 +50,7 @@ static void fail(struct app_watch *w, const char *reason)
 		w->out.lost(w->out.owner, reason);
 	api_client_close(&w->remote);
 	pk_buf_clear(&w->line);
-	w->listing = w->stale = false;
+	w->listing = w->stale = w->takes_no_serving = false;
 	net_timer_stop(w->list_timer);
 	net_timer_start(w->connect_timer, net_backoff_next(&w->backoff), 0);
 }
@@ -269,9 +270,21 @@ static void on_reported(void *owner, const struct net_http_answer *a, const stru
 		fail(owner, err->text);
 }
 
-static void report(struct app_watch *w, const char *what, const char *member, const json_t *value)
+static void on_serving_reported(void *owner, const struct net_http_answer *a,
+				const struct pk_err *err)
 {
-	static const struct net_http_call_ops ops = { .on_done = on_reported };
+	struct app_watch *w = owner;
+
+	pk_ignore(err, "a lost report only leaves a step out of a trace");
+	w->takes_no_serving = a != NULL && a->status == 404;
+}
+
+static const struct net_http_call_ops report_ops = { .on_done = on_reported },
+				      serving_ops = { .on_done = on_serving_reported };
+
+static void report(struct app_watch *w, const char *what, const char *member, const json_t *value,
+		   const struct net_http_call_ops *ops)
+{
 	char *target = pk_asprintf("/v2/balancers/%s/%s", w->cfg.balancer, what);
 	struct pk_buf body = PK_BUF_INIT;
 	struct pk_json out = { .out = &body };
@@ -282,7 +295,7 @@ static void report(struct app_watch *w, const char *what, const char *member, co
 	api_client_call(&w->remote,
 			(struct net_http_ask){
 				.method = "POST", .target = target, .body = pk_buf_bytes(&body) },
-			MEDIA_JSON, &ops, w);
+			MEDIA_JSON, ops, w);
 	pk_buf_release(&body);
 	free(target);
 }
@@ -293,13 +306,19 @@ void app_watch_drained(struct app_watch *w, json_t *task_ids)
 		return;
 	for (size_t i = 0; i < json_array_size(task_ids); i++)
 		json_object_del(w->leaving, json_string_value(json_array_get(task_ids, i)));
-	report(w, "drained", "taskIds", task_ids);
+	report(w, "drained", "taskIds", task_ids, &report_ops);
+}
+
+void app_watch_serving(struct app_watch *w, const json_t *task_ids)
+{
+	if (w->remote.http != NULL && w->cfg.balancer != NULL && !w->takes_no_serving)
+		report(w, "serving", "taskIds", task_ids, &serving_ops);
 }
 
 void app_watch_requests(struct app_watch *w, const json_t *rates)
 {
 	if (w->remote.http != NULL)
-		report(w, "requests", "requestsPerSecond", rates);
+		report(w, "requests", "requestsPerSecond", rates, &report_ops);
 }
 
 struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_config *cfg,

@@ -40,6 +40,8 @@ void app_watch_free(struct app_watch *w); /* NULL is allowed */
 void app_watch_leaving(const struct app_watch *w, json_t *task_ids);
 /* Reports that these tasks (an array of ids) get no more traffic from here. */
 void app_watch_drained(struct app_watch *w, json_t *task_ids);
+/* Reports that these tasks now get traffic from here, which ends their deployment's trace. */
+void app_watch_serving(struct app_watch *w, const json_t *task_ids);
 /* Reports the requests a second of autoscaled apps, by app id. */
 void app_watch_requests(struct app_watch *w, const json_t *rates);
 

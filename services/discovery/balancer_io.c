@@ -43,6 +43,20 @@ static void report_drained(void *owner)
 	json_decref(drained);
 }
 
+/* The first configuration is not reported, because most of its tasks have long been running. */
+static void report_serving(const struct balancer *b)
+{
+	json_auto_t *added = json_array();
+	const char *id;
+	json_t *value;
+
+	json_object_foreach (b->next.served, id, value)
+		if (b->current.served != NULL && json_object_get(b->current.served, id) == NULL)
+			json_array_append_new(added, json_string(id));
+	if (json_array_size(added) > 0)
+		b->out.serving(b->out.owner, added);
+}
+
 static void next_is_in_force(struct balancer *b)
 {
 	const char *problem;
@@ -52,6 +66,7 @@ static void next_is_in_force(struct balancer *b)
 	json_object_foreach (b->next.problems, problem, value)
 		if (json_object_get(b->current.problems, problem) == NULL)
 			LOG_WARN("lb.problem", "text=\"%s\"", problem);
+	report_serving(b);
 	haproxy_config_release(&b->current);
 	b->current = b->next;
 	b->next = (struct haproxy_config){ 0 };

@@ -27,6 +27,8 @@ struct balancer_owner { /* all borrowed for life */
 	/* Is called after balancer_stop, or with `failed` if HAProxy did not start at all. That
 	 * failure has been logged. */
 	void (*stopped)(void *owner, bool failed);
+	/* Reports the tasks that the running HAProxy has begun to serve. */
+	void (*serving)(void *owner, json_t *task_ids);
 };
 
 /* Returns an owned balancer, or NULL with `err` set if haproxy_open fails. */

@@ -189,6 +189,7 @@ void haproxy_config_init(struct haproxy_config *c, const struct haproxy_input *i
 
 	*c = (struct haproxy_config){ .problems = json_object(),
 				      .metered = json_object(),
+				      .served = json_object(),
 				      .parts = json_array() };
 	for (size_t i = 0; i < in->services->count; i++)
 		if (proxy_init(&proxies[count], &in->services->all[i], &w))
@@ -227,6 +228,7 @@ void haproxy_config_release(struct haproxy_config *c)
 	json_decref(c->problems);
 	json_decref(c->parts);
 	json_decref(c->metered);
+	json_decref(c->served);
 	json_decref(c->held);
 	*c = (struct haproxy_config){ 0 };
 }

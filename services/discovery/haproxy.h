@@ -28,6 +28,7 @@ struct haproxy_config {
 	json_t *problems; /* a set of sentences: what was left out, and why */
 	json_t *held;     /* which app holds each port, host and VIP: see claims.h */
 	json_t *metered;  /* backend -> app id, for the apps that scale by their requests */
+	json_t *served;   /* the set of the ids of the tasks that have a server line */
 	size_t backend_count;
 	json_t *parts; /* private: [first byte, part or null], in order */
 };

@@ -234,6 +234,7 @@ static void write_server(const struct writer *w, struct backend *b, const struct
 	free(name);
 	if (port == 0 || !value_set_add(b->taken, proxy_get(p, "serverName")))
 		return;
+	value_set_add(w->out->served, value_text_or(instance->task, "id", ""));
 	do
 		proxy_set(p, "serverId", "%" PRIu32, id++ % (1u << 20) + 1);
 	while (!value_set_add(b->taken, proxy_get(p, "serverId")));

@@ -148,6 +148,11 @@ static void on_rates(void *owner, json_t *rates)
 	app_watch_requests(((struct lb *)owner)->watch, rates);
 }
 
+static void on_serving(void *owner, json_t *task_ids)
+{
+	app_watch_serving(((struct lb *)owner)->watch, task_ids);
+}
+
 static void update(void *owner)
 {
 	struct lb *lb = owner;
@@ -337,7 +342,7 @@ static bool open_outputs(struct lb *lb, struct pk_err *err)
 		[REGISTRY_CONSUL] = lb->cfg.consul, [REGISTRY_ETCD] = lb->cfg.etcd
 	};
 	const struct balancer_owner owner = { &lb->cfg, &lb->services, lb->templates, lb->metrics,
-					      lb,       on_drained,    on_stopped };
+					      lb,       on_drained,    on_stopped,    on_serving };
 
 	for (enum registry_kind kind = 0; kind < REGISTRY_KINDS; kind++)
 		if (urls[kind] != NULL &&

@@ -386,10 +386,12 @@ void marathon_request(struct marathon *m, const struct rest_request *request,
 	struct variables v;
 
 	marathon_settle(m);
+	m->request = request;
 	const struct api_route *route = find_route(&c, path, &v);
 	if (route != NULL)
 		dispatch(&c, route, &v);
 	else
 		rest_error(reply, 404, "There is no route %.200s: see /help.", path);
+	m->request = NULL;
 	free(path);
 }

@@ -6,6 +6,7 @@
  */
 #include "marathon/launch.h"
 #include "marathon/move.h"
+#include "marathon/trace.h"
 
 #define ROUNDING 1e-9 /* 0.07 * 100 is a little more than 7 in binary */
 
@@ -193,6 +194,7 @@ static void review_gate(struct marathon *m, struct change *change, const struct 
 
 	change->awaits_approval = proven && change->to->rollout.approve &&
 				  !change->deployment->approved;
+	trace_approval(m, change);
 	if (proven && !change->awaits_approval)
 		deploy_promote(m, change);
 }

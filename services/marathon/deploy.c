@@ -9,6 +9,7 @@
  */
 #include "marathon/engine.h"
 #include "marathon/measures.h"
+#include "marathon/trace.h"
 
 /* Past the deadline, a batch that awaits approval is checked for health this often. */
 #define APPROVAL_REVIEW_MS 1000
@@ -135,6 +136,7 @@ static void run_step(struct marathon *m, struct deployment *d)
 void deploy_promote(struct marathon *m, struct change *c)
 {
 	c->promoted = true;
+	trace_promote(m, c->deployment);
 	pk_buf_release(&c->deployment->stored_changes);
 	record_deployment(m, c->deployment);
 }
@@ -150,6 +152,8 @@ void deploy_change_done(struct change *c)
  * deployment. */
 static void end(struct marathon *m, struct deployment *d, enum deploy_state state)
 {
+	d->state = state;
+	trace_end(m, d);
 	for (struct change *c = d->changes; c < d->changes + d->change_count; c++) {
 		if (c->service->change == c) {
 			c->service->change = NULL;
@@ -157,7 +161,6 @@ static void end(struct marathon *m, struct deployment *d, enum deploy_state stat
 		}
 		c->service = NULL;
 	}
-	d->state = state;
 	measures_deployment_ended(m->measures, d);
 	alarm_set(&m->alarms, &d->alarm, ALARM_NEVER);
 	record_deployment(m, d);
@@ -172,8 +175,7 @@ void deploy_cancel(struct marathon *m, struct deployment *d, const char *reason)
 {
 	free(d->reason);
 	d->reason = pk_strdup(reason);
-	marathon_note(m, PK_LOG_INFO, "deployment.failed", "id=%s reason=\"%s\"", d->id.text,
-		      reason);
+	trace_note(m, d, "deployment.failed", "id=%s reason=\"%s\"", d->id.text, reason);
 	event_deployment(m, "deployment_step_failure", d);
 	end(m, d, DEPLOY_FAILED);
 }
@@ -183,7 +185,7 @@ static void finish_step(struct marathon *m, struct deployment *d)
 	if (d->step_count > 0)
 		event_deployment(m, "deployment_step_success", d);
 	if (d->step + 1 >= d->step_count) {
-		marathon_note(m, PK_LOG_INFO, "deployment.succeeded", "id=%s", d->id.text);
+		trace_note(m, d, "deployment.succeeded", "id=%s", d->id.text);
 		end(m, d, DEPLOY_SUCCEEDED);
 		return;
 	}
@@ -230,6 +232,7 @@ void deploy_set_state(struct marathon *m, struct deployment *d, enum deploy_stat
 {
 	d->state = state;
 	d->step_at = m->now_ms;
+	trace_pause(m, d);
 	record_deployment(m, d);
 	run_step(m, d);
 }
@@ -280,6 +283,7 @@ static void apply_groups(struct marathon *m, const struct deployment *d)
 void deploy_resume(struct marathon *m, struct deployment *d)
 {
 	take_locks(m, d);
+	trace_resume(m, d);
 	if (d->version == m->version)
 		apply_groups(m, d);
 	TAILQ_INSERT_TAIL(&m->running, d, next);
@@ -291,14 +295,15 @@ void deploy_resume(struct marathon *m, struct deployment *d)
 void deploy_begin(struct marathon *m, struct deployment *d)
 {
 	m->version = d->version;
+	trace_begin(m, d);
 	d->step_at = m->now_ms;
 	for (size_t k = 0; k < d->change_count; k++)
 		record_spec(m, d->changes[k].to);
 	record_deployment(m, d);
 	deploy_resume(m, d);
 	pk_counter_add(m->metrics, METRIC_DEPLOYMENTS, 1);
-	marathon_note(m, PK_LOG_INFO, "deployment.begun", "id=%s changes=%zu first=%s", d->id.text,
-		      d->change_count, d->change_count > 0 ? d->changes[0].id : "none");
+	trace_note(m, d, "deployment.begun", "id=%s changes=%zu first=%s", d->id.text,
+		   d->change_count, d->change_count > 0 ? d->changes[0].id : "none");
 	if (d->step_count > 0)
 		event_deployment(m, "deployment_info", d);
 }

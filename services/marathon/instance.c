@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "marathon/launch.h"
+#include "marathon/trace.h"
 
 #define VOLUME_SEARCH_MS 10000 /* how often offers are asked for while a volume is unreachable */
 
@@ -81,6 +82,7 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 
 void instance_forget(struct marathon *m, struct instance *i)
 {
+	trace_forget(m, i);
 	if (i->spec->resident)
 		offers_sweep(m);
 	m->offers_stale = true;
@@ -283,6 +285,7 @@ void instance_changed(struct marathon *m, struct instance *i)
 {
 	if (!(MUTANT(scheduler_launch_not_recorded) && i->phase == PHASE_STAGING))
 		record_instance(m, i);
+	trace_instance(m, i);
 	instance_plan(m, i);
 	service_touch(m, i->service);
 }

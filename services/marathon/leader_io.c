@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "framework/leading_io.h"
 #include "marathon/server_io.h"
+#include "net/tracer.h"
 
 #define PAUSE_MIN_MS 500 /* a step that is late by more means that the process stood still */
 
@@ -118,6 +119,8 @@ static void on_reads(void *owner)
 					  .probe = on_probe,
 					  .secret = leader_secret,
 					  .note = program_note,
+					  .span = net_tracer_record,
+					  .enter_trace = pk_trace_enter,
 					  .wants_full_plan = stream_wants_full_plan,
 					  .plan_event = stream_publish_plan,
 					  .read = on_read };
@@ -164,6 +167,25 @@ static int on_loaded(void *owner, struct pk_err *err)
 						      : err->code;
 }
 
+static void on_stored(void *server, struct pk_bytes data, bool durable)
+{
+	int64_t version;
+
+	memcpy(&version, data.data, sizeof(version));
+	if (durable)
+		marathon_stored(leader_core(server), version);
+}
+
+/* Has the core told when the deployments that began in this turn are durable. */
+static void watch_storing(struct server *s)
+{
+	if (s->watched_version == marathon_version(s->core))
+		return;
+	s->watched_version = marathon_version(s->core);
+	leadership_after(s->leadership, on_stored, s,
+			 pk_bytes(&s->watched_version, sizeof(s->watched_version)));
+}
+
 static int64_t on_turn(void *owner)
 {
 	struct server *s = owner;
@@ -173,6 +195,7 @@ static int64_t on_turn(void *owner)
 		marathon_paused(leader_core(s), now - s->turn_ms);
 	s->turn_ms = now;
 	s->turn_due_ms = marathon_step(leader_core(s));
+	watch_storing(s);
 	return s->turn_due_ms - now;
 }
 

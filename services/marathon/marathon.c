@@ -9,6 +9,7 @@
 #include "marathon/measures.h"
 #include "marathon/move.h"
 #include "marathon/secrets.h"
+#include "marathon/timeline.h"
 #include "mesosproto/drain.h"
 
 #define ADVANCES_MAX 32 /* rounds of deployment steps in one turn */
@@ -52,6 +53,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->metrics = pk_metrics_new(metric_rows, PK_COUNT(metric_rows));
 	m->measures = measures_new();
 	m->unread = json_object();
+	m->timelines = timelines_new();
 	m->places = json_object();
 	m->roles = json_object();
 	m->offering = json_object();
@@ -86,6 +88,7 @@ void marathon_free(struct marathon *m)
 		free(m->balancers[b].name);
 	autoscale_release(m);
 	requests_free(m->requests);
+	timelines_free(m->timelines);
 	json_decref(m->places);
 	json_decref(m->roles);
 	json_decref(m->offering);

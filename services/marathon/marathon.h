@@ -12,6 +12,7 @@
 
 #include "api/rest.h"
 #include "base/arena.h"
+#include "base/span.h"
 #include "framework/calls.h"
 #include "framework/task.h"
 #include "marathon/config.h"
@@ -61,6 +62,9 @@ struct marathon_owner { /* arguments are borrowed for the call */
 			   const char *full);
 	/* Reads a JSON document from the leading master; answer with marathon_master_answer. */
 	void (*read)(void *owner, const char *target);
+	/* Both may be NULL. `enter_trace` is pk_trace_enter, for the notes about a deployment. */
+	pk_span_f *span;
+	struct pk_trace (*enter_trace)(struct pk_trace trace);
 };
 
 /* Returns owned. The options are borrowed for life, with hostname and mesos_user set. */
@@ -90,6 +94,11 @@ void marathon_paused(struct marathon *m, int64_t ms);
 int64_t marathon_step(struct marathon *m);
 /* Asserts the invariants of README.md, right after a step. It visits everything, so only tests call it. */
 void marathon_check(struct marathon *m);
+
+/* Returns the version of the newest deployment. */
+int64_t marathon_version(const struct marathon *m);
+/* Tells the core, for its traces, that the deployments up to that version are durable. */
+void marathon_stored(struct marathon *m, int64_t version);
 
 /* ---- Mesos ---- */
 

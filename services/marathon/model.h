@@ -80,6 +80,22 @@ enum goal {
  * kept when it is IDLE. */
 enum phase { PHASE_STAGING, PHASE_RUNNING, PHASE_ENDING, PHASE_UNREACHABLE, PHASE_IDLE };
 
+/* The step of a deployment that an instance is in: see trace_instance.c. */
+struct instance_trace {
+	enum trace_stage {
+		TRACE_NONE,
+		TRACE_LAUNCH,
+		TRACE_AGENT,
+		TRACE_CHECKS,
+		TRACE_BALANCERS,
+		TRACE_DRAIN,
+		TRACE_STOP
+	} stage;
+	int64_t version;    /* of the deployment */
+	int64_t since_us;   /* when the stage began, since 1970 */
+	uint64_t balancers; /* a bit for each balancer that has yet to report the instance */
+};
+
 struct instance {
 	UT_hash_handle hh;
 	TAILQ_ENTRY(instance) next;
@@ -101,6 +117,7 @@ struct instance {
 	int64_t kill_at;   /* the next KILL; 0: none is planned */
 	uint64_t draining; /* a bit for each balancer that has yet to confirm */
 	struct alarm alarm;
+	struct instance_trace trace;
 	struct task *tasks;         /* spec->task_count */
 	struct check_state *checks; /* one for each of spec->checks */
 	uint16_t *ports;            /* spec->port_count host ports; 0: none */
@@ -165,10 +182,11 @@ struct deployment {
 	int start_step; /* the step that only announces new services; -1: none */
 	size_t pending; /* changes of this step that are not done */
 	int64_t step_at;
-	bool approved;  /* the current step is approved */
-	bool rollback;  /* this is a rollback: no gate and no deadline applies */
-	bool automatic; /* a step of autoscale.h, which waits for no instance; not stored */
-	char *reason;   /* why the deployment failed, or why it rolls back */
+	bool approved;         /* the current step is approved */
+	bool rollback;         /* this is a rollback: no gate and no deadline applies */
+	bool automatic;        /* a step of autoscale.h, which waits for no instance; not stored */
+	char *reason;          /* why the deployment failed, or why it rolls back */
+	struct pk_trace trace; /* the context of its first span */
 	struct alarm alarm;
 };
 TAILQ_HEAD(deployments, deployment);
@@ -199,6 +217,8 @@ struct marathon {
 	struct instance *instances; /* by uuid */
 	json_t *places;             /* by agent id */
 	struct deployments running, ended;
+	struct timelines *timelines;
+	const struct rest_request *request; /* set while a request is served */
 	int64_t history_from; /* every deployment after this version is in the two lists */
 	int advances;         /* rounds of deployment steps in this turn */
 	size_t app_count;

@@ -4,6 +4,7 @@
 #include "marathon/measures.h"
 #include "marathon/secrets.h"
 #include "marathon/spread.h"
+#include "marathon/trace.h"
 
 #define REVIVE_GAP_MS 50
 #define SWEEP_MS      15000
@@ -35,6 +36,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 		d->reservable--;
 	}
 	instance_stage(m, i, d->spec, b->place);
+	trace_launch(m, d, i);
 	memcpy(i->ports, match->ports, d->spec->port_count * sizeof(*i->ports));
 	if (is_new && d->spec->resident)
 		reserve_create(&l, b, match);

@@ -214,6 +214,8 @@ void record_deployment(struct marathon *m, struct deployment *d)
 	pk_json_bool(j, "approved", d->approved);
 	pk_json_bool(j, "rollback", d->rollback);
 	pk_json_str(j, "reason", d->reason);
+	pk_json_str(j, "traceparent",
+		    pk_traceparent_text(d->trace, (char[PK_TRACEPARENT_TEXT_BYTES]){ "" }));
 	value_write(j, "groups", d->groups);
 	pk_buf_add_str(&w.text, ",\"changes\":");
 	pk_buf_add_str(&w.text, changes_text(d));

@@ -244,6 +244,7 @@ static bool read_deployment(struct marathon *m, const json_t *v)
 	d->approved = value_flag(v, "approved");
 	d->rollback = value_flag(v, "rollback");
 	d->reason = copy_text(v, "reason");
+	d->trace = pk_traceparent_parse(value_text(v, "traceparent"));
 	json_object_update(d->groups, value_at(v, "groups"));
 	insert_by_version(d->state < DEPLOY_SUCCEEDED ? &m->running : &m->ended, d);
 	m->version = most(m->version, d->version);

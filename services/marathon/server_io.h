@@ -54,6 +54,7 @@ struct server {                          /* set the options, and zero the rest *
 	int64_t epoch_ms; /* the wall clock minus the loop's clock, at the election */
 	/* The time of the core's last step, and the latest time for its next; 0: none. */
 	int64_t turn_ms, turn_due_ms;
+	int64_t watched_version; /* of the newest deployment whose storing is timed */
 	struct scheduler_driver *driver;
 	struct master_reader *reader;
 	struct prober *prober;

@@ -2,6 +2,7 @@
 #include "framework/requests.h"
 #include "marathon/launch.h"
 #include "marathon/measures.h"
+#include "marathon/trace.h"
 
 #define REASON(name)        MESOS__TASK_STATUS__REASON__REASON_##name
 #define RECONCILE_TASKS_MAX 1000 /* tasks in one call */
@@ -177,6 +178,7 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	read_addresses(i, status->container_status);
 	read_check(&i->tasks[task], status->check_status);
 	if (progress) {
+		trace_status(m, i, task, status);
 		i->confirmed |= proves_launch(state);
 		i->tasks[task].state = state;
 		i->tasks[task].changed_at = m->now_ms;

@@ -4,6 +4,7 @@
  *     goal set ──> draining ──all confirm, leave, or --drain_timeout──> KILL, repeated until it ends
  */
 #include "marathon/engine.h"
+#include "marathon/trace.h"
 
 static uint64_t bit(int balancer)
 {
@@ -42,6 +43,7 @@ void stop_kill(struct marathon *m, struct instance *i)
 			      instance_id(i).text);
 		i->draining = 0;
 	}
+	trace_instance(m, i);
 	for (size_t k = 0; k < i->spec->task_count; k++)
 		if (!calls_state_ended(i->tasks[k].state))
 			calls_kill(&m->calls, instance_task_id(i, k).text, instance_agent(i));

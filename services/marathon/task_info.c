@@ -2,6 +2,7 @@
 #include "marathon/launch.h"
 
 #include "framework/value_message.h"
+#include "marathon/trace.h"
 
 /* ---- checks that the executor runs, inside the task's network ---- */
 
@@ -231,8 +232,10 @@ void task_launch(const struct launch *l, struct bid *b, struct match *match)
 	for (size_t k = 0; k < match->volumes.count; k++)
 		pool_share_add(spec->pod ? &match->executor : &match->tasks[0],
 			       match->volumes.all[k], b->arena);
-	for (size_t k = 0; k < spec->task_count; k++)
+	for (size_t k = 0; k < spec->task_count; k++) {
 		tasks[k] = task_info(l, b, k, &match->tasks[k]);
+		trace_task(l->instance, tasks[k], b->arena);
+	}
 	if (spec->pod)
 		launch_pod(l, b, tasks, match);
 	else

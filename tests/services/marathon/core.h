@@ -83,7 +83,9 @@ static void core_new_standby(struct world *w)
 					world_note,
 					core_wants_full_plan,
 					core_publish_plan,
-					world_read };
+					world_read,
+					NULL,
+					NULL };
 	struct core *c = w->core;
 
 	marathon_free(c->standby);
