@@ -11,6 +11,9 @@ struct mig_options {
 #define OPT(groups, field, name, type, ...) PK_OPT_FIELD(type, field)
 #define KEY(groups, field, ...)             char *field;
 #include "migrate/options.tbl"
+#define KEY(field, ...) char *field;
+#include "base/trace_options.tbl"
+#undef KEY
 };
 
 struct mig_call {

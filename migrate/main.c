@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "base/spelling.h"
 #include "migrate/commands_io.h"
+#include "migrate/trace_io.h"
+#include "net/tracer.h"
 
 #define EXIT_USAGE  2
 #define HELP_INDENT 18
@@ -38,12 +40,19 @@ static const struct pk_opt flags[] = {
 #define KEY(groups, field, name, key, unit, help)                                                  \
 	OPT(groups, field, name, STRING, NULL, 1, 65536, unit, help)
 #include "migrate/options.tbl"
+#define KEY(...) PK_OPT_ROW(struct mig_options, __VA_ARGS__)
+#include "base/trace_options.tbl"
+#undef KEY
 };
 
 static const unsigned flag_groups[] = {
 #define OPT(groups, ...) groups,
 #define KEY(groups, ...) groups,
 #include "migrate/options.tbl"
+/* These commands carry out phases. All others obey only the tracing variables. */
+#define KEY(...) FOR_WAIT | FOR_SALVAGE | FOR_MONITOR | FOR_SERVE,
+#include "base/trace_options.tbl"
+#undef KEY
 };
 
 static const struct command {
@@ -144,7 +153,12 @@ static int execute(const struct command *command, struct mig_call *call, struct 
 		return err->code;
 	char *home = mig_home(call->options.state_dir), *actor = actor_name(call->options.actor);
 	mig_run_init(&call->run, loop, home, actor);
-	int rc = command->run(call, err);
+	const struct pk_trace_flags tracing = pk_trace_flags_of(flags, PK_COUNT(flags),
+								&call->options, environ);
+	int rc = mig_trace_open(&tracing, err);
+	if (rc == 0)
+		rc = command->run(call, err);
+	net_tracer_close();
 	if (rc == 0 && call->result != NULL)
 		(call->options.json ? mig_render_json : call->render)(call->result, out);
 	if (rc == 0 && call->options.output != NULL &&
@@ -259,8 +273,12 @@ static enum pk_arg_kind kind_of_argument(const void *owner, const char *name, co
 {
 	pk_ignore(owner, "the names are the same for all commands");
 	pk_ignore(value, "the name decides");
-	return strcmp(name, "source-auth") == 0 || strcmp(name, "target-auth") == 0 ? PK_ARG_SECRET
-										    : PK_ARG_PUBLIC;
+	if (strcmp(name, "trace_otlp") == 0 || strcmp(name, "trace_zipkin") == 0)
+		return PK_ARG_ADDRESS;
+	return strcmp(name, "source-auth") == 0 || strcmp(name, "target-auth") == 0 ||
+			       strcmp(name, "trace_headers") == 0
+		       ? PK_ARG_SECRET
+		       : PK_ARG_PUBLIC;
 }
 
 int main(int argc, char **argv)

@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/rng.h"
+#include "migrate/trace_io.h"
 
 #define FILE_BYTES_MAX (256u << 20)
 
@@ -248,6 +249,8 @@ int mig_run_save(struct mig_run *run, struct pk_err *err)
 	json_t *doc = mig_record_json(&run->state.record);
 	int rc = json_equal(doc, run->saved) ? 0 : mig_run_write(run, "state.json", doc, true, err);
 
+	if (rc == 0)
+		mig_trace_changes(run);
 	json_decref(rc == 0 ? run->saved : doc);
 	if (rc == 0)
 		run->saved = doc;
