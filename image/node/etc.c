@@ -133,6 +133,21 @@ static void override(json_t *flags, json_t *seed, const char *prefix)
 			json_object_set(flags, seed_suffix(key, prefix), value);
 }
 
+/* The key trace.otlp is the flag --trace_otlp of every daemon. */
+static void add_tracing(json_t *flags, json_t *seed)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach (seed, key, value) {
+		if (seed_suffix(key, "trace.") == NULL)
+			continue;
+		char *flag = pk_asprintf("trace_%s", seed_suffix(key, "trace."));
+		json_object_set(flags, flag, value);
+		free(flag);
+	}
+}
+
 static void set_text(json_t *flags, const char *flag, const char *value)
 {
 	json_object_set_new(flags, flag, json_string(value));
@@ -354,6 +369,7 @@ static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id 
 	const char *flag;
 	json_t *value;
 
+	add_tracing(flags, in->seed);
 	override(flags, in->seed, prefix);
 	if (in->enforces && !seed_secure(in->seed))
 		drop_own_logins(flags);

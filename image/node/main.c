@@ -3,14 +3,19 @@
  */
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/spelling.h"
+#include "net/tracer.h"
 #include "node/node_impl.h"
 
 struct options {
 	char *root, *ip;
 	int port, log_level, log_format;
+#define KEY(field, ...) char *field;
+#include "base/trace_options.tbl"
+#undef KEY
 };
 
 /* clang-format off */
@@ -25,6 +30,9 @@ static const struct pk_opt rows[] = {
 		   "The least that is logged.")
 	PK_OPT_ROW(struct options, log_format, "log_format", ENUM, "text", 0, 0, "text|json", "Options",
 		   "The form of a line.")
+#define KEY(...) PK_OPT_ROW(struct options, __VA_ARGS__)
+#include "base/trace_options.tbl"
+#undef KEY
 };
 /* clang-format on */
 
@@ -71,9 +79,14 @@ static int run_once(struct machine m, int (*action)(struct machine *m, struct pk
 static int serve(struct machine m, const struct options *o, struct pk_err *err)
 {
 	for (;;) {
-		struct node n = { .machine = m, .ip = o->ip, .port = (uint16_t)o->port };
+		struct node n = { .machine = m,
+				  .ip = o->ip,
+				  .port = (uint16_t)o->port,
+				  .trace_flags = pk_trace_flags_of(rows, PK_COUNT(rows), o,
+								   environ) };
 		int rc = net_daemon_run(&node_daemon, &n, err);
 
+		net_tracer_close();
 		if (rc != 0 || !n.adopted)
 			return rc;
 	}

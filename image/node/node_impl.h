@@ -6,6 +6,7 @@
 
 #include "api/router_io.h"
 #include "base/backoff.h"
+#include "base/trace_config.h"
 #include "net/daemon.h"
 #include "net/http_client.h"
 #include "node/authority_io.h"
@@ -22,6 +23,7 @@ struct node {
 	struct machine machine;
 	const char *ip; /* the address to listen on; NULL: all addresses */
 	uint16_t port;
+	struct pk_trace_flags trace_flags; /* of the command line and the environment */
 
 	json_t *seed;  /* the seed of this boot; NULL while the node waits for a seed */
 	json_t *state; /* facts learnt at run time: members, address, key, joined */
@@ -101,6 +103,10 @@ void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner);
 PK_CHECKED int packaged_add_users(struct machine *m, struct pk_err *err);
 /* Runs `paddock-node erase`: ends daemons and tasks, and deletes the cluster's data and keys. */
 PK_CHECKED int packaged_erase(struct machine *m, struct pk_err *err);
+
+/* ---- trace_io.c ---- */
+
+void node_open_tracer(const struct node *n); /* after the seed was read */
 
 /* ---- serve_io.c, waiting_io.c ---- */
 

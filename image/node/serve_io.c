@@ -105,8 +105,10 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	n->timer = net_timer_new(loop, on_tick, n);
 	net_timer_start(n->timer, 0, TICK_MS);
 	int rc = config_load(n, err);
-	if (rc == 0)
+	if (rc == 0) {
+		node_open_tracer(n);
 		rc = n->seed != NULL ? start_configured(n, err) : waiting_start(n, err);
+	}
 	if (rc != 0)
 		on_ended(n);
 	return rc;

@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "base/mem.h"
+#include "base/trace_config.h"
 #include "seed/seed.h"
 
 #define LABEL_BYTES_MAX  63
@@ -131,6 +132,16 @@ int64_t form_number(enum form form, const char *value)
 	return number <= (form == FORM_PORT ? UINT16_MAX : SEED_NUMBER_MAX) ? number : -1;
 }
 
+/* A wrong tracing flag would keep every daemon of the node from starting. */
+static bool is_accepted(struct pk_trace_flags flags)
+{
+	struct pk_trace_config config;
+	int rc = pk_trace_config_init(&config, &flags, NULL, &PK_ERR_INIT);
+
+	pk_trace_config_release(&config);
+	return rc == 0;
+}
+
 static const char *unless(bool fits, const char *wanted)
 {
 	return fits ? NULL : wanted;
@@ -174,6 +185,15 @@ const char *form_check(enum form form, const char *value)
 		return unless(strlen(value) >= SHARED_BYTES_MIN, "at least 32 characters");
 	case FORM_CONTENT:
 		return unless(is_base64(value), "a file in base64; on a command line, @FILE");
+	case FORM_COLLECTOR:
+		return unless(is_accepted((struct pk_trace_flags){ .trace_otlp = value }),
+			      "an HTTP address, as http://collector:4318");
+	case FORM_SHARE:
+		return unless(is_accepted((struct pk_trace_flags){ .trace_sample = value }),
+			      "a share from 0 to 1, as 0.05 or 5%");
+	case FORM_HEADERS:
+		return unless(is_accepted((struct pk_trace_flags){ .trace_headers = value }),
+			      "up to 8 headers, as NAME=VALUE,NAME=VALUE");
 	case FORM_MANAGED:
 		return "no value: the node sets it by itself";
 	}

@@ -27,6 +27,9 @@ enum form {
 	FORM_SHARED,
 	FORM_CONTENT,
 	FORM_MANAGED,
+	FORM_COLLECTOR,
+	FORM_SHARE,
+	FORM_HEADERS,
 };
 
 /* Returns NULL if the value has the form. Otherwise returns a description of the form, for an error
