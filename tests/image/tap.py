@@ -1,6 +1,5 @@
 """Puts the test itself into a rack's network, so that it reaches the machines at their own addresses."""
 import contextlib
-import ctypes
 import fcntl
 import os
 import select
@@ -10,14 +9,15 @@ import sys
 import threading
 from typing import Iterator, NoReturn
 
+from lab import namespaces
 from machine import Rack
 from releases import command
 
 OWN_NUMBER = 254
 OWN_IP = f"10.77.0.{OWN_NUMBER}"
 DEVICE = "rack0"
-# Source: Linux, include/uapi/linux/{sched,if_tun}.h
-CLONE_NEWNET, TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x40000000, 0x400454CA, 0x0002, 0x1000
+# Source: Linux, include/uapi/linux/if_tun.h
+TUNSETIFF, IFF_TAP, IFF_NO_PI = 0x400454CA, 0x0002, 0x1000
 
 
 def not_run(reason: str) -> NoReturn:
@@ -28,15 +28,10 @@ def not_run(reason: str) -> NoReturn:
 @contextlib.contextmanager
 def own_network() -> Iterator[None]:
     """Moves this thread into a new network namespace. Build images first, because apt reaches nothing there."""
-    libc = ctypes.CDLL(None)
-    with open("/proc/thread-self/ns/net") as outside:
-        if libc.unshare(CLONE_NEWNET) != 0:
+    with namespaces.own_network() as entered:
+        if not entered:
             not_run("needs root and namespaces")
-        try:
-            command("ip", "link", "set", "lo", "up")
-            yield
-        finally:
-            libc.setns(outside.fileno(), CLONE_NEWNET)
+        yield
 
 
 @contextlib.contextmanager
