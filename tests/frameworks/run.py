@@ -1,0 +1,9 @@
+"""make frameworks-check: the recipes of docs/guides/frameworks.md, with unchanged frameworks and real faults."""
+import importlib
+import sys
+
+from lab.scenarios import run
+
+for module in ("with_spark", "with_flink", "with_kubernetes", "together"):
+    importlib.import_module(module)
+sys.exit(run("frameworks"))

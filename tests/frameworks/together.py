@@ -1,0 +1,64 @@
+"""Spark, Flink, a service and a Chronos job on one agent, where Spark gives way to the service."""
+import time
+from pathlib import Path
+
+from lab import web
+from lab.scenarios import expect, scenario
+from playground import Playground, until
+from with_flink import Flink, flink_home
+from with_spark import Job, spark_home
+
+START_SECONDS_MAX = 15
+# Flink takes 0.25 and 0.5 cpus, the Chronos job 0.25, and the service 1. That leaves two executors to Spark.
+CPUS = 4
+SERVICE = {"id": "/web", "cmd": "exec python3 -m http.server --bind 127.0.0.1 $PORT0", "cpus": 1, "mem": 64,
+           "portDefinitions": [{"name": "http"}]}
+
+
+def free_cpus(paddock: Playground) -> float:
+    agent, = paddock.master_state()["slaves"]
+    return float(agent["resources"]["cpus"] - agent["used_resources"]["cpus"])
+
+
+@scenario
+def together_spark_gives_way() -> None:
+    spark_home()
+    flink_home()
+    with Playground(cpus=CPUS) as paddock:
+        def service_tasks() -> set[str]:
+            return {task["id"] for task in paddock.json("app", "show", "web")["tasks"]
+                    if task["state"] == "TASK_RUNNING"}
+        paddock("priority", "batch", "-10")
+        paddock.deploy(SERVICE)
+        first = service_tasks()
+        chronos, gate = f"http://127.0.0.1:{paddock.daemon('marathon')['jobs_port']}/v1/scheduler", Path(paddock.root)
+        answer = web.request("POST", f"{chronos}/iso8601", {
+            "name": "report", "cpus": 0.25, "mem": 64,
+            "command": f"echo run >> {gate}/runs; until [ -e {gate}/go ]; do sleep 0.5; done"})
+        expect(f"the Chronos job ({answer.text})", answer.status, 204)
+        until("the Chronos job to run", (gate / "runs").exists)
+        flink = Flink(paddock, "--job-managers", "1", "--cpus", "0.5")
+        spark = Job(paddock, {"spark.mesos.role": "batch"})
+        waits = []
+        for _ in range(3):
+            spark.wait_held(2)
+            expect("free cpus beside Spark", free_cpus(paddock), 0)
+            begun = time.monotonic()
+            paddock("app", "scale", "--no-wait", "web", "2")
+            until("a second instance", lambda: len(service_tasks()) == 2)
+            waits.append(round(time.monotonic() - begun, 1))
+            expect("Spark's executors beside two instances", len(spark.running()), 1)
+            paddock("app", "scale", "web", "1")
+        spark.wait_held(2)
+        print(f"      seconds until each new instance ran: {waits}")
+        expect(f"each within {START_SECONDS_MAX} s", max(waits) <= START_SECONDS_MAX, True)
+        expect("how Spark's executors ended",
+               [(task["state"], task["statuses"][-1].get("reason")) for task in spark.framework()["completed_tasks"]],
+               [("TASK_KILLED", "REASON_CONTAINER_PREEMPTED")] * 3)
+        spark.finish()
+        expect("restarts of Flink's job", flink.checkpoints("restored"), 0)
+        flink.finish()
+        (gate / "go").touch()
+        until("the Chronos job to succeed", lambda: web.request("GET", f"{chronos}/jobs").json()[0]["successCount"])
+        expect("runs of the Chronos job", (gate / "runs").read_text(), "run\n")
+        expect("the service's first instance", service_tasks(), first)
