@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/app_search_io.h"
 #include "cli/output_io.h"
 #include "net/relay.h"
 
@@ -228,6 +229,8 @@ static int find_instances(struct remote *r, const json_t *seen, json_t *tasks)
 
 int cmd_app_logs(struct remote *r)
 {
+	if (r->cli->set.output_since != NULL || r->cli->set.output_text != NULL)
+		return app_search(r);
 	int rc = remote_masters_of_scheduler(r);
 
 	return rc == 0 ? output_show(r, find_instances, true) : rc;

@@ -9,30 +9,13 @@
 #include "base/encode.h"
 #include "base/mem.h"
 #include "cli/gateway_io.h"
+#include "cli/moment_io.h"
 #include "cli/table.h"
 
 #define READING_MS   600000 /* a year of records may have to be read */
-#define DAY_MS       86400000
 #define OBJECT_BYTES 100
 
 /* ---- search ---- */
-
-/* Reads "90m", "7d", "2026-01-31" or a whole time. Returns milliseconds since 1970, or 0. */
-static int64_t parse_moment(const char *text)
-{
-	static const char units[] = "smhdw";
-	static const int64_t unit_ms[] = { 1000, 60000, 3600000, DAY_MS, 7LL * DAY_MS };
-	size_t digits = strspn(text, "0123456789");
-	const char *unit = text[digits] != '\0' ? strchr(units, text[digits]) : NULL;
-
-	if (digits > 0 && digits < 7 && unit != NULL && text[digits + 1] == '\0')
-		return MAX(1, net_wall_ms() - strtoll(text, NULL, 10) * unit_ms[unit - units]);
-	char *whole = pk_asprintf("%s%s", text,
-				  strlen(text) == strlen("2026-01-31") ? "T00:00:00Z" : "");
-	int64_t ms = stamp_parse(whole);
-	free(whole);
-	return ms;
-}
 
 static void add_parameter(struct pk_buf *target, const char *name, const char *value)
 {
@@ -44,12 +27,13 @@ static void add_parameter(struct pk_buf *target, const char *name, const char *v
 
 static int add_moment(struct remote *r, struct pk_buf *target, const char *name, const char *text)
 {
-	if (text != NULL && parse_moment(text) <= 0)
-		return pk_err_set(&r->err, PK_EINVAL,
-				  "--%s %s: write 90m, 7d, 2026-01-31 or 2026-01-31T08:00:00Z",
-				  name, text);
-	if (text != NULL)
-		add_parameter(target, name, stamp_time(parse_moment(text)).text);
+	int64_t ms;
+
+	if (text == NULL)
+		return 0;
+	if (moment_parse(name, text, &ms, &r->err) != 0)
+		return r->err.code;
+	add_parameter(target, name, stamp_time(ms).text);
 	return 0;
 }
 

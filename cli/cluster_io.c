@@ -519,7 +519,9 @@ static int remove_folder(const struct cluster *c, const struct cluster_server *s
 
 int cluster_remove_servers(struct cluster *c, struct pk_err *err)
 {
-	int rc = 0;
+	/* A forwarder that was turned off has left its folder. */
+	const struct cluster_server forwarder = { .kind = &daemon_kinds[DAEMON_LOGS], .id = 1 };
+	int rc = remove_folder(c, &forwarder, err);
 
 	for (size_t i = cluster_total(c); rc == 0 && i > 0; i--) /* the store's data go last */
 		rc = remove_folder(c, &c->servers[i - 1], err);

@@ -66,6 +66,8 @@ static enum trust_kind kind_of(const struct cluster_server *s)
 {
 	if (s->kind == NULL)
 		return TRUST_KIND_STORE;
+	if (s->kind == &daemon_kinds[DAEMON_LOGS])
+		return TRUST_KIND_NODE;
 	return s->kind == &daemon_kinds[DAEMON_MARATHON] ? TRUST_KIND_SCHEDULER
 							 : trust_kind_parse(s->kind->name);
 }

@@ -205,8 +205,18 @@ static void gateway_flags(const struct cluster *c, size_t i, struct pk_strs *out
 	flag_take(out, "marathon", daemon_zk_url(c, "marathon"));
 	addresses_flag(c, DAEMON_DNS, out);
 	addresses_flag(c, DAEMON_LB, out);
+	addresses_flag(c, DAEMON_LOGS, out);
 	flag(out, "ip", LOOPBACK);
 	local_flags(out);
+}
+
+/* The patterns are relative to the cluster's folder, whose own name may hold wildcards and commas. */
+static void logs_flags(const struct cluster *c, size_t i, struct pk_strs *out)
+{
+	flag_take(out, "work_dir", daemon_work_dir(c, i));
+	flag_take(out, "agent_work_dir", daemon_generation_name("agent.*/work", c->generation));
+	flag(out, "files", "*.[0-9]*/log");
+	flag(out, "flags_dir", "");
 }
 
 /* ---- what up says ---- */
@@ -258,6 +268,12 @@ static void gateway_announce(const struct cluster *c, size_t i)
 {
 	printf("gateway     %s://" LOOPBACK ":%u\n", scheme(c),
 	       c->servers[i].ports[DAEMON_HTTP_PORT]);
+}
+
+static void logs_announce(const struct cluster *c, size_t i)
+{
+	printf("logs        are forwarded; the counts are at %s://" LOOPBACK ":%u/metrics\n",
+	       scheme(c), c->servers[i].ports[DAEMON_HTTP_PORT]);
 }
 
 /* ---- the table ---- */
@@ -336,6 +352,17 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.active = "serving",
 		.inactive = "starting",
 		.announce = gateway_announce,
+	},
+	[DAEMON_LOGS] = {
+		.name = "logs",
+		.program = "paddock-logs",
+		.count = 0, /* cli/up_logs_io.h adds it */
+		.ports = { { "port", "port", 5053 } },
+		.flags = logs_flags,
+		.probe = "/health",
+		.active = "running",
+		.inactive = "starting",
+		.announce = logs_announce,
 	},
 };
 

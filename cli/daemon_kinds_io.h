@@ -22,6 +22,7 @@ enum daemon_kind_id {
 	DAEMON_DNS,
 	DAEMON_LB,
 	DAEMON_GATEWAY,
+	DAEMON_LOGS,
 	DAEMON_KINDS
 };
 

@@ -312,15 +312,15 @@ static void retire_replaced_agents(const struct cluster *c, struct remote *r)
 	json_decref(active);
 }
 
-/* The gateway starts last, but the scheduler is given its port. */
-static int settle_gateway_ports(struct cluster *c, struct remote *r)
+/* The scheduler is given the gateway's port, and the gateway the forwarder's, before those start. */
+static int settle_late_ports(struct cluster *c, struct remote *r)
 {
 	int rc = 0;
 
 	for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
 		struct cluster_server *s = &c->servers[i];
 
-		if (s->kind != &daemon_kinds[DAEMON_GATEWAY] || proc_alive(&s->proc))
+		if (s->kind < &daemon_kinds[DAEMON_GATEWAY] || proc_alive(&s->proc))
 			continue;
 		pk_ignore(port_is_lost(s, r->loop), "then it gets another one");
 		rc = ports_settle(c, s, &r->err);
@@ -330,7 +330,7 @@ static int settle_gateway_ports(struct cluster *c, struct remote *r)
 
 int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *started)
 {
-	int rc = settle_gateway_ports(c, r);
+	int rc = settle_late_ports(c, r);
 
 	remote_use_security(r, c);
 	for (size_t k = 0; rc == 0 && k < DAEMON_KINDS; k++) {

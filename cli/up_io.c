@@ -11,6 +11,7 @@
 #include "cli/daemons_io.h"
 #include "cli/local_io.h"
 #include "cli/table.h"
+#include "cli/up_logs_io.h"
 #include "cli/user_io.h"
 
 /* ---- the store ---- */
@@ -104,7 +105,7 @@ static int up_failed(const struct cli *cli, struct cluster *c, bool found, size_
 
 static bool daemons_asked_for(const struct cli_settings *set)
 {
-	return set->agents != 0 || set->masters != 0;
+	return set->agents != 0 || set->masters != 0 || set->forward_logs.count > 0;
 }
 
 /* A kind beyond masters and agents that is not installed is left out. */
@@ -122,7 +123,7 @@ static int plan_daemons(const struct cli_settings *set, struct cluster *c, struc
 		if (rc != 0)
 			cli_note("%s is left out: %s", daemon_kinds[k].name, err->text);
 	}
-	return 0;
+	return up_logs_plan(c, &set->forward_logs, err);
 }
 
 /* Returns whether all are up. A folder that is only a store stays one unless it is told otherwise. */
@@ -193,10 +194,15 @@ static void say_ready(const struct cli *cli, const struct cluster *c, bool with_
 int cmd_up(const struct cli *cli)
 {
 	if (cli->set.store_only && daemons_asked_for(&cli->set))
-		return cli_fail(cli, CLI_USAGE, "--store-only goes without --masters and --agents");
+		return cli_fail(
+			cli, CLI_USAGE,
+			"--store-only goes without --masters and --agents, and without --logs");
 
 	struct cluster c = CLUSTER_INIT;
 	struct pk_err err = PK_ERR_INIT;
+
+	if (up_logs_check(&cli->set.forward_logs, &err) != 0)
+		return cli_fail(cli, CLI_USAGE, "%s", err.text);
 	struct net_loop *l = net_loop_new(&err);
 	int64_t begin_us = net_now_fresh_us();
 	int64_t timeout_ms = cli->set.timeout_ms > 30000 ? cli->set.timeout_ms : 30000;

@@ -78,7 +78,9 @@ int output_catalog_add(const char *work_dir, const struct output_entry *e, struc
 
 bool output_catalog_has(const char *work_dir, const char *container)
 {
-	return access(path_of(work_dir, container, ENTRY_FILE).text, F_OK) == 0;
+	struct stat st; /* access(2) would ignore the forwarder's capability */
+
+	return stat(path_of(work_dir, container, ENTRY_FILE).text, &st) == 0;
 }
 
 bool output_catalog_read(const char *work_dir, const char *container, struct output_entry *out,

@@ -19,7 +19,8 @@ struct gateway_config {
 	/* These are set by gateway_config_settle. */
 	struct gateway_address dns_servers[GATEWAY_ADDRESSES_MAX];
 	struct gateway_address balancers[GATEWAY_ADDRESSES_MAX];
-	size_t dns_count, lb_count;
+	struct gateway_address forwarders[GATEWAY_ADDRESSES_MAX];
+	size_t dns_count, lb_count, logs_count;
 };
 
 extern const struct pk_settings_table gateway_settings;

@@ -50,6 +50,8 @@ static json_t *known_daemons(const struct gateway *g)
 			      g->cfg.dns_servers[i].port);
 	for (size_t i = 0; i < g->cfg.lb_count; i++)
 		census_daemon(census, "lb", g->cfg.balancers[i].host, g->cfg.balancers[i].port);
+	for (size_t i = 0; i < g->cfg.logs_count; i++)
+		census_daemon(census, "logs", g->cfg.forwarders[i].host, g->cfg.forwarders[i].port);
 	return census;
 }
 

@@ -42,16 +42,13 @@ struct survey {
 /* ---- asking the daemons ---------------------------------------------------------------------- */
 
 static const struct kind_paths {
-	enum trust_kind kind;
+	const char *kind;
 	const char *health, *report; /* the first may be NULL */
 } paths[] = {
-	{ TRUST_KIND_MASTER, NULL, "/version" },
-	{ TRUST_KIND_AGENT, NULL, "/version" },
-	{ TRUST_KIND_SCHEDULER, NULL, "/config" },
-	{ TRUST_KIND_DNS, "/health", "/v1/config" },
-	{ TRUST_KIND_LB, "/health", "/v1/info" },
-	{ TRUST_KIND_GATEWAY, "/health", "/paddock/v1/info" },
-	{ TRUST_KIND_NODE, NULL, "/v1/daemons" },
+	{ "master", NULL, "/version" },   { "agent", NULL, "/version" },
+	{ "scheduler", NULL, "/config" }, { "dns", "/health", "/v1/config" },
+	{ "lb", "/health", "/v1/info" },  { "gateway", "/health", "/paddock/v1/info" },
+	{ "node", NULL, "/v1/daemons" },  { "logs", NULL, "/v1/info" },
 };
 
 static struct inquiry inquiry_of(const struct survey *s, const json_t *daemon)
@@ -61,6 +58,9 @@ static struct inquiry inquiry_of(const struct survey *s, const json_t *daemon)
 			     .port = census_main_port(daemon),
 			     .fields = s->fields };
 
+	/* In a secure cluster a forwarder of logs shows its machine's certificate. */
+	if (value_is(daemon, "kind", "logs") && s->cfg.trust != NULL)
+		kind = TRUST_KIND_NODE;
 	q.tls = s->cfg.tls_for(s->owner, kind);
 	if (kind == TRUST_KIND_STORE && q.port == TRUST_STORE_PORT && trust_dials_tls(s->cfg.trust))
 		q.port = trust_cluster(s->cfg.trust)->store_tls_port;
@@ -129,7 +129,7 @@ static void ask_daemon(struct survey *s, json_t *daemon)
 		inquiries_add(s->inquiries, &q, on_word, daemon);
 	}
 	for (const struct kind_paths *p = paths; p < paths + PK_COUNT(paths); p++) {
-		if (p->kind != kind)
+		if (!value_is(daemon, "kind", p->kind))
 			continue;
 		q.target = p->report;
 		inquiries_add(s->inquiries, &q, on_report, daemon);

@@ -1,0 +1,122 @@
+#include "logs/verdict.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/utf8.h"
+
+#define QUOTE_BYTES_MAX 160
+
+/* Sets the reason. The receiver's own words, which may be NULL, are made safe for a quoted value of the log. */
+static void explain(struct verdict *v, int64_t status, const char *words)
+{
+	struct pk_buf quote = PK_BUF_INIT;
+
+	pk_utf8_add_line(&quote,
+			 pk_utf8_cut(pk_bytes_str(words != NULL ? words : ""), QUOTE_BYTES_MAX));
+	for (size_t i = 0; i < quote.len; i++) {
+		if (quote.data[i] == '"' || quote.data[i] == '\\')
+			quote.data[i] = '\'';
+	}
+	snprintf(v->reason, sizeof(v->reason), "status %d%s%s", (int)status,
+		 quote.len > 0 ? ": " : "", pk_buf_str(&quote));
+	pk_buf_release(&quote);
+}
+
+/* Returns the only member of an item, which is named after the action. */
+static const json_t *result_of(const json_t *item)
+{
+	return json_object_iter_value(json_object_iter((json_t *)item));
+}
+
+/* Returns false if the answer is not one of the bulk API. */
+static bool judge_bulk(const json_t *answer, struct batch *b, size_t sent, struct verdict *v)
+{
+	const json_t *items = value_at(answer, "items");
+
+	if (json_is_false(value_at(answer, "errors"))) {
+		batch_remove(b, v->accepted = sent, NULL);
+		return true;
+	}
+	if (json_array_size(items) != sent)
+		return false;
+	bool *stays = pk_alloc(sent * sizeof(*stays));
+
+	for (size_t i = 0; i < sent; i++) {
+		const json_t *result = result_of(json_array_get(items, i));
+		int64_t status = value_int(result, "status");
+
+		if (status >= 200 && status < 300) {
+			v->accepted++;
+			continue;
+		}
+		if (v->reason[0] == '\0')
+			explain(v, status, value_text(result, "error.reason"));
+		stays[i] = status != 400;
+		v->rejected += !stays[i];
+		v->must_wait = v->must_wait || stays[i];
+	}
+	batch_remove(b, sent, stays);
+	free(stays);
+	return true;
+}
+
+/* Returns false if the answer settles no record. The collector stops at the first event that it cannot take. */
+static bool judge_collector(unsigned status, const json_t *answer, struct batch *b, size_t sent,
+			    struct verdict *v)
+{
+	enum {
+		SUCCESS = 0,
+		INVALID_DATA = 6,
+		EVENT_MISSING = 12,
+		EVENT_BLANK = 13,
+		BAD_FIELDS = 15
+	};
+	const json_t *number = value_at(answer, "invalid-event-number");
+	int64_t code = json_is_integer(value_at(answer, "code")) ? value_int(answer, "code") : -1;
+	int64_t bad = json_is_integer(number) ? json_integer_value(number) : -1;
+
+	if (status == 200 && code == SUCCESS) {
+		batch_remove(b, v->accepted = sent, NULL);
+		return true;
+	}
+	if (status != 400 || bad < 0 || (uint64_t)bad >= sent ||
+	    (code != INVALID_DATA && code != EVENT_MISSING && code != EVENT_BLANK &&
+	     code != BAD_FIELDS))
+		return false;
+	v->accepted = (size_t)bad;
+	v->rejected = 1;
+	explain(v, status, value_text(answer, "text"));
+	batch_remove(b, v->accepted + 1, NULL);
+	return true;
+}
+
+/* A refusal of the login is not quoted, since it may repeat the credentials. */
+static const char *failure_words(unsigned status, const json_t *answer)
+{
+	if (status == 401 || status == 403)
+		return "the receiver refuses the credentials, or they lack a permission";
+	if (status < 400 || status == 404 || status == 405)
+		return "this is not the receiver's API; check the URL";
+	return value_text_or(answer, "error.reason", value_text(answer, "text"));
+}
+
+struct verdict verdict_apply(enum format_kind kind, unsigned status, struct pk_bytes body,
+			     struct batch *b, size_t sent)
+{
+	json_auto_t *answer = body.len > 0 ? value_parse(body, &PK_ERR_INIT) : NULL;
+	struct verdict v = { 0 };
+
+	PK_ASSERT(sent > 0 && sent <= b->count);
+	if (status == 413) {
+		v.is_too_large = sent > 1;
+		v.rejected = sent == 1;
+		explain(&v, status, "the line is too large");
+		batch_remove(b, v.rejected, NULL);
+	} else if (!(kind == FORMAT_SPLUNK ? judge_collector(status, answer, b, sent, &v)
+					   : status == 200 && judge_bulk(answer, b, sent, &v))) {
+		v.must_wait = true;
+		explain(&v, status, failure_words(status, answer));
+	}
+	return v;
+}

@@ -1,0 +1,13 @@
+.PHONY: logs-check logs-outage bench-logs
+
+## make logs-check   forwarding to rsyslog and by HTTP, retention, compression and search; ONLY=syslog,search
+logs-check: $(PROGRAMS)
+	@$(PROVE) tests/services/logs/run.py
+
+## make logs-outage   the scenario of logs-check in which rsyslog is down and the agent is killed, for a whole minute
+logs-outage: $(PROGRAMS)
+	@ONLY=syslog-outage OUTAGE_SECONDS=60 $(PROVE) tests/services/logs/run.py
+
+## make bench-logs   lines a second that one agent's forwarder delivers in each format; LINES_PER_SECOND=50000 DURATION=10 TASKS=4
+bench-logs: $(PROGRAMS)
+	@$(PROVE) tests/services/logs/bench.py
