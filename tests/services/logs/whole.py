@@ -72,7 +72,8 @@ def check_permissions(c: SecureCluster) -> None:
     url, tasks = next((url, tasks) for url in (c.url("agent.1"), c.url("agent.2"))
                       if (tasks := c.get(url + "/output/tasks?app=/shop/web")["tasks"]))
     lines = f"{url}/output/lines?stream=stdout&container={tasks[0]['container']}"
-    expect("lines", [c.request("GET", lines, headers=h).status for h in [*users.values(), {}]], [200, 403, 403, 401])
+    expect("lines", [c.request("GET", lines, headers=h).status for h in users.values()], [200, 403, 403])
+    expect("without a login", c.request("GET", lines).status, 401)
     expect("tasks of another group", c.request("GET", url + "/output/tasks?app=/shop/web",
                                                headers=users["operator:/other"]).json(), {"tasks": []})
     for key, value, status in ("stream", "../x", 400), ("from", "1", 400), ("since", "x", 400), ("container", "x", 404):
