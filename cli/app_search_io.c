@@ -90,6 +90,7 @@ static void add_task(struct search *s, const struct peer *agent, json_t *task)
 		s->count += PK_COUNT(names);
 		s->streams = pk_realloc(s->streams, s->count * sizeof(*s->streams));
 	}
+	PK_ASSERT(s->streams != NULL);
 	for (size_t i = 0; i < PK_COUNT(names); i++) {
 		struct stream *stream = &s->streams[first + i];
 
