@@ -5,6 +5,7 @@ import signal
 import sys
 from pathlib import Path
 from typing import Callable
+from unittest import mock
 
 from lab.basics import BUILD, ROOT, free_port, wait_for
 from lab.cluster import Cluster
@@ -174,7 +175,6 @@ def manual_mode_leaves_subscribing_to_the_program() -> None:
 
 @scenario
 def executor_passes_large_messages_and_its_last_update() -> None:
-    expect_refusal(lambda: Driver(None), "MESOS_FRAMEWORK_ID")
     command = f"O={BUILD} PYTHONPATH={ROOT}/tests exec {sys.executable} -B {os.path.dirname(__file__)}/executor.py"
     with Cluster() as cluster, captured_log(), Driver(cluster.zk) as driver:
         driver.subscribe(checkpoint=True)
@@ -195,6 +195,21 @@ def executor_passes_large_messages_and_its_last_update() -> None:
         driver.update("task", "TASK_FINISHED")
         burst = [e["update"]["status"]["message"] for e in driver.unread if e["type"] == "UPDATE"]
         expect("the updates", [m for m in dict.fromkeys(burst) if m != "again"], [str(n) for n in range(50)])
+
+
+@scenario
+def executor_without_an_agent_is_told_to_shut_down() -> None:
+    variables = {"MESOS_SLAVE_PID": f"slave(1)@127.0.0.1:{free_port()}", "MESOS_SLAVE_ID": "a",
+                 "MESOS_FRAMEWORK_ID": "f", "MESOS_DIRECTORY": "."}
+    with mock.patch.dict(os.environ, variables, clear=True), captured_log() as log:
+        expect_refusal(lambda: Driver(None), "lacks MESOS_EXECUTOR_ID:")
+        os.environ["MESOS_EXECUTOR_ID"] = "e"
+        with Driver(None) as driver:
+            driver.next("SHUTDOWN")
+            expect("the log names the cause", "connection refused" in log(), True)
+            expect_refusal(lambda: driver.call("MESSAGE", data="A" * (63 << 20)), "larger than 31 MiB")
+            lib.paddock_stop(driver.handle)
+            expect_refusal(lambda: driver.call("MESSAGE", data=""), "stopped")
 
 
 @scenario
