@@ -38,7 +38,7 @@ def together_spark_gives_way() -> None:
         expect(f"the Chronos job ({answer.text})", answer.status, 204)
         until("the Chronos job to run", (gate / "runs").exists)
         flink = Flink(paddock, "--job-managers", "1", "--cpus", "0.5")
-        spark = Job(paddock, {"spark.mesos.role": "batch"})
+        spark = Job(paddock, {"spark.mesos.role": "batch", "spark.task.maxFailures": 20})
         waits = []
         for _ in range(3):
             spark.wait_held(2)
@@ -52,9 +52,10 @@ def together_spark_gives_way() -> None:
         spark.wait_held(2)
         print(f"      seconds until each new instance ran: {waits}")
         expect(f"each within {START_SECONDS_MAX} s", max(waits) <= START_SECONDS_MAX, True)
-        expect("how Spark's executors ended",
-               [(task["state"], task["statuses"][-1].get("reason")) for task in spark.framework()["completed_tasks"]],
-               [("TASK_KILLED", "REASON_CONTAINER_PREEMPTED")] * 3)
+        expect("how Spark's executors ended", [task["state"] for task in spark.framework()["completed_tasks"]],
+               ["TASK_KILLED"] * 3)
+        evictions = web.request("GET", f"http://127.0.0.1:{paddock.daemon('master')['port']}/paddock/evictions").json()
+        expect("the roles of all victims", [one["role"] for one in evictions["evictions"]], ["batch"] * 3)
         spark.finish()
         expect("restarts of Flink's job", flink.checkpoints("restored"), 0)
         flink.finish()
