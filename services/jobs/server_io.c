@@ -138,8 +138,7 @@ static void get_local_metrics(void *owner, const struct request *q)
 	struct jobs_server *s = owner;
 
 	local_metrics_serve(&(struct local_metrics){ .leader_gauge = "jobs_leader",
-						     .leads = leadership_is_held(s->leadership) &&
-							      s->driver != NULL,
+						     .leads = leadership_is_held(s->leadership),
 						     .core = on_request,
 						     .owner = s,
 						     .vitals.trust = s->cfg.leadership.trust },

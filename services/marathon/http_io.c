@@ -109,8 +109,7 @@ static void get_local_metrics(void *server, const struct request *q)
 
 	local_metrics_serve(
 		&(struct local_metrics){ .leader_gauge = "marathon_leader",
-					 .leads = leadership_is_held(s->leadership) &&
-						  s->driver != NULL,
+					 .leads = leadership_is_held(s->leadership),
 					 .core = on_core_request,
 					 .owner = s,
 					 .vitals = { .trust = s->trust, .server = s->tls } },
