@@ -12,6 +12,7 @@ PROOFS_services := marathon-check autoscale-check discovery-check
 PROOFS_migrate := sim-move follow-check migrate-check
 PROOFS_image := node-check packaged-check deb-check portable-check image-test
 PROOFS_lib := http-check
+PROOFS_services += metrics-check alerts-check
 PROOFS_security := stored-secrets-check vault-check scheduler-security-check trust-check authority-check-all users-check sso-check closing-check audit-check backup-check contexts-check mesos-permissions-check isolation-check
 PROOFS_security += gateway-check routes-check
 PROOFS_cli := cli-check cli-cluster-check cluster-upgrade-check
@@ -20,7 +21,7 @@ PROOFS_docs := docs-check
 
 BENCHMARKS_store := bench-store
 BENCHMARKS_master := bench-master bench-api
-BENCHMARKS_agent := bench-agent bench-containers
+BENCHMARKS_agent := bench-agent bench-containers bench-scrape
 BENCHMARKS_services := bench-marathon
 BENCHMARKS_migrate := bench-migrate
 BENCHMARKS_lib := bench-json

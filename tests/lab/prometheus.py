@@ -5,8 +5,9 @@
         p.query("mesos_master_elected")             # [({"daemon": "master", ...}, 1.0)]
         p.wait_for_data('up{daemon="task"} == 1')
 
-`samples` and `lint` read a daemon's page without a server.
+`samples` and `check_page` read a daemon's page without a server.
 """
+import collections
 import json
 import os
 import re
@@ -38,13 +39,25 @@ def samples(page: str, name: str, **labels: str) -> list[Sample]:
     return found
 
 
-def lint(page: str) -> list[str]:
-    """Return what `promtool check metrics` dislikes, one line each. A page that it cannot parse is a failure."""
+def _listed(file: str) -> set[str]:
+    return set(re.findall(r"^\w+", read(os.path.join(ROOT, "tests/metrics", file)), re.M))
+
+
+def required_names(*prefixes: str) -> set[str]:
+    return {name for name in _listed("required.txt") if name.startswith(prefixes)}
+
+
+def check_page(page: str) -> None:
+    """Fail unless promtool parses the page and dislikes only listed names, and no series is there twice."""
     done = subprocess.run([need("/usr/bin/promtool", "prometheus"), "check", "metrics"], input=page, text=True,
                           capture_output=True, check=False)
-    if done.returncode not in (0, 3):
+    if done.returncode not in (0, 3):   # 3 stands for remarks about style
         raise Broken(f"promtool refuses the page: {done.stdout}{done.stderr}")
-    return [line for line in (done.stdout + done.stderr).splitlines() if line]
+    known = _listed("disliked.txt")
+    expect("promtool's new remarks", [line for line in (done.stdout + done.stderr).splitlines()
+                                      if line and (line.split()[0] not in known or "no help" in line)], [])
+    series = collections.Counter(line.rpartition(" ")[0] for line in page.split("\n") if line[:1] not in "#")
+    expect("repeated series", [one for one, count in series.items() if count > 1], [])
 
 
 class Prometheus:

@@ -6,6 +6,7 @@ from lab.basics import free_port, wait_for
 from lab.cluster import Cluster
 from lab.daemon import Daemon
 from lab.framework import ENDED, Framework, task
+from lab.prometheus import check_page, required_names, samples
 from lab.scenarios import expect, scenario
 from lab.web import Json
 
@@ -100,6 +101,12 @@ def mesos_six_phases() -> None:
         state = desk.do("advance --phase=6 --confirm")
         expect("phases", statuses(state), " ".join(["completed"] * 6))
         expect("tasks on B", state["target_cluster"]["tasks"], TASKS)
+        page = desk.text("sync metrics")
+        check_page(page)
+        expect("missing metrics", {name for name in required_names("zk_sync_", "migration_")
+                                   if not samples(page, name)}, set())
+        expect("the metrics' tasks", [samples(page, f"migration_tasks_cluster_{side}")[0][1] for side in "ab"],
+               [0, TASKS])
         move.cluster.store.stop()
         move.expect_drains(3)
         move.add_agent()

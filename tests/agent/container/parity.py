@@ -12,6 +12,7 @@ from agent.container.isolation import HOG
 from agent.container.machine import CGROUPS_V2, HOST_ADDRESS, KINDS, OUTSIDE_ADDRESS, Agent, info, sh, shared
 from lab import web
 from lab.basics import ROOT, free_port, wait_for
+from lab.prometheus import samples
 from lab.scenarios import Broken, expect, scenario
 from lab.web import Json
 
@@ -121,6 +122,9 @@ def published(kind: str) -> Table:
     used = agent.statistics(name)
     rows["CPU, memory and traffic are counted"] = str(min(
         used["cpus_user_time_secs"] + used["cpus_system_time_secs"], used["mem_rss_bytes"], used["net_tx_bytes"]) > 0)
+    wait_for("the traffic in the metrics", lambda: any(sent > 1000000 for _, sent in samples(
+        web.request("GET", f"{agent.daemon.url}/metrics").text, "paddock_task_network_transmit_bytes_total",
+        task=name)), step=0.5)
     agent.fails(agent.start(":", info(kind, shared().image, ("bridge",), ports)), str(port), "already")
     agent.stop(name)
     return rows

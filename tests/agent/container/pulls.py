@@ -8,7 +8,9 @@ from pathlib import Path
 from agent.container.images import PASSWORD, REFRESH_TOKEN, USER, Front, digest, layer, logins, self_signed
 from agent.container.machine import KINDS, Agent, contains, info, sh, shared
 from agent.container.parity import layered_image, secret
+from lab import web
 from lab.basics import free_port, need, wait_for
+from lab.prometheus import samples
 from lab.scenarios import expect, scenario
 
 
@@ -30,6 +32,9 @@ def logins_and_forced_pulls() -> None:
         m.registry.push(kind, layer({"version": b"2"}))
         names = [agent.run("", info(kind, image, force=force), command=command) for force in (False, True)]
         expect("cached, then forced", names, ["1", "2"])
+    metrics = web.request("GET", f"{agent.daemon.url}/metrics").text
+    expect("timed pulls, and failed ones", [samples(metrics, f"paddock_image_pull_{name}")[0][1] / len(KINDS)
+                                            for name in ("duration_seconds_count", "failures_total")], [2, 1])
     container = info("mesos", m.image)
     container["mesos"]["image"]["docker"]["config"] = secret(logins(m.registry.host, auth="YTpi"))
     agent.fails(agent.start(":", container), m.registry.host, "the login of 'a' was refused")
