@@ -10,6 +10,8 @@
 #define SAVED_SEED   PACKAGED_SEED
 #define STATE_FILE   PACKAGED_STATE
 #define STATE_FORMAT 1
+/* The journal starts before `configure`, so the boot takes its settings from this file. */
+#define JOURNAL_CONF PACKAGED_NODE_DIR "/journald.conf"
 #define ACTIVE_SEED  "/etc/paddock/node/" SEED_FILE
 #define CA_FILE      "/etc/paddock/node/ca.pem"
 #define IDENTITY     "/etc/paddock/node/identity.pem"
@@ -55,7 +57,13 @@ json_t *config_saved(const struct machine *m, struct pk_err *err)
 
 int config_save(const struct machine *m, const json_t *seed, struct pk_err *err)
 {
-	return write_seed(m, SAVED_SEED, seed, err);
+	struct pk_buf journal = PK_BUF_INIT;
+
+	if (write_seed(m, SAVED_SEED, seed, err) != 0)
+		return err->code;
+	etc_journal(seed, &journal);
+	return journal.len > 0 ? write_private(m, JOURNAL_CONF, &journal, err)
+			       : machine_remove(m, JOURNAL_CONF, err);
 }
 
 struct net_tls *config_tls(const struct machine *m, bool server, struct pk_err *err)

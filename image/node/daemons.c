@@ -9,10 +9,12 @@ const struct daemon daemons[DAEMON_COUNT] = {
 	[DAEMON_GATEWAY]  = { "gateway",  "gateway",   "paddock-gateway",     "paddock-gateway",  "paddock-gateway" },
 	[DAEMON_DNS]      = { "dns",      "dns",       "paddock-dns",         "paddock-dns",      "paddock-dns" },
 	[DAEMON_LB]       = { "lb",       "lb",        "paddock-lb",          "paddock-lb",       "paddock-lb" },
+	[DAEMON_LOGS]     = { "logs",     "logs",      "paddock-logs",        "paddock-logs",     "root" },
 };
 /* clang-format on */
 
 bool daemon_runs(enum daemon_id id, const json_t *seed, bool secure)
 {
-	return (secure || id < DAEMON_GATEWAY) && seed_runs(seed, daemons[id].service);
+	return (secure || id < DAEMON_GATEWAY || id == DAEMON_LOGS) &&
+	       seed_runs(seed, daemons[id].service);
 }

@@ -14,7 +14,8 @@ struct daemon {
 	const char *kind;    /* its name in certificates, and that of its security directory */
 	const char *unit;
 	const char *program;
-	const char *user; /* in a secure cluster; its group has the same name */
+	const char *
+		user; /* in a secure cluster; its group has the same name. With root, the unit decides */
 };
 
 enum daemon_id {
@@ -25,6 +26,7 @@ enum daemon_id {
 	DAEMON_GATEWAY,
 	DAEMON_DNS,
 	DAEMON_LB,
+	DAEMON_LOGS,
 	DAEMON_COUNT
 };
 extern const struct daemon daemons[DAEMON_COUNT];

@@ -1,6 +1,7 @@
 #include "node/etc.h"
 
 #include <fnmatch.h>
+#include <inttypes.h>
 
 #include "base/mem.h"
 #include "node/members.h"
@@ -94,6 +95,21 @@ json_t *etc_system(json_t *seed)
 	return files;
 }
 
+void etc_journal(const json_t *seed, struct pk_buf *out)
+{
+	int64_t retention_s = seed_number(seed, "journal.retention") / 1000;
+
+	if (retention_s == 0 && seed_number(seed, "journal.gib") == 0)
+		return;
+	pk_buf_add_str(out, "[Journal]\n");
+	/* The journal removes only whole files, so a file should span a small part of the retention. */
+	if (retention_s > 0)
+		pk_buf_printf(out, "MaxRetentionSec=%" PRId64 "\nMaxFileSec=%" PRId64 "\n",
+			      retention_s, retention_s / 10);
+	if (seed_number(seed, "journal.gib") > 0)
+		pk_buf_printf(out, "SystemMaxUse=%sG\n", seed_text(seed, "journal.gib"));
+}
+
 /* Returns the members as "SCHEMEHOST:PORT,...", owned. */
 static char *member_list(json_t *members, const char *scheme, const char *port)
 {
@@ -155,7 +171,9 @@ static void set_text(json_t *flags, const char *flag, const char *value)
 
 static json_t *security_dir(const struct etc_input *in, enum daemon_id id)
 {
-	return json_sprintf("%s" DAEMONS_SECURITY_DIR "/%s", in->root, daemons[id].kind);
+	/* The forwarder has no kind of certificate of its own, and shows the machine's. */
+	return json_sprintf("%s" DAEMONS_SECURITY_DIR "/%s", in->root,
+			    id == DAEMON_LOGS ? "node" : daemons[id].kind);
 }
 
 static bool needs_peer_key(const struct etc_input *in)
@@ -334,6 +352,22 @@ static json_t *lb_flags(const struct etc_input *in, json_t *members)
 	return flags;
 }
 
+static json_t *logs_flags(const struct etc_input *in, json_t *members)
+{
+	json_t *flags = json_pack("{s:s, s:s, s:s, s:s, s:s+}", "node", seed_text(in->seed, "name"),
+				  "units", "paddock-*,zk-migrate*", "ip", listen_ip(in),
+				  "allowed_hosts", in->address, "work_dir", in->root,
+				  "/var/lib/paddock-logs");
+
+	if (seed_runs(in->seed, "agent")) {
+		json_auto_t *agent = agent_flags(in, members);
+
+		override(agent, in->seed, "agent.");
+		json_object_set(flags, "agent_work_dir", json_object_get(agent, "work_dir"));
+	}
+	return flags;
+}
+
 static const struct {
 	json_t *(*flags)(const struct etc_input *in, json_t *members);
 	const char *plain_folder; /* NULL: it runs only on a secure node */
@@ -344,6 +378,7 @@ static const struct {
 	[DAEMON_GATEWAY] = { gateway_flags, NULL },
 	[DAEMON_DNS] = { dns_flags, NULL },
 	[DAEMON_LB] = { lb_flags, NULL },
+	[DAEMON_LOGS] = { logs_flags, "/etc/paddock/logs" },
 };
 
 /* After `paddock security enable` the cluster's users take the place of each daemon's own logins, and the
@@ -409,7 +444,7 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 	pk_buf_add_str(&text,
 		       "# paddock-node writes this file from the machine's settings.\n[Service]\n");
 	/* The group paddock reads the files that the seed brings. */
-	if (id != DAEMON_AGENT)
+	if (strcmp(d->user, "root") != 0)
 		pk_buf_printf(&text, "User=%s\nGroup=%s\nSupplementaryGroups=paddock\n", d->user,
 			      d->user);
 	pk_buf_printf(&text, "LoadCredential=\nSetCredential=\nExecStart=\nExecStart=%s ",

@@ -31,6 +31,8 @@ json_t *etc_roles(const struct etc_input *in); /* the daemons' files; they hold 
 /* Returns the files of one daemon of a secure node, which etc_roles leaves out. They hold secrets. */
 json_t *etc_daemon(const struct etc_input *in, enum daemon_id id);
 json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id);
+/* Appends the settings of an appliance's journal, or nothing if the seed has none. */
+void etc_journal(const json_t *seed, struct pk_buf *out);
 char *etc_zk_url(const json_t *seed, json_t *members, const char *path);
 
 #endif

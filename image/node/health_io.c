@@ -89,6 +89,11 @@ void health_report(struct node *n, struct net_http_req *r)
 			json_array_append_new(
 				list, json_pack("{s:s, s:i}", "kind", daemons[p->daemon].kind,
 						"port", port_of(n, p->port_key, p->port_default)));
+	/* The forwarder is listed and not probed: a mistake in its settings must not undo an update. */
+	if (node_runs(n, DAEMON_LOGS))
+		json_array_append_new(list,
+				      json_pack("{s:s, s:i}", "kind", daemons[DAEMON_LOGS].kind,
+						"port", port_of(n, "logs.port", 5053)));
 	api_json(r, json_pack("{s:s, s:o, s:o}", "version", PADDOCK_VERSION, "problem",
 			      value_string(n->problem), "daemons", list));
 }

@@ -31,7 +31,7 @@ int packaged_add_users(struct machine *m, struct pk_err *err)
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++) {
 		snprintf(lines[id], sizeof(lines[id]), "u %s - \"Paddock %s\"", daemons[id].user,
 			 daemons[id].kind);
-		if (id != DAEMON_AGENT)
+		if (strcmp(daemons[id].user, "root") != 0)
 			argv[count++] = lines[id];
 	}
 	return run(m, argv, err);
@@ -97,8 +97,12 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 {
 	static const char *const generated[] = { ETC_FLAGS_DIR, "/etc/paddock/node",
 						 "/etc/paddock/files", DAEMONS_SECURITY_DIR };
-	static const char *const data[] = { ETC_STORE_DIR, ETC_AGENT_DIR, "/var/lib/paddock/master",
-					    "/var/lib/paddock-gateway", "/var/lib/paddock-lb" };
+	static const char *const data[] = { ETC_STORE_DIR,
+					    ETC_AGENT_DIR,
+					    "/var/lib/paddock/master",
+					    "/var/lib/paddock-gateway",
+					    "/var/lib/paddock-lb",
+					    "/var/lib/paddock-logs" };
 	int rc = stop_daemons(m, err);
 
 	if (rc == 0)

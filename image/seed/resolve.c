@@ -15,6 +15,9 @@ bool seed_runs(const json_t *seed, const char *service)
 			      : strcmp(service, "lb") == 0 ? "run.lb"
 							   : NULL;
 
+	if (strcmp(service, "logs") == 0)
+		return has(seed, "logs.syslog") || has(seed, "logs.elasticsearch") ||
+		       has(seed, "logs.splunk");
 	/* Earlier versions refuse these two in `services`, so each has a key of its own. */
 	if (own_key != NULL)
 		return has(seed, own_key) ? seed_flag(seed, own_key) : chosen == NULL;

@@ -47,7 +47,7 @@ struct pk_strs seed_list(const json_t *seed, const char *key); /* returns owned 
 bool seed_is_content(const char *key);
 /* Appends the decoded content. The seed must have the key. */
 void seed_content(const json_t *seed, const char *key, struct pk_buf *out);
-/* Returns whether the node runs store, master, marathon or agent; or, once its cluster is secure,
+/* Returns whether the node runs store, master, marathon, agent or logs; or, once its cluster is secure,
  * gateway, dns or lb. */
 bool seed_runs(const json_t *seed, const char *service);
 /* Returns whether the seed was made for a secure cluster. A node with another seed can become secure

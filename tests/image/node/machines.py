@@ -66,6 +66,7 @@ class Machine:
             "paddock-master": [unit, f"--flags_dir={self.root}/etc/mesos-master"],
             "paddock-agent": [unit, f"--flags_dir={self.root}/etc/mesos-agent"],
             "paddock-marathon": [unit, f"--flags_dir={self.root}/etc/marathon/conf"],
+            "paddock-logs": [unit, f"--flags_dir={self.root}/etc/paddock/logs"],
         }.get(unit)
         drop_in = self.root / f"run/systemd/system/{unit}.service.d/paddock-node.conf"
         if drop_in.exists():

@@ -98,6 +98,14 @@ def gateway_port(cluster: Cluster) -> Port:
     return Port("gateway", daemon, port, "/health", login=None)
 
 
+def logs_port(cluster: Cluster) -> Port:
+    port = free_port()
+    daemon = cluster.add("logs", "paddock-logs", port, {
+        **COMMON, "port": port, "work_dir": f"{cluster.folder}/logs", "files": f"{cluster.folder}/none",
+        "syslog": f"tcp://{IP}:{free_port()}"})
+    return Port("logs", daemon, port, "/v1/info", login=None)
+
+
 def migrate_port(cluster: Cluster) -> Port:
     port, tokens = free_port(), Path(cluster.folder, "tokens")
     tokens.write_text("ops s3cret\n")
@@ -133,7 +141,7 @@ def all_ports() -> Iterator[list[Port]]:
         credential.write_text("ops s3cret\n")
         credential.chmod(0o600)
         ports = [*mesos_ports(cluster, credential), *service_ports(cluster, credential), gateway_port(cluster),
-                 migrate_port(cluster), node_port(site)]
+                 logs_port(cluster), migrate_port(cluster), node_port(site)]
         for port in ports:
             wait_for(f"{port.name} to answer {port.reads}", port.is_ready)
         yield ports

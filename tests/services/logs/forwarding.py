@@ -212,7 +212,7 @@ def daemon_files_under_logrotate() -> None:
     with tempfile.TemporaryDirectory() as folder, BulkServer(folder) as server:
         log, rules = Path(folder, "paddock-master.log"), Path(folder, "rules")
         rules.write_text(Path("examples/etc/logrotate.d/paddock").read_text().replace("/var/log/mesos", folder)
-                         .replace("/var/log/marathon", folder + "/absent"))
+                         .replace("/var/log/", folder + "/absent/"))
 
         def write(first: int, last: int) -> None:
             with log.open("a") as f:

@@ -23,17 +23,17 @@ global(workDirectory="{folder}" parser.escapeControlCharactersOnReceive="off" de
 module(load="imtcp" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="{auth}")
 template(name="parts" type="string" string="%pri-text% %hostname% %programname% %msgid% %structured-data%\\t%msg%\\n")
 ruleset(name="remote") {{ action(type="omfile" file="{folder}/received" template="parts") }}
-input(type="imtcp" address="127.0.0.1" port="{port}" ruleset="remote")
+input(type="imtcp" address="{ip}" port="{port}" ruleset="remote")
 action(type="omfile" file="{folder}/own.log")
 """
 
 
-def make_certificate(folder: str, name: str = "receiver") -> tuple[str, str]:
-    """Return the files of a self-signed certificate for 127.0.0.1 and of its key."""
+def make_certificate(folder: str, name: str = "receiver", ip: str = "127.0.0.1") -> tuple[str, str]:
+    """Return the files of a self-signed certificate for the address and of its key."""
     cert, key = f"{folder}/{name}.pem", f"{folder}/{name}.key"
     if not os.path.exists(cert):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1", "-out", cert, "-keyout", key],
+                        "-subj", f"/CN={name}", "-addext", f"subjectAltName=IP:{ip}", "-out", cert, "-keyout", key],
                        check=True, capture_output=True)
     return cert, key
 
@@ -50,17 +50,17 @@ class Message:
 
 
 class Rsyslog:
-    def __init__(self, folder: str, wants_certificate: bool = False) -> None:
-        self.folder, self.port = f"{folder}/rsyslog", free_port()
-        self.cert, self.key = make_certificate(folder)
-        self.flags = {"syslog": f"tls://127.0.0.1:{self.port}", "ca_file": self.cert}
+    def __init__(self, folder: str, wants_certificate: bool = False, ip: str = "127.0.0.1") -> None:
+        self.folder, self.ip, self.port = f"{folder}/rsyslog", ip, free_port()
+        self.cert, self.key = make_certificate(folder, ip=ip)
+        self.flags = {"syslog": f"tls://{ip}:{self.port}", "ca_file": self.cert}
         self.path = f"{self.folder}/received"
         self.process: Optional[subprocess.Popen[bytes]] = None
         self._messages: list[Message] = []
         self._offset = 0
         os.makedirs(self.folder)
         with open(f"{self.folder}/conf", "w", encoding="utf-8") as f:
-            f.write(RSYSLOG_CONF.format(folder=self.folder, cert=self.cert, key=self.key, port=self.port,
+            f.write(RSYSLOG_CONF.format(folder=self.folder, cert=self.cert, key=self.key, port=self.port, ip=ip,
                                         auth="x509/certvalid" if wants_certificate else "anon"))
 
     def __enter__(self) -> "Rsyslog":
@@ -79,7 +79,7 @@ class Rsyslog:
 
         def listens() -> bool:
             with socket.socket() as s:
-                return s.connect_ex(("127.0.0.1", self.port)) == 0
+                return s.connect_ex((self.ip, self.port)) == 0
         wait_for("rsyslog to listen (it needs the package rsyslog-openssl)", listens)
 
     def signal(self, number: int) -> None:
