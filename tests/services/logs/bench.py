@@ -102,7 +102,8 @@ def main() -> int:
                 with Rsyslog(n.cluster.folder) as rsyslog:
                     results.append(measure(n, name, rsyslog.flags, line_counter(rsyslog.path)))
             else:
-                with CountingServer(n.cluster.folder) as server:
+                server = CountingServer(n.cluster.folder)
+                with server:
                     results.append(measure(n, name, getattr(server, name), lambda: server.lines))
     return 0 if all(results) else 1
 
