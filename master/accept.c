@@ -148,7 +148,7 @@ void accept_offers(struct master *m, struct framework *f,
 	m->counts.offers_accepted += accept->n_offer_ids;
 	for (size_t i = 0; i < accept->n_operations; i++)
 		operate(m, &a, accept->operations[i]);
-	places_accepted(m, a.agent, a.launched, a.made.count > 0);
+	places_accepted(m, &a);
 	if (until_ms > 0 && a.left.count > 0 && !leaves_new_resources(&a))
 		allocator_refuse(m->allocator, a.role->claim, a.agent->alloc, &a.left, until_ms);
 	if (until_ms > 0 || accept->n_operations > 0)

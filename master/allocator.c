@@ -511,6 +511,16 @@ const struct resources *alloc_agent_free(const struct alloc_agent *g)
 	return &g->free;
 }
 
+void alloc_agent_each_holder(const struct alloc_agent *g,
+			     void (*visit)(void *arg, const struct alloc_claim *claim,
+					   const struct resources *held),
+			     void *arg)
+{
+	for (size_t at = 0; at < g->pair_count; at++)
+		if (g->pairs[at].pair->held.count > 0)
+			visit(arg, g->pairs[at].pair->claim, &g->pairs[at].pair->held);
+}
+
 void *alloc_agent_user(const struct alloc_agent *g)
 {
 	return g->user;

@@ -111,6 +111,11 @@ void allocator_agent_active(struct allocator *a, struct alloc_agent *agent, bool
 /* Forgets the agent's cached answers of `admits`, and the refusals of its resources. */
 void allocator_agent_changed(struct allocator *a, struct alloc_agent *agent);
 const struct resources *alloc_agent_free(const struct alloc_agent *agent);
+/* Calls `visit` for each claim that holds resources on the agent. */
+void alloc_agent_each_holder(const struct alloc_agent *agent,
+			     void (*visit)(void *arg, const struct alloc_claim *claim,
+					   const struct resources *held),
+			     void *arg);
 void *alloc_agent_user(const struct alloc_agent *agent);
 
 /* ---- claims ---- */

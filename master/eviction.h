@@ -43,6 +43,7 @@ struct resource_request {
 struct request_set {
 	struct resource_kinds *kinds;
 	struct resource_request *all;
+	const struct resource_request *smallest; /* of those with places; only for places_step */
 };
 
 struct place {
@@ -132,6 +133,7 @@ void requests_launched(struct master *m, const struct framework_role *role, stru
 bool framework_is_barred(const struct master *m, const struct framework *f);
 
 /* ---- places.c ---- */
+struct acceptance;
 struct plan;
 /* Returns whether a framework may be just about to launch on an offer of the agent, so that
  * rescinding it would lose the launch. Whoever has waited 2 s since `since_ms` gets false. */
@@ -146,10 +148,9 @@ void places_step(struct master *m);
 /* Ends the places that these offers of the framework carry. Call it before the offers end. */
 void places_declined(struct master *m, const struct framework *f, Mesos__OfferID *const *ids,
 		     size_t count);
-/* Bracket an ACCEPT: places_accept for each offer, and places_accepted after the operations.
- * `reserved` says that they made reservations or volumes. */
+/* Bracket an ACCEPT: places_accept for each offer, and places_accepted after the operations. */
 void places_accept(const struct offer *o);
-void places_accepted(struct master *m, struct agent *g, bool launched, bool reserved);
+void places_accepted(struct master *m, const struct acceptance *a);
 void places_describe(const struct agent *g, Mesos__Registry__AgentRecord *r, struct pk_arena *a);
 void places_recover(struct master *m, struct agent *g, const Mesos__Registry__AgentRecord *r);
 void places_lead(struct master *m);

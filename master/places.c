@@ -165,22 +165,43 @@ void places_accept(const struct offer *o)
 		p->accepted |= strcmp(p->offer_id, o->id) == 0;
 }
 
-/* If the ACCEPT has used the offer, the places that are left of it are offered again. */
-void places_accepted(struct master *m, struct agent *g, bool launched, bool reserved)
+/* A framework with several requests may launch the task of one in the place of another. That place's
+ * request then gets a new search at once, before what is left of it goes to other frameworks. */
+static void keep_if_intact(struct master *m, struct place *p, struct resources *unused)
 {
-	bool owes_place = reserved && !launched;
+	if (resources_contain(unused, &p->resources)) {
+		resources_subtract(unused, &p->resources);
+		return;
+	}
+	if (p->request != NULL)
+		p->request->due_ms = 0;
+	place_end(m, p, false, "another task of its framework took a part of it");
+}
 
+/* If the ACCEPT has used the offer, the places that are left of it are offered again. */
+void places_accepted(struct master *m, const struct acceptance *a)
+{
+	struct agent *g = a->agent;
+	bool reserved = a->made.count > 0, owes_place = reserved && !a->launched;
+	struct resources unused = { 0 };
+
+	if (TAILQ_EMPTY(&g->places))
+		return;
+	resources_copy(&unused, &a->left);
 	TAILQ_FOREACH_SAFE (p, &g->places, of_agent) {
 		if (!p->accepted)
 			continue;
 		p->accepted = false;
 		if (owes_place)
 			place_end(m, p, true, "it was reserved");
-		else if (!launched && !reserved)
+		else if (a->launched || reserved)
+			keep_if_intact(m, p, &unused);
+		else
 			place_decline(m, p, "nothing was launched in it");
 		owes_place = false;
-		evictions_wake(m);
 	}
+	resources_release(&unused);
+	evictions_wake(m);
 }
 
 /* ---- holding --------------------------------------------------------------------------------- */
@@ -268,27 +289,33 @@ static bool is_held_whole(const struct place *p)
 	       resources_contain(&p->held, &p->resources);
 }
 
-/* Offers all whole places that the asker has on the agent, with what else is free there: a task
- * needs ports, too. */
-static void offer_places(struct master *m, struct framework_role *asker, struct agent *g)
+static bool is_smaller(const struct resource_request *a, const struct resource_request *b)
 {
-	struct resources all = { 0 };
+	int64_t cpus = resources_milli(&a->wanted, "cpus") - resources_milli(&b->wanted, "cpus");
 
-	TAILQ_FOREACH_SAFE (o, &g->offers, of_agent)
-		if (!carries_place(o))
-			offer_rescind(m, o);
-	TAILQ_FOREACH_SAFE (p, &g->places, of_agent)
-		if (p->whole && p->holder == asker->claim && is_held_whole(p))
-			resources_add(&all, &p->held);
-	const struct offer *o = offer_make(m, asker, g, &all);
-	resources_release(&all);
-	TAILQ_FOREACH_SAFE (p, &g->places, of_agent) {
-		if (!p->whole || p->holder != asker->claim || !is_held_whole(p))
-			continue;
-		memcpy(p->offer_id, o->id, sizeof(p->offer_id));
-		p->holder = NULL; /* the offer holds its resources now */
-		resources_release(&p->held);
-	}
+	return cpus != 0 ? cpus < 0
+			 : resources_milli(&a->wanted, "mem") < resources_milli(&b->wanted, "mem");
+}
+
+static void find_smallest_requests(struct master *m)
+{
+	TAILQ_FOREACH_SAFE (p, &m->evictions->places, of_master)
+		if (p->request != NULL)
+			p->request->framework->requests->smallest = p->request;
+	TAILQ_FOREACH_SAFE (p, &m->evictions->places, of_master)
+		if (p->request != NULL &&
+		    is_smaller(p->request, p->request->framework->requests->smallest))
+			p->request->framework->requests->smallest = p->request;
+}
+
+/* A framework launches the first task that fits. If it got its places all at once, its small tasks
+ * would take the large places, and the large tasks would evict again. So a place waits a moment for
+ * the smaller ones. */
+static bool is_ready(const struct master *m, const struct place *p)
+{
+	return p->whole && is_held_whole(p) &&
+	       (p->request == NULL || m->now_ms - (p->ends_ms - PLACE_KEPT_MS) >= POSTPONE_MS_MAX ||
+		!is_smaller(p->request->framework->requests->smallest, p->request));
 }
 
 /* The offer of another place is never rescinded, so the free ports that it has are awaited in any
@@ -299,6 +326,29 @@ static bool is_its_turn(const struct master *m, const struct place *p)
 		if (carries_place(o) && m->now_ms - o->made_ms < POSTPONE_MS_MAX)
 			return false;
 	return !agent_awaits_answer(m, p->agent, p->ends_ms - PLACE_KEPT_MS);
+}
+
+/* Offers all ready places that the asker has on the agent, with what else is free there: a task
+ * needs ports, too. */
+static void offer_places(struct master *m, struct framework_role *asker, struct agent *g)
+{
+	struct resources all = { 0 };
+
+	TAILQ_FOREACH_SAFE (o, &g->offers, of_agent)
+		if (!carries_place(o))
+			offer_rescind(m, o);
+	TAILQ_FOREACH_SAFE (p, &g->places, of_agent)
+		if (p->holder == asker->claim && is_ready(m, p))
+			resources_add(&all, &p->held);
+	const struct offer *o = offer_make(m, asker, g, &all);
+	resources_release(&all);
+	TAILQ_FOREACH_SAFE (p, &g->places, of_agent) {
+		if (p->holder != asker->claim || !is_ready(m, p))
+			continue;
+		memcpy(p->offer_id, o->id, sizeof(p->offer_id));
+		p->holder = NULL; /* the offer holds its resources now */
+		resources_release(&p->held);
+	}
 }
 
 static void offer_whole_places(struct master *m)
@@ -314,9 +364,8 @@ static void offer_whole_places(struct master *m)
 			continue;
 		struct framework_role *asker = asker_of(m, p);
 		if (p->whole && !is_held_whole(p))
-			p->ends_ms =
-				m->now_ms; /* a reservation or a larger task has taken a part */
-		else if (make_room_in_quota(m, p) && p->whole && asker->framework->active &&
+			p->ends_ms = m->now_ms; /* an operator has reserved a part of it */
+		else if (make_room_in_quota(m, p) && is_ready(m, p) && asker->framework->active &&
 			 agent_obstacle(m, p->agent) == NULL &&
 			 admission_obstacle(m, asker, p->agent) == NULL && is_its_turn(m, p))
 			offer_places(m, asker, p->agent);
@@ -360,6 +409,7 @@ void places_step(struct master *m)
 		forget_ended_victims(m, p);
 		end_if_over(m, p);
 	}
+	find_smallest_requests(m);
 	places_hold(m);
 	offer_whole_places(m);
 	places_let_go(m);

@@ -187,6 +187,18 @@ bool quota_ledger_may_lose(const struct quota_ledger *l, const struct role *top,
 	return true;
 }
 
+int64_t quota_ledger_surplus(const struct quota_ledger *l, const struct role *top, const char *name)
+{
+	for (size_t i = 0; i < top->quota->n_guarantees; i++) {
+		if (strcmp(top->quota->guarantees[i]->key, name) != 0)
+			continue;
+		int64_t surplus = consumed(l, top, name) -
+				  milli_of(top->quota->guarantees[i]->value);
+		return surplus > 0 ? surplus : 0;
+	}
+	return INT64_MAX;
+}
+
 bool quota_ledger_may_gain(const struct quota_ledger *l, const struct role *top,
 			   const struct resources *gained, const struct resources *lost)
 {

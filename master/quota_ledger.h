@@ -25,6 +25,9 @@ void quota_ledger_free(struct quota_ledger *l); /* NULL is fine */
 /* Returns whether `top` keeps its guarantee of each resource in `lost`. */
 bool quota_ledger_may_lose(const struct quota_ledger *l, const struct role *top,
 			   const struct resources *lost);
+/* Returns how much of `name` the role consumes above its guarantee, or INT64_MAX if it has none. */
+int64_t quota_ledger_surplus(const struct quota_ledger *l, const struct role *top,
+			     const char *name);
 /* Returns whether `top` stays within its limit of each resource in `gained`. */
 bool quota_ledger_may_gain(const struct quota_ledger *l, const struct role *top,
 			   const struct resources *gained, const struct resources *lost);

@@ -9,8 +9,8 @@
 /* One step makes this many places at most, and starts no search after looking at this many tasks
  * and agents. The next search waits a millisecond for each WORK_PER_MS of them. */
 #define STEP_PLACES_MAX 32
-#define STEP_WORK_MAX   50000
-#define WORK_PER_MS     1000
+#define STEP_WORK_MAX   10000
+#define WORK_PER_MS     200
 
 static char *key_of(const char *role, const char *agent_id, const char *text)
 {

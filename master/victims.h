@@ -8,7 +8,8 @@
  * chosen together.
  *
  * The best agent needs no victims. Otherwise its highest victim has the lowest priority, and then
- * its victims lose the least work.
+ * its victims lose the least work. A search reads the tasks of the agents with the lowest priorities
+ * and the newest tasks first, and makes do with the best plan after 10,000 tasks.
  */
 #ifndef PK_MASTER_VICTIMS_H
 #define PK_MASTER_VICTIMS_H
