@@ -7,6 +7,7 @@ Each line of mutants.tbl names a defect that a mutants build holds (base/mutant.
     cluster N [from S]   tests/store/sim/cluster_sim
     calm N [from S]      the same without faults
     move N [from S]      tests/store/sim/move_sim
+    master N [from S]    tests/master/sim/mesos_sim
     unit X [Y...]        unit test programs
 First every catcher runs with no mutant, over at least the seeds that will count, and must pass; then each mutant alone.
 A catcher that finds nothing, or does not end in its time, has not caught it. Times are processor seconds.
@@ -24,7 +25,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 O = os.environ.get("O", "build/mutants")
 DOC = "tests/mutants/README.md"
 HEAD = "## The table"
-PROGRAMS = {"raft": "`raft_sim`", "cluster": "`cluster_sim`", "calm": "`cluster_sim --calm`", "move": "`move_sim`"}
+PROGRAMS = {"raft": "`raft_sim`", "cluster": "`cluster_sim`", "calm": "`cluster_sim --calm`", "move": "`move_sim`",
+            "master": "`mesos_sim`"}
 PATIENCE = 10  # so many seconds by the wall for each second of the table: others may use the machine too
 
 
@@ -59,6 +61,8 @@ def command(kind, args, seeds=None):
     if kind == "unit":
         return ["sh", "-c", " && ".join(f"$(find {O}/tests -type f -name {t})" for t in args)]
     count, first = seeds or seeds_of(args)
+    if kind == "master":
+        return [f"{O}/tests/master/sim/mesos_sim", str(first), str(count)]
     program = "cluster_sim" if kind == "calm" else f"{kind}_sim"
     calm = ["--calm"] if kind == "calm" else []
     return [f"{O}/tests/store/sim/{program}", "--seeds", str(count), "--from", str(first), "--first", *calm]
@@ -97,6 +101,9 @@ def reason(kind, out):
         # An assertion of the product ends the program inside the test that began last.
         test = (names or re.findall(r"\[ RUN +\] (?:\S*/)?(\S+)", out)[-1:] or ["?"])[0]
         return test, "assertion " + broken.group(2) if broken and not names else test.replace("_", " ")
+    replay = re.search(r"(.*)\. Replay: make sim-master SEED=(\d+)", out)
+    if replay is not None:
+        return replay.group(2), replay.group(1)
     failed = re.search(r"FAILED seed (\d+): (.*)", out)
     if failed is None:
         return "?", out.strip().split("\n")[-1]
@@ -117,7 +124,8 @@ def write_doc(rows, total):
 In brackets: a published defect of others that it makes again. *At*: the first seed from 1 (or from where the list says)
 that fails, or the test. *s*: processor seconds until then. The simulators' rules are in
 `tests/store/sim/raft_cluster.h` (R),
-`cluster_client.h` (C), `cluster_log.h` (L) and `move.h` (M). `make mutants DOC=1` writes this part.
+`cluster_client.h` (C), `cluster_log.h` (L), `move.h` (M) and `tests/master/sim/sim.h` (J).
+`make mutants DOC=1` writes this part.
 
 {chr(10).join(table)}
 

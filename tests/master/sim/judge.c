@@ -8,13 +8,14 @@ void judge_start(struct sim *s, const struct job *j)
 	sim_require(s, j->starts == 1, "J1: t%d starts twice", id);
 	sim_require(s, !j->written_off, "J1: t%d starts after it was called lost", id);
 	for (const struct job *other = s->jobs; other < s->jobs + s->job_count; other++) {
-		if (!other->runs)
+		if (!other->runs || other->revocable)
 			continue;
-		on_node += other->node == j->node;
+		on_node += other->node == j->node ? other->cpus : 0;
 		on_port += other->node == j->node && other->port == j->port;
-		limited += other->scheduler == 0;
+		limited += other->scheduler == 0 ? other->cpus : 0;
 	}
-	sim_require(s, on_node <= NODE_CPUS && on_port == 1, "J3: t%d takes what another has", id);
+	sim_require(s, on_node <= NODE_CPUS && (j->port == 0 || on_port == 1),
+		    "J3: t%d takes what another has", id);
 	sim_require(s, limited <= QUOTA_CPUS || s->agent_given_up, "J4: t%d exceeds the quota", id);
 }
 
@@ -42,6 +43,7 @@ static bool judge_agent(struct sim *s, const struct row *row)
 
 	if (stored->has_removed_ns)
 		return false;
+	sim_require(s, stored->n_places == 0, "J5: %s still has a place", row->name);
 	for (const struct row *r = TAILQ_FIRST(&n->disk); r != NULL; r = TAILQ_NEXT(r, next)) {
 		const Checkpoint__Record *own = decode(s, &checkpoint__record__descriptor, r);
 
@@ -68,6 +70,7 @@ void judge_end(struct sim *s)
 {
 	int tasks = 0, executors = 0, agents = NODES; /* that the store must have */
 
+	judge_wants(s);
 	for (int i = 0; i < s->job_count; i++) {
 		const struct job *j = &s->jobs[i];
 
@@ -75,6 +78,8 @@ void judge_end(struct sim *s)
 			    "J2: the launch of t%d was never answered", i);
 		sim_require(s, j->seen == j->sent, "J2: an update of t%d never came", i);
 		sim_require(s, !j->runs || !j->to_kill, "J2: t%d was never killed", i);
+		sim_require(s, !j->preempted || j->heard_why, "J10: t%d ended without its reason",
+			    i);
 		tasks += j->runs;
 	}
 	for (const struct node *n = s->nodes; n < s->nodes + NODES; n++)

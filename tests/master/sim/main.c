@@ -141,6 +141,9 @@ static void sim_init(struct sim *s)
 	}
 	for (int i = 0; i < SCHEDULERS; i++)
 		s->schedulers[i].index = i;
+	s->ranked = s->seed / 2 % 2 != 0;
+	s->schedulers[0].priority = 10;
+	s->schedulers[2].priority = sim_one_in(s, 2) ? 10 : 5;
 }
 
 static void sim_release(struct sim *s)
@@ -173,9 +176,11 @@ static void sim_run(struct sim *s)
 		if (!s->calm && sim_one_in(s, FAULT_EVERY_MS / TICK_MS))
 			inject_fault(s);
 		seats_step(s);
+		if (s->ranked)
+			judge_store(s);
 		for (int i = 0; i < NODES; i++)
 			node_step(&s->nodes[i]);
-		for (int i = 0; i < SCHEDULERS; i++)
+		for (int i = 0; i < SCHEDULERS - !s->ranked; i++)
 			scheduler_step(s, &s->schedulers[i]);
 		network_step(s);
 		pk_arena_reset(&s->scratch);
@@ -186,7 +191,7 @@ static void sim_run(struct sim *s)
 int main(int argc, char **argv)
 {
 	static struct sim s;
-	long ran = 0, faults = 0;
+	long ran = 0, faults = 0, by_priority = 0, for_memory = 0;
 
 	if (argc != 3) {
 		fputs("usage: mesos_sim FIRST_SEED COUNT\n", stderr);
@@ -199,12 +204,17 @@ int main(int argc, char **argv)
 		sim_init(&s);
 		sim_run(&s);
 		faults += s.fault_count;
+		by_priority += s.evicted_by_priority;
+		for_memory += s.evicted_for_memory;
 		for (int i = 0; i < s.job_count; i++)
 			ran += s.jobs[i].starts;
 		sim_release(&s);
 	}
 	sim_require(&s, ran > 0, "no task ran");
-	printf("sim-master: %" PRIu64 " seeds, %ld faults, %ld tasks ran, no rule broken\n", count,
-	       faults, ran);
+	sim_require(&s, count < 20 || (by_priority > 0 && for_memory > 0),
+		    "too little was evicted");
+	printf("sim-master: %" PRIu64 " seeds, %ld faults, %ld tasks ran, %ld were evicted by "
+	       "priority and %ld for memory, no rule broken\n",
+	       count, faults, ran, by_priority, for_memory);
 	return 0;
 }

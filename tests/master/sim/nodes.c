@@ -1,9 +1,12 @@
 /* Agents with their disks, and the executors that outlive them. */
 #include "agent/invariants.h"
+#include "agent/oversubscription.h"
 #include "tests/master/sim/sim.h"
 
 #include <stdio.h>
 
+#define GRACE_MS_MAX    3000 /* that a victim takes to end */
+#define SAMPLE_MS       250
 #define COPY_ID(to, id) snprintf((to), sizeof(to), "%s", (id)->value)
 #define EVENT(name)     MESOS__EXECUTOR__EVENT__TYPE__##name
 
@@ -21,7 +24,7 @@ static void start_job(struct sim *s, struct process *p, const Mesos__TaskInfo *i
 	j->starts++;
 	j->runs = true;
 	judge_start(s, j);
-	j->ends_ms = j->forever ? NEVER : sim_within(s, 4000);
+	j->ends_ms = j->forever ? NEVER : sim_within(s, s->ranked ? 20000 : 4000);
 	j->outcome = STATE(FINISHED);
 	p->jobs[p->job_count++] = (int)(j - s->jobs);
 }
@@ -48,10 +51,10 @@ static void on_event(void *owner, void *stream, const Mesos__Executor__Event *e)
 	if (e->type != EVENT(KILL))
 		return;
 	struct job *j = sim_job(s, e->kill->task_id);
-	sim_require(s, j->to_kill, "J2: nobody asked to kill %s", e->kill->task_id->value);
-	if (j->runs) {
+	judge_kill(s, j);
+	if (j->runs && j->outcome != STATE(KILLED)) {
 		j->outcome = STATE(KILLED);
-		j->ends_ms = s->now_ms;
+		j->ends_ms = j->to_kill ? s->now_ms : sim_within(s, GRACE_MS_MAX);
 	}
 }
 
@@ -85,9 +88,22 @@ static struct process *process_find(const struct node *n, const Mesos__Container
 static void on_destroy(void *owner, const Mesos__ContainerID *id)
 {
 	struct process *p = process_find(owner, id);
+	struct sim *s = ((struct node *)owner)->sim;
 
 	PK_ASSERT(p != NULL);
-	process_exit(((struct node *)owner)->sim, p);
+	for (int i = 0; i < p->job_count; i++) {
+		struct job *j = &s->jobs[p->jobs[i]];
+
+		if (!j->runs)
+			continue;
+		sim_require(s, j->revocable, "J10: the agent destroys t%d, which is not revocable",
+			    p->jobs[i]);
+		j->runs = false;
+		j->preempted = true;
+		j->outcome = STATE(KILLED);
+		s->evicted_for_memory++;
+	}
+	process_exit(s, p);
 }
 
 static bool on_exists(void *owner, const Mesos__ContainerID *id)
@@ -167,6 +183,12 @@ static void node_start(struct node *n)
 		n->index, NODE_CPUS, NODE_PORTS);
 	read_disk(n, &records, &s->scratch);
 	n->core = agent_new(&cfg, &o);
+	if (s->ranked)
+		agent_oversubscribe(n->core,
+				    &(struct oversubscription_config){ .offered = { true, true },
+								       .window_ms = 4 * SAMPLE_MS,
+								       .interval_ms = 2 * SAMPLE_MS,
+								       .cpu_span_ms = SAMPLE_MS });
 	n->detects_ms = s->now_ms;
 	agent_now(n->core, s->now_ms, s->now_ms * 1000000);
 	int rc = agent_recover(n->core, (void *)records.data, records.len / sizeof(void *), &err);
@@ -250,6 +272,34 @@ static void process_step(struct node *n, struct process *p)
 	}
 }
 
+/* Ordinary tasks use no cpus and a fifth of their memory, and revocable ones all that they have. */
+static const struct usage_sample *sample_of(void *owner, const Mesos__ContainerID *id)
+{
+	struct node *n = owner;
+	struct sim *s = n->sim;
+	const struct process *p = process_find(n, id);
+	struct usage_sample *sample = pk_arena_alloc(&s->scratch, sizeof(*sample));
+	int ordinary_mb = s->now_ms < n->burst_ends_ms ? 3 * JOB_MEM / 2 : JOB_MEM / 5;
+
+	sample->taken_ms = s->now_ms;
+	for (int i = 0; p != NULL && i < p->job_count; i++)
+		if (s->jobs[p->jobs[i]].runs)
+			sample->mem_bytes +=
+				(int64_t)(s->jobs[p->jobs[i]].revocable ? JOB_MEM : ordinary_mb)
+				<< 20;
+	return p != NULL ? sample : NULL;
+}
+
+static void measure(struct node *n)
+{
+	struct sim *s = n->sim;
+
+	n->samples_ms = s->now_ms + SAMPLE_MS;
+	if (!s->calm && sim_one_in(s, 40))
+		n->burst_ends_ms = sim_within(s, 2000);
+	agent_usage(n->core, sample_of, n, SLACK_UNKNOWN);
+}
+
 static void check_disk(struct node *n)
 {
 	struct pk_arena memory = { 0 };
@@ -280,6 +330,8 @@ void node_step(struct node *n)
 		if (sim_one_in(s, 3))
 			process_step(n, p);
 	}
+	if (s->ranked && s->now_ms >= n->samples_ms)
+		measure(n);
 	agent_step(n->core);
 	agent_check(n->core);
 	if (n->disk_changed)

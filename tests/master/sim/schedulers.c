@@ -3,59 +3,79 @@
 
 #include <stdio.h>
 
-#define CALL(s, f, fmt, ...)                                                                       \
-	sim_message((s), &mesos__scheduler__call__descriptor,                                      \
-		    "{'framework_id':{'value':'f%d'}," fmt "}", (f)->index, __VA_ARGS__)
-#define TASK_IDS "'task_id':{'value':'t%d'},'agent_id':{'value':'%s'}"
+#define REVOCABLE(name, value)                                                                     \
+	"{'name':'" name "','type':'SCALAR','scalar':{'value':" value "},'revocable':{}}"
 
-static void send_call(struct sim *s, const struct scheduler *f, const Mesos__Scheduler__Call *c)
+void scheduler_send(struct sim *s, const struct scheduler *f, const Mesos__Scheduler__Call *c)
 {
 	channel_send(s, &f->seat->up[NODES + f->index], "scheduler", c);
 }
 
-static const Mesos__Resource *offered(const Mesos__Offer *o, const char *name)
+static const Mesos__Resource *offered(const Mesos__Offer *o, const char *name, bool revocable)
 {
 	for (size_t i = 0; i < o->n_resources; i++)
 		if (strcmp(o->resources[i]->name, name) == 0 &&
-		    o->resources[i]->reservation == NULL)
+		    o->resources[i]->reservation == NULL &&
+		    (o->resources[i]->revocable != NULL) == revocable)
 			return o->resources[i];
 	return NULL;
 }
 
-static double amount(const Mesos__Offer *o, const char *name)
+double offer_amount(const Mesos__Offer *o, const char *name, bool revocable)
 {
-	const Mesos__Resource *r = offered(o, name);
+	const Mesos__Resource *r = offered(o, name, revocable);
 
 	return r != NULL ? r->scalar->value : 0;
 }
 
-static void add_task(struct sim *s, const struct scheduler *f, const Mesos__Offer *o, int port,
-		     struct pk_buf *json)
+int job_add(struct sim *s, const struct scheduler *f, const Mesos__Offer *o, int port)
 {
 	struct job *j = &s->jobs[s->job_count];
 
 	*j = (struct job){ .scheduler = f->index,
 			   .node = atoi(o->hostname),
+			   .cpus = 1,
 			   .port = port,
 			   .forever = sim_one_in(s, 12) };
 	snprintf(j->agent_id, sizeof(j->agent_id), "%s", o->agent_id->value);
+	return s->job_count++;
+}
+
+static void add_task(struct sim *s, const struct scheduler *f, const Mesos__Offer *o, int port,
+		     struct pk_buf *json)
+{
 	pk_buf_printf(json,
 		      "{'name':'t'," TASK_IDS ",'command':{'value':'x'},'resources':[" SCALAR(
-			      "cpus", "1") "," PORTS("%d", "%d") "]}",
-		      s->job_count++, j->agent_id, port, port);
+			      "cpus", "1") "," SCALAR("mem", "%d") "," PORTS("%d", "%d") "]}",
+		      job_add(s, f, o, port), o->agent_id->value, JOB_MEM, port, port);
+}
+
+static void add_revocable_launch(struct sim *s, const struct scheduler *f, const Mesos__Offer *o,
+				 struct pk_buf *json)
+{
+	int id = job_add(s, f, o, 0);
+
+	s->jobs[id].revocable = true;
+	pk_buf_printf(json,
+		      "{'type':'LAUNCH','launch':{'task_infos':[{'name':'t'," TASK_IDS
+		      ",'command':{'value':'x'},'resources':[" REVOCABLE("cpus", "1") "," REVOCABLE(
+			      "mem", "%d") "]}]}}",
+		      id, o->agent_id->value, JOB_MEM);
 }
 
 static void add_operation(struct sim *s, const struct scheduler *f, const Mesos__Offer *o,
 			  const Mesos__Value__Range *ports, struct pk_buf *json)
 {
-	if (amount(o, "disk") > 100 && sim_one_in(s, 10)) {
+	if (offer_amount(o, "disk", false) > 100 && sim_one_in(s, 10)) {
 		pk_buf_printf(json,
 			      "{'type':'RESERVE','id':{'value':'%s'},'reserve':{'resources':[{'"
 			      "name':'disk','type':'SCALAR','scalar':{'value':1},'role':'r%d','"
 			      "reservation':{}}]}}",
 			      o->id->value, f->index);
-	} else if (amount(o, "cpus") >= 3 && amount(o, "mem") >= 32 && amount(o, "disk") >= 1 &&
-		   ports->end > ports->begin && sim_one_in(s, 2)) {
+	} else if (offer_amount(o, "cpus", false) >= 3 &&
+		   offer_amount(o, "mem", false) >= 32 + 2 * JOB_MEM &&
+		   offer_amount(o, "disk", false) >= 1 && ports->end > ports->begin &&
+		   sim_one_in(s, 2)) {
 		pk_buf_printf(
 			json,
 			"{'type':'LAUNCH_GROUP','launch_group':{'executor':{'type':'DEFAULT','"
@@ -75,18 +95,22 @@ static void add_operation(struct sim *s, const struct scheduler *f, const Mesos_
 
 static void on_offer(struct sim *s, const struct scheduler *f, const Mesos__Offer *o)
 {
-	const Mesos__Resource *ports = offered(o, "ports");
+	const Mesos__Resource *ports = offered(o, "ports", false);
 	struct pk_buf json = PK_BUF_INIT;
 
-	if (s->calm || s->job_count + 2 > JOBS_MAX)
+	if (s->calm || s->job_count + 2 > JOBS_MAX - WANTS_MAX)
 		return;
-	if (ports != NULL)
+	if (offer_amount(o, "cpus", true) >= 1 && offer_amount(o, "mem", true) >= JOB_MEM)
+		add_revocable_launch(s, f, o, &json);
+	else if (ports != NULL && offer_amount(o, "cpus", false) >= 1 &&
+		 offer_amount(o, "mem", false) >= JOB_MEM)
 		add_operation(s, f, o, ports->ranges->range[0], &json);
-	send_call(s, f,
-		  CALL(s, f,
-		       "'type':'ACCEPT','accept':{'offer_ids':[{'value':'%s'}],'operations':[%s],'"
-		       "filters':{'refuse_seconds':0}}",
-		       o->id->value, pk_buf_str(&json)));
+	scheduler_send(
+		s, f,
+		CALL(s, f,
+		     "'type':'ACCEPT','accept':{'offer_ids':[{'value':'%s'}],'operations':[%s],'"
+		     "filters':{'refuse_seconds':0}}",
+		     o->id->value, pk_buf_str(&json)));
 	pk_buf_release(&json);
 }
 
@@ -96,6 +120,8 @@ static void on_update(struct sim *s, const struct scheduler *f, const Mesos__Tas
 	const char *id = status->task_id->value;
 	Mesos__TaskState state = status->state;
 
+	j->heard_why |= state == STATE(KILLED) && status->has_reason &&
+			status->reason == MESOS__TASK_STATUS__REASON__REASON_CONTAINER_PREEMPTED;
 	if (status->source == MESOS__TASK_STATUS__SOURCE__SOURCE_EXECUTOR) {
 		int number = state == STATE(RUNNING) ? 1 : 2;
 
@@ -105,7 +131,8 @@ static void on_update(struct sim *s, const struct scheduler *f, const Mesos__Tas
 	} else if (j->starts > 0 && state == j->outcome) {
 		sim_require(s, !j->runs, "J2: %s is said to have ended", id);
 	} else if (state != STATE(STAGING) && state != STATE(RUNNING) &&
-		   state != STATE(UNREACHABLE) && j->seen < 2) {
+		   state != STATE(UNREACHABLE) && j->seen < 2 &&
+		   (j->starts == 0 || !j->heard_why)) {
 		sim_require(s, j->starts == 0 && state != STATE(ERROR), "J1: %s is called lost: %s",
 			    id, status->message);
 		j->written_off = true;
@@ -116,7 +143,7 @@ static void on_update(struct sim *s, const struct scheduler *f, const Mesos__Tas
 		s, f, "'type':'ACKNOWLEDGE','acknowledge':{" TASK_IDS ",'uuid':''}",
 		(int)(j - s->jobs), j->agent_id);
 	c->acknowledge->uuid = status->uuid;
-	send_call(s, f, c);
+	scheduler_send(s, f, c);
 }
 
 static void on_operation(struct sim *s, const struct scheduler *f,
@@ -130,13 +157,17 @@ static void on_operation(struct sim *s, const struct scheduler *f,
 		"id':{'value':'%s'},'uuid':''}",
 		status->operation_id->value);
 	c->acknowledge_operation_status->uuid = status->uuid->value;
-	send_call(s, f, c);
+	scheduler_send(s, f, c);
 }
 
 void scheduler_event(struct sim *s, struct scheduler *f, const Mesos__Scheduler__Event *e)
 {
-	for (size_t i = 0; e->offers != NULL && i < e->offers->n_offers; i++)
-		on_offer(s, f, e->offers->offers[i]);
+	for (size_t i = 0; e->offers != NULL && i < e->offers->n_offers; i++) {
+		if (scheduler_asks(s, f))
+			asker_offer(s, f, e->offers->offers[i]);
+		else
+			on_offer(s, f, e->offers->offers[i]);
+	}
 	if (e->update != NULL)
 		on_update(s, f, e->update->status);
 	if (e->update_operation_status != NULL)
@@ -147,16 +178,17 @@ static void look_after(struct sim *s, const struct scheduler *f, int job)
 {
 	struct job *j = &s->jobs[job];
 
-	if (j->scheduler != f->index || j->written_off || j->seen == 2)
+	if (j->scheduler != f->index || j->written_off || j->seen == 2 || j->heard_why)
 		return;
 	j->to_kill |= !s->calm && sim_one_in(s, 15);
 	if (j->to_kill)
-		send_call(s, f,
-			  CALL(s, f, "'type':'KILL','kill':{" TASK_IDS "}", job, j->agent_id));
+		scheduler_send(s, f,
+			       CALL(s, f, "'type':'KILL','kill':{" TASK_IDS "}", job, j->agent_id));
 	else
-		send_call(s, f,
-			  CALL(s, f, "'type':'RECONCILE','reconcile':{'tasks':[{" TASK_IDS "}]}",
-			       job, j->agent_id));
+		scheduler_send(s, f,
+			       CALL(s, f,
+				    "'type':'RECONCILE','reconcile':{'tasks':[{" TASK_IDS "}]}",
+				    job, j->agent_id));
 }
 
 void scheduler_step(struct sim *s, struct scheduler *f)
@@ -166,13 +198,17 @@ void scheduler_step(struct sim *s, struct scheduler *f)
 	f->acts_ms = sim_within(s, 6000);
 	if (f->seat == NULL) {
 		f->seat = s->leader;
-		send_call(s, f,
-			  CALL(s, f,
-			       "'type':'SUBSCRIBE','subscribe':{'framework_info':{'id':{'value':'f%"
-			       "d'},'role':'r%d','user':'u','name':'n','checkpoint':true,'failover_"
-			       "timeout':1000,'capabilities':[{'type':'PARTITION_AWARE'}]}}",
-			       f->index, f->index));
+		scheduler_send(
+			s, f,
+			CALL(s, f,
+			     "'type':'SUBSCRIBE','subscribe':{'framework_info':{'id':{'value':'f%"
+			     "d'},'role':'r%d','user':'u','name':'n','checkpoint':true,'failover_"
+			     "timeout':1000,'capabilities':[{'type':'PARTITION_AWARE'},{'type':'"
+			     "REVOCABLE_RESOURCES'}]}}",
+			     f->index, f->index));
 	}
 	for (int job = 0; job < s->job_count; job++)
 		look_after(s, f, job);
+	if (scheduler_asks(s, f))
+		asker_step(s, f);
 }

@@ -1,4 +1,5 @@
 /* Masters, their election and their store. */
+#include "master/priorities.h"
 #include "tests/master/sim/sim.h"
 
 #include <stdio.h>
@@ -41,6 +42,7 @@ static void on_note(void *owner, int level, const char *event, const char *text)
 	sim_trace(seat->sim, event, text, NULL);
 	if (seat != seat->sim->leader)
 		return;
+	judge_note(seat->sim, event, text);
 	seat->sim->agent_given_up |= strcmp(event, "agent.lost") == 0;
 	sim_require(seat->sim, strcmp(event, "agent.overcommitted") != 0, "J3: overcommitted: %s",
 		    text);
@@ -68,6 +70,19 @@ static void set_quota(struct sim *s)
 
 	sim_require(s, master_operate(s->leader->core, call, NULL, &err) == 200, "%s", err.text);
 	table_commit(&s->table, &s->leader->pending, SIZE_MAX, true);
+}
+
+static void set_priorities(struct sim *s)
+{
+	json_auto_t *list = json_array();
+	struct pk_err err = PK_ERR_INIT;
+
+	for (const struct scheduler *f = s->schedulers; f < s->schedulers + SCHEDULERS; f++)
+		json_array_append_new(list,
+				      json_pack("{s:o, s:i}", "role", json_sprintf("r%d", f->index),
+						"priority", f->priority));
+	sim_require(s, master_set_priorities(s->leader->core, list, NULL, &err) == 200, "%s",
+		    err.text);
 }
 
 static void elect(struct sim *s)
@@ -104,6 +119,8 @@ static void elect(struct sim *s)
 	seat->core = master_new(&cfg, &o);
 	master_now(seat->core, s->now_ms, s->now_ms * 1000000);
 	table_hand_over(&s->table, seat->core);
+	if (s->lives == 1 && s->ranked)
+		set_priorities(s);
 	if (s->lives == 1)
 		set_quota(s);
 	for (int i = 0; i < NODES; i++)

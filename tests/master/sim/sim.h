@@ -11,6 +11,16 @@
  *   J4 the limited role never ran more than its quota, unless an agent was given up and came back
  *   J5 the store holds exactly the tasks, executors and reservations that the agents have
  *   J6 at each election, a master that has followed the store holds what one holds that reads it
+ *
+ * Half of the seeds are ranked: roles have priorities, two frameworks ask for places, and the agents
+ * offer their slack and run short of memory. Then also:
+ *
+ *   J7 a task is evicted only for a role of a higher priority, and only after that is stored
+ *   J8 no eviction is in vain: an asker that keeps waiting keeps its place, and gets it
+ *   J9 no request evicts twice, whoever leads
+ *   J10 an agent evicts only revocable tasks, and every victim's framework hears why it ended
+ *
+ * J8 and J9 do not hold once an agent was given up, since its places end with it.
  */
 #ifndef PK_TESTS_MESOS_SIM_H
 #define PK_TESTS_MESOS_SIM_H
@@ -22,10 +32,13 @@
 
 #define MASTERS    2
 #define NODES      3
-#define SCHEDULERS 2
+#define SCHEDULERS 3                    /* the last takes part in ranked runs only */
+#define BATCH      1                    /* the scheduler that asks for nothing, and takes slack */
 #define PEERS      (NODES + SCHEDULERS) /* nodes first */
 #define JOBS_MAX   400
-#define NODE_CPUS  6 /* a task takes one, and a port */
+#define WANTS_MAX  100 /* each ends in one job at most */
+#define JOB_MEM    100 /* a want adds a thousandth for each unit of its number */
+#define NODE_CPUS  6   /* a task takes one and a port, and a service one or two */
 #define NODE_PORTS 8
 #define QUOTA_CPUS 5 /* of the first scheduler's role */
 #define NEVER      INT64_MAX
@@ -35,6 +48,11 @@
 #define SCALAR(name, value) "{'name':'" name "','type':'SCALAR','scalar':{'value':" value "}}"
 #define PORTS(from, to)                                                                            \
 	"{'name':'ports','type':'RANGES','ranges':{'range':[{'begin':" from ",'end':" to "}]}}"
+
+#define TASK_IDS "'task_id':{'value':'t%d'},'agent_id':{'value':'%s'}"
+#define CALL(s, f, fmt, ...)                                                                       \
+	sim_message((s), &mesos__scheduler__call__descriptor,                                      \
+		    "{'framework_id':{'value':'f%d'}," fmt "}", (f)->index, __VA_ARGS__)
 
 #define SET(m, field, value) ((m)->has_##field = true, (m)->field = (value))
 
@@ -61,14 +79,26 @@ struct seat { /* a master's process */
 };
 
 struct job { /* the truth about a task, and its framework's view */
-	int scheduler, node, port;
+	int scheduler, node, cpus;
+	int port; /* 0: none */
 	char agent_id[40];
-	bool runs, forever, to_kill;
+	bool runs, forever, to_kill, revocable;
 	int starts;
 	int sent, seen; /* updates: RUNNING, then the outcome */
 	int64_t ends_ms;
 	Mesos__TaskState outcome;
 	bool written_off; /* the framework heard that it will never run */
+	bool victim;      /* the store says that the master has evicted it */
+	int evicted_for_want, decision;
+	bool preempted; /* an eviction has ended it */
+	bool heard_why; /* the framework has had REASON_CONTAINER_PREEMPTED */
+};
+
+struct want { /* a service that an asker waits for */
+	bool open;
+	int cpus;
+	int decision;   /* that has evicted for it; 0: none */
+	char place[64]; /* the record of the agent on which tasks were evicted for it */
 };
 
 struct process { /* an executor */
@@ -84,6 +114,8 @@ struct node {
 	char pid[40];
 	struct agent *core; /* NULL: dead */
 	int64_t starts_ms, detects_ms;
+	int64_t samples_ms,
+		burst_ends_ms; /* in a burst, ordinary tasks use more than they asked for */
 	struct rows disk;
 	bool disk_changed; /* since it was compared with the core */
 	TAILQ_HEAD(, process) processes;
@@ -94,11 +126,13 @@ struct scheduler {
 	struct seat *seat; /* NULL: not connected */
 	char stream_id[37];
 	int64_t acts_ms;
+	int priority;
+	int want; /* its index in sim.wants; 0: none */
 };
 
 struct sim {
 	uint64_t seed;
-	bool verbose, calm;
+	bool verbose, calm, ranked;
 	bool agent_given_up;
 	struct pk_rng rng;
 	struct pk_arena scratch;
@@ -111,6 +145,12 @@ struct sim {
 	struct scheduler schedulers[SCHEDULERS];
 	struct job jobs[JOBS_MAX];
 	int job_count, fault_count;
+	struct want wants[WANTS_MAX];
+	int want_count;
+	int decisions,
+		deciding_for;   /* how many places leaders have made, and the want of the last */
+	uint64_t judged_serial; /* of the newest row that judge_store has seen */
+	int evicted_by_priority, evicted_for_memory;
 };
 
 /* ---- main.c ---- */
@@ -141,9 +181,25 @@ void node_step(struct node *n);
 /* ---- schedulers.c ---- */
 void scheduler_event(struct sim *s, struct scheduler *f, const Mesos__Scheduler__Event *e);
 void scheduler_step(struct sim *s, struct scheduler *f);
+void scheduler_send(struct sim *s, const struct scheduler *f, const Mesos__Scheduler__Call *c);
+double offer_amount(const Mesos__Offer *o, const char *name, bool revocable);
+int job_add(struct sim *s, const struct scheduler *f, const Mesos__Offer *o,
+	    int port); /* its index */
+
+/* ---- askers.c ---- */
+bool scheduler_asks(const struct sim *s, const struct scheduler *f);
+void asker_step(struct sim *s, struct scheduler *f);
+void asker_offer(struct sim *s, struct scheduler *f, const Mesos__Offer *o);
 
 /* ---- judge.c ---- */
 void judge_start(struct sim *s, const struct job *j);
 void judge_end(struct sim *s);
+
+/* ---- judge_evictions.c ---- */
+void judge_note(struct sim *s, const char *event,
+		const char *text);             /* a line of the leader's log */
+void judge_store(struct sim *s);               /* looks at the rows that are new */
+void judge_kill(struct sim *s, struct job *j); /* a kill reaches its executor */
+void judge_wants(struct sim *s);               /* at the end */
 
 #endif
