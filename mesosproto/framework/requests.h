@@ -8,6 +8,7 @@
  *     }
  *
  * A call replaces the one before, so it is sent when the list has changed, after a launch, and every 10 s.
+ * The shorter list must follow the ACCEPT: a launch uses a request up, so the master would subtract it twice.
  * A want with constraints names agents. To choose them, the master's agents are read (headroom.h), but
  * only in a cluster that has priorities. Until they are known, such a want is left out.
  */

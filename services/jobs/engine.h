@@ -194,8 +194,7 @@ void jobs_take_message(struct jobs *all, const Mesos__Scheduler__Event__Message 
 
 /* ---- ask.c, launch.c, output.c, record.c ---- */
 
-/* Sends the list of waiting runs by REQUEST if it is due. Returns when to call it again. Call it also
- * before an ACCEPT, so that the master never holds a request for a run that is already launched. */
+/* Sends the list of waiting runs by REQUEST if it is due. Returns when to call it again. */
 int64_t jobs_ask(struct jobs *all);
 
 void launch_on_offers(struct jobs *all, Mesos__Offer *const *offers, size_t count);

@@ -140,7 +140,6 @@ static void use_offer(struct jobs *all, const Mesos__Offer *offer)
 	operation.has_type = true;
 	operation.type = MESOS__OFFER__OPERATION__TYPE__LAUNCH;
 	operation.launch = &launch;
-	pk_ignore(jobs_ask(all), "jobs_step follows");
 	calls_answer(&all->calls, offer, &operations, launch.n_task_infos > 0,
 		     launch.n_task_infos > 0 ? 0 : REFUSE_MS);
 	json_decref(o.place);

@@ -7,8 +7,7 @@
 
 #include "marathon/launch.h"
 
-/* Sends the list of waiting instances if it is due. Returns when to call it again. Call it also before
- * an ACCEPT, so that the master never holds a request for an instance that is already launched. */
+/* Sends the list of waiting instances if it is due. Returns when to call it again. */
 int64_t ask_step(struct marathon *m);
 
 #endif

@@ -1,6 +1,5 @@
 /* Asking for offers, and sharing them out. No offer is kept: each is answered at once. */
 #include "framework/requests.h"
-#include "marathon/ask.h"
 #include "marathon/measures.h"
 #include "marathon/secrets.h"
 #include "marathon/spread.h"
@@ -158,7 +157,6 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 	marathon_settle(m);
 	spread_begin_round(m, bids, count);
 	serve_queue(m, bids, count);
-	pk_ignore(ask_step(m), "marathon_step follows");
 	for (struct bid *b = bids; b < bids + count; b++) {
 		bool used = b->operation_count > 0;
 

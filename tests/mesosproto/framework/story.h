@@ -15,7 +15,7 @@
  *     mesos {...}                         any other event of the master
  *     tasks -> [...]                      the TaskInfos of what is alive, by launch
  *     events -> [...]                     since the last such line
- *     requests -> [...]                   what the last REQUEST asks for
+ *     requests -> [...]                   what the last REQUEST asks for, less the launches since
  *     document /slaves {...}              what the master answers when that target is read
  *     evict                               evicts every task
  *     reserved -> 2                       idle reservations

@@ -175,6 +175,27 @@ static inline const char *world_holder_of(const json_t *with_resources)
 	return value_text(json_array_get(value_at(reservation, "labels.labels"), 1), "value");
 }
 
+static inline double world_cpus_of(const json_t *with_resources)
+{
+	return value_real(json_array_get(value_at(with_resources, "resources"), 0), "scalar.value");
+}
+
+/* As in the master, a launch uses up one request of its size that admits its agent. */
+static inline void world_use_up_request(struct world *w, const json_t *info)
+{
+	const char *agent_id = value_str(info, "agent_id.value");
+	json_t *request;
+	size_t k;
+
+	json_array_foreach (w->requests, k, request) {
+		if (world_cpus_of(request) == world_cpus_of(info) &&
+		    strcmp(value_text_or(request, "agent_id.value", agent_id), agent_id) == 0) {
+			json_array_remove(w->requests, k);
+			return;
+		}
+	}
+}
+
 static inline void world_launch(struct world *w, const json_t *infos)
 {
 	json_t *info;
@@ -187,6 +208,7 @@ static inline void world_launch(struct world *w, const json_t *infos)
 		PK_ASSERT(json_object_get(w->tasks, value_text(info, "task_id.value")) == NULL);
 		json_object_set_new(w->tasks, value_text(info, "task_id.value"), task);
 		json_object_del(w->reserved, world_holder_of(info));
+		world_use_up_request(w, info);
 		if (w->watch != NULL)
 			w->watch(w, task);
 	}
