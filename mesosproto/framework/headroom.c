@@ -128,6 +128,18 @@ size_t headroom_count(const struct headroom *r)
 	return r->count;
 }
 
+static int id_cmp(const void *id, const void *agent)
+{
+	return strcmp(id, value_text(((const struct listed_agent *)agent)->place, "@id"));
+}
+
+size_t headroom_find(const struct headroom *r, const char *agent_id)
+{
+	const struct listed_agent *a = bsearch(agent_id, r->agents, r->count, sizeof(*a), id_cmp);
+
+	return a != NULL ? (size_t)(a - r->agents) : r->count;
+}
+
 const json_t *headroom_place(const struct headroom *r, size_t agent)
 {
 	return r->agents[agent].place;

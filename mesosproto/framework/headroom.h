@@ -19,6 +19,8 @@ struct headroom *headroom_new(const json_t *priorities, const json_t *agents);
 void headroom_free(struct headroom *r); /* NULL is allowed */
 
 size_t headroom_count(const struct headroom *r);
+/* Returns the agent's index, or headroom_count if the agent is not listed. */
+size_t headroom_find(const struct headroom *r, const char *agent_id);
 const json_t *headroom_place(const struct headroom *r, size_t agent); /* as in constraint.h */
 int64_t headroom_priority(const struct headroom *r, const char *role);
 /* Returns whether the amounts would fit into the agent's unreserved resources if all tasks below that

@@ -16,6 +16,7 @@ struct requests {
 	struct calls calls;
 	master_read_f *read;
 	json_t *draft, *sent;   /* arrays of {count, request} */
+	json_t *naming, *named; /* for those two: a want's id -> an array of {agent, turn} */
 	int total, constrained; /* of the draft */
 	int64_t review_at, repeat_at, now_ms;
 
@@ -36,7 +37,12 @@ struct requests *requests_new(const struct calls *calls, master_read_f *read)
 	struct requests *r = pk_alloc(sizeof(*r));
 
 	*r = (struct requests){
-		.calls = *calls, .read = read, .draft = json_array(), .sent = json_array()
+		.calls = *calls,
+		.read = read,
+		.draft = json_array(),
+		.sent = json_array(),
+		.naming = json_object(),
+		.named = json_object(),
 	};
 	return r;
 }
@@ -47,6 +53,8 @@ void requests_free(struct requests *r)
 		return;
 	json_decref(r->draft);
 	json_decref(r->sent);
+	json_decref(r->naming);
+	json_decref(r->named);
 	json_decref(r->priorities);
 	headroom_free(r->headroom);
 	free(r);
@@ -75,6 +83,18 @@ void requests_outdate(struct requests *r, bool launched)
 	r->review_at = 0;
 	if (launched)
 		r->repeat_at = r->headroom_until = 0;
+}
+
+void requests_launched_on(struct requests *r, const char *id, const char *agent_id)
+{
+	json_t *agents = json_object_get(r->named, id);
+
+	for (size_t k = 0; k < json_array_size(agents); k++) {
+		if (value_is(json_array_get(agents, k), "agent", agent_id)) {
+			json_array_remove(agents, k);
+			return;
+		}
+	}
 }
 
 /* ---- the list ---- */
@@ -118,35 +138,74 @@ static bool suits(const struct requests *r, const struct request_want *want, int
 	       constraints_refuse(want->constraints, headroom_place(r->headroom, agent)) < 0;
 }
 
-/* Names the first agents that suit. Their room includes what an eviction frees, so the choice stays the
- * same while the eviction is under way. The master may have reasons to refuse them that a scheduler
- * cannot see, so a want that stays unserved moves on to the next agents. */
+struct choice { /* of agents for one want */
+	const struct request_want *want;
+	json_t *resources;
+	int64_t priority, turn;
+	size_t agents[REQUESTS_PER_WANT_MAX];
+	int count;
+};
+
+/* Appends a request that names the agent. Returns false if the agent does not suit. */
+static bool choose(struct requests *r, struct choice *c, size_t agent)
+{
+	if (!suits(r, c->want, c->priority, agent))
+		return false;
+	const json_t *place = headroom_place(r->headroom, agent);
+	const char *agent_id = value_text(place, "@id");
+
+	append(r, c->resources, agent_id, 1);
+	json_array_append_new(value_ensure(r->naming, c->want->id, json_array()),
+			      json_pack("{ss sI}", "agent", agent_id, "turn", (json_int_t)c->turn));
+	headroom_take(r->headroom, agent, c->want->amounts);
+	constraints_count(c->want->constraints, place, 1);
+	c->agents[c->count++] = agent;
+	return true;
+}
+
+/* Names the agents of the last list again, because the master gives up a place when its request names
+ * another agent. */
+static void choose_again(struct requests *r, struct choice *c, int count)
+{
+	json_t *before = json_object_get(r->named, c->want->id);
+
+	for (; count > 0 && json_array_size(before) > 0; count--) {
+		const json_t *entry = json_array_get(before, 0);
+		size_t agent = headroom_find(r->headroom, value_text(entry, "agent"));
+
+		if (agent < headroom_count(r->headroom) && c->turn <= value_int(entry, "turn"))
+			choose(r, c, agent);
+		json_array_remove(before, 0);
+	}
+}
+
+static void choose_in_turn(struct requests *r, struct choice *c, int count)
+{
+	size_t candidates[CANDIDATES_MAX], found = 0, next = (size_t)c->turn;
+
+	for (size_t k = 0; k < headroom_count(r->headroom) && found < CANDIDATES_MAX; k++)
+		if (suits(r, c->want, c->priority, k))
+			candidates[found++] = k;
+	for (size_t misses = 0; misses < found && c->count < count;)
+		misses = choose(r, c, candidates[next++ % found]) ? 0 : misses + 1;
+}
+
+/* Names agents that suit. Their room includes what an eviction frees, so they still suit while the
+ * eviction is under way. The master may have reasons to refuse them that a scheduler cannot see, so a
+ * want that stays unserved moves on to the next agents. */
 static void append_named(struct requests *r, const struct request_want *want, json_t *resources,
 			 int count)
 {
-	int64_t priority = headroom_priority(r->headroom, want->role);
-	size_t candidates[CANDIDATES_MAX], chosen[REQUESTS_PER_WANT_MAX], found = 0;
-	int named = 0;
+	struct choice c = { .want = want,
+			    .resources = resources,
+			    .priority = headroom_priority(r->headroom, want->role),
+			    .turn = most(want->waited_ms / ROTATE_MS, 0) };
 
-	for (size_t k = 0; k < headroom_count(r->headroom) && found < CANDIDATES_MAX; k++)
-		if (suits(r, want, priority, k))
-			candidates[found++] = k;
-	size_t turn = (size_t)most(want->waited_ms / ROTATE_MS, 0);
-	for (size_t misses = 0; misses < found && named < count;) {
-		size_t agent = candidates[turn++ % found];
-		const json_t *place = headroom_place(r->headroom, agent);
-
-		misses++;
-		if (!suits(r, want, priority, agent))
-			continue;
-		append(r, resources, value_text(place, "@id"), 1);
-		headroom_take(r->headroom, agent, want->amounts);
-		constraints_count(want->constraints, place, 1);
-		chosen[named++] = agent;
-		misses = 0;
-	}
-	while (named-- > 0)
-		constraints_count(want->constraints, headroom_place(r->headroom, chosen[named]),
+	choose_again(r, &c, count);
+	if (c.count < count)
+		choose_in_turn(r, &c, count);
+	while (c.count-- > 0)
+		constraints_count(want->constraints, headroom_place(r->headroom, c.agents[c.count]),
 				  -1);
 }
 
@@ -254,6 +313,9 @@ void requests_send(struct requests *r, int64_t now_ms)
 	r->sent = r->draft;
 	r->draft = spare;
 	json_array_clear(r->draft);
+	json_decref(r->named);
+	r->named = r->naming;
+	r->naming = json_object();
 	r->now_ms = now_ms;
 	r->review_at = now_ms + REVIEW_MS;
 	renew_headroom(r);

@@ -26,7 +26,8 @@
 
 struct requests;
 
-struct request_want { /* borrowed for the call */
+struct request_want {   /* borrowed for the call */
+	const char *id; /* of the app or job; only a want with constraints needs it */
 	const char *role;
 	double amounts[SCALARS];         /* of one task */
 	const json_t *ports;             /* an array of the host ports that it must have, or NULL */
@@ -56,6 +57,8 @@ void requests_subscribed(struct requests *r); /* a new subscription knows no req
 /* Reports that less is wanted now. The list becomes due at once if the master has one. `launched` says
  * that a task was launched: the list is then sent even if it is the same, since a launch uses a request up. */
 void requests_outdate(struct requests *r, bool launched);
+/* Reports the agent of a launch for the want `id`, so that the next list names the other agents again. */
+void requests_launched_on(struct requests *r, const char *id, const char *agent_id);
 /* Takes the answer to `read`, which is NULL after a failure. Returns false for a target of others. */
 bool requests_take_answer(struct requests *r, const char *target, const json_t *answer);
 

@@ -7,6 +7,7 @@ static bool add_run(struct jobs *all, const struct run *r)
 {
 	const json_t *task = value_at(r->job->plan, "task");
 	struct request_want want = {
+		.id = r->job->id,
 		.role = all->cfg.role,
 		.count = 1,
 		.constraints = value_count(task, "constraints") > 0 ? r->job->constraints : NULL,

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "framework/pool.h"
+#include "framework/requests.h"
 #include "framework/value_message.h"
 #include "jobs/trace.h"
 
@@ -70,6 +71,7 @@ static void begin_attempt(struct jobs *all, struct run *r, const Mesos__Offer *o
 	r->attempts++;
 	run_trace_offer(all, r);
 	r->started_at = all->now_ms;
+	requests_launched_on(all->requests, r->job->id, r->agent_id);
 	run_enter(all, r, RUN_STARTING);
 }
 

@@ -35,6 +35,7 @@ static bool add_demand(struct marathon *m, struct demand *d)
 		return true;
 	json_auto_t *ports = fixed_ports(d->workload);
 	struct request_want want = {
+		.id = d->service->id,
 		.role = d->spec->role,
 		.ports = ports,
 		.count = missing_count(d),

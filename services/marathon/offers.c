@@ -47,8 +47,10 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 	spread_launched(d, b);
 	b->launches++;
 	d->count--;
-	if (d->asks)
+	if (d->asks) {
+		requests_launched_on(m->requests, d->service->id, b->offer->agent_id->value);
 		requests_outdate(m->requests, true);
+	}
 	m->tokens--;
 	m->offers_stale = true; /* GROUP_BY may now admit an agent that it refused */
 }

@@ -52,6 +52,24 @@ requests -> [{"agent_id": {"value": "a3"}}]
 wait 20
 requests -> [{"agent_id": {"value": "a5"}}]
 DELETE /v2/apps/placed?force=true -> 200
+
+# When one instance is launched, the other keeps its agent, although a first choice would now differ.
+document /slaves {"slaves": [
+  {"id": "a0", "hostname": "a0", "active": true, "unreserved_resources": {"cpus": 16, "mem": 512}},
+  {"id": "z1", "hostname": "z1", "active": true, "unreserved_resources": {"cpus": 16, "mem": 512}}]}
+POST /v2/apps {"id": "/first", "cmd": "serve", "cpus": 8, "constraints": [["hostname", "IS", "a0"]]} -> 201
+PUT /v2/apps/fill?force=true {"instances": 0} -> 200
+wait 5
+GET /v2/apps/first -> 200 {"app": {"tasksRunning": 1}}
+POST /v2/apps {"id": "/pair", "cmd": "serve", "cpus": 5, "instances": 2,
+  "constraints": [["hostname", "LIKE", "a0|z1"]]} -> 201
+wait 20
+requests -> [{"agent_id": {"value": "a0"}}, {"agent_id": {"value": "z1"}}]
+DELETE /v2/apps/first -> 200
+wait 5
+GET /v2/apps/pair -> 200 {"app": {"tasksRunning": 1}}
+requests -> [{"agent_id": {"value": "z1"}}]
+DELETE /v2/apps/pair?force=true -> 200
 DELETE /v2/apps/fill -> 200
 wait 2
 
