@@ -17,6 +17,9 @@ struct requests {
 	master_read_f *read;
 	json_t *draft, *sent;   /* arrays of {count, request} */
 	json_t *naming, *named; /* for those two: a want's id -> an array of {agent, turn} */
+	/* The draft's last entry, if it has neither an agent nor ports. It is borrowed. */
+	json_t *plain;
+	double plain_amounts[SCALARS];
 	int total, constrained; /* of the draft */
 	int64_t review_at, repeat_at, now_ms;
 
@@ -129,6 +132,36 @@ static void append(struct requests *r, json_t *resources, const char *agent_id, 
 		json_object_set_new(request, "agent_id", json_pack("{ss}", "value", agent_id));
 	json_array_append_new(r->draft, json_pack("{si so}", "count", count, "request", request));
 	r->total += count;
+	r->plain = NULL;
+}
+
+static bool is_plain(const struct request_want *want)
+{
+	return want->constraints == NULL && json_array_size(want->ports) == 0;
+}
+
+/* Adds the want to the last entry if the two are equal. A long queue of equal runs then costs little. */
+static bool merge(struct requests *r, const struct request_want *want, int count)
+{
+	if (r->plain == NULL || !is_plain(want) || !value_is(r->plain, "role", want->role))
+		return false;
+	for (enum scalar s = 0; s < SCALARS; s++)
+		if (want->amounts[s] != r->plain_amounts[s])
+			return false;
+	json_integer_set(value_at(r->plain, "count"), value_int(r->plain, "count") + count);
+	r->total += count;
+	return true;
+}
+
+static void append_unnamed(struct requests *r, const struct request_want *want, json_t *resources,
+			   int count)
+{
+	append(r, resources, NULL, count);
+	if (!is_plain(want))
+		return;
+	r->plain = json_array_get(r->draft, json_array_size(r->draft) - 1);
+	json_object_set_new(r->plain, "role", value_string(want->role));
+	memcpy(r->plain_amounts, want->amounts, sizeof(r->plain_amounts));
 }
 
 static bool suits(const struct requests *r, const struct request_want *want, int64_t priority,
@@ -212,12 +245,15 @@ static void append_named(struct requests *r, const struct request_want *want, js
 bool requests_add(struct requests *r, const struct request_want *want)
 {
 	int count = (int)least(least(want->count, REQUESTS_PER_WANT_MAX), REQUESTS_MAX - r->total);
+
+	if (count <= 0 || merge(r, want, count))
+		return r->total < REQUESTS_MAX;
 	json_auto_t *resources = resources_of(want);
 
-	if (count <= 0 || json_array_size(resources) == 0)
-		return r->total < REQUESTS_MAX;
+	if (json_array_size(resources) == 0)
+		return true;
 	if (want->constraints == NULL)
-		append(r, resources, NULL, count);
+		append_unnamed(r, want, resources, count);
 	else if (++r->constrained <= REQUESTS_CONSTRAINED_MAX && r->headroom != NULL)
 		append_named(r, want, resources, count);
 	return r->total < REQUESTS_MAX;
@@ -322,4 +358,5 @@ void requests_send(struct requests *r, int64_t now_ms)
 	if (r->headroom != NULL)
 		headroom_return_all(r->headroom);
 	r->total = r->constrained = 0;
+	r->plain = NULL;
 }

@@ -21,6 +21,22 @@ requests -> [{"resources": [{"name": "cpus", "scalar": {"value": 9}}, {"name": "
 POST /v1/jobs/big/runs/$B/actions/stop -> 200
 requests -> []
 
+# Each run has a request of its own size, whether or not its neighbour is equal.
+POST /v1/jobs {"id": "twin", "run": {"cmd": "serve", "cpus": 9, "mem": 32, "disk": 0}} -> 201
+POST /v1/jobs {"id": "huge", "run": {"cmd": "serve", "cpus": 9, "mem": 48, "disk": 0}} -> 201
+POST /v1/jobs/big/runs -> 201 {"id": "=C"}
+wait 1
+POST /v1/jobs/twin/runs -> 201 {"id": "=D"}
+wait 1
+POST /v1/jobs/huge/runs -> 201 {"id": "=E"}
+wait 3
+requests -> [{"resources": [{}, {"scalar": {"value": 32}}]}, {"resources": [{}, {"scalar": {"value": 32}}]},
+  {"resources": [{}, {"scalar": {"value": 48}}]}]
+POST /v1/jobs/big/runs/$C/actions/stop -> 200
+POST /v1/jobs/twin/runs/$D/actions/stop -> 200
+POST /v1/jobs/huge/runs/$E/actions/stop -> 200
+requests -> []
+
 # With constraints, the request names an agent.
 document /paddock/priorities [{"role": "batch", "priority": -1}]
 document /slaves {"slaves": [
