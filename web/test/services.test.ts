@@ -58,6 +58,16 @@ describe("the pages of services", () => {
     await tab.inspect("service");
   });
 
+  it("show where the last deployments spent their time", async () => {
+    const pane = tab.page.getByRole("region", { name: "Last deployments" });
+    await pane.getByText("This deployment took").waitFor();
+    await pane.getByText("stop", { exact: true }).first().waitFor();
+    await pane.locator("button[aria-pressed]").nth(2).click();
+    await pane.getByText("stop", { exact: true }).first().waitFor({ state: "detached" });
+    const steps = (await pane.locator(".step").allInnerTexts()).map((text) => text.trim());
+    assert.deepEqual(steps.slice(0, 6), ["request", "stored", "offer", "launch", "start", "health check"]);
+  });
+
   it("say what a deployment waits for, pause it and go back", async () => {
     await edit({ cpus: 5000 });
     await tab.shows("with enough cores");

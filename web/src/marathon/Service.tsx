@@ -11,7 +11,8 @@ import type { Status } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
 import { sandboxOf } from "../ui/tail";
 import { DeploymentPane, Funnel } from "./Deployments";
-import { api, appLink, appStatus, deployments, info, queue, shortName, working } from "./store";
+import { api, appLink, appStatus, deployments, info, instanceName, queue, shortName, working } from "./store";
+import { Waterfall } from "./Waterfall";
 import type { App, Instance } from "./wire";
 
 const VERSIONS_SHOWN = 6;
@@ -24,8 +25,6 @@ function instanceStatus({ state, healthCheckResults: results = [] }: Instance): 
   return ["ok", results.length > 0 ? "healthy" : "running"];
 }
 
-/** The beginning of the UUID in a task's id tells a service's instances apart. */
-const instanceName = (taskId: string) => /([0-9a-f]{8})-[0-9a-f]{4}-/.exec(taskId)?.[1] ?? taskId;
 const outputLink = (app: App, task: string, agent: string) =>
   `${appLink(app.id)}?${new URLSearchParams({ task, agent })}`;
 
@@ -182,6 +181,7 @@ export function ServicePage({ ids }: { ids: string[] }) {
   if (!app) return error ? <Head say={`${name} cannot be shown.`} more={error} /> : null;
   const deployment = deployments.value.find(({ affectedApps }) => affectedApps.includes(app.id));
   const waiting = queue.value.get(app.id);
+  const hasChosenInstance = route.value.query.has("task");
   return (
     <>
       <Head
@@ -207,7 +207,10 @@ export function ServicePage({ ids }: { ids: string[] }) {
           columns={columnsOf(app)}
           empty="None is running."
         />
+        {/* The output is tall, so it comes first only for a reader who has chosen an instance. */}
+        {!hasChosenInstance && <Waterfall appId={app.id} />}
         <InstanceOutput app={app} />
+        {hasChosenInstance && <Waterfall appId={app.id} />}
       </Columns>
     </>
   );

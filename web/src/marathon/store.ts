@@ -21,6 +21,8 @@ export const api = (kind: string, id = "") =>
   ["../v2", kind, ...id.split("/").filter(Boolean).map(encodeURIComponent)].join("/");
 export const appLink = (id: string) => link("services", ...id.split("/").filter(Boolean));
 export const shortName = (id: string) => id.replace(/^\//, "");
+/** The beginning of the UUID in a task's id tells a service's instances apart. */
+export const instanceName = (taskId: string) => /([0-9a-f]{8})-[0-9a-f]{4}-/.exec(taskId)?.[1] ?? taskId;
 export const working = (app: App) => (app.healthChecks?.length ? app.tasksHealthy : app.tasksRunning);
 
 export function appStatus(app: App): Status {
