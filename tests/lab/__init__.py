@@ -10,5 +10,6 @@
     daemon      one process of ours with its log
     cluster     stores, masters and agents together
     secure      a cluster of `paddock up --secure`, and certificates of any kind
+    collector   a receiver of spans, with OpenTelemetry's and Zipkin's decoders
     framework   a scheduler on the v1 API
 """

@@ -22,6 +22,7 @@ VERSIONS = {
     "kubernetes-client": "1.34.3",
     "kubernetes-node": "1.34.3",
     "kubernetes-server": "1.34.3",
+    "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load
     "pyspark": "3.5.5",
     "vault": "2.0.1",
 }

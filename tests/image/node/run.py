@@ -2,6 +2,7 @@
 """paddock-node and its commands, without an emulator (make node-check)."""
 import base64
 import gzip
+import json
 import os
 import re
 import shutil
@@ -9,6 +10,7 @@ import subprocess
 import sys
 
 from lab.basics import BUILD, need
+from lab.collector import ZIPKIN, Sink
 from lab.scenarios import expect, run, scenario
 from machines import Machine, Site, new_site
 
@@ -127,6 +129,22 @@ def waiting_and_api() -> None:
         site.paddock("node", "reset", node.api, status=2, says="--yes")
         site.paddock("node", "reset", node.api, "--yes")
         node.wait_logged(r"path=/v1/reset[\s\S]*Code: ")
+
+
+@scenario
+def tracing_keys() -> None:
+    with new_site() as site:
+        sink, machine = Sink(), site.add()
+        site.paddock("image", "seed", "n.conf", "name=n", "members=127.0.77.1", "trace.sample=5", status=2, says="5%")
+        machine.provision(f"members={machine.ip}", f"trace.zipkin={sink.url}", "trace.sample=100%")
+        machine.wait_healthy()
+
+        def senders() -> set[str]:
+            machine.status()
+            return {span["localEndpoint"]["serviceName"] for body in sink.bodies[ZIPKIN] for span in json.loads(body)}
+        wanted = {"paddock-node", "paddock-master", "paddock-agent", "paddock-marathon"}
+        site.wait("spans of all daemons", lambda: senders() >= wanted, 0.5)
+        sink.close()
 
 
 @scenario

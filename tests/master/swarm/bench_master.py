@@ -3,6 +3,7 @@
 
 ONLY=launch,offer runs some parts, PERCENT=10 a tenth of the sizes. Only a whole run writes docs/bench.md.
 SECURE=1 runs the same with TLS, permissions and the audit trail, and leaves that page alone.
+TRACE=1 has the masters send spans at the default sampling, and leaves that page alone too.
 """
 import contextlib
 import json
@@ -15,6 +16,7 @@ from typing import Any, Callable, Iterator
 from lab import web
 from lab.basics import BUILD, ROOT, on_signals_exit, wait_for
 from lab.cluster import Cluster
+from lab.collector import OTLP, Sink
 from lab.daemon import Daemon
 from lab.scenarios import Broken, expect
 from secured import SecuredCluster
@@ -22,6 +24,7 @@ from secured import SecuredCluster
 BEGIN, END = "<!-- begin: make bench-master -->", "<!-- end: make bench-master -->"
 PERCENT = int(os.environ.get("PERCENT", "100"))
 SECURE = os.environ.get("SECURE", "0") not in ("", "0")
+TRACE = os.environ.get("TRACE", "0") not in ("", "0")
 PATIENCE_SECONDS = 900
 Row = tuple[str, str, str]      # what, measured, target
 
@@ -160,6 +163,9 @@ def busy_seconds() -> float:
 
 
 def main() -> int:
+    sink = Sink() if TRACE else None
+    if sink:
+        os.environ["PADDOCK_TRACE_OTLP"] = sink.url
     on_signals_exit()
     parts: list[Callable[[], Iterator[Row]]] = [launch, churn, offer, allocation, failover, size]
     only = [name for name in os.environ.get("ONLY", "").split(",") if name]
@@ -176,7 +182,9 @@ def main() -> int:
         others = max(busy_seconds() - busy, 0) / (time.monotonic() - began) / cores
         lines += [f"| {' | '.join(row[:2])} | {100 * others:.0f} % |" for row in rows]
     print("\n".join(lines))
-    if not only and PERCENT == 100 and not SECURE:
+    if sink:
+        print(f"The collector got {sum(map(len, sink.bodies[OTLP])):,} bytes in {len(sink.bodies[OTLP])} batches.")
+    if not only and PERCENT == 100 and not SECURE and not TRACE:
         write_page("\n".join(lines))
     return 0
 
