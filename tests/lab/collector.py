@@ -140,7 +140,7 @@ class Collector(Sink):
         def fits(span: Span) -> bool:
             own = {key.replace(".", "_"): value for key, value in span.attributes.items()}
             return span.name == name and attributes.items() <= own.items()
-        return wait_for(f"a span {name!r} with {attributes}", lambda: next(filter(fits, self.spans()), None), step=0.1)
+        return wait_for(f"a span {name!r} with {attributes}", lambda: [s for s in self.spans() if fits(s)], step=0.1)[0]
 
     def trace(self, trace_id: str, path: str = OTLP) -> list[Span]:
         return sorted((s for s in self.spans(path) if s.trace == trace_id), key=lambda s: (s.start_us, s.id))
