@@ -317,9 +317,11 @@ void trace_served(struct marathon *m, struct instance *i, int balancer)
 	struct step step = instance_step(m, i, launch_trace(i, t->trace), "balancer", start_us,
 					 &texts);
 	step.trace = pk_trace_child(step.trace, name);
-	step.note = name;
+	char *note = pk_asprintf("The balancer %s passes requests to it.", name);
+	step.note = note;
 	i->trace.balancers &= ~bit;
 	trace_record(m, t, &step);
+	free(note);
 }
 
 /* ---- steps that have not ended ---- */
