@@ -28,6 +28,7 @@ LINKS = {
     "root": "var/root",
 }
 PRODUCT_FOLDERS = ("usr/bin", "usr/lib/systemd", "usr/share/paddock")
+PRODUCT_FILES = ("usr/lib/libmesos.so",)
 
 
 def is_elf(path: Path) -> bool:
@@ -74,11 +75,11 @@ class Tree:
             self.add("paddock", folder, file)
 
     def add_product(self, staged: Path) -> None:
-        for folder in PRODUCT_FOLDERS:
-            for file in files_below(staged / folder):
-                copy = self.add("paddock", staged, file)
-                if is_elf(file):
-                    strip(file, copy)
+        files = [file for folder in PRODUCT_FOLDERS for file in files_below(staged / folder)]
+        for file in files + [staged / name for name in PRODUCT_FILES]:
+            copy = self.add("paddock", staged, file)
+            if is_elf(file):
+                strip(file, copy)
 
     def add_libraries(self) -> None:
         offered = {file.name: (package, file) for package, base in self.unpacked.items()

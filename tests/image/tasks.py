@@ -57,6 +57,8 @@ def check_system(operator: Operator, machine: Machine) -> None:
     memory = machine.shell("free -m | awk '/^Mem/ { print $3 }'")
     print(f"      healthy {seconds:.0f} s after power, {memory} MiB in use", flush=True)
     expect("failed units", machine.shell("systemctl --failed --no-legend"), "")
+    expect("the library for Java frameworks",
+           machine.shell("LD_PRELOAD=/usr/lib/libmesos.so paddock --help 2>&1 >/dev/null"), "")
     expect("settings that systemd ignores", machine.shell("dmesg | grep -i 'unknown key' || :"), "")
     expect("what the agent has found", machine.shell("cat /var/lib/paddock/agent/containerizer/features"),
            "mesos (cgroups v2, images, AppArmor paddock-default, bridge networks)")
