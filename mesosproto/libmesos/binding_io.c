@@ -28,8 +28,9 @@ struct binding {
 	pthread_cond_t changed;
 	enum driver_status status;
 	bool stopping, paused;
+	bool delivering;               /* `thread` may still make a callback */
 	struct paddock_driver *driver; /* if it is not NULL, `thread` was started */
-	pthread_t thread;
+	pthread_t thread, starter;
 };
 
 jobject java_status(JNIEnv *env, enum driver_status status)
@@ -187,6 +188,17 @@ void binding_fail(JNIEnv *env, jobject self, struct binding *b, const char *text
 	java_report(env);
 }
 
+/* Returns false if the driver object has been collected. */
+static bool delivery_find_objects(struct delivery *d)
+{
+	JNIEnv *env = d->env;
+
+	d->self = (*env)->NewLocalRef(env, d->binding->self);
+	if (d->self != NULL)
+		d->listener = (*env)->GetObjectField(env, d->self, d->binding->listener);
+	return d->self != NULL;
+}
+
 static void deliver(struct delivery *d, struct pk_bytes data)
 {
 	const struct binding_kind *kind = d->binding->kind;
@@ -194,10 +206,8 @@ static void deliver(struct delivery *d, struct pk_bytes data)
 	struct pk_err err = PK_ERR_INIT;
 	JNIEnv *env = d->env;
 
-	d->self = (*env)->NewLocalRef(env, d->binding->self);
-	if (d->self == NULL)
+	if (!delivery_find_objects(d))
 		return;
-	d->listener = (*env)->GetObjectField(env, d->self, d->binding->listener);
 	d->event = NULL;
 	if (d->result == PADDOCK_EVENT)
 		d->event = message_decode(kind->event, data, &arena, &err);
@@ -269,14 +279,18 @@ static void *callback_thread(void *owner)
 				  .name = (char *)b->kind->thread_name };
 	JNIEnv *env;
 
-	if ((*b->vm)->AttachCurrentThreadAsDaemon(b->vm, (void **)&env, &args) != JNI_OK) {
+	if ((*b->vm)->AttachCurrentThreadAsDaemon(b->vm, (void **)&env, &args) == JNI_OK) {
+		context_loader_inherit(env, b);
+		deliver_all(env, b);
+		(*b->vm)->DetachCurrentThread(b->vm);
+	} else {
 		LOG_ERROR("driver.aborted", "reason=\"the JVM accepts no thread for callbacks\"");
 		binding_abort(b);
-		return NULL;
 	}
-	context_loader_inherit(env, b);
-	deliver_all(env, b);
-	(*b->vm)->DetachCurrentThread(b->vm);
+	pthread_mutex_lock(&b->lock);
+	b->delivering = false;
+	pthread_cond_broadcast(&b->changed);
+	pthread_mutex_unlock(&b->lock);
 	return NULL;
 }
 
@@ -308,6 +322,8 @@ static void thread_start(struct binding *b, struct paddock_driver *driver,
 		paddock_close(driver);
 	}
 	b->driver = rc == 0 ? driver : NULL;
+	b->delivering = rc == 0;
+	b->starter = pthread_self();
 	status_set(b, rc == 0 ? DRIVER_RUNNING : DRIVER_ABORTED);
 }
 
@@ -371,12 +387,17 @@ void binding_pause(struct binding *b, bool paused)
 	pthread_mutex_unlock(&b->lock);
 }
 
-bool binding_wait_resumed(struct binding *b)
+bool delivery_wait_resumed(struct delivery *d)
 {
+	struct binding *b = d->binding;
+
+	/* These references would keep the object from being finalized. */
+	(*d->env)->DeleteLocalRef(d->env, d->listener);
+	(*d->env)->DeleteLocalRef(d->env, d->self);
 	pthread_mutex_lock(&b->lock);
 	while (b->paused && b->status == DRIVER_RUNNING)
 		pthread_cond_wait(&b->changed, &b->lock);
-	return unlock_with_status(b) == DRIVER_RUNNING;
+	return unlock_with_status(b) == DRIVER_RUNNING && delivery_find_objects(d);
 }
 
 enum driver_status binding_abort(struct binding *b)
@@ -419,7 +440,12 @@ enum driver_status binding_stop(struct binding *b, const void *last_call)
 enum driver_status binding_join(struct binding *b)
 {
 	pthread_mutex_lock(&b->lock);
-	while (b->status == DRIVER_RUNNING || b->stopping)
+	/* run() is start() and join(), and an error may come between the two. */
+	bool in_run = b->status == DRIVER_ABORTED && pthread_equal(b->starter, pthread_self());
+	bool awaits_callback = (b->status == DRIVER_RUNNING || in_run) &&
+			       !pthread_equal(b->thread, pthread_self());
+
+	while (b->status == DRIVER_RUNNING || b->stopping || (awaits_callback && b->delivering))
 		pthread_cond_wait(&b->changed, &b->lock);
 	return unlock_with_status(b);
 }

@@ -66,7 +66,8 @@ enum driver_status binding_start(JNIEnv *env, jobject self, struct binding *b, b
  * binding was aborted before, as Mesos does. */
 enum driver_status binding_stop(struct binding *b, const void *last_call);
 enum driver_status binding_abort(struct binding *b);
-/* Waits until the binding neither runs nor is in the middle of binding_stop. */
+/* Waits until the binding neither runs nor is in the middle of binding_stop. As in Mesos, a wait that
+ * began earlier also lasts until the present callback has returned, so run() returns after error(). */
 enum driver_status binding_join(struct binding *b);
 /* Queues the call if the binding runs, and throws if the driver refuses it. NULL sends nothing. */
 enum driver_status binding_send(JNIEnv *env, struct binding *b, const void *call);
@@ -74,7 +75,7 @@ void binding_reconnect(struct binding *b);
 /* A `deliver` holds events back by waiting until another call has ended the pause. The wait returns
  * false if the binding has ceased to run. */
 void binding_pause(struct binding *b, bool paused);
-bool binding_wait_resumed(struct binding *b);
+bool delivery_wait_resumed(struct delivery *d);
 
 /* Encodes the call, and returns the result of paddock_send. */
 int driver_call_send(struct paddock_driver *driver, const void *call, struct paddock_error *error);

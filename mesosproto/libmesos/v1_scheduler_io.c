@@ -105,13 +105,13 @@ static int64_t now_ms(void)
 }
 
 /* Calls `connected`, and waits until the scheduler has sent SUBSCRIBE. Returns false after a stop. */
-static bool v0_connect(const struct delivery *d, struct v0_session *session)
+static bool v0_connect(struct delivery *d, struct v0_session *session)
 {
 	session->connected = true;
 	binding_pause(d->binding, true);
 	delivery_call(d, "connected", "");
 	java_report(d->env);
-	return binding_wait_resumed(d->binding);
+	return delivery_wait_resumed(d);
 }
 
 /* The driver passes on no heartbeats in this mode, and a v1 scheduler may wait for them. */
