@@ -6,7 +6,7 @@
 #include "api/login_io.h"
 #include "base/mem.h"
 
-#define CONNS_MAX        8
+#define CONNS_MAX        64 /* an agent that is silent holds one until the timeout */
 #define ANSWER_BYTES_MAX (64u << 20)
 #define TIMEOUT_MS       15000
 

@@ -21,7 +21,7 @@ struct master_reader *master_reader_new(struct net_loop *l,
 					const struct scheduler_driver *driver,
 					master_reader_done_f *done, void *owner);
 void master_reader_free(struct master_reader *r); /* no callback follows; NULL is allowed */
-/* Queues a GET, and copies `target`. A few are under way at a time. */
+/* Queues a GET, and copies `target`. At most 64 are under way at a time. */
 void master_reader_get(struct master_reader *r, const char *target);
 
 #endif

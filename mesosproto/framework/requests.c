@@ -8,6 +8,7 @@
 #define PRIORITIES_MS  2000  /* how often the priorities are read while a want has constraints */
 #define AGENTS_MS      15000 /* how long the list of agents is used */
 #define ROTATE_MS      60000 /* longer than the longest eviction */
+#define TRIES_PER_MS   32
 #define CANDIDATES_MAX 128
 #define PRIORITIES     "/paddock/priorities"
 #define AGENTS         "/slaves"
@@ -338,6 +339,14 @@ bool requests_take_answer(struct requests *r, const char *target, const json_t *
 	return true;
 }
 
+/* Each want with constraints may have tried every agent, so a large cluster is reviewed less often. */
+static int64_t review_pause_ms(const struct requests *r)
+{
+	int64_t agents = r->headroom != NULL ? (int64_t)headroom_count(r->headroom) : 0;
+
+	return REVIEW_MS + agents * least(r->constrained, REQUESTS_CONSTRAINED_MAX) / TRIES_PER_MS;
+}
+
 void requests_send(struct requests *r, int64_t now_ms)
 {
 	json_t *spare = r->sent;
@@ -353,7 +362,7 @@ void requests_send(struct requests *r, int64_t now_ms)
 	r->named = r->naming;
 	r->naming = json_object();
 	r->now_ms = now_ms;
-	r->review_at = now_ms + REVIEW_MS;
+	r->review_at = now_ms + review_pause_ms(r);
 	renew_headroom(r);
 	if (r->headroom != NULL)
 		headroom_return_all(r->headroom);

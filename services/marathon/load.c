@@ -153,8 +153,15 @@ static char *why_unmeasured(const struct loads *l, const struct instance *i, con
 			   instance_host(i));
 }
 
-static struct load usage_of(const struct loads *l, const struct service *s, bool cpu,
-			    int64_t warmup_ms)
+/* Returns whether an instance that is not good may carry a load that nobody measures. */
+static bool is_ailing(const struct marathon *m, const struct instance *i)
+{
+	return i->goal == GOAL_RUN && !instance_is_inactive(m, i) &&
+	       (i->phase == PHASE_RUNNING || i->phase == PHASE_UNREACHABLE);
+}
+
+static struct load usage_of(const struct marathon *m, const struct loads *l,
+			    const struct service *s, bool cpu, int64_t warmup_ms)
 {
 	json_auto_t *workload = spec_workload(s->wanted);
 	double request = workload_total(workload, cpu ? "cpus" : "mem");
@@ -164,8 +171,13 @@ static struct load usage_of(const struct loads *l, const struct service *s, bool
 	TAILQ_FOREACH (i, &s->instances, next) {
 		const json_t *usage = json_object_get(l->usage, i->uuid.text);
 
-		if (!instance_is_good(i))
+		if (!instance_is_good(i)) {
+			if (is_ailing(m, i) && load.lacks == NULL)
+				load.lacks = pk_asprintf(
+					"an instance on %s is unhealthy or unreachable",
+					instance_host(i));
 			continue;
+		}
 		if (value_int(usage, cpu ? "since" : "at") >= i->started_at + warmup_ms) {
 			load.sum += value_real(usage, cpu ? "cpus" : "memMiB") / request;
 			load.count++;
@@ -209,5 +221,5 @@ struct load load_of(const struct marathon *m, const struct loads *l, const struc
 		    enum measure measure, int64_t warmup_ms)
 {
 	return measure == MEASURE_REQUESTS ? requests_of(m, l, s)
-					   : usage_of(l, s, measure == MEASURE_CPU, warmup_ms);
+					   : usage_of(m, l, s, measure == MEASURE_CPU, warmup_ms);
 }

@@ -144,6 +144,24 @@ static void test_missing_figures_allow_growth_that_is_certain_but_no_shrinking(v
 	world_release(&s.w);
 }
 
+static void test_an_unreachable_instance_keeps_the_app_from_shrinking(void **state)
+{
+	struct stage s;
+
+	(void)state;
+	begin(&s,
+	      WEB "\"instances\": 4, \"autoscale\": {\"max\": 9, \"cpu\": 0.5}, "
+		  "\"unreachableStrategy\": \"disabled\"} -> 201",
+	      1);
+	play(&s, 20);
+	story_expect(&s.w, "lose 1");
+	play(&s, 200);
+	story_expect(
+		&s.w,
+		"GET /v2/autoscale/web -> 200 {\"instances\": 4, \"status\": \"~unreachable\"}");
+	world_release(&s.w);
+}
+
 static void test_it_holds_still_during_a_deployment(void **state)
 {
 	struct stage s;
@@ -228,6 +246,7 @@ int main(void)
 		cmocka_unit_test(test_the_measure_with_the_highest_need_decides),
 		cmocka_unit_test(
 			test_missing_figures_allow_growth_that_is_certain_but_no_shrinking),
+		cmocka_unit_test(test_an_unreachable_instance_keeps_the_app_from_shrinking),
 		cmocka_unit_test(test_it_holds_still_during_a_deployment),
 		cmocka_unit_test(
 			test_a_step_without_room_locks_nothing_and_keeps_the_versions_of_people),
