@@ -169,7 +169,7 @@ def services_show_their_capacity_and_why_they_wait() -> None:
     wait_for("a refused offer",
              lambda: s.total("scheduler", "marathon_offers_refused_total", reason="InsufficientCpus"), step=0.3)
     wait_for("a declined offer", lambda: s.total("master", "mesos_master_offers_declined_total"), step=0.3)
-    expect("deployments", s.total("scheduler", "marathon_deployments_active"), 2)
+    wait_for("two open deployments", lambda: s.total("scheduler", "marathon_deployments_active") == 2, step=0.3)
     for name in ("marathon_deployment_oldest_age_seconds", "marathon_deployments_succeeded_total",
                  "marathon_task_launch_latency_seconds", "marathon_task_launch_duration_seconds_count"):
         expect(name, s.total("scheduler", name) > 0, True)

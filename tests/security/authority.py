@@ -11,6 +11,7 @@ from typing import Any
 
 from authority_lab import APPS, Cluster, Load, Machine, certificate, directory, identity_of, new_cluster, status_as
 from lab import web
+from lab.prometheus import EXAMPLE, Prometheus, check_page
 from lab.scenarios import expect, run, scenario
 
 
@@ -151,6 +152,47 @@ def limit_worker(cluster: Cluster, control: Machine, worker: Machine) -> None:
            {control.name})
 
 
+def scrape_relayed(cluster: Cluster, control: Machine) -> None:
+    """The store and both machines' paddock-node have their metrics behind the gateway."""
+    def relayed() -> list[web.Json]:
+        listed = cluster.until("GET", f"{gateway(control)}/paddock/v1/targets").json()
+        return [one["labels"] for one in listed if one["labels"]["daemon"] in ("store", "node")]
+
+    cluster.wait("a store and two nodes among the targets", lambda: len(relayed()) == 3, 0.5)
+    for labels in relayed():
+        page = cluster.until("GET", gateway(control) + labels["__metrics_path__"]).text
+        check_page(page)
+        expect(f"the certificate of {labels['instance']}", "paddock_certificate_expiry" in page, True)
+    expect("the store's own port without a login", status_as(None, f"https://{control.ip}:7000/metrics"), 401)
+
+
+@scenario
+def monitoring() -> None:
+    """Prometheus has the manual's configuration, and loses the first of three control machines."""
+    with new_cluster() as cluster:
+        first, second, _ = cluster.found(3, "role=control")
+        cluster.wait_healthy()
+        log_in(cluster, first)
+        cluster.until("PUT", f"{gateway(first)}/acs/api/v1/users/prometheus",
+                      {"password": "a long password", "roles": ["viewer"]})
+        (cluster.folder / "password").write_text("a long password\n")
+        jobs = Path(EXAMPLE).read_text().replace("/etc/prometheus/paddock-password", f"{cluster.folder}/password")
+        jobs = jobs.replace("/etc/prometheus/paddock-ca.pem", f"{cluster.secrets}/ca.pem")
+        entry = jobs[jobs.index("      - url:"):]
+        jobs = jobs.replace(entry, "".join(entry.replace("h1", one.ip) + "        refresh_interval: 10s\n"
+                                           for one in (first, second)))
+        with Prometheus(jobs) as p:
+            cluster.wait("every daemon to be scraped", lambda: all(
+                len(p.query(f'up{{daemon="{kind}"}} == 1')) == 3
+                for kind in ("store", "node", "master", "scheduler", "gateway")), 1)
+            p.wait_until_scraped()
+            first.power_off()
+            cluster.wait("only that machine to be down", lambda: {
+                labels["node"] for labels, _ in p.query("up == 0")} == {first.name} and p.query(
+                    'count(paddock_serving == 1) == 2 and sum(mesos_master_elected) == 1 and sum(marathon_leader) == 1 '
+                    'and count(up{daemon="store"}) == 3 and count(up{daemon="master"}) == 3'), 1)
+
+
 @scenario
 def joining() -> None:
     with new_cluster() as cluster:
@@ -173,6 +215,7 @@ def joining() -> None:
         worker.wait_healthy()
         expect("the machines", sorted(m["name"] for m in cluster.roster()["machines"].values()), ["n1", "n2"])
         limit_worker(cluster, control, worker)
+        scrape_relayed(cluster, control)
         cluster.wait("the saved context to work", lambda: worker.name in cluster.paddock("agents", status=None), 0.5)
 
         node, agent = (keep(cluster, identity_of(worker, kind), kind) for kind in ("node", "agent"))
