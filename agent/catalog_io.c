@@ -18,8 +18,7 @@ struct catalog_keeper {
 	struct agent_server *server;
 	struct net_timer *timer;
 	struct output_job *sweep;
-	/* The sweep's result: the containers that have no end, and the executor's container of each. */
-	struct pk_strs open, open_roots;
+	struct pk_strs open; /* the sweep's result: the containers that have no end */
 };
 
 int catalog_check_flags(struct agent_server *s, struct pk_err *err)
@@ -142,13 +141,10 @@ static void sweep(void *owner, const atomic_bool *cancelled)
 	pk_ignore(output_catalog_list(work_dir, &all, &PK_ERR_INIT), "the next sweep tries again");
 	for (size_t i = 0; i < all.count && !atomic_load(cancelled); i++) {
 		int64_t ended_ms = output_catalog_ended_ms(work_dir, all.items[i]);
-		bool is_valid = output_catalog_read(work_dir, all.items[i], &entry, &memory);
 
 		if (ended_ms == 0) {
 			pk_strs_add(&k->open, pk_bytes_str(all.items[i]));
-			pk_strs_add(&k->open_roots,
-				    pk_bytes_str(is_valid ? entry.root_container : all.items[i]));
-		} else if (is_valid) {
+		} else if (output_catalog_read(work_dir, all.items[i], &entry, &memory)) {
 			sweep_ended(k->server, &entry, ended_ms);
 		} else if (net_wall_ms() - ended_ms > ENTRY_KEPT_MS) {
 			output_catalog_remove(work_dir, all.items[i]);
@@ -164,17 +160,28 @@ static void forget_sweep(struct catalog_keeper *k)
 	output_job_free(k->sweep);
 	k->sweep = NULL;
 	pk_strs_release(&k->open);
-	pk_strs_release(&k->open_roots);
+}
+
+static bool executor_runs(const struct agent_server *s, const char *container)
+{
+	struct pk_arena memory = { 0 };
+	struct output_entry entry;
+	struct agent_run run;
+	bool runs = agent_run_find(s->agent, container, &run) ||
+		    (output_catalog_read(s->work_dir, container, &entry, &memory) &&
+		     agent_run_find(s->agent, entry.root_container, &run));
+
+	pk_arena_release(&memory);
+	return runs;
 }
 
 /* Notes the ends that no agent saw, as after a reboot. */
 static void on_swept(void *owner)
 {
 	struct catalog_keeper *k = owner;
-	struct agent_run run;
 
 	for (size_t i = 0; i < k->open.count; i++) {
-		if (!agent_run_find(k->server->agent, k->open_roots.items[i], &run))
+		if (!executor_runs(k->server, k->open.items[i]))
 			output_catalog_end(k->server->work_dir, k->open.items[i]);
 	}
 	forget_sweep(k);

@@ -135,6 +135,9 @@ def expect_log_flags(daemon: Daemon) -> None:
     records = [json.loads(line) for line in daemon.log().splitlines() if line.startswith("{")]
     expect("lines in the text format", re.findall(r"^\d{4}-\S+Z .*", daemon.log(), re.M), [])
     expect("lines below the level", [r for r in records if r["level"] == "info" and r["event"] != "audit"], [])
+    for record in records:
+        expect("the common fields", (record["component"], record["timestamp"], "message" in record),
+               (daemon.command[0], record["ts"], True))
 
 
 @of_every_port

@@ -5,6 +5,7 @@ import gzip
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import tempfile
@@ -146,6 +147,31 @@ def dropped_lines_are_counted() -> None:
             f.wait_metric("waiting_lines", 0)
         expect("lines", server.messages(), numbers(1, 10) + numbers(11 + dropped, 50000))
         expect("most were dropped", dropped > 40000, True)
+
+
+@scenario
+def tasks_that_the_agent_did_not_see_begin_or_end() -> None:
+    """A task from before an upgrade has no entry in the catalog. Another one has lost its sandbox before any read."""
+    with node(checkpoint=True, failover_timeout=600) as n, BulkServer(n.cluster.folder) as server:
+        old = n.run(app_task("old", "/old", "echo from before; exec sleep 600"))["container_status"]["container_id"]
+        gone = n.run(app_task("gone", "/gone", "seq 70"), "TASK_FINISHED")["container_status"]["container_id"]
+        entry = Path(n.work_dir, "output", gone["value"])
+        wait_for("the end to be noted", (entry / "ended").exists)
+        n.agent.kill()
+        shutil.rmtree(Path(n.work_dir, "output", old["value"]))
+        shutil.rmtree(os.path.realpath(n.sandbox("gone")))
+        os.utime(entry / "ended", (time.time() - 120,) * 2)
+        n.start()
+        with forwarding(n.cluster.folder, {**server.elasticsearch, "agent_work_dir": n.work_dir}) as f:
+            wait_for("the old task's line", lambda: server.messages(app="/old") == ["from before"])
+            f.wait_metric("dropped_lines_total", 70, reason="removed")
+            position = Path(n.cluster.folder, "positions/elasticsearch", f"task.{entry.name}.stdout")
+            wait_for("the stream to be finished", lambda: position.exists() and "finished" in position.read_text())
+            n.agent.kill()
+            os.utime(entry / "ended", (time.time() - 7200,) * 2)
+            n.start()
+            wait_for("the entry and its position to go", lambda: not entry.exists() and not position.exists())
+            expect("counted once", f.metric("dropped_lines_total"), 70)
 
 
 @contextlib.contextmanager

@@ -18,7 +18,8 @@ LOGIN = "shipper:pass word-51c7"
 TOKEN = "0f0e0d0c-token-9a4e"
 LABEL = re.compile(rb'(\w+)="((?:[^"\\]|\\.)*)"')
 RSYSLOG_CONF = """
-global(workDirectory="{folder}" parser.escapeControlCharactersOnReceive="off" defaultNetstreamDriverCAFile="{cert}"
+global(workDirectory="{folder}" processInternalMessages="on" parser.escapeControlCharactersOnReceive="off"
+       defaultNetstreamDriverCAFile="{cert}"
        defaultNetstreamDriverCertFile="{cert}" defaultNetstreamDriverKeyFile="{key}")
 module(load="imtcp" streamDriver.name="ossl" streamDriver.mode="1" streamDriver.authMode="{auth}")
 template(name="parts" type="string" string="%pri-text% %hostname% %programname% %msgid% %structured-data%\\t%msg%\\n")
