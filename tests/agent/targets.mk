@@ -1,5 +1,5 @@
 AGENT_LAB := $(addprefix $(O)/paddock-,store master agent executor fetcher container)
-.PHONY: agent-check bench-agent
+.PHONY: agent-check bench-agent slack-check bench-slack
 
 ## make agent-check   tasks, groups, checks, recovery, fetcher and exec on a real agent; ONLY=fetch
 agent-check: $(AGENT_LAB)
@@ -8,3 +8,11 @@ agent-check: $(AGENT_LAB)
 ## make bench-agent   time and memory of one agent; TASKS=100
 bench-agent: $(AGENT_LAB)
 	@$(PROVE) tests/agent/bench.py
+
+## make slack-check   measured slack, revocable jobs and their eviction; ONLY=a-service
+slack-check: programs
+	@$(PROVE) tests/agent/slack.py
+
+## make bench-slack   cpus in use and a service's p99 beside revocable jobs, as root; ROUNDS=5, SECONDS=20
+bench-slack: programs
+	@$(PROVE) tests/agent/bench_slack.py

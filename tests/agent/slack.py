@@ -1,0 +1,173 @@
+"""make slack-check: measured slack, revocable jobs and evictions, with real daemons and without cgroups.
+
+tests/agent/container/yielding.py covers cgroups and Docker.
+"""
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from agent.slack_fixture import QUICK, Site, await_file, hold
+from lab import web
+from lab.basics import BUILD, wait_for
+from lab.cluster import Cluster
+from lab.scenarios import Broken, expect, run, scenario
+from lab.secure import SecureCluster
+
+AGENT = {"resources": "cpus:2;mem:400;disk:1000", **QUICK}
+IDLE_SERVICE = {"id": "/idle", "cmd": "sleep 600", "cpus": 2, "mem": 400}
+# Prints the task's scheduling policy and its oom_score_adj.
+SHOW_CLASS = "echo $(cut -d' ' -f41 /proc/self/stat) $(cat /proc/self/oom_score_adj)"
+ORDINARY = f"{os.SCHED_OTHER} {Path('/proc/self/oom_score_adj').read_text().strip()}"
+YIELDING = f"{os.SCHED_IDLE} 1000"
+
+
+def says(what: str, text: str, *parts: str) -> None:
+    for part in parts:
+        if part not in text:
+            raise Broken(f"{what} lacks {part!r}:\n{text}")
+
+
+def wait_eviction(site: Site, part: str) -> None:
+    killed = site.wait_task(part, "TASK_KILLED")["id"]
+    known = site.cluster.operator({"type": "GET_TASKS"}).json()["get_tasks"]
+    task, = (t for t in known.get("tasks", []) + known.get("completed_tasks", []) if t["task_id"]["value"] == killed)
+    expect(f"why {killed} ended", task["statuses"][-1].get("reason"), "REASON_CONTAINER_PREEMPTED")
+
+
+@scenario
+def a_service_grows_into_its_memory_beside_revocable_jobs() -> None:
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster, AGENT)
+        grow, more, shrink, finish = (site.folder / name for name in ("grow", "more", "shrink", "finish"))
+        service, = site.marathon.deploy({**IDLE_SERVICE, "cmd": "; ".join([
+            await_file(grow), hold(220, f"{await_file(more)}; {hold(110, await_file(shrink))}"), "sleep 600"])})
+        site.wait_slack(cpus=1.5, mem=300)
+        for name in ("older", "younger"):
+            site.start_job(name, hold(100, await_file(finish)), 0.5, 128)
+            expect(f"the memory of {name}", site.wait_task(name)["resources"].get("mem_revocable"), 128)
+
+        grow.touch()
+        wait_eviction(site, "younger")
+        more.touch()
+        wait_eviction(site, "older")
+        wait_for("the slack to shrink", lambda: site.resources().get("mem_revocable", 0) < 128)
+
+        evictions = cluster.get("/paddock/evictions")
+        expect("the causes", {each["cause"] for each in evictions["evictions"]}, {"memory"})
+        says("paddock stats", site.paddock("stats"), "cpus-revocable", "for memory", "younger", "short of memory")
+        says("the agent's /metrics", web.request("GET", f"{site.agent.url}/metrics").text,
+             "executors_preempted", "mem_revocable_total")
+        shrink.touch()
+        finish.touch()
+        for name in ("older", "younger"):
+            wait_for(f"{name} to finish", lambda: site.history(name)["successCount"] == 1, step=0.2)
+            expect(f"the failures of {name}", site.history(name)["failureCount"], 0)
+        expect("the service's tasks", [task["id"] for task in site.marathon.tasks("idle")], [service["id"]])
+        expect("the agent's count", site.metrics()["slave/executors_preempted"] >= 2, True)
+
+
+@scenario
+def revocable_work_takes_slack_where_there_is_some() -> None:
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster, AGENT)
+        expect("without slack", site.paddock("run", "--revocable", SHOW_CLASS).strip(), ORDINARY)
+        site.marathon.deploy({**IDLE_SERVICE, "cpus": 1.5, "mem": 300})
+        slack = site.wait_slack(cpus=1.2, mem=250)
+        expect("slack is less than the request", slack["cpus_revocable"] <= 1.5 and slack["mem_revocable"] < 300, True)
+        expect("with slack", site.paddock("run", "--revocable", "--mem=64", SHOW_CLASS).strip(), YIELDING)
+        expect("without the option", site.paddock("run", "--mem=64", SHOW_CLASS).strip(), ORDINARY)
+
+        site.jobs("POST", "/scheduler/iso8601", {"name": "chronos", "command": "sleep 600", "schedule": "R1//P1D",
+                                                 "cpus": 1, "mem": 200, "revocable": True}, 204)
+        expect("the job's cpus", site.wait_task("chronos")["resources"].get("cpus_revocable"), 1)
+        agent, = json.loads(site.paddock("stats", "--by-agent", "--json"))["agents"]
+        expect("the amounts", [agent["cpus"][key] for key in ("total", "allocated", "revocable_allocated")],
+               [2, 1.5, 1])
+        expect("memory is in use", agent["mem"]["used"] > 0, True)
+        says("paddock stats", site.paddock("stats"), "cpus,mem")
+        refused = subprocess.run(site.command("run", "--revocable", "--cpus=1", "--wait=2000", "true"), text=True,
+                                 capture_output=True)
+        says("a task that does not fit", refused.stderr, "the most free slack")
+        says("a wrong value", site.jobs("POST", "/v1/jobs", {
+            "id": "wrong", "revocable": "yes", "run": {"cmd": "true", "cpus": 1, "mem": 32, "disk": 0}}, 422).text,
+            "revocable")
+
+
+@scenario
+def revocable_tasks_outlive_their_agent_and_their_master() -> None:
+    with Cluster(agents=0, masters=2) as cluster:
+        site = Site(cluster, AGENT)
+        grow = site.folder / "grow"
+        site.marathon.deploy({**IDLE_SERVICE, "cmd": f"{await_file(grow)}; {hold(330)}"})
+        site.wait_slack(cpus=1.5, mem=300)
+        site.start_job("guest", hold(100), 0.5, 128)
+        guest = site.wait_task("guest")["id"]
+        site.agent.kill()
+        cluster.leader().kill()
+        site.agent.start()
+        site.wait_slack(cpus=1.5, mem=300)
+        expect("the job's task", site.wait_task("guest")["id"], guest)
+        grow.touch()
+        wait_eviction(site, guest)
+
+
+@scenario
+def a_machine_that_is_short_of_memory_evicts() -> None:
+    nearly_all = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") - 4096
+    with Cluster(agent_flags={**AGENT, "paddock.oversubscribeReserve": f"{nearly_all}B",
+                              "paddock.revocableResources": "cpus:1;mem:128"}) as cluster:
+        wait_for("the fixed amount", lambda: cluster.get("/metrics/snapshot")["master/mem_revocable_total"])
+        ended = subprocess.run([f"{BUILD}/paddock", "run", "--master", cluster.zk, "--revocable", "sleep 600"],
+                               text=True, capture_output=True, timeout=120)
+        expect("the exit status", ended.returncode, 1)
+        says("paddock run", ended.stderr, "killed", "short of memory")
+
+
+@scenario
+def nothing_changes_without_the_flag() -> None:
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster, {**AGENT, "paddock.oversubscribe": None, "paddock.revocableResources": "cpus:1"})
+        site.marathon.deploy({**IDLE_SERVICE, "mem": 200})
+        expect("a task on fixed revocable cpus", site.paddock("run", "--revocable", SHOW_CLASS).strip(), ORDINARY)
+        site.paddock("stats")     # which takes as long as the window
+        expect("revocable resources", {k: v for k, v in site.resources().items() if "revocable" in k},
+               {"cpus_revocable": 1})
+
+
+@scenario
+def wrong_flags_name_their_cure() -> None:
+    with Cluster(masters=0, agents=0) as cluster:
+        for flag, part in (("--paddock.oversubscribe=cpus,disk", "'disk' cannot be measured"),
+                           ("--paddock.oversubscribeWindow=1secs", "twice --paddock.usageInterval"),
+                           ("--paddock.oversubscribeReserve=900TB", "less than this machine's")):
+            chosen = [] if "oversubscribe=" in flag else ["--paddock.oversubscribe=CPU, memory"]
+            ended = subprocess.run([f"{BUILD}/paddock-agent", f"--master={cluster.zk}", *chosen, flag,
+                                    f"--work_dir={cluster.folder}/agent"], text=True, capture_output=True, timeout=60)
+            expect(f"{flag} is refused", ended.returncode != 0, True)
+            says(flag, ended.stderr, part)
+
+
+@scenario
+def paddock_run_asks_for_a_place() -> None:
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster, {"resources": "cpus:2;mem:400"})
+        site.paddock("run", "--detach", "--name=batch", "--role=batch", "--cpus=2", "sleep 600")
+        site.paddock("priority", "prod", "100")
+        expect("the output", site.paddock("run", "--role=prod", "--cpus=1", "echo ran"), "ran\n")
+        says("paddock stats", site.paddock("stats"), "1 for a higher priority", "batch.", "prod")
+
+
+@scenario
+def slack_is_used_in_a_secure_cluster() -> None:
+    flags = [f"--{key}={value}" for key, value in AGENT.items()]
+    with SecureCluster(flags={"agent.1": flags}) as cluster:
+        cluster.deploy(IDLE_SERVICE)
+        wait_for("slack", lambda: json.loads(cluster.paddock("stats", "--by-agent", "--json"))["agents"][0]["mem"]
+                 ["revocable_total"] >= 300)
+        expect("the task's score", cluster.paddock("run", "--revocable", SHOW_CLASS).split()[1], "1000")
+
+
+if __name__ == "__main__":
+    sys.exit(run("slack"))
