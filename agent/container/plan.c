@@ -205,7 +205,7 @@ static int plan_cgroup(struct planner *p)
 
 	if (p->engine || above == NULL)
 		return 0;
-	if (p->parent == NULL && plan->yield != NULL && text_set(plan->yield->idle_dir))
+	if (p->parent == NULL && plan->yield != NULL && text_set(plan->yield->parent))
 		above = p->s->idle_cgroup;
 	plan->cgroup_shared = p->parent != NULL && p->linux_info->share_cgroups;
 	plan->cgroup = plan->cgroup_shared ? above : ARENA_NEW(p->a, ct__cgroup);

@@ -390,8 +390,8 @@ static void write_groups(struct pk_json *j, const Ct__User *user)
 static void write_yield(struct pk_json *j, const Ct__Yield *yield)
 {
 	pk_json_int(j, "OomScoreAdj", YIELD_OOM_SCORE_ADJ);
-	if (text_set(yield->docker_parent))
-		pk_json_str(j, "CgroupParent", yield->docker_parent);
+	if (text_set(yield->parent))
+		pk_json_str(j, "CgroupParent", yield->parent);
 }
 
 static void write_host_config(struct pk_json *j, const struct record *r)

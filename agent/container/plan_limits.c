@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "container/cgroup.h"
+#include "container/yield.h"
 
 /* The smallest limits that Mesos gives a container, and the most shares that the kernel takes. */
 #define MEMORY_BYTES_MIN (32 << 20)
@@ -131,6 +132,19 @@ static bool has_revocable(const struct container_resources *r, const char *name)
 	return false;
 }
 
+/* On v1, the Engine places a relative parent below its own cgroups, as the agent does with "./". */
+static const char *idle_parent(const struct planner *p)
+{
+	const struct container_options *o = p->s->o;
+	const Ct__Cgroup *idle = p->s->idle_cgroup;
+	const char *relative = idle->v2 ? NULL : text_after(o->cgroups_root, "./");
+
+	if (relative != NULL)
+		return arena_printf(p->a, "%s" YIELD_ROOT_SUFFIX, relative);
+	return idle->dirs[CGROUP_CPU] + strlen(o->cgroups_hierarchy) +
+	       (idle->v2 ? 0 : strlen("/cpu"));
+}
+
 int plan_yield(struct planner *p)
 {
 	const struct setup *s = p->s;
@@ -147,9 +161,7 @@ int plan_yield(struct planner *p)
 	yield->idle = cpus && s->o->revocable_low;
 	if (!yield->idle || s->idle_cgroup == NULL || !(p->engine || (s->isolators & ISOLATE_CPU)))
 		return 0;
-	yield->idle_dir = s->idle_cgroup->dirs[CGROUP_CPU];
-	yield->docker_parent = yield->idle_dir + strlen(s->o->cgroups_hierarchy) +
-			       (s->idle_cgroup->v2 ? 0 : strlen("/cpu"));
+	yield->parent = idle_parent(p);
 	return 0;
 }
 

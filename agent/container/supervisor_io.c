@@ -247,7 +247,7 @@ static void tick(struct supervisor *s)
 		}
 	}
 	poll_memory(s, &a);
-	yield_keep_idle(&a, plan);
+	yield_keep_idle(&a, plan, record_place(s->r)->cgroup);
 	pk_arena_release(&a);
 }
 

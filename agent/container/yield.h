@@ -22,8 +22,9 @@
 /* Makes the cgroup `dir` of the cpu controller idle. Returns false if the kernel is older than 5.15;
  * the cgroup then gets the least weight. */
 bool yield_make_idle(struct pk_arena *a, const char *dir);
-/* Makes the parent of the container's cgroup idle again. systemd resets it at each reload. */
-void yield_keep_idle(struct pk_arena *a, const Ct__Plan *plan);
+/* Makes the parent of the container's cgroup idle. An Engine may have made that parent, and systemd
+ * resets it at each reload. */
+void yield_keep_idle(struct pk_arena *a, const Ct__Plan *plan, const Ct__Cgroup *cgroup);
 
 /* Changes the plan's parent cgroup to a slice if the Engine lets systemd manage its cgroups. */
 PK_CHECKED int yield_fit_engine(struct record *r, const struct engine *e, struct pk_err *err);

@@ -21,7 +21,21 @@ static bool put(struct pk_arena *a, const char *dir, const char *file, const cha
 
 static bool has_idle_cgroup(const Ct__Plan *plan)
 {
-	return plan->yield != NULL && text_set(plan->yield->idle_dir);
+	return plan->yield != NULL && text_set(plan->yield->parent);
+}
+
+/* Returns the folder of the idle parent, or NULL if the cgroup does not lie below it. An Engine may
+ * have put the container elsewhere, even into a cgroup with other processes. */
+static const char *parent_dir(struct pk_arena *a, const Ct__Plan *plan, const Ct__Cgroup *cgroup)
+{
+	const char *dir = cgroup_dir(cgroup, CGROUP_CPU);
+
+	if (!has_idle_cgroup(plan) || dir == NULL || plan->cgroup_shared || plan->debug)
+		return NULL;
+	const char *name = arena_printf(a, "/%s/", basename(plan->yield->parent));
+	const char *at = strstr(dir, name);
+
+	return at != NULL ? arena_printf(a, "%.*s%s", (int)(at - dir), dir, name) : NULL;
 }
 
 bool yield_make_idle(struct pk_arena *a, const char *dir)
@@ -33,10 +47,12 @@ bool yield_make_idle(struct pk_arena *a, const char *dir)
 	return false;
 }
 
-void yield_keep_idle(struct pk_arena *a, const Ct__Plan *plan)
+void yield_keep_idle(struct pk_arena *a, const Ct__Plan *plan, const Ct__Cgroup *cgroup)
 {
-	if (has_idle_cgroup(plan))
-		yield_make_idle(a, plan->yield->idle_dir);
+	const char *dir = parent_dir(a, plan, cgroup);
+
+	if (dir != NULL)
+		yield_make_idle(a, dir);
 }
 
 int yield_fit_engine(struct record *r, const struct engine *e, struct pk_err *err)
@@ -48,15 +64,10 @@ int yield_fit_engine(struct record *r, const struct engine *e, struct pk_err *er
 	if (reply == NULL)
 		return err->code;
 	json_auto_t *info = json_loads(reply, 0, NULL);
-	Ct__Yield *yield = r->plan->yield;
 
 	json_unpack(info, "{ss}", "CgroupDriver", &driver);
-	if (strcmp(driver, "systemd") != 0)
-		return 0;
-	yield->idle_dir = arena_printf(
-		r->a, "%.*s/" SLICE, (int)(strlen(yield->idle_dir) - strlen(yield->docker_parent)),
-		yield->idle_dir);
-	yield->docker_parent = SLICE;
+	if (strcmp(driver, "systemd") == 0)
+		r->plan->yield->parent = SLICE;
 	return 0;
 }
 
@@ -100,13 +111,8 @@ static void kill_tree(struct pk_arena *a, const char *dir, bool release)
 
 void yield_reclaim(struct pk_arena *a, const Ct__Plan *plan, const Ct__Cgroup *cgroup)
 {
-	const char *dir = cgroup_dir(cgroup, CGROUP_CPU);
-
-	if (!has_idle_cgroup(plan) || dir == NULL || plan->cgroup_shared || plan->debug)
+	if (parent_dir(a, plan, cgroup) == NULL)
 		return;
-	/* An Engine may have put the container elsewhere, even into a cgroup with other processes. */
-	if (strstr(dir, arena_printf(a, "%s/", strrchr(plan->yield->idle_dir, '/'))) == NULL)
-		return;
-	kill_tree(a, dir, false);
-	kill_tree(a, dir, true);
+	kill_tree(a, cgroup_dir(cgroup, CGROUP_CPU), false);
+	kill_tree(a, cgroup_dir(cgroup, CGROUP_CPU), true);
 }
