@@ -225,7 +225,6 @@ static void on_metrics(void *owner, const struct gauges *out)
 		"resource_provider_manager/events/disconnect",
 		"resource_provider_manager/events/subscribe",
 		"resource_provider_manager/subscribed",
-		"slave/executors_preempted",
 	};
 	const struct agent_server *s = owner;
 
