@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { Tab } from "./browser";
 import { Cluster } from "./cluster";
@@ -6,6 +9,13 @@ import { agent, task } from "./samples";
 
 const MARKUP = "<b>bold</b>";
 const TALKER = `printf '${MARKUP} \\033[31mgröße\\033[0m\\n'; echo trouble >&2; seq 100; while sleep 0.2; do echo more; done`;
+// The reserve leaves no memory, so this agent evicts every revocable task at once.
+const SHORT_AGENT = `--paddock.oversubscribe=cpus,mem
+--paddock.revocableResources=cpus:3;mem:768
+--paddock.oversubscribeReserve=${totalmem() - 4096}B
+--paddock.usageInterval=500ms
+--launcher=posix
+`;
 
 describe("the master's pages", () => {
   const cluster = new Cluster();
@@ -13,6 +23,8 @@ describe("the master's pages", () => {
 
   before(async () => {
     tab = await Tab.open();
+    mkdirSync(join(cluster.folder, "agent.1"));
+    writeFileSync(join(cluster.folder, "agent.1/flags"), SHORT_AGENT);
     await cluster.up("--agents", "2");
   });
   after(() => Promise.all([tab.close(), cluster.down()]));
@@ -98,6 +110,19 @@ describe("the master's pages", () => {
     await tab.press("Set the limits");
     await tab.shows("0 of 1.5");
     await tab.inspect("roles");
+  });
+
+  it("show use, revocable resources and evictions", async () => {
+    await assert.rejects(cluster.paddock("run", "--revocable", "--name", "guest", "sleep 600"), /short of memory/);
+    await tab.follow("Utilisation");
+    await tab.says(/Tasks use \d+.% of the cpus, and were promised/);
+    await tab.shows(/0.MiB of 768.MiB/);
+    await tab.shows(/0 evictions for a higher priority and 1 for lack of memory/);
+    await tab.inspect("utilisation");
+    await tab.page.getByRole("link", { name: /^guest/ }).click();
+    await tab.says("guest has ended: evicted.");
+    await tab.follow("Overview");
+    await tab.shows("CPU, revocable");
   });
 
   it("show a framework with the reasons for its offers", async () => {

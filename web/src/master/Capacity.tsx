@@ -6,23 +6,29 @@ import type { Scalars } from "./wire";
 
 export const RESOURCES = { cpus: "CPU", mem: "Memory", disk: "Disk", gpus: "GPU" };
 
-export function Capacity({ agents }: { agents: Agent[] }) {
-  const total = sum(agents.map((agent) => agent.total));
-  const promised = sum(agents.map((agent) => agent.promised));
-  return (
-    <Pane title="Capacity" aside="promised to tasks">
-      {Object.entries(RESOURCES).map(([name, title]) => {
-        const [part, whole] = [promised[name] ?? 0, total[name] ?? 0];
-        const value = (
-          <>
-            <b>{percent(share(part, whole))}</b>, {amount(name, part)} of {amount(name, whole)}
-          </>
-        );
-        return whole > 0 && <Gauge label={title} value={value} share={part / whole} />;
-      })}
-    </Pane>
-  );
+function Gauges({ part, whole, kind = "" }: { part: Scalars[]; whole: Scalars[]; kind?: string }) {
+  const [held, total] = [sum(part), sum(whole)];
+  return Object.entries(RESOURCES).map(([name, title]) => {
+    const [some, all] = [held[name] ?? 0, total[name] ?? 0];
+    const value = (
+      <>
+        <b>{percent(share(some, all))}</b>, {amount(name, some)} of {amount(name, all)}
+      </>
+    );
+    return all > 0 && <Gauge label={`${title}${kind}`} value={value} share={some / all} />;
+  });
 }
+
+export const Capacity = ({ agents }: { agents: Agent[] }) => (
+  <Pane title="Capacity" aside="promised to tasks">
+    <Gauges part={agents.map((agent) => agent.promised)} whole={agents.map((agent) => agent.total)} />
+    <Gauges
+      part={agents.map((agent) => agent.slackTaken)}
+      whole={agents.map((agent) => agent.slack)}
+      kind=", revocable"
+    />
+  </Pane>
+);
 
 /** Columns for CPU and memory, with a bar where `limit` has a bound. */
 export function resourceColumns<Row>(held: (row: Row) => Scalars, limit?: (row: Row) => Scalars): Column<Row>[] {

@@ -12,6 +12,8 @@ import { sandboxOf } from "../ui/tail";
 import { resourceColumns } from "./Capacity";
 import { type Task, taskKey, taskStatus } from "./model";
 import { agentName, cluster, frameworkName, liveTasks, operator, taskLink, tasks } from "./store";
+import { cpusBetween } from "./usage";
+import type { ExecutorStatistics, Statistics } from "./wire";
 
 export const NO_TASKS = (
   <>
@@ -75,24 +77,13 @@ export const Tasks = () => (
   </>
 );
 
-interface Statistics {
-  timestamp: number;
-  cpus_user_time_secs?: number;
-  cpus_system_time_secs?: number;
-  mem_rss_bytes?: number;
-}
-
-const busySeconds = (sample: Statistics) => (sample.cpus_user_time_secs ?? 0) + (sample.cpus_system_time_secs ?? 0);
-
 function Usage({ task }: { task: Task }) {
   const previous = useRef<Statistics | undefined>(undefined);
   const { cpus = 0, mem = 0 } = task.resources;
   const { data, error } = usePolled(
     task.key,
     async () => {
-      const all = await get<{ framework_id: string; executor_id: string; statistics: Statistics }[]>(
-        `${agentUrl("", task.raw.agent_id.value)}/monitor/statistics`,
-      );
+      const all = await get<ExecutorStatistics[]>(`${agentUrl("", task.raw.agent_id.value)}/monitor/statistics`);
       const before = previous.current;
       const sample = all.find(
         (each) => each.framework_id === task.raw.framework_id.value && each.executor_id === executorOf(task),
@@ -101,9 +92,7 @@ function Usage({ task }: { task: Task }) {
       return (
         sample && {
           mem: (sample.mem_rss_bytes ?? 0) / 2 ** 20,
-          cpus:
-            before &&
-            Math.max(0, share(busySeconds(sample) - busySeconds(before), sample.timestamp - before.timestamp)),
+          cpus: before && cpusBetween(before, sample),
         }
       );
     },
@@ -130,7 +119,7 @@ function About({ task }: { task: Task }) {
   const { agent_id, framework_id, container, resources = [], statuses = [] } = task.raw;
   const ports = resources.flatMap(({ name, ranges }) => (name === "ports" && ranges?.range) || []);
   const events = statuses.map(({ state, healthy, timestamp = 0, message, reason = "" }) => {
-    const [mark, word] = taskStatus(state, healthy);
+    const [mark, word] = taskStatus(state, healthy, reason);
     return {
       ms: timestamp * 1000,
       state: mark,
@@ -151,6 +140,7 @@ function About({ task }: { task: Task }) {
             Agent: <a href={link("agents", agent_id.value)}>{agentName(agent_id.value)}</a>,
             Role: roleOf(task),
             "May use": `${count(task.resources.cpus ?? 0, "core")}, ${size(task.resources.mem ?? 0)}`,
+            Revocable: resources.flatMap(({ name, revocable }) => (revocable ? [name] : [])).join(", "),
             Ports: ports.map(({ begin, end }) => (begin === end ? begin : `${begin}-${end}`)).join(", "),
             Image: container?.docker?.image ?? container?.mesos?.image?.docker?.name,
             Id: <code>{task.id}</code>,

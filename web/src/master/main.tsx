@@ -9,6 +9,7 @@ import { Overview } from "./Overview";
 import { Roles } from "./Roles";
 import { agents, cluster, clusterName, connect, liveTasks, taskLink } from "./store";
 import { TaskPage, Tasks } from "./Tasks";
+import { Utilisation } from "./Utilisation";
 
 const badge = (list: { readonly value: { status: Status }[] }) => ({
   count: () => list.value.length,
@@ -25,6 +26,7 @@ mount({
     { path: "tasks", title: "Tasks", List: Tasks, Detail: TaskPage, ...badge(liveTasks) },
     { path: "frameworks", title: "Frameworks", List: Frameworks, Detail: FrameworkPage, ...badge(subscribed) },
     { path: "roles", title: "Roles and quotas", List: Roles },
+    { path: "utilisation", title: "Utilisation", List: Utilisation },
     { path: "maintenance", title: "Maintenance", List: Maintenance },
   ],
   targets: () => [

@@ -24,6 +24,9 @@ export interface Agent {
   status: Status;
   total: wire.Scalars;
   promised: wire.Scalars;
+  /** The revocable resources, and the part of them that tasks hold. The two fields above leave them out. */
+  slack: wire.Scalars;
+  slackTaken: wire.Scalars;
   raw: wire.Agent;
 }
 export interface Framework {
@@ -41,7 +44,8 @@ const LIVE_STATES: Record<string, State> = {
   TASK_UNKNOWN: "off",
 };
 
-export function taskStatus(state: string, healthy?: boolean): Status {
+export function taskStatus(state: string, healthy?: boolean, reason?: string): Status {
+  if (state === "TASK_KILLED" && reason === "REASON_CONTAINER_PREEMPTED") return ["done", "evicted"];
   if (state === "TASK_RUNNING" && healthy === false) return ["warn", "unhealthy"];
   const asAsked = state === "TASK_FINISHED" || (state === "TASK_KILLED" && healthy !== false);
   return [LIVE_STATES[state] ?? (asAsked ? "done" : "bad"), words(state)];
@@ -56,6 +60,9 @@ export function sum(all: wire.Scalars[]): wire.Scalars {
 const scalarsOf = (resources: wire.Resource[] = []) =>
   sum(resources.map(({ name, scalar }) => ({ [name]: scalar?.value })));
 
+const ordinaryOf = (all?: wire.Resource[]) => scalarsOf(all?.filter(({ revocable }) => !revocable));
+const revocableOf = (all?: wire.Resource[]) => scalarsOf(all?.filter(({ revocable }) => revocable));
+
 export const taskKey = (frameworkId: string, taskId: string) => `${frameworkId}/${taskId}`;
 
 function taskOf(raw: wire.Task): Task {
@@ -63,7 +70,7 @@ function taskOf(raw: wire.Task): Task {
   return {
     key: taskKey(raw.framework_id.value, raw.task_id.value),
     id: raw.task_id.value,
-    status: taskStatus(raw.state, last?.healthy),
+    status: taskStatus(raw.state, last?.healthy, last?.reason),
     ended: !(raw.state in LIVE_STATES),
     resources: scalarsOf(raw.resources),
     startedMs: (raw.statuses?.[0]?.timestamp ?? 0) * 1000,
@@ -89,8 +96,10 @@ function agentOf(raw: wire.Agent): Agent {
     zone: info.domain?.fault_domain?.zone.name ?? attributes.zone ?? "",
     attributes,
     status: agentStatus(raw),
-    total: scalarsOf(raw.total_resources),
-    promised: scalarsOf(raw.allocated_resources),
+    total: ordinaryOf(raw.total_resources),
+    promised: ordinaryOf(raw.allocated_resources),
+    slack: revocableOf(raw.total_resources),
+    slackTaken: revocableOf(raw.allocated_resources),
     raw,
   };
 }
@@ -137,7 +146,8 @@ export class Model {
   private removeAgent(id: string): void {
     const agent = this.agents.get(id);
     if (agent?.status[0] === "plan") this.agents.delete(id);
-    else if (agent) this.agents.set(id, { ...agent, status: ["bad", "lost"], total: {}, promised: {} });
+    else if (agent)
+      this.agents.set(id, { ...agent, status: ["bad", "lost"], total: {}, promised: {}, slack: {}, slackTaken: {} });
   }
 
   private load({ get_tasks = {}, get_frameworks = {}, get_agents = {} }: wire.Snapshot): void {

@@ -13,6 +13,7 @@ export interface Resource {
   scalar?: { value: number };
   ranges?: { range?: { begin: number; end: number }[] };
   disk?: { persistence?: { id: string } };
+  revocable?: object;
   allocation_info?: { role: string };
 }
 
@@ -108,4 +109,30 @@ export interface Machine {
 export interface Window {
   machine_ids: Machine[];
   unavailability: { start: Nanoseconds; duration?: Nanoseconds };
+}
+
+export interface Statistics {
+  timestamp: number;
+  cpus_user_time_secs?: number;
+  cpus_system_time_secs?: number;
+  mem_rss_bytes?: number;
+}
+export interface ExecutorStatistics {
+  framework_id: string;
+  executor_id: string;
+  statistics?: Statistics;
+}
+
+export interface Eviction {
+  time: number;
+  cause: string;
+  task_id: string;
+  framework_id: string;
+  agent_id: string;
+  message: string;
+}
+export interface Evictions {
+  counts: { priority: number; memory: number };
+  evictions?: Eviction[];
+  places?: { victims?: unknown[] }[];
 }
