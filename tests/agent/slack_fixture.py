@@ -38,7 +38,8 @@ class Site:
 
     def resources(self) -> Json:
         """Return the agent's resources as the master knows them."""
-        return dict(next(iter(self.cluster.get("/slaves")["slaves"]), {}).get("resources", {}))
+        agents = self.cluster.get("/slaves")["slaves"]
+        return dict(agents[0]["resources"]) if agents else {}
 
     def wait_slack(self, cpus: float = 0, mem: float = 0) -> Json:
         def enough() -> Optional[Json]:
