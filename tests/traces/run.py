@@ -1,6 +1,6 @@
 """make traces-check: the spans of real daemons, and the waterfall that needs no collector.
 
-The deployment with a slow image pull needs a registry and root, so it is in tests/agent/container/traces.py.
+The deployment with a slow image pull needs a registry and root, so it is in slow_pull.py.
 """
 import json
 import os

@@ -1,15 +1,17 @@
-"""The trace of a deployment whose image comes slowly."""
+"""make slow-pull-check: the trace of a deployment whose image comes slowly from a real registry. Needs root."""
 import json
 import os
 import subprocess
+import sys
 import time
 
 from agent.container.images import Front, digest, layer, logins
-from agent.container.machine import KINDS, Agent, contains, shared
+from agent.container.machine import KINDS, Agent, contains, run_with_machine, shared
+from lab import conda
 from lab.basics import BUILD, free_port, wait_for
 from lab.collector import Collector
 from lab.marathon import Marathon
-from lab.scenarios import expect, scenario
+from lab.scenarios import expect, run, scenario
 
 STEPS = ("request", "stored", "offer", "launch", "image pull", "start", "health check", "balancer")
 PULL_SECONDS = 2
@@ -55,10 +57,7 @@ def check_slow_pull(marathon: Marathon, agent: Agent, front: Front, collector: C
         seconds *= 2
     expect("the longest span", (longest.service, longest.name, longest.attributes.get("container.image.name")),
            ("paddock-agent", "image pull", f"{front.host}/{name}"))
-    shown = waterfall(marathon, name)
-    contains("the waterfall", shown, "The longest step is image pull")
-    if os.environ.get("SHOW"):
-        print(shown)
+    contains("the waterfall", waterfall(marathon, name), "The longest step is image pull")
     marathon.finish(marathon.call("DELETE", f"/v2/apps/{name}"))
 
 
@@ -68,8 +67,7 @@ def trace_of_a_slow_pull() -> None:
     front, port = Front(m.registry), free_port()
     with Collector() as collector:
         agent = Agent(m, attributes="traced:yes", docker_config=logins(front.host), **collector.flags)
-        marathon = Marathon(m.cluster, flags={"framework_name": "traced", "zk": m.cluster.zk + "-traced",
-                                              **collector.flags})
+        marathon = Marathon(m.cluster, flags=collector.flags)
         balancer = m.cluster.add("traced-lb", "paddock-lb", port, {
             "marathon": marathon.url, "group": "external", "port": port, "http_port": free_port(), "appid_port": 0,
             "work_dir": f"{m.folder}/traced-lb"})
@@ -81,5 +79,10 @@ def trace_of_a_slow_pull() -> None:
         failed = collector.wait_span("image pull", container_image_name=f"{front.host}/absent")
         contains("the failed pull", failed.error, "Failed to pull image")
         marathon.finish(marathon.call("DELETE", "/v2/apps/absent?force=true"))
-        for daemon in balancer, marathon.leader(), agent.daemon:
-            daemon.stop()
+
+
+if __name__ == "__main__":
+    if os.geteuid() != 0:
+        conda.not_run("containers need root")
+    conda.package("opentelemetry-proto")    # the machine's network has no way out
+    sys.exit(run_with_machine(lambda: run("slow pull")))
