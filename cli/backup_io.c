@@ -30,6 +30,18 @@ static int read_part(struct remote *r, json_t *state, const char *name, struct r
 	return 0;
 }
 
+/* A master of an older version has no priorities, and no route for them. */
+static int read_priorities(struct remote *r, json_t *state)
+{
+	int rc = read_part(r, state, "priorities",
+			   (struct request){ .target = "/mesos/paddock/priorities" }, NULL);
+
+	if (rc == 0 || r->status != 404)
+		return rc;
+	r->err = PK_ERR_INIT;
+	return 0;
+}
+
 /* Removes what only describes the running cluster. Pods are saved by themselves. */
 static void keep_definitions(json_t *root)
 {
@@ -71,6 +83,8 @@ int backup_state_read(struct remote *r, json_t **state)
 	*state = json_pack("{s:s}", "time", stamp_time(net_wall_ms()).text);
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(parts); i++)
 		rc = read_part(r, *state, parts[i].name, parts[i].request, parts[i].path);
+	if (rc == 0)
+		rc = read_priorities(r, *state);
 	cli_progress_end();
 	if (rc == 0)
 		keep_definitions(value_at(*state, "groups"));

@@ -1,7 +1,7 @@
 /*
  * cli/backup_state_io.h - the state that paddock backup saves, as the cluster's APIs show it:
  *
- *     {"time", "cluster", "documents": the gateway's tables, "quotas", "weights",
+ *     {"time", "cluster", "documents": the gateway's tables, "quotas", "weights", "priorities",
  *      "groups": the root group with its apps, "pods", "metronome": jobs, "chronos": jobs}
  *
  * It has definitions, and nothing that names a machine, a framework or a task. So it fits any cluster.

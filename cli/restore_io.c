@@ -102,6 +102,8 @@ static int restore_quotas(struct remote *r, const json_t *state)
 
 	if (rc == 0 && value_count(state, "weights") > 0)
 		rc = put(r, "PUT", "/mesos/weights", value_at(state, "weights"));
+	if (rc == 0 && value_count(state, "priorities") > 0)
+		rc = put(r, "PUT", "/mesos/paddock/priorities", value_at(state, "priorities"));
 	return rc;
 }
 

@@ -37,7 +37,7 @@ def without_versions(value: Any) -> Any:
 def definitions(c: SecureCluster) -> dict[str, Any]:
     paths = ("/marathon/v2/groups?embed=group.groups&embed=group.apps", "/marathon/v2/pods", "/mesos/weights",
              "/service/metronome/v1/jobs?embed=schedules", "/service/metronome/scheduler/jobs", "/acs/api/v1/users",
-             "/audit/v1/settings")
+             "/audit/v1/settings", "/mesos/paddock/priorities")
     state = {path: without_versions(c.get(c.url("gateway.1") + path)) for path in paths}
     state["quota"] = [(q["role"], q["limit"]) for q in json.loads(c.paddock("quota", "--json"))]
     return state
@@ -47,6 +47,7 @@ def fill(c: SecureCluster) -> None:
     c.add_user("alice", "operator:/shop")
     c.paddock("secret", "set", "shop/db", stdin=SECRET)
     c.paddock("quota", "shop", "cpus=1.5", "mem=512")
+    c.paddock("priority", "shop", "100")
     c.paddock("audit", "settings", "keep_days=30")
     send(c, "PUT", "/mesos/weights", [{"role": "shop", "weight": 2}])
     c.deploy({"id": "/top", "cmd": "sleep 600", **TASK})
