@@ -6,7 +6,7 @@ PROOFS_store := sim sim-cluster clients diff features admin-check peers-check pr
 	crash failover upgrade-check examples-check jepsen
 PROOFS_zkproto := clients
 PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check
-PROOFS_master := sim-master api-check mesos-clients tasks-check secrets-check
+PROOFS_master := sim-master api-check mesos-clients tasks-check priorities-check secrets-check
 PROOFS_agent := sim-master agent-check containers-check
 PROOFS_services := marathon-check autoscale-check discovery-check
 PROOFS_migrate := sim-move follow-check migrate-check
@@ -20,7 +20,7 @@ PROOFS_web := web-lint web-check
 PROOFS_docs := docs-check
 
 BENCHMARKS_store := bench-store
-BENCHMARKS_master := bench-master bench-api
+BENCHMARKS_master := bench-master bench-api bench-utilisation
 BENCHMARKS_agent := bench-agent bench-containers bench-scrape
 BENCHMARKS_services := bench-marathon
 BENCHMARKS_migrate := bench-migrate
