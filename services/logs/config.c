@@ -13,7 +13,7 @@
 #define SPLUNK_PORT        8088
 #define INDEX_CHARACTERS   "abcdefghijklmnopqrstuvwxyz0123456789._-"
 #define BULK_PATH          "/_bulk"
-#define BULK_QUERY         "?filter_path=errors,items.*.status,items.*.error.reason"
+#define BULK_QUERY         "?filter_path=errors,items.*.status,items.*.error.type,items.*.error.reason"
 #define COLLECTOR_PATH     "/services/collector"
 
 static const struct pk_opt rows[] = {

@@ -29,6 +29,23 @@ static const json_t *result_of(const json_t *item)
 	return json_object_iter_value(json_object_iter((json_t *)item));
 }
 
+/* Returns whether Elasticsearch refuses the record itself. It also answers 400 for every record when the index cannot
+ * be made or written: at the cluster's limit of shards, if the index is closed, or if a template makes it a data stream. */
+static bool blames_record(const json_t *result)
+{
+	struct pk_bytes reason = pk_bytes_str(value_str(result, "error.reason"));
+
+	if (value_int(result, "status") != 400 ||
+	    value_is(result, "error.type", "validation_exception") ||
+	    value_is(result, "error.type", "index_closed_exception") ||
+	    value_is(result, "error.type", "invalid_index_name_exception"))
+		return false;
+	/* Errors of other types may quote the record, whose text must decide nothing. */
+	return !value_is(result, "error.type", "illegal_argument_exception") ||
+	       (!pk_bytes_starts(reason, pk_bytes_str("Validation Failed")) &&
+		!pk_bytes_starts(reason, pk_bytes_str("only write ops with an op_type of create")));
+}
+
 /* Returns false if the answer is not one of the bulk API. */
 static bool judge_bulk(const json_t *answer, struct batch *b, size_t sent, struct verdict *v)
 {
@@ -52,7 +69,7 @@ static bool judge_bulk(const json_t *answer, struct batch *b, size_t sent, struc
 		}
 		if (v->reason[0] == '\0')
 			explain(v, status, value_text(result, "error.reason"));
-		stays[i] = status != 400;
+		stays[i] = !blames_record(result);
 		v->rejected += !stays[i];
 		v->must_wait = v->must_wait || stays[i];
 	}

@@ -5,6 +5,9 @@
 #include "logs/verdict.h"
 
 #define TIME_MS INT64_C(1769846400250)
+#define REFUSED(type, reason)                                                                      \
+	"{\"errors\":true,\"items\":[{\"index\":{\"status\":400,\"error\":{\"type\":\"" type       \
+	"_exception\",\"reason\":\"" reason "\"}}}]}"
 
 static void test_a_syslog_message_has_its_length_and_escaped_labels(void **state)
 {
@@ -66,6 +69,16 @@ static void test_each_answer_leaves_the_right_records(void **state)
 		  "400}},"
 		  "{\"index\":{\"status\":201}}]}",
 		  "ad", 3, 1, true },
+		{ FORMAT_ELASTICSEARCH, 200, REFUSED("validation", "too many shards"), "abcd", 1, 0,
+		  true },
+		{ FORMAT_ELASTICSEARCH, 200,
+		  REFUSED("illegal_argument", "Validation Failed: 1: shards"), "abcd", 1, 0, true },
+		{ FORMAT_ELASTICSEARCH, 200, REFUSED("index_closed", "closed"), "abcd", 1, 0,
+		  true },
+		{ FORMAT_ELASTICSEARCH, 200, REFUSED("illegal_argument", "an immense term"), "bcd",
+		  1, 1, false },
+		{ FORMAT_ELASTICSEARCH, 200, REFUSED("mapper_parsing", "Validation Failed"), "bcd",
+		  1, 1, false },
 		{ FORMAT_ELASTICSEARCH, 200, "{\"errors\":true,\"items\":[]}", "abcd", 3, 0, true },
 		{ FORMAT_ELASTICSEARCH, 200, "<html>a login page</html>", "abcd", 3, 0, true },
 		{ FORMAT_ELASTICSEARCH, 400, "{\"errors\":false}", "abcd", 3, 0, true },
