@@ -1,5 +1,6 @@
 #include "agent/search_io.h"
 
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "api/stamp.h"
@@ -12,6 +13,7 @@
 #define TEXT_BYTES_MAX  2048
 #define LINE_BYTES_MAX  (1u << 20)
 #define PAGE_BYTES      (256u << 10) /* an answer ends with the line that passes this */
+#define PAGE_BYTES_MAX  (8u << 20)   /* the same, deep in a compressed file */
 #define PAGE_MS         2000         /* or after this time, even if it has no line */
 #define LINES_PER_CLOCK 256
 
@@ -197,18 +199,26 @@ static void add_if_wanted(const struct search *h, struct pk_json *j, const struc
 	pk_json_end(j);
 }
 
+/* Each page decompresses its file from the beginning. Pages grow with that cost, which would else be quadratic. */
+static size_t page_bytes(const struct output_reader *reader)
+{
+	return (size_t)MIN(MAX(output_reader_reopen_bytes(reader) / 2, PAGE_BYTES), PAGE_BYTES_MAX);
+}
+
 /* Adds lines until the page is full or its time is up. Returns whether more may follow at once. */
 static bool add_lines(struct search *h, struct pk_json *j, struct output_reader *reader,
 		      const atomic_bool *cancelled)
 {
-	int64_t end_us = net_now_fresh_us() + PAGE_MS * 1000;
+	int64_t end_us = 0;
 	struct pk_err err = PK_ERR_INIT;
 	struct output_line line;
 	int rc;
 
 	for (size_t count = 1; (rc = output_reader_next(reader, &line, &err)) > 0; count++) {
+		if (count == 1) /* the way to the first line may have taken all the time */
+			end_us = net_now_fresh_us() + PAGE_MS * 1000;
 		add_if_wanted(h, j, &line);
-		if (h->page.len >= PAGE_BYTES ||
+		if (h->page.len >= page_bytes(reader) ||
 		    ((line.continues || count % LINES_PER_CLOCK == 0) &&
 		     (atomic_load(cancelled) || net_now_fresh_us() >= end_us)))
 			return true;

@@ -353,6 +353,11 @@ struct output_position output_reader_position(const struct output_reader *r)
 	return r->position;
 }
 
+int64_t output_reader_reopen_bytes(const struct output_reader *r)
+{
+	return r->gz != NULL ? r->position.offset : 0;
+}
+
 int64_t output_reader_take_lost(struct output_reader *r)
 {
 	int64_t lines = r->lost_lines;

@@ -48,6 +48,8 @@ bool output_reader_has_rest(const struct output_reader *r);
 
 /* Returns the position after the last line that was returned. */
 struct output_position output_reader_position(const struct output_reader *r);
+/* Returns how many bytes a new reader must decompress to reach that position; 0 in a plain file. */
+int64_t output_reader_reopen_bytes(const struct output_reader *r);
 /* Returns how many lines were removed before they could be read, since the last call. It needs an index. */
 int64_t output_reader_take_lost(struct output_reader *r);
 

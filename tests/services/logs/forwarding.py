@@ -233,6 +233,22 @@ def retention_and_compression() -> None:
 
 
 @scenario
+def pages_of_a_compressed_file_grow() -> None:
+    """Each page of a search decompresses its file from the start, so a large file must take few pages."""
+    with node({**ROTATION, "paddock.outputSize": "8MB", "paddock.outputFiles": 3}) as n:
+        n.run(app_task("writer", "/writer", "seq -f %0999g 17000; exec sleep 600"))
+        wait_for("the compression", lambda: Path(n.sandbox("writer"), "stdout.2.gz").exists() and
+                 not Path(n.sandbox("writer"), "stdout.2").exists())
+        container = web.request("GET", n.agent.url + "/output/tasks?app=/writer").json()["tasks"][0]["container"]
+        url = f"{n.agent.url}/output/lines?stream=stdout&container={container}"
+        pages = [web.request("GET", url).json()]
+        while int(pages[-1]["lines"][-1]["line"]) < 8000:
+            pages.append(web.request("GET", f"{url}&from={pages[-1]['next']}").json())
+        expect("lines", [int(line["line"]) for page in pages for line in page["lines"]][:8000], list(range(1, 8001)))
+        expect("a page has grown beyond 256 KiB", max(len(page["lines"]) for page in pages) > 300, True)
+
+
+@scenario
 def daemon_files_under_logrotate() -> None:
     """The example for logrotate copies, truncates and compresses a log twice while the forwarder is away."""
     with tempfile.TemporaryDirectory() as folder, BulkServer(folder) as server:
