@@ -125,6 +125,11 @@ struct tail *tail_of_file(struct intake *in, const char *key, const char *path)
 	return t;
 }
 
+bool tail_has_open_files(const struct tail *t)
+{
+	return t->reader != NULL;
+}
+
 void tail_close_files(struct tail *t)
 {
 	output_reader_close(t->reader);

@@ -19,6 +19,7 @@ void tail_free(struct tail *t); /* NULL is allowed */
 bool tail_was_finished(const struct intake *in, const char *key);
 /* Adds new lines to the batch until the batch is full. Returns true when an ended task's stream is finished. */
 bool tail_read(struct tail *t);
+bool tail_has_open_files(const struct tail *t);
 /* Closes the files that a tail with unread lines keeps open. */
 void tail_close_files(struct tail *t);
 /* Returns the number of lines that are not read yet. When the task's entry is gone, it returns the last number. */

@@ -11,10 +11,10 @@
 #include "logs/tail_io.h"
 #include "output/catalog_io.h"
 
-#define TASK_KEY "task."
-#define OPEN_TAILS_MAX                                                                             \
-	64 /* with more unfinished files than this, each closes its file after its turn */
-#define RESCAN_MS 30000 /* a catalog is read this often even if its folder has not changed */
+#define TASK_KEY       "task."
+/* Further files with unread lines are closed after each turn. A compressed file is then read from its start again. */
+#define OPEN_TAILS_MAX 64
+#define RESCAN_MS      30000 /* a catalog is read this often even if its folder has not changed */
 
 struct member {
 	UT_hash_handle hh;
@@ -68,6 +68,16 @@ void tails_free(struct tails *t)
 	free(t);
 }
 
+static size_t count_open(const struct tails *t)
+{
+	const struct member *m;
+	size_t count = 0;
+
+	TAILQ_FOREACH (m, &t->turns, turn)
+		count += tail_has_open_files(m->tail);
+	return count;
+}
+
 void tails_read(struct tails *t)
 {
 	for (size_t left = t->turn_count; left > 0; left--) {
@@ -79,7 +89,7 @@ void tails_read(struct tails *t)
 			retire(t, m);
 		if (!batch_is_full(t->in->batch))
 			continue;
-		if (m->tail != NULL && t->turn_count > OPEN_TAILS_MAX)
+		if (m->tail != NULL && count_open(t) > OPEN_TAILS_MAX)
 			tail_close_files(m->tail);
 		return;
 	}
@@ -131,6 +141,18 @@ static glob_t expand(const char *patterns)
 	return paths;
 }
 
+/* The reader takes only regular files with one name, and would pass over anything else without a word. */
+static void warn_if_unreadable(const char *path)
+{
+	struct stat st;
+
+	if (lstat(path, &st) == 0 && (!S_ISREG(st.st_mode) || st.st_nlink > 1))
+		LOG_ERROR("logs.unreadable",
+			  "error=\"%s is a link or no regular file\" note=\"name the file itself "
+			  "in --files\"",
+			  path);
+}
+
 static void scan_files(struct tails *t)
 {
 	glob_t paths = expand(t->in->options->files);
@@ -143,6 +165,7 @@ static void scan_files(struct tails *t)
 		if (!find(t, key)) {
 			struct member *m = member_new(t, key, false);
 
+			warn_if_unreadable(path);
 			m->tail = tail_of_file(t->in, m->key, path);
 			add(t, m);
 		}

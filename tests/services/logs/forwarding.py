@@ -262,8 +262,12 @@ def daemon_files_under_logrotate() -> None:
 
         flags = {**server.elasticsearch, "files": f"{folder}/paddock-*.log"}
         write(1, 10)
+        link = Path(folder, "paddock-link.log")
+        link.symlink_to(log)
         with forwarding(folder, flags) as f:
             f.wait_metric("forwarded_lines_total", 10)
+        expect_in("a link", f"{link} is a link", f.log())
+        link.unlink()
         for first in 11, 21:
             write(first, first + 9)
             subprocess.run([need("/usr/sbin/logrotate", "logrotate"), "-f", "-s", f"{folder}/state", rules], check=True)
