@@ -174,7 +174,8 @@ static void print_evictions(const json_t *evictions, const json_t *agents)
 	struct pk_buf sentence = PK_BUF_INIT;
 
 	evictions_sentence(evictions, &sentence);
-	cli_say("\n%s", pk_buf_str(&sentence));
+	putchar('\n');
+	cli_say("%s", pk_buf_str(&sentence));
 	table_print(&t, "you may see none of the evicted tasks");
 	pk_buf_release(&sentence);
 }

@@ -153,8 +153,8 @@ bool slack_explain(const json_t *wanted, const json_t *agents, struct pk_strs *l
 		pk_buf_printf(&line, "the most free slack of an agent is %s cpus and %s mem",
 			      amount_of("cpus", most[0]).text, amount_of("mem", most[1]).text);
 	else
-		pk_buf_add_str(&line, "no agent offers slack: see --paddock.oversubscribe in "
-				      "paddock-agent --help");
+		pk_buf_add_str(&line, "no agent offers slack: that needs --paddock.oversubscribe, "
+				      "and tasks that have run for its window");
 	take_line(lines, &line);
 	return possible;
 }
