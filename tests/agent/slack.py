@@ -16,6 +16,8 @@ from lab.scenarios import Broken, expect, run, scenario
 from lab.secure import SecureCluster
 
 AGENT = {"resources": "cpus:2;mem:400;disk:1000", **QUICK}
+# On a busy machine, a task of the idle class could take minutes to fill its memory.
+COMPETING = {**AGENT, "revocable_cpu_low_priority": "false"}
 IDLE_SERVICE = {"id": "/idle", "cmd": "sleep 600", "cpus": 2, "mem": 400}
 # Prints the task's scheduling policy and its oom_score_adj.
 SHOW_CLASS = "echo $(cut -d' ' -f41 /proc/self/stat) $(cat /proc/self/oom_score_adj)"
@@ -39,7 +41,7 @@ def wait_eviction(site: Site, part: str) -> None:
 @scenario
 def a_service_grows_into_its_memory_beside_revocable_jobs() -> None:
     with Cluster(agents=0) as cluster:
-        site = Site(cluster, AGENT)
+        site = Site(cluster, COMPETING)
         grow, more, shrink, finish = (site.folder / name for name in ("grow", "more", "shrink", "finish"))
         service, = site.marathon.deploy({**IDLE_SERVICE, "cmd": "; ".join([
             await_file(grow), hold(220, f"{await_file(more)}; {hold(110, await_file(shrink))}"), "sleep 600"])})
@@ -98,7 +100,7 @@ def revocable_work_takes_slack_where_there_is_some() -> None:
 @scenario
 def revocable_tasks_outlive_their_agent_and_their_master() -> None:
     with Cluster(agents=0, masters=2) as cluster:
-        site = Site(cluster, AGENT)
+        site = Site(cluster, COMPETING)
         grow = site.folder / "grow"
         site.marathon.deploy({**IDLE_SERVICE, "cmd": f"{await_file(grow)}; {hold(330)}"})
         site.wait_slack(cpus=1.5, mem=300)

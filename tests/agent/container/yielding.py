@@ -16,11 +16,11 @@ GO = Path("go")     # in a task's sandbox
 
 
 @contextlib.contextmanager
-def oversubscribing_agent() -> Iterator[Agent]:
+def oversubscribing_agent(idle: bool) -> Iterator[Agent]:
     machine = shared()
     flags = {key.replace("paddock.", "paddock_"): value for key, value in QUICK.items()}
     agent = Agent(machine, resources="cpus:2;mem:300", cgroups_root=f"./{os.environ[CGROUP_VARIABLE]}/slack/all",
-                  **flags)
+                  revocable_cpu_low_priority=str(idle).lower(), **flags)
     with Framework(machine.cluster, capabilities=[{"type": "MULTI_ROLE"}, {"type": "REVOCABLE_RESOURCES"}]) as own:
         agent.framework = own
         try:
@@ -79,9 +79,9 @@ def expect_eviction(agent: Agent, name: str, message: str) -> None:
 
 @scenario
 def yielding_containers_are_idle_and_evicted() -> None:
-    with oversubscribing_agent() as agent:
-        service = agent.start(f"{await_file(GO)}; {hold(280, 'sleep 7000')}", cpus=2, mem=300)
-        guests = [start_revocable(agent, hold(40, f"sleep {7001 + i}"), info(kind, shared().image), 64)
+    with oversubscribing_agent(idle=True) as agent:
+        service = agent.start(f"{await_file(GO)}; {hold(305, 'sleep 7000')}", cpus=2, mem=300)
+        guests = [start_revocable(agent, f"sleep {7001 + i}; :", info(kind, shared().image), 64)
                   for i, kind in enumerate(KINDS)]
         has_idle_class = (cgroup_of(process_of(7001), "cpu") / "cpu.idle").exists()
         for i, kind in enumerate(KINDS):
@@ -95,7 +95,8 @@ def yielding_containers_are_idle_and_evicted() -> None:
 
 @scenario
 def yielding_to_the_kernel_is_an_eviction_but_a_limit_is_not() -> None:
-    with oversubscribing_agent() as agent:
+    # On a busy machine, a task of the idle class could take minutes to fill its memory.
+    with oversubscribing_agent(idle=False) as agent:
         service = agent.start(f"sleep 7010 & {await_file(GO)}; {hold(120, 'sleep 7011')}", cpus=2, mem=300)
         greedy = start_revocable(agent, f"{await_file(GO)}; {hold(200)}", None, 64)
         (agent.sandbox(greedy) / GO).touch()
