@@ -15,6 +15,7 @@ libmesos_INCLUDES := -isystem $(JDK)/include -isystem $(JDK)/include/linux
 libmesos_LIBRARIES := libmesos.so=exports.map
 libmesos: $(O)/libmesos.so
 else
+libmesos_SRCS := state.c state_client_io.c # for their unit tests
 all: libmesos-skipped
 libmesos-skipped:
 	@echo "  skipping libmesos.so, which only Java frameworks need: $(JDK_MISSING)"

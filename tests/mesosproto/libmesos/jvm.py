@@ -142,8 +142,8 @@ class Session:
                 self.output.append(line)
 
     def sandboxes(self, executor: str) -> list[Path]:
-        found = glob.glob(f"{self.folder}/**/frameworks/*/executors/{executor}/runs/latest/stderr", recursive=True)
-        return [Path(path).parent for path in found]
+        return [folder for folder in (Path(top) for top, _, files in os.walk(self.folder) if "stderr" in files)
+                if folder.match(f"executors/{executor}/runs/*")]
 
     def has_printed(self, *words: str) -> bool:
         return any(" ".join(words) in line for line in self.output)

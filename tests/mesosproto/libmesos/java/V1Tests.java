@@ -138,8 +138,6 @@ public class V1Tests extends Recorder {
         V1Tests s = new V1Tests();
         Credential.Builder login = Credential.newBuilder().setPrincipal("alice");
         s.mesos = new V1Mesos(s.as(Scheduler.class), Lab.MASTER, login.setSecret("wrong").build());
-        s.take("connected");
-        s.sendSubscribe();
         Lab.expect("the error", s.event(Event.Type.ERROR).getError().getMessage(), "Master refused authentication");
 
         s = new V1Tests();
