@@ -106,6 +106,10 @@ int64_t evictions_step(struct master *m); /* returns when it is due again */
 void task_evict(struct master *m, struct task *t, const char *role);
 void eviction_mark(struct master *m, struct task *t, const char *role); /* only marks it */
 void eviction_free(struct eviction *e);                                 /* NULL is fine */
+/* Returns the policy for a kill of the victim, in the scratch arena; NULL if its executor's default
+ * applies. `asked`, which may be NULL, can only shorten the grace period. */
+Mesos__KillPolicy *eviction_kill_policy(struct master *m, const struct task *t,
+					const Mesos__KillPolicy *asked);
 /* Returns the state that counts when an agent reports `reported` for the task. Every end of a
  * victim but TASK_FINISHED is TASK_KILLED, whatever its executor makes of the signal. */
 Mesos__TaskState eviction_state(const struct task *t, Mesos__TaskState reported);

@@ -1,4 +1,6 @@
 /* The victims of eviction: their kill, their last update and their history. */
+#include <sys/param.h>
+
 #include "base/mutant.h"
 #include "master/eviction.h"
 #include "master/master_impl.h"
@@ -95,19 +97,27 @@ void eviction_free(struct eviction *e)
 	free(e);
 }
 
-/* Returns the policy that bounds the victim's grace period, or NULL if its executor's default
- * applies. An earlier kill may have granted more than the task's own policy. */
-static Mesos__KillPolicy *bounded_policy(struct master *m, const struct task *t)
+static int64_t grace_ms_of(const Mesos__KillPolicy *policy, int64_t absent_ms)
+{
+	return field_duration_ms(policy != NULL ? policy->grace_period : NULL, absent_ms);
+}
+
+Mesos__KillPolicy *eviction_kill_policy(struct master *m, const struct task *t,
+					const Mesos__KillPolicy *asked)
 {
 	const Mesos__Task *info = blob_decode(&t->info, &mesos__task__descriptor, &m->scratch);
-	const Mesos__DurationInfo *own = info->kill_policy != NULL ? info->kill_policy->grace_period
-								   : NULL;
-	int64_t grace_ms = field_duration_ms(own, EVICTION_GRACE_MS);
+	const Mesos__Internal__KillTaskMessage *earlier =
+		t->kill.len > 0
+			? blob_decode(&t->kill, &mesos__internal__kill_task_message__descriptor,
+				      &m->scratch)
+			: NULL;
+	int64_t own_ms = grace_ms_of(info->kill_policy, INT64_MAX);
+	int64_t granted_ms = earlier != NULL ? grace_ms_of(earlier->kill_policy, own_ms) : own_ms;
+	int64_t grace_ms = MIN(granted_ms, grace_ms_of(asked, INT64_MAX));
 
-	if (own == NULL && t->kill.len == 0)
+	if (grace_ms == INT64_MAX)
 		return NULL;
-	if (grace_ms > EVICTION_GRACE_MS || t->kill.len > 0)
-		grace_ms = EVICTION_GRACE_MS;
+	grace_ms = MIN(grace_ms, EVICTION_GRACE_MS);
 	Mesos__KillPolicy *policy = NEW(m, kill_policy);
 	policy->grace_period = NEW(m, duration_info);
 	policy->grace_period->nanoseconds = grace_ms * 1000000;
@@ -121,7 +131,6 @@ void task_evict(struct master *m, struct task *t, const char *role)
 	eviction_mark(m, t, role);
 	remember(m, t, EVICTED_BY_PRIORITY, message_for(m, role));
 	kill->task_id = task_id_of(&m->scratch, t->id);
-	kill->kill_policy = bounded_policy(m, t);
 	if (!MUTANT(master_evicts_before_stored))
 		outbox_hold(m, &t->agent->gate);
 	task_kill(m, t->framework, kill);

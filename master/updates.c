@@ -323,7 +323,8 @@ void task_kill(struct master *m, struct framework *f, const Mesos__Scheduler__Ca
 		return;
 	msg->framework_id = f->info->id;
 	msg->task_id = kill->task_id;
-	msg->kill_policy = kill->kill_policy;
+	msg->kill_policy = t->eviction != NULL ? eviction_kill_policy(m, t, kill->kill_policy)
+					       : kill->kill_policy;
 	blob_encode(&t->kill, msg);
 	task_save_later(m, t);
 	agent_send(m, t->agent, msg);

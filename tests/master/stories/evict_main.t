@@ -51,6 +51,9 @@ elapse 3000
 # The second request would not fit, so it evicts nothing.
 f2 $wants($one(cpus:2), $one(cpus:2))
 	a1 <- KillTask big +nanoseconds
+# A kill by the framework replaces the one that would be repeated, so it carries the bound too.
+f1 KILL {task_id: #big}
+	a1 <- KillTask big +nanoseconds
 elapse 1000
 a1 $update(big|KILLED|D)
 	f2 <- OFFERS m1-O4 m1-S0 <cpus:2; mem:992; ports:[1-9]> prod/web
