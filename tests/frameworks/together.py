@@ -28,7 +28,9 @@ def together_spark_gives_way() -> None:
         def service_tasks() -> set[str]:
             return {task["id"] for task in paddock.json("app", "show", "web")["tasks"]
                     if task["state"] == "TASK_RUNNING"}
-        paddock("priority", "batch", "-10")
+        master = f"http://127.0.0.1:{paddock.daemon('master')['port']}"
+        answer = web.request("PUT", f"{master}/paddock/priorities", [{"role": "batch", "priority": -10}])
+        expect(f"a low priority for Spark ({answer.text})", answer.status, 200)
         paddock.deploy(SERVICE)
         first = service_tasks()
         chronos, gate = f"http://127.0.0.1:{paddock.daemon('marathon')['jobs_port']}/v1/scheduler", Path(paddock.root)
@@ -54,7 +56,7 @@ def together_spark_gives_way() -> None:
         expect(f"each within {START_SECONDS_MAX} s", max(waits) <= START_SECONDS_MAX, True)
         expect("how Spark's executors ended", [task["state"] for task in spark.framework()["completed_tasks"]],
                ["TASK_KILLED"] * 3)
-        evictions = web.request("GET", f"http://127.0.0.1:{paddock.daemon('master')['port']}/paddock/evictions").json()
+        evictions = web.request("GET", f"{master}/paddock/evictions").json()
         expect("the roles of all victims", [one["role"] for one in evictions["evictions"]], ["batch"] * 3)
         spark.finish()
         expect("restarts of Flink's job", flink.checkpoints("restored"), 0)
