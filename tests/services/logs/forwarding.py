@@ -71,6 +71,7 @@ def syslog_labels_and_odd_lines() -> None:
         n.run(app_task("odd", "/shop/web", "echo warning >&2; " + ODD_LINES), "TASK_FINISHED")
         n.run(custom_task("own", "echo from my executor"), "TASK_FAILED")
         n.run_group("pod", app_task("member", "/shop/pod", "echo in a group"))
+        n.framework.wait_state("member", "TASK_FINISHED")
         n.headers["traceparent"] = f"00-{TRACE_ID}-00f067aa0ba902b7-01"
         n.call("SET_LOGGING_LEVEL", level=0, duration={"nanoseconds": 1})
         with forwarding(n.cluster.folder, flags) as f:

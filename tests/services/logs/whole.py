@@ -35,7 +35,7 @@ def check_search(c: SecureCluster) -> None:
     new = deploy(c, "/shop/web", r"printf 'needle \351.*\n'; printf 'needle unfinished'")
     wait_for("the new instance", lambda: len(search(c, "/shop/web", "--grep", "needle")) == 6, step=0.2)
     c.kill("agent.1")  # a restarted agent has forgotten the ended tasks
-    done = c.run("app", "logs", "shop/web", "--grep", "needle", "--timeout=500")
+    done = c.run("app", "logs", "shop/web", "--grep", "needle")
     expect(f"without an agent: {done.stderr}", (done.returncode, "agent.1 was not searched" in done.stderr), (1, True))
     c.up()
 
