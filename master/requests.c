@@ -4,6 +4,7 @@
 #include "master/master_impl.h"
 #include "master/victims.h"
 
+#define TEXT_BYTES_MAX  1000 /* of a request, which is stored with its place */
 #define RETRY_MS        1000 /* after a search that found nothing */
 #define RECOVERY_MS     5000 /* a new leader waits this long for agents that may have room */
 /* One step makes this many places at most, and starts no search after looking at this many tasks
@@ -136,7 +137,10 @@ static int set_add(struct request_set *set, struct framework *f, const Mesos__Re
 	if (r->flaw == NULL)
 		r->flaw = resources_flaw(&r->wanted);
 	resources_format(&r->wanted, &text);
-	r->text = pk_strdup(pk_buf_str(&text));
+	if (text.len > TEXT_BYTES_MAX)
+		r->flaw = "its resources take more than 1000 bytes as text; name fewer ports";
+	r->text = pk_strndup(pk_buf_str(&text),
+			     text.len < TEXT_BYTES_MAX ? text.len : TEXT_BYTES_MAX);
 	pk_buf_release(&text);
 	if (from->agent_id != NULL && from->agent_id->value[0] != 0)
 		r->agent_id = pk_strdup(from->agent_id->value);

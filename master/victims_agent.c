@@ -5,8 +5,9 @@
 #include "master/victims_impl.h"
 #include "mesosproto/resources_overlap.h"
 
-#define NO_SLOT   (-1)
-#define AGE_S_MIN 0.001 /* so that the smallest of the tasks that have not started goes first */
+#define PLACES_MAX 64 /* on one agent, whose record holds them all */
+#define NO_SLOT    (-1)
+#define AGE_S_MIN  0.001 /* so that the smallest of the tasks that have not started goes first */
 
 /* ---- amounts --------------------------------------------------------------------------------- */
 
@@ -403,11 +404,22 @@ static void add_unused(struct victim_search *s, const struct agent *g, struct ro
 		room_add(s, room, &p->resources, -1);
 }
 
+static size_t place_count(const struct agent *g)
+{
+	size_t count = 0;
+
+	TAILQ_FOREACH_SAFE (p, &g->places, of_agent)
+		count++;
+	return count;
+}
+
 bool search_look_at(struct victim_search *s, struct agent *g, struct cost *cost)
 {
 	struct room room = { 0 };
 	amounts lack = { 0 };
 
+	if (place_count(g) >= PLACES_MAX)
+		return false;
 	s->last_executor = s->candidate_count = 0;
 	add_unused(s, g, &room);
 	lack_of(s, &room, lack);

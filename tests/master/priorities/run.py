@@ -39,6 +39,7 @@ def add_agent(cluster: Cluster, resources: str) -> None:
         agent.stop()
         agent.command[0] = os.path.join(os.path.abspath(os.environ["OLD"]), "paddock-agent")
         agent.start()
+        agent.wait_ready()
     cluster.wait_for_agents()
 
 
@@ -142,7 +143,9 @@ def secure_cluster() -> None:
                c.request("PUT", url + PATH, [{"role": "shop", "priority": 9}], alice).status, 403)
         c.paddock("priority", "prod", "100")
         app = {"cmd": "sleep 600", "cpus": 1, "mem": 32}
-        victim = c.deploy({"id": "/reports", "role": "batch", **app})[0]["id"]
+        # It ignores SIGTERM, so the service runs only because a victim's grace period is cut to 30 s.
+        deaf = {"cmd": "trap '' TERM; sleep 600", "taskKillGracePeriodSeconds": 3600}
+        victim = c.deploy({"id": "/reports", "role": "batch", **app, **deaf})[0]["id"]
         c.deploy({"id": "/web", "role": "prod", **app})
         expect("evictions", [e["task_id"] for e in c.get(url + "/paddock/evictions")["evictions"]], [victim])
         expect("evictions in another group",
