@@ -17,6 +17,7 @@ from agent.agent_node import UNTIL_GO, custom_task, expect_in, node
 from forwarder import app_task, forwarding
 from lab import web
 from lab.basics import BUILD, need, wait_for
+from lab.cluster import processes_below
 from lab.framework import task
 from lab.scenarios import expect, scenario
 from receivers import LOGIN, TOKEN, BulkServer, Rsyslog, make_certificate
@@ -182,6 +183,9 @@ def small_disk(size: str) -> Iterator[str]:
         try:
             yield folder
         finally:
+            for pid in processes_below(folder):  # a cluster ends only the tasks in its own folder
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
             subprocess.run(["umount", "--lazy", folder], check=True)
 
 
