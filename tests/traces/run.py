@@ -224,8 +224,8 @@ def collector_with_tls_and_faults() -> None:
             shown = web.request("GET", master.url + "/flags").text
             last = ask()
             expect("the exit status", master.stop(), 0)
-            expect("the spans, with the one that waited at the end", [s.trace for s in collector.spans(OTLP)],
-                   [repeated, last])
+            wait_for("the span that waited at the end", lambda: collector.trace(last))
+            expect("the spans", [s.trace for s in collector.spans(OTLP)], [repeated, last])
             contains("the log", master.log(), "trace.refused", "status=401", "trace.delivered")
             expect("a secret is shown", "hush" in f"{shown}{master.log()}{collector.spans()}", False)
 
