@@ -236,6 +236,36 @@ static void test_limits_go_over_requests(void **state)
 	assert_int_equal(plan_limits(&arena, &setup, &spec.resources)->mem_limit_bytes, 100 << 20);
 }
 
+static Ct__Cgroup *v2_cgroup(const char *dir)
+{
+	Ct__Cgroup *g = ARENA_NEW(&arena, ct__cgroup);
+
+	g->v2 = true;
+	ARENA_ADD(&arena, g, dirs, dir);
+	ARENA_ADD(&arena, g, dirs, dir);
+	return g;
+}
+
+static void test_revocable_cpus_lie_below_the_idle_cgroup(void **state)
+{
+	(void)state;
+	setup.isolators = ISOLATE_CPU;
+	setup.cgroup = v2_cgroup("/sys/fs/cgroup/mesos");
+	setup.idle_cgroup = v2_cgroup("/sys/fs/cgroup/mesos_revocable");
+	request("cpus", 1);
+	spec.resources.all[0]->revocable = ARENA_NEW(&arena, mesos__resource__revocable_info);
+	assert_null(plan(MESOS(IMAGE), NULL)->yield);
+	options.revocable_yields = true;
+	assert_string_equal(plan(MESOS(IMAGE), NULL)->cgroup->dirs[0],
+			    "/sys/fs/cgroup/mesos_revocable/id");
+	spec.resources.all[0]->name = "mem";
+	assert_non_null(plan(MESOS(IMAGE), NULL)->yield);
+	assert_string_equal(plan(MESOS(IMAGE), NULL)->cgroup->dirs[0], "/sys/fs/cgroup/mesos/id");
+	spec.resources.all[0]->name = "cpus";
+	setup.docker = true;
+	assert_string_equal(plan(DOCKER(""), NULL)->yield->parent, "/mesos_revocable");
+}
+
 static void test_gpus_are_whole_and_free_ones(void **state)
 {
 	(void)state;
@@ -317,6 +347,7 @@ int main(void)
 		TEST(test_an_env_file_names_its_wrong_line),
 		TEST(test_an_image_gets_the_operators_variables_but_no_path_of_the_host),
 		TEST(test_limits_go_over_requests),
+		TEST(test_revocable_cpus_lie_below_the_idle_cgroup),
 		TEST(test_gpus_are_whole_and_free_ones),
 		TEST(test_a_nested_container_shares_network_and_names),
 		TEST(test_a_project_range_is_one_range_above_zero),
