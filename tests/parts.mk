@@ -5,7 +5,7 @@ PARTS_ALL := store zkproto mesosproto master agent services migrate image lib se
 PROOFS_store := sim sim-cluster clients diff features admin-check peers-check process-check recover-check disks-check \
 	crash failover upgrade-check examples-check jepsen
 PROOFS_zkproto := clients
-PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check
+PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check frameworks-check
 PROOFS_master := sim-master api-check mesos-clients tasks-check priorities-check secrets-check
 PROOFS_agent := sim-master agent-check containers-check slack-check
 PROOFS_services := marathon-check autoscale-check discovery-check logs-check
