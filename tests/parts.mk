@@ -5,7 +5,7 @@ PARTS_ALL := store zkproto mesosproto master agent services migrate image lib se
 PROOFS_store := sim sim-cluster clients diff features admin-check peers-check process-check recover-check disks-check \
 	crash failover upgrade-check examples-check jepsen
 PROOFS_zkproto := clients
-PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check frameworks-check
+PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check libmesos-check frameworks-check
 PROOFS_master := sim-master api-check mesos-clients tasks-check priorities-check secrets-check
 PROOFS_agent := sim-master agent-check containers-check slack-check
 PROOFS_services := marathon-check autoscale-check discovery-check logs-check
@@ -20,6 +20,7 @@ PROOFS_web := web-lint web-check
 PROOFS_docs := docs-check
 
 BENCHMARKS_store := bench-store
+BENCHMARKS_mesosproto := bench-libmesos
 BENCHMARKS_master := bench-master bench-api bench-utilisation
 BENCHMARKS_agent := bench-agent bench-containers bench-scrape bench-slack
 BENCHMARKS_services := bench-marathon

@@ -4,6 +4,7 @@ MESOS_JAR names a class path with another jar than Spark's. LOADER=system puts t
 otherwise it gets a class loader of its own. PATIENCE_SECONDS is the longest wait for one condition.
 """
 import contextlib
+import fcntl
 import functools
 import glob
 import http.server
@@ -25,7 +26,7 @@ from lab.scenarios import Broken
 HERE = Path(__file__).parent
 LIBRARY = os.path.join(BUILD, "libmesos.so")
 SMALL = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx256m"]
-CHECKED = ["-Xcheck:jni", *SMALL]
+CHECKED = ["-Xcheck:jni", "-XX:-UseDynamicNumberOfCompilerThreads", *SMALL]    # a test counts threads
 RUN_SECONDS_MAX = 4 * int(os.environ.get("PATIENCE_SECONDS", "90"))
 # The dynamic linker writes here which symbols each JVM has looked up. A JVM looks a method up at its first call.
 LOOKUPS = tempfile.TemporaryDirectory(prefix="paddock-libmesos-")
@@ -44,11 +45,14 @@ def compiled(folder: str) -> str:
     sources = sorted((HERE / folder).glob("*.java"))
     classes = Path(BUILD, "tests/mesosproto/libmesos", folder)
     stamp, state = classes / "made-from", repr([jar(), *((s.name, s.stat().st_mtime) for s in sources)])
-    if not stamp.exists() or stamp.read_text() != state:
-        shutil.rmtree(classes, ignore_errors=True)
-        subprocess.run(["javac", *(f"-J{option}" for option in SMALL), "-encoding", "UTF-8", "-nowarn",
-                        "-XDsuppressNotes", "-cp", jar(), "-d", str(classes), *map(str, sources)], check=True)
-        stamp.write_text(state)
+    classes.parent.mkdir(parents=True, exist_ok=True)
+    with open(f"{classes}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)    # two runs may start at the same time
+        if not stamp.exists() or stamp.read_text() != state:
+            shutil.rmtree(classes, ignore_errors=True)
+            subprocess.run(["javac", *(f"-J{option}" for option in SMALL), "-encoding", "UTF-8", "-nowarn",
+                            "-XDsuppressNotes", "-cp", jar(), "-d", str(classes), *map(str, sources)], check=True)
+            stamp.write_text(state)
     return str(classes)
 
 

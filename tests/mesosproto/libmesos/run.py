@@ -20,7 +20,8 @@ UNREACHABLE = ("Reader_read", "Reader_beginning", "Reader_ending", "Reader_catch
 
 
 def run(*methods: str, masters: int = 1, agents: int = 1, java: Optional[list[str]] = None) -> None:
-    with Cluster(masters=masters, agents=agents, master_flags={"allocation_interval": "50ms"},
+    with Cluster(masters=masters, agents=agents,
+                 master_flags={"allocation_interval": "50ms", "zk_session_timeout": "40secs"},
                  agent_flags={"executor_reregistration_timeout": "60secs", "executor_shutdown_grace_period": "60secs",
                               "executor_registration_timeout": "5mins"}) as cluster, contextlib.ExitStack() as cleanup:
         ClusterSession(cluster, cleanup).run(*methods, java=java)

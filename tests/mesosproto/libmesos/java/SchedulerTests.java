@@ -196,10 +196,11 @@ public class SchedulerTests {
         Framework second = new Framework(Framework.info("second").setFailoverTimeout(3600).setId(id), Lab.MASTER).start();
         Lab.expect("the error", f.take("error")[1], "Framework failed over");
         Lab.expect("the first driver", List.of(f.driver.join(), f.driver.stop()), List.of(DRIVER_ABORTED, DRIVER_ABORTED));
+        Lab.waitForAnswer("TASK_RUNNING", "task_state", "task");    // the new leader waits for its agent
         second.roundTrip();
         second.driver.stop(true);
         Lab.waitForAnswer("inactive", "standing", id.getValue());
-        Lab.waitForAnswer("TASK_RUNNING", "task_state", "task");
+        Lab.expect("the task after stop(true)", Lab.ask("task_state", "task"), "TASK_RUNNING");
 
         new Framework(Framework.info("third").setFailoverTimeout(3600).setId(id), Lab.MASTER).start().driver.stop();
         Framework late = new Framework(Framework.info("late").setId(id), Lab.MASTER);
