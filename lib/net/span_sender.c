@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <strings.h>
 
 #include "base/log.h"
@@ -40,7 +41,9 @@ struct queue {
 	/* The sender's lock guards these. */
 	struct batch waiting[SPAN_SENDER_BATCHES_MAX]; /* the oldest first */
 	size_t waiting_count;
-	uint64_t sent, dropped;
+
+	/* These are read without the lock, which may be held for ever in a snapshot's fork. */
+	_Atomic uint64_t sent, dropped;
 
 	/* Only the sender's thread uses these. */
 	struct net_http_client *client;
@@ -112,16 +115,14 @@ static void add_counter(const struct span_sender *s, bool dropped, const char *h
 	pk_buf_printf(out, "# HELP %s %s\n# TYPE %s counter\n", name, help, name);
 	for (const struct queue *q = s->queues; q < s->queues + s->queue_count; q++)
 		pk_buf_printf(out, "%s{format=\"%s\"} %" PRIu64 "\n", name, q->format->name,
-			      dropped ? q->dropped : q->sent);
+			      atomic_load(dropped ? &q->dropped : &q->sent));
 }
 
 void span_sender_metrics(struct span_sender *s, struct pk_buf *out)
 {
-	pthread_mutex_lock(&s->lock);
 	add_counter(s, false, "Spans that the collector has accepted.", out);
 	add_counter(s, true, "Spans that the collector refused, or that found the queue full.",
 		    out);
-	pthread_mutex_unlock(&s->lock);
 }
 
 /* ---- the sender's thread --------------------------------------------------------------------- */
@@ -144,9 +145,7 @@ static void take_oldest(struct queue *q)
 
 static void settle_posted(struct queue *q, bool accepted)
 {
-	pthread_mutex_lock(&q->sender->lock);
-	*(accepted ? &q->sent : &q->dropped) += q->posted.count;
-	pthread_mutex_unlock(&q->sender->lock);
+	atomic_fetch_add(accepted ? &q->sent : &q->dropped, q->posted.count);
 	pk_buf_release(&q->posted.spans);
 	q->posted.count = 0;
 }

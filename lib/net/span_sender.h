@@ -25,7 +25,7 @@ struct span_sender *span_sender_new(const struct pk_trace_config *config,
 /* Sends what waits, without repeating a batch, and ends the thread. NULL is allowed. */
 void span_sender_free(struct span_sender *s);
 
-/* These two may be called from any thread. */
+/* These two may be called from any thread, and the second also in a snapshot (net/snapshot.h). */
 void span_sender_add(struct span_sender *s, const struct pk_span *span);
 void span_sender_metrics(struct span_sender *s, struct pk_buf *out);
 
