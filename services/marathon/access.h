@@ -20,6 +20,8 @@ bool access_sees_deployment(const struct caller *caller, const struct deployment
 /* Returns the deployment with only the changes that the caller sees. The result borrows from `d`, and
  * the caller frees its `changes`. */
 struct deployment access_part_of(const struct caller *caller, const struct deployment *d);
+/* Stands for a deployment's reason, which may tell of any of its apps, if one of them is hidden. */
+#define ACCESS_HIDDEN_REASON "The reason is shown only to those who see all of its apps."
 /* Returns the id that an event is about, borrowed. It is "/" for an event about the whole cluster. */
 const char *access_event_subject(const json_t *event);
 /* Returns owned: a deployment's event with only what the caller sees; or NULL if that is nothing. */

@@ -21,7 +21,7 @@ bool access_sees_deployment(const struct caller *caller, const struct deployment
 
 struct deployment access_part_of(const struct caller *caller, const struct deployment *d)
 {
-	static char elsewhere[] = "The reason is shown only to those who see all of its apps.";
+	static char elsewhere[] = ACCESS_HIDDEN_REASON;
 	struct deployment part = *d;
 
 	part.changes = pk_alloc((d->change_count + 1) * sizeof(*part.changes));

@@ -19,6 +19,19 @@ struct rows {
 	size_t count, capacity, omitted_count;
 };
 
+/* Returns the deployment's `reason` (may be NULL) as the caller may see it. */
+static const char *shown_reason(const struct api_call *c, const struct timeline *t,
+				const char *reason)
+{
+	const char *id;
+	json_t *value;
+
+	json_object_foreach (t->apps, id, value)
+		if (reason != NULL && !access_sees(c->caller, id))
+			return ACCESS_HIDDEN_REASON;
+	return reason;
+}
+
 static void add_row(void *rows, const struct step *s)
 {
 	struct rows *r = rows;
@@ -30,6 +43,8 @@ static void add_row(void *rows, const struct step *s)
 		r->omitted_count++;
 		return;
 	}
+	/* The only note of a step without an app is the reason for a rollback. */
+	const char *note = s->app == NULL ? shown_reason(r->call, r->timeline, s->note) : s->note;
 	json_t *span = json_pack(
 		"{ss ss ss* sI sI sb ss* ss* so* so* so*}", "name", s->name, "spanId",
 		pk_span_id_text(s->trace.span_id, id), "parentId",
@@ -37,7 +52,7 @@ static void add_row(void *rows, const struct step *s)
 		(json_int_t)(most(s->start_us - r->timeline->began_us, 0) / 1000), "durationMs",
 		(json_int_t)((s->end_us - s->start_us) / 1000), "ended", r->have_ended, "appId",
 		s->app, "instanceId", s->instance, "host", value_string(s->host), "note",
-		value_string(s->note), "error", value_string(s->error));
+		value_string(note), "error", value_string(s->error));
 	r->all[r->count] = (struct row){ span, value_text_or(span, "instanceId", ""), s->start_us,
 					 s->start_us, r->count };
 	r->count++;
@@ -115,7 +130,7 @@ static void write_timeline(struct api_call *c, const struct timeline *t)
 		    running != NULL      ? "running"
 		    : t->failure != NULL ? "failed"
 					 : "succeeded");
-	pk_json_str(c->j, "reason", t->failure);
+	pk_json_str(c->j, "reason", shown_reason(c, t, t->failure));
 	pk_json_bool(c->j, "partial", t->is_partial);
 	write_spans(c, t, running);
 	pk_json_end(c->j);

@@ -52,3 +52,13 @@ as alice viewer:/shop
 GET /v2/traces/shop/cart -> 200 {"traces": [{"spans": [{"name": "request", "appId": null},
   {"name": "offer", "appId": "/shop/cart"}, {"name": "launch", "appId": "/shop/cart"}]}]}
 GET /v2/traces/bank/vault -> 404
+
+# The reason for a rollback may tell of a hidden app.
+as root admin:/
+PUT /v2/apps [{"id": "/shop/cart", "cmd": "two"}, {"id": "/bank/vault", "mem": 1e9, "rollout": {"returnAfterSeconds": 20}}] -> 200
+wait 30
+GET /v2/traces/shop/cart -> 200 {"traces": [{"spans": [{"name": "request", "note": "~returnAfterSeconds"}, "..."]},
+  {"reason": "~returnAfterSeconds"}, {}]}
+as alice viewer:/shop
+GET /v2/traces/shop/cart -> 200 {"traces": [{"spans": [{"name": "request", "note": "~all of its apps"}, "..."]},
+  {"reason": "~all of its apps"}, {}]}
