@@ -16,14 +16,14 @@ int mig_trace_open(const struct pk_trace_flags *flags, struct pk_err *err)
 	/* Commands log only errors, but whoever asks for spans must hear that they do not arrive. */
 	if (variables.count > 0)
 		pk_log_set_level(PK_LOG_WARN);
-	int rc = net_tracer_open("zk-migrate", flags, err);
 	for (size_t i = 0; i < variables.count; i++) {
 		char *value = variables.items[i], *name = strsep(&value, "=");
 
 		pk_ignore(setenv(name, value, 1), "the name is one of ours");
 	}
 	pk_strs_release(&variables);
-	return rc;
+	/* This comes last, because setenv is not safe beside the tracer's thread. */
+	return net_tracer_open("zk-migrate", flags, err);
 }
 
 static struct pk_trace root_of(const struct mig_record *r)
