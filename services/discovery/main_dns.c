@@ -14,11 +14,11 @@
 #include "mesosproto/model.h"
 #include "net/crypto.h"
 
+#define DNS_PROGRAM "paddock-dns"
+
 static const struct pk_metric_row metric_rows[] = {
 #define METRIC PK_METRIC_ROW
 #include "discovery/dns_metrics.tbl"
-
-#define DNS_PROGRAM "paddock-dns"
 };
 
 static uint32_t sha1_head(const char *text)
