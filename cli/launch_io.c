@@ -16,6 +16,7 @@
 #define MOMENT_MS        100
 #define REFUSE_MS        1000
 #define EXPLAIN_FIRST_MS 1500
+#define EXPLAIN_ASKED_MS 1000 /* after the first REQUEST */
 #define EXPLAIN_AGAIN_MS 5000
 #define AWAY_MS          60000 /* without a master, after the first subscription */
 #define CLOSE_MS         5000
@@ -33,7 +34,7 @@ struct launch {
 	json_t *updates; /* not yet taken */
 	json_t *ended;   /* a set of task ids */
 	char *agent_id;  /* NULL until launched */
-	bool subscribed, killing;
+	bool subscribed, killing, asked;
 	bool news; /* ends the present wait */
 	int interrupts;
 	int64_t begin_ms, explain_ms, give_up_ms;
@@ -210,6 +211,9 @@ static void request_place(struct launch *l, int64_t now_ms)
 	if (waits)
 		requests_add(l->requests, &want);
 	requests_send(l->requests, now_ms);
+	if (waits && !l->asked) /* the next explanation names the evictions that this causes */
+		l->explain_ms = now_ms + EXPLAIN_ASKED_MS;
+	l->asked |= waits;
 }
 
 /* Adds a line for each place that the master clears for this launch or keeps for another role. */

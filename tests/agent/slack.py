@@ -155,9 +155,20 @@ def wrong_flags_name_their_cure() -> None:
 def paddock_run_asks_for_a_place() -> None:
     with Cluster(agents=0) as cluster:
         site = Site(cluster, {"resources": "cpus:2;mem:400"})
-        site.paddock("run", "--detach", "--name=batch", "--role=batch", "--cpus=2", "sleep 600")
+        ready, leave, notes = (site.folder / name for name in ("ready", "leave", "notes"))
+        site.marathon.deploy({"id": "/batch", "cmd": f"trap '' TERM; touch {ready}; {await_file(leave)}", "cpus": 2,
+                              "taskKillGracePeriodSeconds": 30})
+        wait_for("the victim to ignore SIGTERM", ready.exists)
         site.paddock("priority", "prod", "100")
-        expect("the output", site.paddock("run", "--role=prod", "--cpus=1", "echo ran"), "ran\n")
+        with notes.open("w") as stderr:
+            asker = subprocess.Popen(site.command("run", "--role=prod", "--cpus=1", "echo ran"), text=True,
+                                     stdout=subprocess.PIPE, stderr=stderr)
+        try:
+            wait_for("the eviction to be named", lambda: "for this task, and is evicting batch." in notes.read_text())
+            leave.touch()
+            expect("the output", asker.communicate(timeout=120)[0], "ran\n")
+        finally:
+            asker.kill()
         says("paddock stats", site.paddock("stats"), "1 for a higher priority", "batch.", "prod")
 
 
