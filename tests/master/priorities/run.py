@@ -74,6 +74,8 @@ def service_evicts_batch_across_a_failover() -> None:
             metrics = cluster.get("/metrics/snapshot")
             expect("metrics", [metrics[f"master/{name}"] for name in ("evictions/priority", "evictions_under_way")],
                    [1, 1])
+            page = web.request("GET", cluster.leader().url + "/metrics").text
+            expect("for Prometheus", "mesos_master_evictions_priority 1.0" in page.splitlines(), True)
 
             paddock(cluster, "priority", "other", "1")    # its answer proves that the place is stored
             cluster.leader().kill()
