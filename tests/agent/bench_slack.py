@@ -25,7 +25,7 @@ CPUS = len(os.sched_getaffinity(0))
 ROUNDS, SECONDS = int(os.environ.get("ROUNDS", 5)), float(os.environ.get("SECONDS", 20))
 WORK_S, REQUESTS_PER_S = 0.002, 125     # on each of CPUS connections
 WINDOW_S = 10
-JOB_CPUS = 0.5
+JOB_CPUS = 0.25     # a share, not a limit: each job computes whenever a cpu is idle
 IN_USE_MIN, ALONE_MAX, GROWTH_MAX, GROWTH_FREE_S = 0.70, 0.35, 0.20, 0.002
 
 
@@ -39,10 +39,13 @@ class Figures:
 
 
 def calibrate() -> int:
-    """Return the rounds of work that take WORK_S."""
+    """Return the rounds of work that take WORK_S. It pauses as the service will, since a rested cpu is slower."""
+    rounds, requests = 3000, 3 * REQUESTS_PER_S
     begin = time.process_time()
-    bench_slack_service.work(500_000)
-    return round(500_000 * WORK_S / (time.process_time() - begin))
+    for _ in range(requests):
+        time.sleep(1 / REQUESTS_PER_S - WORK_S)
+        bench_slack_service.work(rounds)
+    return round(rounds * requests * WORK_S / (time.process_time() - begin))
 
 
 def ask(port: int, begin: float, seconds: float) -> list[float]:
