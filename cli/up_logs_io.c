@@ -1,6 +1,8 @@
 #include "cli/up_logs_io.h"
 
 #include <fnmatch.h>
+#include <spawn.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -38,6 +40,36 @@ static bool names_file(const char *value)
 	return strncmp(value, FILE_URL, strlen(FILE_URL)) == 0;
 }
 
+/* Lets the forwarder judge the settings, so that wrong ones never replace those that work. It prints
+ * the cause itself. */
+static int try_settings(const struct pk_strs *settings, struct pk_err *err)
+{
+	struct pk_strs argv = pk_strs_split("paddock-logs --check --agent_work_dir=/", " ");
+	struct pk_buf flag = PK_BUF_INIT;
+	char *program = NULL;
+	int status = -1;
+	pid_t pid;
+
+	for (size_t i = 0; i < settings->count; i++) {
+		struct setting s = setting_of(settings->items[i]);
+
+		pk_buf_clear(&flag);
+		pk_buf_printf(&flag, "--%s=%s", s.name, s.value);
+		pk_strs_add(&argv, pk_buf_bytes(&flag));
+	}
+	argv.items = pk_realloc(argv.items, (argv.count + 1) * sizeof(*argv.items));
+	argv.items[argv.count] = NULL;
+	int rc = cluster_find_program(argv.items[0], &program, err);
+	if (rc == 0 && (posix_spawn(&pid, program, NULL, NULL, argv.items, environ) != 0 ||
+			waitpid(pid, &status, 0) != pid || status != 0))
+		rc = pk_err_set(err, PK_EINVAL,
+				"paddock-logs refuses these --logs, so nothing was changed");
+	pk_strs_release(&argv);
+	pk_buf_release(&flag);
+	free(program);
+	return rc;
+}
+
 int up_logs_check(const struct pk_strs *settings, struct pk_err *err)
 {
 	for (size_t i = 0; i < settings->count && !is_off(settings); i++) {
@@ -58,7 +90,7 @@ int up_logs_check(const struct pk_strs *settings, struct pk_err *err)
 				"splunk_token as file://PATH",
 				s.name);
 	}
-	return 0;
+	return settings->count > 0 && !is_off(settings) ? try_settings(settings, err) : 0;
 }
 
 /* The daemon works in the cluster's folder, so a relative path gets our folder before it. */

@@ -181,7 +181,8 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 
 	f->loop = loop;
 	if (receivers_init(&f->receivers, &f->o, err) == 0 && open_tls(f, err) == 0 &&
-	    lock_work_dir(f, err) == 0 && open_port(f, err) == 0 && open_outboxes(f, err) == 0)
+	    (f->o.check ||
+	     (lock_work_dir(f, err) == 0 && open_port(f, err) == 0 && open_outboxes(f, err) == 0)))
 		return 0;
 	on_ended(f);
 	return err->code;

@@ -90,6 +90,9 @@ def check_forwarding(c: SecureCluster, server: BulkServer) -> None:
     deploy(c, "/hello", "echo hello")
     flags = {**server.splunk, "ca_file": os.path.relpath(server.cert)}
     expect_in("up", "are forwarded", c.up(*(f"--logs={name}={value}" for name, value in flags.items())))
+    forwarder, typo = c.daemons()["logs.1"]["pid"], c.run("up", "--logs", "sislog=tcp://127.0.0.1:1")
+    expect(f"a typo changes nothing: {typo.stderr}",
+           (typo.returncode, "--syslog?" in typo.stderr, c.daemons()["logs.1"]["pid"]), (2, True, forwarder))
     wait_for("the task's line and the daemons' lines", lambda: {
         "/hello", "server.1", "master.1", "agent.2", "marathon.1", "gateway.1"} <= {e["source"] for e in server.events})
     metrics, viewer = c.url("logs.1") + "/metrics", c.add_user("prometheus", "viewer")
