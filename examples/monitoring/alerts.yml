@@ -137,7 +137,7 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the tasks of the last 5 minutes have failed.'
           runbook_url: file:///usr/share/doc/paddock/docs/operations/runbook.md#tasksfail
       - alert: ManyTasksFail
-        expr: paddock:task_failures:ratio5m > 0.05
+        expr: paddock:task_failures:ratio5m > 0.05 and sum by (job) (increase(mesos_master_tasks_failed{daemon="master"}[5m])) > 4.5
         labels: {severity: critical}
         annotations:
           summary: '{{ $value | humanizePercentage }} of the tasks of the last 5 minutes have failed.'

@@ -91,7 +91,11 @@ CASES = {
     "FrameworksDisconnectOften": single(of("master", "mesos_master_framework_disconnections_total"),
                                         becomes(0, 4, 5), becomes(0, 2, 5)),
     "TasksFail": failures(2.2, 1.8),
-    "ManyTasksFail": failures(11, 10),
+    "ManyTasksFail": Case(failures(11, 10).firing,
+                          {**failures(11, 10).quiet,    # and one failure in a small cluster
+                           of("master", "mesos_master_tasks_failed", job="JOB, small"): becomes(0, 1, 2),
+                           **{of("master", f"mesos_master_tasks_{state}", job="JOB, small"): steady(3)
+                              for state in ("running", "finished", "killed")}}),
     "ResourcesNearlyAllocated": single(of("master", "mesos_master_mem_percent"), steady(0.91), steady(0.89),
                                        {of("master", "mesos_master_cpus_percent"): steady(0.5)}),
     "SchedulerNotElected": leaderless("scheduler", "marathon_leader"),

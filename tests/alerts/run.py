@@ -39,7 +39,7 @@ def every_alert_has_a_runbook_entry_and_passes_its_unit_test() -> None:
         for job, series, samples in ((f"{name} fires", case.firing, [{"labels": "{}", "value": 1}]),
                                      (f"{name} is quiet", case.quiet, [])):
             inputs += [{"series": key.replace("JOB", job), "values": values} for key, values in series.items()]
-            checks.append({"expr": f'count(ALERTS{{alertname="{name}", alertstate="firing", job="{job}"}})',
+            checks.append({"expr": f'count(ALERTS{{alertname="{name}", alertstate="firing", job=~"{job}.*"}})',
                            "eval_time": f"{MINUTES}m", "exp_samples": samples})
     tests = [{"interval": "1m", "input_series": inputs, "promql_expr_test": checks}]
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
