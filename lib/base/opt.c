@@ -131,7 +131,8 @@ struct suffix {
 	int64_t factor;
 };
 static const struct suffix ms_suffixes[] = {
-	{ "", 1 }, { "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 }, { NULL, 0 },
+	{ "", 1 },        { "ms", 1 },       { "s", 1000 }, { "m", 60000 },
+	{ "h", 3600000 }, { "d", 86400000 }, { NULL, 0 },
 };
 static const struct suffix bytes_suffixes[] = {
 	{ "", 1 },          { "b", 1 },        { "k", 1 << 10 },   { "kb", 1 << 10 },

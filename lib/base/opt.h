@@ -24,7 +24,7 @@
  *                     "true|TRUE", these words alone switch it on, as they are written
  *   INT     int       decimal or 0x hexadecimal, within least..most
  *   I64     int64_t   the same
- *   MS      int64_t   a duration: 1500, 1500ms, 3s, 2m, 1h
+ *   MS      int64_t   a duration: 1500, 1500ms, 3s, 2m, 1h, 7d
  *   BYTES   int64_t   a size: 4096, 64KiB, 64k, 16MiB, 1GiB
  *   ENUM    int       index into the names in `unit`, "text|json"; any letter case
  *   STRING  char *    owned; NULL when the default is NULL and nothing was set; least and most

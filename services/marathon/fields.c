@@ -154,6 +154,8 @@ TABLE(autoscale,
 	{ "requestsPerSecond", REAL, .least = 0.001 },
 	{ "scaleDownAfterSeconds", INT, .least = 1 },
 	{ "warmupSeconds", INT },
+	{ "minReplicas", REFUSED("use min") },
+	{ "maxReplicas", REFUSED("use max") },
 	{ "cpus", REFUSED("use cpu") },
 	{ "memory", REFUSED("use mem") });
 
