@@ -44,7 +44,8 @@ static bool names_file(const char *value)
  * the cause itself. */
 static int try_settings(const struct pk_strs *settings, struct pk_err *err)
 {
-	struct pk_strs argv = pk_strs_split("paddock-logs --check --agent_work_dir=/", " ");
+	struct pk_strs argv = pk_strs_split(
+		"paddock-logs --check --agent_work_dir=/ --log_level=error", " ");
 	struct pk_buf flag = PK_BUF_INIT;
 	char *program = NULL;
 	int status = -1;

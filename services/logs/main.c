@@ -180,6 +180,8 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	struct forwarder *f = owner;
 
 	f->loop = loop;
+	if (f->o.check)
+		net_loop_stop(loop);
 	if (receivers_init(&f->receivers, &f->o, err) == 0 && open_tls(f, err) == 0 &&
 	    (f->o.check ||
 	     (lock_work_dir(f, err) == 0 && open_port(f, err) == 0 && open_outboxes(f, err) == 0)))
