@@ -30,8 +30,11 @@ def configure(master: Daemon, role: str) -> None:
 
 
 def settings(master: Daemon) -> list[Any]:
+    """As in Mesos, roles are listed in no particular order. A master lists them as it has read their records."""
     weights = [w for w in get(master, "/weights").json() if w["weight"] != 1]
     quotas = [q for q in get(master, "/quota").json()["configs"] if "limits" in q]
+    for roles in weights, quotas:
+        roles.sort(key=lambda entry: entry["role"])
     return [weights, quotas, *(get(master, path).json() for path in ("/maintenance/schedule", "/maintenance/status"))]
 
 
