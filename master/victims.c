@@ -22,8 +22,8 @@ struct option {
 };
 
 static const char *const obstacles[] = {
-	[NO_ROOM] = "evicting tasks of lower priority would not make it fit on any agent that it "
-		    "may use",
+	[NO_ROOM] = ("evicting tasks of lower priority would not make it fit on any agent that it "
+		     "may use"),
 	[BARRED] = "the framework has declined a place, and cannot evict for a minute",
 	[GUARANTEE] = "evicting would take a role below its quota guarantee",
 	[LIMIT] = "it would take its role above its quota limit",
