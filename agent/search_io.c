@@ -157,7 +157,9 @@ static void on_tasks_found(void *owner)
 	}
 	pk_json_object(&j, NULL);
 	pk_json_array(&j, "tasks");
-	for (const struct found *f = h->found; f < h->found + h->found_count; f++) {
+	for (size_t nth = 0; nth < h->found_count; nth++) {
+		const struct found *f = &h->found[nth];
+
 		if (!request_may(&h->request, ACL_ACCESS_SANDBOX, user_of(&f->entry),
 				 f->entry.group_path))
 			continue;

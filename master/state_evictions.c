@@ -84,7 +84,9 @@ static void write_place(const struct view *v, const struct place *p, struct pk_j
 		    : p->whole                     ? "kept"
 						   : "evicting");
 	pk_json_array(j, "victims");
-	for (const struct victim_name *n = p->victims; n < p->victims + p->victim_count; n++) {
+	for (size_t nth = 0; nth < p->victim_count; nth++) {
+		const struct victim_name *n = &p->victims[nth];
+
 		if (!shows_victim(v, n->framework_id, n->task_id))
 			continue;
 		pk_json_object(j, NULL);

@@ -53,7 +53,8 @@ struct room {
 static void room_add(struct victim_search *s, struct room *room, const struct resources *r,
 		     int sign)
 {
-	for (const struct resource *one = r->all; one < r->all + r->count; one++) {
+	for (size_t nth = 0; nth < r->count; nth++) {
+		const struct resource *one = &r->all[nth];
 		int slot = use_of(s, one->kind)->slot;
 
 		if (slot != NO_SLOT)
@@ -82,13 +83,17 @@ static bool lacks(const struct victim_search *s, const amounts lack)
 
 /* ---- the candidates of one agent ------------------------------------------------------------- */
 
+static void make_room_for_candidate(struct victim_search *s)
+{
+	if (s->candidate_count < s->candidate_cap)
+		return;
+	s->candidate_cap = s->candidate_cap > 0 ? 2 * s->candidate_cap : 32;
+	s->candidates = pk_realloc(s->candidates, s->candidate_cap * sizeof(*s->candidates));
+}
+
 static struct candidate *candidate_new(struct victim_search *s, const struct framework_role *role)
 {
-	if (s->candidate_count == s->candidate_cap) {
-		s->candidate_cap = s->candidate_cap > 0 ? 2 * s->candidate_cap : 32;
-		s->candidates = pk_realloc(s->candidates,
-					   s->candidate_cap * sizeof(*s->candidates));
-	}
+	make_room_for_candidate(s);
 	struct candidate *c = &s->candidates[s->candidate_count++];
 	*c = (struct candidate){ .role = role, .priority = role->priority };
 	return c;
@@ -112,7 +117,8 @@ static void candidate_add(struct victim_search *s, struct candidate *c, const st
 		c->state = EXEMPT;
 	if (u->role->priority > c->priority)
 		c->priority = u->role->priority;
-	for (const struct resource *one = r->all; one < r->all + r->count; one++) {
+	for (size_t nth = 0; nth < r->count; nth++) {
+		const struct resource *one = &r->all[nth];
 		const struct kind_use *use = use_of(s, one->kind);
 
 		if (one->kind->volume != NULL)
@@ -321,7 +327,8 @@ static void take_wanted(struct victim_search *s, const struct resources *pool)
 
 	memcpy(lack, s->need, sizeof(lack));
 	for (int reserved = 1; reserved >= 0; reserved--) {
-		for (const struct resource *one = pool->all; one < pool->all + pool->count; one++) {
+		for (size_t nth = 0; nth < pool->count; nth++) {
+			const struct resource *one = &pool->all[nth];
 			int slot = use_of(s, one->kind)->slot;
 
 			if (slot == NO_SLOT || lack[slot] <= 0 ||
@@ -421,6 +428,7 @@ bool search_look_at(struct victim_search *s, struct agent *g, struct cost *cost)
 	if (place_count(g) >= PLACES_MAX)
 		return false;
 	s->last_executor = s->candidate_count = 0;
+	make_room_for_candidate(s); /* the loops over the candidates need an array */
 	add_unused(s, g, &room);
 	lack_of(s, &room, lack);
 	*cost = (struct cost){ .priority = INT32_MIN,
@@ -493,6 +501,7 @@ enum glance search_glance(struct victim_search *s, const struct agent *g, bool h
 	if (has_evictions || !lacks(s, lack))
 		return GLANCE_ROOM;
 	s->candidate_count = 0;
+	make_room_for_candidate(s);
 	s->cut_by_guarantee = false;
 	alloc_agent_each_holder(g->alloc, add_holder, s);
 	while (lacks(s, lack)) {

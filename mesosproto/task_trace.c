@@ -116,7 +116,9 @@ size_t launch_spans(const Mesos__LaunchTimes *times, const Mesos__TaskStatus *st
 	int64_t prepared_us = count > 0 ? spans[count - 1].end_us : times->received_us;
 	if (count == 0 || !times->ended_early)
 		spans[count++] = step("start", prepared_us, times->ended_us);
-	for (struct pk_span *s = spans; s < spans + count; s++) {
+	for (size_t nth = 0; nth < count; nth++) {
+		struct pk_span *s = &spans[nth];
+
 		s->trace = pk_trace_child(task, s->name);
 		s->parent_id = parent.span_id;
 		s->attributes[0] = (struct pk_span_attribute){ "paddock.task",

@@ -103,7 +103,9 @@ static void add_span_id(struct pk_buf *out, unsigned field, uint64_t id)
 static void add_attributes(struct pk_buf *out, unsigned field, const struct pk_span_attribute *all,
 			   size_t count)
 {
-	for (const struct pk_span_attribute *a = all; a < all + count; a++) {
+	for (size_t nth = 0; nth < count; nth++) {
+		const struct pk_span_attribute *a = &all[nth];
+
 		if (!pk_span_attribute_is_set(a))
 			continue;
 		size_t pair = open_field(out, field);

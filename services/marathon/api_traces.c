@@ -76,6 +76,8 @@ static void sort_rows(struct rows *r)
 {
 	json_auto_t *starts = json_object();
 
+	if (r->count == 0)
+		return;
 	qsort(r->all, r->count, sizeof(*r->all), row_cmp);
 	for (struct row *row = r->all; row < r->all + r->count; row++)
 		if (*row->instance != 0)

@@ -179,7 +179,8 @@ static void add_agent_steps(struct marathon *m, struct timeline *t, const struct
 	size_t count = launch_spans(times, status, launch_trace(i, t->trace), spans);
 	struct name instance = instance_id(i);
 
-	for (const struct pk_span *s = spans; s < spans + count; s++) {
+	for (size_t nth = 0; nth < count; nth++) {
+		const struct pk_span *s = &spans[nth];
 		const char *container = i->spec->pod ? spec_task_name(i->spec, task) : NULL;
 
 		timeline_add_step(m->timelines, t,
