@@ -54,7 +54,7 @@ struct ag_cause {
 	Mesos__TaskResourceLimitation *limitation;
 };
 
-/* What oversubscription knows of an executor's container. */
+/* The measured use of an executor's container, from which its slack is estimated. */
 struct ag_usage {
 	struct slack_load load;
 	int64_t cpu_since_ms, cpu_us; /* the sample from which the next mean of cpus is taken */

@@ -222,7 +222,7 @@ static void print_kept(struct search *s)
 	s->kept = NULL;
 }
 
-/* Returns the time of the stream's next line, as text that sorts; NULL if no line follows for now. */
+/* Returns the time of the stream's next line, as text that sorts; NULL if no line is available. */
 static const char *next_time(struct search *s, struct stream *stream)
 {
 	while (next_line(stream) == NULL && stream->has_more)

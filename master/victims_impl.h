@@ -12,7 +12,7 @@
 /* For each wanted resource: thousandths of a scalar, or the number of wanted ports or items. */
 typedef int64_t amounts[REQUEST_NAMES_MAX];
 
-/* What can only be evicted as a whole: a task, or a default executor with its tasks. */
+/* A candidate is evicted as a whole. It is a task, or a default executor with its tasks. */
 struct candidate {
 	struct task *task;
 	const struct executor *executor; /* NULL if it is a task */

@@ -38,7 +38,7 @@ struct output_reader *output_reader_open(const struct output_stream *stream,
 					 const struct output_reading *how); /* returns owned */
 void output_reader_close(struct output_reader *r);                          /* NULL is allowed */
 
-/* Returns 1 with the next line, or 0 if no whole line follows for now. PK_ENOENT: the folder is gone. PK_EAGAIN: a
+/* Returns 1 with the next line, or 0 if no whole line is written yet. PK_ENOENT: the folder is gone. PK_EAGAIN: a
  * rotation got in the way. PK_EIO: a file cannot be read. The reader stays usable after each of these. */
 PK_CHECKED int output_reader_next(struct output_reader *r, struct output_line *line,
 				  struct pk_err *err);

@@ -75,7 +75,7 @@ static void on_offer(json_t *offer)
 	}
 	if (json_array_size(waiting) == 0)
 		call("SUPPRESS", "suppress", NULL);
-	/* What an ACCEPT leaves unused is declined. */
+	/* An ACCEPT declines the resources that it leaves unused. */
 	call("ACCEPT", "accept",
 	     json_pack("{s[O] s[{ss s{so}}]}", "offer_ids", AT(offer, "id"), "operations", "type",
 		       "LAUNCH", "launch", "task_infos", tasks));

@@ -15,7 +15,7 @@ enum drop_reason {
 	DROP_REASONS
 };
 
-/* What the sources of one collector share. */
+/* The settings and state that all sources of one collector share. */
 struct intake {
 	const struct logs_options *options;
 	const struct format *format;

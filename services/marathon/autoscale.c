@@ -20,7 +20,7 @@ struct autoscaling {
 	bool undecided; /* figures were asked for since the last decision */
 };
 
-/* What the figures of one round amount to. */
+/* The need that one round's figures show, with its reason. */
 struct finding {
 	double need;
 	struct pk_buf reason; /* about the measure with the highest need; empty without figures */

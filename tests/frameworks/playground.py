@@ -85,7 +85,8 @@ class Playground(Local):
             print(f"---- {file}", *(line[:300] for line in lines[-15:]), sep="\n", file=sys.stderr)
 
     def sandboxes(self, executors: str) -> str:
-        return f"{self.folder}/agent.1/work/slaves/*/frameworks/*/executors/{executors}/runs/latest"
+        work_dir = os.path.join(self.folder, "agent.1", "work")
+        return f"{work_dir}/slaves/*/frameworks/*/executors/{executors}/runs/latest"
 
     def master_state(self) -> web.Json:
         """Return the state of the leading master; wait while no master serves."""
