@@ -42,7 +42,7 @@ ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF
 
 
 def not_run(reason: str) -> NoReturn:
-    print(f"NOT RUN: machines under their own systemd: {reason}")
+    print(f"NOT RUN: test machines on a private network: {reason}")
     sys.exit(77)
 
 
@@ -54,8 +54,6 @@ def call(*words: object) -> None:
 def enter_private_network() -> None:
     if os.geteuid() != 0:
         not_run("needs root")
-    if not shutil.which("systemd-nspawn"):
-        not_run("needs systemd-container")
     if ctypes.CDLL(None).unshare(CLONE_NEWNS | CLONE_NEWNET) != 0:
         not_run("needs namespaces")
     try:
@@ -312,6 +310,8 @@ def refresh(tree: Path) -> None:
 
 @contextlib.contextmanager
 def new_site() -> Iterator[Site]:
+    if not shutil.which("systemd-nspawn"):
+        not_run("needs systemd-container")
     enter_private_network()
     with tempfile.TemporaryDirectory(prefix="paddock-site-") as folder, contextlib.ExitStack() as cleanup:
         call("mount", "-t", "tmpfs", "tmpfs", folder)
