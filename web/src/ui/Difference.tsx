@@ -1,0 +1,32 @@
+/** Shows which settings a change adds, removes and replaces. */
+import { differences, nameOf } from "./diff";
+import "./form.css";
+import { count } from "./format";
+
+const EDITS_SHOWN = 200;
+
+/** Text is quoted only where it could be mistaken for another value. */
+const shown = (value: unknown) =>
+  typeof value === "string" && !/^(|true|false|null|[-\d.]+)$|^\s|\s$/.test(value) ? value : JSON.stringify(value);
+
+export function Difference({ before, after }: { before: unknown; after: unknown }) {
+  const edits = differences(before, after);
+  if (edits.length === 0) return <p>No setting changes.</p>;
+  return (
+    <section class="difference" aria-label="Difference">
+      <p>{count(edits.length, "setting changes", "settings change")}.</p>
+      <ul>
+        {edits.slice(0, EDITS_SHOWN).map((edit) => (
+          <li>
+            <b>{nameOf(edit) || "value"}</b>
+            <div>
+              {edit.before !== undefined && <del class="bad">− {shown(edit.before)}</del>}
+              {edit.after !== undefined && <ins class="ok">+ {shown(edit.after)}</ins>}
+            </div>
+          </li>
+        ))}
+      </ul>
+      {edits.length > EDITS_SHOWN && <p class="dim">Only the first {EDITS_SHOWN} are shown.</p>}
+    </section>
+  );
+}
