@@ -3,6 +3,7 @@ import { batch, signal } from "@preact/signals";
 import { byName } from "../ui/format";
 import { get } from "../ui/http";
 import { heard, poll } from "../ui/live";
+import { apiUrl } from "../ui/place";
 import { link } from "../ui/route";
 import type { Status } from "../ui/state";
 import type { App, Deployment, Info, Pod, Waiting } from "./wire";
@@ -18,7 +19,7 @@ export const ended = signal<Deployment[]>([]);
 export const queue = signal(new Map<string | undefined, Waiting>());
 
 export const api = (kind: string, id = "") =>
-  ["../v2", kind, ...id.split("/").filter(Boolean).map(encodeURIComponent)].join("/");
+  [apiUrl("marathon", "v2"), kind, ...id.split("/").filter(Boolean).map(encodeURIComponent)].join("/");
 export const appLink = (id: string) => link("services", ...id.split("/").filter(Boolean));
 export const shortName = (id: string) => id.replace(/^\//, "");
 /** The beginning of the UUID in a task's id tells a service's instances apart. */

@@ -3,6 +3,7 @@ import { computed, signal } from "@preact/signals";
 import { byName } from "../ui/format";
 import { get, send } from "../ui/http";
 import { heard, poll } from "../ui/live";
+import { apiUrl, socketUrl } from "../ui/place";
 import { link } from "../ui/route";
 import { Model, type Task } from "./model";
 import type * as wire from "./wire";
@@ -29,7 +30,7 @@ export const frameworkName = (id: string) => model.frameworks.get(id)?.info.name
 export const taskLink = (task: Task) => link("tasks", task.raw.framework_id.value, task.id);
 
 export const operator = <T>(type: string, fields?: object) =>
-  send<T>("POST", "api/v1", { type, [type.toLowerCase()]: fields });
+  send<T>("POST", apiUrl("master", "api/v1"), { type, [type.toLowerCase()]: fields });
 
 function draw(): void {
   if (!changed || !subscribed || document.hidden) return;
@@ -38,7 +39,7 @@ function draw(): void {
 }
 
 function subscribe(): void {
-  socket = new WebSocket(new URL("paddock/events", location.href.replace(/^http/, "ws")));
+  socket = new WebSocket(socketUrl("master", "paddock/events"));
   socket.onmessage = ({ data }: MessageEvent<string>) => {
     const event = JSON.parse(data) as wire.Event;
     model.apply(event);
@@ -60,7 +61,7 @@ async function goToLeader(): Promise<void> {
 }
 
 async function checkMaster(): Promise<void> {
-  const metrics = await get<wire.Scalars>("metrics/snapshot");
+  const metrics = await get<wire.Scalars>(apiUrl("master", "metrics/snapshot"));
   if (!metrics["master/elected"]) return goToLeader();
   unreachableCount.value = metrics["master/slaves_unreachable"] ?? 0;
   if (!socket) subscribe();
@@ -73,12 +74,16 @@ async function readAgents(): Promise<void> {
   changed = true;
 }
 
-export function connect(): void {
-  poll(checkMaster);
-  poll(readAgents);
-  setInterval(draw, DRAW_EVERY_MS);
-  get<{ flags: { cluster?: string } }>("flags").then(
+export function connect(): () => void {
+  const stops = [poll(checkMaster), poll(readAgents)];
+  const timer = setInterval(draw, DRAW_EVERY_MS);
+  get<{ flags: { cluster?: string } }>(apiUrl("master", "flags")).then(
     ({ flags }) => (clusterName.value = flags.cluster ?? ""),
     () => undefined, // the reader may not be allowed to see flags
   );
+  return () => {
+    stops.forEach((stop) => stop());
+    clearInterval(timer);
+    socket?.close();
+  };
 }

@@ -38,9 +38,9 @@ export async function signIn(token: string): Promise<void> {
   await load();
 }
 
-export function connect(): void {
+export function connect(): () => void {
   extraHeaders.Authorization = `Bearer ${sessionStorage.getItem("token") ?? ""}`;
-  poll(load);
+  return poll(load);
 }
 
 export const nameOf = (m: Migration) => m.name ?? m.migration_id;

@@ -1,38 +1,40 @@
-/** The frame of a site: side, routing, keys, theme, and the age of the data. A main.tsx calls `mount` once. */
+/** The frame of a site: side, routing, keys, theme, and the age of the data. A main.tsx calls `mount` or `mountSection` once. */
 import { type ComponentType, render } from "preact";
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { useEffect, useErrorBoundary, useLayoutEffect, useState } from "preact/hooks";
 import { Dialog } from "./Act";
-import { Finder, type Target } from "./Finder";
+import { Finder } from "./Finder";
 import { clock, duration, number } from "./format";
 import "./frame.css";
+import { messageOf } from "./http";
 import { keyHandler, KEYS } from "./keys";
-import { heardAt, lost, now, refresh } from "./live";
+import { attend, heardAt, lastFailure, lost, now, refresh } from "./live";
 import { Mark } from "./Mark";
 import { Facts, Head, Note } from "./parts";
 import { link, route } from "./route";
+import { entries, type Entry, type Page, type Section, type Target } from "./section";
+import type { State } from "./state";
 
 const FRESH_MS = 5000;
-
-export interface Page {
-  /** #/PATH shows List, #/PATH/ID... shows Detail. The first page is also the start. */
-  path: string;
-  title: string;
-  List: ComponentType;
-  Detail?: ComponentType<{ ids: string[] }>;
-  count?: () => number;
-  trouble?: () => boolean;
-}
 
 /** Its functions may read signals. */
 export interface Site {
   name: () => string;
-  pages: Page[];
-  /** false until the first data are there. */
-  ready: () => boolean;
-  targets?: () => Target[];
-  /** The sites of other daemons. */
+  /** The first entry that is shown is also the start. */
+  entries: Entry[];
+  /** Returns false until the menu is known. */
+  ready?: () => boolean;
+  /** Returns the number and the mark beside an entry of the menu. */
+  badge: (path: string) => { count?: number | string; state?: State };
+  /** Returns the sites of other daemons. */
   neighbours?: () => Target[];
+  /** A line below the menu, such as the reader's name. */
+  Account?: ComponentType;
+  /** A note above each page. */
+  Notice?: ComponentType;
 }
+
+const shownOf = (site: Site) =>
+  (site.ready?.() ?? true) ? site.entries.filter((entry) => entry.shown?.() ?? true) : [];
 
 function Freshness() {
   const age = now.value - heardAt.value;
@@ -58,7 +60,7 @@ function Theme() {
   );
 }
 
-function Side({ site, current, onFind }: { site: Site; current?: Page; onFind: () => void }) {
+function Side({ site, current, onFind }: { site: Site; current?: string; onFind: () => void }) {
   const [menu, setMenu] = useState(false);
   return (
     <header class="side">
@@ -73,14 +75,19 @@ function Side({ site, current, onFind }: { site: Site; current?: Page; onFind: (
         Menu
       </button>
       <nav class="links" aria-label="Pages" onClick={() => setMenu(false)}>
-        {site.pages.map((page) => (
-          <a href={link(page.path)} aria-current={page === current ? "page" : undefined}>
-            {page.title}
-            <span class="end dim">
-              {page.trouble?.() && <Mark state="warn" />} {site.ready() && page.count && number(page.count())}
-            </span>
-          </a>
-        ))}
+        {shownOf(site)
+          .filter(({ below }) => !below)
+          .map(({ path, title, gap }) => {
+            const { count, state } = site.badge(path);
+            return (
+              <a href={link(path)} class={gap ? "gap" : undefined} aria-current={path === current ? "page" : undefined}>
+                {title}
+                <span class="end dim">
+                  {state && <Mark state={state} />} {typeof count === "number" ? number(count) : count}
+                </span>
+              </a>
+            );
+          })}
         {site.neighbours?.().map(({ name, href }) => (
           <a href={href}>
             {name}
@@ -91,26 +98,52 @@ function Side({ site, current, onFind }: { site: Site; current?: Page; onFind: (
         ))}
       </nav>
       <div class="foot row">
-        {site.ready() && <Freshness />}
+        <Freshness />
         <Theme />
+        {site.Account && <site.Account />}
       </div>
     </header>
   );
 }
 
-function Content({ site, page, ids }: { site: Site; page?: Page; ids: string[] }) {
-  if (!page) return <Head say="There is no such page." more={<a href="#/">Go to the start</a>} />;
-  if (!site.ready()) return lost.value ? <Head say="The server has not answered." /> : null;
-  return page.Detail && ids.length > 0 ? <page.Detail key={ids.join("/")} ids={ids} /> : <page.List />;
+/** Loads the section of an entry, and keeps it connected while one of its pages is shown. */
+function useSection(entry?: Entry): { section?: Section; error?: string } {
+  const load = entry?.load;
+  const [loaded, setLoaded] = useState<{ load?: Entry["load"]; section?: Section; error?: string }>({});
+  useEffect(() => {
+    let wanted = true;
+    load?.().then(
+      ({ section }) => wanted && setLoaded({ load, section }),
+      (error) => wanted && setLoaded({ load, error: messageOf(error) }),
+    );
+    return () => void (wanted = false);
+  }, [load]);
+  const result = loaded.load === load ? loaded : {};
+  const connect = result.section?.connect;
+  useEffect(() => connect && attend(connect), [connect]);
+  return result;
 }
+
+function Content({ section, page, ids }: { section: Section; page?: Page; ids: string[] }) {
+  const [crash] = useErrorBoundary() as [unknown, unknown];
+  if (crash) return <Head say="This page has a fault." more={messageOf(crash)} />;
+  if (!page) return <Missing />;
+  if (section.ready?.() === false)
+    return lost.value || lastFailure.value ? <Head say="The server has not answered." more={lastFailure.value} /> : null;
+  return page.Detail && ids.length > 0 ? <page.Detail ids={ids} /> : <page.List />;
+}
+
+const Missing = () => <Head say="There is no such page." more={<a href="#/">Go to the start</a>} />;
 
 function Shell({ site }: { site: Site }) {
   const [dialog, setDialog] = useState<"find" | "keys" | "none">("none");
   const [path, ...ids] = route.value.path;
-  const page = path ? site.pages.find((each) => each.path === path) : site.pages[0];
-  const title = `${page?.title ?? "Not found"} · ${site.name() || "Paddock"}`;
+  const shown = shownOf(site);
+  const entry = path ? shown.find((each) => each.path === path) : shown[0];
+  const { section, error } = useSection(entry);
+  const page = section?.pages.find((each) => each.path === entry?.path);
+  const title = `${entry?.title ?? "Not found"} · ${site.name() || "Paddock"}`;
   const close = () => setDialog("none");
-  const pages = site.pages.map((each) => ({ kind: "page", name: each.title, href: link(each.path) }));
 
   useEffect(() => void (document.title = title), [title]);
   useLayoutEffect(() => {
@@ -119,6 +152,7 @@ function Shell({ site }: { site: Site }) {
       help: () => setDialog("keys"),
       back: () => (location.hash = link(route.value.path[0] ?? "")),
       go(letter) {
+        const pages = shownOf(site).map((each) => ({ name: each.title, href: link(each.path) }));
         const target = [...pages, ...(site.neighbours?.() ?? [])].find(({ name }) =>
           name.toLowerCase().startsWith(letter),
         );
@@ -129,9 +163,9 @@ function Shell({ site }: { site: Site }) {
 
   return (
     <>
-      <Side site={site} current={page} onFind={() => setDialog("find")} />
-      <main>
-        <p class="dim">{page && ids.length > 0 ? <a href={link(page.path)}>{page.title}</a> : page?.title}</p>
+      <Side site={site} current={entry?.below ?? entry?.path} onFind={() => setDialog("find")} />
+      <main class={page?.full ? "full" : undefined}>
+        <p class="dim">{entry && ids.length > 0 ? <a href={link(entry.path)}>{entry.title}</a> : entry?.title}</p>
         {lost.value && (
           <Note state="bad">
             <p class="row">
@@ -142,9 +176,12 @@ function Shell({ site }: { site: Site }) {
             </p>
           </Note>
         )}
-        <Content site={site} page={page} ids={ids} />
+        {site.Notice && <site.Notice />}
+        {section && <Content key={route.value.path.join("/")} section={section} page={page} ids={ids} />}
+        {error && <Head say="This page could not be loaded. Load the site again." more={error} />}
+        {!entry && (site.ready?.() ?? true) && <Missing />}
       </main>
-      {dialog === "find" && <Finder targets={() => [...pages, ...(site.targets?.() ?? [])]} onClose={close} />}
+      {dialog === "find" && <Finder entries={shown} onClose={close} />}
       {dialog === "keys" && (
         <Dialog title="Keys" onClose={close}>
           <Facts of={KEYS} />
@@ -154,4 +191,20 @@ function Shell({ site }: { site: Site }) {
   );
 }
 
-export const mount = (site: Site) => render(<Shell site={site} />, document.body);
+export function mount(site: Site): void {
+  entries.value = site.entries;
+  render(<Shell site={site} />, document.body);
+}
+
+/** Shows one section as a daemon's own site. */
+export function mountSection(section: Section, site: Pick<Site, "name" | "neighbours" | "Notice">): void {
+  const load = () => Promise.resolve({ section });
+  mount({
+    ...site,
+    entries: section.pages.map(({ path, title }) => ({ path, title, load })),
+    badge(path) {
+      const page = section.ready?.() === false ? undefined : section.pages.find((each) => each.path === path);
+      return { count: page?.count?.(), state: page?.trouble?.() ? "warn" : undefined };
+    },
+  });
+}

@@ -1,4 +1,4 @@
-/** Requests to the daemon that served the page. */
+/** Requests to the daemon that served the page, or through the gateway. place.ts makes their URLs. */
 
 const TIMEOUT_MS = 30_000;
 
@@ -8,7 +8,7 @@ export const extraHeaders: Record<string, string> = {};
 export class Refusal extends Error {
   constructor(
     readonly status: number,
-    body: string,
+    readonly body: string,
   ) {
     super(reason(body) || `The server answered with status ${status}.`);
   }
@@ -36,11 +36,21 @@ function reason(body: string): string {
 }
 
 /** Sends a form as a form and anything else as JSON. Throws a Refusal unless the status is 2xx. */
-export async function send<T = unknown>(method: string, url: string, body?: unknown): Promise<T> {
+export async function send<T = unknown>(
+  method: string,
+  url: string,
+  body?: unknown,
+  headers: Record<string, string> = {},
+): Promise<T> {
   const form = body instanceof URLSearchParams;
   const response = await fetch(url, {
     method,
-    headers: { ...extraHeaders, Accept: "application/json", ...(form ? {} : { "Content-Type": "application/json" }) },
+    headers: {
+      ...extraHeaders,
+      Accept: "application/json",
+      ...(form ? {} : { "Content-Type": "application/json" }),
+      ...headers,
+    },
     body: form ? body : JSON.stringify(body),
     redirect: "manual", // it would lead to another origin, which the content policy forbids
     signal: AbortSignal.timeout(TIMEOUT_MS),

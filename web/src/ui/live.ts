@@ -18,6 +18,25 @@ export const heardAt = signal(Date.now());
 export const heard = () => void (heardAt.value = Date.now());
 export const lost = computed(() => now.value - heardAt.value > LOST_AFTER_MS);
 
+/** The reason why the last poll failed, or "" after a success. */
+export const lastFailure = signal("");
+
+let attended = false;
+
+/** Runs a section's `connect`. Until the result is called, only that section's answers count as a sign of life. */
+export function attend(connect: () => () => void): () => void {
+  const stop = connect();
+  attended = true;
+  lastFailure.value = "";
+  return () => {
+    attended = false;
+    stop();
+  };
+}
+
+/** Notes an answer of the gateway, which says nothing about the daemon behind a connected section. */
+export const heardFromGateway = () => void (attended || heard());
+
 export const retryDelay = (failures: number) =>
   Math.min(500 * 2 ** failures, RETRY_MS_MAX) * (0.75 + Math.random() / 4);
 
@@ -45,11 +64,14 @@ export function poll(step: () => Promise<void>, everyMs = 1000): () => void {
   void (async () => {
     for (let failures = 0; !stopped;) {
       const begin = performance.now();
-      if (!document.hidden)
-        failures = await step().then(
-          () => 0,
-          () => failures + 1,
-        );
+      try {
+        if (!document.hidden) await step();
+        if (failures > 0) lastFailure.value = "";
+        failures = 0;
+      } catch (error) {
+        if (!stopped) lastFailure.value = messageOf(error);
+        failures++;
+      }
       const costly = Math.min((performance.now() - begin) * REST_FACTOR, LOST_AFTER_MS / 2);
       await rest(failures ? retryDelay(failures) : Math.max(everyMs, costly));
     }
