@@ -1,4 +1,7 @@
+#include <errno.h>
 #include <stdio.h>
+#include <sys/un.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "net/lookup.h"
@@ -12,6 +15,7 @@ struct connect_op {
 
 struct dial {
 	char *text; /* "connect host:port" */
+	char *path; /* of a domain socket; else NULL */
 	char *tls_name;
 	struct net_tls *tls;
 	int64_t deadline_ms;
@@ -41,6 +45,7 @@ void dial_free(struct net_stream *s)
 	net_lookup_cancel(d->lookup);
 	net_tls_free(d->tls);
 	free(d->text);
+	free(d->path);
 	free(d->tls_name);
 	free(d);
 }
@@ -125,14 +130,6 @@ static void dial_next(struct net_stream *s)
 	}
 }
 
-void dial_on_timer(struct net_stream *s)
-{
-	if (s->dial->lookup != NULL)
-		net_stream_close(s, "name lookup timed out");
-	else
-		attempt_failed(s, "timed out");
-}
-
 static void on_found(void *owner, const struct net_addr *addrs, size_t count,
 		     const struct pk_err *err)
 {
@@ -151,6 +148,52 @@ static void on_found(void *owner, const struct net_addr *addrs, size_t count,
 		dial_next(s);
 }
 
+/* Returns a connected domain socket, or minus errno. Such a connect never waits. */
+static int fd_connect_path(const char *path)
+{
+	struct sockaddr_un to = { .sun_family = AF_UNIX };
+
+	if (strlen(path) >= sizeof(to.sun_path))
+		return -ENAMETOOLONG;
+	memcpy(to.sun_path, path, strlen(path) + 1);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -errno;
+	if (connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0)
+		return fd;
+	int error = errno;
+
+	pk_ignore(close(fd), "never used");
+	return -error;
+}
+
+/* Runs from the stream's timer, so that on_open does not come inside net_connect. */
+static void dial_path(struct net_stream *s)
+{
+	struct dial *d = s->dial;
+	int fd = fd_connect_path(d->path);
+	int rc = fd < 0 ? fd : uv_tcp_open(&s->tcp, fd);
+
+	if (rc == 0) {
+		stream_start(s, NULL, false, false, NULL);
+		return;
+	}
+	if (fd >= 0)
+		pk_ignore(close(fd), "never used");
+	net_stream_close(s, "%s", strerror(-rc));
+}
+
+void dial_on_timer(struct net_stream *s)
+{
+	if (s->dial->path != NULL)
+		dial_path(s);
+	else if (s->dial->lookup != NULL)
+		net_stream_close(s, "name lookup timed out");
+	else
+		attempt_failed(s, "timed out");
+}
+
 struct net_stream *net_connect(struct net_loop *l, const struct net_connect_opts *opts,
 			       const struct net_stream_ops *ops, void *owner)
 {
@@ -160,13 +203,19 @@ struct net_stream *net_connect(struct net_loop *l, const struct net_connect_opts
 	int64_t timeout_ms = opts->timeout_ms > 0 ? opts->timeout_ms : NET_CONNECT_TIMEOUT_MS;
 
 	s->dial = d;
+	net_stream_bind(s, ops, owner);
+	if (opts->host[0] == '/') {
+		d->path = pk_strdup(opts->host);
+		d->text = pk_asprintf("connect %s", opts->host);
+		stream_timer_start(s, 0);
+		return s;
+	}
 	d->text = pk_asprintf(bare_v6 ? "connect [%s]:%u" : "connect %s:%u", opts->host,
 			      opts->port);
 	d->tls = net_tls_ref(opts->tls);
 	d->tls_name = pk_strdup(opts->tls_name != NULL ? opts->tls_name : opts->host);
 	d->port = opts->port;
 	d->deadline_ms = net_now_ms(l) + timeout_ms;
-	net_stream_bind(s, ops, owner);
 	if (net_addr_parse(&d->addrs[0], opts->host, opts->port, NULL) == 0) {
 		d->addr_count = 1;
 		dial_next(s);

@@ -461,7 +461,9 @@ struct net_http_client *net_http_client_new(struct net_loop *l,
 	c->h = (struct net_handle){ .magic = CLIENT_MAGIC, .abandon = client_abandon };
 	c->loop = l;
 	c->opts = with_defaults(opts);
-	c->host_field = pk_asprintf(v6 ? "[%s]:%u" : "%s:%u", opts->host, opts->port);
+	c->host_field = opts->host[0] == '/'
+				? pk_strdup("localhost")
+				: pk_asprintf(v6 ? "[%s]:%u" : "%s:%u", opts->host, opts->port);
 	TAILQ_INIT(&c->links);
 	TAILQ_INIT(&c->waiting);
 	TAILQ_INIT(&c->over);

@@ -1,27 +1,39 @@
 #include "net/websocket.h"
 
+#include <sys/random.h>
 #include <wslay/wslay.h>
 
 #include "base/base64.h"
 #include "base/mem.h"
 #include "net/crypto.h"
 #include "net/http_impl.h"
+#include "net/upgrade.h"
 
-#define HANDSHAKE_GUID "258EAFA5-E914-47DA-95CA-C5AB0DC85B11" /* RFC 6455, section 1.3 */
-#define KEY_BYTES      24                                     /* 16 in base64 */
+#define HANDSHAKE_GUID    "258EAFA5-E914-47DA-95CA-C5AB0DC85B11" /* RFC 6455, section 1.3 */
+#define KEY_BYTES         24                                     /* 16 in base64 */
+#define PINGS_PER_SILENCE 4
+#define LINGER_MS         2000
 
 /*
  * wslay's event layer reads, and answers control frames. Our messages go through its frame layer, which
  * takes a piece without queueing a copy. Neither ever leaves a frame half written.
  */
 struct net_websocket {
-	struct net_http_req *request;
+	struct net_http_req *request;        /* NULL in a dialled socket */
 	const struct net_websocket_ops *ops; /* NULL: the owner has closed it */
 	void *owner;
 	wslay_event_context_ptr events;
 	wslay_frame_context_ptr frames;
 	struct pk_bytes unread;
-	bool receiving, in_message, has_room;
+	bool receiving, in_message, has_room, is_paused;
+
+	/* A dialled socket has first the upgrade, and then the stream. */
+	struct net_upgrade *upgrade;
+	struct net_stream *stream;
+	char key[KEY_BYTES + 1];
+	unsigned refusal;
+	struct net_timer *ping;
+	unsigned pings_unanswered;
 };
 
 static ssize_t frame_send(const uint8_t *data, size_t len, int flags, void *owner)
@@ -29,7 +41,11 @@ static ssize_t frame_send(const uint8_t *data, size_t len, int flags, void *owne
 	struct net_websocket *w = owner;
 
 	pk_ignore(flags, "the stream gathers writes");
-	w->has_room = net_http_write(w->request, pk_bytes(data, len));
+	if (w->request != NULL)
+		w->has_room = net_http_write(w->request, pk_bytes(data, len));
+	else
+		w->has_room = net_stream_write(w->stream, pk_bytes(data, len)) &&
+			      net_stream_queued_bytes(w->stream) <= NET_DRAIN_BYTES;
 	return (ssize_t)len;
 }
 
@@ -38,6 +54,21 @@ static ssize_t event_send(wslay_event_context_ptr events, const uint8_t *data, s
 {
 	pk_ignore(events, "sending cannot fail");
 	return frame_send(data, len, flags, owner);
+}
+
+static int frame_mask(uint8_t *to, size_t len, void *owner)
+{
+	pk_ignore(owner, "the kernel has the random numbers");
+	ssize_t got = getrandom(to, len, 0);
+
+	PK_ASSERT(got == (ssize_t)len);
+	return 0;
+}
+
+static int event_mask(wslay_event_context_ptr events, uint8_t *to, size_t len, void *owner)
+{
+	pk_ignore(events, "masking cannot fail");
+	return frame_mask(to, len, owner);
 }
 
 static ssize_t event_receive(wslay_event_context_ptr events, uint8_t *to, size_t room, int flags,
@@ -72,6 +103,7 @@ static void on_close(void *owner, const char *reason)
 
 	if (w->ops != NULL)
 		w->ops->on_close(w->owner, reason);
+	net_timer_free(w->ping);
 	wslay_event_context_free(w->events);
 	wslay_frame_context_free(w->frames);
 	free(w);
@@ -84,8 +116,13 @@ static void finish(struct net_websocket *w, const char *reason)
 	pk_ignore(wslay_event_queue_close(w->events, WSLAY_CODE_NORMAL_CLOSURE, NULL, 0),
 		  "refused if a close frame was queued before");
 	pk_ignore(wslay_event_send(w->events), "the connection ends anyway");
+	if (r == NULL) {
+		net_stream_forget(w->stream);
+		net_stream_close_flushed(w->stream, LINGER_MS, "%s", reason);
+	}
 	on_close(w, reason);
-	net_http_end(r);
+	if (r != NULL)
+		net_http_end(r);
 }
 
 static void on_bytes(void *owner, struct pk_bytes in)
@@ -93,60 +130,143 @@ static void on_bytes(void *owner, struct pk_bytes in)
 	struct net_websocket *w = owner;
 
 	w->unread = in;
+	w->pings_unanswered = 0;
 	w->receiving = true;
 	bool failed = wslay_event_recv(w->events) != 0 || wslay_event_send(w->events) != 0;
 	w->receiving = false;
 	if (failed || w->ops == NULL || !wslay_event_want_read(w->events))
-		finish(w, "closed by the client, or for its mistake");
+		finish(w, w->request != NULL ? "closed by the client, or for its mistake"
+					     : "closed by the server, or for its mistake");
 }
 
 static void on_drain(void *owner)
 {
 	struct net_websocket *w = owner;
 
-	if (w->ops->on_drain != NULL)
+	if (w->ops != NULL && w->ops->on_drain != NULL)
 		w->ops->on_drain(w->owner);
+}
+
+static bool send_frame(struct net_websocket *w, uint8_t opcode, struct pk_bytes piece, bool last)
+{
+	struct wslay_frame_iocb frame = {
+		.fin = last,
+		.opcode = opcode,
+		.mask = w->request == NULL,
+		.payload_length = piece.len,
+		.data = piece.len > 0 ? piece.data : (const uint8_t *)"",
+		.data_length = piece.len,
+	};
+
+	PK_ASSERT(w->upgrade == NULL);
+	ssize_t sent = wslay_frame_send(w->frames, &frame);
+
+	PK_ASSERT(sent == (ssize_t)piece.len);
+	return w->has_room;
 }
 
 bool net_websocket_send(struct net_websocket *w, struct pk_bytes piece, bool last)
 {
-	struct wslay_frame_iocb frame = {
-		.fin = last,
-		.opcode = w->in_message ? WSLAY_CONTINUATION_FRAME : WSLAY_TEXT_FRAME,
-		.payload_length = piece.len,
-		.data = piece.data,
-		.data_length = piece.len,
-	};
-	ssize_t sent = wslay_frame_send(w->frames, &frame);
+	uint8_t opcode = w->in_message ? WSLAY_CONTINUATION_FRAME : WSLAY_TEXT_FRAME;
 
-	PK_ASSERT(sent == (ssize_t)piece.len);
 	w->in_message = !last;
-	return w->has_room;
+	return send_frame(w, opcode, piece, last);
+}
+
+bool net_websocket_send_binary(struct net_websocket *w, struct pk_bytes message)
+{
+	PK_ASSERT(!w->in_message);
+	return send_frame(w, WSLAY_BINARY_FRAME, message, true);
+}
+
+size_t net_websocket_queued(const struct net_websocket *w)
+{
+	const struct net_stream *s = w->request != NULL ? net_http_stream(w->request) : w->stream;
+
+	return s != NULL ? net_stream_queued_bytes(s) : 0;
+}
+
+void net_websocket_set_limit(struct net_websocket *w, size_t message_bytes_max)
+{
+	wslay_event_config_set_max_recv_msg_length(w->events, message_bytes_max);
+}
+
+void net_websocket_pause(struct net_websocket *w)
+{
+	w->is_paused = true;
+	if (w->request != NULL)
+		net_http_pause_body(w->request);
+	else if (w->stream != NULL)
+		net_stream_pause(w->stream);
+}
+
+void net_websocket_resume(struct net_websocket *w)
+{
+	w->is_paused = false;
+	if (w->request != NULL)
+		net_http_resume_body(w->request);
+	else if (w->stream != NULL)
+		net_stream_resume(w->stream);
 }
 
 void net_websocket_close(struct net_websocket *w)
 {
 	w->ops = NULL;
-	if (!w->receiving)
+	if (w->upgrade != NULL) {
+		net_upgrade_cancel(w->upgrade);
+		on_close(w, "");
+	} else if (!w->receiving) {
 		finish(w, "");
+	}
 }
 
-/* ---- the handshake --------------------------------------------------------------------------- */
+static struct net_websocket *websocket_new(struct net_http_req *r,
+					   const struct net_websocket_ops *ops, void *owner)
+{
+	static const struct wslay_event_callbacks event_ops = {
+		.recv_callback = event_receive,
+		.send_callback = event_send,
+		.genmask_callback = event_mask,
+		.on_msg_recv_callback = event_message,
+	};
+	static const struct wslay_frame_callbacks frame_ops = { .send_callback = frame_send,
+								.genmask_callback = frame_mask };
+	struct net_websocket *w = pk_alloc(sizeof(*w));
 
-static bool add_accept_field(struct net_http_req *r, const char *key)
+	*w = (struct net_websocket){ .request = r, .ops = ops, .owner = owner };
+	int rc = r != NULL ? wslay_event_context_server_init(&w->events, &event_ops, w)
+			   : wslay_event_context_client_init(&w->events, &event_ops, w);
+	bool made = rc == 0 && wslay_frame_context_init(&w->frames, &frame_ops, w) == 0;
+
+	PK_ASSERT(made);
+	net_websocket_set_limit(w, NET_WEBSOCKET_MESSAGE_BYTES_MAX);
+	return w;
+}
+
+/* ---- the server's handshake ------------------------------------------------------------------ */
+
+/* Appends the value of Sec-WebSocket-Accept that answers the key. Returns false without SHA-1. */
+static bool add_accept_value(struct pk_buf *out, const char *key)
 {
 	char *text = pk_asprintf("%s" HANDSHAKE_GUID, key);
 	uint8_t digest[NET_DIGEST_BYTES_MAX];
-	struct pk_buf value = PK_BUF_INIT;
-	int rc = net_digest("SHA1", pk_bytes_str(text), digest, NULL);
+	int len = net_digest("SHA1", pk_bytes_str(text), digest, NULL);
 
-	if (rc > 0) {
-		pk_base64_encode(pk_bytes(digest, (size_t)rc), &value);
-		rc = net_http_reply_header(r, "Sec-WebSocket-Accept", pk_buf_str(&value), NULL);
-	}
-	pk_buf_release(&value);
+	if (len > 0)
+		pk_base64_encode(pk_bytes(digest, (size_t)len), out);
 	free(text);
-	return rc == 0;
+	return len > 0;
+}
+
+static bool add_accept_field(struct net_http_req *r, const char *key)
+{
+	struct pk_buf value = PK_BUF_INIT;
+	bool added = add_accept_value(&value, key) &&
+		     net_http_reply_header(r, "Sec-WebSocket-Accept", pk_buf_str(&value), NULL) ==
+			     0;
+
+	pk_buf_release(&value);
+	return added;
 }
 
 /* 0, or the status of the refusal. */
@@ -173,12 +293,6 @@ struct net_websocket *net_websocket_accept(struct net_http_req *r,
 	static const struct net_http_stream_ops stream_ops = { .on_bytes = on_bytes,
 							       .on_drain = on_drain,
 							       .on_close = on_close };
-	static const struct wslay_event_callbacks event_ops = {
-		.recv_callback = event_receive,
-		.send_callback = event_send,
-		.on_msg_recv_callback = event_message,
-	};
-	static const struct wslay_frame_callbacks frame_ops = { .send_callback = frame_send };
 	unsigned refusal = check_handshake(r);
 
 	if (refusal != 0) {
@@ -186,12 +300,100 @@ struct net_websocket *net_websocket_accept(struct net_http_req *r,
 			       pk_bytes_str("expected a WebSocket handshake of version 13\n"));
 		return NULL;
 	}
-	struct net_websocket *w = pk_alloc(sizeof(*w));
-	*w = (struct net_websocket){ .request = r, .ops = ops, .owner = owner };
-	bool made = wslay_event_context_server_init(&w->events, &event_ops, w) == 0 &&
-		    wslay_frame_context_init(&w->frames, &frame_ops, w) == 0;
-	PK_ASSERT(made);
-	wslay_event_config_set_max_recv_msg_length(w->events, NET_WEBSOCKET_MESSAGE_BYTES_MAX);
+	struct net_websocket *w = websocket_new(r, ops, owner);
+
 	conn_upgrade(r, &stream_ops, w);
+	return w;
+}
+
+/* ---- the client's handshake ------------------------------------------------------------------ */
+
+static void on_ping_due(void *owner)
+{
+	struct net_websocket *w = owner;
+
+	if (w->stream == NULL || w->is_paused)
+		return;
+	if (w->pings_unanswered++ == PINGS_PER_SILENCE - 1)
+		net_stream_close(w->stream, "the server has stopped answering");
+	else
+		send_frame(w, WSLAY_PING, PK_BYTES_NONE, true);
+}
+
+static void on_switched(void *owner, struct net_stream *s, const struct net_http_answer *a,
+			struct pk_bytes rest)
+{
+	static const struct net_stream_ops stream_ops = { .on_bytes = on_bytes,
+							  .on_drain = on_drain,
+							  .on_close = on_close };
+	struct net_websocket *w = owner;
+	const char *accept = net_http_answer_header(a, "Sec-WebSocket-Accept");
+	struct pk_buf expected = PK_BUF_INIT;
+	bool is_genuine = accept != NULL && add_accept_value(&expected, w->key) &&
+			  pk_bytes_is(pk_buf_bytes(&expected), accept);
+
+	pk_buf_release(&expected);
+	w->upgrade = NULL;
+	w->stream = s;
+	net_stream_bind(s, &stream_ops, w);
+	if (!is_genuine) {
+		net_stream_close(s, "the server's Sec-WebSocket-Accept does not fit our key");
+		return;
+	}
+	if (w->is_paused)
+		net_stream_pause(s);
+	if (w->ops->on_open != NULL)
+		w->ops->on_open(w->owner);
+	if (w->ops != NULL && rest.len > 0)
+		on_bytes(w, rest);
+}
+
+static void on_refused(void *owner, const struct net_http_answer *a, const char *reason)
+{
+	struct net_websocket *w = owner;
+
+	w->refusal = a != NULL ? a->status : 0;
+	on_close(w, reason);
+}
+
+unsigned net_websocket_refusal(const struct net_websocket *w)
+{
+	return w->refusal;
+}
+
+static void draw_key(struct net_websocket *w)
+{
+	uint8_t nonce[16];
+	struct pk_buf text = PK_BUF_INIT;
+
+	frame_mask(nonce, sizeof(nonce), w);
+	pk_base64_encode(pk_bytes(nonce, sizeof(nonce)), &text);
+	memcpy(w->key, text.data, KEY_BYTES);
+	pk_buf_release(&text);
+}
+
+struct net_websocket *net_websocket_dial(struct net_loop *l, const struct net_websocket_opts *opts,
+					 const struct net_websocket_ops *ops, void *owner)
+{
+	static const struct net_upgrade_ops upgrade_ops = { on_switched, on_refused };
+	struct net_websocket *w = websocket_new(NULL, ops, owner);
+	struct net_http_field *fields = pk_alloc((opts->field_count + 2) * sizeof(*fields));
+	struct net_http_ask ask = { .target = opts->target,
+				    .fields = fields,
+				    .timeout_ms = opts->silence_ms };
+
+	draw_key(w);
+	fields[ask.field_count++] = (struct net_http_field){ "Sec-WebSocket-Version", "13" };
+	fields[ask.field_count++] = (struct net_http_field){ "Sec-WebSocket-Key", w->key };
+	for (size_t i = 0; i < opts->field_count; i++)
+		fields[ask.field_count++] = opts->fields[i];
+	w->upgrade = net_upgrade_start(l, &opts->to, &ask, "websocket", &upgrade_ops, w);
+	free(fields);
+	if (opts->silence_ms > 0) {
+		int64_t pause_ms = opts->silence_ms / PINGS_PER_SILENCE + 1;
+
+		w->ping = net_timer_new(l, on_ping_due, w);
+		net_timer_start(w->ping, pause_ms, pause_ms);
+	}
 	return w;
 }
