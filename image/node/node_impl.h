@@ -32,9 +32,10 @@ struct node {
 	struct net_timer *timer;
 	struct pk_buf boot_id;
 	bool roles_started;
-	bool restart_roles;     /* the next start restarts every daemon */
-	unsigned stale_daemons; /* a bit for each whose unit has yet to hear of its new files */
-	bool roles_stopped;     /* the cluster has removed this machine */
+	bool restart_roles;       /* the next start restarts every daemon */
+	unsigned stale_daemons;   /* a bit for each whose unit has yet to hear of its new files */
+	unsigned systemctl_calls; /* that start or stop daemons, and have not ended */
+	bool roles_stopped;       /* the cluster has removed this machine */
 	bool rebooting;
 
 	struct pk_buf code, banner; /* shown while the node waits for a seed */

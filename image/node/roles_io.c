@@ -105,15 +105,27 @@ int roles_follow_members(struct node *n, struct pk_err *err)
 	return write_roles(n, &changed, err);
 }
 
-/* After a failure the next tick tries again. */
+/* The next tick tries again. */
+static void start_failed(struct node *n, const char *reason)
+{
+	n->roles_started = false;
+	LOG_ERROR("node.start_failed", "reason=\"%s\"", reason);
+}
+
+/* `done` must lower n->systemctl_calls. */
+static void call_systemctl(struct node *n, const char *const *argv, tool_done_f *done)
+{
+	n->systemctl_calls++;
+	machine_run(&n->machine, argv, NULL, done, n);
+}
+
 static void on_units_told(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
 
-	if (ok)
-		return;
-	n->roles_started = false;
-	LOG_ERROR("node.start_failed", "reason=\"%s\"", output);
+	n->systemctl_calls--;
+	if (!ok)
+		start_failed(n, output);
 }
 
 static void tell_units(struct node *n, const char *verb, const char *option, unsigned set,
@@ -127,21 +139,24 @@ static void tell_units(struct node *n, const char *verb, const char *option, uns
 		if (set & 1u << id)
 			argv[count++] = daemons[id].unit;
 	if (count > WORDS)
-		machine_run(&n->machine, argv, NULL, done, n);
+		call_systemctl(n, argv, done);
 }
 
-static void on_reloaded(void *owner, bool ok, const char *output)
+static void start_units(struct node *n)
 {
-	struct node *n = owner;
 	unsigned running = running_set(n);
 
-	on_units_told(n, ok, output);
-	if (!ok)
-		return;
 	tell_units(n, "stop", "--no-block", n->stale_daemons & ~running, on_units_told);
 	tell_units(n, "restart", "--no-block", n->stale_daemons & running, on_units_told);
 	tell_units(n, "start", "--no-block", ~n->stale_daemons & running, on_units_told);
 	n->stale_daemons = 0;
+}
+
+static void on_reloaded(void *owner, bool ok, const char *output)
+{
+	on_units_told(owner, ok, output);
+	if (ok && !authority_is_removed(owner))
+		start_units(owner);
 }
 
 static bool knows_cluster(const struct node *n)
@@ -163,11 +178,11 @@ static void start_roles(struct node *n)
 	n->restart_roles = false;
 	n->roles_started = true;
 	if (rc != 0)
-		on_units_told(n, false, err.text);
+		start_failed(n, err.text);
 	else if (authority_secure(n))
-		machine_run(&n->machine, ARGV("systemctl", "daemon-reload"), NULL, on_reloaded, n);
+		call_systemctl(n, ARGV("systemctl", "daemon-reload"), on_reloaded);
 	else
-		on_reloaded(n, true, "");
+		start_units(n);
 }
 
 void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner)
@@ -185,6 +200,8 @@ static void on_stopped(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
 
+	n->systemctl_calls--;
+	n->roles_stopped = ok; /* else the next tick tries again */
 	if (ok)
 		roles_end_tasks(&n->machine, NULL, NULL);
 	else
@@ -195,15 +212,15 @@ static void on_stopped(void *owner, bool ok, const char *output)
 static void stop_roles(struct node *n)
 {
 	LOG_WARN("node.removed", "name=%s", seed_text(n->seed, "name"));
-	n->roles_stopped = true;
 	n->roles_started = false;
 	n->store_mode = NULL;
 	tell_units(n, "stop", "--quiet", ALL_DAEMONS, on_stopped);
 }
 
+/* One order at a time goes to systemd, because a start that is still under way would undo a stop. */
 void roles_tick(struct node *n)
 {
-	if (n->roles_stopped)
+	if (n->roles_stopped || n->systemctl_calls > 0)
 		return;
 	if (authority_is_removed(n))
 		stop_roles(n);

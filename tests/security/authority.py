@@ -2,8 +2,10 @@
 """Certificates of whole machines: joining, renewal, removal, replaced keys, and closing an open cluster
 (make authority-check)."""
 import base64
+import fcntl
 import json
 import shutil
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -193,6 +195,25 @@ def monitoring() -> None:
                     'and count(up{daemon="store"}) == 3 and count(up{daemon="master"}) == 3'), 1)
 
 
+def learn_of_removal_while_starting(cluster: Cluster, control: Machine, removed: Machine) -> None:
+    """The machine boots, and hears of its removal while systemd still reloads the units that it wants to start."""
+    before = len(removed.read("requests"))
+    (removed.root / "reloading").unlink()
+    with open(removed.root / "reload.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        control.daemons["node"].signal(signal.SIGSTOP)
+        removed.boot()
+        cluster.wait("the reload", (removed.root / "reloading").exists)
+        control.daemons["node"].signal(signal.SIGCONT)
+        cluster.wait("the news", lambda: removed.read("run/paddock-node/problem").startswith("removed"))
+
+    def verbs() -> list[str]:
+        return [line.split()[0] for line in removed.read("requests")[before:].splitlines()]
+
+    cluster.wait("the reload and the stop", lambda: {"daemon-reload", "stop"} <= set(verbs()))
+    expect("what systemd was asked", verbs(), ["daemon-reload", "stop"])
+
+
 @scenario
 def joining() -> None:
     with new_cluster() as cluster:
@@ -221,11 +242,13 @@ def joining() -> None:
         node, agent = (keep(cluster, identity_of(worker, kind), kind) for kind in ("node", "agent"))
         health = f"https://{control.ip}:5050/health"
         expect("before its removal", (status_as(node, f"{api(control)}/members"), status_as(agent, health)), (200, 200))
+        worker.power_off()
         cluster.paddock("cluster", "remove", worker.name)
         expect("the node's API afterwards", status_as(node, f"{api(control)}/members") in (0, 403), True)
         cluster.wait("the master to refuse it", lambda: status_as(agent, health) == 0)
         cluster.paddock("image", "seed", "x.conf", "name=x", f"join={control.ip}", f"token={token}", status=4,
                         says="a removed machine knows this token")
+        learn_of_removal_while_starting(cluster, control, worker)
 
 
 def progress(cluster: Cluster, ring: str) -> int:
