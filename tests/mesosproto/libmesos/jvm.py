@@ -106,22 +106,27 @@ def check_clean(output: str) -> None:
 
 
 class Session:
-    """One JVM. A line "@name word word" from it calls this object's method of that name, and gets the result."""
+    """One JVM. A line "@name word word" from it calls this object's method of that name, and gets the result.
+
+    Standard error has a file of its own, because the JVM writes an exception in pieces, and a request that came
+    between two of them would never be answered.
+    """
 
     def __init__(self, folder: str, properties: Mapping[str, str]) -> None:
         self.folder = folder
         self.properties = properties
         self.output: list[str] = []
+        self.errors = Path(folder, "jvm-errors")
 
     def run(self, *methods: str, java: Optional[list[str]] = None, env: Optional[Mapping[str, str]] = None,
             seconds: float = RUN_SECONDS_MAX) -> None:
         java = java or command()
         properties = {"executor.command": shlex.join(java), **self.properties}
         definitions = [f"-D{key}={value}" for key, value in properties.items()]
-        with subprocess.Popen([*java[:-1], *definitions, java[-1], *methods],
-                              cwd=self.folder, env={**os.environ, **(env or {})}, stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace",
-                              preexec_fn=die_with_parent) as process:
+        with self.errors.open("ab") as errors, subprocess.Popen(
+                [*java[:-1], *definitions, java[-1], *methods], cwd=self.folder, env={**os.environ, **(env or {})},
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, encoding="utf-8", errors="replace",
+                preexec_fn=die_with_parent) as process:
             deadline = threading.Timer(seconds, process.kill)
             deadline.start()
             try:
@@ -132,9 +137,9 @@ class Session:
                 process.kill()
         executors = [(s / name).read_text() for s in self.sandboxes("*") for name in ("stdout", "stderr")]
         if process.returncode != 0:
-            raise Broken(f"the JVM ended with {process.returncode}:\n{''.join(self.output[-40:])}"
+            raise Broken(f"the JVM ended with {process.returncode}:\n{self.printed()[-6000:]}"
                          f"---- its executors:\n{''.join(executors)[-4000:]}")
-        check_clean("".join(self.output + executors))
+        check_clean(self.printed() + "".join(executors))
 
     def _serve(self, process: "subprocess.Popen[str]") -> None:
         assert process.stdout is not None and process.stdin is not None
@@ -149,8 +154,11 @@ class Session:
         return [folder for folder in (Path(top) for top, _, files in os.walk(self.folder) if "stderr" in files)
                 if folder.match(f"executors/{executor}/runs/*")]
 
+    def printed(self) -> str:
+        return "".join(self.output) + self.errors.read_text(errors="replace")
+
     def has_printed(self, *words: str) -> bool:
-        return any(" ".join(words) in line for line in self.output)
+        return " ".join(words) in self.printed()
 
     def executor_printed(self, executor: str, *words: str) -> bool:
         return any(" ".join(words) in (s / "stdout").read_text().splitlines() for s in self.sandboxes(executor))
