@@ -4,6 +4,7 @@
 #include "base/encode.h"
 #include "base/mem.h"
 #include "gateway/rules.h"
+#include "gateway/site_io.h"
 
 #define HOST_BYTES 256
 
@@ -117,7 +118,5 @@ bool browser_send_to_login(struct gateway *g, const struct request *q)
 
 bool browser_send_to_pages(const struct request *q)
 {
-	return opens_page(q) &&
-	       redirect(q, pk_strdup(caller_may(q->caller, RIGHT_VIEW, "/") ? "/mesos/"
-									    : "/marathon/"));
+	return opens_page(q) && redirect(q, pk_strdup(SITE_PATH "/"));
 }

@@ -24,7 +24,7 @@ bool browser_add_slash(const struct request *q);
 bool browser_isolate(const struct gateway *g, const struct request *q);
 /* Sends a browser that opens a page to the login page, which leads back afterwards. */
 bool browser_send_to_login(struct gateway *g, const struct request *q);
-/* Sends a browser to the pages that the caller may see. */
+/* Sends a browser to the site. */
 bool browser_send_to_pages(const struct request *q);
 
 #endif

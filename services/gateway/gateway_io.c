@@ -8,6 +8,7 @@
 #include "gateway/prefixes_io.h"
 #include "gateway/routes_io.h"
 #include "net/lookup.h"
+#include "net/pages.h"
 #include "net/tls_policy.h"
 
 void gateway_mount(struct gateway *g, const char *prefix, struct router *router)
@@ -156,6 +157,7 @@ static void on_ended(void *owner)
 	daemons_close(g);
 	modules_close(g);
 	router_release(&g->router);
+	net_pages_free(g->site);
 	auth_close(g->auth);
 	trust_close(g->trust);
 	net_tls_free(g->own_tls);
@@ -170,6 +172,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	g->loop = loop;
 	if (gateway_config_settle(&g->cfg, err) == 0 && open_certificates(g, err) == 0) {
 		g->auth = auth_open(loop, g->trust);
+		g->site = net_pages_new("site", NULL);
 		gateway_routes_init(g);
 		if (modules_open(g, err) == 0 && prefixes_open(g, err) == 0 &&
 		    open_ports(g, err) == 0)

@@ -36,6 +36,7 @@ struct gateway {
 		struct router *router;
 	} mounts[GATEWAY_MOUNTS_MAX];
 	size_t mount_count;
+	struct net_pages *site;
 	struct modules *modules;
 	struct prefixes *prefixes;
 	struct scraping *scraping; /* lives as long as `prefixes` */

@@ -10,6 +10,7 @@
 #include "gateway/modules_io.h"
 #include "gateway/prefixes_io.h"
 #include "gateway/scraping_io.h"
+#include "gateway/site_io.h"
 #include "survey/targets.h"
 #include "trust/vitals_io.h"
 
@@ -20,6 +21,7 @@ static void get_root(void *owner, const struct request *q)
 		return;
 	answer_text(q->http, 200,
 		    "This is the gateway of a Paddock cluster.\n\n"
+		    "/ui/           the site\n"
 		    "/marathon/     services\n"
 		    "/mesos/        agents and tasks\n"
 		    "/openapi.json  all routes\n");
@@ -77,6 +79,10 @@ static void get_openapi(void *owner, const struct request *q)
 static const struct route routes[] = {
 	{ "/", "GET", REALM_OPEN, 0, get_root,
 	  .help = "Leads a browser to the pages, or to the login.", .need = NEED_PUBLIC },
+	{ SITE_PATH, "GET", REALM_OPEN, ROUTE_SUBTREE, site_get_file,
+	  .help = "The files of the web site.", .need = NEED_PUBLIC },
+	{ "/paddock/v1/me", "GET", REALM_OPEN, 0, site_get_reader,
+	  .help = "The caller's name and rights.", .need = NEED_USER },
 	{ "/metadata", "GET", REALM_OPEN, 0, metadata_get,
 	  .help = "The cluster's id, this gateway's address, and all gateways.",
 	  .need = NEED_USER },

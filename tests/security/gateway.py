@@ -255,7 +255,7 @@ def browsers_are_led_to_login_and_pages() -> None:
         expect(path, answer.status, 307)
         return str(answer.headers["Location"])
     login = "/acs/api/v1/auth/login.html?next="
-    expect("/", [goal("/", who) for who in ("nobody", "viewer", "shop")], [login + "/", "/mesos/", "/marathon/"])
+    expect("/", [goal("/", who) for who in ("nobody", "viewer", "shop")], [login + "/", "/ui/", "/ui/"])
     expect("a page", goal("/mesos/?a=1", "nobody"), login + "/mesos/%3Fa%3D1")
     expect("the login page", ask("GET", login + "/", "nobody").headers.get_content_type(), "text/html")
     expect("the last slash", goal("/marathon?a=1", "viewer"), "/marathon/?a=1")
