@@ -126,7 +126,7 @@ static void run_route(struct job_call *c, const struct api *api, const struct jo
 	bool allowed = !names_job || reads || job_call_may(c, route->right, id);
 	if (allowed && names_job && (c->job == NULL || (reads && !job_call_sees(c, c->job))))
 		rest_error(c->reply, api->unknown_job_status, "Job '%.200s' not found", id);
-	else if (allowed &&
+	else if (allowed && job_call_is_current(c) &&
 		 (!route->has_body || (c->body = rest_body(c->request, c->reply)) != NULL))
 		route->handler(c);
 	faults_release(&c->faults);

@@ -54,6 +54,12 @@ bool job_call_may_add_arguments(struct job_call *c);
 /* Returns owned: the run's output, or an empty object if the caller may not read logs. */
 json_t *job_call_output(const struct job_call *c, const struct run *r);
 
+/* version.c */
+json_t *job_version(
+	const struct job *j); /* returns owned: a text that changes with the definition */
+/* Returns whether the query has no ifVersion, or that is the version of c->job. If not, it replies 400 or 412. */
+bool job_call_is_current(struct job_call *c);
+
 /* chronos_stats.c */
 void chronos_summary(struct job_call *c);
 void chronos_job_stats(struct job_call *c);

@@ -105,6 +105,8 @@ static json_t *job_view(const struct job_call *c, const struct job *j)
 		json_object_set_new(v, "history", history_view(c, j));
 	if (value_lists(embed, "historySummary"))
 		json_object_set_new(v, "historySummary", summary_view(j));
+	if (value_lists(embed, "version"))
+		json_object_set_new(v, "version", job_version(j));
 	return v;
 }
 

@@ -319,7 +319,8 @@ static void run(struct api_call *c, const struct api_route *route, const struct 
 	c->reply->status = route->status;
 	edit_init(&c->edit, c->m);
 	c->edit.caller = c->caller;
-	if (check_flags(c) && find_subject(c, route) && (route->body == NULL || read_body(c)))
+	if (check_flags(c) && find_subject(c, route) && api_is_current(c, route) &&
+	    (route->body == NULL || read_body(c)))
 		route->handler(c);
 	if (c->deployment != NULL)
 		pk_buf_printf(&c->reply->fields, "Marathon-Deployment-Id: %s\n",

@@ -79,6 +79,10 @@ const struct group *api_group(const struct api_call *c, const char *id);
 /* Returns whether the caller has the rights at the id. If not, it answers 403. */
 bool api_may(struct api_call *c, unsigned rights, const char *id);
 
+/* Returns whether the query has no ifVersion, or that is the present version of {id}. If not, it answers 400,
+ * 403 or 412. */
+bool api_is_current(struct api_call *c, const struct api_route *route);
+
 void api_faults(struct api_call *c); /* answers 422 with the edit's faults */
 /* Begins the edit's deployment. Returns false if the request was refused or was a dry run; the
  * request has then been answered. */

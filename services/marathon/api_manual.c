@@ -70,6 +70,8 @@ static void add_responses(json_t *operation, const struct api_route *route)
 		add_response(operation, 403, "Too many deployments are running.");
 		add_response(operation, 409, "It exists already, or a deployment has locked it.");
 	}
+	if (strstr(route->query, "ifVersion") != NULL)
+		add_response(operation, 412, "The present version is not that of ifVersion.");
 	if (route->handler != NULL)
 		add_response(operation, 503, "No scheduler leads.");
 }
