@@ -74,8 +74,12 @@ static void attempt_failed(struct net_stream *s, const char *why)
 	char text[NET_ADDR_TEXT_BYTES];
 
 	PK_ASSERT(s->state == STREAM_DIAL && d->addr_next > 0);
-	snprintf(d->failure, sizeof(d->failure), "%s: %s",
-		 net_addr_text(&d->addrs[d->addr_next - 1], text), why);
+	net_addr_text(&d->addrs[d->addr_next - 1], text);
+	/* The message begins with the host, so an address is added only where the host is a name. */
+	if (strcmp(d->text + strlen("connect "), text) == 0)
+		snprintf(d->failure, sizeof(d->failure), "%s", why);
+	else
+		snprintf(d->failure, sizeof(d->failure), "%s: %s", text, why);
 	net_timer_free(s->timer);
 	s->timer = NULL;
 	PK_ASSERT(!uv_is_closing((uv_handle_t *)&s->tcp));

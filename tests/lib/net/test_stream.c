@@ -305,8 +305,7 @@ static void test_a_refused_connection_says_where_and_why(void **state)
 	assert_int_equal(c.closes, 0);
 	RUN_UNTIL(l, c.closes == 1);
 	assert_int_equal(c.opens, 0);
-	snprintf(want, sizeof(want), "connect 127.0.0.1:%u: 127.0.0.1:%u: connection refused", port,
-		 port);
+	snprintf(want, sizeof(want), "connect 127.0.0.1:%u: connection refused", port);
 	assert_string_equal(c.reason, want);
 	net_loop_free(l);
 }
