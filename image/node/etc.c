@@ -319,6 +319,7 @@ static json_t *marathon_flags(const struct etc_input *in, json_t *members)
 static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 {
 	const char *dns_port = seed_text(in->seed, "dns.httpport");
+	const char *lb_port = seed_text(in->seed, "lb.port");
 	json_t *flags = json_pack("{s:o, s:s, s:s, s:s+}", "master",
 				  store_url(in, members, "/mesos"), "hostname", in->address, "ip",
 				  listen_ip(in), "work_dir", in->root, "/var/lib/paddock-gateway");
@@ -327,6 +328,10 @@ static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 		json_object_set_new(
 			flags, "dns",
 			json_sprintf("%s:%s", in->address, dns_port != NULL ? dns_port : "8123"));
+	if (seed_runs(in->seed, "lb"))
+		json_object_set_new(
+			flags, "lb",
+			json_sprintf("%s:%s", in->address, lb_port != NULL ? lb_port : "9090"));
 	return flags;
 }
 

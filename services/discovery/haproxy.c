@@ -2,6 +2,7 @@
 #include "discovery/haproxy.h"
 
 #include "base/mem.h"
+#include "discovery/entries.h"
 #include "discovery/haproxy_impl.h"
 
 #define HELD_MARK "# held by "
@@ -215,6 +216,7 @@ void haproxy_config_init(struct haproxy_config *c, const struct haproxy_input *i
 			json_object_set(c->metered, p->name, value_at(p->service->listed, "id"));
 	}
 	write_held(&w, &claims);
+	c->entries = entries_of(&w, &claims);
 	writer_rename_frontends(&w);
 	claims_release(&claims);
 	for (size_t i = 0; i < count; i++)
@@ -230,5 +232,6 @@ void haproxy_config_release(struct haproxy_config *c)
 	json_decref(c->metered);
 	json_decref(c->served);
 	json_decref(c->held);
+	json_decref(c->entries);
 	*c = (struct haproxy_config){ 0 };
 }

@@ -29,6 +29,7 @@ struct haproxy_config {
 	json_t *held;     /* which app holds each port, host and VIP: see claims.h */
 	json_t *metered;  /* backend -> app id, for the apps that scale by their requests */
 	json_t *served;   /* the set of the ids of the tasks that have a server line */
+	json_t *entries;  /* the addresses that it serves: see entries.h */
 	size_t backend_count;
 	json_t *parts; /* private: [first byte, part or null], in order */
 };

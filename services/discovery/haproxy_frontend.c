@@ -27,7 +27,7 @@ static char *listener_part(const struct claim *c)
 	return pk_asprintf("listener %s:%ld of %s", c->name, c->port, p->part);
 }
 
-static bool is_usable(const struct writer *w, const struct claim *c)
+bool writer_serves(const struct writer *w, const struct claim *c)
 {
 	if (c->rival != NULL || c->service->instance_count == 0)
 		return false;
@@ -58,7 +58,7 @@ static struct entrances entrances_of(const struct writer *w, const struct claims
 
 	for (const struct claim *c = claims->all; c != NULL && c < claims->all + claims->count;
 	     c++) {
-		if ((c->kind & kinds) == 0 || !is_usable(w, c))
+		if ((c->kind & kinds) == 0 || !writer_serves(w, c))
 			continue;
 		char *key = pk_asprintf("%s %s", c->what, c->scope);
 		size_t place = (size_t)json_integer_value(

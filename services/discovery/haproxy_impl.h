@@ -65,6 +65,8 @@ void writer_rename_frontends(const struct writer *w);
 
 /* haproxy_frontend.c. The owner of each claim is its proxy. */
 void write_frontends(const struct writer *w, const struct claims *claims);
+/* Returns whether the claim has won, has a task behind it, and was not refused by HAProxy. */
+bool writer_serves(const struct writer *w, const struct claim *c);
 
 /* haproxy_backend.c */
 void write_backend(const struct writer *w, const struct proxy *p);

@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "discovery/app_watch_io.h"
 #include "discovery/balancer_io.h"
+#include "discovery/entries.h"
 #include "discovery/hosts_io.h"
 #include "discovery/registry_io.h"
 #include "discovery/traffic_io.h"
@@ -238,6 +239,20 @@ static void get_config(void *owner, const struct request *q)
 	answer_body(q->http, 200, TEXT_TYPE, &body);
 }
 
+static void get_entries(void *owner, const struct request *q)
+{
+	const struct lb *lb = owner;
+	struct pk_buf body = PK_BUF_INIT;
+
+	if (lb->balancer == NULL) {
+		request_refuse(q, 404, NO_ROUTE);
+		return;
+	}
+	json_auto_t *view = entries_view(balancer_config(lb->balancer), q->caller);
+	value_format(view, &body);
+	answer_body(q->http, 200, MEDIA_JSON, &body);
+}
+
 static void add_port(json_t *ports, const char *name, const char *protocol, int number,
 		     const char *host)
 {
@@ -275,6 +290,9 @@ static const struct route routes[] = {
 	  .help = "HAProxy's configuration.", .need = NEED_ADMIN },
 	{ "/problems", "GET", REALM_OPEN, ROUTE_ADMIT, get_config,
 	  .help = "What was left out of the configuration, and why.", .need = NEED_VIEWER },
+	{ "/v1/entries", "GET", REALM_OPEN, ROUTE_ADMIT, get_entries,
+	  .help = "The ports, VIPs and host names at which each app is served.",
+	  .need = NEED_PATH_VIEWER },
 	{ "/v1/info", "GET", REALM_OPEN, 0, get_info,
 	  .help = "The version, and the fixed ports of HAProxy.", .need = NEED_VIEWER },
 	{ "/metrics", "GET", REALM_OPEN, 0, get_metrics, .help = "Metrics for Prometheus.",

@@ -15,7 +15,7 @@
 #include "net/daemon.h"
 #include "trust/trust_io.h"
 
-#define GATEWAY_MOUNTS_MAX 8
+#define GATEWAY_MOUNTS_MAX 16
 
 struct gateway {
 	struct gateway_config cfg;

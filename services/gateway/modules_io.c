@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "documents/backup_route_io.h"
 #include "documents/key_route_io.h"
+#include "gateway/znodes_io.h"
 #include "iam/admission_io.h"
 #include "iam/iam_io.h"
 #include "secrets/secrets_io.h"
@@ -14,6 +15,7 @@ struct modules {
 	struct backup_route *backup;
 	struct secrets *secrets;
 	struct trail *trail;
+	struct znodes *znodes;
 	struct iam *iam;                   /* NULL without --security_dir */
 	struct admission_route *admission; /* likewise */
 };
@@ -61,6 +63,8 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	gateway_mount(g, BACKUP_ROUTE_PREFIX, backup_route_router(m->backup));
 	m->secrets = secrets_open(g->loop, m->documents);
 	gateway_mount(g, SECRETS_PREFIX, secrets_router(m->secrets));
+	m->znodes = znodes_open(g);
+	gateway_mount(g, ZNODES_PATH, znodes_router(m->znodes));
 	if (g->trust != NULL) {
 		m->iam = iam_open(g->loop, &(struct iam_config){ g->trust, g->auth, m->documents,
 								 g->cfg.token_life_ms / 1000 });
@@ -84,6 +88,7 @@ void modules_close(struct gateway *g)
 	if (m == NULL)
 		return;
 	trail_close(m->trail);
+	znodes_close(m->znodes);
 	backup_route_close(m->backup);
 	admission_route_close(m->admission);
 	iam_close(m->iam);

@@ -116,6 +116,20 @@ static enum located locate_dns(void *owner, const struct attempt *a, struct dest
 	return LOCATED;
 }
 
+static enum located locate_balancer(void *owner, const struct attempt *a, struct destination *out)
+{
+	struct gateway *g = owner;
+
+	if (g->cfg.lb_count == 0)
+		return refuse(a->q, 503,
+			      "The gateway knows no balancer. Name one with its flag --lb.\n");
+	const struct gateway_address *server = &g->cfg.balancers[a->failures % g->cfg.lb_count];
+	out->host = server->host;
+	out->port = server->port;
+	out->tls = gateway_client_tls(g, TRUST_KIND_LB);
+	return LOCATED;
+}
+
 /* ---- services -------------------------------------------------------------------------------- */
 
 enum search { SEARCH_FOUND, SEARCH_PENDING, SEARCH_FAILED, SEARCH_ABSENT };
@@ -237,6 +251,8 @@ static const struct forward_plan to_agent = { "agent", SEE_STATUS, AUDIENCE_WORK
 					      false,   0,          locate_agent };
 static const struct forward_plan to_dns = { "DNS server", SEE_STATUS,   AUDIENCE_WORKER,
 					    false,        SERVER_TRIES, locate_dns };
+static const struct forward_plan to_balancer = { "balancer", SEE_STATUS,   AUDIENCE_WORKER,
+						 false,      SERVER_TRIES, locate_balancer };
 static const struct forward_plan to_task = { "service",     "paddock app status shows its tasks.",
 					     AUDIENCE_TASK, false,
 					     SERVER_TRIES,  locate_service };
@@ -273,6 +289,7 @@ static const struct route routes[] = {
 	TO_DAEMON(SERVICE_PREFIX "/metronome", to_jobs,
 		  "Paths below it go to the leading scheduler's port for jobs."),
 	TO_DAEMON("/mesos_dns", to_dns, "Paths below it go to a DNS server's HTTP port."),
+	TO_DAEMON("/balancer", to_balancer, "Paths below it go to a balancer's own port."),
 	{ SERVICE_PREFIX, METHODS, REALM_OPEN, ROUTE_SUBTREE | ROUTE_STREAMED, pass_on,
 	  .help = "Paths below /service/NAME go to a task of that app, or to that framework's "
 		  "webui_url.",

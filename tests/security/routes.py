@@ -61,7 +61,7 @@ def ports() -> list[Port]:
     agent = c.get(c.url("master.1") + "/slaves")["slaves"][0]["id"]
     return [Port("gateway", "http", c.url("gateway.1"), None), Port("master", "http", c.url("master.1"), "/mesos"),
             Port("agent", "http", c.url("agent.1"), f"/agent/{agent}"),
-            Port("dns", "http", c.url("dns.1"), "/mesos_dns"), Port("lb", "http", c.url("lb.1"), None),
+            Port("dns", "http", c.url("dns.1"), "/mesos_dns"), Port("lb", "http", c.url("lb.1"), "/balancer"),
             Port("scheduler", "jobs", c.url("marathon.1", "jobs_port"), "/service/metronome"),
             Port("scheduler", "http", c.url("marathon.1"), "/marathon")]
 

@@ -1,0 +1,236 @@
+#include "gateway/znodes_io.h"
+
+#include <sys/queue.h>
+
+#include "api/answer_io.h"
+#include "api/value.h"
+#include "base/mem.h"
+#include "gateway/metadata_io.h"
+#include "gateway/znodes.h"
+#include "recipes/election.h"
+#include "zkproto/client_io.h"
+#include "zkproto/path.h"
+
+/* One request. It asks the store for the stat, the ACL, the data and the children, one after the other. */
+struct reading {
+	LIST_ENTRY(reading) next;
+	struct znodes *all;
+	struct request q;
+	char *path, *after, *match;
+	size_t limit;
+	json_t *view;
+};
+
+struct znodes {
+	const struct gateway *gateway;
+	struct router router;
+	struct zkc_io *session;
+	LIST_HEAD(, reading) readings;
+	size_t reading_count;
+};
+
+static void reading_free(struct reading *r)
+{
+	LIST_REMOVE(r, next);
+	r->all->reading_count--;
+	json_decref(r->view);
+	free(r->path);
+	free(r->after);
+	free(r->match);
+	free(r);
+}
+
+static void finish(struct reading *r)
+{
+	answer_field(r->q.http, "Cache-Control", "no-store");
+	metadata_answer(r->q.http, json_incref(r->view));
+	reading_free(r);
+}
+
+/* Returns whether the reading goes on. A part that the store does not let the gateway read is left out. */
+static bool goes_on(struct reading *r, const struct zkc_result *result)
+{
+	if (result->err == ZK_OK || result->err == ZK_ENOAUTH)
+		return true;
+	if (result->err == ZK_ENONODE)
+		answer_text(r->q.http, 404, "There is no such znode.\n");
+	else
+		answer_printf(
+			r->q.http, 503,
+			"The store could not be read: %s. paddock status shows its servers.\n",
+			zk_error_text(result->err));
+	reading_free(r);
+	return false;
+}
+
+static void on_children(void *reading, const struct zkc_result *result)
+{
+	struct reading *r = reading;
+	const struct znode_page page = { pk_bytes_str(r->after), pk_bytes_str(r->match), r->limit };
+
+	if (!goes_on(r, result))
+		return;
+	if (result->err == ZK_OK)
+		json_object_set_new(r->view, "children", znode_children_view(result->names, &page));
+	finish(r);
+}
+
+static void read_children(struct reading *r)
+{
+	if (value_int(r->view, "stat.children") > ZNODE_CHILDREN_MAX)
+		finish(r);
+	else
+		zkc_children(zkc_io_client(r->all->session), pk_bytes_str(r->path), ZKC_NO_WATCH,
+			     on_children, r);
+}
+
+static void on_data(void *reading, const struct zkc_result *result)
+{
+	struct reading *r = reading;
+
+	if (!goes_on(r, result))
+		return;
+	if (result->err == ZK_OK)
+		json_object_set_new(r->view, "data", znode_data_view(result->data));
+	read_children(r);
+}
+
+static void on_acl(void *reading, const struct zkc_result *result)
+{
+	struct reading *r = reading;
+
+	if (!goes_on(r, result))
+		return;
+	if (result->err == ZK_OK)
+		json_object_set_new(r->view, "acl", znode_acl_view(result->acl));
+	if (znode_is_private(r->path))
+		read_children(r);
+	else
+		zkc_get(zkc_io_client(r->all->session), pk_bytes_str(r->path), ZKC_NO_WATCH,
+			on_data, r);
+}
+
+static void on_stat(void *reading, const struct zkc_result *result)
+{
+	struct reading *r = reading;
+
+	if (!goes_on(r, result))
+		return;
+	if (result->err == ZK_OK)
+		json_object_set_new(r->view, "stat", znode_stat_view(result->stat));
+	zkc_get_acl(zkc_io_client(r->all->session), pk_bytes_str(r->path), on_acl, r);
+}
+
+/* A session that has ended is replaced, once its last callbacks have come. */
+static int session_ensure(struct znodes *z, struct pk_err *err)
+{
+	struct zkc_info info = { .state = ZKC_CLOSED };
+	struct election_url url = { 0 };
+
+	if (z->session != NULL)
+		zkc_info(zkc_io_client(z->session), &info);
+	if (z->reading_count > 0 || info.state == ZKC_CONNECTING || info.state == ZKC_CONNECTED)
+		return 0;
+	zkc_io_free(z->session);
+	z->session = NULL;
+	if (election_url_parse(&url, z->gateway->cfg.master, err) == 0)
+		z->session = zkc_io_new(z->gateway->loop,
+					&(struct zkc_io_config){ .servers = url.servers,
+								 .trust = z->gateway->trust },
+					err);
+	election_url_release(&url);
+	return z->session != NULL ? 0 : err->code;
+}
+
+static const char *query_or(const struct request *q, const char *name, const char *absent)
+{
+	const char *value = net_http_query(q->http, name);
+
+	return value != NULL ? value : absent;
+}
+
+/* Returns the query's limit, or 0 if it is not a number from 1 to ZNODE_PAGE_MAX. */
+static size_t limit_of(const struct request *q)
+{
+	const char *text = net_http_query(q->http, "limit");
+	char *end;
+
+	if (text == NULL)
+		return ZNODE_PAGE_DEFAULT;
+	long limit = strtol(text, &end, 10);
+	return *end == '\0' && limit > 0 && limit <= ZNODE_PAGE_MAX ? (size_t)limit : 0;
+}
+
+static void reading_start(struct znodes *z, const struct request *q, const char *path)
+{
+	struct reading *r = pk_alloc(sizeof(*r));
+
+	*r = (struct reading){ .all = z, .q = *q, .path = pk_strdup(path) };
+	r->after = pk_strdup(query_or(q, "after", ""));
+	r->match = pk_strdup(query_or(q, "match", ""));
+	r->limit = limit_of(q);
+	r->view = json_pack("{so sb}", "path", value_string(path), "private",
+			    znode_is_private(path));
+	LIST_INSERT_HEAD(&z->readings, r, next);
+	z->reading_count++;
+	zkc_exists(zkc_io_client(z->session), pk_bytes_str(path), ZKC_NO_WATCH, on_stat, r);
+}
+
+static void get_znode(void *owner, const struct request *q)
+{
+	struct znodes *z = owner;
+	struct pk_err err = PK_ERR_INIT;
+	char *path = pk_strdup(query_or(q, "path", "/"));
+	enum zk_path_fault fault = zk_path_check(pk_bytes_str(path), false);
+
+	if (fault != ZK_PATH_OK)
+		answer_printf(q->http, 400, "This cannot be a znode: %s.\n",
+			      zk_path_fault_text(fault));
+	else if (limit_of(q) == 0)
+		answer_printf(q->http, 400, "The limit must be a number from 1 to %d.\n",
+			      ZNODE_PAGE_MAX);
+	else if (z->reading_count == ZNODES_READINGS_MAX)
+		request_refuse(q, 503, "Too many requests wait for the store. Try again.\n");
+	else if (session_ensure(z, &err) != 0)
+		request_refuse(q, 503, err.text);
+	else
+		reading_start(z, q, path);
+	free(path);
+}
+
+static const struct route routes[] = {
+	{ ZNODES_PATH, "GET", REALM_READWRITE, 0, get_znode, .need = NEED_ADMIN,
+	  .help = "Shows the znode of ?path, and a page of its children by after, match and "
+		  "limit." },
+};
+
+struct znodes *znodes_open(const struct gateway *g)
+{
+	struct znodes *z = pk_alloc(sizeof(*z));
+
+	z->gateway = g;
+	z->router = (struct router){ .loop = g->loop,
+				     .owner = z,
+				     .title = "Paddock znodes",
+				     .routes.tables[0] = { routes, PK_COUNT(routes) } };
+	router_init(&z->router);
+	return z;
+}
+
+void znodes_close(struct znodes *z)
+{
+	if (z == NULL)
+		return;
+	zkc_io_free(z->session);
+	for (struct reading *r = LIST_FIRST(&z->readings), *next; r != NULL; r = next) {
+		next = LIST_NEXT(r, next);
+		reading_free(r);
+	}
+	router_release(&z->router);
+	free(z);
+}
+
+struct router *znodes_router(struct znodes *z)
+{
+	return &z->router;
+}
