@@ -132,7 +132,7 @@ static int check_name(const char *key, char **name, struct pk_err *err)
 
 	free(*name);
 	*name = canonical;
-	return zone_name_is_valid(canonical)
+	return dns_name_is_valid(canonical)
 		       ? 0
 		       : pk_err_set(err, PK_EINVAL, "%s: '%s' is no domain name", key, canonical);
 }

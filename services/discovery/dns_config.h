@@ -6,7 +6,7 @@
 #include "base/json.h"
 #include "base/settings.h"
 #include "discovery/recursion.h"
-#include "discovery/vip.h"
+#include "framework/vip.h"
 
 #define DNS_CONFIG_BYTES_MAX (1u << 20)
 

@@ -328,7 +328,7 @@ static int add_zones(struct dns_forwarder *f, struct pk_err *err)
 		char *list = zones.items[i];
 
 		u->domain = zone_name(strsep(&list, "="));
-		if (list == NULL || !zone_name_is_valid(u->domain))
+		if (list == NULL || !dns_name_is_valid(u->domain))
 			rc = pk_err_set(err, PK_EINVAL,
 					"zoneresolvers: '%.100s': write DOMAIN=ADDRESS",
 					zones.items[i]);

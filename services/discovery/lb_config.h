@@ -3,7 +3,7 @@
 #define PK_DISCOVERY_LB_CONFIG_H
 
 #include "base/settings.h"
-#include "discovery/vip.h"
+#include "framework/vip.h"
 
 struct lb_config {
 #define KEY(field, name, type, ...) PK_OPT_FIELD(type, field)

@@ -8,9 +8,6 @@
 
 #include "base/mem.h"
 
-#define LABEL_BYTES_MAX 63 /* RFC 1035, 2.3.4 */
-#define NAME_BYTES_MAX  254
-
 struct node {
 	UT_hash_handle hh;
 	struct zone_set sets[ZONE_TYPES];
@@ -61,20 +58,6 @@ bool zone_name_within(const char *name, const char *domain)
 
 	return len >= tail && strcmp(name + len - tail, domain) == 0 &&
 	       (len == tail || name[len - tail - 1] == '.');
-}
-
-bool zone_name_is_valid(const char *name)
-{
-	const char *at = name;
-
-	do {
-		size_t len = strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789-_");
-
-		if (len == 0 || len > LABEL_BYTES_MAX || at[len] != '.')
-			return false;
-		at += len + 1;
-	} while (*at != '\0');
-	return at - name <= NAME_BYTES_MAX;
 }
 
 static void set_add(struct zone_set *set, struct zone_record *r)
@@ -131,10 +114,10 @@ static struct node *node_enter(struct zone *z, const char *name)
 
 static void claim(struct zone *z, struct zone_set *claims, struct zone_record r)
 {
-	char key[2 * NAME_BYTES_MAX + 16];
+	char key[2 * DNS_NAME_BYTES_MAX + 16];
 	struct entry *e;
 
-	if (!zone_name_is_valid(r.name))
+	if (!dns_name_is_valid(r.name))
 		return;
 	size_t len = (size_t)snprintf(key, sizeof(key), "%s %u %s", r.name, r.port, r.target);
 	PK_ASSERT(len < sizeof(key));
@@ -170,7 +153,7 @@ void zone_add_address(struct zone *z, struct zone_set *claims, const char *name,
 void zone_add_service(struct zone *z, struct zone_set *claims, const char *name, const char *host,
 		      uint16_t port)
 {
-	if (zone_name_is_valid(host))
+	if (dns_name_is_valid(host))
 		claim(z, claims, (struct zone_record){ name, host, ZONE_SRV, port });
 }
 

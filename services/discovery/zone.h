@@ -9,6 +9,7 @@
 #define PK_DISCOVERY_ZONE_H
 
 #include "base/bytes.h"
+#include "framework/dns_name.h"
 
 enum zone_type { ZONE_A, ZONE_AAAA, ZONE_SRV };
 #define ZONE_TYPES 3
@@ -52,6 +53,5 @@ size_t zone_count(const struct zone *z);
 char *zone_name(const char *asked);
 /* Returns whether `name` is `domain` or below it. Both must have the form above. */
 bool zone_name_within(const char *name, const char *domain);
-bool zone_name_is_valid(const char *name);
 
 #endif

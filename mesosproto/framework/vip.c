@@ -1,4 +1,4 @@
-#include "discovery/vip.h"
+#include "framework/vip.h"
 
 #include <arpa/inet.h>
 #include <ctype.h>
@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "base/crc.h"
-#include "discovery/zone.h"
+#include "framework/dns_name.h"
 
 /* The number that fills the text behind `sign`; 0 if there is none. */
 static unsigned long number_behind(const char *sign)
@@ -58,7 +58,7 @@ bool vip_parse(struct vip *out, const char *value, const char *framework,
 			*to++ = (char)tolower((unsigned char)*at);
 	if (inet_pton(AF_INET, host, &ip) != 1) {
 		snprintf(out->name, sizeof(out->name), "%s.%.100s." VIP_DOMAIN, host, framework);
-		if (!zone_name_is_valid(out->name))
+		if (!dns_name_is_valid(out->name))
 			return false;
 		uint32_t hash = pk_crc32c(0, out->name, strlen(out->name));
 		ip.s_addr = htonl(network.first + 1 + hash % (network.size - 2));

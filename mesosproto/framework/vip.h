@@ -1,5 +1,5 @@
 /*
- * discovery/vip.h - virtual addresses, which a port asks for with a label such as VIP_0. A core.
+ * framework/vip.h - virtual addresses, which a port asks for with a label such as VIP_0. A core.
  *
  *     /web:80        web.marathon.l4lb.thisdcos.directory, port 80
  *     10.1.2.3:80    that address
@@ -7,8 +7,8 @@
  * A name's address is a hash of it within one IPv4 network, so every name server and balancer
  * arrives at the same one without asking another.
  */
-#ifndef PK_DISCOVERY_VIP_H
-#define PK_DISCOVERY_VIP_H
+#ifndef PK_FRAMEWORK_VIP_H
+#define PK_FRAMEWORK_VIP_H
 
 #include "base/err.h"
 
@@ -20,7 +20,7 @@ struct vip_network {
 };
 
 struct vip {
-	char name[256]; /* as in discovery/zone.h; "" when the label gives an address */
+	char name[256]; /* as in framework/dns_name.h; "" when the label gives an address */
 	char ip[16];
 	uint16_t port;
 };
