@@ -222,6 +222,53 @@ def app_answers_by_name_and_through_the_balancer() -> None:
 
 
 @scenario
+def job_from_add_to_rm() -> None:
+    paddock = shared()
+    paddock("job", "add", "shop.report", "echo one; echo $WORD; echo aside >&2", "-e", "WORD=a=b", "--mem", "64M",
+            "--cron", "0 9 1 1 * 2190", "--timezone", "Europe/Berlin", out="runs next at 2190-01-01T08:00 UTC")
+    paddock("job", "add", "shop.mail", "echo no route >&2; exit 3", "--after", "shop.report")
+    paddock("job", "logs", "shop.report", status=1, err="has not run yet")
+    paddock("job", "run", "shop.report", out=r"^one\na=b$", err="aside")
+    paddock("job", "logs", "shop.report", "-n", "1", out=r"\Aa=b\n\Z")
+    wait_for("the run of the child", lambda: paddock.json("job", "history", "shop.mail"), 120)
+    paddock("job", "logs", "-f", "shop.mail", err="no route")
+    paddock("job", "run", "shop.mail", status=1, err=r"no route[\s\S]*failed: .*status 3")
+    paddock("job", "list", out=r"shop\.mail +failed .* after shop\.report\nshop\.report +succeeded .* Europe/Berlin")
+    paddock("job", "show", "shop.report", out=r"64MiB of memory; 1 succeeded[\s\S]* succeeded ")
+    paddock("job", "rm", "shop.report", status=1, err="shop.mail depends on it")
+    paddock("job", "rm", "shop.mail")
+
+    saved = paddock.json("job", "show", "shop.report")
+    saved["run"]["cmd"] = "echo begun; sleep 600"
+    paddock("job", "add", "-", stdin=json.dumps(saved).encode(), status=1, err="add --replace")
+    paddock("job", "add", "--replace", "-", stdin=json.dumps(saved).encode(), out="is replaced")
+    paddock("job", "add", "--replace", "-", stdin=json.dumps(saved).encode(), status=1, err="was changed after")
+    run_id = paddock("job", "run", "--no-wait", "shop.report").stdout.decode().strip()
+    follower = paddock.start("job", "logs", "-f", "shop.report", run_id[-5:])
+    read_until(follower.stdout, "begun")
+    paddock("job", "rm", "shop.report", status=1, err="--force")
+    paddock("job", "kill", "shop.report", out=f"{run_id} .* is being stopped")
+    follower.communicate(timeout=COMMAND_SECONDS)
+    expect("the follower's status", follower.returncode, 0)
+    paddock("job", "history", "shop.report", out=rf"{run_id} +failed .*stopped on request.*\n.* succeeded")
+    paddock("job", "kill", "shop.report", run_id, out="has ended already")
+    paddock("job", "rm", "shop.report")
+
+
+@scenario
+def job_mistakes_name_their_cure() -> None:
+    paddock = shared()
+    paddock("job", "add", "report", status=1, err="give its command too")
+    paddock("job", "add", "-", "--cron", "@daily", status=2, err="holds the whole definition")
+    paddock("job", "add", "report", "date", "--timezone", "UTC", status=2, err="no effect without --cron")
+    paddock("job", "add", "report", "date", "-e", "WORD", status=2, err="NAME=VALUE")
+    paddock("job", "add", "Report", "date", "--cron", "every day", status=1, err=r"/id[\s\S]*/cron")
+    paddock("job", "run", "shop/report", status=2, err="as in shop.report")
+    for command in ("show", "run", "history", "logs", "kill", "rm"):
+        paddock("job", command, "absent", status=1, err="there is no job absent")
+
+
+@scenario
 def login_and_offers_of_a_named_master() -> None:
     with contextlib.ExitStack() as stack:
         paddock = stack.enter_context(Local())
