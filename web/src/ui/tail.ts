@@ -13,16 +13,29 @@ export function sandboxOf(frameworkId: string, executorId: string, taskInGroup?:
 /** The agent's /files/read; offset -1 asks for the size. */
 export type Read = (offset: number, length: number) => Promise<{ data: string; offset: number }>;
 
-export class Tail {
+/** The last lines of a text that arrives in pieces. */
+export class LineBuffer {
   /** The last one is still open, and may be empty. */
   lines = [""];
   /** How many lines have ended, kept or not. */
   total = 0;
-  /** Whether the file has more than `lines`. */
+  /** Whether the text has more than `lines`. */
   cut = false;
+
+  add(text: string): void {
+    const fresh = `${this.lines.at(-1)}${text}`.split(/\r?\n/).map((line) => line.slice(0, LINE_LENGTH_MAX));
+    this.total += fresh.length - 1;
+    this.lines = this.lines.slice(0, -1).concat(fresh).slice(-LINES_MAX);
+    this.cut ||= this.lines.length === LINES_MAX;
+  }
+}
+
+export class Tail extends LineBuffer {
   private offset = 0;
 
-  constructor(private readonly read: Read) {}
+  constructor(private readonly read: Read) {
+    super();
+  }
 
   /** Reads what is new, and tells whether there was something. */
   async advance(): Promise<boolean> {
@@ -41,12 +54,5 @@ export class Tail {
       this.offset += length;
     }
     return true;
-  }
-
-  private add(text: string): void {
-    const fresh = `${this.lines.at(-1)}${text}`.split(/\r?\n/).map((line) => line.slice(0, LINE_LENGTH_MAX));
-    this.total += fresh.length - 1;
-    this.lines = this.lines.slice(0, -1).concat(fresh).slice(-LINES_MAX);
-    this.cut ||= this.lines.length === LINES_MAX;
   }
 }
