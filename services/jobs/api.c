@@ -71,6 +71,8 @@ static const struct job_route common_routes[] = {
 	{ "GET", "/metrics", get_metrics, 200, false, RIGHT_VIEW, "Show the leader's metrics." },
 	{ "GET", "/metrics/prometheus", get_prometheus, 200, false, RIGHT_VIEW,
 	  "Show the leader's metrics for Prometheus." },
+	{ "GET", "/verdicts", job_call_verdicts, 200, false, RIGHT_JOB_READ,
+	  "List the jobs that need a person, each with the cause." },
 	{ "GET", "/help", get_help, 200, false, 0, "List the routes as text." },
 	{ "GET", "", get_help, 200, false, 0, "List the routes as text." },
 	{ 0 },

@@ -53,8 +53,7 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 	pk_buf_printf(out, "%s has %d of %d instances healthy and ready", c->id, census.fresh_good,
 		      c->to->instances);
 	if (c->awaits_approval) {
-		pk_buf_printf(out, " and waits for approval (POST /v2/deployments/%s/approve)",
-			      c->deployment->id.text);
+		pk_buf_add_str(out, " and waits for approval");
 		return;
 	}
 	explain_laggard(c, out);

@@ -123,6 +123,13 @@ struct instance {
 	uint16_t *ports;            /* spec->port_count host ports; 0: none */
 };
 
+/* The recent ends of a service's tasks: see trouble.h. */
+struct streak {
+	int64_t configured_at; /* of the version whose tasks ended */
+	int64_t first_at, last_at, count;
+	bool finished; /* the last task ended with status 0 */
+};
+
 /* An app or a pod. It outlives its deletion until its last instance has gone. */
 struct service {
 	RB_ENTRY(service) node;
@@ -142,6 +149,7 @@ struct service {
 	int64_t launch_at;
 	struct alarm alarm;
 	json_t *last_failure;
+	struct streak streak;
 };
 
 struct group {

@@ -7,6 +7,7 @@
 
 #include "marathon/autoscale.h"
 #include "marathon/engine.h"
+#include "marathon/trouble.h"
 
 struct writing {
 	struct pk_buf text;
@@ -111,6 +112,7 @@ void record_service(struct marathon *m, const struct service *s)
 	write_version(j, "wanted", s->wanted);
 	write_version(j, "active", s->active);
 	value_write(j, "lastFailure", s->last_failure);
+	trouble_record_streak(j, s);
 	if (autoscale_steps(s) != NULL)
 		value_write(j, "autoscaleSteps", autoscale_steps(s));
 	put(m, &w, RECORD_SERVICE, s->id);

@@ -9,6 +9,7 @@
 
 #include "marathon/audit.h"
 #include "marathon/autoscale.h"
+#include "marathon/trouble.h"
 
 #define CATCH_UP_MAX 2000 /* records in one turn */
 
@@ -145,6 +146,7 @@ static bool read_service(struct marathon *m, const json_t *v)
 	s->created_at = value_int(v, "createdAt");
 	json_decref(s->last_failure);
 	s->last_failure = json_incref(value_at(v, "lastFailure"));
+	trouble_recover_streak(s, v);
 	service_want(m, s, wanted);
 	spec_assign(m, &s->active, active);
 	autoscale_recover_steps(s, value_at(v, "autoscaleSteps"));

@@ -3,6 +3,7 @@
 #include "marathon/launch.h"
 #include "marathon/measures.h"
 #include "marathon/trace.h"
+#include "marathon/trouble.h"
 
 #define REASON(name)        MESOS__TASK_STATUS__REASON__REASON_##name
 #define RECONCILE_TASKS_MAX 1000 /* tasks in one call */
@@ -18,6 +19,7 @@ void status_note_failure(struct marathon *m, struct instance *i, size_t task,
 		value_string(message), "state", calls_state_name(state), "taskId",
 		instance_task_id(i, task).text, "timestamp", stamp_value(m->now_ms), "version",
 		stamp_value(i->spec->version), "slaveId", instance_agent(i));
+	trouble_note_end(m, i, state);
 	record_service(m, s);
 	pk_counter_add(m->metrics, METRIC_FAILURES, 1);
 	marathon_note(m, PK_LOG_INFO, "task.failed", "task=%s state=%s message=\"%s\"",
@@ -115,6 +117,10 @@ static void judge_end(struct marathon *m, struct instance *i, size_t task,
 	if (state != TASK(FINISHED) && (state != TASK(KILLED) || unhealthy))
 		status_note_failure(m, i, task, state,
 				    status->message != NULL ? status->message : "");
+	if (state == TASK(FINISHED) && instance_phase(i) == PHASE_IDLE) {
+		trouble_note_end(m, i, state);
+		record_service(m, i->service);
+	}
 	if (state == TASK(FAILED) || state == TASK(ERROR) || state == TASK(DROPPED) ||
 	    (state == TASK(FINISHED) && instance_phase(i) == PHASE_IDLE))
 		service_back_off(m, i);
