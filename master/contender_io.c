@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "master/apache_master_io.h"
+#include "master/outline_io.h"
 #include "master/server_impl.h"
 #include "mesosproto/json.h"
 #include "mesosproto/libprocess.h"
@@ -176,6 +177,7 @@ static int stand(struct master_server *s, struct pk_err *err)
 static void leave(struct master_server *s)
 {
 	leader_end(s);
+	outline_forget_candidates(s);
 	election_free(s->election);
 	s->election = NULL;
 	zkc_io_free(s->zk);

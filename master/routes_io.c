@@ -1,5 +1,6 @@
 /* The master's table of routes, the way to the leader, and the endpoints that only read. */
 #include "base/mem.h"
+#include "master/outline_io.h"
 #include "master/server_impl.h"
 #include "master/state.h"
 #include "master/state_evictions.h"
@@ -230,8 +231,10 @@ static void get_events(void *owner, const struct request *q)
 
 static bool is_relayed(const char *path)
 {
-	static const char *const paths[] = { "/files/browse", "/files/read", "/files/download",
-					     "/monitor/statistics", "/state" };
+	static const char *const paths[] = { "/files/browse",   "/files/read",
+					     "/files/download", "/monitor/statistics",
+					     "/paddock/usage",  "/state",
+					     "/version" };
 
 	for (size_t i = 0; i < PK_COUNT(paths); i++) {
 		if (strcmp(path, paths[i]) == 0)
@@ -287,6 +290,12 @@ static void get_page(void *owner, const struct request *q)
 
 /* The leader's handlers of changes write audit lines that name the call. */
 #define CHANGES (ROUTE_ADMIT | ROUTE_OWN_AUDIT)
+
+#define OUTLINE(path, text)                                                                        \
+	{                                                                                          \
+		path, "GET", REALM_READONLY, ROUTE_ADMIT, outline_request,                         \
+			.help = (text), .need = NEED_PATH_VIEWER                                   \
+	}
 
 const struct route master_routes[] = {
 	{ "/api/v1/scheduler", "POST", REALM_CLIENT, CHANGES, scheduler_request,
@@ -365,11 +374,21 @@ const struct route master_routes[] = {
 	{ "/paddock/kill", "POST", REALM_READWRITE, CHANGES, form_kill,
 	  .help = "Kills a task; a form of `frameworkId` and `taskId`.",
 	  .need = NEED_PATH_OPERATOR },
+	OUTLINE("/paddock/verdicts", "The agents, frameworks and tasks that need a person."),
+	OUTLINE(OUTLINE_PATH "/summary", "Counts, capacity, and the addresses of all masters."),
+	OUTLINE(OUTLINE_PATH "/agents", "One short row for each agent; `?agent_id=` or `?q=`."),
+	OUTLINE(OUTLINE_PATH "/frameworks", "One row for each framework; `?framework_id=`."),
+	OUTLINE(OUTLINE_PATH "/tasks",
+		"One page of tasks; `?q=&order=&offset=&limit=&agent_id=&framework_id=`."),
+	OUTLINE(OUTLINE_PATH "/task", "One task in full; `?task_id=&framework_id=`."),
+	OUTLINE(OUTLINE_PATH "/changes", "The latest changes of tasks, folded by name."),
 	{ "/paddock/events", "GET", REALM_READONLY, ROUTE_ADMIT, get_events,
 	  .help = "The operator's event stream as a WebSocket, one JSON event a message.",
 	  .need = NEED_PATH_VIEWER },
 	{ "/paddock/agents", "GET", REALM_READONLY, ROUTE_ADMIT | ROUTE_SUBTREE, get_from_agent,
-	  .help = "Relays `ID/files/*`, `ID/monitor/statistics` and `ID/state` from that agent.",
+	  .help = "Relays `ID/files/*`, `ID/monitor/statistics`, `ID/paddock/usage`, `ID/state` "
+		  "and "
+		  "`ID/version` from that agent.",
 	  .need = NEED_PATH_VIEWER },
 	{ "/", "GET", REALM_OPEN, ROUTE_SUBTREE, get_page,
 	  .help = "The pages; with --webui_dir also `/app/*` and `/assets/*`.", .need = NEED_USER },
