@@ -40,7 +40,7 @@ BEGIN := $(if $(QUIET),echo,:)
 MAKEFLAGS += --no-builtin-rules
 
 # A module is known by the name of its folder, wherever that lies: store/tree/kv.h is included as "tree/kv.h".
-MODULE_DIRS := $(patsubst %/module.mk,%,$(sort $(wildcard */module.mk */*/module.mk)))
+MODULE_DIRS := $(patsubst %/module.mk,%,$(sort $(wildcard */module.mk */*/module.mk */*/*/module.mk)))
 MODULES := $(notdir $(MODULE_DIRS))
 $(foreach d,$(MODULE_DIRS),$(eval $(notdir $(d))_DIR := $(d)))
 PARENTS := $(sort $(patsubst %/,%,$(dir $(MODULE_DIRS))))
