@@ -1,0 +1,2 @@
+hub_DEPS := graph report auth api trust net base
+hub_PKGS := libprotobuf-c jansson
