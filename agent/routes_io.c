@@ -178,6 +178,8 @@ const struct route agent_routes[] = {
 	  .help = "CPU, memory and disk use of each executor.", .need = NEED_PATH_VIEWER },
 	{ "/monitor/statistics.json", "GET", REALM_READONLY, ROUTE_ACL, usage_statistics,
 	  .help = "The old name of /monitor/statistics.", .need = NEED_PATH_VIEWER },
+	{ "/monitor/machine", "GET", REALM_READONLY, 0, usage_machine,
+	  .help = "Load, memory and file systems of the whole machine.", .need = NEED_VIEWER },
 	{ "/containers", "GET", REALM_READONLY, ROUTE_ACL, usage_containers,
 	  .help = "The same with each container's status; ?container_id= picks one.", .need = NEED_PATH_VIEWER },
 	{ "/containerizer/debug", "GET", REALM_READONLY, ROUTE_ACL, on_pending,

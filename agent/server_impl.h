@@ -218,7 +218,7 @@ void attach_session(const struct call *c, int socket);      /* takes the socket 
 void attachments_release(struct agent_server *s);
 
 /* usage_io.c */
-route_f usage_statistics, usage_containers;
+route_f usage_statistics, usage_containers, usage_machine;
 call_f usage_get_containers;
 
 /* browse_io.c */

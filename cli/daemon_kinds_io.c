@@ -119,6 +119,7 @@ static void local_flags(struct pk_strs *out)
 static void mesos_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
 	flag_take(out, "work_dir", daemon_work_dir(c, i));
+	flag_take(out, "external_log_file", cluster_server_path(c, i, "log"));
 	flag(out, "ip", LOOPBACK);
 	local_flags(out);
 }

@@ -360,20 +360,24 @@ static void add_download_headers(struct net_http_req *r, const char *name, uint6
 	free(length);
 }
 
-void files_download(const struct files *f)
+void files_send(struct net_http_req *r, int fd, const char *name, uint64_t size)
 {
 	static const struct net_http_stream_ops ops = { .on_drain = download_more,
 							.on_close = download_free };
+	struct download *d = pk_alloc(sizeof(*d));
+
+	*d = (struct download){ r, fd, strcmp(net_http_method(r), "HEAD") == 0 ? 0 : size };
+	add_download_headers(r, name, size);
+	net_http_begin(r, 200, "application/octet-stream", &ops, d);
+	download_more(d);
+}
+
+void files_download(const struct files *f)
+{
 	const char *path = net_http_query(f->http, "path");
 	uint64_t size;
 	int fd = open_file(f, path, "download", &size);
 
-	if (fd < 0)
-		return;
-	struct download *d = pk_alloc(sizeof(*d));
-	*d = (struct download){ f->http, fd,
-				strcmp(net_http_method(f->http), "HEAD") == 0 ? 0 : size };
-	add_download_headers(f->http, basename(path), size);
-	net_http_begin(f->http, 200, "application/octet-stream", &ops, d);
-	download_more(d);
+	if (fd >= 0)
+		files_send(f->http, fd, basename(path), size);
 }

@@ -32,6 +32,8 @@ struct files {
 void files_browse(const struct files *f);
 void files_read(const struct files *f);
 void files_download(const struct files *f);
+/* Answers with the first `size` bytes of an open file, as a download with that name. Takes the descriptor. */
+void files_send(struct net_http_req *r, int fd, const char *name, uint64_t size);
 /* These answer LIST_FILES and READ_FILE, alike on master and agent. A length of UINT64_MAX means
  * that none was given. */
 void files_call_list(const struct files *f, const char *path, bool json);

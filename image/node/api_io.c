@@ -96,27 +96,6 @@ static void settings(struct node *n, struct net_http_req *r)
 	json_decref(seed);
 }
 
-static void on_tool_done(void *owner, bool ok, const char *output)
-{
-	api_say(owner, ok ? 200 : 500, output);
-}
-
-static void get_logs(struct node *n, struct net_http_req *r)
-{
-	const char *lines = net_http_query(r, "lines"), *unit = net_http_query(r, "unit");
-
-	if (lines != NULL && !form_spelled(lines, "0123456789", 5))
-		api_say(r, 400, "lines: want 0 to 99999");
-	else if (unit != NULL && !form_spelled(unit, FORM_ALNUM "@._-", NAME_MAX))
-		api_say(r, 400, "unit: want a name such as paddock-agent");
-	else
-		machine_run(&n->machine,
-			    ARGV("journalctl", "--no-pager", "--output=short-iso", "--lines",
-				 lines != NULL ? lines : "100", unit != NULL ? "--unit" : NULL,
-				 unit),
-			    NULL, on_tool_done, r);
-}
-
 static void post_reboot(struct node *n, struct net_http_req *r)
 {
 	if (api_refused_as_packaged(n, r))
@@ -196,8 +175,9 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/status", READONLY, ADMIN, 0, get_status, "The node's roles, health and slots."),
 	ROUTE("GET", "/v1/settings", READONLY, ADMIN, 0, settings, "The settings, without secrets."),
 	ROUTE("PATCH", "/v1/settings", READWRITE, ADMIN, 0, settings, "Changes settings for the next boot."),
-	ROUTE("GET", "/v1/logs", READONLY, ADMIN, 0, get_logs, "The end of the journal; ?lines=&unit=."),
-	ROUTE("GET", "/v1/support", READONLY, ADMIN, 0, support_collect, "Logs and state, for a report."),
+	ROUTE("GET", "/v1/logs", READONLY, ADMIN, 0, journal_get_text, "The end of the journal; ?lines=&unit=."),
+	ROUTE("GET", "/v1/journal", READONLY, GATEWAY | ADMIN, 0, journal_get_json, "The journal as JSON lines; ?lines=&unit=&after=&match=."),
+	ROUTE("GET", "/v1/support", READONLY, GATEWAY | ADMIN, 0, support_collect, "Logs and state, for a report."),
 	ROUTE("POST", "/v1/update", READWRITE, ADMIN, ROUTE_STREAMED, update_upload, "Installs an update."),
 	ROUTE("POST", "/v1/extensions", READWRITE, ADMIN, ROUTE_STREAMED, update_extend, "Installs an extension."),
 	ROUTE("DELETE", "/v1/extensions", READWRITE, ADMIN, 0, update_remove_extension, "Removes an extension."),

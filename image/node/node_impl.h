@@ -154,7 +154,8 @@ bool api_refused_as_packaged(const struct node *n, struct net_http_req *r);
 json_t *api_status(const struct node *n); /* returns owned */
 
 typedef void api_handler_f(struct node *n, struct net_http_req *r);
-api_handler_f health_report, admit_members, admit_join, support_collect;
+api_handler_f health_report, admit_members, admit_join, support_collect, journal_get_text,
+	journal_get_json;
 api_handler_f update_upload, update_extend, update_remove_extension;
 api_handler_f remove_list, remove_named, remove_caller;
 api_handler_f authority_get_authorities, authority_post_token, authority_post_enrol;
@@ -164,5 +165,7 @@ api_handler_f authority_post_begin, authority_post_step;
 api_handler_f drain_own, drain_caller;
 void drain_release(struct node *n);
 void support_release(struct node *n);
+/* The kernel logs its command line, which may hold the whole seed. This overwrites it. */
+void journal_blank_seeds(struct pk_buf *text);
 
 #endif

@@ -2,7 +2,6 @@
 #include "base/mem.h"
 #include "net/gzip.h"
 #include "node/node_impl.h"
-#include "seed/word.h"
 
 struct support {
 	struct net_http_req *request;
@@ -25,22 +24,12 @@ static const struct {
 	{ "journal", { "journalctl", "--no-pager", "--boot", "--lines=10000" } },
 };
 
-/* The kernel logs its command line, which may hold the whole seed. */
-static void blank_seeds(struct pk_buf *text)
-{
-	pk_buf_str(text);
-	for (char *at = (char *)text->data; (at = strstr(at, SEED_WORD_PREFIX)) != NULL;) {
-		at += strlen(SEED_WORD_PREFIX);
-		memset(at, '*', strcspn(at, " \n"));
-	}
-}
-
 static void send_bundle(struct node *n)
 {
 	struct net_gzip *gzip = net_gzip_new();
 	struct pk_buf body = PK_BUF_INIT;
 
-	blank_seeds(&n->support->text);
+	journal_blank_seeds(&n->support->text);
 	net_gzip_add(gzip, pk_buf_bytes(&n->support->text), &body);
 	net_gzip_end(gzip, &body);
 	net_http_reply_buf(n->support->request, 200, "application/gzip", &body);

@@ -7,6 +7,7 @@
 #include "gateway/modules_io.h"
 #include "gateway/scraping_io.h"
 #include "survey/survey_io.h"
+#include "system/system_io.h"
 #include "zkproto/server_spec.h"
 
 struct daemons {
@@ -62,6 +63,7 @@ static void on_census(void *owner, json_t *census)
 	for (size_t i = 0; i < g->daemons->waiting_count; i++)
 		metadata_answer(g->daemons->waiting[i], json_incref(census));
 	scraping_on_census(g->scraping, census);
+	system_on_census(g->system, census);
 	daemons_close(g);
 }
 

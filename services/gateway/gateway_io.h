@@ -38,6 +38,7 @@ struct gateway {
 	size_t mount_count;
 	struct net_pages *site;
 	struct modules *modules;
+	struct system *system; /* one of the modules */
 	struct prefixes *prefixes;
 	struct scraping *scraping; /* lives as long as `prefixes` */
 	struct daemons *daemons;   /* NULL unless a survey runs */

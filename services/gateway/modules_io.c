@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "documents/backup_route_io.h"
 #include "documents/key_route_io.h"
+#include "gateway/system_host_io.h"
 #include "gateway/znodes_io.h"
 #include "iam/admission_io.h"
 #include "iam/iam_io.h"
@@ -65,6 +66,7 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	gateway_mount(g, SECRETS_PREFIX, secrets_router(m->secrets));
 	m->znodes = znodes_open(g);
 	gateway_mount(g, ZNODES_PATH, znodes_router(m->znodes));
+	system_host_open(g);
 	if (g->trust != NULL) {
 		m->iam = iam_open(g->loop, &(struct iam_config){ g->trust, g->auth, m->documents,
 								 g->cfg.token_life_ms / 1000 });
@@ -88,6 +90,7 @@ void modules_close(struct gateway *g)
 	if (m == NULL)
 		return;
 	trail_close(m->trail);
+	system_close(g->system);
 	znodes_close(m->znodes);
 	backup_route_close(m->backup);
 	admission_route_close(m->admission);

@@ -356,6 +356,11 @@ void prefixes_close(struct gateway *g)
 	g->prefixes = NULL;
 }
 
+const struct leaders *prefixes_leaders(const struct gateway *g)
+{
+	return g->prefixes->leaders;
+}
+
 static void add_metric(const char *name, const char *type, const char *help, uint64_t value,
 		       struct pk_buf *out)
 {

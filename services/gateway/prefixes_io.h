@@ -13,6 +13,7 @@ extern const struct route_table prefix_routes; /* their owner is the struct gate
 /* Begins to follow the leaders. Call prefixes_close also after a failure, right after the ports close. */
 PK_CHECKED int prefixes_open(struct gateway *g, struct pk_err *err);
 void prefixes_close(struct gateway *g);
+const struct leaders *prefixes_leaders(const struct gateway *g);    /* returns borrowed */
 void prefixes_metrics(const struct gateway *g, struct pk_buf *out); /* appends, for Prometheus */
 
 #endif

@@ -104,6 +104,18 @@ def survive_loss(site: Site, dead: Machine, alive: Machine) -> float:
     return seconds
 
 
+def check_journals(asked: Machine) -> None:
+    """The gateway reads journals and collects a bundle through each machine's paddock-node."""
+    curl = f"curl -fsk -m 60 -u admin:{asked.site.password} https://{asked.ip}:9443/system"
+    log = f"{curl}/v1/leader/mesos/logs/v2/component"
+    asked.wait_says(f"{log}/dcos-mesos-master.service", "master.start")
+    asked.wait_says(f"{log}?skip=-3 -H 'Accept: application/json' | grep -c _HOSTNAME", "^3\n")
+    asked.wait_says(f"{log}?filter=SYSLOG_IDENTIFIER:paddock-master | grep -c node.start || true", "^0\n")
+    asked.wait_says(f"{curl}/health/v1/diagnostics/b -X PUT || {curl}/health/v1/diagnostics/b", "status")
+    asked.wait_says(f"{curl}/health/v1/diagnostics/b/file | grep -ao '[0-9.]*/node-7443/support' | sort -u | wc -l",
+                    "^3\n")
+
+
 def check_locked_out(removed: Machine, member: Machine) -> None:
     for url in (f"{member.ip}:7443/v1/status", f"{member.ip}:9443/mesos/state"):
         ask = f"curl -fsk -o /dev/null --cert {ADMIN_KEYS}/identity.pem https://{url}"
@@ -134,6 +146,7 @@ def page() -> None:
         follow(two, "Run a service")
         expect("the stores that the first machine lists", stores(one), [machine.ip for machine in machines])
         check_separation(three)
+        check_journals(three)
         three.run("useradd --create-home alice")
         as_alice = ('paddock() { echo ' + site.password + ' | runuser -u alice -- env -C / HOME=/home/alice paddock '
                     '--timeout 60s "$@" $([ $1 != login ] || echo --password-file -); }\n')
