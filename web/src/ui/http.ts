@@ -14,17 +14,19 @@ export class Refusal extends Error {
   }
 }
 
-/** Plain text, zk-migrate's error with its cure, or Marathon's with a line for each fault. */
+/** Plain text, zk-migrate's error with its cure, the user API's description, or Marathon's with a line for each fault. */
 function reason(body: string): string {
   try {
     const {
       error,
       cure = "",
-      message = body,
+      description = body,
+      message = description,
       details = [],
     } = JSON.parse(body) as {
       error?: string;
       cure?: string;
+      description?: string;
       message?: string;
       details?: { path: string; errors: string[] }[];
     };
