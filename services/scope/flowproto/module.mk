@@ -1,0 +1,3 @@
+flowproto_DEPS := base
+flowproto_PKGS := libprotobuf-c
+flowproto_PROTOS := flows.proto

@@ -1,0 +1,2 @@
+links_DEPS := flowproto base
+links_PKGS := libprotobuf-c
