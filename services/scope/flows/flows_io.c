@@ -49,7 +49,8 @@ struct flows {
 	struct net_watch *watch;
 	uint64_t lost_by_closed_feeds;
 
-	pthread_t thread; /* makes the surveys; it is not one of the pool's, because it changes its namespace */
+	pthread_t
+		thread; /* makes the surveys; it is not one of the pool's, because it changes its namespace */
 	sem_t planned;
 	struct net_async *surveyed;
 	atomic_bool is_closing;

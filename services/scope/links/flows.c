@@ -14,7 +14,8 @@ static struct meeting_key key_of(const struct probe *p, uint32_t netns, enum flo
 {
 	bool is_local = flow_ip_is_loopback(&route->server);
 
-	return (struct meeting_key){ is_local ? p->number : 0, is_local ? netns : 0, protocol, *route, 0 };
+	return (struct meeting_key){ is_local ? p->number : 0, is_local ? netns : 0, protocol,
+				     *route, 0 };
 }
 
 struct meeting *meeting_find(const struct links *l, const struct probe *p, uint32_t netns,
@@ -27,7 +28,8 @@ struct meeting *meeting_find(const struct links *l, const struct probe *p, uint3
 	return m;
 }
 
-static void attend(struct links *l, struct flow *f, struct attendance *a, const struct flow_route *route)
+static void attend(struct links *l, struct flow *f, struct attendance *a,
+		   const struct flow_route *route)
 {
 	a->flow = f;
 	a->meeting = meeting_find(l, f->probe, f->netns, f->protocol, route);
@@ -127,7 +129,8 @@ static struct flow_counts read_counts(const Flowproto__Counts *m)
 {
 	if (!m)
 		return (struct flow_counts){ 0 };
-	return (struct flow_counts){ m->connections, m->failed, m->bytes_sent, m->bytes_received, m->retransmits };
+	return (struct flow_counts){ m->connections, m->failed, m->bytes_sent, m->bytes_received,
+				     m->retransmits };
 }
 
 /* Queues the flows that may have `f` as their other end. Local addresses recur on other hosts. */
@@ -139,7 +142,8 @@ static void queue_other_ends(struct links *l, const struct flow *f)
 				sites_own(l, f->probe, &m->key.route.server);
 		const struct attendance *a;
 
-		LIST_FOREACH(a, &m->by_role[f->role == FLOW_CLIENT ? FLOW_SERVER : FLOW_CLIENT], link)
+		LIST_FOREACH (a, &m->by_role[f->role == FLOW_CLIENT ? FLOW_SERVER : FLOW_CLIENT],
+			      link)
 			if (!is_local || a->flow->probe == f->probe)
 				flow_queue(l, a->flow);
 	}
@@ -161,7 +165,7 @@ void flow_set_figures(struct links *l, struct flow *f, const Flowproto__Figures 
 	flow_queue(l, f);
 	if (has_new_connections)
 		queue_other_ends(l, f);
-	LIST_FOREACH(claim, &f->claims, of_server)
+	LIST_FOREACH (claim, &f->claims, of_server)
 		flow_queue(l, claim->flow);
 }
 

@@ -1,9 +1,9 @@
 /* Finds the other end of a flow. README.md explains the rules. */
 #include "links/links_impl.h"
 
-#define TARGETS_MAX 64 /* servers behind one address, as one client sees them */
-#define HOPS_MAX    3  /* hosts that forward a connection */
-#define VISITS_MAX  256 /* meetings on the ways of one flow */
+#define TARGETS_MAX    64  /* servers behind one address, as one client sees them */
+#define HOPS_MAX       3   /* hosts that forward a connection */
+#define VISITS_MAX     256 /* meetings on the ways of one flow */
 /* The two ends come from different probes, so each waits for the other before it makes do with addresses.
  * A client without BPF may be found only by a dump. */
 #define CLIENT_WAIT_MS 1500
@@ -28,7 +28,7 @@ static bool has_client_on(const struct meeting *m, const struct probe *p)
 {
 	const struct attendance *a;
 
-	LIST_FOREACH(a, &m->by_role[FLOW_CLIENT], link)
+	LIST_FOREACH (a, &m->by_role[FLOW_CLIENT], link)
 		if (a->flow->probe == p)
 			return true;
 	return false;
@@ -38,7 +38,8 @@ static bool has_client_on(const struct meeting *m, const struct probe *p)
 static bool is_reached_from_outside(const struct links *l, const struct meeting *m,
 				    const struct attendance *a)
 {
-	return a == &a->flow->attendances[0] && !sites_own(l, a->flow->probe, &m->key.route.client) &&
+	return a == &a->flow->attendances[0] &&
+	       !sites_own(l, a->flow->probe, &m->key.route.client) &&
 	       !has_client_on(m, a->flow->probe);
 }
 
@@ -53,15 +54,15 @@ static void add_server(struct search *s, struct flow *server)
 
 static void gather(struct search *s, const struct way *way, unsigned hops)
 {
-	const struct meeting *m =
-		meeting_find(s->links, way->probe, way->netns, s->client->protocol, &way->route);
+	const struct meeting *m = meeting_find(s->links, way->probe, way->netns,
+					       s->client->protocol, &way->route);
 	const struct attendance *a;
 	bool is_local = false;
 
 	s->last = *way;
 	if (!m || ++s->visits > VISITS_MAX)
 		return;
-	LIST_FOREACH(a, &m->by_role[FLOW_SERVER], link) {
+	LIST_FOREACH (a, &m->by_role[FLOW_SERVER], link) {
 		if (a->flow->probe == way->probe) {
 			add_server(s, a->flow);
 			is_local = true;
@@ -69,12 +70,13 @@ static void gather(struct search *s, const struct way *way, unsigned hops)
 	}
 	if (is_local || sites_own(s->links, way->probe, &way->route.server))
 		return;
-	LIST_FOREACH(a, &m->by_role[FLOW_SERVER], link)
+	LIST_FOREACH (a, &m->by_role[FLOW_SERVER], link)
 		if (is_reached_from_outside(s->links, m, a))
 			add_server(s, a->flow);
-	LIST_FOREACH(a, &m->by_role[FLOW_FORWARDER], link)
+	LIST_FOREACH (a, &m->by_role[FLOW_FORWARDER], link)
 		if (hops < HOPS_MAX && is_reached_from_outside(s->links, m, a))
-			gather(s, &(struct way){ a->flow->probe, a->flow->netns, a->flow->wire }, hops + 1);
+			gather(s, &(struct way){ a->flow->probe, a->flow->netns, a->flow->wire },
+			       hops + 1);
 }
 
 static void search_servers(struct search *s, const struct links *l, const struct flow *client)
@@ -94,19 +96,22 @@ static struct link_end end_at(const struct site *site, const struct flow_ip *add
 
 static struct target target_of_server(struct flow *server)
 {
-	return (struct target){ .end = end_of_party(server->probe, &server->party, &server->socket.server),
+	return (struct target){ .end = end_of_party(server->probe, &server->party,
+						    &server->socket.server),
 				.port = (uint16_t)server->socket.port,
 				.server = server,
 				.weight = 1 };
 }
 
 /* Names the server by its address: the listener there, or else its container or host. */
-static struct target target_of_way(const struct links *l, enum flow_protocol protocol, const struct way *way,
-				   const struct probe **probe)
+static struct target target_of_way(const struct links *l, enum flow_protocol protocol,
+				   const struct way *way, const struct probe **probe)
 {
 	const struct site *site = sites_locate(l, way->probe, way->netns, &way->route.server);
 	const struct listener *listener = site ? sites_listener(site, protocol, &way->route) : NULL;
-	struct target t = { .end = end_at(site, &way->route.server), .port = (uint16_t)way->route.port, .weight = 1 };
+	struct target t = { .end = end_at(site, &way->route.server),
+			    .port = (uint16_t)way->route.port,
+			    .weight = 1 };
 
 	*probe = site ? site->probe : NULL;
 	if (!site && flow_ip_is_loopback(&way->route.server)) {
@@ -127,15 +132,15 @@ static bool pass_proxy(const struct links *l, const struct probe *p, struct targ
 
 	if (!party_is_proxy(&(struct party){ .name = t->end.name }))
 		return true;
-	LIST_FOREACH(onward, &p->proxies, proxies)
+	LIST_FOREACH (onward, &p->proxies, proxies)
 		if (onward->party.pid == t->end.pid)
 			break;
 	if (!onward)
 		return false;
 	search_servers(&s, l, onward);
 
-	struct target behind = s.server_count > 0 ? target_of_server(s.servers[0]) :
-						    target_of_way(l, onward->protocol, &s.last, &p);
+	struct target behind = s.server_count > 0 ? target_of_server(s.servers[0])
+						  : target_of_way(l, onward->protocol, &s.last, &p);
 
 	t->end = behind.end;
 	t->port = behind.port;
@@ -156,7 +161,7 @@ static bool was_proven(const struct flow *client, const struct flow *server)
 {
 	const struct share *share;
 
-	LIST_FOREACH(share, &client->shares, of_flow)
+	LIST_FOREACH (share, &client->shares, of_flow)
 		if (share->server == server)
 			return share->is_proven;
 	return false;
@@ -199,7 +204,8 @@ enum outcome {
 };
 
 /* Finds a target for a client whose server has reported no flow. */
-static enum outcome guess_target(const struct search *s, struct flow *f, int64_t now_ms, struct target *out)
+static enum outcome guess_target(const struct search *s, struct flow *f, int64_t now_ms,
+				 struct target *out)
 {
 	const struct share *old = LIST_FIRST(&f->shares);
 	const struct probe *p;
@@ -212,7 +218,8 @@ static enum outcome guess_target(const struct search *s, struct flow *f, int64_t
 		return old && old->link->link.to.host[0] != '\0' ? KEEP : FOUND;
 
 	bool is_final = pass_proxy(s->links, p, out);
-	bool expects_server = f->window.connections > 0 && f->window.failed == 0 && f->protocol == FLOW_TCP;
+	bool expects_server = f->window.connections > 0 && f->window.failed == 0 &&
+			      f->protocol == FLOW_TCP;
 
 	/* A listener is a good guess, but a published port has none, or only docker-proxy. */
 	if ((!is_final || (out->end.pid == 0 && (expects_server || f->protocol == FLOW_UDP))) &&
@@ -221,8 +228,8 @@ static enum outcome guess_target(const struct search *s, struct flow *f, int64_t
 	return FOUND;
 }
 
-static enum outcome find_targets(const struct links *l, struct flow *f, int64_t now_ms, struct target *out,
-				 size_t *count)
+static enum outcome find_targets(const struct links *l, struct flow *f, int64_t now_ms,
+				 struct target *out, size_t *count)
 {
 	struct search s;
 
@@ -241,7 +248,8 @@ static enum outcome find_targets(const struct links *l, struct flow *f, int64_t 
 		return guess_target(&s, f, now_ms, out);
 	}
 	for (size_t i = 0; i < *count; i++)
-		if (!pass_proxy(l, out[i].server->probe, &out[i]) && waits(f, now_ms, CLIENT_WAIT_MS))
+		if (!pass_proxy(l, out[i].server->probe, &out[i]) &&
+		    waits(f, now_ms, CLIENT_WAIT_MS))
 			return WAIT;
 	f->matched_attempts = attempts_of(f);
 	return FOUND;
@@ -266,12 +274,14 @@ static bool join_client(struct links *l, struct flow *f, int64_t now_ms)
 
 static bool has_client(const struct links *l, const struct flow *server)
 {
-	const struct meeting *inner = server->attendances[1].meeting, *outer = server->attendances[0].meeting;
+	const struct meeting *inner = server->attendances[1].meeting,
+			     *outer = server->attendances[0].meeting;
 
 	if (server->claim_count > 0 || (inner && has_client_on(inner, server->probe)) ||
 	    has_client_on(outer, server->probe))
 		return true;
-	return !LIST_EMPTY(&outer->by_role[FLOW_CLIENT]) && !sites_own(l, server->probe, &server->wire.client);
+	return !LIST_EMPTY(&outer->by_role[FLOW_CLIENT]) &&
+	       !sites_own(l, server->probe, &server->wire.client);
 }
 
 /* A server makes a link of its own only for clients that no probe reports. */

@@ -1,9 +1,10 @@
 #include "base/mem.h"
 #include "links/links_impl.h"
+#include "report/wire.h"
 
-#define JOINS_EACH_STEP 8192
+#define JOINS_EACH_STEP    8192
 /* A new address or listener can change any link. Instead of tracking which, each step joins some flows anew. */
-#define SWEPT_EACH_STEP 256
+#define SWEPT_EACH_STEP    256
 #define UNPACKED_BYTES_MAX (64 << 20)
 
 struct links *links_new(void)
@@ -20,7 +21,7 @@ static void clear(struct links *l, struct probe *p)
 {
 	struct flow *f, *next;
 
-	HASH_ITER(hh, p->flows, f, next)
+	HASH_ITER (hh, p->flows, f, next)
 		flow_remove(l, f);
 	sites_replace(l, p, NULL);
 }
@@ -38,7 +39,7 @@ void links_keep_only(struct links *l, links_keep_f *keep, void *owner)
 {
 	struct probe *p, *next;
 
-	HASH_ITER(hh, l->probes, p, next)
+	HASH_ITER (hh, l->probes, p, next)
 		if (!keep || !keep(owner, p->host))
 			forget(l, p);
 }
@@ -89,24 +90,12 @@ static void apply(struct links *l, const char *host, const Flowproto__Update *u)
 	}
 }
 
-static void *arena_take(void *arena, size_t bytes)
-{
-	return pk_arena_alloc(arena, bytes);
-}
-
-static void arena_keep(void *arena, void *piece)
-{
-	(void)arena;
-	(void)piece;
-}
-
 int links_apply(struct links *l, const char *host, struct pk_bytes update, struct pk_err *err)
 {
 	struct pk_arena arena = { .limit = UNPACKED_BYTES_MAX };
-	ProtobufCAllocator allocator = { arena_take, arena_keep, &arena };
-	const Flowproto__Update *u = flowproto__update__unpack(&allocator, update.len, update.data);
-	int rc = u ? update_check(l, find_probe(l, host), u, err) :
-		     pk_err_set(err, PK_EPROTO, "the message about flows is damaged or too large");
+	const Flowproto__Update *u = wire_unpack(&flowproto__update__descriptor, update, &arena);
+	int rc = u ? update_check(l, find_probe(l, host), u, err)
+		   : pk_err_set(err, PK_EPROTO, "the message about flows is damaged or too large");
 
 	if (u && rc == 0)
 		apply(l, host, u);
@@ -159,13 +148,16 @@ static void each_listener_of(const struct probe *p, link_listener_f *each, void 
 {
 	for (const struct listener *one = p->listeners; one; one = one->hh.next)
 		if (!one->is_closed)
-			each(owner, &(struct link_listener){ end_of_party(p, &one->party, &one->key.address),
-							     one->key.protocol, one->key.port });
+			each(owner, &(struct link_listener){
+					    end_of_party(p, &one->party, &one->key.address),
+					    one->key.protocol, one->key.port });
 }
 
-void links_each_listener(const struct links *l, const char *host, link_listener_f *each, void *owner)
+void links_each_listener(const struct links *l, const char *host, link_listener_f *each,
+			 void *owner)
 {
-	for (const struct probe *p = host ? find_probe(l, host) : l->probes; p; p = host ? NULL : p->hh.next)
+	for (const struct probe *p = host ? find_probe(l, host) : l->probes; p;
+	     p = host ? NULL : p->hh.next)
 		each_listener_of(p, each, owner);
 }
 
@@ -175,12 +167,12 @@ static void check_flow(const struct flow *f, size_t *shares)
 	size_t claims = 0;
 
 	PK_ASSERT(flow_find(f->probe, f->id) == f && f->attendances[0].meeting);
-	LIST_FOREACH(s, &f->shares, of_flow) {
+	LIST_FOREACH (s, &f->shares, of_flow) {
 		PK_ASSERT(s->flow == f && s->weight > 0 && f->role != FLOW_FORWARDER);
 		PK_ASSERT(!s->server || (f->role == FLOW_CLIENT && s->server->role == FLOW_SERVER));
 		++*shares;
 	}
-	LIST_FOREACH(s, &f->claims, of_server) {
+	LIST_FOREACH (s, &f->claims, of_server) {
 		PK_ASSERT(s->server == f);
 		claims++;
 	}
@@ -193,7 +185,7 @@ void links_check(const struct links *l)
 	const struct share *s;
 	const struct flow *f;
 
-	TAILQ_FOREACH(f, &l->all, all) {
+	TAILQ_FOREACH (f, &l->all, all) {
 		check_flow(f, &shares);
 		flows++;
 		queued += f->is_queued;
@@ -202,7 +194,7 @@ void links_check(const struct links *l)
 	PK_ASSERT(flows > 0 || !l->meetings);
 	for (const struct link_entry *e = l->links; e; e = e->hh.next) {
 		PK_ASSERT(e->is_changed || !LIST_EMPTY(&e->shares));
-		LIST_FOREACH(s, &e->shares, of_link)
+		LIST_FOREACH (s, &e->shares, of_link)
 			shares--;
 	}
 	PK_ASSERT(shares == 0);

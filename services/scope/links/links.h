@@ -53,7 +53,8 @@ void links_free(struct links *l);
  * Takes one message Update of flows.proto from the probe of `host`. PK_EPROTO or PK_ELIMIT if the
  * message is bad, and then nothing has changed. The links change at the next step.
  */
-PK_CHECKED int links_apply(struct links *l, const char *host, struct pk_bytes update, struct pk_err *err);
+PK_CHECKED int links_apply(struct links *l, const char *host, struct pk_bytes update,
+			   struct pk_err *err);
 
 typedef bool links_keep_f(void *owner, const char *host);
 /* Forgets each probe for which `keep` returns false. */

@@ -97,12 +97,13 @@ struct flow {
 	uint16_t ports[FLOW_CLIENT_PORTS_MAX];
 	size_t port_count;
 
-	LIST_HEAD(, share) shares;  /* its parts of links */
-	LIST_HEAD(, share) claims;  /* of a server: the clients' shares that end here */
+	LIST_HEAD(, share) shares; /* its parts of links */
+	LIST_HEAD(, share) claims; /* of a server: the clients' shares that end here */
 	size_t claim_count;
-	struct flow_counts shared;  /* as much of `total` as links have been given */
-	uint64_t matched_attempts;  /* connections and failures at the time when it last had its other end */
-	int64_t waiting_since_ms;   /* for its other end; 0 if it does not wait */
+	struct flow_counts shared; /* as much of `total` as links have been given */
+	uint64_t
+		matched_attempts; /* connections and failures at the time when it last had its other end */
+	int64_t waiting_since_ms; /* for its other end; 0 if it does not wait */
 	bool is_queued, is_proxy;
 	UT_hash_handle hh;
 	TAILQ_ENTRY(flow) all, queued;
@@ -162,11 +163,12 @@ struct target {
 };
 
 /* update.c. Returns PK_EPROTO or PK_ELIMIT if the message must not be applied. `p` may be NULL. */
-PK_CHECKED int update_check(const struct links *l, const struct probe *p, const Flowproto__Update *u,
-			    struct pk_err *err);
+PK_CHECKED int update_check(const struct links *l, const struct probe *p,
+			    const Flowproto__Update *u, struct pk_err *err);
 
 /* sites.c */
-void sites_replace(struct links *l, struct probe *p, const Flowproto__Sockets *sockets); /* or NULL */
+void sites_replace(struct links *l, struct probe *p,
+		   const Flowproto__Sockets *sockets); /* or NULL */
 bool sites_own(const struct links *l, const struct probe *p, const struct flow_ip *ip);
 /* Returns the namespace that has the address, as seen from the namespace `netns` of `p`, or NULL. */
 const struct site *sites_locate(const struct links *l, const struct probe *p, uint32_t netns,

@@ -27,8 +27,8 @@ static void mark_changed(struct links *l, struct link_entry *e)
 	e->is_changed = true;
 }
 
-static struct link_entry *link_get(struct links *l, const struct flow *f, const struct link_end *from,
-				   const struct target *target)
+static struct link_entry *link_get(struct links *l, const struct flow *f,
+				   const struct link_end *from, const struct target *target)
 {
 	const struct flow_route *dialled = f->role == FLOW_CLIENT ? &f->socket : &f->wire;
 	struct link_entry *e;
@@ -76,11 +76,12 @@ static void share_free(struct links *l, struct share *s)
 	free(s);
 }
 
-static struct share *share_get(struct links *l, struct flow *f, struct link_entry *e, struct flow *server)
+static struct share *share_get(struct links *l, struct flow *f, struct link_entry *e,
+			       struct flow *server)
 {
 	struct share *s;
 
-	LIST_FOREACH(s, &f->shares, of_flow)
+	LIST_FOREACH (s, &f->shares, of_flow)
 		if (s->link == e && s->server == server)
 			return s;
 	s = pk_alloc(sizeof(*s));
@@ -103,7 +104,7 @@ void shares_replace(struct links *l, struct flow *f, const struct link_end *from
 {
 	struct share *s, *next;
 
-	LIST_FOREACH(s, &f->shares, of_flow)
+	LIST_FOREACH (s, &f->shares, of_flow)
 		s->weight = 0;
 	for (size_t i = 0; i < count; i++) {
 		s = share_get(l, f, link_get(l, f, from, &targets[i]), targets[i].server);
@@ -134,7 +135,8 @@ void shares_lose_server(struct links *l, struct flow *server)
 
 static struct flow_counts mirrored(struct flow_counts c)
 {
-	return (struct flow_counts){ .connections = c.connections, .bytes_sent = c.bytes_received,
+	return (struct flow_counts){ .connections = c.connections,
+				     .bytes_sent = c.bytes_received,
 				     .bytes_received = c.bytes_sent };
 }
 
@@ -147,7 +149,8 @@ static uint64_t take_part(uint64_t *rest, uint32_t weight, uint32_t rest_weight)
 }
 
 /* Takes a part from *rest, in such a way that the parts add up exactly. The last part has all failures. */
-static struct flow_counts take_counts(struct flow_counts *rest, uint32_t weight, uint32_t rest_weight)
+static struct flow_counts take_counts(struct flow_counts *rest, uint32_t weight,
+				      uint32_t rest_weight)
 {
 	return (struct flow_counts){ take_part(&rest->connections, weight, rest_weight),
 				     weight == rest_weight ? rest->failed : 0,
@@ -161,14 +164,17 @@ static uint64_t growth(uint64_t now, uint64_t before)
 	return now > before ? now - before : 0;
 }
 
-static struct share_figures figures_of(const struct share *s, struct flow_counts part, bool is_only_share)
+static struct share_figures figures_of(const struct share *s, struct flow_counts part,
+				       bool is_only_share)
 {
 	const struct flow *f = s->flow, *server = s->server;
 	struct share_figures out = { .window = part, .rtt_us = f->rtt_us };
 
 	if (f->role == FLOW_SERVER)
-		return (struct share_figures){ .window = mirrored(part), .server_retransmits = part.retransmits,
-					       .rtt_us = f->rtt_us, .server_rtt_us = f->rtt_us };
+		return (struct share_figures){ .window = mirrored(part),
+					       .server_retransmits = part.retransmits,
+					       .rtt_us = f->rtt_us,
+					       .server_rtt_us = f->rtt_us };
 	out.failure = part.failed > 0 ? f->failure : FLOW_NO_FAILURE;
 	if (!server)
 		return out;
@@ -196,13 +202,14 @@ void shares_renew(struct links *l, struct flow *f)
 	uint32_t whole_weight = 0, rest_weight;
 	struct share *s;
 
-	LIST_FOREACH(s, &f->shares, of_flow)
+	LIST_FOREACH (s, &f->shares, of_flow)
 		whole_weight += s->weight;
 	rest_weight = whole_weight;
-	LIST_FOREACH(s, &f->shares, of_flow) {
+	LIST_FOREACH (s, &f->shares, of_flow) {
 		PK_ASSERT(rest_weight > 0);
 
-		struct share_figures now = figures_of(s, take_counts(&window, s->weight, rest_weight), s->weight == whole_weight);
+		struct share_figures now = figures_of(
+			s, take_counts(&window, s->weight, rest_weight), s->weight == whole_weight);
 		struct flow_counts added = take_counts(&more, s->weight, rest_weight);
 
 		if (f->role == FLOW_SERVER)
@@ -245,7 +252,7 @@ static void sum_up(struct link_entry *e)
 	link->total = e->total;
 	link->server_retransmits = 0;
 	link->failure = FLOW_NO_FAILURE;
-	LIST_FOREACH(s, &e->shares, of_link) { /* the newest first */
+	LIST_FOREACH (s, &e->shares, of_link) { /* the newest first */
 		flow_counts_add(&link->window, &s->figures.window);
 		link->server_retransmits += s->figures.server_retransmits;
 		mean_add(&rtt, s->figures.rtt_us, s->figures.window.connections);

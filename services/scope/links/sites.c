@@ -58,12 +58,16 @@ static void add_listener(struct probe *p, const Flowproto__Listener *m)
 {
 	struct listener *one = pk_arena_alloc(&p->arena, sizeof(*one));
 
-	one->key = (struct listener_key){ .netns = m->netns, .protocol = m->protocol, .port = m->port };
+	one->key = (struct listener_key){ .netns = m->netns,
+					  .protocol = m->protocol,
+					  .port = m->port };
 	flow_ip_read(&one->key.address, bytes_of_field(m->address));
 	one->party = (struct party){ 0, "", "" };
 	if (m->owner)
-		one->party = (struct party){ m->owner->pid, pk_arena_text(&p->arena, bytes_of_field(m->owner->name)),
-					     pk_arena_text(&p->arena, bytes_of_field(m->owner->container)) };
+		one->party = (struct party){
+			m->owner->pid, pk_arena_text(&p->arena, bytes_of_field(m->owner->name)),
+			pk_arena_text(&p->arena, bytes_of_field(m->owner->container))
+		};
 	one->is_closed = m->closed;
 	HASH_ADD(hh, p->listeners, key, sizeof(one->key), one);
 }
@@ -106,7 +110,8 @@ static bool site_has(const struct site *site, const struct flow_ip *ip, bool who
 }
 
 /* An address such as 172.17.0.2 is on every host, so its group is longer than a probe's own list. */
-static const struct site *own_site(const struct links *l, const struct probe *p, const struct flow_ip *ip)
+static const struct site *own_site(const struct links *l, const struct probe *p,
+				   const struct flow_ip *ip)
 {
 	const struct address_group *g = group_of(l, ip);
 	const struct address *first = g ? LIST_FIRST(&g->members) : NULL;
@@ -138,11 +143,12 @@ const struct site *sites_locate(const struct links *l, const struct probe *p, ui
 
 	const struct address *first = LIST_FIRST(&g->members), *a;
 
-	LIST_FOREACH(a, &g->members, same)
+	LIST_FOREACH (a, &g->members, same)
 		if (a->site->probe != first->site->probe)
 			return NULL;
 	/* Another host's container cannot be meant if this host has that network on a bridge of its own. */
-	if (first->site != first->site->probe->sites && p->site_count > 0 && site_has(p->sites, ip, true))
+	if (first->site != first->site->probe->sites && p->site_count > 0 &&
+	    site_has(p->sites, ip, true))
 		return NULL;
 	return first->site;
 }
