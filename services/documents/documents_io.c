@@ -65,6 +65,11 @@ bool documents_are_connected(const struct documents *d)
 	return session_state(d) == ZKC_CONNECTED;
 }
 
+struct zkc *documents_client(const struct documents *d)
+{
+	return d->client;
+}
+
 static int session_begin(struct documents *d, struct pk_err *err)
 {
 	struct zkc_io_config cfg = { .servers = d->url.servers, .trust = d->trust };

@@ -34,6 +34,7 @@
 struct documents;
 struct table;
 struct trust;
+struct zkc;
 
 struct documents_config {    /* copied */
 	const char *zk;      /* "zk://h1:2181,h2:2181/mesos"; the path is not used */
@@ -50,6 +51,9 @@ struct documents *documents_open(struct net_loop *l, const struct documents_conf
 void documents_close(struct documents *d);
 bool documents_are_connected(const struct documents *d);
 bool documents_are_loaded(const struct documents *d); /* table_is_loaded, for all tables */
+/* Returns the session for requests outside the tables, borrowed until the next turn; NULL between sessions. When a
+ * session is replaced, the callbacks of its requests never come. */
+struct zkc *documents_client(const struct documents *d);
 
 /* ---- reading ---- */
 

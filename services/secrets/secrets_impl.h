@@ -65,6 +65,7 @@ void secrets_audit_read(const struct request *q, const char *name, const char *u
 
 /* values_io.c */
 route_f secret_get, secret_put, secret_patch, secret_delete;
+bool secret_may(const struct caller *caller, enum right right, const char *name);
 
 /* resolve_io.c */
 route_f secrets_resolve, secrets_changes;

@@ -34,7 +34,7 @@ static void forbid(struct pending *c, const char *action, const char *verb)
 
 /* A role at /shop does not cover the secret "shop", which lies in the root and is for all apps. A
  * permission string names secrets instead of groups, so it may be for just this name. */
-static bool may(const struct caller *caller, enum right right, const char *name)
+bool secret_may(const struct caller *caller, enum right right, const char *name)
 {
 	const char *slash = strrchr(name, '/');
 	char *directory = pk_strndup(name, slash != NULL ? (size_t)(slash - name) : 0);
@@ -51,7 +51,7 @@ static bool admit(struct pending *c, enum right right, const char *action, const
 {
 	struct pk_err err = PK_ERR_INIT;
 
-	if (!may(c->q.caller, right, name_of(c)))
+	if (!secret_may(c->q.caller, right, name_of(c)))
 		forbid(c, action, verb);
 	else if (secret_name_check(name_of(c), &err) != 0)
 		pending_fail(c, &err);
