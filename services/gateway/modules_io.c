@@ -4,10 +4,13 @@
 #include "base/mem.h"
 #include "documents/backup_route_io.h"
 #include "documents/key_route_io.h"
+#include "gateway/leaders_io.h"
+#include "gateway/prefixes_io.h"
 #include "gateway/system_host_io.h"
 #include "gateway/znodes_io.h"
 #include "iam/admission_io.h"
 #include "iam/iam_io.h"
+#include "packages/packages_io.h"
 #include "secrets/secrets_io.h"
 
 struct modules {
@@ -15,6 +18,7 @@ struct modules {
 	struct key_route *keys;
 	struct backup_route *backup;
 	struct secrets *secrets;
+	struct packages *packages;
 	struct trail *trail;
 	struct znodes *znodes;
 	struct iam *iam;                   /* NULL without --security_dir */
@@ -45,6 +49,36 @@ static int open_trail(struct gateway *g, struct modules *m, struct pk_err *err)
 	return 0;
 }
 
+static bool dial_leader(void *gateway, enum packages_peer peer, struct api_client *out)
+{
+	const struct gateway *g = gateway;
+	bool is_master = peer == PACKAGES_MASTER;
+	const struct leader_address *leader = leaders_get(
+		prefixes_leaders(g), is_master ? LEADER_MASTER : LEADER_SERVICES);
+	const struct api_client_opts opts = { .tls_context = gateway_client_tls(
+						      g, is_master ? TRUST_KIND_MASTER
+								   : TRUST_KIND_SCHEDULER) };
+
+	if (leader != NULL)
+		api_client_open_at(out, g->loop, leader->host, leader->port, &opts);
+	return leader != NULL;
+}
+
+static void open_packages(struct gateway *g, struct modules *m)
+{
+	const struct packages_config config = { .documents = m->documents,
+						.secrets = m->secrets,
+						.master = g->cfg.master,
+						.secure = g->trust != NULL,
+						.leader_wait_ms = g->cfg.leader_wait_ms,
+						.dial = dial_leader,
+						.owner = g };
+
+	m->packages = packages_open(g->loop, &config);
+	gateway_mount(g, PACKAGES_PREFIX, packages_router(m->packages));
+	gateway_mount(g, PACKAGES_SERVICE_PREFIX, packages_service_router(m->packages));
+}
+
 int modules_open(struct gateway *g, struct pk_err *err)
 {
 	struct modules *m = g->modules = pk_alloc(sizeof(*m));
@@ -64,6 +98,7 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	gateway_mount(g, BACKUP_ROUTE_PREFIX, backup_route_router(m->backup));
 	m->secrets = secrets_open(g->loop, m->documents);
 	gateway_mount(g, SECRETS_PREFIX, secrets_router(m->secrets));
+	open_packages(g, m);
 	m->znodes = znodes_open(g);
 	gateway_mount(g, ZNODES_PATH, znodes_router(m->znodes));
 	system_host_open(g);
@@ -95,6 +130,7 @@ void modules_close(struct gateway *g)
 	backup_route_close(m->backup);
 	admission_route_close(m->admission);
 	iam_close(m->iam);
+	packages_close(m->packages);
 	secrets_close(m->secrets);
 	key_route_close(m->keys);
 	documents_close(m->documents);

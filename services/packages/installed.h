@@ -1,0 +1,49 @@
+/*
+ * packages/installed.h - installed packages, which are known only by the labels of their apps. Pure.
+ *
+ * A *service* is one installation: an app, or the apps of one group. Each app has Cosmos's labels
+ * DCOS_PACKAGE_NAME, _VERSION and _SOURCE. The first also has _OPTIONS and _DEFINITION, as JSON in base64, so the
+ * scheduler's history of that app is the history of the service. Anybody who may change an app may change its labels.
+ */
+#ifndef PK_PACKAGES_INSTALLED_H
+#define PK_PACKAGES_INSTALLED_H
+
+#include "api/value.h"
+
+#define INSTALLED_TARGET "/v2/apps?label=DCOS_PACKAGE_NAME"
+
+/* Returns an owned array with a copy of each app of a rendered app or group. Their ids are absolute. NULL with
+ * PK_EINVAL: the group has no apps, has groups, or has an app that lies elsewhere. */
+json_t *installed_apps_of(const json_t *definition, struct pk_err *err);
+/* Puts the labels on the apps of the service `id`. */
+void installed_stamp(json_t *apps, const char *id, const json_t *package, const json_t *options,
+		     const char *source);
+
+/*
+ * Sorts the scheduler's apps into services. Returns an owned object by id, of
+ *
+ *     {"id", "name", "version", "source", "stamp": the newest version of its apps, "apps": [APP],
+ *      "kept": whether it is uninstalled but for its volumes, "frameworkName": only if it has one}
+ */
+json_t *installed_services(const json_t *apps);
+const json_t *installed_first_app(
+	const json_t *service); /* the one with the definition; borrowed */
+/* These two return owned objects. A damaged label gives a package without a template, and no options. */
+json_t *installed_package(const json_t *app);
+json_t *installed_options(const json_t *app);
+/* Returns whether an earlier version of the first app ran another package or had other options. */
+bool installed_differs(const json_t *earlier, const json_t *app);
+const char *installed_framework_name(const json_t *apps);        /* borrowed, or NULL */
+const json_t *installed_app(const json_t *apps, const char *id); /* borrowed, or NULL */
+
+bool installed_has_volumes(const json_t *app);
+/* Returns an owned definition with no instances, which makes the scheduler keep the app's volumes. */
+json_t *installed_retire(const json_t *app);
+/* Changes rendered apps to what was edited by hand since: their plain fields, variables and labels. */
+void installed_apply_edits(json_t *rendered, const json_t *running);
+
+/* Removes the fields that the scheduler has refused as misspelt, because Marathon ignores them and published packages
+ * rely on that. `details` are its faults for the list `apps`. Appends a warning for each, and returns their number. */
+size_t installed_drop_misspelt(json_t *apps, const json_t *details, json_t *warnings);
+
+#endif

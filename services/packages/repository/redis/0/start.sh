@@ -1,0 +1,20 @@
+#!/bin/sh
+# Starts Redis on the volume "data". Its settings come on standard input, so the password is in no file.
+set -eu
+cd "$MESOS_SANDBOX"
+if ! command -v redis-server >/dev/null; then
+	echo "Redis is not installed on $HOST: run 'apt install redis-server' there, or set the option service.image." >&2
+	exit 1
+fi
+addresses=127.0.0.1
+[ "$LIBPROCESS_IP" = 127.0.0.1 ] || addresses="$addresses $LIBPROCESS_IP"
+escaped=$(printf %s "$REDIS_PASSWORD" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')
+unset REDIS_PASSWORD
+exec redis-server - <<END
+bind $addresses
+port $PORT0
+dir data
+appendonly yes
+requirepass "$escaped"
+$REDIS_SETTINGS
+END

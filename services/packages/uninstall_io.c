@@ -1,0 +1,494 @@
+/*
+ * Uninstalling. For each service:
+ *
+ *     note its framework -> save the record -> stop its apps -> tear the framework down -> release reservations
+ *       -> remove its znode, its secrets and its empty group -> drop the record, unless volumes are kept
+ *
+ * Every step can be repeated, so the same request finishes what a failure has left.
+ */
+#include "packages/steps_io.h"
+
+#include "packages/installed.h"
+#include "packages/leftovers.h"
+#include "packages/znodes_io.h"
+#include "secrets/generated_io.h"
+
+#define POLL_MS 250
+#define WAIT_MS 240000 /* for one service's tasks to end and its reservations to go */
+
+struct uninstall {
+	json_t *queue;   /* the services that are left; the first is being worked on */
+	json_t *results; /* for the answer */
+	/* The rest is about the first service. */
+	json_t *record;
+	json_t *deployments, *deleted_apps; /* arrays of ids */
+	json_t *frameworks;                 /* as the master has listed them last */
+	json_t *calls;                      /* for the master, still to be sent */
+	json_t *secrets;                    /* names, still to be removed */
+	struct znode_removal *removal;
+	size_t apps_stopped;
+	bool apps_are_gone, keeps_volumes, is_unfinished;
+	int64_t until_ms;
+};
+
+static void forget_service(struct uninstall *u)
+{
+	json_decref(u->record);
+	json_decref(u->deployments);
+	json_decref(u->deleted_apps);
+	json_decref(u->frameworks);
+	json_decref(u->calls);
+	json_decref(u->secrets);
+	znode_removal_free(u->removal);
+	*u = (struct uninstall){ .queue = u->queue, .results = u->results };
+}
+
+static void uninstall_free(void *work)
+{
+	struct uninstall *u = work;
+
+	forget_service(u);
+	json_decref(u->queue);
+	json_decref(u->results);
+	free(u);
+}
+
+static const char *id_of(const struct uninstall *u)
+{
+	return value_str(u->record, "id");
+}
+
+static bool deletes_volumes(const struct operation *op)
+{
+	return value_flag(op->body, "deleteVolumes");
+}
+
+static void poll_again(struct operation *op, const char *what, step_f *step)
+{
+	struct uninstall *u = op->work;
+
+	if (net_now_ms(op->all->loop) < u->until_ms)
+		operation_later(op, POLL_MS, step);
+	else
+		operation_fail(op, 503, "UninstallUnfinished",
+			       "%s still has %s: run the uninstall again to finish it", id_of(u),
+			       what);
+}
+
+/* ---- the last steps ---- */
+
+static void begin_service(struct operation *op);
+
+static void on_record_closed(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	const char *notes = value_str(u->record, "notes");
+
+	if (op->result.code != 0 && op->result.code != PK_ENOENT) {
+		operation_fail_store(op, &op->result);
+		return;
+	}
+	json_t *all_notes = !u->keeps_volumes
+				    ? json_string(notes)
+				    : json_sprintf(
+					      "%s%sThe volumes and secrets of %s are kept. Install "
+					      "it again to use them, or delete them with: "
+					      "paddock package uninstall %s --volumes",
+					      notes, *notes != '\0' ? "\n" : "", id_of(u),
+					      id_of(u));
+	json_array_append_new(u->results,
+			      json_pack("{ss ss ss so sb sb}", "packageName",
+					value_str(u->record, "name"), "appId", id_of(u),
+					"packageVersion", value_str(u->record, "version"),
+					"postUninstallNotes", all_notes, "volumesKept",
+					u->keeps_volumes, "unfinished", u->is_unfinished));
+	json_array_remove(u->queue, 0);
+	begin_service(op);
+}
+
+static void close_record(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	void *owner = operation_await_store(op, on_record_closed);
+
+	if (!u->is_unfinished)
+		json_object_set_new(u->record, "state", json_string("kept"));
+	if (u->keeps_volumes || u->is_unfinished)
+		table_put(op->all->uninstalls, id_of(u), u->record, REVISION_ANY,
+			  operation_on_stored, owner);
+	else
+		table_delete(op->all->uninstalls, id_of(u), REVISION_ANY, operation_on_stored,
+			     owner);
+}
+
+static void ask_about_group(struct operation *op, const char *method, step_f *next)
+{
+	char *target = operation_target("/v2/groups", id_of(op->work), "");
+
+	operation_ask_scheduler(op, method, target, NULL, next);
+	free(target);
+}
+
+static void on_group(struct operation *op)
+{
+	if (op->status == 200 && value_count(op->answer, "apps") + value_count(op->answer, "pods") +
+						 value_count(op->answer, "groups") ==
+					 0)
+		ask_about_group(op, "DELETE", close_record);
+	else
+		close_record(op);
+}
+
+static void remove_secrets(struct operation *op);
+
+static void on_secret_removed(struct operation *op)
+{
+	if (op->result.code == 0 || op->result.code == PK_ENOENT)
+		remove_secrets(op);
+	else
+		operation_fail_store(op, &op->result);
+}
+
+static void remove_secrets(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	struct pk_err err = PK_ERR_INIT;
+
+	while (json_array_size(u->secrets) > 0) {
+		int rc = secrets_remove_generated(
+			op->all->cfg.secrets, &op->q,
+			json_string_value(json_array_get(u->secrets, 0)), operation_on_stored,
+			operation_await_store(op, on_secret_removed), &err);
+
+		json_array_remove(u->secrets, 0);
+		if (rc == 0)
+			return;
+		operation_warn(op, "%s", err.text);
+		u->is_unfinished = true;
+	}
+	ask_about_group(op, "GET", on_group);
+}
+
+static void on_znodes_removed(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (op->result.code != 0)
+		operation_warn(op, "%s", op->result.text);
+	u->is_unfinished |= op->result.code != 0;
+	if (!u->keeps_volumes)
+		u->secrets = secrets_generated_for(op->all->cfg.secrets, id_of(u));
+	remove_secrets(op);
+}
+
+/* The gateway removes znodes with its own rights. The path therefore comes from the id, never from a label. */
+static void remove_znodes(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	char *path = render_znode(id_of(u));
+
+	u->removal = znodes_remove(op->all->loop, op->all->cfg.documents, path, operation_on_stored,
+				   operation_await_store(op, on_znodes_removed));
+	free(path);
+}
+
+/* ---- the master ---- */
+
+static void look_at_agents(struct operation *op);
+
+/* Returns whether the master has refused the caller. The rest of the uninstall goes on then. */
+static bool is_forbidden(struct operation *op, const char *what)
+{
+	struct uninstall *u = op->work;
+
+	if (op->status != 401 && op->status != 403)
+		return false;
+	operation_warn(op, "you may not remove the %s of %s: an admin must run the uninstall again",
+		       what, id_of(u));
+	u->is_unfinished = true;
+	remove_znodes(op);
+	return true;
+}
+
+static void send_calls(struct operation *op);
+
+/* The master refuses a call while a task that is being killed still has the resources. The next round repeats it. */
+static void on_call_answered(struct operation *op)
+{
+	if (!is_forbidden(op, "reservations"))
+		send_calls(op);
+}
+
+static void send_calls(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (json_array_size(u->calls) == 0) {
+		poll_again(op, "reservations", look_at_agents);
+		return;
+	}
+	operation_ask_master(op, json_array_get(u->calls, 0), on_call_answered);
+	json_array_remove(u->calls, 0);
+}
+
+static void on_agents(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (op->status == 403 && value_at(u->record, "framework") == NULL) {
+		remove_znodes(op); /* the scheduler releases its own reservations anyway */
+		return;
+	}
+	if (is_forbidden(op, "reservations") || !operation_succeeded(op))
+		return;
+	struct leftovers left = leftovers_find(u->record, u->deleted_apps, u->frameworks,
+					       value_at(op->answer, "get_agents.agents"),
+					       deletes_volumes(op));
+	json_decref(u->calls);
+	u->calls = json_incref(left.calls);
+	if (json_array_size(left.calls) > 0 || left.held > 0) {
+		send_calls(op);
+	} else {
+		if (left.away > 0)
+			operation_warn(
+				op,
+				"%zu reservations of %s are on agents that are away: run the "
+				"uninstall again when they are back",
+				left.away, id_of(u));
+		if (left.ambiguous > 0)
+			operation_warn(op,
+				       "%zu reservations stay, because another framework has the "
+				       "role and the principal of %s",
+				       left.ambiguous, id_of(u));
+		u->is_unfinished |= left.away > 0;
+		u->keeps_volumes |= left.kept > 0;
+		remove_znodes(op);
+	}
+	leftovers_release(&left);
+}
+
+static void look_at_agents(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (value_at(u->record, "framework") != NULL || json_array_size(u->deleted_apps) > 0)
+		operation_ask_master_for(op, "GET_AGENTS", on_agents);
+	else
+		remove_znodes(op);
+}
+
+/* Status 400 means that the framework has gone by itself. */
+static void on_torn_down(struct operation *op)
+{
+	if (!is_forbidden(op, "framework") && (op->status == 400 || operation_succeeded(op)))
+		look_at_agents(op);
+}
+
+static void tear_down(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	json_auto_t *call = json_pack("{ss s{s{ss}}}", "type", "TEARDOWN", "teardown",
+				      "framework_id", "value",
+				      value_str(u->record, "framework.id"));
+
+	if (value_at(u->record, "framework") != NULL)
+		operation_ask_master(op, call, on_torn_down);
+	else
+		look_at_agents(op);
+}
+
+/* ---- the scheduler ---- */
+
+static void note_framework(struct operation *op);
+static void await_deployments(struct operation *op);
+
+static void on_deployments(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (!operation_succeeded(op))
+		return;
+	for (size_t i = 0; i < json_array_size(op->answer); i++) {
+		if (value_lists(u->deployments, value_str(json_array_get(op->answer, i), "id"))) {
+			poll_again(op, "tasks", await_deployments);
+			return;
+		}
+	}
+	u->apps_are_gone = true;
+	note_framework(op); /* it may have registered meanwhile */
+}
+
+static void await_deployments(struct operation *op)
+{
+	operation_ask_scheduler(op, "GET", "/v2/deployments", NULL, on_deployments);
+}
+
+static void stop_apps(struct operation *op);
+
+static void on_app_stopped(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (op->status != 404 && !operation_succeeded(op))
+		return;
+	json_array_append(u->deployments, value_at(op->answer, "deploymentId"));
+	stop_apps(op);
+}
+
+/* The scheduler destroys the volumes of an app that is deleted, but keeps those of an app without instances. */
+static void stop_apps(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	const json_t *app = json_array_get(value_at(json_array_get(u->queue, 0), "apps"),
+					   u->apps_stopped++);
+
+	if (app == NULL) {
+		await_deployments(op);
+		return;
+	}
+	bool keeps = installed_has_volumes(app) && !deletes_volumes(op);
+	json_auto_t *retired = keeps ? installed_retire(app) : NULL;
+	char *target = operation_target("/v2/apps", value_str(app, "id"),
+					keeps ? "?force=true&partialUpdate=false" : "?force=true");
+	u->keeps_volumes |= keeps;
+	if (!keeps && installed_has_volumes(app))
+		json_array_append(u->deleted_apps, value_at(app, "id"));
+	operation_ask_scheduler(op, keeps ? "PUT" : "DELETE", target, retired, on_app_stopped);
+	free(target);
+}
+
+/* ---- the record ---- */
+
+static void on_record_saved(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (op->result.code != 0)
+		operation_fail_store(op, &op->result);
+	else if (u->apps_are_gone)
+		tear_down(op);
+	else
+		stop_apps(op);
+}
+
+static void save_record(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	table_put(op->all->uninstalls, id_of(u), u->record, REVISION_ANY, operation_on_stored,
+		  operation_await_store(op, on_record_saved));
+}
+
+/* Once the apps have gone in an earlier request, a framework with the name is somebody else's. */
+static void on_frameworks(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	const char *name = value_str(u->record, "frameworkName");
+	const json_t *service = json_array_get(u->queue, 0);
+	json_auto_t *found = NULL;
+
+	if (!operation_succeeded(op))
+		return;
+	json_decref(u->frameworks);
+	u->frameworks = json_incref(value_at(op->answer, "get_frameworks.frameworks"));
+	if (value_count(service, "apps") > 0 && !value_flag(service, "kept") &&
+	    leftovers_find_framework(u->frameworks, name, &found) > 1)
+		operation_warn(op, "several frameworks are named %s, so none is removed", name);
+	if (found != NULL)
+		json_object_set(u->record, "framework", found);
+	save_record(op);
+}
+
+static void note_framework(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (value_at(u->record, "frameworkName") != NULL)
+		operation_ask_master_for(op, "GET_FRAMEWORKS", on_frameworks);
+	else
+		save_record(op);
+}
+
+static json_t *record_of(const json_t *service, const struct document *earlier)
+{
+	const json_t *first = installed_first_app(service);
+	json_auto_t *package = first != NULL ? installed_package(first) : NULL;
+	json_t *record = json_pack("{si ss ss ss ss sO*}", "format", LEFTOVERS_FORMAT, "id",
+				   value_str(service, "id"), "name", value_str(service, "name"),
+				   "version", value_str(service, "version"), "notes",
+				   value_str(package, "postUninstallNotes"), "frameworkName",
+				   value_at(service, "frameworkName"));
+
+	if (earlier != NULL)
+		json_object_update(record, earlier->value);
+	json_object_set_new(record, "state", json_string("unfinished"));
+	return record;
+}
+
+static void begin_service(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	const json_t *service = json_array_get(u->queue, 0);
+	const char *id = value_str(service, "id");
+
+	forget_service(u);
+	if (service == NULL) {
+		operation_reply(op, json_pack("{sO}", "results", u->results));
+	} else if (!caller_may(op->q.caller, RIGHT_SERVICE_DELETE, id)) {
+		operation_fail(op, 403, "Forbidden", "%s may not remove %s", op->q.principal, id);
+	} else {
+		request_audit_note(&op->q, "service", id);
+		u->record = record_of(service, table_get(op->all->uninstalls, id));
+		u->deployments = json_array();
+		u->deleted_apps = json_array();
+		u->until_ms = net_now_ms(op->all->loop) + WAIT_MS;
+		note_framework(op);
+	}
+}
+
+/* A service that is installed is meant before one that is kept for its volumes. */
+static void prefer_installed(json_t *selected)
+{
+	bool has_installed = false;
+
+	for (size_t i = 0; i < json_array_size(selected); i++)
+		has_installed |= json_is_false(value_at(json_array_get(selected, i), "kept"));
+	for (size_t i = json_array_size(selected); has_installed && i > 0; i--)
+		if (!json_is_false(value_at(json_array_get(selected, i - 1), "kept")))
+			json_array_remove(selected, i - 1);
+}
+
+static void choose_services(struct operation *op)
+{
+	json_auto_t *services = installed_services(value_at(op->answer, "apps"));
+	struct uninstall *u = op->work = pk_alloc(sizeof(*u));
+	bool takes_all = value_flag(op->body, "all");
+
+	op->work_free = uninstall_free;
+	for (const struct document *d = table_first(op->all->uninstalls); d != NULL;
+	     d = table_next(d))
+		if (json_object_get(services, d->key) == NULL &&
+		    value_int(d->value, "format") == LEFTOVERS_FORMAT &&
+		    caller_may(op->q.caller, RIGHT_SERVICE_READ, d->key))
+			json_object_set(services, d->key, d->value);
+	u->queue = browse_select(op, services);
+	u->results = json_array();
+	if (!takes_all)
+		prefer_installed(u->queue);
+	if (json_array_size(u->queue) == 0 || (json_array_size(u->queue) > 1 && !takes_all) ||
+	    (browse_text(op, "packageName") == NULL && browse_text(op, "appId") == NULL))
+		browse_fail_selection(op, u->queue);
+	else
+		begin_service(op);
+}
+
+static void on_installed(struct operation *op)
+{
+	if (operation_succeeded(op))
+		operation_after_sync(op, choose_services);
+}
+
+void uninstall_begin(struct operation *op)
+{
+	operation_ask_scheduler(op, "GET", INSTALLED_TARGET, NULL, on_installed);
+}
