@@ -77,6 +77,8 @@ int gateway_config_settle(struct gateway_config *c, struct pk_err *err)
 				  "--pages_port must differ from --port; 0 turns it off");
 	if (settle_elections(c, err) != 0 ||
 	    read_addresses("--lb", c->lb, LB_HTTP_PORT, c->balancers, &c->lb_count, err) != 0 ||
+	    read_addresses("--scope", c->scope, GATEWAY_SCOPE_PORT, c->maps, &c->scope_count,
+			   err) != 0 ||
 	    read_addresses("--logs", c->logs, LOGS_PORT, c->forwarders, &c->logs_count, err) != 0)
 		return err->code;
 	return read_addresses("--dns", c->dns, DNS_HTTP_PORT, c->dns_servers, &c->dns_count, err);

@@ -5,6 +5,7 @@
 #include "base/settings.h"
 
 #define GATEWAY_ADDRESSES_MAX 16
+#define GATEWAY_SCOPE_PORT    4040
 #define GATEWAY_PAGES_PORT    9444
 
 struct gateway_address {
@@ -20,7 +21,8 @@ struct gateway_config {
 	struct gateway_address dns_servers[GATEWAY_ADDRESSES_MAX];
 	struct gateway_address balancers[GATEWAY_ADDRESSES_MAX];
 	struct gateway_address forwarders[GATEWAY_ADDRESSES_MAX];
-	size_t dns_count, lb_count, logs_count;
+	struct gateway_address maps[GATEWAY_ADDRESSES_MAX];
+	size_t dns_count, lb_count, logs_count, scope_count;
 };
 
 extern const struct pk_settings_table gateway_settings;

@@ -13,6 +13,7 @@
 #include "gateway/service_names.h"
 
 #define AGENT_ID_BYTES_MAX 255
+#define MAP_TRIES          7 /* enough for the apps of all control machines */
 #define SERVER_TRIES       3 /* among the tasks of a service, or the DNS servers */
 
 struct prefixes {
@@ -127,6 +128,28 @@ static enum located locate_balancer(void *owner, const struct attempt *a, struct
 	out->host = server->host;
 	out->port = server->port;
 	out->tls = gateway_client_tls(g, TRUST_KIND_LB);
+	return LOCATED;
+}
+
+/* A pipe exists only at the app that has opened it, so all requests go to the first app that answers. */
+static enum located locate_map(void *owner, const struct attempt *a, struct destination *out)
+{
+	struct gateway *g = owner;
+	const struct trust_cluster *cluster = trust_cluster(g->trust);
+
+	if (g->cfg.scope_count > 0) {
+		out->host = g->cfg.maps[a->failures % g->cfg.scope_count].host;
+		out->port = g->cfg.maps[a->failures % g->cfg.scope_count].port;
+	} else if (cluster != NULL && cluster->control_count > 0) {
+		out->host = cluster->controls[a->failures % cluster->control_count];
+		out->port = GATEWAY_SCOPE_PORT;
+	} else {
+		return refuse(
+			a->q, 404,
+			"The gateway knows no app of the map. Name one with its flag --scope; "
+			"paddock up does so unless it is told --no-map.\n");
+	}
+	out->tls = trust_client_tls(g->trust, TRUST_KIND_CONTROL | TRUST_KIND_NODE);
 	return LOCATED;
 }
 
@@ -253,6 +276,8 @@ static const struct forward_plan to_dns = { "DNS server", SEE_STATUS,   AUDIENCE
 					    false,        SERVER_TRIES, locate_dns };
 static const struct forward_plan to_balancer = { "balancer", SEE_STATUS,   AUDIENCE_WORKER,
 						 false,      SERVER_TRIES, locate_balancer };
+static const struct forward_plan to_map = { "app of the map", SEE_STATUS, AUDIENCE_CONTROL, false,
+					    MAP_TRIES,        locate_map };
 static const struct forward_plan to_task = { "service",     "paddock app status shows its tasks.",
 					     AUDIENCE_TASK, false,
 					     SERVER_TRIES,  locate_service };
@@ -290,6 +315,7 @@ static const struct route routes[] = {
 		  "Paths below it go to the leading scheduler's port for jobs."),
 	TO_DAEMON("/mesos_dns", to_dns, "Paths below it go to a DNS server's HTTP port."),
 	TO_DAEMON("/balancer", to_balancer, "Paths below it go to a balancer's own port."),
+	TO_DAEMON("/scope", to_map, "Paths below it go to the app of the map, WebSockets too."),
 	{ SERVICE_PREFIX, METHODS, REALM_OPEN, ROUTE_SUBTREE | ROUTE_STREAMED, pass_on,
 	  .help = "Paths below /service/NAME go to a task of that app, or to that framework's "
 		  "webui_url.",
