@@ -109,6 +109,11 @@ static void flag_take(struct pk_strs *out, const char *name, char *value)
 	free(value);
 }
 
+static const char *scheme(const struct cluster *c)
+{
+	return cluster_is_secure(c) ? "https" : "http";
+}
+
 static void local_flags(struct pk_strs *out)
 {
 	flag(out, "hostname", LOOPBACK);
@@ -182,6 +187,23 @@ static void lb_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	flag(out, "bind", LOOPBACK);
 }
 
+static void scope_flags(const struct cluster *c, size_t i, struct pk_strs *out)
+{
+	flag_take(out, "work_dir", daemon_work_dir(c, i));
+	flag_take(out, "master", daemon_zk_url(c, "mesos"));
+	flag(out, "http_address", LOOPBACK);
+	flag(out, "allowed_hosts", "localhost");
+	flag(out, "flags_dir", "");
+}
+
+static void probe_flags(const struct cluster *c, size_t i, struct pk_strs *out)
+{
+	flag_take(out, "app",
+		  pk_asprintf("%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_SCOPE)));
+	flag_take(out, "plugins_dir", cluster_server_path(c, i, "plugins"));
+	flag(out, "flags_dir", "");
+}
+
 /* Names the HTTP ports of a kind that no election lists. */
 static void addresses_flag(const struct cluster *c, enum daemon_kind_id kind, struct pk_strs *out)
 {
@@ -207,6 +229,7 @@ static void gateway_flags(const struct cluster *c, size_t i, struct pk_strs *out
 	addresses_flag(c, DAEMON_DNS, out);
 	addresses_flag(c, DAEMON_LB, out);
 	addresses_flag(c, DAEMON_LOGS, out);
+	addresses_flag(c, DAEMON_SCOPE, out);
 	flag(out, "ip", LOOPBACK);
 	local_flags(out);
 }
@@ -221,11 +244,6 @@ static void logs_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 }
 
 /* ---- what up says ---- */
-
-static const char *scheme(const struct cluster *c)
-{
-	return cluster_is_secure(c) ? "https" : "http";
-}
 
 static void master_announce(const struct cluster *c, size_t i)
 {
@@ -263,6 +281,19 @@ static void lb_announce(const struct cluster *c, size_t i)
 {
 	printf("balancer    http://" LOOPBACK ":%u by HAPROXY_0_VHOST; service ports from %d\n",
 	       c->servers[i].ports[1], service_ports(c).first);
+}
+
+/* A browser logs in at the gateway, so a secure cluster's map is reached through it. */
+static void scope_announce(const struct cluster *c, size_t i)
+{
+	bool is_behind = cluster_is_secure(c) && daemons_port(c, DAEMON_GATEWAY) != 0;
+
+	if (proc_alive(&c->servers[i].proc))
+		printf("map         %s://" LOOPBACK ":%u%s%s\n", scheme(c),
+		       daemons_port(c, is_behind ? DAEMON_GATEWAY : DAEMON_SCOPE),
+		       is_behind ? "/scope/" : "",
+		       geteuid() != 0 ? " (without root it sees less; the host's panel says what)"
+				      : "");
 }
 
 static void gateway_announce(const struct cluster *c, size_t i)
@@ -343,6 +374,24 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.inactive = "starting",
 		.announce = lb_announce,
 	},
+	[DAEMON_SCOPE] = {
+		.name = "scope",
+		.program = "paddock-scope",
+		.count = 0, /* cli/up_map_io.h adds it, and the probe */
+		.ports = { { "port", "http_port", 4040 } },
+		.flags = scope_flags,
+		.probe = "/health",
+		.active = "serving",
+		.inactive = "starting",
+		.announce = scope_announce,
+	},
+	[DAEMON_PROBE] = {
+		.name = "probe",
+		.program = "paddock-probe",
+		.flags = probe_flags,
+		.active = "running",
+		.inactive = "starting",
+	},
 	[DAEMON_GATEWAY] = {
 		.name = "gateway",
 		.program = "paddock-gateway",
@@ -383,4 +432,13 @@ size_t daemons_count(const struct cluster *c, enum daemon_kind_id kind)
 	for (size_t i = c->count; i < cluster_total(c); i++)
 		count += c->servers[i].kind == &daemon_kinds[kind];
 	return count;
+}
+
+uint16_t daemons_port(const struct cluster *c, enum daemon_kind_id kind)
+{
+	for (size_t i = c->count; i < cluster_total(c); i++) {
+		if (c->servers[i].kind == &daemon_kinds[kind])
+			return c->servers[i].ports[DAEMON_HTTP_PORT];
+	}
+	return 0;
 }

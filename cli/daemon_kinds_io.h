@@ -21,6 +21,8 @@ enum daemon_kind_id {
 	DAEMON_MARATHON,
 	DAEMON_DNS,
 	DAEMON_LB,
+	DAEMON_SCOPE,
+	DAEMON_PROBE,
 	DAEMON_GATEWAY,
 	DAEMON_LOGS,
 	DAEMON_KINDS
@@ -46,7 +48,7 @@ struct daemon_kind {
 	/* Adds "--name=value" for all but the ports. */
 	void (*flags)(const struct cluster *c, size_t i, struct pk_strs *out);
 	/* The daemon is active when the answer to GET `probe` has a member `proof` that is not 0,
-	 * false or empty; without a proof, when it answers 200. */
+	 * false or empty; without a proof, when it answers 200; without a probe, while it runs. */
 	const char *probe, *proof;
 	const char *active, *inactive; /* the words of status */
 	bool elected;                  /* one active daemon is enough */
@@ -57,6 +59,8 @@ struct daemon_kind {
 extern const struct daemon_kind daemon_kinds[DAEMON_KINDS];
 const struct daemon_kind *daemon_kind_named(const char *name); /* or NULL */
 size_t daemons_count(const struct cluster *c, enum daemon_kind_id kind);
+/* Returns the HTTP port of the first daemon of the kind, or 0 if there is none. */
+uint16_t daemons_port(const struct cluster *c, enum daemon_kind_id kind);
 
 /* Both return owned: the URL "zk://127.0.0.1:2181,.../mesos", and an agent's --work_dir. */
 char *daemon_zk_url(const struct cluster *c, const char *root);

@@ -9,6 +9,7 @@
 #include "cli/cluster_secure_io.h"
 #include "cli/local_io.h"
 #include "cli/task_io.h"
+#include "cli/up_map_io.h"
 
 #define POLL_MS             25
 #define FLAGS_BYTES_MAX     (1u << 20)
@@ -209,6 +210,14 @@ void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r)
 	s->child = NULL;
 }
 
+void daemons_stop_kind(struct cluster *c, enum daemon_kind_id kind)
+{
+	for (size_t i = c->count; i < cluster_total(c); i++) {
+		if (c->servers[i].kind == &daemon_kinds[kind])
+			pk_ignore(cluster_stop(c, i, 1, LOCAL_KILL_AFTER_MS), "gone either way");
+	}
+}
+
 /* A process that was killed a moment ago holds its sockets until its last thread has gone. */
 static bool port_is_lost(const struct cluster_server *s, struct net_loop *l)
 {
@@ -264,9 +273,11 @@ static int kind_wait(const struct cluster *c, const struct daemon_kind *kind, st
 	return pk_err_wrap(&r->err, "after %d s", (int)(timeout_ms / 1000));
 }
 
-static int kind_up(struct cluster *c, const struct daemon_kind *kind, struct remote *r,
-		   int64_t timeout_ms, size_t *started)
+int daemons_up_kind(struct cluster *c, enum daemon_kind_id id, struct remote *r, int64_t timeout_ms,
+		    size_t *started)
 {
+	const struct daemon_kind *kind = &daemon_kinds[id];
+
 	for (int tries = 1;; tries++) {
 		int rc = 0;
 
@@ -333,8 +344,11 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 	int rc = settle_late_ports(c, r);
 
 	remote_use_security(r, c);
-	for (size_t k = 0; rc == 0 && k < DAEMON_KINDS; k++) {
-		rc = kind_up(c, &daemon_kinds[k], r, timeout_ms, started);
+	for (enum daemon_kind_id k = 0; rc == 0 && k < DAEMON_KINDS; k++) {
+		if (k == DAEMON_SCOPE)
+			up_map_start(c, r, timeout_ms, started);
+		else if (k != DAEMON_PROBE)
+			rc = daemons_up_kind(c, k, r, timeout_ms, started);
 		if (rc == 0 && k == DAEMON_AGENT)
 			retire_replaced_agents(c, r);
 	}

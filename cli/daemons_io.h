@@ -21,6 +21,10 @@ PK_CHECKED int daemons_add(struct cluster *c, enum daemon_kind_id kind, size_t c
  * the first kind that fails. PK_EIO: a daemon exited; PK_ETIMEDOUT.
  */
 PK_CHECKED int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *started);
+/* Does the same for one kind. */
+PK_CHECKED int daemons_up_kind(struct cluster *c, enum daemon_kind_id id, struct remote *r,
+			       int64_t timeout_ms, size_t *started);
+void daemons_stop_kind(struct cluster *c, enum daemon_kind_id kind);
 /* Lets an agent that is down end its containers and forget its identity, as far as it can. */
 void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r);
 

@@ -22,6 +22,8 @@ enum daemon_state daemon_probe(struct remote *r, const struct cluster_server *s)
 
 	if (!proc_alive(&s->proc))
 		return DAEMON_DOWN;
+	if (s->kind->probe == NULL)
+		return DAEMON_ACTIVE;
 	r->timeout_ms = PROBE_MS;
 	int rc = remote_ask(r, &peer, &(struct request){ .target = s->kind->probe }, &answer);
 	bool proven = rc == 0 &&
@@ -45,6 +47,7 @@ static json_t *daemon_status(const struct cluster_server *s, enum daemon_state s
 			      state != DAEMON_DOWN ? json_integer(s->proc.pid) : json_null(),
 			      "host", "127.0.0.1");
 
+	json_object_set_new(o, "port", json_null()); /* the probe listens nowhere */
 	for (size_t k = 0; k < CLUSTER_PORTS && s->kind->ports[k].name != NULL; k++)
 		json_object_set_new(o, s->kind->ports[k].name, json_integer(s->ports[k]));
 	return o;
@@ -75,8 +78,11 @@ void daemons_status_print(const json_t *status)
 
 	DOC_EACH (d, status) {
 		table_cell(&t, "%s.%.0f", doc_text(d.at, "kind"), value_real(d.at, "id"));
-		table_cell(&t, "%s://%s:%.0f", value_flag(d.at, "tls") ? "https" : "http",
-			   doc_text(d.at, "host"), value_real(d.at, "port"));
+		if (value_at(d.at, "port") != NULL)
+			table_cell(&t, "%s://%s:%.0f", value_flag(d.at, "tls") ? "https" : "http",
+				   doc_text(d.at, "host"), value_real(d.at, "port"));
+		else
+			table_text(&t, "");
 		table_text(&t, doc_text(d.at, "state"));
 		if (value_real(d.at, "pid") > 0)
 			table_cell(&t, "%.0f", value_real(d.at, "pid"));

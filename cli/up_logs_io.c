@@ -121,14 +121,6 @@ static int save(const char *folder, const char *path, const struct pk_strs *sett
 	return rc;
 }
 
-static void stop_kind(struct cluster *c, enum daemon_kind_id kind)
-{
-	for (size_t i = c->count; i < cluster_total(c); i++) {
-		if (c->servers[i].kind == &daemon_kinds[kind])
-			pk_ignore(cluster_stop(c, i, 1, LOCAL_KILL_AFTER_MS), "gone either way");
-	}
-}
-
 /* Its folder stays, so that forwarding can go on later where it has stopped. */
 static int remove_forwarder(struct cluster *c, struct pk_err *err)
 {
@@ -158,9 +150,9 @@ int up_logs_plan(struct cluster *c, const struct pk_strs *settings, struct pk_er
 	if (rc != 0)
 		return rc;
 	if (settings->count > 0 || !wanted)
-		stop_kind(c, DAEMON_LOGS);
+		daemons_stop_kind(c, DAEMON_LOGS);
 	if (wanted == had)
 		return 0;
-	stop_kind(c, DAEMON_GATEWAY); /* it lists the forwarder for Prometheus */
+	daemons_stop_kind(c, DAEMON_GATEWAY); /* it lists the forwarder for Prometheus */
 	return wanted ? daemons_add(c, DAEMON_LOGS, 1, err) : remove_forwarder(c, err);
 }

@@ -18,7 +18,8 @@ SCRIPT_SECONDS = 300
 class Home:
     def __init__(self, folder: str) -> None:
         self.folder = folder
-        self.env = {"HOME": folder, "PATH": f"{BUILD}:/usr/bin:/usr/sbin", "MESOS_DOCKER_SOCKET": f"{folder}/no-engine"}
+        self.env = {"HOME": folder, "PATH": f"{BUILD}:/usr/bin:/usr/sbin", "MESOS_DOCKER_SOCKET": f"{folder}/no-engine",
+                    "NO_PADDOCK_MAP": "1"}
         Path(folder, "examples").symlink_to(f"{ROOT}/examples")
         os.chmod(folder, 0o755)
 

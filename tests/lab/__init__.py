@@ -13,3 +13,8 @@
     collector   a receiver of spans, with OpenTelemetry's and Zipkin's decoders
     framework   a scheduler on the v1 API
 """
+import os
+
+# A probe watches the whole machine, and so would watch all suites that run beside its own. The suites of the map
+# remove this variable, and start `paddock up` on a test host.
+os.environ.setdefault("NO_PADDOCK_MAP", "1")
