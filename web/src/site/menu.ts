@@ -4,6 +4,7 @@ import type { Entry } from "../ui/section";
 
 const master = () => import("../master/section");
 const marathon = () => import("../marathon/section");
+const map = () => import("../map/section");
 
 const seesCluster = () => may("view");
 const seesServices = () => maySomewhere("service_read");
@@ -18,6 +19,7 @@ export const MENU: Entry[] = [
   { path: "agents", title: "Agents", load: master, shown: seesCluster, gap: true },
   { path: "frameworks", title: "Frameworks", load: master, shown: seesCluster },
   { path: "roles", title: "Roles and quotas", load: master, shown: seesCluster },
+  { path: "map", title: "Map", load: map, shown: seesCluster },
   { path: "utilisation", title: "Utilisation", load: master, shown: seesCluster },
   { path: "maintenance", title: "Maintenance", load: master, shown: seesCluster },
 ];

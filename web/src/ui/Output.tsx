@@ -8,7 +8,7 @@ import { Marked } from "./Mark";
 import { Note, Pane } from "./parts";
 import { apiUrl, inSite } from "./place";
 import type { Status } from "./state";
-import { Tail } from "./tail";
+import { type LineBuffer, Tail } from "./tail";
 
 const NEAR_END_PX = 8;
 const FOLLOW_EVERY_MS = 500;
@@ -53,11 +53,11 @@ function useTail(url: string, everyMs: number) {
 }
 
 /** The lines that stand still, and how many lines the file had then. */
-type Pause = { lines: string[]; total: number } | undefined;
+export type Pause = { lines: string[]; total: number } | undefined;
 
 interface LinesProps {
   name: string;
-  tail: Tail;
+  tail: LineBuffer;
   find: string;
   wrap: boolean;
   /** The window shares the pane with the other stream. */
@@ -66,7 +66,8 @@ interface LinesProps {
   onPause: (pause: Pause) => void;
 }
 
-function Lines({ name, tail, find, wrap, half, pause, onPause }: LinesProps) {
+/** A window on the end of a text. It pauses when the reader scrolls up. */
+export function Lines({ name, tail, find, wrap, half, pause, onPause }: LinesProps) {
   const { lines } = pause ?? tail;
   const text = useMemo(
     () => coloured(lines.filter((line) => line.toLowerCase().includes(find.toLowerCase())).join("\n")),
@@ -107,7 +108,7 @@ function Lines({ name, tail, find, wrap, half, pause, onPause }: LinesProps) {
   );
 }
 
-const isEmpty = (tail: Tail) => tail.total === 0 && !tail.lines[0];
+const isEmpty = (tail: LineBuffer) => tail.total === 0 && !tail.lines[0];
 
 function useStream(name: string, { agent, sandbox }: OutputProps, followed: boolean) {
   const file = `?path=${encodeURIComponent(`${sandbox}/${name}`)}`;

@@ -1,0 +1,164 @@
+/** The page's data. They follow the address: live over a WebSocket, or as they were at a moment of the past. */
+import { computed, effect, signal, untracked } from "@preact/signals";
+import { get, messageOf, Refusal } from "../ui/http";
+import { heard, lastFailure, poll, retryDelay } from "../ui/live";
+import { socketUrl } from "../ui/place";
+import { route } from "../ui/route";
+import { type Address, changed, parseAddress, printAddress, requestOf, timestamp } from "./address";
+import { api, zone } from "./api";
+import { Model, type Snapshot } from "./model";
+import type { About, Incidents, MapMessage } from "./wire";
+
+const DRAW_EVERY_MS = 250;
+/** A large map is drawn more rarely: every 2 s with 10,000 nodes. */
+const DRAW_MS_PER_NODE = 0.2;
+/** The app sends at least every 2 s, so a socket that is silent for this long is dead. */
+const SILENCE_MS = 8000;
+const RETRY_MS_MAX = 4000;
+const ABOUT_EVERY_MS = 3000;
+
+export const address = computed(() => parseAddress(route.value.query));
+export const href = (change: Partial<Address>) =>
+  `#/map?${printAddress(changed(address.value, change))}`.replace(/\?$/, "");
+
+/** Goes to a changed address. With `replace`, the browser's Back button skips the present one. */
+export function go(change: Partial<Address>, replace = false): void {
+  history[replace ? "replaceState" : "pushState"](null, "", href(change));
+  dispatchEvent(new HashChangeEvent("hashchange"));
+}
+
+export interface Shown extends Snapshot {
+  view: string;
+  at: number;
+  /** It names the view, its options and the search, but not the time. */
+  subject: string;
+}
+
+/** The latest data. They stay until those of a new address are there. */
+export const shown = signal<Shown | undefined>(undefined);
+/** The app's sentence if it refuses the address, as it does for a bad search or a moment that it has not kept. */
+export const refusal = signal("");
+export const about = signal<About | undefined>(undefined);
+export const incidents = signal<Incidents | undefined>(undefined);
+/** The nodes that the reader has selected, with their labels. */
+export const picked = signal<ReadonlyMap<string, string>>(new Map());
+
+/** Controls act on the present, so the past offers none. */
+export const mayAct = computed(() => about.value !== undefined && about.value.role !== "viewer" && !address.value.at);
+
+export function pick(nodes: { id: string; label: string }[]): void {
+  const next = new Map(picked.value);
+  const all = nodes.every(({ id }) => next.has(id));
+  for (const { id, label } of nodes) void (all ? next.delete(id) : next.set(id, label));
+  picked.value = next;
+}
+
+const isFinal = (failure: unknown) => failure instanceof Refusal && [400, 403, 404].includes(failure.status);
+
+function follow(wanted: Address): () => void {
+  const query = `${requestOf(wanted)}&compact=true`;
+  const model = new Model();
+  let socket: WebSocket | undefined;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let drawTimer: ReturnType<typeof setTimeout> | undefined;
+  let drawAt = 0;
+  let failures = 0;
+  let stopped = false;
+
+  function draw() {
+    const snapshot = model.snapshot();
+    drawTimer = undefined;
+    if (stopped || !snapshot) return;
+    drawAt = performance.now() + Math.max(DRAW_EVERY_MS, snapshot.nodes.length * DRAW_MS_PER_NODE);
+    shown.value = { ...snapshot, view: wanted.view, at: wanted.at, subject: requestOf({ ...wanted, at: 0 }) };
+    refusal.value = lastFailure.value = "";
+  }
+
+  function take(message: MapMessage) {
+    heard();
+    model.apply(message);
+    drawTimer ??= setTimeout(draw, drawAt - performance.now());
+  }
+
+  function hangUp() {
+    clearTimeout(timer);
+    if (socket) socket.onmessage = socket.onclose = null;
+    socket?.close();
+    socket = undefined;
+  }
+
+  /** Asks once. A refused WebSocket does not tell the page why, so this also finds the reason for that. */
+  async function ask() {
+    hangUp();
+    try {
+      const message = await get<MapMessage>(`${api("map")}?${query}`);
+      if (stopped) return;
+      take({ ...message, reset: true });
+      if (wanted.at) return;
+    } catch (failure) {
+      if (stopped) return;
+      (isFinal(failure) ? refusal : lastFailure).value = messageOf(failure);
+    }
+    timer = setTimeout(start, Math.min(retryDelay(++failures), RETRY_MS_MAX));
+  }
+
+  function start() {
+    hangUp();
+    if (document.hidden) return;
+    if (wanted.at) return void ask();
+    socket = new WebSocket(socketUrl("scope", `api/map/ws?${query}`));
+    timer = setTimeout(() => void ask(), SILENCE_MS);
+    socket.onclose = () => void ask();
+    socket.onmessage = ({ data }: MessageEvent<string>) => {
+      failures = 0;
+      clearTimeout(timer);
+      timer = setTimeout(() => void ask(), SILENCE_MS);
+      take(JSON.parse(data) as MapMessage);
+    };
+  }
+
+  document.addEventListener("visibilitychange", start);
+  start();
+  return () => {
+    stopped = true;
+    document.removeEventListener("visibilitychange", start);
+    hangUp();
+  };
+}
+
+function followIncidents(at: number): () => void {
+  let stopped = false;
+  const stop = poll(
+    async () => {
+      const answer = await get<Incidents>(api("incidents", { timestamp: timestamp(at), ...zone() })).catch(
+        () => undefined,
+      );
+      if (!stopped) incidents.value = answer;
+    },
+    at ? 60_000 : 1000,
+  );
+  return () => {
+    stopped = true;
+    stop();
+  };
+}
+
+export function connect(): () => void {
+  const request = computed(() => requestOf(address.value));
+  const at = computed(() => address.value.at);
+  const view = computed(() => address.value.view);
+  const stops = [
+    effect(() => (request.value ? untracked(() => follow(address.value)) : undefined)),
+    effect(() => followIncidents(at.value)),
+    effect(() => void (view.value && (picked.value = new Map()))),
+    poll(async () => {
+      about.value = await get<About>(api(""));
+      // A live map counts as fresh only while its own messages arrive.
+      if (address.value.at || refusal.value) heard();
+    }, ABOUT_EVERY_MS),
+  ];
+  return () => {
+    stops.forEach((stop) => stop());
+    shown.value = incidents.value = undefined;
+  };
+}
