@@ -35,7 +35,9 @@ function run(element: HTMLElement, label: string, connect: TerminalConnect, end:
 
   async function start() {
     const { openEmulator } = await import("./emulator");
-    await document.fonts.load(getComputedStyle(element).font); // the emulator measures a character only once
+    // The emulator measures a character only once, so it waits for the font. Without that font it uses the next one.
+    const { fontSize, fontFamily } = getComputedStyle(element);
+    if (element.isConnected) await document.fonts.load(`${fontSize} ${fontFamily}`).catch(() => undefined);
     if (stopped) return;
     const emulator = openEmulator(element, label);
     cleanups.push(emulator.close);
