@@ -11,6 +11,7 @@
 #include "net/relay.h"
 
 #define POLL_MS       100
+#define WATCH_POLLS   5
 #define STALLED_MS    2000 /* without progress, before the reason is printed */
 #define REPEAT_MS     10000
 #define BAR           "########################"
@@ -95,12 +96,14 @@ static int report(struct remote *r, const json_t *deployment, const char *subjec
 	return 0;
 }
 
-static int follow(struct remote *r, const char *id, const char *subject, const char *done)
+int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
+	       app_watch_f *watch, void *owner)
 {
 	const struct cli_settings *set = &r->cli->set;
 	int64_t begin_ms = net_now_ms(r->loop);
 	struct progress progress = { .ready = -1 };
 	json_t *deployment = NULL;
+	unsigned polls = 0;
 	int rc;
 
 	if (set->no_wait && set->json)
@@ -113,6 +116,8 @@ static int follow(struct remote *r, const char *id, const char *subject, const c
 	       value_is(deployment, "state", "running") &&
 	       (set->deploy_wait_ms == 0 || net_now_ms(r->loop) - begin_ms < set->deploy_wait_ms)) {
 		show_progress(&progress, deployment, net_now_ms(r->loop));
+		if (watch != NULL && ++polls % WATCH_POLLS == 0 && (rc = watch(r, owner)) != 0)
+			break;
 		local_pause(r->loop, POLL_MS);
 	}
 	cli_progress_end();
@@ -145,7 +150,7 @@ static int send_change(struct remote *r, struct change c)
 			"%s is being deployed: wait, or replace that deployment with --force",
 			c.subject);
 	if (rc == 0)
-		rc = follow(r, id, c.subject, c.done);
+		rc = app_follow(r, id, c.subject, c.done, NULL, NULL);
 	free(id);
 	free(c.target);
 	json_decref(c.body);
@@ -376,7 +381,7 @@ int cmd_app_steer(struct remote *r)
 		free(target);
 	}
 	if (rc == 0)
-		rc = follow(r, id, app, "is deployed");
+		rc = app_follow(r, id, app, "is deployed", NULL, NULL);
 	json_decref(answer);
 	return rc;
 }

@@ -16,6 +16,11 @@ PK_CHECKED int app_get(struct remote *r, const char *id, const char *rest, json_
 /* These two send a change and follow its deployment. `done` ends the line of a success: "is deployed". */
 PK_CHECKED int app_restart(struct remote *r, const char *id);
 PK_CHECKED int app_deploy(struct remote *r, json_t *definition, const char *done);
+/* Follows the deployment `id` as --wait and --no-wait say. `watch` may be NULL; it is called about twice a second,
+ * and its failure ends the wait. */
+typedef int app_watch_f(struct remote *r, void *owner);
+PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
+			  app_watch_f *watch, void *owner);
 /* Appends why an entry of the queue has instances without a place; nothing if it has none. */
 void app_explain_wait(const json_t *entry, struct pk_buf *out);
 
