@@ -20,6 +20,7 @@ describe("the pages of services", () => {
     await tab.press("Edit…");
     const shown = JSON.parse(await tab.page.getByLabel("Definition").inputValue()) as object;
     await tab.fill("Definition", JSON.stringify({ ...shown, ...changes }));
+    await tab.press("See the difference");
     await tab.press("Deploy shop/web");
   }
 
@@ -37,12 +38,15 @@ describe("the pages of services", () => {
 
   it("name the faulty field, then deploy, with health and output", async () => {
     await tab.press("New service…");
-    await tab.fill("Definition", JSON.stringify({ ...APP, cpus: -1 }));
+    await tab.fill("Definition", JSON.stringify({ ...APP, mem: 0 }));
+    await tab.press("See the difference");
     await tab.press("Deploy");
-    assert.match(await tab.page.getByRole("alert").innerText(), /\/cpus: /);
+    assert.match(await tab.page.getByRole("alert").innerText(), /\/mem: /);
+    assert.equal(await tab.page.getByLabel("Memory in MiB").getAttribute("aria-invalid"), "true");
     await tab.fill("Definition", JSON.stringify(APP));
+    await tab.press("See the difference");
     await tab.press("Deploy");
-    await tab.says("shop/web is running: 1 of 1");
+    await tab.says("shop/web is running: its one instance works.");
     await tab.shows("healthy");
     await tab.shows("edition 1");
   });
@@ -72,7 +76,7 @@ describe("the pages of services", () => {
     await edit({ cpus: 5000 });
     await tab.shows("with enough cores");
     await tab.follow("Services");
-    await tab.says("as asked");
+    await tab.says("The one service");
     await tab.inspect("services");
     await tab.follow("Deployments");
     await tab.says("1 deployment is");
@@ -80,7 +84,7 @@ describe("the pages of services", () => {
     await tab.press("Resume");
     await tab.press("Go back…");
     await tab.press("Go back");
-    await tab.says("0 deployments are under way.");
+    await tab.says("No deployment is under way.");
   });
 
   it("lead from a group to its service, and remove it only by its name", async () => {

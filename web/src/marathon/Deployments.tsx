@@ -1,10 +1,16 @@
-import { Act } from "../ui/Act";
+import { useState } from "preact/hooks";
+import { Act, Dialog } from "../ui/Act";
+import { Change, type Start } from "../ui/Change";
+import { Difference } from "../ui/Difference";
 import { count, number, share } from "../ui/format";
-import { send } from "../ui/http";
+import { get, send } from "../ui/http";
+import { usePolled } from "../ui/live";
 import { Blocks, Facts, Gauge, Head, Note, Pane, type Step, Steps, Time, Timeline } from "../ui/parts";
+import { may } from "../ui/rights";
 import type { State } from "../ui/state";
-import { api, deployments, ended, queue, shortName } from "./store";
-import type { Deployment, Waiting } from "./wire";
+import { settingsOf } from "./definition";
+import { api, deploymentNeed, deploymentOf, deployments, ended, queue, shortName, subjectsOf } from "./store";
+import type { Definition, Deployment, Waiting } from "./wire";
 
 const NAMES_SHOWN = 3;
 
@@ -24,7 +30,7 @@ const DEMANDS: Record<string, string> = {
 const some = (ids: string[]) =>
   ids.slice(0, NAMES_SHOWN).map(shortName).join(", ") +
   (ids.length > NAMES_SHOWN ? ` and ${ids.length - NAMES_SHOWN} more` : "");
-const subjectOf = ({ affectedApps, affectedPods = [] }: Deployment) => some([...affectedApps, ...affectedPods]);
+const subjectOf = (deployment: Deployment) => some(subjectsOf(deployment));
 
 /** All agents, minus each demand, until none is left. */
 export function Funnel({ waiting }: { waiting: Waiting }) {
@@ -55,26 +61,89 @@ function stepsOf({ steps, currentStep }: Deployment, current: State): Step[] {
   }));
 }
 
+/** Reads the definitions before and after. Those of several services stand under their names. */
+async function changesOf(deployment: Deployment): Promise<Start<Definition>> {
+  const { changes } = await get<{ changes: { id: string; from?: Definition; to?: Definition }[] }>(
+    `${api("deployments", deployment.id)}/changes`,
+  );
+  const side = (name: "from" | "to") =>
+    changes.length === 1
+      ? settingsOf(changes[0]?.[name])
+      : Object.fromEntries(changes.map((change) => [shortName(change.id), settingsOf(change[name])]));
+  return { before: side("from"), after: side("to") };
+}
+
+function Changes({ deployment, onClose }: { deployment: Deployment; onClose: () => void }) {
+  const { data, error } = usePolled(deployment.id, () => changesOf(deployment), 60_000);
+  return (
+    <Dialog title={`The deployment of ${subjectOf(deployment)}`} onClose={onClose}>
+      {data ? <Difference before={data.before} after={data.after} /> : error && <Note state="bad">{error}</Note>}
+      <div class="row">
+        <button class="end" onClick={onClose}>
+          Close
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+function GoBack({ deployment }: { deployment: Deployment }) {
+  const created = deployment.steps
+    .flatMap(({ actions }) => actions)
+    .filter(({ action }) => action.startsWith("Start"))
+    .map(({ app, pod }) => app ?? pod ?? "");
+  return (
+    <Change
+      danger
+      label="Go back"
+      confirm="Go back"
+      start={() => changesOf(deployment).then(({ before, after }) => ({ before: after, after: before }))}
+      run={() => send("DELETE", api("deployments", deployment.id))}
+    >
+      {created.length > 0 ? (
+        <Note state="warn">
+          This deployment created {some(created)}. Going back removes what it created, with its persistent volumes.
+        </Note>
+      ) : (
+        <p>A new deployment returns {subjectOf(deployment)} to the definition before this one.</p>
+      )}
+    </Change>
+  );
+}
+
 function Controls({ deployment }: { deployment: Deployment }) {
-  const url = api("deployments", deployment.id);
-  const verb = { paused: "Resume", awaitingApproval: "Approve" }[deployment.state as string] ?? "Pause";
+  const [open, setOpen] = useState(false);
+  const steer = (verb: string) => () => send("POST", `${api("deployments", deployment.id)}/${verb}`);
   return (
     <>
-      <Act main={verb !== "Pause"} label={verb} run={() => send("POST", `${url}/${verb.toLowerCase()}`)} />
-      <Act danger label="Go back" confirm="Go back" run={() => send("DELETE", url)}>
-        <p>
-          A new deployment returns {subjectOf(deployment)} to the definition before this one. What was created is
-          removed.
-        </p>
-      </Act>
+      <button onClick={() => setOpen(true)}>Difference</button>
+      {open && <Changes deployment={deployment} onClose={() => setOpen(false)} />}
+      {subjectsOf(deployment).every((id) => may("service_update", id)) && (
+        <>
+          {deployment.state === "running" && <Act label="Pause" run={steer("pause")} />}
+          {deployment.state === "paused" && <Act main label="Resume" run={steer("resume")} />}
+          {deployment.state === "awaitingApproval" && (
+            <Change main label="Approve" confirm="Approve" start={() => changesOf(deployment)} run={steer("approve")}>
+              <p>The new version then replaces all remaining instances of {subjectOf(deployment)}.</p>
+            </Change>
+          )}
+          <GoBack deployment={deployment} />
+        </>
+      )}
     </>
   );
 }
 
+/** The scheduler's own sentence for a pause names the route that resumes it, for which the page has a button. */
+const explanationOf = ({ state, explanation }: Deployment) =>
+  state === "paused" ? "It is paused until somebody resumes it." : explanation;
+
 export function DeploymentPane({ deployment }: { deployment: Deployment }) {
-  const { state, explanation, progress: { ready, wanted, old } = { ready: 0, wanted: 0, old: 0 } } = deployment;
-  const waiting = deployment.affectedApps.map((id) => queue.value.get(id)).find(Boolean);
-  const current = state !== "running" ? "plan" : waiting ? "warn" : "move";
+  const { state, progress: { ready, wanted, old } = { ready: 0, wanted: 0, old: 0 } } = deployment;
+  const waiting = subjectsOf(deployment)
+    .map((id) => queue.value.get(id))
+    .find(Boolean);
+  const current = state === "paused" ? "plan" : waiting || deploymentNeed(deployment) > 0 ? "warn" : "move";
   return (
     <Pane
       title={`Deployment of ${subjectOf(deployment)}`}
@@ -94,15 +163,23 @@ export function DeploymentPane({ deployment }: { deployment: Deployment }) {
           [`${number(old)} old`]: old > 0 && <Blocks counts={{ ok: old }} />,
         }}
       />
-      {waiting && state === "running" ? <Funnel waiting={waiting} /> : <p>{explanation}</p>}
+      {waiting && state === "running" ? <Funnel waiting={waiting} /> : <p>{explanationOf(deployment)}</p>}
     </Pane>
   );
+}
+
+/** Shows the deployment of a service, or else why its instances wait. */
+export function Progress({ id }: { id: string }) {
+  const deployment = deploymentOf(id);
+  const waiting = queue.value.get(id);
+  if (deployment) return <DeploymentPane key={deployment.id} deployment={deployment} />;
+  return waiting ? <Funnel waiting={waiting} /> : null;
 }
 
 export const Deployments = () => (
   <>
     <Head
-      say={`${count(deployments.value.length, "deployment is", "deployments are")} under way.`}
+      say={`${deployments.value.length ? count(deployments.value.length, "deployment is", "deployments are") : "No deployment is"} under way.`}
       more="Every change of a service is a deployment."
     />
     {deployments.value.map((deployment) => (

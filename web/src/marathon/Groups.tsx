@@ -1,12 +1,16 @@
 import { computed } from "@preact/signals";
-import { Act, Field } from "../ui/Act";
-import { count, number, size } from "../ui/format";
-import { send } from "../ui/http";
+import { Change } from "../ui/Change";
+import { Difference } from "../ui/Difference";
+import { byName, count, number, size } from "../ui/format";
+import { get, send } from "../ui/http";
 import { Head } from "../ui/parts";
+import { may } from "../ui/rights";
 import { link } from "../ui/route";
+import type { Schema } from "../ui/schema";
 import { type Column, Table } from "../ui/Table";
 import { api, apps, shortName, working } from "./store";
-import type { App } from "./wire";
+import type { App, Pod } from "./wire";
+import { workCell } from "./words";
 
 interface Group {
   name: string;
@@ -24,7 +28,7 @@ export const groups = computed(() => {
       all.get(name)?.members.push(app);
     }
   }
-  return [...all.values()];
+  return [...all.values()].sort((a, b) => byName(a.name, b.name));
 });
 
 const total = (of: (app: App) => number) => (group: Group) => group.members.reduce((sum, app) => sum + of(app), 0);
@@ -32,15 +36,56 @@ const instances = total((app) => app.instances);
 const cpus = total((app) => app.cpus * app.instances);
 const mem = total((app) => app.mem * app.instances);
 
-const Scale = ({ group }: { group: Group }) => (
-  <Act
-    label="Scale"
-    confirm={`Scale ${group.name}`}
-    run={(field) => send("PUT", api("groups", group.name), { scaleBy: Number(field("factor")) })}
-  >
-    <Field kind="number" name="factor" label={`Multiply its ${count(instances(group), "instance")} by`} initial={2} />
-  </Act>
-);
+interface StoredGroup {
+  version: string;
+  apps?: App[];
+  pods?: (Pod["spec"] & { id: string })[];
+  groups?: StoredGroup[];
+}
+
+interface Scaling {
+  scaleBy: number;
+  instances: Record<string, number>;
+}
+
+/** Keeps 10 times 1.1 from being rounded up to 12. */
+const ROUNDING = 1e-9;
+
+const FACTOR: Schema = {
+  required: ["scaleBy"],
+  properties: { scaleBy: { type: "number", title: "Multiply the instances by", minimum: 0 } },
+};
+
+const sizesIn = ({ apps = [], pods = [], groups = [] }: StoredGroup): [string, number][] => [
+  ...apps.map((app): [string, number] => [shortName(app.id), app.instances]),
+  ...pods.map((pod): [string, number] => [shortName(pod.id), pod.scaling?.instances ?? 1]),
+  ...groups.flatMap(sizesIn),
+];
+
+function Scale({ group }: { group: Group }) {
+  const url = api("groups", group.name);
+  async function start() {
+    const stored = await get<StoredGroup>(url);
+    const before = { scaleBy: 1, instances: Object.fromEntries(sizesIn(stored)) };
+    return { before, after: { ...before, scaleBy: 2 }, version: stored.version };
+  }
+  function review({ scaleBy, instances }: Scaling) {
+    const scaled = Object.entries(instances).map(
+      ([name, n]) => [name, Math.max(0, Math.ceil(n * scaleBy - ROUNDING))] as const,
+    );
+    return <Difference before={{ instances }} after={{ instances: Object.fromEntries(scaled) }} />;
+  }
+  return may("service_update", group.name) ? (
+    <Change<Scaling>
+      label="Scale"
+      confirm={`Scale ${group.name}`}
+      schema={FACTOR}
+      start={start}
+      review={review}
+      run={({ scaleBy }, { version }) => send("PUT", `${url}?ifVersion=${version}`, { scaleBy })}
+    />
+  ) : null;
+}
 
 const COLUMNS: Column<Group>[] = [
   {
@@ -54,7 +99,7 @@ const COLUMNS: Column<Group>[] = [
   {
     title: "Work",
     value: total(working),
-    cell: (group) => `${number(total(working)(group))} of ${number(instances(group))}`,
+    cell: (group) => workCell(total(working)(group), instances(group)),
   },
   { title: "CPU", wide: true, value: cpus, cell: (group) => number(cpus(group)) },
   { title: "Memory", wide: true, value: mem, cell: (group) => size(mem(group)) },

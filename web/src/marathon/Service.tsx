@@ -1,26 +1,48 @@
-/** One service: its instances with their health and output, its versions, and what changes it. */
-import { Act, Field } from "../ui/Act";
-import { count, number, size, words } from "../ui/format";
-import { get, send } from "../ui/http";
+/** One app: its instances with their health, use and output, its addresses and its settings. */
+import { useRef } from "preact/hooks";
+import { count, number, share, size, words } from "../ui/format";
+import { AgentLink, taskHref, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { agentUrl, Output } from "../ui/Output";
-import { Age, Columns, Facts, Head, Note, Pane, Time } from "../ui/parts";
+import { Age, Columns, Facts, Gauge, Head, Pane, Time } from "../ui/parts";
+import { getIfThere, Outdated, Unread } from "../ui/reading";
+import { may } from "../ui/rights";
 import { link, route } from "../ui/route";
+import { hasPage } from "../ui/section";
+import { Settings } from "../ui/Settings";
 import type { Status } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
 import { sandboxOf } from "../ui/tail";
-import { DeploymentPane, Funnel } from "./Deployments";
-import { api, appLink, appStatus, deployments, info, instanceName, queue, shortName, working } from "./store";
+import { Addresses } from "./Addresses";
+import { Changes, type Subject, Versions } from "./Changes";
+import { DeploymentPane, Progress } from "./Deployments";
+import { PodPage } from "./Pod";
+import {
+  api,
+  appLink,
+  apps,
+  appStatus,
+  deploymentOf,
+  info,
+  instanceName,
+  pods,
+  shortName,
+  verdicts,
+  working,
+} from "./store";
+import { type Use, useRealUse } from "./use";
 import { Waterfall } from "./Waterfall";
 import type { App, Instance } from "./wire";
+import { causeOf, headline } from "./words";
 
-const VERSIONS_SHOWN = 6;
 const DETAILS = "embed=app.tasks&embed=app.counts&embed=app.deployments&embed=app.lastTaskFailure";
-const READ_ONLY = /^(version|versionInfo|tasks.*|taskStats|deployments|lastTaskFailure|readinessCheckResults)$/;
 
 function instanceStatus({ state, healthCheckResults: results = [] }: Instance): Status {
-  if (state !== "TASK_RUNNING") return [state === "TASK_UNREACHABLE" ? "off" : "move", words(state)];
+  if (state === "TASK_UNREACHABLE") return ["off", words(state)];
+  if (/FINISHED|KILLED/.test(state)) return ["plan", "stopped"];
+  if (/FAILED|ERROR|LOST|GONE|DROPPED/.test(state)) return ["bad", words(state)];
+  if (state !== "TASK_RUNNING") return ["move", words(state)];
   if (results.some(({ alive }) => !alive)) return ["warn", "unhealthy"];
   return ["ok", results.length > 0 ? "healthy" : "running"];
 }
@@ -28,13 +50,17 @@ function instanceStatus({ state, healthCheckResults: results = [] }: Instance): 
 const outputLink = (app: App, task: string, agent: string) =>
   `${appLink(app.id)}?${new URLSearchParams({ task, agent })}`;
 
-const columnsOf = (app: App): Column<Instance>[] => [
+/** The scheduler's own site has no page for a task, so there an instance leads to its output on this page. */
+const instanceLink = (app: App, { id, slaveId }: Instance) =>
+  hasPage(taskHref(id)) ? taskHref(id) : outputLink(app, id, slaveId);
+
+const columnsOf = (app: App, use: Map<string, Use>): Column<Instance>[] => [
   {
     title: "Instance",
     value: ({ id }) => id,
-    cell: ({ id, slaveId }) => (
-      <a href={outputLink(app, id, slaveId)}>
-        <code>{instanceName(id)}</code>
+    cell: (instance) => (
+      <a href={instanceLink(app, instance)}>
+        <code>{instanceName(instance.id)}</code>
       </a>
     ),
   },
@@ -43,12 +69,13 @@ const columnsOf = (app: App): Column<Instance>[] => [
     value: (instance) => instanceStatus(instance)[1],
     cell: (instance) => <Marked status={instanceStatus(instance)} />,
   },
-  { title: "Address", value: ({ host, ports = [] }) => (ports.length ? `${host}:${ports.join(",")}` : host) },
+  { title: "Agent", value: ({ host }) => host, cell: ({ slaveId, host }) => <AgentLink id={slaveId} name={host} /> },
+  { title: "Ports", wide: true, value: ({ ports = [] }) => ports.join(", ") },
   {
-    title: "Version",
+    title: "Memory",
     wide: true,
-    value: ({ version }) => version,
-    cell: ({ version }) => <Time ms={Date.parse(version)} />,
+    value: ({ id }) => use.get(id)?.mem ?? 0,
+    cell: ({ id }) => use.has(id) && size(use.get(id)?.mem ?? 0),
   },
   {
     title: "Age",
@@ -58,70 +85,23 @@ const columnsOf = (app: App): Column<Instance>[] => [
   },
 ];
 
-/** A change replaces a deployment under way only when the dialog has said so. */
-const change = (app: App, method: string, rest: string, body?: unknown) =>
-  send(method, `${api("apps", app.id)}${rest}force=${app.deployments.length > 0}`, body);
-const Replaces = ({ app }: { app: App }) =>
-  app.deployments.length > 0 ? <Note state="warn">This replaces the deployment that is under way.</Note> : null;
-
-function Changes({ app }: { app: App }) {
-  const name = shortName(app.id);
-  const running = count(app.tasksRunning, "instance");
-  const definition = Object.fromEntries(Object.entries(app).filter(([key]) => !READ_ONLY.test(key)));
-  const remove = () => change(app, "DELETE", "?").then(() => (location.hash = link("services")));
-  return (
-    <>
-      <Act
-        main
-        label="Scale"
-        confirm={`Scale ${name}`}
-        run={(field) => change(app, "PUT", "?", { instances: Number(field("instances")) })}
-      >
-        <Field kind="number" name="instances" label="Number of instances" initial={app.instances} />
-        <Replaces app={app} />
-      </Act>
-      <Act
-        label="Edit"
-        confirm={`Deploy ${name}`}
-        run={(field) => change(app, "PUT", "?partialUpdate=false&", JSON.parse(field("definition")))}
-      >
-        <Field kind="code" name="definition" label="Definition" initial={JSON.stringify(definition, null, 2)} />
-        <Replaces app={app} />
-      </Act>
-      <Act label="Restart" confirm={`Restart ${name}`} run={() => change(app, "POST", "/restart?")}>
-        <p>{running} will be replaced, as fast as its upgrade strategy allows.</p>
-        <Replaces app={app} />
-      </Act>
-      <Act danger label="Remove" confirm={`Remove ${name}`} typed={name} run={remove}>
-        <p>{running} will be killed. Its versions and persistent volumes are deleted.</p>
-      </Act>
-    </>
-  );
-}
-
-function Versions({ app }: { app: App }) {
-  const { data } = usePolled(app.version, () => get<{ versions: string[] }>(`${api("apps", app.id)}/versions`), 60_000);
-  return (
-    <Pane title="Versions">
-      {[...(data?.versions ?? [])]
-        .sort()
-        .reverse()
-        .slice(0, VERSIONS_SHOWN)
-        .map((version) => (
-          <div key={version} class="row">
-            <Time ms={Date.parse(version)} />
-            <div class="end">
-              {version === app.version ? (
-                "current"
-              ) : (
-                <Act label="Return" confirm="Return to this version" run={() => change(app, "PUT", "?", { version })}>
-                  <p>The definition of {version} is deployed again, with its number of instances.</p>
-                  <Replaces app={app} />
-                </Act>
-              )}
-            </div>
-          </div>
-        ))}
+function RealUse({ app, use }: { app: App; use: Map<string, Use> }) {
+  const all = [...use.values()];
+  const timed = all.filter(({ cpus }) => cpus !== undefined);
+  const cpus = timed.reduce((sum, each) => sum + (each.cpus ?? 0), 0);
+  const mem = all.reduce((sum, each) => sum + each.mem, 0);
+  return all.length === 0 ? null : (
+    <Pane title="Real use" aside={count(all.length, "instance")}>
+      <Gauge
+        label="Cores"
+        value={timed.length > 0 ? `${number(cpus)} of ${number(app.cpus * timed.length)}` : "being measured"}
+        share={share(cpus, app.cpus * timed.length)}
+      />
+      <Gauge
+        label="Memory"
+        value={`${size(mem)} of ${size(app.mem * all.length)}`}
+        share={share(mem, app.mem * all.length)}
+      />
     </Pane>
   );
 }
@@ -154,49 +134,65 @@ function LastFailure({ app }: { app: App }) {
   return (
     <>
       Last failure at <Time ms={Date.parse(timestamp)} />: {message}{" "}
-      {slaveId && <a href={outputLink(app, taskId, slaveId)}>See its output</a>}
+      {slaveId && may("sandbox_read", app.id) && <a href={outputLink(app, taskId, slaveId)}>See its output</a>}
     </>
   );
 }
 
-/** That of the instance in the address, else of the first, else of the last that failed. */
-function InstanceOutput({ app }: { app: App }) {
+/**
+ * Shows the output of the instance in the address. Without one, a failing app shows a failed task, and any other app
+ * its first instance. The failed task stays the same for one version, so that the next crash does not take it away.
+ */
+function InstanceOutput({ app, failing }: { app: App; failing: boolean }) {
   const { query } = route.value;
-  const task = query.get("task") ?? app.tasks?.[0]?.id ?? app.lastTaskFailure?.taskId;
-  const agent = query.get("agent") ?? app.tasks?.[0]?.slaveId ?? app.lastTaskFailure?.slaveId;
-  if (!task || !agent) return null;
+  const kept = useRef(app.lastTaskFailure);
+  if (!failing || !kept.current?.slaveId || kept.current.version !== app.lastTaskFailure?.version)
+    kept.current = app.lastTaskFailure;
+  const first = app.tasks?.[0];
+  const failure = failing || !first ? kept.current : undefined;
+  const task = query.get("task") ?? failure?.taskId ?? first?.id;
+  const agent = query.get("agent") ?? (failure ? failure.slaveId : first?.slaveId);
+  if (!task || !agent || !may("sandbox_read", app.id)) return null;
+  const isListed = app.tasks?.some(({ id }) => id === task) ?? false;
   return (
     <Output
+      key={task}
       title={`Output of ${instanceName(task)}`}
       agent={agentUrl("../", agent)}
       sandbox={sandboxOf(info.value?.frameworkId ?? "", task)}
+      ended={!isListed}
+      failed={task === kept.current?.taskId || (!isListed && failing)}
     />
   );
 }
 
-export function ServicePage({ ids }: { ids: string[] }) {
-  const name = ids.join("/");
-  const { data, error } = usePolled(name, () => get<{ app?: App }>(`${api("apps", name)}?${DETAILS}`));
-  const app = data?.app;
-  if (!app) return error ? <Head say={`${name} cannot be shown.`} more={error} /> : null;
-  const deployment = deployments.value.find(({ affectedApps }) => affectedApps.includes(app.id));
-  const waiting = queue.value.get(app.id);
-  const hasChosenInstance = route.value.query.has("task");
+function AppDetails({ app, error }: { app: App; error?: string }) {
+  const use = useRealUse(app.id, app.tasks ?? []);
+  const verdict = verdicts.value.get(app.id);
+  const failing = verdict?.word === "failing";
+  const subject: Subject = { kind: "apps", id: app.id, version: app.version, running: app.tasksRunning };
+  const output = <InstanceOutput app={app} failing={failing} />;
+  const outputLeads = failing || route.value.query.has("task");
   return (
     <>
       <Head
-        say={`${name} is ${appStatus(app)[1]}: ${number(working(app))} of ${count(app.instances, "instance works", "instances work")}.`}
-        more={<LastFailure app={app} />}
+        say={headline(shortName(app.id), appStatus(app), working(app), app.instances)}
+        more={verdict ? causeOf(verdict) : app.lastTaskFailure && <LastFailure app={app} />}
       >
-        <Changes app={app} />
+        <Changes subject={subject} />
       </Head>
-      {error && <Note state="bad">{error}</Note>}
-      {deployment ? <DeploymentPane deployment={deployment} /> : waiting && <Funnel waiting={waiting} />}
+      <Outdated error={error} />
+      {outputLeads && output}
+      <Progress id={app.id} />
       <Columns
         side={
           <>
+            <Addresses app={app} />
+            <RealUse app={app} use={use} />
             <About app={app} />
-            <Versions app={app} />
+            <Settings title="Environment" values={app.env} secrets={app.secrets} />
+            <Settings title="Labels" values={app.labels} />
+            <Versions subject={subject} />
           </>
         }
       >
@@ -204,14 +200,40 @@ export function ServicePage({ ids }: { ids: string[] }) {
           title="Instances"
           rows={app.tasks ?? []}
           rowKey={({ id }) => id}
-          columns={columnsOf(app)}
+          columns={columnsOf(app, use)}
           empty="None is running."
         />
-        {/* The output is tall, so it comes first only for a reader who has chosen an instance. */}
-        {!hasChosenInstance && <Waterfall appId={app.id} />}
-        <InstanceOutput app={app} />
-        {hasChosenInstance && <Waterfall appId={app.id} />}
+        <Waterfall appId={app.id} />
+        {!outputLeads && output}
       </Columns>
     </>
   );
+}
+
+function Missing({ id }: { id: string }) {
+  const deployment = deploymentOf(id);
+  return (
+    <>
+      <Head
+        say={`${shortName(id)} ${deployment ? "is removed, and its instances are stopping" : "does not exist"}.`}
+        more={<To href={link("services")}>See all services</To>}
+      />
+      {deployment && <DeploymentPane deployment={deployment} />}
+    </>
+  );
+}
+
+function AppPage({ id }: { id: string }) {
+  const { data, error } = usePolled(id, async () => ({
+    app: (await getIfThere<{ app: App }>(`${api("apps", id)}?${DETAILS}`))?.app,
+  }));
+  if (!data) return <Unread what={shortName(id)} error={error} />;
+  return data.app ? <AppDetails app={data.app} error={error} /> : <Missing id={id} />;
+}
+
+export function ServicePage({ ids }: { ids: string[] }) {
+  const id = `/${ids.filter(Boolean).join("/")}`;
+  const pod = pods.value.find((each) => each.id === id);
+  if (pod) return <PodPage pod={pod} />;
+  return apps.value.some((app) => app.id === id) ? <AppPage id={id} /> : <Missing id={id} />;
 }

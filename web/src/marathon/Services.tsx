@@ -1,13 +1,31 @@
-import { Act, Field } from "../ui/Act";
+import { Change } from "../ui/Change";
 import { count, number, size } from "../ui/format";
 import { send } from "../ui/http";
 import { Marked } from "../ui/Mark";
-import { Age, Blocks, Head, Needs } from "../ui/parts";
-import { isTrouble } from "../ui/state";
+import { Age, Blocks, Head, type Need, Needs } from "../ui/parts";
+import { maySomewhere } from "../ui/rights";
+import { link } from "../ui/route";
+import { isTrouble, type Status, urgency } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
+import { NEW_APP } from "./definition";
 import { DeploymentPane } from "./Deployments";
-import { api, appLink, apps, appStatus, deployments, pods, queue, shortName, working } from "./store";
-import type { App, Pod } from "./wire";
+import {
+  api,
+  appLink,
+  apps,
+  appStatus,
+  deployments,
+  podStatus,
+  podWanted,
+  podWorking,
+  pods,
+  readAll,
+  shortName,
+  verdicts,
+  working,
+} from "./store";
+import type { App, Definition, Pod } from "./wire";
+import { workCell } from "./words";
 
 const DEPLOYMENTS_SHOWN = 2;
 const EXAMPLE = { id: "hello", cmd: "while sleep 1; do date; done", cpus: 0.1, mem: 32, instances: 2 };
@@ -26,15 +44,22 @@ function InstanceBlocks({ app }: { app: App }) {
   );
 }
 
+/** A narrow column may cut "failing: 7 times in 3 min", so the tip has all of it. */
+const StateCell = ({ status }: { status: Status }) => (
+  <span title={status[1]}>
+    <Marked status={status} />
+  </span>
+);
+
 const APP_COLUMNS: Column<App>[] = [
   {
     title: "Service",
     value: (app) => shortName(app.id),
     cell: (app) => <a href={appLink(app.id)}>{shortName(app.id)}</a>,
   },
-  { title: "State", value: (app) => appStatus(app)[1], cell: (app) => <Marked status={appStatus(app)} /> },
+  { title: "State", value: (app) => appStatus(app)[1], cell: (app) => <StateCell status={appStatus(app)} /> },
   { title: "Instances", wide: true, value: (app) => app.instances, cell: (app) => <InstanceBlocks app={app} /> },
-  { title: "Work", value: working, cell: (app) => `${number(working(app))} of ${number(app.instances)}` },
+  { title: "Work", value: working, cell: (app) => workCell(working(app), app.instances) },
   { title: "CPU", wide: true, value: (app) => app.cpus },
   { title: "Memory", wide: true, value: (app) => app.mem, cell: (app) => size(app.mem) },
   {
@@ -46,50 +71,71 @@ const APP_COLUMNS: Column<App>[] = [
 ];
 
 const POD_COLUMNS: Column<Pod>[] = [
-  { title: "Pod", value: (pod) => shortName(pod.id) },
-  {
-    title: "State",
-    value: (pod) => pod.status,
-    cell: ({ status }) => <Marked status={[status === "STABLE" ? "ok" : "warn", status.toLowerCase()]} />,
-  },
-  { title: "Instances", value: (pod) => `${pod.instances?.length ?? 0} of ${pod.spec.scaling?.instances ?? 1}` },
+  { title: "Pod", value: (pod) => shortName(pod.id), cell: (pod) => <a href={appLink(pod.id)}>{shortName(pod.id)}</a> },
+  { title: "State", value: (pod) => podStatus(pod)[1], cell: (pod) => <StateCell status={podStatus(pod)} /> },
+  { title: "Work", value: podWorking, cell: (pod) => workCell(podWorking(pod), podWanted(pod)) },
   { title: "Containers", wide: true, value: (pod) => pod.spec.containers.map(({ name }) => name).join(", ") },
 ];
 
-async function create(definition: string) {
-  location.hash = appLink((await send<App>("POST", api("apps"), JSON.parse(definition))).id);
+async function create(definition: Definition) {
+  const { id } = await send<{ id: string }>("POST", api("containers" in definition ? "pods" : "apps"), definition);
+  await readAll().catch(() => undefined); // The service exists, and a later look will list it.
+  location.hash = appLink(id);
+}
+
+const needOf = (id: string, [state]: Status): Need => ({
+  state,
+  name: shortName(id),
+  href: appLink(id),
+  text: verdicts.value.get(id)?.text ?? "An instance fails its health check.",
+});
+
+function sentence(states: Status[]): string {
+  const asAsked = states.filter(([state]) => state === "ok" || state === "plan").length;
+  const troubled = states.filter(isTrouble).length;
+  const look = troubled > 0 ? ` ${count(troubled, "needs", "need")} a look.` : "";
+  if (states.length === 0) return "There is no service yet.";
+  if (states.length === 1)
+    return `The one service ${asAsked ? "runs as asked" : troubled ? "needs a look" : "is changing"}.`;
+  return `${number(asAsked)} of ${number(states.length)} services ${asAsked === 1 ? "runs" : "run"} as asked.${look}`;
 }
 
 export function Services() {
-  const asAsked = apps.value.filter((app) => ["ok", "plan"].includes(appStatus(app)[0])).length;
-  const shown = deployments.value.slice(0, DEPLOYMENTS_SHOWN);
-  const needs = apps.value
-    .filter((app) => isTrouble(appStatus(app)) && !shown.some(({ affectedApps }) => affectedApps.includes(app.id)))
-    .map((app) => ({
-      state: appStatus(app)[0],
-      name: shortName(app.id),
-      href: appLink(app.id),
-      text:
-        queue.value.get(app.id)?.processedOffersSummary?.explanation ??
-        `${count(app.tasksUnhealthy, "instance fails", "instances fail")} the health check.`,
-    }));
+  const all = [
+    ...apps.value.map((app) => ({ id: app.id, status: appStatus(app) })),
+    ...pods.value.map((pod) => ({ id: pod.id, status: podStatus(pod) })),
+  ];
+  const needs = all
+    .filter(({ status }) => isTrouble(status))
+    .sort((a, b) => urgency(b.status) - urgency(a.status))
+    .map(({ id, status }) => needOf(id, status));
+  // The deployments that wait for a person come first, and none of them is left out.
+  const shown = deployments.value.filter(({ state }, i) => state !== "running" || i < DEPLOYMENTS_SHOWN);
+  const hidden = deployments.value.length - shown.length;
   return (
     <>
-      <Head
-        say={
-          apps.value.length
-            ? `${number(asAsked)} of ${count(apps.value.length, "service runs", "services run")} as asked.`
-            : "There is no service yet."
-        }
-      >
-        <Act main label="New service" confirm="Deploy" run={(field) => create(field("definition"))}>
-          <Field kind="code" name="definition" label="Definition" initial={JSON.stringify(EXAMPLE, null, 2)} />
-        </Act>
+      <Head say={sentence(all.map(({ status }) => status))}>
+        {maySomewhere("service_create") && (
+          <Change<Definition>
+            main
+            label="New service"
+            confirm="Deploy"
+            schema={NEW_APP}
+            jsonLabel="Definition"
+            start={() => ({ after: EXAMPLE })}
+            run={create}
+          />
+        )}
       </Head>
       <Needs needs={needs} />
       {shown.map((deployment) => (
         <DeploymentPane key={deployment.id} deployment={deployment} />
       ))}
+      {hidden > 0 && (
+        <p>
+          <a href={link("deployments")}>{count(hidden, "more deployment is", "more deployments are")} under way.</a>
+        </p>
+      )}
       <Table
         title="Services"
         rows={apps.value}

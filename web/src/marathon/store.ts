@@ -5,8 +5,10 @@ import { get } from "../ui/http";
 import { heard, poll } from "../ui/live";
 import { apiUrl } from "../ui/place";
 import { link } from "../ui/route";
-import type { Status } from "../ui/state";
+import { type Status, urgency } from "../ui/state";
+import { readVerdicts, type Verdict } from "../ui/verdicts";
 import type { App, Deployment, Info, Pod, Waiting } from "./wire";
+import { statusOfVerdict } from "./words";
 
 const ENDED_KEPT = 20;
 
@@ -17,6 +19,7 @@ export const deployments = signal<Deployment[]>([]);
 /** Those that this page saw end, the latest first. */
 export const ended = signal<Deployment[]>([]);
 export const queue = signal(new Map<string | undefined, Waiting>());
+export const verdicts = signal(new Map<string, Verdict>());
 
 export const api = (kind: string, id = "") =>
   [apiUrl("marathon", "v2"), kind, ...id.split("/").filter(Boolean).map(encodeURIComponent)].join("/");
@@ -26,13 +29,36 @@ export const shortName = (id: string) => id.replace(/^\//, "");
 export const instanceName = (taskId: string) => /([0-9a-f]{8})-[0-9a-f]{4}-/.exec(taskId)?.[1] ?? taskId;
 export const working = (app: App) => (app.healthChecks?.length ? app.tasksHealthy : app.tasksRunning);
 
-export function appStatus(app: App): Status {
-  if (app.tasksUnhealthy > 0) return ["warn", "unhealthy"];
-  if (queue.value.has(app.id)) return ["warn", "waiting"];
-  if (app.deployments.length > 0) return ["move", "deploying"];
-  if (working(app) < app.instances) return ["move", "starting"];
-  return app.instances === 0 ? ["plan", "suspended"] : ["ok", "running"];
+export const podWorking = (pod: Pod) => pod.instances?.filter(({ status }) => status === "STABLE").length ?? 0;
+export const podWanted = (pod: Pod) => pod.spec.scaling?.instances ?? 1;
+export const subjectsOf = ({ affectedApps, affectedPods = [] }: Deployment) => [...affectedApps, ...affectedPods];
+export const deploymentOf = (id: string) => deployments.value.find((each) => subjectsOf(each).includes(id));
+
+/** The scheduler's verdict comes first, because only the scheduler knows of the crashes between two of our looks. */
+function statusOf(id: string, working: number, wanted: number, unhealthy: boolean, deploying: boolean): Status {
+  const verdict = verdicts.value.get(id);
+  if (verdict) return statusOfVerdict(verdict);
+  if (unhealthy) return ["warn", "unhealthy"];
+  if (deploying) return ["move", "deploying"];
+  if (working < wanted) return ["move", queue.value.has(id) ? "waiting" : "starting"];
+  return wanted === 0 ? ["plan", "suspended"] : ["ok", "running"];
 }
+
+export const appStatus = (app: App) =>
+  statusOf(app.id, working(app), app.instances, app.tasksUnhealthy > 0, app.deployments.length > 0);
+export const podStatus = (pod: Pod) =>
+  statusOf(pod.id, podWorking(pod), podWanted(pod), false, deploymentOf(pod.id) !== undefined);
+
+/** Sorts by what needs a person, and then by name. */
+const byNeed = <Service extends { id: string }>(list: Service[], status: (service: Service) => Status) =>
+  list
+    .map((service) => ({ service, rank: urgency(status(service)) }))
+    .sort((a, b) => b.rank - a.rank || byName(a.service.id, b.service.id))
+    .map(({ service }) => service);
+
+/** Returns 2 for a deployment that waits for a person, 1 for one whose service is in trouble, and else 0. */
+export const deploymentNeed = (deployment: Deployment) =>
+  deployment.state !== "running" ? 2 : Number(subjectsOf(deployment).some((id) => verdicts.value.has(id)));
 
 async function outcomes(current: Deployment[]): Promise<Deployment[]> {
   const over = deployments.value.filter(({ id }) => !current.some((each) => each.id === id)).slice(0, ENDED_KEPT);
@@ -40,22 +66,26 @@ async function outcomes(current: Deployment[]): Promise<Deployment[]> {
   return answers.flatMap((answer) => (answer.status === "fulfilled" ? [answer.value] : []));
 }
 
-async function readAll(): Promise<void> {
-  const [about, appList, podList, current, waiting] = await Promise.all([
+export async function readAll(): Promise<void> {
+  const [about, appList, podList, current, waiting, judged] = await Promise.all([
     get<Info>(api("info")),
     get<{ apps: App[] }>(`${api("apps")}?embed=apps.counts&embed=apps.deployments`),
     get<Pod[]>(`${api("pods")}/::status`),
     get<Deployment[]>(`${api("deployments")}?embed=deployments.status`),
     get<{ queue: Waiting[] }>(api("queue")),
+    readVerdicts(api("verdicts")),
   ]);
   const over = await outcomes(current);
   batch(() => {
     info.value = about;
-    apps.value = appList.apps.sort((a, b) => byName(a.id, b.id));
-    pods.value = podList;
-    deployments.value = current;
+    verdicts.value = judged;
+    queue.value = new Map(
+      waiting.queue.filter(({ count }) => count > 0).map((entry) => [(entry.app ?? entry.pod)?.id, entry]),
+    );
+    deployments.value = current.sort((a, b) => deploymentNeed(b) - deploymentNeed(a));
+    apps.value = byNeed(appList.apps, appStatus);
+    pods.value = byNeed(podList, podStatus);
     ended.value = [...over, ...ended.value].slice(0, ENDED_KEPT);
-    queue.value = new Map(waiting.queue.filter(({ count }) => count > 0).map((entry) => [entry.app?.id, entry]));
     heard();
   });
 }

@@ -9,7 +9,17 @@ export interface Instance {
   version: string;
   startedAt?: string;
   healthCheckResults?: { alive: boolean }[];
+  localVolumes?: { persistenceId: string }[];
 }
+
+export interface Port {
+  port?: number;
+  servicePort?: number;
+  labels?: Record<string, string>;
+}
+
+/** An app or a pod as it is stored. */
+export type Definition = Record<string, unknown>;
 
 export interface App {
   id: string;
@@ -19,8 +29,11 @@ export interface App {
   cpus: number;
   mem: number;
   version: string;
-  container?: { docker?: { image: string }; portMappings?: { servicePort: number }[] };
-  portDefinitions?: { port: number }[];
+  container?: { docker?: { image: string }; portMappings?: Port[] };
+  portDefinitions?: Port[];
+  labels?: Record<string, string>;
+  env?: Record<string, string | { secret: string }>;
+  secrets?: Record<string, { source: string }>;
   constraints?: string[][];
   healthChecks?: { protocol: string; path?: string }[];
   tasksStaged: number;
@@ -29,14 +42,22 @@ export interface App {
   tasksUnhealthy: number;
   deployments: { id: string }[];
   tasks?: Instance[];
-  lastTaskFailure?: { taskId: string; slaveId?: string; message: string; timestamp: string };
+  lastTaskFailure?: { taskId: string; slaveId?: string; message: string; timestamp: string; version: string };
+}
+
+export interface PodInstance {
+  id: string;
+  status: string;
+  agentId?: string;
+  agentHostname?: string;
+  containers: { name: string; containerId: string }[];
 }
 
 export interface Pod {
   id: string;
-  status: string;
-  instances?: unknown[];
-  spec: { containers: { name: string }[]; scaling?: { instances: number } };
+  instances?: PodInstance[];
+  terminationHistory?: { message: string; containers: { containerId: string }[] }[];
+  spec: { version: string; containers: { name: string }[]; scaling?: { instances: number } };
 }
 
 export interface Deployment {
@@ -53,6 +74,7 @@ export interface Deployment {
 
 export interface Waiting {
   app?: { id: string };
+  pod?: { id: string };
   count: number;
   processedOffersSummary?: {
     explanation?: string;

@@ -1,12 +1,16 @@
 /** The menu of the gateway's site. Each section is loaded when one of its pages is opened or searched. */
-import { may, maySomewhere } from "../ui/rights";
+import { may, maySomewhere, me } from "../ui/rights";
 import type { Entry } from "../ui/section";
 
 const master = () => import("../master/section");
 const marathon = () => import("../marathon/section");
+const store = () => import("../store/section");
 const map = () => import("../map/section");
 
 const seesCluster = () => may("view");
+const isAdmin = () => may("administer");
+/** An open cluster has no users and no audit trail. */
+const managesUsers = () => isAdmin() && me.value?.secure === true;
 const seesServices = () => maySomewhere("service_read");
 
 export const MENU: Entry[] = [
@@ -14,12 +18,28 @@ export const MENU: Entry[] = [
   { path: "services", title: "Services", load: marathon, shown: seesServices },
   { path: "groups", title: "Groups", load: marathon, shown: seesServices },
   { path: "deployments", title: "Deployments", load: marathon, shown: seesServices },
+  { path: "jobs", title: "Jobs", load: () => import("../jobs/section"), shown: () => maySomewhere("job_read") },
   { path: "tasks", title: "Tasks", load: master, shown: () => maySomewhere("view") },
 
   { path: "agents", title: "Agents", load: master, shown: seesCluster, gap: true },
   { path: "frameworks", title: "Frameworks", load: master, shown: seesCluster },
   { path: "roles", title: "Roles and quotas", load: master, shown: seesCluster },
+  { path: "volumes", title: "Volumes", load: () => import("../volumes/section"), shown: seesCluster },
+  { path: "names", title: "Names and balancer", load: () => import("../names/section"), shown: seesServices },
   { path: "map", title: "Map", load: map, shown: seesCluster },
   { path: "utilisation", title: "Utilisation", load: master, shown: seesCluster },
   { path: "maintenance", title: "Maintenance", load: master, shown: seesCluster },
+
+  {
+    path: "secrets",
+    title: "Secrets",
+    load: () => import("../secrets/section"),
+    shown: () => maySomewhere("secret_list"),
+    gap: true,
+  },
+  { path: "users", title: "Users", load: () => import("../users/section"), shown: managesUsers },
+  { path: "audit", title: "Audit trail", load: () => import("../audit/section"), shown: managesUsers },
+
+  { path: "store", title: "Store", load: store, shown: seesCluster, gap: true },
+  { path: "znodes", title: "Znodes", load: store, shown: isAdmin, below: "store" },
 ];

@@ -71,7 +71,10 @@ const asText = (value: unknown) => (typeof value === "string" ? value : (JSON.st
 /** One value. A value of another shape than the schema's, such as a reference to a secret, is edited as JSON. */
 function Leaf({ schema, value, onChange, faults, path, label, required }: PartProps) {
   const id = useId();
-  const type = typeof value === "object" && value !== null ? undefined : typeOf(schema);
+  const isComposite = typeof value === "object" && value !== null;
+  const [wasComposite] = useState(isComposite);
+  const allowsText = [schema.type].flat().includes("string");
+  const type = isComposite || wasComposite ? undefined : allowsText ? "string" : typeOf(schema);
   const [text, setTyped] = useTyped(value ?? undefined, asText);
   const common = {
     id,

@@ -137,7 +137,7 @@ function ownFault(schema: Schema, value: unknown): string | undefined {
 /** Returns every fault of a value. A required member may be missing if the schema has a default for it. */
 export function faultsOf(given: Schema, value: unknown, root = given, path = "", depth = 0): Fault[] {
   const schema = resolve(given, root);
-  if (value === undefined || depth >= DEPTH_MAX) return [];
+  if (value === undefined || value === null || depth >= DEPTH_MAX) return [];
   const text = ownFault(schema, value);
   if (text) return [{ path, text }];
   const check = (member: Schema, key: string | number) =>

@@ -1,0 +1,102 @@
+/** The settings of apps and pods that have a field in the form. All others are edited in the JSON beside it. */
+import { ENVIRONMENT, LABELS, resource, SECRETS } from "../ui/fields";
+import type { Schema } from "../ui/schema";
+import type { Definition } from "./wire";
+
+const READ_ONLY = /^(version|versionInfo|tasks.*|taskStats|deployments|lastTaskFailure|readinessCheckResults)$/;
+
+/** Returns the definition without the members that only report. */
+export const settingsOf = (stored: object = {}): Definition =>
+  Object.fromEntries(Object.entries(stored).filter(([key]) => !READ_ONLY.test(key)));
+
+export const INSTANCES: Schema = { type: "integer", title: "Number of instances", minimum: 0 };
+
+const HEALTH_CHECK: Schema = {
+  title: "Health check",
+  default: { protocol: "MESOS_HTTP", path: "/", intervalSeconds: 10 },
+  properties: {
+    protocol: {
+      title: "Protocol",
+      enum: ["MESOS_HTTP", "MESOS_HTTPS", "MESOS_TCP", "COMMAND", "HTTP", "HTTPS", "TCP"],
+    },
+    path: { type: "string", title: "Path" },
+    intervalSeconds: { type: "integer", title: "Seconds between checks", minimum: 1 },
+  },
+};
+
+const PORT: Schema = {
+  title: "Port",
+  default: { port: 0 },
+  properties: {
+    name: { type: "string", title: "Name of the port" },
+    port: { type: "integer", title: "Service port", description: "With 0 the scheduler chooses one.", minimum: 0 },
+  },
+};
+
+const VOLUME: Schema = {
+  title: "Volume",
+  default: { containerPath: "data", mode: "RW", persistent: { size: 100 } },
+  required: ["containerPath"],
+  properties: {
+    containerPath: { type: "string", title: "Path in the task" },
+    mode: { title: "Mode", enum: ["RW", "RO"] },
+    persistent: { title: "Persistent", properties: { size: { type: "integer", title: "Size in MiB", minimum: 1 } } },
+  },
+};
+
+export const APP: Schema = {
+  properties: {
+    cmd: { type: "string", title: "Command", format: "multiline", description: "A shell runs this line." },
+    instances: INSTANCES,
+    cpus: resource("Cores"),
+    mem: resource("Memory in MiB"),
+    env: ENVIRONMENT,
+    secrets: SECRETS,
+    container: {
+      title: "Container",
+      properties: {
+        type: { title: "Runtime", enum: ["MESOS", "DOCKER"] },
+        docker: { title: "Image", properties: { image: { type: "string", title: "Name of the image" } } },
+        volumes: { type: "array", title: "Volumes", items: VOLUME },
+      },
+    },
+    portDefinitions: { type: "array", title: "Ports", items: PORT },
+    healthChecks: { type: "array", title: "Health checks", items: HEALTH_CHECK },
+    labels: LABELS,
+    rollout: {
+      title: "Updates",
+      properties: {
+        strategy: { title: "Strategy", enum: ["rolling", "canary", "blueGreen"], default: "rolling" },
+        approve: { type: "boolean", title: "Wait for approval after the first instances" },
+      },
+    },
+  },
+};
+
+export const NEW_APP: Schema = {
+  required: ["id"],
+  properties: {
+    id: { type: "string", title: "Name", description: "The service shop/web is in the group shop." },
+    ...APP.properties,
+  },
+};
+
+export const POD: Schema = {
+  properties: {
+    scaling: { title: "Scaling", properties: { instances: INSTANCES } },
+    containers: {
+      type: "array",
+      title: "Containers",
+      items: {
+        title: "Container",
+        required: ["name"],
+        properties: {
+          name: { type: "string", title: "Name" },
+          resources: { title: "Resources", properties: { cpus: resource("Cores"), mem: resource("Memory in MiB") } },
+        },
+      },
+    },
+    environment: ENVIRONMENT,
+    labels: LABELS,
+  },
+};

@@ -1,0 +1,25 @@
+/** The addresses at which the balancer serves apps. */
+import { get } from "../ui/http";
+import { apiUrl } from "../ui/place";
+
+export interface Entry {
+  app: string;
+  kind: "port" | "vip" | "host";
+  /** It is missing for a port on all addresses of the balancer's machine. */
+  host?: string;
+  port: number;
+  path: string;
+  servers: number;
+}
+
+export const KINDS = { port: "Service port", vip: "Virtual IP", host: "Host name" };
+
+export const readEntries = () =>
+  get<{ entries: Entry[]; problems: string[] }>(apiUrl("gateway", "balancer/v1/entries"));
+
+/** A host name may bring its own port. Port 0 means that the balancer serves host names only with TLS. */
+export function addressOf({ kind, host, port, path }: Entry): string {
+  if (kind !== "host") return host ? `${host}:${port}` : `port ${port} of each balancer`;
+  if (port === 0) return `https://${host}${path}`;
+  return `http://${host}${port === 80 || host?.includes(":") ? "" : `:${port}`}${path}`;
+}

@@ -1,0 +1,82 @@
+/** Finds the persistent volumes in the master's lists, and the owner of each. */
+
+interface Reservation {
+  role: string;
+  labels?: { labels?: { key: string; value?: string }[] };
+}
+
+export interface Resource {
+  scalar?: { value: number };
+  reservations?: Reservation[];
+  disk?: { persistence?: { id: string } };
+}
+
+export interface Agent {
+  id: string;
+  hostname: string;
+  reserved_resources_full?: Record<string, Resource[]>;
+  used_resources_full?: Resource[];
+}
+
+export interface Framework {
+  framework_info: { id: { value: string }; name: string; role?: string; roles?: string[] };
+}
+
+export interface Volume {
+  id: string;
+  agent: Agent;
+  role: string;
+  /** MiB */
+  size: number;
+  /** The master wants this back, unchanged, to destroy the volume. */
+  resource: Resource;
+  inUse: boolean;
+  /** The frameworks that can get the volume. An orphan has none. */
+  frameworks: Framework["framework_info"][];
+  /** The service and the instance that it belongs to, if a Marathon has made it and is still registered. */
+  service?: { id: string; instance: string; frameworkId: string };
+}
+
+const labelOf = ({ reservations = [] }: Resource, name: string) =>
+  reservations.at(-1)?.labels?.labels?.find(({ key }) => key === name)?.value;
+
+/** A framework in the role a/b is also offered what is reserved for a. */
+const subscribes = ({ roles, role = "*" }: Framework["framework_info"], reserved: string) =>
+  (roles ?? [role]).some((each) => each === reserved || each.startsWith(`${reserved}/`));
+
+function volumeOf(id: string, agent: Agent, role: string, resource: Resource, all: Framework[]): Volume {
+  const maker = labelOf(resource, "marathon_framework_id");
+  const instance = labelOf(resource, "marathon_task_id");
+  const frameworks = all
+    .map(({ framework_info }) => framework_info)
+    .filter((framework) => (maker ? framework.id.value === maker : subscribes(framework, role)));
+  const serviceId = `/${id.split("#")[0]?.replaceAll("_", "/")}`;
+  return {
+    id,
+    agent,
+    role,
+    size: resource.scalar?.value ?? 0,
+    resource,
+    inUse: agent.used_resources_full?.some((used) => used.disk?.persistence?.id === id) ?? false,
+    frameworks,
+    service: maker && instance && frameworks.length > 0 ? { id: serviceId, instance, frameworkId: maker } : undefined,
+  };
+}
+
+export const volumesOf = (agents: Agent[], frameworks: Framework[]): Volume[] =>
+  agents.flatMap((agent) =>
+    Object.entries(agent.reserved_resources_full ?? {}).flatMap(([role, resources]) =>
+      resources.flatMap((resource) => {
+        const id = resource.disk?.persistence?.id;
+        return id === undefined ? [] : [volumeOf(id, agent, role, resource, frameworks)];
+      }),
+    ),
+  );
+
+export const isOrphan = (volume: Volume) => !volume.inUse && volume.frameworks.length === 0;
+
+/** Returns "shop/db data 3f2a91c0" for Marathon's "shop_db#data#3f2a91c0-...", and any other id as it is. */
+export function volumeName({ id }: Volume): string {
+  const [, service, path, instance] = /^([^#]+)#(.+)#([0-9a-f]{8})-[0-9a-f-]{27}$/.exec(id) ?? [];
+  return service ? `${service.replaceAll("_", "/")} ${path} ${instance}` : id;
+}
