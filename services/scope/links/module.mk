@@ -1,2 +1,2 @@
-links_DEPS := flowproto report base
+links_DEPS := flowproto report api trust net base
 links_PKGS := libprotobuf-c
