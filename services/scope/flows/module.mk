@@ -1,6 +1,7 @@
 flows_DEPS := flowproto net base
 flows_PKGS := libbpf libmnl
 flows_INCLUDES := -DFLOWS_BPF_OBJECT='"$(O)/flows/hooks.bpf"'
+flows_FUZZERS := flow_netlink
 
 # The probe carries its BPF programs within itself. Without a clang that can compile them, the file is empty, and each
 # later `make` looks for clang again. NEED_BPF=1 makes that an error; the package and the images are built so.

@@ -235,17 +235,17 @@ void places_take_rest(struct places *p, const struct survey_plan *plan,
 
 static Flowproto__Namespace *write_namespace(const struct place *n, struct pk_arena *arena)
 {
-	Flowproto__Namespace *m = flows_message_new(arena, &flowproto__namespace__descriptor);
+	Flowproto__Namespace *m = flow_message_new(arena, &flowproto__namespace__descriptor);
 
 	m->netns = n->netns;
-	m->container = flows_message_bytes(arena, pk_bytes_str(n->owner->container));
+	m->container = flow_message_bytes(arena, pk_bytes_str(n->owner->container));
 	m->networks = pk_arena_alloc(arena, n->network_count * sizeof(*m->networks));
 	for (const struct flow_network *one = n->networks; one < n->networks + n->network_count;
 	     one++) {
-		Flowproto__Network *network = flows_message_new(arena,
-								&flowproto__network__descriptor);
+		Flowproto__Network *network = flow_message_new(arena,
+							       &flowproto__network__descriptor);
 
-		network->address = flows_message_bytes(arena, flow_ip_bytes(&one->address));
+		network->address = flow_message_bytes(arena, flow_ip_bytes(&one->address));
 		network->prefix_bits = one->prefix_bits -
 				       (128 - (uint32_t)network->address.len * 8);
 		m->networks[m->n_networks++] = network;
@@ -260,20 +260,21 @@ static Flowproto__Listener *write_listener(const struct places *p, const struct 
 	if (!b->is_listener || !b->owner || !places_find(p, b->key.netns))
 		return NULL;
 
-	Flowproto__Listener *m = flows_message_new(arena, &flowproto__listener__descriptor);
+	Flowproto__Listener *m = flow_message_new(arena, &flowproto__listener__descriptor);
 
 	m->protocol = b->key.protocol;
 	m->netns = b->key.netns;
-	m->address = flows_message_bytes(arena, flow_ip_bytes(&b->key.address));
+	m->address = flow_message_bytes(arena, flow_ip_bytes(&b->key.address));
 	m->port = b->key.port;
-	m->owner = flows_message_owner(arena, b->owner);
+	m->owner = flow_message_owner(arena, b->owner->process.pid, b->owner->process.name,
+				      b->owner->container);
 	m->closed = b->closed_ms != 0;
 	return m;
 }
 
 Flowproto__Sockets *places_write(const struct places *p, struct pk_arena *arena)
 {
-	Flowproto__Sockets *m = flows_message_new(arena, &flowproto__sockets__descriptor);
+	Flowproto__Sockets *m = flow_message_new(arena, &flowproto__sockets__descriptor);
 
 	m->namespaces = pk_arena_alloc(arena, HASH_COUNT(p->namespaces) * sizeof(*m->namespaces));
 	m->listeners = pk_arena_alloc(arena, HASH_COUNT(p->bindings) * sizeof(*m->listeners));

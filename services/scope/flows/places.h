@@ -4,8 +4,8 @@
 
 #include <uthash.h>
 
+#include "flowproto/message.h"
 #include "flows/findings.h"
-#include "flows/message.h"
 
 /* A TCP port is remembered for so long after its listener has gone, so that a refused connect has a target. */
 #define PLACES_CLOSED_KEPT_MS (10 * 60 * 1000)

@@ -233,26 +233,28 @@ static struct figures figures_of(const struct sum *f)
 
 static void write_flow(const struct sum *f, struct pk_arena *arena, Flowproto__Update *out)
 {
-	Flowproto__Flow *m = flows_message_new(arena, &flowproto__flow__descriptor);
+	Flowproto__Flow *m = flow_message_new(arena, &flowproto__flow__descriptor);
 
 	m->id = f->id;
 	m->protocol = f->key.protocol;
 	m->role = f->key.role;
 	m->netns = f->key.netns;
-	m->owner = f->owner ? flows_message_owner(arena, f->owner) : NULL;
-	m->socket = flows_message_route(arena, &f->key.socket);
+	if (f->owner)
+		m->owner = flow_message_owner(arena, f->owner->process.pid, f->owner->process.name,
+					      f->owner->container);
+	m->socket = flow_message_route(arena, &f->key.socket);
 	if (memcmp(&f->key.socket, &f->key.wire, sizeof(f->key.wire)) != 0)
-		m->wire = flows_message_route(arena, &f->key.wire);
+		m->wire = flow_message_route(arena, &f->key.wire);
 	out->flows[out->n_flows++] = m;
 }
 
 static void write_figures(const struct sum *f, struct pk_arena *arena, Flowproto__Update *out)
 {
-	Flowproto__Figures *m = flows_message_new(arena, &flowproto__figures__descriptor);
+	Flowproto__Figures *m = flow_message_new(arena, &flowproto__figures__descriptor);
 
 	m->id = f->id;
-	m->window = flows_message_counts(arena, &f->told.window);
-	m->total = flows_message_counts(arena, &f->told.total);
+	m->window = flow_message_counts(arena, &f->told.window);
+	m->total = flow_message_counts(arena, &f->told.total);
 	m->rtt_us = f->told.rtt_us;
 	m->failure = f->told.failure;
 	m->n_client_ports = f->ports_noted < FLOW_CLIENT_PORTS_MAX ? f->ports_noted

@@ -7,7 +7,8 @@
 #ifndef PK_FLOWS_SUMS_H
 #define PK_FLOWS_SUMS_H
 
-#include "flows/message.h"
+#include "flowproto/message.h"
+#include "flows/owner.h"
 
 /* With more flows than this, new clients from the internet share one flow for each server. */
 #define SUMS_FOLD_FROM (FLOWS_MAX / 4)

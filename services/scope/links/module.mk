@@ -1,2 +1,3 @@
 links_DEPS := flowproto report api trust net base
 links_PKGS := libprotobuf-c
+links_FUZZERS := flow_update

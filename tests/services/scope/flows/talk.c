@@ -1,7 +1,7 @@
 /*
  * talk - makes traffic whose graph and sizes are known. It is linked statically, so it runs in any image.
  *
- *   talk serve PORT                                 answers on TCP and UDP, by IPv4 and IPv6
+ *   talk serve PORT...                              answers on TCP and UDP, by IPv4 and IPv6
  *   talk call ADDRESS PORT COUNT SEND RECEIVE [US]  makes COUNT connections, one in each US microseconds
  *   talk hold ADDRESS PORT COUNT SEND RECEIVE       keeps COUNT connections, and uses each for each input line
  *   talk udp ADDRESS PORT COUNT SEND RECEIVE        exchanges COUNT datagrams on an unconnected socket
@@ -25,6 +25,8 @@
 #include <unistd.h>
 
 #define MESSAGE_BYTES_MAX (1 << 20)
+
+enum kind { LISTENER, DATAGRAMS, STREAM, KINDS };
 
 struct peer {
 	union {
@@ -57,7 +59,8 @@ static bool receive_all(int fd, char *to, size_t bytes)
 static bool answer_stream(int fd)
 {
 	return receive_all(fd, message.bytes, 8) && message.request_bytes >= 8 &&
-	       message.request_bytes <= MESSAGE_BYTES_MAX && message.answer_bytes <= MESSAGE_BYTES_MAX &&
+	       message.request_bytes <= MESSAGE_BYTES_MAX &&
+	       message.answer_bytes <= MESSAGE_BYTES_MAX &&
 	       receive_all(fd, message.bytes + 8, message.request_bytes - 8) &&
 	       send(fd, message.bytes, message.answer_bytes, MSG_NOSIGNAL) >= 0;
 }
@@ -67,12 +70,15 @@ static void answer_datagram(int fd)
 	struct peer from = { .bytes = sizeof(from.v6) };
 
 	if (recvfrom(fd, message.bytes, sizeof(message), 0, &from.any, &from.bytes) >= 8)
-		must(sendto(fd, message.bytes, message.answer_bytes, 0, &from.any, from.bytes), "sendto");
+		must(sendto(fd, message.bytes, message.answer_bytes, 0, &from.any, from.bytes),
+		     "sendto");
 }
 
-static void watch(int epoll_fd, int fd)
+static void watch(int epoll_fd, int fd, enum kind kind)
 {
-	must(epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd, &(struct epoll_event){ EPOLLIN, { .fd = fd } }), "epoll_ctl");
+	must(epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd,
+		       &(struct epoll_event){ EPOLLIN, { .u64 = (uint64_t)fd * KINDS + kind } }),
+	     "epoll_ctl");
 }
 
 static int bound_socket(int type, int port)
@@ -85,35 +91,45 @@ static int bound_socket(int type, int port)
 	return fd;
 }
 
-static _Noreturn void serve(int port)
+static _Noreturn void serve(char **ports)
 {
-	int udp = bound_socket(SOCK_DGRAM, port), tcp = bound_socket(SOCK_STREAM, port);
 	int epoll_fd = must(epoll_create1(0), "epoll_create1");
 
-	must(listen(tcp, 4096), "listen");
-	watch(epoll_fd, tcp);
-	watch(epoll_fd, udp);
+	for (; *ports; ports++) {
+		int listener = bound_socket(SOCK_STREAM, atoi(*ports));
+
+		must(listen(listener, 4096), "listen");
+		watch(epoll_fd, listener, LISTENER);
+		watch(epoll_fd, bound_socket(SOCK_DGRAM, atoi(*ports)), DATAGRAMS);
+	}
+	puts("serving");
+	fflush(stdout);
 	for (;;) {
 		struct epoll_event ready;
 
 		if (epoll_wait(epoll_fd, &ready, 1, -1) != 1)
 			continue;
-		if (ready.data.fd == tcp)
-			watch(epoll_fd, must(accept(tcp, NULL, NULL), "accept"));
-		else if (ready.data.fd == udp)
-			answer_datagram(udp);
-		else if (!answer_stream(ready.data.fd))
-			close(ready.data.fd);
+
+		int fd = (int)(ready.data.u64 / KINDS);
+
+		if (ready.data.u64 % KINDS == LISTENER)
+			watch(epoll_fd, must(accept(fd, NULL, NULL), "accept"), STREAM);
+		else if (ready.data.u64 % KINDS == DATAGRAMS)
+			answer_datagram(fd);
+		else if (!answer_stream(fd))
+			close(fd);
 	}
 }
 
 static struct peer peer_of(const char *address, int port)
 {
-	struct peer p = { .v4 = { .sin_family = AF_INET, .sin_port = htons(port) }, .bytes = sizeof(p.v4) };
+	struct peer p = { .v4 = { .sin_family = AF_INET, .sin_port = htons(port) },
+			  .bytes = sizeof(p.v4) };
 
 	if (inet_pton(AF_INET, address, &p.v4.sin_addr) == 1)
 		return p;
-	p = (struct peer){ .v6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) }, .bytes = sizeof(p.v6) };
+	p = (struct peer){ .v6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) },
+			   .bytes = sizeof(p.v6) };
 	if (inet_pton(AF_INET6, address, &p.v6.sin6_addr) != 1)
 		errx(2, "%s is no address", address);
 	return p;
@@ -132,7 +148,8 @@ static void exchange(int fd, const struct peer *to, long request_bytes, long ans
 {
 	message.request_bytes = request_bytes;
 	message.answer_bytes = answer_bytes;
-	must(sendto(fd, message.bytes, request_bytes, 0, to ? &to->any : NULL, to ? to->bytes : 0), "send");
+	must(sendto(fd, message.bytes, request_bytes, 0, to ? &to->any : NULL, to ? to->bytes : 0),
+	     "send");
 	if (!receive_all(fd, message.bytes, answer_bytes))
 		errx(1, "the answer is short");
 }
@@ -145,7 +162,8 @@ static long now_ns(void)
 	return t.tv_sec * 1000000000 + t.tv_nsec;
 }
 
-static void call(const struct peer *p, long count, long request_bytes, long answer_bytes, long pace_us)
+static void call(const struct peer *p, long count, long request_bytes, long answer_bytes,
+		 long pace_us)
 {
 	long begin_ns = now_ns();
 
@@ -153,8 +171,10 @@ static void call(const struct peer *p, long count, long request_bytes, long answ
 		long due_ns = begin_ns + i * pace_us * 1000;
 
 		if (pace_us > 0)
-			clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME,
-					&(struct timespec){ due_ns / 1000000000, due_ns % 1000000000 }, NULL);
+			clock_nanosleep(
+				CLOCK_MONOTONIC, TIMER_ABSTIME,
+				&(struct timespec){ due_ns / 1000000000, due_ns % 1000000000 },
+				NULL);
 
 		int fd = connected_socket(p, SOCK_STREAM);
 
@@ -183,7 +203,9 @@ static void hold(const struct peer *p, long count, long request_bytes, long answ
 static void fail(const struct peer *p, long count, int patience_ms)
 {
 	for (long i = 0; i < count; i++) {
-		struct pollfd one = { must(socket(p->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK, 0), "socket"), POLLOUT, 0 };
+		struct pollfd one = { must(socket(p->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK, 0),
+					   "socket"),
+				      POLLOUT, 0 };
 
 		if (connect(one.fd, &p->any, p->bytes) == 0 ||
 		    (poll(&one, 1, patience_ms) == 1 && !(one.revents & (POLLERR | POLLHUP))))
@@ -199,14 +221,15 @@ int main(int argc, char **argv)
 	must(getrlimit(RLIMIT_NOFILE, &files), "getrlimit");
 	files.rlim_cur = files.rlim_max;
 	must(setrlimit(RLIMIT_NOFILE, &files), "setrlimit");
-	if (argc == 3 && strcmp(argv[1], "serve") == 0)
-		serve(atoi(argv[2]));
+	if (argc >= 3 && strcmp(argv[1], "serve") == 0)
+		serve(argv + 2);
 	if (argc < 6)
 		errx(2, "talk.c describes the arguments");
 
 	const char *mode = argv[1];
 	struct peer p = peer_of(argv[2], atoi(argv[3]));
-	long count = atol(argv[4]), request_bytes = atol(argv[5]), answer_bytes = argc > 6 ? atol(argv[6]) : 0;
+	long count = atol(argv[4]), request_bytes = atol(argv[5]),
+	     answer_bytes = argc > 6 ? atol(argv[6]) : 0;
 
 	if (strcmp(mode, "call") == 0) {
 		call(&p, count, request_bytes, answer_bytes, argc > 7 ? atol(argv[7]) : 0);
@@ -216,8 +239,8 @@ int main(int argc, char **argv)
 		fail(&p, count, (int)request_bytes);
 	} else {
 		bool is_connected = strcmp(mode, "dial") == 0;
-		int fd = is_connected ? connected_socket(&p, SOCK_DGRAM) :
-					must(socket(p.any.sa_family, SOCK_DGRAM, 0), "socket");
+		int fd = is_connected ? connected_socket(&p, SOCK_DGRAM)
+				      : must(socket(p.any.sa_family, SOCK_DGRAM, 0), "socket");
 
 		for (long i = 0; i < count; i++)
 			exchange(fd, is_connected ? NULL : &p, request_bytes, answer_bytes);
