@@ -38,6 +38,9 @@ struct map_link {
 	const char *dialled; /* the address that the client called, if it was translated; or NULL */
 	uint16_t dialled_port; /* the same; or 0 */
 	const char *via;       /* a word on what lies between, such as "balancer"; or NULL */
+	/* The id of the app that the client means, where `to` does not show it: the app behind a
+	 * balancer or a VIP, or that of a container that has gone. Else NULL. */
+	const char *service;
 };
 
 const char *link_failure_name(enum link_failure failure); /* "refused"; NULL for LINK_WORKS */

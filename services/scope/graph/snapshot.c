@@ -58,6 +58,7 @@ static void save_link(void *out, const struct map_link *l)
 	link.dialled = or_empty(l->dialled);
 	link.dialled_port = l->dialled_port;
 	link.via = or_empty(l->via);
+	link.service = or_empty(l->service);
 	s.links = &pointer;
 	s.n_links = 1;
 	wire_pack(&s.base, out);
@@ -110,6 +111,7 @@ static struct map_link link_of_wire(const Wire__Link *in)
 		.dialled = in->dialled,
 		.dialled_port = (uint16_t)in->dialled_port,
 		.via = in->via,
+		.service = in->service,
 	};
 }
 

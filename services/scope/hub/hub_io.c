@@ -103,6 +103,14 @@ void hub_load_past(struct hub *h, int64_t at_ms, hub_past_f *done, void *arg)
 	done(arg, NULL, &err);
 }
 
+void hub_name_link(struct hub *h, struct map_link *link)
+{
+	for (size_t i = 0; i < h->open_count; i++) {
+		if (h->parts[i]->name_link != NULL)
+			h->parts[i]->name_link(h->owners[i], link);
+	}
+}
+
 void hub_write_controls(struct hub *h, const struct map_node *n, const struct caller *caller,
 			struct pk_json *out)
 {

@@ -49,6 +49,8 @@ struct hub_part { /* everything but the name is optional */
 	/* Writes the controls of a live node that the caller may use, as elements of the open array. */
 	void (*write_controls)(void *owner, const struct map_node *n, const struct caller *caller,
 			       struct pk_json *out);
+	/* Sets the members `service` and `via` of a link, if the part knows better. */
+	void (*name_link)(void *owner, struct map_link *link);
 	/* Calls `done` once, in a later turn or in `close`, with the newest moment at or before `at_ms`. */
 	void (*load_past)(void *owner, int64_t at_ms, hub_past_f *done, void *arg);
 	void (*write_metrics)(void *owner, struct pk_buf *out); /* in Prometheus's format */
@@ -81,6 +83,8 @@ struct hub { /* parts read these members, and change the graph */
 void *hub_owner(const struct hub *h, const struct hub_part *part);
 /* Asks the part that keeps the past. Without one, `done` gets PK_ENOENT before this returns. */
 void hub_load_past(struct hub *h, int64_t at_ms, hub_past_f *done, void *arg);
+/* Calls name_link of every part. The texts are borrowed until the loop's next callback. */
+void hub_name_link(struct hub *h, struct map_link *link);
 /* Calls write_controls of every part. */
 void hub_write_controls(struct hub *h, const struct map_node *n, const struct caller *caller,
 			struct pk_json *out);

@@ -87,6 +87,7 @@ static const struct map_link *map_link_of(struct traffic *t, const struct link *
 		t->link.dialled = address_text(t, &link->dialled);
 		t->link.dialled_port = link->dialled_port;
 	}
+	hub_name_link(t->hub, &t->link);
 	return &t->link;
 }
 
