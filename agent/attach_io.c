@@ -11,6 +11,7 @@
 #include "mesosproto/json.h"
 #include "mesosproto/recordio.h"
 #include "net/proc.h"
+#include "net/websocket.h"
 
 #define IO(name)         MESOS__AGENT__PROCESS_IO__##name
 #define DIAL_PAUSE_MS    20 /* the executor of a fresh container may not be listening yet */
@@ -28,6 +29,7 @@ struct attachment {
 	struct net_watch *watch;
 	struct net_timer *dial, *heartbeat;
 	unsigned dials;
+	struct net_websocket *websocket; /* if set, it has taken the place of request.http */
 
 	bool input, json_records, body_ended;
 	struct recordio records;
@@ -61,6 +63,8 @@ static struct attachment *attachment_new(const struct call *c)
 static void attachment_free(struct attachment *t)
 {
 	LIST_REMOVE(t, link);
+	if (t->websocket != NULL)
+		net_websocket_close(t->websocket);
 	net_watch_free(t->watch);
 	sys_close(t->socket);
 	net_timer_free(t->dial);
@@ -81,7 +85,8 @@ void attachments_release(struct agent_server *s)
 
 static void finish(struct attachment *t, unsigned status, const char *text)
 {
-	answer_text(t->request.http, status, text);
+	if (t->websocket == NULL)
+		answer_text(t->request.http, status, text);
 	attachment_free(t);
 }
 
@@ -202,7 +207,9 @@ static void flush_input(struct attachment *t)
 		pk_buf_drop(&t->packets, t->packets.len - unsent);
 	if (t->watch != NULL)
 		net_watch_want(t->watch, NET_READABLE | (unsent > 0 ? NET_WRITABLE : 0));
-	if (!t->body_ended)
+	if (t->websocket != NULL)
+		(unsent > 0 ? net_websocket_pause : net_websocket_resume)(t->websocket);
+	else if (!t->body_ended)
 		(unsent > 0 ? net_http_pause_body : net_http_resume_body)(t->request.http);
 	else if (t->id == NULL)
 		finish(t, 400, "The body ended before its first record");
@@ -336,7 +343,7 @@ static void connected(struct attachment *t)
 	net_timer_stop(t->dial);
 	t->watch = net_watch_new(t->call.server->loop, t->socket, t->input ? on_console : on_output,
 				 t, &err);
-	if (t->watch == NULL || net_http_stream(t->request.http) == NULL)
+	if (t->watch == NULL || (t->websocket == NULL && net_http_stream(t->request.http) == NULL))
 		finish(t, 503, err.text);
 	else if (t->input)
 		flush_input(t);
@@ -378,6 +385,69 @@ void attach_input(const struct call *c, bool json_records)
 	t->json_records = json_records;
 	net_http_take_body(c->q->http, &ops, t);
 }
+
+/* ---- input from a browser, which cannot stream the body of a request ------------------------- */
+
+static void on_socket_message(void *owner, struct pk_bytes message)
+{
+	struct attachment *t = owner;
+	struct pk_arena memory = { .limit = CALL_BYTES_MAX };
+	const Mesos__Agent__ProcessIO *io = message_from_json(&mesos__agent__process_io__descriptor,
+							      message, &memory, NULL);
+	bool is_valid = io != NULL && take_io(t, io);
+
+	pk_arena_release(&memory);
+	if (is_valid)
+		flush_input(t);
+	else
+		attachment_free(t);
+}
+
+static void on_socket_closed(void *owner, const char *reason)
+{
+	((struct attachment *)owner)->websocket = NULL;
+	on_client_gone(owner, reason);
+}
+
+/* Reads "PARENT.CHILD" into the arena. */
+static const Mesos__ContainerID *id_of_text(const char *text, struct pk_arena *a)
+{
+	Mesos__ContainerID *id = NULL;
+
+	for (size_t len;; text += len + 1) {
+		Mesos__ContainerID *level = message_new(&mesos__container_id__descriptor, a);
+
+		len = strcspn(text, ".");
+		level->value = pk_arena_text(a, pk_bytes(text, len));
+		level->parent = id;
+		id = level;
+		if (text[len] == '\0')
+			return id;
+	}
+}
+
+void attach_input_socket(void *server, const struct request *q)
+{
+	static const struct net_websocket_ops ops = { .on_message = on_socket_message,
+						      .on_close = on_socket_closed };
+	const char *text = net_http_query(q->http, "container_id");
+
+	if (text == NULL || !net_http_header_lists(q->http, "Upgrade", "websocket")) {
+		answer_text(q->http, 400, "Open a WebSocket, with ?container_id=PARENT.CHILD");
+		return;
+	}
+	struct attachment *t = attachment_new(&(struct call){ .server = server, .q = q });
+
+	t->input = true;
+	t->call.body = message_new_typed(&mesos__agent__call__descriptor,
+					 MESOS__AGENT__CALL__TYPE__ATTACH_CONTAINER_INPUT,
+					 &t->memory);
+	if (!aim(t, id_of_text(text, &t->memory), ACL_ATTACH_CONTAINER_INPUT) ||
+	    (t->websocket = net_websocket_accept(q->http, &ops, t)) == NULL)
+		attachment_free(t);
+}
+
+/* ---- output and sessions --------------------------------------------------------------------- */
 
 void attach_output(const struct call *c)
 {

@@ -14,7 +14,9 @@
 struct entry {
 	UT_hash_handle hh; /* by `dir` */
 	struct usage_sample shown, next;
+	struct usage_history history;
 	bool runs;
+	bool is_nested; /* its parent's figures include it */
 	char dir[];
 };
 
@@ -25,6 +27,7 @@ struct sampler {
 	net_call_f *watcher;
 	void *watcher_owner;
 	struct entry *all;
+	struct usage_history total;
 	pthread_t thread;
 	bool in_round;
 	atomic_bool closing;
@@ -106,11 +109,29 @@ static void list_containers(struct sampler *s)
 		if (e == NULL) {
 			e = pk_alloc(sizeof(*e) + dir_bytes);
 			memcpy(e->dir, container_dir(c), dir_bytes);
+			e->is_nested = container_id(c)->parent != NULL;
 			HASH_ADD_STR(s->all, dir, e);
 		}
 		e->runs = true;
 	}
 	forget_stopped(s);
+}
+
+/* A container's first reading has no figure for the cpus, so its history begins with the second. */
+static void extend_histories(struct sampler *s)
+{
+	int64_t wall_ms = net_wall_ms(), cpus_milli = 0, mem_bytes = 0;
+
+	for (struct entry *e = s->all; e != NULL; e = e->hh.next) {
+		bool has_cpus = e->shown.readings > 0 && e->shown.cpus_milli != USAGE_UNKNOWN;
+
+		if (has_cpus)
+			usage_history_add(&e->history, wall_ms, e->shown.cpus_milli,
+					  e->shown.mem_bytes);
+		cpus_milli += has_cpus && !e->is_nested ? e->shown.cpus_milli : 0;
+		mem_bytes += e->is_nested ? 0 : e->shown.mem_bytes;
+	}
+	usage_history_add(&s->total, wall_ms, cpus_milli, mem_bytes);
 }
 
 static void publish(struct sampler *s)
@@ -119,6 +140,7 @@ static void publish(struct sampler *s)
 	s->shown_cpu_us = s->next_cpu_us;
 	for (struct entry *e = s->all; e != NULL; e = e->hh.next)
 		e->shown = e->next;
+	extend_histories(s);
 	if (s->watcher != NULL)
 		s->watcher(s->watcher_owner);
 }
@@ -200,6 +222,16 @@ const struct usage_sample *sampler_find(const struct sampler *s, const Mesos__Co
 	const struct entry *e = c != NULL && container_running(c) ? entry_find(s, c) : NULL;
 
 	return e != NULL && e->shown.readings > 0 ? &e->shown : NULL;
+}
+
+const struct usage_history *sampler_history(const struct sampler *s, const Mesos__ContainerID *id)
+{
+	if (id == NULL)
+		return &s->total;
+	const struct container *c = container_find(s->containers, id);
+	const struct entry *e = c != NULL && container_running(c) ? entry_find(s, c) : NULL;
+
+	return e != NULL ? &e->history : NULL;
 }
 
 int64_t sampler_round_us(const struct sampler *s)

@@ -8,6 +8,7 @@
 #ifndef PK_AGENT_SAMPLER_IO_H
 #define PK_AGENT_SAMPLER_IO_H
 
+#include "agent/usage_history.h"
 #include "agent/usage_sample.h"
 #include "container/container.h"
 #include "net/loop.h"
@@ -28,6 +29,9 @@ void sampler_hurry(struct sampler *s);
 /* Returns the latest sample of a container, which includes its nested containers, or NULL if the
  * container does not run or no round has seen it yet. It is borrowed until the loop's turn ends. */
 const struct usage_sample *sampler_find(const struct sampler *s, const Mesos__ContainerID *id);
+/* Returns the history of a running container, or NULL. For a NULL `id` it returns that of all containers together. It is
+ * borrowed until the loop's turn ends. */
+const struct usage_history *sampler_history(const struct sampler *s, const Mesos__ContainerID *id);
 /* Returns how long the latest round took. */
 int64_t sampler_round_us(const struct sampler *s);
 /* Returns the processor time of the latest round, divided by the interval. */

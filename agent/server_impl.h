@@ -213,12 +213,13 @@ void waiters_release(struct agent_server *s);
 
 /* attach_io.c */
 call_f attach_output;
+route_f attach_input_socket;
 void attach_input(const struct call *c, bool json_records); /* from the head hook: no body yet */
 void attach_session(const struct call *c, int socket);      /* takes the socket */
 void attachments_release(struct agent_server *s);
 
 /* usage_io.c */
-route_f usage_statistics, usage_containers, usage_machine;
+route_f usage_over_time, usage_statistics, usage_containers, usage_machine;
 call_f usage_get_containers;
 
 /* browse_io.c */

@@ -272,10 +272,10 @@ static void on_ended(void *owner)
 	net_hook_free(s->turn);
 	net_timer_free(s->alarm);
 	leader_close(s->leader);
+	attachments_release(s); /* their WebSockets must close before the port does */
 	net_http_close(s->http);
 	net_http_close(s->socket);
 	feeds_release(&s->feeds);
-	attachments_release(s);
 	waiters_release(s);
 	searches_release(s);
 	catalog_keeper_free(s->catalog_keeper);

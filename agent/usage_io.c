@@ -1,4 +1,5 @@
-/* The resource usage of containers: /monitor/statistics, /containers and GET_CONTAINERS. */
+/* The resource usage of containers: /monitor/statistics, /containers, /paddock/usage and GET_CONTAINERS. */
+#include "agent/sampler_io.h"
 #include "agent/server_impl.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/json.h"
@@ -71,6 +72,42 @@ void usage_statistics(void *owner, const struct request *q)
 void usage_containers(void *owner, const struct request *q)
 {
 	list_executors(owner, q, true);
+}
+
+/* Returns the running container whose own level of its id is `value`, if the caller may see it. */
+static const struct container *find_shown(const struct request *q, const char *value)
+{
+	const struct agent_server *s = q->router->owner;
+	struct agent_run run;
+
+	for (struct container *c = NULL; (c = container_next(s->containers, c)) != NULL;)
+		if (strcmp(container_id(c)->value, value) == 0 && is_shown(q, c, &run))
+			return c;
+	return NULL;
+}
+
+void usage_over_time(void *owner, const struct request *q)
+{
+	const struct agent_server *s = owner;
+	const char *wanted = net_http_query(q->http, "container_id");
+	const struct container *c = wanted != NULL ? find_shown(q, wanted) : NULL;
+	struct pk_buf body = PK_BUF_INIT;
+	struct pk_json j = { .out = &body };
+
+	if (wanted == NULL && !request_demand(q, NEED_VIEWER, NULL))
+		return;
+	if (wanted != NULL && c == NULL) {
+		answer_text(q->http, 404, "No running container has this id");
+		return;
+	}
+	pk_json_object(&j, NULL);
+	pk_json_int(&j, "step_ms",
+		    s->o.usage_interval_ms > USAGE_HISTORY_STEP_MS ? s->o.usage_interval_ms
+								   : USAGE_HISTORY_STEP_MS);
+	usage_history_write(sampler_history(s->sampler, c != NULL ? container_id(c) : NULL), &j,
+			    "points");
+	pk_json_end(&j);
+	answer_json(q->http, &body);
 }
 
 static Mesos__Agent__Response__GetContainers__Container *describe(const struct container *c,
