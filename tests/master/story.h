@@ -7,6 +7,7 @@
  *   o1 UPDATE_QUOTA {..}              an operator's call
  *   o1 priorities [..]                sets priorities; the list is plain JSON
  *   evictions                         prints /paddock/evictions as the caller sees it
+ *   outline [FILTER]                  prints the matching tasks and the verdicts, as the caller sees them
  *   f1 cut, a1 cut                    the connection breaks
  *   a1 sleeps                         it answers no pings until it sends something
  *   let NAME TEXT, deny ACTION, set FLAG VALUE (for the next master), elapse MS, watch, status
@@ -25,7 +26,9 @@
 
 #include <ctype.h>
 
+#include "api/value.h"
 #include "auth/admission.h"
+#include "master/outline.h"
 #include "master/priorities.h"
 #include "master/state_evictions.h"
 #include "master/view.h"
@@ -411,6 +414,37 @@ static inline void story_evictions(struct story *s)
 	pk_buf_add_str(s->said, "\n");
 }
 
+static inline void story_outline(struct story *s, const char *filter)
+{
+	const struct view v = { .master = s->m, .caller = view_limit(s->caller) };
+	const struct outline_query q = { .filter = filter,
+					 .order = "task",
+					 .limit = OUTLINE_ROWS_MAX };
+	struct pk_buf text = PK_BUF_INIT;
+	struct document d = { .json.out = &text };
+	const json_t *each;
+	size_t i;
+
+	if (outline_query_fault(&q) != NULL)
+		return;
+	pk_json_object(&d.json, NULL);
+	outline_write_tasks(&v, &q, &d);
+	pk_json_object(&d.json, "news");
+	outline_write_verdicts(&v, &q, &d);
+	pk_json_end(&d.json);
+	pk_json_end(&d.json);
+	json_auto_t *answer = value_parse(pk_buf_bytes(&text), NULL);
+
+	json_array_foreach (value_at(answer, "tasks"), i, each)
+		pk_buf_printf(s->said, "\t%s %s on %s\n", value_str(each, "id"),
+			      value_str(each, "word"), value_str(each, "agent"));
+	json_array_foreach (value_at(answer, "news.verdicts"), i, each)
+		pk_buf_printf(s->said, "\t%s %s: %s\n", value_str(each, "state"),
+			      value_str(each, "name"), value_str(each, "text"));
+	pk_arena_release(&d.scratch);
+	pk_buf_release(&text);
+}
+
 static inline void story_command(struct story *s, char *rest)
 {
 	const char *word = next_word(&rest);
@@ -429,6 +463,8 @@ static inline void story_command(struct story *s, char *rest)
 		story_admit(s, rest);
 	else if (strcmp(word, "sees") == 0)
 		story_sees(s);
+	else if (strcmp(word, "outline") == 0)
+		story_outline(s, rest);
 	else if (strcmp(word, "evictions") == 0)
 		story_evictions(s);
 	else if (strcmp(word, "elapse") == 0)
