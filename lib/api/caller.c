@@ -13,7 +13,7 @@ static const struct {
 	{ "admin", RIGHTS_ADMIN },
 	{ "control", RIGHTS_ADMIN },
 	{ "scheduler", RIGHTS_VIEWER | RIGHT_OPERATE | RIGHT_SANDBOX_READ },
-	{ "gateway", RIGHT_VIEW | RIGHT_SERVICE_READ },
+	{ "gateway", RIGHT_VIEW | RIGHT_SERVICE_READ | RIGHT_JOB_READ },
 	{ "dns", RIGHT_VIEW | RIGHT_SERVICE_READ },
 	{ "lb", RIGHT_VIEW | RIGHT_SERVICE_READ },
 };

@@ -26,14 +26,26 @@ bool browser_admits(struct net_http_req *r)
 	return false;
 }
 
-bool browser_is_isolated(void *gateway, const struct request *q)
+/* Returns the port to which the request came, or 0 if its client has left. */
+static uint16_t port_of(const struct request *q)
 {
-	const struct gateway *g = gateway;
 	const struct net_stream *s = net_http_stream(q->http);
 	struct net_addr local;
 
-	return g->pages_http != NULL && s != NULL && net_stream_local(s, &local, NULL) == 0 &&
-	       local.port == net_http_port(g->pages_http);
+	return s != NULL && net_stream_local(s, &local, NULL) == 0 ? local.port : 0;
+}
+
+static uint16_t shared_pages_port(const struct gateway *g)
+{
+	return g->pages_http != NULL ? net_http_port(g->pages_http) : 0;
+}
+
+bool browser_is_isolated(void *gateway, const struct request *q)
+{
+	const struct gateway *g = gateway;
+	uint16_t port = port_of(q);
+
+	return port != 0 && (port == shared_pages_port(g) || origins_have_port(&g->origins, port));
 }
 
 static bool opens_page(const struct request *q)
@@ -87,16 +99,25 @@ bool browser_add_slash(const struct request *q)
 	       redirect(q, pk_asprintf("%.*s/%s", path_bytes, target, target + path_bytes));
 }
 
-bool browser_isolate(const struct gateway *g, const struct request *q)
+bool browser_isolate(struct gateway *g, const struct request *q, const char *app_id)
 {
-	char *origin = g->pages_http != NULL && opens_page(q)
-			       ? origin_of_port(q, net_http_port(g->http),
-						net_http_port(g->pages_http))
-			       : NULL;
+	uint16_t own = origins_port_of(&g->origins, app_id), port = port_of(q);
+	uint16_t wanted = own != 0 ? own : shared_pages_port(g);
+
+	if (port == wanted)
+		return false;
+	/* An app without a port for its pages is served on the main port, with a sandbox. */
+	uint16_t goal = wanted != 0 ? wanted : net_http_port(g->http);
+	char *origin = goal != port && opens_page(q) ? origin_of_port(q, port, goal) : NULL;
 	bool sent = origin != NULL && redirect(q, pk_asprintf("%s%s", origin, local_target(q)));
 
 	free(origin);
-	return sent;
+	if (sent || !browser_is_isolated(g, q))
+		return sent;
+	answer_printf(q->http, 403,
+		      "The pages of other groups are served here. This service is at port %u.\n",
+		      goal);
+	return true;
 }
 
 bool browser_send_to_login(struct gateway *g, const struct request *q)
@@ -105,9 +126,9 @@ bool browser_send_to_login(struct gateway *g, const struct request *q)
 
 	if (!opens_page(q))
 		return false;
-	char *origin = browser_is_isolated(g, q) ? origin_of_port(q, net_http_port(g->pages_http),
-								  net_http_port(g->http))
-						 : NULL;
+	char *origin = browser_is_isolated(g, q)
+			       ? origin_of_port(q, port_of(q), net_http_port(g->http))
+			       : NULL;
 	pk_percent_encode(local_target(q), PK_PERCENT_UNRESERVED "/", &next);
 	redirect(q, pk_asprintf("%s" LOGIN_PAGE "?next=%s", origin != NULL ? origin : "",
 				pk_buf_str(&next)));

@@ -6,13 +6,11 @@
 #include "gateway/metadata_io.h"
 #include "gateway/modules_io.h"
 #include "gateway/scraping_io.h"
-#include "survey/survey_io.h"
 #include "system/system_io.h"
 #include "zkproto/server_spec.h"
 
 struct daemons {
 	struct survey *survey;
-	char *authorization;
 	struct net_http_req *waiting[DAEMONS_WAITING_MAX];
 	size_t waiting_count;
 };
@@ -34,8 +32,7 @@ static void add_gateways(const struct gateway *g, json_t *census)
 			census_daemon(census, "gateway", at.host, at.port);
 }
 
-/* Returns an owned census of the daemons that no election lists. */
-static json_t *known_daemons(const struct gateway *g)
+json_t *daemons_known(const struct gateway *g)
 {
 	json_t *census = census_new();
 
@@ -72,20 +69,31 @@ static struct net_tls *tls_for(void *owner, enum trust_kind kind)
 	return gateway_client_tls(owner, kind);
 }
 
+struct survey *daemons_start_survey(struct gateway *g, json_t *census, bool control_only,
+				    survey_done_f *done, struct pk_err *err)
+{
+	char *authorization = g->cfg.login != NULL
+				      ? pk_basic_authorization(pk_bytes_str(g->cfg.login))
+				      : NULL;
+	const struct survey_config cfg = { .master = g->cfg.master,
+					   .marathon = g->cfg.marathon,
+					   .trust = g->trust,
+					   .tls_for = tls_for,
+					   .authorization = authorization,
+					   .control_only = control_only };
+	struct survey *survey = survey_start(g->loop, &cfg, census, done, g, err);
+
+	free(authorization);
+	return survey;
+}
+
 int daemons_survey(struct gateway *g, struct pk_err *err)
 {
 	if (g->daemons != NULL)
 		return 0;
 	struct daemons *d = g->daemons = pk_alloc(sizeof(*d));
 
-	d->authorization = g->cfg.login != NULL ? pk_basic_authorization(pk_bytes_str(g->cfg.login))
-						: NULL;
-	const struct survey_config cfg = { .master = g->cfg.master,
-					   .marathon = g->cfg.marathon,
-					   .trust = g->trust,
-					   .tls_for = tls_for,
-					   .authorization = d->authorization };
-	d->survey = survey_start(g->loop, &cfg, known_daemons(g), on_census, g, err);
+	d->survey = daemons_start_survey(g, daemons_known(g), false, on_census, err);
 	if (d->survey != NULL)
 		return 0;
 	daemons_close(g);
@@ -121,7 +129,6 @@ void daemons_close(struct gateway *g)
 	if (g->daemons == NULL)
 		return;
 	survey_free(g->daemons->survey);
-	free(g->daemons->authorization);
 	free(g->daemons);
 	g->daemons = NULL;
 }

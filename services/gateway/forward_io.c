@@ -416,6 +416,7 @@ static void connect_to(struct passage *p, const struct destination *to)
 
 	if (!split_target(p, to))
 		return;
+	p->authorization = to->authorization;
 	if (to->keeps_prefix || to->base != NULL)
 		p->base = pk_strdup(to->keeps_prefix ? p->prefix : to->base);
 	p->avoid_loopback = to->avoid_loopback;

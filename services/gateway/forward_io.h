@@ -24,6 +24,8 @@ struct destination {
 	const char *base;    /* what replaces that start, encoded; NULL: nothing */
 	bool keeps_prefix;   /* the server wants the whole path */
 	const char *trouble; /* with LOCATE_LATER: what is missing; may be NULL */
+	/* The field for a daemon that has logins of its own, in place of the caller; "": none. It is borrowed for life. */
+	const char *authorization;
 	bool avoid_loopback; /* a user has chosen the address, so it must not lead into this machine */
 	bool refuses_redirects; /* the client would take its login along to where the server says */
 };

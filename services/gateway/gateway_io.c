@@ -4,9 +4,11 @@
 #include "base/log.h"
 #include "gateway/browser_io.h"
 #include "gateway/daemons_io.h"
+#include "gateway/migrations_io.h"
 #include "gateway/modules_io.h"
 #include "gateway/prefixes_io.h"
 #include "gateway/routes_io.h"
+#include "gateway/troubles_io.h"
 #include "net/lookup.h"
 #include "net/pages.h"
 #include "net/tls_policy.h"
@@ -123,6 +125,17 @@ static struct net_http *open_port(struct gateway *g, int port, net_http_head_f *
 	return net_http_listen(g->loop, &opts, on_request, g, err);
 }
 
+static int open_origins(struct gateway *g, struct pk_err *err)
+{
+	if (origins_parse(&g->origins, g->cfg.group_pages, err) != 0)
+		return pk_err_wrap(err, "--group_pages");
+	for (size_t i = 0; i < g->origins.count; i++)
+		if ((g->origin_ports[i] = open_port(g, g->origins.all[i].port, on_pages_head,
+						    err)) == NULL)
+			return pk_err_wrap(err, "--group_pages");
+	return 0;
+}
+
 static int open_ports(struct gateway *g, struct pk_err *err)
 {
 	g->is_local = net_name_is_loopback(g->cfg.ip);
@@ -138,6 +151,8 @@ static int open_ports(struct gateway *g, struct pk_err *err)
 			 "--pages_port\"",
 			 err->text);
 	}
+	if (open_origins(g, err) != 0)
+		return err->code;
 	if (g->trust == NULL && !g->is_local)
 		LOG_WARN("listen.open",
 			 "address=%s:%d note=\"there is no login: whoever reaches this port "
@@ -153,6 +168,10 @@ static void on_ended(void *owner)
 
 	net_http_close(g->http);
 	net_http_close(g->pages_http);
+	for (size_t i = 0; i < g->origins.count; i++)
+		net_http_close(g->origin_ports[i]);
+	troubles_close(g);
+	migrations_close(g);
 	prefixes_close(g);
 	daemons_close(g);
 	modules_close(g);
@@ -175,7 +194,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 		g->site = net_pages_new("site", NULL);
 		gateway_routes_init(g);
 		if (modules_open(g, err) == 0 && prefixes_open(g, err) == 0 &&
-		    open_ports(g, err) == 0)
+		    migrations_open(g, err) == 0 && open_ports(g, err) == 0)
 			return 0;
 	}
 	on_ended(g);

@@ -12,6 +12,7 @@
 #include "api/router_io.h"
 #include "auth/auth_io.h"
 #include "gateway/config.h"
+#include "gateway/origins.h"
 #include "net/daemon.h"
 #include "trust/trust_io.h"
 
@@ -30,6 +31,8 @@ struct gateway {
 	bool is_local;                 /* it listens only on loopback */
 	struct net_http *http;
 	struct net_http *pages_http; /* may be NULL */
+	struct origins origins;      /* of --group_pages */
+	struct net_http *origin_ports[ORIGINS_MAX];
 	struct router router;
 	struct gateway_mount {
 		const char *prefix;
@@ -40,8 +43,10 @@ struct gateway {
 	struct modules *modules;
 	struct system *system; /* one of the modules */
 	struct prefixes *prefixes;
-	struct scraping *scraping; /* lives as long as `prefixes` */
-	struct daemons *daemons;   /* NULL unless a survey runs */
+	struct scraping *scraping;     /* lives as long as `prefixes` */
+	struct troubles *troubles;     /* NULL until the list is asked for */
+	struct migrations *migrations; /* NULL without --migrate */
+	struct daemons *daemons;       /* NULL unless a survey runs */
 };
 
 extern const struct net_daemon_ops gateway_ops; /* their owner is a zeroed struct gateway */

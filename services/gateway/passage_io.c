@@ -55,6 +55,11 @@ static void write_for_daemon(const struct passage *p, bool secure, struct pk_buf
 	char peer[NET_ADDR_TEXT_BYTES];
 
 	write_server_host(p->link, out);
+	if (p->authorization != NULL) {
+		if (*p->authorization != '\0')
+			pk_buf_printf(out, "Authorization: %s\r\n", p->authorization);
+		return;
+	}
 	if (secure)
 		pk_buf_printf(out, CALLER_FIELD ": %s\r\n" CALLER_PEER_FIELD ": %s\r\n",
 			      caller_proof(p->q.caller), net_addr_text(p->q.peer, peer));

@@ -25,6 +25,7 @@ struct passage {
 	char *prefix; /* encoded */
 	char *base;   /* or NULL */
 	const char *rest;
+	const char *authorization; /* as in struct destination; or NULL */
 	bool avoid_loopback, refuses_redirects;
 	bool heard; /* the server has sent something */
 

@@ -132,25 +132,31 @@ static enum located locate_balancer(void *owner, const struct attempt *a, struct
 }
 
 /* A pipe exists only at the app that has opened it, so all requests go to the first app that answers. */
-static enum located locate_map(void *owner, const struct attempt *a, struct destination *out)
+bool prefixes_find_map(const struct gateway *g, unsigned failures, const char **host,
+		       uint16_t *port, struct net_tls **tls)
 {
-	struct gateway *g = owner;
 	const struct trust_cluster *cluster = trust_cluster(g->trust);
 
 	if (g->cfg.scope_count > 0) {
-		out->host = g->cfg.maps[a->failures % g->cfg.scope_count].host;
-		out->port = g->cfg.maps[a->failures % g->cfg.scope_count].port;
+		*host = g->cfg.maps[failures % g->cfg.scope_count].host;
+		*port = g->cfg.maps[failures % g->cfg.scope_count].port;
 	} else if (cluster != NULL && cluster->control_count > 0) {
-		out->host = cluster->controls[a->failures % cluster->control_count];
-		out->port = GATEWAY_SCOPE_PORT;
+		*host = cluster->controls[failures % cluster->control_count];
+		*port = GATEWAY_SCOPE_PORT;
 	} else {
-		return refuse(
-			a->q, 404,
-			"The gateway knows no app of the map. Name one with its flag --scope; "
-			"paddock up does so unless it is told --no-map.\n");
+		return false;
 	}
-	out->tls = trust_client_tls(g->trust, TRUST_KIND_CONTROL | TRUST_KIND_NODE);
-	return LOCATED;
+	*tls = trust_client_tls(g->trust, TRUST_KIND_CONTROL | TRUST_KIND_NODE);
+	return true;
+}
+
+static enum located locate_map(void *owner, const struct attempt *a, struct destination *out)
+{
+	if (prefixes_find_map(owner, a->failures, &out->host, &out->port, &out->tls))
+		return LOCATED;
+	return refuse(a->q, 404,
+		      "The gateway knows no app of the map. Name one with its flag --scope; "
+		      "paddock up does so unless it is told --no-map.\n");
 }
 
 /* ---- services -------------------------------------------------------------------------------- */
@@ -222,7 +228,8 @@ static enum located choose_server(struct gateway *g, const struct attempt *a,
 		return refuse(q, 503,
 			      "This service has no healthy task with a host port at its "
 			      "DCOS_SERVICE_PORT_INDEX.\n");
-	if ((q->rest[found->name_bytes] == '\0' && browser_add_slash(q)) || browser_isolate(g, q))
+	if ((q->rest[found->name_bytes] == '\0' && browser_add_slash(q)) ||
+	    browser_isolate(g, q, value_str(found->service, "path")))
 		return LOCATE_ANSWERED;
 	const json_t *server = json_array_get(servers,
 					      g->prefixes->turn++ % json_array_size(servers));

@@ -15,5 +15,9 @@ PK_CHECKED int prefixes_open(struct gateway *g, struct pk_err *err);
 void prefixes_close(struct gateway *g);
 const struct leaders *prefixes_leaders(const struct gateway *g);    /* returns borrowed */
 void prefixes_metrics(const struct gateway *g, struct pk_buf *out); /* appends, for Prometheus */
+/* Finds the app of the map that is next after so many failures. The results are borrowed until the loop's next call.
+ * Returns false if the gateway knows none. */
+bool prefixes_find_map(const struct gateway *g, unsigned failures, const char **host,
+		       uint16_t *port, struct net_tls **tls);
 
 #endif

@@ -7,10 +7,12 @@
 #include "gateway/browser_io.h"
 #include "gateway/daemons_io.h"
 #include "gateway/metadata_io.h"
+#include "gateway/migrations_io.h"
 #include "gateway/modules_io.h"
 #include "gateway/prefixes_io.h"
 #include "gateway/scraping_io.h"
 #include "gateway/site_io.h"
+#include "gateway/troubles_io.h"
 #include "survey/targets.h"
 #include "trust/vitals_io.h"
 
@@ -83,6 +85,14 @@ static const struct route routes[] = {
 	  .help = "The files of the web site.", .need = NEED_PUBLIC },
 	{ "/paddock/v1/me", "GET", REALM_OPEN, 0, site_get_reader,
 	  .help = "The caller's name and rights.", .need = NEED_USER },
+	{ "/paddock/v1/troubles", "GET", REALM_OPEN, 0, troubles_get,
+	  .help = "Everything that needs a person, worst first; `?fresh=true` asks all daemons "
+		  "anew.",
+	  .need = NEED_USER },
+	{ MIGRATIONS_PREFIX, "GET", REALM_OPEN, ROUTE_SUBTREE | ROUTE_STREAMED, migrations_pass,
+	  .help = "Paths below it go to the zk-migrate of --migrate.", .need = NEED_VIEWER },
+	{ MIGRATIONS_PREFIX, "POST, PUT, DELETE", REALM_OPEN, ROUTE_SUBTREE | ROUTE_STREAMED,
+	  migrations_pass, .help = "The same for changes.", .need = NEED_ADMIN },
 	{ "/metadata", "GET", REALM_OPEN, 0, metadata_get,
 	  .help = "The cluster's id, this gateway's address, and all gateways.",
 	  .need = NEED_USER },

@@ -61,6 +61,7 @@ void site_get_reader(void *owner, const struct request *q)
 	for (size_t i = 0; c != NULL && i < c->grant_count; i++)
 		json_array_append_new(grants, grant_json(c->grants[i].path, c->grants[i].rights));
 	metadata_answer(q->http,
-			json_pack("{sb so? so}", "secure", g->trust != NULL, "name",
+			json_pack("{sb sb so? so}", "secure", g->trust != NULL, "migrations",
+				  g->migrations != NULL, "name",
 				  value_string(c != NULL ? c->name : NULL), "grants", grants));
 }

@@ -187,8 +187,10 @@ void census_add_machines(json_t *census, const json_t *trust)
 						value_str(machine, "name"), "address", address,
 						"role", value_str(machine, "role"), "state",
 						"silent"));
-		set_text(census_daemon(census, "node", address, port), "node",
-			 value_str(machine, "name"));
+		json_t *node = census_daemon(census, "node", address, port);
+		set_text(node, "node", value_str(machine, "name"));
+		if (value_is(machine, "role", "worker"))
+			json_object_set_new(node, "is_worker", json_true());
 	}
 	if (value_count(trust, "exposed") > 0)
 		census_problem(census, "A removed control machine knows a key that is in use: run "

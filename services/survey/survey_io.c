@@ -158,9 +158,11 @@ static void ask_for_lists(struct survey *s)
 	json_array_foreach (value_at(s->census, "daemons"), i, daemon) {
 		struct inquiry q = inquiry_of(s, daemon);
 
-		if (value_is(daemon, "kind", "node"))
+		if (value_is(daemon, "kind", "node") &&
+		    !(s->cfg.control_only && value_flag(daemon, "is_worker")))
 			ask_daemon(s, daemon);
-		if (!value_is(daemon, "kind", "master") || !value_is(daemon, "role", "leader"))
+		if (s->cfg.control_only || !value_is(daemon, "kind", "master") ||
+		    !value_is(daemon, "role", "leader"))
 			continue;
 		q.target = "/slaves";
 		inquiries_add(s->inquiries, &q, on_agents, daemon);

@@ -22,7 +22,8 @@ struct survey_config {      /* its pointers are borrowed for life */
 	struct trust *trust; /* for the store; may be NULL */
 	struct net_tls *(*tls_for)(void *owner,
 				   enum trust_kind kind); /* returns borrowed; NULL: plain */
-	const char *authorization;                        /* the field's value, or NULL */
+	const char *authorization;                        /* the field's value, or NULL; copied */
+	bool control_only; /* leaves out the agents, and does not ask the machines of workers */
 };
 
 struct survey;

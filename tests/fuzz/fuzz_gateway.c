@@ -5,6 +5,7 @@
  */
 #include "api/value.h"
 #include "base/mem.h"
+#include "gateway/origins.h"
 #include "gateway/rules.h"
 #include "gateway/service_names.h"
 
@@ -49,6 +50,16 @@ static void check_rules(const char *const line[LINES])
 	pk_buf_release(&out);
 }
 
+static void check_origins(const char *flag)
+{
+	struct origins o;
+
+	if (origins_parse(&o, flag, &(struct pk_err){ 0 }) != 0)
+		return;
+	for (size_t i = 0; i < o.count; i++)
+		PK_ASSERT(origins_port_of(&o, o.all[i].group) == o.all[i].port);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	json_auto_t *answer = value_parse(pk_bytes(data, size), &(struct pk_err){ 0 });
@@ -58,6 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	for (size_t i = 0; i < LINES; i++)
 		line[i] = rest != NULL ? strsep(&rest, "\n") : "";
 	check_rules(line);
+	check_origins(line[0]);
 	check_names(service_names_of_apps(answer));
 	check_names(service_names_of_frameworks(answer));
 	json_decref(agent_address_of(answer));

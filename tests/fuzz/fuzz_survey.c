@@ -1,11 +1,13 @@
 /*
  * tests/fuzz/fuzz_survey.c - the input as everything that a survey is told: the store's configuration and
  * words, the master's agents, the trust document, and the report of each kind of daemon. It is also the
- * scheduler's list of apps and of pods, from which Prometheus's targets are made.
+ * scheduler's list of apps and of pods, from which Prometheus's targets are made, and every answer that goes into the
+ * list of troubles.
  */
 #include "api/value.h"
 #include "survey/census.h"
 #include "survey/targets.h"
+#include "survey/troubles.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -40,6 +42,21 @@ static void check_targets(const json_t *census, const json_t *answer)
 	}
 }
 
+static void check_troubles(const json_t *census, const json_t *answer)
+{
+	struct trouble_report reports[TROUBLE_SOURCES];
+
+	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++)
+		reports[s] = (struct trouble_report){ .document = s == TROUBLES_OF_DAEMONS
+									  ? census
+									  : answer };
+	json_auto_t *all = troubles_merge(reports, NULL),
+		    *none = troubles_merge(reports, &caller_nobody);
+
+	PK_ASSERT(all != NULL && value_count(all, "troubles") <= TROUBLES_MAX);
+	PK_ASSERT(none != NULL && value_int(none, "count") == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const char *const kinds[] = { "node", "master", "scheduler", "dns", "lb" };
@@ -59,5 +76,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	json_array_foreach (value_at(census, "daemons"), i, daemon)
 		check_ports(daemon);
 	check_targets(census, report);
+	check_troubles(census, report);
 	return 0;
 }

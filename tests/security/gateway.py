@@ -7,14 +7,16 @@ import os
 import signal
 import socket
 import ssl
+import subprocess
 import sys
+import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Iterator, Optional
 
 from lab import web
-from lab.basics import wait_for
+from lab.basics import BUILD, free_port, wait_for
 from lab.scenarios import expect, run, scenario
 from lab.secure import SecureCluster, issue, new_authority, password_of, replace, tls_context
 
@@ -264,6 +266,33 @@ def browsers_are_led_to_login_and_pages() -> None:
     expect("the UI", ask("GET", "/marathon/", "viewer", **PAGE).headers["Location"].endswith("ui/"), True)
     for path in "/mesos/", "/marathon/ui/":
         expect(path, ask("GET", path, "viewer", **PAGE).headers.get_content_type(), "text/html")
+
+
+@scenario
+def a_group_can_have_an_origin_of_its_own() -> None:
+    with contextlib.ExitStack() as stack:
+        ports = {name: free_port() for name in ("main", "shared", "shop", "other")}
+        flags = {"master": f"zk://{c.zk()}/mesos", "security_dir": c.security_dir("gateway.1"),
+                 "work_dir": stack.enter_context(tempfile.TemporaryDirectory()), "port": ports["main"],
+                 "pages_port": ports["shared"], "group_pages": f"shop={ports['shop']},other={ports['other']}"}
+        second = subprocess.Popen([f"{BUILD}/paddock-gateway", *(f"--{k}={v}" for k, v in flags.items())],
+                                  stderr=subprocess.DEVNULL)
+        stack.callback(second.wait)
+        stack.callback(second.terminate)
+
+        def echo(port: str, **fields: str) -> web.Answer:
+            return c.request("GET", f"https://127.0.0.1:{ports[port]}/service/echo/", None, {**logins["admin"], **fields})
+
+        def serves() -> bool:
+            with contextlib.suppress(OSError):
+                return echo("shop").status == 200
+            return False
+        wait_for("the second gateway", serves)
+        expect("a sandbox on the group's port", echo("shop").headers.get("Content-Security-Policy"), None)
+        for port in "main", "shared", "other":
+            expect(f"a page at the {port} port", echo(port, **PAGE).headers["Location"],
+                   f"https://127.0.0.1:{ports['shop']}/service/echo/")
+        expect("scripts of other groups", [echo(port).status for port in ("shared", "other")], [403, 403])
 
 
 @scenario

@@ -1,0 +1,335 @@
+#include "survey/troubles.h"
+
+#include "api/stamp.h"
+#include "base/mem.h"
+#include "base/opt.h"
+#include "survey/census.h"
+
+/* Among troubles of one state, a kind comes first if more depends on it. */
+static const char *const kinds[] = { "cluster", "store",     "daemon", "agent",     "app", "pod",
+				     "link",    "migration", "job",    "framework", "task" };
+
+static const struct {
+	const char *name, *target;
+	const char *subject; /* of the sentence that tells of a failure to ask */
+} sources[TROUBLE_SOURCES] = {
+	[TROUBLES_OF_DAEMONS] = { "daemons", NULL, "The daemons" },
+	[TROUBLES_OF_MASTER] = { "master", "/paddock/verdicts", "Agents and tasks" },
+	[TROUBLES_OF_SERVICES] = { "services", "/v2/verdicts", "Services" },
+	[TROUBLES_OF_JOBS] = { "jobs", "/v1/verdicts", "Jobs" },
+	[TROUBLES_OF_MAP] = { "map", "/api/incidents", "The links between services" },
+	[TROUBLES_OF_MIGRATIONS] = { "migrations", "/api/v1/migrations", "Migrations" },
+};
+
+const char *troubles_target(enum trouble_source source)
+{
+	return sources[source].target;
+}
+
+struct merger {
+	const struct trouble_report *reports;
+	const struct caller *caller;
+	bool sees_cluster;
+	json_t *list;
+	json_t *judged_agents; /* the set of ids on which the master has a verdict */
+};
+
+/* Adds a trouble, and returns it, borrowed. Takes `text` and `page`, which is the path of its page in the site. */
+static json_t *add(struct merger *m, bool is_bad, const char *kind, const char *name, json_t *text,
+		   json_t *page)
+{
+	json_t *trouble = json_pack("{ss ss so so so}", "state", is_bad ? "bad" : "warn", "kind",
+				    kind, "name", value_string(name), "text",
+				    text != NULL ? text : json_string(""), "page",
+				    page != NULL ? page : json_array());
+
+	json_array_append_new(m->list, trouble);
+	return trouble;
+}
+
+static void set_since(json_t *trouble, int64_t since_ms)
+{
+	if (since_ms > 0)
+		json_object_set_new(trouble, "since", json_integer(since_ms));
+}
+
+/* Takes `text`, and returns it as an owned value. */
+static json_t *sentence(char *text)
+{
+	json_t *value = value_string(text);
+
+	free(text);
+	return value;
+}
+
+/* ---- verdicts -------------------------------------------------------------------------------- */
+
+static json_t *service_page(const char *id)
+{
+	struct pk_strs parts = pk_strs_split(id, "/");
+	json_t *page = json_pack("[s]", "services");
+
+	for (size_t i = 0; i < parts.count; i++)
+		json_array_append_new(page, value_string(parts.items[i]));
+	pk_strs_release(&parts);
+	return page;
+}
+
+static json_t *page_of(const json_t *verdict)
+{
+	const char *kind = value_str(verdict, "kind"), *id = value_str(verdict, "id");
+
+	if (strcmp(kind, "app") == 0 || strcmp(kind, "pod") == 0)
+		return service_page(id);
+	if (strcmp(kind, "task") == 0)
+		return json_pack("[s s s]", "tasks", value_str(verdict, "frameworkId"), id);
+	return json_pack("[s+ s]", kind, "s", id);
+}
+
+/* Returns whether a scheduler has answered that knows more about this task than the master does. */
+static bool is_told_better(const struct merger *m, const json_t *verdict)
+{
+	return (value_is(verdict, "owner", "service") &&
+		m->reports[TROUBLES_OF_SERVICES].document != NULL) ||
+	       (value_is(verdict, "owner", "job") && m->reports[TROUBLES_OF_JOBS].document != NULL);
+}
+
+static void add_verdicts(struct merger *m, enum trouble_source source, unsigned right)
+{
+	const json_t *verdict;
+	size_t i;
+
+	json_array_foreach (value_at(m->reports[source].document, "verdicts"), i, verdict) {
+		if (value_is(verdict, "kind", "agent"))
+			pk_ignore(value_set_add(m->judged_agents, value_str(verdict, "id")),
+				  "an agent has one verdict");
+		if (is_told_better(m, verdict) ||
+		    !caller_may(m->caller, right, value_text(verdict, "path")))
+			continue;
+		json_t *trouble = add(m, value_is(verdict, "state", "bad"),
+				      value_str(verdict, "kind"), value_str(verdict, "name"),
+				      value_string(value_str(verdict, "text")), page_of(verdict));
+		json_object_set_new(trouble, "word", value_string(value_str(verdict, "word")));
+		set_since(trouble, value_int(verdict, "since"));
+	}
+}
+
+/* ---- daemons --------------------------------------------------------------------------------- */
+
+static json_t *count_store(const json_t *census)
+{
+	json_int_t servers = 0, serving = 0;
+	const json_t *daemon;
+	size_t i;
+
+	json_array_foreach (value_at(census, "daemons"), i, daemon) {
+		servers += value_is(daemon, "kind", "store");
+		serving += value_is(daemon, "kind", "store") && value_is(daemon, "state", "ok");
+	}
+	return json_pack("{sI sI}", "servers", servers, "serving", serving);
+}
+
+/* Returns owned: one short row for each daemon that is not an agent or a worker's paddock-node. */
+static json_t *control_daemons(const json_t *census)
+{
+	json_t *rows = json_array();
+	const json_t *d;
+	size_t i;
+
+	json_array_foreach (value_at(census, "daemons"), i, d)
+		if (!value_is(d, "kind", "agent") && !value_flag(d, "is_worker") &&
+		    json_array_size(rows) < TROUBLES_DAEMONS_MAX)
+			json_array_append_new(
+				rows,
+				json_pack("{ss ss ss si ss ss ss si}", "kind", value_str(d, "kind"),
+					  "node", value_str(d, "node"), "host",
+					  value_str(d, "host"), "port", census_main_port(d), "role",
+					  value_str(d, "role"), "version", value_str(d, "version"),
+					  "state", value_str(d, "state"), "problems",
+					  (int)value_count(d, "problems")));
+	return rows;
+}
+
+static void add_daemon(struct merger *m, const json_t *daemon, const json_t *store)
+{
+	const char *kind = value_str(daemon, "kind"), *id = value_text(daemon, "id");
+	bool is_store = strcmp(kind, "store") == 0, is_well = value_is(daemon, "state", "ok");
+	struct pk_buf text = PK_BUF_INIT;
+	const json_t *problem;
+	size_t i;
+
+	if (value_count(daemon, "problems") == 0 ||
+	    (id != NULL && json_object_get(m->judged_agents, id) != NULL))
+		return;
+	json_array_foreach (value_at(daemon, "problems"), i, problem)
+		if (json_is_string(problem))
+			pk_buf_printf(&text, "%sIt %s", text.len > 0 ? " " : "",
+				      json_string_value(problem));
+	if (is_store && !is_well)
+		pk_buf_printf(&text, " The store has %d of its %d servers.",
+			      (int)value_int(store, "serving"), (int)value_int(store, "servers"));
+	char *name = pk_asprintf("%s %s:%u", kind, value_str(daemon, "node"),
+				 census_main_port(daemon));
+	add(m, !is_well, is_store ? "store" : "daemon", name, value_string(pk_buf_str(&text)),
+	    id != NULL ? json_pack("[s s]", "agents", id)
+		       : json_pack("[s]", is_store ? "store" : "daemons"));
+	free(name);
+	pk_buf_release(&text);
+}
+
+static void add_census(struct merger *m, const json_t *census)
+{
+	json_auto_t *store = count_store(census);
+	const json_t *each;
+	size_t i, of_daemons = 0;
+
+	json_array_foreach (value_at(census, "daemons"), i, each) {
+		add_daemon(m, each, store);
+		of_daemons += value_count(each, "problems");
+	}
+	/* The census repeats its daemons' problems among its own. Each of those names a port. */
+	json_array_foreach (value_at(census, "problems"), i, each)
+		if (json_is_string(each) &&
+		    (of_daemons == 0 || strstr(json_string_value(each), " (port ") == NULL))
+			add(m, true, "cluster", "cluster", value_string(json_string_value(each)),
+			    json_pack("[s]", "daemons"));
+}
+
+/* ---- the map and migrations ------------------------------------------------------------------ */
+
+static void add_incidents(struct merger *m, const json_t *answer)
+{
+	const json_t *incident;
+	size_t i;
+
+	json_array_foreach (value_at(answer, "incidents"), i, incident)
+		set_since(add(m, !value_flag(incident, "partial"), "link",
+			      value_str(incident, "from.label"),
+			      sentence(pk_asprintf("%s %s", value_str(incident, "headline"),
+						   value_str(incident, "detail"))),
+			      json_pack("[s]", "map")),
+			  stamp_parse(value_str(incident, "since")));
+}
+
+static void add_migrations(struct merger *m, const json_t *answer)
+{
+	const json_t *each;
+	size_t i;
+
+	json_array_foreach (value_at(answer, "migrations"), i, each) {
+		const json_t *alarm = json_array_get(value_at(each, "alarms"), 0);
+		const json_t *alert = json_array_get(value_at(each, "alerts"), 0);
+		const char *id = value_str(each, "migration_id");
+		bool has_failed = value_is(each, "status", "failed");
+
+		if (alarm == NULL && alert == NULL && !has_failed)
+			continue;
+		add(m, alarm != NULL || has_failed, "migration", value_text_or(each, "name", id),
+		    alarm == NULL && has_failed
+			    ? json_sprintf("Phase %d has failed.",
+					   (int)value_int(each, "current_phase"))
+			    : value_string(value_str(alarm != NULL ? alarm : alert, "message")),
+		    json_pack("[s s]", "migrations", id));
+	}
+}
+
+/* ---- the list -------------------------------------------------------------------------------- */
+
+/* A source that cannot be asked is a trouble, so that silence never looks like health. */
+static void add_failures(struct merger *m)
+{
+	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++) {
+		const char *failure = m->reports[s].failure;
+
+		/* One daemon schedules both services and jobs. */
+		if (failure == NULL ||
+		    (s == TROUBLES_OF_JOBS && m->reports[TROUBLES_OF_SERVICES].failure != NULL))
+			continue;
+		add(m, false, "daemon", sources[s].name,
+		    sentence(pk_asprintf("%s cannot be checked: %s.", sources[s].subject,
+					 m->sees_cluster ? failure : "a daemon does not answer")),
+		    json_pack("[s]", "daemons"));
+	}
+}
+
+static size_t rank_of(const json_t *trouble)
+{
+	size_t rank = 0;
+
+	while (rank < PK_COUNT(kinds) && !value_is(trouble, "kind", kinds[rank]))
+		rank++;
+	return rank + (value_is(trouble, "state", "bad") ? 0 : PK_COUNT(kinds) + 1);
+}
+
+struct ranked {
+	size_t rank, index;
+	const char *name;
+};
+
+static int worst_first(const void *left, const void *right)
+{
+	const struct ranked *a = left, *b = right;
+	int by_name = strcmp(a->name, b->name);
+
+	if (a->rank != b->rank)
+		return a->rank < b->rank ? -1 : 1;
+	return by_name != 0 ? by_name : (a->index > b->index) - (a->index < b->index);
+}
+
+static json_t *worst_of(const json_t *list)
+{
+	size_t count = json_array_size(list);
+	struct ranked *order = pk_alloc((count + 1) * sizeof(*order));
+	json_t *worst = json_array();
+
+	for (size_t i = 0; i < count; i++)
+		order[i] = (struct ranked){ rank_of(json_array_get(list, i)), i,
+					    value_str(json_array_get(list, i), "name") };
+	qsort(order, count, sizeof(*order), worst_first);
+	for (size_t i = 0; i < count && i < TROUBLES_MAX; i++)
+		json_array_append(worst, json_array_get(list, order[i].index));
+	free(order);
+	return worst;
+}
+
+static json_t *counts_of(const struct trouble_report *reports)
+{
+	const json_t *master = reports[TROUBLES_OF_MASTER].document;
+	const json_t *census = reports[TROUBLES_OF_DAEMONS].document;
+
+	return json_pack("{sO* sO* sO* sO* sO* so*}", "agents", value_at(master, "agents"), "tasks",
+			 value_at(master, "tasks"), "frameworks", value_at(master, "frameworks"),
+			 "services", value_at(reports[TROUBLES_OF_SERVICES].document, "count"),
+			 "jobs", value_at(reports[TROUBLES_OF_JOBS].document, "count"), "store",
+			 census != NULL ? count_store(census) : NULL);
+}
+
+json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],
+		       const struct caller *caller)
+{
+	json_auto_t *list = json_array(), *judged_agents = json_object();
+	struct merger m = { reports, caller, caller_may(caller, RIGHT_VIEW, "/"), list,
+			    judged_agents };
+	const json_t *master = reports[TROUBLES_OF_MASTER].document;
+	int64_t more = m.sees_cluster ? value_int(master, "more") : 0;
+	json_t *pending = json_array();
+
+	add_verdicts(&m, TROUBLES_OF_MASTER, RIGHT_VIEW);
+	add_verdicts(&m, TROUBLES_OF_SERVICES, RIGHT_SERVICE_READ);
+	add_verdicts(&m, TROUBLES_OF_JOBS, RIGHT_JOB_READ);
+	if (m.sees_cluster) {
+		add_census(&m, reports[TROUBLES_OF_DAEMONS].document);
+		add_incidents(&m, reports[TROUBLES_OF_MAP].document);
+		add_migrations(&m, reports[TROUBLES_OF_MIGRATIONS].document);
+	}
+	add_failures(&m);
+	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++)
+		if (reports[s].is_pending)
+			json_array_append_new(pending, json_string(sources[s].name));
+	return json_pack(
+		"{so sI so ss so so}", "troubles", worst_of(list), "count",
+		(json_int_t)json_array_size(list) + (more > 0 && more < INT32_MAX ? more : 0),
+		"pending", pending, "cluster", value_str(master, "cluster"), "counts",
+		m.sees_cluster ? counts_of(reports) : json_object(), "daemons",
+		control_daemons(m.sees_cluster ? reports[TROUBLES_OF_DAEMONS].document : NULL));
+}

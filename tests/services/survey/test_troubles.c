@@ -1,0 +1,124 @@
+/* survey/troubles.h: the order of the list, who sees what, and that silence never looks like health. */
+#include "tests/lib/test.h"
+
+#include "api/value.h"
+#include "base/mem.h"
+#include "survey/census.h"
+#include "survey/troubles.h"
+
+static json_t *parsed(const char *text) /* takes apostrophes for quotes; returns owned */
+{
+	char *copy = pk_strdup(text);
+
+	for (char *at = copy; (at = strchr(at, '\'')) != NULL;)
+		*at = '"';
+	json_t *value = value_parse(pk_bytes_str(copy), NULL);
+	free(copy);
+	assert_non_null(value);
+	return value;
+}
+
+/* Returns owned: three servers of the store, of which one is silent, and a silent agent. */
+static json_t *census_with_faults(void)
+{
+	json_t *census = census_new();
+	json_t *silent[] = { census_daemon(census, "store", "h2", 2181),
+			     census_daemon(census, "agent", "h9", 5051) };
+
+	census_daemon(census, "store", "h1", 2181);
+	census_daemon(census, "store", "h3", 2181);
+	census_add_candidate(census, "master", "h1", 5050);
+	json_object_set_new(silent[1], "id", json_string("S9"));
+	for (size_t i = 0; i < PK_COUNT(silent); i++) {
+		json_object_set_new(silent[i], "state", json_string("silent"));
+		census_problem(silent[i], "does not answer.");
+	}
+	census_conclude(census);
+	return census;
+}
+
+/* Merges what all sources say, with the scheduler's answer replaced by `failure` if that is given. */
+static json_t *merged(const struct caller *caller, const char *failure)
+{
+	json_auto_t *census = census_with_faults();
+	json_auto_t *master = parsed(
+		"{'more':2,'verdicts':[{'kind':'agent','id':'S9','name':'h9','state':'warn'},"
+		"{'kind':'task','id':'t','name':'task of "
+		"outbox','state':'bad','owner':'service','path':'/mail/outbox'}]}");
+	json_auto_t *services = parsed("{'verdicts':[{'kind':'app','id':'/a/big','name':'a/"
+				       "big','path':'/a/big','state':'warn'},"
+				       "{'kind':'app','id':'/mail/outbox','name':'mail/"
+				       "outbox','path':'/mail/outbox','state':'bad'}]}");
+	json_auto_t *map = parsed(
+		"{'incidents':[{'from':{'label':'checkout'},'headline':'A.','detail':'B.'}]}");
+	json_auto_t *migrations = parsed("{'migrations':[{'migration_id':'m1','name':'barn','"
+					 "alerts':[{'message':'Slow.'}]},{'migration_id':'m2'}]}");
+	const struct trouble_report reports[TROUBLE_SOURCES] = {
+		[TROUBLES_OF_DAEMONS].document = census,
+		[TROUBLES_OF_MASTER].document = master,
+		[TROUBLES_OF_SERVICES] = { failure == NULL ? services : NULL, failure, false },
+		[TROUBLES_OF_JOBS].is_pending = true,
+		[TROUBLES_OF_MAP].document = map,
+		[TROUBLES_OF_MIGRATIONS].document = migrations,
+	};
+
+	return troubles_merge(reports, caller);
+}
+
+static void assert_names(const json_t *list, const char *wanted)
+{
+	struct pk_buf names = PK_BUF_INIT;
+	const json_t *trouble;
+	size_t i;
+
+	json_array_foreach (value_at(list, "troubles"), i, trouble)
+		pk_buf_printf(&names, "%s%s", i > 0 ? ", " : "", value_str(trouble, "name"));
+	assert_string_equal(pk_buf_str(&names), wanted);
+	pk_buf_release(&names);
+}
+
+static void test_the_worst_comes_first_and_each_once(void **state)
+{
+	json_auto_t *list = merged(NULL, NULL), *page = parsed("['services','mail','outbox']");
+	const json_t *troubles = value_at(list, "troubles");
+
+	(void)state;
+	assert_names(list, "store h2:2181, mail/outbox, checkout, h9, a/big, barn");
+	assert_string_equal(value_str(json_array_get(troubles, 0), "text"),
+			    "It does not answer. The store has 2 of its 3 servers.");
+	assert_true(json_equal(value_at(json_array_get(troubles, 1), "page"), page));
+	assert_int_equal(value_int(list, "count"), 8);
+	assert_true(value_lists(value_at(list, "pending"), "jobs"));
+}
+
+static void test_a_silent_scheduler_is_named_and_the_master_stands_in(void **state)
+{
+	json_auto_t *list = merged(NULL, "h1:8080 does not answer");
+
+	(void)state;
+	assert_names(list, "store h2:2181, checkout, task of outbox, services, h9, barn");
+}
+
+static void test_a_viewer_of_one_group_sees_only_that(void **state)
+{
+	struct caller *alice = caller_new_user("alice", NULL);
+
+	(void)state;
+	caller_grant(alice, RIGHTS_VIEWER, "/mail");
+	json_auto_t *list = merged(alice, NULL);
+	assert_names(list, "mail/outbox");
+	assert_int_equal(value_int(list, "count"), 1);
+	assert_int_equal(value_count(list, "counts") + value_count(list, "daemons"), 0);
+	caller_unref(alice);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_the_worst_comes_first_and_each_once),
+		cmocka_unit_test(test_a_silent_scheduler_is_named_and_the_master_stands_in),
+		cmocka_unit_test(test_a_viewer_of_one_group_sees_only_that),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
