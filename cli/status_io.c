@@ -13,6 +13,7 @@
 #include "cli/place_io.h"
 #include "cli/report_io.h"
 #include "cli/tls_io.h"
+#include "cli/troubles_io.h"
 
 #define QUICK_MS 1000 /* a server that is well has answered by then */
 #define ASK_MS   3000
@@ -31,7 +32,7 @@ static void set_number(json_t *o, const char *key, int64_t v)
 }
 
 static void status_json(const struct health *h, const struct cluster *c, json_t *daemons,
-			json_t *problems)
+			json_t *problems, const json_t *troubles)
 {
 	json_t *list = json_array();
 	char zxid[32];
@@ -92,6 +93,8 @@ static void status_json(const struct health *h, const struct cluster *c, json_t 
 		json_object_set(root, "daemons", daemons);
 	if (problems != NULL)
 		json_object_set(root, "problems", problems);
+	if (troubles != NULL)
+		json_object_set(root, "troubles", value_at(troubles, "troubles"));
 	pk_ignore(json_dumpf(root, stdout, JSON_INDENT(2)), "main looks at stdout");
 	putchar('\n');
 	json_decref(root);
@@ -195,13 +198,16 @@ static int show(const struct cli *cli, struct place *p, struct health *h, struct
 	struct remote r = remote_on(cli, l);
 	bool well = true;
 	json_t *daemons = c != NULL && c->daemon_count > 0 ? daemons_status(&r, c, &well) : NULL;
+	json_auto_t *troubles = daemons != NULL ? troubles_of_local(&r, c, h, daemons) : NULL;
 
 	if (cli->set.json)
-		status_json(h, c, daemons, NULL);
+		status_json(h, c, daemons, NULL, troubles);
 	else
 		status_table(cli, h, c);
-	if (!cli->set.json && daemons != NULL)
+	if (!cli->set.json && daemons != NULL) {
 		daemons_status_print(daemons);
+		troubles_print(cli, troubles);
+	}
 	json_decref(daemons);
 	remote_release(&r);
 	return h->verdict == HEALTH_OK && !well ? CLI_FAILED : exits[h->verdict];
@@ -213,11 +219,12 @@ static int show_report(struct remote *r, const json_t *report)
 {
 	struct health h = { 0 };
 	json_auto_t *daemons = report_daemons(report);
+	json_auto_t *troubles = troubles_from_gateway(r);
 	size_t problems = value_count(report, "problems");
 
 	report_store_health(report, &h);
 	if (r->cli->set.json)
-		status_json(&h, NULL, daemons, value_at(report, "problems"));
+		status_json(&h, NULL, daemons, value_at(report, "problems"), troubles);
 	if (h.verdict == HEALTH_OK && problems > 0) {
 		h.verdict = HEALTH_DEGRADED;
 		snprintf(h.why, sizeof(h.why), "the store serves, but see the %s below",
@@ -226,6 +233,7 @@ static int show_report(struct remote *r, const json_t *report)
 	if (!r->cli->set.json) {
 		status_table(r->cli, &h, NULL);
 		report_print(report);
+		troubles_print(r->cli, troubles);
 	}
 	health_release(&h);
 	return exits[h.verdict];

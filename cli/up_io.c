@@ -162,6 +162,16 @@ static void say_daemons(const struct cluster *c)
 	}
 }
 
+static void say_site(const struct cli *cli, const struct cluster *c)
+{
+	for (size_t i = c->count; i < cluster_total(c); i++)
+		if (c->servers[i].kind == &daemon_kinds[DAEMON_GATEWAY] && c->servers[i].id == 1 &&
+		    proc_alive(&c->servers[i].proc))
+			printf("the site    %s%s://127.0.0.1:%u/%s\n", cli_colour(cli, CLI_BOLD),
+			       cluster_is_secure(c) ? "https" : "http",
+			       c->servers[i].ports[DAEMON_HTTP_PORT], cli_colour(cli, CLI_PLAIN));
+}
+
 static void say_ready(const struct cli *cli, const struct cluster *c, bool with_daemons,
 		      bool was_up, double seconds, const char *password)
 {
@@ -175,6 +185,7 @@ static void say_ready(const struct cli *cli, const struct cluster *c, bool with_
 	else
 		printf("%zu server%s up and serving after %.1f s, in %s\n", c->count,
 		       c->count == 1 ? " is" : "s are", seconds, c->dir);
+	say_site(cli, c);
 	printf("connect to  %s%s%s\n", bold, pk_buf_str(&servers), plain);
 	if (with_daemons)
 		say_daemons(c);
