@@ -281,7 +281,8 @@ def a_group_can_have_an_origin_of_its_own() -> None:
         stack.callback(second.terminate)
 
         def echo(port: str, **fields: str) -> web.Answer:
-            return c.request("GET", f"https://127.0.0.1:{ports[port]}/service/echo/", None, {**logins["admin"], **fields})
+            url = f"https://127.0.0.1:{ports[port]}/service/echo/"
+            return c.request("GET", url, None, {**logins["admin"], **fields})
 
         def serves() -> bool:
             with contextlib.suppress(OSError):
