@@ -104,7 +104,7 @@ function Header({
             <Choices title="Shade and size" of={metrics} />
           </Menu>
           <p class="legend end row">
-            <span>{layout === "flow" ? "callers stand left" : "arrows point at who is called"}</span>
+            {layout === "flow" && <span>callers stand left</span>}
             <span>
               <svg width="30" height="12" aria-hidden>
                 <path d="M0 5.5 30 1v10L0 6.5z" />
@@ -115,7 +115,7 @@ function Header({
               <span class="ramp">
                 <i /> <i /> <i /> <i />
               </span>
-              0 to {METRICS[metric].print(top)} each
+              0 to {METRICS[metric].print(top)}
             </span>
           </p>
         </>
@@ -209,7 +209,7 @@ export function Board({ data, comparison }: { data?: Shown; comparison?: Compari
   );
   const filled = data && both && both.nodes.length > 0 && !refusal.value;
   return (
-    <section class="pane board" aria-label="Map">
+    <section class="pane board" aria-label="Map" data-subject={data?.subject}>
       {(!filled || table) && (
         <Header layout={table ? "table" : address.value.layout || "flow"} counts={data?.counts ?? {}} />
       )}

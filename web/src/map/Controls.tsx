@@ -112,7 +112,7 @@ export function Controls({ node }: { node: Details }) {
     );
   return (
     <>
-      <div class="row controls" role="group" aria-label="Controls">
+      <div class="row" role="group" aria-label="Controls">
         {controls.map((control) => (
           <ControlButton key={control.id} node={node} probe={offer.probe} control={control} />
         ))}

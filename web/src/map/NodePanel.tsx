@@ -13,7 +13,7 @@ import { shortId, trafficOf, verdictOf } from "./model";
 import { incidentHref, IncidentNote, nodeHref, Panel, Part } from "./Panel";
 import { statesOf } from "./picture";
 import { Sparkline } from "./Sparkline";
-import { address, go, href, incidents, mayAct, type Shown } from "./store";
+import { address, go, href, incidents, type Shown } from "./store";
 import { apart, bytes, percentage, rate, rounded, roundTrip } from "./units";
 import { viewOf } from "./views";
 import type { Details, Fact, FactTable, Figure } from "./wire";
@@ -100,18 +100,10 @@ function FigurePart({ figure }: { figure: Figure }) {
   const [amount, unit] = apart(print(value));
   // Scope gives a figure without a limit either its highest sample or 2^64 as its maximum.
   const limit = format === "filesize" && print === bytes && max > value && max < 2 ** 62 ? max : 0;
-  const url = webAddress(figure.url);
+
   return (
     <div class={id.includes("failed") && value > 0 ? "bad" : "ok"}>
-      <h3>
-        {url ? (
-          <a href={url} target="_blank" rel="noreferrer">
-            {label}
-          </a>
-        ) : (
-          label
-        )}
-      </h3>
+      <h3>{label}</h3>
       <p>
         {amount} <small>{[unit, limit && `of ${print(limit)}`].filter(Boolean).join(" ")}</small>
       </p>
@@ -282,7 +274,7 @@ export function NodePanel({ data }: { data: Shown }) {
             <a href={incidentHref(incident, at)}>See what changed</a>
           </IncidentNote>
         ))}
-        {node && mayAct.value && !summary?.pseudo && <Controls node={node} />}
+        {node && !at && !summary?.pseudo && <Controls node={node} />}
       </div>
       {node && <Parts node={node} />}
     </Panel>

@@ -9,6 +9,7 @@ const DAGRE_NODES_MAX = 150;
 const DAGRE_EDGES_MAX = 300;
 /** The stage is about this much wider than it is high. */
 const ASPECT = 1.6;
+const STRETCH_MAX = 1.6;
 
 /** Returns the number of rows in which `cards` cards fill the shape of the stage. */
 const rowsFor = (cards: number) => Math.max(4, Math.ceil(Math.sqrt((cards * COLUMN_STEP) / ROW_STEP / ASPECT)));
@@ -34,6 +35,12 @@ function exactLayers(ids: string[], edges: Sketch["edges"]): Arrangement {
     const passes = (graph.edge(key(from), key(to)).points ?? []).filter(({ x }) => columns.has(Math.round(x)));
     if (passes.length > 0) routes.set(pairId(from, to), passes);
   }
+
+  // A wide and low map would leave most of the stage empty, so its rows move apart.
+  const points = [...places.values(), ...[...routes.values()].flat()];
+  const { left, top, right, bottom } = bounds(points.map((point) => boxAround(point, 0)));
+  const stretch = Math.max(1, Math.min(STRETCH_MAX, (right - left) / ASPECT / (bottom - top || 1)));
+  for (const point of points) point.y *= stretch;
   return { places, routes };
 }
 
@@ -100,7 +107,7 @@ function force({ nodes, edges }: Sketch): Arrangement {
     edges.map(([source, target]) => ({ source, target })),
   )
     .id(({ id }) => id)
-    .distance(({ source, target }) => (source as Body).radius + (target as Body).radius + 60);
+    .distance(({ source, target }) => (source as Body).radius + (target as Body).radius + (small ? 90 : 60));
   const ticks = small ? 200 : 60;
   const simulation = forceSimulation(bodies)
     .stop()

@@ -53,8 +53,7 @@ export function trafficOf(links: WireLink[]): Traffic {
 export function verdictOf({ bytesPerSecond, connections, retransmits, failed, failure }: Traffic): Status {
   const segments = (bytesPerSecond * WINDOW_SECONDS) / 1400 + 6 * connections;
   if (failed > 0) return ["bad", `${failure}, ${rounded(failed / WINDOW_SECONDS)}/s`];
-  if (retransmits >= Math.max(10, segments / 100))
-    return ["warn", `${rate(bytesPerSecond)}, ${rounded(retransmits)} sent twice`];
+  if (retransmits >= Math.max(10, segments / 100)) return ["warn", `${rounded(retransmits)} sent twice`];
   return ["ok", bytesPerSecond > 0 ? rate(bytesPerSecond) : "idle"];
 }
 

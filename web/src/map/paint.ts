@@ -17,6 +17,8 @@ const TOKENS = [
 const WORDS_ZOOM_MIN = 0.45;
 const MARK_PX = 14;
 const TAGS_MAX = 60;
+/** The words on a link in trouble move up or down by these distances to find room. */
+const TAG_SHIFTS = [0, -18, 18, -40, 40];
 const DOT_GAP = 16;
 const DOTS_MAX = 1200;
 const DOT_SPEED_PER_MS = 0.014;
@@ -45,6 +47,8 @@ export class Painter {
   private readonly seen: Box;
   private readonly lines: Line[];
   private readonly words: boolean;
+  /** Words shrink less than their map does, by this factor. */
+  private readonly enlarge: number;
   /** The boxes of the words on links, which nothing else may cover. */
   private readonly tags: Box[] = [];
 
@@ -65,6 +69,7 @@ export class Painter {
     };
     this.lines = scene.lines.filter(({ box }) => overlap(box, around));
     this.words = camera.zoom >= WORDS_ZOOM_MIN;
+    this.enlarge = Math.min(1.2, Math.max(1, 0.9 / camera.zoom));
   }
 
   paint(canvas: HTMLCanvasElement): void {
@@ -184,13 +189,13 @@ export class Painter {
     const corner = item.count > 0 ? item.count.toLocaleString("en-US") : "";
     if (marked) this.mark(pen, marked, { x: right - 17, y: top + 18 });
     else this.text(pen, corner, { x: right - 10, y: top + 23 }, inner, { align: "right" });
-    const room = inner - (marked ? 18 : corner ? 7 * corner.length + 4 : 0);
+    const room = inner - (marked ? 18 : corner ? 8 * corner.length + 4 : 0);
     const name = item.outside
-      ? { font: "500 12px", colour: palette["ink-2"] }
-      : { font: "600 13px", colour: palette.ink };
+      ? { font: `500 ${12 * this.enlarge}px`, colour: palette["ink-2"] }
+      : { font: `600 ${13 * this.enlarge}px`, colour: palette.ink };
     this.text(pen, item.label, { x: left + 10, y: top + 23 }, room, name);
 
-    if (item.note) return this.text(pen, item.note, { x: left + 10, y: top + 42 }, inner);
+    if (item.note) return this.text(pen, item.note, { x: left + 10, y: top + 42 }, inner, { font: "12px" });
     const step = Math.min(9.5, (inner + 1.5) / item.loads.length);
     item.loads.forEach((load, i) => {
       pen.fillStyle = this.emphasis.lost ? palette.line : this.shade(load);
@@ -199,7 +204,7 @@ export class Painter {
       pen.fill();
     });
     if (item.loads.length <= 4)
-      this.text(pen, item.figure, { x: right - 10, y: top + 43 }, inner - 4 * step, { align: "right" });
+      this.text(pen, item.figure, { x: right - 10, y: top + 43 }, inner - item.loads.length * step, { align: "right" });
   }
 
   private disc(pen: CanvasRenderingContext2D, { item, at, radius }: Shape): void {
@@ -259,12 +264,18 @@ export class Painter {
     const { palette } = this;
     const quiet = edge.state === "ok";
     if (!edge.words || this.emphasis.lost || (quiet && !this.isNear(line) && !edge.notable)) return;
-    const font = quiet ? "12px" : "600 12px";
+    const font = `${quiet ? 400 : 600} ${12 * this.enlarge}px`;
     pen.font = `${font} ${palette.font}`;
-    const at = middleOf(line);
-    const box = boxAround(at, pen.measureText(edge.words).width + 16, 20);
-    const taken = quiet ? [...this.tags, ...shapes.map((shape) => shape.box)] : this.tags;
-    if (taken.some((other) => overlap(other, box))) return;
+    const { x, y } = middleOf(line);
+    const { width } = pen.measureText(edge.words);
+    const boxes = (quiet ? [0] : TAG_SHIFTS).map((down) => boxAround({ x, y: y + down }, width + 12, 20));
+    const named = ({ box, at }: Shape) => [
+      box,
+      ...(this.scene.layout === "force" ? [boxAround({ x: at.x, y: box.bottom + 10 }, 70, 16)] : []),
+    ];
+    const clearOf = (others: Box[]) => boxes.find((box) => !others.some((other) => overlap(other, box)));
+    const box = clearOf([...this.tags, ...shapes.flatMap(named)]) ?? (quiet ? undefined : clearOf(this.tags));
+    if (!box) return;
     this.tags.push(box);
     pen.beginPath();
     pen.roundRect(box.left, box.top, box.right - box.left, 20, 10);
@@ -274,7 +285,7 @@ export class Painter {
     pen.fill();
     pen.stroke();
     const colour = palette[quiet ? "ink-2" : (`${tone(edge.state)}-text` as const)];
-    this.text(pen, edge.words, { x: at.x, y: at.y + 4 }, Infinity, { font, colour, align: "center" });
+    this.text(pen, edge.words, { x, y: box.top + 10 + 4 * this.enlarge }, Infinity, { font, colour, align: "center" });
   }
 
   /** Shortens text that is wider than `room` in its middle, because names of instances differ at their ends. */
@@ -285,7 +296,7 @@ export class Painter {
     room: number,
     style: { font?: string; colour?: string; align?: CanvasTextAlign; halo?: boolean } = {},
   ): void {
-    pen.font = `${style.font ?? "12px"} ${this.palette.font}`;
+    pen.font = `${style.font ?? `${12 * this.enlarge}px`} ${this.palette.font}`;
     pen.textAlign = style.align ?? "left";
     const width = pen.measureText(text).width;
     const letters = [...text];

@@ -3,8 +3,8 @@ import { bounds, boxAround, centre, distance, type Point } from "./geometry";
 
 export type Layout = "flow" | "force";
 
-export const CARD = { width: 128, height: 54 };
-export const COLUMN_STEP = CARD.width + 84;
+export const CARD = { width: 120, height: 54 };
+export const COLUMN_STEP = CARD.width + 76;
 export const ROW_STEP = CARD.height + 32;
 /** In the force layout a node and its name take a circle of this radius. */
 export const NODE_ROOM = 40;

@@ -43,7 +43,7 @@ export const incidents = signal<Incidents | undefined>(undefined);
 /** The nodes that the reader has selected, with their labels. */
 export const picked = signal<ReadonlyMap<string, string>>(new Map());
 
-/** Controls act on the present, so the past offers none. */
+/** Whether the reader may select many nodes and change them. The past cannot be changed. */
 export const mayAct = computed(() => about.value !== undefined && about.value.role !== "viewer" && !address.value.at);
 
 export function pick(nodes: { id: string; label: string }[]): void {

@@ -1,5 +1,6 @@
 /** Keeps the two canvases of the stage up to date: the map itself, and the dots that move on it. */
-import { type Camera, fit, type Size } from "./camera";
+import { type Camera, fit, sight, type Size } from "./camera";
+import { contains } from "./geometry";
 import { type Emphasis, Painter, paletteOf } from "./paint";
 import type { Scene } from "./scene";
 
@@ -19,6 +20,7 @@ export class Viewer {
   private palette;
   /** Returns the camera that the reader chose. Until there is one, the whole scene is shown. */
   private chosenCamera: (size: Size) => Camera | undefined = () => undefined;
+  private fitted?: Camera;
   private stale = false;
   private movedAt = -Infinity;
   private dottedAt = -Infinity;
@@ -40,6 +42,7 @@ export class Viewer {
     };
     const resized = new ResizeObserver(() => {
       this.size = { width: element.clientWidth, height: element.clientHeight };
+      this.fitted = undefined;
       this.invalidate();
     });
     const themed = new MutationObserver(restyle);
@@ -59,17 +62,28 @@ export class Viewer {
   }
 
   get camera(): Camera {
-    const whole = () => this.scene && fit(this.scene.box, { ...this.size, height: this.size.height - BUTTONS_PX });
-    return this.chosenCamera(this.size) ?? whole() ?? { x: 0, y: 0, zoom: 1 };
+    return this.chosenCamera(this.size) ?? this.wholeCamera() ?? { x: 0, y: 0, zoom: 1 };
+  }
+
+  /** Shows the whole scene. The camera moves only if something would be out of sight, so that nodes keep their places. */
+  private wholeCamera(): Camera | undefined {
+    if (!this.scene) return undefined;
+    const { box } = this.scene;
+    const room = { ...this.size, height: this.size.height - BUTTONS_PX };
+    const seen = this.fitted && sight(this.fitted, room);
+    if (!seen || !contains(seen, { x: box.left, y: box.top }) || !contains(seen, { x: box.right, y: box.bottom }))
+      this.fitted = fit(box, room);
+    return this.fitted;
   }
 
   show(scene: Scene | undefined, emphasis: Emphasis): void {
     [this.scene, this.emphasis] = [scene, emphasis];
+    if (!scene) this.fitted = undefined;
     this.invalidate();
   }
 
   aim(camera: (size: Size) => Camera | undefined): void {
-    this.chosenCamera = camera;
+    [this.chosenCamera, this.fitted] = [camera, undefined];
     this.invalidate();
   }
 

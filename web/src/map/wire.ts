@@ -79,7 +79,6 @@ export interface Figure {
   format?: string;
   value: number;
   max?: number;
-  url?: string;
   samples?: Sample[] | null;
 }
 
