@@ -6,9 +6,9 @@
 #include "app/parts_io.h"
 #include "base/exposition.h"
 #include "base/mem.h"
-#include "graph/index.h"
 #include "net/pages.h"
 #include "trust/vitals_io.h"
+#include "view/summary.h"
 
 #define RENDER_MS_MAX 600000
 
@@ -17,44 +17,6 @@ struct about {
 	struct net_pages *pages;
 	double render_ms; /* as a page last reported it */
 };
-
-static void write_plugin(const Wire__Plugin *p, struct pk_json *j)
-{
-	pk_json_object(j, NULL);
-	pk_json_str(j, "id", p->id);
-	pk_json_str(j, "label", p->label);
-	pk_json_str(j, "description", p->description);
-	pk_json_array(j, "interfaces");
-	for (size_t i = 0; i < p->n_interfaces; i++)
-		pk_json_str(j, NULL, p->interfaces[i]);
-	pk_json_end(j);
-	pk_json_str(j, "api_version", p->api_version);
-	pk_json_str(j, "status", p->status);
-	pk_json_end(j);
-}
-
-/* Writes each plugin once. If it fails on any host, that is the status shown. */
-static void write_plugins(const struct graph *g, struct pk_json *j)
-{
-	struct map_index written = { 0 };
-
-	pk_json_array(j, "plugins");
-	for (int works = 0; works <= 1; works++) {
-		for (const struct graph_probe *p = NULL; (p = graph_next_probe(g, p)) != NULL;) {
-			for (size_t i = 0; !p->is_silent && i < p->plugins.count; i++) {
-				Wire__Plugin *plugin = p->plugins.all[i];
-
-				if ((strcmp(plugin->status, "ok") == 0) != works ||
-				    map_index_find(&written, pk_bytes_str(plugin->id)) != NULL)
-					continue;
-				map_index_put(&written, pk_bytes_str(plugin->id), plugin);
-				write_plugin(plugin, j);
-			}
-		}
-	}
-	pk_json_end(j);
-	map_index_release(&written);
-}
 
 static const char *role_of(const struct caller *c)
 {
@@ -78,7 +40,7 @@ static void get_api(void *about, const struct request *q)
 	pk_json_object(&j, "capabilities");
 	pk_json_bool(&j, "historic_reports", true);
 	pk_json_end(&j);
-	write_plugins(h->graph, &j);
+	export_write_plugins(h->graph, "plugins", &j);
 	if (q->principal != NULL)
 		pk_json_str(&j, "user", q->principal);
 	pk_json_str(&j, "role", role_of(q->caller));

@@ -7,6 +7,8 @@
 const struct hub_part *const app_parts[] = {
 	&traffic_part,
 	&hub_sessions_part,
+	&app_reports_part,
+	&app_views_part,
 	&app_about_part,
 };
 /* clang-format on */

@@ -9,6 +9,7 @@
 extern const struct hub_part *const app_parts[];
 extern const size_t app_part_count;
 
+extern const struct hub_part app_views_part, app_reports_part;
 extern const struct hub_part app_about_part; /* the app itself, its metrics and its page */
 
 #endif

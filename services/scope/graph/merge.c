@@ -1,3 +1,4 @@
+#include "api/stamp.h"
 #include "base/mem.h"
 #include "graph/graph_impl.h"
 
@@ -57,6 +58,15 @@ static void merge_piece(struct map_node *into, const struct piece *p, bool may_r
 	into->is_cut |= p->node.is_cut;
 }
 
+/* A probe itself marks the containers of an Engine that is away. */
+static int64_t silent_since_ms(const struct piece *p)
+{
+	const char *marked = map_node_get(&p->node, "silent_since");
+	int64_t marked_ms = marked != NULL ? stamp_parse(marked) : 0;
+
+	return marked_ms > 0 ? marked_ms : p->source->silent_since_ms;
+}
+
 void entry_merge(struct entry *e)
 {
 	const struct piece *best = e->pieces;
@@ -66,7 +76,7 @@ void entry_merge(struct entry *e)
 			best = p;
 	}
 	e->state.source = source_label(best->source);
-	e->state.silent_since_ms = best->source->silent_since_ms;
+	e->state.silent_since_ms = silent_since_ms(best);
 	if (e->pieces->next == NULL) {
 		e->merged = best->node;
 		return;

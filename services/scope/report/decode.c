@@ -184,6 +184,11 @@ static void read_node(struct decoder *d, enum topology topology, const char *id,
 
 /* ---- templates and plugins ------------------------------------------------------------------- */
 
+static int compare_labels(const void *a, const void *b)
+{
+	return strcmp((*(Wire__Fact *const *)a)->value, (*(Wire__Fact *const *)b)->value);
+}
+
 static void read_table(struct decoder *d, Wire__Template *t, json_t *in)
 {
 	json_t *columns = member(d, in, "columns", JSON_ARRAY), *label;
@@ -210,6 +215,7 @@ static void read_table(struct decoder *d, Wire__Template *t, json_t *in)
 		row->key = key;
 		row->value = as_text(d, label, key);
 	}
+	qsort(t->fixed_rows, t->n_fixed_rows, sizeof(void *), compare_labels);
 }
 
 static void read_templates(struct decoder *d, enum topology topology, json_t *in,

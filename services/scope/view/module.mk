@@ -1,0 +1,3 @@
+view_DEPS := graph report api trust net base
+view_PKGS := libprotobuf-c libpcre2-8
+view_LIBS := -lm
