@@ -157,7 +157,7 @@ include tests/lint/lint.mk
 include tests/mutants/mutants.mk
 -include web/web.mk
 include image/packaging/install.mk image/packaging/portable.mk
-include $(wildcard tests/*/targets.mk tests/*/*/targets.mk)
+include $(wildcard tests/*/targets.mk tests/*/*/targets.mk tests/*/*/*/targets.mk)
 -include tests/store/accept/accept.mk
 -include tests/store/sim/sim.mk
 -include jepsen/jepsen.mk

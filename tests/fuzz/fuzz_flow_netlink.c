@@ -10,7 +10,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void no_container(void *owner, const struct flow_process *process, char id[FLOW_NAME_BYTES])
+static void no_container(void *owner, struct flow_process *process, char id[FLOW_NAME_BYTES])
 {
 	(void)owner;
 	(void)process;

@@ -373,7 +373,7 @@ uint64_t flows_lost_events(const struct flows *f)
 	return lost + (f->hooks ? hooks_lost(f->hooks) : 0);
 }
 
-void flows_listening_ports(const struct flows *f, uint32_t pid, struct pk_buf *out)
+void flows_each_listening(const struct flows *f, flow_ports_f *each, void *owner)
 {
-	tracker_write_ports(f->tracker, pid, out);
+	tracker_each_listening(f->tracker, each, owner);
 }

@@ -9,8 +9,6 @@
 #include "flows/owner.h"
 #include "net/loop.h"
 
-#define FLOWS_WINDOW_MS 15000
-
 struct flows;
 
 struct flows_config {
@@ -37,7 +35,7 @@ const char *flows_blind_spots(const struct flows *f);
 /* Returns how many events were lost since the start, because a buffer or a table was full. */
 uint64_t flows_lost_events(const struct flows *f);
 
-/* Appends the ports on which a process listens, as in "80/tcp, 53/udp"; nothing if it has none. */
-void flows_listening_ports(const struct flows *f, uint32_t pid, struct pk_buf *out);
+/* Calls `each` once for every process that listens on some port. */
+void flows_each_listening(const struct flows *f, flow_ports_f *each, void *owner);
 
 #endif

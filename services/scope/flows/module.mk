@@ -8,6 +8,7 @@ flows_FUZZERS := flow_netlink
 BPF_CC ?= clang
 FLOWS_BPF := $(O)/flows/hooks.bpf
 FLOWS_NO_BPF := paddock-probe is built without BPF, because $(BPF_CC) is not installed
+image-staged portable: NEED_BPF := 1
 .PHONY: look-for-clang
 $(O)/flows/bpf_io.o: $(FLOWS_BPF)
 $(FLOWS_BPF): $(wildcard services/scope/flows/bpf/*) services/scope/flows/event.h \

@@ -11,9 +11,12 @@ struct flow_process {
 	char cgroup[FLOW_NAME_BYTES]; /* the last part of its path in cgroup v2; "" if unknown */
 };
 
-/* Writes the id of the process's container to `id`, or "" if the process is in none. */
-typedef void flow_container_f(void *owner, const struct flow_process *process,
-			      char id[FLOW_NAME_BYTES]);
+/* Writes the id of the process's container to `id`, or "" if the process is in none. It may also mask secrets
+ * in the process's name. */
+typedef void flow_container_f(void *owner, struct flow_process *process, char id[FLOW_NAME_BYTES]);
+
+/* Takes the ports on which a process listens, as in "80/tcp, 53/udp". */
+typedef void flow_ports_f(void *owner, uint32_t pid, const char *ports);
 
 /* A process with its container. All sockets of one process share one owner, which counts references. */
 struct flow_owner {

@@ -289,19 +289,40 @@ Flowproto__Sockets *places_write(const struct places *p, struct pk_arena *arena)
 	return m;
 }
 
-void places_write_ports(const struct places *p, uint32_t pid, struct pk_buf *out)
+struct port {
+	uint32_t pid;
+	uint16_t protocol, number;
+};
+
+static int compare_ports(const void *a, const void *b)
 {
-	struct pk_buf ports = PK_BUF_INIT;
+	const struct port *x = a, *y = b;
+
+	if (x->pid != y->pid)
+		return x->pid < y->pid ? -1 : 1;
+	return x->protocol != y->protocol ? x->protocol - y->protocol : x->number - y->number;
+}
+
+void places_each_listening(const struct places *p, flow_ports_f *each, void *owner)
+{
+	struct port *ports = pk_alloc((HASH_COUNT(p->bindings) + 1) * sizeof(*ports));
+	struct pk_buf text = PK_BUF_INIT;
+	size_t count = 0;
 
 	for (const struct binding *b = p->bindings; b; b = b->hh.next)
-		if (b->is_listener && b->closed_ms == 0 && b->owner && b->owner->process.pid == pid)
-			numbers_add(&ports, (uint32_t)b->key.protocol << 16 | b->key.port);
-	numbers_sort(&ports);
-	for (size_t i = 0; i < FINDINGS_COUNT(ports, uint32_t); i++) {
-		uint32_t one = *FINDINGS_AT(ports, uint32_t, i);
-
-		pk_buf_printf(out, "%s%u/%s", i > 0 ? ", " : "", one & 0xffff,
-			      flow_protocol_name(one >> 16));
+		if (b->is_listener && b->closed_ms == 0 && b->owner)
+			ports[count++] = (struct port){ b->owner->process.pid, b->key.protocol,
+							b->key.port };
+	qsort(ports, count, sizeof(*ports), compare_ports);
+	for (const struct port *one = ports; one < ports + count; one++) {
+		if (compare_ports(one, one + 1) != 0) /* a port may be bound on several addresses */
+			pk_buf_printf(&text, "%s%u/%s", text.len > 0 ? ", " : "", one->number,
+				      flow_protocol_name(one->protocol));
+		if (one[1].pid != one->pid) { /* the array ends with a pid of 0 */
+			each(owner, one->pid, pk_buf_str(&text));
+			pk_buf_clear(&text);
+		}
 	}
-	pk_buf_release(&ports);
+	pk_buf_release(&text);
+	free(ports);
 }

@@ -70,7 +70,6 @@ void places_take_rest(struct places *p, const struct survey_plan *plan,
 		      const struct findings *found, uint64_t survey, int64_t now_ms);
 
 Flowproto__Sockets *places_write(const struct places *p, struct pk_arena *arena);
-/* Appends the ports on which the process listens, as in "80/tcp, 53/udp". */
-void places_write_ports(const struct places *p, uint32_t pid, struct pk_buf *out);
+void places_each_listening(const struct places *p, flow_ports_f *each, void *owner);
 
 #endif

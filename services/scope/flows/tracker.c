@@ -447,9 +447,9 @@ void tracker_write_whole(const struct tracker *t, struct pk_buf *update)
 	pk_arena_release(&arena);
 }
 
-void tracker_write_ports(const struct tracker *t, uint32_t pid, struct pk_buf *out)
+void tracker_each_listening(const struct tracker *t, flow_ports_f *each, void *owner)
 {
-	places_write_ports(&t->places, pid, out);
+	places_each_listening(&t->places, each, owner);
 }
 
 uint64_t tracker_lost(const struct tracker *t)

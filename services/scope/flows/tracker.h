@@ -50,7 +50,7 @@ void tracker_take_findings(struct tracker *t, const struct survey_plan *plan,
 void tracker_step(struct tracker *t, struct pk_buf *update);
 /* Appends a message Update with all that the steps have told so far. */
 void tracker_write_whole(const struct tracker *t, struct pk_buf *update);
-void tracker_write_ports(const struct tracker *t, uint32_t pid, struct pk_buf *out);
+void tracker_each_listening(const struct tracker *t, flow_ports_f *each, void *owner);
 
 /* Returns how many sockets or translations found no room in a table. */
 uint64_t tracker_lost(const struct tracker *t);

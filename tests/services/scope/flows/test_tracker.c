@@ -22,7 +22,7 @@ struct world {
 
 static const struct flow_process curl = { .pid = 41, .name = "curl --password=x", .cgroup = "box" };
 
-static void container_by_cgroup(void *owner, const struct flow_process *p, char id[FLOW_NAME_BYTES])
+static void container_by_cgroup(void *owner, struct flow_process *p, char id[FLOW_NAME_BYTES])
 {
 	(void)owner;
 	memcpy(id, p->cgroup, FLOW_NAME_BYTES);
