@@ -10,7 +10,15 @@ const FIRST_SCRIPTS_BYTES_MAX = 60_000; // a site's main script with all that it
 const FILE_BYTES_MAX = 100_000; // any script or style sheet; xterm.js is the largest
 const here = dirname(fileURLToPath(import.meta.url));
 
-const COMMON = { absWorkingDir: here, bundle: true, minify: true, format: "esm", target: "es2022", metafile: true, write: false };
+const COMMON = {
+  absWorkingDir: here,
+  bundle: true,
+  minify: true,
+  format: "esm",
+  target: "es2022",
+  metafile: true,
+  write: false,
+};
 
 function index(site, names, [main, ...imports]) {
   const file = (start, ending) => names.find((name) => name.startsWith(start) && name.endsWith(ending));
@@ -81,7 +89,9 @@ async function buildSite(site, folder) {
   });
   // The main style sheet already holds the styles of the scripts that are loaded later.
   const isUsed = (name) => !name.endsWith(".css") || name.startsWith("main-");
-  const files = new Map(outputFiles.map((file) => [basename(file.path), file.contents]).filter(([name]) => isUsed(name)));
+  const files = new Map(
+    outputFiles.map((file) => [basename(file.path), file.contents]).filter(([name]) => isUsed(name)),
+  );
   const first = firstScripts(site, metafile.outputs);
   files.set("index.html", index(site, [...files.keys()], first));
   files.set("licenses.txt", licenses([...inputs, ...Object.keys(metafile.inputs)]));
@@ -93,12 +103,15 @@ async function buildSite(site, folder) {
     writeFileSync(join(folder, name), contents);
     if (!/\.(js|css)$/.test(name)) continue;
     const packed = gzipSync(contents, { level: 9 });
-    if (packed.length > FILE_BYTES_MAX) throw new Error(`${site}/${name} is over the budget of ${FILE_BYTES_MAX} bytes`);
+    if (packed.length > FILE_BYTES_MAX)
+      throw new Error(`${site}/${name} is over the budget of ${FILE_BYTES_MAX} bytes`);
     if (first.includes(name)) firstBytes += packed.length;
     writeFileSync(join(folder, `${name}.gz`), packed);
   }
   if (firstBytes > FIRST_SCRIPTS_BYTES_MAX)
-    throw new Error(`the first scripts of ${site} have ${firstBytes} bytes, and the budget is ${FIRST_SCRIPTS_BYTES_MAX}`);
+    throw new Error(
+      `the first scripts of ${site} have ${firstBytes} bytes, and the budget is ${FIRST_SCRIPTS_BYTES_MAX}`,
+    );
 }
 
 const sites = readdirSync(join(here, "src")).filter((site) => existsSync(join(here, "src", site, "main.tsx")));

@@ -36,3 +36,13 @@ web-check: $(WEB_BUILT) $(WEB_TOOLS) $(PROGRAMS)
 		--format=esm --out-extension:.js=.mjs --sourcemap=inline --log-level=warning --outdir=node_modules/.tests
 	@cd web && for test in node_modules/.tests/*.mjs; do \
 		BUILD="$(abspath $(O))" node --enable-source-maps --test-reporter=spec $$test || exit 1; done
+
+# A script of web/test that is not part of web-check.
+web/node_modules/.%.mjs: web/test/%.ts $(wildcard web/test/*.ts) $(WEB_BUILT) $(WEB_TOOLS)
+	@cd web && npx esbuild test/$*.ts --bundle --packages=external --platform=node --format=esm --sourcemap=inline \
+		--log-level=warning --outfile=$(CURDIR)/$@
+
+## make site-walk     every page of the site in a secure cluster, light, dark and at 400 px; ONLY=agents, SHOTS=folder
+.PHONY: site-walk
+site-walk: web/node_modules/.walk.mjs $(PROGRAMS)
+	@cd web && BUILD="$(abspath $(O))" node --enable-source-maps --test-reporter=spec $(CURDIR)/$<

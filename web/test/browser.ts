@@ -7,6 +7,17 @@ const WAIT_MS = Number(process.env.WAIT_MS ?? 60_000);
 const WIDE = { width: 1440, height: 900 };
 const NARROW = { width: 400, height: 800 };
 
+/** Each list ends wide and light, as a tab begins. */
+const USUAL_LOOKS = [
+  { name: "dark", colorScheme: "dark", viewport: NARROW },
+  { name: "light", colorScheme: "light", viewport: WIDE },
+] as const;
+export const ALL_LOOKS = [
+  { name: "narrow", colorScheme: "light", viewport: NARROW },
+  { name: "dark", colorScheme: "dark", viewport: WIDE },
+  { name: "light", colorScheme: "light", viewport: WIDE },
+] as const;
+
 export class Tab {
   private readonly faults: string[] = [];
 
@@ -26,7 +37,10 @@ export class Tab {
       executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
       args: ["--disable-gpu", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
     });
-    return new Tab(browser, await browser.newPage({ viewport: WIDE, reducedMotion: "reduce" }));
+    return new Tab(
+      browser,
+      await browser.newPage({ viewport: WIDE, reducedMotion: "reduce", ignoreHTTPSErrors: true }),
+    );
   }
 
   close = () => this.browser.close();
@@ -42,21 +56,18 @@ export class Tab {
       .and(this.page.locator("input, textarea"))
       .fill(value);
 
-  /** No script error so far, nothing that axe objects to, no sideways scrolling: narrow and dark, then wide and light. */
-  async inspect(name: string): Promise<void> {
+  /** No script error so far, nothing that axe objects to, no sideways scrolling, in each of the looks. */
+  async inspect(name: string, looks: typeof USUAL_LOOKS | typeof ALL_LOOKS = USUAL_LOOKS): Promise<void> {
     const { page } = this;
     if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
-    for (const [colorScheme, viewport] of [
-      ["dark", NARROW],
-      ["light", WIDE],
-    ] as const) {
+    for (const { name: look, colorScheme, viewport } of looks) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize(viewport);
       const { violations } = await page.evaluate<axe.AxeResults>(
         "axe.run({ resultTypes: ['violations'], preload: false })",
       );
       if (process.env.SHOTS)
-        await page.screenshot({ path: `${process.env.SHOTS}/${name}-${colorScheme}.png`, caret: "initial" });
+        await page.screenshot({ path: `${process.env.SHOTS}/${name}-${look}.png`, caret: "initial" });
       assert.deepEqual(
         violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
         [],

@@ -18,16 +18,29 @@ export const program = (name: string) => join(process.env.BUILD ?? "../build", n
 export class Cluster {
   readonly folder = mkdtempSync(join(tmpdir(), "paddock-web-"));
 
-  async paddock(...words: string[]): Promise<string> {
+  /** Runs `paddock` with that standard input, and fails unless its exit status is 0. */
+  async paddockWith(input: string, ...words: string[]): Promise<string> {
     const env = { ...process.env, MESOS_DOCKER_SOCKET: join(this.folder, "no-engine") };
-    return (await promisify(execFile)(program("paddock"), ["--dir", this.folder, ...words], { env })).stdout;
+    const run = promisify(execFile)(program("paddock"), ["--dir", this.folder, ...words], { env });
+    run.child.stdin?.on("error", () => undefined).end(input);
+    return (await run).stdout;
   }
+
+  paddock = (...words: string[]) => this.paddockWith("", ...words);
+
+  /** Runs `paddock` whatever its exit status. */
+  outcome = (...words: string[]) =>
+    this.paddock(...words).then(
+      (stdout) => ({ stdout, code: 0 }),
+      (failure: { stdout: string; code: number }) => failure,
+    );
 
   /** On a block of ports that neither the defaults nor other tests use. */
   async up(...flags: string[]): Promise<string> {
+    const servers = flags.includes("--servers") ? [] : ["--servers", "1"];
     for (let base = 7001; ; base += 1000) {
       try {
-        return await this.paddock("up", "--servers", "1", "--base-port", String(base), ...flags);
+        return await this.paddock("up", ...servers, "--base-port", String(base), ...flags);
       } catch (error) {
         if (!String(error).includes("give another --base-port")) throw error;
       }
@@ -37,7 +50,7 @@ export class Cluster {
   down = () => this.paddock("down", "--wipe");
 
   async daemon(kind: string, state?: string): Promise<Daemon & { url: string }> {
-    const { daemons } = JSON.parse(await this.paddock("status", "--json")) as { daemons: Daemon[] };
+    const { daemons } = JSON.parse((await this.outcome("status", "--json")).stdout) as { daemons: Daemon[] };
     const found = daemons.find((daemon) => daemon.kind === kind && daemon.state === (state ?? daemon.state));
     if (!found) throw new Error(`no such ${kind} in ${JSON.stringify(daemons)}`);
     return { ...found, url: `http://127.0.0.1:${found.port}` };

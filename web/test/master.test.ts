@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { Tab } from "./browser";
 import { Cluster } from "./cluster";
-import { agent, task } from "./samples";
+import { agent } from "./samples";
+import { eventually } from "./troubles";
 
 const MARKUP = "<b>bold</b>";
 const TALKER = `printf '${MARKUP} \\033[31mgröße\\033[0m\\n'; echo trouble >&2; seq 100; while sleep 0.2; do echo more; done`;
@@ -96,7 +97,7 @@ describe("the master's pages", () => {
     await tab.shows("2 agents will be shut down");
     await tab.press("Keep as it is");
     await tab.press("Call off");
-    await tab.says("0 machines are in the schedule");
+    await tab.says("No maintenance is planned.");
   });
 
   it("set a quota, and show the master's refusal", async () => {
@@ -133,33 +134,30 @@ describe("the master's pages", () => {
     await tab.inspect("framework");
   });
 
-  it("say when the master is silent, and go on at the new leader", async () => {
+  it("say when the master is silent, and lead to the next one", async () => {
     const standby = await cluster.daemon("master", "standby");
+    const failure = tab.page.waitForEvent("requestfailed", (request) => request.url().endsWith("summary"));
     process.kill((await cluster.daemon("master", "leading")).pid, "SIGKILL");
-    await tab.page.waitForEvent("requestfailed", (request) => request.url().endsWith("snapshot"));
+    await failure;
     await tab.page.clock.setSystemTime(Date.now() + 60_000);
     await tab.shows("No answer since");
     assert.ok(await tab.page.getByRole("button", { name: "Tear down" }).isDisabled());
-    await cluster.paddock("up");
+    await eventually("the next leader", async () => (await cluster.daemon("master", "leading")).port === standby.port);
+    await tab.follow(`127.0.0.1:${standby.port}`);
     await tab.page.waitForURL(`${standby.url}/**`);
     await tab.says("marathon is active.");
   });
 
   it("keep only the rows in sight of a large cluster in the document", async () => {
-    const get_agents = { agents: Array.from({ length: Number(process.env.AGENTS ?? 1000) }, (_, n) => agent(n)) };
-    const get_tasks = { tasks: Array.from({ length: get_agents.agents.length * 10 }, (_, n) => task(n)) };
-    await tab.page.route("**/api/v1", (route) => route.fulfill({ json: { get_agents } }));
-    await tab.page.routeWebSocket(/events$/, (socket) =>
-      socket.send(JSON.stringify({ subscribed: { get_state: { get_agents, get_tasks } } })),
-    );
+    const agents = Array.from({ length: 1000 }, (_, n) => agent(n));
+    await tab.page.route("**/outline/agents", (route) => route.fulfill({ json: { agents } }));
     await tab.follow("Overview");
-    await tab.page.reload();
-    await tab.shows("agent-417");
+    await tab.page.getByRole("img", { name: /^Agents by zone/ }).waitFor();
     await tab.inspect("large");
-    await tab.follow("Tasks");
-    await tab.says(/tasks run/);
+    await tab.follow("Agents");
+    await tab.shows(/^agent-0$/);
     await tab.page.locator(".window").evaluate((rows) => rows.scrollTo(0, rows.scrollHeight));
-    await tab.shows(/^task-0$/);
+    await tab.shows(/^agent-999$/);
     assert.ok((await tab.page.getByRole("row").count()) < 60);
   });
 });

@@ -29,8 +29,8 @@ try {
   const file = join(cluster.folder, "apps.json");
   writeFileSync(file, JSON.stringify(APPS));
   await cluster.paddock("app", "deploy", "--wait", "60s", file);
-  await shoot("overview", 670, await cluster.daemon("master", "leading"), /9 tasks/);
-  await shoot("services", 440, await cluster.daemon("marathon"), "reports");
+  await shoot("overview", 670, await cluster.daemon("gateway"), /Nothing needs a look/);
+  await shoot("services", 440, { url: `${(await cluster.daemon("gateway")).url}/ui/#/services` }, "reports");
 } finally {
   await Promise.all([tab.close(), cluster.down()]);
 }

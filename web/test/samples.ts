@@ -1,26 +1,32 @@
-/** Made-up agents and tasks, for sizes that no test machine can run. */
+/** Made-up rows of the master's outline. */
 import type { Agent, Task } from "../src/master/wire";
 
-const cpus = (value: number) => [{ name: "cpus", scalar: { value } }];
-
 export const agent = (n: number): Agent => ({
-  agent_info: {
-    id: { value: `S${n}` },
-    hostname: `agent-${n}`,
-    port: 5051,
-    attributes: [{ name: "rack", text: { value: `r${Math.floor(n / 40)}` } }],
-  },
-  version: "1.12.0",
-  active: n !== 417,
-  total_resources: cpus(16),
-  allocated_resources: cpus((n * n) % 17),
+  id: `S${n}`,
+  name: `agent-${n}`,
+  word: n === 417 ? "lost" : "active",
+  attributes: { rack: `r${Math.floor(n / 40)}` },
+  registered: 0,
+  tasks: 0,
+  total: { cpus: 16 },
+  promised: { cpus: (n * n) % 17 },
+  slack: {},
+  slackTaken: {},
 });
 
-export const task = (n: number): Task => ({
-  name: `service-${n % 200}`,
-  task_id: { value: `task-${n}` },
-  framework_id: { value: "F" },
-  agent_id: { value: `S${n % 1000}` },
-  state: "TASK_RUNNING",
-  resources: cpus(0.1),
+export const task = (id: string, cpus: number, persistent = false): Task => ({
+  id,
+  name: id,
+  mark: "ok",
+  word: "running",
+  ended: false,
+  frameworkId: "F",
+  framework: "marathon",
+  detached: false,
+  agentId: "S0",
+  agent: "agent-0",
+  started: 0,
+  resources: { cpus },
+  persistent,
+  role: "",
 });

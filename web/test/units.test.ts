@@ -1,9 +1,11 @@
 /** The logic that needs no browser. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ENDED_TASKS_MAX, Model } from "../src/master/model";
+import { agentOf } from "../src/master/model";
 import { planMoves } from "../src/master/moves";
+import { RecordReader } from "../src/master/records";
 import { size } from "../src/ui/format";
+import { taskName } from "../src/ui/names";
 import { filterRows, holdRows, sortRows } from "../src/ui/rows";
 import { LINES_MAX, Tail } from "../src/ui/tail";
 import { agent, task } from "./samples";
@@ -54,53 +56,39 @@ test("a tail counts bytes, joins open lines, follows a rotation and stays bounde
   assert.deepEqual([tail.lines.length, tail.cut], [LINES_MAX, true]);
 });
 
-test("the model forgets the oldest ended tasks, never one that runs", () => {
-  const model = new Model();
-  model.apply({ task_added: { task: task(0) } });
-  for (let n = 1; n <= ENDED_TASKS_MAX + 1; n++)
-    model.apply({ task_added: { task: { ...task(n), state: "TASK_FAILED" } } });
+test("a task has the name of its service or job", () => {
+  const uuid = "3f2a91c0-0000-4000-8000-0123456789ab";
   assert.deepEqual(
-    [...model.tasks.values()].slice(0, 2).map(({ id }) => id),
-    ["task-0", "task-2"],
+    [`mail_outbox.instance-${uuid}._app.1`, `a_pod.instance-${uuid}.web.2`, `a.b_20261226084500quipp.${uuid}`, "x"].map(
+      (id) => taskName(id, "given"),
+    ),
+    ["mail/outbox 3f2a91c0", "a/pod 3f2a91c0 web", "a.b 20261226084500quipp", "given"],
   );
 });
 
-test("an agent that vanishes is lost, unless it was drained", () => {
-  const model = new Model();
-  model.setAgents({ agents: [agent(1), { ...agent(2), drain_info: { state: "DRAINED" } }] });
-  model.setAgents({});
+test("records are joined across pieces, and other streams are refused", () => {
+  const reader = new RecordReader();
+  const bytes = Buffer.from("7\ngröße2\nab");
   assert.deepEqual(
-    [...model.agents.values()].map(({ name, status }) => [name, status[1]]),
-    [["agent-1", "lost"]],
+    [...bytes].flatMap((byte) => reader.add(Uint8Array.of(byte))),
+    ["größe", "ab"],
   );
+  assert.throws(() => reader.add(Buffer.from("<html>\n")), /not RecordIO/);
 });
 
 test("a drain names the services that cannot move", () => {
-  const model = new Model();
-  const labels = { labels: [{ key: "paddock.moves_tasks" }] };
-  const info = { id: { value: "F" }, name: "marathon", user: "u", labels };
-  const frameworks = new Map([["F", { id: "F", status: ["ok", "active"] as ["ok", string], info }]]);
-  const own = (id: string, cpus: number, disk?: { persistence: { id: string } }) => ({
-    key: id,
-    id,
-    status: ["ok", "running"] as ["ok", string],
-    ended: false,
-    resources: { cpus },
-    startedMs: 0,
-    changedMs: 0,
-    raw: { ...task(1), resources: [{ name: "disk", disk }] },
-  });
+  const info = { name: "marathon", user: "u", labels: { labels: [{ key: "paddock.moves_tasks" }] } };
   const tasks = [
-    own("shop_web.instance-1._app.1", 10),
-    own("pod.instance-2.a.1", 3),
-    own("pod.instance-2.b.1", 3),
-    own("db.instance-3._app.1", 1, { persistence: { id: "data" } }),
-    own("no-service", 1),
+    task("shop_web.instance-1._app.1", 10),
+    task("pod.instance-2.a.1", 3),
+    task("pod.instance-2.b.1", 3),
+    task("db.instance-3._app.1", 1, true),
+    task("no-service", 1),
   ];
-  model.setAgents({ agents: [agent(1)] }); // 15 free cpus
-  assert.deepEqual(planMoves(tasks, [...model.agents.values()], frameworks), [
-    { service: "/shop/web" },
-    { service: "/pod", obstacle: "no other agent has room" },
-    { service: "/db", obstacle: "its persistent volume is on this agent" },
+  const others = [agentOf(agent(1))]; // 15 free cpus
+  assert.deepEqual(planMoves(tasks, others, [{ id: "F", word: "active", tasks: 5, held: {}, info }]), [
+    { service: "shop/web" },
+    { service: "pod", obstacle: "no other agent has room" },
+    { service: "db", obstacle: "its persistent volume is on this agent" },
   ]);
 });

@@ -10,3 +10,8 @@ $(O)/tests/master/swarm/bench_allocator: $(O)/tests/master/swarm/bench_allocator
 bench-master: $(O)/tests/master/swarm/swarm $(O)/tests/master/swarm/bench_allocator $(O)/paddock-master $(O)/paddock-store\
 		$(O)/paddock-gateway $(O)/tests/security/issue
 	@$(PROVE) tests/master/swarm/bench_master.py
+
+## make bench-site    the site in Chromium with 5,000 simulated agents and 100,000 tasks; PERCENT=10
+.PHONY: bench-site
+bench-site: $(O)/tests/master/swarm/swarm $(O)/paddock-master $(O)/paddock-store $(O)/paddock-gateway web/node_modules/.bench.mjs
+	@$(PROVE) tests/master/swarm/bench_site.py web/node_modules/.bench.mjs

@@ -1,71 +1,72 @@
 import { Act, Field } from "../ui/Act";
-import { count, number } from "../ui/format";
+import { count } from "../ui/format";
+import { get } from "../ui/http";
+import { agentHref } from "../ui/links";
+import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
+import { agentUrl } from "../ui/Output";
 import { Columns, Facts, Head, Note, Pane, Time } from "../ui/parts";
-import { link } from "../ui/route";
+import { may } from "../ui/rights";
 import { isTrouble } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
 import { Capacity, resourceColumns } from "./Capacity";
 import { PlanMaintenance } from "./Maintenance";
-import type { Agent, Task } from "./model";
+import type { Agent } from "./model";
 import { planMoves } from "./moves";
-import { agents, cluster, operator, tasks, unreachableCount } from "./store";
+import { RealUse } from "./RealUse";
+import { agentsSentence, NO_AGENTS } from "./sentences";
+import { operator, outlineUrl, QUICK_MS, readAgents, readFrameworks, summary, useAgents } from "./store";
 import { releaseDetached, TaskTable } from "./Tasks";
+import type { TaskPage } from "./wire";
 
 const WAIT_S = 60;
+const TASKS_MAX = 2000; // the most that the master gives at once
+const RARELY_MS = 30_000;
 
-export const NO_AGENTS = (
-  <>
-    Agents appear here when they register: <code>paddock-agent --master=… --work_dir=…</code>
-  </>
-);
-
-/** The master only counts the agents that it lost before this page was opened. */
-export const unlistedCount = () =>
-  Math.max(0, unreachableCount.value - agents.value.filter((agent) => agent.status[0] === "bad").length);
-
-export function agentsSentence(): string {
-  const total = agents.value.length + unlistedCount();
-  const answering = agents.value.filter((agent) => !isTrouble(agent.status)).length;
-  return total === 0
-    ? "No agent is registered."
-    : `${number(answering)} of ${count(total, "agent answers", "agents answer")}.`;
-}
-
-const address = ({ raw: { agent_info } }: Agent) => `${agent_info.hostname}:${agent_info.port}`;
+const address = ({ host, port }: Agent) => (host ? `${host}:${port}` : "");
 
 const COLUMNS: Column<Agent>[] = [
   {
     title: "Agent",
     value: (agent) => `${agent.name} ${address(agent)} ${agent.id}`,
-    cell: (agent) => <a href={link("agents", agent.id)}>{agent.name}</a>,
+    cell: (agent) => <a href={agentHref(agent.id)}>{agent.name}</a>,
   },
-  { title: "State", value: (agent) => agent.status[1], cell: (agent) => <Marked status={agent.status} /> },
-  { title: "Zone", value: (agent) => `${agent.zone} ${agent.attributes.rack ?? ""}` },
+  { title: "State", value: (agent) => agent.word, cell: (agent) => <Marked status={agent.status} /> },
+  { title: "Zone", wide: true, value: (agent) => `${agent.zone} ${agent.attributes.rack ?? ""}` },
+  { title: "Tasks", wide: true, value: (agent) => agent.tasks },
   ...resourceColumns<Agent>(
     (agent) => agent.promised,
     (agent) => agent.total,
   ),
 ];
 
-export const Agents = () => (
-  <>
-    <Head say={agentsSentence()} />
-    <Table
-      title="Agents"
-      rows={agents.value}
-      rowKey={(agent) => agent.id}
-      columns={COLUMNS}
-      chips={{ "Not active": "-state:active", Draining: "state:drain" }}
-      empty={NO_AGENTS}
-    />
-  </>
-);
+export function Agents() {
+  const agents = useAgents();
+  return (
+    <>
+      {summary.value && <Head say={agentsSentence(summary.value.agents)} />}
+      {agents && (
+        <Table
+          title="Agents"
+          rows={agents}
+          rowKey={(agent) => agent.id}
+          columns={COLUMNS}
+          chips={{ "Not active": "-state:active", Draining: "state:drain" }}
+          empty={NO_AGENTS}
+        />
+      )}
+    </>
+  );
+}
+
+const readOwnTasks = async ({ id }: Agent) =>
+  (await get<TaskPage>(outlineUrl("tasks", { agent_id: id, limit: TASKS_MAX }))).tasks.filter(({ ended }) => !ended);
 
 /** Names the services that move, and those that would fall below their capacity. */
-function Moves({ agent, own }: { agent: Agent; own: Task[] }) {
-  const others = agents.value.filter(({ id }) => id !== agent.id);
-  const moves = planMoves(own, others, cluster.value.model.frameworks);
+function Moves({ agent }: { agent: Agent }) {
+  const others = useAgents()?.filter(({ id }) => id !== agent.id);
+  const { data } = usePolled(agent.id, () => Promise.all([readOwnTasks(agent), readFrameworks()]));
+  const moves = others && data ? planMoves(data[0], others, data[1]) : [];
   const free = moves.filter((move) => !move.obstacle).map((move) => move.service);
   const stuck = moves.filter((move) => move.obstacle).map((move) => `${move.service} (${move.obstacle ?? ""})`);
   if (moves.length === 0) return null;
@@ -82,10 +83,11 @@ function Moves({ agent, own }: { agent: Agent; own: Task[] }) {
   );
 }
 
-function Drain({ agent, own }: { agent: Agent; own: Task[] }) {
+function Drain({ agent }: { agent: Agent }) {
   const agent_id = { value: agent.id };
 
   async function drain(grace: string, wait: string) {
+    const own = await readOwnTasks(agent);
     await operator("DRAIN_AGENT", {
       agent_id,
       max_grace_period: grace ? { seconds: Math.ceil(Number(grace)) } : undefined,
@@ -94,64 +96,91 @@ function Drain({ agent, own }: { agent: Agent; own: Task[] }) {
     await releaseDetached(own);
   }
 
-  if (agent.status[1] === "draining" || agent.status[1] === "lost") return null;
+  if (agent.word === "draining") return null;
   if (agent.status[0] === "plan")
     return <Act key="undo" main label="Take tasks again" run={() => operator("REACTIVATE_AGENT", { agent_id })} />;
   return (
     <Act danger label="Drain" confirm={`Drain ${agent.name}`} run={(field) => drain(field("grace"), field("wait"))}>
       <p>
-        {count(own.filter((task) => !task.ended).length, "task")} will be killed, and the agent gets no new ones.
+        {agent.tasks > 0 ? count(agent.tasks, "task") : "No task"} will be killed, and the agent gets no new ones.
         Frameworks may start them elsewhere.
       </p>
-      <Moves agent={agent} own={own} />
+      <Moves agent={agent} />
       <Field optional kind="number" name="grace" label="Longest grace period in seconds (empty: each task's own)" />
     </Act>
   );
 }
 
-function About({ agent }: { agent: Agent }) {
-  const { registered_time, version } = agent.raw;
-  return (
-    <Pane title="What it is">
-      <Facts
-        of={{
-          Address: <code>{address(agent)}</code>,
-          Zone: agent.zone,
-          Attributes: Object.entries(agent.attributes)
-            .map((pair) => pair.join(":"))
-            .join(", "),
-          Registered: registered_time && <Time ms={registered_time.nanoseconds / 1e6} />,
-          Version: version,
-          Id: <code>{agent.id}</code>,
-        }}
-      />
-    </Pane>
-  );
+const MarkGone = ({ agent }: { agent: Agent }) => (
+  <Act
+    danger
+    label="Mark as gone"
+    confirm={`Mark ${agent.name} as gone`}
+    typed={agent.name}
+    run={() => operator("MARK_AGENT_GONE", { agent_id: { value: agent.id } })}
+  >
+    <p>Its tasks and persistent volumes are given up, and it can never register with this id again.</p>
+  </Act>
+);
+
+/** An agent's `version` is that of the Mesos API that it speaks. Paddock's own stands in `build_user`. */
+function useVersion(agent: Agent): string | undefined {
+  const url = `${agentUrl("", agent.id)}/version`;
+  const read = () => get<{ version: string; build_user?: string }>(url);
+  const answers = !isTrouble(agent.status);
+  const { data } = usePolled(`${url} ${answers}`, async () => (answers ? read() : undefined), RARELY_MS);
+  const own = data?.build_user?.match(/paddock.(\S+)/)?.[1];
+  return data && (own ? `Paddock ${own}` : `Apache Mesos ${data.version}`);
 }
 
+const About = ({ agent }: { agent: Agent }) => (
+  <Pane title="What it is">
+    <Facts
+      of={{
+        Address: agent.host && <code>{address(agent)}</code>,
+        Zone: agent.zone,
+        Attributes: Object.entries(agent.attributes)
+          .map((pair) => pair.join(":"))
+          .join(", "),
+        Registered: agent.registered > 0 && <Time ms={agent.registered} />,
+        Version: useVersion(agent),
+        Id: <code>{agent.id}</code>,
+      }}
+    />
+  </Pane>
+);
+
 export function AgentPage({ ids: [id = ""] }: { ids: string[] }) {
-  const agent = cluster.value.model.agents.get(id);
-  if (!agent)
-    return <Head say="The master does not list this agent." more="It is unreachable, or has left the cluster." />;
-  const own = tasks.value.filter((task) => task.raw.agent_id.value === id);
+  const { data, error } = usePolled(id, () => readAgents({ agent_id: id }), QUICK_MS);
+  if (!data) return error ? <Note state="bad">The agent cannot be read: {error}</Note> : null;
+  const agent = data.find((each) => each.id === id);
+  if (!agent) return <Head say="The master does not list this agent." more="It has left the cluster." />;
   return (
     <>
       <Head
-        say={`${agent.name} is ${agent.status[1]}.`}
-        more={`It has ${count(own.filter((task) => !task.ended).length, "task")}.`}
+        say={`${agent.name} is ${agent.word}.`}
+        more={`It has ${agent.tasks > 0 ? count(agent.tasks, "task") : "no task"}.`}
       >
-        <Drain agent={agent} own={own} />
-        <PlanMaintenance agent={agent} />
+        {may("administer") &&
+          (agent.word === "lost" ? (
+            <MarkGone agent={agent} />
+          ) : (
+            <>
+              <Drain agent={agent} />
+              <PlanMaintenance agent={agent} />
+            </>
+          ))}
       </Head>
       <Columns
         side={
           <>
-            <Capacity agents={[agent]} />
+            {!isTrouble(agent.status) && <RealUse agentId={id} limits={agent.total} />}
+            {agent.word !== "lost" && <Capacity of={agent} />}
             <About agent={agent} />
           </>
         }
       >
-        <TaskTable rows={own} without="Agent" />
+        <TaskTable scope={{ agent_id: id }} without="Agent" />
       </Columns>
     </>
   );

@@ -1,13 +1,11 @@
 import { amount, percent, share } from "../ui/format";
 import { Bar, Gauge, Pane } from "../ui/parts";
 import type { Column } from "../ui/Table";
-import { type Agent, sum } from "./model";
-import type { Scalars } from "./wire";
+import type { Capacity as Figures, Scalars } from "./wire";
 
 export const RESOURCES = { cpus: "CPU", mem: "Memory", disk: "Disk", gpus: "GPU" };
 
-function Gauges({ part, whole, kind = "" }: { part: Scalars[]; whole: Scalars[]; kind?: string }) {
-  const [held, total] = [sum(part), sum(whole)];
+function Gauges({ held, total, kind = "" }: { held: Scalars; total: Scalars; kind?: string }) {
   return Object.entries(RESOURCES).map(([name, title]) => {
     const [some, all] = [held[name] ?? 0, total[name] ?? 0];
     const value = (
@@ -19,14 +17,10 @@ function Gauges({ part, whole, kind = "" }: { part: Scalars[]; whole: Scalars[];
   });
 }
 
-export const Capacity = ({ agents }: { agents: Agent[] }) => (
+export const Capacity = ({ of }: { of: Figures }) => (
   <Pane title="Capacity" aside="promised to tasks">
-    <Gauges part={agents.map((agent) => agent.promised)} whole={agents.map((agent) => agent.total)} />
-    <Gauges
-      part={agents.map((agent) => agent.slackTaken)}
-      whole={agents.map((agent) => agent.slack)}
-      kind=", revocable"
-    />
+    <Gauges held={of.promised} total={of.total} />
+    <Gauges held={of.slackTaken} total={of.slack} kind=", revocable" />
   </Pane>
 );
 

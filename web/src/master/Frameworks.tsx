@@ -1,31 +1,21 @@
-import { computed } from "@preact/signals";
 import { Act } from "../ui/Act";
 import { count, duration } from "../ui/format";
 import { get } from "../ui/http";
+import { AgentLink } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
-import { Columns, Facts, Head, Pane } from "../ui/parts";
+import { Columns, Facts, Head, Note, Pane } from "../ui/parts";
+import { may } from "../ui/rights";
 import { link, webAddress } from "../ui/route";
 import { type Column, Table } from "../ui/Table";
 import { resourceColumns } from "./Capacity";
-import { type Framework, sum } from "./model";
-import { agentName, cluster, frameworks, liveTasks, operator, tasks } from "./store";
+import { frameworkStatus } from "./model";
+import { masterUrl, operator, QUICK_MS, readFrameworks, useAgents } from "./store";
 import { TaskTable } from "./Tasks";
-import type { Scalars } from "./wire";
+import type { Framework } from "./wire";
 
 const AGENTS_EXPLAINED = 10;
 
-export const subscribed = computed(() => frameworks.value.filter(({ status: [state] }) => state !== "done"));
-
-/** By framework: the resources of its tasks, and their number as `tasks`. */
-const holdings = computed(() => {
-  const all = new Map<string, Scalars>();
-  for (const { raw, resources } of liveTasks.value)
-    all.set(raw.framework_id.value, sum([all.get(raw.framework_id.value) ?? {}, resources, { tasks: 1 }]));
-  return all;
-});
-
-const heldBy = ({ id }: Framework) => holdings.value.get(id) ?? {};
 const rolesOf = ({ info }: Framework) => info.roles?.join(", ") ?? info.role ?? "";
 
 const COLUMNS: Column<Framework>[] = [
@@ -34,35 +24,43 @@ const COLUMNS: Column<Framework>[] = [
     value: ({ info, id }) => `${info.name} ${id}`,
     cell: ({ id, info }) => <a href={link("frameworks", id)}>{info.name || id}</a>,
   },
-  { title: "State", value: ({ status }) => status[1], cell: ({ status }) => <Marked status={status} /> },
-  { title: "Tasks", value: (framework) => heldBy(framework).tasks ?? 0 },
+  { title: "State", value: ({ word }) => word, cell: (framework) => <Marked status={frameworkStatus(framework)} /> },
+  { title: "Tasks", wide: true, value: ({ tasks }) => tasks },
   { title: "Role", wide: true, value: rolesOf },
-  ...resourceColumns(heldBy),
+  ...resourceColumns<Framework>(({ held }) => held),
 ];
 
-export const Frameworks = () => (
-  <>
-    <Head say={`${count(subscribed.value.length, "framework is", "frameworks are")} subscribed.`} />
-    <Table
-      title="Frameworks"
-      rows={frameworks.value}
-      rowKey={({ id }) => id}
-      columns={COLUMNS}
-      chips={{ Subscribed: "-state:completed" }}
-      empty="Schedulers such as Marathon appear here when they subscribe."
-    />
-  </>
-);
+export function Frameworks() {
+  const { data, error } = usePolled("frameworks", async () => (await readFrameworks()).reverse(), QUICK_MS);
+  if (!data) return error ? <Note state="bad">The frameworks cannot be read: {error}</Note> : null;
+  const subscribed = data.filter(({ word }) => word !== "completed").length;
+  const away = data.filter(({ word }) => word === "disconnected").length;
+  const all = subscribed > 0 ? count(subscribed, "framework is", "frameworks are") : "No framework is";
+  return (
+    <>
+      <Head say={`${all} subscribed.${away > 0 ? ` ${count(away, "is", "are")} disconnected.` : ""}`} />
+      <Table
+        title="Frameworks"
+        rows={data}
+        rowKey={({ id }) => id}
+        columns={COLUMNS}
+        chips={{ Subscribed: "-state:completed" }}
+        empty="Schedulers such as Marathon appear here when they subscribe."
+      />
+    </>
+  );
+}
 
 function Offers({ id }: { id: string }) {
-  const url = `paddock/waiting?framework_id=${encodeURIComponent(id)}`;
+  const url = masterUrl(`paddock/waiting?framework_id=${encodeURIComponent(id)}`);
+  const named = useAgents();
   const { data, error } = usePolled(url, () => get<{ agents: { id: string; message: string }[] }>(url), 3000);
   const agents = data?.agents ?? [];
   return (
     <Pane title="What it is offered, and why">
       {agents.slice(0, AGENTS_EXPLAINED).map((agent) => (
         <p>
-          <b>{agentName(agent.id)}</b> {agent.message}
+          <AgentLink id={agent.id} name={named?.find((each) => each.id === agent.id)?.name} /> {agent.message}
         </p>
       ))}
       {agents.length > AGENTS_EXPLAINED && (
@@ -93,23 +91,23 @@ function About({ framework }: { framework: Framework }) {
 }
 
 export function FrameworkPage({ ids: [id = ""] }: { ids: string[] }) {
-  const framework = cluster.value.model.frameworks.get(id);
+  const { data, error } = usePolled(id, () => readFrameworks(id), QUICK_MS);
+  if (!data) return error ? <Note state="bad">The framework cannot be read: {error}</Note> : null;
+  const framework = data.find((each) => each.id === id);
   if (!framework) return <Head say="The master does not know this framework." />;
-  const {
-    info,
-    status: [state, word],
-  } = framework;
-  const held = count(heldBy(framework).tasks ?? 0, "task");
+  const { info } = framework;
+  const [state, word] = frameworkStatus(framework);
+  const held = count(framework.tasks, "task");
   return (
     <>
-      <Head say={`${info.name} is ${word}.`} more={`It has ${held}.`}>
-        {state !== "done" && (
+      <Head say={`${info.name} is ${word}.`} more={`It has ${framework.tasks > 0 ? held : "no task"}.`}>
+        {state !== "done" && may("administer") && (
           <Act
             danger
             label="Tear down"
             confirm={`Tear down ${info.name}`}
             typed={info.name}
-            run={() => operator("TEARDOWN", { framework_id: info.id })}
+            run={() => operator("TEARDOWN", { framework_id: { value: id } })}
           >
             <p>{held} will be killed, and the framework can never subscribe with this id again.</p>
           </Act>
@@ -123,7 +121,7 @@ export function FrameworkPage({ ids: [id = ""] }: { ids: string[] }) {
           </>
         }
       >
-        <TaskTable rows={tasks.value.filter((task) => task.raw.framework_id.value === id)} without="Framework" />
+        <TaskTable scope={{ framework_id: id }} without="Framework" />
       </Columns>
     </>
   );

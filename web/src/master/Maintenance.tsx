@@ -1,14 +1,15 @@
 /** The schedule is one document at the master: every change reads it anew and writes it back. */
 import { Act, Field, type Fields } from "../ui/Act";
-import { count, duration, number } from "../ui/format";
+import { count, duration } from "../ui/format";
 import { get, send } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { Head, Needs, Note, Time } from "../ui/parts";
+import { may } from "../ui/rights";
 import { link } from "../ui/route";
 import { type Column, Table } from "../ui/Table";
 import type { Agent } from "./model";
-import { agents, liveTasks } from "./store";
+import { masterUrl, useAgents } from "./store";
 import type { Machine, Window } from "./wire";
 
 interface Entry {
@@ -20,16 +21,13 @@ interface Entry {
 
 const keyOf = ({ hostname = "", ip = "" }: Machine) => `${hostname.toLowerCase()} ${ip}`;
 const nameOf = ({ hostname, ip = "" }: Machine) => hostname ?? ip;
-const machineOf = ({ raw }: Agent): Machine => ({
-  hostname: raw.agent_info.hostname,
-  ip: raw.pid?.match(/@(.*):/)?.[1],
-});
-const readWindows = async () => (await get<{ windows?: Window[] }>("maintenance/schedule")).windows ?? [];
+const machineOf = ({ host, ip }: Agent): Machine => ({ hostname: host, ip });
+const readWindows = async () => (await get<{ windows?: Window[] }>(masterUrl("maintenance/schedule"))).windows ?? [];
 
 async function readEntries(): Promise<Entry[]> {
   const [windows, status] = await Promise.all([
     readWindows(),
-    get<{ down_machines?: Machine[] }>("maintenance/status"),
+    get<{ down_machines?: Machine[] }>(masterUrl("maintenance/status")),
   ]);
   const down = new Set(status.down_machines?.map(keyOf));
   return windows.flatMap(({ machine_ids, unavailability: { start, duration } }) =>
@@ -51,7 +49,7 @@ async function reschedule(machine: Machine, unavailability?: Window["unavailabil
     }))
     .filter((window) => window.machine_ids.length > 0);
   if (unavailability) windows.push({ machine_ids: [machine], unavailability });
-  await send("POST", "maintenance/schedule", { windows });
+  await send("POST", masterUrl("maintenance/schedule"), { windows });
 }
 
 export function PlanMaintenance({ agent }: { agent: Agent }) {
@@ -76,11 +74,11 @@ export function PlanMaintenance({ agent }: { agent: Agent }) {
 }
 
 function Consequences({ machine }: { machine: Machine }) {
-  const ids = new Set(agents.value.filter((agent) => keyOf(machineOf(agent)) === keyOf(machine)).map(({ id }) => id));
-  const lost = liveTasks.value.filter((task) => ids.has(task.raw.agent_id.value));
+  const own = useAgents()?.filter((agent) => keyOf(machineOf(agent)) === keyOf(machine)) ?? [];
+  const tasks = own.reduce((total, agent) => total + agent.tasks, 0);
   return (
     <p>
-      {count(ids.size, "agent")} will be shut down and {count(lost.length, "task")} lost. No agent of the machine can
+      {count(own.length, "agent")} will be shut down and {count(tasks, "task")} lost. No agent of the machine can
       register until you bring it up.
     </p>
   );
@@ -88,14 +86,14 @@ function Consequences({ machine }: { machine: Machine }) {
 
 const NextStep = ({ machine, down }: Entry) =>
   down ? (
-    <Act key="up" label="Bring up" run={() => send("POST", "machine/up", [machine])} />
+    <Act key="up" label="Bring up" run={() => send("POST", masterUrl("machine/up"), [machine])} />
   ) : (
     <Act
       danger
       label="Take down"
       confirm={`Take ${nameOf(machine)} down`}
       typed={nameOf(machine)}
-      run={() => send("POST", "machine/down", [machine])}
+      run={() => send("POST", masterUrl("machine/down"), [machine])}
     >
       <Consequences machine={machine} />
     </Act>
@@ -113,25 +111,32 @@ const COLUMNS: Column<Entry>[] = [
     value: ({ durationMs }) => durationMs ?? Infinity,
     cell: ({ durationMs }) => (durationMs ? duration(durationMs) : "no set time"),
   },
-  { title: "Next", value: stateOf, cell: (entry) => <NextStep {...entry} /> },
+  { title: "Next", value: stateOf, cell: (entry) => may("administer") && <NextStep {...entry} /> },
   {
     title: "Plan",
     value: stateOf,
-    cell: ({ machine, down }) => !down && <Act label="Call off" run={() => reschedule(machine)} />,
+    cell: ({ machine, down }) => !down && may("administer") && <Act label="Call off" run={() => reschedule(machine)} />,
   },
 ];
 
+function scheduleSentence(entries: Entry[]): string {
+  const down = entries.filter((entry) => entry.down).length;
+  if (entries.length === 0) return "No maintenance is planned.";
+  const planned = `${count(entries.length, "machine is", "machines are")} in the schedule.`;
+  return down > 0 ? `${planned} ${count(down, "is", "are")} down.` : planned;
+}
+
 export function Maintenance() {
   const { data: entries, error } = usePolled("maintenance", readEntries);
-  const resting = agents.value.filter(({ status: [state] }) => state === "plan");
+  const resting = useAgents()?.filter(({ status: [state] }) => state === "plan") ?? [];
   return (
     <>
       {error && <Note state="bad">The schedule cannot be read: {error}</Note>}
       {entries && (
         <>
           <Head
-            say={`${count(entries.length, "machine is", "machines are")} in the schedule, ${number(entries.filter(({ down }) => down).length)} down.`}
-            more={`${count(resting.length, "agent takes", "agents take")} no tasks.`}
+            say={scheduleSentence(entries)}
+            more={resting.length > 0 && `${count(resting.length, "agent takes", "agents take")} no tasks.`}
           />
           <Needs
             needs={resting.map(({ id, name, status: [state, text] }) => ({

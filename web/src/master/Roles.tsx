@@ -3,14 +3,15 @@ import { count } from "../ui/format";
 import { get } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Head, Note } from "../ui/parts";
+import { may } from "../ui/rights";
 import { type Column, Table } from "../ui/Table";
 import { resourceColumns } from "./Capacity";
-import { operator } from "./store";
+import { masterUrl, operator } from "./store";
 import type { Role, Scalars } from "./wire";
 
 const LIMITS = { cpus: "Cores", mem: "Memory in MiB", disk: "Disk in MiB", gpus: "GPUs" };
 
-const readRoles = async () => (await get<{ roles: Role[] }>("roles")).roles;
+const readRoles = async () => (await get<{ roles: Role[] }>(masterUrl("roles"))).roles;
 
 const asValues = (scalars: Scalars = {}) =>
   Object.fromEntries(
@@ -47,7 +48,7 @@ const isFull = ({ quota }: Role) =>
 
 const COLUMNS: Column<Role>[] = [
   { title: "Role", value: (role) => role.name },
-  { title: "Weight", value: (role) => role.weight },
+  { title: "Weight", wide: true, value: (role) => role.weight },
   ...resourceColumns<Role>(
     (role) => role.quota.consumed,
     (role) => role.quota.limit,
@@ -55,7 +56,7 @@ const COLUMNS: Column<Role>[] = [
   {
     title: "Quota",
     value: (role) => Object.keys(role.quota.limit).length,
-    cell: (role) => role.name !== "*" && <Limits role={role} />,
+    cell: (role) => role.name !== "*" && may("administer") && <Limits role={role} />,
   },
 ];
 
@@ -70,7 +71,7 @@ export function Roles() {
           <Head
             say={`${count(roles.length, "role is", "roles are")} known. ${full ? count(full, "is", "are") : "None is"} at a limit.`}
           >
-            <Limits />
+            {may("administer") && <Limits />}
           </Head>
           <Table
             title="Roles"

@@ -1,184 +1,93 @@
+/** Lists of tasks. The master filters and sorts them, and the page holds one part at a time. */
 import { useRef } from "preact/hooks";
-import { Act } from "../ui/Act";
-import { count, number, share, size, words } from "../ui/format";
-import { get, send } from "../ui/http";
+import { count } from "../ui/format";
+import { get } from "../ui/http";
+import { AgentLink, taskHref } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
-import { agentUrl, Output } from "../ui/Output";
-import { Age, Columns, Facts, Gauge, Head, Pane, Timeline } from "../ui/parts";
-import { link } from "../ui/route";
-import { type Column, Table } from "../ui/Table";
-import { sandboxOf } from "../ui/tail";
+import { taskName } from "../ui/names";
+import { Age, Head, Note } from "../ui/parts";
+import { type Column, PAGE_ROWS, Table, tableView } from "../ui/Table";
 import { resourceColumns } from "./Capacity";
-import { type Task, taskKey, taskStatus } from "./model";
-import { agentName, cluster, frameworkName, liveTasks, operator, taskLink, tasks } from "./store";
-import { cpusBetween } from "./usage";
-import type { ExecutorStatistics, Statistics } from "./wire";
+import { NO_TASKS, tasksSentence } from "./sentences";
+import { operator, outlineUrl, QUICK_MS, QUICK_REST_FACTOR, summary } from "./store";
+import type { Task, TaskPage } from "./wire";
 
-export const NO_TASKS = (
-  <>
-    Tasks appear here when they are launched: <code>paddock run 'echo hello'</code>
-  </>
-);
-
-export function tasksSentence(): string {
-  const running = liveTasks.value.filter((task) => task.raw.state === "TASK_RUNNING").length;
-  const changing = liveTasks.value.filter((task) => task.status[0] === "move").length;
-  return `${count(running, "task runs", "tasks run")}${changing ? `, ${count(changing, "starts or stops", "start or stop")}` : ""}.`;
-}
+const TITLE = "Tasks";
 
 /** Nobody acknowledges the end of a detached task, so its framework has to go with it. */
 export async function releaseDetached(ending: Task[]): Promise<void> {
-  for (const {
-    raw: { framework_id },
-  } of ending) {
-    if (cluster.value.model.frameworks.get(framework_id.value)?.status[1] === "detached")
-      await operator("TEARDOWN", { framework_id });
-  }
+  for (const { detached, frameworkId } of ending)
+    if (detached) await operator("TEARDOWN", { framework_id: { value: frameworkId } });
 }
 
-const roleOf = (task: Task) => task.raw.resources?.[0]?.allocation_info?.role ?? "";
-const executorOf = (task: Task) => task.raw.executor_id?.value || task.id;
-
+/** The titles are the names of the master's columns. */
 const COLUMNS: Column<Task>[] = [
   {
     title: "Task",
-    value: (task) => `${task.raw.name} ${task.id}`,
-    cell: (task) => (
-      <>
-        <a href={taskLink(task)}>{task.raw.name || task.id}</a> <code class="dim">{task.id}</code>
-      </>
+    value: (task) => task.id,
+    cell: ({ id, name, frameworkId }) => (
+      <a href={taskHref(id, frameworkId)} title={id}>
+        {taskName(id, name || id)}
+      </a>
     ),
   },
-  { title: "State", value: (task) => task.status[1], cell: (task) => <Marked status={task.status} /> },
-  { title: "Agent", value: (task) => agentName(task.raw.agent_id.value) },
-  { title: "Framework", wide: true, value: (task) => frameworkName(task.raw.framework_id.value) },
-  { title: "Role", wide: true, value: roleOf },
+  { title: "State", value: (task) => task.word, cell: ({ mark, word }) => <Marked status={[mark, word]} /> },
+  {
+    title: "Agent",
+    wide: true,
+    value: (task) => task.agent,
+    cell: (task) => <AgentLink id={task.agentId} name={task.agent} />,
+  },
+  { title: "Framework", wide: true, value: (task) => task.framework },
+  { title: "Role", wide: true, value: (task) => task.role },
   ...resourceColumns<Task>((task) => task.resources),
-  { title: "Age", wide: true, value: (task) => -task.startedMs, cell: (task) => <Age ms={task.startedMs} /> },
+  { title: "Age", wide: true, value: (task) => -task.started, cell: (task) => <Age ms={task.started} /> },
 ];
 
-/** `without`: the column that the page around it makes needless. */
-export const TaskTable = ({ rows, without }: { rows: Task[]; without?: string }) => (
-  <Table
-    title="Tasks"
-    rows={rows}
-    rowKey={(task) => task.key}
-    columns={COLUMNS.filter(({ title }) => !without || (title !== without && title !== "Role"))}
-    chips={{ Running: "state:running", Failed: "state:failed" }}
-    empty={NO_TASKS}
-  />
-);
+/** Returns the latest answer. It stays while the answer to another filter is on its way. */
+function useTaskPage(scope: Record<string, string>) {
+  const { query, order, offset } = tableView(TITLE);
+  const url = outlineUrl("tasks", { ...scope, q: query, order, offset, limit: PAGE_ROWS });
+  const { data, error } = usePolled(url, () => get<TaskPage>(url), QUICK_MS, QUICK_REST_FACTOR);
+  const last = useRef<(TaskPage & { url: string }) | undefined>(undefined);
+  if (data) last.current = { ...data, url };
+  return { page: last.current, error };
+}
 
-export const Tasks = () => (
+/** `without` is the column that the page around the table makes needless. */
+const TaskRows = ({ page, error, without }: ReturnType<typeof useTaskPage> & { without?: string }) => (
   <>
-    <Head say={tasksSentence()} more={`${count(tasks.value.length - liveTasks.value.length, "has", "have")} ended.`} />
-    <TaskTable rows={tasks.value} />
+    {error && <Note state="bad">The tasks cannot be read: {error}</Note>}
+    {page && (
+      <Table
+        title={TITLE}
+        rows={page.tasks}
+        paged={{ total: page.live + page.ended, matched: page.matched, view: page.url }}
+        rowKey={(task) => `${task.frameworkId}/${task.id}/${task.started}`}
+        columns={COLUMNS.filter(({ title }) => !without || (title !== without && title !== "Role"))}
+        chips={{ Running: "state:running", Failed: "state:failed" }}
+        empty={NO_TASKS}
+      />
+    )}
   </>
 );
 
-function Usage({ task }: { task: Task }) {
-  const previous = useRef<Statistics | undefined>(undefined);
-  const { cpus = 0, mem = 0 } = task.resources;
-  const { data, error } = usePolled(
-    task.key,
-    async () => {
-      const all = await get<ExecutorStatistics[]>(`${agentUrl("", task.raw.agent_id.value)}/monitor/statistics`);
-      const before = previous.current;
-      const sample = all.find(
-        (each) => each.framework_id === task.raw.framework_id.value && each.executor_id === executorOf(task),
-      )?.statistics;
-      previous.current = sample;
-      return (
-        sample && {
-          mem: (sample.mem_rss_bytes ?? 0) / 2 ** 20,
-          cpus: before && cpusBetween(before, sample),
-        }
-      );
-    },
-    2000,
-  );
-  return (
-    <Pane title="In use">
-      <Gauge
-        label="CPU"
-        value={`${data?.cpus === undefined ? "…" : number(data.cpus)} of ${number(cpus)}`}
-        share={share(data?.cpus ?? 0, cpus)}
-      />
-      <Gauge
-        label="Memory"
-        value={`${data ? size(data.mem) : "…"} of ${size(mem)}`}
-        share={share(data?.mem ?? 0, mem)}
-      />
-      {error && <p class="dim">The agent gives no figures: {error}</p>}
-    </Pane>
-  );
-}
+export const TaskTable = ({ scope, without }: { scope: Record<string, string>; without: string }) => (
+  <TaskRows {...useTaskPage(scope)} without={without} />
+);
 
-function About({ task }: { task: Task }) {
-  const { agent_id, framework_id, container, resources = [], statuses = [] } = task.raw;
-  const ports = resources.flatMap(({ name, ranges }) => (name === "ports" && ranges?.range) || []);
-  const events = statuses.map(({ state, healthy, timestamp = 0, message, reason = "" }) => {
-    const [mark, word] = taskStatus(state, healthy, reason);
-    return {
-      ms: timestamp * 1000,
-      state: mark,
-      text: (
-        <>
-          <b>{word}</b> {message ?? words(reason)}
-        </>
-      ),
-    };
-  });
+export function Tasks() {
+  const { page, error } = useTaskPage({});
   return (
     <>
-      {task.raw.state === "TASK_RUNNING" && <Usage task={task} />}
-      <Pane title="What it is">
-        <Facts
-          of={{
-            Framework: <a href={link("frameworks", framework_id.value)}>{frameworkName(framework_id.value)}</a>,
-            Agent: <a href={link("agents", agent_id.value)}>{agentName(agent_id.value)}</a>,
-            Role: roleOf(task),
-            "May use": `${count(task.resources.cpus ?? 0, "core")}, ${size(task.resources.mem ?? 0)}`,
-            Revocable: resources.flatMap(({ name, revocable }) => (revocable ? [name] : [])).join(", "),
-            Ports: ports.map(({ begin, end }) => (begin === end ? begin : `${begin}-${end}`)).join(", "),
-            Image: container?.docker?.image ?? container?.mesos?.image?.docker?.name,
-            Id: <code>{task.id}</code>,
-          }}
+      {summary.value && (
+        <Head
+          say={tasksSentence(summary.value.tasks)}
+          more={page && `${page.ended > 0 ? count(page.ended, "has", "have") : "None has"} ended recently.`}
         />
-      </Pane>
-      <Pane title="History">
-        <Timeline events={events.reverse()} />
-      </Pane>
-    </>
-  );
-}
-
-export function TaskPage({ ids: [frameworkId = "", taskId = ""] }: { ids: string[] }) {
-  const task = cluster.value.model.tasks.get(taskKey(frameworkId, taskId));
-  if (!task)
-    return <Head say="The master does not know this task." more="It keeps only the latest of those that have ended." />;
-  const { name, agent_id, statuses = [] } = task.raw;
-  const inGroup = statuses.some((status) => status.container_status?.container_id?.parent);
-  const kill = async () => {
-    await send("POST", "paddock/kill", new URLSearchParams({ frameworkId, taskId }));
-    await releaseDetached([task]);
-  };
-  return (
-    <>
-      <Head say={`${name} ${task.ended ? "has ended:" : "is"} ${task.status[1]}.`} more={statuses.at(-1)?.message}>
-        {!task.ended && (
-          <Act danger label="Kill" confirm={`Kill ${name}`} run={kill}>
-            <p>The task gets its grace period to end. Its framework may start another in its place.</p>
-          </Act>
-        )}
-      </Head>
-      <Columns side={<About task={task} />}>
-        <Output
-          agent={agentUrl("", agent_id.value)}
-          sandbox={sandboxOf(frameworkId, executorOf(task), inGroup ? taskId : undefined)}
-        />
-      </Columns>
+      )}
+      <TaskRows page={page} error={error} />
     </>
   );
 }

@@ -3,13 +3,15 @@ import { useRef } from "preact/hooks";
 import { amount, count, number, percent, share } from "../ui/format";
 import { get } from "../ui/http";
 import { usePolled } from "../ui/live";
+import { taskName } from "../ui/names";
 import { agentUrl } from "../ui/Output";
 import { Age, Head, Note } from "../ui/parts";
 import { link } from "../ui/route";
+import { isTrouble } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
 import { RESOURCES } from "./Capacity";
 import { type Agent, sum } from "./model";
-import { agentName, agents } from "./store";
+import { masterUrl, useAgents } from "./store";
 import { usageBetween } from "./usage";
 import type { Eviction, Evictions, ExecutorStatistics, Scalars } from "./wire";
 
@@ -23,7 +25,9 @@ interface Row {
   used?: Scalars;
 }
 
-function useMeasured(): Map<string, Scalars> {
+function useMeasured(agents: Agent[]): Map<string, Scalars> {
+  const latest = useRef(agents);
+  latest.current = agents;
   const previous = useRef(new Map<string, ExecutorStatistics[]>());
 
   async function measure({ id }: Agent): Promise<[string, Scalars]> {
@@ -34,12 +38,12 @@ function useMeasured(): Map<string, Scalars> {
   }
 
   async function measureAll() {
-    const answering = agents.value.filter((agent) => agent.raw.active).slice(0, MEASURED_MAX);
+    const answering = latest.current.filter((agent) => !isTrouble(agent.status)).slice(0, MEASURED_MAX);
     const results = await Promise.allSettled(answering.map(measure));
     return new Map(results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])));
   }
 
-  return usePolled("use", measureAll, MEASURE_EVERY_MS).data ?? new Map<string, Scalars>();
+  return usePolled(`use ${agents.length > 0}`, measureAll, MEASURE_EVERY_MS).data ?? new Map<string, Scalars>();
 }
 
 const partOf = (name: string, part = 0, whole = 0) => `${amount(name, part)} of ${amount(name, whole)}`;
@@ -74,16 +78,16 @@ const AGENT_COLUMNS: Column<Row>[] = [
   ...amountColumns("mem"),
 ];
 
-const EVICTION_COLUMNS: Column<Eviction>[] = [
+const evictionColumns = (agents: Agent[]): Column<Eviction>[] => [
   {
     title: "Task",
     value: (each) => each.task_id,
-    cell: (each) => <a href={link("tasks", each.framework_id, each.task_id)}>{each.task_id}</a>,
+    cell: (each) => <a href={link("tasks", each.framework_id, each.task_id)}>{taskName(each.task_id)}</a>,
   },
   { title: "Cause", value: (each) => CAUSES[each.cause] ?? each.cause },
-  { title: "Agent", wide: true, value: (each) => agentName(each.agent_id) },
+  { title: "Agent", wide: true, value: (each) => agents.find(({ id }) => id === each.agent_id)?.name ?? each.agent_id },
   { title: "Message", wide: true, value: (each) => each.message },
-  { title: "Age", value: (each) => -each.time, cell: (each) => <Age ms={each.time * 1000} /> },
+  { title: "Age", wide: true, value: (each) => -each.time, cell: (each) => <Age ms={each.time * 1000} /> },
 ];
 
 function usageSentence(rows: Row[]): string {
@@ -103,9 +107,15 @@ function evictionsSentence({ counts, places = [] }: Evictions): string {
 }
 
 export function Utilisation() {
-  const used = useMeasured();
-  const { data, error } = usePolled("evictions", () => get<Evictions>("paddock/evictions"), MEASURE_EVERY_MS);
-  const rows = agents.value.map((agent) => ({ agent, used: used.get(agent.id) }));
+  const agents = useAgents();
+  const used = useMeasured(agents ?? []);
+  const { data, error } = usePolled(
+    "evictions",
+    () => get<Evictions>(masterUrl("paddock/evictions")),
+    MEASURE_EVERY_MS,
+  );
+  if (!agents) return null;
+  const rows = agents.map((agent) => ({ agent, used: used.get(agent.id) }));
   return (
     <>
       <Head say={usageSentence(rows)} more={data && evictionsSentence(data)} />
@@ -122,7 +132,7 @@ export function Utilisation() {
           title="Evictions"
           rows={data?.evictions ?? []}
           rowKey={(each) => `${each.framework_id}/${each.task_id}/${each.time}`}
-          columns={EVICTION_COLUMNS}
+          columns={evictionColumns(agents)}
           empty="A task appears here when it gives way to a higher priority, or to a service that needs its memory."
         />
       </div>

@@ -1,5 +1,6 @@
 /** What a drain would do to the services on an agent, judged from the master's state. */
-import type { Agent, Framework, Task } from "./model";
+import type { Agent } from "./model";
+import type { Framework, Task } from "./wire";
 
 /** Frameworks with this label start replacements before a drain ends their tasks. */
 const MOVES_LABEL = "paddock.moves_tasks";
@@ -11,15 +12,16 @@ export interface Move {
   obstacle?: string;
 }
 
-const movesTasks = (framework?: Framework) => framework?.info.labels?.labels?.some(({ key }) => key === MOVES_LABEL);
+const movesTasks = (framework: Framework) => framework.info.labels?.labels?.some(({ key }) => key === MOVES_LABEL);
 
 /** The live tasks of services, by instance: the tasks of a pod move together. */
-function instancesOf(tasks: Task[], frameworks: Map<string, Framework>) {
+function instancesOf(tasks: Task[], frameworks: Framework[]) {
+  const moving = new Set(frameworks.filter(movesTasks).map(({ id }) => id));
   const instances = new Map<string, { service: string; tasks: Task[] }>();
   for (const task of tasks) {
     const [id, flat] = /^(.+)\.instance-[^.]+/.exec(task.id) ?? [];
-    if (!id || !flat || task.ended || !movesTasks(frameworks.get(task.raw.framework_id.value))) continue;
-    const instance = instances.get(id) ?? { service: `/${flat.replaceAll("_", "/")}`, tasks: [] };
+    if (!id || !flat || task.ended || !moving.has(task.frameworkId)) continue;
+    const instance = instances.get(id) ?? { service: flat.replaceAll("_", "/"), tasks: [] };
     instance.tasks.push(task);
     instances.set(id, instance);
   }
@@ -27,7 +29,7 @@ function instancesOf(tasks: Task[], frameworks: Map<string, Framework>) {
 }
 
 /** `own` are the tasks of the agent, and `others` the agents that could take them. */
-export function planMoves(own: Task[], others: Agent[], frameworks: Map<string, Framework>): Move[] {
+export function planMoves(own: Task[], others: Agent[], frameworks: Framework[]): Move[] {
   const room = others
     .filter((agent) => agent.status[0] === "ok")
     .map((agent) => NEEDS.map((name) => (agent.total[name] ?? 0) - (agent.promised[name] ?? 0)));
@@ -36,8 +38,7 @@ export function planMoves(own: Task[], others: Agent[], frameworks: Map<string, 
     const move = moves.get(service) ?? { service };
     const needs = NEEDS.map((name) => tasks.reduce((total, task) => total + (task.resources[name] ?? 0), 0));
     const free = room.find((left) => needs.every((need, at) => need <= (left[at] ?? 0) + 1e-6));
-    if (tasks.some((task) => task.raw.resources?.some(({ disk }) => disk?.persistence)))
-      move.obstacle = "its persistent volume is on this agent";
+    if (tasks.some((task) => task.persistent)) move.obstacle = "its persistent volume is on this agent";
     else if (!free) move.obstacle = "no other agent has room";
     else needs.forEach((need, at) => (free[at] = (free[at] ?? 0) - need));
     moves.set(service, move);

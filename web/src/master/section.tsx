@@ -1,28 +1,64 @@
 /** The pages of agents, tasks, frameworks and roles. */
-import type { Section } from "../ui/section";
-import { isTrouble, type Status } from "../ui/state";
+import { get } from "../ui/http";
+import { agentHref, taskHref } from "../ui/links";
+import { taskName } from "../ui/names";
+import { link } from "../ui/route";
+import { hasPage, matching, type Section, type Target } from "../ui/section";
 import { AgentPage, Agents } from "./Agents";
-import { FrameworkPage, Frameworks, subscribed } from "./Frameworks";
+import { FrameworkPage, Frameworks } from "./Frameworks";
 import { Maintenance } from "./Maintenance";
-import { Overview } from "./Overview";
 import { Roles } from "./Roles";
-import { agents, cluster, connect, liveTasks } from "./store";
-import { TaskPage, Tasks } from "./Tasks";
+import { connect, outlineUrl, readAgents, readFrameworks, summary } from "./store";
+import { TaskPage } from "./Task";
+import { Tasks } from "./Tasks";
 import { Utilisation } from "./Utilisation";
+import type * as wire from "./wire";
 
-const badge = (list: { readonly value: { status: Status }[] }) => ({
-  count: () => list.value.length,
-  trouble: () => list.value.some(({ status }) => isTrouble(status)),
-});
+const FOUND_MAX = 12; // of each kind
+
+/** The master looks for agents and tasks, since the page does not have them all. */
+async function search(terms: string[]): Promise<Target[]> {
+  const without = (kind: string) => (terms.length > 1 ? terms.filter((term) => term !== kind) : terms).join(" ");
+  const [agents, frameworks, { tasks }] = await Promise.all([
+    readAgents({ q: without("agent"), limit: FOUND_MAX }),
+    readFrameworks(),
+    get<wire.TaskPage>(outlineUrl("tasks", { q: without("task"), limit: FOUND_MAX })),
+  ]);
+  const named = frameworks
+    .filter(({ word }) => word !== "completed")
+    .map(({ id, info }) => ({ kind: "framework", name: info.name, href: link("frameworks", id) }));
+  return [
+    ...agents.map(({ id, name }) => ({ kind: "agent", name, href: agentHref(id) })),
+    ...matching(terms, named),
+    ...tasks.map(({ id, name, frameworkId }) => ({
+      kind: "task",
+      name: taskName(id, name),
+      href: taskHref(id, frameworkId),
+    })),
+  ].filter(({ href }) => hasPage(href));
+}
 
 export const section: Section = {
   connect,
-  ready: () => cluster.value.ready,
+  search,
+  ready: () => summary.value !== undefined,
   pages: [
-    { path: "overview", title: "Overview", List: Overview },
-    { path: "agents", title: "Agents", List: Agents, Detail: AgentPage, ...badge(agents) },
-    { path: "tasks", title: "Tasks", List: Tasks, Detail: TaskPage, ...badge(liveTasks) },
-    { path: "frameworks", title: "Frameworks", List: Frameworks, Detail: FrameworkPage, ...badge(subscribed) },
+    {
+      path: "agents",
+      title: "Agents",
+      List: Agents,
+      Detail: AgentPage,
+      count: () => summary.value?.agents.total ?? 0,
+      trouble: () => summary.value?.agents.answering !== summary.value?.agents.total,
+    },
+    { path: "tasks", title: "Tasks", List: Tasks, Detail: TaskPage, count: () => summary.value?.tasks.running ?? 0 },
+    {
+      path: "frameworks",
+      title: "Frameworks",
+      List: Frameworks,
+      Detail: FrameworkPage,
+      count: () => summary.value?.frameworks ?? 0,
+    },
     { path: "roles", title: "Roles and quotas", List: Roles },
     { path: "utilisation", title: "Utilisation", List: Utilisation },
     { path: "maintenance", title: "Maintenance", List: Maintenance },

@@ -1,89 +1,77 @@
-/** The connection to the master, and the signals that the views read. */
+/** The connection to the leading master. Pages ask it for small parts of its state, and never for the whole. */
 import { computed, signal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
 import { byName } from "../ui/format";
-import { get, send } from "../ui/http";
-import { heard, poll } from "../ui/live";
-import { apiUrl, socketUrl } from "../ui/place";
-import { link } from "../ui/route";
-import { Model, type Task } from "./model";
+import { get, Refusal, send } from "../ui/http";
+import { heard, now, poll } from "../ui/live";
+import { apiUrl, inSite } from "../ui/place";
+import { type Agent, agentOf } from "./model";
 import type * as wire from "./wire";
 
-const DRAW_EVERY_MS = 250;
+/** A change shows within a second, if the master answers within a tenth of that. */
+export const QUICK_MS = 400;
+export const QUICK_REST_FACTOR = 4;
+const SILENT_AFTER_MS = 10_000;
 
-const model = new Model();
-let changed = false;
-let socket: WebSocket | undefined;
-let subscribed = false;
+export const summary = signal<wire.Summary | undefined>(undefined);
+const summaryAt = signal(Date.now());
+export const isSilent = computed(() => now.value - summaryAt.value > SILENT_AFTER_MS);
 
-/** A new wrapper for each drawing, so that what reads it is drawn again. */
-export const cluster = signal({ model, ready: false });
-export const clusterName = signal("");
-export const unreachableCount = signal(0);
+export const masterUrl = (path: string) => apiUrl("master", path);
 
-export const tasks = computed(() => [...cluster.value.model.tasks.values()].reverse());
-export const liveTasks = computed(() => tasks.value.filter((task) => !task.ended));
-export const agents = computed(() => [...cluster.value.model.agents.values()].sort((a, b) => byName(a.name, b.name)));
-export const frameworks = computed(() => [...cluster.value.model.frameworks.values()].reverse());
-
-export const agentName = (id: string) => model.agents.get(id)?.name ?? id;
-export const frameworkName = (id: string) => model.frameworks.get(id)?.info.name ?? id;
-export const taskLink = (task: Task) => link("tasks", task.raw.framework_id.value, task.id);
+/** Returns the URL of a part of the outline. Empty parameters are left out. */
+export function outlineUrl(part: string, parameters: Record<string, string | number | undefined> = {}): string {
+  const given = Object.entries(parameters).flatMap(([name, value]) =>
+    value ? [`${name}=${encodeURIComponent(value)}`] : [],
+  );
+  return masterUrl(`paddock/outline/${part}${given.length > 0 ? "?" : ""}${given.join("&")}`);
+}
 
 export const operator = <T>(type: string, fields?: object) =>
-  send<T>("POST", apiUrl("master", "api/v1"), { type, [type.toLowerCase()]: fields });
+  send<T>("POST", masterUrl("api/v1"), { type, [type.toLowerCase()]: fields });
 
-function draw(): void {
-  if (!changed || !subscribed || document.hidden) return;
-  changed = false;
-  cluster.value = { model, ready: true };
+async function readSummary(): Promise<void> {
+  try {
+    summary.value = await get<wire.Summary>(outlineUrl("summary"));
+    summaryAt.value = Date.now();
+  } catch (error) {
+    // A page may only talk to its own origin, so on a standby it moves to the leader.
+    if (!inSite && error instanceof Refusal && error.status === 307) location.replace(`redirect${location.hash}`);
+    throw error;
+  }
 }
 
-function subscribe(): void {
-  socket = new WebSocket(socketUrl("master", "paddock/events"));
-  socket.onmessage = ({ data }: MessageEvent<string>) => {
-    const event = JSON.parse(data) as wire.Event;
-    model.apply(event);
-    changed = subscribed = true;
-    if (!event.subscribed) return;
-    heard();
-    draw();
-  };
-  socket.onclose = () => {
-    socket = undefined;
-    subscribed = false;
-  };
+/** Keeps the summary fresh, and returns the function that stops that. */
+export function followSummary(onAnswer?: () => void): () => void {
+  summaryAt.value = Date.now();
+  return poll(() => readSummary().then(onAnswer), QUICK_MS, QUICK_REST_FACTOR);
 }
 
-/** A page may only talk to its own origin, so on a standby it moves to the leader. */
-async function goToLeader(): Promise<void> {
-  const answer = await fetch("redirect", { redirect: "manual" });
-  if (answer.type === "opaqueredirect") location.replace(`redirect${location.hash}`);
+export const connect = () => followSummary(heard);
+
+const agents = signal<Agent[] | undefined>(undefined);
+const agentsRevision = computed(() => summary.value?.agents.revision);
+
+export const readAgents = async (parameters?: Record<string, string | number>) =>
+  (await get<{ agents: wire.Agent[] }>(outlineUrl("agents", parameters))).agents.map(agentOf);
+
+/** Returns all agents by name. A long list is read rarely, but at once when the state of an agent has changed. */
+export function useAgents(): Agent[] | undefined {
+  const revision = agentsRevision.value;
+  useEffect(() => {
+    if (revision === undefined) return;
+    let wanted = true;
+    const stop = poll(async () => {
+      const all = await readAgents();
+      if (wanted) agents.value = all.sort((a, b) => byName(a.name, b.name));
+    }, QUICK_MS);
+    return () => {
+      wanted = false;
+      stop();
+    };
+  }, [revision]);
+  return agents.value;
 }
 
-async function checkMaster(): Promise<void> {
-  const metrics = await get<wire.Scalars>(apiUrl("master", "metrics/snapshot"));
-  if (!metrics["master/elected"]) return goToLeader();
-  unreachableCount.value = metrics["master/slaves_unreachable"] ?? 0;
-  if (!socket) subscribe();
-  if (subscribed) heard();
-}
-
-async function readAgents(): Promise<void> {
-  if (!subscribed) return;
-  model.setAgents((await operator<{ get_agents: wire.Agents }>("GET_AGENTS")).get_agents);
-  changed = true;
-}
-
-export function connect(): () => void {
-  const stops = [poll(checkMaster), poll(readAgents)];
-  const timer = setInterval(draw, DRAW_EVERY_MS);
-  get<{ flags: { cluster?: string } }>(apiUrl("master", "flags")).then(
-    ({ flags }) => (clusterName.value = flags.cluster ?? ""),
-    () => undefined, // the reader may not be allowed to see flags
-  );
-  return () => {
-    stops.forEach((stop) => stop());
-    clearInterval(timer);
-    socket?.close();
-  };
-}
+export const readFrameworks = async (id?: string) =>
+  (await get<{ frameworks: wire.Framework[] }>(outlineUrl("frameworks", { framework_id: id }))).frameworks;

@@ -1,65 +1,58 @@
-/** What the pages read of Mesos's v1 operator API and of /roles and /maintenance. Empty lists are absent. */
+/** The master's outline (docs/reference/site-api.md), /roles and /maintenance, and the figures of agents. */
+import type { State } from "../ui/state";
 
 interface Id {
   value: string;
+}
+export interface ContainerId extends Id {
+  parent?: ContainerId;
 }
 interface Nanoseconds {
   nanoseconds: number;
 }
 export type Scalars = Partial<Record<string, number>>;
 
-export interface Resource {
+export interface Capacity {
+  total: Scalars;
+  promised: Scalars;
+  /** The revocable resources, and the part of them that tasks hold. The two fields above leave them out. */
+  slack: Scalars;
+  slackTaken: Scalars;
+}
+
+export interface Counts {
+  /** `revision` changes whenever an agent comes, goes or changes its state. */
+  agents: { total: number; answering: number; resting: number; revision: number };
+  tasks: { running: number; changing: number; unreachable: number };
+  frameworks: number;
+}
+
+export interface Summary extends Counts, Capacity {
+  cluster: string;
+  /** HOST:PORT of this master, and of all that stand for election. */
+  leader: string;
+  masters: string[];
+}
+
+export interface Agent extends Capacity {
+  id: string;
   name: string;
-  scalar?: { value: number };
-  ranges?: { range?: { begin: number; end: number }[] };
-  disk?: { persistence?: { id: string } };
-  revocable?: object;
-  allocation_info?: { role: string };
-}
-
-export interface TaskStatus {
-  task_id: Id;
-  state: string;
-  timestamp?: number;
-  message?: string;
-  reason?: string;
-  healthy?: boolean;
-  container_status?: { container_id?: Id & { parent?: Id } };
-}
-
-export interface Task {
-  name: string;
-  task_id: Id;
-  framework_id: Id;
-  agent_id: Id;
-  executor_id?: Id;
-  state: string;
-  resources?: Resource[];
-  statuses?: TaskStatus[];
-  container?: { docker?: { image: string }; mesos?: { image?: { docker?: { name: string } } } };
-}
-
-export interface Agent {
-  agent_info: {
-    id: Id;
-    hostname: string;
-    port: number;
-    attributes?: { name: string; text?: { value: string }; scalar?: { value: number } }[];
-    domain?: { fault_domain?: { zone: { name: string } } };
-  };
-  pid?: string;
-  version: string;
-  active: boolean;
-  deactivated?: boolean;
-  drain_info?: { state: string };
-  registered_time?: Nanoseconds;
-  total_resources?: Resource[];
-  allocated_resources?: Resource[];
+  word: string;
+  host?: string;
+  port?: number;
+  ip?: string;
+  zone?: string;
+  attributes?: Record<string, string>;
+  registered: number;
+  tasks: number;
 }
 
 export interface Framework {
-  framework_info: {
-    id: Id;
+  id: string;
+  word: string;
+  tasks: number;
+  held: Scalars;
+  info: {
     name: string;
     user: string;
     role?: string;
@@ -69,30 +62,81 @@ export interface Framework {
     labels?: { labels?: { key: string }[] };
     failover_timeout?: number;
   };
-  active: boolean;
-  connected: boolean;
 }
 
-export interface Agents {
-  agents?: Agent[];
-  recovered_agents?: Agent["agent_info"][];
+export interface Task {
+  id: string;
+  name: string;
+  mark: State;
+  word: string;
+  ended: boolean;
+  frameworkId: string;
+  framework: string;
+  /** `paddock run --detach` has started it. */
+  detached: boolean;
+  agentId: string;
+  agent: string;
+  started: number;
+  resources: Scalars;
+  persistent: boolean;
+  role: string;
 }
 
-export interface Snapshot {
-  get_tasks?: { tasks?: Task[]; unreachable_tasks?: Task[]; completed_tasks?: Task[] };
-  get_frameworks?: { frameworks?: Framework[]; completed_frameworks?: Framework[] };
-  get_agents?: Agents;
+export interface TaskPage {
+  live: number;
+  ended: number;
+  matched: number;
+  tasks: Task[];
 }
 
-export interface Event {
-  subscribed?: { get_state: Snapshot };
-  task_added?: { task: Task };
-  task_updated?: { framework_id: Id; status: TaskStatus; state: string };
-  agent_added?: { agent: Agent };
-  agent_removed?: { agent_id: Id };
-  framework_added?: { framework: Framework };
-  framework_updated?: { framework: Framework };
-  framework_removed?: Pick<Framework, "framework_info">;
+export interface TaskStatus {
+  state: string;
+  timestamp?: number;
+  message?: string;
+  reason?: string;
+  healthy?: boolean;
+  container_status?: { container_id?: ContainerId };
+}
+
+/** Mesos's Task. Empty lists are absent. */
+export interface TaskDetails {
+  executor_id?: Id;
+  resources?: { name: string; ranges?: { range?: { begin: number; end: number }[] }; revocable?: object }[];
+  statuses?: TaskStatus[];
+  container?: { docker?: { image: string }; mesos?: { image?: { docker?: { name: string } } } };
+}
+
+export interface WholeTask extends Task {
+  path: string;
+  raw: TaskDetails;
+}
+
+export interface Changes {
+  tasks: number;
+  changes: { name: string; mark: State; word: string; count: number; time: number; id: string; frameworkId: string }[];
+}
+
+export interface Verdict {
+  kind: "agent" | "framework" | "task";
+  id: string;
+  name: string;
+  state: State;
+  text: string;
+  since?: number;
+  frameworkId?: string;
+}
+
+/** An agent's /paddock/usage. A point is the time in seconds, the cpus, and the memory in MiB. */
+export interface History {
+  step_ms: number;
+  points: [number, number, number][];
+}
+
+export interface SandboxFile {
+  path: string;
+  mode: string;
+  size: number;
+  mtime: number;
 }
 
 export interface Role {

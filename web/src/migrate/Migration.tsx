@@ -5,6 +5,7 @@ import { get, send } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
 import { Columns, type Happening, Head, Note, Pane, type Step, Steps, Timeline } from "../ui/parts";
+import { may } from "../ui/rights";
 import { API, LAST_PHASE, MARKS, nameOf, sentence, spaced, wayBack } from "./store";
 import { Wings } from "./Wings";
 import type { Conflicts, Migration, Phase, Report } from "./wire";
@@ -93,15 +94,16 @@ function Held({ m }: { m: Migration }) {
         <div key={path} class="row">
           <code>{path}</code>
           <span class="end dim">{detail}</span>
-          {["source", "target"].map((side) => (
-            <Act
-              label={`Keep ${side}`}
-              confirm={`Keep the ${side}'s version`}
-              run={() => order(m, "conflicts", { resolve: path, with: side })}
-            >
-              <p>The other version of {path} is given up.</p>
-            </Act>
-          ))}
+          {may("administer") &&
+            ["source", "target"].map((side) => (
+              <Act
+                label={`Keep ${side}`}
+                confirm={`Keep the ${side}'s version`}
+                run={() => order(m, "conflicts", { resolve: path, with: side })}
+              >
+                <p>The other version of {path} is given up.</p>
+              </Act>
+            ))}
         </div>
       ))}
     </Pane>
@@ -137,7 +139,7 @@ export function MigrationPage({ id }: { id: string }) {
           </>
         }
       >
-        <Acts m={m} />
+        {may("administer") && <Acts m={m} />}
       </Head>
       {error && <Note state="bad">{error}</Note>}
       {m.alarms.map(({ message }) => (

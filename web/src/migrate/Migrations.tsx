@@ -5,6 +5,7 @@ import { count } from "../ui/format";
 import { messageOf, send } from "../ui/http";
 import { Mark } from "../ui/Mark";
 import { Head, Note, Pane } from "../ui/parts";
+import { may } from "../ui/rights";
 import { link } from "../ui/route";
 import { API, markOf, nameOf, sentence, signIn } from "./store";
 import type { Migration } from "./wire";
@@ -59,12 +60,14 @@ export function Migrations({ all }: { all: Migration[] }) {
           </>
         }
       >
-        <Act main label="New migration" confirm="Create migration" run={create}>
-          <p>Nothing is copied until you start it.</p>
-          <Field name="name" label="Name" />
-          <Field name="source" label="Source servers (host:port,host:port)" />
-          <Field name="target" label="Target servers" />
-        </Act>
+        {may("administer") && (
+          <Act main label="New migration" confirm="Create migration" run={create}>
+            <p>Nothing is copied until you start it.</p>
+            <Field name="name" label="Name" />
+            <Field name="source" label="Source servers (host:port,host:port)" />
+            <Field name="target" label="Target servers" />
+          </Act>
+        )}
       </Head>
       {all.length > 0 && (
         <Pane title="All migrations">

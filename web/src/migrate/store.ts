@@ -1,12 +1,14 @@
 /** The migrations, the token that opens them, and the words for their states. */
 import { signal } from "@preact/signals";
 import { count, duration, size } from "../ui/format";
-import { extraHeaders, get, Refusal } from "../ui/http";
+import { extraHeaders, get, messageOf, Refusal } from "../ui/http";
 import { heard, poll } from "../ui/live";
+import { apiUrl, inSite } from "../ui/place";
+import { me } from "../ui/rights";
 import type { State } from "../ui/state";
 import type { Migration, Progress } from "./wire";
 
-export const API = "api/v1/migrations";
+export const API = apiUrl("migrate", "api/v1/migrations");
 export const LAST_PHASE = 6;
 export const MARKS: Record<Progress, State> = {
   pending: "off",
@@ -19,14 +21,22 @@ export const MARKS: Record<Progress, State> = {
 
 export const migrations = signal<Migration[] | undefined>(undefined);
 export const locked = signal(false);
+/** The gateway's reason why it reaches no zk-migrate, or "". */
+export const absence = signal("");
+
+export const readMigrations = async () => (await get<{ migrations: Migration[] }>(API)).migrations;
 
 async function load(): Promise<void> {
   try {
-    migrations.value = (await get<{ migrations: Migration[] }>(API)).migrations;
+    migrations.value = await readMigrations();
     locked.value = false;
+    absence.value = "";
   } catch (error) {
-    if (!(error instanceof Refusal && error.status === 401)) throw error;
-    locked.value = true;
+    const status = error instanceof Refusal ? error.status : 0;
+    if (inSite && status === 401) absence.value = "zk-migrate does not know the gateway's --migrate_token.";
+    else if (inSite && status === 503) absence.value = messageOf(error);
+    else if (status === 401) locked.value = true;
+    else throw error;
   }
   heard();
 }
@@ -39,8 +49,11 @@ export async function signIn(token: string): Promise<void> {
 }
 
 export function connect(): () => void {
-  extraHeaders.Authorization = `Bearer ${sessionStorage.getItem("token") ?? ""}`;
-  return poll(load);
+  // The gateway has a token of its own, and the reader has logged in there.
+  if (!inSite) extraHeaders.Authorization = `Bearer ${sessionStorage.getItem("token") ?? ""}`;
+  if (!inSite || me.value?.migrations) return poll(load);
+  absence.value = "Start zk-migrate serve, and name it with the gateway's flags --migrate and --migrate_token.";
+  return poll(() => Promise.resolve(heard()));
 }
 
 export const nameOf = (m: Migration) => m.name ?? m.migration_id;

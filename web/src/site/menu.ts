@@ -2,6 +2,7 @@
 import { may, maySomewhere, me } from "../ui/rights";
 import type { Entry } from "../ui/section";
 
+const site = () => import("./section");
 const master = () => import("../master/section");
 const marathon = () => import("../marathon/section");
 const store = () => import("../store/section");
@@ -14,7 +15,7 @@ const managesUsers = () => isAdmin() && me.value?.secure === true;
 const seesServices = () => maySomewhere("service_read");
 
 export const MENU: Entry[] = [
-  { path: "overview", title: "Overview", load: master, shown: seesCluster },
+  { path: "overview", title: "Overview", load: site },
   { path: "services", title: "Services", load: marathon, shown: seesServices },
   { path: "groups", title: "Groups", load: marathon, shown: seesServices },
   { path: "deployments", title: "Deployments", load: marathon, shown: seesServices },
@@ -42,4 +43,6 @@ export const MENU: Entry[] = [
 
   { path: "store", title: "Store", load: store, shown: seesCluster, gap: true },
   { path: "znodes", title: "Znodes", load: store, shown: isAdmin, below: "store" },
+  { path: "daemons", title: "Daemons", load: site, shown: seesCluster },
+  { path: "migrations", title: "Migrations", load: () => import("../migrate/section"), shown: seesCluster },
 ];

@@ -129,7 +129,9 @@ function Content({ section, page, ids }: { section: Section; page?: Page; ids: s
   if (crash) return <Head say="This page has a fault." more={messageOf(crash)} />;
   if (!page) return <Missing />;
   if (section.ready?.() === false)
-    return lost.value || lastFailure.value ? <Head say="The server has not answered." more={lastFailure.value} /> : null;
+    return lost.value || lastFailure.value ? (
+      <Head say="The server has not answered." more={lastFailure.value} />
+    ) : null;
   return page.Detail && ids.length > 0 ? <page.Detail ids={ids} /> : <page.List />;
 }
 

@@ -1,12 +1,13 @@
 /** A pane with a table of any length: only the rows in sight are in the document. */
 import type { ComponentChildren as Children } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { number } from "./format";
 import { Pane } from "./parts";
 import { route, setParameter } from "./route";
 import { filterRows, holdRows, sortRows, type Values } from "./rows";
 
 const SPARE_ROWS = 8;
+export const PAGE_ROWS = 200;
 
 export interface Column<Row> extends Values<Row> {
   cell?: (row: Row) => Children;
@@ -23,6 +24,31 @@ interface TableProps<Row> {
   chips?: Record<string, string>;
   /** What will be here, and how to start it. */
   empty: Children;
+  /** Set if a daemon filters and sorts by `tableView`, and `rows` is one page. `view` changes with the question. */
+  paged?: { total: number; matched: number; view: string };
+}
+
+/** Returns the filter, the order and the first row that the address holds for the table with this title. */
+export function tableView(title: string) {
+  const [name, { query }] = [title.toLowerCase(), route.value];
+  const offset = Math.max(0, Math.floor(Number(query.get(`${name}-from`))) || 0);
+  return { query: query.get(name) ?? "", order: query.get(`${name}-by`) ?? "", offset };
+}
+
+function Pager({ name, offset, matched }: { name: string; offset: number; matched: number }) {
+  const turn = (to: number) => setParameter(`${name}-from`, to > 0 ? String(to) : "");
+  const end = Math.min(offset + PAGE_ROWS, matched);
+  return (
+    <p class="pager row">
+      {offset < end && `Rows ${number(offset + 1)} to ${number(end)} of ${number(matched)}`}
+      <button class="end" disabled={offset === 0} onClick={() => turn(Math.min(offset, matched) - PAGE_ROWS)}>
+        Previous
+      </button>
+      <button disabled={end >= matched} onClick={() => turn(end)}>
+        Next
+      </button>
+    </p>
+  );
 }
 
 function Heading({
@@ -62,37 +88,48 @@ function useHeldRows<Row>(fresh: Row[], rowKey: (row: Row) => string, held: bool
   }, [fresh, held, view]);
 }
 
-export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empty }: TableProps<Row>) {
+export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empty, paged }: TableProps<Row>) {
   const name = title.toLowerCase();
-  const query = route.value.query.get(name) ?? "";
-  const order = route.value.query.get(`${name}-by`) ?? "";
+  const { query, order, offset } = tableView(title);
+  const scroller = useRef<HTMLDivElement>(null);
   const [top, setTop] = useState(0);
   const [pointed, setPointed] = useState(false);
   const [releases, setReleases] = useState(0);
   const rowHeight = useMemo(() => parseInt(getComputedStyle(document.body).getPropertyValue("--row")), []);
-  const fresh = useMemo(() => sortRows(filterRows(all, columns, query), columns, order), [all, query, order]);
-  const { rows, gone, waiting } = useHeldRows(fresh, rowKey, pointed || top > 0, `${query} ${order} ${releases}`);
+  const fresh = useMemo(
+    () => (paged ? all : sortRows(filterRows(all, columns, query), columns, order)),
+    [all, query, order],
+  );
+  const view = paged?.view ?? `${query} ${order}`;
+  const { total, matched } = paged ?? { total: all.length, matched: fresh.length };
+  const { rows, gone, waiting } = useHeldRows(fresh, rowKey, pointed || top > 0, `${view} ${releases}`);
   const inSight = Math.ceil(innerHeight / rowHeight) + SPARE_ROWS;
   const first = Math.max(0, Math.min(Math.floor(top / rowHeight) - SPARE_ROWS, rows.length - inSight));
 
-  if (all.length === 0 && rows.length === 0)
+  const choose = (parameter: string, value: string) => {
+    setParameter(`${name}-from`, "");
+    setParameter(parameter, value);
+  };
+
+  useLayoutEffect(() => void scroller.current?.scrollTo(0, 0), [offset]);
+  if (total === 0 && rows.length === 0)
     return (
       <Pane title={title}>
         <p>{empty}</p>
       </Pane>
     );
   return (
-    <Pane flush title={title} aside={query ? `${number(fresh.length)} of ${number(all.length)}` : number(all.length)}>
+    <Pane flush title={title} aside={query ? `${number(matched)} of ${number(total)}` : number(total)}>
       <div class="tools row">
         <input
           type="search"
           aria-label={`Filter ${name}`}
           placeholder="Filter: text, column:value, -not"
           value={query}
-          onInput={(event) => setParameter(name, event.currentTarget.value)}
+          onInput={(event) => choose(name, event.currentTarget.value)}
         />
         {Object.entries(chips).map(([label, filter]) => (
-          <button aria-pressed={query === filter} onClick={() => setParameter(name, query === filter ? "" : filter)}>
+          <button aria-pressed={query === filter} onClick={() => choose(name, query === filter ? "" : filter)}>
             {label}
           </button>
         ))}
@@ -103,6 +140,7 @@ export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empt
         )}
       </div>
       <div
+        ref={scroller}
         class="window"
         onScroll={(event) => setTop(event.currentTarget.scrollTop)}
         onPointerMove={() => setPointed(true)}
@@ -112,7 +150,7 @@ export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empt
           <thead>
             <tr>
               {columns.map((column) => (
-                <Heading {...column} order={order} onOrder={(next) => setParameter(`${name}-by`, next)} />
+                <Heading {...column} order={order} onOrder={(next) => choose(`${name}-by`, next)} />
               ))}
             </tr>
           </thead>
@@ -129,9 +167,10 @@ export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empt
           </tbody>
         </table>
       </div>
-      {rows.length === 0 && (
+      {paged && (matched > PAGE_ROWS || offset > 0) && <Pager name={name} offset={offset} matched={matched} />}
+      {matched === 0 && rows.length === 0 && (
         <p class="tools row">
-          Nothing matches. <button onClick={() => setParameter(name, "")}>Clear the filter</button>
+          Nothing matches. <button onClick={() => choose(name, "")}>Clear the filter</button>
         </p>
       )}
     </Pane>

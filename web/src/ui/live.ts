@@ -59,7 +59,7 @@ function rest(ms: number): Promise<void> {
 }
 
 /** Runs `step` again and again while the tab is visible, with growing pauses after failures. Returns what stops it. */
-export function poll(step: () => Promise<void>, everyMs = 1000): () => void {
+export function poll(step: () => Promise<void>, everyMs = 1000, restFactor = REST_FACTOR): () => void {
   let stopped = false;
   void (async () => {
     for (let failures = 0; !stopped;) {
@@ -72,7 +72,7 @@ export function poll(step: () => Promise<void>, everyMs = 1000): () => void {
         if (!stopped) lastFailure.value = messageOf(error);
         failures++;
       }
-      const costly = Math.min((performance.now() - begin) * REST_FACTOR, LOST_AFTER_MS / 2);
+      const costly = Math.min((performance.now() - begin) * restFactor, LOST_AFTER_MS / 2);
       await rest(failures ? retryDelay(failures) : Math.max(everyMs, costly));
     }
   })();
@@ -80,19 +80,29 @@ export function poll(step: () => Promise<void>, everyMs = 1000): () => void {
 }
 
 /** The latest result of `load`, for as long as the component and `key` stay. Old data outlive an error. */
-export function usePolled<T>(key: string, load: () => Promise<T>, everyMs?: number): { data?: T; error?: string } {
+export function usePolled<T>(
+  key: string,
+  load: () => Promise<T>,
+  everyMs?: number,
+  restFactor?: number,
+): { data?: T; error?: string } {
   const [result, setResult] = useState<{ key: string; data?: T; error?: string }>({ key });
-  useEffect(
-    () =>
-      poll(async () => {
-        try {
-          setResult({ key, data: await load() });
-        } catch (error) {
-          setResult((old) => ({ ...(old.key === key && old), key, error: messageOf(error) }));
-          throw error;
-        }
-      }, everyMs),
-    [key],
-  );
+  useEffect(() => {
+    let wanted = true; // an answer for an earlier key may come after one for the present key
+    const step = async () => {
+      try {
+        const data = await load();
+        if (wanted) setResult({ key, data });
+      } catch (error) {
+        if (wanted) setResult((old) => ({ ...(old.key === key && old), key, error: messageOf(error) }));
+        throw error;
+      }
+    };
+    const stop = poll(step, everyMs, restFactor);
+    return () => {
+      wanted = false;
+      stop();
+    };
+  }, [key]);
   return result.key === key ? result : {};
 }

@@ -1,8 +1,10 @@
 /** The small components that every page is made of. */
 import { type ComponentChildren as Children, Fragment } from "preact";
-import { clock, count, duration } from "./format";
+import { useState } from "preact/hooks";
+import { clock, count, duration, number } from "./format";
 import { now } from "./live";
 import { Mark } from "./Mark";
+import { hasPage } from "./section";
 import type { State } from "./state";
 
 const NEEDS_SHOWN = 6;
@@ -92,25 +94,37 @@ export interface Need {
   name: string;
   href: string;
   text: string;
+  since?: number;
 }
 
-export const Needs = ({ needs }: { needs: Need[] }) =>
-  needs.length === 0 ? null : (
+/** Shows the first `shown`, and the others on request. `more` counts those that the daemon has left out. */
+export function Needs({ needs, more = 0, shown = NEEDS_SHOWN }: { needs: Need[]; more?: number; shown?: number }) {
+  const [all, setAll] = useState(false);
+  const folded = all ? 0 : Math.max(needs.length - shown, 0);
+  if (needs.length === 0) return null;
+  return (
     <section class="pane needs" aria-label="What needs a look">
       <ul>
-        {needs.slice(0, NEEDS_SHOWN).map((need) => (
-          <li key={need.href} class="row">
-            <Mark state={need.state} />
-            <a href={need.href}>{need.name}</a>
-            {need.text}
+        {needs.slice(0, needs.length - folded).map(({ state, name, href, text, since }) => (
+          <li key={`${href} ${name}`}>
+            <Mark state={state} />
+            {hasPage(href) ? <a href={href}>{name}</a> : <b>{name}</b>}
+            <span>{text}</span>
+            <span class="dim wide">
+              <Age ms={since} />
+            </span>
           </li>
         ))}
-        {needs.length > NEEDS_SHOWN && (
-          <li class="dim">{count(needs.length - NEEDS_SHOWN, "more is", "more are")} in the tables.</li>
-        )}
       </ul>
+      {folded > 0 && (
+        <p>
+          <button onClick={() => setAll(true)}>Show {number(folded)} more</button>
+        </p>
+      )}
+      {folded === 0 && more > 0 && <p class="dim">{count(more, "more is", "more are")} in the tables.</p>}
     </section>
   );
+}
 
 export interface Step {
   state: State;

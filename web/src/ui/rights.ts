@@ -14,6 +14,8 @@ export type Right =
 export interface Me {
   secure: boolean;
   name: string | null;
+  /** Whether the gateway has the flag --migrate. */
+  migrations: boolean;
   grants: { path: string; rights: Right[] }[];
 }
 
