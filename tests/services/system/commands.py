@@ -19,7 +19,7 @@ import recording
 from lab.basics import die_with_parent, wait_for
 from lab.scenarios import Broken, expect, run, scenario
 from lab.secure import SecureCluster
-from subjects import APP, GROUP, JOB, POD, REPOSITORY, SCHEDULE, names_in
+from subjects import APP, GROUP, JOB, POD, REPOSITORY, SCHEDULE, names_in, offer_plugin
 
 # A row is a command and a pattern of its output. With "eventually" it is repeated until the pattern is there.
 COMMANDS = r"""
@@ -135,7 +135,7 @@ class Dcos:
     def run(self, words: str, pattern: str = "") -> dict[str, str]:
         with self.start(words) as process:
             out, errors = process.communicate(timeout=120)
-        match = re.search(pattern, out)
+        match = re.search(pattern, out + errors)
         if process.returncode != 0 or match is None:
             raise Broken(f"dcos {words}: status {process.returncode}, want {pattern!r}:\n{out}{errors}")
         return match.groupdict()
@@ -171,9 +171,8 @@ def run_row(dcos: Dcos, command: str, pattern: str) -> dict[str, str]:
 def commands() -> None:
     with SecureCluster() as cluster, recording.relay(cluster) as relay:
         dcos, password, failures = Dcos(cluster), cluster.first_password(), 0
-        dcos.start(f"cluster setup {relay.url} --ca-certs={cluster.ca} --username=admin "
-                   f"--password={password}").communicate()
-        dcos.run(f"plugin add {os.path.abspath(os.environ['PLUGIN'])}")
+        offer_plugin(cluster, os.environ["PLUGIN"])
+        dcos.run(f"cluster setup {relay.url} --ca-certs={cluster.ca} --username=admin --password={password}")
         dcos.run("marathon app add app.json")
         dcos.run("marathon pod add pod.json")
         names = {**names_in(cluster), "password": password, "folder": cluster.folder}

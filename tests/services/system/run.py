@@ -12,7 +12,7 @@ from lab import web
 from lab.basics import wait_for
 from lab.scenarios import Broken, expect, run, scenario
 from lab.secure import SecureCluster
-from subjects import APP, POD, REPOSITORY, names_in
+from subjects import APP, POD, REPOSITORY, names_in, offer_plugin
 
 HEALTH = "/system/health/v1"
 PATIENCE_SECONDS = 120
@@ -137,6 +137,7 @@ def recorded_requests() -> None:
     with SecureCluster() as cluster:
         names = {"password": cluster.first_password(), "folder": cluster.folder, "bundle": "recorded"}
         login = cluster.login("admin", names["password"])
+        offer_plugin(cluster, "plugin.zip")
         Path(cluster.folder, "dcos").mkdir()
         Path(cluster.folder, "dcos/repository.json").write_text(json.dumps(REPOSITORY))
         for row in recording.recorded():

@@ -1,6 +1,7 @@
 """The app, pod, job and package on which the tests of DC/OS's routes work."""
 import base64
 import json
+from pathlib import Path
 
 from lab import web
 from lab.basics import wait_for
@@ -16,10 +17,19 @@ GROUP: web.Json = {"id": "/batch", "enforceRole": True,
 JOB: web.Json = {"id": "shop.report", "run": {"cmd": "exec sleep 600", **SMALL, "disk": 0}}
 SCHEDULE = {"id": "nightly", "cron": "0 3 29 2 *", "enabled": True, "concurrencyPolicy": "ALLOW"}
 TEMPLATE = json.dumps({"id": "/hello", "cmd": "exec sleep 600", **SMALL})
-REPOSITORY = {"packages": [{
-    "packagingVersion": "3.0", "name": "hello", "version": "1.0", "releaseVersion": 0, "maintainer": "nobody",
-    "description": "Sleeps", "tags": ["test"], "config": {"type": "object", "properties": {}},
-    "marathon": {"v2AppMustacheTemplate": base64.b64encode(TEMPLATE.encode()).decode()}}]}
+ABOUT: web.Json = {"packagingVersion": "3.0", "version": "1.0", "releaseVersion": 0, "maintainer": "nobody",
+                   "description": "For a test", "tags": ["test"]}
+REPOSITORY = {"packages": [{**ABOUT, "name": "hello", "config": {"type": "object", "properties": {}},
+                            "marathon": {"v2AppMustacheTemplate": base64.b64encode(TEMPLATE.encode()).decode()}}]}
+
+
+def offer_plugin(cluster: SecureCluster, url: str) -> None:
+    """Adds a repository from which `dcos cluster setup` installs its plugin."""
+    file = Path(cluster.folder, "plugin.json")
+    binary = {"kind": "zip", "url": url, "contentHash": []}
+    file.write_text(json.dumps({"packages": [{
+        **ABOUT, "name": "dcos-core-cli", "resource": {"cli": {"binaries": {"linux": {"x86-64": binary}}}}}]}))
+    cluster.paddock("package", "repo", "add", "plugin", file.as_uri())
 
 
 def running_task(cluster: SecureCluster, name: str) -> web.Json:
