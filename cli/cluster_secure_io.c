@@ -66,8 +66,6 @@ static enum trust_kind kind_of(const struct cluster_server *s)
 {
 	if (s->kind == NULL)
 		return TRUST_KIND_STORE;
-	if (s->kind == &daemon_kinds[DAEMON_SCOPE])
-		return TRUST_KIND_CONTROL;
 	if (s->kind == &daemon_kinds[DAEMON_LOGS] || s->kind == &daemon_kinds[DAEMON_PROBE])
 		return TRUST_KIND_NODE;
 	return s->kind == &daemon_kinds[DAEMON_MARATHON] ? TRUST_KIND_SCHEDULER

@@ -97,7 +97,7 @@ bool proof_is_believed(enum trust_kind self, enum trust_kind peer, const char *m
 
 	if (peer == TRUST_KIND_SCHEDULER) /* its pages read sandboxes through the master */
 		return self == peer || (is_mesos && strcmp(method, "GET") == 0);
-	if (peer == TRUST_KIND_CONTROL) /* the map runs the controls of tasks for its users */
+	if (peer == TRUST_KIND_SCOPE) /* the map runs the controls of tasks for its users */
 		return is_mesos || self == TRUST_KIND_SCHEDULER;
 	return peer == TRUST_KIND_GATEWAY || (peer == TRUST_KIND_MASTER && is_mesos);
 }

@@ -5,9 +5,10 @@
 #define KIND_SUFFIX ".paddock"
 #define ID_SUFFIX   ".id.paddock"
 
-static const char *const kind_names[TRUST_KIND_COUNT] = {
-	"store", "master", "agent", "scheduler", "dns", "lb", "gateway", "node", "control", "admin"
-};
+static const char *const kind_names[TRUST_KIND_COUNT] = { "store",     "master", "agent",
+							  "scheduler", "dns",    "lb",
+							  "gateway",   "node",   "control",
+							  "admin",     "scope" };
 
 const char *trust_kind_name(enum trust_kind kind)
 {

@@ -146,7 +146,7 @@ bool prefixes_find_map(const struct gateway *g, unsigned failures, const char **
 	} else {
 		return false;
 	}
-	*tls = trust_client_tls(g->trust, TRUST_KIND_CONTROL | TRUST_KIND_NODE);
+	*tls = gateway_client_tls(g, TRUST_KIND_SCOPE);
 	return true;
 }
 

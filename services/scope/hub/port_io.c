@@ -11,7 +11,6 @@
 #include "report/decode.h"
 #include "trust/trust_io.h"
 
-#define APP_KINDS            (TRUST_KIND_CONTROL | TRUST_KIND_NODE) /* of the app's own certificate */
 #define REALM                "Paddock map"
 #define CONNECTIONS_MAX      (3 * GRAPH_PROBES_MAX) /* each has one for reports and one for controls */
 #define FILES_KEPT           128 /* descriptors that connections leave to the parts */
@@ -191,7 +190,7 @@ int hub_port_prepare(struct hub *h, struct pk_err *err)
 			"--http_address=%s needs a login, because the app opens terminals in "
 			"containers: give --http_credentials, --credentials or --security_dir",
 			o->http_address);
-	if (trust_open(&h->trust, h->loop, o->security_dir, APP_KINDS, err) != 0)
+	if (trust_open(&h->trust, h->loop, o->security_dir, TRUST_KIND_SCOPE, err) != 0)
 		return err->code;
 	if (h->port->logins.count > 0 && h->trust != NULL)
 		LOG_WARN("login.unused",

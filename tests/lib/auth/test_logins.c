@@ -71,8 +71,8 @@ static void test_only_daemons_that_forward_may_name_a_caller(void **state)
 	(void)state;
 	assert_true(proof_is_believed(TRUST_KIND_AGENT, TRUST_KIND_GATEWAY, "POST"));
 	assert_true(proof_is_believed(TRUST_KIND_AGENT, TRUST_KIND_MASTER, "POST"));
-	assert_true(proof_is_believed(TRUST_KIND_SCHEDULER, TRUST_KIND_CONTROL, "POST"));
-	assert_false(proof_is_believed(TRUST_KIND_GATEWAY, TRUST_KIND_CONTROL, "POST"));
+	assert_true(proof_is_believed(TRUST_KIND_SCHEDULER, TRUST_KIND_SCOPE, "POST"));
+	assert_false(proof_is_believed(TRUST_KIND_GATEWAY, TRUST_KIND_SCOPE, "POST"));
 	assert_false(proof_is_believed(TRUST_KIND_AGENT, TRUST_KIND_NODE, "POST"));
 	assert_true(proof_is_believed(TRUST_KIND_MASTER, TRUST_KIND_SCHEDULER, "GET"));
 	assert_false(proof_is_believed(TRUST_KIND_MASTER, TRUST_KIND_SCHEDULER, "POST"));
