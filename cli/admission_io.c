@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "cli/files_io.h"
 #include "cli/gateway_io.h"
-#include "cli/yaml_doc.h"
+#include "yamldoc/yaml_doc.h"
 
 #define TARGET       "/paddock/v1/admission"
 #define CA_BYTES_MAX (128u << 10)

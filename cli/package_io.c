@@ -8,8 +8,8 @@
 #include "cli/files_io.h"
 #include "cli/gateway_io.h"
 #include "cli/table.h"
-#include "cli/yaml_doc.h"
 #include "universe/options.h"
+#include "yamldoc/yaml_doc.h"
 
 #define ANSWER_MS         600000 /* the gateway limits downloads and uninstalls itself */
 #define VALUE_BYTES_MAX   160

@@ -1,5 +1,5 @@
 /* tests/fuzz/fuzz_yaml_doc.c - a file in YAML or JSON, such as an admission policy. */
-#include "cli/yaml_doc.h"
+#include "yamldoc/yaml_doc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,4 +1,4 @@
-#include "cli/yaml_doc.h"
+#include "yamldoc/yaml_doc.h"
 
 #include <yaml.h>
 

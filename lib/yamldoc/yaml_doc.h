@@ -1,8 +1,8 @@
 /*
- * cli/yaml_doc.h - a file that people write in YAML or JSON, as a JSON value.
+ * yamldoc/yaml_doc.h - a file that people write in YAML or JSON, as a JSON value.
  */
-#ifndef PK_CLI_YAML_DOC_H
-#define PK_CLI_YAML_DOC_H
+#ifndef PK_YAMLDOC_YAML_DOC_H
+#define PK_YAMLDOC_YAML_DOC_H
 
 #include "api/value.h"
 
