@@ -156,7 +156,10 @@ test("a closed group shows its members' trouble and their links to others", () =
 
 test("the data of a silent probe are marked as old, also on its links", () => {
   const silent = node("a", { state: "unknown", silent_since: "2026-12-26T02:43:00Z" });
-  const { items, edges } = picture([silent, node("b")], [link("a", "b", { bytes_sent: 9000 })]);
+  const { items, edges } = picture(
+    [silent, node("b")],
+    [link("a", "b", { bytes_sent: 9000, silent_since: silent.silent_since })],
+  );
   assert.match(`${items[0]?.state} ${items[0]?.note}`, /^off silent since/);
   assert.deepEqual([edges[0]?.old, edges[0]?.words], [true, ""]);
 });

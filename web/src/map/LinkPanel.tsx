@@ -12,7 +12,7 @@ export function LinkPanel({ data }: { data: Shown }) {
   const { node: from, to } = address.value;
   const [caller, callee] = [from, to].map((id) => data.nodes.find((node) => node.id === id));
   const links = data.links.filter((link) => link.from === from && link.to === to).sort((a, b) => a.port - b.port);
-  const old = caller?.silent_since !== undefined;
+  const old = links.some((link) => link.silent_since);
 
   // An incident names services, so in a finer view it is found by the services of both ends.
   const isEnd = (party: Incident["from"], id: string, service?: string) =>
@@ -36,7 +36,7 @@ export function LinkPanel({ data }: { data: Shown }) {
           are those of {WINDOW_SECONDS} s.
         </p>
         {incident && <IncidentNote incident={incident} />}
-        {old && <Note state="off">The caller's probe is silent, so these figures are old.</Note>}
+        {old && <Note state="off">The probe that saw this link is silent, so these figures are old.</Note>}
         {links.length === 0 && <Note state="off">No traffic was seen between the two in that time.</Note>}
       </div>
       {incident && (
@@ -49,6 +49,7 @@ export function LinkPanel({ data }: { data: Shown }) {
           <Facts
             of={{
               State: <Marked status={old ? ["off", "old data"] : verdictOf(trafficOf([link]))} />,
+              Service: link.service,
               Through: link.via,
               Connections: number(link.count ?? 0),
               Sent: rate((link.bytes_sent ?? 0) / WINDOW_SECONDS),

@@ -61,7 +61,7 @@ export function Tables({
   function linkStatus(link: WireLink) {
     const [state, words] = verdictOf(trafficOf([link]));
     const difference = differences?.get(pairId(link.from, link.to));
-    if (difference === "gone" || byId.get(link.from)?.silent_since) return ["off", difference ?? "old data"] as const;
+    if (difference === "gone" || link.silent_since) return ["off", difference ?? "old data"] as const;
     return [state, difference ? `${difference}, ${words}` : words] as const;
   }
 

@@ -43,7 +43,7 @@ function Search() {
 
 function Saved() {
   const { data, error } = usePolled("views", () => get<SavedViews>(api("views")), 5000);
-  const mayChange = about.value?.role !== "viewer";
+  const mayChange = about.value !== undefined && about.value.role !== "viewer";
   const url = (name: string) => api(segments("views", name));
   return (
     <>

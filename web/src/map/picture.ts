@@ -92,7 +92,7 @@ export function overlay(nodes: WireNode[], links: WireLink[], comparison: Compar
 
 /** Returns a node's state. A node that works is marked if its calls fail, or if all calls to it do. */
 export function statesOf(links: WireLink[]): (node: WireNode) => State {
-  const failing = links.filter((link) => link.failed);
+  const failing = links.filter((link) => link.failed && !link.silent_since);
   const callers = new Set(failing.map(({ from }) => from));
   const callees = new Set(failing.map(({ to }) => to));
   const reached = new Set(failing.length > 0 ? links.filter((link) => !link.failed).map(({ to }) => to) : []);
@@ -110,7 +110,7 @@ function noteOf(node: WireNode): string {
   return node.state === "off" ? statusOf(node)[1] : "";
 }
 
-function edgesOf(links: WireLink[], owners: Map<string, string>, old: Set<string>, differences: Differences): Edge[] {
+function edgesOf(links: WireLink[], owners: Map<string, string>, differences: Differences): Edge[] {
   const bundles = new Map<string, { from: string; to: string; link: WireLink; links: WireLink[] }>();
   for (const link of links) {
     const [from, to] = [owners.get(link.from), owners.get(link.to)];
@@ -131,7 +131,7 @@ function edgesOf(links: WireLink[], owners: Map<string, string>, old: Set<string
   return ranked.map(({ id, ends, traffic }, rank) => {
     const [state, words] = rank < EDGES_MAX ? verdictOf(traffic) : (["ok", ""] as const);
     const difference = differences.get(id);
-    const isOld = difference === "gone" || old.has(ends.link.from);
+    const isOld = difference === "gone" || ends.link.silent_since !== undefined;
     const bytes = traffic.bytesPerSecond;
     return {
       id,
@@ -193,8 +193,8 @@ export function pictureOf(
       note: differences.get(id) ?? noteOf(node),
     };
   });
-  const old = new Set(all.filter((node) => node.silent_since).map(({ id }) => id));
-  const edges = edgesOf(links, owners, old, differences);
+
+  const edges = edgesOf(links, owners, differences);
   items.sort((a, b) => byName(a.label, b.label) || (a.id < b.id ? -1 : 1));
   return { items, edges: edges.slice(0, EDGES_MAX), edgesLeftOut: Math.max(0, edges.length - EDGES_MAX), top };
 }

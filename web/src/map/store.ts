@@ -55,6 +55,15 @@ export function pick(nodes: { id: string; label: string }[]): void {
 
 const isFinal = (failure: unknown) => failure instanceof Refusal && [400, 403, 404].includes(failure.status);
 
+/** The app sends a large message as a binary frame of gzip. */
+async function unpack(frame: string | Blob): Promise<MapMessage> {
+  const text =
+    typeof frame === "string"
+      ? frame
+      : await new Response(frame.stream().pipeThrough(new DecompressionStream("gzip"))).text();
+  return JSON.parse(text) as MapMessage;
+}
+
 function follow(wanted: Address): () => void {
   const query = `${requestOf(wanted)}&compact=true`;
   const model = new Model();
@@ -106,14 +115,18 @@ function follow(wanted: Address): () => void {
     hangUp();
     if (document.hidden) return;
     if (wanted.at) return void ask();
-    socket = new WebSocket(socketUrl("scope", `api/map/ws?${query}`));
+    const opened = (socket = new WebSocket(socketUrl("scope", `api/map/ws?${query}&gzip=true`)));
+    let taken = Promise.resolve(); // unpacking takes time, and the messages must keep their order
     timer = setTimeout(() => void ask(), SILENCE_MS);
     socket.onclose = () => void ask();
-    socket.onmessage = ({ data }: MessageEvent<string>) => {
+    socket.onmessage = ({ data }: MessageEvent<string | Blob>) => {
       failures = 0;
       clearTimeout(timer);
       timer = setTimeout(() => void ask(), SILENCE_MS);
-      take(JSON.parse(data) as MapMessage);
+      taken = taken
+        .then(() => unpack(data))
+        .then((message) => void (socket === opened && take(message)))
+        .catch(() => opened.close());
     };
   }
 

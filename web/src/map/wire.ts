@@ -44,6 +44,9 @@ export interface WireLink extends LinkKey {
   failed?: number;
   failure?: string;
   via?: string;
+  /** The service that answers behind a balancer or a virtual address. */
+  service?: string;
+  silent_since?: string;
 }
 
 export const WINDOW_SECONDS = 15;
