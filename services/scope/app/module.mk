@@ -1,7 +1,9 @@
 # Each part's module has a line of its own, before the modules that it needs.
 app_DEPS :=
+app_DEPS += mesos shelf past cause
 app_DEPS += traffic links flowproto
 app_DEPS += view hub graph report
+app_DEPS += framework recipes mesosproto zkproto
 app_DEPS += auth api trust net base
 app_PKGS := libprotobuf-c jansson
 app_PROGRAMS := paddock-scope=main

@@ -1,11 +1,18 @@
 #include "app/parts_io.h"
 
+#include "mesos/cluster_io.h"
+#include "past/past_io.h"
+#include "shelf/routes_io.h"
 #include "traffic/traffic_io.h"
 
 /* If two routes fit a request, the earlier one serves it. */
 /* clang-format off */
 const struct hub_part *const app_parts[] = {
 	&traffic_part,
+	&past_part,
+	&shelf_part,
+	&mesos_part,
+	&observer_part, /* after all parts that give containers their services */
 	&hub_sessions_part,
 	&app_reports_part,
 	&app_views_part,

@@ -1,0 +1,2 @@
+cause_DEPS := api trust net base
+cause_PKGS := jansson

@@ -1,0 +1,77 @@
+#include "mesos/keys.h"
+
+#include "base/mem.h"
+
+char *task_node_id(const char *framework_id, const char *task_id)
+{
+	char *name = pk_asprintf("%s:%s", framework_id, task_id);
+	char *id = map_id(TOPOLOGY_TASK, name);
+
+	free(name);
+	return id;
+}
+
+/* The id is "shop_web.instance-UUID.CONTAINER", or "shop_web.UUID" before Marathon 1.7. */
+char *task_app_id(const char *task_id)
+{
+	const char *end = strrchr(task_id, '.');
+
+	for (const char *at = task_id; (at = strstr(at, ".instance-")) != NULL; at++)
+		end = at;
+	char *id = pk_asprintf("/%.*s", end != NULL ? (int)(end - task_id) : 0, task_id);
+
+	for (char *at = id; (at = strchr(at, '_')) != NULL;)
+		*at = '/';
+	return id;
+}
+
+bool task_is_running(const struct map_node *task)
+{
+	return strcmp(map_node_get(task, KEY_TASK_STATE), "TASK_RUNNING") == 0;
+}
+
+bool app_is_pod(const struct map_node *app)
+{
+	return strcmp(map_node_get(app, KEY_APP_KIND), "pod") == 0;
+}
+
+static const struct {
+	enum topology topology;
+	const char *key, *label; /* a key that ends with "_" is the prefix of a table */
+} shown[] = {
+	{ TOPOLOGY_TASK, KEY_TASK_STATE, "State" },
+	{ TOPOLOGY_TASK, KEY_TASK_HEALTH, "Health" },
+	{ TOPOLOGY_TASK, KEY_TASK_ID, "ID" },
+	{ TOPOLOGY_TASK, "mesos_task_resources", "Resources" },
+	{ TOPOLOGY_TASK, KEY_AGENT_ID, "Agent" },
+	{ TOPOLOGY_TASK, "mesos_label_", "Labels" },
+	{ TOPOLOGY_FRAMEWORK, KEY_STATUS, "State" },
+	{ TOPOLOGY_FRAMEWORK, KEY_FRAMEWORK_ID, "ID" },
+	{ TOPOLOGY_FRAMEWORK, "mesos_roles", "Roles" },
+	{ TOPOLOGY_FRAMEWORK, KEY_WEBUI, "Address" },
+	{ TOPOLOGY_APP, KEY_STATUS, "State" },
+	{ TOPOLOGY_APP, KEY_APP_ID, "ID" },
+	{ TOPOLOGY_APP, KEY_VERSION, "Version" },
+	{ TOPOLOGY_APP, KEY_IMAGE, "Image" },
+	{ TOPOLOGY_APP, KEY_INSTANCES, "Instances" },
+	{ TOPOLOGY_APP, KEY_DEPLOYMENT, "Deployment" },
+	{ TOPOLOGY_APP, "marathon_entrances", "Reached at" },
+	{ TOPOLOGY_APP, "marathon_label_", "Labels" },
+};
+
+void keys_add_templates(struct graph *g)
+{
+	for (size_t i = 0; i < PK_COUNT(shown); i++) {
+		bool is_table = shown[i].key[strlen(shown[i].key) - 1] == '_';
+		Wire__Template t = WIRE__TEMPLATE__INIT;
+
+		t.kind = is_table ? WIRE__TEMPLATE__KIND__TABLE : WIRE__TEMPLATE__KIND__METADATA;
+		t.topology = shown[i].topology;
+		t.id = shown[i].key;
+		t.label = shown[i].label;
+		t.priority = (double)i + 1;
+		t.prefix = is_table ? shown[i].key : "";
+		t.format = is_table ? "property-list" : "";
+		graph_put_template(g, &t);
+	}
+}
