@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static const char *const hosts[] = { "a", "b", "c" };
 	struct pk_rd in = { .in = pk_bytes(data, size) };
-	struct links *l = links_new();
+	struct links *l = link_table_new();
 	int64_t now_ms = 1;
 
 	while (!in.bad) {
@@ -32,6 +32,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		links_step(l, now_ms += choice * LINKS_STEP_MS, check_link, NULL);
 		links_check(l);
 	}
-	links_free(l);
+	link_table_free(l);
 	return 0;
 }

@@ -100,13 +100,13 @@ static void answer_map(struct asking *a, const struct graph *g)
 
 	if (v == NULL)
 		return;
-	struct feed *feed = feed_new();
+	struct feed *feed = view_feed_new();
 
 	pk_json_object(&j, NULL);
 	watchers_write_map_head(views->watchers, v, &j);
 	feed_write_map(feed, v, false, &j);
 	pk_json_end(&j);
-	feed_free(feed);
+	view_feed_free(feed);
 	finish(a, v, &body);
 }
 

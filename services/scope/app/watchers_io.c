@@ -112,7 +112,7 @@ static void on_close(void *watcher, const char *reason)
 	DL_DELETE(w->watchers->all, w);
 	w->watchers->count--;
 	view_query_release(&w->query);
-	feed_free(w->feed);
+	view_feed_free(w->feed);
 	free(w);
 }
 
@@ -257,7 +257,7 @@ void watchers_add(struct watchers *all, struct asking *a, const struct graph *g)
 		free(w);
 		return;
 	}
-	w->feed = feed_new();
+	w->feed = view_feed_new();
 	w->query = a->query;
 	DL_APPEND(all->all, w);
 	all->count++;

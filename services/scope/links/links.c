@@ -7,7 +7,7 @@
 #define SWEPT_EACH_STEP    256
 #define UNPACKED_BYTES_MAX (64 << 20)
 
-struct links *links_new(void)
+struct links *link_table_new(void)
 {
 	struct links *l = pk_alloc(sizeof(*l));
 
@@ -44,7 +44,7 @@ void links_keep_only(struct links *l, links_keep_f *keep, void *owner)
 			forget(l, p);
 }
 
-void links_free(struct links *l)
+void link_table_free(struct links *l)
 {
 	links_keep_only(l, NULL, NULL);
 	shares_publish(l, NULL, NULL);

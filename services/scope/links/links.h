@@ -46,8 +46,8 @@ struct link_listener {
 
 struct links;
 
-struct links *links_new(void); /* returns owned */
-void links_free(struct links *l);
+struct links *link_table_new(void); /* returns owned */
+void link_table_free(struct links *l);
 
 /*
  * Takes one message Update of flows.proto from the probe of `host`. PK_EPROTO or PK_ELIMIT if the

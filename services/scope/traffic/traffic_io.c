@@ -165,7 +165,7 @@ static int open_part(struct hub *h, void **owner, struct pk_err *err)
 
 	(void)err;
 	t->hub = h;
-	t->links = links_new();
+	t->links = link_table_new();
 	t->step = net_timer_new(h->loop, on_step, t);
 	net_timer_start(t->step, LINKS_STEP_MS, LINKS_STEP_MS);
 	*owner = t;
@@ -177,7 +177,7 @@ static void close_part(void *owner)
 	struct traffic *t = owner;
 
 	net_timer_free(t->step);
-	links_free(t->links);
+	link_table_free(t->links);
 	pk_arena_release(&t->texts);
 	pk_buf_release(&t->text);
 	free(t);

@@ -26,7 +26,7 @@ struct feed {
 
 enum verdict { SAME, ADDED, CHANGED };
 
-struct feed *feed_new(void)
+struct feed *view_feed_new(void)
 {
 	return pk_alloc(sizeof(struct feed));
 }
@@ -42,7 +42,7 @@ static void free_items(struct item **table)
 	}
 }
 
-void feed_free(struct feed *f)
+void view_feed_free(struct feed *f)
 {
 	if (f == NULL)
 		return;

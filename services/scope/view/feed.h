@@ -16,8 +16,8 @@
 
 struct feed;
 
-struct feed *feed_new(void);
-void feed_free(struct feed *f); /* NULL is allowed */
+struct feed *view_feed_new(void);
+void view_feed_free(struct feed *f); /* NULL is allowed */
 
 /* Both write members into the open object, and return false if nothing has changed. The first call writes
  * everything, and `reset`. A feed keeps to one of the two. */

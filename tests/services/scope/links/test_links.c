@@ -171,7 +171,7 @@ static int set_up(void **state)
 {
 	struct world *w = *state = calloc(1, sizeof(*w));
 
-	w->links = links_new();
+	w->links = link_table_new();
 	w->now_ms = 1;
 	describe(w, "a", "10.0.0.1", "web");
 	describe(w, "b", "10.0.0.2", "db");
@@ -182,7 +182,7 @@ static int tear_down(void **state)
 {
 	struct world *w = *state;
 
-	links_free(w->links);
+	link_table_free(w->links);
 	pk_buf_release(&w->text);
 	free(w);
 	return 0;
