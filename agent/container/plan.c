@@ -109,6 +109,17 @@ static bool names_host_path(const char *variable)
 	       text_after(variable, "MESOS_DOMAIN_SOCKET=") != NULL;
 }
 
+static void list_secret_variables(struct planner *p)
+{
+	const Mesos__Environment *env = p->spec->command != NULL ? p->spec->command->environment
+								 : NULL;
+
+	p->plan->lists_secret_variables = true;
+	for (size_t i = 0; env != NULL && i < env->n_variables; i++)
+		if (env->variables[i]->type == MESOS__ENVIRONMENT__VARIABLE__TYPE__SECRET)
+			ARENA_ADD(p->a, p->plan, secret_variables, env->variables[i]->name);
+}
+
 static int plan_process(struct planner *p)
 {
 	const Mesos__CommandInfo *info = p->spec->command;
@@ -132,6 +143,7 @@ static int plan_process(struct planner *p)
 		plan->user = text_set(p->spec->user) ? p->spec->user : "";
 	else if (image && info != NULL && info->user != NULL)
 		plan->image_user = strcmp(info->user, "root") == 0 ? "0" : info->user;
+	list_secret_variables(p);
 	if (info == NULL)
 		return 0;
 	if (plan_command(p->a, info, plan->command, p->err) != 0)
