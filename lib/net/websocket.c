@@ -12,7 +12,7 @@
 #define HANDSHAKE_GUID    "258EAFA5-E914-47DA-95CA-C5AB0DC85B11" /* RFC 6455, section 1.3 */
 #define KEY_BYTES         24                                     /* 16 in base64 */
 #define PINGS_PER_SILENCE 4
-#define LINGER_MS         2000
+#define LINGER_MS         60000 /* for a slow server to take our last messages */
 
 /*
  * wslay's event layer reads, and answers control frames. Our messages go through its frame layer, which

@@ -1,0 +1,358 @@
+#include "report/mask.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+#define NAME_BYTES_MAX          200
+#define RANDOM_WORD_BYTES_LEAST 32
+#define TOKEN_BYTES_LEAST       16
+#define SUSPECT_BYTES_LEAST     8 /* of a value that is remembered only because of `hides_all` */
+
+/* ---- names ----------------------------------------------------------------------------------- */
+
+static bool is_one_of(struct pk_bytes word, const char *const *words, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (word.len == strlen(words[i]) &&
+		    strncasecmp((const char *)word.data, words[i], word.len) == 0)
+			return true;
+	return false;
+}
+
+/* Removes the first word from *name and returns it. Words end at a sign, and before the capital in camelCase. */
+static struct pk_bytes next_word(struct pk_bytes *name)
+{
+	size_t from = 0, to;
+
+	while (from < name->len && !isalpha(name->data[from]))
+		from++;
+	for (to = from; to < name->len && isalpha(name->data[to]); to++)
+		if (to > from && isupper(name->data[to]) && islower(name->data[to - 1]))
+			break;
+	struct pk_bytes word = pk_bytes(name->data + from, to - from);
+
+	*name = pk_bytes(name->data + to, name->len - to);
+	return word;
+}
+
+static bool word_is_secret(struct pk_bytes word)
+{
+	static const char *const whole[] = { "pass", "pw",   "key",    "keys",      "auth",
+					     "salt", "dsn",  "cookie", "signature", "creds",
+					     "jwt",  "pin",  "bearer", "webhook",   "sig",
+					     "psk",  "login" };
+	static const char *const parts[] = {
+		"password",   "passwd",    "passphrase", "secret",       "token",   "credential",
+		"apikey",     "accesskey", "privatekey", "masterkey",    "authkey", "requirepass",
+		"masterauth", "dbpass",    "sshpass",    "authorization"
+	};
+
+	for (size_t i = 0; i < PK_COUNT(parts); i++)
+		for (size_t at = 0, len = strlen(parts[i]); at + len <= word.len; at++)
+			if (strncasecmp((const char *)word.data + at, parts[i], len) == 0)
+				return true;
+	return is_one_of(word, whole, PK_COUNT(whole));
+}
+
+bool mask_name_is_secret(struct pk_bytes name)
+{
+	/* POSTGRES_PASSWORD_FILE names the place of a secret, and is what an operator looks for. */
+	static const char *const places[] = { "file", "path", "dir", "stdin" };
+	static const char *const directories[] = { "PWD", "OLDPWD" };
+	struct pk_bytes word, last = PK_BYTES_NONE;
+	bool is_secret = false;
+
+	if (name.len == 0 || pk_bytes_is(name, directories[0]) || pk_bytes_is(name, directories[1]))
+		return false;
+	while ((word = next_word(&name)).len > 0) {
+		is_secret = is_secret || word_is_secret(word) || is_one_of(word, directories, 1);
+		last = word;
+	}
+	return is_secret && !is_one_of(last, places, PK_COUNT(places));
+}
+
+/* ---- values ---------------------------------------------------------------------------------- */
+
+static bool is_name_byte(uint8_t c)
+{
+	return isalnum(c) || c == '_' || c == '-' || c == '.';
+}
+
+/* Returns whether the word mixes both cases and digits as only a machine does. Hex digests do not count. */
+static bool is_random(struct pk_bytes word)
+{
+	size_t upper = 0, lower = 0, digits = 0;
+
+	for (size_t i = 0; i < word.len; i++) {
+		upper += isupper(word.data[i]) != 0;
+		lower += islower(word.data[i]) != 0;
+		digits += isdigit(word.data[i]) != 0;
+	}
+	return word.len >= RANDOM_WORD_BYTES_LEAST && upper * 5 >= word.len &&
+	       lower * 5 >= word.len && digits >= 2;
+}
+
+static bool is_token(struct pk_bytes word)
+{
+	static const char *const prefixes[] = { "eyJ",         "ghp_",     "gho_",  "ghs_",
+						"github_pat_", "glpat-",   "xoxb-", "xoxp-",
+						"sk_live_",    "sk_test_", "sk-",   "AKIA",
+						"ASIA",        "AIza",     "hvs." };
+
+	for (size_t i = 0; word.len >= TOKEN_BYTES_LEAST && i < PK_COUNT(prefixes); i++)
+		if (pk_bytes_starts(word, pk_bytes_str(prefixes[i])))
+			return true;
+	return is_random(word);
+}
+
+/* Marks the bytes of a text that are secret. Each run of marks becomes one MASK_TEXT. */
+struct marks {
+	struct pk_bytes text;
+	uint8_t *is_secret;
+};
+
+static void mark(const struct marks *k, size_t from, size_t to)
+{
+	memset(k->is_secret + from, 1, to - from);
+}
+
+static bool has_at(const struct marks *k, size_t at, const char *signs)
+{
+	return at < k->text.len && k->text.data[at] != '\0' && strchr(signs, k->text.data[at]);
+}
+
+static size_t find_end(const struct marks *k, size_t at, const char *ends)
+{
+	while (at < k->text.len && !has_at(k, at, ends))
+		at++;
+	return at;
+}
+
+/* Marks the value that begins at `at`, which may stand in quotes. Returns its end. */
+static size_t mark_value(const struct marks *k, size_t at, const char *ends)
+{
+	if (has_at(k, at, "\"'"))
+		ends = k->text.data[at++] == '"' ? "\"" : "'";
+	size_t end = find_end(k, at, ends);
+
+	mark(k, at, end);
+	return end;
+}
+
+/* Marks the password of USER:PASSWORD@HOST, where `at` follows the "://". It may itself hold an @ or a slash. */
+static void mark_url_password(const struct marks *k, size_t at)
+{
+	size_t colon = find_end(k, at, ":/@ \t\n"), end = find_end(k, colon, " \t\n\"'");
+
+	while (end > colon && k->text.data[end - 1] != '@')
+		end--;
+	if (has_at(k, colon, ":") && end > colon)
+		mark(k, colon + 1, end - 1);
+}
+
+/* Marks what follows a word, if the word announces a secret. Returns where the search goes on. */
+static size_t mark_after(const struct marks *k, struct pk_bytes word, size_t at)
+{
+	static const char *const schemes[] = { "Bearer", "Basic" };
+	static const char *const user_flags[] = { "-u", "--user" };
+	size_t sign = at + has_at(k, at, "\"'");
+
+	if (has_at(k, at, ":") && has_at(k, at + 1, "/") && has_at(k, at + 2, "/")) {
+		mark_url_password(k, at + 3);
+		return at;
+	}
+	if (has_at(k, at, " =") && is_one_of(word, user_flags, PK_COUNT(user_flags))) {
+		size_t colon = find_end(k, at + 1, ": ");
+		bool has_password = has_at(k, colon, ":") && !has_at(k, at + 1, "0123456789");
+
+		return has_password ? mark_value(k, colon + 1, " ") : at;
+	}
+	if (has_at(k, at, " ") && is_one_of(word, schemes, PK_COUNT(schemes)))
+		return mark_value(k, at + 1, " \"'");
+	if (word.len > NAME_BYTES_MAX || !has_at(k, sign, "=: ") || !mask_name_is_secret(word))
+		return at;
+	if (has_at(k, sign, "="))
+		return mark_value(k, sign + 1, " \t\n&;");
+	if (has_at(k, sign, ":") && (sign > at || has_at(k, sign + 1, " ")))
+		return mark_value(k, sign + 1 + has_at(k, sign + 1, " "), "\n\"',}");
+	if (has_at(k, sign, " ") && word.data[0] == '-' && !has_at(k, sign + 1, "-"))
+		return mark_value(k, sign + 1, " \t\n;");
+	return at;
+}
+
+static void mark_suspects(const struct marks *k)
+{
+	if (memmem(k->text.data, k->text.len, "PRIVATE KEY-----", 16) != NULL)
+		mark(k, 0, k->text.len);
+	for (size_t at = 0; at < k->text.len;) {
+		size_t end = at;
+
+		while (end < k->text.len && is_name_byte(k->text.data[end]))
+			end++;
+		struct pk_bytes word = pk_bytes(k->text.data + at, end - at);
+
+		if (is_token(word))
+			mark(k, at, end);
+		at = word.len > 0 ? mark_after(k, word, end) : at + 1;
+	}
+}
+
+static void mark_known(const struct marks *k, const struct mask *m)
+{
+	for (size_t i = 0, len; m != NULL && i < m->known.len; i += len + 1) {
+		const uint8_t *secret = m->known.data + i, *found;
+
+		len = strlen((const char *)secret);
+		for (size_t at = 0;
+		     (found = memmem(k->text.data + at, k->text.len - at, secret, len)) != NULL;) {
+			at = (size_t)(found - k->text.data) + len;
+			mark(k, at - len, at);
+		}
+	}
+}
+
+static void add_masked(const struct mask *m, struct pk_bytes text, struct pk_buf *out)
+{
+	struct pk_buf flags = PK_BUF_INIT;
+
+	if (text.len == 0)
+		return;
+	const struct marks k = { text, memset(pk_buf_grow(&flags, text.len), 0, text.len) };
+
+	mark_suspects(&k);
+	mark_known(&k, m);
+	for (size_t i = 0; i < text.len; i++) {
+		if (!k.is_secret[i])
+			pk_buf_add(out, text.data + i, 1);
+		else if (i == 0 || !k.is_secret[i - 1])
+			pk_buf_add_str(out, MASK_TEXT);
+	}
+	pk_buf_release(&flags);
+}
+
+void mask_value(const struct mask *m, struct pk_bytes name, struct pk_bytes value,
+		struct pk_buf *out)
+{
+	if (value.len > 0 && mask_name_is_secret(name))
+		pk_buf_add_str(out, MASK_TEXT);
+	else
+		add_masked(m, value, out);
+}
+
+/* ---- arguments ------------------------------------------------------------------------------- */
+
+/* Returns the length of the name that the argument begins with. */
+static size_t name_bytes(struct pk_bytes argument)
+{
+	size_t len = 0;
+
+	while (len < argument.len && is_name_byte(argument.data[len]))
+		len++;
+	return len;
+}
+
+/* Returns how many bytes of an argument may be shown before a secret that fills its rest, or SIZE_MAX. */
+static size_t bytes_before_secret(struct pk_bytes program, struct pk_bytes before,
+				  struct pk_bytes argument)
+{
+	const uint8_t *colon = memchr(argument.data, ':', argument.len);
+	size_t name = name_bytes(argument);
+	bool is_flag = argument.data[0] == '-';
+
+	if (before.len > 1 && before.data[0] == '-' && name_bytes(before) == before.len &&
+	    mask_name_is_secret(before) && !pk_bytes_starts(argument, pk_bytes_str("--")))
+		return 0;
+	if ((pk_bytes_is(before, "-u") || pk_bytes_is(before, "--user")) && colon != NULL &&
+	    !isdigit(argument.data[0]))
+		return (size_t)(colon - argument.data) + 1;
+	if (pk_bytes_is(before, "-a") && pk_bytes_is(program, "redis-cli"))
+		return 0;
+	if (pk_bytes_is(before, "-p") && pk_bytes_is(program, "sshpass"))
+		return 0;
+	if (is_flag && argument.len > 2 && argument.data[1] == 'p' &&
+	    (pk_bytes_starts(program, pk_bytes_str("mysql")) ||
+	     pk_bytes_starts(program, pk_bytes_str("mariadb"))))
+		return 2;
+	if (name + 1 < argument.len && argument.data[name] == '=' &&
+	    mask_name_is_secret(pk_bytes(argument.data, name)))
+		return name + 1;
+	return SIZE_MAX;
+}
+
+void mask_arguments(const struct mask *m, struct pk_bytes arguments, struct pk_buf *out)
+{
+	struct pk_bytes program = PK_BYTES_NONE, before = PK_BYTES_NONE;
+
+	for (size_t at = 0; at < arguments.len; at += before.len + 1) {
+		const char *text = (const char *)arguments.data + at;
+		struct pk_bytes argument = pk_bytes(text, strnlen(text, arguments.len - at));
+		size_t shown = argument.len > 0 ? bytes_before_secret(program, before, argument)
+						: SIZE_MAX;
+
+		add_masked(m, pk_bytes(text, shown != SIZE_MAX ? shown : argument.len), out);
+		if (shown != SIZE_MAX)
+			pk_buf_add_str(out, MASK_TEXT);
+		pk_buf_add_u8(out, '\0');
+		if (at == 0) {
+			const char *slash = memrchr(text, '/', argument.len);
+			size_t folder = slash != NULL ? (size_t)(slash - text) + 1 : 0;
+
+			program = pk_bytes(text + folder, argument.len - folder);
+		}
+		before = argument;
+	}
+}
+
+/* ---- known secrets --------------------------------------------------------------------------- */
+
+static void learn(struct mask *m, struct pk_bytes secret)
+{
+	/* A shell drops the line end behind a secret when it puts the secret into an argument. */
+	while (secret.len > 0 && isspace(secret.data[secret.len - 1]))
+		secret.len--;
+	if (secret.len < MASK_KNOWN_BYTES_LEAST || memchr(secret.data, '\0', secret.len) != NULL ||
+	    m->known.len + secret.len > MASK_KNOWN_BYTES_MAX)
+		return;
+	pk_buf_add_bytes(&m->known, secret);
+	pk_buf_add_u8(&m->known, '\0');
+}
+
+static bool is_listed(const struct mask *m, struct pk_bytes name)
+{
+	for (size_t i = 0; i < m->names.count; i++)
+		if (pk_bytes_is(name, m->names.items[i]))
+			return true;
+	return false;
+}
+
+void mask_learn_variable(struct mask *m, const char *variable)
+{
+	/* These are the values of switches such as USE_AUTH, and are everywhere. */
+	static const char *const common[] = { "true", "false", "none", "enabled", "disabled" };
+	struct pk_bytes name = pk_bytes(variable, strcspn(variable, "="));
+
+	if (variable[name.len] != '=')
+		return;
+	struct pk_bytes value = pk_bytes_str(variable + name.len + 1);
+	bool is_suspect = m->hides_all && value.len >= SUSPECT_BYTES_LEAST && value.data[0] != '/';
+
+	if (is_listed(m, name) || is_suspect ||
+	    (mask_name_is_secret(name) && !is_one_of(value, common, PK_COUNT(common))))
+		learn(m, value);
+}
+
+void mask_variable(const struct mask *m, struct pk_bytes name, struct pk_bytes value,
+		   struct pk_buf *out)
+{
+	if (m != NULL && (m->hides_all || is_listed(m, name)))
+		pk_buf_add_str(out, MASK_TEXT);
+	else
+		mask_value(m, name, value, out);
+}
+
+void mask_release(struct mask *m)
+{
+	pk_strs_release(&m->names);
+	pk_buf_release(&m->known);
+	m->hides_all = false;
+}
