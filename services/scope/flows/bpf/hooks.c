@@ -1,6 +1,8 @@
 /*
  * The BPF programs that the probe attaches to the root cgroup. They read the headers of packets and the
  * counters of sockets, never payload, and they let everything pass.
+ *
+ * They have no loops, because the verifier of Linux 6.1 rejects some that newer ones accept.
  */
 #include <linux/bpf.h>
 #include <stdbool.h>
@@ -13,8 +15,6 @@
 #include "kernel.h"
 
 #define PASS                  1
-#define PID_LEVELS_MAX        8
-#define IP6_EXTENSIONS_MAX    3
 #define UDP_HEADER_BYTES      8
 #define INITIAL_PID_NAMESPACE 0xEFFFFFFCU
 
@@ -87,6 +87,16 @@ static __always_inline void submit(void *event)
 	bpf_ringbuf_submit(event, crossed ? BPF_RB_FORCE_WAKEUP : BPF_RB_NO_WAKEUP);
 }
 
+/* Returns a task's pid at one level of its PID namespaces, or 0 unless that level is the probe's. */
+static __always_inline __u32 pid_at(__u64 numbers, __u32 levels, __u32 level)
+{
+	struct upid *number = (void *)(numbers + level * bpf_core_type_size(struct upid));
+
+	if (level > levels || BPF_CORE_READ(number, ns, ns.inum) != own_pid_namespace)
+		return 0;
+	return BPF_CORE_READ(number, nr);
+}
+
 /* Returns the task's pid in the probe's PID namespace, or 0 if the task is outside it. */
 static __always_inline __u32 pid_of(struct task_struct *task)
 {
@@ -97,16 +107,11 @@ static __always_inline __u32 pid_of(struct task_struct *task)
 	__u32 levels = pid->level;
 	__u64 numbers;
 
-	/* The verifier allows a variable index only into memory that it knows nothing about. */
+	/* The verifier does not let a program index beyond the array's declared end. */
 	bpf_probe_read_kernel(&numbers, sizeof(numbers), &pid);
 	numbers += bpf_core_field_offset(struct pid, numbers);
-	for (__u32 level = 1; level < PID_LEVELS_MAX && level <= levels; level++) {
-		struct upid *number = (void *)(numbers + level * bpf_core_type_size(struct upid));
-
-		if (BPF_CORE_READ(number, ns, ns.inum) == own_pid_namespace)
-			return BPF_CORE_READ(number, nr);
-	}
-	return 0;
+	return pid_at(numbers, levels, 1) ?: pid_at(numbers, levels, 2) ?: pid_at(numbers, levels, 3) ?:
+	       pid_at(numbers, levels, 4) ?: pid_at(numbers, levels, 5) ?: pid_at(numbers, levels, 6);
 }
 
 static __always_inline void describe_process(struct hook_process *out)
@@ -333,6 +338,17 @@ struct datagram {
 	__u32 payload_bytes;
 };
 
+/* Moves on by one extension header of IPv6, unless the next header is UDP's. */
+static __always_inline void skip_extension(struct __sk_buff *skb, __u32 *offset, __u8 *next)
+{
+	__u8 head[2];
+
+	if (*next == IPPROTO_UDP || bpf_skb_load_bytes(skb, *offset, head, sizeof(head)))
+		return;
+	*next = head[0];
+	*offset += (head[1] + 1) * 8;
+}
+
 static __always_inline bool read_headers(struct __sk_buff *skb, struct datagram *d)
 {
 	__u32 offset;
@@ -355,12 +371,8 @@ static __always_inline bool read_headers(struct __sk_buff *skb, struct datagram 
 			return false;
 		offset = 40;
 		next = head[6];
-		for (int i = 0; i < IP6_EXTENSIONS_MAX && next != IPPROTO_UDP; i++) {
-			if (bpf_skb_load_bytes(skb, offset, head, 2))
-				return false;
-			next = head[0];
-			offset += (head[1] + 1) * 8;
-		}
+		skip_extension(skb, &offset, &next);
+		skip_extension(skb, &offset, &next);
 	}
 	d->payload_bytes = skb->len - offset - UDP_HEADER_BYTES;
 	return next == IPPROTO_UDP && skb->len >= offset + UDP_HEADER_BYTES &&
