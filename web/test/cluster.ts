@@ -18,9 +18,12 @@ export const program = (name: string) => join(process.env.BUILD ?? "../build", n
 export class Cluster {
   readonly folder = mkdtempSync(join(tmpdir(), "paddock-web-"));
 
+  /** `engine` is the socket of the Docker Engine that the agents use. Without it they use none. */
+  constructor(private readonly engine?: string) {}
+
   /** Runs `paddock` with that standard input, and fails unless its exit status is 0. */
   async paddockWith(input: string, ...words: string[]): Promise<string> {
-    const env = { ...process.env, MESOS_DOCKER_SOCKET: join(this.folder, "no-engine") };
+    const env = { ...process.env, MESOS_DOCKER_SOCKET: this.engine ?? join(this.folder, "no-engine") };
     const run = promisify(execFile)(program("paddock"), ["--dir", this.folder, ...words], { env });
     run.child.stdin?.on("error", () => undefined).end(input);
     return (await run).stdout;

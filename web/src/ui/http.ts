@@ -30,7 +30,7 @@ function reason(body: string): string {
       message?: string;
       details?: { path: string; errors: string[] }[];
     };
-    if (error) return `${error}. ${cure}`;
+    if (error) return `${error.replace(/\.$/, "")}. ${cure}`;
     return [message, ...details.map((fault) => `${fault.path}: ${fault.errors.join(", ")}`)].join("\n");
   } catch {
     return body.trim();
