@@ -15,7 +15,6 @@
 #define SILENCE_MS         12000
 
 #define STEADY_MS 5000 /* a connection that has lasted so long resets the back-off */
-#define APP_KINDS (TRUST_KIND_CONTROL | TRUST_KIND_NODE)
 
 struct uplink {
 	struct uplinks *all;
@@ -54,7 +53,7 @@ static struct net_websocket *dial(struct uplink *link, const char *path, int64_t
 	};
 
 	if (p->trust != NULL)
-		opts.to.tls = trust_client_tls(p->trust, APP_KINDS);
+		opts.to.tls = trust_client_tls(p->trust, TRUST_KIND_SCOPE);
 	struct net_websocket *w = net_websocket_dial(p->loop, &opts, ops, owner);
 
 	free(target);
