@@ -2,6 +2,7 @@
 app_DEPS :=
 app_DEPS += mesos shelf past cause
 app_DEPS += traffic links flowproto
+app_DEPS += controls
 app_DEPS += view hub graph report
 app_DEPS += framework recipes mesosproto zkproto
 app_DEPS += auth api trust net base

@@ -1,5 +1,6 @@
 #include "app/parts_io.h"
 
+#include "controls/provider_io.h"
 #include "mesos/cluster_io.h"
 #include "past/past_io.h"
 #include "shelf/routes_io.h"
@@ -8,6 +9,7 @@
 /* If two routes fit a request, the earlier one serves it. */
 /* clang-format off */
 const struct hub_part *const app_parts[] = {
+	&controls_part, /* before the parts that provide controls */
 	&traffic_part,
 	&past_part,
 	&shelf_part,
