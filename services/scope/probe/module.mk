@@ -1,3 +1,3 @@
-probe_DEPS := report container download mesosproto api trust net base
+probe_DEPS := flows flowproto report container download mesosproto api trust net base
 probe_PKGS := jansson libprotobuf-c
 probe_PROGRAMS := paddock-probe=main

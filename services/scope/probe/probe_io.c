@@ -15,6 +15,7 @@
 #include "probe/plugins_io.h"
 #include "probe/processes_io.h"
 #include "probe/shell_io.h"
+#include "probe/sockets_io.h"
 #include "probe/uplinks_io.h"
 #include "report/wire.h"
 #include "trust/trust_io.h"
@@ -55,6 +56,7 @@ void probe_write_whole(struct probe *p, probe_send_f *send, void *arg)
 	report_write_whole(p->report, "", net_wall_ms(), &message);
 	send(arg, pk_buf_bytes(&message));
 	pk_buf_release(&message);
+	sockets_write_whole(p->sockets, send, arg);
 	plugin_host_write_whole(p->plugins, send, arg);
 }
 
@@ -112,6 +114,7 @@ static void on_tick(void *owner)
 	if (with_figures)
 		host_sampler_read(p->host);
 	processes_scan(p->processes, with_figures);
+	sockets_update_report(p->sockets);
 	probe_changed(p);
 }
 
@@ -176,6 +179,7 @@ int probe_open(struct probe *p, struct pk_err *err)
 	p->cgroups = cgroup_mounts_new(p);
 	p->inventory = inventory_new(p);
 	p->processes = processes_new(p);
+	p->sockets = sockets_new(p);
 	p->calls = calls_new(p);
 	p->shells = shells_new(p);
 	p->dockerd = dockerd_new(p);
@@ -194,6 +198,7 @@ void probe_close(struct probe *p)
 	shells_free(p->shells);
 	plugin_host_free(p->plugins);
 	dockerd_free(p->dockerd);
+	sockets_free(p->sockets);
 	processes_free(p->processes);
 	inventory_free(p->inventory);
 	cgroup_mounts_free(p->cgroups);

@@ -40,6 +40,7 @@ struct probe {
 	struct cgroup_mounts *cgroups;
 	struct inventory *inventory;
 	struct processes *processes;
+	struct sockets *sockets;
 	struct dockerd *dockerd; /* NULL if Docker is left out */
 	struct plugin_host *plugins;
 	struct calls *calls;
