@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 
-const PATIENCE_MS = 180_000;
+const PATIENCE_MS = Number(process.env.WAIT_MS ?? 180_000);
 const SMALL = { cmd: "sleep 3600", cpus: 0.01, mem: 32 };
 const CANARY = { ...SMALL, id: "/shop/cart", instances: 2, rollout: { strategy: "canary", approve: true } };
 const CLOSED_PORT = {
@@ -35,10 +35,15 @@ export const TROUBLES: Record<string, RegExp> = {
 };
 
 /** Returns the first result of `look` that is neither undefined nor false. A failure counts as "not yet". */
-export async function eventually<T>(what: string, look: () => Promise<T | undefined | false>): Promise<T> {
+export async function eventually<T>(
+  what: string,
+  look: () => Promise<T | undefined | false> | T | undefined | false,
+): Promise<T> {
   let failure: unknown;
   for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await setTimeout(250)) {
-    const result = await look().catch((error: unknown) => void (failure = error));
+    const result = await Promise.resolve()
+      .then(look)
+      .catch((error: unknown) => void (failure = error));
     if (result !== undefined && result !== false) return result;
   }
   throw new Error(`waited in vain for ${what}`, { cause: failure });

@@ -52,10 +52,10 @@ export function LinkPanel({ data }: { data: Shown }) {
               Service: link.service,
               Through: link.via,
               Connections: number(link.count ?? 0),
-              Sent: rate((link.bytes_sent ?? 0) / WINDOW_SECONDS),
-              Received: rate((link.bytes_received ?? 0) / WINDOW_SECONDS),
+              Sent: link.bytes_sent && rate(link.bytes_sent / WINDOW_SECONDS),
+              Received: link.bytes_received && rate(link.bytes_received / WINDOW_SECONDS),
               "Round trip": link.rtt_us ? roundTrip(link.rtt_us) : undefined,
-              Retransmits: link.protocol === "tcp" && number(link.retransmits ?? 0),
+              Retransmits: link.retransmits && number(link.retransmits),
               "Failed connects": link.failed ? `${number(link.failed)}, ${link.failure}` : undefined,
             }}
           />

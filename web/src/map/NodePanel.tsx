@@ -7,18 +7,21 @@ import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
 import { Note } from "../ui/parts";
 import { webAddress } from "../ui/route";
+import { Spark } from "../ui/Spark";
 import { Controls } from "./Controls";
 import { callersOf, loadDetails, type PeerLink, peersOf } from "./details";
 import { shortId, trafficOf, verdictOf } from "./model";
 import { incidentHref, IncidentNote, nodeHref, Panel, Part } from "./Panel";
 import { statesOf } from "./picture";
-import { Sparkline } from "./Sparkline";
+
 import { address, go, href, incidents, type Shown } from "./store";
 import { apart, bytes, percentage, rate, rounded, roundTrip } from "./units";
 import { viewOf } from "./views";
 import type { Details, Fact, FactTable, Figure } from "./wire";
 
 const DETAILS_EVERY_MS = 2000;
+/** Samples come every 15 s, so this much time between two of them means that some are missing. */
+const SAMPLE_GAP_MS = 50_000;
 const CHILDREN_SHOWN = 8;
 const PEERS_SHOWN = 20;
 /** These facts are shown as notes at the top. */
@@ -100,6 +103,10 @@ function FigurePart({ figure }: { figure: Figure }) {
   const [amount, unit] = apart(print(value));
   // Scope gives a figure without a limit either its highest sample or 2^64 as its maximum.
   const limit = format === "filesize" && print === bytes && max > value && max < 2 ** 62 ? max : 0;
+  const points = (figure.samples ?? []).map(({ date, value }) => ({ ms: Date.parse(date), value }));
+  // A limit that is far away would press the line flat.
+  const ceiling = format === "percent" ? max : limit;
+  const isNear = points.some((point) => point.value > ceiling / 10);
 
   return (
     <div class={id.includes("failed") && value > 0 ? "bad" : "ok"}>
@@ -107,7 +114,14 @@ function FigurePart({ figure }: { figure: Figure }) {
       <p>
         {amount} <small>{[unit, limit && `of ${print(limit)}`].filter(Boolean).join(" ")}</small>
       </p>
-      <Sparkline samples={figure.samples ?? []} limit={format === "percent" ? max : limit} />
+      {points.length > 0 && (
+        <Spark
+          label={`${label} in the last minutes`}
+          points={points}
+          limit={isNear ? ceiling : 0}
+          gapMs={SAMPLE_GAP_MS}
+        />
+      )}
     </div>
   );
 }
@@ -127,7 +141,7 @@ function Peers({ title, peers, old }: { title: string; peers: PeerLink[]; old: b
       <tbody>
         {peers.slice(0, PEERS_SHOWN).map((peer) => {
           const traffic = trafficOf([peer]);
-          const [state] = verdictOf(traffic);
+          const [state, words] = verdictOf(traffic);
           return (
             <tr key={peer.key}>
               <td title={peer.label}>
@@ -139,7 +153,7 @@ function Peers({ title, peers, old }: { title: string; peers: PeerLink[]; old: b
               </td>
               <td colSpan={state === "bad" ? 2 : 1} class={state}>
                 <a href={href({ node: peer.from, to: peer.to })}>
-                  {state === "bad" ? traffic.failure : rate(traffic.bytesPerSecond)}
+                  {state === "bad" ? traffic.failure : state === "warn" ? rate(traffic.bytesPerSecond) : words}
                 </a>
               </td>
               {state !== "bad" && <td>{peer.rtt_us ? roundTrip(peer.rtt_us) : ""}</td>}

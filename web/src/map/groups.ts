@@ -6,6 +6,8 @@ import type { WireNode } from "./wire";
 /** A map folds by itself above the first size, and unfolds only below the second, so that it does not flicker. */
 export const FOLD_ABOVE = 1000;
 const UNFOLD_BELOW = 800;
+/** A key that makes no more groups than this is preferred, because their names can be read without a zoom. */
+const LEGIBLE_GROUPS_MAX = 150;
 /** An open group with more members than this shows them as ranges of names, which open in their turn. */
 export const OPEN_MEMBERS_MAX = 100;
 
@@ -26,11 +28,11 @@ export function naturalGrouping(nodes: WireNode[], before: Grouping): Grouping {
   const inside = nodes.filter((node) => !node.pseudo);
   if (inside.length <= (before === "none" ? FOLD_ABOVE : UNFOLD_BELOW)) return "none";
   if (before !== "none") return before;
-  const fits = (key: GroupKey) => {
+  const within = (most: number) => (key: GroupKey) => {
     const { size } = new Set(inside.map((node) => node[key] ?? node.id));
-    return size > 1 && size <= FOLD_ABOVE;
+    return size > 1 && size <= most;
   };
-  return GROUP_KEYS.find(fits) ?? "name";
+  return GROUP_KEYS.find(within(LEGIBLE_GROUPS_MAX)) ?? GROUP_KEYS.find(within(FOLD_ABOVE)) ?? "name";
 }
 
 function ranges(nodes: WireNode[], parent: string): Group[] {

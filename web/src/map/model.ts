@@ -1,4 +1,5 @@
 /** The nodes and links of one view, kept up to date by the app's messages. */
+import { number } from "../ui/format";
 import type { Status } from "../ui/state";
 import { bytes, percentage, rate, rounded } from "./units";
 import { type LinkKey, type MapMessage, WINDOW_SECONDS, type WireLink, type WireNode } from "./wire";
@@ -54,7 +55,8 @@ export function verdictOf({ bytesPerSecond, connections, retransmits, failed, fa
   const segments = (bytesPerSecond * WINDOW_SECONDS) / 1400 + 6 * connections;
   if (failed > 0) return ["bad", `${failure}, ${rounded(failed / WINDOW_SECONDS)}/s`];
   if (retransmits >= Math.max(10, segments / 100)) return ["warn", `${rounded(retransmits)} sent twice`];
-  return ["ok", bytesPerSecond > 0 ? rate(bytesPerSecond) : "idle"];
+  // Some probes cannot count bytes, so a link without any is not called idle.
+  return ["ok", bytesPerSecond > 0 ? rate(bytesPerSecond) : `${number(connections)} open`];
 }
 
 export interface Snapshot extends Pick<MapMessage, "time" | "total" | "counts" | "probes"> {

@@ -17,10 +17,12 @@ const TOKENS = [
 const WORDS_ZOOM_MIN = 0.45;
 const MARK_PX = 14;
 const TAGS_MAX = 60;
+/** With more lines than this in sight, those that work are drawn fainter, so that the nodes stand out. */
+const CROWD = 300;
 /** The words on a link in trouble move up or down by these distances to find room. */
 const TAG_SHIFTS = [0, -18, 18, -40, 40];
 const DOT_GAP = 16;
-const DOTS_MAX = 1200;
+const DOTS_MAX = 500;
 const DOT_SPEED_PER_MS = 0.014;
 
 export type Palette = Record<(typeof TOKENS)[number] | "font", string>;
@@ -135,7 +137,7 @@ export class Painter {
     pen.lineWidth = this.words || loud ? Math.max(edge.width, 1.5 / zoom) : Math.min(edge.width, 1 / zoom);
     pen.lineWidth += edge.id === this.emphasis.chosen ? 2 : 0;
     pen.strokeStyle = pen.fillStyle = colour;
-    pen.globalAlpha = edge.state === "warn" && edge.width > 4 ? 0.6 : 1;
+    pen.globalAlpha = (edge.state === "warn" && edge.width > 4) || (!loud && this.lines.length > CROWD) ? 0.5 : 1;
     pen.setLineDash(old || edge.state === "bad" ? [5, 4].map((px) => px / Math.min(zoom, 1)) : []);
     pen.beginPath();
     for (const { x, y } of points) pen.lineTo(x, y);
@@ -213,7 +215,7 @@ export class Painter {
     pen.arc(at.x, at.y, Math.max(radius, 2.5 / this.camera.zoom), 0, 2 * Math.PI);
     this.body(pen, item, this.shade(item.load));
     // The disc of a group is large, so its words can grow until they are legible from further away.
-    const scale = item.group ? Math.min(radius / 30, Math.max(1, 0.9 / this.camera.zoom)) : 1;
+    const scale = item.group ? Math.min(radius / 18, Math.max(1, 0.9 / this.camera.zoom)) : 1;
     if (this.camera.zoom * Math.max(scale, 1) < WORDS_ZOOM_MIN) return;
     const style = {
       font: `600 ${12 * Math.max(scale, 1)}px`,

@@ -9,9 +9,8 @@ import { api, zone } from "./api";
 import { Model, type Snapshot } from "./model";
 import type { About, Incidents, MapMessage } from "./wire";
 
-const DRAW_EVERY_MS = 250;
-/** A large map is drawn more rarely: every 2 s with 10,000 nodes. */
-const DRAW_MS_PER_NODE = 0.2;
+/** A large map is drawn more rarely than a small one. */
+const DRAW_EVERY_MS = { least: 250, perNode: 0.75, most: 2000 };
 /** The app sends at least every 2 s, so a socket that is silent for this long is dead. */
 const SILENCE_MS = 8000;
 const RETRY_MS_MAX = 4000;
@@ -78,7 +77,8 @@ function follow(wanted: Address): () => void {
     const snapshot = model.snapshot();
     drawTimer = undefined;
     if (stopped || !snapshot) return;
-    drawAt = performance.now() + Math.max(DRAW_EVERY_MS, snapshot.nodes.length * DRAW_MS_PER_NODE);
+    const { least, perNode, most } = DRAW_EVERY_MS;
+    drawAt = performance.now() + Math.min(most, Math.max(least, snapshot.nodes.length * perNode));
     shown.value = { ...snapshot, view: wanted.view, at: wanted.at, subject: requestOf({ ...wanted, at: 0 }) };
     refusal.value = lastFailure.value = "";
   }

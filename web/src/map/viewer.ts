@@ -7,7 +7,7 @@ import type { Scene } from "./scene";
 /** A scene with more shapes and lines than this is moved as a picture, and drawn again when the camera rests. */
 const DIRECT_MAX = 300;
 const REST_MS = 150;
-const DOT_FRAME_MS = 40;
+const DOT_FRAME_MS = 30;
 /** The buttons of the zoom take this much of the bottom of the stage. */
 const BUTTONS_PX = 28;
 

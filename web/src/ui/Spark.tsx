@@ -17,15 +17,19 @@ export function Spark({ label, points, limit = 0, gapMs = Infinity }: SparkProps
   const top = Math.max(limit, ...points.map(({ value }) => value)) || 1;
   const x = (ms: number) => (to > from ? MARGIN + ((ms - from) / (to - from)) * (WIDTH - 2 * MARGIN) : WIDTH - MARGIN);
   const y = (value: number) => HEIGHT - MARGIN - (value / top) * (HEIGHT - 2 * MARGIN);
-  // "h0" gives a point without neighbours a line of no length, which the round cap shows as a dot.
-  const line = points.map(({ ms, value }, at) => {
-    const isJoined = ms - (points[at - 1]?.ms ?? -Infinity) <= gapMs && at > 0;
-    return `${isJoined ? "L" : "M"}${x(ms).toFixed(1)} ${y(value).toFixed(1)}${isJoined ? "" : "h0"}`;
+  const runs: string[][] = [];
+  points.forEach(({ ms, value }, at) => {
+    if (at === 0 || ms - (points[at - 1]?.ms ?? ms) > gapMs) runs.push([]);
+    runs.at(-1)?.push(`${x(ms).toFixed(1)} ${y(value).toFixed(1)}`);
   });
+  // "h0" gives a point without neighbours a line of no length, which the round cap shows as a dot.
+  const line = runs.map((run) => `M${run.join("L")}h0`);
+  const area = runs.map((run) => `M${run.join("L")}V${y(0)}H${run[0]?.split(" ")[0]}z`);
   return (
     <svg class="spark" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" role="img" aria-label={label}>
       <path class="ground" d={`M0 ${y(0)}H${WIDTH}`} />
       {limit > 0 && <path class="limit" d={`M0 ${y(limit)}H${WIDTH}`} />}
+      <path class="area" d={area.join("")} />
       <path d={line.join("")} />
     </svg>
   );
