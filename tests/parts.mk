@@ -17,7 +17,7 @@ PROOFS_security := stored-secrets-check vault-check scheduler-security-check tru
 PROOFS_services += dcos-check
 PROOFS_security += gateway-check routes-check
 PROOFS_cli := cli-check cli-cluster-check cluster-upgrade-check
-PROOFS_web := web-lint web-check
+PROOFS_web := web-lint web-check web-sections-check
 PROOFS_docs := docs-check
 
 BENCHMARKS_store := bench-store

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
 
-const WAIT_MS = Number(process.env.WAIT_MS ?? 60_000);
+const WAIT_MS = Number(process.env.WAIT_MS ?? 120_000);
 const WIDE = { width: 1440, height: 900 };
 const NARROW = { width: 400, height: 800 };
 

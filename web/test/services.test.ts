@@ -38,11 +38,11 @@ describe("the pages of services", () => {
 
   it("name the faulty field, then deploy, with health and output", async () => {
     await tab.press("New service…");
-    await tab.fill("Definition", JSON.stringify({ ...APP, mem: 0 }));
+    await tab.fill("Definition", JSON.stringify({ ...APP, id: "Shop Web" }));
     await tab.press("See the difference");
     await tab.press("Deploy");
-    assert.match(await tab.page.getByRole("alert").innerText(), /\/mem: /);
-    assert.equal(await tab.page.getByLabel("Memory in MiB").getAttribute("aria-invalid"), "true");
+    assert.match(await tab.page.getByRole("alert").innerText(), /\/id: /);
+    assert.equal(await tab.page.getByLabel(/^Name$/).getAttribute("aria-invalid"), "true");
     await tab.fill("Definition", JSON.stringify(APP));
     await tab.press("See the difference");
     await tab.press("Deploy");

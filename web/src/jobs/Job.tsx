@@ -16,7 +16,7 @@ import { Settings } from "../ui/Settings";
 import { type Column, Table } from "../ui/Table";
 import { sandboxOf } from "../ui/tail";
 import { type Definition, JOB, readDefinition, replaceJob } from "./metronome";
-import { type Job, type JobDetails, jobPath, type Run } from "./model";
+import { type Job, type JobDetails, jobPath, reasonOf, type Run } from "./model";
 import { apiOf, jobLink, jobs, statusOf, verdictOf } from "./store";
 
 const POLL_MS = 2000;
@@ -59,12 +59,12 @@ const columnsOf = (job: Job): Column<Run>[] => [
   },
   {
     title: "Outcome",
-    value: ({ message = "" }) => message,
+    value: reasonOf,
     cell: (run) =>
       run.active && may("job_update", jobPath(job.id)) ? (
         <Stop job={job} run={run} />
       ) : (
-        <span title={run.message}>{run.message}</span>
+        <span title={run.message}>{reasonOf(run)}</span>
       ),
   },
 ];
@@ -101,7 +101,7 @@ function RunOutput({ job, run }: { job: Job; run: Run }) {
     <Pane title={title} aside={taskId && <To href={taskHref(taskId)}>Its task</To>}>
       {run.message && (
         <p>
-          <Marked status={[run.status[0], run.message]} />
+          <Marked status={[run.status[0], reasonOf(run)]} />
         </p>
       )}
       {!taskId && <p>{run.active ? "The run waits for an agent." : "The run had no task."}</p>}

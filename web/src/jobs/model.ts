@@ -64,6 +64,9 @@ export function jobStatus(job: Job, verdict?: Verdict): Status {
 export const whenText = (schedules: string[], parents: string[]) =>
   schedules.join("; ") || (parents.length > 0 ? `after ${parents.join(", ")}` : "on request");
 
+/** Returns a run's message without the name of its task's state, which the run's own state already tells. */
+export const reasonOf = ({ message = "" }: Run) => message.replace(/^TASK_[A-Z_]+: /, "");
+
 /** Returns the group path whose roles apply to the job. */
 export const jobPath = (id: string) => `/${id.replaceAll(".", "/")}`;
 

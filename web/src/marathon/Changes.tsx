@@ -9,7 +9,7 @@ import { Note, Pane } from "../ui/parts";
 import { may } from "../ui/rights";
 import { link } from "../ui/route";
 import { APP, INSTANCES, POD, settingsOf } from "./definition";
-import { api, deploymentOf, shortName } from "./store";
+import { api, deploymentOf, readAll, shortName } from "./store";
 import type { Definition } from "./wire";
 
 const VERSIONS_SHOWN = 6;
@@ -37,6 +37,7 @@ const Replaces = ({ id }: { id: string }) =>
 async function readStored({ kind, id }: Subject): Promise<Start<Definition>> {
   const answer = await get<{ app?: { version: string }; version: string }>(api(kind, id));
   const stored = answer.app ?? answer;
+  await readAll(); // The dialog must know of the deployment that this version has begun.
   return { before: settingsOf(stored), version: stored.version };
 }
 

@@ -57,7 +57,12 @@ const APP_COLUMNS: Column<App>[] = [
     value: (app) => shortName(app.id),
     cell: (app) => <a href={appLink(app.id)}>{shortName(app.id)}</a>,
   },
-  { title: "State", value: (app) => appStatus(app)[1], cell: (app) => <StateCell status={appStatus(app)} /> },
+  {
+    title: "State",
+    width: 24,
+    value: (app) => appStatus(app)[1],
+    cell: (app) => <StateCell status={appStatus(app)} />,
+  },
   { title: "Instances", wide: true, value: (app) => app.instances, cell: (app) => <InstanceBlocks app={app} /> },
   { title: "Work", value: working, cell: (app) => workCell(working(app), app.instances) },
   { title: "CPU", wide: true, value: (app) => app.cpus },

@@ -1,6 +1,6 @@
 /** A button whose dialog changes a definition: the reader edits it, sees the difference, and then confirms. */
 import type { ComponentChildren as Children } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { Dialog } from "./Act";
 import { rebase } from "./diff";
 import { Difference } from "./Difference";
@@ -51,6 +51,7 @@ function ChangeDialog<Value>(props: ChangeProps<Value> & { onClose: () => void }
   /** The stored definition that the reader began with, once the server has said that it is stale. */
   const [stale, setStale] = useState<{ before?: Value }>();
   const [busy, setBusy] = useState(false);
+  const element = useRef<HTMLFormElement>(null);
   const editing = schema !== undefined && !(hasTwoSteps && review);
 
   async function attempt(step: () => Promise<void>) {
@@ -81,6 +82,9 @@ function ChangeDialog<Value>(props: ChangeProps<Value> & { onClose: () => void }
     });
   }, []);
 
+  // The first faulty field may be far down a long form.
+  useEffect(() => element.current?.querySelector<HTMLElement>("[aria-invalid=true]")?.focus(), [faults]);
+
   /** After a stale edit, the reader's own changes are carried over to the newer definition and shown again. */
   async function apply(from: Start<Value>, value: Value) {
     try {
@@ -106,7 +110,7 @@ function ChangeDialog<Value>(props: ChangeProps<Value> & { onClose: () => void }
   return (
     <Dialog title={confirm} onClose={onClose}>
       <form
-        class="change"
+        ref={element}
         onSubmit={(event) => {
           event.preventDefault();
           if (start && !busy) submit(start);
@@ -115,7 +119,7 @@ function ChangeDialog<Value>(props: ChangeProps<Value> & { onClose: () => void }
         {start && stale && (
           <Note state="warn">
             <p role="alert">Your change was refused, because somebody else changed this in the meantime:</p>
-            <Difference before={stale.before} after={start.before} />
+            <Difference label="The other change" before={stale.before} after={start.before} />
             <p>Below is your change to the newer definition. Check it and confirm it again.</p>
           </Note>
         )}

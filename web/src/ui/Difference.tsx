@@ -9,11 +9,20 @@ const EDITS_SHOWN = 200;
 const shown = (value: unknown) =>
   typeof value === "string" && !/^(|true|false|null|[-\d.]+)$|^\s|\s$/.test(value) ? value : JSON.stringify(value);
 
-export function Difference({ before, after }: { before: unknown; after: unknown }) {
+/** `label` tells two differences in one dialog apart for a screen reader. */
+export function Difference({
+  before,
+  after,
+  label = "Difference",
+}: {
+  before: unknown;
+  after: unknown;
+  label?: string;
+}) {
   const edits = differences(before, after);
   if (edits.length === 0) return <p>No setting changes.</p>;
   return (
-    <section class="difference" aria-label="Difference">
+    <section class="difference" aria-label={label}>
       <p>{count(edits.length, "setting changes", "settings change")}.</p>
       <ul>
         {edits.slice(0, EDITS_SHOWN).map((edit) => (

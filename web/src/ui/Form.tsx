@@ -51,7 +51,7 @@ function useTyped(value: unknown, format: (value: unknown) => string) {
 const Faults = ({ faults, path, id }: { faults: Fault[]; path: string; id?: string }) =>
   faults.length === 0 ? null : (
     <p id={id} class="fault bad">
-      {faults.map((fault) => `${fault.path.slice(path.length + 1) || "This"} ${fault.text}`).join("\n")}
+      {faults.map((fault) => `${fault.path.slice(path.length + 1)} ${fault.text}`.trim()).join("\n")}
     </p>
   );
 

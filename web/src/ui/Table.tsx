@@ -13,6 +13,8 @@ export interface Column<Row> extends Values<Row> {
   cell?: (row: Row) => Children;
   /** Left out on a narrow screen. */
   wide?: boolean;
+  /** Its share of the table, in percent. Columns without one share the rest equally. */
+  width?: number;
 }
 
 interface TableProps<Row> {
@@ -54,17 +56,19 @@ function Pager({ name, offset, matched }: { name: string; offset: number; matche
 function Heading({
   title,
   wide,
+  width,
   order,
   onOrder,
 }: {
   title: string;
   wide?: boolean;
+  width?: number;
   order: string;
   onOrder: (order: string) => void;
 }) {
   const direction = ({ [title]: "ascending", [`-${title}`]: "descending" } as const)[order];
   return (
-    <th class={wide ? "wide" : ""} aria-sort={direction}>
+    <th class={wide ? "wide" : ""} style={width ? { width: `${width}%` } : undefined} aria-sort={direction}>
       <button onClick={() => onOrder(order === title ? `-${title}` : title)}>
         {title} {direction && (direction === "ascending" ? "↑" : "↓")}
       </button>
