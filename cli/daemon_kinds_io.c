@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/cmd.h"
 
 #define LOOPBACK           "127.0.0.1"
 #define MEM_KEPT_MIB       1024 /* left to the machine, as a Mesos agent does */
@@ -201,6 +202,8 @@ static void probe_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	flag_take(out, "app",
 		  pk_asprintf("%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_SCOPE)));
 	flag_take(out, "plugins_dir", cluster_server_path(c, i, "plugins"));
+	if (cli_variable("MESOS_DOCKER_SOCKET") != NULL) /* the Engine that the agent uses */
+		flag(out, "docker_socket", cli_variable("MESOS_DOCKER_SOCKET"));
 	flag(out, "flags_dir", "");
 }
 

@@ -3,7 +3,9 @@
 #include "base/exposition.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "mesos/errand_io.h"
 #include "mesos/keys.h"
+#include "mesos/provider_io.h"
 #include "past/past_io.h"
 #include "traffic/traffic_io.h"
 #include "trust/trust_io.h"
@@ -23,6 +25,12 @@ static void join(struct mesos_cluster *c)
 	join_run(&c->join, &c->tasks, &c->apps, c->hub->graph);
 	c->joined_revision = graph_totals(c->hub->graph)->shape_revision;
 	c->needs_join = false;
+	/* A control that waits is answered only now, so that its caller finds the result on the map. */
+	for (struct errand *e = LIST_FIRST(&c->errands), *next; e != NULL; e = next) {
+		next = LIST_NEXT(e, link);
+		if (e->on_tasks != NULL)
+			e->on_tasks(e);
+	}
 }
 
 /* Marks the source's nodes as old, and logs the first of a series of failures. */
@@ -157,6 +165,10 @@ static void close_part(void *owner)
 {
 	struct mesos_cluster *c = owner;
 
+	for (struct errand *e = LIST_FIRST(&c->errands), *next; e != NULL; e = next) {
+		next = LIST_NEXT(e, link);
+		errand_end(e);
+	}
 	scheduler_watch_free(c->scheduler);
 	master_events_free(c->master);
 	pk_strs_release(&c->scheduler_urls);
@@ -200,6 +212,7 @@ static int follow(struct mesos_cluster *c, struct pk_err *err)
 		h->loop,
 		&(struct scheduler_watch_owner){ c, open_scheduler, on_list, on_scheduler_lost });
 	keys_add_templates(h->graph);
+	controls_add_provider(h, &task_controls, c);
 	return 0;
 }
 

@@ -1,6 +1,7 @@
 #include "mesos/keys.h"
 
 #include "base/mem.h"
+#include "report/control.h"
 
 char *task_node_id(const char *framework_id, const char *task_id)
 {
@@ -59,8 +60,24 @@ static const struct {
 	{ TOPOLOGY_APP, "marathon_label_", "Labels" },
 };
 
+/* Tasks and apps list their controls with the words and icons that containers have. */
+static void copy_control(struct graph *g, const char *control, enum topology topology)
+{
+	Wire__Template t = *templates_find(graph_templates(g), TOPOLOGY_CONTAINER,
+					   WIRE__TEMPLATE__KIND__CONTROL, control);
+
+	t.topology = topology;
+	graph_put_template(g, &t);
+}
+
 void keys_add_templates(struct graph *g)
 {
+	static const char *const of_tasks[] = { CONTROL_ATTACH, CONTROL_EXEC, CONTROL_RESTART,
+						CONTROL_STOP };
+
+	for (size_t i = 0; i < PK_COUNT(of_tasks); i++)
+		copy_control(g, of_tasks[i], TOPOLOGY_TASK);
+	copy_control(g, CONTROL_RESTART, TOPOLOGY_APP);
 	for (size_t i = 0; i < PK_COUNT(shown); i++) {
 		bool is_table = shown[i].key[strlen(shown[i].key) - 1] == '_';
 		Wire__Template t = WIRE__TEMPLATE__INIT;
