@@ -348,13 +348,24 @@ static void describe_service(struct operation *op)
 	const json_t *app = installed_first_app(op->work);
 	json_auto_t *package = installed_package(app), *given = installed_options(app);
 	json_auto_t *defaults = options_defaults(value_at(package, "config"));
+	const struct render_request request = { .package = package,
+						.earlier = given,
+						.id = value_str(op->work, "id"),
+						.cluster = op->all->cluster };
+	struct pk_err err = PK_ERR_INIT;
+	struct rendering rendering;
+	struct faults f = { 0 };
 
-	operation_reply(op, json_pack("{ss sO so so so sO so}", "appId", value_str(op->work, "id"),
-				      "package", package, "upgradesTo",
-				      reachable_versions(op, package, 1), "downgradesTo",
-				      reachable_versions(op, package, -1), "resolvedOptions",
-				      options_merge(defaults, given), "userProvidedOptions", given,
-				      "apps", describe_apps(op->work)));
+	pk_ignore(render_package(&request, &rendering, &f, &err),
+		  "only the notes would be missing");
+	operation_reply(op,
+			json_pack("{ss sO so so so sO so}", "appId", request.id, "package", package,
+				  "upgradesTo", reachable_versions(op, package, 1), "downgradesTo",
+				  reachable_versions(op, package, -1), "resolvedOptions",
+				  options_merge(defaults, given), "userProvidedOptions", given,
+				  "notes", render_notes(package, &rendering)));
+	rendering_release(&rendering);
+	faults_release(&f);
 }
 
 static void free_service(void *service)

@@ -265,15 +265,6 @@ static void check_and_deploy(struct operation *op)
 		try_apps(op);
 }
 
-static json_t *notes_of(const struct deployment *d)
-{
-	const char *fixed = value_str(d->package, "postInstallNotes"),
-		   *rendered = value_str(d->rendering.extras, "notes");
-
-	return json_sprintf("%s%s%s", fixed, *fixed != '\0' && *rendered != '\0' ? "\n" : "",
-			    rendered);
-}
-
 /* Fills d->rendering and d->apps, and begins the answer. Returns false after a refusal. */
 static bool prepare(struct operation *op, struct render_request request)
 {
@@ -293,13 +284,13 @@ static bool prepare(struct operation *op, struct render_request request)
 	json_t *ids = json_array();
 	json_array_foreach (d->apps, i, app)
 		json_array_append(ids, value_at(app, "id"));
-	json_object_update_new(d->result,
-			       json_pack("{sO sO ss so so sO* sO}", "packageName",
-					 value_at(d->package, "name"), "packageVersion",
-					 value_at(d->package, "version"), "appId", id_of(d),
-					 "appIds", ids, "postInstallNotes", notes_of(d), "cli",
-					 value_at(d->package, "resource.cli"), "secrets",
-					 value_at(d->rendering.extras, "secrets")));
+	json_object_update_new(d->result, json_pack("{sO sO ss so so sO* sO}", "packageName",
+						    value_at(d->package, "name"), "packageVersion",
+						    value_at(d->package, "version"), "appId",
+						    id_of(d), "appIds", ids, "postInstallNotes",
+						    render_notes(d->package, &d->rendering), "cli",
+						    value_at(d->package, "resource.cli"), "secrets",
+						    value_at(d->rendering.extras, "secrets")));
 	request_audit_note(&op->q, "package", value_str(d->package, "name"));
 	request_audit_note(&op->q, value_flag(op->body, "dryRun") ? "dry_run" : "service",
 			   id_of(d));
@@ -548,7 +539,7 @@ static void on_installed(struct operation *op)
 	d->service = service;
 	d->source = json_incref(value_at(service, "source"));
 	if (stamp != NULL && !value_is(service, "stamp", stamp)) {
-		operation_fail(op, 409, "ServiceChanged",
+		operation_fail(op, 412, "ServiceChanged",
 			       "%s has changed since you saw the difference: look at it again",
 			       value_str(service, "id"));
 	} else if (value_flag(op->body, "rollback")) {

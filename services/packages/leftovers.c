@@ -29,6 +29,14 @@ size_t leftovers_find_framework(const json_t *frameworks, const char *name, json
 	return count;
 }
 
+bool leftovers_is_connected(const json_t *frameworks, const char *id)
+{
+	for (size_t i = 0; i < json_array_size(frameworks); i++)
+		if (value_is(json_array_get(frameworks, i), "framework_info.id.value", id))
+			return value_flag(json_array_get(frameworks, i), "connected");
+	return false;
+}
+
 static bool could_own(const json_t *framework, const json_t *reservation)
 {
 	return value_lists(value_at(framework, "roles"), value_str(reservation, "role")) &&

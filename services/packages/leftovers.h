@@ -17,6 +17,9 @@
  * "framework" if there is exactly one. */
 size_t leftovers_find_framework(const json_t *frameworks, const char *name, json_t **found);
 
+/* Returns whether the scheduler of the framework with this id is connected to the master. */
+bool leftovers_is_connected(const json_t *frameworks, const char *id);
+
 struct leftovers { /* release it */
 	json_t *calls; /* owned: the master's DESTROY_VOLUMES and UNRESERVE_RESOURCES that are due now */
 	size_t held;      /* reservations that the scheduler of apps has yet to release */

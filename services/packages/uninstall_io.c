@@ -16,6 +16,10 @@
 #define POLL_MS 250
 #define WAIT_MS 240000 /* for one service's tasks to end and its reservations to go */
 
+/* The master gets this long to notice that a framework's scheduler has ended. */
+#define CONNECTED_CHECK_MS   500
+#define CONNECTED_CHECKS_MAX 10
+
 struct uninstall {
 	json_t *queue;   /* the services that are left; the first is being worked on */
 	json_t *results; /* for the answer */
@@ -26,7 +30,7 @@ struct uninstall {
 	json_t *calls;                      /* for the master, still to be sent */
 	json_t *secrets;                    /* names, still to be removed */
 	struct znode_removal *removal;
-	size_t apps_stopped;
+	size_t apps_stopped, connected_checks;
 	bool apps_are_gone, keeps_volumes, is_unfinished;
 	int64_t until_ms;
 };
@@ -284,22 +288,51 @@ static void on_torn_down(struct operation *op)
 		look_at_agents(op);
 }
 
+static void spare_framework(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	operation_warn(op, "the framework %s stays, because its scheduler runs outside %s",
+		       value_str(u->record, "frameworkName"), id_of(u));
+	json_object_del(u->record, "framework");
+	look_at_agents(op);
+}
+
+/* The scheduler of apps is itself disconnected for a moment whenever its roles change. */
+static void on_scheduler_info(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	const char *id = value_str(u->record, "framework.id");
+	json_auto_t *call = json_pack("{ss s{s{ss}}}", "type", "TEARDOWN", "teardown",
+				      "framework_id", "value", id);
+
+	if (!operation_succeeded(op))
+		return;
+	if (value_is(op->answer, "frameworkId", id))
+		spare_framework(op);
+	else
+		operation_ask_master(op, call, on_torn_down);
+}
+
+static void note_framework(struct operation *op);
+
+/* A label can name any framework. One that outlives the service's tasks is not the service's. */
 static void tear_down(struct operation *op)
 {
 	struct uninstall *u = op->work;
-	json_auto_t *call = json_pack("{ss s{s{ss}}}", "type", "TEARDOWN", "teardown",
-				      "framework_id", "value",
-				      value_str(u->record, "framework.id"));
 
-	if (value_at(u->record, "framework") != NULL)
-		operation_ask_master(op, call, on_torn_down);
-	else
+	if (value_at(u->record, "framework") == NULL)
 		look_at_agents(op);
+	else if (!leftovers_is_connected(u->frameworks, value_str(u->record, "framework.id")))
+		operation_ask_scheduler(op, "GET", "/v2/info", NULL, on_scheduler_info);
+	else if (++u->connected_checks < CONNECTED_CHECKS_MAX)
+		operation_later(op, CONNECTED_CHECK_MS, note_framework);
+	else
+		spare_framework(op);
 }
 
 /* ---- the scheduler ---- */
 
-static void note_framework(struct operation *op);
 static void await_deployments(struct operation *op);
 
 static void on_deployments(struct operation *op)

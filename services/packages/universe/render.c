@@ -107,10 +107,12 @@ static int resolve_options(const struct render_request *q, const struct mustache
 static json_t *view_of(const struct render_request *q, json_t *resolved, const char *id)
 {
 	char *dns_name = join_parts(id, "-", true), *znode = render_znode(id);
-	json_t *view = json_copy(resolved), *resource = value_at(q->package, "resource");
+	json_t *view = json_copy(resolved);
 
-	json_object_set_new(view, "resource",
-			    resource != NULL ? json_incref(resource) : json_object());
+	/* Some packages have options below "resource" too. */
+	json_object_set_new(
+		view, "resource",
+		options_merge(value_at(resolved, "resource"), value_at(q->package, "resource")));
 	json_object_set_new(view, "paddock",
 			    json_pack("{so so so sO* sO*}", "id", value_string(id + 1), "dnsName",
 				      value_string(dns_name), "znode", value_string(znode), "zk",
@@ -252,4 +254,13 @@ void rendering_release(struct rendering *r)
 	json_decref(r->extras);
 	json_decref(r->own_id);
 	*r = (struct rendering){ 0 };
+}
+
+json_t *render_notes(const json_t *package, const struct rendering *r)
+{
+	const char *fixed = value_str(package, "postInstallNotes"),
+		   *rendered = value_str(r->extras, "notes");
+
+	return json_sprintf("%s%s%s", fixed, *fixed != '\0' && *rendered != '\0' ? "\n" : "",
+			    rendered);
 }

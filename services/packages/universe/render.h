@@ -39,6 +39,8 @@ struct rendering {          /* owns its members */
 PK_CHECKED int render_package(const struct render_request *request, struct rendering *out,
 			      struct faults *f, struct pk_err *err);
 void rendering_release(struct rendering *r);
+/* Returns an owned string: the package's postInstallNotes, and the notes of its rendering. */
+json_t *render_notes(const json_t *package, const struct rendering *r);
 
 bool render_is_group(const json_t *definition);
 /* Returns an owned id with one slash at its start and none at its end. A relative `id` lies below `parent`. */
