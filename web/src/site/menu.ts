@@ -31,12 +31,12 @@ export const MENU: Entry[] = [
   { path: "utilisation", title: "Utilisation", load: master, shown: seesCluster },
   { path: "maintenance", title: "Maintenance", load: master, shown: seesCluster },
 
+  { path: "packages", title: "Packages", load: () => import("../packages/section"), shown: seesServices, gap: true },
   {
     path: "secrets",
     title: "Secrets",
     load: () => import("../secrets/section"),
     shown: () => maySomewhere("secret_list"),
-    gap: true,
   },
   { path: "users", title: "Users", load: () => import("../users/section"), shown: managesUsers },
   { path: "audit", title: "Audit trail", load: () => import("../audit/section"), shown: managesUsers },
