@@ -16,6 +16,7 @@ PROOFS_services += metrics-check alerts-check traces-check slow-pull-check
 PROOFS_security := stored-secrets-check vault-check scheduler-security-check trust-check authority-check-all users-check sso-check closing-check audit-check backup-check contexts-check mesos-permissions-check isolation-check
 PROOFS_services += dcos-check
 PROOFS_security += gateway-check routes-check
+PROOFS_services += packages-check packages-real
 PROOFS_cli := cli-check cli-cluster-check cluster-upgrade-check
 PROOFS_web := web-lint web-check web-sections-check
 PROOFS_docs := docs-check

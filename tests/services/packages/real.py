@@ -1,0 +1,156 @@
+"""make packages-real: each package of our repository but postgres, with its program from Debian or conda-forge."""
+import contextlib
+import functools
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any, Iterator
+
+from lab import conda, web
+from lab.basics import BUILD, ROOT, free_port, need, wait_for
+from lab.scenarios import expect, run, scenario
+from package_lab import SECONDS, Lab, says
+
+STACK = contextlib.ExitStack()
+
+
+@functools.cache
+def cluster() -> Lab:
+    c = Lab()
+    STACK.enter_context(c)
+    return c
+
+
+@contextlib.contextmanager
+def installed(name: str, **options: Any) -> Iterator[Lab]:
+    """Install the package, and check afterwards that its uninstall leaves nothing."""
+    c = cluster()
+    try:
+        c.package("install", name, "--options", "-", stdin=json.dumps(options))
+        yield c
+    finally:
+        c.package("uninstall", name, "--volumes")
+    expect("what is left", c.remains(name), [])
+
+
+def output(*command: str, **env: str) -> str:
+    done = subprocess.run(command, env={**os.environ, **env}, capture_output=True, text=True, timeout=SECONDS,
+                          check=False)
+    expect(f"{command[0]}: {done.stderr[-2000:]}", done.returncode, 0)
+    return done.stdout
+
+
+@scenario
+def nginx_serves_its_page() -> None:
+    need("/usr/sbin/nginx", "nginx-light")
+    options = {"page": 'He said "$hello"', "directives": "location = /tea { return 418; }"}
+    with installed("nginx", nginx=options, service={"instances": 2}) as c:
+        url = c.url("gateway.1") + "/service/nginx/"
+        expect("the page", web.request("GET", url).text, options["page"] + "\n")
+        expect("the directive", web.request("GET", url + "tea").status, 418)
+
+
+@scenario
+def redis_keeps_its_keys() -> None:
+    need("/usr/bin/redis-server", "redis-server")
+    password = "a \"password\" with $igns \\"
+    cluster().paddock("secret", "set", "chosen-password", stdin=password)
+    cluster().package("install", "redis", "--app-id", "chosen")
+    expect("a chosen password", output("redis-cli", "-p", str(cluster().task_port("/chosen")), "ping",
+                                       REDISCLI_AUTH=password), "PONG\n")
+    cluster().package("uninstall", "chosen", "--volumes")
+    expect("the user's secret stays", cluster().remains("chosen"), ["chosen-password"])
+    with installed("redis") as c:
+        def ask(*words: str) -> str:
+            return output("redis-cli", "-p", str(c.task_port("/redis")), *words,
+                          REDISCLI_AUTH=c.paddock("secret", "get", "redis-password"))
+        says("no password", output("redis-cli", "-p", str(c.task_port("/redis")), "ping"), "NOAUTH")
+        ask("set", "n", "42")
+        c.package("update", "redis", "--set", 'redis.settings=["maxmemory 1mb"]')
+        expect("after an update", (ask("get", "n"), ask("config", "get", "maxmemory")),
+               ("42\n", "maxmemory\n1048576\n"))
+        if shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin") is None:
+            return
+        found = output("host", "-p", str(c.port("dns.1", "dns_port")), "-t", "A",
+                       "redis.marathon.l4lb.thisdcos.directory", "127.0.0.1")
+
+        def answers() -> bool:
+            with contextlib.suppress(OSError), socket.create_connection((found.split()[-1], 6379), SECONDS) as s:
+                s.sendall(b"ping\r\n")
+                return b"NOAUTH" in s.recv(100)
+            return False
+        wait_for("its virtual address", answers, SECONDS, 0.5)
+
+
+@scenario
+def prometheus_scrapes_the_cluster() -> None:
+    need("/usr/bin/prometheus", "prometheus")
+    gateway = cluster().url("gateway.1")
+    job = {"job_name": "extra", "static_configs": [{"targets": [gateway.partition("//")[2]]}]}
+    with installed("prometheus", prometheus={"interval": "1s", "discovery": gateway + "/paddock/v1/targets",
+                                             "scrape_configs": [job]}) as c:
+        def jobs() -> set[str]:
+            found = c.get(gateway + "/service/prometheus/api/v1/query?query=up==1")["data"]["result"]
+            return {each["metric"]["job"] for each in found}
+        wait_for("three kinds of targets", lambda: len(jobs()) > 2 and jobs() > {"prometheus", "extra"}, SECONDS, 1)
+
+
+@scenario
+def spark_runs_a_job() -> None:
+    home = conda.package("pyspark") + "/pyspark"
+    with installed("spark", spark={"home": home, "library": f"{BUILD}/libmesos.so"}) as c:
+        output(f"{home}/bin/spark-submit", "--master", f"mesos://127.0.0.1:{c.task_port('/spark')}", "--deploy-mode",
+               "cluster", "--conf", "spark.master.rest.enabled=true", "--conf", "spark.cores.max=1", "--driver-cores",
+               "1", "--conf", "spark.mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1",
+               f"{ROOT}/examples/frameworks/spark_job.py", SPARK_HOME=home, SPARK_LOCAL_IP="127.0.0.1")
+
+        def driver() -> list[web.Json]:
+            return [t for t in c.get(c.url("master.1") + "/tasks")["tasks"]
+                    if t["name"].startswith("Driver") and t["state"] in ("TASK_FINISHED", "TASK_FAILED")]
+        done = c.run("logs", wait_for("the driver to end", driver, 600, 2)[0]["id"])
+        says("the result", done.stdout + done.stderr, "pi is about 3.14")
+        expect("the dispatcher's own", sorted(c.remains("spark"))[-2:], ["dcos-service-spark", "spark"])
+
+
+@scenario
+def flink_forms_a_cluster() -> None:
+    home = conda.package("apache-flink-libraries") + "/pyflink"
+    says("a missing option", cluster().refusal("install", "flink"), "flink.storage is missing")
+    options = {"home": home, "storage": f"file://{cluster().folder}/flink", "settings": ["parallelism.default=3"]}
+    with installed("flink", flink=options, jobmanager={"instances": 1}) as c:
+        def read(path: str) -> Any:
+            answer = c.request("GET", c.url("gateway.1") + "/service/flink/" + path)
+            return answer.json() if answer.status == 200 else {}
+        wait_for("a slot", lambda: read("overview").get("slots-total") == 1, SECONDS, 2)
+        expect("a setting", {"key": "parallelism.default", "value": "3"} in read("jobmanager/config"), True)
+        expect("its znode", "dcos-service-flink" in c.remains("flink"), True)
+
+
+@scenario
+def kubernetes_keeps_its_objects() -> None:
+    need("/usr/bin/etcd", "etcd-server")
+    programs, kubectl = Path(cluster().folder, "bin"), conda.program("kubectl", "kubernetes-client")
+    programs.mkdir()
+    for program in [*Path(conda.package("kubernetes-server"), "bin").glob("kube-*"),
+                    Path(conda.program("kubelet", "kubernetes-node"))]:
+        (programs / program.name).symlink_to(program)
+    port, has_node = free_port(), os.getuid() == 0 and shutil.which("containerd") is not None
+    with installed("kubernetes", kubernetes={"bin": str(programs), "port": port, "etcd_port": free_port()},
+                   node={"enabled": has_node}) as c:
+        authority = Path(c.folder, "ca.pem")
+        authority.write_text(c.paddock("secret", "get", "kubernetes/authority").partition("-----BEGIN PRIVATE")[0])
+        login = (kubectl, "--server", f"https://127.0.0.1:{port}", "--certificate-authority", str(authority),
+                 "--token", c.paddock("secret", "get", "kubernetes/admin-token"), f"--cache-dir={c.folder}/cache")
+        output(*login, "create", "deployment", "web", "--image=127.0.0.1:1/none", "--replicas=0")
+        c.paddock("app", "restart", "kubernetes/etcd")
+        wait_for("the controller's work", lambda: output(*login, "get", "replicasets", "-o", "name"), SECONDS, 2)
+        wait_for("the node", lambda: not has_node or " Ready " in output(*login, "get", "nodes"), SECONDS, 2)
+
+
+if __name__ == "__main__":
+    with STACK:
+        sys.exit(run("real packages"))

@@ -1,0 +1,371 @@
+"""make packages-check: Cosmos's API and `paddock package`, on real clusters."""
+import base64
+import contextlib
+import functools
+import http.server
+import json
+import os
+import shutil
+import signal
+import sys
+import threading
+from pathlib import Path
+from typing import Any
+
+from lab import web
+from lab.basics import BUILD, free_port, need, wait_for
+from lab.scenarios import expect, run, scenario
+from lab.secure import password_of
+from package_lab import SECONDS, Lab, says, write_package
+
+STACK = contextlib.ExitStack()
+OURS = ["flink", "kubernetes", "nginx", "postgres", "prometheus", "redis", "spark"]
+SERVICE = {"type": "object", "properties": {
+    "name": {"type": "string", "default": "echo", "description": "The id."},
+    "cpus": {"type": "number", "default": 0.01, "minimum": 0.01, "description": "The cpus."},
+    "word": {"type": "string", "default": "hello", "maxLength": 200, "description": "A text."},
+    "mode": {"type": "string", "default": "quiet", "enum": ["quiet", "loud"], "description": "A choice."}}}
+FIELDS = ('"id": "{{service.name}}", "cpus": {{service.cpus}}, "mem": 16, '
+          '"env": {"WORD": "{{service.word}}", "MODE": "{{service.mode}}"}')
+SLEEPS = '"cmd": "exec sleep 3600"'
+GENERATES = '"paddock": {"secrets": [{"name": "{{paddock.id}}-key"}]}'
+
+
+def write_samples(folder: Path) -> Path:
+    def write(name: str, revision: int, more: str, **members: Any) -> None:
+        write_package(folder, name, revision, f"{{ {FIELDS}, {more} }}", {"service": SERVICE}, **members)
+    write("echo", 0, f"{SLEEPS}, {GENERATES}", postInstallNotes="It sleeps.")
+    write("echo", 1, f'"cmd": "exec sleep 7200", {GENERATES}')
+    write("broken", 0, SLEEPS)
+    write("broken", 1, '"cmd": "echo no such luck >&2; exit 3", "healthChecks": [{"protocol": "COMMAND", '
+          '"command": {"value": "false"} }]', upgradesFrom=["0.9"])
+    write("careless", 0, f'{SLEEPS}, "maintainer": "x", "instances": "1", "healthCheck": [], "requirePort": true')
+    write("planner", 0, SLEEPS + ', "labels": {"DCOS_PACKAGE_FRAMEWORK_NAME": "{{service.name}}"}')
+    write("rooted", 0, f'{SLEEPS}, "user": "root"')
+    pair = ('{"id": "pair", "apps": [{"id": "a", "cpus": 0.01, "mem": 16, "cmd": "exec sleep 3600"}'
+            '{{#b}}, {"id": "b", "cpus": 0.01, "mem": 16, '
+            '"cmd": "exec sleep 3600", "dependencies": ["/pair/a"]}{{/b}}]}')
+    write_package(folder, "pair", 0, pair, {"b": {"type": "boolean", "default": True}})
+    return folder
+
+
+@functools.cache
+def cluster(secure: bool = False) -> Lab:
+    c = Lab(secure)
+    STACK.enter_context(c)
+    c.package("repo", "add", "samples", str(write_samples(Path(c.folder, "samples"))))
+    return c
+
+
+def cosmos(c: Lab, path: str, media: str, body: Any, version: int = 1) -> web.Answer:
+    """Send a request with the fields of the dcos program."""
+    form = "application/vnd.dcos.{}+json;charset=utf-8;version=v{}"
+    wanted, error = form.format(f"{media}-response", version), form.format("package.error", 1)
+    answer = c.post(path, json.dumps(body), {"Content-Type": form.format(f"{media}-request", 1),
+                                             "Accept": f"{wanted},{error}"})
+    expect(answer.text[:200], answer.headers["Content-Type"], wanted if answer.status == 200 else error)
+    return answer
+
+
+@scenario
+def api_is_that_of_cosmos() -> None:
+    c = cluster()
+
+    def call(operation: str, body: Any, version: int = 1) -> Any:
+        return cosmos(c, f"/package/{operation}", "package." + operation.replace("/", "."), body, version).json()
+    expect("repositories", [r["name"] for r in call("repository/list", None)["repositories"]], ["paddock", "samples"])
+    found = call("search", {"query": "EC*"})["packages"]
+    expect("search", [(p["name"], p["currentVersion"], p["versions"]) for p in found],
+           [("echo", "1.1", {"1.0": "0", "1.1": "1"})])
+    expect("versions", call("list-versions", {"packageName": "echo"})["results"], {"1.0": "0", "1.1": "1"})
+    named = {"packageName": "echo", "packageVersion": "1.0"}
+    says("v2", call("describe", named, 2)["marathonMustache"], "{{service.word}}")
+    package = call("describe", named, 3)["package"]
+    expect("render", call("render", {**named, "appId": "a/b"})["marathonJson"]["id"], "/a/b")
+    options = {"service": {"word": "one"}}
+    expect("install", call("install", {**named, "options": options}, 2)["postInstallNotes"], "It sleeps.")
+    labels = c.apps()["/echo"]["labels"]
+    expect("the labels", [json.loads(base64.b64decode(labels["DCOS_PACKAGE_" + name]))
+                          for name in ("OPTIONS", "DEFINITION")], [options, package])
+    expect("list", [(p["appId"], p["packageInformation"]["packageDefinition"]["version"])
+                    for p in call("list", {})["packages"]], [("/echo", "1.0")])
+    service = cosmos(c, "/cosmos/service/describe", "service.describe", {"appId": "echo"}).json()
+    expect("the service", (service["upgradesTo"], service["userProvidedOptions"]), (["1.1"], options))
+    refused: list[tuple[str, Any, str]] = [
+        ("describe", {"packageName": "eco"}, "PackageNotFound"),
+        ("describe", {**named, "packageVersion": "9"}, "VersionNotFound"),
+        ("install", named, "PackageAlreadyInstalled"),
+        ("install", {**named, "options": {"service": {"cpus": 0}}}, "JsonSchemaMismatch"),
+        ("repository/add", {"name": "samples", "uri": "file:///"}, "RepositoryAlreadyPresent"),
+        ("repository/add", {"name": "x", "uri": "ftp://127.0.0.1/"}, "UnsupportedRepositoryUri"),
+        ("uninstall", {"packageName": "pair"}, "PackageNotInstalled")]
+    for operation, body, kind in refused:
+        expect(f"{operation} {body}", call(operation, body)["type"], kind)
+    call("install", {**named, "appId": "/echo2"})
+    expect("two services", call("uninstall", {"packageName": "echo"})["type"], "AmbiguousAppId")
+    expect("uninstall", [r["appId"] for r in call("uninstall", {"packageName": "echo", "all": True})["results"]],
+           ["/echo", "/echo2"])
+    expect("what is left", c.remains("echo"), [])
+
+
+@scenario
+def options_are_checked_and_stay_text() -> None:
+    c = cluster()
+    says("all faults", c.refusal("render", "echo", "--set", "service.cpus=few", "--set", "service.mode=odd", "--set",
+                                 "service.wrod=x", "--set", "name=x"),
+         "service.cpus must have the type", "service.mode must be one of", "did you mean 'word'", "'service.name'")
+    for text in ('", "user": "root', 'a\\', "{{service.cpus}}", "line\nline <b> & é"):
+        app = json.loads(c.package("render", "echo", "--set", f"service.word={text}"))
+        expect("the app", (app["env"]["WORD"], "user" in app), (text, False))
+    app = json.loads(c.package("render", "echo", "--options", "-", "--set", "service.cpus=2",
+                               stdin="service:\n  cpus: 1\n  word: 7\n"))
+    expect("YAML below --set", (app["cpus"], app["env"]["WORD"]), (2, "7"))
+    says("describe", c.package("describe", "echo"), "versions: 1.0, 1.1", 'service.mode (string, default "quiet"')
+
+
+@scenario
+def dry_run_says_whether_it_fits() -> None:
+    c = cluster()
+    done = c.run("package", "install", "echo", "--dry-run")
+    expect("the app", (done.returncode, json.loads(done.stdout)["id"]), (0, "/echo"))
+    says("the verdict", done.stderr, "it fits the cluster now", "echo-key would be generated")
+    says("too large", c.refusal("install", "echo", "--dry-run", "--set", "service.cpus=99"), "it needs 99 cpus")
+    says("no agent", c.refusal("install", "redis", "--dry-run", "--set", 'service.constraints=[["rack", "IS", "z"]]'),
+         "its constraints allow no further agent")
+    done = c.run("package", "install", "careless", "--dry-run")
+    expect(f"fields that Marathon ignores: {done.stderr}", done.returncode, 0)
+    says("warnings", done.stderr, "/maintainer", "/instances", "/healthCheck is left out", "/requirePort is left out")
+    expect("what it changed", c.remains("echo"), [])
+
+
+@scenario
+def update_shows_its_difference_and_rolls_back() -> None:
+    c = cluster()
+    c.package("install", "echo", "--package-version", "1.0", "--set", "service.word=one")
+    key = c.paddock("secret", "get", "echo-key")
+    says("no history", c.refusal("rollback", "echo"), "no earlier version")
+    stamp = c.call("/cosmos/service/update", {"appId": "echo", "dryRun": True})["stamp"]
+    c.paddock("app", "scale", "echo", "2")
+    expect("a stale update", c.post("/cosmos/service/update", {"appId": "echo", "stamp": stamp}).status, 412)
+    says("the difference", c.package("update", "echo", "--dry-run"), '- version: "1.0"', '+ app.cmd: "exec sleep 7200"',
+         "- app.instances: 2")
+    expect("a dry run", c.apps()["/echo"]["cmd"], "exec sleep 3600")
+    c.package("update", "echo")
+    says("a second update", c.package("update", "/echo"), "is up to date")
+    expect("the update", (c.apps()["/echo"]["cmd"], c.apps()["/echo"]["env"]["WORD"]), ("exec sleep 7200", "one"))
+    says("renaming", c.refusal("update", "echo", "--set", "service.name=other"), "would rename /echo")
+    says("a default", c.package("update", "echo", "--unset", "service.word", "--dry-run"), '+ app.env.WORD: "hello"')
+    c.package("rollback", "echo")
+    expect("the rollback", (c.apps()["/echo"]["cmd"], c.paddock("secret", "get", "echo-key")), ("exec sleep 3600", key))
+    c.package("uninstall", "echo")
+
+
+@scenario
+def failed_update_is_named_and_undone() -> None:
+    c = cluster()
+    c.package("install", "broken", "--package-version", "1.0", "--app-id", "broken")
+    says("a forbidden version", c.refusal("update", "broken"), "does not allow a change from version 1.0 to 1.1")
+    says("the failure", c.refusal("update", "broken", "--force"), "| no such luck", "paddock package rollback")
+    c.package("rollback", "broken")
+    expect("the version", c.apps()["/broken"]["labels"]["DCOS_PACKAGE_VERSION"], "1.0")
+    c.package("uninstall", "broken")
+
+
+@scenario
+def group_is_one_service() -> None:
+    c = cluster()
+    c.package("install", "pair")
+    says("the list", c.package("list"), "/pair", "2 of 2 tasks ready")
+    c.deploy({"id": "/pair/guest", "cmd": "exec sleep 3600", "cpus": 0.01, "mem": 16})
+    c.package("update", "pair", "--set", "b=no")
+    expect("the apps", sorted(app for app in c.apps() if "pair" in app), ["/pair/a", "/pair/guest"])
+    c.package("uninstall", "pair")
+    expect("another's app stays", [app for app in c.apps() if "pair" in app], ["/pair/guest"])
+    c.paddock("app", "rm", "pair/guest")
+    wait_for("the deployments to end", lambda: not c.get(c.url("marathon.1") + "/v2/deployments"), SECONDS, 0.2)
+    c.package("install", "pair")
+    c.package("uninstall", "pair")
+    expect("what is left", c.remains("pair"), [])
+
+
+@scenario
+def uninstall_removes_framework_reservations_and_znodes() -> None:
+    c = cluster()
+    says("a taken name", c.refusal("install", "planner", "--set", "service.name=marathon"), "is registered already")
+    c.deploy({"id": "/liar", "cmd": "exec sleep 3600", "cpus": 0.01, "mem": 16,
+              "labels": {"DCOS_PACKAGE_NAME": "liar", "DCOS_PACKAGE_FRAMEWORK_NAME": "marathon"}})
+    says("a false label", c.run("package", "uninstall", "liar").stderr, "the framework marathon stays")
+    c.package("install", "planner", "--set", "service.name=plans")
+    info = {"user": "nobody", "name": "plans", "roles": ["plans-role"], "failover_timeout": 3600,
+            "capabilities": [{"type": "MULTI_ROLE"}]}
+    with contextlib.closing(web.send("POST", c.url("master.1") + "/api/v1/scheduler",
+                                     {"type": "SUBSCRIBE", "subscribe": {"framework_info": info}},
+                                     {"Accept": "application/json"}, SECONDS)) as stream:
+        next(web.records(stream.getresponse()))
+    agent = c.get(c.url("master.1") + "/slaves")["slaves"][0]["id"]
+
+    def resource(name: str, role: str, **more: Any) -> web.Json:
+        return {"name": name, "type": "SCALAR", "scalar": {"value": 1 if name == "cpus" else 32},
+                "reservations": [{"type": "DYNAMIC", "role": role}], **more}
+
+    def operate(call: str, member: str, *resources: web.Json) -> None:
+        c.call("/mesos/api/v1", {"type": call, call.lower(): {"agent_id": {"value": agent}, member: resources}})
+    operate("RESERVE_RESOURCES", "resources", resource("cpus", "plans-role"), resource("disk", "plans-role"))
+    operate("RESERVE_RESOURCES", "resources", resource("mem", "other-role"))
+    operate("CREATE_VOLUMES", "volumes", resource("disk", "plans-role", disk={
+        "persistence": {"id": "kept"}, "volume": {"container_path": "data", "mode": "RW"}}))
+    for path in ("/dcos-service-plans", "/dcos-service-plans/a", "/dcos-service-plans/a/b", "/dcos-service-plans/c"):
+        c.paddock("zk", "create", path)
+    says("the note", c.package("uninstall", "planner"), "volumes and secrets of /plans are kept")
+    expect("what is kept", sorted(c.remains("plans")), ["/plans", "disk", "mem"])
+    c.kill("gateway.1")
+    c.up()
+    c.package("uninstall", "plans", "--volumes")
+    expect("only another role's reservation stays", c.remains("plans"), ["mem"])
+    operate("UNRESERVE_RESOURCES", "resources", resource("mem", "other-role"))
+
+
+class Server(http.server.BaseHTTPRequestHandler):
+    document = json.dumps({"packages": [{"name": "remote", "version": "2", "releaseVersion": 0}, {"name": 7}]}).encode()
+    hangs, released = threading.Event(), threading.Event()
+
+    def do_GET(self) -> None:
+        if self.hangs.is_set():
+            self.released.wait()
+            return
+        body = {"/good": self.document, "/broken": b'{"packages": [hunter2', "/deep": b"[" * 100000, "/other": b"{}"}
+        self.send_response({"/moved": 302, "/loop": 302, "/absent": 404}.get(self.path, 200))
+        self.send_header("Location", "good" if self.path == "/moved" else "/loop")
+        self.send_header("Content-Length", str(1 << 40 if self.path == "/huge" else len(body.get(self.path, b""))))
+        self.end_headers()
+        self.wfile.write(body.get(self.path, b""))
+
+    def log_message(self, format: str, *args: Any) -> None:
+        pass
+
+
+@scenario
+def bad_repository_blocks_no_other() -> None:
+    c = cluster()
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), Server) as server, contextlib.ExitStack() as ends:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        ends.callback(server.shutdown)
+        ends.callback(Server.released.set)
+        host = f"127.0.0.1:{server.server_address[1]}"
+        for url, why in ((f"http://127.0.0.1:{free_port()}/", "refused"), (f"http://{host}/absent", "status 404"),
+                         (f"http://{host}/huge", "more than 128 MiB"), (f"http://{host}/broken", "JSON, from line 1"),
+                         (f"http://{host}/deep", "not JSON"), (f"http://{host}/other", "it is no repository"),
+                         (f"http://{host}/loop", "redirects more than"), (f"file://{c.folder}/none", "No such file")):
+            said = c.refusal("repo", "add", "bad", url)
+            expect(f"{url}: {said}", (why in said, "hunter2" in said), (True, False))
+        listed = c.package("repo", "add", "web", f"http://ada:hunter2@{host}/moved")
+        expect(f"the list: {listed}", ("1 faulty revision is left out" in listed, "hunter2" in listed), (True, False))
+        says("its package", c.package("search", "remote"), "remote")
+        says("a package without an app", c.refusal("install", "remote"), "has no app to run")
+        Server.hangs.set()
+        c.kill("gateway.1")
+        c.up()
+        wait_for("a package of another", lambda: c.run("package", "describe", "echo").stderr == "", SECONDS, 0.2)
+        done = c.run("package", "search")
+        says("the others", done.stdout, "postgres", "echo")
+        says("the warning", done.stderr, "the repository web")
+        c.package("repo", "rm", "web")
+
+
+@scenario
+def lint_names_mistakes() -> None:
+    c = cluster()
+    says("our own", c.package("lint", f"{BUILD}/repository"), "7 revisions: 0 errors, 0 warnings")
+    expect("our packages", [p["name"] for p in json.loads(c.package("search", "--json")) if p["selected"]], OURS)
+    folder = write_package(Path(c.folder, "draft"), "draft", 0, '{"id": "a", "cmd": "{{wrod}}" {{#on}},{{/on}} }', {
+        "on": {"type": "boolean", "default": False}, "word": {"type": "text"}, "n": {"minimum": 2, "default": 1}})
+    done = c.run("package", "lint", str(folder))
+    expect("the status", done.returncode, 1)
+    says("the findings", done.stdout, "'text' is not one of", "the default of n is 1", "{{wrod}} is neither",
+         "does not use word")
+
+
+@scenario
+def missing_program_is_named() -> None:
+    c = cluster()
+    says("the failure", c.refusal("install", "spark", "--set", "spark.home=/nowhere"), "install it on every agent")
+    c.package("uninstall", "spark")
+
+
+def sql(c: Lab, name: str, statement: str) -> str:
+    """Run a statement in an app that knows only the database's name and its secret, and return the result."""
+    record = f"_sql._{name}._tcp.marathon.mesos"
+    ask = f"host -p {c.port('dns.1', 'dns_port')}"
+    script = (f"until set -- $({ask} -t SRV {record} 127.0.0.1 | grep 'SRV record') && [ $# = 8 ] && "
+              f"address=$({ask} -t A $8 127.0.0.1 | sed -n 's/.*has address //p') && "
+              'rows=$(psql -Atq -h "$address" -p "$7" -U postgres -c "$SQL"); do sleep 0.5; done; '
+              'echo "result: $rows."; exec sleep 3600')
+    task = c.deploy({"id": "/client", "cmd": script, "cpus": 0.01, "mem": 64,
+                     "secrets": {"p": {"source": f"{name}-password"}},
+                     "env": {"SQL": statement, "PGPASSWORD": {"secret": "p"}}})[0]
+
+    def result() -> list[str]:
+        return [line[8:-1] for line in c.run("logs", task["id"]).stdout.splitlines() if line.startswith("result: ")]
+    rows = wait_for(statement, result, SECONDS, 0.5)[0]
+    c.paddock("app", "rm", "client")
+    return rows
+
+
+@scenario
+def postgres_keeps_its_rows() -> None:
+    need(shutil.which("psql") or "psql", "postgresql")
+    c = cluster()
+    says("the notes", c.package("install", "postgres"), "/postgres runs postgres", "the secret postgres-password")
+    sql(c, "postgres", "CREATE TABLE t AS SELECT 42 AS n")
+    c.package("update", "postgres", "--set", 'postgres.settings=["work_mem=8MB"]')
+    first = c.running_tasks("/postgres")[0]["id"]
+    pid = next(file for file in c.volume_files() if file.endswith("postmaster.pid"))
+    os.kill(int(Path(pid).read_text().split()[0]), signal.SIGKILL)
+    wait_for("another task", lambda: [t for t in c.running_tasks("/postgres") if t["id"] != first], SECONDS, 0.2)
+    expect("after an update and a kill", sql(c, "postgres", "SELECT n, current_setting('work_mem') FROM t"), "42|8MB")
+    c.package("uninstall", "postgres")
+    says("the list", c.package("list"), "uninstalled, volumes kept")
+    c.package("install", "postgres")
+    expect("after a new install", sql(c, "postgres", "SELECT n FROM t"), "42")
+    c.package("uninstall", "postgres", "--volumes")
+    expect("what is left", c.remains("postgres"), [])
+    wait_for("the files to go", lambda: not c.volume_files(), SECONDS, 0.2)
+
+
+@scenario
+def secure_cluster_acts_with_the_callers_rights() -> None:
+    c = cluster(True)
+    viewer = c.add_user("vera", "viewer:/lab")
+    c.add_user("olga", "operator:/shop")
+    olga = ("--login", f"olga:{password_of('olga')}")
+    expect("nobody", c.request("POST", c.url("gateway.1") + "/package/search", {}).status, 401)
+    expect("a viewer", [c.post(f"/package/{operation}", {"packageName": "echo"}, viewer).status
+                        for operation in ("describe", "install", "uninstall")], [200, 403, 403])
+    c.refusal("repo", "add", "mine", c.folder, *olga, status=4)
+    c.refusal("install", "echo", *olga, status=4)
+    says("admission", c.refusal("install", "rooted", "--app-id", "shop/root", *olga, status=4), "admission policy")
+    c.package("install", "postgres", "--app-id", "shop/db", *olga)
+    expect("what a viewer of another group sees", c.post("/package/list", {}, viewer).json()["packages"], [])
+    expect("the secret's author", json.loads(c.paddock("secret", "list", "--json"))[0]["author"], "olga")
+    c.package("uninstall", "shop/db", "--volumes", *olga)
+    wait_for("nothing to be left", lambda: not c.remains("db"), SECONDS, 0.5)
+    wait_for("the audit record", lambda: "package=postgres" in c.paddock("audit", "--user", "olga"), SECONDS, 0.5)
+
+
+@scenario
+def secure_cluster_shows_no_private_file() -> None:
+    c = cluster(True)
+    private = Path(c.folder, "private.json")
+    private.write_text('{"packages": [{"name": "hunter2", "version": "1"}]}')
+    private.chmod(0o600)
+    says("a private document", c.refusal("repo", "add", "private", str(private)), "only files that every user may read")
+    folder = write_package(Path(c.folder, "links"), "link", 0, '{"id": "{{>../../../../../../private.json}}"}', {})
+    says("an include", c.refusal("repo", "add", "links", str(folder)), "must name a file beside it")
+    (folder / "marathon.json.mustache").unlink()
+    (folder / "marathon.json.mustache").symlink_to(private)
+    says("a link", c.refusal("repo", "add", "links", str(folder)), "is a symbolic link")
+
+
+if __name__ == "__main__":
+    with STACK:
+        sys.exit(run("packages"))
