@@ -78,8 +78,8 @@ int net_daemon_run(const struct net_daemon_ops *ops, void *owner, struct pk_err 
 	struct pk_err why = PK_ERR_INIT;
 	struct net_loop *loop = net_loop_new(&why);
 	int rc = loop != NULL ? 0 : why.code;
+	size_t files_max = pk_fds_raise();
 
-	LOG_INFO("process.files", "limit=%zu", pk_fds_raise());
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(signals); i++) {
 		handles[i] = net_signal_on(loop, signals[i], on_signal, &d, &why);
 		rc = handles[i] != NULL ? 0 : why.code;
@@ -88,6 +88,8 @@ int net_daemon_run(const struct net_daemon_ops *ops, void *owner, struct pk_err 
 	if (rc == 0)
 		rc = ops->start(owner, loop, &why);
 	pk_startup_set_waiting(false);
+	if (rc == 0) /* after the start, so that a daemon's first line is its own */
+		LOG_INFO("process.files", "limit=%zu", files_max);
 	if (rc == 0)
 		run(&d, loop);
 	else if (err != NULL)
