@@ -15,6 +15,7 @@ PROOFS_lib := http-check
 PROOFS_services += metrics-check alerts-check traces-check slow-pull-check
 PROOFS_security := stored-secrets-check vault-check scheduler-security-check trust-check authority-check-all users-check sso-check closing-check audit-check backup-check contexts-check mesos-permissions-check isolation-check
 PROOFS_services += dcos-check
+PROOFS_services += flows-check
 PROOFS_security += gateway-check routes-check
 PROOFS_services += packages-check packages-real
 PROOFS_cli := cli-check cli-cluster-check cluster-upgrade-check

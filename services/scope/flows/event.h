@@ -4,7 +4,7 @@
 
 #include <linux/types.h>
 
-#define HOOK_RING_BYTES        (2 << 20)
+#define HOOK_RING_BYTES        (4 << 20)
 #define HOOK_CONVERSATIONS_MAX 32768
 #define HOOK_NAME_BYTES        128
 
@@ -48,7 +48,7 @@ struct hook_event {
 	__u32 retransmits, rtt_us;
 };
 
-/* ATTEMPT, CONNECT, LISTEN and CONVERSATION have this longer form. */
+/* CONNECT, RELEASED, LISTEN and CONVERSATION have this longer form. */
 struct hook_owned_event {
 	struct hook_event event;
 	struct hook_process process;

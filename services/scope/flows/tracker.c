@@ -194,10 +194,11 @@ static bool begins_connection(const struct tracker *t, const struct socket_sampl
 {
 	if (s->source == SOCKET_FROM_DESTROY)
 		return !is_buried(t, s->cookie);
-	if (s->protocol == FLOW_UDP)
+	if (s->protocol == FLOW_UDP || s->state == SOCKET_ATTEMPTING)
 		return true;
-	return process ? process->pid != 0
-		       : s->state == SOCKET_OPEN && s->side == SOCKET_SIDE_SERVER;
+	if (s->state == SOCKET_CONNECTING)
+		return process && process->pid != 0;
+	return s->state == SOCKET_OPEN && s->side == SOCKET_SIDE_SERVER;
 }
 
 void tracker_take_event(struct tracker *t, const struct socket_sample *s,

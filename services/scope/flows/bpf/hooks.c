@@ -257,15 +257,19 @@ static __always_inline int tell_attempt(struct bpf_sock_addr *call, const __u32 
 {
 	struct bpf_sock *view = call->sk;
 	struct tcp_sock *tp = view ? bpf_skc_to_tcp_sock(view) : NULL;
-	struct hook_owned_event *e = tp ? begin(HOOK_ATTEMPT, sizeof(*e)) : NULL;
+
+	if (!tp)
+		return PASS;
+
+	struct hook_event *e = pid_of(bpf_get_current_task_btf()) ? begin(HOOK_ATTEMPT, sizeof(*e))
+								  : NULL;
 
 	if (!e)
 		return PASS;
-	e->event.socket.cookie = bpf_get_socket_cookie(call);
-	e->event.socket.netns = netns_of(tp);
-	e->event.socket.remote_port = bpf_ntohs(call->user_port);
-	COPY_IP6(e->event.socket.remote, remote);
-	describe_process(&e->process);
+	e->socket.cookie = bpf_get_socket_cookie(call);
+	e->socket.netns = netns_of(tp);
+	e->socket.remote_port = bpf_ntohs(call->user_port);
+	COPY_IP6(e->socket.remote, remote);
 	submit(e);
 	return PASS;
 }
@@ -301,10 +305,14 @@ int on_release(struct bpf_sock *view)
 	if (BPF_CORE_READ(tp, bpf_sock_ops_cb_flags) & BPF_SOCK_OPS_STATE_CB_FLAG)
 		return PASS;
 
-	struct hook_event *e = begin(HOOK_RELEASED, sizeof(*e));
+	struct hook_owned_event *owned = begin(HOOK_RELEASED, sizeof(*owned));
 
-	if (!e)
+	if (!owned)
 		return PASS;
+
+	struct hook_event *e = &owned->event;
+
+	describe_process(&owned->process);
 	e->socket.cookie = bpf_get_socket_cookie(view);
 	e->sent = BPF_CORE_READ(tp, bytes_sent) - BPF_CORE_READ(tp, bytes_retrans) +
 		  (BPF_CORE_READ(tp, write_seq) - BPF_CORE_READ(tp, snd_nxt));

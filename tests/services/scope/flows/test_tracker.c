@@ -53,7 +53,7 @@ static void take(struct world *w, struct socket_sample s, const struct flow_proc
 
 static void connect_by_bpf(struct world *w, uint64_t cookie)
 {
-	take(w, client(cookie, SOCKET_ATTEMPTING, SOCKET_FROM_BPF), &curl);
+	take(w, client(cookie, SOCKET_ATTEMPTING, SOCKET_FROM_BPF), NULL);
 	take(w, client(cookie, SOCKET_CONNECTING, SOCKET_FROM_BPF), &curl);
 	take(w, client(cookie, SOCKET_OPEN, SOCKET_FROM_BPF), NULL);
 }
@@ -249,8 +249,8 @@ static void a_connect_without_a_route_is_unreachable(void **state)
 {
 	struct world *w = begin(state, true, true);
 
-	take(w, client(5, SOCKET_ATTEMPTING, SOCKET_FROM_BPF), &curl);
-	close_after(w, 5, SOCKET_FROM_BPF, 0);
+	take(w, client(5, SOCKET_ATTEMPTING, SOCKET_FROM_BPF), NULL);
+	take(w, client(5, SOCKET_CLOSED, SOCKET_FROM_BPF), &curl);
 	assert_string_equal(flows_after(w, 500), "box/curl 0 0 1unreachable\n");
 }
 
