@@ -13,8 +13,8 @@ from lab.basics import BUILD, ROOT, NeverHappened, on_signals_exit, wait_for
 from lab.hosts import NOBODY, Hosts, new_hosts
 from lab.machines import not_run
 from lab.scenarios import Broken, expect, run, scenario
-from services.scope.flows.rig import APP_PORT, PATIENCE_SECONDS, End, Map, Row, named, open_map, serve
-from services.scope.flows.workload import BURST, CASES, DB, WEB, Case, Workload
+from rig import APP_PORT, PATIENCE_SECONDS, End, Map, Row, named, open_map, serve
+from workload import BURST, CASES, DB, WEB, Case, Workload
 
 LONG_WINDOW = "--flow_window=1h"
 MANUAL = Path(ROOT, "docs/operations/map-traffic.md")
