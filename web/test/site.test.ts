@@ -36,7 +36,7 @@ describe("the gateway's site", () => {
 
   before(async () => {
     tab = await Tab.open();
-    const printed = await cluster.up("--servers", "3", "--agents", "1");
+    const printed = await cluster.up("--servers", "3", "--agents", "1", "--no-map");
     site = /http:\/\/[\d.:]+/.exec(printed)?.[0] ?? "";
     await tab.page.goto(site);
   });
