@@ -7,13 +7,16 @@
 
 #define WAITING_MS 60000 /* a run without an offer for so long waits */
 
-static const struct run *last_failed_run(const struct job *j)
+/* Returns the message of the last run that failed, without the task's state in front of it; or NULL. */
+static const char *last_failure(const struct job *j)
 {
+	static const char state[] = "TASK_FAILED: ";
 	const struct run *r;
 
 	TAILQ_FOREACH (r, &j->history, next)
-		if (r->state == RUN_FAILED)
-			return r;
+		if (r->state == RUN_FAILED && r->message != NULL)
+			return r->message +
+			       (strncmp(r->message, state, strlen(state)) == 0 ? strlen(state) : 0);
 	return NULL;
 }
 
@@ -21,7 +24,7 @@ static const struct run *last_failed_run(const struct job *j)
 static void judge(const struct jobs *all, const struct job *j, struct trouble *t,
 		  struct pk_buf *text)
 {
-	const struct run *oldest = TAILQ_FIRST(&j->active), *failed = last_failed_run(j);
+	const struct run *oldest = TAILQ_FIRST(&j->active);
 
 	if (j->failures_in_a_row > 0) {
 		if (j->failures_in_a_row == 1)
@@ -29,7 +32,7 @@ static void judge(const struct jobs *all, const struct job *j, struct trouble *t
 		else
 			pk_buf_printf(text, "Its last %" PRId64 " runs failed.",
 				      j->failures_in_a_row);
-		trouble_quote("", failed != NULL ? failed->message : NULL, text);
+		trouble_quote("", last_failure(j), text);
 		t->is_bad = j->failures_in_a_row > 1;
 		t->word = t->is_bad ? "failing" : "failed";
 		t->since_ms = j->last_at[RUN_FAILED];

@@ -240,9 +240,11 @@ static void add_failures(struct merger *m)
 {
 	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++) {
 		const char *failure = m->reports[s].failure;
+		bool has_groups = s == TROUBLES_OF_MASTER || s == TROUBLES_OF_SERVICES ||
+				  s == TROUBLES_OF_JOBS;
 
 		/* One daemon schedules both services and jobs. */
-		if (failure == NULL ||
+		if (failure == NULL || !(m->sees_cluster || has_groups) ||
 		    (s == TROUBLES_OF_JOBS && m->reports[TROUBLES_OF_SERVICES].failure != NULL))
 			continue;
 		add(m, false, "daemon", sources[s].name,
