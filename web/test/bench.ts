@@ -62,7 +62,8 @@ try {
     });
   });
 
-  await page.getByLabel("Filter tasks").fill("");
+  await page.goto("about:blank");
+  await page.goto(`${site}/ui/#/tasks`);
   await measure("a task is killed, until its row says so", CHANGE_MS, async (round) => {
     const href = (await rows().nth(round).getByRole("link").first().getAttribute("href")) ?? "";
     const [frameworkId = "", taskId = ""] = href.split("/").slice(2).map(decodeURIComponent);
