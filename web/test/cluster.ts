@@ -4,6 +4,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { eventually } from "./troubles";
 
 interface Daemon {
   kind: string;
@@ -52,10 +53,12 @@ export class Cluster {
 
   down = () => this.paddock("down", "--wipe");
 
-  async daemon(kind: string, state?: string): Promise<Daemon & { url: string }> {
-    const { daemons } = JSON.parse((await this.outcome("status", "--json")).stdout) as { daemons: Daemon[] };
-    const found = daemons.find((daemon) => daemon.kind === kind && daemon.state === (state ?? daemon.state));
-    if (!found) throw new Error(`no such ${kind} in ${JSON.stringify(daemons)}`);
-    return { ...found, url: `http://127.0.0.1:${found.port}` };
+  /** Waits for such a daemon, since on a loaded machine `paddock status` may find one silent. */
+  daemon(kind: string, state?: string): Promise<Daemon & { url: string }> {
+    return eventually(`a ${kind} that is ${state ?? "listed"}`, async () => {
+      const { daemons } = JSON.parse((await this.outcome("status", "--json")).stdout) as { daemons: Daemon[] };
+      const found = daemons.find((daemon) => daemon.kind === kind && daemon.state === (state ?? daemon.state));
+      return found && { ...found, url: `http://127.0.0.1:${found.port}` };
+    });
   }
 }

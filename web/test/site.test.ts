@@ -65,8 +65,9 @@ describe("the gateway's site", () => {
   });
 
   it("puts a dead server of the store first", async () => {
-    const follower = (await status()).servers.find(({ mode }) => mode === "follower");
-    assert.ok(follower);
+    const follower = await eventually("a follower", async () =>
+      (await status()).servers.find(({ mode }) => mode === "follower"),
+    );
     process.kill(follower.pid, "SIGKILL");
     const name = `store 127.0.0.1:${follower.port}`;
     await needs().first().filter({ hasText: name }).waitFor();
