@@ -2,6 +2,7 @@
 import atexit
 import contextlib
 import functools
+import glob
 import json
 import os
 import shutil
@@ -230,6 +231,11 @@ def job_from_add_to_rm() -> None:
     paddock("job", "logs", "shop.report", status=1, err="has not run yet")
     paddock("job", "run", "shop.report", out=r"^one\na=b$", err="aside")
     paddock("job", "logs", "shop.report", "-n", "1", out=r"\Aa=b\n\Z")
+    report, = wait_for("the copy of the output", lambda: [
+        each for each in paddock.json("job", "history", "shop.report") if each.get("stdout")], 120)
+    os.unlink(glob.glob(f"{paddock.folder}/agent.*/work/slaves/*/frameworks/*/executors/{report['tasks'][0]}"
+                        "/runs/latest/stdout")[0])
+    paddock("job", "logs", "shop.report", "-n", "1", out=r"\Aa=b\n\Z", err="only the end of the output")
     wait_for("the run of the child", lambda: paddock.json("job", "history", "shop.mail"), 120)
     paddock("job", "logs", "-f", "shop.mail", err="no route")
     paddock("job", "run", "shop.mail", status=1, err=r"no route[\s\S]*failed: .*status 3")

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "discovery/claims.h"
+#include "discovery/entries.h"
 #include "discovery/haproxy.h"
 #include "discovery/versions.h"
 
@@ -443,6 +444,29 @@ static void test_in_a_secure_cluster_the_backend_itself_asks_for_the_password(vo
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
+static void test_entries_are_what_is_served_and_what_the_caller_may_see(void **state)
+{
+	struct site *s = *state;
+	struct caller *alice = caller_new_user("alice", NULL);
+
+	add_app(s, "/bank/web", "1", 10001, "0_VHOST=example.com");
+	add_app(s, "/shop/web", "2", 10002, "0_VHOST=example.com,shop.example.com");
+	json_array_append_new(s->apps, definition("/shop/idle", "3", 10003, ""));
+	write_config(s);
+	caller_grant(alice, RIGHTS_VIEWER, "/shop");
+	json_auto_t *all = entries_view(&s->config, NULL);
+	json_auto_t *hers = entries_view(&s->config, alice);
+	json_auto_t *expected = json_pack("{s[{ss ss si ss si} {ss ss ss si ss si}] s[]}",
+					  "entries", "app", "/shop/web", "kind", "port", "port",
+					  10002, "path", "", "servers", 1, "app", "/shop/web",
+					  "kind", "host", "host", "shop.example.com", "port", 80,
+					  "path", "", "servers", 1, "problems");
+	assert_true(json_equal(hers, expected));
+	assert_int_equal(value_count(all, "entries"), 4);
+	assert_int_equal(value_count(all, "problems"), 1);
+	caller_unref(alice);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -457,6 +481,7 @@ int main(void)
 		TEST(test_no_frontend_has_the_name_of_a_backend),
 		TEST(test_labels_become_their_lines),
 		TEST(test_wrong_labels_are_named),
+		TEST(test_entries_are_what_is_served_and_what_the_caller_may_see),
 		TEST(test_in_a_secure_cluster_the_backend_itself_asks_for_the_password),
 		TEST(test_a_deployment_group_is_one_backend_that_drains_the_older_app),
 	};
