@@ -54,6 +54,15 @@ int map_get(struct map_client *m, const char *target, int64_t at_ms, json_t **an
 	return rc;
 }
 
+/* A program is called by its name, without its folder. */
+static const char *label_of(const json_t *node)
+{
+	const char *label = value_str(node, "label"), *slash = strrchr(label, '/');
+
+	return value_is(node, "kind", "process") && label[0] == '/' && slash[1] != '\0' ? slash + 1
+											: label;
+}
+
 static int link_compare(const void *left, const void *right)
 {
 	static const char *const names[] = { "from_label", "to_label", "from", "to", "protocol" };
@@ -71,7 +80,7 @@ static void name_end(json_t *link, const json_t *nodes, const char *end, const c
 	const json_t *node = json_object_get(nodes, value_str(link, end));
 
 	json_object_set_new(link, label,
-			    json_string(value_text_or(node, "label", value_str(link, end))));
+			    json_string(node != NULL ? label_of(node) : value_str(link, end)));
 	if (strcmp(end, "from") == 0 && value_text(node, "silent_since") != NULL)
 		json_object_set(link, "silent_since", value_at(node, "silent_since"));
 }

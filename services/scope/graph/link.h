@@ -41,6 +41,7 @@ struct map_link {
 	/* The id of the app that the client means, where `to` does not show it: the app behind a
 	 * balancer or a VIP, or that of a container that has gone. Else NULL. */
 	const char *service;
+	const char *from_service; /* the app of a client whose container has gone, or NULL */
 };
 
 const char *link_failure_name(enum link_failure failure); /* "refused"; NULL for LINK_WORKS */

@@ -1,7 +1,7 @@
 #include "base/mem.h"
 #include "graph/graph_impl.h"
 
-#define LINK_TEXTS 13
+#define LINK_TEXTS 14
 
 struct link_set { /* one allocation: the set, its links, and all their texts */
 	const char *name;
@@ -28,7 +28,7 @@ static struct link_texts texts_of(struct map_link *l)
 	return (struct link_texts){ { &l->from.host, &l->from.container, &l->from.process,
 				      &l->from.name, &l->from.address, &l->to.host,
 				      &l->to.container, &l->to.process, &l->to.name, &l->to.address,
-				      &l->dialled, &l->via, &l->service } };
+				      &l->dialled, &l->via, &l->service, &l->from_service } };
 }
 
 static bool is_empty(const char *text)

@@ -59,6 +59,7 @@ static void save_link(void *out, const struct map_link *l)
 	link.dialled_port = l->dialled_port;
 	link.via = or_empty(l->via);
 	link.service = or_empty(l->service);
+	link.from_service = or_empty(l->from_service);
 	s.links = &pointer;
 	s.n_links = 1;
 	wire_pack(&s.base, out);
@@ -112,6 +113,7 @@ static struct map_link link_of_wire(const Wire__Link *in)
 		.dialled_port = (uint16_t)in->dialled_port,
 		.via = in->via,
 		.service = in->service,
+		.from_service = in->from_service,
 	};
 }
 

@@ -22,7 +22,11 @@ struct api_client_opts mesos_client_opts(const struct mesos_cluster *c, unsigned
 
 static void join(struct mesos_cluster *c)
 {
+	uint64_t endings = c->join.endings;
+
 	join_run(&c->join, &c->tasks, &c->apps, c->hub->graph);
+	if (c->join.endings != endings)
+		traffic_rename_links(c->hub);
 	c->joined_revision = graph_totals(c->hub->graph)->shape_revision;
 	c->needs_join = false;
 	/* A control that waits is answered only now, so that its caller finds the result on the map. */

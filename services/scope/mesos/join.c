@@ -217,6 +217,7 @@ static void retire(struct join *j, struct graph *g)
 		joined_unlink(&j->live, c);
 		c->hash = 0;
 		c->seen_ms = now_ms;
+		j->endings += c->app != NULL;
 		if (c->app != NULL)
 			joined_add(&j->ended, c);
 		else
@@ -282,6 +283,22 @@ static bool is_balancer(const char *program)
 	return program != NULL && strcmp(slash != NULL ? slash + 1 : program, "haproxy") == 0;
 }
 
+/* Returns the app of a container that has ended, or NULL. */
+static const char *former_app(struct join *j, const struct graph *g, const char *container)
+{
+	struct joined *c = joined_find(j->ended, container);
+
+	if (c == NULL) { /* it may have gone since the last join */
+		c = graph_find(g, container) == NULL ? joined_find(j->live, container) : NULL;
+		return c != NULL ? c->app : NULL;
+	}
+	/* A container that links still name is remembered for longer. */
+	c->seen_ms = graph_now_ms(g);
+	joined_unlink(&j->ended, c);
+	joined_add(&j->ended, c);
+	return c->app;
+}
+
 void join_name_link(struct join *j, const struct apps *a, const struct graph *g,
 		    struct map_link *link)
 {
@@ -289,20 +306,8 @@ void join_name_link(struct join *j, const struct apps *a, const struct graph *g,
 		a, link->dialled != NULL ? link->dialled : link->to.address,
 		link->dialled_port != 0 ? link->dialled_port : link->port,
 		is_balancer(link->to.name));
-	struct joined *ended = joined_find(j->ended, link->to.container);
 
-	if (e.app != NULL) {
-		link->service = e.app;
-		link->via = e.via;
-	} else if (ended != NULL) {
-		link->service = ended->app;
-		/* A container that is still being called is remembered for longer. */
-		ended->seen_ms = graph_now_ms(g);
-		joined_unlink(&j->ended, ended);
-		joined_add(&j->ended, ended);
-	} else if (link->to.container != NULL && graph_find(g, link->to.container) == NULL) {
-		const struct joined *just_ended = joined_find(j->live, link->to.container);
-
-		link->service = just_ended != NULL ? just_ended->app : NULL;
-	}
+	link->from_service = former_app(j, g, link->from.container);
+	link->service = e.app != NULL ? e.app : former_app(j, g, link->to.container);
+	link->via = e.app != NULL ? e.via : link->via;
 }

@@ -37,7 +37,7 @@ static void tell(struct observer *o, const struct link *link, uint64_t failed, u
 {
 	const struct map_link *l = traffic_map_link(o->hub, link);
 	const struct sighting s = {
-		.from = party_of(o, &l->from, NULL, &o->from_label),
+		.from = party_of(o, &l->from, l->from_service, &o->from_label),
 		.to = party_of(o, &l->to, l->service, &o->to_label),
 		.to_host = l->to.host,
 		.protocol = flow_protocol_name(link->protocol),

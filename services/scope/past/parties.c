@@ -31,6 +31,13 @@ static struct party party_of_gone_service(const char *id, struct pk_buf *label)
 	return party_with(id, name, "services", label);
 }
 
+static const char *without_folder(const char *program)
+{
+	const char *slash = strrchr(program, '/');
+
+	return program[0] == '/' && slash[1] != '\0' ? slash + 1 : program;
+}
+
 struct party party_of_end(const struct graph *g, const struct map_end *end, const char *service,
 			  struct pk_buf *label)
 {
@@ -49,7 +56,7 @@ struct party party_of_end(const struct graph *g, const struct map_end *end, cons
 	}
 	/* Each run of a short program has another pid, so programs count by their names. */
 	if (end->name != NULL && *end->name != '\0')
-		return (struct party){ end->name, end->name, "processes-by-name" };
+		return (struct party){ end->name, without_folder(end->name), "processes-by-name" };
 	if (host != NULL)
 		return party_of_node(g, host, label);
 	return (struct party){ .label = end->address != NULL ? end->address

@@ -11,7 +11,7 @@
 #include "graph/graph.h"
 
 struct party party_of_node(const struct graph *g, const struct map_node *n, struct pk_buf *label);
-/* `service` is that of a link's server, or NULL. */
+/* `service` is the one that the link names for this end, or NULL. */
 struct party party_of_end(const struct graph *g, const struct map_end *end, const char *service,
 			  struct pk_buf *label);
 

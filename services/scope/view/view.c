@@ -71,18 +71,25 @@ static bool is_the_internet(const struct view_node *n)
 	return n->is_outside && strcmp(n->kind, "internet") == 0;
 }
 
+/* `service` may be NULL. It stands for the end in the views that show services. */
+static void place_service_or_end(struct view *v, const struct map_node *service,
+				 const struct map_end *end, bool is_client, struct places *out)
+{
+	if (service != NULL && (v->query->kind->topologies & 1u << service->topology) != 0)
+		*out = (struct places){ { map_index_find(&v->by_id, pk_bytes_str(service->id)) },
+					1 };
+	else
+		place_end(v, end, is_client, out);
+}
+
 static void add_link(void *view, const struct map_link *link)
 {
 	struct view *v = view;
+	const struct map_node *service = graph_find(v->graph, link->service);
 	struct places from, to;
 
-	place_end(v, &link->from, true, &from);
-	const struct map_node *service = graph_find(v->graph, link->service);
-
-	if (service != NULL && (v->query->kind->topologies & 1u << service->topology) != 0)
-		to = (struct places){ { map_index_find(&v->by_id, pk_bytes_str(service->id)) }, 1 };
-	else
-		place_end(v, &link->to, false, &to);
+	place_service_or_end(v, graph_find(v->graph, link->from_service), &link->from, true, &from);
+	place_service_or_end(v, service, &link->to, false, &to);
 	for (size_t f = 0; f < from.count; f++) {
 		from.all[f]->failed += link->failed;
 		for (size_t t = 0; t < to.count; t++) {

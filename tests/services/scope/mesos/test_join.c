@@ -122,7 +122,9 @@ static void test_a_container_has_its_task_app_and_framework_as_parents(void **st
 
 static void test_a_link_to_an_ended_container_still_names_its_app(void **state)
 {
-	struct map_link link = { .to.container = CONTAINER, .port = 8443 };
+	struct map_link link = { .from.container = CONTAINER,
+				 .to.container = CONTAINER,
+				 .port = 8443 };
 	struct world *w = *state;
 
 	join_name_link(&w->join, &w->apps, w->graph, &link);
@@ -133,6 +135,7 @@ static void test_a_link_to_an_ended_container_still_names_its_app(void **state)
 	assert_string_equal(map_node_get(graph_find(w->graph, APP), KEY_STATE), "bad");
 	join_name_link(&w->join, &w->apps, w->graph, &link);
 	assert_string_equal(link.service, APP);
+	assert_string_equal(link.from_service, APP);
 }
 
 static void test_a_service_port_counts_only_on_a_balancer(void **state)
