@@ -117,6 +117,7 @@ bool places_bind(struct places *p, const struct socket_sample *s,
 
 	p->is_changed |= is_listener != b->is_listener || b->closed_ms != 0;
 	b->is_listener = is_listener;
+	b->cookie = s->cookie;
 	b->inode = s->inode;
 	b->uid = s->uid;
 	b->seen_in = survey;

@@ -30,6 +30,7 @@ struct binding {
 		struct flow_ip address;
 	} key;
 	struct flow_owner *owner; /* NULL if unknown */
+	uint64_t cookie;
 	uint32_t inode, uid;
 	bool is_listener;  /* false for a UDP socket that looks like a client's */
 	bool is_wanted;    /* the next survey shall look for its process */

@@ -79,8 +79,8 @@ static enum search find_owner(struct tracker *t, struct connection *c, enum sock
 	bool is_server = side == SOCKET_SIDE_SERVER;
 	struct binding *b = is_server || s->protocol == FLOW_UDP ? binding_of(t, s) : NULL;
 
-	if (b && b->owner &&
-	    (!c->owner || (is_server && b->is_listener && b->seen_in > c->began_in))) {
+	/* The process that made a UDP server's socket may have left it to a daemon. */
+	if (b && b->owner && (!c->owner || (is_server && b->cookie == s->cookie))) {
 		flow_owner_drop(c->owner);
 		c->owner = flow_owner_hold(b->owner);
 	}

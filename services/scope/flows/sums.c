@@ -15,7 +15,7 @@ struct key {
 };
 
 struct slice {
-	int64_t sent, received;
+	uint64_t sent, received; /* in two's complement, because a correction is negative */
 	uint64_t rtt_sum_us;
 	uint32_t rtt_count, closed, failed, retransmits;
 };
@@ -35,7 +35,7 @@ struct sum {
 	enum flow_failure failure; /* of the latest failed connect */
 	struct slice slices[SLICES];
 	struct flow_counts total;
-	int64_t sent_owed,
+	uint64_t sent_owed,
 		received_owed; /* corrections that the totals await, since those only grow */
 	uint16_t ports[FLOW_CLIENT_PORTS_MAX];
 	uint64_t ports_noted;
@@ -185,11 +185,11 @@ void sum_fail(struct sum *f, enum flow_failure cause, bool was_hanging)
 	f->failure = cause;
 }
 
-static void add_to_total(uint64_t *total, int64_t *owed, int64_t bytes)
+static void add_to_total(uint64_t *total, uint64_t *owed, int64_t bytes)
 {
-	*owed += bytes;
-	if (*owed > 0) {
-		*total += (uint64_t)*owed;
+	*owed += (uint64_t)bytes;
+	if ((int64_t)*owed > 0) {
+		*total += *owed;
 		*owed = 0;
 	}
 }
@@ -198,8 +198,8 @@ void sum_add(struct sum *f, int64_t sent, int64_t received, uint32_t retransmits
 {
 	struct slice *slice = change(f);
 
-	slice->sent += sent;
-	slice->received += received;
+	slice->sent += (uint64_t)sent;
+	slice->received += (uint64_t)received;
 	slice->retransmits += retransmits;
 	slice->rtt_sum_us += rtt_us;
 	slice->rtt_count += rtt_us > 0;
@@ -212,8 +212,7 @@ static struct figures figures_of(const struct sum *f)
 {
 	struct figures out = { .window = { .connections = f->open, .failed = f->hanging },
 			       .total = f->total };
-	int64_t sent = 0, received = 0;
-	uint64_t rtt_sum_us = 0, rtt_count = 0;
+	uint64_t sent = 0, received = 0, rtt_sum_us = 0, rtt_count = 0;
 
 	for (const struct slice *one = f->slices; one < f->slices + SLICES; one++) {
 		out.window.connections += one->closed;
@@ -224,8 +223,8 @@ static struct figures figures_of(const struct sum *f)
 		rtt_sum_us += one->rtt_sum_us;
 		rtt_count += one->rtt_count;
 	}
-	out.window.bytes_sent = sent > 0 ? (uint64_t)sent : 0;
-	out.window.bytes_received = received > 0 ? (uint64_t)received : 0;
+	out.window.bytes_sent = (int64_t)sent > 0 ? sent : 0;
+	out.window.bytes_received = (int64_t)received > 0 ? received : 0;
 	out.rtt_us = rtt_count > 0 ? (uint32_t)(rtt_sum_us / rtt_count) : 0;
 	out.failure = out.window.failed > 0 ? f->failure : FLOW_NO_FAILURE;
 	return out;

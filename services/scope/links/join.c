@@ -142,6 +142,8 @@ static bool pass_proxy(const struct links *l, const struct probe *p, struct targ
 	struct target behind = s.server_count > 0 ? target_of_server(s.servers[0])
 						  : target_of_way(l, onward->protocol, &s.last, &p);
 
+	if (behind.end.host[0] == '\0')
+		return false;
 	t->end = behind.end;
 	t->port = behind.port;
 	return true;
@@ -247,10 +249,14 @@ static enum outcome find_targets(const struct links *l, struct flow *f, int64_t 
 		*count = 1;
 		return guess_target(&s, f, now_ms, out);
 	}
+	bool is_final = true;
+
 	for (size_t i = 0; i < *count; i++)
-		if (!pass_proxy(l, out[i].server->probe, &out[i]) &&
-		    waits(f, now_ms, CLIENT_WAIT_MS))
-			return WAIT;
+		is_final &= pass_proxy(l, out[i].server->probe, &out[i]);
+	if (!is_final && waits(f, now_ms, CLIENT_WAIT_MS))
+		return WAIT;
+	if (is_final && out[0].is_proven)
+		f->waiting_since_ms = 0;
 	f->matched_attempts = attempts_of(f);
 	return FOUND;
 }

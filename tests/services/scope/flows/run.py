@@ -3,6 +3,7 @@
 The probes' window is longer than the test, so a slow machine changes no sum.
 """
 import contextlib
+import os
 import re
 import signal
 import sys
@@ -10,10 +11,10 @@ from pathlib import Path
 from typing import Callable, Iterator
 
 from lab.basics import BUILD, ROOT, NeverHappened, on_signals_exit, wait_for
-from lab.hosts import NOBODY, Hosts, new_hosts
+from lab.hosts import IMAGE, NOBODY, Hosts, new_hosts
 from lab.machines import not_run
 from lab.scenarios import Broken, expect, run, scenario
-from rig import APP_PORT, PATIENCE_SECONDS, End, Map, Row, named, open_map, serve
+from rig import APP_PORT, PATIENCE_SECONDS, End, Map, Row, named, open_map, serve, start_talking
 from workload import BURST, CASES, DB, WEB, Case, Workload
 
 LONG_WINDOW = "--flow_window=1h"
@@ -166,6 +167,10 @@ def with_bpf() -> None:
             one["value"] for one in shown.node("processes", rows["ipv6"].figures["peer"])["metadata"]
             if one["id"] == "listening_ports"], PATIENCE_SECONDS, 0.3)
         expect("lost events", shown.host_facts(workload.one)["flows_lost_events"], "0")
+        shown.app.kill()
+        shown.app.start()
+        shown.app.wait_ready()
+        wait_right("a new app to show the same map", lambda: differences(traffic(shown)))
         print(f"      {len(CASES)} links are right in the tables of both ends; burst: {rows['burst'].figures}")
 
 
@@ -184,6 +189,31 @@ def links_end_with_the_window() -> None:
 
         wait_for("a link of an ended process", call_and_look, PATIENCE_SECONDS, 0.3)
         wait_for("those links to go", lambda: not shows(), PATIENCE_SECONDS, 0.5)
+
+
+@scenario
+def a_container_that_is_gone_leaves_nothing() -> None:
+    """Its link stays for the window. The probe's sockets would keep its network namespace alive."""
+    with open_map(hosts) as shown:
+        probe = shown.add_probe(workload.one, [LONG_WINDOW])
+        assert probe.process is not None
+        descriptors = Path(f"/proc/{probe.process.pid}/fd")
+
+        def netlink_sockets() -> int:
+            count = 0
+            for descriptor in descriptors.iterdir():
+                with contextlib.suppress(OSError):
+                    count += os.getxattr(descriptor, "system.sockprotoname") == b"NETLINK\0"
+            return count
+
+        before = netlink_sockets()
+        guest = start_talking(workload.one, ["docker", "run", "--rm", "-i", IMAGE, "/talk", "hold", "172.17.0.2", "80",
+                                             "1", "10", "20"], "exchanged")
+        wait_for("sockets in the new namespace", lambda: netlink_sockets() >= before + 2, PATIENCE_SECONDS)
+        guest.communicate()
+        wait_for("those sockets to be closed", lambda: netlink_sockets() <= before, PATIENCE_SECONDS, 0.2)
+        wait_for("the link", lambda: [figures_of(row) for row in traffic(shown) if row.client.label == "/talk"] ==
+                 [(1, 10, 20, 0, "")] * 2, PATIENCE_SECONDS, 0.3)
 
 
 @scenario
