@@ -1,0 +1,71 @@
+"""make scope-weave: Weave Scope's own probe, on a test host with a Docker Engine, reports to our app.
+
+WEAVE_SCOPE names the program `scope`, built from github.com/weaveworks/scope with its generated codec.
+"""
+import os
+import subprocess
+import sys
+import urllib.parse
+
+from lab.hosts import IMAGE, OWN_ADDRESS, new_hosts
+from lab.machines import not_run
+from lab.scenarios import expect, run, scenario
+from lab.scope import App, Json, metadata, until
+from lab.secure import basic
+
+WEAVE_SCOPE = os.environ.get("WEAVE_SCOPE", "")
+
+
+def named(app: App, name: str) -> Json:
+    found = [one for one in app.nodes("containers").values() if one["label"] == name]
+    return app.details("containers", found[0]["id"]) if found else {}
+
+
+def control(app: App, name: str, verb: str) -> Json:
+    offer = until(f"{name} to offer {verb}", lambda: next(
+        (c for c in named(app, name).get("controls", []) if c["id"] == f"docker_{verb}_container"), None))
+    answer = app.ask("POST", f"/api/control/{offer['probeId']}/{urllib.parse.quote(offer['nodeId'])}/{offer['id']}")
+    expect(f"{verb}: {answer.text}", answer.status, 200)
+    print(f"      {verb}: {answer.text}")
+    return dict(answer.json())
+
+
+@scenario
+def weave_scopes_probe_reports_and_runs_controls() -> None:
+    with new_hosts() as hosts:
+        one = hosts.add("one")
+        one.start_engine()
+        one.docker(f"run -d --name store {IMAGE} nc -lk -p 6379 -e cat")
+        address = one.docker("inspect -f '{{.NetworkSettings.IPAddress}}' store").strip()
+        one.docker(f"run -d --name front -l team=shop {IMAGE} sh -c 'while :; do tail -f /dev/null | nc {address} 6379; done'")
+        app = App(f"--http_address={OWN_ADDRESS}", "--http_credentials=ops:s3cret", headers=basic("ops", "s3cret"))
+        app.url = f"http://{OWN_ADDRESS}:{app.port}"
+        with app, open(f"{app.folder}/weave.log", "wb") as log:
+            one.spawn([WEAVE_SCOPE, "--mode=probe", "--probe.docker=true", "--weave=false", "--probe.ebpf.connections=false",
+                       "--probe.conntrack=false", "--probe.basicAuth=true", "--probe.basicAuth.username=ops",
+                       "--probe.basicAuth.password=s3cret", f"{OWN_ADDRESS}:{app.port}"],
+                      env={"CHECKPOINT_DISABLE": "1"}, stdout=log, stderr=subprocess.STDOUT)
+            front = until("the link", lambda: (f := named(app, "front")).get("adjacency") and f.get("metrics") and f or None)
+            row = front["connections"][1]["connections"][0]
+            expect("the link", (row["label"], metadata(row)["port"]), ("store", "6379"))
+            expect("the image", metadata(front)["docker_image_name"], IMAGE.partition(":")[0])
+            print(f"      probes: {app.get('/api/probes')}\n      front calls {row['label']}: {metadata(row)}")
+
+            def state() -> str:
+                return one.docker("inspect -f '{{.State.Status}}' front").strip()
+            with app.socket(f"/api/pipe/{control(app, 'front', 'exec')['pipe']}") as terminal:
+                output = bytearray()
+                terminal.send(b"echo $((6 * 7))x\n")
+                until("the shell's answer", lambda: output.extend(terminal.receive()[1]) or b"42x" in output)
+            for verb, after in (("pause", "paused"), ("unpause", "running"), ("restart", "running"), ("stop", "exited"),
+                                ("start", "running"), ("stop", "exited")):
+                control(app, "front", verb)
+                expect(f"the state after {verb}", state(), after)
+            expect("remove", control(app, "front", "remove")["removedNode"], front["id"])
+            until("the container to leave the map", lambda: not named(app, "front"))
+
+
+if __name__ == "__main__":
+    if not os.access(WEAVE_SCOPE, os.X_OK):
+        not_run("WEAVE_SCOPE must name Weave Scope's program")
+    sys.exit(run("scope-weave"))
