@@ -99,7 +99,7 @@ void measures_expose(void *server, struct pk_buf *out)
 
 	agent_expose(s->agent, find_sample, s->sampler, out);
 	expose_containers(s, out);
-	pk_expose_gauge(out, "scope_probe_cpu_percent",
+	pk_expose_gauge(out, "paddock_usage_sampler_cpu_percent",
 			"The share of one cpu that measuring the tasks' usage takes.",
 			sampler_cpu_share(s->sampler) * 100);
 	vitals_expose(&(struct vitals){ .trust = s->trust,

@@ -42,7 +42,7 @@ void master_expose(const struct master *m, const struct shell_metrics *s, struct
 	pk_expose_summary(out, "mesos_master_messages_processing_latency_seconds",
 			  "Time that the master spends on one message or scheduler call.",
 			  &s->messages);
-	pk_expose_gauge(out, "scope_ui_render_time_ms",
+	pk_expose_gauge(out, "paddock_page_state_seconds",
 			"Time in which the master last wrote the cluster's state for a web page.",
-			(double)s->page_state_us / 1000);
+			(double)s->page_state_us / 1e6);
 }

@@ -11,10 +11,15 @@ groups:
           summary: 'The {{ $labels.daemon }} at {{ $labels.instance }} does not answer.'
           runbook_url: file:///usr/share/doc/paddock/docs/operations/runbook.md#daemondown
       - alert: ProbeOffline
-        expr: last_over_time(scope_probe_cpu_percent{daemon!="task"}[15m]) unless last_over_time(scope_probe_cpu_percent[5m])
+        # The app that heard a probe last counts. An app that starts anew does not know the probes that were silent before.
+        expr: |
+          min by (job, host) (scope_probe_silence_seconds{daemon!="task"}) > 300
+          or min by (job, host) (last_over_time(scope_probe_silence_seconds{daemon!="task"}[1h]))
+          unless count by (job, host) (last_over_time(scope_probe_silence_seconds[5m]))
+          and on (job) count by (job) (scope_probes{daemon!="task"})
         labels: {severity: warning}
         annotations:
-          summary: 'No measurements have come from {{ $labels.instance }} for 5 minutes.'
+          summary: 'The probe of {{ $labels.host }} has not reported for 5 minutes.'
           runbook_url: file:///usr/share/doc/paddock/docs/operations/runbook.md#probeoffline
       - alert: CertificateExpiresSoon
         expr: |

@@ -50,6 +50,8 @@ json_t *daemons_known(const struct gateway *g)
 		census_daemon(census, "lb", g->cfg.balancers[i].host, g->cfg.balancers[i].port);
 	for (size_t i = 0; i < g->cfg.logs_count; i++)
 		census_daemon(census, "logs", g->cfg.forwarders[i].host, g->cfg.forwarders[i].port);
+	for (size_t i = 0; i < g->cfg.scope_count; i++)
+		census_daemon(census, "scope", g->cfg.maps[i].host, g->cfg.maps[i].port);
 	return census;
 }
 

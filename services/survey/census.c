@@ -15,7 +15,7 @@
 #define LAST_PART_OF_LIFE 6
 
 static const char *const kinds[] = { "node",  "store", "master", "scheduler", "gateway",
-				     "agent", "dns",   "lb",     "logs" };
+				     "agent", "dns",   "lb",     "logs",      "scope" };
 
 /* ---- the list -------------------------------------------------------------------------------- */
 

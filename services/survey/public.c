@@ -26,6 +26,8 @@ static const struct exposure exposures[] = {
 	{ "lb", "stats", NULL, "/haproxy?stats /metrics", "", "--stats_port=0 closes this port" },
 	{ "logs", "http", NULL, "/v1/info /metrics /openapi.json", "",
 	  "--ip=127.0.0.1 hides this port from other machines" },
+	{ "scope", "http", "/scope", "/api /api/topology /api/report /metrics /openapi.json",
+	  "/api/report", "--http_credentials or --credentials closes the map" },
 	{ "gateway", "http", "", "/mesos/state /marathon/v2/apps /metadata /paddock/v1/daemons", "",
 	  "--ip=127.0.0.1 hides the gateway from other machines" },
 	{ "gateway", "pages", NULL, "/service/", "", "--pages_port=0 closes this port" },

@@ -65,12 +65,19 @@ def failures(firing: float, quiet: float) -> Case:
                    of("master", "mesos_master_tasks_killed"): rises(10)})
 
 
+def silence(host: str, instance: int = 1) -> str:
+    return of("scope", "scope_probe_silence_seconds", instance, host=host)
+
+
+APP_OF_MAP = {of("scope", "scope_probes"): steady(1)}
 UNDER_WAY = {of("", "migration_progress_ratio"): steady(0.5)}
 NO_QUORUM = {of("", "migration_cluster_quorum", cluster="A"): steady(0)}
 CASES = {
     "DaemonDown": Case({of("dns", "up"): becomes(1, 0, 2)},
                        {of("dns", "up"): becomes(1, 0, 1), of("task", "up"): steady(0), of("", "up"): steady(0)}),
-    "ProbeOffline": single(of("agent", "scope_probe_cpu_percent"), f"1+0x{MINUTES - 6}", f"1+0x{MINUTES - 4}"),
+    "ProbeOffline": Case({silence("a"): steady(301), **APP_OF_MAP},
+                         {silence("a"): steady(299), silence("b"): steady(900), silence("b", 2): steady(1),
+                          silence("forgotten"): f"1+0x{MINUTES - 4}", **APP_OF_MAP}),
     "CertificateExpiresSoon": Case({**certificate("shop.pem", 13, 1)},
                                    {**certificate("shop.pem", 15, 300), **certificate("identity", 2, 5)}),
     "CertificateExpired": Case(certificate("identity", -0.1, 30), certificate("identity", 0.1, 30)),

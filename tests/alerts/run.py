@@ -14,6 +14,7 @@ from desk import Desk
 from lab.basics import ROOT, NeverHappened, free_port, need, wait_for
 from lab.prometheus import PATIENCE_SECONDS, Prometheus
 from lab.scenarios import SCENARIOS, expect, run, scenario
+from lab.scope import App, report
 from lab.secure import SecureCluster, read
 from rule_cases import CASES, MINUTES
 from try_mesos import Move
@@ -101,7 +102,9 @@ def dashboards_have_data_and_alerts_reach_their_receivers() -> None:
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=shop.invalid",
                     "-days", "10", "-keyout", pem, "-out", pem], check=True, capture_output=True)
     c.set_flags("lb.1", [f"--ssl_certs={pem}", f"--https_port={free_port()}"])
-    with (c, Alertmanager() as manager,
+    map_port = free_port()
+    c.set_flags("gateway.1", [f"--scope=127.0.0.1:{map_port}"])
+    with (c, App.of_cluster(c, map_port) as scope, Alertmanager() as manager,
           Prometheus.of_cluster(c, rule_files=ALL_RULES, alertmanager=manager.address) as p):
         def hear(alert: str, *receivers: str) -> None:
             wait_for(f"{receivers} to hear of {alert}", lambda: len(manager.told(alert)) >= len(receivers), 180, 0.2)
@@ -122,6 +125,7 @@ def dashboards_have_data_and_alerts_reach_their_receivers() -> None:
         create("/broken", "exit 1", 0.1)
         for dashboard in sorted(set(glob.glob(f"{DASHBOARDS}/*.json")) - {f"{DASHBOARDS}/migration.json"}):
             print(os.path.basename(dashboard), "queries:", expect_data(p, dashboard))
+        scope.post(report("one"))
         expect_metrics(p, "(?!zk_|migration_|paddock_logs_)")
         hear("ManyTasksFail", "on-call", "lead", "director")
         killed = time.monotonic()

@@ -21,7 +21,8 @@ class Closed(Exception):
 class WebSocket:
     """`url` begins with http:// or https://. `status` is 101 if the handshake was accepted."""
 
-    def __init__(self, url: str, headers: Optional[dict[str, str]] = None, tls: Optional[ssl.SSLContext] = None) -> None:
+    def __init__(self, url: str, headers: Optional[dict[str, str]] = None,
+                 tls: Optional[ssl.SSLContext] = None) -> None:
         parts = urllib.parse.urlsplit(url)
         self.socket = socket.create_connection((parts.hostname or "", parts.port or 80), timeout=SECONDS)
         if tls is not None:

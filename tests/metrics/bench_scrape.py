@@ -41,7 +41,7 @@ def main() -> None:
               f"{len(page) / 1024:.0f} KiB, load {os.getloadavg()[0]:.1f}")
         print(f"a scrape: median {statistics.median(times):.1f} ms, slowest of {SCRAPES} {max(times):.1f} ms "
               f"(the target is {TARGET_MS} ms with 1000 tasks)")
-        print(f"sampling: {samples(page, 'scope_probe_cpu_percent')[0][1]:.1f} % of one cpu")
+        print(f"sampling: {samples(page, 'paddock_usage_sampler_cpu_percent')[0][1]:.1f} % of one cpu")
 
 
 if __name__ == "__main__":

@@ -19,10 +19,12 @@ from lab.daemon import Daemon
 from lab.framework import Framework, task
 from lab.prometheus import USER, Prometheus, check_page, required_names, samples
 from lab.scenarios import expect, run, scenario
+from lab.scope import App, PlayedProbe
 from lab.secure import SecureCluster, basic, read, replace
 
 EXPORTER = "exec /usr/bin/python3 -c " + shlex.quote(read(os.path.join(os.path.dirname(__file__), "exporter.py")))
-DAEMONS = {"store": 3, "master": 2, "agent": 1, "scheduler": 2, "jobs": 2, "dns": 1, "lb": 1, "gateway": 1}
+DAEMONS = {"store": 3, "master": 2, "agent": 1, "scheduler": 2, "jobs": 2, "dns": 1, "lb": 1, "gateway": 1,
+           "scope": 1}
 LIFE_DAYS = 10
 stack = contextlib.ExitStack()
 
@@ -39,7 +41,10 @@ class Site:
         c.set_flags("agent.1", ["--paddock.usageInterval=500ms",
                                 f"--resources=cpus:4;mem:2048;disk:1000;{task_ports()}"])
         c.set_flags("lb.1", [f"--ssl_certs={self.lb_certificate}", f"--https_port={free_port()}"])
+        map_port = free_port()
+        c.set_flags("gateway.1", [f"--scope=127.0.0.1:{map_port}"])
         stack.enter_context(c)
+        self.map = stack.enter_context(App.of_cluster(c, map_port))
         self._start_standby_scheduler()
         self.prometheus = stack.enter_context(Prometheus.of_cluster(c))
         self.list_url = c.url("gateway.1") + "/paddock/v1/targets"
@@ -182,8 +187,12 @@ def services_show_their_capacity_and_why_they_wait() -> None:
 def promtool_accepts_every_page_and_no_name_is_missing() -> None:
     s = site()
     s.cluster.deploy({"id": "/named", "cmd": "exec sleep 600", "cpus": 0.1})
-    pages = s.pages() + [s.get(s.cluster.url("marathon.1", port) + "/metrics/prometheus").text
-                         for port in ("port", "jobs_port")]
+    with PlayedProbe(s.map, "one") as probe:
+        def probe_is_scraped() -> list[str]:
+            probe.update(whole=True)
+            return [page for page in s.pages(daemon="scope") if samples(page, "scope_probe_cpu_percent")]
+        pages = wait_for("the probe's figure", probe_is_scraped, 120, 0.2) + s.pages()
+    pages += [s.get(s.cluster.url("marathon.1", port) + "/metrics/prometheus").text for port in ("port", "jobs_port")]
     for page in pages:
         check_page(page)
     served = set(re.findall(r"^\w+", "".join(pages), re.M))
@@ -210,7 +219,7 @@ def opening_the_pages_is_timed() -> None:
             browser.sendall(f"GET /paddock/events HTTP/1.1\r\nHost: {leader}\r\nConnection: Upgrade\r\n"
                             "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
                             "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n".encode())
-            wait_for("the state's time", lambda: s.total("master", "scope_ui_render_time_ms"), step=0.2)
+            wait_for("the state's time", lambda: s.total("master", "paddock_page_state_seconds"), step=0.2)
 
 
 @scenario
@@ -247,7 +256,7 @@ def an_open_agent_measures_each_task_and_framework() -> None:
         wait_for("one task's request", lambda: value("paddock_framework_cpus_requested") == 0.5)
         expect("its memory", value("paddock_framework_memory_requested_bytes"), 128 << 20)
         expect("launches", value("mesos_agent_container_launch_duration_seconds_count"), 2)
-        expect("the sampler's cost is known", value("scope_probe_cpu_percent") > 0, True)
+        expect("the sampler's cost is known", value("paddock_usage_sampler_cpu_percent") > 0, True)
         check_page(page())
         f.kill("busy")
         wait_for("the series to end", lambda: not re.search(r"^paddock_(task|framework)_", page(), re.M), step=0.1)

@@ -17,8 +17,9 @@ from typing import Iterator, Optional
 
 from image.node.machines import new_site
 from lab import web
-from lab.basics import BUILD, ROOT, port_block, wait_for
+from lab.basics import BUILD, ROOT, free_port, port_block, wait_for
 from lab.scenarios import Broken, expect, run, scenario
+from lab.scope import App
 from lab.secure import SecureCluster, replace, tls_context
 
 ROLES = {"admin": "admin", "viewer": "viewer", "other": "operator:/other"}
@@ -62,6 +63,7 @@ def ports() -> list[Port]:
     return [Port("gateway", "http", c.url("gateway.1"), None), Port("master", "http", c.url("master.1"), "/mesos"),
             Port("agent", "http", c.url("agent.1"), f"/agent/{agent}"),
             Port("dns", "http", c.url("dns.1"), "/mesos_dns"), Port("lb", "http", c.url("lb.1"), "/balancer"),
+            Port("scope", "http", app.url, "/scope"),
             Port("scheduler", "jobs", c.url("marathon.1", "jobs_port"), "/service/metronome"),
             Port("scheduler", "http", c.url("marathon.1"), "/marathon")]
 
@@ -130,7 +132,7 @@ def populate() -> None:
 
 
 def objects() -> object:
-    return ([(app["id"], app["version"]) for app in c.get(c.url("marathon.1") + "/v2/apps")["apps"]],
+    return ([(one["id"], one["version"]) for one in c.get(c.url("marathon.1") + "/v2/apps")["apps"]],
             [task["id"] for task in c.running_tasks("/shop/web")], c.get(c.url("marathon.1") + "/v2/pods"),
             c.get(c.url("marathon.1", "jobs_port") + "/v1/jobs?embed=history&embed=activeRuns&embed=schedules"))
 
@@ -215,7 +217,7 @@ def public_routes_are_those_of_the_manual() -> None:
 @scenario
 def check_finds_nothing_on_a_closed_cluster() -> None:
     report = json.loads(c.paddock("security", "check", "--json"))
-    expect("report", report, {"ports_asked": 11, "findings": [], "not_checked": []})
+    expect("report", report, {"ports_asked": 12, "findings": [], "not_checked": []})
 
 
 @scenario
@@ -269,7 +271,8 @@ def check_finds_the_doors_of_an_open_cluster() -> None:
 
 
 if __name__ == "__main__":
-    with SecureCluster() as c:
+    map_port = free_port()
+    with SecureCluster(flags={"gateway.1": [f"--scope=127.0.0.1:{map_port}"]}) as c, App.of_cluster(c, map_port) as app:
         logins = {name: c.add_user(f"a-{name}", role) for name, role in ROLES.items()}
         logins["nobody"] = {}
         populate()

@@ -8,6 +8,7 @@ static const struct pk_opt rows[] = {
 static const struct pk_spelling spellings[] = {
 	PK_SPELL_LOG_LEVEL("log_level"),
 	PK_SPELL_LOG_FORMAT("log_format"),
+	PK_SPELL_IP("http_address"),
 	{ 0 },
 };
 

@@ -106,6 +106,13 @@ def logs_port(cluster: Cluster) -> Port:
     return Port("logs", daemon, port, "/v1/info", login=None)
 
 
+def scope_port(cluster: Cluster) -> Port:
+    port = free_port()
+    daemon = cluster.add("scope", "paddock-scope", port, {
+        **COMMON, "http_port": port, "work_dir": f"{cluster.folder}/scope", "http_credentials": "ops:s3cret"})
+    return Port("scope", daemon, port, "/api/probes", error_member="error")
+
+
 def migrate_port(cluster: Cluster) -> Port:
     port, tokens = free_port(), Path(cluster.folder, "tokens")
     tokens.write_text("ops s3cret\n")
@@ -141,7 +148,7 @@ def all_ports() -> Iterator[list[Port]]:
         credential.write_text("ops s3cret\n")
         credential.chmod(0o600)
         ports = [*mesos_ports(cluster, credential), *service_ports(cluster, credential), gateway_port(cluster),
-                 logs_port(cluster), migrate_port(cluster), node_port(site)]
+                 logs_port(cluster), scope_port(cluster), migrate_port(cluster), node_port(site)]
         for port in ports:
             wait_for(f"{port.name} to answer {port.reads}", port.is_ready)
         yield ports

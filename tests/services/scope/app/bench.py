@@ -31,6 +31,10 @@ def cpu_seconds(proc: Path) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def cpu_percent(proc: Path, began: float, used: float) -> float:
+    return (cpu_seconds(proc) - used) / (time.monotonic() - began) * 100
+
+
 def memory_mib(proc: Path, name: str) -> float:
     return int(re.findall(name + r":\s+(\d+)", (proc / "status").read_text())[0]) / 1024
 
@@ -48,7 +52,8 @@ def measure_with_a_page(app: App, proc: Path) -> None:
     delays = []
     with app.socket(PAGE) as page, PlayedProbe(app, "extra") as probe:
         first = page.receive()[1]
-        row("the page's first data, compressed", len(first if first[0] == 0x1f else gzip.compress(first)) / 1000, "KB", 300)
+        packed = first if first[0] == 0x1f else gzip.compress(first)
+        row("the page's first data, compressed", len(packed) / 1000, "KB", 300)
         began, used = time.monotonic(), cpu_seconds(proc)
         while time.monotonic() < began + DURATION:
             name, sent = f"new{len(delays)}", time.monotonic()
@@ -57,7 +62,7 @@ def measure_with_a_page(app: App, proc: Path) -> None:
                 pass
             delays.append((time.monotonic() - sent) * 1000)
             page.json()
-        row("CPU while a page follows that view", (cpu_seconds(proc) - used) / (time.monotonic() - began) * 100, "%", 50)
+        row("CPU while a page follows that view", cpu_percent(proc, began, used), "%", 50)
     row("a new container reaches that page, at the latest", max(delays), "ms", 1000)
 
 
@@ -72,12 +77,12 @@ def main() -> int:
                 print(f"{PROBES} probes, {total} containers, processes and links; all figures change every 2 s")
                 began, used = time.monotonic(), cpu_seconds(proc)
                 time.sleep(DURATION)
-                row("CPU, with the past being kept", (cpu_seconds(proc) - used) / (time.monotonic() - began) * 100, "%", 50)
+                row("CPU, with the past being kept", cpu_percent(proc, began, used), "%", 50)
                 measure_with_a_page(app, proc)
                 view = "/api/topology/containers"
                 measure_request(app, "the view of containers", view, 200)
                 measure_request(app, "the same with gzip", view, 200, Accept_Encoding="gzip")
-                measure_request(app, "the same as /api/map, with gzip", "/api/map?compact=true", 200, Accept_Encoding="gzip")
+                measure_request(app, "/api/map with gzip", "/api/map?compact=true", 200, Accept_Encoding="gzip")
                 measure_request(app, "a search in it", view + "?q=team:team7+cpu>90")
                 measure_request(app, "the details of a host", "/api/topology/hosts/host-0;%3Chost%3E")
                 row("peak memory", memory_mib(proc, "VmHWM"), "MiB", 300)

@@ -246,7 +246,8 @@ int main(int argc, char **argv)
 		f.probes = (unsigned)strtoul(argv[2], NULL, 10);
 		f.containers = (unsigned)strtoul(argv[3], NULL, 10);
 	}
-	if (f.loop == NULL || f.probes == 0 || f.probes > UINT16_MAX || f.containers > CONTAINERS_MAX) {
+	if (f.loop == NULL || f.probes == 0 || f.probes > UINT16_MAX ||
+	    f.containers > CONTAINERS_MAX) {
 		fprintf(stderr, "usage: fleet PORT PROBES CONTAINERS (at most %d for each probe)\n",
 			CONTAINERS_MAX);
 		return 2;

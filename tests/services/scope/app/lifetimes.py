@@ -29,7 +29,8 @@ def silent_probes_are_marked_until_they_return() -> None:
         expect("the page", {one["state"] for one in app.get("/api/map")["nodes"]}, {"unknown"})
         expect("probes", app.get("/api/probes"), [])
         silences = samples(app.ask("GET", "/metrics").text, "scope_probe_silence_seconds")
-        expect("metrics", sorted((labels["host"], value >= 1) for labels, value in silences), [("one", True), ("two", True)])
+        expect("metrics", sorted((labels["host"], value >= 1) for labels, value in silences),
+               [("one", True), ("two", True)])
 
         with PlayedProbe(app, "one", "second") as probe:
             def is_back() -> bool:
@@ -56,8 +57,8 @@ def wrong_clocks_do_no_harm() -> None:
         until("both to be live", lambda: silent(app, "containers") == {"a": False, "b": False})
         for name in "ab":
             date = app.details("containers", container_id(name))["metrics"][0]["samples"][0]["date"]
-            expect(f"the sample at {date}", began - 5 < datetime.datetime.fromisoformat(date).timestamp() < time.time() + 5,
-                   True)
+            at = datetime.datetime.fromisoformat(date).timestamp()
+            expect(f"the sample at {date}", began - 5 < at < time.time() + 5, True)
         expect("the uptime", metadata(app.details("containers", container_id("a")))["docker_container_state_human"],
                "Up 2 hours")
 

@@ -26,15 +26,19 @@ def logins_have_roles_on_every_route() -> None:
         users.write_text("# name password role\r\n" + "".join(f"{role} secret-of-{role} {role}\r\n" for role in ROLES))
         owner.write_text("owner:with:colons\n")
         with App(f"--credentials={users}", f"--http_credentials=file://{owner}") as app:
-            expect("--http_credentials", app.ask("GET", "/api", headers=basic("owner", "with:colons")).json()["role"], "admin")
+            about = app.ask("GET", "/api", headers=basic("owner", "with:colons")).json()
+            expect("--http_credentials", about["role"], "admin")
             for pattern, operations in app.ask("GET", "/openapi.json", headers=login("viewer")).json()["paths"].items():
                 path = re.sub(r"{\w+}", "absent", pattern)
                 for method, operation in operations.items():
-                    allowed = {*PASSES[operation["x-paddock-need"]], *(["probe"] if "x-paddock-daemons" in operation else [])}
-                    statuses = {role: app.ask(method.upper(), path, headers=login(role)).status for role in (*ROLES, "guest")}
+                    allowed = set(PASSES[operation["x-paddock-need"]])
+                    allowed |= {"probe"} if "x-paddock-daemons" in operation else set()
+                    statuses = {role: app.ask(method.upper(), path, headers=login(role)).status
+                                for role in (*ROLES, "guest")}
                     expect(f"{method} {pattern}: {statuses}", {r for r in ROLES if statuses[r] != 403}, allowed)
-                    expect(f"{method} {pattern} without a login", statuses["guest"], 200 if pattern == "/health" else 401)
-            expect("other paths", [app.ask(m, p).status for m, p in (("GET", "/"), ("GET", "/x"), ("PUT", "/api"))], [401] * 3)
+                    expect(f"{method} {pattern} as a guest", statuses["guest"], 200 if pattern == "/health" else 401)
+            expect("other paths", [app.ask(m, p).status for m, p in (("GET", "/"), ("GET", "/x"), ("PUT", "/api"))],
+                   [401] * 3)
             expect("reports", [app.ask("POST", "/api/report", report("one"), login(role)).status for role in ROLES],
                    [403, 403, 200, 200])
             until("a refusal in the audit trail", lambda: re.search(r"audit .*viewer.*403.*/api/report", app.log()))
@@ -54,7 +58,8 @@ def pages_of_other_sites_are_refused() -> None:
             expect(path, [socket.status for socket in sockets], [403, 101])
             for socket in sockets:
                 socket.close()
-        expect("a report", app.ask("POST", "/api/report", report("one"), {"Origin": "https://other.example.com"}).status, 403)
+        answer = app.ask("POST", "/api/report", report("one"), {"Origin": "https://other.example.com"})
+        expect("a report", answer.status, 403)
 
 
 @scenario
@@ -66,6 +71,7 @@ def wrong_flags_keep_the_app_from_starting() -> None:
                              ([work, "--http_credentials=s3cret"], "USER:PASSWORD"),
                              ([work, f"--http_credentials=file://{folder}/absent"], "absent"),
                              ([work, f"--credentials={folder}/users"], "line 2: expected NAME PASSWORD ROLE")):
-            done = subprocess.run([f"{BUILD}/paddock-scope", "--flags_dir=", "--http_port=0", *flags], capture_output=True,
-                                  text=True, timeout=120, check=False)
-            expect(f"{flags}: {done.stderr}", (done.returncode, words in done.stderr, "s3cret" in done.stderr), (1, True, False))
+            done = subprocess.run([f"{BUILD}/paddock-scope", "--flags_dir=", "--http_port=0", *flags],
+                                  capture_output=True, text=True, timeout=120, check=False)
+            expect(f"{flags}: {done.stderr}", (done.returncode, words in done.stderr, "s3cret" in done.stderr),
+                   (1, True, False))

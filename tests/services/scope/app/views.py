@@ -69,7 +69,8 @@ def options_filter_but_never_the_details() -> None:
         expect("system", real("containers", system="system"), ["agent"])
         expect("all", real("containers", system="all", stopped="both", pseudo="show"),
                ["10.9.9.9", "Uncontained", "agent", "front", "old", "pay", "store"])
-        expect("unconnected", ["/bin/idle" in real("processes", unconnected=v) for v in ("hide", "show")], [False, True])
+        expect("unconnected", ["/bin/idle" in real("processes", unconnected=v) for v in ("hide", "show")],
+               [False, True])
         expect("details", app.details("containers", container_id("old"), stopped="running")["label"], "old")
         for path in "/api/topology/containers", "/api/topology/processes", "/api/report":
             text = json.dumps(app.get(path, hideCommandLineArguments="true", hideEnvironmentVariables="true"))
@@ -95,7 +96,8 @@ def details_have_connections_children_and_samples() -> None:
         expect("a host's children", children("hosts", "two;<host>"),
                {"containers": ["pay"], "processes": ["/bin/store"], "containers-by-image": ["shop/store"]})
         expect("an id with slashes", children("processes-by-name", "/bin/front"), {"processes": ["/bin/front"]})
-        expect("uncontained", children("containers", "pseudo:uncontained:one"), {"processes": ["/bin/cron", "/bin/idle"]})
+        expect("uncontained", children("containers", "pseudo:uncontained:one"),
+               {"processes": ["/bin/cron", "/bin/idle"]})
         expect("a short id", app.details("containers", PAY[:12] + ";<container>")["id"], PAY)
 
 

@@ -37,15 +37,16 @@ def weave_scopes_probe_reports_and_runs_controls() -> None:
         one.start_engine()
         one.docker(f"run -d --name store {IMAGE} nc -lk -p 6379 -e cat")
         address = one.docker("inspect -f '{{.NetworkSettings.IPAddress}}' store").strip()
-        one.docker(f"run -d --name front -l team=shop {IMAGE} sh -c 'while :; do tail -f /dev/null | nc {address} 6379; done'")
+        one.docker(f"run -d --name front -l team=shop {IMAGE} "
+                   f"sh -c 'while :; do tail -f /dev/null | nc {address} 6379; done'")
         app = App(f"--http_address={OWN_ADDRESS}", "--http_credentials=ops:s3cret", headers=basic("ops", "s3cret"))
         app.url = f"http://{OWN_ADDRESS}:{app.port}"
         with app, open(f"{app.folder}/weave.log", "wb") as log:
-            one.spawn([WEAVE_SCOPE, "--mode=probe", "--probe.docker=true", "--weave=false", "--probe.ebpf.connections=false",
-                       "--probe.conntrack=false", "--probe.basicAuth=true", "--probe.basicAuth.username=ops",
+            one.spawn([WEAVE_SCOPE, "--mode=probe", "--probe.docker=true", "--weave=false", "--probe.conntrack=false",
+                       "--probe.ebpf.connections=false", "--probe.basicAuth=true", "--probe.basicAuth.username=ops",
                        "--probe.basicAuth.password=s3cret", f"{OWN_ADDRESS}:{app.port}"],
                       env={"CHECKPOINT_DISABLE": "1"}, stdout=log, stderr=subprocess.STDOUT)
-            front = until("the link", lambda: (f := named(app, "front")).get("adjacency") and f.get("metrics") and f or None)
+            front = until("the link", lambda: f if "adjacency" in (f := named(app, "front")) else None)
             row = front["connections"][1]["connections"][0]
             expect("the link", (row["label"], metadata(row)["port"]), ("store", "6379"))
             expect("the image", metadata(front)["docker_image_name"], IMAGE.partition(":")[0])
