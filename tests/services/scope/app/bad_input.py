@@ -25,7 +25,8 @@ def damaged_reports_change_nothing() -> None:
                 (b"\x91" * 100000, MSGPACK, 400), (b"\xdf\xff\xff\xff\xff", MSGPACK, 400), (text, MSGPACK, 400),
                 (json.dumps({**whole, "Process": {"nodes": 5}}).encode(), JSON, 400),
                 (text.replace(b'"timestamp": "2', b'"timestamp": "yesterday'), JSON, 400),
-                (text, {"Content-Type": "text/plain"}, 400), (text, {}, 400), (text, {**JSON, **GZIP}, 400),
+                (text, {"Content-Type": "text/plain"}, 400), (text, {"Accept": "*/*"}, 400),
+                (text, {**JSON, **GZIP}, 400),
                 (gzip.compress(text)[:-4], {**JSON, **GZIP}, 400), (text, {**JSON, "Content-Encoding": "br"}, 400),
                 (spaces + gzip.compress(text), {**JSON, **GZIP}, 413)):
             answer = app.ask("POST", "/api/report", body, headers)

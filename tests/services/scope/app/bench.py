@@ -49,7 +49,7 @@ def measure_request(app: App, what: str, path: str, target: float = 0, **headers
 
 def measure_with_a_page(app: App, proc: Path) -> None:
     """The page reads all the time, and now and then a new container appears."""
-    delays = []
+    delays: list[float] = []
     with app.socket(PAGE) as page, PlayedProbe(app, "extra") as probe:
         first = page.receive()[1]
         packed = first if first[0] == 0x1f else gzip.compress(first)

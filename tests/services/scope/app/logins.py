@@ -67,7 +67,8 @@ def wrong_flags_keep_the_app_from_starting() -> None:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "users").write_text("alice s3cret viewer\nbob s3cret\n")
         work = f"--work_dir={folder}/work"
-        for flags, words in (([work, "--http_address=0.0.0.0"], "needs a login"), ([], "--work_dir is required"),
+        for flags, words in (([work, "--http_address=0.0.0.0"], "needs a login"),
+                             (["--http_address=127.0.0.1"], "--work_dir is required"),
                              ([work, "--http_credentials=s3cret"], "USER:PASSWORD"),
                              ([work, f"--http_credentials=file://{folder}/absent"], "absent"),
                              ([work, f"--credentials={folder}/users"], "line 2: expected NAME PASSWORD ROLE")):

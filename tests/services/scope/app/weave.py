@@ -22,7 +22,7 @@ def named(app: App, name: str) -> Json:
 
 
 def control(app: App, name: str, verb: str) -> Json:
-    offer = until(f"{name} to offer {verb}", lambda: next(
+    offer: Json = until(f"{name} to offer {verb}", lambda: next(
         (c for c in named(app, name).get("controls", []) if c["id"] == f"docker_{verb}_container"), None))
     answer = app.ask("POST", f"/api/control/{offer['probeId']}/{urllib.parse.quote(offer['nodeId'])}/{offer['id']}")
     expect(f"{verb}: {answer.text}", answer.status, 200)
@@ -55,9 +55,10 @@ def weave_scopes_probe_reports_and_runs_controls() -> None:
             def state() -> str:
                 return one.docker("inspect -f '{{.State.Status}}' front").strip()
             with app.socket(f"/api/pipe/{control(app, 'front', 'exec')['pipe']}") as terminal:
-                output = bytearray()
+                output = b""
                 terminal.send(b"echo $((6 * 7))x\n")
-                until("the shell's answer", lambda: output.extend(terminal.receive()[1]) or b"42x" in output)
+                while b"42x" not in output:
+                    output += terminal.receive()[1]
             for verb, after in (("pause", "paused"), ("unpause", "running"), ("restart", "running"), ("stop", "exited"),
                                 ("start", "running"), ("stop", "exited")):
                 control(app, "front", verb)
