@@ -15,8 +15,9 @@
 #define FIGURES_EVERY_MS   1000
 #define HEARTBEAT_MS       2000 /* for the page */
 #define PERIOD_MS_LEAST    100
-#define COST_SHARE         10 /* a watcher waits this many times as long as its last message took */
+#define COST_SHARE         8 /* a watcher rests this many times as long as its last message took */
 #define COUNTS_SHARE       100 /* the same for the counts of all views */
+#define REST_MS_MAX        600
 #define PACKED_BYTES_LEAST (64u << 10)
 
 struct watchers {
@@ -198,6 +199,16 @@ static void dismiss_slowest(struct watchers *all)
 	dismiss(slowest);
 }
 
+static void begin_next_tick_with(struct watchers *all, const struct watcher *first)
+{
+	while (all->all != first) {
+		struct watcher *served = all->all;
+
+		DL_DELETE(all->all, served);
+		DL_APPEND(all->all, served);
+	}
+}
+
 static void on_tick(void *watchers)
 {
 	struct watchers *all = watchers;
@@ -209,9 +220,10 @@ static void on_tick(void *watchers)
 		int64_t begun_us = net_now_fresh_us();
 
 		next = w->next;
-		if (begun_us >
-		    end_us) /* the others are served in the next tick, while these rest */
+		if (begun_us > end_us) {
+			begin_next_tick_with(all, w);
 			break;
+		}
 		if (!is_due(w, graph_totals(g), begun_us / 1000))
 			continue;
 		struct view *v = view_build(g, &w->query, NULL);
@@ -222,7 +234,10 @@ static void on_tick(void *watchers)
 		}
 		send_view(w, v, begun_us / 1000);
 		view_free(v);
-		w->rest_until_ms = (begun_us + COST_SHARE * (net_now_fresh_us() - begun_us)) / 1000;
+		int64_t rest_ms = COST_SHARE * (net_now_fresh_us() - begun_us) / 1000;
+
+		w->rest_until_ms = begun_us / 1000 +
+				   (rest_ms < REST_MS_MAX ? rest_ms : REST_MS_MAX);
 	}
 	dismiss_slowest(all);
 	if (all->all == NULL)

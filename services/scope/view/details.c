@@ -1,6 +1,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "view/place.h"
 #include "view/summary.h"
 
 struct column {
@@ -56,7 +57,7 @@ static const char *id_in(const struct view *v, const struct view_kind *kind,
 static void write_child_group(const struct view *v, const struct view_node *outer,
 			      const struct child_group *group, struct pk_json *out)
 {
-	const struct view_query q = { view_kind_named(group->view),
+	const struct view_query q = { view_kind_named(group->view), .only_host = outer->host_id,
 				      .hides_arguments = v->query->hides_arguments,
 				      .hides_environment = v->query->hides_environment };
 	struct map_index written = { 0 };
@@ -69,6 +70,8 @@ static void write_child_group(const struct view *v, const struct view_node *oute
 		return;
 	while (written.count < CHILDREN_MAX &&
 	       (n = graph_next(v->graph, group->topology, n)) != NULL) {
+		if (place_is_elsewhere(outer->host_id, describe_host_id(n)))
+			continue;
 		const char *id = n != outer->node && view_contains(v, outer, n)
 					 ? id_in(v, q.kind, n, &scratch)
 					 : NULL;

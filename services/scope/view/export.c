@@ -1,4 +1,5 @@
 #include "api/stamp.h"
+#include "view/rows.h"
 #include "view/summary.h"
 
 #define WINDOW_NS 15000000000
@@ -59,9 +60,9 @@ static void write_metric(const struct map_metric *m, struct pk_json *out)
 	if (m->sample_count > 0)
 		newest.samples = &m->samples[m->sample_count - 1];
 	pk_json_object(out, m->name);
-	summary_write_samples(&newest, out);
-	summary_write_number(out, "min", m->value);
-	summary_write_number(out, "max", m->max != 0 ? m->max : m->value);
+	rows_write_samples(out, "samples", &newest);
+	rows_write_number(out, "min", m->value);
+	rows_write_number(out, "max", m->max != 0 ? m->max : m->value);
 	pk_json_end(out);
 }
 
@@ -103,7 +104,7 @@ static void write_template(const Wire__Template *t, struct pk_json *out)
 	pk_json_object(out, t->id);
 	pk_json_str(out, "id", t->id);
 	pk_json_str(out, is_control ? "human" : "label", t->label);
-	summary_write_number(out, is_control ? "rank" : "priority", t->priority);
+	rows_write_number(out, is_control ? "rank" : "priority", t->priority);
 	if (is_control) {
 		pk_json_str(out, "icon", t->icon);
 	} else if (t->kind == WIRE__TEMPLATE__KIND__METRIC) {

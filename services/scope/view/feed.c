@@ -5,9 +5,11 @@
 
 #include "api/stamp.h"
 #include "base/mem.h"
+#include "view/rows.h"
 #include "view/summary.h"
 
 #define CONTAINER_SUFFIX ";<container>"
+#define DOCKER_ID_BYTES  64
 #define LARGE_ITEMS      4000 /* a map with more nodes and links is large */
 
 struct item {                    /* a node or a link that the reader has */
@@ -217,7 +219,7 @@ static void write_node_figures(const struct view_node *n, struct pk_json *out)
 
 	for (size_t i = 0; i < PK_COUNT(figures); i++) {
 		if (figures[i].value >= 0)
-			summary_write_number(out, figures[i].name, figures[i].value);
+			rows_write_number(out, figures[i].name, figures[i].value);
 	}
 }
 
@@ -258,25 +260,31 @@ void feed_write_node(const struct view *v, const struct view_node *n, struct pk_
 static void write_link_key(const char *from, const char *to, unsigned port, bool is_udp,
 			   struct pk_json *out)
 {
-	pk_json_str(out, "from", from);
-	pk_json_str(out, "to", to);
+	write_word(out, "from", from);
+	write_word(out, "to", to);
 	pk_json_uint(out, "port", port);
 	pk_json_str(out, "protocol", is_udp ? "udp" : "tcp");
 }
 
+/* With `places`, the link has no figures, and names its ends by their places in the list of nodes. */
 static void write_link(const struct view_edge *e, const char *from, const char *to,
-		       bool with_figures, struct pk_json *out)
+		       const size_t *places, struct pk_json *out)
 {
 	const struct map_link *sum = &e->sum;
 
 	pk_json_object(out, NULL);
+	if (places != NULL) {
+		pk_json_uint(out, "from", places[e->from->number]);
+		pk_json_uint(out, "to", places[e->to->number]);
+		from = to = NULL;
+	}
 	write_link_key(from, to, sum->port, sum->is_udp, out);
 	write_count(out, "failed", sum->failed);
 	write_word(out, "failure", link_failure_name(sum->failure));
 	write_word(out, "via", sum->via);
 	write_text(out, "service", e->service);
 	stamp_write(out, "silent_since", e->from->silent_since_ms);
-	if (with_figures) {
+	if (places == NULL) {
 		write_count(out, "count", sum->count);
 		write_count(out, "bytes_sent", sum->bytes_sent);
 		write_count(out, "bytes_received", sum->bytes_received);
@@ -288,7 +296,7 @@ static void write_link(const struct view_edge *e, const char *from, const char *
 
 void feed_write_link(const struct view_edge *e, struct pk_json *out)
 {
-	write_link(e, e->from->id, e->to->id, true, out);
+	write_link(e, e->from->id, e->to->id, NULL, out);
 }
 
 static void write_gone_link(const struct item *i, struct pk_json *out)
@@ -304,7 +312,7 @@ static void write_gone_link(const struct item *i, struct pk_json *out)
 static bool can_be_short(const struct view *v, const struct view_node *n)
 {
 	return v->query->is_compact && n->node != NULL && n->node->topology == TOPOLOGY_CONTAINER &&
-	       map_id_name(n->id).len > SHORT_ID_BYTES;
+	       map_id_name(n->id).len == DOCKER_ID_BYTES;
 }
 
 /* Returns the id that each node is written with, by its number. Containers that begin alike keep their whole ids. */
@@ -354,7 +362,7 @@ static enum verdict judge_link(struct feed *f, const struct view_edge *e, const 
 }
 
 static size_t write_links(struct feed *f, const struct view *v, const char *const *ids,
-			  bool with_figures, struct pk_json *out)
+			  const size_t *places, struct pk_json *out)
 {
 	struct pk_buf key = PK_BUF_INIT;
 	size_t count = 0;
@@ -363,9 +371,9 @@ static size_t write_links(struct feed *f, const struct view *v, const char *cons
 	for (const struct view_node *n = v->nodes; n != NULL; n = n->next) {
 		for (const struct view_edge *e = n->out; e != NULL; e = e->next_out) {
 			if (!view_edge_is_shown(e) ||
-			    judge_link(f, e, ids, with_figures, &key) == SAME)
+			    judge_link(f, e, ids, places == NULL, &key) == SAME)
 				continue;
-			write_link(e, ids[n->number], ids[e->to->number], with_figures, out);
+			write_link(e, ids[n->number], ids[e->to->number], places, out);
 			count++;
 		}
 	}
@@ -380,6 +388,7 @@ bool feed_write_map(struct feed *f, const struct view *v, bool figures_later, st
 	bool with_figures = !figures_later || f->round > 0 || items <= LARGE_ITEMS;
 	struct pk_arena memory = { 0 };
 	const char **ids = ids_of(v, &memory);
+	size_t *places = pk_arena_alloc(&memory, (v->node_count + 1) * sizeof(*places));
 
 	begin_round(f, items, FEED_FIGURES_AT_ONCE, out);
 	pk_json_array(out, "nodes");
@@ -391,10 +400,10 @@ bool feed_write_map(struct feed *f, const struct view *v, bool figures_later, st
 					  shape_of(n) + (n->failed > 0), figures) == SAME)
 			continue;
 		write_node(v, n, ids[n->number], with_figures, out);
-		count++;
+		places[n->number] = count++;
 	}
 	pk_json_end(out);
-	count += write_links(f, v, ids, with_figures, out);
+	count += write_links(f, v, ids, with_figures ? NULL : places, out);
 	pk_json_array(out, "gone_nodes");
 	count += sweep(f, &f->nodes, write_gone_node, out);
 	pk_json_end(out);

@@ -22,7 +22,8 @@ void view_feed_free(struct feed *f); /* NULL is allowed */
 /* Both write members into the open object, and return false if nothing has changed. The first call writes
  * everything, and `reset`. A feed keeps to one of the two. */
 bool feed_write_summaries(struct feed *f, const struct view *v, struct pk_json *out);
-/* With `figures_later`, the first message of a large map leaves the figures to the following ones. */
+/* With `figures_later`, the first message of a large map leaves the figures to the following ones, and its
+ * links name their ends by their places in the list of nodes. */
 bool feed_write_map(struct feed *f, const struct view *v, bool figures_later, struct pk_json *out);
 /* Returns whether the last message left changes of figures to later ones. */
 bool feed_is_behind(const struct feed *f);

@@ -258,14 +258,18 @@ void place_nodes(struct view *v)
 	for (enum topology t = TOPOLOGY_NONE + 1; t < TOPOLOGIES; t++) {
 		const struct map_node *n = NULL;
 
-		while ((kind->topologies & BIT(t)) != 0 && (n = graph_next(v->graph, t, n)) != NULL)
-			node_for(v, n);
+		while ((kind->topologies & BIT(t)) != 0 &&
+		       (n = graph_next(v->graph, t, n)) != NULL) {
+			if (q->only_host == NULL ||
+			    !place_is_elsewhere(q->only_host, describe_host_id(n)))
+				node_for(v, n);
+		}
 	}
 	if (kind->members != TOPOLOGY_NONE)
 		place_members(v, kind->members);
 	if ((kind->topologies & (BIT(TOPOLOGY_SERVICE) | BIT(TOPOLOGY_DEPLOYMENT))) != 0)
 		place_members(v, TOPOLOGY_POD);
-	if ((kind->options & BIT(OPTION_SYSTEM)) != 0 &&
+	if ((kind->options & BIT(OPTION_SYSTEM)) != 0 && q->only_host == NULL &&
 	    (!q->is_filtered || q->options[OPTION_PSEUDO] == OPTION_SHOW))
 		place_uncontained(v);
 }

@@ -17,6 +17,12 @@ void place_nodes(struct view *v);
 void place_end(struct view *v, const struct map_end *end, bool is_client, struct places *out);
 /* Returns whether this is the page's view of services, which also shows what belongs to none. */
 bool place_shows_loose_nodes(const struct view *v);
+/* Returns whether both hosts are known, and differ. */
+static inline bool place_is_elsewhere(const char *host_id, const char *other_id)
+{
+	return host_id != NULL && other_id != NULL && strcmp(host_id, other_id) != 0;
+}
+
 /* Returns whether the options let the node through. */
 bool place_passes(const struct view *v, const struct map_node *n);
 /* Returns the value by which the view groups this member, or an empty text. */

@@ -48,6 +48,8 @@ struct view_query { /* zero but for the kind, it shows everything */
 	bool is_for_page; /* it also shows unknown addresses, and services shows what has none */
 	bool is_compact;  /* the ids of containers are written short */
 	bool splits_addresses; /* an edge to or from the internet is for one address */
+	/* The id of a host, or NULL. Only that host's nodes and their own links then need to be in the view. */
+	const char *only_host;
 };
 
 /* Returns the value of a parameter of the request, or NULL. */

@@ -1,11 +1,9 @@
 #include "view/summary.h"
 
-#include <math.h>
-
 #include "api/stamp.h"
 #include "base/mem.h"
+#include "view/rows.h"
 
-#define DECIMALS        10000
 #define GROUP_HOSTS_MAX 100   /* among the parents of a group */
 #define CELL_SEPARATOR  "___" /* in PREFIX ROW ___ COLUMN, the key of a cell of a table */
 #define MULTI_COLUMN    "multicolumn-table"
@@ -34,31 +32,6 @@ static void end_list(struct writer *w)
 	w->list = NULL;
 }
 
-static void write_unless_empty(struct pk_json *out, const char *name, const char *text)
-{
-	if (*text != '\0')
-		pk_json_str(out, name, text);
-}
-
-void summary_write_number(struct pk_json *out, const char *name, double value)
-{
-	if (!(value >= 0 && value < 0x1p49)) {
-		pk_json_real(out, name, value);
-		return;
-	}
-	uint64_t scaled = (uint64_t)(value * DECIMALS + 0.5), rest = scaled % DECIMALS;
-
-	if (value == floor(value)) {
-		pk_json_uint(out, name, (uint64_t)value);
-		return;
-	}
-	pk_json_uint(out, name, scaled / DECIMALS);
-	if (rest > 0)
-		pk_buf_add_u8(out->out, '.');
-	for (uint64_t unit = DECIMALS / 10; rest > 0; rest %= unit, unit /= 10)
-		pk_buf_add_u8(out->out, (uint8_t)('0' + rest / unit));
-}
-
 struct pk_bytes summary_censor(const struct view_query *q, const char *key, const char *value)
 {
 	if (value == NULL ||
@@ -85,26 +58,24 @@ static struct templates templates_for(const struct writer *w, const struct view_
 
 /* ---- metadata and metrics -------------------------------------------------------------------- */
 
-static void write_row(struct writer *w, const Wire__Template *t, struct pk_bytes value)
+/* Returns the buffer, ready for the text of the list's next element. */
+static struct pk_buf *begin_row(struct writer *w)
 {
-	begin_element(w);
-	pk_json_str(w->out, "id", t->id);
-	pk_json_str(w->out, "label", t->label);
-	pk_json_bytes(w->out, "value", value);
-	summary_write_number(w->out, "priority", t->priority);
-	write_unless_empty(w->out, "dataType", t->format);
-	if (t->truncate > 0)
-		pk_json_uint(w->out, "truncate", t->truncate);
-	pk_json_end(w->out);
+	if (w->list != NULL)
+		pk_json_array(w->out, w->list);
+	else
+		pk_buf_add_u8(w->out->out, ',');
+	w->list = NULL;
+	return w->out->out;
 }
 
 static void write_own_row(struct writer *w, const char *id, const char *label, const char *type,
 			  double priority, const char *value)
 {
-	write_row(
-		w,
-		&(Wire__Template){ .id = id, .label = label, .format = type, .priority = priority },
-		pk_bytes_str(value));
+	Wire__Template own = { .id = id, .label = label, .format = type, .priority = priority };
+	Wire__Template *t = &own;
+
+	rows_add_metadata(NULL, &t, pk_bytes_str(value), begin_row(w));
 }
 
 static void write_metadata(struct writer *w, const struct view_node *n)
@@ -121,7 +92,7 @@ static void write_metadata(struct writer *w, const struct view_node *n)
 		struct pk_bytes value = shown_value(w, n->node, all.all[i]->id);
 
 		if (value.data != NULL)
-			write_row(w, all.all[i], value);
+			rows_add_metadata(w->view->row_texts, &all.all[i], value, begin_row(w));
 	}
 	if (n->node == NULL && !n->is_pseudo && n->members != NULL) {
 		bool has_containers = n->members->node->topology == TOPOLOGY_CONTAINER;
@@ -138,44 +109,6 @@ static void write_metadata(struct writer *w, const struct view_node *n)
 	end_list(w);
 }
 
-void summary_write_samples(const struct map_metric *m, struct pk_json *out)
-{
-	pk_json_array(out, "samples");
-	for (uint32_t i = 0; i < m->sample_count; i++) {
-		pk_json_object(out, NULL);
-		pk_json_str(out, "date", stamp_time(m->samples[i].at_ms).text);
-		summary_write_number(out, "value", m->samples[i].value);
-		pk_json_end(out);
-	}
-	pk_json_end(out);
-}
-
-static void write_metric(struct writer *w, const Wire__Template *t, const struct map_metric *m,
-			 bool with_samples)
-{
-	double least = m->value, most = m->value;
-
-	for (uint32_t i = 0; i < m->sample_count; i++) {
-		least = m->samples[i].value < least ? m->samples[i].value : least;
-		most = m->samples[i].value > most ? m->samples[i].value : most;
-	}
-	begin_element(w);
-	pk_json_str(w->out, "id", t->id);
-	pk_json_str(w->out, "label", t->label);
-	write_unless_empty(w->out, "format", t->format);
-	write_unless_empty(w->out, "group", t->group);
-	summary_write_number(w->out, "value", m->value);
-	summary_write_number(w->out, "priority", t->priority);
-	if (with_samples)
-		summary_write_samples(m, w->out);
-	else
-		pk_json_null(w->out, "samples");
-	summary_write_number(w->out, "min", least);
-	summary_write_number(w->out, "max", m->max != 0 ? m->max : most);
-	pk_json_str(w->out, "url", "");
-	pk_json_end(w->out);
-}
-
 static void write_metrics(struct writer *w, const struct view_node *n, bool with_samples)
 {
 	struct templates all = templates_for(w, n, WIRE__TEMPLATE__KIND__METRIC);
@@ -185,7 +118,8 @@ static void write_metrics(struct writer *w, const struct view_node *n, bool with
 		const struct map_metric *m = map_node_metric(n->node, all.all[i]->id);
 
 		if (m != NULL)
-			write_metric(w, all.all[i], m, with_samples);
+			rows_add_metric(w->view->row_texts, &all.all[i], m, with_samples,
+					begin_row(w));
 	}
 	end_list(w);
 }

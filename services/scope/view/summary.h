@@ -16,9 +16,6 @@ void summary_write_members(const struct view *v, const struct view_node *n, bool
 			   struct pk_json *out);
 /* Writes a summary as an element of the open array. */
 void summary_write(const struct view *v, const struct view_node *n, struct pk_json *out);
-/* Writes a number with at most four decimals, which is much faster than pk_json_real. */
-void summary_write_number(struct pk_json *out, const char *name, double value);
-void summary_write_samples(const struct map_metric *m, struct pk_json *out); /* as "samples" */
 /* Writes the members of a table's template that describe its columns. */
 void summary_write_columns(const Wire__Template *table, struct pk_json *out);
 

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "view/place.h"
+#include "view/rows.h"
 #include "view/search.h"
 
 /* ---- edges ----------------------------------------------------------------------------------- */
@@ -88,6 +89,8 @@ static void add_link(void *view, const struct map_link *link)
 	const struct map_node *service = graph_find(v->graph, link->service);
 	struct places from, to;
 
+	if (place_is_elsewhere(v->query->only_host, link->from.host))
+		return;
 	place_service_or_end(v, graph_find(v->graph, link->from_service), &link->from, true, &from);
 	place_service_or_end(v, service, &link->to, false, &to);
 	for (size_t f = 0; f < from.count; f++) {
@@ -186,6 +189,7 @@ struct view *view_build(const struct graph *g, const struct view_query *q, struc
 	struct view *v = pk_alloc(sizeof(*v));
 
 	*v = (struct view){ .graph = g, .query = q, .tail = &v->nodes };
+	v->row_texts = row_texts_new(graph_templates(g));
 	place_nodes(v);
 	/* Without any pod or service, such a view stays empty, and does not show all hosts as unmanaged. */
 	if (v->node_count > 0 || q->kind->members == TOPOLOGY_NONE || q->kind->group_key != NULL ||
@@ -210,6 +214,7 @@ void view_free(struct view *v)
 	map_index_release(&v->joined);
 	known_networks_release(&v->networks);
 	report_free(v->ended);
+	row_texts_free(v->row_texts);
 	pk_arena_release(&v->memory);
 	pk_buf_release(&v->scratch);
 	free(v);

@@ -63,6 +63,7 @@ struct view {
 	struct map_index by_id, edges, joined;
 	struct known_networks networks;
 	struct report *ended;
+	struct row_texts *row_texts;
 	struct pk_arena memory;
 	struct pk_buf scratch;
 };

@@ -75,7 +75,12 @@ export class Model {
     for (const id of gone_nodes) this.nodes.delete(id);
     for (const key of gone_links) this.links.delete(linkId(key));
     for (const node of nodes) this.nodes.set(node.id, node);
-    for (const link of links) this.links.set(linkId(link), link);
+    // The first message of a large map names the ends of a link by their places among the nodes.
+    const idOf = (end: string | number) => (typeof end === "number" ? (nodes[end]?.id ?? "") : end);
+    for (const { from, to, ...figures } of links) {
+      const link = { from: idOf(from), to: idOf(to), ...figures };
+      this.links.set(linkId(link), link);
+    }
     this.changed ||= reset === true || [nodes, links, gone_nodes, gone_links].some((list) => list.length > 0);
     this.last = { nodes: [], links: [], ...this.last, ...rest };
   }
