@@ -65,7 +65,8 @@ struct graph_probe {
 /* Begins a connection of Paddock's probe. PK_EINVAL: a bad id; PK_ELIMIT: too many probes. */
 PK_CHECKED int graph_connect(struct graph *g, const Wire__Hello *hello, struct pk_err *err);
 void graph_disconnect(struct graph *g, const char *probe_id);
-/* Applies an update of a connected probe. A probe takes the place of earlier ones of its host that are gone. */
+/* Applies an update of a connected probe. A probe takes the place of earlier ones of its host that are gone or
+ * silent. The graph no longer knows those, and they must connect anew. */
 void graph_update(struct graph *g, const char *probe_id, const Wire__Update *update);
 /* Merges a report in Weave Scope's format. `probe_id` may be NULL. PK_ELIMIT: a limit has kept some of it out. */
 PK_CHECKED int graph_merge_report(struct graph *g, const char *probe_id, const struct report *r,

@@ -120,13 +120,6 @@ static struct probe *rival_of(const struct probe *p, bool away)
 	return NULL;
 }
 
-/* A probe that is still connected keeps its record, so that its next whole report finds it. */
-static void retire(struct graph *g, struct probe *p)
-{
-	if (!p->about.is_connected)
-		probe_free(g, p);
-}
-
 void probe_heard(struct graph *g, struct probe *p)
 {
 	struct probe *former = rival_of(p, true);
@@ -134,7 +127,7 @@ void probe_heard(struct graph *g, struct probe *p)
 	p->about.seen_ms = g->now_ms;
 	set_silent(g, p, false);
 	if (former != NULL)
-		retire(g, former);
+		probe_free(g, former);
 }
 
 void graph_sweep(struct graph *g)
@@ -146,7 +139,7 @@ void graph_sweep(struct graph *g)
 		if (age_ms >= g->limits.silent_ms)
 			set_silent(g, p, true);
 		if (is_away(p) && (age_ms >= g->limits.forget_ms || rival_of(p, false) != NULL))
-			retire(g, p);
+			probe_free(g, p);
 	}
 	if (g->endpoints_changed)
 		endpoints_join(g);

@@ -58,10 +58,7 @@ static void end_session(struct session *s, const char *reason)
 /* A probe may come back before its old connection is known to be dead. */
 static void end_former_session(struct sessions *all, const char *probe_id)
 {
-	const struct graph_probe *known = graph_find_probe(all->hub->graph, probe_id);
-
-	for (struct session *s = all->all; known != NULL && known->is_connected && s != NULL;
-	     s = s->next) {
+	for (struct session *s = all->all; s != NULL; s = s->next) {
 		if (s->probe_id != NULL && strcmp(s->probe_id, probe_id) == 0) {
 			end_session(s, "the probe has connected again");
 			return;
@@ -97,6 +94,9 @@ static int apply(struct session *s, const Wire__ToApp *m, struct pk_err *err)
 	hub_advance(h);
 	if (m->hello != NULL && greet(s, m->hello, err) != 0)
 		return err->code;
+	if (graph_find_probe(h->graph, s->probe_id) == NULL)
+		return pk_err_set(err, PK_ESTATE,
+				  "the probe was silent, and has left the map meanwhile");
 	if (m->update != NULL)
 		graph_update(h->graph, s->probe_id, m->update);
 	for (size_t i = 0; m->flows.len > 0 && i < h->open_count; i++) {

@@ -3,7 +3,6 @@
 WEAVE_SCOPE names the program `scope`, built from github.com/weaveworks/scope with its generated codec.
 """
 import os
-import subprocess
 import sys
 import urllib.parse
 
@@ -41,11 +40,11 @@ def weave_scopes_probe_reports_and_runs_controls() -> None:
                    f"sh -c 'while :; do tail -f /dev/null | nc {address} 6379; done'")
         app = App(f"--http_address={OWN_ADDRESS}", "--http_credentials=ops:s3cret", headers=basic("ops", "s3cret"))
         app.url = f"http://{OWN_ADDRESS}:{app.port}"
-        with app, open(f"{app.folder}/weave.log", "wb") as log:
+        with app:
             one.spawn([WEAVE_SCOPE, "--mode=probe", "--probe.docker=true", "--weave=false", "--probe.conntrack=false",
                        "--probe.ebpf.connections=false", "--probe.basicAuth=true", "--probe.basicAuth.username=ops",
                        "--probe.basicAuth.password=s3cret", f"{OWN_ADDRESS}:{app.port}"],
-                      env={"CHECKPOINT_DISABLE": "1"}, stdout=log, stderr=subprocess.STDOUT)
+                      env={"CHECKPOINT_DISABLE": "1"})
             front = until("the link", lambda: f if "adjacency" in (f := named(app, "front")) else None)
             row = front["connections"][1]["connections"][0]
             expect("the link", (row["label"], metadata(row)["port"]), ("store", "6379"))
