@@ -34,14 +34,15 @@ def weave_scopes_probe_reports_and_runs_controls() -> None:
     with new_hosts() as hosts:
         one = hosts.add("one")
         one.start_engine()
-        one.docker(f"run -d --name store {IMAGE} nc -lk -p 6379 -e cat")
+        one.docker(f"run -d --name store {IMAGE} nc -ll -p 6379 -e cat")
         address = one.docker("inspect -f '{{.NetworkSettings.IPAddress}}' store").strip()
-        one.docker(f"run -d --name front -l team=shop {IMAGE} "
+        one.docker(f"run -d --name front --stop-signal KILL {IMAGE} "
                    f"sh -c 'while :; do tail -f /dev/null | nc {address} 6379; done'")
         app = App(f"--http_address={OWN_ADDRESS}", "--http_credentials=ops:s3cret", headers=basic("ops", "s3cret"))
         app.url = f"http://{OWN_ADDRESS}:{app.port}"
         with app:
-            one.spawn([WEAVE_SCOPE, "--mode=probe", "--probe.docker=true", "--weave=false", "--probe.conntrack=false",
+            one.spawn([WEAVE_SCOPE, "--mode=probe", "--no-app", "--probe.docker=true", "--weave=false",
+                       "--probe.conntrack=false",
                        "--probe.ebpf.connections=false", "--probe.basicAuth=true", "--probe.basicAuth.username=ops",
                        "--probe.basicAuth.password=s3cret", f"{OWN_ADDRESS}:{app.port}"],
                       env={"CHECKPOINT_DISABLE": "1"})
@@ -63,7 +64,7 @@ def weave_scopes_probe_reports_and_runs_controls() -> None:
                 control(app, "front", verb)
                 expect(f"the state after {verb}", state(), after)
             expect("remove", control(app, "front", "remove")["removedNode"], front["id"])
-            until("the container to leave the map", lambda: not named(app, "front"))
+            until("the container to leave the map", lambda: "front" not in app.labels("containers"))
 
 
 if __name__ == "__main__":
