@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { Act, Field } from "../ui/Act";
 import { count, number } from "../ui/format";
-import { send } from "../ui/http";
+import { get, send } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
 import { Note } from "../ui/parts";
@@ -13,13 +13,21 @@ import { parseLabels } from "./labels";
 import { shortId } from "./model";
 import { Panel, Part } from "./Panel";
 import { picked, type Shown } from "./store";
-import type { Results } from "./wire";
+import type { MapMessage, Results } from "./wire";
 
 /** The most nodes that the app takes in one batch. */
 const BATCH_MAX = 500;
 /** The dialog asks the app what a stop means for at most so many of the nodes. */
 const ASKED_MAX = 20;
 const STOP = "docker_stop_container";
+
+/** The routes that change nodes take whole ids. A node that has gone keeps its short one, and gets a result that says so. */
+async function wholeIds(view: string, ids: string[]): Promise<string[]> {
+  if (!ids.some((id) => id.endsWith(";<container>"))) return ids;
+  const { nodes } = await get<MapMessage>(api("map", { view, stopped: "both", system: "all" }));
+  const whole = new Map(nodes.map(({ id }) => [shortId(id), id]));
+  return ids.map((id) => whole.get(id) ?? id);
+}
 
 /** Says what follows a stop, and who talks to the nodes. The details are used because a search hides links too. */
 function Consequences({ ids, data }: { ids: string[]; data: Shown }) {
@@ -60,7 +68,7 @@ export function ManyPanel({ data }: { data: Shown }) {
 
   async function run(route: string, body: object) {
     setOutcome(undefined);
-    setOutcome(await send<Results>("POST", api(route), { ...body, nodes: ids }));
+    setOutcome(await send<Results>("POST", api(route), { ...body, nodes: await wholeIds(data.view, ids) }));
   }
 
   return (

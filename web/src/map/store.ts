@@ -159,11 +159,11 @@ function followIncidents(at: number): () => void {
 export function connect(): () => void {
   const request = computed(() => requestOf(address.value));
   const at = computed(() => address.value.at);
-  const view = computed(() => address.value.view);
+  const choice = computed(() => `${address.value.view} ${address.value.node}`);
   const stops = [
     effect(() => (request.value ? untracked(() => follow(address.value)) : undefined)),
     effect(() => followIncidents(at.value)),
-    effect(() => void (view.value && (picked.value = new Map()))),
+    effect(() => void (choice.value && (picked.value = new Map()))), // another view or node ends a selection
     poll(async () => {
       about.value = await get<About>(api(""));
       // A live map counts as fresh only while its own messages arrive.
