@@ -1,0 +1,25 @@
+#!/usr/bin/env python3
+"""Runs bundled browser tests of web/test/map on a test host that has a Docker Engine. The arguments name the bundles."""
+import os
+import shutil
+import sys
+
+from lab.basics import BUILD, ROOT, need
+from lab.hosts import IMAGE, new_hosts
+
+PASSED_ON = ("SHOTS", "WAIT_MS", "CHROMIUM")
+
+
+def main() -> int:
+    node = need(shutil.which("node") or "/usr/bin/node", "nodejs")
+    with new_hosts() as hosts:
+        host = hosts.add("meadow")
+        host.start_engine()
+        env = {"BUILD": BUILD, "IMAGE": IMAGE, "HOST_NAME": host.name,
+               **{name: os.environ[name] for name in PASSED_ON if name in os.environ}}
+        words = [node, "--enable-source-maps", "--test-reporter=spec"]
+        return max(abs(host.spawn([*words, os.path.join(ROOT, bundle)], env=env).wait()) for bundle in sys.argv[1:])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
