@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs bundled browser tests of web/test/map on a test host that has a Docker Engine. The arguments name the bundles."""
+"""Runs the bundles of web/test/map that the arguments name, on a test host that has a Docker Engine."""
 import os
 import shutil
 import sys
