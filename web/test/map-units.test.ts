@@ -164,6 +164,14 @@ test("the data of a silent probe are marked as old, also on its links", () => {
   assert.deepEqual([edges[0]?.old, edges[0]?.words], [true, ""]);
 });
 
+test("a process is drawn with the name of its program, and a service with its whole name", () => {
+  const { items } = picture([node("/usr/bin/nginx", { kind: "process" }), node("shop/web", { kind: "app" })], []);
+  assert.deepEqual(
+    items.map(({ label }) => label),
+    ["nginx", "shop/web"],
+  );
+});
+
 test("a comparison brings back what has gone", () => {
   const gone = { ...link("a", "b"), from_label: "a", to_label: "b" };
   const { nodes, links, differences } = overlay([node("a"), node("c")], [], {

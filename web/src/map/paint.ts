@@ -16,6 +16,8 @@ const TOKENS = [
 /** Below this zoom, words are too small to read. */
 const WORDS_ZOOM_MIN = 0.45;
 const MARK_PX = 14;
+/** Text that is up to this much too wide is set narrower, and only wider text is shortened. */
+const SQUEEZE_MAX = 1.3;
 const TAGS_MAX = 60;
 /** With more lines than this in sight, those that work are drawn fainter, so that the nodes stand out. */
 const CROWD = 300;
@@ -188,7 +190,7 @@ export class Painter {
 
     const inner = CARD.width - 20;
     const marked = this.emphasis.picked.has(item.id) ? "done" : state === "ok" ? undefined : state;
-    const corner = item.count > 0 ? item.count.toLocaleString("en-US") : "";
+    const corner = item.count > 1 ? item.count.toLocaleString("en-US") : "";
     if (marked) this.mark(pen, marked, { x: right - 17, y: top + 18 });
     else this.text(pen, corner, { x: right - 10, y: top + 23 }, inner, { align: "right" });
     const room = inner - (marked ? 18 : corner ? 8 * corner.length + 4 : 0);
@@ -232,7 +234,7 @@ export class Painter {
     );
     const marked = this.emphasis.picked.has(item.id) ? "done" : state === "ok" ? undefined : state;
     if (marked && this.words) this.mark(pen, marked, { x: at.x + radius * 0.75, y: at.y - radius * 0.75 });
-    if (item.count > 0)
+    if (item.count > 1)
       this.text(pen, item.count.toLocaleString("en-US"), { x: at.x, y: at.y + 4 * scale }, 2 * radius + 8, style);
   }
 
@@ -302,9 +304,9 @@ export class Painter {
     pen.textAlign = style.align ?? "left";
     const width = pen.measureText(text).width;
     const letters = [...text];
-    const keep = Math.floor((letters.length * room) / width) - 2;
+    const keep = Math.floor((letters.length * room * SQUEEZE_MAX) / width) - 2;
     const shown =
-      width <= room
+      width <= room * SQUEEZE_MAX
         ? text
         : `${letters.slice(0, Math.ceil(keep * 0.6)).join("")}…${letters.slice(letters.length - Math.floor(keep * 0.4)).join("")}`;
     if (style.halo) {

@@ -185,6 +185,8 @@ export function pictureOf(
     return {
       ...common,
       ...(differences.has(id) && common.state === "ok" && { state: "move" }),
+      // A process is named by its first argument, and a whole path does not fit on a card.
+      label: ["process", "name"].includes(node.kind) ? label.replace(/^\S*\/(?=\S)/, "") : label,
       group: false,
       outside: node.pseudo ?? false,
       count: node.members ?? 0,

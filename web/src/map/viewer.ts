@@ -9,7 +9,7 @@ const DIRECT_MAX = 300;
 const REST_MS = 150;
 const DOT_FRAME_MS = 30;
 /** The buttons of the zoom take this much of the bottom of the stage. */
-const BUTTONS_PX = 28;
+const BUTTONS_PX = 36;
 
 export class Viewer {
   size: Size = { width: 0, height: 0 };
