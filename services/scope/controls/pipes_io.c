@@ -12,7 +12,8 @@
 #include "controls/probe_links_io.h"
 #include "net/websocket.h"
 
-#define UNUSED_MS 60000
+#define LAST_OUTPUT_MS 1000 /* from the DELETE of a probe to the end of its socket */
+#define UNUSED_MS      60000
 #define WAITING_BYTES_MAX                                                                          \
 	(256u * 1024) /* for an end that is not connected, before the other is held up */
 #define ID_BYTES_MAX       128
@@ -36,7 +37,8 @@ struct pipe {
 	/* The program's end is a probe's or a provider's. */
 	char *probe_id;
 	struct net_websocket *probe_socket;
-	struct pk_buf input; /* that waits for the probe */
+	struct pk_buf input;    /* that waits for the probe */
+	int64_t last_output_ms; /* 0 unless the probe has deleted the pipe */
 	const struct pipe_ops *ops;
 	void *owner;
 	bool has_ended; /* the program sends no more */
@@ -322,7 +324,9 @@ void pipes_serve_delete(struct pipes *all, const struct request *q)
 	/* Weave Scope's probe deletes a pipe when its program ends, and its last output may be on the way still. */
 	if (is_probe && p->probe_socket == NULL)
 		pipe_end(p);
-	else if (p != NULL && !is_probe)
+	else if (is_probe)
+		p->last_output_ms = now_ms(all) + LAST_OUTPUT_MS;
+	else if (p != NULL)
 		pipe_close(p);
 	answer_text(q->http, 200, ""); /* a pipe that has just ended by itself is no error */
 }
@@ -435,10 +439,15 @@ void pipes_sweep(struct pipes *all)
 {
 	for (struct pipe *p = LIST_FIRST(&all->list), *next; p != NULL; p = next) {
 		next = LIST_NEXT(p, entry);
-		if (has_user(p) && (p->probe_socket != NULL || p->ops != NULL))
+		if (p->probe_socket != NULL && p->last_output_ms != 0 &&
+		    now_ms(all) > p->last_output_ms) {
+			net_websocket_close(p->probe_socket);
+			on_probe_close(p, "deleted");
+		} else if (has_user(p) && (p->probe_socket != NULL || p->ops != NULL)) {
 			p->used_ms = now_ms(all);
-		else if (now_ms(all) - p->used_ms > UNUSED_MS)
+		} else if (now_ms(all) - p->used_ms > UNUSED_MS) {
 			pipe_close(p);
+		}
 	}
 }
 

@@ -1,0 +1,67 @@
+"""The probe over a long life, outside CI: many containers come and go, and the network is cut. make probe-churn."""
+import os
+import re
+import subprocess
+import time
+from pathlib import Path
+
+from lab.daemon import Daemon
+from lab.hosts import OWN_ADDRESS, new_hosts
+from lab.scenarios import expect
+from lab.scope import App, metadata
+from lab.secure import basic
+from world import HOST_ID, until
+
+CONTAINERS = int(os.environ.get("CONTAINERS", "10000"))
+AT_ONCE = 100
+GROWTH_KIB_MAX = 2048
+RETURN_SECONDS_MAX = 10
+
+
+def holdings(daemon: Daemon) -> tuple[int, int]:
+    """Returns the resident memory in KiB, and the number of descriptors."""
+    assert daemon.process is not None
+    folder = Path(f"/proc/{daemon.process.pid}")
+    return int(re.findall(r"VmRSS:\s*(\d+)", (folder / "status").read_text())[0]), len(os.listdir(folder / "fd"))
+
+
+def main() -> None:
+    with new_hosts() as hosts, App("--http_address=0.0.0.0", "--http_credentials=a:b", headers=basic("a", "b")) as app:
+        host = hosts.add("one")
+        engine = host.spawn(["/usr/bin/python3", str(Path(__file__).resolve().with_name("played_engine.py")),
+                             "/run/docker.sock"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        probe = host.daemon("probe", ["paddock-probe", f"--app={OWN_ADDRESS}:{app.port}", "--app_credentials=a:b"])
+        probe.start()
+
+        def replace_containers(count: int) -> set[str]:
+            assert engine.stdin is not None and engine.stdout is not None
+            print(count, file=engine.stdin, flush=True)
+            return {f"{one};<container>" for one in engine.stdout.readline().split()}
+
+        def churn(count: int) -> tuple[int, int]:
+            for size in [AT_ONCE] * (count // AT_ONCE) + [0]:
+                wanted = replace_containers(size)
+                until("the containers", lambda: set(app.nodes("containers", pseudo="hide")) == wanted)
+            return holdings(probe)
+
+        before = churn(5 * AT_ONCE)
+        after = churn(CONTAINERS)
+        print(f"probe before and after {CONTAINERS} containers: {before[0]} and {after[0]} KiB, "
+              f"{before[1]} and {after[1]} descriptors")
+        expect("the probe's memory stays", after[0] - before[0] < GROWTH_KIB_MAX, True)
+        until("its descriptors", lambda: holdings(probe)[1] <= before[1])
+
+        host.plug(False)
+        wanted = replace_containers(3)
+        until("the mark", lambda: "silent_since" in metadata(app.details("hosts", HOST_ID)))
+        host.plug(True)
+        began = time.monotonic()
+        until("the return", lambda: set(app.nodes("containers", pseudo="hide")) == wanted and
+              "silent_since" not in metadata(app.details("hosts", HOST_ID)))
+        seconds = time.monotonic() - began
+        print(f"all was right {seconds:.1f} s after the network had returned")
+        expect("a quick return", seconds < RETURN_SECONDS_MAX, True)
+
+
+if __name__ == "__main__":
+    main()
