@@ -38,6 +38,7 @@ struct process {
 	bool is_unplaced;    /* its cgroup names a container that is not known */
 	uint64_t generation; /* of the inventory, when it was last placed */
 	uint64_t scan;       /* the last one that saw it */
+	int64_t identified_ms;
 	uint64_t files_max;
 	struct rate cpu_ms;
 	struct map_node *node;
@@ -60,6 +61,7 @@ struct processes {
 };
 
 static struct process *get_process(struct processes *ps, int pid, unsigned depth);
+static void identify(struct processes *ps, struct process *x, unsigned depth);
 
 static struct process *find_process(const struct processes *ps, int pid)
 {
@@ -217,10 +219,34 @@ static void show_container(struct processes *ps, const struct process *x, struct
 	inventory_note_process(ps->probe->inventory, c, x->pid, x->stat.start_ticks);
 }
 
+static bool read_stat(struct processes *ps, int pid, struct process_stat *out)
+{
+	const char *text = reading_of(&ps->text, "/proc/%d/stat", pid);
+
+	return text != NULL && process_stat_parse(text, out) && !out->has_ended;
+}
+
+/* A young process may have become a supervisor since it was read, or have entered a container. */
+static void review_if_young(struct processes *ps, struct process *x, unsigned depth)
+{
+	struct process_stat stat;
+
+	if (x == NULL || x->node == NULL || x->role != ROLE_PLAIN || x->container_id != NULL ||
+	    x->identified_ms == ps->now_ms || depth > ANCESTORS_MAX ||
+	    (age_ms(ps, x) >= YOUNG_MS && !x->is_unplaced) || !read_stat(ps, x->pid, &stat) ||
+	    stat.start_ticks != x->stat.start_ticks)
+		return;
+	x->stat = stat;
+	identify(ps, x, depth);
+}
+
 /* Reads everything about a process that changes seldom. */
 static void identify(struct processes *ps, struct process *x, unsigned depth)
 {
-	const struct process *parent = get_process(ps, x->stat.parent, depth + 1);
+	struct process *parent = get_process(ps, x->stat.parent, depth + 1);
+
+	x->identified_ms = ps->now_ms;
+	review_if_young(ps, parent, depth + 1);
 	const char *text = reading_of(&ps->text, "/proc/%d/status", x->pid);
 
 	if (text == NULL)
@@ -280,13 +306,6 @@ static uint64_t show_figures(struct processes *ps, struct process *x)
 }
 
 /* ---- the table ------------------------------------------------------------------------------- */
-
-static bool read_stat(struct processes *ps, int pid, struct process_stat *out)
-{
-	const char *text = reading_of(&ps->text, "/proc/%d/stat", pid);
-
-	return text != NULL && process_stat_parse(text, out) && !out->has_ended;
-}
 
 static void process_free(struct process *x)
 {
@@ -355,9 +374,8 @@ struct probe_container *processes_container_of(struct processes *ps, int pid)
 
 	if (x == NULL && (x = get_process(ps, pid, 0)) != NULL)
 		probe_changed(ps->probe);
-	else if (x != NULL && x->node != NULL && x->container_id == NULL &&
-		 (x->is_unplaced || age_ms(ps, x) < YOUNG_MS))
-		identify(ps, x, 0);
+	else
+		review_if_young(ps, x, 0);
 	return container_of(ps, x);
 }
 

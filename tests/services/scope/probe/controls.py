@@ -42,7 +42,8 @@ def control_by_name() -> None:
     for given, verb, state in ((full_id, "pause", "paused"), (full_id[:12], "unpause", "running"),
                                ("named", "stop", "exited"), ("named", "stop", "exited"), ("named", "start", "running")):
         expect(f"{verb} of {given}", w.post(f"/api/containers/{given}/{verb}"), {"id": full_id, "state": state})
-    expect("a command", w.post("/api/containers/named/exec", {"cmd": ["sh", "-c", r"printf 'a\0\377'; echo b >&2; exit 3"]}),
+    script = r"printf 'a\0\377'; echo b >&2; exit 3"
+    expect("a command", w.post("/api/containers/named/exec", {"cmd": ["sh", "-c", script]}),
            {"exit_code": 3, "stdout": "a\ufffd\ufffd", "stderr": "b\n"})
     flood = w.post("/api/containers/named/exec", {"cmd": ["sh", "-c", "yes | head -c 3000000"]})
     expect("a flood of output", (len(flood["stdout"]), flood["truncated"], flood["exit_code"]), (1 << 20, True, 0))
@@ -62,7 +63,8 @@ def control_bad_input() -> None:
     probe = w.app.get(f"/api/nodes/{quote(node_id)}/controls")["probe"]
     stop = f"/api/control/{probe}/{quote(node_id)}/docker_stop_container"
     for path, body, status, word in (
-            (stop.replace(probe, "nobody"), None, 400, "nobody"), (stop.replace("docker_stop", "odd"), None, 400, "odd"),
+            (stop.replace(probe, "nobody"), None, 400, "nobody"),
+            (stop.replace("docker_stop", "odd"), None, 400, "odd"),
             (f"/api/control/{probe}/absent/docker_stop_container", None, 400, "absent"), (stop, "{", 400, "JSON"),
             (stop, {"n": 1}, 400, "n must"), (f"/api/containers/{node_id[:11]}/stop", None, 404, "12"),
             ("/api/containers/steady/stop", "[", 400, "JSON"), ("/api/containers/steady/stop", {"t": 1}, 400, " t,"),
@@ -162,7 +164,8 @@ def control_roles() -> None:
                                        ("otto", "hosts", HOST_ID, set()), ("ada", "hosts", HOST_ID, {"host_exec"})):
         answer = w.app.ask("GET", f"/api/topology/{view}/{quote(node)}", headers=login(user))
         expect(f"what {user} is offered", offered(answer.json()["node"]), controls)
-    expect("an operator as a probe", w.app.socket("/api/control/ws", {**login("otto"), "X-Scope-Probe-ID": "x"}).status, 403)
+    expect("an operator as a probe",
+           w.app.socket("/api/control/ws", {**login("otto"), "X-Scope-Probe-ID": "x"}).status, 403)
     expect("an operator's shell on the host", w.control(HOST_ID, "host_exec", user="otto").status, 403)
 
     opened = w.done(HOST_ID, "host_exec")

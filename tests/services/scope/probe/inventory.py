@@ -10,7 +10,7 @@ from lab.framework import Framework, task
 from lab.hosts import IMAGE, NOBODY, OWN_ADDRESS
 from lab.scenarios import expect, scenario
 from lab.scope import App, metadata
-from world import HOST_ID, Json, metric, offered, quote, table, until, world
+from world import HOST_ID, Json, login, metric, offered, quote, table, until, world
 
 MASK = "********"
 
@@ -70,6 +70,8 @@ def report_docker() -> None:
     expect("its environment", table(node, "docker_env_"),
            {"COLOUR": "green", "DB_PASSWORD": MASK, "DB_URL": f"postgres://shop:{MASK}@db/shop"})
     expect("the container of its process", parent(w.process(f"shop {MASK}"), "containers"), node_id)
+    until("the end of the test's own command, which has the secrets as arguments",
+          lambda: "docker run" not in json.dumps(w.app.get("/api/report")))
     everything = json.dumps([w.app.get("/api/report"), w.app.get(f"/api/nodes/{quote(node_id)}/definition")])
     expect("secrets in the app", [word for word in ("tiger1234", "lion5678") if word in everything], [])
 
@@ -90,7 +92,8 @@ def report_containerd() -> None:
     w.host.run(f"""mkdir -p rootfs/bin; cp /bin/busybox rootfs/bin/sleep
         {ctr} run -d --null-io --cgroup /kubepods/besteffort/pod{pod}/{container_id} --env API_TOKEN=zebra999 \\
             --annotation io.kubernetes.cri.container-name=worker --annotation io.kubernetes.cri.sandbox-name=web-1 \\
-            --annotation io.kubernetes.cri.image-name=shop/worker:7 --rootfs $PWD/rootfs {container_id} sleep 9001""")
+            --annotation io.kubernetes.cri.image-name=shop/worker:7 --rootfs $PWD/rootfs {container_id} \\
+            /bin/sleep 9001""")
     node_id = f"{container_id};<container>"
     until("its figures", lambda: metric(w.container(node_id), "docker_memory_usage"))
     node = w.container(node_id)
@@ -103,7 +106,7 @@ def report_containerd() -> None:
     expect("its controls", offered(node), set())
     until("its files", lambda: w.app.get(f"/api/nodes/{quote(node_id)}/controls")["files"])
     expect("its definition", w.app.get(f"/api/nodes/{quote(node_id)}/definition")["definition"]["process"]["args"],
-           ["sleep", "9001"])
+           ["/bin/sleep", "9001"])
     w.host.run(f"{ctr} task rm -f {container_id}; {ctr} container rm {container_id}")
     until("the container to go", lambda: "id" not in w.container(node_id))
 
@@ -114,22 +117,25 @@ def report_tasks() -> None:
     w = world()
     secret = {"name": "COLOUR", "type": "SECRET", "secret": {"type": "VALUE", "value": {"data": "dHVycXVvaXNl"}}}
     environment = {"variables": [secret, {"name": "SHAPE", "value": "round"}]}
-    containers: dict[str, Json] = {"native": {}, "engine": {"container": {"type": "DOCKER", "docker": {"image": IMAGE}}}}
+    containers: dict[str, Json] = {"native": {},
+                                   "engine": {"container": {"type": "DOCKER", "docker": {"image": IMAGE}}}}
 
     with Cluster(agents=0, master_flags={"ip": "0.0.0.0", "advertise_ip": OWN_ADDRESS}) as cluster:
         agent = w.host.daemon("agent", [
             "paddock-agent", f"--master={OWN_ADDRESS}:{cluster.masters[0].port}", f"--ip={w.host.ip}", "--flags_dir=",
-            f"--work_dir={w.host.folder}/agent", "--containerizers=docker,mesos", "--resources=cpus:2;mem:512"])
+            f"--work_dir={w.host.folder}/agent", "--containerizers=docker,mesos", "--resources=cpus:2;mem:512",
+            f"--hostname={w.host.ip}", "--isolation=cgroups/cpu,cgroups/mem"])
         agent.start()
         with Framework(cluster) as framework:
             for name, container in containers.items():
-                shell = f"exec sh -c 'sleep 9002 & wait' {name}-marked $COLOUR"
+                shell = f"exec sh -c 'trap exit TERM; sleep 9002 & wait' {name}-marked $COLOUR"
                 framework.launch(task(name, "", command={"value": shell, "environment": environment}, **container))
             for name in containers:
                 status = framework.wait_state(name, "TASK_RUNNING", 180)
                 node_id = until("its container", lambda: parent(w.process(f"{name}-marked {MASK}"), "containers"))
                 until("its figures", lambda: metric(w.container(node_id), "docker_memory_usage").get("value"))
                 node = w.container(node_id)
+                expect("its memory limit", metric(node, "docker_memory_usage")["max"] < 100 << 20, True)
                 variables = table(node, "docker_env_")
                 expect("its variables", (variables["COLOUR"], variables["SHAPE"]), (MASK, "round"))
                 latest = w.app.get("/api/report")["Container"]["nodes"][node_id]["latest"]
@@ -150,7 +156,7 @@ def limited_probes() -> None:
     w = world()
     node_id = w.run("seen")
     with App("--http_address=0.0.0.0", "--http_credentials=probe:probe-word", "--silent_after=10m",
-             headers={"Authorization": "Basic cHJvYmU6cHJvYmUtd29yZA=="}) as app:
+             headers=login("probe")) as app:
         plain = w.start_probe("plain", "--hostname=plain", apps=(app,), user=NOBODY)
         blind = until("the host", lambda: metadata(w.details("hosts", "plain;<host>", app)).get("probe_blind_spots"))
         for words in ("Without root", "may not open /var/run/docker.sock"):
