@@ -116,6 +116,7 @@ static void finish(struct net_websocket *w, const char *reason)
 	pk_ignore(wslay_event_queue_close(w->events, WSLAY_CODE_NORMAL_CLOSURE, NULL, 0),
 		  "refused if a close frame was queued before");
 	pk_ignore(wslay_event_send(w->events), "the connection ends anyway");
+	net_websocket_resume(w); /* the peer's end must be read */
 	if (r == NULL) {
 		net_stream_forget(w->stream);
 		net_stream_close_flushed(w->stream, LINGER_MS, "%s", reason);
@@ -179,11 +180,17 @@ bool net_websocket_send_binary(struct net_websocket *w, struct pk_bytes message)
 	return send_frame(w, WSLAY_BINARY_FRAME, message, true);
 }
 
+/* Returns NULL before the handshake, and after the client has left. */
+static struct net_stream *stream_of(const struct net_websocket *w)
+{
+	if (w->request == NULL)
+		return w->stream;
+	return w->request->conn != NULL ? w->request->conn->stream : NULL;
+}
+
 size_t net_websocket_queued(const struct net_websocket *w)
 {
-	const struct net_stream *s = w->request != NULL ? net_http_stream(w->request) : w->stream;
-
-	return s != NULL ? net_stream_queued_bytes(s) : 0;
+	return stream_of(w) != NULL ? net_stream_queued_bytes(stream_of(w)) : 0;
 }
 
 void net_websocket_set_limit(struct net_websocket *w, size_t message_bytes_max)
@@ -191,22 +198,19 @@ void net_websocket_set_limit(struct net_websocket *w, size_t message_bytes_max)
 	wslay_event_config_set_max_recv_msg_length(w->events, message_bytes_max);
 }
 
+/* The stream itself pauses, so that the peer's end does not overtake its last messages. */
 void net_websocket_pause(struct net_websocket *w)
 {
 	w->is_paused = true;
-	if (w->request != NULL)
-		net_http_pause_body(w->request);
-	else if (w->stream != NULL)
-		net_stream_pause(w->stream);
+	if (stream_of(w) != NULL)
+		net_stream_pause(stream_of(w));
 }
 
 void net_websocket_resume(struct net_websocket *w)
 {
 	w->is_paused = false;
-	if (w->request != NULL)
-		net_http_resume_body(w->request);
-	else if (w->stream != NULL)
-		net_stream_resume(w->stream);
+	if (stream_of(w) != NULL)
+		net_stream_resume(stream_of(w));
 }
 
 void net_websocket_close(struct net_websocket *w)
