@@ -195,6 +195,10 @@ static void job_free(void *owner)
 /* A shortcut may hold only the nodes that have changed. */
 static void apply_shortcut(const struct plugin *g, const struct report *shortcut)
 {
+	const struct templates *templates = report_templates(shortcut);
+
+	for (size_t i = 0; i < templates->count; i++)
+		report_put_template(g->report, templates->all[i]);
 	for (const struct map_node *n = NULL; (n = report_next(shortcut, n)) != NULL;) {
 		struct map_node *own = report_node(g->report, n->topology, n->id);
 

@@ -1,4 +1,4 @@
-"""The probe over a long life, outside CI: many containers come and go, and the network is cut. make probe-churn."""
+"""The probe over a long life, outside CI: containers come and go, a pipe lies unused, and the network is cut."""
 import os
 import re
 import subprocess
@@ -10,7 +10,7 @@ from lab.hosts import OWN_ADDRESS, new_hosts
 from lab.scenarios import expect
 from lab.scope import App, metadata
 from lab.secure import basic
-from world import HOST_ID, until
+from world import HOST_ID, quote, until
 
 CONTAINERS = int(os.environ.get("CONTAINERS", "10000"))
 AT_ONCE = 100
@@ -30,8 +30,12 @@ def main() -> None:
         host = hosts.add("one")
         engine = host.spawn(["/usr/bin/python3", str(Path(__file__).resolve().with_name("played_engine.py")),
                              "/run/docker.sock"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        probe = host.daemon("probe", ["paddock-probe", f"--app={OWN_ADDRESS}:{app.port}", "--app_credentials=a:b"])
+        probe = host.daemon("probe", ["paddock-probe", f"--app={OWN_ADDRESS}:{app.port}", "--app_credentials=a:b",
+                                      "--host_shell"])
         probe.start()
+        until("the host", lambda: HOST_ID in app.nodes("hosts"))
+        control = app.details("hosts", HOST_ID)["controls"]
+        pipe = app.ask("POST", f"/api/control/{control[0]['probeId']}/{quote(HOST_ID)}/host_exec").json()["pipe"]
 
         def replace_containers(count: int) -> set[str]:
             assert engine.stdin is not None and engine.stdout is not None
@@ -50,6 +54,10 @@ def main() -> None:
               f"{before[1]} and {after[1]} descriptors")
         expect("the probe's memory stays", after[0] - before[0] < GROWTH_KIB_MAX, True)
         until("its descriptors", lambda: holdings(probe)[1] <= before[1])
+
+        until("the unused pipe to end", lambda: app.ask("GET", f"/api/pipe/{pipe}/check").status == 404)
+        until("its shell to end", lambda: not any(metadata(one)["cmdline"].startswith("bash -l")
+                                                  for one in app.nodes("processes").values()))
 
         host.plug(False)
         wanted = replace_containers(3)
