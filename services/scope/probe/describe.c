@@ -45,6 +45,8 @@ void describe_command(struct map_node *n, const char *key, struct pk_bytes argum
 {
 	struct pk_buf line = PK_BUF_INIT;
 
+	if (arguments.len > ARGUMENTS_BYTES_MAX)
+		arguments.len = ARGUMENTS_BYTES_MAX;
 	mask_arguments(m, arguments, &line);
 	for (size_t i = 0; i < line.len; i++)
 		line.data[i] = line.data[i] != '\0' ? line.data[i] : ' ';

@@ -12,7 +12,10 @@
 #include "report/mask.h"
 #include "report/node.h"
 
-#define COMMAND_BYTES_MAX 4096 /* of a command line as it is shown */
+#define COMMAND_BYTES_MAX   4096 /* of a command line as it is shown */
+/* Only so much of a command line is searched for secrets. It is far more than is shown, so that a secret at the end
+ * of the shown part is still found whole. */
+#define ARGUMENTS_BYTES_MAX 32768
 
 /* Both teach `m` the container's secrets first. The caller sets its `names` and `hides_all` before. */
 void describe_docker_container(struct map_node *n, const json_t *inspected, struct mask *m);

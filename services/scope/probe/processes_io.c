@@ -200,6 +200,8 @@ static void show_command(struct processes *ps, const struct process *x,
 
 	if (withholds) /* a program may have rewritten its first argument, so it ends at a blank too */
 		first.len = strcspn((const char *)first.data, " ");
+	if (first.len > ARGUMENTS_BYTES_MAX)
+		first.len = ARGUMENTS_BYTES_MAX;
 	pk_buf_clear(&ps->text);
 	mask_arguments(mask, first, &ps->text);
 	map_node_printf(x->node, "name", "%.200s", pk_buf_str(&ps->text));

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#define LOGIN_BYTES_MAX         512 /* bounds each search for one, so that no text takes quadratic time */
 #define NAME_BYTES_MAX          200
 #define RANDOM_WORD_BYTES_LEAST 32
 #define TOKEN_BYTES_LEAST       16
@@ -128,6 +129,14 @@ static size_t find_end(const struct marks *k, size_t at, const char *ends)
 	return at;
 }
 
+/* Returns the marks of a text that ends where a login at `at` would end at the latest. */
+static struct marks near(const struct marks *k, size_t at)
+{
+	size_t end = at + LOGIN_BYTES_MAX < k->text.len ? at + LOGIN_BYTES_MAX : k->text.len;
+
+	return (struct marks){ pk_bytes(k->text.data, end), k->is_secret };
+}
+
 /* Marks the value that begins at `at`, which may stand in quotes. Returns its end. */
 static size_t mark_value(const struct marks *k, size_t at, const char *ends)
 {
@@ -155,14 +164,15 @@ static size_t mark_after(const struct marks *k, struct pk_bytes word, size_t at)
 {
 	static const char *const schemes[] = { "Bearer", "Basic" };
 	static const char *const user_flags[] = { "-u", "--user" };
+	const struct marks login = near(k, at);
 	size_t sign = at + has_at(k, at, "\"'");
 
 	if (has_at(k, at, ":") && has_at(k, at + 1, "/") && has_at(k, at + 2, "/")) {
-		mark_url_password(k, at + 3);
+		mark_url_password(&login, at + 3);
 		return at;
 	}
 	if (has_at(k, at, " =") && is_one_of(word, user_flags, PK_COUNT(user_flags))) {
-		size_t colon = find_end(k, at + 1, ": ");
+		size_t colon = find_end(&login, at + 1, ": ");
 		bool has_password = has_at(k, colon, ":") && !has_at(k, at + 1, "0123456789");
 
 		return has_password ? mark_value(k, colon + 1, " ") : at;

@@ -6,7 +6,7 @@ import subprocess
 
 from lab.basics import BUILD
 from lab.cluster import Cluster
-from lab.framework import Framework, task
+from lab.framework import Framework, scalars, task
 from lab.hosts import IMAGE, NOBODY, OWN_ADDRESS
 from lab.scenarios import expect, scenario
 from lab.scope import App, metadata
@@ -111,6 +111,23 @@ def report_containerd() -> None:
     until("the container to go", lambda: "id" not in w.container(node_id))
 
 
+def pod_shows_its_containers(framework: Framework, environment: Json) -> None:
+    w = world()
+    command = {"value": "exec sh -c 'trap exit TERM; sleep 9002 & wait' pod-marked $COLOUR", "environment": environment}
+    executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": {"value": framework.id},
+                "resources": scalars(cpus=0.1, mem=32, disk=10)}
+    framework.accept_next(lambda offer: [{"type": "LAUNCH_GROUP", "launch_group": {"executor": executor, "task_group": {
+        "tasks": [task("member", "", command=command, agent_id=offer["agent_id"])]}}}])
+    ids = framework.wait_state("member", "TASK_RUNNING", 180)["container_status"]["container_id"]
+    node_id = f"{ids['parent']['value']}.{ids['value']};<container>"
+    until("its container", lambda: parent(w.process(f"pod-marked {MASK}"), "containers") == node_id)
+    until("its figures", lambda: metric(w.container(node_id), "docker_memory_usage").get("value"))
+    expect("its secret", table(w.container(node_id), "docker_env_")["COLOUR"], MASK)
+    expect("the pod's outer container", w.container(f"{ids['parent']['value']};<container>").get("id"), None)
+    framework.kill("member")
+    until("it to go", lambda: "id" not in w.container(node_id))
+
+
 @scenario
 def report_tasks() -> None:
     """A secret is masked in both containerizers although neither its name nor its value gives it away."""
@@ -147,6 +164,7 @@ def report_tasks() -> None:
                 framework.kill(name)
                 framework.wait_state(name, "TASK_KILLED", 180)
                 until("it to end", lambda: node_id not in w.app.nodes("containers", stopped="running"))
+            pod_shows_its_containers(framework, environment)
         agent.kill()
 
 
