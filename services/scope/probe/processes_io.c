@@ -35,7 +35,7 @@ struct process {
 	char *container_id; /* NULL: it is in none */
 	char *heir_id;      /* of a supervisor or helper: the container of the task below it */
 	struct supervision supervision;
-	bool is_unplaced;    /* its cgroup names a container that is not known */
+	bool is_unplaced;    /* it is in a container that is not known yet */
 	uint64_t generation; /* of the inventory, when it was last placed */
 	uint64_t scan;       /* the last one that saw it */
 	int64_t identified_ms;
@@ -157,13 +157,20 @@ static void place(struct processes *ps, struct process *x, const struct process 
 	if (c != NULL) {
 		id = c->id;
 	} else if (is_below_supervisor && tasks_is_helper(x->stat.comm)) {
+		/* The executor of a pod starts commands in other containers than its own. */
+		const char *entered = parent->role == ROLE_HELPER && parent->heir_id != NULL
+					      ? tasks_container_of_runner(
+							pk_buf_bytes(&ps->arguments))
+					      : NULL;
+
 		x->role = ROLE_HELPER;
-		replace_text(&x->heir_id, parent->heir_id);
+		replace_text(&x->heir_id, entered != NULL ? entered : parent->heir_id);
 	} else if (parent != NULL) {
 		id = is_below_supervisor ? parent->heir_id : parent->container_id;
 	}
 	replace_text(&x->container_id, id);
-	x->is_unplaced = x->is_unplaced && id == NULL;
+	if (id != NULL)
+		x->is_unplaced = container_of(ps, x) == NULL;
 	x->generation = inventory_generation(ps->probe->inventory);
 	if (x->role != ROLE_HELPER)
 		take_role(ps, x);
@@ -233,10 +240,10 @@ static void review_if_young(struct processes *ps, struct process *x, unsigned de
 {
 	struct process_stat stat;
 
-	if (x == NULL || x->node == NULL || x->role != ROLE_PLAIN || x->container_id != NULL ||
-	    x->identified_ms == ps->now_ms || depth > ANCESTORS_MAX ||
-	    (age_ms(ps, x) >= YOUNG_MS && !x->is_unplaced) || !read_stat(ps, x->pid, &stat) ||
-	    stat.start_ticks != x->stat.start_ticks)
+	if (x == NULL || x->node == NULL || x->role == ROLE_SUPERVISOR || x->role == ROLE_SHIM ||
+	    container_of(ps, x) != NULL || x->identified_ms == ps->now_ms ||
+	    depth > ANCESTORS_MAX || (age_ms(ps, x) >= YOUNG_MS && !x->is_unplaced) ||
+	    !read_stat(ps, x->pid, &stat) || stat.start_ticks != x->stat.start_ticks)
 		return;
 	x->stat = stat;
 	identify(ps, x, depth);

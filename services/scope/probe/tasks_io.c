@@ -213,23 +213,32 @@ void tasks_refresh(struct probe *p, struct supervision *s)
 	pk_arena_release(&a);
 }
 
-/* Returns the FOLDER of "paddock-container supervise FOLDER", or NULL. The arguments end with a NUL. */
-static const char *folder_of(struct pk_bytes arguments)
+/* Returns the FOLDER of "paddock-container VERB FOLDER", or NULL. */
+static const char *folder_of(struct pk_bytes arguments, const char *verb)
 {
-	static const char verb[] = "\0supervise";
-	const char *found = arguments.len > 0
-				    ? memmem(arguments.data, arguments.len, verb, sizeof(verb))
-				    : NULL;
+	const char *words[3], *at = (const char *)arguments.data;
 
-	return found != NULL && arguments.data[arguments.len - 1] == '\0' &&
-			       found + sizeof(verb) < (const char *)arguments.data + arguments.len
-		       ? found + sizeof(verb)
-		       : NULL;
+	if (arguments.len == 0 || arguments.data[arguments.len - 1] != '\0')
+		return NULL;
+	for (size_t i = 0; i < PK_COUNT(words); i++) {
+		if (at == (const char *)arguments.data + arguments.len)
+			return NULL;
+		words[i] = at;
+		at += strlen(at) + 1;
+	}
+	return strcmp(words[1], verb) == 0 ? words[2] : NULL;
+}
+
+const char *tasks_container_of_runner(struct pk_bytes arguments)
+{
+	const char *folder = folder_of(arguments, "run");
+
+	return folder != NULL ? basename(folder) : NULL;
 }
 
 bool tasks_supervise(struct probe *p, struct supervision *s, int pid, struct pk_bytes arguments)
 {
-	const char *folder = folder_of(arguments);
+	const char *folder = folder_of(arguments, "supervise");
 	struct pk_arena a = { 0 };
 	struct record r;
 

@@ -22,6 +22,9 @@ struct supervision {        /* zero at first */
 bool tasks_is_helper(const char *comm);
 /* Returns whether the process supervises a container. If so, it fills *s and adds the container. */
 bool tasks_supervise(struct probe *p, struct supervision *s, int pid, struct pk_bytes arguments);
+/* Returns the id of the container in which `paddock-container run` starts a command, borrowed from the arguments;
+ * NULL for another program. */
+const char *tasks_container_of_runner(struct pk_bytes arguments);
 /* Reads the record again if it has changed. */
 void tasks_refresh(struct probe *p, struct supervision *s);
 /* Removes the container, whose supervisor has ended. */

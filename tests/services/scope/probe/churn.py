@@ -56,7 +56,7 @@ def main() -> None:
         until("its descriptors", lambda: holdings(probe)[1] <= before[1])
 
         until("the unused pipe to end", lambda: app.ask("GET", f"/api/pipe/{pipe}/check").status == 404)
-        until("its shell to end", lambda: not any(metadata(one)["cmdline"].startswith("bash -l")
+        until("its shell to end", lambda: not any(metadata(one).get("cmdline", "").startswith("bash -l")
                                                   for one in app.nodes("processes").values()))
 
         host.plug(False)

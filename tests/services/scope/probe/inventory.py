@@ -102,7 +102,7 @@ def report_containerd() -> None:
                                        labels["io.kubernetes.pod.name"], labels["io.kubernetes.pod.uid"]),
            ("worker", "shop/worker", "web-1", pod))
     expect("its secret", table(node, "docker_env_")["API_TOKEN"], MASK)
-    expect("the container of its process", parent(w.process("sleep 9001"), "containers"), node_id)
+    until("the container of its process", lambda: parent(w.process("sleep 9001"), "containers") == node_id)
     expect("its controls", offered(node), set())
     until("its files", lambda: w.app.get(f"/api/nodes/{quote(node_id)}/controls")["files"])
     expect("its definition", w.app.get(f"/api/nodes/{quote(node_id)}/definition")["definition"]["process"]["args"],
