@@ -62,7 +62,7 @@ def control_bad_input() -> None:
     node_id = w.run("steady")
     probe = w.app.get(f"/api/nodes/{quote(node_id)}/controls")["probe"]
     stop = f"/api/control/{probe}/{quote(node_id)}/docker_stop_container"
-    for path, body, status, word in (
+    cases: tuple[tuple[str, object, int, str], ...] = (
             (stop.replace(probe, "nobody"), None, 400, "nobody"),
             (stop.replace("docker_stop", "odd"), None, 400, "odd"),
             (f"/api/control/{probe}/absent/docker_stop_container", None, 400, "absent"), (stop, "{", 400, "JSON"),
@@ -73,7 +73,8 @@ def control_bad_input() -> None:
             ("/api/containers/steady/exec", {"command": ["ls"]}, 400, "cmd"),
             ("/api/containers/steady/exec", {"cmd": ["x" * (2 << 20)]}, 413, "large"),
             ("/api/batch", {"action": "burn", "nodes": ["steady"]}, 400, "action"),
-            ("/api/batch", {"action": "stop", "nodes": ["steady", 5]}, 400, "nodes")):
+            ("/api/batch", {"action": "stop", "nodes": ["steady", 5]}, 400, "nodes"))
+    for path, body, status, word in cases:
         error = w.post(path, body, status)["error"]
         expect(f"'{word}' in: {error}", word in error, True)
     expect("the wrong method", w.app.ask("GET", "/api/containers/steady/stop").status, 405)

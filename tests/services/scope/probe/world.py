@@ -40,7 +40,7 @@ def metric(node: Json, name: str) -> Json:
 
 
 def table(node: Json, prefix: str) -> dict[str, str]:
-    rows = next((one["rows"] for one in node.get("tables", []) if one["id"] == prefix), [])
+    rows: list[Json] = next((one["rows"] for one in node.get("tables", []) if one["id"] == prefix), [])
     return {row["entries"]["label"]: row["entries"]["value"] for row in rows}
 
 
