@@ -28,11 +28,11 @@ static void try_journal(struct pk_bytes text)
 		answer_incidents(&h, &(struct viewpoint){ NOW_MS - 5000, true, -ZONE_MINUTES_MAX },
 				 false, &(struct pk_json){ .out = &out });
 		answer_marks(&h, 1, NOW_MS, NULL, &(struct pk_json){ .out = &out });
-		history_tick(&h, NOW_MS + 20000, listens, NULL);
-		history_check(&h);
 		pk_buf_clear(&out);
 		journal_add_all(&h, &out);
 		PK_ASSERT(journal_load(&again, pk_buf_bytes(&out), NULL) == 0);
+		history_tick(&h, NOW_MS + 20000, listens, NULL);
+		history_check(&h);
 	}
 	history_release(&h);
 	history_release(&again);
