@@ -85,9 +85,11 @@ static void merge_metric(struct graph *g, struct piece *p, const struct map_metr
 
 	if (llabs(offset_ms) <= SAMPLE_TOLERANCE_MS)
 		offset_ms = 0;
-	for (uint32_t i = 0; i < theirs->sample_count; i++)
-		map_metric_record(ours, theirs->samples[i].at_ms + offset_ms,
-				  theirs->samples[i].value);
+	for (uint32_t i = 0; i < theirs->sample_count; i++) {
+		if (theirs->samples[i].at_ms + offset_ms > 0)
+			map_metric_record(ours, theirs->samples[i].at_ms + offset_ms,
+					  theirs->samples[i].value);
+	}
 	ours->max = theirs->max;
 	p->node.facts_changed |= p->node.metric_count != count;
 	p->entry->state.figures_revision = ++g->totals.revision;

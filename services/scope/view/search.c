@@ -489,7 +489,7 @@ bool search_matches(struct search *s, const struct view *v, const struct view_no
 {
 	for (const struct term *term = s->terms; term < s->terms + s->count; term++) {
 		/* In 10.0.0.1:80, the colon belongs to a text. */
-		const struct term as_typed = { TERM_TEXT, .whole = { term->whole.text } };
+		const struct term as_typed = { TERM_TEXT, .whole.text = term->whole.text };
 		bool holds = term_matches(&(struct trial){ s, v, term }, n) ||
 			     ((term->kind == TERM_FIELD || term->kind == TERM_EQUAL) &&
 			      term_matches(&(struct trial){ s, v, &as_typed }, n));

@@ -76,9 +76,12 @@ static bool is_the_internet(const struct view_node *n)
 static void place_service_or_end(struct view *v, const struct map_node *service,
 				 const struct map_end *end, bool is_client, struct places *out)
 {
-	if (service != NULL && (v->query->kind->topologies & 1u << service->topology) != 0)
-		*out = (struct places){ { map_index_find(&v->by_id, pk_bytes_str(service->id)) },
-					1 };
+	struct view_node *own = service != NULL
+					? map_index_find(&v->by_id, pk_bytes_str(service->id))
+					: NULL;
+
+	if (own != NULL && own->node == service)
+		*out = (struct places){ { own }, 1 };
 	else
 		place_end(v, end, is_client, out);
 }
