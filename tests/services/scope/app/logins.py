@@ -31,7 +31,7 @@ def logins_have_roles_on_every_route() -> None:
             for pattern, operations in app.ask("GET", "/openapi.json", headers=login("viewer")).json()["paths"].items():
                 path = re.sub(r"{\w+}", "absent", pattern)
                 for method, operation in operations.items():
-                    allowed = set(PASSES[operation["x-paddock-need"]])
+                    allowed = set(PASSES[operation["x-paddock-need"].removeprefix("path-")])
                     allowed |= {"probe"} if "x-paddock-daemons" in operation else set()
                     statuses = {role: app.ask(method.upper(), path, headers=login(role)).status
                                 for role in (*ROLES, "guest")}
