@@ -188,12 +188,14 @@ static void start_reading(struct controls *c, const struct request *q, const cha
 			  control_done_f *done)
 {
 	const struct map_node *n = named_node(c, q, q->values[0], 404);
+
+	if (n == NULL)
+		return;
 	json_auto_t *args = json_pack("{so*}", "path",
 				      value_string(net_http_query(q->http, "path")));
 	const struct control_order order = { n, NULL, control, args, q->caller, q->peer };
 
-	if (n != NULL)
-		controls_start(c, &order, done, pk_memdup(q, sizeof(*q)));
+	controls_start(c, &order, done, pk_memdup(q, sizeof(*q)));
 }
 
 /* The router audits only changes, and these controls are reads. Returns false after it has refused the request. */
