@@ -26,7 +26,7 @@ BENCHMARKS_store := bench-store
 BENCHMARKS_mesosproto := bench-libmesos
 BENCHMARKS_master := bench-master bench-api bench-utilisation
 BENCHMARKS_agent := bench-agent bench-containers bench-scrape bench-slack
-BENCHMARKS_services := bench-marathon bench-logs
+BENCHMARKS_services := bench-marathon bench-logs bench-scope
 BENCHMARKS_migrate := bench-migrate
 BENCHMARKS_lib := bench-json
 
