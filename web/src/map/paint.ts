@@ -83,7 +83,7 @@ export class Painter {
     const weight = (line: Line) => (line.edge.state === "ok" ? 0 : 2) + Number(this.isNear(line));
     const lines = [...this.lines].sort((a, b) => weight(a) - weight(b) || a.edge.bytes - b.edge.bytes);
     for (const line of lines) this.line(pen, line);
-    for (const shape of shapes) (this.scene.layout === "flow" ? this.card : this.disc).call(this, pen, shape);
+    for (const shape of shapes) this[this.scene.layout === "flow" ? "card" : "disc"](pen, shape);
     if (!this.words) for (const shape of shapes) this.beacon(pen, shape);
     if (this.words) for (const line of lines.slice(-TAGS_MAX).reverse()) this.tag(pen, line, shapes);
   }

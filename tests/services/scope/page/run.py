@@ -4,13 +4,14 @@ import os
 import shutil
 import sys
 
-from lab.basics import BUILD, ROOT, need
+from lab.basics import BUILD, ROOT, need, on_signals_exit
 from lab.hosts import IMAGE, new_hosts
 
 PASSED_ON = ("SHOTS", "WAIT_MS", "CHROMIUM")
 
 
 def main() -> int:
+    on_signals_exit()
     node = need(shutil.which("node") or "/usr/bin/node", "nodejs")
     with new_hosts() as hosts:
         host = hosts.add("meadow")
@@ -18,6 +19,8 @@ def main() -> int:
         env = {"BUILD": BUILD, "IMAGE": IMAGE, "HOST_NAME": host.name,
                **{name: os.environ[name] for name in PASSED_ON if name in os.environ}}
         words = [node, "--enable-source-maps", "--test-reporter=spec"]
+        if os.environ.get("ONLY"):
+            words.append(f"--test-name-pattern={os.environ['ONLY']}")
         return max(abs(host.spawn([*words, os.path.join(ROOT, bundle)], env=env).wait()) for bundle in sys.argv[1:])
 
 

@@ -5,7 +5,7 @@ $(MAP_BUNDLES)/%.mjs: web/test/map/%.ts $(wildcard web/test/*.ts web/test/map/*.
 	@cd web && npx esbuild test/map/$*.ts --bundle --packages=external --platform=node --format=esm --sourcemap=inline \
 		--log-level=warning --outfile=$(CURDIR)/$@
 
-## make scope-page-check   the map's page in Chromium: every control and role on real containers; W=docker or tasks, SHOTS=folder
+## make scope-page-check   the map's page in Chromium: every control and role on real containers; W=docker or tasks, ONLY=viewer
 scope-page-check: $(patsubst %,$(MAP_BUNDLES)/%.mjs,$(or $(W),docker tasks)) $(PROGRAMS)
 	@$(PROVE) tests/services/scope/page/run.py $(filter %.mjs,$^)
 
