@@ -104,6 +104,6 @@ void migrations_pass(void *owner, const struct request *q)
 		forwarder_pass(m->forwarder, q, &plan);
 	else
 		request_refuse(
-			q, 503,
+			q, 404,
 			"The gateway knows no zk-migrate. Name one with its flag --migrate.\n");
 }
