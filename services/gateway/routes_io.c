@@ -81,8 +81,10 @@ static void get_openapi(void *owner, const struct request *q)
 static const struct route routes[] = {
 	{ "/", "GET", REALM_OPEN, 0, get_root,
 	  .help = "Leads a browser to the pages, or to the login.", .need = NEED_PUBLIC },
-	{ SITE_PATH, "GET", REALM_OPEN, ROUTE_SUBTREE, site_get_file,
-	  .help = "The files of the web site.", .need = NEED_PUBLIC },
+	{ SITE_PATH, "GET", REALM_OPEN, 0, site_get_start, .help = "The web site.",
+	  .need = NEED_PUBLIC },
+	{ SITE_PATH "/{file}", "GET", REALM_OPEN, 0, site_get_file, .help = "Its files.",
+	  .need = NEED_PUBLIC },
 	{ "/paddock/v1/me", "GET", REALM_OPEN, 0, site_get_reader,
 	  .help = "The caller's name and rights.", .need = NEED_USER },
 	{ "/paddock/v1/troubles", "GET", REALM_OPEN, 0, troubles_get,

@@ -1,20 +1,25 @@
 #include "gateway/site_io.h"
 
 #include "api/value.h"
-#include "base/mem.h"
 #include "gateway/browser_io.h"
 #include "gateway/metadata_io.h"
 #include "net/pages.h"
 
+static void serve(const struct gateway *g, const struct request *q, const char *path)
+{
+	if (!net_pages_serve(g->site, q->http, path))
+		request_refuse(q, 404, "The site has no such file. It begins at /ui/.\n");
+}
+
+void site_get_start(void *owner, const struct request *q)
+{
+	if (!browser_add_slash(q))
+		serve(owner, q, "/");
+}
+
 void site_get_file(void *owner, const struct request *q)
 {
-	const struct gateway *g = owner;
-	char *path = pk_asprintf("/%s", q->rest);
-
-	if (!(q->rest[0] == '\0' && browser_add_slash(q)) &&
-	    !net_pages_serve(g->site, q->http, path))
-		request_refuse(q, 404, "The site has no such file. It begins at /ui/.\n");
-	free(path);
+	serve(owner, q, q->path + strlen(SITE_PATH));
 }
 
 static json_t *grant_json(const char *path, unsigned rights)

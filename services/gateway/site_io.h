@@ -9,7 +9,8 @@
 
 #define SITE_PATH "/ui"
 
-route_f site_get_file;   /* for the subtree SITE_PATH */
+route_f site_get_start;  /* for SITE_PATH */
+route_f site_get_file;   /* for SITE_PATH "/{file}" */
 route_f site_get_reader; /* the caller's name and rights */
 
 #endif
