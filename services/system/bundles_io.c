@@ -367,7 +367,7 @@ void bundles_cancel(void *owner, const struct request *q)
 
 	if (runs)
 		end_collection(b, "Canceled", 0);
-	answer(q, runs ? 200 : 503,
+	answer(q, 200,
 	       json_pack("{ss}", "status",
 			 runs ? "The collection is cancelled" : "No bundle is being collected"));
 }
