@@ -19,7 +19,9 @@ from lab.basics import BUILD
 NOT_RUN = 77
 VERSIONS = {
     "apache-flink-libraries": "1.20.1",
+    "docker-compose": "5.5.1",
     "kubernetes-client": "1.34.3",
+    "kubernetes-helm": "4.2.0",
     "kubernetes-node": "1.34.3",
     "kubernetes-server": "1.34.3",
     "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load

@@ -1,6 +1,7 @@
 #include "app/parts_io.h"
 
 #include "controls/provider_io.h"
+#include "kubernetes/kubernetes_io.h"
 #include "mesos/cluster_io.h"
 #include "past/past_io.h"
 #include "shelf/routes_io.h"
@@ -14,6 +15,7 @@ const struct hub_part *const app_parts[] = {
 	&past_part,
 	&shelf_part,
 	&mesos_part,
+	&kubernetes_part,
 	&observer_part, /* after all parts that give containers their services */
 	&hub_sessions_part,
 	&app_reports_part,

@@ -168,6 +168,7 @@ int hub_open(struct hub *h, struct pk_err *err)
 		const struct hub_part *part = h->parts[h->open_count];
 
 		h->owners[h->open_count] = h;
+		*err = PK_ERR_INIT; /* an earlier part may have coped with a failure */
 		if (part->open != NULL && part->open(h, &h->owners[h->open_count], err) != 0)
 			return err->code;
 	}
