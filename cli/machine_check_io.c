@@ -206,6 +206,8 @@ static const struct port {
 	  "If it is Debian's HAProxy: systemctl disable --now haproxy. run.lb=false leaves the "
 	  "balancer out." },
 	{ "lb", "lb.port", 9090, SOCK_STREAM, NULL },
+	{ "scope", "scope.http_port", 4040, SOCK_STREAM,
+	  "It may be Spark's driver; run.map=false leaves the map out." },
 };
 
 static int port_number(const struct port *p, const json_t *seed)

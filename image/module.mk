@@ -14,6 +14,7 @@ $(O)/image/init: $(O)/image/main_initrd.o
 	@$(SAY) "  LD   $@" && $(CC) -static -o $@ $^
 
 .PHONY: image image-staged image-sign image-lock
+image-staged: NEED_BPF := 1
 image-staged: all $(O)/image/init
 	@rm -rf $(IMAGE_STAGED)
 	@$(MAKE) -s --no-print-directory install DESTDIR=$(IMAGE_STAGED) PREFIX=/usr SYSCONFDIR=/etc >/dev/null

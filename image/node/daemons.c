@@ -10,6 +10,8 @@ const struct daemon daemons[DAEMON_COUNT] = {
 	[DAEMON_DNS]      = { "dns",      "dns",       "paddock-dns",         "paddock-dns",      "paddock-dns" },
 	[DAEMON_LB]       = { "lb",       "lb",        "paddock-lb",          "paddock-lb",       "paddock-lb" },
 	[DAEMON_LOGS]     = { "logs",     "logs",      "paddock-logs",        "paddock-logs",     "root" },
+	[DAEMON_SCOPE]    = { "scope",    "scope",     "paddock-scope",       "paddock-scope",    "paddock-scope" },
+	[DAEMON_PROBE]    = { "probe",    "probe",     "paddock-probe",       "paddock-probe",    "root" },
 };
 /* clang-format on */
 

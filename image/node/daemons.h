@@ -27,11 +27,13 @@ enum daemon_id {
 	DAEMON_DNS,
 	DAEMON_LB,
 	DAEMON_LOGS,
+	DAEMON_SCOPE,
+	DAEMON_PROBE,
 	DAEMON_COUNT
 };
 extern const struct daemon daemons[DAEMON_COUNT];
 
-/* Returns whether a node with this seed runs the daemon. Gateway, DNS and balancer need a secure node. */
+/* Returns whether a node with this seed runs the daemon. Gateway, DNS, balancer and map need a secure node. */
 bool daemon_runs(enum daemon_id id, const json_t *seed, bool secure);
 
 #endif

@@ -171,9 +171,9 @@ static void set_text(json_t *flags, const char *flag, const char *value)
 
 static json_t *security_dir(const struct etc_input *in, enum daemon_id id)
 {
-	/* The forwarder has no kind of certificate of its own, and shows the machine's. */
+	/* Forwarder and probe have no kind of certificate of their own, and show the machine's. */
 	return json_sprintf("%s" DAEMONS_SECURITY_DIR "/%s", in->root,
-			    id == DAEMON_LOGS ? "node" : daemons[id].kind);
+			    id == DAEMON_LOGS || id == DAEMON_PROBE ? "node" : daemons[id].kind);
 }
 
 static bool needs_peer_key(const struct etc_input *in)
@@ -332,6 +332,10 @@ static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 		json_object_set_new(
 			flags, "lb",
 			json_sprintf("%s:%s", in->address, lb_port != NULL ? lb_port : "9090"));
+	if (seed_text(in->seed, "scope.http_port") != NULL)
+		json_object_set_new(
+			flags, "scope",
+			json_sprintf("%s:%s", in->address, seed_text(in->seed, "scope.http_port")));
 	return flags;
 }
 
@@ -373,6 +377,31 @@ static json_t *logs_flags(const struct etc_input *in, json_t *members)
 	return flags;
 }
 
+static const char *scope_port(const struct etc_input *in)
+{
+	const char *chosen = seed_text(in->seed, "scope.http_port");
+
+	return chosen != NULL ? chosen : "4040";
+}
+
+static json_t *scope_flags(const struct etc_input *in, json_t *members)
+{
+	return json_pack("{s:o, s:o, s:s, s:s+}", "master", store_url(in, members, "/mesos"), "zk",
+			 store_url(in, members, "/paddock-map"), "http_address", listen_ip(in),
+			 "work_dir", in->root, "/var/lib/paddock-scope");
+}
+
+/* A probe reports to the app of every control machine, so that each has the whole map. */
+static json_t *probe_flags(const struct etc_input *in, json_t *members)
+{
+	char *apps = member_list(members, "https://", scope_port(in));
+	json_t *flags = json_pack("{s:s, s:s}", "app", apps, "hostname",
+				  seed_text(in->seed, "name"));
+
+	free(apps);
+	return flags;
+}
+
 static const struct {
 	json_t *(*flags)(const struct etc_input *in, json_t *members);
 	const char *plain_folder; /* NULL: it runs only on a secure node */
@@ -384,6 +413,8 @@ static const struct {
 	[DAEMON_DNS] = { dns_flags, NULL },
 	[DAEMON_LB] = { lb_flags, NULL },
 	[DAEMON_LOGS] = { logs_flags, "/etc/paddock/logs" },
+	[DAEMON_SCOPE] = { scope_flags, NULL },
+	[DAEMON_PROBE] = { probe_flags, NULL },
 };
 
 /* After `paddock security enable` the cluster's users take the place of each daemon's own logins, and the
@@ -409,7 +440,8 @@ static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id 
 	const char *flag;
 	json_t *value;
 
-	add_tracing(flags, in->seed);
+	if (id != DAEMON_PROBE) /* it serves no requests */
+		add_tracing(flags, in->seed);
 	override(flags, in->seed, prefix);
 	if (in->enforces && !seed_secure(in->seed))
 		drop_own_logins(flags);

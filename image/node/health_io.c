@@ -80,20 +80,24 @@ static uint16_t port_of(const struct node *n, const char *key, uint16_t port_def
 	return chosen != NULL ? (uint16_t)strtol(chosen, NULL, 10) : port_default;
 }
 
+static void list_daemon(const struct node *n, enum daemon_id id, const char *port_key,
+			uint16_t port_default, json_t *list)
+{
+	if (node_runs(n, id))
+		json_array_append_new(list, json_pack("{s:s, s:i}", "kind", daemons[id].kind,
+						      "port", port_of(n, port_key, port_default)));
+}
+
 void health_report(struct node *n, struct net_http_req *r)
 {
 	json_t *list = json_array();
 
 	for (const struct probe *p = probes; p < probes + PK_COUNT(probes); p++)
-		if (node_runs(n, p->daemon) && (p == probes || p[-1].daemon != p->daemon))
-			json_array_append_new(
-				list, json_pack("{s:s, s:i}", "kind", daemons[p->daemon].kind,
-						"port", port_of(n, p->port_key, p->port_default)));
-	/* The forwarder is listed and not probed: a mistake in its settings must not undo an update. */
-	if (node_runs(n, DAEMON_LOGS))
-		json_array_append_new(list,
-				      json_pack("{s:s, s:i}", "kind", daemons[DAEMON_LOGS].kind,
-						"port", port_of(n, "logs.port", 5053)));
+		if (p == probes || p[-1].daemon != p->daemon)
+			list_daemon(n, p->daemon, p->port_key, p->port_default, list);
+	/* These two are listed and not probed: tasks run without them, so a fault must not undo an update. */
+	list_daemon(n, DAEMON_LOGS, "logs.port", 5053, list);
+	list_daemon(n, DAEMON_SCOPE, "scope.http_port", 4040, list);
 	api_json(r, json_pack("{s:s, s:o, s:o}", "version", PADDOCK_VERSION, "problem",
 			      value_string(n->problem), "daemons", list));
 }

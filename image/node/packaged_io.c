@@ -102,7 +102,8 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 					    "/var/lib/paddock/master",
 					    "/var/lib/paddock-gateway",
 					    "/var/lib/paddock-lb",
-					    "/var/lib/paddock-logs" };
+					    "/var/lib/paddock-logs",
+					    "/var/lib/paddock-scope" };
 	int rc = stop_daemons(m, err);
 
 	if (rc == 0)

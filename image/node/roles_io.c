@@ -98,13 +98,6 @@ static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 	return rc < 0 ? rc : 0;
 }
 
-int roles_follow_members(struct node *n, struct pk_err *err)
-{
-	unsigned changed;
-
-	return write_roles(n, &changed, err);
-}
-
 /* The next tick tries again. */
 static void start_failed(struct node *n, const char *reason)
 {
@@ -140,6 +133,17 @@ static void tell_units(struct node *n, const char *verb, const char *option, uns
 			argv[count++] = daemons[id].unit;
 	if (count > WORDS)
 		call_systemctl(n, argv, done);
+}
+
+/* The other daemons learn of new members by themselves. */
+int roles_follow_members(struct node *n, struct pk_err *err)
+{
+	unsigned changed;
+	int rc = write_roles(n, &changed, err);
+
+	tell_units(n, "try-restart", "--no-block", changed & running_set(n) & 1u << DAEMON_PROBE,
+		   on_units_told);
+	return rc;
 }
 
 static void start_units(struct node *n)

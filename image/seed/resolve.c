@@ -8,17 +8,30 @@ static bool has(const json_t *seed, const char *key)
 	return json_object_get(seed, key) != NULL;
 }
 
+/* Earlier versions refuse these daemons in `services`, so they have keys of their own. */
+static const char *switch_of(const char *service)
+{
+	static const char *const switches[][2] = { { "dns", "run.dns" },
+						   { "lb", "run.lb" },
+						   { "scope", "run.map" },
+						   { "probe", "run.map" } };
+
+	for (size_t i = 0; i < PK_COUNT(switches); i++)
+		if (strcmp(service, switches[i][0]) == 0)
+			return switches[i][1];
+	return NULL;
+}
+
 bool seed_runs(const json_t *seed, const char *service)
 {
 	const char *chosen = seed_text(seed, "services");
-	const char *own_key = strcmp(service, "dns") == 0  ? "run.dns"
-			      : strcmp(service, "lb") == 0 ? "run.lb"
-							   : NULL;
+	const char *own_key = switch_of(service);
 
 	if (strcmp(service, "logs") == 0)
 		return has(seed, "logs.syslog") || has(seed, "logs.elasticsearch") ||
 		       has(seed, "logs.splunk");
-	/* Earlier versions refuse these two in `services`, so each has a key of its own. */
+	if (strcmp(service, "scope") == 0 && value_is(seed, "role", "worker"))
+		return false;
 	if (own_key != NULL)
 		return has(seed, own_key) ? seed_flag(seed, own_key) : chosen == NULL;
 	if (value_is(seed, "role", strcmp(service, "agent") == 0 ? "control" : "worker"))

@@ -48,7 +48,7 @@ bool seed_is_content(const char *key);
 /* Appends the decoded content. The seed must have the key. */
 void seed_content(const json_t *seed, const char *key, struct pk_buf *out);
 /* Returns whether the node runs store, master, marathon, agent or logs; or, once its cluster is secure,
- * gateway, dns or lb. */
+ * gateway, dns, lb, scope or probe. */
 bool seed_runs(const json_t *seed, const char *service);
 /* Returns whether the seed was made for a secure cluster. A node with another seed can become secure
  * later: see node/authority_io.h. */

@@ -101,6 +101,19 @@ def processes(machine: Machine) -> set[str]:
     return set(machine.shell("pidof sleep || :").split())
 
 
+def check_map(admin: Administrator, node: Machine) -> None:
+    """Each wget lives only for its one connection, so the map can name it only through BPF."""
+    admin.deploy(node, "talker", cmd="busybox httpd -p 8099 -h /etc; while :; do busybox wget -qO- "
+                                     "127.0.0.1:8099/hostname; sleep 2; done")
+
+    def shows_caller() -> bool:
+        url = f"https://{node.ip}:9443/scope/api/map?view=processes"
+        view = admin.get(node, url)
+        names = {one["id"]: one["label"] for one in view["nodes"]}
+        return any(link["port"] == 8099 and "busybox" in names[link["from"]] for link in view["links"])
+    node.wait("a short connection with its process", shows_caller, 2)
+
+
 @scenario
 def secure() -> None:
     image = release("1.0")
@@ -113,6 +126,7 @@ def secure() -> None:
         admin.until(node, "status")
         admin.log_in(node)
         admin.paddock("app", "show", "sleeper", "--timeout=2m")
+        check_map(admin, node)
 
 
 def running(app: Any) -> dict[str, str]:

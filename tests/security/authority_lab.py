@@ -20,6 +20,7 @@ from machines import Machine, Site  # noqa: E402
 __all__ = ["APPS", "Cluster", "Load", "Machine", "certificate", "directory", "identity_of", "new_cluster", "status_as"]
 
 SETTINGS = """\
+run.map=false
 marathon.jobs_port=0
 marathon.mesos_user=root
 agent.launcher=posix

@@ -18,8 +18,8 @@ SHELL = """sudo() { "$@"; }
 paddock() { command paddock --timeout 60s "$@"; }
 """
 USERS = {"store": "paddock-store", "master": "paddock-master", "scheduler": "paddock-marathon",
-         "gateway": "paddock-gateway", "dns": "paddock-dns", "lb": "paddock-lb"}
-UNITS = "paddock-{store@store,master,marathon,agent,gateway,dns,lb}"
+         "gateway": "paddock-gateway", "dns": "paddock-dns", "lb": "paddock-lb", "scope": "paddock-scope"}
+UNITS = "paddock-{store@store,master,marathon,agent,gateway,dns,lb,scope}"
 ADMIN_KEYS = "/var/lib/paddock/security/admin"
 NOTICE_SECONDS = 30
 FILES = "find /etc /var/lib/paddock -printf '%p %u %m %s\\n' | sort"
@@ -116,6 +116,14 @@ def check_journals(asked: Machine) -> None:
                     "^3\n")
 
 
+def check_map(machines: list[Machine]) -> None:
+    """The first machine's probe began when it was alone, and must now report to every app."""
+    for machine in machines:
+        url = f"https://{machine.ip}:4040/api/topology/hosts"
+        machine.wait_says(f"curl -fsk -m 60 -u admin:{machine.site.password} {url}"
+                          " | grep -o '\"label\":\"m[0-9]\"' | sort -u | wc -l", "^3\n")
+
+
 def check_locked_out(removed: Machine, member: Machine) -> None:
     for url in (f"{member.ip}:7443/v1/status", f"{member.ip}:9443/mesos/state"):
         ask = f"curl -fsk -o /dev/null --cert {ADMIN_KEYS}/identity.pem https://{url}"
@@ -147,6 +155,7 @@ def page() -> None:
         expect("the stores that the first machine lists", stores(one), [machine.ip for machine in machines])
         check_separation(three)
         check_journals(three)
+        check_map(machines)
         three.run("useradd --create-home alice")
         as_alice = ('paddock() { echo ' + site.password + ' | runuser -u alice -- env -C / HOME=/home/alice paddock '
                     '--timeout 60s "$@" $([ $1 != login ] || echo --password-file -); }\n')
@@ -375,7 +384,7 @@ def become_appliance(machine: Machine, seed: str) -> None:
     machine.write("/usr/lib/paddock/appliance", "")
     machine.write("/usr/local/bin/paddock-slot", "#!/bin/sh\necho '{\"version\": \"1\", \"state\": \"good\"}'\n")
     machine.write("/var/lib/paddock/node/node.conf", seed)
-    machine.run(f"for user in {' '.join(USERS.values())}; do useradd --system $user; done\n"
+    machine.run(f"for user in {' '.join(USERS.values())}; do id $user || useradd --system $user; done\n"
                 "chmod 755 /usr/local/bin/paddock-slot /var/lib/paddock; systemctl start paddock-node")
 
 
