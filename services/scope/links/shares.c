@@ -178,8 +178,10 @@ static struct share_figures figures_of(const struct share *s, struct flow_counts
 	out.failure = part.failed > 0 ? f->failure : FLOW_NO_FAILURE;
 	if (!server)
 		return out;
-	/* The client cannot tell its servers apart, but a server with one client knows its part exactly. */
-	if (!is_only_share && server->claim_count == 1) {
+	/* The client cannot tell its servers apart, but a server with one client knows its part exactly. A
+	 * server with more connections than the client has made also has callers that no probe reports. */
+	if (!is_only_share && server->claim_count == 1 &&
+	    server->window.connections <= f->window.connections) {
 		out.window = mirrored(server->window);
 		out.window.failed = part.failed;
 		out.window.retransmits = part.retransmits;

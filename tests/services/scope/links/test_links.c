@@ -295,6 +295,23 @@ static void a_balanced_client_gets_each_servers_own_figures(void **state)
 						  "b/db/curl > a/web/httpd:80 1 990\n");
 }
 
+static void a_client_is_not_credited_with_the_connections_of_strangers(void **state)
+{
+	struct world *w = *state;
+	struct told client = masqueraded, first = published, shared = published;
+
+	client.counts = (struct flow_counts){ .connections = 2, .bytes_sent = 20 };
+	first.counts = (struct flow_counts){ .connections = 1, .bytes_received = 10 };
+	shared.counts = (struct flow_counts){ .connections = 140, .bytes_received = 9000 };
+	shared.owner = "api/java";
+	client.ports[1] = shared.ports[0] = 40001;
+	tell(w, "a", first);
+	tell(w, "a", shared);
+	tell(w, "b", client);
+	assert_string_equal(links_after(w, 1000), "b/db/curl > a/api/java:80 1 10\n"
+						  "b/db/curl > a/web/httpd:80 1 10\n");
+}
+
 static void a_refusal_behind_a_published_port_ends_at_the_container(void **state)
 {
 	struct world *w = *state;
@@ -395,6 +412,7 @@ int main(void)
 		TEST(loopback_stays_within_its_namespace),
 		TEST(client_ports_pair_many_clients_with_many_servers),
 		TEST(a_balanced_client_gets_each_servers_own_figures),
+		TEST(a_client_is_not_credited_with_the_connections_of_strangers),
 		TEST(a_refusal_behind_a_published_port_ends_at_the_container),
 		TEST(a_refusal_ends_at_the_container_that_listened_last),
 		TEST(docker_proxy_is_looked_through),
