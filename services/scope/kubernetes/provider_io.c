@@ -11,6 +11,7 @@
 #define CONTROL_DELETE     "kubernetes_delete_pod"
 #define CONTROL_SCALE_UP   "kubernetes_scale_up"
 #define CONTROL_SCALE_DOWN "kubernetes_scale_down"
+#define CONFLICTS_MAX      8
 
 void kube_action_end(struct kube_action *a, unsigned status, const char *reason)
 {
@@ -183,20 +184,33 @@ static void on_changed(void *owner, const struct net_http_answer *answer, const 
 	finish(a);
 }
 
-static const struct net_http_call_ops change_ops = { .on_done = on_changed };
-
 /* A stateful set gives a new pod the same name, so the request names the very pod that the user has seen. */
 static void delete_pod(struct kube_action *a)
 {
+	static const struct net_http_call_ops ops = { .on_done = on_changed };
 	struct pk_bytes uid = map_id_name(a->call->node_id);
 	json_auto_t *options = json_pack("{s{ss%}}", "preconditions", "uid", uid.data, uid.len);
 
-	ask(a, "DELETE", options, &change_ops);
+	ask(a, "DELETE", options, &ops);
+}
+
+static void read_scale(struct kube_action *a);
+
+/* Each change of the controller's status makes a conflict too, and during a rollout there are many. */
+static void on_scaled(void *owner, const struct net_http_answer *answer, const struct pk_err *err)
+{
+	struct kube_action *a = owner;
+
+	if (answer != NULL && answer->status == 409 && ++a->conflicts < CONFLICTS_MAX)
+		read_scale(a);
+	else
+		on_changed(a, answer, err);
 }
 
 /* The answer carries its version, so the server refuses the change if somebody else came first. */
 static void on_scale(void *owner, const struct net_http_answer *answer, const struct pk_err *err)
 {
+	static const struct net_http_call_ops ops = { .on_done = on_scaled };
 	struct kube_action *a = owner;
 	json_auto_t *scale = answer_of(a, answer, err);
 
@@ -205,15 +219,20 @@ static void on_scale(void *owner, const struct net_http_answer *answer, const st
 	int64_t replicas = (int32_t)value_int(scale, "spec.replicas");
 	replicas += strcmp(a->call->control, CONTROL_SCALE_UP) == 0 ? 1 : replicas > 0 ? -1 : 0;
 	json_object_set_new(scale, "spec", json_pack("{sI}", "replicas", (json_int_t)replicas));
-	ask(a, "PUT", scale, &change_ops);
+	ask(a, "PUT", scale, &ops);
+}
+
+static void read_scale(struct kube_action *a)
+{
+	static const struct net_http_call_ops ops = { .on_done = on_scale };
+
+	ask(a, "GET", NULL, &ops);
 }
 
 static void scale(struct kube_action *a)
 {
-	static const struct net_http_call_ops ops = { .on_done = on_scale };
-
 	pk_buf_add_str(&a->target, "/scale");
-	ask(a, "GET", NULL, &ops);
+	read_scale(a);
 }
 
 /* ---- what is offered ------------------------------------------------------------------------- */

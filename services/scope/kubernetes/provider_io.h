@@ -33,6 +33,7 @@ struct kube_action {
 	struct pk_buf target; /* the path of the object */
 	char *container;      /* its name in the pod; NULL for other objects */
 	struct pk_buf out, errors;
+	unsigned conflicts;
 	bool is_terminal, is_truncated;
 };
 

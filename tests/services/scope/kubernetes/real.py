@@ -66,7 +66,9 @@ def check_controls(scope: Map) -> None:
                       {"cmd": ["sh", "-c", "echo out; echo error >&2; exit 3"]}, scope.login).json()
     expect("a command", (ran["exit_code"], ran["stdout"], ran["stderr"]), (3, "out\n", "error\n"))
     for control, count in (("kubernetes_scale_up", 2), ("kubernetes_scale_down", 1)):
-        expect(control, scope.control(scope.nodes("kube-controllers", "payments")[0], control).status, 200)
+        payments, = scope.nodes("kube-controllers", "payments")
+        scope.wait("the control", lambda: control in scope.controls("kube-controllers", payments))
+        expect(control, scope.control(payments, control).json(), {"value": {"replicas": count}})
         scope.wait(f"{count} pods", lambda: len(scope.nodes("pods", "payments")) == count)
     pod, = scope.nodes("pods", "payments")
     expect("deleting", scope.control(pod, "kubernetes_delete_pod").json(), {"removedNode": pod["id"]})

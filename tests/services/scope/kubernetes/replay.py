@@ -84,9 +84,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.answer(403, {"message": FORBIDDEN})
         elif last == "selfsubjectaccessreviews":
             self.answer(201, {"status": {"allowed": body["spec"]["resourceAttributes"]["verb"] != "delete"}})
-        elif self.command != "GET":
+        elif self.command != "GET":     # the first change meets a conflict
             self.server.changes.append((self.command, path, body))
-            self.answer(200, body)
+            self.answer(409 if len(self.server.changes) == 1 else 200, body)
         elif "watch" in options:
             self.watch(last)
         elif "limit" in options:
@@ -147,7 +147,7 @@ def check_controls(server: Server, scope: Map) -> None:
     expect("the definition", ("DB_PASSWORD" in definition, PASSWORD in definition), (True, False))
     expect("scaling", scope.control(pod, "kubernetes_scale_up").status, 200)
     expect("what was changed", server.changes, [("PUT", "/apis/apps/v1/namespaces/shop/deployments/payments/scale",
-                                                 {**server.answers["scale"], "spec": {"replicas": 2}})])
+                                                 {**server.answers["scale"], "spec": {"replicas": 2}})] * 2)
 
 
 def check_changes(server: Server, scope: Map, folder: Path) -> None:
@@ -198,11 +198,11 @@ def recorded() -> None:
 @scenario
 def refusals() -> None:
     with api_server() as (server, folder):
-        for user, flags, says in (("exec: {command: aws}", [], "'exec'"), ("tokenFile: absent", [], "absent"),
-                                  ("token: x", ["--kubernetes_context=other"], "no context 'other'"),
-                                  ("client-certificate-data: AAAA", [], "--kubernetes")):
+        for user, context, says in (("exec: {command: aws}", "shop", "'exec'"), ("tokenFile: absent", "shop", "absent"),
+                                    ("token: x", "other", "no context 'other'"),
+                                    ("client-certificate-data: AAAA", "shop", "--kubernetes")):
             done = subprocess.run([f"{BUILD}/paddock-scope", f"--work_dir={folder}/work", "--http_port=0",
-                                   kubeconfig(folder, server.server_port, user), *flags],
+                                   kubeconfig(folder, server.server_port, user), f"--kubernetes_context={context}"],
                                   capture_output=True, text=True, timeout=120, check=False)
             expect(f"{user}: {done.stderr}", (done.returncode != 0, says in done.stderr), (True, True))
 

@@ -29,7 +29,7 @@ def deployment(name: str, script: str) -> web.Json:
 
 WORKLOAD = {"apiVersion": "v1", "kind": "List", "items": [
     deployment("payments", "echo payments has started; echo paid > /tmp/index.html; exec httpd -f -p 8080 -h /tmp"),
-    deployment("checkout", f"while :; do wget -qT 2 -O /dev/null {PAYMENTS_IP}; usleep 300000; done"),
+    deployment("checkout", f"while :; do timeout 2 wget -qO /dev/null {PAYMENTS_IP}; usleep 300000; done"),
     {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "payments"}, "spec": {
         "clusterIP": PAYMENTS_IP, "selector": {"app": "payments"}, "ports": [{"port": 80, "targetPort": 8080}]}}]}
 
