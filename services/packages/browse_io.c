@@ -149,8 +149,13 @@ bool browse_rendering(struct operation *op, struct render_request request, struc
 
 	request.cluster = op->all->cluster;
 	int rc = render_package(&request, &made, &f, &err);
-	json_array_foreach (f.warnings, i, warning)
-		operation_warn(op, "the option %s", json_string_value(warning));
+	json_array_foreach (f.warnings, i, warning) {
+		struct pk_buf text = PK_BUF_INIT;
+
+		options_add_name(json_string_value(warning), &text);
+		operation_warn(op, "the option %s", pk_buf_str(&text));
+		pk_buf_release(&text);
+	}
 	if (rc == 0)
 		*out = made;
 	else if (rc == PK_EINVAL)

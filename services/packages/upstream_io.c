@@ -10,6 +10,9 @@
 #define INLINE_BYTES_MAX  (128u << 10) /* a longer answer is parsed on a pool thread */
 #define REFUSAL_BYTES_MAX 400
 
+/* Packages name no role, and their users can do nothing about it. */
+#define USUAL_WARNING "/role: is missing"
+
 struct upstream {
 	struct operation *op; /* NULL: it was freed while a thread parses */
 	step_f *next;
@@ -91,7 +94,8 @@ static void keep_warnings(struct upstream *u, const char *field)
 		int len = (int)strcspn(++at, "\"");
 		int index = *at == '(' ? (int)strcspn(at, "/\"") : 0;
 
-		operation_warn(u->op, "the app's %.*s", len - index, at + index);
+		if (strncmp(at + index, USUAL_WARNING, strlen(USUAL_WARNING)) != 0)
+			operation_warn(u->op, "the app's %.*s", len - index, at + index);
 		at += len + (at[len] != '\0');
 	}
 }

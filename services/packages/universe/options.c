@@ -138,18 +138,31 @@ static json_t *spelled_value(struct pk_bytes text)
 	return text.len > 0 ? value_parse(text, NULL) : NULL;
 }
 
+/* Returns owned. A port 80.0 must not reach a template with its point. */
+static json_t *as_written_for(const json_t *schema, json_t *value)
+{
+	double number = json_real_value(value);
+
+	if (json_is_real(value) && value_is(schema, "type", "integer") && number > -1e15 &&
+	    number < 1e15)
+		return json_integer((json_int_t)number);
+	return json_incref(value);
+}
+
 /* A fraction is never turned into a string, because the version 1.10 would become "1.1". */
 static json_t *coerce(const json_t *schema, json_t *value)
 {
 	json_auto_t *other = NULL;
 
 	if (json_schema_allows_type(schema, value))
-		return json_incref(value);
+		return as_written_for(schema, value);
 	if (json_is_string(value))
 		other = spelled_value(pk_text_trim(pk_bytes_str(json_string_value(value))));
 	else if (json_is_integer(value))
 		other = json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(value));
-	return json_incref(other != NULL && json_schema_allows_type(schema, other) ? other : value);
+	return other != NULL && json_schema_allows_type(schema, other)
+		       ? as_written_for(schema, other)
+		       : json_incref(value);
 }
 
 static bool is_used(const struct tidier *t, const char *name)
@@ -218,7 +231,11 @@ static void tidy_member(struct tidier *t, const json_t *parent, const char *key,
 					   : coerce(schema, value);
 	size_t mark = faults_enter(t->faults, "/%.*s", (int)len, key);
 
-	if (schema == NULL && !json_is_null(own))
+	if (json_is_null(own))
+		faults_warn(t->faults, "",
+			    schema != NULL ? "has no value, so its default is used"
+					   : "is not an option of this package");
+	else if (schema == NULL)
 		note_unknown(t, parent, key);
 	if (schema != NULL && json_is_object(own)) {
 		if (!json_is_object(json_object_getn(out, key, len)))

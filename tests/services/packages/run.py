@@ -279,6 +279,8 @@ def lint_names_mistakes() -> None:
     expect("our packages", [p["name"] for p in json.loads(c.package("search", "--json")) if p["selected"]], OURS)
     folder = write_package(Path(c.folder, "draft"), "draft", 0, '{"id": "a", "cmd": "{{wrod}}" {{#on}},{{/on}} }', {
         "on": {"type": "boolean", "default": False}, "word": {"type": "text"}, "n": {"minimum": 2, "default": 1}})
+    saved_on_windows = "\ufeff" + (folder / "config.json").read_text().replace(", ", ",\r\n")
+    (folder / "config.json").write_bytes(saved_on_windows.encode())
     done = c.run("package", "lint", str(folder))
     expect("the status", done.returncode, 1)
     says("the findings", done.stdout, "'text' is not one of", "the default of n is 1", "{{wrod}} is neither",

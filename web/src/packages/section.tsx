@@ -51,13 +51,20 @@ const SERVICE_COLUMNS: Column<Service>[] = [
 ];
 
 const PACKAGE_COLUMNS: Column<Summary>[] = [
-  { title: "Package", value: ({ name }) => name, cell: ({ name }) => <a href={packageHref(name)}>{name}</a> },
-  { title: "Version", value: ({ currentVersion }) => currentVersion },
+  {
+    title: "Package",
+    value: ({ name }) => name,
+    cell: ({ name, currentVersion }) => (
+      <>
+        <a href={packageHref(name)}>{name}</a> <span class="dim">{currentVersion}</span>
+      </>
+    ),
+  },
   {
     title: "Description",
     wide: true,
     value: ({ description, tags }) => `${description} ${tags.join(" ")}`,
-    cell: ({ description }) => <span class="summary">{description}</span>,
+    cell: ({ description }) => <span title={description}>{description}</span>,
   },
 ];
 

@@ -179,6 +179,20 @@ static void test_options_are_read_as_people_write_them(void **state)
 	faults_release(&f);
 }
 
+static void test_a_whole_number_loses_its_point_and_null_is_named(void **state)
+{
+	json_auto_t *schema = sample(
+		"{'properties': {'a': {'type': 'integer'}, 'b': {'type': 'integer'}, 'c': {}}}");
+	json_auto_t *given = sample("{'a': 80.0, 'b': '81.0', 'c': null}");
+	struct faults f = { .warnings = json_array() };
+	json_auto_t *tidy = options_tidy(schema, given, NULL, &f);
+
+	pk_ignore(state, "cmocka's");
+	assert_json(tidy, "{'a': 80, 'b': 81, 'c': null}");
+	assert_json(f.warnings, "['/c: has no value, so its default is used']");
+	faults_release(&f);
+}
+
 /* Returns owned: the definition, the faults, or the message about the package. */
 static json_t *render(const char *template, const char *options_text, const char *id, int code)
 {
@@ -262,6 +276,7 @@ int main(void)
 		cmocka_unit_test(test_each_keyword_accepts_and_refuses),
 		cmocka_unit_test(test_schemas_have_limits),
 		cmocka_unit_test(test_options_are_read_as_people_write_them),
+		cmocka_unit_test(test_a_whole_number_loses_its_point_and_null_is_named),
 		cmocka_unit_test(test_a_template_learns_its_final_id),
 		cmocka_unit_test(test_a_failure_names_the_option_or_the_package),
 		cmocka_unit_test(test_lint_tries_each_switch),
