@@ -193,7 +193,7 @@ static int take_extras(struct rendering *out, struct pk_err *err)
 /* A part such as ".." would make the installer's paths mean something else than the scheduler's. */
 static bool is_plain_id(const char *id)
 {
-	return id[1] != '\0' && strstr(id, "/.") == NULL &&
+	return strstr(id, "/.") == NULL &&
 	       id[strspn(id, "abcdefghijklmnopqrstuvwxyz0123456789-./")] == '\0';
 }
 
@@ -212,7 +212,9 @@ static int render_template(const struct render_request *q, const struct mustache
 	char *own = render_absolute_id("", value_str(out->definition, "id"));
 	char *id = render_absolute_id("", q->id != NULL ? q->id : own);
 	out->own_id = value_string(own);
-	if (!is_plain_id(id))
+	if (id[1] == '\0')
+		faults_add(f, "", "the service has no name: set the option for it, or give an id");
+	else if (!is_plain_id(id))
 		faults_add(f, "",
 			   "'%.200s' is no name for a service: use small letters, digits and "
 			   "hyphens, as in /shop/db-2",

@@ -1,26 +1,42 @@
-"""make packages-real: each package of our repository but postgres, with its program from Debian or conda-forge."""
+"""make packages-real: the packages of our repository, each with its program from Debian or conda-forge."""
 import contextlib
 import functools
+import glob
+import io
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
 import sys
+import tarfile
+import tempfile
 from pathlib import Path
 from typing import Any, Iterator
 
+from agent.container import images
 from lab import conda, web
 from lab.basics import BUILD, ROOT, free_port, need, wait_for
 from lab.scenarios import expect, run, scenario
 from package_lab import SECONDS, Lab, says
 
 STACK = contextlib.ExitStack()
+POSTGRES = "/usr/lib/postgresql"
+
+
+@functools.cache
+def registry() -> images.Registry:
+    started = images.Registry(STACK.enter_context(tempfile.TemporaryDirectory()))
+    STACK.callback(started.daemon.stop)
+    return started
 
 
 @functools.cache
 def cluster() -> Lab:
     c = Lab()
+    with open(f"{c.dir}/agent.1/flags", "a", encoding="utf-8") as flags:
+        print(f"\n--docker_config={images.logins(registry().host)}", file=flags)
     STACK.enter_context(c)
     return c
 
@@ -84,6 +100,31 @@ def redis_keeps_its_keys() -> None:
                 return b"NOAUTH" in s.recv(100)
             return False
         wait_for("its virtual address", answers, SECONDS, 0.5)
+
+
+def layer_of(programs: list[str], folders: list[str]) -> bytes:
+    """Return a layer with programs of this machine, their libraries, and some folders."""
+    libraries = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=False).stdout
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w:gz", compresslevel=1) as tar:
+        tar.dereference = True
+        for path in sorted({*programs, *folders, *re.findall(r"(/\S+) \(0x", libraries)}):
+            tar.add(path, filter=lambda entry: None if entry.name.endswith(("/bitcode", "/localtime")) else entry)
+    return out.getvalue()
+
+
+@scenario
+def postgres_runs_in_an_image() -> None:
+    tools = "cat chmod chown find id mkdir mv od rm sed setpriv sort sync tee tr".split()
+    server = [path for name in ("initdb", "postgres", "pg_isready") for path in glob.glob(f"{POSTGRES}/*/bin/{name}")]
+    image = registry().push("database", layer_of(
+        ["/bin/sh", *(f"/usr/bin/{tool}" for tool in tools), *server],
+        [*glob.glob(f"{POSTGRES}/*/lib"), "/usr/share/postgresql", "/usr/share/zoneinfo", "/usr/lib/locale/C.utf8",
+         "/etc/passwd", "/etc/group"]), Env=["PATH=/usr/bin:/bin"])
+    with installed("postgres", service={"image": image}, postgres={"user": "ada", "database": "shop"}) as c:
+        expect("the answer", output("psql", "-Atq", "-h", "127.0.0.1", "-p", str(c.task_port("/postgres")), "-U", "ada",
+                                    "-c", "SELECT current_database(), pg_stat_file('/usr/bin/psql', true)", "shop",
+                                    PGPASSWORD=c.paddock("secret", "get", "postgres-password")), "shop|\n")
 
 
 @scenario

@@ -4,7 +4,7 @@
 packages-check: $(PROGRAMS)
 	@$(PROVE) tests/services/packages/run.py
 
-## make packages-real   installs each other package of our repository with its real program; ONLY=redis,flink
+## make packages-real   installs the other packages of our repository with their real programs, and postgres from an image; ONLY=redis,flink
 packages-real: $(PROGRAMS) $(LIBRARIES)
 	@$(PROVE) tests/services/packages/real.py
 
