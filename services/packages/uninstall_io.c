@@ -491,6 +491,16 @@ static void prefer_installed(json_t *selected)
 			json_array_remove(selected, i - 1);
 }
 
+/* Data is never deleted on a guess: a word that is a package's name also selects the service that has it as its id. */
+static void add_namesake(json_t *selected, const json_t *services, const char *word)
+{
+	char *id = render_absolute_id("", word);
+
+	if (installed_app(selected, id) == NULL)
+		json_array_append(selected, json_object_get(services, id));
+	free(id);
+}
+
 static void choose_services(struct operation *op)
 {
 	json_auto_t *services = installed_services(value_at(op->answer, "apps"));
@@ -506,8 +516,10 @@ static void choose_services(struct operation *op)
 			json_object_set(services, d->key, d->value);
 	u->queue = browse_select(op, services);
 	u->results = json_array();
-	if (!takes_all)
+	if (!takes_all && !deletes_volumes(op))
 		prefer_installed(u->queue);
+	else if (!takes_all && browse_text(op, "appId") == NULL)
+		add_namesake(u->queue, services, value_str(op->body, "packageName"));
 	if (json_array_size(u->queue) == 0 || (json_array_size(u->queue) > 1 && !takes_all) ||
 	    (browse_text(op, "packageName") == NULL && browse_text(op, "appId") == NULL))
 		browse_fail_selection(op, u->queue);

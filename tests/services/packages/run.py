@@ -189,6 +189,17 @@ def group_is_one_service() -> None:
 
 
 @scenario
+def volumes_are_not_deleted_on_a_guess() -> None:
+    c = cluster()
+    c.package("install", "echo", "--app-id", "careful")
+    c.package("install", "broken", "--package-version", "1.0", "--app-id", "echo")
+    says("a package and a service of one name", c.refusal("uninstall", "echo", "--volumes"), "/careful, /echo")
+    c.package("uninstall", "/echo", "--volumes")
+    expect("what is left", [app for app in c.apps() if app in ("/careful", "/echo")], ["/careful"])
+    c.package("uninstall", "echo", "--volumes")
+
+
+@scenario
 def uninstall_removes_framework_reservations_and_znodes() -> None:
     c = cluster()
     says("a taken name", c.refusal("install", "planner", "--set", "service.name=marathon"), "is registered already")
