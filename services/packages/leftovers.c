@@ -54,6 +54,18 @@ static bool has_rival(const json_t *own, const json_t *frameworks, const json_t 
 	return false;
 }
 
+void leftovers_add_rival(json_t *frameworks, const json_t *record)
+{
+	const json_t *recorded = value_at(record, "framework");
+
+	if (recorded != NULL)
+		json_array_append_new(frameworks,
+				      json_pack("{s{s{ss} ss sO*}}", "framework_info", "id",
+						"value", value_str(recorded, "id"), "principal",
+						value_str(recorded, "principal"), "roles",
+						value_at(recorded, "roles")));
+}
+
 /* Returns the instance of an app for which the reservation was made, or NULL. */
 static const char *holder_of(const json_t *reservation)
 {
@@ -119,10 +131,10 @@ struct leftovers leftovers_find(const json_t *record, const json_t *deleted_apps
 				l.away++;
 			else if (is_held)
 				l.held++;
-			else if (has_rival(own, frameworks, last))
-				l.ambiguous++;
 			else if (is_volume && !with_volumes)
 				l.kept++;
+			else if (has_rival(own, frameworks, last))
+				l.ambiguous++;
 			else
 				json_array_append(is_volume ? volumes : reserved, resource);
 		}

@@ -20,6 +20,10 @@ size_t leftovers_find_framework(const json_t *frameworks, const char *name, json
 /* Returns whether the scheduler of the framework with this id is connected to the master. */
 bool leftovers_is_connected(const json_t *frameworks, const char *id);
 
+/* Adds the framework of an uninstall's record, if it has one, to `frameworks`. The master has forgotten that
+ * framework, but its volumes may be kept. */
+void leftovers_add_rival(json_t *frameworks, const json_t *record);
+
 struct leftovers { /* release it */
 	json_t *calls; /* owned: the master's DESTROY_VOLUMES and UNRESERVE_RESOURCES that are due now */
 	size_t held;      /* reservations that the scheduler of apps has yet to release */

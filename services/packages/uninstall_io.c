@@ -176,11 +176,13 @@ static void remove_secrets(struct operation *op)
 static void on_znodes_removed(struct operation *op)
 {
 	struct uninstall *u = op->work;
+	/* Volumes that could not be looked at need their passwords as much as those that are known. */
+	bool may_have_volumes = u->keeps_volumes || (u->is_unfinished && !deletes_volumes(op));
 
 	if (op->result.code != 0)
 		operation_warn(op, "%s", op->result.text);
 	u->is_unfinished |= op->result.code != 0;
-	if (!u->keeps_volumes)
+	if (!may_have_volumes)
 		u->secrets = secrets_generated_for(op->all->cfg.secrets, id_of(u));
 	remove_secrets(op);
 }
@@ -235,6 +237,35 @@ static void send_calls(struct operation *op)
 	json_array_remove(u->calls, 0);
 }
 
+/* Returns an owned list of the frameworks that may own reservations: the master's, and those of other uninstalls. */
+static json_t *possible_owners(const struct operation *op)
+{
+	const struct uninstall *u = op->work;
+	json_t *owners = json_array();
+
+	json_array_extend(owners, u->frameworks);
+	for (const struct document *d = table_first(op->all->uninstalls); d != NULL;
+	     d = table_next(d))
+		if (strcmp(d->key, id_of(u)) != 0)
+			leftovers_add_rival(owners, d->value);
+	return owners;
+}
+
+/* A new leading master does not know an agent's reservations until that agent has reported. */
+static void note_unreported_agents(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (value_at(u->record, "framework") == NULL ||
+	    value_count(op->answer, "get_agents.recovered_agents") == 0)
+		return;
+	operation_warn(op,
+		       "some agents have not reported to the new leading master, and may have "
+		       "reservations of %s: run the uninstall again later",
+		       id_of(u));
+	u->is_unfinished = true;
+}
+
 static void on_agents(struct operation *op)
 {
 	struct uninstall *u = op->work;
@@ -245,7 +276,8 @@ static void on_agents(struct operation *op)
 	}
 	if (is_forbidden(op, "reservations") || !operation_succeeded(op))
 		return;
-	struct leftovers left = leftovers_find(u->record, u->deleted_apps, u->frameworks,
+	json_auto_t *owners = possible_owners(op);
+	struct leftovers left = leftovers_find(u->record, u->deleted_apps, owners,
 					       value_at(op->answer, "get_agents.agents"),
 					       deletes_volumes(op));
 	json_decref(u->calls);
@@ -264,6 +296,7 @@ static void on_agents(struct operation *op)
 				       "%zu reservations stay, because another framework has the "
 				       "role and the principal of %s",
 				       left.ambiguous, id_of(u));
+		note_unreported_agents(op);
 		u->is_unfinished |= left.away > 0;
 		u->keeps_volumes |= left.kept > 0;
 		remove_znodes(op);

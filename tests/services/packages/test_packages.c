@@ -123,6 +123,24 @@ static void test_only_the_frameworks_own_reservations_go(void **state)
 	leftovers_release(&shared);
 }
 
+static void test_volumes_that_another_uninstall_has_kept_stay(void **state)
+{
+	json_auto_t *record = sample(
+		"{'framework': {'id': 'f', 'principal': 'p', 'roles': ['r']}}");
+	json_auto_t *kept = sample("{'framework': {'id': 'g', 'principal': 'p', 'roles': ['r']}}");
+	json_auto_t *agents = sample("[" AGENT("one", true, RESERVATIONS, "") "]");
+	json_auto_t *rivals = json_array();
+
+	pk_ignore(state, "cmocka's");
+	leftovers_add_rival(rivals, kept);
+	struct leftovers keeping = leftovers_find(record, NULL, rivals, agents, false),
+			 deleting = leftovers_find(record, NULL, rivals, agents, true);
+	assert_true(json_array_size(keeping.calls) == 0 && keeping.kept == 1);
+	assert_true(json_array_size(deleting.calls) == 0 && deleting.ambiguous == 2);
+	leftovers_release(&keeping);
+	leftovers_release(&deleting);
+}
+
 /* Takes `got`. */
 static void assert_text(char *got, const char *wanted)
 {
@@ -149,6 +167,7 @@ int main(void)
 		cmocka_unit_test(test_a_difference_names_each_leaf),
 		cmocka_unit_test(test_fit_counts_what_is_free),
 		cmocka_unit_test(test_only_the_frameworks_own_reservations_go),
+		cmocka_unit_test(test_volumes_that_another_uninstall_has_kept_stay),
 		cmocka_unit_test(test_a_login_stays_with_its_host),
 	};
 
