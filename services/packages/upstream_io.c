@@ -1,6 +1,8 @@
 /* An operation's requests to the leading scheduler and master. */
 #include "packages/operation_io.h"
 
+#include <strings.h>
+
 #include "api/answer_io.h"
 #include "base/encode.h"
 #include "base/utf8.h"
@@ -142,7 +144,9 @@ static size_t name_caller(const struct operation *op, char *peer, struct net_htt
 		fields[count++] = (struct net_http_field){ CALLER_PEER_FIELD,
 							   net_addr_text(op->q.peer, peer) };
 	}
-	if (login != NULL && !secure)
+	/* Until the cluster enforces its logins, the daemons may have passwords of their own. */
+	if (login != NULL && op->q.caller == NULL &&
+	    (!secure || strncasecmp(login, "Basic ", strlen("Basic ")) == 0))
 		fields[count++] = (struct net_http_field){ "Authorization", login };
 	return count;
 }
@@ -152,7 +156,7 @@ static void attempt(struct operation *op)
 	static const struct net_http_call_ops ops = { .on_done = on_done };
 	const struct packages_config *cfg = &op->all->cfg;
 	struct upstream *u = op->upstream;
-	struct net_http_field fields[2];
+	struct net_http_field fields[3];
 	char peer[NET_ADDR_TEXT_BYTES];
 
 	api_client_close(&u->client);
