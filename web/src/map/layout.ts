@@ -108,7 +108,7 @@ function force({ nodes, edges }: Sketch): Arrangement {
   )
     .id(({ id }) => id)
     .distance(({ source, target }) => (source as Body).radius + (target as Body).radius + (small ? 90 : 60));
-  const ticks = small ? 200 : 60;
+  const ticks = small ? 200 : 40;
   const simulation = forceSimulation(bodies)
     .stop()
     .alphaDecay(1 - 0.01 ** (1 / ticks))
@@ -122,7 +122,7 @@ function force({ nodes, edges }: Sketch): Arrangement {
     .force("x", forceX().strength(0.1 / ASPECT))
     .force("y", forceY().strength(0.1 * Math.sqrt(ASPECT)));
   simulation.tick((ticks * 3) / 4); // collisions are costly, and they matter only at the end
-  simulation.force("room", forceCollide<Body>(({ radius }) => radius).iterations(2)).tick(ticks / 4);
+  simulation.force("room", forceCollide<Body>(({ radius }) => radius).iterations(small ? 2 : 1)).tick(ticks / 4);
   return { places: new Map(bodies.map(({ id, x, y }) => [id, { x, y }])), routes: new Map() };
 }
 
