@@ -346,9 +346,13 @@ static void on_switched(void *owner, struct net_stream *s, const struct net_http
 	}
 	if (w->is_paused)
 		net_stream_pause(s);
+	w->receiving = true; /* so that the socket outlives an on_open that closes it */
 	if (w->ops->on_open != NULL)
 		w->ops->on_open(w->owner);
-	if (w->ops != NULL && rest.len > 0)
+	w->receiving = false;
+	if (w->ops == NULL)
+		finish(w, "");
+	else if (rest.len > 0)
 		on_bytes(w, rest);
 }
 

@@ -115,6 +115,33 @@ static void binary_messages_travel_both_ways(void **state)
 	pair_close(&p);
 }
 
+static void send_and_close(void *owner)
+{
+	struct end *e = owner;
+
+	net_websocket_send_binary(e->socket, pk_bytes_str("all"));
+	net_websocket_close(e->socket);
+	e->socket = NULL;
+}
+
+static void a_socket_may_be_closed_as_it_opens(void **state)
+{
+	static const struct net_websocket_ops hasty = { .on_open = send_and_close,
+							.on_close = on_close };
+	struct pair p;
+
+	(void)state;
+	pair_open(&p, NULL, "/other", 0);
+	const struct net_websocket_opts dial = {
+		.to = { .host = "127.0.0.1", .port = net_http_port(p.http) }, .target = "/echo"
+	};
+
+	p.client.socket = net_websocket_dial(p.loop, &dial, &hasty, &p.client);
+	RUN_UNTIL(p.loop, p.server.is_closed);
+	assert_string_equal(pk_buf_str(&p.server.in), "all");
+	pair_close(&p);
+}
+
 static void a_host_with_a_slash_is_a_domain_socket(void **state)
 {
 	char folder[] = "/tmp/paddock-websocket-XXXXXX";
@@ -174,6 +201,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(binary_messages_travel_both_ways),
+		cmocka_unit_test(a_socket_may_be_closed_as_it_opens),
 		cmocka_unit_test(a_host_with_a_slash_is_a_domain_socket),
 		cmocka_unit_test(a_refusal_has_the_status_and_words_of_the_server),
 		cmocka_unit_test(a_message_over_the_limit_closes_the_socket),
