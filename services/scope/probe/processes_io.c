@@ -36,9 +36,10 @@ struct process {
 	char *heir_id;      /* of a supervisor or helper: the container of the task below it */
 	struct supervision supervision;
 	bool is_unplaced;    /* it is in a container that is not known yet */
+	bool is_of_docker;   /* by the path of its cgroup */
 	uint64_t generation; /* of the inventory, when it was last placed */
 	uint64_t scan;       /* the last one that saw it */
-	int64_t identified_ms;
+	int64_t noticed_ms, identified_ms;
 	uint64_t files_max;
 	struct rate cpu_ms;
 	struct map_node *node;
@@ -147,6 +148,7 @@ static void place(struct processes *ps, struct process *x, const struct process 
 	struct pk_bytes path = read_cgroup_path(ps, x->pid);
 
 	x->is_unplaced = false;
+	x->is_of_docker = path.len > 0 && memmem(path.data, path.len, "docker", 6) != NULL;
 	const struct probe_container *c = container_by_cgroup(ps, x, path);
 	const char *id = NULL;
 
@@ -203,7 +205,9 @@ static void show_command(struct processes *ps, const struct process *x,
 	const struct mask *mask = c != NULL ? &c->mask : NULL;
 	struct pk_bytes all = pk_buf_bytes(&ps->arguments);
 	struct pk_bytes first = pk_bytes_str(all.len > 0 ? (const char *)all.data : x->stat.comm);
-	bool withholds = x->is_unplaced && age_ms(ps, x) < WITHHOLD_MS;
+	/* Only the Engine knows the secrets of its containers, however long it takes to tell them. */
+	bool withholds = x->is_unplaced &&
+			 (x->is_of_docker || ps->now_ms - x->noticed_ms < WITHHOLD_MS);
 
 	if (withholds) /* a program may have rewritten its first argument, so it ends at a blank too */
 		first.len = strcspn((const char *)first.data, " ");
@@ -359,6 +363,7 @@ static struct process *get_process(struct processes *ps, int pid, unsigned depth
 	*x = (struct process){ .pid = pid,
 			       .stat = stat,
 			       .scan = ps->scan,
+			       .noticed_ms = ps->now_ms,
 			       .cpu_ms.at_ms = reading_ticks_to_ms(stat.start_ticks) };
 	HASH_ADD_INT(ps->all, pid, x);
 	if (stat.is_kernel_thread) /* it stays in the table, so that it is not read again */

@@ -1,4 +1,5 @@
 """The probe over a long life, outside CI: containers come and go, a pipe lies unused, and the network is cut."""
+import json
 import os
 import re
 import subprocess
@@ -16,6 +17,9 @@ CONTAINERS = int(os.environ.get("CONTAINERS", "10000"))
 AT_ONCE = 100
 GROWTH_KIB_MAX = 2048
 RETURN_SECONDS_MAX = 10
+# Runs a process in the cgroup of a container that the Engine does not describe.
+UNDESCRIBED = f"""cd /sys/fs/cgroup; [ ! -d memory ] || cd memory; mkdir -p docker/{"ab" * 32}
+    echo $$ >docker/{"ab" * 32}/cgroup.procs; exec dash -c 'read -r _' turquoise"""
 
 
 def holdings(daemon: Daemon) -> tuple[int, int]:
@@ -32,6 +36,7 @@ def main() -> None:
                              "/run/docker.sock"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         probe = host.daemon("probe", ["paddock-probe", f"--app={OWN_ADDRESS}:{app.port}", "--app_credentials=a:b",
                                       "--host_shell"])
+        undescribed = host.spawn(["sh", "-ec", UNDESCRIBED], stdin=subprocess.PIPE)
         probe.start()
         until("the host", lambda: HOST_ID in app.nodes("hosts"))
         control = app.details("hosts", HOST_ID)["controls"]
@@ -69,6 +74,15 @@ def main() -> None:
         seconds = time.monotonic() - began
         print(f"all was right {seconds:.1f} s after the network had returned")
         expect("a quick return", seconds < RETURN_SECONDS_MAX, True)
+
+        # The unused pipe has taken a minute, so the new probe meets an old process.
+        earlier = app.get("/api/probes")[0]["id"]
+        probe.kill()
+        probe.start()
+        until("the old probe to go", lambda: earlier not in [one["id"] for one in app.get("/api/probes")])
+        until("the process", lambda: "dash" in app.labels("processes"))
+        expect("its arguments in the app", "turquoise" in json.dumps(app.get("/api/report")), False)
+        undescribed.communicate()
 
 
 if __name__ == "__main__":
