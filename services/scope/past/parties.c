@@ -3,6 +3,9 @@
 #include "view/describe.h"
 
 #define SERVICES ((1u << TOPOLOGY_SERVICE) | (1u << TOPOLOGY_APP))
+#define CONTROLLERS                                                                                \
+	((1u << TOPOLOGY_DEPLOYMENT) | (1u << TOPOLOGY_DAEMON_SET) |                               \
+	 (1u << TOPOLOGY_STATEFUL_SET) | (1u << TOPOLOGY_CRON_JOB))
 
 static struct party party_with(const char *id, struct pk_bytes text, const char *view,
 			       struct pk_buf *label)
@@ -14,10 +17,14 @@ static struct party party_with(const char *id, struct pk_bytes text, const char 
 
 struct party party_of_node(const struct graph *g, const struct map_node *n, struct pk_buf *label)
 {
-	struct ancestors services = describe_ancestors(g, n, SERVICES);
+	/* The first of these that exists gives the name. A pod's containers have names such as "main". */
+	static const unsigned wholes[] = { SERVICES, CONTROLLERS, 1u << TOPOLOGY_POD };
+	struct ancestors found = { 0 };
 
-	if (services.count > 0)
-		n = services.all[0];
+	for (size_t i = 0; found.count == 0 && i < PK_COUNT(wholes); i++)
+		found = describe_ancestors(g, n, wholes[i]);
+	if (found.count > 0)
+		n = found.all[0];
 	return party_with(n->id, describe_label(n), topology_infos[n->topology].view, label);
 }
 

@@ -67,7 +67,7 @@ static void describe(struct probe *p, struct probe_container *c, int pid,
 	describe_oci_container(&draft, config, c->cgroup_name != NULL ? c->cgroup_name : short_id,
 			       &c->mask);
 	if (cgroup_pod_uid(cgroup_path, pod_uid)) {
-		map_node_set(&draft, "kubernetes_pod_uid", pod_uid);
+		describe_pod(&draft, pod_uid);
 		map_node_set(&draft, "docker_label_io.kubernetes.pod.uid", pod_uid);
 	}
 	add_addresses(&draft, pid);

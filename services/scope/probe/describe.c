@@ -185,6 +185,17 @@ static void add_docker_state(struct map_node *n, const json_t *state)
 	}
 }
 
+void describe_pod(struct map_node *n, const char *uid)
+{
+	if (uid == NULL || *uid == '\0')
+		return;
+	char *id = map_id(TOPOLOGY_POD, uid);
+
+	map_node_set(n, "kubernetes_pod_uid", uid);
+	map_node_add_parent(n, TOPOLOGY_POD, id);
+	free(id);
+}
+
 void describe_docker_container(struct map_node *n, const json_t *inspected, struct mask *m)
 {
 	const char *name = value_str(inspected, "Name"), *image = value_str(inspected, "Image");
@@ -204,8 +215,7 @@ void describe_docker_container(struct map_node *n, const json_t *inspected, stru
 	set_text(n, "docker_container_created", value_text(inspected, "Created"));
 	set_text(n, "docker_container_network_mode",
 		 value_text(inspected, "HostConfig.NetworkMode"));
-	set_text(n, "kubernetes_pod_uid",
-		 json_string_value(json_object_get(labels, "io.kubernetes.pod.uid")));
+	describe_pod(n, json_string_value(json_object_get(labels, "io.kubernetes.pod.uid")));
 	map_node_printf(n, "docker_container_restart_count", "%" PRId64,
 			value_int(inspected, "RestartCount"));
 	add_docker_state(n, value_at(inspected, "State"));

@@ -19,6 +19,8 @@
 
 /* Both teach `m` the container's secrets first. The caller sets its `names` and `hides_all` before. */
 void describe_docker_container(struct map_node *n, const json_t *inspected, struct mask *m);
+/* Names the pod of a container; `uid` may be NULL. Kubernetes itself lists no sandbox among a pod's containers. */
+void describe_pod(struct map_node *n, const char *uid);
 /* `name` is used unless Kubernetes has given the container one. `config` may be NULL. */
 void describe_oci_container(struct map_node *n, const json_t *config, const char *name,
 			    struct mask *m);

@@ -102,7 +102,8 @@ def check_missing_right(kubernetes: Kubernetes, scope: Map) -> None:
 def check_broken_link(kubernetes: Kubernetes, scope: Map) -> None:
     kubernetes.kubectl("-n shop apply -f -", deployment("payments", "exec httpd -f -p 9090"))
     scope.wait("the broken link and its cause",
-               lambda: "payments went to version 2" in json.dumps(scope.get("/api/incidents")))
+               lambda: any(one["headline"] == "checkout cannot reach payments." and "went to version 2" in one["detail"]
+                           for one in scope.get("/api/incidents")["incidents"]))
 
 
 def record(kubernetes: Kubernetes) -> None:
