@@ -20,7 +20,8 @@ PROOFS_services += flows-check probe-check
 PROOFS_security += gateway-check routes-check
 PROOFS_services += packages-check packages-real
 PROOFS_cli := cli-check cli-cluster-check cluster-upgrade-check
-PROOFS_web := web-lint web-check web-sections-check scope-page-check
+BENCHMARKS_web := bench-site
+PROOFS_web := web-lint web-check site-walk web-sections-check scope-page-check
 PROOFS_docs := docs-check
 
 BENCHMARKS_store := bench-store
