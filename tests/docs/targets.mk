@@ -1,11 +1,11 @@
 .PHONY: docs-check cluster-docs pictures
 ## make docs-check    links, names of flags and commands, generated pages, and the examples on the default ports; ONLY=links
-docs-check: $(PROGRAMS) $(O)/tests/store/test_config
+docs-check: $(PROGRAMS) $(O)/tests/store/test_config $(O)/tests/security/issue
 	@$(PROVE) tests/docs/run.py
 
 ## make docs          renews the pages that are generated from the programs
 docs: cluster-docs
-cluster-docs: $(PROGRAMS)
+cluster-docs: $(PROGRAMS) $(O)/tests/security/issue
 	@$(PROVE) tests/docs/reference.py
 
 ## make pictures      renews the screenshots in docs/pictures, from a real local cluster
