@@ -104,6 +104,10 @@ def check_broken_link(kubernetes: Kubernetes, scope: Map) -> None:
     scope.wait("the broken link and its cause",
                lambda: any(one["headline"] == "checkout cannot reach payments." and "went to version 2" in one["detail"]
                            for one in scope.get("/api/incidents")["incidents"]))
+    kubernetes.kubectl("-n shop apply -f -", WORKLOAD)
+    kubernetes.kubectl("-n shop rollout status deployment payments")
+    scope.wait("the repair", lambda: not scope.get("/api/incidents")["incidents"] and
+               len(scope.nodes("pods", "payments")) == 1)
 
 
 def record(kubernetes: Kubernetes) -> None:
@@ -132,12 +136,12 @@ def helm() -> None:
         payments, = scope.nodes("services", "payments")
         scope.wait("the Service's caller", lambda: any(table["connections"] for table in
                                                        scope.details("services", payments)["connections"]))
+        check_broken_link(kubernetes, scope)
         check_controls(scope)
         check_restart(kubernetes, scope)
         if os.environ.get("RECORD"):
             record(kubernetes)
         check_missing_right(kubernetes, scope)
-        check_broken_link(kubernetes, scope)
 
 
 @scenario
