@@ -21,7 +21,8 @@ services:
     command: [paddock-probe, "--app=http://127.0.0.1:4040", --app_credentials=file:///run/secrets/login]
     user: "0"
     # It watches the whole host, so it shares the host's processes and network.
-    privileged: true
+    cap_add: [SYS_ADMIN, SYS_PTRACE, NET_ADMIN, DAC_READ_SEARCH]
+    security_opt: ["apparmor:unconfined"]
     pid: host
     network_mode: host
     volumes:

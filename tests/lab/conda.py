@@ -19,7 +19,6 @@ from lab.basics import BUILD
 NOT_RUN = 77
 VERSIONS = {
     "apache-flink-libraries": "1.20.1",
-    "docker-compose": "5.5.1",
     "kubernetes-client": "1.34.3",
     "kubernetes-helm": "4.2.0",
     "kubernetes-node": "1.34.3",

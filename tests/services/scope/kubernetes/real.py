@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from kube_host import Kubernetes
-from lab import conda, web
-from lab.basics import BUILD, ROOT
+from lab import web
+from lab.basics import BUILD, ROOT, need
 from lab.hosts import IMAGE, new_hosts
 from lab.scenarios import expect, run, scenario
 from lab.secure import basic
@@ -149,14 +149,16 @@ def compose() -> None:
     with new_hosts() as hosts:
         host = hosts.add("one")
         host.start_engine()
-        program = conda.program("docker-compose")
+        program = need("/usr/bin/docker-compose", "docker-compose")
         host.run(f"docker load -i {ARCHIVE}; cp {EXAMPLES}/compose.yaml .; echo admin:sesame > login\n"
                  f"{program} up -d; docker run -d --name web {IMAGE} httpd -f")
 
         def answer(path: str) -> str:
             return host.attempt(f"curl -fs -u admin:sesame 127.0.0.1:4040/api/{path}")[1]
         Map("").wait("the container", lambda: '"web"' in answer("topology/containers"))
-        expect("what the probe cannot see", "probe_blind_spots" in answer("report"), False)
+        machine, = json.loads(answer("report"))["Host"]["nodes"].values()
+        expect("what the probe cannot see", machine["latest"].get("probe_blind_spots"), None)
+        Map("").wait("the probe's own link", lambda: '"port":4040' in answer("map?view=containers"))
         expect("a control", "exited" in answer("containers/web/stop -X POST"), True)
 
 
