@@ -233,7 +233,7 @@ def job_from_add_to_rm() -> None:
     paddock("job", "logs", "shop.report", "-n", "1", out=r"\Aa=b\n\Z")
     report, = wait_for("the copy of the output", lambda: [
         each for each in paddock.json("job", "history", "shop.report") if each.get("stdout")], 120)
-    os.unlink(glob.glob(f"{paddock.folder}/agent.*/work/slaves/*/frameworks/*/executors/{report['tasks'][0]}"
+    os.unlink(glob.glob(f"{paddock.folder}/agent.*/*/slaves/*/frameworks/*/executors/{report['tasks'][0]}"
                         "/runs/latest/stdout")[0])
     paddock("job", "logs", "shop.report", "-n", "1", out=r"\Aa=b\n\Z", err="only the end of the output")
     wait_for("the run of the child", lambda: paddock.json("job", "history", "shop.mail"), 120)

@@ -33,7 +33,7 @@ struct hook_process {
 	char name[HOOK_NAME_BYTES], cgroup[HOOK_NAME_BYTES];
 };
 
-/* What is known about the direction of a UDP conversation. */
+/* The direction of a UDP conversation, as far as it is known. */
 enum {
 	HOOK_FIRST_INBOUND = 1, /* its first datagram came from the peer */
 	HOOK_IS_CONNECTED = 2,  /* the socket was connected to the peer at that time */

@@ -44,7 +44,7 @@ def following(cluster: SecureCluster, path: str, **fields: str) -> Iterator[Call
 
 def check_files(cluster: SecureCluster, names: dict[str, str]) -> None:
     files = f"/system/v1/logs/v2/task/{names['task']}/file"
-    sandbox = next(Path(cluster.dir).glob(f"agent.1/work/slaves/*/frameworks/*/executors/{names['task']}/runs/latest"))
+    sandbox = next(Path(cluster.dir).glob(f"agent.1/*/slaves/*/frameworks/*/executors/{names['task']}/runs/latest"))
     lines = [f"{number} {'é' * (number % 90)}\n" for number in range(5000)]
     (sandbox / "long").write_text("".join(lines))
     for query, want in (("", lines), ("cursor=END&skip=-3000", lines[-3000:]), ("skip=4998", lines[-2:]),
@@ -107,7 +107,7 @@ def check_health_and_bundles(cluster: SecureCluster) -> None:
         log = files.read(f"127.0.0.1/master-{cluster.port('master.1')}/log.txt")
         expect("the master's log", b"master.start" in log, True)
     expect("deleting it", [call(cluster, bundle, "DELETE").status, call(cluster, f"{bundle}/file").status], [200, 404])
-    expect("its file", list(Path(cluster.dir).glob("gateway.1/work/diagnostics/*")), [])
+    expect("its file", list(Path(cluster.dir).glob("gateway.1/*/diagnostics/*")), [])
 
 
 @scenario

@@ -49,6 +49,7 @@ def names_in(cluster: SecureCluster) -> dict[str, str]:
     task, in_pod = running_task(cluster, "web.shop"), running_task(cluster, "main")
     wait_printed(cluster, task["id"], "line 30")
     wait_printed(cluster, in_pod["id"], "in the pod")
-    return {"task": task["id"], "pod_task": in_pod["id"], "agent": task["slave_id"], "framework": task["framework_id"],
+    return {"agent_folder": str(Path(cluster.dir, "agent.1", "work")),
+            "task": task["id"], "pod_task": in_pod["id"], "agent": task["slave_id"], "framework": task["framework_id"],
             "container": task["statuses"][-1]["container_status"]["container_id"]["value"],
             "pod_container": in_pod["statuses"][-1]["container_status"]["container_id"]["value"]}

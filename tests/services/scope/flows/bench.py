@@ -1,4 +1,4 @@
-"""What the probe costs on a host with 300 processes and 2,000 connections, and how soon a new link is shown.
+"""Measures what the probe costs on a host with 300 processes and 2,000 connections, and how soon a link shows.
 
 DURATION is the length in seconds of each measurement of CPU time, and ROUNDS the number of pairs of runs, with and
 without the probe, for the cost to a connection. The exit status is 1 if a target is missed.
