@@ -22,7 +22,8 @@ bool api_flag(const struct api_call *c, const char *name, bool absent)
 
 bool api_is_flag(const char *name)
 {
-	static const char *const flags[] = { "force", "dryRun", "partialUpdate", "scale", "wipe" };
+	static const char *const flags[] = { "force", "dryRun", "partialUpdate",
+					     "scale", "wipe",   "definitions" };
 
 	for (size_t k = 0; k < PK_COUNT(flags); k++)
 		if (strcmp(flags[k], name) == 0)
@@ -178,6 +179,24 @@ static void answer_locked(struct api_call *c, json_t *conflicts)
 			      "deployments", list));
 }
 
+/* Returns owned: the definitions that the edit would change, before and after, as the scheduler stores them. */
+static json_t *drafted_changes(const struct api_call *c)
+{
+	const struct deployment *d = c->edit.draft;
+	json_t *changes = json_array();
+
+	for (size_t k = 0; k < d->change_count; k++) {
+		const struct spec *from = d->changes[k].from, *to = d->changes[k].to;
+
+		if (access_sees(c->caller, d->changes[k].id))
+			json_array_append_new(
+				changes, json_pack("{ss so* so*}", "id", d->changes[k].id, "from",
+						   from != NULL ? view_spec_value(from) : NULL,
+						   "to", to != NULL ? view_spec_value(to) : NULL));
+	}
+	return changes;
+}
+
 static bool may_begin(struct api_call *c, bool force)
 {
 	json_auto_t *conflicts = plan_conflicts(c->m, c->edit.draft);
@@ -185,7 +204,10 @@ static bool may_begin(struct api_call *c, bool force)
 
 	if (api_flag(c, "dryRun", false)) {
 		c->reply->status = 200;
-		rest_answer(c->reply, json_pack("{so}", "steps", view_steps(c->edit.draft)));
+		rest_answer(
+			c->reply,
+			json_pack("{so so*}", "steps", view_steps(c->edit.draft), "changes",
+				  api_flag(c, "definitions", false) ? drafted_changes(c) : NULL));
 	} else if (json_object_size(conflicts) > 0 && !force) {
 		answer_locked(c, conflicts);
 	} else if (deploy_count(&c->m->running) - json_object_size(conflicts) >= (size_t)limit) {

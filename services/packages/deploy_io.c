@@ -23,6 +23,8 @@ struct deployment {
 	struct rendering rendering;
 	json_t *apps;    /* as they go to the scheduler */
 	json_t *history; /* the versions of the service's first app that are still to be looked at */
+	json_t *earlier; /* the options to which a rollback returns */
+	json_t *before;  /* the side of the difference that an update starts from */
 	json_t *result;  /* the answer, as far as it is known */
 	size_t secrets_made, apps_checked;
 };
@@ -37,6 +39,8 @@ static void deployment_free(void *work)
 	rendering_release(&d->rendering);
 	json_decref(d->apps);
 	json_decref(d->history);
+	json_decref(d->earlier);
+	json_decref(d->before);
 	json_decref(d->result);
 	free(d);
 }
@@ -201,6 +205,25 @@ static void name_apps_in_faults(const json_t *apps, json_t *details)
 	}
 }
 
+/* Returns owned: one side of an update's difference, still without its apps. */
+static json_t *side_of(const json_t *package, const json_t *options)
+{
+	return json_pack("{sO* sO*}", "version", value_at(package, "version"), "options", options);
+}
+
+/* The apps on both sides come from the scheduler, because a label can say anything about them. */
+static void add_difference(struct deployment *d, const json_t *changes)
+{
+	json_t *after = side_of(d->package, d->rendering.resolved);
+
+	installed_compare(d->service, d->apps, changes, d->before, after);
+	json_object_update_new(
+		d->result, json_pack("{so sO so sO sO sO}", "difference",
+				     difference_of(d->before, after), "before", d->before, "after",
+				     after, "stamp", value_at(d->service, "stamp"), "package",
+				     d->package, "resolvedOptions", d->rendering.resolved));
+}
+
 static void try_apps(struct operation *op);
 
 static void on_tried(struct operation *op)
@@ -215,6 +238,8 @@ static void on_tried(struct operation *op)
 	name_apps_in_faults(d->apps, details);
 	if (!operation_succeeded(op))
 		return;
+	if (is_update(d))
+		add_difference(d, value_at(op->answer, "changes"));
 	if (!value_flag(op->body, "dryRun")) {
 		operation_after_sync(op, make_secrets);
 	} else if (d->service == NULL) {
@@ -232,7 +257,8 @@ static void try_apps(struct operation *op)
 {
 	struct deployment *d = op->work;
 
-	operation_ask_scheduler(op, "PUT", APPS_TARGET "&dryRun=true", d->apps, on_tried);
+	operation_ask_scheduler(op, "PUT", APPS_TARGET "&dryRun=true&definitions=true", d->apps,
+				on_tried);
 }
 
 /* An uninstall tears the framework of this name down, so the name must not be somebody else's. */
@@ -375,24 +401,8 @@ void deploy_install(struct operation *op)
 
 /* ---- updating ---- */
 
-/* Returns an owned copy of what people compare: the version, the options, and the apps by their last names. */
-static json_t *side_of(const json_t *package, const json_t *options, const json_t *apps)
-{
-	json_t *side = json_pack("{sO* sO*}", "version", value_at(package, "version"), "options",
-				 options);
-	json_t *app;
-	size_t i;
-
-	json_array_foreach (apps, i, app)
-		json_object_set_new(side,
-				    json_array_size(apps) > 1 ? strrchr(value_str(app, "id"), '/')
-							      : "app",
-				    json_deep_copy(app));
-	return side;
-}
-
-/* Adds the difference to the answer. Returns false if the options would give the service another id. */
-static bool compare_with_installed(struct operation *op)
+/* Fills d->before. Returns false if the options would give the service another id. */
+static bool note_installed(struct operation *op)
 {
 	struct deployment *d = op->work;
 	const json_t *first = installed_first_app(d->service);
@@ -404,18 +414,10 @@ static bool compare_with_installed(struct operation *op)
 	struct faults f = { 0 };
 	struct rendering old;
 	bool rendered = render_package(&request, &old, &f, &err) == 0;
-	json_auto_t *apps = rendered ? installed_apps_of(old.definition, &err) : NULL;
 	bool keeps_id = !rendered || json_equal(old.own_id, d->rendering.own_id) ||
 			strcmp(json_string_value(d->rendering.own_id), id_of(d)) == 0;
 
-	installed_apply_edits(apps, value_at(d->service, "apps"));
-	json_t *before = side_of(package, rendered ? old.resolved : options, apps),
-	       *after = side_of(d->package, d->rendering.resolved, d->apps);
-	json_object_update_new(d->result,
-			       json_pack("{so so so sO sO sO}", "difference",
-					 difference_of(before, after), "before", before, "after",
-					 after, "stamp", value_at(d->service, "stamp"), "package",
-					 d->package, "resolvedOptions", d->rendering.resolved));
+	d->before = side_of(package, rendered ? old.resolved : options);
 	rendering_release(&old);
 	faults_release(&f);
 	return keeps_id;
@@ -429,7 +431,7 @@ static void update_with(struct operation *op, const json_t *earlier, const json_
 						  .options = options,
 						  .id = value_str(d->service, "id") }))
 		return;
-	if (compare_with_installed(op))
+	if (note_installed(op))
 		look_at_neighbours(op);
 	else
 		operation_fail(
@@ -469,6 +471,61 @@ static void update_version(struct operation *op)
 			       value_str(package, "version"));
 }
 
+/* ---- the definition that is stored with the app ---- */
+
+#define STORED "the definition of %s %s that is stored with %s %s"
+
+/*
+ * Checks d->package, which is from a label that every operator of the app can edit, against the repositories. A change
+ * of options takes the repository's definition. A rollback cannot, since it may undo a change to that very definition.
+ */
+static void check_stored(struct operation *op)
+{
+	struct deployment *d = op->work;
+	const char *id = value_str(d->service, "id"), *name = value_str(d->service, "name"),
+		   *version = value_str(d->package, "version");
+	json_auto_t *source = NULL;
+	const struct repository *r = catalog_find(op->all->catalog, name, version, &source);
+	json_auto_t *published = r != NULL ? repository_get(r, name, version) : NULL;
+	const char *doubt = published != NULL ? "differs from the repository's"
+					      : "is in no repository that can be read";
+	bool rolls_back = value_flag(op->body, "rollback"),
+	     is_same = json_equal(published, d->package);
+
+	if (is_same || (published != NULL && !rolls_back)) {
+		if (!is_same)
+			operation_warn(op, STORED ", so the repository's is used", name, version,
+				       id, doubt);
+		json_decref(d->package);
+		d->package = json_incref(published);
+		json_decref(d->source);
+		d->source = json_incref(source);
+	} else if (value_flag(op->body, "force")) {
+		operation_warn(op, STORED ", and is used because of --force", name, version, id,
+			       doubt);
+	} else {
+		operation_fail(op, 409, "StoredDefinitionUnverified",
+			       STORED ", and anybody who may change the app can have written it. "
+				      "Update to a version from a repository, or read the "
+				      "difference with --force --dry-run and then use --force",
+			       name, version, id, doubt);
+		return;
+	}
+	if (rolls_back)
+		update_with(op, d->earlier, NULL);
+	else
+		update_with_request(op);
+}
+
+static void update_with_stored(struct operation *op, const json_t *app)
+{
+	struct deployment *d = op->work;
+
+	d->package = installed_package(app);
+	operation_with_catalog(op, value_str(d->service, "name"), value_str(d->package, "version"),
+			       check_stored);
+}
+
 /* ---- rolling back ---- */
 
 static void ask_about_first_app(struct operation *op, const char *rest, step_f *next)
@@ -493,11 +550,10 @@ static void on_earlier_version(struct operation *op)
 		look_further_back(op);
 		return;
 	}
-	json_auto_t *options = installed_options(op->answer);
-	d->package = installed_package(op->answer);
+	d->earlier = installed_options(op->answer);
 	json_decref(d->source);
 	d->source = json_string(value_str(op->answer, "labels.DCOS_PACKAGE_SOURCE"));
-	update_with(op, options, NULL);
+	update_with_stored(op, op->answer);
 }
 
 /* The scheduler lists the newest version first. */
@@ -547,8 +603,7 @@ static void on_installed(struct operation *op)
 	} else if (version != NULL || value_flag(op->body, "latest")) {
 		operation_with_catalog(op, value_str(service, "name"), version, update_version);
 	} else {
-		d->package = installed_package(installed_first_app(service));
-		update_with_request(op);
+		update_with_stored(op, installed_first_app(service));
 	}
 }
 

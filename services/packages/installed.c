@@ -1,7 +1,5 @@
 #include "packages/installed.h"
 
-#include <strings.h>
-
 #include "base/base64.h"
 #include "base/mem.h"
 #include "universe/package.h"
@@ -221,51 +219,47 @@ json_t *installed_retire(const json_t *app)
 	return retired;
 }
 
-/* ---- edits by hand ---- */
+/* ---- the two sides of an update ---- */
 
-static bool is_ours(const char *label_name)
+/* Leaves out the members that tell an app's state, and the labels that hold the version and the options. */
+static void add_to_side(json_t *side, const json_t *service, const json_t *app)
 {
-	return strncmp(label_name, "DCOS_PACKAGE_", strlen("DCOS_PACKAGE_")) == 0 ||
-	       strcmp(label_name, GROUP_LABEL) == 0;
+	static const char *const state[] = {
+		"version",        "versionInfo", "deployments",          "lastTaskFailure",
+		"taskStats",      "tasksStaged", "tasksRunning",         "tasksHealthy",
+		"tasksUnhealthy", "tasks",       "readinessCheckResults"
+	};
+	static const char *const labels[] = { VERSION_LABEL, OPTIONS_LABEL, DEFINITION_LABEL };
+	const char *id = value_str(app, "id"), *last = strrchr(id, '/');
+	json_t *shown = json_deep_copy(app);
+
+	for (size_t i = 0; i < PK_COUNT(state); i++)
+		json_object_del(shown, state[i]);
+	for (size_t i = 0; i < PK_COUNT(labels); i++)
+		json_object_del(value_at(shown, "labels"), labels[i]);
+	json_object_set_new(side, last == NULL || value_is(service, "id", id) ? "app" : last,
+			    shown);
 }
 
-/* The scheduler changes the spelling of some values, which is no edit. */
-static bool is_edit(const json_t *rendered, const json_t *running)
+void installed_compare(const json_t *service, const json_t *apps, const json_t *changes,
+		       json_t *before, json_t *after)
 {
-	if (json_is_number(rendered) && json_is_number(running))
-		return json_number_value(rendered) != json_number_value(running);
-	if (json_is_string(rendered) && json_is_string(running))
-		return strcasecmp(json_string_value(rendered), json_string_value(running)) != 0;
-	return json_is_boolean(rendered) && json_is_boolean(running) && rendered != running;
-}
-
-static void apply_map(json_t *app, const json_t *running, const char *member)
-{
-	const char *name;
-	json_t *value;
-
-	json_object_foreach (value_at(running, member), name, value)
-		if (!is_ours(name))
-			json_object_set(value_ensure(app, member, json_object()), name, value);
-}
-
-void installed_apply_edits(json_t *rendered, const json_t *running)
-{
-	json_t *app, *value;
-	const char *name;
+	const json_t *changed = changes != NULL ? changes : apps;
+	json_t *app;
 	size_t i;
 
-	json_array_foreach (rendered, i, app) {
-		const json_t *now = installed_app(running, value_str(app, "id"));
+	json_array_foreach (value_at(service, "apps"), i, app) {
+		const char *id = value_str(app, "id");
+		const json_t *from = value_at(installed_app(changes, id), "from");
+		bool stays = installed_app(apps, id) != NULL ? changes != NULL && from == NULL
+							     : installed_has_volumes(app);
 
-		json_object_foreach (app, name, value)
-			if (is_edit(value, json_object_get(now, name)))
-				json_object_set(app, name, json_object_get(now, name));
-		if (value_at(app, "instances") == NULL && value_int(now, "instances") != 1)
-			json_object_set(app, "instances", value_at(now, "instances"));
-		apply_map(app, now, "env");
-		apply_map(app, now, "labels");
+		add_to_side(before, service, from != NULL ? from : app);
+		if (stays)
+			add_to_side(after, service, app);
 	}
+	json_array_foreach (changed, i, app)
+		add_to_side(after, service, changes != NULL ? value_at(app, "to") : app);
 }
 
 /* ---- fields that Marathon ignores ---- */

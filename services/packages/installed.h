@@ -39,8 +39,13 @@ const json_t *installed_app(const json_t *apps, const char *id); /* borrowed, or
 bool installed_has_volumes(const json_t *app);
 /* Returns an owned definition with no instances, which makes the scheduler keep the app's volumes. */
 json_t *installed_retire(const json_t *app);
-/* Changes rendered apps to what was edited by hand since: their plain fields, variables and labels. */
-void installed_apply_edits(json_t *rendered, const json_t *running);
+/*
+ * Adds the service's apps as they are to `before`, and as an update to `apps` leaves them to `after`. The member is
+ * "app", or in a group the app's last name. `changes` come from the scheduler's dry run, which fills in the defaults.
+ * An older scheduler gives NULL, and `apps` are then shown as they were rendered.
+ */
+void installed_compare(const json_t *service, const json_t *apps, const json_t *changes,
+		       json_t *before, json_t *after);
 
 /* Removes the fields that the scheduler has refused as misspelt, because Marathon ignores them and published packages
  * rely on that. `details` are its faults for the list `apps`. Appends a warning for each, and returns their number. */

@@ -1,5 +1,5 @@
 /* tests/fuzz/fuzz_installed.c - the labels of apps, the master's agents, and the URLs of repositories. The input is
- * {"apps", "agents", "record", "details", "uri", "redirect"}. */
+ * {"apps", "agents", "record", "details", "changes", "uri", "redirect"}. */
 #include "base/mem.h"
 #include "packages/difference.h"
 #include "packages/fit.h"
@@ -28,6 +28,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const char *id;
 
 	json_object_foreach (services, id, service) {
+		json_auto_t *before = json_object(), *after = json_object();
+
+		installed_compare(service, apps, value_at(in, "changes"), before, after);
 		json_decref(installed_package(installed_first_app(service)));
 		json_decref(installed_options(installed_first_app(service)));
 		json_decref(installed_retire(installed_first_app(service)));
@@ -36,7 +39,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct leftovers left = leftovers_find(value_at(in, "record"), value_at(in, "deleted"),
 					       NULL, agents, true);
 	leftovers_release(&left);
-	installed_apply_edits(copy, apps);
 	installed_drop_misspelt(copy, value_at(in, "details"), warnings);
 	json_decref(difference_of(apps, copy));
 	try_uri(value_str(in, "uri"), value_str(in, "redirect"));

@@ -148,6 +148,19 @@ static void assert_text(char *got, const char *wanted)
 	free(got);
 }
 
+static void test_an_older_scheduler_still_gives_the_real_app_as_before(void **state)
+{
+	json_auto_t *service = sample(
+		"{'id': '/a', 'apps': [{'id': '/a', 'user': 'x', 'tasksRunning': 1}]}");
+	json_auto_t *apps = sample("[{'id': '/a', 'cmd': 'y'}]");
+	json_auto_t *before = json_object(), *after = json_object();
+
+	pk_ignore(state, "cmocka's");
+	installed_compare(service, apps, NULL, before, after);
+	assert_json(before, "{'app': {'id': '/a', 'user': 'x'}}");
+	assert_json(after, "{'app': {'id': '/a', 'cmd': 'y'}}");
+}
+
 static void test_a_login_stays_with_its_host(void **state)
 {
 	pk_ignore(state, "cmocka's");
@@ -168,6 +181,7 @@ int main(void)
 		cmocka_unit_test(test_fit_counts_what_is_free),
 		cmocka_unit_test(test_only_the_frameworks_own_reservations_go),
 		cmocka_unit_test(test_volumes_that_another_uninstall_has_kept_stay),
+		cmocka_unit_test(test_an_older_scheduler_still_gives_the_real_app_as_before),
 		cmocka_unit_test(test_a_login_stays_with_its_host),
 	};
 
