@@ -216,9 +216,10 @@ int cmd_package_uninstall(struct remote *r)
 
 	if (rc == 0)
 		rc = package_ask(r, "/package/uninstall",
-				 json_pack("{so sb sb}", "packageName",
+				 json_pack("{so sb sb so*}", "packageName",
 					   value_string(r->cli->args.items[0]), "all",
-					   set->package_all, "deleteVolumes", set->package_volumes),
+					   set->package_all, "deleteVolumes", set->package_volumes,
+					   "frameworkId", value_string(set->package_framework)),
 				 &answer);
 	if (rc == 0 && set->json)
 		doc_print(value_at(answer, "results"));

@@ -1,5 +1,6 @@
 #include "packages/leftovers.h"
 
+#include "base/mem.h"
 #include "framework/pool.h"
 
 static json_t *describe_framework(const json_t *framework)
@@ -149,4 +150,35 @@ void leftovers_release(struct leftovers *l)
 {
 	json_decref(l->calls);
 	*l = (struct leftovers){ 0 };
+}
+
+static void add_unseen(json_t *unseen, const json_t *entries, const char *id_path,
+		       const json_t *seen)
+{
+	for (size_t i = 0; i < json_array_size(entries); i++) {
+		const char *id = value_str(json_array_get(entries, i), id_path);
+
+		if (json_object_get(seen, id) == NULL)
+			json_array_append_new(unseen, json_string(id));
+	}
+}
+
+json_t *leftovers_unseen_agents(const json_t *registry, const json_t *agents)
+{
+	json_auto_t *seen = json_object();
+	json_t *unseen = json_array();
+
+	for (size_t i = 0; i < json_array_size(agents); i++)
+		value_set_add(seen, value_str(json_array_get(agents, i), "agent_info.id.value"));
+	add_unseen(unseen, value_at(registry, "unreachable.slaves"), "id.value", seen);
+	add_unseen(unseen, value_at(registry, "slaves.slaves"), "info.id.value", seen);
+	return unseen;
+}
+
+char *leftovers_group_query(const json_t *group)
+{
+	if (value_count(group, "apps") + value_count(group, "pods") + value_count(group, "groups") >
+	    0)
+		return NULL;
+	return pk_asprintf("?ifVersion=%s", value_str(group, "version"));
 }

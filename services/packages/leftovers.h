@@ -4,7 +4,8 @@
  * An uninstall keeps a record in the store, so that it can be repeated after its apps and its framework are gone:
  *
  *     {"format": 1, "id", "name", "version", "notes", "frameworkName",
- *      "framework": {"id", "principal", "roles": [ROLE]}, "state": "unfinished" or "kept"}
+ *      "framework": {"id", "principal", "roles": [ROLE]}, "state": "unfinished" or "kept",
+ *      "ownFramework": the framework's id, once that framework is known to be the service's}
  */
 #ifndef PK_PACKAGES_LEFTOVERS_H
 #define PK_PACKAGES_LEFTOVERS_H
@@ -39,5 +40,12 @@ struct leftovers { /* release it */
 struct leftovers leftovers_find(const json_t *record, const json_t *deleted_apps,
 				const json_t *frameworks, const json_t *agents, bool with_volumes);
 void leftovers_release(struct leftovers *l);
+
+/* Returns an owned array with the ids of the agents in the master's `registry` whose reservations GET_AGENTS's `agents`
+ * do not show: those that are unreachable, and those that have not reported to a new leading master. */
+json_t *leftovers_unseen_agents(const json_t *registry, const json_t *agents);
+
+/* Returns the owned query that deletes the scheduler's `group` unless it has changed since; NULL if it is not empty. */
+char *leftovers_group_query(const json_t *group);
 
 #endif

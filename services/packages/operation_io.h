@@ -83,11 +83,12 @@ void operation_after_sync(struct operation *op, step_f *next);
 void operation_with_catalog(struct operation *op, const char *name, const char *version,
 			    step_f *next);
 
-/* These two go on with any answer of the leader. If none comes, they answer with the failure. `body` is copied. */
+/* These four go on with any answer of the leader. If none comes, they answer with the failure. `body` is copied. */
 void operation_ask_scheduler(struct operation *op, const char *method, const char *target,
 			     const json_t *body, step_f *next);
 void operation_ask_master(struct operation *op, const json_t *call, step_f *next);
 void operation_ask_master_for(struct operation *op, const char *type, step_f *next);
+void operation_get_from_master(struct operation *op, const char *target, step_f *next);
 /* Returns an owned target: `before`, the encoded id, and `after`. */
 char *operation_target(const char *before, const char *id, const char *after);
 void upstream_free(struct upstream *u); /* NULL is allowed */

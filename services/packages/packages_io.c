@@ -22,7 +22,7 @@ FIELDS(service_fields, TEXT("packageName"), TEXT("appId"), TEXT("packageVersion"
 FIELDS(update_fields, TEXT("packageName"), TEXT("appId"), TEXT("packageVersion"), OPTIONS, FLAG("replace"), MANAGER,
        FLAG("latest"), FLAG("rollback"), FLAG("dryRun"), FLAG("force"), TEXT("stamp"));
 FIELDS(uninstall_fields, TEXT("packageName"), TEXT("appId"), TEXT("packageVersion"), FLAG("all"), MANAGER,
-       FLAG("deleteVolumes"));
+       FLAG("deleteVolumes"), TEXT("frameworkId"));
 FIELDS(add_fields, REQUIRED("name"), REQUIRED("uri"), { "index", .type = SCHEMA_INT });
 FIELDS(delete_fields, TEXT("name"), TEXT("uri"));
 static const struct schema_field no_fields[] = { { 0 } };

@@ -20,6 +20,8 @@
 #define CONNECTED_CHECK_MS   500
 #define CONNECTED_CHECKS_MAX 10
 
+#define NO_FRAMEWORK "none" /* as the request's frameworkId */
+
 struct uninstall {
 	json_t *queue;   /* the services that are left; the first is being worked on */
 	json_t *results; /* for the answer */
@@ -27,11 +29,13 @@ struct uninstall {
 	json_t *record;
 	json_t *deployments, *deleted_apps; /* arrays of ids */
 	json_t *frameworks;                 /* as the master has listed them last */
+	json_t *agents;                     /* likewise */
 	json_t *calls;                      /* for the master, still to be sent */
 	json_t *secrets;                    /* names, still to be removed */
 	struct znode_removal *removal;
 	size_t apps_stopped, connected_checks;
 	bool apps_are_gone, keeps_volumes, is_unfinished;
+	bool was_disconnected; /* the framework, before this request stopped the apps */
 	int64_t until_ms;
 };
 
@@ -41,6 +45,7 @@ static void forget_service(struct uninstall *u)
 	json_decref(u->deployments);
 	json_decref(u->deleted_apps);
 	json_decref(u->frameworks);
+	json_decref(u->agents);
 	json_decref(u->calls);
 	json_decref(u->secrets);
 	znode_removal_free(u->removal);
@@ -125,22 +130,25 @@ static void close_record(struct operation *op)
 			     owner);
 }
 
-static void ask_about_group(struct operation *op, const char *method, step_f *next)
+static void ask_about_group(struct operation *op, const char *method, const char *query,
+			    step_f *next)
 {
-	char *target = operation_target("/v2/groups", id_of(op->work), "");
+	char *target = operation_target("/v2/groups", id_of(op->work), query);
 
 	operation_ask_scheduler(op, method, target, NULL, next);
 	free(target);
 }
 
+/* Deleting a group deletes all that is in it, and somebody may add an app at any moment. The group stays then. */
 static void on_group(struct operation *op)
 {
-	if (op->status == 200 && value_count(op->answer, "apps") + value_count(op->answer, "pods") +
-						 value_count(op->answer, "groups") ==
-					 0)
-		ask_about_group(op, "DELETE", close_record);
+	char *query = op->status == 200 ? leftovers_group_query(op->answer) : NULL;
+
+	if (query != NULL)
+		ask_about_group(op, "DELETE", query, close_record);
 	else
 		close_record(op);
+	free(query);
 }
 
 static void remove_secrets(struct operation *op);
@@ -170,7 +178,7 @@ static void remove_secrets(struct operation *op)
 		operation_warn(op, "%s", err.text);
 		u->is_unfinished = true;
 	}
-	ask_about_group(op, "GET", on_group);
+	ask_about_group(op, "GET", "", on_group);
 }
 
 static void on_znodes_removed(struct operation *op)
@@ -251,19 +259,34 @@ static json_t *possible_owners(const struct operation *op)
 	return owners;
 }
 
-/* A new leading master does not know an agent's reservations until that agent has reported. */
-static void note_unreported_agents(struct operation *op)
+static void on_registry(struct operation *op)
 {
 	struct uninstall *u = op->work;
 
-	if (value_at(u->record, "framework") == NULL ||
-	    value_count(op->answer, "get_agents.recovered_agents") == 0)
+	if (is_forbidden(op, "reservations") || !operation_succeeded(op))
 		return;
-	operation_warn(op,
-		       "some agents have not reported to the new leading master, and may have "
-		       "reservations of %s: run the uninstall again later",
-		       id_of(u));
-	u->is_unfinished = true;
+	json_auto_t *unseen = leftovers_unseen_agents(op->answer, u->agents);
+	size_t count = json_array_size(unseen);
+	if (count > 0)
+		operation_warn(op,
+			       "the agent %s%s may have reservations of %s, but is away: run the "
+			       "uninstall again when every agent is back or marked as gone",
+			       json_string_value(json_array_get(unseen, 0)),
+			       count > 1 ? ", like others," : "", id_of(u));
+	u->is_unfinished |= count > 0;
+	remove_znodes(op);
+}
+
+/* GET_AGENTS omits unreachable agents. The scheduler of apps releases its own reservations when they return. */
+static void look_for_unseen_agents(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	u->agents = json_incref(value_at(op->answer, "get_agents.agents"));
+	if (value_at(u->record, "framework") != NULL)
+		operation_get_from_master(op, "/registrar(1)/registry", on_registry);
+	else
+		remove_znodes(op);
 }
 
 static void on_agents(struct operation *op)
@@ -296,10 +319,9 @@ static void on_agents(struct operation *op)
 				       "%zu reservations stay, because another framework has the "
 				       "role and the principal of %s",
 				       left.ambiguous, id_of(u));
-		note_unreported_agents(op);
 		u->is_unfinished |= left.away > 0;
 		u->keeps_volumes |= left.kept > 0;
-		remove_znodes(op);
+		look_for_unseen_agents(op);
 	}
 	leftovers_release(&left);
 }
@@ -328,7 +350,23 @@ static void spare_framework(struct operation *op)
 	operation_warn(op, "the framework %s stays, because its scheduler runs outside %s",
 		       value_str(u->record, "frameworkName"), id_of(u));
 	json_object_del(u->record, "framework");
+	json_object_del(u->record, "ownFramework");
 	look_at_agents(op);
+}
+
+/* The record stays until a person has decided. */
+static void ask_about_framework(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	operation_warn(op,
+		       "the framework %s and its reservations stay: it was disconnected before the "
+		       "uninstall, so only a label ties it to %s. Run the uninstall again with "
+		       "--framework-id %s to remove it, or with --framework-id %s to leave it",
+		       value_str(u->record, "frameworkName"), id_of(u),
+		       value_str(u->record, "framework.id"), NO_FRAMEWORK);
+	u->is_unfinished = true;
+	remove_znodes(op);
 }
 
 /* The scheduler of apps is itself disconnected for a moment whenever its roles change. */
@@ -343,8 +381,10 @@ static void on_scheduler_info(struct operation *op)
 		return;
 	if (value_is(op->answer, "frameworkId", id))
 		spare_framework(op);
-	else
+	else if (value_is(u->record, "ownFramework", id))
 		operation_ask_master(op, call, on_torn_down);
+	else
+		ask_about_framework(op);
 }
 
 static void note_framework(struct operation *op);
@@ -440,9 +480,30 @@ static void on_record_saved(struct operation *op)
 static void save_record(struct operation *op)
 {
 	struct uninstall *u = op->work;
+	const char *named = browse_text(op, "frameworkId");
 
-	table_put(op->all->uninstalls, id_of(u), u->record, REVISION_ANY, operation_on_stored,
-		  operation_await_store(op, on_record_saved));
+	if (!u->apps_are_gone && named != NULL && strcmp(named, NO_FRAMEWORK) != 0 &&
+	    !value_is(u->record, "framework.id", named))
+		operation_fail(op, 400, "RequestRefused", "%s names %s%s, not %.200s", id_of(u),
+			       value_at(u->record, "framework") != NULL ? "the framework "
+									: "no registered framework",
+			       value_str(u->record, "framework.id"), named);
+	else
+		table_put(op->all->uninstalls, id_of(u), u->record, REVISION_ANY,
+			  operation_on_stored, operation_await_store(op, on_record_saved));
+}
+
+/* A framework is the service's if it loses its scheduler while this request stops the apps, or if the caller says so. */
+static void judge_framework(struct operation *op)
+{
+	struct uninstall *u = op->work;
+	const char *id = value_text(u->record, "framework.id");
+
+	if (id == NULL || leftovers_is_connected(u->frameworks, id))
+		return;
+	u->was_disconnected |= !u->apps_are_gone;
+	if (!u->was_disconnected || value_is(op->body, "frameworkId", id))
+		json_object_set_new(u->record, "ownFramework", json_string(id));
 }
 
 /* Once the apps have gone in an earlier request, a framework with the name is somebody else's. */
@@ -462,6 +523,7 @@ static void on_frameworks(struct operation *op)
 		operation_warn(op, "several frameworks are named %s, so none is removed", name);
 	if (found != NULL)
 		json_object_set(u->record, "framework", found);
+	judge_framework(op);
 	save_record(op);
 }
 
@@ -505,6 +567,11 @@ static void begin_service(struct operation *op)
 	} else {
 		request_audit_note(&op->q, "service", id);
 		u->record = record_of(service, table_get(op->all->uninstalls, id));
+		if (value_is(op->body, "frameworkId", NO_FRAMEWORK)) {
+			json_object_del(u->record, "frameworkName");
+			json_object_del(u->record, "framework");
+			json_object_del(u->record, "ownFramework");
+		}
 		u->deployments = json_array();
 		u->deleted_apps = json_array();
 		u->until_ms = net_now_ms(op->all->loop) + WAIT_MS;
@@ -534,6 +601,25 @@ static void add_namesake(json_t *selected, const json_t *services, const char *w
 	free(id);
 }
 
+/* Keeps the services that have the request's packageVersion. Returns false after a refusal. */
+static bool select_version(struct operation *op, json_t *selected)
+{
+	const char *version = browse_text(op, "packageVersion");
+	json_auto_t *first = json_incref(json_array_get(selected, 0));
+
+	if (version == NULL || first == NULL)
+		return true;
+	for (size_t i = json_array_size(selected); i > 0; i--)
+		if (!value_is(json_array_get(selected, i - 1), "version", version))
+			json_array_remove(selected, i - 1);
+	if (json_array_size(selected) > 0)
+		return true;
+	operation_fail(op, 404, "PackageNotInstalled",
+		       "%s has the version %s, not %.200s, so nothing was removed",
+		       value_str(first, "id"), value_str(first, "version"), version);
+	return false;
+}
+
 static void choose_services(struct operation *op)
 {
 	json_auto_t *services = installed_services(value_at(op->answer, "apps"));
@@ -549,10 +635,12 @@ static void choose_services(struct operation *op)
 			json_object_set(services, d->key, d->value);
 	u->queue = browse_select(op, services);
 	u->results = json_array();
+	if (!takes_all && deletes_volumes(op) && browse_text(op, "appId") == NULL)
+		add_namesake(u->queue, services, value_str(op->body, "packageName"));
+	if (!select_version(op, u->queue))
+		return;
 	if (!takes_all && !deletes_volumes(op))
 		prefer_installed(u->queue);
-	else if (!takes_all && browse_text(op, "appId") == NULL)
-		add_namesake(u->queue, services, value_str(op->body, "packageName"));
 	if (json_array_size(u->queue) == 0 || (json_array_size(u->queue) > 1 && !takes_all) ||
 	    (browse_text(op, "packageName") == NULL && browse_text(op, "appId") == NULL))
 		browse_fail_selection(op, u->queue);

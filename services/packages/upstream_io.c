@@ -218,6 +218,12 @@ void operation_ask_master_for(struct operation *op, const char *type, step_f *ne
 	operation_ask_master(op, call, next);
 }
 
+void operation_get_from_master(struct operation *op, const char *target, step_f *next)
+{
+	ask(op, (struct upstream){ .peer = PACKAGES_MASTER, .method = "GET", .next = next }, target,
+	    NULL);
+}
+
 char *operation_target(const char *before, const char *id, const char *after)
 {
 	struct pk_buf encoded = PK_BUF_INIT;

@@ -161,6 +161,16 @@ static void test_an_older_scheduler_still_gives_the_real_app_as_before(void **st
 	assert_json(after, "{'app': {'id': '/a', 'cmd': 'y'}}");
 }
 
+static void test_an_empty_group_is_deleted_only_in_the_version_that_was_seen(void **state)
+{
+	json_auto_t *empty = sample("{'apps': [], 'version': '2026-01-31T08:00:00.250Z'}");
+	json_auto_t *used = sample("{'pods': [{}], 'version': '2026-01-31T08:00:00.250Z'}");
+
+	pk_ignore(state, "cmocka's");
+	assert_text(leftovers_group_query(empty), "?ifVersion=2026-01-31T08:00:00.250Z");
+	assert_text(leftovers_group_query(used), "none");
+}
+
 static void test_a_login_stays_with_its_host(void **state)
 {
 	pk_ignore(state, "cmocka's");
@@ -182,6 +192,7 @@ int main(void)
 		cmocka_unit_test(test_only_the_frameworks_own_reservations_go),
 		cmocka_unit_test(test_volumes_that_another_uninstall_has_kept_stay),
 		cmocka_unit_test(test_an_older_scheduler_still_gives_the_real_app_as_before),
+		cmocka_unit_test(test_an_empty_group_is_deleted_only_in_the_version_that_was_seen),
 		cmocka_unit_test(test_a_login_stays_with_its_host),
 	};
 
