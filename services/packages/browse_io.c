@@ -39,7 +39,12 @@ static void search(struct operation *op)
 
 void browse_search(struct operation *op)
 {
-	operation_with_catalog(op, NULL, NULL, search);
+	struct pk_err err = PK_ERR_INIT;
+
+	if (repository_check_query(value_str(op->body, "query"), &err) != 0)
+		operation_fail(op, 400, "RequestRefused", "%s", err.text);
+	else
+		operation_with_catalog(op, NULL, NULL, search);
 }
 
 static void add_keys(json_t *object, struct pk_buf *out)

@@ -205,6 +205,19 @@ static void lint_template(const json_t *package, json_t *options, json_t *findin
 	pk_buf_release(&text);
 }
 
+/* Each file of a folder may be within the limit although their sum is not. */
+static void lint_size(const json_t *package, json_t *findings)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	value_format(package, &text);
+	if (text.len > PACKAGE_BYTES_MAX)
+		report(findings, "error", PACKAGE_FILE,
+		       "the revision has more than %u KiB, so a repository leaves it out",
+		       PACKAGE_BYTES_MAX >> 10);
+	pk_buf_release(&text);
+}
+
 json_t *lint_package(const json_t *package)
 {
 	static const char *const expected[] = { "packagingVersion", "description", "maintainer",
@@ -215,6 +228,8 @@ json_t *lint_package(const json_t *package)
 
 	if (package_check(package, &err) != 0)
 		report(findings, "error", PACKAGE_FILE, "%s", err.text);
+	else
+		lint_size(package, findings);
 	for (size_t i = 0; i < PK_COUNT(expected); i++)
 		if (value_at(package, expected[i]) == NULL)
 			report(findings, "warning", PACKAGE_FILE, "\"%s\" is missing", expected[i]);

@@ -33,10 +33,30 @@ static int check_word(const json_t *package, const char *member, struct pk_err *
 			  member, PACKAGE_NAME_BYTES_MAX);
 }
 
+static bool is_deeper(json_t *value, unsigned levels)
+{
+	const char *name;
+	json_t *item;
+	size_t i;
+
+	if (levels == 0)
+		return json_is_array(value) || json_is_object(value);
+	json_array_foreach (value, i, item)
+		if (is_deeper(item, levels - 1))
+			return true;
+	json_object_foreach (value, name, item)
+		if (is_deeper(item, levels - 1))
+			return true;
+	return false;
+}
+
 int package_check(const json_t *package, struct pk_err *err)
 {
 	if (check_word(package, "name", err) != 0 || check_word(package, "version", err) != 0)
 		return PK_EINVAL;
+	if (is_deeper((json_t *)package, PACKAGE_DEPTH_MAX))
+		return pk_err_set(err, PK_EINVAL, "it is nested deeper than %d levels",
+				  PACKAGE_DEPTH_MAX);
 	for (const struct member *m = members; m < members + PK_COUNT(members); m++) {
 		const json_t *value = value_at(package, m->path);
 

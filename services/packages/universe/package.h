@@ -12,7 +12,11 @@
 #define PACKAGE_BYTES_MAX      (640u << 10) /* as JSON; in base64 it must fit into the app's znode */
 #define PACKAGE_NAME_BYTES_MAX 128          /* also of a version */
 
-/* PK_EINVAL unless the definition has a name and a version, and its known members have the right types. */
+/* The answers that contain a definition add some levels, and must be readable too. */
+#define PACKAGE_DEPTH_MAX (VALUE_DEPTH_MAX - 8)
+
+/* PK_EINVAL unless the definition has a name and a version, its known members have the right types, and it nests
+ * within PACKAGE_DEPTH_MAX. */
 PK_CHECKED int package_check(const json_t *package, struct pk_err *err);
 bool package_has_template(const json_t *package);
 /* Appends the template's text. PK_ENOENT: the package has none. PK_EINVAL: it is not base64. */

@@ -8,8 +8,6 @@
 #include "base/opt.h"
 #include "base/text.h"
 
-#define QUERY_WORDS_MAX 8
-
 struct repository {
 	/* {NAME: {"summary": of the highest revision, "versions": {VERSION: {..., "text": DEFINITION}}}} */
 	json_t *packages;
@@ -217,6 +215,18 @@ static bool is_found(const json_t *summary, const char *word)
 	       (strchr(word, '*') == NULL && has_word(value_str(summary, "description"), word));
 }
 
+int repository_check_query(const char *query, struct pk_err *err)
+{
+	struct pk_strs words = pk_strs_split(query, " \t");
+	size_t count = words.count;
+
+	pk_strs_release(&words);
+	if (count <= REPOSITORY_QUERY_WORDS_MAX && strlen(query) <= REPOSITORY_QUERY_BYTES_MAX)
+		return 0;
+	return pk_err_set(err, PK_ELIMIT, "a query has at most %d words and %d bytes",
+			  REPOSITORY_QUERY_WORDS_MAX, REPOSITORY_QUERY_BYTES_MAX);
+}
+
 void repository_search(const struct repository *r, const char *query, json_t *found)
 {
 	struct pk_strs words = pk_strs_split(query, " \t");
@@ -226,7 +236,7 @@ void repository_search(const struct repository *r, const char *query, json_t *fo
 	json_object_foreach (r->packages, name, entry) {
 		bool matches = json_object_get(found, name) == NULL;
 
-		for (size_t i = 0; matches && i < words.count && i < QUERY_WORDS_MAX; i++)
+		for (size_t i = 0; matches && i < words.count; i++)
 			matches = is_found(value_at(entry, "summary"), words.items[i]);
 		if (!matches)
 			continue;

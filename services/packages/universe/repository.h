@@ -13,6 +13,9 @@
 #define REPOSITORY_VALUES_MAX    4000000      /* in a document */
 #define REPOSITORY_REVISIONS_MAX 20000
 
+#define REPOSITORY_QUERY_WORDS_MAX 8
+#define REPOSITORY_QUERY_BYTES_MAX 256
+
 struct repository;
 
 struct repository *repository_new(void);    /* returns owned, and empty */
@@ -38,6 +41,8 @@ json_t *repository_get(const struct repository *r, const char *name, const char 
 json_t *repository_versions(const struct repository *r, const char *name);
 /* Returns owned: {VERSION: "REVISION"}, as Cosmos lists them. */
 json_t *repository_version_list(const struct repository *r, const char *name);
+/* PK_ELIMIT if a search for the query would cost too much. */
+PK_CHECKED int repository_check_query(const char *query, struct pk_err *err);
 /*
  * Adds Cosmos's search results to `found`, an object by name, and leaves the names that it has already. Each word of
  * the query must be in a package's name, tags or description. A word with * must match a whole name or tag.

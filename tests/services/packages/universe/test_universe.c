@@ -268,6 +268,34 @@ static void test_the_highest_revision_is_the_newest(void **state)
 	free(text);
 }
 
+static void test_a_deep_revision_is_left_out(void **state)
+{
+	json_t *deep = json_array();
+
+	pk_ignore(state, "cmocka's");
+	for (int i = 0; i < PK_JSON_DEPTH_MAX; i++)
+		deep = json_pack("[o]", deep);
+	json_auto_t *document = json_pack("{s[{ss ss so}]}", "packages", "name", "db", "version",
+					  "1", "tags", deep);
+	char *text = json_dumps(document, 0);
+	struct repository *r = repository_parse(pk_bytes_str(text), NULL);
+	assert_has(repository_warning(r), "nested deeper than");
+	repository_free(r);
+	free(text);
+}
+
+static void test_lint_names_a_revision_that_is_too_large(void **state)
+{
+	json_auto_t *package = package_with("{'id': 'a'}");
+
+	pk_ignore(state, "cmocka's");
+	json_object_update_new(package,
+			       json_pack("{ss ss so}", "name", "a", "version", "1", "description",
+					 json_sprintf("%*s", (int)PACKAGE_BYTES_MAX, "")));
+	json_auto_t *findings = lint_package(package);
+	assert_json_has(findings, "a repository leaves it out");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -281,6 +309,8 @@ int main(void)
 		cmocka_unit_test(test_a_failure_names_the_option_or_the_package),
 		cmocka_unit_test(test_lint_tries_each_switch),
 		cmocka_unit_test(test_the_highest_revision_is_the_newest),
+		cmocka_unit_test(test_a_deep_revision_is_left_out),
+		cmocka_unit_test(test_lint_names_a_revision_that_is_too_large),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
