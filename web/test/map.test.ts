@@ -103,7 +103,7 @@ describe("the page of the map", () => {
     await tab.page.getByRole("link", { name: "busy <b>" }).waitFor();
     await tab.follow("busy <b>");
     await panel("front");
-    assert.equal(tab.page.url(), address);
+    await tab.page.waitForURL((url) => url.href === address);
   });
 
   it("lets an operator select many and label them, and offers that to no viewer", async () => {

@@ -8,6 +8,7 @@ import { after, before, describe, it } from "node:test";
 import { Tab } from "./browser";
 import { Cluster } from "./cluster";
 import { SecureSite } from "./secure";
+import { eventually } from "./troubles";
 
 const WHOLE = process.env.WHOLE === "1";
 const PASSWORD = "a long enough password";
@@ -63,7 +64,7 @@ describe("the sections of a secure cluster's site", () => {
         .getByRole("listitem")
         .filter({ hasText: new RegExp(line) })
         .waitFor();
-    assert.equal(await difference.getByRole("listitem").count(), lines.length);
+    await eventually("no further line", async () => (await difference.getByRole("listitem").count()) === lines.length);
   }
 
   async function confirm(button: string) {

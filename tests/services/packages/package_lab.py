@@ -1,10 +1,12 @@
 """A cluster of `paddock up`, open or secure, with what the tests of packages share."""
 import json
 import os
+import subprocess
 from pathlib import Path
 from typing import Any, Optional
 
 from lab import web
+from lab.basics import wait_for
 from lab.scenarios import Broken, expect
 from lab.secure import SecureCluster
 
@@ -18,6 +20,20 @@ class Lab(SecureCluster):
         ports = f"[{self.base_port + 700}-{self.base_port + 999}]"
         self.set_flags("agent.1", [f"--resources=cpus:8;mem:16384;disk:20000;ports:{ports}"])
         self.set_flags("gateway.1", [f"--leader_wait={SECONDS}s"])
+
+    def run(self, *args: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
+        patience = [] if args[0] in ("up", "down") else [f"--timeout={SECONDS}s"]
+        return super().run(*patience, *args, stdin=stdin)
+
+    def deploy(self, app: web.Json) -> list[web.Json]:
+        """Also wait for the end of all deployments, which lock their apps and groups against the next change."""
+        tasks = super().deploy(app)
+        self.await_deployments()
+        return tasks
+
+    def await_deployments(self) -> None:
+        wait_for("the deployments to end", lambda: not self.get(self.url("marathon.1") + "/v2/deployments"), SECONDS,
+                 0.2)
 
     def up(self, *options: str) -> str:
         return super().up(*(option for option in options if self.secure or option != "--secure"))

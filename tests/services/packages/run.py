@@ -182,7 +182,7 @@ def group_is_one_service() -> None:
     c.package("uninstall", "pair")
     expect("another's app stays", [app for app in c.apps() if "pair" in app], ["/pair/guest"])
     c.paddock("app", "rm", "pair/guest")
-    wait_for("the deployments to end", lambda: not c.get(c.url("marathon.1") + "/v2/deployments"), SECONDS, 0.2)
+    c.await_deployments()
     c.package("install", "pair")
     c.package("uninstall", "pair")
     expect("what is left", c.remains("pair"), [])
@@ -321,6 +321,7 @@ def sql(c: Lab, name: str, statement: str) -> str:
         return [line[8:-1] for line in c.run("logs", task["id"]).stdout.splitlines() if line.startswith("result: ")]
     rows = wait_for(statement, result, SECONDS, 0.5)[0]
     c.paddock("app", "rm", "client")
+    c.await_deployments()
     return rows
 
 

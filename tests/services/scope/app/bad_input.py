@@ -79,7 +79,7 @@ def a_probe_that_breaks_the_protocol_is_closed() -> None:
                     raise Broken(f"{message!r} was answered: {socket.receive()!r}")
                 except Closed:
                     pass
-        expect("the log", app.log().count("probe.refused"), 3)
+        until("three refusals in the log", lambda: app.log().count("probe.refused") == 3)
 
 
 @scenario

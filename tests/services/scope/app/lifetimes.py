@@ -52,7 +52,7 @@ def wrong_clocks_do_no_harm() -> None:
     with shop_app() as app, PlayedProbe(app, "early", offset_s=-YEAR_S) as probe:
         began = time.time()
         memory = {"docker_memory_usage": 1}
-        probe.update(container("a", "early", age_s=7200, metrics=memory), whole=True)
+        probe.update(container("a", "early", age_s=7260, metrics=memory), whole=True)
         app.post(report("late", container("b", "late", offset_s=YEAR_S, metrics=memory), offset_s=YEAR_S))
         until("both to be live", lambda: silent(app, "containers") == {"a": False, "b": False})
         for name in "ab":

@@ -162,7 +162,9 @@ def without_root(hosts: Hosts) -> None:
             link["from_label"].endswith("paddock-agent") and link["to_label"].endswith("paddock-master")
             for link in c.json("map")["links"]))
         expect("the page", web.request("GET", c.map_url("")).headers["Location"].endswith("/scope/"), True)
-        expect_match("status", c.paddock("status"), r"(?m)^probe\.1 +- +running")
+        # paddock status gives each daemon only a moment to answer.
+        status = until("a sound status", lambda: done.stdout if (done := c.run("status")).returncode == 0 else None)
+        expect_match("status", status, r"(?m)^probe\.1 +- +running")
 
         c.kill("scope.1")
         c.set_flags("scope.1", ["--past_size=nonsense"])

@@ -146,7 +146,7 @@ def check_other_framework(c: LocalMap, login: Headers) -> None:
 def task_controls(hosts: Hosts) -> None:
     host = hosts.add("secure")
     host.start_engine()
-    with network_of(host), LocalMap(host, secure=True) as c:
+    with network_of(host), LocalMap(host, secure=True, scope_flags=["--silent_after=1h"]) as c:
         expect("the address", f"map         {c.map_url('/')}\n" in c.announcement, True)
         expect("without a login", c.request("GET", c.map_url("/api/map")).status, 401)
         roles = {"viewer": "viewer", "neighbour": "operator:/other", "owner": "operator:/shop", "operator": "operator"}

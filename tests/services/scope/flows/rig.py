@@ -132,7 +132,7 @@ def open_map(hosts: Hosts) -> Iterator[Map]:
     """Runs an app at the test's own address. At the end, all programs must exit with 0 on SIGTERM."""
     folder = tempfile.mkdtemp(dir=hosts.folder)
     shown = Map(Daemon("app", folder, ["paddock-scope", "--http_address=0.0.0.0", f"--work_dir={folder}/work",
-                                       f"--http_credentials={LOGIN}"], APP_PORT))
+                                       f"--http_credentials={LOGIN}", "--silent_after=1h"], APP_PORT))
     shown.app.start()
     try:
         shown.app.wait_ready()

@@ -161,7 +161,8 @@ def with_bpf() -> None:
         expect("the lost packet was sent again", rows["dropped"].number("retransmits") > 0, True)
         expect("a round trip is known", rows["published"].number("rtt_us") > 0, True)
         expect("the node of a public address", rows["to-internet"].figures["peer"], "out-theinternet")
-        expect("a refusal behind a published port", container_links(shown, 86), [("Uncontained", WEB.container)])
+        wait_for("a refusal behind a published port",
+                 lambda: container_links(shown, 86) == [("Uncontained", WEB.container)], PATIENCE_SECONDS, 0.3)
         ports = "7000/tcp, 7001/tcp, 7002/tcp, 7006/tcp, 7000/udp, 7001/udp, 7002/udp, 7006/udp"
         wait_for("the server's listening ports", lambda: [ports] == [
             one["value"] for one in shown.node("processes", rows["ipv6"].figures["peer"])["metadata"]

@@ -140,8 +140,8 @@ def parents(scope: Map, name: str) -> Optional[set[tuple[str, str]]]:
 def check_controls(server: Server, scope: Map) -> None:
     pod, = scope.nodes("pods", "payments")
     scope.wait("the rights", lambda: scope.get("/api/kubernetes").get("missing_control_rights") == ["delete pods"])
-    expect("the controls", scope.controls("pods", pod),
-           {"kubernetes_get_logs", "kubernetes_describe", "kubernetes_scale_up", "kubernetes_scale_down"})
+    scope.wait("the controls", lambda: scope.controls("pods", pod) == {
+        "kubernetes_get_logs", "kubernetes_describe", "kubernetes_scale_up", "kubernetes_scale_down"})
     expect("the log", scope.pipe_shows(scope.control(pod, "kubernetes_get_logs"), "a line"), True)
     definition = json.dumps(scope.get(f"/api/nodes/{urllib.parse.quote(pod['id'], '')}/definition"))
     expect("the definition", ("DB_PASSWORD" in definition, PASSWORD in definition), (True, False))
@@ -165,11 +165,12 @@ def check_changes(server: Server, scope: Map, folder: Path) -> None:
     server.events["pods"].put(None)
     scope.wait("the refusal", lambda: "token" in scope.problems().get("pods", ""))
     pod, = scope.nodes("pods", "payments")
-    expect("old data", (scope.is_silent("pods", "payments"), scope.controls("pods", pod)), (True, set()))
+    scope.wait("the mark of old data", lambda: scope.is_silent("pods", "payments"))
+    expect("the controls of old data", scope.controls("pods", pod), set())
     replace(str(folder / "token"), "second\n")
     server.forbidden.clear()
     scope.wait("the new token and the new right to count", lambda: not scope.problems())
-    expect("the mark", scope.is_silent("pods", "payments"), False)
+    scope.wait("the mark to go", lambda: not scope.is_silent("pods", "payments"))
 
 
 @scenario

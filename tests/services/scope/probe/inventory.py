@@ -31,7 +31,7 @@ def report_host() -> None:
     expect("the memory's capacity", metric(host, "host_mem_usage_bytes")["max"], memory)
     for name in ("host_cpu_usage_percent", "load1", "net_rx_bytes_per_second", "disk_write_bytes_per_second",
                  "host_disk_usage_bytes"):
-        expect(f"the metric {name}", "value" in metric(host, name), True)
+        until(f"the metric {name}", lambda: "value" in metric(w.details("hosts", HOST_ID), name))
     until("the host in the second app", lambda: HOST_ID in w.second.nodes("hosts"))
 
 
@@ -41,7 +41,9 @@ def report_process() -> None:
     child = w.host.spawn(["sh", "-c", "exec 5</dev/null; read -r _", "marked", "--password", "hunter22"], NOBODY,
                          stdin=subprocess.PIPE)
     node_id = w.process("marked --password")["id"]
-    until("its files", lambda: metric(w.details("processes", node_id), "open_files_count")["value"] == 4)
+    # The probe may have met the process while it was still nsenter, which has four files for a moment too.
+    until("the shell", lambda: metadata(w.details("processes", node_id))["cmdline"].startswith("sh "))
+    until("its files", lambda: metric(w.details("processes", node_id), "open_files_count").get("value") == 4)
     node = w.details("processes", node_id)
     expect("its command", metadata(node)["cmdline"], f"sh -c exec 5</dev/null; read -r _ marked --password {MASK} ")
     expect("its label and user", (node["label"], metadata(node)["user"]), ("sh", "nobody"))

@@ -2,6 +2,7 @@
 import contextlib
 import functools
 import os
+import re
 import urllib.parse
 from typing import Any, Callable, Optional, TypeVar
 
@@ -19,12 +20,21 @@ PATIENCE_SECONDS = 180
 HOST_ID = "one;<host>"
 USERS = {"vera": "viewer", "otto": "operator", "olga": "operator", "ada": "admin", "probe": "probe"}
 IDLE = "sh -c 'trap exit TERM; sleep 9000 & wait'"      # ends at once when it is stopped
+UNREACHABLE = re.compile(r"is away|is not connected for controls|The Docker Engine of \S+ does not answer")
 
 CLEANUP = contextlib.ExitStack()
 
 
 def until(what: str, condition: Callable[[], Optional[T]]) -> T:
     return wait_for(what, condition, PATIENCE_SECONDS, 0.1)
+
+
+def when_reachable(ask: Callable[[], web.Answer]) -> web.Answer:
+    """Repeats a request while the app refuses to begin it, because the probe or the Engine has stood still."""
+    def answered() -> Optional[web.Answer]:
+        answer = ask()
+        return None if answer.status == 503 and UNREACHABLE.search(answer.text) else answer
+    return until("the probe and its Engine to be reachable", answered)
 
 
 def login(user: str) -> dict[str, str]:
@@ -111,9 +121,10 @@ class World:
 
     def control(self, node_id: str, control: str, body: Any = None, user: str = "ada",
                 app: Optional[App] = None) -> web.Answer:
-        app = app or self.app
-        probe = app.get(f"/api/nodes/{quote(node_id)}/controls")["probe"]
-        return app.ask("POST", f"/api/control/{probe}/{quote(node_id)}/{control}", body, login(user))
+        asked = app or self.app
+        probe = until("the node's probe", lambda: asked.get(f"/api/nodes/{quote(node_id)}/controls").get("probe"))
+        return when_reachable(
+            lambda: asked.ask("POST", f"/api/control/{probe}/{quote(node_id)}/{control}", body, login(user)))
 
     def done(self, node_id: str, control: str, body: Any = None, user: str = "ada") -> Json:
         answer = self.control(node_id, control, body, user)
@@ -121,7 +132,8 @@ class World:
         return dict(answer.json())
 
     def post(self, path: str, body: Any = None, status: int = 200) -> Json:
-        answer = self.app.ask("POST", path, body)
+        ask = functools.partial(self.app.ask, "POST", path, body)
+        answer = ask() if status == 503 else when_reachable(ask)
         expect(f"POST {path}: {answer.text}", answer.status, status)
         return dict(answer.json())
 
