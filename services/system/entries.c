@@ -23,8 +23,11 @@ static bool number_of(const char *text, int64_t least, int64_t most, int64_t *ou
 	char *end;
 
 	errno = 0;
-	*out = strtoll(text, &end, 10);
-	return errno == 0 && end != text && *end == '\0' && *out >= least && *out <= most;
+	int64_t number = strtoll(text, &end, 10);
+	if (errno != 0 || end == text || *end != '\0' || number < least || number > most)
+		return false;
+	*out = number;
+	return true;
 }
 
 static int add_filter(struct log_query *q, const char *text, struct pk_err *err)
