@@ -30,7 +30,10 @@ static const struct map_node *named_node(const struct controls *c, const struct 
 	const struct map_node *n = graph_find(c->hub->graph, id + 1);
 
 	n = n != NULL ? n : graph_find(c->hub->graph, id);
-	if (n == NULL)
+	/* Somebody who may not see the map must not learn which nodes exist. */
+	if (n == NULL && !caller_may(q->caller, RIGHT_VIEW, "/"))
+		request_forbid(q, q->method, q->path, "Your role does not cover this node.");
+	else if (n == NULL)
 		hub_refuse(q, status, "There is no node %.200s.", id + 1);
 	free(id);
 	return n;
