@@ -9,6 +9,7 @@ import os
 import re
 import select
 import shlex
+import signal
 import subprocess
 import sys
 import zipfile
@@ -130,7 +131,7 @@ class Dcos:
     def start(self, words: str) -> "subprocess.Popen[str]":
         return subprocess.Popen([os.environ["DCOS"], *shlex.split(words)], cwd=self.folder, env=self.env, text=True,
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                preexec_fn=die_with_parent)
+                                preexec_fn=die_with_parent, start_new_session=True)
 
     def run(self, words: str, pattern: str = "") -> dict[str, str]:
         with self.start(words) as process:
@@ -146,7 +147,7 @@ class Dcos:
             seen, pipe = "", process.stdout.fileno()
             while text not in seen and select.select([pipe], [], [], 120)[0] and process.poll() is None:
                 seen += os.read(pipe, 65536).decode()
-            process.kill()
+            os.killpg(process.pid, signal.SIGKILL)      # the plugin is a child of the program
         expect(f"dcos {words} prints {text!r}", text in seen, True)
 
 
