@@ -40,7 +40,7 @@ def write_samples(folder: Path) -> Path:
     write("broken", 1, '"cmd": "echo no such luck >&2; exit 3", "healthChecks": [{"protocol": "COMMAND", '
           '"command": {"value": "false"} }]', upgradesFrom=["0.9"])
     write("careless", 0, f'{SLEEPS}, "maintainer": "x", "instances": "1", "healthCheck": [], "requirePort": true')
-    write("planner", 0, SLEEPS + ', "labels": {"DCOS_PACKAGE_FRAMEWORK_NAME": "{{service.name}}"}')
+    write("planner", 0, '"cmd": "exec {{service.word}}", "labels": {"DCOS_PACKAGE_FRAMEWORK_NAME": "{{service.name}}"}')
     write("rooted", 0, f'{SLEEPS}, "user": "root"')
     pair = ('{"id": "pair", "apps": [{"id": "a", "cpus": 0.01, "mem": 16, "cmd": "exec sleep 3600"}'
             '{{#b}}, {"id": "b", "cpus": 0.01, "mem": 16, '
@@ -98,11 +98,17 @@ def api_is_that_of_cosmos() -> None:
         ("install", {**named, "options": {"service": {"cpus": 0}}}, "JsonSchemaMismatch"),
         ("repository/add", {"name": "samples", "uri": "file:///"}, "RepositoryAlreadyPresent"),
         ("repository/add", {"name": "x", "uri": "ftp://127.0.0.1/"}, "UnsupportedRepositoryUri"),
+        ("search", {"query": "*" * 300}, "RequestRefused"),
+        ("search", {"query": "a " * 9}, "RequestRefused"),
+        ("uninstall", {**named, "packageVersion": "1.1"}, "PackageNotInstalled"),
         ("uninstall", {"packageName": "pair"}, "PackageNotInstalled")]
     for operation, body, kind in refused:
         expect(f"{operation} {body}", call(operation, body)["type"], kind)
     call("install", {**named, "appId": "/echo2"})
     expect("two services", call("uninstall", {"packageName": "echo"})["type"], "AmbiguousAppId")
+    call("install", {"packageName": "echo", "appId": "/echo3"})
+    expect("by version", [r["appId"] for r in call("uninstall", {**named, "packageVersion": "1.1"})["results"]],
+           ["/echo3"])
     expect("uninstall", [r["appId"] for r in call("uninstall", {"packageName": "echo", "all": True})["results"]],
            ["/echo", "/echo2"])
     expect("what is left", c.remains("echo"), [])
@@ -161,6 +167,35 @@ def update_shows_its_difference_and_rolls_back() -> None:
 
 
 @scenario
+def update_does_not_trust_labels() -> None:
+    c = cluster()
+    c.package("install", "echo", "--package-version", "1.0")
+    labels = c.apps()["/echo"]["labels"]
+    stored = json.loads(base64.b64decode(labels["DCOS_PACKAGE_DEFINITION"]))
+    planted = f'{{ {FIELDS}, {SLEEPS}, "backoffSeconds": 77 }}'
+    stored["marathon"]["v2AppMustacheTemplate"] = base64.b64encode(planted.encode()).decode()
+
+    def edit(version: str) -> None:
+        definition = base64.b64encode(json.dumps({**stored, "version": version}).encode()).decode()
+        change = {"labels": {**labels, "DCOS_PACKAGE_DEFINITION": definition}, "taskKillGracePeriodSeconds": 9}
+        expect("the edit", c.request("PATCH", c.url("marathon.1") + "/v2/apps/echo", change).status, 200)
+        c.await_deployments()
+    word = ("--set", "service.word=new")
+    edit("6.6")
+    says("an unknown version", c.refusal("update", "echo", *word), "is in no repository")
+    done = c.run("package", "update", "echo", *word, "--force", "--dry-run")
+    says("the forced difference", done.stdout + done.stderr, "+ app.backoffSeconds: 77", "because of --force",
+         "- app.taskKillGracePeriodSeconds: 9")
+    edit("1.0")
+    says("the warning", c.run("package", "update", "echo", *word).stderr, "so the repository's is used")
+    app = c.apps()["/echo"]
+    expect("the app", (app["env"]["WORD"], app["backoffSeconds"]), ("new", 1))
+    says("a rollback", c.refusal("rollback", "echo"), "differs from the repository's")
+    says("a forced rollback", c.package("rollback", "echo", "--force", "--dry-run"), "+ app.backoffSeconds: 77")
+    c.package("uninstall", "echo")
+
+
+@scenario
 def failed_update_is_named_and_undone() -> None:
     c = cluster()
     c.package("install", "broken", "--package-version", "1.0", "--app-id", "broken")
@@ -199,6 +234,67 @@ def volumes_are_not_deleted_on_a_guess() -> None:
     c.package("uninstall", "echo", "--volumes")
 
 
+def subscription(name: str) -> web.Json:
+    info = {"user": "nobody", "name": name, "roles": [f"{name}-role"], "failover_timeout": 3600,
+            "capabilities": [{"type": "MULTI_ROLE"}]}
+    return {"type": "SUBSCRIBE", "subscribe": {"framework_info": info}}
+
+
+def framework(c: Lab, name: str) -> web.Json:
+    listed = c.call("/mesos/api/v1", {"type": "GET_FRAMEWORKS"})["get_frameworks"]["frameworks"]
+    return next((each for each in listed if each["framework_info"]["name"] == name), {})
+
+
+def install_planner(c: Lab, name: str) -> None:
+    """Install a service whose task is the scheduler of the framework NAME. That scheduler ignores all events."""
+    body = json.dumps(subscription(name))
+    script = Path(c.folder, f"{name}.sh")
+    script.write_text(f"exec 3<>/dev/tcp/127.0.0.1/{c.port('master.1')}\n"
+                      "printf '%s\\r\\n' 'POST /api/v1/scheduler HTTP/1.1' 'Host: 127.0.0.1' "
+                      f"'Content-Type: application/json' 'Content-Length: {len(body)}' '' >&3\n"
+                      f"printf %s '{body}' >&3\nexec cat <&3\n")
+    script.chmod(0o644)
+    c.package("install", "planner", "--set", f"service.name={name}", "--set", f"service.word=bash {script}")
+    wait_for("the framework", lambda: framework(c, name).get("connected"), SECONDS, 0.2)
+
+
+@scenario
+def uninstall_asks_about_a_disconnected_framework() -> None:
+    c = cluster()
+    with contextlib.closing(web.send("POST", c.url("master.1") + "/api/v1/scheduler", subscription("idle"),
+                                     {"Accept": "application/json"}, SECONDS)) as stream:
+        next(web.records(stream.getresponse()))
+    wait_for("the framework to disconnect", lambda: not framework(c, "idle")["connected"], SECONDS, 0.2)
+    its_id = framework(c, "idle")["framework_info"]["id"]["value"]
+    for answer in ("none", its_id):
+        c.deploy({"id": "/claimant", "cmd": "exec sleep 3600", "cpus": 0.01, "mem": 16,
+                  "labels": {"DCOS_PACKAGE_NAME": "claimant", "DCOS_PACKAGE_FRAMEWORK_NAME": "idle"}})
+        for attempt in ("the first attempt", "the second attempt"):
+            says(attempt, c.refusal("uninstall", "claimant"), f"--framework-id {its_id}")
+        says("another id", c.refusal("uninstall", "claimant", "--framework-id", "other"), "not other")
+        expect("the framework stays", "idle" in c.frameworks(), True)
+        c.package("uninstall", "claimant", "--framework-id", answer)
+        expect(f"after {answer}", ("idle" in c.frameworks(), "claimant" in c.package("list")),
+               (answer == "none", False))
+
+
+@scenario
+def uninstall_waits_for_an_unreachable_agent() -> None:
+    """The master calls an agent unreachable as soon as another one has its address, so no ping has to time out."""
+    c = cluster()
+    old = c.get(c.url("master.1") + "/slaves")["slaves"][0]["id"]
+    c.kill("agent.1")
+    Path(c.dir, "agent.1/work/meta/slaves/latest").unlink()
+    c.up()
+    wait_for("a lost agent", lambda: c.get(c.url("master.1") + "/state")["unreachable_slaves"], SECONDS, 0.2)
+    install_planner(c, "patient")
+    says("the warning", c.refusal("uninstall", "/patient"), f"the agent {old} may have reservations")
+    says("the record", c.package("list"), "/patient")
+    c.call("/mesos/api/v1", {"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": old}}})
+    c.package("uninstall", "/patient")
+    expect("what is left", c.remains("patient"), [])
+
+
 @scenario
 def uninstall_removes_framework_reservations_and_znodes() -> None:
     c = cluster()
@@ -206,13 +302,7 @@ def uninstall_removes_framework_reservations_and_znodes() -> None:
     c.deploy({"id": "/liar", "cmd": "exec sleep 3600", "cpus": 0.01, "mem": 16,
               "labels": {"DCOS_PACKAGE_NAME": "liar", "DCOS_PACKAGE_FRAMEWORK_NAME": "marathon"}})
     says("a false label", c.run("package", "uninstall", "liar").stderr, "the framework marathon stays")
-    c.package("install", "planner", "--set", "service.name=plans")
-    info = {"user": "nobody", "name": "plans", "roles": ["plans-role"], "failover_timeout": 3600,
-            "capabilities": [{"type": "MULTI_ROLE"}]}
-    with contextlib.closing(web.send("POST", c.url("master.1") + "/api/v1/scheduler",
-                                     {"type": "SUBSCRIBE", "subscribe": {"framework_info": info}},
-                                     {"Accept": "application/json"}, SECONDS)) as stream:
-        next(web.records(stream.getresponse()))
+    install_planner(c, "plans")
     agent = c.get(c.url("master.1") + "/slaves")["slaves"][0]["id"]
 
     def resource(name: str, role: str, **more: Any) -> web.Json:
