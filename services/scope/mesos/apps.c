@@ -192,7 +192,7 @@ static struct map_node *add_node(struct apps *a, const json_t *definition)
 	map_node_set(n, KEY_APP_ID, app_id);
 	map_node_add_parent(n, TOPOLOGY_FRAMEWORK, framework);
 	json_object_foreach (value_at(definition, "labels"), label, value)
-		map_node_set_row(n, "marathon_label_", label, json_string_value(value));
+		keys_set_label(n, "marathon_label_", label, json_string_value(value));
 	free(id);
 	free(framework);
 	return n;

@@ -1,7 +1,9 @@
 #include "mesos/keys.h"
 
 #include "base/mem.h"
+#include "mesosproto/group_path.h"
 #include "report/control.h"
+#include "report/mask.h"
 
 char *task_node_id(const char *framework_id, const char *task_id)
 {
@@ -34,6 +36,19 @@ bool task_is_running(const struct map_node *task)
 bool app_is_pod(const struct map_node *app)
 {
 	return strcmp(map_node_get(app, KEY_APP_KIND), "pod") == 0;
+}
+
+void keys_set_label(struct map_node *n, const char *prefix, const char *name, const char *value)
+{
+	struct pk_buf masked = PK_BUF_INIT;
+
+	/* Rights are checked against the path, so the path must stay as it is. */
+	if (value != NULL && strcmp(name, GROUP_PATH_LABEL) != 0) {
+		mask_value(NULL, pk_bytes_str(name), pk_bytes_str(value), &masked);
+		value = pk_buf_str(&masked);
+	}
+	map_node_set_row(n, prefix, name, value);
+	pk_buf_release(&masked);
 }
 
 static const struct {

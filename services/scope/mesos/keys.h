@@ -39,6 +39,9 @@ char *task_node_id(const char *framework_id, const char *task_id);
 char *task_app_id(const char *task_id);
 bool task_is_running(const struct map_node *task);
 bool app_is_pod(const struct map_node *app);
+/* Sets a row of a table of labels, and masks what looks secret, since every viewer sees it. NULL sets nothing. */
+void keys_set_label(struct map_node *n, const char *prefix, const char *name, const char *value);
+
 void keys_add_templates(struct graph *g);
 
 #endif

@@ -53,10 +53,7 @@ static void take_state(struct tasks *t, struct map_node *n, Mesos__TaskState sta
 	const char *name = message_enum_name(&mesos__task_state__descriptor, (int)state);
 
 	if (field_state_terminal(state)) {
-		char *id = pk_strdup(n->id);
-
-		report_remove(t->nodes, id);
-		free(id);
+		report_delete(t->nodes, n);
 		return;
 	}
 	map_node_set(n, KEY_TASK_STATE, name);
@@ -96,8 +93,8 @@ static void add_task(struct tasks *t, const Mesos__Task *task)
 	for (size_t i = 0; task->labels != NULL && i < task->labels->n_labels; i++) {
 		const Mesos__Label *label = task->labels->labels[i];
 
-		map_node_set_row(n, "mesos_label_", label->key,
-				 label->value != NULL ? label->value : "");
+		keys_set_label(n, "mesos_label_", label->key,
+			       label->value != NULL ? label->value : "");
 	}
 	for (size_t i = 0; i < task->n_statuses; i++)
 		take_status(n, task->statuses[i]);
@@ -150,12 +147,8 @@ static void remove_framework(struct tasks *t, const char *framework_id)
 		const char *own = map_node_get(n, KEY_FRAMEWORK_ID);
 
 		next = report_next(t->nodes, n);
-		if (own != NULL && strcmp(own, framework_id) == 0) {
-			char *id = pk_strdup(n->id);
-
-			report_remove(t->nodes, id);
-			free(id);
-		}
+		if (own != NULL && strcmp(own, framework_id) == 0)
+			report_delete(t->nodes, n);
 	}
 }
 

@@ -75,18 +75,24 @@ struct map_node *report_node(struct report *r, enum topology topology, const cha
 	return &e->node;
 }
 
+void report_delete(struct report *r, struct map_node *n)
+{
+	struct entry *e = (struct entry *)n;
+
+	HASH_DEL(r->entries, e);
+	map_node_release(n);
+	free(e);
+}
+
 void report_remove(struct report *r, const char *id)
 {
-	struct entry *e = (struct entry *)report_find(r, id);
+	struct map_node *n = report_find(r, id);
 
-	if (e == NULL)
+	if (n == NULL)
 		return;
-	HASH_DEL(r->entries, e);
 	r->removed = pk_realloc(r->removed, (r->removed_count + 1) * sizeof(*r->removed));
-	r->removed[r->removed_count++] = e->node.id;
-	e->node.id = NULL;
-	map_node_release(&e->node);
-	free(e);
+	r->removed[r->removed_count++] = pk_strdup(id);
+	report_delete(r, n);
 }
 
 size_t report_count(const struct report *r)

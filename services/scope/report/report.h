@@ -21,6 +21,8 @@ void report_free(struct report *r); /* NULL is allowed */
 struct map_node *report_node(struct report *r, enum topology topology, const char *id);
 struct map_node *report_find(const struct report *r, const char *id); /* or NULL */
 void report_remove(struct report *r, const char *id);                 /* an unknown id is fine */
+/* Frees a node without noting its removal. Use it for a report whose changes are never written. */
+void report_delete(struct report *r, struct map_node *n);
 size_t report_count(const struct report *r);
 /* Returns the first node for NULL, else the one after `n`, in the order of their creation; NULL at the end. */
 struct map_node *report_next(const struct report *r, const struct map_node *n);

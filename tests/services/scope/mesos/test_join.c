@@ -5,6 +5,7 @@
 #include "mesos/join.h"
 #include "mesos/keys.h"
 #include "mesosproto/json.h"
+#include "report/mask.h"
 
 #define T0        INT64_C(1769827380000)
 #define TASK      "shop_web.instance-1._app.1"
@@ -175,6 +176,29 @@ static void test_each_difference_between_lists_is_one_change(void **state)
 	pk_buf_release(&told);
 }
 
+static void test_an_ended_task_leaves_nothing_behind(void **state)
+{
+	struct pk_buf changes = PK_BUF_INIT;
+	struct world *w = *state;
+
+	event(w, "{'task_updated':{'framework_id':{'value':'f'},'state':'TASK_KILLED','status':{"
+		 "'task_id':{'value':'" TASK "'},'state':'TASK_KILLED'}}}");
+	assert_false(report_write_changes(w->tasks.nodes, "", T0, &changes));
+	pk_buf_release(&changes);
+}
+
+static void test_labels_that_look_secret_are_masked(void **state)
+{
+	struct world *w = *state;
+
+	list(w,
+	     "[{'id':'/shop/web','instances':1,'labels':{'DB_PASSWORD':'hunter2','team':'shop'}}]");
+	const struct map_node *app = graph_find(w->graph, APP);
+
+	assert_string_equal(map_node_get(app, "marathon_label_DB_PASSWORD"), MASK_TEXT);
+	assert_string_equal(map_node_get(app, "marathon_label_team"), "shop");
+}
+
 #define IN_WORLD(f) cmocka_unit_test_setup_teardown(f, begin, end)
 
 int main(void)
@@ -184,6 +208,8 @@ int main(void)
 		IN_WORLD(test_a_link_to_an_ended_container_still_names_its_app),
 		IN_WORLD(test_a_service_port_counts_only_on_a_balancer),
 		IN_WORLD(test_each_difference_between_lists_is_one_change),
+		IN_WORLD(test_an_ended_task_leaves_nothing_behind),
+		IN_WORLD(test_labels_that_look_secret_are_masked),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
