@@ -196,7 +196,8 @@ static int find(const struct archive *a, int64_t time_ms, struct moment_place *o
 	char asked[PK_TIME_TEXT_BYTES], first[PK_TIME_TEXT_BYTES];
 	int64_t first_ms, last_ms;
 
-	if (past_index_find(&a->index, time_ms, out))
+	if (past_index_find(&a->index, time_ms, out) ||
+	    past_index_find(&a->index, time_ms + ARCHIVE_AHEAD_MS, out))
 		return 0;
 	past_index_span(&a->index, &first_ms, &last_ms);
 	pk_time_text(time_ms, asked);

@@ -11,6 +11,8 @@
 #include "past/worker_io.h"
 
 #define ARCHIVE_READS_MAX 32 /* that may wait for the disk */
+/* The first moment comes a few seconds after the app's start, and stands for those seconds too. */
+#define ARCHIVE_AHEAD_MS  10000
 
 struct archive;
 
@@ -39,8 +41,8 @@ struct archive_reader {
 	void (*done)(void *owner, void *decoded, const struct pk_err *err);
 };
 /*
- * Reads the moment that past_index_find names for `time_ms`. `reader` is borrowed for life. No callback follows an
- * error: PK_ENOENT if there is no such moment, or PK_ELIMIT.
+ * Reads the moment that past_index_find names for `time_ms`, or else for ARCHIVE_AHEAD_MS later. `reader` is
+ * borrowed for life. No callback follows an error: PK_ENOENT if there is no such moment, or PK_ELIMIT.
  */
 PK_CHECKED int archive_read(struct archive *a, int64_t time_ms, const struct archive_reader *reader,
 			    void *owner, struct pk_err *err);

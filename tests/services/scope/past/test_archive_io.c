@@ -125,7 +125,8 @@ static void test_later_moments_cost_little_and_are_read_after_a_restart(void **s
 	open_archive(f);
 	assert_int_equal(look_up(f, T0), T0);
 	assert_int_equal(look_up(f, T0 + INT64_C(4) * STEP_MS - 1), T0 + INT64_C(3) * STEP_MS);
-	assert_int_equal(look_up(f, T0 - 1), PK_ENOENT);
+	assert_int_equal(look_up(f, T0 - ARCHIVE_AHEAD_MS), T0);
+	assert_int_equal(look_up(f, T0 - ARCHIVE_AHEAD_MS - 1), PK_ENOENT);
 	assert_int_equal(look_up(f, T0 + PAST_FINE_MS), PK_ENOENT);
 }
 
