@@ -1,6 +1,8 @@
 /*
  * The routes that show the graph: Weave Scope's views, and the page's map.
  */
+#include <sys/mman.h>
+
 #include "app/openapi.h"
 #include "app/parts_io.h"
 #include "app/watchers_io.h"
@@ -10,7 +12,10 @@
 #include "view/feed.h"
 #include "view/summary.h"
 
-#define TOPOLOGY_PATH "/api/topology"
+#define TOPOLOGY_PATH      "/api/topology"
+#define SUMMARY_BYTES      4096 /* a generous guess; room that is never written costs nothing */
+#define HUGE_PAGE_BYTES    (2u << 20)
+#define MAPPED_BYTES_LEAST (32u << 20) /* malloc gives every such block a mapping of its own */
 
 struct views {
 	struct askings askings;
@@ -35,6 +40,18 @@ static void answer_catalog(struct asking *a, const struct graph *g)
 	pk_buf_release(&body);
 }
 
+/* A large answer is written into fresh memory, and huge pages spare it thousands of page faults. */
+static void reserve_huge_pages(struct pk_buf *body, size_t bytes)
+{
+	if (bytes < MAPPED_BYTES_LEAST)
+		return;
+	uint8_t *room = pk_buf_reserve(body, bytes);
+	size_t skipped = -(uintptr_t)room % HUGE_PAGE_BYTES;
+
+	pk_ignore(madvise(room + skipped, bytes - skipped, MADV_HUGEPAGE),
+		  "small pages are only slower");
+}
+
 static void answer_view(struct asking *a, const struct graph *g)
 {
 	struct view *v = asking_view(a, g);
@@ -42,6 +59,7 @@ static void answer_view(struct asking *a, const struct graph *g)
 
 	if (v == NULL)
 		return;
+	reserve_huge_pages(&body, v->shown_count * SUMMARY_BYTES);
 	summary_write_view(v, &(struct pk_json){ .out = &body });
 	finish(a, v, &body);
 }

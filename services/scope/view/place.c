@@ -337,11 +337,24 @@ static void join_group(struct view *v, struct view_node *group, const struct map
 	add_member(v, group, process);
 }
 
+/* Returns the view's own node for the end's container, or NULL. Finding it here is cheaper than in the graph. */
+static struct view_node *shown_container(const struct view *v, const struct map_end *end)
+{
+	if (v->query->kind->topologies != BIT(TOPOLOGY_CONTAINER) || end->container == NULL)
+		return NULL;
+	struct view_node *n = map_index_find(&v->by_id, pk_bytes_str(end->container));
+
+	return n != NULL && n->node != NULL ? n : NULL;
+}
+
 void place_end(struct view *v, const struct map_end *end, bool is_client, struct places *out)
 {
+	out->all[0] = shown_container(v, end);
+	out->count = out->all[0] != NULL;
+	if (out->count > 0)
+		return;
 	const struct map_node *n = node_of_end(v, end);
 
-	out->count = 0;
 	if (n != NULL)
 		place(v, n, out);
 	if (out->count == 1 && out->all[0]->node == NULL && n->topology == TOPOLOGY_PROCESS &&

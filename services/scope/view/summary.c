@@ -401,6 +401,17 @@ void summary_write(const struct view *v, const struct view_node *n, struct pk_js
 	pk_json_end(out);
 }
 
+/* Each fact and metric is an allocation of its own. Fetched together, their cache misses overlap. */
+static void prefetch(const struct map_node *n)
+{
+	for (enum fact_list list = 0; list < FACT_LISTS; list++) {
+		for (uint32_t i = 0; i < n->lists[list].count; i++)
+			__builtin_prefetch(n->lists[list].all[i]->key);
+	}
+	for (uint32_t i = 0; i < n->metric_count; i++)
+		__builtin_prefetch(n->metrics[i]->samples);
+}
+
 void summary_write_view(const struct view *v, struct pk_json *out)
 {
 	struct writer w = { v, v->graph, out, .list = NULL };
@@ -410,6 +421,8 @@ void summary_write_view(const struct view *v, struct pk_json *out)
 	for (const struct view_node *n = v->nodes; n != NULL; n = n->next) {
 		if (n->is_hidden)
 			continue;
+		if (n->node != NULL)
+			prefetch(n->node);
 		pk_json_object(out, n->id);
 		write_members(&w, n, false);
 		pk_json_end(out);
