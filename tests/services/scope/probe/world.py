@@ -122,7 +122,8 @@ class World:
     def control(self, node_id: str, control: str, body: Any = None, user: str = "ada",
                 app: Optional[App] = None) -> web.Answer:
         asked = app or self.app
-        probe = until("the node's probe", lambda: asked.get(f"/api/nodes/{quote(node_id)}/controls").get("probe"))
+        probe: str = until("the node's probe",
+                           lambda: asked.get(f"/api/nodes/{quote(node_id)}/controls").get("probe"))
         return when_reachable(
             lambda: asked.ask("POST", f"/api/control/{probe}/{quote(node_id)}/{control}", body, login(user)))
 
