@@ -5,16 +5,21 @@
  * its content. The slot that holds it has a verity superblock behind BLOCKS blocks whose UUID is the
  * first half of HASH. Any failure ends PID 1: the kernel panics and restarts, and a try is used up.
  *
+ * With the argument paddock_installer=1 the root is a file, in the initrd (network boot) or on an ISO
+ * image, and the installer runs in place of the node. No disk is written here.
+ *
  * Source: Linux 6.1, Documentation/admin-guide/device-mapper/verity.rst.
  */
-#include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <glob.h>
 #include <libgen.h>
 #include <limits.h>
 #include <linux/dm-ioctl.h>
+#include <linux/loop.h>
 #include <linux/watchdog.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,21 +27,27 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
 
-#define BLOCK_BYTES   4096
-#define SECTOR_BYTES  512
-#define HASH_DIGITS   64
-#define UUID_OFFSET   16
-#define UUID_BYTES    16
-#define DISK_WAIT_MS  60000
-#define DISK_POLL_MS  100
-#define WATCHDOG_S    600 /* until systemd takes over; includes a check of the data partition */
-#define DEVICE_BYTES  64
-#define VERITY_DEVICE "/dev/dm-0"
-#define NEXT_INIT     "/usr/lib/paddock/prepare"
+#define BLOCK_BYTES    4096
+#define SECTOR_BYTES   512
+#define HASH_DIGITS    64
+#define UUID_OFFSET    16
+#define UUID_BYTES     16
+#define DISK_WAIT_S    60
+#define DISK_POLL_MS   100
+#define WATCHDOG_S     600 /* until systemd takes over; includes a check of the data partition */
+#define DEVICE_BYTES   64
+#define VERITY_DEVICE  "/dev/dm-0"
+#define LOOP_DEVICE    "/dev/loop0"
+#define NODE_INIT      "/usr/lib/paddock/prepare"
+#define INSTALLER_INIT "/usr/lib/paddock/install"
+#define MEDIUM         "/medium" /* the installer's files; builder/installer.py lists them */
+#define READING_S      5 /* a last message stays this long before the panic scrolls it away */
+#define LINE_BYTES     512
 
 /* Partition numbers, as in root/usr/lib/paddock/partitions. */
 enum { ESP = '1', SLOT_A = '3', SLOT_B = '4', DATA = '5' };
@@ -48,10 +59,33 @@ struct root {
 	char disk[DEVICE_BYTES];      /* "/dev/nvme0n1" */
 };
 
+/* Writes an error to the kernel's log, which every console shows. */
+__attribute__((format(printf, 1, 2))) static void complain(const char *format, ...)
+{
+	char text[LINE_BYTES];
+	va_list arguments;
+	int fd = open("/dev/kmsg", O_WRONLY);
+
+	va_start(arguments, format);
+	vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	pk_ignore(dprintf(fd >= 0 ? fd : STDERR_FILENO, "<3>paddock: %s\n", text),
+		  "no message may end a boot");
+	if (fd >= 0)
+		close(fd);
+}
+
+static _Noreturn void die(const char *what, const char *why)
+{
+	complain("%s: %s", what, why);
+	sleep(READING_S);
+	exit(1);
+}
+
 static int must(int result, const char *what)
 {
 	if (result < 0)
-		err(1, "%s", what);
+		die(what, strerror(errno));
 	return result;
 }
 
@@ -62,22 +96,85 @@ static void mount_at(const char *source, const char *path, const char *type, uns
 	must(mount(source, path, type, flags, options), path);
 }
 
+/* The console is the serial port, and every write to it fails on a machine that has none. Programs
+ * that report such a failure in their exit status then get the screen, or else nothing. */
+static void choose_output(void)
+{
+	if (isatty(STDOUT_FILENO))
+		return;
+	int fd = open("/dev/tty0", O_RDWR | O_NOCTTY);
+
+	if (fd < 0)
+		fd = must(open("/dev/null", O_RDWR), "/dev/null");
+	for (int to = STDIN_FILENO; to <= STDERR_FILENO; to++)
+		must(dup2(fd, to), "redirect the console");
+	if (fd > STDERR_FILENO)
+		close(fd);
+}
+
+/* Loads a module and deletes its file. A missing file is thus a module that was tried before. */
+static void load_module(const char *path)
+{
+	int fd = open(path, O_RDONLY);
+
+	if (fd < 0)
+		return;
+	if (syscall(SYS_finit_module, fd, "", 0) < 0 && errno != ENODEV && errno != EEXIST)
+		complain("%s: %s", path, strerror(errno));
+	close(fd);
+	pk_ignore(unlink(path), "a second try does no harm");
+}
+
 static void load_modules(const char *pattern)
 {
 	glob_t files;
 
 	if (glob(pattern, 0, NULL, &files) != 0)
-		errx(1, "no %s", pattern);
-	for (size_t i = 0; i < files.gl_pathc; i++) {
-		const char *path = files.gl_pathv[i];
-		int fd = must(open(path, O_RDONLY), path);
-
-		if (syscall(SYS_finit_module, fd, "", 0) < 0 && errno != ENODEV && errno != EEXIST)
-			warn("%s", path);
-		close(fd);
-		pk_ignore(unlink(path), "only frees memory");
-	}
+		die(pattern, "the initrd has no such module");
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		load_module(files.gl_pathv[i]);
 	globfree(&files);
+}
+
+/* Each line of `aliases` has a pattern for devices, and then the modules that drive them. */
+static void load_driver(FILE *aliases, const char *device)
+{
+	char line[LINE_BYTES], *rest;
+
+	rewind(aliases);
+	while (fgets(line, sizeof(line), aliases) != NULL) {
+		if (line[0] != device[0] || fnmatch(strtok_r(line, " ", &rest), device, 0) != 0)
+			continue;
+		for (const char *path; (path = strtok_r(NULL, " \n", &rest)) != NULL;)
+			load_module(path);
+	}
+}
+
+/* A driver may add a bus with further devices, which the next call finds. */
+static void load_disk_drivers(void)
+{
+	FILE *aliases = fopen("/disks/aliases", "r");
+	glob_t devices;
+
+	if (aliases == NULL)
+		die("/disks/aliases", strerror(errno));
+	if (glob("/sys/bus/{acpi,pci,virtio,vmbus,xen}/devices/*/modalias", GLOB_BRACE, NULL,
+		 &devices) == 0) {
+		for (size_t i = 0; i < devices.gl_pathc; i++) {
+			char device[LINE_BYTES] = "";
+			int fd = open(devices.gl_pathv[i], O_RDONLY);
+
+			if (fd < 0)
+				continue;
+			if (read(fd, device, sizeof(device) - 1) > 0) {
+				device[strcspn(device, "\n")] = '\0';
+				load_driver(aliases, device);
+			}
+			close(fd);
+		}
+		globfree(&devices);
+	}
+	fclose(aliases);
 }
 
 /* Closed without the magic character, a watchdog keeps running. */
@@ -99,16 +196,16 @@ static void read_argument(struct root *root)
 	const char *text = getenv("paddock_root");
 
 	if (text == NULL || strcspn(text, ":") != HASH_DIGITS || text[HASH_DIGITS] != ':')
-		errx(1, "the kernel argument paddock_root=HASH:BLOCKS is missing");
+		die("paddock_root=HASH:BLOCKS", "the kernel argument is missing");
 	memcpy(root->hash, text, HASH_DIGITS);
 	root->blocks = strtoul(text + HASH_DIGITS + 1, NULL, 10);
 }
 
-static bool partition_matches(const struct root *root)
+static bool holds_root(const char *path, const struct root *root)
 {
 	uint8_t uuid[UUID_BYTES];
 	char digits[2 * UUID_BYTES + 1];
-	int fd = open(root->partition, O_RDONLY);
+	int fd = open(path, O_RDONLY);
 
 	if (fd < 0)
 		return false;
@@ -135,10 +232,57 @@ static bool find_slot(struct root *root)
 
 		snprintf(root->partition, sizeof(root->partition), "/dev/%s", basename(folder));
 		snprintf(root->disk, sizeof(root->disk), "/dev/%s", basename(dirname(folder)));
-		found = partition_matches(root);
+		found = holds_root(root->partition, root);
 	}
 	globfree(&slots);
 	return found;
+}
+
+/* Leaves the installer's files at MEDIUM, and sets root->disk if they come from a device. */
+static bool find_medium(struct root *root)
+{
+	glob_t disks;
+	bool found = holds_root(MEDIUM "/root", root);
+
+	pk_ignore(mkdir(MEDIUM, 0755), "it exists after a network boot");
+	if (found || glob("/sys/block/*/device", 0, NULL, &disks) != 0)
+		return found;
+	for (size_t i = 0; i < disks.gl_pathc && !found; i++) {
+		snprintf(root->disk, sizeof(root->disk), "/dev/%s",
+			 basename(dirname(disks.gl_pathv[i])));
+		if (mount(root->disk, MEDIUM, "iso9660", MS_RDONLY | MS_SILENT, NULL) != 0)
+			continue;
+		found = holds_root(MEDIUM "/root", root);
+		if (!found)
+			must(umount(MEDIUM), MEDIUM);
+	}
+	globfree(&disks);
+	return found;
+}
+
+static void wait_for_root(bool (*find)(struct root *root), struct root *root)
+{
+	struct timespec begin, now;
+
+	clock_gettime(CLOCK_MONOTONIC, &begin);
+	for (load_disk_drivers(); !find(root); load_disk_drivers()) {
+		clock_gettime(CLOCK_MONOTONIC, &now);
+		if (now.tv_sec - begin.tv_sec >= DISK_WAIT_S)
+			die(root->hash,
+			    "no disk holds this root; the metal image has more drivers");
+		usleep(DISK_POLL_MS * 1000);
+	}
+}
+
+static void attach_loop(struct root *root)
+{
+	int file = must(open(MEDIUM "/root", O_RDONLY), MEDIUM "/root");
+	int loop = must(open(LOOP_DEVICE, O_RDONLY), LOOP_DEVICE);
+
+	must(ioctl(loop, LOOP_SET_FD, file), LOOP_DEVICE);
+	close(loop);
+	close(file);
+	snprintf(root->partition, sizeof(root->partition), LOOP_DEVICE);
 }
 
 static void link_partition(const struct root *root, char number, const char *link)
@@ -196,9 +340,11 @@ static void open_verity(const struct root *root)
 	close(control);
 }
 
-static void switch_root(void)
+static void switch_root(bool installer)
 {
 	mount_at(VERITY_DEVICE, "/root", "erofs", MS_RDONLY, NULL);
+	if (installer)
+		mount_at(MEDIUM, "/root/mnt", NULL, MS_BIND, NULL);
 	mount_at("/dev", "/root/dev", NULL, MS_MOVE, NULL);
 	mount_at("/sys", "/root/sys", NULL, MS_MOVE, NULL);
 	must(chdir("/root"), "/root");
@@ -217,21 +363,25 @@ static void switch_root(void)
 int main(void)
 {
 	struct root root = { 0 };
+	bool installer = getenv("paddock_installer") != NULL;
+	const char *next = installer ? INSTALLER_INIT : NODE_INIT;
 
-	read_argument(&root);
 	mount_at("devtmpfs", "/dev", "devtmpfs", MS_NOSUID, "mode=755");
 	mount_at("sysfs", "/sys", "sysfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL);
+	choose_output();
+	read_argument(&root);
 	load_modules("/modules/*");
-	arm_watchdog();
-	for (int waited_ms = 0; !find_slot(&root); waited_ms += DISK_POLL_MS) {
-		if (waited_ms >= DISK_WAIT_MS)
-			errx(1, "no disk holds the root %s; the metal image has more drivers",
-			     root.hash);
-		usleep(DISK_POLL_MS * 1000);
+	if (installer) {
+		wait_for_root(find_medium, &root);
+		attach_loop(&root);
+		must(setenv("medium_device", root.disk, 1), "setenv");
+	} else {
+		arm_watchdog();
+		wait_for_root(find_slot, &root);
+		link_devices(&root);
 	}
-	link_devices(&root);
 	open_verity(&root);
-	switch_root();
-	execl(NEXT_INIT, NEXT_INIT, (char *)NULL);
-	err(1, NEXT_INIT);
+	switch_root(installer);
+	execl(next, next, (char *)NULL);
+	die(next, strerror(errno));
 }

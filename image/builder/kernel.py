@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from common import CONTENTS, Failure, files_below, run, words, write
+from common import CONTENTS, Failure, run, words, write
 from rootfs import Tree, strip
 
 # gpt: use the backup partition table if a power cut tore the first. no_timer_check: it fails on a busy hypervisor.
@@ -42,21 +42,59 @@ class Kernel:
             tree.add(self.package, self.base, file)
         run("depmod", "-b", tree.path, self.folder.name)
 
+    def add_firmware(self, tree: Tree) -> None:
+        """Adds the firmware files that the root's modules ask for, as far as the variant's packages have them."""
+        packages = words(self.variant, "firmware")
+        if not packages:
+            return
+        wanted = run("modinfo", "-F", "firmware", *self.modules(words(self.variant, "late"))).split()
+        for package in packages:
+            base = tree.unpacked[package]
+            files = [file for name in wanted if (file := base / "usr/lib/firmware" / name).is_file()]
+            if not files:
+                raise Failure(f"contents.ini: no module of {self.variant} asks for a file of {package}")
+            for file in files:
+                tree.add(package, base, file)
+                if file.is_symlink():
+                    tree.add(package, base, file.resolve())
+
+    def write_disk_drivers(self, tree: Path) -> None:
+        """Writes /disks/*.ko, and /disks/aliases with a pattern and the modules for it on each line."""
+        rows = [line.split() for line in (self.folder / "modules.alias").read_text().splitlines()]
+        early = self.modules(words(self.variant, "early"))
+        lines = []
+        for name in words(self.variant, "disks"):
+            modules = [module for module in self.modules([name]) if module not in early]
+            for module in modules:
+                write(tree / "disks" / module.name, module.read_bytes())
+            paths = " ".join(f"/disks/{module.name}" for module in modules)
+            patterns = [row[1] for row in rows if row[2:] == [name.replace("-", "_")]]
+            if not patterns:
+                raise Failure(f"contents.ini: {name} names no device, so it belongs under early")
+            lines += [f"{pattern} {paths}\n" for pattern in patterns]
+        write(tree / "disks/aliases", "".join(lines))
+
     def make_initrd(self, init: Path, work: Path, epoch: int) -> Path:
         """/init loads /modules/* in the order of their names, then /softdog/* if there is still no watchdog."""
         tree = work / "initrd.d"
         for folder, names in (("modules", words(self.variant, "early")), ("softdog", ["softdog"])):
             for number, module in enumerate(self.modules(names)):
                 write(tree / folder / f"{number:03}-{module.name}", module.read_bytes())
+        self.write_disk_drivers(tree)
         strip(init, tree / "init")
         (tree / "init").chmod(0o755)
-        members = [tree / "modules", tree / "softdog", *files_below(tree)]
-        for member in members:
-            os.utime(member, (epoch, epoch))
-        run("cpio", "-o", "-Hnewc", "--reproducible", "-R0:0", "-O", work / "initrd.cpio", cwd=tree,
-            stdin="".join(f"{member.relative_to(tree)}\n" for member in members))
-        run("zstd", "-q", work / "initrd.cpio", "-o", work / "initrd")
+        run("zstd", "-q", archive(tree, work / "initrd.cpio", epoch), "-o", work / "initrd")
         return work / "initrd"
+
+
+def archive(tree: Path, to: Path, epoch: int) -> Path:
+    """Packs a folder in the format from which the kernel fills its first file system."""
+    members = sorted(tree.rglob("*"))
+    for member in members:
+        os.utime(member, (epoch, epoch))
+    run("cpio", "-o", "-Hnewc", "--reproducible", "-R0:0", "-O", to, cwd=tree,
+        stdin="".join(f"{member.relative_to(tree)}\n" for member in members))
+    return to
 
 
 def unify(stub: Path, sections: dict[str, Path], to: Path) -> None:

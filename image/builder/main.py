@@ -106,7 +106,8 @@ class Extension(Release):
 
 class Image(Release):
     def __init__(self, options: argparse.Namespace, work: Path) -> None:
-        super().__init__(options, work, options.variant, {CONTENTS[options.variant]["kernel"]})
+        variant = options.variant
+        super().__init__(options, work, variant, {CONTENTS[variant]["kernel"], *words(variant, "firmware")})
         self.efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
 
     def build(self) -> None:
@@ -115,6 +116,7 @@ class Image(Release):
         tree = rootfs.Tree(work / "root", self.unpacked)
         tree.populate(options.staged, options.version, options.variant)
         linux.add_modules(tree)
+        linux.add_firmware(tree)
         root, verity = self.pack(tree)
         arguments = f"{kernel.ARGUMENTS} paddock_root={verity.hash}:{verity.blocks} {options.append}"
         kernel.unify(self.efi / "linuxx64.efi.stub", {

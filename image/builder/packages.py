@@ -9,12 +9,14 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import apt
+import apt_pkg
 
-from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words
+from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words, write
 
 LOCK = SOURCE / "packages.lock"
 KERNELS = {CONTENTS[variant]["kernel"] for variant in VARIANTS}
 EXTENDING = {package for name in EXTENSIONS for package in CONTENTS[f"extension {name}"]}
+FIRMWARE = {package for variant in VARIANTS for package in words(variant, "firmware")}
 
 
 class Package(NamedTuple):
@@ -30,15 +32,51 @@ def read_lock() -> tuple[int, dict[str, Package]]:
 
 
 @functools.cache
-def index() -> Any:
-    return apt.Cache()
+def firmware_folder() -> tempfile.TemporaryDirectory[str]:
+    """Fetches the list of non-free-firmware into a folder of its own, because few machines have that component on."""
+    mirrors = run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) non-free-firmware",
+                  "Identifier: Packages", "Label: Debian", "Codename: bookworm")
+    if not mirrors.strip():
+        raise Failure("apt knows no mirror of Debian 12 to take firmware from: run `apt-get update`")
+    folder = tempfile.TemporaryDirectory(prefix="paddock-firmware-")
+    write(Path(folder.name, "sources.list"), "".join(sorted({f"{line}\n" for line in mirrors.splitlines()})))
+    Path(folder.name, "lists/partial").mkdir(parents=True)
+    run("apt-get", *apt_options(firmware_settings(folder.name)), "--error-on=any", "update")
+    return folder
+
+
+def firmware_settings(folder: str) -> dict[str, str]:
+    return {"Dir::Etc::SourceList": f"{folder}/sources.list", "Dir::Etc::SourceParts": f"{folder}/none",
+            "Dir::State::Lists": f"{folder}/lists", "Dir::Cache": folder}
+
+
+def apt_settings(firmware: bool) -> dict[str, str]:
+    return firmware_settings(firmware_folder().name) if firmware else {}
+
+
+def apt_options(settings: dict[str, str]) -> list[str]:
+    return [f"-o{name}={value}" for name, value in {"Acquire::Retries": "3", **settings}.items()]
+
+
+@functools.cache
+def index(firmware: bool) -> Any:
+    settings = apt_settings(firmware)
+    before = {name: apt_pkg.config.find(name) for name in settings}
+    for name, value in settings.items():
+        apt_pkg.config.set(name, value)
+    try:
+        return apt.Cache()
+    finally:
+        for name, value in before.items():
+            apt_pkg.config.set(name, value)
 
 
 def candidate(name: str) -> Any:
     """The current version; for a kernel's meta package, that of the kernel it stands for."""
-    if name not in index() or not index()[name].candidate.downloadable:
+    offered = index(name in FIRMWARE)
+    if name not in offered or not offered[name].candidate.downloadable:
         raise Failure(f"apt cannot download {name}: run `apt-get update`, on Debian 12 for amd64")
-    version = index()[name].candidate
+    version = offered[name].candidate
     return candidate(version.dependencies[0][0].name) if name in KERNELS else version
 
 
@@ -48,14 +86,14 @@ def current(name: str) -> Package:
 
 
 def renew_lock() -> None:
-    names = KERNELS | set(words("packages", "loaders"))
+    names = KERNELS | FIRMWARE | set(words("packages", "loaders"))
     pending = [*CONTENTS["root"], *EXTENDING, *words("packages", "libraries")]
     while pending:
         name = pending.pop()
         if name not in names:
             names.add(name)
             needed = (choices[0].name for choices in candidate(name).dependencies)
-            pending += [other for other in needed if other.startswith("lib") and other in index()]
+            pending += [other for other in needed if other.startswith("lib") and other in index(False)]
     lines = ["# Written by `make image-lock`: [meta package] package version sha256", f"time {int(time.time())}"]
     lines += [" ".join((name, *current(name)) if name in KERNELS else current(name)) for name in sorted(names)]
     LOCK.write_text("\n".join(lines) + "\n")
@@ -63,7 +101,8 @@ def renew_lock() -> None:
 
 
 def obtainable(name: str, locked: Package) -> Package:
-    version = index()[locked.name].versions.get(locked.version) if locked.name in index() else None
+    offered = index(name in FIRMWARE)
+    version = offered[locked.name].versions.get(locked.version) if locked.name in offered else None
     if version is not None and version.downloadable:
         return locked
     package = current(name)
@@ -90,15 +129,16 @@ def unpack(package: Package, downloads: Path, cache: Path) -> None:
 def download(packages: list[Package], cache: Path) -> None:
     with tempfile.TemporaryDirectory(dir=cache) as downloads, ThreadPoolExecutor() as pool:
         say(f"downloading {len(packages)} packages")
-        run("apt-get", "-o", "Acquire::Retries=3", "download", *(f"{p.name}={p.version}" for p in packages),
-            cwd=Path(downloads))
+        for firmware in {p.name in FIRMWARE for p in packages}:
+            run("apt-get", *apt_options(apt_settings(firmware)), "download",
+                *(f"{p.name}={p.version}" for p in packages if (p.name in FIRMWARE) == firmware), cwd=Path(downloads))
         say("unpacking them")
         list(pool.map(lambda package: unpack(package, Path(downloads), cache), packages))
 
 
 def fetch(wanted: set[str], cache: Path) -> dict[str, Package]:
     """Those and all that an image always has, each unpacked in cache/SHA256."""
-    unused = (KERNELS | EXTENDING) - wanted
+    unused = (KERNELS | EXTENDING | FIRMWARE) - wanted
     packages = {name: package if (cache / package.sha256).exists() else obtainable(name, package)
                 for name, package in read_lock()[1].items() if name not in unused}
     if unlocked := sorted({*wanted, *CONTENTS["root"]} - set(packages)):
