@@ -16,6 +16,7 @@ static const struct {
 	{ "gateway", RIGHT_VIEW | RIGHT_SERVICE_READ | RIGHT_JOB_READ },
 	{ "dns", RIGHT_VIEW | RIGHT_SERVICE_READ },
 	{ "lb", RIGHT_VIEW | RIGHT_SERVICE_READ },
+	{ "net", RIGHT_VIEW | RIGHT_SERVICE_READ },
 	{ "scope", RIGHT_VIEW | RIGHT_SERVICE_READ },
 };
 

@@ -8,7 +8,7 @@
 static const char *const kind_names[TRUST_KIND_COUNT] = { "store",     "master", "agent",
 							  "scheduler", "dns",    "lb",
 							  "gateway",   "node",   "control",
-							  "admin",     "scope" };
+							  "admin",     "scope",  "net" };
 
 const char *trust_kind_name(enum trust_kind kind)
 {

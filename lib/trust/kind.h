@@ -23,8 +23,9 @@ enum trust_kind {
 	TRUST_KIND_CONTROL = 1 << 8, /* paddock-node of a control machine; also has node.paddock */
 	TRUST_KIND_ADMIN = 1 << 9,   /* a person's admin.pem */
 	TRUST_KIND_SCOPE = 1 << 10,  /* the app of the map */
+	TRUST_KIND_NET = 1 << 11,    /* paddock-net */
 };
-#define TRUST_KIND_COUNT 11
+#define TRUST_KIND_COUNT 12
 #define TRUST_KINDS_ALL  ((1u << TRUST_KIND_COUNT) - 1)
 
 #define TRUST_NODE_ID_BYTES 33 /* 1 to 32 lowercase letters and digits, and a NUL */

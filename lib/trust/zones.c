@@ -17,6 +17,7 @@ static const struct zone zones[] = {
 	{ "/paddock/trust+", 0, TRUST_KIND_GATEWAY, false },
 	{ "/paddock+", TRUST_KIND_GATEWAY, 0, false },
 	{ "/paddock-map+", TRUST_KIND_SCOPE, 0, false },
+	{ "/paddock-net+", TRUST_KIND_NET, 0, false },
 	/* A quota or an ACL on these would lock the daemons out. */
 	{ "/zookeeper+", 0, 0, true },
 	{ "/", 0, 0, true },

@@ -102,6 +102,7 @@ static void each_kind_has_only_its_own_paths(void **state)
 		{ "/marathon/services/records/candidates", SCHEDULER, SCHEDULER },
 		{ "/paddock/users/admin", GATEWAY, GATEWAY },
 		{ "/paddock/trust", GATEWAY, 0 },
+		{ "/paddock-net/subnets/10.208.0.0", TRUST_KIND_NET, TRUST_KIND_NET },
 		{ "/zookeeper/quota/mesos", ALL, 0 },
 		{ "/", ALL, 0 },
 		{ "/mesos-kafka", ALL, ALL },
