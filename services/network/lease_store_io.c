@@ -1,0 +1,225 @@
+#include "network/lease_store_io.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "net/backoff.h"
+#include "recipes/acl.h"
+#include "recipes/election.h"
+#include "recipes/mirror.h"
+#include "zkproto/client_io.h"
+
+#define RENEW_LEAST_MS 200
+#define RENEW_MOST_MS  3000
+
+struct lease_store {
+	struct net_loop *loop;
+	struct trust *trust;
+	struct election_url url;
+	net_call_f *changed;
+	void *owner;
+
+	struct zkc_io *zk;
+	struct mirror *mirror; /* NULL until the session's server has caught up */
+	struct net_timer *renew;
+	struct pk_backoff backoff;
+
+	struct leases leases;
+	bool is_loaded;
+	lease_written_f *done; /* of the write that is under way, or NULL */
+	void *done_owner;
+};
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static void finish_write(struct lease_store *s, int32_t code)
+{
+	lease_written_f *done = s->done;
+	struct pk_err err = PK_ERR_INIT;
+
+	s->done = NULL;
+	if (code == ZK_ENOAUTH)
+		pk_err_set(&err, PK_EAUTH,
+			   "the store refuses a write to " LEASES_PATH
+			   ": give --security_dir with a "
+			   "certificate of the kind net, or the other nodes' login in --zk");
+	else if (code != ZK_OK)
+		pk_err_set(&err, code == ZK_ENODEEXISTS ? PK_EEXIST : PK_EIO,
+			   "a write to " LEASES_PATH " in the store failed: %s",
+			   zk_error_name(code));
+	if (done != NULL)
+		done(s->done_owner, code == ZK_OK ? NULL : &err);
+}
+
+static void on_written(void *owner, const struct zkc_result *r)
+{
+	finish_write(owner, r->err);
+}
+
+/* Several nodes may give back the same subnet. */
+static void on_deleted(void *owner, const struct zkc_result *r)
+{
+	finish_write(owner, r->err == ZK_ENONODE ? ZK_OK : r->err);
+}
+
+void lease_store_write(struct lease_store *s, const struct lease_step *step, lease_written_f *done,
+		       void *owner)
+{
+	struct zkc *client = zkc_io_client(s->zk);
+	struct zk_acls acl = s->url.auth != NULL ? acl_public() : zk_acls_open();
+	char *path = lease_path(&step->lease);
+	struct pk_buf data = PK_BUF_INIT;
+	struct pk_json j = { .out = &data };
+
+	PK_ASSERT(lease_store_is_ready(s) && step->action != LEASE_KEEP);
+	s->done = done;
+	s->done_owner = owner;
+	pk_json_object(&j, NULL);
+	lease_write(&step->lease, &j);
+	pk_json_end(&j);
+	if (step->action == LEASE_CREATE) {
+		acl_make_parents(client, path, acl);
+		zkc_create(client, pk_bytes_str(path), pk_buf_bytes(&data), acl,
+			   ZK_CREATE_PERSISTENT, 0, on_written, s);
+	} else if (step->action == LEASE_UPDATE) {
+		zkc_set(client, pk_bytes_str(path), pk_buf_bytes(&data), -1, on_written, s);
+	} else {
+		zkc_delete(client, pk_bytes_str(path), -1, on_deleted, s);
+	}
+	pk_buf_release(&data);
+	free(path);
+}
+
+/* ---- following ------------------------------------------------------------------------------- */
+
+static void add_lease(void *arg, const char *path, struct pk_bytes data)
+{
+	struct leases *leases = arg;
+	struct pk_err err = PK_ERR_INIT;
+	struct lease l;
+
+	if (strcmp(path, LEASES_PATH) == 0)
+		return;
+	if (lease_parse(&l, path, data, &err) != 0)
+		LOG_WARN("overlay.bad_lease", "path=%s error=\"%s\" note=\"it is skipped\"", path,
+			 err.text);
+	else if (leases->count < 2 * LEASES_MAX) /* two ranges are in use during a change */
+		leases_add(leases, &l);
+}
+
+static void on_mirrored(void *owner)
+{
+	struct lease_store *s = owner;
+
+	pk_backoff_reset(&s->backoff);
+	leases_release(&s->leases);
+	mirror_each(s->mirror, add_lease, &s->leases);
+	s->is_loaded = true;
+	s->changed(s->owner);
+}
+
+static void on_session_over(void *owner, const char *reason)
+{
+	struct lease_store *s = owner;
+
+	LOG_WARN("overlay.no_store", "servers=%s reason=\"%s\" note=\"the known routes stay\"",
+		 s->url.servers, reason);
+	net_timer_start(s->renew, net_backoff_next(&s->backoff), 0);
+}
+
+static void on_synced(void *owner, const struct zkc_result *r)
+{
+	struct lease_store *s = owner;
+
+	if (r->err != ZK_OK)
+		on_session_over(s, zk_error_name(r->err));
+	else
+		s->mirror = mirror_new(
+			zkc_io_client(s->zk), LEASES_PATH, 1,
+			&(struct mirror_owner){ s, on_mirrored, on_session_over, NULL });
+}
+
+static int session_open(struct lease_store *s, struct pk_err *err)
+{
+	s->zk = zkc_io_new(s->loop,
+			   &(struct zkc_io_config){ .servers = s->url.servers, .trust = s->trust },
+			   err);
+	if (s->zk == NULL)
+		return PK_EINVAL;
+	struct zkc *client = zkc_io_client(s->zk);
+
+	if (s->url.auth != NULL)
+		zkc_add_auth(client, "digest", pk_bytes_str(s->url.auth), NULL, NULL);
+	/* A server that lags would hide nodes, and their routes would be deleted. */
+	zkc_sync(client, pk_bytes_str("/"), on_synced, s);
+	return 0;
+}
+
+static void session_close(struct lease_store *s)
+{
+	mirror_free(s->mirror);
+	zkc_io_free(s->zk);
+	s->mirror = NULL;
+	s->zk = NULL;
+}
+
+static void on_renew(void *owner)
+{
+	struct lease_store *s = owner;
+	struct pk_err err = PK_ERR_INIT;
+
+	session_close(s);
+	finish_write(s, ZK_ESESSIONEXPIRED);
+	if (session_open(s, &err) != 0)
+		on_session_over(s, err.text);
+}
+
+/* ---- life ------------------------------------------------------------------------------------ */
+
+struct lease_store *lease_store_new(struct net_loop *loop, const char *url, struct trust *trust,
+				    net_call_f *changed, void *owner, struct pk_err *err)
+{
+	struct lease_store *s = pk_alloc(sizeof(*s));
+
+	*s = (struct lease_store){
+		.loop = loop,
+		.trust = trust,
+		.changed = changed,
+		.owner = owner,
+		.renew = net_timer_new(loop, on_renew, s),
+		.backoff = { .least_ms = RENEW_LEAST_MS, .most_ms = RENEW_MOST_MS },
+	};
+	if (election_url_parse(&s->url, url, err) == 0 && session_open(s, err) == 0)
+		return s;
+	lease_store_free(s);
+	return NULL;
+}
+
+void lease_store_free(struct lease_store *s)
+{
+	if (s == NULL)
+		return;
+	session_close(s);
+	net_timer_free(s->renew);
+	election_url_release(&s->url);
+	leases_release(&s->leases);
+	free(s);
+}
+
+const struct leases *lease_store_leases(const struct lease_store *s)
+{
+	return s->is_loaded ? &s->leases : NULL;
+}
+
+bool lease_store_is_connected(const struct lease_store *s)
+{
+	struct zkc_info session = { .state = ZKC_CLOSED };
+
+	if (s->mirror != NULL && !net_timer_active(s->renew))
+		zkc_info(zkc_io_client(s->zk), &session);
+	return session.state == ZKC_CONNECTED;
+}
+
+bool lease_store_is_ready(const struct lease_store *s)
+{
+	return lease_store_is_connected(s) && mirror_is_current(s->mirror) && s->done == NULL;
+}
