@@ -91,8 +91,6 @@ PK_CHECKED int cluster_lock(struct cluster *c, struct pk_err *err);
 void cluster_release(struct cluster *c);
 
 #define CLUSTER_STORE_PROGRAM "paddock-store"
-/* A program's path: beside ours, else in PATH. PK_ENOENT. */
-PK_CHECKED int cluster_find_program(const char *name, char **out, struct pk_err *err);
 /* Starts argv as server or daemon i, detached and with its log. */
 PK_CHECKED int cluster_spawn(struct cluster *c, size_t i, const char *const *argv,
 			     struct net_loop *l, struct pk_err *err);

@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/program_path.h"
 #include "base/text.h"
 #include "cli/cluster_make_io.h"
 #include "cli/cluster_secure_io.h"
@@ -30,7 +31,7 @@ int daemons_add(struct cluster *c, enum daemon_kind_id kind, size_t count, struc
 	for (size_t i = 0; i < PK_COUNT(needed) && needed[i] != NULL; i++) {
 		char *path = NULL;
 
-		if (cluster_find_program(needed[i], &path, err) != 0)
+		if (pk_program_find(needed[i], &path, err) != 0)
 			return PK_ENOENT;
 		free(path);
 	}
@@ -182,7 +183,7 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 	struct cluster_server *s = &c->servers[i];
 	char *folder = cluster_server_path(c, i, "");
 	char *program = NULL;
-	int rc = cluster_find_program(s->kind->program, &program, &r->err);
+	int rc = pk_program_find(s->kind->program, &program, &r->err);
 
 	if (rc == 0)
 		rc = pk_dir_make(folder, FILE_DIR_MODE, &r->err);

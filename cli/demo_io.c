@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/program_path.h"
 #include "cli/cluster_io.h"
 #include "cli/demo_task_io.h"
 #include "cli/local_io.h"
@@ -346,7 +347,7 @@ static int judge(struct demo *d, size_t killed, struct pk_err *err)
 static int play(struct demo *d, struct pk_err *err)
 {
 	size_t killed = 0;
-	int rc = cluster_find_program(CLUSTER_STORE_PROGRAM, &d->store, err);
+	int rc = pk_program_find(CLUSTER_STORE_PROGRAM, &d->store, err);
 
 	if (rc == 0)
 		rc = begin(d, err);

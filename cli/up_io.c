@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/program_path.h"
 #include "cli/cluster_copy_io.h"
 #include "cli/cluster_home_io.h"
 #include "cli/cluster_meet_io.h"
@@ -221,7 +222,7 @@ int cmd_up(const struct cli *cli)
 	size_t started = 0;
 	bool found = false;
 	int status = CLI_OK;
-	int rc = l != NULL ? cluster_find_program(CLUSTER_STORE_PROGRAM, &store, &err) : err.code;
+	int rc = l != NULL ? pk_program_find(CLUSTER_STORE_PROGRAM, &store, &err) : err.code;
 
 	if (rc == 0)
 		rc = local_open(cli, &c, &found, &err);

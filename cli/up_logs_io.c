@@ -7,6 +7,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/program_path.h"
 #include "cli/daemons_io.h"
 #include "cli/local_io.h"
 
@@ -60,7 +61,7 @@ static int try_settings(const struct pk_strs *settings, struct pk_err *err)
 	}
 	argv.items = pk_realloc(argv.items, (argv.count + 1) * sizeof(*argv.items));
 	argv.items[argv.count] = NULL;
-	int rc = cluster_find_program(argv.items[0], &program, err);
+	int rc = pk_program_find(argv.items[0], &program, err);
 	if (rc == 0 && (posix_spawn(&pid, program, NULL, NULL, argv.items, environ) != 0 ||
 			waitpid(pid, &status, 0) != pid || status != 0))
 		rc = pk_err_set(err, PK_EINVAL,

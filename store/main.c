@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/settings_check.h"
 #include "base/spelling.h"
 #include "net/daemon.h"
 #include "store/check_io.h"
@@ -21,6 +22,7 @@ extern char **environ;
 struct options {
 	struct pk_strs set;
 	bool check;
+	bool check_flags;
 	bool list_keys;
 	bool yes;
 };
@@ -42,6 +44,12 @@ static const struct pk_opt option_rows[] = {
 		  "nothing "
 		  "is made or written.",
 	  .offset = offsetof(struct options, check) },
+	{ .name = "check_flags",
+	  .type = PK_OPT_BOOL,
+	  .dflt = "false",
+	  .group = "Options",
+	  .help = "Judge each line of KEY=VALUE on the standard input by itself, and exit.",
+	  .offset = offsetof(struct options, check_flags) },
 	{ .name = "list-keys",
 	  .type = PK_OPT_BOOL,
 	  .dflt = "false",
@@ -236,6 +244,16 @@ static int start(const struct options *opts, const char *path, bool recovering)
 	return status;
 }
 
+static int check_flags(void)
+{
+	struct store_config cfg;
+
+	store_config_init(&cfg);
+	int status = pk_settings_check_input(&store_settings, &cfg, NULL, NULL);
+	store_config_release(&cfg);
+	return status;
+}
+
 int main(int argc, char **argv)
 {
 	struct options opts = { 0 };
@@ -257,6 +275,8 @@ int main(int argc, char **argv)
 		fputs(pk_buf_str(&text), stdout);
 	} else if (rc == PK_CMD_VERSION) {
 		printf("paddock-store %s\n", PADDOCK_VERSION);
+	} else if (opts.check_flags) {
+		status = check_flags();
 	} else if (opts.list_keys) {
 		store_config_words(&text);
 		fputs(pk_buf_str(&text), stdout);

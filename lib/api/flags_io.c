@@ -8,6 +8,7 @@
 #include "base/args.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/settings_check.h"
 #include "base/text.h"
 
 #define FILE_BYTES_MAX  (4u << 20)
@@ -93,7 +94,9 @@ static int refuse_unknown(const struct flags_reading *r, const char *source, con
 		return pk_err_set(err, PK_EINVAL, "%s: unknown flag '%.80s': did you mean --%s?",
 				  source, name, near.best);
 	return pk_err_set(err, PK_EINVAL, "%s: unknown flag '%.80s': %s", source, name,
-			  advice != NULL ? advice : t->unknown);
+			  advice != NULL       ? advice
+			  : t->unknown != NULL ? t->unknown
+					       : "see --help");
 }
 
 /* ---- values ---------------------------------------------------------------------------------- */
@@ -375,6 +378,43 @@ int flags_read(struct pk_settings *s, const struct flag_sources *from, struct pk
 		rc = read_sources(s, &own, err);
 	pk_strs_release(&words);
 	return rc;
+}
+
+/* ---- checking -------------------------------------------------------------------------------- */
+
+static int check_flag(struct pk_settings *s, const void *habits, const char *name,
+		      const char *value, struct pk_err *err)
+{
+	char *respelled = pk_strdup(name);
+	bool names_file = file_named(flags_row(s->table, respelled), value) != NULL;
+	struct flags_reading r = {
+		.settings = s,
+		.habits = habits,
+		.origins = pk_alloc(s->table->opts_count * sizeof(*r.origins)),
+	};
+	int rc = 0;
+
+	if (!is_known(s->table, respelled))
+		rc = refuse_unknown(&r, name, name, respelled, err);
+	else if (!names_file)
+		rc = flags_set(&r, name, name, value, err);
+	for (size_t i = 0; i < s->table->opts_count; i++)
+		free(r.origins[i]);
+	free(r.origins);
+	free(respelled);
+	return rc;
+}
+
+int flags_check_input(const struct pk_settings_table *t, const struct flag_habits *habits,
+		      void *options)
+{
+	static const struct flag_habits none;
+
+	pk_opt_defaults(t->opts, t->opts_count, options);
+	int status = pk_settings_check_input(t, options, check_flag,
+					     habits != NULL ? habits : &none);
+	pk_opt_release(t->opts, t->opts_count, options);
+	return status;
 }
 
 /* ---- showing --------------------------------------------------------------------------------- */

@@ -57,6 +57,10 @@ struct flag_sources {
 PK_CHECKED int flags_read(struct pk_settings *s, const struct flag_sources *from,
 			  struct pk_err *err);
 
+/* Runs --check_flags (base/settings_check.h) with zeroed `options`, and returns the exit status. */
+int flags_check_input(const struct pk_settings_table *t, const struct flag_habits *habits,
+		      void *options);
+
 /* Hides the secrets of the table's flags in the arguments of main, as base/args.h describes. */
 void flags_hide_secrets(const struct pk_settings_table *t, int argc, char **argv);
 

@@ -133,7 +133,9 @@ static void write_syntax(const struct writer *w, const struct manual *m)
 	struct pk_buf text = PK_BUF_INIT;
 
 	pk_buf_add_str(&text, "A switch is turned off by --no-NAME. A value may be file://PATH. "
-			      "Durations are written as 500ms, 15secs, 10mins, 1hrs.");
+			      "Durations are written as 500ms, 15secs, 10mins, 1hrs. With "
+			      "--check_flags alone, the program only judges lines of NAME=VALUE on "
+			      "its standard input.");
 	if (m->flags->env_prefix != NULL)
 		pk_buf_printf(&text, " Each flag may also be %sNAME in the environment.",
 			      m->flags->env_prefix);

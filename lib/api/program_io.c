@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "base/settings_check.h"
 #include "net/tracer.h"
 
 /* Prints what the argument asks for; false: it is an ordinary flag. */
@@ -117,6 +118,8 @@ int program_main(const struct program *p, int argc, char **argv)
 		if (print_about(p, argv[i]))
 			return EXIT_SUCCESS;
 	}
+	if (argc == 2 && strcmp(argv[1], PK_CHECK_FLAG) == 0)
+		return flags_check_input(p->flags, p->habits, p->options);
 	flags_hide_secrets(p->flags, argc, argv);
 	if (configure(p, argc, argv, &err) != 0)
 		fprintf(stderr, "%s: %s\n", p->name, err.text);
