@@ -19,6 +19,7 @@ class Lab(SecureCluster):
         self.secure = secure
         ports = f"[{self.base_port + 700}-{self.base_port + 999}]"
         self.set_flags("agent.1", [f"--resources=cpus:8;mem:16384;disk:20000;ports:{ports}"])
+        self.set_flags("master.1", ["--agent_ping_timeout=5secs"])
         self.set_flags("gateway.1", [f"--leader_wait={SECONDS}s"])
 
     def run(self, *args: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
@@ -89,7 +90,7 @@ class Lab(SecureCluster):
         return [each for each in names if name in each] + [r["name"] for r in self.reservations()]
 
     def volume_files(self) -> list[str]:
-        return [os.path.join(folder, file) for folder, _, files in os.walk(f"{self.dir}/agent.1/work/volumes")
+        return [os.path.join(folder, file) for folder, _, files in os.walk(Path(self.dir, "agent.1", "work", "volumes"))
                 for file in files]
 
 

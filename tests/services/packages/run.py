@@ -280,13 +280,13 @@ def uninstall_asks_about_a_disconnected_framework() -> None:
 
 @scenario
 def uninstall_waits_for_an_unreachable_agent() -> None:
-    """The master calls an agent unreachable as soon as another one has its address, so no ping has to time out."""
+    """The agent is replaced only when it is unreachable. Before that, its successor would make the master remove it."""
     c = cluster()
     old = c.get(c.url("master.1") + "/slaves")["slaves"][0]["id"]
     c.kill("agent.1")
-    Path(c.dir, "agent.1/work/meta/slaves/latest").unlink()
-    c.up()
     wait_for("a lost agent", lambda: c.get(c.url("master.1") + "/state")["unreachable_slaves"], SECONDS, 0.2)
+    Path(c.dir, "agent.1", "work", "meta", "slaves", "latest").unlink()
+    c.up()
     install_planner(c, "patient")
     says("the warning", c.refusal("uninstall", "/patient"), f"the agent {old} may have reservations")
     says("the record", c.package("list"), "/patient")
