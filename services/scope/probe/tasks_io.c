@@ -61,7 +61,7 @@ static void prepare_mask(struct mask *m, const Ct__Plan *plan)
 {
 	m->hides_all = plan == NULL || !plan->lists_secret_variables;
 	for (size_t i = 0; plan != NULL && i < plan->n_secret_variables; i++)
-		pk_strs_add(&m->names, pk_bytes_str(plan->secret_variables[i]));
+		mask_add_name(m, plan->secret_variables[i]);
 }
 
 static bool has_variable(const json_t *variables, const char *name_and_equals)
@@ -78,12 +78,18 @@ static bool has_variable(const json_t *variables, const char *name_and_equals)
 void tasks_describe_docker(struct probe_container *c, const json_t *inspected,
 			   struct map_node *draft)
 {
-	const char *dir = json_string_value(
+	const char *label = json_string_value(
 		json_object_get(value_at(inspected, "Config.Labels"), DOCKER_LABEL));
 	const char *name = text_after(value_str(inspected, "Name"), DOCKER_NAME_PREFIX);
 	struct pk_arena a = { 0 };
 	struct record r;
+	/* An image can set any label, but not the container's name, which the agent takes from the folder. */
+	bool is_agents = label != NULL && label[0] == '/' && text_set(name) &&
+			 strcmp(basename(label), name) == 0;
+	const char *dir = is_agents ? label : NULL;
 
+	/* A task that was renamed or committed to an image still has its secrets. */
+	c->mask.hides_all = label != NULL;
 	/* Apache Mesos's agent sets no label. */
 	c->is_task = dir != NULL || (name != NULL && has_variable(value_at(inspected, "Config.Env"),
 								  "MESOS_CONTAINER_NAME="));
@@ -95,9 +101,9 @@ void tasks_describe_docker(struct probe_container *c, const json_t *inspected,
 				       &PK_ERR_INIT) == 0);
 
 	prepare_mask(&c->mask, has_record ? r.plan : NULL);
-	map_node_set(draft, "mesos_container_id", dir != NULL ? basename(dir) : name);
+	map_node_set(draft, "mesos_container_id", name);
 	if (has_record)
-		add_ids(draft, &r, basename(dir));
+		add_ids(draft, &r, name);
 	pk_arena_release(&a);
 }
 

@@ -2,7 +2,8 @@
  * probe/tasks_io.h - the containers of Paddock's two containerizers, from their records (container/record.h).
  *
  * The probe needs no flag and no agent for this: each container has a process `paddock-container supervise FOLDER`,
- * and a Docker container has that folder in a label. The probe only reads, and offers no control for a task.
+ * and a Docker container has that folder in a label, which counts only if the container's name fits it. The probe
+ * only reads, and offers no control for a task.
  */
 #ifndef PK_PROBE_TASKS_IO_H
 #define PK_PROBE_TASKS_IO_H

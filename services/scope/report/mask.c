@@ -2,12 +2,14 @@
 
 #include <ctype.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #define LOGIN_BYTES_MAX         512 /* bounds each search for one, so that no text takes quadratic time */
 #define NAME_BYTES_MAX          200
 #define RANDOM_WORD_BYTES_LEAST 32
 #define TOKEN_BYTES_LEAST       16
-#define SUSPECT_BYTES_LEAST     8 /* of a value that is remembered only because of `hides_all` */
+#define SUSPECT_BYTES_LEAST     8  /* of a value that is remembered only because of `hides_all` */
+#define PIECE_BYTES_MAX         64 /* of a known secret; each length has a bit in a uint64_t */
 
 /* ---- names ----------------------------------------------------------------------------------- */
 
@@ -207,16 +209,107 @@ static void mark_suspects(const struct marks *k)
 	}
 }
 
+/* These programs take a password behind a flag whose name does not say so. */
+static const struct client {
+	const char *name_start, *flag;
+	bool takes_next_word; /* as well as the rest of the flag's own word */
+} clients[] = {
+	{ "mysql", "-p", false },
+	{ "mariadb", "-p", false },
+	{ "redis-cli", "-a", true },
+	{ "sshpass", "-p", true },
+};
+
+/* Moves on by one byte of a shell's text, or two for an escape. *closer is the sign that ends the open quote, or 0. */
+static size_t shell_step(const struct marks *k, size_t at, uint8_t *closer)
+{
+	uint8_t c = k->text.data[at];
+
+	if (c == '\\' && *closer != '\'')
+		return MIN(at + 2, k->text.len);
+	if (c == *closer)
+		*closer = 0;
+	else if (*closer == 0 && has_at(k, at, "\"'`("))
+		*closer = c == '(' ? ')' : c;
+	return at + 1;
+}
+
+/* Marks the password that follows the client's flag, which ends at `at`. Returns the password's end. */
+static size_t mark_shell_password(const struct marks *k, const struct client *client, size_t at)
+{
+	uint8_t closer = 0;
+
+	while (client->takes_next_word &&
+	       (has_at(k, at, " \t") || (has_at(k, at, "\\") && has_at(k, at + 1, "\n"))))
+		at = shell_step(k, at, &closer);
+	size_t end = at;
+
+	while (end < k->text.len && (closer != 0 || !has_at(k, end, " \t\n;|&")))
+		end = shell_step(k, end, &closer);
+	mark(k, at, end);
+	return end;
+}
+
+/* Marks the passwords in the client's command, whose name ends at `at`. Returns the command's end. */
+static size_t mark_shell_command(const struct marks *k, const struct client *client, size_t at)
+{
+	uint8_t closer = 0;
+
+	while (at < k->text.len) {
+		struct pk_bytes rest = pk_bytes(k->text.data + at, k->text.len - at);
+
+		if (closer == 0 &&
+		    (has_at(k, at, ";|\n") || pk_bytes_starts(rest, pk_bytes_str("&&"))))
+			break;
+		if (has_at(k, at - 1, " \t\n\"'") &&
+		    pk_bytes_starts(rest, pk_bytes_str(client->flag)))
+			at = mark_shell_password(k, client, at + strlen(client->flag));
+		else
+			at = shell_step(k, at, &closer);
+	}
+	return at;
+}
+
+/* Marks the clients' passwords in a text that a shell would run, such as the argument of `sh -c`. */
+static void mark_shell_commands(const struct marks *k)
+{
+	for (size_t i = 0; i < PK_COUNT(clients); i++) {
+		const char *name = clients[i].name_start;
+		const uint8_t *found;
+		size_t at = 0;
+
+		while ((found = memmem(k->text.data + at, k->text.len - at, name, strlen(name))))
+			at = mark_shell_command(k, &clients[i],
+						(size_t)(found - k->text.data) + strlen(name));
+	}
+}
+
+/*
+ * The keys of `known` are the pieces of the secrets, and the first MASK_KNOWN_BYTES_LEAST bytes of each piece. The
+ * value of such a start has the bit n - 1 set if a piece of n bytes begins with it. So the cost of a search does not
+ * grow with the number of secrets.
+ */
+static uint64_t piece_lengths_at(const struct mask *m, const uint8_t *start)
+{
+	return (uint64_t)json_integer_value(
+		json_object_getn(m->known, (const char *)start, MASK_KNOWN_BYTES_LEAST));
+}
+
 static void mark_known(const struct marks *k, const struct mask *m)
 {
-	for (size_t i = 0, len; m != NULL && i < m->known.len; i += len + 1) {
-		const uint8_t *secret = m->known.data + i, *found;
+	if (m == NULL || m->known == NULL)
+		return;
+	for (size_t at = 0; at + MASK_KNOWN_BYTES_LEAST <= k->text.len; at++) {
+		const uint8_t *start = k->text.data + at;
+		uint64_t lengths = piece_lengths_at(m, start);
 
-		len = strlen((const char *)secret);
-		for (size_t at = 0;
-		     (found = memmem(k->text.data + at, k->text.len - at, secret, len)) != NULL;) {
-			at = (size_t)(found - k->text.data) + len;
-			mark(k, at - len, at);
+		for (size_t len = MIN(k->text.len - at, PIECE_BYTES_MAX); lengths != 0 && len > 0;
+		     len--) {
+			if ((lengths >> (len - 1) & 1) &&
+			    json_object_getn(m->known, (const char *)start, len) != NULL) {
+				mark(k, at, at + len);
+				break;
+			}
 		}
 	}
 }
@@ -230,6 +323,7 @@ static void add_masked(const struct mask *m, struct pk_bytes text, struct pk_buf
 	const struct marks k = { text, memset(pk_buf_grow(&flags, text.len), 0, text.len) };
 
 	mark_suspects(&k);
+	mark_shell_commands(&k);
 	mark_known(&k, m);
 	for (size_t i = 0; i < text.len; i++) {
 		if (!k.is_secret[i])
@@ -261,13 +355,28 @@ static size_t name_bytes(struct pk_bytes argument)
 	return len;
 }
 
-/* Returns how many bytes of an argument may be shown before a secret that fills its rest, or SIZE_MAX. */
-static size_t bytes_before_secret(struct pk_bytes program, struct pk_bytes before,
-				  struct pk_bytes argument)
+/* Returns a bit for each row of `clients` that the argument names, with or without a folder. */
+static unsigned clients_named(struct pk_bytes argument)
+{
+	const uint8_t *slash = memrchr(argument.data, '/', argument.len);
+	size_t folder = slash != NULL ? (size_t)(slash - argument.data) + 1 : 0;
+	struct pk_bytes name = pk_bytes(argument.data + folder, argument.len - folder);
+	unsigned named = 0;
+
+	for (size_t i = 0; i < PK_COUNT(clients); i++)
+		if (pk_bytes_starts(name, pk_bytes_str(clients[i].name_start)))
+			named |= 1u << i;
+	return named;
+}
+
+/*
+ * Returns how many bytes of an argument may be shown before a secret that fills its rest, or SIZE_MAX. `named` has
+ * the clients of all earlier arguments, since `env` or `docker exec` may stand before a client.
+ */
+static size_t bytes_before_secret(unsigned named, struct pk_bytes before, struct pk_bytes argument)
 {
 	const uint8_t *colon = memchr(argument.data, ':', argument.len);
 	size_t name = name_bytes(argument);
-	bool is_flag = argument.data[0] == '-';
 
 	if (before.len > 1 && before.data[0] == '-' && name_bytes(before) == before.len &&
 	    mask_name_is_secret(before) && !pk_bytes_starts(argument, pk_bytes_str("--")))
@@ -275,14 +384,16 @@ static size_t bytes_before_secret(struct pk_bytes program, struct pk_bytes befor
 	if ((pk_bytes_is(before, "-u") || pk_bytes_is(before, "--user")) && colon != NULL &&
 	    !isdigit(argument.data[0]))
 		return (size_t)(colon - argument.data) + 1;
-	if (pk_bytes_is(before, "-a") && pk_bytes_is(program, "redis-cli"))
-		return 0;
-	if (pk_bytes_is(before, "-p") && pk_bytes_is(program, "sshpass"))
-		return 0;
-	if (is_flag && argument.len > 2 && argument.data[1] == 'p' &&
-	    (pk_bytes_starts(program, pk_bytes_str("mysql")) ||
-	     pk_bytes_starts(program, pk_bytes_str("mariadb"))))
-		return 2;
+	for (size_t i = 0; i < PK_COUNT(clients); i++) {
+		struct pk_bytes flag = pk_bytes_str(clients[i].flag);
+
+		if (!(named >> i & 1))
+			continue;
+		if (clients[i].takes_next_word && pk_bytes_is(before, clients[i].flag))
+			return 0;
+		if (argument.len > flag.len && pk_bytes_starts(argument, flag))
+			return flag.len;
+	}
 	if (name + 1 < argument.len && argument.data[name] == '=' &&
 	    mask_name_is_secret(pk_bytes(argument.data, name)))
 		return name + 1;
@@ -291,48 +402,63 @@ static size_t bytes_before_secret(struct pk_bytes program, struct pk_bytes befor
 
 void mask_arguments(const struct mask *m, struct pk_bytes arguments, struct pk_buf *out)
 {
-	struct pk_bytes program = PK_BYTES_NONE, before = PK_BYTES_NONE;
+	struct pk_bytes before = PK_BYTES_NONE;
+	unsigned named = 0;
 
 	for (size_t at = 0; at < arguments.len; at += before.len + 1) {
 		const char *text = (const char *)arguments.data + at;
 		struct pk_bytes argument = pk_bytes(text, strnlen(text, arguments.len - at));
-		size_t shown = argument.len > 0 ? bytes_before_secret(program, before, argument)
+		size_t shown = argument.len > 0 ? bytes_before_secret(named, before, argument)
 						: SIZE_MAX;
 
 		add_masked(m, pk_bytes(text, shown != SIZE_MAX ? shown : argument.len), out);
 		if (shown != SIZE_MAX)
 			pk_buf_add_str(out, MASK_TEXT);
 		pk_buf_add_u8(out, '\0');
-		if (at == 0) {
-			const char *slash = memrchr(text, '/', argument.len);
-			size_t folder = slash != NULL ? (size_t)(slash - text) + 1 : 0;
-
-			program = pk_bytes(text + folder, argument.len - folder);
-		}
+		named |= clients_named(argument);
 		before = argument;
 	}
 }
 
 /* ---- known secrets --------------------------------------------------------------------------- */
 
+static void learn_piece(struct mask *m, const uint8_t *start, size_t len)
+{
+	uint64_t lengths = piece_lengths_at(m, start) | UINT64_C(1) << (len - 1);
+
+	json_object_setn_new_nocheck(m->known, (const char *)start, len, json_true());
+	json_object_setn_new_nocheck(m->known, (const char *)start, MASK_KNOWN_BYTES_LEAST,
+				     json_integer((json_int_t)lengths));
+}
+
 static void learn(struct mask *m, struct pk_bytes secret)
 {
 	/* A shell drops the line end behind a secret when it puts the secret into an argument. */
 	while (secret.len > 0 && isspace(secret.data[secret.len - 1]))
 		secret.len--;
-	if (secret.len < MASK_KNOWN_BYTES_LEAST || memchr(secret.data, '\0', secret.len) != NULL ||
-	    m->known.len + secret.len > MASK_KNOWN_BYTES_MAX)
+	if (secret.len < MASK_KNOWN_BYTES_LEAST ||
+	    m->known_bytes + secret.len > MASK_KNOWN_BYTES_MAX)
 		return;
-	pk_buf_add_bytes(&m->known, secret);
-	pk_buf_add_u8(&m->known, '\0');
+	size_t len = MIN(secret.len, PIECE_BYTES_MAX);
+
+	if (m->known == NULL)
+		m->known = json_object();
+	m->known_bytes += secret.len;
+	/* The last piece overlaps the one before it, since a short rest would match in other places. */
+	for (size_t at = 0; at < secret.len; at += len)
+		learn_piece(m, secret.data + MIN(at, secret.len - len), len);
+}
+
+void mask_add_name(struct mask *m, const char *name)
+{
+	if (m->names == NULL)
+		m->names = json_object();
+	json_object_set_new_nocheck(m->names, name, json_true());
 }
 
 static bool is_listed(const struct mask *m, struct pk_bytes name)
 {
-	for (size_t i = 0; i < m->names.count; i++)
-		if (pk_bytes_is(name, m->names.items[i]))
-			return true;
-	return false;
+	return json_object_getn(m->names, (const char *)name.data, name.len) != NULL;
 }
 
 void mask_learn_variable(struct mask *m, const char *variable)
@@ -362,7 +488,7 @@ void mask_variable(const struct mask *m, struct pk_bytes name, struct pk_bytes v
 
 void mask_release(struct mask *m)
 {
-	pk_strs_release(&m->names);
-	pk_buf_release(&m->known);
-	m->hides_all = false;
+	json_decref(m->names);
+	json_decref(m->known);
+	*m = (struct mask){ 0 };
 }

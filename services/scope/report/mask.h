@@ -8,20 +8,22 @@
 #ifndef PK_REPORT_MASK_H
 #define PK_REPORT_MASK_H
 
-#include "base/opt.h"
+#include "api/value.h"
 
 #define MASK_TEXT              "********"
 /* A shorter secret is masked in its own variable only, since it would match in too many other places. */
 #define MASK_KNOWN_BYTES_LEAST 4
 #define MASK_KNOWN_BYTES_MAX   (1u << 20) /* of all remembered secrets of one container */
 
-struct mask { /* zero at first; fill in the first two members before learning variables */
-	struct pk_strs names; /* variables that hold secrets, whatever their names suggest */
-	bool hides_all;       /* any variable may hold a secret, and nobody can tell which */
-	struct pk_buf known;  /* private: the secrets, each with a NUL */
+struct mask { /* zero at first; set `hides_all` and add the names before learning variables */
+	bool hides_all;        /* any variable may hold a secret, and nobody can tell which */
+	json_t *names, *known; /* private */
+	size_t known_bytes;    /* private */
 };
 
 void mask_release(struct mask *m);
+/* Declares that a variable holds a secret, whatever its name suggests. */
+void mask_add_name(struct mask *m, const char *name);
 /* Remembers the value of "NAME=value" if the variable holds a secret. */
 void mask_learn_variable(struct mask *m, const char *variable);
 

@@ -8,6 +8,7 @@
 #include "probe/cgroups_io.h"
 #include "probe/describe.h"
 #include "probe/docker_stream.h"
+#include "probe/tasks_io.h"
 
 #define ID "7eb771bce2891898e82e3cec089539564077d262dead99a387902c6089702add"
 
@@ -178,6 +179,27 @@ static void an_image_has_a_name_and_a_tag(void **state)
 	}
 }
 
+static void a_label_makes_a_task_only_with_the_agents_name(void **state)
+{
+	static const char *const names[] = { "/mesos-c1", "/shop", "/c1", "/mesos-c2", "/mesos-" };
+
+	(void)state;
+	for (size_t i = 0; i < PK_COUNT(names); i++) {
+		json_auto_t *inspected = json_pack("{ss s{s{ss}}}", "Name", names[i], "Config",
+						   "Labels", "paddock.container", "/absent/c1");
+		struct probe_container c = { 0 };
+		struct map_node n;
+
+		map_node_init(&n, TOPOLOGY_CONTAINER, ID ";<container>");
+		tasks_describe_docker(&c, inspected, &n);
+		assert_int_equal(c.is_task, i == 0);
+		assert_int_equal(map_node_get(&n, "mesos_container_id") != NULL, i == 0);
+		assert_true(c.mask.hides_all);
+		mask_release(&c.mask);
+		map_node_release(&n);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -187,6 +209,7 @@ int main(void)
 		cmocka_unit_test(cgroup_v2_gives_figures),
 		cmocka_unit_test(frames_may_be_cut_anywhere),
 		cmocka_unit_test(an_image_has_a_name_and_a_tag),
+		cmocka_unit_test(a_label_makes_a_task_only_with_the_agents_name),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,8 @@
 /* Which values the mask hides, and which it must leave readable. */
 #include "tests/lib/test.h"
 
+#include <stdio.h>
+
 #include "report/mask.h"
 
 static void expect_variable(const struct mask *m, const char *name, const char *value,
@@ -87,6 +89,7 @@ static void arguments_keep_their_form(void **state)
 		{ "curl|-u|me:word|-H|Authorization: Bearer abc|",
 		  "curl|-u|me:********|-H|Authorization: ********|" },
 		{ "sh|-c|app --secret abc --port 80|", "sh|-c|app --secret ******** --port 80|" },
+		{ "env|redis-cli|-h|mysql|-a|word|", "env|redis-cli|-h|mysql|-a|********|" },
 		{ "docker|run|-u|1000:1000|-p8080||x", "docker|run|-u|1000:1000|-p8080||x|" },
 	};
 
@@ -95,12 +98,54 @@ static void arguments_keep_their_form(void **state)
 		expect_arguments(NULL, cases[i][0], cases[i][1]);
 }
 
+static void passwords_of_clients_are_masked_in_a_shell_command(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "/bin/mysql -uroot -pword shop", "/bin/mysql -uroot -p******** shop" },
+		{ "mysqldump -p'a; b' shop; cp -pr a b", "mysqldump -p******** shop; cp -pr a b" },
+		{ "mariadb -e \"a; b\" \\\n -pword", "mariadb -e \"a; b\" \\\n -p********" },
+		{ "mysql -p shop && ls -p", "mysql -p shop && ls -p" },
+		{ "redis-cli -a  a\\ b ping && ls -a /", "redis-cli -a  ******** ping && ls -a /" },
+		{ "sshpass -p one ssh db 'redis-cli -a two ping'",
+		  "sshpass -p ******** ssh db 'redis-cli -a ******** ping'" },
+		{ "mkdir -p /a; sshpass -pword true", "mkdir -p /a; sshpass -p******** true" },
+		{ "sshpass -p \\", "sshpass -p ********" },
+	};
+	char line[100], shown[100];
+
+	(void)state;
+	for (size_t i = 0; i < PK_COUNT(cases); i++) {
+		snprintf(line, sizeof(line), "sh|-c|%s|", cases[i][0]);
+		snprintf(shown, sizeof(shown), "sh|-c|%s|", cases[i][1]);
+		expect_arguments(NULL, line, shown);
+	}
+}
+
+static void each_of_many_secrets_is_found_whatever_its_length(void **state)
+{
+	enum { COUNT = 5000, PADDING_MAX = 150 };
+	char text[PADDING_MAX + 30];
+	struct mask m = { 0 };
+
+	(void)state;
+	for (int n = 0; n < COUNT; n++) {
+		snprintf(text, sizeof(text), "TOKEN=<%0*d>", 2 + n % PADDING_MAX, n);
+		mask_learn_variable(&m, text);
+	}
+	for (int n = 0; n < COUNT; n++) {
+		snprintf(text, sizeof(text), "a<%0*d>b", 2 + n % PADDING_MAX, n);
+		expect_variable(&m, "TEXT", text, "a" MASK_TEXT "b");
+	}
+	expect_variable(&m, "TEXT", "<0000x> <00", "<0000x> <00");
+	mask_release(&m);
+}
+
 static void a_known_secret_is_masked_everywhere(void **state)
 {
 	struct mask m = { 0 };
 
 	(void)state;
-	pk_strs_add(&m.names, pk_bytes_str("COLOUR"));
+	mask_add_name(&m, "COLOUR");
 	mask_learn_variable(&m, "COLOUR=turquoise\n");
 	mask_learn_variable(&m, "USE_AUTH=true");
 	mask_learn_variable(&m, "SHAPE=round");
@@ -118,6 +163,8 @@ int main(void)
 		cmocka_unit_test(names_suggest_secrets),
 		cmocka_unit_test(values_that_look_secret_are_masked_under_any_name),
 		cmocka_unit_test(arguments_keep_their_form),
+		cmocka_unit_test(passwords_of_clients_are_masked_in_a_shell_command),
+		cmocka_unit_test(each_of_many_secrets_is_found_whatever_its_length),
 		cmocka_unit_test(a_known_secret_is_masked_everywhere),
 	};
 
