@@ -16,6 +16,7 @@
 
 #define PASS                  1
 #define UDP_HEADER_BYTES      8
+#define PID_LEVELS_MASK       7 /* bounds a level for the verifier */
 #define INITIAL_PID_NAMESPACE 0xEFFFFFFCU
 
 /* The kernel offers the helpers that read its memory only to programs with such a licence. */
@@ -23,6 +24,9 @@ char licence[] SEC("license") = "Dual BSD/GPL";
 
 /* The inode number of the probe's PID namespace, which the loader sets. */
 const volatile __u32 own_pid_namespace;
+/* The address and the level of that namespace, unless it is the initial one. Both are 0 until pid_of meets it. */
+static volatile __u64 own_address;
+static volatile __u32 own_level;
 
 struct {
 	__uint(type, BPF_MAP_TYPE_RINGBUF);
@@ -87,14 +91,23 @@ static __always_inline void submit(void *event)
 	bpf_ringbuf_submit(event, crossed ? BPF_RB_FORCE_WAKEUP : BPF_RB_NO_WAKEUP);
 }
 
-/* Returns a task's pid at one level of its PID namespaces, or 0 unless that level is the probe's. */
-static __always_inline __u32 pid_at(__u64 numbers, __u32 levels, __u32 level)
+static __always_inline struct upid *number_at(struct pid *pid, __u32 level)
 {
-	struct upid *number = (void *)(numbers + level * bpf_core_type_size(struct upid));
+	/* The verifier does not let a program index beyond the array's declared end, so helpers read the entry. */
+	return (void *)pid + bpf_core_field_offset(struct pid, numbers) +
+	       (level & PID_LEVELS_MASK) * bpf_core_type_size(struct upid);
+}
 
-	if (level > levels || BPF_CORE_READ(number, ns, ns.inum) != own_pid_namespace)
-		return 0;
-	return BPF_CORE_READ(number, nr);
+/* Returns true and remembers the level if the probe's PID namespace is at this level of the pid. */
+static __always_inline bool learn_level(struct pid *pid, __u32 level)
+{
+	struct upid *number = number_at(pid, level);
+
+	if (level > pid->level || BPF_CORE_READ(number, ns, ns.inum) != own_pid_namespace)
+		return false;
+	own_address = (__u64)BPF_CORE_READ(number, ns);
+	own_level = level;
+	return true;
 }
 
 /* Returns the task's pid in the probe's PID namespace, or 0 if the task is outside it. */
@@ -104,21 +117,28 @@ static __always_inline __u32 pid_of(struct task_struct *task)
 		return task->tgid;
 
 	struct pid *pid = task->group_leader->thread_pid;
-	__u32 levels = pid->level;
-	__u64 numbers;
 
-	/* The verifier does not let a program index beyond the array's declared end. */
-	bpf_probe_read_kernel(&numbers, sizeof(numbers), &pid);
-	numbers += bpf_core_field_offset(struct pid, numbers);
-	return pid_at(numbers, levels, 1) ?: pid_at(numbers, levels, 2) ?: pid_at(numbers, levels, 3) ?:
-	       pid_at(numbers, levels, 4) ?: pid_at(numbers, levels, 5) ?: pid_at(numbers, levels, 6);
+	if ((!own_level || !own_address) &&
+	    !(learn_level(pid, 1) || learn_level(pid, 2) || learn_level(pid, 3) ||
+	      learn_level(pid, 4) || learn_level(pid, 5) || learn_level(pid, 6)))
+		return 0;
+
+	__u32 level = own_level;
+	struct upid *number = number_at(pid, level);
+
+	if (level > pid->level || (__u64)BPF_CORE_READ(number, ns) != own_address)
+		return 0;
+	return BPF_CORE_READ(number, nr);
 }
 
+/* Sets nothing but the pid, to 0, for a process outside the probe's PID namespace. */
 static __always_inline void describe_process(struct hook_process *out)
 {
 	struct task_struct *task = bpf_get_current_task_btf();
 
 	out->pid = pid_of(task);
+	if (!out->pid)
+		return;
 	out->ppid = pid_of(task->real_parent);
 	if (bpf_probe_read_user_str(out->name, sizeof(out->name), (void *)task->mm->arg_start) <= 1)
 		bpf_core_read_str(out->name, sizeof(out->name), &task->comm);
@@ -392,11 +412,13 @@ static __always_inline void begin_conversation(struct bpf_sock *view,
 					       const __u32 local[4], __u64 flags)
 {
 	struct udp_maker *maker = bpf_sk_storage_get(&udp_makers, view, NULL, 0);
-	struct sock *sk = kernel_socket(view);
-	struct hook_conversation fresh = { .flags = flags };
 
 	if (maker && !maker->process.pid)
 		return; /* it was made outside the probe's PID namespace */
+
+	struct sock *sk = kernel_socket(view);
+	struct hook_conversation fresh = { .flags = flags };
+
 	if (maker && !maker->has_talked) {
 		maker->has_talked = 1;
 		fresh.flags |= HOOK_FIRST_EVER;
@@ -440,6 +462,19 @@ static __always_inline bool read_peer(struct bpf_sock *view, struct hook_convers
 	return true;
 }
 
+/* Every TCP packet of the host passes the two programs below, so this test reads in place and calls no helper. */
+static __always_inline bool is_tcp(struct __sk_buff *skb)
+{
+	const __u8 *head = (void *)(long)skb->data, *end = (void *)(long)skb->data_end;
+
+	if (head + 10 > end)
+		return false;
+
+	__u8 protocol = *(volatile __u8 *)&head[9], next_header = *(volatile __u8 *)&head[6];
+
+	return (head[0] >> 4 == 4 ? protocol : next_header) == IPPROTO_TCP;
+}
+
 static __always_inline int count_datagram(struct __sk_buff *skb, bool is_inbound)
 {
 	struct bpf_sock *view = skb->sk;
@@ -476,11 +511,11 @@ static __always_inline int count_datagram(struct __sk_buff *skb, bool is_inbound
 SEC("cgroup_skb/ingress")
 int on_ingress(struct __sk_buff *skb)
 {
-	return count_datagram(skb, true);
+	return is_tcp(skb) ? PASS : count_datagram(skb, true);
 }
 
 SEC("cgroup_skb/egress")
 int on_egress(struct __sk_buff *skb)
 {
-	return count_datagram(skb, false);
+	return is_tcp(skb) ? PASS : count_datagram(skb, false);
 }
