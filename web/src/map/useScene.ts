@@ -1,5 +1,5 @@
 /** Finds places for a picture: a whole layout in the worker at first, and after that only places for what is new. */
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Picture } from "./picture";
 import { type Arrangement, type Layout, Places } from "./places";
 import { type Scene, sceneOf, sketchOf } from "./scene";
@@ -17,7 +17,8 @@ export function useScene(picture: Picture, layout: Layout, subject: string): { s
   const sketch = useMemo(() => sketchOf(picture), [picture]);
   const needed = done.key !== key || done.places.isStrange(sketch);
 
-  useEffect(() => {
+  // A plain effect would start the worker only after the browser has laid out and painted the rest of the page.
+  useLayoutEffect(() => {
     if (!needed) return;
     const worker = idle ?? newWorker();
     let busy = true;
