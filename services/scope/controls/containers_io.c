@@ -5,6 +5,7 @@
 #include "controls/nodes_io.h"
 
 #define SHORT_ID_BYTES 12
+#define CANDIDATES_MAX 5 /* that a refusal names */
 
 static const struct action {
 	const char *name, *control;
@@ -25,12 +26,71 @@ static const struct action *action_named(const char *name)
 
 /* ---- finding a container --------------------------------------------------------------------- */
 
-static bool fits(const struct map_node *n, struct pk_bytes given)
-{
-	const char *name = map_node_get(n, "docker_container_name");
+/* The containers that some names or short ids stand for. One pass over the map finds them all. */
+struct lookup {
+	const struct graph *graph;
+	json_t *fitting;   /* for each name or short id, an array of the ids of nodes */
+	json_t *id_starts; /* the set of their first SHORT_ID_BYTES */
+};
 
-	return (name != NULL && pk_bytes_is(given, name)) ||
-	       (given.len >= SHORT_ID_BYTES && pk_bytes_starts(map_id_name(n->id), given));
+static struct lookup lookup_of(const struct graph *g)
+{
+	return (struct lookup){ g, json_object(), json_object() };
+}
+
+static void lookup_release(struct lookup *l)
+{
+	json_decref(l->fitting);
+	json_decref(l->id_starts);
+}
+
+static const char *without_slash(const char *given)
+{
+	return given + (given[0] == '/');
+}
+
+static const struct map_node *find_by_id(const struct graph *g, const char *given)
+{
+	char *node_id = map_id(TOPOLOGY_CONTAINER, given);
+	const struct map_node *found = graph_find(g, node_id);
+
+	free(node_id);
+	return found;
+}
+
+static void lookup_add(struct lookup *l, const char *given)
+{
+	const char *key = without_slash(given);
+
+	if (find_by_id(l->graph, given) != NULL)
+		return;
+	json_object_set_new_nocheck(l->fitting, key, json_array());
+	if (strlen(key) >= SHORT_ID_BYTES)
+		json_object_setn_new_nocheck(l->id_starts, key, SHORT_ID_BYTES, json_true());
+}
+
+static void lookup_run(struct lookup *l)
+{
+	if (json_object_size(l->fitting) == 0)
+		return;
+	for (const struct map_node *n = NULL;
+	     (n = graph_next(l->graph, TOPOLOGY_CONTAINER, n)) != NULL;) {
+		json_t *by_name = json_object_get(l->fitting,
+						  map_node_get(n, "docker_container_name"));
+		struct pk_bytes id = map_id_name(n->id);
+
+		if (by_name != NULL)
+			json_array_append_new(by_name, json_string_nocheck(n->id));
+		if (id.len < SHORT_ID_BYTES ||
+		    json_object_getn(l->id_starts, (const char *)id.data, SHORT_ID_BYTES) == NULL)
+			continue;
+		for (size_t len = SHORT_ID_BYTES; len <= id.len; len++) {
+			json_t *by_id = json_object_getn(l->fitting, (const char *)id.data, len);
+
+			if (by_id != NULL && by_id != by_name)
+				json_array_append_new(by_id, json_string_nocheck(n->id));
+		}
+	}
 }
 
 static void add_candidate(const struct map_node *n, struct pk_buf *out)
@@ -42,24 +102,26 @@ static void add_candidate(const struct map_node *n, struct pk_buf *out)
 		      (const char *)host.data);
 }
 
-/* Returns the container, or else NULL with a status and a sentence. */
-static const struct map_node *find_container(const struct graph *g, const char *given,
+/* Returns the container, or else NULL with a status and a sentence. The lookup must have run with `given`. */
+static const struct map_node *find_container(const struct lookup *l, const char *given,
 					     unsigned *status, struct pk_buf *why)
 {
-	char *node_id = map_id(TOPOLOGY_CONTAINER, given);
-	const struct map_node *found = graph_find(g, node_id);
+	const json_t *ids = json_object_get(l->fitting, without_slash(given));
+	const struct map_node *found = find_by_id(l->graph, given);
 	size_t count = 0;
 
-	free(node_id);
 	if (found != NULL)
 		return found;
 	pk_buf_printf(why, "The name %.100s fits several containers:", given);
-	for (const struct map_node *n = NULL; (n = graph_next(g, TOPOLOGY_CONTAINER, n)) != NULL;) {
-		if (!fits(n, pk_bytes_str(given + (given[0] == '/'))))
+	for (size_t i = 0; i < json_array_size(ids) && count < CANDIDATES_MAX; i++) {
+		const struct map_node *n = graph_find(l->graph,
+						      json_string_value(json_array_get(ids, i)));
+
+		if (n == NULL)
 			continue;
 		found = n;
-		if (count++ < 5)
-			add_candidate(n, why);
+		count++;
+		add_candidate(n, why);
 	}
 	if (count == 1)
 		return found;
@@ -81,9 +143,14 @@ static const struct map_node *named_container(const struct controls *c, const st
 {
 	char *given = pk_strndup((const char *)q->values[0].data, q->values[0].len);
 	struct pk_buf why = PK_BUF_INIT;
+	struct lookup lookup = lookup_of(c->hub->graph);
 	unsigned status;
-	const struct map_node *n = find_container(c->hub->graph, given, &status, &why);
 
+	lookup_add(&lookup, given);
+	lookup_run(&lookup);
+	const struct map_node *n = find_container(&lookup, given, &status, &why);
+
+	lookup_release(&lookup);
 	if (n == NULL)
 		request_refuse(q, status, pk_buf_str(&why));
 	else
@@ -279,7 +346,7 @@ static void on_item_done(void *arg, const struct control_outcome *outcome)
 	close_one(b);
 }
 
-static void start_item(struct controls *c, struct item *item)
+static void start_item(struct controls *c, const struct lookup *lookup, struct item *item)
 {
 	const struct batch *b = item->batch;
 	const char *given = value_str(item->result, "id");
@@ -288,7 +355,7 @@ static void start_item(struct controls *c, struct item *item)
 	struct pk_buf why = PK_BUF_INIT;
 
 	if (n == NULL)
-		n = find_container(c->hub->graph, given, &failure.status, &why);
+		n = find_container(lookup, given, &failure.status, &why);
 	const struct control_order order = { n,    NULL,        b->action->control,
 					     NULL, b->q.caller, b->q.peer };
 
@@ -332,7 +399,12 @@ void containers_batch(void *owner, const struct request *q)
 	const json_t *nodes = value_at(body, "nodes");
 	size_t count = json_array_size(nodes);
 	struct batch *b = pk_alloc(sizeof(*b) + count * sizeof(b->items[0]));
+	struct controls *c = owner;
+	struct lookup lookup = lookup_of(c->hub->graph);
 
+	for (size_t i = 0; i < count; i++)
+		lookup_add(&lookup, json_string_value(json_array_get(nodes, i)));
+	lookup_run(&lookup);
 	b->q = *q;
 	b->action = action_named(value_str(body, "action"));
 	b->results = json_array();
@@ -340,7 +412,8 @@ void containers_batch(void *owner, const struct request *q)
 	for (size_t i = 0; i < count; i++) {
 		b->items[i] = (struct item){ b, json_pack("{sO}", "id", json_array_get(nodes, i)) };
 		json_array_append_new(b->results, b->items[i].result);
-		start_item(owner, &b->items[i]);
+		start_item(c, &lookup, &b->items[i]);
 	}
+	lookup_release(&lookup);
 	close_one(b);
 }

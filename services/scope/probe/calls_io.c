@@ -20,7 +20,8 @@
 struct pending {
 	struct call call;
 	struct calls *all;
-	struct uplink *link;
+	struct uplink *link; /* NULL once the call has outlived its app */
+	bool outlives_app;
 	int64_t sequence;
 	json_t *request;
 	net_call_f *cancel;
@@ -62,10 +63,24 @@ static void pending_free(struct pending *p)
 	free(p);
 }
 
+static void pending_cancel(struct pending *p)
+{
+	net_call_f *cancel = p->cancel;
+	void *owner = p->owner;
+
+	pending_free(p);
+	cancel(owner);
+}
+
 void call_defer(struct call *c, net_call_f *cancel, void *owner)
 {
 	pending_of(c)->cancel = cancel;
 	pending_of(c)->owner = owner;
+}
+
+void call_outlive_app(struct call *c)
+{
+	pending_of(c)->outlives_app = true;
 }
 
 void call_answer(struct call *c, json_t *answer)
@@ -75,7 +90,8 @@ void call_answer(struct call *c, json_t *answer)
 
 	/* The app should know the control's effect by the time that it has the answer. */
 	probe_send_changes(c->probe);
-	uplink_answer(p->link, p->sequence, value);
+	if (p->link != NULL)
+		uplink_answer(p->link, p->sequence, value);
 	pending_free(p);
 }
 
@@ -318,11 +334,10 @@ void calls_abandon(struct calls *all, const struct uplink *link)
 		next = LIST_NEXT(p, entry);
 		if (p->link != link)
 			continue;
-		net_call_f *cancel = p->cancel;
-		void *owner = p->owner;
-
-		pending_free(p);
-		cancel(owner);
+		if (p->outlives_app)
+			p->link = NULL;
+		else
+			pending_cancel(p);
 	}
 	for (struct probe_pipe *p = LIST_FIRST(&all->pipes), *next; p != NULL; p = next) {
 		next = LIST_NEXT(p, entry);
@@ -343,6 +358,13 @@ struct calls *calls_new(struct probe *p)
 
 void calls_free(struct calls *all)
 {
-	PK_ASSERT(all == NULL || all->pending_count + all->pipe_count == 0);
+	if (all == NULL)
+		return;
+	for (struct pending *p = LIST_FIRST(&all->pending), *next; p != NULL; p = next) {
+		next = LIST_NEXT(p, entry);
+		PK_ASSERT(p->link == NULL);
+		pending_cancel(p);
+	}
+	PK_ASSERT(all->pipe_count == 0);
 	free(all);
 }

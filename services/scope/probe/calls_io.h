@@ -27,6 +27,9 @@ void calls_abandon(struct calls *all, const struct uplink *link);
 
 /* `cancel` is called in place of an answer; the call is gone by then. */
 void call_defer(struct call *c, net_call_f *cancel, void *owner);
+/* Lets a deferred call go on if its app goes away. Its answer is then dropped, and must not have a pipe. It is
+ * cancelled only when the probe ends. */
+void call_outlive_app(struct call *c);
 /* Takes `answer`, an object as report/control.h describes. NULL stands for an empty one. */
 void call_answer(struct call *c, json_t *answer);
 void call_refuse(struct call *c, unsigned status, const char *fmt, ...) PK_PRINTF(3, 4);

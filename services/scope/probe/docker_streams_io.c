@@ -398,6 +398,7 @@ static void start_command(struct docker_job *j, const json_t *created)
 						      .on_done = on_command_done };
 
 	keep_exec_id(j, created);
+	call_outlive_app(j->call); /* nobody else would end the command at its deadline */
 	j->deadline_ms = net_now_ms(j->probe->loop) + CONTROL_RUN_TIMEOUT_MS;
 	j->timer = net_timer_new(j->probe->loop, on_command_timer, j);
 	net_timer_start(j->timer, CONTROL_RUN_TIMEOUT_MS, 0);

@@ -164,6 +164,27 @@ static int by_name(const void *left, const void *right)
 	return strcmp(*(const char *const *)left, *(const char *const *)right);
 }
 
+/* Returns whether all entries have found room. A link's target alone can take 24 KiB as JSON. */
+static bool add_entries(json_t *entries, int dir, const struct pk_strs *names)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < names->count && bytes <= CONTROL_ENTRIES_BYTES_MAX; i++) {
+		json_auto_t *entry = entry_of(dir, names->items[i]);
+
+		if (entry == NULL)
+			continue;
+		pk_buf_clear(&text);
+		value_format(entry, &text);
+		bytes += text.len;
+		if (bytes <= CONTROL_ENTRIES_BYTES_MAX)
+			json_array_append(entries, entry);
+	}
+	pk_buf_release(&text);
+	return bytes <= CONTROL_ENTRIES_BYTES_MAX;
+}
+
 static void list(void *owner)
 {
 	struct file_job *j = owner;
@@ -184,11 +205,10 @@ static void list(void *owner)
 	if (names.count > 0)
 		qsort(names.items, names.count, sizeof(*names.items), by_name);
 	json_t *entries = json_array();
+	bool is_whole = add_entries(entries, j->fd, &names) && e == NULL;
 
-	for (size_t i = 0; i < names.count; i++)
-		json_array_append_new(entries, entry_of(j->fd, names.items[i]));
 	j->listing = json_pack("{so so sb}", "path", value_string(j->path), "entries", entries,
-			       "truncated", e != NULL);
+			       "truncated", !is_whole);
 	pk_strs_release(&names);
 	closedir(dir);
 	j->fd = -1;

@@ -44,10 +44,11 @@
 /* Takes `path`, and answers with a pipe and the value {"size"}. */
 #define CONTROL_READ_FILE  "paddock_read_file"
 
-#define CONTROL_RUN_TIMEOUT_MS   240000
-#define CONTROL_OUTPUT_BYTES_MAX (1u << 20) /* of each stream of CONTROL_RUN */
-#define CONTROL_ENTRIES_MAX      5000       /* of CONTROL_LIST_FILES */
-#define CONTROL_EARLIER_LINES    1000       /* with which CONTROL_ATTACH begins */
+#define CONTROL_RUN_TIMEOUT_MS    240000
+#define CONTROL_OUTPUT_BYTES_MAX  (1u << 20) /* of each stream of CONTROL_RUN */
+#define CONTROL_ENTRIES_MAX       5000       /* of CONTROL_LIST_FILES */
+#define CONTROL_ENTRIES_BYTES_MAX (4u << 20) /* of those entries together, as JSON */
+#define CONTROL_EARLIER_LINES     1000       /* with which CONTROL_ATTACH begins */
 
 /* The host of a probe that runs no controls has this key, with the value "off". */
 #define CONTROL_SWITCH_KEY "probe_controls"

@@ -54,6 +54,8 @@ def control_by_name() -> None:
     results = w.post("/api/batch", {"action": "unpause", "nodes": ["other", "absent", f"{full_id};<container>"]})
     expect("a batch", [(one["status"], one.get("state")) for one in results["results"]],
            [(200, "running"), (404, None), (409, None)])
+    results = w.post("/api/batch", {"action": "start", "nodes": ["/named", "named", full_id[:20], full_id[:12] + "x"]})
+    expect("a batch of names and short ids", [one["status"] for one in results["results"]], [200, 200, 200, 404])
 
 
 @scenario
@@ -148,6 +150,12 @@ def control_files() -> None:
         answer = w.app.ask("GET", f"{base}/file?path={quote(path)}")
         expect(f"{path}: {answer.text}", (answer.status, answer.text if status == 200 else None), (status, text))
     expect("the definition", w.app.get(f"{base}/definition")["definition"]["Name"], "/files")
+
+    # Each target has 3,840 control characters, so the whole listing would take more than a message's 16 MiB.
+    w.post("/api/containers/files/exec", {"cmd": ["sh", "-c", """mkdir /tmp/links; cd /tmp/links; n=0
+        while [ $((n += 1)) -le 750 ]; do ln -s "$0" $n; done""", "\1" * 3840]})
+    listing = w.app.get(f"{base}/files?path=/tmp/links")
+    expect("a listing of long links", (listing["truncated"], 0 < len(listing["entries"]) < 750), (True, True))
 
 
 @scenario
