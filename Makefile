@@ -59,12 +59,15 @@ FUZZ_CC ?= clang
 # $(1)_LIBRARIES FILE=version_script of each shared library that is made of the module
 mains = $(foreach p,$($(1)_PROGRAMS),$(lastword $(subst =, ,$(p))).c)
 generated = $(foreach d,$(1) $($(1)_DEPS),$(addprefix $(O)/gen/$(d)/,$($(d)_PROTOS:.proto=.pb-c.h)))
+# $(call pkg_config,cflags or libs,PACKAGES) asks about each package once, although many modules name it.
+ask_once = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $$(shell $(2) 2>/dev/null)))$($(1))
+pkg_config = $(foreach p,$(2),$(call ask_once,pkg_$(1)_$(p),pkg-config --$(1) $(p)))
 define module
 $(1)_SRCS ?= $(filter-out $(call mains,$(1)),$(notdir $(sort $(wildcard $($(1)_DIR)/*.c))))
 $(1)_OBJS := $$(addprefix $(O)/$(1)/,$$($(1)_SRCS:.c=.o) $$($(1)_PROTOS:.proto=.pb-c.o))
-$(1)_CFLAGS := $$(if $$($(1)_PKGS),$$(shell pkg-config --cflags $$($(1)_PKGS) 2>/dev/null))
+$(1)_CFLAGS := $$(call pkg_config,cflags,$$($(1)_PKGS))
 $(1)_CFLAGS += $$($(1)_INCLUDES) $$(if $(strip $(call generated,$(1))),-isystem $(O)/gen)
-$(1)_LINK := $$(if $$($(1)_PKGS),$$(shell pkg-config --libs $$($(1)_PKGS) 2>/dev/null)) $$($(1)_LIBS)
+$(1)_LINK := $$(call pkg_config,libs,$$($(1)_PKGS)) $$($(1)_LIBS)
 $(O)/inc/$(1)/.made: $($(1)_DIR)/module.mk $(call generated,$(1))
 	@$(BEGIN) "  building $(1)" && rm -rf $$(@D) && mkdir -p $$(@D) && \
 		ln -sfn $$(foreach d,$(1) $$($(1)_DEPS),$(CURDIR)/$$($$(d)_DIR)) $$(@D)/ && touch $$@
@@ -133,14 +136,18 @@ programs: $(PROGRAMS) $(LIBRARIES)
 
 # ---- unit tests: tests/FOLDER_OF_THE_MODULE/test_X.c, one program each ---------------------------------------
 TEST_LIB_OBJS := $(patsubst %.c,$(O)/%.o,$(wildcard tests/lib/*.c))
+# There are some two hundred of them. gold links one in a third of ld's time, and a test's own code needs little optimisation.
+TEST_LDFLAGS := $(if $(findstring -fuse-ld,$(LDFLAGS)),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
+TEST_OPT := $(if $(and $(filter -O1 -O2,$(CFLAGS_OPT)),$(filter gcc cc,$(ccname))),-Og -Wno-maybe-uninitialized)
 define test_module
 $(1)_TESTS := $$(patsubst %.c,$(O)/%,$$(wildcard tests/$(2)/test_*.c))
 $(O)/tests/$(2)/.begun:
 	@$(BEGIN) "  building tests/$(2)" && mkdir -p $$(@D) && touch $$@
 $(O)/tests/$(2)/%.o: tests/$(2)/%.c $(O)/inc/$(1)/.made | $(O)/tests/$(2)/.begun
-	@mkdir -p $$(@D) && $(SAY) "  CC   $$<" && $$(CC) $$(CPPFLAGS) $$(CFLAGS) $$($(1)_CFLAGS) -I$(O)/inc/$(1) $(TEST_INCLUDES) -MMD -MP -c -o $$@ $$<
+	@mkdir -p $$(@D) && $(SAY) "  CC   $$<" && $$(CC) $$(CPPFLAGS) $$(CFLAGS) $$(if $$(filter test_%,$$*),$(TEST_OPT)) \
+		$$($(1)_CFLAGS) -I$(O)/inc/$(1) $(TEST_INCLUDES) -MMD -MP -c -o $$@ $$<
 $(O)/tests/$(2)/test_%: $(O)/tests/$(2)/test_%.o $(O)/libtests.a $(call archives,$(1))
-	@$$(CC) $$(LDFLAGS) -o $$@ $$^ $(call libs,$(1)) $$(if $$($(1)_TEST_PKGS),$$$$(pkg-config --libs $$($(1)_TEST_PKGS))) -lcmocka
+	@$$(CC) $$(LDFLAGS) $(TEST_LDFLAGS) -o $$@ $$^ $(call libs,$(1)) $$(if $$($(1)_TEST_PKGS),$$$$(pkg-config --libs $$($(1)_TEST_PKGS))) -lcmocka
 TESTS += $$($(1)_TESTS)
 endef
 TESTS :=

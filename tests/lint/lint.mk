@@ -6,8 +6,8 @@ LINT_FLAGS = -std=c17 $(CPPFLAGS) -isystem tests/lint $(LLHTTP_CFLAGS)
 LINT_ALL := .clang-tidy tests/lint/clang-tidy $(wildcard tests/lint/*.h tests/lint/sys/*.h)
 LINTED := $(patsubst %.c,$(O)/lint/%.ok,$(sort $(filter-out lib/base/mutant.c,$(wildcard $(addsuffix /*.c,$(MODULE_DIRS)) tests/*/*.c tests/*/*/*.c tests/*/*/*/*.c))))
 # $(call lint_c,FLAGS): the target's one C file, and which headers it includes
-lint_c = @mkdir -p $(@D) && tests/lint/clang-tidy $< $(LINT_FLAGS) $(1) && \
-	$(CC) -MM -MP -MT $@ -MF $(@:.ok=.d) $(LINT_FLAGS) $(1) $< && touch $@
+lint_c = @mkdir -p $(@D) && tests/lint/clang-tidy $< $(LINT_FLAGS) $(1) \
+	-Wp,-MMD,$(@:.ok=.d) -Wp,-MT,$@ -Wp,-MP && touch $@
 define lint_module
 $(O)/lint/$($(1)_DIR)/%.ok: $($(1)_DIR)/%.c $(LINT_ALL) | $(O)/inc/$(1)/.made
 	$$(call lint_c,$$($(1)_CFLAGS) -I$(O)/inc/$(1))
