@@ -66,6 +66,8 @@ json_t *constraint_place(const Mesos__Offer *offer)
 				    attribute_text(offer->attributes[i]));
 	json_object_set_new(place, "@id", value_string(offer->agent_id->value));
 	json_object_set_new(place, "@hostname", value_string(offer->hostname));
+	if (offer->url != NULL && offer->url->address->ip != NULL)
+		json_object_set_new(place, "@ip", value_string(offer->url->address->ip));
 	if (offer->domain != NULL && offer->domain->fault_domain != NULL) {
 		const Mesos__DomainInfo__FaultDomain *domain = offer->domain->fault_domain;
 

@@ -8,7 +8,7 @@
  *     IS v         the field equals v (Metronome's EQ and Chronos's EQUALS too)
  *     LIKE, UNLIKE a regular expression matches the whole field, or does not
  *
- * A field is an agent's attribute, or hostname, @hostname, @region or @zone. An agent without the
+ * A field is an agent's attribute, or hostname, @hostname, @ip, @region or @zone. An agent without the
  * field meets only UNLIKE. A place is a JSON object of an agent's fields, as texts.
  * Where instances are counted, agents at 127.0.0.1 are told apart by their attribute "name".
  *

@@ -36,6 +36,7 @@ enum api_subject { SUBJECT_NONE, SUBJECT_APP, SUBJECT_POD, SUBJECT_GROUP, SUBJEC
 #define API_NEED_ADMIN      .need = NEED_ADMIN
 #define API_NEED_BALANCER   .need = NEED_OPERATOR, .daemons = "lb"
 #define API_NEED_FIGURES    API_NEED_BALANCER /* changes nothing, and leaves no audit record */
+#define API_NEED_NODE       .need = NEED_OPERATOR, .daemons = "net" /* leaves no audit record either */
 #define API_NEED_READ       .need = NEED_PATH_VIEWER
 #define API_NEED_CHANGE     .need = NEED_PATH_OPERATOR
 #define API_NEED_UPDATE     .need = NEED_PATH_OPERATOR
@@ -44,6 +45,7 @@ enum api_subject { SUBJECT_NONE, SUBJECT_APP, SUBJECT_POD, SUBJECT_GROUP, SUBJEC
 #define API_RIGHTS_VIEWER   0
 #define API_RIGHTS_BALANCER 0
 #define API_RIGHTS_FIGURES  0
+#define API_RIGHTS_NODE     0
 #define API_RIGHTS_READ     0
 #define API_RIGHTS_CHANGE   0
 #define API_RIGHTS_UPDATE   RIGHT_SERVICE_UPDATE

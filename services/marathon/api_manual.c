@@ -15,6 +15,10 @@ static void add_schemas(json_t *doc)
 	static const struct schema_field drained[] = {
 		{ "taskIds", .shape = SCHEMA_LIST, .required = true }, { 0 }
 	};
+	static const struct schema_field node_report[] = { { "sequence", .type = SCHEMA_INT },
+							   { "busy", .shape = SCHEMA_LIST,
+							     .required = true },
+							   { 0 } };
 	static const struct schema_field requests[] = { { "requestsPerSecond", .type = SCHEMA_REAL,
 							  .shape = SCHEMA_MAP, .required = true },
 							{ 0 } };
@@ -38,6 +42,7 @@ static void add_schemas(json_t *doc)
 	openapi_schema(doc, "TaskList", schema_describe(task_list));
 	openapi_schema(doc, "Drained", schema_describe(drained));
 	openapi_schema(doc, "Requests", schema_describe(requests));
+	openapi_schema(doc, "NodeReport", schema_describe(node_report));
 	openapi_schema(doc, "Error", schema_describe(error));
 }
 

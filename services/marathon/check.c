@@ -22,7 +22,7 @@ static void check_instance(struct marathon *m, const struct service *s, const st
 	PK_ASSERT(!i->abandoned || i->phase == PHASE_IDLE);
 	/* S9 */
 	PK_ASSERT(i->goal == GOAL_RUN || i->phase == PHASE_IDLE || i->kill_at > m->now_ms);
-	PK_ASSERT(i->goal != GOAL_RUN || (i->kill_at == 0 && i->draining == 0));
+	PK_ASSERT(i->goal != GOAL_RUN || (i->kill_at == 0 && !stop_is_draining(i)));
 }
 
 /* S3 and S4: the launches that are queued follow from the existing instances. */

@@ -20,10 +20,11 @@
 #include "api/schema.h"
 #include "framework/task.h"
 
-#define DEFINITION_INSTANCES_MAX 1000000
-#define DEFINITION_PORTS_MAX     1000
+#define DEFINITION_INSTANCES_MAX      1000000
+#define DEFINITION_PORTS_MAX          1000
+#define DEFINITION_POLICY_SOURCES_MAX 1000
 /* The limit for each of containers, volumes, networks and checks. */
-#define DEFINITION_PARTS_MAX     100
+#define DEFINITION_PARTS_MAX          100
 #define DEFINITION_MEMBERS_MAX                                                                     \
 	20000 /* apps, and groups, in one request: the loop reads them at once */
 
@@ -46,8 +47,8 @@ json_t *workload_of(const json_t *definition);
 
 bool definition_is_pod(const json_t *definition);
 void definition_set_instances(json_t *definition, int64_t count);
-/* Returns whether the definitions differ at most in the number of instances, so that tasks need no
- * restart. */
+/* Returns whether the definitions differ at most in the number of instances, in autoscale and in
+ * networkPolicy, so that tasks need no restart. */
 bool definition_same_config(const json_t *a, const json_t *b);
 /* Returns whether two instances must never run at once, because of the app's label or an external
  * volume. */

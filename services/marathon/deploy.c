@@ -9,6 +9,7 @@
  */
 #include "marathon/engine.h"
 #include "marathon/measures.h"
+#include "marathon/network.h"
 #include "marathon/trace.h"
 
 /* Past the deadline, a batch that awaits approval is checked for health this often. */
@@ -136,6 +137,8 @@ static void run_step(struct marathon *m, struct deployment *d)
 void deploy_promote(struct marathon *m, struct change *c)
 {
 	c->promoted = true;
+	if (c->service != NULL)
+		network_touch(m, c->service);
 	trace_promote(m, c->deployment);
 	pk_buf_release(&c->deployment->stored_changes);
 	record_deployment(m, c->deployment);

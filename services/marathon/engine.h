@@ -135,6 +135,10 @@ void stop_instance(struct marathon *m, struct instance *i, bool wipe);
 void stop_begin(struct marathon *m, struct instance *i);
 /* Kills the instance's tasks when kill_at has come. It may free the instance. */
 void stop_kill(struct marathon *m, struct instance *i);
+/* Returns whether the instance's kill waits for a balancer or for a node of the network. */
+bool stop_is_draining(const struct instance *i);
+/* Plans the kill at once, unless the instance is still draining. */
+void stop_review(struct marathon *m, struct instance *i);
 int balancer_find(const struct marathon *m, const char *name); /* -1: unknown */
 void balancer_drained(struct marathon *m, int balancer, struct instance *i);
 /* Expects the balancers that the last leader knew to attach again within the drain timeout. */

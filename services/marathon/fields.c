@@ -31,6 +31,9 @@
 	{ "unreachableStrategy", OBJECT(unreachable), .words = "disabled" }
 #define INSTANCES { "instances", INT, DEFAULT(1), .most = DEFINITION_INSTANCES_MAX }
 
+TABLE(network_policy,
+	{ "name", TEXT },
+	{ "from", TEXT, LIST, .items_max = DEFINITION_POLICY_SOURCES_MAX });
 TABLE(upgrade,
 	{ "maximumOverCapacity", REAL, DEFAULT(1), .most = 1 },
 	{ "minimumHealthCapacity", REAL, DEFAULT(1), .most = 1 });
@@ -179,6 +182,7 @@ const struct schema_field app_fields[] = {
 	{ "maxLaunchDelaySeconds", INT, DEFAULT(300) },
 	{ "container", OBJECT(container) },
 	{ "networks", OBJECT(network_fields), PARTS, DEFAULT([]) },
+	{ "networkPolicy", OBJECT(network_policy) },
 	{ "portDefinitions", OBJECT(port_definition), PORTS },
 	{ "requirePorts", BOOL, DEFAULT(false) },
 	{ "healthChecks", OBJECT(health_check), PARTS, DEFAULT([]) },
@@ -294,6 +298,7 @@ const struct schema_field pod_fields[] = {
 	{ "secrets", OBJECT(secret_fields), MAP },
 	{ "volumes", OBJECT(pod_volume), PARTS },
 	{ "networks", OBJECT(network_fields), PARTS, DEFAULT([]) },
+	{ "networkPolicy", OBJECT(network_policy) },
 	{ "scaling", OBJECT(scaling), DEFAULT({}) },
 	{ "scheduling", OBJECT(scheduling), DEFAULT({}) },
 	{ "executorResources", OBJECT(executor_resources), DEFAULT({}) },

@@ -34,7 +34,9 @@ static void ask_core(void *server, const struct request *q)
 static void get_events(void *server, const struct request *q)
 {
 	mark_as_leaders(server, q->http);
-	/* Every stop of a task waits for the balancers, so a viewer must not pose as one. */
+	/* Every stop of a task waits for the balancers and nodes, so a viewer must not pose as one. */
+	if (net_http_query(q->http, "node") != NULL && !request_demand(q, NEED_OPERATOR, "net"))
+		return;
 	if (net_http_query(q->http, "balancer") == NULL || request_demand(q, NEED_OPERATOR, "lb"))
 		stream_subscribe(server, q);
 }
@@ -172,6 +174,7 @@ enum {
 	FLAGS_OF_UPDATE = 0,
 	FLAGS_OF_DELETE = 0,
 	FLAGS_OF_BALANCER = 0,
+	FLAGS_OF_NODE = ROUTE_NO_CHANGE,
 	FLAGS_OF_FIGURES = ROUTE_NO_CHANGE,
 };
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "marathon/launch.h"
+#include "marathon/network.h"
 #include "marathon/trace.h"
 
 #define VOLUME_SEARCH_MS 10000 /* how often offers are asked for while a volume is unreachable */
@@ -73,6 +74,7 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 	i->staged_at = i->phase_at = m->now_ms;
 	i->started_at = i->kill_at = i->moving_at = 0;
 	i->draining = 0;
+	i->network.awaited = false;
 	i->tasks = pk_alloc(spec->task_count * sizeof(*i->tasks));
 	i->checks = pk_alloc(json_array_size(spec->checks) * sizeof(*i->checks));
 	i->ports = pk_alloc(spec->port_count * sizeof(*i->ports));
@@ -83,6 +85,7 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 void instance_forget(struct marathon *m, struct instance *i)
 {
 	trace_forget(m, i);
+	network_forget_instance(m, i);
 	if (i->spec->resident)
 		offers_sweep(m);
 	m->offers_stale = true;

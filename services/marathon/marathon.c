@@ -8,6 +8,7 @@
 #include "marathon/autoscale.h"
 #include "marathon/measures.h"
 #include "marathon/move.h"
+#include "marathon/network.h"
 #include "marathon/secrets.h"
 #include "marathon/timeline.h"
 #include "mesosproto/drain.h"
@@ -65,6 +66,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	TAILQ_INIT(&m->ended);
 	TAILQ_INIT(&m->queue);
 	autoscale_init(m);
+	network_init(m);
 	marathon_use_role(m, options->role);
 	return m;
 }
@@ -87,6 +89,7 @@ void marathon_free(struct marathon *m)
 	for (size_t b = 0; b < MARATHON_BALANCERS_MAX; b++)
 		free(m->balancers[b].name);
 	autoscale_release(m);
+	network_release(m);
 	requests_free(m->requests);
 	timelines_free(m->timelines);
 	json_decref(m->places);
@@ -139,6 +142,7 @@ void marathon_settle(struct marathon *m)
 		for (struct service *s; (s = TAILQ_FIRST(&m->dirty)) != NULL;) {
 			TAILQ_REMOVE(&m->dirty, s, next_dirty);
 			s->dirty = false;
+			network_touch(m, s);
 			converge(m, s);
 		}
 	} while (advance(m));
@@ -148,9 +152,11 @@ int64_t marathon_step(struct marathon *m)
 {
 	PK_ASSERT(m->leads);
 	marathon_settle(m);
+	network_step(m);
 	while (alarms_next_ms(&m->alarms) <= m->now_ms) {
 		alarms_ring(&m->alarms, m->now_ms, m);
 		marathon_settle(m);
+		network_step(m);
 	}
 	record_remove_expired(m);
 	int64_t next_ms = least(offers_step(m), alarms_next_ms(&m->alarms));
@@ -196,7 +202,7 @@ static void learn_master(struct marathon *m, const Mesos__MasterInfo *master)
 static void resume_instances(struct marathon *m)
 {
 	for (struct instance *i = m->instances; i != NULL; i = i->hh.next) {
-		if (i->kill_at != 0 && i->draining == 0)
+		if (i->kill_at != 0 && !stop_is_draining(i))
 			i->kill_at = m->now_ms;
 		if (i->phase == PHASE_STAGING)
 			i->phase_at = m->now_ms;

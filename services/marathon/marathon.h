@@ -17,10 +17,12 @@
 #include "framework/task.h"
 #include "marathon/config.h"
 
-#define MARATHON_API_VERSION   "1.11.24" /* the Marathon whose API is served */
-#define MARATHON_BALANCERS_MAX 64
-/* This event is sent only to subscribers that ask for it. */
-#define MARATHON_DRAINING      "instance_draining_event"
+#define MARATHON_API_VERSION       "1.11.24" /* the Marathon whose API is served */
+#define MARATHON_BALANCERS_MAX     64
+#define MARATHON_NETWORK_NODES_MAX 5000
+/* These events are sent only to subscribers that ask for them. */
+#define MARATHON_NETWORK           "network_event"
+#define MARATHON_DRAINING          "instance_draining_event"
 
 struct marathon;
 
@@ -121,6 +123,10 @@ void marathon_probed(struct marathon *m, const char *task_id, size_t index,
  * many balancers, or if the name is not UTF-8. */
 bool marathon_balancer_attach(struct marathon *m, const char *name);
 void marathon_balancer_detach(struct marathon *m, const char *name);
+/* The same for a node of the cluster network (network.h). Attaching returns false if there are too many
+ * nodes, or if the name is not 1 to 100 letters, digits, dots, dashes and underscores. */
+bool marathon_node_attach(struct marathon *m, const char *name);
+void marathon_node_detach(struct marathon *m, const char *name);
 
 /* ---- the API ---- */
 

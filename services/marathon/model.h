@@ -36,6 +36,7 @@ struct spec {
 	bool single;               /* two instances must never run at once */
 	json_t *exclusive_volumes; /* names of external volumes that are not shared, or NULL */
 	json_t *entrances;         /* entrances.h; NULL without --security_dir */
+	json_t *network;           /* network_view.c reads it when it is first needed */
 	json_t *autoscale;         /* that member of the definition, or NULL */
 	char *role;
 	int instances;
@@ -96,6 +97,23 @@ struct instance_trace {
 	uint64_t balancers; /* a bit for each balancer that has yet to report the instance */
 };
 
+enum network_state {
+	NETWORK_ABSENT,
+	NETWORK_UNFIT,     /* is not running, healthy and ready */
+	NETWORK_UNCHECKED, /* was running before this leader, which has no results of checks yet */
+	NETWORK_SERVING,
+	NETWORK_LEAVING,
+};
+
+/* The last thing that the network's feed has said about an instance: see network.h. */
+struct instance_network {
+	enum network_state state;
+	int incarnation;
+	bool has_address;
+	bool awaited;     /* the kill waits for the nodes */
+	int64_t sequence; /* of the update that said it */
+};
+
 struct instance {
 	UT_hash_handle hh;
 	TAILQ_ENTRY(instance) next;
@@ -118,6 +136,7 @@ struct instance {
 	uint64_t draining; /* a bit for each balancer that has yet to confirm */
 	struct alarm alarm;
 	struct instance_trace trace;
+	struct instance_network network;
 	struct task *tasks;         /* spec->task_count */
 	struct check_state *checks; /* one for each of spec->checks */
 	uint16_t *ports;            /* spec->port_count host ports; 0: none */
@@ -150,6 +169,11 @@ struct service {
 	struct alarm alarm;
 	json_t *last_failure;
 	struct streak streak;
+	struct { /* network.h */
+		TAILQ_ENTRY(service) next;
+		bool touched;
+		int64_t version; /* the last that the feed has told; 0: none */
+	} network;
 };
 
 struct group {
@@ -257,6 +281,7 @@ struct marathon {
 	struct autoscaling *autoscaling;
 	struct balancer balancers[MARATHON_BALANCERS_MAX];
 	struct alarm balancers_overdue;
+	struct network_feed *network;
 };
 
 #endif

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 
 #include "marathon/autoscale.h"
-#include "marathon/engine.h"
+#include "marathon/network.h"
 #include "marathon/trouble.h"
 
 struct writing {
@@ -61,6 +61,7 @@ void record_framework(struct marathon *m)
 		if (m->balancers[b].name != NULL)
 			pk_json_str(j, NULL, m->balancers[b].name);
 	pk_json_end(j);
+	network_write_nodes(m, j, "networkNodes");
 	put(m, &w, RECORD_FRAMEWORK, "framework");
 }
 

@@ -9,6 +9,7 @@
 
 #include "marathon/audit.h"
 #include "marathon/autoscale.h"
+#include "marathon/network.h"
 #include "marathon/trouble.h"
 
 #define CATCH_UP_MAX 2000 /* records in one turn */
@@ -43,6 +44,7 @@ static bool read_framework(struct marathon *m, const json_t *v)
 	m->framework_id = copy_text(v, "id");
 	m->history_from = value_int(v, "historyFrom");
 	balancers_expect(m, value_at(v, "balancers"));
+	network_expect_nodes(m, value_at(v, "networkNodes"));
 	return true;
 }
 
@@ -384,6 +386,7 @@ int marathon_lead(struct marathon *m, struct pk_err *err)
 
 	if (rc != 0)
 		return rc;
+	network_lead(m);
 	resume_checks_and_kills(m);
 	m->leads = true;
 	if (group_find(m, "/") == NULL) {

@@ -7,6 +7,8 @@
 #include "framework/constraint.h"
 #include "marathon/id.h"
 
+#define POLICY_NAME_BYTES_MAX 100
+
 #define NAME_BYTES_MAX     63
 #define MESOS_ID_BYTES_MAX 255
 #define DCOS_ROLE          "slave_public"
@@ -170,6 +172,44 @@ void rules_dependencies(json_t *holder, const char *base, struct faults *f)
 		json_string_set(item, id);
 		free(id);
 	}
+}
+
+void rules_network_policy(json_t *definition, struct faults *f)
+{
+	const json_t *policy = value_at(definition, "networkPolicy"),
+		     *from = value_at(policy, "from");
+	const json_t *network = json_array_get(value_at(definition, "networks"), 0);
+	json_t *item;
+	size_t i;
+
+	if (policy == NULL)
+		return;
+	if (!value_is(network, "mode", "container") || !value_is(network, "name", "dcos"))
+		faults_add(f, "/networkPolicy",
+			   "holds only on the overlay: make {\"mode\": \"container\", \"name\": "
+			   "\"dcos\"} the first of networks");
+	if (from == NULL)
+		faults_add(f, "/networkPolicy/from",
+			   "is needed: list the apps and groups that may connect, or [] for none");
+	if (strlen(value_str(policy, "name")) > POLICY_NAME_BYTES_MAX)
+		faults_add(f, "/networkPolicy/name", "may have at most %d bytes",
+			   POLICY_NAME_BYTES_MAX);
+	char *group = id_parent(value_text(definition, "id"));
+	json_array_foreach (from, i, item) {
+		if (!json_is_string(item))
+			continue;
+		char *id = id_resolve(group, json_string_value(item));
+		if (json_string_length(item) == 0 || strchr(id, '*') != NULL)
+			faults_add(f, "/networkPolicy/from",
+				   "'%.60s' is no id: a group such as /shop stands for all that is "
+				   "in it",
+				   json_string_value(item));
+		else if (strcmp(id, "/") != 0)
+			id_check(id, "/networkPolicy/from", f);
+		json_string_set(item, id);
+		free(id);
+	}
+	free(group);
 }
 
 void rules_resources(const json_t *requests, const json_t *limits, struct faults *f)

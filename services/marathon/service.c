@@ -1,6 +1,7 @@
 /* The table of apps and pods, their wanted and active versions, and their backoff. */
 #include "marathon/autoscale.h"
 #include "marathon/launch.h"
+#include "marathon/network.h"
 
 static int service_cmp(const struct service *a, const struct service *b)
 {
@@ -98,6 +99,7 @@ void service_want(struct marathon *m, struct service *s, struct spec *spec)
 		marathon_use_role(m, spec->role);
 	}
 	autoscale_review(m, s);
+	network_touch(m, s);
 	if (m->leads) /* until then, records that name old versions are still being read */
 		specs_trim(m, s->id, m->options->versions_max);
 	record_service(m, s);
@@ -152,6 +154,7 @@ void service_free(struct marathon *m, struct service *s)
 		TAILQ_REMOVE(&m->dirty, s, next_dirty);
 	demand_set(m, s, NULL, 0, 0);
 	autoscale_stop(m, s);
+	network_forget_service(m, s);
 	alarm_set(&m->alarms, &s->alarm, ALARM_NEVER);
 	spec_unref(m, s->wanted);
 	spec_unref(m, s->active);

@@ -149,6 +149,7 @@ void spec_unref(struct marathon *m, struct spec *s)
 	RB_REMOVE(spec_tree, &m->specs, s);
 	json_decref(s->exclusive_volumes);
 	json_decref(s->entrances);
+	json_decref(s->network);
 	json_decref(s->autoscale);
 	json_decref(s->dependencies);
 	json_decref(s->task_names);

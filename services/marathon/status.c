@@ -2,6 +2,7 @@
 #include "framework/requests.h"
 #include "marathon/launch.h"
 #include "marathon/measures.h"
+#include "marathon/network.h"
 #include "marathon/trace.h"
 #include "marathon/trouble.h"
 
@@ -137,7 +138,7 @@ static void enter_phase(struct marathon *m, struct instance *i, enum phase phase
 		measures_instance_started(m->measures, i);
 		health_begin(m, i, false);
 	}
-	if (i->goal != GOAL_RUN && i->draining == 0 &&
+	if (i->goal != GOAL_RUN && !stop_is_draining(i) &&
 	    (phase == PHASE_RUNNING || phase == PHASE_UNREACHABLE))
 		i->kill_at = m->now_ms;
 	if (phase == PHASE_UNREACHABLE && i->spec->resident) {
@@ -150,6 +151,7 @@ static void enter_phase(struct marathon *m, struct instance *i, enum phase phase
 	if (phase == PHASE_IDLE) {
 		i->kill_at = 0;
 		i->draining = 0;
+		i->network.awaited = false;
 		m->offers_stale = true;
 	}
 	event_instance(m, i);
@@ -182,6 +184,7 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	bool progress = is_progress(i->tasks[task].state, state);
 
 	read_addresses(i, status->container_status);
+	network_touch(m, i->service);
 	read_check(&i->tasks[task], status->check_status);
 	if (progress) {
 		trace_status(m, i, task, status);

@@ -1,9 +1,9 @@
 /*
- * Stopping an instance, and the balancers that must let go of it first.
+ * Stopping an instance, and the balancers and nodes (network.h) that must let go of it first.
  *
  *     goal set ──> draining ──all confirm, leave, or --drain_timeout──> KILL, repeated until it ends
  */
-#include "marathon/engine.h"
+#include "marathon/network.h"
 #include "marathon/trace.h"
 
 static uint64_t bit(int balancer)
@@ -11,12 +11,26 @@ static uint64_t bit(int balancer)
 	return UINT64_C(1) << balancer;
 }
 
+bool stop_is_draining(const struct instance *i)
+{
+	return i->draining != 0 || i->network.awaited;
+}
+
+void stop_review(struct marathon *m, struct instance *i)
+{
+	if (stop_is_draining(i))
+		return;
+	i->kill_at = m->now_ms;
+	instance_plan(m, i);
+}
+
 void stop_begin(struct marathon *m, struct instance *i)
 {
 	if (i->phase == PHASE_RUNNING && i->spec->port_count > 0 && !i->spec->pod)
 		for (int b = 0; b < MARATHON_BALANCERS_MAX; b++)
 			i->draining |= m->balancers[b].name != NULL ? bit(b) : 0;
-	i->kill_at = m->now_ms + (i->draining != 0 ? m->options->drain_timeout_ms : 0);
+	network_drain(m, i);
+	i->kill_at = m->now_ms + (stop_is_draining(i) ? m->options->drain_timeout_ms : 0);
 	if (i->draining != 0)
 		event_send(m, MARATHON_DRAINING,
 			   json_pack("{ss ss}", "appId", i->service->id, "taskId",
@@ -30,18 +44,19 @@ void stop_instance(struct marathon *m, struct instance *i, bool wipe)
 	if (i->goal >= goal)
 		return;
 	i->goal = goal;
-	if (i->draining == 0)
+	if (!stop_is_draining(i))
 		stop_begin(m, i);
 	instance_changed(m, i);
 }
 
 void stop_kill(struct marathon *m, struct instance *i)
 {
-	if (i->draining != 0) {
+	if (stop_is_draining(i)) {
 		pk_counter_add(m->metrics, METRIC_DRAIN_TIMEOUTS, 1);
 		marathon_note(m, PK_LOG_WARN, "task.drain_timeout", "instance=%s",
 			      instance_id(i).text);
 		i->draining = 0;
+		network_drain_expired(m, i);
 	}
 	trace_instance(m, i);
 	for (size_t k = 0; k < i->spec->task_count; k++)
@@ -69,10 +84,7 @@ void balancer_drained(struct marathon *m, int balancer, struct instance *i)
 	if ((i->draining & bit(balancer)) == 0)
 		return;
 	i->draining &= ~bit(balancer);
-	if (i->draining == 0) {
-		i->kill_at = m->now_ms;
-		instance_plan(m, i);
-	}
+	stop_review(m, i);
 }
 
 static int balancer_ensure(struct marathon *m, const char *name)

@@ -11,6 +11,7 @@ struct subscriber {
 	const struct caller *caller; /* holds a reference; NULL without security */
 	json_t *types;               /* NULL: all of Marathon's event types */
 	char *balancer;              /* the balancer's name, or NULL */
+	char *node;                  /* the name of a node of the cluster network, or NULL */
 	bool light;                  /* plans without `original` and `target` */
 	char address[NET_ADDR_TEXT_BYTES];
 };
@@ -19,6 +20,8 @@ static bool wants(const struct subscriber *sub, const char *type)
 {
 	if (value_lists(sub->types, type))
 		return true;
+	if (strcmp(type, MARATHON_NETWORK) == 0)
+		return sub->node != NULL;
 	return strcmp(type, MARATHON_DRAINING) == 0 ? sub->balancer != NULL : sub->types == NULL;
 }
 
@@ -142,6 +145,7 @@ static void subscriber_free(struct subscriber *sub)
 	caller_unref(sub->caller);
 	json_decref(sub->types);
 	free(sub->balancer);
+	free(sub->node);
 	free(sub);
 }
 
@@ -152,6 +156,8 @@ static void on_close(void *owner, const char *reason)
 	pk_ignore(reason, "subscribers leave as they like");
 	if (sub->balancer != NULL && leadership_is_held(sub->server->leadership))
 		marathon_balancer_detach(leader_core(sub->server), sub->balancer);
+	if (sub->node != NULL && leadership_is_held(sub->server->leadership))
+		marathon_node_detach(leader_core(sub->server), sub->node);
 	announce(sub, "event_stream_detached");
 	subscriber_free(sub);
 }
@@ -161,8 +167,19 @@ void stream_subscribe(struct server *s, const struct request *q)
 	static const struct net_http_stream_ops ops = { .on_close = on_close };
 	struct net_http_req *r = q->http;
 	json_auto_t *query = rest_query(r);
-	const char *balancer = net_http_query(r, "balancer");
+	const char *balancer = net_http_query(r, "balancer"), *node = net_http_query(r, "node");
 
+	if (node != NULL && balancer != NULL) {
+		rest_say(r, 400, "A subscriber is a balancer or a node, but not both.");
+		return;
+	}
+	if (node != NULL && !marathon_node_attach(leader_core(s), node)) {
+		rest_say(r, 403,
+			 "Too many nodes are connected, or the name is not 1 to 100 letters, "
+			 "digits, "
+			 "dots, dashes and underscores.");
+		return;
+	}
 	if (balancer != NULL && (*balancer == 0 || strchr(balancer, '/') != NULL)) {
 		rest_say(r, 400, "A balancer needs a name without '/'.");
 		return;
@@ -177,6 +194,7 @@ void stream_subscribe(struct server *s, const struct request *q)
 				    .caller = caller_ref(q->caller),
 				    .types = json_incref(value_at(query, "event_type")),
 				    .balancer = balancer != NULL ? pk_strdup(balancer) : NULL,
+				    .node = node != NULL ? pk_strdup(node) : NULL,
 				    .light = value_lists(value_at(query, "plan-format"), "light") };
 	net_addr_ip_text(q->peer, sub->address);
 	LIST_INSERT_HEAD(&s->subscribers, sub, next);

@@ -276,13 +276,13 @@ static void follow_stop(struct marathon *m, struct instance *i)
 
 	if (!is_stopping(i)) {
 		finish_stage(m, i, "The instance was stopped.",
-			     !is_awaited        ? TRACE_NONE
-			     : i->draining != 0 ? TRACE_DRAIN
-						: TRACE_STOP);
+			     !is_awaited           ? TRACE_NONE
+			     : stop_is_draining(i) ? TRACE_DRAIN
+						   : TRACE_STOP);
 		i->trace.version = c != NULL ? c->deployment->version : 0;
 	} else if (i->phase == PHASE_IDLE) {
 		finish_stage(m, i, NULL, TRACE_NONE);
-	} else if (i->trace.stage == TRACE_DRAIN && i->draining == 0) {
+	} else if (i->trace.stage == TRACE_DRAIN && !stop_is_draining(i)) {
 		finish_stage(m, i, NULL, TRACE_STOP);
 	}
 }

@@ -256,5 +256,7 @@ bool definition_same_config(const json_t *a, const json_t *b)
 	definition_set_instances(second, 0);
 	json_object_del(first, "autoscale");
 	json_object_del(second, "autoscale");
+	json_object_del(first, "networkPolicy");
+	json_object_del(second, "networkPolicy");
 	return json_equal(first, second);
 }

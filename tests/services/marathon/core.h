@@ -14,7 +14,7 @@ struct core {
 	json_t *probes;
 	json_t *followed; /* the store as the standby knows it */
 	unsigned starts, steps;
-	bool light_plans;
+	bool light_plans, network_events;
 };
 
 static struct marathon *core_of(struct world *w)
@@ -27,8 +27,11 @@ static struct marathon *core_of(struct world *w)
 
 static bool core_wants_event(void *world, const char *type)
 {
-	(void)type;
-	return ((struct world *)world)->watch == NULL; /* the simulation reads none */
+	const struct world *w = world;
+
+	if (strcmp(type, MARATHON_NETWORK) == 0)
+		return ((const struct core *)w->core)->network_events;
+	return w->watch == NULL; /* the simulation reads none */
 }
 
 static bool core_wants_full_plan(void *world, const char *type)

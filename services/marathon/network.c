@@ -1,0 +1,383 @@
+#include "marathon/network.h"
+
+#include "marathon/api.h"
+#include "marathon/network_view.h"
+
+/* Each millisecond of the last leader's term could have had this many updates without reaching our sequence. */
+#define UPDATES_PER_MS  1000
+#define NAME_BYTES_MAX  100
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+struct network_node {
+	UT_hash_handle hh;
+	char *name;
+	size_t streams;
+	int64_t expected_until; /* while it has no stream */
+	int64_t sequence;       /* of its last report */
+	json_t *busy;           /* array: the ids of instances to which it still has connections */
+	bool silent;            /* it has let a wait run out, and has not reported since */
+};
+
+struct network_feed {
+	int64_t sequence, led_at;
+	TAILQ_HEAD(, service) touched;
+	json_t *update;  /* the part of the next update that is known already, or NULL */
+	json_t *waiting; /* set: the UUIDs of instances whose kill may wait for nodes */
+	struct network_node *nodes;
+	bool nodes_changed; /* the list of names must be stored */
+	bool must_review;   /* a wait may have ended */
+	struct alarm overdue;
+};
+
+/* ---- updates ---- */
+
+/* Returns one of the lists of the next update, or NULL if nobody listens. */
+static json_t *update_list(struct marathon *m, const char *name)
+{
+	struct network_feed *f = m->network;
+
+	if (!event_wanted(m, MARATHON_NETWORK))
+		return NULL;
+	if (f->update == NULL)
+		f->update = json_object();
+	return value_ensure(f->update, name, json_array());
+}
+
+void network_touch(struct marathon *m, struct service *s)
+{
+	if (!s->network.touched)
+		TAILQ_INSERT_TAIL(&m->network->touched, s, network.next);
+	s->network.touched = true;
+}
+
+void network_forget_instance(struct marathon *m, struct instance *i)
+{
+	json_t *gone = i->network.state != NETWORK_ABSENT ? update_list(m, "goneInstances") : NULL;
+
+	if (gone != NULL)
+		json_array_append_new(gone, json_string(instance_id(i).text));
+	i->network.state = NETWORK_ABSENT;
+}
+
+void network_forget_service(struct marathon *m, struct service *s)
+{
+	json_t *deleted = s->network.version != 0 ? update_list(m, "deletedServices") : NULL;
+
+	if (deleted != NULL)
+		json_array_append_new(deleted, json_string(s->id));
+	if (s->network.touched)
+		TAILQ_REMOVE(&m->network->touched, s, network.next);
+}
+
+static void add_instance(struct marathon *m, struct instance *i)
+{
+	struct instance_network *told = &i->network;
+	enum network_state state = network_state_of(i, m->network->led_at);
+
+	if (state == NETWORK_ABSENT)
+		network_forget_instance(m, i);
+	if (state == NETWORK_ABSENT ||
+	    (state == told->state && i->incarnation == told->incarnation &&
+	     told->has_address == (i->ip[0] != NULL)))
+		return;
+	told->state = state;
+	told->incarnation = i->incarnation;
+	told->has_address = i->ip[0] != NULL;
+	json_t *instances = update_list(m, "instances");
+	/* Without a listener no update leaves, and each node that comes reads the state as a whole. */
+	told->sequence = instances != NULL ? m->network->sequence + 1 : ++m->network->sequence;
+	if (instances != NULL)
+		json_array_append_new(instances, network_view_instance(m, i));
+}
+
+static void add_service(struct marathon *m, struct service *s)
+{
+	int64_t version = s->wanted != NULL ? s->wanted->version : most(s->network.version, 1);
+	json_t *services = version != s->network.version ? update_list(m, "services") : NULL;
+	struct instance *i;
+
+	s->network.version = version;
+	if (services != NULL)
+		json_array_append_new(services, network_view_service(m, s));
+	TAILQ_FOREACH (i, &s->instances, next)
+		add_instance(m, i);
+}
+
+static void send_update(struct marathon *m)
+{
+	struct network_feed *f = m->network;
+
+	for (struct service *s; (s = TAILQ_FIRST(&f->touched)) != NULL;) {
+		TAILQ_REMOVE(&f->touched, s, network.next);
+		s->network.touched = false;
+		add_service(m, s);
+	}
+	if (f->update == NULL)
+		return;
+	json_object_update_new(f->update,
+			       json_pack("{sI so}", "sequence", (json_int_t)++f->sequence,
+					 "framework", value_string(m->options->framework_name)));
+	event_send(m, MARATHON_NETWORK, f->update);
+	f->update = NULL;
+}
+
+void api_network(struct api_call *c)
+{
+	struct marathon *m = c->m;
+	const struct instance *i;
+
+	send_update(m);
+	pk_json_object(c->j, NULL);
+	pk_json_int(c->j, "sequence", m->network->sequence);
+	pk_json_str(c->j, "framework", m->options->framework_name);
+	pk_json_array(c->j, "services");
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;) {
+		json_auto_t *view = network_view_service(m, s);
+
+		if (view != NULL)
+			value_write(c->j, NULL, view);
+	}
+	pk_json_end(c->j);
+	pk_json_array(c->j, "instances");
+	for (i = m->instances; i != NULL; i = i->hh.next) {
+		json_auto_t *view = i->network.state != NETWORK_ABSENT ? network_view_instance(m, i)
+								       : NULL;
+
+		if (view != NULL)
+			value_write(c->j, NULL, view);
+	}
+	pk_json_end(c->j);
+	pk_json_end(c->j);
+}
+
+/* ---- nodes ---- */
+
+static struct network_node *node_find(const struct network_feed *f, const char *name)
+{
+	struct network_node *n;
+
+	HASH_FIND_STR(f->nodes, name, n);
+	return n;
+}
+
+/* Returns NULL if the name is not valid, or if there are too many nodes. */
+static struct network_node *node_ensure(struct network_feed *f, const char *name)
+{
+	struct network_node *n = node_find(f, name);
+	size_t len = strspn(name, NAME_CHARACTERS);
+
+	if (n != NULL || len == 0 || len > NAME_BYTES_MAX || name[len] != '\0' ||
+	    HASH_COUNT(f->nodes) == MARATHON_NETWORK_NODES_MAX)
+		return n;
+	n = pk_alloc(sizeof(*n));
+	n->name = pk_strdup(name);
+	HASH_ADD_KEYPTR(hh, f->nodes, n->name, len, n);
+	f->nodes_changed = true;
+	return n;
+}
+
+static void node_free(struct network_node *n)
+{
+	json_decref(n->busy);
+	free(n->name);
+	free(n);
+}
+
+static void nodes_free(struct network_feed *f)
+{
+	struct network_node *n = f->nodes, *next;
+
+	HASH_CLEAR(hh, f->nodes);
+	for (; n != NULL; n = next) {
+		next = n->hh.next;
+		node_free(n);
+	}
+}
+
+static void on_overdue(void *core, struct alarm *a)
+{
+	struct marathon *m = core;
+	struct network_feed *f = m->network;
+	struct network_node *n, *next;
+	int64_t due = ALARM_NEVER;
+
+	HASH_ITER (hh, f->nodes, n, next) {
+		if (n->streams > 0)
+			continue;
+		if (n->expected_until > m->now_ms) {
+			due = least(due, n->expected_until);
+			continue;
+		}
+		HASH_DEL(f->nodes, n);
+		node_free(n);
+		f->nodes_changed = f->must_review = true;
+	}
+	alarm_set(&m->alarms, a, due);
+}
+
+static void expect(struct marathon *m, struct network_node *n)
+{
+	n->expected_until = m->now_ms + m->options->drain_timeout_ms;
+	alarm_set(&m->alarms, &m->network->overdue, m->now_ms);
+}
+
+bool marathon_node_attach(struct marathon *m, const char *name)
+{
+	struct network_node *n = node_ensure(m->network, name);
+
+	if (n != NULL) {
+		n->streams++;
+		n->silent = false;
+	}
+	return n != NULL;
+}
+
+void marathon_node_detach(struct marathon *m, const char *name)
+{
+	struct network_node *n = node_find(m->network, name);
+
+	PK_ASSERT(n != NULL && n->streams > 0);
+	if (--n->streams == 0)
+		expect(m, n);
+}
+
+void network_write_nodes(const struct marathon *m, struct pk_json *j, const char *name)
+{
+	if (m->network->nodes == NULL)
+		return;
+	pk_json_array(j, name);
+	for (const struct network_node *n = m->network->nodes; n != NULL; n = n->hh.next)
+		pk_json_str(j, NULL, n->name);
+	pk_json_end(j);
+}
+
+void network_expect_nodes(struct marathon *m, const json_t *names)
+{
+	json_t *name;
+	size_t k;
+
+	nodes_free(m->network); /* a standby reads the record again whenever it changes */
+	json_array_foreach (names, k, name)
+		if (json_is_string(name))
+			node_ensure(m->network, json_string_value(name));
+	m->network->nodes_changed = false;
+}
+
+void api_network_report(struct api_call *c)
+{
+	struct network_node *n = node_find(c->m->network, c->part);
+
+	if (n == NULL) {
+		rest_error(
+			c->reply, 404,
+			"Node '%.100s' is not connected: subscribe to /v2/events?node=NAME first.",
+			c->part);
+		return;
+	}
+	if (api_ids(c, "busy") == NULL)
+		return;
+	json_decref(n->busy);
+	n->busy = json_incref(value_at(c->body, "busy"));
+	n->sequence = least(value_int(c->body, "sequence"), c->m->network->sequence);
+	n->silent = false;
+	c->m->network->must_review = true;
+}
+
+/* ---- the wait before a kill ---- */
+
+void network_drain(struct marathon *m, struct instance *i)
+{
+	struct network_feed *f = m->network;
+
+	if (f->nodes == NULL || i->phase != PHASE_RUNNING || !network_has_vips(m, i->spec))
+		return;
+	i->network.awaited = f->must_review = true;
+	value_set_add(f->waiting, i->uuid.text);
+	network_touch(m, i->service);
+}
+
+void network_drain_expired(struct marathon *m, struct instance *i)
+{
+	if (!i->network.awaited)
+		return;
+	i->network.awaited = false;
+	for (struct network_node *n = m->network->nodes; n != NULL; n = n->hh.next) {
+		if (n->silent || n->sequence >= i->network.sequence)
+			continue;
+		n->silent = m->network->must_review = true;
+		marathon_note(m, PK_LOG_WARN, "network.node_silent",
+			      "node=%s note=\"its VIPs may lead to tasks that have ended: see its "
+			      "paddock-net\"",
+			      n->name);
+	}
+}
+
+static void end_waits(struct marathon *m)
+{
+	json_auto_t *busy = json_object();
+	int64_t reported = INT64_MAX;
+	const char *uuid;
+	json_t *value;
+	void *next;
+	size_t k;
+
+	for (const struct network_node *n = m->network->nodes; n != NULL; n = n->hh.next) {
+		if (n->silent)
+			continue;
+		reported = least(reported, n->sequence);
+		json_array_foreach (n->busy, k, value)
+			value_set_add(busy, json_string_value(value));
+	}
+	json_object_foreach_safe (m->network->waiting, next, uuid, value) {
+		struct instance *i = instance_by_uuid(m, uuid, strlen(uuid));
+
+		if (i != NULL && i->network.awaited) {
+			if (i->network.sequence > reported ||
+			    json_object_get(busy, instance_id(i).text) != NULL)
+				continue;
+			i->network.awaited = false;
+			stop_review(m, i);
+		}
+		json_object_del(m->network->waiting, uuid);
+	}
+}
+
+void network_step(struct marathon *m)
+{
+	struct network_feed *f = m->network;
+
+	send_update(m);
+	if (f->nodes_changed)
+		record_framework(m);
+	if (f->must_review && json_object_size(f->waiting) > 0)
+		end_waits(m);
+	f->nodes_changed = f->must_review = false;
+}
+
+/* ---- start and end ---- */
+
+void network_init(struct marathon *m)
+{
+	m->network = pk_alloc(sizeof(*m->network));
+	m->network->waiting = json_object();
+	m->network->overdue.ring = on_overdue;
+	TAILQ_INIT(&m->network->touched);
+}
+
+void network_lead(struct marathon *m)
+{
+	m->network->led_at = m->now_ms;
+	m->network->sequence = m->now_ms * UPDATES_PER_MS;
+	for (struct network_node *n = m->network->nodes; n != NULL; n = n->hh.next)
+		expect(m, n);
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;)
+		network_touch(m, s);
+}
+
+void network_release(struct marathon *m)
+{
+	nodes_free(m->network);
+	json_decref(m->network->update);
+	json_decref(m->network->waiting);
+	free(m->network);
+}

@@ -1,0 +1,49 @@
+/*
+ * marathon/network.h - the feed from which every paddock-net makes its VIPs and network policies, and the
+ * wait for those nodes before a task is killed.
+ *
+ *     GET /v2/network                                       everything, as one update
+ *     GET /v2/events?event_type=network_event&node=NAME     an update for each turn that changed something
+ *     POST /v2/network/nodes/NAME                           {sequence, busy}: the node's report
+ *
+ * An update is {sequence, framework, services, instances, deletedServices, goneInstances}. A reader applies
+ * the last two lists first. The sequence grows with each update, also from one leader to the next.
+ *
+ *     service    {id, owner, policy, vips}; apps with the same owner may share a VIP
+ *     instance   {id, service, state, mode, host, hostAddress, address, vips}
+ *     vip        {label, protocol, since, containerPort, hostPort}
+ *
+ * `since` is the version from which the service has asked for that VIP without a break.
+ *
+ * An instance with a VIP is killed only when each node has reported the update that took the instance out, and
+ * no longer lists it as busy with connections. A node whose stream has ended is awaited for --drain_timeout
+ * more, because its rules stay in force while its daemon restarts.
+ */
+#ifndef PK_MARATHON_NETWORK_H
+#define PK_MARATHON_NETWORK_H
+
+#include "marathon/engine.h"
+
+void network_init(struct marathon *m);
+void network_release(struct marathon *m);
+/* Starts the sequence. Call it when the core begins to lead, before any instance is stopped. */
+void network_lead(struct marathon *m);
+
+/* Notes that the service or its instances may have changed. */
+void network_touch(struct marathon *m, struct service *s);
+/* Call these two just before the instance or the service is freed. */
+void network_forget_instance(struct marathon *m, struct instance *i);
+void network_forget_service(struct marathon *m, struct service *s);
+/* Sends the turn's update, and plans the kills that no node delays any longer. Call it at the end of a step. */
+void network_step(struct marathon *m);
+
+/* Makes the instance's kill wait for the nodes, if there are nodes and the instance has a VIP. */
+void network_drain(struct marathon *m, struct instance *i);
+/* Ends the wait for an instance whose time is up. Nodes that have not reported are not awaited again until they do. */
+void network_drain_expired(struct marathon *m, struct instance *i);
+
+/* Writes the names of the nodes as an array, and expects those of such an array to attach again. */
+void network_write_nodes(const struct marathon *m, struct pk_json *j, const char *name);
+void network_expect_nodes(struct marathon *m, const json_t *names);
+
+#endif

@@ -1,0 +1,188 @@
+/* The feed for paddock-net, and the wait for its nodes before a kill. */
+#include "tests/mesosproto/framework/story.h"
+
+#include <inttypes.h>
+
+#include "tests/services/marathon/core.h"
+
+#define WITH_VIP                                                                                   \
+	"\"cmd\": \"serve\", \"cpus\": 0.1, "                                                      \
+	"\"portDefinitions\": [{\"port\": 0, \"labels\": {\"VIP_0\": \"/web:80\"}}]"
+
+static void begin(struct world *w, const char *members)
+{
+	char *line = pk_asprintf("POST /v2/apps {\"id\": \"web\", %s} -> 201", members);
+
+	world_init(w, 1);
+	((struct core *)w->core)->network_events = true;
+	assert_true(marathon_node_attach(core_of(w), "one"));
+	assert_true(marathon_node_attach(core_of(w), "two"));
+	story_expect(w, line);
+	world_wait(w, 3000);
+	free(line);
+}
+
+/* Returns the newest update that has a member at this path. */
+static const json_t *last_update(const struct world *w, const char *member)
+{
+	for (size_t k = json_array_size(w->events); k-- > 0;) {
+		const json_t *update = value_at(json_array_get(w->events, k), MARATHON_NETWORK);
+
+		if (value_at(update, member) != NULL)
+			return update;
+	}
+	return NULL;
+}
+
+static const json_t *last_instance(const struct world *w)
+{
+	return json_array_get(value_at(last_update(w, "instances"), "instances"), 0);
+}
+
+static void report(struct world *w, const char *node, int64_t behind, bool busy)
+{
+	char *line = pk_asprintf("POST /v2/network/nodes/%s {\"sequence\": %" PRId64
+				 ", \"busy\": [\"%s\"]} -> 204",
+				 node, value_int(last_update(w, "instances"), "sequence") - behind,
+				 busy ? value_text(last_instance(w), "id") : "");
+
+	story_expect(w, line);
+	world_wait(w, 1000);
+	free(line);
+}
+
+static void delete_web(struct world *w)
+{
+	story_expect(w, "DELETE /v2/apps/web -> 200");
+	world_wait(w, 1000);
+}
+
+static void test_a_kill_waits_until_every_node_has_let_go(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP);
+	assert_string_equal(value_text(last_instance(&w), "state"), "serving");
+	delete_web(&w);
+	assert_string_equal(value_text(last_instance(&w), "state"), "leaving");
+	report(&w, "one", 0, false);
+	report(&w, "two", 1, false);
+	story_expect(&w, "tasks -> [{}]");
+	report(&w, "two", 0, true);
+	story_expect(&w, "tasks -> [{}]");
+	report(&w, "two", 0, false);
+	story_expect(&w, "tasks -> []");
+	assert_non_null(last_update(&w, "goneInstances"));
+	assert_non_null(last_update(&w, "deletedServices"));
+	world_release(&w);
+}
+
+static void test_a_new_leader_waits_for_the_nodes_of_the_last(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP);
+	delete_web(&w);
+	int64_t before = value_int(last_update(&w, "instances"), "sequence");
+	world_crash(&w, 1000);
+	world_wait(&w, 1000);
+	assert_true(value_int(last_update(&w, "instances"), "sequence") > before);
+	report(&w, "one", 0, false);
+	story_expect(&w, "tasks -> [{}]");
+	report(&w, "two", 0, false);
+	story_expect(&w, "tasks -> []");
+	world_release(&w);
+}
+
+static void test_a_node_whose_daemon_has_died_is_awaited_for_the_timeout(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP);
+	marathon_node_detach(core_of(&w), "two");
+	world_wait(&w, 20000);
+	delete_web(&w);
+	report(&w, "one", 0, false);
+	world_wait(&w, 7000);
+	story_expect(&w, "tasks -> [{}]");
+	world_wait(&w, 3000);
+	story_expect(&w, "tasks -> []");
+	world_release(&w);
+}
+
+static void test_a_silent_node_delays_only_one_kill(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP ", \"instances\": 2");
+	story_expect(&w, "PUT /v2/apps/web {\"instances\": 1} -> 200");
+	world_wait(&w, 1000);
+	report(&w, "one", 0, false);
+	world_wait(&w, 31000);
+	story_expect(&w, "tasks -> [{}]");
+	story_expect(&w, "notes -> [\"~network.node_silent node=two\", \"...\"]");
+	delete_web(&w);
+	report(&w, "one", 0, false);
+	story_expect(&w, "tasks -> []");
+	world_release(&w);
+}
+
+static void test_a_task_without_a_vip_waits_for_no_node(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, "\"cmd\": \"serve\"");
+	delete_web(&w);
+	story_expect(&w, "tasks -> []");
+	world_release(&w);
+}
+
+static void test_a_task_that_fails_its_check_does_not_serve(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP ", \"healthChecks\": [{\"protocol\": \"HTTP\", \"path\": \"/sick\"}]");
+	assert_string_equal(value_text(last_instance(&w), "state"), "unfit");
+	world_release(&w);
+}
+
+static void test_a_vip_keeps_its_age_through_new_versions(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP);
+	int64_t since = value_int(json_array_get(value_at(last_instance(&w), "vips"), 0), "since");
+	story_expect(&w, "PUT /v2/apps/web {\"instances\": 2} -> 200");
+	world_wait(&w, 3000);
+	world_crash(&w, 1000);
+	char *line = pk_asprintf("GET /v2/network -> 200 {\"services\": [{\"vips\": [{\"since\": "
+				 "%" PRId64 "}]}]}",
+				 since);
+	story_expect(&w, line);
+	free(line);
+	assert_false(marathon_node_attach(core_of(&w), "a/b"));
+	assert_false(marathon_node_attach(core_of(&w), ""));
+	world_release(&w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_kill_waits_until_every_node_has_let_go),
+		cmocka_unit_test(test_a_new_leader_waits_for_the_nodes_of_the_last),
+		cmocka_unit_test(test_a_node_whose_daemon_has_died_is_awaited_for_the_timeout),
+		cmocka_unit_test(test_a_silent_node_delays_only_one_kill),
+		cmocka_unit_test(test_a_task_without_a_vip_waits_for_no_node),
+		cmocka_unit_test(test_a_task_that_fails_its_check_does_not_serve),
+		cmocka_unit_test(test_a_vip_keeps_its_age_through_new_versions),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
