@@ -1,6 +1,8 @@
 """Emulated machines. eth0 reaches the others in its rack; eth1 only has ports forwarded from and to loopback."""
 import contextlib
+import functools
 import json
+import lzma
 import os
 import re
 import shutil
@@ -14,7 +16,7 @@ from typing import Any, Callable, Optional, TypeVar
 import bundle
 from lab.basics import die_with_parent, free_port, need, wait_for
 from lab.scenarios import Broken, expect
-from releases import Release, command, key
+from releases import FOLDER, Release, command, key
 
 SECONDS = 600   # for any one step: emulation on a busy host is slow
 DISK_BYTES = 4 << 30
@@ -23,7 +25,20 @@ OUTSIDE = "10.0.2.100"  # where a machine finds Machine.servers
 OVMF = {"uefi": ("OVMF_CODE_4M.fd", "OVMF_VARS_4M.fd"),
         "secure": ("OVMF_CODE_4M.secboot.fd", "OVMF_VARS_4M.snakeoil.fd")}
 
+XZ_MAGIC = b"\xfd7zXZ\0"
+
 T = TypeVar("T")
+
+
+@functools.cache
+def unpacked_kernel(packed: bytes) -> Path:
+    """QEMU also starts the ELF file inside a kernel, which spares the emulator several seconds of xz."""
+    with tempfile.NamedTemporaryFile(dir=FOLDER, delete=False) as file:
+        try:
+            file.write(lzma.LZMADecompressor().decompress(packed[packed.index(XZ_MAGIC):]))
+        except (ValueError, lzma.LZMAError):    # the last release's kernel is packed by lz4
+            file.write(packed)
+    return Path(file.name)
 
 
 class Machine:
@@ -39,6 +54,10 @@ class Machine:
         self.ports = {port: free_port() for port in PORTS}
         self.cable = ("127.0.0.1", free_port())
         self.controller = ["virtio-blk-pci"]    # the devices that lead to the disk, which is the last
+        self.disk_format = "raw"
+        self.serial = "stdio"   # or "none"
+        self.card = "virtio-net-pci,romfile="   # eth1
+        self.dhcp_options = ""  # more options of QEMU's user network behind eth1, each after a comma
         self.arguments = ""     # for the kernel of a direct boot
         self.devices: list[str] = []
         self.servers: dict[int, str] = {}   # by port of OUTSIDE, a test's server as HOST:PORT
@@ -63,10 +82,10 @@ class Machine:
             return []
         if self.firmware == "direct":
             source = self.release.file(".bundle")
-            for part in ("linux", "initrd"):
-                (self.folder / part).write_bytes(bundle.read(source, part))
+            (self.folder / "initrd").write_bytes(bundle.read(source, "initrd"))
+            linux = unpacked_kernel(bundle.read(source, "linux"))
             arguments = bundle.read(source, "args.cfg").decode().split("'")[1]
-            return ["-kernel", "linux", "-initrd", "initrd", "-append", f"{arguments} {self.arguments}"]
+            return ["-kernel", str(linux), "-initrd", "initrd", "-append", f"{arguments} {self.arguments}"]
         code, variables = (need(f"/usr/share/OVMF/{name}", "ovmf") for name in OVMF[self.firmware])
         shutil.copyfile(variables, self.folder / "variables")
         return ["-drive", f"if=pflash,format=raw,readonly=on,file={code}",
@@ -78,11 +97,11 @@ class Machine:
                             for port, server in self.servers.items())
         return ["-netdev", f"socket,id=rack,udp=127.0.0.1:{self.rack.port},localaddr=127.0.0.1:{self.cable[1]}",
                 "-device", f"virtio-net-pci,netdev=rack,romfile=,mac=52:54:00:00:00:{self.number:02x}",
-                "-netdev", f"user,id=host,restrict=on,ipv6=off{forwards}",
-                "-device", "virtio-net-pci,netdev=host,romfile="]
+                "-netdev", f"user,id=host,restrict=on,ipv6=off{forwards}{self.dhcp_options}",
+                "-device", f"{self.card},netdev=host"]
 
     def power_on(self, write_log: Optional[Path] = None) -> None:
-        drive = "format=raw,cache=unsafe,file=disk"
+        drive = f"format={self.disk_format},cache=unsafe,file=disk"
         if write_log:
             write_log.write_bytes(b"")
             drive = f"driver=blklogwrites,file.filename=disk,log.filename={write_log},log-super-update-interval=1"
@@ -90,7 +109,7 @@ class Machine:
         with (self.folder / "console").open("wb") as console:
             self.process = subprocess.Popen([
                 need("/usr/bin/qemu-system-x86_64", "qemu-system-x86"), "-machine", "q35,accel=tcg,sata=off",
-                "-cpu", "qemu64,+rdrand", "-m", "768", "-nodefaults", "-display", "none", "-serial", "stdio",
+                "-cpu", "qemu64,+rdrand", "-m", "768", "-nodefaults", "-display", "none", "-serial", self.serial,
                 "-monitor", "unix:monitor,server=on,wait=off",
                 "-drive", f"if=none,id=disk,{drive}",
                 *(word for device in self.controller[:-1] for word in ("-device", device)),
@@ -104,6 +123,16 @@ class Machine:
             with self.process:
                 self.process.kill()
         self.process = None
+
+    def monitor(self, line: str) -> None:
+        """Runs a command of QEMU's monitor to its end."""
+        with socket.socket(socket.AF_UNIX) as monitor:
+            monitor.settimeout(SECONDS)
+            self.wait("the monitor", lambda: monitor.connect_ex(str(self.folder / "monitor")) == 0, 0.1)
+            monitor.sendall(line.encode() + b"\n")
+            answer = b""
+            while answer.count(b"(qemu) ") < 2 and (more := monitor.recv(65536)):
+                answer += more
 
     def press_power_button(self) -> None:
         assert self.process
