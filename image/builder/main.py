@@ -11,6 +11,8 @@ from pathlib import Path
 
 import bundle
 import disk
+import hypervisors
+import installer
 import kernel
 import packages
 import rootfs
@@ -109,6 +111,7 @@ class Image(Release):
         variant = options.variant
         super().__init__(options, work, variant, {CONTENTS[variant]["kernel"], *words(variant, "firmware")})
         self.efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
+        self.grub = self.unpacked["grub-pc-bin"] / "usr/lib/grub/i386-pc"
 
     def build(self) -> None:
         options, work = self.options, self.work
@@ -149,15 +152,35 @@ class Image(Release):
         self.write_disks(update, self.sign_program(self.efi / "systemd-bootx64.efi"))
 
     def write_disks(self, update: Path, systemd_boot: Path) -> None:
-        """And, unless --quick, their downloads."""
+        """Writes the raw disks, and unless --quick all other forms of them."""
         uefi, bios = self.output(".raw"), self.output("-bios.raw")
         disk.create_uefi(uefi, update, systemd_boot, self.work)
-        disk.create_bios(bios, update, self.unpacked["grub-pc-bin"] / "usr/lib/grub/i386-pc", self.work)
+        disk.create_bios(bios, update, self.grub, self.work)
         if self.options.quick:
             return
         say("compressing")
-        for image, ending in ((uefi, ".raw.zst"), (bios, "-bios.raw.zst")):
-            run("zstd", "-qf", "-9", "-T0", image, "-o", self.output(ending))
+        for image, ending in ((uefi, ""), (bios, "-bios")):
+            run("zstd", "-qf", "-9", "-T0", image, "-o", self.output(f"{ending}.raw.zst"))
+        if self.options.variant == "vm":
+            hypervisors.create_qcow2(self.output(".qcow2"), uefi, self.work)
+            hypervisors.create_qcow2(self.output("-bios.qcow2"), bios, self.work)
+            hypervisors.create_ova(self.output(".ova"), bios, self.options.version, self.work, self.epoch)
+        self.write_installers(update, {"uefi": uefi, "bios": bios})
+
+    def write_installers(self, update: Path, disks: dict[str, Path]) -> None:
+        version, work = self.options.version, self.work
+        medium = work / "netboot/medium"    # the initrd looks for /medium
+        installer.collect(medium, update, disks)
+        linux = write(self.output(".linux"), bundle.read(update, "linux"))
+        installer.create_initrd(self.output(".initrd"), medium, update, self.epoch)
+        write(self.output(".ipxe"), installer.ipxe_script(self.name, version, update))
+        kernel.unify(self.efi / "linuxx64.efi.stub", {
+            ".cmdline": write(work / "cmdline", installer.arguments_of(update)),
+            ".initrd": write(work / "initrd", bundle.read(update, "initrd")),
+            ".linux": linux,
+        }, work / "installer.efi")
+        installer.create_iso(self.output(".iso"), medium, update, self.sign_program(work / "installer.efi"), self.grub,
+                             version, self.epoch)
 
 
 def absolute(text: str) -> Path:
@@ -175,7 +198,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--out", type=absolute, default="build/image")
     parser.add_argument("--overlay", type=absolute, help="a folder of further files for the root")
     parser.add_argument("--append", default="", help="further kernel arguments")
-    parser.add_argument("--quick", action="store_true", help="light compression, no downloads or checksums")
+    parser.add_argument("--quick", action="store_true", help="light compression, only the raw disks and the bundle")
     parser.add_argument("--key", type=absolute, help="private key (PEM; RSA or EC)")
     parser.add_argument("--cert", type=absolute, help="its certificate, for Secure Boot")
     options = parser.parse_args()

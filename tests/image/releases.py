@@ -91,6 +91,13 @@ def extension(name: str) -> Release:
     return Release(FOLDER / name, "1.0", name, "--extension")
 
 
+@functools.cache
+def complete() -> Release:
+    """With every file that `make image` makes, and the kernel arguments for an emulator."""
+    builder("build", "--out", FOLDER / "complete", "--version", "1.0", f"--append={EMULATED}")
+    return Release(FOLDER / "complete", "1.0", "vm")
+
+
 def shipped() -> Release:
     """What `make image` makes, with its downloads."""
     builder("build", "--out", FOLDER / "shipped", "--version", "1.0")
