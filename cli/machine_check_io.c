@@ -206,6 +206,10 @@ static const struct port {
 	  "If it is Debian's HAProxy: systemctl disable --now haproxy. run.lb=false leaves the "
 	  "balancer out." },
 	{ "lb", "lb.port", 9090, SOCK_STREAM, NULL },
+	{ "network", "network.port", 5054, SOCK_STREAM, NULL },
+	{ "network", "network.overlay_port", 4789, SOCK_DGRAM,
+	  "It may be another VXLAN: give all machines another network.overlay_port, or leave the "
+	  "cluster's network out with run.network=false." },
 	{ "scope", "scope.http_port", 4040, SOCK_STREAM,
 	  "It may be Spark's driver; run.map=false leaves the map out." },
 };

@@ -244,13 +244,21 @@ static int add_key_or_token(struct remote *r, json_t *seed)
 	return rc;
 }
 
+/* Images from before run.auto refuse the key, so run.auto=false leaves it out of the seed. */
+static int offer_all_daemons(struct remote *r, json_t *seed)
+{
+	bool wanted = seed_text(seed, "run.auto") == NULL || seed_flag(seed, "run.auto");
+
+	return seed_set(seed, "run.auto", wanted ? "true" : "", SEED_NEW, &r->err);
+}
+
 static int add_credentials(struct remote *r, json_t *seed)
 {
 	struct pk_buf ca = PK_BUF_INIT, identity = PK_BUF_INIT;
 	bool control = seed_runs(seed, "store");
 	const char *names = control ? "DNS:" TRUST_NODE ",DNS:" TRUST_CONTROL : "DNS:" TRUST_NODE;
 	bool failed = (control && add_key_or_token(r, seed) != 0) ||
-		      secrets_load(r, "ca.pem", &ca) != 0 ||
+		      offer_all_daemons(r, seed) != 0 || secrets_load(r, "ca.pem", &ca) != 0 ||
 		      offer(r, seed, "tls.ca", pk_buf_bytes(&ca)) != 0 ||
 		      issue(r, seed_text(seed, "name"), names, &identity) != 0 ||
 		      offer(r, seed, "tls.identity", pk_buf_bytes(&identity)) != 0;

@@ -187,6 +187,7 @@ static const struct route routes[] = {
 	ROUTE("PUT, DELETE", "/v1/drain/caller", READWRITE, NODE, 0, drain_caller, "Drains the calling worker's agent, or undoes that."),
 	ROUTE("GET", "/v1/daemons", READONLY, GATEWAY | ADMIN, 0, health_report, "The daemons that this machine should run, and its problem."),
 	ROUTE("GET", "/v1/members", CLIENT, NODE, 0, admit_members, "The control nodes."),
+	ROUTE("POST", "/v1/public", CLIENT, NODE, 0, placement_post_public, "Notes whether the calling node is public."),
 	ROUTE("POST", "/v1/join", CLIENT, CONTROL, 0, admit_join, "Admits a control node."),
 	ROUTE("GET", "/v1/machines", READONLY, ADMIN, 0, remove_list, "The machines of a secure cluster."),
 	ROUTE("DELETE", "/v1/machines", READWRITE, ADMIN, 0, remove_named, "Removes the machine ?name= from the cluster."),

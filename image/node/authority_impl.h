@@ -11,7 +11,8 @@
 #define ROSTER_FILE    MACHINE_STATE_DIR "/trust.json"
 #define MACHINE_DIR    AUTHORITY_DIR "/node" /* paddock-node's own security directory */
 #define ROSTER_HOLD_MS 10000                 /* a request for the next view waits at most so long */
-#define WORKER_KINDS   (TRUST_KIND_AGENT | TRUST_KIND_DNS | TRUST_KIND_LB | TRUST_KIND_NODE)
+#define WORKER_KINDS                                                                               \
+	(TRUST_KIND_AGENT | TRUST_KIND_DNS | TRUST_KIND_LB | TRUST_KIND_NET | TRUST_KIND_NODE)
 
 /* One request at a time, to a control machine or to the local gateway. */
 typedef void errand_done_f(struct authority *a, unsigned status, json_t *answer);

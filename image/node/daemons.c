@@ -12,11 +12,15 @@ const struct daemon daemons[DAEMON_COUNT] = {
 	[DAEMON_LOGS]     = { "logs",     "logs",      "paddock-logs",        "paddock-logs",     "root" },
 	[DAEMON_SCOPE]    = { "scope",    "scope",     "paddock-scope",       "paddock-scope",    "paddock-scope" },
 	[DAEMON_PROBE]    = { "probe",    "probe",     "paddock-probe",       "paddock-probe",    "root" },
+	[DAEMON_NETWORK]  = { "network",  "net",       "paddock-net",         "paddock-net",      "root" },
 };
 /* clang-format on */
 
 bool daemon_runs(enum daemon_id id, const json_t *seed, bool secure)
 {
-	return (secure || id < DAEMON_GATEWAY || id == DAEMON_LOGS) &&
-	       seed_runs(seed, daemons[id].service);
+	const char *service = daemons[id].service;
+
+	if (id == DAEMON_GATEWAY || id == DAEMON_SCOPE || id == DAEMON_PROBE)
+		return secure && seed_runs(seed, service);
+	return seed_runs(seed, service) && (secure || seed_asks_for(seed, service));
 }

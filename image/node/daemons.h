@@ -29,11 +29,13 @@ enum daemon_id {
 	DAEMON_LOGS,
 	DAEMON_SCOPE,
 	DAEMON_PROBE,
+	DAEMON_NETWORK,
 	DAEMON_COUNT
 };
 extern const struct daemon daemons[DAEMON_COUNT];
 
-/* Returns whether a node with this seed runs the daemon. Gateway, DNS, balancer and map need a secure node. */
+/* Returns whether a node with this seed runs the daemon. Gateway and map need a secure node. The balancer
+ * also depends on the other nodes: see node/placement.h. */
 bool daemon_runs(enum daemon_id id, const json_t *seed, bool secure);
 
 #endif

@@ -5,10 +5,12 @@
 
 #include "base/mem.h"
 #include "node/members.h"
+#include "node/placement.h"
 #include "trust/cluster.h"
 
-#define WORDS_KEY   "4lw.commands.whitelist"
-#define STORE_FLAGS ETC_FLAGS_DIR "/store"
+#define WORDS_KEY     "4lw.commands.whitelist"
+#define STORE_FLAGS   ETC_FLAGS_DIR "/store"
+#define OVERLAY_RANGE "10.208.0.0/12" /* the default of paddock-net */
 
 /* Takes the content. */
 static void PK_PRINTF(3, 4) put(json_t *files, struct pk_buf *content, const char *fmt, ...)
@@ -316,10 +318,25 @@ static json_t *marathon_flags(const struct etc_input *in, json_t *members)
 			 "http_address", listen_ip(in));
 }
 
+/* Returns the ports of the balancers that the gateway asks, owned, or NULL if the node knows none. */
+static json_t *balancer_list(const struct etc_input *in)
+{
+	const char *port = seed_text(in->seed, "lb.port");
+	struct pk_strs hosts = placement_balancers(in->seed, in->state);
+	json_auto_t *chosen = json_object();
+
+	for (size_t i = 0; i < hosts.count && i < TRUST_GATEWAYS_MAX; i++)
+		set_text(chosen, hosts.items[i], hosts.items[i]);
+	char *list = member_list(chosen, "", port != NULL ? port : "9090");
+	json_t *value = hosts.count > 0 ? json_string(list) : NULL;
+	free(list);
+	pk_strs_release(&hosts);
+	return value;
+}
+
 static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 {
 	const char *dns_port = seed_text(in->seed, "dns.httpport");
-	const char *lb_port = seed_text(in->seed, "lb.port");
 	json_t *flags = json_pack("{s:o, s:s, s:s, s:s+}", "master",
 				  store_url(in, members, "/mesos"), "hostname", in->address, "ip",
 				  listen_ip(in), "work_dir", in->root, "/var/lib/paddock-gateway");
@@ -329,9 +346,7 @@ static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 			flags, "dns",
 			json_sprintf("%s:%s", in->address, dns_port != NULL ? dns_port : "8123"));
 	if (seed_runs(in->seed, "lb"))
-		json_object_set_new(
-			flags, "lb",
-			json_sprintf("%s:%s", in->address, lb_port != NULL ? lb_port : "9090"));
+		json_object_update_new(flags, json_pack("{s:o*}", "lb", balancer_list(in)));
 	if (seed_text(in->seed, "scope.http_port") != NULL)
 		json_object_set_new(
 			flags, "scope",
@@ -343,10 +358,12 @@ static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 static json_t *dns_flags(const struct etc_input *in, json_t *members)
 {
 	bool is_fixed = in->ip == NULL && seed_is_ipv4(value_str(in->seed, "address"));
+	const char *overlay = seed_text(in->seed, "network.overlay_range");
 
-	return json_pack("{s:o, s:s, s:s, s:s}", "zk", store_url(in, members, "/mesos"), "listener",
-			 is_fixed ? in->address : listen_ip(in), "httplistener", listen_ip(in),
-			 "ttl", "5");
+	return json_pack("{s:o, s:s, s:s, s:s, s:s}", "zk", store_url(in, members, "/mesos"),
+			 "listener", is_fixed ? in->address : listen_ip(in), "httplistener",
+			 listen_ip(in), "ttl", "5", "recursionnetworks",
+			 overlay != NULL ? overlay : OVERLAY_RANGE);
 }
 
 /* The port that routes by an app's id would bypass the apps' host names, so it is off. */
@@ -359,6 +376,15 @@ static json_t *lb_flags(const struct etc_input *in, json_t *members)
 
 	free(schedulers);
 	return flags;
+}
+
+static json_t *network_flags(const struct etc_input *in, json_t *members)
+{
+	bool is_ip = seed_is_ipv4(in->address) || strchr(in->address, ':') != NULL;
+
+	return json_pack("{s:o, s:s, s:s*, s:s, s:s}", "zk", store_url(in, members, "/mesos"),
+			 "node", seed_text(in->seed, "name"), "node_ip", is_ip ? in->address : NULL,
+			 "ip", listen_ip(in), "allowed_hosts", in->address);
 }
 
 static json_t *logs_flags(const struct etc_input *in, json_t *members)
@@ -404,7 +430,7 @@ static json_t *probe_flags(const struct etc_input *in, json_t *members)
 
 static const struct {
 	json_t *(*flags)(const struct etc_input *in, json_t *members);
-	const char *plain_folder; /* NULL: it runs only on a secure node */
+	const char *plain_folder; /* NULL: it always has a drop-in */
 } flag_sources[DAEMON_COUNT] = {
 	[DAEMON_MASTER] = { master_flags, "/etc/mesos-master" },
 	[DAEMON_MARATHON] = { marathon_flags, "/etc/marathon/conf" },
@@ -415,7 +441,13 @@ static const struct {
 	[DAEMON_LOGS] = { logs_flags, "/etc/paddock/logs" },
 	[DAEMON_SCOPE] = { scope_flags, NULL },
 	[DAEMON_PROBE] = { probe_flags, NULL },
+	[DAEMON_NETWORK] = { network_flags, NULL },
 };
+
+bool etc_has_drop_in(const struct etc_input *in, enum daemon_id id)
+{
+	return in->secure || (id != DAEMON_STORE && flag_sources[id].plain_folder == NULL);
+}
 
 /* After `paddock security enable` the cluster's users take the place of each daemon's own logins, and the
  * daemons refuse these flags. */
@@ -431,6 +463,18 @@ static void drop_own_logins(json_t *flags)
 			json_object_del(flags, flag);
 }
 
+/* The masters and schedulers of an open cluster may ask for passwords of their own. */
+static void add_login(json_t *flags, const struct etc_input *in, enum daemon_id id)
+{
+	const char *master = seed_text(in->seed, "login");
+	const char *scheduler = seed_text(in->seed, "marathon.http_credentials");
+
+	if (id == DAEMON_DNS && !in->secure && master != NULL)
+		set_text(flags, "mesoscredentials", master);
+	if (id == DAEMON_LB && !in->secure && scheduler != NULL)
+		set_text(flags, "auth_credentials", scheduler);
+}
+
 /* Adds a folder with a file for each flag. */
 static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id id, json_t *members)
 {
@@ -442,6 +486,7 @@ static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id 
 
 	if (id != DAEMON_PROBE) /* it serves no requests */
 		add_tracing(flags, in->seed);
+	add_login(flags, in, id);
 	override(flags, in->seed, prefix);
 	if (in->enforces && !seed_secure(in->seed))
 		drop_own_logins(flags);
@@ -449,7 +494,7 @@ static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id 
 		json_object_set_new(flags, "security_dir", security_dir(in, id));
 	json_object_foreach (flags, flag, value) {
 		pk_buf_printf(&text, "%s\n", json_string_value(value));
-		if (in->secure)
+		if (etc_has_drop_in(in, id))
 			put(files, &text, ETC_FLAGS_DIR "/%s/%s", daemons[id].service, flag);
 		else
 			put(files, &text, "%s/%s", flag_sources[id].plain_folder, flag);
@@ -500,8 +545,8 @@ json_t *etc_roles(const struct etc_input *in)
 	struct pk_buf content = PK_BUF_INIT;
 	const char *key;
 
-	for (enum daemon_id id = 0; !in->secure && id < DAEMON_COUNT; id++)
-		if (daemon_runs(id, in->seed, false))
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		if (!etc_has_drop_in(in, id) && daemon_runs(id, in->seed, false))
 			json_object_update_new(files, etc_daemon(in, id));
 	json_object_foreach (in->seed, key, value) {
 		if (seed_suffix(key, "file.") == NULL)

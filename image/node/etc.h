@@ -7,16 +7,19 @@
 #include "node/daemons.h"
 #include "seed/seed.h"
 
-#define ETC_SSH_KEYS  "/etc/paddock/ssh/authorized_keys"
-#define ETC_STORE_DIR "/var/lib/paddock/store"
-#define ETC_AGENT_DIR "/var/lib/paddock/agent"
-/* A secure node has a directory of flags for each daemon here, and a drop-in that points the unit to it. */
-#define ETC_FLAGS_DIR "/run/paddock-node"
-#define ETC_DROP_IN   "/run/systemd/system/%s.service.d/paddock-node.conf"
-#define ETC_PEER_KEY  "/etc/paddock/cluster.key" /* only a node without security has it */
+#define ETC_SSH_KEYS     "/etc/paddock/ssh/authorized_keys"
+#define ETC_STORE_DIR    "/var/lib/paddock/store"
+#define ETC_AGENT_DIR    "/var/lib/paddock/agent"
+/* A daemon with a drop-in has its directory of flags here, and the drop-in points the unit to it. */
+#define ETC_FLAGS_DIR    "/run/paddock-node"
+#define ETC_DROP_IN      "/run/systemd/system/%s.service.d/paddock-node.conf"
+#define ETC_PEER_KEY     "/etc/paddock/cluster.key" /* only a node without security has it */
+/* The agent reads this resolv.conf at each launch. */
+#define ETC_NAME_SERVERS "/run/paddock-node/resolv.conf"
 
 struct etc_input {
 	json_t *seed, *members;
+	const json_t *state; /* as in node/placement.h; may be NULL */
 	const char *address;
 	const char *cluster_key, *store_digest; /* set only on a control node */
 	const char *root;                       /* the prefix of the paths that the files name */
@@ -28,7 +31,9 @@ struct etc_input {
 /* These functions return owned values. */
 json_t *etc_system(json_t *seed);              /* host name, network, time and public keys */
 json_t *etc_roles(const struct etc_input *in); /* the daemons' files; they hold secrets */
-/* Returns the files of one daemon of a secure node, which etc_roles leaves out. They hold secrets. */
+/* Returns whether the daemon gets a drop-in. On an open node, only DNS, balancer and network daemon do. */
+bool etc_has_drop_in(const struct etc_input *in, enum daemon_id id);
+/* Returns the files of one daemon with a drop-in, which etc_roles leaves out. They hold secrets. */
 json_t *etc_daemon(const struct etc_input *in, enum daemon_id id);
 json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id);
 /* Appends the settings of an appliance's journal, or nothing if the seed has none. */

@@ -95,9 +95,10 @@ void health_report(struct node *n, struct net_http_req *r)
 	for (const struct probe *p = probes; p < probes + PK_COUNT(probes); p++)
 		if (p == probes || p[-1].daemon != p->daemon)
 			list_daemon(n, p->daemon, p->port_key, p->port_default, list);
-	/* These two are listed and not probed: tasks run without them, so a fault must not undo an update. */
+	/* These are listed and not probed: tasks run without them, so a fault must not undo an update. */
 	list_daemon(n, DAEMON_LOGS, "logs.port", 5053, list);
 	list_daemon(n, DAEMON_SCOPE, "scope.http_port", 4040, list);
+	list_daemon(n, DAEMON_NETWORK, "network.port", 5054, list);
 	api_json(r, json_pack("{s:s, s:o, s:o}", "version", PADDOCK_VERSION, "problem",
 			      value_string(n->problem), "daemons", list));
 }

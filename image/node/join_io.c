@@ -3,8 +3,10 @@
  * as a member, so either side may restart at any point. A worker keeps asking who the members are.
  */
 #include "base/log.h"
+#include "base/mem.h"
 #include "net/backoff.h"
 #include "node/node_impl.h"
+#include "node/placement.h"
 
 #define RETRY_LEAST_MS 500
 #define RETRY_MOST_MS  1000
@@ -46,8 +48,10 @@ static void learn_as_worker(struct node *n, json_t *members, const char *seen_as
 static void take_answer(struct node *n, const struct net_http_answer *a)
 {
 	json_t *body = a->status == 200 ? value_parse(a->body, &n->contact_err) : NULL;
-	json_t *members = value_at(body, "members");
+	json_t *members = value_at(body, "members"), *public_nodes = value_at(body, "public");
 
+	if (placement_public_is_valid(public_nodes))
+		config_learn(n, json_pack("{s:O}", "public", public_nodes));
 	if (!members_valid(members))
 		pk_err_set(&n->contact_err, PK_EAGAIN, "%.*s", (int)a->body.len,
 			   a->body.len > 0 ? (const char *)a->body.data : "");
@@ -120,6 +124,11 @@ void join_tick(struct node *n)
 	if (n->contact != NULL || net_now_ms(n->machine.loop) < n->contact_due_ms ||
 	    (seed_runs(n->seed, "store") && !join_pending(n)))
 		return;
+	/* A control node may need a worker's DNS server and balancer. */
+	const char *address = value_text(n->state, "address");
+	char *as_worker = address != NULL ? pk_asprintf("%s?worker=%s", ask.target, address) : NULL;
+	if (as_worker != NULL)
+		ask.target = as_worker;
 	if (join_pending(n)) {
 		write_claim(n, &body);
 		ask.method = "POST";
@@ -128,5 +137,6 @@ void join_tick(struct node *n)
 	}
 	n->contact = connect_next(n);
 	net_http_call(n->contact, &ask, &ops, n);
+	free(as_worker);
 	pk_buf_release(&body);
 }

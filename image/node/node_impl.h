@@ -42,6 +42,8 @@ struct node {
 	bool adopted; /* the daemon starts again: it has got a seed, or its first certificates */
 
 	struct authority *authority;
+	struct placement *placement;
+	struct name_servers *name_servers;
 	struct health *health;
 	/* "leader" or "follower"; NULL: the store does not serve. */
 	const char *store_mode;
@@ -133,6 +135,20 @@ void admit_release(struct node *n);
 /* Begins to take the store server `number` out of the ensemble, unless a change is under way. */
 void admit_remove(struct node *n, const char *number);
 
+/* ---- placement_io.c: the public nodes, and the daemons that depend on them ---- */
+
+struct placement *placement_new(struct node *n);
+void placement_tick(struct placement *p);
+void placement_free(struct placement *p); /* NULL is allowed */
+/* Tells a control node that the worker at this address is alive. */
+void placement_note_worker(struct node *n, const char *address);
+
+/* ---- name_servers_io.c: the resolv.conf of this node's tasks ---- */
+
+struct name_servers *name_servers_new(struct node *n);
+void name_servers_tick(struct name_servers *s);
+void name_servers_free(struct name_servers *s); /* only when the loop has ended; NULL is allowed */
+
 /* ---- remove_io.c ---- */
 
 void remove_tick(struct node *n);
@@ -162,6 +178,7 @@ api_handler_f authority_get_authorities, authority_post_token, authority_post_en
 api_handler_f authority_get_removed;
 api_handler_f authority_get_roster, authority_get_secrets, authority_post_certificates;
 api_handler_f authority_post_begin, authority_post_step;
+api_handler_f placement_post_public;
 api_handler_f drain_own, drain_caller;
 void drain_release(struct node *n);
 void support_release(struct node *n);

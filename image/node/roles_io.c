@@ -6,12 +6,14 @@
 #include "base/mem.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
+#include "node/placement.h"
 
 #define ALL_DAEMONS ((1u << DAEMON_COUNT) - 1)
 
 bool node_runs(const struct node *n, enum daemon_id id)
 {
-	return daemon_runs(id, n->seed, authority_secure(n));
+	return daemon_runs(id, n->seed, authority_secure(n)) &&
+	       (id != DAEMON_LB || placement_balances(n->seed, n->state));
 }
 
 /* Returns a bit for each daemon that the node runs. */
@@ -45,7 +47,7 @@ static int sweep(const struct machine *m, const char *folder, const json_t *want
 	return rc != 0 ? rc : removed;
 }
 
-/* Writes the files of a secure node's daemon, or removes them if the daemon is not to run. Returns
+/* Writes the files of a daemon with a drop-in, or removes them if the daemon is not to run. Returns
  * whether anything has changed, or a negative code. */
 static int write_daemon(struct node *n, const struct etc_input *in, enum daemon_id id,
 			struct pk_err *err)
@@ -65,7 +67,7 @@ static int write_daemon(struct node *n, const struct etc_input *in, enum daemon_
 	return removed < 0 || written < 0 ? err->code : removed + written > 0;
 }
 
-/* Sets *changed to the daemons of a secure node whose files have changed. */
+/* Sets *changed to the daemons with a drop-in whose files have changed. */
 static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 {
 	const char *key = value_text_or(n->state, "key", "");
@@ -73,6 +75,7 @@ static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 	const struct etc_input in = {
 		.seed = n->seed,
 		.members = value_at(n->state, "members"),
+		.state = n->state,
 		.address = value_text(n->state, "address"),
 		.cluster_key = key,
 		.store_digest = digest.text,
@@ -84,8 +87,8 @@ static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 	int rc = machine_write_all(&n->machine, etc_roles(&in), READ_DAEMONS, err);
 
 	*changed = 0;
-	for (enum daemon_id id = 0; rc >= 0 && in.secure && id < DAEMON_COUNT; id++) {
-		rc = write_daemon(n, &in, id, err);
+	for (enum daemon_id id = 0; rc >= 0 && id < DAEMON_COUNT; id++) {
+		rc = etc_has_drop_in(&in, id) ? write_daemon(n, &in, id, err) : 0;
 		*changed |= (unsigned)(rc > 0) << id;
 	}
 	if (rc >= 0 && in.secure)
@@ -135,13 +138,13 @@ static void tell_units(struct node *n, const char *verb, const char *option, uns
 		call_systemctl(n, argv, done);
 }
 
-/* The other daemons learn of new members by themselves. */
+/* On a secure node, all daemons but the probe learn of new members by themselves. */
 int roles_follow_members(struct node *n, struct pk_err *err)
 {
-	unsigned changed;
+	unsigned changed, restarted = authority_secure(n) ? 1u << DAEMON_PROBE : ALL_DAEMONS;
 	int rc = write_roles(n, &changed, err);
 
-	tell_units(n, "try-restart", "--no-block", changed & running_set(n) & 1u << DAEMON_PROBE,
+	tell_units(n, "try-restart", "--no-block", changed & running_set(n) & restarted,
 		   on_units_told);
 	return rc;
 }
@@ -183,7 +186,7 @@ static void start_roles(struct node *n)
 	n->roles_started = true;
 	if (rc != 0)
 		start_failed(n, err.text);
-	else if (authority_secure(n))
+	else if (authority_secure(n) || n->stale_daemons != 0)
 		call_systemctl(n, ARGV("systemctl", "daemon-reload"), on_reloaded);
 	else
 		start_units(n);
@@ -228,6 +231,6 @@ void roles_tick(struct node *n)
 		return;
 	if (authority_is_removed(n))
 		stop_roles(n);
-	else if (!n->roles_started && knows_cluster(n))
+	else if ((!n->roles_started || n->stale_daemons != 0) && knows_cluster(n))
 		start_roles(n);
 }

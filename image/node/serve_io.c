@@ -40,6 +40,8 @@ static void on_tick(void *owner)
 	if (n->rebooting)
 		return;
 	authority_tick(n);
+	placement_tick(n->placement);
+	name_servers_tick(n->name_servers);
 	roles_tick(n);
 	join_tick(n);
 	admit_tick(n);
@@ -65,6 +67,8 @@ static int start_configured(struct node *n, struct pk_err *err)
 	n->trial.deadline_ms = net_now_ms(n->machine.loop) +
 			       seed_number(n->seed, "health.deadline");
 	n->health = health_new(n);
+	n->placement = placement_new(n);
+	n->name_servers = name_servers_new(n);
 	if (authority_open(n, err) != 0)
 		return err->code;
 	n->client_tls = authority_secure(n)
@@ -77,6 +81,8 @@ static void on_ended(void *owner)
 {
 	struct node *n = owner;
 
+	net_timer_stop(n->timer);
+	name_servers_free(n->name_servers);
 	authority_release(n);
 	drain_release(n);
 	net_http_close(n->http);
@@ -86,6 +92,7 @@ static void on_ended(void *owner)
 	net_tls_free(n->client_tls);
 	machine_release(&n->machine);
 	health_free(n->health);
+	placement_free(n->placement);
 	admit_release(n);
 	remove_release(n);
 	update_release(n);

@@ -13,6 +13,7 @@ static const char *switch_of(const char *service)
 {
 	static const char *const switches[][2] = { { "dns", "run.dns" },
 						   { "lb", "run.lb" },
+						   { "network", "run.network" },
 						   { "scope", "run.map" },
 						   { "probe", "run.map" } };
 
@@ -32,12 +33,22 @@ bool seed_runs(const json_t *seed, const char *service)
 		       has(seed, "logs.splunk");
 	if (strcmp(service, "scope") == 0 && value_is(seed, "role", "worker"))
 		return false;
+	if (strcmp(service, "lb") == 0 && seed_flag(seed, "public"))
+		return true;
 	if (own_key != NULL)
 		return has(seed, own_key) ? seed_flag(seed, own_key) : chosen == NULL;
 	if (value_is(seed, "role", strcmp(service, "agent") == 0 ? "control" : "worker"))
 		return false;
 	return chosen == NULL || strcmp(service, "store") == 0 || strcmp(service, "gateway") == 0 ||
 	       strstr(chosen, service) != NULL;
+}
+
+bool seed_asks_for(const json_t *seed, const char *service)
+{
+	const char *own_key = switch_of(service);
+
+	return own_key == NULL || seed_flag(seed, own_key) || seed_flag(seed, "run.auto") ||
+	       (strcmp(service, "lb") == 0 && seed_flag(seed, "public"));
 }
 
 bool seed_secure(const json_t *seed)
@@ -122,6 +133,8 @@ static const char *contradiction(const json_t *seed)
 		return "replace is for a control node with join";
 	if (seed_number(seed, "health.hold") >= seed_number(seed, "health.deadline"))
 		return "health.hold must be shorter than health.deadline";
+	if (seed_flag(seed, "public") && has(seed, "run.lb") && !seed_flag(seed, "run.lb"))
+		return "a public node runs the balancer: remove public=true or run.lb=false";
 	if (has(seed, "tls.authority") && !(control && seed_secure(seed)))
 		return "tls.authority is for a control node with security=true";
 	return NULL;

@@ -47,9 +47,12 @@ struct pk_strs seed_list(const json_t *seed, const char *key); /* returns owned 
 bool seed_is_content(const char *key);
 /* Appends the decoded content. The seed must have the key. */
 void seed_content(const json_t *seed, const char *key, struct pk_buf *out);
-/* Returns whether the node runs store, master, marathon, agent or logs; or, once its cluster is secure,
- * gateway, dns, lb, scope or probe. */
+/* Returns whether the node's role and settings include a daemon, such as store, agent, gateway or dns.
+ * node/daemons.h has the further conditions. */
 bool seed_runs(const json_t *seed, const char *service);
+/* Returns whether a node of an open cluster may start the daemon. A seed from before the daemon existed does
+ * not ask for it, because the node's tasks may use the daemon's ports. */
+bool seed_asks_for(const json_t *seed, const char *service);
 /* Returns whether the seed was made for a secure cluster. A node with another seed can become secure
  * later: see node/authority_io.h. */
 bool seed_secure(const json_t *seed);

@@ -21,6 +21,8 @@ from releases import command, key, release
 
 SETTINGS = ["shell=true", "health.hold=3s", "store.maxSessionTimeout=300000", "agent.resources=cpus:2;mem:400",
             "agent.cgroups_enable_cfs=true", "store.paddock.heartbeatMs=500"]    # each beat costs an emulator much
+# Scenarios that need DNS, balancer or overlay on an open node leave this out, since each daemon costs time too.
+FEW_DAEMONS = "run.auto=false"
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 
 
@@ -38,7 +40,7 @@ class Operator:
         script, = re.findall(rf"^## {section}\n.*?^```sh\n(.*?)^```",
                              Path(ROOT, "docs/start/first-appliance.md").read_text(),
                              re.M | re.S)
-        variables |= {"IMAGE": release("1.0").file(".raw"), "MORE_SETTINGS": " ".join(SETTINGS)}
+        variables |= {"IMAGE": release("1.0").file(".raw"), "MORE_SETTINGS": " ".join([*SETTINGS, FEW_DAEMONS])}
         for machine in self.rack.machines:
             variables |= {f"DISK{machine.number}": machine.disk, f"NODE{machine.number}": machine.address(NODE)}
         return command(*self.env, *(f"{name}={value}" for name, value in variables.items()), "sh", "-euc", script,
@@ -70,7 +72,7 @@ class Operator:
         seed = machine.seed.with_suffix(ending)
         command(*self.env, "paddock", "image", "seed", seed, "--update-key", key().with_suffix(".pem"),
                 f"name={machine.name}", "role=both", f"net.eth0.address={machine.ip}/24", f"members={machine.ip}",
-                *SETTINGS, *settings)
+                *SETTINGS, FEW_DAEMONS, *settings)
         return seed
 
     def start_single(self, machine: Machine, *settings: str) -> Machine:

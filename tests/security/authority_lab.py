@@ -33,6 +33,7 @@ master.agent_reregister_timeout=10mins
 health.hold=1s
 run.dns=false
 run.lb=false
+run.network=false
 """
 APPS = "/service/marathon/v2/apps"
 

@@ -137,7 +137,7 @@ class Site:
             f"store.clientPort={self.store_port}\npeer.port={free_port()}\nmaster.port={self.master_port}\n"
             f"agent.port={free_port()}\nmarathon.http_port={free_port()}\nmarathon.jobs_port=0\n"
             "agent.launcher=posix\nagent.containerizers=mesos\nagent.systemd_enable_support=false\n"
-            "master.zk_session_timeout=4secs\nhealth.hold=1s\n")
+            "master.zk_session_timeout=4secs\nhealth.hold=1s\nrun.auto=false\n")
 
     def add(self) -> Machine:
         self.machines.append(Machine(self, len(self.machines) + 1))

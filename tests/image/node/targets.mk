@@ -2,3 +2,8 @@
 .PHONY: node-check
 node-check: $(PROGRAMS)
 	@$(PROVE) tests/image/node/run.py
+
+## make placement-check   DNS on every node of an open cluster, and the balancer on public nodes or on all workers
+.PHONY: placement-check
+placement-check: $(PROGRAMS)
+	@$(PROVE) tests/image/node/placement.py
