@@ -387,6 +387,9 @@ static void task_enumerate(const struct task *t, struct pk_json *out)
 	for (size_t i = 0; i < t->claims.count; i++) {
 		const struct zone_record *r = t->claims.records[i];
 
+		if (naming_dcos_domain(r->name) !=
+		    NULL) /* Mesos-DNS's clients do not expect these */
+			continue;
 		pk_json_object(out, NULL);
 		pk_json_str(out, "name", r->name);
 		if (r->type == ZONE_SRV)

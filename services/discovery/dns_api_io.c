@@ -65,6 +65,8 @@ static void write_services(const struct zone *zone, const char *asked, struct pk
 
 static void write_set(void *out, const struct zone_set *set)
 {
+	if (naming_dcos_domain(set->records[0]->name) != NULL) /* it is in another domain */
+		return;
 	pk_json_array(out, set->records[0]->name);
 	for (size_t i = 0; i < set->count; i++) {
 		const struct zone_record *r = set->records[i];

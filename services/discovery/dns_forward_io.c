@@ -15,6 +15,7 @@
 /* After this time the next resolver is asked too. A client gives up after 5 s. */
 #define PATIENCE_MS   1000
 #define SHUN_MS       60000 /* for this long, questions skip a resolver that was silent */
+#define REREAD_MS     5000  /* DHCP may change /etc/resolv.conf, or write it only after our start */
 
 struct upstream {
 	char *domain; /* NULL: all other domains */
@@ -36,6 +37,8 @@ struct question {
 	LIST_ENTRY(question) link;
 	struct dns_forwarder *forwarder;
 	struct upstream *upstream;
+	struct upstream
+		asked; /* a copy from the question's start, since the system's list may change */
 	size_t first, tried,
 		waiting; /* the resolver that was asked first; attempts begun, and open */
 	struct attempt attempts[RESOLVERS_MAX];
@@ -53,6 +56,7 @@ struct dns_forwarder {
 	const struct pk_strs *own;
 	struct upstream fallback, *zones;
 	size_t zone_count, open_count;
+	int64_t reread_ms; /* when to read the system's resolvers again; INT64_MAX: they are not used */
 	LIST_HEAD(, question) open;
 };
 
@@ -106,8 +110,8 @@ static void finish(struct question *q, struct pk_bytes answer)
 	if (answer.len > 0)
 		pk_buf_add_bytes(&reply, answer);
 	else
-		dns_fail(pk_buf_bytes(&q->query),
-			 q->upstream->count > 0 ? DNS_SERVFAIL : DNS_REFUSED, &reply);
+		dns_fail(pk_buf_bytes(&q->query), q->asked.count > 0 ? DNS_SERVFAIL : DNS_REFUSED,
+			 &reply);
 	memcpy(reply.data, q->client_id, ID_BYTES);
 	q->done(q->owner, pk_buf_bytes(&reply));
 	for (size_t i = 0; i < q->tried; i++)
@@ -126,7 +130,7 @@ static void give_up(struct attempt *a)
 	struct question *q = a->question;
 
 	hang_up(a);
-	if (--q->waiting == 0 || q->tried < q->upstream->count)
+	if (--q->waiting == 0 || q->tried < q->asked.count)
 		ask_next(q);
 }
 
@@ -148,7 +152,7 @@ static void take_reply(struct attempt *a, struct pk_bytes reply)
 		give_up(a);
 		return;
 	}
-	if (a != q->attempts && is_open(q->attempts)) {
+	if (a != q->attempts && is_open(q->attempts) && u->count == q->asked.count) {
 		u->preferred = (q->first + (size_t)(a - q->attempts)) % u->count;
 		u->preferred_until_ms = net_now_ms(q->forwarder->loop) + SHUN_MS;
 	}
@@ -217,7 +221,7 @@ static void ask_next(void *owner)
 {
 	struct question *q = owner;
 	const struct dns_forwarder *f = q->forwarder;
-	const struct upstream *u = q->upstream;
+	const struct upstream *u = &q->asked;
 
 	if (q->tried == u->count || f->open_count > DNS_FORWARDS_MAX) {
 		finish(q, pk_buf_bytes(&q->refusal));
@@ -235,6 +239,8 @@ static void ask_next(void *owner)
 				0);
 }
 
+static void read_system_resolvers(struct dns_forwarder *f);
+
 static struct upstream *upstream_for(struct dns_forwarder *f, const char *name)
 {
 	struct upstream *best = &f->fallback;
@@ -251,12 +257,15 @@ void dns_forward(struct dns_forwarder *f, const char *name, struct pk_bytes quer
 {
 	struct question *q = pk_alloc(sizeof(*q));
 
+	if (net_now_ms(f->loop) >= f->reread_ms)
+		read_system_resolvers(f);
 	*q = (struct question){ .forwarder = f,
 				.upstream = upstream_for(f, name),
 				.udp = udp,
 				.timeout = net_timer_new(f->loop, ask_next, q),
 				.done = done,
 				.owner = owner };
+	q->asked = *q->upstream;
 	if (net_now_ms(f->loop) < q->upstream->preferred_until_ms)
 		q->first = q->upstream->preferred;
 	pk_buf_add_bytes(&q->query, query);
@@ -301,11 +310,13 @@ static int add_resolvers(const struct dns_forwarder *f, struct upstream *u, cons
 	return rc;
 }
 
-static void add_system_resolvers(struct dns_forwarder *f)
+static void read_system_resolvers(struct dns_forwarder *f)
 {
 	struct pk_buf text = PK_BUF_INIT;
 	char ip[64];
 
+	f->reread_ms = net_now_ms(f->loop) + REREAD_MS;
+	f->fallback.count = 0;
 	pk_ignore(pk_file_read("/etc/resolv.conf", DNS_CONFIG_BYTES_MAX, &text, NULL),
 		  "then other domains are refused");
 	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
@@ -344,11 +355,11 @@ struct dns_forwarder *dns_forwarder_new(struct net_loop *l, const struct dns_con
 {
 	struct dns_forwarder *f = pk_alloc(sizeof(*f));
 
-	*f = (struct dns_forwarder){ .loop = l, .cfg = cfg, .own = own };
+	*f = (struct dns_forwarder){ .loop = l, .cfg = cfg, .own = own, .reread_ms = INT64_MAX };
 	if (!cfg->external_on)
 		return f;
 	if (cfg->resolvers == NULL)
-		add_system_resolvers(f);
+		read_system_resolvers(f);
 	if (add_resolvers(f, &f->fallback, cfg->resolvers, err) == 0 && add_zones(f, err) == 0)
 		return f;
 	dns_forwarder_free(f);

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "discovery/naming.h"
 
 #define UDP_BYTES_PLAIN   512
 #define UDP_BYTES_MAX     1232 /* With EDNS. This size crosses any IPv6 path unfragmented. */
@@ -238,6 +239,14 @@ static bool asks_for_internet(const ldns_pkt *query)
 	return asked == LDNS_RR_CLASS_IN || asked == LDNS_RR_CLASS_ANY;
 }
 
+/* Returns the apex of our zone that holds the name, or NULL if the name is foreign. */
+static const char *apex_of(const struct dns_authority *a, const char *name)
+{
+	if (zone_name_within(name, a->cfg->domain))
+		return a->cfg->domain;
+	return zone_name_within(name, VIP_DOMAIN) ? VIP_DOMAIN : naming_dcos_domain(name);
+}
+
 static void answer_ours(struct dns_authority *a, struct pk_bytes wire, const ldns_pkt *query,
 			const char *name, bool udp, struct pk_buf *out)
 {
@@ -247,8 +256,7 @@ static void answer_ours(struct dns_authority *a, struct pk_bytes wire, const ldn
 	struct reply r = { .authority = a,
 			   .packet = reply_new(wire, query),
 			   .asked = ldns_rr_owner(question),
-			   .apex = zone_name_within(name, a->cfg->domain) ? a->cfg->domain
-									  : VIP_DOMAIN };
+			   .apex = apex_of(a, name) };
 
 	r.room = most - DNS_HEADER_BYTES - (ldns_rdf_size(r.asked) + 4) -
 		 (ldns_pkt_edns(query) ? OPT_BYTES : 0);
@@ -274,7 +282,7 @@ enum dns_outcome dns_answer(struct dns_authority *a, struct pk_bytes query, bool
 
 	if (name == NULL) {
 		dns_fail(query, standard ? DNS_FORMERR : DNS_NOTIMP, out);
-	} else if (!zone_name_within(name, a->cfg->domain) && !zone_name_within(name, VIP_DOMAIN)) {
+	} else if (apex_of(a, name) == NULL) {
 		pk_buf_add_str(out, name);
 		outcome = DNS_FOREIGN;
 	} else if (ldns_pkt_edns_version(decoded) != 0) {

@@ -126,6 +126,69 @@ static void add_network_addresses(const struct subject *s)
 			add_task_address(s, "", c->network_infos[i]->ip_addresses[k]->ip_address);
 }
 
+const char *naming_dcos_domain(const char *name)
+{
+	static const char *const domains[] = { NAMING_AGENT_IP, NAMING_CONTAINER_IP,
+					       NAMING_AUTO_IP };
+
+	for (size_t i = 0; i < PK_COUNT(domains); i++)
+		if (zone_name_within(name, domains[i]))
+			return domains[i];
+	return NULL;
+}
+
+static bool maps_ports(Mesos__NetworkInfo *const *networks, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (networks[i]->n_port_mappings > 0)
+			return true;
+	return false;
+}
+
+/* A pod's networks belong to its executor, so only the status of its tasks shows them. */
+static bool is_reached_by_agent(const struct named_task *task)
+{
+	const Mesos__ContainerInfo *asked = task->info->container;
+	const Mesos__ContainerStatus *got = task->status != NULL ? task->status->container_status
+								 : NULL;
+
+	return (asked != NULL && (maps_ports(asked->network_infos, asked->n_network_infos) ||
+				  (asked->docker != NULL && asked->docker->n_port_mappings > 0))) ||
+	       (got != NULL && maps_ports(got->network_infos, got->n_network_infos));
+}
+
+static void add_dcos_address(const struct subject *s, const char *domain, const char *ip)
+{
+	if (ip != NULL)
+		zone_add_address(
+			s->naming->zone, s->claims,
+			name_printf("%s.%s.%s", s->name.text, s->framework.text, domain).text, ip);
+}
+
+/* A task without addresses of its own has its agent's under all three names. */
+static void add_dcos_addresses(const struct subject *s)
+{
+	const Mesos__ContainerStatus *c = s->task->status != NULL
+						  ? s->task->status->container_status
+						  : NULL;
+	bool by_agent = is_reached_by_agent(s->task), has_own = false;
+
+	for (size_t i = 0; c != NULL && i < c->n_network_infos; i++) {
+		for (size_t k = 0; k < c->network_infos[i]->n_ip_addresses; k++) {
+			const char *ip = c->network_infos[i]->ip_addresses[k]->ip_address;
+
+			has_own |= ip != NULL;
+			add_dcos_address(s, NAMING_CONTAINER_IP, ip);
+			add_dcos_address(s, NAMING_AUTO_IP, by_agent ? NULL : ip);
+		}
+	}
+	add_dcos_address(s, NAMING_AGENT_IP, s->task->agent_ip);
+	if (!has_own)
+		add_dcos_address(s, NAMING_CONTAINER_IP, s->task->agent_ip);
+	if (by_agent || !has_own)
+		add_dcos_address(s, NAMING_AUTO_IP, s->task->agent_ip);
+}
+
 static void add_addresses(const struct subject *s)
 {
 	const struct dns_config *cfg = s->naming->cfg;
@@ -209,6 +272,7 @@ static void add_under_name(struct subject *s, struct name name,
 	s->name = name;
 	s->instance = instance_label(s);
 	add_addresses(s);
+	add_dcos_addresses(s);
 	add_host_ports(s, "slave.");
 	if (discovery == NULL)
 		add_host_ports(s, "");

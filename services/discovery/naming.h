@@ -13,6 +13,14 @@
 
 #define NAMING_PORTS_MAX 1024 /* At most this many ports of one task's resources get SRV records. */
 
+/* DC/OS's three domains for the addresses of a task. */
+#define NAMING_AGENT_IP     "agentip.dcos.thisdcos.directory."
+#define NAMING_CONTAINER_IP "containerip.dcos.thisdcos.directory."
+#define NAMING_AUTO_IP      "autoip.dcos.thisdcos.directory."
+
+/* Returns the one of these three domains that holds `name`, or NULL. */
+const char *naming_dcos_domain(const char *name);
+
 struct naming { /* all borrowed */
 	const struct dns_config *cfg;
 	struct zone *zone;

@@ -297,6 +297,46 @@ static void test_a_task_gets_the_names_of_its_discovery_info(void **state)
 			 3);
 }
 
+static void add_task_at(struct server *s, const char *name, const char *networks)
+{
+	json_t *t = task(name, name);
+
+	json_object_set_new(t, "statuses",
+			    json_pack("[{s{ss} ss s{so}}]", "task_id", "value", name, "state",
+				      "TASK_RUNNING", "container_status", "network_infos",
+				      json_loads(networks, 0, NULL)));
+	tell(s, json_pack("{ss s{so}}", "type", "TASK_ADDED", "task_added", "task", t));
+}
+
+static const char *only_address(const struct server *s, const char *name)
+{
+	const struct zone_set *sets = zone_find(s->naming.zone, name);
+
+	assert_non_null(sets);
+	assert_int_equal(sets[ZONE_A].count, 1);
+	return sets[ZONE_A].records[0]->target;
+}
+
+static void test_autoip_is_the_address_at_which_a_task_is_reached(void **state)
+{
+	struct server *s = *state;
+
+	subscribe(s, json_array());
+	add_task_at(s, "host", "[]");
+	add_task_at(s, "overlay", "[{\"ip_addresses\": [{\"ip_address\": \"10.208.0.2\"}]}]");
+	add_task_at(s, "bridged",
+		    "[{\"ip_addresses\": [{\"ip_address\": \"172.31.252.2\"}],"
+		    "\"port_mappings\": [{\"host_port\": 31000, \"container_port\": 80}]}]");
+	const char *agent = only_address(s, "host.marathon.slave.mesos.");
+	assert_string_equal(only_address(s, "host.marathon." NAMING_AUTO_IP), agent);
+	assert_string_equal(only_address(s, "host.marathon." NAMING_CONTAINER_IP), agent);
+	assert_string_equal(only_address(s, "overlay.marathon." NAMING_AUTO_IP), "10.208.0.2");
+	assert_string_equal(only_address(s, "overlay.marathon." NAMING_AGENT_IP), agent);
+	assert_string_equal(only_address(s, "bridged.marathon." NAMING_AUTO_IP), agent);
+	assert_string_equal(only_address(s, "bridged.marathon." NAMING_CONTAINER_IP),
+			    "172.31.252.2");
+}
+
 static void test_names_follow_health_and_the_schedulers_verdict(void **state)
 {
 	struct server *s = *state;
@@ -468,6 +508,7 @@ int main(void)
 		TEST(test_answers_have_their_code_and_sections),
 		TEST(test_questions_that_cannot_be_answered_are_told_why),
 		TEST(test_a_task_gets_the_names_of_its_discovery_info),
+		TEST(test_autoip_is_the_address_at_which_a_task_is_reached),
 		TEST(test_names_follow_health_and_the_schedulers_verdict),
 		TEST(test_names_go_with_their_tasks_agents_and_frameworks),
 		TEST(test_the_last_path_label_counts_as_at_the_master),
