@@ -58,6 +58,24 @@ const struct container_end *container_ended(const struct container *c)
 	return c->ended ? &c->end : NULL;
 }
 
+/* A Docker container gets its addresses when it starts. Until then its networks are listed without any,
+ * because the agent reports its own address for a container without networks. That suits the Engine's
+ * default bridge, whose addresses other machines cannot reach. */
+static void list_networks(const struct record *r, Mesos__ContainerStatus *status)
+{
+	const Ct__Networking *planned = r->plan->net;
+
+	status->network_infos = record_place(r)->networks;
+	status->n_network_infos = record_place(r)->n_networks;
+	if (status->n_network_infos > 0)
+		return;
+	for (size_t i = 0; i < planned->n_networks; i++) {
+		if (strcmp(planned->networks[i]->name, "bridge") != 0)
+			ARENA_ADD(r->a, status, network_infos,
+				  network_status(r->a, planned->networks[i]));
+	}
+}
+
 Mesos__ContainerStatus *container_status(const struct container *c, struct pk_arena *a)
 {
 	Mesos__ContainerStatus *status = ARENA_NEW(a, mesos__container_status);
@@ -68,8 +86,7 @@ Mesos__ContainerStatus *container_status(const struct container *c, struct pk_ar
 		const Ct__Process *leader = monitored || r.run->command == NULL ? r.state->child
 										: r.run->command;
 
-		status->network_infos = record_place(&r)->networks;
-		status->n_network_infos = record_place(&r)->n_networks;
+		list_networks(&r, status);
 		if (c->parent != NULL && !(r.plan->own_namespaces & CLONE_NEWNET))
 			status = container_status(c->parent, a);
 		status->has_executor_pid = leader != NULL;
