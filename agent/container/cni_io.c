@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 
+#include "container/overlay.h"
 #include "container/pids.h"
 #include "container/plan.h"
 #include "container/sys.h"
@@ -121,6 +122,8 @@ int cni_configure(const struct record *r, const Mesos__NetworkInfo *network, Ct_
 	duties->bridge = config == NULL && strcmp(network->name, BRIDGE_NETWORK) == 0;
 	if (duties->bridge)
 		config = builtin_bridge(r->plan->net);
+	if (config == NULL && strcmp(network->name, OVERLAY_NETWORK) == 0)
+		config = overlay_cni_config(r->a, err);
 	if (config == NULL)
 		return err->code;
 	json_t *list = json_object_get(config, "plugins");

@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "container/engine.h"
 #include "container/login.h"
+#include "container/overlay.h"
 #include "container/plan.h"
 #include "container/reference.h"
 #include "container/sys.h"
@@ -152,7 +153,8 @@ static int docker_prepare(struct record *r, struct pk_err *err)
 	struct engine e = engine_of(r);
 	bool live_restore;
 
-	if (engine_live_restore(&e, &live_restore, err) != 0 || yield_fit_engine(r, &e, err) != 0)
+	if (engine_live_restore(&e, &live_restore, err) != 0 || yield_fit_engine(r, &e, err) != 0 ||
+	    overlay_prepare_engine(r, &e, err) != 0)
 		return err->code;
 	r->state->live_restore = live_restore;
 	r->state->engine_called = true;

@@ -24,6 +24,7 @@
 #include "container/cgroup.h"
 #include "container/engine.h"
 #include "container/network.h"
+#include "container/overlay.h"
 #include "container/pids.h"
 #include "container/plan.h"
 #include "container/sys.h"
@@ -163,6 +164,7 @@ static int start_container(struct session *s, struct pk_err *err)
 	r->run->place = place_of(r, inspected, c.pid);
 	json_decref(inspected);
 	s->process = r->run->place->init;
+	overlay_allow_hairpin(r);
 	if (network_shape(r, s->process, err) != 0 && pid_alive(s->process))
 		return err->code;
 	return runner_started(s->rn, c.pid, err);
