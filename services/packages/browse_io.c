@@ -225,6 +225,15 @@ json_t *browse_select(const struct operation *op, json_t *services)
 	return select_by(services, NULL, name);
 }
 
+void browse_keep_version(const struct operation *op, json_t *selected)
+{
+	const char *version = browse_text(op, "packageVersion");
+
+	for (size_t i = json_array_size(selected); version != NULL && i > 0; i--)
+		if (!value_is(json_array_get(selected, i - 1), "version", version))
+			json_array_remove(selected, i - 1);
+}
+
 void browse_fail_selection(struct operation *op, const json_t *selected)
 {
 	const char *named = value_str(op->body,
@@ -324,6 +333,8 @@ static void list_installed(struct operation *op)
 		return;
 	json_auto_t *services = running_services(op), *selected = browse_select(op, services);
 	json_t *packages = json_array();
+
+	browse_keep_version(op, selected);
 	for (size_t i = 0; i < json_array_size(selected); i++)
 		json_array_append_new(packages, describe_installed(json_array_get(selected, i)));
 	operation_reply(op, json_pack("{so so}", "packages", packages, "uninstalled",
@@ -385,13 +396,18 @@ static void free_service(void *service)
 
 static void find_service(struct operation *op)
 {
+	const char *version = browse_text(op, "packageVersion");
 	json_t *service = browse_one_service(op);
 
 	if (service == NULL)
 		return;
 	op->work = service;
 	op->work_free = free_service;
-	operation_with_catalog(op, value_str(service, "name"), NULL, describe_service);
+	if (version != NULL && !value_is(service, "version", version))
+		operation_fail(op, 404, "PackageNotInstalled", "%s has the version %s, not %.200s",
+			       value_str(service, "id"), value_str(service, "version"), version);
+	else
+		operation_with_catalog(op, value_str(service, "name"), NULL, describe_service);
 }
 
 void browse_service(struct operation *op)

@@ -609,9 +609,7 @@ static bool select_version(struct operation *op, json_t *selected)
 
 	if (version == NULL || first == NULL)
 		return true;
-	for (size_t i = json_array_size(selected); i > 0; i--)
-		if (!value_is(json_array_get(selected, i - 1), "version", version))
-			json_array_remove(selected, i - 1);
+	browse_keep_version(op, selected);
 	if (json_array_size(selected) > 0)
 		return true;
 	operation_fail(op, 404, "PackageNotInstalled",

@@ -182,6 +182,10 @@ static void lint_renderings(const json_t *package, json_t *options, json_t *find
 		try_rendering(package, variant, context, findings);
 		free(context);
 	}
+	if (variants > LINT_VARIANTS_MAX)
+		report(findings, "warning", TEMPLATE_FILE,
+		       "only the first %d of %zu switches and empty options were tried one by one",
+		       LINT_VARIANTS_MAX, variants);
 }
 
 static void lint_template(const json_t *package, json_t *options, json_t *findings)

@@ -107,6 +107,9 @@ def api_is_that_of_cosmos() -> None:
     call("install", {**named, "appId": "/echo2"})
     expect("two services", call("uninstall", {"packageName": "echo"})["type"], "AmbiguousAppId")
     call("install", {"packageName": "echo", "appId": "/echo3"})
+    expect("a list by version", [p["appId"] for p in call("list", named)["packages"]], ["/echo", "/echo2"])
+    other = cosmos(c, "/cosmos/service/describe", "service.describe", {"appId": "echo", "packageVersion": "1.1"})
+    expect("a service of another version", other.json()["type"], "PackageNotInstalled")
     expect("by version", [r["appId"] for r in call("uninstall", {**named, "packageVersion": "1.1"})["results"]],
            ["/echo3"])
     expect("uninstall", [r["appId"] for r in call("uninstall", {"packageName": "echo", "all": True})["results"]],
@@ -386,6 +389,9 @@ def lint_names_mistakes() -> None:
     expect("the status", done.returncode, 1)
     says("the findings", done.stdout, "'text' is not one of", "the default of n is 1", "{{wrod}} is neither",
          "does not use word")
+    switches = {f"s{n}": {"type": "boolean", "default": False} for n in range(201)}
+    wide = write_package(Path(c.folder, "wide"), "wide", 0, '{"id": "a", "cmd": "true"}', switches)
+    says("the limit", c.run("package", "lint", str(wide)).stdout, "only the first 200 of 201")
 
 
 @scenario
