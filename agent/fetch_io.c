@@ -75,6 +75,7 @@ static bool open_stdio(struct fetch *f, const Mesos__CommandInfo *command)
 	}
 	uris.uris = command->uris;
 	uris.n_uris = command->n_uris;
+	uris.environment = command->environment; /* it may hold the keys for s3:// */
 	message_to_json(&uris, &(struct pk_json){ .out = &text }, NULL);
 	opened = opened &&
 		 pwrite(f->stdio[STDIN_FILENO], text.data, text.len, 0) == (ssize_t)text.len;
@@ -96,6 +97,7 @@ struct fetch *fetch_start(struct agent_server *s, const struct container_spec *s
 	else
 		add_flag(&args, "user", spec->user);
 	add_flag(&args, "frameworks-home", s->o.frameworks_home);
+	add_flag(&args, "hadoop-home", text_set(s->o.hadoop_home) ? s->o.hadoop_home : NULL);
 	add_flag(&args, "cache-dir", s->cache_dir);
 	add_number(&args, "cache-size", s->o.cache_bytes);
 	add_number(&args, "stall-timeout", s->o.stall_ms);

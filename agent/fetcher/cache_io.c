@@ -72,9 +72,15 @@ int cache_get(int folder, const struct uri_plan *p, int64_t stall_ms, struct pk_
 {
 	uint8_t digest[NET_DIGEST_BYTES_MAX];
 	char name[NAME_BYTES + 1];
-	int fd;
+	/* An object of S3 is given only to tasks that have the keys by which it was fetched. */
+	char *key = p->transport == TRANSPORT_S3
+			    ? pk_asprintf("%s %s", p->s3.url,
+					  p->s3.secret != NULL ? p->s3.secret : "")
+			    : pk_strdup(p->source);
+	int fd, rc = net_digest("SHA256", pk_bytes_str(key), digest, err);
 
-	if (net_digest("SHA256", pk_bytes_str(p->source), digest, err) < 0)
+	free(key);
+	if (rc < 0)
 		return err->code;
 	pk_hex_text(pk_bytes(digest, NAME_BYTES / 2), name);
 	do {

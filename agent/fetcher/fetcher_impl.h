@@ -13,6 +13,10 @@
 PK_CHECKED int transfer(const struct uri_plan *p, int64_t stall_ms, int to, struct pk_err *err);
 PK_CHECKED int transfer_copy(int from, int to, struct pk_err *err); /* from its beginning */
 
+/* hadoop_io.c: works like transfer, for TRANSPORT_HADOOP. */
+PK_CHECKED int hadoop_download(const struct uri_plan *p, int64_t stall_ms, int to,
+			       struct pk_err *err);
+
 /* extract_io.c: extracts into the working directory; entries that lead out of it are an error. */
 PK_CHECKED int extract(const struct uri_plan *p, int from, struct pk_err *err);
 

@@ -22,7 +22,7 @@
 #define READ_BYTES      65536
 
 struct options {
-	char *sandbox, *user, *home, *cache_dir;
+	char *sandbox, *user, *home, *hadoop_home, *cache_dir;
 	int64_t cache_bytes, stall_ms, id;
 };
 
@@ -34,6 +34,7 @@ static const struct pk_opt rows[] = {
 	ROW(user, "user", STRING, NULL, 256, "User to read and write as.")
 	ROW(id, "id", INT, "0", INT32_MAX, "User and group id to read and write as, in place of --user.")
 	ROW(home, "frameworks-home", STRING, NULL, 4096, "Folder of URIs that are relative paths.")
+	ROW(hadoop_home, "hadoop-home", STRING, NULL, 4096, "Folder whose bin/hadoop reads hdfs:// URIs.")
 	ROW(cache_dir, "cache-dir", STRING, NULL, 4096, "Folder of the cache.")
 	ROW(cache_bytes, "cache-size", BYTES, "2GiB", INT64_MAX, "Size of the cache; 0 empties it.")
 	ROW(stall_ms, "stall-timeout", MS, "1m", INT32_MAX, "A download fails after so long without a byte.")
@@ -85,12 +86,15 @@ static int deliver(const struct options *o, const struct uri_plan *p, bool execu
 	return rc;
 }
 
-static int fetch(const struct options *o, const Mesos__CommandInfo__URI *uri, int cache,
-		 struct pk_err *err)
+static int fetch(const struct options *o, const Mesos__CommandInfo__URI *uri,
+		 const Mesos__Environment *variables, int cache, struct pk_err *err)
 {
 	struct uri_plan plan;
 	int cached = -1, rc = uri_plan_init(&plan, uri, o->home, err);
 
+	plan.hadoop_home = o->hadoop_home;
+	if (rc == 0 && plan.transport == TRANSPORT_S3)
+		rc = s3_request_init(&plan.s3, plan.source, variables, environ, err);
 	if (rc == 0 && uri->cache && cache >= 0) {
 		cached = cache_get(cache, &plan, o->stall_ms, err);
 		if (cached < 0 && cached != PK_ENOSPC) /* a full cache is bypassed */
@@ -146,7 +150,7 @@ static int fetch_all(const struct options *o, struct pk_err *err)
 							pk_buf_bytes(&input), &memory, err);
 	int rc = c != NULL ? enter(o, &cache, err) : PK_EINVAL;
 	for (size_t i = 0; rc == 0 && i < c->n_uris; i++)
-		rc = fetch(o, c->uris[i], cache, err);
+		rc = fetch(o, c->uris[i], c->environment, cache, err);
 	pk_arena_release(&memory);
 	pk_buf_release(&input);
 	return rc;

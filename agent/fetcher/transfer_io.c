@@ -18,6 +18,7 @@
 
 #define PROTOCOLS     "http,https,ftp,ftps"
 #define REDIRECTS_MAX 20L
+#define EMPTY_SHA256  "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 #define COPY_BYTES    (1 << 30)
 
 int transfer_copy(int from, int to, struct pk_err *err)
@@ -38,6 +39,7 @@ int transfer_copy(int from, int to, struct pk_err *err)
 
 struct sink {
 	CURL *curl;
+	const struct s3_request *s3; /* NULL: another kind of URL */
 	int fd, error;
 	int64_t bytes;
 	bool begun;        /* the body of this attempt has begun */
@@ -114,22 +116,47 @@ static void configure(CURL *curl, const char *url, int64_t stall_ms)
 	pk_buf_release(&encoded);
 }
 
-/* With If-Range, a file that has changed in the meantime is sent whole. */
+/* A redirect is not followed, because a signature holds for one host and a token must reach no other. */
+static void configure_s3(CURL *curl, const struct s3_request *s3)
+{
+	curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
+	if (s3->key_id == NULL)
+		return;
+	char *scope = pk_asprintf("aws:amz:%s:s3", s3->region);
+
+	curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 0L);
+	curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, scope);
+	curl_easy_setopt(curl, CURLOPT_USERNAME, s3->key_id);
+	curl_easy_setopt(curl, CURLOPT_PASSWORD, s3->secret);
+	free(scope);
+}
+
+static void add_field(struct curl_slist **fields, const char *name, const char *value)
+{
+	char *field = pk_asprintf("%s: %s", name, value);
+
+	*fields = curl_slist_append(*fields, field);
+	PK_ASSERT(*fields != NULL);
+	free(field);
+}
+
+/* With If-Range, a file that has changed in the meantime is sent whole. S3 has only If-Match, and refuses. */
 static CURLcode attempt(struct sink *sink)
 {
+	const struct s3_request *s3 = sink->s3;
 	struct curl_slist *fields = NULL;
 	char range[32] = "";
 
-	if (sink->bytes > 0 && sink->version != NULL) {
-		char *field = pk_asprintf("If-Range: %s", sink->version);
-
-		fields = curl_slist_append(NULL, field);
-		PK_ASSERT(fields != NULL);
+	if (sink->bytes > 0 && sink->version != NULL && (s3 == NULL || sink->version[0] == '"')) {
+		add_field(&fields, s3 != NULL ? "If-Match" : "If-Range", sink->version);
 		snprintf(range, sizeof(range), "%lld-", (long long)sink->bytes);
-		free(field);
 	}
+	if (s3 != NULL && s3->key_id != NULL)
+		add_field(&fields, "x-amz-content-sha256", EMPTY_SHA256);
+	if (s3 != NULL && s3->token != NULL)
+		add_field(&fields, "x-amz-security-token", s3->token);
 	curl_easy_setopt(sink->curl, CURLOPT_HTTPHEADER, fields);
-	curl_easy_setopt(sink->curl, CURLOPT_RANGE, fields != NULL ? range : NULL);
+	curl_easy_setopt(sink->curl, CURLOPT_RANGE, *range != 0 ? range : NULL);
 	sink->begun = false;
 	CURLcode code = curl_easy_perform(sink->curl);
 
@@ -188,16 +215,31 @@ static bool wait_to_retry(struct sink *sink, struct retry *retry, int64_t patien
 	return pause_ms >= 0;
 }
 
-static int download(const char *url, int64_t stall_ms, int to, struct pk_err *err)
+/* Returns the code of a download from S3 that libcurl has ended with `rc`. A redirect is a refusal too. */
+static int judge_s3(const struct sink *sink, int rc, struct pk_err *err)
+{
+	long status = 0;
+
+	curl_easy_getinfo(sink->curl, CURLINFO_RESPONSE_CODE, &status);
+	const char *advice = s3_advice(sink->s3, status);
+
+	return advice != NULL ? pk_err_set(err, PK_EIO, "S3 answered %ld: %s", status, advice) : rc;
+}
+
+static int download(const struct uri_plan *p, int64_t stall_ms, int to, struct pk_err *err)
 {
 	char problem[CURL_ERROR_SIZE] = "";
-	struct sink sink = { .curl = curl_easy_init(), .fd = to };
+	struct sink sink = { .curl = curl_easy_init(),
+			     .s3 = p->transport == TRANSPORT_S3 ? &p->s3 : NULL,
+			     .fd = to };
 	struct retry retry;
 	CURLcode code;
 
 	if (sink.curl == NULL)
 		return pk_err_set(err, PK_EIO, "libcurl cannot be initialized");
-	configure(sink.curl, url, stall_ms);
+	configure(sink.curl, sink.s3 != NULL ? sink.s3->url : p->source, stall_ms);
+	if (sink.s3 != NULL)
+		configure_s3(sink.curl, sink.s3);
 	curl_easy_setopt(sink.curl, CURLOPT_ERRORBUFFER, problem);
 	curl_easy_setopt(sink.curl, CURLOPT_WRITEFUNCTION, on_data);
 	curl_easy_setopt(sink.curl, CURLOPT_WRITEDATA, &sink);
@@ -207,17 +249,23 @@ static int download(const char *url, int64_t stall_ms, int to, struct pk_err *er
 		if (!wait_to_retry(&sink, &retry, patience_ms(&sink, code, stall_ms), err))
 			break;
 	}
+	int rc = code == CURLE_OK ? 0 : PK_EIO;
+
+	if (sink.s3 != NULL)
+		rc = judge_s3(&sink, rc, err);
 	curl_easy_cleanup(sink.curl);
 	free(sink.version);
 	if (sink.error != 0)
 		return pk_err_sys(err, sink.error, "write");
-	return code == CURLE_OK ? 0 : PK_EIO;
+	return rc;
 }
 
 int transfer(const struct uri_plan *p, int64_t stall_ms, int to, struct pk_err *err)
 {
-	if (p->remote)
-		return download(p->source, stall_ms, to, err);
+	if (p->transport == TRANSPORT_HADOOP)
+		return hadoop_download(p, stall_ms, to, err);
+	if (p->transport != TRANSPORT_FILE)
+		return download(p, stall_ms, to, err);
 	int from = open(p->source, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	if (from < 0)
 		return pk_err_sys(err, errno, "open");

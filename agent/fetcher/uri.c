@@ -29,14 +29,35 @@ static enum packing packing_of(const char *name)
 	return ends_with(name, ".gz") ? PACKING_GZIP : PACKING_NONE;
 }
 
+static enum transport transport_of(const char *uri)
+{
+	/* Mesos gives s3a and s3n to Hadoop, which would take keys from the machine's metadata service. */
+	static const struct {
+		const char *scheme;
+		enum transport transport;
+	} schemes[] = {
+		{ "http://", TRANSPORT_URL }, { "https://", TRANSPORT_URL },
+		{ "ftp://", TRANSPORT_URL },  { "ftps://", TRANSPORT_URL },
+		{ "s3://", TRANSPORT_S3 },    { "s3a://", TRANSPORT_S3 },
+		{ "s3n://", TRANSPORT_S3 },   { "hdfs://", TRANSPORT_HADOOP },
+	};
+
+	for (size_t i = 0; i < PK_COUNT(schemes); i++)
+		if (after(uri, schemes[i].scheme) != NULL)
+			return schemes[i].transport;
+	return TRANSPORT_FILE;
+}
+
 static int find_source(struct uri_plan *p, const char *uri, const char *home, struct pk_err *err)
 {
 	const char *file = after(uri, "file://localhost/") != NULL ? after(uri, "file://localhost")
 								   : after(uri, "file://");
 
-	p->remote = after(uri, "http://") || after(uri, "https://") || after(uri, "ftp://") ||
-		    after(uri, "ftps://");
-	if (p->remote || *uri == '/')
+	p->transport = transport_of(uri);
+	if (p->transport == TRANSPORT_HADOOP && strpbrk(uri, "*?[{\\") != NULL)
+		return pk_err_set(err, PK_EINVAL,
+				  "name one file: hadoop reads * ? [ { and \\ as a pattern");
+	if (p->transport != TRANSPORT_FILE || *uri == '/')
 		p->source = pk_strdup(uri);
 	else if (file != NULL && *file == '/')
 		p->source = pk_strdup(file);
@@ -44,9 +65,9 @@ static int find_source(struct uri_plan *p, const char *uri, const char *home, st
 		return pk_err_set(err, PK_EINVAL,
 				  "a file URI needs an absolute path, as in file:///srv/app.tgz");
 	else if (strstr(uri, "://") != NULL)
-		return pk_err_set(
-			err, PK_EINVAL,
-			"the scheme is not supported: use http, https, ftp, ftps or file");
+		return pk_err_set(err, PK_EINVAL,
+				  "the scheme is not supported: use http, https, ftp, ftps, s3, "
+				  "hdfs or file");
 	else if (home != NULL)
 		p->source = pk_asprintf("%s/%s", home, uri);
 	else
@@ -57,8 +78,9 @@ static int find_source(struct uri_plan *p, const char *uri, const char *home, st
 
 static char *last_name(const struct uri_plan *p)
 {
-	const char *path = p->remote ? strstr(p->source, "://") + 3 : p->source;
-	size_t len = strcspn(path, p->remote ? "?#" : "");
+	const char *path = p->transport != TRANSPORT_FILE ? strstr(p->source, "://") + 3
+							  : p->source;
+	size_t len = strcspn(path, p->transport == TRANSPORT_URL ? "?#" : "");
 
 	while (len > 0 && path[len - 1] == '/')
 		len--;
@@ -102,6 +124,7 @@ void uri_plan_release(struct uri_plan *p)
 {
 	free(p->source);
 	free(p->target);
+	s3_request_release(&p->s3);
 }
 
 char *uri_shown(const char *uri)
@@ -111,7 +134,10 @@ char *uri_shown(const char *uri)
 	if (scheme_end == NULL)
 		return pk_strdup(uri);
 	const char *authority = scheme_end + 3;
-	const char *at = memrchr(authority, '@', strcspn(authority, "/"));
+	/* A secret key, which people put before a bucket for Hadoop, may hold slashes. */
+	bool has_key = transport_of(uri) == TRANSPORT_S3 &&
+		       authority[strcspn(authority, ":/")] == ':';
+	const char *at = memrchr(authority, '@', strcspn(authority, has_key ? "" : "/"));
 	const char *host = at != NULL ? at + 1 : authority;
 	return pk_asprintf("%.*s%.*s", (int)(authority - uri), uri, (int)strcspn(host, "?"), host);
 }

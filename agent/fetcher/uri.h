@@ -7,15 +7,20 @@
 #define PK_FETCHER_URI_H
 
 #include "base/err.h"
+#include "fetcher/s3.h"
 #include "mesosproto/mesos.pb-c.h"
 
 enum packing { PACKING_NONE, PACKING_ARCHIVE, PACKING_GZIP };
+enum transport { TRANSPORT_FILE, TRANSPORT_URL, TRANSPORT_S3, TRANSPORT_HADOOP };
 
 struct uri_plan {     /* owns */
 	char *source; /* a URL, or an absolute path */
-	bool remote;
+	enum transport transport;
 	char *target;         /* relative, and inside the sandbox */
 	enum packing packing; /* NONE also when it is not to be extracted */
+	/* The caller sets these two, which depend on more than the URI. */
+	struct s3_request s3;    /* for TRANSPORT_S3 */
+	const char *hadoop_home; /* borrowed; may be NULL */
 };
 
 /* Works out the source, target and packing of a URI. `home` is the directory for relative paths, or
