@@ -318,9 +318,12 @@ void agent_exited(struct agent *a, const char *container_id, const struct agent_
 	a->counters.executors_ended++;
 	a->counters.launch_errors += cause.reason == REASON(CONTAINER_LAUNCH_FAILED);
 	ag_executor_disconnect(a, x);
-	TAILQ_FOREACH (t, &x->tasks, link)
+	TAILQ_FOREACH (t, &x->tasks, link) {
+		if (end->detail != NULL && ag_task_is_unmounting(t))
+			ag_task_amend_end(a, t, end->detail);
 		if (!MUTANT(agent_exit_ends_no_task))
 			ag_task_end(a, t, &cause);
+	}
 	FIELD_SET(x->saved, exited, true);
 	if (!TAILQ_EMPTY(&x->tasks))
 		ag_save_executor(a, x);

@@ -15,7 +15,9 @@
 #include "agent/isolation_io.h"
 #include "agent/java_library_io.h"
 #include "container/sys.h"
+#include "mesosproto/group_path.h"
 #include "mesosproto/sandbox_io.h"
+#include "mesosproto/task_app.h"
 
 #define MONITOR_ARGS_MAX 12
 
@@ -227,6 +229,12 @@ static void fill_spec(struct launch *l, const struct launch_request *r)
 	if (s->o.switch_user && geteuid() == 0 && r->user != NULL && *r->user != 0)
 		spec->user = pk_arena_text(a, pk_bytes_str(r->user));
 	limit_rights(s, r, spec);
+	if (r->run != NULL) {
+		const char *app = task_app_of(r->run->task, r->run->executor, r->run->framework);
+
+		spec->app = app != NULL ? arena_printf(a, "%s", app) : NULL;
+		spec->group_path = arena_printf(a, "%s", group_path_of(r->run->executor->labels));
+	}
 	spec->hold = r->kind == LAUNCH_TASK;
 	spec->debug = r->kind == LAUNCH_SESSION;
 	spec->stdio[0] = r->session;

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "agent/exposition.h"
+#include "agent/external_io.h"
 #include "agent/measures_io.h"
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
@@ -186,6 +187,10 @@ const struct route agent_routes[] = {
 	  .help = "The last hour of CPU and memory use of all containers together; ?container_id= picks one.", .need = NEED_PATH_VIEWER },
 	{ "/paddock/input", "GET", REALM_READWRITE, 0, attach_input_socket,
 	  .help = "ATTACH_CONTAINER_INPUT as a WebSocket, with one ProcessIO in JSON a message: ?container_id=PARENT.CHILD.", .need = NEED_PATH_OPERATOR },
+	{ "/paddock/volumes", "GET", REALM_READONLY, 0, external_route_list,
+	  .help = "The external volumes that this agent has mounted, each with its last user.", .need = NEED_PATH_VIEWER },
+	{ "/paddock/volumes", "DELETE", REALM_READWRITE, 0, external_route_remove,
+	  .help = "Has a plugin remove an external volume: ?driver=&name=. With keep_data=true the agent only forgets it.", .need = NEED_ADMIN },
 	{ "/containerizer/debug", "GET", REALM_READONLY, ROUTE_ACL, on_pending,
 	  .help = "Launches that wait for the fetcher.", .need = NEED_VIEWER },
 	{ "/files/browse", "GET", REALM_READONLY, 0, on_files,

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "agent/catalog_io.h"
+#include "agent/external_io.h"
 #include "agent/isolation_io.h"
 #include "agent/measures_io.h"
 #include "agent/oversubscription_io.h"
@@ -278,6 +279,7 @@ static void on_ended(void *owner)
 	feeds_release(&s->feeds);
 	waiters_release(s);
 	searches_release(s);
+	external_requests_release(s);
 	catalog_keeper_free(s->catalog_keeper);
 	launches_release(s);
 	oversubscription_close(s);

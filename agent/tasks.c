@@ -39,6 +39,31 @@ bool ag_task_live(const struct ag_task *t)
 	return !field_state_terminal(ag_task_state(t));
 }
 
+bool ag_task_is_unmounting(const struct ag_task *t)
+{
+	const Mesos__ContainerInfo *info = t->saved->info->container;
+	const struct ag_executor *x = t->executor;
+
+	/* Only the command executor's container ends with its task. */
+	if (info == NULL || x == NULL || !x->saved->generated || x->saved->exited ||
+	    ag_task_live(t))
+		return false;
+	for (size_t i = 0; i < info->n_volumes; i++) {
+		const Mesos__Volume__Source *source = info->volumes[i]->source;
+
+		if (source != NULL && source->docker_volume != NULL)
+			return true;
+	}
+	return false;
+}
+
+Mesos__TaskState ag_task_told_state(const struct ag_task *t)
+{
+	size_t count = t->saved->n_statuses - ag_task_is_unmounting(t);
+
+	return count > 0 ? t->saved->statuses[count - 1]->state : STATE(STAGING);
+}
+
 Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t)
 {
 	Mesos__Task *m = message_new(&mesos__task__descriptor, &a->scratch);
@@ -51,11 +76,11 @@ Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t)
 	m->agent_id = info->agent_id;
 	if (t->executor != NULL && !t->executor->saved->generated)
 		m->executor_id = t->executor->saved->info->executor_id;
-	m->state = ag_task_state(t);
+	m->state = ag_task_told_state(t);
 	m->resources = info->resources;
 	m->n_resources = info->n_resources;
 	m->statuses = saved->statuses;
-	m->n_statuses = saved->n_statuses;
+	m->n_statuses = saved->n_statuses - ag_task_is_unmounting(t);
 	m->labels = info->labels;
 	m->discovery = info->discovery;
 	m->container = info->container;
@@ -68,10 +93,10 @@ Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t)
 		m->limits[i]->key = info->limits[i]->key;
 		m->limits[i]->value = info->limits[i]->value;
 	}
-	if (saved->n_statuses > 0) {
-		const Mesos__TaskStatus *sent = saved->n_updates > 0
+	if (m->n_statuses > 0) {
+		const Mesos__TaskStatus *sent = saved->n_updates > ag_task_is_unmounting(t)
 							? saved->updates[0]
-							: saved->statuses[saved->n_statuses - 1];
+							: saved->statuses[m->n_statuses - 1];
 
 		FIELD_SET(m, status_update_state, sent->state);
 		FIELD_SET(m, status_update_uuid, sent->uuid);

@@ -14,7 +14,8 @@ static void send_first(struct agent *a, struct ag_task *t)
 	Mesos__Internal__StatusUpdateMessage m = MESOS__INTERNAL__STATUS_UPDATE_MESSAGE__INIT;
 	Mesos__Internal__StatusUpdate u = MESOS__INTERNAL__STATUS_UPDATE__INIT;
 
-	if (!a->registered || t->saved->n_updates == 0 || t->framework->saved->removed)
+	if (!a->registered || t->saved->n_updates == 0 || t->framework->saved->removed ||
+	    (t->saved->n_updates == 1 && ag_task_is_unmounting(t)))
 		return;
 	u.status = t->saved->updates[0];
 	u.framework_id = t->saved->framework_id;
@@ -22,7 +23,7 @@ static void send_first(struct agent *a, struct ag_task *t)
 	u.slave_id = u.status->agent_id;
 	u.timestamp = u.status->timestamp;
 	FIELD_SET(&u, uuid, u.status->uuid);
-	FIELD_SET(&u, latest_state, ag_task_state(t));
+	FIELD_SET(&u, latest_state, ag_task_told_state(t));
 	m.update = &u;
 	m.pid = a->cfg.pid;
 	ag_to_master(a, &m);
@@ -120,6 +121,20 @@ void ag_task_end(struct agent *a, struct ag_task *t, const struct ag_cause *caus
 	FIELD_SET(&s, reason, cause->reason);
 	FIELD_SET(&s, uuid, ag_uuid(a)->value);
 	enqueue(a, t, &s);
+}
+
+void ag_task_amend_end(struct agent *a, struct ag_task *t, const char *sentence)
+{
+	Mesos__TaskStatus **last = &t->saved->updates[t->saved->n_updates - 1];
+	Mesos__TaskStatus *before = *last, s = *before;
+	char *message = pk_asprintf("%s%s%s", s.message != NULL ? s.message : "",
+				    s.message != NULL ? ". " : "", sentence);
+
+	s.message = message;
+	*last = heap_message(&s);
+	heap_message_free(before);
+	free(message);
+	ag_save_task(a, t);
 }
 
 static bool was_received(const struct ag_task *t, const Mesos__TaskStatus *s)

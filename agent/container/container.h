@@ -68,6 +68,9 @@ struct container_spec { /* borrowed for the call */
 	 * nested containers. It gets no host path and no privilege, which they might inherit. */
 	bool unauthorized_root;
 	struct container_group group;
+	/* The app and the group path that the agent notes as the user of an external volume. Both may
+	 * be NULL. */
+	const char *app, *group_path;
 	/* Optional. Returns the directory that no link in this host path may lead out of, or NULL.
 	 * The result must stay valid until container_launch returns. */
 	const char *(*granted_directory)(void *owner, const char *host_path);

@@ -1,5 +1,5 @@
 /*
- * container/engine.h - calls to a Docker Engine on its socket. Blocks.
+ * container/engine.h - calls to a Docker Engine, or to one of Docker's plugins, on its socket. Blocks.
  *
  * Each call asks for API 1.44, or for the Engine's newest if that is older: from 1.41 (Engine 20.10)
  * to 1.44 our requests mean the same. The version is agreed anew for each call, since an Engine can
@@ -17,6 +17,8 @@
 struct engine {
 	struct pk_arena *a;
 	const char *socket;
+	const char *
+		plugin; /* the name of a volume plugin, whose calls have no version; NULL: the Engine */
 	int timeout_ms;   /* the longest silence of the Engine */
 	bool cancellable; /* as in container/sys.h */
 };

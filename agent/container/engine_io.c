@@ -33,6 +33,10 @@ const char *engine_request(const struct record *r, const char *method, const cha
 
 static int unreachable(const struct engine *e, const char *why, struct pk_err *err)
 {
+	if (e->plugin != NULL)
+		return pk_err_set(err, PK_EAGAIN,
+				  "The volume plugin %s at %s cannot be reached: %s", e->plugin,
+				  e->socket, why);
 	return pk_err_set(err, PK_EAGAIN, "The Docker Engine at %s cannot be reached: %s",
 			  e->socket, why);
 }
@@ -44,6 +48,11 @@ static int receive(const struct engine *e, int fd, void *to, size_t bytes, struc
 	while ((n = recv(fd, to, bytes, MSG_DONTWAIT)) < 0 && errno == EAGAIN) {
 		int rc = sys_wait(fd, e->timeout_ms, e->cancellable, err);
 
+		if (rc == PK_ETIMEDOUT && e->plugin != NULL)
+			return pk_err_set(err, PK_EAGAIN,
+					  "The volume plugin %s has not answered within %g s "
+					  "(--paddock.volumePluginTimeout)",
+					  e->plugin, e->timeout_ms / 1000.0);
 		if (rc != 0)
 			return rc == PK_ETIMEDOUT ? unreachable(e, "it does not answer", err) : rc;
 	}
@@ -53,7 +62,7 @@ static int receive(const struct engine *e, int fd, void *to, size_t bytes, struc
 int engine_read(const struct engine *e, int fd, struct pk_buf *to, struct pk_err *err)
 {
 	if (to->len > SYS_FILE_BYTES_MAX)
-		return pk_err_set(err, PK_ELIMIT, "The Docker Engine's answer has no end");
+		return pk_err_set(err, PK_ELIMIT, "The answer from %s has no end", e->socket);
 	int n = receive(e, fd, pk_buf_reserve(to, PIECE_BYTES), PIECE_BYTES, err);
 
 	to->len += n > 0 ? (size_t)n : 0;
@@ -104,11 +113,21 @@ static int refusal(const struct engine *e, int fd, int status, struct pk_err *er
 	const char *message = read_body(e, fd, err);
 	json_t *reply = json_loads(message, 0, NULL);
 
-	json_unpack(reply, "{ss}", "message", &message);
-	pk_err_set(err, status == 404 ? PK_ENOENT : PK_EIO, "Docker Engine: %s",
+	json_unpack(reply, "{ss}", e->plugin != NULL ? "Err" : "message", &message);
+	pk_err_set(err, status == 404 ? PK_ENOENT : PK_EIO, "%s: %s",
+		   e->plugin != NULL ? arena_printf(e->a, "The volume plugin %s", e->plugin)
+				     : "Docker Engine",
 		   text_set(message) ? message : arena_printf(e->a, "status %d", status));
 	json_decref(reply);
 	return err->code;
+}
+
+/* A server that has stopped with a full backlog would block connect for ever. */
+static bool limit_connect(const struct engine *e, int fd)
+{
+	struct timeval limit = { e->timeout_ms / 1000, e->timeout_ms % 1000 * 1000L };
+
+	return setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0;
 }
 
 static int send_request(const struct engine *e, const char *request, const char *field,
@@ -124,7 +143,8 @@ static int send_request(const struct engine *e, const char *request, const char 
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), status;
 
 	snprintf(address.sun_path, sizeof(address.sun_path), "%s", e->socket);
-	if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
+	if (fd < 0 || (e->plugin != NULL && !limit_connect(e, fd)) ||
+	    connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
 	    !sys_send(fd, pk_bytes_str(text)))
 		status = unreachable(e, strerror(errno), err);
 	else if ((status = read_head(e, fd, head, err)) >= 400)
@@ -158,7 +178,8 @@ int engine_open(const struct engine *e, const char *request, const char *field, 
 {
 	char head[HEAD_BYTES_MAX] = "";
 
-	return send_versioned(e, request, field, body, head, err);
+	return (e->plugin != NULL ? send_request : send_versioned)(e, request, field, body, head,
+								   err);
 }
 
 int engine_is_link(const struct engine *e, const char *request, bool *link, struct pk_err *err)

@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "container/external.h"
 #include "container/image_cache.h"
 #include "container/reference.h"
 #include "container/runtime.h"
@@ -21,7 +23,11 @@ static const char usage[] =
 	"  clean FOLDER                     remove what a killed supervisor has left\n"
 	"  run FOLDER                       run one command in a container\n"
 	"  sweep CONTAINERS SOCKET          remove the agent's orphans from Docker\n"
-	"  prune STORE REGISTRY [IMAGE...]  remove all unused images but these\n";
+	"  prune STORE REGISTRY [IMAGE...]  remove all unused images but these\n"
+	"  volumes FOLDER                   list the agent's external volumes as JSON\n"
+	"  forget-volume FOLDER DRIVER NAME drop an external volume from that list\n"
+	"  remove-volume FOLDER DRIVER NAME PLUGINS MILLISECONDS\n"
+	"                                   have its plugin remove it too\n";
 
 static int attend(struct pk_arena *a, const char *dir, void (*serve)(struct record *),
 		  struct pk_err *err)
@@ -49,6 +55,31 @@ static int prune(struct pk_arena *a, const char *store, const char *registry, ch
 	return image_cache_prune(store, keep, err);
 }
 
+static int list_volumes(struct pk_arena *a, const char *dir, struct pk_err *err)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	external_list(a, dir, &text);
+	int rc = sys_send(STDOUT_FILENO, pk_buf_bytes(&text)) ? 0 : pk_err_sys(err, errno, "write");
+
+	pk_buf_release(&text);
+	return rc;
+}
+
+/* Takes FOLDER DRIVER NAME, and then either NULL or PLUGINS MILLISECONDS. */
+static int remove_volume(struct pk_arena *a, char **args, struct pk_err *err)
+{
+	struct external_removal removal = { .dir = args[0],
+					    .driver = args[1],
+					    .name = args[2],
+					    .plugin_dirs = args[3],
+					    .keeps_data = args[3] == NULL };
+
+	if (!removal.keeps_data)
+		removal.timeout_ms = (int)strtol(args[4], NULL, 10);
+	return external_remove(a, &removal, err);
+}
+
 /* Runs the subcommand. Returns 1 if the arguments match no usage. */
 static int dispatch(struct pk_arena *a, int argc, char **argv, struct pk_err *err)
 {
@@ -56,6 +87,11 @@ static int dispatch(struct pk_arena *a, int argc, char **argv, struct pk_err *er
 		return docker_sweep(a, argv[3], argv[2], err);
 	if (argc >= 4 && strcmp(argv[1], "prune") == 0)
 		return prune(a, argv[2], argv[3], argv + 4, err);
+	if (argc == 3 && strcmp(argv[1], "volumes") == 0)
+		return list_volumes(a, argv[2], err);
+	if ((argc == 5 && strcmp(argv[1], "forget-volume") == 0) ||
+	    (argc == 7 && strcmp(argv[1], "remove-volume") == 0))
+		return remove_volume(a, argv + 2, err);
 	if (argc != 3 || fcntl(HELPER_FD, F_SETFD, FD_CLOEXEC) != 0)
 		return 1;
 	sys_keep_only(HELPER_FD);
@@ -87,5 +123,7 @@ int main(int argc, char **argv)
 		fputs(usage, stderr);
 	else if (rc < 0)
 		fprintf(stderr, HELPER_PROGRAM ": %s\n", err.text);
+	if (rc == PK_EEXIST)
+		return EXTERNAL_IN_USE_STATUS;
 	return rc > 0 ? 2 : rc < 0;
 }

@@ -3,6 +3,9 @@
  */
 #include "container/plan_impl.h"
 
+#include "container/external.h"
+#include "container/plugin.h"
+
 static bool climbs(struct planner *p, const char *path)
 {
 	return strstr(arena_printf(p->a, "/%s/", path), "/../") != NULL;
@@ -42,13 +45,48 @@ static int from_sandbox(struct planner *p, Ct__Mount *m, const char *path, bool 
 	return 0;
 }
 
+static int from_plugin(struct planner *p, Ct__Mount *m, const char *name)
+{
+	Ct__Plugins *plugins = p->plan->plugins = ARENA_NEW(p->a, ct__plugins);
+	size_t count = 0;
+
+	m->external = name;
+	for (size_t i = 0; i < p->plan->n_mounts; i++)
+		count += text_set(p->plan->mounts[i]->external);
+	if (count > PLUGIN_VOLUMES_MAX)
+		return PLAN_REFUSE(p, "A container can have at most %d external volumes",
+				   PLUGIN_VOLUMES_MAX);
+	plugins->dirs = p->s->o->plugin_dirs;
+	plugins->timeout_ms = p->s->o->plugin_timeout_ms;
+	plugins->records_dir = arena_printf(p->a, "%s/" EXTERNAL_DIR, p->s->work_dir);
+	plugins->app = p->spec->app != NULL ? p->spec->app : "";
+	plugins->group_path = p->spec->group_path != NULL ? p->spec->group_path : "";
+	/* Any other option may name storage that the task was not granted. */
+	for (size_t i = 0; i < m->n_driver_options; i++) {
+		if (strcmp(m->driver_options[i]->key, "size") != 0)
+			return plan_need_root(p, "A Docker volume with driver options");
+	}
+	return 0;
+}
+
 static int from_driver(struct planner *p, Ct__Mount *m, const char *name, const char *driver)
 {
-	m->kind = CT__MOUNT__KIND__DOCKER_VOLUME;
-	m->source = name;
 	m->driver = driver;
+	if (p->engine) {
+		m->kind = CT__MOUNT__KIND__DOCKER_VOLUME;
+		m->source = name;
+	}
+	if (plugin_is_driver_name(driver) && plugin_is_volume_name(p->a, name))
+		return from_plugin(p, m, name);
+	if (!p->engine && plugin_is_driver_name(driver))
+		return PLAN_REFUSE(p,
+				   "An external volume's name has 1 to %d bytes, no control "
+				   "character and no part '..': '%.200s'",
+				   PLUGIN_VOLUME_BYTES_MAX, name);
 	if (!p->engine)
-		return PLAN_REFUSE(p, "The Docker volume '%s' needs the docker containerizer",
+		return PLAN_REFUSE(p,
+				   "The Docker volume '%s' needs the docker containerizer, or a "
+				   "driver that is a plugin with a socket of its own (dvdi/driver)",
 				   name);
 	if (m->n_driver_options == 0)
 		return 0;

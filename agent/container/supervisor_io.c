@@ -20,6 +20,7 @@
 #include "container/cgroup.h"
 #include "container/confine.h"
 #include "container/enter.h"
+#include "container/external.h"
 #include "container/pids.h"
 #include "container/quota.h"
 #include "container/sys.h"
@@ -135,7 +136,8 @@ static int start(struct supervisor *s, struct pk_err *err)
 		return err->code;
 	for (size_t i = 0; i < r->plan->n_notices; i++)
 		dprintf(STDERR_FILENO, "%s\n", r->plan->notices[i]);
-	if (volumes_claim(r, err) != 0 || env_files_read(r, err) != 0)
+	if (volumes_claim(r, err) != 0 || env_files_read(r, err) != 0 ||
+	    external_mount(r, err) != 0)
 		return err->code;
 	if (!r->plan->debug && runtime_of(r->plan)->prepare(r, err) != 0)
 		return err->code;
@@ -358,7 +360,7 @@ static void merge_exit(Ct__End *end, const Ct__End *exit)
 }
 
 /* The end is reported even while the Engine is away. The Docker container is removed when the
- * Engine is back. */
+ * Engine is back. A volume plugin that does not answer is treated in the same way. */
 static void finish(struct supervisor *s, Ct__End *why)
 {
 	struct record *r = s->r;
@@ -379,14 +381,17 @@ static void finish(struct supervisor *s, Ct__End *why)
 	bool removed = r->plan->debug || runtime->remove(r);
 
 	pid_kill_children();
+	bool unmounted = external_unmount(r, false);
+
 	quota_release(r);
 	sys_remove(record_path(r, "secrets"));
 	r->state->finished = true;
 	publish(r);
 	close(HELPER_FD);
-	for (int attempt = 0; !removed && attempt < REMOVE_ATTEMPTS; attempt++) {
+	for (int attempt = 0; !(removed && unmounted) && attempt < REMOVE_ATTEMPTS; attempt++) {
 		sys_sleep(REMOVE_PAUSE_MS);
-		removed = runtime->remove(r);
+		removed = removed || runtime->remove(r);
+		unmounted = unmounted || external_unmount(r, true);
 	}
 }
 

@@ -221,6 +221,19 @@ static void give_if_fresh(const struct record *r, const Ct__Mount *m, const stru
 	sys_close(fd);
 }
 
+/* Gives the task a new file system, which is root's and has nothing but lost+found. */
+static void give_external(const struct record *r, const char *mountpoint, const struct identity *id)
+{
+	struct stat st;
+
+	if (stat(mountpoint, &st) != 0 || st.st_uid != 0)
+		return;
+	struct words names = sys_list(r->a, mountpoint);
+
+	if (names.n_all == 0 || (names.n_all == 1 && strcmp(names.all[0], "lost+found") == 0))
+		pk_ignore(chown(mountpoint, id->uid, id->gid), "some file systems have no owners");
+}
+
 void volumes_hand_over(const struct record *r, const struct identity *id)
 {
 	if (id->uid == 0 || geteuid() != 0)
@@ -228,6 +241,8 @@ void volumes_hand_over(const struct record *r, const struct identity *id)
 	for (size_t i = 0; i < r->plan->n_mounts; i++) {
 		if (text_set(r->plan->mounts[i]->within) && !r->plan->mounts[i]->read_only)
 			give_if_fresh(r, r->plan->mounts[i], id);
+		if (text_set(r->plan->mounts[i]->mountpoint) && !r->plan->mounts[i]->read_only)
+			give_external(r, r->plan->mounts[i]->mountpoint, id);
 	}
 	for (size_t i = 0; i < r->limits->n_volumes && !r->plan->holds_tasks; i++) {
 		if (!r->limits->volumes[i]->read_only)
