@@ -17,19 +17,20 @@ const APPS = [
 const cluster = new Cluster();
 const tab = await Tab.open();
 
-async function shoot(name: string, height: number, daemon: { url: string }, text: string | RegExp) {
+async function shoot(name: string, height: number, daemon: { url: string }, text: string | RegExp, last = "main") {
   await tab.page.setViewportSize({ width: WIDTH, height });
   await tab.page.goto(daemon.url);
   await tab.shows(text);
+  await tab.page.waitForSelector(last);
   await tab.page.screenshot({ path: join(process.argv[2] ?? ".", `${name}.png`) });
 }
 
 try {
-  await cluster.up("--agents", "3");
+  await cluster.up("--agents", "3", "--servers", "3");
   const file = join(cluster.folder, "apps.json");
   writeFileSync(file, JSON.stringify(APPS));
   await cluster.paddock("app", "deploy", "--wait", "60s", file);
-  await shoot("overview", 670, await cluster.daemon("gateway"), /Nothing needs a look/);
+  await shoot("overview", 560, await cluster.daemon("gateway"), /Nothing needs a look/, "a[href*='agents/']");
   await shoot("services", 440, { url: `${(await cluster.daemon("gateway")).url}/ui/#/services` }, "reports");
 } finally {
   await Promise.all([tab.close(), cluster.down()]);
