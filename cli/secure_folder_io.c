@@ -172,11 +172,12 @@ static int save_context(struct remote *r, const char *folder, const char *gatewa
 	if (is_new)
 		c.identity_file = pk_strdup(identity.text);
 	for (size_t i = 0; i < hosts.count; i++) {
-		char *gateway = pk_asprintf("%s:%s", hosts.items[i], gateway_port);
+		struct pk_buf gateway = PK_BUF_INIT;
 
-		if (!pk_strs_has(&c.gateways, gateway))
-			pk_strs_add(&c.gateways, pk_bytes_str(gateway));
-		free(gateway);
+		seed_add_endpoint(&gateway, hosts.items[i], gateway_port);
+		if (!pk_strs_has(&c.gateways, pk_buf_str(&gateway)))
+			pk_strs_add(&c.gateways, pk_buf_bytes(&gateway));
+		pk_buf_release(&gateway);
 	}
 	if (rc == 0 && (rc = secrets_load(r, "ca.pem", &ca)) == 0)
 		rc = context_save(&c, pk_buf_bytes(&ca), &r->err);

@@ -328,7 +328,9 @@ static void follow_controls(struct zkc_io *io)
 
 		s->port = io->servers[0].port;
 		snprintf(s->host, sizeof(s->host), "%s", cluster->controls[i]);
-		snprintf(s->text, sizeof(s->text), "%s:%u", cluster->controls[i], s->port);
+		snprintf(s->text, sizeof(s->text),
+			 strchr(s->host, ':') != NULL ? "[%s]:%u" : "%s:%u", cluster->controls[i],
+			 s->port);
 	}
 	io->server_count = count;
 	zkc_set_server_count(io->client, count);

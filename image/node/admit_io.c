@@ -38,13 +38,15 @@ static struct zkc_io *open_store(struct node *n, struct pk_err *err)
 		config.client.timeout_ms = SESSION_MS;
 		return zkc_io_new(n->machine.loop, &config, err);
 	}
-	char *server = pk_asprintf("%s:%s", node_local_ip(n),
-				   seed_text(n->seed, "store.clientPort"));
-	const struct zkc_io_config config = { .servers = server, .client.timeout_ms = SESSION_MS };
+	struct pk_buf server = PK_BUF_INIT;
+
+	seed_add_endpoint(&server, node_local_ip(n), seed_text(n->seed, "store.clientPort"));
+	const struct zkc_io_config config = { .servers = pk_buf_str(&server),
+					      .client.timeout_ms = SESSION_MS };
 	struct zkc_io *io = zkc_io_new(n->machine.loop, &config, err);
 	struct trust_text login = trust_store_login(value_text(n->state, "key"));
 
-	free(server);
+	pk_buf_release(&server);
 	if (io != NULL)
 		zkc_add_auth(zkc_io_client(io), "digest", pk_bytes_str(login.text), on_logged_in,
 			     n);

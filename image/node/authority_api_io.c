@@ -261,7 +261,7 @@ static void sign_all(struct authority *a, struct net_http_req *r, json_t *change
 
 	pk_strs_add(&hosts, pk_bytes_str(value_str(change, "name")));
 	pk_strs_add(&hosts, pk_bytes_str(address));
-	if (!seed_is_ipv4(address))
+	if (!seed_is_ip(address))
 		pk_strs_add(&hosts, pk_bytes_str(net_addr_ip_text(net_http_peer(r), ip)));
 	json_object_foreach (value_at(change, "requests"), kind, text) {
 		struct trust_cert_request request = renew_request(a, trust_kind_parse(kind), id,

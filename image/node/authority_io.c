@@ -138,8 +138,9 @@ static void add_server(struct authority *a, struct pk_strs *seen, const json_t *
 	if (pk_strs_has(seen, json_string_value(host)))
 		return;
 	pk_strs_add(seen, pk_bytes_str(json_string_value(host)));
-	pk_buf_printf(&a->store_servers, "%s%s:%s", seen->count > 1 ? "," : "",
-		      json_string_value(host), seed_text(a->node->seed, "store.secureClientPort"));
+	pk_buf_add_str(&a->store_servers, seen->count > 1 ? "," : "");
+	seed_add_endpoint(&a->store_servers, json_string_value(host),
+			  seed_text(a->node->seed, "store.secureClientPort"));
 }
 
 struct zkc_io_config authority_store_config(struct node *n)

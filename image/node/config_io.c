@@ -2,8 +2,10 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "node/etc.h"
+#include "node/etc_site.h"
 #include "node/node_impl.h"
 #include "node/sources_io.h"
 
@@ -93,11 +95,35 @@ static int write_tls(const struct machine *m, const json_t *seed, struct pk_err 
 	return 0;
 }
 
+static int write_proxy(const struct machine *m, const json_t *seed, struct pk_err *err)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	etc_proxy(seed, &text);
+	return text.len > 0 ? write_private(m, ETC_PROXY, &text, err)
+			    : machine_remove(m, ETC_PROXY, err);
+}
+
+static int write_authorities(const struct machine *m, const json_t *seed, struct pk_err *err)
+{
+	struct pk_buf bundle = PK_BUF_INIT;
+	int rc = machine_has(m, ETC_AUTHORITIES)
+			 ? pk_file_read(machine_path(m, ETC_AUTHORITIES).text, 4 * SEED_BYTES_MAX,
+					&bundle, err)
+			 : 0;
+
+	if (rc == 0 && etc_authorities(seed, &bundle))
+		rc = machine_write(m, ETC_AUTHORITIES, pk_buf_bytes(&bundle), READ_ALL, err);
+	pk_buf_release(&bundle);
+	return rc;
+}
+
 static int apply_system(const struct machine *m, json_t *seed, struct pk_err *err)
 {
 	const char *name = seed_text(seed, "name");
 
-	if (machine_write_all(m, etc_system(seed), READ_ALL, err) < 0)
+	if (machine_write_all(m, etc_system(seed), READ_ALL, err) < 0 ||
+	    write_proxy(m, seed, err) != 0 || write_authorities(m, seed, err) != 0)
 		return err->code;
 	if (*m->root == '\0' && sethostname(name, strlen(name)) != 0)
 		return pk_err_sys(err, errno, "set the host name");

@@ -158,7 +158,8 @@ static void on_installed(void *owner)
 static void add_gateway(const json_t *seed, const char *host, struct trust_cluster *out)
 {
 	if (out->gateway_count < TRUST_GATEWAYS_MAX)
-		snprintf(out->gateways[out->gateway_count++], TRUST_NAME_BYTES, "%.249s:%.5s", host,
+		snprintf(out->gateways[out->gateway_count++], TRUST_NAME_BYTES,
+			 seed_is_ipv6(host) ? "[%.45s]:%.5s" : "%.249s:%.5s", host,
 			 seed_text(seed, "gateway.port"));
 }
 

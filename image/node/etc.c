@@ -4,6 +4,8 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "node/disks.h"
+#include "node/etc_site.h"
 #include "node/members.h"
 #include "node/placement.h"
 #include "trust/cluster.h"
@@ -27,34 +29,14 @@ static void PK_PRINTF(3, 4) put(json_t *files, struct pk_buf *content, const cha
 	pk_buf_release(content);
 }
 
-/* A line NAME=ITEM for each item of a list; returns their number. */
-static size_t add_items(struct pk_buf *out, const char *name, const json_t *seed, const char *key)
+/* Appends a line NAME=ITEM for each item of a list. */
+static void add_items(struct pk_buf *out, const char *name, const json_t *seed, const char *key)
 {
 	struct pk_strs items = seed_list(seed, key);
-	size_t count = items.count;
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < items.count; i++)
 		pk_buf_printf(out, "%s=%s\n", name, items.items[i]);
 	pk_strs_release(&items);
-	return count;
-}
-
-static void put_link(json_t *files, const json_t *seed, const char *link, int link_len)
-{
-	static const char *const fields[][2] = { { "address", "Address" },
-						 { "gateway", "Gateway" },
-						 { "dns", "DNS" } };
-	struct pk_buf text = PK_BUF_INIT;
-
-	pk_buf_printf(&text, "[Match]\nName=%.*s\n\n[Network]\n", link_len, link);
-	for (size_t i = 0; i < PK_COUNT(fields); i++) {
-		char *key = pk_asprintf("net.%.*s.%s", link_len, link, fields[i][0]);
-
-		if (add_items(&text, fields[i][1], seed, key) == 0 && i == 0)
-			pk_buf_add_str(&text, "DHCP=yes\n");
-		free(key);
-	}
-	put(files, &text, "/etc/systemd/network/10-%.*s.network", link_len, link);
 }
 
 static void put_names(json_t *files, const json_t *seed)
@@ -64,22 +46,19 @@ static void put_names(json_t *files, const json_t *seed)
 	json_object_set_new(files, "/etc/hostname", json_sprintf("%s\n", name));
 	json_object_set_new(files, "/etc/hosts",
 			    json_sprintf("127.0.0.1 localhost\n::1 localhost\n%s %s\n",
-					 seed_is_ipv4(address) ? address : "127.0.1.1", name));
+					 seed_is_ip(address) ? address : "127.0.1.1", name));
 }
 
 json_t *etc_system(json_t *seed)
 {
 	struct pk_buf text = PK_BUF_INIT, ssh_keys = PK_BUF_INIT;
-	json_t *files = json_object(), *value;
+	json_t *files = etc_links(seed), *value;
 	const char *key;
 
 	put_names(files, seed);
+	json_object_update_new(files, disks_marks(seed));
 	json_object_foreach (seed, key, value) {
-		if (fnmatch("net.*.*", key, 0) == 0) {
-			const char *link = seed_suffix(key, "net.");
-
-			put_link(files, seed, link, (int)(strrchr(link, '.') - link));
-		} else if (strcmp(key, "ntp") == 0) {
+		if (strcmp(key, "ntp") == 0) {
 			pk_buf_add_str(&text, "[Time]\n");
 			add_items(&text, "NTP", seed, key);
 			put(files, &text, "/etc/systemd/timesyncd.conf.d/seed.conf");
@@ -119,9 +98,10 @@ static char *member_list(json_t *members, const char *scheme, const char *port)
 	const char *number;
 	json_t *host;
 
-	json_object_foreach (members, number, host)
-		pk_buf_printf(&hosts, "%s%s%s:%s", hosts.len > 0 ? "," : "", scheme,
-			      json_string_value(host), port);
+	json_object_foreach (members, number, host) {
+		pk_buf_printf(&hosts, "%s%s", hosts.len > 0 ? "," : "", scheme);
+		seed_add_endpoint(&hosts, json_string_value(host), port);
+	}
 	char *list = pk_strdup(pk_buf_str(&hosts));
 	pk_buf_release(&hosts);
 	return list;
@@ -217,6 +197,8 @@ static json_t *store_keys(const struct etc_input *in)
 	if (needs_peer_key(in))
 		json_object_set_new(keys, "paddock.peerKeyFile",
 				    json_sprintf("%s%s", in->root, peer_key_path(in)));
+	if (seed_text(in->seed, "disk.log") != NULL)
+		json_object_set_new(keys, "dataLogDir", json_sprintf("%s" DISKS_LOG_DIR, in->root));
 	if (in->secure)
 		json_object_set_new(keys, "paddock.securityDir", security_dir(in, DAEMON_STORE));
 	for (size_t i = 0; i < PK_COUNT(chosen); i++)
@@ -255,7 +237,19 @@ static void put_store(json_t *files, const struct etc_input *in, json_t *members
 
 static const char *listen_ip(const struct etc_input *in)
 {
-	return in->ip != NULL ? in->ip : "0.0.0.0";
+	if (in->ip != NULL)
+		return in->ip;
+	return seed_is_ipv6(in->address) ? "::" : "0.0.0.0";
+}
+
+static json_t *own_endpoint(const struct etc_input *in, const char *port)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	seed_add_endpoint(&text, in->address, port);
+	json_t *value = json_string(pk_buf_str(&text));
+	pk_buf_release(&text);
+	return value;
 }
 
 /* A secure daemon itself goes from the usual client port to the TLS port, but dials another as it is. */
@@ -279,7 +273,7 @@ static json_t *mesos_flags(const struct etc_input *in, json_t *members, const ch
 	return json_pack("{s:o, s:s+, s:s, s:s, s:s*}", zk_flag, store_url(in, members, "/mesos"),
 			 "work_dir", in->root, work_dir, "hostname", in->address, "ip",
 			 listen_ip(in), "advertise_ip",
-			 seed_is_ipv4(in->address) ? in->address : NULL);
+			 seed_is_ip(in->address) ? in->address : NULL);
 }
 
 static json_t *master_flags(const struct etc_input *in, json_t *members)
@@ -300,8 +294,15 @@ static json_t *master_flags(const struct etc_input *in, json_t *members)
 static json_t *agent_flags(const struct etc_input *in, json_t *members)
 {
 	json_t *flags = mesos_flags(in, members, "master", ETC_AGENT_DIR);
+	char *mount_disks = disks_for_agent(in->seed);
 
 	set_text(flags, "containerizers", "auto");
+	if (seed_text(in->seed, "disk.images") != NULL)
+		json_object_set_new(flags, "docker_store_dir",
+				    json_sprintf("%s" DISKS_IMAGES_DIR, in->root));
+	if (mount_disks != NULL)
+		set_text(flags, "paddock.mountDisks", mount_disks);
+	free(mount_disks);
 	/* An agent from before `paddock security enable` would lose its tasks by new attributes. */
 	if (seed_secure(in->seed))
 		json_object_set_new(flags, "attributes",
@@ -342,22 +343,20 @@ static json_t *gateway_flags(const struct etc_input *in, json_t *members)
 				  listen_ip(in), "work_dir", in->root, "/var/lib/paddock-gateway");
 
 	if (seed_runs(in->seed, "dns"))
-		json_object_set_new(
-			flags, "dns",
-			json_sprintf("%s:%s", in->address, dns_port != NULL ? dns_port : "8123"));
+		json_object_set_new(flags, "dns",
+				    own_endpoint(in, dns_port != NULL ? dns_port : "8123"));
 	if (seed_runs(in->seed, "lb"))
 		json_object_update_new(flags, json_pack("{s:o*}", "lb", balancer_list(in)));
 	if (seed_text(in->seed, "scope.http_port") != NULL)
-		json_object_set_new(
-			flags, "scope",
-			json_sprintf("%s:%s", in->address, seed_text(in->seed, "scope.http_port")));
+		json_object_set_new(flags, "scope",
+				    own_endpoint(in, seed_text(in->seed, "scope.http_port")));
 	return flags;
 }
 
 /* Port 53 of the loopback addresses stays free for a local resolver, such as systemd-resolved. */
 static json_t *dns_flags(const struct etc_input *in, json_t *members)
 {
-	bool is_fixed = in->ip == NULL && seed_is_ipv4(value_str(in->seed, "address"));
+	bool is_fixed = in->ip == NULL && seed_is_ip(value_str(in->seed, "address"));
 	const char *overlay = seed_text(in->seed, "network.overlay_range");
 
 	return json_pack("{s:o, s:s, s:s, s:s, s:s}", "zk", store_url(in, members, "/mesos"),
@@ -370,9 +369,10 @@ static json_t *dns_flags(const struct etc_input *in, json_t *members)
 static json_t *lb_flags(const struct etc_input *in, json_t *members)
 {
 	char *schedulers = member_list(members, "", seed_text(in->seed, "marathon.http_port"));
-	json_t *flags = json_pack("{s:s, s:s, s:s+, s:s, s:s*, s:s}", "marathon", schedulers,
-				  "group", "external", "work_dir", in->root, "/var/lib/paddock-lb",
-				  "ip", listen_ip(in), "bind", in->ip, "appid_port", "0");
+	json_t *flags = json_pack(
+		"{s:s, s:s, s:s+, s:s, s:s*, s:s}", "marathon", schedulers, "group", "external",
+		"work_dir", in->root, "/var/lib/paddock-lb", "ip", listen_ip(in), "bind",
+		seed_is_ipv6(in->address) ? listen_ip(in) : in->ip, "appid_port", "0");
 
 	free(schedulers);
 	return flags;
@@ -380,7 +380,7 @@ static json_t *lb_flags(const struct etc_input *in, json_t *members)
 
 static json_t *network_flags(const struct etc_input *in, json_t *members)
 {
-	bool is_ip = seed_is_ipv4(in->address) || strchr(in->address, ':') != NULL;
+	bool is_ip = seed_is_ip(in->address);
 
 	return json_pack("{s:o, s:s, s:s*, s:s, s:s}", "zk", store_url(in, members, "/mesos"),
 			 "node", seed_text(in->seed, "name"), "node_ip", is_ip ? in->address : NULL,

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/disks_io.h"
 #include "node/node_impl.h"
 
 #define ROUND_PAUSE_MS     900
@@ -250,9 +251,15 @@ static void ask(struct health *h, const struct probe *probe)
 
 static void ask_next(struct health *h)
 {
+	struct pk_err why;
+
 	while (h->next < PK_COUNT(probes) && !node_runs(h->node, probes[h->next].daemon))
 		h->next++;
-	if (h->next < PK_COUNT(probes))
+	const char *service = h->next < PK_COUNT(probes) ? daemons[probes[h->next].daemon].service
+							 : NULL;
+	if (service != NULL && disks_problem(&h->node->machine, h->node->seed, service, &why))
+		end_round(h, service, why.text);
+	else if (service != NULL)
 		ask(h, &probes[h->next]);
 	else if (authority_problem(h->node) != NULL)
 		end_round(h, "certificates", authority_problem(h->node));

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/spelling.h"
 #include "net/tracer.h"
+#include "node/disks_io.h"
 #include "node/node_impl.h"
 
 struct options {
@@ -44,16 +45,17 @@ static const struct pk_spelling spellings[] = {
 
 static const struct pk_cmd command = {
 	.name = "paddock-node",
-	.args = "configure|serve|erase",
+	.args = "configure | serve | erase | disks store|agent",
 	.about =
 		"Runs on an appliance, and on a machine after paddock cluster init or join. "
 		"configure finds the seed and writes /etc from it. serve joins the cluster, starts "
 		"the roles, judges updates and answers paddock node. erase is the last step of "
-		"paddock cluster leave.",
+		"paddock cluster leave. disks waits until an appliance's disks for that daemon are "
+		"mounted.",
 	.opts = rows,
 	.opts_count = PK_COUNT(rows),
 	.args_least = 1,
-	.args_most = 1,
+	.args_most = 2,
 };
 
 static int configure(struct machine *m, struct pk_err *err)
@@ -62,6 +64,22 @@ static int configure(struct machine *m, struct pk_err *err)
 	    (machine_remove(m, PACKAGED_PROBLEM, err) != 0 || packaged_add_users(m, err) != 0))
 		return err->code;
 	return config_boot(m, err);
+}
+
+static int prepare_disks(struct machine m, const char *service, struct pk_err *err)
+{
+	struct node n = { .machine = m };
+
+	n.machine.loop = net_loop_new(err);
+	if (n.machine.loop == NULL)
+		return err->code;
+	int rc = config_load(&n, err);
+	if (rc == 0)
+		disks_prepare(&n.machine, n.seed, service);
+	json_decref(n.seed);
+	json_decref(n.state);
+	net_loop_free(n.machine.loop);
+	return rc;
 }
 
 static int run_once(struct machine m, int (*action)(struct machine *m, struct pk_err *err),
@@ -98,14 +116,24 @@ static int fail(int status, const char *text)
 	return status;
 }
 
-static int run(const struct options *o, const char *verb)
+static bool is_command(const char *verb, const char *service)
+{
+	if (service != NULL)
+		return strcmp(verb, "disks") == 0 &&
+		       (strcmp(service, "store") == 0 || strcmp(service, "agent") == 0);
+	return strcmp(verb, "configure") == 0 || strcmp(verb, "serve") == 0 ||
+	       strcmp(verb, "erase") == 0;
+}
+
+static int run(const struct options *o, const char *verb, const char *service)
 {
 	struct machine m = { .root = o->root != NULL ? o->root : "" };
 	struct pk_err err = PK_ERR_INIT;
 	bool serves = strcmp(verb, "serve") == 0, erases = strcmp(verb, "erase") == 0;
 
-	if (!serves && !erases && strcmp(verb, "configure") != 0)
-		return fail(NET_EXIT_USAGE, "want configure, serve or erase");
+	if (!is_command(verb, service))
+		return fail(NET_EXIT_USAGE,
+			    "want configure, serve, erase, disks store or disks agent");
 	m.packaged = !machine_has(&m, PACKAGED_APPLIANCE_MARK);
 	if (erases && (!m.packaged || !machine_has(&m, PACKAGED_LEFT)))
 		return fail(NET_EXIT_USAGE,
@@ -118,8 +146,9 @@ static int run(const struct options *o, const char *verb)
 			    "paddock cluster init nor join has run; nothing was changed");
 	umask(022);
 	pk_log_setup((enum pk_log_level)o->log_level, (enum pk_log_format)o->log_format);
-	int rc = serves ? serve(m, o, &err)
-			: run_once(m, erases ? packaged_erase : configure, &err);
+	int rc = serves            ? serve(m, o, &err)
+		 : service != NULL ? prepare_disks(m, service, &err)
+				   : run_once(m, erases ? packaged_erase : configure, &err);
 	return rc == 0 ? NET_EXIT_OK : fail(NET_EXIT_START, err.text);
 }
 
@@ -140,7 +169,8 @@ int main(int argc, char **argv)
 	else if (rc == PK_CMD_VERSION)
 		pk_buf_printf(&text, "%s %s\n", command.name, PADDOCK_VERSION);
 	else
-		status = rc < 0 ? fail(NET_EXIT_USAGE, err.text) : run(&o, args.items[0]);
+		status = rc < 0 ? fail(NET_EXIT_USAGE, err.text)
+				: run(&o, args.items[0], args.count > 1 ? args.items[1] : NULL);
 	fputs(pk_buf_str(&text), stdout);
 	pk_buf_release(&text);
 	pk_strs_release(&args);

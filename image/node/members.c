@@ -26,10 +26,16 @@ json_t *members_of_config(const char *text)
 	json_t *members = json_object();
 
 	for (size_t i = 0; i < lines.count; i++) {
-		struct pk_strs parts = pk_strs_split(seed_suffix(lines.items[i], "server."), "=:");
+		const char *line = seed_suffix(lines.items[i], "server.");
+		bool is_v6 = line != NULL && strstr(line, "=[") != NULL;
+		struct pk_strs parts = pk_strs_split(line, is_v6 ? "=[]" : "=:");
 
-		if (parts.count > 2)
-			json_object_set_new(members, parts.items[0], value_string(parts.items[1]));
+		if (parts.count > 2) {
+			char *host = form_canonical(FORM_HOST, parts.items[1]);
+
+			json_object_set_new(members, parts.items[0], value_string(host));
+			free(host);
+		}
 		pk_strs_release(&parts);
 	}
 	pk_strs_release(&lines);
@@ -61,8 +67,9 @@ const char *members_number(json_t *members, const char *address)
 
 void members_line(const json_t *seed, const char *number, const char *address, struct pk_buf *out)
 {
-	pk_buf_printf(out, "server.%s=%s:%s:%d", number, address, seed_text(seed, "peer.port"),
-		      ELECTION_PORT);
+	pk_buf_printf(out, "server.%s=", number);
+	seed_add_endpoint(out, address, seed_text(seed, "peer.port"));
+	pk_buf_printf(out, ":%d", ELECTION_PORT);
 }
 
 enum admit_step members_admit(json_t *members, const char *number, const char *address,

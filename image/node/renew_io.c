@@ -102,7 +102,7 @@ static void add_own_ips(struct pk_strs *hosts, const char *name)
 	struct addrinfo *found = NULL;
 	char ip[INET_ADDRSTRLEN];
 
-	if (seed_is_ipv4(name) || getaddrinfo(name, NULL, &hints, &found) != 0)
+	if (seed_is_ip(name) || getaddrinfo(name, NULL, &hints, &found) != 0)
 		return;
 	for (struct addrinfo *i = found; i != NULL && hosts->count < TRUST_HOSTS_MAX;
 	     i = i->ai_next)

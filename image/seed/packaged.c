@@ -5,17 +5,19 @@
 int packaged_check(const json_t *seed, struct pk_err *err)
 {
 	static const char *const patterns[] = { "net.*",    "ntp",       "update.key.*", "shell",
-						"health.*", "ssh.key.*", "journal.*" };
+						"health.*", "ssh.key.*", "journal.*",    "proxy*",
+						"ca.*",     "ports.*",   "disk.*" };
 	const char *key;
 	json_t *value;
 
 	json_object_foreach ((json_t *)seed, key, value)
 		for (size_t i = 0; i < PK_COUNT(patterns); i++)
 			if (fnmatch(patterns[i], key, 0) == 0)
-				return pk_err_set(err, PK_EINVAL,
-						  "%s is only for appliances; Paddock leaves this "
-						  "machine's network, clock, journal, logins and "
-						  "updates alone",
-						  key);
+				return pk_err_set(
+					err, PK_EINVAL,
+					"%s is only for appliances; Paddock leaves this "
+					"machine's network, disks, clock, journal, logins, "
+					"certificate authorities and updates alone",
+					key);
 	return 0;
 }

@@ -3,6 +3,8 @@
 
 #include <fnmatch.h>
 
+#include "seed/prefix.h"
+
 static bool has(const json_t *seed, const char *key)
 {
 	return json_object_get(seed, key) != NULL;
@@ -83,10 +85,21 @@ int seed_refuse_passwords(const json_t *seed, struct pk_err *err)
 	return 0;
 }
 
-/* The first static IPv4 address. Returns owned, or NULL. */
+static bool is_ipv6_cluster(const json_t *seed)
+{
+	struct pk_strs hosts = seed_list(seed, has(seed, "members") ? "members" : "join");
+	bool is_v6 = hosts.count > 0 && seed_is_ipv6(hosts.items[0]);
+
+	pk_strs_release(&hosts);
+	return is_v6;
+}
+
+/* Returns owned: the first static address of the cluster's family, or NULL. */
 static json_t *static_address(json_t *seed)
 {
+	bool is_v6 = is_ipv6_cluster(seed);
 	json_t *value, *found = NULL;
+	struct prefix ip;
 	const char *key;
 
 	json_object_foreach (seed, key, value) {
@@ -94,8 +107,8 @@ static json_t *static_address(json_t *seed)
 			continue;
 		struct pk_strs parts = pk_strs_split(json_string_value(value), ", /");
 		for (size_t i = 0; found == NULL && i < parts.count; i++)
-			if (seed_is_ipv4(parts.items[i]))
-				found = json_string(parts.items[i]);
+			if (prefix_parse(&ip, parts.items[i]) && ip.is_v6 == is_v6)
+				found = json_string(prefix_format(&ip, false).text);
 		pk_strs_release(&parts);
 	}
 	return found;

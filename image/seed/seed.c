@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "seed/form.h"
+#include "seed/site.h"
 
 #define KEY_BYTES_MAX 128
 
@@ -50,8 +51,8 @@ static bool has_control(struct pk_bytes text)
 	return false;
 }
 
-int seed_set(json_t *seed, const char *key, const char *value, enum seed_mode mode,
-	     struct pk_err *err)
+static int set_canonical(json_t *seed, const char *key, const char *value, enum seed_mode mode,
+			 struct pk_err *err)
 {
 	if (!form_spelled(key, FORM_ALNUM "._-", KEY_BYTES_MAX) || strstr(key, "..") != NULL ||
 	    key[strlen(key) - 1] == '.')
@@ -77,6 +78,17 @@ int seed_set(json_t *seed, const char *key, const char *value, enum seed_mode mo
 		return pk_err_set(err, PK_ELIMIT, "more than %d keys", SEED_KEYS_MAX);
 	json_object_set_new(seed, key, value_string(value));
 	return 0;
+}
+
+int seed_set(json_t *seed, const char *key, const char *value, enum seed_mode mode,
+	     struct pk_err *err)
+{
+	const struct key *row = key_find(key);
+	char *canonical = form_canonical(row != NULL ? row->form : FORM_TEXT, value);
+	int rc = set_canonical(seed, key, canonical, mode, err);
+
+	free(canonical);
+	return rc;
 }
 
 static char *trimmed(struct pk_bytes text)
@@ -133,7 +145,8 @@ json_t *seed_parse(struct pk_bytes text, enum seed_mode mode, struct pk_err *err
 {
 	json_t *seed = json_object();
 
-	if (seed_read(seed, text, mode, err) == 0 && seed_finish(seed, err) == 0)
+	if (seed_read(seed, text, mode, err) == 0 && seed_finish(seed, err) == 0 &&
+	    (mode == SEED_SAVED || seed_site_check(seed, err) == 0))
 		return seed;
 	json_decref(seed);
 	return NULL;
@@ -199,7 +212,7 @@ bool seed_is_content(const char *key)
 {
 	const struct key *row = key_find(key);
 
-	return row != NULL && row->form == FORM_CONTENT;
+	return row != NULL && (row->form == FORM_CONTENT || row->form == FORM_CERTIFICATES);
 }
 
 void seed_content(const json_t *seed, const char *key, struct pk_buf *out)
@@ -209,6 +222,11 @@ void seed_content(const json_t *seed, const char *key, struct pk_buf *out)
 	PK_ASSERT(text != NULL);
 	int rc = pk_base64_decode(pk_bytes_str(text), out, &PK_ERR_INIT);
 	PK_ASSERT(rc == 0);
+}
+
+void seed_add_endpoint(struct pk_buf *out, const char *host, const char *port)
+{
+	pk_buf_printf(out, seed_is_ipv6(host) ? "[%s]:%s" : "%s:%s", host, port);
 }
 
 const char *seed_suffix(const char *key, const char *prefix)

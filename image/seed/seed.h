@@ -62,6 +62,10 @@ PK_CHECKED int seed_refuse_passwords(const json_t *seed, struct pk_err *err);
 const char *seed_suffix(const char *key, const char *prefix);
 
 bool seed_is_ipv4(const char *text);
-bool seed_is_host(const char *text); /* an IPv4 address or a DNS name */
+bool seed_is_ipv6(const char *text);
+bool seed_is_ip(const char *text);
+bool seed_is_host(const char *text); /* an IP address or a DNS name */
+/* Appends HOST:PORT, with brackets around an IPv6 address. */
+void seed_add_endpoint(struct pk_buf *out, const char *host, const char *port);
 
 #endif

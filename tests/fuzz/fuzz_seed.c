@@ -3,7 +3,10 @@
  * and its files stay in /etc.
  */
 #include "node/etc.h"
+#include "node/etc_site.h"
 #include "node/members.h"
+#include "node/ports.h"
+#include "seed/site.h"
 #include "seed/word.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -30,6 +33,17 @@ static void check_paths(json_t *files)
 	json_decref(files);
 }
 
+static void use_site_keys(const json_t *seed)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	pk_ignore(seed_site_check(seed, &PK_ERR_INIT), "a saved seed is used without this check");
+	etc_proxy(seed, &text);
+	etc_authorities(seed, &text);
+	ports_script(seed, ~0u, 1, &text);
+	pk_buf_release(&text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct pk_buf saved = PK_BUF_INIT;
@@ -44,6 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	PK_ASSERT(json_equal(seed, again));
 
 	json_t *members = members_of_config(pk_buf_str(&saved));
+	use_site_keys(seed);
 	check_paths(etc_system(seed));
 	check_paths(etc_roles(&(struct etc_input){ seed, members, "a", "key", "digest", "", NULL,
 						   false, false }));
