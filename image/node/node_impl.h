@@ -38,7 +38,11 @@ struct node {
 	bool roles_stopped;       /* the cluster has removed this machine */
 	bool rebooting;
 
-	struct pk_buf code, banner; /* shown while the node waits for a seed */
+	struct console {
+		struct pk_buf shown;
+		int64_t look_ms, repeat_ms; /* when the text is made, and when it is shown, again */
+	} console;
+	struct pk_buf code; /* shown while the node waits for a seed */
 	bool adopted; /* the daemon starts again: it has got a seed, or its first certificates */
 
 	struct authority *authority;
@@ -106,6 +110,11 @@ void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner);
 PK_CHECKED int packaged_add_users(struct machine *m, struct pk_err *err);
 /* Runs `paddock-node erase`: ends daemons and tasks, and deletes the cluster's data and keys. */
 PK_CHECKED int packaged_erase(struct machine *m, struct pk_err *err);
+
+/* ---- console_io.c ---- */
+
+/* Keeps an appliance's consoles up to date. */
+void console_tick(struct node *n);
 
 /* ---- trace_io.c ---- */
 

@@ -33,6 +33,7 @@ static void on_tick(void *owner)
 {
 	struct node *n = owner;
 
+	console_tick(n);
 	if (n->seed == NULL) {
 		waiting_tick(n);
 		return;
@@ -101,7 +102,7 @@ static void on_ended(void *owner)
 	json_decref(n->state);
 	pk_buf_release(&n->boot_id);
 	pk_buf_release(&n->code);
-	pk_buf_release(&n->banner);
+	pk_buf_release(&n->console.shown);
 }
 
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)

@@ -1,8 +1,5 @@
 /* A node without a seed. Its code keys the TLS handshake, so each side proves that it knows the
  * code. */
-#include <ifaddrs.h>
-#include <stdio.h>
-
 #include "base/log.h"
 #include "node/node_impl.h"
 
@@ -55,48 +52,6 @@ int waiting_start(struct node *n, struct pk_err *err)
 	return n->http != NULL ? 0 : err->code;
 }
 
-static void add_addresses(const struct node *n, struct pk_buf *out)
-{
-	struct ifaddrs *all = NULL;
-
-	if (n->ip != NULL)
-		pk_buf_printf(out, "Address: %s:%u\n", n->ip, n->port);
-	if (n->ip != NULL || getifaddrs(&all) != 0)
-		return;
-	for (const struct ifaddrs *one = all; one != NULL; one = one->ifa_next) {
-		char text[NET_ADDR_TEXT_BYTES];
-		struct net_addr address;
-
-		if (one->ifa_addr == NULL ||
-		    net_addr_from_sockaddr(&address, one->ifa_addr, &PK_ERR_INIT) != 0 ||
-		    net_addr_is_loopback(&address) || address.scope_id != 0)
-			continue;
-		address.port = n->port;
-		pk_buf_printf(out, "Address: %s\n", net_addr_text(&address, text));
-	}
-	freeifaddrs(all);
-}
-
-/* Shows the banner. It is shown again whenever DHCP changes its content. */
-static void show_banner(struct node *n)
-{
-	struct pk_buf banner = PK_BUF_INIT, refusal = PK_BUF_INIT;
-
-	config_refusal(&n->machine, &refusal);
-	if (refusal.len > 0)
-		pk_buf_printf(&banner, "The seed was refused: %s\n", pk_buf_str(&refusal));
-	pk_buf_add_str(&banner,
-		       "This node waits for: paddock node adopt ADDRESS SEED --code CODE\n");
-	add_addresses(n, &banner);
-	pk_buf_printf(&banner, "Code: %s\n", pk_buf_str(&n->code));
-	if (!pk_bytes_eq(pk_buf_bytes(&banner), pk_buf_bytes(&n->banner)))
-		pk_ignore(dprintf(fileno(stdout), "%s", pk_buf_str(&banner)),
-			  "there is no other console");
-	pk_buf_release(&refusal);
-	pk_buf_release(&n->banner);
-	n->banner = banner;
-}
-
 static void on_network_restarted(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
@@ -108,10 +63,8 @@ static void on_network_restarted(void *owner, bool ok, const char *output)
 
 void waiting_tick(struct node *n)
 {
-	if (!n->adopted) {
-		show_banner(n);
+	if (!n->adopted)
 		return;
-	}
 	/* Restart the network only after the answer has left, because the address may change. */
 	net_timer_stop(n->timer);
 	machine_run(&n->machine,

@@ -84,12 +84,17 @@ def waiting_and_api() -> None:
     with new_site() as site:
         node = site.add()
         node.write("efi/seed/node.conf", b"nmae=n1\n")
+        node.write("dev/tty0", b"")
         node.boot()
         code = node.wait_logged(r"line 1: unknown key nmae; did you mean name[\s\S]*Code: (\S+)\n")[1]
         seed = node.seed(f"members={node.ip}")
         site.paddock("node", "adopt", node.api, seed, "--code", "AAAAA" * 4, status=3, says="--code")
+        expect("the code on the screen", f"Code: {code}\n" in node.read("dev/tty0"), True)
         site.paddock("node", "adopt", node.api, seed, "--code", code.lower())
         node.wait_healthy()
+        shown = f"Name: n1\nRole: both\nAddress: {node.api}\nHealth: healthy\n"
+        site.wait("the health on the screen", lambda: shown in node.read("dev/tty0"))
+        node.wait_logged(re.escape(shown))
         site.paddock("run", "--master", f"{node.ip}:{site.master_port}", "--", "echo", "a task ran", says="a task ran")
         site.paddock("node", "status", node.api, says=r"n1 +127.0.77.1 +both +leader +1 +good +healthy")
         site.paddock("node", "logs", node.api, "paddock-agent", "-n", 7, says="--lines 7 --unit paddock-agent")
