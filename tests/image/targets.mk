@@ -5,7 +5,7 @@ image-test: image-staged
 	@printf '%s\n' $(or $(ONLY),cluster slot$(comma)damaged$(comma)cut) | \
 		xargs -P2 -I{} env ONLY={} $(PROVE) tests/image/run.py
 
-## make image-test-all   also updates, boot loaders, containers, the Engine, migration and the rest of its guide
+## make image-test-all   also updates, boot loaders, hypervisors, the installer, containers, the Engine, migration and the rest of its guide
 image-test-all: image-staged
 	@$(PROVE) tests/image/run.py
 	@ONLY=secure $(PROVE) tests/image/secure.py

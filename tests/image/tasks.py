@@ -13,7 +13,7 @@ from lab.scenarios import Broken, expect, scenario
 from machine import AGENT, MARATHON, OUTSIDE, TASK, Machine, Rack
 from releases import Release, shipped
 
-DOWNLOAD_MB_MAX, ROOT_MB_MAX = 60, 150
+DOWNLOAD_MB_MAX, ROOT_MB_MAX = 70, 150
 IMAGE = f"{OUTSIDE}/nginx"
 SERVER_PID = "pidof httpd | xargs -n1 | sort -n | head -1"
 ONCE = {"backoffSeconds": 3600, "maxLaunchDelaySeconds": 3600}
@@ -28,9 +28,9 @@ exec httpd -f -h /www
 
 
 def check_sizes(image: Release) -> None:
-    download = image.file(".raw.zst").stat().st_size / 1e6
+    download = max(image.file(ending).stat().st_size for ending in (".raw.zst", ".qcow2", ".ova")) / 1e6
     root = sum(float(line.split()[0]) for line in image.file(".sizes").read_text().splitlines())
-    print(f"      {download:.1f} MB to download, {root:.1f} MB of files in the root", flush=True)
+    print(f"      {download:.1f} MB in the largest download, {root:.1f} MB of files in the root", flush=True)
     expect("sizes within their limits", (download < DOWNLOAD_MB_MAX, root < ROOT_MB_MAX), (True, True))
 
 
