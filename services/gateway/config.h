@@ -6,6 +6,7 @@
 
 #define GATEWAY_ADDRESSES_MAX 16
 #define GATEWAY_SCOPE_PORT    4040
+#define GATEWAY_NET_PORT      5054
 #define GATEWAY_PAGES_PORT    9444
 
 struct gateway_address {

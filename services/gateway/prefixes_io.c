@@ -103,6 +103,15 @@ static enum located locate_agent(void *owner, const struct attempt *a, struct de
 	return LOCATED;
 }
 
+static enum located locate_net(void *owner, const struct attempt *a, struct destination *out)
+{
+	enum located result = locate_agent(owner, a, out);
+
+	out->port = GATEWAY_NET_PORT;
+	out->tls = gateway_client_tls(owner, TRUST_KIND_NET);
+	return result;
+}
+
 static enum located locate_dns(void *owner, const struct attempt *a, struct destination *out)
 {
 	struct gateway *g = owner;
@@ -279,6 +288,8 @@ static const struct forward_plan to_jobs = {
 };
 static const struct forward_plan to_agent = { "agent", SEE_STATUS, AUDIENCE_WORKER,
 					      false,   0,          locate_agent };
+static const struct forward_plan to_net = { "paddock-net", SEE_STATUS, AUDIENCE_WORKER,
+					    false,         1,          locate_net };
 static const struct forward_plan to_dns = { "DNS server", SEE_STATUS,   AUDIENCE_WORKER,
 					    false,        SERVER_TRIES, locate_dns };
 static const struct forward_plan to_balancer = { "balancer", SEE_STATUS,   AUDIENCE_WORKER,
@@ -316,6 +327,8 @@ static const struct route routes[] = {
 	TO_DAEMON("/mesos", to_master, "Paths below it go to the leading master."),
 	TO_DAEMON("/agent", to_agent, "Paths below /agent/ID go to that agent."),
 	TO_DAEMON("/slave", to_agent, "The same as /agent."),
+	TO_DAEMON("/network", to_net,
+		  "Paths below /network/ID go to the paddock-net beside that agent."),
 	TO_DAEMON("/marathon", to_services, "Paths below it go to the leading scheduler."),
 	TO_DAEMON(SERVICE_PREFIX "/marathon", to_services, "The same as /marathon."),
 	TO_DAEMON(SERVICE_PREFIX "/metronome", to_jobs,

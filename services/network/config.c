@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "framework/vip.h"
+
 static const struct pk_opt rows[] = {
 #define KEY(...) PK_OPT_ROW(struct network_options, __VA_ARGS__)
 #include "network/options.tbl"

@@ -1,19 +1,25 @@
 /*
  * paddock-net - programs one node's kernel for the cluster network. It carries no traffic itself.
  */
+#include <unistd.h>
+
 #include "api/answer_io.h"
 #include "api/program_io.h"
 #include "auth/auth_io.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "network/kernel.h"
 #include "network/overlay_api_io.h"
 #include "recipes/election.h"
 #include "trust/vitals_io.h"
+#include "vips/vips_io.h"
 #include "zkproto/client_io.h"
 
 struct node {
 	struct network_options o;
 	struct net_loop *loop;
 	struct overlay *overlay; /* NULL with --overlay=false */
+	struct vips *vips;
 
 	struct trust *trust;
 	struct auth *auth;
@@ -28,6 +34,8 @@ static void get_health(void *owner, const struct request *q)
 	const struct node *n = owner;
 	const char *trouble = n->overlay != NULL ? overlay_trouble(n->overlay) : NULL;
 
+	if (trouble == NULL)
+		trouble = vips_trouble(n->vips);
 	answer_printf(q->http, trouble != NULL ? 503 : 200, "%s\n",
 		      trouble != NULL ? trouble : "ok");
 }
@@ -42,12 +50,23 @@ static void delete_node(void *owner, const struct request *q)
 	overlay_answer_remove(((struct node *)owner)->overlay, q);
 }
 
+static void get_vips(void *owner, const struct request *q)
+{
+	vips_answer_list(((struct node *)owner)->vips, q);
+}
+
+static void post_check(void *owner, const struct request *q)
+{
+	vips_answer_check(((struct node *)owner)->vips, q);
+}
+
 static void get_metrics(void *owner, const struct request *q)
 {
 	struct node *n = owner;
 	struct pk_buf body = PK_BUF_INIT;
 
 	overlay_expose(n->overlay, &body);
+	vips_expose(n->vips, &body);
 	vitals_expose(&(struct vitals){ .trust = n->trust }, &body);
 	router_metrics(q->router, &body);
 	answer_body(q->http, 200, MEDIA_PROMETHEUS, &body);
@@ -55,7 +74,8 @@ static void get_metrics(void *owner, const struct request *q)
 
 static const struct route routes[] = {
 	{ "/health", "GET", REALM_OPEN, 0, get_health,
-	  .help = "200 while the overlay is in force on this node; otherwise 503 with the reason.",
+	  .help = "200 while the overlay and the rules are in force; otherwise 503 with the "
+		  "reason.",
 	  .need = NEED_PUBLIC },
 	{ "/v1/overlay", "GET", REALM_OPEN, 0, get_overlay,
 	  .help = "This node's subnet and MTU, and those of all other nodes.",
@@ -63,6 +83,12 @@ static const struct route routes[] = {
 	{ "/v1/overlay/nodes/{node}", "DELETE", REALM_OPEN, 0, delete_node,
 	  .help = "Gives back the subnet of a node that is gone for good, by its name or address.",
 	  .need = NEED_ADMIN },
+	{ "/v1/vips", "GET", REALM_OPEN, 0, get_vips,
+	  .help = "The VIPs and network policies in this node's kernel, and what was left out.",
+	  .need = NEED_PATH_VIEWER },
+	{ "/v1/check", "POST", REALM_OPEN, 0, post_check,
+	  .help = "Connects from within a task of this node, and says where the way ends.",
+	  .need = NEED_PATH_OPERATOR },
 	{ "/metrics", "GET", REALM_OPEN, 0, get_metrics, .help = "Metrics for Prometheus.",
 	  .need = NEED_VIEWER },
 	ROUTE_OPENAPI(REALM_OPEN),
@@ -90,12 +116,25 @@ static int open_port(struct node *n, struct pk_err *err)
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
+static struct vip_network range_of(struct subnet s)
+{
+	return (struct vip_network){ s.first, (uint32_t)subnet_size(s) };
+}
+
 static void on_overlay_changed(void *owner)
 {
-	const struct overlay_view *view = overlay_view(((struct node *)owner)->overlay);
+	struct node *n = owner;
+	const struct overlay_view *view = overlay_view(n->overlay);
+	struct pk_strs peers = { 0 };
 
 	LOG_INFO("overlay.view", "subnet=%s mtu=%u nodes=%zu", subnet_text(view->self.subnet).text,
 		 view->self.mtu, view->leases.count);
+	for (size_t k = 0; k < view->leases.count; k++)
+		pk_strs_add(&peers, pk_bytes_str(view->leases.all[k].address.text));
+	vips_set_tunnel(n->vips, &(struct tunnel){ range_of(view->self.range), OVERLAY_BRIDGE,
+						   view->self.port, OVERLAY_VNI, &peers });
+	vips_set_address(n->vips, address_parse(view->self.address.text));
+	pk_strs_release(&peers);
 }
 
 static int check_store(const char *zk, struct pk_err *err)
@@ -126,11 +165,43 @@ static int open_overlay(struct node *n, struct pk_err *err)
 	return n->overlay != NULL ? 0 : err->code;
 }
 
+static int open_vips(struct node *n, struct pk_err *err)
+{
+	const struct network_options *o = &n->o;
+	char host[LEASE_NODE_BYTES] = "";
+	struct lease self;
+
+	pk_ignore(gethostname(host, sizeof(host) - 1), "--node gives a name too");
+	if (network_options_lease(&self, o, host, err) != 0)
+		return err->code;
+	/* The scheduler must tell the nodes apart, even if their machines have the same name. */
+	char *name = pk_asprintf("%.50s%s%s", self.node, o->node_ip != NULL ? "-" : "",
+				 self.address.text);
+	struct vips_config cfg = {
+		.feed = { o->marathon, o->marathon_credentials, o->marathon_ca_file, name,
+			  n->trust },
+		.vip_network = o->vip_network,
+		.site.address = address_parse(self.address.text),
+		.drain_timeout_ms = o->vip_drain_ms,
+		.repair_ms = o->repair_ms,
+	};
+	if (o->overlay) {
+		cfg.site.overlay = range_of(self.range);
+		cfg.site.subnet_size = range_of(self.subnet).size;
+	}
+	int rc = vips_check_config(&cfg, err);
+	if (rc == 0 && !o->check && (n->vips = vips_open(n->loop, &cfg, err)) == NULL)
+		rc = err->code;
+	free(name);
+	return rc;
+}
+
 static void on_ended(void *owner)
 {
 	struct node *n = owner;
 
 	overlay_free(n->overlay);
+	vips_close(n->vips);
 	net_http_close(n->http);
 	router_release(&n->router);
 	auth_close(n->auth);
@@ -144,10 +215,10 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	n->loop = loop;
 	if (n->o.check) {
 		net_loop_stop(loop);
-		return open_overlay(n, err);
+		return open_overlay(n, err) != 0 ? err->code : open_vips(n, err);
 	}
 	if (trust_open(&n->trust, loop, n->o.security_dir, TRUST_KIND_NET, err) != 0 ||
-	    open_overlay(n, err) != 0 || open_port(n, err) != 0) {
+	    open_overlay(n, err) != 0 || open_vips(n, err) != 0 || open_port(n, err) != 0) {
 		on_ended(n);
 		return err->code;
 	}
@@ -160,10 +231,16 @@ static void stop_loop(void *owner)
 	net_loop_stop(((struct node *)owner)->loop);
 }
 
+static void stop_vips(void *owner)
+{
+	if (vips_stop(((struct node *)owner)->vips, stop_loop, owner))
+		stop_loop(owner);
+}
+
 static void on_stop(void *owner)
 {
-	if (overlay_stop(((struct node *)owner)->overlay, stop_loop))
-		stop_loop(owner);
+	if (overlay_stop(((struct node *)owner)->overlay, stop_vips))
+		stop_vips(owner);
 }
 
 int main(int argc, char **argv)

@@ -1,3 +1,3 @@
-network_DEPS := recipes zkproto auth api trust net base
-network_PKGS := jansson libmnl
+network_DEPS := vips framework recipes mesosproto zkproto auth api trust net base
+network_PKGS := libprotobuf-c jansson libmnl
 network_PROGRAMS := paddock-net=main

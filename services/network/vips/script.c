@@ -1,0 +1,280 @@
+#include "vips/script.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+
+#define SERVICES    "ip " SCRIPT_SERVICES_TABLE
+#define OVERLAY     "inet " SCRIPT_OVERLAY_TABLE
+#define VIP_TYPE    "ipv4_addr . inet_proto . inet_service"
+#define VIP_KEY     "ip daddr . meta l4proto . th dport"
+#define TCP_OR_UDP  "meta l4proto { tcp, udp } "
+#define WENT_TO_VIP TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst @known"
+/* The balancer serves the VIPs whose addresses are local to the node. */
+#define LEAVE_LOCAL "fib daddr type local accept"
+#define DRAWS       10
+
+struct range_text {
+	char text[sizeof("255.255.255.255/4294967295")];
+};
+
+static struct range_text range_text(struct vip_network range)
+{
+	struct range_text out;
+
+	snprintf(out.text, sizeof(out.text), "%.15s/%u", address_text(range.first).text,
+		 32 - (unsigned)__builtin_ctz(range.size));
+	return out;
+}
+
+/* A table can be deleted only if it exists. */
+static void begin_table(const char *table, struct pk_buf *out)
+{
+	pk_buf_printf(out, "add table %s\ndelete table %s\ntable %s {\n", table, table, table);
+}
+
+/* ---- the overlay ---- */
+
+static void write_peers(const struct tunnel *t, int family, struct pk_buf *out)
+{
+	for (size_t k = 0; k < t->peers->count; k++) {
+		struct in6_addr address;
+
+		if (inet_pton(family, t->peers->items[k], &address) == 1)
+			pk_buf_printf(out, "add element " OVERLAY " peers%d { %s }\n",
+				      family == AF_INET ? 4 : 6, t->peers->items[k]);
+	}
+}
+
+void script_overlay(const struct tunnel *t, struct pk_buf *out)
+{
+	struct range_text range = range_text(t->range);
+	char ours[64];
+
+	/* The VNI follows the UDP header and four bytes of flags. Other VXLANs on this port are left alone. */
+	snprintf(ours, sizeof(ours), "udp dport %u @th,96,24 %u", t->port, t->vni);
+	begin_table(OVERLAY, out);
+	pk_buf_printf(out,
+		      "set peers4 { type ipv4_addr; }\n"
+		      "set peers6 { type ipv6_addr; }\n"
+		      "chain tunnel_in {\n"
+		      "iifname \"%s\" drop\n"
+		      "ip saddr @peers4 notrack accept\n"
+		      "ip6 saddr @peers6 notrack accept\n"
+		      "drop\n"
+		      "}\n"
+		      "chain prerouting { type filter hook prerouting priority raw; %s goto "
+		      "tunnel_in; }\n"
+		      "chain output { type filter hook output priority raw; %s notrack; }\n"
+		      "chain postrouting {\n"
+		      "type nat hook postrouting priority srcnat;\n"
+		      "ip saddr %s ip daddr != %s ip daddr < 224.0.0.0 masquerade\n"
+		      "}\n"
+		      "}\n",
+		      t->bridge, ours, ours, range.text, range.text);
+	write_peers(t, AF_INET, out);
+	write_peers(t, AF_INET6, out);
+}
+
+/* ---- the fixed part of the services' table ---- */
+
+static void write_draw(unsigned slots, struct pk_buf *out)
+{
+	pk_buf_printf(out,
+		      TCP_OR_UDP "dnat ip to " VIP_KEY " . numgen random mod %u map @backends\n",
+		      slots);
+}
+
+/*
+ * All VIPs with up to `slots` backends share one chain, so that no change adds a rule. More than half of the
+ * slots are filled. A draw that finds an empty slot falls through to the next, and the last cannot miss.
+ */
+static void write_picks(struct pk_buf *out)
+{
+	pk_buf_add_str(out, "chain pick_0 {\n" LEAVE_LOCAL "\n"
+			    "meta l4proto tcp reject with tcp reset\n"
+			    "reject\n"
+			    "}\n");
+	for (unsigned slots = 1; slots <= PLAN_BACKENDS_MAX; slots *= 2) {
+		pk_buf_printf(out, "chain pick_%u {\n" LEAVE_LOCAL "\n", slots);
+		for (int draw = 0; draw < (slots > 2 ? DRAWS : 1); draw++)
+			write_draw(slots, out);
+		if (slots > 2)
+			write_draw(slots / 2, out);
+		pk_buf_add_str(out, "}\n");
+	}
+}
+
+/*
+ * The answers of a backend must come back through this node. Between two containers of the overlay they do so
+ * by themselves, and the backend sees its client's address. All other connections are masqueraded.
+ */
+static void write_translation(const struct site *site, struct pk_buf *out)
+{
+	pk_buf_add_str(out, "chain prerouting { type nat hook prerouting priority -110; " VIP_KEY
+			    " vmap @vips; }\n"
+			    "chain output { type nat hook output priority -110; " VIP_KEY
+			    " vmap @vips; }\n"
+			    "chain postrouting {\n"
+			    "type nat hook postrouting priority 90;\n");
+	if (site->overlay.size > 0)
+		pk_buf_printf(out,
+			      "ip saddr %s ip daddr %s ip saddr . ip daddr != @hairpins accept\n",
+			      range_text(site->overlay).text, range_text(site->overlay).text);
+	pk_buf_add_str(out, "oif != lo ct status dnat " WENT_TO_VIP " masquerade\n"
+			    "}\n");
+}
+
+/*
+ * Every packet of a connection is judged, so a new policy also cuts connections that exist. The first two
+ * addresses of each subnet belong to its node. A host port is open to everybody. Packets are dropped and not
+ * rejected, because TCP then tries again, which hides the moment until a new task's address is known here.
+ */
+static void write_guard(const struct site *site, struct pk_buf *out)
+{
+	pk_buf_printf(out,
+		      "chain unlisted {\n"
+		      "ct direction reply accept\n"
+		      "ct state related accept\n"
+		      "ip saddr %s ip saddr & %s == 0.0.0.0 accept\n" WENT_TO_VIP " counter drop\n"
+		      "ct status dnat accept\n"
+		      "counter drop\n"
+		      "}\n"
+		      "chain forward { type filter hook forward priority filter; ip daddr vmap "
+		      "@guarded; }\n",
+		      range_text(site->overlay).text, address_text(site->subnet_size - 2).text);
+}
+
+/* ---- elements ---- */
+
+static void write_key(const struct element *e, struct pk_buf *out)
+{
+	struct address_text address = address_text(e->key[e->kind == ELEMENT_SOURCE]);
+
+	pk_buf_add_str(out, address.text);
+	if (e->kind == ELEMENT_HAIRPIN)
+		pk_buf_printf(out, " . %s", address.text);
+	if (e->kind >= ELEMENT_BACKEND)
+		pk_buf_printf(out, " . %u . %u", e->key[1], e->key[2]);
+	if (e->kind == ELEMENT_BACKEND)
+		pk_buf_printf(out, " . %u", e->key[3]);
+}
+
+static void write_value(const struct element *e, struct pk_buf *out)
+{
+	if (e->kind == ELEMENT_GUARDED)
+		pk_buf_printf(out, " : goto policy_%u", e->value[0]);
+	else if (e->kind == ELEMENT_BACKEND)
+		pk_buf_printf(out, " : %s . %u", address_text(e->value[0]).text, e->value[1]);
+	else if (e->kind == ELEMENT_VIP)
+		pk_buf_printf(out, " : goto pick_%u", e->value[0]);
+}
+
+static void write_policy(unsigned number, bool add, struct pk_buf *out)
+{
+	if (add)
+		pk_buf_printf(out,
+			      "table " SERVICES " {\n"
+			      "set sources_%u { type ipv4_addr; }\n"
+			      "chain policy_%u { ip saddr @sources_%u accept; goto unlisted; }\n"
+			      "}\n",
+			      number, number, number);
+	else
+		pk_buf_printf(out,
+			      "flush chain " SERVICES " policy_%u\n"
+			      "delete chain " SERVICES " policy_%u\n"
+			      "delete set " SERVICES " sources_%u\n",
+			      number, number, number);
+}
+
+/* Joins consecutive elements of one set into one command. */
+struct batch {
+	struct pk_buf *out;
+	bool add;
+	const struct element *last; /* of the open command, or NULL */
+};
+
+static void batch_end(struct batch *b)
+{
+	if (b->last != NULL)
+		pk_buf_add_str(b->out, "\n}\n");
+	b->last = NULL;
+}
+
+static void batch_add(struct batch *b, const struct element *e)
+{
+	static const char *const sets[] = {
+		[ELEMENT_SOURCE] = "sources_",  [ELEMENT_GUARDED] = "guarded",
+		[ELEMENT_HAIRPIN] = "hairpins", [ELEMENT_BACKEND] = "backends",
+		[ELEMENT_KNOWN] = "known",      [ELEMENT_VIP] = "vips"
+	};
+
+	if (b->last != NULL && (b->last->kind != e->kind ||
+				(e->kind == ELEMENT_SOURCE && b->last->key[0] != e->key[0])))
+		batch_end(b);
+	if (e->kind == ELEMENT_POLICY) {
+		write_policy(e->key[0], b->add, b->out);
+		return;
+	}
+	if (b->last == NULL) {
+		pk_buf_printf(b->out, "%s element " SERVICES " %s", b->add ? "add" : "delete",
+			      sets[e->kind]);
+		if (e->kind == ELEMENT_SOURCE)
+			pk_buf_printf(b->out, "%u", e->key[0]);
+	}
+	pk_buf_add_str(b->out, b->last == NULL ? " {\n" : ",\n");
+	write_key(e, b->out);
+	if (b->add)
+		write_value(e, b->out);
+	b->last = e;
+}
+
+void script_services(const struct site *site, const struct plan *p, struct pk_buf *out)
+{
+	struct batch additions = { out, true, NULL };
+
+	begin_table(SERVICES, out);
+	pk_buf_add_str(out, "map vips { type " VIP_TYPE " : verdict; }\n"
+			    "set known { type " VIP_TYPE "; }\n"
+			    "map backends { typeof " VIP_KEY
+			    " . numgen random mod 1 : ip daddr . th dport; }\n"
+			    "set hairpins { type ipv4_addr . ipv4_addr; }\n"
+			    "map guarded { type ipv4_addr : verdict; }\n");
+	write_picks(out);
+	write_translation(site, out);
+	if (site->overlay.size > 0)
+		write_guard(site, out);
+	pk_buf_add_str(out, "}\n");
+	for (size_t k = 0; k < p->element_count; k++)
+		batch_add(&additions, &p->elements[k]);
+	batch_end(&additions);
+}
+
+/* Writes the elements of `p` that `other` lacks: additions in their order, and deletions backwards. */
+static void write_missing(const struct plan *p, const struct plan *other, bool add,
+			  struct pk_buf *out)
+{
+	struct batch batch = { out, add, NULL };
+	size_t passed = 0;
+
+	for (size_t k = 0; k < p->element_count; k++) {
+		const struct element *e = &p->elements[add ? k : p->element_count - 1 - k],
+				     *o = NULL;
+		int order = -1;
+
+		for (; passed < other->element_count; passed++) {
+			o = &other->elements[add ? passed : other->element_count - 1 - passed];
+			order = add ? element_compare(o, e) : element_compare(e, o);
+			if (order >= 0)
+				break;
+		}
+		if (order != 0 || memcmp(o->value, e->value, sizeof(e->value)) != 0)
+			batch_add(&batch, e);
+	}
+	batch_end(&batch);
+}
+
+void script_change(const struct plan *from, const struct plan *to, struct pk_buf *out)
+{
+	write_missing(from, to, false, out);
+	write_missing(to, from, true, out);
+}

@@ -1,0 +1,33 @@
+/*
+ * vips/script.h - the commands for nftables. A core.
+ *
+ *     table ip paddock_services     VIPs and policies; a change touches only elements of sets
+ *     table inet paddock_overlay    masquerading for the overlay, and the guard of its UDP port
+ *
+ * Each script is one transaction. It holds numbers and fixed words, and never a text from a user.
+ */
+#ifndef PK_VIPS_SCRIPT_H
+#define PK_VIPS_SCRIPT_H
+
+#include "vips/plan.h"
+
+#define SCRIPT_SERVICES_TABLE "paddock_services"
+#define SCRIPT_OVERLAY_TABLE  "paddock_overlay"
+
+/* The overlay as its table needs it. */
+struct tunnel {
+	struct vip_network range;
+	const char *bridge;
+	uint16_t port;
+	uint32_t vni;
+	const struct pk_strs *peers; /* the IPv4 or IPv6 addresses of all nodes */
+};
+
+/* Both append a script that replaces the whole table. */
+void script_overlay(const struct tunnel *t, struct pk_buf *out);
+void script_services(const struct site *site, const struct plan *p, struct pk_buf *out);
+/* Appends a script that leads from one plan to the other; nothing if the kernel needs no change. It reads only
+ * the plans' elements. */
+void script_change(const struct plan *from, const struct plan *to, struct pk_buf *out);
+
+#endif

@@ -1,0 +1,359 @@
+/* The cores of VIPs and policies: from the scheduler's updates to plans, scripts, drains and verdicts. */
+#include "tests/lib/test.h"
+
+#include "base/mem.h"
+#include "vips/drain.h"
+#include "vips/listing.h"
+#include "vips/name_files.h"
+#include "vips/script.h"
+#include "vips/way.h"
+
+#define DB_VIP "10.1.2.3:5432"
+
+static const struct site site = { { 0x0ad00000, 1 << 20 }, 512, 0x0a000001 };
+static const struct endpoint db_tcp = { 0x0a010203, 5432, IPPROTO_TCP };
+static const struct endpoint db_udp = { 0x0a010203, 5432, IPPROTO_UDP };
+
+struct node {
+	struct directory d;
+	struct plan *plan;
+	struct drain drain;
+	struct pk_buf script; /* of the last update */
+};
+
+static int set_up(void **state)
+{
+	struct node *n = *state = pk_alloc(sizeof(*n));
+
+	n->d.vip_network = (struct vip_network){ 0x0ae00000, 1 << 21 };
+	n->drain.timeout_ms = 1000;
+	n->plan = plan_new(&n->d, &site);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	struct node *n = *state;
+
+	directory_release(&n->d);
+	plan_free(n->plan);
+	drain_release(&n->drain);
+	pk_buf_release(&n->script);
+	free(n);
+	return 0;
+}
+
+/* Takes `record`. */
+static void update(struct node *n, const char *list, json_t *record)
+{
+	json_auto_t *u = json_pack("{sI ss s[o]}", "sequence", (json_int_t)n->d.sequence + 1,
+				   "framework", "marathon", list, record);
+
+	assert_true(directory_apply(&n->d, u, false));
+	struct plan *next = plan_new(&n->d, &site);
+	plan_check(next);
+	pk_buf_clear(&n->script);
+	script_change(n->plan, next, &n->script);
+	drain_follow(&n->drain, n->plan, next, false, 0);
+	plan_free(n->plan);
+	n->plan = next;
+}
+
+static json_t *vips(const char *label, int since)
+{
+	return label == NULL
+		       ? json_array()
+		       : json_pack("[{ss ss si si si}]", "label", label, "protocol", "udp,tcp",
+				   "since", since, "containerPort", 8080, "hostPort", 31000);
+}
+
+static void service(struct node *n, const char *id, const char *label, int since, const char *from)
+{
+	update(n, "services",
+	       json_pack("{ss so so*}", "id", id, "vips", vips(label, since), "policy",
+			 from != NULL ? json_pack("{ss s[s]}", "name", "guard", "from", from)
+				      : NULL));
+}
+
+static void instance_at(struct node *n, const char *id, const char *service_id, const char *state,
+			const char *mode, const char *host, const char *address, const char *label)
+{
+	update(n, "instances",
+	       json_pack("{ss ss ss ss ss ss so}", "id", id, "service", service_id, "state", state,
+			 "mode", mode, "host", host, "address", address, "vips", vips(label, 50)));
+}
+
+/* An instance on the overlay of this node; its address is also its id. */
+static void instance(struct node *n, const char *address, const char *service_id, const char *state,
+		     const char *label)
+{
+	instance_at(n, address, service_id, state, "container", "10.0.0.1", address, label);
+}
+
+static void assert_backends(const struct node *n, const char *expected)
+{
+	const struct plan_vip *v = plan_vip(n->plan, db_tcp);
+	struct pk_buf text = PK_BUF_INIT;
+
+	assert_non_null(v);
+	for (size_t k = 0; k < v->backend_count; k++)
+		pk_buf_printf(&text, "%s%s", k > 0 ? " " : "",
+			      endpoint_text(v->backends[k].at).text);
+	assert_string_equal(pk_buf_str(&text), expected);
+	pk_buf_release(&text);
+}
+
+static void assert_holds(const char *text, const char *part)
+{
+	if (strstr(text, part) == NULL)
+		fail_msg("'%s' is not in: %s", part, text);
+}
+
+static const char *first_problem(const struct node *n)
+{
+	assert_int_equal(json_object_size(n->plan->problems), 1);
+	return json_object_iter_key(json_object_iter(n->plan->problems));
+}
+
+static void test_a_vip_leads_only_to_serving_instances(void **state)
+{
+	struct node *n = *state;
+
+	service(n, "/db", DB_VIP, 1, NULL);
+	assert_holds(pk_buf_str(&n->script), "10.1.2.3 . 6 . 5432 : goto pick_0");
+	instance(n, "10.208.0.2", "/db", "serving", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "unfit", DB_VIP);
+	assert_int_equal(n->script.len, 0);
+	instance(n, "10.208.0.4", "/db", "leaving", DB_VIP);
+	assert_backends(n, "10.208.0.2:8080");
+	instance(n, "10.208.0.2", "/db", "unchecked", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "unchecked", DB_VIP);
+	assert_backends(n, "10.208.0.2:8080");
+	update(n, "goneInstances", json_string("10.208.0.2"));
+	assert_backends(n, "");
+}
+
+static void test_each_network_mode_has_its_own_way_to_a_backend(void **state)
+{
+	struct node *n = *state;
+
+	service(n, "/db", DB_VIP, 1, NULL);
+	instance_at(n, "a", "/db", "serving", "host", "worker", "10.0.0.2", DB_VIP);
+	instance_at(n, "b", "/db", "serving", "container/bridge", "10.0.0.3", "172.17.0.2", DB_VIP);
+	instance_at(n, "c", "/db", "serving", "container/bridge", "10.0.0.1", "172.17.0.9", DB_VIP);
+	assert_backends(n, "10.0.0.2:31000 10.0.0.3:31000 172.17.0.9:8080");
+	assert_holds(pk_buf_str(&n->script), "goto pick_4");
+	instance_at(n, "d", "/db", "serving", "container/bridge", "worker", "172.17.0.3", DB_VIP);
+	assert_holds(first_problem(n), "no known IPv4 address");
+}
+
+static void test_the_app_that_asked_first_keeps_a_vip(void **state)
+{
+	struct node *n = *state;
+
+	service(n, "/a", DB_VIP, 20, NULL);
+	instance(n, "10.208.0.2", "/a", "serving", DB_VIP);
+	service(n, "/z", DB_VIP, 10, NULL);
+	assert_backends(n, "");
+	assert_holds(first_problem(n), "/a does not get the VIP");
+	update(n, "deletedServices", json_string("/z"));
+	assert_backends(n, "10.208.0.2:8080");
+	service(n, "/b", "db", 1, NULL);
+	assert_holds(first_problem(n), "neither /NAME:PORT nor ADDRESS:PORT");
+}
+
+static void test_a_policy_lists_a_group_but_not_its_namesakes(void **state)
+{
+	struct node *n = *state;
+
+	service(n, "/db", NULL, 0, NULL);
+	instance(n, "10.208.0.2", "/db", "unfit", NULL);
+	instance(n, "10.208.0.3", "/shop/web", "unfit", NULL);
+	instance(n, "10.208.0.4", "/shop-old/web", "serving", NULL);
+	instance(n, "10.208.0.5", "/db2", "serving", NULL);
+	service(n, "/db", NULL, 0, "/shop");
+	assert_holds(pk_buf_str(&n->script), "sources_1 {\n10.208.0.2,\n10.208.0.3\n}");
+	assert_holds(pk_buf_str(&n->script), "guarded {\n10.208.0.2 : goto policy_1\n}");
+	service(n, "/db", NULL, 0, NULL);
+	const char *script = pk_buf_str(&n->script);
+	assert_holds(script, "delete chain");
+	assert_true(strstr(script, "guarded") < strstr(script, "delete chain"));
+}
+
+static void test_an_update_that_the_whole_state_includes_is_skipped(void **state)
+{
+	struct node *n = *state;
+	json_auto_t *whole = json_pack("{si}", "sequence", 9);
+	json_auto_t *old = json_pack("{si s[{ss}]}", "sequence", 9, "services", "id", "/old");
+
+	service(n, "/db", DB_VIP, 1, NULL);
+	assert_true(directory_apply(&n->d, whole, true));
+	assert_true(directory_apply(&n->d, old, false));
+	assert_null(n->d.services);
+	assert_false(directory_apply(&n->d, json_null(), true));
+}
+
+static size_t busy_after_sweep(struct node *n, const struct flow *f, int64_t now_ms)
+{
+	struct sweep s = { 0 };
+
+	assert_true(sweep_begin(&s, &n->drain, n->plan));
+	assert_false(sweep_judge(&s, f));
+	sweep_end(&s, &n->drain, n->plan, false, now_ms);
+	json_auto_t *busy = drain_busy(&n->drain);
+	return json_array_size(busy);
+}
+
+static void test_an_instance_is_busy_until_its_connections_end_or_the_time_is_up(void **state)
+{
+	struct node *n = *state;
+	struct flow f = { db_tcp, { 0x0ad00002, 8080, IPPROTO_TCP }, .is_open = true };
+
+	service(n, "/db", DB_VIP, 1, NULL);
+	instance(n, "10.208.0.2", "/db", "leaving", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "leaving", DB_VIP);
+	assert_int_equal(busy_after_sweep(n, &f, 10), 1);
+	assert_int_equal(busy_after_sweep(n, &f, 999), 1);
+	assert_int_equal(busy_after_sweep(n, &f, 1000), 0);
+	assert_false(sweep_begin(&(struct sweep){ 0 }, &n->drain, n->plan));
+}
+
+static void test_a_udp_flow_leaves_a_backend_that_has_left(void **state)
+{
+	struct node *n = *state;
+	struct sweep s = { 0 };
+
+	service(n, "/db", DB_VIP, 1, NULL);
+	instance(n, "10.208.0.2", "/db", "serving", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "serving", DB_VIP);
+	pk_buf_clear(&n->drain.changed);
+	instance(n, "10.208.0.3", "/db", "unfit", DB_VIP);
+	assert_true(sweep_begin(&s, &n->drain, n->plan));
+	assert_false(
+		sweep_judge(&s, &(struct flow){ .asked = db_udp,
+						.reached = { 0x0ad00002, 8080, IPPROTO_UDP } }));
+	assert_true(
+		sweep_judge(&s, &(struct flow){ .asked = db_udp,
+						.reached = { 0x0ad00003, 8080, IPPROTO_UDP } }));
+	sweep_end(&s, &n->drain, n->plan, false, 0);
+}
+
+/* `results` has a letter for each try: answered, refused, unreachable or silent. Returns owned. */
+static char *verdict_of(struct node *n, const char *from, const char *to, const char *results,
+			const struct caller *caller)
+{
+	json_auto_t *question = json_pack("{ss ss}", "task", from, "to", to);
+	const struct way_map map = { &n->d, n->plan, &site };
+	struct pk_err err = PK_ERR_INIT;
+	static const char letters[] = "arus";
+	struct way w = { 0 };
+
+	if (way_read(&w, question, &map, caller, &err) != 0)
+		return pk_strdup(err.text);
+	way_choose_tries(&w, &map, caller);
+	assert_int_equal(w.try_count, strlen(results));
+	for (size_t k = 0; k < w.try_count; k++)
+		w.tries[k].result = (enum way_result)(strchr(letters, results[k]) - letters);
+	json_auto_t *v = way_judge(&w, &map, caller);
+	const json_t *last = json_array_get(value_at(v, "steps"), value_count(v, "steps") - 1);
+	return pk_asprintf("%s: %s", value_text_or(v, "endsAt", "open"), value_str(last, "text"));
+}
+
+static void assert_verdict(struct node *n, const char *from, const char *to, const char *results,
+			   const struct caller *caller, const char *part)
+{
+	char *text = verdict_of(n, from, to, results, caller);
+
+	assert_holds(text, part);
+	free(text);
+}
+
+static void add_shop(struct node *n)
+{
+	service(n, "/db", DB_VIP, 1, "/web");
+	instance(n, "10.208.0.2", "/db", "serving", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "serving", DB_VIP);
+	instance_at(n, "web", "/web", "serving", "container", "10.0.0.1", "10.208.0.8", NULL);
+	instance_at(n, "third", "/third", "serving", "container", "10.0.0.1", "10.208.0.9", NULL);
+}
+
+static void test_a_verdict_names_where_the_way_ends(void **state)
+{
+	struct node *n = *state;
+
+	add_shop(n);
+	assert_verdict(n, "web._app.1", DB_VIP, "aaa", NULL, "open: 10.208.0.2:8080 accepts");
+	assert_verdict(n, "web", DB_VIP, "aar", NULL,
+		       "port: Nothing listens on port 8080/tcp of 10.208.0.3");
+	assert_verdict(n, "web", DB_VIP, "asa", NULL, "route: 10.208.0.2:8080 gave no answer");
+	assert_verdict(n, "web", DB_VIP, "saa", NULL, "VIP: The tasks behind");
+	assert_verdict(n, "web", DB_VIP, "uaa", NULL, "route: The tasks behind");
+	assert_verdict(n, "web", "10.1.2.3:80", "s", NULL,
+		       "VIP: 10.1.2.3 has no VIP on port 80/tcp");
+	assert_verdict(n, "web", "/nothing:80", "", NULL, "name: /nothing is no app");
+	assert_verdict(
+		n, "third", "/db:8080", "ss", NULL,
+		"policy: The network policy \"guard\" of /db blocks /third. It allows /web.");
+	assert_verdict(n, "web", "db:0", "", NULL, "is no target");
+	assert_verdict(n, "web", "[fd00::1]:80", "", NULL, "is no target");
+	assert_verdict(n, "nobody", DB_VIP, "", NULL, "knows no task");
+}
+
+static void test_a_caller_learns_nothing_of_hidden_apps(void **state)
+{
+	struct node *n = *state;
+	struct caller *alice = caller_new_user("alice", NULL);
+	struct pk_buf listing = PK_BUF_INIT;
+
+	add_shop(n);
+	caller_grant(alice, RIGHTS_VIEWER, "/third");
+	assert_verdict(n, "third", DB_VIP, "", alice, "needs an operator");
+	assert_verdict(n, "web", DB_VIP, "", alice, "knows no task");
+	caller_grant(alice, RIGHTS_OPERATOR, "/third");
+	char *text = verdict_of(n, "third", DB_VIP, "sss", alice);
+	assert_string_equal(
+		text, "policy: The network policy of an app that you may not see blocks /third.");
+	listing_write(&n->d, n->plan, alice, &listing);
+	assert_null(strstr(pk_buf_str(&listing), "/db"));
+	pk_buf_release(&listing);
+	free(text);
+	caller_unref(alice);
+}
+
+static void test_names_follow_the_files_of_the_task(void **state)
+{
+	const char *conf =
+		"# nameserver 10.0.0.9\nnameserver 10.0.0.1\r\nsearch a.org\nnameserver ::1";
+	struct pk_strs servers = name_files_servers(conf),
+		       names = name_files_candidates(conf, "db");
+
+	(void)state;
+	assert_int_equal(servers.count, 2);
+	assert_string_equal(servers.items[0], "10.0.0.1");
+	assert_int_equal(names.count, 2);
+	assert_string_equal(names.items[0], "db.a.org");
+	assert_int_equal(name_files_host("::1 db\n10.0.0.7 x DB # y\n", "db"), 0x0a000007);
+	assert_int_equal(name_files_host("10.0.0.7 x # db\n", "db"), 0);
+	pk_strs_release(&servers);
+	pk_strs_release(&names);
+}
+
+#define ON_A_NODE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		ON_A_NODE(test_a_vip_leads_only_to_serving_instances),
+		ON_A_NODE(test_each_network_mode_has_its_own_way_to_a_backend),
+		ON_A_NODE(test_the_app_that_asked_first_keeps_a_vip),
+		ON_A_NODE(test_a_policy_lists_a_group_but_not_its_namesakes),
+		ON_A_NODE(test_an_update_that_the_whole_state_includes_is_skipped),
+		ON_A_NODE(test_an_instance_is_busy_until_its_connections_end_or_the_time_is_up),
+		ON_A_NODE(test_a_udp_flow_leaves_a_backend_that_has_left),
+		ON_A_NODE(test_a_verdict_names_where_the_way_ends),
+		ON_A_NODE(test_a_caller_learns_nothing_of_hidden_apps),
+		cmocka_unit_test(test_names_follow_the_files_of_the_task),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
