@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
+#include "node/settings_io.h"
 #include "seed/form.h"
 #include "trust/vitals_io.h"
 
@@ -46,14 +47,14 @@ json_t *api_status(const struct node *n)
 
 	if (*problem == '\0' && n->slot == NULL && !n->machine.packaged)
 		problem = "slots: their state is not known";
-	return json_pack("{s:s, s:s, s:O?, s:s%, s:b, s:o, s:s?, s:b, s:O, s:O?, s:s, s:b}", "name",
-			 seed_text(n->seed, "name"), "role", seed_text(n->seed, "role"), "address",
-			 value_at(n->state, "address"), "boot_id", n->boot_id.data, n->boot_id.len,
-			 "healthy", *problem == '\0', "problem", value_string(problem), "store",
-			 seed_runs(n->seed, "store") ? store : NULL, "agent",
-			 seed_runs(n->seed, "agent"), "members", value_at(n->state, "members"),
-			 "slot", n->slot, "version", PADDOCK_VERSION, "packaged",
-			 n->machine.packaged);
+	return json_pack("{s:s, s:s, s:O?, s:s%, s:b, s:o, s:s?, s:b, s:O, s:O?, s:s, s:b, s:o}",
+			 "name", seed_text(n->seed, "name"), "role", seed_text(n->seed, "role"),
+			 "address", value_at(n->state, "address"), "boot_id", n->boot_id.data,
+			 n->boot_id.len, "healthy", *problem == '\0', "problem",
+			 value_string(problem), "store", seed_runs(n->seed, "store") ? store : NULL,
+			 "agent", seed_runs(n->seed, "agent"), "members",
+			 value_at(n->state, "members"), "slot", n->slot, "version", PADDOCK_VERSION,
+			 "packaged", n->machine.packaged, "settings", settings_status(n));
 }
 
 static void get_status(struct node *n, struct net_http_req *r)
@@ -67,33 +68,6 @@ static void get_status(struct node *n, struct net_http_req *r)
 			  "gateway_port", seed_text(n->seed, "gateway.port"), "old_workers",
 			  authority_old_workers(n)));
 	api_json(r, status);
-}
-
-static int change_settings(const struct node *n, json_t *seed, struct pk_bytes lines,
-			   struct pk_err *err)
-{
-	if (seed_read(seed, lines, SEED_CHANGE, err) != 0 || seed_finish(seed, err) != 0 ||
-	    (authority_secure(n) && seed_refuse_passwords(seed, err) != 0) ||
-	    (n->machine.packaged && packaged_check(seed, err) != 0))
-		return err->code;
-	return config_save(&n->machine, seed, err);
-}
-
-static void settings(struct node *n, struct net_http_req *r)
-{
-	struct pk_buf text = PK_BUF_INIT;
-	struct pk_err err = PK_ERR_INIT;
-	json_t *seed = config_saved(&n->machine, &err);
-	bool change = strcmp(net_http_method(r), "PATCH") == 0;
-
-	if (seed == NULL || (change && change_settings(n, seed, net_http_body(r), &err) != 0)) {
-		api_fail(r, &err);
-	} else {
-		seed_format(seed, true, &text);
-		api_say(r, 200, pk_buf_str(&text));
-	}
-	pk_buf_release(&text);
-	json_decref(seed);
 }
 
 static void post_reboot(struct node *n, struct net_http_req *r)
@@ -173,8 +147,8 @@ static void serve(void *node, const struct request *q)
 
 static const struct route routes[] = {
 	ROUTE("GET", "/v1/status", READONLY, ADMIN, 0, get_status, "The node's roles, health and slots."),
-	ROUTE("GET", "/v1/settings", READONLY, ADMIN, 0, settings, "The settings, without secrets."),
-	ROUTE("PATCH", "/v1/settings", READWRITE, ADMIN, 0, settings, "Changes settings for the next boot."),
+	ROUTE("GET", "/v1/settings", READONLY, ADMIN, 0, settings_get, "The settings, without secrets."),
+	ROUTE("PATCH", "/v1/settings", READWRITE, ADMIN, 0, settings_patch, "Changes settings for the next boot, or with ?now restarts daemons; ?no_trial."),
 	ROUTE("GET", "/v1/logs", READONLY, ADMIN, 0, journal_get_text, "The end of the journal; ?lines=&unit=."),
 	ROUTE("GET", "/v1/journal", READONLY, GATEWAY | ADMIN, 0, journal_get_json, "The journal as JSON lines; ?lines=&unit=&after=&match=."),
 	ROUTE("GET", "/v1/support", READONLY, GATEWAY | ADMIN, 0, support_collect, "Logs and state, for a report."),
@@ -221,6 +195,8 @@ static bool permit(void *owner, const struct request *q)
 	unsigned callers = own != NULL ? own->callers : ADMIN;
 
 	authority_note_caller(owner, q->http);
+	if ((authority_caller(owner, q->http).kind & ADMIN) != 0)
+		settings_note_administrator(owner);
 	if (callers == ANYBODY || (authority_caller(owner, q->http).kind & callers) != 0)
 		return true;
 	request_forbid(q, q->method, q->path, "this certificate does not allow that");

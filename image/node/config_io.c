@@ -6,7 +6,8 @@
 #include "base/log.h"
 #include "node/etc.h"
 #include "node/etc_site.h"
-#include "node/node_impl.h"
+#include "node/first_seed_io.h"
+#include "node/settings_io.h"
 #include "node/sources_io.h"
 
 #define SAVED_SEED   PACKAGED_SEED
@@ -17,7 +18,6 @@
 #define ACTIVE_SEED  "/etc/paddock/node/" SEED_FILE
 #define CA_FILE      "/etc/paddock/node/ca.pem"
 #define IDENTITY     "/etc/paddock/node/identity.pem"
-#define REFUSAL      "/run/paddock-node/refusal"
 
 static json_t *read_seed(const struct machine *m, const char *path, struct pk_err *err)
 {
@@ -66,6 +66,11 @@ int config_save(const struct machine *m, const json_t *seed, struct pk_err *err)
 	etc_journal(seed, &journal);
 	return journal.len > 0 ? write_private(m, JOURNAL_CONF, &journal, err)
 			       : machine_remove(m, JOURNAL_CONF, err);
+}
+
+int config_activate(const struct machine *m, const json_t *seed, struct pk_err *err)
+{
+	return write_seed(m, ACTIVE_SEED, seed, err);
 }
 
 struct net_tls *config_tls(const struct machine *m, bool server, struct pk_err *err)
@@ -118,7 +123,7 @@ static int write_authorities(const struct machine *m, const json_t *seed, struct
 	return rc;
 }
 
-static int apply_system(const struct machine *m, json_t *seed, struct pk_err *err)
+int config_apply_system(const struct machine *m, json_t *seed, struct pk_err *err)
 {
 	const char *name = seed_text(seed, "name");
 
@@ -139,61 +144,57 @@ static int apply(const struct machine *m, json_t *seed, bool first, struct pk_er
 	if (rc == 0 && first)
 		rc = config_save(m, seed, err);
 	if (rc == 0 && !m->packaged)
-		rc = apply_system(m, seed, err);
+		rc = config_apply_system(m, seed, err);
 	if (rc == 0)
-		rc = write_seed(m, ACTIVE_SEED, seed, err);
+		rc = config_activate(m, seed, err);
 	if (rc == 0)
 		LOG_INFO("node.configured", "name=%s role=%s", name, seed_text(seed, "role"));
 	json_decref(seed);
 	return rc;
 }
 
-int config_adopt(struct machine *m, struct pk_bytes text, struct pk_err *err)
+/* The boot partition is never encrypted, so keys do not stay there. */
+static int remove_boot_seeds(const struct machine *m, struct pk_err *err)
 {
-	json_t *seed = seed_parse(text, SEED_NEW, err);
-
-	return seed != NULL ? apply(m, seed, true, err) : err->code;
+	if (m->packaged)
+		return 0;
+	if (machine_remove(m, SOURCES_BOOT_SEED, err) != 0)
+		return err->code;
+	return machine_remove(m, SOURCES_BOOT_ARGUMENTS, err);
 }
 
-static int first_boot(struct machine *m, struct pk_err *err)
+int config_take_first(struct machine *m, json_t *seed, struct pk_err *err)
 {
-	struct pk_buf text = PK_BUF_INIT;
-	struct pk_err why = PK_ERR_INIT;
-	const char *source = "";
-	int rc = sources_find(m, &text, &source, &why);
+	if (apply(m, json_incref(seed), true, err) != 0)
+		return err->code;
+	return remove_boot_seeds(m, err);
+}
 
-	if (rc == 0) {
-		LOG_INFO("node.seed_found", "source=\"%s\"", source);
-		rc = config_adopt(m, pk_buf_bytes(&text), &why);
+/* Settings on trial that cannot even be applied go back at once. An appliance reboots for that, because
+ * /etc may hold some of their files. */
+static int apply_saved(struct machine *m, struct pk_err *err)
+{
+	bool on_trial;
+	json_t *seed = settings_of_boot(m, &on_trial, err);
+	int rc = seed != NULL ? apply(m, seed, false, err) : err->code;
+	const struct pk_err cause = *err;
+
+	if (rc == 0 || !on_trial)
+		return rc;
+	if (settings_give_up(m, cause.text, err) != 0)
+		return err->code;
+	if (!m->packaged) {
+		machine_run(m, ARGV("systemctl", "reboot", "--no-block"), NULL, NULL, NULL);
+		machine_wait(m);
 	}
-	pk_buf_release(&text);
-	if (rc == 0 || rc == PK_ENOENT)
-		return 0;
-	pk_err_wrap(&why, "%s", source);
-	LOG_ERROR("node.seed_refused", "reason=\"%s\"", why.text);
-	return machine_write(m, REFUSAL, pk_bytes_str(why.text), READ_ROOT, err);
+	return apply_saved(m, err);
 }
 
 int config_boot(struct machine *m, struct pk_err *err)
 {
-	int rc;
+	int rc = machine_has(m, SAVED_SEED) ? apply_saved(m, err) : first_seed_find(m, err);
 
-	if (machine_has(m, SAVED_SEED)) {
-		json_t *seed = config_saved(m, err);
-
-		rc = seed != NULL ? apply(m, seed, false, err) : err->code;
-	} else {
-		rc = first_boot(m, err);
-	}
-	/* The boot partition is never encrypted, so keys do not stay there. */
-	if (rc == 0 && !m->packaged && machine_has(m, SAVED_SEED))
-		rc = machine_remove(m, SOURCES_BOOT_SEED, err);
-	return rc;
-}
-
-void config_refusal(const struct machine *m, struct pk_buf *out)
-{
-	pk_ignore(machine_read(m, REFUSAL, out, &PK_ERR_INIT), "mostly there was no seed at all");
+	return rc == 0 && machine_has(m, SAVED_SEED) ? remove_boot_seeds(m, err) : rc;
 }
 
 /* A machine that joins saves its state when it gets its certificates, before it knows any member. */

@@ -126,6 +126,18 @@ int machine_remove(const struct machine *m, const char *path, struct pk_err *err
 	return pk_dir_sync(dirname(file.text), err);
 }
 
+int machine_remove_others(const struct machine *m, const json_t *old, const json_t *wanted,
+			  struct pk_err *err)
+{
+	const char *path;
+	json_t *content;
+
+	json_object_foreach ((json_t *)old, path, content)
+		if (json_object_get(wanted, path) == NULL && machine_remove(m, path, err) != 0)
+			return err->code;
+	return 0;
+}
+
 static void run_free(struct tool_run *run)
 {
 	net_proc_free(run->proc);

@@ -50,6 +50,9 @@ PK_CHECKED int machine_read(const struct machine *m, const char *path, struct pk
 bool machine_has(const struct machine *m, const char *path);
 /* Removes a file. A missing file is not an error. */
 PK_CHECKED int machine_remove(const struct machine *m, const char *path, struct pk_err *err);
+/* Removes the files of `old` that `wanted` lacks. Both are objects of path and content. */
+PK_CHECKED int machine_remove_others(const struct machine *m, const json_t *old,
+				     const json_t *wanted, struct pk_err *err);
 
 #define ARGV(...)             ((const char *const[]){ __VA_ARGS__, NULL })
 #define TOOL_TIMEOUT_MS       (INT64_C(20) * 60 * 1000)

@@ -9,7 +9,7 @@
 #include "base/spelling.h"
 #include "net/tracer.h"
 #include "node/disks_io.h"
-#include "node/node_impl.h"
+#include "node/first_seed_io.h"
 
 struct options {
 	char *root, *ip;
@@ -45,12 +45,14 @@ static const struct pk_spelling spellings[] = {
 
 static const struct pk_cmd command = {
 	.name = "paddock-node",
-	.args = "configure | serve | erase | disks store|agent",
+	.args = "configure | serve | fetch | erase | disks store|agent",
 	.about =
 		"Runs on an appliance, and on a machine after paddock cluster init or join. "
 		"configure finds the seed and writes /etc from it. serve joins the cluster, starts "
-		"the roles, judges updates and answers paddock node. erase is the last step of "
-		"paddock cluster leave. disks waits until an appliance's disks for that daemon are "
+		"the roles, judges updates and answers paddock node. fetch, which serve runs, gets "
+		"a first "
+		"seed over the network. erase is the last step of paddock cluster leave. disks "
+		"waits until an appliance's disks for that daemon are "
 		"mounted.",
 	.opts = rows,
 	.opts_count = PK_COUNT(rows),
@@ -79,6 +81,16 @@ static int prepare_disks(struct machine m, const char *service, struct pk_err *e
 	json_decref(n.seed);
 	json_decref(n.state);
 	net_loop_free(n.machine.loop);
+	return rc;
+}
+
+static int fetch(struct machine m, const struct options *o, struct pk_err *err)
+{
+	m.loop = net_loop_new(err);
+	if (m.loop == NULL)
+		return err->code;
+	int rc = first_seed_fetch(&m, (uint16_t)o->port, err);
+	net_loop_free(m.loop);
 	return rc;
 }
 
@@ -122,7 +134,7 @@ static bool is_command(const char *verb, const char *service)
 		return strcmp(verb, "disks") == 0 &&
 		       (strcmp(service, "store") == 0 || strcmp(service, "agent") == 0);
 	return strcmp(verb, "configure") == 0 || strcmp(verb, "serve") == 0 ||
-	       strcmp(verb, "erase") == 0;
+	       strcmp(verb, "fetch") == 0 || strcmp(verb, "erase") == 0;
 }
 
 static int run(const struct options *o, const char *verb, const char *service)
@@ -133,7 +145,7 @@ static int run(const struct options *o, const char *verb, const char *service)
 
 	if (!is_command(verb, service))
 		return fail(NET_EXIT_USAGE,
-			    "want configure, serve, erase, disks store or disks agent");
+			    "want configure, serve, fetch, erase, disks store or disks agent");
 	m.packaged = !machine_has(&m, PACKAGED_APPLIANCE_MARK);
 	if (erases && (!m.packaged || !machine_has(&m, PACKAGED_LEFT)))
 		return fail(NET_EXIT_USAGE,
@@ -146,8 +158,9 @@ static int run(const struct options *o, const char *verb, const char *service)
 			    "paddock cluster init nor join has run; nothing was changed");
 	umask(022);
 	pk_log_setup((enum pk_log_level)o->log_level, (enum pk_log_format)o->log_format);
-	int rc = serves            ? serve(m, o, &err)
-		 : service != NULL ? prepare_disks(m, service, &err)
+	int rc = serves                       ? serve(m, o, &err)
+		 : strcmp(verb, "fetch") == 0 ? fetch(m, o, &err)
+		 : service != NULL            ? prepare_disks(m, service, &err)
 				   : run_once(m, erases ? packaged_erase : configure, &err);
 	return rc == 0 ? NET_EXIT_OK : fail(NET_EXIT_START, err.text);
 }

@@ -1,4 +1,4 @@
-node_DEPS := seed framework recipes mesosproto zkproto api trust net base
+node_DEPS := seed yamldoc framework recipes mesosproto zkproto api trust net base
 node_PKGS := libprotobuf-c jansson
 node_PROGRAMS := paddock-node=main
-node_FUZZERS := seed token roster
+node_FUZZERS := seed token roster cloud_init

@@ -48,6 +48,7 @@ struct node {
 	struct authority *authority;
 	struct placement *placement;
 	struct name_servers *name_servers;
+	struct settings *settings;
 	struct health *health;
 	/* "leader" or "follower"; NULL: the store does not serve. */
 	const char *store_mode;
@@ -78,9 +79,13 @@ struct node {
 /* Runs `paddock-node configure`. A missing or wrong seed is not a failure: the node will wait for a
  * seed. */
 PK_CHECKED int config_boot(struct machine *m, struct pk_err *err);
-/* Checks a first seed, saves it, and applies it. */
-PK_CHECKED int config_adopt(struct machine *m, struct pk_bytes text, struct pk_err *err);
-/* Returns the settings for the next boot, owned. On failure it returns NULL and sets `err`. */
+/* Saves a first seed, and applies it. */
+PK_CHECKED int config_take_first(struct machine *m, json_t *seed, struct pk_err *err);
+/* Applies the name, the links and the other keys that concern the operating system. */
+PK_CHECKED int config_apply_system(const struct machine *m, json_t *seed, struct pk_err *err);
+/* Writes the seed that `serve` reads at its start. */
+PK_CHECKED int config_activate(const struct machine *m, const json_t *seed, struct pk_err *err);
+/* Returns the last good settings, owned. On failure it returns NULL and sets `err`. */
 json_t *config_saved(const struct machine *m, struct pk_err *err);
 PK_CHECKED int config_save(const struct machine *m, const json_t *seed, struct pk_err *err);
 /* Sets n->seed and n->state, unless the node has no seed. */
@@ -101,6 +106,9 @@ bool node_runs(const struct node *n, enum daemon_id id);
 void roles_tick(struct node *n);
 /* Writes the daemons' files from n->seed and n->state, for their next start. */
 PK_CHECKED int roles_follow_members(struct node *n, struct pk_err *err);
+
+/* Changes n->seed (node/changes.h). The next tick restarts the daemons whose files differ then. */
+PK_CHECKED int roles_change_seed(struct node *n, const json_t *changes, struct pk_err *err);
 
 /* Ends the tasks of an agent that was stopped. `done` is not called if there can be none. */
 void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner);

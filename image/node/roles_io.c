@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/changes.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
 #include "node/placement.h"
@@ -67,23 +68,31 @@ static int write_daemon(struct node *n, const struct etc_input *in, enum daemon_
 	return removed < 0 || written < 0 ? err->code : removed + written > 0;
 }
 
-/* Sets *changed to the daemons with a drop-in whose files have changed. */
-static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
+/* The result borrows from the node and from *digest. */
+static struct etc_input input_of(const struct node *n, struct trust_text *digest)
 {
 	const char *key = value_text_or(n->state, "key", "");
-	struct trust_text digest = trust_store_digest(key);
-	const struct etc_input in = {
+
+	*digest = trust_store_digest(key);
+	return (struct etc_input){
 		.seed = n->seed,
 		.members = value_at(n->state, "members"),
 		.state = n->state,
 		.address = value_text(n->state, "address"),
 		.cluster_key = key,
-		.store_digest = digest.text,
+		.store_digest = digest->text,
 		.root = n->machine.root,
 		.ip = n->ip,
 		.secure = authority_secure(n),
 		.enforces = authority_secure(n) && authority_mode(n) == TRUST_MODE_ENFORCE,
 	};
+}
+
+/* Sets *changed to the daemons with a drop-in whose files have changed. */
+static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
+{
+	struct trust_text digest;
+	const struct etc_input in = input_of(n, &digest);
 	int rc = machine_write_all(&n->machine, etc_roles(&in), READ_DAEMONS, err);
 
 	*changed = 0;
@@ -190,6 +199,57 @@ static void start_roles(struct node *n)
 		call_systemctl(n, ARGV("systemctl", "daemon-reload"), on_reloaded);
 	else
 		start_units(n);
+}
+
+/* Returns the files of all daemons by their ids, and after them those of etc_roles; owned. */
+static json_t *files_by_daemon(const struct node *n)
+{
+	struct trust_text digest;
+	const struct etc_input in = input_of(n, &digest);
+	json_t *all = json_array();
+
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		json_array_append_new(all, node_runs(n, id) ? etc_daemon(&in, id) : json_object());
+	json_array_append_new(all, etc_roles(&in));
+	return all;
+}
+
+/* Returns whether one of a daemon's flags names a file of the seed that has changed. */
+static bool uses_changed_file(json_t *files, const json_t *changes)
+{
+	const char *key, *path;
+	json_t *value, *content;
+	bool found = false;
+
+	json_object_foreach ((json_t *)changes, key, value) {
+		if (seed_suffix(key, "file.") == NULL)
+			continue;
+		char *file = pk_asprintf("/etc/paddock/files/%s", seed_suffix(key, "file."));
+
+		json_object_foreach (files, path, content)
+			found |= strstr(json_string_value(content), file) != NULL;
+		free(file);
+	}
+	return found;
+}
+
+int roles_change_seed(struct node *n, const json_t *changes, struct pk_err *err)
+{
+	json_auto_t *before = knows_cluster(n) ? files_by_daemon(n) : NULL;
+	unsigned changed;
+
+	changes_apply(n->seed, changes);
+	if (before == NULL)
+		return 0;
+	json_auto_t *after = files_by_daemon(n);
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		if (!json_equal(json_array_get(before, id), json_array_get(after, id)) ||
+		    uses_changed_file(json_array_get(after, id), changes))
+			n->stale_daemons |= 1u << id;
+	if (machine_remove_others(&n->machine, json_array_get(before, DAEMON_COUNT),
+				  json_array_get(after, DAEMON_COUNT), err) != 0)
+		return err->code;
+	return write_roles(n, &changed, err);
 }
 
 void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner)

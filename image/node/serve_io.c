@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
+#include "node/settings_io.h"
 
 #define TICK_MS 500
 
@@ -48,6 +49,7 @@ static void on_tick(void *owner)
 	admit_tick(n);
 	remove_tick(n);
 	health_tick(n->health);
+	settings_tick(n);
 }
 
 static void start_unit(struct node *n, const char *unit)
@@ -98,6 +100,7 @@ static void on_ended(void *owner)
 	remove_release(n);
 	update_release(n);
 	support_release(n);
+	settings_release(n);
 	json_decref(n->seed);
 	json_decref(n->state);
 	pk_buf_release(&n->boot_id);
@@ -113,6 +116,8 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	n->timer = net_timer_new(loop, on_tick, n);
 	net_timer_start(n->timer, 0, TICK_MS);
 	int rc = config_load(n, err);
+	if (rc == 0 && n->seed != NULL)
+		rc = settings_open(n, err);
 	if (rc == 0) {
 		node_open_tracer(n);
 		rc = n->seed != NULL ? start_configured(n, err) : waiting_start(n, err);
@@ -127,6 +132,7 @@ static void on_stop(void *owner)
 	struct node *n = owner;
 
 	n->adopted = false;
+	settings_note_stop(n);
 	net_loop_stop(n->machine.loop);
 }
 

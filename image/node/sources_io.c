@@ -4,7 +4,9 @@
 #include <stdio.h>
 
 #include "base/file.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "node/download_io.h"
 #include "seed/word.h"
 
 /* Only root may enter its parent, so it is not below the daemons' flags. */
@@ -26,8 +28,12 @@ static void collect_words(struct pk_buf *text, size_t from, struct pk_buf *joine
 /* Takes joined. */
 static int decode_words(struct pk_buf *joined, struct pk_buf *out, struct pk_err *err)
 {
-	int rc = joined->len > 0 ? seed_word_decode(pk_buf_str(joined), out, err) : PK_ENOENT;
+	int rc = 0;
 
+	if (download_is_url(pk_buf_str(joined)))
+		pk_buf_add_bytes(out, pk_buf_bytes(joined));
+	else
+		rc = joined->len > 0 ? seed_word_decode(pk_buf_str(joined), out, err) : PK_ENOENT;
 	pk_buf_release(joined);
 	return rc;
 }
@@ -87,20 +93,8 @@ static struct outcome run(struct machine *m, const char *const *argv)
 	return outcome;
 }
 
-static int read_mounted(struct machine *m, struct pk_buf *out, struct pk_err *err)
-{
-	int rc = machine_read(m, MOUNT_POINT "/" SEED_FILE, out, err);
-
-	if (rc != PK_ENOENT)
-		return rc;
-	rc = machine_read(m, MOUNT_POINT "/user-data", out, err);
-	if (rc == 0 &&
-	    !pk_bytes_starts(pk_text_trim(pk_buf_bytes(out)), pk_bytes_str(SEED_HEADING)))
-		return PK_ENOENT;
-	return rc;
-}
-
-static int from_volume(struct machine *m, const char *label, struct pk_buf *out, struct pk_err *err)
+/* Returns PK_ENOENT if no volume has the label. */
+static int mount_volume(struct machine *m, const char *label, struct pk_err *err)
 {
 	struct machine_path folder = machine_path(m, MOUNT_POINT);
 	struct outcome device = run(m, ARGV("blkid", "-L", label));
@@ -111,11 +105,67 @@ static int from_volume(struct machine *m, const char *label, struct pk_buf *out,
 		return err->code;
 	struct outcome mount = run(m, ARGV("mount", "-t", "vfat,iso9660", "-o", "ro,nodev,noexec",
 					   device.line, folder.text));
-	if (!mount.ok)
-		return pk_err_set(err, PK_EIO, "%s", mount.line);
-	int rc = read_mounted(m, out, err);
-	machine_run(m, ARGV("umount", folder.text), NULL, NULL, NULL);
+	return mount.ok ? 0 : pk_err_set(err, PK_EIO, "%s", mount.line);
+}
+
+static void unmount_volume(struct machine *m)
+{
+	machine_run(m, ARGV("umount", machine_path(m, MOUNT_POINT).text), NULL, NULL, NULL);
 	machine_wait(m);
+}
+
+/* A file of cloud-init is a seed only if it begins with the heading. */
+static int read_if_seed(struct machine *m, const char *path, struct pk_buf *out, struct pk_err *err)
+{
+	pk_buf_clear(out);
+	int rc = machine_read(m, path, out, err);
+	if (rc == 0 &&
+	    !pk_bytes_starts(pk_text_trim(pk_buf_bytes(out)), pk_bytes_str(SEED_HEADING)))
+		return PK_ENOENT;
+	return rc;
+}
+
+static int from_volume(struct machine *m, const char *label, struct pk_buf *out, struct pk_err *err)
+{
+	int rc = mount_volume(m, label, err);
+
+	if (rc != 0)
+		return rc;
+	rc = machine_read(m, MOUNT_POINT "/" SEED_FILE, out, err);
+	if (rc == PK_ENOENT)
+		rc = read_if_seed(m, MOUNT_POINT "/user-data", out, err);
+	if (rc == PK_ENOENT)
+		rc = read_if_seed(m, MOUNT_POINT "/vendor-data", out, err);
+	unmount_volume(m);
+	return rc;
+}
+
+static int copy_file(struct machine *m, const char *name, const char *folder, struct pk_err *err)
+{
+	char *from = pk_asprintf(MOUNT_POINT "/%s", name), *to = pk_asprintf("%s%s", folder, name);
+	struct pk_buf content = PK_BUF_INIT;
+	int rc = machine_read(m, from, &content, err);
+
+	if (rc == 0)
+		rc = machine_write(m, to, pk_buf_bytes(&content), READ_ROOT, err);
+	pk_buf_release(&content);
+	free(from);
+	free(to);
+	return rc == PK_ENOENT ? 0 : rc;
+}
+
+int sources_copy_drive(struct machine *m, const char *folder, struct pk_err *err)
+{
+	static const char *const names[] = { "user-data", "meta-data", "network-config" };
+	int rc = mount_volume(m, "cidata", err);
+
+	if (rc == PK_ENOENT)
+		rc = mount_volume(m, "CIDATA", err);
+	if (rc != 0)
+		return rc == PK_ENOENT ? 0 : rc;
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(names); i++)
+		rc = copy_file(m, names[i], folder, err);
+	unmount_volume(m);
 	return rc;
 }
 
@@ -132,6 +182,7 @@ static const struct {
 	{ "volume CIDATA", from_volume, "CIDATA" },
 	{ "volume cidata", from_volume, "cidata" },
 	{ "boot partition", from_file, SOURCES_BOOT_SEED },
+	{ "the installer's kernel command line", from_cmdline, SOURCES_BOOT_ARGUMENTS },
 };
 
 int sources_find(struct machine *m, struct pk_buf *text, const char **source, struct pk_err *err)

@@ -7,9 +7,14 @@
 #include "node/machine_io.h"
 #include "seed/seed.h"
 
-#define SOURCES_BOOT_SEED "/efi/seed/" SEED_FILE
+#define SOURCES_BOOT_SEED      "/efi/seed/" SEED_FILE
+/* The installer saves the kernel's arguments here, since the installed disk boots with its own. */
+#define SOURCES_BOOT_ARGUMENTS "/efi/seed/cmdline"
 
-/* Appends the seed of the first source that has one, and names that source in *source. Blocks.
+/* Copies user-data, meta-data and network-config of a cloud-init drive, if there is one, into a folder,
+ * whose path ends with a slash. Blocks. */
+PK_CHECKED int sources_copy_drive(struct machine *m, const char *folder, struct pk_err *err);
+/* Appends the seed, or the URL of a seed, of the first source that has one, and names that source in *source. Blocks.
  * Returns PK_ENOENT if no source has a seed. Any other error means that the seed of *source cannot
  * be read. */
 PK_CHECKED int sources_find(struct machine *m, struct pk_buf *text, const char **source,

@@ -1,7 +1,7 @@
 /* A node without a seed. Its code keys the TLS handshake, so each side proves that it knows the
  * code. */
 #include "base/log.h"
-#include "node/node_impl.h"
+#include "node/first_seed_io.h"
 
 #define ONE_SEED "a waiting node takes one POST /v1/seed"
 
@@ -13,7 +13,7 @@ static void post_seed(void *owner, const struct request *q)
 
 	if (n->adopted) {
 		api_say(r, 409, ONE_SEED);
-	} else if (config_adopt(&n->machine, net_http_body(r), &err) != 0) {
+	} else if (first_seed_adopt(&n->machine, net_http_body(r), &err) != 0) {
 		api_fail(r, &err);
 	} else {
 		n->adopted = true;
@@ -63,6 +63,7 @@ static void on_network_restarted(void *owner, bool ok, const char *output)
 
 void waiting_tick(struct node *n)
 {
+	first_seed_tick(n);
 	if (!n->adopted)
 		return;
 	/* Restart the network only after the answer has left, because the address may change. */

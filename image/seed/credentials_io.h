@@ -40,6 +40,11 @@ PK_CHECKED int credentials_found(json_t *seed, struct pk_err *err);
 PK_CHECKED int credentials_enrol(struct net_loop *loop, const char *host, uint16_t port,
 				 const char *token, json_t *seed, struct pk_err *err);
 
+bool credentials_has_join_token(const json_t *seed); /* as `paddock cluster token` prints one */
+/* Calls credentials_enrol with the seed's `token`, at the first host of `join` that answers. */
+PK_CHECKED int credentials_enrol_by_token(struct net_loop *loop, uint16_t port, json_t *seed,
+					  struct pk_err *err);
+
 /* Sets a key of the seed whose value is the content of a file. */
 PK_CHECKED int credentials_set(json_t *seed, const char *key, struct pk_bytes content,
 			       struct pk_err *err);

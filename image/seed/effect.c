@@ -10,7 +10,7 @@ const struct seed_daemon seed_daemons[] = {
 	{ "gateway.", "paddock-gateway" }, { "dns.", "paddock-dns" },
 	{ "lb.", "paddock-lb" },           { "logs.", "paddock-logs" },
 	{ "scope.", "paddock-scope" },     { "probe.", "paddock-probe" },
-	{ "overlay.", "paddock-net" },
+	{ "network.", "paddock-net" },
 };
 const size_t seed_daemon_count = PK_COUNT(seed_daemons);
 

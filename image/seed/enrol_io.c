@@ -185,3 +185,25 @@ int credentials_enrol(struct net_loop *loop, const char *host, uint16_t port, co
 		return err->code;
 	return exchange(&e, &parsed, seed);
 }
+
+bool credentials_has_join_token(const json_t *seed)
+{
+	return seed_suffix(value_str(seed, "token"), "paddock") != NULL;
+}
+
+int credentials_enrol_by_token(struct net_loop *loop, uint16_t port, json_t *seed,
+			       struct pk_err *err)
+{
+	json_auto_t *token = json_incref(value_at(seed, "token"));
+	struct pk_strs hosts = seed_list(seed, "join");
+	int rc = hosts.count > 0 ? PK_ETIMEDOUT
+				 : pk_err_set(err, PK_EINVAL,
+					      "a token needs join=ADDRESS of a control machine");
+
+	json_object_del(seed, "token");
+	for (size_t i = 0; rc == PK_ETIMEDOUT && i < hosts.count; i++)
+		rc = credentials_enrol(loop, hosts.items[i], port, json_string_value(token), seed,
+				       err);
+	pk_strs_release(&hosts);
+	return rc;
+}

@@ -97,6 +97,33 @@ static char *trimmed(struct pk_bytes text)
 	return pk_strndup((const char *)text.data, text.len);
 }
 
+/* The daemons' flags are not known here, so their names and values are judged. */
+static bool is_secret(const char *key, const char *value)
+{
+	static const char *const words[] = { "password", "secret", "credential", "docker_config",
+					     "environment" };
+	const struct key *row = key_find(key);
+
+	for (size_t i = 0; i < PK_COUNT(words); i++)
+		if (strcasestr(key, words[i]) != NULL)
+			return true;
+	return row == NULL || (row->flags & SECRET) || strchr(value, '@') != NULL;
+}
+
+/* A password, a JSON document and a file may hold quotes and number signs of their own. So may any free text
+ * of a saved seed, because earlier versions kept them. */
+static bool is_verbatim(const char *key, struct pk_bytes value, enum seed_mode mode)
+{
+	const struct key *row = key_find(key);
+
+	if (row == NULL || row->form == FORM_SHARED || row->form == FORM_CONTENT)
+		return true;
+	value = pk_text_trim(value);
+	return row->form == FORM_TEXT && (mode == SEED_SAVED || is_secret(key, "") ||
+					  pk_bytes_starts(value, pk_bytes_str("{")) ||
+					  pk_bytes_starts(value, pk_bytes_str("[")));
+}
+
 static int read_line(json_t *seed, struct pk_bytes line, enum seed_mode mode, struct pk_err *err)
 {
 	if (line.len == 0 || line.data[0] == '#')
@@ -107,11 +134,8 @@ static int read_line(json_t *seed, struct pk_bytes line, enum seed_mode mode, st
 	size_t key_len = (size_t)(equals - line.data);
 	char *key = trimmed(pk_bytes(line.data, key_len));
 	struct pk_bytes rest = pk_bytes(equals + 1, line.len - key_len - 1);
-	const struct key *row = key_find(key);
 
-	/* Free text may hold quotes and number signs of its own. */
-	if (row != NULL && row->form != FORM_TEXT && row->form != FORM_SHARED &&
-	    row->form != FORM_CONTENT)
+	if (!is_verbatim(key, rest, mode))
 		rest = pk_text_unquote(pk_text_trim(pk_text_uncomment(rest, false)));
 	char *value = trimmed(rest);
 	int rc = seed_set(seed, key, value, mode, err);
@@ -150,19 +174,6 @@ json_t *seed_parse(struct pk_bytes text, enum seed_mode mode, struct pk_err *err
 		return seed;
 	json_decref(seed);
 	return NULL;
-}
-
-/* The daemons' flags are not known here, so their names and values are judged. */
-static bool is_secret(const char *key, const char *value)
-{
-	static const char *const words[] = { "password", "secret", "credential", "docker_config",
-					     "environment" };
-	const struct key *row = key_find(key);
-
-	for (size_t i = 0; i < PK_COUNT(words); i++)
-		if (strcasestr(key, words[i]) != NULL)
-			return true;
-	return row == NULL || (row->flags & SECRET) || strchr(value, '@') != NULL;
 }
 
 void seed_format(const json_t *seed, bool hide_secrets, struct pk_buf *out)

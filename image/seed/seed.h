@@ -13,6 +13,7 @@
 
 #define SEED_FILE       "node.conf"
 #define SEED_HEADING    "#paddock-seed" /* tells a seed from other user-data */
+#define SEED_WARNING    "# warning: "   /* begins a comment in a node's answer to a change */
 #define SEED_BYTES_MAX  (1u << 20)
 #define SEED_KEYS_MAX   2000
 #define SEED_NUMBER_MAX 255 /* session ids hold one byte of a server's number */

@@ -1,0 +1,28 @@
+/*
+ * node/settings_io.h - changing the settings of a running node, and their trial. node/changes.h decides.
+ */
+#ifndef PK_NODE_SETTINGS_IO_H
+#define PK_NODE_SETTINGS_IO_H
+
+#include "node/node_impl.h"
+
+/* ---- for `paddock-node configure` ---- */
+
+/* Returns the seed of this boot, owned: the saved one, with the changes whose trial begins now. On failure
+ * it returns NULL and sets `err`. *on_trial says whether there are such changes. */
+json_t *settings_of_boot(const struct machine *m, bool *on_trial, struct pk_err *err);
+/* Ends the trial of this boot, because its settings could not be applied. */
+PK_CHECKED int settings_give_up(const struct machine *m, const char *reason, struct pk_err *err);
+
+/* ---- for `paddock-node serve`, once the node has a seed ---- */
+
+PK_CHECKED int settings_open(struct node *n, struct pk_err *err); /* sets n->settings */
+void settings_tick(struct node *n);
+void settings_note_administrator(struct node *n); /* call it for each request of an administrator */
+void settings_note_stop(struct node *n);          /* an orderly stop does not fail a trial */
+/* Returns the member "settings" of the node's status, owned. */
+json_t *settings_status(const struct node *n);
+api_handler_f settings_get, settings_patch;
+void settings_release(struct node *n);
+
+#endif
