@@ -292,7 +292,7 @@ static const struct route routes[] = {
 		  "limit." },
 	{ AUDIT_RECORDS_PATH, "POST", REALM_CLIENT, ROUTE_ADMIT | ROUTE_OWN_AUDIT, post_records,
 	  .help = "Takes a daemon's audit records.", .need = NEED_DAEMON,
-	  .daemons = "master, agent, scheduler, dns, lb, gateway, node, control, scope" },
+	  .daemons = "master, agent, scheduler, dns, lb, gateway, node, control, scope, net" },
 	{ TRAIL_PREFIX "/verification", "GET", REALM_READWRITE, ROUTE_ADMIT, get_verification,
 	  .help = "Checks this gateway's copy of the trail for changed and missing records." },
 	{ TRAIL_PREFIX "/settings", "GET", REALM_READWRITE, ROUTE_ADMIT, get_settings,

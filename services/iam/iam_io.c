@@ -10,7 +10,7 @@
 #include "iam/html.h"
 #include "iam/oidc.h"
 
-#define POLICY_READERS "master, agent, scheduler, dns, lb, gateway, node, control, scope"
+#define POLICY_READERS "master, agent, scheduler, dns, lb, gateway, node, control, scope, net"
 
 /* ---- worker threads -------------------------------------------------------------------------- */
 
