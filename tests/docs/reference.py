@@ -7,6 +7,7 @@ from pathlib import Path
 from lab import web
 from lab.basics import ROOT, free_port, wait_for
 from lab.daemon import Daemon
+from lab.overlay import idle_net
 from lab.scope import App
 from lab.secure import SecureCluster
 from programs import commands_below, help_of, output
@@ -114,6 +115,8 @@ def routes_page() -> str:
         tables |= {name: routes_table(c.get(f"{url}/openapi.json")) for name, url in urls.items()}
         with App.of_cluster(c, free_port()) as app:
             tables["paddock-scope"] = routes_table(c.get(f"{app.url}/openapi.json"))
+        with idle_net(c) as url:
+            tables["paddock-net"] = routes_table(c.get(f"{url}/openapi.json"))
         tables["zk-migrate serve"] = migration_routes(c.folder)
     return page("HTTP routes", f"This page lists the routes of {links(list(tables))}.",
                 "Each daemon also describes its routes at `/openapi.json`. [daemons.md](daemons.md) has the rules that "

@@ -14,19 +14,22 @@ With agents=False there is only the store and paddock-net.
 import contextlib
 import json
 import shlex
+import shutil
 from typing import Callable, Iterator, Optional, TypeVar
 
 from lab import web
-from lab.basics import need, wait_for
+from lab.basics import free_port, need, wait_for
 from lab.cluster import Flags
 from lab.daemon import Daemon
 from lab.hosts import IMAGE, PATIENCE_SECONDS, Host, HostDaemon, Hosts, new_hosts
 from lab.marathon import Marathon
 from lab.scenarios import Broken
+from lab.secure import SecureCluster
 
 T = TypeVar("T")
 NET_PORT = 5054
 SCHEDULER_PORT = 8080
+FOLLOW_SCHEDULER = {"marathon": f"http://10.0.0.1:{SCHEDULER_PORT}"}    # the flag that turns VIPs and policies on
 # Answers http://ADDRESS:8080/cgi-bin/peer with the caller's address, and / with the container's host name.
 SERVE = ("mkdir -p cgi-bin; busybox hostname > index.html; "
          "printf '#!/bin/sh\\necho; echo $REMOTE_ADDR\\n' > cgi-bin/peer; chmod +x cgi-bin/peer; "
@@ -70,8 +73,9 @@ class Node:
         return str(json.loads(self.host.run("ip -j -4 address show paddock-br"))[0]["addr_info"][0]["local"])
 
     def pid_at(self, address: str) -> int:
-        """Returns the host's pid of a process in the container that has this address."""
-        return int(self.host.run(f"grep -lsFwm1 {address} /proc/[0-9]*/net/fib_trie | head -1 | cut -d/ -f3 || true"))
+        """Returns the host's pid of the oldest process in the container that has this address."""
+        files = self.host.run(f"grep -lsFw {address} /proc/[0-9]*/net/fib_trie || true").split()
+        return min(int(path.split("/")[2]) for path in files)
 
     def inside(self, address: str, script: str) -> str:
         """Runs a script of the host's programs in the network of the container that has this address."""
@@ -189,3 +193,24 @@ def new_cluster(hosts: int = 3, engines: int = 0, agents: bool = True, agent_fla
         cluster = OverlayCluster(machines, agents, agent_flags, net_flags, marathon_flags)
         cluster.start(hosts, engines)
         yield cluster
+
+
+@contextlib.contextmanager
+def idle_net(cluster: SecureCluster) -> Iterator[str]:
+    """Yields the URL of a paddock-net of this cluster that serves its port and does not touch the kernel."""
+    folder = shutil.copytree(cluster.security_dir("dns.1"), f"{cluster.folder}/net")
+    shutil.copyfile(cluster.certificate("net"), f"{folder}/identity.pem")
+    port = free_port()
+    daemon = Daemon("net", cluster.folder, command("paddock-net", {
+        "flags_dir": "", "overlay": "false", "port": port, "security_dir": folder}), port)
+
+    def serves() -> bool:
+        with contextlib.suppress(*web.FAILURES):
+            return cluster.request("GET", f"https://127.0.0.1:{port}/metrics", identity=cluster.admin).status == 200
+        return False
+    daemon.start()
+    try:
+        until("paddock-net to serve", serves)
+        yield f"https://127.0.0.1:{port}"
+    finally:
+        daemon.kill()

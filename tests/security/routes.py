@@ -18,6 +18,7 @@ from typing import Iterator, Optional
 from image.node.machines import new_site
 from lab import web
 from lab.basics import BUILD, ROOT, free_port, port_block, wait_for
+from lab.overlay import idle_net
 from lab.scenarios import Broken, expect, run, scenario
 from lab.scope import App
 from lab.secure import SecureCluster, replace, tls_context
@@ -63,7 +64,7 @@ def ports() -> list[Port]:
     return [Port("gateway", "http", c.url("gateway.1"), None), Port("master", "http", c.url("master.1"), "/mesos"),
             Port("agent", "http", c.url("agent.1"), f"/agent/{agent}"),
             Port("dns", "http", c.url("dns.1"), "/mesos_dns"), Port("lb", "http", c.url("lb.1"), "/balancer"),
-            Port("scope", "http", app.url, "/scope"),
+            Port("scope", "http", app.url, "/scope"), Port("net", "http", net_url, None),
             Port("scheduler", "jobs", c.url("marathon.1", "jobs_port"), "/service/metronome"),
             Port("scheduler", "http", c.url("marathon.1"), "/marathon")]
 
@@ -272,7 +273,8 @@ def check_finds_the_doors_of_an_open_cluster() -> None:
 
 if __name__ == "__main__":
     map_port = free_port()
-    with SecureCluster(flags={"gateway.1": [f"--scope=127.0.0.1:{map_port}"]}) as c, App.of_cluster(c, map_port) as app:
+    with SecureCluster(flags={"gateway.1": [f"--scope=127.0.0.1:{map_port}"]}) as c, \
+            App.of_cluster(c, map_port) as app, idle_net(c) as net_url:
         logins = {name: c.add_user(f"a-{name}", role) for name, role in ROLES.items()}
         logins["nobody"] = {}
         populate()

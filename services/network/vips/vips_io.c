@@ -266,11 +266,11 @@ void vips_expose(const struct vips *v, struct pk_buf *out)
 	pk_metrics_free(m);
 }
 
-/* Returns false after it has answered 503. */
+/* Returns false after it has answered with an error. */
 static bool admit(const struct vips *v, const struct request *q)
 {
 	if (v->feed == NULL)
-		request_refuse(q, 503,
+		request_refuse(q, 404,
 			       "This node has no VIPs or policies: start its paddock-net with "
 			       "--marathon=URL.\n");
 	else if (v->in_force == NULL)

@@ -106,6 +106,12 @@ def logs_port(cluster: Cluster) -> Port:
     return Port("logs", daemon, port, "/v1/info", login=None)
 
 
+def net_port(cluster: Cluster) -> Port:
+    port = free_port()
+    daemon = cluster.add("net", "paddock-net", port, {**COMMON, "port": port, "overlay": "false"})
+    return Port("net", daemon, port, "/health", login=None)
+
+
 def scope_port(cluster: Cluster) -> Port:
     port = free_port()
     daemon = cluster.add("scope", "paddock-scope", port, {
@@ -148,7 +154,7 @@ def all_ports() -> Iterator[list[Port]]:
         credential.write_text("ops s3cret\n")
         credential.chmod(0o600)
         ports = [*mesos_ports(cluster, credential), *service_ports(cluster, credential), gateway_port(cluster),
-                 logs_port(cluster), scope_port(cluster), migrate_port(cluster), node_port(site)]
+                 logs_port(cluster), net_port(cluster), scope_port(cluster), migrate_port(cluster), node_port(site)]
         for port in ports:
             wait_for(f"{port.name} to answer {port.reads}", port.is_ready)
         yield ports

@@ -3,7 +3,6 @@ import json
 import os
 import shutil
 import ssl
-import sys
 from pathlib import Path
 from typing import Optional
 
@@ -11,11 +10,12 @@ from lab import secure, web
 from lab.basics import BUILD
 from lab.hosts import new_hosts
 from lab.overlay import Node, OverlayCluster, new_cluster, until, wait_healthy
-from lab.scenarios import Broken, expect, run, scenario
+from lab.scenarios import Broken, expect, scenario
 
 QUICK = {"repair_interval": "500ms"}
-STATE = ("ip -d link show paddock-vx; ip -4 -o address show paddock-br; ip route; ip neighbour show nud permanent; "
-         "bridge fdb show dev paddock-vx | sort; stat -c %i /run/paddock-net/networks/dcos.conf")
+STATE = """ip -d link show paddock-vx; ip -4 -o address show paddock-br; ip route | sed 's/ linkdown//'
+    ip neighbour show nud permanent | sort; bridge fdb show dev paddock-vx | sort
+    stat -c %i /run/paddock-net/networks/dcos.conf"""
 
 
 def expect_in(what: str, text: str, *parts: str) -> None:
@@ -25,7 +25,9 @@ def expect_in(what: str, text: str, *parts: str) -> None:
 
 
 def ping(source: Node, target: Node, size: int = 56) -> None:
-    source.host.run(f"busybox ping -c 1 -W 120 -s {size} {target.gateway}")
+    """The target may learn of a new node a moment after its route, so the first packet may be dropped."""
+    command = f"busybox ping -c 1 -W 2 -s {size} {target.gateway}"
+    until(f"{source.host.name} to reach {target.host.name}", lambda: source.host.attempt(command)[0] == 0)
 
 
 def metric(node: Node, name: str) -> int:
@@ -217,7 +219,3 @@ def security() -> None:
         status, output = two.host.attempt(" ".join([os.path.join(BUILD, two.net.command[0]), *two.net.command[1:]]))
         expect(f"a certificate of another kind: {output}", status, 1)
         expect_in("the message", output, "lb", "net")
-
-
-if __name__ == "__main__":
-    sys.exit(run("overlay nodes"))

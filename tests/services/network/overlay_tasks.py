@@ -1,17 +1,19 @@
 """Tasks on the overlay of three test hosts: both containerizers, pods, dead daemons, and what is left afterwards.
 
-CHURN is the number of containers that come and go.
+CHURN is the number of containers that come and go, and ENGINES that of the hosts with a Docker Engine. With VIPS=1
+the nodes also keep VIPs, and each of those containers is behind one.
 """
 import itertools
 import os
 import re
-import sys
 
 from lab import web
-from lab.overlay import SERVE, Node, OverlayCluster, address_of, new_cluster, overlay_app, until
-from lab.scenarios import expect, run, scenario
+from lab.hosts import OWN_ADDRESS
+from lab.overlay import FOLLOW_SCHEDULER, SERVE, Node, OverlayCluster, address_of, new_cluster, overlay_app, until
+from lab.scenarios import expect, scenario
 
 CHURN = int(os.environ.get("CHURN", 4))
+VIPS = os.environ.get("VIPS") == "1"
 WAVE = 10       # containers of each containerizer at one time
 FETCH = "busybox timeout 120 busybox wget -q -O -"
 Place = tuple[Node, str]    # a container's node and address
@@ -45,6 +47,7 @@ def check_links(places: list[Place]) -> None:
     for node, address in places:
         expect(f"the MTU of {address}", re.findall(r"mtu (\d+)", node.inside(address, "ip link show eth0")), ["1450"])
         expect("hairpin mode", set(node.host.run("cat /sys/class/net/paddock-br/brif/*/hairpin_mode").split()), {"1"})
+        node.inside(address, f"busybox ping -c 1 -W 120 {OWN_ADDRESS}")     # it has no route to the overlay
     (node, address), (_, far) = places[0], places[-1]
     node.inside(address, f"busybox ping -c 1 -W 120 -s 1422 {far}; busybox ping -c 1 -W 120 -s 4000 {far}")
 
@@ -55,32 +58,41 @@ def leftovers(node: Node) -> list[str]:
     return node.host.run(f"""
         ls /sys/class/net; ip -4 -o address | cut -d' ' -f2-7; ip route | sed 's/ linkdown//'; ip netns
         iptables -S; iptables -t nat -S; cut -d' ' -f2 /proc/mounts
-        find /run/paddock-net -name '10.*'; {engine}""").splitlines()
+        find /run/paddock-net -ignore_readdir_race -name '10.*'; {engine}""").splitlines()
 
 
 def remove(c: OverlayCluster, path: str) -> None:
     c.marathon.finish(c.marathon.call("DELETE", path, status=202 if "/pods/" in path else 200))
 
 
-def churn(c: OverlayCluster, count: int) -> None:
-    """Half of the containers are Docker's. Each publishes a port, so that it has rules of its own."""
+def addresses_in_rules(node: Node) -> set[str]:
+    return set(re.findall(r"\d+\.\d+\.\d+\.\d+", node.host.run("nft list ruleset 2>/dev/null")))
+
+
+def churn(c: OverlayCluster, count: int) -> set[str]:
+    """Returns their addresses. Half of the containers are Docker's. Each publishes a port, which takes rules."""
     addresses = []
     for first in range(0, count, 2 * WAVE):
         for docker in (False, True):
             app = overlay_app(f"/churn/{'docker' if docker else 'mesos'}", "exec busybox sleep 3600",
                               "n1" if docker else None, docker, instances=min(WAVE, (count - first) // 2))
-            app["container"]["portMappings"] = [{"containerPort": 80, "hostPort": 0}]
+            app["container"]["portMappings"] = [{"containerPort": 80, "hostPort": 0,
+                                                 "labels": {"VIP_0": f"{app['id']}:80"} if VIPS else {}}]
             addresses += [address_of(task) for task in c.deploy(app)]
         wave = addresses[first:]
         expect("distinct addresses", len(set(wave)), len(wave))
+        if VIPS:
+            until("the VIPs to lead to them", lambda: set(wave) <= addresses_in_rules(c.nodes[2]))
         remove(c, "/v2/groups/churn")
     expect("the containers that came and went", len(addresses), count)
+    return set(addresses)
 
 
 def check_nothing_left(c: OverlayCluster, count: int) -> None:
     before = {node: leftovers(node) for node in c.nodes}
-    churn(c, count)
+    gone = churn(c, count)
     for node in c.nodes:
+        until(f"the rules of {node.host.name} to forget them", lambda: not gone & addresses_in_rules(node))
         try:
             until(f"{node.host.name} to be as before", lambda: leftovers(node) == before[node])
         finally:
@@ -91,12 +103,13 @@ def check_nothing_left(c: OverlayCluster, count: int) -> None:
 @scenario
 def tasks() -> None:
     engines = int(os.environ.get("ENGINES", 1))
-    with new_cluster(hosts=3, engines=engines) as c:
+    with new_cluster(hosts=3, engines=engines, net_flags=FOLLOW_SCHEDULER if VIPS else None) as c:
         one, two, three = c.nodes
         one.host.run("iptables -P FORWARD DROP")    # as the Engine sets it on most machines
         checked = {"healthChecks": [{"protocol": "HTTP", "port": 8080, "intervalSeconds": 1,
                                      "gracePeriodSeconds": 600}]}
-        apps = [overlay_app("/docker", "cd /tmp; " + SERVE, "n1", docker=True), overlay_app("/near", SERVE, "n1"),
+        apps = [overlay_app("/docker", "cd /tmp; " + SERVE, "n1", docker=True),
+                overlay_app("/near", SERVE, "n1", container=None),
                 overlay_app("/far", SERVE, "n2", False, **checked),
                 *(overlay_app(f"/docker{n}", "cd /tmp; " + SERVE, f"n{n}", True) for n in range(2, engines + 1))]
         for deployment in [c.marathon.begin(app) for app in apps]:
@@ -108,7 +121,7 @@ def tasks() -> None:
         until("the rules in DOCKER-USER", lambda: one.host.run("iptables -S DOCKER-USER").count("paddock-net") == 3)
         check_reach(c, places)
         check_links(places)
-        expect("the containers of n1", until("a pass", lambda: one.overlay()["containers"] == 2), True)
+        until("n1 to count its containers", lambda: one.overlay()["containers"] == 2)
         check_nothing_left(c, CHURN)
 
         two.net.kill()  # a launch needs only the daemon's file
@@ -130,7 +143,7 @@ def check_refusal(c: OverlayCluster, node: Node) -> None:
     c.marathon.begin(overlay_app("/refused", SERVE, node.host.name, backoffSeconds=3600))
     failure: web.Json = until("the task to fail", lambda: c.marathon.app("refused").get("lastTaskFailure"))
     expect(f"the reason in {failure['message']!r}", reason in failure["message"], True)
-
-
-if __name__ == "__main__":
-    sys.exit(run("overlay tasks"))
+    expect("the exit status", node.net.stop(), 0)
+    node.net.command.pop()
+    node.net.start()
+    c.wait_overlay()
