@@ -1,6 +1,8 @@
 /* Routing, and the routes that belong to neither API alone. */
 #include "jobs/api.h"
 
+#include "jobs/import.h"
+
 #define METRONOME_VERSION "0.6.68" /* the Metronome whose API is served */
 
 static int job_cmp(const struct job *a, const struct job *b)
@@ -73,6 +75,12 @@ static const struct job_route common_routes[] = {
 	  "Show the leader's metrics for Prometheus." },
 	{ "GET", "/verdicts", job_call_verdicts, 200, false, RIGHT_JOB_READ,
 	  "List the jobs that need a person, each with the cause." },
+	{ "GET", "/import", job_call_import_show, 200, false, RIGHT_ADMINISTER,
+	  "Show what was imported, and the unknown tasks that are left alone." },
+	{ "POST", "/import", job_call_import, 200, true, RIGHT_ADMINISTER,
+	  "Take over the jobs of a Metronome or a Chronos, as `paddock import` sends them." },
+	{ "POST", "/import/confirm", job_call_import_confirm, 200, true, RIGHT_ADMINISTER,
+	  "Kill these unknown tasks." },
 	{ "GET", "/help", get_help, 200, false, 0, "List the routes as text." },
 	{ "GET", "", get_help, 200, false, 0, "List the routes as text." },
 	{ 0 },
@@ -93,6 +101,8 @@ static enum need need_of(const struct job_route *route)
 {
 	if (route->right == 0)
 		return NEED_USER;
+	if (route->right == RIGHT_ADMINISTER)
+		return NEED_ADMIN;
 	if (route->right == RIGHT_VIEW)
 		return NEED_VIEWER;
 	return route->right == RIGHT_JOB_READ ? NEED_PATH_VIEWER : NEED_PATH_OPERATOR;

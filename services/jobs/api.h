@@ -22,7 +22,7 @@ struct job_route {
 	void (*handler)(struct job_call *c);
 	unsigned status;
 	bool has_body;
-	/* Demanded at {job}; without one, the handler demands or filters. RIGHT_VIEW is demanded of the whole
+	/* Demanded at {job}; without one, the handler demands or filters. RIGHT_VIEW and RIGHT_ADMINISTER are demanded of the whole
 	 * cluster, and 0 lets any user in. */
 	unsigned right;
 	const char *summary;

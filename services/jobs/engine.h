@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "framework/alarm.h"
 #include "framework/constraint.h"
+#include "framework/takeover.h"
 #include "jobs/jobs.h"
 
 #define JOB_ID_BYTES_MAX 180 /* task ids contain the job id, and become file names on agents */
@@ -106,6 +107,8 @@ struct jobs {
 	json_t *outputs; /* record name -> text, or null while it is fetched */
 	bool parents_changed;
 	char *framework_id;
+	struct takeover takeover; /* see import.h */
+	bool changed_framework; /* an import has set framework_id, and the owner has yet to learn it */
 	bool suppressed, revive;
 	struct alarm reconcile;
 };

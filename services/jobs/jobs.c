@@ -1,6 +1,6 @@
 /* The core's life, its turn, and its subscription to Mesos. */
 #include "framework/requests.h"
-#include "jobs/engine.h"
+#include "jobs/import.h"
 
 #define RECONCILE_MS 600000
 
@@ -35,6 +35,7 @@ struct jobs *jobs_new(const struct jobs_config *cfg, const struct jobs_owner *o,
 		.reconcile.ring = reconcile,
 	};
 	all->requests = requests_new(&all->calls, o->read);
+	takeover_init(&all->takeover);
 	pk_rng_seed(&all->rng, seed);
 	TAILQ_INIT(&all->dirty);
 	TAILQ_INIT(&all->queue);
@@ -49,6 +50,7 @@ void jobs_free(struct jobs *all)
 		while (all->by_id[dialect] != NULL)
 			job_free(all, all->by_id[dialect]);
 	requests_free(all->requests);
+	takeover_release(&all->takeover);
 	json_decref(all->outputs);
 	pk_metrics_free(all->metrics);
 	free(all->framework_id);
@@ -59,6 +61,7 @@ void jobs_lead(struct jobs *all)
 {
 	const struct run *r;
 
+	jobs_import_resume(all);
 	all->parents_changed = true;
 	for (size_t dialect = 0; dialect < DIALECTS; dialect++)
 		for (const struct job *j = all->by_id[dialect]; j != NULL; j = j->hh.next) {
@@ -104,6 +107,14 @@ bool jobs_need_mesos(const struct jobs *all)
 	       all->by_id[DIALECT_CHRONOS] != NULL;
 }
 
+bool jobs_take_framework_change(struct jobs *all)
+{
+	bool changed = all->changed_framework;
+
+	all->changed_framework = false;
+	return changed;
+}
+
 Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_arena *a)
 {
 	json_auto_t *roles = json_object();
@@ -116,6 +127,8 @@ Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_aren
 
 void jobs_mesos_event(struct jobs *all, const Mesos__Scheduler__Event *e)
 {
+	if (all->changed_framework) /* the event is for the framework that has been left */
+		return;
 	if (e->type == EVENT(SUBSCRIBED)) {
 		run_set_text(&all->framework_id, e->subscribed->framework_id->value);
 		jobs_store_framework(all);

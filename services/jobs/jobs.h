@@ -60,6 +60,8 @@ int64_t jobs_step(struct jobs *all);
 void jobs_check(const struct jobs *all);
 
 bool jobs_need_mesos(const struct jobs *all); /* true once a job has been defined */
+/* Returns true once after an import has changed the framework's id. The owner must subscribe again. */
+bool jobs_take_framework_change(struct jobs *all);
 Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_arena *a);
 void jobs_mesos_event(struct jobs *all, const Mesos__Scheduler__Event *e);
 /* Delivers what `read` was asked for; NULL after a failure. */

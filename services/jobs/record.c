@@ -3,6 +3,7 @@
  *
  *     f:framework                 the framework's id
  *     j:DIALECT:ID                a job with its cursors, runs and history: they change together
+ *     m:import                    see import.h
  *     o:DIALECT:ID:RUN:STREAM     output
  */
 #include "jobs/engine.h"
@@ -192,7 +193,9 @@ int jobs_recover(struct jobs *all, struct pk_bytes name, struct pk_bytes value, 
 	int64_t format = value_int(v, "format");
 	int rc = 0;
 
-	if (format > FORMAT_NEWEST)
+	if (format == TAKEOVER_FORMAT && strcmp(key, TAKEOVER_RECORD) == 0)
+		takeover_recover(&all->takeover, v);
+	else if (format > FORMAT_NEWEST)
 		rc = pk_err_set(err, PK_EFOREIGN,
 				"record %s has a newer format: upgrade this scheduler", key);
 	else if (format < 1 || (key[0] == 'j' && !read_job(all, v)))

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "framework/requests.h"
+#include "jobs/import.h"
 #include "jobs/trace.h"
 
 #define KILL_AGAIN_MS  10000
@@ -300,7 +301,7 @@ void run_update(struct jobs *all, const Mesos__TaskStatus *status)
 	if (r != NULL)
 		run_trace_update(all, r, status);
 	if (r == NULL) {
-		if (!over && status->state != TASK(KILLING))
+		if (!jobs_import_spares(all, status) && !over && status->state != TASK(KILLING))
 			calls_kill(&all->calls, status->task_id->value, NULL);
 	} else if (over) {
 		end_attempt(all, r, status);

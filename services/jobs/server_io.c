@@ -232,6 +232,8 @@ static int64_t on_turn(void *owner)
 	struct jobs_server *s = owner;
 	struct pk_err err = PK_ERR_INIT;
 
+	if (jobs_take_framework_change(s->core) && s->driver != NULL)
+		scheduler_driver_resubscribe(s->driver);
 	if (s->driver == NULL && jobs_need_mesos(s->core)) {
 		s->driver = scheduler_driver_new(
 			s->loop, &s->cfg.mesos,

@@ -68,6 +68,8 @@ void job_call_verdicts(struct job_call *c)
 			pk_json_end(&out);
 		}
 	}
+	if (caller_may(c->request->caller, RIGHT_VIEW, "/"))
+		takeover_write_verdict(&c->all->takeover, c->all->framework_id, &out);
 	pk_json_end(&out);
 	pk_json_uint(&out, "count", count);
 	pk_json_end(&out);

@@ -1,6 +1,8 @@
 /* Routing, and what all handlers share. */
 #include "marathon/api.h"
 
+#include "marathon/import.h"
+
 const struct api_route api_routes[] = {
 #define ROUTE(method, path, handler, access, subject, ...)                                         \
 	{ #method,          path, handler, SUBJECT_##subject, __VA_ARGS__, API_RIGHTS_##access,    \
@@ -411,10 +413,10 @@ void marathon_request(struct marathon *m, const struct rest_request *request,
 	marathon_settle(m);
 	m->request = request;
 	const struct api_route *route = find_route(&c, path, &v);
-	if (route != NULL)
-		dispatch(&c, route, &v);
-	else
+	if (route == NULL)
 		rest_error(reply, 404, "There is no route %.200s: see /help.", path);
+	else if (!import_holds_back(m, path, reply))
+		dispatch(&c, route, &v);
 	m->request = NULL;
 	free(path);
 }

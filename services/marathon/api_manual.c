@@ -1,6 +1,7 @@
 /* /openapi.json and /help, made from the tables of routes and fields. */
 #include "api/openapi.h"
 #include "marathon/api.h"
+#include "marathon/import.h"
 
 static json_t *array_of(json_t *item)
 {
@@ -43,6 +44,7 @@ static void add_schemas(json_t *doc)
 	openapi_schema(doc, "Drained", schema_describe(drained));
 	openapi_schema(doc, "Requests", schema_describe(requests));
 	openapi_schema(doc, "NodeReport", schema_describe(node_report));
+	openapi_schema(doc, "Import", schema_describe(import_fields));
 	openapi_schema(doc, "Error", schema_describe(error));
 }
 

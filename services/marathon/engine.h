@@ -102,6 +102,10 @@ struct name instance_volume_id(const struct instance *i, const char *path);
 size_t instance_id_len(const char *task_id);
 /* Returns the instance whose UUID ends the first `len` bytes of `id`, or NULL. */
 struct instance *instance_by_uuid(struct marathon *m, const char *id, size_t len);
+/* Returns whether a task's id holds the UUID at a place where instance_of_task looks for it. */
+bool instance_id_has_uuid(const char *task_id, const char *uuid);
+/* Returns the instance whose reservation has this label, or NULL. */
+struct instance *instance_of_holder(struct marathon *m, const char *holder);
 struct instance *instance_find(struct marathon *m, const char *id);
 /* Returns the instance that has this task, and sets *task to the task's index; or returns NULL. */
 struct instance *instance_of_task(struct marathon *m, const char *task_id, size_t *task);
@@ -223,6 +227,7 @@ enum record_kind {
 	RECORD_GROUP = 'g',
 	RECORD_INSTANCE = 'i',
 	RECORD_DEPLOYMENT = 'd',
+	RECORD_IMPORT = 'm', /* TAKEOVER_RECORD, which has a format of its own */
 };
 
 void record_framework(struct marathon *m);

@@ -169,6 +169,7 @@ static void get_page(void *server, const struct request *q)
 enum {
 	FLAGS_OF_USER = 0,
 	FLAGS_OF_VIEWER = 0,
+	FLAGS_OF_ADMIN = 0,
 	FLAGS_OF_READ = 0,
 	FLAGS_OF_CHANGE = 0,
 	FLAGS_OF_UPDATE = 0,

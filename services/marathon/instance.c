@@ -95,6 +95,7 @@ void instance_forget(struct marathon *m, struct instance *i)
 	TAILQ_REMOVE(&i->service->instances, i, next);
 	HASH_DEL(m->instances, i);
 	release_incarnation(m, i);
+	json_decref(i->origin);
 	free(i);
 }
 
@@ -109,8 +110,26 @@ struct name service_flat_id(const struct service *s)
 	return n;
 }
 
+static struct name name_of(const char *text)
+{
+	struct name n;
+
+	snprintf(n.text, sizeof(n.text), "%s", text);
+	return n;
+}
+
+/* Returns the instance's origin while it has the tasks that were imported, else NULL. */
+static const json_t *imported_launch(const struct instance *i)
+{
+	return i->origin != NULL && value_int(i->origin, "incarnation") == i->incarnation
+		       ? i->origin
+		       : NULL;
+}
+
 struct name instance_id(const struct instance *i)
 {
+	if (i->origin != NULL)
+		return name_of(value_str(i->origin, "id"));
 	struct name n = service_flat_id(i->service);
 	size_t len = strlen(n.text);
 
@@ -120,6 +139,10 @@ struct name instance_id(const struct instance *i)
 
 struct name instance_task_id(const struct instance *i, size_t task)
 {
+	const json_t *imported = json_array_get(value_at(imported_launch(i), "tasks"), task);
+
+	if (json_is_string(imported))
+		return name_of(json_string_value(imported));
 	struct name n = instance_id(i);
 	size_t len = strlen(n.text);
 
@@ -130,6 +153,8 @@ struct name instance_task_id(const struct instance *i, size_t task)
 
 struct name instance_executor_id(const struct instance *i)
 {
+	if (value_text(imported_launch(i), "executorId") != NULL)
+		return name_of(value_text(i->origin, "executorId"));
 	struct name n = instance_id(i);
 	size_t len = strlen(n.text);
 
@@ -139,6 +164,10 @@ struct name instance_executor_id(const struct instance *i)
 
 struct name instance_volume_id(const struct instance *i, const char *path)
 {
+	const json_t *imported = json_object_get(value_at(i->origin, "volumes"), path);
+
+	if (imported != NULL)
+		return name_of(value_str(imported, "persistenceId"));
 	struct name n = service_flat_id(i->service);
 	size_t len = strlen(n.text);
 
@@ -171,13 +200,46 @@ struct instance *instance_find(struct marathon *m, const char *id)
 	return i != NULL && strcmp(instance_id(i).text, id) == 0 ? i : NULL;
 }
 
+/* Marathon's labels have several forms, but each ends with the instance's UUID. */
+struct instance *instance_of_holder(struct marathon *m, const char *holder)
+{
+	struct instance *i = instance_by_uuid(m, holder, strlen(holder));
+
+	return i != NULL && i->origin != NULL ? i : instance_find(m, holder);
+}
+
+/* Returns where the UUID ends in a task's id that has `suffixes` parts behind it. Our own ids have two, and those
+ * of an older Marathon one or none. */
+static size_t uuid_end(const char *task_id, int suffixes)
+{
+	const char *last = strrchr(task_id, '.');
+
+	if (suffixes == 2)
+		return instance_id_len(task_id);
+	return suffixes == 1 && last != NULL ? (size_t)(last - task_id) : strlen(task_id);
+}
+
+bool instance_id_has_uuid(const char *task_id, const char *uuid)
+{
+	for (int suffixes = 2; suffixes >= 0; suffixes--) {
+		size_t end = uuid_end(task_id, suffixes);
+
+		if (end >= STAMP_UUID_LEN &&
+		    strncmp(task_id + end - STAMP_UUID_LEN, uuid, STAMP_UUID_LEN) == 0)
+			return true;
+	}
+	return false;
+}
+
 struct instance *instance_of_task(struct marathon *m, const char *task_id, size_t *task)
 {
-	struct instance *i = instance_by_uuid(m, task_id, instance_id_len(task_id));
+	for (int suffixes = 2; suffixes >= 0; suffixes--) {
+		struct instance *i = instance_by_uuid(m, task_id, uuid_end(task_id, suffixes));
 
-	for (*task = 0; i != NULL && *task < i->spec->task_count; ++*task)
-		if (strcmp(instance_task_id(i, *task).text, task_id) == 0)
-			return i;
+		for (*task = 0; i != NULL && *task < i->spec->task_count; ++*task)
+			if (strcmp(instance_task_id(i, *task).text, task_id) == 0)
+				return i;
+	}
 	return NULL;
 }
 

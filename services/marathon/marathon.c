@@ -65,6 +65,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	TAILQ_INIT(&m->running);
 	TAILQ_INIT(&m->ended);
 	TAILQ_INIT(&m->queue);
+	takeover_init(&m->takeover);
 	autoscale_init(m);
 	network_init(m);
 	marathon_use_role(m, options->role);
@@ -88,6 +89,7 @@ void marathon_free(struct marathon *m)
 	groups_free(m);
 	for (size_t b = 0; b < MARATHON_BALANCERS_MAX; b++)
 		free(m->balancers[b].name);
+	takeover_release(&m->takeover);
 	autoscale_release(m);
 	network_release(m);
 	requests_free(m->requests);

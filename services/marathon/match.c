@@ -140,9 +140,11 @@ static bool disk_suits(const void *arg, const Mesos__Resource *disk)
 static unsigned take_resources(struct marathon *m, const struct demand *d, struct bid *b,
 			       struct match *out)
 {
-	struct name holder = out->instance != NULL ? instance_id(out->instance)
-						   : (struct name){ "" };
-	struct pool_filter filter = { d->roles, out->instance != NULL ? holder.text : NULL };
+	/* The label is taken from the offer, because that of an imported instance is not its id. */
+	const char *holder = out->instance != NULL
+				     ? pool_label(out->volumes.all[0], POOL_HOLDER_LABEL)
+				     : NULL;
+	struct pool_filter filter = { d->roles, holder };
 	const json_t *tasks = value_at(d->workload, "tasks");
 	const json_t *new_volumes = out->instance == NULL ? value_at(d->workload, "persistent")
 							  : NULL;

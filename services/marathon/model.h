@@ -11,6 +11,7 @@
 
 #include "api/stamp.h"
 #include "framework/alarm.h"
+#include "framework/takeover.h"
 #include "marathon/marathon.h"
 
 enum metric {
@@ -121,6 +122,7 @@ struct instance {
 	struct service *service;
 	struct spec *spec;
 	json_t *place;   /* as in framework/constraint.h; shared */
+	json_t *origin;  /* the names that Marathon gave it (import.h), or NULL */
 	char *ip[2];     /* IPv4 and IPv6, or NULL */
 	int incarnation; /* counts the launches on one reservation */
 	enum goal goal;
@@ -260,6 +262,7 @@ struct marathon {
 	json_t *roles, *region; /* the set of subscribed roles; the master's region */
 	bool subscribed, suppressed;
 	struct alarm reconcile;
+	struct takeover takeover; /* see import.h */
 
 	struct alarm audit;
 	char *audited_id; /* the last service that audit.c has looked at, or NULL */

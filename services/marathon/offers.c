@@ -1,5 +1,6 @@
 /* Asking for offers, and sharing them out. No offer is kept: each is answered at once. */
 #include "framework/requests.h"
+#include "marathon/import.h"
 #include "marathon/measures.h"
 #include "marathon/secrets.h"
 #include "marathon/spread.h"
@@ -23,7 +24,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 			    struct match *match)
 {
 	bool is_new = match->instance == NULL;
-	struct instance *i = is_new ? instance_new(m, d->service, stamp_uuid(&m->rng).text)
+	struct instance *i = is_new ? instance_new(m, d->service, import_new_uuid(m).text)
 				    : match->instance;
 	struct launch l = { m,
 			    i,

@@ -172,6 +172,8 @@ void record_instance(struct marathon *m, const struct instance *i)
 	pk_json_int(j, "phaseAt", i->phase_at);
 	if (i->moving_at != 0)
 		pk_json_int(j, "movingAt", i->moving_at);
+	if (i->origin != NULL)
+		value_write(j, "origin", i->origin);
 	write_instance_lists(j, i);
 	put(m, &w, RECORD_INSTANCE, i->uuid.text);
 }

@@ -9,6 +9,7 @@
 
 #include "marathon/audit.h"
 #include "marathon/autoscale.h"
+#include "marathon/import.h"
 #include "marathon/network.h"
 #include "marathon/trouble.h"
 
@@ -45,6 +46,12 @@ static bool read_framework(struct marathon *m, const json_t *v)
 	m->history_from = value_int(v, "historyFrom");
 	balancers_expect(m, value_at(v, "balancers"));
 	network_expect_nodes(m, value_at(v, "networkNodes"));
+	return true;
+}
+
+static bool read_import(struct marathon *m, const json_t *v)
+{
+	takeover_recover(&m->takeover, (json_t *)v);
 	return true;
 }
 
@@ -185,6 +192,7 @@ static bool read_instance(struct marathon *m, const json_t *v)
 	drop_instance(m, uuid);
 	struct instance *i = instance_new(m, service_ensure(m, spec->id), uuid);
 	instance_stage(m, i, spec, value_at(v, "place"));
+	i->origin = json_incref(value_at(v, "origin"));
 	i->ip[0] = copy_text(v, "ipv4");
 	i->ip[1] = copy_text(v, "ipv6");
 	i->incarnation = (int)value_int(v, "incarnation");
@@ -265,6 +273,7 @@ static const struct reader {
 	void (*drop)(struct marathon *m, const char *key);
 } readers[] = {
 	{ RECORD_FRAMEWORK, AS_LEADER, read_framework, NULL },
+	{ RECORD_IMPORT, AS_LEADER, read_import, NULL },
 	{ RECORD_SPEC, AT_ONCE, read_spec, drop_spec },
 	{ RECORD_GROUP, AT_ONCE, read_group, drop_group },
 	{ RECORD_SERVICE, AFTER_SPECS, read_service, drop_service },
@@ -286,7 +295,8 @@ static int read_record(struct marathon *m, struct pk_bytes name, struct pk_bytes
 	json_auto_t *v = json_loadb((const char *)value.data, value.len, 0, NULL);
 	const struct reader *reader = reader_of(name);
 
-	if (value_int(v, "format") > RECORD_FORMAT)
+	if (value_int(v, "format") >
+	    (pk_bytes_is(name, TAKEOVER_RECORD) ? TAKEOVER_FORMAT : RECORD_FORMAT))
 		return pk_err_set(
 			err, PK_EFOREIGN,
 			"record %.*s was written by a newer version: upgrade this scheduler",
@@ -389,6 +399,7 @@ int marathon_lead(struct marathon *m, struct pk_err *err)
 	network_lead(m);
 	resume_checks_and_kills(m);
 	m->leads = true;
+	import_resume(m);
 	if (group_find(m, "/") == NULL) {
 		m->version = m->history_from = m->now_ms;
 		group_put(m, "/", NULL, m->version);

@@ -1,10 +1,12 @@
 /*
  * Reservations and persistent volumes. An instance reserves all that it uses, under its id, in the
- * ACCEPT that first launches it. A reservation that is offered under the id of no instance is released.
+ * ACCEPT that first launches it. A reservation that is offered under the id of no instance is released,
+ * unless an import spares it.
  */
 #include "marathon/launch.h"
 
 #include "framework/value_message.h"
+#include "marathon/import.h"
 
 #define FRAMEWORK_LABEL "marathon_framework_id"
 
@@ -92,7 +94,7 @@ static struct instance *volume_owner(struct marathon *m, const Mesos__Resource *
 {
 	const char *holder = is_volume(r) ? holder_of(m, r) : NULL;
 
-	return holder != NULL ? instance_find(m, holder) : NULL;
+	return holder != NULL ? instance_of_holder(m, holder) : NULL;
 }
 
 void reserve_notice(struct marathon *m, const struct bid *b)
@@ -159,7 +161,8 @@ void reserve_release_unused(struct marathon *m, struct bid *b)
 		const Mesos__Resource *r = b->offer->resources[k];
 		const char *holder = holder_of(m, r);
 
-		if (holder == NULL || instance_find(m, holder) != NULL)
+		if (holder == NULL || instance_of_holder(m, holder) != NULL ||
+		    import_spares_reservation(m, holder, b->offer, r))
 			continue;
 		Mesos__Resource *copy = pool_share_add(&reserved, r, b->arena);
 		if (is_volume(r)) {

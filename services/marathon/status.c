@@ -1,5 +1,6 @@
 /* Status updates from Mesos, and reconciliation. */
 #include "framework/requests.h"
+#include "marathon/import.h"
 #include "marathon/launch.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
@@ -30,6 +31,8 @@ void status_note_failure(struct marathon *m, struct instance *i, size_t task,
 /* A task that we have given up, or never launched, must not run. */
 static void update_unknown(struct marathon *m, const Mesos__TaskStatus *status)
 {
+	if (import_spares_task(m, status))
+		return;
 	if (calls_state_ended(status->state)) {
 		event_unknown_end(m, status);
 		return;

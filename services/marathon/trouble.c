@@ -234,6 +234,8 @@ void api_verdicts(struct api_call *c)
 		if (s->active != NULL)
 			write_verdict(c->j, c->m, s);
 	}
+	if (caller_may(c->caller, RIGHT_VIEW, "/"))
+		takeover_write_verdict(&c->m->takeover, c->m->framework_id, c->j);
 	pk_json_end(c->j);
 	pk_json_uint(c->j, "count", count);
 	pk_json_end(c->j);
