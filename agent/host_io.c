@@ -12,6 +12,7 @@
 
 #include "agent/machine.h"
 #include "agent/server_impl.h"
+#include "api/value.h"
 #include "base/file.h"
 #include "container/sys.h"
 #include "mesosproto/json.h"
@@ -240,6 +241,50 @@ static void warn_of_slips(const Mesos__AgentInfo *info)
 	}
 }
 
+static int add_mount_disk(struct agent_server *s, Mesos__AgentInfo *info, const char *root,
+			  struct pk_err *err)
+{
+	Mesos__AgentInfo holder = MESOS__AGENT_INFO__INIT;
+	struct statvfs disk;
+
+	if (*root != '/')
+		return pk_err_set(err, PK_EINVAL, "%s: the path must be absolute", root);
+	if (statvfs(root, &disk) != 0)
+		return pk_err_sys(err, errno, "measure %s", root);
+	json_auto_t *list = json_pack(
+		"[{s:s, s:s, s:{s:I}, s:{s:{s:s, s:{s:o}}}}]", "name", "disk", "type", "SCALAR",
+		"scalar", "value", (json_int_t)((uint64_t)disk.f_blocks * disk.f_frsize / MB),
+		"disk", "source", "type", "MOUNT", "mount", "root", value_string(root));
+	const char *text = server_keep(&s->memory, json_dumps(list, 0));
+	if (machine_resources(&holder, text, s->o.default_role, NULL, &s->memory, err) != 0)
+		return err->code;
+	if (holder.n_resources == 0)
+		return pk_err_set(err, PK_EINVAL, "%s has less than 1 MB", root);
+	if (check_mounted(s, holder.resources[0], err) != 0)
+		return err->code;
+	for (size_t i = 0; i < info->n_resources; i++)
+		if (info->resources[i]->disk != NULL &&
+		    message_equal(info->resources[i]->disk, holder.resources[0]->disk))
+			return pk_err_set(err, PK_EINVAL, "%s is named twice", root);
+	Mesos__Resource **all = pk_arena_alloc(&s->memory, (info->n_resources + 1) * sizeof(*all));
+	for (size_t i = 0; i < info->n_resources; i++)
+		all[i] = info->resources[i];
+	all[info->n_resources++] = holder.resources[0];
+	info->resources = all;
+	return 0;
+}
+
+static int read_mount_disks(struct agent_server *s, Mesos__AgentInfo *info, struct pk_err *err)
+{
+	struct pk_strs roots = pk_strs_split(s->o.mount_disks, ",");
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < roots.count; i++)
+		rc = add_mount_disk(s, info, roots.items[i], err);
+	pk_strs_release(&roots);
+	return rc;
+}
+
 static int read_resources(struct agent_server *s, Mesos__AgentInfo *info,
 			  const struct machine_size *size, struct pk_err *err)
 {
@@ -272,6 +317,8 @@ int host_describe(struct agent_server *s, struct agent_config *cfg, struct pk_er
 				  role_fault(s->o.default_role));
 	if (read_resources(s, info, &size, err) != 0)
 		return pk_err_wrap(err, "--resources");
+	if (read_mount_disks(s, info, err) != 0)
+		return pk_err_wrap(err, "--paddock.mountDisks");
 	if (machine_attributes(info, s->o.attributes, &s->memory, err) != 0)
 		return pk_err_wrap(err, "--attributes");
 	if (s->o.domain != NULL && read_domain(s, info, err) != 0)

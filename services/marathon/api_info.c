@@ -52,7 +52,9 @@ static void write_config(struct pk_json *j, const struct marathon *m)
 
 static void write_leader(struct api_call *c)
 {
-	pk_json_printf(c->j, "leader", "%s:%d", c->m->options->hostname,
+	const char *host = c->m->options->hostname;
+
+	pk_json_printf(c->j, "leader", strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host,
 		       config_api_port(c->m->options));
 }
 

@@ -42,6 +42,8 @@ def settings_that_cannot_work() -> None:
         expect_refusal(n, "--resources=ports:31000", "ranges")
         expect_refusal(n, mount_disk(f"{n.work_dir}/meta"), f"nothing is mounted on {n.work_dir}/meta")
         expect_refusal(n, mount_disk("absent"), "/absent")
+        expect_refusal(n, f"--paddock.mountDisks={n.work_dir}/meta", "nothing is mounted on")
+        expect_refusal(n, "--paddock.mountDisks=/,/", "named twice")
         expect("a mounted disk", run_agent(n, mount_disk("/proc"), "--recover=cleanup").returncode, 0)
 
 
