@@ -279,6 +279,8 @@ void health_tick(struct health *h)
 	h->next = 0;
 	if (authority_is_removed(n))
 		end_round(h, PACKAGED_REMOVED, "the cluster has removed this machine");
+	else if (*n->ports.problem != '\0')
+		end_round(h, "ports.allow", n->ports.problem);
 	else if (!n->roles_started && authority_problem(n) != NULL)
 		end_round(h, "certificates", authority_problem(n));
 	else if (!n->roles_started || join_pending(n))

@@ -13,6 +13,7 @@
 #include "node/daemons.h"
 #include "node/machine_io.h"
 #include "node/members.h"
+#include "node/ports_io.h"
 #include "node/trial.h"
 #include "seed/packaged.h"
 #include "seed/trust_io.h"
@@ -37,6 +38,7 @@ struct node {
 	unsigned systemctl_calls; /* that start or stop daemons, and have not ended */
 	bool roles_stopped;       /* the cluster has removed this machine */
 	bool rebooting;
+	struct ports ports;
 
 	struct console {
 		struct pk_buf shown;

@@ -9,7 +9,9 @@
 
 const char *node_local_ip(const struct node *n)
 {
-	return n->ip != NULL ? n->ip : "127.0.0.1";
+	if (n->ip != NULL)
+		return n->ip;
+	return seed_is_ipv6(value_str(n->state, "address")) ? "::1" : "127.0.0.1";
 }
 
 static void on_reboot_asked(void *owner, bool ok, const char *output)
@@ -44,7 +46,8 @@ static void on_tick(void *owner)
 	authority_tick(n);
 	placement_tick(n->placement);
 	name_servers_tick(n->name_servers);
-	roles_tick(n);
+	if (ports_tick(n))
+		roles_tick(n);
 	join_tick(n);
 	admit_tick(n);
 	remove_tick(n);
@@ -96,6 +99,7 @@ static void on_ended(void *owner)
 	machine_release(&n->machine);
 	health_free(n->health);
 	placement_free(n->placement);
+	ports_release(&n->ports);
 	admit_release(n);
 	remove_release(n);
 	update_release(n);

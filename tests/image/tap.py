@@ -34,14 +34,20 @@ def own_network() -> Iterator[None]:
         yield
 
 
-@contextlib.contextmanager
-def plugged_into(rack: Rack) -> Iterator[None]:
-    """Connects a TAP device with OWN_IP to the rack's switch. Use it only in a network namespace of the test."""
+def open_tap(name: str) -> int:
+    """Makes a TAP device, which lasts until the returned descriptor is closed."""
     try:
         tap = os.open("/dev/net/tun", os.O_RDWR)
     except OSError as error:
         not_run(str(error))
-    fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH", DEVICE.encode(), IFF_TAP | IFF_NO_PI))
+    fcntl.ioctl(tap, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TAP | IFF_NO_PI))
+    return tap
+
+
+@contextlib.contextmanager
+def plugged_into(rack: Rack) -> Iterator[None]:
+    """Connects a TAP device with OWN_IP to the rack's switch. Use it only in a network namespace of the test."""
+    tap = open_tap(DEVICE)
     command("ip", "link", "set", DEVICE, "address", f"52:54:00:00:00:{OWN_NUMBER:02x}", "up")
     command("ip", "address", "add", f"{OWN_IP}/24", "dev", DEVICE)
     unplugged = threading.Event()
