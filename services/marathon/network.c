@@ -23,6 +23,9 @@ struct network_feed {
 	TAILQ_HEAD(, service) touched;
 	json_t *update;  /* the part of the next update that is known already, or NULL */
 	json_t *waiting; /* set: the UUIDs of instances whose kill may wait for nodes */
+	/* An instance keeps its first address, which on Docker's bridge is the agent's. This maps the ids of such
+	 * instances to the address of their newest status. */
+	json_t *addresses;
 	struct network_node *nodes;
 	bool nodes_changed; /* the list of names must be stored */
 	bool must_review;   /* a wait may have ended */
@@ -50,6 +53,41 @@ void network_touch(struct marathon *m, struct service *s)
 	s->network.touched = true;
 }
 
+/* Returns the first IPv4 address of the first network, or NULL. */
+static const char *address_in(const Mesos__ContainerStatus *status)
+{
+	const Mesos__NetworkInfo *first = status != NULL && status->n_network_infos > 0
+						  ? status->network_infos[0]
+						  : NULL;
+
+	for (size_t k = 0; first != NULL && k < first->n_ip_addresses; k++) {
+		const char *ip = first->ip_addresses[k]->ip_address;
+
+		if (ip != NULL && strchr(ip, ':') == NULL)
+			return ip;
+	}
+	return NULL;
+}
+
+static const char *address_of(const struct marathon *m, const struct instance *i)
+{
+	const json_t *later = json_object_get(m->network->addresses, instance_id(i).text);
+
+	return later != NULL ? json_string_value(later) : i->ip[0];
+}
+
+void network_take_status(struct marathon *m, struct instance *i,
+			 const Mesos__ContainerStatus *status)
+{
+	const char *ip = address_in(status), *known = address_of(m, i);
+
+	network_touch(m, i->service);
+	if (ip == NULL || known == NULL || strcmp(ip, known) == 0)
+		return;
+	json_object_set_new(m->network->addresses, instance_id(i).text, value_string(ip));
+	i->network.has_address = false;
+}
+
 void network_forget_instance(struct marathon *m, struct instance *i)
 {
 	json_t *gone = i->network.state != NETWORK_ABSENT ? update_list(m, "goneInstances") : NULL;
@@ -57,6 +95,7 @@ void network_forget_instance(struct marathon *m, struct instance *i)
 	if (gone != NULL)
 		json_array_append_new(gone, json_string(instance_id(i).text));
 	i->network.state = NETWORK_ABSENT;
+	json_object_del(m->network->addresses, instance_id(i).text);
 }
 
 void network_forget_service(struct marathon *m, struct service *s)
@@ -87,7 +126,7 @@ static void add_instance(struct marathon *m, struct instance *i)
 	/* Without a listener no update leaves, and each node that comes reads the state as a whole. */
 	told->sequence = instances != NULL ? m->network->sequence + 1 : ++m->network->sequence;
 	if (instances != NULL)
-		json_array_append_new(instances, network_view_instance(m, i));
+		json_array_append_new(instances, network_view_instance(m, i, address_of(m, i)));
 }
 
 static void add_service(struct marathon *m, struct service *s)
@@ -140,8 +179,9 @@ void api_network(struct api_call *c)
 	pk_json_end(c->j);
 	pk_json_array(c->j, "instances");
 	for (i = m->instances; i != NULL; i = i->hh.next) {
-		json_auto_t *view = i->network.state != NETWORK_ABSENT ? network_view_instance(m, i)
-								       : NULL;
+		json_auto_t *view = i->network.state != NETWORK_ABSENT
+					    ? network_view_instance(m, i, address_of(m, i))
+					    : NULL;
 
 		if (view != NULL)
 			value_write(c->j, NULL, view);
@@ -360,6 +400,7 @@ void network_init(struct marathon *m)
 {
 	m->network = pk_alloc(sizeof(*m->network));
 	m->network->waiting = json_object();
+	m->network->addresses = json_object();
 	m->network->overdue.ring = on_overdue;
 	TAILQ_INIT(&m->network->touched);
 }
@@ -379,5 +420,6 @@ void network_release(struct marathon *m)
 	nodes_free(m->network);
 	json_decref(m->network->update);
 	json_decref(m->network->waiting);
+	json_decref(m->network->addresses);
 	free(m->network);
 }

@@ -31,6 +31,9 @@ void network_lead(struct marathon *m);
 
 /* Notes that the service or its instances may have changed. */
 void network_touch(struct marathon *m, struct service *s);
+/* Notes the address in a task's status, which may be NULL. */
+void network_take_status(struct marathon *m, struct instance *i,
+			 const Mesos__ContainerStatus *status);
 /* Call these two just before the instance or the service is freed. */
 void network_forget_instance(struct marathon *m, struct instance *i);
 void network_forget_service(struct marathon *m, struct service *s);

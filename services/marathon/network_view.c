@@ -96,7 +96,7 @@ json_t *network_view_service(struct marathon *m, const struct service *s)
 			 spec->instances > 0 ? value_at(network, "vips") : NULL);
 }
 
-json_t *network_view_instance(struct marathon *m, const struct instance *i)
+json_t *network_view_instance(struct marathon *m, const struct instance *i, const char *address)
 {
 	static const char *const states[] = { [NETWORK_UNFIT] = "unfit",
 					      [NETWORK_UNCHECKED] = "unchecked",
@@ -116,6 +116,5 @@ json_t *network_view_instance(struct marathon *m, const struct instance *i)
 	return json_pack("{ss ss ss sO ss sO* so* so}", "id", instance_id(i).text, "service",
 			 i->service->id, "state", states[i->network.state], "mode",
 			 value_at(network, "mode"), "host", instance_host(i), "hostAddress",
-			 value_at(i->place, "@ip"), "address", value_string(i->ip[0]), "vips",
-			 vips);
+			 value_at(i->place, "@ip"), "address", value_string(address), "vips", vips);
 }

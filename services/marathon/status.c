@@ -187,7 +187,7 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	bool progress = is_progress(i->tasks[task].state, state);
 
 	read_addresses(i, status->container_status);
-	network_touch(m, i->service);
+	network_take_status(m, i, status->container_status);
 	read_check(&i->tasks[task], status->check_status);
 	if (progress) {
 		trace_status(m, i, task, status);

@@ -131,8 +131,10 @@ static void on_overlay_changed(void *owner)
 		 view->self.mtu, view->leases.count);
 	for (size_t k = 0; k < view->leases.count; k++)
 		pk_strs_add(&peers, pk_bytes_str(view->leases.all[k].address.text));
-	vips_set_tunnel(n->vips, &(struct tunnel){ range_of(view->self.range), OVERLAY_BRIDGE,
-						   view->self.port, OVERLAY_VNI, &peers });
+	vips_set_tunnel(n->vips,
+			&(struct tunnel){ range_of(view->self.range), view->self.subnet.first + 1,
+					  OVERLAY_BRIDGE, OVERLAY_VXLAN, view->self.port,
+					  OVERLAY_VNI, &peers });
 	vips_set_address(n->vips, address_parse(view->self.address.text));
 	pk_strs_release(&peers);
 }

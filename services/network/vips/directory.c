@@ -155,6 +155,9 @@ static void put_instance(const struct reading *r, const json_t *v, const struct 
 	i->host_address = address_parse(value_text_or(v, "hostAddress", i->host));
 	if (i->host_address == 0 && i->mode == NETWORK_MODE_HOST)
 		i->host_address = i->address;
+	/* A task on Docker's bridge has the agent's address until its container has started. */
+	if (i->mode == NETWORK_MODE_BRIDGE && i->address == i->host_address)
+		i->address = 0;
 	/* An instance stays as it was while a new leader has not yet checked it. */
 	i->serving = value_is(v, "state", "serving") ||
 		     (value_is(v, "state", "unchecked") && (known == NULL || known->serving));

@@ -71,6 +71,14 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 		      "}\n"
 		      "}\n",
 		      t->bridge, ours, ours, range.text, range.text);
+	/* The VXLAN link has no address, so masquerading would take one that the other nodes' policies do not know,
+	 * and the answers would not come back through the tunnel. This chain therefore goes first. */
+	pk_buf_printf(out,
+		      "table " OVERLAY " {\nchain tunnel_out {\n"
+		      "type nat hook postrouting priority 80;\n"
+		      "oifname \"%s\" ip saddr != %s snat ip to %s\n"
+		      "}\n}\n",
+		      t->vxlan, range.text, address_text(t->gateway).text);
 	write_peers(t, AF_INET, out);
 	write_peers(t, AF_INET6, out);
 }

@@ -17,7 +17,8 @@
 /* The overlay as its table needs it. */
 struct tunnel {
 	struct vip_network range;
-	const char *bridge;
+	uint32_t gateway;           /* the node's own address on the overlay */
+	const char *bridge, *vxlan; /* the names of the two links */
 	uint16_t port;
 	uint32_t vni;
 	const struct pk_strs *peers; /* the IPv4 or IPv6 addresses of all nodes */

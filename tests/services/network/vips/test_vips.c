@@ -143,6 +143,8 @@ static void test_each_network_mode_has_its_own_way_to_a_backend(void **state)
 	instance_at(n, "c", "/db", "serving", "container/bridge", "10.0.0.1", "172.17.0.9", DB_VIP);
 	assert_backends(n, "10.0.0.2:31000 10.0.0.3:31000 172.17.0.9:8080");
 	assert_holds(pk_buf_str(&n->script), "goto pick_4");
+	instance_at(n, "c", "/db", "serving", "container/bridge", "10.0.0.1", "10.0.0.1", DB_VIP);
+	assert_backends(n, "10.0.0.1:31000 10.0.0.2:31000 10.0.0.3:31000");
 	instance_at(n, "d", "/db", "serving", "container/bridge", "worker", "172.17.0.3", DB_VIP);
 	assert_holds(first_problem(n), "no known IPv4 address");
 }
