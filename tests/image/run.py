@@ -7,6 +7,7 @@ from lab.scenarios import run
 
 if __name__ == "__main__":
     sys.path.append(f"{ROOT}/image/builder")
-    for module in ("slots", "guide", "tasks", "engine", "clock", "boots", "hardware", "faults"):
+    for module in ("slots", "guide", "tasks", "engine", "clock", "boots", "hardware", "faults",
+                   "platforms", "installs"):
         importlib.import_module(module)
     sys.exit(run("image"))
