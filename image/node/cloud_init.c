@@ -71,13 +71,22 @@ static int parse_file(const char *file, struct pk_bytes text, json_t **out, stru
 	return rc != 0 ? pk_err_wrap(err, "%s", file) : 0;
 }
 
+/* The heading may follow YAML's mark for the start of a document. */
+static bool is_cloud_config(struct pk_bytes user_data)
+{
+	struct pk_bytes text = pk_text_trim(user_data), mark = pk_bytes_str("---");
+
+	if (pk_bytes_starts(text, mark))
+		text = pk_text_trim(pk_bytes(text.data + mark.len, text.len - mark.len));
+	return pk_bytes_starts(text, pk_bytes_str(CLOUD_CONFIG));
+}
+
 int cloud_init_name(struct pk_bytes user_data, struct pk_bytes meta_data, json_t *keys,
 		    struct pk_err *err)
 {
 	json_auto_t *user = NULL, *meta = NULL;
 
-	if ((pk_bytes_starts(pk_text_trim(user_data), pk_bytes_str(CLOUD_CONFIG)) &&
-	     parse_file("user-data", user_data, &user, err) != 0) ||
+	if ((is_cloud_config(user_data) && parse_file("user-data", user_data, &user, err) != 0) ||
 	    parse_file("meta-data", meta_data, &meta, err) != 0)
 		return err->code;
 	struct scalar names[] = { field(user, "hostname"), field(user, "fqdn"),
@@ -286,7 +295,9 @@ static void read_item(struct reader *r, const json_t *item)
 							     field(item, "vlan_id").text)
 					       : pk_strdup(field(item, "name").text);
 
-	if (strcmp(type, "physical") == 0) {
+	if (*link == '\0' && fnmatch("@(physical|bond)", type, FNM_EXTMATCH) == 0) {
+		refuse(r, "an entry of the type %s has no name", type);
+	} else if (strcmp(type, "physical") == 0) {
 		set(r, link, "mac", field(item, "mac_address").text);
 	} else if (strcmp(type, "bond") == 0) {
 		add_all(r, link, "bond", item, "bond_interfaces");

@@ -16,7 +16,7 @@
 struct settings {
 	json_t *good, *record; /* as they are on the disk */
 	struct trial trial;
-	bool reached;                 /* an administrator has made a request since the start */
+	bool reached;                 /* an administrator has reached the healthy node */
 	struct net_http_req *request; /* the PATCH whose flags are being checked */
 	struct flag_check *check;
 };
@@ -203,7 +203,8 @@ static void revert_at_deadline(struct node *n)
 		reason = pk_asprintf("the node was not healthy within %s: %s", deadline,
 				     n->problem);
 	else if (awaits_administrator(n->settings))
-		reason = pk_asprintf("no administrator reached the node within %s", deadline);
+		reason = pk_asprintf("no administrator reached the healthy node within %s",
+				     deadline);
 	else
 		reason = pk_asprintf("the node was not healthy for %s on end within %s",
 				     seed_text(n->seed, "health.hold"), deadline);
@@ -249,9 +250,10 @@ int settings_open(struct node *n, struct pk_err *err)
 	return 0;
 }
 
+/* An earlier request proves nothing: it may have come before the rules of ports.allow were loaded. */
 void settings_note_administrator(struct node *n)
 {
-	n->settings->reached = true;
+	n->settings->reached |= *n->problem == '\0';
 }
 
 void settings_note_stop(struct node *n)

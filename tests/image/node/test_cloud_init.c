@@ -81,6 +81,7 @@ static void test_a_network_that_cannot_be_made_is_refused_with_its_cause(void **
 	static const char *const cases[][2] = {
 		{ "config: []", "want version: 1" },
 		{ "version: [", "line" },
+		{ "{version: 1, config: [{type: physical}]}", "has no name" },
 		{ "{version: 1, config: [{type: bridge, name: br0}]}",
 		  "\"bridge\" is not supported" },
 		{ "{version: 2, wifis: {}}", "wifis is not supported" },
@@ -112,6 +113,7 @@ static void test_the_name_is_the_first_label_of_the_host_name(void **state)
 	static const char *const cases[][3] = {
 		{ "#cloud-config\nhostname: a\nfqdn: b.example.com\n", "local-hostname: c", "a" },
 		{ "\xef\xbb\xbf#cloud-config\r\nfqdn: b.example.com\r\n", "", "b" },
+		{ "---\n#cloud-config\nhostname: a\n", "", "a" },
 		{ "#cloud-config\nhostname: 101\n", "", "101" },
 		{ "#!/bin/sh\nhostname: a\n", "{\"local-hostname\": \"c\"}", "c" },
 		{ "#cloud-config\n", "instance-id: 1f", "" },
