@@ -109,6 +109,7 @@ int context_load(struct context *out, const char *name, struct pk_err *err)
 	}
 	out->plain = value_flag(doc, "plain");
 	out->by_host_name = value_flag(doc, "by_host_name");
+	out->is_forwarded = value_flag(doc, "forwarded");
 	out->ca_file = value_flag(doc, "own_ca") ? path_of(out->name, "ca.pem")
 						 : copy_text(doc, "ca_file");
 	out->identity_file = copy_text(doc, "identity_file");
@@ -168,6 +169,8 @@ static void format_context(const struct context *c, struct pk_buf *out)
 		value_string(c->identity_file), "key_file", value_string(c->key_file), "user",
 		value_string(c->user), "token", value_string(c->token), "refreshed",
 		(json_int_t)c->refreshed_s);
+	if (c->is_forwarded)
+		json_object_set_new(doc, "forwarded", json_true());
 	value_format(doc, out);
 	pk_buf_add_str(out, "\n");
 	free(own_ca);

@@ -24,7 +24,8 @@ struct context {                 /* owns all; zero is empty */
 	struct pk_strs gateways; /* "host:port"; the first is the one that the person named */
 	bool plain;              /* HTTP: a gateway without security */
 	bool by_host_name; /* the certificate must carry the host's name, not CONTEXT_GATEWAY_NAME */
-	char *ca_file;     /* NULL: this machine's authorities */
+	bool is_forwarded;   /* the gateways' own addresses cannot be reached, so none is learnt */
+	char *ca_file;       /* NULL: this machine's authorities */
 	char *identity_file; /* an administrator's certificate and key, or NULL */
 	char *user, *token;  /* or NULL */
 	char *key_file;      /* the private key of a service account, for the next login; or NULL */

@@ -101,7 +101,7 @@ int gateway_refresh(struct remote *r)
 		rc = remote_gateway(r, &(struct request){ .target = "/ca/dcos-ca.crt" }, NULL);
 	if (rc != 0)
 		return rc;
-	if (of_cluster)
+	if (of_cluster && !c->is_forwarded)
 		learn_gateways(c, metadata);
 	c->refreshed_s = net_wall_ms() / 1000;
 	return context_save(c, of_cluster ? pk_buf_bytes(&r->body) : pk_bytes_str(""), &r->err);
@@ -194,4 +194,17 @@ int remote_gateway(struct remote *r, const struct request *q, json_t **answer)
 	int rc = gateway_find(r);
 
 	return rc == 0 ? remote_ask_any(r, &r->gateways, q, answer) : rc;
+}
+
+void gateway_warn_of_local_cluster(const char *name)
+{
+	struct place p = PLACE_INIT;
+	struct pk_err err = PK_ERR_INIT;
+
+	if (place_find_cluster(&p, NULL, &err) == 0)
+		cli_note(
+			"The local cluster in %s comes first. To reach this one, give --context %s "
+			"or set PADDOCK_CONTEXT.",
+			p.cluster.dir, name);
+	place_release(&p);
 }

@@ -28,5 +28,7 @@ PK_CHECKED int gateway_use_named(struct remote *r);
 PK_CHECKED int gateway_use_saved(struct remote *r);
 /* Fetches the addresses of all gateways and the present authorities, and saves r->context. */
 PK_CHECKED int gateway_refresh(struct remote *r);
+/* Tells the user if a local cluster comes before the context of this name. */
+void gateway_warn_of_local_cluster(const char *name);
 
 #endif

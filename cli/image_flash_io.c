@@ -20,6 +20,7 @@
 
 #define MIB            ((off_t)1 << 20)
 #define DISK_BYTES_MIN (2048 * MIB)
+#define NEW_FILE_BYTES (8192 * MIB)
 #define SYNC_BYTES     (32 * MIB) /* so that progress is the disk's, not the cache's */
 #define SECTOR_BYTES   512
 #define BOOT_VOLUME    IMAGE_TOOL_FILE "@@1M"
@@ -28,6 +29,7 @@ struct flash {
 	struct remote *remote;
 	const char *disk_path, *image_path;
 	int disk, image;
+	bool is_new; /* this command has made the disk's file */
 	off_t disk_bytes, image_bytes;
 	uint8_t want[MIB], have[MIB];
 };
@@ -67,12 +69,29 @@ static int check_device(const struct flash *f, dev_t device, struct pk_err *err)
 	return rc;
 }
 
+/* A mistyped device must not become a file in /dev. */
+static int create_disk(struct flash *f, struct pk_err *err)
+{
+	if (seed_suffix(f->disk_path, "/dev/") != NULL)
+		return pk_err_set(err, PK_ENOENT, "%s: there is no such disk; lsblk lists them",
+				  f->disk_path);
+	f->disk = open(f->disk_path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	f->is_new = f->disk >= 0;
+	f->disk_bytes = NEW_FILE_BYTES;
+	if (f->disk < 0 || ftruncate(f->disk, f->disk_bytes) != 0)
+		return pk_err_sys(err, errno, "create %s", f->disk_path);
+	cli_note("%s: a new file of %s", f->disk_path,
+		 amount_size((double)f->disk_bytes / MIB).text);
+	return 0;
+}
+
 static int open_disk(struct flash *f, struct pk_err *err)
 {
 	struct stat st;
 
 	if (stat(f->disk_path, &st) != 0)
-		return pk_err_sys(err, errno, "%s", f->disk_path);
+		return errno == ENOENT ? create_disk(f, err)
+				       : pk_err_sys(err, errno, "%s", f->disk_path);
 	if (!S_ISBLK(st.st_mode) && !S_ISREG(st.st_mode))
 		return pk_err_set(err, PK_EINVAL, "%s is neither a disk nor a file", f->disk_path);
 	if (file_id_same(file_id_of(f->disk_path), file_id_of(f->image_path)))
@@ -97,33 +116,49 @@ static int open_disk(struct flash *f, struct pk_err *err)
 	return 0;
 }
 
-static int unpack(struct flash *f, struct pk_err *err)
+int image_unpack(struct remote *r, const char *path, int fd)
 {
 	static const char *const zstd[] = { "zstd", "-dcq", "--sparse", NULL };
-	static const char *const cat[] = { "cat", NULL };
+	static const char *const copy[] = { "cp", "--sparse=always", "/dev/stdin", "/dev/stdout",
+					    NULL };
+	int source = open(path, O_RDONLY | O_CLOEXEC), rc = 0;
+
+	if (source < 0)
+		return pk_err_sys(&r->err, errno, "%s", path);
+	bool packed = holds(source, 0, "\x28\xb5\x2f\xfd");
+	struct net_proc_opts opts = { .argv = packed ? zstd : copy,
+				      .stdin_fd = source,
+				      .stdout_fd = fd };
+	if (packed || holds(source, SECTOR_BYTES, "EFI PART"))
+		rc = image_tool(r, packed ? "zstd" : "coreutils", opts);
+	close(source);
+	if (rc != 0)
+		return pk_err_wrap(&r->err, "unpack %s", path);
+	/* A GPT disk ends with a copy of its header. */
+	if (!holds(fd, lseek(fd, 0, SEEK_END) - SECTOR_BYTES, "EFI PART"))
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "%s is no whole disk image (.raw or .raw.zst)", path);
+	return 0;
+}
+
+/* Only the image for BIOS has boot code in its first sector. */
+bool image_boots_by_bios(int fd)
+{
+	uint8_t first = 0;
+
+	return pread(fd, &first, 1, 0) == 1 && first != 0;
+}
+
+static int unpack(struct flash *f, struct pk_err *err)
+{
 	const char *folder = cli_variable("TMPDIR") != NULL ? cli_variable("TMPDIR") : "/var/tmp";
 
 	f->image = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
 	if (f->image < 0)
 		return pk_err_sys(err, errno, "make a file in %s ($TMPDIR)", folder);
-	int source = open(f->image_path, O_RDONLY | O_CLOEXEC);
-	if (source < 0)
-		return pk_err_sys(err, errno, "%s", f->image_path);
-	bool packed = holds(source, 0, "\x28\xb5\x2f\xfd");
-	struct net_proc_opts opts = { .argv = packed ? zstd : cat,
-				      .stdin_fd = source,
-				      .stdout_fd = f->image };
-	int rc = 0;
-	if (packed || holds(source, SECTOR_BYTES, "EFI PART"))
-		rc = image_tool(f->remote, packed ? "zstd" : "coreutils", opts);
-	close(source);
-	if (rc != 0)
-		return pk_err_wrap(err, "unpack %s", f->image_path);
+	if (image_unpack(f->remote, f->image_path, f->image) != 0)
+		return err->code;
 	f->image_bytes = lseek(f->image, 0, SEEK_END);
-	/* A GPT disk ends with a copy of its header. */
-	if (!holds(f->image, f->image_bytes - SECTOR_BYTES, "EFI PART"))
-		return pk_err_set(err, PK_EINVAL, "%s is no whole disk image (.raw or .raw.zst)",
-				  f->image_path);
 	if (f->image_bytes > f->disk_bytes)
 		return pk_err_set(err, PK_EINVAL, "%s is smaller than the image", f->disk_path);
 	return 0;
@@ -196,13 +231,15 @@ int cmd_image_flash(struct remote *r)
 	if (rc == 0 && seed.len > 0)
 		rc = image_put_seed(r, f->image, BOOT_VOLUME, "::/seed/" SEED_FILE,
 				    pk_buf_bytes(&seed));
-	if (rc == 0)
+	if (rc == 0 && !f->is_new)
 		rc = image_confirm(r, f->disk_path);
 	if (rc == 0)
 		rc = write_disk(f, &r->err);
 	if (rc == 0)
 		cli_say("%s is written and read back, %s seed", f->disk_path,
 			seed.len > 0 ? "with its" : "without a");
+	if (rc != 0 && f->is_new)
+		pk_ignore(unlink(f->disk_path), "the first failure is told");
 	if (f->disk >= 0)
 		close(f->disk);
 	if (f->image >= 0)

@@ -13,6 +13,8 @@
 #include "cli/secrets_io.h"
 #include "net/signature.h"
 #include "seed/credentials_io.h"
+#include "seed/flag_check_io.h"
+#include "seed/site.h"
 #include "seed/trust_io.h"
 #include "seed/word.h"
 
@@ -173,7 +175,20 @@ static int add_keys(struct remote *r, const char *family, const struct pk_strs *
 	return rc;
 }
 
-static int gather(struct remote *r, json_t *seed)
+int image_check_flags(struct remote *r, const json_t *seed)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	int rc = flag_check_run(r->loop, seed, &text, &r->err);
+	struct pk_strs warnings = pk_strs_split(pk_buf_str(&text), "\n");
+
+	for (size_t i = 0; i < warnings.count; i++)
+		cli_note("Warning: %s", warnings.items[i]);
+	pk_strs_release(&warnings);
+	pk_buf_release(&text);
+	return rc;
+}
+
+int image_gather(struct remote *r, size_t first, json_t *seed)
 {
 	const struct cli *c = r->cli;
 	struct pk_buf text = PK_BUF_INIT;
@@ -183,7 +198,7 @@ static int gather(struct remote *r, json_t *seed)
 	if (rc == 0 && text.len > 0 && seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err) != 0)
 		rc = pk_err_wrap(&r->err, "%s", c->set.from);
 	pk_buf_clear(&text);
-	for (size_t i = 1; rc == 0 && i < c->args.count; i++)
+	for (size_t i = first; rc == 0 && i < c->args.count; i++)
 		rc = image_seed_line(r, c->args.items[i], &text);
 	if (rc == 0)
 		rc = add_keys(r, "update.key", &c->set.update_keys, &text);
@@ -192,7 +207,7 @@ static int gather(struct remote *r, json_t *seed)
 	if (rc == 0)
 		rc = seed_read(seed, pk_buf_bytes(&text), SEED_NEW, &r->err);
 	pk_buf_release(&text);
-	return rc;
+	return rc == 0 ? image_check_flags(r, seed) : rc;
 }
 
 /* Replaces a seed's text by a FAT volume that holds it. */
@@ -227,27 +242,10 @@ static int write_word(struct remote *r, json_t *seed, struct pk_buf *content)
 	return rc;
 }
 
-/* Exchanges the seed's join token for its credentials, at the first control machine that answers. */
-static int enrol_by_token(struct remote *r, json_t *seed)
-{
-	json_auto_t *token = json_incref(value_at(seed, "token"));
-	struct pk_strs hosts = seed_list(seed, "join");
-	int rc = hosts.count > 0 ? PK_ETIMEDOUT
-				 : pk_err_set(&r->err, PK_EINVAL,
-					      "a token needs join=ADDRESS of a control machine");
-
-	json_object_del(seed, "token");
-	for (size_t i = 0; rc == PK_ETIMEDOUT && i < hosts.count; i++)
-		rc = credentials_enrol(r->loop, hosts.items[i], TRUST_API_PORT,
-				       json_string_value(token), seed, &r->err);
-	pk_strs_release(&hosts);
-	return rc;
-}
-
 static int add_credentials(struct remote *r, json_t *seed)
 {
-	if (seed_suffix(value_str(seed, "token"), "paddock") != NULL)
-		return enrol_by_token(r, seed);
+	if (credentials_has_join_token(seed))
+		return credentials_enrol_by_token(r->loop, TRUST_API_PORT, seed, &r->err);
 	if (secrets_enrol(r, seed) != 0)
 		return r->err.code;
 	if (!seed_secure(seed))
@@ -272,7 +270,9 @@ int cmd_image_seed(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "%s: the first argument is a plain file to write", path);
 	json_t *seed = json_object();
-	int rc = gather(r, seed);
+	int rc = image_gather(r, 1, seed);
+	if (rc == 0)
+		rc = seed_site_check(seed, &r->err);
 	if (rc == 0)
 		rc = add_credentials(r, seed);
 	seed_format(seed, false, &content);

@@ -18,6 +18,14 @@ PK_CHECKED int image_put_seed(struct remote *r, int fd, const char *volume, cons
 PK_CHECKED int image_read_seed(struct remote *r, const char *path, struct pk_buf *out);
 /* Appends an argument KEY=VALUE or KEY=@FILE as a line of a seed. */
 PK_CHECKED int image_seed_line(struct remote *r, const char *argument, struct pk_buf *out);
+/* Has the daemons judge their flags among the keys, and prints their warnings. */
+PK_CHECKED int image_check_flags(struct remote *r, const json_t *seed);
+/* Sets the keys of --from, of the arguments from `first` on, and of --update-key and --ssh-key. The daemons
+ * then judge their flags. */
+PK_CHECKED int image_gather(struct remote *r, size_t first, json_t *seed);
+/* Writes a .raw or .raw.zst image to the empty file `fd`, and checks that it is whole. */
+PK_CHECKED int image_unpack(struct remote *r, const char *path, int fd);
+bool image_boots_by_bios(int fd); /* false: the disk is for UEFI */
 /* Asks for confirmation. Succeeds with --yes, or when the user types `name`. */
 PK_CHECKED int image_confirm(struct remote *r, const char *name);
 

@@ -327,19 +327,6 @@ static int log_in(struct remote *r, const struct context *before)
 
 /* ---- the command ---- */
 
-static void warn_of_local_cluster(const char *name)
-{
-	struct place p = PLACE_INIT;
-	struct pk_err err = PK_ERR_INIT;
-
-	if (place_find_cluster(&p, NULL, &err) == 0)
-		cli_note(
-			"The local cluster in %s comes first. To reach this one, give --context %s "
-			"or set PADDOCK_CONTEXT.",
-			p.cluster.dir, name);
-	place_release(&p);
-}
-
 /* The refresh needs the new login, so nothing is saved unless that login works. */
 static int save(struct login *l)
 {
@@ -355,7 +342,7 @@ static int save(struct login *l)
 	cli_say("Logged in to %s%s%s. The current context is now %s.", l->address,
 		r->context.user != NULL ? " as " : "",
 		r->context.user != NULL ? r->context.user : "", l->name);
-	warn_of_local_cluster(l->name);
+	gateway_warn_of_local_cluster(l->name);
 	return 0;
 }
 

@@ -85,7 +85,7 @@ static int read_wishes(struct remote *r, size_t first, json_t *seed)
 	    set_option(r, seed, "address", c->set.machine_address) != 0 ||
 	    set_option(r, seed, "role", c->set.machine_role) != 0)
 		return r->err.code;
-	return packaged_check(seed, &r->err);
+	return packaged_check(seed, &r->err) == 0 ? image_check_flags(r, seed) : r->err.code;
 }
 
 /* Sets *saved to the seed of an earlier run, owned, or to NULL. That run must have had the same wishes. */

@@ -1,18 +1,19 @@
 #include "cli/node_io.h"
 
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/image_io.h"
+#include "cli/node_names_io.h"
+#include "cli/node_settings_io.h"
 #include "cli/secrets_io.h"
 #include "cli/table.h"
-#include "seed/form.h"
 #include "seed/trust_io.h"
 
 #define PIECE_BYTES ((size_t)256 * 1024)
 #define POLL_MS     500
-#define TOOLS_MS    120000 /* for answers that the node runs tools for */
 
 struct exchange {
 	struct remote *remote;
@@ -58,20 +59,16 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 		pk_buf_add_bytes(x->out, a->body);
 }
 
-int node_ask(struct remote *r, const char *node, struct node_request q, struct pk_buf *out)
+int node_ask_peer(struct remote *r, const struct peer *peer, struct node_request q,
+		  struct pk_buf *out)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_done, .on_drain = send_more };
 	struct exchange x = { .remote = r,
 			      .out = out,
 			      .upload = q.upload ? q.body : PK_BYTES_NONE };
-	struct peer peer;
-
-	if (peer_parse(&peer, node, TRUST_API_PORT, true, &r->err) != 0 ||
-	    (r->tls == NULL && secrets_login(r) != 0))
-		return r->err.code;
 	const struct net_http_client_opts opts = {
-		.host = peer.host,
-		.port = peer.port,
+		.host = peer->host,
+		.port = peer->port,
 		.tls = r->tls,
 		.tls_name = TRUST_NODE,
 		.connect_ms = r->timeout_ms,
@@ -92,7 +89,16 @@ int node_ask(struct remote *r, const char *node, struct node_request q, struct p
 	net_http_client_free(client);
 	if (q.upload)
 		cli_progress_end();
-	return x.rc == 0 ? 0 : pk_err_wrap(&r->err, "%s", node);
+	return x.rc;
+}
+
+int node_ask(struct remote *r, const char *node, struct node_request q, struct pk_buf *out)
+{
+	struct peer peer;
+
+	if ((r->tls == NULL && secrets_login(r) != 0) || node_find(r, node, &peer) != 0)
+		return r->err.code;
+	return node_ask_peer(r, &peer, q, out) == 0 ? 0 : pk_err_wrap(&r->err, "%s", node);
 }
 
 json_t *node_status(struct remote *r, const char *node)
@@ -125,15 +131,21 @@ static void on_pause_over(void *owner)
 	net_loop_stop(owner);
 }
 
+void node_pause(struct remote *r)
+{
+	struct net_timer *timer = net_timer_new(r->loop, on_pause_over, r->loop);
+
+	net_timer_start(timer, POLL_MS, 0);
+	net_loop_run(r->loop);
+	net_timer_free(timer);
+}
+
 bool node_wait_on(struct remote *r, int64_t deadline_ms)
 {
 	if (net_now_ms(r->loop) >= deadline_ms)
 		return false;
-	struct net_timer *timer = net_timer_new(r->loop, on_pause_over, r->loop);
 	cli_progress("%.78s", r->err.text);
-	net_timer_start(timer, POLL_MS, 0);
-	net_loop_run(r->loop);
-	net_timer_free(timer);
+	node_pause(r);
 	return true;
 }
 
@@ -151,6 +163,7 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 {
 	struct table t = table_new("name address role store version state health");
 	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *statuses = json_array();
 	size_t answered = 0, healthy = 0;
 
 	for (size_t i = 0; i < nodes->count; i++) {
@@ -165,12 +178,15 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 		add_row(&t, status);
 		if (r->cli->set.json)
 			doc_print_line(json_incref(status));
-		json_decref(status);
+		json_array_append_new(statuses, status);
 	}
 	table_render(&t, &text);
 	if (!r->cli->set.json && answered > 0)
 		cli_print(&text, false);
 	pk_buf_release(&text);
+	fflush(stdout);
+	for (size_t i = 0; !r->cli->set.json && i < json_array_size(statuses); i++)
+		node_settings_note(json_array_get(statuses, i));
 	if (answered == 0)
 		return r->err.code;
 	return healthy == nodes->count ? CLI_OK : CLI_FAILED;
@@ -187,7 +203,7 @@ int cmd_node_status(struct remote *r)
 	return rc;
 }
 
-static int ask_and_print(struct remote *r, struct node_request q)
+int node_ask_and_print(struct remote *r, struct node_request q)
 {
 	struct pk_buf text = PK_BUF_INIT;
 	int rc = node_ask(r, r->cli->args.items[0], q, &text);
@@ -197,64 +213,19 @@ static int ask_and_print(struct remote *r, struct node_request q)
 	return rc;
 }
 
-int cmd_node_settings(struct remote *r)
-{
-	const struct pk_strs *args = &r->cli->args;
-	struct node_request q = { .target = "/v1/settings" };
-	struct pk_buf lines = PK_BUF_INIT;
-	int rc = 0;
-
-	if (args->count == 1)
-		return ask_and_print(r, q);
-	for (size_t i = 1; rc == 0 && i < args->count; i++)
-		rc = image_seed_line(r, args->items[i], &lines);
-	q.method = "PATCH";
-	q.body = pk_buf_bytes(&lines);
-	if (rc == 0)
-		rc = node_ask(r, args->items[0], q, NULL);
-	json_auto_t *status = rc == 0 ? node_status(r, args->items[0]) : NULL;
-	if (value_flag(status, "packaged"))
-		cli_say("saved; in effect after this on %s: sudo systemctl restart paddock-node",
-			args->items[0]);
-	else if (rc == 0)
-		cli_say("saved; in effect after: paddock node reboot %s", args->items[0]);
-	pk_buf_release(&lines);
-	return rc;
-}
-
-int cmd_node_logs(struct remote *r)
-{
-	const char *unit = r->cli->args.count > 1 ? r->cli->args.items[1] : "";
-
-	if (*unit != '\0' && !form_spelled(unit, FORM_ALNUM "@._-", UINT8_MAX))
-		return pk_err_set(&r->err, PK_EINVAL, "%s: want a unit such as paddock-agent",
-				  unit);
-	char *target = pk_asprintf("/v1/logs?lines=%d%s%s", r->cli->set.journal_lines,
-				   *unit != '\0' ? "&unit=" : "", unit);
-	int rc = ask_and_print(r,
-			       (struct node_request){ .target = target, .timeout_ms = TOOLS_MS });
-	free(target);
-	return rc;
-}
-
-int cmd_node_reboot(struct remote *r)
-{
-	return ask_and_print(r, (struct node_request){ .method = "POST", .target = "/v1/reboot" });
-}
-
 int cmd_node_reset(struct remote *r)
 {
 	if (image_confirm(r, r->cli->args.items[0]) != 0)
 		return r->err.code;
 	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
-	return ask_and_print(r, (struct node_request){ .method = "POST",
-						       .target = "/v1/reset",
-						       .timeout_ms = TOOLS_MS });
+	return node_ask_and_print(r, (struct node_request){ .method = "POST",
+							    .target = "/v1/reset",
+							    .timeout_ms = NODE_TOOLS_MS });
 }
 
 int cmd_node_support(struct remote *r)
 {
-	const struct node_request q = { .target = "/v1/support", .timeout_ms = TOOLS_MS };
+	const struct node_request q = { .target = "/v1/support", .timeout_ms = NODE_TOOLS_MS };
 	const char *path = r->cli->args.items[1];
 	struct pk_buf bundle = PK_BUF_INIT;
 	struct stat old;
@@ -277,9 +248,9 @@ int cmd_node_adopt(struct remote *r)
 	r->tls = trust_code_tls(r->cli->set.code != NULL ? r->cli->set.code : "", &r->err);
 	int rc = r->tls != NULL ? image_read_seed(r, r->cli->args.items[1], &seed) : r->err.code;
 	if (rc == 0)
-		rc = ask_and_print(r, (struct node_request){ .method = "POST",
-							     .target = "/v1/seed",
-							     .body = pk_buf_bytes(&seed) });
+		rc = node_ask_and_print(r, (struct node_request){ .method = "POST",
+								  .target = "/v1/seed",
+								  .body = pk_buf_bytes(&seed) });
 	pk_buf_release(&seed);
 	return rc;
 }

@@ -24,6 +24,11 @@ PK_CHECKED int secrets_store(struct remote *r, const char *name, const struct pk
 
 /* ---- secure_folder_io.c ---- */
 
+/* Makes the keys of a new secure cluster, and appends the first password of the user admin. */
+PK_CHECKED int secure_folder_create(struct remote *r, struct pk_buf *password);
+/* Saves a context for the folder with these gateways alone, and makes it the current one. */
+PK_CHECKED int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways);
+PK_CHECKED int secure_folder_remove_context(struct remote *r); /* if the folder has one */
 /* Adds the credentials of a secure cluster to a resolved seed. */
 PK_CHECKED int secure_folder_issue(struct remote *r, json_t *seed);
 /* Gives the folder of an open cluster an id and a first password, unless it has them. Returns the body of

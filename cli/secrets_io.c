@@ -20,12 +20,40 @@
 #define TOKEN_LIFE_S   (INT64_C(30) * 24 * 3600)
 #define DEFAULT_FOLDER "paddock-secrets"
 
+static bool is_about_nodes(const struct cli *c)
+{
+	return c->command != NULL && (seed_suffix(c->command, "paddock node ") != NULL ||
+				      seed_suffix(c->command, "paddock cluster ") != NULL);
+}
+
+/* Returns the folder whose admin.pem the current context uses, or NULL. */
+static const char *context_folder(void)
+{
+	static char folder[PATH_MAX];
+	struct context c;
+
+	if (*folder == '\0' &&
+	    context_load(&c, cli_variable("PADDOCK_CONTEXT"), &PK_ERR_INIT) == 0) {
+		if (c.identity_file != NULL && strcmp(basename(c.identity_file), "admin.pem") == 0)
+			snprintf(folder, sizeof(folder), "%.*s",
+				 (int)(basename(c.identity_file) - c.identity_file),
+				 c.identity_file);
+		context_release(&c);
+	}
+	return *folder != '\0' ? folder : NULL;
+}
+
 const char *secrets_folder(const struct remote *r)
 {
 	const char *named = r->cli->set.secrets != NULL ? r->cli->set.secrets
 							: cli_variable("PADDOCK_SECRETS");
 
-	return named != NULL ? named : DEFAULT_FOLDER;
+	if (named != NULL)
+		return named;
+	if (!is_about_nodes(r->cli) || access(DEFAULT_FOLDER, F_OK) == 0 ||
+	    access(CONTEXT_MACHINE_DIR, R_OK) == 0 || context_folder() == NULL)
+		return DEFAULT_FOLDER;
+	return context_folder();
 }
 
 struct secrets_path secrets_path(const char *folder, const char *name)
@@ -132,7 +160,7 @@ static int create(struct remote *r)
 	return rc;
 }
 
-static json_t *read_nodes(struct remote *r)
+json_t *secrets_index(struct remote *r)
 {
 	struct secrets_path path = path_of(r, "nodes.json");
 
@@ -144,6 +172,26 @@ static json_t *read_nodes(struct remote *r)
 	json_decref(doc);
 	pk_err_set(&r->err, PK_ECORRUPT, "%s is damaged, or of a later format", path.text);
 	return NULL;
+}
+
+static int write_nodes(struct remote *r, const json_t *doc)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	value_format(doc, &text);
+	int rc = secrets_store(r, "nodes.json", &text);
+	pk_buf_release(&text);
+	return rc;
+}
+
+int secrets_set_forwards(struct remote *r, json_t *forwards)
+{
+	json_auto_t *doc = secrets_index(r);
+
+	if (doc == NULL)
+		return r->err.code;
+	json_object_set(doc, "forwards", forwards);
+	return write_nodes(r, doc);
 }
 
 static int machine_controls(struct remote *r, const char *dir, struct pk_strs *addresses)
@@ -163,7 +211,7 @@ int secrets_nodes(struct remote *r, bool only_control, struct pk_strs *addresses
 {
 	if (machine_dir(r) != NULL)
 		return machine_controls(r, machine_dir(r), addresses);
-	json_t *doc = read_nodes(r), *number;
+	json_t *doc = secrets_index(r), *number;
 	const char *address;
 
 	if (doc == NULL)
@@ -180,6 +228,29 @@ static void note_node(json_t *doc, const char *address, int64_t number)
 	json_object_set_new(value_at(doc, "nodes"), address, json_integer(number));
 	if (number > value_int(doc, "last"))
 		json_object_set_new(doc, "last", json_integer(number));
+}
+
+/* A name leads to the address of its last seed, or to none if that seed left the address to DHCP. */
+static void record_name(json_t *doc, const json_t *seed)
+{
+	json_t *names = value_ensure(doc, "names", json_object()), *address;
+	const char *name;
+	void *next;
+
+	json_object_del(names, seed_text(seed, "name"));
+	json_object_foreach_safe (names, next, name, address) {
+		bool is_same = json_equal(address, value_at(seed, "address"));
+
+		if (is_same)
+			cli_note("Warning: the seed of %s has the address %s too. Run only one of "
+				 "the "
+				 "two nodes.",
+				 name, json_string_value(address));
+		if (is_same || json_equal(address, value_at(seed, "replace")))
+			json_object_del(names, name);
+	}
+	if (value_at(seed, "address") != NULL)
+		json_object_set(names, seed_text(seed, "name"), value_at(seed, "address"));
 }
 
 /* An address keeps its number; a replaced node's number is not given out again. */
@@ -280,20 +351,17 @@ static int add_secure_credentials(struct remote *r, json_t *seed)
 
 static int enrol_locked(struct remote *r, json_t *seed)
 {
-	struct pk_buf text = PK_BUF_INIT;
-
 	if (!secrets_has(r, "ca.pem") && !secrets_has(r, "nodes.json") && create(r) != 0)
 		return r->err.code;
-	json_t *doc = read_nodes(r);
+	json_t *doc = secrets_index(r);
 	int rc = doc != NULL ? record(r, doc, seed) : r->err.code;
 	if (rc == 0)
 		rc = secrets_has(r, SECRETS_CLUSTER_ID) ? add_secure_credentials(r, seed)
 							: add_credentials(r, seed);
 	if (rc == 0) {
-		value_format(doc, &text);
-		rc = secrets_store(r, "nodes.json", &text);
+		record_name(doc, seed);
+		rc = write_nodes(r, doc);
 	}
-	pk_buf_release(&text);
 	json_decref(doc);
 	return rc;
 }

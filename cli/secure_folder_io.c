@@ -62,6 +62,11 @@ static int fill(struct remote *r, struct pk_buf *password)
 	return failed ? r->err.code : 0;
 }
 
+int secure_folder_create(struct remote *r, struct pk_buf *password)
+{
+	return require_empty(r, secrets_folder(r)) == 0 ? fill(r, password) : r->err.code;
+}
+
 int cmd_cluster_create(struct remote *r)
 {
 	const struct cli *given = r->cli;
@@ -71,9 +76,7 @@ int cmd_cluster_create(struct remote *r)
 
 	with_folder.set.secrets = folder;
 	r->cli = &with_folder;
-	int rc = require_empty(r, folder);
-	if (rc == 0)
-		rc = fill(r, &password);
+	int rc = secure_folder_create(r, &password);
 	r->cli = given;
 	if (rc == 0)
 		cli_say("The keys of a new cluster are in %s. Keep that folder safe: it opens the "
@@ -200,6 +203,53 @@ void secrets_save_context(struct remote *r, const char *gateway_port)
 		cli_note("No context was saved (%s); paddock login ADDRESS saves one.",
 			 r->err.text);
 	free(folder);
+}
+
+/* Does as find_context for the key folder, and sets out->identity_file. */
+static int find_own_context(struct remote *r, struct context *out, bool *is_new)
+{
+	char *folder = realpath(secrets_folder(r), NULL);
+
+	if (folder == NULL)
+		return pk_err_sys(&r->err, errno, "%s", secrets_folder(r));
+	struct secrets_path identity = secrets_path(folder, "admin.pem");
+	*is_new = find_context(folder, identity.text, out);
+	if (*is_new)
+		out->identity_file = pk_strdup(identity.text);
+	free(folder);
+	return 0;
+}
+
+int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways)
+{
+	struct pk_buf ca = PK_BUF_INIT;
+	struct context c = { 0 };
+	bool is_new;
+	int rc = find_own_context(r, &c, &is_new);
+
+	pk_strs_release(&c.gateways);
+	c.gateways = PK_STRS_INIT;
+	for (size_t i = 0; i < gateways->count; i++)
+		pk_strs_add(&c.gateways, pk_bytes_str(gateways->items[i]));
+	c.is_forwarded = true;
+	if (rc == 0 && (rc = secrets_load(r, "ca.pem", &ca)) == 0 &&
+	    (rc = context_save(&c, pk_buf_bytes(&ca), &r->err)) == 0)
+		rc = context_use(c.name, &r->err);
+	context_release(&c);
+	pk_buf_release(&ca);
+	return rc;
+}
+
+int secure_folder_remove_context(struct remote *r)
+{
+	struct context c = { 0 };
+	bool is_new = true;
+	int rc = find_own_context(r, &c, &is_new);
+
+	if (rc == 0 && !is_new)
+		rc = context_remove(c.name, &r->err);
+	context_release(&c);
+	return rc;
 }
 
 static bool trusts_one_of(const char *ca_file, const json_t *authorities)

@@ -1,7 +1,7 @@
 """The Docker Engine as an extension of a booted node."""
 from guide import Operator, app_call
 from lab.scenarios import expect, scenario
-from machine import NODE, TASK, Rack
+from machine import TASK, Rack
 from releases import extension, release
 from tasks import IMAGE, ONCE, page, serve_image
 
@@ -19,7 +19,7 @@ def engine_extension() -> None:
         (rack.folder / "daemon.json").write_text('{"bip": "172.30.0.1/24"}')
         operator.start_single(machine, *settings, f"file.daemon.json=@{rack.folder}/daemon.json")
         operator.healthy(machine)
-        operator.follow("Docker Engine", WORKER=machine.address(NODE), ENGINE=extension("docker").update)
+        operator.follow("Docker Engine", ENGINE=extension("docker").update)
         machine.booted()
         expect("extensions", operator.healthy(machine)["slot"]["extensions"], {"docker": "1.0"})
         expect(f"the agent has found it ({machine.shell('journalctl -b -u docker -u paddock-agent')})",

@@ -23,6 +23,15 @@ SETTINGS = ["shell=true", "health.hold=3s", "store.maxSessionTimeout=300000", "a
             "agent.cgroups_enable_cfs=true", "store.paddock.heartbeatMs=500"]    # each beat costs an emulator much
 # Scenarios that need DNS, balancer or overlay on an open node leave this out, since each daemon costs time too.
 FEW_DAEMONS = "run.auto=false"
+# The values in the guide's commands that differ in a rack, as patterns.
+EXAMPLES = {
+    "SECRETS": r"paddock-secrets", "IMAGE": r"\S+\.raw\.zst", "BUNDLE": r"\S+-vm\.bundle",
+    "ENGINE": r"\S+-docker\.bundle", "CODE": r"(?<=--code )\S+", "WAITING": r"(?<=adopt )\S+|(?<=reset )\S+",
+    "ALIVE": r"(?<=join=)\S+", "DEAD": r"(?<=replace=)\S+", "OLD": r"10\.77\.0\.1:2181", "NEW": r"10\.77\.0\.11:2181",
+    "SSH_TO_NEW_NODE": r"root@\S+",
+    **{f"DISK{n}": rf"node{n}\.raw" for n in range(1, 10)},
+    **{f"NODE{n}": rf"(?<= )node{n}(?=\s)" for n in range(1, 10)},
+}
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 
 
@@ -34,17 +43,20 @@ class Operator:
         self.env = ["env", f"PATH={BUILD}:/usr/bin:/usr/sbin", f"PADDOCK_SECRETS={rack.folder}/secrets",
                     f"XDG_CONFIG_HOME={rack.folder}/config", f"XDG_DATA_HOME={rack.folder}/data"]
         shutil.copy(key().with_suffix(".pem"), rack.folder)
+        (rack.folder / "common.conf").write_text("\n".join([*SETTINGS, FEW_DAEMONS]))
         (rack.folder / "examples").symlink_to(f"{ROOT}/examples")
 
     def follow(self, section: str, **variables: object) -> str:
         script, = re.findall(rf"^## {section}\n.*?^```sh\n(.*?)^```",
                              Path(ROOT, "docs/start/first-appliance.md").read_text(),
                              re.M | re.S)
-        variables |= {"IMAGE": release("1.0").file(".raw"), "MORE_SETTINGS": " ".join([*SETTINGS, FEW_DAEMONS])}
+        variables |= {"IMAGE": release("1.0").file(".raw"), "SECRETS": "secrets"}
         for machine in self.rack.machines:
-            variables |= {f"DISK{machine.number}": machine.disk, f"NODE{machine.number}": machine.address(NODE)}
-        return command(*self.env, *(f"{name}={value}" for name, value in variables.items()), "sh", "-euc", script,
-                       cwd=self.rack.folder)
+            variables |= {f"DISK{machine.number}": f"--yes {machine.disk}",
+                          f"NODE{machine.number}": machine.address(NODE)}
+        for name, value in variables.items():
+            script = re.sub(EXAMPLES[name], str(value), script)
+        return command(*self.env, "sh", "-euc", script, cwd=self.rack.folder)
 
     def node(self, verb: str, machine: Machine, *words: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([*self.env, "paddock", "node", verb, machine.address(NODE), *words],

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 
+import settings  # noqa: F401 (it adds its scenarios)
 from lab.basics import BUILD, need
 from lab.collector import ZIPKIN, Sink
 from lab.scenarios import expect, run, scenario
@@ -236,6 +237,8 @@ def flash() -> None:
             site.paddock("image", "flash", disk, "image.raw.zst", "--seed", seed, "--yes", says="read back")
             f.seek(len(front))
             expect("the root is on the disk", f.read(MIB) == root, True)
+        site.paddock("image", "flash", "new.raw", "cut.raw", status=2, says="no whole disk image")
+        site.paddock("image", "flash", "new.raw", "image.raw", says="a new file of 8")
         expect("the disk's seed", tool("mtype", "-i", "disk@@1M", "::/seed/node.conf"), seed.read_bytes())
 
 

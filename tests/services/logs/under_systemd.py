@@ -15,7 +15,7 @@ def packaged_machine() -> None:
         machine.write("/root/logs-ca.pem", Path(rsyslog.cert).read_text())
         machine.run(f"paddock node settings {machine.ip} logs.syslog={rsyslog.flags['syslog']} "
                     "file.logs-ca.pem=@/root/logs-ca.pem logs.ca_file=/etc/paddock/files/logs-ca.pem "
-                    "master.log_format=json && systemctl restart paddock-node")
+                    "master.log_format=json --no-wait")
         app = json.dumps({"id": "/shop/web", "cmd": "echo hello; exec sleep 600", "cpus": 0.01, "mem": 16})
         machine.wait_says(f"echo '{app}' | paddock app deploy --timeout 60s --force -", "")
         expect("the task's line", site.wait("it", lambda: rsyslog.messages(app="/shop/web"))[0].text, b"hello")
@@ -25,7 +25,7 @@ def packaged_machine() -> None:
         expect("its user", machine.run("ps -o user= -p $(systemctl show -P MainPID paddock-logs)").strip(), "paddock")
         machine.wait_says(f"curl -fsk -u admin:{site.password} https://{machine.ip}:5053/metrics",
                           r'paddock_logs_forwarded_lines_total{receiver="syslog"} [1-9]')
-        machine.run(f"paddock node settings {machine.ip} logs.syslog= && systemctl restart paddock-node")
+        machine.run(f"paddock node settings {machine.ip} logs.syslog= --no-wait")
         machine.wait_says("systemctl is-active paddock-logs || true", "^inactive")
 
 
