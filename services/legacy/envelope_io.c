@@ -11,6 +11,7 @@ bool legacy_unwrap(struct legacy *l, const char *subject, struct pk_bytes value,
 		&legacy__marathon__envelope__descriptor, value, &arena, &err);
 	bool sound = e != NULL;
 
+	pk_buf_reserve(out, 1); /* so that even an empty value has an address */
 	if (sound && e->compressed)
 		sound = net_gunzip(pk_bytes(e->value.data, e->value.len), LEGACY_VALUE_BYTES_MAX,
 				   out, &err) == 0;

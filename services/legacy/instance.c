@@ -137,6 +137,7 @@ static void *decode_member(struct instance_reading *r, const char *member, const
 	struct pk_err err = PK_ERR_INIT;
 	void *m = NULL;
 
+	pk_buf_reserve(&bytes, 1); /* so that even an empty message has an address */
 	if (json_is_string(text) &&
 	    pk_base64_decode_any(pk_bytes_str(json_string_value(text)), &bytes, &err) == 0)
 		m = message_decode(kind, pk_buf_bytes(&bytes), &r->arena, &err);

@@ -357,6 +357,11 @@ static void check_framework(struct checking *c, const json_t *document)
 	const json_t *old = value_at(document, "framework");
 
 	takeover_check_framework(c->report, document, &own, o->security_dir != NULL);
+	if (o->security_dir != NULL && value_int(c->report->counts, "volumes") > 0)
+		takeover_note(c->report, "a volume belongs to the top-level group that first used "
+					 "it, and Marathon's "
+					 "tasks name none: if an agent refuses a volume to its "
+					 "next task, run chown -R root: on it");
 	if (value_at(old, "name") == NULL)
 		return;
 	if (!value_is(old, "name", o->framework_name))
