@@ -10,6 +10,7 @@ PROOFS_master := sim-master api-check mesos-clients tasks-check priorities-check
 PROOFS_agent := sim-master agent-check containers-check slack-check
 PROOFS_services := marathon-check autoscale-check discovery-check logs-check
 PROOFS_services += scope-cluster-check overlay-check
+PROOFS_services += import-check import-long-check
 PROOFS_migrate := sim-move follow-check migrate-check
 PROOFS_image := node-check packaged-check deb-check portable-check image-test
 PROOFS_lib := http-check

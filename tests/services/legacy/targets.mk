@@ -1,0 +1,7 @@
+.PHONY: import-check import-long-check
+## make import-check   paddock import takes over real tasks from every storage version, and refuses damaged state
+import-check: programs
+	@$(PROVE) tests/services/legacy/run.py
+## make import-long-check   an import beside a real balancer, one that is killed, and one into a secure cluster
+import-long-check: programs $(O)/tests/security/issue
+	@ONLY=$${ONLY:-long} $(PROVE) tests/services/legacy/run.py long_moves
