@@ -206,12 +206,17 @@ static bool ask_server(const char *server, const char *name, int64_t wait_ms, ui
 	return answered || question == NULL;
 }
 
-/* Asks for each form of the name until one has an address. Returns false if the server has failed. */
+/* Asks for each form of the name until one has an address. Returns false if the server fails at the first
+ * form; a later one may lie in a domain that it does not serve. */
 static bool resolve_at(struct way *w, const char *server, const struct pk_strs *names)
 {
-	for (size_t k = 0; k < names->count && w->target.address == 0; k++)
+	size_t k = 0;
+
+	for (; k < names->count && w->target.address == 0; k++)
 		if (!ask_server(server, names->items[k], w->wait_ms, &w->target.address))
-			return false;
+			break;
+	if (k == 0)
+		return false;
 	snprintf(w->resolver, sizeof(w->resolver), "the name server %.60s", server);
 	return true;
 }
