@@ -65,3 +65,14 @@ int pk_base64_decode_any(struct pk_bytes in, struct pk_buf *out, struct pk_err *
 	pk_buf_release(&plain);
 	return rc;
 }
+
+void pk_base64_encode_url(struct pk_bytes in, struct pk_buf *out)
+{
+	size_t start = out->len;
+
+	pk_base64_encode(in, out);
+	while (out->len > start && out->data[out->len - 1] == '=')
+		out->len--;
+	for (uint8_t *c = out->data + start; c < out->data + out->len; c++)
+		*c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+}

@@ -9,6 +9,8 @@
 
 /* Appends the encoding to out: standard alphabet, with padding, no line breaks. */
 void pk_base64_encode(struct pk_bytes in, struct pk_buf *out);
+/* Appends the encoding for URLs (RFC 4648, 5), without padding. */
+void pk_base64_encode_url(struct pk_bytes in, struct pk_buf *out);
 /* Appends the decoded bytes to out. PK_EINVAL unless `in` is exactly what pk_base64_encode writes;
  * out is unchanged then. */
 PK_CHECKED int pk_base64_decode(struct pk_bytes in, struct pk_buf *out, struct pk_err *err);

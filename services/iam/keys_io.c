@@ -20,17 +20,6 @@
 #define RSA_BITS_MAX     8192
 #define EC_POINT_BYTES   65
 
-void keys_base64url(struct pk_bytes in, struct pk_buf *out)
-{
-	size_t start = out->len;
-
-	pk_base64_encode(in, out);
-	while (out->len > start && out->data[out->len - 1] == '=')
-		out->len--;
-	for (uint8_t *c = out->data + start; c < out->data + out->len; c++)
-		*c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
-}
-
 /* ---- passwords ------------------------------------------------------------------------------- */
 
 static char *hash_with(const char *password, struct pk_bytes salt, long log_n)
@@ -41,9 +30,9 @@ static char *hash_with(const char *password, struct pk_bytes salt, long log_n)
 	if (net_scrypt(pk_bytes_str(password), salt, (unsigned)log_n, hash, NULL) != 0)
 		return NULL;
 	pk_buf_printf(&text, "$scrypt$ln=%ld,r=8,p=1$", log_n);
-	keys_base64url(salt, &text);
+	pk_base64_encode_url(salt, &text);
 	pk_buf_add_str(&text, "$");
-	keys_base64url(pk_bytes(hash, sizeof(hash)), &text);
+	pk_base64_encode_url(pk_bytes(hash, sizeof(hash)), &text);
 	char *copy = pk_strdup(pk_buf_str(&text));
 
 	pk_buf_release(&text);
@@ -148,7 +137,7 @@ static json_t *number_of(const EVP_PKEY *key, const char *name)
 	if (EVP_PKEY_get_bn_param(key, name, &number) != 1)
 		return NULL;
 	BN_bn2bin(number, pk_buf_grow(&bytes, (size_t)BN_num_bytes(number)));
-	keys_base64url(pk_buf_bytes(&bytes), &text);
+	pk_base64_encode_url(pk_buf_bytes(&bytes), &text);
 	json_t *value = json_string(pk_buf_str(&text));
 
 	BN_free(number);

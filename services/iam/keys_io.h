@@ -22,6 +22,5 @@ const char *keys_fault(const char *public_key);
 json_t *keys_to_jwk(const char *public_key, const char *key_id);
 /* Returns a JSON Web Key as owned PEM; NULL unless it is RSA of 2048 bits or more, or P-256. */
 char *keys_from_jwk(const json_t *jwk);
-void keys_base64url(struct pk_bytes in, struct pk_buf *out); /* appends, without padding */
 
 #endif

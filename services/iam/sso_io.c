@@ -217,7 +217,7 @@ static void set_flow_cookie(const struct trip *t)
 	value_format(t->flow, &plain);
 	keyring_seal(trust_keyring(t->iam->cfg.trust), pk_bytes_str(FLOW_CONTEXT),
 		     pk_buf_bytes(&plain), &sealed);
-	keys_base64url(pk_buf_bytes(&sealed), &text);
+	pk_base64_encode_url(pk_buf_bytes(&sealed), &text);
 	signin_set_cookie(t->q, FLOW_COOKIE, pk_buf_str(&text), OIDC_CALLBACK_PATH, FLOW_LIFE_S);
 	pk_buf_release(&plain);
 	pk_buf_release(&sealed);
@@ -231,7 +231,7 @@ static void send_to_provider(struct trip *t)
 	int len = net_digest("SHA256", pk_bytes_str(value_str(t->flow, "verifier")), digest, NULL);
 
 	PK_ASSERT(len > 0);
-	keys_base64url(pk_bytes(digest, (size_t)len), &challenge);
+	pk_base64_encode_url(pk_bytes(digest, (size_t)len), &challenge);
 	char *url = oidc_authorization_url(t->provider, t->discovery, t->flow,
 					   pk_buf_str(&challenge));
 
