@@ -315,10 +315,12 @@ static int add_key_or_token(struct remote *r, json_t *seed)
 	return rc;
 }
 
-/* Images from before run.auto refuse the key, so run.auto=false leaves it out of the seed. */
+/* Images from before run.auto refuse the key, so run.auto=false leaves it out of the seed. A copy of a
+ * finished seed does not gain the key. */
 static int offer_all_daemons(struct remote *r, json_t *seed)
 {
-	bool wanted = seed_text(seed, "run.auto") == NULL || seed_flag(seed, "run.auto");
+	bool wanted = seed_text(seed, "run.auto") != NULL ? seed_flag(seed, "run.auto")
+							  : seed_text(seed, "tls.identity") == NULL;
 
 	return seed_set(seed, "run.auto", wanted ? "true" : "", SEED_NEW, &r->err);
 }

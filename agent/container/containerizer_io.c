@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
+#include "container/network.h"
 #include "container/runtime.h"
 #include "container/sys.h"
 #include "container/volumes.h"
@@ -323,7 +324,9 @@ static Ct__Plan *plan_for(struct containerizer *z, const struct container_spec *
 	}
 	for (const struct container *c = z->all; c != NULL && free_gpus != 0; c = c->hh.next)
 		free_gpus &= c->ended ? UINT64_MAX : ~c->gpus;
-	return plan_make(a, &z->setup, spec, parent != NULL ? &r : NULL, free_gpus, err);
+	struct setup setup = z->setup;
+	setup.cluster_dns = network_cluster_dns(a, setup.o->resolv_conf);
+	return plan_make(a, &setup, spec, parent != NULL ? &r : NULL, free_gpus, err);
 }
 
 static int open_output(struct pk_arena *a, const char *sandbox, const char *name,

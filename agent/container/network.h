@@ -30,6 +30,11 @@ PK_CHECKED int network_shape(const struct record *r, const Ct__Process *inside, 
 Mesos__NetworkInfo *network_status(struct pk_arena *a, const Mesos__NetworkInfo *asked);
 void network_add_address(struct pk_arena *a, Mesos__NetworkInfo *status, const char *address);
 
+/* Returns the name servers of the resolv.conf at `path`, with the host's search list and options unless the file
+ * has its own. Returns NULL if `path` is NULL, or the file is missing or names no server. */
+Ct__Dns *network_cluster_dns(struct pk_arena *a, const char *path);
+/* Returns whether the container gets only a resolv.conf of its own, and sees the host's other files. */
+bool network_has_only_resolver(const struct record *r);
 /* Returns the directory with the container's hosts, hostname and resolv.conf, or NULL if the
  * container sees the host's files. */
 const char *network_names_dir(const struct record *r);

@@ -9,11 +9,17 @@
 #include "container/plan.h"
 #include "container/sys.h"
 
+bool network_has_only_resolver(const struct record *r)
+{
+	return !text_set(r->plan->net->etc_dir) && r->plan->pull == NULL &&
+	       r->plan->net->dns != NULL;
+}
+
 const char *network_names_dir(const struct record *r)
 {
 	if (text_set(r->plan->net->etc_dir))
 		return r->plan->net->etc_dir;
-	return r->plan->pull != NULL ? r->dir : NULL;
+	return r->plan->pull != NULL || network_has_only_resolver(r) ? r->dir : NULL;
 }
 
 static bool on_host_network(const struct record *r)
@@ -50,28 +56,38 @@ static void format_hosts(const struct record *r, struct pk_buf *out)
 /*
  * Reads a resolv.conf. A name server on the host's loopback cannot be reached from another network.
  */
-static Ct__Dns *read_resolver(const struct record *r, const char *path)
+static Ct__Dns *read_resolver(struct pk_arena *a, const char *path, bool keeps_loopback)
 {
-	struct words lines = arena_split(r->a, sys_read(r->a, path, NULL), "\n");
-	Ct__Dns *dns = ARENA_NEW(r->a, ct__dns);
+	struct words lines = arena_split(a, sys_read(a, path, NULL), "\n");
+	Ct__Dns *dns = ARENA_NEW(a, ct__dns);
 
 	for (size_t i = 0; i < lines.n_all; i++) {
-		struct words w = arena_split(r->a, lines.all[i], " \t");
+		struct words w = arena_split(a, lines.all[i], " \t");
 
 		for (size_t k = 1; k < w.n_all && w.all[k][0] != '#'; k++) {
 			bool loopback = text_after(w.all[k], "127.") != NULL ||
 					strcmp(w.all[k], "::1") == 0;
 
-			if (strcmp(w.all[0], "nameserver") == 0 &&
-			    (!loopback || on_host_network(r)))
-				ARENA_ADD(r->a, dns, nameservers, w.all[k]);
+			if (strcmp(w.all[0], "nameserver") == 0 && (!loopback || keeps_loopback))
+				ARENA_ADD(a, dns, nameservers, w.all[k]);
 			else if (strcmp(w.all[0], "search") == 0 || strcmp(w.all[0], "domain") == 0)
-				ARENA_ADD(r->a, dns, search, w.all[k]);
+				ARENA_ADD(a, dns, search, w.all[k]);
 			else if (strcmp(w.all[0], "options") == 0)
-				ARENA_ADD(r->a, dns, options, w.all[k]);
+				ARENA_ADD(a, dns, options, w.all[k]);
 		}
 	}
 	return dns;
+}
+
+Ct__Dns *network_cluster_dns(struct pk_arena *a, const char *path)
+{
+	Ct__Dns *dns = path != NULL ? read_resolver(a, path, true) : NULL;
+
+	if (dns == NULL || dns->n_nameservers == 0)
+		return NULL;
+	Ct__Dns *host = read_resolver(a, "/etc/resolv.conf", true);
+	plan_override_dns(host, dns);
+	return host;
 }
 
 static void format_line(struct pk_buf *out, const char *key, const char *const *words, size_t count)
@@ -83,10 +99,10 @@ static void format_line(struct pk_buf *out, const char *key, const char *const *
 
 static void format_resolver(const struct record *r, const Ct__Dns *chosen, struct pk_buf *out)
 {
-	const Ct__Dns *host = read_resolver(r, "/etc/resolv.conf");
+	const Ct__Dns *host = read_resolver(r->a, "/etc/resolv.conf", on_host_network(r));
 
 	if (host->n_nameservers == 0)
-		host = read_resolver(r, "/run/systemd/resolve/resolv.conf");
+		host = read_resolver(r->a, "/run/systemd/resolve/resolv.conf", on_host_network(r));
 	Ct__Dns dns = chosen != NULL ? *chosen : *host;
 
 	if (dns.n_nameservers == 0) {

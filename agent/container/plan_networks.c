@@ -257,12 +257,12 @@ void plan_override_dns(Ct__Dns *dns, const Ct__Dns *parameters)
 }
 
 /* Returns the DNS settings of the rule that names the network, or else of the rule for all networks
- * of its mode. */
+ * of its mode, or else the cluster's. */
 static Ct__Dns *default_dns(const struct planner *p, const char *network)
 {
 	const Ct__DnsRules *rules = p->s->dns;
 	const char *mode = !p->engine ? "CNI" : strcmp(network, "bridge") == 0 ? "BRIDGE" : "USER";
-	Ct__Dns *general = NULL;
+	Ct__Dns *general = p->s->cluster_dns;
 
 	for (size_t i = 0; rules != NULL && i < (p->engine ? rules->n_docker : rules->n_mesos);
 	     i++) {
@@ -299,6 +299,7 @@ int plan_networks(struct planner *p)
 		net->hostname = p->info->hostname;
 	if (!is_name(net->hostname) || strlen(net->hostname) > HOSTNAME_BYTES_MAX)
 		return PLAN_REFUSE(p, "'%s' is no host name", net->hostname);
+	net->dns = p->s->cluster_dns;
 	if (net->n_networks == 0)
 		return 0;
 	if (!p->engine && !p->s->namespaces)

@@ -388,10 +388,29 @@ static void mount_shm(struct builder *b, struct rootfs_parent parent)
 		bind_path(b, "/dev/shm", "/dev/shm", false);
 }
 
+/* The mount covers a symbolic link itself. A mount on the link's target would vanish when the host's
+ * resolver replaces that file. */
+static void mount_only_resolver(struct builder *b, const char *dir)
+{
+	static const char target[] = "/etc/resolv.conf";
+	struct stat st;
+
+	if (b->rc != 0 || lstat(target, &st) != 0)
+		return;
+	int tree = clone_tree(AT_FDCWD, arena_printf(b->a, "%s/resolv.conf", dir));
+	check(b, tree < 0 ? tree : move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH),
+	      "Mount", target);
+	sys_close(tree);
+}
+
 static void mount_names(struct builder *b)
 {
 	const char *dir = network_names_dir(b->r);
 
+	if (network_has_only_resolver(b->r)) {
+		mount_only_resolver(b, dir);
+		return;
+	}
 	for (const char *const *file = SYS_ARGV("hosts", "hostname", "resolv.conf");
 	     dir != NULL && *file != NULL; file++) {
 		const char *target = arena_printf(b->a, "/etc/%s", *file);

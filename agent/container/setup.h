@@ -46,6 +46,7 @@ struct setup {
 	Mesos__CapabilityInfo *effective_caps, *bounding_caps;
 	Mesos__DeviceWhitelist *devices;
 	Ct__DnsRules *dns;
+	Ct__Dns *cluster_dns; /* from --paddock.resolvConf; set only in the copy for one launch */
 };
 
 /* Parses --isolation into bits of enum isolator. PK_EINVAL names the isolator that is unknown or

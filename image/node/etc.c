@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/mem.h"
+#include "framework/vip.h"
 #include "node/disks.h"
 #include "node/etc_site.h"
 #include "node/members.h"
@@ -297,6 +298,8 @@ static json_t *agent_flags(const struct etc_input *in, json_t *members)
 	char *mount_disks = disks_for_agent(in->seed);
 
 	set_text(flags, "containerizers", "auto");
+	json_object_set_new(flags, "paddock.resolvConf",
+			    json_sprintf("%s" ETC_NAME_SERVERS, in->root));
 	if (seed_text(in->seed, "disk.images") != NULL)
 		json_object_set_new(flags, "docker_store_dir",
 				    json_sprintf("%s" DISKS_IMAGES_DIR, in->root));
@@ -358,11 +361,16 @@ static json_t *dns_flags(const struct etc_input *in, json_t *members)
 {
 	bool is_fixed = in->ip == NULL && seed_is_ip(value_str(in->seed, "address"));
 	const char *overlay = seed_text(in->seed, "network.overlay_range");
+	const char *vips = seed_text(in->seed, "network.vip_network");
+	json_t *flags = json_pack(
+		"{s:o, s:s, s:s, s:s, s:s}", "zk", store_url(in, members, "/mesos"), "listener",
+		is_fixed ? in->address : listen_ip(in), "httplistener", listen_ip(in), "ttl", "5",
+		"recursionnetworks", overlay != NULL ? overlay : OVERLAY_RANGE);
 
-	return json_pack("{s:o, s:s, s:s, s:s, s:s}", "zk", store_url(in, members, "/mesos"),
-			 "listener", is_fixed ? in->address : listen_ip(in), "httplistener",
-			 listen_ip(in), "ttl", "5", "recursionnetworks",
-			 overlay != NULL ? overlay : OVERLAY_RANGE);
+	/* Without paddock-net, the names of VIPs lead to the balancer's addresses on loopback. */
+	if (daemon_runs(DAEMON_NETWORK, in->seed, in->secure))
+		set_text(flags, "vipnetwork", vips != NULL ? vips : VIP_NETWORK_KERNEL);
+	return flags;
 }
 
 /* The port that routes by an app's id would bypass the apps' host names, so it is off. */
@@ -380,11 +388,15 @@ static json_t *lb_flags(const struct etc_input *in, json_t *members)
 
 static json_t *network_flags(const struct etc_input *in, json_t *members)
 {
-	bool is_ip = seed_is_ip(in->address);
+	char *schedulers = member_list(members, "", seed_text(in->seed, "marathon.http_port"));
+	json_t *flags = json_pack("{s:o, s:s, s:s, s:s*, s:s, s:s}", "zk",
+				  store_url(in, members, "/mesos"), "marathon", schedulers, "node",
+				  seed_text(in->seed, "name"), "node_ip",
+				  seed_is_ip(in->address) ? in->address : NULL, "ip", listen_ip(in),
+				  "allowed_hosts", in->address);
 
-	return json_pack("{s:o, s:s, s:s*, s:s, s:s}", "zk", store_url(in, members, "/mesos"),
-			 "node", seed_text(in->seed, "name"), "node_ip", is_ip ? in->address : NULL,
-			 "ip", listen_ip(in), "allowed_hosts", in->address);
+	free(schedulers);
+	return flags;
 }
 
 static json_t *logs_flags(const struct etc_input *in, json_t *members)
@@ -473,6 +485,8 @@ static void add_login(json_t *flags, const struct etc_input *in, enum daemon_id 
 		set_text(flags, "mesoscredentials", master);
 	if (id == DAEMON_LB && !in->secure && scheduler != NULL)
 		set_text(flags, "auth_credentials", scheduler);
+	if (id == DAEMON_NETWORK && !in->secure && scheduler != NULL)
+		set_text(flags, "marathon_credentials", scheduler);
 }
 
 /* Adds a folder with a file for each flag. */
