@@ -146,6 +146,17 @@ static void agent_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	flag_take(out, "attributes", pk_asprintf("name:agent.%d", c->servers[i].id));
 }
 
+/* In a secure cluster, the security directory names the gateways. */
+static void gateway_flag(const struct cluster *c, struct pk_strs *out)
+{
+	for (size_t g = c->count; g < cluster_total(c) && !cluster_is_secure(c); g++) {
+		if (c->servers[g].kind == &daemon_kinds[DAEMON_GATEWAY])
+			flag_take(
+				out, "gateway",
+				pk_asprintf(LOOPBACK ":%u", c->servers[g].ports[DAEMON_HTTP_PORT]));
+	}
+}
+
 static void marathon_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
 	struct port_range ports = service_ports(c);
@@ -157,12 +168,7 @@ static void marathon_flags(const struct cluster *c, size_t i, struct pk_strs *ou
 	local_flags(out);
 	flag_take(out, "local_port_min", pk_asprintf("%d", ports.first));
 	flag_take(out, "local_port_max", pk_asprintf("%d", ports.first + ports.count - 1));
-	for (size_t g = c->count; g < cluster_total(c) && !cluster_is_secure(c); g++) {
-		if (c->servers[g].kind == &daemon_kinds[DAEMON_GATEWAY])
-			flag_take(
-				out, "gateway",
-				pk_asprintf(LOOPBACK ":%u", c->servers[g].ports[DAEMON_HTTP_PORT]));
-	}
+	gateway_flag(c, out);
 }
 
 static void dns_flags(const struct cluster *c, size_t i, struct pk_strs *out)
@@ -186,6 +192,7 @@ static void lb_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	flag_take(out, "work-dir", daemon_work_dir(c, i));
 	flag(out, "group", "*");
 	flag(out, "bind", LOOPBACK);
+	gateway_flag(c, out);
 }
 
 static void scope_flags(const struct cluster *c, size_t i, struct pk_strs *out)

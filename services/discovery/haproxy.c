@@ -82,6 +82,7 @@ static void share_backend(struct proxy *all, size_t index)
 			p->next = all[i].next;
 			all[i].next = p;
 			all[i].server_count += p->server_count;
+			all[i].weight += p->weight;
 			return;
 		}
 	}
@@ -191,6 +192,7 @@ void haproxy_config_init(struct haproxy_config *c, const struct haproxy_input *i
 	*c = (struct haproxy_config){ .problems = json_object(),
 				      .metered = json_object(),
 				      .served = json_object(),
+				      .acme_hosts = json_object(),
 				      .parts = json_array() };
 	for (size_t i = 0; i < in->services->count; i++)
 		if (proxy_init(&proxies[count], &in->services->all[i], &w))
@@ -231,6 +233,7 @@ void haproxy_config_release(struct haproxy_config *c)
 	json_decref(c->parts);
 	json_decref(c->metered);
 	json_decref(c->served);
+	json_decref(c->acme_hosts);
 	json_decref(c->held);
 	json_decref(c->entries);
 	*c = (struct haproxy_config){ 0 };

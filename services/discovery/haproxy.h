@@ -25,11 +25,12 @@ struct haproxy_input {
 
 struct haproxy_config {
 	struct pk_buf text;
-	json_t *problems; /* a set of sentences: what was left out, and why */
-	json_t *held;     /* which app holds each port, host and VIP: see claims.h */
-	json_t *metered;  /* backend -> app id, for the apps that scale by their requests */
-	json_t *served;   /* the set of the ids of the tasks that have a server line */
-	json_t *entries;  /* the addresses that it serves: see entries.h */
+	json_t *problems;   /* a set of sentences: what was left out, and why */
+	json_t *held;       /* which app holds each port, host and VIP: see claims.h */
+	json_t *metered;    /* backend -> app id, for the apps that scale by their requests */
+	json_t *served;     /* the set of the ids of the tasks that have a server line */
+	json_t *acme_hosts; /* the set of the hosts that want a certificate from the ACME server */
+	json_t *entries;    /* the addresses that it serves: see entries.h */
 	size_t backend_count;
 	json_t *parts; /* private: [first byte, part or null], in order */
 };

@@ -7,7 +7,8 @@
 #include "base/text.h"
 #include "discovery/haproxy_impl.h"
 
-#define HSTS_SECONDS 15768000 /* half a year, as marathon-lb */
+#define HSTS_SECONDS     15768000 /* half a year, as marathon-lb */
+#define RATE_CLIENTS_MAX 100000   /* a full table forgets its oldest clients */
 
 /* Returns the length of a path without the slashes at its end. */
 static int stem_length(const char *path)
@@ -203,7 +204,8 @@ static void set_server_options(const struct writer *w, struct backend *b, const 
 	const json_t *check = proxy_check(p, instance->app);
 	bool usual = check == b->proxy->check || json_equal(check, b->proxy->check);
 
-	proxy_set(p, "otherOptions", "%s", instance->draining ? " disabled" : "");
+	proxy_set(p, "otherOptions", "%s%.0u%s", instance->weight != 0 ? " weight " : "",
+		  instance->weight, instance->draining ? " disabled" : "");
 	proxy_set(p, "cookieOptions", "%s", "");
 	proxy_set(p, "healthCheckOptions", "%s", "");
 	if (proxy_flag(p, "STICKY"))
@@ -276,6 +278,19 @@ static void write_allowed_networks(const struct writer *w, const struct proxy *p
 	pk_strs_release(&networks);
 }
 
+/* A table of type ipv6 also holds IPv4 addresses. Counter 0 is left to templates. */
+static void write_rate_limit(const struct writer *w, const struct proxy *p)
+{
+	const char *rate = p->http ? "http_req_rate" : "conn_rate";
+	const char *rule = p->http ? "http-request" : "tcp-request content";
+
+	writer_line(w, "stick-table type ipv6 size %d expire %lds store %s(%lds)", RATE_CLIENTS_MAX,
+		    2 * p->rate_period_s, rate, p->rate_period_s);
+	writer_line(w, "%s track-sc1 src", rule);
+	writer_line(w, "%s %s if { sc1_%s gt %ld }", rule,
+		    p->http ? "deny deny_status 429" : "reject", rate, p->rate_limit);
+}
+
 void write_backend(const struct writer *w, const struct proxy *p)
 {
 	writer_begin(w, p->part);
@@ -285,6 +300,8 @@ void write_backend(const struct writer *w, const struct proxy *p)
 		writer_line(w, "balance %s", proxy_get(p, "balance"));
 	}
 	write_allowed_networks(w, p);
+	if (p->rate_limit > 0)
+		write_rate_limit(w, p);
 	if (p->http && w->in->cfg->secure)
 		write_secure_options(w, p);
 	if (p->http)

@@ -2,9 +2,10 @@
  * The frontends: one for each port or VIP that was granted, and those that all services share.
  *
  * While an app is updated, versions with different labels have backends of their own. An entrance
- * that several versions ask for divides its clients by their numbers of tasks.
+ * that several versions ask for divides its clients by the weights of their tasks.
  */
 #include "base/mem.h"
+#include "discovery/acme.h"
 #include "discovery/haproxy_impl.h"
 
 #define SHARERS_MAX 16 /* versions of one app behind one entrance; older ones get no traffic */
@@ -80,29 +81,32 @@ static char *share_of(const struct entrance *e, size_t index)
 	size_t total = 0;
 
 	for (size_t i = 0; i <= index; i++)
-		total += ((const struct proxy *)e->claims[i]->owner)->server_count;
+		total += ((const struct proxy *)e->claims[i]->owner)->weight;
 	return index == 0 ? pk_strdup("")
 			  : pk_asprintf(" { rand(%zu) lt %zu } { nbsrv(%s) gt 0 }", total,
-					p->server_count, p->name);
+					p->weight, p->name);
 }
 
 /* ---- ports that all services share ----------------------------------------------------------- */
 
 static void write_shared_head(const struct writer *w, const char *template, const char *name,
-			      int port, const char *certs)
+			      int port, bool tls)
 {
-	struct pk_strs files = pk_strs_split(certs, ",");
+	struct pk_strs files = pk_strs_split(tls ? w->in->cfg->certs : NULL, ",");
 	struct proxy none = { .service = &(struct service){ 0 }, .values = json_object() };
 
 	for (size_t i = 0; i < files.count; i++)
 		proxy_set(&none, "sslCerts", "%s crt '%s'", proxy_get(&none, "sslCerts"),
 			  files.items[i]);
+	if (tls && w->in->cfg->certificate_list != NULL)
+		proxy_set(&none, "sslCerts", "%s crt-list %s", proxy_get(&none, "sslCerts"),
+			  w->in->cfg->certificate_list);
 	writer_begin(w, NULL);
 	if (!writer_template(w, &none, template)) {
 		writer_section(w, "frontend", name);
 		writer_line(w, "mode http");
-		writer_line(w, "bind %s:%d%s%s", w->in->cfg->bind, port,
-			    files.count > 0 ? " ssl" : "", proxy_get(&none, "sslCerts"));
+		writer_line(w, "bind %s:%d%s%s", w->in->cfg->bind, port, tls ? " ssl" : "",
+			    proxy_get(&none, "sslCerts"));
 	}
 	proxy_release(&none);
 	pk_strs_release(&files);
@@ -222,6 +226,47 @@ static void write_hosts(const struct writer *w, const struct claims *claims, boo
 	free(hosts.all);
 }
 
+/* A host needs no task for its certificate, so that the certificate is there when the app is. */
+static void collect_acme_hosts(const struct writer *w, const struct claims *claims)
+{
+	for (size_t i = 0; i < claims->count; i++) {
+		const struct claim *c = &claims->all[i];
+		const struct proxy *p = c->owner;
+
+		if (c->kind != CLAIM_HOST || c->rival != NULL || !proxy_flag(p, "ACME"))
+			continue;
+		if (w->in->cfg->acme_directory == NULL)
+			writer_problem(w, "%s: label ACME is ignored: set --acme_directory",
+				       p->part);
+		else if (!acme_host_is_valid(c->name))
+			writer_problem(w,
+				       "%s gets no certificate for %s: want a DNS name with a dot, "
+				       "and without a port",
+				       p->part, c->name);
+		else
+			value_set_add(w->out->acme_hosts, c->name);
+	}
+}
+
+/* The answer to a challenge is its token and the account's thumbprint (RFC 8555, 8.3), so a balancer can give it
+ * without knowing of the order. The rule comes before every redirect and password. */
+static void write_challenges(const struct writer *w, const struct claims *claims)
+{
+	const char *host;
+	json_t *unused;
+
+	collect_acme_hosts(w, claims);
+	if (w->in->cfg->acme_thumbprint == NULL || json_object_size(w->out->acme_hosts) == 0)
+		return;
+	json_object_foreach (w->out->acme_hosts, host, unused)
+		writer_line(w, "acl acme_host hdr(host),field(1,:) -i -- %s", host);
+	writer_line(w,
+		    "http-request return status 200 content-type text/plain lf-string "
+		    "'%%[path,field(4,/)].%s' if acme_host "
+		    "{ path_reg '^/[.]well-known/acme-challenge/[A-Za-z0-9_-]+$' }",
+		    w->in->cfg->acme_thumbprint);
+}
+
 static void write_app_ids(const struct writer *w, const struct claims *claims)
 {
 	struct entrances ids = entrances_of(w, claims, CLAIM_APP_ID);
@@ -297,17 +342,18 @@ void write_frontends(const struct writer *w, const struct claims *claims)
 
 	if (cfg->appid_port != 0) {
 		write_shared_head(w, "HTTP_FRONTEND_APPID_HEAD", "marathon_http_appid_in",
-				  cfg->appid_port, NULL);
+				  cfg->appid_port, false);
 		write_app_ids(w, claims);
 	}
 	if (cfg->http_port != 0) {
 		write_shared_head(w, "HTTP_FRONTEND_HEAD", "marathon_http_in", cfg->http_port,
-				  NULL);
+				  false);
+		write_challenges(w, claims);
 		write_hosts(w, claims, false);
 	}
-	if (cfg->https_port != 0 && cfg->certs != NULL) {
+	if (cfg->https_port != 0 && lb_config_has_certificates(cfg)) {
 		write_shared_head(w, "HTTPS_FRONTEND_HEAD", "marathon_https_in", cfg->https_port,
-				  cfg->certs);
+				  true);
 		write_hosts(w, claims, true);
 	}
 	for (size_t i = 0; i < listeners.count; i++)

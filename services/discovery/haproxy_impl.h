@@ -28,6 +28,9 @@ struct proxy {
 	const struct proxy *next;
 	bool joined;
 	size_t server_count; /* includes the servers of the versions that have joined */
+	size_t weight;       /* the sum of those servers' weights */
+	/* One client may send this many requests, or open this many connections, in a period. 0: any number. */
+	long rate_limit, rate_period_s;
 };
 
 /* haproxy_proxy.c. Returns false if the service is not ours, or has wrong labels, which are then noted. */

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdarg.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/text.h"
@@ -9,6 +10,7 @@
 
 #define PATH_SIGNS      "/-._~%+=:@,;!&?"
 #define VALUE_BYTES_MAX 4000
+#define RATE_LIMIT_MAX  1000000
 
 enum label_kind { LABEL_TEXT, LABEL_NUMBER, LABEL_RAW };
 
@@ -17,6 +19,7 @@ static const struct label_rule {
 	enum label_kind kind;
 	const char *signs; /* allowed beside letters and digits */
 } label_rules[] = {
+	{ "ACME", LABEL_TEXT, "" },
 	{ "AUTH", LABEL_TEXT, " -._@:$/=" },
 	{ "BACKEND_HEALTHCHECK_PORT_INDEX", LABEL_NUMBER, "" },
 	{ "BACKEND_NETWORK_ALLOWED_ACL", LABEL_TEXT, " ./:" },
@@ -31,6 +34,7 @@ static const struct label_rule {
 	{ "MODE", LABEL_TEXT, "" },
 	{ "PATH", LABEL_TEXT, " " PATH_SIGNS },
 	{ "PORT", LABEL_NUMBER, "" },
+	{ "RATE_LIMIT", LABEL_TEXT, " /" },
 	{ "REDIRECT_TO_HTTPS", LABEL_TEXT, "" },
 	{ "SSL_CERT", LABEL_TEXT, "/-._" },
 	{ "STICKY", LABEL_TEXT, "" },
@@ -205,6 +209,29 @@ const json_t *proxy_check(const struct proxy *p, const json_t *definition)
 	return check != NULL ? check : check_of_port(definition, p->check_port_index);
 }
 
+/* Reads COUNT or COUNT/UNIT. Returns false if the text has another form. */
+static bool read_rate_limit(struct proxy *p, const char *text)
+{
+	static const struct {
+		const char *names;
+		long seconds;
+	} units[] = { { "s sec second", 1 }, { "m min minute", 60 }, { "h hour", 3600 } };
+	struct pk_strs words = pk_strs_split(text, " /");
+	bool is_count = words.count > 0 && consists_of(pk_bytes_str(words.items[0]), false, "");
+
+	p->rate_limit = is_count ? strtol(words.items[0], NULL, 10) : 0;
+	p->rate_period_s = words.count == 1;
+	for (size_t i = 0; words.count == 2 && i < PK_COUNT(units); i++) {
+		struct pk_strs names = pk_strs_split(units[i].names, " ");
+
+		if (pk_strs_has(&names, words.items[1]))
+			p->rate_period_s = units[i].seconds;
+		pk_strs_release(&names);
+	}
+	pk_strs_release(&words);
+	return p->rate_limit > 0 && p->rate_limit <= RATE_LIMIT_MAX && p->rate_period_s > 0;
+}
+
 /* Reads the settings from the labels. Returns a description of the fault, or NULL. */
 static const char *read_settings(struct proxy *p, const struct lb_config *cfg)
 {
@@ -234,6 +261,10 @@ static const char *read_settings(struct proxy *p, const struct lb_config *cfg)
 		return "its AUTH needs the MODE http, since TCP has no passwords";
 	if (proxy_label(p, "AUTH") != NULL && !auth_valid)
 		return "its AUTH must be REALM:USER:HASH";
+	if (proxy_label(p, "RATE_LIMIT") != NULL &&
+	    !read_rate_limit(p, proxy_label(p, "RATE_LIMIT")))
+		return "its RATE_LIMIT must be a number from 1 to 1000000 with /s, /m or /h, such "
+		       "as 100/s";
 	if (!consists_of(pk_bytes_str(s->id), true, "/-._"))
 		return "its HAPROXY_DEPLOYMENT_GROUP must look like an app's id";
 	return p->port > UINT16_MAX ? "its PORT must be below 65536" : NULL;
@@ -273,6 +304,9 @@ static bool proxy_read(struct proxy *p, const struct writer *w)
 		return false;
 	}
 	set_placeholders(p, w->in->cfg);
+	if (proxy_flag(p, "ACME") && (p->vhosts.count == 0 || !p->http))
+		writer_problem(w, "%s: label ACME is ignored: it needs VHOST and the MODE http",
+			       p->part);
 	p->exposed &= proxy_label(p, "ENABLED") != NULL ? proxy_flag(p, "ENABLED")
 							: !w->in->cfg->strict;
 	return p->exposed || has_vip(p->service);
@@ -285,6 +319,8 @@ bool proxy_init(struct proxy *p, const struct service *s, const struct writer *w
 			     .exposed = in_our_groups(s, w->in->cfg) };
 	if ((!p->exposed && !has_vip(s)) || value_is(s->port, "protocol", "udp"))
 		return false;
+	for (size_t i = 0; i < s->instance_count; i++)
+		p->weight += MAX(s->instances[i].weight, 1);
 	p->values = json_object();
 	p->part = pk_asprintf("%s port %zu (version %s)", s->id, s->port_index,
 			      value_text_or(s->app, "version", "?"));

@@ -34,6 +34,30 @@ const struct pk_settings_table lb_settings = {
 	.spellings = spellings,
 };
 
+bool lb_config_has_certificates(const struct lb_config *c)
+{
+	return c->certs != NULL || c->certificate_list != NULL;
+}
+
+static const char *acme_fault(const struct lb_config *c)
+{
+	if (c->acme_directory == NULL)
+		return c->acme_email != NULL || c->acme_ca_file != NULL ||
+				       c->acme_account_key != NULL
+			       ? "the flags of ACME have no effect without --acme_directory"
+			       : NULL;
+	if (strncmp(c->acme_directory, "https://", strlen("https://")) != 0)
+		return "--acme_directory must be the https:// URL of an ACME server's directory";
+	if (c->acme_email != NULL &&
+	    (strchr(c->acme_email, '@') == NULL || strpbrk(c->acme_email, " ,\"\\") != NULL))
+		return "--acme_email must be one mail address";
+	if (c->acme_ca_file != NULL && c->acme_ca_file[0] != '/')
+		return "--acme_ca_cert must be an absolute path";
+	if (!c->balance || c->http_port == 0 || c->https_port == 0)
+		return "--acme_directory needs HAProxy with both --http_port and --https_port";
+	return NULL;
+}
+
 int lb_config_check(struct lb_config *c, struct pk_err *err)
 {
 	if (c->balance && c->groups.count == 0)
@@ -43,5 +67,7 @@ int lb_config_check(struct lb_config *c, struct pk_err *err)
 	if (!c->balance && c->consul == NULL && c->etcd == NULL)
 		return pk_err_set(err, PK_EINVAL,
 				  "--no-balance leaves nothing to do without --consul or --etcd");
+	if (acme_fault(c) != NULL)
+		return pk_err_set(err, PK_EINVAL, "%s", acme_fault(c));
 	return vip_network_parse(&c->vips, c->vip_network, err);
 }

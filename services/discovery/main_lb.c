@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "discovery/acme_io.h"
 #include "discovery/app_watch_io.h"
 #include "discovery/balancer_io.h"
 #include "discovery/entries.h"
@@ -43,6 +44,8 @@ struct lb {
 	struct app_watch *watch;
 	char *name;
 	struct balancer *balancer;
+	struct certificates *secrets;
+	struct acme *acme; /* NULL without --acme_directory */
 	struct traffic_meter *traffic;
 	struct registry *registries[REGISTRY_KINDS];
 	struct router router;
@@ -198,6 +201,64 @@ static void on_lost(void *owner, const char *reason)
 		on_stopped(lb, true);
 }
 
+/* ---- certificates from secrets ---- */
+
+static void read_secrets(struct lb *lb)
+{
+	const struct certificate_set *set = certificates_set(lb->secrets);
+	int64_t first_s = 0;
+	const char *name;
+	json_t *entry;
+
+	lb->cfg.certificate_list = set->list;
+	lb->cfg.acme_thumbprint = lb->acme != NULL ? acme_read_account(lb->acme) : NULL;
+	json_object_foreach (set->usable, name, entry)
+		if (first_s == 0 || value_int(entry, "not_after_s") < first_s)
+			first_s = value_int(entry, "not_after_s");
+	pk_gauge_set(lb->metrics, LB_METRIC_CERTIFICATES, (double)json_object_size(set->usable));
+	pk_gauge_set(lb->metrics, LB_METRIC_FIRST_EXPIRY, (double)first_s);
+}
+
+static void on_secrets(void *owner)
+{
+	struct lb *lb = owner;
+
+	read_secrets(lb);
+	if (lb->loaded)
+		balancer_update(lb->balancer, false);
+}
+
+static json_t *acme_hosts(void *owner)
+{
+	const struct haproxy_config *config = balancer_config(((struct lb *)owner)->balancer);
+
+	return config != NULL ? config->acme_hosts : NULL;
+}
+
+static void list_certificate_problems(const struct lb *lb, struct pk_buf *out)
+{
+	const char *name;
+	json_t *fault;
+
+	json_object_foreach (certificates_set(lb->secrets)->faults, name, fault)
+		pk_buf_printf(out, "the secret " CERTIFICATES_DIRECTORY "%s is left out: %s\n",
+			      name, json_string_value(fault));
+	if (lb->acme != NULL)
+		acme_list_problems(lb->acme, out);
+}
+
+static bool open_certificates(struct lb *lb, struct pk_err *err)
+{
+	lb->secrets = certificates_open(lb->loop, &lb->cfg, lb->trust, on_secrets, lb, err);
+	const struct acme_owner owner = { &lb->cfg, lb->secrets, lb->metrics, lb, acme_hosts };
+
+	if (lb->secrets == NULL || (lb->cfg.acme_directory != NULL &&
+				    (lb->acme = acme_open(lb->loop, &owner, err)) == NULL))
+		return false;
+	read_secrets(lb);
+	return true;
+}
+
 /* ---- the HTTP port ---- */
 
 #define TEXT_TYPE "text/plain; charset=utf-8"
@@ -232,10 +293,12 @@ static void get_config(void *owner, const struct request *q)
 		request_refuse(q, 404, NO_ROUTE);
 		return;
 	}
-	if (strcmp(q->route->path, "/problems") == 0)
+	if (strcmp(q->route->path, "/problems") == 0) {
 		list_problems(balancer_config(lb->balancer), "", &body);
-	else
+		list_certificate_problems(lb, &body);
+	} else {
 		pk_buf_add_bytes(&body, pk_buf_bytes(&balancer_config(lb->balancer)->text));
+	}
 	answer_body(q->http, 200, TEXT_TYPE, &body);
 }
 
@@ -270,8 +333,8 @@ static void get_info(void *owner, const struct request *q)
 
 	if (cfg->balance) {
 		add_port(ports, "hosts", "services", cfg->http_port, cfg->bind);
-		add_port(ports, "hosts-tls", "services", cfg->certs != NULL ? cfg->https_port : 0,
-			 cfg->bind);
+		add_port(ports, "hosts-tls", "services",
+			 lb_config_has_certificates(cfg) ? cfg->https_port : 0, cfg->bind);
 		add_port(ports, "appid", "services", cfg->appid_port, cfg->bind);
 		add_port(ports, "stats", "http", cfg->stats_port, cfg->bind);
 	}
@@ -345,6 +408,8 @@ static void on_ended(void *owner)
 	app_watch_free(lb->watch);
 	free(lb->name);
 	hosts_free(lb->hosts);
+	acme_close(lb->acme);
+	certificates_close(lb->secrets);
 	services_release(&lb->services);
 	json_decref(lb->apps);
 	json_decref(lb->templates);
@@ -376,7 +441,9 @@ static bool open_outputs(struct lb *lb, struct pk_err *err)
 							    .tls = trust_server_tls(lb->trust, 0) },
 				   router_request, &lb->router, err);
 	return lb->http != NULL &&
-	       (!lb->cfg.balance || (lb->balancer = balancer_open(lb->loop, &owner, err)) != NULL);
+	       (!lb->cfg.balance ||
+		((lb->balancer = balancer_open(lb->loop, &owner, err)) != NULL &&
+		 open_certificates(lb, err)));
 }
 
 static char *balancer_name(const struct lb_config *cfg)

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "discovery/canary.h"
 #include "discovery/versions.h"
 
 struct member {
@@ -200,6 +201,23 @@ static void drain_replaced(struct service *s, size_t old_count, const json_t *ne
 		s->instances[i].draining = true;
 }
 
+/* The scheduler marks the canaries, each with the percentage that all of them get together. */
+static void weigh_canaries(struct instance *all, size_t count)
+{
+	size_t canaries = 0;
+	int64_t percent = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		canaries += value_int(all[i].task, "canaryPercent") > 0;
+		percent = MAX(percent, value_int(all[i].task, "canaryPercent"));
+	}
+	if (canaries == 0 || canaries == count || percent > 99)
+		return;
+	struct canary_weights w = canary_weights_for((unsigned)percent, canaries, count - canaries);
+	for (size_t i = 0; i < count; i++)
+		all[i].weight = value_int(all[i].task, "canaryPercent") > 0 ? w.canary : w.stable;
+}
+
 static void add_ports(const struct update *u, struct service s, const json_t *definition)
 {
 	if (s.instance_count == 0 && service_is_suspended(definition))
@@ -214,8 +232,9 @@ static int newest_first(const void *a, const void *b)
 		      value_text_or(*(const json_t *const *)a, "version", ""));
 }
 
-/* Adds the services of the app's earlier versions. `s.instances` has room for their tasks. */
-static void add_earlier_versions(const struct update *u, struct service s)
+/* Adds the services of the app's earlier versions. `s.instances` has room for their tasks.
+ * Returns the end of the tasks that it has written. */
+static struct instance *add_earlier_versions(const struct update *u, struct service s)
 {
 	json_t *versions = value_at(s.listed, "taskVersions"), *definition;
 	const json_t **all = pk_arena_alloc(&u->next->memory,
@@ -238,6 +257,7 @@ static void add_earlier_versions(const struct update *u, struct service s)
 		add_ports(u, s, all[i]);
 		s.instances += s.instance_count;
 	}
+	return s.instances;
 }
 
 /* `members` share one id, the oldest first. */
@@ -255,8 +275,9 @@ static void add_services(const struct update *u, const struct member *members, s
 						      s.instances + s.instance_count);
 	drain_replaced(&s, old_count, members[count - 1].app);
 	add_ports(u, s, s.listed);
+	struct instance *first = s.instances;
 	s.instances += s.instance_count;
-	add_earlier_versions(u, s);
+	weigh_canaries(first, (size_t)(add_earlier_versions(u, s) - first));
 }
 
 static int by_id_and_age(const void *a, const void *b)

@@ -18,7 +18,8 @@
 struct instance {
 	const json_t *app, *task; /* app: the definition that the task runs */
 	const char *host, *ip;
-	bool draining; /* in a deployment group, a newer instance has taken its place */
+	bool draining;   /* in a deployment group, a newer instance has taken its place */
+	unsigned weight; /* 1 to 256 while canaries get a set share of the requests; else 0 */
 };
 
 struct service {

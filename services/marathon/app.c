@@ -436,6 +436,9 @@ static void read_replacement(const struct reading *r, struct faults *f)
 		faults_add(
 			f, "/rollout/strategy",
 			"blueGreen runs each instance twice, which this app cannot: use rolling");
+	if (value_at(app, "rollout.canaryPercent") != NULL &&
+	    !value_is(app, "rollout.strategy", "canary"))
+		faults_add(f, "/rollout/canaryPercent", "needs the strategy canary");
 	rules_replacement(app, "upgradeStrategy", r->resident, f);
 }
 

@@ -147,6 +147,7 @@ TABLE(ip_address,
 TABLE(rollout,
 	{ "strategy", ONE_OF("rolling|blueGreen|canary"), DEFAULT("rolling") },
 	{ "canaryShare", REAL, .least = 1e-6, .most = 1 },
+	{ "canaryPercent", INT, .least = 1, .most = 99 },
 	{ "approve", BOOL },
 	{ "returnAfterSeconds", INT, .least = 1 });
 TABLE(autoscale,

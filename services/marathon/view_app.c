@@ -111,6 +111,20 @@ void view_local_volumes(struct pk_json *j, const struct instance *i)
 	pk_json_end(j);
 }
 
+/* Tells the balancers which share of the requests the canaries get together, until the rest may follow. */
+static void write_canary(struct pk_json *j, const struct instance *i)
+{
+	const struct change *c = i->service->change;
+
+	if (!change_is_current(c) || !change_is_gated(c) ||
+	    c->to->rollout.strategy != STRATEGY_CANARY ||
+	    c->to->configured_at != i->spec->configured_at)
+		return;
+	json_auto_t *definition = view_spec_value(c->to);
+	if (value_int(definition, "rollout.canaryPercent") > 0)
+		pk_json_int(j, "canaryPercent", value_int(definition, "rollout.canaryPercent"));
+}
+
 void view_task(struct pk_json *j, const char *name, const struct instance *i)
 {
 	pk_json_object(j, name);
@@ -124,6 +138,7 @@ void view_task(struct pk_json *j, const char *name, const struct instance *i)
 	write_location(j, i);
 	write_health(j, i);
 	view_local_volumes(j, i);
+	write_canary(j, i);
 	if (i->tasks[0].check_result != NULL)
 		value_write(j, "checkResult", i->tasks[0].check_result);
 	pk_json_end(j);

@@ -44,7 +44,8 @@ struct secrets {
 	struct vault *vault; /* NULL: see `no_vault` */
 	struct pk_err no_vault;
 	struct net_timer *holding;
-	uint64_t fingerprint; /* of all revisions in `table`; 0: to be computed */
+	uint64_t fingerprint;             /* of all revisions in `table`; 0: to be computed */
+	int64_t certificates_fingerprint; /* likewise, of the secrets for balancers */
 	LIST_HEAD(, pending) calls;
 	bool closing;
 };
@@ -70,6 +71,9 @@ bool secret_may(const struct caller *caller, enum right right, const char *name)
 /* resolve_io.c */
 route_f secrets_resolve, secrets_changes;
 void secrets_release_held(void *secrets); /* answers those of secrets_changes whose wait is over */
+
+/* certificates_io.c */
+route_f secrets_get_certificates, secrets_put_certificate;
 
 /* vault_routes_io.c */
 route_f vault_settings_get, vault_settings_put, vault_settings_delete;

@@ -1,6 +1,7 @@
 /* The routes, and the life of a request that waits. */
 #include "secrets/secrets_impl.h"
 
+#include "api/certificate_secrets.h"
 #include "api/status.h"
 
 struct pending *pending_new(struct secrets *s, const struct request *q)
@@ -174,6 +175,11 @@ static const struct route routes[] = {
 	  .help = "Gives the scheduler the secrets of apps and jobs." },
 	{ SECRETS_PREFIX "/changes", "GET", REALM_CLIENT, 0, secrets_changes, .need = NEED_DAEMON,
 	  .daemons = "scheduler", .help = "Answers the scheduler when a secret has changed." },
+	{ CERTIFICATES_ROUTE, "GET", REALM_CLIENT, 0, secrets_get_certificates, .need = NEED_DAEMON,
+	  .daemons = "lb", .help = "Gives a balancer the secrets below certificates/." },
+	{ CERTIFICATES_ROUTE, "PUT", REALM_READWRITE, 0, secrets_put_certificate,
+	  .need = NEED_DAEMON, .daemons = "lb",
+	  .help = "Saves a balancer's secret below certificates/acme/." },
 };
 
 static void on_secrets_changed(void *owner)
@@ -181,6 +187,7 @@ static void on_secrets_changed(void *owner)
 	struct secrets *s = owner;
 
 	s->fingerprint = 0;
+	s->certificates_fingerprint = 0;
 	net_timer_start(s->holding, 0, 0);
 }
 

@@ -2,3 +2,8 @@
 .PHONY: discovery-check
 discovery-check: $(PROGRAMS)
 	@$(PROVE) tests/services/discovery/run.py
+
+## make certificates-check   the balancer's certificates from secrets and from Pebble, an ACME server; ONLY=from-secrets
+.PHONY: certificates-check
+certificates-check: $(PROGRAMS)
+	@$(PROVE) tests/services/discovery/certificates.py

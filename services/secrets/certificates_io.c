@@ -1,0 +1,108 @@
+/* The balancers' two routes: see api/certificate_secrets.h. A balancer gets no secret of another directory. */
+#include "secrets/secrets_impl.h"
+
+#include "api/certificate_secrets.h"
+#include "base/base64.h"
+#include "base/encode.h"
+
+#define DATA_BYTES_MAX   ((CERTIFICATE_BYTES_MAX + 2) / 3 * 4)
+#define FINGERPRINT_MASK ((UINT64_C(1) << 53) - 1)
+
+/* Returns the secret's name without the directory, or NULL if a balancer does not get the secret. */
+static const char *short_name(const struct document *d)
+{
+	size_t len = strlen(CERTIFICATES_DIRECTORY);
+
+	return strncmp(d->key, CERTIFICATES_DIRECTORY, len) == 0 &&
+			       value_int(d->value, "format") == SECRET_FORMAT
+		       ? d->key + len
+		       : NULL;
+}
+
+static json_t *list_certificates(struct secrets *s)
+{
+	json_t *all = json_object();
+
+	for (const struct document *d = table_first(s->table);
+	     d != NULL && json_object_size(all) < CERTIFICATES_MAX; d = table_next(d)) {
+		json_t *data = short_name(d) != NULL ? value_at(d->value, "data") : NULL;
+
+		if (data != NULL)
+			json_object_set_new(
+				all, short_name(d),
+				json_pack("{sO* sI}", "data",
+					  json_string_length(data) <= DATA_BYTES_MAX ? data : NULL,
+					  "revision", (json_int_t)d->revision));
+	}
+	return all;
+}
+
+/* Revisions are random, so their sum names a state. It is never 0, which a balancer sends at first. */
+static int64_t fingerprint(struct secrets *s)
+{
+	if (s->certificates_fingerprint == 0) {
+		uint64_t sum = 0;
+
+		for (const struct document *d = table_first(s->table); d != NULL; d = table_next(d))
+			sum += short_name(d) != NULL ? (uint64_t)d->revision : 0;
+		s->certificates_fingerprint = (int64_t)(sum & FINGERPRINT_MASK) + 1;
+	}
+	return s->certificates_fingerprint;
+}
+
+static void reply_certificates(struct pending *c)
+{
+	const char *after = net_http_query(c->q.http, "after");
+	bool is_known = after != NULL && strtoll(after, NULL, 10) == fingerprint(c->all);
+	json_t *secrets = is_known ? NULL : list_certificates(c->all);
+
+	if (json_object_size(secrets) > 0)
+		secrets_audit_read(&c->q, CERTIFICATES_DIRECTORY "*", NULL, 0);
+	pending_reply(c, 200,
+		      json_pack("{sI so*}", "fingerprint", (json_int_t)fingerprint(c->all),
+				"secrets", secrets));
+}
+
+void secrets_get_certificates(void *owner, const struct request *q)
+{
+	pending_after_sync(pending_new(owner, q), reply_certificates);
+}
+
+static int check_write(const json_t *body, const char *name, struct pk_err *err)
+{
+	struct pk_buf value = PK_BUF_INIT;
+	int rc = pk_base64_decode(pk_bytes_str(value_str(body, "data")), &value, NULL);
+	bool fits = rc == 0 && value.len > 0 && value.len <= CERTIFICATE_BYTES_MAX;
+
+	pk_buf_release(&value);
+	if (strncmp(value_str(body, "name"), CERTIFICATES_ACME, strlen(CERTIFICATES_ACME)) != 0 ||
+	    !fits || value_int(body, "revision") < 0)
+		return pk_err_set(err, PK_EINVAL,
+				  "want a name that begins with " CERTIFICATES_ACME
+				  ", a revision, and at most %d bytes of data in base64",
+				  CERTIFICATE_BYTES_MAX);
+	return secret_name_check(name, err);
+}
+
+void secrets_put_certificate(void *owner, const struct request *q)
+{
+	struct pending *c = pending_new(owner, q);
+	struct pk_err err = PK_ERR_INIT;
+	json_auto_t *body = value_parse(net_http_body(q->http), NULL);
+	char *name = pk_asprintf(CERTIFICATES_DIRECTORY "%s", value_str(body, "name"));
+	char now[PK_TIME_TEXT_BYTES];
+
+	if (check_write(body, name, &err) == 0) {
+		pk_time_text(net_wall_ms(), now);
+		json_auto_t *secret = json_pack("{si sO sb so* ss ss}", "format", SECRET_FORMAT,
+						"data", value_at(body, "data"), "binary", false,
+						"author", value_string(q->principal), "created",
+						now, "updated", now);
+		c->success = 204;
+		table_put(c->all->table, name, secret, value_int(body, "revision"), pending_written,
+			  c);
+	} else {
+		pending_fail(c, &err);
+	}
+	free(name);
+}

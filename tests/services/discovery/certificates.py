@@ -1,0 +1,118 @@
+"""make certificates-check: the balancer's certificates from secrets, and from Pebble, an ACME server on loopback."""
+import base64
+import os
+import sys
+from pathlib import Path
+
+from balancing import Site, add_agent, app
+from lab import web
+from lab.basics import free_port, need, wait_for
+from lab.cluster import Cluster
+from lab.daemon import Daemon
+from lab.pebble import Pebble, self_signed, served
+from lab.scenarios import expect, run, scenario
+from lab.secure import SecureCluster
+from names import NameServer
+
+PATIENCE_SECONDS = 240
+HOST = "leader.mesos"   # the cluster's own DNS server tells Pebble that this is 127.0.0.1
+ROUTE = "/secrets/v1/certificates"
+
+
+def wait_served(port: int, name: str, authority: str) -> bytes:
+    return wait_for(f"a certificate for {name}", lambda: served(port, name, authority), PATIENCE_SECONDS, 0.2)
+
+
+def problems(c: SecureCluster, url: str) -> str:
+    return c.request("GET", url + "/problems", identity=c.admin).text
+
+
+@scenario
+def from_secrets() -> None:
+    need("/usr/sbin/haproxy", "haproxy")
+    https = free_port()
+    with SecureCluster(flags={"lb.1": [f"--https_port={https}"]}) as c:
+        shop, blog, renewed = (self_signed(Path(c.folder, f"{n}.pem"), name)
+                               for n, name in enumerate(("shop.example", "blog.example", "shop.example")))
+        other_key = blog[:blog.index("-----BEGIN CERTIFICATE")] + shop[shop.index("-----BEGIN CERTIFICATE"):]
+        for name, value in {"certificates/shop": shop, "certificates/blog": blog.replace("\n", "\r\n"),
+                            "certificates/mixed": other_key, "certificates/text": "hello", "db": "private"}.items():
+            c.paddock("secret", "set", name, stdin=value)
+        wait_served(https, "shop.example", shop)
+        wait_served(https, "blog.example", blog)
+        wait_for("both faults", lambda: problems(c, c.url("lb.1")).count(" is left out: ") == 2)
+        c.paddock("secret", "set", "certificates/shop", stdin=renewed)
+        wait_served(https, "shop.example", renewed)
+
+        url, balancer = c.url("gateway.1") + ROUTE, c.identity("lb.1")
+        expect("what a balancer gets", sorted(c.request("GET", url, identity=balancer).json()["secrets"]),
+               ["blog", "mixed", "shop", "text"])
+        expect("an agent", c.request("GET", url, identity=c.identity("agent.1")).status, 403)
+        writes = [{"name": name, "data": base64.b64encode(b"x").decode(), "revision": 0}
+                  for name in ("shop", "acme/../../db", "acme/orders/a.example", "acme/orders/a.example")]
+        expect("a balancer's writes", [c.request("PUT", url, body, identity=balancer).status for body in writes],
+               [400, 400, 204, 409])
+        c.paddock("secret", "rm", "certificates/blog")
+        wait_for("the removal", lambda: served(https, "blog.example", blog) is None, PATIENCE_SECONDS, 0.2)
+        wait_served(https, "shop.example", renewed)
+
+
+@scenario
+def acme_shared() -> None:
+    """Two balancers of a secure cluster order one certificate, and both serve it."""
+    need("/usr/bin/dehydrated", "dehydrated")
+    http, https, port = free_port(), [free_port(), free_port()], free_port()
+    c = SecureCluster()
+    pebble = Pebble(c.folder, http)
+    flags = [f"--{flag}={value}" for flag, value in pebble.flags.items()]
+    c.set_flags("lb.1", [*flags, f"--https_port={https[0]}"])
+    with c, pebble.running(f"127.0.0.1:{c.port('dns.1', 'dns_port')}") as root:
+        second = Daemon("lb.2", c.folder, [
+            "paddock-lb", *flags, f"--marathon={c.url('marathon.1')}", f"--security_dir={c.security_dir('lb.1')}",
+            "--group=external", "--bind=127.0.0.1", f"--http_port={http}", f"--https_port={https[1]}", "--appid_port=0",
+            f"--port={port}", f"--work_dir={c.folder}/lb.2"], port)
+        second.start()
+        try:
+            wait_for("the second balancer", lambda: "lb.reloaded" in second.log())
+            web_app = app("/web", VHOST=f"{HOST},nowhere.mesos,nodot", ACME="true", REDIRECT_TO_HTTPS="true")
+            c.deploy({**web_app, "cmd": "exec sleep 600", "healthChecks": []})
+            first = wait_served(https[0], HOST, root)
+            expect("the second balancer's certificate", wait_served(https[1], HOST, root), first)
+            urls = (c.url("lb.1"), f"https://127.0.0.1:{port}")
+            wait_for("the server's reason", lambda: any("for nowhere.mesos has failed: " in problems(c, url)
+                                                        for url in urls), PATIENCE_SECONDS, 0.2)
+            expect("orders", (c.log("lb.1") + second.log()).count("lb.acme_order"), 2)
+            expect("a name that cannot be proved", "no certificate for nodot" in problems(c, urls[0]), True)
+
+            c.kill("gateway.1")
+            expect("exit status", second.stop(), 0)
+            wait_for("HAProxy to end", lambda: served(https[1], HOST, root) is None)
+            second.start()
+            expect("the certificate after a start without a gateway", wait_served(https[1], HOST, root), first)
+        finally:
+            second.stop()
+
+
+@scenario
+def acme_renewal() -> None:
+    """A balancer without a gateway tries again until the server is up, and renews a certificate before it ends."""
+    need("/usr/bin/dehydrated", "dehydrated")
+    with Cluster(agents=0) as cluster:
+        add_agent(cluster)
+        http, names = free_port(), NameServer(cluster)
+        pebble = Pebble(cluster.folder, http, life_s=30)
+        site = Site(cluster, **pebble.flags, **{"acme_retry": "1s", "http-port": http})
+        site.deploy(app("/web", VHOST=HOST, ACME="true"))
+        wait_for("a failed order", lambda: "has failed" in site.page("/problems"), PATIENCE_SECONDS, 0.2)
+        with pebble.running(f"127.0.0.1:{names.port}") as root:
+            first = wait_served(site.https, HOST, root)
+            wait_for("the renewal", lambda: served(site.https, HOST, root) not in (None, first), PATIENCE_SECONDS, 0.5)
+        answer = web.request("GET", f"http://127.0.0.1:{http}/.well-known/acme-challenge/a/b", headers={"Host": HOST})
+        expect("a path that is no challenge", answer.json()["app"], "/web")
+        expect("exit status", site.lb.stop(), 0)
+
+
+if __name__ == "__main__":
+    os.environ["no_proxy"] = "127.0.0.1"
+    os.environ["ONLY"] = os.environ.get("ONLY") or "from-secrets,acme"  # the imports bring other scenarios too
+    sys.exit(run("certificates"))
