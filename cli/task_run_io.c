@@ -77,7 +77,8 @@ static json_t *task_of(const struct cli *c, struct pk_err *err)
 	return NULL;
 }
 
-static int start(struct remote *r, struct launch **out)
+/* `user` is NULL for the name of the local user. */
+static int start(struct remote *r, const char *user, struct launch **out)
 {
 	const struct cli_settings *set = &r->cli->set;
 	const char *login = cli_login(r->cli);
@@ -99,8 +100,8 @@ static int start(struct remote *r, struct launch **out)
 		.wait_ms = set->wait_ms,
 		.patient = set->wait_ms > 0,
 	};
-	if (set->user != NULL) {
-		json_object_set_new(spec.framework, "user", value_string(set->user));
+	if (user != NULL) {
+		json_object_set_new(spec.framework, "user", value_string(user));
 		json_object_set_new(
 			spec.framework, "labels",
 			json_pack("{s:[{s:s}]}", "labels", "key", FRAMEWORK_USER_LABEL));
@@ -196,6 +197,27 @@ static int report(const struct run *run)
 	return status;
 }
 
+/* An appliance has none of its users' local names. The agent then refuses the task before anything has run. */
+static bool lacks_local_user(const struct run *run)
+{
+	return run->r->cli->set.user == NULL && launch_over(run->launch) &&
+	       strstr(doc_text(run->task, "message"), "No such user '") != NULL;
+}
+
+static int run_as_nobody(struct run *run)
+{
+	cli_note("the agent has no user of your name, so the task runs as nobody; --user chooses "
+		 "another");
+	launch_close(run->launch, false);
+	output_release(&run->output, run->r);
+	json_decref(run->task);
+	run->launch = NULL;
+	run->task = NULL;
+	run->output = (struct output){ 0 };
+	int rc = start(run->r, "nobody", &run->launch);
+	return rc == 0 ? follow(run) : rc;
+}
+
 int cmd_run(struct remote *r)
 {
 	const struct cli *c = r->cli;
@@ -205,9 +227,11 @@ int cmd_run(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL, "name a command: paddock run 'echo hello'");
 	if ((c->set.docker != 0 || c->set.pull) && c->set.image == NULL)
 		return pk_err_set(&r->err, PK_EINVAL, "--containerizer and --pull need an --image");
-	int rc = start(r, &run.launch);
+	int rc = start(r, c->set.user, &run.launch);
 	if (rc == 0)
 		rc = follow(&run);
+	if (rc == 0 && lacks_local_user(&run))
+		rc = run_as_nobody(&run);
 	launch_close(run.launch, rc == 0 && !launch_over(run.launch));
 	if (rc == 0 && c->set.detach)
 		task_release_detached(r, false);
