@@ -101,7 +101,7 @@ def acme_renewal() -> None:
         add_agent(cluster)
         http, names = free_port(), NameServer(cluster)
         pebble = Pebble(cluster.folder, http, life_s=30)
-        site = Site(cluster, **pebble.flags, **{"acme_retry": "1s", "http-port": http})
+        site = Site(cluster, 1, **pebble.flags, **{"acme_retry": "1s", "http-port": str(http)})
         site.deploy(app("/web", VHOST=HOST, ACME="true"))
         wait_for("a failed order", lambda: "has failed" in site.page("/problems"), PATIENCE_SECONDS, 0.2)
         with pebble.running(f"127.0.0.1:{names.port}") as root:

@@ -40,7 +40,8 @@ def lb_rate_limit() -> None:
 def lb_canary() -> None:
     with Cluster(agents=0) as cluster:
         add_agent(cluster)
-        site, old = Site(cluster), {**app("/web", 1, VHOST="web"), "healthChecks": []}
+        site, old = Site(cluster), app("/web", 1, VHOST="web")
+        old["healthChecks"] = []
         site.deploy(old)
         stable = site.marathon.tasks("/web")[0]["id"]
         rollout = {"strategy": "canary", "canaryPercent": 10, "approve": True}
