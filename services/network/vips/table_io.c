@@ -141,10 +141,10 @@ void table_close(struct table *t)
 
 const char *table_trouble(const struct table *t)
 {
-	return t->trouble;
+	return t != NULL ? t->trouble : NULL;
 }
 
 struct table_figures table_figures(const struct table *t)
 {
-	return t->figures;
+	return t != NULL ? t->figures : (struct table_figures){ 0 };
 }

@@ -34,7 +34,7 @@ void table_touch(struct table *t); /* tells that the owner's state has changed *
 bool table_stop(struct table *t);
 void table_close(struct table *t); /* only while no script is running */
 
-/* Returns why the last script has failed, or NULL. */
+/* Returns why the last script has failed, or NULL. Both functions accept NULL for a table that is not kept. */
 const char *table_trouble(const struct table *t);
 struct table_figures table_figures(const struct table *t);
 

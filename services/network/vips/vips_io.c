@@ -370,6 +370,8 @@ struct vips *vips_open(struct net_loop *l, const struct vips_config *cfg, struct
 		.repair_timer = net_timer_new(l, filter_bridge, v),
 		.repair_ms = cfg->repair_ms,
 	};
+	if (cfg->feed.urls == NULL && cfg->site.overlay.size == 0)
+		return v; /* it keeps no rules, so it needs neither tables nor root */
 	if (read_vip_network(cfg, &v->directory.vip_network, err) == 0 &&
 	    (v->services = table_open(l, SCRIPT_SERVICES_TABLE, &services, err)) != NULL &&
 	    (v->overlay = table_open(l, SCRIPT_OVERLAY_TABLE, &overlay, err)) != NULL &&
