@@ -104,7 +104,9 @@ void view_local_volumes(struct pk_json *j, const struct instance *i)
 		pk_json_object(j, NULL);
 		pk_json_str(j, "runSpecId", i->service->id);
 		pk_json_str(j, "containerPath", path);
-		pk_json_str(j, "uuid", i->uuid.text);
+		pk_json_str(j, "uuid",
+			    value_text_or(json_object_get(value_at(i->origin, "volumes"), path),
+					  "uuid", i->uuid.text));
 		pk_json_str(j, "persistenceId", instance_volume_id(i, path).text);
 		pk_json_end(j);
 	}

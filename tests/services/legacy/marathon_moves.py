@@ -96,7 +96,7 @@ def move(release: str) -> None:
         expect("the app", [(t["id"], t["ports"], t["version"]) for t in shown["tasks"]],
                [(web_task, ports, stamp(FIRST))])
         expect("its service port and role", (shown["portDefinitions"][0]["port"], shown["role"]), (10111, role))
-        expect("the volume", new.tasks("/db")[0]["localVolumes"][0]["persistenceId"], volume["persistenceId"])
+        expect("the volume", new.tasks("/db")[0]["localVolumes"], [volume])
         if pod_form is not None:
             expect("the pod", new.get("/v2/pods/pair::status")["status"], "STABLE")
 
