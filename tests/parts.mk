@@ -9,7 +9,7 @@ PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check libmesos-check fram
 PROOFS_master := sim-master api-check mesos-clients tasks-check priorities-check secrets-check
 PROOFS_agent := sim-master agent-check containers-check slack-check
 PROOFS_services := marathon-check autoscale-check discovery-check logs-check
-PROOFS_services += scope-cluster-check overlay-check
+PROOFS_services += scope-cluster-check overlay-check vips-check
 PROOFS_services += import-check import-long-check
 PROOFS_migrate := sim-move follow-check migrate-check
 PROOFS_image := node-check packaged-check deb-check portable-check image-test
@@ -29,7 +29,7 @@ BENCHMARKS_store := bench-store
 BENCHMARKS_mesosproto := bench-libmesos
 BENCHMARKS_master := bench-master bench-api bench-utilisation
 BENCHMARKS_agent := bench-agent bench-containers bench-scrape bench-slack
-BENCHMARKS_services := bench-marathon bench-logs bench-scope bench-overlay
+BENCHMARKS_services := bench-marathon bench-logs bench-scope bench-overlay bench-vips
 BENCHMARKS_migrate := bench-migrate
 BENCHMARKS_lib := bench-json
 

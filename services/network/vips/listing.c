@@ -30,9 +30,12 @@ void listing_write(const struct directory *d, const struct plan *p, const struct
 			write_vip(j, &p->vips[k], caller);
 	pk_json_end(j);
 	pk_json_object(j, "policies");
-	for (const struct directory_service *s = d->services; s != NULL; s = s->hh.next)
-		if (s->policy != NULL && caller_may(caller, RIGHT_SERVICE_READ, s->id))
-			value_write(j, s->id, s->policy);
+	for (const struct directory_service *s = d->services; s != NULL; s = s->hh.next) {
+		const json_t *in_force = json_object_get(p->policies, s->id);
+
+		if (in_force != NULL && caller_may(caller, RIGHT_SERVICE_READ, s->id))
+			value_write(j, s->id, in_force);
+	}
 	pk_json_end(j);
 	pk_json_array(j, "problems");
 	json_object_foreach (p->problems, sentence, id)

@@ -313,6 +313,7 @@ static void add_policies(struct making *m)
 			continue;
 		if (m->p->policy_count++ == 0)
 			members = list_members(m);
+		json_object_set(m->p->policies, s->id, s->policy);
 		add_element(m, (struct element){ ELEMENT_POLICY, { s->number }, { 0 } });
 		add_members(m, &members, s, s->id, true);
 		json_array_foreach (sources, k, source)
@@ -342,6 +343,7 @@ struct plan *plan_new(const struct directory *d, const struct site *site)
 	struct making m = { .d = d, .site = site, .p = pk_alloc(sizeof(*m.p)) };
 
 	m.p->sequence = d->sequence;
+	m.p->policies = json_object();
 	m.p->problems = json_object();
 	add_vips(&m);
 	if (site->overlay.size > 0)
@@ -360,6 +362,7 @@ void plan_free(struct plan *p)
 		return;
 	free(p->elements);
 	free(p->leaving);
+	json_decref(p->policies);
 	json_decref(p->problems);
 	pk_arena_release(&p->memory);
 	free(p);

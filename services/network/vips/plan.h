@@ -1,7 +1,7 @@
 /*
  * vips/plan.h - the VIPs and policies that one node must have in its kernel. A core.
  *
- * A plan is made from the directory as a whole and never changes. It shares no memory with the directory.
+ * A plan is made from the directory as a whole and never changes. It stays valid when the directory changes.
  */
 #ifndef PK_VIPS_PLAN_H
 #define PK_VIPS_PLAN_H
@@ -55,6 +55,7 @@ struct plan {
 	struct plan_backend *leaving;
 	size_t vip_count, element_count, leaving_count, policy_count;
 	bool has_leaving; /* an instance with a VIP is being stopped, so the scheduler awaits a report */
+	json_t *policies; /* the id of a service -> its policy */
 	json_t *problems; /* sentence -> the id of the service that it is about */
 	struct pk_arena memory;
 };
