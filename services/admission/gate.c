@@ -52,8 +52,8 @@ static const Mesos__ContainerInfo *add_container(json_t *needs, json_t *info, bo
 	return container;
 }
 
-/* Returns owned. The needs come from the messages that a launch would send, so no field is overlooked. */
-static json_t *needs_of(const json_t *workload)
+/* The needs come from the messages that a launch would send, so no field is overlooked. */
+json_t *gate_needs(const json_t *workload)
 {
 	uint16_t *ports = pk_alloc((value_count(workload, "ports") + 1) * sizeof(*ports));
 	struct task_context context = { .workload = workload,
@@ -174,7 +174,7 @@ bool gate_admit(struct gate *g, const struct gate_workload *w, struct rest_reply
 	bool asks = admission_has_webhook(g->policy);
 	if (!asks && caller_may(g->caller, RIGHT_ADMINISTER, "/"))
 		return true;
-	json_auto_t *needs = needs_of(w->workload);
+	json_auto_t *needs = gate_needs(w->workload);
 	if (!admission_allows(g->policy, g->caller, w->path, needs, &why)) {
 		rest_error(reply, 403, "%s", why.text);
 		return false;

@@ -31,6 +31,8 @@ struct gate_workload {          /* all borrowed */
  * tell whether the path exists. */
 bool gate_may(const struct caller *caller, unsigned rights, const char *path,
 	      struct rest_reply *reply);
+/* Returns owned: the needs of a workload, as in auth/admission.h. */
+json_t *gate_needs(const json_t *workload);
 /* Judges a definition by its labels, its secrets and the policy. It replies 403 or 422 to refuse. */
 bool gate_admit(struct gate *g, const struct gate_workload *w, struct rest_reply *reply);
 /* Returns whether the admitted definitions may take effect. If not, the reply's status is REST_LATER: the

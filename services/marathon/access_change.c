@@ -1,6 +1,7 @@
 /* Checks what a caller may put into a definition, beyond the right to change its id. */
 #include "marathon/access.h"
 #include "marathon/entrances.h"
+#include "marathon/volumes.h"
 
 #define RESIDENT_ROLE "slave_public" /* the default of apps with persistent volumes */
 
@@ -102,7 +103,7 @@ static bool check_operator(struct marathon *m, const struct caller *caller, cons
 
 	if (replaced != NULL && value_flag(replaced->settings, "enforceRole"))
 		return refuse_enforce_role(to->id, reply);
-	return check_role(m, from, to, reply) &&
+	return check_role(m, from, to, reply) && volumes_are_free(m, caller, from, to, reply) &&
 	       check_dependencies(caller, from != NULL ? from->dependencies : NULL,
 				  to->dependencies, reply);
 }

@@ -1,4 +1,5 @@
 #include "marathon/ask.h"
+#include "marathon/volumes.h"
 
 #include "framework/requests.h"
 
@@ -27,7 +28,8 @@ static bool add_demand(struct marathon *m, struct demand *d)
 	int64_t waited_ms = m->now_ms - most(most(d->queued_at, d->used_at), d->service->launch_at);
 
 	d->asks = (d->asks || waited_ms >= REQUESTS_AFTER_MS) && d->missing_secret == NULL &&
-		  d->service->launch_at <= m->now_ms && missing_count(d) > 0;
+		  d->service->launch_at <= m->now_ms && missing_count(d) > 0 &&
+		  volumes_holder(m, d->spec, NULL) == NULL;
 	if (!d->asks)
 		return true;
 	demand_prepare(m, d);

@@ -1,5 +1,6 @@
 /* Asserts the invariants of README.md, as far as they can be seen in the state after a step. */
 #include "marathon/launch.h"
+#include "marathon/volumes.h"
 
 /* S2: every version that is referred to has been written. */
 static void check_spec(struct marathon *m, const struct spec *spec, const char *id)
@@ -20,6 +21,8 @@ static void check_instance(struct marathon *m, const struct service *s, const st
 	/* S8 */
 	PK_ASSERT(i->phase != PHASE_IDLE || (i->spec->resident && i->goal != GOAL_REMOVE));
 	PK_ASSERT(!i->abandoned || i->phase == PHASE_IDLE);
+	/* S10 */
+	PK_ASSERT(!volumes_are_held(i) || i->spec->expunge_after_ms < 0);
 	/* S9 */
 	PK_ASSERT(i->goal == GOAL_RUN || i->phase == PHASE_IDLE || i->kill_at > m->now_ms);
 	PK_ASSERT(i->goal != GOAL_RUN || (i->kill_at == 0 && !stop_is_draining(i)));

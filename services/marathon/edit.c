@@ -2,6 +2,7 @@
 
 #include "marathon/audit.h"
 #include "marathon/scaling.h"
+#include "marathon/volumes.h"
 
 void edit_init(struct edit *e, struct marathon *m)
 {
@@ -377,5 +378,6 @@ void edit_plan(struct edit *e)
 	json_object_clear(e->definitions);
 	check_app_count(e);
 	check_external_volumes(e);
+	volumes_check_count(e->m, e->draft, &e->faults);
 	plan_make(e->m, e->draft, &e->faults);
 }

@@ -228,6 +228,7 @@ enum record_kind {
 	RECORD_INSTANCE = 'i',
 	RECORD_DEPLOYMENT = 'd',
 	RECORD_IMPORT = 'm', /* TAKEOVER_RECORD, which has a format of its own */
+	RECORD_VOLUME = 'x',
 };
 
 void record_framework(struct marathon *m);
@@ -238,6 +239,7 @@ void record_service(struct marathon *m, const struct service *s);
 void record_group(struct marathon *m, const struct group *g);
 void record_instance(struct marathon *m, const struct instance *i);
 void record_deployment(struct marathon *m, struct deployment *d);
+void record_volume(struct marathon *m, const json_t *volume);
 void record_remove(struct marathon *m, enum record_kind kind, const char *key);
 void record_remove_expired(struct marathon *m);
 

@@ -264,8 +264,7 @@ static const char *why_reserved(const struct marathon *m, const struct caller *c
 	return after_kind(entrance, ADDRESS_VIP) != NULL ? "use a name, as in /web:80" : NULL;
 }
 
-/* Two apps may share an entrance if they are in one top-level group, and the caller may change both. */
-static bool may_share(const struct caller *caller, const char *id, const char *holder)
+bool entrances_may_share(const struct caller *caller, const char *id, const char *holder)
 {
 	const char *slash = strchr(id + 1, '/');
 	bool same_group = slash != NULL ? strncmp(id, holder, (size_t)(slash + 1 - id)) == 0
@@ -285,7 +284,7 @@ static bool check_holder(const struct caller *caller, const struct spec *holder,
 	json_object_foreach (holder != NULL ? holder->entrances : NULL, entrance, how) {
 		const char *id = json_string_value(json_object_get(wanted, entrance));
 
-		if (id == NULL || may_share(caller, id, holder->id))
+		if (id == NULL || entrances_may_share(caller, id, holder->id))
 			continue;
 		rest_error(reply, 403,
 			   "%s cannot have %.200s, which belongs to another group: choose another, "

@@ -15,6 +15,10 @@
 /* Returns owned: entrance -> the exact way in which the workload asks for it. */
 json_t *entrances_of(const struct marathon_options *o, const json_t *workload);
 
+/* Returns whether the app `id` may share an entrance or a volume with the app `holder`: they are in one
+ * top-level group, and the caller may change both. */
+bool entrances_may_share(const struct caller *caller, const char *id, const char *holder);
+
 /* The next two judge a caller who is not an admin. If they return false, they have replied 403. */
 
 /* Checks the labels and entrances that `to` has and `from` (may be NULL) has not, and adds those

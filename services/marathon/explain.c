@@ -1,5 +1,6 @@
 /* Why a deployment waits, in words. */
 #include "marathon/launch.h"
+#include "marathon/volumes.h"
 
 static void explain_checks(const struct instance *i, struct pk_buf *out)
 {
@@ -45,9 +46,13 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 
 	if (c->to == NULL || (census.fresh_good >= c->to->instances && !c->awaits_approval)) {
 		int count = census.old + census.leaving;
+		const struct instance *i;
 
+		TAILQ_FOREACH (i, &s->instances, next)
+			count += volumes_are_held(i) && instance_is_inactive(m, i);
 		pk_buf_printf(out, "%s waits for %d instance%s to stop", c->id, count,
 			      count == 1 ? "" : "s");
+		volumes_explain_stop(s, out);
 		return;
 	}
 	pk_buf_printf(out, "%s has %d of %d instances healthy and ready", c->id, census.fresh_good,

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "marathon/launch.h"
+#include "marathon/volumes.h"
 
 #define BIT(refusal) (1u << (refusal))
 #define SHORTAGES                                                                                  \
@@ -301,6 +302,7 @@ static void tell_unsuitable(struct telling *t, size_t first)
 void demand_explain(const struct marathon *m, const struct demand *d, struct pk_buf *out)
 {
 	int64_t delay_ms = d->service->launch_at - m->now_ms;
+	bool lacks_volume = volumes_holder(m, d->spec, NULL) != NULL;
 	struct telling t = { .d = d, .out = out };
 
 	for (size_t k = 0; k < d->last_count; k++) {
@@ -308,7 +310,7 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 		t.candidates += is_candidate(&d->last[k]);
 	}
 	if (m->subscribed && delay_ms <= 0 && m->tokens > 0 && t.refused > 0 &&
-	    d->missing_secret == NULL) {
+	    d->missing_secret == NULL && !lacks_volume) {
 		tell_shortages(&t);
 		for (size_t k = 0; k < d->last_count; k++)
 			if (d->last[k].verdict.refusals != 0 && !is_candidate(&d->last[k]))
@@ -316,6 +318,11 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 		return;
 	}
 	pk_buf_printf(out, "%d %s ", d->count, d->count == 1 ? "instance waits" : "instances wait");
+	if (m->subscribed && lacks_volume) {
+		pk_buf_add_str(out, "for ");
+		volumes_explain(m, d->spec, out);
+		return;
+	}
 	if (!m->subscribed)
 		pk_buf_add_str(out, "for a connection to the master");
 	else if (d->missing_secret != NULL)

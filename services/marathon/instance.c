@@ -52,6 +52,8 @@ static void release_incarnation(struct marathon *m, struct instance *i)
 		json_decref(i->tasks[k].check_result);
 	for (size_t k = 0; k < json_array_size(i->spec->checks); k++)
 		json_decref(i->checks[k].details);
+	if (i->spec->external_volumes != NULL)
+		LIST_REMOVE(i, next_mounter);
 	release_place(m, i);
 	free(i->tasks);
 	free(i->checks);
@@ -66,6 +68,8 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 {
 	release_incarnation(m, i);
 	i->spec = spec_ref(spec);
+	if (spec->external_volumes != NULL)
+		LIST_INSERT_HEAD(&m->mounters, i, next_mounter);
 	i->place = share_place(m, place);
 	i->incarnation++;
 	i->goal = GOAL_RUN;

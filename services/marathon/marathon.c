@@ -56,6 +56,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->unread = json_object();
 	m->timelines = timelines_new();
 	m->places = json_object();
+	m->volumes = json_object();
 	m->roles = json_object();
 	m->offering = json_object();
 	m->moves.notices = json_object();
@@ -95,6 +96,7 @@ void marathon_free(struct marathon *m)
 	requests_free(m->requests);
 	timelines_free(m->timelines);
 	json_decref(m->places);
+	json_decref(m->volumes);
 	json_decref(m->roles);
 	json_decref(m->offering);
 	json_decref(m->moves.notices);

@@ -36,6 +36,7 @@ struct spec {
 	json_t *secrets;           /* of task_secret_uses, or NULL */
 	bool single;               /* two instances must never run at once */
 	json_t *exclusive_volumes; /* names of external volumes that are not shared, or NULL */
+	json_t *external_volumes;  /* of volumes_of_definition, or NULL */
 	json_t *entrances;         /* entrances.h; NULL without --security_dir */
 	json_t *network;           /* network_view.c reads it when it is first needed */
 	json_t *autoscale;         /* that member of the definition, or NULL */
@@ -43,7 +44,7 @@ struct spec {
 	int instances;
 	double health_min, over_max;
 	double backoff_ms, backoff_factor, backoff_max_ms;
-	int64_t inactive_after_ms, expunge_after_ms; /* both -1: disabled */
+	int64_t inactive_after_ms, expunge_after_ms; /* -1: never */
 	struct {
 		bool given, approve;
 		enum strategy strategy;
@@ -118,6 +119,7 @@ struct instance_network {
 struct instance {
 	UT_hash_handle hh;
 	TAILQ_ENTRY(instance) next;
+	LIST_ENTRY(instance) next_mounter; /* only if its spec has external volumes */
 	struct stamp uuid;
 	struct service *service;
 	struct spec *spec;
@@ -248,8 +250,10 @@ struct marathon {
 	RB_HEAD(service_tree, service) services;
 	RB_HEAD(group_tree, group) groups;
 	TAILQ_HEAD(, service) dirty;
-	struct instance *instances; /* by uuid */
-	json_t *places;             /* by agent id */
+	struct instance *instances;     /* by uuid */
+	json_t *places;                 /* by agent id */
+	LIST_HEAD(, instance) mounters; /* the instances that have external volumes */
+	json_t *volumes;                /* volumes.h: name -> record */
 	struct deployments running, ended;
 	struct timelines *timelines;
 	const struct rest_request *request; /* set while a request is served */

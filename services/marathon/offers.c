@@ -5,6 +5,7 @@
 #include "marathon/secrets.h"
 #include "marathon/spread.h"
 #include "marathon/trace.h"
+#include "marathon/volumes.h"
 
 #define REVIVE_GAP_MS 50
 #define SWEEP_MS      15000
@@ -42,6 +43,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 		reserve_create(&l, b, match);
 	task_launch(&l, b, match);
 	secrets_launched(m, i);
+	volumes_launched(m, i);
 	instance_changed(m, i);
 	event_instance(m, i);
 	pk_counter_add(m->metrics, METRIC_LAUNCHES, 1);
@@ -59,7 +61,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 static bool is_due(const struct marathon *m, const struct demand *d)
 {
 	return d->count > 0 && d->service->launch_at <= m->now_ms && m->tokens > 0 &&
-	       d->missing_secret == NULL;
+	       d->missing_secret == NULL && volumes_holder(m, d->spec, NULL) == NULL;
 }
 
 /* An offer to another of our roles says nothing about this demand. */

@@ -103,6 +103,14 @@ void record_remove_expired(struct marathon *m)
 	pk_strs_release(&m->expired);
 }
 
+void record_volume(struct marathon *m, const json_t *volume)
+{
+	struct writing w;
+
+	value_write(begin(&w), "volume", volume);
+	put(m, &w, RECORD_VOLUME, value_text(volume, "name"));
+}
+
 void record_service(struct marathon *m, const struct service *s)
 {
 	struct writing w;

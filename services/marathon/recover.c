@@ -12,6 +12,7 @@
 #include "marathon/import.h"
 #include "marathon/network.h"
 #include "marathon/trouble.h"
+#include "marathon/volumes.h"
 
 #define CATCH_UP_MAX 2000 /* records in one turn */
 
@@ -276,6 +277,7 @@ static const struct reader {
 	{ RECORD_IMPORT, AS_LEADER, read_import, NULL },
 	{ RECORD_SPEC, AT_ONCE, read_spec, drop_spec },
 	{ RECORD_GROUP, AT_ONCE, read_group, drop_group },
+	{ RECORD_VOLUME, AT_ONCE, volumes_read_record, volumes_drop_record },
 	{ RECORD_SERVICE, AFTER_SPECS, read_service, drop_service },
 	{ RECORD_INSTANCE, AFTER_SPECS, read_instance, drop_instance },
 	{ RECORD_DEPLOYMENT, AFTER_SPECS, read_deployment, drop_deployment },
@@ -406,6 +408,7 @@ int marathon_lead(struct marathon *m, struct pk_err *err)
 		record_framework(m);
 	}
 	resume_deployments(m);
+	volumes_claim_all(m);
 	specs_retain(m);
 	audit_begin(m);
 	marathon_settle(m);

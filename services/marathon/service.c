@@ -2,6 +2,7 @@
 #include "marathon/autoscale.h"
 #include "marathon/launch.h"
 #include "marathon/network.h"
+#include "marathon/volumes.h"
 
 static int service_cmp(const struct service *a, const struct service *b)
 {
@@ -100,8 +101,10 @@ void service_want(struct marathon *m, struct service *s, struct spec *spec)
 	}
 	autoscale_review(m, s);
 	network_touch(m, s);
-	if (m->leads) /* until then, records that name old versions are still being read */
+	if (m->leads) { /* until then, records of versions and volumes are still being read */
 		specs_trim(m, s->id, m->options->versions_max);
+		volumes_claim(m, spec);
+	}
 	record_service(m, s);
 }
 

@@ -1,6 +1,7 @@
 /* Versions of apps and pods, counted by reference. */
 #include "marathon/engine.h"
 #include "marathon/entrances.h"
+#include "marathon/volumes.h"
 
 #define CANARY_SHARE 0.1
 
@@ -78,6 +79,8 @@ static void read_policies(struct spec *s, const json_t *w)
 	if (value_is(w, "residency.taskLostBehavior", "RELAUNCH_AFTER_TIMEOUT"))
 		s->inactive_after_ms = s->expunge_after_ms =
 			value_int(w, "residency.relaunchEscalationTimeoutSeconds") * 1000;
+	if (s->exclusive_volumes != NULL) /* an unreachable task may still write to them */
+		s->expunge_after_ms = -1;
 }
 
 static void read_rollout(struct spec *s, const json_t *rollout)
@@ -114,6 +117,7 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		.resident = value_count(w, "persistent") > 0,
 		.single = app_is_single(definition) && !value_flag(w, "pod"),
 		.exclusive_volumes = app_exclusive_volumes(definition),
+		.external_volumes = volumes_of_definition(definition),
 		.entrances = m->options->security_dir != NULL ? entrances_of(m->options, w) : NULL,
 		.autoscale = json_incref(value_at(definition, "autoscale")),
 		.role = pk_strdup(value_text_or(w, "role", "*")),
@@ -148,6 +152,7 @@ void spec_unref(struct marathon *m, struct spec *s)
 	record_spec_expired(m, s);
 	RB_REMOVE(spec_tree, &m->specs, s);
 	json_decref(s->exclusive_volumes);
+	json_decref(s->external_volumes);
 	json_decref(s->entrances);
 	json_decref(s->network);
 	json_decref(s->autoscale);

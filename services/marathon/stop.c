@@ -5,6 +5,7 @@
  */
 #include "marathon/network.h"
 #include "marathon/trace.h"
+#include "marathon/volumes.h"
 
 static uint64_t bit(int balancer)
 {
@@ -63,7 +64,8 @@ void stop_kill(struct marathon *m, struct instance *i)
 		if (!calls_state_ended(i->tasks[k].state))
 			calls_kill(&m->calls, instance_task_id(i, k).text, instance_agent(i));
 	/* Nobody would answer. If the task comes back, it is unknown and killed then. */
-	if (i->goal == GOAL_REMOVE && (i->phase == PHASE_UNREACHABLE || i->phase == PHASE_IDLE)) {
+	if (i->goal == GOAL_REMOVE && (i->phase == PHASE_UNREACHABLE || i->phase == PHASE_IDLE) &&
+	    !volumes_are_held(i)) {
 		instance_forget(m, i);
 		return;
 	}

@@ -11,6 +11,24 @@ static void test_stories(void **state)
 	stories_run("tests/services/marathon/stories/*.t");
 }
 
+static void test_volumes_of_a_release_without_their_records_get_an_owner(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	story_expect(&w,
+		     "POST /v2/apps {\"id\": \"db\", \"cmd\": \"x\", \"container\": {\"volumes\": "
+		     "[{\"containerPath\": \"d\", \"external\": {\"name\": \"v\"}}]}} -> 201");
+	world_wait(&w, 2000);
+	assert_int_equal(json_object_del(w.store, "x:v"), 0);
+	world_crash(&w, 0);
+	story_expect(&w, "GET /v2/volumes -> 200 {\"volumes\": [{\"owner\": \"/db\", \"state\": "
+			 "\"in use\"}]}");
+	assert_non_null(json_object_get(w.store, "x:v"));
+	world_release(&w);
+}
+
 static void confirm(struct world *w, const char *balancer)
 {
 	char *line = pk_asprintf("POST /v2/balancers/%s/drained {\"taskIds\": [\"%s\"]} -> 204",
@@ -191,6 +209,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_stories),
+		cmocka_unit_test(test_volumes_of_a_release_without_their_records_get_an_owner),
 		cmocka_unit_test(test_a_kill_waits_for_every_balancer_also_under_a_new_leader),
 		cmocka_unit_test(test_a_silent_balancer_delays_a_kill_only_for_the_timeout),
 		cmocka_unit_test(test_damaged_and_newer_records_are_refused),

@@ -1,0 +1,230 @@
+#include "marathon/volumes.h"
+
+#include "admission/gate.h"
+#include "marathon/entrances.h"
+
+json_t *volumes_of_definition(const json_t *definition)
+{
+	json_t *all = NULL, *volume;
+	size_t k;
+
+	json_array_foreach (value_at(definition, "container.volumes"), k, volume) {
+		const char *name = value_text(volume, "external.name");
+		const json_t *known = name != NULL ? json_object_get(all, name) : NULL;
+
+		if (name == NULL || (known != NULL && !value_flag(known, "shared")))
+			continue;
+		if (all == NULL)
+			all = json_object();
+		json_object_set(all, name, value_at(volume, "external"));
+	}
+	return all;
+}
+
+/* ---- holders ---- */
+
+static const char *contested_volume(const struct spec *a, const struct spec *b)
+{
+	const char *name;
+	json_t *use;
+
+	json_object_foreach (a->external_volumes, name, use) {
+		const json_t *other = json_object_get(b->external_volumes, name);
+
+		if (other != NULL && !(value_flag(use, "shared") && value_flag(other, "shared")))
+			return name;
+	}
+	return NULL;
+}
+
+const struct instance *volumes_holder(const struct marathon *m, const struct spec *spec,
+				      const char **name)
+{
+	const struct instance *i;
+
+	if (spec->external_volumes == NULL)
+		return NULL;
+	LIST_FOREACH (i, &m->mounters, next_mounter) {
+		const char *contested = contested_volume(spec, i->spec);
+
+		if (contested == NULL || i->phase == PHASE_IDLE)
+			continue;
+		if (name != NULL)
+			*name = contested;
+		return i;
+	}
+	return NULL;
+}
+
+bool volumes_are_held(const struct instance *i)
+{
+	return i->spec->exclusive_volumes != NULL && i->phase != PHASE_IDLE;
+}
+
+static void explain_unreachable(const struct instance *i, struct pk_buf *out)
+{
+	pk_buf_printf(
+		out,
+		"an unreachable task on %s may still use. If that machine is off for good, mark "
+		"its agent %s as gone",
+		instance_host(i), instance_agent(i));
+}
+
+/* The holder's app is not named, because the reader may not be allowed to see it. */
+void volumes_explain(const struct marathon *m, const struct spec *spec, struct pk_buf *out)
+{
+	const char *name = NULL;
+	const struct instance *i = volumes_holder(m, spec, &name);
+
+	PK_ASSERT(i != NULL);
+	pk_buf_printf(out, "the external volume '%s', which ", name);
+	if (i->phase == PHASE_UNREACHABLE)
+		explain_unreachable(i, out);
+	else if (strcmp(i->spec->id, spec->id) == 0)
+		pk_buf_printf(out, "an earlier task on %s still uses", instance_host(i));
+	else
+		pk_buf_printf(out, "a task of another app uses on %s", instance_host(i));
+}
+
+void volumes_explain_stop(const struct service *s, struct pk_buf *out)
+{
+	const struct instance *i;
+
+	TAILQ_FOREACH (i, &s->instances, next) {
+		if (volumes_are_held(i) && i->phase == PHASE_UNREACHABLE) {
+			pk_buf_add_str(out, "; it has an external volume that ");
+			explain_unreachable(i, out);
+			return;
+		}
+	}
+}
+
+/* ---- records ---- */
+
+/* Merges `changes`, which it takes, into the volume's record, and stores that if it differs. */
+static void update_record(struct marathon *m, const char *name, json_t *changes)
+{
+	json_t *before = json_object_get(m->volumes, name);
+	json_auto_t *after = before != NULL ? json_copy(before) : json_pack("{ss}", "name", name);
+
+	json_object_update_new(after, changes);
+	if (json_equal(before, after))
+		return;
+	json_object_set(m->volumes, name, after);
+	record_volume(m, after);
+}
+
+/* The first app of a shared volume stays its owner for as long as it names the volume. */
+void volumes_claim(struct marathon *m, const struct spec *spec)
+{
+	const char *name;
+	json_t *use;
+
+	json_object_foreach (spec != NULL ? spec->external_volumes : NULL, name, use) {
+		const char *id = value_text(json_object_get(m->volumes, name), "owner");
+		const struct spec *owner = id != NULL ? service_wanted(m, id) : NULL;
+
+		if (strlen(name) > VOLUME_NAME_BYTES_MAX ||
+		    (owner != NULL && owner != spec &&
+		     json_object_get(owner->external_volumes, name) != NULL))
+			continue;
+		update_record(m, name,
+			      json_pack("{ss sO* sO*}", "owner", spec->id, "driver",
+					value_at(use, "options.dvdi/driver"), "size",
+					value_at(use, "size")));
+	}
+}
+
+void volumes_claim_all(struct marathon *m)
+{
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;)
+		volumes_claim(m, s->wanted);
+}
+
+void volumes_launched(struct marathon *m, const struct instance *i)
+{
+	const char *name;
+	json_t *use;
+
+	json_object_foreach (i->spec->external_volumes, name, use) {
+		if (json_object_get(m->volumes, name) != NULL)
+			update_record(m, name,
+				      json_pack("{ss ss}", "agentId", instance_agent(i), "host",
+						instance_host(i)));
+	}
+}
+
+void volumes_check_count(const struct marathon *m, const struct deployment *d, struct faults *f)
+{
+	json_auto_t *added = json_object();
+	const char *name;
+	json_t *use;
+
+	for (size_t k = 0; k < d->change_count; k++) {
+		const struct spec *from = d->changes[k].from, *to = d->changes[k].to;
+
+		json_object_foreach (to != NULL ? to->external_volumes : NULL, name, use) {
+			if (strlen(name) <= VOLUME_NAME_BYTES_MAX &&
+			    json_object_get(m->volumes, name) == NULL)
+				value_set_add(added, name);
+			if (strlen(name) > VOLUME_NAME_BYTES_MAX &&
+			    (from == NULL || json_object_get(from->external_volumes, name) == NULL))
+				faults_add(f, "/container/volumes",
+					   "the name of an external volume has at most %d bytes",
+					   VOLUME_NAME_BYTES_MAX);
+		}
+	}
+	if (json_object_size(added) > 0 &&
+	    json_object_size(added) + json_object_size(m->volumes) > VOLUMES_MAX)
+		faults_add(f, "/container/volumes",
+			   "at most %d external volumes are allowed: remove orphans with paddock "
+			   "volume rm",
+			   VOLUMES_MAX);
+}
+
+/* Returns owned: the names of all volumes that a launch would mount, also by Docker's parameters. */
+static json_t *names_in(const struct spec *spec)
+{
+	json_auto_t *workload = spec != NULL ? spec_workload(spec) : NULL;
+	json_auto_t *needs = workload != NULL ? gate_needs(workload) : NULL;
+
+	return json_incref(value_at(needs, "volumes"));
+}
+
+bool volumes_are_free(const struct marathon *m, const struct caller *caller,
+		      const struct spec *from, const struct spec *to, struct rest_reply *reply)
+{
+	if (json_object_size(m->volumes) == 0)
+		return true;
+	json_auto_t *wanted = names_in(to), *had = wanted != NULL ? names_in(from) : NULL;
+
+	for (size_t k = 0; k < json_array_size(wanted); k++) {
+		const char *name = json_string_value(json_array_get(wanted, k));
+		const char *owner = value_text(json_object_get(m->volumes, name), "owner");
+
+		if (owner == NULL || value_lists(had, name) ||
+		    entrances_may_share(caller, to->id, owner))
+			continue;
+		rest_error(reply, 403,
+			   "%s cannot have the external volume '%.200s', which belongs to another "
+			   "group: choose another name, or ask an admin.",
+			   to->id, name);
+		return false;
+	}
+	return true;
+}
+
+bool volumes_read_record(struct marathon *m, const json_t *record)
+{
+	json_t *volume = value_at(record, "volume");
+
+	if (value_text(volume, "name") == NULL || value_text_or(volume, "owner", "")[0] != '/')
+		return false;
+	json_object_set(m->volumes, value_text(volume, "name"), volume);
+	return true;
+}
+
+void volumes_drop_record(struct marathon *m, const char *name)
+{
+	json_object_del(m->volumes, name);
+}
