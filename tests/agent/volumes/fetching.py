@@ -4,11 +4,13 @@ import contextlib
 import hashlib
 import hmac
 import http.server
+import os
 import re
 import threading
 import urllib.parse
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from agent.container.machine import contains
 from agent.volumes.plugins import WAIT_SECONDS
@@ -89,12 +91,9 @@ def fetch_s3_and_hdfs() -> None:
         hadoop.write_text(HADOOP)
         hadoop.chmod(0o755)
         keys = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET, "AWS_SESSION_TOKEN": TOKEN}
-        agent = cluster.add_agent({"hadoop_home": hadoop.parent.parent})
-        agent.kill()
-        agent.env.update(keys, AWS_ENDPOINT_URL=f"http://127.0.0.1:{server.server_port}", AWS_REGION=REGION,
-                         AGENT_SECRET="kept from hadoop")
-        agent.start()
-        agent.wait_ready()
+        with mock.patch.dict(os.environ, keys, AWS_ENDPOINT_URL=f"http://127.0.0.1:{server.server_port}",
+                             AWS_REGION=REGION, AGENT_SECRET="kept from hadoop"):
+            cluster.add_agent({"hadoop_home": hadoop.parent.parent})
 
         def end_as(state: str, *tasks: tuple[Json, str]) -> None:
             framework.launch(*(one for one, _ in tasks))

@@ -28,8 +28,7 @@ def successor(marathon: Marathon, task: Json) -> Json:
 
 @scenario
 def follow_drain_and_gone() -> None:
-    with Cluster(agents=0, master_flags={"agent_ping_timeout": "2secs", "max_agent_ping_timeouts": 3}) as cluster, \
-            Rclone(cluster.folder, "host0") as zero, Rclone(cluster.folder, "host1") as one:
+    with Cluster(agents=0) as cluster, Rclone(cluster.folder, "host0") as zero, Rclone(cluster.folder, "host1") as one:
         hosts = {}
         for plugin in (zero, one):
             agent = cluster.add_agent({"paddock.volumePlugins": plugin.sockets, "isolation": "docker/volume"})
@@ -55,6 +54,13 @@ def follow_drain_and_gone() -> None:
         await_diary(remote, second, first)
         expect("mounts on the drained host", plugin.mounted(), [])
         expect("paddock drain --undo", paddock(cluster.zk, "drain", "--undo", first["slaveId"]).returncode, 0)
+
+        # From here on it does no harm if a slow machine makes a live agent unreachable for a moment.
+        master = cluster.masters[0]
+        master.stop()
+        master.command += ["--agent_ping_timeout=2secs", "--max_agent_ping_timeouts=2"]
+        master.start()
+        cluster.wait_for_agents()
 
         # The task of a dead agent runs on, so its replacement waits, also under a restarted scheduler.
         def await_waiting() -> None:
