@@ -10,6 +10,7 @@ from lab.cluster import Cluster
 from lab.framework import Framework
 from lab.marathon import Marathon
 from lab.scenarios import expect, scenario
+from lab.web import Json
 
 
 @scenario
@@ -33,8 +34,8 @@ def list_and_remove() -> None:
                 one["name"].split("#")[one["name"].count("#") // 2]: one["state"]
                 for one in json.loads(run("list", "--json").stdout)}, WAIT_SECONDS, 0.2)
 
-        disk = {"name": "disk", "type": "SCALAR", "scalar": {"value": 16},
-                "reservations": [{"type": "DYNAMIC", "role": "nobody"}]}
+        disk: Json = {"name": "disk", "type": "SCALAR", "scalar": {"value": 16},
+                      "reservations": [{"type": "DYNAMIC", "role": "nobody"}]}
         agent_id = {"value": cluster.get("/slaves")["slaves"][0]["id"]}
         left = {**disk, "disk": {"persistence": {"id": "left"}, "volume": {"container_path": "d", "mode": "RW"}}}
         for kind, member, resource in (("RESERVE_RESOURCES", "resources", disk), ("CREATE_VOLUMES", "volumes", left)):

@@ -63,7 +63,7 @@ def teams_keep_their_volumes() -> None:
             WAIT_SECONDS, 0.2)
         expect("the plugin's volumes", list(plugin.base.iterdir()), [])
 
-        for path in (folder, plugin.base):
+        for path in (folder, str(plugin.base)):
             os.chmod(path, 0o755)
         expect("alice's second app", put(alice, "/shop/open", "open").status, 201)
         await_failure("/shop/open", "tasks of other groups could enter")
