@@ -186,6 +186,18 @@ describe("the sections of a secure cluster's site", () => {
     assert.equal(await tab.page.getByRole("button", { name: "Delete…" }).count(), 0);
   });
 
+  it("list an external volume, also after its service is gone", async () => {
+    const external = { name: "uploads", size: 2, options: { "dvdi/driver": "rclone" } };
+    const volumes = [{ containerPath: "uploads", external }];
+    await site.ask("POST", "/marathon/v2/apps", { ...SMALL, id: "/files", instances: 0, container: { volumes } });
+    await site.go("volumes");
+    await row(/uploads.*unused.*files.*rclone.*2.GiB/).waitFor();
+    await site.ask("DELETE", "/marathon/v2/apps/files?force=true");
+    await row(/uploads.*orphan.*was files/).waitFor();
+    await inspect("external-volumes");
+    await site.ask("DELETE", "/marathon/v2/volumes?name=uploads");
+  });
+
   it("add a job in the form, run it, and show why it failed", async () => {
     await site.go("jobs");
     await tab.press("New job…");

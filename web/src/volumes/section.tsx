@@ -1,4 +1,4 @@
-/** The page of persistent volumes. */
+/** The page of persistent and external volumes. */
 import type { App } from "../marathon/wire";
 import { Act } from "../ui/Act";
 import { byName, count, size } from "../ui/format";
@@ -14,6 +14,7 @@ import { link } from "../ui/route";
 import type { Section } from "../ui/section";
 import type { Status } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
+import { type ExternalVolume, ExternalVolumes } from "./External";
 import { type Agent, type Framework, isOrphan, type Volume, volumeName, volumesOf } from "./model";
 
 const POLL_MS = 3000;
@@ -109,22 +110,28 @@ const columnsOf = (scheduler?: string): Column<Volume>[] => [
   { title: "Action", value: () => "", cell: (volume) => <Delete volume={volume} scheduler={scheduler} /> },
 ];
 
+/** An earlier scheduler has no list of external volumes, and a cluster may have no scheduler. */
+const readExternal = async () =>
+  (await getIfThere<{ volumes: ExternalVolume[] }>(apiUrl("marathon", "v2/volumes")))?.volumes ?? [];
+
 function Volumes() {
+  const { data: external = [], error: externalError } = usePolled("external volumes", readExternal, POLL_MS);
   const { data, error } = usePolled("volumes", read, POLL_MS);
   if (!data) return <Unread what="The volumes" error={error} />;
   const { volumes, scheduler } = data;
   const total = size(volumes.reduce((sum, volume) => sum + volume.size, 0));
   const orphans = volumes.filter(isOrphan).length;
   const lonely = orphans > 0 ? ` ${count(orphans, "has", "have")} no owner.` : "";
+  const persistent =
+    volumes.length > 0
+      ? `${count(volumes.length, "volume takes", "volumes take")} ${total}.${lonely}`
+      : "There is no persistent volume.";
+  const outside = external.length > 0 ? ` ${count(external.length, "volume is", "volumes are")} external.` : "";
   return (
     <>
       <Head
-        say={
-          volumes.length > 0
-            ? `${count(volumes.length, "volume takes", "volumes take")} ${total}.${lonely}`
-            : "There is no persistent volume."
-        }
-        more="A volume that is in use cannot be deleted. Those of an unreachable agent are not listed."
+        say={persistent + outside}
+        more="A volume that is in use cannot be deleted. Persistent ones of an unreachable agent are not listed."
       />
       <Outdated error={error} />
       <Table
@@ -135,6 +142,16 @@ function Volumes() {
         chips={{ Orphans: "state:orphan", Unused: "-state:in" }}
         empty="A service gets one when its container has a volume with a persistent size."
       />
+      {externalError && <Note state="warn">The external volumes cannot be read now. {externalError}</Note>}
+      {external.length > 0 && (
+        <>
+          <ExternalVolumes volumes={external} />
+          <p>
+            <code>paddock volume rm NAME</code> deletes an orphan. <code>paddock volume list</code> also shows the
+            external volumes of other frameworks.
+          </p>
+        </>
+      )}
     </>
   );
 }
