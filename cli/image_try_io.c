@@ -20,10 +20,11 @@
 #include "cli/try_qemu_io.h"
 #include "seed/seed.h"
 
-#define TRY_FORMAT    1
-#define TRY_FILE      "try.json"
-#define READY_ANSWERS 3
-#define DISK_BYTES    ((off_t)8 << 30)
+#define TRY_FORMAT      1
+#define TRY_FILE        "try.json"
+#define PAUSES_PER_POLL 6
+#define READY_ANSWERS   3
+#define DISK_BYTES      ((off_t)8 << 30)
 
 /* An emulated node may stand still for longer than the usual limits allow, and the map would slow it down. */
 static const char emulated_settings[] = "run.map=false\n"
@@ -168,7 +169,7 @@ static char *built_image(void)
 /* Returns owned: the keys that all nodes share, or NULL with r->err. */
 static json_t *common_keys(struct remote *r, size_t first_key, int node_count)
 {
-	static const char *const own[] = { "name",    "address", "role",        "services",
+	static const char *const own[] = { "name",    "address", "role",
 					   "members", "join",    "gateway.port" };
 	json_auto_t *keys = json_object();
 	struct pk_buf members = PK_BUF_INIT;
@@ -193,9 +194,10 @@ static json_t *common_keys(struct remote *r, size_t first_key, int node_count)
 
 static int write_seed(struct remote *r, const struct try_rack *rack, const json_t *common, int node)
 {
-	json_auto_t *seed = json_pack("{s:o, s:o, s:s, s:s}", "name", json_sprintf("node%d", node),
-				      "net.eth0.address", json_sprintf(TRY_NETWORK "%d/24", node),
-				      "net.eth0.gateway", TRY_GATEWAY, "net.eth0.dns", TRY_DNS);
+	json_auto_t *seed = json_pack(
+		"{s:o, s:o, s:s, s:s, s:s}", "name", json_sprintf("node%d", node),
+		"net.eth0.address", json_sprintf(TRY_NETWORK "%d/24", node), "net.eth1.address",
+		TRY_UPLINK "/24", "net.eth1.gateway", TRY_GATEWAY, "net.eth1.dns", TRY_DNS);
 	struct pk_strs members = seed_list(common, "members");
 	struct pk_buf text = PK_BUF_INIT;
 	char *path = try_path(rack, node, "conf");
@@ -337,6 +339,29 @@ static int log_in(struct remote *r, const struct try_rack *rack)
 	return rc;
 }
 
+/* Each request costs a booting node a TLS handshake, so the pause is longer than that of other commands. */
+static bool wait_on(struct remote *r, int64_t deadline_ms)
+{
+	bool has_time = true;
+
+	for (int i = 0; has_time && i < PAUSES_PER_POLL; i++)
+		has_time = node_wait_on(r, deadline_ms);
+	return has_time;
+}
+
+static bool runs_scheduler(const struct try_rack *rack)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	char *path = try_path(rack, 1, "conf");
+	json_auto_t *seed = pk_file_read(path, SEED_BYTES_MAX, &text, &PK_ERR_INIT) == 0
+				    ? seed_parse(pk_buf_bytes(&text), SEED_SAVED, &PK_ERR_INIT)
+				    : NULL;
+
+	free(path);
+	pk_buf_release(&text);
+	return seed != NULL && seed_runs(seed, "marathon");
+}
+
 static int await_node(struct remote *r, const struct try_rack *rack, int node, int64_t deadline_ms)
 {
 	char name[16];
@@ -351,7 +376,7 @@ static int await_node(struct remote *r, const struct try_rack *rack, int node, i
 			   value_text_or(status, "problem", "it does not answer yet"));
 		if (try_check_running(r, rack) != 0)
 			return r->err.code;
-	} while (node_wait_on(r, deadline_ms));
+	} while (wait_on(r, deadline_ms));
 	return pk_err_wrap(&r->err, "the time is up; the console is in %s/%s.console", rack->dir,
 			   name);
 }
@@ -372,7 +397,7 @@ static int await_scheduler(struct remote *r, int64_t deadline_ms)
 		in_a_row = rc == 0 ? in_a_row + 1 : 0;
 		if (rc == 0)
 			pk_err_set(&r->err, PK_ETIMEDOUT, "the scheduler has begun to answer");
-	} while (in_a_row < READY_ANSWERS && node_wait_on(r, deadline_ms));
+	} while (in_a_row < READY_ANSWERS && wait_on(r, deadline_ms));
 	return in_a_row == READY_ANSWERS ? 0 : r->err.code;
 }
 
@@ -409,7 +434,7 @@ static int run_cluster(struct remote *r, struct try_rack *rack)
 	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.node_wait_ms;
 	for (int node = 1; rc == 0 && node <= rack->node_count; node++)
 		rc = await_node(r, rack, node, deadline_ms);
-	if (rc == 0)
+	if (rc == 0 && runs_scheduler(rack))
 		rc = await_scheduler(r, deadline_ms);
 	cli_progress_end();
 	if (rc == 0)

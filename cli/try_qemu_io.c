@@ -152,20 +152,18 @@ static bool are_ports_free(const struct try_rack *rack)
 	return true;
 }
 
-static void add_user_network(const struct remote *r, const struct try_rack *rack,
+/* The user network must stay off the hub: it would answer the nodes' packets to each other with resets. */
+static void add_user_network(const struct remote *r, const struct try_rack *rack, int node,
 			     struct pk_strs *options)
 {
 	struct pk_buf forwards = PK_BUF_INIT;
 
-	for (int node = 1; node <= rack->node_count; node++)
-		for (enum try_port kind = 0; kind < TRY_PORT_COUNT; kind++)
-			pk_buf_printf(&forwards, ",hostfwd=tcp:127.0.0.1:%u-" TRY_NETWORK "%d:%u",
-				      try_host_port(rack, node, kind), node, ports[kind].guest);
-	add_option(options, "-netdev",
-		   "user,id=host,ipv6=off,net=" TRY_NETWORK "0/24,host=" TRY_GATEWAY ",dns=" TRY_DNS
-		   ",dhcpstart=" TRY_NETWORK "100,restrict=%s%s",
+	for (enum try_port kind = 0; kind < TRY_PORT_COUNT; kind++)
+		pk_buf_printf(&forwards, ",hostfwd=tcp:127.0.0.1:%u-" TRY_UPLINK ":%u",
+			      try_host_port(rack, node, kind), ports[kind].guest);
+	add_option(options, "-netdev", "user,id=host,ipv6=off,restrict=%s%s",
 		   r->cli->set.offline ? "on" : "off", pk_buf_str(&forwards));
-	add_option(options, "-netdev", "hubport,id=uplink,hubid=0,netdev=host");
+	add_option(options, "-device", "virtio-net-pci,netdev=host,romfile=");
 	pk_buf_release(&forwards);
 }
 
@@ -191,7 +189,6 @@ int try_start_switch(struct remote *r, struct try_rack *rack)
 			return pk_err_set(&r->err, PK_EEXIST, "the ports from %u on are all in use",
 					  ports[TRY_PORT_GATEWAY].host);
 	add_option(&options, "-machine", "none");
-	add_user_network(r, rack, &options);
 	for (int node = 1; node <= rack->node_count; node++) {
 		char *path = try_path(rack, node, "socket");
 
@@ -238,6 +235,7 @@ int try_start_node(struct remote *r, struct try_rack *rack, int node)
 		   node);
 	add_option(&options, "-device",
 		   "virtio-net-pci,netdev=cable,romfile=,mac=52:54:00:77:00:%02x", node);
+	add_user_network(r, rack, node, &options);
 	return spawn(r, rack, node, &options);
 }
 

@@ -1,9 +1,9 @@
 /*
  * cli/try_qemu_io.h - the QEMU processes of `paddock image try`. None needs root.
  *
- * One QEMU without a machine is the switch. It joins the nodes to QEMU's user network, which is their
- * gateway and name server, and forwards ports of 127.0.0.1 to them. Each node is a QEMU of its own, so any
- * node may be killed. All run in the folder of the trial cluster, and outlive the command.
+ * Each node is a QEMU of its own, so any node may be killed. Its eth0 leads to the switch, a QEMU without a
+ * machine, and so to the other nodes. Its eth1 is in QEMU's user network, which is its way out and forwards
+ * ports of 127.0.0.1 to it. All run in the cluster's folder, and outlive the command.
  */
 #ifndef PK_CLI_TRY_QEMU_IO_H
 #define PK_CLI_TRY_QEMU_IO_H
@@ -12,9 +12,10 @@
 #include "cli/remote_io.h"
 
 #define TRY_NODES_MAX 9
-#define TRY_NETWORK   "10.77.0." /* node N has the address TRY_NETWORK N */
-#define TRY_GATEWAY   TRY_NETWORK "254"
-#define TRY_DNS       TRY_NETWORK "253"
+#define TRY_NETWORK   "10.77.0."  /* node N has the address TRY_NETWORK N */
+#define TRY_UPLINK    "10.0.2.15" /* of every eth1; these three are QEMU's defaults */
+#define TRY_GATEWAY   "10.0.2.2"
+#define TRY_DNS       "10.0.2.3"
 
 enum try_port { TRY_PORT_API, TRY_PORT_GATEWAY, TRY_PORT_HTTP, TRY_PORT_SSH, TRY_PORT_COUNT };
 

@@ -7,3 +7,8 @@ node-check: $(PROGRAMS)
 .PHONY: placement-check
 placement-check: $(PROGRAMS)
 	@$(PROVE) tests/image/node/placement.py
+
+## make image-try    paddock image try without root, and settings that go back on a booted node; ONLY=one,three
+.PHONY: image-try
+image-try: image-staged
+	@$(PROVE) tests/image/trying.py
