@@ -14,12 +14,12 @@ from lab.basics import ROOT
 from lab.scenarios import Broken, expect, run, scenario
 
 sys.path.append(f"{ROOT}/image/builder")
-from guide import Operator, app_call, children, write_and_read  # noqa: E402
+from guide import SETTINGS, Operator, app_call, children, write_and_read  # noqa: E402
 from machine import AGENT, MARATHON, MASTER, NODE, STORE, TASK, Machine, Rack  # noqa: E402
-from releases import command, release  # noqa: E402
-from secure import PATIENT, step  # noqa: E402
+from releases import command, extension, release  # noqa: E402
+from secure import PATIENT, administrator, step  # noqa: E402
 from site_lab import CARDS, DEVICE, VLAN, Echo, Trunk, proxy_to, serving  # noqa: E402
-from tap import own_network  # noqa: E402
+from tap import DEVICE as RACK_DEVICE, own_network  # noqa: E402
 from tasks import ONCE  # noqa: E402
 
 NODE_IP = "10.100.0.1"
@@ -31,7 +31,9 @@ DISK_BYTES = 256 << 20
 DISKS = "/run/paddock-disks"
 SCSI_DATA = "scsi-hd,bus=scsi.0,drive=data,serial=DATA"
 SCRIPT = b"""#!/bin/sh
-cd $MESOS_SANDBOX; cat outer inner >>data/starts; env >environment; exec sleep 36000
+trap exit TERM
+cd $MESOS_SANDBOX; cat outer inner >>data/starts; env >environment
+sleep 36000 & wait
 """
 
 
@@ -54,6 +56,7 @@ def company(folder: Path, agents: set[str]) -> Iterator[tuple[list[str], list[st
     registry = Registry(str(folder))
     try:
         registry.push("app", layer({"serve": SCRIPT}), Cmd=["/serve"])
+        registry.push("engine", Cmd=["sleep", "36000"])
         tls = self_signed(folder / "tls", BEHIND_PROXY)
         front = Front(registry, tls)
         front.url = f"https://{BEHIND_PROXY}"
@@ -143,9 +146,18 @@ def check_missing_disk(operator: Operator, machine: Machine) -> None:
            machine.shell(f"head -2 {DISKS}/mount.data/starts").split(), ["outer", "inner"])
 
 
+def check_engine(machine: Machine, agents: set[str]) -> None:
+    features = "cat /var/lib/paddock/agent/containerizer/features"
+    machine.wait("the Engine", lambda: "docker" in machine.shell(features), 3)
+    deploy(machine, "engine", **ONCE, container={"type": "DOCKER", "docker": {"image": f"{BEHIND_PROXY}/engine"}})
+    expect("the proxy's clients", agents, {"paddock", "paddock-fetcher", "Go-http-client"})
+    machine.shell(f"grep engine {DISKS}/images/docker/image/*/repositories.json")
+    step("the Docker Engine")
+
+
 @scenario
 def site() -> None:
-    image = release("1.0")
+    image, engine = release("1.0"), extension("docker").update
     agents: set[str] = set()
     with own_network(), Rack() as rack, Trunk(machine := rack.add(image), 9000) as trunk:
         operator = Operator(rack)
@@ -176,12 +188,52 @@ def site() -> None:
             check_ports(machine)
             check_task(machine, uris)
             write_and_read([machine], "/before")
+            expect("the extension", operator.node("extend", machine, str(engine)).returncode, 0)
             machine.press_power_button()
 
             at = machine.devices.index(SCSI_DATA)
             del machine.devices[at - 1:at + 1]
             machine.power_on()
             check_missing_disk(operator, machine)
+            check_engine(machine, agents)
+
+
+@scenario
+def ipv6() -> None:
+    """A secure cluster without an IPv4 address: one founder, and a node that joins its store and runs the tasks."""
+    image = release("1.0")
+    with own_network(), administrator() as admin:
+        command("ip", "address", "flush", "dev", RACK_DEVICE)
+        command("ip", "address", "add", "fd77::fe/64", "dev", RACK_DEVICE, "nodad")
+        admin.paddock("cluster", "create", "secrets")
+        first, second = machines = [admin.rack.add(image) for _ in range(2)]
+        add_disk(first, "log", "virtio-blk-pci,serial=LOG")     # a secure store has another user
+        for machine, more in ((first, ["role=control", "members=fd77::1", "disk.log=LOG"]),
+                              (second, ["services=agent", "join=[FD77:0::1]"])):
+            machine.ip = f"[fd77::{machine.number}]"
+            seed = machine.seed.with_suffix(".img")
+            admin.paddock("image", "seed", seed, f"name={machine.name}", "net.eth1.dhcp=false",
+                          f"net.eth0.address=fd77::{machine.number}/64", "ports.allow=fd77::/64", "run.map=false",
+                          *SETTINGS, *PATIENT, *more)
+            machine.attach(seed, "seed")
+            machine.power_on()
+        for machine in machines:
+            machine.wait("health", lambda: "node.healthy" in machine.console())
+            expect("IPv4 addresses of cards", machine.shell("ip -4 -o address | grep eth || :"), "")
+        step(admin.until(first, "node", "status"))
+        admin.log_in(first)
+        admin.deploy(first, "web", cmd="exec busybox httpd -f -p [::]:$PORT0 -h /etc", portDefinitions=[{"port": 0}],
+                     labels={"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "web.example"},
+                     healthChecks=[{"protocol": "HTTP", "path": "/hostname", "intervalSeconds": 5,
+                                    "timeoutSeconds": 4, "maxConsecutiveFailures": 0}])
+
+        def served() -> Any:
+            with contextlib.suppress(*web.FAILURES):
+                answer = web.request("GET", f"http://{first.ip}/hostname", None, {"Host": "web.example"})
+                return answer.status == 200 and answer.text
+        expect("the app, through the other node's balancer", first.wait("the balancer", served, 2), "node2\n")
+        lookup = "nslookup -type=aaaa web.marathon.mesos fd77::1 || :"
+        second.wait("its name", lambda: "fd77::2" in second.shell(lookup), 2)
 
 
 if __name__ == "__main__":
