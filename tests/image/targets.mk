@@ -1,4 +1,4 @@
-.PHONY: image-test image-test-all image-secure image-closing image-mixed image-faults image-reproduce
+.PHONY: image-test image-test-all image-secure image-site image-closing image-mixed image-faults image-reproduce
 
 ## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
@@ -9,6 +9,11 @@ image-test: image-staged
 image-test-all: image-staged
 	@$(PROVE) tests/image/run.py
 	@ONLY=secure $(PROVE) tests/image/secure.py
+	@$(PROVE) tests/image/sites.py
+
+## make image-site    nodes with a bond, a VLAN, a proxy, limited ports and more disks; ONLY=site
+image-site: image-staged
+	@$(PROVE) tests/image/sites.py
 
 ## make image-secure   a node from paddock cluster create boots, and paddock security check has no finding
 image-secure: image-staged
