@@ -197,7 +197,9 @@ static void learn_master(struct marathon *m, const Mesos__MasterInfo *master)
 	m->master_url = NULL;
 	m->region = NULL;
 	if (master != NULL && master->hostname != NULL)
-		m->master_url = pk_asprintf("http://%s:%u/", master->hostname, master->port);
+		m->master_url = pk_asprintf(
+			strchr(master->hostname, ':') != NULL ? "http://[%s]:%u/" : "http://%s:%u/",
+			master->hostname, master->port);
 	if (master != NULL && master->domain != NULL && master->domain->fault_domain != NULL)
 		m->region = value_string(master->domain->fault_domain->region->name);
 }
