@@ -72,6 +72,18 @@ static void add_addressing(struct pk_buf *out, const json_t *seed, const char *l
 	add_lines(out, "DNS", link_list(seed, link, "dns"));
 }
 
+/* A server may give another address to another client identifier, so a link keeps that of 99-dhcp.network.
+ * Seeds of earlier versions can have DHCP links with `dns` or `gateway`, whose leases have networkd's own. */
+static void add_dhcp_identity(struct pk_buf *out, const json_t *seed, const char *link)
+{
+	bool has_old_lease = link_text(seed, link, "dhcp") == NULL &&
+			     (link_text(seed, link, "dns") != NULL ||
+			      link_text(seed, link, "gateway") != NULL);
+
+	if (link_uses_dhcp(seed, link) && !has_old_lease)
+		pk_buf_add_str(out, "\n[DHCPv4]\nClientIdentifier=mac\nUseHostname=no\n");
+}
+
 static void put_network(json_t *files, const json_t *seed, const struct pk_strs *links,
 			const char *link)
 {
@@ -93,6 +105,7 @@ static void put_network(json_t *files, const json_t *seed, const struct pk_strs 
 	} else {
 		add_addressing(&text, seed, link);
 		add_vlans(&text, links, link);
+		add_dhcp_identity(&text, seed, link);
 		add_routes(&text, seed, link);
 	}
 	put(files, by_mac ? "05" : "10", link, "network", &text);

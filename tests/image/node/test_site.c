@@ -126,6 +126,23 @@ static void test_a_seed_that_an_earlier_version_saved_still_boots(void **state)
 	assert_holds(file(files, NETWORK "10-ens18.network"), "Address=10.0.0.1/24\n");
 }
 
+static void test_a_card_keeps_its_dhcp_lease(void **state)
+{
+	json_auto_t *seed = accepted(FOUNDER,
+				     "net.eth0.100.address=10.0.0.1/24\nnet.eth1.mtu=9000\n"
+				     "net.eth2.dhcp=true\nnet.eth2.dns=::1\nnet.eth3.dns=::1");
+	json_auto_t *files = etc_system(seed);
+
+	(void)state;
+	assert_holds(file(files, NETWORK "10-eth0.network"),
+		     "DHCP=yes\nVLAN=eth0.100\n\n[DHCPv4]\nClientIdentifier=mac\n");
+	assert_holds(file(files, NETWORK "10-eth1.network"), "ClientIdentifier=mac\n");
+	assert_holds(file(files, NETWORK "10-eth2.network"), "ClientIdentifier=mac\n");
+	/* Earlier versions wrote this very file. */
+	assert_string_equal(file(files, NETWORK "10-eth3.network"),
+			    "[Match]\nName=eth3\n\n[Network]\nDHCP=yes\nDNS=::1\n");
+}
+
 static void test_links_are_checked_against_the_cards(void **state)
 {
 	static const char *const cases[][2] = {
@@ -274,6 +291,7 @@ int main(void)
 		cmocka_unit_test(test_a_vlan_on_a_bond_of_cards_known_by_mac),
 		cmocka_unit_test(test_refusals_name_the_cause),
 		cmocka_unit_test(test_a_seed_that_an_earlier_version_saved_still_boots),
+		cmocka_unit_test(test_a_card_keeps_its_dhcp_lease),
 		cmocka_unit_test(test_links_are_checked_against_the_cards),
 		cmocka_unit_test(test_the_fixed_address_may_move_but_not_vanish),
 		cmocka_unit_test(test_a_node_with_ipv6_alone),
