@@ -169,8 +169,15 @@ static char *built_image(void)
 /* Returns owned: the keys that all nodes share, or NULL with r->err. */
 static json_t *common_keys(struct remote *r, size_t first_key, int node_count)
 {
-	static const char *const own[] = { "name",    "address", "role",
-					   "members", "join",    "gateway.port" };
+	static const char *const own[] = { "name",
+					   "address",
+					   "role",
+					   "members",
+					   "join",
+					   "gateway.port",
+					   "net.eth0.address",
+					   "net.eth0.gateway",
+					   "net.eth0.dns" };
 	json_auto_t *keys = json_object();
 	struct pk_buf members = PK_BUF_INIT;
 
