@@ -62,7 +62,9 @@ static void add_tasks(struct marathon *m, struct instance *i, const json_t *task
 		i->started_at = most(i->started_at, value_int(task, "startedAt"));
 		json_array_foreach (value_at(task, "addresses"), a, ip)
 			add_address(i, json_string_value(ip));
-		takeover_allow(&m->takeover, value_str(task, "id"));
+		/* A task that runs although the state says that it has ended is a stray. */
+		if (!calls_state_ended(i->tasks[k].state))
+			takeover_allow(&m->takeover, value_str(task, "id"));
 	}
 	i->phase = instance_phase(i);
 	if (i->phase == PHASE_STAGING)

@@ -235,6 +235,9 @@ void status_update(struct marathon *m, const Mesos__TaskStatus *status)
 		update_unknown(m, status);
 	else
 		update_known(m, i, task, status);
+	/* An imported instance may name a stray as its ended task. */
+	if (calls_state_ended(status->state))
+		takeover_unlist(&m->takeover, status->task_id->value);
 	calls_acknowledge(&m->calls, status);
 }
 

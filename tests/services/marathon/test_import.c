@@ -19,16 +19,17 @@ static json_t *service(const char *id, json_t *more)
 			 definition);
 }
 
-static json_t *instance(const char *service_id, const char *id, const char *task, json_t *volumes)
+static json_t *instance(const char *service_id, const char *id, const char *task, const char *state,
+			json_t *volumes)
 {
 	return json_pack("{ss ss si si s{ss ss} s[{ss ss ss}] so*}", "id", id, "service",
 			 service_id, "version", 1000, "incarnation", volumes != NULL ? 2 : 0,
 			 "place", "@id", "a0", "@hostname", "a0", "tasks", "id", task, "name",
-			 "_app", "state", "TASK_RUNNING", "volumes", volumes);
+			 "_app", "state", state, "volumes", volumes);
 }
 
 /* Returns owned: the request that imports /web, and /db with a volume. The world's framework is always "f". */
-static char *import_line(void)
+static char *import_line(const char *db_state)
 {
 	json_t *resident = json_pack("{s{s[{ss s{si}}]}}", "container", "volumes", "containerPath",
 				     "d", "persistent", "size", 1);
@@ -38,8 +39,8 @@ static char *import_line(void)
 		"marathon", "frameworkId", "f", "framework", "state", "disconnected", "name",
 		"marathon", "user", "nobody", "roles", "r", "groups", "id", "/empty", "services",
 		service("/web", json_object()), service("/db", resident), "instances",
-		instance("/web", "web.marathon-" WEB_UUID, WEB_TASK, NULL),
-		instance("/db", "db.marathon-" DB_UUID, DB_TASK, volumes));
+		instance("/web", "web.marathon-" WEB_UUID, WEB_TASK, "TASK_RUNNING", NULL),
+		instance("/db", "db.marathon-" DB_UUID, DB_TASK, db_state, volumes));
 	struct pk_buf line = PK_BUF_INIT;
 
 	pk_buf_add_str(&line, "POST /v2/import ");
@@ -91,13 +92,18 @@ static void add_old_tasks(struct world *w)
 	add_running(w, DB_TASK, "db." DB_UUID);
 }
 
-static void import(struct world *w)
+static void import_with(struct world *w, const char *db_state)
 {
-	char *line = import_line();
+	char *line = import_line(db_state);
 	json_auto_t *answer = world_request(w, line);
 
 	assert_string_equal(value_str(answer, "body.outcome"), "imported");
 	free(line);
+}
+
+static void import(struct world *w)
+{
+	import_with(w, "TASK_RUNNING");
 }
 
 /* The scheduler dies after `count` of its effects, and another leads. */
@@ -173,6 +179,24 @@ static void test_strays_are_left_alone_until_each_is_confirmed(void **state)
 	world_release(&w);
 }
 
+static void test_a_task_that_the_state_calls_ended_is_a_stray(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	import_with(&w, "TASK_UNKNOWN");
+	add_old_tasks(&w);
+	crash_after(&w, SIZE_MAX);
+	story_expect(&w, "wait 30");
+	story_expect(&w, "GET /v2/import -> 200 {\"unknown\": [{\"id\": \"" DB_TASK "\"}]}");
+	assert_non_null(json_object_get(w.tasks, DB_TASK));
+	story_expect(&w, "POST /v2/import/confirm {\"ids\": [\"" DB_TASK "\"]} -> 200");
+	story_expect(&w, "wait 30");
+	assert_null(json_object_get(w.tasks, DB_TASK));
+	world_release(&w);
+}
+
 static void test_a_replaced_task_that_returns_needs_no_confirmation(void **state)
 {
 	struct world w;
@@ -217,6 +241,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_an_import_that_is_cut_off_anywhere_can_be_run_again),
 		cmocka_unit_test(test_strays_are_left_alone_until_each_is_confirmed),
+		cmocka_unit_test(test_a_task_that_the_state_calls_ended_is_a_stray),
 		cmocka_unit_test(test_a_replaced_task_that_returns_needs_no_confirmation),
 		cmocka_unit_test(test_a_scheduler_that_awaits_an_import_shows_no_empty_list),
 	};
