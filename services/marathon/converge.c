@@ -7,6 +7,7 @@
 #include "marathon/launch.h"
 #include "marathon/move.h"
 #include "marathon/trace.h"
+#include "marathon/volumes.h"
 
 #define ROUNDING 1e-9 /* 0.07 * 100 is a little more than 7 in binary */
 
@@ -199,6 +200,19 @@ static void review_gate(struct marathon *m, struct change *change, const struct 
 		deploy_promote(m, change);
 }
 
+/* Returns whether an old instance has an external volume that keeps every new instance from starting. */
+static bool is_blocked_by_old(const struct marathon *m, const struct service *s)
+{
+	const struct instance *i;
+
+	if (s->active->external_volumes == NULL)
+		return false;
+	TAILQ_FOREACH (i, &s->instances, next)
+		if (standing_of(m, i) == STANDING_OLD && volumes_conflict(s->active, i->spec))
+			return true;
+	return false;
+}
+
 static bool restart(struct marathon *m, struct service *s, const struct census *c)
 {
 	struct bounds b = bounds_of(s->active);
@@ -213,7 +227,8 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 
 	stop_some(m, s, STANDING_FRESH, c->fresh, c->fresh - instances);
 	stop_some(m, s, STANDING_OLD, c->old,
-		  least(c->old - old_min, c->old - c->old_good + spare));
+		  is_blocked_by_old(m, s) ? c->old
+					  : least(c->old - old_min, c->old - c->old_good + spare));
 	if (gated && c->fresh >= fresh_max)
 		hold(m, s, c);
 	else

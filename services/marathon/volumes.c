@@ -37,6 +37,11 @@ static const char *contested_volume(const struct spec *a, const struct spec *b)
 	return NULL;
 }
 
+bool volumes_conflict(const struct spec *a, const struct spec *b)
+{
+	return contested_volume(a, b) != NULL;
+}
+
 const struct instance *volumes_holder(const struct marathon *m, const struct spec *spec,
 				      const char **name)
 {

@@ -24,6 +24,8 @@ json_t *volumes_of_definition(const json_t *definition);
  * that volume. Returns NULL if the launch may go ahead. */
 const struct instance *volumes_holder(const struct marathon *m, const struct spec *spec,
 				      const char **name);
+/* Returns whether tasks of the two specs cannot run at the same time, because of a volume that both have. */
+bool volumes_conflict(const struct spec *a, const struct spec *b);
 /* Returns whether the instance must not be forgotten, because it may still use a volume that is not shared. */
 bool volumes_are_held(const struct instance *i);
 /* Appends what a launch of the spec waits for, as the object of "waits for". volumes_holder must find a holder. */

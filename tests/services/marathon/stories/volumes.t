@@ -46,6 +46,17 @@ PUT /v2/apps/new {"container": {"volumes": [{"containerPath": "d", "external": {
 wait 10
 GET /v2/volumes -> 200 {"volumes": [{"owner": "/new", "apps": ["/new", "/reader"], "tasks": [{}, {}, {}]}]}
 
+# The old task stops first even if the new version shares the volume, and so may ask for a rolling update.
+POST /v2/apps {"id": "own", "cmd": "x", "container": {"volumes": [{"containerPath": "d", "external": {"name": "u"}}]}} -> 201
+wait 5
+PUT /v2/apps/own {"upgradeStrategy": {"minimumHealthCapacity": 1, "maximumOverCapacity": 1},
+  "container": {"volumes": [{"containerPath": "d", "external": {"name": "u", "shared": true}}]}} -> 200
+wait 10
+GET /v2/deployments -> 200 []
+DELETE /v2/apps/own -> 200
+wait 5
+DELETE /v2/volumes?name=u -> 204
+
 # The record outlives the apps, until somebody names it.
 DELETE /v2/groups?force=true -> 200
 wait 5
