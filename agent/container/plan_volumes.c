@@ -71,6 +71,9 @@ static int from_plugin(struct planner *p, Ct__Mount *m, const char *name)
 
 static int from_driver(struct planner *p, Ct__Mount *m, const char *name, const char *driver)
 {
+	/* The Engine passes any name to a plugin, and the grant "shop-*" covers shop-a/../bank. */
+	if (climbs(p, name))
+		return PLAN_REFUSE(p, "The name of the volume '%.200s' has the part '..'", name);
 	m->driver = driver;
 	if (p->engine) {
 		m->kind = CT__MOUNT__KIND__DOCKER_VOLUME;
@@ -81,7 +84,7 @@ static int from_driver(struct planner *p, Ct__Mount *m, const char *name, const 
 	if (!p->engine && plugin_is_driver_name(driver))
 		return PLAN_REFUSE(p,
 				   "An external volume's name has 1 to %d bytes, no control "
-				   "character and no part '..': '%.200s'",
+				   "character, and more than dots and slashes: '%.200s'",
 				   PLUGIN_VOLUME_BYTES_MAX, name);
 	if (!p->engine)
 		return PLAN_REFUSE(p,

@@ -5,8 +5,11 @@
 
 #include "tests/agent/container/fixture.h"
 
-#define DOCKER(rest)     "{'type':'DOCKER','docker':{'image':'a'" rest "}}"
-#define PARAMETER(k, v)  DOCKER(",'parameters':[{'key':'" k "','value':'" v "'}]")
+#define DOCKER(rest)    "{'type':'DOCKER','docker':{'image':'a'" rest "}}"
+#define PARAMETER(k, v) DOCKER(",'parameters':[{'key':'" k "','value':'" v "'}]")
+#define DOCKER_VOLUME(name)                                                                        \
+	"{'type':'DOCKER','docker':{'image':'a'},'volumes':[{'mode':'RW','container_path':'/d',"   \
+	"'source':{'docker_volume':{'driver':'nfs','name':'" name "'}}}]}"
 #define MESOS(rest)      "{'type':'MESOS'," rest "}"
 #define IMAGE            "'mesos':{'image':{'type':'DOCKER','docker':{'name':'a'}}}"
 #define VOLUME(to, rest) MESOS("'volumes':[{'mode':'RW','container_path':'" to "'," rest "}]")
@@ -192,6 +195,15 @@ static void test_host_paths_lie_in_those_of_the_flag(void **state)
 	}
 }
 
+static void test_no_volume_name_climbs_under_the_engine(void **state)
+{
+	(void)state;
+	setup.docker = true;
+	assert_non_null(plan(DOCKER_VOLUME("shop/db"), NULL));
+	assert_null(plan(DOCKER_VOLUME("shop/../bank"), NULL));
+	assert_non_null(strstr(err.text, "has the part '..'"));
+}
+
 static void test_an_env_file_names_its_wrong_line(void **state)
 {
 	Ct__Command command = CT__COMMAND__INIT;
@@ -347,6 +359,7 @@ int main(void)
 		TEST(test_a_task_of_another_user_cannot_choose_its_user),
 		TEST(test_nothing_leads_an_unprivileged_task_to_root),
 		TEST(test_host_paths_lie_in_those_of_the_flag),
+		TEST(test_no_volume_name_climbs_under_the_engine),
 		TEST(test_an_env_file_names_its_wrong_line),
 		TEST(test_an_image_gets_the_operators_variables_but_no_path_of_the_host),
 		TEST(test_limits_go_over_requests),
