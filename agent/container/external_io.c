@@ -287,8 +287,11 @@ static int call_mount(struct record *r, Ct__ExternalMount *mount, struct pk_err 
 	struct plugin_answer answer = { 0 };
 
 	mount->phase = CT__EXTERNAL_MOUNT__PHASE__ASKED;
-	if (record_save_state(r, err) != 0)
+	if (record_save_state(r, err) != 0) {
+		/* A plugin that counts its mounts would take an Unmount for that of another task. */
+		mount->phase = CT__EXTERNAL_MOUNT__PHASE__NONE;
 		return err->code;
+	}
 	int rc = call(&plugin, "VolumeDriver.Mount",
 		      plugin_request(r->a, mount->name, r->name, NULL), &answer, err);
 
