@@ -34,6 +34,8 @@ static void limit_environment(void)
 	*next = NULL;
 }
 
+/* The command runs outside the container. So it leaves the sandbox, where a relative entry of its PATH or its
+ * class path would find files that the task has fetched. */
 static PK_NORETURN void exec_hadoop(const char *program, const char *uri, int out, int messages)
 {
 	int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -41,7 +43,7 @@ static PK_NORETURN void exec_hadoop(const char *program, const char *uri, int ou
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	setpgid(0, 0);
 	limit_environment();
-	if (dup2(nothing, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0 &&
+	if (chdir("/") == 0 && dup2(nothing, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0 &&
 	    dup2(messages, STDERR_FILENO) >= 0)
 		execlp(program, program, "fs", "-cat", uri, (char *)NULL);
 	dprintf(messages,

@@ -23,6 +23,7 @@ KEY_ID, SECRET, REGION, TOKEN = "test-id", "test/secret", "eu-test-1", "test-tok
 BODY = b"0123456789" * 1000
 HADOOP = """#!/bin/sh
 echo "WARN a line that is not the cause" >&2
+[ "$(pwd)" = / ] || { echo "started in the sandbox" >&2; exit 1; }
 [ "$1 $2" = "fs -cat" ] && [ -z "$AGENT_SECRET" ] && [ "$3" = hdfs://names/app.txt ] && exec echo from hdfs
 echo "cat: $3: No such file or directory" >&2
 exit 1
