@@ -161,6 +161,23 @@ static int check_external(struct remote *r, const struct survey *s, const json_t
 	return 0;
 }
 
+/* The scheduler never releases a reservation that an import has left alone, so wipe_instance would do nothing. */
+static int check_not_stray(struct remote *r, const json_t *volume)
+{
+	json_auto_t *import = NULL;
+	char *id = pk_asprintf("reservation:%s", doc_text(volume, "instance"));
+	int rc = 0;
+
+	if (remote_scheduler(r, &(struct request){ .target = "/v2/import" }, &import) == 0 &&
+	    doc_find(value_at(import, "unknown"), "id", id) != NULL)
+		rc = pk_err_set(&r->err, PK_EEXIST,
+				"%s was left alone by an import: paddock import confirm %s "
+				"destroys it",
+				doc_text(volume, "name"), id);
+	free(id);
+	return rc;
+}
+
 static int check_persistent(struct remote *r, const struct survey *s, const json_t *volume,
 			    const json_t *chosen)
 {
@@ -183,7 +200,7 @@ static int check_persistent(struct remote *r, const struct survey *s, const json
 					  "instance: name both",
 					  name, doc_text(other.at, "name"));
 	}
-	return 0;
+	return check_not_stray(r, volume);
 }
 
 /* Fills `chosen` with the volumes of the command line, if every one of them can be removed. */

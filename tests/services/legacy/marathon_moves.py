@@ -154,6 +154,8 @@ def unknown_things_wait_for_a_person() -> None:
         new.run("confirm", stray_task)
         until("the task to be killed", lambda: stray_task not in running(old.id))
         expect("the volume of the same name", stray_volume in volumes("strays"), True)
+        says(paddock("volume", "rm", stray_volume, f"--marathon=127.0.0.1:{new.daemon.port}",
+                     f"--master=127.0.0.1:{cluster().masters[0].port}", status=1), "left alone by an import")
         new.run("confirm", f"reservation:{stray_task}")
         until("the volume to be destroyed", lambda: volumes("strays") == {kept["persistenceId"]})
 
