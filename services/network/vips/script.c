@@ -79,6 +79,14 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 		      "oifname \"%s\" ip saddr != %s snat ip to %s\n"
 		      "}\n}\n",
 		      t->vxlan, range.text, address_text(t->gateway).text);
+	/* The kernel gives each container a link-local IPv6 address, by which its neighbours on the bridge would
+	 * get past its policy. */
+	pk_buf_printf(out,
+		      "table " OVERLAY " {\nchain forward {\n"
+		      "type filter hook forward priority filter;\n"
+		      "meta nfproto ipv6 iifname \"%s\" oifname \"%s\" drop\n"
+		      "}\n}\n",
+		      t->bridge, t->bridge);
 	write_peers(t, AF_INET, out);
 	write_peers(t, AF_INET6, out);
 }

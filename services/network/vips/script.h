@@ -2,7 +2,7 @@
  * vips/script.h - the commands for nftables. A core.
  *
  *     table ip paddock_services     VIPs and policies; a change touches only elements of sets
- *     table inet paddock_overlay    masquerading for the overlay, and the guard of its UDP port
+ *     table inet paddock_overlay    masquerading for the overlay, the guard of its UDP port, and no IPv6
  *
  * Each script is one transaction. It holds numbers and fixed words, and never a text from a user.
  */

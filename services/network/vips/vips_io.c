@@ -20,7 +20,7 @@
 /* The pause between two sweeps is at least this long, and at least so many times as long as the last took. */
 #define SWEEP_PAUSE_MS  100
 #define SWEEP_PAUSES    4
-#define BRIDGE_FILTER   "/proc/sys/net/bridge/bridge-nf-call-iptables"
+#define BRIDGE_FILTER   "/proc/sys/net/bridge/bridge-nf-call-"
 
 enum {
 #define METRIC(id, ...) id,
@@ -185,13 +185,13 @@ void vips_set_tunnel(struct vips *v, const struct tunnel *t)
 /* ---- the bridge ---- */
 
 /* Returns 0 or an errno. */
-static int turn_on_bridge_filter(void)
+static int turn_on(const char *path)
 {
-	int fd = open(BRIDGE_FILTER, O_RDWR | O_CLOEXEC), failure = 0;
+	int fd = open(path, O_RDWR | O_CLOEXEC), failure = 0;
 	char value = '0';
 
 	if (fd < 0)
-		fd = open(BRIDGE_FILTER, O_RDONLY | O_CLOEXEC);
+		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return errno;
 	if (read(fd, &value, 1) != 1 || (value != '1' && pwrite(fd, "1", 1, 0) != 1))
@@ -208,14 +208,16 @@ static void on_modprobe_ended(void *owner, int64_t exit_status, int term_signal)
 	net_timer_start(v->repair_timer, 0, v->repair_ms);
 }
 
-/* Without this setting, packets between two containers of one bridge pass neither VIPs nor policies. */
+/* Without these settings, packets between two containers of one bridge pass neither VIPs nor policies. */
 static void filter_bridge(void *owner)
 {
 	static const char *const argv[] = { "modprobe", "br_netfilter", NULL };
 	struct vips *v = owner;
 	struct pk_err err = PK_ERR_INIT;
-	int failure = turn_on_bridge_filter();
+	int failure = turn_on(BRIDGE_FILTER "iptables");
 
+	if (failure == 0)
+		failure = turn_on(BRIDGE_FILTER "ip6tables");
 	v->bridge_is_unfiltered = failure != 0;
 	if (failure == ENOENT && v->modprobe == NULL)
 		v->modprobe = net_proc_spawn(v->loop, &(struct net_proc_opts){ .argv = argv },
@@ -234,9 +236,8 @@ const char *vips_trouble(const struct vips *v)
 		return table_trouble(v->services);
 	if (v->bridge_is_unfiltered)
 		return "VIPs and policies do not hold between the containers of this node: load "
-		       "the "
-		       "kernel module br_netfilter, and set net.bridge.bridge-nf-call-iptables to "
-		       "1";
+		       "the kernel module br_netfilter, and set net.bridge.bridge-nf-call-iptables "
+		       "and net.bridge.bridge-nf-call-ip6tables to 1";
 	if (v->in_force != NULL)
 		return NULL;
 	return vip_feed_trouble(v->feed) != NULL ? vip_feed_trouble(v->feed)

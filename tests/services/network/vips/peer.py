@@ -26,7 +26,7 @@ PACE_SECONDS = 0.05
 
 def address(target: str) -> tuple[str, int]:
     host, _, port = target.rpartition(":")
-    return socket.gethostbyname(host), int(port)
+    return host if ":" in host else socket.gethostbyname(host), int(port)
 
 
 def request(connection: socket.socket) -> str:

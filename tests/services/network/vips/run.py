@@ -65,6 +65,15 @@ def a_policy_holds_on_one_node_and_across_nodes(c: VipCluster, web_task: web.Jso
     expect_end(c.check("/db", "/third:1"), "port", "Nothing listens")   # answers to a guarded task pass
 
 
+def ipv6_is_no_way_around_a_policy(c: VipCluster, third: web.Json) -> None:
+    """The kernel gives each container a link-local address. A packet that reached the closed port would be refused."""
+    task = next(task for task in c.marathon.tasks("/db") if task["host"] == third["host"])
+    links = json.loads(c.overlay.node_of(task).inside(address_of(task), "ip -j -6 address show dev eth0"))
+    for address in (found["local"] for link in links for found in link["addr_info"]):
+        got = c.inside(third, f"get {address}%eth0:9", 0.3)[0]
+        expect(f"a blocked app by IPv6 ({got})", got.endswith(("timed out", "No route to host")), True)
+
+
 def a_check_names_each_end(c: VipCluster) -> None:
     c.wait_name("db")
     expect_end(c.check("/shop/web", DB), "open", "accepts connections")
@@ -149,6 +158,7 @@ def rules() -> None:
             client("/shop/web", "n2"), client("/third", "n2"), host_app("/plain", "/plain:80", "n1"))
         vips_spread_by_tcp_and_udp(c, web_task)
         a_policy_holds_on_one_node_and_across_nodes(c, web_task, third)
+        ipv6_is_no_way_around_a_policy(c, third)
         a_check_names_each_end(c)
         flushed_rules_come_back(c, web_task)
         a_task_outlives_its_connections(c, web_task)
