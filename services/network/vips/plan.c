@@ -15,6 +15,7 @@ struct ask {
 struct member {
 	const char *service;
 	uint32_t address;
+	uint32_t policy; /* the number of the last policy that has listed it */
 };
 
 struct making {
@@ -255,7 +256,7 @@ static struct pk_buf list_members(const struct making *m)
 	struct pk_buf members = PK_BUF_INIT;
 
 	for (const struct directory_instance *i = m->d->instances; i != NULL; i = i->hh.next) {
-		const struct member member = { i->service, i->address };
+		const struct member member = { i->service, i->address, 0 };
 
 		if (i->mode == NETWORK_MODE_CONTAINER &&
 		    address_is_in(i->address, m->site->overlay))
@@ -265,12 +266,16 @@ static struct pk_buf list_members(const struct making *m)
 	return members;
 }
 
-/* Lets the instances of an app, or of all apps in a group, pass the policy. With `own` it also guards them. */
-static void add_members(struct making *m, const struct pk_buf *members,
-			const struct directory_service *s, const char *id, bool own)
+/*
+ * Lets the instances of an app, or of all apps in a group, pass the policy. With `own` it also guards them.
+ * Returns false if there was no room for some of them.
+ */
+static bool add_members(struct making *m, struct pk_buf *members, const struct directory_service *s,
+			const char *id, bool own)
 {
-	const struct member *all = (const void *)members->data;
+	struct member *all = (void *)members->data;
 	size_t count = members->len / sizeof(*all), low = 0, high = count;
+	bool has_all = true;
 
 	while (low < high) {
 		size_t middle = (low + high) / 2;
@@ -281,9 +286,11 @@ static void add_members(struct making *m, const struct pk_buf *members,
 			high = middle;
 	}
 	for (size_t k = low; k < count && strncmp(all[k].service, id, strlen(id)) == 0; k++) {
-		if (own ? strcmp(all[k].service, id) != 0
-			: !directory_id_is_within(all[k].service, id))
+		if (all[k].policy == s->number ||
+		    (own ? strcmp(all[k].service, id) != 0
+			 : !directory_id_is_within(all[k].service, id)))
 			continue;
+		all[k].policy = s->number;
 		if (own)
 			add_element(m, (struct element){ ELEMENT_GUARDED,
 							 { all[k].address },
@@ -293,11 +300,9 @@ static void add_members(struct making *m, const struct pk_buf *members,
 							 { s->number, all[k].address },
 							 { 0 } });
 		else
-			add_problem(m->p, s->id,
-				    "The network policy of %s blocks some tasks that it should "
-				    "allow, because a node holds at most %d entries.",
-				    s->id, PLAN_ELEMENTS_MAX);
+			has_all = false;
 	}
+	return has_all;
 }
 
 static void add_policies(struct making *m)
@@ -315,10 +320,16 @@ static void add_policies(struct making *m)
 			members = list_members(m);
 		json_object_set(m->p->policies, s->id, s->policy);
 		add_element(m, (struct element){ ELEMENT_POLICY, { s->number }, { 0 } });
-		add_members(m, &members, s, s->id, true);
+		bool has_all = add_members(m, &members, s, s->id, true);
 		json_array_foreach (sources, k, source)
-			if (json_is_string(source))
-				add_members(m, &members, s, json_string_value(source), false);
+			if (has_all && json_is_string(source))
+				has_all = add_members(m, &members, s, json_string_value(source),
+						      false);
+		if (!has_all)
+			add_problem(m->p, s->id,
+				    "The network policy of %s blocks some tasks that it should "
+				    "allow, because a node holds at most %d entries.",
+				    s->id, PLAN_ELEMENTS_MAX);
 	}
 	pk_buf_release(&members);
 }

@@ -182,6 +182,21 @@ static void test_a_policy_lists_a_group_but_not_its_namesakes(void **state)
 	assert_true(strstr(script, "guarded") < strstr(script, "delete chain"));
 }
 
+static void test_a_task_that_a_policy_lists_many_times_takes_one_entry(void **state)
+{
+	struct node *n = *state;
+	json_t *from = json_array();
+
+	for (uint32_t k = 0; k < PLAN_ELEMENTS_MAX / 1000 + 1; k++)
+		instance(n, address_text(site.overlay.first + 2 + k).text, "/web", "serving", NULL);
+	for (int k = 0; k < 1000; k++)
+		json_array_append_new(from, json_string("/"));
+	update(n, "services", json_pack("{ss s{so}}", "id", "/greedy", "policy", "from", from));
+	service(n, "/db", NULL, 0, "/web");
+	assert_int_equal(json_object_size(n->plan->problems), 0);
+	assert_holds(pk_buf_str(&n->script), "sources_2 {\n10.208.0.2,");
+}
+
 static void test_an_update_that_the_whole_state_includes_is_skipped(void **state)
 {
 	struct node *n = *state;
@@ -349,6 +364,7 @@ int main(void)
 		ON_A_NODE(test_each_network_mode_has_its_own_way_to_a_backend),
 		ON_A_NODE(test_the_app_that_asked_first_keeps_a_vip),
 		ON_A_NODE(test_a_policy_lists_a_group_but_not_its_namesakes),
+		ON_A_NODE(test_a_task_that_a_policy_lists_many_times_takes_one_entry),
 		ON_A_NODE(test_an_update_that_the_whole_state_includes_is_skipped),
 		ON_A_NODE(test_an_instance_is_busy_until_its_connections_end_or_the_time_is_up),
 		ON_A_NODE(test_a_udp_flow_leaves_a_backend_that_has_left),
