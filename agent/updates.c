@@ -2,6 +2,7 @@
 #include "agent/agent_impl.h"
 
 #include "base/mutant.h"
+#include "container/overlay.h"
 #include "mesosproto/task_trace.h"
 
 /* Unacknowledged updates of one task. At this limit the newest replaces the one before it. */
@@ -49,6 +50,31 @@ static void remember_status(Checkpoint__Task *saved, const Mesos__TaskStatus *s)
 	FIELD_PUSH(saved, received, heap_message(&uuid));
 }
 
+static bool is_on_overlay(const Mesos__ContainerInfo *info)
+{
+	for (size_t i = 0; info != NULL && i < info->n_network_infos; i++) {
+		const char *name = info->network_infos[i]->name;
+
+		if (name != NULL && strcmp(name, OVERLAY_NETWORK) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Network policies trust the addresses on the overlay, so an executor may name neither an address nor
+ * another executor's container. */
+static void drop_claimed_addresses(const struct ag_task *t, Mesos__ContainerStatus *status)
+{
+	const Mesos__ContainerID *root = status->container_id;
+
+	while (root != NULL && root->parent != NULL)
+		root = root->parent;
+	if (root != NULL && strcmp(root->value, t->executor->saved->container_id->value) != 0)
+		status->container_id = NULL;
+	status->network_infos = NULL;
+	status->n_network_infos = 0;
+}
+
 /* Adds what only the agent knows. */
 static void complete_status(struct agent *a, const struct ag_task *t, Mesos__TaskStatus *s)
 {
@@ -75,6 +101,8 @@ static void complete_status(struct agent *a, const struct ag_task *t, Mesos__Tas
 				      ? message_copy(s->container_status, &a->scratch)
 				      : message_new(&mesos__container_status__descriptor,
 						    &a->scratch);
+	if (is_on_overlay(t->executor->saved->info->container))
+		drop_claimed_addresses(t, s->container_status);
 	if (s->container_status->container_id == NULL)
 		s->container_status->container_id = t->executor->saved->container_id;
 	if (a->out.describe != NULL)

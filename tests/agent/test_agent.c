@@ -85,6 +85,22 @@ static size_t records_on_disk(void)
 	return count;
 }
 
+static void test_an_executor_on_the_overlay_cannot_claim_an_address(void **state)
+{
+	f = *state;
+	deliver("{" FRAMEWORK
+		",'task':{" TASK("a") ",'executor':{'executor_id':{'value':'E'},"
+				      "'command':{'value':'mine'},'container':{'type':'MESOS','"
+				      "network_infos':[{'name':'dcos'}]}}}}");
+	call("{" IDS ",'type':'UPDATE','update':{'status':{'task_id':{'value':'a'},"
+	     "'state':'TASK_RUNNING','source':'SOURCE_EXECUTOR','uuid':" UUID(
+		     "B") ","
+			  "'container_status':{'container_id':{'value':'other'},"
+			  "'network_infos':[{'ip_addresses':[{'ip_address':'10.208.0.9'}]}]}}}}");
+	assert_int_equal(f->sent->container_status->n_network_infos, 0);
+	assert_string_equal(f->sent->container_status->container_id->value, f->container);
+}
+
 static void test_updates_go_one_at_a_time_and_are_repeated(void **state)
 {
 	f = *state;
@@ -478,6 +494,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_updates_go_one_at_a_time_and_are_repeated),
+		TEST(test_an_executor_on_the_overlay_cannot_claim_an_address),
 		TEST(test_a_flood_of_updates_is_bounded_and_keeps_the_last),
 		TEST(test_repeated_and_foreign_orders_start_nothing),
 		TEST(test_an_id_can_be_used_again_at_once),
