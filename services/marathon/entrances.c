@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "framework/vip.h"
 #include "marathon/engine.h"
 
 #define LABEL_PREFIX    "HAPROXY_"
@@ -132,8 +133,30 @@ static void add_labels(json_t *all, const char *framework, const json_t *labels)
 	}
 }
 
+/*
+ * A name's address is a short hash, so it is easy to find a second name with the same address, whose app would
+ * get the first one's clients. The scheduler does not know the nodes' --vip_network, and assumes the default.
+ */
+static void add_vip_address(json_t *all, const char *framework, const char *label)
+{
+	char *domain = pk_strdup(framework);
+	struct vip_network network;
+	struct vip vip;
+
+	for (char *c = domain; *c != '\0'; c++)
+		*c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
+	if (vip_network_parse(&network, VIP_NETWORK_KERNEL, &PK_ERR_INIT) == 0 &&
+	    vip_parse(&vip, label, domain, network)) {
+		char *at = pk_asprintf("%s:%u", vip.ip, vip.port);
+
+		add(all, "a VIP whose address is ", at, vip.name);
+		free(at);
+	}
+	free(domain);
+}
+
 /* The label VIP_0=/shop/web:80 asks for the name shopweb. */
-static void add_vips(json_t *all, const json_t *labels)
+static void add_vips(json_t *all, const char *framework, const json_t *labels)
 {
 	const char *key;
 	json_t *value;
@@ -150,6 +173,7 @@ static void add_vips(json_t *all, const json_t *labels)
 				pk_buf_add_u8(&name, (uint8_t)*c);
 		bool is_address = strspn(pk_buf_str(&name), "0123456789.") == name.len;
 		add(all, is_address ? ADDRESS_VIP : "the VIP ", pk_buf_str(&name), colon);
+		add_vip_address(all, framework, text);
 		pk_buf_release(&name);
 	}
 }
@@ -168,7 +192,7 @@ json_t *entrances_of(const struct marathon_options *o, const json_t *workload)
 	for (size_t k = 0; k < json_array_size(service_ports); k++)
 		add_port(all, (long)value_int(json_array_get(service_ports, k), member));
 	for (size_t k = 0; k < json_array_size(ports); k++)
-		add_vips(all, value_at(json_array_get(ports, k), "labels"));
+		add_vips(all, o->framework_name, value_at(json_array_get(ports, k), "labels"));
 	free(name);
 	return all;
 }
@@ -233,7 +257,7 @@ static bool check_labels(const struct spec *from, const struct spec *to, struct 
 /* A balancer that bound one of these would take the place of one of the machine's own daemons. */
 static bool is_reserved_port(const struct marathon_options *o, long port)
 {
-	static const long ours[] = { 2181, 2281, 2888, 3888, 4400, 5050, 5051,
+	static const long ours[] = { 2181, 2281, 2888, 3888, 4400, 5050, 5051, 5054,
 				     7443, 8080, 8123, 9090, 9091, 9443, 9444 };
 
 	if (port >= o->port_min && port <= o->port_max)

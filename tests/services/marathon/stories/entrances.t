@@ -1,7 +1,7 @@
 # The names and ports of one group's app cannot be taken by another group, however they are spelled.
 as bob operator:/bank operator:/my-shop
 POST /v2/apps {"id": "/bank/web", "cmd": "serve", "instances": 0, "labels": {"HAPROXY_0_VHOST": "bank.example"},
-  "portDefinitions": [{"port": 7000, "labels": {"VIP_0": "/bank/web:80"}}]} -> 201
+  "portDefinitions": [{"port": 7000, "labels": {"VIP_0": "/bank/web:80", "VIP_1": "/pay885:80"}}]} -> 201
 POST /v2/apps {"id": "/my-shop/web", "cmd": "serve", "instances": 0} -> 201
 POST /v2/apps {"id": "/bank/api", "cmd": "serve", "labels": {"HAPROXY_0_VHOST": "bank.example", "HAPROXY_0_PATH": "/api"}} -> 201
 wait 3
@@ -22,6 +22,10 @@ PUT /v2/apps/shop/a {"cmd": "x", "portDefinitions": [{"labels": {"vip_1": "BankW
 PUT /v2/apps/shop/a {"cmd": "x", "portDefinitions": [{"labels": {"VIP_0": "127.128.0.9:80"}}]} -> 403
 POST /v2/pods {"id": "/shop/p", "containers": [{"name": "a", "exec": {"command": {"shell": "x"}},
   "endpoints": [{"name": "e", "hostPort": 0, "labels": {"VIP_0": "/bankweb:80"}}]}]} -> 403
+# The names pay885 and cart5425 have the same address.
+PUT /v2/apps/shop/a {"cmd": "x", "portDefinitions": [{"labels": {"VIP_0": "/cart5425:80"}}]} -> 403
+  {"message": "~a VIP whose address is 10.237.104.150:80"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [5054]} -> 403 {"message": "~use 0"}
 PUT /v2/apps/shop/web-my {"cmd": "x"} -> 403 {"message": "~DNS name web-my-shop"}
 
 # An operator of the whole cluster is no admin either.
