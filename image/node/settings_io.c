@@ -165,14 +165,22 @@ static void configure_again(struct node *n)
 		node_reboot(n);
 }
 
-static void revert(struct node *n, const char *reason)
+/* Records the failure of the trial. Returns owned: the changes that lead back to the good settings. */
+static json_t *fail_trial(struct node *n, const char *reason)
 {
 	struct settings *s = n->settings;
-	json_auto_t *back = record_revert(s->record, s->good, reason, now_s());
-	struct pk_err err = PK_ERR_INIT;
+	json_t *back = record_revert(s->record, s->good, reason, now_s());
 
 	write_record_or_warn(n);
 	log_reverted(s->record);
+	return back;
+}
+
+static void revert(struct node *n, const char *reason)
+{
+	json_auto_t *back = fail_trial(n, reason);
+	struct pk_err err = PK_ERR_INIT;
+
 	if (changes_effect(back) >= EFFECT_BOOT || apply_live(n, back, &err) != 0)
 		configure_again(n);
 }
@@ -240,7 +248,9 @@ int settings_open(struct node *n, struct pk_err *err)
 		return 0;
 	int64_t starts = value_flag(s->record, "stopped") ? 0 : value_int(s->record, "starts");
 	if (starts >= STARTS_MAX) {
-		revert(n, "paddock-node failed again and again");
+		/* The authority is not open yet, so apply_live would write the files of an open cluster. */
+		json_decref(fail_trial(n, "paddock-node failed again and again"));
+		configure_again(n);
 		return 0;
 	}
 	json_object_set_new(s->record, "starts", json_integer(starts + 1));

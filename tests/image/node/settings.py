@@ -18,6 +18,7 @@ from machines import Machine, new_site
 
 SAMPLES = Path(ROOT, "tests/fuzz/corpus/cloud_init")
 SAVED = "var/lib/paddock/node/node.conf"
+RECORD = "var/lib/paddock/node/settings.json"
 # A journal whose entries are the lines of a file, and whose cursors are their numbers.
 JOURNALCTL = r"""#!/bin/sh
 all="$*"
@@ -99,6 +100,14 @@ def trial_of_flags() -> None:
         expect("the flag after its trial, and reboots", ((flags / "cluster").exists(), site.reboots), (False, []))
         site.paddock("node", "settings", by_name, "--no-trial", "master.cluster=new", says="saved, and in effect")
         expect("the saved seed", "master.cluster=new" in node.read(SAVED), True)
+
+        site.paddock("node", "settings", by_name, "--no-wait", "health.deadline=9m", "master.cluster=crash")
+        node.daemons.pop("node").kill()
+        node.write(RECORD, json.dumps({**json.loads(node.read(RECORD)), "starts": 5}).encode())
+        node.start("node")
+        site.wait("the reboot after five crashes", lambda: site.reboots)
+        node.wait_healthy()
+        expect("the flag after the crashes", node.read("etc/mesos-master/cluster"), "new\n")
 
 
 @scenario
