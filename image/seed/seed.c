@@ -124,6 +124,20 @@ static bool is_verbatim(const char *key, struct pk_bytes value, enum seed_mode m
 					  pk_bytes_starts(value, pk_bytes_str("[")));
 }
 
+/* Returns the value without its quotes and a trailing comment. A comment cannot begin inside the quotes. */
+static struct pk_bytes bare_value(struct pk_bytes text)
+{
+	text = pk_text_trim(text);
+	const uint8_t *closer = text.len > 1 && (text.data[0] == '"' || text.data[0] == '\'')
+					? memchr(text.data + 1, text.data[0], text.len - 1)
+					: NULL;
+	size_t quoted = closer != NULL ? (size_t)(closer - text.data) : 0;
+	struct pk_bytes tail = pk_text_uncomment(pk_bytes(text.data + quoted, text.len - quoted),
+						 false);
+
+	return pk_text_unquote(pk_bytes(text.data, quoted + tail.len));
+}
+
 static int read_line(json_t *seed, struct pk_bytes line, enum seed_mode mode, struct pk_err *err)
 {
 	if (line.len == 0 || line.data[0] == '#')
@@ -136,7 +150,7 @@ static int read_line(json_t *seed, struct pk_bytes line, enum seed_mode mode, st
 	struct pk_bytes rest = pk_bytes(equals + 1, line.len - key_len - 1);
 
 	if (!is_verbatim(key, rest, mode))
-		rest = pk_text_unquote(pk_text_trim(pk_text_uncomment(rest, false)));
+		rest = bare_value(rest);
 	char *value = trimmed(rest);
 	int rc = seed_set(seed, key, value, mode, err);
 	free(key);

@@ -30,14 +30,16 @@ static const char *file(const json_t *files, const char *path)
 
 static void test_typed_lines_are_taken_as_meant(void **state)
 {
-	json_t *seed = founder_with("\r\n role\t= \"control\" # no tasks\rlogin=a:b #c", SEED_NEW,
-				    &PK_ERR_INIT);
+	json_t *seed = founder_with("\r\n role\t= \"control\" # no tasks\rlogin=a:b #c\n"
+				    "master.cluster = \"rack #2\" # upstairs",
+				    SEED_NEW, &PK_ERR_INIT);
 
 	(void)state;
 	assert_string_equal(seed_text(seed, "address"), "10.0.0.2");
 	assert_int_equal(seed_number(seed, "number"), 2);
 	assert_false(seed_runs(seed, "agent"));
 	assert_string_equal(seed_text(seed, "login"), "a:b #c");
+	assert_string_equal(seed_text(seed, "master.cluster"), "rack #2");
 	json_decref(seed);
 }
 
