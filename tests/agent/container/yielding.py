@@ -40,7 +40,14 @@ def start_revocable(agent: Agent, shell: str, container: Optional[Json], mem: in
         fits = thousandths(slack, "cpus") >= 500 and thousandths(slack, "mem") >= mem * 1000
         return [{"type": "LAUNCH", "launch": {"task_infos": [task]}}] if fits else []
 
-    agent.framework.accept_next(plan)
+    def offer_held() -> bool:
+        """The master rescinds an offer whenever the agent's slack changes, and the launch may cross that."""
+        agent.framework.updates.pop(task["name"], None)
+        agent.framework.accept_next(plan)
+        first = wait_for("its first update", lambda: agent.framework.updates.get(task["name"]), 300)[0]
+        return bool(first.get("reason") != "REASON_INVALID_OFFERS")
+
+    wait_for("a launch on an offer that is still valid", offer_held, 300)
     agent.running(task["name"])
     return str(task["name"])
 

@@ -30,7 +30,7 @@ def faults_of_plugins() -> None:
                     "attached": ("folders", "it is attached elsewhere"),
                     "garbled": ("folders", "not a JSON object"),
                     "nowhere": ("folders", "named no mount point"),
-                    "a/../b": ("folders", "no part '..'"),
+                    "a/../b": ("folders", "has the part '..'"),
                     "missing": ("nfs", "no volume plugin 'nfs'"),
                     "stale": ("dead", "dead.sock cannot be reached")}
         framework.launch(*(user_of(name, driver) for name, (driver, _) in failures.items()),
