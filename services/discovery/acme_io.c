@@ -198,7 +198,7 @@ static void on_saved(void *owner, const struct pk_err *result)
 	enter(a, ACME_IDLE, 0);
 }
 
-/* Of several balancers that have made an account's key at once, the first one's stays. */
+/* If several balancers make the key of an account at once, the first key stays. */
 static void save(struct acme *a)
 {
 	if (a->host == NULL && a->account_key.len > 0) {
