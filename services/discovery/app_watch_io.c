@@ -2,8 +2,8 @@
 
 #include <sys/param.h>
 
-#include "api/client_io.h"
 #include "api/json_tree.h"
+#include "api/turns_io.h"
 #include "base/mem.h"
 #include "base/opt.h"
 #include "discovery/versions.h"
@@ -221,20 +221,9 @@ static int open_next(struct app_watch *w, struct pk_err *err)
 		.login_hint = w->cfg.balancer != NULL ? "--auth_credentials"
 						      : "--marathoncredentials"
 	};
-	const struct trust_cluster *cluster = trust_cluster(w->cfg.trust);
-	size_t attempt = w->attempts++;
 
-	api_client_close(&w->remote);
-	int rc = api_client_open(&w->remote, w->loop, w->urls.items[attempt % w->urls.count],
-				 &access, err);
-	if (rc != 0 || cluster == NULL || cluster->control_count == 0)
-		return rc;
-	/* The control machines may have changed since the start; the port has not. */
-	uint16_t port = w->remote.port;
-	api_client_close(&w->remote);
-	api_client_open_at(&w->remote, w->loop, cluster->controls[attempt % cluster->control_count],
-			   port, &access);
-	return 0;
+	return api_client_open_turn(&w->remote, w->loop, &w->urls, w->cfg.trust, w->attempts++,
+				    &access, err);
 }
 
 static void connect_next(void *owner)

@@ -1,8 +1,8 @@
 #include "vips/feed_io.h"
 
 #include "api/answer_io.h"
-#include "api/client_io.h"
 #include "api/json_tree.h"
+#include "api/turns_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/backoff.h"
@@ -191,20 +191,9 @@ static int open_next(struct vip_feed *f, struct pk_err *err)
 		.login = f->cfg.credentials,
 		.login_hint = "--marathon_credentials",
 	};
-	const struct trust_cluster *cluster = trust_cluster(f->cfg.trust);
-	size_t attempt = f->attempts++;
 
-	api_client_close(&f->remote);
-	int rc = api_client_open(&f->remote, f->loop, f->urls.items[attempt % f->urls.count],
-				 &access, err);
-	if (rc != 0 || cluster == NULL || cluster->control_count == 0)
-		return rc;
-	/* A secure cluster's list of control machines is newer than the flag. */
-	uint16_t port = f->remote.port;
-	api_client_close(&f->remote);
-	api_client_open_at(&f->remote, f->loop, cluster->controls[attempt % cluster->control_count],
-			   port, &access);
-	return 0;
+	return api_client_open_turn(&f->remote, f->loop, &f->urls, f->cfg.trust, f->attempts++,
+				    &access, err);
 }
 
 static void connect_next(void *owner)
