@@ -14,8 +14,8 @@
 /* Certificates are renewed long before only this part of their life is left. */
 #define LAST_PART_OF_LIFE 6
 
-static const char *const kinds[] = { "node",  "store", "master", "scheduler", "gateway",
-				     "agent", "dns",   "lb",     "logs",      "scope" };
+static const char *const kinds[] = { "node", "store", "master", "scheduler", "gateway", "agent",
+				     "dns",  "lb",    "logs",   "scope",     "net" };
 
 /* ---- the list -------------------------------------------------------------------------------- */
 

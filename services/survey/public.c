@@ -28,6 +28,8 @@ static const struct exposure exposures[] = {
 	  "--ip=127.0.0.1 hides this port from other machines" },
 	{ "scope", "http", "/scope", "/api /api/topology /api/report /metrics /openapi.json",
 	  "/api/report", "--http_credentials or --credentials closes the map" },
+	{ "net", "http", NULL, "/v1/overlay /v1/vips /metrics /openapi.json", "",
+	  "a firewall hides this port" },
 	{ "gateway", "http", "", "/mesos/state /marathon/v2/apps /metadata /paddock/v1/daemons", "",
 	  "--ip=127.0.0.1 hides the gateway from other machines" },
 	{ "gateway", "pages", NULL, "/service/", "", "--pages_port=0 closes this port" },

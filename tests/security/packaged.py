@@ -156,6 +156,8 @@ def page() -> None:
         check_separation(three)
         check_journals(three)
         check_map(machines)
+        three.wait_says(f"curl -fsk -u admin:{site.password} https://{three.ip}:9443/paddock/v1/daemons",
+                        '"kind":"net","node":"m3"')
         three.run("useradd --create-home alice")
         as_alice = ('paddock() { echo ' + site.password + ' | runuser -u alice -- env -C / HOME=/home/alice paddock '
                     '--timeout 60s "$@" $([ $1 != login ] || echo --password-file -); }\n')
