@@ -1,4 +1,5 @@
-.PHONY: image-test image-test-all image-secure image-site image-closing image-mixed image-faults image-reproduce
+.PHONY: image-test image-test-all image-secure image-site image-tour image-ways image-back image-closing image-mixed
+.PHONY: image-faults image-reproduce
 
 ## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
@@ -9,7 +10,7 @@ image-test: image-staged
 image-test-all: image-staged
 	@$(PROVE) tests/image/run.py
 	@ONLY=secure $(PROVE) tests/image/secure.py
-	@$(PROVE) tests/image/sites.py
+	@$(MAKE) --no-print-directory image-site image-tour image-ways image-back
 
 ## make image-site    nodes with a bond, a VLAN, a proxy, limited ports and more disks; ONLY=site
 image-site: image-staged
@@ -19,11 +20,23 @@ image-site: image-staged
 image-secure: image-staged
 	@ONLY=secure $(PROVE) tests/image/secure.py
 
+## make image-ways     two open appliances: the README's tour, names, a VIP over the overlay, and ACME
+image-ways: image-staged
+	@ONLY=ways-in $(PROVE) tests/image/ways.py
+
+## make image-tour     the README's tour on a secure appliance, after paddock login
+image-tour: image-staged
+	@ONLY=tour $(PROVE) tests/image/ways.py
+
+STAGE_RELEASED = old=$$($(RELEASED_CLUSTER)) && env -u MAKEFLAGS -u O make -s -C $$old/.. CFLAGS_OPT=-O0 WERROR= image-staged
+
+## make image-back     an appliance of the release f358160 is updated with its data, starts nothing new, and goes back
+image-back: image-staged
+	@$(STAGE_RELEASED) && OLD=$$old ONLY=back $(PROVE) tests/image/ways.py
+
 ## make image-closing  appliances of the release f358160 are updated, and closed by paddock security enable
 image-closing: image-staged
-	@old=$$($(RELEASED_CLUSTER)) && \
-		env -u MAKEFLAGS -u O make -s -C $$old/.. CFLAGS_OPT=-O0 WERROR= image-staged && \
-		OLD=$$old ONLY=closing $(PROVE) tests/image/secure.py
+	@$(STAGE_RELEASED) && OLD=$$old ONLY=closing $(PROVE) tests/image/secure.py
 
 ## make image-mixed    an appliance joins a cluster that paddock cluster init has made; after make deb
 image-mixed: image-staged
