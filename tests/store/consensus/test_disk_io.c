@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/log.h"
 #include "base/rng.h"
 #include "consensus/disk_io.h"
 #include "consensus/rlog.h"
@@ -282,6 +283,8 @@ static void test_without_descriptors_the_log_waits(void **state)
 	make_dir(&r);
 	rig_open(&r);
 	assert_int_equal(r.disk->write_now(r.disk->impl, "meta", 0, pk_bytes_str("1"), &r.err), 0);
+	/* A process's first log line opens a descriptor and keeps it. A server writes that line at its start. */
+	LOG_WARN("test.descriptors", "state=%s", "running out");
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
 	int taken[256], count = 0;
 	none = (struct rlimit){ PK_COUNT(taken), before.rlim_max };
