@@ -53,11 +53,14 @@ def check_links(places: list[Place]) -> None:
 
 
 def leftovers(node: Node) -> list[str]:
-    """Returns the host's links, addresses, routes, rules, mounts, and addresses that are handed out."""
+    """Returns the host's links, addresses, routes, rules, mounts, and addresses that are handed out.
+
+    It omits paddock-net's three rules in FORWARD. They belong to no container, and appear some time after the table.
+    """
     engine = "docker network inspect -f '{{.Containers}}' dcos; docker ps -aq" if node.host.engine.running else ""
     return node.host.run(f"""
         ls /sys/class/net; ip -4 -o address | cut -d' ' -f2-7; ip route | sed 's/ linkdown//'; ip netns
-        iptables -S; iptables -t nat -S; cut -d' ' -f2 /proc/mounts
+        iptables -S | sed '/--comment paddock-net /d'; iptables -t nat -S; cut -d' ' -f2 /proc/mounts
         find /run/paddock-net -ignore_readdir_race -name '10.*'; {engine}""").splitlines()
 
 
