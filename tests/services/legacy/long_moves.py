@@ -174,8 +174,8 @@ def long_secure_cluster() -> None:
         c.paddock("import", "confirm", stray)
         until("the unknown task to be killed", lambda: stray not in tasks())
         if os.geteuid() == 0:
-            subprocess.run(["chown", "-R", "root:", f"{c.dir}/agent.1/work/volumes/roles/db/{volume['persistenceId']}"],
-                           check=True)
+            data = os.path.join(c.dir, "agent.1", "work", "volumes", "roles", "db", volume["persistenceId"])
+            subprocess.run(["chown", "-R", "root:", data], check=True)
         c.request("DELETE", f"{c.url('marathon.1')}/v2/apps/db/tasks", identity=c.admin)
         again = until("the next task", lambda: [t for t in c.running_tasks("/db") if t["id"] != old.launched[0]])
         expect("its volume", again[0]["localVolumes"][0]["persistenceId"], volume["persistenceId"])
