@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/log.h"
+#include "migrate/history_io.h"
 #include "migrate/inspect_io.h"
 #include "migrate/marks_io.h"
 #include "migrate/mirror.h"
@@ -52,7 +53,7 @@ struct worker {
 	struct mig_mirror_config config;
 	struct mig_mirror_stats counted; /* the mirror's figures that `sync` already includes */
 	struct mig_sync sync;
-	int64_t zxid[MIG_SIDES];
+	struct mig_history history[MIG_SIDES];
 	bool is_store[MIG_SIDES];
 	/* Each session's number of connects when its side's limit was last asked for. */
 	uint64_t connects[MIG_SIDES];
@@ -149,14 +150,15 @@ static int report(struct worker *w, struct pk_err *err)
 	for (size_t i = 0; i < PK_COUNT(figures); i++)
 		json_object_set_new(doc, figures[i].name, json_integer(*figure_of(&w->sync, i)));
 	for (enum mig_side side = 0; side < MIG_SIDES; side++)
-		json_object_set_new(doc, mig_side_name(side), json_integer(w->zxid[side]));
+		mig_history_write(&w->history[side], mig_side_name(side), doc);
 	if (rc == 0)
 		rc = mig_run_write(w->run, "sync.json", doc, false, err);
 	json_decref(doc);
 	return rc;
 }
 
-static void read_report(const struct mig_run *run, struct mig_sync *s, int64_t zxid[MIG_SIDES])
+static void read_report(const struct mig_run *run, struct mig_sync *s,
+			struct mig_history history[MIG_SIDES])
 {
 	json_t *doc = mig_run_read(run, "sync.json", NULL);
 	uint64_t state = (uint64_t)value_int(doc, "state");
@@ -167,16 +169,16 @@ static void read_report(const struct mig_run *run, struct mig_sync *s, int64_t z
 	for (size_t i = 0; i < PK_COUNT(figures); i++)
 		*figure_of(s, i) = value_int(doc, figures[i].name);
 	for (enum mig_side side = 0; side < MIG_SIDES; side++)
-		zxid[side] = value_int(doc, mig_side_name(side));
+		history[side] = mig_history_read(mig_side_name(side), doc);
 	json_decref(doc);
 }
 
 void mig_worker_status(const struct mig_run *run, struct mig_sync *out)
 {
 	int holder = mig_run_lock_holder(run, "sync.lock");
-	int64_t zxid[MIG_SIDES];
+	struct mig_history history[MIG_SIDES];
 
-	read_report(run, out, zxid);
+	read_report(run, out, history);
 	if (holder != 0 && holder != out->pid)
 		out->state = MIG_SYNC_CONNECTING;
 	else if (holder == 0 && out->state != MIG_SYNC_FAILED)
@@ -267,20 +269,14 @@ static int connect_side(struct worker *w, enum mig_side side, struct pk_err *err
 {
 	struct mig_ensemble *e = &w->run->side[side];
 	struct mig_health health;
-	struct zkc_info info;
 
 	mig_ensemble_probe(e, &health, NULL);
 	if (mig_ensemble_require_quorum(e, &health, err) != 0)
 		return err->code = PK_EAGAIN;
 	if ((w->config.client[side] = mig_session(e, err)) == NULL)
 		return err->code;
-	zkc_info(w->config.client[side], &info);
-	/* To the marks, a side that has lost its data would look as if all of it had been deleted. */
-	if (info.last_zxid < w->zxid[side])
-		return pk_err_set(err, PK_ESTATE,
-				  "the %s has gone back from zxid 0x%" PRIx64 " to 0x%" PRIx64
-				  "; roll back to phase 0 and start again",
-				  e->name, (uint64_t)w->zxid[side], (uint64_t)info.last_zxid);
+	if (mig_history_check(&w->history[side], e, err) != 0)
+		return err->code;
 	w->is_store[side] = health.paddock;
 	w->connects[side] = 0;
 	w->config.ordinary_watches[side] = w->run->state.record.ordinary_watches ||
@@ -404,7 +400,7 @@ static int step_mirror(struct worker *w, struct pk_err *err)
 		struct zkc_info info;
 
 		zkc_info(w->config.client[side], &info);
-		w->zxid[side] = info.last_zxid;
+		mig_history_follow(&w->history[side], &w->run->side[side]);
 		if (info.state == ZKC_CONNECTED)
 			continue;
 		if (info.state != ZKC_CONNECTING)
@@ -492,6 +488,8 @@ static int work(struct worker *w, struct pk_err *err)
 		mig_wait(w->run->loop, &w->stopping,
 			 w->mirror != NULL ? MIG_MIRROR_STEP_MS : net_backoff_next(&reconnect));
 	}
+	for (enum mig_side side = 0; side < MIG_SIDES && w->mirror != NULL; side++)
+		mig_history_finish(&w->history[side], &w->run->side[side]);
 	return rc;
 }
 
@@ -505,7 +503,7 @@ int mig_worker_run(struct mig_run *run, struct pk_err *err)
 	pk_log_set_level(PK_LOG_INFO);
 	LOG_INFO("sync.started", "source=%s target=%s", run->side[MIG_SOURCE].servers,
 		 run->side[MIG_TARGET].servers);
-	read_report(run, &w.sync, w.zxid);
+	read_report(run, &w.sync, w.history);
 	w.findings = read_findings(run);
 
 	char *file = mig_run_path(run, "marks");

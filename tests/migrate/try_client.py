@@ -186,4 +186,9 @@ def client_spares_the_survivor_of_a_wipe() -> None:
         empty(b.servers[0])
         b.start()
         desk.refused("resume", "has gone back")
+        # Each restart is an election, after which the empty target's zxid is higher than ever.
+        for _ in range(3):
+            b.servers[0].kill()
+            b.start()
+        desk.refused("resume", "has lost data")
         expect("the source", value(on_a, "/precious"), b"1")
