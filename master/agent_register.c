@@ -58,7 +58,8 @@ static const char *shutdown_reason(struct master *m, const struct application *a
 	    (!is_same_host(known->pid, a->pid) ||
 	     strcmp(known->info->hostname, a->info->hostname) != 0))
 		return "Agent attempted to reregister with different IP / hostname";
-	if (known != NULL && m->cfg.pins_agents && !is_same_host(known->pid, a->pid))
+	if (known != NULL && m->cfg.pins_agents && agent_has_address(known) &&
+	    !is_same_host(known->pid, a->pid))
 		return "Agent attempted to reregister with different IP";
 	return NULL;
 }

@@ -18,6 +18,11 @@ struct agent *agent_at(const struct master *m, const char *pid)
 	return g;
 }
 
+bool agent_has_address(const struct agent *g)
+{
+	return strcmp(strrchr(g->pid, '@'), NOBODY_PID) != 0;
+}
+
 struct agent *agent_add(struct master *m, const char *id)
 {
 	struct agent *g = pk_alloc(sizeof(*g));

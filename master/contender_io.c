@@ -85,7 +85,7 @@ static void on_leader(void *owner, const struct election_leader *l)
 	LOG_INFO("master.leader", "pid=%s me=%d", pid != NULL ? pid : "none", is_me);
 	check_address(s, pid);
 	set_leader(s, pid, info != NULL ? info->hostname : NULL);
-	apache_master_follow(s->apache_master, is_me ? NULL : pid);
+	apache_master_follow(s->apache_master, is_me ? NULL : info);
 	pk_arena_release(&a);
 	if (is_me && s->master == NULL && leader_begin(s, l->path, &err) != 0)
 		contender_step_down(s, err.text);
@@ -214,7 +214,7 @@ int contender_start(struct master_server *s, struct pk_err *err)
 	s->stand_timer = net_timer_new(s->loop, on_stand_timer, s);
 	s->cut_off_timer = net_timer_new(s->loop, on_cut_off, s);
 	s->apache_master = apache_master_new(
-		s->loop,
+		s->loop, &s->cfg,
 		s->trust != NULL ? trust_client_tls(s->trust, TRUST_KIND_MASTER) : s->tls.client,
 		s->o->stock_credential, err);
 	if (s->apache_master == NULL)

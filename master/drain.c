@@ -47,6 +47,16 @@ unsigned agent_reactivate(struct master *m, const char *id, struct pk_err *err)
 	return 200;
 }
 
+void drain_restore(struct agent *g, const Mesos__DrainInfo *info, int64_t started_ns)
+{
+	const Mesos__DurationInfo *grace = info->config->max_grace_period;
+
+	g->drain.state = info->state;
+	g->drain.grace_ns = grace != NULL ? grace->nanoseconds : -1;
+	g->drain.mark_gone = info->config->mark_gone;
+	g->drain.started_ns = started_ns;
+}
+
 bool drain_is_moving(const struct agent *g)
 {
 	return g->drain.state == DRAIN(DRAINING) && g->drain.wait_ns > 0;
@@ -123,7 +133,7 @@ unsigned drain_start(struct master *m, const Mesos__Master__Call__DrainAgent *d,
 		return master_refuse(err, 400, "Unknown agent");
 	if (g->machine != NULL)
 		return master_refuse(err, 400, "Agent %s is part of a maintenance schedule", g->id);
-	if (!AGENT_CAN(g, AGENT_DRAINING))
+	if (agent_has_address(g) && !AGENT_CAN(g, AGENT_DRAINING))
 		return master_refuse(err, 400, "Agent %s lacks the capability AGENT_DRAINING",
 				     g->id);
 	if (grace != NULL &&

@@ -192,6 +192,7 @@ void master_free(struct master *m)
 	resources_release(&m->counts.offered);
 	resource_kinds_free(m->kinds);
 	recover_release(m);
+	pk_arena_release(&m->succession_memory);
 	pk_arena_release(&m->whitelist_memory);
 	pk_arena_release(&m->input);
 	pk_arena_release(&m->scratch);
@@ -220,6 +221,7 @@ int64_t master_step(struct master *m)
 	if (!m->leads)
 		return m->now_ms + TICK_MS;
 	bool more = agents_step(m);
+	succession_step(m);
 	if (m->now_ms >= m->frameworks_ms) {
 		m->frameworks_ms = m->now_ms + TICK_MS;
 		frameworks_step(m);

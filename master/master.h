@@ -124,10 +124,6 @@ PK_CHECKED int master_recover(struct master *m, struct pk_bytes name, struct pk_
  * master must then not lead; make a new one. */
 PK_CHECKED bool master_forget(struct master *m, struct pk_bytes name);
 void master_lead(struct master *m); /* starts serving; call it after the last record */
-/* Tells the master, after master_lead, that the last leader was an Apache Mesos master, so the
- * records may be stale. Agents' reports then win, and no task is called unknown before
- * reregister_timeout_ms is over. */
-void master_succeed_apache(struct master *m);
 
 /* Sets the clocks: monotonic milliseconds, and nanoseconds since 1970. */
 void master_now(struct master *m, int64_t now_ms, int64_t wall_ns);

@@ -89,6 +89,12 @@ void registry_step(struct master *m);
 void recover_later(struct master *m, struct pk_bytes name, struct pk_bytes value);
 void recover_release(struct master *m);
 
+/* ---- succession.c ---- */
+void succession_recover(struct master *m, const Mesos__Registry__Succession *record); /* or NULL */
+/* Returns whether agents may still bring tasks that began under an Apache Mesos leader. */
+bool succession_awaits_agents(const struct master *m);
+void succession_step(struct master *m);
+
 /* ---- describe.c ---- */
 Mesos__TaskID *task_id_of(struct pk_arena *a, const char *id);
 Mesos__AgentID *agent_id_of(struct pk_arena *a, const char *id);
@@ -342,6 +348,7 @@ unsigned agent_reactivate(struct master *m, const char *id, struct pk_err *err);
 /* Returns whether the framework moves its tasks itself when it is given notice. */
 bool drain_waits_for(const struct framework *f);
 void drain_send(struct master *m, const struct agent *g);
+void drain_restore(struct agent *g, const Mesos__DrainInfo *info, int64_t started_ns);
 void drain_check(struct master *m, struct agent *g); /* DRAINED once no task is left */
 
 /* ---- roles.c, quota.c ---- */
@@ -356,6 +363,10 @@ unsigned quota_update(struct master *m, const Mesos__Master__Call__UpdateQuota *
 		      const char *principal, struct pk_err *err);
 unsigned quota_set(struct master *m, const Mesos__Quota__QuotaRequest *r, const char *principal,
 		   struct pk_err *err);
+/* Fills the quota from a guarantee of the older form, which is also a limit. Returns false, and
+ * leaves the quota without entries, if a resource is not a plain, unreserved scalar. */
+bool quota_from_guarantee(Mesos__Quota__QuotaConfig *c, Mesos__Resource *const *all, size_t count,
+			  struct pk_arena *a);
 unsigned quota_remove(struct master *m, const char *role, const char *principal,
 		      struct pk_err *err);
 void roles_release(struct master *m);

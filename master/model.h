@@ -308,7 +308,9 @@ struct master {
 	struct tasks unsaved;
 	size_t unsaved_count;
 	size_t recovered_count; /* agents that the records named as registered */
-	int64_t recovery_ends_ms, uncertain_until_ms;
+	int64_t recovery_ends_ms;
+	struct pk_arena succession_memory;
+	Mesos__Registry__Succession *succession; /* NULL: no Apache Mesos master has led */
 	int64_t removal_ms, gc_ms, frameworks_ms, allocate_ms; /* when each is due next */
 	int64_t run_began_ms;
 	bool allocating, inverse_offers_due;
@@ -324,6 +326,9 @@ struct master {
 bool state_is_terminal(Mesos__TaskState s);
 struct framework *framework_find(const struct master *m, const char *id);
 struct agent *agent_find(const struct master *m, const char *id);
+/* Returns false for an agent that is known only from an Apache Mesos leader's registry, which holds
+ * no addresses. Its `pid` is a placeholder until it registers again. */
+bool agent_has_address(const struct agent *g);
 struct task *task_find(const struct framework *f, const char *id);
 /* Returns the newest completed task with that id, or NULL. It walks the list. */
 const struct task *task_find_completed(const struct framework *f, const char *id);

@@ -240,7 +240,7 @@ unsigned operation_order(struct master *m, const Mesos__AgentID *agent,
 
 	if (c.agent == NULL || c.agent->alloc == NULL)
 		return master_refuse(err, 400, "No agent found with specified ID");
-	if (c.agent->state == AGENT_RECOVERED && m->now_ms < m->uncertain_until_ms)
+	if (c.agent->state == AGENT_RECOVERED && succession_awaits_agents(m))
 		return master_refuse(
 			err, 409,
 			"The agent has not re-registered since an Apache Mesos master led");

@@ -128,11 +128,11 @@ static void write_agent(struct pk_json *j, const struct agent *g)
 	pk_json_str(j, "word", agent_word(g));
 	if (g->info != NULL)
 		write_agent_info(j, g->info);
-	if (g->pid != NULL && pid_parse(&pid, pk_bytes_str(g->pid), NULL) == 0)
+	if (agent_has_address(g) && pid_parse(&pid, pk_bytes_str(g->pid), NULL) == 0)
 		pk_json_str(j, "ip", pid.host);
 	pk_json_int(j, "registered", (int64_t)(g->registered_s * 1000));
 	pk_json_uint(j, "tasks", tasks);
-	write_capacity(j, view_lists_agent(g) ? &g->total : &nothing, &used);
+	write_capacity(j, g->alloc != NULL ? &g->total : &nothing, &used);
 	pk_json_end(j);
 }
 

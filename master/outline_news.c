@@ -152,7 +152,7 @@ static size_t write_agent_verdicts(const struct master *m, struct pk_json *j)
 	for (int pass = 0; pass < 2; pass++) /* the lost ones first */
 		for (const struct agent *g = m->agents; g != NULL; g = g->hh.next)
 			if ((pass == 0 ? g->state == AGENT_UNREACHABLE
-				       : view_lists_agent(g) && !g->connected) &&
+				       : g->alloc != NULL && !g->connected) &&
 			    count++ < OUTLINE_VERDICTS_MAX)
 				write_agent_verdict(j, g);
 	return count > OUTLINE_VERDICTS_MAX ? count - OUTLINE_VERDICTS_MAX : 0;

@@ -298,6 +298,28 @@ static unsigned update_one(struct master *m, Mesos__Quota__QuotaConfig *c, bool 
 	return update(m, &u, principal, 409, err);
 }
 
+bool quota_from_guarantee(Mesos__Quota__QuotaConfig *c, Mesos__Resource *const *all, size_t count,
+			  struct pk_arena *a)
+{
+	c->guarantees = pk_arena_alloc(a, count * sizeof(*c->guarantees));
+	c->limits = pk_arena_alloc(a, count * sizeof(*c->limits));
+	for (size_t i = 0; i < count; i++) {
+		const Mesos__Resource *one = all[i];
+
+		if (one->scalar == NULL || one->n_reservations > 0 || strcmp(one->role, "*") != 0 ||
+		    one->disk != NULL || one->revocable != NULL)
+			return false;
+		c->guarantees[i] = message_new(
+			&mesos__quota__quota_config__guarantees_entry__descriptor, a);
+		c->limits[i] = message_new(&mesos__quota__quota_config__limits_entry__descriptor,
+					   a);
+		c->guarantees[i]->key = c->limits[i]->key = one->name;
+		c->guarantees[i]->value = c->limits[i]->value = one->scalar;
+	}
+	c->n_guarantees = c->n_limits = count;
+	return true;
+}
+
 unsigned quota_set(struct master *m, const Mesos__Quota__QuotaRequest *r, const char *principal,
 		   struct pk_err *err)
 {
@@ -311,22 +333,9 @@ unsigned quota_set(struct master *m, const Mesos__Quota__QuotaRequest *r, const 
 				     "%s: Cannot set quota for role '%s' which already has quota",
 				     invalid, r->role);
 	c->role = r->role;
-	c->n_guarantees = c->n_limits = r->n_guarantee;
-	c->guarantees = pk_arena_alloc(&m->scratch, r->n_guarantee * sizeof(*c->guarantees));
-	c->limits = pk_arena_alloc(&m->scratch, r->n_guarantee * sizeof(*c->limits));
-	for (size_t i = 0; i < r->n_guarantee; i++) {
-		const Mesos__Resource *one = r->guarantee[i];
-
-		if (one->scalar == NULL || one->n_reservations > 0 || strcmp(one->role, "*") != 0 ||
-		    one->disk != NULL || one->revocable != NULL)
-			return master_refuse(err, 400,
-					     "%s: a guarantee is of plain, unreserved scalars",
-					     invalid);
-		c->guarantees[i] = NEW(m, quota__quota_config__guarantees_entry);
-		c->limits[i] = NEW(m, quota__quota_config__limits_entry);
-		c->guarantees[i]->key = c->limits[i]->key = one->name;
-		c->guarantees[i]->value = c->limits[i]->value = one->scalar;
-	}
+	if (!quota_from_guarantee(c, r->guarantee, r->n_guarantee, &m->scratch))
+		return master_refuse(err, 400, "%s: a guarantee is of plain, unreserved scalars",
+				     invalid);
 	return update_one(m, c, r->force, principal, err);
 }
 

@@ -176,17 +176,6 @@ static const char *recover_framework(struct master *m, const void *record)
 	return NULL;
 }
 
-static void recover_drain(struct agent *g, const Mesos__Registry__AgentRecord *r)
-{
-	const Mesos__DurationInfo *grace = r->drain->config->max_grace_period;
-
-	g->drain.state = r->drain->state;
-	g->drain.grace_ns = grace != NULL ? grace->nanoseconds : -1;
-	g->drain.mark_gone = r->drain->config->mark_gone;
-	g->drain.started_ns = r->drain_started_ns;
-	g->drain.wait_ns = r->drain_wait_ns;
-}
-
 /* Resources that do not fit may only be out of date. master_lead tries again, and reports a
  * failure. */
 static void try_to_hold(struct master *m, struct usage *u, struct agent *g)
@@ -229,7 +218,8 @@ static const char *recover_agent(struct master *m, const void *record)
 	g->deactivated = r->deactivated;
 	memset(&g->drain, 0, sizeof(g->drain));
 	if (r->drain != NULL)
-		recover_drain(g, r);
+		drain_restore(g, r->drain, r->drain_started_ns);
+	g->drain.wait_ns = r->drain_wait_ns;
 	places_recover(m, g, r);
 	if (r->gone)
 		give_up_agent(m, g);
@@ -354,7 +344,10 @@ static const char *recover_role(struct master *m, const void *record)
 
 static const char *recover_maintenance(struct master *m, const void *record)
 {
-	return maintenance_recover(m, record);
+	const Mesos__Registry__MaintenanceRecord *r = record;
+
+	succession_recover(m, r->succession);
+	return maintenance_recover(m, r);
 }
 
 #define RECORD(kind) &mesos__registry__##kind##_record__descriptor
@@ -501,21 +494,4 @@ void master_lead(struct master *m)
 	evictions_lead(m);
 	master_notef(m, PK_LOG_INFO, "master.lead", "id=%s agents=%u frameworks=%u", m->cfg.id,
 		     HASH_COUNT(m->agents), HASH_COUNT(m->frameworks));
-}
-
-void master_succeed_apache(struct master *m)
-{
-	m->uncertain_until_ms = m->now_ms + m->cfg.reregister_timeout_ms;
-	for (struct agent *g = m->agents; g != NULL; g = g->hh.next) {
-		if (g->unconfirmed) {
-			g->unconfirmed = false;
-			agent_save(m, g);
-		}
-		TAILQ_FOREACH_SAFE (t, &g->tasks, of_agent) {
-			if (t->launch.len == 0)
-				continue;
-			pk_buf_release(&t->launch);
-			task_save(m, t);
-		}
-	}
 }

@@ -205,7 +205,8 @@ void maintenance_save(struct master *m)
 {
 	Mesos__Registry__MaintenanceRecord *r = NEW(m, registry__maintenance_record);
 
-	r->schedule = m->schedule;
+	r->schedule = m->schedule != NULL ? m->schedule : NEW(m, maintenance__schedule);
+	r->succession = m->succession;
 	r->down = pk_arena_alloc(&m->scratch, HASH_COUNT(m->machines) * sizeof(*r->down));
 	for (const struct machine *machine = m->machines; machine != NULL;
 	     machine = machine->hh.next)

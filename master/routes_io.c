@@ -1,5 +1,6 @@
 /* The master's table of routes, the way to the leader, and the endpoints that only read. */
 #include "base/mem.h"
+#include "master/apache_master_io.h"
 #include "master/outline_io.h"
 #include "master/server_impl.h"
 #include "master/state.h"
@@ -53,6 +54,19 @@ bool routes_admit(void *server, const struct request *q)
 static void get_redirect(void *owner, const struct request *q)
 {
 	redirect(owner, q->http, "", "");
+}
+
+static void render_takeover(const struct request *q, struct document *d)
+{
+	const struct master_server *s = q->router->owner;
+
+	apache_master_write_status(s->apache_master, s->master, &d->json);
+}
+
+static void get_takeover(void *owner, const struct request *q)
+{
+	pk_ignore(owner, "the renderer finds it");
+	reply_small(q, REPLY_JSON, render_takeover);
 }
 
 /* ---- the state ------------------------------------------------------------------------------- */
@@ -371,6 +385,9 @@ const struct route master_routes[] = {
 	{ "/paddock/evictions", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
 	  .help = "Recent evictions with their cause, kept places, and the requests of frameworks.",
 	  .need = NEED_PATH_VIEWER },
+	{ "/paddock/takeover", "GET", REALM_READONLY, 0, get_takeover,
+	  .help = "Whether this master has a complete copy of an Apache Mesos leader's registry.",
+	  .need = NEED_VIEWER },
 	{ "/paddock/kill", "POST", REALM_READWRITE, CHANGES, form_kill,
 	  .help = "Kills a task; a form of `frameworkId` and `taskId`.",
 	  .need = NEED_PATH_OPERATOR },

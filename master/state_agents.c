@@ -120,7 +120,7 @@ static void write_registry_entry(const struct view *v, const struct agent *g, st
 	struct pk_json *j = &d->json;
 
 	pk_json_object(j, NULL);
-	if (view_lists_agent(g)) {
+	if (g->alloc != NULL) {
 		Mesos__AgentInfo *info = message_copy(view_agent(v, g, &d->scratch)->agent_info,
 						      &d->scratch);
 
@@ -148,7 +148,7 @@ static void write_registry_agents(const struct view *v, const char *name, enum a
 	pk_json_object(&d->json, name);
 	pk_json_array(&d->json, "slaves");
 	for (const struct agent *g = v->master->agents; g != NULL; g = g->hh.next) {
-		if (state == AGENT_REGISTERED ? view_lists_agent(g) : g->state == state)
+		if (state == AGENT_REGISTERED ? g->alloc != NULL : g->state == state)
 			write_registry_entry(v, g, d);
 	}
 	pk_json_end(&d->json);

@@ -255,7 +255,7 @@ void task_reconcile(struct master *m, struct task *t)
 	 * for the agent. */
 	t->owes_answer = t->agent->state == AGENT_RECOVERED &&
 			 (t->told == STATE(STAGING) || t->told == STATE(STARTING) ||
-			  m->now_ms < m->uncertain_until_ms);
+			  succession_awaits_agents(m));
 	if (!t->owes_answer)
 		tell(m, t->framework, status_of(m, t, v, &memory));
 	pk_arena_release(&memory);
@@ -276,8 +276,7 @@ static void reconcile_unknown(struct master *m, struct framework *f, Mesos__Task
 	};
 	const struct agent *g = agent != NULL ? agent_find(m, agent->value) : NULL;
 
-	bool may_return = g != NULL ? g->state == AGENT_RECOVERED
-				    : m->now_ms < m->uncertain_until_ms;
+	bool may_return = g != NULL ? g->state == AGENT_RECOVERED : succession_awaits_agents(m);
 	if (may_return && !MUTANT(master_answers_too_early))
 		return;
 	Mesos__TaskStatus *s = status_new(m, f, g != NULL ? by_agent[g->state] : unknown,

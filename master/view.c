@@ -98,7 +98,8 @@ const struct framework *view_next_framework(const struct view *v, const struct f
 
 bool view_lists_agent(const struct agent *g)
 {
-	return g->state == AGENT_REGISTERED || g->state == AGENT_RECOVERED;
+	return g->state == AGENT_REGISTERED ||
+	       (g->state == AGENT_RECOVERED && agent_has_address(g));
 }
 
 struct agent_counts view_count_agents(const struct master *m)

@@ -31,7 +31,7 @@ bool view_shows_whole_framework(const struct view *v, const Mesos__FrameworkInfo
 /* Returns the next visible framework after `f`, including removed frameworks, or the first if `f`
  * is NULL. */
 const struct framework *view_next_framework(const struct view *v, const struct framework *f);
-/* Returns whether the agent is registered with this master or with an earlier leader. */
+/* Returns whether the agent is registered with this master or with an earlier Paddock leader. */
 bool view_lists_agent(const struct agent *g);
 
 struct agent_counts {

@@ -17,7 +17,8 @@
  *   admit JSON                        the admission policy
  *   sees, f1 kills TASK               prints the caller's tasks; kills a task as /paddock/kill does
  *   stall, resume                     the store
- *   failover [apache]                 all is stored, and the next master leads: m1, m2, ...
+ *   failover                          all is stored, and the next master leads: m1, m2, ...
+ *   failover apache [REGISTRY]        the same, after an Apache Mesos leader with that registry
  *
  * 20 ms pass after each command.
  */
@@ -31,6 +32,7 @@
 #include "master/outline.h"
 #include "master/priorities.h"
 #include "master/state_evictions.h"
+#include "master/succession.h"
 #include "master/view.h"
 #include "tests/master/standby.h"
 #include "tests/master/story_text.h"
@@ -445,6 +447,36 @@ static inline void story_outline(struct story *s, const char *filter)
 	pk_buf_release(&text);
 }
 
+/* `failover apache [REGISTRY]` makes the next master the successor of an Apache Mesos leader. */
+static inline void story_succeed(struct story *s, char *rest)
+{
+	struct pk_strs problems = PK_STRS_INIT;
+	struct pk_buf text = PK_BUF_INIT;
+	struct pk_arena a = { 0 };
+
+	story_failover(s);
+	if (strcmp(next_word(&rest), "apache") != 0)
+		return;
+	pk_buf_add_str(&text, rest);
+	expand(&text, &s->macros);
+	const void *written = parse_message(&apache__registry__descriptor, pk_buf_str(&text), &a,
+					    NULL);
+	pk_buf_clear(&text);
+	if (written != NULL)
+		message_to_json(written, &(struct pk_json){ .out = &text }, NULL);
+	const Apache__Registry *copy = apache_registry_read(pk_buf_bytes(&text), &a, &problems,
+							    NULL);
+	if (!succession_apply(s->m,
+			      copy != NULL && copy->master != NULL ? copy->master->info->id : "",
+			      copy, &problems))
+		pk_buf_add_str(s->said, "\tthe copy is stored already\n");
+	for (size_t i = 0; i < problems.count; i++)
+		pk_buf_printf(s->said, "\t%s\n", problems.items[i]);
+	pk_strs_release(&problems);
+	pk_buf_release(&text);
+	pk_arena_release(&a);
+}
+
 static inline void story_command(struct story *s, char *rest)
 {
 	const char *word = next_word(&rest);
@@ -478,11 +510,9 @@ static inline void story_command(struct story *s, char *rest)
 	else if (strcmp(word, "status") == 0)
 		story_status(s);
 	else if (strcmp(word, "failover") == 0)
-		story_failover(s);
+		story_succeed(s, rest);
 	else
 		pk_buf_printf(s->said, "\tno such command\n");
-	if (strcmp(rest, "apache") == 0)
-		master_succeed_apache(s->m);
 	story_elapse(s, 20);
 }
 

@@ -2,8 +2,6 @@
 import contextlib
 import json
 import signal
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Iterator
 
 from kazoo.client import KazooClient
@@ -122,41 +120,3 @@ def records_are_private() -> None:
         expect("the password shows", "hush" in get(master, "/state").text + master.log(), False)
         with contextlib.suppress(NoAuthError):
             raise Broken(f"anybody can list the records: {zk.get_children('/mesos/paddock')}")
-
-
-@contextlib.contextmanager
-def disguised(master: Daemon) -> Iterator[int]:
-    """Stands in for an Apache Mesos master: that one's operator API behind another /version. Gives its port."""
-    class Handler(BaseHTTPRequestHandler):
-        def answer(self, body: bytes) -> None:
-            self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + body)
-
-        def do_GET(self) -> None:
-            self.answer(b'{"version": "1.12.0", "build_user": "build"}')
-
-        def do_POST(self) -> None:
-            call = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            self.answer(operator(master, call["type"]).body)
-
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        yield server.server_port
-        server.shutdown()
-
-
-@scenario
-def settings_of_a_stock_leader_are_copied() -> None:
-    with Cluster(agents=0) as cluster, zookeeper(cluster) as zk:
-        ours = cluster.leader()
-        configure(ours, "stale")
-        ours.stop()
-        stock = cluster.add_master({"zk": None})
-        configure(stock, "dev")
-        with disguised(stock) as port:
-            info = {"id": "stock", "ip": 16777343, "port": port, "pid": f"master@127.0.0.1:{port}"}
-            node = zk.create("/mesos/json.info_", json.dumps(info).encode(), ephemeral=True, sequence=True)
-            ours.start()
-            wait_for("a copy", lambda: "stock.copied" in ours.log())
-        zk.delete(node)
-        wait_for("ours to lead", lambda: get(ours, "/state").status == 200)
-        expect("settings", settings(ours), settings(stock))

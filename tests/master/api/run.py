@@ -4,6 +4,6 @@ import sys
 
 from lab.scenarios import run
 
-for module in ("starting", "access", "serving", "leading"):
+for module in ("starting", "access", "serving", "leading", "succeeding"):
     importlib.import_module(module)
 sys.exit(run("api"))
