@@ -10,7 +10,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/rng.h"
 #include "base/settings_check.h"
 #include "net/tracer.h"
 
@@ -130,20 +129,4 @@ int program_main(const struct program *p, int argc, char **argv)
 	net_tracer_close();
 	pk_opt_release(p->flags->opts, p->flags->opts_count, p->options);
 	return status;
-}
-
-void random_bytes(void *owner, void *to, size_t len)
-{
-	struct pk_err err = PK_ERR_INIT;
-
-	pk_ignore(owner, "the kernel is asked");
-	int rc = pk_random_secret(to, len, &err);
-	PK_ASSERT(rc == 0);
-}
-
-void program_note(void *owner, int level, const char *event, const char *text)
-{
-	pk_ignore(owner, "only told");
-	if (level <= (int)pk_log_level_now())
-		pk_log_write((enum pk_log_level)level, event, "%s", text);
 }
