@@ -14,11 +14,14 @@
 #include "container/sys.h"
 #include "mesosproto/fields.h"
 
-#define BOOT_ID          "/proc/sys/kernel/random/boot_id"
-#define BOOT_ID_BYTES    36
-#define LATEST           "slaves/latest"
-#define CRC_BYTES        4
-#define RECORD_BYTES_MAX (1u << 30)
+#define BOOT_ID           "/proc/sys/kernel/random/boot_id"
+#define BOOT_ID_BYTES     36
+#define LATEST            "slaves/latest"
+#define CRC_BYTES         4
+#define RECORD_BYTES_MAX  (1u << 30)
+#define PAGE_BYTES        4096
+#define PADDING_KEY       0x7a /* field 15 of a Record, with a length */
+#define PADDING_BYTES_MIN 3    /* the key, and a length that always takes two bytes */
 
 static void read_boot_id(const char *path, char id[BOOT_ID_BYTES])
 {
@@ -191,6 +194,33 @@ static int make_latest(const struct checkpoints *c, const char *id, struct pk_er
 	return point_latest(c, id, err);
 }
 
+/* Fills the file up to one page. Returns false if it is too long for that. */
+static bool pad_to_page(struct pk_buf *file)
+{
+	if (file->len + PADDING_BYTES_MIN > PAGE_BYTES)
+		return false;
+	size_t zeros = PAGE_BYTES - PADDING_BYTES_MIN - file->len;
+
+	pk_buf_add_u8(file, PADDING_KEY);
+	pk_buf_add_u8(file, (uint8_t)(zeros | 0x80));
+	pk_buf_add_u8(file, (uint8_t)(zeros >> 7));
+	memset(pk_buf_grow(file, zeros), 0, zeros);
+	return true;
+}
+
+/* Returns false if the file must be replaced instead, as when it is not one page long, or when a
+ * backup shares it by a hard link. */
+static bool overwrite_page(const char *path, struct pk_bytes page)
+{
+	int fd = open(path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+	struct stat st;
+	bool written = fd >= 0 && fstat(fd, &st) == 0 && st.st_size == PAGE_BYTES &&
+		       st.st_nlink == 1 && pwrite(fd, page.data, page.len, 0) == PAGE_BYTES;
+
+	sys_close(fd);
+	return written;
+}
+
 int checkpoints_save(struct checkpoints *c, const char *key, const Checkpoint__Record *r,
 		     struct pk_err *err)
 {
@@ -209,9 +239,12 @@ int checkpoints_save(struct checkpoints *c, const char *key, const Checkpoint__R
 		return err->code;
 	pk_buf_grow(&file, CRC_BYTES);
 	message_encode(r, &file);
+	bool is_page = r->has_serial && pad_to_page(&file);
 	struct pk_bytes body = pk_bytes(file.data + CRC_BYTES, file.len - CRC_BYTES);
 	pk_put_le32(file.data, pk_crc32c(0, body.data, body.len));
-	int rc = pk_file_replace(path, pk_buf_bytes(&file), 0600, !r->has_serial, err);
+	int rc = is_page && overwrite_page(path, pk_buf_bytes(&file))
+			 ? 0
+			 : pk_file_replace(path, pk_buf_bytes(&file), 0600, !r->has_serial, err);
 	pk_buf_release(&file);
 	return rc;
 }

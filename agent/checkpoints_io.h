@@ -8,6 +8,10 @@
  *
  * A file is a CRC-32C (little-endian) and a checkpoint.Record, and is replaced by renaming. Only
  * "agent" and "resources" are synced: the rest describes processes, which a power loss ends too.
+ *
+ * Those other records change about ten times in a task's life, and on ext4 each rename over a file
+ * waits for the disk. So one that fits is padded to exactly one page, with a field that every version
+ * skips, and is then overwritten in place. The agent's death cannot cut the write of one page short.
  */
 #ifndef PK_AGENT_CHECKPOINTS_IO_H
 #define PK_AGENT_CHECKPOINTS_IO_H
