@@ -10,6 +10,8 @@
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
 #include "api/program_io.h"
+#include "container/launcher.h"
+#include "container/sys.h"
 
 const char *server_keep(struct pk_arena *a, char *text)
 {
@@ -141,6 +143,16 @@ static bool sandbox_in_use(void *owner, const char *container_id)
 	return agent_run_find(server_core(owner), container_id, &run);
 }
 
+/* Supervisors look for paddock-pull beside their own program, so --launcher_dir does not count here. */
+static void start_launcher(struct agent_server *s)
+{
+	struct pk_arena a = { 0 };
+	const char *program = sys_program(&a, "paddock-executor", NULL);
+
+	containerizer_use_launcher(s->containers, program != NULL ? program : s->executor_program);
+	pk_arena_release(&a);
+}
+
 static int open_work_dir(struct agent_server *s, struct pk_err *err)
 {
 	char *end;
@@ -164,6 +176,7 @@ static int open_work_dir(struct agent_server *s, struct pk_err *err)
 					   s, err);
 	if (s->containers == NULL)
 		return err->code;
+	start_launcher(s);
 	s->sampler = sampler_new(s->loop, s->containers, s->o.usage_interval_ms);
 	return 0;
 }

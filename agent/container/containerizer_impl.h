@@ -8,6 +8,7 @@
 #include <uthash.h>
 
 #include "base/backoff.h"
+#include "container/launcher.h"
 #include "container/plan.h"
 #include "container/usage.h"
 #include "net/proc.h"
@@ -18,6 +19,7 @@ struct containerizer {
 	void *owner;
 	struct pk_arena arena;
 	struct setup setup;
+	struct launcher *launcher;        /* NULL: every supervisor is executed */
 	struct container *all;            /* by name; parents first */
 	struct net_timer *review;         /* for changes that no FIFO reports */
 	struct usage_processes processes; /* one reading serves all containers of a request */

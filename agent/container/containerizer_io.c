@@ -85,7 +85,8 @@ static int start_supervisor(struct container *c, const char *verb, const int std
 	int writer = open_events(c, O_RDWR, err);
 	int rc = writer < 0 ? writer : watch(c, err);
 
-	if (rc == 0)
+	if (rc == 0 && (strcmp(verb, "supervise") != 0 ||
+			!launcher_supervise(c->z->launcher, c->dir, stdio, writer)))
 		rc = helper_spawn(c->z->loop, SYS_ARGV(verb, c->dir), stdio, writer, err);
 	if (rc != 0)
 		unwatch(c);
@@ -259,6 +260,7 @@ void containerizer_close(struct containerizer *z)
 		next = c->hh.next;
 		container_free(c);
 	}
+	launcher_free(z->launcher);
 	net_timer_free(z->review);
 	pid_table_release(&z->processes.table);
 	pk_arena_release(&z->arena);
@@ -388,9 +390,9 @@ struct container *container_launch(struct containerizer *z, const struct contain
 		/* The empty state takes the disk block in which the end will be recorded. */
 		if (sys_mkdirs(c->dir, 0700, err) != 0 ||
 		    volumes_link(&a, plan, NULL, limits, err) != 0 ||
-		    record_write(c->dir, "limits", limits, err) != 0 ||
-		    record_write(c->dir, "state", ARENA_NEW(&a, ct__state), err) != 0 ||
-		    record_write(c->dir, "plan", plan, err) != 0 ||
+		    record_create(c->dir, "limits", limits, err) != 0 ||
+		    record_create(c->dir, "state", ARENA_NEW(&a, ct__state), err) != 0 ||
+		    record_create(c->dir, "plan", plan, err) != 0 ||
 		    start_with_output(c, spec->stdio, &a, err) != 0) {
 			c->ended = true;
 			container_forget(c);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "container/forked.h"
 #include "container/pids.h"
 #include "container/plan.h"
 #include "container/runtime.h"
@@ -18,6 +19,18 @@ struct container_process {
 	struct net_watch *watch;
 	bool started;
 };
+
+/* A process has at most one runner that was forked with it. */
+static struct {
+	const char *dir; /* NULL: there is none, or it was used */
+	int channel;
+} adopted;
+
+void container_runner_adopt(const char *dir, int channel)
+{
+	adopted.dir = dir;
+	adopted.channel = channel;
+}
 
 int channel_receive(int fd, struct pk_arena *a, Ct__End **end)
 {
@@ -110,14 +123,28 @@ int helper_spawn(struct net_loop *loop, const char *const *args, const int stdio
 	return rc;
 }
 
+/* Returns the channel of the adopted runner, which now has its descriptors; or -1 if the caller must
+ * start a runner. */
+static int take_adopted(const char *dir, const struct container_process_opts *opts)
+{
+	if (opts->command != NULL || adopted.dir == NULL || strcmp(adopted.dir, dir) != 0)
+		return -1;
+	adopted.dir = NULL;
+	if (forked_send(adopted.channel, pk_bytes((char[]){ RUN_STDIO }, 1), opts->stdio,
+			PK_COUNT(opts->stdio)))
+		return adopted.channel;
+	close(adopted.channel);
+	return -1;
+}
+
 struct container_process *container_process_start(struct net_loop *loop, const char *dir,
 						  const struct container_process_opts *opts,
 						  struct pk_err *err)
 {
 	struct pk_arena a = { 0 };
-	int pair[2];
+	int pair[2] = { take_adopted(dir, opts), -1 };
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
+	if (pair[0] < 0 && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
 		pk_err_sys(err, errno, "start a process in the container");
 		return NULL;
 	}
@@ -127,11 +154,12 @@ struct container_process *container_process_start(struct net_loop *loop, const c
 	p->channel = pair[0];
 	p->watch = net_watch_new(loop, p->channel, on_channel, p, err);
 	if (p->watch == NULL || send_request(p->channel, opts->command, &a, err) != 0 ||
-	    helper_spawn(loop, SYS_ARGV("run", dir), opts->stdio, pair[1], err) != 0) {
+	    (pair[1] >= 0 &&
+	     helper_spawn(loop, SYS_ARGV("run", dir), opts->stdio, pair[1], err) != 0)) {
 		container_process_free(p);
 		p = NULL;
 	}
-	close(pair[1]);
+	sys_close(pair[1]);
 	pk_arena_release(&a);
 	return p;
 }

@@ -55,6 +55,9 @@ void *record_read(struct pk_arena *a, const char *dir, const char *file,
  * lost. */
 PK_CHECKED int record_write(const char *dir, const char *file, const void *message,
 			    struct pk_err *err);
+/* Writes the file directly, which is cheaper. Use it only before anybody reads the folder. */
+PK_CHECKED int record_create(const char *dir, const char *file, const void *message,
+			     struct pk_err *err);
 
 Ct__End *end_new(struct pk_arena *a, Ct__End__Cause cause, const char *message);
 Ct__End *end_out_of_memory(const struct record *r);

@@ -35,13 +35,31 @@ void *record_read(struct pk_arena *a, const char *dir, const char *file,
 	return message;
 }
 
+static void encode(const void *message, struct pk_buf *out)
+{
+	pk_buf_add_le32(out, RECORD_FORMAT);
+	message_encode(message, out);
+}
+
+int record_create(const char *dir, const char *file, const void *message, struct pk_err *err)
+{
+	char *path = pk_asprintf("%s/%s", dir, file);
+	struct pk_buf buf = PK_BUF_INIT;
+
+	encode(message, &buf);
+	int rc = sys_write(path, pk_buf_bytes(&buf), 0600, err);
+
+	pk_buf_release(&buf);
+	free(path);
+	return rc;
+}
+
 int record_write(const char *dir, const char *file, const void *message, struct pk_err *err)
 {
 	char *path = pk_asprintf("%s/%s", dir, file), *fresh = pk_asprintf("%s.new", path);
 	struct pk_buf buf = PK_BUF_INIT;
 
-	pk_buf_add_le32(&buf, RECORD_FORMAT);
-	message_encode(message, &buf);
+	encode(message, &buf);
 	int rc = sys_write(fresh, pk_buf_bytes(&buf), 0600, err);
 
 	/* Prefer an exchange, since ext4 writes a file out when a rename replaces another file. */

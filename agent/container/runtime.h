@@ -7,18 +7,25 @@
  *
  *   to it     RUN_OWN, or RUN_COMMAND and a Command; then a byte for each signal; closing it kills
  *   from it   RUN_STARTED, unless the start fails; then RUN_ENDED and an End
+ *
+ * A runner that a supervisor has forked for its monitor first gets RUN_STDIO, with three descriptors.
  */
 #ifndef PK_CONTAINER_RUNTIME_H
 #define PK_CONTAINER_RUNTIME_H
 
+#include "container/launcher.h"
 #include "container/record.h"
 
-enum { RUN_OWN = 'O', RUN_COMMAND = 'C', RUN_STARTED = 'S', RUN_ENDED = 'E' };
+enum { RUN_OWN = 'O', RUN_COMMAND = 'C', RUN_STDIO = 'I', RUN_STARTED = 'S', RUN_ENDED = 'E' };
 #define RUN_COMMAND_BYTES_MAX (192 << 10)
+#define LAUNCHER_GREETING     "launcher " PADDOCK_VERSION /* its first and only message to the agent */
 
 /* Starts paddock-container in a session of its own, with `fd` (0: none) as HELPER_FD. */
 PK_CHECKED int helper_spawn(struct net_loop *loop, const char *const *args, const int stdio[3],
 			    int fd, struct pk_err *err);
+/* Gives container_process_start a waiting runner for the own command of the container in `dir`. Takes
+ * `channel`, and borrows `dir` until the process ends. */
+void container_runner_adopt(const char *dir, int channel);
 /* Receives one message from a runner. Returns RUN_STARTED, RUN_ENDED with *end (also if the runner
  * died), or 0 if no message is waiting. */
 int channel_receive(int fd, struct pk_arena *a, Ct__End **end);
@@ -89,6 +96,8 @@ PK_CHECKED int docker_sweep(struct pk_arena *a, const char *socket, const char *
 
 void runner_serve(struct pk_arena *a, const char *dir, int channel);
 void supervisor_serve(struct record *r);
+/* Works like supervisor_serve, in a child of the launcher. */
+void supervisor_serve_forked(struct record *r, monitor_main_f *monitor_main);
 /* Does the final cleanup in place of a supervisor that was killed. */
 void supervisor_clean(struct record *r);
 #define SUPERVISOR_LOST "The container's supervisor was killed, or the machine restarted"

@@ -10,10 +10,12 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -21,6 +23,7 @@
 #include "container/confine.h"
 #include "container/enter.h"
 #include "container/external.h"
+#include "container/forked.h"
 #include "container/pids.h"
 #include "container/quota.h"
 #include "container/sys.h"
@@ -34,11 +37,12 @@
 
 struct supervisor {
 	struct record *r;
-	pid_t child;        /* 0: none, or reaped */
-	pid_t measurer;     /* of the disk */
-	int channel;        /* to a child that is a runner */
-	Ct__End *exit;      /* how the child ended */
-	uint64_t oom_kills; /* the count of a shared cgroup before this container began */
+	monitor_main_f *monitor_main; /* NULL unless the launcher has forked us */
+	pid_t child;                  /* 0: none, or reaped */
+	pid_t measurer;               /* of the disk */
+	int channel;                  /* to a child that is a runner */
+	Ct__End *exit;                /* how the child ended */
+	uint64_t oom_kills;           /* the count of a shared cgroup before this container began */
 	int64_t measure_at_ms;
 	/* A memory limit that we enforce by polling, not by a cgroup; 0: none. */
 	int64_t polled_bytes;
@@ -75,7 +79,8 @@ static struct words nested_dirs(const struct record *r)
 
 /* ---- start ---- */
 
-static PK_NORETURN void exec_monitor(const struct record *r)
+/* Executes the monitor, or calls `monitor_main` in its place if that is not NULL. */
+static PK_NORETURN void become_monitor(const struct record *r, monitor_main_f *monitor_main)
 {
 	const Ct__Command *monitor = r->plan->monitor;
 	Ct__Command c = CT__COMMAND__INIT;
@@ -87,10 +92,75 @@ static PK_NORETURN void exec_monitor(const struct record *r)
 		ARENA_ADD(r->a, &c, argv, monitor->argv[i]);
 	sys_new_session();
 	sys_block_signals(false);
-	if (chdir(r->plan->sandbox) == 0)
+	if (chdir(r->plan->sandbox) == 0) {
+		if (monitor_main != NULL) {
+			forked_become(r->a, c.argv, c.env);
+			exit(monitor_main((int)c.n_argv, (char **)c.argv));
+		}
 		execve(monitor->program, (char *const *)c.argv, (char *const *)c.env);
+	}
 	dprintf(2, "Failed to execute '%s': %s\n", monitor->program, strerror(errno));
 	_exit(127);
+}
+
+/* Returns false also after an upgrade has replaced our program's file. */
+static bool is_this_program(const char *path)
+{
+	struct stat ours, other;
+
+	return stat("/proc/self/exe", &ours) == 0 && stat(path, &other) == 0 &&
+	       ours.st_dev == other.st_dev && ours.st_ino == other.st_ino;
+}
+
+/* Forks the runner of the container's command, which gets ready while the monitor waits for its task.
+ * If the fork fails, the monitor finds the channel closed and starts a runner itself. */
+static void fork_runner(const struct record *r, int channel)
+{
+	int stdio[3];
+	char kind;
+
+	if (fork() != 0)
+		return;
+	setsid();
+	sys_keep_only(channel);
+	forked_become(r->a, SYS_ARGV(HELPER_PROGRAM, "run", r->dir), NULL);
+	if (forked_receive(channel, &kind, 1, stdio, PK_COUNT(stdio)) == 1) {
+		forked_install(stdio, PK_COUNT(stdio));
+		runner_serve(r->a, r->dir, channel);
+	}
+	_exit(0);
+}
+
+/* Starts a monitor that is this same program, and a runner for it, without an exec. */
+static int fork_monitor(struct supervisor *s, struct pk_err *err)
+{
+	const struct record *r = s->r;
+	const Ct__Plan *plan = r->plan;
+	bool has_command = plan->command->n_argv > 0 || plan->pull != NULL ||
+			   text_set(plan->docker_socket);
+	int pair[2] = { -1, -1 };
+
+	if (has_command && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
+		return pk_err_sys(err, errno, "start the command");
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		sys_keep_only(pair[0]);
+		if (has_command)
+			container_runner_adopt(r->dir, pair[0]);
+		become_monitor(r, s->monitor_main);
+	}
+	int rc = pid < 0 ? pk_err_sys(err, errno, "start the command") : 0;
+
+	sys_close(pair[0]);
+	if (rc == 0 && has_command)
+		fork_runner(r, pair[1]);
+	sys_close(pair[1]);
+	if (rc == 0) {
+		s->child = pid;
+		r->state->child = pid_identify(r->a, pid);
+	}
+	return rc;
 }
 
 static int start_child(struct supervisor *s, struct pk_err *err)
@@ -98,6 +168,9 @@ static int start_child(struct supervisor *s, struct pk_err *err)
 	const struct record *r = s->r;
 	int pair[2] = { -1, -1 };
 
+	if (r->plan->monitor != NULL && s->monitor_main != NULL &&
+	    is_this_program(r->plan->monitor->program))
+		return fork_monitor(s, err);
 	if (r->plan->monitor == NULL &&
 	    (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0 ||
 	     send(pair[0], (char[]){ RUN_OWN }, 1, 0) != 1))
@@ -109,7 +182,7 @@ static int start_child(struct supervisor *s, struct pk_err *err)
 	if (pid == 0) {
 		sys_keep_only(pair[1]);
 		if (r->plan->monitor != NULL)
-			exec_monitor(r);
+			become_monitor(r, NULL);
 		runner_serve(r->a, r->dir, pair[1]);
 		_exit(0);
 	}
@@ -395,9 +468,9 @@ static void finish(struct supervisor *s, Ct__End *why)
 	}
 }
 
-void supervisor_serve(struct record *r)
+void supervisor_serve_forked(struct record *r, monitor_main_f *monitor_main)
 {
-	struct supervisor s = { .r = r, .channel = -1 };
+	struct supervisor s = { .r = r, .monitor_main = monitor_main, .channel = -1 };
 	struct pk_err err = PK_ERR_INIT;
 
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -409,6 +482,11 @@ void supervisor_serve(struct record *r)
 	finish(&s, rc == 0 ? end_new(r->a, CT__END__CAUSE__NONE, "")
 			   : end_new(r->a, CT__END__CAUSE__LAUNCH, err.text));
 	docker_finish_pull(r);
+}
+
+void supervisor_serve(struct record *r)
+{
+	supervisor_serve_forked(r, NULL);
 }
 
 void supervisor_clean(struct record *r)

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "base/log.h"
+#include "container/launcher.h"
 #include "executor/executor_impl.h"
 #include "mesosproto/companion_io.h"
 
@@ -59,9 +60,16 @@ static int run(void *options, struct pk_err *err)
 	return WEXITSTATUS(status);
 }
 
-int main(int argc, char **argv)
+static int monitor_main(int argc, char **argv)
 {
 	struct executor_options o = { 0 };
 
 	return companion_main(&command, &o, run, argc, argv);
+}
+
+int main(int argc, char **argv)
+{
+	if (argc == 2 && strcmp(argv[1], LAUNCHER_FLAG) == 0)
+		return launcher_serve(argv[0], monitor_main);
+	return monitor_main(argc, argv);
 }

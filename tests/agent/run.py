@@ -6,6 +6,6 @@ import sys
 from lab.scenarios import run
 
 if __name__ == "__main__":
-    for part in ("running", "recovering", "fetching", "operating", "settings"):
+    for part in ("running", "launching", "recovering", "fetching", "operating", "settings"):
         importlib.import_module(f"agent_{part}")
     sys.exit(run("agent"))
