@@ -1,0 +1,87 @@
+"""The benchmark's framework. It runs in the caller's thread and keeps its connections, so it takes little of the cores
+that the cluster needs."""
+import http.client
+import json
+import time
+from typing import Optional
+
+from lab import web
+from lab.framework import ENDED, thousandths
+from lab.scenarios import Broken
+from lab.web import Json
+
+PATIENCE_SECONDS = 120
+PATH = "/api/v1/scheduler"
+HEADERS = {"Content-Type": "application/json", "Accept": "application/json"}
+
+
+class Scheduler:
+    """Keeps every offer until it launches tasks, so that no measurement includes the wait for an allocation."""
+
+    def __init__(self, port: int, user: str) -> None:
+        self._stream, self._calls = (http.client.HTTPConnection("127.0.0.1", port, PATIENCE_SECONDS) for _ in range(2))
+        info = {"user": user, "name": "bench", "checkpoint": True, "roles": ["bench"],
+                "capabilities": [{"type": "MULTI_ROLE"}]}
+        call = {"type": "SUBSCRIBE", "subscribe": {"framework_info": info}}
+        self._stream.request("POST", PATH, json.dumps(call).encode(), HEADERS)
+        response = self._stream.getresponse()
+        if response.status != 200:
+            raise Broken(f"SUBSCRIBE got status {response.status}: {response.read()!r}")
+        self._headers = {**HEADERS, "Mesos-Stream-Id": response.headers["Mesos-Stream-Id"]}
+        self._events = web.records(response)
+        self._offers: list[Json] = []
+        self.id: Json = json.loads(next(self._events))["subscribed"]["framework_id"]
+
+    def __enter__(self) -> "Scheduler":
+        return self
+
+    def __exit__(self, kind: object, error: object, trace: object) -> None:
+        if kind is None:
+            self._call("TEARDOWN", None)
+        self._stream.close()
+        self._calls.close()
+
+    def await_offers(self, tasks: list[Json]) -> None:
+        """Waits until the offers that we hold have the cpus for the tasks."""
+        needed = sum(thousandths(task["resources"], "cpus") for task in tasks)
+        while sum(thousandths(offer["resources"], "cpus") for offer in self._offers) <= needed:
+            self._next_status()
+
+    def run(self, tasks: list[Json], state: str) -> float:
+        """Launches the tasks in one ACCEPT. Returns the seconds from that call until all have reported `state`."""
+        self.await_offers(tasks)
+        offers, self._offers = self._offers, []
+        launch = {"task_infos": [{**task, "agent_id": offers[0]["agent_id"]} for task in tasks]}
+        waiting = {task["task_id"]["value"] for task in tasks}
+        began = time.perf_counter()
+        self._call("ACCEPT", {"offer_ids": [offer["id"] for offer in offers], "filters": {"refuse_seconds": 0},
+                              "operations": [{"type": "LAUNCH", "launch": launch}]})
+        arrived = began
+        while waiting:
+            status, arrived = self._next_status()
+            if status.get("state") == state:
+                waiting.discard(status["task_id"]["value"])
+            elif status.get("state") in ENDED:
+                raise Broken(f"a task is {status['state']} instead of {state}: {status.get('message')}")
+        return arrived - began
+
+    def _next_status(self) -> tuple[Json, float]:
+        """Handles one event. Returns its status, which is empty unless the event is an update, and when it came."""
+        event = json.loads(next(self._events))
+        arrived = time.perf_counter()
+        if event["type"] == "OFFERS":
+            self._offers += event["offers"].get("offers", [])
+        elif event["type"] == "RESCIND":
+            self._offers = [offer for offer in self._offers if offer["id"] != event["rescind"]["offer_id"]]
+        status = event["update"]["status"] if event["type"] == "UPDATE" else {}
+        if "uuid" in status:
+            self._call("ACKNOWLEDGE", {key: status[key] for key in ("agent_id", "task_id", "uuid")})
+        return status, arrived
+
+    def _call(self, kind: str, body: Optional[Json]) -> None:
+        call: Json = {"type": kind, "framework_id": self.id, **({} if body is None else {kind.lower(): body})}
+        self._calls.request("POST", PATH, json.dumps(call).encode(), self._headers)
+        response = self._calls.getresponse()
+        text = response.read()
+        if response.status != 202:
+            raise Broken(f"{kind} got status {response.status}: {text!r}")
