@@ -73,7 +73,16 @@ CLMUL static inline __m128i fold(__m128i x, __m128i by, __m128i onto)
 						 _mm_clmulepi64_si128(x, by, 0x11)));
 }
 
-/* len is a multiple of LANE_BYTES and not 0; crc as it is inside, inverted. */
+/* Moves the bytes of x by `places` towards its start (above 0) or its end, and fills with zeros. */
+CLMUL static inline __m128i shift(__m128i x, int places)
+{
+	const __m128i rising = _mm_set_epi8(15, 14, 13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0);
+	__m128i from = _mm_add_epi8(rising, _mm_set1_epi8((char)places));
+
+	return _mm_shuffle_epi8(x, _mm_or_si128(from, _mm_cmpgt_epi8(from, _mm_set1_epi8(15))));
+}
+
+/* len is at least LANE_BYTES; crc as it is inside, inverted. */
 CLMUL static uint32_t crc32_clmul(uint32_t crc, const uint8_t *at, size_t len)
 {
 	const __m128i by_4 = _mm_set_epi64x(0x1c6e41596, 0x154442bd4); /* x^480, x^544 */
@@ -81,10 +90,16 @@ CLMUL static uint32_t crc32_clmul(uint32_t crc, const uint8_t *at, size_t len)
 	const __m128i by_half = _mm_set_epi64x(0, 0x163cd6124);        /* x^64 */
 	const __m128i barrett = _mm_set_epi64x(0x1f7011641, 0x1db710641);
 	const __m128i low = _mm_set_epi32(0, -1, 0, -1);
-	__m128i x = _mm_xor_si128(lane(at), _mm_cvtsi32_si128((int)crc));
+	const __m128i start = _mm_cvtsi32_si128((int)crc);
+	const int odd = (int)(len % LANE_BYTES);
+	__m128i x = _mm_xor_si128(lane(at), start);
 
-	at += LANE_BYTES;
-	len -= LANE_BYTES;
+	/* Leading zeros do not change the sum, so the odd bytes make a first lane with them. */
+	if (odd > 0)
+		x = fold(shift(x, odd - LANE_BYTES), by_1,
+			 _mm_xor_si128(lane(at + odd), shift(start, odd)));
+	at += LANE_BYTES + odd;
+	len -= LANE_BYTES + (size_t)odd;
 	if (len >= 7 * LANE_BYTES) { /* four sums at once: one would wait for each product */
 		__m128i x1 = lane(at), x2 = lane(at + LANE_BYTES), x3 = lane(at + 2 * LANE_BYTES);
 
@@ -111,17 +126,10 @@ CLMUL static uint32_t crc32_clmul(uint32_t crc, const uint8_t *at, size_t len)
 
 uint32_t pk_crc32(uint32_t crc, const void *data, size_t len)
 {
-	const uint8_t *at = data;
-
 #if defined(__x86_64__)
-	size_t lanes = len & ~(size_t)(LANE_BYTES - 1);
-
-	if (lanes > 0 && __builtin_cpu_supports("pclmul")) {
-		crc = ~crc32_clmul(~crc, at, lanes);
-		at += lanes;
-		len -= lanes;
-	}
+	if (len >= LANE_BYTES && __builtin_cpu_supports("pclmul"))
+		return ~crc32_clmul(~crc, data, len);
 #endif
 	/* zlib takes a NULL buffer as "give me the start value" */
-	return len > 0 ? (uint32_t)crc32_z(crc, at, len) : crc;
+	return len > 0 ? (uint32_t)crc32_z(crc, data, len) : crc;
 }
