@@ -287,6 +287,7 @@ static void launch_batch(struct rlog *l)
 	rlog_batch_encode(l->batch, &b);
 	add_synced_write(l, segment, l->offset, l->batch, b.span);
 	l->offset += b.span;
+	l->last_span = b.span;
 	PK_ASSERT(l->offset <= l->segments[l->segment_count - 1].bytes);
 	rlog_mark_add(l, last_index, &b);
 	l->chore_turn = true;
@@ -415,6 +416,18 @@ static void launch_sweep(struct rlog *l)
 		l->garbage_first = l->garbage_count = 0;
 }
 
+/*
+ * Returns how many zeros the next request writes. An append that comes meanwhile waits for them, so
+ * they are few between small batches. The spare still fills much faster than the segment in use.
+ */
+static uint64_t zeros_at_once(const struct rlog *l)
+{
+	const uint64_t most = RLOG_PIECES_MAX * RLOG_PIECE_BYTES;
+	uint64_t bytes = rlog_align(RLOG_ZEROS_FACTOR * l->last_span, RLOG_ZEROS_LEAST);
+
+	return bytes == 0 || bytes > most ? most : bytes;
+}
+
 /* A new spare, some zeros at a time, so that appends never wait for all of them. */
 static void launch_piece(struct rlog *l)
 {
@@ -429,8 +442,11 @@ static void launch_piece(struct rlog *l)
 	const char *name = keep_name(l, text);
 	if (l->preparing_bytes == 0)
 		add_op(l, (struct disk_op){ .kind = DISK_CREATE, .name = name });
-	for (int i = 0; i < RLOG_PIECES_MAX && l->preparing_bytes < l->segment_bytes; i++) {
-		uint64_t left = l->segment_bytes - l->preparing_bytes;
+	uint64_t end = l->preparing_bytes + zeros_at_once(l);
+	if (end > l->segment_bytes)
+		end = l->segment_bytes;
+	while (l->preparing_bytes < end) {
+		uint64_t left = end - l->preparing_bytes;
 		size_t len = left < RLOG_PIECE_BYTES ? (size_t)left : RLOG_PIECE_BYTES;
 		add_op(l, (struct disk_op){ .kind = DISK_WRITE,
 					    .name = name,

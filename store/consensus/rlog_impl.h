@@ -20,6 +20,8 @@ enum {
 	RLOG_PLENTY_SEGMENTS = 128,     /* free, for that */
 	RLOG_PIECE_BYTES = 256 << 10,   /* zeros written at a time when a spare is prepared */
 	RLOG_PIECES_MAX = 4,            /* of these in one request */
+	RLOG_ZEROS_LEAST = 64 << 10,    /* in one request between small batches */
+	RLOG_ZEROS_FACTOR = 16,         /* zeros in one request, for each byte of the last batch */
 	RLOG_OPS_MAX = 8,
 	RLOG_FILES_MAX = 65536, /* in the directory; more is refused */
 	RLOG_NAMES_MAX = 3,     /* used by one request */
@@ -98,6 +100,7 @@ struct rlog {
 	size_t segment_count, segment_cap;
 	uint64_t offset;       /* where the next batch goes in the last segment */
 	uint64_t batch_number; /* its number */
+	uint64_t last_span;    /* the bytes that the last batch took; 0: none was written yet */
 	uint64_t written_bytes;
 	uint64_t cut_bytes; /* of them, let go by manifests */
 	struct rlog_mark *marks;

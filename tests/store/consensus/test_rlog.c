@@ -14,6 +14,7 @@ enum { SEGMENT_BYTES = 16384, DATA_BYTES_MAX = 3 * SEGMENT_BYTES };
 /* A log on a simulated disk, whose record i holds bytes made from i and its term. */
 struct rig {
 	uint64_t covered_count, covered_bytes; /* of rlog_config */
+	uint64_t segment_bytes;                /* 0: SEGMENT_BYTES */
 	struct sim_disk *disk;
 	struct rlog *log;
 	struct rlog_loaded got;
@@ -45,6 +46,8 @@ static int try_open(struct rig *r)
 	struct rlog_config c = config;
 	c.covered_count = r->covered_count;
 	c.covered_bytes = r->covered_bytes;
+	if (r->segment_bytes > 0)
+		c.segment_bytes = r->segment_bytes;
 	return rlog_open(&r->log, sim_disk_disk(r->disk), &c, &r->got, &r->err);
 }
 
@@ -1057,6 +1060,41 @@ static void test_a_segment_is_ready_before_it_is_needed(void **state)
 	rig_free(&r);
 }
 
+static size_t bytes_of_spares(struct sim_disk *d)
+{
+	size_t sum = 0, len;
+
+	for (size_t i = 0; i < sim_disk_file_count(d); i++) {
+		const char *name = sim_disk_file_name(d, i);
+
+		if (strncmp(name, "spare-", 6) == 0 && sim_disk_file(d, name, &len) != NULL)
+			sum += len;
+	}
+	return sum;
+}
+
+static void test_a_lone_writer_waits_for_few_zeros(void **state)
+{
+	(void)state;
+	struct rig r = { .disk = sim_disk_new(27), .segment_bytes = 1 << 20 };
+
+	sim_disk_large_sectors(r.disk);
+	open_log(&r);
+	sim_disk_run(r.disk);
+	/* Each append follows the answer to the last one, and so finds a chore under way. */
+	for (uint64_t i = 1; i <= 600; i++) {
+		size_t before = bytes_of_spares(r.disk);
+
+		append(&r, i, 1, 1, 100);
+		while (r.answered < i)
+			assert_true(sim_disk_step(r.disk));
+		assert_true(bytes_of_spares(r.disk) <= before + (64 << 10));
+	}
+	assert_int_equal(segments_of(r.disk), 3);
+	assert_int_equal(bytes_of_spares(r.disk), r.segment_bytes);
+	rig_free(&r);
+}
+
 /* ---- failure --------------------------------------------------------------------------------- */
 
 /* A fixed story; returns how many appends were acknowledged before the first error. */
@@ -1217,6 +1255,7 @@ int main(void)
 		cmocka_unit_test(test_steady_writes_need_no_new_files),
 		cmocka_unit_test(test_a_log_at_rest_keeps_few_files),
 		cmocka_unit_test(test_spares_go_when_room_gets_scarce),
+		cmocka_unit_test(test_a_lone_writer_waits_for_few_zeros),
 		cmocka_unit_test(test_a_segment_is_ready_before_it_is_needed),
 		cmocka_unit_test(test_after_any_failed_operation_everything_fails),
 		cmocka_unit_test(test_what_a_full_disk_cannot_take_waits_until_there_is_room),
