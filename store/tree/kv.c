@@ -4,6 +4,10 @@
 #include "base/rng.h"
 #include "tree/kv_impl.h"
 
+#define CACHE_LINE_BYTES 64
+#define PREFETCH_BYTES   320 /* of a record that is about to be written: its key and a small value */
+#define PREFETCH_AHEAD   6   /* records */
+
 /* ---- open and close --------------------------------------------------------------------------*/
 
 static int renew(struct kv *kv)
@@ -16,6 +20,7 @@ static int renew(struct kv *kv)
 			rc = mdb_txn_renew(kv->reader);
 	}
 	kv_env_renewed(&kv->e);
+	kv->gap.known = false;
 	return rc != 0 ? rc : mdb_cursor_renew(kv->reader, kv->finder);
 }
 
@@ -69,6 +74,14 @@ static void assert_key(struct pk_bytes key)
 	PK_ASSERT(key.len > 0 && key.len <= KV_KEY_BYTES_MAX);
 }
 
+/* New names often fall between the same two keys of LMDB: sequential nodes do, and so do all
+ * children of a parent that is new itself. */
+static bool is_in_gap(const struct kv_gap *gap, struct pk_bytes key)
+{
+	return gap->known && pk_bytes_cmp(gap->below, key) < 0 &&
+	       (gap->above.len == 0 || pk_bytes_cmp(key, gap->above) < 0);
+}
+
 /* In the frozen overlay or LMDB. */
 static int get_below(struct kv *kv, uint64_t hash, struct pk_bytes key, struct pk_bytes *val)
 {
@@ -81,15 +94,17 @@ static int get_below(struct kv *kv, uint64_t hash, struct pk_bytes key, struct p
 			return !r->gone;
 		}
 	}
-	return kv_env_find(&kv->e, kv->finder, key, val);
+	return !is_in_gap(&kv->gap, key) && kv_env_find(&kv->e, kv->finder, key, val, &kv->gap);
 }
 
 int kv_get(struct kv *kv, struct pk_bytes key, struct pk_bytes *val)
 {
 	assert_key(key);
 	uint64_t hash = kv_overlay_hash(kv->seed, key);
-	const struct kv_rec *r = kv_overlay_find(kv->active, hash, key);
 
+	if (kv->frozen != NULL)
+		kv_overlay_prefetch(kv->frozen, hash);
+	const struct kv_rec *r = kv_overlay_find(kv->active, hash, key);
 	if (r == NULL)
 		return get_below(kv, hash, key, val);
 	if (!r->gone)
@@ -324,6 +339,7 @@ struct kv_job *kv_commit_begin(struct kv *kv)
 	}
 	kv->frozen = kv->active;
 	kv->active = kv_overlay_new();
+	kv_overlay_expect(kv->active, kv_overlay_count(kv->frozen));
 	kv->job = pk_alloc(sizeof(*kv->job));
 	kv->job->kv = kv;
 	return kv->job;
@@ -386,6 +402,14 @@ static int write_rec(MDB_cursor *cur, const struct kv_rec *r)
 	return rc == MDB_NOTFOUND ? 0 : rc; /* put and deleted since the last commit */
 }
 
+/* The records were made in another order and by another thread, so each would miss the cache.
+ * Without forced inlining, gcc drops the function as having no effect. */
+__attribute__((always_inline)) static inline void prefetch_rec(const struct kv_rec *r)
+{
+	for (size_t at = 0; at < PREFETCH_BYTES; at += CACHE_LINE_BYTES)
+		__builtin_prefetch((const void *)((uintptr_t)r + at));
+}
+
 static int write_overlay(struct kv_env *e, const struct kv_overlay *o, MDB_txn *txn)
 {
 	size_t count = kv_overlay_count(o), n = 0;
@@ -403,10 +427,14 @@ static int write_overlay(struct kv_env *e, const struct kv_overlay *o, MDB_txn *
 		recs[n++] = r;
 	PK_ASSERT(n == count);
 	for (size_t i = count; rc == 0 && i-- > 0;) {
+		if (i >= PREFETCH_AHEAD && (i - PREFETCH_AHEAD) % fill.round < fill.first)
+			prefetch_rec(recs[i - PREFETCH_AHEAD]);
 		if (i % fill.round < fill.first)
 			rc = write_rec(cur, recs[i]);
 	}
 	for (size_t i = 0; rc == 0 && i < count; i++) {
+		if (i + PREFETCH_AHEAD < count && (i + PREFETCH_AHEAD) % fill.round >= fill.first)
+			prefetch_rec(recs[i + PREFETCH_AHEAD]);
 		if (i % fill.round >= fill.first)
 			rc = write_rec(cur, recs[i]);
 	}

@@ -98,7 +98,7 @@ int kv_export_next(struct kv_export *ex, size_t bytes_max, struct pk_buf *out)
 bool kv_export_get(struct kv_export *ex, struct pk_bytes key, struct pk_bytes *val)
 {
 	ex->ended = true; /* the cursor leaves ex->key */
-	return kv_env_find(&ex->kv->e, ex->cur, key, val);
+	return kv_env_find(&ex->kv->e, ex->cur, key, val, NULL);
 }
 
 bool kv_export_after(struct kv_export *ex, struct pk_bytes after, struct pk_bytes *key,

@@ -514,23 +514,26 @@ static void check_neighbour(struct kv_env *e, MDB_val key, MDB_val val)
 		pk_ignore(sound_value(e, key, val), "that it is sound is all");
 }
 
-/* What stands before the cursor, or at the end when `op` is MDB_LAST, must be below `key`. */
-static bool check_below(struct kv_env *e, MDB_cursor *cur, MDB_cursor_op op, struct pk_bytes key)
+/* Returns the key before the cursor, or the last key when `op` is MDB_LAST, which must be below
+ * `key`. The result is empty if there is none. */
+static struct pk_bytes check_below(struct kv_env *e, MDB_cursor *cur, MDB_cursor_op op,
+				   struct pk_bytes key)
 {
 	MDB_val k, v;
 	int rc = cursor_get(cur, &k, &v, op);
 
 	if (rc == MDB_NOTFOUND)
-		return false;
+		return PK_BYTES_NONE;
 	if (rc != 0)
 		kv_env_stop(rc, "look below a key", e);
 	check_neighbour(e, k, v);
 	if (pk_bytes_cmp(kv_bytes(k), key) >= 0)
 		record_stop(e, "keys out of order before one that was looked for", key);
-	return true;
+	return kv_bytes(k);
 }
 
-bool kv_env_find(struct kv_env *e, MDB_cursor *cur, struct pk_bytes key, struct pk_bytes *val)
+bool kv_env_find(struct kv_env *e, MDB_cursor *cur, struct pk_bytes key, struct pk_bytes *val,
+		 struct kv_gap *gap)
 {
 	MDB_val k = kv_mdb(key), v;
 	int rc = cursor_get(cur, &k, &v, MDB_SET_RANGE);
@@ -550,7 +553,9 @@ bool kv_env_find(struct kv_env *e, MDB_cursor *cur, struct pk_bytes key, struct 
 		if (order < 0)
 			record_stop(e, "keys out of order behind one that was looked for", key);
 	}
-	check_below(e, cur, rc == 0 ? MDB_PREV : MDB_LAST, key);
+	struct pk_bytes below = check_below(e, cur, rc == 0 ? MDB_PREV : MDB_LAST, key);
+	if (gap != NULL)
+		*gap = (struct kv_gap){ true, below, rc == 0 ? kv_bytes(k) : PK_BYTES_NONE };
 	return false;
 }
 
@@ -563,8 +568,8 @@ bool kv_env_seek(struct kv_env *e, MDB_cursor *cur, struct pk_bytes from, struct
 	if (rc == 0 && from.len > 0) {
 		if (pk_bytes_cmp(kv_bytes(k), from) < 0)
 			record_stop(e, "keys out of order behind one that was looked for", from);
-		rc = cursor_get(cur, &k, &v,
-				check_below(e, cur, MDB_PREV, from) ? MDB_NEXT : MDB_FIRST);
+		bool first = check_below(e, cur, MDB_PREV, from).len == 0;
+		rc = cursor_get(cur, &k, &v, first ? MDB_FIRST : MDB_NEXT);
 	} else if (rc == MDB_NOTFOUND) {
 		check_below(e, cur, MDB_LAST, from);
 	}

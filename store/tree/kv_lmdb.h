@@ -61,8 +61,16 @@ void kv_env_grow(struct kv_env *e, uint64_t bytes);
 void kv_env_in_pages(bool in);
 PK_CHECKED int kv_env_put(MDB_cursor *cur, struct pk_bytes key, struct pk_bytes val,
 			  unsigned int flags); /* an LMDB code; *_put's flags */
-/* True and *val, borrowed until the transaction ends; false: there is no such key. */
-bool kv_env_find(struct kv_env *e, MDB_cursor *cur, struct pk_bytes key, struct pk_bytes *val);
+/* Two neighbouring keys of a transaction, borrowed until it ends. An empty key stands for the start
+ * or the end of all keys. */
+struct kv_gap {
+	bool known;
+	struct pk_bytes below, above;
+};
+/* Returns true and *val, borrowed until the transaction ends. If there is no such key, it returns
+ * false and sets *gap, which may be NULL, to the neighbours that it has checked. */
+bool kv_env_find(struct kv_env *e, MDB_cursor *cur, struct pk_bytes key, struct pk_bytes *val,
+		 struct kv_gap *gap);
 /* To the first key that is not below `from`; kv_env_next: to the one behind *key, where the cursor
  * is. False: there is none. *key and *val are borrowed until the transaction ends. */
 bool kv_env_seek(struct kv_env *e, MDB_cursor *cur, struct pk_bytes from, struct pk_bytes *key,

@@ -17,6 +17,7 @@ enum {
 	CLASS_COUNT = 48,
 	TABLE_SLOTS_LEAST = 64,
 	MOVE_SLOTS = 8,
+	GROWTH_MAX = 16, /* the factor by which the table may grow towards the expected size */
 	NODE_KEYS = 32,
 	HEIGHT_MAX = 16, /* 16^16 records: never met */
 };
@@ -72,11 +73,11 @@ struct inner {
 struct kv_overlay {
 	struct slot *slots; /* linear probing, at most 3/4 full */
 	size_t slot_count;  /* 0 or a power of two */
-	/* The table before it doubled, until each put has carried a few slots over, so that no put
+	/* The table before it grew, until each put has carried a few slots over, so that no put
 	 * carries them all. Slots below old_moved are in `slots` too; the others only here. */
 	struct slot *old_slots;
 	size_t old_count, old_moved;
-	size_t count;
+	size_t count, expected_count;
 
 	void *root;
 	uint32_t height; /* levels of inner nodes above the leaves */
@@ -298,6 +299,10 @@ static void table_grow(struct kv_overlay *o)
 	o->old_slots = o->slots;
 	o->old_count = o->slot_count;
 	o->slot_count = o->slot_count == 0 ? TABLE_SLOTS_LEAST : o->slot_count * 2;
+	if (o->count > 0 && o->expected_count <= GROWTH_MAX * o->count) {
+		while (o->slot_count / 4 * 3 < o->expected_count)
+			o->slot_count *= 2;
+	}
 	o->slots = pk_alloc(o->slot_count * sizeof(*o->slots));
 	o->memory += o->slot_count * sizeof(*o->slots);
 }
@@ -479,6 +484,11 @@ struct kv_overlay *kv_overlay_new(void)
 	return o;
 }
 
+void kv_overlay_expect(struct kv_overlay *o, size_t count)
+{
+	o->expected_count = count;
+}
+
 void kv_overlay_free(struct kv_overlay *o)
 {
 	if (o == NULL)
@@ -503,6 +513,12 @@ void kv_overlay_free(struct kv_overlay *o)
 const struct kv_rec *kv_overlay_find(const struct kv_overlay *o, uint64_t hash, struct pk_bytes key)
 {
 	return find(o, hash, key);
+}
+
+void kv_overlay_prefetch(const struct kv_overlay *o, uint64_t hash)
+{
+	if (o->count > 0)
+		__builtin_prefetch(&o->slots[hash & (o->slot_count - 1)]);
 }
 
 static struct kv_rec *find_or_add(struct kv_overlay *o, uint64_t hash, struct pk_bytes key,

@@ -30,6 +30,9 @@ struct kv_overlay_pos {
 
 struct kv_overlay *kv_overlay_new(void); /* returns owned */
 void kv_overlay_free(struct kv_overlay *o);
+/* Says how many records the overlay will probably get. Once it has a good part of them, its hash
+ * table grows to that size in one step. */
+void kv_overlay_expect(struct kv_overlay *o, size_t count);
 
 /* The hash that find, put and del take: one computation serves both overlays. `seed` keeps clients
  * from choosing names that collide. */
@@ -38,6 +41,8 @@ uint64_t kv_overlay_hash(uint64_t seed, struct pk_bytes key);
 /* The record of `key`, which may be a tombstone, or NULL. Borrowed until the overlay changes. */
 const struct kv_rec *kv_overlay_find(const struct kv_overlay *o, uint64_t hash,
 				     struct pk_bytes key);
+/* Begins to load the memory that kv_overlay_find will read first for this hash. */
+void kv_overlay_prefetch(const struct kv_overlay *o, uint64_t hash);
 void kv_overlay_put(struct kv_overlay *o, uint64_t hash, struct pk_bytes key, struct pk_bytes val);
 void kv_overlay_del(struct kv_overlay *o, uint64_t hash, struct pk_bytes key);
 

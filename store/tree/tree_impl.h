@@ -182,6 +182,8 @@ bool node_find(struct tree *t, struct pk_bytes path, struct node *n);
 bool node_child(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct node *n);
 /* The key for a child that does not exist yet, into n->key. */
 void node_key_new(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct node *n);
+/* Does the same as node_key_new, but returns false if the child exists. */
+bool node_key_free(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct node *n);
 /* All of the node's data, wherever it is; borrowed until the next change. */
 struct pk_bytes node_data(struct tree *t, const struct node *n);
 /* Around a change of n: take its part out of the digests, put the new part in and write it. */

@@ -67,15 +67,18 @@ static enum node_kind kind_of(struct tree *t, int64_t owner)
 	return NODE_EPHEMERAL;
 }
 
-void node_adopt(struct tree *t, struct node *parent, const struct zk_snapshot_node *from,
-		struct zk_acls acl, struct node *n)
+static void count_children(struct tree *t, struct node *parent, uint32_t added)
+{
+	node_change_begin(t, parent);
+	parent->children += added;
+	node_change_end(t, parent);
+}
+
+/* Writes the node under the key that *n has already. The caller counts it in its parent. */
+static void insert_copy(struct tree *t, const struct zk_snapshot_node *from, struct zk_acls acl,
+			struct node *n)
 {
 	uint8_t key[17];
-
-	node_key_new(t, parent->id, zk_path_name(from->path), n);
-	node_change_begin(t, parent);
-	parent->children++;
-	node_change_end(t, parent);
 
 	copy_stat(n, from);
 	n->id = t->now.node_next++;
@@ -88,6 +91,14 @@ void node_adopt(struct tree *t, struct node *parent, const struct zk_snapshot_no
 		tree_put(t, pk_bytes(key, node_index_key(n, key)), from->path);
 	if (n->uncounted)
 		quota_created(t, from->path);
+}
+
+void node_adopt(struct tree *t, struct node *parent, const struct zk_snapshot_node *from,
+		struct zk_acls acl, struct node *n)
+{
+	node_key_new(t, parent->id, zk_path_name(from->path), n);
+	count_children(t, parent, 1);
+	insert_copy(t, from, acl, n);
 }
 
 static void overwrite_built_in(struct tree *t, const struct zk_snapshot_node *from,
@@ -185,12 +196,48 @@ static int load_session(struct tree *t, struct zk_rd *in, struct pk_err *err)
 	return 0;
 }
 
-static int load_node(struct tree *t, struct zk_rd *in, struct pk_err *err)
+/* Siblings that follow each other in the items. Their parent is looked up once before them, and
+ * written once after them. */
+struct siblings {
+	struct pk_bytes parent_path; /* borrows from the items; empty before the first node */
+	uint64_t parent_id;
+	uint32_t count; /* not yet in the parent's record */
+};
+
+static void siblings_end(struct tree *t, struct siblings *s)
+{
+	struct node parent;
+
+	if (s->count > 0) {
+		bool found = node_find(t, s->parent_path, &parent);
+
+		PK_ASSERT(found);
+		count_children(t, &parent, s->count);
+	}
+	*s = (struct siblings){ 0 };
+}
+
+/* Returns false if there is no such parent, or it cannot have children. */
+static bool siblings_below(struct tree *t, struct siblings *s, struct pk_bytes parent_path)
+{
+	struct node parent;
+
+	if (pk_bytes_eq(s->parent_path, parent_path))
+		return true;
+	siblings_end(t, s);
+	if (!node_find(t, parent_path, &parent) || parent.kind == NODE_EPHEMERAL)
+		return false;
+	*s = (struct siblings){ .parent_path = parent_path, .parent_id = parent.id };
+	return true;
+}
+
+static int load_node(struct tree *t, struct siblings *siblings, struct zk_rd *in,
+		     struct pk_err *err)
 {
 	struct zk_snapshot_reader reader = { .next = ZK_SNAPSHOT_NODE };
 	struct zk_acls acl = zk_rd_acls(in);
 	struct zk_snapshot_item item;
-	struct node parent, n;
+	struct node n;
 
 	if (in->bad || zk_snapshot_next(&reader, &in->in, &item, err) != 1 ||
 	    item.kind != ZK_SNAPSHOT_NODE)
@@ -201,17 +248,19 @@ static int load_node(struct tree *t, struct zk_rd *in, struct pk_err *err)
 			overwrite_built_in(t, &item.node, acl);
 		return 0;
 	}
-	if (!node_find(t, zk_path_parent(path), &parent) || parent.kind == NODE_EPHEMERAL)
+	if (!siblings_below(t, siblings, zk_path_parent(path)))
 		return pk_err_set(err, PK_ECORRUPT, "no parent for %.*s", (int)path.len, path.data);
-	if (node_child(t, parent.id, zk_path_name(path), &n))
+	if (!node_key_free(t, siblings->parent_id, zk_path_name(path), &n))
 		return pk_err_set(err, PK_ECORRUPT, "a second %.*s", (int)path.len, path.data);
-	node_adopt(t, &parent, &item.node, acl, &n);
+	insert_copy(t, &item.node, acl, &n);
+	siblings->count++;
 	return 0;
 }
 
 int tree_load(struct tree *t, struct pk_bytes items, struct pk_err *err)
 {
 	struct zk_rd in = zk_rd(items);
+	struct siblings siblings = { 0 };
 	int rc = 0;
 
 	while (rc == 0 && in.in.len > 0) {
@@ -220,10 +269,11 @@ int tree_load(struct tree *t, struct pk_bytes items, struct pk_err *err)
 		if (kind == ITEM_SESSION)
 			rc = load_session(t, &in, err);
 		else if (kind == ITEM_NODE)
-			rc = load_node(t, &in, err);
+			rc = load_node(t, &siblings, &in, err);
 		else
 			rc = pk_err_set(err, PK_ECORRUPT, "an item of kind %d", kind);
 	}
+	siblings_end(t, &siblings);
 	acl_settle(t);
 	pk_buf_clear(&t->quota_recount); /* usage comes with the copy */
 	t->quota_dirty = false;

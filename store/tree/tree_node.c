@@ -283,13 +283,21 @@ bool node_child(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct
 	return true;
 }
 
-void node_key_new(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct node *n)
+bool node_key_free(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct node *n)
 {
 	struct pk_bytes val;
-	bool found = child_record(t, parent_id, name, n, &val);
 
-	PK_ASSERT(!found);
+	if (child_record(t, parent_id, name, n, &val))
+		return false;
 	n->name = name.len > NAME_MAX_ ? name : PK_BYTES_NONE;
+	return true;
+}
+
+void node_key_new(struct tree *t, uint64_t parent_id, struct pk_bytes name, struct node *n)
+{
+	bool is_free = node_key_free(t, parent_id, name, n);
+
+	PK_ASSERT(is_free);
 }
 
 static struct dir_slot *dir_slot(struct tree *t, uint64_t parent_id, struct pk_bytes name)

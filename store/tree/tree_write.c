@@ -175,7 +175,7 @@ int32_t write_create(struct tree *t, struct write *w, int32_t type,
 		return ZK_ENODEEXISTS;
 	parent_path.data = path.data;
 	name = last_name(path, parent_path);
-	if (node_child(t, parent.id, name, &child))
+	if (!node_key_free(t, parent.id, name, &child))
 		return ZK_ENODEEXISTS;
 	if (parent.kind == NODE_EPHEMERAL && !MUTANT(ephemeral_has_children))
 		return ZK_ENOCHILDRENFOREPHEMERALS;
@@ -186,7 +186,6 @@ int32_t write_create(struct tree *t, struct write *w, int32_t type,
 	if (err != 0)
 		return err;
 
-	node_key_new(t, parent.id, name, &child);
 	node_change_begin(t, &parent);
 	parent.cversion = (int32_t)((uint32_t)parent.cversion + 1);
 	parent.pzxid = zxid;

@@ -28,6 +28,28 @@ static void test_a_put_is_seen_at_once_and_after_each_step_of_a_commit(void **st
 	kv_check(f->kv);
 }
 
+static void test_a_missing_key_hides_neither_its_neighbours_nor_later_commits(void **state)
+{
+	struct fix *f = *state;
+	static const char *const missing[] = { "a", "c", "e" };
+
+	expect(f, "c", NULL);
+	put(f, "b", "1");
+	put(f, "d", "2");
+	commit(f);
+	for (size_t i = 0; i < PK_COUNT(missing); i++) {
+		expect(f, missing[i], NULL);
+		expect(f, "b", "1");
+		expect(f, "d", "2");
+	}
+	for (size_t i = 0; i < PK_COUNT(missing); i++) {
+		expect(f, missing[i], NULL);
+		put(f, missing[i], "3");
+		commit(f);
+		expect(f, missing[i], "3");
+	}
+}
+
 static void test_the_newest_layer_wins(void **state)
 {
 	struct fix *f = *state;
@@ -746,6 +768,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 		T(test_a_put_is_seen_at_once_and_after_each_step_of_a_commit),
+		T(test_a_missing_key_hides_neither_its_neighbours_nor_later_commits),
 		T(test_the_newest_layer_wins),
 		T(test_a_tombstone_hides_lower_layers_and_a_put_lifts_it),
 		T(test_deleting_what_is_not_there_leaves_nothing_to_write),
