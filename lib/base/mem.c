@@ -2,8 +2,12 @@
 
 #include <malloc.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+
+/* glibc's malloc serves sizes up to this from a cache of the thread, but its calloc does not. */
+#define THREAD_CACHE_BYTES_MAX 1024
 
 static PK_NORETURN void out_of_memory(size_t bytes)
 {
@@ -13,10 +17,13 @@ static PK_NORETURN void out_of_memory(size_t bytes)
 
 void *pk_alloc(size_t bytes)
 {
-	void *p = calloc(1, bytes > 0 ? bytes : 1);
+	bool small = bytes <= THREAD_CACHE_BYTES_MAX;
+	void *p = small ? malloc(bytes > 0 ? bytes : 1) : calloc(1, bytes);
 
 	if (p == NULL)
 		out_of_memory(bytes);
+	if (small)
+		explicit_bzero(p, bytes); /* compilers would turn malloc and memset into calloc */
 	return p;
 }
 
