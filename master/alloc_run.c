@@ -405,26 +405,49 @@ static bool begin(struct allocator *a)
 
 static INLINED void prefetch_all(const void *from, size_t bytes)
 {
-	for (size_t at = 0; at < bytes && at < PREFETCH_BYTES_MAX; at += CACHE_LINE_BYTES)
-		__builtin_prefetch((const char *)from + at);
+	uintptr_t end = (uintptr_t)from + (bytes < PREFETCH_BYTES_MAX ? bytes : PREFETCH_BYTES_MAX);
+
+	for (uintptr_t at = (uintptr_t)from & ~(uintptr_t)(CACHE_LINE_BYTES - 1); at < end;
+	     at += CACHE_LINE_BYTES)
+		__builtin_prefetch((const void *)at);
+}
+
+static INLINED void prefetch_ranges(const struct resources *r)
+{
+	for (size_t i = 0; i < r->count && i < PREFETCH_BYTES_MAX / sizeof(*r->all); i++)
+		if (r->all[i].count > 0)
+			__builtin_prefetch(r->all[i].ranges);
+}
+
+/* Returns the agent that the run visits so many places after the current one, or NULL. */
+static const struct alloc_agent *ahead(const struct allocator *a, size_t places)
+{
+	return a->order_at + places < a->order_count ? a->order[a->order_at + places] : NULL;
 }
 
 /* Prefetches the next agents. In random order every agent misses the CPU's cache, which would take
- * most of a run's time. */
+ * most of a run's time. Each stage follows the pointers that the stage before it has fetched. */
 static INLINED void prefetch(const struct allocator *a)
 {
-	if (a->order_at + 2 >= a->order_count)
-		return;
-	const struct alloc_agent *next = a->order[a->order_at + 1],
-				 *later = a->order[a->order_at + 2];
-	if (next == NULL || later == NULL)
-		return;
-	prefetch_all(later, sizeof(*later));
-	prefetch_all(next->free.all, next->free.count * sizeof(struct resource));
-	prefetch_all(next->pairs, next->pair_count * sizeof(struct alloc_entry));
-	prefetch_all(next->covered, a->slot_words * sizeof(uint64_t));
-	prefetch_all(next->barred, a->slot_words * sizeof(uint64_t));
-	prefetch_all(next->asked_of, a->slot_words * sizeof(uint64_t));
+	const struct alloc_agent *g = ahead(a, 3);
+
+	if (g != NULL)
+		prefetch_all(g, sizeof(*g));
+	if ((g = ahead(a, 2)) != NULL && g->free.count > 0) {
+		prefetch_all(g->free.all, g->free.count * sizeof(struct resource));
+		prefetch_all(g->pairs, g->pair_count * sizeof(struct alloc_entry));
+		prefetch_all(g->covered, a->slot_words * sizeof(uint64_t));
+		prefetch_all(g->barred, a->slot_words * sizeof(uint64_t));
+		prefetch_all(g->asked_of, a->slot_words * sizeof(uint64_t));
+		if (g->free_changed)
+			prefetch_all(g->covered_for.all,
+				     g->covered_for.count * sizeof(struct resource));
+	}
+	if ((g = ahead(a, 1)) != NULL && g->free.count > 0) {
+		prefetch_ranges(&g->free);
+		if (g->free_changed)
+			prefetch_ranges(&g->covered_for);
+	}
 }
 
 bool allocator_step(struct allocator *a, int64_t now_ms, size_t agents)

@@ -183,6 +183,9 @@ static void reinsert(struct alloc_node *n, size_t at)
 	size_t low = 0, high = n->child_count - 1;
 
 	memmove(all + at, all + at + 1, (high - at) * sizeof(*all));
+	/* A child that has just been served usually goes to the end. */
+	if (high > 0 && order(all[high - 1], child) < 0)
+		low = high;
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 
@@ -193,6 +196,11 @@ static void reinsert(struct alloc_node *n, size_t at)
 	}
 	memmove(all + low + 1, all + low, (n->child_count - 1 - low) * sizeof(*all));
 	all[low] = child;
+	/* The first child is served next, and has not been read since its last turn. */
+	__builtin_prefetch(all[0]);
+	__builtin_prefetch(all[0]->held);
+	if (child->claim != NULL)
+		__builtin_prefetch(PK_CONTAINER(all[0], struct alloc_claim, node));
 }
 
 void allocator_randomize(struct allocator *a, bool roles, bool claims)

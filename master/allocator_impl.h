@@ -15,32 +15,35 @@ typedef int64_t amounts[ALLOC_NAMES_MAX]; /* thousandths, by the number of a nam
 
 /* The quota and consumption of a top-level role, including all roles below it. */
 struct alloc_top {
-	amounts guarantee, limit; /* 0 and UNLIMITED where the quota sets none */
-	amounts held;             /* unreserved and not revocable */
-	amounts reserved;         /* in all agents, used or not */
 	/* The value of allocator.looks when quota last left the role too little. */
 	uint64_t spent;
 	/* The slice in which the role's limit leaves too little on any agent. */
 	uint64_t full;
+	amounts guarantee, limit; /* 0 and UNLIMITED where the quota sets none */
+	amounts held;             /* unreserved and not revocable */
+	amounts reserved;         /* in all agents, used or not */
 };
 
 /* A node of the role tree: a role, the group of claims directly in a role (its child "."), or one
- * such claim. */
+ * such claim. The fields that a run reads of every node stand together, for the CPU's cache. */
 struct alloc_node {
 	struct alloc_node *parent, **children;
-	size_t child_count, child_cap;
-	char *name, *path; /* only roles have a path */
-	double weight, share;
-	amounts held; /* including the nodes below */
+	size_t child_count;
+	struct alloc_top *top;     /* that of the top-level role at or above this node */
+	struct alloc_claim *claim; /* set if the node is a claim */
+	double share;
 	uint64_t given;
+	char *name;
+	/* Its only stale child, or the node itself if several children are or were stale. */
+	struct alloc_node *changed;
 	/* Its share and the order of its children are out of date. The parent of a stale node is
 	 * stale too. */
 	bool stale;
-	/* Its only stale child, or the node itself if several children are or were stale. */
-	struct alloc_node *changed;
-	uint32_t sorted_at;        /* allocator.totals when the children were last sorted */
-	struct alloc_top *top;     /* that of the top-level role at or above this node */
-	struct alloc_claim *claim; /* set if the node is a claim */
+	uint32_t sorted_at; /* allocator.totals when the children were last sorted */
+	double weight;
+	amounts held; /* including the nodes below */
+	size_t child_cap;
+	char *path; /* only roles have a path */
 };
 
 struct alloc_refusal {
@@ -62,16 +65,15 @@ struct alloc_pair {
 LIST_HEAD(alloc_pairs, alloc_pair);
 
 struct alloc_claim {
-	struct alloc_node node;
 	uint32_t slot; /* its bit in the bit sets of each agent */
-	bool active;
 	unsigned takes;
-	size_t refusal_count;
-	bool own_minimums;
-	struct alloc_minimum *minimums;
-	size_t minimum_count;
+	bool active, own_minimums;
 	struct alloc_pairs pairs;
 	void *user;
+	struct alloc_node node;
+	size_t refusal_count;
+	struct alloc_minimum *minimums;
+	size_t minimum_count;
 };
 
 struct alloc_entry {
