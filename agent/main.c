@@ -1,7 +1,15 @@
 /* paddock-agent - runs the tasks of one machine. */
 #include "agent/server_impl.h"
 #include "api/program_io.h"
+#include "container/setup.h"
 #include "mesosproto/model.h"
+
+static int check_value(const char *name, const void *options, struct pk_err *err)
+{
+	const struct agent_options *o = options;
+
+	return container_options_check(&o->container, name, err);
+}
 
 static const struct flag_habits habits = {
 	.old_folder = "/etc/mesos-slave",
@@ -22,6 +30,7 @@ static const struct flag_habits habits = {
 			{ "docker_pull_timeout", "a pull may take as long as it makes progress; "
 						 "--paddock.registryStallTimeout limits a stall" },
 			{ 0 } },
+	.check_value = check_value,
 	.ip_flag = "ip",
 	.is_mesos = true,
 };

@@ -49,6 +49,13 @@ struct setup {
 	Ct__Dns *cluster_dns; /* from --paddock.resolvConf; set only in the copy for one launch */
 };
 
+/*
+ * Judges the flag `name` of *o, if it is a list of containerizers, isolators or image providers. It does not look at
+ * this machine. PK_EINVAL.
+ */
+PK_CHECKED int container_options_check(const struct container_options *o, const char *name,
+				       struct pk_err *err);
+
 /* Parses --isolation into bits of enum isolator. PK_EINVAL names the isolator that is unknown or
  * refused. Pure. */
 PK_CHECKED int isolators_parse(struct pk_arena *a, const char *text, unsigned *isolators,

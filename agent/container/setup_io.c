@@ -121,6 +121,27 @@ static int read_containerizers(struct probe *p)
 	return isolators_parse(p->a, p->o->isolation, &p->s->isolators, p->err);
 }
 
+int container_options_check(const struct container_options *o, const char *name, struct pk_err *err)
+{
+	char none[] = "";
+	struct container_options alone = { .containerizers = none, .isolation = none };
+	struct pk_arena a = { 0 };
+	struct setup s = { 0 };
+
+	if (strcmp(name, "containerizers") == 0)
+		alone.containerizers = o->containerizers;
+	else if (strcmp(name, "isolation") == 0)
+		alone.isolation = o->isolation;
+	else if (strcmp(name, "image_providers") == 0)
+		alone.image_providers = o->image_providers;
+	int rc = read_containerizers(&(struct probe){ .a = &a, .o = &alone, .s = &s, .err = err });
+	pk_arena_release(&a);
+	/* The message begins with the flag, and that of a check with the bare name. */
+	if (rc != 0)
+		memmove(err->text, err->text + strlen("--"), strlen(err->text) - 1);
+	return rc;
+}
+
 static int read_pull_flags(struct probe *p)
 {
 	const struct container_options *o = p->o;

@@ -12,7 +12,7 @@
 #include "seed/effect.h"
 
 #define DAEMON_TIMEOUT_MS 120000
-#define OUTPUT_BYTES_MAX  ((size_t)1 << 20)
+#define OUTPUT_BYTES_MAX  ((size_t)8 << 20)
 
 struct flag_check {
 	struct net_loop *loop;
@@ -40,15 +40,21 @@ static void add_lines(const struct flag_check *c, struct pk_buf *out)
 	}
 }
 
+static void read_output(const struct flag_check *c, struct pk_buf *out)
+{
+	ssize_t got = pread(c->output_fd, pk_buf_reserve(out, OUTPUT_BYTES_MAX), OUTPUT_BYTES_MAX,
+			    0);
+
+	out->len += got > 0 ? (size_t)got : 0;
+}
+
 /* Each message of the daemon begins with the flag, so the prefix turns that into the seed's key. */
 static void read_verdict(struct flag_check *c)
 {
 	const char *prefix = seed_daemons[c->at].prefix;
 	struct pk_buf text = PK_BUF_INIT;
-	ssize_t got = pread(c->output_fd, pk_buf_reserve(&text, OUTPUT_BYTES_MAX), OUTPUT_BYTES_MAX,
-			    0);
 
-	text.len = got > 0 ? (size_t)got : 0;
+	read_output(c, &text);
 	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
 	for (size_t i = 0; i < lines.count; i++) {
 		const char *warning = seed_suffix(lines.items[i], PK_CHECK_WARNING);
@@ -88,6 +94,25 @@ static void on_daemon_exit(void *owner, int64_t status, int term_signal)
 	ask_next(c);
 }
 
+static void spawn(struct flag_check *c, const char *program, struct pk_bytes lines,
+		  void (*on_exit)(void *owner, int64_t status, int term_signal))
+{
+	const char *const argv[] = { program, PK_CHECK_FLAG, NULL };
+	int input_fd = memfd_create("flags", MFD_CLOEXEC);
+	c->output_fd = memfd_create("verdict", MFD_CLOEXEC);
+	const struct net_proc_opts opts = { .argv = argv,
+					    .stdin_fd = input_fd,
+					    .stdout_fd = c->output_fd };
+
+	if (input_fd < 0 || c->output_fd < 0 ||
+	    pwrite(input_fd, lines.data, lines.len, 0) != (ssize_t)lines.len)
+		pk_err_sys(&c->err, errno, "hold the flags of %s", program);
+	else
+		c->proc = net_proc_spawn(c->loop, &opts, on_exit, c, &c->err);
+	if (input_fd >= 0)
+		close(input_fd);
+}
+
 /* Leaves c->proc NULL after a failure, which is in c->err, and if the daemon is not installed. */
 static void start_daemon(struct flag_check *c, struct pk_bytes lines)
 {
@@ -100,19 +125,7 @@ static void start_daemon(struct flag_check *c, struct pk_bytes lines)
 			      missing.text);
 		return;
 	}
-	const char *const argv[] = { program, PK_CHECK_FLAG, NULL };
-	int input_fd = memfd_create("flags", MFD_CLOEXEC);
-	c->output_fd = memfd_create("verdict", MFD_CLOEXEC);
-	const struct net_proc_opts opts = { .argv = argv,
-					    .stdin_fd = input_fd,
-					    .stdout_fd = c->output_fd };
-	if (input_fd < 0 || c->output_fd < 0 ||
-	    pwrite(input_fd, lines.data, lines.len, 0) != (ssize_t)lines.len)
-		pk_err_sys(&c->err, errno, "hold the flags of %s", daemon->program);
-	else
-		c->proc = net_proc_spawn(c->loop, &opts, on_daemon_exit, c, &c->err);
-	if (input_fd >= 0)
-		close(input_fd);
+	spawn(c, program, lines, on_daemon_exit);
 	free(program);
 }
 
@@ -188,4 +201,34 @@ int flag_check_run(struct net_loop *loop, const json_t *keys, struct pk_buf *war
 	int rc = c->err.code != 0 ? pk_err_set(err, c->err.code, "%s", c->err.text) : 0;
 	flag_check_free(c);
 	return rc;
+}
+
+static void on_asked_exit(void *owner, int64_t status, int term_signal)
+{
+	struct flag_check *c = owner;
+
+	pk_ignore(status, "the output says which lines are wrong");
+	if (term_signal != 0)
+		pk_err_set(&c->err, PK_EIO, "the check was ended by signal %d", term_signal);
+	read_output(c, c->owner);
+	end_daemon(c);
+}
+
+int flag_check_ask(struct net_loop *loop, const char *program, struct pk_bytes input,
+		   struct pk_buf *output, struct pk_err *err)
+{
+	struct flag_check c = { .loop = loop, .output_fd = -1, .owner = output };
+	char *path;
+
+	if (pk_program_find(program, &path, err) != 0)
+		return err->code;
+	c.timer = net_timer_new(loop, on_timer, &c);
+	net_timer_start(c.timer, DAEMON_TIMEOUT_MS, 0);
+	spawn(&c, path, input, on_asked_exit);
+	while (c.proc != NULL)
+		net_loop_turn(loop, true);
+	end_daemon(&c);
+	net_timer_free(c.timer);
+	free(path);
+	return c.err.code != 0 ? pk_err_set(err, c.err.code, "%s", c.err.text) : 0;
 }

@@ -26,4 +26,11 @@ void flag_check_free(struct flag_check *check); /* NULL is allowed */
 PK_CHECKED int flag_check_run(struct net_loop *loop, const json_t *keys, struct pk_buf *warnings,
 			      struct pk_err *err);
 
+/*
+ * Runs one daemon on `input`, and the loop until it has ended. Appends what it printed, whether it accepts the input or
+ * not. It fails if the program is not installed or does not end by itself. It must not be called from a callback.
+ */
+PK_CHECKED int flag_check_ask(struct net_loop *loop, const char *program, struct pk_bytes input,
+			      struct pk_buf *output, struct pk_err *err);
+
 #endif

@@ -398,6 +398,8 @@ static int check_flag(struct pk_settings *s, const void *habits, const char *nam
 		rc = refuse_unknown(&r, name, name, respelled, err);
 	else if (!names_file)
 		rc = flags_set(&r, name, name, value, err);
+	if (rc == 0 && !names_file && r.habits->check_value != NULL)
+		rc = r.habits->check_value(respelled, s->to, err);
 	for (size_t i = 0; i < s->table->opts_count; i++)
 		free(r.origins[i]);
 	free(r.origins);

@@ -40,6 +40,8 @@ struct flag_habits {
 	 * Without either, a --master or --zk on another machine is refused if is_mesos, and
 	 * gets a warning otherwise. */
 	const char *ip_flag;
+	/* Judges, for --check_flags, a value that the daemon parses only at its start; or NULL. */
+	int (*check_value)(const char *name, const void *options, struct pk_err *err);
 	bool is_mesos; /* durations and sizes need a unit, and only LIBPROCESS_SSL_* set up TLS */
 };
 

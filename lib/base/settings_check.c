@@ -28,29 +28,39 @@ static int read_input(struct pk_buf *out, struct pk_err *err)
 	return 0;
 }
 
+static int check_line(struct pk_settings *s, pk_settings_check_f *check, const void *arg,
+		      char *line, struct pk_err *err)
+{
+	char *value = line, *key = strsep(&value, "=");
+
+	if (value == NULL || *key == '\0')
+		return pk_err_set(err, PK_EINVAL, "each line of the input must be KEY=VALUE");
+	return (check != NULL ? check : check_key)(s, arg, key, value, err);
+}
+
 int pk_settings_check_input(const struct pk_settings_table *table, void *to,
 			    pk_settings_check_f *check, const void *arg)
 {
 	struct pk_buf input = PK_BUF_INIT, notes = PK_BUF_INIT;
 	struct pk_settings s = { .table = table, .to = to, .notes = &notes };
 	struct pk_err err = PK_ERR_INIT;
-	int rc = read_input(&input, &err);
-	struct pk_strs lines = pk_strs_split(pk_buf_str(&input), "\n");
+	bool failed = read_input(&input, &err) != 0, skips = false;
+	struct pk_strs lines = pk_strs_split(failed ? NULL : pk_buf_str(&input), "\n");
 
-	for (size_t i = 0; rc == 0 && i < lines.count; i++) {
-		char *value = lines.items[i], *key = strsep(&value, "=");
-
-		if (value == NULL || *key == '\0')
-			rc = pk_err_set(&err, PK_EINVAL,
-					"each line of the input must be KEY=VALUE");
-		else
-			rc = (check != NULL ? check : check_key)(&s, arg, key, value, &err);
-	}
-	if (rc != 0)
+	if (failed)
 		pk_buf_printf(&notes, PK_CHECK_ERROR "%s\n", err.text);
+	for (size_t i = 0; i < lines.count; i++) {
+		if (lines.items[i][0] == PK_CHECK_LABEL) {
+			pk_buf_printf(&notes, "%s\n", lines.items[i]);
+			skips = false;
+		} else if (!skips && check_line(&s, check, arg, lines.items[i], &err) != 0) {
+			pk_buf_printf(&notes, PK_CHECK_ERROR "%s\n", err.text);
+			failed = skips = true;
+		}
+	}
 	fputs(pk_buf_str(&notes), stdout);
 	pk_strs_release(&lines);
 	pk_buf_release(&notes);
 	pk_buf_release(&input);
-	return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+	return failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -4,6 +4,9 @@
  * The daemon reads lines of KEY=VALUE from its standard input, so that no secret is in its arguments. It
  * prints the notes of base/settings.h, and for the first wrong line "error: KEY: CAUSE". Each value is
  * judged alone and no file is opened, because the settings may be meant for another machine.
+ *
+ * A line that begins with # is a label. The daemon prints it, and judges the lines behind it even if an
+ * earlier line was wrong. So one run can judge the settings of many machines.
  */
 #ifndef PK_BASE_SETTINGS_CHECK_H
 #define PK_BASE_SETTINGS_CHECK_H
@@ -13,6 +16,8 @@
 #define PK_CHECK_FLAG        "--check_flags"
 #define PK_CHECK_ERROR       "error: "
 #define PK_CHECK_WARNING     "warn: "
+#define PK_CHECK_NOTE        "info: "
+#define PK_CHECK_LABEL       '#'
 #define PK_CHECK_INPUT_BYTES (4u << 20)
 
 /* Judges one line. Its messages begin with the key. */
