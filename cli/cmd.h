@@ -36,6 +36,7 @@ struct cli {
 	struct cli_settings set;
 	struct pk_strs args;
 	struct zks *session; /* of the shell that the command was typed in; else NULL */
+	bool has_zk_tls;     /* the option for TLS to the store is --zk-tls, not --tls */
 };
 
 typedef int cli_run_f(const struct cli *c);

@@ -37,10 +37,14 @@ static const char *mistake_of(const struct cli *c, struct pair *p)
 		return NULL;
 	if (!c->set.tls)
 		return p->other.connected || has(p->other.error, " alert ")
-			       ? "that port speaks TLS: add --tls"
+			       ? (c->has_zk_tls ? "that port speaks TLS: add --zk-tls"
+						: "that port speaks TLS: add --tls")
 			       : NULL;
 	if (p->other.answer.len > 0)
-		return "that port does not speak TLS: leave --tls out, or give the secure port";
+		return c->has_zk_tls ? "that port does not speak TLS: leave --zk-tls out, or give "
+				       "the secure port"
+				     : "that port does not speak TLS: leave --tls out, or give the "
+				       "secure port";
 	return certificate_fault(c, p->as_told.error);
 }
 

@@ -11,17 +11,32 @@
 
 /* ---- ZooKeeper ---- */
 
+/* The strings are borrowed. */
+static void use_access_options(struct cli_settings *to, const struct cli_settings *from)
+{
+	for (size_t i = 0; i < from->auth.count; i++)
+		pk_strs_add(&to->auth, pk_bytes_str(from->auth.items[i]));
+	to->sasl = from->sasl;
+	to->tls = from->zk_tls;
+	to->ca = from->ca;
+	to->cert = from->cert;
+	to->key = from->key;
+	to->key_password_file = from->key_password_file;
+	to->insecure = from->insecure;
+}
+
 int source_session_open(struct remote *r, const char *text, struct source_session *s)
 {
 	struct election_url url;
 
-	*s = (struct source_session){ .cli.command = r->cli->command };
+	*s = (struct source_session){ .cli.command = r->cli->command, .cli.has_zk_tls = true };
 	if (election_url_parse(&url, text, &r->err) != 0)
 		return r->err.code;
 	s->path = pk_strdup(url.path);
 	s->cli.set.server = pk_strdup(url.servers);
 	s->cli.set.timeout_ms = r->timeout_ms;
 	s->cli.set.session_ms = SESSION_MS;
+	use_access_options(&s->cli.set, &r->cli->set);
 	if (url.auth != NULL) {
 		char *login = pk_asprintf("digest:%s", url.auth);
 
@@ -45,8 +60,7 @@ static int refused(struct remote *r, struct zks *z, const char *path, int32_t er
 	if (err == ZK_ENOAUTH)
 		return pk_err_set(&r->err, PK_EAUTH,
 				  "%s may not be read: write zk://USER:PASSWORD@HOST:PORT/PATH, or "
-				  "import the output of "
-				  "paddock zk export, which has more ways to log in",
+				  "give --auth or --sasl",
 				  path);
 	return zks_refused(z, path, err);
 }
@@ -104,41 +118,54 @@ static void note_candidates(const struct walk *w, json_t *problems)
 	}
 }
 
-static int read_folder(struct remote *r, struct zks *z, const char *path, struct legacy *l,
-		       json_t *problems)
+static int32_t read_folder(struct zks *z, const char *path, struct legacy *l, json_t *problems,
+			   char **failed)
 {
 	struct walk w = { 0 };
-	const char *failed = path;
+	const char *at = path;
 	int32_t err = zks_walk(z, path, 0, &w);
 
 	if (err == ZK_OK)
-		err = read_data(z, &w, l, &failed);
+		err = read_data(z, &w, l, &at);
 	note_candidates(&w, problems);
-	int rc = err == ZK_OK ? 0 : refused(r, z, failed, err);
+	if (err != ZK_OK)
+		*failed = pk_strdup(at);
 	walk_release(&w);
-	return rc;
+	return err;
 }
 
-static int read_ensemble(struct remote *r, const struct source_session *s, struct legacy *l,
-			 json_t *problems)
+int32_t import_read_znodes(struct zks *z, const char *path, struct legacy *l, json_t *problems,
+			   char **failed)
 {
 	struct zks_answer synced = ZKS_ANSWER_INIT;
 	struct walk top = { 0 };
 
 	/* The server that we reached may be behind the old scheduler's last writes. */
-	zkc_sync(zks_client(s->zks), pk_bytes_str(s->path), zks_answer_take, &synced);
-	int32_t err = zks_wait(s->zks, &synced);
-	zkc_forget(zks_client(s->zks), &synced);
+	zkc_sync(zks_client(z), pk_bytes_str(path), zks_answer_take, &synced);
+	int32_t err = zks_wait(z, &synced);
+	zkc_forget(zks_client(z), &synced);
 	zks_answer_release(&synced);
 	if (err == ZK_OK)
-		err = zks_walk(s->zks, s->path, 1, &top);
+		err = zks_walk(z, path, 1, &top);
 	if (err == ZK_OK && top.count > 0)
 		err = top.nodes[0].err;
-	int rc = err == ZK_OK ? 0 : refused(r, s->zks, s->path, err);
-	for (size_t k = 1; rc == 0 && k < top.count; k++)
+	if (err != ZK_OK)
+		*failed = pk_strdup(path);
+	for (size_t k = 1; err == ZK_OK && k < top.count; k++)
 		if (!is_our_folder(top.nodes[k].path))
-			rc = read_folder(r, s->zks, top.nodes[k].path, l, problems);
+			err = read_folder(z, top.nodes[k].path, l, problems, failed);
 	walk_release(&top);
+	return err;
+}
+
+static int read_ensemble(struct remote *r, const struct source_session *s, struct legacy *l,
+			 json_t *problems)
+{
+	char *failed = NULL;
+	int32_t err = import_read_znodes(s->zks, s->path, l, problems, &failed);
+	int rc = err == ZK_OK ? 0 : refused(r, s->zks, failed, err);
+
+	free(failed);
 	return rc;
 }
 
@@ -202,6 +229,18 @@ static json_t *describe_framework(const json_t *f, const json_t *agents)
 			 "tasks", tasks);
 }
 
+json_t *import_describe_framework(const json_t *agents, const json_t *answer,
+				  const char *framework_id)
+{
+	json_auto_t *by_id = doc_index(agents, "id");
+	const json_t *f = doc_find(value_at(answer, "frameworks"), "id", framework_id);
+	bool is_removed = doc_find(value_at(answer, "completed_frameworks"), "id", framework_id) !=
+			  NULL;
+
+	return f != NULL ? describe_framework(f, by_id)
+			 : json_pack("{ss}", "state", is_removed ? "removed" : "unknown");
+}
+
 int import_ask_master(struct remote *r, const char *framework_id, json_t **out)
 {
 	json_auto_t *answer = NULL, *agents = NULL;
@@ -215,11 +254,6 @@ int import_ask_master(struct remote *r, const char *framework_id, json_t **out)
 	pk_buf_release(&target);
 	if (rc != 0)
 		return rc;
-	json_auto_t *by_id = doc_index(agents, "id");
-	const json_t *f = doc_find(value_at(answer, "frameworks"), "id", framework_id);
-	bool is_removed = doc_find(value_at(answer, "completed_frameworks"), "id", framework_id) !=
-			  NULL;
-	*out = f != NULL ? describe_framework(f, by_id)
-			 : json_pack("{ss}", "state", is_removed ? "removed" : "unknown");
+	*out = import_describe_framework(agents, answer, framework_id);
 	return 0;
 }

@@ -9,7 +9,7 @@
 #include "cli/zk_io.h"
 #include "legacy/legacy.h"
 
-/* A session with the ensemble of a zk:// URL. The command's options for TLS are the new cluster's, and do not apply. */
+/* A session with the ensemble of a zk:// URL. It uses the command's --auth, --sasl and --zk-tls. */
 struct source_session {
 	struct cli
 		cli; /* the command's, with the URL's servers and login; the session borrows it */
@@ -27,6 +27,15 @@ void source_session_close(struct source_session *s);
  */
 PK_CHECKED int import_read_source(struct remote *r, const char *source, struct legacy *l,
 				  json_t *problems);
+/*
+ * Does the same for a path in an open session, and returns ZK_OK or ZooKeeper's error. After an error, *failed is the
+ * owned path of the node.
+ */
+int32_t import_read_znodes(struct zks *z, const char *path, struct legacy *l, json_t *problems,
+			   char **failed);
+/* Returns what import_ask_master gives, from the list of /slaves and the answer of /frameworks. */
+json_t *import_describe_framework(const json_t *agents, const json_t *answer,
+				  const char *framework_id);
 /* Sets *out to the owned `framework` of framework/takeover.h: what the master knows about that id. */
 PK_CHECKED int import_ask_master(struct remote *r, const char *framework_id, json_t **out);
 

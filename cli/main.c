@@ -27,15 +27,19 @@ static void hold_closed_streams(void)
 
 static enum pk_arg_kind kind_of_argument(const void *owner, const char *name, const char *value)
 {
-	static const char *const secrets[] = { "auth", "sasl", "login", "secret", "code" };
+	static const char *const secrets[] = { "auth", "sasl",        "login",          "secret",
+					       "code", "agent-login", "scheduler-login" };
+	static const char *const addresses[] = { "master", "marathon", "zk", "scheduler" };
 
 	pk_ignore(owner, "the names are the same for all commands");
 	pk_ignore(value, "the name decides");
 	for (size_t i = 0; i < PK_COUNT(secrets); i++)
 		if (strcmp(name, secrets[i]) == 0)
 			return PK_ARG_SECRET;
-	return strcmp(name, "master") == 0 || strcmp(name, "marathon") == 0 ? PK_ARG_ADDRESS
-									    : PK_ARG_PUBLIC;
+	for (size_t i = 0; i < PK_COUNT(addresses); i++)
+		if (strcmp(name, addresses[i]) == 0)
+			return PK_ARG_ADDRESS;
+	return PK_ARG_PUBLIC;
 }
 
 int main(int argc, char **argv)

@@ -63,9 +63,9 @@ def write_file(name: str, content: bytes) -> str:
         return f.name
 
 
-def paddock(*args: str, status: int = 0) -> str:
+def paddock(*args: str, status: int = 0, timeout_s: int = PATIENCE) -> str:
     env = {key: value for key, value in os.environ.items() if not key.startswith(("PADDOCK_", "MESOS_"))}
-    done = subprocess.run([os.path.join(BUILD, "paddock"), *args, f"--timeout={PATIENCE}s"], text=True,
+    done = subprocess.run([os.path.join(BUILD, "paddock"), *args, f"--timeout={timeout_s}s"], text=True,
                           env={**env, "HOME": cluster().folder}, capture_output=True, timeout=3 * PATIENCE, check=False)
     expect(f"paddock {' '.join(args)}\n{done.stdout}{done.stderr}", done.returncode, status)
     return done.stdout + done.stderr

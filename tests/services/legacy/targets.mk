@@ -5,3 +5,8 @@ import-check: programs
 ## make import-long-check   an import beside a real balancer, one that is killed, and one into a secure cluster
 import-long-check: programs $(O)/tests/security/issue
 	@ONLY=$${ONLY:-long} $(PROVE) tests/services/legacy/run.py long_moves
+
+.PHONY: adopt-check
+## make adopt-check   paddock adopt reads a played Mesos cluster; LONG=1 adds 5,000 agents, of which 100 are silent
+adopt-check: programs
+	@$(PROVE) tests/services/legacy/adopt.py $(if $(LONG),long)
