@@ -41,6 +41,8 @@ struct apache_master {
 	struct net_tls *tls;
 	char *authorization;
 	struct net_timer *timer;
+	net_call_f *found; /* or NULL */
+	void *found_owner;
 
 	/* The present leader. */
 	struct api_client client;
@@ -327,6 +329,8 @@ static void on_version(void *owner, const struct net_http_answer *a, const struc
 	} else {
 		k->kind = LEADER_APACHE;
 		replace_text(&k->apache_id, pk_strdup(k->id));
+		if (k->found != NULL)
+			k->found(k->found_owner);
 		ask(k);
 	}
 	pk_arena_release(&memory);
@@ -408,6 +412,12 @@ struct apache_master *apache_master_new(struct net_loop *l, const struct master_
 	}
 	credentials_release(&login);
 	return k;
+}
+
+void apache_master_on_found(struct apache_master *k, net_call_f *found, void *owner)
+{
+	k->found = found;
+	k->found_owner = owner;
 }
 
 void apache_master_free(struct apache_master *k)

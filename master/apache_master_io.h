@@ -20,6 +20,8 @@ struct apache_master *apache_master_new(struct net_loop *l, const struct master_
 					struct net_tls *tls, const char *credential_path,
 					struct pk_err *err);
 void apache_master_free(struct apache_master *k); /* NULL is allowed */
+/* Calls `found` whenever a leader turns out to be an Apache Mesos master. */
+void apache_master_on_found(struct apache_master *k, net_call_f *found, void *owner);
 
 /* Follows that leader; NULL means that no other master leads. The copy is dropped a few seconds
  * after the leader turns out to be a Paddock master. */

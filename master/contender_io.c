@@ -12,6 +12,7 @@
 #include "mesosproto/libprocess.h"
 #include "net/backoff.h"
 #include "recipes/acl.h"
+#include "recipes/leader_watch_io.h"
 #include "trust/zones.h"
 #include "zkproto/client_io.h"
 
@@ -86,6 +87,8 @@ static void on_leader(void *owner, const struct election_leader *l)
 	check_address(s, pid);
 	set_leader(s, pid, info != NULL ? info->hostname : NULL);
 	apache_master_follow(s->apache_master, is_me ? NULL : info);
+	const char *at = pid != NULL && !is_me ? strrchr(pid, '@') : NULL;
+	leader_watch_follow(s->leader_watch, at != NULL ? at + 1 : NULL);
 	pk_arena_release(&a);
 	if (is_me && s->master == NULL && leader_begin(s, l->path, &err) != 0)
 		contender_step_down(s, err.text);
@@ -93,6 +96,15 @@ static void on_leader(void *owner, const struct election_leader *l)
 		contender_step_down(s, "another master leads");
 	else if (!is_me && l != NULL)
 		standby_begin(s);
+}
+
+/* An Apache Mesos leader cannot answer a challenge, so only its session ends its term. */
+static void on_apache_leader(void *owner)
+{
+	struct master_server *s = owner;
+
+	if (s->leader_watch != NULL)
+		leader_watch_follow(s->leader_watch, NULL);
 }
 
 static void on_election_over(void *owner, const char *reason)
@@ -131,6 +143,7 @@ static void enter_election(struct master_server *s)
 	}
 	s->election = election_new(&cfg,
 				   &(struct election_owner){ s, on_leader, on_election_over });
+	s->leader_watch = leader_watch_new(s->loop, s->election);
 	pk_buf_release(&info);
 }
 
@@ -178,6 +191,8 @@ static void leave(struct master_server *s)
 {
 	leader_end(s);
 	outline_forget_candidates(s);
+	leader_watch_free(s->leader_watch);
+	s->leader_watch = NULL;
 	election_free(s->election);
 	s->election = NULL;
 	zkc_io_free(s->zk);
@@ -219,6 +234,7 @@ int contender_start(struct master_server *s, struct pk_err *err)
 		s->o->stock_credential, err);
 	if (s->apache_master == NULL)
 		return pk_err_wrap(err, "--stock_credential");
+	apache_master_on_found(s->apache_master, on_apache_leader, s);
 	if (s->o->zk != NULL && election_url_parse(&s->url, s->o->zk, err) != 0)
 		return pk_err_wrap(err, "--zk");
 	if (s->o->zk != NULL && s->trust != NULL &&

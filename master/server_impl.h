@@ -46,7 +46,8 @@ struct master_server {
 	struct election_url url;
 	struct zkc_io *zk;
 	struct election *election;
-	struct mirror *candidates; /* outline_io.c; NULL until a page asks */
+	struct leader_watch *leader_watch; /* lives as long as the election */
+	struct mirror *candidates;         /* outline_io.c; NULL until a page asks */
 	struct net_timer *stand_timer, *cut_off_timer;
 	struct pk_backoff stand_backoff;
 	char *leader_address; /* "host:port" for redirects; NULL: nobody leads */

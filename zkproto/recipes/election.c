@@ -1,11 +1,15 @@
 #include "recipes/election.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "recipes/acl.h"
 #include "zkproto/zk.h"
+
+/* Mesos takes any name that ends in "_NUMBER" for a candidate, so this one has no underscore. */
+#define CHALLENGE_PREFIX "unanswered-"
 
 struct election {
 	struct zkc *client;
@@ -26,6 +30,10 @@ struct election {
 	char *path_of_leader;
 	char **suspects; /* nodes that may be ours */
 	size_t suspect_count;
+
+	char *challenged; /* the path of the leader's node at election_challenge, or NULL */
+	election_challenge_f *challenger;
+	void *challenger_owner;
 };
 
 static void list(struct election *e);
@@ -213,6 +221,101 @@ static void look_for_mine(struct election *e, struct zk_strings names)
 	ask_next_suspect(e);
 }
 
+/* ---- challenges ------------------------------------------------------------------------------ */
+
+static char *challenge_path(const struct election *e)
+{
+	struct zkc_info info;
+	char name[sizeof(CHALLENGE_PREFIX) + 16];
+
+	zkc_info(e->client, &info);
+	snprintf(name, sizeof(name), CHALLENGE_PREFIX "%" PRIx64, (uint64_t)info.session_id);
+	return node_path(e, name);
+}
+
+static bool challenge_is_open(const struct election *e)
+{
+	return !e->over && e->challenged != NULL && strcmp(e->challenged, e->path_of_leader) == 0;
+}
+
+static void post_challenge(struct election *e);
+
+static void on_challenge_posted(void *owner, const struct zkc_result *r)
+{
+	struct election *e = owner;
+	bool exists = r->err == ZK_OK || r->err == ZK_ENODEEXISTS;
+
+	if (r->err == ZK_ECONNECTIONLOSS)
+		post_challenge(e);
+	else
+		e->challenger(e->challenger_owner, exists ? ELECTION_CHALLENGED : ELECTION_SPARED);
+}
+
+static void post_challenge(struct election *e)
+{
+	if (!challenge_is_open(e))
+		return;
+	char *path = challenge_path(e);
+	zkc_create(e->client, pk_bytes_str(path), PK_BYTES_NONE, e->acls, ZK_CREATE_EPHEMERAL, 0,
+		   on_challenge_posted, e);
+	free(path);
+}
+
+void election_challenge(struct election *e, election_challenge_f *told, void *owner)
+{
+	free(e->challenged);
+	e->challenged = e->path_of_leader != NULL ? pk_strdup(e->path_of_leader) : NULL;
+	e->challenger = told;
+	e->challenger_owner = owner;
+	post_challenge(e);
+}
+
+static void on_deposed(void *owner, const struct zkc_result *r)
+{
+	struct election *e = owner;
+
+	/* The leader may have lost its server too, so it gets its time to answer again. */
+	if (r->err == ZK_ECONNECTIONLOSS)
+		post_challenge(e);
+	else
+		e->challenger(e->challenger_owner,
+			      r->err == ZK_OK ? ELECTION_DEPOSED : ELECTION_SPARED);
+}
+
+void election_depose(struct election *e)
+{
+	if (!challenge_is_open(e))
+		return;
+	struct zkc_multi *both = zkc_multi_new(e->client);
+	char *path = challenge_path(e);
+	zkc_multi_delete(both, pk_bytes_str(path), -1);
+	zkc_multi_delete(both, pk_bytes_str(e->challenged), -1);
+	zkc_multi_send(both, on_deposed, e);
+	free(path);
+}
+
+static void on_answered(void *owner, const struct zkc_result *r)
+{
+	if (r->err == ZK_ECONNECTIONLOSS)
+		list(owner);
+}
+
+/* Deletes every challenge, including those that were meant for an earlier leader. */
+static void answer_challenges(struct election *e, struct zk_strings names)
+{
+	struct pk_bytes name;
+
+	while (zk_strings_next(&names, &name)) {
+		if (!pk_bytes_starts(name, pk_bytes_str(CHALLENGE_PREFIX)))
+			continue;
+		char *text = pk_strndup((const char *)name.data, name.len);
+		char *path = node_path(e, text);
+		zkc_delete(e->client, pk_bytes_str(path), -1, on_answered, e);
+		free(path);
+		free(text);
+	}
+}
+
 /* ---- the list -------------------------------------------------------------------------------- */
 
 static void on_parent(void *owner, const struct zkc_result *r)
@@ -288,6 +391,8 @@ static void on_list(void *owner, const struct zkc_result *r)
 		else
 			stand(e);
 	}
+	if (mine && pk_bytes_is(lowest, e->mine))
+		answer_challenges(e, r->names);
 	if (least == UINT64_MAX)
 		tell_nobody(e);
 	else
@@ -342,6 +447,7 @@ void election_free(struct election *e)
 	free(e->mine);
 	free(e->leading);
 	free(e->path_of_leader);
+	free(e->challenged);
 	while (e->suspect_count > 0)
 		free(e->suspects[--e->suspect_count]);
 	free(e->suspects);

@@ -55,6 +55,23 @@ void election_free(struct election *e);
 /* Takes our node away; `over` is told when it is gone. */
 void election_withdraw(struct election *e);
 
+/*
+ * A standby that has evidence of the leader's death (leader_watch_io.h) can remove its node in two
+ * steps. election_challenge creates a node "unanswered-SESSION" beside the candidates, which a live
+ * leader deletes at once. After time for that, election_depose deletes this node and the leader's in
+ * one multi, so it fails if the leader has answered. A leader whose node is gone steps down, and
+ * its writes fail (records.h). Both calls do nothing once another leader has been named.
+ */
+enum election_challenge {
+	ELECTION_CHALLENGED, /* the node exists, and the leader's time begins */
+	ELECTION_DEPOSED,
+	ELECTION_SPARED, /* the leader has answered or is gone, or the ensemble has refused */
+};
+typedef void election_challenge_f(void *owner, enum election_challenge news);
+/* `told` hears the result of each of the two steps, never from inside a call. */
+void election_challenge(struct election *e, election_challenge_f *told, void *owner);
+void election_depose(struct election *e);
+
 /* The parts of "zk://user:password@h1:2181,h2:2181/mesos", owned by the caller. */
 struct election_url {
 	char *servers; /* "h1:2181,h2:2181" */

@@ -7,6 +7,7 @@
 #include "net/backoff.h"
 #include "recipes/acl.h"
 #include "recipes/election.h"
+#include "recipes/leader_watch_io.h"
 #include "trust/trust_io.h"
 #include "trust/zones.h"
 #include "zkproto/client_io.h"
@@ -34,6 +35,7 @@ struct leadership {
 	struct trust *trust;
 	struct zkc_io *zk;
 	struct election *election;
+	struct leader_watch *watch; /* lives as long as the election */
 	struct records *records;
 	struct acl_repair *repairs[2]; /* of the path in the URL, and of our node below it */
 	struct pk_backoff backoff;
@@ -287,6 +289,7 @@ static void on_leader(void *owner, const struct election_leader *l)
 	s->leader = l != NULL && !l->is_me && l->info.len > 0
 			    ? pk_strndup((const char *)l->info.data, l->info.len)
 			    : NULL;
+	leader_watch_follow(s->watch, leadership_leader(s));
 	if (l == NULL || !l->is_me) {
 		net_timer_start(s->follow, 0, 0);
 		return;
@@ -296,6 +299,19 @@ static void on_leader(void *owner, const struct election_leader *l)
 	if (s->records == NULL)
 		open_records(s, l->path);
 	s->follows = false;
+}
+
+void leadership_look_for(struct leadership *s, const char *below, zkc_done_f *done, void *owner)
+{
+	char *path = pk_asprintf("%s/%s", strcmp(s->url.path, "/") == 0 ? "" : s->url.path, below);
+
+	zkc_exists(zkc_io_client(s->zk), pk_bytes_str(path), ZKC_NO_WATCH, done, owner);
+	free(path);
+}
+
+const char *leadership_root(const struct leadership *s)
+{
+	return s->url.path;
 }
 
 /* ---- standing ---- */
@@ -357,6 +373,7 @@ static int stand(struct leadership *s, struct pk_err *err)
 	}
 	s->election = election_new(&cfg,
 				   &(struct election_owner){ s, on_leader, on_election_over });
+	s->watch = leader_watch_new(s->loop, s->election);
 	free(path);
 	return 0;
 }
@@ -380,9 +397,11 @@ static void leave(struct leadership *s)
 		acl_repair_free(s->repairs[i]);
 		s->repairs[i] = NULL;
 	}
+	leader_watch_free(s->watch);
 	election_free(s->election);
 	zkc_io_free(s->zk);
 	free(s->leader);
+	s->watch = NULL;
 	s->election = NULL;
 	s->zk = NULL;
 	s->leader = NULL;

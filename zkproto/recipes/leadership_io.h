@@ -27,7 +27,9 @@ struct leadership_config { /* copied */
 	const char *
 		zk; /* "zk://user:password@h1:2181/marathon"; with a login, only the election is public */
 	const char *name; /* of this leadership's node below that path */
-	const char *info; /* what leadership_leader gives the others while we lead */
+	/* The text that leadership_leader gives the others while we lead. If it is the "host:port"
+	 * of a listener that stays open, they watch it (leader_watch_io.h). */
+	const char *info;
 	int64_t session_timeout_ms;
 	struct trust *trust; /* the security directory, borrowed for life; may be NULL */
 };
@@ -65,6 +67,11 @@ char *leadership_election_path(const char *root, const char *name);
 bool leadership_is_held(const struct leadership *s);
 /* Returns the `info` of the leader if another process leads, else NULL. */
 const char *leadership_leader(const struct leadership *s);
+
+/* Returns the path of the URL. */
+const char *leadership_root(const struct leadership *s);
+/* Asks whether the node `below` that path exists. It may be called from `loaded` until `lost`. */
+void leadership_look_for(struct leadership *s, const char *below, zkc_done_f *done, void *owner);
 
 /* These two write records. They may be called from `loaded` until `lost`. */
 void leadership_put(struct leadership *s, const char *name, struct pk_bytes value);

@@ -126,6 +126,53 @@ static void test_a_lost_answer_does_not_stand_twice(void **state)
 	loop_end(l);
 }
 
+static void on_challenge(void *owner, enum election_challenge news)
+{
+	*(int *)owner = (int)news;
+}
+
+static int nodes_of(struct net_loop *l, const struct member *m)
+{
+	int nodes = -1;
+
+	zkc_children(zkc_io_client(m->io), pk_bytes_str("/some/mesos"), ZKC_NO_WATCH, count_nodes,
+		     &nodes);
+	RUN_UNTIL(l, nodes >= 0);
+	return nodes;
+}
+
+static void test_only_a_leader_that_does_not_answer_is_deposed(void **state)
+{
+	struct net_loop *l = test_loop();
+	struct member a, b;
+	int news = -1;
+
+	(void)state;
+	join(&a, l, "a");
+	RUN_UNTIL(l, a.leads);
+	join(&b, l, "b");
+	RUN_UNTIL(l, strcmp(b.leader, "a") == 0 && nodes_of(l, &b) == 2);
+	election_challenge(b.e, on_challenge, &news);
+	RUN_UNTIL(l, news == ELECTION_CHALLENGED);
+	RUN_UNTIL(l, nodes_of(l, &b) == 2);
+	election_depose(b.e);
+	RUN_UNTIL(l, news == ELECTION_SPARED);
+	assert_true(a.leads && !b.leads);
+
+	election_free(a.e); /* its session and its node stay, but nobody answers */
+	a.e = NULL;
+	election_challenge(b.e, on_challenge, &news);
+	RUN_UNTIL(l, news == ELECTION_CHALLENGED);
+	election_depose(b.e);
+	RUN_UNTIL(l, news == ELECTION_DEPOSED && b.leads);
+	assert_int_equal(nodes_of(l, &a), 1);
+	election_withdraw(b.e);
+	RUN_UNTIL(l, b.overs == 1);
+	leave(&a);
+	leave(&b);
+	loop_end(l);
+}
+
 static void test_addresses_of_ensembles(void **state)
 {
 	struct election_url u = { 0 };
@@ -165,6 +212,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_lowest_leads_and_all_know),
 		cmocka_unit_test(test_a_lost_answer_does_not_stand_twice),
+		cmocka_unit_test(test_only_a_leader_that_does_not_answer_is_deposed),
 		cmocka_unit_test(test_addresses_of_ensembles),
 	};
 	return cmocka_run_group_tests(tests, begin, end);

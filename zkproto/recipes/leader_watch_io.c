@@ -1,0 +1,188 @@
+#include "recipes/leader_watch_io.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "net/backoff.h"
+#include "net/stream.h"
+
+#define DIAL_LEAST_MS 20
+#define DIAL_MOST_MS  2000
+/* A refusal counts for so long after an orderly close. A dying process may close its listener last,
+ * so one more connection can be made and reset in between. */
+#define SIGNS_MS      5000
+#define GRACE_MS      (ELECTION_CLOSE_GRACE_MS + 200) /* usually the store removes the node first */
+#define ANSWER_MS     1000
+#define HOST_BYTES    256
+
+enum step { STEP_NONE, STEP_DIAL, STEP_CHALLENGE, STEP_POSTING, STEP_DEPOSE };
+
+/* One connection. It outlives its watch until the stream has closed. */
+struct line {
+	struct leader_watch *watch; /* NULL: the watch has dropped it */
+	struct net_stream *stream;
+	int64_t opened_ms; /* 0: it never opened */
+};
+
+struct leader_watch {
+	struct net_loop *loop;
+	struct election *election;
+	struct net_timer *timer;
+	enum step next; /* the step that the timer takes */
+	char host[HOST_BYTES];
+	uint16_t port;
+	struct line *line; /* or NULL */
+	struct pk_backoff backoff;
+	bool reached;                        /* a connection to this leader has opened */
+	int64_t closed_ms;                   /* of the last orderly close; 0: none */
+	char closed_ip[NET_ADDR_TEXT_BYTES]; /* the address that closed; a name may have others */
+};
+
+static void plan(struct leader_watch *w, enum step step, int64_t after_ms)
+{
+	w->next = step;
+	net_timer_start(w->timer, after_ms, 0);
+}
+
+static bool has_just_closed(const struct leader_watch *w)
+{
+	return w->closed_ms != 0 && net_now_ms(w->loop) - w->closed_ms < SIGNS_MS;
+}
+
+/* ---- the connection -------------------------------------------------------------------------- */
+
+static void on_open(void *owner)
+{
+	struct line *line = owner;
+	struct leader_watch *w = line->watch;
+
+	line->opened_ms = net_now_ms(w->loop);
+	if (!w->reached)
+		LOG_INFO("leader.watched", "host=%s port=%u", w->host, w->port);
+	w->reached = true;
+}
+
+static void on_bytes(void *owner, struct pk_bytes in)
+{
+	pk_ignore(owner, "only the end of the connection matters");
+	pk_ignore(in, "a server may say why it closes an idle connection");
+}
+
+/* A live leader also closes a connection that stays idle, but it then accepts the next. */
+static void on_eof(void *owner)
+{
+	struct line *line = owner;
+	struct leader_watch *w = line->watch;
+
+	w->closed_ms = net_now_ms(w->loop);
+	net_addr_ip_text(net_stream_peer(line->stream), w->closed_ip);
+	if (w->closed_ms - line->opened_ms > DIAL_MOST_MS)
+		pk_backoff_reset(&w->backoff);
+	net_stream_close(line->stream, "closed by the leader");
+}
+
+static void on_close(void *owner, const char *reason)
+{
+	struct line *line = owner;
+	struct leader_watch *w = line->watch;
+	bool refused = line->opened_ms == 0 && strstr(reason, "connection refused") != NULL;
+
+	free(line);
+	if (w == NULL)
+		return;
+	w->line = NULL;
+	if (refused && has_just_closed(w))
+		plan(w, STEP_CHALLENGE, GRACE_MS);
+	else
+		plan(w, STEP_DIAL, net_backoff_next(&w->backoff));
+}
+
+static void dial(struct leader_watch *w)
+{
+	static const struct net_stream_ops ops = {
+		.on_open = on_open, .on_bytes = on_bytes, .on_eof = on_eof, .on_close = on_close
+	};
+	const struct net_connect_opts opts = { .host = has_just_closed(w) ? w->closed_ip : w->host,
+					       .port = w->port };
+
+	w->line = pk_alloc(sizeof(*w->line));
+	w->line->watch = w;
+	w->line->stream = net_connect(w->loop, &opts, &ops, w->line);
+}
+
+/* ---- the challenge --------------------------------------------------------------------------- */
+
+static void on_challenge(void *owner, enum election_challenge news)
+{
+	struct leader_watch *w = owner;
+
+	if (news == ELECTION_DEPOSED)
+		LOG_WARN("leader.deposed", "host=%s port=%u reason=\"its process has ended\"",
+			 w->host, w->port);
+	else if (news == ELECTION_SPARED)
+		LOG_INFO("leader.spared",
+			 "host=%s port=%u note=\"its port has closed, but it has answered in the "
+			 "store, or has left by itself\"",
+			 w->host, w->port);
+	if (w->next != STEP_POSTING && w->next != STEP_DEPOSE)
+		return;
+	if (news == ELECTION_CHALLENGED)
+		plan(w, STEP_DEPOSE, ANSWER_MS);
+	else
+		plan(w, STEP_DIAL, DIAL_MOST_MS);
+}
+
+static void on_timer(void *owner)
+{
+	struct leader_watch *w = owner;
+
+	if (w->next == STEP_DIAL) {
+		dial(w);
+	} else if (w->next == STEP_CHALLENGE) {
+		w->next = STEP_POSTING;
+		w->closed_ms = 0;
+		election_challenge(w->election, on_challenge, w);
+	} else {
+		election_depose(w->election);
+	}
+}
+
+/* ---- life ------------------------------------------------------------------------------------ */
+
+void leader_watch_follow(struct leader_watch *w, const char *address)
+{
+	if (w->line != NULL) {
+		w->line->watch = NULL;
+		net_stream_close(w->line->stream, "the watch has ended");
+	}
+	net_timer_stop(w->timer);
+	w->line = NULL;
+	w->next = STEP_NONE;
+	w->reached = false;
+	w->closed_ms = 0;
+	w->backoff = (struct pk_backoff){ .least_ms = DIAL_LEAST_MS, .most_ms = DIAL_MOST_MS };
+	/* net_connect takes a host that begins with a slash for a socket's path. */
+	if (address != NULL && address[0] != '/' &&
+	    net_host_port_parse(address, -1, w->host, sizeof(w->host), &w->port, NULL) == 0)
+		plan(w, STEP_DIAL, 0);
+}
+
+struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e)
+{
+	struct leader_watch *w = pk_alloc(sizeof(*w));
+
+	w->loop = l;
+	w->election = e;
+	w->timer = net_timer_new(l, on_timer, w);
+	return w;
+}
+
+void leader_watch_free(struct leader_watch *w)
+{
+	if (w == NULL)
+		return;
+	leader_watch_follow(w, NULL);
+	net_timer_free(w->timer);
+	free(w);
+}
