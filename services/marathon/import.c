@@ -287,6 +287,11 @@ bool import_spares_reservation(struct marathon *m, const char *holder, const Mes
 	return spared;
 }
 
+bool marathon_has_imported(const struct marathon *m)
+{
+	return takeover_guards(&m->takeover);
+}
+
 /* ---- routes ---- */
 
 bool import_holds_back(struct marathon *m, const char *path, struct rest_reply *reply)

@@ -5,8 +5,10 @@
 #include "framework/leading_io.h"
 #include "marathon/server_io.h"
 #include "net/tracer.h"
+#include "zkproto/zk.h"
 
-#define PAUSE_MIN_MS 500 /* a step that is late by more means that the process stood still */
+#define PAUSE_MIN_MS     500 /* a step that is late by more means that the process stood still */
+#define MARATHON_ID_NODE "state/framework-id" /* below the path of --zk, since Marathon 1.4 */
 
 static int64_t now_ms(const struct server *s)
 {
@@ -145,6 +147,20 @@ static bool on_current(void *owner)
 	return marathon_catch_up(leader_core(owner));
 }
 
+static void on_old_state(void *owner, const struct zkc_result *r)
+{
+	const struct server *s = owner;
+
+	if (r->err != ZK_OK || s->core == NULL || marathon_has_imported(s->core))
+		return;
+	const char *root = leadership_root(s->leadership);
+	LOG_WARN("marathon.old_state",
+		 "node=%s/state note=\"this is the state of a Marathon, and this scheduler runs "
+		 "beside it as another framework\" cure=\"to take over its apps and tasks, stop "
+		 "that Marathon and run `paddock import marathon zk://HOSTS%s`\"",
+		 strcmp(root, "/") == 0 ? "" : root, root);
+}
+
 static int on_loaded(void *owner, struct pk_err *err)
 {
 	struct server *s = owner;
@@ -156,6 +172,7 @@ static int on_loaded(void *owner, struct pk_err *err)
 						 .trust = s->trust,
 						 .login_hint = MASTER_LOGIN_HINT };
 
+	leadership_look_for(s->leadership, MARATHON_ID_NODE, on_old_state, s);
 	s->epoch_ms = net_wall_ms() - net_now_fresh_us() / 1000;
 	s->driver = scheduler_driver_new(
 		s->loop, &mesos,

@@ -97,6 +97,8 @@ int64_t marathon_step(struct marathon *m);
 /* Asserts the invariants of README.md, right after a step. It visits everything, so only tests call it. */
 void marathon_check(struct marathon *m);
 
+/* Returns whether `paddock import marathon` has run. */
+bool marathon_has_imported(const struct marathon *m);
 /* Returns the version of the newest deployment. */
 int64_t marathon_version(const struct marathon *m);
 /* Tells the core, for its traces, that the deployments up to that version are durable. */

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from lab import web
-from lab.basics import free_port, wait_for
+from lab.basics import BUILD, free_port, wait_for
 from lab.cluster import Cluster
 from lab.marathon import Marathon
 from lab.scenarios import expect, scenario
@@ -120,3 +120,17 @@ def login_over_https() -> None:
         wait_for("an answer with the login", lambda: status(daemon.port, "/v2/apps", b"ops:a:b") == 200)
         expect("without it", [status(daemon.port, path, b"ops:a") for path in ("/v2/apps", "/ping")], [401, 200])
     expect("exit statuses", [daemon.stop() for daemon in daemons], [0, 0])
+
+
+@scenario
+def state_of_a_marathon_is_named() -> None:
+    cluster = shared().cluster
+    subprocess.run([f"{BUILD}/paddock", "zk", "create", "--server", cluster.store.hosts(), "--parents",
+                    "/old/state/framework-id", ""], check=True, stdout=subprocess.DEVNULL)
+    port = free_port()
+    daemon = cluster.add("beside", "paddock-marathon", port, {
+        "master": cluster.zk, "zk": f"zk://{cluster.store.hosts()}/old", "framework_name": "beside", "http_port": port,
+        "jobs_port": 0})
+    wait_for("a warning with the node and the cure",
+             lambda: "node=/old/state" in daemon.log() and "paddock import marathon zk://HOSTS/old" in daemon.log())
+    daemon.stop()
