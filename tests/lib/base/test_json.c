@@ -108,6 +108,19 @@ static void test_reals_are_short_and_read_back(void **state)
 	}
 }
 
+static void test_thousandths_are_written_as_printf_writes_them(void **state)
+{
+	char have[PK_REAL_TEXT_BYTES], want[PK_REAL_TEXT_BYTES];
+
+	(void)state;
+	for (int64_t milli = 0; milli < 1000000000000000; milli += 1 + milli / 2000) {
+		double v = (double)milli / 1000;
+
+		snprintf(want, sizeof(want), milli % 1000 == 0 ? "%.1f" : "%.15G", v);
+		assert_string_equal(pk_real_text(v, have), want);
+	}
+}
+
 static void test_bytes_that_are_no_text_are_replaced(void **state)
 {
 	static const struct {
@@ -338,6 +351,7 @@ int main(void)
 		cmocka_unit_test(test_people_get_a_line_for_each_value),
 		cmocka_unit_test(test_numbers_keep_their_value_and_kind),
 		cmocka_unit_test(test_reals_are_short_and_read_back),
+		cmocka_unit_test(test_thousandths_are_written_as_printf_writes_them),
 		cmocka_unit_test(test_bytes_that_are_no_text_are_replaced),
 		cmocka_unit_test(test_wrong_nesting_is_a_defect),
 		cmocka_unit_test(test_jansson_reads_what_was_written),
