@@ -65,6 +65,7 @@ struct task {
 	uint32_t last_status_at;   /* the offset of the last status in `statuses` */
 	struct pk_buf launch;      /* a registry.Launch, until the agent reports the task */
 	struct pk_buf kill;        /* a KillTaskMessage, repeated when the agent comes back */
+	struct task_text *text;    /* NULL, or one block that task_text.c has allocated */
 	uint8_t uuid[UUID_BYTES];  /* of the last update */
 	bool has_uuid;
 	bool unsaved;       /* the task is newer than its record */

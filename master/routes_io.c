@@ -148,6 +148,16 @@ static void get_state(void *owner, const struct request *q)
 	reply_large(q, REPLY_JSON, render_state);
 }
 
+/* Answers a route that lists tasks. Compression costs more than a snapshot, so it stays off the loop. */
+static void get_tasks(void *owner, const struct request *q)
+{
+	if (view_prepare_tasks(((struct master_server *)owner)->master) &&
+	    !answer_accepts_gzip(q->http))
+		reply_small(q, REPLY_JSON, render_state);
+	else
+		get_state(owner, q);
+}
+
 static void get_waiting(void *owner, const struct request *q)
 {
 	const struct state_query query = request_query(q);
@@ -317,17 +327,17 @@ const struct route master_routes[] = {
 	/* A subtree, since pymesos posts to /api/v1/operator. */
 	{ "/api/v1", "POST", REALM_READWRITE, CHANGES | ROUTE_SUBTREE, operator_request,
 	  .help = "The v1 operator API, with its event stream.", .need = NEED_PATH_VIEWER },
-	{ "/state", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
+	{ "/state", "GET", REALM_READONLY, ROUTE_ADMIT, get_tasks,
 	  .help = "Agents, frameworks and tasks.", .need = NEED_PATH_VIEWER },
-	{ "/state.json", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
+	{ "/state.json", "GET", REALM_READONLY, ROUTE_ADMIT, get_tasks,
 	  .help = "The same, for old clients.", .need = NEED_PATH_VIEWER },
 	{ "/state-summary", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
 	  .help = "Agents and frameworks, with counts of tasks.", .need = NEED_PATH_VIEWER },
 	{ "/slaves", "GET", REALM_READONLY, ROUTE_ADMIT, get_state, .help = "Agents; `?slave_id=`.",
 	  .need = NEED_PATH_VIEWER },
-	{ "/frameworks", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
+	{ "/frameworks", "GET", REALM_READONLY, ROUTE_ADMIT, get_tasks,
 	  .help = "Frameworks; `?framework_id=`.", .need = NEED_PATH_VIEWER },
-	{ "/tasks", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,
+	{ "/tasks", "GET", REALM_READONLY, ROUTE_ADMIT, get_tasks,
 	  .help = "Tasks; `?limit=100&offset=0&order=asc&framework_id=&task_id=`.",
 	  .need = NEED_PATH_VIEWER },
 	{ "/roles", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,

@@ -1,5 +1,7 @@
 /* Frameworks in /frameworks and /state. */
+#include "base/json_raw.h"
 #include "master/state.h"
+#include "master/task_text.h"
 #include "mesosproto/json.h"
 #include "mesosproto/model.h"
 
@@ -67,8 +69,12 @@ static void write_details(const struct framework *f, struct pk_json *j)
 void state_write_task(void *arg, const struct task *t)
 {
 	struct document *d = arg;
+	struct pk_bytes kept = task_text(t);
 
-	model_task(&d->json, task_describe(t, &d->scratch));
+	if (kept.len > 0)
+		pk_json_raw(&d->json, NULL, kept);
+	else
+		model_task(&d->json, task_describe(t, &d->scratch));
 	document_flush(d);
 }
 

@@ -177,6 +177,7 @@ void task_free(struct task *t)
 	pk_buf_release(&t->launch);
 	pk_buf_release(&t->kill);
 	eviction_free(t->eviction);
+	free(t->text);
 	free(t->executor_id);
 	free(t->path);
 	free(t);

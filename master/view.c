@@ -1,6 +1,7 @@
 #include "master/view.h"
 
 #include "base/mutant.h"
+#include "master/task_text.h"
 #include "mesosproto/group_path.h"
 
 /* Rough bytes of JSON. A task's messages are about four times longer in it than in protobuf. */
@@ -10,24 +11,37 @@
 #define ITEM_BYTES      600
 #define JSON_FACTOR     4
 
+/* The limits of the texts that tasks keep. */
+#define KEPT_TASKS_MAX 4000
+#define KEPT_BYTES_MAX (2u << 20)
+
 static size_t task_bytes(const struct task *t)
 {
 	return ITEM_BYTES + JSON_FACTOR * (t->info.len + t->statuses.len);
 }
 
+static size_t cluster_bytes(const struct master *m)
+{
+	return (size_t)HASH_COUNT(m->agents) * AGENT_BYTES +
+	       (size_t)HASH_COUNT(m->frameworks) * FRAMEWORK_BYTES +
+	       (size_t)(HASH_COUNT(m->offers) + HASH_COUNT(m->roles) + HASH_COUNT(m->machines)) *
+		       ITEM_BYTES;
+}
+
+static size_t framework_bytes(const struct framework *f)
+{
+	return JSON_FACTOR * protobuf_c_message_get_packed_size(&f->info->base);
+}
+
 bool view_is_large(const struct master *m)
 {
-	size_t bytes = (size_t)HASH_COUNT(m->agents) * AGENT_BYTES +
-		       (size_t)HASH_COUNT(m->frameworks) * FRAMEWORK_BYTES +
-		       (size_t)(HASH_COUNT(m->offers) + HASH_COUNT(m->roles) +
-				HASH_COUNT(m->machines)) *
-			       ITEM_BYTES;
+	size_t bytes = cluster_bytes(m);
 
 	for (const struct framework *f = m->frameworks; f != NULL && bytes <= SMALL_BYTES_MAX;
 	     f = f->hh.next) {
 		const struct task *t;
 
-		bytes += JSON_FACTOR * protobuf_c_message_get_packed_size(&f->info->base);
+		bytes += framework_bytes(f);
 		for (t = f->tasks; t != NULL && bytes <= SMALL_BYTES_MAX; t = t->hh.next)
 			bytes += task_bytes(t);
 		for (t = TAILQ_FIRST(&f->completed); t != NULL && bytes <= SMALL_BYTES_MAX;
@@ -35,6 +49,49 @@ bool view_is_large(const struct master *m)
 			bytes += task_bytes(t);
 	}
 	return bytes > SMALL_BYTES_MAX;
+}
+
+struct preparation {
+	size_t renewed_bytes; /* the work done so far */
+	size_t kept_bytes;    /* of the texts that are current */
+	size_t other_bytes;   /* that the answer must write anew */
+};
+
+static void prepare_task(struct preparation *p, struct task *t)
+{
+	size_t len = task_text(t).len;
+
+	if (len == 0 && p->renewed_bytes + task_bytes(t) <= SMALL_BYTES_MAX &&
+	    p->kept_bytes <= KEPT_BYTES_MAX) {
+		p->renewed_bytes += task_bytes(t);
+		len = task_text_renew(t).len;
+	}
+	p->kept_bytes += len;
+	p->other_bytes += len == 0 ? task_bytes(t) : 0;
+}
+
+bool view_prepare_tasks(struct master *m)
+{
+	struct preparation p = { .other_bytes = cluster_bytes(m) };
+	size_t count = 0;
+
+	for (const struct framework *f = m->frameworks; f != NULL; f = f->hh.next)
+		count += HASH_COUNT(f->tasks) + f->completed_count;
+	if (count > KEPT_TASKS_MAX || HASH_COUNT(m->frameworks) > KEPT_TASKS_MAX)
+		return false;
+	for (struct framework *f = m->frameworks; f != NULL; f = f->hh.next) {
+		const struct executor *x;
+		struct task *t;
+
+		p.other_bytes += framework_bytes(f);
+		for (t = f->tasks; t != NULL; t = t->hh.next)
+			prepare_task(&p, t);
+		TAILQ_FOREACH (t, &f->completed, of_completed)
+			prepare_task(&p, t);
+		TAILQ_FOREACH (x, &f->executors, of_framework)
+			p.other_bytes += ITEM_BYTES + JSON_FACTOR * x->info.len;
+	}
+	return p.kept_bytes <= KEPT_BYTES_MAX && p.renewed_bytes + p.other_bytes <= SMALL_BYTES_MAX;
 }
 
 const struct caller *view_limit(const struct caller *c)

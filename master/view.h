@@ -20,6 +20,12 @@ struct view {
 
 /* Returns whether writing the whole state could take more than 1 MiB or a few milliseconds. */
 bool view_is_large(const struct master *m);
+/*
+ * Prepares a request for /state, /frameworks or /tasks by renewing the texts of some tasks (task_text.h).
+ * It takes a few milliseconds at most, and does nothing with more than 4,000 tasks. Returns whether the
+ * answer, if it is not compressed, now takes as little time, and about 2 MiB at most.
+ */
+bool view_prepare_tasks(struct master *m);
 
 /* Returns the caller for a view: NULL for a viewer of the whole cluster, who then costs nothing. */
 const struct caller *view_limit(const struct caller *c);

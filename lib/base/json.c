@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/json_raw.h"
 #include "base/number.h"
 #include "base/utf8.h"
 
@@ -162,6 +163,12 @@ void pk_json_bytes(struct pk_json *j, const char *name, struct pk_bytes text)
 {
 	value_begin(j, name);
 	add_text(j->out, text);
+}
+
+void pk_json_raw(struct pk_json *j, const char *name, struct pk_bytes value)
+{
+	value_begin(j, name);
+	pk_buf_add_bytes(j->out, value);
 }
 
 void pk_json_str(struct pk_json *j, const char *name, const char *text)

@@ -115,6 +115,31 @@ def large_replies_show_one_moment() -> None:
 
 
 @scenario
+def kept_texts_follow_their_tasks() -> None:
+    """The labels make the state large, so a snapshot writes the first answer. Later ones use the tasks' kept JSON."""
+    with Cluster() as cluster, Framework(cluster) as framework:
+        def listed(headers: dict[str, str]) -> tuple[bool, web.Json]:
+            """Returns whether a snapshot wrote the answer, and the framework in it."""
+            answer = get(cluster.leader(), "/state", headers)
+            body = gzip.decompress(answer.body) if headers else answer.body
+            return "Content-Length" not in answer.headers, json.loads(body)["frameworks"][0]
+
+        ballast = {"labels": [{"key": "ballast", "value": '"é' * 15_000}]}
+        framework.launch(*(task(name, "exec sleep 600", labels=ballast) for name in "abc"))
+        for name in "abc":
+            framework.wait_state(name, "TASK_RUNNING")
+        answers = [listed({}) for _ in range(4)] + [listed({"Accept-Encoding": "gzip"})]
+        expect("snapshots", [answers[i][0] for i in (0, 3, 4)], [True, False, True])
+        expect("the same tasks in each", [shown["tasks"] == answers[0][1]["tasks"] for _, shown in answers], [True] * 5)
+        framework.kill("b")
+        framework.wait_state("b", "TASK_KILLED")
+        shown = listed({})[1]
+        expect("the states after a kill", {t["id"]: (t["state"], t["statuses"][-1]["state"])
+                                           for t in shown["tasks"] + shown["completed_tasks"]},
+               {"a": ("TASK_RUNNING",) * 2, "b": ("TASK_KILLED",) * 2, "c": ("TASK_RUNNING",) * 2})
+
+
+@scenario
 def subscriber_limit() -> None:
     with single_master(max_operator_event_stream_subscribers=2) as (_, master):
         streams = [Events(master.url + "/api/v1", typed("SUBSCRIBE")) for _ in range(3)]
