@@ -6,7 +6,7 @@ PROOFS_store := sim sim-cluster clients diff features admin-check peers-check pr
 	crash failover upgrade-check examples-check jepsen
 PROOFS_zkproto := clients
 PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check libmesos-check frameworks-check
-PROOFS_master := sim-master api-check mesos-clients tasks-check priorities-check secrets-check
+PROOFS_master := sim-master api-check mesos-clients tasks-check takeover-check priorities-check secrets-check
 PROOFS_agent := sim-master agent-check containers-check slack-check volumes-check
 PROOFS_services := marathon-check autoscale-check discovery-check logs-check
 PROOFS_services += scope-cluster-check overlay-check vips-check
@@ -27,7 +27,7 @@ PROOFS_docs := docs-check
 
 BENCHMARKS_store := bench-store
 BENCHMARKS_mesosproto := bench-libmesos
-BENCHMARKS_master := bench-master bench-api bench-utilisation
+BENCHMARKS_master := bench-master bench-takeover bench-api bench-utilisation
 BENCHMARKS_agent := bench-agent bench-containers bench-scrape bench-slack
 BENCHMARKS_services := bench-marathon bench-logs bench-scope bench-overlay bench-vips
 BENCHMARKS_migrate := bench-migrate
