@@ -17,26 +17,6 @@ static json_t *apps_by_volume(struct marathon *m)
 	return all;
 }
 
-/* Returns owned: the name of a volume -> the tasks that hold it. */
-static json_t *tasks_by_volume(const struct marathon *m)
-{
-	json_t *all = json_object(), *use;
-	const struct instance *i;
-	const char *name;
-
-	LIST_FOREACH (i, &m->mounters, next_mounter) {
-		json_object_foreach (i->phase != PHASE_IDLE ? i->spec->external_volumes : NULL,
-				     name, use)
-			json_array_append_new(
-				value_ensure(all, name, json_array()),
-				json_pack("{ss ss ss ss ss}", "id", instance_task_id(i, 0).text,
-					  "appId", i->service->id, "state",
-					  calls_state_name(i->tasks[0].state), "agentId",
-					  instance_agent(i), "host", instance_host(i)));
-	}
-	return all;
-}
-
 /* Returns owned: the apps or tasks of the list that the caller sees. */
 static json_t *visible(const struct api_call *c, const json_t *list)
 {
@@ -52,20 +32,20 @@ static json_t *visible(const struct api_call *c, const json_t *list)
 
 static const char *state_of(const json_t *apps, const json_t *tasks)
 {
-	if (tasks != NULL)
+	if (json_array_size(tasks) > 0)
 		return "in use";
 	return apps != NULL ? "unused" : "orphan";
 }
 
 void api_volumes_list(struct api_call *c)
 {
-	json_auto_t *all_apps = apps_by_volume(c->m), *all_tasks = tasks_by_volume(c->m);
+	json_auto_t *all_apps = apps_by_volume(c->m);
 	json_t *volumes = json_array(), *record;
 	const char *name;
 
 	json_object_foreach (c->m->volumes, name, record) {
 		const json_t *apps = json_object_get(all_apps, name);
-		const json_t *tasks = json_object_get(all_tasks, name);
+		json_auto_t *tasks = volumes_tasks(c->m, name);
 
 		if (!access_sees(c->caller, value_text(record, "owner")))
 			continue;
@@ -81,13 +61,14 @@ void api_volumes_list(struct api_call *c)
 void api_volume_forget(struct api_call *c)
 {
 	const char *name = rest_param(c->request, "name");
-	json_auto_t *apps = apps_by_volume(c->m), *tasks = tasks_by_volume(c->m);
+	json_auto_t *apps = apps_by_volume(c->m);
+	json_auto_t *tasks = name != NULL ? volumes_tasks(c->m, name) : NULL;
 
 	if (name == NULL) {
 		rest_error(c->reply, 400, "Name the volume in the parameter name.");
 	} else if (json_object_get(c->m->volumes, name) == NULL) {
 		rest_error(c->reply, 404, "The external volume '%.200s' is not known.", name);
-	} else if (json_object_get(apps, name) != NULL || json_object_get(tasks, name) != NULL) {
+	} else if (json_object_get(apps, name) != NULL || json_array_size(tasks) > 0) {
 		rest_error(c->reply, 409, "An app or a task still has the volume '%.200s'.", name);
 	} else {
 		volumes_drop_record(c->m, name);

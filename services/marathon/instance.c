@@ -4,6 +4,7 @@
 #include "marathon/launch.h"
 #include "marathon/network.h"
 #include "marathon/trace.h"
+#include "marathon/volumes.h"
 
 #define VOLUME_SEARCH_MS 10000 /* how often offers are asked for while a volume is unreachable */
 
@@ -52,8 +53,7 @@ static void release_incarnation(struct marathon *m, struct instance *i)
 		json_decref(i->tasks[k].check_result);
 	for (size_t k = 0; k < json_array_size(i->spec->checks); k++)
 		json_decref(i->checks[k].details);
-	if (i->spec->external_volumes != NULL)
-		LIST_REMOVE(i, next_mounter);
+	volumes_remove_mounts(m, i);
 	release_place(m, i);
 	free(i->tasks);
 	free(i->checks);
@@ -68,8 +68,7 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 {
 	release_incarnation(m, i);
 	i->spec = spec_ref(spec);
-	if (spec->external_volumes != NULL)
-		LIST_INSERT_HEAD(&m->mounters, i, next_mounter);
+	volumes_add_mounts(m, i);
 	i->place = share_place(m, place);
 	i->incarnation++;
 	i->goal = GOAL_RUN;

@@ -119,7 +119,7 @@ struct instance_network {
 struct instance {
 	UT_hash_handle hh;
 	TAILQ_ENTRY(instance) next;
-	LIST_ENTRY(instance) next_mounter; /* only if its spec has external volumes */
+	struct mount *mounts; /* one for each external volume of its spec; see volumes.c */
 	struct stamp uuid;
 	struct service *service;
 	struct spec *spec;
@@ -252,7 +252,7 @@ struct marathon {
 	TAILQ_HEAD(, service) dirty;
 	struct instance *instances;     /* by uuid */
 	json_t *places;                 /* by agent id */
-	LIST_HEAD(, instance) mounters; /* the instances that have external volumes */
+	struct mounted_volume *mounted; /* by name: the external volumes that instances have */
 	json_t *volumes;                /* volumes.h: name -> record */
 	struct deployments running, ended;
 	struct timelines *timelines;

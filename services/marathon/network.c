@@ -27,6 +27,9 @@ struct network_feed {
 	 * instances to the address of their newest status. */
 	json_t *addresses;
 	struct network_node *nodes;
+	json_t *busy; /* by an instance's id: how many nodes that are not silent have connections to it */
+	int64_t reported; /* the lowest sequence of those nodes, when the waits were last reviewed */
+	bool has_report;  /* that sequence may have risen */
 	bool nodes_changed; /* the list of names must be stored */
 	bool must_review;   /* a wait may have ended */
 	struct alarm overdue;
@@ -216,8 +219,35 @@ static struct network_node *node_ensure(struct network_feed *f, const char *name
 	return n;
 }
 
-static void node_free(struct network_node *n)
+/* Adds a node's list to the counts of busy instances (sign 1), or subtracts it (-1). */
+static void count_busy(struct network_feed *f, const json_t *ids, int sign)
 {
+	const json_t *value;
+	size_t k;
+
+	json_array_foreach (ids, k, value) {
+		const char *id = json_string_value(value);
+		json_int_t count = json_integer_value(json_object_get(f->busy, id)) + sign;
+
+		if (count > 0) {
+			json_object_set_new(f->busy, id, json_integer(count));
+		} else {
+			json_object_del(f->busy, id);
+			f->must_review = true;
+		}
+	}
+}
+
+static void node_set_silent(struct network_feed *f, struct network_node *n, bool silent)
+{
+	if (n->silent != silent)
+		count_busy(f, n->busy, silent ? -1 : 1);
+	n->silent = silent;
+}
+
+static void node_free(struct network_feed *f, struct network_node *n)
+{
+	node_set_silent(f, n, true);
 	json_decref(n->busy);
 	free(n->name);
 	free(n);
@@ -230,7 +260,7 @@ static void nodes_free(struct network_feed *f)
 	HASH_CLEAR(hh, f->nodes);
 	for (; n != NULL; n = next) {
 		next = n->hh.next;
-		node_free(n);
+		node_free(f, n);
 	}
 }
 
@@ -249,7 +279,7 @@ static void on_overdue(void *core, struct alarm *a)
 			continue;
 		}
 		HASH_DEL(f->nodes, n);
-		node_free(n);
+		node_free(f, n);
 		f->nodes_changed = f->must_review = true;
 	}
 	alarm_set(&m->alarms, a, due);
@@ -267,7 +297,7 @@ bool marathon_node_attach(struct marathon *m, const char *name)
 
 	if (n != NULL) {
 		n->streams++;
-		n->silent = false;
+		node_set_silent(m->network, n, false);
 	}
 	return n != NULL;
 }
@@ -305,7 +335,8 @@ void network_expect_nodes(struct marathon *m, const json_t *names)
 
 void api_network_report(struct api_call *c)
 {
-	struct network_node *n = node_find(c->m->network, c->part);
+	struct network_feed *f = c->m->network;
+	struct network_node *n = node_find(f, c->part);
 
 	if (n == NULL) {
 		rest_error(
@@ -316,11 +347,14 @@ void api_network_report(struct api_call *c)
 	}
 	if (api_ids(c, "busy") == NULL)
 		return;
-	json_decref(n->busy);
+	json_auto_t *before = n->busy;
+
+	node_set_silent(f, n, false);
 	n->busy = json_incref(value_at(c->body, "busy"));
-	n->sequence = least(value_int(c->body, "sequence"), c->m->network->sequence);
-	n->silent = false;
-	c->m->network->must_review = true;
+	count_busy(f, n->busy, 1);
+	count_busy(f, before, -1);
+	n->sequence = least(value_int(c->body, "sequence"), f->sequence);
+	f->has_report = true;
 }
 
 /* ---- the wait before a kill ---- */
@@ -341,10 +375,11 @@ void network_drain_expired(struct marathon *m, struct instance *i)
 	if (!i->network.awaited)
 		return;
 	i->network.awaited = false;
+	m->network->must_review = true;
 	for (struct network_node *n = m->network->nodes; n != NULL; n = n->hh.next) {
 		if (n->silent || n->sequence >= i->network.sequence)
 			continue;
-		n->silent = m->network->must_review = true;
+		node_set_silent(m->network, n, true);
 		marathon_note(m, PK_LOG_WARN, "network.node_silent",
 			      "node=%s note=\"its VIPs may lead to tasks that have ended: see its "
 			      "paddock-net\"",
@@ -352,33 +387,39 @@ void network_drain_expired(struct marathon *m, struct instance *i)
 	}
 }
 
+static int64_t lowest_sequence(const struct network_feed *f)
+{
+	int64_t lowest = INT64_MAX;
+
+	for (const struct network_node *n = f->nodes; n != NULL; n = n->hh.next)
+		if (!n->silent)
+			lowest = least(lowest, n->sequence);
+	return lowest;
+}
+
+/* Every node reports after every update, but only the last of these reports can end a wait. */
 static void end_waits(struct marathon *m)
 {
-	json_auto_t *busy = json_object();
-	int64_t reported = INT64_MAX;
+	struct network_feed *f = m->network;
+	int64_t reported = lowest_sequence(f);
 	const char *uuid;
 	json_t *value;
 	void *next;
-	size_t k;
 
-	for (const struct network_node *n = m->network->nodes; n != NULL; n = n->hh.next) {
-		if (n->silent)
-			continue;
-		reported = least(reported, n->sequence);
-		json_array_foreach (n->busy, k, value)
-			value_set_add(busy, json_string_value(value));
-	}
-	json_object_foreach_safe (m->network->waiting, next, uuid, value) {
+	if (!f->must_review && reported == f->reported)
+		return;
+	f->reported = reported;
+	json_object_foreach_safe (f->waiting, next, uuid, value) {
 		struct instance *i = instance_by_uuid(m, uuid, strlen(uuid));
 
 		if (i != NULL && i->network.awaited) {
 			if (i->network.sequence > reported ||
-			    json_object_get(busy, instance_id(i).text) != NULL)
+			    json_object_get(f->busy, instance_id(i).text) != NULL)
 				continue;
 			i->network.awaited = false;
 			stop_review(m, i);
 		}
-		json_object_del(m->network->waiting, uuid);
+		json_object_del(f->waiting, uuid);
 	}
 }
 
@@ -389,9 +430,9 @@ void network_step(struct marathon *m)
 	send_update(m);
 	if (f->nodes_changed)
 		record_framework(m);
-	if (f->must_review && json_object_size(f->waiting) > 0)
+	if ((f->must_review || f->has_report) && json_object_size(f->waiting) > 0)
 		end_waits(m);
-	f->nodes_changed = f->must_review = false;
+	f->nodes_changed = f->must_review = f->has_report = false;
 }
 
 /* ---- start and end ---- */
@@ -401,6 +442,7 @@ void network_init(struct marathon *m)
 	m->network = pk_alloc(sizeof(*m->network));
 	m->network->waiting = json_object();
 	m->network->addresses = json_object();
+	m->network->busy = json_object();
 	m->network->overdue.ring = on_overdue;
 	TAILQ_INIT(&m->network->touched);
 }
@@ -421,5 +463,6 @@ void network_release(struct marathon *m)
 	json_decref(m->network->update);
 	json_decref(m->network->waiting);
 	json_decref(m->network->addresses);
+	json_decref(m->network->busy);
 	free(m->network);
 }

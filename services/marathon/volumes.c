@@ -23,7 +23,139 @@ json_t *volumes_of_definition(const json_t *definition)
 
 /* ---- holders ---- */
 
-static const char *contested_volume(const struct spec *a, const struct spec *b)
+struct mount {
+	LIST_ENTRY(mount) next;
+	struct mounted_volume *volume;
+	const struct instance *instance;
+};
+
+LIST_HEAD(mount_list, mount);
+
+/* An entry exists for as long as an instance has the volume. The lists are apart so that the launch of one more
+ * sharer does not walk all the others. */
+struct mounted_volume {
+	UT_hash_handle hh;
+	char *name;
+	struct mount_list exclusive, shared;
+};
+
+static struct mounted_volume *find_mounted(const struct marathon *m, const char *name)
+{
+	struct mounted_volume *v;
+
+	HASH_FIND_STR(m->mounted, name, v);
+	return v;
+}
+
+static struct mounted_volume *ensure_mounted(struct marathon *m, const char *name)
+{
+	struct mounted_volume *v = find_mounted(m, name);
+
+	if (v != NULL)
+		return v;
+	v = pk_alloc(sizeof(*v));
+	v->name = pk_strdup(name);
+	HASH_ADD_KEYPTR(hh, m->mounted, v->name, strlen(name), v);
+	return v;
+}
+
+void volumes_add_mounts(struct marathon *m, struct instance *i)
+{
+	const char *name;
+	json_t *use;
+
+	if (i->spec->external_volumes == NULL)
+		return;
+	struct mount *mount = i->mounts = pk_alloc(json_object_size(i->spec->external_volumes) *
+						   sizeof(*mount));
+
+	json_object_foreach (i->spec->external_volumes, name, use) {
+		struct mounted_volume *v = ensure_mounted(m, name);
+		struct mount_list *list = value_flag(use, "shared") ? &v->shared : &v->exclusive;
+
+		*mount = (struct mount){ .volume = v, .instance = i };
+		LIST_INSERT_HEAD(list, mount, next);
+		mount++;
+	}
+}
+
+void volumes_remove_mounts(struct marathon *m, struct instance *i)
+{
+	for (size_t k = 0; k < json_object_size(i->spec->external_volumes); k++) {
+		struct mounted_volume *v = i->mounts[k].volume;
+
+		LIST_REMOVE(&i->mounts[k], next);
+		if (!LIST_EMPTY(&v->exclusive) || !LIST_EMPTY(&v->shared))
+			continue;
+		HASH_DEL(m->mounted, v);
+		free(v->name);
+		free(v);
+	}
+	free(i->mounts);
+	i->mounts = NULL;
+}
+
+static const struct instance *first_holder(const struct mount_list *list)
+{
+	const struct mount *mount;
+
+	LIST_FOREACH (mount, list, next)
+		if (mount->instance->phase != PHASE_IDLE)
+			return mount->instance;
+	return NULL;
+}
+
+const struct instance *volumes_holder(const struct marathon *m, const struct spec *spec,
+				      const char **name)
+{
+	const char *wanted;
+	json_t *use;
+
+	json_object_foreach (spec->external_volumes, wanted, use) {
+		const struct mounted_volume *v = find_mounted(m, wanted);
+		const struct instance *i = v != NULL ? first_holder(&v->exclusive) : NULL;
+
+		if (i == NULL && v != NULL && !value_flag(use, "shared"))
+			i = first_holder(&v->shared);
+		if (i == NULL)
+			continue;
+		if (name != NULL)
+			*name = wanted;
+		return i;
+	}
+	return NULL;
+}
+
+static void describe_holders(const struct mount_list *list, json_t *tasks)
+{
+	const struct mount *mount;
+
+	LIST_FOREACH (mount, list, next) {
+		const struct instance *i = mount->instance;
+
+		if (i->phase != PHASE_IDLE)
+			json_array_append_new(tasks, json_pack("{ss ss ss ss ss}", "id",
+							       instance_task_id(i, 0).text, "appId",
+							       i->service->id, "state",
+							       calls_state_name(i->tasks[0].state),
+							       "agentId", instance_agent(i), "host",
+							       instance_host(i)));
+	}
+}
+
+json_t *volumes_tasks(const struct marathon *m, const char *name)
+{
+	const struct mounted_volume *v = find_mounted(m, name);
+	json_t *tasks = json_array();
+
+	if (v != NULL) {
+		describe_holders(&v->exclusive, tasks);
+		describe_holders(&v->shared, tasks);
+	}
+	return tasks;
+}
+
+bool volumes_conflict(const struct spec *a, const struct spec *b)
 {
 	const char *name;
 	json_t *use;
@@ -32,33 +164,9 @@ static const char *contested_volume(const struct spec *a, const struct spec *b)
 		const json_t *other = json_object_get(b->external_volumes, name);
 
 		if (other != NULL && !(value_flag(use, "shared") && value_flag(other, "shared")))
-			return name;
+			return true;
 	}
-	return NULL;
-}
-
-bool volumes_conflict(const struct spec *a, const struct spec *b)
-{
-	return contested_volume(a, b) != NULL;
-}
-
-const struct instance *volumes_holder(const struct marathon *m, const struct spec *spec,
-				      const char **name)
-{
-	const struct instance *i;
-
-	if (spec->external_volumes == NULL)
-		return NULL;
-	LIST_FOREACH (i, &m->mounters, next_mounter) {
-		const char *contested = contested_volume(spec, i->spec);
-
-		if (contested == NULL || i->phase == PHASE_IDLE)
-			continue;
-		if (name != NULL)
-			*name = contested;
-		return i;
-	}
-	return NULL;
+	return false;
 }
 
 bool volumes_are_held(const struct instance *i)

@@ -20,6 +20,12 @@
 /* Returns owned: name -> the member `external` of each external volume of an app; NULL if it has none. */
 json_t *volumes_of_definition(const json_t *definition);
 
+/* Enter an instance under the volumes of its spec, and take it out again before that spec is replaced. */
+void volumes_add_mounts(struct marathon *m, struct instance *i);
+void volumes_remove_mounts(struct marathon *m, struct instance *i);
+/* Returns owned: the tasks that hold the volume, as an array of {id, appId, state, agentId, host}. */
+json_t *volumes_tasks(const struct marathon *m, const char *name);
+
 /* Returns an instance that keeps a launch of the spec from one of its volumes, and sets *name (may be NULL) to
  * that volume. Returns NULL if the launch may go ahead. */
 const struct instance *volumes_holder(const struct marathon *m, const struct spec *spec,

@@ -78,6 +78,23 @@ static void test_a_kill_waits_until_every_node_has_let_go(void **state)
 	world_release(&w);
 }
 
+static void test_a_kill_waits_for_the_last_of_two_busy_nodes(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, WITH_VIP);
+	delete_web(&w);
+	report(&w, "one", 0, true);
+	report(&w, "two", 0, true);
+	report(&w, "two", 0, true);
+	report(&w, "one", 0, false);
+	story_expect(&w, "tasks -> [{}]");
+	report(&w, "two", 0, false);
+	story_expect(&w, "tasks -> []");
+	world_release(&w);
+}
+
 static void test_a_new_leader_waits_for_the_nodes_of_the_last(void **state)
 {
 	struct world w;
@@ -176,6 +193,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_kill_waits_until_every_node_has_let_go),
+		cmocka_unit_test(test_a_kill_waits_for_the_last_of_two_busy_nodes),
 		cmocka_unit_test(test_a_new_leader_waits_for_the_nodes_of_the_last),
 		cmocka_unit_test(test_a_node_whose_daemon_has_died_is_awaited_for_the_timeout),
 		cmocka_unit_test(test_a_silent_node_delays_only_one_kill),
