@@ -8,6 +8,7 @@
 #include "api/client_io.h"
 #include "api/program_io.h"
 #include "api/value.h"
+#include "base/connect_limit.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -33,6 +34,7 @@ struct audit_sender {
 	size_t gateway;
 	struct net_timer *next;
 	struct pk_backoff backoff;
+	struct pk_connect_limit connect_limit;
 	bool has_warned;
 
 	json_t *refusals; /* by address, in the present minute */
@@ -164,6 +166,7 @@ static void on_answer(void *sender, const struct net_http_answer *a, const struc
 
 	s->sending = 0;
 	if (!api_client_succeeded(&s->client, a, err, &why)) {
+		pk_connect_limit_failed(&s->connect_limit, net_now_ms(s->loop));
 		try_another_gateway(s, why.text);
 		return;
 	}
@@ -177,6 +180,7 @@ static void on_answer(void *sender, const struct net_http_answer *a, const struc
 	}
 	s->has_warned = false;
 	pk_backoff_reset(&s->backoff);
+	pk_connect_limit_reset(&s->connect_limit);
 	report_dropped(s);
 	net_timer_start(s->next, 0, 0);
 }
@@ -203,12 +207,22 @@ static size_t format_batch(const struct audit_sender *s, struct pk_buf *body)
 	return taken;
 }
 
+static int open_client(struct audit_sender *s, const struct trust_cluster *cluster,
+		       struct pk_err *err)
+{
+	const struct api_client_opts opts = {
+		.tls_context = trust_client_tls(s->trust, TRUST_KIND_GATEWAY),
+		.connect_ms = pk_connect_limit_begin(&s->connect_limit, net_now_ms(s->loop),
+						     cluster->gateway_count),
+	};
+
+	return api_client_open(&s->client, s->loop,
+			       cluster->gateways[s->gateway % cluster->gateway_count], &opts, err);
+}
+
 static bool connect_gateway(struct audit_sender *s)
 {
 	const struct trust_cluster *cluster = trust_cluster(s->trust);
-	const struct api_client_opts opts = { .tls_context = trust_client_tls(s->trust,
-									      TRUST_KIND_GATEWAY),
-					      .connect_ms = CONNECT_MS };
 	struct pk_err err = PK_ERR_INIT;
 
 	if (s->backoff.next_ms > 0) /* the last call has failed */
@@ -217,10 +231,7 @@ static bool connect_gateway(struct audit_sender *s)
 		try_another_gateway(s, NULL);
 	else if (cluster->gateway_count == 0)
 		try_another_gateway(s, "cluster.json names no gateway");
-	else if (s->client.http == NULL &&
-		 api_client_open(&s->client, s->loop,
-				 cluster->gateways[s->gateway % cluster->gateway_count], &opts,
-				 &err) != 0)
+	else if (s->client.http == NULL && open_client(s, cluster, &err) != 0)
 		try_another_gateway(s, err.text);
 	else
 		return true;
@@ -253,6 +264,7 @@ struct audit_sender *audit_sender_new(struct net_loop *l, struct trust *trust)
 				    .trust = trust,
 				    .next = net_timer_new(l, on_next, s),
 				    .backoff = { .least_ms = 20, .most_ms = 1000 },
+				    .connect_limit = { .first_ms = CONNECT_MS },
 				    .refusals = json_object(),
 				    .minute_end = net_timer_new(l, on_minute_end, s) };
 	random_bytes(NULL, &s->run, sizeof(s->run));

@@ -5,6 +5,7 @@
 
 #include "api/answer_io.h"
 #include "api/value.h"
+#include "base/connect_limit.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/backoff.h"
@@ -33,6 +34,7 @@ struct feed {
 	struct auth *auth;
 	struct net_timer *retry;
 	struct pk_backoff backoff;
+	struct pk_connect_limit connect_limit;
 	size_t turn; /* counts through the gateways */
 	char gateway[TRUST_NAME_BYTES];
 	struct net_http_client *client;
@@ -169,6 +171,7 @@ static void take_line(struct feed *f)
 	f->is_following = true;
 	f->has_warned = false;
 	pk_backoff_reset(&f->backoff);
+	pk_connect_limit_reset(&f->connect_limit);
 	auth_set_policy(f->auth, policy);
 	questions_step(f, net_now_ms(f->auth->loop));
 }
@@ -200,11 +203,13 @@ static void on_bytes(void *feed, struct pk_bytes piece)
 
 static void on_done(void *feed, const struct net_http_answer *a, const struct pk_err *err)
 {
+	struct feed *f = feed;
 	char text[64];
 
+	pk_connect_limit_failed(&f->connect_limit, net_now_ms(f->auth->loop));
 	if (a != NULL)
 		snprintf(text, sizeof(text), "its stream has ended, with status %u", a->status);
-	try_again(feed, a != NULL ? text : err->text);
+	try_again(f, a != NULL ? text : err->text);
 }
 
 static void follow(struct feed *f, const char *gateway)
@@ -212,15 +217,19 @@ static void follow(struct feed *f, const char *gateway)
 	static const struct net_http_call_ops ops = { .on_done = on_done,
 						      .on_head = on_head,
 						      .on_bytes = on_bytes };
-	static const struct net_http_ask ask = { .target = AUTH_POLICY_PATH,
-						 .timeout_ms = SILENCE_MS,
-						 .silence_ms = SILENCE_MS };
+	int64_t limit_ms = pk_connect_limit_begin(&f->connect_limit, net_now_ms(f->auth->loop),
+						  trust_cluster(f->auth->trust)->gateway_count);
+	const struct net_http_ask ask = { .target = AUTH_POLICY_PATH,
+					  .timeout_ms = limit_ms,
+					  .silence_ms = SILENCE_MS };
 	char host[TRUST_NAME_BYTES];
-	struct net_http_client_opts opts = { .host = host,
-					     .tls = trust_client_tls(f->auth->trust,
-								     TRUST_KIND_GATEWAY),
-					     .conns_max = CONNECTIONS_MAX,
-					     .body_bytes_max = ANSWER_BYTES_MAX };
+	struct net_http_client_opts opts = {
+		.host = host,
+		.tls = trust_client_tls(f->auth->trust, TRUST_KIND_GATEWAY),
+		.connect_ms = limit_ms > NET_CONNECT_TIMEOUT_MS ? limit_ms : 0,
+		.conns_max = CONNECTIONS_MAX,
+		.body_bytes_max = ANSWER_BYTES_MAX
+	};
 	struct pk_err err = PK_ERR_INIT;
 
 	snprintf(f->gateway, sizeof(f->gateway), "%s", gateway);
@@ -257,6 +266,7 @@ struct feed *feed_open(struct auth *a)
 	*f = (struct feed){ .auth = a,
 			    .retry = net_timer_new(a->loop, on_retry, f),
 			    .backoff = { .least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS },
+			    .connect_limit = { .first_ms = SILENCE_MS },
 			    .turn = a->cache_key[0], /* daemons spread over the gateways */
 			    .gateway = "none" };
 	TAILQ_INIT(&f->questions);

@@ -10,6 +10,7 @@
 #include "api/secret_name.h"
 #include "api/value.h"
 #include "base/base64.h"
+#include "base/connect_limit.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/opt.h"
@@ -64,6 +65,7 @@ struct secret_client {
 	size_t turn, failures; /* through the gateways; in a row */
 	struct api_client gateway;
 	struct pk_backoff backoff;
+	struct pk_connect_limit connect_limit;
 	struct pk_err failure; /* of the last gateway */
 	struct pk_err refusal; /* of the last question */
 	struct net_timer *send, *pause, *review;
@@ -148,6 +150,7 @@ static void gateway_failed(struct secret_client *c, const char *why)
 	api_client_close(&c->gateway);
 	c->watching = false;
 	c->turn++;
+	pk_connect_limit_failed(&c->connect_limit, net_now_ms(c->loop));
 	for (struct lane *l = c->lanes; l < c->lanes + LANES; l++) {
 		for (size_t k = 0; k < l->count; k++) {
 			l->batch[k]->sent = false;
@@ -172,6 +175,7 @@ static json_t *body_of(struct secret_client *c, const struct net_http_answer *a,
 	if (body != NULL) {
 		c->failures = 0;
 		pk_backoff_reset(&c->backoff);
+		pk_connect_limit_reset(&c->connect_limit);
 		return body;
 	}
 	if (api_client_succeeded(&c->gateway, a, err, &why))
@@ -316,10 +320,12 @@ static bool gateway_open(struct secret_client *c)
 	size_t index = c->turn % gateway_count(c);
 	const char *address = c->gateways.count > 0 ? c->gateways.items[index]
 						    : trust_cluster(c->cfg.trust)->gateways[index];
+	int64_t limit_ms = pk_connect_limit_begin(&c->connect_limit, net_now_ms(c->loop),
+						  gateway_count(c));
 	struct api_client_opts opts = { .tls_context = trust_client_tls(c->cfg.trust,
 									TRUST_KIND_GATEWAY),
 					.port_default = GATEWAY_PORT,
-					.connect_ms = CONNECT_MS,
+					.connect_ms = limit_ms,
 					.conns_max = LANES + 1 };
 	struct pk_err err = PK_ERR_INIT;
 
@@ -420,6 +426,7 @@ struct secret_client *secret_client_new(struct net_loop *l, const struct secret_
 		.directory = secret_directory_new(l, cfg->directory),
 		.gateways = pk_strs_split(cfg->gateways != NULL ? cfg->gateways : "", ", "),
 		.backoff = { .least_ms = 100, .most_ms = 2000 },
+		.connect_limit = { .first_ms = CONNECT_MS },
 		.send = net_timer_new(l, on_send, c),
 		.pause = net_timer_new(l, on_send, c),
 		.review = net_timer_new(l, on_review, c),
