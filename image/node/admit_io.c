@@ -103,9 +103,7 @@ void admit_members(struct node *n, struct net_http_req *r)
 
 	if (refuse_without_quorum(n, r))
 		return;
-	const char *worker = net_http_query(r, "worker");
-	if (worker != NULL)
-		placement_note_worker(n, worker);
+	placement_note_worker(n, r);
 	api_json(r, json_pack("{s:O, s:b, s:s, s:O*}", "members", value_at(n->state, "members"),
 			      "secure", authority_secure(n), "you",
 			      net_addr_ip_text(net_http_peer(r), ip), "public",

@@ -159,8 +159,9 @@ void admit_remove(struct node *n, const char *number);
 struct placement *placement_new(struct node *n);
 void placement_tick(struct placement *p);
 void placement_free(struct placement *p); /* NULL is allowed */
-/* Tells a control node that the worker at this address is alive. */
-void placement_note_worker(struct node *n, const char *address);
+/* Notes that the worker in the request's ?worker=ADDRESS is alive. In a secure cluster, a machine can name only
+ * an address that its certificate has. */
+void placement_note_worker(struct node *n, struct net_http_req *r);
 
 /* ---- name_servers_io.c: the resolv.conf of this node's tasks ---- */
 

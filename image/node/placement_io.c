@@ -71,16 +71,23 @@ static void forget_silent(struct placement *p, int64_t now_ms)
 	}
 }
 
+/* Returns whether the caller's certificate has that name or address. Only a closed cluster can tell. */
+static bool may_speak_for(const struct node *n, struct net_http_req *r, const char *host)
+{
+	const struct net_stream *stream = net_http_stream(r);
+
+	return !authority_secure(n) || authority_mode(n) != TRUST_MODE_ENFORCE ||
+	       (stream != NULL && net_stream_peer_has_name(stream, host));
+}
+
 void placement_post_public(struct node *n, struct net_http_req *r)
 {
 	json_auto_t *body = value_parse(net_http_body(r), NULL);
-	const struct net_stream *stream = net_http_stream(r);
 	const char *name = value_str(body, "name");
 
 	if (!seed_runs(n->seed, "store"))
 		api_say(r, 409, "this node is no control node");
-	else if (authority_secure(n) && authority_mode(n) == TRUST_MODE_ENFORCE &&
-		 (stream == NULL || !net_stream_peer_has_name(stream, name)))
+	else if (!may_speak_for(n, r, name))
 		api_say(r, 403, "the machine's certificate is for another name");
 	else if (!set_public(n->placement, name, value_text(body, "address")))
 		api_fail(r, &(struct pk_err){ PK_EINVAL, "want a name and an address, and at most "
@@ -89,13 +96,16 @@ void placement_post_public(struct node *n, struct net_http_req *r)
 		api_json(r, json_object());
 }
 
-void placement_note_worker(struct node *n, const char *address)
+void placement_note_worker(struct node *n, struct net_http_req *r)
 {
 	struct placement *p = n->placement;
+	const char *address = net_http_query(r, "worker");
 	int64_t now_ms = net_now_ms(n->machine.loop);
 
-	if (seed_is_host(address) && (value_text(n->state, "worker") == NULL ||
-				      now_ms - p->worker_heard_ms > WORKER_LIFE_MS))
+	/* A new worker's certificate lacks its address until the first renewal, so this is no error. */
+	if (address == NULL || !seed_is_host(address) || !may_speak_for(n, r, address))
+		return;
+	if (value_text(n->state, "worker") == NULL || now_ms - p->worker_heard_ms > WORKER_LIFE_MS)
 		config_learn(n, json_pack("{s:s}", "worker", address));
 	if (value_is(n->state, "worker", address))
 		p->worker_heard_ms = now_ms;

@@ -369,5 +369,21 @@ def replacement() -> None:
         cluster.until("PUT", f"{gateway(fourth)}/secrets/v1/secret/default/later", {"value": "written"})
 
 
+@scenario
+def a_worker_names_only_itself() -> None:
+    """The only control node takes the first worker that it hears of as its second name server."""
+    with new_cluster() as cluster:
+        control, = cluster.found(1, "services=store")
+        cluster.wait_healthy()
+
+        def named() -> Any:
+            return json.loads(control.read("var/lib/paddock/node/state.json")).get("worker")
+        url = f"{api(control)}/members?worker=127.0.77.99"
+        expect("the request", status_as(identity_of(control, "node"), url), 200)
+        expect("the worker, after a machine has named another's address", named(), None)
+        worker = cluster.join("role=worker", "services=store")
+        expect("the worker", cluster.wait("a worker to be named", named, 0.2), worker.ip)
+
+
 if __name__ == "__main__":
     sys.exit(run("authority"))
