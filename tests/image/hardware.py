@@ -1,12 +1,33 @@
 """Each way in which a hypervisor hands over a seed, on the disks that machines have."""
 import contextlib
+import hashlib
+from pathlib import Path
 from typing import Iterator
 
 from guide import Operator
 from lab.basics import need
 from lab.scenarios import expect, scenario
-from machine import Machine, Rack
+from machine import OUTSIDE, Machine, Rack
 from releases import SHELL_ONLY, command, release
+from site_lab import Quiet, serving
+
+# The files of a cloud-init drive, in the form in which Proxmox writes them.
+USER_DATA = "#cloud-config\nhostname: {name}\nmanage_etc_hosts: true\nfqdn: {name}.example.com\n"
+NETWORK_CONFIG = """\
+version: 1
+config:
+    - type: physical
+      name: eth0
+      mac_address: '52:54:00:00:00:{number:02x}'
+      subnets:
+      - type: static
+        address: '{ip}'
+        netmask: '255.255.255.0'
+    - type: physical
+      name: eth1
+      subnets:
+      - type: dhcp4
+"""
 
 
 @contextlib.contextmanager
@@ -22,10 +43,10 @@ def seeded(*controller: str, variant: str = "vm") -> Iterator[tuple[Operator, Ma
                "iTCO_wdt" if variant == "metal" else "Software Watchdog")
 
 
-def attach_iso(operator: Operator, machine: Machine, label: str, name: str, drive: str) -> None:
+def attach_iso(machine: Machine, label: str, files: dict[str, Path], drive: str) -> None:
     iso = machine.seed.with_suffix(".iso")
     command(need("/usr/bin/genisoimage", "genisoimage"), "-o", iso, "-V", label, "-J", "-r", "-graft-points",
-            f"{name}={operator.seed_single(machine, '.conf')}")
+            *(f"{name}={file}" for name, file in files.items()))
     machine.devices += ["-drive", f"if=none,id=seed,media=cdrom,file={iso}", "-device", f"{drive},drive=seed"]
 
 
@@ -52,10 +73,45 @@ def seed_fw_cfg_ide() -> None:
 @scenario
 def seed_cidata_scsi() -> None:
     with seeded("virtio-scsi-pci", "scsi-hd") as (operator, machine):
-        attach_iso(operator, machine, "cidata", "user-data", "scsi-cd")
+        attach_iso(machine, "cidata", {"user-data": operator.seed_single(machine, ".conf")}, "scsi-cd")
 
 
 @scenario
 def seed_iso_sata() -> None:
     with seeded("ahci,id=sata", "ide-hd,bus=sata.0", variant="metal") as (operator, machine):
-        attach_iso(operator, machine, "SEED", "node.conf", "ide-cd,bus=sata.1")
+        attach_iso(machine, "SEED", {"node.conf": operator.seed_single(machine, ".conf")}, "ide-cd,bus=sata.1")
+
+
+def attach_cloud_init(machine: Machine) -> None:
+    texts = {"user-data": USER_DATA.format(name=machine.name), "meta-data": "instance-id: 121\n",
+             "network-config": NETWORK_CONFIG.format(number=machine.number, ip=machine.ip)}
+    for name, text in texts.items():
+        (machine.folder / name).write_text(text)
+    machine.devices += ["-device", "ahci,id=sata"]
+    attach_iso(machine, "cidata", {name: machine.folder / name for name in texts}, "ide-cd,bus=sata.0")
+
+
+@scenario
+def seed_url_with_cloud_init() -> None:
+    """The drive gives the name and the addresses, and the URL gives the rest. Its server fails the first request."""
+    with Rack() as rack:
+        operator, machine = Operator(rack), rack.add(release("1.0"))
+        lines = operator.seed_single(machine, ".conf", "services=store").read_bytes().splitlines(keepends=True)
+        seed = b"".join(line for line in lines if not line.startswith((b"name=", b"net.")))
+        asked: list[str] = []
+
+        class SeedServer(Quiet):
+            def do_GET(self) -> None:
+                asked.append(self.path)
+                self.send_response(200 if len(asked) > 1 else 503)
+                self.send_header("Content-Length", str(len(seed)))
+                self.end_headers()
+                self.wfile.write(seed)
+
+        with serving("127.0.0.1", SeedServer) as machine.servers[80]:
+            attach_cloud_init(machine)
+            machine.arguments = f"paddock.seed=http://{OUTSIDE}/n1.conf#sha256={hashlib.sha256(seed).hexdigest()}"
+            machine.power_on()
+            expect("its name", operator.healthy(machine)["name"], machine.name)
+        expect("the requests", (set(asked), len(asked) > 1), ({"/n1.conf"}, True))
+        expect("its address", f"{machine.ip}/24" in machine.shell("ip address show eth0"), True)
