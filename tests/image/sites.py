@@ -208,7 +208,7 @@ def ipv6() -> None:
         admin.paddock("cluster", "create", "secrets")
         first, second = machines = [admin.rack.add(image) for _ in range(2)]
         add_disk(first, "log", "virtio-blk-pci,serial=LOG")     # a secure store has another user
-        for machine, more in ((first, ["role=control", "members=fd77::1", "disk.log=LOG"]),
+        for machine, more in ((first, ["role=control", "members=fd77::1", "public=true", "disk.log=LOG"]),
                               (second, ["services=agent", "join=[FD77:0::1]"])):
             machine.ip = f"[fd77::{machine.number}]"
             seed = machine.seed.with_suffix(".img")

@@ -14,7 +14,7 @@ image-test-all: image-staged
 
 ## make image-site    nodes with a bond, a VLAN, a proxy, limited ports and more disks; ONLY=site
 image-site: image-staged
-	@$(PROVE) tests/image/sites.py
+	@ONLY=$(or $(ONLY),site$(comma)ipv6) $(PROVE) tests/image/sites.py
 
 ## make image-secure   a node from paddock cluster create boots, and paddock security check has no finding
 image-secure: image-staged
