@@ -49,7 +49,7 @@ static const struct kind_paths {
 	{ "scheduler", NULL, "/config" }, { "dns", "/health", "/v1/config" },
 	{ "lb", "/health", "/v1/info" },  { "gateway", "/health", "/paddock/v1/info" },
 	{ "node", NULL, "/v1/daemons" },  { "logs", NULL, "/v1/info" },
-	{ "scope", NULL, "/api" },        { "net", NULL, "/health" },
+	{ "scope", NULL, "/api" },        { "net", "/health", "/health" },
 };
 
 static struct inquiry inquiry_of(const struct survey *s, const json_t *daemon)

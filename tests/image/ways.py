@@ -39,8 +39,8 @@ def page(machine: Machine, host: str, path: str = "/") -> str:
 
 def serve_nginx(registry: Registry, *machines: Machine) -> list[str]:
     """Offers BusyBox's web server under the name of the tour's image. Returns the settings that lead to it."""
-    folder, manifests = machines[0].rack.folder, f"{registry.daemon.url}/v2/library/nginx/manifests"
-    registry.push("library/nginx", Cmd=["/bin/httpd", "-f", "-h", "/www"])
+    folder, manifests = machines[0].rack.folder, f"{registry.daemon.url}/v2/nginx/manifests"
+    registry.push("nginx", Cmd=["/bin/httpd", "-f", "-h", "/www"])
     kind = MEDIA + "distribution.manifest.v2+json"
     headers = {"Authorization": f"Basic {AUTH}", "Accept": kind, "Content-Type": kind}
     manifest = web.request("GET", f"{manifests}/plain", None, headers).body
@@ -116,6 +116,8 @@ def tour() -> None:
             admin.log_in(node)
             follow_tour(admin)
             expect("the balancer", page(node, "web.example.com")[:14], "hello from web")
+            daemons = json.loads(admin.until(node, "status", "--json"))["daemons"]
+            expect("paddock-net in paddock status", [d["state"] for d in daemons if d["kind"] == "net"], ["serving"])
         finally:
             registry.daemon.kill()
 
@@ -138,6 +140,9 @@ def ways_in() -> None:
             become_newcomer(admin)
             with pebble.running(f"{one.ip}:53") as root:
                 reach_database(admin, one, two)
+                # The ACME client is a shell script. Beside a pull, an emulator does not finish it in time.
+                two.wait("a certificate from Pebble", lambda: served(443, ACME_HOST, root, two.ip), 3)
+                step("the balancer of node2 has a certificate from Pebble")
                 follow_tour(admin, master)
                 for node in (one, two):
                     expect(f"the balancer of {node.name}", page(node, "web.example.com")[:14], "hello from web")
@@ -145,7 +150,6 @@ def ways_in() -> None:
                                      "--header 'Host: web.example.com' web.marathon.agentip.dcos.thisdcos.directory")
                 step(said)
                 expect("a task's names", (said.count("nameserver 10.77.0."), "hello from web" in said), (2, True))
-                two.wait("a certificate from Pebble", lambda: served(443, ACME_HOST, root, two.ip), 3)
         finally:
             registry.daemon.kill()
 
