@@ -188,6 +188,8 @@ struct agent_run ag_executor_run(struct agent *a, const struct ag_executor *x);
 bool ag_executor_builtin(const struct ag_executor *x);
 /* Returns whether the agent waits for the executor to subscribe again. */
 bool ag_executor_awaited(const struct ag_executor *x);
+/* Sets the deadline of an executor that must subscribe again, counted from now. */
+void ag_executor_await(struct agent *a, struct ag_executor *x);
 bool ag_executor_idle(const struct ag_executor *x); /* it has no live task */
 void ag_executor_launch(struct agent *a, struct ag_executor *x);
 bool ag_executor_resize(struct agent *a, struct ag_executor *x);
@@ -243,6 +245,8 @@ void ag_drain_step(struct agent *a);
 
 /* updates.c */
 ag_handler_f ag_on_acknowledgement;
+/* Adds an update to the task's queue and to its history. `saved` is a heap message. */
+void ag_update_append(Checkpoint__Task *saved, const Mesos__TaskStatus *s);
 void ag_update_from_executor(struct agent *a, struct ag_executor *x, const Mesos__TaskStatus *s);
 void ag_task_end(struct agent *a, struct ag_task *t, const struct ag_cause *cause);
 void ag_updates_resend(struct agent *a, struct ag_framework *f);

@@ -80,17 +80,31 @@ static int take_lock(struct checkpoints *c, const char *work_dir, struct pk_err 
 	return 0;
 }
 
+bool checkpoints_of_mesos_exist(const char *work_dir)
+{
+	struct pk_arena a = { 0 };
+	struct words files = sys_list(&a, arena_printf(&a, "%s/meta/resources", work_dir));
+	struct words ids = sys_list(&a, arena_printf(&a, "%s/meta/slaves", work_dir));
+	bool found = false;
+
+	for (size_t i = 0; i < files.n_all; i++)
+		found |= text_after(files.all[i], "resources") != NULL;
+	for (size_t i = 0; i < ids.n_all; i++)
+		found |= sys_exists(
+			arena_printf(&a, "%s/meta/slaves/%s/slave.info", work_dir, ids.all[i]));
+	pk_arena_release(&a);
+	return found;
+}
+
 int checkpoints_open(struct checkpoints *c, const char *work_dir, struct pk_err *err)
 {
 	char path[PATH_MAX], now[BOOT_ID_BYTES], then[BOOT_ID_BYTES];
 
-	c->meta = pk_asprintf("%s/meta", work_dir);
-	if (sys_exists(path_of(c, LATEST "/slave.info", path)) ||
-	    sys_exists(path_of(c, "resources/resources.info", path)))
-		return pk_err_set(err, PK_EFOREIGN,
-				  "%s holds the checkpoints of an Apache Mesos agent: drain that "
-				  "agent and remove the folder, or use another --work_dir",
-				  c->meta);
+	c->meta = pk_asprintf("%s/" CHECKPOINTS_BESIDE_MESOS, work_dir);
+	if (!sys_exists(c->meta) && !checkpoints_of_mesos_exist(work_dir)) {
+		free(c->meta);
+		c->meta = pk_asprintf("%s/meta", work_dir);
+	}
 	if (take_lock(c, work_dir, err) != 0)
 		return err->code;
 	read_boot_id(BOOT_ID, now);
@@ -118,6 +132,18 @@ static int save_boot_id(const struct checkpoints *c, struct pk_err *err)
 int checkpoints_adopt(struct checkpoints *c, struct pk_err *err)
 {
 	return c->rebooted ? save_boot_id(c, err) : 0;
+}
+
+int checkpoints_set_rebooted(struct checkpoints *c, bool rebooted, struct pk_err *err)
+{
+	char path[PATH_MAX];
+
+	c->rebooted = rebooted;
+	if (!rebooted)
+		return save_boot_id(c, err);
+	if (unlink(path_of(c, "boot_id", path)) != 0 && errno != ENOENT)
+		return pk_err_sys(err, errno, "remove %s", path);
+	return 0;
 }
 
 void checkpoints_forget_id(struct checkpoints *c)

@@ -18,6 +18,9 @@
 
 #include "agent/agent.h"
 
+/* Takes the place of `meta` where that holds the checkpoints of an Apache Mesos agent, or once did. */
+#define CHECKPOINTS_BESIDE_MESOS "meta.paddock"
+
 struct checkpoints { /* zero it before checkpoints_open */
 	char *meta;
 	int lock;
@@ -30,6 +33,7 @@ struct checkpoint_list {
 	size_t n_records;
 };
 
+bool checkpoints_of_mesos_exist(const char *work_dir);
 /* Locks the directory against a second agent. Call checkpoints_close even if this fails. */
 PK_CHECKED int checkpoints_open(struct checkpoints *c, const char *work_dir, struct pk_err *err);
 void checkpoints_close(struct checkpoints *c);
@@ -37,6 +41,8 @@ PK_CHECKED int checkpoints_load(struct checkpoints *c, bool strict, struct check
 				struct pk_arena *a, struct pk_err *err);
 /* Marks the records as belonging to this boot. Call it after a successful recovery. */
 PK_CHECKED int checkpoints_adopt(struct checkpoints *c, struct pk_err *err);
+/* Says whether the records that were just saved describe an earlier boot. */
+PK_CHECKED int checkpoints_set_rebooted(struct checkpoints *c, bool rebooted, struct pk_err *err);
 /* Replaces the record of `key`, or removes it if `r` is NULL. */
 PK_CHECKED int checkpoints_save(struct checkpoints *c, const char *key, const Checkpoint__Record *r,
 				struct pk_err *err);

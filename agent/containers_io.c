@@ -126,7 +126,7 @@ static bool has_image(const Mesos__ContainerInfo *info)
 }
 
 /* Plain commands get the command executor's share too, as in Mesos; images get what was asked. */
-static struct container_resources resources_of(const struct agent_run *run)
+struct container_resources containers_resources(const struct agent_run *run)
 {
 	struct container_resources r = { run->resources, run->n_resources, run->cpus_limit,
 					 run->mem_limit_mb };
@@ -152,7 +152,7 @@ static void on_launch(void *owner, const struct agent_run *run)
 				.command = run->task != NULL ? run->task->command
 							     : run->executor->command,
 				.info = run->executor->container,
-				.resources = resources_of(run),
+				.resources = containers_resources(run),
 				.run = run,
 				.user = agent_user(run->framework, run->executor, NULL),
 				.sandbox = sandbox });
@@ -178,7 +178,7 @@ static int on_resize(void *owner, const struct agent_run *run, struct pk_err *er
 {
 	struct container *c = container_find(((struct agent_server *)owner)->containers,
 					     run->container_id);
-	struct container_resources resources = resources_of(run);
+	struct container_resources resources = containers_resources(run);
 
 	return c != NULL ? container_update(c, &resources, err) : 0;
 }

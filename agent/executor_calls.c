@@ -31,7 +31,7 @@ static void wait_for_the_rest(struct agent *a)
 {
 	for (struct ag_executor *x = a->executors; x != NULL; x = x->hh.next)
 		if (ag_executor_awaited(x) && ag_executor_builtin(x))
-			x->deadline_ms = a->now_ms + a->cfg.reregister_timeout_ms;
+			ag_executor_await(a, x);
 }
 
 /* Either `stream` or `pid` is set. */
@@ -69,7 +69,7 @@ static bool listed(const struct ag_task *t, Mesos__TaskInfo *const *tasks, size_
 
 /*
  * Repeats what the executor may have missed. `known` are the tasks that it holds without an
- * acknowledged update. A launch is repeated only to built-in executors, which ignore duplicates.
+ * acknowledged update. A launch is repeated only to our own executors, which ignore duplicates.
  */
 static void catch_up(struct agent *a, struct ag_executor *x, Mesos__TaskInfo *const *known,
 		     size_t count)
@@ -86,7 +86,7 @@ static void catch_up(struct agent *a, struct ag_executor *x, Mesos__TaskInfo *co
 		if (!t->saved->delivered || ag_task_state(t) != STATE(STAGING) ||
 		    listed(t, known, count))
 			continue;
-		if (ag_executor_builtin(x))
+		if (ag_executor_builtin(x) && !x->saved->inherited)
 			t->saved->delivered = false;
 		else
 			ag_task_end(a, t, &missed);

@@ -9,6 +9,9 @@
 #define REPORT_MS    2000
 #define LATE_MS      100  /* an agent that sees a deadline later than this has stood still */
 #define CATCH_UP_MS  2000 /* for it to read the subscriptions that arrived meanwhile */
+/* Mesos's executors pause between two attempts for up to Mesos's reregistration timeout, which is at
+ * most this long. */
+#define INHERITED_MS 15000
 
 static const struct ag_cause exited = { STATE(FAILED), REASON(EXECUTOR_TERMINATED),
 					"Executor terminated", NULL };
@@ -87,6 +90,12 @@ bool ag_executor_builtin(const struct ag_executor *x)
 bool ag_executor_awaited(const struct ag_executor *x)
 {
 	return x->recovered && x->saved->subscribed && !x->saved->stopping && !x->saved->exited;
+}
+
+void ag_executor_await(struct agent *a, struct ag_executor *x)
+{
+	x->deadline_ms = a->now_ms + a->cfg.reregister_timeout_ms +
+			 (x->saved->inherited ? INHERITED_MS : 0);
 }
 
 bool ag_executor_idle(const struct ag_executor *x)
@@ -286,7 +295,9 @@ static struct ag_cause exit_cause(struct agent *a, const struct ag_executor *x,
 	if (x->cause == &never_came)
 		return timed_out(a, never_came, a->cfg.register_timeout_ms);
 	if (x->cause == &never_returned)
-		return timed_out(a, never_returned, a->cfg.reregister_timeout_ms);
+		return timed_out(a, never_returned,
+				 a->cfg.reregister_timeout_ms +
+					 (x->saved->inherited ? INHERITED_MS : 0));
 	if (x->cause != NULL)
 		return *x->cause;
 	if (end->message != NULL)

@@ -12,6 +12,7 @@
 
 #include "agent/machine.h"
 #include "agent/server_impl.h"
+#include "agent/takeover_io.h"
 #include "api/value.h"
 #include "base/file.h"
 #include "container/sys.h"
@@ -52,7 +53,7 @@ static int find_socket(struct agent_server *s, struct pk_err *err)
 	if (*s->socket_path != '/')
 		return pk_err_set(err, PK_EINVAL, "--%s: the path must be absolute",
 				  named ? "domain_socket_location" : "runtime_dir");
-	return named ? 0 : pk_dir_make(folder, 0755, err);
+	return named || s->o.check_work_dir ? 0 : pk_dir_make(folder, 0755, err);
 }
 
 static int find_ip6(struct agent_server *s, struct pk_err *err)
@@ -159,7 +160,9 @@ static int measure(const struct agent_server *s, struct machine_size *size, stru
 	if (sysinfo(&memory) != 0 || statvfs(s->work_dir, &disk) != 0)
 		return pk_err_sys(err, errno, "measure memory and disk");
 	*size = (struct machine_size){ .cpus = (uint64_t)get_nprocs(),
-				       .gpus = containerizer_gpus(s->containers),
+				       .gpus = s->containers != NULL
+						       ? containerizer_gpus(s->containers)
+						       : takeover_gpus(s->takeover),
 				       .mem_mb = (uint64_t)memory.totalram * memory.mem_unit / MB,
 				       .disk_mb = (uint64_t)disk.f_blocks * disk.f_frsize / MB };
 	return 0;

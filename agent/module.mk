@@ -1,4 +1,4 @@
-agent_PROTOS := checkpoint.proto
+agent_PROTOS := checkpoint.proto mesos_state.proto
 agent_DEPS := output auth container framework recipes mesosproto zkproto api trust net base
 agent_PKGS := libprotobuf-c jansson
 agent_PROGRAMS := paddock-agent=main

@@ -204,7 +204,7 @@ static void reconnect(struct agent *a, struct ag_executor *x)
 			(!x->saved->subscribed && ag_executor_idle(x));
 
 	if (x->saved->subscribed)
-		x->deadline_ms = a->now_ms + a->cfg.reregister_timeout_ms;
+		ag_executor_await(a, x);
 	if (unwanted) {
 		x->saved->stopping = false; /* the grace period begins anew */
 		ag_executor_stop(a, x);

@@ -45,6 +45,7 @@ struct agent_server {
 
 	struct agent *agent;
 	struct checkpoints checkpoints;
+	struct mesos_takeover *takeover; /* agent/takeover_io.h; set only during the start */
 	struct net_timer *work_dir_timer;
 	int work_dir_fd;   /* valid while work_dir_timer exists */
 	bool records_lost; /* the core must save everything again */
@@ -166,6 +167,8 @@ void containers_ended(struct agent_server *s, const Mesos__ContainerID *id,
 		      const struct container_end *end);
 void containers_destroy(void *server, const Mesos__ContainerID *id);
 void containers_sort_out(struct agent_server *s); /* after recovery: destroys orphans */
+/* Returns the resources and limits of the executor's container. They borrow from `run`. */
+struct container_resources containers_resources(const struct agent_run *run);
 /* Returns the sandbox relative to work_dir, or NULL if work_dir was moved since the launch. */
 const char *containers_sandbox(const struct agent_server *s, const struct container *c);
 const Mesos__ContainerID *id_root(const Mesos__ContainerID *id);

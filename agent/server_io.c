@@ -9,6 +9,7 @@
 #include "agent/sampler_io.h"
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
+#include "agent/takeover_io.h"
 #include "api/program_io.h"
 #include "container/launcher.h"
 #include "container/sys.h"
@@ -285,6 +286,7 @@ static void on_ended(void *owner)
 	net_signal_free(s->unregister);
 	net_hook_free(s->turn);
 	net_timer_free(s->alarm);
+	takeover_discard(s);
 	leader_close(s->leader);
 	attachments_release(s); /* their WebSockets must close before the port does */
 	net_http_close(s->http);
@@ -322,9 +324,11 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 		oversubscription_open,
 		leader_open,
 		host_prepare,
+		takeover_survey,
 		open_work_dir,
 		routes_open,
 		routes_open_socket,
+		takeover_commit,
 		make_core,
 		recover,
 		run,
@@ -336,7 +340,11 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	s->start_us = net_now_fresh_us();
 	s->start_wall_ms = net_wall_ms();
 	feeds_init(&s->feeds, on_feed_closed, s);
-	for (size_t i = 0; rc == 0 && i < PK_COUNT(steps); i++)
+	if (rc == 0 && s->o.check_work_dir) {
+		rc = takeover_check(s, err);
+		net_loop_stop(loop);
+	}
+	for (size_t i = 0; rc == 0 && !s->o.check_work_dir && i < PK_COUNT(steps); i++)
 		rc = steps[i](s, err);
 	if (rc != 0)
 		on_ended(s);

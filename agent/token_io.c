@@ -1,4 +1,6 @@
 /* Tokens of executors: "CONTAINER.SIGNATURE". They need no record, and die with the container. */
+#include <jansson.h>
+
 #include "agent/server_impl.h"
 #include "api/program_io.h"
 #include "base/base64.h"
@@ -52,6 +54,31 @@ char *token_make(const struct agent_server *s, const char *container_id)
 	return token;
 }
 
+/* An executor that Apache Mesos launched has a JWT, signed with HS256 by the same --jwt_secret_key.
+ * Returns its claim "cid", owned, or NULL. */
+static char *check_mesos_token(const struct agent_server *s, const char *token)
+{
+	const char *first = strchr(token, '.'), *last = strrchr(token, '.'), *id = NULL;
+	struct pk_buf genuine = PK_BUF_INIT, claims = PK_BUF_INIT;
+	json_auto_t *parsed = NULL;
+	uint8_t signature[32];
+
+	if (s->o.token_key == NULL || first == last)
+		return NULL;
+	net_hmac_sha256(pk_buf_bytes(&s->token_key), pk_bytes(token, (size_t)(last - token)),
+			signature);
+	pk_base64_encode_url(pk_bytes(signature, sizeof(signature)), &genuine);
+	if (net_secret_eq(pk_bytes_str(last + 1), pk_buf_bytes(&genuine)) &&
+	    pk_base64_decode_any(pk_bytes(first + 1, (size_t)(last - first - 1)), &claims,
+				 &PK_ERR_INIT) == 0) {
+		parsed = json_loads(pk_buf_str(&claims), 0, NULL);
+		id = json_string_value(json_object_get(parsed, "cid"));
+	}
+	pk_buf_release(&genuine);
+	pk_buf_release(&claims);
+	return id != NULL ? pk_strdup(id) : NULL;
+}
+
 char *token_check(const struct agent_server *s, const char *authorization)
 {
 	if (authorization == NULL || strncasecmp(authorization, SCHEME, strlen(SCHEME)) != 0)
@@ -61,7 +88,7 @@ char *token_check(const struct agent_server *s, const char *authorization)
 
 	if (!net_secret_eq(pk_bytes_str(token), pk_bytes_str(genuine))) {
 		free(id);
-		id = NULL;
+		id = check_mesos_token(s, token);
 	}
 	free(genuine);
 	return id;

@@ -50,6 +50,14 @@ static void remember_status(Checkpoint__Task *saved, const Mesos__TaskStatus *s)
 	FIELD_PUSH(saved, received, heap_message(&uuid));
 }
 
+void ag_update_append(Checkpoint__Task *saved, const Mesos__TaskStatus *s)
+{
+	remember_status(saved, s);
+	if (saved->n_updates >= UPDATES_MAX)
+		heap_message_free(saved->updates[--saved->n_updates]);
+	FIELD_PUSH(saved, updates, heap_message(s));
+}
+
 static bool is_on_overlay(const Mesos__ContainerInfo *info)
 {
 	for (size_t i = 0; info != NULL && i < info->n_network_infos; i++) {
@@ -118,10 +126,7 @@ static void enqueue(struct agent *a, struct ag_task *t, Mesos__TaskStatus *s)
 	if (saved->info->paddock_trace != NULL && a->out.launch_ended != NULL &&
 	    launch_is_ended_by(ag_task_state(t), s->state))
 		a->out.launch_ended(a->out.owner, saved->info, s, &a->scratch);
-	remember_status(saved, s);
-	if (saved->n_updates >= UPDATES_MAX)
-		heap_message_free(saved->updates[--saved->n_updates]);
-	FIELD_PUSH(saved, updates, heap_message(s));
+	ag_update_append(saved, s);
 	if (!MUTANT(agent_update_not_saved))
 		ag_save_task(a, t);
 	a->counters.updates_valid++;

@@ -36,6 +36,7 @@ struct container {
 	int events; /* the FIFO; -1: no supervisor is alive */
 	struct net_watch *watch;
 	bool unreviewed, launched, destroying, cleaned, ended;
+	bool inherited, watched; /* see container/inherited.h; watched: we have started a watcher */
 	struct pk_backoff backoff; /* between reviews that fail */
 	struct container_end end;
 	UT_hash_handle hh;

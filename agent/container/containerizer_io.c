@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
+#include "container/inherited.h"
 #include "container/network.h"
 #include "container/runtime.h"
 #include "container/sys.h"
@@ -34,6 +35,7 @@ static struct container *container_new(struct containerizer *z, const char *dir,
 	c->sandbox = pk_arena_text(&c->arena, pk_bytes_str(plan->sandbox));
 	c->id = message_copy(plan->id, &c->arena);
 	c->gpus = plan->gpus;
+	c->inherited = plan->inherited != NULL;
 	c->events = -1;
 	c->backoff = (struct pk_backoff){ .least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS };
 	c->parent = plan->id->parent != NULL ? container_find(z, plan->id->parent) : NULL;
@@ -125,6 +127,14 @@ static void report_end(struct container *c, const Ct__State *state)
 	c->z->ops->ended(c->z->owner, c, &c->end);
 }
 
+/* A watcher that ends early is replaced after the pause that follows an error. */
+static int start_watcher(struct container *c, struct pk_err *err)
+{
+	c->watched = !c->watched;
+	return c->watched ? start_supervisor(c, "watch", no_stdio, err)
+			  : pk_err_set(err, PK_EAGAIN, "its watcher has ended");
+}
+
 static int act_on(struct container *c, const Ct__State *state, struct pk_err *err)
 {
 	bool lives = c->events >= 0 && state->supervisor != NULL && state->end == NULL &&
@@ -143,6 +153,8 @@ static int act_on(struct container *c, const Ct__State *state, struct pk_err *er
 		report_end(c, state);
 		return 0;
 	}
+	if (c->inherited)
+		return start_watcher(c, err);
 	LOG_WARN("container.supervisor_lost", "container=%s", c->name);
 	c->cleaned = start_supervisor(c, "clean", no_stdio, err) == 0;
 	return c->cleaned ? 0 : err->code;
@@ -247,6 +259,31 @@ struct containerizer *containerizer_open(struct net_loop *loop, const struct con
 		return z;
 	containerizer_close(z);
 	return NULL;
+}
+
+int container_inherit(struct containerizer *z, const struct inheritance *from,
+		      struct seen_processes processes, struct pk_err *err)
+{
+	struct pk_arena a = { 0 };
+	const Ct__Plan *plan = inherited_plan(&a, &z->setup, from, processes);
+	const char *name = plan_name(&a, from->id, NULL);
+	const char *dir = arena_printf(&a, "%s/%s", z->setup.dir, name);
+	Ct__State state = CT__STATE__INIT;
+	Ct__Run run = CT__RUN__INIT;
+	int rc = 0;
+
+	state.prepared = state.launched = true;
+	state.place = plan->inherited->place;
+	run.command = from->process;
+	if (sys_mkdirs(dir, 0700, err) != 0 ||
+	    record_write(dir, "limits", plan->inherited->limits, err) != 0 ||
+	    record_write(dir, "state", &state, err) != 0 ||
+	    record_write(dir, "run", &run, err) != 0 || record_write(dir, "plan", plan, err) != 0)
+		rc = err->code;
+	else if (container_find(z, from->id) == NULL)
+		rc = recover_one(z, name, err);
+	pk_arena_release(&a);
+	return rc;
 }
 
 void containerizer_close(struct containerizer *z)
@@ -418,7 +455,9 @@ void container_signal(struct container *c, int signum)
 	struct pk_arena a = { 0 };
 	const Ct__Run *run = record_read(&a, c->dir, "run", &ct__run__descriptor, NULL);
 
-	if (run != NULL)
+	if (run != NULL && c->inherited) /* Mesos's first process passes the signal on */
+		pid_signal(run->command, signum, 0);
+	else if (run != NULL)
 		pid_signal(run->runner, SIGNAL_FORWARD, signum);
 	else
 		container_destroy(c);

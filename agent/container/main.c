@@ -10,6 +10,7 @@
 
 #include "container/external.h"
 #include "container/image_cache.h"
+#include "container/inherited.h"
 #include "container/reference.h"
 #include "container/runtime.h"
 #include "container/sys.h"
@@ -21,6 +22,7 @@ static const char usage[] =
 	"\n"
 	"  supervise FOLDER                 build a container, watch it, remove it\n"
 	"  clean FOLDER                     remove what a killed supervisor has left\n"
+	"  watch FOLDER                     watch a container of Apache Mesos's, remove it\n"
 	"  run FOLDER                       run one command in a container\n"
 	"  sweep CONTAINERS SOCKET          remove the agent's orphans from Docker\n"
 	"  prune STORE REGISTRY [IMAGE...]  remove all unused images but these\n"
@@ -101,6 +103,8 @@ static int dispatch(struct pk_arena *a, int argc, char **argv, struct pk_err *er
 		return attend(a, argv[2], supervisor_serve, err);
 	if (strcmp(argv[1], "clean") == 0)
 		return attend(a, argv[2], supervisor_clean, err);
+	if (strcmp(argv[1], "watch") == 0)
+		return attend(a, argv[2], inherited_watch, err);
 	if (strcmp(argv[1], "run") != 0)
 		return 1;
 	runner_serve(a, argv[2], HELPER_FD);

@@ -101,7 +101,9 @@ Mesos__ContainerStatus *container_status(const struct container *c, struct pk_ar
 static void usage_of_processes(struct usage_processes *processes, const struct record *r,
 			       Mesos__ResourceStatistics *s)
 {
-	const Ct__Process *root = r->plan->hold ? r->run->runner : r->state->supervisor;
+	const Ct__Process *root = r->plan->inherited != NULL ? r->run->command
+				  : r->plan->hold            ? r->run->runner
+							     : r->state->supervisor;
 	double hz = (double)sysconf(_SC_CLK_TCK);
 	struct pid_usage sum = { 0 };
 
