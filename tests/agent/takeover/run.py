@@ -1,4 +1,4 @@
-"""make takeover-check: our agent on the work directory of a Mesos agent that the test plays."""
+"""make agent-takeover-check: our agent on the work directory of a Mesos agent that the test plays."""
 import base64
 import hashlib
 import hmac
