@@ -101,7 +101,7 @@ def drain_snapshot(source: Ensemble) -> None:
 def copy(folder: str, a: Ensemble, b: Ensemble, aim: str) -> None:
     with open(f"{folder}/migration.yaml", "w", encoding="utf-8") as f:
         f.write("migration: {validation: {pre_migration: [cluster_health]}}")       # no backup
-    pid, cpu, heaps = b.leader().process.pid, cpu_s(b), []
+    pid, cpu, source_cpu, heaps = b.leader().process.pid, cpu_s(b), cpu_s(a), []
 
     def level(now: control.Status) -> bool:
         heaps.append(heap_mib(pid))
@@ -113,6 +113,9 @@ def copy(folder: str, a: Ensemble, b: Ensemble, aim: str) -> None:
     until(b, "the copy", level, 600)
     say(f"`start`, until B serves {NODES:,} znodes", f"{time.monotonic() - start.began:.1f} s; a server of B: "
         f"{cpu_s(b) - cpu:.1f} s of CPU, heap {max(heaps)} MiB", aim)
+    used = [(cpu_s(cluster) - before) * len(cluster.servers) for cluster, before in ((a, source_cpu), (b, cpu))]
+    say("CPU of the source and of B; the least time on these cores",
+        f"{used[0]:.1f} s, {used[1]:.1f} s; {sum(used) / (os.cpu_count() or 1):.1f} s")
     start.seconds()
 
 
@@ -175,7 +178,7 @@ def zookeeper() -> None:
         load.bench(a, "set", "-n", 100, "--keys", 10)       # an ensemble without a transaction sends no snapshot
         with timed("its leader sends the snapshot to nowhere"):
             drain_snapshot(a)
-        follow_and_take_over(folder, a, b, "the same")
+        follow_and_take_over(folder, a, b, "4 s")
 
 
 def pauses_ms(a: Ensemble, b: Ensemble) -> list[float]:
