@@ -505,20 +505,25 @@ static void add_runtime_orphan(struct mesos_takeover *t, const Mesos__ContainerI
 	add_nested(t, c);
 }
 
-/* Returns the part of `path` that is the sandbox of an executor of this agent, or NULL. */
+/* Returns the part of `path` that is the sandbox of an executor of this agent, or NULL. Any process
+ * chooses its own environment, and the mounts below the result are removed. So the result never leads
+ * elsewhere, by ".." or by a link such as runs/latest. */
 static const char *executor_sandbox(struct mesos_takeover *t, const char *path)
 {
 	enum { PARTS = 8 }; /* slaves/ID/frameworks/ID/executors/ID/runs/ID */
 	const char *rest = text_after(path, t->server->work_dir);
+	char real[PATH_MAX];
 
-	if (rest == NULL || text_after(rest, "/slaves/") == NULL)
+	if (rest == NULL || text_after(rest, "/slaves/") == NULL || strstr(rest, "/../") != NULL)
 		return NULL;
 	for (int part = 0; part < PARTS; part++) {
 		if (*rest != '/')
 			return NULL;
 		rest = strchrnul(rest + 1, '/');
 	}
-	return arena_printf(&t->memory, "%.*s", (int)(rest - path), path);
+	const char *sandbox = arena_printf(&t->memory, "%.*s", (int)(rest - path), path);
+
+	return realpath(sandbox, real) == NULL || strcmp(real, sandbox) == 0 ? sandbox : NULL;
 }
 
 static void add_stray(struct mesos_takeover *t, const struct seen_process *p)

@@ -64,20 +64,22 @@ static void find_cgroup_dirs(struct pk_arena *a, const char *hierarchy, const ch
 	}
 }
 
-/* Returns the path of the container's own cgroup within its hierarchies, or NULL if it has none. */
+/* Returns the path of the container's own cgroup within its hierarchies, or NULL if it has none. The
+ * parents' ids must match too, since a framework may give a nested container an id such as "mesos". */
 static const char *cgroup_path_of(struct pk_arena *a, const struct setup *s,
 				  const struct inheritance *from)
 {
+	const char *own = nested_path(a, from->id, "mesos");
+
 	if (from->process == NULL)
-		return arena_printf(a, "%s/%s", s->o->cgroups_root,
-				    nested_path(a, from->id, "mesos"));
+		return arena_printf(a, "%s/%s", s->o->cgroups_root, own);
 	struct words lines = arena_split(
 		a, sys_read(a, arena_printf(a, "/proc/%d/cgroup", from->process->pid), NULL), "\n");
 
 	for (size_t i = 0; i < lines.n_all; i++) {
 		const char *path = strchr(lines.all[i], '/');
 
-		if (path != NULL && (path = cut_after(a, path, from->id->value)) != NULL)
+		if (path != NULL && (path = cut_after(a, path, own)) != NULL)
 			return path;
 	}
 	return NULL;
@@ -96,7 +98,7 @@ static void plan_cgroups(struct pk_arena *a, const struct inheritance *from, Ct_
 		top = top->parent;
 	limited->v2 = joined->v2;
 	for (size_t i = 0; i < joined->n_dirs; i++) {
-		const char *own = cut_after(a, joined->dirs[i], from->id->value);
+		const char *own = cut_after(a, joined->dirs[i], nested_path(a, from->id, "mesos"));
 
 		ARENA_ADD(a, limited, dirs, own != NULL ? own : "");
 		if (cut_after(a, joined->dirs[i], top->value) == NULL)

@@ -156,6 +156,16 @@ def nothing_runs_unseen() -> None:
 
 
 @scenario
+def environments_that_lead_elsewhere() -> None:
+    with stopped_mesos() as m:
+        web = m.command_task("web")
+        for sandbox in (f"{web.sandbox.parent}/latest/absent", f"{m.work_dir}/slaves/{'a/../' * 3}other/runs/absent"):
+            with subprocess.Popen(["/bin/cat"], stdin=subprocess.PIPE, env={"MESOS_SANDBOX": sandbox}):
+                checked = m.check()
+            expect(f"the check beside {sandbox}", (checked.returncode, "ends:" in checked.stdout), (0, False))
+
+
+@scenario
 def refusals() -> None:
     with stopped_mesos() as m:
         gpu = Run(m, "gpu", command=True)
