@@ -442,14 +442,14 @@ static void find_networks(struct inheritance *c, const struct mesos_run *run)
 static void add_run(struct mesos_takeover *t, const struct mesos_run *run)
 {
 	const Checkpoint__Executor *x = run->executor;
+	const Mesos__ContainerInfo *info = x->info->container;
 	const char *name = mesos_run_name(run, &t->memory);
 	struct inheritance *c = add_container(
 		t, x->container_id,
 		arena_printf(&t->memory, "%s/%s", t->server->work_dir, run->sandbox));
 	struct agent_run recovered;
 
-	if (x->info->container != NULL &&
-	    x->info->container->type == MESOS__CONTAINER_INFO__TYPE__DOCKER)
+	if (info != NULL && info->type == MESOS__CONTAINER_INFO__TYPE__DOCKER)
 		inspect(t, c, name);
 	find_process(t, c, run->pid,
 		     arena_printf(&t->memory, "%s/%s", t->mesos_meta, run->pid_file));
@@ -457,6 +457,8 @@ static void add_run(struct mesos_takeover *t, const struct mesos_run *run)
 	find_networks(c, run);
 	if (t->trial != NULL && agent_run_find(t->trial, c->id->value, &recovered))
 		c->resources = containers_resources(&recovered);
+	c->task_has_image = x->generated && info != NULL && info->mesos != NULL &&
+			    info->mesos->image != NULL;
 	c->doomed = x->exited;
 	if (c->process == NULL) {
 		findings_add(&t->found, FINDING_ENDS, "%s, whose executor %s", name,

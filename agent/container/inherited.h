@@ -50,6 +50,7 @@ struct inheritance { /* borrowed for the call */
 	Ct__Process *process;    /* the first one; NULL: it has ended, or is not known */
 	bool docker;             /* the Engine has, or had, a container named mesos-ID */
 	int docker_pid;          /* the first process in that container; 0: it does not run */
+	bool task_has_image;     /* it is a command task, whose executor stays outside the image */
 	bool doomed;             /* it is ended at once */
 	struct container_resources resources;
 	Mesos__NetworkInfo **networks; /* its addresses, unless it uses the host's network */

@@ -169,7 +169,8 @@ static void plan_entry(struct pk_arena *a, const struct setup *s, const struct i
 			   { "ns/uts", CLONE_NEWUTS } };
 	int pid = from->process->pid;
 
-	for (size_t i = 0; i < members.n_all && !has_own(a, pid, "root"); i++)
+	for (size_t i = 0; from->task_has_image && i < members.n_all && !has_own(a, pid, "root");
+	     i++)
 		if (has_own(a, members.all[i]->pid, "root"))
 			pid = members.all[i]->pid;
 	if (has_own(a, pid, "root"))
