@@ -2,4 +2,4 @@ agent_PROTOS := checkpoint.proto mesos_state.proto
 agent_DEPS := output auth container framework recipes mesosproto zkproto api trust net base
 agent_PKGS := libprotobuf-c jansson
 agent_PROGRAMS := paddock-agent=main
-agent_FUZZERS := agent
+agent_FUZZERS := agent mesos_state
