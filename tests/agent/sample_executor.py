@@ -52,6 +52,6 @@ if __name__ == "__main__":
     while True:
         with contextlib.suppress(OSError, http.client.HTTPException):
             stream = post("SUBSCRIBE", {})
-            while length := stream.readline():
+            while stream.status == 200 and (length := stream.readline()):
                 handle(json.loads(stream.read(int(length))))
         time.sleep(0.05)

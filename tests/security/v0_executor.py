@@ -31,10 +31,10 @@ def send(port: int, name: str, body: bytes) -> None:
 
 
 def update(port: int, state: int) -> None:
-    status = identifier(1, "TASK") + bytes([2 << 3, state])
+    status = identifier(1, "TASK") + bytes([2 << 3, state]) + identifier(5, "MESOS_SLAVE_ID")
     timestamp = bytes([5 << 3 | 1]) + struct.pack("<d", time.time())
-    send(port, "StatusUpdateMessage",
-         field(1, identifier(1, "MESOS_FRAMEWORK_ID") + field(4, status) + timestamp + field(6, uuid.uuid4().bytes)))
+    ids = identifier(1, "MESOS_FRAMEWORK_ID") + identifier(3, "MESOS_SLAVE_ID")
+    send(port, "StatusUpdateMessage", field(1, ids + field(4, status) + timestamp + field(6, uuid.uuid4().bytes)))
 
 
 class Messages(http.server.BaseHTTPRequestHandler):

@@ -23,7 +23,8 @@ DEFAULT_EXECUTOR = 1
 COMMAND_EXECUTOR = [sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), "command_executor.py")]
 HTTP_EXECUTOR = [sys.executable, SAMPLE_EXECUTOR]
 # Like Mesos's first process in a container, it passes SIGTERM on and writes down its child's status.
-FIRST_PROCESS = """: > "$0"; "$@" & trap 'kill $!' TERM; until wait $!; s=$?; ! kill -0 $! 2> /dev/null; do :; done
+FIRST_PROCESS = """ "$@" & trap 'kill $!' TERM; : > "$0"
+                   until wait $!; s=$?; ! kill -0 $! 2> /dev/null; do :; done
                    echo $((s > 128 ? s - 128 : s * 256)) > "$0" """
 
 
@@ -94,7 +95,7 @@ class Run:
     def start(self, argv: list[str], **env: str) -> "Run":
         self.pid = self.mesos.spawn(self.sandbox, self.runtime, argv, {
             "MESOS_FRAMEWORK_ID": self.mesos.framework.id, "MESOS_EXECUTOR_ID": self.name, "TASK": self.name,
-            "MESOS_AGENT_ENDPOINT": f"127.0.0.1:{self.mesos.agent.port}", **env})
+            "MESOS_SLAVE_ID": AGENT_ID, "MESOS_AGENT_ENDPOINT": f"127.0.0.1:{self.mesos.agent.port}", **env})
         write(self.meta / "pids/forked.pid", str(self.pid))
         if argv == COMMAND_EXECUTOR:
             port, self.task_pid = map(int, wait_for("the executor", lambda: self.output().partition("\n")[1] and
@@ -127,6 +128,7 @@ class Mesos:
             f"--runtime_dir={self.runtime_dir}", "--ip=127.0.0.1", "--hostname=node2",
             "--resources=cpus:4;mem:4096;disk:4096;ports:[31000-31100]", "--registration_backoff_factor=10ms",
             "--executor_reregistration_timeout=120secs"], port)
+        Path(self.agent.log_path).touch()
         cluster.daemons.append(self.agent)
         cluster.agents.append(self.agent)
         self.node = Node(cluster, framework)
@@ -158,6 +160,7 @@ class Mesos:
                                      env={"PATH": os.environ["PATH"], "PYTHONPATH": f"{ROOT}/tests",
                                           "PYTHONDONTWRITEBYTECODE": "1", "MESOS_SANDBOX": str(sandbox), **env})
         self.children.append(child)
+        wait_for("the first process", (runtime / "status").exists)
         write(runtime / "pid", str(child.pid))
         return child.pid
 

@@ -17,6 +17,7 @@ from lab.basics import wait_for
 from lab.cluster import processes_below
 from lab.framework import task
 from lab.scenarios import expect, run, scenario
+from lab.secure import issue, new_authority
 from lab.web import Json
 
 
@@ -106,7 +107,7 @@ def running_tasks() -> None:
         wait_for("the master to list the tasks", lambda: m.tasks() == live)
         m.agent.kill()
         m.node.start()
-        expect("the tasks after a restart", m.tasks(), live)
+        wait_for("the same tasks after a restart", lambda: m.tasks() == live)
         expect("the task that had ended", m.framework.states("forgotten"), [])
         expect("the processes", all(map(runs, (web.task_pid, crashing.task_pid, custom.pid, member))), True)
         wait_for("the usage of web", lambda: [one for one in m.node.get("/monitor/statistics").json()
@@ -172,7 +173,6 @@ def refusals() -> None:
         gpu.add_task("gpu", RUNNING, more={7: [scalar("gpus", 1)]})
         gpu.start(["sleep", "3600"], MESOS_AGENT_ENDPOINT="127.0.0.9:5051", LIBPROCESS_SSL_ENABLED="true")
         pod = Run(m, "pod", {15: DEFAULT_EXECUTOR}).start(["sleep", "3600"])
-        wait_for("the first process", (pod.runtime / "status").exists)
         shutil.rmtree(pod.runtime)
         alone = m.runtime_dir / "containers/alone"
         m.spawn(m.work_dir / "containers/alone", alone, ["sleep", "3600"], {})
@@ -261,6 +261,26 @@ def draining_with_a_token() -> None:
         write(key, "the key of Mesos")
         m.node.start()
         expect("the reason", m.framework.wait_state("drained", "TASK_KILLED")["reason"], "REASON_AGENT_DRAINING")
+
+
+@scenario
+def in_a_secure_cluster() -> None:
+    with stopped_mesos() as m:
+        secure, authority = m.runtime_dir / "security", f"{m.cluster.folder}/authority.pem"
+        for name, text in (("ca.pem", new_authority(authority)), ("identity.pem", issue(authority, "agent", "node2")),
+                           ("cluster.json", '{"format": 1, "cluster_id": "c", "node": "node2", "mode": "enforce"}'),
+                           ("revoked", "")):
+            write(secure / name, text)
+            (secure / name).chmod(0o600)
+        secure.chmod(0o700)
+        m.set_flag("security_dir", secure)
+        web, pod = m.command_task("web"), Run(m, "pod", {15: DEFAULT_EXECUTOR}).start(["sleep", "3600"])
+        expect_in("the check", "problem: executor pod of the framework lab has no token", m.check().stdout)
+        write(pod.meta / "executor.sentinel", "")
+        m.agent.start()
+        wait_for("the v0 executor to be reconnected", lambda: "ExecutorReregisteredMessage" in web.output())
+        wait_gone(pod.pid)
+        expect("the task", runs(web.task_pid), True)
 
 
 if __name__ == "__main__":
