@@ -21,7 +21,6 @@ struct asking {
 	const char *login_option; /* that gives the login for such a daemon */
 	json_t *flags;            /* the table of adopt_add_flags */
 	struct adopt_lists *lists;
-	bool wants_https; /* a scheduler has not answered HTTP */
 };
 
 /* Returns the failure without the address in it, so that equal failures of many daemons become one remark. */
@@ -68,11 +67,11 @@ static bool asked(const struct sweep_answer *a, const char *target)
 	return strcmp(a->target, target) == 0;
 }
 
-/* Returns the owned value of the header for a login option, or for the command's login if that option is NULL. */
-static char *authorization_of(const struct remote *r, const char *login)
+/* Returns the owned value of the header for a login option, or a copy of `otherwise` if that option is NULL. */
+static char *authorization_of(const char *login, const char *otherwise)
 {
 	if (login == NULL)
-		return r->authorization != NULL ? pk_strdup(r->authorization) : NULL;
+		return otherwise != NULL ? pk_strdup(otherwise) : NULL;
 	return strchr(login, ':') != NULL ? pk_basic_authorization(pk_bytes_str(login))
 					  : pk_asprintf("Bearer %s", login);
 }
@@ -208,7 +207,7 @@ static const char *take_list(void *owner, json_t *leader, const struct sweep_ans
 int adopt_read_masters(struct remote *r, json_t *report, struct adopt_lists *out)
 {
 	json_auto_t *flags = json_object();
-	struct asking k = { r, report, "master", "--login", flags, out, false };
+	struct asking k = { r, report, "master", "--login", flags, out };
 	struct sweep sweep = { .what = "masters",
 			       .daemons = value_at(report, "masters"),
 			       .target = "/version",
@@ -252,8 +251,8 @@ static const char *take_agent(void *owner, json_t *agent, const struct sweep_ans
 int adopt_read_agents(struct remote *r, json_t *report)
 {
 	json_auto_t *flags = json_object();
-	struct asking k = { r, report, "agent", "--agent-login", flags, NULL, false };
-	char *authorization = authorization_of(r, r->cli->set.agent_login);
+	struct asking k = { r, report, "agent", "--agent-login", flags, NULL };
+	char *authorization = authorization_of(r->cli->set.agent_login, r->authorization);
 	int rc = sweep_run(r, &(struct sweep){ .what = "agents",
 					       .daemons = value_at(report, "agents"),
 					       .target = "/version",
@@ -272,16 +271,31 @@ int adopt_read_agents(struct remote *r, json_t *report)
 
 /* ---- Paddock's schedulers ---- */
 
+/* A port that speaks only TLS closes a plain connection, or answers it with status 400. */
+static const char *take_scheme(void *owner, json_t *scheduler, const struct sweep_answer *a)
+{
+	pk_ignore(scheduler, "only one is asked");
+	*(bool *)owner = a->status == 0 || a->status == 400;
+	return NULL;
+}
+
+/* A scheduler may serve HTTP or HTTPS, whatever the masters do. A request without the login sets sweep->https. */
+static int find_scheme(struct remote *r, struct sweep *sweep)
+{
+	struct sweep plain = *sweep;
+
+	plain.target = "/ping";
+	plain.authorization = NULL;
+	plain.take = take_scheme;
+	plain.owner = &sweep->https;
+	return sweep_run(r, &plain);
+}
+
 static const char *take_import(void *owner, json_t *scheduler, const struct sweep_answer *a)
 {
 	struct asking *k = owner;
 	bool of_jobs = value_is(scheduler, "kind", "jobs");
 
-	/* A scheduler may serve HTTP, HTTPS or both, whatever the masters do. The first attempt is with HTTP. */
-	if (a->status == 0 && k->r->cli->set.tls && !k->wants_https) {
-		k->wants_https = true;
-		return NULL;
-	}
 	if (!json_is_object(a->json))
 		return note_failure(k, scheduler, a);
 	if (asked(a, "/info") || asked(a, "/v2/info")) {
@@ -295,7 +309,8 @@ static const char *take_import(void *owner, json_t *scheduler, const struct swee
 
 int adopt_read_imports(struct remote *r, json_t *report)
 {
-	char *authorization = authorization_of(r, r->cli->set.scheduler_login);
+	/* Any client of ZooKeeper can enter an address as a scheduler's, so the masters' login stays away from it. */
+	char *authorization = authorization_of(r->cli->set.scheduler_login, NULL);
 	int rc = 0;
 
 	DOC_EACH (scheduler, value_at(report, "new_schedulers")) {
@@ -315,10 +330,9 @@ int adopt_read_imports(struct remote *r, json_t *report)
 				       .take = take_import,
 				       .owner = &k };
 
+		if (rc == 0 && r->cli->set.tls)
+			rc = find_scheme(r, &sweep);
 		if (rc == 0)
-			rc = sweep_run(r, &sweep);
-		sweep.https = k.wants_https;
-		if (rc == 0 && sweep.https)
 			rc = sweep_run(r, &sweep);
 	}
 	free(authorization);

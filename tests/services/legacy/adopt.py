@@ -200,6 +200,16 @@ def logins_and_tls() -> None:
         report = adopt(played.zk, "--auth=digest:zk:third", *tls, *logins, status=1)
         expect("hidden frameworks", places(report, "unread", "counts 3 frameworks"), [master.address])
 
+        schedulers = [played.daemon({}, "op:first", context) for context in (None, by_address)]
+        played.write("/new", {f"{i}/services/candidates/member_0": s.address.encode()
+                              for i, s in enumerate(schedulers)})
+        for scheduler in schedulers:
+            scheduler.answers.update({"/v2/info": {}, "/v2/import": {}})
+        expect("schedulers without the masters' login", places(adopt(zk, *tls, *logins, status=1), "unread",
+               "--scheduler-login"), sorted(s.address for s in schedulers))
+        report = adopt(zk, *tls, *logins, "--scheduler-login=op:first", status=1)
+        expect("with their own login", [remark["where"] for remark in report["unread"]], [[master.address]])
+
     port = free_port()
     with Ensemble("ours", 1, {"secureClientPort": port, "ssl.keyStore.location": f"{folder}/address.pem",
                               "ssl.clientAuth": "none"}).start():
