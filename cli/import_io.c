@@ -130,6 +130,30 @@ static int read_document(struct remote *r, enum legacy_kind kind, json_t **docum
 	return rc;
 }
 
+/* The scheduler of services checks a large state in steps, and serves others between them. */
+static int send_in_steps(struct remote *r, const json_t *document, json_t **answer)
+{
+	json_auto_t *empty = json_object();
+	int rc = ask(r, OF_SERVICES,
+		     r->cli->set.import_dry_run ? "?check=new&dryRun=true" : "?check=new", document,
+		     answer);
+
+	while (rc == 0 && r->status == 202) {
+		struct pk_buf query = PK_BUF_INIT;
+
+		cli_progress("Checked %lld of %lld", (long long)value_int(*answer, "checked"),
+			     (long long)value_int(*answer, "items"));
+		pk_buf_add_str(&query, "?check=");
+		pk_percent_encode(doc_text(*answer, "check"), PK_PERCENT_UNRESERVED, &query);
+		json_decref(*answer);
+		*answer = NULL;
+		rc = ask(r, OF_SERVICES, pk_buf_str(&query), empty, answer);
+		pk_buf_release(&query);
+	}
+	cli_progress_end();
+	return rc;
+}
+
 static int import(struct remote *r, enum legacy_kind kind)
 {
 	const struct cli_settings *set = &r->cli->set;
@@ -146,8 +170,9 @@ static int import(struct remote *r, enum legacy_kind kind)
 		return pk_err_set(&r->err, PK_ELIMIT,
 				  "the definitions and instances have more than %u MiB together",
 				  BODY_BYTES_MAX >> 20);
-	rc = ask(r, kind == LEGACY_MARATHON ? OF_SERVICES : OF_JOBS,
-		 set->import_dry_run ? "?dryRun=true" : "", document, &answer);
+	rc = kind == LEGACY_MARATHON ? send_in_steps(r, document, &answer)
+				     : ask(r, OF_JOBS, set->import_dry_run ? "?dryRun=true" : "",
+					   document, &answer);
 	if (rc == PK_ETIMEDOUT && !set->import_dry_run)
 		return pk_err_wrap(&r->err, "the outcome is unknown, so run this command again");
 	if (value_at(answer, "outcome") == NULL) {

@@ -341,6 +341,8 @@ static void run(struct api_call *c, const struct api_route *route, const struct 
 	c->id = id_resolve("/", id);
 	c->part = pk_strndup((const char *)v->part.data, v->part.len);
 	c->reply->status = route->status;
+	if (route->need == NEED_PATH_OPERATOR) /* the route may change apps */
+		import_plan_drop(c->m);
 	edit_init(&c->edit, c->m);
 	c->edit.caller = c->caller;
 	if (check_flags(c) && find_subject(c, route) && api_is_current(c, route) &&

@@ -330,24 +330,50 @@ static bool admit(struct api_call *c, struct import_plan *p)
 	return gate_pass(c->request->gate, c->reply);
 }
 
+static void conclude(struct api_call *c, struct import_plan *p)
+{
+	bool refused = takeover_is_refused(&p->report);
+
+	if (!refused && !admit(c, p))
+		return;
+	if (!refused && !p->dry_run)
+		commit(c->m, p);
+	takeover_reply(&c->m->takeover, p->document, &p->report,
+		       p->dry_run ? "checked" : "imported", c->reply);
+	p->report = (struct takeover_report){ 0 }; /* the reply has released it */
+}
+
 void api_import(struct api_call *c)
 {
 	struct marathon *m = c->m;
-	bool dry_run = api_flag(c, "dryRun", false);
+	const char *check = rest_param(c->request, "check");
+	bool goes_on = check != NULL && strcmp(check, "new") != 0;
 
-	if (takeover_replies_done(&m->takeover, c->body, c->reply))
+	if (goes_on && (m->import_plan == NULL || strcmp(check, m->import_plan->id.text) != 0)) {
+		rest_error(c->reply, 409,
+			   "A change, another import or a new leader has ended this check. Nothing "
+			   "was "
+			   "imported: run the import again.");
 		return;
-	struct import_plan p = import_plan_make(m, c->body);
-	bool refused = takeover_is_refused(&p.report);
-	if (refused || admit(c, &p)) {
-		if (!refused && !dry_run)
-			commit(m, &p);
-		takeover_reply(&m->takeover, p.document, &p.report,
-			       dry_run ? "checked" : "imported", c->reply);
-	} else {
-		takeover_report_release(&p.report);
 	}
-	import_plan_release(m, &p);
+	if (!goes_on && takeover_replies_done(&m->takeover, c->body, c->reply))
+		return;
+	if (!goes_on) {
+		import_plan_begin(m, c->body);
+		m->import_plan->dry_run = api_flag(c, "dryRun", false);
+	}
+	struct import_plan *p = m->import_plan;
+	if (!import_plan_step(m, check != NULL ? IMPORT_STEP_ITEMS : SIZE_MAX)) {
+		c->reply->status = 202;
+		rest_answer(c->reply,
+			    json_pack("{ss sI sI}", "check", p->id.text, "checked",
+				      (json_int_t)p->checked, "items", (json_int_t)p->item_count));
+		return;
+	}
+	conclude(c, p);
+	/* After the admission service has answered, the last step is repeated with the same plan. */
+	if (!goes_on || c->reply->status != REST_LATER)
+		import_plan_drop(m);
 }
 
 void api_import_show(struct api_call *c)

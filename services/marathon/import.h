@@ -3,6 +3,9 @@
  *
  *     POST /v2/import ──> import_check.c ──no problem──> import.c writes the records, and subscribes with the old id
  *
+ * The check of thousands of apps takes seconds. With ?check=new the route therefore answers 202 after each step, and the
+ * client asks for the next one, so that the scheduler's loop runs in between. The last step writes the records.
+ *
  * The record of framework/takeover.h is written first and last. A leader that finds it `pending` removes the
  * records in between before it acts on any of them, so an import happens completely or not at all.
  *
@@ -20,8 +23,14 @@
 #include "admission/gate.h"
 #include "marathon/engine.h"
 
-/* An import that has been checked. Nothing of it is stored yet. */
+#define IMPORT_STEP_ITEMS 100 /* groups, services and instances that one step checks */
+
+/* An import that is being checked. Nothing of it is stored yet. */
 struct import_plan {
+	struct stamp id;
+	bool dry_run;
+	size_t checked, item_count;
+	struct import_checking *checking; /* owned; NULL once the check is complete */
 	struct takeover_report report;
 	json_t *document; /* owned: as its schema reads it; an instance's tasks are in the order of its spec */
 	struct spec **specs; /* owned: a reference to each version */
@@ -32,9 +41,12 @@ extern const struct schema_field import_fields[];
 
 /* ---- import_check.c ---- */
 
-/* Checks the document, and changes nothing that import_plan_release does not undo. */
-struct import_plan import_plan_make(struct marathon *m, const json_t *document);
-void import_plan_release(struct marathon *m, struct import_plan *p); /* all but the report */
+/* Begins to check the document, and makes that m->import_plan in place of any earlier one. */
+void import_plan_begin(struct marathon *m, const json_t *document);
+/* Checks at most `items` more, and returns whether the check is complete. */
+bool import_plan_step(struct marathon *m, size_t items);
+/* Frees m->import_plan, if there is one, which undoes all that the check has changed. Call it before any edit. */
+void import_plan_drop(struct marathon *m);
 /* Returns the version of the service that is wanted, or that the instance runs. Both are items of the document. */
 struct spec *import_wanted_spec(struct marathon *m, const json_t *service);
 struct spec *import_instance_spec(struct marathon *m, const json_t *instance);

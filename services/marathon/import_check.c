@@ -3,7 +3,7 @@
 
 #define TASK_ID_BYTES 255
 
-struct checking {
+struct import_checking {
 	struct marathon *m;
 	struct import_plan *plan;
 	struct takeover_report *report;
@@ -26,7 +26,7 @@ struct spec *import_instance_spec(struct marathon *m, const json_t *v)
 	return spec_find(m, value_str(v, "service"), value_int(v, "version"));
 }
 
-static void count(struct checking *c, const char *what, int64_t more)
+static void count(struct import_checking *c, const char *what, int64_t more)
 {
 	json_object_set_new(c->report->counts, what,
 			    json_integer(value_int(c->report->counts, what) + more));
@@ -49,7 +49,7 @@ static void keep_acceptable_roles(json_t *holder, const char *role)
 }
 
 /* Returns owned: the definition in today's form, or NULL if it has faults. */
-static json_t *read_definition(struct checking *c, const char *id, bool pod, const json_t *v)
+static json_t *read_definition(struct import_checking *c, const char *id, bool pod, const json_t *v)
 {
 	const struct marathon_options *o = c->m->options;
 	struct definition_context context = { .id = id,
@@ -89,7 +89,7 @@ static struct spec times_of(const json_t *v, const json_t *definition, const str
 	return times;
 }
 
-static struct spec *add_spec(struct checking *c, const json_t *s, const json_t *v,
+static struct spec *add_spec(struct import_checking *c, const json_t *s, const json_t *v,
 			     const struct spec *wanted)
 {
 	const char *id = value_str(s, "id");
@@ -108,7 +108,7 @@ static struct spec *add_spec(struct checking *c, const json_t *s, const json_t *
 	return p->specs[p->spec_count++] = spec_new(c->m, definition, &times);
 }
 
-static bool check_id(struct checking *c, const char *id, bool may_be_root)
+static bool check_id(struct import_checking *c, const char *id, bool may_be_root)
 {
 	struct faults f = { 0 };
 	char *resolved = id_resolve("/", id);
@@ -123,7 +123,7 @@ static bool check_id(struct checking *c, const char *id, bool may_be_root)
 	return sound;
 }
 
-static void check_service(struct checking *c, const json_t *s)
+static void check_service(struct import_checking *c, const json_t *s)
 {
 	const json_t *versions = value_at(s, "versions");
 	const char *id = value_str(s, "id");
@@ -177,7 +177,7 @@ static json_t *ports_of(const struct spec *spec, const json_t *tasks)
 }
 
 /* Puts the tasks in the order of the spec, with their states as numbers. Returns what is wrong, or NULL. */
-static const char *order_tasks(struct checking *c, json_t *i, const struct spec *spec)
+static const char *order_tasks(struct import_checking *c, json_t *i, const struct spec *spec)
 {
 	json_auto_t *ordered = json_array();
 
@@ -218,7 +218,7 @@ static bool has_volumes_of(const json_t *i, const struct spec *spec)
 }
 
 /* Adds the members `uuid` and `ports` to the instance. Returns what is wrong with it, or NULL. */
-static const char *complete_instance(struct checking *c, json_t *i, const struct spec *spec)
+static const char *complete_instance(struct import_checking *c, json_t *i, const struct spec *spec)
 {
 	const char *id = value_str(i, "id");
 	size_t len = strlen(id), live_before = json_object_size(c->live);
@@ -247,7 +247,7 @@ static const char *complete_instance(struct checking *c, json_t *i, const struct
 	return is_live || spec->resident ? NULL : "it has neither a task nor a reservation";
 }
 
-static void check_instance(struct checking *c, json_t *i)
+static void check_instance(struct import_checking *c, json_t *i)
 {
 	const struct spec *spec = import_instance_spec(c->m, i);
 	bool has_spec = spec != NULL && json_object_get(c->serving, spec->id) != NULL &&
@@ -273,7 +273,7 @@ static void check_instance(struct checking *c, json_t *i)
 
 /* ---- the whole ---- */
 
-static void check_sizes(struct checking *c, bool accepts)
+static void check_sizes(struct import_checking *c, bool accepts)
 {
 	const char *id;
 	json_t *number;
@@ -301,7 +301,7 @@ static void check_sizes(struct checking *c, bool accepts)
 }
 
 /* Returns the wanted version of the service that a task's id names, or NULL. The id of an app may hold dots. */
-static const struct spec *spec_of_task(const struct checking *c, const char *task_id)
+static const struct spec *spec_of_task(const struct import_checking *c, const char *task_id)
 {
 	char *id = pk_asprintf("/%s", task_id), *dot;
 	const json_t *found = NULL;
@@ -319,7 +319,7 @@ static const struct spec *spec_of_task(const struct checking *c, const char *tas
 }
 
 /* The state may be older than the cluster, above all if it comes from a backup. */
-static void compare_with_master(struct checking *c, const json_t *tasks)
+static void compare_with_master(struct import_checking *c, const json_t *tasks)
 {
 	json_auto_t *missing = json_copy(c->live);
 	const char *id;
@@ -350,7 +350,7 @@ static void compare_with_master(struct checking *c, const json_t *tasks)
 			      id);
 }
 
-static void check_framework(struct checking *c, const json_t *document)
+static void check_framework(struct import_checking *c, const json_t *document)
 {
 	const struct marathon_options *o = c->m->options;
 	struct calls_framework own = config_framework(o);
@@ -381,7 +381,7 @@ static void check_framework(struct checking *c, const json_t *document)
 	}
 }
 
-static void check_deployments(struct checking *c, const json_t *document)
+static void check_deployments(struct import_checking *c, const json_t *document)
 {
 	json_t *id;
 	size_t k;
@@ -401,7 +401,7 @@ static void check_deployments(struct checking *c, const json_t *document)
 	}
 }
 
-static void check_scheduler(struct checking *c)
+static void check_scheduler(struct import_checking *c)
 {
 	struct marathon *m = c->m;
 
@@ -417,19 +417,27 @@ static void check_scheduler(struct checking *c)
 		takeover_problem(c->report, "there are more apps than --max_apps allows");
 }
 
-static void check_document(struct checking *c, json_t *document)
+/* The items are numbered through the groups, the services and the instances. */
+static void check_item(struct import_checking *c, json_t *document, size_t index)
 {
-	json_t *item;
-	size_t k;
+	size_t groups = value_count(document, "groups"),
+	       services = value_count(document, "services");
 
-	json_array_foreach (value_at(document, "groups"), k, item) {
-		count(c, "groups", !value_is(item, "id", "/"));
-		check_id(c, value_str(item, "id"), true);
+	if (index < groups) {
+		const json_t *group = json_array_get(value_at(document, "groups"), index);
+
+		count(c, "groups", !value_is(group, "id", "/"));
+		check_id(c, value_str(group, "id"), true);
+	} else if (index < groups + services) {
+		check_service(c, json_array_get(value_at(document, "services"), index - groups));
+	} else {
+		check_instance(c, json_array_get(value_at(document, "instances"),
+						 index - groups - services));
 	}
-	json_array_foreach (value_at(document, "services"), k, item)
-		check_service(c, item);
-	json_array_foreach (value_at(document, "instances"), k, item)
-		check_instance(c, item);
+}
+
+static void check_whole(struct import_checking *c, const json_t *document)
+{
 	count(c, "tasks", (int64_t)json_object_size(c->live));
 	if (!takeover_is_refused(c->report)) { /* a record that was left out would mislead both */
 		check_sizes(c, value_flag(document, "acceptDeployments"));
@@ -440,26 +448,73 @@ static void check_document(struct checking *c, json_t *document)
 	check_scheduler(c);
 }
 
-struct import_plan import_plan_make(struct marathon *m, const json_t *document)
+static void end_checking(struct import_plan *p)
 {
-	json_auto_t *ids = json_object(), *serving = json_object(), *names = json_object();
-	json_auto_t *live = json_object(), *wanted = json_object();
-	struct faults f = { .strict = true };
-	struct import_plan p = { .report = takeover_report_begin(document),
-				 .document = schema_read(import_fields, document, &f) };
-	struct checking c = { m, &p, &p.report, ids, serving, names, live, wanted, false };
-	bool is_readable = f.count == 0;
+	struct import_checking *c = p->checking;
 
-	takeover_add_faults(&p.report, "the state", &f);
-	if (is_readable)
-		check_document(&c, p.document);
-	return p;
+	if (c == NULL)
+		return;
+	json_decref(c->ids);
+	json_decref(c->serving);
+	json_decref(c->names);
+	json_decref(c->live);
+	json_decref(c->wanted);
+	free(c);
+	p->checking = NULL;
 }
 
-void import_plan_release(struct marathon *m, struct import_plan *p)
+void import_plan_begin(struct marathon *m, const json_t *document)
 {
+	struct import_plan *p = pk_alloc(sizeof(*p));
+	struct faults f = { .strict = true };
+
+	import_plan_drop(m);
+	m->import_plan = p;
+	*p = (struct import_plan){ .id = stamp_uuid(&m->rng),
+				   .report = takeover_report_begin(document),
+				   .document = schema_read(import_fields, document, &f) };
+	bool is_readable = f.count == 0;
+	takeover_add_faults(&p->report, "the state", &f);
+	if (!is_readable)
+		return;
+	p->item_count = value_count(p->document, "groups") + value_count(p->document, "services") +
+			value_count(p->document, "instances");
+	p->checking = pk_alloc(sizeof(*p->checking));
+	*p->checking = (struct import_checking){ .m = m,
+						 .plan = p,
+						 .report = &p->report,
+						 .ids = json_object(),
+						 .serving = json_object(),
+						 .names = json_object(),
+						 .live = json_object(),
+						 .wanted = json_object() };
+}
+
+bool import_plan_step(struct marathon *m, size_t items)
+{
+	struct import_plan *p = m->import_plan;
+
+	for (; items > 0 && p->checked < p->item_count; items--)
+		check_item(p->checking, p->document, p->checked++);
+	if (p->checking != NULL && p->checked == p->item_count) {
+		check_whole(p->checking, p->document);
+		end_checking(p);
+	}
+	return p->checking == NULL;
+}
+
+void import_plan_drop(struct marathon *m)
+{
+	struct import_plan *p = m->import_plan;
+
+	if (p == NULL)
+		return;
+	end_checking(p);
 	for (size_t k = 0; k < p->spec_count; k++)
 		spec_unref(m, p->specs[k]);
+	takeover_report_release(&p->report);
 	free(p->specs);
 	json_decref(p->document);
+	free(p);
+	m->import_plan = NULL;
 }

@@ -6,6 +6,7 @@
 #include "framework/requests.h"
 #include "marathon/ask.h"
 #include "marathon/autoscale.h"
+#include "marathon/import.h"
 #include "marathon/measures.h"
 #include "marathon/move.h"
 #include "marathon/network.h"
@@ -80,6 +81,7 @@ void marathon_free(struct marathon *m)
 	if (m == NULL)
 		return;
 	m->leads = false;
+	import_plan_drop(m);
 	TAILQ_CONCAT(&m->ended, &m->running, next);
 	TAILQ_FOREACH_SAFE (d, &m->ended, next, next)
 		deploy_free(m, d);

@@ -266,7 +266,8 @@ struct marathon {
 	json_t *roles, *region; /* the set of subscribed roles; the master's region */
 	bool subscribed, suppressed;
 	struct alarm reconcile;
-	struct takeover takeover; /* see import.h */
+	struct takeover takeover;        /* see import.h */
+	struct import_plan *import_plan; /* owned, while an import is being checked */
 
 	struct alarm audit;
 	char *audited_id; /* the last service that audit.c has looked at, or NULL */

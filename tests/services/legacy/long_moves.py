@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import threading
+import time
 import types
 from typing import Any, Iterator
 
@@ -123,6 +124,31 @@ def long_interrupted_import_runs_again() -> None:
         new.run("marathon", source)
         expect("the apps", len(new.get("/v2/apps")["apps"]), 1501)
         expect("the task", (running(old.id), old.pid(old.launched[0])), (set(old.launched), pid))
+
+
+@scenario
+def long_check_leaves_the_loop_free() -> None:
+    old = OldScheduler("marathon", "large")
+    state = MarathonState("1.11", old.id, "large")
+    for number in range(3000):
+        state.add_app(app(f"/a{number}", SLEEP, 0))
+    old.stop()
+    source = write_file("many.tar", state.backup())
+    with NewScheduler("marathon", "large") as new:
+        pauses: list[float] = []
+        ended = threading.Event()
+
+        def ping() -> None:
+            while not ended.wait(0.01):
+                begin = time.monotonic()
+                web.request("GET", new.url + "/ping")
+                pauses.append(time.monotonic() - begin)
+        threading.Thread(target=ping, daemon=True).start()
+        says(new.run("marathon", source, "--dry-run"), "apps 3000", "would succeed")
+        ended.set()
+        print(f"      the scheduler was busy for {sum(pauses):.2f} s, and at most {max(pauses):.2f} s at a time")
+        says(new.run("marathon", source), "Imported.")
+        expect("the apps", len(new.get("/v2/apps")["apps"]), 3000)
 
 
 @contextlib.contextmanager

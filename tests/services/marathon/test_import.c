@@ -236,6 +236,73 @@ static void test_a_scheduler_that_awaits_an_import_shows_no_empty_list(void **st
 	world_release(&w);
 }
 
+/* Returns owned: the request for the next step of an import of 150 apps, whose first step it takes. */
+static char *begin_large_import(struct world *w)
+{
+	json_auto_t *document = json_pack("{si ss ss s{ss ss ss s[s]} s[]}", "format", 1, "source",
+					  "marathon", "frameworkId", "f", "framework", "state",
+					  "disconnected", "name", "marathon", "user", "nobody",
+					  "roles", "r", "services");
+	struct pk_buf line = PK_BUF_INIT;
+
+	for (int k = 0; k < 150; k++) {
+		pk_buf_printf(&line, "/a%d", k);
+		json_array_append_new(
+			value_at(document, "services"),
+			service(pk_buf_str(&line), json_pack("{si}", "instances", 0)));
+		pk_buf_clear(&line);
+	}
+	pk_buf_add_str(&line, "POST /v2/import?check=new ");
+	value_format(document, &line);
+	json_auto_t *answer = world_request(w, pk_buf_str(&line));
+	pk_buf_release(&line);
+	assert_int_equal(value_int(answer, "status"), 202);
+	assert_int_equal(value_int(answer, "body.items"), 150);
+	return pk_asprintf("POST /v2/import?check=%s {}", value_str(answer, "body.check"));
+}
+
+static void expect_status(struct world *w, const char *line, int status)
+{
+	json_auto_t *answer = world_request(w, line);
+
+	assert_int_equal(value_int(answer, "status"), status);
+}
+
+static void test_a_check_in_steps_stores_nothing_before_its_last_step(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	char *superseded = begin_large_import(&w), *next = begin_large_import(&w);
+	story_expect(&w, "GET /v2/apps/a0 -> 404");
+	expect_status(&w, superseded, 409);
+	expect_status(&w, next, 200);
+	story_expect(&w, "GET /v2/apps/a149 -> 200");
+	expect_status(&w, next, 409);
+	free(superseded);
+	free(next);
+	world_release(&w);
+}
+
+static void test_an_edit_or_a_new_leader_ends_a_check(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	char *first = begin_large_import(&w);
+	crash_after(&w, SIZE_MAX);
+	expect_status(&w, first, 409);
+	char *second = begin_large_import(&w);
+	story_expect(&w, "POST /v2/apps {\"id\": \"a0\", \"cmd\": \"x\"} -> 201");
+	expect_status(&w, second, 409);
+	story_expect(&w, "GET /v2/apps -> 200 {\"apps\": [{}]}");
+	free(first);
+	free(second);
+	world_release(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -244,6 +311,8 @@ int main(void)
 		cmocka_unit_test(test_a_task_that_the_state_calls_ended_is_a_stray),
 		cmocka_unit_test(test_a_replaced_task_that_returns_needs_no_confirmation),
 		cmocka_unit_test(test_a_scheduler_that_awaits_an_import_shows_no_empty_list),
+		cmocka_unit_test(test_a_check_in_steps_stores_nothing_before_its_last_step),
+		cmocka_unit_test(test_an_edit_or_a_new_leader_ends_a_check),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
