@@ -290,15 +290,26 @@ int remote_scheduler(struct remote *r, const struct request *q, json_t **answer)
 
 int remote_masters_of_scheduler(struct remote *r)
 {
+	static const char leader[] = "marathon_config.mesos_leader_ui_url";
+	int64_t end_us = net_now_fresh_us() + r->timeout_ms * 1000;
 	json_t *info = NULL;
+	int rc;
 
 	if (named_scheduler(r) == NULL || named_masters(r) != NULL)
 		return 0;
-	int rc = remote_scheduler(r, &(struct request){ .target = "/v2/info" }, &info);
+	/* A scheduler that has just started answers before it has found its master. */
+	while ((rc = remote_scheduler(r, &(struct request){ .target = "/v2/info" }, &info)) == 0 &&
+	       *doc_text(info, leader) == '\0' && net_now_fresh_us() < end_us) {
+		json_decref(info);
+		info = NULL;
+		local_pause(r->loop, POLL_MS);
+	}
+	if (rc == 0 && *doc_text(info, leader) == '\0')
+		rc = pk_err_set(&r->err, PK_ETIMEDOUT,
+				"the scheduler is not connected to a master: see its log, and "
+				"check its --master");
 	if (rc == 0)
-		rc = peers_parse(r, &r->masters,
-				 doc_text(info, "marathon_config.mesos_leader_ui_url"),
-				 MASTER_PORT_DEFAULT);
+		rc = peers_parse(r, &r->masters, doc_text(info, leader), MASTER_PORT_DEFAULT);
 	json_decref(info);
 	return rc;
 }
