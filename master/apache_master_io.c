@@ -251,8 +251,7 @@ static char *describe_failure(const struct apache_master *k, const char *path,
 	else if (a->status == 401)
 		cure = "The login in --stock_credential must be one of the leader's --credentials.";
 	else if (a->status == 403)
-		cure = "Take that path out of the leader's --firewall_rules, or let it through the "
-		       "proxy in between.";
+		cure = "Allow that path in the proxy, firewall rules or authenticator before it.";
 	return pk_asprintf("The leader %s answers %s with status %u. %s", k->pid, path, a->status,
 			   cure);
 }
@@ -277,8 +276,10 @@ static void on_registry(void *owner, const struct net_http_answer *a, const stru
 	struct pk_err why = PK_ERR_INIT;
 	bool copied = a != NULL && a->status == 200 && read_registry(k, a->body, &why);
 
-	replace_text(&k->failure,
-		     copied ? NULL : describe_failure(k, REGISTRY_PATH, a, a != NULL ? &why : err));
+	if (a != NULL || !k->refused) /* a refusal says more than the silence that follows it */
+		replace_text(&k->failure, copied ? NULL
+						 : describe_failure(k, REGISTRY_PATH, a,
+								    a != NULL ? &why : err));
 	if (a != NULL && a->status < 500)
 		k->refused = !copied;
 	/* The leader's ACLs filter the settings, so they never replace a copy of the registry. */
