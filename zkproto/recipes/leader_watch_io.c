@@ -9,9 +9,11 @@
 
 #define DIAL_LEAST_MS 20
 #define DIAL_MOST_MS  2000
-/* A refusal counts for so long after an orderly close. A dying process may close its listener last,
- * so one more connection can be made and reset in between. */
-#define SIGNS_MS      5000
+/* A dying process may close its listener last, so a connection can be made and reset between the
+ * orderly close and the refusal. A refusal counts within so many dials, unless one of them has lasted
+ * for SETTLED_MS. */
+#define SIGN_DIALS    3
+#define SETTLED_MS    4000
 #define GRACE_MS      (ELECTION_CLOSE_GRACE_MS + 200) /* usually the store removes the node first */
 #define ANSWER_MS     1000
 #define HOST_BYTES    256
@@ -22,7 +24,8 @@ enum step { STEP_NONE, STEP_DIAL, STEP_CHALLENGE, STEP_POSTING, STEP_DEPOSE };
 struct line {
 	struct leader_watch *watch; /* NULL: the watch has dropped it */
 	struct net_stream *stream;
-	int64_t opened_ms; /* 0: it never opened */
+	int64_t dialled_ms;
+	bool opened, closed_in_order;
 };
 
 struct leader_watch {
@@ -34,8 +37,8 @@ struct leader_watch {
 	uint16_t port;
 	struct line *line; /* or NULL */
 	struct pk_backoff backoff;
-	bool reached;                        /* a connection to this leader has opened */
-	int64_t closed_ms;                   /* of the last orderly close; 0: none */
+	bool reached;   /* a connection to this leader has opened */
+	int sign_dials; /* the dials that are left since the last orderly close */
 	char closed_ip[NET_ADDR_TEXT_BYTES]; /* the address that closed; a name may have others */
 };
 
@@ -45,11 +48,6 @@ static void plan(struct leader_watch *w, enum step step, int64_t after_ms)
 	net_timer_start(w->timer, after_ms, 0);
 }
 
-static bool has_just_closed(const struct leader_watch *w)
-{
-	return w->closed_ms != 0 && net_now_ms(w->loop) - w->closed_ms < SIGNS_MS;
-}
-
 /* ---- the connection -------------------------------------------------------------------------- */
 
 static void on_open(void *owner)
@@ -57,7 +55,7 @@ static void on_open(void *owner)
 	struct line *line = owner;
 	struct leader_watch *w = line->watch;
 
-	line->opened_ms = net_now_ms(w->loop);
+	line->opened = true;
 	if (!w->reached)
 		LOG_INFO("leader.watched", "host=%s port=%u", w->host, w->port);
 	w->reached = true;
@@ -75,27 +73,38 @@ static void on_eof(void *owner)
 	struct line *line = owner;
 	struct leader_watch *w = line->watch;
 
-	w->closed_ms = net_now_ms(w->loop);
+	line->closed_in_order = true;
 	net_addr_ip_text(net_stream_peer(line->stream), w->closed_ip);
-	if (w->closed_ms - line->opened_ms > DIAL_MOST_MS)
-		pk_backoff_reset(&w->backoff);
 	net_stream_close(line->stream, "closed by the leader");
+}
+
+static void plan_after(struct leader_watch *w, const struct line *line, const char *reason)
+{
+	bool settled = net_now_ms(w->loop) - line->dialled_ms > SETTLED_MS;
+
+	if (w->sign_dials > 0 && !line->opened && strstr(reason, "connection refused") != NULL) {
+		w->sign_dials = 0;
+		plan(w, STEP_CHALLENGE, GRACE_MS);
+		return;
+	}
+	if (line->closed_in_order)
+		w->sign_dials = SIGN_DIALS;
+	else if (w->sign_dials > 0)
+		w->sign_dials = settled ? 0 : w->sign_dials - 1;
+	if (line->opened && settled)
+		pk_backoff_reset(&w->backoff);
+	plan(w, STEP_DIAL, net_backoff_next(&w->backoff));
 }
 
 static void on_close(void *owner, const char *reason)
 {
 	struct line *line = owner;
-	struct leader_watch *w = line->watch;
-	bool refused = line->opened_ms == 0 && strstr(reason, "connection refused") != NULL;
 
+	if (line->watch != NULL) {
+		line->watch->line = NULL;
+		plan_after(line->watch, line, reason);
+	}
 	free(line);
-	if (w == NULL)
-		return;
-	w->line = NULL;
-	if (refused && has_just_closed(w))
-		plan(w, STEP_CHALLENGE, GRACE_MS);
-	else
-		plan(w, STEP_DIAL, net_backoff_next(&w->backoff));
 }
 
 static void dial(struct leader_watch *w)
@@ -103,11 +112,12 @@ static void dial(struct leader_watch *w)
 	static const struct net_stream_ops ops = {
 		.on_open = on_open, .on_bytes = on_bytes, .on_eof = on_eof, .on_close = on_close
 	};
-	const struct net_connect_opts opts = { .host = has_just_closed(w) ? w->closed_ip : w->host,
+	const struct net_connect_opts opts = { .host = w->sign_dials > 0 ? w->closed_ip : w->host,
 					       .port = w->port };
 
 	w->line = pk_alloc(sizeof(*w->line));
 	w->line->watch = w;
+	w->line->dialled_ms = net_now_ms(w->loop);
 	w->line->stream = net_connect(w->loop, &opts, &ops, w->line);
 }
 
@@ -141,7 +151,6 @@ static void on_timer(void *owner)
 		dial(w);
 	} else if (w->next == STEP_CHALLENGE) {
 		w->next = STEP_POSTING;
-		w->closed_ms = 0;
 		election_challenge(w->election, on_challenge, w);
 	} else {
 		election_depose(w->election);
@@ -160,7 +169,7 @@ void leader_watch_follow(struct leader_watch *w, const char *address)
 	w->line = NULL;
 	w->next = STEP_NONE;
 	w->reached = false;
-	w->closed_ms = 0;
+	w->sign_dials = 0;
 	w->backoff = (struct pk_backoff){ .least_ms = DIAL_LEAST_MS, .most_ms = DIAL_MOST_MS };
 	/* net_connect takes a host that begins with a slash for a socket's path. */
 	if (address != NULL && address[0] != '/' &&
