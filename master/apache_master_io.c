@@ -16,6 +16,7 @@
 #define KEEP_MS        5000  /* for a Paddock leader to store its own copy */
 #define VERSION_BYTES  (1u << 20)
 #define OUR_BUILD_USER "paddock "
+#define SERVING_PATH   "/maintenance/status" /* a short answer that only a leader gives */
 #define REGISTRY_PATH  "/registrar(1)/registry"
 
 static const char *const setting_calls[] = {
@@ -245,7 +246,9 @@ static char *describe_failure(const struct apache_master *k, const char *path,
 	if (a->status == 200)
 		return pk_asprintf("The answer of %s to %s cannot be read: %s.", k->pid, path,
 				   err->text);
-	if (a->status == 401 && k->authorization == NULL)
+	if (a->status == 307)
+		cure = "Another master has its address now, so wait for the next election.";
+	else if (a->status == 401 && k->authorization == NULL)
 		cure = "Give this master a login of the leader's --credentials, with "
 		       "--stock_credential=FILE.";
 	else if (a->status == 401)
@@ -265,9 +268,21 @@ static bool read_registry(struct apache_master *k, struct pk_bytes text, struct 
 	k->next.registry = apache_registry_read(text, &k->next.memory, &k->next.problems, err);
 	if (k->next.registry == NULL)
 		return false;
+	const Apache__Master *author = k->next.registry->master;
+	if (author != NULL && strcmp(author->info->id, k->id) != 0) {
+		pk_err_set(err, PK_EAGAIN, "it comes from another master than the elected one");
+		return false;
+	}
 	pk_buf_add_bytes(&k->next.text, text);
 	keep_next(k);
 	return true;
+}
+
+/* The node of a stopped master stays in the election until its session ends, and another master may
+ * have its address by then. That master redirects, or has no leader to redirect to. */
+static bool is_from_a_leader(const struct net_http_answer *a)
+{
+	return a != NULL && a->status != 307 && a->status < 500;
 }
 
 static void on_registry(void *owner, const struct net_http_answer *a, const struct pk_err *err)
@@ -275,12 +290,13 @@ static void on_registry(void *owner, const struct net_http_answer *a, const stru
 	struct apache_master *k = owner;
 	struct pk_err why = PK_ERR_INIT;
 	bool copied = a != NULL && a->status == 200 && read_registry(k, a->body, &why);
+	bool decided = is_from_a_leader(a) && why.code != PK_EAGAIN;
 
-	if (a != NULL || !k->refused) /* a refusal says more than the silence that follows it */
+	if (decided || !k->refused) /* a refusal says more than the silence that follows it */
 		replace_text(&k->failure, copied ? NULL
 						 : describe_failure(k, REGISTRY_PATH, a,
 								    a != NULL ? &why : err));
-	if (a != NULL && a->status < 500)
+	if (decided)
 		k->refused = !copied;
 	/* The leader's ACLs filter the settings, so they never replace a copy of the registry. */
 	if (a == NULL || k->whole.text.len > 0) {
@@ -293,14 +309,27 @@ static void on_registry(void *owner, const struct net_http_answer *a, const stru
 	ask_for_setting(k);
 }
 
-/* A Paddock leader may die before it has stored its own copy, so ours is kept for a while. */
+/* A Paddock leader may die before it has stored its own copy, so ours is kept until that leader has
+ * served for KEEP_MS. */
+static void on_serving(void *owner, const struct net_http_answer *a, const struct pk_err *err)
+{
+	struct apache_master *k = owner;
+
+	pk_ignore(err, "the question is asked again");
+	if (!is_from_a_leader(a))
+		k->kind_since_ms = net_now_ms(k->loop);
+	if (k->asked_ms - k->kind_since_ms < KEEP_MS)
+		net_timer_start(k->timer, POLL_MS, 0);
+	else
+		forget_apache(k);
+}
+
 static void follow_paddock(struct apache_master *k)
 {
-	if (k->kind != LEADER_PADDOCK)
-		k->kind_since_ms = k->asked_ms;
 	k->kind = LEADER_PADDOCK;
-	if (k->apache_id != NULL && k->asked_ms - k->kind_since_ms < KEEP_MS)
-		net_timer_start(k->timer, POLL_MS, 0);
+	k->kind_since_ms = net_now_ms(k->loop);
+	if (k->apache_id != NULL)
+		ask(k);
 	else
 		forget_apache(k);
 }
@@ -339,15 +368,19 @@ static void on_version(void *owner, const struct net_http_answer *a, const struc
 
 static void ask(void *owner)
 {
-	static const struct net_http_call_ops version_ops = { .on_done = on_version };
-	static const struct net_http_call_ops registry_ops = { .on_done = on_registry };
+	static const struct question {
+		const char *path;
+		struct net_http_call_ops ops;
+	} questions[] = {
+		[LEADER_UNKNOWN] = { "/version", { .on_done = on_version } },
+		[LEADER_APACHE] = { REGISTRY_PATH, { .on_done = on_registry } },
+		[LEADER_PADDOCK] = { SERVING_PATH, { .on_done = on_serving } },
+	};
 	struct apache_master *k = owner;
-	bool is_apache = k->kind == LEADER_APACHE;
+	const struct question *q = &questions[k->kind];
 
 	k->asked_ms = net_now_ms(k->loop);
-	api_client_call(&k->client,
-			(struct net_http_ask){ .target = is_apache ? REGISTRY_PATH : "/version" },
-			NULL, is_apache ? &registry_ops : &version_ops, k);
+	api_client_call(&k->client, (struct net_http_ask){ .target = q->path }, NULL, &q->ops, k);
 }
 
 void apache_master_follow(struct apache_master *k, const Mesos__MasterInfo *leader)

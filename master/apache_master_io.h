@@ -23,8 +23,8 @@ void apache_master_free(struct apache_master *k); /* NULL is allowed */
 /* Calls `found` whenever a leader turns out to be an Apache Mesos master. */
 void apache_master_on_found(struct apache_master *k, net_call_f *found, void *owner);
 
-/* Follows that leader; NULL means that no other master leads. The copy is dropped a few seconds
- * after the leader turns out to be a Paddock master. */
+/* Follows that leader; NULL means that no other master leads. The copy is dropped when a Paddock
+ * master has served for a few seconds. */
 void apache_master_follow(struct apache_master *k, const Mesos__MasterInfo *leader);
 /* Applies the copy; call it after master_lead. Does nothing unless the last leader was an Apache
  * Mesos master. */

@@ -120,7 +120,7 @@ Apache__Registry *apache_registry_read(struct pk_bytes text, struct pk_arena *a,
 	if (r == NULL)
 		return NULL;
 	if (r->master == NULL && r->slaves == NULL) {
-		pk_err_set(err, PK_EPROTO, "it names neither a master nor agents");
+		pk_err_set(err, PK_EAGAIN, "it names neither a master nor agents");
 		return NULL;
 	}
 	add_absent_lists(r, a);

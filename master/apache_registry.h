@@ -24,8 +24,8 @@ Apache__Registry *apache_registry_new(struct pk_arena *a);
 /*
  * Decodes the answer of /registrar(1)/registry into the arena. Its lists of agents and machines are
  * not NULL, and every agent has an `id`. Each part that this version does not understand adds a
- * sentence to `problems`. Returns NULL with *err if the text is not a registry, or is the empty
- * object of a master that has not read its registry yet.
+ * sentence to `problems`. Returns NULL with *err if the text is not a registry; the code is
+ * PK_EAGAIN for the empty object of a master that has not read its registry yet.
  */
 Apache__Registry *apache_registry_read(struct pk_bytes text, struct pk_arena *a,
 				       struct pk_strs *problems, struct pk_err *err);

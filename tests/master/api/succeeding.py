@@ -33,6 +33,8 @@ class ApacheLeader(ThreadingHTTPServer):
     registry: web.Json = {}
     login: Optional[dict[str, str]] = None
     behind: Optional[Daemon] = None
+    replaced = False    # the master has stopped, and a Paddock standby has its address
+    redirects = 0
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -45,7 +47,11 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         login = self.server.login
         if self.path == "/version":
-            self.answer(200, b'{"version": "1.12.0", "build_user": "build"}')
+            user = "paddock 0.1.0" if self.server.replaced else "build"
+            self.answer(200, json.dumps({"version": "1.12.0", "build_user": user}).encode())
+        elif self.server.replaced:
+            self.server.redirects += 1
+            self.answer(307)
         elif self.path != "/registrar(1)/registry":
             self.answer(404)
         elif login is not None and self.headers["Authorization"] != login["Authorization"]:
@@ -156,3 +162,22 @@ def parts_that_would_be_refused_are_named_beforehand() -> None:
     with Cluster(masters=0, agents=0) as cluster, apache_leads(cluster) as apache:
         apache.registry = {"slaves": {}, "weights": [{"info": {"role": "dev", "weight": 2}}]}
         wait_for_problem(cluster.add_master({"roles": "ops"}), "Unknown role 'dev'")
+
+
+@scenario
+def copy_outlasts_the_nodes_of_replaced_apache_masters() -> None:
+    with Cluster(masters=0, agents=0) as cluster:
+        with contextlib.ExitStack() as leading:
+            leader = leading.enter_context(apache_leads(cluster))
+            leader.registry = {"slaves": {"slaves": [admitted("away")]}}
+            with apache_leads(cluster) as next_in_line:
+                next_in_line.replaced = True
+                ours = cluster.add_master()
+                wait_for("a complete copy", lambda: takeover(ours)["complete"])
+                leader.replaced = True
+                wait_for_problem(ours, "status 307")
+                leading.close()
+                # It asks at most once a second, and drops its copy when a Paddock master has served for 5 s.
+                wait_for("seven questions", lambda: next_in_line.redirects >= 7)
+        expect("awaited agents", [a["id"] for a in cluster.get("/slaves")["recovered_slaves"]], ["away"])
+        expect("afterwards", takeover(ours), {"state": "applied", "complete": True, "problems": []})

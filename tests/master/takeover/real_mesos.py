@@ -43,8 +43,7 @@ def write(cluster: Cluster, name: str, content: object) -> str:
 def guarded(cluster: Cluster) -> dict[str, str]:
     """Returns flags under which every endpoint needs a login, and `reader` may view nothing that an ACL covers."""
     logins = [{"principal": "admin", "secret": "first"}, {"principal": "reader", "secret": "second"}]
-    nobody = {"principals": {"values": ["reader"]}}
-    acls = {action: [{**nobody, subject: {"type": "NONE"}}] for action, subject in (
+    acls = {action: [{"principals": {"values": ["reader"]}, subject: {"type": "NONE"}}] for action, subject in (
         ("view_roles", "roles"), ("get_quotas", "roles"), ("get_maintenance_schedules", "machines"),
         ("get_maintenance_statuses", "machines"))}
     return {"authenticate_http_readonly": "true", "authenticate_http_readwrite": "true",
@@ -106,7 +105,7 @@ def wait_for_copy(ours: Daemon, state: str) -> Any:
     def reached() -> Optional[Any]:
         status = get(ours, "/paddock/takeover")
         return status if status["state"] == state else None
-    status = wait_for(f"{ours.name} to say {state}", reached)
+    status: web.Json = wait_for(f"{ours.name} to say {state}", reached)
     print(f"  {ours.name}: {json.dumps(status)}")
     return status
 
