@@ -5,6 +5,7 @@ optimisation level if its programs do not record it. ONLY=launch,short,state,mem
 number of turns. A run of both sides with all rows and the default rounds rewrites the table in docs/bench.md.
 """
 import contextlib
+import itertools
 import os
 import statistics
 import sys
@@ -35,7 +36,9 @@ class Row:
 
 ROWS = [Row("launch", "`ACCEPT` to `TASK_RUNNING`, ms", lambda side: side.launch_ms(15), "times faster"),
         Row("short", "short tasks a second on one agent", lambda side: side.tasks_per_second(2), "times as many", True),
-        Row("state", f"`/state` with {STATE_TASKS:,} tasks, ms", lambda side: side.state_ms(21), "times faster"),
+        Row("state", f"`/state` with {STATE_TASKS:,} tasks, ms", lambda side: side.state_ms(21, {}), "times faster"),
+        Row("state", "the same with gzip, ms", lambda side: side.state_ms(11, {"Accept-Encoding": "gzip"}),
+            "times faster"),
         Row("memory", "memory of agent and executors with 100 tasks, MiB", lambda side: side.memory_mib(100),
             "times less", rounds_max=1)]
 
@@ -43,12 +46,9 @@ ROWS = [Row("launch", "`ACCEPT` to `TASK_RUNNING`, ms", lambda side: side.launch
 def measure(row: Row, sides: list[Side], rounds: int) -> list[list[float]]:
     """Returns the figures of each side. The sides take turns, and the other side begins each new round."""
     figures: list[list[float]] = [[] for _ in sides]
-    with contextlib.ExitStack() as stack:
-        for side in sides if row.name == "state" else []:
-            stack.enter_context(side.holding(STATE_TASKS))
-        for number in range(min(rounds, row.rounds_max or rounds)):
-            for index, side in list(enumerate(sides))[::-1 if number % 2 else 1]:
-                figures[index].append(row.measure(side))
+    for number in range(min(rounds, row.rounds_max or rounds)):
+        for index, side in list(enumerate(sides))[::-1 if number % 2 else 1]:
+            figures[index].append(row.measure(side))
     return figures
 
 
@@ -67,23 +67,24 @@ def line_of(row: Row, figures: list[list[float]]) -> str:
     return f"| {' | '.join(cells)} |"
 
 
-def find_mesos() -> tuple[Optional[str], str]:
+def find_mesos() -> tuple[Optional[str], Optional[str]]:
     """Returns the folder of Mesos's programs, if one is named, and their optimisation level."""
     if not os.environ.get("MESOS"):
-        return None, ""
+        return None, None
     given = os.path.abspath(os.path.expanduser(os.environ["MESOS"]))
     programs = [f"mesos-{name}" for name in ("master", "agent", "executor", "containerizer")]
     for folder in (given, f"{given}/src"):     # Mesos's own build puts the programs into src
         if all(os.access(f"{folder}/{program}", os.X_OK) for program in programs):
             level = os.environ.get("MESOS_OPT") or optimisation_of(f"{folder}/mesos-agent")
             if level is None:
-                sys.exit(f"{folder}/mesos-agent does not record its optimisation level: state it, as in MESOS_OPT=-O2")
+                print(f"{folder}/mesos-agent does not record its optimisation level, so docs/bench.md stays as it is. "
+                      "State the level, as in MESOS_OPT=-O2.", file=sys.stderr)
             return folder, level
     sys.exit(f"MESOS={given} must be a folder that holds {', '.join(programs)}")
 
 
 def select_rows() -> list[Row]:
-    names = [row.name for row in ROWS]
+    names = list(dict.fromkeys(row.name for row in ROWS))
     wanted = (os.environ.get("ONLY") or ",".join(names)).split(",")
     if unknown := set(wanted) - set(names):
         sys.exit(f"ONLY names the unknown row {min(unknown)!r}: choose from {', '.join(names)}")
@@ -104,15 +105,20 @@ def main() -> None:
     with own_network(), contextlib.ExitStack() as stack:
         sides = [Side(stack.enter_context(Cluster(stores=3, masters=0, agents=0)), folder)
                  for folder in ([None, mesos] if mesos else [None])]
-        heading = f"| | Paddock, {optimisation_of(f'{BUILD}/paddock-agent') or 'built without -g'} |"
+        heading = f"| | Paddock, {optimisation_of(f'{BUILD}/paddock-agent') or 'optimisation unknown'} |"
+        if mesos:
+            heading += f" Mesos {sides[1].version()}, {level or 'optimisation unknown'} | ratio |"
         lines = [f"Measured {time.strftime('%Y-%m-%d')} on {os.cpu_count()} cores, with a load of {load:.1f} before.",
-                 "", heading + (f" Mesos {sides[1].version()}, {level} | ratio |" if mesos else ""),
-                 "|---|--:|" + ("--:|--:|" if mesos else "")]
+                 "", heading, "|---|--:|" + ("--:|--:|" if mesos else "")]
         print(*lines, sep="\n", flush=True)
-        for row in rows:
-            lines.append(line_of(row, measure(row, sides, rounds)))
-            print(lines[-1], flush=True)
-    if mesos and rows == ROWS and rounds == ROUNDS:
+        for name, group in itertools.groupby(rows, lambda row: row.name):
+            with contextlib.ExitStack() as tasks:
+                for side in sides if name == "state" else []:
+                    tasks.enter_context(side.holding(STATE_TASKS))
+                for row in group:
+                    lines.append(line_of(row, measure(row, sides, rounds)))
+                    print(lines[-1], flush=True)
+    if level and rows == ROWS and rounds == ROUNDS:
         page = Path(ROOT, "docs/bench.md")
         text = page.read_text(encoding="utf-8")
         page.write_text(text[:text.index(BEGIN)] + "\n".join([BEGIN, "", *lines, "", ""]) + text[text.index(END):],

@@ -2,6 +2,7 @@
 that the cluster needs."""
 import http.client
 import json
+import socket
 import time
 from typing import Optional
 
@@ -19,7 +20,10 @@ class Scheduler:
     """Keeps every offer until it launches tasks, so that no measurement includes the wait for an allocation."""
 
     def __init__(self, port: int, user: str) -> None:
-        self._stream, self._calls = (http.client.HTTPConnection("127.0.0.1", port, PATIENCE_SECONDS) for _ in range(2))
+        self._stream = http.client.HTTPConnection("127.0.0.1", port, PATIENCE_SECONDS)
+        self._calls = socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS)
+        self._calls.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._answers = self._calls.makefile("rb")
         info = {"user": user, "name": "bench", "checkpoint": True, "roles": ["bench"],
                 "capabilities": [{"type": "MULTI_ROLE"}]}
         call = {"type": "SUBSCRIBE", "subscribe": {"framework_info": info}}
@@ -27,7 +31,8 @@ class Scheduler:
         response = self._stream.getresponse()
         if response.status != 200:
             raise Broken(f"SUBSCRIBE got status {response.status}: {response.read()!r}")
-        self._headers = {**HEADERS, "Mesos-Stream-Id": response.headers["Mesos-Stream-Id"]}
+        fields = {**HEADERS, "Host": f"127.0.0.1:{port}", "Mesos-Stream-Id": response.headers["Mesos-Stream-Id"]}
+        self._head = "".join([f"POST {PATH} HTTP/1.1\r\n", *(f"{k}: {v}\r\n" for k, v in fields.items())]).encode()
         self._events = web.records(response)
         self._offers: list[Json] = []
         self.id: Json = json.loads(next(self._events))["subscribed"]["framework_id"]
@@ -39,6 +44,7 @@ class Scheduler:
         if kind is None:
             self._call("TEARDOWN", None)
         self._stream.close()
+        self._answers.close()
         self._calls.close()
 
     def await_offers(self, tasks: list[Json]) -> None:
@@ -79,9 +85,14 @@ class Scheduler:
         return status, arrived
 
     def _call(self, kind: str, body: Optional[Json]) -> None:
+        """Speaks HTTP itself, because http.client would take more CPU time for a call than the master does."""
         call: Json = {"type": kind, "framework_id": self.id, **({} if body is None else {kind.lower(): body})}
-        self._calls.request("POST", PATH, json.dumps(call).encode(), self._headers)
-        response = self._calls.getresponse()
-        text = response.read()
-        if response.status != 202:
-            raise Broken(f"{kind} got status {response.status}: {text!r}")
+        text = json.dumps(call).encode()
+        self._calls.sendall(b"%bContent-Length: %d\r\n\r\n%b" % (self._head, len(text), text))
+        status, length = self._answers.readline(), 0
+        while (line := self._answers.readline()).strip():
+            if line.lower().startswith(b"content-length:"):
+                length = int(line.partition(b":")[2])
+        reason = self._answers.read(length)
+        if not status.startswith(b"HTTP/1.1 202"):
+            raise Broken(f"{kind} got {status!r}: {reason!r}")

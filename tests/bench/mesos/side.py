@@ -132,13 +132,13 @@ class Side:
                 raise Broken(f"/state lists {listed} tasks instead of {count}")
             yield
 
-    def state_ms(self, count: int) -> float:
-        """Returns the median time from the request for /state to the last byte of its uncompressed answer."""
+    def state_ms(self, count: int, headers: dict[str, str]) -> float:
+        """Returns the median time from the request for /state to the last byte of its answer."""
         times = []
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self._port, PATIENCE_SECONDS)) as connection:
             for _ in range(count):
                 began = time.perf_counter()
-                connection.request("GET", "/state")
+                connection.request("GET", "/state", headers=headers)
                 response = connection.getresponse()
                 response.read()
                 times.append(time.perf_counter() - began)
