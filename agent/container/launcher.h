@@ -18,7 +18,9 @@
 
 #include "container/container.h"
 
-#define LAUNCHER_FLAG "--launcher"
+#define LAUNCHER_FLAG          "--launcher"
+/* Set in the launcher's environment, so that it binds the symbols of all libraries once for its children. */
+#define LAUNCHER_BIND_VARIABLE "LD_BIND_NOW"
 
 /* ---- in the agent ---- */
 

@@ -31,6 +31,8 @@ static void give_up(struct launcher *l, const char *why)
 static void start(struct launcher *l)
 {
 	struct pk_err err = PK_ERR_INIT;
+	struct pk_arena a = { 0 };
+	struct words env = { 0 };
 	int pair[2];
 
 	sys_close(l->socket);
@@ -40,7 +42,11 @@ static void start(struct launcher *l)
 		give_up(l, strerror(errno));
 		return;
 	}
+	for (char **e = environ; *e != NULL; e++)
+		ARENA_ADD(&a, &env, all, *e);
+	ARENA_ADD(&a, &env, all, LAUNCHER_BIND_VARIABLE "=1");
 	const struct net_proc_opts opts = { .argv = SYS_ARGV(l->program, LAUNCHER_FLAG),
+					    .env = env.all,
 					    .extra_fd = pair[1],
 					    .detached = true };
 	struct net_proc *proc = net_proc_spawn(l->loop, &opts, NULL, NULL, &err);
@@ -50,6 +56,7 @@ static void start(struct launcher *l)
 	if (proc == NULL)
 		give_up(l, err.text);
 	net_proc_free(proc);
+	pk_arena_release(&a);
 }
 
 /* A launcher that ends without the greeting would do so again, so it is not started a second time. */

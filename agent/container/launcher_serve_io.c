@@ -86,6 +86,7 @@ int launcher_serve(const char *program, monitor_main_f *monitor_main)
 	struct request q;
 	int status = EXIT_FAILURE;
 
+	unsetenv(LAUNCHER_BIND_VARIABLE);
 	umask(022);
 	signal(SIGCHLD, SIG_IGN); /* the kernel reaps the supervisors */
 	load_name_service(&a);

@@ -41,13 +41,23 @@ static void encode(const void *message, struct pk_buf *out)
 	message_encode(message, out);
 }
 
+/* Works like sys_write for a file that nobody reads yet, with half of its system calls. */
+static int write_fresh(const char *path, struct pk_bytes bytes, struct pk_err *err)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	int rc = fd >= 0 && sys_send(fd, bytes) ? 0 : pk_err_sys(err, errno, "write %s", path);
+
+	sys_close(fd);
+	return rc;
+}
+
 int record_create(const char *dir, const char *file, const void *message, struct pk_err *err)
 {
 	char *path = pk_asprintf("%s/%s", dir, file);
 	struct pk_buf buf = PK_BUF_INIT;
 
 	encode(message, &buf);
-	int rc = sys_write(path, pk_buf_bytes(&buf), 0600, err);
+	int rc = write_fresh(path, pk_buf_bytes(&buf), err);
 
 	pk_buf_release(&buf);
 	free(path);
@@ -60,7 +70,7 @@ int record_write(const char *dir, const char *file, const void *message, struct 
 	struct pk_buf buf = PK_BUF_INIT;
 
 	encode(message, &buf);
-	int rc = sys_write(fresh, pk_buf_bytes(&buf), 0600, err);
+	int rc = write_fresh(fresh, pk_buf_bytes(&buf), err);
 
 	/* Prefer an exchange, since ext4 writes a file out when a rename replaces another file. */
 	if (rc == 0 && renameat2(AT_FDCWD, fresh, AT_FDCWD, path, RENAME_EXCHANGE) != 0 &&

@@ -290,7 +290,7 @@ static struct net_loop *loop_new(struct pk_err *err)
 	TAILQ_INIT(&l->defers);
 	TAILQ_INIT(&l->dirties);
 	TAILQ_INIT(&l->hooks);
-	l->read_buf = pk_alloc(LOOP_READ_BYTES);
+	l->read_buf = pk_realloc(NULL, LOOP_READ_BYTES); /* pages that no read fills cost nothing */
 	rc = uv_prepare_init(&l->uv, &l->prepare);
 	PK_ASSERT(rc == 0);
 	l->prepare.data = l;
