@@ -69,13 +69,14 @@ def line_of(row: Row, figures: list[list[float]]) -> str:
 
 def find_mesos() -> tuple[Optional[str], Optional[str]]:
     """Returns the folder of Mesos's programs, if one is named, and their optimisation level."""
+    stated = os.environ.pop("MESOS_OPT", None)     # the daemons would take the variable for a flag
     if not os.environ.get("MESOS"):
         return None, None
     given = os.path.abspath(os.path.expanduser(os.environ["MESOS"]))
     programs = [f"mesos-{name}" for name in ("master", "agent", "executor", "containerizer")]
     for folder in (given, f"{given}/src"):     # Mesos's own build puts the programs into src
         if all(os.access(f"{folder}/{program}", os.X_OK) for program in programs):
-            level = os.environ.get("MESOS_OPT") or optimisation_of(f"{folder}/mesos-agent")
+            level = stated or optimisation_of(f"{folder}/mesos-agent")
             if level is None:
                 print(f"{folder}/mesos-agent does not record its optimisation level, so docs/bench.md stays as it is. "
                       "State the level, as in MESOS_OPT=-O2.", file=sys.stderr)

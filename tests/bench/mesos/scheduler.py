@@ -35,6 +35,7 @@ class Scheduler:
         self._head = "".join([f"POST {PATH} HTTP/1.1\r\n", *(f"{k}: {v}\r\n" for k, v in fields.items())]).encode()
         self._events = web.records(response)
         self._offers: list[Json] = []
+        self._deadline = 0.0
         self.id: Json = json.loads(next(self._events))["subscribed"]["framework_id"]
 
     def __enter__(self) -> "Scheduler":
@@ -50,6 +51,7 @@ class Scheduler:
     def await_offers(self, tasks: list[Json]) -> None:
         """Waits until the offers that we hold have the cpus for the tasks."""
         needed = sum(thousandths(task["resources"], "cpus") for task in tasks)
+        self._deadline = time.perf_counter() + PATIENCE_SECONDS
         while sum(thousandths(offer["resources"], "cpus") for offer in self._offers) <= needed:
             self._next_status()
 
@@ -75,6 +77,8 @@ class Scheduler:
         """Handles one event. Returns its status, which is empty unless the event is an update, and when it came."""
         event = json.loads(next(self._events))
         arrived = time.perf_counter()
+        if arrived > self._deadline:    # heartbeats keep the socket from timing out
+            raise Broken(f"no offer came, or tasks did not reach their state, within {PATIENCE_SECONDS} s")
         if event["type"] == "OFFERS":
             self._offers += event["offers"].get("offers", [])
         elif event["type"] == "RESCIND":
