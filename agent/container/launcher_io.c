@@ -47,6 +47,7 @@ static void start(struct launcher *l)
 	ARENA_ADD(&a, &env, all, LAUNCHER_BIND_VARIABLE "=1");
 	const struct net_proc_opts opts = { .argv = SYS_ARGV(l->program, LAUNCHER_FLAG),
 					    .env = env.all,
+					    .cwd = "/",
 					    .extra_fd = pair[1],
 					    .detached = true };
 	struct net_proc *proc = net_proc_spawn(l->loop, &opts, NULL, NULL, &err);
