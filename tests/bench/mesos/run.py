@@ -34,7 +34,7 @@ class Row:
     rounds_max: Optional[int] = None
 
 
-ROWS = [Row("launch", "`ACCEPT` to `TASK_RUNNING`, ms", lambda side: side.launch_ms(15), "times faster"),
+ROWS = [Row("launch", "`ACCEPT` to `TASK_RUNNING`, ms", lambda side: side.launch_ms(11), "times faster"),
         Row("short", "short tasks a second on one agent", lambda side: side.tasks_per_second(2), "times as many", True),
         Row("state", f"`/state` with {STATE_TASKS:,} tasks, ms", lambda side: side.state_ms(21, {}), "times faster"),
         Row("state", "the same with gzip, ms", lambda side: side.state_ms(11, {"Accept-Encoding": "gzip"}),

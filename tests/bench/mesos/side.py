@@ -99,10 +99,13 @@ class Side:
             return 1000 * statistics.median(scheduler.run(self._tasks(1, SLEEPER), "TASK_RUNNING")
                                             for _ in range(count))
 
-    def tasks_per_second(self, accepts: int) -> float:
+    def tasks_per_second(self, least_seconds: float) -> float:
         """Runs `true`. Each ACCEPT follows when all tasks of the one before have finished."""
+        accepts, seconds = 0, 0.0
         with self._framework() as scheduler:
-            seconds = sum(scheduler.run(self._tasks(TASKS_PER_ACCEPT, "true"), "TASK_FINISHED") for _ in range(accepts))
+            while seconds < least_seconds:
+                seconds += scheduler.run(self._tasks(TASKS_PER_ACCEPT, "true"), "TASK_FINISHED")
+                accepts += 1
         return accepts * TASKS_PER_ACCEPT / seconds
 
     def memory_mib(self, count: int) -> float:
