@@ -84,15 +84,16 @@ class Site:
             "task_group": {"tasks": [{**one, "agent_id": {"value": self.id}} for one in tasks]}}})
         self.wait_running(*(one["name"] for one in tasks))
 
-    def launch_with_volume(self, name: str) -> None:
-        disk: Json = {**scalars(disk=50)[0], "reservations": [{"type": "DYNAMIC", "role": "lab"}]}
-        data = {**disk, "disk": {"persistence": {"id": "v1"}, "volume": {"container_path": "data", "mode": "RW"}}}
+    def launch_with_volume(self, name: str, source: Optional[Json] = None) -> None:
+        disk: Json = {**scalars(disk=50)[0], "reservations": [{"type": "DYNAMIC", "role": "lab"}], "disk": source}
+        data = {**disk, "disk": {"persistence": {"id": "v1"}, "volume": {"container_path": "data", "mode": "RW"},
+                                 **(source or {})}}
         one = task(name, f"echo rows > data/table; {SERVICE}", agent_id={"value": self.id})
         self.accept({"type": "RESERVE", "reserve": {"resources": [disk]}},
                     {"type": "CREATE", "create": {"volumes": [data]}},
                     {"type": "LAUNCH", "launch": {"task_infos": [{**one, "resources": [*one["resources"], data]}]}})
         self.wait_running(name)
-        wait_for("the data", (self.work_dir / "volumes/roles/lab/v1/table").exists)
+        wait_for("the data", (self.sandbox(name) / "healthy").exists)
 
     def wait_running(self, *names: str) -> None:
         for name in names:
@@ -184,17 +185,18 @@ def posix_and_back() -> None:
         s.framework.wait_state("job", "TASK_FINISHED", 180)
         expect("the pids", sleepers(4), pids)
         expect("a file of the volume", s.exec_in("db", "cat data/table"), "rows")
-        s.kill("ends")
+        s.launch(custom_task("more", executor="http"))
+        s.kill("ends", "more")
         s.launch(task("new", "sleep 3601"))
         expect_in("the check", "back: task new was started by Paddock", s.check())
-        s.kill("new")
         pids = sleepers(3)
         expect("Mesos's files", files_of(s.work_dir / "meta") == before, True)
 
         s.switch(s.mesos)
         s.expect_checked("web")
+        wait_for("the task that Paddock started to end", lambda: not sh("pgrep -xf 'sleep 3601' || true"))
+        wait_for("the second end of a task", lambda: "TASK_FAILED" in s.framework.states("ends"))
         s.launch(task("later", SERVICE))
-        print("      after the return:", json.dumps({name: s.framework.states(name) for name in ("ends", "job")}))
         s.switch(s.ours)
         expect("the takeovers", s.ours.log().count("takeover.done"), 2)
         expect("the pids", all(map(runs, pids)), True)
@@ -209,11 +211,15 @@ def linux_with_a_network() -> None:
         "cniVersion": "0.2.0", "name": "old", "type": "bridge", "bridge": "old0", "isGateway": True,
         "ipam": {"type": "host-local", "subnet": "10.77.0.0/24", "dataDir": "/run/old-addresses",
                  "routes": [{"dst": "0.0.0.0/0"}]}}))
-    with site("linux", launcher="linux", network_cni_config_dir=machine.cni, network_cni_plugins_dir="/usr/lib/cni",
+    disk = {"source": {"type": "MOUNT", "mount": {"root": "/run/disk"}}}
+    sh("mkdir /run/disk && mount -t tmpfs tmpfs /run/disk")
+    resources = json.dumps([*scalars(cpus=8, disk=1000), {**scalars(disk=50)[0], "disk": disk}])    # mem is measured
+    with site("linux", launcher="linux", resources=resources,
+              network_cni_config_dir=machine.cni, network_cni_plugins_dir="/usr/lib/cni",
               isolation="cgroups/cpu,cgroups/pids,filesystem/linux,namespaces/pid,disk/du",
               http_command_executor="true") as s:
         s.launch(task("web", SERVICE, health_check=CHECK))
-        s.launch_with_volume("db")
+        s.launch_with_volume("db", disk)
         s.launch(task("net", SERVICE, container={"type": "MESOS", "network_infos": [{"name": "old"}]}))
         s.launch_pod(task("member", SERVICE, health_check=CHECK))
         pids = sleepers(4)
@@ -226,9 +232,11 @@ def linux_with_a_network() -> None:
         expect_in("the network of an exec", "10.77.0.", s.exec_in("net", "ip -brief address"))
         expect("a file of the volume", s.exec_in("db", "cat data/table"), "rows")
         expect("the pids", sleepers(4), pids)
-        s.kill("web", "db", "net", "member")
+        s.launch_pod(task("second", SERVICE, health_check=CHECK))
+        s.expect_checked("second")
+        s.kill("second", "web", "db", "net", "member")
         s.expect_nothing_left()
-        expect("the data", (s.work_dir / "volumes/roles/lab/v1/table").read_text(), "rows\n")
+        expect("the data", Path("/run/disk/table").read_text(), "rows\n")
         wait_for("the address to be released", lambda: not glob.glob("/run/old-addresses/old/10.*"))
 
 

@@ -73,6 +73,9 @@ def identity_and_volumes() -> None:
             expect(f"the id at the {start} start", m.entry()["id"], AGENT_ID)
             expect("the volumes", volumes_of(m), ["on-path", "v1", "v2"])
             expect("the reserved cpus", m.entry()["reserved_resources"]["db"]["cpus"], 1)
+            outcome = m.node.wait_event("UPDATE_OPERATION_STATUS")["status"]
+            expect("the outcome", (outcome["operation_id"]["value"], outcome["state"]),
+                   ("reserve", "OPERATION_FINISHED"))
             m.agent.kill()
         expect("the takeovers", m.agent.log().count("takeover.done"), 1)
         expect("the data", (m.work_dir / "volumes/roles/db/v1/table").read_text(), "rows")
