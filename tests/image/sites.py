@@ -206,7 +206,7 @@ def ipv6() -> None:
         command("ip", "address", "flush", "dev", RACK_DEVICE)
         command("ip", "address", "add", "fd77::fe/64", "dev", RACK_DEVICE, "nodad")
         admin.paddock("cluster", "create", "secrets")
-        first, second = machines = [admin.rack.add(image) for _ in range(2)]
+        first, second = [admin.rack.add(image) for _ in range(2)]
         add_disk(first, "log", "virtio-blk-pci,serial=LOG")     # a secure store has another user
         for machine, more in ((first, ["role=control", "members=fd77::1", "public=true", "disk.log=LOG"]),
                               (second, ["services=agent", "join=[FD77:0::1]"])):
@@ -214,10 +214,9 @@ def ipv6() -> None:
             seed = machine.seed.with_suffix(".img")
             admin.paddock("image", "seed", seed, f"name={machine.name}", "net.eth1.dhcp=false",
                           f"net.eth0.address=fd77::{machine.number}/64", "ports.allow=fd77::/64", "run.map=false",
-                          *SETTINGS, *PATIENT, *more)
+                          "run.network=false", *SETTINGS, *PATIENT, *more)
             machine.attach(seed, "seed")
-            machine.power_on()
-        for machine in machines:
+            machine.power_on()  # one after the other, since the joiner's attempts slow an emulated founder down
             machine.wait("health", lambda: "node.healthy" in machine.console())
             expect("IPv4 addresses of cards", machine.shell("ip -4 -o address | grep eth || :"), "")
         step(admin.until(first, "node", "status"))
