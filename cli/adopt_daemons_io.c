@@ -143,6 +143,19 @@ static void take_master_flags(struct asking *k, json_t *master, const json_t *fl
 	}
 }
 
+/* The gaps of a copy that has been applied stay on record, and no later run can read more. */
+static void note_copy_problems(struct asking *k, const json_t *master, const json_t *takeover)
+{
+	bool is_past = value_is(takeover, "state", "applied");
+
+	DOC_EACH (problem, value_at(takeover, "problems"))
+		adopt_remark(k->report, is_past ? ADOPT_DIFFERENT : ADOPT_UNREAD,
+			     doc_text(master, "address"),
+			     "Paddock's master %s of the Mesos leader: %s",
+			     is_past ? "took over without a complete copy" : "has no complete copy",
+			     json_is_string(problem.at) ? json_string_value(problem.at) : "");
+}
+
 static const char *take_master(void *owner, json_t *master, const struct sweep_answer *a)
 {
 	struct asking *k = owner;
@@ -151,11 +164,7 @@ static const char *take_master(void *owner, json_t *master, const struct sweep_a
 		return value_is(master, "program", "mesos") ? "/flags" : "/paddock/takeover";
 	if (asked(a, "/paddock/takeover") && value_text(a->json, "state") != NULL) {
 		json_object_set(master, "takeover", value_at(a->json, "state"));
-		DOC_EACH (problem, value_at(a->json, "problems"))
-			adopt_remark(
-				k->report, ADOPT_UNREAD, doc_text(master, "address"),
-				"Paddock's master has no complete copy of the Mesos leader: %s",
-				json_is_string(problem.at) ? json_string_value(problem.at) : "");
+		note_copy_problems(k, master, a->json);
 		return "/flags";
 	}
 	if (!asked(a, "/flags") || !json_is_object(value_at(a->json, "flags")))

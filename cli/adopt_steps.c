@@ -259,16 +259,17 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 	char *path = pk_asprintf("%s-paddock", value_text_or(old, "path", "/marathon"));
 	const json_t *roles = value_at(framework, "roles");
 
-	add_action(step, "Start Paddock's scheduler on %s:",
+	add_action(step,
+		   "Start Paddock's scheduler on %s. ADDRESS stands for the address at which it "
+		   "will listen:",
 		   old != NULL ? "a machine of that Marathon, whose settings it reads"
 			       : "any machine");
 	add_url_setting(step, report, unit, "MARATHON_MASTER=", doc_text(report, "zk.path"));
 	add_url_setting(step, report, unit, "MARATHON_ZK=", path);
 	add_setting(step, unit, "MARATHON_HTTP_PORT", SCHEDULER_PORT);
-	if (old != NULL) {
-		add_setting(step, unit, "MARATHON_HTTP_ADDRESS", "0.0.0.0");
+	add_setting(step, unit, "MARATHON_HTTP_ADDRESS", "ADDRESS");
+	if (old != NULL)
 		add_setting(step, unit, "MARATHON_AWAIT_IMPORT", "true");
-	}
 	if (*doc_text(framework, "user") != '\0')
 		add_setting(step, unit, "MARATHON_MESOS_USER", doc_text(framework, "user"));
 	if (framework != NULL && !value_is(framework, "name", "marathon"))
@@ -292,14 +293,14 @@ static void add_import(json_t *step, const json_t *old)
 			   "Check the import of %s, and correct all problems except that the old "
 			   "scheduler runs:",
 			   doc_text(old, "path"));
-		add_command(step, "paddock import %s%s --marathon=127.0.0.1:%s --dry-run", kind,
+		add_command(step, "paddock import %s%s --marathon=ADDRESS:%s --dry-run", kind,
 			    pk_buf_str(&url), SCHEDULER_PORT);
 		add_action(step, "On every machine that runs this scheduler:");
 		add_command(step, "systemctl disable --now %s", kind);
 	}
 	add_action(step,
 		   "Import %s, and point its clients to the new scheduler:", doc_text(old, "path"));
-	add_command(step, "paddock import %s%s --marathon=127.0.0.1:%s", kind, pk_buf_str(&url),
+	add_command(step, "paddock import %s%s --marathon=ADDRESS:%s", kind, pk_buf_str(&url),
 		    SCHEDULER_PORT);
 	pk_buf_release(&url);
 }

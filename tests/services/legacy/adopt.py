@@ -268,7 +268,7 @@ def a_second_run_shows_the_steps_that_are_done() -> None:
     old.stop()
     with NewScheduler("marathon", "adopted") as new:
         expect("what is left", commands(adopt(zk), "schedulers"),
-               [f"paddock import marathon {source} --marathon=127.0.0.1:8082"])
+               [f"paddock import marathon {source} --marathon=ADDRESS:8082"])
         new.run("marathon", source)
         until("the scheduler to serve", lambda: new.get("/v2/info")["frameworkId"] == old.id)
         says(paddock("adopt", zk), "Paddock has imported 1 of 1 known scheduler.", "All steps are done.")
