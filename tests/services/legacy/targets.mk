@@ -10,3 +10,9 @@ import-long-check: programs $(O)/tests/security/issue
 ## make adopt-check   paddock adopt reads a played Mesos cluster; LONG=1 adds 5,000 agents, of which 100 are silent
 adopt-check: programs
 	@$(PROVE) tests/services/legacy/adopt.py $(if $(LONG),long)
+
+.PHONY: move-check
+## make move-check MESOS=DIR   docs/moving/mesos.md moves a real Mesos cluster, and takes it back; needs root; V=1 shows all
+move-check: programs
+	@MESOS=$(abspath $(MESOS)) unshare --net --mount --pid --fork --mount-proc --kill-child \
+		bash -c 'ip link set lo up && $(PROVE) tests/services/legacy/real_move.py; exit $$?'
