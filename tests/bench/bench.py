@@ -49,13 +49,7 @@ REST_S = 30             # by then
 GAP_LOAD_S = 9          # what a fail-over may take, at most
 FILL = ["-c", 64, "-p", 16]
 SETTINGS = {"tickTime": int(os.environ.get("TICK", "2000")), "snapCount": 100000, "preAllocSize": 65536}
-FOR_SCENARIOS = ("-Xms", "-Xmx", "-XX:")    # small and quick to start: not how one would run it
 NS_TICK = os.sysconf("SC_CLK_TCK")
-
-
-def reference_at_full_speed(config_path, usual=ensemble.reference_command):
-    java, *rest = usual(config_path)
-    return [java, f"-Xmx{HEAP}", *[x for x in rest if not x.startswith(FOR_SCENARIOS)]]
 
 
 def cpu_s(servers):
@@ -337,7 +331,7 @@ def allow_many_files() -> None:
 
 def main():
     on_signals_exit()
-    ensemble.COMMANDS["reference"] = reference_at_full_speed
+    ensemble.COMMANDS["reference"] = ensemble.reference_at_full_speed(HEAP)
     rows = rows_asked()
     allow_many_files()
     results = Results()

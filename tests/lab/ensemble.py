@@ -17,6 +17,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+from typing import Callable
 
 from lab.basics import BUILD, READY_SECONDS, Missing, NeverHappened, die_with_parent, free_port, need, wait_for
 
@@ -59,6 +60,14 @@ def reference_command(config_path):
             "-XX:-UsePerfData", "-Xshare:auto", "-Djava.net.preferIPv4Stack=true",
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-Dorg.slf4j.simpleLogger.showDateTime=true",
             "-cp", ":".join(jars), "org.apache.zookeeper.server.quorum.QuorumPeerMain", config_path]
+
+
+def reference_at_full_speed(heap: str) -> Callable[[str], list[str]]:
+    """Returns the command for benchmarks: ZooKeeper with the JVM's default collector and compilers, and this heap."""
+    def command(config_path: str) -> list[str]:
+        java, *rest = reference_command(config_path)
+        return [java, f"-Xmx{heap}", *[word for word in rest if not word.startswith(("-Xms", "-Xmx", "-XX:"))]]
+    return command
 
 
 def our_command(config_path):

@@ -11,17 +11,16 @@ import shutil
 import signal
 import statistics
 import subprocess
-import time
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Iterator
 
 from lab import web
-from lab.basics import BUILD, ROOT, die_with_parent, free_port, need, on_signals_exit, wait_for
+from lab.basics import BUILD, die_with_parent, free_port, need, on_signals_exit, wait_for
+from lab.bench_page import measured_today, write_section
 from lab.scenarios import expect
 from lab.secure import SecureCluster, read
 
-BEGIN, END = "<!-- begin: make bench-gateway -->", "<!-- end: make bench-gateway -->"
 TABLE = ["| | measured | load average |", "|---|--:|--:|"]
 ROUNDS, ROUND_SECONDS, CONNECTIONS = 3, 3, 64
 BODY = "x" * 1000
@@ -176,7 +175,4 @@ if __name__ == "__main__":
         login = c.add_user("reader", "viewer")
         measure(os.environ.get("ONLY", "latency,throughput,streams").split(","))
     if "ONLY" not in os.environ:
-        page = Path(ROOT, "docs/bench.md")
-        text = page.read_text(encoding="utf-8")
-        lines = [BEGIN, "", f"Measured {time.strftime('%Y-%m-%d')} on {os.cpu_count()} cores.", "", *TABLE, "", ""]
-        page.write_text(text[:text.index(BEGIN)] + "\n".join(lines) + text[text.index(END):], encoding="utf-8")
+        write_section("bench-gateway", [measured_today(), "", *TABLE])

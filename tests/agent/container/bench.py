@@ -21,11 +21,11 @@ from typing import Callable, Iterator
 
 from agent.container.machine import CGROUP_VARIABLE, KINDS, Agent, info, processes, run_with_machine, sh, shared
 from lab.basics import ROOT, free_port
+from lab.bench_page import write_section
 from lab.framework import scalars, thousandths
 from lab.scenarios import expect
 from lab.web import Json
 
-BEGIN, END = "<!-- begin: make bench-containers -->", "<!-- end: make bench-containers -->"
 ROUNDS = int(os.environ.get("ROUNDS", "10"))
 AT_ONCE = int(os.environ.get("AT_ONCE", "100"))
 SIGNAL, COMMAND = "/run/signal", "echo >/signal/fifo"
@@ -150,9 +150,7 @@ def main() -> int:
         print(line, flush=True)
         text += line + "\n"
     if not {"ROUNDS", "AT_ONCE"} & set(os.environ):
-        path = Path(ROOT, "docs/bench.md")
-        page = path.read_text()
-        path.write_text(f"{page[:page.index(BEGIN)]}{BEGIN}\n\n{text}\n{page[page.index(END):]}")
+        write_section("bench-containers", text.splitlines())
     return 0
 
 

@@ -11,15 +11,14 @@ import statistics
 import sys
 import time
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Callable, Optional
 
-from lab.basics import BUILD, ROOT, on_signals_exit
+from lab.basics import BUILD, on_signals_exit
+from lab.bench_page import write_section
 from lab.cluster import Cluster
 from lab.namespaces import own_network
 from side import Side, optimisation_of
 
-BEGIN, END = "<!-- begin: make bench-mesos -->", "<!-- end: make bench-mesos -->"
 ROUNDS = 3
 STATE_TASKS = 1000
 
@@ -120,10 +119,7 @@ def main() -> None:
                     lines.append(line_of(row, measure(row, sides, rounds)))
                     print(lines[-1], flush=True)
     if level and rows == ROWS and rounds == ROUNDS:
-        page = Path(ROOT, "docs/bench.md")
-        text = page.read_text(encoding="utf-8")
-        page.write_text(text[:text.index(BEGIN)] + "\n".join([BEGIN, "", *lines, "", ""]) + text[text.index(END):],
-                        encoding="utf-8")
+        write_section("bench-mesos", lines)
 
 
 if __name__ == "__main__":

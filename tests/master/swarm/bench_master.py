@@ -14,14 +14,14 @@ import time
 from typing import Any, Callable, Iterator
 
 from lab import web
-from lab.basics import BUILD, ROOT, on_signals_exit, wait_for
+from lab.basics import BUILD, on_signals_exit, wait_for
+from lab.bench_page import measured_today, write_section
 from lab.cluster import Cluster
 from lab.collector import OTLP, Sink
 from lab.daemon import Daemon
 from lab.scenarios import Broken, expect
 from secured import SecuredCluster
 
-BEGIN, END = "<!-- begin: make bench-master -->", "<!-- end: make bench-master -->"
 PERCENT = int(os.environ.get("PERCENT", "100"))
 SECURE = os.environ.get("SECURE", "0") not in ("", "0")
 TRACE = os.environ.get("TRACE", "0") not in ("", "0")
@@ -147,15 +147,6 @@ def size() -> Iterator[Row]:
         yield fail_over(cluster, 10 * agents)
 
 
-def write_page(table: str) -> None:
-    path = os.path.join(ROOT, "docs", "bench.md")
-    with open(path, encoding="utf-8") as f:
-        page = f.read()
-    page = f"{page[:page.index(BEGIN)]}{BEGIN}\n\n{table}\n\n{page[page.index(END):]}"
-    with open(path, "w", encoding="utf-8") as f:
-        f.write(page)
-
-
 def busy_seconds() -> float:
     """CPU time of the machine, less that of this program and its ended children."""
     with open("/proc/stat", encoding="ascii") as f:
@@ -170,7 +161,7 @@ def main() -> int:
     parts: list[Callable[[], Iterator[Row]]] = [launch, churn, offer, allocation, failover, size]
     only = [name for name in os.environ.get("ONLY", "").split(",") if name]
     cores = os.cpu_count() or 1
-    lines = [f"Measured {time.strftime('%Y-%m-%d')} on {cores} cores.", "",
+    lines = [measured_today(), "",
              "| | measured | machine used by others |", "|---|--:|--:|"]
     for part in (p for p in parts if not only or p.__name__ in only):
         print(f"{part.__name__} ...", flush=True)
@@ -185,7 +176,7 @@ def main() -> int:
     if sink:
         print(f"The collector got {sum(map(len, sink.bodies[OTLP])):,} bytes in {len(sink.bodies[OTLP])} batches.")
     if not only and PERCENT == 100 and not SECURE and not TRACE:
-        write_page("\n".join(lines))
+        write_section("bench-master", lines)
     return 0
 
 

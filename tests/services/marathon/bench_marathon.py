@@ -4,20 +4,19 @@ Writes its table into docs/bench.md. PERCENT=10 runs a tenth of the sizes, and o
 """
 import contextlib
 import os
-import pathlib
 import statistics
 import time
 from typing import Iterator
 
 from lab import web
-from lab.basics import ROOT, on_signals_exit, wait_for
+from lab.basics import on_signals_exit, wait_for
+from lab.bench_page import measured_today, write_section
 from lab.cluster import Cluster
 from lab.daemon import Daemon
 from lab.marathon import Marathon
 from lab.scenarios import expect
 from master.swarm.bench_master import PATIENCE_SECONDS, PERCENT, cpu_seconds, rss_mib, scaled
 
-BEGIN, END = "<!-- begin: make bench-marathon -->", "<!-- end: make bench-marathon -->"
 APPS_PER_REQUEST = 2000
 TABLE = ["| | measured (the scheduler's CPU) | load average |", "|---|--:|--:|"]
 
@@ -115,10 +114,7 @@ def main() -> None:
     with Cluster(agents=0) as cluster:
         most_apps(cluster)
     if PERCENT == 100:
-        page = pathlib.Path(ROOT, "docs/bench.md")
-        text = page.read_text(encoding="utf-8")
-        lines = [BEGIN, "", f"Measured {time.strftime('%Y-%m-%d')} on {os.cpu_count()} cores.", "", *TABLE, "", ""]
-        page.write_text(text[:text.index(BEGIN)] + "\n".join(lines) + text[text.index(END):], encoding="utf-8")
+        write_section("bench-marathon", [measured_today(), "", *TABLE])
 
 
 if __name__ == "__main__":

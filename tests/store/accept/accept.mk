@@ -34,6 +34,11 @@ bench-large: $(PROGRAMS)
 bench-guard: $(PROGRAMS)
 	@$(PROVE) tests/bench/guard.py
 
+## make bench-profile   where the store's servers spend their CPU time, into docs/bench.md; needs perf
+.PHONY: bench-profile
+bench-profile: $(PROGRAMS)
+	@$(PROVE) tests/bench/cpu_profile.py
+
 # A few rows of these in a moment. ROWS=create,get SHAPES=1x1,64x16 TIME=1s ROUNDS=3
 .PHONY: bench-quick
 bench-quick: $(PROGRAMS)

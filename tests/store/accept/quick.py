@@ -21,12 +21,6 @@ WARM = os.environ.get("WARM", "500ms")
 ROUNDS = int(os.environ.get("ROUNDS", "1"))
 SERVERS = int(os.environ.get("SERVERS", "3"))
 KINDS = ["ours", "reference"]
-FOR_SCENARIOS = ("-Xms", "-Xmx", "-XX:")    # small and quick to start: not how one would run it
-
-
-def reference_at_full_speed(config_path, usual=ensemble.reference_command):
-    java, *rest = usual(config_path)
-    return [java, "-Xmx2g", *[x for x in rest if not x.startswith(FOR_SCENARIOS)]]
 
 
 def measure(running, row, shape):
@@ -44,7 +38,7 @@ def measure(running, row, shape):
 
 def main():
     on_signals_exit()
-    ensemble.COMMANDS["reference"] = reference_at_full_speed
+    ensemble.COMMANDS["reference"] = ensemble.reference_at_full_speed("2g")
     settings = {"tickTime": 2000, "snapCount": 100000, "preAllocSize": 65536}
     with Ensemble("ours", SERVERS, settings) as ours, Ensemble("reference", SERVERS, settings) as reference:
         running = {"ours": ours.start(), "reference": reference.start()}

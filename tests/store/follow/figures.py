@@ -17,22 +17,22 @@ import time
 from typing import Iterator
 
 from lab import control, load, wire
-from lab.basics import BUILD, ROOT, die_with_parent
+from lab.basics import BUILD, die_with_parent
+from lab.bench_page import measured_today, write_section
 from lab.control import ask, hand_over, until
-from lab.ensemble import COMMANDS, Ensemble, reference_command
+from lab.ensemble import COMMANDS, Ensemble, reference_at_full_speed
 from lab.scenarios import expect, run, scenario
 from users import Session, create
 
 SIZES = {"NODES": 1_000_000, "SESSIONS": 1000, "ROUNDS": 100}
 NODES, SESSIONS, ROUNDS = (int(os.environ.get(k, v)) for k, v in SIZES.items())
-PAGE = f"{ROOT}/docs/bench.md"
-BEGIN, END = "<!-- begin: make bench-migrate -->", "<!-- end: make bench-migrate -->"
-SETTINGS = {"tickTime": 2000, "maxSessionTimeout": 120000, "snapCount": 10_000_000}
+SETTINGS = {"tickTime": 2000, "maxSessionTimeout": 120000, "snapCount": 10_000_000, "initLimit": 100}
+ZOOKEEPER_START_S = 600     # each server loads the tree and writes it again, and all share this machine
 LOAD_S = 5
 ROLLBACKS = 10
 DIRS = 256
 FORTH, BACK = "advance --phase=6 --confirm", "rollback --to-phase=1"
-COMMANDS["reference"] = lambda config: [word.replace("-Xmx512m", "-Xmx1g") for word in reference_command(config)]
+COMMANDS["reference"] = reference_at_full_speed("2g")
 
 
 table: list[str] = []
@@ -174,7 +174,8 @@ def zookeeper() -> None:
             say("`export` of its tree, from one store", export.cost())
         for server in a.servers:
             shutil.copytree(f"{folder}/data", f"{server.folder}/data", dirs_exist_ok=True)
-        a.start()
+            server.start()
+        a.wait_ready(ZOOKEEPER_START_S)
         load.bench(a, "set", "-n", 100, "--keys", 10)       # an ensemble without a transaction sends no snapshot
         with timed("its leader sends the snapshot to nowhere"):
             drain_snapshot(a)
@@ -213,17 +214,8 @@ def stores() -> None:
         say("`compare`: a get and a getACL of each, from both", Command(folder, compare).cost(), "as fast as they read")
 
 
-def write_page() -> None:
-    with open(PAGE, encoding="utf-8") as f:
-        page = f.read()
-    lines = [BEGIN, "", f"| on {os.cpu_count()} cores | measured |", "|---|---|", *table, ""]
-    with open(PAGE, "w", encoding="utf-8") as f:
-        f.write(page[:page.index(BEGIN)] + "\n".join([*lines, page[page.index(END):]]))
-    print("bench-migrate: docs/bench.md is written")
-
-
 resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
 status = run("bench-migrate")
 if status == 0 and not any(os.environ.get(name) for name in [*SIZES, "ONLY"]):
-    write_page()
+    write_section("bench-migrate", [measured_today(), "", "| | measured |", "|---|---|", *table])
 sys.exit(status)
