@@ -51,6 +51,20 @@ static bool check_flags(struct api_call *c)
 	return true;
 }
 
+/* Only a deployment or an import can be tried. Any other change would really be made, so it is refused. */
+static bool check_dry_run(struct api_call *c, const struct api_route *route)
+{
+	bool scales = strstr(route->query, "scale") != NULL && api_flag(c, "scale", false);
+
+	if (!api_flag(c, "dryRun", false) || strcmp(route->method, "GET") == 0 ||
+	    strstr(route->query, "dryRun") != NULL || scales)
+		return true;
+	rest_error(c->reply, 400,
+		   "This request has no dry run, so nothing was done. To carry it out, leave out "
+		   "dryRun.");
+	return false;
+}
+
 static unsigned embed_of(const char *text)
 {
 	static const struct {
@@ -345,8 +359,8 @@ static void run(struct api_call *c, const struct api_route *route, const struct 
 		import_plan_drop(c->m);
 	edit_init(&c->edit, c->m);
 	c->edit.caller = c->caller;
-	if (check_flags(c) && find_subject(c, route) && api_is_current(c, route) &&
-	    (route->body == NULL || read_body(c)))
+	if (check_flags(c) && check_dry_run(c, route) && find_subject(c, route) &&
+	    api_is_current(c, route) && (route->body == NULL || read_body(c)))
 		route->handler(c);
 	if (c->deployment != NULL)
 		pk_buf_printf(&c->reply->fields, "Marathon-Deployment-Id: %s\n",
