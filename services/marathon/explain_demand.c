@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "marathon/launch.h"
+#include "marathon/quotas.h"
 #include "marathon/volumes.h"
 
 #define BIT(refusal) (1u << (refusal))
@@ -303,14 +304,17 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 {
 	int64_t delay_ms = d->service->launch_at - m->now_ms;
 	bool lacks_volume = volumes_holder(m, d->spec, NULL) != NULL;
+	bool wants_offers = m->subscribed && delay_ms <= 0 && m->tokens > 0 &&
+			    d->missing_secret == NULL && !lacks_volume;
 	struct telling t = { .d = d, .out = out };
 
+	if (wants_offers && quotas_explain(m, d, out))
+		return;
 	for (size_t k = 0; k < d->last_count; k++) {
 		t.refused += d->last[k].verdict.refusals != 0;
 		t.candidates += is_candidate(&d->last[k]);
 	}
-	if (m->subscribed && delay_ms <= 0 && m->tokens > 0 && t.refused > 0 &&
-	    d->missing_secret == NULL && !lacks_volume) {
+	if (wants_offers && t.refused > 0) {
 		tell_shortages(&t);
 		for (size_t k = 0; k < d->last_count; k++)
 			if (d->last[k].verdict.refusals != 0 && !is_candidate(&d->last[k]))

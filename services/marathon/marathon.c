@@ -10,6 +10,7 @@
 #include "marathon/measures.h"
 #include "marathon/move.h"
 #include "marathon/network.h"
+#include "marathon/quotas.h"
 #include "marathon/secrets.h"
 #include "marathon/timeline.h"
 #include "mesosproto/drain.h"
@@ -102,6 +103,7 @@ void marathon_free(struct marathon *m)
 	json_decref(m->roles);
 	json_decref(m->offering);
 	json_decref(m->moves.notices);
+	json_decref(m->quotas.roles);
 	json_decref(m->region);
 	pk_metrics_free(m->metrics);
 	free(m->measures);
@@ -167,6 +169,7 @@ int64_t marathon_step(struct marathon *m)
 	record_remove_expired(m);
 	int64_t next_ms = least(offers_step(m), alarms_next_ms(&m->alarms));
 	next_ms = least(next_ms, ask_step(m));
+	next_ms = least(next_ms, quotas_step(m));
 	if (m->advances == ADVANCES_MAX)
 		next_ms = m->now_ms + 1;
 	m->advances = 0;
@@ -250,7 +253,8 @@ void marathon_disconnected(struct marathon *m)
 void marathon_master_answer(struct marathon *m, const char *target, const json_t *answer,
 			    const char *error)
 {
-	if (!requests_take_answer(m->requests, target, answer))
+	if (!requests_take_answer(m->requests, target, answer) &&
+	    !quotas_take_answer(m, target, answer))
 		autoscale_take_usage(m, target, answer, error);
 	if (error != NULL)
 		marathon_note(m, PK_LOG_DEBUG, "master.read", "target=%s error=\"%s\"", target,

@@ -286,6 +286,11 @@ struct marathon {
 		struct alarm review;
 	} moves;
 
+	struct {
+		json_t *roles; /* quotas.h: the master's roles that have a limit, or NULL */
+		int64_t review_at;
+	} quotas;
+
 	struct autoscaling *autoscaling;
 	struct balancer balancers[MARATHON_BALANCERS_MAX];
 	struct alarm balancers_overdue;

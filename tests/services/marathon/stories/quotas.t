@@ -1,0 +1,18 @@
+# An app that its role's quota holds back is told so, although the offers only look too small.
+document /roles {"roles": [{"name": "q", "quota": {"limit": {"cpus": 10}, "consumed": {"cpus": 2}}},
+  {"name": "free", "quota": {"limit": {}}}]}
+POST /v2/apps {"id": "w", "cmd": "x", "cpus": 9, "role": "q"} -> 201
+wait 2
+GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation":
+  "The quota of the role 'q' limits cpus to 10. The role uses 2, and an instance needs 9."}}]}
+
+# A quota with room for the instance is not blamed.
+document /roles {"roles": [{"name": "q", "quota": {"limit": {"cpus": 11}, "consumed": {"cpus": 2}}},
+  {"name": "kept", "quota": {"limit": {"cpus": 9}, "consumed": {"cpus": 9}}, "reserved": {"cpus": 9}}]}
+wait 7
+GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation": "~No agent has 9 free cores"}}]}
+
+# Nor is one that a reservation fills, for the instance may run there.
+PUT /v2/apps/w?force=true {"role": "kept"} -> 200
+wait 7
+GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation": "~No agent has 9 free cores"}}]}
