@@ -10,7 +10,7 @@ struct autoscaler {
 	struct scaling_window window;
 	json_t *means; /* measure -> its last mean for each instance */
 	json_t *steps;
-	json_t *status; /* a sentence */
+	json_t *status; /* a sentence; NULL if the last round was held */
 };
 
 struct autoscaling {
@@ -156,13 +156,12 @@ static const char *why_held(const struct service *s)
 
 static void decide(struct marathon *m, struct autoscaler *a)
 {
-	const char *held = why_held(a->service);
 	int size = a->service->wanted->instances;
 
 	json_object_clear(a->means);
-	if (held != NULL) {
+	if (why_held(a->service) != NULL) {
 		a->window = (struct scaling_window){ 0 };
-		set_status(a, json_string(held));
+		set_status(a, NULL);
 		return;
 	}
 	struct finding found = measure_all(m, a);
@@ -305,11 +304,21 @@ void autoscale_recover_steps(struct service *s, const json_t *steps)
 	json_array_extend(s->autoscaler->steps, (json_t *)steps);
 }
 
+/* Returns owned. The reason for a hold is not stored, because it can end between two rounds. */
+static json_t *status_of(const struct autoscaler *a)
+{
+	const char *held = why_held(a->service);
+
+	if (a->status != NULL)
+		return json_incref(a->status);
+	return json_string(held != NULL ? held : "Autoscaling goes on with the next figures.");
+}
+
 json_t *autoscale_view(const struct service *s)
 {
 	const struct autoscaler *a = s->autoscaler;
 
-	return json_pack("{ss si sO sO sO* sO}", "id", s->id, "instances", s->wanted->instances,
-			 "autoscale", s->wanted->autoscale, "means", a->means, "status", a->status,
-			 "steps", a->steps);
+	return json_pack("{ss si sO sO so sO}", "id", s->id, "instances", s->wanted->instances,
+			 "autoscale", s->wanted->autoscale, "means", a->means, "status",
+			 status_of(a), "steps", a->steps);
 }

@@ -43,6 +43,11 @@ as alice admin:/
 PUT /v2/apps/a {"instances": 0} -> 200
 wait 20
 GET /v2/autoscale/a -> 200 {"instances": 0, "status": "~suspended"}
+# The reason for a hold ends with the hold, before the next round.
+PUT /v2/apps/a {"instances": 6} -> 200
+GET /v2/autoscale/a -> 200 {"status": "~waits until the deployment has ended"}
+wait 1
+GET /v2/autoscale/a -> 200 {"status": "Autoscaling goes on with the next figures."}
 PUT /v2/apps/a {"autoscale": {}, "instances": 1} -> 200
 GET /v2/apps/a -> 200 {"app": {"instances": 1, "autoscale": null}}
 GET /v2/autoscale/a -> 404 {"message": "~not autoscaled"}
