@@ -239,6 +239,26 @@ static int show_report(struct remote *r, const json_t *report)
 	return exits[h.verdict];
 }
 
+/* A user with a role for some groups sees their troubles, but gets no verdict on the cluster. */
+static int show_own_troubles(struct remote *r)
+{
+	struct pk_err refusal = r->err;
+	json_auto_t *troubles = troubles_from_gateway(r);
+
+	if (r->status != 200) {
+		r->err = refusal;
+		return PK_EAUTH;
+	}
+	if (r->cli->set.json)
+		doc_print_line(json_pack("{s:O*}", "troubles", value_at(troubles, "troubles")));
+	else if (value_int(troubles, "count") + (int64_t)value_count(troubles, "pending") == 0)
+		cli_say("nothing in your groups needs a look");
+	else
+		troubles_print(r->cli, troubles);
+	return pk_err_set(&r->err, PK_EAUTH, "the cluster's daemons are not shown: %s",
+			  refusal.text);
+}
+
 /* Returns whether nothing names the store's servers, and there is no local cluster. */
 static bool names_nothing(const struct cli *cli)
 {
@@ -267,6 +287,8 @@ static int status_by_gateway(struct remote *r)
 	if (rc <= 0)
 		return rc < 0 ? rc : NO_GATEWAY;
 	rc = report_fetch(r, &report);
+	if (rc == PK_EAUTH && r->status == 403)
+		return show_own_troubles(r);
 	return rc == 0 ? show_report(r, report) : rc;
 }
 
