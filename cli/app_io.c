@@ -162,11 +162,56 @@ static void print_autoscaling(struct remote *r, const char *id)
 	free(target);
 }
 
+/* Returns owned: the deployment that changes the app, or NULL if there is none or the scheduler cannot show it. */
+static json_t *deployment_of(struct remote *r, const json_t *app)
+{
+	const char *id = value_text(doc_last(value_at(app, "deployments")), "id");
+	json_t *deployment = NULL;
+
+	if (id == NULL)
+		return NULL;
+	char *target = app_target("deployments", id, "");
+	pk_ignore(remote_scheduler(r, &(struct request){ .target = target }, &deployment),
+		  "Marathon has no such route");
+	free(target);
+	return deployment;
+}
+
+static void print_waiting(struct remote *r, const json_t *app)
+{
+	json_auto_t *deployment = deployment_of(r, app);
+	json_auto_t *queue = NULL;
+	const char *progress = doc_text(deployment, "explanation");
+	struct pk_buf why = PK_BUF_INIT;
+
+	if (*progress != '\0')
+		cli_say("deployment: %s", progress);
+	if (remote_scheduler(r, &(struct request){ .target = APP_QUEUE }, &queue) != 0)
+		return;
+	const json_t *entry = doc_find(value_at(queue, "queue"), "app.id", doc_text(app, "id"));
+	const char *reason = doc_text(entry, "processedOffersSummary.explanation");
+
+	if (*reason == '\0' || strstr(progress, reason) == NULL)
+		app_explain_wait(entry, &why);
+	if (why.len > 0)
+		cli_say("%s", pk_buf_str(&why));
+	pk_buf_release(&why);
+}
+
+/* A task that was refused or dropped before its start has no output. */
+static void print_failure(const json_t *failure)
+{
+	bool has_output = !value_is(failure, "state", "TASK_ERROR") &&
+			  !value_is(failure, "state", "TASK_DROPPED");
+
+	cli_say("last failure at %s: %s%s%s", doc_text(failure, "timestamp"),
+		doc_text(failure, "message"), has_output ? "; see paddock logs " : "",
+		has_output ? doc_text(failure, "taskId") : "");
+}
+
 static void print_app(struct remote *r, const json_t *app)
 {
 	struct table t = table_new(APP_HEADINGS);
-	struct pk_buf why = PK_BUF_INIT;
-	json_t *queue = NULL;
 
 	add_app(&t, app);
 	table_print(&t, "");
@@ -174,18 +219,9 @@ static void print_app(struct remote *r, const json_t *app)
 	print_instances(value_at(app, "tasks"));
 	if (value_at(app, "autoscale") != NULL)
 		print_autoscaling(r, doc_text(app, "id"));
-	if (remote_scheduler(r, &(struct request){ .target = APP_QUEUE }, &queue) == 0)
-		app_explain_wait(doc_find(value_at(queue, "queue"), "app.id", doc_text(app, "id")),
-				 &why);
-	if (why.len > 0)
-		cli_say("%s", pk_buf_str(&why));
+	print_waiting(r, app);
 	if (value_at(app, "lastTaskFailure") != NULL)
-		cli_say("last failure at %s: %s; see paddock logs %s",
-			doc_text(app, "lastTaskFailure.timestamp"),
-			doc_text(app, "lastTaskFailure.message"),
-			doc_text(app, "lastTaskFailure.taskId"));
-	pk_buf_release(&why);
-	json_decref(queue);
+		print_failure(value_at(app, "lastTaskFailure"));
 }
 
 int cmd_app_show(struct remote *r)
