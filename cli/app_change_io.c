@@ -136,6 +136,33 @@ struct change {
 	const char *subject, *done; /* "/web", "is scaled" */
 };
 
+static const char *kind_of(const json_t *definition)
+{
+	if (value_at(definition, "containers") != NULL)
+		return "pods";
+	if (value_at(definition, "apps") != NULL || value_at(definition, "groups") != NULL ||
+	    value_at(definition, "enforceRole") != NULL)
+		return "groups";
+	return "apps";
+}
+
+/* A group's lists replace those that it had, which removes every member that they leave out. */
+static void note_removals(struct remote *r, const char *id)
+{
+	json_auto_t *deployment = NULL;
+
+	pk_ignore(read_deployment(r, id, &deployment), "the change is made all the same");
+	DOC_EACH (step, value_at(deployment, "steps")) {
+		DOC_EACH (action, value_at(step.at, "actions")) {
+			if (value_is(action.at, "action", "StopApplication") ||
+			    value_is(action.at, "action", "StopPod"))
+				cli_note("removing %s%s, which the group's new definition does not "
+					 "list",
+					 doc_text(action.at, "app"), doc_text(action.at, "pod"));
+		}
+	}
+}
+
 static int send_change(struct remote *r, struct change c)
 {
 	struct request request = { .method = c.method, .target = c.target, .json = c.body };
@@ -149,6 +176,8 @@ static int send_change(struct remote *r, struct change c)
 			&r->err, PK_ESTATE,
 			"%s is being deployed: wait, or replace that deployment with --force",
 			c.subject);
+	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
+		note_removals(r, id);
 	if (rc == 0)
 		rc = app_follow(r, id, c.subject, c.done, NULL, NULL);
 	free(id);
@@ -183,15 +212,6 @@ static int change_app(struct remote *r, const char *method, const char *rest, js
 }
 
 /* ---- the commands ---- */
-
-static const char *kind_of(const json_t *definition)
-{
-	if (value_at(definition, "containers") != NULL)
-		return "pods";
-	if (value_at(definition, "apps") != NULL || value_at(definition, "groups") != NULL)
-		return "groups";
-	return "apps";
-}
 
 int app_deploy(struct remote *r, json_t *definition, const char *done)
 {
