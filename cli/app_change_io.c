@@ -71,7 +71,8 @@ static void show_progress(struct progress *p, const json_t *deployment, int64_t 
 		     (int)value_int(deployment, "progress.old"));
 }
 
-static int report(struct remote *r, const json_t *deployment, const char *subject, const char *done)
+static int report(struct remote *r, const json_t *deployment, const char *subject, const char *done,
+		  bool is_done)
 {
 	const char *why = doc_text(deployment, "explanation");
 
@@ -79,7 +80,7 @@ static int report(struct remote *r, const json_t *deployment, const char *subjec
 		doc_print(deployment);
 	if (value_is(deployment, "state", "failed"))
 		return pk_err_set(&r->err, PK_ESTATE, "the deployment failed: %s", why);
-	if (value_is(deployment, "state", "running"))
+	if (value_is(deployment, "state", "running") && !is_done)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "not done in time; it goes on until paddock app rollback. %s",
 				  why);
@@ -121,8 +122,8 @@ int app_follow(struct remote *r, const char *id, const char *subject, const char
 		local_pause(r->loop, POLL_MS);
 	}
 	cli_progress_end();
-	if (rc == 0)
-		rc = report(r, deployment, subject, done);
+	if (rc == 0 || rc == APP_WATCH_DONE)
+		rc = report(r, deployment, subject, done, rc == APP_WATCH_DONE);
 	json_decref(deployment);
 	return rc;
 }
@@ -163,7 +164,8 @@ static void note_removals(struct remote *r, const char *id)
 	}
 }
 
-static int send_change(struct remote *r, struct change c)
+/* `watch` may be NULL. Its owner is the id of the deployment. */
+static int send_watched(struct remote *r, struct change c, app_watch_f *watch)
 {
 	struct request request = { .method = c.method, .target = c.target, .json = c.body };
 	json_t *answer = NULL;
@@ -179,12 +181,17 @@ static int send_change(struct remote *r, struct change c)
 	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
 		note_removals(r, id);
 	if (rc == 0)
-		rc = app_follow(r, id, c.subject, c.done, NULL, NULL);
+		rc = app_follow(r, id, c.subject, c.done, watch, id);
 	free(id);
 	free(c.target);
 	json_decref(c.body);
 	json_decref(answer);
 	return rc;
+}
+
+static int send_change(struct remote *r, struct change c)
+{
+	return send_watched(r, c, NULL);
 }
 
 static char *change_target(const struct remote *r, const char *kind, const char *id,
@@ -269,6 +276,15 @@ int cmd_app_restart(struct remote *r)
 	return rc == 0 ? app_restart(r, r->cli->args.items[0]) : rc;
 }
 
+/* Stops are a deployment's first step. Any later step belongs to the deployments that the removal has replaced. */
+static int watch_removal(struct remote *r, void *id)
+{
+	json_auto_t *deployment = NULL;
+	int rc = read_deployment(r, id, &deployment);
+
+	return rc == 0 && value_int(deployment, "currentStep") > 1 ? APP_WATCH_DONE : rc;
+}
+
 int cmd_app_rm(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
@@ -280,8 +296,10 @@ int cmd_app_rm(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL, "the name is empty");
 	if (rc != 0)
 		return rc;
-	return send_change(r, (struct change){ "DELETE", app_target(kind, id, "?force=true"), NULL,
-					       id, "is removed" });
+	return send_watched(r,
+			    (struct change){ "DELETE", app_target(kind, id, "?force=true"), NULL,
+					     id, "is removed" },
+			    watch_removal);
 }
 
 /* A stored version without what scaling and restarting change. *definition is owned. */

@@ -17,7 +17,8 @@ PK_CHECKED int app_get(struct remote *r, const char *id, const char *rest, json_
 PK_CHECKED int app_restart(struct remote *r, const char *id);
 PK_CHECKED int app_deploy(struct remote *r, json_t *definition, const char *done);
 /* Follows the deployment `id` as --wait and --no-wait say. `watch` may be NULL; it is called about twice a second,
- * and its failure ends the wait. */
+ * and ends the wait by a failure, or by APP_WATCH_DONE when the rest of the deployment does not matter. */
+#define APP_WATCH_DONE 1
 typedef int app_watch_f(struct remote *r, void *owner);
 PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
 			  app_watch_f *watch, void *owner);
