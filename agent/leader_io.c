@@ -175,6 +175,21 @@ static void answer_challenge(struct leader *l, const char *from, struct pk_bytes
 	pk_arena_release(&a);
 }
 
+/* Logs why the master gave up an exchange, such as a time-out. It has not judged the credential. */
+static void log_login_error(const struct leader *l, const char *name, struct pk_bytes body)
+{
+	struct pk_arena a = { .limit = STEP_BYTES_MAX };
+	const Mesos__Internal__AuthenticationErrorMessage *m = message_decode(
+		&mesos__internal__authentication_error_message__descriptor, body, &a, NULL);
+
+	LOG_ERROR("agent.login",
+		  "principal=%s answer=%s error=\"%.200s\" note=\"the master did not finish the "
+		  "login, and the agent tries again\"",
+		  l->credentials.all->principal, name,
+		  m != NULL && m->error != NULL ? m->error : "");
+	pk_arena_release(&a);
+}
+
 bool leader_message(struct leader *l, const char *from, const char *to, const char *name,
 		    struct pk_bytes body)
 {
@@ -191,6 +206,8 @@ bool leader_message(struct leader *l, const char *from, const char *to, const ch
 		answer_challenge(l, from, body);
 	} else if (strcmp(name, "mesos.internal.AuthenticationCompletedMessage") == 0) {
 		agent_logged_in(server_core(l->server));
+	} else if (strcmp(name, "mesos.internal.AuthenticationErrorMessage") == 0) {
+		log_login_error(l, name, body);
 	} else {
 		LOG_ERROR("agent.login",
 			  "principal=%s answer=%s note=\"the master refused authentication: "

@@ -344,6 +344,9 @@ static void lose(struct master *m, struct agent *g, enum agent_state state, stru
 
 void agent_mark_unreachable(struct master *m, struct agent *g, const char *why)
 {
+	/* TCP retries a dead machine for minutes, and messages to its replacement would wait too. */
+	if (g->connected && m->out.disconnect != NULL)
+		m->out.disconnect(m->out.owner, g->pid);
 	lose(m, g, AGENT_UNREACHABLE,
 	     (struct verdict){ STATE(UNREACHABLE), REASON(AGENT_REMOVED), why });
 	agent_save(m, g);

@@ -49,6 +49,14 @@ static void on_send(void *owner, const char *to, const char *from, const Protobu
 	links_send(((struct master_server *)owner)->links, to, from, m);
 }
 
+static void on_disconnect(void *owner, const char *pid)
+{
+	struct master_server *s = owner;
+
+	links_drop_address(s->links, pid);
+	authenticator_forget(s->authenticator, pid);
+}
+
 static void on_changed(void *owner, const Mesos__Master__Event *e)
 {
 	subscribers_publish(((struct master_server *)owner)->subscribers, e);
@@ -299,6 +307,7 @@ struct master *leader_core_new(struct master_server *s)
 		.when_done = leader_when_durable,
 		.random_bytes = random_bytes,
 		.note = program_note,
+		.disconnect = on_disconnect,
 		.changed = on_changed,
 		.allows = on_allows,
 		.principal_of = on_principal_of,

@@ -46,6 +46,8 @@ struct master_owner {
 
 	/* The remaining callbacks may be NULL. */
 
+	/* Closes the connection to the address of `pid`. No master_link_lost follows. */
+	void (*disconnect)(void *owner, const char *pid);
 	/* Publishes an event of the operator API, while master_watch is on. */
 	void (*changed)(void *owner, const Mesos__Master__Event *e);
 	/*

@@ -269,3 +269,11 @@ void links_drop(struct links *l, const char *pid)
 	if (k->peers == NULL)
 		link_close(l, k);
 }
+
+void links_drop_address(struct links *l, const char *pid)
+{
+	struct link *k = link_find(l, pid);
+
+	if (k != NULL)
+		link_close(l, k);
+}

@@ -27,5 +27,8 @@ void links_allow_plain(struct links *l, bool allowed);
 void links_send(struct links *l, const char *to, const char *from, const ProtobufCMessage *m);
 /* Forgets the process. The connection ends, after what was sent, when no other process uses it. */
 void links_drop(struct links *l, const char *pid);
+/* Forgets every process at the address of `pid`, without a call of `lost`. The connection ends after
+ * what was sent, and the next message dials again. */
+void links_drop_address(struct links *l, const char *pid);
 
 #endif

@@ -129,10 +129,17 @@ static inline void on_note(void *owner, int level, const char *event, const char
 
 static inline void story_failover(struct story *s)
 {
-	struct master_owner o = { s,           on_event,       on_end_stream,     on_send,
-				  pending_put, pending_remove, pending_when_done, on_random,
-				  on_note,     on_changed,     on_allows,         NULL,
-				  NULL };
+	struct master_owner o = { .owner = s,
+				  .event = on_event,
+				  .end_stream = on_end_stream,
+				  .send = on_send,
+				  .put = pending_put,
+				  .remove = pending_remove,
+				  .when_done = pending_when_done,
+				  .random_bytes = on_random,
+				  .note = on_note,
+				  .changed = on_changed,
+				  .allows = on_allows };
 	struct master_config cfg = s->cfg;
 	char id[16];
 
