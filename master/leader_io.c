@@ -74,7 +74,8 @@ static bool on_allows(void *owner, const char *action, const char *principal, co
 	PK_ASSERT(known != ACL_ACTIONS);
 	if (acls_allow(s->api.acls, known, principal, object))
 		return true;
-	audit_write(principal, &unknown, action, 403, object);
+	if (!s->input_is_audited)
+		audit_write(principal, &unknown, action, 403, object);
 	return false;
 }
 

@@ -59,9 +59,11 @@ void operator_change(struct master_server *s, const struct request *q,
 {
 	struct pk_buf detail = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
-	unsigned status = master_operate(leader_core_for(s, q->caller, q->peer), call, q->principal,
-					 &err);
+	struct master *core = leader_core_for(s, q->caller, q->peer);
 
+	s->input_is_audited = true;
+	unsigned status = master_operate(core, call, q->principal, &err);
+	s->input_is_audited = false;
 	message_to_json(call, &(struct pk_json){ .out = &detail }, NULL);
 	audit_write(q->principal, q->peer,
 		    message_enum_name(&mesos__master__call__type__descriptor, call->type), status,

@@ -32,6 +32,7 @@ struct master_server {
 	struct net_http *http;
 	struct auth *auth;           /* NULL without --security_dir */
 	struct net_addr caller_peer; /* of the core's present input */
+	bool input_is_audited;       /* its handler writes the audit line of an ACL's refusal */
 	struct mesos_api api;
 	struct net_pages *pages; /* our own pages, unless there is `webui` */
 	struct webui *webui;     /* the pages of --webui_dir */
