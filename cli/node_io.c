@@ -151,11 +151,13 @@ bool node_wait_on(struct remote *r, int64_t deadline_ms)
 
 static void add_row(struct table *t, const json_t *status)
 {
-	static const char *const paths[] = { "name",  "address",      "role",
-					     "store", "slot.version", "slot.state" };
+	static const char *const paths[] = { "name", "address", "role", "store" };
 
 	for (size_t i = 0; i < PK_COUNT(paths); i++)
 		table_text(t, doc_text(status, paths[i]));
+	/* Only an appliance has slots. */
+	table_text(t, value_text_or(status, "slot.version", doc_text(status, "version")));
+	table_text(t, doc_text(status, "slot.state"));
 	table_text(t, value_flag(status, "healthy") ? "healthy" : doc_text(status, "problem"));
 }
 
