@@ -142,7 +142,8 @@ static int subscribe(struct nftables *n, struct pk_err *err)
 	n->events = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (n->events == NULL ||
 	    mnl_socket_bind(n->events, 1u << (NFNLGRP_NFTABLES - 1), MNL_SOCKET_AUTOPID) != 0)
-		return pk_err_sys(err, errno, "cannot follow nftables, which needs root");
+		return pk_err_sys(err, errno,
+				  "cannot follow nftables, which needs root with CAP_NET_ADMIN");
 	int fd = mnl_socket_get_fd(n->events);
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) != 0)
 		pk_ignore(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes)),
