@@ -76,3 +76,19 @@ void drain_name_short(json_t *before, const json_t *now, struct pk_buf *out)
 			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", id);
 	}
 }
+
+static bool has_ended_task_on(const json_t *framework, const char *agent_id)
+{
+	DOC_EACH (task, value_at(framework, "tasks"))
+		if (value_is(task.at, "slave_id", agent_id) && task_has_ended(task.at))
+			return true;
+	return false;
+}
+
+void drain_name_absent(const json_t *frameworks, const char *agent_id, struct pk_buf *out)
+{
+	DOC_EACH (f, frameworks)
+		if (!value_flag(f.at, "connected") && has_ended_task_on(f.at, agent_id))
+			pk_buf_printf(out, "%s%s (%s)", out->len > 0 ? ", " : "",
+				      doc_text(f.at, "name"), doc_text(f.at, "id"));
+}

@@ -21,5 +21,8 @@ void drain_name_present(json_t *census, struct pk_buf *out);
 /* Appends the ids of the services that had instances on the agent before, and now have fewer
  * elsewhere than they had in all. */
 void drain_name_short(json_t *before, const json_t *now, struct pk_buf *out);
+/* Appends "NAME (ID)" for each disconnected framework that has yet to acknowledge the end of a task on
+ * the agent, joined by commas. `frameworks` is the array of /frameworks. */
+void drain_name_absent(const json_t *frameworks, const char *agent_id, struct pk_buf *out);
 
 #endif

@@ -76,13 +76,60 @@ int cmd_kill(struct remote *r)
 
 /* ---- drain ---- */
 
+/* Works like agent_find, but tries the unreachable agents too if `word` names no registered agent. */
+static int find_agent(struct remote *r, const char *word, json_t **agent)
+{
+	json_auto_t *agents = NULL;
+	int rc = agent_list(r, &agents);
+
+	if (rc != 0)
+		return rc;
+	if (agent_pick(agents, word, &PK_ERR_INIT) == NULL) {
+		json_auto_t *unreachable = agent_list_unreachable(r);
+
+		json_array_extend(agents, unreachable);
+	}
+	*agent = json_incref(agent_pick(agents, word, &r->err));
+	return *agent != NULL ? 0 : PK_ENOENT;
+}
+
+static int refuse_unreachable(struct remote *r, const json_t *agent)
+{
+	return pk_err_set(&r->err, PK_ENOENT,
+			  "%s is unreachable. If it will never come back, give it up with paddock "
+			  "drain --gone %s",
+			  agent_name(agent), doc_text(agent, "id"));
+}
+
+static bool is_unreachable_now(struct remote *r, const json_t *agent)
+{
+	json_auto_t *unreachable = agent_list_unreachable(r);
+
+	return doc_find(unreachable, "id", doc_text(agent, "id")) != NULL;
+}
+
+static int send_undo(struct remote *r, const json_t *agent, json_t *fields)
+{
+	int rc = remote_master_call(r, "REACTIVATE_AGENT", fields, NULL);
+
+	if (rc != 0 && r->status == 400 && strcmp(agent_state(agent), "draining") == 0)
+		return pk_err_set(
+			&r->err, rc,
+			"%s is ending its tasks, which cannot be undone. Wait until it is "
+			"drained; paddock drain %s says what it waits for",
+			agent_name(agent), doc_text(agent, "id"));
+	return rc;
+}
+
 static int send_drain(struct remote *r, const json_t *agent)
 {
 	const struct cli_settings *set = &r->cli->set;
 	json_t *fields = json_pack("{s:{s:s}}", "agent_id", "value", doc_text(agent, "id"));
 
 	if (set->undo)
-		return remote_master_call(r, "REACTIVATE_AGENT", fields, NULL);
+		return send_undo(r, agent, fields);
+	if (value_flag(agent, "unreachable"))
+		return remote_master_call(r, "MARK_AGENT_GONE", fields, NULL);
 	if (set->grace_ms > 0)
 		json_object_set_new(
 			fields, "max_grace_period",
@@ -148,11 +195,32 @@ static void refresh_names(struct remote *r, const json_t *agent, struct pk_buf *
 	*due_ms = names->len > 0 ? net_now_ms(r->loop) + CENSUS_MS : INT64_MAX;
 }
 
+/* Names the disconnected frameworks that hold the drain up. Says so only once. */
+static void announce_absent(struct remote *r, const json_t *agent, int64_t *due_ms)
+{
+	struct pk_buf names = PK_BUF_INIT;
+	json_auto_t *frameworks = NULL;
+
+	if (net_now_ms(r->loop) < *due_ms)
+		return;
+	pk_ignore(remote_master_list(r, "/frameworks", "frameworks", &frameworks),
+		  "the list only serves a message");
+	drain_name_absent(frameworks, doc_text(agent, "id"), &names);
+	if (names.len > 0)
+		cli_note(
+			"waiting for %s to acknowledge the ends of tasks. Start the scheduler of a "
+			"disconnected framework, or remove the framework with the master's "
+			"/teardown",
+			pk_buf_str(&names));
+	*due_ms = names.len > 0 ? INT64_MAX : net_now_ms(r->loop) + CENSUS_MS;
+	pk_buf_release(&names);
+}
+
 /* Waits until the agent is drained. *state becomes one of agent_state, or "gone". */
 static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *names,
 			 const char **state)
 {
-	int64_t census_due_ms = 0;
+	int64_t census_due_ms = 0, absent_due_ms = net_now_ms(r->loop) + CENSUS_MS;
 
 	for (;;) {
 		json_t *now = NULL;
@@ -161,13 +229,17 @@ static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *n
 
 		*state = now != NULL ? agent_state(now) : "gone";
 		json_decref(now);
+		if (rc == PK_ENOENT && r->cli->set.gone)
+			return is_unreachable_now(r, agent) ? refuse_unreachable(r, agent) : 0;
 		if (rc != 0)
-			return rc == PK_ENOENT && r->cli->set.gone ? 0 : rc;
+			return rc;
 		if (strcmp(*state, "draining") != 0 || r->cli->set.no_wait)
 			return 0;
 		task_release_detached(r,
 				      false); /* nobody else acknowledges the ends of their tasks */
 		refresh_names(r, agent, names, &census_due_ms);
+		if (empty)
+			announce_absent(r, agent, &absent_due_ms);
 		if (names->len > 0)
 			cli_progress("%s drains: waiting for replacements of %.40s",
 				     agent_name(agent), pk_buf_str(names));
@@ -189,8 +261,11 @@ int cmd_drain(struct remote *r)
 
 	if (set->undo && (set->gone || set->grace_ms > 0))
 		return pk_err_set(&r->err, PK_EINVAL, "--undo goes without --gone and --grace");
-	int rc = agent_find(r, r->cli->args.items[0], &agent);
-	json_auto_t *before = rc == 0 && !set->undo && set->drain_wait_ms > 0
+	int rc = find_agent(r, r->cli->args.items[0], &agent);
+	bool is_unreachable = value_flag(agent, "unreachable");
+	if (is_unreachable && !set->gone)
+		rc = refuse_unreachable(r, agent);
+	json_auto_t *before = rc == 0 && !is_unreachable && !set->undo && set->drain_wait_ms > 0
 				      ? take_census(r, agent)
 				      : NULL;
 	if (rc == 0)
@@ -209,6 +284,10 @@ int cmd_drain(struct remote *r)
 	else if (rc == 0)
 		cli_say("%s is %s%s", agent_name(agent), state,
 			set->undo || set->gone ? "" : "; with --undo it takes tasks again");
+	if (rc == 0 && set->gone && !is_unreachable)
+		cli_note("Stop paddock-agent on that machine, or systemd starts it again and it "
+			 "joins "
+			 "with a new id: systemctl disable --now paddock-agent");
 	json_decref(agent);
 	return rc;
 }

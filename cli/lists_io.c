@@ -164,11 +164,26 @@ int cmd_tasks(struct remote *r)
 
 /* ---- agents ---- */
 
+static int load_agents(struct remote *r, json_t **list)
+{
+	int rc = agent_list(r, list);
+
+	if (rc == 0 && !r->cli->set.json) {
+		json_auto_t *unreachable = agent_list_unreachable(r);
+
+		json_array_extend(*list, unreachable);
+	}
+	return rc;
+}
+
 static void add_agent(struct table *t, const json_t *agent, const struct names *n)
 {
 	pk_ignore(n, "not loaded");
 	table_text(t, agent_name(agent));
-	table_cell(t, "%s:%.0f", doc_text(agent, "hostname"), value_real(agent, "port"));
+	if (value_at(agent, "port") != NULL)
+		table_cell(t, "%s:%.0f", doc_text(agent, "hostname"), value_real(agent, "port"));
+	else
+		table_text(t, doc_text(agent, "hostname"));
 	table_text(t, agent_state(agent));
 	add_resources(t, value_at(agent, "used_resources"), value_at(agent, "resources"));
 	table_text(t, doc_text(agent, "id"));
@@ -177,7 +192,7 @@ static void add_agent(struct table *t, const json_t *agent, const struct names *
 int cmd_agents(struct remote *r)
 {
 	static const struct listing listing = {
-		.load = agent_list,
+		.load = load_agents,
 		.headings = "name address state cpus mem disk id",
 		.add_row = add_agent,
 		.if_empty = "no agent is registered",

@@ -141,6 +141,8 @@ const char *agent_name(const json_t *agent)
 
 const char *agent_state(const json_t *agent)
 {
+	if (value_flag(agent, "unreachable"))
+		return "unreachable";
 	if (value_at(agent, "drain_info") != NULL)
 		return value_is(agent, "drain_info.state", "DRAINED") ? "drained" : "draining";
 	if (value_flag(agent, "deactivated"))

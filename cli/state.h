@@ -26,7 +26,7 @@ struct short_id task_short_id(const json_t *task);
 
 /* Returns the attribute `name`, which tells the agents of one machine apart; else the host name. */
 const char *agent_name(const json_t *agent);
-/* Returns "active", "draining", "drained", "deactivated" or "disconnected". */
+/* Returns "active", "draining", "drained", "deactivated", "disconnected" or "unreachable". */
 const char *agent_state(const json_t *agent);
 
 /*

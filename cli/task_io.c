@@ -29,6 +29,22 @@ int agent_list(struct remote *r, json_t **agents)
 	return remote_master_list(r, "/slaves", "slaves", agents);
 }
 
+json_t *agent_list_unreachable(struct remote *r)
+{
+	json_auto_t *registry = NULL;
+	json_t *agents = json_array();
+
+	pk_ignore(remote_master(r, &(struct request){ .target = "/registrar(1)/registry" },
+				&registry),
+		  "an ACL may hide the registry");
+	DOC_EACH (entry, value_at(registry, "unreachable.slaves"))
+		json_array_append_new(agents, json_pack("{s:s, s:s, s:b}", "id",
+							doc_text(entry.at, "id.value"), "hostname",
+							doc_text(entry.at, "paddock_hostname"),
+							"unreachable", true));
+	return agents;
+}
+
 int task_find(struct remote *r, const char *word, json_t **task)
 {
 	json_t *tasks = NULL;

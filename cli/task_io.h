@@ -14,6 +14,9 @@
 
 PK_CHECKED int task_list(struct remote *r, json_t **tasks);
 PK_CHECKED int agent_list(struct remote *r, json_t **agents);
+/* Returns owned: the unreachable agents, each with only "id", "hostname" and "unreachable". The array
+ * is empty if the master does not show its registry. */
+json_t *agent_list_unreachable(struct remote *r);
 /* These find a task or an agent as task_pick and agent_pick of cli/state.h do. */
 PK_CHECKED int task_find(struct remote *r, const char *word, json_t **task);
 PK_CHECKED int agent_find(struct remote *r, const char *word, json_t **agent);

@@ -1,5 +1,6 @@
 """paddock with masters, agents and services: make cli-cluster-check ONLY=run,app"""
 import atexit
+import base64
 import contextlib
 import functools
 import glob
@@ -290,6 +291,19 @@ def login_and_offers_of_a_named_master() -> None:
         framework.call("REVIVE")
         wait_for("an offer", lambda: paddock.json("offers", master))
         paddock("offers", master, "--login=ops:a:b", out=r"-O\d+$")
+        agent, login = paddock.json("agents", master)[0]["id"], "--login=ops:a:b"
+        framework.close()
+        with Framework(cluster) as absent:
+            absent.launch(task("left", "sleep 600"))
+            absent.wait_state("left", "TASK_RUNNING")
+        with paddock.terminal("drain", master, login, "--gone", agent) as (child, terminal):
+            read_until(terminal, "waiting for .* to acknowledge")
+            paddock("drain", master, login, "--undo", agent, status=1, err="Wait until it is drained")
+            web.request("POST", cluster.leader().url + "/api/v1",
+                        {"type": "TEARDOWN", "teardown": {"framework_id": {"value": absent.id}}},
+                        {"Authorization": "Basic " + base64.b64encode(b"ops:a:b").decode()})
+            read_until(terminal, "is gone[^$]*Stop paddock-agent")
+            expect("status", child.wait(COMMAND_SECONDS), 0)
         paddock("agents", f"--master=127.0.0.1:{free_port()}", status=3, err="refused")
         paddock("agents", status=4, err="there is no cluster")
 

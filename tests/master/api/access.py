@@ -1,5 +1,6 @@
 """Logins, ACLs, guards and TLS."""
 import json
+import re
 import signal
 import ssl
 import subprocess
@@ -7,7 +8,7 @@ import urllib.request
 
 from clients import Events, Scheduler, basic, expect_in, get, operator, single_master, typed, write
 from lab import web
-from lab.basics import wait_for
+from lab.basics import BUILD, wait_for
 from lab.cluster import Cluster
 from lab.daemon import Daemon
 from lab.scenarios import expect, scenario
@@ -53,17 +54,44 @@ def open_ports_get_a_warning() -> None:
         expect("with all logins", "listen.open" in guarded_master(cluster, **everywhere).log(), False)
 
 
+def connections_to(port: int) -> set[str]:
+    """Return the local addresses of the established connections to a port on loopback."""
+    with open("/proc/net/tcp", encoding="ascii") as table:
+        return set(re.findall(rf"(\S+) 0100007F:{port:04X} 01 ", table.read()))
+
+
 @scenario
 def agent_login() -> None:
     with Cluster(masters=0, agents=0) as cluster:
-        master = guarded_master(cluster, authenticate_agents="true", credentials=json.dumps(CREDENTIALS))
+        master = guarded_master(cluster, authenticate_agents="true", credentials=json.dumps(CREDENTIALS),
+                                agent_ping_timeout="1secs", max_agent_ping_timeouts=3)
         expect("a secret shows", "a:b" in master.log() + get(master, "/flags", OPS).text, False)
         address = f"127.0.0.1:{master.port}"
         cluster.add_agent({"master": address, "hostname": "anonymous"})
         wait_for("its attempt", lambda: get(master, "/metrics/snapshot", OPS).json()["master/messages_register_slave"])
-        cluster.add_agent({"master": address, "hostname": "known", "credential": write(cluster, "own", "dev c")})
+        known = cluster.add_agent({"master": address, "hostname": "known",
+                                   "credential": write(cluster, "own", "dev c")})
         agents: list[web.Json] = wait_for("an agent", lambda: get(master, "/slaves", OPS).json()["slaves"])
         expect("agents", [agent["hostname"] for agent in agents], ["known"])
+
+        def paddock(*words: str) -> str:
+            return subprocess.run([f"{BUILD}/paddock", *words, f"--master={address}", "--login=ops:a:b"], text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60, check=False).stdout
+
+        def freeze() -> None:
+            known.signal(signal.SIGSTOP)
+            wait_for("its row", lambda: re.search(r"known +known +unreachable", paddock("agents")))
+
+        link: set[str] = wait_for("the master's link", lambda: connections_to(known.port))
+        freeze()
+        wait_for("the master to close its link", lambda: link.isdisjoint(connections_to(known.port)))
+        expect_in("a drain", f"paddock drain --gone {agents[0]['id']}", paddock("drain", "known"))
+        known.signal(signal.SIGCONT)
+        wait_for("its return", lambda: get(master, "/slaves", OPS).json()["slaves"])
+        freeze()
+        wait_for("its end", lambda: "known is gone" in paddock("drain", "--gone", "known"))
+        expect_in("agents", "no agent", paddock("agents"))
+        known.kill()
 
 
 @scenario
@@ -80,6 +108,7 @@ def acls_and_audit() -> None:
             expect(f"the weight of {role}", answer.status, status)
             expect("its audit line", sum('principal="dev"' in line and f"UPDATE_WEIGHTS status={status}" in line
                                          for line in master.log().splitlines()), 1)
+        expect("a second line for the refusal", "from=unknown" in master.log(), False)
         expect("weights", [len(get(master, "/weights", who).json()) for who in (OPS, DEV)], [1, 0])
         for path in ("/flags", "/metrics/snapshot", "/metrics"):
             expect(path, [get(master, path, who).status for who in (OPS, DEV)], [200, 403])
