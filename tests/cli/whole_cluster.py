@@ -93,6 +93,10 @@ def quota_and_why_a_task_waits() -> None:
     paddock("roles", out=r"^dev .* 0/0\.2 +0MiB/1GiB")
     child = paddock.start("run", "--role", "dev", "--cpus", "0.3", "echo placed")
     read_until(child.stderr, "role dev: its quota limits cpus to 0.2")
+    paddock("app", "deploy", "--no-wait", "-", stdin=app(id="held", role="dev", cpus=0.3))
+    wait_for("the quota's name", lambda: b"role 'dev' limits cpus to 0.2" in paddock("app", "show", "held").stdout)
+    paddock("app", "show", "held", out="^deployment: .*0 of 1 instances")
+    paddock("app", "rm", "held")
     paddock("quota", "dev", "--remove", out="no quota")
     expect("the task", child.communicate(timeout=COMMAND_SECONDS)[0], b"placed\n")
 
@@ -190,6 +194,10 @@ def app_files_of_other_kinds() -> None:
                                 ({"id": "/p", "containers": [container]}, ["--pod", "p"])):
         paddock("app", "deploy", "-", stdin=json.dumps(definition).encode(), out="is deployed")
         paddock("app", "rm", *removal, out="is removed")
+    paddock("app", "deploy", "-", stdin=json.dumps({"id": "/team", "apps": [idle]}).encode())
+    paddock("app", "deploy", "-", stdin=b'{"id": "/team", "enforceRole": true}', out="is deployed")
+    paddock("app", "deploy", "-", stdin=b'{"id": "/team", "apps": []}', err="removing /team/idle, which")
+    paddock("app", "rm", "--group", "team")
     paddock("app", "deploy", "-", stdin=b'{"id": "x",\n}', status=1, err="line 2")
     paddock("app", "deploy", "-", stdin=app(id="x", cpus=-1, instances=-1), status=1, err=r"/instances: [\s\S]*/cpus: ")
     paddock("app", "deploy", "-", stdin=app(id="owned", instances=0, maintainer="us"),
@@ -200,6 +208,12 @@ def app_files_of_other_kinds() -> None:
 @scenario
 def app_says_why_it_waits() -> None:
     paddock = shared()
+    paddock("app", "deploy", "--no-wait", "-",
+            stdin=b"[%s, %s]" % (app(id="refused", user="no-such-user"), app(id="stuck", cpus=9999)))
+    wait_for("the refusal", lambda: "lastTaskFailure" in paddock.json("app", "show", "refused"))
+    paddock("app", "show", "refused", out=r"^last failure at (?!.*paddock logs)")
+    paddock("app", "rm", "refused", out="is removed")     # although /stuck keeps the deployment running
+    paddock("app", "rm", "stuck")
     paddock("app", "deploy", "--no-wait", "-", stdin=app(id="huge", cpus=9999))
     wait_for("the reason", lambda: b"No agent has 9999 free cores. The best, agent." in paddock("tasks").stderr)
     paddock("app", "scale", "huge", "2", status=1, err="--force")
