@@ -31,7 +31,7 @@ curl -s localhost:7000/metrics | grep paddock_serving
 | Is a server behind? | `paddock_commit_index` - `paddock_applied_index` | it grows |
 | Is the disk full? | `paddock_writes_refused`, `paddock_room_bytes` | the first is 1, or the second approaches `paddock.diskLowWaterBytes` |
 | Is the disk slow? | `paddock_log_sync_us`, which each write waits for, and `paddock_state_wait_ms` | either rises |
-| Is the disk bad? | `paddock_heals`, `paddock_heal_time` | it rises at all |
+| Is the disk bad? | `paddock_heals`, `paddock_heal_time` | the count of repairs rises at all |
 | How fast are requests? | `paddock_read_latency_us`, `paddock_write_latency_us`, `paddock_commit_latency_us` | they rise |
 | Does anything block the server? | `paddock_loop_stall_ms` | it counts stalls of 100 ms or more |
 | Are clients or servers slow to read? | `paddock_reply_queue_pauses`, `paddock_slow_readers_closed`, `paddock_peer_queue_bytes` | they rise |
@@ -45,8 +45,8 @@ curl -s localhost:7000/metrics | grep paddock_serving
 | how | where | settings |
 | --- | --- | --- |
 | Prometheus | `http://HOST:7000/metrics` | `metricsProvider.className`, `metricsProvider.httpHost`, `metricsProvider.httpPort` |
-| admin server, JSON | `http://HOST:8080/commands/monitor`; `/commands` lists all; `/metrics` is for Prometheus | `admin.enableServer`, `admin.serverAddress`, `admin.serverPort`, `admin.commandURL` |
-| four-letter words | a client port: `echo mntr \\| nc HOST 2181` | `4lw.commands.whitelist` (default: `srvr` alone) |
+| admin server, JSON | `http://HOST:8081/commands/monitor` with the package's `store.cfg`, and port 8080 by default; `/commands` lists all; `/metrics` is for Prometheus | `admin.enableServer`, `admin.serverAddress`, `admin.serverPort`, `admin.commandURL` |
+| four-letter words | a client port: `echo mntr \\| nc HOST 2181` | `4lw.commands.whitelist` (default: `srvr` alone; the package's `store.cfg` adds `ruok`, `mntr` and `isro`) |
 
 Metrics, four-letter words and commands have the same names as in ZooKeeper 3.8.0, so dashboards and scripts keep
 working. Neither HTTP port has authentication, so the package binds both to 127.0.0.1. If the admin port is in use, the
@@ -59,10 +59,11 @@ server starts without it. If the Prometheus port is in use, the server does not 
 | summary with percentiles | also `name{quantile="0.5"}` | also `zk_p50_name`, `zk_p95_name`, `zk_p99_name`, `zk_p999_name` |
 | for each key | `name{key="KEY"}` | `zk_KEY_name` |
 
+- The four-letter word `srst` resets counters and summaries, but not gauges.
 - Percentiles cover the time since the start or the last `srst`. Values below 32 are exact, and larger ones are accurate
-  to 1/32.
-- `srst` resets counters and summaries, but not gauges. `ruok` only shows that the process runs, not that it serves.
-- If a list would have more than 100,000 sessions, watches or connections, the answer gives only their number. `wchc`
+  to about 3 %.
+- `ruok` only shows that the process runs, not that it serves.
+- If a command would list more than 100,000 sessions, watches or connections, it gives only their number. `wchc`
   and `wchp` list at most 1,000,000 watches, while `wchs` counts all.
 - `per_namespace` metrics count single operations, not the parts of a multi.
 - The version reads `3.8.0-paddock-VERSION, built on DATE UTC`.
