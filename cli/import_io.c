@@ -91,7 +91,8 @@ static void print_report(const json_t *document, const json_t *answer)
 		cli_say("Imported. Do not start the old scheduler again. paddock import status "
 			"shows what is unknown.");
 	else
-		cli_say("This state was imported at %s. Nothing was changed.",
+		cli_say("This state was imported at %s. Nothing was changed. To import it anew, "
+			"start the scheduler with an unused path in --zk.",
 			doc_text(answer, "import.importedAt"));
 }
 
@@ -112,22 +113,40 @@ static void remove_previous_framework(struct remote *r, const char *id)
 			 id, r->err.text);
 }
 
-/* Returns as import_read_source does. *document is owned. */
-static int read_document(struct remote *r, enum legacy_kind kind, json_t **document)
+/* Returns as import_read_source does. *document is owned. `running` gets a problem for each old scheduler that runs. */
+static int read_document(struct remote *r, enum legacy_kind kind, json_t *running,
+			 json_t **document)
 {
-	json_auto_t *problems = json_array(), *framework = NULL;
+	json_auto_t *framework = NULL;
 	struct legacy *l = legacy_new(kind);
-	int rc = import_read_source(r, r->cli->args.items[0], l, problems);
+	int rc = import_read_source(r, r->cli->args.items[0], l, running);
 
 	/* The master is asked after the reading, so that an old scheduler that ran meanwhile is seen. */
 	if (rc == 0 && legacy_framework_id(l) != NULL)
 		rc = import_ask_master(r, legacy_framework_id(l), &framework);
-	if (rc == 0) {
+	if (rc == 0)
 		*document = legacy_read(l, framework);
-		json_array_extend(value_at(*document, "problems"), problems);
-	}
 	legacy_free(l);
 	return rc;
+}
+
+/* Turns the scheduler's answer into a refusal because of the old schedulers that run. */
+static void refuse_for_running(json_t *answer, json_t *running)
+{
+	json_t *problems = json_copy(running);
+
+	json_array_extend(problems, value_at(answer, "problems"));
+	if (value_is(answer, "outcome", "done before"))
+		json_array_append_new(problems,
+				      json_sprintf("the new scheduler imported this framework at "
+						   "%s, and now competes with the old one: "
+						   "stop one of the two at once. To move again, "
+						   "start the new one with an unused path in --zk",
+						   doc_text(answer, "import.importedAt")));
+	json_object_update_new(answer, json_pack("{ss ss so}", "outcome", "refused", "message",
+						 "Nothing was imported: see the problems.",
+						 "problems", problems));
+	json_object_del(answer, "import");
 }
 
 /* The scheduler of services checks a large state in steps, and serves others between them. */
@@ -157,13 +176,16 @@ static int send_in_steps(struct remote *r, const json_t *document, json_t **answ
 static int import(struct remote *r, enum legacy_kind kind)
 {
 	const struct cli_settings *set = &r->cli->set;
-	json_auto_t *document = NULL, *answer = NULL;
+	json_auto_t *document = NULL, *answer = NULL, *running = json_array();
 	int rc = remote_masters_of_scheduler(r);
 
 	if (rc == 0)
-		rc = read_document(r, kind, &document);
+		rc = read_document(r, kind, running, &document);
 	if (rc != 0)
 		return rc;
+	/* The scheduler does not compare a document that has problems with the master's tasks, and a dry run should. */
+	if (!set->import_dry_run)
+		json_array_extend(value_at(document, "problems"), running);
 	if (set->accept_deployments)
 		json_object_set_new(document, "acceptDeployments", json_true());
 	if (json_dumpb(document, NULL, 0, JSON_COMPACT) > BODY_BYTES_MAX)
@@ -181,13 +203,16 @@ static int import(struct remote *r, enum legacy_kind kind)
 			       : pk_err_set(&r->err, PK_EPROTO,
 					    "the scheduler's answer is no report");
 	}
+	if (json_array_size(running) > 0 &&
+	    (set->import_dry_run || value_is(answer, "outcome", "done before")))
+		refuse_for_running(answer, running);
 	if (set->json)
 		doc_print(answer);
 	else
 		print_report(document, answer);
 	if (!set->import_dry_run && value_text(answer, "import.previousFrameworkId") != NULL)
 		remove_previous_framework(r, value_text(answer, "import.previousFrameworkId"));
-	return rc == 0 ? CLI_OK : CLI_FAILED;
+	return rc == 0 && !value_is(answer, "outcome", "refused") ? CLI_OK : CLI_FAILED;
 }
 
 int cmd_import_marathon(struct remote *r)

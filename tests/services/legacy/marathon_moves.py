@@ -220,6 +220,12 @@ def refusals_change_nothing() -> None:
         old.stop()
         store().create("/old-refusals/leader-curator/_c_0-latch-0", b"old:8080", ephemeral=True, makepath=True)
         says(new.run("marathon", url, status=1), "latch-0: an old scheduler is running")
+        lacking = MarathonState("1.11", old.id, "refusals")
+        lacking.add_app(app("/web", SLEEP))
+        lacking_url = write_znodes("/old-lacking", lacking.znodes())
+        store().create("/old-lacking/leader-curator/_c_0-latch-0", b"old:8080", ephemeral=True, makepath=True)
+        says(new.run("marathon", lacking_url, "--dry-run", status=1), "latch-0: an old scheduler is running",
+             f"the master has the task {task_id}", "Nothing was imported.")
 
         before = fingerprint("/new-refusals-2/services/records/last")
         for nodes, cause in damages(state, instance):
