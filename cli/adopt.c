@@ -212,7 +212,7 @@ bool adopt_add_version(json_t *daemon, const json_t *answer)
 
 /* ---- flags ---- */
 
-/* /flags shows these defaults although nobody has set them. Most exist only in some builds of Mesos. */
+/* /flags shows these defaults although nobody has set them. Some exist only in certain builds of Mesos. */
 static bool is_unset(const char *line)
 {
 	static const char *const defaults[] = {
@@ -227,6 +227,30 @@ static bool is_unset(const char *line)
 		"network_enable_socket_statistics_details=false",
 		"network_enable_socket_statistics_summary=false",
 		"xfs_quota_headroom=10MB",
+		/* These have no effect in Paddock, and would hide the flags that somebody has set. */
+		"allocator_agent_recovery_factor=0.8",
+		"allocator_recovery_timeout=10mins",
+		"appc_simple_discovery_uri_prefix=http://",
+		"appc_store_dir=/tmp/mesos/store/appc",
+		"authentication_backoff_factor=1secs",
+		"authentication_timeout_max=1mins",
+		"cgroups_cpu_enable_pids_and_tids_count=false",
+		"cgroups_destroy_timeout=1mins",
+		"docker=docker",
+		"docker_remove_delay=6hrs",
+		"docker_volume_checkpoint_dir=/var/run/mesos/isolators/docker/volume",
+		"http_command_executor=false",
+		"initialize_driver_logging=true",
+		"log_auto_initialize=true",
+		"logbufsecs=0",
+		"network_cni_metrics=true",
+		"network_cni_root_dir_persist=false",
+		"offer_constraints_re2_max_program_size=100",
+		"perf_duration=10secs",
+		"perf_interval=1mins",
+		"qos_correction_interval_min=0ns",
+		"systemd_enable_support=true",
+		"systemd_runtime_directory=/run/systemd/system",
 	};
 
 	for (size_t i = 0; i < PK_COUNT(defaults); i++)

@@ -5,13 +5,16 @@
  *
  *     zk            {servers, path, has_login} of the URL
  *     store         the servers of that URL: [{address, program, version, mode, znodes}]
- *     new_store     {hosts, servers, stage}: Paddock's store, if one is known; `stage` is that of zkproto/move.h
+ *     new_store     {hosts, servers, stage, denied}: Paddock's store, if one is known; `stage` is that of zkproto/move.h,
+ *                   and `denied` is set if the store does not tell it to this machine
  *     masters       [{address, hostname, leads, program, version, quorum, store, takeover}], in the order of the election
  *     agents        [{id, address, hostname, state, program, version, tasks, volumes}]
  *     frameworks    [{id, name, state, roles, principal, user, checkpoint, tasks}]
  *     schedulers    the stored state of old schedulers:
- *                   [{kind, path, url, framework_id, storage_version, counts, candidates, problems, state}];
- *                   `state` is running, stopped, imported, obsolete or unknown
+ *                   [{kind, path, url, framework_id, storage_version, counts, candidates, problems, state, new_path}];
+ *                   `state` is running, stopped, imported, obsolete or unknown; `new_path` is an unused path for the
+ *                   scheduler that imports a Marathon
+ *     new_path      an unused path for a scheduler that imports only jobs
  *     new_schedulers  the leaders of Paddock's schedulers: [{kind, address, framework_id, imports}]
  *     tasks         the number of tasks in each state
  *     volumes       the persistent volumes: [{id, role, agent_id, hostname, size_mb}]

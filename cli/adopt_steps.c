@@ -124,6 +124,15 @@ static void plan_store(json_t *step, const json_t *report)
 		set_state(step, "done", "Paddock's store has the tree.");
 		return;
 	}
+	if (value_flag(report, "new_store.denied")) {
+		set_state(
+			step, "unknown",
+			"Paddock's store does not tell this machine whether it follows ZooKeeper.");
+		add_action(step,
+			   "Run this command on the machine of zk-migrate, whose address must be "
+			   "in paddock.migrateFrom in the file of each store server.");
+		return;
+	}
 	if (hosts != NULL && !is_stage(report, "alone")) {
 		set_state(step, value_at(report, "new_store.stage") != NULL ? "begun" : "unknown",
 			  "Paddock's store is in the stage '%s'.",
@@ -137,6 +146,8 @@ static void plan_store(json_t *step, const json_t *report)
 				: "No store of Paddock is known.");
 	if (hosts == NULL)
 		add_action(step, "Start Paddock's store on other machines or ports, without data. "
+				 "In the file of each server, set paddock.migrateFrom to the "
+				 "address of the machine that will run zk-migrate. "
 				 "NEW_STORE below stands for its addresses; give them to this "
 				 "command with --target-zk.");
 	char *source = pk_asprintf("--source-zk=%s", doc_text(report, "zk.servers"));
@@ -256,7 +267,7 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 	static const char unit[] = "paddock-marathon";
 	const json_t *framework = doc_find(value_at(report, "frameworks"), "id",
 					   doc_text(old, "framework_id"));
-	char *path = pk_asprintf("%s-paddock", value_text_or(old, "path", "/marathon"));
+	const char *path = value_text_or(old != NULL ? old : report, "new_path", "/UNUSED_PATH");
 	const json_t *roles = value_at(framework, "roles");
 
 	add_action(step,
@@ -279,7 +290,6 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 		add_setting(step, unit, "MARATHON_MESOS_ROLE",
 			    json_string_value(json_array_get(roles, 0)));
 	add_command(step, "systemctl enable --now %s", unit);
-	free(path);
 }
 
 static void add_import(json_t *step, const json_t *old)

@@ -118,13 +118,16 @@ static void read_stage(struct remote *r, struct net_tls *tls, const struct healt
 	for (size_t i = 0; q.stage < 0 && i < h->count; i++)
 		if (h->servers[i].answers)
 			ask_stage(r, tls, &h->servers[i], &q);
+	if (q.is_denied)
+		json_object_set_new(value_at(report, "new_store"), "denied", json_true());
 	if (q.stage >= 0)
 		json_object_set_new(value_at(report, "new_store"), "stage",
 				    json_string(zk_move_stage_name(q.stage)));
 	else
 		adopt_remark(report, ADOPT_UNREAD, doc_text(report, "new_store.hosts"),
 			     "The store did not tell whether it follows ZooKeeper.%s",
-			     q.is_denied ? " Run this command where zk-migrate runs, or give the "
+			     q.is_denied ? " Run this command on a machine that is in its "
+					   "paddock.migrateFrom, or give the "
 					   "super user's login with --auth."
 					 : "");
 }

@@ -7,6 +7,7 @@
 #define SEARCH_DEPTH_MAX   3
 #define SEARCH_WIDTH_MAX   200 /* the children of a wider folder are data, and are not searched */
 #define SEARCH_FOLDERS_MAX 2000
+#define NEW_PATHS_MAX      100
 #define LOGIN_HINT         "Put its login into the URL, or give --auth or --sasl."
 
 static int compare_names(const void *a, const void *b)
@@ -283,6 +284,40 @@ static void search_tree(struct search *s)
 	pk_strs_release(&queue);
 }
 
+/*
+ * Sets the member `new_path` to a path at which nothing is stored. After a return to the old scheduler, the path of the
+ * first move still holds the framework's id, and a scheduler that started there would take the framework at once.
+ */
+static bool choose_new_path(struct search *s, json_t *to, const char *old_path)
+{
+	for (int number = 1; number <= NEW_PATHS_MAX; number++) {
+		struct pk_strs names = PK_STRS_INIT;
+		char *path = number == 1 ? pk_asprintf("%s-paddock", old_path)
+					 : pk_asprintf("%s-paddock-%d", old_path, number);
+		int32_t err = list(s->session.zks, path, &names);
+		bool is_free = err == ZK_ENONODE || (err == ZK_OK && names.count == 0);
+
+		if (is_free)
+			json_object_set_new(to, "new_path", value_string(path));
+		pk_strs_release(&names);
+		free(path);
+		if (is_free || (err != ZK_OK && err != ZK_ENOAUTH))
+			return is_free;
+	}
+	return false;
+}
+
+static void search_and_choose_paths(struct search *s)
+{
+	search_tree(s);
+	if (!choose_new_path(s, s->report, "/marathon"))
+		return;
+	DOC_EACH (old, value_at(s->report, "schedulers"))
+		if (value_is(old.at, "kind", "marathon") &&
+		    !choose_new_path(s, old.at, doc_text(old.at, "path")))
+			return;
+}
+
 static void examine_named(struct search *s)
 {
 	struct pk_strs names = PK_STRS_INIT;
@@ -316,5 +351,5 @@ void adopt_read_schedulers(struct remote *r, json_t *report, const struct adopt_
 
 	for (size_t i = 0; i < named->count; i++)
 		visit(r, s, named->items[i], examine_named);
-	visit(r, s, r->cli->set.zk, search_tree);
+	visit(r, s, r->cli->set.zk, search_and_choose_paths);
 }

@@ -36,6 +36,9 @@ static void test_the_stage_of_the_store_decides_the_first_and_the_last_step(void
 {
 	(void)state;
 	expect_step("{}", "store", "open", "--target-zk");
+	expect_step("{}", "store", "open", "paddock.migrateFrom");
+	expect_step("{'new_store': {'hosts': 'new:2181', 'denied': true}}", "store", "unknown",
+		    "paddock.migrateFrom");
 	expect_step(STAGE("alone"), "store", "open", "follow every change");
 	expect_step(STAGE("copying"), "store", "begun", "how far");
 	expect_step("{'new_store': {'hosts': 'new:2181'}}", "store", "unknown", "how far");

@@ -75,8 +75,8 @@ def columns(rows: list[Json], *names: str) -> list[tuple[Any, ...]]:
 @scenario
 def inventory_and_steps_of_a_clean_cluster() -> None:
     with Played("/clean") as played:
-        masters = [played.master() for _ in range(3)]
-        agents = [played.daemon(AGENT_FLAGS) for _ in range(2)]
+        masters = [played.master(logbufsecs="5") for _ in range(3)]
+        agents = [played.daemon({**AGENT_FLAGS, "systemd_enable_support": "false"}) for _ in range(2)]
         volume = {"name": "disk", "scalar": {"value": 64.0}, "disk": {"persistence": {"id": "db#data#1"}}}
         masters[0].lead([listed_agent("a0", agents[0].address, reserved_resources_full={"db": [volume]}),
                          listed_agent("a1", agents[1].address, drain_info={"state": "DRAINED"})],
@@ -103,7 +103,7 @@ def inventory_and_steps_of_a_clean_cluster() -> None:
         expect("the tasks", report["tasks"], {"TASK_RUNNING": 1, "TASK_STAGING": 1})
         expect("the volumes", columns(report["volumes"], "id", "role", "size_mb"), [("db#data#1", "db", 64)])
         expect("the remarks", [remark["text"].split(": ")[-1] for remark in report["different"]],
-               ["log_auto_initialize.", "perf_duration."])
+               ["logbufsecs.", "systemd_enable_support."])
         expect("the steps", columns(report["steps"], "name", "state"),
                [(name, "open") for name in ("store", "masters", "schedulers", "agents", "hand-over")])
         says("\n".join(commands(report, "schedulers")), "echo MARATHON_MESOS_ROLE=db >>",
@@ -154,9 +154,11 @@ def refusals_come_from_the_daemons_own_tables() -> None:
              "... and 2 more, which --all lists")
 
         played.write("/a/very/deep/place", MarathonState("1.11", "f0", "*").znodes())
+        write_znodes("/a/very/deep/place-paddock", {"services/records/last": b""})     # as an earlier move leaves it
         report = adopt(played.zk, f"--scheduler=zk://{played.zookeeper.address}/a/very/deep/place", status=1)
         expect("nothing is missing", report["unread"], [])
-        says("\n".join(commands(report, "schedulers")), "MARATHON_FRAMEWORK_NAME=marathon-user")
+        says("\n".join(commands(report, "schedulers")), "MARATHON_FRAMEWORK_NAME=marathon-user",
+             "/a/very/deep/place-paddock-2 >>", "/damaged-paddock >>")
 
 
 def certificate(folder: str, name: str, subject: str) -> ssl.SSLContext:
@@ -274,6 +276,8 @@ def a_second_run_shows_the_steps_that_are_done() -> None:
         says(paddock("adopt", zk), "Paddock has imported 1 of 1 known scheduler.", "All steps are done.")
         store().create("/marathon/leader-curator/latch-0", ephemeral=True, makepath=True)
         expect("two schedulers", places(adopt(zk, status=1), "refused", "Stop one of the two"), ["/marathon"])
+        for options in ((), ("--dry-run",)):
+            says(new.run("marathon", source, *options, status=1), "an old scheduler is running", "an unused path")
     for root in ("/marathon", new.root):
         store().delete(root, recursive=True)
 
