@@ -184,8 +184,10 @@ static bool handed_over(const struct mig_state *s, struct pk_buf *out)
 	if (done)
 		pk_buf_add_str(out, "the target owns the tree");
 	else if (s->survey.source_clients.count > 0)
-		pk_buf_printf(out, "%" PRId64 " clients are still connected to the source: %s",
-			      s->survey.source_clients.count, s->survey.source_clients.names);
+		pk_buf_printf(out, "%" PRId64 " %s still connected to the source: %s",
+			      s->survey.source_clients.count,
+			      s->survey.source_clients.count == 1 ? "client is" : "clients are",
+			      s->survey.source_clients.names);
 	else
 		pk_buf_add_str(out, "the target does not own the tree");
 	return done;

@@ -324,7 +324,9 @@ int mig_cmd_sync_status(struct mig_call *call, struct pk_err *err)
 
 int mig_cmd_sync_stop(struct mig_call *call, struct pk_err *err)
 {
-	return give_order(call, mig_stop_sync, -1, err) == 0 ? answer_sync(call) : err->code;
+	return give_order(call, mig_stop_sync, -1, err) == 0
+		       ? answer(call, mig_view_sync(&call->run.state), mig_render_sync_stop)
+		       : err->code;
 }
 
 int mig_cmd_sync_metrics(struct mig_call *call, struct pk_err *err)

@@ -217,8 +217,10 @@ void mig_record_complete(struct mig_record *r, int64_t now_ms)
 void mig_record_leave_clients(struct mig_record *r, int64_t count, const char *names)
 {
 	free(r->left_on_source);
-	r->left_on_source = count == 0 ? pk_strdup("")
-				       : pk_asprintf("%" PRId64 " clients were still connected to "
-						     "the source at the hand-over: %s.",
-						     count, names);
+	r->left_on_source = count == 0
+				    ? pk_strdup("")
+				    : pk_asprintf("%" PRId64 " %s still connected to "
+						  "the source at the hand-over: %s.",
+						  count, count == 1 ? "client was" : "clients were",
+						  names);
 }

@@ -15,6 +15,7 @@ mig_render_f mig_render_message; /* "differences", "message" and "notes" */
 mig_render_f mig_render_state;
 mig_render_f mig_render_list; /* {"migrations": [state, ...]} */
 mig_render_f mig_render_sync;
+mig_render_f mig_render_sync_stop;
 mig_render_f mig_render_validation;
 mig_render_f mig_render_conflicts;
 

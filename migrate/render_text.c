@@ -117,6 +117,15 @@ void mig_render_sync(const json_t *doc, struct pk_buf *out)
 	remarks(doc, out);
 }
 
+void mig_render_sync_stop(const json_t *doc, struct pk_buf *out)
+{
+	pk_buf_printf(out, "The sync has stopped.%s\n",
+		      value_is(doc, "state", "handed_over") ? " The target owns the tree." : "");
+	if (*value_str(doc, "problem") != '\0')
+		pk_buf_printf(out, "%s\n", value_str(doc, "problem"));
+	remarks(doc, out);
+}
+
 static void next_step(const json_t *state, struct pk_buf *out)
 {
 	int64_t next = value_int(state, "next_phase");

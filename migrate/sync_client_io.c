@@ -128,8 +128,9 @@ static int hand_over(struct mig_run *run, struct pk_err *err)
 	if (clients->count > 0 && mig_config_whole_tree(&run->state.config) && !record->force) {
 		record->final_request = 0;
 		return pk_err_set(err, PK_EAGAIN,
-				  "%" PRId64 " clients are still connected to the source: %s",
-				  clients->count, clients->names);
+				  "%" PRId64 " %s still connected to the source: %s",
+				  clients->count, clients->count == 1 ? "client is" : "clients are",
+				  clients->names);
 	}
 	if (record->final_request == 0 || record->final_request != record->request) {
 		record->final_request = ++record->request;

@@ -91,7 +91,7 @@ def copies_keep_counters() -> None:
         finally:
             done.set()
             queue.join()
-        expect_words(desk.text(HAND_OVER), "1 clients were still connected to the source", "only if nothing else")
+        expect_words(desk.text(HAND_OVER), "1 client was still connected to the source", "only if nothing else")
         expect("the next number", on_b.create("/t/emptied/n", sequence=True), "/t/emptied/n0000000100")
         expect("below a read-only node", on_b.exists("/t/sealed").cversion, 200)
         expect("a queue in use", on_b.exists("/t/busy").cversion >= on_a.exists("/t/busy").cversion, True)
@@ -139,7 +139,7 @@ def stop_spares_a_followers_clients() -> None:
     with Desk() as desk:
         a, b = desk.cluster(), desk.cluster()
         desk.do(f"start {desk.between(a, b)}")
-        expect_words(desk.text("sync stop"), "serves no clients until")
+        expect_words(desk.text("sync stop"), "The sync has stopped.", "serves no clients until")
         desk.do("resume")
         on_a, on_b = desk.client(a), desk.client(b)
         desk.refused("sync stop", "drop its 1 clients", hex(on_b.client_id[0]), "advance --phase=6")
