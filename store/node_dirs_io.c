@@ -84,9 +84,9 @@ int node_foreign_data(const struct store_config *cfg, struct pk_err *err)
 			rc = pk_err_set(
 				err, PK_EINVAL,
 				"%s/%s is the data of a ZooKeeper, which paddock-store does "
-				"not read: give it a dataDir of its own, start it beside "
-				"ZooKeeper, and copy the nodes with paddock zk export and "
-				"paddock zk import",
+				"not read: give it a dataDir of its own, start it, and load "
+				"ZooKeeper's files with zk-migrate import, or follow the running "
+				"ZooKeeper with zk-migrate start",
 				path, e->d_name);
 	}
 	if (dir != NULL)

@@ -307,6 +307,8 @@ def test_install():
         check(f"installed {path}", os.path.getsize(f"{root}/{path}") > 0 if os.path.exists(f"{root}/{path}") else False)
     unit = open(f"{root}/usr/lib/systemd/system/paddock-store@.service", encoding="utf-8").read()
     check("the unit runs what was installed", "ExecStart=/usr/bin/paddock-store /etc/paddock/%i.cfg\n" in unit, unit)
+    unit = open(f"{root}/usr/lib/systemd/system/paddock-zookeeper.service", encoding="utf-8").read()
+    check("systemd does not take ZooKeeper's folder", "\nStateDirectory=" not in unit and "%i" not in unit, unit)
     page = open(f"{root}/usr/share/man/man1/paddock-zk.1", encoding="utf-8").read()
     names = re.findall(r"^  ([a-z]+) ", run("zk", "--help").stdout.decode(), re.M)
     check("the manual has every zk command",

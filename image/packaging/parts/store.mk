@@ -5,8 +5,10 @@ $(call install_unit,paddock-store@.service)
 # The same unit with the files of Debian's ZooKeeper, to stand in for it.
 $(call install_unit,paddock-zookeeper.service)
 UNIT_ALIASES += zookeeper.service:paddock-zookeeper.service
-$(O)/systemd/paddock-zookeeper.service: $(O)/systemd/paddock-store@.service
-	@sed "1d; s#/paddock/%i.cfg#/zookeeper/conf/zoo.cfg#; s#paddock/%i#zookeeper#; s# %i, .*#, with ZooKeeper's files#" $< > $@
+$(O)/systemd/paddock-zookeeper.service: $(O)/systemd/paddock-store@.service image/packaging/zookeeper-folder.conf
+	@sed -e "1d; s#/paddock/%i.cfg#/zookeeper/conf/zoo.cfg#; s# %i, .*#, with ZooKeeper's files#" \
+		-e '/^After=/a RequiresMountsFor=/var/lib/zookeeper' -e '/^WorkingDirectory=/r $(word 2,$^)' \
+		-e '/^StateDirectory/d; /^WorkingDirectory=/d' $< > $@
 $(call install_file,644,image/packaging/paddock.sysusers,$(SYSUSERSDIR)/paddock.conf)
 
 $(call install_program,paddock-check)
