@@ -22,7 +22,7 @@ clients: $(PROGRAMS)
 client-failover: $(PROGRAMS)
 	@$(PROVE) tests/store/clients/failover.py
 
-# What kv costs per call; DIR=/folder on the disk to measure.
+# What kv costs per call; DIR=/folder on the disk to measure; BYTES=256 in each append.
 .PHONY: bench-kv
 bench-kv: $(O)/bench_kv
 	@$(O)/bench_kv $(DIR)
@@ -47,7 +47,7 @@ disks-check: $(PROGRAMS)
 # Appends per second of the Raft log; DIR=/folder on the disk to measure.
 .PHONY: bench-rlog
 bench-rlog: $(O)/bench_rlog
-	@$(O)/bench_rlog $(DIR)
+	@$(O)/bench_rlog $(DIR) $(if $(BYTES),3 $(BYTES))
 $(O)/bench_rlog: tests/bench/bench_rlog.c $(call archives,store)
 	@$(SAY) "  LD   $@" && $(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -I$(O)/inc/store $(TEST_INCLUDES) -o $@ $^ $(call libs,store)
 
