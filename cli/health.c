@@ -247,6 +247,21 @@ static void why_down(struct health *h, const struct tally *t)
 			 h->serving, t->all, semicolon, reason);
 }
 
+/* Only mntr tells of a full disk, and a server refuses that word unless its whitelist has it. */
+static void why_ok(struct health *h, const struct tally *t)
+{
+	const char *caveat = h->leader >= 0 && h->servers[h->leader].watches < 0
+				     ? "; disk space is not checked, because mntr got no answer: "
+				       "see 4lw.commands.whitelist"
+				     : "";
+
+	if (t->all == 1)
+		snprintf(h->why, sizeof(h->why), "the only server serves%s", caveat);
+	else
+		snprintf(h->why, sizeof(h->why), "all %zu serve; %zu may fail%s", t->all,
+			 t->voters > 0 ? (t->voters - 1) / 2 : 0, caveat);
+}
+
 void health_judge(struct health *h)
 {
 	find_leader(h);
@@ -286,8 +301,7 @@ void health_judge(struct health *h)
 			 t.all, t.unplaced);
 	} else {
 		h->verdict = HEALTH_OK;
-		snprintf(h->why, sizeof(h->why), "all %zu serve; %zu may fail", t.all,
-			 t.voters > 0 ? (t.voters - 1) / 2 : 0);
+		why_ok(h, &t);
 	}
 }
 

@@ -451,8 +451,9 @@ int zks_refused(struct zks *z, const char *path, int32_t err)
 	else if (err == ZK_ECONNECTIONLOSS || err == ZK_ESESSIONEXPIRED ||
 		 err == ZK_EREQUESTTIMEOUT || err == ZK_ETIMEOUT)
 		status = CLI_NO_ANSWER;
-	return cli_fail(z->cli, status, "%s: %s (%s)", path, zk_error_text(err),
-			zk_error_name(err));
+	return cli_fail(z->cli, status, "%s: %s (%s)%s", path, zk_error_text(err),
+			zk_error_name(err),
+			err == ZK_ESYSTEM ? "; its disk may be full: see paddock status" : "");
 }
 
 int zks_begin(const struct cli *c, const char *text, struct zks **z, char **path)

@@ -57,7 +57,7 @@ def test_full_disk(port: int) -> None:
     """Of a server that wants more room than its disk has."""
     server = start(f"{here}/full", 1, f"clientPort={port}\npaddock.diskLowWaterBytes={1 << 40}\n")
     try:
-        wait_until("a create is refused", lambda: b"SystemError" in run(
+        wait_until("a create is refused", lambda: b"(SystemError); its disk may be full" in run(
             "zk", "create", "/more", "-S", f"127.0.0.1:{port}", "-t", "1s").stderr)
         expect("status says so, and what to do", ["status", "--server", f"127.0.0.1:{port}"], 1,
                out=R(f"^degraded .*refuses .*disk of 127.0.0.1:{port} .*make room there, or delete nodes"))

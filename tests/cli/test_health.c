@@ -39,7 +39,7 @@ static void test_all_are_asked(void **state)
 {
 	(void)state;
 	add("standalone", 1);
-	judged(HEALTH_OK, "all 1 serve; 0 may fail");
+	judged(HEALTH_OK, "the only server serves");
 	add("leader", 5), add("follower", 5), add("follower", 4);
 	judged(HEALTH_OK, "all 3 serve; 1 may fail");
 	add("leader", 5), add("follower", 5), add("", 0);
@@ -116,6 +116,10 @@ static void test_a_full_disk_is_not_well(void **state)
 	judged(HEALTH_DEGRADED,
 	       "it refuses creates and sets: the disk of h3:0 is nearly full: make "
 	       "room there, or delete nodes");
+	health_read_mntr(add("standalone", 5),
+			 "mntr is not executed because it is not in the whitelist.\n");
+	judged(HEALTH_OK, "the only server serves; disk space is not checked, because mntr got no "
+			  "answer: see 4lw.commands.whitelist");
 }
 
 static void test_what_servers_say(void **state)
