@@ -272,14 +272,15 @@ static void print_next(const struct recovery *r)
 	       "       paddock-store %s\n"
 	       "3. Start the others, empty, under the same or new addresses, with server lines "
 	       "that\n"
-	       "   name this server. They wait for this one to take them in.\n"
-	       "4. Take them in, one after the other, by this server (wants reconfigEnabled=true, "
+	       "   name this server. They wait until they are added.\n"
+	       "4. Add them through this server, one at a time. It needs reconfigEnabled=true, "
 	       "and\n"
-	       "   a super user or skipACL=yes; zkCli.sh does it, too: reconfig -add ...):\n",
+	       "   the super user's password; with skipACL=yes, leave out --auth.\n",
 	       pk_server_number(r->me), r->cfg->data_dir, r->path);
 	for (size_t i = 0; i < f->member_count; i++)
 		if (f->members[i].id != r->me)
-			printf("       paddock zk reconfig --server HOST:PORT --add "
+			printf("       paddock zk reconfig --server HOST:PORT "
+			       "--auth digest:super:PASSWORD --add "
 			       "'server.%" PRIu64 "=%s'\n",
 			       pk_server_number(f->members[i].id), f->members[i].address);
 }

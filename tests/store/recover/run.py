@@ -149,7 +149,7 @@ def lost_majority():
         status, said, complaint = recover(survivor, "--yes")
         expect("recover", (status, complaint), (0, ""))
         for s in lost:
-            if f"paddock zk reconfig --server HOST:PORT --add '{line_of(s)}" not in said:
+            if f"paddock zk reconfig --server HOST:PORT --auth digest:super:PASSWORD --add '{line_of(s)}" not in said:
                 raise Broken(f"it does not say how to take in server {s.number}:\n{said}")
         with open(os.path.join(data(survivor), "recover.log")) as f:
             lines = f.read().splitlines()
