@@ -78,12 +78,15 @@ int cmd_cluster_create(struct remote *r)
 	r->cli = &with_folder;
 	int rc = secure_folder_create(r, &password);
 	r->cli = given;
-	if (rc == 0)
+	if (rc == 0) {
 		cli_say("The keys of a new cluster are in %s. Keep that folder safe: it opens the "
-			"cluster.\nThe first password of the user admin is %s\nNext, make a seed "
-			"for "
-			"each node: paddock image seed FILE --secrets %s KEY=VALUE...",
-			folder, pk_buf_str(&password), folder);
+			"cluster.",
+			folder);
+		cli_say("The first password of the user admin is %s", pk_buf_str(&password));
+		cli_say("Next, make a seed for each node: paddock image seed FILE --secrets %s "
+			"KEY=VALUE...",
+			folder);
+	}
 	pk_buf_release(&password);
 	return rc;
 }

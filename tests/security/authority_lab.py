@@ -192,7 +192,7 @@ def new_cluster(secure: bool = True) -> Iterator[Cluster]:
         cluster = Cluster(Path(folder))
         try:
             if secure:
-                cluster.paddock("cluster", "create", "secrets", says="first password of the user admin")
+                cluster.paddock("cluster", "create", "secrets", says=r"\nThe first password of the user admin is \S+\n")
             yield cluster
         except Exception:
             for machine in cluster.machines:
