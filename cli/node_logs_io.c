@@ -9,20 +9,39 @@
 #include "seed/seed.h"
 
 #define BATCH_ENTRIES 2000
+#define NO_ENTRIES    "-- No entries --" /* all that journalctl prints for an unknown unit */
 
-/* Returns owned: "&unit=UNIT", or "" for the whole journal. A daemon may be named as in a seed. */
-static char *unit_parameter(const char *word)
+/* Returns the unit of a daemon that is named as in a seed or in paddock status, or else `word`. */
+static const char *unit_of(const char *word)
 {
+	static const struct {
+		const char *name, *unit;
+	} others[] = {
+		{ "store", "paddock-store@store" }, { "paddock-store", "paddock-store@store" },
+		{ "node", "paddock-node" },         { "scheduler", "paddock-marathon" },
+		{ "net", "paddock-net" },
+	};
+
+	for (size_t i = 0; i < PK_COUNT(others); i++)
+		if (strcmp(word, others[i].name) == 0)
+			return others[i].unit;
 	char *key = pk_asprintf("%s.", word);
 	const struct seed_daemon *daemon = strchr(word, '.') == NULL ? seed_daemon_of(key) : NULL;
-	const char *unit = daemon != NULL ? daemon->program : word;
 
 	free(key);
-	if (strcmp(unit, "paddock-store") == 0)
-		unit = "paddock-store@store";
-	else if (strcmp(unit, "node") == 0)
-		unit = "paddock-node";
-	return pk_asprintf("%s%s", *unit != '\0' ? "&unit=" : "", unit);
+	return daemon != NULL ? daemon->program : word;
+}
+
+static void note_daemon_names(const char *word)
+{
+	struct pk_buf names = PK_BUF_INIT;
+
+	for (size_t i = 0; i < seed_daemon_count; i++)
+		pk_buf_printf(&names, ", %.*s", (int)strcspn(seed_daemons[i].prefix, "."),
+			      seed_daemons[i].prefix);
+	cli_note("the journal has nothing of a unit %s; Paddock's daemons are node%s", word,
+		 pk_buf_str(&names));
+	pk_buf_release(&names);
 }
 
 /* The journal gives a message that is not printable UTF-8 as an array of bytes. */
@@ -118,6 +137,24 @@ static int follow(struct remote *r, const char *unit)
 	return rc < 0 ? rc : 0;
 }
 
+static int print_last(struct remote *r, const char *word, const char *unit)
+{
+	char *target = pk_asprintf("/v1/logs?lines=%d%s", r->cli->set.journal_lines, unit);
+	const struct node_request q = { .target = target, .timeout_ms = NODE_TOOLS_MS };
+	struct pk_buf text = PK_BUF_INIT;
+	int rc = node_ask(r, r->cli->args.items[0], q, &text);
+	bool is_empty = rc == 0 && r->cli->set.journal_lines > 0 &&
+			strncmp(pk_buf_str(&text), NO_ENTRIES, strlen(NO_ENTRIES)) == 0;
+
+	if (text.len > 0)
+		cli_print(&text, text.data[text.len - 1] != '\n');
+	if (is_empty && *word != '\0' && unit_of(word) == word)
+		note_daemon_names(word);
+	pk_buf_release(&text);
+	free(target);
+	return rc;
+}
+
 int cmd_node_logs(struct remote *r)
 {
 	const char *word = r->cli->args.count > 1 ? r->cli->args.items[1] : "";
@@ -125,12 +162,9 @@ int cmd_node_logs(struct remote *r)
 	if (*word != '\0' && !form_spelled(word, FORM_ALNUM "@._-", UINT8_MAX))
 		return pk_err_set(&r->err, PK_EINVAL, "%s: want a unit such as paddock-agent",
 				  word);
-	char *unit = unit_parameter(word);
-	char *target = pk_asprintf("/v1/logs?lines=%d%s", r->cli->set.journal_lines, unit);
-	const struct node_request q = { .target = target, .timeout_ms = NODE_TOOLS_MS };
-	int rc = r->cli->set.follow ? follow(r, unit) : node_ask_and_print(r, q);
+	char *unit = pk_asprintf("%s%s", *word != '\0' ? "&unit=" : "", unit_of(word));
+	int rc = r->cli->set.follow ? follow(r, unit) : print_last(r, word, unit);
 
-	free(target);
 	free(unit);
 	return rc;
 }

@@ -126,7 +126,8 @@ def trial_of_the_network() -> None:
 
         def mtus() -> list[str]:
             return network_values(node, "MTUBytes")
-        site.paddock(*settings, "net.eth0.mtu=1400", says="in effect after: paddock node reboot")
+        site.paddock(*settings, "net.eth0.mtu=1400",
+                     says=r"in effect after: paddock node reboot .*\n.*: net.eth0.mtu\n")
         site.paddock("node", "reboot", node.api, says="has kept the new settings")
         expect("the MTU", set(mtus()), {"1400"})
 
@@ -154,6 +155,13 @@ def names_and_logs() -> None:
         index.write_text(json.dumps({"format": 1, "last": 1, "nodes": {node.ip: 1}}))
         by_name = f"n1:{site.api_port}"
         site.paddock("node", "logs", by_name, "master", says="--unit paddock-master\n")
+        site.paddock("node", "logs", by_name, "net", says="--unit paddock-net\n")
+        site.paddock("node", "logs", by_name, "scheduler", says="--unit paddock-marathon\n")
+
+        (node.root / "bin/journalctl").unlink()
+        node.write("bin/journalctl", b"#!/bin/sh\necho '-- No entries --'\n")
+        (node.root / "bin/journalctl").chmod(0o755)
+        site.paddock("node", "logs", by_name, "mastr", says="unit mastr; .* are node, store, master, ")
 
         (node.root / "bin/journalctl").unlink()
         node.write("bin/journalctl", JOURNALCTL.encode())
