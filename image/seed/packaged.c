@@ -4,9 +4,9 @@
 
 int packaged_check(const json_t *seed, struct pk_err *err)
 {
-	static const char *const patterns[] = { "net.*",    "ntp",       "update.key.*", "shell",
-						"health.*", "ssh.key.*", "journal.*",    "proxy*",
-						"ca.*",     "ports.*",   "disk.*" };
+	static const char *const patterns[] = { "net.*",     "ntp",       "update.key.*", "shell",
+						"ssh.key.*", "journal.*", "proxy*",       "ca.*",
+						"ports.*",   "disk.*" };
 	const char *key;
 	json_t *value;
 

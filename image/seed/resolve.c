@@ -94,8 +94,22 @@ static bool is_ipv6_cluster(const json_t *seed)
 	return is_v6;
 }
 
-/* Returns owned: the first static address of the cluster's family, or NULL. */
-static json_t *static_address(json_t *seed)
+/* Returns the place of `address` in members, counted from 1, or 0. */
+static size_t member_number(const json_t *seed, const char *address)
+{
+	struct pk_strs members = seed_list(seed, "members");
+	size_t number = 0;
+
+	for (size_t i = 0; i < members.count; i++)
+		if (strcmp(address, members.items[i]) == 0)
+			number = i + 1;
+	pk_strs_release(&members);
+	return number;
+}
+
+/* Returns owned: the first static address of the cluster's family, or NULL. With `in_members`, only
+ * addresses that members lists count. */
+static json_t *static_address(json_t *seed, bool in_members)
 {
 	bool is_v6 = is_ipv6_cluster(seed);
 	json_t *value, *found = NULL;
@@ -107,7 +121,9 @@ static json_t *static_address(json_t *seed)
 			continue;
 		struct pk_strs parts = pk_strs_split(json_string_value(value), ", /");
 		for (size_t i = 0; found == NULL && i < parts.count; i++)
-			if (prefix_parse(&ip, parts.items[i]) && ip.is_v6 == is_v6)
+			if (prefix_parse(&ip, parts.items[i]) && ip.is_v6 == is_v6 &&
+			    (!in_members ||
+			     member_number(seed, prefix_format(&ip, false).text) > 0))
 				found = json_string(prefix_format(&ip, false).text);
 		pk_strs_release(&parts);
 	}
@@ -116,18 +132,13 @@ static json_t *static_address(json_t *seed)
 
 static int number_founder(json_t *seed, struct pk_err *err)
 {
-	struct pk_strs members = seed_list(seed, "members");
-	size_t number = 0;
+	size_t number = member_number(seed, value_str(seed, "address"));
 
-	for (size_t i = 0; i < members.count; i++)
-		if (value_is(seed, "address", members.items[i]))
-			number = i + 1;
-	pk_strs_release(&members);
 	if (number == 0)
-		return pk_err_set(
-			err, PK_EINVAL,
-			"members lacks this node's address %s; a later node has join instead",
-			seed_text(seed, "address"));
+		return pk_err_set(err, PK_EINVAL,
+				  "members lacks this node's address %s; set address to the one "
+				  "that it lists, or give a later node join instead",
+				  seed_text(seed, "address"));
 	json_object_set_new(seed, "number", json_sprintf("%zu", number));
 	return 0;
 }
@@ -155,14 +166,17 @@ static const char *contradiction(const json_t *seed)
 
 int seed_resolve(json_t *seed, struct pk_err *err)
 {
-	json_t *address = has(seed, "address") ? NULL : static_address(seed);
+	bool is_founder = seed_runs(seed, "store") && has(seed, "members");
+	json_t *address = has(seed, "address") || !is_founder ? NULL : static_address(seed, true);
 
+	if (address == NULL && !has(seed, "address"))
+		address = static_address(seed, false);
 	if (address != NULL)
 		json_object_set_new(seed, "address", address);
 	const char *wrong = contradiction(seed);
 	if (wrong != NULL)
 		return pk_err_set(err, PK_EINVAL, "%s", wrong);
-	return seed_runs(seed, "store") && has(seed, "members") ? number_founder(seed, err) : 0;
+	return is_founder ? number_founder(seed, err) : 0;
 }
 
 int seed_finish(json_t *seed, struct pk_err *err)

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "node/etc.h"
 #include "node/members.h"
+#include "seed/packaged.h"
 
 #define FOUNDER                                                                                    \
 	"name=n2\nnet.eth0.address=fd00::2/64,10.0.0.2/24\nmembers=10.0.0.1, 10.0.0.2\n"           \
@@ -41,6 +42,27 @@ static void test_typed_lines_are_taken_as_meant(void **state)
 	assert_string_equal(seed_text(seed, "login"), "a:b #c");
 	assert_string_equal(seed_text(seed, "master.cluster"), "rack #2");
 	json_decref(seed);
+}
+
+static void test_a_founder_takes_the_address_that_members_lists(void **state)
+{
+	json_t *seed = founder_with("net.eth1.address=10.8.0.2/24\nmembers=10.8.0.1,10.8.0.2",
+				    SEED_NEW, &PK_ERR_INIT);
+
+	(void)state;
+	assert_string_equal(seed_text(seed, "address"), "10.8.0.2");
+	assert_int_equal(seed_number(seed, "number"), 2);
+	json_decref(seed);
+}
+
+static void test_a_packaged_machine_may_set_the_length_of_trials(void **state)
+{
+	json_auto_t *health = json_pack("{ss}", "health.hold", "5s");
+	json_auto_t *clock = json_pack("{ss}", "ntp", "a");
+
+	(void)state;
+	assert_int_equal(packaged_check(health, &PK_ERR_INIT), 0);
+	assert_int_equal(packaged_check(clock, &PK_ERR_INIT), PK_EINVAL);
 }
 
 static void test_refusals_name_the_cause(void **state)
@@ -165,6 +187,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_typed_lines_are_taken_as_meant),
+		cmocka_unit_test(test_a_founder_takes_the_address_that_members_lists),
+		cmocka_unit_test(test_a_packaged_machine_may_set_the_length_of_trials),
 		cmocka_unit_test(test_refusals_name_the_cause),
 		cmocka_unit_test(test_later_keys_are_kept_and_secrets_hidden),
 		cmocka_unit_test(test_links_without_an_address_use_dhcp),
