@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "api/stamp.h"
 #include "base/mem.h"
 #include "cli/local_io.h"
 #include "cli/map_client_io.h"
@@ -96,6 +97,9 @@ int cmd_map(struct remote *r)
 		return PK_EINVAL;
 	int rc = map_get_links(&m, at_ms, &map, &links);
 
+	/* The map is of a recorded moment near at_ms, and the sentences must be of the same moment. */
+	if (rc == 0 && at_ms != 0 && stamp_parse(value_str(map, "time")) > 0)
+		at_ms = stamp_parse(value_str(map, "time"));
 	if (rc == 0)
 		rc = get_incidents(&m, at_ms, &incidents);
 	if (rc == 0 && set->json) {

@@ -103,6 +103,9 @@ def check_past(c: LocalMap, incident: web.Json, healthy: str, during: str) -> No
     expect("what changed", [node["label"] for node in difference["nodes"]["changed"]
                             if any(field["name"] == "version" for field in node["fields"])], ["payments"])
     expect_match("--at", c.paddock("map", "--at", during), "checkout cannot reach payments")
+    shown = c.json("map", "--at", incident["since"])
+    expect("--at takes the sentences from the moment of the table", [one["id"] for one in shown["incidents"]],
+           [one["id"] for one in c.ask(f"/api/incidents?timestamp={shown['time']}")["incidents"]])
     expect_match("--at, too early", c.run("map", "--at", "2d").stderr, "before the oldest moment")
 
 
