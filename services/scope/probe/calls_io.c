@@ -263,10 +263,10 @@ static void answer_containerd_definition(struct call *c, const struct probe_cont
 static void run_on_container(struct call *c, const struct probe_container *container)
 {
 	if (container->is_task)
-		call_refuse(
-			c, 409,
-			"This container belongs to a task, and the probe never acts behind an "
-			"agent's back. The app offers a task's controls if it runs with --master.");
+		call_refuse(c, 409,
+			    "This container belongs to a task, and the probe never acts behind an "
+			    "agent's back. A task cannot be paused, started again or removed. The "
+			    "app offers its other controls if it runs with --master.");
 	else if (strcmp(c->control, CONTROL_LIST_FILES) == 0)
 		container_files_list(c, container);
 	else if (strcmp(c->control, CONTROL_READ_FILE) == 0)
