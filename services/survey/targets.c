@@ -329,14 +329,30 @@ static bool speaks_https(const json_t *target, const struct targets_view *v)
 	return strcmp(kind, "gateway") == 0 ? v->gateways_https : v->others_https;
 }
 
+/* Returns owned: the host of each agent -> the name of its machine. */
+static json_t *machine_names(json_t *daemons)
+{
+	json_t *names = json_object(), *target;
+	const char *key;
+
+	json_object_foreach (daemons, key, target)
+		if (value_is(target, "labels.daemon", "agent"))
+			json_object_set(names, value_str(target, "host"),
+					value_at(target, "labels.node"));
+	return names;
+}
+
 static json_t *group_of(const char *key, const json_t *target, const json_t *gateways,
-			const struct targets_view *v)
+			const json_t *names, const struct targets_view *v)
 {
 	bool relayed = value_flag(target, "relayed");
 	const json_t *server = relayed ? relay_of(gateways, key, target) : target;
 	bool https = server != NULL ? speaks_https(server, v) : v->own_https;
 	json_t *labels = json_copy(value_at(target, "labels"));
+	json_t *name = json_object_get(names, value_str(target, "host"));
 
+	if (name != NULL && value_is(labels, "daemon", "task"))
+		json_object_set(labels, "node", name);
 	json_object_set_new(labels, "__scheme__", json_string(https ? "https" : "http"));
 	json_object_set_new(labels, "__metrics_path__",
 			    json_sprintf("%s%s%s", relayed ? TARGETS_PATH "/" : "",
@@ -349,12 +365,12 @@ static json_t *group_of(const char *key, const json_t *target, const json_t *gat
 
 json_t *targets_document(json_t *const *tables, size_t count, const struct targets_view *v)
 {
-	json_auto_t *gateways = answering_gateways(tables[0]);
+	json_auto_t *gateways = answering_gateways(tables[0]), *names = machine_names(tables[0]);
 	json_t *groups = json_array(), *target;
 	const char *key;
 
 	for (size_t i = 0; i < count; i++)
 		json_object_foreach (tables[i], key, target)
-			json_array_append_new(groups, group_of(key, target, gateways, v));
+			json_array_append_new(groups, group_of(key, target, gateways, names, v));
 	return groups;
 }

@@ -147,6 +147,23 @@ static void labels_choose_a_host_port_or_name_their_fault(void **state)
 	assert_task("'PROMETHEUS_PORT':'web','PROMETHEUS_SCHEME':'h2'", 31001, "PROMETHEUS_SCHEME");
 }
 
+static void a_task_has_the_node_label_of_its_agent(void **state)
+{
+	json_auto_t *answer = parsed(
+		"{'apps':[{'id':'/a','labels':{'PROMETHEUS_PORT':'0'},'tasks':["
+		"{'id':'t','host':'h1','state':'TASK_RUNNING'},"
+		"{'id':'u','host':'h2','state':'TASK_RUNNING'}]}]}");
+	json_auto_t *daemons = json_object(), *tasks = targets_of_apps(answer);
+	json_t *const tables[] = { daemons, tasks };
+
+	(void)state;
+	remember(daemons, "[" DAEMON("agent", "h1", "", "ok", "{'port':5051}") "]", 1);
+	json_auto_t *groups = targets_document(
+		tables, PK_COUNT(tables), &(struct targets_view){ .own_address = "asked:443" });
+	assert_string_equal(value_str(json_array_get(groups, 1), "labels.node"), "n-h1");
+	assert_string_equal(value_str(json_array_get(groups, 2), "labels.node"), "h2");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -156,6 +173,7 @@ int main(void)
 		cmocka_unit_test(a_store_is_relayed_by_the_gateway_beside_it),
 		cmocka_unit_test(a_store_without_a_reachable_port_says_so),
 		cmocka_unit_test(labels_choose_a_host_port_or_name_their_fault),
+		cmocka_unit_test(a_task_has_the_node_label_of_its_agent),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
