@@ -1,6 +1,8 @@
 /* paddock package search, describe, render, list and repo. */
 #include "cli/package_io.h"
 
+#include <errno.h>
+
 #include "base/encode.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -271,12 +273,18 @@ int cmd_package_list(struct remote *r)
 
 /* ---- repositories ---- */
 
-/* Returns an owned URL. A path that exists here becomes a file URL. */
-static json_t *url_of(const char *word)
+/* Returns an owned URL, or NULL with *err. A path that exists here becomes a file URL. */
+static json_t *url_of(const char *word, struct pk_err *err)
 {
 	char *path = strstr(word, "://") == NULL ? realpath(word, NULL) : NULL;
 	struct pk_buf url = PK_BUF_INIT;
 
+	/* A word with a colon may be a URL such as builtin:paddock, which the server judges. */
+	if (path == NULL && strchr(word, ':') == NULL) {
+		pk_err_set(err, PK_ESTATE, "%s: %s; a repository is a folder, a file or a URL",
+			   word, strerror(errno));
+		return NULL;
+	}
 	if (path == NULL)
 		return value_string(word);
 	pk_buf_add_str(&url, "file://");
@@ -304,6 +312,19 @@ static void print_repositories(const json_t *repositories)
 			"Paddock's own back");
 }
 
+static int add_repository(struct remote *r, const char *name, const char *place, json_t **answer)
+{
+	int index = r->cli->set.repo_index;
+	json_t *url = url_of(place, &r->err);
+
+	if (url == NULL)
+		return r->err.code;
+	return package_ask(r, "/package/repository/add",
+			   json_pack("{so so so*}", "name", value_string(name), "uri", url, "index",
+				     index >= 0 ? json_integer(index) : NULL),
+			   answer);
+}
+
 int cmd_package_repo(struct remote *r)
 {
 	const struct pk_strs *args = &r->cli->args;
@@ -313,11 +334,7 @@ int cmd_package_repo(struct remote *r)
 	int rc;
 
 	if (strcmp(verb, "add") == 0 && args->count == 3)
-		rc = package_ask(r, "/package/repository/add",
-				 json_pack("{so so so*}", "name", value_string(args->items[1]),
-					   "uri", url_of(args->items[2]), "index",
-					   index >= 0 ? json_integer(index) : NULL),
-				 &answer);
+		rc = add_repository(r, args->items[1], args->items[2], &answer);
 	else if (index >= 0)
 		rc = pk_err_set(&r->err, PK_EINVAL, "--index is for: repo add NAME URL");
 	else if ((strcmp(verb, "rm") == 0 || strcmp(verb, "remove") == 0) && args->count == 2)

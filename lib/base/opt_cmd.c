@@ -160,6 +160,10 @@ int pk_cmd_parse(const struct pk_cmd *cmd, int argc, char *const *argv, void *to
 			return rc;
 		i += taken;
 	}
+	/* A usage line with "..." does not show the limit. */
+	if (args->count > cmd->args_most && cmd->args != NULL && strstr(cmd->args, "...") != NULL)
+		return pk_err_set(err, PK_EINVAL, "%s takes at most %zu arguments, not %zu",
+				  cmd->name, cmd->args_most, args->count);
 	if (args->count < cmd->args_least || args->count > cmd->args_most)
 		return pk_err_set(err, PK_EINVAL, "usage: %s [options] %s", cmd->name, cmd->args);
 	return PK_CMD_RUN;

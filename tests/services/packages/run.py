@@ -362,6 +362,8 @@ def bad_repository_blocks_no_other() -> None:
                          (f"http://{host}/loop", "redirects more than"), (f"file://{c.folder}/none", "No such file")):
             said = c.refusal("repo", "add", "bad", url)
             expect(f"{url}: {said}", (why in said, "hunter2" in said), (True, False))
+        says("a missing folder", c.refusal("repo", "add", "bad", "./nothing"), "./nothing: No such file")
+        says("too many words", c.refusal("search", *"abcdefghi", status=2), "takes at most 8 arguments, not 9")
         listed = c.package("repo", "add", "web", f"http://ada:hunter2@{host}/moved")
         expect(f"the list: {listed}", ("1 faulty revision is left out" in listed, "hunter2" in listed), (True, False))
         says("its package", c.package("search", "remote"), "remote")
