@@ -54,8 +54,8 @@ install:
 	@for link in $(LINKS); do ln -sfn "$${link%%:*}" "$(DESTDIR)$${link#*:}" || exit 1; done
 	@[ -e "$(DESTDIR)$(SYSCONFDIR)/paddock/store.cfg" ] || \
 		install -D -m 644 image/packaging/store.cfg "$(DESTDIR)$(SYSCONFDIR)/paddock/store.cfg"
-	@for f in $(USER_FILES); do install -D -m 644 "$$f" "$(DESTDIR)$(DOCDIR)/$$f" || exit 1; done
-	@chmod 755 "$(DESTDIR)$(DOCDIR)/examples/make-certs.sh"
+	@for f in $(USER_FILES); do mode=644; [ ! -x "$$f" ] || mode=755; \
+		install -D -m $$mode "$$f" "$(DESTDIR)$(DOCDIR)/$$f" || exit 1; done
 	@for f in $(USER_PAGES); do \
 		image/packaging/user-page "$$f" $(USER_PAGES) $(USER_FILES) > $(O)/page || exit 1; \
 		install -D -m 644 $(O)/page "$(DESTDIR)$(DOCDIR)/$$f" || exit 1; \
