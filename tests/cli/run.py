@@ -305,6 +305,8 @@ def test_install():
                  "usr/share/man/man8/paddock-store.8", "etc/paddock/store.cfg",
                  "usr/share/doc/paddock/examples/standalone.cfg"):
         check(f"installed {path}", os.path.getsize(f"{root}/{path}") > 0 if os.path.exists(f"{root}/{path}") else False)
+    for path in ("make-certs.sh", "scope/plugins/metric.py"):
+        check(f"{path} can be run", os.access(f"{root}/usr/share/doc/paddock/examples/{path}", os.X_OK))
     unit = open(f"{root}/usr/lib/systemd/system/paddock-store@.service", encoding="utf-8").read()
     check("the unit runs what was installed", "ExecStart=/usr/bin/paddock-store /etc/paddock/%i.cfg\n" in unit, unit)
     unit = open(f"{root}/usr/lib/systemd/system/paddock-zookeeper.service", encoding="utf-8").read()
