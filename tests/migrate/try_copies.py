@@ -59,7 +59,7 @@ def copies_between_chroots() -> None:
 
         on_a.create("/kafka/broker-7", ephemeral=True)
         wait_for("nothing to be left behind", lambda: not not_copied(desk))
-        desk.refused(f"{HAND_OVER} --timeout=1ms", "1 clients", "from 127.0.0.1", "with /kafka/broker-7")
+        desk.refused(f"{HAND_OVER} --timeout=1ms", "1 client is", "from 127.0.0.1", "with /kafka/broker-7")
         on_a.stop()
         desk.do("resume")
         desk.do(f"compare {sides}")
