@@ -285,9 +285,8 @@ int cmd_drain(struct remote *r)
 		cli_say("%s is %s%s", agent_name(agent), state,
 			set->undo || set->gone ? "" : "; with --undo it takes tasks again");
 	if (rc == 0 && set->gone && !is_unreachable)
-		cli_note("Stop paddock-agent on that machine, or systemd starts it again and it "
-			 "joins "
-			 "with a new id: systemctl disable --now paddock-agent");
+		cli_note("Run systemctl disable --now paddock-agent on that machine. Otherwise "
+			 "systemd starts the agent again, and it joins with a new id");
 	json_decref(agent);
 	return rc;
 }
