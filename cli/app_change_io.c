@@ -157,9 +157,8 @@ static void note_removals(struct remote *r, const char *id)
 		DOC_EACH (action, value_at(step.at, "actions")) {
 			if (value_is(action.at, "action", "StopApplication") ||
 			    value_is(action.at, "action", "StopPod"))
-				cli_note("removing %s%s, which the group's new definition does not "
-					 "list",
-					 doc_text(action.at, "app"), doc_text(action.at, "pod"));
+				cli_note("this deployment removes %s%s", doc_text(action.at, "app"),
+					 doc_text(action.at, "pod"));
 		}
 	}
 }

@@ -196,7 +196,7 @@ def app_files_of_other_kinds() -> None:
         paddock("app", "rm", *removal, out="is removed")
     paddock("app", "deploy", "-", stdin=json.dumps({"id": "/team", "apps": [idle]}).encode())
     paddock("app", "deploy", "-", stdin=b'{"id": "/team", "enforceRole": true}', out="is deployed")
-    paddock("app", "deploy", "-", stdin=b'{"id": "/team", "apps": []}', err="removing /team/idle, which")
+    paddock("app", "deploy", "-", stdin=b'{"id": "/team", "apps": []}', err="this deployment removes /team/idle")
     paddock("app", "rm", "--group", "team")
     paddock("app", "deploy", "-", stdin=b'{"id": "x",\n}', status=1, err="line 2")
     paddock("app", "deploy", "-", stdin=app(id="x", cpus=-1, instances=-1), status=1, err=r"/instances: [\s\S]*/cpus: ")
