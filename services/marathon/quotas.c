@@ -3,7 +3,7 @@
 #define ROLES      "/roles"
 #define STALLED_MS 1000 /* without a launch, before the master is asked */
 #define REFRESH_MS 5000
-#define RETRY_MS   60000  /* after a question that was refused or is unanswered */
+#define RETRY_MS   60000  /* if the master does not answer, or no role has a limit */
 #define SLACK      0.0005 /* the master counts in thousandths */
 
 /* Returns when the first demand in the queue counts as stalled. */
@@ -57,11 +57,12 @@ bool quotas_take_answer(struct marathon *m, const char *target, const json_t *an
 	forget(m);
 	if (answer == NULL)
 		return true;
-	m->quotas.review_at = m->now_ms + REFRESH_MS;
 	m->quotas.roles = json_array();
 	json_array_foreach (roles, k, role)
 		if (json_object_size(value_at(role, "quota.limit")) > 0)
 			json_array_append(m->quotas.roles, role);
+	if (json_array_size(m->quotas.roles) > 0)
+		m->quotas.review_at = m->now_ms + REFRESH_MS;
 	return true;
 }
 

@@ -16,3 +16,12 @@ GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation": "~No 
 PUT /v2/apps/w?force=true {"role": "kept"} -> 200
 wait 7
 GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation": "~No agent has 9 free cores"}}]}
+
+# While no role has a limit, the master is asked only once a minute.
+document /roles {"roles": []}
+wait 7
+document /roles {"roles": [{"name": "kept", "quota": {"limit": {"cpus": 1}}}]}
+wait 30
+GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation": "~No agent has 9 free cores"}}]}
+wait 35
+GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation": "~The quota of the role 'kept'"}}]}
