@@ -29,8 +29,10 @@ NODES, SESSIONS, ROUNDS = (int(os.environ.get(k, v)) for k, v in SIZES.items())
 SETTINGS = {"tickTime": 2000, "maxSessionTimeout": 120000, "snapCount": 10_000_000, "initLimit": 100}
 ZOOKEEPER_START_S = 600     # each server loads the tree and writes it again, and all share this machine
 LOAD_S = 5
+WARM_UP_S = 30              # a JVM that has just started writes at a fraction of its later rate
 ROLLBACKS = 10
 DIRS = 256
+KEYS = min(NODES, 10000)
 FORTH, BACK = "advance --phase=6 --confirm", "rollback --to-phase=1"
 COMMANDS["reference"] = reference_at_full_speed("2g")
 
@@ -122,7 +124,7 @@ def copy(folder: str, a: Ensemble, b: Ensemble, aim: str) -> None:
 def lag(a: Ensemble, b: Ensemble, rate: int, aim: str) -> None:
     """Samples of the status: from the source's stamp on its latest change until that was applied."""
     writer = load.bench_start(a, "set", "--rate", rate, "-c", 8, "-p", 200, "-t", f"{LOAD_S}s", "--filled",
-                              "--dirs", DIRS, "--keys", min(NODES, 10000))
+                              "--dirs", DIRS, "--keys", KEYS)
     time.sleep(1)       # its warm-up
     samples, cpu, begun, first = [], cpu_s(b), time.monotonic(), ask(b).txns
     with control.connect(b.leader()) as call:
@@ -176,7 +178,7 @@ def zookeeper() -> None:
             shutil.copytree(f"{folder}/data", f"{server.folder}/data", dirs_exist_ok=True)
             server.start()
         a.wait_ready(ZOOKEEPER_START_S)
-        load.bench(a, "set", "-n", 100, "--keys", 10)       # an ensemble without a transaction sends no snapshot
+        load.bench(a, "set", "-c", 8, "-p", 200, "-t", f"{WARM_UP_S}s", "--filled", "--dirs", DIRS, "--keys", KEYS)
         with timed("its leader sends the snapshot to nowhere"):
             drain_snapshot(a)
         follow_and_take_over(folder, a, b, "4 s")
