@@ -282,8 +282,9 @@ def herd_back(cluster, load, what, seconds):
             bench_finish(load)      # says why
             raise NeverHappened("the herd ended by itself")
         running = [words(s, "mntr") for s in cluster.servers if s.running]
+        ephemerals = SESSIONS + 1       # the generator marks its folder with one more
         return (sum(int(w.get("zk_watch_count", 0)) for w in running) == SESSIONS
-                and all(int(w.get("zk_ephemerals_count", -1)) == SESSIONS for w in running))
+                and all(int(w.get("zk_ephemerals_count", -1)) == ephemerals for w in running))
     wait_for(what, back, seconds, 0.02)
 
 
