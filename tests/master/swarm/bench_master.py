@@ -16,34 +16,16 @@ from typing import Any, Callable, Iterator
 from lab import web
 from lab.basics import BUILD, on_signals_exit, wait_for
 from lab.bench_page import measured_today, write_section
+from lab.bench_scale import PATIENCE_SECONDS, PERCENT, cpu_seconds, rss_mib, scaled
 from lab.cluster import Cluster
 from lab.collector import OTLP, Sink
 from lab.daemon import Daemon
 from lab.scenarios import Broken, expect
 from secured import SecuredCluster
 
-PERCENT = int(os.environ.get("PERCENT", "100"))
 SECURE = os.environ.get("SECURE", "0") not in ("", "0")
 TRACE = os.environ.get("TRACE", "0") not in ("", "0")
-PATIENCE_SECONDS = 900
 Row = tuple[str, str, str]      # what, measured, target
-
-
-def scaled(size: int) -> int:
-    return max(size * PERCENT // 100, 1)
-
-
-def stat(server: Any) -> list[str]:
-    with open(f"/proc/{server.process.pid}/stat", encoding="ascii") as f:
-        return f.read().rpartition(")")[2].split()
-
-
-def cpu_seconds(*servers: Any) -> float:
-    return sum(int(ticks) for server in servers for ticks in stat(server)[11:13]) / os.sysconf("SC_CLK_TCK")
-
-
-def rss_mib(server: Daemon) -> int:
-    return int(stat(server)[21]) * os.sysconf("SC_PAGE_SIZE") >> 20
 
 
 @contextlib.contextmanager

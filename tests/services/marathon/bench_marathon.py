@@ -11,11 +11,11 @@ from typing import Iterator
 from lab import web
 from lab.basics import on_signals_exit, wait_for
 from lab.bench_page import measured_today, write_section
+from lab.bench_scale import PATIENCE_SECONDS, PERCENT, cpu_seconds, rss_mib, scaled
 from lab.cluster import Cluster
 from lab.daemon import Daemon
 from lab.marathon import Marathon
 from lab.scenarios import expect
-from master.swarm.bench_master import PATIENCE_SECONDS, PERCENT, cpu_seconds, rss_mib, scaled
 
 APPS_PER_REQUEST = 2000
 TABLE = ["| | measured (the scheduler's CPU) | load average |", "|---|--:|--:|"]
