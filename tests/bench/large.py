@@ -50,6 +50,7 @@ SMALL_DIRS = 200
 TOUCHED = min(20000, CHILDREN)      # creates and deletes in a directory
 WATCH_ROUNDS = 15
 HERD_DIRS = 16
+MARKS = 1                   # a running generator marks its folder with an ephemeral node
 HERD_S, EXPIRY_S = 20, 10    # session timeouts: of those that come back, of those that do not
 VALUE_BYTES = 1047552       # the request stays below jute.maxbuffer
 SMALL_SETS, SMALL_GETS = 300, 1000      # a second, beside something else
@@ -282,9 +283,8 @@ def herd_back(cluster, load, what, seconds):
             bench_finish(load)      # says why
             raise NeverHappened("the herd ended by itself")
         running = [words(s, "mntr") for s in cluster.servers if s.running]
-        ephemerals = SESSIONS + 1       # the generator marks its folder with one more
         return (sum(int(w.get("zk_watch_count", 0)) for w in running) == SESSIONS
-                and all(int(w.get("zk_ephemerals_count", -1)) == ephemerals for w in running))
+                and all(int(w.get("zk_ephemerals_count", -1)) == SESSIONS + MARKS for w in running))
     wait_for(what, back, seconds, 0.02)
 
 
@@ -342,7 +342,7 @@ def herd_expires(cluster):
             for witness in witnesses:
                 witness.collect(EXPIRY_S * 10)
             wait_for("no ephemeral to be left",
-                     lambda: all(told(s, "zk_ephemerals_count") == 0 for s in cluster.servers),
+                     lambda: all(told(s, "zk_ephemerals_count") == MARKS for s in cluster.servers),
                      30, 0.01)
             gone_s = time.monotonic() - began
     finally:
