@@ -316,7 +316,7 @@ def login_and_offers_of_a_named_master() -> None:
             web.request("POST", cluster.leader().url + "/api/v1",
                         {"type": "TEARDOWN", "teardown": {"framework_id": {"value": absent.id}}},
                         {"Authorization": "Basic " + base64.b64encode(b"ops:a:b").decode()})
-            read_until(terminal, "is gone[^$]*Stop paddock-agent")
+            read_until(terminal, "is gone[^$]*systemctl disable --now paddock-agent")
             expect("status", child.wait(COMMAND_SECONDS), 0)
         paddock("agents", f"--master=127.0.0.1:{free_port()}", status=3, err="refused")
         paddock("agents", status=4, err="there is no cluster")
