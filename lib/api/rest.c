@@ -1,6 +1,7 @@
 #include "api/rest.h"
 
 #include <stdarg.h>
+#include <strings.h>
 
 #include "api/cost.h"
 #include "base/mem.h"
@@ -16,6 +17,11 @@ void rest_reply_release(struct rest_reply *reply)
 const char *rest_param(const struct rest_request *request, const char *name)
 {
 	return json_string_value(json_array_get(json_object_get(request->query, name), 0));
+}
+
+bool rest_is_dry_run(const char *value)
+{
+	return value != NULL && strcasecmp(value, "false") != 0;
 }
 
 /* Returns the most commas that any array or object has. Parsing would take 80 times the text's size. */

@@ -32,6 +32,11 @@ struct rest_reply { /* zero at first */
 void rest_reply_release(struct rest_reply *reply);
 
 const char *rest_param(const struct rest_request *request, const char *name); /* or NULL */
+/* Takes the value of the parameter dryRun, or NULL. Any value but "false" asks for a dry run. */
+bool rest_is_dry_run(const char *value);
+/* A change that cannot be tried would really be made, so its dry run gets status 400 and this message. */
+#define REST_NO_DRY_RUN                                                                            \
+	"This request has no dry run, so nothing was done. To carry it out, leave out dryRun."
 #define REST_ITEMS_MAX 100000 /* in any array or object of a body, counted before it is parsed */
 
 /* Parses the body, and returns owned. NULL: the body is not JSON or too large, and the reply is

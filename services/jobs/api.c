@@ -124,6 +124,16 @@ static void get_help(struct job_call *c)
 				      api->optional_prefix, route->path);
 }
 
+/* Only an import can be tried. */
+static bool check_dry_run(struct job_call *c, const struct job_route *route)
+{
+	if (!rest_is_dry_run(rest_param(c->request, "dryRun")) ||
+	    strcmp(route->method, "GET") == 0 || route->handler == job_call_import)
+		return true;
+	rest_error(c->reply, 400, REST_NO_DRY_RUN);
+	return false;
+}
+
 static void run_route(struct job_call *c, const struct api *api, const struct job_route *route,
 		      const struct pk_bytes *values)
 {
@@ -138,7 +148,7 @@ static void run_route(struct job_call *c, const struct api *api, const struct jo
 	bool allowed = !names_job || reads || job_call_may(c, route->right, id);
 	if (allowed && names_job && (c->job == NULL || (reads && !job_call_sees(c, c->job))))
 		rest_error(c->reply, api->unknown_job_status, "Job '%.200s' not found", id);
-	else if (allowed && job_call_is_current(c) &&
+	else if (allowed && check_dry_run(c, route) && job_call_is_current(c) &&
 		 (!route->has_body || (c->body = rest_body(c->request, c->reply)) != NULL))
 		route->handler(c);
 	faults_release(&c->faults);

@@ -51,7 +51,7 @@ static bool check_flags(struct api_call *c)
 	return true;
 }
 
-/* Only a deployment or an import can be tried. Any other change would really be made, so it is refused. */
+/* Only a deployment or an import can be tried. */
 static bool check_dry_run(struct api_call *c, const struct api_route *route)
 {
 	bool scales = strstr(route->query, "scale") != NULL && api_flag(c, "scale", false);
@@ -59,9 +59,7 @@ static bool check_dry_run(struct api_call *c, const struct api_route *route)
 	if (!api_flag(c, "dryRun", false) || strcmp(route->method, "GET") == 0 ||
 	    strstr(route->query, "dryRun") != NULL || scales)
 		return true;
-	rest_error(c->reply, 400,
-		   "This request has no dry run, so nothing was done. To carry it out, leave out "
-		   "dryRun.");
+	rest_error(c->reply, 400, REST_NO_DRY_RUN);
 	return false;
 }
 

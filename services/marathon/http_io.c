@@ -53,6 +53,10 @@ static void abdicate(void *server, const struct request *q)
 			 "/v2/groups.");
 		return;
 	}
+	if (rest_is_dry_run(net_http_query(r, "dryRun"))) {
+		rest_say(r, 400, REST_NO_DRY_RUN);
+		return;
+	}
 	rest_say(r, 200, "Leadership abdicated");
 	leadership_resign(s->leadership);
 }

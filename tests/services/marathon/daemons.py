@@ -26,6 +26,7 @@ def follower_passes_requests_on() -> None:
                                       web.request("DELETE", url + "/v2/queue/passed/delay").status], [200, 204])
     expect("another site's page", web.request("DELETE", url + "/v2/apps/passed",
                                               headers={"Origin": "http://other.example"}).status, 403)
+    expect("a dry run of abdicating", web.request("DELETE", url + "/v2/leader?dryRun=true").status, 400)
     m.call("DELETE", "/v2/leader")
     wait_for("the other to lead", lambda: m.leader() is not leader)
 
