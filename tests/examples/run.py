@@ -194,6 +194,10 @@ def from_zero(folder: str, run: Callable[[str], Example]) -> None:
         expect(f"server.0 after {change}", "server.0=127.0.0.1" in text, there)
         client.stop()
         client.close()
+        if not there:
+            # A leader answers first and leaves afterwards. A request in between loses its connection.
+            wait_for("the other two lead and follow",
+                     lambda: sorted(str(s.mode()) for s in servers[1:]) == ["follower", "leader"], 30)
     wait_for("server 0 serves", lambda: first.mode() in ("follower", "leader"), 30)
     create_and_get(first.port, "/zero-again")
 
