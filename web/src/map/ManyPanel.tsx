@@ -1,7 +1,7 @@
 /** The panel of a selection: stop, start or label all of its nodes, with one result for each. */
 import { useState } from "preact/hooks";
 import { Act, Field } from "../ui/Act";
-import { count, number } from "../ui/format";
+import { byName, count, number } from "../ui/format";
 import { get, send } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
@@ -62,6 +62,7 @@ function Consequences({ ids, data }: { ids: string[]; data: Shown }) {
 export function ManyPanel({ data }: { data: Shown }) {
   const [outcome, setOutcome] = useState<Results>();
   const ids = [...picked.value.keys()];
+  const listed = [...picked.value].slice(0, BATCH_MAX).sort(([, a], [, b]) => byName(a, b));
   const nodes = count(ids.length, "node");
   const results = new Map(outcome?.results.map((result) => [shortId(result.id), result]));
   const failed = outcome?.results.filter(({ status }) => status >= 300).length ?? 0;
@@ -104,7 +105,7 @@ export function ManyPanel({ data }: { data: Shown }) {
       </div>
       <Part>
         <ul class="results">
-          {[...picked.value].slice(0, BATCH_MAX).map(([id, label]) => {
+          {listed.map(([id, label]) => {
             const result = results.get(id);
             return (
               <li key={id}>
