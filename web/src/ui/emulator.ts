@@ -7,20 +7,20 @@ import { colourOf } from "./tokens";
 const SCROLLBACK_LINES = 5000;
 const CONTRAST_MIN = 4.5;
 
-/**
- * The content policy refuses <style> elements and style attributes, and xterm.js writes both. The policy allows the
- * same rules through the CSS object model, so the elements that this function makes pass them on to it.
- */
+// The content policy refuses style attributes and <style> elements, and xterm.js writes both. The policy allows the
+// same rules through the CSS object model. xterm.js makes the spans of its rows with the real document, so all spans
+// pass their style attribute on to that model.
+HTMLSpanElement.prototype.setAttribute = function (this: HTMLSpanElement, name: string, value: string) {
+  if (name === "style") this.style.cssText = value;
+  else Element.prototype.setAttribute.call(this, name, value);
+};
+
+/** Returns a createElement whose <style> elements pass their rules on to the CSS object model. */
 function elementMaker(sheets: CSSStyleSheet[]) {
   const make = document.createElement.bind(document);
 
-  function setAttribute(this: HTMLElement, name: string, value: string) {
-    if (name === "style") this.style.cssText = value;
-    else Element.prototype.setAttribute.call(this, name, value);
-  }
-
   return (tag: string): HTMLElement => {
-    if (tag !== "style") return Object.assign(make(tag), { setAttribute });
+    if (tag !== "style") return make(tag);
     const sheet = new CSSStyleSheet();
     sheets.push(sheet);
     document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
