@@ -8,8 +8,8 @@ const SCROLLBACK_LINES = 5000;
 const CONTRAST_MIN = 4.5;
 
 // The content policy refuses style attributes and <style> elements, and xterm.js writes both. The policy allows the
-// same rules through the CSS object model. xterm.js makes the spans of its rows with the real document, so all spans
-// pass their style attribute on to that model.
+// same rules through the CSS object model. xterm.js ignores documentOverride when it creates the spans of its rows,
+// so we replace setAttribute for every span of the page.
 HTMLSpanElement.prototype.setAttribute = function (this: HTMLSpanElement, name: string, value: string) {
   if (name === "style") this.style.cssText = value;
   else Element.prototype.setAttribute.call(this, name, value);
