@@ -56,6 +56,7 @@ static const struct txn_id ids[] = {
 static const uint16_t index_of[] = { 0, 1, 2 };
 
 static char dir[] = "/tmp/fuzz_tree.XXXXXX";
+static bool has_dir;
 
 static void open_all(struct kv **kv, struct tree **t)
 {
@@ -123,7 +124,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct tree *t;
 	uint64_t index = 0;
 
-	if (dir[sizeof(dir) - 2] == 'X') {
+	if (!has_dir) {
+		has_dir = true;
 		PK_ASSERT(mkdtemp(dir) != NULL);
 		PK_ASSERT(atexit(remove_all) == 0);
 	}
