@@ -140,10 +140,9 @@ async function plain(hosts) {
   const mine = [new ACL(Permission.ALL, new Id('auth', ''))];
   await attempt('mine', call(zk, 'create', '/nd/mine', Buffer.from('secret'), mine));
   await attempt('mine, read', call(zk, 'getData', '/nd/mine'), ([data]) => data);
-  const late = watcher();
-  if (!(await call(other, 'exists', '/nd/mine', late.on))) {
-    await late.event;
-  }
+  // The other client's server may lag, and this library has no sync, so a write brings that server up to date.
+  // A watch would not do: a client gets no event for a node that it may not read.
+  await call(other, 'setData', '/nd/new', Buffer.from('up to date'), -1);
   await attempt('mine, read by another', call(other, 'getData', '/nd/mine'));
   await attempt('set acl', call(zk, 'setACL', '/nd/mine', ACL.OPEN_ACL_UNSAFE, 0), stat);
   await attempt('subtree', call(zk, 'listSubTreeBFS', '/nd/a'));
