@@ -54,6 +54,16 @@ def fill(cluster: Ensemble, count: int) -> None:
     load.bench(cluster, "fill", "-n", count, "-c", 2, "-p", 100)
 
 
+def start_majority_first(cluster: Ensemble) -> Ensemble:
+    """Starts two of three ZooKeepers, and the third when they have a leader. If all three vote at once, one can take
+    itself for the leader while the others agree on another, and it then serves nobody until initLimit has passed."""
+    for server in cluster.servers[1:]:
+        server.start()
+    cluster.wait_ready()
+    cluster.start()
+    return cluster
+
+
 def kill_leader(cluster: Ensemble) -> None:
     leader = cluster.leader()
     leader.kill()
@@ -80,7 +90,7 @@ def expect_one_history(holders: list[Holder]) -> None:
 @scenario
 def zookeeper_to_store() -> None:
     with Ensemble("reference", 3, UNDER_LOAD) as a, Ensemble("ours", 3, PATIENT) as b:
-        fill(a.start(), 3000)
+        fill(start_majority_first(a), 3000)
         with curator(a) as java, closing(Holder(a, "kazoo")) as kazoo:
             b.start()
             java("check")
