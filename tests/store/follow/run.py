@@ -55,8 +55,8 @@ def fill(cluster: Ensemble, count: int) -> None:
 
 
 def start_majority_first(cluster: Ensemble) -> Ensemble:
-    """Starts two of three ZooKeepers, and the third when they have a leader. If all three vote at once, one can take
-    itself for the leader while the others agree on another, and it then serves nobody until initLimit has passed."""
+    """Starts two of three ZooKeepers, and the third when they have a leader. If all three vote at once, a server
+    can become a leader without followers. That server then serves no client until initLimit has passed."""
     for server in cluster.servers[1:]:
         server.start()
     cluster.wait_ready()
