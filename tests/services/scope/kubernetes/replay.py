@@ -18,7 +18,9 @@ from lab import web
 from lab.basics import BUILD, free_port
 from lab.daemon import Daemon
 from lab.scenarios import expect, run, scenario
+from lab.scope import node, report
 from lab.secure import replace
+from pod_exec import NOT_FOUND, PodExec
 from shop import PASSWORD, Map
 
 FORBIDDEN = 'jobs.batch is forbidden: User "map" cannot list resource "jobs" in API group "batch" at the cluster scope'
@@ -87,6 +89,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif self.command != "GET":     # the first change meets a conflict
             self.server.changes.append((self.command, path, body))
             self.answer(409 if len(self.server.changes) == 1 else 200, body)
+        elif last == "exec":
+            PodExec(self).serve()
         elif "watch" in options:
             self.watch(last)
         elif "limit" in options:
@@ -173,27 +177,74 @@ def check_changes(server: Server, scope: Map, folder: Path) -> None:
     scope.wait("the mark to go", lambda: not scope.is_silent("pods", "payments"))
 
 
+@contextlib.contextmanager
+def running_app(server: Server, folder: Path) -> Iterator[Map]:
+    port = free_port()
+    app = Daemon("app", str(folder), ["paddock-scope", f"--work_dir={folder}/work", f"--http_port={port}",
+                                      kubeconfig(folder, server.server_port)], port)
+    app.start()
+    try:
+        app.wait_ready()
+        yield Map(f"http://127.0.0.1:{port}")
+        expect("the exit status", app.stop(), 0)
+    finally:
+        app.kill()
+
+
+def report_container(server: Server, scope: Map) -> web.Json:
+    """Reports the container of `payments` as a probe would, and returns its node once it offers a terminal."""
+    name = server.object("pods", "payments")["status"]["containerStatuses"][0]["containerID"].partition("://")[2]
+
+    def try_once() -> Optional[web.Json]:
+        container = node("container", f"{name};<container>",
+                         {"docker_container_name": "main", "docker_container_state": "running"})
+        expect("the report", web.request("POST", f"{scope.url}/api/report", report("one", container)).status, 200)
+        return container if "docker_exec_container" in scope.controls("containers", container) else None
+
+    return scope.wait("the container's terminal", try_once)
+
+
 @scenario
 def recorded() -> None:
-    with api_server() as (server, folder):
-        port = free_port()
-        app = Daemon("app", str(folder), ["paddock-scope", f"--work_dir={folder}/work", f"--http_port={port}",
-                                          kubeconfig(folder, server.server_port)], port)
-        app.start()
-        try:
-            app.wait_ready()
-            scope = Map(f"http://127.0.0.1:{port}")
-            scope.wait("all kinds but one", lambda: list(scope.problems()) == ["jobs"] and
-                       FORBIDDEN in scope.problems()["jobs"])
-            scope.wait("the pod's parents", lambda: parents(scope, "payments") == {("services", "payments"),
-                                                                                   ("kube-controllers", "payments")})
-            everything = web.request("GET", f"{scope.url}/api/report").text
-            expect("annotations, and the secret in one", ("till" in everything, PASSWORD in everything), (True, False))
-            check_controls(server, scope)
-            check_changes(server, scope, folder)
-            expect("the exit status", app.stop(), 0)
-        finally:
-            app.kill()
+    with api_server() as (server, folder), running_app(server, folder) as scope:
+        scope.wait("all kinds but one", lambda: list(scope.problems()) == ["jobs"] and
+                   FORBIDDEN in scope.problems()["jobs"])
+        scope.wait("the pod's parents", lambda: parents(scope, "payments") == {("services", "payments"),
+                                                                               ("kube-controllers", "payments")})
+        everything = web.request("GET", f"{scope.url}/api/report").text
+        expect("annotations, and the secret in one", ("till" in everything, PASSWORD in everything), (True, False))
+        check_controls(server, scope)
+        check_changes(server, scope, folder)
+
+
+@scenario
+def a_terminal_gets_its_size_and_its_input() -> None:
+    with api_server() as (server, folder), running_app(server, folder) as scope:
+        container = report_container(server, scope)
+        terminal = scope.control(container, "docker_exec_container")
+        resized = scope.control(container, terminal.json()["resize_tty_control"],
+                                {"pipeID": terminal.json()["pipe"], "height": "30", "width": "100"})
+        expect(f"resizing: {resized.text}", resized.status, 200)
+        expect("the terminal", scope.pipe_shows(terminal, 'resized {"Width":100,"Height":30}typed ls', "ls"), True)
+
+
+@scenario
+def a_command_gives_its_result_or_the_reason_for_none() -> None:
+    with api_server() as (server, folder), running_app(server, folder) as scope:
+        def execute(*command: str) -> web.Answer:
+            name = report_container(server, scope)["id"].partition(";")[0]
+            return web.request("POST", f"{scope.url}/api/containers/{name}/exec", {"cmd": command})
+
+        arguments = ["two words", "a&tty=true", "100% + ü"]
+        shown = execute("show", *arguments).json()
+        expect("the result", (shown["exit_code"], json.loads(shown["stdout"]), shown["stderr"]), (3, arguments, "main"))
+        flood = execute("flood").json()
+        expect("too much output", (flood["exit_code"], len(flood["stdout"]), flood["truncated"]), (0, 1 << 20, True))
+        absent = execute("absent")
+        expect("a missing program", (absent.status, NOT_FOUND in absent.text), (400, True))
+        expect("a broken connection", execute("vanish").status, 503)
+        server.forbidden.add("exec")
+        expect("a withdrawn right", execute("show").status, 403)
 
 
 @scenario

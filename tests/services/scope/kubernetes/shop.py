@@ -57,9 +57,9 @@ class Map:
     def controls(self, view: str, node: web.Json) -> set[str]:
         return {control["id"] for control in self.details(view, node).get("controls") or []}
 
-    def control(self, node: web.Json, name: str) -> web.Answer:
+    def control(self, node: web.Json, name: str, arguments: Optional[web.Json] = None) -> web.Answer:
         return web.request("POST", f"{self.url}/api/control/kubernetes/{urllib.parse.quote(node['id'], '')}/{name}",
-                           headers=self.login)
+                           arguments, self.login)
 
     def pipe_shows(self, answer: web.Answer, text: str, typed: str = "") -> bool:
         """Reads the pipe that a control has opened, until the text comes or the pipe ends."""
