@@ -194,6 +194,8 @@ def new_cluster(secure: bool = True) -> Iterator[Cluster]:
             if secure:
                 cluster.paddock("cluster", "create", "secrets", says=r"\nThe first password of the user admin is \S+\n")
             yield cluster
+            for machine in cluster.machines:
+                machine.stop_node()
         except Exception:
             for machine in cluster.machines:
                 for daemon in machine.daemons.values():

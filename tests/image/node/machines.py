@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import uuid
@@ -99,6 +100,12 @@ class Machine:
         while self.daemons:
             self.daemons.popitem()[1].kill()
 
+    def stop_node(self) -> None:
+        """Checks that SIGTERM ends paddock-node cleanly. A node that has only just started has no handler for it."""
+        status = self.daemons["node"].stop() if "node" in self.daemons else 0
+        if status not in (0, -signal.SIGTERM):
+            raise Broken(f"the paddock-node of {self.name} ended with status {status}")
+
     def serve_requests(self) -> None:
         for line in self.read("requests").split("\n")[self.requests_done:-1]:
             self.requests_done += 1
@@ -178,6 +185,8 @@ def new_site() -> Iterator[Site]:
         site = Site(Path(folder))
         try:
             yield site
+            for machine in site.machines:
+                machine.stop_node()
         except Exception:
             for machine in site.machines:
                 for daemon in machine.daemons.values():
