@@ -11,7 +11,7 @@ IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py --variant $(VARIANT) --out $(
 
 # Alone in the initrd, so static.
 $(O)/image/init: $(O)/image/main_initrd.o
-	@$(SAY) "  LD   $@" && $(CC) -static -o $@ $^
+	@$(SAY) "  LD   $@" && $(CC) -static $(filter --coverage,$(LDFLAGS)) -o $@ $^
 
 .PHONY: image image-staged image-sign image-lock
 image-staged: NEED_BPF := 1

@@ -49,8 +49,8 @@ bench:
 	@$(if $(BENCHMARKS_$(or $(PART),store)),,$(error $(PART) has no benchmark of its own))
 	@$(call each_target,$(BENCHMARKS_$(or $(PART),store)))
 
-# These suites cannot count lines: they install, boot or compare other builds.
-UNCOUNTED := deb-check packaged-check portable-check image-test web-lint
+# These suites cannot count lines: they install other builds, or run no C code.
+UNCOUNTED := deb-check packaged-check portable-check web-lint
 coverage:
 	@tests/coverage '$(MODULE_DIRS)' check $(filter-out $(UNCOUNTED),$(sort $(foreach p,$(PARTS_ALL),$(PROOFS_$(p)))))
 
