@@ -11,6 +11,7 @@ import { Model, shortId } from "../src/map/model";
 import { overlay, pictureOf } from "../src/map/picture";
 import { CARD, NODE_ROOM, Places, type Sketch } from "../src/map/places";
 import { hit, middleOf, neighbour, sceneOf, sketchOf } from "../src/map/scene";
+import { positionOf, stopAfter, stopAt, stopBefore } from "../src/map/stops";
 import type { MapMessage, WireLink, WireNode } from "../src/map/wire";
 
 const node = (id: string, more: Partial<WireNode> = {}): WireNode => ({
@@ -242,4 +243,19 @@ test("labels are read as people type them", () => {
     remove: ["old"],
   });
   assert.throws(() => parseLabels("team"), /team is not a label. Write name=value/);
+});
+
+test("the slider stops at every break, also between two of its regular stops", () => {
+  const time = (seconds: number) => new Date(seconds * 1000).toISOString();
+  const marks = [33, 40, 62].map((seconds) => ({ time: time(seconds), state: "bad" }));
+  marks.push({ time: time(35), state: "ok" });
+  const period = { from: time(1), first: time(20), to: time(70), interval_ms: 15_000, marks };
+  const walk = (next: typeof stopBefore, at: number) => Array.from({ length: 8 }, () => (at = next(period, at)) / 1000);
+
+  assert.deepEqual(walk(stopBefore, 0), [62, 60, 45, 40, 33, 30, 20, 20]);
+  assert.deepEqual(walk(stopAfter, 20_000), [30, 33, 40, 45, 60, 62, 0, 0]);
+  const dragged = [1, 2, 3, 4, 5].map((position) => stopAt(period, position));
+  assert.deepEqual(dragged, [20_000, 30_000, 33_000, 62_000, 0]);
+  const positions = dragged.map((at) => positionOf(period, at));
+  assert.deepEqual(positions, [2, 2, 3, 4, 5]);
 });

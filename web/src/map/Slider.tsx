@@ -6,6 +6,7 @@ import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
 import { timestamp } from "./address";
 import { api, zone } from "./api";
+import { positionOf, stopAfter, stopAt, stopBefore } from "./stops";
 import { address, go, href, incidents } from "./store";
 import { moment } from "./units";
 import type { Past } from "./wire";
@@ -23,6 +24,12 @@ const FAILURE_HEIGHT = 8;
 const GO_AFTER_MS = 150;
 /** The words of a mark take about this share of the width, and a mark alone about that one. */
 const ROOM = { words: 0.3, mark: 0.025 };
+const ARROWS: Partial<Record<string, typeof stopBefore>> = {
+  ArrowLeft: stopBefore,
+  ArrowDown: stopBefore,
+  ArrowRight: stopAfter,
+  ArrowUp: stopAfter,
+};
 
 function Bars({ past, share }: { past: Past; share: (ms: number) => number }) {
   const most = Math.max(1, ...past.points.map((point) => point.bytes_per_second));
@@ -82,11 +89,10 @@ function CompareLink({ past, first }: { past: Past; first: number }) {
   );
 }
 
-function Track({ past, first }: { past: Past; first: number }) {
+function Track({ past }: { past: Past }) {
   const [dragged, setDragged] = useState<number>();
   const [from, to] = [Date.parse(past.from), Date.parse(past.to)];
   const share = (ms: number) => (ms - from) / (to - from);
-  const step = (ms: number) => Math.ceil(ms / past.interval_ms);
   const at = dragged ?? address.value.at;
 
   useEffect(() => {
@@ -98,6 +104,13 @@ function Track({ past, first }: { past: Past; first: number }) {
     return () => clearTimeout(timer);
   }, [dragged]);
 
+  function onKeyDown(event: KeyboardEvent) {
+    const nextStop = ARROWS[event.key];
+    if (!nextStop || event.altKey || event.metaKey) return; // those belong to the browser's history
+    event.preventDefault();
+    setDragged(nextStop(past, at));
+  }
+
   return (
     <div class="track">
       <Marks past={past} share={share} />
@@ -106,12 +119,11 @@ function Track({ past, first }: { past: Past; first: number }) {
         type="range"
         aria-label="Time"
         aria-valuetext={at ? moment(at) : "now"}
-        min={step(from)}
-        max={step(to)}
-        value={step(at || to)}
-        onInput={({ currentTarget: { valueAsNumber } }) =>
-          setDragged(valueAsNumber >= step(to) ? 0 : Math.max(first, valueAsNumber * past.interval_ms))
-        }
+        min={positionOf(past, from)}
+        max={positionOf(past, 0)}
+        value={positionOf(past, at)}
+        onInput={(event) => setDragged(stopAt(past, event.currentTarget.valueAsNumber))}
+        onKeyDown={onKeyDown}
       />
       <p class="axis dim">
         {[0, 1, 2, 3].map((quarter) => (
@@ -151,7 +163,7 @@ export function Slider() {
         {past && first ? <CompareLink past={past} first={first} /> : null}
       </div>
       {past && first ? (
-        <Track past={past} first={first} />
+        <Track past={past} />
       ) : (
         <p class="dim">{error ?? (past && "The past begins with the first stored moment, within 15 s.")}</p>
       )}

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
+import { parseAddress } from "../../src/map/address";
+import type { Past } from "../../src/map/wire";
 import { Tab } from "../browser";
 import { Cluster } from "../cluster";
 import { Reader } from "./reader";
@@ -118,15 +120,19 @@ describe("the map in the site of a secure cluster", () => {
     await deploy(payments(18443));
     await tab.shows("Mended within the hour");
 
+    // The break may be shorter than one step of the slider, so the slider must stop at its exact time.
+    const { marks } = (await (await tab.page.waitForResponse(/\/api\/past\?/)).json()) as Past;
+    const broke = Date.parse(marks.filter(({ text }) => text === "checkout cannot reach payments").pop()?.time ?? "");
     const slider = tab.page.getByRole("slider");
-    await eventually("the slider to reach the broken link", async () => {
-      const earlier = await slider.getAttribute("aria-valuetext");
+    const shownTime = () => parseAddress(new URLSearchParams(tab.page.url().split("?")[1])).at || Infinity;
+    while (shownTime() > broke) {
+      const later = shownTime();
       await slider.press("ArrowLeft");
-      await eventually("the slider to move", async () => (await slider.getAttribute("aria-valuetext")) !== earlier);
-      await tab.shows(`This is the map of ${await slider.getAttribute("aria-valuetext")}.`);
-      await tab.page.getByRole("heading", { name: "checkout cannot reach payments." }).waitFor({ timeout: 3000 });
-      return true;
-    });
+      await eventually("the slider to move", () => shownTime() < later);
+    }
+    assert.equal(shownTime(), broke);
+    await tab.shows(`This is the map of ${await slider.getAttribute("aria-valuetext")}.`);
+    await tab.page.getByRole("heading", { name: "checkout cannot reach payments." }).waitFor();
     await reader.inspect("past");
     await tab.follow("Back to now");
     await tab.shows("Mended within the hour");
