@@ -116,7 +116,7 @@ static struct container *run(const char *line)
 
 static const char *output(const char *name)
 {
-	const char *path = arena_printf(&arena, "%s/%s/stdout", folder, name), *text;
+	const char *path = arena_printf(&arena, "%s/%s/stdout", folder, name), *text = NULL;
 
 	UNTIL(text_set(text = sys_read(&arena, path, NULL)));
 	return text;
