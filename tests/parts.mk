@@ -51,7 +51,7 @@ bench:
 
 # These suites cannot count lines: they install other builds, or run no C code.
 UNCOUNTED := deb-check packaged-check portable-check web-lint
-coverage:
+coverage: $(WEB_TOOLS)
 	@tests/coverage '$(MODULE_DIRS)' check $(filter-out $(UNCOUNTED),$(sort $(foreach p,$(PARTS_ALL),$(PROOFS_$(p)))))
 
 # A line that begins with "## " in a .mk file below PART or tests/PART is a line of `make help PART=name`.
