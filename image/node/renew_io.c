@@ -61,7 +61,8 @@ static enum standing standing_of(struct authority *a, enum trust_kind kind)
 	const struct examination *e = examine(a, kind);
 	int64_t now_s = net_wall_ms() / 1000;
 
-	if (!e->genuine || now_s < e->not_before_s || now_s > e->not_after_s)
+	/* OpenSSL already refuses a certificate during the second that notAfter names. */
+	if (!e->genuine || now_s < e->not_before_s || now_s >= e->not_after_s)
 		return UNUSABLE;
 	if (is_machine(kind))
 		return FRESH;

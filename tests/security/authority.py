@@ -96,10 +96,14 @@ def absence() -> None:
             machine.power_off()
         old = [keep(cluster, identity_of(machine, kind), kind)
                for machine, kind in ((first, "store"), (worker, "agent"))]
-        cluster.wait("the certificates to expire", lambda: all(map(has_expired, old)), 0.5)
+        cluster.wait("the certificates to expire", lambda: all(map(has_expired, old)), 0.1)
 
-        first.boot()
+        # The worker boots in the very second in which its certificate expires, and nobody can sign a new one yet.
         worker.boot()
+        cluster.wait("the worker to decide",
+                     lambda: "paddock-agent" in worker.daemons or "certificates: " in json.dumps(worker.status()), 0.2)
+        expect("an agent with an expired certificate", "paddock-agent" in worker.daemons, False)
+        first.boot()
         cluster.wait("the daemons to start without a quorum",
                      lambda: "paddock-store@store" in first.daemons and "paddock-agent" in worker.daemons)
         expect("new certificates", [identity_of(first, "store").read_text() != old[0].read_text(),
