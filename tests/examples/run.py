@@ -189,6 +189,7 @@ def from_zero(folder: str, run: Callable[[str], Example]) -> None:
     line = "server.0=" + settings_of(os.path.join(folder, names[0]))["server.0"]
     for change, there in (({"leaving": "0"}, False), ({"joining": line}, True)):
         client = kazoo(servers[1].port)
+        wait_for("the first leader's list of servers", lambda: client.get("/zookeeper/config")[0], 30)
         options = dict({"joining": None, "leaving": None, "new_members": None}, **change)
         text = client.reconfig(**options)[0].decode()
         expect(f"server.0 after {change}", "server.0=127.0.0.1" in text, there)

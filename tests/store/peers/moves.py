@@ -316,6 +316,7 @@ def older_than_a_reconfig() -> None:
     with Lan(3) as lan:
         founded(lan, members([1, 2, 3]))
         client = client_of(*lan.machines[:2])
+        wait_for("the first leader's list of servers", lambda: client.get("/zookeeper/config")[0], 20)
         client.reconfig(joining=None, leaving="3", new_members=None)
         client.stop()
         client.close()
@@ -386,6 +387,7 @@ def trust_by_address_taken_in() -> None:
         four.start()
         lan.machines[0].says(r"peer\.refused from=10\.30\.0\.4 ")
         client = client_of(*lan.machines[:3])
+        wait_for("the first leader's list of servers", lambda: client.get("/zookeeper/config")[0], 20)
         client.reconfig(joining="server.4=zoo4:2888:3888:participant;2181", leaving=None, new_members=None)
         client.stop()
         client.close()
