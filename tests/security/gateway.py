@@ -417,6 +417,9 @@ def leader_that_hangs_is_left() -> None:
 @scenario
 def leader_that_stays_away_is_reported() -> None:
     c.kill("marathon.1")
+    # The next scheduler gets the same port, so it would answer for as long as the election names the dead one.
+    wait_for("the dead scheduler to leave the election",
+             lambda: not c.paddock("zk", "ls", "/marathon/services/candidates"))
     c.set_flags("marathon.1", [f"--zk=zk://{c.zk()}/marathon-2", "--framework_name=elsewhere"])
     restart_gateway("--leader_wait=100ms")
     answer = ask("GET", "/marathon/v2/apps")
