@@ -83,7 +83,7 @@ static void test_a_disk_that_cannot_be_asked_is_believed(void **state)
 	end(path);
 }
 
-/* What is written there later takes from what it gave. */
+/* Later writes reduce the free space that the first measurement found. */
 static void test_a_disk_with_a_quota_counts_as_a_small_one(void **state)
 {
 	char path[] = "/tmp/test-gives-XXXXXX", block[4096] = "x";

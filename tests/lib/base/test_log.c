@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/trace_context.h"
 
-/* What `line` writes to standard error, up to 4095 bytes. */
+/* Stores in `text` up to 4095 bytes of what `line` writes to standard error. */
 #define CAUGHT(text, line)                                                                         \
 	do {                                                                                       \
 		int pipe_[2], old_ = dup(STDERR_FILENO);                                           \
@@ -192,7 +192,7 @@ static void test_nobody_waits_for_a_reader_that_stands_still(void **state)
 		reader_read(&r, SIZE_MAX);
 		pk_log_flush();
 	}
-	/* What is there is whole, in order, and says what is missing. */
+	/* The lines that arrived are whole and in order, and they report the dropped ones. */
 	char *text = (char *)(uintptr_t)pk_buf_str(&r.read), *end;
 	for (; *text != 0; text = end + 1) {
 		unsigned long number;

@@ -41,7 +41,7 @@ static void test_a_cut_never_goes_through_a_character(void **state)
 	(void)state;
 	for (size_t most = 0; most < PK_COUNT(want); most++)
 		assert_int_equal(pk_utf8_cut(text, most).len, want[most]);
-	/* What is no character is cut anywhere. */
+	/* Bytes that form no character may be cut anywhere. */
 	assert_int_equal(pk_utf8_cut(pk_bytes_str("\x80\x80\x80\x80\x80"), 4).len, 4);
 }
 

@@ -358,7 +358,7 @@ static void test_a_kept_connection_that_closed_is_no_failure(void **state)
 	RUN_UNTIL(s.l, s.c[0].dones == 2);
 	assert_int_equal(s.c[0].status, 200);
 	assert_int_equal(s.lost, 1);
-	/* What may have been done is not done again. */
+	/* A request that the server may have carried out is not repeated. */
 	ask(s.client, &s.c[0], &(struct net_http_ask){ .method = "POST", .target = "/3" });
 	RUN_UNTIL(s.l, heard(&s, 1, "POST /3 "));
 	net_stream_close(s.a.peers[1].s, "crash");

@@ -78,11 +78,11 @@ static void partition(struct sim *s, int peer, int64_t until_ms)
 {
 	uint64_t directions = 1 + pk_rng_below(&s->rng, 3);
 
-	for (struct seat *seat = s->seats; seat < s->seats + MASTERS; seat++) {
+	for (struct master_process *master = s->masters; master < s->masters + MASTERS; master++) {
 		if (directions & 1)
-			seat->up[peer].stalled_until_ms = until_ms;
+			master->up[peer].stalled_until_ms = until_ms;
 		if (directions & 2)
-			seat->down[peer].stalled_until_ms = until_ms;
+			master->down[peer].stalled_until_ms = until_ms;
 	}
 }
 
@@ -106,7 +106,7 @@ static void inject_fault(struct sim *s)
 	s->fault_count++;
 	sim_trace(s, "FAULT", names[fault], NULL);
 	if (fault == MASTER_DIES || fault == MASTER_DEPOSED) {
-		seat_depose(s, fault == MASTER_DIES ? s->now_ms : until_ms);
+		end_leadership(s, fault == MASTER_DIES ? s->now_ms : until_ms);
 	} else if (fault == STORE_DIES) {
 		s->store_ms = sim_within(s, 3000);
 	} else if (fault == AGENT_DIES) {
@@ -125,12 +125,12 @@ static void sim_init(struct sim *s)
 	TAILQ_INIT(&s->table);
 	standby_init(&s->standby, s->seed);
 	for (int i = 0; i < MASTERS; i++) {
-		s->seats[i].sim = s;
-		snprintf(s->seats[i].pid, sizeof(s->seats[i].pid), "master@10.0.1.%d:5050", i);
-		TAILQ_INIT(&s->seats[i].pending);
+		s->masters[i].sim = s;
+		snprintf(s->masters[i].pid, sizeof(s->masters[i].pid), "master@10.0.1.%d:5050", i);
+		TAILQ_INIT(&s->masters[i].pending);
 		for (int peer = 0; peer < PEERS; peer++) {
-			STAILQ_INIT(&s->seats[i].up[peer].packets);
-			STAILQ_INIT(&s->seats[i].down[peer].packets);
+			STAILQ_INIT(&s->masters[i].up[peer].packets);
+			STAILQ_INIT(&s->masters[i].down[peer].packets);
 		}
 	}
 	for (int i = 0; i < NODES; i++) {
@@ -148,12 +148,12 @@ static void sim_init(struct sim *s)
 
 static void sim_release(struct sim *s)
 {
-	for (struct seat *seat = s->seats; seat < s->seats + MASTERS; seat++) {
-		master_free(seat->core);
-		rows_clear(&seat->pending);
+	for (struct master_process *master = s->masters; master < s->masters + MASTERS; master++) {
+		master_free(master->core);
+		rows_clear(&master->pending);
 		for (int peer = 0; peer < PEERS; peer++) {
-			channel_clear(&seat->up[peer]);
-			channel_clear(&seat->down[peer]);
+			channel_clear(&master->up[peer]);
+			channel_clear(&master->down[peer]);
 		}
 	}
 	for (struct node *n = s->nodes; n < s->nodes + NODES; n++) {
@@ -175,7 +175,7 @@ static void sim_run(struct sim *s)
 		s->calm = s->now_ms > FAULTS_MS;
 		if (!s->calm && sim_one_in(s, FAULT_EVERY_MS / TICK_MS))
 			inject_fault(s);
-		seats_step(s);
+		masters_step(s);
 		if (s->ranked)
 			judge_store(s);
 		for (int i = 0; i < NODES; i++)

@@ -38,40 +38,40 @@ void channel_clear(struct channel *c)
 		packet_free(p);
 }
 
-static void break_scheduler(struct sim *s, struct seat *seat, struct scheduler *f)
+static void break_scheduler(struct sim *s, struct master_process *master, struct scheduler *f)
 {
-	if (f->seat != seat)
+	if (f->master != master)
 		return;
-	f->seat = NULL;
+	f->master = NULL;
 	f->acts_ms = sim_within(s, 500);
-	if (seat->core != NULL)
-		master_stream_closed(seat->core, f);
-	channel_clear(&seat->up[NODES + f->index]);
-	channel_clear(&seat->down[NODES + f->index]);
+	if (master->core != NULL)
+		master_stream_closed(master->core, f);
+	channel_clear(&master->up[NODES + f->index]);
+	channel_clear(&master->down[NODES + f->index]);
 }
 
-void network_break(struct sim *s, struct seat *seat, int peer, bool up)
+void network_break(struct sim *s, struct master_process *master, int peer, bool up)
 {
 	if (peer >= NODES) {
-		break_scheduler(s, seat, &s->schedulers[peer - NODES]);
+		break_scheduler(s, master, &s->schedulers[peer - NODES]);
 		return;
 	}
 	struct node *n = &s->nodes[peer];
 	sim_trace(s, n->pid, up ? "its link breaks" : "the link to it breaks", NULL);
-	channel_clear(up ? &seat->up[peer] : &seat->down[peer]);
+	channel_clear(up ? &master->up[peer] : &master->down[peer]);
 	if (up && n->core != NULL)
-		agent_link_lost(n->core, seat->pid);
-	if (!up && seat->core != NULL)
-		master_link_lost(seat->core, n->pid);
+		agent_link_lost(n->core, master->pid);
+	if (!up && master->core != NULL)
+		master_link_lost(master->core, n->pid);
 }
 
-static void to_master(struct sim *s, struct seat *seat, int peer, const struct packet *p,
-		      const void *message)
+static void to_master(struct sim *s, struct master_process *master, int peer,
+		      const struct packet *p, const void *message)
 {
 	struct pk_err err = PK_ERR_INIT;
 
 	if (peer < NODES) {
-		int rc = master_message(seat->core, p->from, "master", p->kind->name,
+		int rc = master_message(master->core, p->from, "master", p->kind->name,
 					pk_buf_bytes(&p->body), &err);
 
 		sim_require(s, rc == 0, "%s", err.text);
@@ -80,12 +80,14 @@ static void to_master(struct sim *s, struct seat *seat, int peer, const struct p
 	struct scheduler *f = &s->schedulers[peer - NODES];
 	const Mesos__Scheduler__Call *call = message;
 	unsigned status = call->subscribe != NULL
-				  ? master_subscribe(seat->core, call, NULL, f, f->stream_id, &err)
-				  : master_call(seat->core, call, NULL, f->stream_id, &err);
+				  ? master_subscribe(master->core, call, NULL, f, f->stream_id,
+						     &err)
+				  : master_call(master->core, call, NULL, f->stream_id, &err);
 	sim_require(s, status < 400, "%s", err.text);
 }
 
-static void deliver(struct sim *s, struct seat *seat, int peer, bool up, const struct packet *p)
+static void deliver(struct sim *s, struct master_process *master, int peer, bool up,
+		    const struct packet *p)
 {
 	const void *message = peer >= NODES || s->verbose
 				      ? message_decode(p->kind, pk_buf_bytes(&p->body), &s->scratch,
@@ -93,17 +95,17 @@ static void deliver(struct sim *s, struct seat *seat, int peer, bool up, const s
 				      : NULL;
 	struct pk_err err = PK_ERR_INIT;
 
-	if (up ? seat->core == NULL : peer < NODES && s->nodes[peer].core == NULL) {
-		network_break(s, seat, peer, up);
+	if (up ? master->core == NULL : peer < NODES && s->nodes[peer].core == NULL) {
+		network_break(s, master, peer, up);
 		return;
 	}
 	sim_trace(s,
-		  up             ? seat->pid
+		  up             ? master->pid
 		  : peer < NODES ? s->nodes[peer].pid
 				 : "scheduler",
 		  p->kind->short_name, message);
 	if (up)
-		to_master(s, seat, peer, p, message);
+		to_master(s, master, peer, p, message);
 	else if (peer >= NODES)
 		scheduler_event(s, &s->schedulers[peer - NODES], message);
 	else
@@ -113,20 +115,20 @@ static void deliver(struct sim *s, struct seat *seat, int peer, bool up, const s
 			    "%s", err.text);
 }
 
-static void deliver_due(struct sim *s, struct seat *seat, int peer, bool up)
+static void deliver_due(struct sim *s, struct master_process *master, int peer, bool up)
 {
-	struct channel *c = up ? &seat->up[peer] : &seat->down[peer];
+	struct channel *c = up ? &master->up[peer] : &master->down[peer];
 
 	for (struct packet *p; (p = channel_take(c, s->now_ms)) != NULL; packet_free(p))
-		deliver(s, seat, peer, up, p);
+		deliver(s, master, peer, up, p);
 }
 
 void network_step(struct sim *s)
 {
-	for (struct seat *seat = s->seats; seat < s->seats + MASTERS; seat++) {
+	for (struct master_process *master = s->masters; master < s->masters + MASTERS; master++) {
 		for (int peer = 0; peer < PEERS; peer++) {
-			deliver_due(s, seat, peer, true);
-			deliver_due(s, seat, peer, false);
+			deliver_due(s, master, peer, true);
+			deliver_due(s, master, peer, false);
 		}
 	}
 }

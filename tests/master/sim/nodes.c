@@ -14,7 +14,7 @@ static void on_send(void *owner, const char *pid, const ProtobufCMessage *m)
 {
 	struct node *n = owner;
 
-	channel_send(n->sim, &n->sim->seats[atoi(strrchr(pid, '.') + 1)].up[n->index], n->pid, m);
+	channel_send(n->sim, &n->sim->masters[atoi(strrchr(pid, '.') + 1)].up[n->index], n->pid, m);
 }
 
 static void start_job(struct sim *s, struct process *p, const Mesos__TaskInfo *info)
@@ -200,9 +200,10 @@ void node_kill(struct node *n)
 {
 	agent_free(n->core);
 	n->core = NULL;
-	for (struct seat *seat = n->sim->seats; seat < n->sim->seats + MASTERS; seat++) {
-		channel_clear(&seat->up[n->index]);
-		network_break(n->sim, seat, n->index, false);
+	for (struct master_process *master = n->sim->masters; master < n->sim->masters + MASTERS;
+	     master++) {
+		channel_clear(&master->up[n->index]);
+		network_break(n->sim, master, n->index, false);
 	}
 	for (struct process *p = TAILQ_FIRST(&n->processes); p != NULL; p = TAILQ_NEXT(p, next))
 		p->subscribed = false;

@@ -8,7 +8,7 @@
 
 void scheduler_send(struct sim *s, const struct scheduler *f, const Mesos__Scheduler__Call *c)
 {
-	channel_send(s, &f->seat->up[NODES + f->index], "scheduler", c);
+	channel_send(s, &f->master->up[NODES + f->index], "scheduler", c);
 }
 
 static const Mesos__Resource *offered(const Mesos__Offer *o, const char *name, bool revocable)
@@ -193,11 +193,11 @@ static void look_after(struct sim *s, const struct scheduler *f, int job)
 
 void scheduler_step(struct sim *s, struct scheduler *f)
 {
-	if (s->now_ms < f->acts_ms || (f->seat == NULL && s->leader == NULL))
+	if (s->now_ms < f->acts_ms || (f->master == NULL && s->leader == NULL))
 		return;
 	f->acts_ms = sim_within(s, 6000);
-	if (f->seat == NULL) {
-		f->seat = s->leader;
+	if (f->master == NULL) {
+		f->master = s->leader;
 		scheduler_send(
 			s, f,
 			CALL(s, f,

@@ -3,7 +3,8 @@
  *
  * Simulated around them: the store (ordered writes, of which a dying master leaves any prefix), the
  * connections (ordered; they stall, or break and lose what is in them), executors and frameworks.
- * A deposed master lives on for a while without knowing it. After the faults all heals, and:
+ * A master that has lost its leadership lives on for a while without knowing it. After the faults
+ * everything heals, and these rules must hold:
  *
  *   J1 no task has started twice, or after the master called it lost
  *   J2 the framework has had every update of every task, in order, and an answer for every launch
@@ -69,7 +70,7 @@ struct channel { /* one direction of a connection */
 	int64_t stalled_until_ms;
 };
 
-struct seat { /* a master's process */
+struct master_process {
 	struct rows pending;
 	struct sim *sim;
 	struct master *core; /* NULL: dead */
@@ -123,7 +124,7 @@ struct node {
 
 struct scheduler {
 	int index;
-	struct seat *seat; /* NULL: not connected */
+	struct master_process *master; /* NULL: not connected */
 	char stream_id[37];
 	int64_t acts_ms;
 	int priority;
@@ -139,7 +140,7 @@ struct sim {
 	int64_t now_ms, election_ms, store_ms;
 	struct rows table;
 	struct standby standby;
-	struct seat seats[MASTERS], *leader;
+	struct master_process masters[MASTERS], *leader;
 	int lives;
 	struct node nodes[NODES];
 	struct scheduler schedulers[SCHEDULERS];
@@ -166,13 +167,14 @@ struct job *sim_job(struct sim *s, const Mesos__TaskID *id);
 /* ---- network.c ---- */
 void channel_send(struct sim *s, struct channel *c, const char *from, const void *message);
 void channel_clear(struct channel *c);
-/* What is on its way is lost, and the sender notices; for a scheduler, in both directions. */
-void network_break(struct sim *s, struct seat *seat, int peer, bool up);
+/* Drops the messages in flight, and tells their sender. A scheduler loses both directions. */
+void network_break(struct sim *s, struct master_process *master, int peer, bool up);
 void network_step(struct sim *s);
 
-/* ---- seats.c ---- */
-void seat_depose(struct sim *s, int64_t dies_ms);
-void seats_step(struct sim *s);
+/* ---- masters.c ---- */
+/* Makes the leader lose its session. It runs on, unaware of that, until `dies_ms`. */
+void end_leadership(struct sim *s, int64_t dies_ms);
+void masters_step(struct sim *s);
 
 /* ---- nodes.c ---- */
 void node_kill(struct node *n);

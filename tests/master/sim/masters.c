@@ -8,54 +8,54 @@
 
 static void on_event(void *owner, void *stream, const Mesos__Scheduler__Event *e)
 {
-	struct seat *seat = owner;
+	struct master_process *master = owner;
 
-	channel_send(seat->sim, &seat->down[NODES + ((struct scheduler *)stream)->index], seat->pid,
-		     e);
+	channel_send(master->sim, &master->down[NODES + ((struct scheduler *)stream)->index],
+		     master->pid, e);
 }
 
 static void on_end_stream(void *owner, void *stream)
 {
-	sim_require(((struct seat *)owner)->sim, false, "scheduler %d was dismissed",
+	sim_require(((struct master_process *)owner)->sim, false, "scheduler %d was dismissed",
 		    ((struct scheduler *)stream)->index);
 }
 
 static void on_send(void *owner, const char *to, const char *from, const ProtobufCMessage *m)
 {
-	struct seat *seat = owner;
+	struct master_process *master = owner;
 	char pid[80];
 
-	snprintf(pid, sizeof(pid), "%s%s", from, strchr(seat->pid, '@'));
-	channel_send(seat->sim, &seat->down[atoi(strrchr(to, '.') + 1)], pid, m);
+	snprintf(pid, sizeof(pid), "%s%s", from, strchr(master->pid, '@'));
+	channel_send(master->sim, &master->down[atoi(strrchr(to, '.') + 1)], pid, m);
 }
 
 static void on_random(void *owner, void *to, size_t len)
 {
-	pk_rng_fill(&((struct seat *)owner)->sim->rng, to, len);
+	pk_rng_fill(&((struct master_process *)owner)->sim->rng, to, len);
 }
 
 static void on_note(void *owner, int level, const char *event, const char *text)
 {
-	struct seat *seat = owner;
+	struct master_process *master = owner;
 
 	(void)level;
-	sim_trace(seat->sim, event, text, NULL);
-	if (seat != seat->sim->leader)
+	sim_trace(master->sim, event, text, NULL);
+	if (master != master->sim->leader)
 		return;
-	judge_note(seat->sim, event, text);
-	seat->sim->agent_given_up |= strcmp(event, "agent.lost") == 0;
-	sim_require(seat->sim, strcmp(event, "agent.overcommitted") != 0, "J3: overcommitted: %s",
+	judge_note(master->sim, event, text);
+	master->sim->agent_given_up |= strcmp(event, "agent.lost") == 0;
+	sim_require(master->sim, strcmp(event, "agent.overcommitted") != 0, "J3: overcommitted: %s",
 		    text);
 }
 
-static void seat_kill(struct sim *s, struct seat *seat)
+static void master_process_kill(struct sim *s, struct master_process *master)
 {
-	master_free(seat->core);
-	seat->core = NULL;
-	rows_clear(&seat->pending);
+	master_free(master->core);
+	master->core = NULL;
+	rows_clear(&master->pending);
 	for (int peer = 0; peer < PEERS; peer++) {
-		network_break(s, seat, peer, true);
-		channel_clear(&seat->down[peer]);
+		network_break(s, master, peer, true);
+		channel_clear(&master->down[peer]);
 	}
 }
 
@@ -89,9 +89,9 @@ static void elect(struct sim *s)
 {
 	static const struct alloc_quantity a_task = { "cpus", 1000 };
 	static const struct alloc_minimum minimum = { &a_task, 1 };
-	struct seat *seat = s->leader = &s->seats[s->lives++ % MASTERS];
+	struct master_process *master = s->leader = &s->masters[s->lives++ % MASTERS];
 	char id[16];
-	struct master_owner o = { .owner = seat,
+	struct master_owner o = { .owner = master,
 				  .event = on_event,
 				  .end_stream = on_end_stream,
 				  .send = on_send,
@@ -101,7 +101,7 @@ static void elect(struct sim *s)
 				  .random_bytes = on_random,
 				  .note = on_note };
 	struct master_config cfg = { .id = id,
-				     .pid = seat->pid,
+				     .pid = master->pid,
 				     .hostname = "master",
 				     .allocation_interval_ms = 500,
 				     .ping_timeout_ms = 1000,
@@ -114,11 +114,11 @@ static void elect(struct sim *s)
 
 	snprintf(id, sizeof(id), "m%d", s->lives);
 	sim_require(s, standby_is_right(&s->standby, &s->table), "J6: the standby differs");
-	seat_kill(s, seat);
-	seat->dies_ms = NEVER;
-	seat->core = master_new(&cfg, &o);
-	master_now(seat->core, s->now_ms, s->now_ms * 1000000);
-	table_hand_over(&s->table, seat->core);
+	master_process_kill(s, master);
+	master->dies_ms = NEVER;
+	master->core = master_new(&cfg, &o);
+	master_now(master->core, s->now_ms, s->now_ms * 1000000);
+	table_hand_over(&s->table, master->core);
 	if (s->lives == 1 && s->ranked)
 		set_priorities(s);
 	if (s->lives == 1)
@@ -127,7 +127,7 @@ static void elect(struct sim *s)
 		s->nodes[i].detects_ms = sim_within(s, 600);
 }
 
-void seat_depose(struct sim *s, int64_t dies_ms)
+void end_leadership(struct sim *s, int64_t dies_ms)
 {
 	if (s->leader == NULL)
 		return;
@@ -137,17 +137,17 @@ void seat_depose(struct sim *s, int64_t dies_ms)
 	s->election_ms = sim_within(s, 500);
 }
 
-void seats_step(struct sim *s)
+void masters_step(struct sim *s)
 {
-	for (struct seat *seat = s->seats; seat < s->seats + MASTERS; seat++) {
-		if (seat->core != NULL && s->now_ms >= seat->dies_ms)
-			seat_kill(s, seat);
-		if (seat->core == NULL)
+	for (struct master_process *master = s->masters; master < s->masters + MASTERS; master++) {
+		if (master->core != NULL && s->now_ms >= master->dies_ms)
+			master_process_kill(s, master);
+		if (master->core == NULL)
 			continue;
-		master_now(seat->core, s->now_ms, s->now_ms * 1000000);
-		master_step(seat->core);
-		if (!TAILQ_EMPTY(&seat->pending))
-			master_check(seat->core);
+		master_now(master->core, s->now_ms, s->now_ms * 1000000);
+		master_step(master->core);
+		if (!TAILQ_EMPTY(&master->pending))
+			master_check(master->core);
 	}
 	if (s->now_ms < s->store_ms)
 		return;
