@@ -16,8 +16,8 @@ struct leader_address {
 	uint16_t port; /* 0: none */
 };
 
-/* Called when another one leads, or nobody. `deposed` is the former leader once it has a successor. */
-typedef void leaders_change_f(void *owner, const struct leader_address *deposed);
+/* Called when the leader changes, or nobody leads. `former` is NULL unless a successor has replaced it. */
+typedef void leaders_change_f(void *owner, const struct leader_address *former);
 
 struct leaders;
 

@@ -355,12 +355,12 @@ static void on_answered(void *owner)
 		scraping_wake(s->gateway->scraping);
 }
 
-static void on_leader_change(void *owner, const struct leader_address *deposed)
+static void on_leader_change(void *owner, const struct leader_address *former)
 {
 	struct prefixes *s = owner;
 
-	if (deposed != NULL)
-		forwarder_depose(s->forwarder, deposed->host, deposed->port);
+	if (former != NULL)
+		forwarder_depose(s->forwarder, former->host, former->port);
 	on_answered(s);
 }
 
