@@ -26,6 +26,5 @@ lint-scripts:
 	@! gofmt -d tests/master/clients | grep .
 	@tests/lint/scripts js | grep -v '^web/' | xargs -r tests/lint/eslint
 lint:
-	@env -u MAKEFLAGS -u MFLAGS $(MAKE) -s --no-print-directory -k -j$(shell nproc) O=$(O) CC=$(CC) lint-c
-	@$(MAKE) -s --no-print-directory lint-scripts
+	@env -u MAKEFLAGS -u MFLAGS $(MAKE) -s --no-print-directory -k -j$(shell nproc) O=$(O) CC=$(CC) lint-scripts lint-c
 	@echo "lint: $(words $(LINTED)) C files, $$(tests/lint/scripts sh | wc -l) shell, $$(tests/lint/scripts python | wc -l) Python, $$(tests/lint/scripts js | wc -l) JavaScript"
