@@ -59,7 +59,7 @@ $(O)/bench_json: tests/bench/bench_json.c $(O)/libbase.a
 	@$(SAY) "  LD   $@" && $(CC) $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) -I$(O)/inc/base -o $@ $^ -ljansson -lm
 
 # Logins, limits, local sessions, read-only mode, a full disk, garbage on every port.
-# ONLY=sasl,limits  TARGET=reference
+# ONLY=sasl,limits  EXCEPT=slow-readers  TARGET=reference
 .PHONY: features
 features: $(PROGRAMS)
 	@$(PROVE) tests/store/features/features.py

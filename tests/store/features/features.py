@@ -3,6 +3,7 @@
 garbage on every port.
 
     ONLY=sasl,limits     scenarios whose name begins with one of these
+    EXCEPT=slow-readers  all scenarios but those whose name begins with one of these
     TARGET=reference     those that ZooKeeper itself can show, on it: checks the expectations, not the server
     SEED=1               of the garbage
 """
@@ -1033,9 +1034,10 @@ def garbage_on_every_port():
 def main():
     on_signals_exit()
     wanted = [w for w in os.environ.get("ONLY", "").split(",") if w]
+    unwanted = tuple(w for w in os.environ.get("EXCEPT", "").split(",") if w)
     passed = failed = skipped = 0
     for name, on_reference, run in SCENARIOS:
-        if wanted and not any(name.startswith(w) for w in wanted):
+        if name.startswith(unwanted) or (wanted and not any(name.startswith(w) for w in wanted)):
             continue
         if KIND == "reference" and not on_reference:
             skipped += 1
