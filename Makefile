@@ -21,6 +21,8 @@ WARN := -Wall -Wextra $(WERROR) -Wshadow -Wvla -Wpointer-arith -Wstrict-prototyp
         -Wmissing-prototypes -Wformat=2 -Wundef -Wwrite-strings
 CPPFLAGS += -D_GNU_SOURCE -DPADDOCK_VERSION='"$(VERSION)"' $(if $(MUTANTS),-DPK_MUTANTS)
 CFLAGS_OPT ?= -O2 -g
+# In a build with -O0, the modules that are named here get -O1.
+OPTIMIZED ?=
 CFLAGS += -std=c17 -fPIC -fno-semantic-interposition $(CFLAGS_OPT) $(WARN) -fno-omit-frame-pointer -fstack-protector-strong -pthread
 LDFLAGS += -pthread -rdynamic
 # Without the optimiser, gcc takes a pointer to a buffer that is filled later for a read of it.
@@ -72,7 +74,8 @@ $(O)/inc/$(1)/.made: $($(1)_DIR)/module.mk $(call generated,$(1))
 	@$(BEGIN) "  building $(1)" && rm -rf $$(@D) && mkdir -p $$(@D) && \
 		ln -sfn $$(foreach d,$(1) $$($(1)_DEPS),$(CURDIR)/$$($$(d)_DIR)) $$(@D)/ && touch $$@
 $(O)/$(1)/%.o: $($(1)_DIR)/%.c $(O)/inc/$(1)/.made
-	@mkdir -p $$(@D) && $(SAY) "  CC   $$<" && $$(CC) $$(CPPFLAGS) $$(CFLAGS) $$($(1)_CFLAGS) -I$(O)/inc/$(1) -MMD -MP -c -o $$@ $$<
+	@mkdir -p $$(@D) && $(SAY) "  CC   $$<" && $$(CC) $$(CPPFLAGS) $$(CFLAGS) $(if $(filter $(1),$(OPTIMIZED)),-O1) \
+		$$($(1)_CFLAGS) -I$(O)/inc/$(1) -MMD -MP -c -o $$@ $$<
 $$(filter %.pb-c.o,$$($(1)_OBJS)): | $(call generated,$(1))
 $(O)/lib$(1).a: $$($(1)_OBJS)
 	@mkdir -p $$(@D) && rm -f $$@ && ar rcs $$@ $$^
@@ -139,6 +142,8 @@ TEST_LIB_OBJS := $(patsubst %.c,$(O)/%.o,$(wildcard tests/lib/*.c))
 # There are some two hundred of them. gold links one in a third of ld's time, and a test's own code needs little optimisation.
 TEST_LDFLAGS := $(if $(findstring -fuse-ld,$(LDFLAGS)),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
 TEST_OPT := $(if $(and $(filter -O1 -O2,$(CFLAGS_OPT)),$(filter gcc cc,$(ccname))),-Og -Wno-maybe-uninitialized)
+# Unit tests can share the fuzzers' build, but their own code needs none of the fuzzers' counters.
+TEST_OPT += $(if $(findstring fuzzer,$(SAN)),-fno-sanitize=fuzzer-no-link)
 define test_module
 $(1)_TESTS := $$(patsubst %.c,$(O)/%,$$(wildcard tests/$(2)/test_*.c))
 $(O)/tests/$(2)/.begun:
