@@ -34,6 +34,8 @@ else ifeq ($(filter -O0,$(CFLAGS_OPT)),)
 CPPFLAGS += -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
 endif
 VERSION := $(shell cat VERSION)
+# The compilers need less time when malloc uses huge pages.
+$(O)/%.o: export GLIBC_TUNABLES ?= glibc.malloc.hugetlb=1
 
 # a line for each file; with `make -s` one for each module that is begun
 QUIET := $(findstring s,$(firstword -$(MAKEFLAGS)))
