@@ -294,6 +294,7 @@ def chroot(ctx):
     t.create("/in/t", b"")
     attempt(ctx, "paths come back without chroot", t.commit)
     attempt(ctx, "children", zk.get_children, "/")
+    top.sync("/kc")     # its server may not have the other client's last write yet
     top.delete("/kc", recursive=True)
     leave(zk, top)
 
