@@ -44,7 +44,7 @@ BEGIN := $(if $(QUIET),echo,:)
 MAKEFLAGS += --no-builtin-rules
 
 # A module is known by the name of its folder, wherever that lies: store/tree/kv.h is included as "tree/kv.h".
-MODULE_DIRS := $(patsubst %/module.mk,%,$(sort $(wildcard */module.mk */*/module.mk */*/*/module.mk)))
+MODULE_DIRS := $(patsubst %/module.mk,%,$(sort $(wildcard */module.mk */*/module.mk */*/*/module.mk services/*/*/*/module.mk)))
 MODULES := $(notdir $(MODULE_DIRS))
 $(foreach d,$(MODULE_DIRS),$(eval $(notdir $(d))_DIR := $(d)))
 PARENTS := $(sort $(patsubst %/,%,$(dir $(MODULE_DIRS))))
@@ -54,20 +54,23 @@ TEST_INCLUDES := $(addprefix -iquote ,$(PARENTS))
 FUZZ_CC ?= clang
 
 # ---- modules -----------------------------------------------------------------------------------
-# $(1)_SRCS    sources in its folder; all but those of its PROGRAMS when not set
+# $(1)_FOLDERS folders inside it that group its files and are no modules: "cli/zk/zk_io.h"
+# $(1)_SRCS    sources in its folders; all but those of its PROGRAMS when not set
 # $(1)_DEPS    modules whose headers it may include; order: nearest first, for linking
 # $(1)_PKGS    pkg-config packages; $(1)_LIBS what has no .pc file; $(1)_TEST_PKGS what only its tests need
 # $(1)_INCLUDES  the compiler's options for headers that have no .pc file
 # $(1)_PROTOS  messages of protobuf: their C is made in $(O)/gen, included as "MODULE/NAME.pb-c.h"
 # $(1)_PROGRAMS  NAME=file_with_main; $(1)_FUZZERS  X of each tests/fuzz/fuzz_X.c that is linked with it
 # $(1)_LIBRARIES FILE=version_script of each shared library that is made of the module
+source_dirs = $($(1)_DIR) $(addprefix $($(1)_DIR)/,$($(1)_FOLDERS))
+sources = $(sort $(wildcard $(addsuffix /*.c,$(call source_dirs,$(1)))))
 mains = $(foreach p,$($(1)_PROGRAMS),$(lastword $(subst =, ,$(p))).c)
 generated = $(foreach d,$(1) $($(1)_DEPS),$(addprefix $(O)/gen/$(d)/,$($(d)_PROTOS:.proto=.pb-c.h)))
 # $(call pkg_config,cflags or libs,PACKAGES) asks about each package once, although many modules name it.
 ask_once = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $$(shell $(2) 2>/dev/null)))$($(1))
 pkg_config = $(foreach p,$(2),$(call ask_once,pkg_$(1)_$(p),pkg-config --$(1) $(p)))
 define module
-$(1)_SRCS ?= $(filter-out $(call mains,$(1)),$(notdir $(sort $(wildcard $($(1)_DIR)/*.c))))
+$(1)_SRCS ?= $(filter-out $(call mains,$(1)),$(patsubst $($(1)_DIR)/%,%,$(call sources,$(1))))
 $(1)_OBJS := $$(addprefix $(O)/$(1)/,$$($(1)_SRCS:.c=.o) $$($(1)_PROTOS:.proto=.pb-c.o))
 $(1)_CFLAGS := $$(call pkg_config,cflags,$$($(1)_PKGS))
 $(1)_CFLAGS += $$($(1)_INCLUDES) $$(if $(strip $(call generated,$(1))),-isystem $(O)/gen)

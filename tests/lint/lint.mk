@@ -4,7 +4,8 @@
 # minutes, the next ones seconds. Nothing needs to be built for it.
 LINT_FLAGS = -std=c17 $(CPPFLAGS) -isystem tests/lint $(LLHTTP_CFLAGS)
 LINT_ALL := .clang-tidy tests/lint/clang-tidy $(wildcard tests/lint/*.h tests/lint/sys/*.h)
-LINTED := $(patsubst %.c,$(O)/lint/%.ok,$(sort $(filter-out lib/base/mutant.c,$(wildcard $(addsuffix /*.c,$(MODULE_DIRS)) tests/*/*.c tests/*/*/*.c tests/*/*/*/*.c))))
+LINTED := $(patsubst %.c,$(O)/lint/%.ok,$(sort $(filter-out lib/base/mutant.c,$(foreach m,$(MODULES),$(call sources,$(m))) \
+	$(wildcard tests/*/*.c tests/*/*/*.c tests/*/*/*/*.c tests/*/*/*/*/*.c))))
 # $(call lint_c,FLAGS): the target's one C file, and which headers it includes
 lint_c = @mkdir -p $(@D) && tests/lint/clang-tidy $< $(LINT_FLAGS) $(1) \
 	-Wp,-MMD,$(@:.ok=.d) -Wp,-MT,$@ -Wp,-MP && touch $@
