@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/bench_io.h"
+#include "cli/bench/bench_io.h"
 
 enum {
 	OPT_NONE,

@@ -29,7 +29,7 @@ struct cli_settings {
 #undef OPT
 };
 
-struct zks; /* cli/zk_io.h */
+struct zks; /* cli/zk/zk_io.h */
 
 struct cli {
 	const char *command; /* "paddock zk get" */

@@ -3,7 +3,7 @@
  */
 #include <stdio.h>
 
-#include "cli/bench_io.h"
+#include "cli/bench/bench_io.h"
 #include "cli/cmd.h"
 
 #define NAME_BYTES 64

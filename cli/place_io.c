@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "cli/cluster_home_io.h"
-#include "cli/cluster_meet_io.h"
 #include "cli/cmd.h"
+#include "cli/local/cluster_home_io.h"
+#include "cli/local/cluster_meet_io.h"
 
 int place_find_cluster(struct place *p, const char *dir, struct pk_err *err)
 {

@@ -12,7 +12,7 @@
 #ifndef PK_CLI_PLACE_IO_H
 #define PK_CLI_PLACE_IO_H
 
-#include "cli/cluster_io.h"
+#include "cli/local/cluster_io.h"
 
 #define PLACE_LOOPBACK "127.0.0.1:2181"
 

@@ -2,9 +2,9 @@
  * Which masters and which scheduler a command means: the second half of cli/remote_io.h.
  */
 #include "base/mem.h"
-#include "cli/daemons_io.h"
 #include "cli/gateway_io.h"
-#include "cli/local_io.h"
+#include "cli/local/daemons_io.h"
+#include "cli/local/local_io.h"
 #include "cli/place_io.h"
 #include "cli/remote_io.h"
 #include "framework/detect_io.h"

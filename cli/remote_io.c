@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cli/local_io.h"
+#include "cli/local/local_io.h"
 #include "cli/tls_io.h"
 #include "net/backoff.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "cli/remote_io.h"
-#include "cli/zk_io.h"
+#include "cli/zk/zk_io.h"
 
 /* In the shell there is a session already, and -t of create is what it is in zkCli. */
 static void adapt_to_shell(struct pk_opt *rows, struct pk_cmd *cmd)

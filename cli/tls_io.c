@@ -1,7 +1,7 @@
 #include "cli/tls_io.h"
 
 #include "base/file.h"
-#include "cli/password_io.h"
+#include "cli/security/password_io.h"
 
 int cli_tls(const struct cli *cli, struct net_tls **out, struct pk_err *err)
 {

@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "cli/adopt.h"
+#include "cli/adopt/adopt.h"
 
 /* Returns the owned, finished report of a cluster with these members, which are written with ' for ". */
 static json_t *report_of(const char *members)

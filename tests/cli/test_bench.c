@@ -2,9 +2,9 @@
 
 #include <unistd.h>
 
-#include "cli/bench_hist.h"
-#include "cli/bench_proc_io.h"
-#include "cli/bench_work.h"
+#include "cli/bench/bench_hist.h"
+#include "cli/bench/bench_proc_io.h"
+#include "cli/bench/bench_work.h"
 #include "zkproto/frame.h"
 #include "zkproto/zk.h"
 

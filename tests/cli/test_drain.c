@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "cli/drain.h"
+#include "cli/tasks/drain.h"
 
 static json_t *census_of(const char *const tasks[][4], size_t count)
 {

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "cli/health.h"
+#include "cli/status/health.h"
 
 static struct health health;
 

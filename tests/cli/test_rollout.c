@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "cli/rollout.h"
+#include "cli/machines/rollout.h"
 
 static json_t *node(const char *address, const char *store)
 {

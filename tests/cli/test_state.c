@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "cli/scalars.h"
-#include "cli/state.h"
+#include "cli/tasks/scalars.h"
+#include "cli/tasks/state.h"
 
 #define JSON(...) json_loads(#__VA_ARGS__, 0, NULL)
 

@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "cli/words.h"
+#include "cli/zk/words.h"
 
 static void check(const char *line, const char *const *want)
 {

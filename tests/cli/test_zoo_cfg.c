@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cli/zoo_cfg.h"
+#include "cli/local/zoo_cfg.h"
 
 static bool to_new(void *owner, const char *key, const char *old, struct pk_buf *value)
 {

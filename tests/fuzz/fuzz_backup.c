@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "cli/backup_file_io.h"
+#include "cli/backup/backup_file_io.h"
 
 #define COST_AT strlen("paddock backup 1\n")
 

@@ -2,7 +2,7 @@
 import { count } from "../ui/format";
 import type { Status } from "../ui/state";
 
-/** A smaller lag, in transactions, is normal. cli/health.h has the same limit. */
+/** A smaller lag, in transactions, is normal. cli/status/health.h has the same limit. */
 const LAG_MAX = 10_000;
 
 export interface Daemon {

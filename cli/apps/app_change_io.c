@@ -1,0 +1,424 @@
+/*
+ * paddock app deploy, scale, restart, rollback, rm, pause, resume and approve: each sends one change
+ * and then follows its deployment.
+ */
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "cli/apps/app_io.h"
+#include "cli/files_io.h"
+#include "cli/local/local_io.h"
+#include "net/relay.h"
+
+#define POLL_MS       100
+#define WATCH_POLLS   5
+#define STALLED_MS    2000 /* without progress, before the reason is printed */
+#define REPEAT_MS     10000
+#define BAR           "########################"
+#define INSTANCES_MAX 1000000
+
+/* ---- following a deployment ---- */
+
+/* Marathon itself only lists those under way, and does not tell how one ended. */
+static int read_listed(struct remote *r, const char *id, json_t **deployment)
+{
+	json_t *all = NULL;
+	int rc = remote_scheduler(r, &(struct request){ .target = "/v2/deployments" }, &all);
+
+	*deployment = json_pack("{s:s, s:s}", "id", id, "state",
+				doc_find(all, "id", id) != NULL ? "running" : "ended");
+	json_decref(all);
+	return rc;
+}
+
+/* Replaces *deployment. */
+static int read_deployment(struct remote *r, const char *id, json_t **deployment)
+{
+	char *target = app_target("deployments", id, "");
+
+	json_decref(*deployment);
+	*deployment = NULL;
+	int rc = remote_scheduler(r, &(struct request){ .target = target }, deployment);
+	free(target);
+	if (r->status != 404 && r->status != 405)
+		return rc;
+	json_decref(*deployment);
+	return read_listed(r, id, deployment);
+}
+
+struct progress {
+	int64_t ready, explain_ms;
+	char said[PK_ERR_TEXT_BYTES];
+};
+
+static void show_progress(struct progress *p, const json_t *deployment, int64_t now_ms)
+{
+	const char *why = doc_text(deployment, "explanation");
+	int ready = (int)value_int(deployment, "progress.ready");
+	int wanted = (int)value_int(deployment, "progress.wanted");
+	int width = (int)strlen(BAR);
+
+	if (ready != p->ready)
+		p->explain_ms = now_ms + STALLED_MS;
+	p->ready = ready;
+	if (now_ms >= p->explain_ms && strncmp(why, p->said, sizeof(p->said) - 1) != 0) {
+		snprintf(p->said, sizeof(p->said), "%s", why);
+		p->explain_ms = now_ms + REPEAT_MS;
+		cli_note("%s", why);
+	}
+	cli_progress("[%-*.*s] %d of %d ready, %d old", width,
+		     wanted > 0 ? (int)((double)width * ready / wanted) : 0, BAR, ready, wanted,
+		     (int)value_int(deployment, "progress.old"));
+}
+
+static int report(struct remote *r, const json_t *deployment, const char *subject, const char *done,
+		  bool is_done)
+{
+	const char *why = doc_text(deployment, "explanation");
+
+	if (r->cli->set.json)
+		doc_print(deployment);
+	if (value_is(deployment, "state", "failed"))
+		return pk_err_set(&r->err, PK_ESTATE, "the deployment failed: %s", why);
+	if (value_is(deployment, "state", "running") && !is_done)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "not done in time; it goes on until paddock app rollback. %s",
+				  why);
+	if (r->cli->set.json)
+		return 0;
+	if (value_is(deployment, "state", "awaitingApproval"))
+		cli_say("%s waits for paddock app approve, or rollback", subject);
+	else if (value_is(deployment, "state", "paused"))
+		cli_say("%s is paused until paddock app resume", subject);
+	else if (value_is(deployment, "state", "ended"))
+		cli_say("%s: the deployment has ended", subject);
+	else
+		cli_say("%s %s", subject, done);
+	return 0;
+}
+
+int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
+	       app_watch_f *watch, void *owner)
+{
+	const struct cli_settings *set = &r->cli->set;
+	int64_t begin_ms = net_now_ms(r->loop);
+	struct progress progress = { .ready = -1 };
+	json_t *deployment = NULL;
+	unsigned polls = 0;
+	int rc;
+
+	if (set->no_wait && set->json)
+		doc_print_line(json_pack("{s:s}", "id", id));
+	else if (set->no_wait)
+		cli_say("%s: deployment %s has begun", subject, id);
+	if (set->no_wait)
+		return 0;
+	while ((rc = read_deployment(r, id, &deployment)) == 0 &&
+	       value_is(deployment, "state", "running") &&
+	       (set->deploy_wait_ms == 0 || net_now_ms(r->loop) - begin_ms < set->deploy_wait_ms)) {
+		show_progress(&progress, deployment, net_now_ms(r->loop));
+		if (watch != NULL && ++polls % WATCH_POLLS == 0 && (rc = watch(r, owner)) != 0)
+			break;
+		local_pause(r->loop, POLL_MS);
+	}
+	cli_progress_end();
+	if (rc == 0 || rc == APP_WATCH_DONE)
+		rc = report(r, deployment, subject, done, rc == APP_WATCH_DONE);
+	json_decref(deployment);
+	return rc;
+}
+
+/* ---- sending a change ---- */
+
+struct change {
+	const char *method;
+	char *target;               /* taken */
+	json_t *body;               /* taken; may be NULL */
+	const char *subject, *done; /* "/web", "is scaled" */
+};
+
+static const char *kind_of(const json_t *definition)
+{
+	if (value_at(definition, "containers") != NULL)
+		return "pods";
+	if (value_at(definition, "apps") != NULL || value_at(definition, "groups") != NULL ||
+	    value_at(definition, "enforceRole") != NULL)
+		return "groups";
+	return "apps";
+}
+
+/* A group's lists replace those that it had, which removes every member that they leave out. */
+static void note_removals(struct remote *r, const char *id)
+{
+	json_auto_t *deployment = NULL;
+
+	pk_ignore(read_deployment(r, id, &deployment), "the change is made all the same");
+	DOC_EACH (step, value_at(deployment, "steps")) {
+		DOC_EACH (action, value_at(step.at, "actions")) {
+			if (value_is(action.at, "action", "StopApplication") ||
+			    value_is(action.at, "action", "StopPod"))
+				cli_note("this deployment removes %s%s", doc_text(action.at, "app"),
+					 doc_text(action.at, "pod"));
+		}
+	}
+}
+
+/* `watch` may be NULL. Its owner is the id of the deployment. */
+static int send_watched(struct remote *r, struct change c, app_watch_f *watch)
+{
+	struct request request = { .method = c.method, .target = c.target, .json = c.body };
+	json_t *answer = NULL;
+	int rc = remote_scheduler(r, &request, &answer);
+	char *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
+
+	doc_note_faults(answer);
+	if (r->status == 409 && value_count(answer, "deployments") > 0)
+		rc = pk_err_set(
+			&r->err, PK_ESTATE,
+			"%s is being deployed: wait, or replace that deployment with --force",
+			c.subject);
+	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
+		note_removals(r, id);
+	if (rc == 0)
+		rc = app_follow(r, id, c.subject, c.done, watch, id);
+	free(id);
+	free(c.target);
+	json_decref(c.body);
+	json_decref(answer);
+	return rc;
+}
+
+static int send_change(struct remote *r, struct change c)
+{
+	return send_watched(r, c, NULL);
+}
+
+static char *change_target(const struct remote *r, const char *kind, const char *id,
+			   const char *rest)
+{
+	char *query = pk_asprintf("%sforce=%s", rest, r->cli->set.force_deploy ? "true" : "false");
+	char *target = app_target(kind, id, query);
+
+	free(query);
+	return target;
+}
+
+/* The app of the first argument. It is looked up first, for a PUT would create a mistyped one. */
+static int change_app(struct remote *r, const char *method, const char *rest, json_t *body,
+		      const char *done)
+{
+	const char *id = r->cli->args.items[0];
+	int rc = app_get(r, id, "", NULL);
+
+	if (rc == 0)
+		return send_change(r, (struct change){ method, change_target(r, "apps", id, rest),
+						       body, id, done });
+	json_decref(body);
+	return rc;
+}
+
+/* ---- the commands ---- */
+
+int app_deploy(struct remote *r, json_t *definition, const char *done)
+{
+	const char *id = doc_text(definition, "id"), *kind = kind_of(definition);
+	bool several = json_is_array(definition);
+
+	if (!several && *id == '\0')
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"the definition has no \"id\": write {\"id\": \"web\", \"cmd\": ...}");
+	/* With a version Marathon would go back to it; a saved answer has one by accident. */
+	json_object_del(definition, "version");
+	DOC_EACH (app, definition)
+		json_object_del(app.at, "version");
+	return send_change(
+		r, (struct change){ "PUT", change_target(r, kind, id, "?partialUpdate=false&"),
+				    json_incref(definition), several ? "the list" : id, done });
+}
+
+int cmd_app_deploy(struct remote *r)
+{
+	json_t *file = file_read_json(r->cli->args.items[0], &r->err);
+
+	if (file == NULL)
+		return PK_ESTATE;
+	/* The answers of GET /v2/apps/ID and GET /v2/apps are taken as they were saved. */
+	json_t *inner = value_at(file, value_at(file, "app") != NULL ? "app" : "apps");
+	int rc = app_deploy(r, inner != NULL && value_at(file, "id") == NULL ? inner : file,
+			    "is deployed");
+	json_decref(file);
+	return rc;
+}
+
+int cmd_app_scale(struct remote *r)
+{
+	const char *text = r->cli->args.items[1];
+	long count = strtol(text, NULL, 10);
+
+	if (*text == '\0' || text[strspn(text, "0123456789")] != '\0' || count > INSTANCES_MAX)
+		return pk_err_set(&r->err, PK_EINVAL, "%s is no number of instances from 0 to %d",
+				  text, INSTANCES_MAX);
+	return change_app(r, "PUT", "?", json_pack("{s:i}", "instances", (int)count), "is scaled");
+}
+
+int app_restart(struct remote *r, const char *id)
+{
+	return send_change(r, (struct change){ "POST", change_target(r, "apps", id, "/restart?"),
+					       NULL, id, "is restarted" });
+}
+
+int cmd_app_restart(struct remote *r)
+{
+	int rc = app_get(r, r->cli->args.items[0], "", NULL);
+
+	return rc == 0 ? app_restart(r, r->cli->args.items[0]) : rc;
+}
+
+/* Stops are a deployment's first step. Any later step belongs to the deployments that the removal has replaced. */
+static int watch_removal(struct remote *r, void *id)
+{
+	json_auto_t *deployment = NULL;
+	int rc = read_deployment(r, id, &deployment);
+
+	return rc == 0 && value_int(deployment, "currentStep") > 1 ? APP_WATCH_DONE : rc;
+}
+
+int cmd_app_rm(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	const char *id = r->cli->args.items[0];
+	const char *kind = set->group ? "groups" : set->pod ? "pods" : "apps";
+	int rc = set->group || set->pod ? 0 : app_get(r, id, "", NULL);
+
+	if (*id == '\0')
+		return pk_err_set(&r->err, PK_EINVAL, "the name is empty");
+	if (rc != 0)
+		return rc;
+	return send_watched(r,
+			    (struct change){ "DELETE", app_target(kind, id, "?force=true"), NULL,
+					     id, "is removed" },
+			    watch_removal);
+}
+
+/* A stored version without what scaling and restarting change. *definition is owned. */
+static int read_definition(struct remote *r, const char *version, json_t **definition)
+{
+	struct pk_buf rest = PK_BUF_INIT;
+
+	pk_buf_add_str(&rest, "/versions/");
+	net_url_add(&rest, version);
+	int rc = app_get(r, r->cli->args.items[0], pk_buf_str(&rest), definition);
+	json_object_del(*definition, "instances");
+	json_object_del(*definition, "version");
+	json_object_del(*definition, "versionInfo");
+	pk_buf_release(&rest);
+	return rc;
+}
+
+/* NULL when there is none. Versions are times that sort as text. */
+static const char *version_before(const json_t *versions, const char *later)
+{
+	const char *best = NULL;
+
+	DOC_EACH (each, versions) {
+		const char *version = json_string_value(each.at);
+
+		if (version != NULL && strcmp(version, later) < 0 &&
+		    (best == NULL || strcmp(version, best) > 0))
+			best = version;
+	}
+	return best;
+}
+
+/* The latest definition that differs from that of `version`. *previous is owned. */
+static int read_previous(struct remote *r, const char *version, json_t **previous)
+{
+	json_t *list = NULL, *present = NULL;
+	int rc = app_get(r, r->cli->args.items[0], "/versions", &list);
+
+	if (rc == 0)
+		rc = read_definition(r, version, &present);
+	for (bool same = true; rc == 0 && same; same = json_equal(*previous, present)) {
+		json_decref(*previous);
+		*previous = NULL;
+		version = version_before(value_at(list, "versions"), version);
+		if (version == NULL) {
+			rc = pk_err_set(&r->err, PK_ESTATE, "%s has no earlier definition",
+					r->cli->args.items[0]);
+			break;
+		}
+		rc = read_definition(r, version, previous);
+	}
+	json_decref(list);
+	json_decref(present);
+	return rc;
+}
+
+/* Unless a version is named, the app keeps its present size. */
+static int go_back(struct remote *r, const json_t *app)
+{
+	const struct pk_strs *args = &r->cli->args;
+	json_t *previous = NULL;
+
+	if (args->count > 1)
+		return change_app(r, "PUT", "?",
+				  json_pack("{s:o}", "version", value_string(args->items[1])),
+				  "is rolled back");
+	int rc = read_previous(r, doc_text(app, "version"), &previous);
+	json_object_set(previous, "instances", value_at(app, "instances"));
+	if (rc == 0)
+		rc = change_app(r, "PUT", "?partialUpdate=false&", json_incref(previous),
+				"is rolled back");
+	json_decref(previous);
+	return rc;
+}
+
+/* *id borrows from *answer; NULL when no deployment is under way. */
+static int find_deployment(struct remote *r, json_t **answer, const char **id)
+{
+	int rc = app_get(r, r->cli->args.items[0], "?embed=app.deployments", answer);
+
+	*id = value_text(doc_last(value_at(*answer, "app.deployments")), "id");
+	return rc;
+}
+
+int cmd_app_rollback(struct remote *r)
+{
+	json_t *answer = NULL;
+	const char *id;
+	int rc = find_deployment(r, &answer, &id);
+
+	if (rc == 0 && id != NULL && r->cli->args.count == 1)
+		rc = send_change(r,
+				 (struct change){ "DELETE", app_target("deployments", id, ""), NULL,
+						  r->cli->args.items[0], "is rolled back" });
+	else if (rc == 0)
+		rc = go_back(r, value_at(answer, "app"));
+	json_decref(answer);
+	return rc;
+}
+
+/* pause, resume and approve: the command's last word is the route's. */
+int cmd_app_steer(struct remote *r)
+{
+	const char *app = r->cli->args.items[0], *id;
+	json_t *answer = NULL;
+	int rc = find_deployment(r, &answer, &id);
+
+	if (rc == 0 && id == NULL)
+		rc = pk_err_set(&r->err, PK_ESTATE, "no deployment of %s is under way", app);
+	if (rc == 0) {
+		char *verb = pk_asprintf("/%s", strrchr(r->cli->command, ' ') + 1);
+		char *target = app_target("deployments", id, verb);
+
+		rc = remote_scheduler(r, &(struct request){ .method = "POST", .target = target },
+				      NULL);
+		free(verb);
+		free(target);
+	}
+	if (rc == 0)
+		rc = app_follow(r, id, app, "is deployed", NULL, NULL);
+	json_decref(answer);
+	return rc;
+}

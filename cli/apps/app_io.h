@@ -1,0 +1,28 @@
+/*
+ * cli/apps/app_io.h - what the commands under `paddock app` share. The API is Marathon's /v2.
+ */
+#ifndef PK_CLI_APP_IO_H
+#define PK_CLI_APP_IO_H
+
+#include "cli/remote_io.h"
+
+#define APP_QUEUE "/v2/queue"
+
+/* Returns the owned request target: "/v2/apps/shop/web" for "apps" and "/shop/web", followed by
+ * `rest`, which is already encoded. */
+char *app_target(const char *kind, const char *id, const char *rest);
+/* GET /v2/apps/ID with `rest`. *answer is owned, also after a refusal. */
+PK_CHECKED int app_get(struct remote *r, const char *id, const char *rest, json_t **answer);
+/* These two send a change and follow its deployment. `done` ends the line of a success: "is deployed". */
+PK_CHECKED int app_restart(struct remote *r, const char *id);
+PK_CHECKED int app_deploy(struct remote *r, json_t *definition, const char *done);
+/* Follows the deployment `id` as --wait and --no-wait say. `watch` may be NULL; it is called about twice a second,
+ * and ends the wait by a failure, or by APP_WATCH_DONE when the rest of the deployment does not matter. */
+#define APP_WATCH_DONE 1
+typedef int app_watch_f(struct remote *r, void *owner);
+PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
+			  app_watch_f *watch, void *owner);
+/* Appends why an entry of the queue has instances without a place; nothing if it has none. */
+void app_explain_wait(const json_t *entry, struct pk_buf *out);
+
+#endif

@@ -1,0 +1,183 @@
+/*
+ * paddock job run and logs: both show the output of one run, which may have several attempts.
+ */
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "cli/apps/job_io.h"
+#include "cli/local/local_io.h"
+#include "cli/tasks/output_io.h"
+
+#define POLL_MS    200
+#define STALLED_MS 3000 /* without a task, before the wait is explained */
+
+/* The sandbox of the run's latest attempt. */
+struct attempt {
+	struct output output;
+	bool is_open;
+};
+
+static void attempt_close(struct attempt *a, struct remote *r)
+{
+	if (a->is_open) {
+		pk_ignore(output_pump(&a->output, r), "its last lines are shown if they are there");
+		output_release(&a->output, r);
+	}
+	a->is_open = false;
+}
+
+/* An unfinished run lists its task as an object, and a finished one by its id. */
+static const char *task_id_of(const json_t *run)
+{
+	const json_t *task = json_array_get(value_at(run, "tasks"), 0);
+
+	return json_is_string(task) ? json_string_value(task) : value_text(task, "id");
+}
+
+static int attempt_open(struct attempt *a, struct remote *r, const char *task_id)
+{
+	char *target = pk_asprintf("/tasks?task_id=%s", task_id);
+	json_auto_t *tasks = NULL;
+	int rc = remote_master_list(r, target, "tasks", &tasks);
+
+	free(target);
+	if (rc != 0)
+		return rc;
+	if (json_array_size(tasks) == 0)
+		return pk_err_set(&r->err, PK_ENOENT, "the master does not know the run's task");
+	rc = output_open(&a->output, r, json_array_get(tasks, 0));
+	if (rc == 0 && r->cli->set.lines >= 0)
+		rc = output_seek(&a->output, r, r->cli->set.lines);
+	if (rc != 0)
+		output_release(&a->output, r);
+	a->is_open = rc == 0;
+	return rc;
+}
+
+/* Shows what the run's task has written since the last call. */
+static int attempt_show(struct attempt *a, struct remote *r, const json_t *run)
+{
+	const char *task_id = task_id_of(run);
+
+	if (task_id == NULL)
+		return pk_err_set(&r->err, PK_ENOENT, "the run has no task yet");
+	if (a->is_open && strcmp(a->output.task_id, task_id) != 0) {
+		attempt_close(a, r);
+		cli_note("the run starts another attempt");
+	}
+	int rc = a->is_open ? 0 : attempt_open(a, r, task_id);
+	return rc == 0 ? output_pump(&a->output, r) : rc;
+}
+
+static void print_last_lines(const char *text, int lines, FILE *to)
+{
+	size_t end = strlen(text), begin = end;
+
+	for (int seen = 0; begin > 0; begin--)
+		if ((begin == end || text[begin - 1] == '\n') && seen++ == lines)
+			break;
+	pk_ignore(fputs(text + begin, to), "a failed write is reported when the command ends");
+}
+
+/* The sandbox has all of the output. Once it is gone, the scheduler still has the end of both streams. */
+static int show_rest(struct attempt *a, struct remote *r, const json_t *run)
+{
+	if (task_id_of(run) == NULL) {
+		cli_note("the run had no task, so it has no output");
+		return 0;
+	}
+	int rc = attempt_show(a, r, run);
+	bool has_shown = a->is_open &&
+			 a->output.offset[OUTPUT_STDOUT] + a->output.offset[OUTPUT_STDERR] > 0;
+
+	if (rc == 0 || rc == PK_ECLOSED || has_shown ||
+	    (value_at(run, "stdout") == NULL && value_at(run, "stderr") == NULL))
+		return rc;
+	cli_note("the sandbox cannot be read, so this is only the end of the output");
+	print_last_lines(doc_text(run, "stdout"), r->cli->set.lines, stdout);
+	print_last_lines(doc_text(run, "stderr"), r->cli->set.lines, stderr);
+	return 0;
+}
+
+/* Replaces *run by its present state. Only a run that has ended is looked up in the history, which is large. */
+static int refresh(struct remote *r, json_t **run)
+{
+	char *rest = pk_asprintf("/runs/%s", doc_text(*run, "id"));
+	json_t *now = NULL;
+	int rc = job_ask(r, "GET", rest, &now);
+
+	free(rest);
+	if (rc == PK_ENOENT) {
+		json_decref(now);
+		now = NULL;
+		rc = job_find_run(r, doc_text(*run, "id"), &now);
+	}
+	json_decref(rc == 0 ? *run : now);
+	if (rc == 0)
+		*run = now;
+	return rc;
+}
+
+/* Shows the output until the run ends. A sandbox that cannot be read yet is tried again. */
+static int follow(struct attempt *a, struct remote *r, json_t **run)
+{
+	int64_t explain_ms = net_now_ms(r->loop) + STALLED_MS;
+	int rc = 0;
+
+	while (rc == 0 && !run_has_ended(*run)) {
+		if (task_id_of(*run) != NULL && attempt_show(a, r, *run) == PK_ECLOSED)
+			return PK_ECLOSED;
+		if (task_id_of(*run) == NULL && net_now_ms(r->loop) >= explain_ms) {
+			cli_note("the run waits. %s",
+				 value_text_or(*run, "message",
+					       "No agent has offered what it needs: see paddock "
+					       "agents."));
+			explain_ms = INT64_MAX;
+		}
+		local_pause(r->loop, POLL_MS);
+		rc = refresh(r, run);
+	}
+	return rc;
+}
+
+int cmd_job_logs(struct remote *r)
+{
+	const struct pk_strs *args = &r->cli->args;
+	struct attempt attempt = { 0 };
+	json_auto_t *run = NULL;
+	int rc = job_find_run(r, args->count > 1 ? args->items[1] : NULL, &run);
+
+	if (rc == 0 && r->cli->set.follow)
+		rc = follow(&attempt, r, &run);
+	if (rc == 0)
+		rc = run_has_ended(run) ? show_rest(&attempt, r, run)
+					: attempt_show(&attempt, r, run);
+	if (attempt.is_open)
+		output_release(&attempt.output, r);
+	return rc;
+}
+
+int cmd_job_run(struct remote *r)
+{
+	const char *job = r->cli->args.items[0];
+	struct attempt attempt = { 0 };
+	json_auto_t *run = NULL;
+	int rc = job_ask(r, "POST", "/runs", &run);
+
+	if (rc != 0)
+		return rc;
+	if (r->cli->set.no_wait) {
+		cli_say("%s", doc_text(run, "id"));
+		return 0;
+	}
+	cli_note("run %s of %s has begun", doc_text(run, "id"), job);
+	rc = follow(&attempt, r, &run);
+	if (rc == 0 && show_rest(&attempt, r, run) != 0)
+		cli_note("the output cannot be shown: %s", r->err.text);
+	if (attempt.is_open)
+		output_release(&attempt.output, r);
+	if (rc == 0 && !value_is(run, "status", "SUCCESS"))
+		return pk_err_set(&r->err, PK_ESTATE, "run %s failed: %s", doc_text(run, "id"),
+				  doc_text(run, "message"));
+	return rc;
+}

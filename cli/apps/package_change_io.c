@@ -1,0 +1,236 @@
+/* paddock package install, update, rollback and uninstall. */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/apps/app_io.h"
+#include "cli/apps/package_io.h"
+#include "cli/tasks/output_io.h"
+
+#define FAILURE_LINES 10
+#define FAILURES_MAX  2 /* a first start may fail for a port that is still in use */
+
+/* Asks only at a terminal: a script has said what it wants by its command line. */
+static int confirm(struct remote *r, const char *question)
+{
+	char line[16];
+
+	if (r->cli->set.package_yes || !isatty(STDIN_FILENO))
+		return 0;
+	cli_note("%s [y/N]", question);
+	if (fgets(line, sizeof(line), stdin) != NULL && (line[0] == 'y' || line[0] == 'Y'))
+		return 0;
+	return pk_err_set(&r->err, PK_ESTATE, "not confirmed; nothing was changed");
+}
+
+/* ---- waiting for the tasks ---- */
+
+struct watch {
+	const json_t *ids; /* of the service's apps */
+	json_t *failed;    /* a set of task ids */
+	const char *advice;
+};
+
+/* A package's script says on its standard error what the agent lacks. */
+static void show_last_words(struct remote *r, const char *task_id)
+{
+	struct pk_buf streams[OUTPUT_STREAMS] = { 0 };
+	struct output output = { 0 };
+	json_auto_t *task = NULL;
+
+	if (task_find(r, task_id, &task) != 0)
+		return;
+	int rc = output_open(&output, r, task);
+	output.gather = streams;
+	if (rc == 0 && output_seek(&output, r, FAILURE_LINES) == 0)
+		pk_ignore(output_pump(&output, r),
+			  "the failure is reported without the output then");
+	output_release(&output, r);
+	for (int s = 0; s < OUTPUT_STREAMS; s++) {
+		struct pk_strs lines = pk_strs_split(pk_buf_str(&streams[s]), "\n");
+
+		for (size_t i = 0; i < lines.count; i++)
+			cli_note("  | %s", lines.items[i]);
+		pk_strs_release(&lines);
+		pk_buf_release(&streams[s]);
+	}
+}
+
+static int watch_app(struct remote *r, struct watch *w, const char *id)
+{
+	json_auto_t *answer = NULL;
+
+	if (app_get(r, id, "", &answer) != 0)
+		return 0; /* the deployment tells what became of it */
+	const json_t *failure = value_at(answer, "app.lastTaskFailure");
+	if (!value_is(failure, "version", doc_text(answer, "app.version")))
+		return 0;
+	json_auto_t *when = json_sprintf("%s %s", doc_text(failure, "taskId"),
+					 doc_text(failure, "timestamp"));
+	value_set_add(w->failed, json_string_value(when));
+	if (json_object_size(w->failed) < FAILURES_MAX)
+		return 0;
+	cli_progress_end();
+	show_last_words(r, doc_text(failure, "taskId"));
+	return pk_err_set(&r->err, PK_ESTATE,
+			  "the tasks of %s fail: %.200s. The scheduler keeps trying; %s", id,
+			  doc_text(failure, "message"), w->advice);
+}
+
+static int watch_apps(struct remote *r, void *owner)
+{
+	struct watch *w = owner;
+	int rc = 0;
+
+	DOC_EACH (id, w->ids)
+		if (rc == 0 && json_is_string(id.at))
+			rc = watch_app(r, w, json_string_value(id.at));
+	return rc;
+}
+
+static int follow(struct remote *r, const json_t *answer, const char *done, const char *advice)
+{
+	json_auto_t *failed = json_object();
+	struct watch w = { value_at(answer, "appIds"), failed, advice };
+
+	return app_follow(r, doc_text(answer, "marathonDeploymentId"), doc_text(answer, "appId"),
+			  done, watch_apps, &w);
+}
+
+/* ---- installing ---- */
+
+static int report_dry_run(struct remote *r, const json_t *answer)
+{
+	const json_t *fits = value_at(answer, "fit.fits");
+	const char *reason = doc_text(answer, "fit.reason");
+
+	doc_print(r->cli->set.json ? answer : value_at(answer, "marathonJson"));
+	DOC_EACH (secret, value_at(answer, "secrets"))
+		cli_note("the secret %s would be generated, unless it exists",
+			 doc_text(secret.at, "name"));
+	if (json_is_false(fits))
+		return pk_err_set(&r->err, PK_ESTATE, "it does not fit the cluster now: %s",
+				  reason);
+	cli_note("%s: %s; nothing was changed",
+		 fits != NULL ? "it fits the cluster now" : "whether it fits was not checked",
+		 reason);
+	return 0;
+}
+
+int cmd_package_install(struct remote *r)
+{
+	json_t *request = package_request(r);
+	json_auto_t *answer = NULL;
+
+	if (request == NULL)
+		return PK_EINVAL;
+	json_object_set_new(request, "dryRun", json_boolean(r->cli->set.package_dry_run));
+	int rc = package_ask(r, "/package/install", request, &answer);
+	if (rc != 0 || r->cli->set.package_dry_run)
+		return rc != 0 ? rc : report_dry_run(r, answer);
+	char *done = pk_asprintf("runs %s %s", doc_text(answer, "packageName"),
+				 doc_text(answer, "packageVersion"));
+	rc = follow(r, answer, done,
+		    "paddock package update changes options, and uninstall removes it");
+	if (rc == 0 && !r->cli->set.json)
+		package_say_lines(doc_text(answer, "postInstallNotes"));
+	free(done);
+	return rc;
+}
+
+/* ---- updating ---- */
+
+static void print_side(const struct cli *c, const json_t *change, const char *side, char sign)
+{
+	struct pk_buf line = PK_BUF_INIT;
+
+	if (json_object_get(change, side) == NULL)
+		return;
+	package_add_value(json_object_get(change, side), &line);
+	fputs(cli_colour(c, sign == '-' ? CLI_RED : CLI_GREEN), stdout);
+	cli_say("%c %s: %s", sign, doc_text(change, "path"), pk_buf_str(&line));
+	fputs(cli_colour(c, CLI_PLAIN), stdout);
+	pk_buf_release(&line);
+}
+
+/* Takes the request. It is sent twice: for the difference, and then for the change that was shown. */
+static int change(struct remote *r, json_t *request, const char *done)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *body = request, *preview = NULL, *answer = NULL;
+
+	json_object_set_new(body, "force", json_boolean(set->package_force));
+	json_object_set_new(body, "dryRun", json_true());
+	int rc = package_ask(r, "/cosmos/service/update", json_incref(body), &preview);
+	bool is_same = value_count(preview, "difference") == 0;
+	if (rc == 0 && set->json && (set->package_dry_run || is_same))
+		doc_print(value_at(preview, "difference"));
+	DOC_EACH (each, set->json ? NULL : value_at(preview, "difference")) {
+		print_side(r->cli, each.at, "before", '-');
+		print_side(r->cli, each.at, "after", '+');
+	}
+	if (rc == 0 && is_same && !set->json)
+		cli_say("%s is up to date", doc_text(preview, "appId"));
+	if (rc != 0 || is_same || set->package_dry_run || (rc = confirm(r, "Deploy this?")) != 0)
+		return rc;
+	json_object_del(body, "dryRun");
+	json_object_set(body, "stamp", value_at(preview, "stamp"));
+	if (value_flag(body, "latest"))
+		json_object_set(body, "packageVersion", value_at(preview, "packageVersion"));
+	rc = package_ask(r, "/cosmos/service/update", json_incref(body), &answer);
+	return rc == 0 ? follow(r, answer, done, "paddock package rollback undoes the change") : rc;
+}
+
+int cmd_package_update(struct remote *r)
+{
+	json_t *request = package_request(r);
+	bool replaces = r->cli->set.package_replace;
+
+	if (request == NULL)
+		return PK_EINVAL;
+	json_object_set_new(request, "replace", json_boolean(replaces));
+	json_object_set_new(request, "latest",
+			    json_boolean(!replaces && r->cli->set.package_options == NULL &&
+					 value_at(request, "options") == NULL));
+	return change(r, request, "is updated");
+}
+
+int cmd_package_rollback(struct remote *r)
+{
+	json_t *request = package_request(r);
+
+	json_object_set_new(request, "rollback", json_true());
+	return change(r, request, "is rolled back");
+}
+
+/* ---- uninstalling ---- */
+
+int cmd_package_uninstall(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *answer = NULL;
+	int rc = set->package_volumes
+			 ? confirm(r, "This deletes the service's data for good. Go on?")
+			 : 0;
+
+	if (rc == 0)
+		rc = package_ask(r, "/package/uninstall",
+				 json_pack("{so sb sb so*}", "packageName",
+					   value_string(r->cli->args.items[0]), "all",
+					   set->package_all, "deleteVolumes", set->package_volumes,
+					   "frameworkId", value_string(set->package_framework)),
+				 &answer);
+	if (rc == 0 && set->json)
+		doc_print(value_at(answer, "results"));
+	DOC_EACH (each, value_at(answer, "results")) {
+		if (value_flag(each.at, "unfinished"))
+			rc = pk_err_set(&r->err, PK_ESTATE, "%s is only partly removed",
+					doc_text(each.at, "appId"));
+		if (set->json || value_flag(each.at, "unfinished"))
+			continue;
+		cli_say("%s is uninstalled", doc_text(each.at, "appId"));
+		package_say_lines(doc_text(each.at, "postUninstallNotes"));
+	}
+	return rc;
+}

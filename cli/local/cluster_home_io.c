@@ -1,0 +1,380 @@
+#include "cli/local/cluster_home_io.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "cli/local/cluster_copy_io.h"
+#include "cli/local/cluster_make_io.h"
+#include "cli/local/local_io.h"
+#include "cli/local/zoo_cfg.h"
+
+#define CFG_BYTES_MAX (1u << 20)
+
+/* ---- zoo.cfg ---- */
+
+static int read_cfg(const struct cluster *c, size_t i, struct pk_buf *text, struct pk_err *err)
+{
+	char *path = cluster_server_path(c, i, "zoo.cfg");
+	int rc = pk_file_read(path, CFG_BYTES_MAX, text, err);
+
+	free(path);
+	return rc;
+}
+
+/* Returns a setting of server i (owned), or NULL when there is none. */
+static char *setting(const struct cluster *c, size_t i, const char *key)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	char *value = read_cfg(c, i, &text, NULL) == 0 ? zoo_cfg_get(pk_buf_bytes(&text), key)
+						       : NULL;
+
+	pk_buf_release(&text);
+	return value;
+}
+
+static int edit_cfg(const struct cluster *c, size_t i, zoo_cfg_edit_f *edit, void *owner,
+		    struct pk_err *err)
+{
+	struct pk_buf old = PK_BUF_INIT, new = PK_BUF_INIT;
+	char *path = cluster_server_path(c, i, "zoo.cfg");
+	int rc = read_cfg(c, i, &old, err);
+
+	if (rc == 0)
+		rc = zoo_cfg_edit(pk_buf_bytes(&old), edit, owner, &new, err);
+	if (rc > 0)
+		rc = file_write(path, pk_buf_bytes(&new), err);
+	pk_buf_release(&old);
+	pk_buf_release(&new);
+	free(path);
+	return rc == 0 ? 0 : pk_err_wrap(err, "server %d", c->servers[i].id);
+}
+
+static void read_port(const char *text, uint16_t *port)
+{
+	char *end = NULL;
+	long v = text != NULL ? strtol(text, &end, 10) : 0;
+
+	if (v > 0 && v <= 65535 && *end == '\0')
+		*port = (uint16_t)v;
+}
+
+/* Reads the ports from each zoo.cfg, so that a user's changes to that file count. */
+static void read_ports(struct cluster *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		struct cluster_server *s = &c->servers[i];
+		const struct {
+			const char *key;
+			uint16_t *port;
+		} ports[] = { { "clientPort", &s->ports[CLUSTER_CLIENT_PORT] },
+			      { "admin.serverPort", &s->ports[CLUSTER_ADMIN_PORT] },
+			      { "metricsProvider.httpPort", &s->ports[CLUSTER_METRICS_PORT] } };
+
+		for (size_t k = 0; k < PK_COUNT(ports); k++) {
+			char *text = setting(c, i, ports[k].key);
+
+			read_port(text, ports[k].port);
+			free(text);
+		}
+	}
+}
+
+/* ---- where it was ---- */
+
+/* For a folder without a note, returns the part of server i's dataDir before "/server.N/data"
+ * (owned), or NULL. */
+static char *root_of_data(const struct cluster *c, size_t i)
+{
+	char *data = setting(c, i, "dataDir");
+	char tail[32];
+	int n = snprintf(tail, sizeof(tail), "/server.%d/data", c->servers[i].id);
+	size_t len = data != NULL ? strlen(data) : 0;
+
+	if (data != NULL && len > (size_t)n && *data == '/' &&
+	    strcmp(data + len - (size_t)n, tail) == 0) {
+		data[len - (size_t)n] = '\0';
+		return data;
+	}
+	free(data);
+	return NULL;
+}
+
+static bool exists_in(const char *dir, const char *name)
+{
+	char *path = pk_asprintf("%s/%s", dir, name);
+	bool there = access(path, F_OK) == 0;
+
+	free(path);
+	return there;
+}
+
+static bool has_data(const char *dir)
+{
+	return exists_in(dir, "state-current") || exists_in(dir, "log");
+}
+
+/* For a folder without a note, returns whether server i's old place holds data that no cluster.json
+ * accounts for. */
+static bool stray_data(const struct cluster *c, size_t i, const char *old)
+{
+	char *there = pk_asprintf("%s/server.%d/data", old, c->servers[i].id);
+	bool stray = c->home_path == NULL && !exists_in(old, "cluster.json") && has_data(there);
+
+	free(there);
+	return stray;
+}
+
+static bool data_here(const struct cluster *c, size_t i)
+{
+	char *here = cluster_server_path(c, i, "data");
+	bool there = has_data(here);
+
+	free(here);
+	return there;
+}
+
+/* Returns the owned path that this folder was moved or copied from, or NULL if it is where it
+ * was. */
+static char *old_home(const struct cluster *c)
+{
+	char *path = c->home_path != NULL ? pk_strdup(c->home_path) : root_of_data(c, 0);
+	bool same = path == NULL || file_id_same(file_id_of(path), file_id_of(c->dir));
+
+	/* A user may also have put the data elsewhere; the only data are then at that path. */
+	if (same || (stray_data(c, 0, path) && !data_here(c, 0))) {
+		free(path);
+		return NULL;
+	}
+	return path;
+}
+
+/* Is this the very folder that the note, or else zoo.cfg, was written for? */
+static bool at_home(const struct cluster *c)
+{
+	if (c->home_path != NULL)
+		return file_id_same(c->home, file_id_of(c->dir));
+	char *old = old_home(c);
+
+	free(old);
+	return old == NULL;
+}
+
+/* Forgets the processes of another folder: a copy names those of its original. */
+static void disown_strangers(struct cluster *c)
+{
+	struct file_id here = file_id_of(c->dir);
+	bool home = at_home(c);
+
+	for (size_t i = 0; i < cluster_total(c); i++) {
+		struct proc_id *p = &c->servers[i].proc;
+
+		if (!proc_alive(p))
+			continue;
+		struct file_id there = proc_folder(p);
+		/* We cannot see the working directory of another user's process, nor signal it. */
+		if (there.inode == 0 ? !home : !file_id_same(there, here))
+			*p = (struct proc_id){ 0 };
+	}
+}
+
+int cluster_open(struct cluster *c, char *dir, struct pk_err *err)
+{
+	int rc = cluster_load(c, dir, err);
+
+	if (rc != 0)
+		return rc;
+	read_ports(c);
+	disown_strangers(c);
+	return 0;
+}
+
+/* ---- paths ---- */
+
+/* "OLD/x" becomes "x": servers work in the folder. */
+static bool edit_path(void *owner, const char *key, const char *old, struct pk_buf *value)
+{
+	const char *root = owner;
+	size_t len = strlen(root);
+
+	pk_ignore(key, "any may hold a path");
+	if (strncmp(old, root, len) != 0 || old[len] != '/' || old[len + 1] == '\0')
+		return false;
+	pk_buf_add_str(value, old + len + 1);
+	return true;
+}
+
+static int check_stray(const struct cluster *c, size_t i, const char *old, struct pk_err *err)
+{
+	if (!stray_data(c, i, old))
+		return 0;
+	return pk_err_set(
+		err, PK_EFOREIGN,
+		"there are data in %s/server.%d/data, as server.%d/zoo.cfg says, and in this "
+		"folder's server.%d/data too: set dataDir there to the one that you mean",
+		old, c->servers[i].id, c->servers[i].id, c->servers[i].id);
+}
+
+/* Refuses data outside of both folders, which a copy must not share with its original. */
+static int check_outside(const struct cluster *c, size_t i, const char *old, struct pk_err *err)
+{
+	static const char *const keys[] = { "dataDir", "dataLogDir" };
+	int rc = 0;
+
+	for (size_t k = 0; rc == 0 && k < PK_COUNT(keys); k++) {
+		char *value = setting(c, i, keys[k]);
+
+		if (value != NULL && *value == '/')
+			rc = pk_err_set(
+				err, PK_EFOREIGN,
+				"this is a copy of %s, and %s=%s in its server.%d/zoo.cfg is "
+				"the original's: give the copy a folder of its own",
+				old, keys[k], value, c->servers[i].id);
+		free(value);
+	}
+	return rc;
+}
+
+static int settle_paths(const struct cluster *c, const char *old, bool copy, struct pk_err *err)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < c->count; i++)
+		rc = check_stray(c, i, old, err);
+	for (size_t i = 0; rc == 0 && i < c->count; i++) {
+		rc = edit_cfg(c, i, edit_path, (void *)(uintptr_t)old, err);
+		if (rc == 0 && copy)
+			rc = check_outside(c, i, old, err);
+	}
+	return rc;
+}
+
+/* ---- ports ---- */
+
+struct port_change {
+	const struct cluster *old, *new;
+};
+
+/* Returns the port that takes the place of `port`, or `port` itself. */
+static uint16_t port_now(const struct port_change *p, uint16_t port)
+{
+	for (size_t i = 0; i < p->old->count; i++) {
+		for (int kind = 0; kind < CLUSTER_PORTS; kind++) {
+			if (p->old->servers[i].ports[kind] == port)
+				return p->new->servers[i].ports[kind];
+		}
+	}
+	return port;
+}
+
+/* Replaces each of our ports that stands as a number between colons, as in clientPort=2181 and
+ * server.1=127.0.0.1:2281:2381;2181. */
+static bool edit_ports(void *owner, const char *key, const char *old, struct pk_buf *value)
+{
+	const struct port_change *p = owner;
+	static const char *const keys[] = { "clientPort", "admin.serverPort",
+					    "metricsProvider.httpPort" };
+	bool ours = strncmp(key, "server.", 7) == 0;
+
+	for (size_t i = 0; i < PK_COUNT(keys); i++)
+		ours = ours || strcmp(key, keys[i]) == 0;
+	for (const char *at = old; ours && *at != '\0';) {
+		size_t len = strcspn(at, ":;|");
+		char *part = pk_strndup(at, len);
+		uint16_t port = 0;
+
+		read_port(part, &port);
+		if (port != 0)
+			pk_buf_printf(value, "%u", port_now(p, port));
+		else
+			pk_buf_add_str(value, part);
+		free(part);
+		at += len;
+		if (*at != '\0')
+			pk_buf_add(value, at++, 1);
+	}
+	return ours && strcmp(pk_buf_str(value), old) != 0;
+}
+
+/* Returns a port that is in use and belongs to a server that is to be started, or 0. */
+static int port_taken(const struct cluster *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		const struct cluster_server *s = &c->servers[i];
+
+		if (proc_alive(&s->proc) || s->by_hand)
+			continue;
+		if (!cluster_port_free(s->ports[CLUSTER_CLIENT_PORT]))
+			return s->ports[CLUSTER_CLIENT_PORT];
+		if (c->count > 1 && !cluster_port_free(s->ports[CLUSTER_PEER_PORT]))
+			return s->ports[CLUSTER_PEER_PORT];
+	}
+	return 0;
+}
+
+static int move_ports(struct cluster *c, struct pk_err *err)
+{
+	struct cluster old = *c; /* only read from */
+	int rc = cluster_ports_choose(c, 0, err);
+
+	for (size_t i = 0; i < c->count; i++)
+		c->servers[i].stranger = false;
+	for (size_t i = 0; rc == 0 && i < c->count; i++)
+		rc = edit_cfg(c, i, edit_ports, &(struct port_change){ &old, c }, err);
+	return rc;
+}
+
+static int settle_ports(struct cluster *c, const char *old, struct pk_buf *told, struct pk_err *err)
+{
+	int taken = port_taken(c);
+
+	if (taken == 0)
+		return 0;
+	if (old == NULL || cluster_running(c) > 0)
+		return pk_err_set(
+			err, PK_EEXIST,
+			"somebody else listens at port %d: stop that first, or change the port in "
+			"%s/server.N/zoo.cfg",
+			taken, c->dir);
+	int rc = move_ports(c, err);
+	if (rc == 0)
+		pk_buf_printf(told,
+			      "port %d is taken: this folder's cluster now has ports of its own\n",
+			      taken);
+	return rc;
+}
+
+/* ---- daemons ---- */
+
+static void settle_daemons(struct cluster *c, bool original_exists, struct pk_buf *told)
+{
+	/* Within one file system a move keeps the inode. */
+	if (!at_home(c) && (original_exists || c->home.device == file_id_of(c->dir).device))
+		cluster_copy_begin(c, told);
+	else
+		pk_ignore(cluster_stop(c, c->count, c->daemon_count, LOCAL_KILL_AFTER_MS),
+			  "they start again with the new paths");
+}
+
+/* ---- all of it ---- */
+
+int cluster_settle(struct cluster *c, struct pk_buf *told, struct pk_err *err)
+{
+	char *old = old_home(c);
+	char *root = root_of_data(c, 0);
+	bool named = root != NULL && file_id_same(file_id_of(root), file_id_of(c->dir));
+	bool copy = old != NULL && exists_in(old, "cluster.json");
+	int rc = old != NULL ? settle_paths(c, old, copy, err) : 0;
+
+	if (rc == 0)
+		rc = settle_ports(c, old, told, err);
+	if (rc == 0 && old != NULL && c->daemon_count > 0)
+		settle_daemons(c, copy, told);
+	if (rc == 0) /* under the name that zoo.cfg has for it, if it does */
+		cluster_set_home(c, named ? root : c->dir);
+	free(old);
+	free(root);
+	return rc;
+}

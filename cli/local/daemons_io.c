@@ -1,0 +1,357 @@
+#include "cli/local/daemons_io.h"
+
+#include <stdio.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/program_path.h"
+#include "base/text.h"
+#include "cli/local/cluster_make_io.h"
+#include "cli/local/cluster_secure_io.h"
+#include "cli/local/local_io.h"
+#include "cli/local/up_map_io.h"
+#include "cli/tasks/task_io.h"
+
+#define POLL_MS             25
+#define FLAGS_BYTES_MAX     (1u << 20)
+#define DYING_MS            1000
+#define RESET_MS            15000
+#define PORT_TRIES          3
+#define PORT_SEARCH         5000
+/* The gateway chooses first, and must leave the other daemons their ports. */
+#define GATEWAY_PORT_OFFSET 550
+
+int daemons_add(struct cluster *c, enum daemon_kind_id kind, size_t count, struct pk_err *err)
+{
+	const char *const needed[] = { daemon_kinds[kind].program, daemon_kinds[kind].helper };
+	size_t have = daemons_count(c, kind);
+
+	if (have >= count)
+		return 0;
+	for (size_t i = 0; i < PK_COUNT(needed) && needed[i] != NULL; i++) {
+		char *path = NULL;
+
+		if (pk_program_find(needed[i], &path, err) != 0)
+			return PK_ENOENT;
+		free(path);
+	}
+	if (c->daemon_count + count - have > CLUSTER_DAEMONS_MAX)
+		return pk_err_set(err, PK_ELIMIT, "more than %d daemons", CLUSTER_DAEMONS_MAX);
+	if (c->block == 0)
+		c->block = c->servers[0].ports[CLUSTER_CLIENT_PORT];
+	for (; have < count; c->daemon_count++)
+		c->servers[cluster_total(c)] = (struct cluster_server){ .kind = &daemon_kinds[kind],
+									.id = (int)++have };
+	if (kind == DAEMON_AGENT)
+		daemons_share_machine(c);
+	return 0;
+}
+
+/* ---- ports ---- */
+
+static bool port_available(const struct cluster *c, int port)
+{
+	for (size_t i = 0; i < cluster_total(c); i++) {
+		for (size_t k = 0; k < CLUSTER_PORTS; k++) {
+			if (c->servers[i].ports[k] == port)
+				return false;
+		}
+	}
+	return port <= UINT16_MAX && cluster_port_free((uint16_t)port);
+}
+
+/* Returns a free port for a daemon, or 0 if there is none. */
+static uint16_t port_choose(const struct cluster *c, const struct daemon_kind *kind, uint16_t usual)
+{
+	int first = kind == &daemon_kinds[DAEMON_GATEWAY] ? GATEWAY_PORT_OFFSET
+							  : DAEMON_PORT_OFFSET;
+
+	if (c->block == DAEMON_USUAL_BLOCK && port_available(c, usual))
+		return usual;
+	for (int step = first; step < PORT_SEARCH; step++) {
+		if (port_available(c, c->block + step))
+			return (uint16_t)(c->block + step);
+	}
+	return 0;
+}
+
+/* Daemons find each other through the store, so one whose port is taken just gets another. */
+static int ports_settle(const struct cluster *c, struct cluster_server *s, struct pk_err *err)
+{
+	for (size_t k = 0; k < CLUSTER_PORTS && s->kind->ports[k].name != NULL; k++) {
+		uint16_t old = s->ports[k];
+
+		if (old != 0 && cluster_port_free(old))
+			continue;
+		s->ports[k] = port_choose(c, s->kind, s->kind->ports[k].usual);
+		if (s->ports[k] == 0)
+			return pk_err_set(err, PK_EEXIST, "no port is free");
+		if (old != 0)
+			cli_note("port %u is taken: %s.%d moves to %u", old, s->kind->name, s->id,
+				 s->ports[k]);
+	}
+	return 0;
+}
+
+/* ---- command lines ---- */
+
+/* Takes flag. */
+static void flags_set(struct pk_strs *flags, char *flag)
+{
+	size_t name_len = strcspn(flag, "=");
+
+	for (size_t i = 0; i < flags->count; i++) {
+		if (strncmp(flags->items[i], flag, name_len + 1) == 0) {
+			free(flags->items[i]);
+			flags->items[i] = flag;
+			return;
+		}
+	}
+	pk_strs_add(flags, pk_bytes_str(flag));
+	free(flag);
+}
+
+/* Adds a line "--name=value". It may also be written without the dashes, with a blank for the sign,
+ * and with quotes. */
+static void flags_add_line(struct pk_strs *flags, const char *text)
+{
+	struct pk_bytes trimmed = pk_text_trim(pk_bytes_str(text));
+
+	if (trimmed.len == 0 || trimmed.data[0] == '#')
+		return;
+	char *line = pk_strndup((const char *)trimmed.data, trimmed.len);
+	const char *name = line + strspn(line, "-");
+	int name_len = (int)strcspn(name, "= \t");
+	const char *rest = name + name_len;
+	struct pk_bytes value = pk_text_unquote(pk_bytes_str(rest + strspn(rest, "= \t")));
+
+	flags_set(flags, pk_asprintf("--%.*s%s%.*s", name_len, name, *rest != '\0' ? "=" : "",
+				     (int)value.len, (const char *)value.data));
+	free(line);
+}
+
+static int flags_add_own(const struct cluster *c, size_t i, struct pk_strs *flags,
+			 struct pk_err *err)
+{
+	char *path = cluster_server_path(c, i, "flags");
+	struct pk_buf raw = PK_BUF_INIT, text = PK_BUF_INIT;
+	int rc = pk_file_read(path, FLAGS_BYTES_MAX, &raw, err);
+
+	if (rc == 0 && pk_text_decode(pk_buf_bytes(&raw), &text, NULL, err) != 0)
+		rc = pk_err_wrap(err, "%s", path);
+	pk_buf_add_u8(&text, '\0');
+	for (char *rest = (char *)text.data; rc == 0 && rest != NULL;)
+		flags_add_line(flags, strsep(&rest, "\r\n"));
+	pk_buf_release(&raw);
+	pk_buf_release(&text);
+	free(path);
+	return rc == PK_ENOENT ? 0 : rc;
+}
+
+static int spawn(struct cluster *c, size_t i, const char *program, const char *extra,
+		 struct remote *r)
+{
+	const struct cluster_server *s = &c->servers[i];
+	struct pk_strs words = PK_STRS_INIT;
+
+	pk_strs_add(&words, pk_bytes_str(program));
+	s->kind->flags(c, i, &words);
+	if (cluster_is_secure(c)) {
+		char *dir = cluster_secure_dir(c, i);
+
+		flags_set(&words, pk_asprintf("--security_dir=%s/%s", c->dir, dir));
+		free(dir);
+	}
+	int rc = flags_add_own(c, i, &words, &r->err);
+	for (size_t k = 0; k < CLUSTER_PORTS && s->kind->ports[k].name != NULL; k++)
+		flags_set(&words, pk_asprintf("--%s=%u", s->kind->ports[k].flag, s->ports[k]));
+	if (extra != NULL)
+		flags_set(&words, pk_strdup(extra));
+
+	const char **argv = pk_alloc((words.count + 1) * sizeof(*argv));
+	memcpy(argv, words.items, words.count * sizeof(*argv));
+	if (rc == 0)
+		rc = cluster_spawn(c, i, argv, r->loop, &r->err);
+	free(argv);
+	pk_strs_release(&words);
+	return rc;
+}
+
+/* Starts daemon i. `extra` is one more flag, or NULL. */
+static int daemon_start(struct cluster *c, size_t i, const char *extra, struct remote *r)
+{
+	struct cluster_server *s = &c->servers[i];
+	char *folder = cluster_server_path(c, i, "");
+	char *program = NULL;
+	int rc = pk_program_find(s->kind->program, &program, &r->err);
+
+	if (rc == 0)
+		rc = pk_dir_make(folder, FILE_DIR_MODE, &r->err);
+	if (rc == 0)
+		rc = ports_settle(c, s, &r->err);
+	if (rc == 0)
+		rc = cluster_secure_update(c, &r->err);
+	if (rc == 0)
+		rc = spawn(c, i, program, extra, r);
+	if (rc == 0)
+		rc = cluster_save(c, &r->err); /* at once, so that no process runs unrecorded */
+	free(program);
+	free(folder);
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s.%d", s->kind->name, s->id);
+}
+
+void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r)
+{
+	struct cluster_server *s = &c->servers[i];
+
+	if (daemon_start(c, i, "--recover=cleanup", r) == 0)
+		local_await(r->loop, &s->ended, RESET_MS);
+	pk_ignore(cluster_stop(c, i, 1, 0), "gone either way");
+	net_proc_free(s->child); /* the cluster may outlive the loop */
+	s->child = NULL;
+}
+
+void daemons_stop_kind(struct cluster *c, enum daemon_kind_id kind)
+{
+	for (size_t i = c->count; i < cluster_total(c); i++) {
+		if (c->servers[i].kind == &daemon_kinds[kind])
+			pk_ignore(cluster_stop(c, i, 1, LOCAL_KILL_AFTER_MS), "gone either way");
+	}
+}
+
+/* A process that was killed a moment ago holds its sockets until its last thread has gone. */
+static bool port_is_lost(const struct cluster_server *s, struct net_loop *l)
+{
+	for (int waited_ms = 0; waited_ms < DYING_MS; waited_ms += POLL_MS) {
+		if (cluster_port_free(s->ports[DAEMON_HTTP_PORT]))
+			return false;
+		local_pause(l, POLL_MS);
+	}
+	return true;
+}
+
+/* ---- up ---- */
+
+/* Returns PK_EAGAIN, and says what is missing, while the daemons of the kind are not ready. */
+static int kind_check(const struct cluster *c, const struct daemon_kind *kind, struct remote *r)
+{
+	size_t count = 0, active = 0;
+
+	for (size_t i = c->count; i < cluster_total(c); i++) {
+		const struct cluster_server *s = &c->servers[i];
+
+		if (s->kind != kind)
+			continue;
+		enum daemon_state state = daemon_probe(r, s);
+		if (state == DAEMON_DOWN)
+			return pk_err_set(&r->err, PK_EIO, "%s.%d ended", kind->name, s->id);
+		if (state == DAEMON_SILENT || (state == DAEMON_INACTIVE && !kind->elected))
+			return pk_err_set(&r->err, PK_EAGAIN, "%s.%d is still %s", kind->name,
+					  s->id,
+					  state == DAEMON_SILENT ? "silent" : kind->inactive);
+		count++;
+		active += state == DAEMON_ACTIVE;
+	}
+	if (count > 0 && active == 0)
+		return pk_err_set(&r->err, PK_EAGAIN, "no %s is %s", kind->name, kind->active);
+	return 0;
+}
+
+static int kind_wait(const struct cluster *c, const struct daemon_kind *kind, struct remote *r,
+		     int64_t timeout_ms)
+{
+	int64_t end_us = net_now_fresh_us() + timeout_ms * 1000;
+	int rc;
+
+	while ((rc = kind_check(c, kind, r)) == PK_EAGAIN && net_now_fresh_us() < end_us) {
+		cli_progress("%s", r->err.text);
+		local_pause(r->loop, POLL_MS);
+	}
+	cli_progress_end();
+	if (rc != PK_EAGAIN)
+		return rc;
+	r->err.code = PK_ETIMEDOUT;
+	return pk_err_wrap(&r->err, "after %d s", (int)(timeout_ms / 1000));
+}
+
+int daemons_up_kind(struct cluster *c, enum daemon_kind_id id, struct remote *r, int64_t timeout_ms,
+		    size_t *started)
+{
+	const struct daemon_kind *kind = &daemon_kinds[id];
+
+	for (int tries = 1;; tries++) {
+		int rc = 0;
+
+		for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
+			if (c->servers[i].kind != kind || proc_alive(&c->servers[i].proc))
+				continue;
+			/* An agent cannot keep its identity at another port. */
+			if (port_is_lost(&c->servers[i], r->loop) &&
+			    kind == &daemon_kinds[DAEMON_AGENT])
+				daemon_reset_agent(c, i, r);
+			rc = daemon_start(c, i, NULL, r);
+			*started += rc == 0;
+		}
+		if (rc == 0)
+			rc = kind_wait(c, kind, r, timeout_ms);
+		if (rc == PK_EIO)
+			local_pause(r->loop, POLL_MS); /* the loop learns how the child ended */
+		if (rc != PK_EIO || tries == PORT_TRIES || !local_port_was_taken(c))
+			return rc;
+	}
+}
+
+/* The master would wait ten minutes for the former identity of an agent that was reset or copied. */
+static void retire_replaced_agents(const struct cluster *c, struct remote *r)
+{
+	json_t *agents = NULL, *active = json_object();
+
+	remote_use_cluster(r, c);
+	pk_ignore(agent_list(r, &agents), "then the master's timeout does it");
+	DOC_EACH (agent, agents) {
+		if (value_flag(agent.at, "active") &&
+		    value_text(agent.at, "attributes.name") != NULL)
+			value_set_add(active, agent_name(agent.at));
+	}
+	DOC_EACH (agent, agents) {
+		if (strcmp(agent_state(agent.at), "disconnected") != 0 ||
+		    json_object_get(active, agent_name(agent.at)) == NULL)
+			continue;
+		json_t *id = json_pack("{s:{s:s}}", "agent_id", "value", doc_text(agent.at, "id"));
+		pk_ignore(remote_master_call(r, "MARK_AGENT_GONE", id, NULL), "the same");
+	}
+	json_decref(agents);
+	json_decref(active);
+}
+
+/* The scheduler is given the gateway's port, and the gateway the forwarder's, before those start. */
+static int settle_late_ports(struct cluster *c, struct remote *r)
+{
+	int rc = 0;
+
+	for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
+		struct cluster_server *s = &c->servers[i];
+
+		if (s->kind < &daemon_kinds[DAEMON_GATEWAY] || proc_alive(&s->proc))
+			continue;
+		pk_ignore(port_is_lost(s, r->loop), "then it gets another one");
+		rc = ports_settle(c, s, &r->err);
+	}
+	return rc;
+}
+
+int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *started)
+{
+	int rc = settle_late_ports(c, r);
+
+	remote_use_security(r, c);
+	for (enum daemon_kind_id k = 0; rc == 0 && k < DAEMON_KINDS; k++) {
+		if (k == DAEMON_SCOPE)
+			up_map_start(c, r, timeout_ms, started);
+		else if (k != DAEMON_PROBE)
+			rc = daemons_up_kind(c, k, r, timeout_ms, started);
+		if (rc == 0 && k == DAEMON_AGENT)
+			retire_replaced_agents(c, r);
+	}
+	return rc;
+}

@@ -1,0 +1,159 @@
+#include "cli/local/up_logs_io.h"
+
+#include <fnmatch.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/program_path.h"
+#include "cli/local/daemons_io.h"
+#include "cli/local/local_io.h"
+
+#define FOLDER    "logs.1"
+#define FILE_URL  "file://"
+#define FILE_MODE 0640
+
+struct setting {
+	char name[64]; /* without dashes before it, and with _ for - */
+	const char *value;
+};
+
+static struct setting setting_of(const char *text)
+{
+	struct setting s = { "", strchr(text, '=') };
+
+	text += strspn(text, "-");
+	for (size_t i = 0; s.value != NULL && text + i < s.value && i + 1 < sizeof(s.name); i++)
+		s.name[i] = text[i] == '-' ? '_' : text[i];
+	s.value = s.value != NULL ? s.value + 1 : "";
+	return s;
+}
+
+static bool is_off(const struct pk_strs *settings)
+{
+	return settings->count == 1 && strcmp(settings->items[0], "off") == 0;
+}
+
+static bool names_file(const char *value)
+{
+	return strncmp(value, FILE_URL, strlen(FILE_URL)) == 0;
+}
+
+/* Lets the forwarder judge the settings, so that wrong ones never replace those that work. It prints
+ * the cause itself. */
+static int try_settings(const struct pk_strs *settings, struct pk_err *err)
+{
+	struct pk_strs argv = pk_strs_split(
+		"paddock-logs --check --agent_work_dir=/ --log_level=error", " ");
+	struct pk_buf flag = PK_BUF_INIT;
+	char *program = NULL;
+	int status = -1;
+	pid_t pid;
+
+	for (size_t i = 0; i < settings->count; i++) {
+		struct setting s = setting_of(settings->items[i]);
+
+		pk_buf_clear(&flag);
+		pk_buf_printf(&flag, "--%s=%s", s.name, s.value);
+		pk_strs_add(&argv, pk_buf_bytes(&flag));
+	}
+	argv.items = pk_realloc(argv.items, (argv.count + 1) * sizeof(*argv.items));
+	argv.items[argv.count] = NULL;
+	int rc = pk_program_find(argv.items[0], &program, err);
+	if (rc == 0 && (posix_spawn(&pid, program, NULL, NULL, argv.items, environ) != 0 ||
+			waitpid(pid, &status, 0) != pid || status != 0))
+		rc = pk_err_set(err, PK_EINVAL,
+				"paddock-logs refuses these --logs, so nothing was changed");
+	pk_strs_release(&argv);
+	pk_buf_release(&flag);
+	free(program);
+	return rc;
+}
+
+int up_logs_check(const struct pk_strs *settings, struct pk_err *err)
+{
+	for (size_t i = 0; i < settings->count && !is_off(settings); i++) {
+		struct setting s = setting_of(settings->items[i]);
+
+		if (s.name[0] == '\0' || *s.value == '\0' ||
+		    strpbrk(settings->items[i], "\r\n") != NULL)
+			return pk_err_set(err, PK_EINVAL,
+					  "--logs takes a flag of paddock-logs, as in --logs "
+					  "syslog=tls://logs.example.org, or the word off alone");
+		bool is_secret = fnmatch("*_@(login|api_key|token)", s.name, FNM_EXTMATCH) == 0 ||
+				 fnmatch("*:*@*", s.value, 0) == 0;
+		if (is_secret && !names_file(s.value))
+			return pk_err_set(
+				err, PK_EINVAL,
+				"--logs %s holds a secret, which other users can see on a command "
+				"line: give elasticsearch_login, elasticsearch_api_key or "
+				"splunk_token as file://PATH",
+				s.name);
+	}
+	return settings->count > 0 && !is_off(settings) ? try_settings(settings, err) : 0;
+}
+
+/* The daemon works in the cluster's folder, so a relative path gets our folder before it. */
+static void add_line(struct pk_buf *out, struct setting s, const char *here)
+{
+	const char *prefix = names_file(s.value) ? FILE_URL : "", *rest = s.value + strlen(prefix);
+	bool is_path = *prefix != '\0' || fnmatch("*_file", s.name, 0) == 0;
+	bool is_relative = is_path && *rest != '/' && here != NULL;
+
+	pk_buf_printf(out, "--%s=%s%s%s%s\n", s.name, prefix, is_relative ? here : "",
+		      is_relative ? "/" : "", rest);
+}
+
+static int save(const char *folder, const char *path, const struct pk_strs *settings,
+		struct pk_err *err)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	char *here = getcwd(NULL, 0);
+
+	for (size_t i = 0; i < settings->count; i++)
+		add_line(&text, setting_of(settings->items[i]), here);
+	int rc = pk_dir_make(folder, FILE_DIR_MODE, err);
+	if (rc == 0)
+		rc = pk_file_replace(path, pk_buf_bytes(&text), FILE_MODE, true, err);
+	pk_buf_release(&text);
+	free(here);
+	return rc;
+}
+
+/* Its folder stays, so that forwarding can go on later where it has stopped. */
+static int remove_forwarder(struct cluster *c, struct pk_err *err)
+{
+	size_t kept = c->count;
+
+	for (size_t i = c->count; i < cluster_total(c); i++) {
+		if (c->servers[i].kind != &daemon_kinds[DAEMON_LOGS])
+			c->servers[kept++] = c->servers[i];
+	}
+	c->daemon_count = kept - c->count;
+	return cluster_save(c, err);
+}
+
+int up_logs_plan(struct cluster *c, const struct pk_strs *settings, struct pk_err *err)
+{
+	char *folder = pk_asprintf("%s/" FOLDER, c->dir), *path = pk_asprintf("%s/flags", folder);
+	bool had = daemons_count(c, DAEMON_LOGS) > 0;
+	int rc = 0;
+
+	if (is_off(settings))
+		pk_ignore(unlink(path), "forwarding may be off already");
+	else if (settings->count > 0)
+		rc = save(folder, path, settings, err);
+	bool wanted = access(path, F_OK) == 0;
+	free(folder);
+	free(path);
+	if (rc != 0)
+		return rc;
+	if (settings->count > 0 || !wanted)
+		daemons_stop_kind(c, DAEMON_LOGS);
+	if (wanted == had)
+		return 0;
+	daemons_stop_kind(c, DAEMON_GATEWAY); /* it lists the forwarder for Prometheus */
+	return wanted ? daemons_add(c, DAEMON_LOGS, 1, err) : remove_forwarder(c, err);
+}

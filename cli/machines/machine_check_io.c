@@ -1,0 +1,318 @@
+/* Finds what would stop a cluster on this machine, before anything is changed. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <glob.h>
+#include <ifaddrs.h>
+#include <limits.h>
+#include <net/if.h>
+#include <netdb.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "cli/machines/machine_io.h"
+
+#define LOCK_FILE "/run/paddock-cluster.lock"
+
+static bool exists(const char *path)
+{
+	return access(path, F_OK) == 0;
+}
+
+/* Returns whether a path matches the pattern, and appends the first that does. `out` may be NULL. */
+static bool find_path(const char *pattern, struct pk_buf *out)
+{
+	glob_t found = { 0 };
+	const char *first = NULL;
+
+	if (glob(pattern, GLOB_BRACE, NULL, &found) == 0)
+		for (size_t i = 0; first == NULL && i < found.gl_pathc; i++)
+			if (fnmatch("*/lost+found", found.gl_pathv[i], 0) != 0)
+				first = found.gl_pathv[i];
+	if (first != NULL && out != NULL)
+		pk_buf_add_str(out, first);
+	globfree(&found);
+	return first != NULL;
+}
+
+int machine_claim(struct remote *r)
+{
+	if (geteuid() != 0)
+		return pk_err_set(&r->err, PK_EAUTH, "this needs root: sudo %s", r->cli->command);
+	if (exists(PACKAGED_APPLIANCE_MARK))
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this is an appliance, which paddock image seed sets up");
+	if (!exists("/run/systemd/system"))
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"this machine does not run systemd, which supervises the daemons; "
+			"paddock up --secure starts a local cluster without it");
+	if (!find_path("{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service",
+		       NULL))
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "Paddock's units are not installed: install the package, or run "
+				  "make install");
+	int lock = open(LOCK_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (lock < 0)
+		return pk_err_sys(&r->err, errno, "open " LOCK_FILE);
+	if (flock(lock, LOCK_EX | LOCK_NB) != 0)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "another paddock cluster command is running on this machine");
+	return 0;
+}
+
+/* ---- name and address ---- */
+
+static bool serves_containers(const char *link)
+{
+	static const char *const patterns[] = { "docker*", "br-*", "virbr*",  "veth*",
+						"cni*",    "lxc*", "podman*", "mesos*" };
+
+	for (size_t i = 0; i < PK_COUNT(patterns); i++)
+		if (fnmatch(patterns[i], link, 0) == 0)
+			return true;
+	return false;
+}
+
+static void add_address(struct pk_strs *out, const void *address)
+{
+	char text[INET_ADDRSTRLEN] = "";
+
+	inet_ntop(AF_INET, &((const struct sockaddr_in *)address)->sin_addr, text, sizeof(text));
+	pk_strs_add(out, pk_bytes_str(text));
+}
+
+/* Returns this machine's IPv4 addresses: all of them, or those that other machines may reach. */
+static struct pk_strs own_addresses(bool all)
+{
+	struct pk_strs out = PK_STRS_INIT;
+	struct ifaddrs *links;
+
+	if (getifaddrs(&links) != 0)
+		return out;
+	for (const struct ifaddrs *l = links; l != NULL; l = l->ifa_next) {
+		bool is_outer = (l->ifa_flags & (IFF_UP | IFF_LOOPBACK)) == IFF_UP &&
+				!serves_containers(l->ifa_name);
+
+		if (l->ifa_addr != NULL && l->ifa_addr->sa_family == AF_INET && (all || is_outer))
+			add_address(&out, l->ifa_addr);
+	}
+	freeifaddrs(links);
+	return out;
+}
+
+/* Returns the address from which this machine reaches `peer`, or none. It sends nothing. */
+static struct pk_strs address_towards(const char *peer)
+{
+	const struct addrinfo wanted = { .ai_family = AF_INET, .ai_socktype = SOCK_DGRAM };
+	struct pk_strs out = PK_STRS_INIT;
+	struct sockaddr_in own = { 0 };
+	socklen_t len = sizeof(own);
+	struct addrinfo *found;
+
+	if (getaddrinfo(peer, "9", &wanted, &found) != 0)
+		return out;
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) == 0 &&
+	    getsockname(fd, (struct sockaddr *)&own, &len) == 0)
+		add_address(&out, &own);
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(found);
+	return out;
+}
+
+static int refuse_addresses(struct remote *r, const char *cause, const struct pk_strs *choices)
+{
+	struct pk_buf list = PK_BUF_INIT;
+
+	for (size_t i = 0; i < choices->count; i++)
+		pk_buf_printf(&list, "%s%s", i > 0 ? ", " : "", choices->items[i]);
+	pk_err_set(&r->err, PK_EINVAL,
+		   "%s; give --address with the one by which the other machines reach it: %s",
+		   cause, pk_buf_str(&list));
+	pk_buf_release(&list);
+	return PK_EINVAL;
+}
+
+static int choose_address(struct remote *r, json_t *seed, const char *peer)
+{
+	const char *given = seed_text(seed, "address");
+	struct pk_strs found = given != NULL  ? own_addresses(true)
+			       : peer != NULL ? address_towards(peer)
+					      : own_addresses(false);
+	int rc = 0;
+
+	if (given != NULL && !pk_strs_has(&found, given))
+		rc = refuse_addresses(r, "the address is not an IPv4 address of this machine",
+				      &found);
+	else if (given == NULL && found.count > 1)
+		rc = refuse_addresses(r, "this machine has several addresses", &found);
+	else if (found.count == 0 && peer != NULL)
+		rc = pk_err_set(&r->err, PK_ETIMEDOUT,
+				"%s is an unknown name, or this machine has no IPv4 route to it",
+				peer);
+	else if (found.count == 0)
+		rc = pk_err_set(&r->err, PK_ESTATE,
+				"this machine has no IPv4 address but loopback; with --address "
+				"127.0.0.1 you get a cluster that no other machine can join");
+	else if (given == NULL)
+		rc = seed_set(seed, "address", found.items[0], SEED_NEW, &r->err);
+	pk_strs_release(&found);
+	return rc;
+}
+
+int machine_identify(struct remote *r, json_t *seed, const char *peer)
+{
+	char name[HOST_NAME_MAX + 1] = "";
+
+	if (seed_text(seed, "name") == NULL) {
+		pk_ignore(gethostname(name, sizeof(name) - 1), "an empty name is refused below");
+		name[strcspn(name, ".")] = '\0';
+		if (*name == '\0' || seed_set(seed, "name", name, SEED_NEW, &r->err) != 0)
+			return pk_err_set(&r->err, PK_EINVAL,
+					  "the host name \"%s\" cannot name a machine; give --name "
+					  "with up to 63 letters, digits and dashes",
+					  name);
+	}
+	return choose_address(r, seed, peer);
+}
+
+/* ---- ports ---- */
+
+static const struct port {
+	const char *service, *key;
+	int usual; /* for a key without a default in the seed's table */
+	int type;
+	const char *hint;
+} ports[] = {
+	{ NULL, NULL, 7443, SOCK_STREAM, NULL },
+	{ "store", "store.clientPort", 0, SOCK_STREAM, NULL },
+	{ "store", "store.secureClientPort", 0, SOCK_STREAM, NULL },
+	{ "store", "peer.port", 0, SOCK_STREAM, NULL },
+	{ "master", "master.port", 0, SOCK_STREAM, NULL },
+	{ "agent", "agent.port", 0, SOCK_STREAM, NULL },
+	{ "marathon", "marathon.http_port", 0, SOCK_STREAM, NULL },
+	{ "marathon", "marathon.jobs_port", 4400, SOCK_STREAM, NULL },
+	{ "gateway", "gateway.port", 0, SOCK_STREAM, NULL },
+	{ "gateway", "gateway.pages_port", 9444, SOCK_STREAM, NULL },
+	{ "dns", "dns.port", 53, SOCK_DGRAM,
+	  "It may be dnsmasq, or systemd-resolved with DNSStubListenerExtra; run.dns=false leaves "
+	  "DNS out." },
+	{ "dns", "dns.port", 53, SOCK_STREAM, NULL },
+	{ "dns", "dns.httpport", 8123, SOCK_STREAM, NULL },
+	{ "lb", "lb.http_port", 80, SOCK_STREAM,
+	  "If it is Debian's HAProxy: systemctl disable --now haproxy. run.lb=false leaves the "
+	  "balancer out." },
+	{ "lb", "lb.port", 9090, SOCK_STREAM, NULL },
+	{ "network", "network.port", 5054, SOCK_STREAM, NULL },
+	{ "network", "network.overlay_port", 4789, SOCK_DGRAM,
+	  "It may be another VXLAN: give all machines another network.overlay_port, or leave the "
+	  "cluster's network out with run.network=false." },
+	{ "scope", "scope.http_port", 4040, SOCK_STREAM,
+	  "It may be Spark's driver; run.map=false leaves the map out." },
+};
+
+static int port_number(const struct port *p, const json_t *seed)
+{
+	const char *chosen = p->key != NULL ? seed_text(seed, p->key) : NULL;
+
+	if (p->service != NULL && !seed_runs(seed, p->service))
+		return 0;
+	return chosen != NULL ? (int)strtol(chosen, NULL, 10) : p->usual;
+}
+
+/* Binds the port as its daemon will: DNS on the machine's address, and the others on all addresses. */
+static bool is_taken(const struct port *p, const json_t *seed)
+{
+	struct sockaddr_in at = { .sin_family = AF_INET,
+				  .sin_port = htons((uint16_t)port_number(p, seed)) };
+	int fd = socket(AF_INET, p->type | SOCK_CLOEXEC, 0), reuse = p->type == SOCK_STREAM;
+
+	if (fd < 0)
+		return false;
+	if (p->key != NULL && strcmp(p->key, "dns.port") == 0)
+		inet_pton(AF_INET, value_text_or(seed, "address", ""), &at.sin_addr);
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse));
+	bool taken = bind(fd, (struct sockaddr *)&at, sizeof(at)) != 0 && errno == EADDRINUSE;
+	close(fd);
+	return taken;
+}
+
+static size_t check_port(const struct port *p, const json_t *seed)
+{
+	int number = port_number(p, seed);
+
+	if (number == 0)
+		return 0;
+	for (const struct port *other = ports; other < p; other++) {
+		if (other->type == p->type && port_number(other, seed) == number) {
+			cli_note("- %s and %s are both %d. Choose another port for one of them.",
+				 other->key != NULL ? other->key : "the port of paddock-node",
+				 p->key, number);
+			return 1;
+		}
+	}
+	if (!is_taken(p, seed))
+		return 0;
+	cli_note("- Port %d/%s is taken, and paddock-%s needs it. ss -lntup 'sport = %d' shows by "
+		 "what.",
+		 number, p->type == SOCK_STREAM ? "tcp" : "udp",
+		 p->service != NULL ? p->service : "node", number);
+	if (p->key != NULL)
+		cli_note("  Stop that program, or add %s=PORT to this command.", p->key);
+	if (p->hint != NULL)
+		cli_note("  %s", p->hint);
+	return 1;
+}
+
+/* ---- files ---- */
+
+static size_t check_hand_written(void)
+{
+	static const char *const patterns[] = {
+		"/etc/systemd/system/*.wants/"
+		"paddock-{store@store,master,agent,marathon,gateway,dns,lb}.service",
+		"/etc/{mesos,mesos-master,mesos-agent,mesos-slave,marathon/conf}/*",
+		"/etc/default/{paddock-master,paddock-agent,paddock-marathon}",
+		"/etc/paddock/{dns.json,lb.env,cluster.key,gateway/*,files/*}",
+		PACKAGED_HOME "/{store,master,agent,security}/*",
+	};
+	size_t found = 0;
+
+	for (size_t i = 0; i < PK_COUNT(patterns); i++) {
+		struct pk_buf path = PK_BUF_INIT;
+
+		if (find_path(patterns[i], &path)) {
+			cli_note("- %s belongs to daemons that were set up by hand.",
+				 pk_buf_str(&path));
+			found++;
+		}
+		pk_buf_release(&path);
+	}
+	if (found > 0)
+		cli_note("  Paddock does not overwrite them. To begin anew, disable those daemons, "
+			 "and "
+			 "move their files and data away.");
+	return found;
+}
+
+int machine_check(struct remote *r, const json_t *seed)
+{
+	size_t found = check_hand_written();
+
+	for (size_t i = 0; i < PK_COUNT(ports); i++)
+		found += check_port(&ports[i], seed);
+	if (seed_runs(seed, "lb") && seed_text(seed, "lb.haproxy") == NULL &&
+	    !find_path("{/usr/local,/usr,}/{sbin,bin}/haproxy", NULL)) {
+		cli_note("- The balancer needs HAProxy: apt install haproxy. run.lb=false leaves "
+			 "the "
+			 "balancer out.");
+		found++;
+	}
+	if (found > 0)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this machine is not ready, so nothing was changed");
+	return 0;
+}

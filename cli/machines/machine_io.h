@@ -1,0 +1,41 @@
+/*
+ * cli/machines/machine_io.h - what `paddock cluster init`, `join`, `token`, `list`, `remove` and `leave` share. They
+ * write a seed or ask paddock-node, which does the work. Failures are in r->err.
+ */
+#ifndef PK_CLI_MACHINE_IO_H
+#define PK_CLI_MACHINE_IO_H
+
+#include "cli/remote_io.h"
+#include "seed/packaged.h"
+
+#define MACHINE_NODE_DIR                                                                           \
+	"/var/lib/paddock/security/node" /* the security directory of paddock-node */
+
+/* ---- machine_check_io.c: nothing here changes the machine ---- */
+
+/* Checks that this is root on a machine with systemd and the package, and keeps other such commands out
+ * until the process ends. */
+PK_CHECKED int machine_claim(struct remote *r);
+/* Sets `name` and `address` in the seed, unless it has them. `peer` is the machine to join, or NULL. */
+PK_CHECKED int machine_identify(struct remote *r, json_t *seed, const char *peer);
+/* Prints each thing that would stop the seed's daemons, with its cure. PK_ESTATE if there is any. */
+PK_CHECKED int machine_check(struct remote *r, const json_t *seed);
+
+/* ---- machine_setup_io.c ---- */
+
+/* Returns this machine's seed, owned. NULL with PK_ENOENT: the machine is in no cluster. */
+json_t *machine_seed(struct remote *r);
+/* Returns whether this machine's paddock-node has learnt that the cluster has removed it. */
+bool machine_is_removed(void);
+PK_CHECKED int machine_mark(struct remote *r, const char *path); /* makes an empty file, durably */
+
+/* ---- machine_members_io.c ---- */
+
+/* Asks a control machine for a token. Returns it, owned, or NULL. */
+char *machine_token(struct remote *r, const char *role, int64_t life_ms, struct pk_buf *address);
+/* Says what a store of that many servers survives. */
+void machine_say_quorum(size_t controls);
+/* Appends the addresses of the control machines, as this machine knows them. */
+void machine_members(struct pk_strs *out);
+
+#endif

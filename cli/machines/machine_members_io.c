@@ -1,0 +1,352 @@
+/* paddock cluster token, list, remove and leave: requests to paddock-node on a control machine. */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "cli/local/local_io.h"
+#include "cli/machines/image_io.h"
+#include "cli/machines/machine_io.h"
+#include "cli/machines/node_io.h"
+#include "cli/security/secrets_io.h"
+#include "cli/table.h"
+
+#define REMOVAL_MS 240000
+#define NOTICE_MS  15000 /* for a machine to learn that it was removed */
+#define POLL_MS    200
+
+void machine_members(struct pk_strs *out)
+{
+	json_auto_t *state = json_load_file(PACKAGED_STATE, 0, NULL);
+	const char *number;
+	json_t *host;
+
+	json_object_foreach (value_at(state, "members"), number, host)
+		if (json_is_string(host))
+			pk_strs_add(out, pk_bytes_str(json_string_value(host)));
+}
+
+void machine_say_quorum(size_t controls)
+{
+	size_t spare = controls > 0 ? (controls - 1) / 2 : 0;
+
+	if (spare == 0)
+		cli_say("The cluster has %zu control machine%s, and loses its quorum if %s fails. "
+			"Three survive the loss of one.",
+			controls, plural(controls), controls == 1 ? "it" : "either");
+	else
+		cli_say("The cluster has %zu control machines, and keeps its quorum if %zu fail%s.",
+			controls, spare, spare == 1 ? "s" : "");
+}
+
+static int use_identity(struct remote *r, const char *dir)
+{
+	char *identity = pk_asprintf("%s/identity.pem", dir), *ca = pk_asprintf("%s/ca.pem", dir);
+
+	net_tls_free(r->tls);
+	r->tls = net_tls_new(&(struct net_tls_opts){ .cert_file = identity, .trust_file = ca },
+			     &r->err);
+	free(identity);
+	free(ca);
+	return r->tls != NULL ? 0 : r->err.code;
+}
+
+/* Takes the administrator's identity from this machine or from a key folder, and appends the nodes to ask. */
+static int find_controls(struct remote *r, struct pk_strs *hosts)
+{
+	bool has_folder = r->cli->set.secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL;
+
+	if (!has_folder && access(CONTEXT_MACHINE_DIR "/identity.pem", R_OK) == 0) {
+		json_auto_t *seed = machine_seed(r);
+
+		if (seed != NULL)
+			pk_strs_add(hosts, pk_bytes_str(value_str(seed, "address")));
+		machine_members(hosts);
+		return use_identity(r, CONTEXT_MACHINE_DIR);
+	}
+	if (!has_folder && access("paddock-secrets", F_OK) != 0)
+		return pk_err_set(
+			&r->err, PK_EAUTH,
+			"run this as root on a control machine, or give --secrets with the "
+			"cluster's key folder");
+	return secrets_login(r) == 0 ? secrets_nodes(r, true, hosts) : r->err.code;
+}
+
+/* Asks the hosts but `except` in turn, until one answers. Returns the answer, owned, and appends its host. */
+static json_t *ask_controls(struct remote *r, const struct pk_strs *hosts, const char *except,
+			    struct node_request q, struct pk_buf *host)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *answer = NULL;
+	int rc = pk_err_set(&r->err, PK_ETIMEDOUT, "no other control machine is known");
+
+	for (size_t i = 0; i < hosts->count && (rc == PK_ETIMEDOUT || rc == PK_ENOENT); i++) {
+		if (strcmp(hosts->items[i], except) == 0)
+			continue;
+		rc = node_ask(r, hosts->items[i], q, &text);
+		if (rc == 0 && host != NULL)
+			pk_buf_add_str(host, hosts->items[i]);
+	}
+	if (rc == 0)
+		answer = value_parse(pk_buf_bytes(&text), &r->err);
+	pk_buf_release(&text);
+	return answer;
+}
+
+static json_t *ask_as_admin(struct remote *r, struct node_request q, struct pk_buf *host)
+{
+	struct pk_strs hosts = PK_STRS_INIT;
+	json_t *answer = find_controls(r, &hosts) == 0 ? ask_controls(r, &hosts, "", q, host)
+						       : NULL;
+
+	pk_strs_release(&hosts);
+	return answer;
+}
+
+/* ---- token ---- */
+
+char *machine_token(struct remote *r, const char *role, int64_t life_ms, struct pk_buf *address)
+{
+	json_auto_t *wish = json_pack("{s:o, s:I}", "role", value_string(role), "ttl_s",
+				      (json_int_t)(life_ms / 1000));
+	struct pk_buf body = PK_BUF_INIT;
+
+	value_format(wish, &body);
+	json_auto_t *answer = ask_as_admin(r,
+					   (struct node_request){ .method = "POST",
+								  .target = "/v1/tokens",
+								  .body = pk_buf_bytes(&body) },
+					   address);
+	pk_buf_release(&body);
+	return answer != NULL ? pk_strdup(value_str(answer, "token")) : NULL;
+}
+
+int cmd_cluster_token(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	const char *role = set->token_role;
+	json_auto_t *trial = json_object();
+	struct pk_buf address = PK_BUF_INIT;
+
+	if (seed_set(trial, "role", role, SEED_NEW, &r->err) != 0)
+		return r->err.code;
+	char *token = machine_token(r, role, set->token_life_ms, &address);
+	int rc = token != NULL ? CLI_OK : r->err.code;
+	if (token != NULL && set->token_only) {
+		cli_say("%s", token);
+	} else if (token != NULL) {
+		cli_note("For the next %s, this adds a machine with the role %s:",
+			 amount_age((double)set->token_life_ms / 1000).text, role);
+		cli_say("sudo paddock cluster join %s --token %s", pk_buf_str(&address), token);
+	}
+	pk_buf_release(&address);
+	free(token);
+	return rc;
+}
+
+/* ---- list ---- */
+
+/* Returns the machine with what it says of itself, owned. */
+static json_t *describe(struct remote *r, const json_t *machine)
+{
+	json_auto_t *status = node_status(r, value_str(machine, "address"));
+	const char *problem = status != NULL                   ? value_str(status, "problem")
+			      : value_flag(machine, "pending") ? "has not finished joining"
+							       : "does not answer";
+
+	return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:b, s:s}", "name",
+			 value_str(machine, "name"), "address", value_str(machine, "address"),
+			 "role", value_str(machine, "role"), "store", value_text(status, "store"),
+			 "version", value_text(status, "version"), "healthy", *problem == '\0',
+			 "problem", problem);
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return strverscmp(value_str(*(json_t *const *)a, "name"),
+			  value_str(*(json_t *const *)b, "name"));
+}
+
+static void print_machines(const struct remote *r, json_t *const *rows, size_t count)
+{
+	static const char *const columns[] = { "name", "address", "role", "store", "version" };
+
+	for (size_t i = 0; r->cli->set.json && i < count; i++)
+		doc_print_line(json_incref(rows[i]));
+	if (r->cli->set.json)
+		return;
+	struct table t = table_new("name address role store version health");
+	for (size_t i = 0; i < count; i++) {
+		for (size_t c = 0; c < PK_COUNT(columns); c++)
+			table_text(&t, value_str(rows[i], columns[c]));
+		table_text(&t, value_flag(rows[i], "healthy") ? "healthy"
+							      : value_str(rows[i], "problem"));
+	}
+	table_print(&t, "no machines");
+}
+
+int cmd_cluster_list(struct remote *r)
+{
+	json_auto_t *answer = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" },
+					   NULL);
+	size_t count = 0, healthy = 0;
+	const char *id;
+	json_t *machine;
+
+	if (answer == NULL)
+		return r->err.code;
+	json_t **rows = pk_alloc((value_count(answer, "machines") + 1) * sizeof(json_t *));
+	json_object_foreach (value_at(answer, "machines"), id, machine) {
+		rows[count] = describe(r, machine);
+		healthy += value_flag(rows[count++], "healthy");
+	}
+	qsort(rows, count, sizeof(json_t *), by_name);
+	print_machines(r, rows, count);
+	for (size_t i = 0; i < count; i++)
+		json_decref(rows[i]);
+	free(rows);
+	return healthy == count ? CLI_OK : CLI_FAILED;
+}
+
+/* ---- remove ---- */
+
+static int say_removed(const json_t *answer)
+{
+	const char *problem = value_str(answer, "agent_problem");
+
+	cli_say("%s is removed from the cluster, and its certificates are revoked.",
+		value_str(answer, "machine.name"));
+	if (!value_is(answer, "machine.role", "worker")) {
+		machine_say_quorum((size_t)value_int(answer, "controls"));
+		cli_say("It knew the cluster's keys. Unless its disk is erased, replace them with "
+			"paddock security rotate.");
+	}
+	if (*problem == '\0')
+		return CLI_OK;
+	cli_note("Its agent was not marked as gone (%s), so services with volumes on it still wait "
+		 "for it.",
+		 problem);
+	return CLI_FAILED;
+}
+
+static json_t *find_machine(struct remote *r, const json_t *answer, const char *word)
+{
+	const char *id;
+	json_t *machine;
+
+	json_object_foreach (value_at(answer, "machines"), id, machine)
+		if (value_is(machine, "name", word) || value_is(machine, "address", word))
+			return machine;
+	pk_err_set(&r->err, PK_ENOENT,
+		   "the cluster has no machine %s; paddock cluster list shows them", word);
+	return NULL;
+}
+
+int cmd_cluster_remove(struct remote *r)
+{
+	json_auto_t *all = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" }, NULL);
+	json_t *machine = all != NULL ? find_machine(r, all, r->cli->args.items[0]) : NULL, *host;
+	struct pk_strs controls = PK_STRS_INIT;
+	const char *number;
+
+	if (machine == NULL)
+		return r->err.code;
+	json_auto_t *own = machine_seed(r);
+	const char *address = value_str(machine, "address");
+	if (value_is(own, "address", address))
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "that is this machine; use paddock cluster leave");
+	/* This machine is certainly alive, so it is asked first. */
+	if (own != NULL && seed_runs(own, "store"))
+		pk_strs_add(&controls, pk_bytes_str(value_str(own, "address")));
+	json_object_foreach (value_at(all, "members"), number, host)
+		if (json_is_string(host) && !pk_strs_has(&controls, json_string_value(host)))
+			pk_strs_add(&controls, pk_bytes_str(json_string_value(host)));
+	char *target = pk_asprintf("/v1/machines?name=%s", value_str(machine, "name"));
+	json_auto_t *answer = ask_controls(r, &controls, address,
+					   (struct node_request){ .method = "DELETE",
+								  .target = target,
+								  .timeout_ms = REMOVAL_MS },
+					   NULL);
+	free(target);
+	pk_strs_release(&controls);
+	return answer != NULL ? say_removed(answer) : r->err.code;
+}
+
+/* ---- leave ---- */
+
+/* The revocation may close the connection before the answer is out, so paddock-node has the last word. */
+static bool await_removal(struct remote *r)
+{
+	int64_t deadline_ms = net_now_ms(r->loop) + NOTICE_MS;
+
+	while (!machine_is_removed() && net_now_ms(r->loop) < deadline_ms)
+		local_pause(r->loop, POLL_MS);
+	return machine_is_removed();
+}
+
+/* Sets *is_refused if another control machine has answered, and said why this one must stay. */
+static int ask_to_leave(struct remote *r, const json_t *seed, bool *is_refused)
+{
+	const struct node_request q = { .method = "POST",
+					.target = "/v1/leave",
+					.timeout_ms = REMOVAL_MS };
+	struct pk_strs members = PK_STRS_INIT;
+
+	machine_members(&members);
+	if (members.count == 0)
+		members = seed_list(seed, seed_text(seed, "join") != NULL ? "join" : "members");
+	bool is_last = members.count == 1 && value_is(seed, "address", members.items[0]);
+	json_auto_t *answer = !is_last && use_identity(r, MACHINE_NODE_DIR) == 0
+				      ? ask_controls(r, &members, value_str(seed, "address"), q,
+						     NULL)
+				      : NULL;
+	pk_strs_release(&members);
+	if (is_last)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this is the only control machine, so the cluster would end with "
+				  "all its data");
+	*is_refused = answer == NULL && r->err.code == PK_ESTATE;
+	if (answer != NULL && seed_runs(seed, "store"))
+		machine_say_quorum((size_t)value_int(answer, "controls"));
+	return answer != NULL || (r->err.code == PK_ETIMEDOUT && await_removal(r)) ? 0
+										   : r->err.code;
+}
+
+static int leave_cluster(struct remote *r)
+{
+	json_auto_t *seed = machine_seed(r);
+	bool is_refused = false;
+
+	if (seed == NULL && r->err.code == PK_ENOENT)
+		return pk_err_set(&r->err, PK_EFOREIGN, "this machine is in no cluster");
+	if (seed == NULL || image_confirm(r, seed_text(seed, "name")) != 0)
+		return r->err.code;
+	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
+	if (!machine_is_removed() && ask_to_leave(r, seed, &is_refused) != 0) {
+		struct pk_err why = r->err;
+
+		/* A refusal names its own cure, and --force could cost the others their quorum. */
+		if (!r->cli->set.force_leave && is_refused)
+			return why.code;
+		if (!r->cli->set.force_leave)
+			return pk_err_set(&r->err, why.code,
+					  "%s; --force erases this machine all the same", why.text);
+		cli_note("Going on, although %s. If other control machines remain, run paddock "
+			 "cluster "
+			 "remove %s on one of them.",
+			 why.text, seed_text(seed, "name"));
+	}
+	return machine_mark(r, PACKAGED_LEFT);
+}
+
+int cmd_cluster_leave(struct remote *r)
+{
+	const char *const argv[] = { "paddock-node", "erase", NULL };
+
+	if (machine_claim(r) != 0 || (access(PACKAGED_LEFT, F_OK) != 0 && leave_cluster(r) != 0) ||
+	    image_tool(r, "paddock", (struct net_proc_opts){ .argv = argv }) != 0)
+		return r->err.code;
+	cli_say("This machine has left the cluster. Its tasks have ended, and its data and keys "
+		"are erased.");
+	return CLI_OK;
+}

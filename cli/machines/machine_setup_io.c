@@ -1,0 +1,366 @@
+/*
+ * paddock cluster init and join. Saving the seed is the one step that changes what the machine is: before it
+ * a repeated command begins anew, and after it the command only starts paddock-node and waits.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "cli/gateway_io.h"
+#include "cli/local/local_io.h"
+#include "cli/machines/image_io.h"
+#include "cli/machines/machine_io.h"
+#include "seed/credentials_io.h"
+#include "seed/trust_io.h"
+
+#define POLL_MS             200
+#define FIRST_TOKEN_LIFE_MS (INT64_C(24) * 3600 * 1000)
+#define TOKEN_BYTES_MAX     512
+
+json_t *machine_seed(struct remote *r)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *seed = NULL;
+
+	if (pk_file_read(PACKAGED_SEED, SEED_BYTES_MAX, &text, &r->err) == 0)
+		seed = seed_parse(pk_buf_bytes(&text), SEED_SAVED, &r->err);
+	pk_buf_release(&text);
+	return seed;
+}
+
+int machine_mark(struct remote *r, const char *path)
+{
+	return pk_file_replace(path, pk_bytes_str(""), 0600, true, &r->err);
+}
+
+/* Replaces *out by the node's problem, which is empty if the node is healthy. */
+static void read_problem(struct pk_buf *out)
+{
+	pk_buf_clear(out);
+	if (pk_file_read(PACKAGED_PROBLEM, SEED_BYTES_MAX, out, &PK_ERR_INIT) != 0)
+		pk_buf_add_str(out, "starting");
+}
+
+bool machine_is_removed(void)
+{
+	struct pk_buf problem = PK_BUF_INIT;
+
+	read_problem(&problem);
+	bool removed = seed_suffix(pk_buf_str(&problem), PACKAGED_REMOVED ":") != NULL;
+	pk_buf_release(&problem);
+	return removed;
+}
+
+/* ---- the seed ---- */
+
+static int set_option(struct remote *r, json_t *seed, const char *key, const char *value)
+{
+	return value != NULL ? seed_set(seed, key, value, SEED_NEW, &r->err) : 0;
+}
+
+/* Reads the options, and the arguments KEY=VALUE from `first` on. */
+static int read_wishes(struct remote *r, size_t first, json_t *seed)
+{
+	static const char *const own[] = { "members",      "join",          "security",
+					   "number",       "token",         "tls.ca",
+					   "tls.identity", "tls.authority", "admin.password",
+					   "cluster.key",  "cluster.id" };
+	const struct cli *c = r->cli;
+	struct pk_buf lines = PK_BUF_INIT;
+	int rc = 0;
+
+	for (size_t i = first; rc == 0 && i < c->args.count; i++)
+		rc = image_seed_line(r, c->args.items[i], &lines);
+	if (rc == 0)
+		rc = seed_read(seed, pk_buf_bytes(&lines), SEED_NEW, &r->err);
+	pk_buf_release(&lines);
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(own); i++)
+		if (json_object_get(seed, own[i]) != NULL)
+			rc = pk_err_set(&r->err, PK_EINVAL, "%s is set by this command itself",
+					own[i]);
+	if (rc != 0 || set_option(r, seed, "name", c->set.machine_name) != 0 ||
+	    set_option(r, seed, "address", c->set.machine_address) != 0 ||
+	    set_option(r, seed, "role", c->set.machine_role) != 0)
+		return r->err.code;
+	return packaged_check(seed, &r->err) == 0 ? image_check_flags(r, seed) : r->err.code;
+}
+
+/* Sets *saved to the seed of an earlier run, owned, or to NULL. That run must have had the same wishes. */
+static int find_earlier(struct remote *r, json_t *wishes, json_t **saved)
+{
+	const char *key;
+	json_t *value;
+
+	*saved = NULL;
+	if (access(PACKAGED_LEFT, F_OK) == 0 || machine_is_removed())
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this machine still has the data of a cluster that it no longer "
+				  "belongs to; paddock cluster leave erases them");
+	if ((*saved = machine_seed(r)) == NULL)
+		return r->err.code == PK_ENOENT ? 0 : r->err.code;
+	json_object_foreach (wishes, key, value) {
+		const char *before = seed_text(*saved, key);
+
+		if (before == NULL || strcmp(before, json_string_value(value)) != 0)
+			return pk_err_set(
+				&r->err, PK_ESTATE,
+				"this machine is in a cluster already, with another %s; paddock "
+				"node settings changes a setting, and paddock cluster leave "
+				"erases the machine",
+				key);
+	}
+	return 0;
+}
+
+/* The package gives its directory to the user paddock, who could then swap the keys in it. */
+static int save_seed(struct remote *r, const json_t *seed)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	if (pk_dir_make(PACKAGED_HOME, 0755, &r->err) != 0)
+		return r->err.code;
+	if (chown(PACKAGED_HOME, 0, 0) != 0 || chmod(PACKAGED_HOME, 0755) != 0)
+		return pk_err_sys(&r->err, errno, "give " PACKAGED_HOME " to root");
+	seed_format(seed, false, &text);
+	int rc = pk_dir_make(PACKAGED_NODE_DIR, 0700, &r->err);
+	if (rc == 0)
+		rc = pk_file_replace(PACKAGED_SEED, pk_buf_bytes(&text), 0600, true, &r->err);
+	pk_buf_release(&text);
+	return rc;
+}
+
+/* ---- starting ---- */
+
+/* Names each thing that the node waits for, once. */
+static void show_progress(const char *problem, struct pk_strs *shown)
+{
+	char *subject = pk_strndup(problem, strcspn(problem, ":"));
+
+	if (strchr(problem, ':') != NULL && !pk_strs_has(shown, subject)) {
+		cli_progress_end();
+		cli_note("  waiting for: %s", subject);
+		pk_strs_add(shown, pk_bytes_str(subject));
+	}
+	cli_progress("  %s", problem);
+	free(subject);
+}
+
+static int await_health(struct remote *r)
+{
+	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.setup_wait_ms;
+	struct pk_buf problem = PK_BUF_INIT;
+	struct pk_strs shown = PK_STRS_INIT;
+	int rc = 0;
+
+	for (read_problem(&problem); rc == 0 && problem.len > 0; read_problem(&problem)) {
+		show_progress(pk_buf_str(&problem), &shown);
+		if (net_now_ms(r->loop) >= deadline_ms || machine_is_removed())
+			rc = pk_err_set(
+				&r->err, PK_ETIMEDOUT,
+				"the machine is not healthy (%s). journalctl -u 'paddock-*' says "
+				"more. The same command goes on waiting, and paddock cluster "
+				"leave undoes it",
+				pk_buf_str(&problem));
+		local_pause(r->loop, POLL_MS);
+	}
+	cli_progress_end();
+	pk_buf_release(&problem);
+	pk_strs_release(&shown);
+	return rc;
+}
+
+static int start_node(struct remote *r, const json_t *seed)
+{
+	const char *const argv[] = {
+		"systemctl", "enable", "--quiet", "--now", "paddock-node", NULL
+	};
+
+	cli_note("Starting %s at %s, with the role %s.", seed_text(seed, "name"),
+		 seed_text(seed, "address"), seed_text(seed, "role"));
+	if (image_tool(r, "systemd", (struct net_proc_opts){ .argv = argv }) != 0)
+		return pk_err_wrap(&r->err,
+				   "start paddock-node (journalctl -u paddock-node says why)");
+	return await_health(r);
+}
+
+/* ---- init ---- */
+
+/* The user exists already if an earlier run was interrupted before it had shown the password. */
+static int set_password(struct remote *r, const char *password)
+{
+	json_auto_t *user = json_pack("{s:s, s:s}", "description", "The first administrator",
+				      "password", password);
+	struct request q = { .method = "PUT", .target = "/acs/api/v1/users/admin", .json = user };
+	struct remote gateway = remote_on(r->cli, r->loop);
+	struct context root;
+	int rc = context_load_directory(&root, CONTEXT_MACHINE_DIR, &gateway.err);
+
+	gateway.timeout_ms = r->cli->set.setup_wait_ms;
+	if (rc == 0)
+		rc = gateway_use_context(&gateway, &root);
+	if (rc == 0)
+		rc = remote_gateway(&gateway, &q, NULL);
+	q.method = "PATCH";
+	if (rc != 0 && gateway.status == 409)
+		rc = remote_gateway(&gateway, &q, NULL);
+	r->err = gateway.err;
+	remote_release(&gateway);
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "set the administrator's password");
+}
+
+static void say_founded(const json_t *seed, const char *password, const char *token)
+{
+	const char *address = seed_text(seed, "address");
+	struct trust_cert_info authority;
+	struct pk_buf pem = PK_BUF_INIT;
+
+	cli_say("The cluster is running.");
+	cli_say("%s", "");
+	cli_say("  address    https://%s:%s", address, seed_text(seed, "gateway.port"));
+	if (pk_file_read(CONTEXT_MACHINE_DIR "/ca.pem", SEED_BYTES_MAX, &pem, &PK_ERR_INIT) == 0 &&
+	    trust_cert_read(pk_buf_bytes(&pem), &authority, &PK_ERR_INIT) == 0)
+		cli_say("  authority  %s", authority.fingerprint);
+	if (password != NULL) {
+		cli_say("  user       admin");
+		cli_say("  password   %s   (it is not shown again)", password);
+	}
+	cli_say("%s", "");
+	cli_say("To add a machine within 24 hours, run this on it. The token gives full control, "
+		"so keep it secret.");
+	cli_say("%s", "");
+	cli_say("  sudo paddock cluster join %s --token %s", address, token);
+	pk_buf_release(&pem);
+}
+
+static int finish_init(struct remote *r, const json_t *seed)
+{
+	struct pk_buf password = PK_BUF_INIT, asked = PK_BUF_INIT;
+	bool is_new = access(PACKAGED_FOUNDED, F_OK) != 0;
+	char *token = machine_token(r, "both", FIRST_TOKEN_LIFE_MS, &asked);
+	int rc = token != NULL ? 0 : r->err.code;
+
+	if (rc == 0 && is_new)
+		rc = trust_random(TRUST_CODE_GROUPS, &password, &r->err);
+	if (rc == 0 && is_new)
+		rc = set_password(r, pk_buf_str(&password));
+	if (rc == 0)
+		say_founded(seed, is_new ? pk_buf_str(&password) : NULL, token);
+	if (rc == 0 && (fflush(stdout) != 0 || ferror(stdout)))
+		rc = pk_err_set(&r->err, PK_EIO,
+				"the cluster runs, but the output was not written; run this again");
+	if (rc == 0 && is_new)
+		rc = machine_mark(r, PACKAGED_FOUNDED);
+	pk_buf_release(&password);
+	pk_buf_release(&asked);
+	free(token);
+	return rc;
+}
+
+static int found(struct remote *r, json_t *seed)
+{
+	if (value_is(seed, "role", "worker"))
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "the first machine needs the role control or both");
+	if (machine_identify(r, seed, NULL) != 0 ||
+	    set_option(r, seed, "members", seed_text(seed, "address")) != 0 ||
+	    machine_check(r, seed) != 0 || credentials_found(seed, &r->err) != 0)
+		return r->err.code;
+	return save_seed(r, seed);
+}
+
+int cmd_cluster_init(struct remote *r)
+{
+	json_auto_t *wishes = json_object(), *saved = NULL;
+
+	if (read_wishes(r, 0, wishes) != 0 || machine_claim(r) != 0 ||
+	    find_earlier(r, wishes, &saved) != 0 || (saved == NULL && found(r, wishes) != 0))
+		return r->err.code;
+	const json_t *seed = saved != NULL ? saved : wishes;
+	if (seed_text(seed, "members") == NULL)
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"this machine has joined the cluster of %s; paddock cluster leave "
+			"takes it out",
+			seed_text(seed, "join"));
+	return start_node(r, seed) == 0 ? finish_init(r, seed) : r->err.code;
+}
+
+/* ---- join ---- */
+
+static int read_token(struct remote *r, char text[TOKEN_BYTES_MAX], struct join_token *out)
+{
+	const char *given = r->cli->set.join_token;
+
+	if (given == NULL)
+		return pk_err_set(
+			&r->err, PK_EINVAL,
+			"give --token; paddock cluster token prints one on a control machine");
+	snprintf(text, TOKEN_BYTES_MAX, "%s", given);
+	if (strcmp(given, "-") == 0 && fgets(text, TOKEN_BYTES_MAX, stdin) == NULL)
+		return pk_err_set(&r->err, PK_EINVAL, "standard input has no token");
+	return join_token_parse(pk_bytes_str(text), out, &r->err);
+}
+
+/* Returns whether the token pins the authority with which this machine was set up, or its present one. */
+static bool is_same_cluster(const json_t *seed, const struct join_token *token)
+{
+	struct pk_buf first = PK_BUF_INIT, present = PK_BUF_INIT;
+	const struct pk_buf *both[] = { &first, &present };
+	struct trust_cert_info authority;
+	bool same = false;
+
+	seed_content(seed, "tls.ca", &first);
+	pk_ignore(pk_file_read(MACHINE_NODE_DIR "/ca.pem", SEED_BYTES_MAX, &present, &PK_ERR_INIT),
+		  "paddock-node may not have run yet");
+	for (size_t i = 0; i < PK_COUNT(both); i++)
+		same |= trust_cert_read(pk_buf_bytes(both[i]), &authority, &PK_ERR_INIT) == 0 &&
+			strncmp(authority.fingerprint, token->pin, JOIN_TOKEN_HASH_DIGITS) == 0;
+	pk_buf_release(&first);
+	pk_buf_release(&present);
+	return same;
+}
+
+/* People paste the gateway's URL, too. The token goes to paddock-node on that host. */
+static int enrol(struct remote *r, json_t *seed, const char *token)
+{
+	struct peer member;
+
+	if (peer_parse(&member, r->cli->args.items[0], TRUST_API_PORT, true, &r->err) != 0 ||
+	    machine_identify(r, seed, member.host) != 0 || machine_check(r, seed) != 0)
+		return r->err.code;
+	cli_note("Asking %s for this machine's certificate.", member.host);
+	if (credentials_enrol(r->loop, member.host, TRUST_API_PORT, token, seed, &r->err) != 0)
+		return r->err.code;
+	return save_seed(r, seed);
+}
+
+int cmd_cluster_join(struct remote *r)
+{
+	json_auto_t *wishes = json_object(), *saved = NULL;
+	struct pk_strs members = PK_STRS_INIT;
+	struct join_token token = { 0 };
+	char text[TOKEN_BYTES_MAX];
+
+	if (read_token(r, text, &token) != 0 || read_wishes(r, 1, wishes) != 0)
+		return r->err.code;
+	if (value_at(wishes, "role") == NULL)
+		json_object_set_new(wishes, "role", json_string(token.role));
+	if (machine_claim(r) != 0 || find_earlier(r, wishes, &saved) != 0)
+		return r->err.code;
+	if (saved != NULL && !is_same_cluster(saved, &token))
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"this machine is in another cluster; paddock cluster leave takes it out");
+	const json_t *seed = saved != NULL ? saved : wishes;
+	if ((saved == NULL && enrol(r, wishes, text) != 0) || start_node(r, seed) != 0)
+		return r->err.code;
+	cli_say("%s has joined the cluster.", seed_text(seed, "name"));
+	machine_members(&members);
+	if (seed_runs(seed, "store"))
+		machine_say_quorum(members.count);
+	pk_strs_release(&members);
+	return CLI_OK;
+}

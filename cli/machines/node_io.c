@@ -1,0 +1,258 @@
+#include "cli/machines/node_io.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "cli/machines/image_io.h"
+#include "cli/machines/node_names_io.h"
+#include "cli/machines/node_settings_io.h"
+#include "cli/security/secrets_io.h"
+#include "cli/table.h"
+#include "seed/trust_io.h"
+
+#define PIECE_BYTES ((size_t)256 * 1024)
+#define POLL_MS     500
+
+struct exchange {
+	struct remote *remote;
+	struct net_http_call *call; /* NULL when it is over */
+	struct pk_bytes upload;
+	size_t sent;
+	struct pk_buf *out;
+	int rc;
+};
+
+static void send_more(void *owner)
+{
+	struct exchange *x = owner;
+
+	for (bool room = true; room && x->sent < x->upload.len;) {
+		size_t left = x->upload.len - x->sent,
+		       len = left < PIECE_BYTES ? left : PIECE_BYTES;
+
+		room = net_http_call_write(x->call, pk_bytes(x->upload.data + x->sent, len));
+		x->sent += len;
+		cli_progress("sending: %zu%%", x->sent * 100 / x->upload.len);
+		if (len == left)
+			net_http_call_end(x->call);
+	}
+}
+
+static void on_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
+{
+	struct exchange *x = owner;
+
+	x->call = NULL;
+	x->remote->status = a != NULL ? a->status : 0;
+	if (a == NULL)
+		x->rc = pk_err_set(&x->remote->err, PK_ETIMEDOUT, "%s%s", err->text,
+				   strcasestr(err->text, "TLS") != NULL
+					   ? "; a waiting node needs its --code, any other its "
+					     "cluster's --secrets, as they are since the last "
+					     "paddock security rotate"
+					   : "");
+	else if (a->status != 200)
+		x->rc = remote_refused(x->remote, a->status, a->body);
+	else if (x->out != NULL)
+		pk_buf_add_bytes(x->out, a->body);
+}
+
+int node_ask_peer(struct remote *r, const struct peer *peer, struct node_request q,
+		  struct pk_buf *out)
+{
+	static const struct net_http_call_ops ops = { .on_done = on_done, .on_drain = send_more };
+	struct exchange x = { .remote = r,
+			      .out = out,
+			      .upload = q.upload ? q.body : PK_BYTES_NONE };
+	const struct net_http_client_opts opts = {
+		.host = peer->host,
+		.port = peer->port,
+		.tls = r->tls,
+		.tls_name = TRUST_NODE,
+		.connect_ms = r->timeout_ms,
+	};
+	const struct net_http_ask ask = {
+		.method = q.method,
+		.target = q.target,
+		.body = q.upload ? PK_BYTES_NONE : q.body,
+		.chunked = q.upload,
+		.more = q.upload,
+		.timeout_ms = q.timeout_ms > r->timeout_ms ? q.timeout_ms : r->timeout_ms,
+	};
+	struct net_http_client *client = net_http_client_new(r->loop, &opts);
+	x.call = net_http_call(client, &ask, &ops, &x);
+	send_more(&x);
+	while (x.call != NULL)
+		net_loop_turn(r->loop, true);
+	net_http_client_free(client);
+	if (q.upload)
+		cli_progress_end();
+	return x.rc;
+}
+
+int node_ask(struct remote *r, const char *node, struct node_request q, struct pk_buf *out)
+{
+	struct peer peer;
+
+	if ((r->tls == NULL && secrets_login(r) != 0) || node_find(r, node, &peer) != 0)
+		return r->err.code;
+	return node_ask_peer(r, &peer, q, out) == 0 ? 0 : pk_err_wrap(&r->err, "%s", node);
+}
+
+json_t *node_status(struct remote *r, const char *node)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *status = NULL;
+
+	if (node_ask(r, node, (struct node_request){ .target = "/v1/status" }, &text) == 0)
+		status = value_parse(pk_buf_bytes(&text), &r->err);
+	pk_buf_release(&text);
+	return status;
+}
+
+int node_names(struct remote *r, size_t first, struct pk_strs *out)
+{
+	int rc = secrets_login(r);
+
+	for (size_t i = first; i < r->cli->args.count; i++)
+		pk_strs_add(out, pk_bytes_str(r->cli->args.items[i]));
+	if (rc == 0 && out->count == 0)
+		rc = secrets_nodes(r, false, out);
+	if (rc == 0 && out->count == 0)
+		rc = pk_err_set(&r->err, PK_EINVAL,
+				"name the nodes: the folder of --secrets lists none");
+	return rc;
+}
+
+static void on_pause_over(void *owner)
+{
+	net_loop_stop(owner);
+}
+
+void node_pause(struct remote *r)
+{
+	struct net_timer *timer = net_timer_new(r->loop, on_pause_over, r->loop);
+
+	net_timer_start(timer, POLL_MS, 0);
+	net_loop_run(r->loop);
+	net_timer_free(timer);
+}
+
+bool node_wait_on(struct remote *r, int64_t deadline_ms)
+{
+	if (net_now_ms(r->loop) >= deadline_ms)
+		return false;
+	cli_progress("%.78s", r->err.text);
+	node_pause(r);
+	return true;
+}
+
+static void add_row(struct table *t, const json_t *status)
+{
+	static const char *const paths[] = { "name", "address", "role", "store" };
+
+	for (size_t i = 0; i < PK_COUNT(paths); i++)
+		table_text(t, doc_text(status, paths[i]));
+	/* Only an appliance has slots. */
+	table_text(t, value_text_or(status, "slot.version", doc_text(status, "version")));
+	table_text(t, doc_text(status, "slot.state"));
+	table_text(t, value_flag(status, "healthy") ? "healthy" : doc_text(status, "problem"));
+}
+
+static int show_statuses(struct remote *r, const struct pk_strs *nodes)
+{
+	struct table t = table_new("name address role store version state health");
+	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *statuses = json_array();
+	size_t answered = 0, healthy = 0;
+
+	for (size_t i = 0; i < nodes->count; i++) {
+		json_t *status = node_status(r, nodes->items[i]);
+
+		answered += status != NULL;
+		healthy += value_flag(status, "healthy");
+		if (status == NULL)
+			status = json_pack("{s:o, s:b, s:o}", "address",
+					   value_string(nodes->items[i]), "healthy", false,
+					   "problem", value_string(r->err.text));
+		add_row(&t, status);
+		if (r->cli->set.json)
+			doc_print_line(json_incref(status));
+		json_array_append_new(statuses, status);
+	}
+	table_render(&t, &text);
+	if (!r->cli->set.json && answered > 0)
+		cli_print(&text, false);
+	pk_buf_release(&text);
+	fflush(stdout);
+	for (size_t i = 0; !r->cli->set.json && i < json_array_size(statuses); i++)
+		node_settings_note(json_array_get(statuses, i));
+	if (answered == 0)
+		return r->err.code;
+	return healthy == nodes->count ? CLI_OK : CLI_FAILED;
+}
+
+int cmd_node_status(struct remote *r)
+{
+	struct pk_strs nodes = PK_STRS_INIT;
+	int rc = node_names(r, 0, &nodes);
+
+	if (rc == 0)
+		rc = show_statuses(r, &nodes);
+	pk_strs_release(&nodes);
+	return rc;
+}
+
+int node_ask_and_print(struct remote *r, struct node_request q)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	int rc = node_ask(r, r->cli->args.items[0], q, &text);
+
+	if (text.len > 0)
+		cli_print(&text, text.data[text.len - 1] != '\n');
+	return rc;
+}
+
+int cmd_node_reset(struct remote *r)
+{
+	if (image_confirm(r, r->cli->args.items[0]) != 0)
+		return r->err.code;
+	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
+	return node_ask_and_print(r, (struct node_request){ .method = "POST",
+							    .target = "/v1/reset",
+							    .timeout_ms = NODE_TOOLS_MS });
+}
+
+int cmd_node_support(struct remote *r)
+{
+	const struct node_request q = { .target = "/v1/support", .timeout_ms = NODE_TOOLS_MS };
+	const char *path = r->cli->args.items[1];
+	struct pk_buf bundle = PK_BUF_INIT;
+	struct stat old;
+
+	if (lstat(path, &old) == 0 && !S_ISREG(old.st_mode))
+		return pk_err_set(&r->err, PK_EINVAL, "%s is no plain file", path);
+	int rc = node_ask(r, r->cli->args.items[0], q, &bundle);
+	if (rc == 0)
+		rc = pk_file_replace(path, pk_buf_bytes(&bundle), 0600, false, &r->err);
+	if (rc == 0)
+		cli_say("%s is written; zless reads it", path);
+	pk_buf_release(&bundle);
+	return rc;
+}
+
+int cmd_node_adopt(struct remote *r)
+{
+	struct pk_buf seed = PK_BUF_INIT;
+
+	r->tls = trust_code_tls(r->cli->set.code != NULL ? r->cli->set.code : "", &r->err);
+	int rc = r->tls != NULL ? image_read_seed(r, r->cli->args.items[1], &seed) : r->err.code;
+	if (rc == 0)
+		rc = node_ask_and_print(r, (struct node_request){ .method = "POST",
+								  .target = "/v1/seed",
+								  .body = pk_buf_bytes(&seed) });
+	pk_buf_release(&seed);
+	return rc;
+}

@@ -1,0 +1,13 @@
+/*
+ * cli/machines/node_settings_io.h - what other commands say about a node's settings.
+ */
+#ifndef PK_CLI_NODE_SETTINGS_IO_H
+#define PK_CLI_NODE_SETTINGS_IO_H
+
+#include "cli/remote_io.h"
+
+/* Prints, on standard error, which settings a node has taken back, has on trial, or holds for its next
+ * boot. `status` is the answer of GET /v1/status. */
+void node_settings_note(const json_t *status);
+
+#endif

@@ -1,0 +1,43 @@
+#include "cli/machines/rollout.h"
+
+static int rank(const json_t *status)
+{
+	return (value_at(status, "store") != NULL) + value_is(status, "store", "leader");
+}
+
+bool rollout_is_due(const json_t *status, const char *version)
+{
+	return !value_flag(status, "packaged") && !value_is(status, "slot.version", version);
+}
+
+int rollout_next(const json_t *statuses, const char *version)
+{
+	const json_t *best = NULL;
+	int index = -1;
+
+	DOC_EACH (status, statuses) {
+		if (!rollout_is_due(status.at, version) ||
+		    (best != NULL && rank(best) <= rank(status.at)))
+			continue;
+		best = status.at;
+		index = (int)status.index;
+	}
+	return index;
+}
+
+bool rollout_keeps_quorum(const json_t *statuses, const json_t *node)
+{
+	const char *number;
+	json_t *member;
+	size_t others = 0;
+
+	if (value_at(node, "store") == NULL)
+		return true;
+	json_object_foreach (value_at(node, "members"), number, member) {
+		const char *address = json_string_value(member);
+
+		others += address != NULL && !value_is(node, "address", address) &&
+			  value_flag(doc_find(statuses, "address", address), "healthy");
+	}
+	return others > value_count(node, "members") / 2;
+}

@@ -1,0 +1,16 @@
+/*
+ * cli/machines/rollout.h - the decisions of `paddock cluster update`, from an array of the nodes' statuses.
+ */
+#ifndef PK_CLI_ROLLOUT_H
+#define PK_CLI_ROLLOUT_H
+
+#include "cli/doc.h"
+
+/* Returns whether the node is an appliance that lacks `version`. */
+bool rollout_is_due(const json_t *status, const char *version);
+/* Returns the index of the next node that is due: workers, followers, then the leader. -1: none. */
+int rollout_next(const json_t *statuses, const char *version);
+/* Do the other healthy members among `statuses` make a majority while `node` is down? */
+bool rollout_keeps_quorum(const json_t *statuses, const json_t *node);
+
+#endif

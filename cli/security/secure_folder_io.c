@@ -1,0 +1,377 @@
+/* The key folder of a secure cluster of appliances: making it, and keeping it current when keys are replaced. */
+#include <errno.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/context_io.h"
+#include "cli/security/secrets_impl.h"
+#include "seed/credentials_io.h"
+#include "seed/trust_io.h"
+
+#define PASSWORD_GROUPS 4
+
+static int load_line(struct remote *r, const char *name, struct pk_buf *out)
+{
+	int rc = secrets_load(r, name, out);
+
+	out->len = pk_text_line(pk_buf_bytes(out)).len;
+	return rc;
+}
+
+static int issue_admin(struct remote *r, struct pk_bytes authority, struct pk_buf *out)
+{
+	return trust_issue(authority, &(struct trust_cert_request){ .kind = TRUST_KIND_ADMIN }, out,
+			   &r->err);
+}
+
+/* ---- a new folder ---- */
+
+static int require_empty(struct remote *r, const char *folder)
+{
+	static const char *const marks[] = { "ca.pem", "nodes.json" };
+
+	for (size_t i = 0; i < PK_COUNT(marks); i++)
+		if (secrets_has(r, marks[i]))
+			return pk_err_set(
+				&r->err, PK_EEXIST,
+				"%s holds the keys of a cluster already; name a new folder",
+				folder);
+	return pk_dir_make(folder, 0700, &r->err);
+}
+
+/* ca.pem is written last, so that an interrupted run can be repeated. */
+static int fill(struct remote *r, struct pk_buf *password)
+{
+	struct pk_buf ca = PK_BUF_INIT, admin = PK_BUF_INIT;
+	struct cluster_keys keys = { 0 };
+	bool failed = cluster_keys_make(&keys, &r->err) != 0 ||
+		      trust_random(PASSWORD_GROUPS, password, &r->err) != 0 ||
+		      trust_certificates_of(pk_buf_bytes(&keys.authority), &ca, &r->err) != 0 ||
+		      issue_admin(r, pk_buf_bytes(&keys.authority), &admin) != 0 ||
+		      secrets_store(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
+		      secrets_store(r, SECRETS_PASSWORD, password) != 0 ||
+		      secrets_store(r, "authority.pem", &keys.authority) != 0 ||
+		      secrets_store(r, "cluster.key", &keys.key) != 0 ||
+		      secrets_store(r, "admin.pem", &admin) != 0 ||
+		      secrets_store(r, "ca.pem", &ca) != 0;
+
+	cluster_keys_release(&keys);
+	pk_buf_release(&ca);
+	pk_buf_release(&admin);
+	return failed ? r->err.code : 0;
+}
+
+int secure_folder_create(struct remote *r, struct pk_buf *password)
+{
+	return require_empty(r, secrets_folder(r)) == 0 ? fill(r, password) : r->err.code;
+}
+
+int cmd_cluster_create(struct remote *r)
+{
+	const struct cli *given = r->cli;
+	struct cli with_folder = *given;
+	struct pk_buf password = PK_BUF_INIT;
+	char *folder = given->args.items[0];
+
+	with_folder.set.secrets = folder;
+	r->cli = &with_folder;
+	int rc = secure_folder_create(r, &password);
+	r->cli = given;
+	if (rc == 0) {
+		cli_say("The keys of a new cluster are in %s. Keep that folder safe: it opens the "
+			"cluster.",
+			folder);
+		cli_say("The first password of the user admin is %s", pk_buf_str(&password));
+		cli_say("Next, make a seed for each node: paddock image seed FILE --secrets %s "
+			"KEY=VALUE...",
+			folder);
+	}
+	pk_buf_release(&password);
+	return rc;
+}
+
+int secure_folder_issue(struct remote *r, json_t *seed)
+{
+	struct pk_buf password = PK_BUF_INIT;
+	struct cluster_keys keys = { 0 };
+	bool failed = load_line(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
+		      secrets_load(r, "authority.pem", &keys.authority) != 0 ||
+		      load_line(r, "cluster.key", &keys.key) != 0 ||
+		      credentials_issue(seed, &keys, &r->err) != 0;
+
+	if (!failed && seed_text(seed, "tls.authority") != NULL &&
+	    seed_text(seed, "admin.password") == NULL && secrets_has(r, SECRETS_PASSWORD))
+		failed = load_line(r, SECRETS_PASSWORD, &password) != 0 ||
+			 seed_set(seed, "admin.password", pk_buf_str(&password), SEED_NEW,
+				  &r->err) != 0;
+	cluster_keys_release(&keys);
+	pk_buf_release(&password);
+	return failed ? r->err.code : 0;
+}
+
+json_t *secure_folder_convert(struct remote *r)
+{
+	struct pk_buf id = PK_BUF_INIT, password = PK_BUF_INIT, authority = PK_BUF_INIT;
+	char fresh[TRUST_NODE_ID_BYTES];
+	json_t *body = NULL;
+	bool failed = secrets_require(r, "authority.pem") != 0 ||
+		      secrets_load(r, "authority.pem", &authority) != 0;
+
+	if (!failed && !secrets_has(r, SECRETS_CLUSTER_ID)) {
+		trust_node_id_make(fresh);
+		pk_buf_add_str(&id, fresh);
+		failed = trust_random(PASSWORD_GROUPS, &password, &r->err) != 0 ||
+			 secrets_store(r, SECRETS_PASSWORD, &password) != 0 ||
+			 secrets_store(r, SECRETS_CLUSTER_ID, &id) != 0;
+	} else if (!failed) {
+		failed = load_line(r, SECRETS_CLUSTER_ID, &id) != 0 ||
+			 load_line(r, SECRETS_PASSWORD, &password) != 0;
+	}
+	if (!failed)
+		body = json_pack("{s:o, s:o, s:o}", "cluster_id", value_string(pk_buf_str(&id)),
+				 "password", value_string(pk_buf_str(&password)), "authority",
+				 value_string(pk_buf_str(&authority)));
+	pk_buf_release(&id);
+	pk_buf_release(&password);
+	pk_buf_release(&authority);
+	return body;
+}
+
+/* ---- contexts ---- */
+
+/* Loads the context that has this identity, or else gives it a name that is free. Returns whether it is new. */
+static bool find_context(const char *folder, const char *identity, struct context *out)
+{
+	struct pk_strs names = context_names();
+	bool found = false;
+
+	for (size_t i = 0; !found && i < names.count; i++) {
+		found = context_load(out, names.items[i], &PK_ERR_INIT) == 0 &&
+			out->identity_file != NULL && strcmp(out->identity_file, identity) == 0;
+		if (!found)
+			context_release(out);
+	}
+	const char *base = basename(folder);
+	base += strspn(base, ".");
+	for (int number = 1; out->name == NULL; number++) {
+		char *name = number == 1 ? pk_strdup(base) : pk_asprintf("%s-%d", base, number);
+
+		if (pk_strs_has(&names, name))
+			free(name);
+		else
+			out->name = name;
+	}
+	pk_strs_release(&names);
+	return !found;
+}
+
+static int save_context(struct remote *r, const char *folder, const char *gateway_port)
+{
+	struct secrets_path identity = secrets_path(folder, "admin.pem");
+	struct pk_strs hosts = PK_STRS_INIT;
+	struct pk_buf ca = PK_BUF_INIT;
+	struct context c = { 0 };
+	bool is_new = find_context(folder, identity.text, &c);
+	int rc = secrets_nodes(r, true, &hosts);
+
+	if (is_new)
+		c.identity_file = pk_strdup(identity.text);
+	for (size_t i = 0; i < hosts.count; i++) {
+		struct pk_buf gateway = PK_BUF_INIT;
+
+		seed_add_endpoint(&gateway, hosts.items[i], gateway_port);
+		if (!pk_strs_has(&c.gateways, pk_buf_str(&gateway)))
+			pk_strs_add(&c.gateways, pk_buf_bytes(&gateway));
+		pk_buf_release(&gateway);
+	}
+	if (rc == 0 && (rc = secrets_load(r, "ca.pem", &ca)) == 0)
+		rc = context_save(&c, pk_buf_bytes(&ca), &r->err);
+	if (rc == 0 && is_new && (rc = context_use(c.name, &r->err)) == 0)
+		cli_note("The context %s is saved and in use: commands reach this cluster with %s.",
+			 c.name, identity.text);
+	context_release(&c);
+	pk_strs_release(&hosts);
+	pk_buf_release(&ca);
+	return rc;
+}
+
+void secrets_save_context(struct remote *r, const char *gateway_port)
+{
+	char *folder = realpath(secrets_folder(r), NULL);
+	int rc = folder != NULL ? save_context(r, folder, gateway_port)
+				: pk_err_sys(&r->err, errno, "%s", secrets_folder(r));
+
+	if (rc != 0)
+		cli_note("No context was saved (%s); paddock login ADDRESS saves one.",
+			 r->err.text);
+	free(folder);
+}
+
+/* Does as find_context for the key folder, and sets out->identity_file. */
+static int find_own_context(struct remote *r, struct context *out, bool *is_new)
+{
+	char *folder = realpath(secrets_folder(r), NULL);
+
+	if (folder == NULL)
+		return pk_err_sys(&r->err, errno, "%s", secrets_folder(r));
+	struct secrets_path identity = secrets_path(folder, "admin.pem");
+	*is_new = find_context(folder, identity.text, out);
+	if (*is_new)
+		out->identity_file = pk_strdup(identity.text);
+	free(folder);
+	return 0;
+}
+
+int secure_folder_use_gateways(struct remote *r, const struct pk_strs *gateways)
+{
+	struct pk_buf ca = PK_BUF_INIT;
+	struct context c = { 0 };
+	bool is_new;
+	int rc = find_own_context(r, &c, &is_new);
+
+	pk_strs_release(&c.gateways);
+	c.gateways = PK_STRS_INIT;
+	for (size_t i = 0; i < gateways->count; i++)
+		pk_strs_add(&c.gateways, pk_bytes_str(gateways->items[i]));
+	c.is_forwarded = true;
+	if (rc == 0 && (rc = secrets_load(r, "ca.pem", &ca)) == 0 &&
+	    (rc = context_save(&c, pk_buf_bytes(&ca), &r->err)) == 0)
+		rc = context_use(c.name, &r->err);
+	context_release(&c);
+	pk_buf_release(&ca);
+	return rc;
+}
+
+int secure_folder_remove_context(struct remote *r)
+{
+	struct context c = { 0 };
+	bool is_new = true;
+	int rc = find_own_context(r, &c, &is_new);
+
+	if (rc == 0 && !is_new)
+		rc = context_remove(c.name, &r->err);
+	context_release(&c);
+	return rc;
+}
+
+static bool trusts_one_of(const char *ca_file, const json_t *authorities)
+{
+	struct pk_buf pem = PK_BUF_INIT;
+	bool found = false;
+	const char *id;
+	json_t *certificate;
+
+	if (ca_file != NULL && pk_file_read(ca_file, SEED_BYTES_MAX, &pem, &PK_ERR_INIT) == 0)
+		json_object_foreach ((json_t *)authorities, id, certificate)
+			found |= json_string_length(certificate) > 0 &&
+				 strstr(pk_buf_str(&pem), json_string_value(certificate)) != NULL;
+	pk_buf_release(&pem);
+	return found;
+}
+
+static int update_contexts(struct remote *r, const json_t *authorities, struct pk_bytes ca)
+{
+	struct pk_strs names = context_names();
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < names.count; i++) {
+		struct context c;
+
+		if (context_load(&c, names.items[i], &PK_ERR_INIT) == 0 && !c.by_host_name &&
+		    trusts_one_of(c.ca_file, authorities))
+			rc = context_save(&c, ca, &r->err);
+		context_release(&c);
+	}
+	pk_strs_release(&names);
+	return rc;
+}
+
+/* ---- replaced keys ---- */
+
+static int store_text(struct remote *r, const char *name, const char *text)
+{
+	struct pk_buf content = PK_BUF_INIT;
+
+	pk_buf_add_str(&content, text);
+	int rc = secrets_store(r, name, &content);
+	pk_buf_release(&content);
+	return rc;
+}
+
+/* Keeps what opens a node that is switched off now, so that it can still be reset. */
+static int retire(struct remote *r, const json_t *authorities, const struct pk_buf *admin)
+{
+	const char *id;
+	json_t *certificate;
+	int rc = 0;
+
+	json_object_foreach ((json_t *)authorities, id, certificate) {
+		struct pk_bytes ca = pk_bytes_str(json_string_value(certificate));
+		char *dir = pk_asprintf("%s/retired-%.8s", secrets_folder(r), id);
+
+		if (rc == 0 && trust_cert_is_signed_by(pk_buf_bytes(admin), ca) &&
+		    (pk_dir_make(dir, 0700, &r->err) != 0 ||
+		     pk_file_replace(secrets_path(dir, "ca.pem").text, ca, 0600, true, &r->err) !=
+			     0 ||
+		     pk_file_replace(secrets_path(dir, "admin.pem").text, pk_buf_bytes(admin), 0600,
+				     true, &r->err) != 0))
+			rc = r->err.code;
+		free(dir);
+	}
+	return rc;
+}
+
+static int update_admin(struct remote *r, const json_t *authorities, const char *authority)
+{
+	struct pk_buf old = PK_BUF_INIT, fresh = PK_BUF_INIT;
+	int rc = secrets_load(r, "admin.pem", &old);
+
+	if (rc == 0 && !trust_cert_is_signed_by(pk_buf_bytes(&old), pk_bytes_str(authority)) &&
+	    (rc = retire(r, authorities, &old)) == 0 &&
+	    (rc = issue_admin(r, pk_bytes_str(authority), &fresh)) == 0)
+		rc = secrets_store(r, "admin.pem", &fresh);
+	pk_buf_release(&old);
+	pk_buf_release(&fresh);
+	return rc;
+}
+
+/* A folder that had only ca.pem and admin.pem does not get the cluster's secrets. */
+static int update_folder(struct remote *r, const json_t *roster, const json_t *secrets,
+			 const struct pk_buf *ca)
+{
+	const char *authority = value_text(secrets, value_str(roster, "authorities.current"));
+	const char *key = value_text(secrets, value_str(roster, "keys.current"));
+
+	if (authority == NULL || key == NULL)
+		return pk_err_set(&r->err, PK_EAGAIN, "the control machine lacks the present keys");
+	bool failed = secrets_store(r, "ca.pem", ca) != 0 ||
+		      update_admin(r, value_at(roster, "authorities.all"), authority) != 0 ||
+		      (secrets_has(r, "authority.pem") &&
+		       store_text(r, "authority.pem", authority) != 0) ||
+		      (secrets_has(r, "cluster.key") && store_text(r, "cluster.key", key) != 0);
+	return failed ? r->err.code : 0;
+}
+
+int secure_folder_follow(struct remote *r, const json_t *roster, const json_t *secrets)
+{
+	json_t *authorities = value_at(roster, "authorities.all"), *certificate;
+	struct pk_buf ca = PK_BUF_INIT;
+	const char *id;
+	int rc = 0;
+
+	json_object_foreach (authorities, id, certificate) {
+		if (json_is_string(certificate))
+			pk_buf_add_str(&ca, json_string_value(certificate));
+		else
+			rc = PK_EPROTO;
+	}
+	if (rc != 0 || ca.len == 0)
+		rc = pk_err_set(&r->err, PK_EPROTO, "the trust document lists no authority");
+	if (rc == 0 && secrets_has(r, "admin.pem"))
+		rc = update_folder(r, roster, secrets, &ca);
+	if (rc == 0)
+		rc = update_contexts(r, authorities, pk_buf_bytes(&ca));
+	pk_buf_release(&ca);
+	return rc;
+}

@@ -1,0 +1,398 @@
+/*
+ * `paddock security rotate` and `paddock security enable`. The trust document says where the cluster stands,
+ * so both go on from wherever an earlier run stopped. A step is asked for only when all machines have
+ * followed the last one, and this user's own files have too.
+ */
+#include "base/mem.h"
+#include "cli/machines/node_io.h"
+#include "cli/security/secrets_impl.h"
+#include "seed/trust_io.h"
+
+#define STEP_MS 30000 /* a control machine gives up on its store after 20 s */
+
+struct steps {
+	struct remote *remote;
+	struct pk_strs nodes;
+	size_t current;   /* in nodes: the one that answered last */
+	json_t *roster;   /* as last seen */
+	int64_t followed; /* the epoch that this user's files are up to date with */
+	json_t *workers;  /* a set of the names that `enable` waits for */
+};
+
+static void steps_release(struct steps *s)
+{
+	pk_strs_release(&s->nodes);
+	json_decref(s->roster);
+	json_decref(s->workers);
+}
+
+static int64_t deadline_of(const struct steps *s)
+{
+	return net_now_ms(s->remote->loop) + s->remote->cli->set.node_wait_ms;
+}
+
+/* Sends a GET, or a POST if there is a body. Returns the answer, owned; or NULL. */
+static json_t *ask(struct steps *s, const char *node, const char *target, const json_t *body)
+{
+	struct pk_buf text = PK_BUF_INIT, answer = PK_BUF_INIT;
+	json_t *value = NULL;
+
+	if (body != NULL)
+		value_format(body, &text);
+	const struct node_request q = { .method = body != NULL ? "POST" : "GET",
+					.target = target,
+					.body = pk_buf_bytes(&text),
+					.timeout_ms = body != NULL ? STEP_MS : 0 };
+	if (node_ask(s->remote, node, q, &answer) == 0)
+		value = value_parse(pk_buf_bytes(&answer), &s->remote->err);
+	pk_buf_release(&text);
+	pk_buf_release(&answer);
+	return value;
+}
+
+/* Fetches the trust document from the first node that has it. The login may have been replaced meanwhile. */
+static int look(struct steps *s)
+{
+	struct remote *r = s->remote;
+	json_t *roster = NULL;
+
+	if (secrets_login(r) != 0)
+		return r->err.code;
+	for (size_t i = 0; roster == NULL && i < s->nodes.count; i++)
+		if ((roster = ask(s, s->nodes.items[s->current], "/v1/trust", NULL)) == NULL)
+			s->current = (s->current + 1) % s->nodes.count;
+	if (roster == NULL)
+		return r->err.code;
+	json_decref(s->roster);
+	s->roster = roster;
+	if (value_int(roster, "epoch") == s->followed)
+		return 0;
+	json_auto_t *secrets = secrets_has(r, "admin.pem") ? ask(s, s->nodes.items[s->current],
+								 "/v1/trust/secrets", NULL)
+							   : json_object();
+	if (secrets == NULL || secure_folder_follow(r, roster, secrets) != 0)
+		return r->err.code;
+	s->followed = value_int(roster, "epoch");
+	return secrets_login(r);
+}
+
+/* A control machine answers 503 while it connects to the store again, as it does after a removal. */
+static int look_when_connected(struct steps *s)
+{
+	int64_t deadline_ms = deadline_of(s);
+	int rc;
+
+	do
+		rc = look(s);
+	while (rc != 0 && s->remote->status == 503 && node_wait_on(s->remote, deadline_ms));
+	cli_progress_end();
+	return rc;
+}
+
+static int check_followed(struct steps *s)
+{
+	struct pk_buf names = PK_BUF_INIT;
+	int rc = look(s);
+
+	doc_join(value_at(s->roster, "lagging"), &names);
+	if (rc == 0 && names.len > 0)
+		rc = pk_err_set(&s->remote->err, PK_ETIMEDOUT,
+				"waiting for %s; a machine that is gone for good needs paddock "
+				"cluster remove",
+				pk_buf_str(&names));
+	pk_buf_release(&names);
+	return rc;
+}
+
+/* Repeats a check until it passes. Only a failure to write this user's own files ends the wait early. */
+static int await(struct steps *s, int (*check)(struct steps *))
+{
+	int64_t deadline_ms = deadline_of(s);
+	int rc;
+
+	do
+		rc = check(s);
+	while (rc != 0 && rc != PK_EIO && rc != PK_ENOSPC && node_wait_on(s->remote, deadline_ms));
+	cli_progress_end();
+	return rc;
+}
+
+/* Takes one step, and waits until all machines have followed. After a lost answer, the document tells. */
+static int step(struct steps *s, const char *what, const char *text)
+{
+	int64_t epoch = value_int(s->roster, "epoch"), deadline_ms = deadline_of(s);
+	json_auto_t *body = json_pack("{s:s, s:I}", "what", what, "epoch", (json_int_t)epoch);
+
+	cli_say("%s", text);
+	for (;;) {
+		json_decref(ask(s, s->nodes.items[s->current], "/v1/trust/steps", body));
+		struct pk_err refusal = s->remote->err;
+		if (await(s, check_followed) != 0)
+			return s->remote->err.code;
+		if (value_int(s->roster, "epoch") != epoch)
+			return 0;
+		s->remote->err = refusal;
+		if (!node_wait_on(s->remote, deadline_ms))
+			return refusal.code;
+	}
+}
+
+/* ---- rotate ---- */
+
+struct ring {
+	const char *word, *member;
+	const char *steps[3];
+};
+
+static const struct ring rings[] = {
+	{ "ca",
+	  "authorities",
+	  { "authority 1/3: all machines learn the new certificate authority",
+	    "authority 2/3: all machines get new certificates",
+	    "authority 3/3: all machines drop the old certificate authority" } },
+	{ "key",
+	  "keys",
+	  { "cluster key 1/3: the control machines learn the new key",
+	    "cluster key 2/3: the gateways seal all documents again",
+	    "cluster key 3/3: the control machines drop the old key" } },
+};
+
+/* Returns how many steps of a replacement have been taken. */
+static size_t progress_of(const struct steps *s, const struct ring *ring)
+{
+	json_t *state = value_at(s->roster, ring->member);
+
+	return value_at(state, "next") != NULL ? 1 : value_count(state, "all") > 1 ? 2 : 0;
+}
+
+static bool is_exposed(const struct steps *s, const struct ring *ring)
+{
+	return value_lists(value_at(s->roster, "exposed"),
+			   value_str(value_at(s->roster, ring->member), "current"));
+}
+
+/* If a control machine is removed meanwhile, the new secret is exposed too, and is replaced in turn. */
+static int replace(struct steps *s, const struct ring *ring)
+{
+	int rc;
+
+	do
+		rc = step(s, ring->member, ring->steps[progress_of(s, ring)]);
+	while (rc == 0 && (progress_of(s, ring) != 0 || is_exposed(s, ring)));
+	return rc;
+}
+
+static int find_nodes(struct steps *s, size_t first)
+{
+	struct remote *r = s->remote;
+
+	for (size_t i = first; i < r->cli->args.count; i++)
+		pk_strs_add(&s->nodes, pk_bytes_str(r->cli->args.items[i]));
+	if (secrets_login(r) != 0 ||
+	    (s->nodes.count == 0 && secrets_nodes(r, true, &s->nodes) != 0))
+		return r->err.code;
+	return s->nodes.count > 0
+		       ? 0
+		       : pk_err_set(&r->err, PK_EINVAL,
+				    "name a control node: the folder of --secrets lists none");
+}
+
+static int rotate(struct steps *s, const char *word)
+{
+	struct remote *r = s->remote;
+	bool all = strcmp(word, "all") == 0, ca = all || strcmp(word, "ca") == 0;
+
+	if (!ca && strcmp(word, "key") != 0)
+		return pk_err_set(&r->err, PK_EINVAL, "%s: want ca, key or all", word);
+	if (find_nodes(s, 1) != 0 || look_when_connected(s) != 0)
+		return r->err.code;
+	if (!value_is(s->roster, "mode", "enforce"))
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "paddock security enable has yet to finish; run it again");
+	int rc = await(s, check_followed);
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(rings); i++)
+		if (all || strcmp(word, rings[i].word) == 0)
+			rc = replace(s, &rings[i]);
+	if (rc != 0)
+		return rc;
+	cli_say("Replaced. Join tokens%s from before no longer work.",
+		ca ? " and unused seeds" : "");
+	if (ca)
+		cli_say("Your own contexts%s are up to date. Other people run paddock login again, "
+			"and "
+			"get a new copy of any ca.pem or admin.pem.",
+			secrets_has(r, "admin.pem") ? " and key folder" : "");
+	if (value_count(s->roster, "exposed") > 0)
+		cli_note("A removed control machine still knows the %s: run paddock security "
+			 "rotate %s",
+			 ca ? "cluster key" : "key of the certificate authority",
+			 ca ? "key" : "ca");
+	return 0;
+}
+
+int cmd_security_rotate(struct remote *r)
+{
+	struct steps s = { .remote = r };
+	int rc = rotate(&s, r->cli->args.items[0]);
+
+	steps_release(&s);
+	return rc;
+}
+
+/* ---- enable ---- */
+
+static void expect_workers(struct steps *s, const json_t *status)
+{
+	DOC_EACH (name, value_at(status, "security.old_workers"))
+		if (json_is_string(name.at))
+			value_set_add(s->workers, json_string_value(name.at));
+	if (value_is(status, "role", "worker"))
+		value_set_add(s->workers, value_str(status, "name"));
+}
+
+/* Checks that the named nodes are healthy, and are all control nodes. */
+static int check_nodes(struct steps *s)
+{
+	struct pk_err *err = &s->remote->err;
+	json_auto_t *controls = json_object();
+	size_t members = 0;
+
+	for (size_t i = 0; i < s->nodes.count; i++) {
+		const char *node = s->nodes.items[i];
+		json_auto_t *status = node_status(s->remote, node);
+
+		if (status == NULL)
+			return err->code;
+		if (value_at(status, "security") == NULL)
+			return pk_err_set(
+				err, PK_ESTATE,
+				"%s runs an earlier version; run paddock cluster update first",
+				node);
+		if (!value_flag(status, "healthy"))
+			return pk_err_set(err, PK_ESTATE, "%s is not healthy: %s", node,
+					  doc_text(status, "problem"));
+		if (!value_flag(status, "packaged") && !value_is(status, "slot.state", "good"))
+			return pk_err_set(err, PK_ESTATE, "%s is still on trial", node);
+		expect_workers(s, status);
+		if (!value_is(status, "role", "worker"))
+			value_set_add(controls, value_str(status, "address"));
+		members = value_count(status, "members");
+	}
+	if (json_object_size(controls) < members)
+		return pk_err_set(err, PK_EINVAL, "name all %zu control nodes", members);
+	return 0;
+}
+
+static bool lists_machine(const struct steps *s, const char *field, const char *text)
+{
+	const char *id;
+	json_t *machine;
+
+	json_object_foreach (value_at(s->roster, "machines"), id, machine)
+		if (value_is(machine, field, text) && !value_flag(machine, "pending"))
+			return true;
+	return false;
+}
+
+/* Checks that every node that is alive has its certificates, before plain connections end. */
+static int check_enrolled(struct steps *s)
+{
+	const char *name;
+	json_t *unused;
+
+	if (check_nodes(s) != 0 || check_followed(s) != 0)
+		return s->remote->err.code;
+	json_object_foreach (s->workers, name, unused)
+		if (!lists_machine(s, "name", name))
+			return pk_err_set(&s->remote->err, PK_ETIMEDOUT,
+					  "waiting for the worker %s; it needs this version, and "
+					  "paddock node logs shows any other cause",
+					  name);
+	return 0;
+}
+
+static int begin_on(struct steps *s, const char *node)
+{
+	struct remote *r = s->remote;
+	json_auto_t *status = node_status(r, node);
+
+	if (status == NULL)
+		return r->err.code;
+	if (value_is(status, "role", "worker") || !value_is(status, "security.mode", "off"))
+		return 0;
+	json_auto_t *body = secure_folder_convert(r);
+	if (body == NULL)
+		return r->err.code;
+	cli_say("%s: restarting its daemons with certificates", node);
+	json_auto_t *answer = ask(s, node, "/v1/trust/begin", body);
+	return answer != NULL ? await(s, check_nodes) : r->err.code;
+}
+
+static void note_absent(struct steps *s)
+{
+	struct pk_strs seeded = PK_STRS_INIT;
+
+	pk_ignore(secrets_nodes(s->remote, false, &seeded), "this only adds a note");
+	for (size_t i = 0; i < seeded.count; i++)
+		if (!lists_machine(s, "address", seeded.items[i]))
+			cli_note("%s has a seed, but is not running. To join later, it needs a "
+				 "reset "
+				 "and a new seed.",
+				 seeded.items[i]);
+	pk_strs_release(&seeded);
+}
+
+static int check_administrator(struct steps *s)
+{
+	if (check_nodes(s) != 0 || look(s) != 0)
+		return s->remote->err.code;
+	return value_flag(s->roster, "administrator") || !secrets_has(s->remote, SECRETS_PASSWORD)
+		       ? 0
+		       : pk_err_set(&s->remote->err, PK_ETIMEDOUT, "waiting for the user admin");
+}
+
+/* The first look fails at once, unless an earlier run has left a node restarting. */
+static int close_ports(struct steps *s)
+{
+	int rc = secrets_has(s->remote, SECRETS_CLUSTER_ID) ? await(s, check_nodes)
+							    : check_nodes(s);
+
+	for (size_t i = 0; rc == 0 && i < s->nodes.count; i++)
+		rc = begin_on(s, s->nodes.items[i]);
+	if (rc == 0)
+		rc = await(s, check_enrolled);
+	if (rc == 0 && value_is(s->roster, "mode", "accept")) {
+		note_absent(s);
+		rc = step(s, "mode", "all daemons connect to each other with TLS");
+	}
+	if (rc == 0 && value_is(s->roster, "mode", "prefer") &&
+	    (rc = await(s, check_enrolled)) == 0)
+		rc = step(s, "mode", "all daemons require certificates and logins");
+	return rc;
+}
+
+int cmd_security_enable(struct remote *r)
+{
+	struct steps s = { .remote = r, .workers = json_object() };
+	int rc = find_nodes(&s, 0);
+
+	if (rc == 0)
+		rc = close_ports(&s);
+	/* Anybody on the network could read the keys of the open cluster. */
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(rings); i++)
+		if (is_exposed(&s, &rings[i]) || progress_of(&s, &rings[i]) != 0)
+			rc = replace(&s, &rings[i]);
+	if (rc == 0)
+		rc = await(&s, check_administrator);
+	json_auto_t *status = rc == 0 ? node_status(r, s.nodes.items[s.current]) : NULL;
+	if (status != NULL && secrets_has(r, SECRETS_PASSWORD)) {
+		secrets_save_context(r, value_str(status, "security.gateway_port"));
+		cli_say("The first password of the user admin is in %s",
+			secrets_path(secrets_folder(r), SECRETS_PASSWORD).text);
+	}
+	if (rc == 0)
+		cli_say("The cluster is closed: %zu machines require certificates and logins.",
+			value_count(s.roster, "machines"));
+	steps_release(&s);
+	return rc;
+}

@@ -1,0 +1,89 @@
+#include "cli/status/diagnose_io.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+/* A port is asked as the options say, and the other way: with TLS if they say plain, and plain if
+ * they say TLS. */
+struct pair {
+	struct ask as_told, other;
+};
+
+static bool has(const char *text, const char *part)
+{
+	return strstr(text, part) != NULL;
+}
+
+/* Text that no certificate of ours, or no trust in theirs, explains; NULL otherwise. */
+static const char *certificate_fault(const struct cli *c, const char *error)
+{
+	if (has(error, "certificate required") || (has(error, " alert ") && c->set.cert == NULL))
+		return "it wants to see our certificate: give --cert FILE (and --key)";
+	if (has(error, " alert "))
+		return "it does not take our certificate: is it signed by whom the servers trust?";
+	if (has(error, "issuer certificate") || has(error, "self-signed") ||
+	    has(error, "self signed"))
+		return "we do not know who signed its certificate: give --ca FILE";
+	if (has(error, "mismatch"))
+		return "its certificate is for another name: connect to the name in it";
+	return NULL;
+}
+
+static const char *mistake_of(const struct cli *c, struct pair *p)
+{
+	if (p->as_told.answer.len > 0)
+		return NULL;
+	if (!c->set.tls)
+		return p->other.connected || has(p->other.error, " alert ")
+			       ? (c->has_zk_tls ? "that port speaks TLS: add --zk-tls"
+						: "that port speaks TLS: add --tls")
+			       : NULL;
+	if (p->other.answer.len > 0)
+		return c->has_zk_tls ? "that port does not speak TLS: leave --zk-tls out, or give "
+				       "the secure port"
+				     : "that port does not speak TLS: leave --tls out, or give the "
+				       "secure port";
+	return certificate_fault(c, p->as_told.error);
+}
+
+static const char *state_of(struct pair *p)
+{
+	if (!p->as_told.connected)
+		return p->as_told.error;
+	if (has(pk_buf_str(&p->as_told.answer), "not currently serving"))
+		return "it answers, but does not serve: is a majority of the servers up?";
+	return "it takes connections, but no session: is a majority of the servers up?";
+}
+
+void diagnose(const struct cli *c, const struct health *h, struct net_loop *l, struct net_tls *tls,
+	      struct diagnosis *out)
+{
+	struct net_tls_opts any = { .no_verify = true, .no_hostname_check = true };
+	struct net_tls *other = tls == NULL ? net_tls_new(&any, NULL) : NULL;
+	struct pair *pairs = pk_alloc((h->count + 1) * sizeof(*pairs));
+	struct ask *asks = &pairs[0].as_told;
+
+	static_assert(sizeof(struct pair) == 2 * sizeof(struct ask), "pairs are an array of asks");
+	*out = (struct diagnosis){ .mistake = false };
+	for (size_t i = 0; i < 2 * h->count; i++)
+		asks[i] = (struct ask){ .host = h->servers[i / 2].host,
+					.port = h->servers[i / 2].port,
+					.word = "srvr",
+					.tls = i % 2 == 0 ? tls : other };
+	ask_all(l, asks, 2 * h->count, DIAGNOSE_MS);
+	for (size_t i = 0; i < h->count && !out->mistake; i++) {
+		const char *mistake = mistake_of(c, &pairs[i]);
+
+		out->mistake = mistake != NULL;
+		if (mistake != NULL || i == 0)
+			snprintf(out->text, sizeof(out->text), "%s:%u: %s", h->servers[i].host,
+				 h->servers[i].port,
+				 mistake != NULL ? mistake : state_of(&pairs[i]));
+	}
+	for (size_t i = 0; i < 2 * h->count; i++)
+		pk_buf_release(&asks[i].answer);
+	free(pairs);
+	net_tls_free(other);
+}

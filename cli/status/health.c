@@ -1,0 +1,338 @@
+#include "cli/status/health.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "net/addr.h"
+
+#define PORT_DEFAULT 2181
+
+/* The value behind `key` at the start of a line; false when there is none. */
+static bool value_of(const char *text, const char *key, char *out, size_t room)
+{
+	size_t len = strlen(key);
+
+	for (const char *at = text; at != NULL && *at != '\0';
+	     at = strchr(at, '\n'), at = at != NULL ? at + 1 : NULL) {
+		if (strncmp(at, key, len) != 0)
+			continue;
+		at += len;
+		snprintf(out, room, "%.*s", (int)strcspn(at, "\n"), at);
+		return true;
+	}
+	return false;
+}
+
+static int64_t number_of(const char *text, const char *key)
+{
+	char value[64];
+	int64_t v;
+
+	return value_of(text, key, value, sizeof(value)) && sscanf(value, "%" SCNd64, &v) == 1 ? v
+											       : -1;
+}
+
+void health_read_srvr(struct server_health *s, const char *text)
+{
+	char value[96];
+
+	if (value_of(text, "Zookeeper version: ", value, sizeof(value))) {
+		value[strcspn(value, ",")] = '\0';
+		snprintf(s->version, sizeof(s->version), "%s", value);
+	}
+	if (value_of(text, "Zxid: ", value, sizeof(value)))
+		pk_ignore(sscanf(value, "%" SCNx64, (uint64_t *)&s->zxid), "0 otherwise");
+	if (value_of(text, "Mode: ", value, sizeof(value)))
+		snprintf(s->mode, sizeof(s->mode), "%.23s", value);
+	s->serving = s->mode[0] != '\0' && strcmp(s->mode, "read-only") != 0;
+	s->znodes = number_of(text, "Node count: ");
+	s->connections = number_of(text, "Connections: ");
+	s->outstanding = number_of(text, "Outstanding: ");
+	if (s->mode[0] == '\0')
+		snprintf(s->error, sizeof(s->error), "%.*s", (int)strcspn(text, "\n"), text);
+}
+
+void health_read_mntr(struct server_health *s, const char *text)
+{
+	char value[64];
+
+	s->ephemerals = number_of(text, "zk_ephemerals_count\t");
+	s->watches = number_of(text, "zk_watch_count\t");
+	s->data_bytes = number_of(text, "zk_approximate_data_size\t");
+	s->uptime_ms = number_of(text, "zk_uptime\t");
+	s->fds = number_of(text, "zk_open_file_descriptor_count\t");
+	s->sessions = number_of(text, "zk_global_sessions\t");
+	s->followers_synced = number_of(text, "zk_synced_followers\t");
+	s->by_address = number_of(text, "zk_paddock_peers_by_address\t");
+	int64_t voters = number_of(text, "zk_quorum_size\t");
+	s->voters = voters > 0 ? voters : s->voters;
+	s->writes_refused = number_of(text, "zk_paddock_writes_refused\t");
+	s->room_bytes = number_of(text, "zk_paddock_room_bytes\t");
+	s->latency_avg_ms = -1;
+	if (value_of(text, "zk_avg_latency\t", value, sizeof(value)))
+		s->latency_avg_ms = strtod(value, NULL);
+}
+
+/* Its number, and who the members are: lines as /zookeeper/config has them. */
+void health_read_conf(struct health *h, struct server_health *s, const char *text)
+{
+	const char *first = strstr(text, "\nserver.");
+
+	s->id = number_of(text, "serverId=");
+	if (first != NULL && h->members.count == 0)
+		pk_ignore(server_set_parse(&h->members, pk_bytes_str(first + 1), NULL),
+			  "then nobody told");
+}
+
+/* Servers begin the ids of their sessions with the low byte of their number.
+ * Source: Apache ZooKeeper 3.8.0, SessionTrackerImpl.initializeNextSessionId. */
+void health_read_session(const struct health *h, struct server_health *s, int64_t session_id)
+{
+	int64_t number = -1;
+	size_t fit = 0;
+
+	for (size_t i = 0; i < h->members.count; i++) {
+		int64_t one = server_number(h->members.all[i].id);
+
+		if ((one & 0xff) == (int64_t)((uint64_t)session_id >> 56)) {
+			number = one;
+			fit++;
+		}
+	}
+	if (s->id < 0 && session_id != 0 && fit == 1)
+		s->id = number;
+}
+
+static bool is_member(const struct health *h, int64_t number)
+{
+	return number >= 0 &&
+	       server_set_find(&h->members, (int64_t)pk_server_id((uint64_t)number)) != NULL;
+}
+
+void health_merge(struct health *h)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < h->count; i++) {
+		const struct server_health *s = &h->servers[i];
+		bool twin = false;
+
+		for (size_t j = 0; j < kept && is_member(h, s->id); j++)
+			twin = twin || h->servers[j].id == s->id;
+		if (!twin)
+			h->servers[kept++] = *s;
+	}
+	h->count = kept;
+}
+
+/* ---- the verdict ---- */
+
+struct tally {
+	size_t serving, voters, behind, absent, silent;
+	size_t all, unplaced; /* members, those that we do not see among them */
+	bool followed;        /* a server follows somebody */
+	const char *reason;   /* of the first that does not serve */
+};
+
+static void find_leader(struct health *h)
+{
+	h->leader = -1;
+	for (size_t i = 0; i < h->count; i++) {
+		const struct server_health *s = &h->servers[i];
+		bool leads = strcmp(s->mode, "leader") == 0 || strcmp(s->mode, "standalone") == 0;
+
+		/* after an election the old leader may not know it yet: the higher epoch leads */
+		if (leads && (h->leader < 0 || s->zxid > h->servers[h->leader].zxid))
+			h->leader = (int)i;
+	}
+}
+
+static void set_lag(struct health *h)
+{
+	for (size_t i = 0; i < h->count; i++) {
+		struct server_health *s = &h->servers[i];
+
+		s->lag = -1;
+		if (h->leader < 0 || !s->serving)
+			continue;
+		int64_t lead = h->servers[h->leader].zxid;
+		/* the words were not said at one moment: a follower may seem ahead */
+		if (lead >> 32 == s->zxid >> 32)
+			s->lag = lead > s->zxid ? lead - s->zxid : 0;
+	}
+}
+
+static struct tally count(const struct health *h)
+{
+	struct tally t = { .voters = server_set_voters(&h->members) };
+	size_t seen = 0, told = 0;
+
+	for (size_t i = 0; i < h->count; i++) {
+		const struct server_health *s = &h->servers[i];
+
+		t.serving += s->serving;
+		seen += strcmp(s->mode, "observer") != 0;
+		told = (size_t)s->voters > told ? (size_t)s->voters : told;
+		t.behind += s->lag > HEALTH_LAG_MAX;
+		t.followed = t.followed || (s->serving && (int)i != h->leader);
+		t.absent += !s->serving && !s->found;
+		t.silent += !s->serving && s->found;
+		if (!s->serving && t.reason == NULL)
+			t.reason = s->error;
+	}
+	if (t.voters == 0)
+		t.voters = told > seen ? told : seen;
+	t.unplaced = h->members.count == 0 && told > h->count ? told - h->count : h->unplaced;
+	t.all = h->members.count > told ? h->members.count : told;
+	t.all = h->count > t.all ? h->count : t.all;
+	return t;
+}
+
+bool health_sees_majority(const struct health *h)
+{
+	size_t serving = 0;
+
+	for (size_t i = 0; i < h->count; i++)
+		serving += h->servers[i].serving && strcmp(h->servers[i].mode, "observer") != 0;
+	return serving > count(h).voters / 2;
+}
+
+void health_set_alone(struct server_health *s)
+{
+	s->serving = false;
+	s->mode[0] = '\0';
+	snprintf(s->error, sizeof(s->error),
+		 "it takes connections, but no session: is a majority of the servers up?");
+}
+
+/* Returns how many voters are in step according to the leader, or -1 if no leader says. A server
+ * that only others named, and that does not answer us, may still be well. */
+static int64_t voters_in_step(const struct health *h)
+{
+	int64_t followers = h->leader >= 0 ? h->servers[h->leader].followers_synced : -1;
+
+	return followers >= 0 ? followers + 1 : -1;
+}
+
+/* Returns the server whose disk keeps the cluster from writing, or NULL if it writes. The leader
+ * refuses for all, though its own disk may have room: the one with least room is full. */
+static const struct server_health *full_server(const struct health *h)
+{
+	const struct server_health *full = h->leader >= 0 ? &h->servers[h->leader] : NULL;
+
+	if (full == NULL || full->writes_refused != 1)
+		return NULL;
+	for (size_t i = 0; i < h->count; i++) {
+		const struct server_health *s = &h->servers[i];
+
+		if (s->serving && s->room_bytes >= 0 && s->room_bytes < full->room_bytes)
+			full = s;
+	}
+	return full;
+}
+
+/* Servers that serve nobody do not say how many they are. */
+static void why_down(struct health *h, const struct tally *t)
+{
+	const char *reason = t->reason != NULL ? t->reason : "";
+	const char *semicolon = t->reason != NULL ? "; " : "";
+	bool told = h->members.count > 0 || t->all > h->count;
+
+	if (h->serving == 0 && h->named && !told)
+		snprintf(h->why, sizeof(h->why),
+			 "nobody leads: no server that was asked serves%s%s", semicolon, reason);
+	else
+		snprintf(h->why, sizeof(h->why), "nobody leads: %zu of %zu servers answer%s%s",
+			 h->serving, t->all, semicolon, reason);
+}
+
+/* Only mntr tells of a full disk, and a server refuses that word unless its whitelist has it. */
+static void why_ok(struct health *h, const struct tally *t)
+{
+	const char *caveat = h->leader >= 0 && h->servers[h->leader].watches < 0
+				     ? "; disk space is not checked, because mntr got no answer: "
+				       "see 4lw.commands.whitelist"
+				     : "";
+
+	if (t->all == 1)
+		snprintf(h->why, sizeof(h->why), "the only server serves%s", caveat);
+	else
+		snprintf(h->why, sizeof(h->why), "all %zu serve; %zu may fail%s", t->all,
+			 t->voters > 0 ? (t->voters - 1) / 2 : 0, caveat);
+}
+
+void health_judge(struct health *h)
+{
+	find_leader(h);
+	set_lag(h);
+	struct tally t = count(h);
+	h->serving = t.serving;
+	int64_t in_step = voters_in_step(h);
+	const struct server_health *full = full_server(h);
+	bool vouched = in_step >= (int64_t)t.voters;
+	bool unseen = (t.silent > 0 || t.unplaced > 0) && !vouched;
+	/* who follows has a leader: it may be one that does not answer us */
+	bool led = h->leader >= 0 || (t.followed && (unseen || t.absent > 0));
+
+	h->verdict = HEALTH_DEGRADED;
+	if (!led) {
+		h->verdict = HEALTH_DOWN;
+		why_down(h, &t);
+	} else if (full != NULL) {
+		snprintf(h->why, sizeof(h->why),
+			 "it refuses creates and sets: the disk of %.100s:%u is nearly full: make "
+			 "room there, or delete nodes",
+			 full->host, full->port);
+	} else if (unseen && in_step >= 0) {
+		snprintf(h->why, sizeof(h->why),
+			 "it serves, with %" PRId64 " of %zu voters, says the leader", in_step,
+			 t.voters);
+	} else if (t.absent > 0 || (unseen && t.silent > 0)) {
+		snprintf(h->why, sizeof(h->why), "it serves, with %zu of %zu servers", h->serving,
+			 t.all);
+	} else if (t.behind > 0) {
+		snprintf(h->why, sizeof(h->why), "it serves, with %zu far behind", t.behind);
+	} else if (unseen) {
+		h->verdict = HEALTH_OK;
+		snprintf(h->why, sizeof(h->why),
+			 "it serves; of %zu servers %zu did not say where clients find them: name "
+			 "them with --server",
+			 t.all, t.unplaced);
+	} else {
+		h->verdict = HEALTH_OK;
+		why_ok(h, &t);
+	}
+}
+
+int health_parse_servers(struct health *h, const char *text, struct pk_err *err)
+{
+	size_t len = strcspn(text, "/"); /* a path behind the servers is not of interest */
+	int rc = 0;
+
+	h->count = 0;
+	h->named = true;
+	for (const char *at = text; rc == 0 && at < text + len;) {
+		size_t n = strcspn(at, ",/");
+		char *one = pk_strndup(at, n);
+
+		if (h->count == HEALTH_SERVERS_MAX)
+			rc = pk_err_set(err, PK_EINVAL, "more than %d servers", HEALTH_SERVERS_MAX);
+		else
+			rc = net_host_port_parse(one, PORT_DEFAULT, h->servers[h->count].host,
+						 HEALTH_HOST_BYTES, &h->servers[h->count].port,
+						 err);
+		free(one);
+		h->count++;
+		at += n;
+		at += *at == ',';
+	}
+	if (rc == 0 && h->count == 0)
+		rc = pk_err_set(err, PK_EINVAL, "no server in \"%s\"", text);
+	return rc;
+}
+
+void health_release(struct health *h)
+{
+	server_set_release(&h->members);
+}

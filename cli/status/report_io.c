@@ -1,0 +1,107 @@
+#include "cli/status/report_io.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/gateway_io.h"
+#include "cli/table.h"
+
+int report_fetch(struct remote *r, json_t **report)
+{
+	int rc = remote_gateway(r, &(struct request){ .target = "/paddock/v1/daemons" }, report);
+
+	if (rc == 0 && !json_is_array(value_at(*report, "daemons")))
+		return pk_err_set(&r->err, PK_EPROTO, "the gateway's answer lists no daemons");
+	return rc;
+}
+
+static uint16_t first_port(const json_t *daemon)
+{
+	return (uint16_t)value_int(json_array_get(value_at(daemon, "ports"), 0), "port");
+}
+
+void report_store_health(const json_t *report, struct health *h)
+{
+	DOC_EACH (d, value_at(report, "daemons")) {
+		if (!value_is(d.at, "kind", "store") || h->count == HEALTH_SERVERS_MAX)
+			continue;
+		struct server_health *s = &h->servers[h->count++];
+		const char *problem = json_string_value(
+			json_array_get(value_at(d.at, "problems"), 0));
+
+		snprintf(s->host, sizeof(s->host), "%s", doc_text(d.at, "host"));
+		s->port = first_port(d.at);
+		s->answers = *doc_text(d.at, "srvr") != '\0';
+		health_read_srvr(s, doc_text(d.at, "srvr"));
+		health_read_mntr(s, doc_text(d.at, "mntr"));
+		if (!s->serving && problem != NULL)
+			snprintf(s->error, sizeof(s->error), "%s", problem);
+	}
+	health_judge(h);
+}
+
+static const char *kind_of(const json_t *daemon)
+{
+	return value_is(daemon, "kind", "scheduler") ? "marathon" : doc_text(daemon, "kind");
+}
+
+/* Returns the word that a local cluster has for that state. */
+static const char *state_of(const json_t *daemon)
+{
+	if (!value_is(daemon, "state", "ok"))
+		return value_is(daemon, "state", "missing") ? "down" : doc_text(daemon, "state");
+	if (value_is(daemon, "role", "standby"))
+		return "standby";
+	if (value_is(daemon, "kind", "master"))
+		return "leading";
+	return value_is(daemon, "kind", "agent") ? "registered" : "serving";
+}
+
+json_t *report_daemons(const json_t *report)
+{
+	json_auto_t *counts = json_object();
+	json_t *list = json_array();
+
+	DOC_EACH (d, value_at(report, "daemons")) {
+		json_int_t id = json_integer_value(json_object_get(counts, kind_of(d.at))) + 1;
+
+		if (value_is(d.at, "kind", "store"))
+			continue;
+		json_object_set_new(counts, kind_of(d.at), json_integer(id));
+		json_array_append_new(
+			list,
+			json_pack("{s:s, s:I, s:s, s:n, s:s, s:i, s:s, s:s, s:O?}", "kind",
+				  kind_of(d.at), "id", id, "state", state_of(d.at), "pid", "host",
+				  doc_text(d.at, "host"), "port", first_port(d.at), "node",
+				  doc_text(d.at, "node"), "version", doc_text(d.at, "version"),
+				  "problems", value_at(d.at, "problems")));
+	}
+	return list;
+}
+
+void report_print(const json_t *report)
+{
+	struct table t = table_new("daemon node address is version");
+	json_auto_t *daemons = report_daemons(report);
+
+	DOC_EACH (d, daemons) {
+		const char *host = doc_text(d.at, "host");
+
+		table_text(&t, doc_text(d.at, "kind"));
+		table_text(&t, doc_text(d.at, "node"));
+		if (value_int(d.at, "port") == 0)
+			table_text(&t, host);
+		else
+			table_cell(&t, strchr(host, ':') != NULL ? "[%s]:%.0f" : "%s:%.0f", host,
+				   value_real(d.at, "port"));
+		table_text(&t, doc_text(d.at, "state"));
+		table_text(&t, doc_text(d.at, "version"));
+	}
+	putchar('\n');
+	table_print(&t, "no other daemon is known");
+	if (value_count(report, "problems") > 0)
+		cli_say("%s", "");
+	DOC_EACH (problem, value_at(report, "problems"))
+		cli_say("problem: %s",
+			json_is_string(problem.at) ? json_string_value(problem.at) : "");
+}

@@ -1,0 +1,332 @@
+/*
+ * paddock status.
+ */
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+
+#include "cli/gateway_io.h"
+#include "cli/local/cluster_meet_io.h"
+#include "cli/local/cluster_secure_io.h"
+#include "cli/local/daemons_io.h"
+#include "cli/place_io.h"
+#include "cli/status/diagnose_io.h"
+#include "cli/status/report_io.h"
+#include "cli/status/troubles_io.h"
+#include "cli/tls_io.h"
+
+#define QUICK_MS 1000 /* a server that is well has answered by then */
+#define ASK_MS   3000
+
+static const char *const verdict_names[] = {
+	[HEALTH_OK] = "ok",
+	[HEALTH_DEGRADED] = "degraded",
+	[HEALTH_DOWN] = "down",
+};
+
+static const int exits[] = { CLI_OK, CLI_FAILED, CLI_NO_ANSWER }; /* by verdict */
+
+static void set_number(json_t *o, const char *key, int64_t v)
+{
+	json_object_set_new(o, key, v >= 0 ? json_integer(v) : json_null());
+}
+
+static void status_json(const struct health *h, const struct cluster *c, json_t *daemons,
+			json_t *problems, const json_t *troubles)
+{
+	json_t *list = json_array();
+	char zxid[32];
+
+	for (size_t i = 0; i < h->count; i++) {
+		const struct server_health *s = &h->servers[i];
+		json_t *o = json_object();
+
+		if (c != NULL) {
+			json_object_set_new(o, "id", json_integer(c->servers[i].id));
+			json_object_set_new(o, "pid",
+					    proc_alive(&c->servers[i].proc)
+						    ? json_integer(c->servers[i].proc.pid)
+						    : json_null());
+			json_object_set_new(o, "admin_port",
+					    json_integer(c->servers[i].ports[CLUSTER_ADMIN_PORT]));
+			json_object_set_new(
+				o, "metrics_port",
+				json_integer(c->servers[i].ports[CLUSTER_METRICS_PORT]));
+		}
+		json_object_set_new(o, "host", json_string(s->host));
+		json_object_set_new(o, "port", json_integer(s->port));
+		json_object_set_new(o, "answers", json_boolean(s->answers));
+		json_object_set_new(o, "serving", json_boolean(s->serving));
+		json_object_set_new(o, "mode",
+				    s->mode[0] != '\0' ? json_string(s->mode) : json_null());
+		json_object_set_new(o, "version",
+				    s->version[0] != '\0' ? json_string(s->version) : json_null());
+		snprintf(zxid, sizeof(zxid), "0x%" PRIx64, (uint64_t)s->zxid);
+		json_object_set_new(o, "zxid", s->serving ? json_string(zxid) : json_null());
+		set_number(o, "lag", s->lag);
+		set_number(o, "sessions", s->sessions);
+		set_number(o, "connections", s->connections);
+		set_number(o, "znodes", s->znodes);
+		set_number(o, "ephemerals", s->ephemerals);
+		set_number(o, "watches", s->watches);
+		set_number(o, "data_bytes", s->data_bytes);
+		set_number(o, "outstanding", s->outstanding);
+		set_number(o, "open_files", s->fds);
+		set_number(o, "uptime_ms", s->uptime_ms);
+		set_number(o, "peers_by_address", s->by_address);
+		json_object_set_new(o, "latency_avg_ms",
+				    s->latency_avg_ms >= 0 ? json_real(s->latency_avg_ms)
+							   : json_null());
+		json_object_set_new(o, "error",
+				    s->error[0] != '\0' ? json_string(s->error) : json_null());
+		json_array_append_new(list, o);
+	}
+	json_t *root = json_pack("{s:s, s:s, s:o, s:o}", "health", verdict_names[h->verdict],
+				 "summary", h->why, "leader",
+				 h->leader >= 0 && c != NULL
+					 ? json_integer(c->servers[h->leader].id)
+				 : h->leader >= 0 ? json_integer(h->leader)
+						  : json_null(),
+				 "servers", list);
+	PK_ASSERT(root != NULL);
+	if (daemons != NULL)
+		json_object_set(root, "daemons", daemons);
+	if (problems != NULL)
+		json_object_set(root, "problems", problems);
+	if (troubles != NULL)
+		json_object_set(root, "troubles", value_at(troubles, "troubles"));
+	pk_ignore(json_dumpf(root, stdout, JSON_INDENT(2)), "main looks at stdout");
+	putchar('\n');
+	json_decref(root);
+}
+
+static void cell(int64_t v, int width)
+{
+	if (v >= 0)
+		printf(" %*" PRId64, width, v);
+	else
+		printf(" %*s", width, "-");
+}
+
+static void status_table(const struct cli *cli, const struct health *h, const struct cluster *c)
+{
+	static const enum cli_colour colours[] = { CLI_GREEN, CLI_YELLOW, CLI_RED };
+	const char *plain = cli_colour(cli, CLI_PLAIN);
+	bool by_address = false;
+
+	printf("%s%-6s%s %s\n\n", cli_colour(cli, colours[h->verdict]), verdict_names[h->verdict],
+	       plain, h->why);
+	printf("%s%-3s %-21s %-11s %-14s %8s %8s %8s %7s %8s%s\n", cli_colour(cli, CLI_DIM),
+	       c != NULL ? "id" : "#", "server", "is", "zxid", "lag", "sessions", "znodes",
+	       "watches", "pid", plain);
+	for (size_t i = 0; i < h->count; i++) {
+		const struct server_health *s = &h->servers[i];
+		char where[HEALTH_HOST_BYTES + 16], zxid[32];
+		enum cli_colour colour = !s->serving           ? CLI_RED
+					 : (int)i == h->leader ? CLI_GREEN
+							       : CLI_PLAIN;
+		int pid = c != NULL && proc_alive(&c->servers[i].proc) ? c->servers[i].proc.pid
+								       : -1;
+
+		snprintf(where, sizeof(where), strchr(s->host, ':') != NULL ? "[%s]:%u" : "%s:%u",
+			 s->host, s->port);
+		snprintf(zxid, sizeof(zxid), "0x%" PRIx64, (uint64_t)s->zxid);
+		printf("%-3d %-21s %s%-11s%s %-14s", c != NULL ? c->servers[i].id : (int)i + 1,
+		       where, cli_colour(cli, colour),
+		       s->serving   ? s->mode
+		       : s->answers ? "not serving"
+		       : pid > 0    ? "silent"
+				    : "down",
+		       plain, s->serving ? zxid : "-");
+		cell(s->lag, 8);
+		cell(s->sessions, 8);
+		cell(s->znodes, 8);
+		cell(s->watches, 7);
+		cell(pid, 8);
+		putchar('\n');
+		if (!s->serving && s->error[0] != '\0')
+			printf("    %s%s%s\n", cli_colour(cli, CLI_DIM), s->error, plain);
+		by_address = by_address || s->by_address == 1;
+	}
+	if (by_address)
+		puts("\nservers know each other by their addresses alone: "
+		     "paddock.peerTrust=addresses");
+}
+
+/* Nothing was named and there is no cluster: is there a server where they usually are? */
+static int no_cluster(const struct cli *cli, const struct place *p)
+{
+	return cli_fail(
+		cli, CLI_NO_CLUSTER,
+		"there is no cluster in %s, and nobody answers at " PLACE_LOOPBACK
+		": start one with %s, log in with paddock login URL, or name servers with --server",
+		p->cluster.dir != NULL ? p->cluster.dir : "a folder of yours", p->up);
+}
+
+/* Servers that were named, and those that they name. */
+static void look_at_named(const struct cli *cli, struct health *h, struct net_loop *l,
+			  struct net_tls *tls, int64_t timeout_ms)
+{
+	struct diagnosis d = { .mistake = false };
+
+	health_ask(h, l, tls, timeout_ms < QUICK_MS ? timeout_ms : QUICK_MS);
+	if (h->serving == 0)
+		diagnose(cli, h, l, tls, &d);
+	if (d.mistake) {
+		snprintf(h->why, sizeof(h->why), "%.255s", d.text);
+		return;
+	}
+	if (h->serving == 0 && timeout_ms > QUICK_MS)
+		health_ask(h, l, tls, timeout_ms);
+	health_ask_others(h, l, tls, timeout_ms);
+}
+
+static int show(const struct cli *cli, struct place *p, struct health *h, struct net_loop *l,
+		struct net_tls *tls)
+{
+	const struct cluster *c = p->kind == PLACE_CLUSTER ? &p->cluster : NULL;
+	int64_t timeout_ms = cli->set.timeout_ms < ASK_MS ? cli->set.timeout_ms : ASK_MS;
+
+	if (c != NULL)
+		health_ask(h, l, tls, timeout_ms);
+	else
+		look_at_named(cli, h, l, tls, timeout_ms);
+	health_ask_alone(h, l, tls, timeout_ms);
+	if (p->kind == PLACE_LAST_HOPE && !h->servers[0].answers)
+		return no_cluster(cli, p);
+
+	struct remote r = remote_on(cli, l);
+	bool well = true;
+	json_t *daemons = c != NULL && c->daemon_count > 0 ? daemons_status(&r, c, &well) : NULL;
+	json_auto_t *troubles = daemons != NULL ? troubles_of_local(&r, c, h, daemons) : NULL;
+
+	if (cli->set.json)
+		status_json(h, c, daemons, NULL, troubles);
+	else
+		status_table(cli, h, c);
+	if (!cli->set.json && daemons != NULL) {
+		daemons_status_print(daemons);
+		troubles_print(cli, troubles);
+	}
+	json_decref(daemons);
+	remote_release(&r);
+	return h->verdict == HEALTH_OK && !well ? CLI_FAILED : exits[h->verdict];
+}
+
+/* ---- through a gateway ---- */
+
+static int show_report(struct remote *r, const json_t *report)
+{
+	struct health h = { 0 };
+	json_auto_t *daemons = report_daemons(report);
+	json_auto_t *troubles = troubles_from_gateway(r);
+	size_t problems = value_count(report, "problems");
+
+	report_store_health(report, &h);
+	if (r->cli->set.json)
+		status_json(&h, NULL, daemons, value_at(report, "problems"), troubles);
+	if (h.verdict == HEALTH_OK && problems > 0) {
+		h.verdict = HEALTH_DEGRADED;
+		snprintf(h.why, sizeof(h.why), "the store serves, but see the %s below",
+			 problems > 1 ? "problems" : "problem");
+	}
+	if (!r->cli->set.json) {
+		status_table(r->cli, &h, NULL);
+		report_print(report);
+		troubles_print(r->cli, troubles);
+	}
+	health_release(&h);
+	return exits[h.verdict];
+}
+
+/* A user with a role for some groups sees their troubles, but gets no verdict on the cluster. */
+static int show_own_troubles(struct remote *r)
+{
+	struct pk_err refusal = r->err;
+	json_auto_t *troubles = troubles_from_gateway(r);
+
+	if (r->status != 200) {
+		r->err = refusal;
+		return PK_EAUTH;
+	}
+	if (r->cli->set.json)
+		doc_print_line(json_pack("{s:O*}", "troubles", value_at(troubles, "troubles")));
+	else if (value_int(troubles, "count") + (int64_t)value_count(troubles, "pending") == 0)
+		cli_say("nothing in your groups needs a look");
+	else
+		troubles_print(r->cli, troubles);
+	return pk_err_set(&r->err, PK_EAUTH, "the cluster's daemons are not shown: %s",
+			  refusal.text);
+}
+
+/* Returns whether nothing names the store's servers, and there is no local cluster. */
+static bool names_nothing(const struct cli *cli)
+{
+	struct place p = PLACE_INIT;
+	struct pk_err err = PK_ERR_INIT;
+	bool nothing = place_find(&p, cli->set.server, cli->set.dir, &err) == 0 &&
+		       p.kind == PLACE_LAST_HOPE;
+
+	place_release(&p);
+	return nothing;
+}
+
+#define NO_GATEWAY 100 /* not an exit status: the command means the store's servers */
+
+static int status_by_gateway(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	bool has_flag = set->context != NULL || set->gateway != NULL;
+	json_auto_t *report = NULL;
+
+	if (set->server != NULL || (!has_flag && cli_variable("PADDOCK_SERVER") != NULL))
+		return NO_GATEWAY;
+	int rc = gateway_use_named(r);
+	if (rc == 0 && names_nothing(r->cli))
+		rc = gateway_use_saved(r);
+	if (rc <= 0)
+		return rc < 0 ? rc : NO_GATEWAY;
+	rc = report_fetch(r, &report);
+	if (rc == PK_EAUTH && r->status == 403)
+		return show_own_troubles(r);
+	return rc == 0 ? show_report(r, report) : rc;
+}
+
+/* ---- the command ---- */
+
+static int status_by_servers(const struct cli *cli)
+{
+	struct place p = PLACE_INIT;
+	struct health h = { 0 };
+	struct pk_err err = PK_ERR_INIT;
+	struct net_loop *l = net_loop_new(&err);
+	struct net_tls *tls = NULL;
+	int rc = l != NULL ? place_find(&p, cli->set.server, cli->set.dir, &err) : err.code;
+	int failed = rc == PK_ENOENT ? CLI_NO_CLUSTER : CLI_FAILED;
+
+	if (rc == 0 && p.kind == PLACE_CLUSTER) {
+		pk_ignore(cluster_meet(&p.cluster, l), "the servers say it");
+		cluster_health_targets(&p.cluster, &h);
+	} else if (rc == 0) {
+		rc = health_parse_servers(&h, p.servers, &err);
+	}
+	if (rc == 0)
+		rc = cli_tls(cli, &tls, &err);
+	if (rc == 0 && tls == NULL && p.kind == PLACE_CLUSTER)
+		tls = cluster_admin_tls(&p.cluster);
+	int status = rc == 0 ? show(cli, &p, &h, l, tls)
+			     : cli_fail(cli, rc == PK_EINVAL ? CLI_USAGE : failed, "%s", err.text);
+	health_release(&h);
+	place_release(&p);
+	net_tls_free(tls);
+	if (l != NULL)
+		net_loop_free(l);
+	return status;
+}
+
+int cmd_status(const struct cli *cli)
+{
+	int status = remote_run(cli, status_by_gateway);
+
+	return status != NO_GATEWAY ? status : status_by_servers(cli);
+}

@@ -1,0 +1,159 @@
+#include "cli/status/troubles_io.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "cli/gateway_io.h"
+#include "cli/table.h"
+#include "survey/census.h"
+#include "survey/troubles.h"
+
+#define GATEWAY_MS 25000 /* the gateway waits up to 20 s for its daemons */
+#define DAEMON_MS  5000
+
+static const struct request fresh_list = { .target = "/paddock/v1/troubles?fresh=true",
+					   .timeout_ms = GATEWAY_MS };
+
+json_t *troubles_from_gateway(struct remote *r)
+{
+	struct trouble_report reports[TROUBLE_SOURCES] = { 0 };
+	json_t *list = NULL;
+
+	if (remote_gateway(r, &fresh_list, &list) == 0 || r->status == 404)
+		return list;
+	reports[TROUBLES_OF_DAEMONS].failure = r->err.text;
+	return troubles_merge(reports, NULL);
+}
+
+/* ---- a local cluster ------------------------------------------------------------------------- */
+
+static const json_t *find_daemon(const json_t *daemons, const char *kind, const char *state)
+{
+	DOC_EACH (d, daemons)
+		if (value_is(d.at, "kind", kind) && value_is(d.at, "state", state))
+			return d.at;
+	return NULL;
+}
+
+/* Returns whether the daemon should run, and does not answer. */
+static bool is_missing(const struct cluster *c, size_t index, const json_t *daemon)
+{
+	return c->servers[c->count + index].proc.pid != 0 &&
+	       (value_is(daemon, "state", "down") || value_is(daemon, "state", "silent"));
+}
+
+static json_t *census_of(const struct cluster *c, const struct health *store, const json_t *daemons)
+{
+	json_t *census = census_new();
+	const json_t *row;
+	size_t i;
+
+	for (i = 0; i < store->count; i++) {
+		const struct server_health *s = &store->servers[i];
+		json_t *daemon = census_daemon(census, "store", s->host, s->port);
+
+		if (s->serving)
+			continue;
+		json_object_set_new(daemon, "state", json_string("silent"));
+		census_problem(daemon, s->answers ? "does not serve." : "does not answer.");
+	}
+	json_array_foreach (daemons, i, row) {
+		const char *kind = value_is(row, "kind", "marathon") ? "scheduler"
+								     : value_str(row, "kind");
+		uint16_t port = (uint16_t)value_int(row, "port");
+
+		if (value_is(row, "kind", "master") && value_is(row, "state", "leading"))
+			census_add_candidate(census, kind, value_str(row, "host"), port);
+		if (!is_missing(c, i, row))
+			continue;
+		json_t *daemon = census_daemon(census, kind, value_str(row, "host"), port);
+		json_object_set_new(daemon, "state", json_string("silent"));
+		census_problem(daemon, "is %s. paddock logs %s.%d shows why.",
+			       value_str(row, "state"), value_str(row, "kind"),
+			       (int)value_int(row, "id"));
+	}
+	census_conclude(census);
+	return census;
+}
+
+/* The report borrows *document and *failure, which are owned. */
+static struct trouble_report ask(struct remote *r, int64_t port, enum trouble_source source,
+				 json_t **document, char **failure)
+{
+	const struct request q = { .target = troubles_target(source), .timeout_ms = DAEMON_MS };
+	struct peer peer = remote_local_peer(r, (uint16_t)port);
+
+	if (port != 0 && remote_ask(r, &peer, &q, document) != 0)
+		*failure = pk_strdup(r->err.text);
+	return (struct trouble_report){ *document, *failure, false };
+}
+
+static json_t *merge_here(struct remote *r, const struct cluster *c, const struct health *store,
+			  const json_t *daemons)
+{
+	const json_t *scheduler = find_daemon(daemons, "marathon", "serving");
+	const int64_t ports[TROUBLE_SOURCES] = {
+		[TROUBLES_OF_MASTER] = value_int(find_daemon(daemons, "master", "leading"), "port"),
+		[TROUBLES_OF_SERVICES] = value_int(scheduler, "port"),
+		[TROUBLES_OF_JOBS] = value_int(scheduler, "jobs_port"),
+		[TROUBLES_OF_MAP] = value_int(find_daemon(daemons, "scope", "serving"), "port"),
+	};
+	json_t *documents[TROUBLE_SOURCES] = { [TROUBLES_OF_DAEMONS] = census_of(c, store,
+										 daemons) };
+	struct trouble_report reports[TROUBLE_SOURCES];
+	char *failures[TROUBLE_SOURCES] = { 0 };
+
+	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++)
+		reports[s] = ask(r, ports[s], s, &documents[s], &failures[s]);
+	json_t *list = troubles_merge(reports, NULL);
+
+	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++) {
+		json_decref(documents[s]);
+		free(failures[s]);
+	}
+	return list;
+}
+
+json_t *troubles_of_local(struct remote *r, const struct cluster *c, const struct health *store,
+			  const json_t *daemons)
+{
+	const json_t *gateway = find_daemon(daemons, "gateway", "serving");
+	struct peer peer = remote_local_peer(r, (uint16_t)value_int(gateway, "port"));
+	json_t *list = NULL;
+
+	/* The gateway would wait for a store that is down, and for a daemon that hangs. */
+	if (gateway != NULL && store->verdict != HEALTH_DOWN &&
+	    doc_find(daemons, "state", "silent") == NULL &&
+	    remote_ask(r, &peer, &fresh_list, &list) == 0)
+		return list;
+	return merge_here(r, c, store, daemons);
+}
+
+/* ---- printing -------------------------------------------------------------------------------- */
+
+void troubles_print(const struct cli *cli, const json_t *list)
+{
+	int64_t count = value_int(list, "count");
+	int64_t unlisted = count - (int64_t)value_count(list, "troubles");
+
+	if (count == 0 && value_count(list, "pending") == 0)
+		return;
+	struct table t = table_new("is kind name why");
+
+	DOC_EACH (each, value_at(list, "troubles")) {
+		bool is_bad = value_is(each.at, "state", "bad");
+
+		table_text(&t, value_text_or(each.at, "word", is_bad ? "failed" : "warning"));
+		table_text(&t, doc_text(each.at, "kind"));
+		table_text(&t, doc_text(each.at, "name"));
+		table_text(&t, doc_text(each.at, "text"));
+	}
+	printf("\n%s%lld thing%s a look, the worst first:%s\n", cli_colour(cli, CLI_BOLD),
+	       (long long)count, count == 1 ? " needs" : "s need", cli_colour(cli, CLI_PLAIN));
+	table_print(&t, "");
+	if (unlisted > 0)
+		printf("and %lld more\n", (long long)unlisted);
+	DOC_EACH (source, value_at(list, "pending"))
+		cli_say("the list may lack troubles of the %s, which did not answer in time",
+			json_is_string(source.at) ? json_string_value(source.at) : "");
+}

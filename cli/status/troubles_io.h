@@ -1,0 +1,20 @@
+/*
+ * cli/status/troubles_io.h - the list of everything that needs a person (survey/troubles.h), for paddock status.
+ */
+#ifndef PK_CLI_TROUBLES_IO_H
+#define PK_CLI_TROUBLES_IO_H
+
+#include "cli/local/cluster_io.h"
+#include "cli/remote_io.h"
+#include "cli/status/health.h"
+
+/* Returns owned: the gateway's list. Returns NULL if the gateway is too old to have one. */
+json_t *troubles_from_gateway(struct remote *r);
+/* Returns owned: the list of a local cluster. It is the gateway's if that can answer at once, and is otherwise merged
+ * here from the same answers. `daemons` is the result of daemons_status. */
+json_t *troubles_of_local(struct remote *r, const struct cluster *c, const struct health *store,
+			  const json_t *daemons);
+/* Prints nothing if the list is empty or NULL. */
+void troubles_print(const struct cli *cli, const json_t *list);
+
+#endif

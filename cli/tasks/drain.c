@@ -1,0 +1,94 @@
+#include "cli/tasks/drain.h"
+
+#include "base/mem.h"
+#include "cli/tasks/state.h"
+#include "mesosproto/drain.h"
+
+/* A task's id is shop_web.instance-UUID.NAME.INCARNATION; the tasks of a pod share the UUID. */
+#define INSTANCE_MARK ".instance-"
+
+/* Returns owned: the set of the ids of frameworks that move their tasks. */
+static json_t *moving_frameworks(const json_t *frameworks)
+{
+	json_t *ids = json_object();
+
+	DOC_EACH (f, frameworks)
+		if (doc_find(value_at(f.at, "framework_info.labels.labels"), "key",
+			     DRAIN_MOVES_LABEL) != NULL)
+			value_set_add(ids, doc_text(f.at, "framework_info.id.value"));
+	return ids;
+}
+
+static void count(json_t *service, const char *member)
+{
+	json_object_set_new(service, member, json_integer(value_int(service, member) + 1));
+}
+
+json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *agent_id)
+{
+	json_auto_t *moving = moving_frameworks(frameworks), *seen = json_object();
+	json_t *census = json_object();
+
+	DOC_EACH (task, tasks) {
+		const char *id = doc_text(task.at, "id"), *mark = strstr(id, INSTANCE_MARK);
+
+		if (mark == NULL || task_has_ended(task.at) ||
+		    value_is(task.at, "state", "TASK_KILLING") ||
+		    json_object_get(moving, doc_text(task.at, "framework_id")) == NULL)
+			continue;
+		char *instance = pk_strndup(id, (size_t)(strchrnul(mark + 1, '.') - id));
+		char *name = pk_asprintf("/%.*s", (int)(mark - id), id);
+		for (char *at = name; (at = strchr(at, '_')) != NULL;)
+			*at = '/';
+		if (value_set_add(seen, instance)) {
+			json_t *service = value_ensure(census, name, json_object());
+
+			count(service, "all");
+			if (value_is(task.at, "slave_id", agent_id))
+				count(service, "here");
+		}
+		free(name);
+		free(instance);
+	}
+	return census;
+}
+
+void drain_name_present(json_t *census, struct pk_buf *out)
+{
+	const char *id;
+	json_t *service;
+
+	json_object_foreach (census, id, service)
+		if (value_int(service, "here") > 0)
+			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", id);
+}
+
+void drain_name_short(json_t *before, const json_t *now, struct pk_buf *out)
+{
+	const char *id;
+	json_t *then;
+
+	json_object_foreach (before, id, then) {
+		const json_t *service = json_object_get(now, id);
+
+		if (value_int(then, "here") > 0 &&
+		    value_int(service, "all") - value_int(service, "here") < value_int(then, "all"))
+			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", id);
+	}
+}
+
+static bool has_ended_task_on(const json_t *framework, const char *agent_id)
+{
+	DOC_EACH (task, value_at(framework, "tasks"))
+		if (value_is(task.at, "slave_id", agent_id) && task_has_ended(task.at))
+			return true;
+	return false;
+}
+
+void drain_name_absent(const json_t *frameworks, const char *agent_id, struct pk_buf *out)
+{
+	DOC_EACH (f, frameworks)
+		if (!value_flag(f.at, "connected") && has_ended_task_on(f.at, agent_id))
+			pk_buf_printf(out, "%s%s (%s)", out->len > 0 ? ", " : "",
+				      doc_text(f.at, "name"), doc_text(f.at, "id"));
+}

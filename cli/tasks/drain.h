@@ -1,0 +1,28 @@
+/*
+ * cli/tasks/drain.h - which services a drain concerns, and which of them it has left short. A core.
+ *
+ * It needs only the master's lists, so it works without a login to the scheduler.
+ */
+#ifndef PK_CLI_DRAIN_H
+#define PK_CLI_DRAIN_H
+
+#include "cli/doc.h"
+
+/* paddock drain says this, and paddock cluster update looks for it in a node's answer. */
+#define DRAIN_UNREPLACED "no replacement could start for"
+
+/*
+ * Returns owned: service id -> {"all": its live instances, "here": those on the agent}. `frameworks`
+ * is the array of GET_FRAMEWORKS, and `tasks` that of /tasks.
+ */
+json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *agent_id);
+/* Appends the ids of the services that have instances on the agent, joined by commas. */
+void drain_name_present(json_t *census, struct pk_buf *out);
+/* Appends the ids of the services that had instances on the agent before, and now have fewer
+ * elsewhere than they had in all. */
+void drain_name_short(json_t *before, const json_t *now, struct pk_buf *out);
+/* Appends "NAME (ID)" for each disconnected framework that has yet to acknowledge the end of a task on
+ * the agent, joined by commas. `frameworks` is the array of /frameworks. */
+void drain_name_absent(const json_t *frameworks, const char *agent_id, struct pk_buf *out);
+
+#endif

@@ -1,0 +1,190 @@
+#include "cli/tasks/task_io.h"
+
+#include "net/relay.h"
+
+static void add_parameter(struct pk_buf *out, const char *before, const char *value)
+{
+	pk_buf_add_str(out, before);
+	net_url_add(out, value);
+}
+
+static int list_with(struct remote *r, const char *query, const char *value, const char *key,
+		     json_t **list)
+{
+	struct pk_buf target = PK_BUF_INIT;
+
+	add_parameter(&target, query, value);
+	int rc = remote_master_list(r, pk_buf_str(&target), key, list);
+	pk_buf_release(&target);
+	return rc;
+}
+
+int task_list(struct remote *r, json_t **tasks)
+{
+	return remote_master_list(r, "/tasks?limit=-1&order=asc", "tasks", tasks);
+}
+
+int agent_list(struct remote *r, json_t **agents)
+{
+	return remote_master_list(r, "/slaves", "slaves", agents);
+}
+
+json_t *agent_list_unreachable(struct remote *r)
+{
+	json_auto_t *registry = NULL;
+	json_t *agents = json_array();
+
+	pk_ignore(remote_master(r, &(struct request){ .target = "/registrar(1)/registry" },
+				&registry),
+		  "an ACL may hide the registry");
+	DOC_EACH (entry, value_at(registry, "unreachable.slaves"))
+		json_array_append_new(agents, json_pack("{s:s, s:s, s:b}", "id",
+							doc_text(entry.at, "id.value"), "hostname",
+							doc_text(entry.at, "paddock_hostname"),
+							"unreachable", true));
+	return agents;
+}
+
+int task_find(struct remote *r, const char *word, json_t **task)
+{
+	json_t *tasks = NULL;
+	int rc = list_with(r, "/tasks?task_id=", word, "tasks", &tasks);
+
+	if (rc == 0 && json_array_size(tasks) == 0) {
+		json_decref(tasks);
+		tasks = NULL;
+		rc = task_list(r, &tasks);
+	}
+	if (rc == 0) {
+		*task = json_incref(task_pick(tasks, word, &r->err));
+		rc = *task != NULL ? 0 : PK_ENOENT;
+	}
+	json_decref(tasks);
+	return rc;
+}
+
+int agent_find(struct remote *r, const char *word, json_t **agent)
+{
+	json_t *agents = NULL;
+	int rc = agent_list(r, &agents);
+
+	if (rc == 0) {
+		*agent = json_incref(agent_pick(agents, word, &r->err));
+		rc = *agent != NULL ? 0 : PK_ENOENT;
+	}
+	json_decref(agents);
+	return rc;
+}
+
+int task_refresh(struct remote *r, json_t **task)
+{
+	json_t *tasks = NULL;
+	int rc = list_with(r, "/tasks?task_id=", doc_text(*task, "id"), "tasks", &tasks);
+	json_t *now = doc_find(tasks, "framework_id", doc_text(*task, "framework_id"));
+
+	if (now != NULL) {
+		json_decref(*task);
+		*task = json_incref(now);
+	} else if (rc == 0) {
+		rc = pk_err_set(&r->err, PK_ENOENT, "the master no longer knows task %s",
+				doc_text(*task, "id"));
+	}
+	json_decref(tasks);
+	return rc;
+}
+
+int agent_by_id(struct remote *r, const char *id, json_t **agent)
+{
+	json_t *agents = NULL;
+	int rc = list_with(r, "/slaves?slave_id=", id, "slaves", &agents);
+
+	*agent = json_incref(doc_find(agents, "id", id));
+	if (rc == 0 && *agent == NULL)
+		rc = pk_err_set(&r->err, PK_ENOENT,
+				"agent %s is unreachable or has left the cluster", id);
+	json_decref(agents);
+	return rc;
+}
+
+int agent_address(struct remote *r, const json_t *agent, struct peer *out)
+{
+	bool https = r->masters.current.https;
+
+	if (r->masters.current.prefix[0] != '\0') {
+		*out = peer_below(&r->masters.current, "/agent/", doc_text(agent, "id"));
+		return 0;
+	}
+	/* A certificate names the host; without TLS the address is the safer way there. */
+	if (peer_parse(out, doc_text(agent, https && !r->is_local_tls ? "hostname" : "pid"),
+		       (int)value_real(agent, "port"), https, &r->err) != 0)
+		return pk_err_set(&r->err, PK_EPROTO, "the master has no address for agent %s",
+				  doc_text(agent, "id"));
+	return 0;
+}
+
+int task_agent_address(struct remote *r, const json_t *task, struct peer *out)
+{
+	json_t *agent = NULL;
+	int rc = agent_by_id(r, doc_text(task, "slave_id"), &agent);
+
+	if (rc == 0)
+		rc = agent_address(r, agent, out);
+	json_decref(agent);
+	return rc;
+}
+
+/* task_id may be NULL. */
+static int post_form(struct remote *r, const char *target, const char *framework_id,
+		     const char *task_id)
+{
+	struct pk_buf form = PK_BUF_INIT;
+
+	add_parameter(&form, "frameworkId=", framework_id);
+	if (task_id != NULL)
+		add_parameter(&form, "&taskId=", task_id);
+	int rc = remote_master(r, &(struct request){ .target = target, .form = pk_buf_str(&form) },
+			       NULL);
+	pk_buf_release(&form);
+	return rc;
+}
+
+int task_kill(struct remote *r, const json_t *task)
+{
+	int rc = post_form(r, "/paddock/kill", doc_text(task, "framework_id"),
+			   doc_text(task, "id"));
+
+	if (rc == PK_ENOENT)
+		return pk_err_set(&r->err, rc,
+				  "%s has just ended, or the master is Apache Mesos, where only a "
+				  "task's framework can kill it",
+				  doc_text(task, "id"));
+	return rc;
+}
+
+static bool has_live_task(struct remote *r, const char *framework_id)
+{
+	json_t *tasks = NULL;
+	bool live = list_with(r, "/tasks?framework_id=", framework_id, "tasks", &tasks) != 0;
+
+	DOC_EACH (task, tasks)
+		live = live || !task_has_ended(task.at);
+	json_decref(tasks);
+	return live;
+}
+
+void task_release_detached(struct remote *r, bool all)
+{
+	json_t *answer = NULL;
+
+	pk_ignore(remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer), "then there are none");
+	DOC_EACH (f, value_at(answer, "get_frameworks.frameworks")) {
+		const char *id = doc_text(f.at, "framework_info.id.value");
+
+		if (!value_is(f.at, "framework_info.name", TASK_DETACHED_FRAMEWORK))
+			continue;
+		if (all || (!value_flag(f.at, "connected") &&
+			    value_count(f.at, "allocated_resources") == 0 && !has_live_task(r, id)))
+			pk_ignore(post_form(r, "/teardown", id, NULL), "the next call tries again");
+	}
+	json_decref(answer);
+}

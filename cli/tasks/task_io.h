@@ -1,0 +1,36 @@
+/*
+ * cli/tasks/task_io.h - tasks and agents by the words that people use for them.
+ *
+ * A task is an element of the master's /tasks, an agent one of /slaves. Results through json_t **
+ * are owned.
+ */
+#ifndef PK_CLI_TASK_IO_H
+#define PK_CLI_TASK_IO_H
+
+#include "cli/remote_io.h"
+#include "cli/tasks/state.h"
+
+#define TASK_DETACHED_FRAMEWORK "paddock-run-detached"
+
+PK_CHECKED int task_list(struct remote *r, json_t **tasks);
+PK_CHECKED int agent_list(struct remote *r, json_t **agents);
+/* Returns owned: the unreachable agents, each with only "id", "hostname" and "unreachable". The array
+ * is empty if the master does not show its registry. */
+json_t *agent_list_unreachable(struct remote *r);
+/* These find a task or an agent as task_pick and agent_pick of cli/tasks/state.h do. */
+PK_CHECKED int task_find(struct remote *r, const char *word, json_t **task);
+PK_CHECKED int agent_find(struct remote *r, const char *word, json_t **agent);
+/* Replaces *task by its present state. PK_ENOENT: the master has forgotten it. */
+PK_CHECKED int task_refresh(struct remote *r, json_t **task);
+/* Finds the agent with exactly this id. PK_ENOENT: the master does not list it. */
+PK_CHECKED int agent_by_id(struct remote *r, const char *id, json_t **agent);
+/* Finds the address of the agent's API. PK_EPROTO: the master has none for it. */
+PK_CHECKED int agent_address(struct remote *r, const json_t *agent, struct peer *out);
+PK_CHECKED int task_agent_address(struct remote *r, const json_t *task, struct peer *out);
+
+/* Asks for the task's end and does not wait for it. */
+PK_CHECKED int task_kill(struct remote *r, const json_t *task);
+/* Removes the frameworks that `run --detach` left behind: all, or those whose task has ended. */
+void task_release_detached(struct remote *r, bool all);
+
+#endif

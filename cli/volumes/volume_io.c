@@ -1,0 +1,373 @@
+/* paddock volume list and paddock volume rm. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/encode.h"
+#include "base/mem.h"
+#include "cli/table.h"
+#include "cli/tasks/task_io.h"
+#include "cli/volumes/volumes.h"
+
+#define REMOVE_MS 400000 /* a plugin has two minutes for each of three calls, by default */
+
+struct survey { /* owns */
+	json_t *volumes, *agents;
+	json_t *scheduler; /* its /v2/info; NULL if it did not answer */
+	size_t gaps;       /* servers that could not be asked */
+};
+
+static void survey_release(struct survey *s)
+{
+	json_decref(s->volumes);
+	json_decref(s->agents);
+	json_decref(s->scheduler);
+}
+
+/* ---- listing ---- */
+
+/* A server of an earlier release answers 404, and has no volume to report. */
+static void note_gap(struct remote *r, struct survey *s, const char *server)
+{
+	if (r->status == 404)
+		return;
+	cli_note("The external volumes of %s are missing: %s", server, r->err.text);
+	s->gaps++;
+}
+
+static void ask_agent(struct remote *r, struct survey *s, const json_t *agent, json_t *external)
+{
+	json_auto_t *answer = NULL;
+	struct peer peer;
+
+	r->status = 0;
+	if (agent_address(r, agent, &peer) != 0 ||
+	    remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes" }, &answer) != 0)
+		note_gap(r, s, agent_name(agent));
+	else
+		volumes_add_of_agent(external, agent, value_at(answer, "volumes"));
+}
+
+static void ask_scheduler(struct remote *r, struct survey *s, const json_t *frameworks,
+			  json_t *external)
+{
+	json_auto_t *info = NULL, *answer = NULL;
+
+	r->status = 0;
+	if (remote_scheduler(r, &(struct request){ .target = "/v2/info" }, &info) != 0) {
+		/* A cluster need not have a scheduler of services. */
+		if (r->schedulers.count > 0 ||
+		    doc_find(frameworks, "framework_info.name", "marathon") != NULL)
+			note_gap(r, s, "the scheduler");
+		return;
+	}
+	s->scheduler = json_incref(info);
+	if (remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &answer) != 0)
+		note_gap(r, s, "the scheduler");
+	else
+		volumes_add_of_scheduler(external, value_at(answer, "volumes"));
+}
+
+static int survey_take(struct remote *r, struct survey *s)
+{
+	json_auto_t *frameworks = NULL, *tasks = NULL, *external = json_object();
+	const char *name;
+	json_t *volume;
+
+	*s = (struct survey){ .volumes = json_array() };
+	if (remote_masters_of_scheduler(r) != 0 || agent_list(r, &s->agents) != 0 ||
+	    remote_master_call(r, "GET_FRAMEWORKS", NULL, &frameworks) != 0 ||
+	    remote_master_call(r, "GET_TASKS", NULL, &tasks) != 0)
+		return r->err.code;
+	DOC_EACH (agent, s->agents) {
+		volumes_add_persistent(s->volumes, agent.at,
+				       value_at(frameworks, "get_frameworks.frameworks"));
+		ask_agent(r, s, agent.at, external);
+	}
+	ask_scheduler(r, s, value_at(frameworks, "get_frameworks.frameworks"), external);
+	volumes_add_of_tasks(external, value_at(tasks, "get_tasks.tasks"));
+	volumes_add_of_tasks(external, value_at(tasks, "get_tasks.unreachable_tasks"));
+	json_object_foreach (external, name, volume)
+		json_array_append(s->volumes, volume);
+	return 0;
+}
+
+static void print_volumes(const json_t *volumes)
+{
+	struct table t = table_new("name kind state owner node size");
+
+	DOC_EACH (each, volumes) {
+		table_text(&t, doc_text(each.at, "name"));
+		table_text(&t, value_text_or(each.at, "driver", doc_text(each.at, "kind")));
+		table_text(&t, value_is(each.at, "state", "in use") ? "in-use"
+								    : doc_text(each.at, "state"));
+		table_text(&t, doc_text(each.at, "owner"));
+		table_text(&t, doc_text(each.at, "node"));
+		table_text(&t, value_at(each.at, "size_mb") != NULL
+				       ? amount_size(value_real(each.at, "size_mb")).text
+				       : "");
+	}
+	table_print(&t, "there is no volume");
+}
+
+int cmd_volume_list(struct remote *r)
+{
+	struct survey s;
+	int rc = survey_take(r, &s);
+
+	if (rc == 0 && r->cli->set.json)
+		doc_print(s.volumes);
+	else if (rc == 0)
+		print_volumes(s.volumes);
+	if (rc == 0 && s.gaps > 0)
+		rc = CLI_FAILED;
+	survey_release(&s);
+	return rc;
+}
+
+/* ---- checks before anything is removed ---- */
+
+static bool is_external(const json_t *volume)
+{
+	return value_is(volume, "kind", "external");
+}
+
+/* Returns whether a registered Marathon waits for the volume, and so must give it up itself. */
+static bool has_instance(const json_t *volume)
+{
+	return value_at(volume, "instance") != NULL && !value_is(volume, "state", "orphan");
+}
+
+static int check_external(struct remote *r, const struct survey *s, const json_t *volume)
+{
+	const char *name = doc_text(volume, "name");
+	const struct cli_settings *set = &r->cli->set;
+
+	if (value_is(volume, "state", "unused"))
+		return pk_err_set(&r->err, PK_EEXIST,
+				  "%s is still in the definition of an app: remove it there first",
+				  name);
+	if (set->volume_forget)
+		return 0;
+	if (s->gaps > 0)
+		return pk_err_set(&r->err, PK_EIO,
+				  "%s is kept, because a server that may use it could not be asked",
+				  name);
+	if (value_count(volume, "agents") == 0 && set->volume_node == NULL)
+		return pk_err_set(
+			&r->err, PK_ENOENT,
+			"no agent remembers %s: name one that has its plugin by --node, or "
+			"keep the data by --forget",
+			name);
+	return 0;
+}
+
+/* The scheduler never releases a reservation that an import has left alone, so wipe_instance would do nothing. */
+static int check_not_stray(struct remote *r, const json_t *volume)
+{
+	json_auto_t *import = NULL;
+	char *id = pk_asprintf("reservation:%s", doc_text(volume, "instance"));
+	int rc = 0;
+
+	if (remote_scheduler(r, &(struct request){ .target = "/v2/import" }, &import) == 0 &&
+	    doc_find(value_at(import, "unknown"), "id", id) != NULL)
+		rc = pk_err_set(&r->err, PK_EEXIST,
+				"%s was left alone by an import: paddock import confirm %s "
+				"destroys it",
+				doc_text(volume, "name"), id);
+	free(id);
+	return rc;
+}
+
+static int check_persistent(struct remote *r, const struct survey *s, const json_t *volume,
+			    const json_t *chosen)
+{
+	const char *name = doc_text(volume, "name");
+
+	if (r->cli->set.volume_forget)
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "--forget is for external volumes, and %s is persistent", name);
+	if (!has_instance(volume))
+		return 0;
+	if (!value_is(s->scheduler, "frameworkId", doc_text(volume, "framework_id")))
+		return pk_err_set(&r->err, PK_EEXIST,
+				  "%s belongs to the Marathon %s: name its address by --marathon",
+				  name, doc_text(volume, "framework_id"));
+	DOC_EACH (other, s->volumes) {
+		if (value_is(other.at, "instance", doc_text(volume, "instance")) &&
+		    doc_find(chosen, "id", doc_text(other.at, "id")) == NULL)
+			return pk_err_set(&r->err, PK_EEXIST,
+					  "%s can only be removed together with %s of the same "
+					  "instance: name both",
+					  name, doc_text(other.at, "name"));
+	}
+	return check_not_stray(r, volume);
+}
+
+/* Fills `chosen` with the volumes of the command line, if every one of them can be removed. */
+static int choose(struct remote *r, const struct survey *s, const json_t *node, json_t *chosen)
+{
+	for (size_t i = 0; i < r->cli->args.count; i++) {
+		json_t *volume = volumes_pick(s->volumes, r->cli->args.items[i],
+					      value_text(node, "id"), &r->err);
+
+		if (volume == NULL)
+			return r->err.code;
+		if (doc_find(chosen, "id", doc_text(volume, "id")) == NULL)
+			json_array_append(chosen, volume);
+	}
+	DOC_EACH (each, chosen) {
+		if (value_is(each.at, "state", "in use"))
+			return pk_err_set(&r->err, PK_EEXIST, "%s is in use: stop %s first",
+					  doc_text(each.at, "name"),
+					  value_text_or(each.at, "owner", "its task"));
+		if ((is_external(each.at) ? check_external(r, s, each.at)
+					  : check_persistent(r, s, each.at, chosen)) != 0)
+			return r->err.code;
+	}
+	return 0;
+}
+
+/* ---- removing ---- */
+
+static void add_encoded(struct pk_buf *target, const char *before, const char *value)
+{
+	pk_buf_add_str(target, before);
+	pk_percent_encode(value, PK_PERCENT_UNRESERVED, target);
+}
+
+static int remove_on_agent(struct remote *r, const json_t *volume, const json_t *agent)
+{
+	struct pk_buf target = PK_BUF_INIT;
+	struct peer peer;
+
+	add_encoded(&target, "/paddock/volumes?driver=", doc_text(volume, "driver"));
+	add_encoded(&target, "&name=", doc_text(volume, "name"));
+	if (r->cli->set.volume_forget)
+		pk_buf_add_str(&target, "&keep_data=true");
+	struct request q = { .method = "DELETE",
+			     .target = pk_buf_str(&target),
+			     .timeout_ms = REMOVE_MS };
+	int rc = agent_address(r, agent, &peer);
+
+	if (rc == 0)
+		rc = remote_ask(r, &peer, &q, NULL);
+	pk_buf_release(&target);
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "on %s", agent_name(agent));
+}
+
+/* Every agent that knows the volume is asked, because some plugins keep a list on each machine. The
+ * scheduler comes last, so that the volume keeps its owner for as long as its data may exist. */
+static int remove_external(struct remote *r, const struct survey *s, const json_t *volume,
+			   const json_t *node)
+{
+	struct pk_buf target = PK_BUF_INIT;
+	int rc = 0;
+
+	DOC_EACH (agent, s->agents) {
+		if ((agent.at == node ||
+		     value_lists(value_at(volume, "agents"), doc_text(agent.at, "id"))) &&
+		    remove_on_agent(r, volume, agent.at) != 0)
+			return r->err.code;
+	}
+	add_encoded(&target, "/v2/volumes?name=", doc_text(volume, "name"));
+	if (value_flag(volume, "recorded"))
+		rc = remote_scheduler(
+			r, &(struct request){ .method = "DELETE", .target = pk_buf_str(&target) },
+			NULL);
+	pk_buf_release(&target);
+	return rc;
+}
+
+static int wipe_task(struct remote *r, const json_t *app, const json_t *volume)
+{
+	DOC_EACH (task, value_at(app, "app.tasks")) {
+		if (doc_find(value_at(task.at, "localVolumes"), "persistenceId",
+			     doc_text(volume, "id")) == NULL)
+			continue;
+		if (value_is(task.at, "state", "TASK_STAGING") ||
+		    value_is(task.at, "state", "TASK_STARTING") ||
+		    value_is(task.at, "state", "TASK_RUNNING"))
+			return pk_err_set(&r->err, PK_EEXIST, "a task has begun to use it");
+		json_auto_t *ids = json_pack("{s[O]}", "ids", value_at(task.at, "id"));
+
+		return remote_scheduler(
+			r, &(struct request){ .target = "/v2/tasks/delete?wipe=true", .json = ids },
+			NULL);
+	}
+	return 0; /* the scheduler has given the volume up already, and destroys it by itself */
+}
+
+/* Has the scheduler forget the volume's instance. It would otherwise wait for the volume for ever. */
+static int wipe_instance(struct remote *r, const json_t *volume)
+{
+	struct pk_buf app_target = PK_BUF_INIT, pod_target = PK_BUF_INIT;
+	json_auto_t *app = NULL;
+
+	pk_buf_add_str(&app_target, "/v2/apps");
+	pk_percent_encode(doc_text(volume, "owner"), PK_PERCENT_UNRESERVED "/", &app_target);
+	pk_buf_printf(&pod_target, "/v2/pods%s", pk_buf_str(&app_target) + strlen("/v2/apps"));
+	pk_buf_add_str(&app_target, "?embed=app.tasks");
+	add_encoded(&pod_target, "::instances/", doc_text(volume, "instance"));
+	pk_buf_add_str(&pod_target, "?wipe=true");
+	int rc = remote_scheduler(r, &(struct request){ .target = pk_buf_str(&app_target) }, &app);
+
+	if (rc == 0)
+		rc = wipe_task(r, app, volume);
+	else if (r->status == 404)
+		rc = remote_scheduler(
+			r,
+			&(struct request){ .method = "DELETE", .target = pk_buf_str(&pod_target) },
+			NULL);
+	pk_buf_release(&app_target);
+	pk_buf_release(&pod_target);
+	return r->status == 404 ? 0 : rc; /* as in wipe_task */
+}
+
+static int destroy(struct remote *r, const json_t *volume)
+{
+	return remote_master_call(r, "DESTROY_VOLUMES",
+				  json_pack("{s{ss} s[O]}", "agent_id", "value",
+					    doc_text(volume, "agent_id"), "volumes",
+					    value_at(volume, "resource")),
+				  NULL);
+}
+
+static int remove_volume(struct remote *r, const struct survey *s, const json_t *volume,
+			 const json_t *node)
+{
+	const char *name = doc_text(volume, "name");
+	int rc = is_external(volume)    ? remove_external(r, s, volume, node)
+		 : has_instance(volume) ? wipe_instance(r, volume)
+					: destroy(r, volume);
+
+	if (rc != 0)
+		return pk_err_wrap(&r->err, "%s was not removed", name);
+	if (r->cli->set.json)
+		return 0;
+	if (is_external(volume) || has_instance(volume))
+		printf("%s %s\n", r->cli->set.volume_forget ? "forgot" : "removed", name);
+	else
+		printf("removed %s; its disk stays reserved for the role %s\n", name,
+		       doc_text(volume, "role"));
+	return 0;
+}
+
+int cmd_volume_rm(struct remote *r)
+{
+	json_auto_t *chosen = json_array();
+	const json_t *node = NULL;
+	struct survey s;
+	int rc = survey_take(r, &s);
+
+	if (rc == 0 && r->cli->set.volume_node != NULL &&
+	    (node = agent_pick(s.agents, r->cli->set.volume_node, &r->err)) == NULL)
+		rc = r->err.code;
+	if (rc == 0)
+		rc = choose(r, &s, node, chosen);
+	for (size_t i = 0; rc == 0 && i < json_array_size(chosen); i++)
+		rc = remove_volume(r, &s, json_array_get(chosen, i), node);
+	if (rc == 0 && r->cli->set.json)
+		doc_print(chosen);
+	survey_release(&s);
+	return rc;
+}

@@ -1,0 +1,221 @@
+#include "cli/volumes/volumes.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "cli/tasks/state.h"
+
+#define UUID_LEN       36
+#define SHORT_UUID_LEN 8
+#define MB_PER_GB      1024
+
+static void set_text(json_t *volume, const char *member, const char *text)
+{
+	if (text != NULL && *text != '\0')
+		json_object_set_new(volume, member, value_string(text));
+}
+
+/* ---- persistent volumes ---- */
+
+static const char *label_of(const json_t *resource, const char *key)
+{
+	const json_t *labels = value_at(doc_last(value_at(resource, "reservations")),
+					"labels.labels");
+
+	return value_text(doc_find(labels, "key", key), "value");
+}
+
+/* A framework in the role a/b is also offered what is reserved for a. */
+static bool is_at_or_below(const char *role, const char *reserved)
+{
+	size_t len = strlen(reserved);
+
+	return role != NULL && strncmp(role, reserved, len) == 0 &&
+	       (role[len] == '\0' || role[len] == '/');
+}
+
+/* Returns the FrameworkInfo of the first framework that can get the volume, or NULL. */
+static const json_t *framework_for(const json_t *frameworks, const char *maker, const char *role)
+{
+	DOC_EACH (each, frameworks) {
+		const json_t *info = value_at(each.at, "framework_info");
+		bool subscribes = is_at_or_below(value_text(info, "role"), role);
+
+		DOC_EACH (one, value_at(info, "roles"))
+			subscribes |= is_at_or_below(json_string_value(one.at), role);
+		if (maker != NULL ? value_is(info, "id.value", maker) : subscribes)
+			return info;
+	}
+	return NULL;
+}
+
+/* Marathon's id shop_db#data#UUID gives the owner /shop/db and the name shop_db#data#3f2a91c0. */
+static void read_marathon_id(json_t *volume, const char *id)
+{
+	const char *last = strrchr(id, '#');
+	char *owner = pk_asprintf("/%.*s", (int)strcspn(id, "#"), id);
+
+	for (char *c = owner; (c = strchr(c, '_')) != NULL;)
+		*c = '/';
+	set_text(volume, "owner", owner);
+	free(owner);
+	if (last != NULL && strlen(last + 1) == UUID_LEN)
+		json_object_set_new(volume, "name",
+				    json_stringn(id, strlen(id) - UUID_LEN + SHORT_UUID_LEN));
+}
+
+static json_t *persistent_volume(const json_t *agent, const char *role, json_t *resource,
+				 const json_t *frameworks)
+{
+	const char *id = value_text(resource, "disk.persistence.id");
+	const char *maker = label_of(resource, "marathon_framework_id");
+	const json_t *framework = framework_for(frameworks, maker, role);
+	bool used = false;
+
+	DOC_EACH (each, value_at(agent, "used_resources_full"))
+		used |= value_is(each.at, "disk.persistence.id", id) &&
+			json_equal(value_at(each.at, "reservations"),
+				   value_at(resource, "reservations"));
+	json_t *volume = json_pack(
+		"{ss ss ss ss ss ss sf ss sO}", "kind", "persistent", "id", id, "name", id, "state",
+		used                ? "in use"
+		: framework != NULL ? "unused"
+				    : "orphan",
+		"node", agent_name(agent), "agent_id", doc_text(agent, "id"), "size_mb",
+		value_real(resource, "scalar.value"), "role", role, "resource", resource);
+
+	set_text(volume, "owner", value_text(framework, "name"));
+	set_text(volume, "framework_id", maker);
+	set_text(volume, "instance", label_of(resource, "marathon_task_id"));
+	if (maker != NULL)
+		read_marathon_id(volume, id);
+	return volume;
+}
+
+void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *frameworks)
+{
+	const char *role;
+	json_t *resources;
+
+	json_object_foreach (value_at(agent, "reserved_resources_full"), role, resources) {
+		DOC_EACH (each, resources) {
+			if (value_text(each.at, "disk.persistence.id") != NULL)
+				json_array_append_new(
+					all, persistent_volume(agent, role, each.at, frameworks));
+		}
+	}
+}
+
+/* ---- external volumes ---- */
+
+static json_t *external_volume(json_t *external, const char *name)
+{
+	return value_ensure(external, name,
+			    json_pack("{ss ss ss ss s[] sb}", "kind", "external", "id", name,
+				      "name", name, "state", "orphan", "agents", "recorded",
+				      false));
+}
+
+/* Marathon and most plugins count the option `size` in GiB. */
+static void set_size(json_t *volume, long long gigabytes)
+{
+	if (gigabytes > 0)
+		json_object_set_new(volume, "size_mb", json_real((double)gigabytes * MB_PER_GB));
+}
+
+void volumes_add_of_agent(json_t *external, const json_t *agent, const json_t *list)
+{
+	DOC_EACH (each, list) {
+		json_t *volume = external_volume(external, doc_text(each.at, "name"));
+		bool in_use = value_flag(each.at, "in_use");
+		char *unit;
+		long long size = strtoll(doc_text(each.at, "size"), &unit, 10);
+
+		if (!value_lists(value_at(volume, "agents"), doc_text(agent, "id")))
+			json_array_append(value_at(volume, "agents"), value_at(agent, "id"));
+		if (!in_use && (value_is(volume, "state", "in use") ||
+				value_int(each.at, "mounted_ms") < value_int(volume, "mounted_ms")))
+			continue;
+		json_object_set(volume, "mounted_ms", value_at(each.at, "mounted_ms"));
+		set_text(volume, "state", in_use ? "in use" : NULL);
+		set_text(volume, "driver", value_text(each.at, "driver"));
+		set_text(volume, "owner", value_text(each.at, "app"));
+		set_text(volume, "node", agent_name(agent));
+		set_text(volume, "agent_id", value_text(agent, "id"));
+		set_size(volume, *unit == '\0' ? size : 0);
+	}
+}
+
+void volumes_add_of_scheduler(json_t *external, const json_t *list)
+{
+	DOC_EACH (each, list) {
+		json_t *volume = external_volume(external, doc_text(each.at, "name"));
+
+		json_object_set_new(volume, "recorded", json_true());
+		set_text(volume, "owner", value_text(each.at, "owner"));
+		set_text(volume, "driver", value_text(each.at, "driver"));
+		set_size(volume, value_int(each.at, "size"));
+		if (value_is(volume, "state", "in use"))
+			continue;
+		set_text(volume, "state", value_text(each.at, "state"));
+		if (value_is(volume, "agent_id", doc_text(each.at, "agentId")))
+			continue;
+		set_text(volume, "node", value_text(each.at, "host"));
+		set_text(volume, "agent_id", value_text(each.at, "agentId"));
+	}
+}
+
+static bool has_ended(const json_t *task)
+{
+	static const char *const live[] = { "TASK_STAGING", "TASK_STARTING", "TASK_RUNNING",
+					    "TASK_KILLING", "TASK_UNREACHABLE" };
+
+	for (size_t i = 0; i < PK_COUNT(live); i++)
+		if (value_is(task, "state", live[i]))
+			return false;
+	return true;
+}
+
+void volumes_add_of_tasks(json_t *external, const json_t *tasks)
+{
+	DOC_EACH (task, tasks) {
+		DOC_EACH (each,
+			  has_ended(task.at) ? NULL : value_at(task.at, "container.volumes")) {
+			const json_t *source = value_at(each.at, "source.docker_volume");
+
+			if (value_text(source, "name") == NULL)
+				continue;
+			json_t *volume = external_volume(external, value_text(source, "name"));
+
+			set_text(volume, "state", "in use");
+			set_text(volume, "driver", value_text(source, "driver"));
+			if (value_at(volume, "owner") == NULL)
+				set_text(volume, "owner", value_text(task.at, "name"));
+		}
+	}
+}
+
+json_t *volumes_pick(const json_t *all, const char *word, const char *agent_id, struct pk_err *err)
+{
+	json_t *found = NULL;
+
+	DOC_EACH (each, all) {
+		if ((!value_is(each.at, "id", word) && !value_is(each.at, "name", word)) ||
+		    (agent_id != NULL && value_is(each.at, "kind", "persistent") &&
+		     !value_is(each.at, "agent_id", agent_id)))
+			continue;
+		if (found != NULL) {
+			pk_err_set(err, PK_ENOENT,
+				   "several volumes are named %s: give the full id from paddock "
+				   "volume "
+				   "list --json, or choose one by --node",
+				   word);
+			return NULL;
+		}
+		found = each.at;
+	}
+	if (found == NULL)
+		pk_err_set(err, PK_ENOENT,
+			   "no volume is named %s; paddock volume list shows them all", word);
+	return found;
+}

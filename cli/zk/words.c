@@ -1,0 +1,43 @@
+#include "cli/zk/words.h"
+
+static bool is_blank(char c)
+{
+	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
+
+/* One word, quotes and all; returns what is behind it, or NULL for an open quote. */
+static const char *take_word(const char *at, struct pk_buf *word)
+{
+	char quote = '\0';
+
+	for (; *at != '\0' && (quote != '\0' || !is_blank(*at)); at++) {
+		if (*at == quote) {
+			quote = '\0';
+		} else if (quote == '\0' && (*at == '\'' || *at == '"')) {
+			quote = *at;
+		} else {
+			if (*at == '\\' && quote != '\'' && at[1] != '\0')
+				at++;
+			pk_buf_add(word, at, 1);
+		}
+	}
+	return quote == '\0' ? at : NULL;
+}
+
+int words_split(const char *line, struct pk_strs *out, struct pk_err *err)
+{
+	struct pk_buf word = PK_BUF_INIT;
+
+	while (line != NULL) {
+		while (is_blank(*line))
+			line++;
+		if (*line == '\0' || *line == '#')
+			break;
+		pk_buf_clear(&word);
+		line = take_word(line, &word);
+		if (line != NULL)
+			pk_strs_add(out, pk_buf_bytes(&word));
+	}
+	pk_buf_release(&word);
+	return line != NULL ? 0 : pk_err_set(err, PK_EINVAL, "a quote is not closed");
+}
