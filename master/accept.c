@@ -1,5 +1,5 @@
 /* ACCEPT: the offers become one, the operations use it in order, and the rest goes back. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 #include "master/rights.h"
 

@@ -6,7 +6,7 @@
  *     the master alone launched again if the launch is provably lost; else the agent is asked, for
  *                      the launch may have crossed the report on the wire; gone if it had run there
  */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 
 #include "base/mutant.h"

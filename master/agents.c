@@ -1,5 +1,5 @@
 /* Agents: their states, their resources, and the ways in which they leave. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 
 struct agent *agent_find(const struct master *m, const char *id)

@@ -1,5 +1,5 @@
 /* Calls of a subscribed framework: validation, and the way to the file that handles each. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 #include "master/rights.h"
 

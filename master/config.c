@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "api/units.h"
-#include "master/allocator.h"
+#include "master/allocator/allocator.h"
 #include "mesosproto/json.h"
 
 enum { SORTER_DRF, SORTER_RANDOM };

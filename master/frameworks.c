@@ -1,7 +1,7 @@
 /* Frameworks: their roles, and what happens when they go away. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
+#include "master/eviction/priorities.h"
 #include "master/master_impl.h"
-#include "master/priorities.h"
 
 #include <math.h>
 

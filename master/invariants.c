@@ -1,5 +1,5 @@
 /* The invariants of README.md, for tests and the simulator. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 
 /* M2: subtracting one by one also finds a port that is given twice. */

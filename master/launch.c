@@ -1,5 +1,5 @@
 /* LAUNCH and LAUNCH_GROUP. A single task is handled as a group of one: all start, or none. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 #include "master/rights.h"
 #include "mesosproto/secrets.h"

@@ -5,7 +5,7 @@
 
 #include "api/program_io.h"
 #include "master/config.h"
-#include "master/server_io.h"
+#include "master/server/server_io.h"
 #include "mesosproto/model.h"
 
 #define DRAIN_TURNS 500 /* each lasts a millisecond */

@@ -1,6 +1,6 @@
 /* The master's life and its turn, and small things that all its files use. */
 #include "base/uuid.h"
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 
 #include <stdarg.h>

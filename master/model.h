@@ -11,7 +11,7 @@
 
 #include <uthash.h>
 
-#include "master/allocator.h"
+#include "master/allocator/allocator.h"
 #include "master/master.h"
 
 #define CAN(f, what)                                                                               \

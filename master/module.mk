@@ -1,3 +1,4 @@
+master_FOLDERS := allocator eviction server views
 master_PROTOS := apache.proto
 master_DEPS := auth recipes mesosproto zkproto auth api trust net base
 master_PKGS := libprotobuf-c jansson libpcre2-8 lmdb

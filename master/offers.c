@@ -1,6 +1,6 @@
 /* Offers: the allocator's resources on their way to a framework and back. */
 #include "base/mutant.h"
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 
 #include <inttypes.h>

@@ -5,9 +5,9 @@
  * or operation may name a framework or an agent that is not there. Such records wait in
  * master.early_records until master_lead, which removes those that still make no sense.
  */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
+#include "master/eviction/priorities.h"
 #include "master/master_impl.h"
-#include "master/priorities.h"
 
 #include "mesosproto/libprocess.h"
 #include "mesosproto/secrets.h"

@@ -1,5 +1,5 @@
 /* Writing the records of mesosproto/registry.proto. recover.c reads them. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 #include "mesosproto/secrets.h"
 

@@ -1,5 +1,5 @@
 /* Tasks and executors in the master's tables, and the resources that they hold. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/secrets.h"

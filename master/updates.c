@@ -1,5 +1,5 @@
 /* Status updates: those of agents with their acknowledgements, the master's own, reconciliation. */
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "master/master_impl.h"
 
 #include "base/mutant.h"

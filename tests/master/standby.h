@@ -6,7 +6,7 @@
 #define PK_TESTS_MASTER_STANDBY_H
 
 #include "base/rng.h"
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "tests/master/table.h"
 
 struct standby {

@@ -29,11 +29,11 @@
 
 #include "api/value.h"
 #include "auth/admission.h"
-#include "master/outline.h"
-#include "master/priorities.h"
-#include "master/state_evictions.h"
+#include "master/eviction/priorities.h"
 #include "master/succession.h"
-#include "master/view.h"
+#include "master/views/outline.h"
+#include "master/views/state_evictions.h"
+#include "master/views/view.h"
 #include "tests/master/standby.h"
 #include "tests/master/story_text.h"
 

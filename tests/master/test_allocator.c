@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
-#include "master/allocator.h"
+#include "master/allocator/allocator.h"
 
 #define PORTS ";ports:[31000-32000]"
 

@@ -1,10 +1,10 @@
 /* Masters, their election and their store. */
-#include "master/priorities.h"
+#include "master/eviction/priorities.h"
 #include "tests/master/sim/sim.h"
 
 #include <stdio.h>
 
-#include "master/allocator.h"
+#include "master/allocator/allocator.h"
 
 static void on_event(void *owner, void *stream, const Mesos__Scheduler__Event *e)
 {

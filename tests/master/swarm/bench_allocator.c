@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "master/allocator.h"
+#include "master/allocator/allocator.h"
 
 #define AGENTS       20000
 #define FRAMEWORKS   2000

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "master/allocator.h"
-#include "master/priorities.h"
+#include "master/allocator/allocator.h"
+#include "master/eviction/priorities.h"
 
 #define PID_BYTES 48
 

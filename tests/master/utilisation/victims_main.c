@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "master/eviction.h"
+#include "master/eviction/eviction.h"
 #include "mesosproto/fields.h"
 #include "mesosproto/json.h"
 #include "tests/master/utilisation/rig.h"

@@ -31,7 +31,7 @@ const TASK_STATES: Partial<Record<string, State>> = {
   TASK_GONE_BY_OPERATOR: "plan",
 };
 
-/** Returns the status of one step in a task's history. The master judges the task's present state (master/brief.c). */
+/** Returns the status of one step in a task's history. The master judges the task's present state (master/views/brief.c). */
 export function stepStatus({ state, healthy, reason }: wire.TaskStatus): Status {
   if (state === "TASK_KILLED" && reason === "REASON_CONTAINER_PREEMPTED") return ["plan", "evicted"];
   if (state === "TASK_KILLED") return [healthy === false ? "bad" : "plan", "killed"];
