@@ -7,7 +7,7 @@
 #include "agent/agent_impl.h"
 #include "agent/mesos_state.pb-c.h"
 #include "base/crc.h"
-#include "container/plan.h"
+#include "container/plan/plan.h"
 
 #define LENGTH_BYTES   4
 #define PID_DIGITS_MAX 9

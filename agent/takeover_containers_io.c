@@ -15,9 +15,9 @@
 
 #include "agent/mesos_state.pb-c.h"
 #include "base/file.h"
-#include "container/engine.h"
+#include "container/docker/engine.h"
 #include "container/pids.h"
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "container/sys.h"
 
 #define CLOCK_SLACK_S  2

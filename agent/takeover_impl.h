@@ -6,7 +6,7 @@
 
 #include "agent/mesos_state.h"
 #include "agent/takeover_io.h"
-#include "container/inherited.h"
+#include "container/takeover/inherited.h"
 
 struct mesos_takeover {
 	struct agent_server *server;

@@ -2,7 +2,7 @@
 #include "agent/agent_impl.h"
 
 #include "base/mutant.h"
-#include "container/overlay.h"
+#include "container/network/overlay.h"
 #include "mesosproto/task_trace.h"
 
 /* Unacknowledged updates of one task. At this limit the newest replaces the one before it. */

@@ -9,7 +9,7 @@
 
 #include "base/backoff.h"
 #include "container/launcher.h"
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "container/usage.h"
 #include "net/proc.h"
 
@@ -36,7 +36,8 @@ struct container {
 	int events; /* the FIFO; -1: no supervisor is alive */
 	struct net_watch *watch;
 	bool unreviewed, launched, destroying, cleaned, ended;
-	bool inherited, watched; /* see container/inherited.h; watched: we have started a watcher */
+	bool inherited,
+		watched; /* see container/takeover/inherited.h; watched: we have started a watcher */
 	struct pk_backoff backoff; /* between reviews that fail */
 	struct container_end end;
 	UT_hash_handle hh;

@@ -10,10 +10,10 @@
 #include "base/mem.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
-#include "container/inherited.h"
-#include "container/network.h"
+#include "container/network/network.h"
 #include "container/runtime.h"
 #include "container/sys.h"
+#include "container/takeover/inherited.h"
 #include "container/volumes.h"
 #include "net/backoff.h"
 

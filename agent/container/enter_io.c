@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "container/forked.h"
 #include "container/pids.h"
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "container/runtime.h"
 #include "container/sys.h"
 #include "net/proc.h"

@@ -4,7 +4,7 @@
  */
 #include "container/runtime.h"
 
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "container/sys.h"
 #include "container/volumes.h"
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "container/engine.h"
+#include "container/docker/engine.h"
 #include "container/group_ids.h"
 #include "container/plugin.h"
 #include "container/sys.h"

@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "container/external.h"
-#include "container/image_cache.h"
-#include "container/inherited.h"
-#include "container/reference.h"
+#include "container/images/image_cache.h"
+#include "container/images/reference.h"
 #include "container/runtime.h"
 #include "container/sys.h"
+#include "container/takeover/inherited.h"
 
 static const char usage[] =
 	"Usage: paddock-container COMMAND FOLDER ...\n"

@@ -18,7 +18,7 @@
 #include "container/cgroup.h"
 #include "container/confine.h"
 #include "container/pids.h"
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "container/rootfs.h"
 #include "container/sys.h"
 #include "container/volumes.h"

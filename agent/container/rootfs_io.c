@@ -16,9 +16,9 @@
 
 #include "container/cgroup.h"
 #include "container/group_ids.h"
-#include "container/image_cache.h"
-#include "container/network.h"
-#include "container/plan.h"
+#include "container/images/image_cache.h"
+#include "container/network/network.h"
+#include "container/plan/plan.h"
 #include "container/sys.h"
 #include "container/volumes.h"
 

@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
-#include "container/plan.h"
-#include "container/reference.h"
+#include "container/images/reference.h"
+#include "container/plan/plan.h"
 #include "container/sys.h"
 #include "mesosproto/json.h"
 

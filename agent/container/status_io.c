@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "container/cgroup.h"
-#include "container/network.h"
+#include "container/network/network.h"
 #include "container/sys.h"
 
 #define PROCESSES_FRESH_MS 100

@@ -13,7 +13,7 @@
 #ifndef PK_CONTAINER_YIELD_H
 #define PK_CONTAINER_YIELD_H
 
-#include "container/engine.h"
+#include "container/docker/engine.h"
 #include "container/record.h"
 
 #define YIELD_ROOT_SUFFIX   "_revocable" /* after --cgroups_root */

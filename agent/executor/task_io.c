@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "executor/executor_impl.h"
 
 #define STATE(name)  MESOS__TASK_STATE__TASK_##name

@@ -2,9 +2,9 @@
  * an env-file, and the Engine's archive of a file. */
 #include <stdlib.h>
 
-#include "container/engine_file.h"
-#include "container/login.h"
-#include "container/reference.h"
+#include "container/docker/engine_file.h"
+#include "container/images/login.h"
+#include "container/images/reference.h"
 #include "download/unpack.h"
 #include "tests/agent/container/fixture.h"
 

@@ -5,7 +5,7 @@
 
 #include "api/stamp.h"
 #include "base/mem.h"
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "container/record.h"
 #include "probe/describe.h"
 

@@ -4,7 +4,7 @@
 #ifndef PK_TESTS_CONTAINER_FIXTURE_H
 #define PK_TESTS_CONTAINER_FIXTURE_H
 
-#include "container/plan.h"
+#include "container/plan/plan.h"
 #include "mesosproto/json.h"
 
 static const struct pk_opt option_rows[] = {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "container/cgroup.h"
-#include "container/layer.h"
-#include "container/login.h"
-#include "container/reference.h"
+#include "container/images/layer.h"
+#include "container/images/login.h"
+#include "container/images/reference.h"
 #include "container/sys.h"
 #include "tests/agent/container/fixture.h"
 

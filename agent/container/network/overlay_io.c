@@ -1,0 +1,175 @@
+#include "container/network/overlay.h"
+
+#include <stdio.h>
+#include <sys/file.h>
+
+#include "api/value.h"
+#include "container/sys.h"
+
+#define DEFINITION_DIR   "/run/paddock-net/networks"
+#define DEFINITION_FILE  DEFINITION_DIR "/" OVERLAY_NETWORK ".conf"
+#define ENGINE_LOCK_FILE "/run/paddock-net/engine.lock"
+#define DEFINITION_LABEL "paddock-overlay" /* holds the request that created the Engine's network */
+#define START_WAIT_MS    60000
+#define START_POLL_MS    200
+
+static json_t *parse_definition(struct pk_arena *a, struct pk_err *err)
+{
+	const char *text = sys_read(a, DEFINITION_FILE, err);
+	json_t *definition = text != NULL ? value_parse(pk_bytes_str(text), err) : NULL;
+
+	if (definition == NULL)
+		pk_err_wrap(err, DEFINITION_FILE);
+	if (value_text(definition, "unavailable") == NULL)
+		return definition;
+	pk_err_set(err, PK_ESTATE, "paddock-net reports: %s",
+		   value_text(definition, "unavailable"));
+	json_decref(definition);
+	return NULL;
+}
+
+/* The daemon makes the directory when it starts, and the file when it has a subnet. */
+static json_t *read_definition(struct pk_arena *a, struct pk_err *err)
+{
+	int64_t deadline_ms = sys_now_ms() + START_WAIT_MS;
+
+	if (!sys_exists(DEFINITION_DIR)) {
+		pk_err_set(err, PK_ESTATE,
+			   "this machine is not in the overlay network: start paddock-net on it");
+		return NULL;
+	}
+	while (!sys_exists(DEFINITION_FILE)) {
+		if (sys_wait(-1, START_POLL_MS, true, err) == PK_ECLOSED)
+			return NULL;
+		if (sys_now_ms() > deadline_ms) {
+			pk_err_set(
+				err, PK_ESTATE,
+				"this machine has no subnet of the overlay: the log and /health of "
+				"paddock-net say why");
+			return NULL;
+		}
+	}
+	return parse_definition(a, err);
+}
+
+json_t *overlay_cni_config(struct pk_arena *a, struct pk_err *err)
+{
+	json_t *definition = read_definition(a, err);
+
+	json_object_del(definition, "dockerNetwork");
+	return definition;
+}
+
+/* ---- the docker containerizer ---- */
+
+static bool joins_overlay(const struct record *r)
+{
+	for (size_t i = 0; i < r->plan->net->n_networks; i++) {
+		if (strcmp(r->plan->net->networks[i]->name, OVERLAY_NETWORK) == 0)
+			return true;
+	}
+	return false;
+}
+
+static const char *text_of(struct pk_arena *a, const json_t *value)
+{
+	struct pk_buf out = PK_BUF_INIT;
+
+	value_format(value, &out);
+	const char *text = pk_arena_text(a, pk_buf_bytes(&out));
+
+	pk_buf_release(&out);
+	return text;
+}
+
+static const char *subnet_of(const json_t *network)
+{
+	return value_str(json_array_get(value_at(network, "IPAM.Config"), 0), "Subnet");
+}
+
+/* Sets *network to the Engine's owned description, or to NULL if it has no such network. */
+static int inspect_network(const struct engine *e, json_t **network, struct pk_err *err)
+{
+	const char *reply = engine_call(e, "GET /networks/" OVERLAY_NETWORK, NULL, err);
+
+	if (reply == NULL)
+		return err->code == PK_ENOENT ? 0 : err->code;
+	*network = value_parse(pk_bytes_str(reply), err);
+	return *network != NULL ? 0 : err->code;
+}
+
+/* The Engine cannot change a network, and deletes one only when its last container has gone. */
+static int renew_network(const struct engine *e, json_t *wanted, struct pk_err *err)
+{
+	const char *request = text_of(e->a, wanted);
+	json_auto_t *present = NULL;
+
+	if (inspect_network(e, &present, err) != 0)
+		return err->code;
+	if (value_is(present, "Labels." DEFINITION_LABEL, request))
+		return 0;
+	if (present != NULL &&
+	    engine_call(e, "DELETE /networks/" OVERLAY_NETWORK, NULL, err) == NULL) {
+		if (strcmp(subnet_of(present), subnet_of(wanted)) != 0)
+			return err->code;
+		fprintf(stderr,
+			"The network " OVERLAY_NETWORK " keeps its earlier MTU until all Docker "
+			"containers of this machine have left it\n");
+		return 0;
+	}
+	json_object_set_new(wanted, "Labels", json_pack("{ss}", DEFINITION_LABEL, request));
+	return engine_call(e, "POST /networks/create", text_of(e->a, wanted), err) != NULL
+		       ? 0
+		       : err->code;
+}
+
+static int prepare_network(const struct engine *e, struct pk_err *err)
+{
+	json_auto_t *present = NULL;
+
+	if (inspect_network(e, &present, err) != 0)
+		return err->code;
+	if (present != NULL && value_text(present, "Labels." DEFINITION_LABEL) == NULL)
+		return 0;
+	json_auto_t *definition = read_definition(e->a, err);
+	json_t *wanted = value_at(definition, "dockerNetwork");
+
+	if (definition == NULL)
+		return err->code;
+	if (!json_is_object(wanted))
+		return pk_err_set(err, PK_EINVAL, DEFINITION_FILE " has no member dockerNetwork");
+	if (value_is(present, "Labels." DEFINITION_LABEL, text_of(e->a, wanted)))
+		return 0;
+	/* Two requests at once would make two networks of one name. */
+	int lock = sys_lock(ENGINE_LOCK_FILE, LOCK_EX, err);
+	int rc = lock < 0 ? lock : renew_network(e, wanted, err);
+
+	sys_close(lock);
+	return rc;
+}
+
+int overlay_prepare_engine(const struct record *r, const struct engine *e, struct pk_err *err)
+{
+	if (!joins_overlay(r) || prepare_network(e, err) == 0)
+		return 0;
+	return pk_err_wrap(err, "Network '" OVERLAY_NETWORK "'");
+}
+
+/* The Engine has no option for this, and does not tell the container's port, so all ports are set. */
+void overlay_allow_hairpin(const struct record *r)
+{
+	if (!joins_overlay(r))
+		return;
+	json_auto_t *definition = parse_definition(r->a, &PK_ERR_INIT);
+
+	if (!value_flag(definition, "hairpinMode"))
+		return;
+	const char *dir = arena_printf(r->a, "/sys/class/net/%s/brif",
+				       value_str(definition, "bridge"));
+	struct words ports = sys_list(r->a, dir);
+
+	for (size_t i = 0; i < ports.n_all; i++)
+		pk_ignore(sys_write(arena_printf(r->a, "%s/%s/hairpin_mode", dir, ports.all[i]),
+				    pk_bytes_str("1"), 0, &PK_ERR_INIT),
+			  "the port's container may have ended");
+}
