@@ -1,7 +1,7 @@
 /* The launch queue: what waits for offers, and why offers did not suit. */
 #include "framework/requests.h"
-#include "marathon/secrets.h"
-#include "marathon/view.h"
+#include "marathon/api/view.h"
+#include "marathon/definition/secrets.h"
 
 static const struct {
 	const char *name, *resource;

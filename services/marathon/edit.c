@@ -1,6 +1,6 @@
 #include "marathon/edit.h"
 
-#include "marathon/audit.h"
+#include "marathon/definition/audit.h"
 #include "marathon/scaling.h"
 #include "marathon/volumes.h"
 

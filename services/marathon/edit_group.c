@@ -1,6 +1,6 @@
 /* A group in a request: its members, scaleBy, or a return to a version. */
+#include "marathon/definition/rules.h"
 #include "marathon/edit.h"
-#include "marathon/rules.h"
 
 /* Sets a group's settings in the draft. NULL removes the group. */
 static void set_group(struct edit *e, const char *id, json_t *settings)

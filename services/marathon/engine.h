@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mutant.h"
-#include "marathon/definition.h"
-#include "marathon/id.h"
+#include "marathon/definition/definition.h"
+#include "marathon/definition/id.h"
 #include "marathon/model.h"
 
 /* ---- marathon.c ---- */

@@ -1,7 +1,7 @@
 /* The events of /v2/events. */
 #include <ctype.h>
 
-#include "marathon/view.h"
+#include "marathon/api/view.h"
 
 bool event_wanted(const struct marathon *m, const char *type)
 {

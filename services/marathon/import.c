@@ -1,7 +1,7 @@
 /* The routes of an import, the records that it writes, and the strays that are spared after it. */
 #include "marathon/import.h"
 
-#include "marathon/api.h"
+#include "marathon/api/api.h"
 #include "marathon/launch.h"
 
 #define MARK_LEN 8 /* hexadecimal digits at the end of a UUID */

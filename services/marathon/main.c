@@ -3,7 +3,7 @@
  * services, in the foreground, until SIGTERM.
  */
 #include "api/program_io.h"
-#include "marathon/server_io.h"
+#include "marathon/server/server_io.h"
 #include "mesosproto/model.h"
 
 static const struct flag_habits habits = {

@@ -4,15 +4,15 @@
 
 #include "base/base64.h"
 #include "framework/requests.h"
+#include "marathon/api/timeline.h"
 #include "marathon/ask.h"
 #include "marathon/autoscale.h"
+#include "marathon/definition/secrets.h"
 #include "marathon/import.h"
 #include "marathon/measures.h"
 #include "marathon/move.h"
 #include "marathon/network.h"
 #include "marathon/quotas.h"
-#include "marathon/secrets.h"
-#include "marathon/timeline.h"
 #include "mesosproto/drain.h"
 
 #define ADVANCES_MAX 32 /* rounds of deployment steps in one turn */

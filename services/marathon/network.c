@@ -1,7 +1,7 @@
 #include "marathon/network.h"
 
-#include "marathon/api.h"
-#include "marathon/network_view.h"
+#include "marathon/api/api.h"
+#include "marathon/api/network_view.h"
 
 /* Each millisecond of the last leader's term could have had this many updates without reaching our sequence. */
 #define UPDATES_PER_MS  1000

@@ -1,8 +1,8 @@
 /* Asking for offers, and sharing them out. No offer is kept: each is answered at once. */
 #include "framework/requests.h"
+#include "marathon/definition/secrets.h"
 #include "marathon/import.h"
 #include "marathon/measures.h"
-#include "marathon/secrets.h"
 #include "marathon/spread.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"

@@ -7,8 +7,8 @@
  */
 #include <stdio.h>
 
-#include "marathon/audit.h"
 #include "marathon/autoscale.h"
+#include "marathon/definition/audit.h"
 #include "marathon/import.h"
 #include "marathon/network.h"
 #include "marathon/trouble.h"

@@ -1,7 +1,7 @@
 #include "marathon/scaling.h"
 
 #include "framework/alarm.h"
-#include "marathon/definition.h"
+#include "marathon/definition/definition.h"
 
 #define TOLERANCE      1.1
 #define GROWTH_LEAST   4 /* one step may double an app, or add this many instances */

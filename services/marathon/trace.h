@@ -13,8 +13,8 @@
 #ifndef PK_MARATHON_TRACE_H
 #define PK_MARATHON_TRACE_H
 
+#include "marathon/api/timeline.h"
 #include "marathon/launch.h"
-#include "marathon/timeline.h"
 
 /* ---- trace_deploy.c ---- */
 

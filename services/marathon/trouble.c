@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "api/trouble.h"
-#include "marathon/access.h"
-#include "marathon/api.h"
+#include "marathon/api/access.h"
+#include "marathon/api/api.h"
 #include "marathon/launch.h"
 
 /* A large service may lose one instance in so many before it counts as failing. */

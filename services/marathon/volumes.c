@@ -1,7 +1,7 @@
 #include "marathon/volumes.h"
 
 #include "admission/gate.h"
-#include "marathon/entrances.h"
+#include "marathon/definition/entrances.h"
 
 json_t *volumes_of_definition(const json_t *definition)
 {

@@ -1,7 +1,7 @@
 #include "marathon/weigh.h"
 
 #include "api/cost.h"
-#include "marathon/definition.h"
+#include "marathon/definition/definition.h"
 
 static size_t defaults_of_apps(const json_t *apps)
 {

@@ -1,8 +1,8 @@
 /* The API and the engine by transcripts (stories/), and what a transcript cannot say. */
 #include "tests/mesosproto/framework/story.h"
 
+#include "marathon/api/selector.h"
 #include "marathon/edit.h"
-#include "marathon/selector.h"
 #include "tests/services/marathon/core.h"
 
 static void test_stories(void **state)

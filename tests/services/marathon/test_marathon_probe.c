@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "marathon/probe_io.h"
+#include "marathon/server/probe_io.h"
 
 #define TIMEOUT_MS 1000
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "api/cost.h"
-#include "marathon/definition.h"
+#include "marathon/definition/definition.h"
 #include "tests/services/marathon/core.h"
 
 #define MIB ((size_t)1 << 20)

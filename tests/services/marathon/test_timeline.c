@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "marathon/timeline.h"
+#include "marathon/api/timeline.h"
 
 static struct timeline *add_ended(struct timelines *all, int64_t version, const char *app)
 {

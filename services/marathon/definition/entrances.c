@@ -1,0 +1,360 @@
+#include "marathon/definition/entrances.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+#include "framework/vip.h"
+#include "marathon/engine.h"
+
+#define LABEL_PREFIX    "HAPROXY_"
+#define DNS_LABEL_BYTES 63
+#define PORT_ENTRANCE   "the service port "
+#define ID_ENTRANCE     "the deployment group "
+#define ADDRESS_VIP     "the VIP address "
+
+/* ---- what a workload asks for ---- */
+
+/* Adds an entrance in lower case. An entrance that is asked for in several ways lists them all. */
+static void add(json_t *all, const char *kind, const char *name, const char *how)
+{
+	char *entrance = pk_asprintf("%s%s", kind, name);
+
+	for (char *c = entrance + strlen(kind); *c != '\0'; c++)
+		*c = (char)tolower((unsigned char)*c);
+	const char *others = json_string_value(json_object_get(all, entrance));
+	json_auto_t *ways = json_sprintf("%s%s;", others != NULL ? others : "", how);
+	json_object_set_nocheck(all, entrance, ways);
+	free(entrance);
+}
+
+/* paddock-dns also serves web.shop as web-shop, cut to the length of one label. */
+static void add_dns_name(json_t *all, const char *name, const char *how)
+{
+	char *label = pk_strndup(name, strnlen(name, DNS_LABEL_BYTES));
+
+	for (char *dot = label; (dot = strchr(dot, '.')) != NULL;)
+		*dot = '-';
+	add(all, "the DNS name ", label, how);
+	free(label);
+}
+
+/* A host name below the scheduler's own domains takes the requests of the app that has that name. */
+static void add_host(json_t *all, const char *framework, const char *written, const char *how)
+{
+	char *host = pk_strndup(written, strcspn(written, ":")),
+	     *own = pk_asprintf(".%s.", framework);
+
+	for (size_t len = strlen(host); len > 0 && host[len - 1] == '.';)
+		host[--len] = '\0';
+	add(all, "the host name ", host, how);
+	char *domain = strcasestr(host, own);
+	if (domain != NULL) {
+		*domain = '\0';
+		add(all, "the VIP ", host, how);
+		add_dns_name(all, host, how);
+	}
+	free(own);
+	free(host);
+}
+
+/* Returns NAME of a label HAPROXY_n_NAME, or NULL for any other label. */
+static const char *port_label_name(const char *key)
+{
+	if (!pk_bytes_starts(pk_bytes_str(key), pk_bytes_str(LABEL_PREFIX)))
+		return NULL;
+	const char *number = key + strlen(LABEL_PREFIX),
+		   *end = number + strspn(number, "0123456789");
+	return end > number && *end == '_' ? end + 1 : NULL;
+}
+
+static const char *sibling_label(const json_t *labels, const char *key, const char *name)
+{
+	char *sibling = pk_asprintf("%.*s%s", (int)(port_label_name(key) - key), key, name);
+	const char *value = json_string_value(json_object_get(labels, sibling));
+
+	free(sibling);
+	return value != NULL ? value : "";
+}
+
+/* Returns owned: a label's value with spaces for all blanks that the balancer would trim. */
+static char *ascii_of(const char *value)
+{
+	char *text = pk_strdup(value);
+
+	for (char *c = text; *c != '\0'; c++)
+		if (!isgraph((unsigned char)*c))
+			*c = ' ';
+	return text;
+}
+
+static void add_hosts(json_t *all, const char *framework, const json_t *labels, const char *key)
+{
+	char *text = ascii_of(json_string_value(json_object_get(labels, key)));
+	struct pk_strs hosts = pk_strs_split(text, ", ");
+
+	for (size_t k = 0; k < hosts.count; k++) {
+		char *how = pk_asprintf("%s %.4000s %.20s", hosts.items[k],
+					sibling_label(labels, key, "PATH"),
+					sibling_label(labels, key, "BACKEND_WEIGHT"));
+		char *plain = ascii_of(how);
+
+		add_host(all, framework, hosts.items[k], plain);
+		free(plain);
+		free(how);
+	}
+	pk_strs_release(&hosts);
+	free(text);
+}
+
+static void add_port(json_t *all, long port)
+{
+	char *number = pk_asprintf("%ld", port);
+
+	if (port != 0)
+		add(all, PORT_ENTRANCE, number, "");
+	free(number);
+}
+
+static void add_labels(json_t *all, const char *framework, const json_t *labels)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach ((json_t *)labels, key, value) {
+		const char *name = port_label_name(key), *text = json_string_value(value);
+
+		if (text != NULL && strcmp(key, LABEL_PREFIX "DEPLOYMENT_GROUP") == 0) {
+			add(all, ID_ENTRANCE "/", text + (*text == '/'), "");
+		} else if (text != NULL && name != NULL && strcmp(name, "VHOST") == 0) {
+			add_hosts(all, framework, labels, key);
+		} else if (text != NULL && name != NULL && strcmp(name, "PORT") == 0) {
+			add_port(all, strtol(text + strcspn(text, "0123456789"), NULL, 10));
+		}
+	}
+}
+
+/*
+ * A name's address is a short hash, so it is easy to find a second name with the same address, whose app would
+ * get the first one's clients. The scheduler does not know the nodes' --vip_network, and assumes the default.
+ */
+static void add_vip_address(json_t *all, const char *framework, const char *label)
+{
+	char *domain = pk_strdup(framework);
+	struct vip_network network;
+	struct vip vip;
+
+	for (char *c = domain; *c != '\0'; c++)
+		*c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
+	if (vip_network_parse(&network, VIP_NETWORK_KERNEL, &PK_ERR_INIT) == 0 &&
+	    vip_parse(&vip, label, domain, network)) {
+		char *at = pk_asprintf("%s:%u", vip.ip, vip.port);
+
+		add(all, "a VIP whose address is ", at, vip.name);
+		free(at);
+	}
+	free(domain);
+}
+
+/* The label VIP_0=/shop/web:80 asks for the name shopweb. */
+static void add_vips(json_t *all, const char *framework, const json_t *labels)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach ((json_t *)labels, key, value) {
+		const char *text = json_string_value(value);
+		const char *colon = text != NULL ? strrchr(text, ':') : NULL;
+		struct pk_buf name = PK_BUF_INIT;
+
+		if (colon == NULL || strncasecmp(key, "VIP_", strlen("VIP_")) != 0)
+			continue;
+		for (const char *c = text; c < colon; c++)
+			if (*c != '/')
+				pk_buf_add_u8(&name, (uint8_t)*c);
+		bool is_address = strspn(pk_buf_str(&name), "0123456789.") == name.len;
+		add(all, is_address ? ADDRESS_VIP : "the VIP ", pk_buf_str(&name), colon);
+		add_vip_address(all, framework, text);
+		pk_buf_release(&name);
+	}
+}
+
+json_t *entrances_of(const struct marathon_options *o, const json_t *workload)
+{
+	const char *id = value_text(workload, "id"), *member;
+	const json_t *ports = value_at(workload, "ports");
+	const json_t *service_ports = app_service_ports(workload, &member);
+	char *name = id_task_name(id);
+	json_t *all = json_object();
+
+	add(all, ID_ENTRANCE, id, "");
+	add_dns_name(all, name, "");
+	add_labels(all, o->framework_name, value_at(workload, "labels"));
+	for (size_t k = 0; k < json_array_size(service_ports); k++)
+		add_port(all, (long)value_int(json_array_get(service_ports, k), member));
+	for (size_t k = 0; k < json_array_size(ports); k++)
+		add_vips(all, o->framework_name, value_at(json_array_get(ports, k), "labels"));
+	free(name);
+	return all;
+}
+
+/* ---- who may ask for it ---- */
+
+/* Every other label HAPROXY_n_NAME holds configuration, names a file, or chooses an address. */
+static bool is_plain_label(const char *name, const char *value)
+{
+	static const char *const names[] = {
+		"AUTH",
+		"BACKEND_HEALTHCHECK_PORT_INDEX",
+		"BACKEND_NETWORK_ALLOWED_ACL",
+		"BACKEND_WEIGHT",
+		"BALANCE",
+		"ENABLED",
+		"GROUP",
+		"HTTP_BACKEND_PROXYPASS_PATH",
+		"HTTP_BACKEND_REDIR",
+		"HTTP_BACKEND_REVPROXY_PATH",
+		"MODE",
+		"PATH",
+		"PORT",
+		"REDIRECT_TO_HTTPS",
+		"STICKY",
+		"USE_HSTS",
+		"VHOST",
+	};
+
+	if (strpbrk(value, "\r\n") != NULL)
+		return false;
+	if (strcmp(name, "VHOST") == 0 && strchr(value, '*') != NULL)
+		return false;
+	for (size_t k = 0; k < PK_COUNT(names); k++)
+		if (strcmp(name, names[k]) == 0)
+			return true;
+	return strcmp(name, "BIND_ADDR") == 0 && strcmp(value, "127.0.0.1") == 0;
+}
+
+static bool check_labels(const struct spec *from, const struct spec *to, struct rest_reply *reply)
+{
+	json_auto_t *before = from != NULL ? spec_definition(from) : NULL,
+		    *after = spec_definition(to);
+	const char *key;
+	json_t *value;
+
+	json_object_foreach (value_at(after, "labels"), key, value) {
+		const char *name = port_label_name(key), *text = json_string_value(value);
+
+		if (name == NULL || text == NULL || is_plain_label(name, text) ||
+		    json_equal(value, json_object_get(value_at(before, "labels"), key)))
+			continue;
+		rest_error(reply, 403,
+			   "Only an admin may give %s this value of the label %.100s, because it "
+			   "reaches beyond the app's own part of HAProxy's configuration.",
+			   to->id, key);
+		return false;
+	}
+	return true;
+}
+
+/* A balancer that bound one of these would take the place of one of the machine's own daemons. */
+static bool is_reserved_port(const struct marathon_options *o, long port)
+{
+	static const long ours[] = { 2181, 2281, 2888, 3888, 4400, 5050, 5051, 5054,
+				     7443, 8080, 8123, 9090, 9091, 9443, 9444 };
+
+	if (port >= o->port_min && port <= o->port_max)
+		return false;
+	for (size_t k = 0; k < PK_COUNT(ours); k++)
+		if (port == ours[k])
+			return true;
+	return port < 1024;
+}
+
+static const char *after_kind(const char *entrance, const char *kind)
+{
+	return strncmp(entrance, kind, strlen(kind)) == 0 ? entrance + strlen(kind) : NULL;
+}
+
+/* Returns why only an admin may ask for the entrance, whether or not it is free; or NULL. */
+static const char *why_reserved(const struct marathon *m, const struct caller *caller,
+				const char *id, const char *entrance)
+{
+	const char *port = after_kind(entrance, PORT_ENTRANCE);
+	const char *group = after_kind(entrance, ID_ENTRANCE);
+
+	if (port != NULL && is_reserved_port(m->options, strtol(port, NULL, 10)))
+		return "use 0 to get a free port";
+	if (group != NULL && strcmp(group, id) != 0 && strchr(group + 1, '/') != NULL &&
+	    !caller_may(caller, RIGHT_SERVICE_UPDATE, group))
+		return "name one within the app's own group";
+	return after_kind(entrance, ADDRESS_VIP) != NULL ? "use a name, as in /web:80" : NULL;
+}
+
+bool entrances_may_share(const struct caller *caller, const char *id, const char *holder)
+{
+	const char *slash = strchr(id + 1, '/');
+	bool same_group = slash != NULL ? strncmp(id, holder, (size_t)(slash + 1 - id)) == 0
+					: strchr(holder + 1, '/') == NULL;
+
+	return strcmp(id, holder) == 0 ||
+	       (same_group && caller_may(caller, RIGHT_SERVICE_UPDATE, holder));
+}
+
+/* Checks a holder's entrances against `wanted`. The refusal does not name the holder. */
+static bool check_holder(const struct caller *caller, const struct spec *holder,
+			 const json_t *wanted, struct rest_reply *reply)
+{
+	const char *entrance;
+	json_t *how;
+
+	json_object_foreach (holder != NULL ? holder->entrances : NULL, entrance, how) {
+		const char *id = json_string_value(json_object_get(wanted, entrance));
+
+		if (id == NULL || entrances_may_share(caller, id, holder->id))
+			continue;
+		rest_error(reply, 403,
+			   "%s cannot have %.200s, which belongs to another group: choose another, "
+			   "or ask an admin.",
+			   id, entrance);
+		return false;
+	}
+	return true;
+}
+
+bool entrances_ask(const struct marathon *m, const struct caller *caller, const struct spec *from,
+		   const struct spec *to, json_t *wanted, struct rest_reply *reply)
+{
+	const char *entrance;
+	json_t *how;
+
+	if (!check_labels(from, to, reply) || !check_holder(caller, to, wanted, reply))
+		return false;
+	json_object_foreach (to->entrances, entrance, how) {
+		if (from != NULL && json_equal(how, json_object_get(from->entrances, entrance)))
+			continue;
+		const char *cure = why_reserved(m, caller, to->id, entrance);
+
+		if (cure != NULL) {
+			rest_error(reply, 403, "Only an admin may give %s %.200s: %s.", to->id,
+				   entrance, cure);
+			return false;
+		}
+		json_object_set_new_nocheck(wanted, entrance, json_string(to->id));
+	}
+	return true;
+}
+
+/* The version that a deployment replaces still has tasks, and may come back, so it holds its entrances too. */
+bool entrances_are_free(struct marathon *m, const struct caller *caller, const json_t *wanted,
+			struct rest_reply *reply)
+{
+	if (json_object_size(wanted) == 0 || MUTANT(scheduler_entrance_taken))
+		return true;
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;) {
+		const struct change *c = s->change;
+
+		if (!check_holder(caller, s->wanted, wanted, reply) ||
+		    (c != NULL && (!check_holder(caller, c->from, wanted, reply) ||
+				   !check_holder(caller, c->fallback, wanted, reply))))
+			return false;
+	}
+	return true;
+}

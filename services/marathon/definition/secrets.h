@@ -1,0 +1,15 @@
+/*
+ * marathon/definition/secrets.h - launches that wait for secrets, and the secret files of running instances.
+ */
+#ifndef PK_MARATHON_SECRETS_H
+#define PK_MARATHON_SECRETS_H
+
+#include "marathon/launch.h"
+
+/* Sets d->missing_secret anew. Call it before a launch. */
+void secrets_check_demand(struct marathon *m, struct demand *d);
+void secrets_launched(struct marathon *m, struct instance *i);
+/* Returns whether the message was an agent's answer about secret files. */
+bool secrets_take_message(struct marathon *m, const Mesos__Scheduler__Event__Message *e);
+
+#endif

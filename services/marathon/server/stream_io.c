@@ -1,0 +1,224 @@
+/* The subscribers of /v2/events, as server-sent events. */
+#include "api/stamp.h"
+#include "base/mem.h"
+#include "marathon/api/access.h"
+#include "marathon/server/server_io.h"
+
+struct subscriber {
+	LIST_ENTRY(subscriber) next;
+	struct server *server;
+	struct net_http_req *request;
+	const struct caller *caller; /* holds a reference; NULL without security */
+	json_t *types;               /* NULL: all of Marathon's event types */
+	char *balancer;              /* the balancer's name, or NULL */
+	char *node;                  /* the name of a node of the cluster network, or NULL */
+	bool light;                  /* plans without `original` and `target` */
+	char address[NET_ADDR_TEXT_BYTES];
+};
+
+static bool wants(const struct subscriber *sub, const char *type)
+{
+	if (value_lists(sub->types, type))
+		return true;
+	if (strcmp(type, MARATHON_NETWORK) == 0)
+		return sub->node != NULL;
+	return strcmp(type, MARATHON_DRAINING) == 0 ? sub->balancer != NULL : sub->types == NULL;
+}
+
+bool stream_wants(void *server, const char *type)
+{
+	const struct server *s = server;
+	const struct subscriber *sub;
+
+	LIST_FOREACH (sub, &s->subscribers, next)
+		if (wants(sub, type))
+			return true;
+	return false;
+}
+
+bool stream_wants_full_plan(void *server, const char *type)
+{
+	const struct server *s = server;
+	const struct subscriber *sub;
+
+	LIST_FOREACH (sub, &s->subscribers, next)
+		if (!sub->light && wants(sub, type))
+			return true;
+	return false;
+}
+
+/* Appends a frame and its NUL. `plan` is the text of one more member, or NULL. */
+static void add_frame(struct pk_buf *out, const char *type, const json_t *event, const char *plan)
+{
+	pk_buf_printf(out, "event: %s\ndata: ", type);
+	value_format(event, out);
+	if (plan != NULL) {
+		out->len -= strlen("}");
+		pk_buf_add_str(out, ",\"plan\":");
+		pk_buf_add_str(out, plan);
+		pk_buf_add_u8(out, '}');
+	}
+	pk_buf_add(out, "\n\n", sizeof("\n\n"));
+}
+
+static void send_frame(const struct subscriber *sub, const char *frame)
+{
+	pk_ignore(net_http_write(sub->request, pk_bytes_str(frame)),
+		  "a subscriber that stays behind is closed");
+}
+
+/* Sends what the subscriber may see of a deployment's event. *event keeps the parsed frame for the next. */
+static void send_filtered(const struct subscriber *sub, const char *type, const char *frame,
+			  json_t **event)
+{
+	struct pk_buf own = PK_BUF_INIT;
+
+	if (*event == NULL)
+		*event = json_loads(strchr(frame, '{'), 0, NULL);
+	json_auto_t *part = access_filter_event(sub->caller, *event);
+	if (part == NULL)
+		return;
+	add_frame(&own, type, part, NULL);
+	send_frame(sub, pk_buf_str(&own));
+	pk_buf_release(&own);
+}
+
+/* `data` is four strings with their NULs: the type, the id that the event is about ("" for a deployment),
+ * the frame, and its light form or "". */
+static void deliver(void *arg, struct pk_bytes data, bool durable)
+{
+	const char *type = (const char *)data.data, *subject = strchr(type, 0) + 1;
+	const char *full = strchr(subject, 0) + 1, *frames[] = { full, strchr(full, 0) + 1 };
+	json_t *parsed[PK_COUNT(frames)] = { NULL };
+	const struct server *s = arg;
+	struct subscriber *sub;
+
+	LIST_FOREACH (sub, &s->subscribers, next) {
+		size_t form = sub->light && *frames[1] != 0;
+
+		if (!durable || !wants(sub, type))
+			continue;
+		if (access_sees(sub->caller, subject))
+			send_frame(sub, frames[form]);
+		else if (*subject == 0)
+			send_filtered(sub, type, frames[form], &parsed[form]);
+	}
+	json_decref(parsed[0]);
+	json_decref(parsed[1]);
+}
+
+void stream_publish_plan(void *server, const char *type, json_t *event, const char *light,
+			 const char *full)
+{
+	struct server *s = server;
+	const char *subject = light != NULL ? "" : access_event_subject(event);
+	struct pk_buf data = PK_BUF_INIT;
+
+	json_object_update_new(event, json_pack("{ss so}", "eventType", type, "timestamp",
+						stamp_value(net_wall_ms())));
+	pk_buf_add(&data, type, strlen(type) + 1);
+	pk_buf_add(&data, subject, strlen(subject) + 1);
+	add_frame(&data, type, event, full != NULL ? full : light);
+	if (full != NULL)
+		add_frame(&data, type, event, light);
+	else
+		pk_buf_add_u8(&data, 0);
+	leadership_after(s->leadership, deliver, s, pk_buf_bytes(&data));
+	pk_buf_release(&data);
+}
+
+void stream_publish(void *server, const char *type, json_t *event)
+{
+	stream_publish_plan(server, type, event, NULL, NULL);
+}
+
+static void announce(const struct subscriber *sub, const char *type)
+{
+	json_auto_t *event = json_pack("{ss}", "remoteAddress", sub->address);
+
+	stream_publish(sub->server, type, event);
+}
+
+static void subscriber_free(struct subscriber *sub)
+{
+	LIST_REMOVE(sub, next);
+	caller_unref(sub->caller);
+	json_decref(sub->types);
+	free(sub->balancer);
+	free(sub->node);
+	free(sub);
+}
+
+static void on_close(void *owner, const char *reason)
+{
+	struct subscriber *sub = owner;
+
+	pk_ignore(reason, "subscribers leave as they like");
+	if (sub->balancer != NULL && leadership_is_held(sub->server->leadership))
+		marathon_balancer_detach(leader_core(sub->server), sub->balancer);
+	if (sub->node != NULL && leadership_is_held(sub->server->leadership))
+		marathon_node_detach(leader_core(sub->server), sub->node);
+	announce(sub, "event_stream_detached");
+	subscriber_free(sub);
+}
+
+void stream_subscribe(struct server *s, const struct request *q)
+{
+	static const struct net_http_stream_ops ops = { .on_close = on_close };
+	struct net_http_req *r = q->http;
+	json_auto_t *query = rest_query(r);
+	const char *balancer = net_http_query(r, "balancer"), *node = net_http_query(r, "node");
+
+	if (node != NULL && balancer != NULL) {
+		rest_say(r, 400, "A subscriber is a balancer or a node, but not both.");
+		return;
+	}
+	if (node != NULL && !marathon_node_attach(leader_core(s), node)) {
+		rest_say(r, 403,
+			 "Too many nodes are connected, or the name is not 1 to 100 letters, "
+			 "digits, "
+			 "dots, dashes and underscores.");
+		return;
+	}
+	if (balancer != NULL && (*balancer == 0 || strchr(balancer, '/') != NULL)) {
+		rest_say(r, 400, "A balancer needs a name without '/'.");
+		return;
+	}
+	if (balancer != NULL && !marathon_balancer_attach(leader_core(s), balancer)) {
+		rest_say(r, 403, "Too many balancers are connected, or the name is not UTF-8.");
+		return;
+	}
+	struct subscriber *sub = pk_alloc(sizeof(*sub));
+	*sub = (struct subscriber){ .server = s,
+				    .request = r,
+				    .caller = caller_ref(q->caller),
+				    .types = json_incref(value_at(query, "event_type")),
+				    .balancer = balancer != NULL ? pk_strdup(balancer) : NULL,
+				    .node = node != NULL ? pk_strdup(node) : NULL,
+				    .light = value_lists(value_at(query, "plan-format"), "light") };
+	net_addr_ip_text(q->peer, sub->address);
+	LIST_INSERT_HEAD(&s->subscribers, sub, next);
+	net_http_begin(r, 200, "text/event-stream", &ops, sub);
+	announce(sub, "event_stream_attached");
+}
+
+void stream_keep_alive(void *server)
+{
+	const struct server *s = server;
+	struct subscriber *sub;
+
+	LIST_FOREACH (sub, &s->subscribers, next)
+		pk_ignore(net_http_write(sub->request, pk_bytes_str("\n")),
+			  "one byte needs no pause");
+}
+
+void stream_end_all(struct server *s)
+{
+	struct subscriber *sub, *next;
+
+	LIST_FOREACH_SAFE(sub, &s->subscribers, next, next)
+	{
+		net_http_end(sub->request);
+		subscriber_free(sub);
+	}
+}
