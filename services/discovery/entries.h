@@ -5,7 +5,7 @@
 #define PK_DISCOVERY_ENTRIES_H
 
 #include "api/caller.h"
-#include "discovery/haproxy_impl.h"
+#include "discovery/lb/haproxy_impl.h"
 
 /*
  * Returns owned: a list of {app, kind, host, port, path, servers}, one for each port, VIP and host name that the

@@ -5,7 +5,7 @@
 #include "base/encode.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "discovery/claims.h"
+#include "discovery/lb/claims.h"
 #include "mesosproto/answer_io.h"
 #include "net/backoff.h"
 

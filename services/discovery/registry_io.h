@@ -13,8 +13,8 @@
 #ifndef PK_DISCOVERY_REGISTRY_IO_H
 #define PK_DISCOVERY_REGISTRY_IO_H
 
-#include "discovery/lb_config.h"
-#include "discovery/services.h"
+#include "discovery/lb/lb_config.h"
+#include "discovery/lb/services.h"
 #include "net/loop.h"
 
 enum registry_kind { REGISTRY_CONSUL, REGISTRY_ETCD };

@@ -1,8 +1,8 @@
 /*
  * tests/fuzz/fuzz_dns.c - any bytes as a DNS query, as an event of the master in JSON, and as config.json.
  */
-#include "discovery/catalog.h"
-#include "discovery/dns_packet.h"
+#include "discovery/dns/catalog.h"
+#include "discovery/dns/dns_packet.h"
 #include "mesosproto/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,9 +2,9 @@
  * tests/fuzz/fuzz_lb.c - any list of apps as HAProxy's configuration. Without raw labels, no app's
  * text may begin a line.
  */
-#include "discovery/claims.h"
-#include "discovery/haproxy.h"
-#include "discovery/versions.h"
+#include "discovery/lb/claims.h"
+#include "discovery/lb/haproxy.h"
+#include "discovery/lb/versions.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

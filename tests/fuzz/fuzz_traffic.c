@@ -1,7 +1,7 @@
 /*
  * tests/fuzz/fuzz_traffic.c - any two answers of HAProxy as rates, which are never negative.
  */
-#include "discovery/traffic.h"
+#include "discovery/lb/traffic.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /* When a certificate is ordered, and the weights of canaries. */
 #include "tests/lib/test.h"
 
-#include "discovery/acme.h"
-#include "discovery/canary.h"
+#include "discovery/lb/acme.h"
+#include "discovery/lb/canary.h"
 
 static void test_only_dns_names_with_a_dot_can_be_proved(void **state)
 {

@@ -2,7 +2,7 @@
 #include "tests/lib/test.h"
 
 #include "base/mem.h"
-#include "discovery/app_watch_io.h"
+#include "discovery/lb/app_watch_io.h"
 #include "net/http.h"
 
 struct outcome {

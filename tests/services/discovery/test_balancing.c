@@ -2,10 +2,10 @@
 #include "tests/lib/test.h"
 
 #include "base/mem.h"
-#include "discovery/claims.h"
 #include "discovery/entries.h"
-#include "discovery/haproxy.h"
-#include "discovery/versions.h"
+#include "discovery/lb/claims.h"
+#include "discovery/lb/haproxy.h"
+#include "discovery/lb/versions.h"
 
 #define JSON(...) json_loads(#__VA_ARGS__, 0, NULL)
 

@@ -2,8 +2,8 @@
 #include "tests/lib/test.h"
 
 #include "base/mem.h"
-#include "discovery/catalog.h"
-#include "discovery/dns_packet.h"
+#include "discovery/dns/catalog.h"
+#include "discovery/dns/dns_packet.h"
 #include "framework/value_message.h"
 
 #define JSON(...) json_loads(#__VA_ARGS__, 0, NULL)

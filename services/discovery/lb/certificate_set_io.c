@@ -1,0 +1,188 @@
+#include "discovery/lb/certificate_set_io.h"
+
+#include <dirent.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "base/encode.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "net/crypto.h"
+#include "net/tls.h"
+#include "trust/issue_io.h"
+
+#define SAVED_FILE      "secrets.json"
+#define SAVED_BYTES_MAX (256u << 20)
+#define FOLDER          "certificates"
+#define DIGEST_BYTES    16
+
+static bool begins(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+json_t *certificate_set_saved(const char *work_dir)
+{
+	char *path = pk_asprintf("%s/" SAVED_FILE, work_dir);
+	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *saved = pk_file_read(path, SAVED_BYTES_MAX, &text, NULL) == 0
+				     ? value_parse(pk_buf_bytes(&text), NULL)
+				     : NULL;
+
+	free(path);
+	pk_buf_release(&text);
+	return value_int(saved, "format") == 1 && json_is_object(value_at(saved, "secrets"))
+		       ? json_incref(value_at(saved, "secrets"))
+		       : json_object();
+}
+
+static int save(json_t *secrets, const char *work_dir, struct pk_err *err)
+{
+	json_auto_t *saved = json_pack("{si sO}", "format", 1, "secrets", secrets);
+	char *path = pk_asprintf("%s/" SAVED_FILE, work_dir);
+	struct pk_buf text = PK_BUF_INIT;
+
+	value_format(saved, &text);
+	int rc = pk_file_replace(path, pk_buf_bytes(&text), 0600, true, err);
+	pk_buf_release(&text);
+	free(path);
+	return rc;
+}
+
+/* Returns the file's name relative to the work directory, owned; or NULL with `err` set. */
+static char *write_by_digest(const char *work_dir, struct pk_bytes content, const char *ending,
+			     struct pk_err *err)
+{
+	uint8_t digest[NET_DIGEST_BYTES_MAX];
+	char hex[2 * DIGEST_BYTES + 1];
+
+	if (net_digest("SHA256", content, digest, err) < 0)
+		return NULL;
+	pk_hex_text(pk_bytes(digest, DIGEST_BYTES), hex);
+	char *name = pk_asprintf(FOLDER "/%s.%s", hex, ending);
+	char *path = pk_asprintf("%s/%s", work_dir, name);
+	if (pk_file_replace(path, content, 0600, false, err) != 0) {
+		free(name);
+		name = NULL;
+	}
+	free(path);
+	return name;
+}
+
+/* HAProxy would refuse its whole configuration for one file that OpenSSL cannot use. */
+static bool is_usable(const char *work_dir, const char *file)
+{
+	char *path = pk_asprintf("%s/%s", work_dir, file);
+	struct net_tls *tls = net_tls_new(
+		&(struct net_tls_opts){
+			.server = true, .cert_file = path, .client_auth = NET_CLIENT_AUTH_NONE },
+		&PK_ERR_INIT);
+	bool usable = tls != NULL;
+
+	net_tls_free(tls);
+	free(path);
+	return usable;
+}
+
+static int add_certificate(struct certificate_set *set, const char *name, const char *work_dir,
+			   struct pk_buf *list, struct pk_err *err)
+{
+	const char *data = value_str(json_object_get(set->secrets, name), "data");
+	struct pk_buf pem = PK_BUF_INIT;
+	struct trust_cert_info info;
+	bool is_pem = pk_base64_decode(pk_bytes_str(data), &pem, NULL) == 0 &&
+		      strstr(pk_buf_str(&pem), "-----BEGIN CERTIFICATE") != NULL &&
+		      trust_cert_read(pk_buf_bytes(&pem), &info, &PK_ERR_INIT) == 0;
+	char *file = is_pem ? write_by_digest(work_dir, pk_buf_bytes(&pem), "pem", err) : NULL;
+	int rc = is_pem && file == NULL ? err->code : 0;
+
+	if (file != NULL && is_usable(work_dir, file)) {
+		pk_buf_printf(list, "%s\n", file);
+		json_object_set_new(set->usable, name,
+				    json_pack("{ss sI sI}", "file", file, "not_before_s",
+					      (json_int_t)info.not_before_s, "not_after_s",
+					      (json_int_t)info.not_after_s));
+	} else {
+		json_object_set_new(
+			set->faults, name,
+			is_pem ? json_string("want the key of its first certificate in it too, "
+					     "without a passphrase, and of at least 2048 bits if "
+					     "it is RSA")
+			       : json_sprintf("want a certificate and its key as PEM, in at most "
+					      "%d bytes",
+					      CERTIFICATE_BYTES_MAX));
+	}
+	pk_buf_release(&pem);
+	free(file);
+	return rc;
+}
+
+static void add_files(json_t *files, const struct certificate_set *set)
+{
+	const char *name;
+	json_t *entry;
+
+	json_object_foreach (set->usable, name, entry)
+		value_set_add(files, value_str(entry, "file"));
+	if (set->list != NULL)
+		value_set_add(files, set->list);
+}
+
+static void sweep(const char *folder, const struct certificate_set *set,
+		  const struct certificate_set *before)
+{
+	json_auto_t *kept = json_object();
+	DIR *dir = opendir(folder);
+
+	add_files(kept, set);
+	add_files(kept, before);
+	for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
+		char *file = pk_asprintf(FOLDER "/%s", e->d_name);
+
+		if (e->d_name[0] != '.' && json_object_get(kept, file) == NULL)
+			pk_ignore(unlinkat(dirfd(dir), e->d_name, 0),
+				  "the next change tries again");
+		free(file);
+	}
+	if (dir != NULL)
+		closedir(dir);
+}
+
+/* If two certificates have the same name, HAProxy takes the first. So those of users come before ACME's. */
+int certificate_set_write(struct certificate_set *set, const struct certificate_set *before,
+			  const char *work_dir, struct pk_err *err)
+{
+	char *folder = pk_asprintf("%s/" FOLDER, work_dir);
+	struct pk_buf list = PK_BUF_INIT;
+	const char *name;
+	json_t *secret;
+	int rc = pk_dir_make(folder, 0700, err);
+
+	set->usable = json_object();
+	set->faults = json_object();
+	if (rc == 0)
+		rc = save(set->secrets, work_dir, err);
+	json_object_foreach (set->secrets, name, secret)
+		if (rc == 0 && !begins(name, CERTIFICATES_ACME))
+			rc = add_certificate(set, name, work_dir, &list, err);
+	json_object_foreach (set->secrets, name, secret)
+		if (rc == 0 && begins(name, ACME_HOSTS))
+			rc = add_certificate(set, name, work_dir, &list, err);
+	if (rc == 0 && list.len > 0 &&
+	    (set->list = write_by_digest(work_dir, pk_buf_bytes(&list), "list", err)) == NULL)
+		rc = err->code;
+	if (rc == 0)
+		sweep(folder, set, before);
+	pk_buf_release(&list);
+	free(folder);
+	return rc;
+}
+
+void certificate_set_release(struct certificate_set *set)
+{
+	json_decref(set->secrets);
+	json_decref(set->usable);
+	json_decref(set->faults);
+	free(set->list);
+	*set = (struct certificate_set){ 0 };
+}

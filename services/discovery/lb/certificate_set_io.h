@@ -1,0 +1,32 @@
+/*
+ * discovery/lb/certificate_set_io.h - the balancer's copy of its secrets, and the files that HAProxy reads.
+ *
+ *     secrets.json              {"format": 1, "secrets": {NAME: {"data": BASE64, "revision": N}}}
+ *     certificates/DIGEST.pem   one certificate with its key
+ *     certificates/DIGEST.list  HAProxy's crt-list
+ *
+ * All are in --work_dir. A file's name follows from its content, so HAProxy's configuration changes exactly when a
+ * certificate does. Both functions block, keep no state, and may run on a pool thread.
+ */
+#ifndef PK_DISCOVERY_CERTIFICATE_SET_IO_H
+#define PK_DISCOVERY_CERTIFICATE_SET_IO_H
+
+#include "discovery/lb/acme.h"
+
+struct certificate_set { /* owns its members; zero is empty */
+	json_t *secrets; /* as in secrets.json */
+	json_t *usable;  /* {NAME: {"file", "not_before_s", "not_after_s"}} */
+	json_t *faults;  /* {NAME: why HAProxy does not get it} */
+	char *list;      /* the crt-list, relative to the folder; NULL if no secret is usable */
+};
+
+/* Returns the saved secrets, owned. The object is empty if the file is missing or damaged. */
+json_t *certificate_set_saved(const char *work_dir);
+/* Saves set->secrets, writes their files, and fills in the other members. The files of `before` stay, because a
+ * HAProxy may be starting with them; older files are removed. */
+PK_CHECKED int certificate_set_write(struct certificate_set *set,
+				     const struct certificate_set *before, const char *work_dir,
+				     struct pk_err *err);
+void certificate_set_release(struct certificate_set *set);
+
+#endif

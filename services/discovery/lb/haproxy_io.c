@@ -1,0 +1,278 @@
+#include "discovery/lb/haproxy_io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/pidfd.h>
+#include <sys/queue.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/startup.h"
+#include "discovery/lb/haproxy.h"
+#include "net/proc.h"
+
+#define CONFIG_FILE      "haproxy.cfg"
+#define PID_FILE         "haproxy.pid"
+#define OUTPUT_FILE      "haproxy.out"
+#define DEBIAN_PROGRAM   "/usr/sbin/haproxy" /* not in an ordinary user's PATH */
+#define OUTPUT_BYTES_MAX (16u << 20)
+#define WATCH_MS         50
+
+struct retiring {
+	STAILQ_ENTRY(retiring) next;
+	int pidfd;
+	uint64_t number;
+	int64_t until_ms;
+};
+
+struct haproxy {
+	struct net_loop *loop;
+	const struct lb_config *cfg;
+	struct haproxy_owner out;
+	int folder;
+	int pidfd; /* refers to the running HAProxy; -1: none */
+	uint64_t number;
+	STAILQ_HEAD(, retiring) retiring;
+	struct net_timer *watch;
+
+	/* These are set while a text is applied. */
+	struct pk_bytes text;
+	struct pk_err failure;
+	struct net_proc *starting;
+};
+
+static char *path_of(const struct haproxy *h, const char *name)
+{
+	return pk_asprintf("%s/%s", h->cfg->work_dir, name);
+}
+
+/* Returns the file's content, owned; "" if the file does not exist. */
+static char *read_file(const struct haproxy *h, const char *name)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	char *path = path_of(h, name);
+
+	pk_ignore(pk_file_read(path, OUTPUT_BYTES_MAX, &text, NULL), "as good as empty");
+	free(path);
+	pk_buf_add_u8(&text, 0);
+	return (char *)text.data;
+}
+
+char *haproxy_last_text(const struct haproxy *h)
+{
+	return read_file(h, CONFIG_FILE);
+}
+
+/* Returns a descriptor for the process of the pid file, if it still works in our folder: another
+ * process may have reused the pid. */
+static int find_running(const struct haproxy *h)
+{
+	char *text = read_file(h, PID_FILE);
+	int pid = (int)strtol(text, NULL, 10);
+	char *cwd = pk_asprintf("/proc/%d/cwd", pid);
+	struct stat its, ours;
+	bool found = pid != getpid() && stat(cwd, &its) == 0 && fstat(h->folder, &ours) == 0 &&
+		     its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
+
+	free(cwd);
+	free(text);
+	return found ? pidfd_open(pid, 0) : -1;
+}
+
+static bool has_ended(int pidfd)
+{
+	return poll(&(struct pollfd){ .fd = pidfd, .events = POLLIN }, 1, 0) > 0;
+}
+
+static void retire(struct haproxy *h)
+{
+	if (h->pidfd < 0)
+		return;
+	struct retiring *r = pk_alloc(sizeof(*r));
+	*r = (struct retiring){ .pidfd = h->pidfd,
+				.number = h->number,
+				.until_ms = net_now_ms(h->loop) + h->cfg->drain_ms };
+	STAILQ_INSERT_TAIL(&h->retiring, r, next);
+	pk_ignore(pidfd_send_signal(h->pidfd, SIGUSR1, NULL, 0), "it may have ended");
+	h->pidfd = -1;
+}
+
+static void forget_oldest(struct haproxy *h)
+{
+	struct retiring *r = STAILQ_FIRST(&h->retiring);
+
+	STAILQ_REMOVE_HEAD(&h->retiring, next);
+	close(r->pidfd);
+	free(r);
+}
+
+static void on_watch(void *owner)
+{
+	struct haproxy *h = owner;
+	const struct retiring *r;
+
+	while ((r = STAILQ_FIRST(&h->retiring)) != NULL &&
+	       (has_ended(r->pidfd) || net_now_ms(h->loop) >= r->until_ms)) {
+		forget_oldest(h);
+		h->out.retired(h->out.owner);
+	}
+	if (h->pidfd >= 0 && has_ended(h->pidfd)) {
+		close(h->pidfd);
+		h->pidfd = -1;
+		h->out.died(h->out.owner);
+	}
+}
+
+/* Reports HAProxy's alerts, which look like "[ALERT]    (7) : config : parsing [haproxy.cfg:31] :
+ * unknown keyword ...". Of two sections that clash, the later one is named first. */
+static void report_alerts(struct haproxy *h)
+{
+	char *output = read_file(h, OUTPUT_FILE);
+	struct pk_strs lines = pk_strs_split(output, "\n");
+
+	for (size_t i = 0; i < lines.count; i++) {
+		const char *reason = strstr(lines.items[i], " : "),
+			   *place = strstr(lines.items[i], CONFIG_FILE ":");
+
+		if (strncmp(lines.items[i], "[ALERT]", 7) != 0 || reason == NULL)
+			continue;
+		if (h->failure.code == 0)
+			pk_err_set(&h->failure, PK_EINVAL, "%s", reason + 3);
+		h->out.refused(h->out.owner,
+			       place != NULL ? strtoul(place + sizeof(CONFIG_FILE), NULL, 10) : 0,
+			       reason + 3);
+	}
+	pk_strs_release(&lines);
+	free(output);
+}
+
+static void on_started(void *owner, int64_t exit_status, int term_signal)
+{
+	struct haproxy *h = owner;
+	int pidfd = exit_status == 0 && term_signal == 0 ? find_running(h) : -1;
+
+	net_proc_free(h->starting);
+	h->starting = NULL;
+	if (pidfd < 0) {
+		report_alerts(h);
+		h->out.applied(h->out.owner, h->failure.code != 0
+						     ? h->failure.text
+						     : "it ended at its start: see " OUTPUT_FILE);
+		return;
+	}
+	retire(h);
+	h->pidfd = pidfd;
+	h->number++;
+	h->out.applied(h->out.owner, NULL);
+}
+
+/* Runs on a thread of the pool. The file may hold hashes of passwords. */
+static void write_config(void *owner)
+{
+	struct haproxy *h = owner;
+	char *path = path_of(h, CONFIG_FILE);
+
+	pk_ignore(pk_file_replace(path, h->text, 0600, false, &h->failure),
+		  "on_written looks at it");
+	pk_ignore(unlinkat(h->folder, OUTPUT_FILE, 0), "there is none at first");
+	free(path);
+}
+
+/* Starts HAProxy without -sf. With that flag, a HAProxy that cannot bind a port would pause the old
+ * process's listeners. */
+static void on_written(void *owner)
+{
+	struct haproxy *h = owner;
+	const char *program = h->cfg->haproxy != NULL             ? h->cfg->haproxy
+			      : access(DEBIAN_PROGRAM, X_OK) == 0 ? DEBIAN_PROGRAM
+								  : "haproxy";
+	const char *argv[] = { program,
+			       "-D",
+			       "-f",
+			       CONFIG_FILE,
+			       "-p",
+			       PID_FILE,
+			       h->pidfd >= 0 ? "-x" : NULL,
+			       HAPROXY_SOCKET,
+			       NULL };
+	char *output = path_of(h, OUTPUT_FILE);
+	const struct net_proc_opts opts = {
+		.argv = argv, .cwd = h->cfg->work_dir, .stdout_file = output, .stderr_file = output
+	};
+
+	if (h->failure.code == 0 &&
+	    (h->starting = net_proc_spawn(h->loop, &opts, on_started, h, &h->failure)) == NULL)
+		pk_err_wrap(&h->failure,
+			    "install the package haproxy, or name the program with --haproxy");
+	free(output);
+	if (h->starting == NULL)
+		h->out.applied(h->out.owner, h->failure.text);
+}
+
+void haproxy_apply(struct haproxy *h, struct pk_bytes text)
+{
+	PK_ASSERT(h->starting == NULL);
+	h->text = text;
+	h->failure = PK_ERR_INIT;
+	net_work_run(h->loop, write_config, on_written, h);
+}
+
+bool haproxy_has_run(const struct haproxy *h)
+{
+	return h->number > 0 || h->pidfd >= 0;
+}
+
+uint64_t haproxy_newest(const struct haproxy *h)
+{
+	return h->number;
+}
+
+uint64_t haproxy_oldest(const struct haproxy *h)
+{
+	return STAILQ_EMPTY(&h->retiring) ? h->number : STAILQ_FIRST(&h->retiring)->number;
+}
+
+struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
+			     const struct haproxy_owner *o, struct pk_err *err)
+{
+	if (pk_dir_make(cfg->work_dir, 0700, err) != 0) {
+		pk_err_wrap(err, "--work_dir");
+		return NULL;
+	}
+	int folder = open(cfg->work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (folder < 0 || pk_startup_flock(folder) != 0) {
+		pk_err_sys(err, errno, "each paddock-lb needs a --work_dir of its own: lock %s",
+			   cfg->work_dir);
+		if (folder >= 0)
+			close(folder);
+		return NULL;
+	}
+	struct haproxy *h = pk_alloc(sizeof(*h));
+	*h = (struct haproxy){ .loop = l,
+			       .cfg = cfg,
+			       .out = *o,
+			       .folder = folder,
+			       .watch = net_timer_new(l, on_watch, h) };
+	STAILQ_INIT(&h->retiring);
+	h->pidfd = find_running(h);
+	net_timer_start(h->watch, WATCH_MS, WATCH_MS);
+	return h;
+}
+
+void haproxy_close(struct haproxy *h)
+{
+	if (h == NULL)
+		return;
+	PK_ASSERT(h->starting == NULL);
+	retire(h);
+	pk_ignore(unlinkat(h->folder, PID_FILE, 0), "there is none if it never ran");
+	while (!STAILQ_EMPTY(&h->retiring))
+		forget_oldest(h);
+	net_timer_free(h->watch);
+	close(h->folder);
+	free(h);
+}

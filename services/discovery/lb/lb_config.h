@@ -1,0 +1,28 @@
+/* discovery/lb/lb_config.h - the settings of paddock-lb: lb_options.tbl. */
+#ifndef PK_DISCOVERY_LB_CONFIG_H
+#define PK_DISCOVERY_LB_CONFIG_H
+
+#include "base/settings.h"
+#include "framework/vip.h"
+
+struct lb_config {
+#define KEY(field, name, type, ...) PK_OPT_FIELD(type, field)
+#include "discovery/lb/lb_options.tbl"
+
+	struct vip_network vips; /* set by lb_config_check */
+	bool secure; /* the cluster enforces logins, so every way to an app asks for its password */
+	/* These two follow the secrets, and are borrowed. Each is NULL while there is none. */
+	const char *certificate_list; /* HAProxy's crt-list, relative to work_dir */
+	const char *acme_thumbprint;
+	unsigned uid,
+		gid; /* HAProxy gives up root for these once it listens; 0: it keeps its user */
+};
+
+extern const struct pk_settings_table lb_settings;
+
+/* Returns whether the balancer has a certificate for --https_port. */
+bool lb_config_has_certificates(const struct lb_config *c);
+/* Checks the configuration. Call it when all settings are made. */
+PK_CHECKED int lb_config_check(struct lb_config *c, struct pk_err *err);
+
+#endif
