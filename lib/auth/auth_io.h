@@ -25,7 +25,7 @@ struct auth;
 struct trust;
 
 /* Returns owned; NULL if `trust` is NULL. `trust` is borrowed for life. It connects in the background. The gateway's
- * own is fed by services/iam instead. */
+ * own is fed by services/gateway/iam instead. */
 struct auth *auth_open(struct net_loop *l, struct trust *trust);
 void auth_close(struct auth *a); /* after its routers are released */
 

@@ -1,7 +1,7 @@
 /*
  * auth/source_io.h - where a daemon's policy comes from, and who checks its passwords.
  *
- * In a gateway that is services/iam. In every other daemon it is feed_io.c, which asks a gateway.
+ * In a gateway that is services/gateway/iam. In every other daemon it is feed_io.c, which asks a gateway.
  */
 #ifndef PK_AUTH_SOURCE_IO_H
 #define PK_AUTH_SOURCE_IO_H

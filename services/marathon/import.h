@@ -1,5 +1,5 @@
 /*
- * marathon/import.h - taking over the state of a Marathon, from a document of services/legacy.
+ * marathon/import.h - taking over the state of a Marathon, from a document of services/marathon/legacy.
  *
  *     POST /v2/import ──> import_check.c ──no problem──> import.c writes the records, and subscribes with the old id
  *

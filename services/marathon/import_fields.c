@@ -1,4 +1,4 @@
-/* The members of the document that `paddock import marathon` sends. services/legacy/README.md explains them. */
+/* The members of the document that `paddock import marathon` sends. services/marathon/legacy/README.md explains them. */
 #include "marathon/import.h"
 
 #include "framework/fields.h"

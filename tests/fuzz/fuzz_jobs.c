@@ -3,7 +3,7 @@
  * what is accepted can be launched, stored and read back. The whole input is also tried as a
  * schedule and as a zone's offset.
  */
-#include "tests/services/jobs/core.h"
+#include "tests/services/marathon/jobs/core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

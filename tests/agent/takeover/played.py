@@ -14,7 +14,7 @@ from lab.basics import BUILD, ROOT, free_port, wait_for
 from lab.cluster import Cluster
 from lab.daemon import Daemon
 from lab.framework import Framework
-from services.legacy.old_state import message
+from services.marathon.legacy.old_state import message
 
 Fields = dict[int, Any]
 AGENT_ID = "0a1b2c3d-0000-4000-8000-000000000001-S7"

@@ -6,7 +6,7 @@
 #define PK_TESTS_MARATHON_CORE_H
 
 #include "marathon/marathon.h"
-#include "tests/services/admission/gated.h"
+#include "tests/services/marathon/admission/gated.h"
 
 struct core {
 	struct marathon *m, *standby;

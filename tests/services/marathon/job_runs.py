@@ -1,4 +1,4 @@
-"""Jobs whose tasks really run. The rules of both APIs are in tests/services/jobs."""
+"""Jobs whose tasks really run. The rules of both APIs are in tests/services/marathon/jobs."""
 from pathlib import Path
 from typing import Any
 

@@ -1,4 +1,4 @@
-/** The gateway's answer to GET /paddock/v1/troubles (services/survey/troubles.c). */
+/** The gateway's answer to GET /paddock/v1/troubles (services/gateway/survey/troubles.c). */
 import type { Counts } from "../master/wire";
 import type { State } from "../ui/state";
 

@@ -1,0 +1,13 @@
+.PHONY: packages-check packages-real universe-check
+
+## make packages-check   Cosmos's API and paddock package, with PostgreSQL, in an open and a secure cluster; ONLY=postgres
+packages-check: $(PROGRAMS)
+	@$(PROVE) tests/services/gateway/packages/run.py
+
+## make packages-real   installs the other packages of our repository with their real programs, and postgres from an image; ONLY=redis,flink
+packages-real: $(PROGRAMS) $(LIBRARIES)
+	@$(PROVE) tests/services/gateway/packages/real.py
+
+## make universe-check   tries the newest revision of every package in UNIVERSE=folder, a clone of mesosphere/universe
+universe-check: $(PROGRAMS)
+	@$(PROVE) tests/services/gateway/packages/whole_universe.py "$(UNIVERSE)"
