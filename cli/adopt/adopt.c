@@ -322,7 +322,7 @@ void adopt_add_verdict(json_t *report, const char *program, const char *line, co
 	free(name);
 }
 
-/* ---- the whole picture ---- */
+/* ---- the whole snapshot ---- */
 
 static void judge_idle_flags(json_t *report)
 {

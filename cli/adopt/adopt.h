@@ -58,7 +58,7 @@ void adopt_add_flags(json_t *report, json_t *table, const json_t *daemon, const 
 void adopt_add_verdict(json_t *report, const char *program, const char *line, const json_t *where,
 		       const char *verdict);
 
-/* Adds the remarks that need the whole picture, and the steps. Add nothing afterwards. */
+/* Adds the remarks that need the whole snapshot, and the steps. Add nothing afterwards. */
 void adopt_finish(json_t *report);
 
 /* ---- adopt_steps.c ---- */

@@ -10,7 +10,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/security/secrets_io.h"
+#include "cli/security/cluster_keys_io.h"
 #include "net/signature.h"
 #include "seed/credentials_io.h"
 #include "seed/flag_check_io.h"

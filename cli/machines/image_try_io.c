@@ -17,7 +17,7 @@
 #include "cli/machines/image_io.h"
 #include "cli/machines/node_io.h"
 #include "cli/machines/try_qemu_io.h"
-#include "cli/security/secrets_impl.h"
+#include "cli/security/cluster_keys_impl.h"
 #include "seed/seed.h"
 
 #define TRY_FORMAT      1

@@ -7,7 +7,7 @@
 #include "cli/machines/image_io.h"
 #include "cli/machines/machine_io.h"
 #include "cli/machines/node_io.h"
-#include "cli/security/secrets_io.h"
+#include "cli/security/cluster_keys_io.h"
 #include "cli/table.h"
 
 #define REMOVAL_MS 240000

@@ -8,7 +8,7 @@
 #include "cli/machines/image_io.h"
 #include "cli/machines/node_names_io.h"
 #include "cli/machines/node_settings_io.h"
-#include "cli/security/secrets_io.h"
+#include "cli/security/cluster_keys_io.h"
 #include "cli/table.h"
 #include "seed/trust_io.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "cli/machines/node_io.h"
-#include "cli/security/secrets_io.h"
+#include "cli/security/cluster_keys_io.h"
 #include "seed/form.h"
 #include "seed/trust_io.h"
 

@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/context_io.h"
-#include "cli/security/secrets_impl.h"
+#include "cli/security/cluster_keys_impl.h"
 #include "seed/credentials_io.h"
 #include "seed/trust_io.h"
 
@@ -337,25 +337,27 @@ static int update_admin(struct remote *r, const json_t *authorities, const char 
 }
 
 /* A folder that had only ca.pem and admin.pem does not get the cluster's secrets. */
-static int update_folder(struct remote *r, const json_t *roster, const json_t *secrets,
+static int update_folder(struct remote *r, const json_t *trust_document, const json_t *secrets,
 			 const struct pk_buf *ca)
 {
-	const char *authority = value_text(secrets, value_str(roster, "authorities.current"));
-	const char *key = value_text(secrets, value_str(roster, "keys.current"));
+	const char *authority = value_text(secrets,
+					   value_str(trust_document, "authorities.current"));
+	const char *key = value_text(secrets, value_str(trust_document, "keys.current"));
 
 	if (authority == NULL || key == NULL)
 		return pk_err_set(&r->err, PK_EAGAIN, "the control machine lacks the present keys");
 	bool failed = secrets_store(r, "ca.pem", ca) != 0 ||
-		      update_admin(r, value_at(roster, "authorities.all"), authority) != 0 ||
+		      update_admin(r, value_at(trust_document, "authorities.all"), authority) !=
+			      0 ||
 		      (secrets_has(r, "authority.pem") &&
 		       store_text(r, "authority.pem", authority) != 0) ||
 		      (secrets_has(r, "cluster.key") && store_text(r, "cluster.key", key) != 0);
 	return failed ? r->err.code : 0;
 }
 
-int secure_folder_follow(struct remote *r, const json_t *roster, const json_t *secrets)
+int secure_folder_follow(struct remote *r, const json_t *trust_document, const json_t *secrets)
 {
-	json_t *authorities = value_at(roster, "authorities.all"), *certificate;
+	json_t *authorities = value_at(trust_document, "authorities.all"), *certificate;
 	struct pk_buf ca = PK_BUF_INIT;
 	const char *id;
 	int rc = 0;
@@ -369,7 +371,7 @@ int secure_folder_follow(struct remote *r, const json_t *roster, const json_t *s
 	if (rc != 0 || ca.len == 0)
 		rc = pk_err_set(&r->err, PK_EPROTO, "the trust document lists no authority");
 	if (rc == 0 && secrets_has(r, "admin.pem"))
-		rc = update_folder(r, roster, secrets, &ca);
+		rc = update_folder(r, trust_document, secrets, &ca);
 	if (rc == 0)
 		rc = update_contexts(r, authorities, pk_buf_bytes(&ca));
 	pk_buf_release(&ca);

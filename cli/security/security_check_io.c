@@ -11,7 +11,7 @@
 #include "cli/security/security_store_io.h"
 #include "cli/table.h"
 #include "recipes/election.h"
-#include "survey/inquiry_io.h"
+#include "survey/daemon_query_io.h"
 #include "survey/public.h"
 #include "survey/survey_io.h"
 #include "zkproto/server_spec.h"
@@ -24,7 +24,7 @@
 	"enable closes running appliances."
 
 /* One port of one daemon. */
-struct door {
+struct checked_port {
 	const json_t *daemon;
 	const char *kind, *name, *host;
 	uint16_t port;
@@ -37,22 +37,22 @@ struct door {
 
 struct check {
 	struct remote *remote;
-	json_t *census;
+	json_t *daemon_list;
 	json_t *routes; /* by the gateway's prefix: the paths of an OpenAPI document */
 	struct net_tls *anonymous;
 	struct inquiries *inquiries;
-	struct door *doors;
-	size_t door_count;
+	struct checked_port *checked_ports;
+	size_t checked_port_count;
 	json_t *findings, *notes;
 };
 
 /* ---- who is there ---------------------------------------------------------------------------- */
 
-static void on_census(void *owner, json_t *census)
+static void on_daemon_list(void *owner, json_t *daemon_list)
 {
 	struct check *c = owner;
 
-	c->census = json_incref(census);
+	c->daemon_list = json_incref(daemon_list);
 }
 
 static struct net_tls *tls_for(void *owner, enum trust_kind kind)
@@ -85,10 +85,10 @@ static int survey_without_gateway(struct check *c, const char *master, bool *is_
 	*is_local = net_host_port_parse(url.servers, 0, host, sizeof(host), &port, NULL) == 0 &&
 		    server_host_is_loopback(host);
 	int rc = remote_master(r, &(struct request){ .target = "/health" }, NULL);
-	struct survey *s = rc == 0 ? survey_start(r->loop, &cfg, census_new(), on_census, c,
-						  &r->err)
+	struct survey *s = rc == 0 ? survey_start(r->loop, &cfg, daemon_list_new(), on_daemon_list,
+						  c, &r->err)
 				   : NULL;
-	while (s != NULL && c->census == NULL)
+	while (s != NULL && c->daemon_list == NULL)
 		net_loop_turn(r->loop, true);
 	survey_free(s);
 	election_url_release(&url);
@@ -96,7 +96,7 @@ static int survey_without_gateway(struct check *c, const char *master, bool *is_
 	json_array_append_new(c->notes,
 			      json_string("DNS servers, balancers, and schedulers outside "
 					  "/marathon: only a gateway knows them, by its flags."));
-	return c->census != NULL ? 0 : r->err.code;
+	return c->daemon_list != NULL ? 0 : r->err.code;
 }
 
 /* Sets *is_local if the cluster's loopback addresses are this machine's. */
@@ -108,27 +108,28 @@ static int find_daemons(struct check *c, bool *is_local)
 		return survey_without_gateway(c, r->cli->set.master, is_local);
 	r->timeout_ms += 3 * SURVEY_ANSWER_MS;
 	int rc = remote_gateway(r, &(struct request){ .target = "/paddock/v1/daemons" },
-				&c->census);
+				&c->daemon_list);
 	r->timeout_ms -= 3 * SURVEY_ANSWER_MS;
 	*is_local = server_host_is_loopback(r->gateways.current.host);
-	if (rc == 0 && value_count(c->census, "daemons") == 0)
+	if (rc == 0 && value_count(c->daemon_list, "daemons") == 0)
 		return pk_err_set(&r->err, PK_EPROTO, "the gateway lists no daemons");
 	return rc;
 }
 
-static void note(struct check *c, const struct door *d, const char *why)
+static void note(struct check *c, const struct checked_port *d, const char *why)
 {
 	json_array_append_new(c->notes, json_sprintf("%s %s:%u (%s): %s", d->kind, d->host, d->port,
 						     d->name, why));
 }
 
-static void add_door(struct check *c, const json_t *daemon, const json_t *port, bool is_local)
+static void add_checked_port(struct check *c, const json_t *daemon, const json_t *port,
+			     bool is_local)
 {
-	struct door d = { .daemon = daemon,
-			  .kind = doc_text(daemon, "kind"),
-			  .name = doc_text(port, "name"),
-			  .host = doc_text(daemon, "host"),
-			  .port = (uint16_t)value_int(port, "port") };
+	struct checked_port d = { .daemon = daemon,
+				  .kind = doc_text(daemon, "kind"),
+				  .name = doc_text(port, "name"),
+				  .host = doc_text(daemon, "host"),
+				  .port = (uint16_t)value_int(port, "port") };
 	bool host_is_loopback = server_host_is_loopback(d.host);
 
 	d.exposure = exposure_of(d.kind, d.name);
@@ -140,13 +141,14 @@ static void add_door(struct check *c, const json_t *daemon, const json_t *port, 
 		note(c, &d, "this version of paddock does not know that port.");
 	} else {
 		d.open = json_object();
-		c->doors = pk_realloc(c->doors, (c->door_count + 1) * sizeof(d));
-		c->doors[c->door_count++] = d;
+		c->checked_ports = pk_realloc(c->checked_ports,
+					      (c->checked_port_count + 1) * sizeof(d));
+		c->checked_ports[c->checked_port_count++] = d;
 	}
 }
 
 /* Fetches the routes of such a port with the login, so that a new route is asked without being named here. */
-static void fetch_routes(struct check *c, const struct door *d)
+static void fetch_routes(struct check *c, const struct checked_port *d)
 {
 	const char *prefix = d->exposure != NULL ? d->exposure->prefix : NULL;
 	json_t *document = NULL;
@@ -169,11 +171,11 @@ static void fetch_routes(struct check *c, const struct door *d)
 static const char *const words[] = { "conf", "cons", "dirs", "dump", "envi",
 				     "mntr", "stat", "wchc", "wchp", "wchs" };
 
-static void on_answer(void *owner, void *door, const struct outcome *o)
+static void on_answer(void *owner, void *checked_port, const struct outcome *o)
 {
 	static const char refusal[] = " is not executed";
-	const struct inquiry *q = o->inquiry;
-	struct door *d = door;
+	const struct daemon_query *q = o->daemon_query;
+	struct checked_port *d = checked_port;
 
 	pk_ignore(owner, "the door keeps the result");
 	if (q->word != NULL && o->connected) {
@@ -190,7 +192,8 @@ static void on_answer(void *owner, void *door, const struct outcome *o)
 	}
 }
 
-static void ask_path(struct check *c, struct door *d, struct inquiry q, const char *path)
+static void ask_path(struct check *c, struct checked_port *d, struct daemon_query q,
+		     const char *path)
 {
 	q.target = path;
 	if (!public_allows(d->kind, d->name, path) && path[0] == '/' &&
@@ -198,7 +201,8 @@ static void ask_path(struct check *c, struct door *d, struct inquiry q, const ch
 		inquiries_add(c->inquiries, &q, on_answer, d);
 }
 
-static void ask_paths(struct check *c, struct door *d, struct inquiry q, const char *list)
+static void ask_paths(struct check *c, struct checked_port *d, struct daemon_query q,
+		      const char *list)
 {
 	struct pk_strs paths = pk_strs_split(list, " ");
 
@@ -207,9 +211,9 @@ static void ask_paths(struct check *c, struct door *d, struct inquiry q, const c
 	pk_strs_release(&paths);
 }
 
-static void ask_door(struct check *c, struct door *d, struct net_tls *tls)
+static void ask_checked_port(struct check *c, struct checked_port *d, struct net_tls *tls)
 {
-	struct inquiry q = { .host = d->host, .port = d->port, .tls = tls, .head_only = true };
+	struct daemon_query q = { .host = d->host, .port = d->port, .tls = tls, .head_only = true };
 	const struct exposure *e = d->exposure;
 	const json_t *operations;
 	const char *path;
@@ -231,10 +235,10 @@ static void ask_door(struct check *c, struct door *d, struct net_tls *tls)
 }
 
 /* A port that only speaks TLS may say so with a plain 400. */
-static void on_greeted(void *owner, void *door, const struct outcome *o)
+static void on_greeted(void *owner, void *checked_port, const struct outcome *o)
 {
-	struct door *d = door;
-	bool by_tls = o->inquiry->tls != NULL;
+	struct checked_port *d = checked_port;
+	bool by_tls = o->daemon_query->tls != NULL;
 
 	pk_ignore(owner, "the door keeps the result");
 	d->reached |= o->connected;
@@ -244,15 +248,16 @@ static void on_greeted(void *owner, void *door, const struct outcome *o)
 		d->speaks[by_tls] = o->body.len > 0 && o->body.data[0] >= ' ';
 }
 
-static void greet_doors(struct check *c)
+static void greet_checked_ports(struct check *c)
 {
 	c->inquiries = inquiries_new(c->remote->loop, c->remote->timeout_ms, NULL, c);
-	for (struct door *d = c->doors; d < c->doors + c->door_count; d++) {
-		struct inquiry q = { .host = d->host,
-				     .port = d->port,
-				     .word = d->exposure == NULL ? "srvr" : NULL,
-				     .target = "/health",
-				     .head_only = true };
+	for (struct checked_port *d = c->checked_ports;
+	     d < c->checked_ports + c->checked_port_count; d++) {
+		struct daemon_query q = { .host = d->host,
+					  .port = d->port,
+					  .word = d->exposure == NULL ? "srvr" : NULL,
+					  .target = "/health",
+					  .head_only = true };
 
 		inquiries_add(c->inquiries, &q, on_greeted, d);
 		q.tls = c->anonymous;
@@ -262,17 +267,18 @@ static void greet_doors(struct check *c)
 		net_loop_turn(c->remote->loop, true);
 }
 
-static void ask_doors(struct check *c)
+static void ask_checked_ports(struct check *c)
 {
 	json_auto_t *hosts = json_object();
 
-	for (size_t i = 0; i < c->door_count; i++)
-		value_set_add(hosts, c->doors[i].host);
+	for (size_t i = 0; i < c->checked_port_count; i++)
+		value_set_add(hosts, c->checked_ports[i].host);
 	inquiries_limit(c->inquiries, AT_ONCE_PER_HOST * json_object_size(hosts));
-	for (struct door *d = c->doors; d < c->doors + c->door_count; d++)
+	for (struct checked_port *d = c->checked_ports;
+	     d < c->checked_ports + c->checked_port_count; d++)
 		for (size_t by_tls = 0; by_tls < 2; by_tls++)
 			if (d->speaks[by_tls])
-				ask_door(c, d, by_tls ? c->anonymous : NULL);
+				ask_checked_port(c, d, by_tls ? c->anonymous : NULL);
 	while (!inquiries_are_idle(c->inquiries))
 		net_loop_turn(c->remote->loop, true);
 }
@@ -280,8 +286,8 @@ static void ask_doors(struct check *c)
 /* ---- findings -------------------------------------------------------------------------------- */
 
 /* Takes `examples`, an array. */
-static void add_finding(struct check *c, const struct door *d, const char *what, json_t *examples,
-			const char *cure)
+static void add_finding(struct check *c, const struct checked_port *d, const char *what,
+			json_t *examples, const char *cure)
 {
 	json_array_append_new(c->findings,
 			      json_pack("{ss ss ss si ss ss so ss}", "kind", d->kind, "node",
@@ -290,7 +296,7 @@ static void add_finding(struct check *c, const struct door *d, const char *what,
 					examples, "cure", cure));
 }
 
-static void judge_nodes(struct check *c, struct door *d)
+static void judge_nodes(struct check *c, struct checked_port *d)
 {
 	char *server = pk_asprintf(strchr(d->host, ':') != NULL ? "[%s]:%u" : "%s:%u", d->host,
 				   d->port);
@@ -308,7 +314,7 @@ static void judge_nodes(struct check *c, struct door *d)
 	free(server);
 }
 
-static void judge_door(struct check *c, struct door *d)
+static void judge_checked_port(struct check *c, struct checked_port *d)
 {
 	json_auto_t *open = json_array();
 	const json_t *unused;
@@ -355,8 +361,8 @@ static int report(const struct check *c)
 {
 	size_t count = json_array_size(c->findings), asked = 0;
 
-	for (size_t i = 0; i < c->door_count; i++)
-		asked += c->doors[i].reached;
+	for (size_t i = 0; i < c->checked_port_count; i++)
+		asked += c->checked_ports[i].reached;
 	json_auto_t *all = json_pack("{sI sO sO}", "ports_asked", (json_int_t)asked, "findings",
 				     c->findings, "not_checked", c->notes);
 	if (c->remote->cli->set.json) {
@@ -382,25 +388,25 @@ static int check_cluster(struct check *c)
 
 	if (rc != 0)
 		return rc;
-	DOC_EACH (problem, value_at(c->census, "problems"))
+	DOC_EACH (problem, value_at(c->daemon_list, "problems"))
 		json_array_append_new(c->notes,
 				      json_sprintf("a port may be missing from the list. %s",
 						   json_string_value(problem.at)));
-	DOC_EACH (daemon, value_at(c->census, "daemons")) {
+	DOC_EACH (daemon, value_at(c->daemon_list, "daemons")) {
 		DOC_EACH (port, value_at(daemon.at, "ports"))
-			add_door(c, daemon.at, port.at, is_local);
+			add_checked_port(c, daemon.at, port.at, is_local);
 		if (value_flag(daemon.at, "has_unlisted_ports"))
 			json_array_append_new(
 				c->notes, json_sprintf("store %s: it names its other ports only if "
 						       "4lw.commands.whitelist has conf and envi.",
 						       doc_text(daemon.at, "host")));
 	}
-	for (size_t i = 0; i < c->door_count; i++)
-		fetch_routes(c, &c->doors[i]);
-	greet_doors(c);
-	ask_doors(c);
-	for (size_t i = 0; i < c->door_count; i++)
-		judge_door(c, &c->doors[i]);
+	for (size_t i = 0; i < c->checked_port_count; i++)
+		fetch_routes(c, &c->checked_ports[i]);
+	greet_checked_ports(c);
+	ask_checked_ports(c);
+	for (size_t i = 0; i < c->checked_port_count; i++)
+		judge_checked_port(c, &c->checked_ports[i]);
 	return report(c);
 }
 
@@ -426,11 +432,11 @@ int cmd_security_check(struct remote *r)
 	int status = c.anonymous != NULL ? check_cluster(&c) : r->err.code;
 
 	inquiries_free(c.inquiries);
-	for (size_t i = 0; i < c.door_count; i++)
-		json_decref(c.doors[i].open);
-	free(c.doors);
+	for (size_t i = 0; i < c.checked_port_count; i++)
+		json_decref(c.checked_ports[i].open);
+	free(c.checked_ports);
 	net_tls_free(c.anonymous);
-	json_decref(c.census);
+	json_decref(c.daemon_list);
 	json_decref(c.routes);
 	json_decref(c.findings);
 	json_decref(c.notes);

@@ -5,7 +5,7 @@
  */
 #include "base/mem.h"
 #include "cli/machines/node_io.h"
-#include "cli/security/secrets_impl.h"
+#include "cli/security/cluster_keys_impl.h"
 #include "seed/trust_io.h"
 
 #define STEP_MS 30000 /* a control machine gives up on its store after 20 s */
@@ -13,16 +13,16 @@
 struct steps {
 	struct remote *remote;
 	struct pk_strs nodes;
-	size_t current;   /* in nodes: the one that answered last */
-	json_t *roster;   /* as last seen */
-	int64_t followed; /* the epoch that this user's files are up to date with */
-	json_t *workers;  /* a set of the names that `enable` waits for */
+	size_t current;         /* in nodes: the one that answered last */
+	json_t *trust_document; /* as last seen */
+	int64_t followed;       /* the epoch that this user's files are up to date with */
+	json_t *workers;        /* a set of the names that `enable` waits for */
 };
 
 static void steps_release(struct steps *s)
 {
 	pk_strs_release(&s->nodes);
-	json_decref(s->roster);
+	json_decref(s->trust_document);
 	json_decref(s->workers);
 }
 
@@ -54,25 +54,26 @@ static json_t *ask(struct steps *s, const char *node, const char *target, const 
 static int look(struct steps *s)
 {
 	struct remote *r = s->remote;
-	json_t *roster = NULL;
+	json_t *trust_document = NULL;
 
 	if (secrets_login(r) != 0)
 		return r->err.code;
-	for (size_t i = 0; roster == NULL && i < s->nodes.count; i++)
-		if ((roster = ask(s, s->nodes.items[s->current], "/v1/trust", NULL)) == NULL)
+	for (size_t i = 0; trust_document == NULL && i < s->nodes.count; i++)
+		if ((trust_document = ask(s, s->nodes.items[s->current], "/v1/trust", NULL)) ==
+		    NULL)
 			s->current = (s->current + 1) % s->nodes.count;
-	if (roster == NULL)
+	if (trust_document == NULL)
 		return r->err.code;
-	json_decref(s->roster);
-	s->roster = roster;
-	if (value_int(roster, "epoch") == s->followed)
+	json_decref(s->trust_document);
+	s->trust_document = trust_document;
+	if (value_int(trust_document, "epoch") == s->followed)
 		return 0;
 	json_auto_t *secrets = secrets_has(r, "admin.pem") ? ask(s, s->nodes.items[s->current],
 								 "/v1/trust/secrets", NULL)
 							   : json_object();
-	if (secrets == NULL || secure_folder_follow(r, roster, secrets) != 0)
+	if (secrets == NULL || secure_folder_follow(r, trust_document, secrets) != 0)
 		return r->err.code;
-	s->followed = value_int(roster, "epoch");
+	s->followed = value_int(trust_document, "epoch");
 	return secrets_login(r);
 }
 
@@ -94,7 +95,7 @@ static int check_followed(struct steps *s)
 	struct pk_buf names = PK_BUF_INIT;
 	int rc = look(s);
 
-	doc_join(value_at(s->roster, "lagging"), &names);
+	doc_join(value_at(s->trust_document, "lagging"), &names);
 	if (rc == 0 && names.len > 0)
 		rc = pk_err_set(&s->remote->err, PK_ETIMEDOUT,
 				"waiting for %s; a machine that is gone for good needs paddock "
@@ -120,7 +121,7 @@ static int await(struct steps *s, int (*check)(struct steps *))
 /* Takes one step, and waits until all machines have followed. After a lost answer, the document tells. */
 static int step(struct steps *s, const char *what, const char *text)
 {
-	int64_t epoch = value_int(s->roster, "epoch"), deadline_ms = deadline_of(s);
+	int64_t epoch = value_int(s->trust_document, "epoch"), deadline_ms = deadline_of(s);
 	json_auto_t *body = json_pack("{s:s, s:I}", "what", what, "epoch", (json_int_t)epoch);
 
 	cli_say("%s", text);
@@ -129,7 +130,7 @@ static int step(struct steps *s, const char *what, const char *text)
 		struct pk_err refusal = s->remote->err;
 		if (await(s, check_followed) != 0)
 			return s->remote->err.code;
-		if (value_int(s->roster, "epoch") != epoch)
+		if (value_int(s->trust_document, "epoch") != epoch)
 			return 0;
 		s->remote->err = refusal;
 		if (!node_wait_on(s->remote, deadline_ms))
@@ -160,15 +161,15 @@ static const struct ring rings[] = {
 /* Returns how many steps of a replacement have been taken. */
 static size_t progress_of(const struct steps *s, const struct ring *ring)
 {
-	json_t *state = value_at(s->roster, ring->member);
+	json_t *state = value_at(s->trust_document, ring->member);
 
 	return value_at(state, "next") != NULL ? 1 : value_count(state, "all") > 1 ? 2 : 0;
 }
 
 static bool is_exposed(const struct steps *s, const struct ring *ring)
 {
-	return value_lists(value_at(s->roster, "exposed"),
-			   value_str(value_at(s->roster, ring->member), "current"));
+	return value_lists(value_at(s->trust_document, "exposed"),
+			   value_str(value_at(s->trust_document, ring->member), "current"));
 }
 
 /* If a control machine is removed meanwhile, the new secret is exposed too, and is replaced in turn. */
@@ -206,7 +207,7 @@ static int rotate(struct steps *s, const char *word)
 		return pk_err_set(&r->err, PK_EINVAL, "%s: want ca, key or all", word);
 	if (find_nodes(s, 1) != 0 || look_when_connected(s) != 0)
 		return r->err.code;
-	if (!value_is(s->roster, "mode", "enforce"))
+	if (!value_is(s->trust_document, "mode", "enforce"))
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "paddock security enable has yet to finish; run it again");
 	int rc = await(s, check_followed);
@@ -222,7 +223,7 @@ static int rotate(struct steps *s, const char *word)
 			"and "
 			"get a new copy of any ca.pem or admin.pem.",
 			secrets_has(r, "admin.pem") ? " and key folder" : "");
-	if (value_count(s->roster, "exposed") > 0)
+	if (value_count(s->trust_document, "exposed") > 0)
 		cli_note("A removed control machine still knows the %s: run paddock security "
 			 "rotate %s",
 			 ca ? "cluster key" : "key of the certificate authority",
@@ -288,7 +289,7 @@ static bool lists_machine(const struct steps *s, const char *field, const char *
 	const char *id;
 	json_t *machine;
 
-	json_object_foreach (value_at(s->roster, "machines"), id, machine)
+	json_object_foreach (value_at(s->trust_document, "machines"), id, machine)
 		if (value_is(machine, field, text) && !value_flag(machine, "pending"))
 			return true;
 	return false;
@@ -346,7 +347,8 @@ static int check_administrator(struct steps *s)
 {
 	if (check_nodes(s) != 0 || look(s) != 0)
 		return s->remote->err.code;
-	return value_flag(s->roster, "administrator") || !secrets_has(s->remote, SECRETS_PASSWORD)
+	return value_flag(s->trust_document, "administrator") ||
+			       !secrets_has(s->remote, SECRETS_PASSWORD)
 		       ? 0
 		       : pk_err_set(&s->remote->err, PK_ETIMEDOUT, "waiting for the user admin");
 }
@@ -361,11 +363,11 @@ static int close_ports(struct steps *s)
 		rc = begin_on(s, s->nodes.items[i]);
 	if (rc == 0)
 		rc = await(s, check_enrolled);
-	if (rc == 0 && value_is(s->roster, "mode", "accept")) {
+	if (rc == 0 && value_is(s->trust_document, "mode", "accept")) {
 		note_absent(s);
 		rc = step(s, "mode", "all daemons connect to each other with TLS");
 	}
-	if (rc == 0 && value_is(s->roster, "mode", "prefer") &&
+	if (rc == 0 && value_is(s->trust_document, "mode", "prefer") &&
 	    (rc = await(s, check_enrolled)) == 0)
 		rc = step(s, "mode", "all daemons require certificates and logins");
 	return rc;
@@ -392,7 +394,7 @@ int cmd_security_enable(struct remote *r)
 	}
 	if (rc == 0)
 		cli_say("The cluster is closed: %zu machines require certificates and logins.",
-			value_count(s.roster, "machines"));
+			value_count(s.trust_document, "machines"));
 	steps_release(&s);
 	return rc;
 }

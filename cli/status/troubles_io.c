@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/table.h"
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 #include "survey/troubles.h"
 
 #define GATEWAY_MS 25000 /* the gateway waits up to 20 s for its daemons */
@@ -42,20 +42,21 @@ static bool is_missing(const struct cluster *c, size_t index, const json_t *daem
 	       (value_is(daemon, "state", "down") || value_is(daemon, "state", "silent"));
 }
 
-static json_t *census_of(const struct cluster *c, const struct health *store, const json_t *daemons)
+static json_t *daemon_list_of(const struct cluster *c, const struct health *store,
+			      const json_t *daemons)
 {
-	json_t *census = census_new();
+	json_t *daemon_list = daemon_list_new();
 	const json_t *row;
 	size_t i;
 
 	for (i = 0; i < store->count; i++) {
 		const struct server_health *s = &store->servers[i];
-		json_t *daemon = census_daemon(census, "store", s->host, s->port);
+		json_t *daemon = daemon_list_daemon(daemon_list, "store", s->host, s->port);
 
 		if (s->serving)
 			continue;
 		json_object_set_new(daemon, "state", json_string("silent"));
-		census_problem(daemon, s->answers ? "does not serve." : "does not answer.");
+		daemon_list_problem(daemon, s->answers ? "does not serve." : "does not answer.");
 	}
 	json_array_foreach (daemons, i, row) {
 		const char *kind = value_is(row, "kind", "marathon") ? "scheduler"
@@ -63,17 +64,18 @@ static json_t *census_of(const struct cluster *c, const struct health *store, co
 		uint16_t port = (uint16_t)value_int(row, "port");
 
 		if (value_is(row, "kind", "master") && value_is(row, "state", "leading"))
-			census_add_candidate(census, kind, value_str(row, "host"), port);
+			daemon_list_add_candidate(daemon_list, kind, value_str(row, "host"), port);
 		if (!is_missing(c, i, row))
 			continue;
-		json_t *daemon = census_daemon(census, kind, value_str(row, "host"), port);
+		json_t *daemon = daemon_list_daemon(daemon_list, kind, value_str(row, "host"),
+						    port);
 		json_object_set_new(daemon, "state", json_string("silent"));
-		census_problem(daemon, "is %s. paddock logs %s.%d shows why.",
-			       value_str(row, "state"), value_str(row, "kind"),
-			       (int)value_int(row, "id"));
+		daemon_list_problem(daemon, "is %s. paddock logs %s.%d shows why.",
+				    value_str(row, "state"), value_str(row, "kind"),
+				    (int)value_int(row, "id"));
 	}
-	census_conclude(census);
-	return census;
+	daemon_list_conclude(daemon_list);
+	return daemon_list;
 }
 
 /* The report borrows *document and *failure, which are owned. */
@@ -98,8 +100,8 @@ static json_t *merge_here(struct remote *r, const struct cluster *c, const struc
 		[TROUBLES_OF_JOBS] = value_int(scheduler, "jobs_port"),
 		[TROUBLES_OF_MAP] = value_int(find_daemon(daemons, "scope", "serving"), "port"),
 	};
-	json_t *documents[TROUBLE_SOURCES] = { [TROUBLES_OF_DAEMONS] = census_of(c, store,
-										 daemons) };
+	json_t *documents[TROUBLE_SOURCES] = { [TROUBLES_OF_DAEMONS] = daemon_list_of(c, store,
+										      daemons) };
 	struct trouble_report reports[TROUBLE_SOURCES];
 	char *failures[TROUBLE_SOURCES] = { 0 };
 

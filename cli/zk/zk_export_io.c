@@ -11,21 +11,21 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "cli/zk/picture_io.h"
+#include "cli/zk/zk_snapshot_io.h"
 #include "cli/zk/zk_text.h"
 #include "net/loop.h"
 
 #define FORMAT      1
 #define WRITE_BYTES (1u << 20)
 
-static void put_header(const struct picture *p, const char *root, struct pk_buf *out)
+static void put_header(const struct zk_snapshot *p, const char *root, struct pk_buf *out)
 {
 	struct pk_json j = { .out = out };
 
 	pk_json_object(&j, NULL);
 	pk_json_int(&j, "paddock_export", FORMAT);
 	pk_json_str(&j, "root", root);
-	pk_json_printf(&j, "zxid", "0x%" PRIx64, (uint64_t)picture_zxid(p));
+	pk_json_printf(&j, "zxid", "0x%" PRIx64, (uint64_t)zk_snapshot_zxid(p));
 	pk_json_int(&j, "time_ms", net_wall_ms());
 	pk_json_end(&j);
 	pk_buf_add_str(out, "\n");
@@ -43,14 +43,14 @@ static void put_node(const char *path, struct pk_bytes data, const char *acl, st
 	pk_buf_printf(out, ",\"acl\":%s}\n", acl);
 }
 
-static int32_t write_nodes(struct picture *p, const char *root, size_t *written)
+static int32_t write_nodes(struct zk_snapshot *p, const char *root, size_t *written)
 {
 	struct pk_buf out = PK_BUF_INIT, data = PK_BUF_INIT;
 	const char *path, *acl;
 	int32_t err = ZK_OK;
 
 	put_header(p, root, &out);
-	while (err == ZK_OK && picture_next(p, &path, &data, &acl, &err)) {
+	while (err == ZK_OK && zk_snapshot_next(p, &path, &data, &acl, &err)) {
 		put_node(path, pk_buf_bytes(&data), acl, &out);
 		pk_buf_clear(&data);
 		++*written;
@@ -65,14 +65,14 @@ static int32_t write_nodes(struct picture *p, const char *root, size_t *written)
 int cmd_zk_export(const struct cli *c)
 {
 	struct zks *z;
-	struct picture *p = NULL;
+	struct zk_snapshot *p = NULL;
 	char *root, *where = NULL;
 	size_t written = 0;
 	int status = zks_begin(c, c->args.count > 0 ? c->args.items[0] : "/", &z, &root);
 
 	if (status != CLI_OK)
 		return status;
-	int32_t err = picture_take(z, root, &p, &where);
+	int32_t err = zk_snapshot_take(z, root, &p, &where);
 	if (err == ZK_OK)
 		err = write_nodes(p, root, &written);
 	if (err != ZK_OK)
@@ -81,8 +81,8 @@ int cmd_zk_export(const struct cli *c)
 		fprintf(stderr,
 			"%zu nodes written, as of zxid 0x%" PRIx64
 			", %zu ephemeral ones left out\n",
-			written, (uint64_t)picture_zxid(p), picture_ephemerals(p));
-	picture_free(p);
+			written, (uint64_t)zk_snapshot_zxid(p), zk_snapshot_ephemerals(p));
+	zk_snapshot_free(p);
 	free(where);
 	return zks_end(z, root, NULL, status);
 }

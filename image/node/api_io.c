@@ -171,7 +171,7 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/removed", OPEN, ANYBODY, 0, authority_get_removed, "Says whether the machine with the node id ?id= was removed."),
 	ROUTE("POST", "/v1/tokens", READWRITE, ADMIN, 0, authority_post_token, "Makes a join token."),
 	ROUTE("POST", "/v1/certificates", CLIENT, NODE, 0, authority_post_certificates, "Signs the calling machine's certificates."),
-	ROUTE("GET", "/v1/trust", CLIENT, NODE | ADMIN, 0, authority_get_roster, "The trust document; a worker waits for its next view."),
+	ROUTE("GET", "/v1/trust", CLIENT, NODE | ADMIN, 0, authority_get_trust_document, "The trust document; a worker waits for its next view."),
 	ROUTE("GET", "/v1/trust/secrets", CLIENT, CONTROL | ADMIN, 0, authority_get_secrets, "The keys of the authorities, and the cluster keys."),
 	ROUTE("POST", "/v1/trust/begin", READWRITE, ADMIN, 0, authority_post_begin, "Gives a control node of an open cluster its certificates."),
 	ROUTE("POST", "/v1/trust/steps", READWRITE, ADMIN, 0, authority_post_step, "Takes one step in closing the cluster or replacing a key."),

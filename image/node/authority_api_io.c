@@ -1,4 +1,4 @@
-/* A control machine's answers to other machines: the roster, certificates and secrets. */
+/* A control machine's answers to other machines: the trust document, certificates and secrets. */
 #include <utlist.h>
 
 #include "base/mem.h"
@@ -38,8 +38,8 @@ struct trust_peer authority_caller(const struct node *n, const struct net_http_r
 			    : net_stream_peer_has_name(stream, TRUST_CONTROL) ? TRUST_KIND_CONTROL
 			    : net_stream_peer_has_name(stream, TRUST_NODE)    ? TRUST_KIND_NODE
 									      : TRUST_KIND_NONE;
-	/* The roster knows of a removal a moment before TLS does. */
-	bool removed = roster_is_revoked(a->roster, peer.node_id);
+	/* The trust document knows of a removal a moment before TLS does. */
+	bool removed = trust_document_is_revoked(a->trust_document, peer.node_id);
 	bool outdated = a->trust != NULL && peer.kind != TRUST_KIND_ADMIN &&
 			*peer.node_id == '\0' && authority_mode(n) == TRUST_MODE_ENFORCE;
 	return removed || outdated ? (struct trust_peer){ TRUST_KIND_NONE, "" } : peer;
@@ -64,7 +64,8 @@ void authority_note_caller(struct node *n, const struct net_http_req *r)
 	if (peer.kind != TRUST_KIND_NODE || *peer.node_id != '\0')
 		return;
 	char *name = authority_old_name(r);
-	if (json_object_size(seen) < ROSTER_MACHINES_MAX || json_object_get(seen, name) != NULL)
+	if (json_object_size(seen) < TRUST_DOCUMENT_MACHINES_MAX ||
+	    json_object_get(seen, name) != NULL)
 		json_object_set_new(seen, name, json_integer(net_now_ms(n->machine.loop)));
 	free(name);
 }
@@ -72,9 +73,10 @@ void authority_note_caller(struct node *n, const struct net_http_req *r)
 int authority_vouches(const struct node *n, const struct net_http_req *r,
 		      const struct trust_claim *claim, struct pk_err *err)
 {
-	json_t *machine = roster_machine(n->authority->roster, authority_caller(n, r).node_id);
+	json_t *machine = trust_document_machine(n->authority->trust_document,
+						 authority_caller(n, r).node_id);
 
-	if (roster_is_control(machine) && !value_flag(machine, "pending") &&
+	if (trust_document_is_control(machine) && !value_flag(machine, "pending") &&
 	    value_int(machine, "number") == claim->number &&
 	    value_is(machine, "address", claim->address))
 		return 0;
@@ -91,8 +93,8 @@ struct authority *api_authority(struct node *n, struct net_http_req *r)
 		api_say(r, 409, "this machine is a worker; name a control machine");
 	else if (authority_is_removed(n))
 		api_say(r, 409, "this machine was removed; name another control machine");
-	else if (authority_secret(a, ROSTER_AUTHORITIES) == NULL ||
-		 authority_secret(a, ROSTER_KEYS) == NULL)
+	else if (authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) == NULL ||
+		 authority_secret(a, TRUST_DOCUMENT_KEYS) == NULL)
 		api_say(r, 503, "this control machine has yet to get the cluster's keys");
 	else
 		return a;
@@ -126,10 +128,10 @@ void pending_start(struct authority *a, struct net_http_req *r, json_t *change,
 
 	*p = (struct pending){ .authority = a, .request = r, .change = change, .done = done };
 	DL_APPEND(a->pending, p);
-	roster_store_change(a->store, json_incref(change), on_stored, p);
+	trust_document_store_change(a->store, json_incref(change), on_stored, p);
 }
 
-/* ---- the roster ---- */
+/* ---- the trust document ---- */
 
 static void waiter_free(struct authority *a, struct waiter *w)
 {
@@ -140,19 +142,19 @@ static void waiter_free(struct authority *a, struct waiter *w)
 /* Without the store this machine would not hear of a removal, so its workers should ask another. */
 void waiters_wake(struct authority *a)
 {
-	bool current = roster_store_is_current(a->store);
+	bool current = trust_document_store_is_current(a->store);
 	int64_t now_ms = net_now_ms(a->node->machine.loop);
 	json_auto_t *view = NULL;
 	struct waiter *w, *next;
 
 	DL_FOREACH_SAFE(a->waiters, w, next)
 	{
-		bool news = value_int(a->roster, "version") > w->version;
+		bool news = value_int(a->trust_document, "version") > w->version;
 
 		if (current && !news && now_ms < w->deadline_ms)
 			continue;
 		if (view == NULL)
-			view = roster_view(a->roster);
+			view = trust_document_view(a->trust_document);
 		if (current || news)
 			api_json(w->request, json_incref(view));
 		else
@@ -168,7 +170,7 @@ static int64_t query_number(struct net_http_req *r, const char *name)
 
 static void hold(struct authority *a, struct net_http_req *r, const char *id)
 {
-	json_t *machine = roster_machine(a->roster, id);
+	json_t *machine = trust_document_machine(a->trust_document, id);
 	int64_t epoch = query_number(r, "epoch");
 	struct waiter *w;
 
@@ -176,16 +178,16 @@ static void hold(struct authority *a, struct net_http_req *r, const char *id)
 	if (strcmp(w->id, id) == 0)
 		w->deadline_ms = 0;
 	if (machine != NULL && epoch > value_int(machine, "epoch") &&
-	    roster_store_is_current(a->store))
-		roster_store_change(a->store,
-				    json_pack("{s:s, s:s, s:I}", "op", "follow", "id", id, "epoch",
-					      (json_int_t)epoch),
-				    NULL, NULL);
+	    trust_document_store_is_current(a->store))
+		trust_document_store_change(a->store,
+					    json_pack("{s:s, s:s, s:I}", "op", "follow", "id", id,
+						      "epoch", (json_int_t)epoch),
+					    NULL, NULL);
 	w = pk_alloc(sizeof(*w));
 	w->request = r;
 	memcpy(w->id, id, strlen(id) + 1);
 	w->version = query_number(r, "version");
-	w->deadline_ms = net_now_ms(a->node->machine.loop) + ROSTER_HOLD_MS;
+	w->deadline_ms = net_now_ms(a->node->machine.loop) + TRUST_DOCUMENT_HOLD_MS;
 	DL_APPEND(a->waiters, w);
 	waiters_wake(a);
 }
@@ -201,7 +203,7 @@ json_t *authority_old_workers(const struct node *n)
 	return names;
 }
 
-void authority_get_roster(struct node *n, struct net_http_req *r)
+void authority_get_trust_document(struct node *n, struct net_http_req *r)
 {
 	struct trust_peer caller = authority_caller(n, r);
 	struct authority *a = api_authority(n, r);
@@ -210,10 +212,10 @@ void authority_get_roster(struct node *n, struct net_http_req *r)
 		return;
 	if (caller.kind == TRUST_KIND_NODE) {
 		hold(a, r, caller.node_id);
-	} else if (roster_store_is_current(a->store)) {
-		json_t *answer = json_copy(a->roster);
+	} else if (trust_document_store_is_current(a->store)) {
+		json_t *answer = json_copy(a->trust_document);
 
-		json_object_set_new(answer, "lagging", roster_lagging(a->roster));
+		json_object_set_new(answer, "lagging", trust_document_lagging(a->trust_document));
 		api_json(r, answer);
 	} else {
 		api_say(r, 503, "this control machine does not reach the store");
@@ -227,7 +229,8 @@ void authority_get_removed(struct node *n, struct net_http_req *r)
 	if (a == NULL)
 		return;
 	const char *id = net_http_query(r, "id");
-	api_json(r, json_pack("{s:b}", "removed", id != NULL && roster_is_revoked(a->roster, id)));
+	api_json(r, json_pack("{s:b}", "removed",
+			      id != NULL && trust_document_is_revoked(a->trust_document, id)));
 }
 
 void authority_get_secrets(struct node *n, struct net_http_req *r)
@@ -237,11 +240,11 @@ void authority_get_secrets(struct node *n, struct net_http_req *r)
 
 	if (a == NULL)
 		return;
-	json_t *machine = roster_machine(a->roster, caller.node_id);
-	if (!roster_store_is_current(a->store) && caller.kind != TRUST_KIND_ADMIN)
+	json_t *machine = trust_document_machine(a->trust_document, caller.node_id);
+	if (!trust_document_store_is_current(a->store) && caller.kind != TRUST_KIND_ADMIN)
 		api_say(r, 503, "this control machine does not reach the store");
 	else if (caller.kind == TRUST_KIND_ADMIN ||
-		 (roster_is_control(machine) && !value_flag(machine, "pending")))
+		 (trust_document_is_control(machine) && !value_flag(machine, "pending")))
 		api_json(r, json_incref(a->secrets));
 	else
 		api_say(r, 403, "the trust document does not list this control machine");
@@ -251,7 +254,7 @@ void authority_get_secrets(struct node *n, struct net_http_req *r)
 
 static void sign_all(struct authority *a, struct net_http_req *r, json_t *change)
 {
-	struct pk_bytes signer = pk_bytes_str(authority_secret(a, ROSTER_AUTHORITIES));
+	struct pk_bytes signer = pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES));
 	json_auto_t *certificates = json_object();
 	const char *id = value_str(change, "id"), *address = value_str(change, "address"), *kind;
 	struct pk_strs hosts = PK_STRS_INIT;
@@ -281,8 +284,9 @@ static void sign_all(struct authority *a, struct net_http_req *r, json_t *change
 	else
 		api_json(r, json_pack("{s:O, s:s, s:o}", "certificates", certificates, "address",
 				      address, "roster",
-				      roster_is_control(change) ? json_incref(a->roster)
-								: roster_view(a->roster)));
+				      trust_document_is_control(change)
+					      ? json_incref(a->trust_document)
+					      : trust_document_view(a->trust_document)));
 }
 
 /* A machine proves its name by its certificate, and its address by that or by its connection. */
@@ -297,7 +301,7 @@ static int check_claim(struct authority *a, struct net_http_req *r, json_t *body
 	json_t *text;
 
 	if (stream == NULL || *name == '\0' || *address == '\0' ||
-	    roster_is_control(body) != (caller.kind == TRUST_KIND_CONTROL) ||
+	    trust_document_is_control(body) != (caller.kind == TRUST_KIND_CONTROL) ||
 	    !net_stream_peer_has_name(stream, name) ||
 	    (!net_stream_peer_has_name(stream, address) &&
 	     strcmp(address, net_addr_ip_text(net_http_peer(r), ip)) != 0))
@@ -325,7 +329,7 @@ void authority_post_certificates(struct node *n, struct net_http_req *r)
 		return;
 	}
 	/* A renewal changes no record, so it also works while the store is down. */
-	json_t *machine = roster_machine(a->roster, value_str(body, "id"));
+	json_t *machine = trust_document_machine(a->trust_document, value_str(body, "id"));
 	if (value_is(machine, "name", value_str(body, "name")) &&
 	    value_is(machine, "address", value_str(body, "address")) &&
 	    value_is(machine, "role", value_str(body, "role")) && !value_flag(machine, "pending"))

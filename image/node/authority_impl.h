@@ -5,22 +5,22 @@
 #define PK_NODE_AUTHORITY_IMPL_H
 
 #include "node/node_impl.h"
-#include "node/roster_store_io.h"
+#include "node/trust_document_store_io.h"
 #include "seed/credentials_io.h"
 
-#define ROSTER_FILE    MACHINE_STATE_DIR "/trust.json"
-#define MACHINE_DIR    AUTHORITY_DIR "/node" /* paddock-node's own security directory */
-#define ROSTER_HOLD_MS 10000                 /* a request for the next view waits at most so long */
+#define TRUST_DOCUMENT_FILE    MACHINE_STATE_DIR "/trust.json"
+#define MACHINE_DIR            AUTHORITY_DIR "/node" /* paddock-node's own security directory */
+#define TRUST_DOCUMENT_HOLD_MS 10000 /* a request for the next view waits at most so long */
 #define WORKER_KINDS                                                                               \
 	(TRUST_KIND_AGENT | TRUST_KIND_DNS | TRUST_KIND_LB | TRUST_KIND_NET | TRUST_KIND_NODE)
 
 /* One request at a time, to a control machine or to the local gateway. */
-typedef void errand_done_f(struct authority *a, unsigned status, json_t *answer);
-struct errand {
+typedef void certificate_request_done_f(struct authority *a, unsigned status, json_t *answer);
+struct certificate_request {
 	struct authority *authority;
 	struct net_http_client *client;
 	struct net_http_call *call; /* NULL: none is under way */
-	errand_done_f *done;
+	certificate_request_done_f *done;
 	size_t control_index;
 	int64_t due_ms;
 	struct pk_backoff backoff;
@@ -38,27 +38,27 @@ struct examination {
 struct authority {
 	struct node *node;
 	struct trust *trust; /* of MACHINE_DIR; NULL: the node is not secure */
-	json_t *roster;  /* the document on a control machine, else the view; NULL: not known yet */
-	json_t *secrets; /* {FINGERPRINT or KEY_ID: authority or cluster key} */
+	json_t *trust_document; /* the document on a control machine, else the view; NULL: not known yet */
+	json_t *secrets;        /* {FINGERPRINT or KEY_ID: authority or cluster key} */
 	json_t *identities; /* {KIND: certificate and key} */
 
 	/* directories_io.c */
 	struct install *install; /* runs on a pool thread */
-	bool dirty;      /* roster or identities have changed since the last install began */
+	bool dirty; /* trust document or identities have changed since the last install began */
 	json_t *members; /* of the store, as the directories list them */
 	bool installed;
 	int64_t install_due_ms, installed_epoch, installed_at_ms;
 	struct pk_err install_err;
 
 	/* renew_io.c, follow_io.c, local_gateway_io.c */
-	struct errand renewal, follower, gateway, inquiry;
+	struct certificate_request renewal, follower, gateway, daemon_query;
 	struct examination examinations[TRUST_KIND_COUNT];
 	json_t *new_keys; /* {KIND: key} of the signing requests that are under way */
 	int64_t followed_epoch, reported_epoch, resealed_epoch;
 	struct trust *admin; /* this machine's administrator, while the first user is made */
 
 	/* on a control machine */
-	struct roster_store *store;
+	struct trust_document_store *store;
 	struct pk_buf store_servers;
 	bool own_change; /* a change of this machine's record is under way */
 	int64_t own_change_due_ms;
@@ -72,7 +72,7 @@ struct authority {
 
 bool authority_is_control(const struct authority *a);
 /* Takes over a valid document or view, unless it is older than the present one or of another cluster. */
-void authority_adopt(struct authority *a, json_t *roster);
+void authority_adopt(struct authority *a, json_t *trust_document);
 /* Returns the secret behind the current authority or key, or NULL. */
 const char *authority_secret(const struct authority *a, const char *what);
 bool authority_has_all_secrets(const struct authority *a);
@@ -95,7 +95,7 @@ unsigned directories_kinds(const struct authority *a); /* that this machine need
 struct machine_path directories_path(const struct authority *a, enum trust_kind kind);
 /* Reads the identities that the directories hold. Blocks. */
 void directories_load(struct authority *a);
-/* Starts to write the roster and all directories, if they have changed. */
+/* Starts to write the trust document and all directories, if they have changed. */
 void directories_tick(struct authority *a);
 void directories_release(struct authority *a);
 
@@ -114,21 +114,24 @@ struct trust_cert_request renew_request(const struct authority *a, enum trust_ki
 void follow_tick(struct authority *a);
 void local_gateway_tick(struct authority *a);
 
-/* ---- errand_io.c ---- */
+/* ---- certificate_request_io.c ---- */
 
-bool errand_is_due(const struct errand *e);
-/* Returns an owned client for the control machine that the errand would ask now. */
-struct net_http_client *errand_connect(const struct errand *e);
+bool certificate_request_is_due(const struct certificate_request *e);
+/* Returns an owned client for the control machine that the certificate request would ask now. */
+struct net_http_client *certificate_request_connect(const struct certificate_request *e);
 /* Sends the request to a control machine; a failure moves on to the next. Takes `body`, which may be NULL.
  * `done` gets status 0 if no answer came, and the answer only with status 200. */
-void errand_ask_control(struct errand *e, const char *target, json_t *body, errand_done_f *done);
+void certificate_request_ask_control(struct certificate_request *e, const char *target,
+				     json_t *body, certificate_request_done_f *done);
 /* Sends a GET request in the same way, but shows no certificate. */
-void errand_ask_anonymously(struct errand *e, const char *target, errand_done_f *done);
-void errand_ask_gateway(struct errand *e, struct net_tls *tls, const char *method,
-			const char *target, json_t *body, errand_done_f *done);
+void certificate_request_ask_anonymously(struct certificate_request *e, const char *target,
+					 certificate_request_done_f *done);
+void certificate_request_ask_gateway(struct certificate_request *e, struct net_tls *tls,
+				     const char *method, const char *target, json_t *body,
+				     certificate_request_done_f *done);
 /* Counts an answer as a failure after all, with e->err as the reason. */
-void errand_fail(struct errand *e);
-void errand_cancel(struct errand *e);
+void certificate_request_fail(struct certificate_request *e);
+void certificate_request_cancel(struct certificate_request *e);
 
 /* ---- authority_api_io.c ---- */
 

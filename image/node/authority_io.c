@@ -9,7 +9,7 @@
 #define SECRETS_FILE   MACHINE_STATE_DIR "/secrets.json"
 #define SECRETS_FORMAT 1
 
-static const char *const rings[] = { ROSTER_AUTHORITIES, ROSTER_KEYS };
+static const char *const rings[] = { TRUST_DOCUMENT_AUTHORITIES, TRUST_DOCUMENT_KEYS };
 
 bool authority_is_control(const struct authority *a)
 {
@@ -30,7 +30,8 @@ json_t *authority_own_record(const struct authority *a)
 
 const char *authority_secret(const struct authority *a, const char *what)
 {
-	return json_string_value(json_object_get(a->secrets, roster_current(a->roster, what)));
+	return json_string_value(
+		json_object_get(a->secrets, trust_document_current(a->trust_document, what)));
 }
 
 bool authority_has_all_secrets(const struct authority *a)
@@ -39,7 +40,7 @@ bool authority_has_all_secrets(const struct authority *a)
 	json_t *unused;
 
 	for (size_t i = 0; authority_is_control(a) && i < PK_COUNT(rings); i++)
-		json_object_foreach (roster_all(a->roster, rings[i]), id, unused)
+		json_object_foreach (trust_document_all(a->trust_document, rings[i]), id, unused)
 			if (value_text(a->secrets, id) == NULL)
 				return false;
 	return true;
@@ -69,7 +70,7 @@ int authority_keep(struct authority *a, const char *what, const char *secret,
 {
 	struct trust_cert_info info;
 
-	if (strcmp(what, ROSTER_KEYS) == 0) {
+	if (strcmp(what, TRUST_DOCUMENT_KEYS) == 0) {
 		struct keyring *ring = keyring_new(&secret, 1, err);
 
 		if (ring == NULL)
@@ -95,29 +96,30 @@ static void forget_dropped(struct authority *a, json_t *next)
 	json_t *unused;
 
 	for (size_t i = 0; i < PK_COUNT(rings); i++)
-		json_object_foreach (roster_all(a->roster, rings[i]), id, unused)
-			if (json_object_get(roster_all(next, rings[i]), id) == NULL)
+		json_object_foreach (trust_document_all(a->trust_document, rings[i]), id, unused)
+			if (json_object_get(trust_document_all(next, rings[i]), id) == NULL)
 				json_object_del(a->secrets, id);
 	if (json_object_size(a->secrets) != before && save_secrets(a, &err) != 0)
 		LOG_WARN("node.old_secret_kept", "reason=\"%s\"", err.text);
 }
 
-/* ---- the roster ---- */
+/* ---- the trust document ---- */
 
-void authority_adopt(struct authority *a, json_t *roster)
+void authority_adopt(struct authority *a, json_t *trust_document)
 {
-	bool whole = value_at(roster, "machines") != NULL;
+	bool whole = value_at(trust_document, "machines") != NULL;
 	const char *counter = whole ? "serial" : "version";
 
 	if (whole != authority_is_control(a) ||
-	    !value_is(roster, "cluster_id", trust_cluster(a->trust)->cluster_id) ||
-	    (a->roster != NULL && value_int(roster, counter) <= value_int(a->roster, counter)))
+	    !value_is(trust_document, "cluster_id", trust_cluster(a->trust)->cluster_id) ||
+	    (a->trust_document != NULL &&
+	     value_int(trust_document, counter) <= value_int(a->trust_document, counter)))
 		return;
-	if (value_int(roster, "epoch") != value_int(a->roster, "epoch"))
+	if (value_int(trust_document, "epoch") != value_int(a->trust_document, "epoch"))
 		a->renewal.due_ms = 0;
-	forget_dropped(a, roster);
-	json_decref(a->roster);
-	a->roster = json_incref(roster);
+	forget_dropped(a, trust_document);
+	json_decref(a->trust_document);
+	a->trust_document = json_incref(trust_document);
 	a->dirty = true;
 	waiters_wake(a);
 	directories_tick(a);
@@ -125,7 +127,7 @@ void authority_adopt(struct authority *a, json_t *roster)
 
 static json_t *own_copy(void *owner)
 {
-	return ((struct authority *)owner)->roster;
+	return ((struct authority *)owner)->trust_document;
 }
 
 static void on_document(void *owner, json_t *doc)
@@ -153,8 +155,8 @@ struct zkc_io_config authority_store_config(struct node *n)
 	pk_buf_clear(&a->store_servers);
 	json_object_foreach (value_at(n->state, "members"), key, item)
 		add_server(a, &seen, item);
-	json_object_foreach (value_at(a->roster, "machines"), key, item)
-		if (roster_is_control(item) && !value_flag(item, "pending"))
+	json_object_foreach (value_at(a->trust_document, "machines"), key, item)
+		if (trust_document_is_control(item) && !value_flag(item, "pending"))
 			add_server(a, &seen, value_at(item, "address"));
 	pk_strs_release(&seen);
 	return (struct zkc_io_config){ .servers = pk_buf_str(&a->store_servers),
@@ -163,9 +165,9 @@ struct zkc_io_config authority_store_config(struct node *n)
 
 void authority_revoke(struct node *n, const char *id, authority_done_f *done, void *owner)
 {
-	roster_store_change(n->authority->store,
-			    json_pack("{s:s, s:o}", "op", "remove", "id", value_string(id)), done,
-			    owner);
+	trust_document_store_change(n->authority->store,
+				    json_pack("{s:s, s:o}", "op", "remove", "id", value_string(id)),
+				    done, owner);
 }
 
 /* ---- becoming secure ---- */
@@ -205,14 +207,16 @@ int authority_found(struct authority *a, const char *cluster_id, const char *aut
 	struct pk_buf certificate = PK_BUF_INIT;
 	json_auto_t *doc = NULL;
 
-	if (authority_keep(a, ROSTER_AUTHORITIES, authority, fingerprint, err) == 0 &&
-	    authority_keep(a, ROSTER_KEYS, value_str(a->node->state, "key"), key_id, err) == 0 &&
+	if (authority_keep(a, TRUST_DOCUMENT_AUTHORITIES, authority, fingerprint, err) == 0 &&
+	    authority_keep(a, TRUST_DOCUMENT_KEYS, value_str(a->node->state, "key"), key_id, err) ==
+		    0 &&
 	    trust_certificates_of(pk_bytes_str(authority), &certificate, err) == 0)
-		doc = roster_new(cluster_id, mode, fingerprint, pk_buf_str(&certificate), key_id);
+		doc = trust_document_new(cluster_id, mode, fingerprint, pk_buf_str(&certificate),
+					 key_id);
 	pk_buf_release(&certificate);
-	if (doc == NULL || roster_validate(doc, err) != 0)
+	if (doc == NULL || trust_document_validate(doc, err) != 0)
 		return err->code;
-	return write_json(a, ROSTER_FILE, doc, err);
+	return write_json(a, TRUST_DOCUMENT_FILE, doc, err);
 }
 
 /* The cluster.json of MACHINE_DIR is written last, so a start that was cut short is repeated. */
@@ -267,27 +271,27 @@ static void resume_conversion(struct authority *a)
 
 static int load(struct authority *a, struct pk_err *err)
 {
-	const struct roster_store_owner owner = { a, own_copy, on_document };
+	const struct trust_document_store_owner owner = { a, own_copy, on_document };
 	struct machine *m = &a->node->machine;
 	json_auto_t *file = NULL;
 
 	if (trust_open(&a->trust, m->loop, machine_path(m, MACHINE_DIR).text,
 		       authority_is_control(a) ? TRUST_KIND_CONTROL : TRUST_KIND_NODE, err) != 0 ||
 	    read_json(a, SECRETS_FILE, &file, err) != 0 ||
-	    read_json(a, ROSTER_FILE, &a->roster, err) != 0)
+	    read_json(a, TRUST_DOCUMENT_FILE, &a->trust_document, err) != 0)
 		return err->code;
 	if (file != NULL && value_int(file, "format") != SECRETS_FORMAT)
 		return pk_err_set(err, PK_ECORRUPT,
 				  SECRETS_FILE " is damaged, or of a later format");
-	if (a->roster != NULL && roster_validate(a->roster, err) != 0)
-		return pk_err_wrap(err, ROSTER_FILE);
+	if (a->trust_document != NULL && trust_document_validate(a->trust_document, err) != 0)
+		return pk_err_wrap(err, TRUST_DOCUMENT_FILE);
 	if (json_is_object(value_at(file, "secrets")))
 		json_object_update(a->secrets, value_at(file, "secrets"));
 	directories_load(a);
 	a->dirty = true;
 	resume_conversion(a);
 	if (authority_is_control(a))
-		a->store = roster_store_new(m->loop, &owner);
+		a->store = trust_document_store_new(m->loop, &owner);
 	return 0;
 }
 
@@ -302,7 +306,7 @@ int authority_open(struct node *n, struct pk_err *err)
 	a->new_keys = json_object();
 	a->old_workers = json_object();
 	a->renewal.authority = a->follower.authority = a->gateway.authority = a;
-	a->inquiry.authority = a;
+	a->daemon_query.authority = a;
 	if (!begun && !seed_secure(n->seed))
 		return 0;
 	if (!begun && start_from_seed(a, err) != 0)
@@ -316,10 +320,10 @@ void authority_tick(struct node *n)
 
 	if (a->trust == NULL)
 		return;
-	if (a->store != NULL && a->roster != NULL) {
+	if (a->store != NULL && a->trust_document != NULL) {
 		struct zkc_io_config config = authority_store_config(n);
 
-		roster_store_tick(a->store, &config);
+		trust_document_store_tick(a->store, &config);
 		waiters_wake(a);
 	}
 	if (!authority_is_removed(n)) {
@@ -337,15 +341,15 @@ void authority_release(struct node *n)
 	if (a == NULL)
 		return;
 	directories_release(a);
-	roster_store_free(a->store);
+	trust_document_store_free(a->store);
 	renew_release(a);
-	errand_cancel(&a->follower);
-	errand_cancel(&a->gateway);
-	errand_cancel(&a->inquiry);
+	certificate_request_cancel(&a->follower);
+	certificate_request_cancel(&a->gateway);
+	certificate_request_cancel(&a->daemon_query);
 	authority_api_release(a);
 	trust_close(a->admin);
 	trust_close(a->trust);
-	json_decref(a->roster);
+	json_decref(a->trust_document);
 	json_decref(a->members);
 	json_decref(a->secrets);
 	json_decref(a->identities);
@@ -391,9 +395,9 @@ enum trust_mode authority_mode(const struct node *n)
 {
 	const struct authority *a = n->authority;
 
-	if (a->roster == NULL && value_flag(n->state, "converting"))
+	if (a->trust_document == NULL && value_flag(n->state, "converting"))
 		return TRUST_MODE_ACCEPT;
-	return roster_mode(a->roster);
+	return trust_document_mode(a->trust_document);
 }
 
 const char *authority_node_id(const struct node *n)
@@ -403,7 +407,8 @@ const char *authority_node_id(const struct node *n)
 
 bool authority_is_removed(const struct node *n)
 {
-	return authority_secure(n) && roster_is_revoked(n->authority->roster, authority_node_id(n));
+	return authority_secure(n) &&
+	       trust_document_is_revoked(n->authority->trust_document, authority_node_id(n));
 }
 
 struct net_tls *authority_client_tls(const struct node *n, unsigned kinds)
@@ -423,5 +428,5 @@ struct net_tls *authority_server_tls(const struct node *n)
 
 json_t *authority_machines(const struct node *n)
 {
-	return authority_secure(n) ? value_at(n->authority->roster, "machines") : NULL;
+	return authority_secure(n) ? value_at(n->authority->trust_document, "machines") : NULL;
 }

@@ -1,6 +1,6 @@
 /*
  * node/authority_io.h - this machine's part in a secure cluster: its copy of the trust document
- * (node/roster.h), and the security directory of each of its daemons.
+ * (node/trust_document.h), and the security directory of each of its daemons.
  *
  * A node is secure from its first start if its seed says so, or from the moment when `paddock security
  * enable` reaches it. In the second case the node starts again, with n->restart_roles set.

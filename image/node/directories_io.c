@@ -1,5 +1,5 @@
 /*
- * Writes the machine's copy of the roster and the security directory of each daemon. The many syncs take
+ * Writes the machine's copy of the trust document and the security directory of each daemon. The many syncs take
  * long, so a pool thread makes them, from copies of its own.
  */
 #include <grp.h>
@@ -25,8 +25,8 @@ struct install {
 	struct authority *authority;
 	struct directory directories[TRUST_KIND_COUNT];
 	size_t count;
-	char *roster_path;
-	struct pk_buf roster, authorities, revoked;
+	char *trust_document_path;
+	struct pk_buf trust_document, authorities, revoked;
 	struct trust_cluster cluster;
 	struct keyring *keyring;
 	int64_t epoch; /* that is carried out once this is written; or 0 */
@@ -108,8 +108,8 @@ static void write_all(void *owner)
 {
 	struct install *job = owner;
 
-	pk_ignore(pk_file_replace(job->roster_path, pk_buf_bytes(&job->roster), READ_ROOT, true,
-				  &job->err),
+	pk_ignore(pk_file_replace(job->trust_document_path, pk_buf_bytes(&job->trust_document),
+				  READ_ROOT, true, &job->err),
 		  "on_installed reports job->err");
 	for (size_t i = 0; i < job->count; i++)
 		pk_ignore(write_directory(job, &job->directories[i], &job->err),
@@ -124,8 +124,8 @@ static void install_free(struct install *job)
 		free(job->directories[i].path);
 		free(job->directories[i].identity);
 	}
-	free(job->roster_path);
-	pk_buf_release(&job->roster);
+	free(job->trust_document_path);
+	pk_buf_release(&job->trust_document);
 	pk_buf_release(&job->authorities);
 	pk_buf_release(&job->revoked);
 	keyring_free(job->keyring);
@@ -172,7 +172,7 @@ static void describe_cluster(const struct authority *a, json_t *view, struct tru
 
 	snprintf(out->cluster_id, sizeof(out->cluster_id), "%s", value_str(view, "cluster_id"));
 	snprintf(out->node, sizeof(out->node), "%s", seed_text(seed, "name"));
-	out->mode = roster_mode(view);
+	out->mode = trust_document_mode(view);
 	out->store_tls_port = (uint16_t)strtol(seed_text(seed, "store.secureClientPort"), NULL, 10);
 	json_object_foreach (a->members, number, host)
 		if (out->control_count < TRUST_GATEWAYS_MAX)
@@ -188,13 +188,13 @@ static void describe_cluster(const struct authority *a, json_t *view, struct tru
 /* Returns NULL while the current key is missing. */
 static struct keyring *keyring_of(const struct authority *a)
 {
-	const char *keys[KEYRING_KEYS_MAX] = { authority_secret(a, ROSTER_KEYS) }, *id;
+	const char *keys[KEYRING_KEYS_MAX] = { authority_secret(a, TRUST_DOCUMENT_KEYS) }, *id;
 	size_t count = 1;
 	json_t *unused;
 
 	if (keys[0] == NULL)
 		return NULL;
-	json_object_foreach (roster_all(a->roster, ROSTER_KEYS), id, unused)
+	json_object_foreach (trust_document_all(a->trust_document, TRUST_DOCUMENT_KEYS), id, unused)
 		if (value_text(a->secrets, id) != NULL && value_text(a->secrets, id) != keys[0])
 			keys[count++] = value_text(a->secrets, id);
 	return keyring_new(keys, count, &PK_ERR_INIT);
@@ -234,19 +234,20 @@ void directories_tick(struct authority *a)
 		a->members = json_deep_copy(value_at(a->node->state, "members"));
 		a->dirty = true;
 	}
-	if (!a->dirty || a->install != NULL || a->roster == NULL ||
+	if (!a->dirty || a->install != NULL || a->trust_document == NULL ||
 	    net_now_ms(a->node->machine.loop) < a->install_due_ms)
 		return;
 	struct install *job = pk_alloc(sizeof(*job));
-	json_auto_t *view = roster_view(a->roster);
+	json_auto_t *view = trust_document_view(a->trust_document);
 	const char *id;
 	json_t *item;
 	size_t i;
 
 	job->authority = a;
-	job->roster_path = pk_strdup(machine_path(&a->node->machine, ROSTER_FILE).text);
-	value_format(a->roster, &job->roster);
-	json_object_foreach (roster_all(view, ROSTER_AUTHORITIES), id, item)
+	job->trust_document_path = pk_strdup(
+		machine_path(&a->node->machine, TRUST_DOCUMENT_FILE).text);
+	value_format(a->trust_document, &job->trust_document);
+	json_object_foreach (trust_document_all(view, TRUST_DOCUMENT_AUTHORITIES), id, item)
 		pk_buf_add_str(&job->authorities, json_string_value(item));
 	json_array_foreach (value_at(view, "revoked"), i, item)
 		pk_buf_printf(&job->revoked, "%s\n", json_string_value(item));

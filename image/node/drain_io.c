@@ -53,7 +53,7 @@ static void relay(struct node *n, struct net_http_req *r)
 		return;
 	}
 	n->drain_request = r;
-	n->drain_client = errand_connect(&n->authority->follower);
+	n->drain_client = certificate_request_connect(&n->authority->follower);
 	net_http_call(n->drain_client,
 		      &(struct net_http_ask){ .method = net_http_method(r),
 					      .target = seed_text(n->seed, "agent.hostname") != NULL

@@ -1,5 +1,5 @@
 /*
- * Follows the roster, and reports each step that this machine has carried out. A control machine reads the
+ * Follows the trust document, and reports each step that this machine has carried out. A control machine reads the
  * store, and fetches missing secrets from the other control machines. A worker keeps one request open at a
  * control machine, which answers it when the view changes.
  */
@@ -9,27 +9,28 @@
 #include "base/log.h"
 #include "node/authority_impl.h"
 
-#define NOTICE_MS        1500 /* the daemons have read their directories after this time */
-#define CHANGE_PAUSE_MS  1000
-#define INQUIRY_PAUSE_MS 2000
+#define NOTICE_MS             1500 /* the daemons have read their directories after this time */
+#define CHANGE_PAUSE_MS       1000
+#define DAEMON_QUERY_PAUSE_MS 2000
 
 static void note_followed(struct authority *a)
 {
 	const struct node *n = a->node;
 	bool reseals = authority_is_control(a) &&
-		       roster_phase(a->roster, ROSTER_KEYS) == ROSTER_SWITCHED;
+		       trust_document_phase(a->trust_document, TRUST_DOCUMENT_KEYS) ==
+			       TRUST_DOCUMENT_SWITCHED;
 
 	if (a->installed_epoch <= a->followed_epoch ||
 	    net_now_ms(n->machine.loop) < a->installed_at_ms + NOTICE_MS ||
 	    (reseals && a->resealed_epoch < a->installed_epoch))
 		return;
 	/* Only healthy daemons show that they were restarted with their security directories. */
-	if (roster_mode(a->roster) != TRUST_MODE_ENFORCE &&
+	if (trust_document_mode(a->trust_document) != TRUST_MODE_ENFORCE &&
 	    (!n->roles_started || n->restart_roles || *n->problem != '\0'))
 		return;
 	a->followed_epoch = a->installed_epoch;
 	LOG_INFO("node.trust_step", "epoch=%" PRId64 " mode=%s", a->followed_epoch,
-		 trust_mode_name(roster_mode(a->roster)));
+		 trust_mode_name(trust_document_mode(a->trust_document)));
 	pk_ignore(config_learn(a->node, json_pack("{s:b}", "converting", false)),
 		  "at worst, the daemons are restarted once more");
 }
@@ -42,10 +43,10 @@ static void on_view(struct authority *a, unsigned status, json_t *view)
 {
 	if (status != 200)
 		return;
-	if (roster_validate(view, &a->follower.err) != 0 ||
-	    value_int(view, "version") < value_int(a->roster, "version")) {
+	if (trust_document_validate(view, &a->follower.err) != 0 ||
+	    value_int(view, "version") < value_int(a->trust_document, "version")) {
 		pk_err_wrap(&a->follower.err, "the control machine's view is unusable");
-		errand_fail(&a->follower);
+		certificate_request_fail(&a->follower);
 		return;
 	}
 	authority_adopt(a, view);
@@ -58,20 +59,20 @@ static void follow_as_worker(struct authority *a)
 	char target[80];
 
 	if (a->follower.call != NULL && a->reported_epoch != a->followed_epoch)
-		errand_cancel(&a->follower);
-	if (!errand_is_due(&a->follower))
+		certificate_request_cancel(&a->follower);
+	if (!certificate_request_is_due(&a->follower))
 		return;
 	a->reported_epoch = a->followed_epoch;
 	snprintf(target, sizeof(target), "/v1/trust?version=%" PRId64 "&epoch=%" PRId64,
-		 value_int(a->roster, "version"), a->followed_epoch);
-	errand_ask_control(&a->follower, target, NULL, on_view);
+		 value_int(a->trust_document, "version"), a->followed_epoch);
+	certificate_request_ask_control(&a->follower, target, NULL, on_view);
 }
 
 /* ---- a control machine ---- */
 
 static void on_secrets(struct authority *a, unsigned status, json_t *answer)
 {
-	static const char *const rings[] = { ROSTER_AUTHORITIES, ROSTER_KEYS };
+	static const char *const rings[] = { TRUST_DOCUMENT_AUTHORITIES, TRUST_DOCUMENT_KEYS };
 	char kept[TRUST_FINGERPRINT_BYTES];
 	const char *id;
 	json_t *unused;
@@ -79,7 +80,7 @@ static void on_secrets(struct authority *a, unsigned status, json_t *answer)
 	if (status != 200)
 		return;
 	for (size_t i = 0; i < PK_COUNT(rings); i++)
-		json_object_foreach (roster_all(a->roster, rings[i]), id, unused)
+		json_object_foreach (trust_document_all(a->trust_document, rings[i]), id, unused)
 			if (value_text(a->secrets, id) == NULL && value_text(answer, id) != NULL)
 				pk_ignore(authority_keep(a, rings[i], value_text(answer, id), kept,
 							 &a->follower.err),
@@ -89,7 +90,7 @@ static void on_secrets(struct authority *a, unsigned status, json_t *answer)
 		return;
 	if (a->follower.err.code == 0)
 		pk_err_set(&a->follower.err, PK_EAGAIN, "no control machine has sent the new keys");
-	errand_fail(&a->follower);
+	certificate_request_fail(&a->follower);
 }
 
 static void on_own_change(void *owner, const struct pk_err *err)
@@ -105,12 +106,13 @@ static void on_own_change(void *owner, const struct pk_err *err)
 static void follow_as_control(struct authority *a)
 {
 	const char *id = authority_node_id(a->node);
-	json_t *record = roster_machine(a->roster, id), *change = NULL;
+	json_t *record = trust_document_machine(a->trust_document, id), *change = NULL;
 
-	if (!authority_has_all_secrets(a) && errand_is_due(&a->follower))
-		errand_ask_control(&a->follower, "/v1/trust/secrets", NULL, on_secrets);
+	if (!authority_has_all_secrets(a) && certificate_request_is_due(&a->follower))
+		certificate_request_ask_control(&a->follower, "/v1/trust/secrets", NULL,
+						on_secrets);
 	if (a->own_change || net_now_ms(a->node->machine.loop) < a->own_change_due_ms ||
-	    !roster_store_is_current(a->store))
+	    !trust_document_store_is_current(a->store))
 		return;
 	if (record == NULL) {
 		change = authority_own_record(a);
@@ -121,7 +123,7 @@ static void follow_as_control(struct authority *a)
 	}
 	a->own_change = change != NULL;
 	if (change != NULL)
-		roster_store_change(a->store, change, on_own_change, a);
+		trust_document_store_change(a->store, change, on_own_change, a);
 }
 
 /* ---- a machine that was removed while it was away ---- */
@@ -129,33 +131,34 @@ static void follow_as_control(struct authority *a)
 /* A control machine that is cut off too may not know of the removal, so all are asked in turn. */
 static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 {
-	a->inquiry.due_ms = net_now_ms(a->node->machine.loop) + INQUIRY_PAUSE_MS;
+	a->daemon_query.due_ms = net_now_ms(a->node->machine.loop) + DAEMON_QUERY_PAUSE_MS;
 	if (status != 200)
 		return;
-	a->inquiry.control_index++;
-	errand_cancel(&a->inquiry);
+	a->daemon_query.control_index++;
+	certificate_request_cancel(&a->daemon_query);
 	if (!value_flag(answer, "removed"))
 		return;
-	roster_evict(a->roster, authority_node_id(a->node));
+	trust_document_evict(a->trust_document, authority_node_id(a->node));
 	a->dirty = true;
 }
 
 /* The cluster refuses a revoked certificate before any request, so the machine asks without its own. */
 static void inquire(struct authority *a)
 {
-	bool is_cut_off = authority_is_control(a) ? !roster_store_is_current(a->store)
+	bool is_cut_off = authority_is_control(a) ? !trust_document_store_is_current(a->store)
 						  : a->follower.err.code != 0;
 	char target[sizeof("/v1/removed?id=") + TRUST_NODE_ID_BYTES];
 
-	if (!is_cut_off || !errand_is_due(&a->inquiry) || *authority_node_id(a->node) == '\0')
+	if (!is_cut_off || !certificate_request_is_due(&a->daemon_query) ||
+	    *authority_node_id(a->node) == '\0')
 		return;
 	snprintf(target, sizeof(target), "/v1/removed?id=%s", authority_node_id(a->node));
-	errand_ask_anonymously(&a->inquiry, target, on_verdict);
+	certificate_request_ask_anonymously(&a->daemon_query, target, on_verdict);
 }
 
 void follow_tick(struct authority *a)
 {
-	if (a->roster == NULL)
+	if (a->trust_document == NULL)
 		return;
 	note_followed(a);
 	inquire(a);

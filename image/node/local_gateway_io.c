@@ -8,9 +8,11 @@
 static void on_keys(struct authority *a, unsigned status, json_t *answer)
 {
 	a->gateway.due_ms = net_now_ms(a->node->machine.loop) + PAUSE_MS;
-	if (status == 200 && value_is(answer, "current", roster_current(a->roster, ROSTER_KEYS)) &&
+	if (status == 200 &&
+	    value_is(answer, "current",
+		     trust_document_current(a->trust_document, TRUST_DOCUMENT_KEYS)) &&
 	    json_is_integer(value_at(answer, "stale")) && value_int(answer, "stale") == 0)
-		a->resealed_epoch = value_int(a->roster, "epoch");
+		a->resealed_epoch = value_int(a->trust_document, "epoch");
 }
 
 static void on_noted(void *owner, const struct pk_err *err)
@@ -30,7 +32,8 @@ static void on_user(struct authority *a, unsigned status, json_t *answer)
 	else if (status / 100 != 2 && status != 409)
 		return;
 	a->gateway.due_ms = INT64_MAX;
-	roster_store_change(a->store, json_pack("{s:s}", "op", "administrator"), on_noted, a);
+	trust_document_store_change(a->store, json_pack("{s:s}", "op", "administrator"), on_noted,
+				    a);
 }
 
 static void make_administrator(struct authority *a, const char *password)
@@ -38,14 +41,14 @@ static void make_administrator(struct authority *a, const char *password)
 	if (a->admin == NULL &&
 	    trust_open(&a->admin, a->node->machine.loop, directories_path(a, TRUST_KIND_ADMIN).text,
 		       TRUST_KIND_ADMIN, &a->gateway.err) != 0) {
-		errand_fail(&a->gateway);
+		certificate_request_fail(&a->gateway);
 		return;
 	}
-	errand_ask_gateway(&a->gateway, trust_client_tls(a->admin, TRUST_KIND_GATEWAY), "PUT",
-			   "/acs/api/v1/users/admin",
-			   json_pack("{s:s, s:s}", "description", "The first administrator",
-				     "password", password),
-			   on_user);
+	certificate_request_ask_gateway(&a->gateway, trust_client_tls(a->admin, TRUST_KIND_GATEWAY),
+					"PUT", "/acs/api/v1/users/admin",
+					json_pack("{s:s, s:s}", "description",
+						  "The first administrator", "password", password),
+					on_user);
 }
 
 void local_gateway_tick(struct authority *a)
@@ -54,14 +57,17 @@ void local_gateway_tick(struct authority *a)
 	const char *password = value_text_or(n->state, "admin_password",
 					     seed_text(n->seed, "admin.password"));
 
-	if (!n->roles_started || !roster_store_is_current(a->store) ||
-	    !errand_is_due(&a->gateway) || roster_mode(a->roster) != TRUST_MODE_ENFORCE)
+	if (!n->roles_started || !trust_document_store_is_current(a->store) ||
+	    !certificate_request_is_due(&a->gateway) ||
+	    trust_document_mode(a->trust_document) != TRUST_MODE_ENFORCE)
 		return;
-	if (roster_phase(a->roster, ROSTER_KEYS) == ROSTER_SWITCHED &&
-	    a->resealed_epoch < value_int(a->roster, "epoch"))
-		errand_ask_gateway(&a->gateway, trust_client_tls(a->trust, TRUST_KIND_GATEWAY),
-				   "GET", "/paddock/v1/keys", NULL, on_keys);
-	else if (password != NULL && !value_flag(a->roster, "administrator"))
+	if (trust_document_phase(a->trust_document, TRUST_DOCUMENT_KEYS) ==
+		    TRUST_DOCUMENT_SWITCHED &&
+	    a->resealed_epoch < value_int(a->trust_document, "epoch"))
+		certificate_request_ask_gateway(&a->gateway,
+						trust_client_tls(a->trust, TRUST_KIND_GATEWAY),
+						"GET", "/paddock/v1/keys", NULL, on_keys);
+	else if (password != NULL && !value_flag(a->trust_document, "administrator"))
 		make_administrator(a, password);
 	else if (value_text(n->state, "admin_password") != NULL)
 		pk_ignore(config_learn(a->node, json_pack("{s:n}", "admin_password")),

@@ -268,13 +268,13 @@ static void begin(struct node *n, struct net_http_req *r, const char *id, json_t
 	remove_tick(n);
 }
 
-static bool refused_without_roster(const struct node *n, struct net_http_req *r)
+static bool refused_without_trust_document(const struct node *n, struct net_http_req *r)
 {
-	bool has_roster = authority_secure(n) && authority_machines(n) != NULL;
+	bool has_trust_document = authority_secure(n) && authority_machines(n) != NULL;
 
-	if (!has_roster)
+	if (!has_trust_document)
 		api_say(r, 409, "only a control machine of a secure cluster knows the machines");
-	return !has_roster;
+	return !has_trust_document;
 }
 
 /* The store's leader cannot give its vote away if one other server would remain. */
@@ -311,7 +311,7 @@ void remove_named(struct node *n, struct net_http_req *r)
 	const char *name = net_http_query(r, "name"), *id, *found = "";
 	json_t *machine;
 
-	if (refused_without_roster(n, r))
+	if (refused_without_trust_document(n, r))
 		return;
 	json_object_foreach (authority_machines(n), id, machine)
 		if (name != NULL && value_is(machine, "name", name))
@@ -323,13 +323,13 @@ void remove_caller(struct node *n, struct net_http_req *r)
 {
 	struct trust_peer caller = authority_caller(n, r);
 
-	if (!refused_without_roster(n, r))
+	if (!refused_without_trust_document(n, r))
 		remove_id(n, r, caller.node_id);
 }
 
 void remove_list(struct node *n, struct net_http_req *r)
 {
-	if (!refused_without_roster(n, r))
+	if (!refused_without_trust_document(n, r))
 		api_json(r, json_pack("{s:O, s:O}", "machines", authority_machines(n), "members",
 				      value_at(n->state, "members")));
 }

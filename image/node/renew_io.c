@@ -37,12 +37,13 @@ static const struct examination *examine(struct authority *a, enum trust_kind ki
 {
 	struct examination *e = &a->examinations[__builtin_ctz(kind)];
 	json_t *identity = value_at(a->identities, trust_kind_name(kind));
-	const char *current = roster_current(a->roster, ROSTER_AUTHORITIES);
+	const char *current = trust_document_current(a->trust_document, TRUST_DOCUMENT_AUTHORITIES);
 
 	if (e->identity == identity && strcmp(e->authority, current) == 0)
 		return e;
 	struct pk_bytes pem = pk_bytes_str(value_str(a->identities, trust_kind_name(kind)));
-	const char *signer = value_str(roster_all(a->roster, ROSTER_AUTHORITIES), current);
+	const char *signer = value_str(
+		trust_document_all(a->trust_document, TRUST_DOCUMENT_AUTHORITIES), current);
 	struct trust_cert_info info = { 0 };
 
 	json_decref(e->identity);
@@ -82,7 +83,7 @@ static unsigned kinds_at_least(struct authority *a, enum standing standing)
 
 bool renew_is_complete(struct authority *a)
 {
-	return a->roster != NULL && kinds_at_least(a, UNUSABLE) == 0;
+	return a->trust_document != NULL && kinds_at_least(a, UNUSABLE) == 0;
 }
 
 static void note_renewed(struct authority *a, unsigned kinds, const char *address)
@@ -115,7 +116,7 @@ static void add_own_ips(struct pk_strs *hosts, const char *name)
 
 static void sign_own(struct authority *a, unsigned kinds, const char *address)
 {
-	struct pk_bytes signer = pk_bytes_str(authority_secret(a, ROSTER_AUTHORITIES));
+	struct pk_bytes signer = pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES));
 	struct pk_strs hosts = PK_STRS_INIT;
 	int rc = 0;
 
@@ -137,31 +138,32 @@ static void sign_own(struct authority *a, unsigned kinds, const char *address)
 	if (rc == 0)
 		note_renewed(a, kinds, address);
 	else
-		errand_fail(&a->renewal);
+		certificate_request_fail(&a->renewal);
 }
 
 static void on_signed(struct authority *a, unsigned status, json_t *answer)
 {
-	json_t *roster = value_at(answer, "roster"), *key;
+	json_t *trust_document = value_at(answer, "roster"), *key;
 	unsigned kinds = 0;
 	const char *kind;
 
 	if (status != 200)
 		return;
-	if (roster_validate(roster, &a->renewal.err) != 0) {
-		errand_fail(&a->renewal);
+	if (trust_document_validate(trust_document, &a->renewal.err) != 0) {
+		certificate_request_fail(&a->renewal);
 		return;
 	}
-	authority_adopt(a, roster);
+	authority_adopt(a, trust_document);
 	/* A control machine that is cut off from the store may still sign with the previous authority. */
-	const char *signer = value_str(roster_all(a->roster, ROSTER_AUTHORITIES),
-				       roster_current(a->roster, ROSTER_AUTHORITIES));
+	const char *signer = value_str(
+		trust_document_all(a->trust_document, TRUST_DOCUMENT_AUTHORITIES),
+		trust_document_current(a->trust_document, TRUST_DOCUMENT_AUTHORITIES));
 	json_object_foreach (a->new_keys, kind, key) {
 		const char *certificate = value_str(value_at(answer, "certificates"), kind);
 
 		if (!trust_cert_is_signed_by(pk_bytes_str(certificate), pk_bytes_str(signer))) {
 			pk_err_set(&a->renewal.err, PK_EAGAIN, "the answer has another authority");
-			errand_fail(&a->renewal);
+			certificate_request_fail(&a->renewal);
 			return;
 		}
 		json_object_set_new(a->identities, kind,
@@ -190,14 +192,14 @@ static void ask_to_sign(struct authority *a, unsigned kinds)
 		pk_buf_release(&key);
 		pk_buf_release(&request);
 	}
-	errand_ask_control(&a->renewal, "/v1/certificates", body, on_signed);
+	certificate_request_ask_control(&a->renewal, "/v1/certificates", body, on_signed);
 }
 
 void renew_tick(struct authority *a)
 {
 	const char *address = value_text(a->node->state, "address");
 
-	if (address == NULL || !errand_is_due(&a->renewal))
+	if (address == NULL || !certificate_request_is_due(&a->renewal))
 		return;
 	/* The first renewal replaces the seed's key too, which was made on another machine. */
 	unsigned kinds = value_is(a->node->state, "certified_address", address)
@@ -205,7 +207,7 @@ void renew_tick(struct authority *a)
 				 : directories_kinds(a);
 	if (kinds == 0)
 		a->renewal.due_ms = net_now_ms(a->node->machine.loop) + PAUSE_MS;
-	else if (authority_secret(a, ROSTER_AUTHORITIES) != NULL)
+	else if (authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) != NULL)
 		sign_own(a, kinds, address);
 	else
 		ask_to_sign(a, kinds);
@@ -213,7 +215,7 @@ void renew_tick(struct authority *a)
 
 void renew_release(struct authority *a)
 {
-	errand_cancel(&a->renewal);
+	certificate_request_cancel(&a->renewal);
 	for (size_t i = 0; i < PK_COUNT(a->examinations); i++)
 		json_decref(a->examinations[i].identity);
 }

@@ -68,7 +68,7 @@ void authority_follow_cluster(struct node *n)
 	struct authority *a = n->authority;
 	struct pk_buf key = PK_BUF_INIT, request = PK_BUF_INIT;
 
-	if (authority_secure(n) || !errand_is_due(&a->renewal))
+	if (authority_secure(n) || !certificate_request_is_due(&a->renewal))
 		return;
 	if (seed_refuse_passwords(n->seed, &a->renewal.err) != 0) {
 		LOG_ERROR("node.enrol_failed", "reason=\"%s\"", a->renewal.err.text);
@@ -77,7 +77,7 @@ void authority_follow_cluster(struct node *n)
 
 		json_object_set_new(body, "request", json_string(pk_buf_str(&request)));
 		json_object_set_new(a->new_keys, "node", json_string(pk_buf_str(&key)));
-		errand_ask_control(&a->renewal, "/v1/enrol", body, on_enrolled);
+		certificate_request_ask_control(&a->renewal, "/v1/enrol", body, on_enrolled);
 	}
 	pk_buf_release(&key);
 	pk_buf_release(&request);
@@ -85,11 +85,11 @@ void authority_follow_cluster(struct node *n)
 
 /* ---- steps ---- */
 
-/* The secret is on this machine's disk before the roster names it. */
+/* The secret is on this machine's disk before the trust document names it. */
 static int add_new_secret(struct authority *a, json_t *change, struct pk_err *err)
 {
 	const char *what = value_str(change, "what");
-	bool is_key = strcmp(what, ROSTER_KEYS) == 0;
+	bool is_key = strcmp(what, TRUST_DOCUMENT_KEYS) == 0;
 	struct pk_buf secret = PK_BUF_INIT, certificate = PK_BUF_INIT;
 	char id[TRUST_FINGERPRINT_BYTES];
 	int rc = is_key ? trust_random(TRUST_KEY_GROUPS, &secret, err)
@@ -110,20 +110,21 @@ static int add_new_secret(struct authority *a, json_t *change, struct pk_err *er
 static void on_stepped(struct authority *a, struct net_http_req *r, json_t *change)
 {
 	(void)change;
-	api_json(r, json_pack("{s:O}", "epoch", value_at(a->roster, "epoch")));
+	api_json(r, json_pack("{s:O}", "epoch", value_at(a->trust_document, "epoch")));
 }
 
 static int prepare_step(struct authority *a, json_t *change, struct pk_err *err)
 {
 	const char *what = value_str(change, "what");
-	json_auto_t *trial = json_deep_copy(a->roster);
+	json_auto_t *trial = json_deep_copy(a->trust_document);
 
 	/* A step that would be refused must not leave a secret behind. */
 	json_object_set_new(change, "new", json_string("0"));
-	if (roster_apply(trial, change, err) != 0)
+	if (trust_document_apply(trial, change, err) != 0)
 		return err->code;
 	json_object_del(change, "new");
-	if (strcmp(what, "mode") == 0 || roster_phase(a->roster, what) != ROSTER_STEADY)
+	if (strcmp(what, "mode") == 0 ||
+	    trust_document_phase(a->trust_document, what) != TRUST_DOCUMENT_STEADY)
 		return 0;
 	return add_new_secret(a, change, err);
 }

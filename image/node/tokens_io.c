@@ -16,7 +16,8 @@ void authority_get_authorities(struct node *n, struct net_http_req *r)
 	if (a == NULL)
 		return;
 	json_t *all = json_array();
-	json_object_foreach (roster_all(a->roster, ROSTER_AUTHORITIES), id, pem)
+	json_object_foreach (trust_document_all(a->trust_document, TRUST_DOCUMENT_AUTHORITIES), id,
+			     pem)
 		json_array_append(all, pem);
 	api_json(r, json_pack("{s:o}", "authorities", all));
 }
@@ -35,8 +36,8 @@ void authority_post_token(struct node *n, struct net_http_req *r)
 		pk_err_set(&err, PK_EINVAL, "ttl_s: a token lives from one second to one year");
 	int64_t expiry_s = err.code == 0 ? net_wall_ms() / 1000 + life_s : 0;
 	if (err.code != 0 ||
-	    join_token_make(authority_secret(a, ROSTER_KEYS),
-			    pk_bytes_str(authority_secret(a, ROSTER_AUTHORITIES)),
+	    join_token_make(authority_secret(a, TRUST_DOCUMENT_KEYS),
+			    pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES)),
 			    value_text_or(body, "role", "worker"), expiry_s, &token, &err) != 0)
 		api_fail(r, &err);
 	else
@@ -54,9 +55,9 @@ static int sign_machine(struct authority *a, const json_t *change, struct pk_buf
 	if (value_text(change, "address") != NULL)
 		pk_strs_add(&hosts, pk_bytes_str(value_text(change, "address")));
 	struct trust_cert_request request = renew_request(
-		a, roster_is_control(change) ? TRUST_KIND_CONTROL : TRUST_KIND_NODE,
+		a, trust_document_is_control(change) ? TRUST_KIND_CONTROL : TRUST_KIND_NODE,
 		value_str(change, "id"), &hosts);
-	int rc = trust_sign(pk_bytes_str(authority_secret(a, ROSTER_AUTHORITIES)), &request,
+	int rc = trust_sign(pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES)), &request,
 			    pk_bytes_str(value_str(change, "request")), out, err);
 	pk_strs_release(&hosts);
 	return rc;
@@ -64,19 +65,21 @@ static int sign_machine(struct authority *a, const json_t *change, struct pk_buf
 
 static void on_enrolled(struct authority *a, struct net_http_req *r, json_t *change)
 {
-	int64_t number = value_int(roster_machine(a->roster, value_str(change, "id")), "number");
+	int64_t number = value_int(
+		trust_document_machine(a->trust_document, value_str(change, "id")), "number");
 	struct pk_buf ca = PK_BUF_INIT;
 	const char *id;
 	json_t *pem;
 
-	json_object_foreach (roster_all(a->roster, ROSTER_AUTHORITIES), id, pem)
+	json_object_foreach (trust_document_all(a->trust_document, TRUST_DOCUMENT_AUTHORITIES), id,
+			     pem)
 		pk_buf_add_str(&ca, json_string_value(pem));
 	LOG_INFO("node.enrolled", "name=%s role=%s id=%s", value_str(change, "name"),
 		 value_str(change, "role"), value_str(change, "id"));
-	api_json(r,
-		 json_pack("{s:s, s:s, s:s, s:o*}", "certificate", value_str(change, "certificate"),
-			   "ca", pk_buf_str(&ca), "cluster_id", value_str(a->roster, "cluster_id"),
-			   "number", number > 0 ? json_sprintf("%" PRId64, number) : NULL));
+	api_json(r, json_pack("{s:s, s:s, s:s, s:o*}", "certificate",
+			      value_str(change, "certificate"), "ca", pk_buf_str(&ca), "cluster_id",
+			      value_str(a->trust_document, "cluster_id"), "number",
+			      number > 0 ? json_sprintf("%" PRId64, number) : NULL));
 	pk_buf_release(&ca);
 }
 
@@ -86,12 +89,13 @@ static int check_token(const struct authority *a, json_t *body, struct pk_err *e
 	struct join_token token;
 
 	if (join_token_parse(pk_bytes_str(value_str(body, "token")), &token, err) != 0 ||
-	    join_token_check(&token, authority_secret(a, ROSTER_KEYS), net_wall_ms() / 1000, err) !=
-		    0)
+	    join_token_check(&token, authority_secret(a, TRUST_DOCUMENT_KEYS), net_wall_ms() / 1000,
+			     err) != 0)
 		return err->code;
 	if (!value_is(body, "role", token.role))
 		return pk_err_set(err, PK_EAUTH, "the token is for the role %s", token.role);
-	if (strncmp(token.pin, roster_current(a->roster, ROSTER_AUTHORITIES),
+	if (strncmp(token.pin,
+		    trust_document_current(a->trust_document, TRUST_DOCUMENT_AUTHORITIES),
 		    JOIN_TOKEN_HASH_DIGITS) != 0)
 		return pk_err_set(
 			err, PK_EAUTH,

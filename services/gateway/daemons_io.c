@@ -15,54 +15,57 @@ struct daemons {
 	size_t waiting_count;
 };
 
-static void add_gateways(const struct gateway *g, json_t *census)
+static void add_gateways(const struct gateway *g, json_t *daemon_list)
 {
 	const struct trust_cluster *cluster = trust_cluster(g->trust);
 	struct gateway_address at;
 
 	if (cluster == NULL || cluster->gateway_count == 0)
-		census_daemon(census, "gateway",
-			      server_host_is_any(g->cfg.ip)
-				      ? (g->cfg.hostname != NULL ? g->cfg.hostname : "127.0.0.1")
-				      : g->cfg.ip,
-			      g->cfg.port);
+		daemon_list_daemon(
+			daemon_list, "gateway",
+			server_host_is_any(g->cfg.ip)
+				? (g->cfg.hostname != NULL ? g->cfg.hostname : "127.0.0.1")
+				: g->cfg.ip,
+			g->cfg.port);
 	for (size_t i = 0; cluster != NULL && i < cluster->gateway_count; i++)
 		if (net_host_port_parse(cluster->gateways[i], g->cfg.port, at.host, sizeof(at.host),
 					&at.port, NULL) == 0)
-			census_daemon(census, "gateway", at.host, at.port);
+			daemon_list_daemon(daemon_list, "gateway", at.host, at.port);
 }
 
 json_t *daemons_known(const struct gateway *g)
 {
-	json_t *census = census_new();
+	json_t *daemon_list = daemon_list_new();
 
-	json_object_set_new(census, "cluster",
+	json_object_set_new(daemon_list, "cluster",
 			    json_pack("{so sb ss}", "id", metadata_cluster_id(g), "secure",
 				      trust_enforces(g->trust), "mode",
 				      g->trust != NULL
 					      ? trust_mode_name(trust_cluster(g->trust)->mode)
 					      : "open"));
-	add_gateways(g, census);
+	add_gateways(g, daemon_list);
 	for (size_t i = 0; i < g->cfg.dns_count; i++)
-		census_daemon(census, "dns", g->cfg.dns_servers[i].host,
-			      g->cfg.dns_servers[i].port);
+		daemon_list_daemon(daemon_list, "dns", g->cfg.dns_servers[i].host,
+				   g->cfg.dns_servers[i].port);
 	for (size_t i = 0; i < g->cfg.lb_count; i++)
-		census_daemon(census, "lb", g->cfg.balancers[i].host, g->cfg.balancers[i].port);
+		daemon_list_daemon(daemon_list, "lb", g->cfg.balancers[i].host,
+				   g->cfg.balancers[i].port);
 	for (size_t i = 0; i < g->cfg.logs_count; i++)
-		census_daemon(census, "logs", g->cfg.forwarders[i].host, g->cfg.forwarders[i].port);
+		daemon_list_daemon(daemon_list, "logs", g->cfg.forwarders[i].host,
+				   g->cfg.forwarders[i].port);
 	for (size_t i = 0; i < g->cfg.scope_count; i++)
-		census_daemon(census, "scope", g->cfg.maps[i].host, g->cfg.maps[i].port);
-	return census;
+		daemon_list_daemon(daemon_list, "scope", g->cfg.maps[i].host, g->cfg.maps[i].port);
+	return daemon_list;
 }
 
-static void on_census(void *owner, json_t *census)
+static void on_daemon_list(void *owner, json_t *daemon_list)
 {
 	struct gateway *g = owner;
 
 	for (size_t i = 0; i < g->daemons->waiting_count; i++)
-		metadata_answer(g->daemons->waiting[i], json_incref(census));
-	scraping_on_census(g->scraping, census);
-	system_on_census(g->system, census);
+		metadata_answer(g->daemons->waiting[i], json_incref(daemon_list));
+	scraping_on_daemon_list(g->scraping, daemon_list);
+	system_on_daemon_list(g->system, daemon_list);
 	daemons_close(g);
 }
 
@@ -71,7 +74,7 @@ static struct net_tls *tls_for(void *owner, enum trust_kind kind)
 	return gateway_client_tls(owner, kind);
 }
 
-struct survey *daemons_start_survey(struct gateway *g, json_t *census, bool control_only,
+struct survey *daemons_start_survey(struct gateway *g, json_t *daemon_list, bool control_only,
 				    survey_done_f *done, struct pk_err *err)
 {
 	char *authorization = g->cfg.login != NULL
@@ -83,7 +86,7 @@ struct survey *daemons_start_survey(struct gateway *g, json_t *census, bool cont
 					   .tls_for = tls_for,
 					   .authorization = authorization,
 					   .control_only = control_only };
-	struct survey *survey = survey_start(g->loop, &cfg, census, done, g, err);
+	struct survey *survey = survey_start(g->loop, &cfg, daemon_list, done, g, err);
 
 	free(authorization);
 	return survey;
@@ -95,7 +98,7 @@ int daemons_survey(struct gateway *g, struct pk_err *err)
 		return 0;
 	struct daemons *d = g->daemons = pk_alloc(sizeof(*d));
 
-	d->survey = daemons_start_survey(g, daemons_known(g), false, on_census, err);
+	d->survey = daemons_start_survey(g, daemons_known(g), false, on_daemon_list, err);
 	if (d->survey != NULL)
 		return 0;
 	daemons_close(g);

@@ -6,7 +6,7 @@
 #include "base/encode.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "gateway/passage_io.h"
+#include "gateway/proxied_request_io.h"
 #include "net/http_raw.h"
 
 #define REST_LEAST_MS      20
@@ -16,13 +16,13 @@
 #define CHANGE_IDLE_MS_MAX 1000
 #define TUNNEL_LINGER_MS   5000
 
-LIST_HEAD(passages, passage);
+LIST_HEAD(proxied_requests, proxied_request);
 
 struct forwarder {
 	struct net_loop *loop;
 	struct forwarder_config cfg;
 	struct link_pool *pool;
-	struct passages all, waiting;
+	struct proxied_requests all, waiting;
 	struct forward_counts counts;
 	struct pk_buf scratch;
 };
@@ -30,9 +30,9 @@ struct forwarder {
 static void on_timer(void *owner);
 static const struct net_http_stream_ops client_ops;
 
-/* ---- a passage's life ------------------------------------------------------------------------ */
+/* ---- a proxied request's life ------------------------------------------------------------------------ */
 
-static void set_state(struct passage *p, enum passage_state state)
+static void set_state(struct proxied_request *p, enum proxied_request_state state)
 {
 	if (p->state == LOCATING)
 		LIST_REMOVE(p, waiting);
@@ -41,14 +41,14 @@ static void set_state(struct passage *p, enum passage_state state)
 	p->state = state;
 }
 
-static void set_timer(struct passage *p, int64_t after_ms)
+static void set_timer(struct proxied_request *p, int64_t after_ms)
 {
 	if (p->timer == NULL)
 		p->timer = net_timer_new(p->forwarder->loop, on_timer, p);
 	net_timer_start(p->timer, after_ms, 0);
 }
 
-static void end_attempt(struct passage *p)
+static void end_attempt(struct proxied_request *p)
 {
 	if (p->link != NULL)
 		link_close(p->link, p->state == TUNNEL ? TUNNEL_LINGER_MS : 0);
@@ -59,8 +59,8 @@ static void end_attempt(struct passage *p)
 	p->heard = false;
 }
 
-/* Frees the passage, and returns its request, which the caller then owns. */
-static struct request passage_free(struct passage *p)
+/* Frees the proxied request, and returns its request, which the caller then owns. */
+static struct request proxied_request_free(struct proxied_request *p)
 {
 	struct request q = p->q;
 
@@ -74,11 +74,11 @@ static struct request passage_free(struct passage *p)
 	return q;
 }
 
-/* Ends the passage with a refusal. Takes `text`. */
-static void fail(struct passage *p, unsigned status, char *text)
+/* Ends the proxied request with a refusal. Takes `text`. */
+static void fail(struct proxied_request *p, unsigned status, char *text)
 {
 	p->forwarder->counts.failures++;
-	const struct request q = passage_free(p);
+	const struct request q = proxied_request_free(p);
 
 	if (status == 503)
 		answer_field(q.http, "Retry-After", "1");
@@ -86,14 +86,14 @@ static void fail(struct passage *p, unsigned status, char *text)
 	free(text);
 }
 
-static bool is_change(const struct passage *p)
+static bool is_change(const struct proxied_request *p)
 {
 	return strcmp(p->q.method, "GET") != 0 && strcmp(p->q.method, "OPTIONS") != 0;
 }
 
 /* ---- further attempts ------------------------------------------------------------------------ */
 
-static void give_up(struct passage *p, const char *trouble)
+static void give_up(struct proxied_request *p, const char *trouble)
 {
 	fail(p, 503,
 	     pk_asprintf("No %s has taken the request: %s. %s\n", p->plan->server, trouble,
@@ -101,7 +101,7 @@ static void give_up(struct passage *p, const char *trouble)
 }
 
 /* Tries again after a pause. The request has had no effect. */
-static void retry(struct passage *p, const char *trouble)
+static void retry(struct proxied_request *p, const char *trouble)
 {
 	struct forwarder *f = p->forwarder;
 	bool was_stale = p->link->used && !p->heard && p->failures == 0;
@@ -124,13 +124,13 @@ static void retry(struct passage *p, const char *trouble)
 }
 
 /* Handles a link that broke, or that leads to a former leader. */
-static void link_lost(struct passage *p, const char *reason)
+static void link_lost(struct proxied_request *p, const char *reason)
 {
 	if (p->state == TUNNEL) {
-		net_http_end(passage_free(p).http);
+		net_http_end(proxied_request_free(p).http);
 	} else if (p->state == ANSWERING) {
 		p->forwarder->counts.failures++;
-		net_http_abort(passage_free(p).http, "the server has gone");
+		net_http_abort(proxied_request_free(p).http, "the server has gone");
 	} else if (p->state == CONNECTING || !is_change(p)) {
 		retry(p, reason);
 	} else {
@@ -143,7 +143,7 @@ static void link_lost(struct passage *p, const char *reason)
 
 /* ---- from the client to the server ----------------------------------------------------------- */
 
-static void add_to_body(struct passage *p, struct pk_bytes bytes)
+static void add_to_body(struct proxied_request *p, struct pk_bytes bytes)
 {
 	if (p->state >= SENT && p->body.len + bytes.len > FORWARD_REPLAY_BYTES_MAX) {
 		p->replayable = false;
@@ -155,7 +155,7 @@ static void add_to_body(struct passage *p, struct pk_bytes bytes)
 		net_stream_write(p->link->stream, bytes);
 }
 
-static void regulate_client(struct passage *p)
+static void regulate_client(struct proxied_request *p)
 {
 	if (p->state >= SENT ? net_stream_queued_bytes(p->link->stream) > NET_DRAIN_BYTES
 			     : p->body.len >= FORWARD_REPLAY_BYTES_MAX)
@@ -164,7 +164,7 @@ static void regulate_client(struct passage *p)
 
 static void on_client_bytes(void *owner, struct pk_bytes piece)
 {
-	struct passage *p = owner;
+	struct proxied_request *p = owner;
 	bool chunked = net_http_request_head(p->q.http)->chunked;
 	char size[24];
 
@@ -180,7 +180,7 @@ static void on_client_bytes(void *owner, struct pk_bytes piece)
 
 static void on_client_end(void *owner)
 {
-	struct passage *p = owner;
+	struct proxied_request *p = owner;
 
 	p->body_ended = true;
 	if (net_http_request_head(p->q.http)->chunked)
@@ -189,13 +189,13 @@ static void on_client_end(void *owner)
 
 static void on_client_drain(void *owner)
 {
-	net_stream_resume(((struct passage *)owner)->link->stream);
+	net_stream_resume(((struct proxied_request *)owner)->link->stream);
 }
 
 static void on_client_close(void *owner, const char *reason)
 {
 	pk_ignore(reason, "nobody is left to tell");
-	passage_free(owner);
+	proxied_request_free(owner);
 }
 
 static const struct net_http_stream_ops client_ops = { .on_bytes = on_client_bytes,
@@ -205,7 +205,7 @@ static const struct net_http_stream_ops client_ops = { .on_bytes = on_client_byt
 
 /* ---- from the server to the client ----------------------------------------------------------- */
 
-static bool is_unserved(const struct passage *p, const struct http_head *answer)
+static bool is_unserved(const struct proxied_request *p, const struct http_head *answer)
 {
 	if (!p->plan->elected)
 		return false;
@@ -215,24 +215,25 @@ static bool is_unserved(const struct passage *p, const struct http_head *answer)
 	return answer->status == 503 && http_head_get(answer, PROXY_UNSERVED) != NULL;
 }
 
-static void begin_answer(struct passage *p, enum passage_state state)
+static void begin_answer(struct proxied_request *p, enum proxied_request_state state)
 {
 	const struct forwarder_config *cfg = &p->forwarder->cfg;
 
-	passage_copy_answer(p, http_parser_head(p->link->parser),
-			    p->plan->audience == AUDIENCE_TASK &&
-				    cfg->is_isolated(cfg->owner, &p->q));
+	proxied_request_copy_answer(p, http_parser_head(p->link->parser),
+				    p->plan->audience == AUDIENCE_TASK &&
+					    cfg->is_isolated(cfg->owner, &p->q));
 	set_state(p, state);
 	p->replayable = false;
 	pk_buf_release(&p->body);
 }
 
 /* These handle one event of the answer, and return whether the attempt goes on. */
-static bool on_answer_head(struct passage *p)
+static bool on_answer_head(struct proxied_request *p)
 {
 	const struct http_head *answer = http_parser_head(p->link->parser);
 
-	if (answer->status > 599 || (answer->status == 101 && !passage_wants_websocket(p))) {
+	if (answer->status > 599 ||
+	    (answer->status == 101 && !proxied_request_wants_websocket(p))) {
 		fail(p, 502,
 		     pk_asprintf("The %s answered with the status %u, which cannot be passed on.\n",
 				 p->plan->server, answer->status));
@@ -261,7 +262,7 @@ static bool on_answer_head(struct passage *p)
 	return true;
 }
 
-static bool on_answer_end(struct passage *p, bool has_surplus)
+static bool on_answer_end(struct proxied_request *p, bool has_surplus)
 {
 	const struct http_head *answer = http_parser_head(p->link->parser);
 
@@ -276,17 +277,17 @@ static bool on_answer_end(struct passage *p, bool has_surplus)
 		link_keep(p->link);
 		p->link = NULL;
 	}
-	net_http_end(passage_free(p).http);
+	net_http_end(proxied_request_free(p).http);
 	return false;
 }
 
-static void write_to_client(struct passage *p, struct pk_bytes piece)
+static void write_to_client(struct proxied_request *p, struct pk_bytes piece)
 {
 	if (!net_http_write(p->q.http, piece))
 		net_stream_pause(p->link->stream);
 }
 
-static bool read_answer(struct passage *p, struct pk_bytes *in)
+static bool read_answer(struct proxied_request *p, struct pk_bytes *in)
 {
 	struct pk_bytes piece;
 	const char *why;
@@ -317,7 +318,7 @@ static bool read_answer(struct passage *p, struct pk_bytes *in)
 
 static void on_server_bytes(void *owner, struct pk_bytes in)
 {
-	struct passage *p = owner;
+	struct proxied_request *p = owner;
 
 	p->heard = true;
 	while (p->state != TUNNEL)
@@ -328,17 +329,17 @@ static void on_server_bytes(void *owner, struct pk_bytes in)
 
 static void on_server_eof(void *owner)
 {
-	struct passage *p = owner;
+	struct proxied_request *p = owner;
 
 	if (p->state == ANSWERING && http_parser_eof(p->link->parser) == PARSED_END)
-		net_http_end(passage_free(p).http);
+		net_http_end(proxied_request_free(p).http);
 	else
 		link_lost(p, "it closed the connection");
 }
 
 static void on_server_drain(void *owner)
 {
-	net_http_resume_body(((struct passage *)owner)->q.http);
+	net_http_resume_body(((struct proxied_request *)owner)->q.http);
 }
 
 static void on_server_close(void *owner, const char *reason)
@@ -349,7 +350,7 @@ static void on_server_close(void *owner, const char *reason)
 /* ---- an attempt ------------------------------------------------------------------------------ */
 
 /* Link-local addresses hold the credentials of cloud machines. */
-static bool is_off_limits(const struct passage *p, const struct net_addr *a)
+static bool is_off_limits(const struct proxied_request *p, const struct net_addr *a)
 {
 	static const uint8_t none[sizeof(a->ip)];
 	bool link_local = a->ip_bytes == 4 ? a->ip[0] == 169 && a->ip[1] == 254
@@ -363,7 +364,7 @@ static bool is_off_limits(const struct passage *p, const struct net_addr *a)
 
 static void on_server_open(void *owner)
 {
-	struct passage *p = owner;
+	struct proxied_request *p = owner;
 	struct pk_buf *head = &p->forwarder->scratch;
 
 	if (is_off_limits(p, net_stream_peer(p->link->stream))) {
@@ -374,7 +375,7 @@ static void on_server_open(void *owner)
 		return;
 	}
 	pk_buf_clear(head);
-	passage_write_request(p, p->forwarder->cfg.secure, head);
+	proxied_request_write_request(p, p->forwarder->cfg.secure, head);
 	net_stream_write(p->link->stream, pk_buf_bytes(head));
 	net_stream_write(p->link->stream, pk_buf_bytes(&p->body));
 	set_state(p, SENT);
@@ -383,8 +384,8 @@ static void on_server_open(void *owner)
 	regulate_client(p);
 }
 
-/* Notes which part of the target names the server. Returns false if it has ended the passage. */
-static bool split_target(struct passage *p, const struct destination *to)
+/* Notes which part of the target names the server. Returns false if it has ended the proxied request. */
+static bool split_target(struct proxied_request *p, const struct destination *to)
 {
 	char *prefix = pk_strndup(p->q.path, to->prefix_bytes > 0 ? to->prefix_bytes
 								  : strlen(p->q.route->path));
@@ -402,7 +403,7 @@ static bool split_target(struct passage *p, const struct destination *to)
 	return false;
 }
 
-static void connect_to(struct passage *p, const struct destination *to)
+static void connect_to(struct proxied_request *p, const struct destination *to)
 {
 	static const struct net_stream_ops ops = { .on_open = on_server_open,
 						   .on_bytes = on_server_bytes,
@@ -429,10 +430,10 @@ static void connect_to(struct passage *p, const struct destination *to)
 		on_server_open(p);
 }
 
-static void go_on(struct passage *p, enum located found, const struct destination *to)
+static void go_on(struct proxied_request *p, enum located found, const struct destination *to)
 {
 	if (found == LOCATE_ANSWERED) {
-		passage_free(p);
+		proxied_request_free(p);
 	} else if (found == LOCATED) {
 		connect_to(p, to);
 	} else if (net_now_ms(p->forwarder->loop) >= p->give_up_ms) {
@@ -445,7 +446,7 @@ static void go_on(struct passage *p, enum located found, const struct destinatio
 
 static void on_timer(void *owner)
 {
-	struct passage *p = owner;
+	struct proxied_request *p = owner;
 	const struct request q = p->q;
 	struct destination to = { 0 };
 
@@ -472,14 +473,14 @@ void forwarder_pass(struct forwarder *f, const struct request *q, const struct f
 	enum located found = plan->locate(f->cfg.owner, &(struct attempt){ q, 0, now_ms }, &to);
 	if (found == LOCATE_ANSWERED)
 		return;
-	struct passage *p = pk_alloc(sizeof(*p));
-	*p = (struct passage){ .forwarder = f,
-			       .q = *q,
-			       .plan = plan,
-			       .state = RESTING,
-			       .since_ms = now_ms,
-			       .give_up_ms = now_ms + f->cfg.wait_ms,
-			       .replayable = true };
+	struct proxied_request *p = pk_alloc(sizeof(*p));
+	*p = (struct proxied_request){ .forwarder = f,
+				       .q = *q,
+				       .plan = plan,
+				       .state = RESTING,
+				       .since_ms = now_ms,
+				       .give_up_ms = now_ms + f->cfg.wait_ms,
+				       .replayable = true };
 	LIST_INSERT_HEAD(&f->all, p, all);
 	f->counts.open++;
 	net_http_abandon_at_eof(q->http);
@@ -489,7 +490,7 @@ void forwarder_pass(struct forwarder *f, const struct request *q, const struct f
 
 void forwarder_wake(struct forwarder *f)
 {
-	struct passage *p;
+	struct proxied_request *p;
 
 	LIST_FOREACH (p, &f->waiting, waiting)
 		set_timer(p, 0);
@@ -497,7 +498,7 @@ void forwarder_wake(struct forwarder *f)
 
 void forwarder_depose(struct forwarder *f, const char *host, uint16_t port)
 {
-	struct passage *p;
+	struct proxied_request *p;
 
 	LIST_FOREACH (p, &f->all, all)
 		if (p->plan->elected && p->link != NULL && p->link->port == port &&
@@ -520,12 +521,12 @@ struct forwarder *forwarder_new(struct net_loop *l, const struct forwarder_confi
 
 void forwarder_free(struct forwarder *f)
 {
-	struct passage *p, *next;
+	struct proxied_request *p, *next;
 
 	if (f == NULL)
 		return;
 	LIST_FOREACH_SAFE(p, &f->all, all, next)
-	passage_free(p);
+	proxied_request_free(p);
 	link_pool_free(f->pool);
 	pk_buf_release(&f->scratch);
 	free(f);

@@ -15,7 +15,7 @@
 
 static const char *const names[LEADER_KINDS] = { "master", "services", "jobs" };
 
-struct office {
+struct leader {
 	struct leaders *all;
 	enum leader_kind kind;
 	struct leader_address last;
@@ -28,7 +28,7 @@ struct leaders {
 	struct trust *trust;
 	leaders_change_f *changed;
 	void *owner;
-	struct office offices[LEADER_KINDS];
+	struct leader leaders[LEADER_KINDS];
 	struct detector *detector;
 	struct election_url url; /* of the schedulers */
 	struct zkc_io *zk;
@@ -38,11 +38,11 @@ struct leaders {
 
 const struct leader_address *leaders_get(const struct leaders *s, enum leader_kind kind)
 {
-	return s->offices[kind].held ? &s->offices[kind].last : NULL;
+	return s->leaders[kind].held ? &s->leaders[kind].last : NULL;
 }
 
 /* Takes the leader's "host:port", or NULL. */
-static void office_set(struct office *o, const char *address)
+static void leader_set(struct leader *o, const char *address)
 {
 	const struct leader_address former = o->last;
 	struct leader_address now = { 0 };
@@ -58,7 +58,7 @@ static void office_set(struct office *o, const char *address)
 
 static void on_master(void *owner, const struct master_location *leader)
 {
-	office_set(&((struct leaders *)owner)->offices[LEADER_MASTER],
+	leader_set(&((struct leaders *)owner)->leaders[LEADER_MASTER],
 		   leader != NULL ? leader->address : NULL);
 }
 
@@ -70,19 +70,19 @@ static void on_trouble(void *owner, const char *reason)
 
 static void on_scheduler(void *owner, const struct election_leader *l)
 {
-	struct office *o = owner;
+	struct leader *o = owner;
 	char *address = l != NULL && l->info.len > 0
 				? pk_strndup((const char *)l->info.data, l->info.len)
 				: NULL;
 
 	pk_backoff_reset(&o->all->backoff);
-	office_set(o, address);
+	leader_set(o, address);
 	free(address);
 }
 
 static void on_election_over(void *owner, const char *reason)
 {
-	struct leaders *s = ((struct office *)owner)->all;
+	struct leaders *s = ((struct leader *)owner)->all;
 
 	if (net_timer_active(s->renew))
 		return;
@@ -97,7 +97,7 @@ static int session_open(struct leaders *s, struct pk_err *err)
 			   err);
 	if (s->zk == NULL)
 		return err->code;
-	for (struct office *o = &s->offices[LEADER_SERVICES]; o < s->offices + LEADER_KINDS; o++) {
+	for (struct leader *o = &s->leaders[LEADER_SERVICES]; o < s->leaders + LEADER_KINDS; o++) {
 		char *path = leadership_election_path(s->url.path, names[o->kind]);
 		const struct election_config cfg = { .client = zkc_io_client(s->zk),
 						     .path = path,
@@ -112,7 +112,7 @@ static int session_open(struct leaders *s, struct pk_err *err)
 
 static void session_close(struct leaders *s)
 {
-	for (struct office *o = s->offices; o < s->offices + LEADER_KINDS; o++) {
+	for (struct leader *o = s->leaders; o < s->leaders + LEADER_KINDS; o++) {
 		election_free(o->election);
 		o->election = NULL;
 	}
@@ -127,7 +127,7 @@ static void on_renew(void *owner)
 
 	session_close(s);
 	if (session_open(s, &err) != 0)
-		on_election_over(&s->offices[LEADER_SERVICES], err.text);
+		on_election_over(&s->leaders[LEADER_SERVICES], err.text);
 }
 
 struct leaders *leaders_new(struct net_loop *l, const struct gateway_config *cfg,
@@ -144,7 +144,7 @@ struct leaders *leaders_new(struct net_loop *l, const struct gateway_config *cfg
 			       .backoff = { .least_ms = RENEW_LEAST_MS,
 					    .most_ms = RENEW_MOST_MS } };
 	for (enum leader_kind kind = 0; kind < LEADER_KINDS; kind++)
-		s->offices[kind] = (struct office){ .all = s, .kind = kind };
+		s->leaders[kind] = (struct leader){ .all = s, .kind = kind };
 	s->detector = detector_new(
 		l, &(struct detector_config){ .zk = cfg->master, .trust = trust },
 		&(struct detector_owner){ .owner = s, .leader = on_master, .trouble = on_trouble },

@@ -65,7 +65,7 @@ void migrations_close(struct gateway *g)
 	g->migrations = NULL;
 }
 
-bool migrations_aim(const struct gateway *g, struct inquiry *q)
+bool migrations_aim(const struct gateway *g, struct daemon_query *q)
 {
 	if (g->migrations == NULL)
 		return false;

@@ -8,7 +8,7 @@
 #define PK_GATEWAY_MIGRATIONS_IO_H
 
 #include "gateway/gateway_io.h"
-#include "survey/inquiry_io.h"
+#include "survey/daemon_query_io.h"
 
 #define MIGRATIONS_PREFIX "/migrate"
 
@@ -19,7 +19,7 @@ void migrations_close(struct gateway *g); /* call it after net_http_close */
 route_f migrations_pass; /* its owner is the struct gateway */
 
 /* Fills in the host, the port and TLS, which are borrowed for life. Returns false without --migrate. */
-bool migrations_aim(const struct gateway *g, struct inquiry *q);
+bool migrations_aim(const struct gateway *g, struct daemon_query *q);
 /* Returns the value of the field Authorization, borrowed for life; or NULL without a token. */
 const char *migrations_authorization(const struct gateway *g);
 

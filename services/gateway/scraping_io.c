@@ -78,10 +78,10 @@ void scraping_wake(struct scraping *s)
 	s->waiting_count = kept;
 }
 
-void scraping_on_census(struct scraping *s, const json_t *census)
+void scraping_on_daemon_list(struct scraping *s, const json_t *daemon_list)
 {
 	s->surveyed_ms = net_now_ms(s->gateway->loop);
-	targets_remember(s->daemons, census, s->surveyed_ms);
+	targets_remember(s->daemons, daemon_list, s->surveyed_ms);
 	for (size_t i = 0; i < s->waiting_count; i++)
 		s->waiting[i].is_surveyed = true;
 	scraping_wake(s);

@@ -20,7 +20,7 @@ struct scraping *scraping_new(struct gateway *g, struct lookups *lookups,
 			      struct forwarder *forwarder);
 void scraping_free(struct scraping *s); /* right after the ports close; NULL is allowed */
 
-void scraping_on_census(struct scraping *s, const json_t *census);
+void scraping_on_daemon_list(struct scraping *s, const json_t *daemon_list);
 void scraping_wake(struct scraping *s); /* a lookup has ended, or a leader has changed */
 
 #endif

@@ -10,7 +10,7 @@
 #include "gateway/metadata_io.h"
 #include "gateway/migrations_io.h"
 #include "gateway/prefixes_io.h"
-#include "survey/inquiry_io.h"
+#include "survey/daemon_query_io.h"
 #include "survey/survey_io.h"
 #include "survey/troubles.h"
 
@@ -80,27 +80,27 @@ static void settle(struct troubles *t, struct source *s, json_t *document, const
 /* ---- the survey ------------------------------------------------------------------------------ */
 
 /* A master or scheduler that dies leaves its election, so later surveys would not miss it. */
-static void remember_candidates(struct troubles *t, const json_t *census)
+static void remember_candidates(struct troubles *t, const json_t *daemon_list)
 {
 	const json_t *daemon;
 	size_t i;
 
-	json_array_foreach (value_at(census, "daemons"), i, daemon) {
+	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon) {
 		const char *kind = value_str(daemon, "kind"), *host = value_str(daemon, "host");
 
 		if ((strcmp(kind, "master") != 0 && strcmp(kind, "scheduler") != 0) ||
 		    !value_is(daemon, "state", "ok"))
 			continue;
-		char *key = pk_asprintf("%s %s %u", kind, host, census_main_port(daemon));
+		char *key = pk_asprintf("%s %s %u", kind, host, daemon_list_main_port(daemon));
 		json_object_set_new(t->candidates, key,
 				    json_pack("{ss ss si sI}", "kind", kind, "host", host, "port",
-					      census_main_port(daemon), "seen",
+					      daemon_list_main_port(daemon), "seen",
 					      (json_int_t)now_ms(t)));
 		free(key);
 	}
 }
 
-static void recall_candidates(struct troubles *t, json_t *census)
+static void recall_candidates(struct troubles *t, json_t *daemon_list)
 {
 	const json_t *each;
 	const char *key;
@@ -110,17 +110,17 @@ static void recall_candidates(struct troubles *t, json_t *census)
 		if (now_ms(t) - value_int(each, "seen") > MISSED_FOR_MS)
 			json_object_del(t->candidates, key);
 		else
-			census_daemon(census, value_str(each, "kind"), value_str(each, "host"),
-				      value_int(each, "port"));
+			daemon_list_daemon(daemon_list, value_str(each, "kind"),
+					   value_str(each, "host"), value_int(each, "port"));
 	}
 }
 
-static void on_census(void *owner, json_t *census)
+static void on_daemon_list(void *owner, json_t *daemon_list)
 {
 	struct troubles *t = ((struct gateway *)owner)->troubles;
 
-	remember_candidates(t, census);
-	settle(t, &t->sources[TROUBLES_OF_DAEMONS], json_incref(census), NULL);
+	remember_candidates(t, daemon_list);
+	settle(t, &t->sources[TROUBLES_OF_DAEMONS], json_incref(daemon_list), NULL);
 	survey_free(t->survey);
 	t->survey = NULL;
 }
@@ -129,11 +129,11 @@ static void start_survey(struct troubles *t)
 {
 	const json_t *master = t->sources[TROUBLES_OF_MASTER].document;
 	bool is_large = master == NULL || value_int(master, "agents.total") > SMALL_CLUSTER_AGENTS;
-	json_t *census = daemons_known(t->gateway);
+	json_t *daemon_list = daemons_known(t->gateway);
 	struct pk_err err = PK_ERR_INIT;
 
-	recall_candidates(t, census);
-	t->survey = daemons_start_survey(t->gateway, census, is_large, on_census, &err);
+	recall_candidates(t, daemon_list);
+	t->survey = daemons_start_survey(t->gateway, daemon_list, is_large, on_daemon_list, &err);
 	if (t->survey == NULL)
 		settle(t, &t->sources[TROUBLES_OF_DAEMONS], NULL, err.text);
 }
@@ -152,17 +152,17 @@ static void on_answer(void *owner, void *source, const struct outcome *o)
 
 	t->map_failures += is_map && document == NULL;
 	if (o->failure != NULL && !is_guess)
-		failure = pk_asprintf("%s:%u does not answer (%s)", o->inquiry->host,
-				      o->inquiry->port, o->failure);
+		failure = pk_asprintf("%s:%u does not answer (%s)", o->daemon_query->host,
+				      o->daemon_query->port, o->failure);
 	else if (o->failure == NULL && document == NULL)
-		failure = pk_asprintf("%s:%u answers %s with status %u%s", o->inquiry->host,
-				      o->inquiry->port, o->inquiry->target, status,
+		failure = pk_asprintf("%s:%u answers %s with status %u%s", o->daemon_query->host,
+				      o->daemon_query->port, o->daemon_query->target, status,
 				      status == 404 ? ", as an older version does" : "");
 	settle(owner, source, document, failure);
 	free(failure);
 }
 
-static bool aim_at_leader(const struct gateway *g, enum leader_kind kind, struct inquiry *q)
+static bool aim_at_leader(const struct gateway *g, enum leader_kind kind, struct daemon_query *q)
 {
 	const struct leader_address *leader = leaders_get(prefixes_leaders(g), kind);
 
@@ -176,7 +176,7 @@ static bool aim_at_leader(const struct gateway *g, enum leader_kind kind, struct
 }
 
 /* Fills in the server of a source. Returns false if there is none; the survey tells when nobody leads. */
-static bool aim(const struct troubles *t, enum trouble_source source, struct inquiry *q)
+static bool aim(const struct troubles *t, enum trouble_source source, struct daemon_query *q)
 {
 	const struct gateway *g = t->gateway;
 
@@ -199,7 +199,7 @@ static bool aim(const struct troubles *t, enum trouble_source source, struct inq
 static void ask(struct troubles *t, enum trouble_source source)
 {
 	struct source *s = &t->sources[source];
-	struct inquiry q = { .target = troubles_target(source) };
+	struct daemon_query q = { .target = troubles_target(source) };
 	const char *authorization = source == TROUBLES_OF_MIGRATIONS
 					    ? migrations_authorization(t->gateway)
 					    : t->login_field;

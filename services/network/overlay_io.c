@@ -12,8 +12,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "network/definition.h"
+#include "network/forward_rules_io.h"
 #include "network/kernel_io.h"
-#include "network/passage_io.h"
 #include "trust/trust_io.h"
 
 #define DEFINITION_BYTES_MAX 65536
@@ -40,7 +40,7 @@ struct overlay {
 	struct lease wanted; /* as the flags give it */
 	int lock;            /* on RUN_DIR, or -1 */
 	struct lease_store *store;
-	struct passage *passage;
+	struct forward_rules *forward_rules;
 	struct net_timer *repair;
 
 	struct pass *pass; /* under way, or NULL */
@@ -273,7 +273,7 @@ static void on_repair(void *owner)
 {
 	struct overlay *v = owner;
 
-	passage_repair(v->passage);
+	forward_rules_repair(v->forward_rules);
 	request_pass(v);
 }
 
@@ -335,7 +335,7 @@ struct overlay *overlay_new(struct net_loop *loop, const struct network_options 
 			 "range=%s note=\"these addresses on the internet cannot be reached\"",
 			 o->overlay_range);
 	pk_err_set(&v->trouble, PK_EAGAIN, "the daemon is starting");
-	v->passage = passage_new(loop);
+	v->forward_rules = forward_rules_new(loop);
 	v->repair = net_timer_new(loop, on_repair, v);
 	net_timer_start(v->repair, 0, o->repair_ms);
 	return v;
@@ -355,7 +355,7 @@ void overlay_free(struct overlay *v)
 		return;
 	PK_ASSERT(v->pass == NULL);
 	net_timer_free(v->repair);
-	passage_free(v->passage);
+	forward_rules_free(v->forward_rules);
 	lease_store_free(v->store);
 	leases_release(&v->view.leases);
 	if (v->lock >= 0)

@@ -5,7 +5,7 @@
 #include <libmnl/libmnl.h>
 
 #include "base/mem.h"
-#include "network/passage.h"
+#include "network/forward_rules.h"
 #include "network/rtnetlink.h"
 
 #define PATH LEASES_PATH "/10.208.2.0"
@@ -54,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct lease_step step;
 
 	pk_buf_add(&listing, data, size);
-	passage_plan(pk_buf_str(&listing), &rules);
+	forward_rules_plan(pk_buf_str(&listing), &rules);
 	read_lease(&leases, pk_bytes(data, size));
 	read_messages(&k, data, size);
 	pk_ignore(kernel_check_range(&k, self.range, &err), "either answer is right");

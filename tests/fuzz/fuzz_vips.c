@@ -6,27 +6,27 @@
 #include "vips/drain.h"
 #include "vips/listing.h"
 #include "vips/name_files.h"
+#include "vips/path_check.h"
 #include "vips/script.h"
-#include "vips/way.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const struct site site = { { 0x0ad00000, 1 << 20 }, 512, 0x0a000001 };
 
-static void ask(const json_t *question, const struct way_map *map, size_t chance)
+static void ask(const json_t *question, const struct path_check_map *map, size_t chance)
 {
 	struct pk_err err = PK_ERR_INIT;
-	struct way *w = pk_alloc(sizeof(*w));
+	struct path_check *w = pk_alloc(sizeof(*w));
 
-	if (way_read(w, question, map, NULL, &err) == 0) {
-		if (way_needs_resolver(w) && chance % 2 == 0)
+	if (path_check_read(w, question, map, NULL, &err) == 0) {
+		if (path_check_needs_resolver(w) && chance % 2 == 0)
 			strcpy(w->name_failure, "No answer");
-		else if (way_needs_resolver(w))
+		else if (path_check_needs_resolver(w))
 			w->target.address = 0x0ae00001;
-		way_choose_tries(w, map, NULL);
+		path_check_choose_tries(w, map, NULL);
 		for (size_t k = 0; k < w->try_count; k++)
-			w->tries[k].result = (enum way_result)(chance >> k & 3);
-		json_auto_t *verdict = way_judge(w, map, NULL);
+			w->tries[k].result = (enum path_check_result)(chance >> k & 3);
+		json_auto_t *verdict = path_check_judge(w, map, NULL);
 		PK_ASSERT(value_flag(verdict, "ok") == (value_text(verdict, "endsAt") == NULL));
 	}
 	free(w);
@@ -68,7 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		if (directory_apply(&d, line, value_flag(line, "whole")))
 			follow(&d, &plan, &drain);
 		else
-			ask(line, &(struct way_map){ &d, plan, &site }, size + k);
+			ask(line, &(struct path_check_map){ &d, plan, &site }, size + k);
 	}
 	plan_free(plan);
 	drain_release(&drain);

@@ -9,7 +9,7 @@
 #include "recipes/election.h"
 #include "recipes/leadership_io.h"
 #include "recipes/mirror.h"
-#include "survey/inquiry_io.h"
+#include "survey/daemon_query_io.h"
 #include "zkproto/client_io.h"
 
 #define TRUST_NODE "/paddock/trust"
@@ -29,7 +29,7 @@ struct survey {
 	struct survey_config cfg;
 	survey_done_f *done;
 	void *owner;
-	json_t *census;
+	json_t *daemon_list;
 	enum round round;
 	struct source masters, schedulers;
 	size_t reads; /* of the store, under way */
@@ -52,12 +52,12 @@ static const struct kind_paths {
 	{ "scope", NULL, "/api" },        { "net", "/health", "/health" },
 };
 
-static struct inquiry inquiry_of(const struct survey *s, const json_t *daemon)
+static struct daemon_query daemon_query_of(const struct survey *s, const json_t *daemon)
 {
 	enum trust_kind kind = trust_kind_parse(value_str(daemon, "kind"));
-	struct inquiry q = { .host = value_str(daemon, "host"),
-			     .port = census_main_port(daemon),
-			     .fields = s->fields };
+	struct daemon_query q = { .host = value_str(daemon, "host"),
+				  .port = daemon_list_main_port(daemon),
+				  .fields = s->fields };
 
 	/* In a secure cluster a forwarder of logs shows its machine's certificate. */
 	if (value_is(daemon, "kind", "logs") && s->cfg.trust != NULL)
@@ -72,12 +72,12 @@ static struct inquiry inquiry_of(const struct survey *s, const json_t *daemon)
 static bool note_contact(json_t *daemon, const struct outcome *o)
 {
 	if (o->connected)
-		census_note_certificate(
+		daemon_list_note_certificate(
 			daemon, trust_peer_of_names(o->names != NULL ? o->names : "").node_id,
 			o->certificate.from_s, o->certificate.until_s, net_wall_ms() / 1000);
 	if (o->failure != NULL && !value_is(daemon, "state", "silent")) {
 		json_object_set_new(daemon, "state", json_string("silent"));
-		census_problem(daemon, "does not answer: %s.", o->failure);
+		daemon_list_problem(daemon, "does not answer: %s.", o->failure);
 	}
 	return o->failure == NULL;
 }
@@ -86,7 +86,7 @@ static void on_word(void *owner, void *daemon, const struct outcome *o)
 {
 	pk_ignore(owner, "the answer is only about the daemon");
 	if (note_contact(daemon, o))
-		census_note_word(daemon, o->inquiry->word, o->body);
+		daemon_list_note_word(daemon, o->daemon_query->word, o->body);
 }
 
 static void on_health(void *owner, void *daemon, const struct outcome *o)
@@ -97,8 +97,8 @@ static void on_health(void *owner, void *daemon, const struct outcome *o)
 	if (!note_contact(daemon, o) || o->head->status == 200)
 		return;
 	json_object_set_new(daemon, "state", json_string("starting"));
-	census_problem(daemon, "is not healthy: %.*s", (int)(line.len < 300 ? line.len : 300),
-		       line.len > 0 ? (const char *)line.data : "");
+	daemon_list_problem(daemon, "is not healthy: %.*s", (int)(line.len < 300 ? line.len : 300),
+			    line.len > 0 ? (const char *)line.data : "");
 }
 
 static json_t *document_of(const struct outcome *o)
@@ -116,14 +116,14 @@ static void on_report(void *owner, void *daemon, const struct outcome *o)
 	if (http_head_get(o->head, VERSION_FIELD) != NULL)
 		json_object_set_new(daemon, "version",
 				    value_string(http_head_get(o->head, VERSION_FIELD)));
-	census_note_report(s->census, daemon, report);
+	daemon_list_note_report(s->daemon_list, daemon, report);
 }
 
 static void ask_daemon(struct survey *s, json_t *daemon)
 {
 	static const char *const words[] = { "srvr", "conf", "envi", "mntr" };
 	enum trust_kind kind = trust_kind_parse(value_str(daemon, "kind"));
-	struct inquiry q = inquiry_of(s, daemon);
+	struct daemon_query q = daemon_query_of(s, daemon);
 
 	for (size_t i = 0; kind == TRUST_KIND_STORE && i < PK_COUNT(words); i++) {
 		q.word = words[i];
@@ -146,9 +146,9 @@ static void on_agents(void *owner, void *master, const struct outcome *o)
 	json_auto_t *answer = document_of(o);
 
 	if (note_contact(master, o) && answer == NULL)
-		census_problem(master, "does not list its agents: /slaves has the status %u.",
-			       o->head->status);
-	census_add_agents(s->census, answer);
+		daemon_list_problem(master, "does not list its agents: /slaves has the status %u.",
+				    o->head->status);
+	daemon_list_add_agents(s->daemon_list, answer);
 }
 
 static void ask_for_lists(struct survey *s)
@@ -156,8 +156,8 @@ static void ask_for_lists(struct survey *s)
 	json_t *daemon;
 	size_t i;
 
-	json_array_foreach (value_at(s->census, "daemons"), i, daemon) {
-		struct inquiry q = inquiry_of(s, daemon);
+	json_array_foreach (value_at(s->daemon_list, "daemons"), i, daemon) {
+		struct daemon_query q = daemon_query_of(s, daemon);
 
 		if (value_is(daemon, "kind", "node") &&
 		    !(s->cfg.control_only && value_flag(daemon, "is_worker")))
@@ -175,7 +175,7 @@ static void ask_daemons(struct survey *s)
 	size_t i, agents = 0;
 	json_t *daemon;
 
-	json_array_foreach (value_at(s->census, "daemons"), i, daemon) {
+	json_array_foreach (value_at(s->daemon_list, "daemons"), i, daemon) {
 		bool is_agent = value_is(daemon, "kind", "agent");
 
 		agents += is_agent;
@@ -208,7 +208,7 @@ static void add_candidate(void *arg, const char *path, struct pk_bytes data)
 	else if (strstr(path, "/" LEADERSHIP_LABEL) != NULL)
 		pk_ignore(net_host_port_parse(text, -1, at.host, sizeof(at.host), &at.port, NULL),
 			  "the same");
-	census_add_candidate(from->survey->census, from->kind, at.host, at.port);
+	daemon_list_add_candidate(from->survey->daemon_list, from->kind, at.host, at.port);
 	free(text);
 }
 
@@ -226,8 +226,8 @@ static void on_election_over(void *owner, const char *reason)
 {
 	struct source *from = owner;
 
-	census_problem(from->survey->census, "The election of the %ss cannot be read: %s.",
-		       from->kind, reason);
+	daemon_list_problem(from->survey->daemon_list,
+			    "The election of the %ss cannot be read: %s.", from->kind, reason);
 	on_election(from);
 }
 
@@ -255,7 +255,7 @@ static void on_members(void *owner, const struct zkc_result *r)
 	struct survey *s = owner;
 
 	s->has_members = r->err == ZK_OK &&
-			 census_add_store(s->census, r->data, usual_client_port(s));
+			 daemon_list_add_store(s->daemon_list, r->data, usual_client_port(s));
 	read_done(s);
 }
 
@@ -264,7 +264,7 @@ static void on_trust_document(void *owner, const struct zkc_result *r)
 	struct survey *s = owner;
 	json_auto_t *document = r->err == ZK_OK ? value_parse(r->data, NULL) : NULL;
 
-	census_add_machines(s->census, document);
+	daemon_list_add_machines(s->daemon_list, document);
 	read_done(s);
 }
 
@@ -311,16 +311,17 @@ static void add_named_servers(struct survey *s)
 	for (size_t i = 0; i < servers.count; i++)
 		if (net_host_port_parse(servers.items[i], ZKC_IO_PORT_DEFAULT, at.host,
 					sizeof(at.host), &at.port, NULL) == 0)
-			census_daemon(s->census, "store", at.host, at.port);
+			daemon_list_daemon(s->daemon_list, "store", at.host, at.port);
 	pk_strs_release(&servers);
 }
 
 static void leave_store(struct survey *s)
 {
 	if (s->reads > 0)
-		census_problem(s->census,
-			       "The store at %s does not serve, so daemons may be missing here.",
-			       s->masters.url.servers);
+		daemon_list_problem(
+			s->daemon_list,
+			"The store at %s does not serve, so daemons may be missing here.",
+			s->masters.url.servers);
 	if (!s->has_members)
 		add_named_servers(s);
 	source_leave(&s->masters);
@@ -334,8 +335,8 @@ static void on_step(void *owner)
 	struct survey *s = owner;
 
 	if (s->round == ROUND_DAEMONS) {
-		census_conclude(s->census);
-		s->done(s->owner, s->census);
+		daemon_list_conclude(s->daemon_list);
+		s->done(s->owner, s->daemon_list);
 		return;
 	}
 	if (s->round++ == ROUND_STORE) {
@@ -348,13 +349,14 @@ static void on_step(void *owner)
 		step_soon(s);
 }
 
-struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg, json_t *census,
-			    survey_done_f *done, void *owner, struct pk_err *err)
+struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg,
+			    json_t *daemon_list, survey_done_f *done, void *owner,
+			    struct pk_err *err)
 {
 	struct survey *s = pk_alloc(sizeof(*s));
 
 	*s = (struct survey){
-		.loop = l, .cfg = *cfg, .done = done, .owner = owner, .census = census
+		.loop = l, .cfg = *cfg, .done = done, .owner = owner, .daemon_list = daemon_list
 	};
 	s->step = net_timer_new(l, on_step, s);
 	s->inquiries = inquiries_new(l, SURVEY_ANSWER_MS, step_soon, s);
@@ -393,7 +395,7 @@ void survey_free(struct survey *s)
 	source_release(&s->masters);
 	source_release(&s->schedulers);
 	net_timer_free(s->step);
-	json_decref(s->census);
+	json_decref(s->daemon_list);
 	free(s->fields);
 	free(s);
 }

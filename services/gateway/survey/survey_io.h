@@ -4,13 +4,13 @@
  *     the store: its members, the elections, the machines ──> the leading master: its agents;
  *     each machine: its daemons ──> each daemon: health, version, ports, certificate
  *
- * The result is a census (survey/census.h). What does not answer becomes a problem in it, so a survey
+ * The result is a daemon list (survey/daemon_list.h). What does not answer becomes a problem in it, so a survey
  * that has begun never fails.
  */
 #ifndef PK_SURVEY_SURVEY_IO_H
 #define PK_SURVEY_SURVEY_IO_H
 
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 #include "trust/trust_io.h"
 
 #define SURVEY_ANSWER_MS  5000 /* for each answer; a survey has three rounds of them */
@@ -28,12 +28,13 @@ struct survey_config {      /* its pointers are borrowed for life */
 
 struct survey;
 
-/* Gets the census, borrowed. It may free the survey. */
-typedef void survey_done_f(void *owner, json_t *census);
+/* Gets the daemon list, borrowed. It may free the survey. */
+typedef void survey_done_f(void *owner, json_t *daemon_list);
 
-/* Returns owned; NULL with PK_EINVAL. Takes `census`, which holds the daemons that nobody reports. */
-struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg, json_t *census,
-			    survey_done_f *done, void *owner, struct pk_err *err);
+/* Returns owned; NULL with PK_EINVAL. Takes `daemon_list`, which holds the daemons that nobody reports. */
+struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg,
+			    json_t *daemon_list, survey_done_f *done, void *owner,
+			    struct pk_err *err);
 void survey_free(struct survey *s); /* no callback follows; NULL is allowed */
 
 #endif

@@ -5,7 +5,7 @@
 #include "api/value.h"
 #include "base/crc.h"
 #include "base/mem.h"
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 #include "zkproto/server_spec.h"
 
 #define LETTERS        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -93,11 +93,11 @@ static void note(json_t *table, const json_t *daemon, int64_t now_ms)
 {
 	const char *kind = value_str(daemon, "kind");
 	const json_t *jobs = port_named(daemon, "jobs");
-	json_t *target = note_daemon(table, daemon, kind, census_main_port(daemon), now_ms);
+	json_t *target = note_daemon(table, daemon, kind, daemon_list_main_port(daemon), now_ms);
 
 	json_object_set_new(target, "place",
 			    json_sprintf("%s %s %u", kind, value_str(target, "labels.node"),
-					 census_main_port(daemon)));
+					 daemon_list_main_port(daemon)));
 	if (strcmp(kind, "store") == 0)
 		note_store(target, daemon);
 	else if (strcmp(kind, "node") == 0)
@@ -132,18 +132,18 @@ static void forget_missing(json_t *table, bool is_complete, int64_t now_ms)
 			set_leader(target, false);
 		if (json_object_get(places, value_str(target, "place")) != NULL ||
 		    (is_complete && absent_ms > TARGETS_LINGER_MS) ||
-		    json_object_size(table) > CENSUS_DAEMONS_MAX)
+		    json_object_size(table) > DAEMON_LIST_DAEMONS_MAX)
 			json_object_del(table, key);
 	}
 }
 
-void targets_remember(json_t *daemons, const json_t *census, int64_t now_ms)
+void targets_remember(json_t *daemons, const json_t *daemon_list, int64_t now_ms)
 {
 	bool is_complete = false;
 	const json_t *daemon;
 	size_t i;
 
-	json_array_foreach (value_at(census, "daemons"), i, daemon) {
+	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon) {
 		note(daemons, daemon, now_ms);
 		is_complete |= value_is(daemon, "kind", "master") &&
 			       value_is(daemon, "role", "leader") &&

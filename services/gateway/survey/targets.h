@@ -1,5 +1,5 @@
 /*
- * survey/targets.h - what Prometheus should scrape: the daemons of a census, and the tasks that ask
+ * survey/targets.h - what Prometheus should scrape: the daemons of a daemon list, and the tasks that ask
  * for it. Pure.
  *
  * A table is a JSON object. Its keys are "DAEMON/NAME", as in "store/10.0.0.1:2181" or "task/ID", and
@@ -28,11 +28,11 @@
 #define TARGETS_LABEL     "PROMETHEUS_PORT"
 
 /*
- * Updates a table of daemons from a concluded census. A daemon that died has left its election, but
+ * Updates a table of daemons from a concluded daemon list. A daemon that died has left its election, but
  * must stay a target, or no alert would fire. So it is kept for TARGETS_LINGER_MS, and for as long as
- * no master leads, because the census is then incomplete.
+ * no master leads, because the daemon list is then incomplete.
  */
-void targets_remember(json_t *daemons, const json_t *census, int64_t now_ms);
+void targets_remember(json_t *daemons, const json_t *daemon_list, int64_t now_ms);
 
 /* Return owned tables of tasks, from the answers of /v2/apps?embed=apps.tasks and /v2/pods/::status.
  * A task with unusable labels is listed with a problem, so that Prometheus shows the mistake. */

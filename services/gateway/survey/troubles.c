@@ -3,7 +3,7 @@
 #include "api/stamp.h"
 #include "base/mem.h"
 #include "base/opt.h"
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 
 /* Among troubles of one state, a kind comes first if more depends on it. */
 static const char *const kinds[] = { "cluster", "store",     "daemon", "agent",     "app", "pod",
@@ -116,13 +116,13 @@ static void add_verdicts(struct merger *m, enum trouble_source source, unsigned 
 
 /* ---- daemons --------------------------------------------------------------------------------- */
 
-static json_t *count_store(const json_t *census)
+static json_t *count_store(const json_t *daemon_list)
 {
 	json_int_t servers = 0, serving = 0;
 	const json_t *daemon;
 	size_t i;
 
-	json_array_foreach (value_at(census, "daemons"), i, daemon) {
+	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon) {
 		servers += value_is(daemon, "kind", "store");
 		serving += value_is(daemon, "kind", "store") && value_is(daemon, "state", "ok");
 	}
@@ -130,23 +130,23 @@ static json_t *count_store(const json_t *census)
 }
 
 /* Returns owned: one short row for each daemon that is not an agent or a worker's paddock-node. */
-static json_t *control_daemons(const json_t *census)
+static json_t *control_daemons(const json_t *daemon_list)
 {
 	json_t *rows = json_array();
 	const json_t *d;
 	size_t i;
 
-	json_array_foreach (value_at(census, "daemons"), i, d)
+	json_array_foreach (value_at(daemon_list, "daemons"), i, d)
 		if (!value_is(d, "kind", "agent") && !value_flag(d, "is_worker") &&
 		    json_array_size(rows) < TROUBLES_DAEMONS_MAX)
 			json_array_append_new(
 				rows,
 				json_pack("{ss ss ss si ss ss ss si}", "kind", value_str(d, "kind"),
 					  "node", value_str(d, "node"), "host",
-					  value_str(d, "host"), "port", census_main_port(d), "role",
-					  value_str(d, "role"), "version", value_str(d, "version"),
-					  "state", value_str(d, "state"), "problems",
-					  (int)value_count(d, "problems")));
+					  value_str(d, "host"), "port", daemon_list_main_port(d),
+					  "role", value_str(d, "role"), "version",
+					  value_str(d, "version"), "state", value_str(d, "state"),
+					  "problems", (int)value_count(d, "problems")));
 	return rows;
 }
 
@@ -169,7 +169,7 @@ static void add_daemon(struct merger *m, const json_t *daemon, const json_t *sto
 		pk_buf_printf(&text, " The store has %d of its %d servers.",
 			      (int)value_int(store, "serving"), (int)value_int(store, "servers"));
 	char *name = pk_asprintf("%s %s:%u", kind, value_str(daemon, "node"),
-				 census_main_port(daemon));
+				 daemon_list_main_port(daemon));
 	add(m, !is_well, is_store ? "store" : "daemon", name, value_string(pk_buf_str(&text)),
 	    id != NULL ? json_pack("[s s]", "agents", id)
 		       : json_pack("[s]", is_store ? "store" : "daemons"));
@@ -177,18 +177,18 @@ static void add_daemon(struct merger *m, const json_t *daemon, const json_t *sto
 	pk_buf_release(&text);
 }
 
-static void add_census(struct merger *m, const json_t *census)
+static void add_daemon_list(struct merger *m, const json_t *daemon_list)
 {
-	json_auto_t *store = count_store(census);
+	json_auto_t *store = count_store(daemon_list);
 	const json_t *each;
 	size_t i, of_daemons = 0;
 
-	json_array_foreach (value_at(census, "daemons"), i, each) {
+	json_array_foreach (value_at(daemon_list, "daemons"), i, each) {
 		add_daemon(m, each, store);
 		of_daemons += value_count(each, "problems");
 	}
-	/* The census repeats its daemons' problems among its own. Each of those names a port. */
-	json_array_foreach (value_at(census, "problems"), i, each)
+	/* The daemon list repeats its daemons' problems among its own. Each of those names a port. */
+	json_array_foreach (value_at(daemon_list, "problems"), i, each)
 		if (json_is_string(each) &&
 		    (of_daemons == 0 || strstr(json_string_value(each), " (port ") == NULL))
 			add(m, true, "cluster", "cluster", value_string(json_string_value(each)),
@@ -297,13 +297,13 @@ static json_t *worst_of(const json_t *list)
 static json_t *counts_of(const struct trouble_report *reports)
 {
 	const json_t *master = reports[TROUBLES_OF_MASTER].document;
-	const json_t *census = reports[TROUBLES_OF_DAEMONS].document;
+	const json_t *daemon_list = reports[TROUBLES_OF_DAEMONS].document;
 
 	return json_pack("{sO* sO* sO* sO* sO* so*}", "agents", value_at(master, "agents"), "tasks",
 			 value_at(master, "tasks"), "frameworks", value_at(master, "frameworks"),
 			 "services", value_at(reports[TROUBLES_OF_SERVICES].document, "count"),
 			 "jobs", value_at(reports[TROUBLES_OF_JOBS].document, "count"), "store",
-			 census != NULL ? count_store(census) : NULL);
+			 daemon_list != NULL ? count_store(daemon_list) : NULL);
 }
 
 json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],
@@ -320,7 +320,7 @@ json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],
 	add_verdicts(&m, TROUBLES_OF_SERVICES, RIGHT_SERVICE_READ);
 	add_verdicts(&m, TROUBLES_OF_JOBS, RIGHT_JOB_READ);
 	if (m.sees_cluster) {
-		add_census(&m, reports[TROUBLES_OF_DAEMONS].document);
+		add_daemon_list(&m, reports[TROUBLES_OF_DAEMONS].document);
 		add_incidents(&m, reports[TROUBLES_OF_MAP].document);
 		add_migrations(&m, reports[TROUBLES_OF_MIGRATIONS].document);
 	}

@@ -1,7 +1,7 @@
 /*
  * survey/troubles.h - the one list of everything that needs a person, worst first. Pure.
  *
- * Each daemon judges what it owns (api/trouble.h). This file merges their answers with a census into the document of
+ * Each daemon judges what it owns (api/trouble.h). This file merges their answers with a daemon list into the document of
  * GET /paddock/v1/troubles, which docs/reference/site-api.md describes.
  */
 #ifndef PK_SURVEY_TROUBLES_H
@@ -15,7 +15,7 @@
 #define TROUBLES_DAEMONS_MAX 200 /* in the member `daemons` */
 
 enum trouble_source {
-	TROUBLES_OF_DAEMONS, /* a concluded census */
+	TROUBLES_OF_DAEMONS, /* a concluded daemon list */
 	TROUBLES_OF_MASTER,
 	TROUBLES_OF_SERVICES,
 	TROUBLES_OF_JOBS,
@@ -31,7 +31,7 @@ struct trouble_report { /* borrows */
 	bool is_pending;     /* the source has been asked, and has not answered yet */
 };
 
-/* Returns the target at which the source's daemon answers, or NULL for the census. */
+/* Returns the target at which the source's daemon answers, or NULL for the daemon list. */
 const char *troubles_target(enum trouble_source source);
 /* Returns owned: the list as the caller may see it. A NULL caller sees everything. */
 json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],

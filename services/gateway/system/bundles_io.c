@@ -212,13 +212,13 @@ static int make_room(struct bundles *b, struct pk_bytes id, struct pk_err *err)
 }
 
 /* Returns the new record. NULL: it has refused the request. */
-static json_t *begin_collection(struct errand *e, struct pk_bytes id, const json_t *nodes)
+static json_t *begin_collection(struct pending_request *e, struct pk_bytes id, const json_t *nodes)
 {
 	struct bundles *b = bundles_of(e->system);
 	struct pk_err err = PK_ERR_INIT;
 
 	if (make_room(b, id, &err) != 0) {
-		errand_refuse(e, err.code == PK_EEXIST ? 409 : 500, "%s", err.text);
+		pending_request_refuse(e, err.code == PK_EEXIST ? 409 : 500, "%s", err.text);
 		return NULL;
 	}
 	json_decref(b->latest);
@@ -251,16 +251,17 @@ static json_t *values_of(json_t *set)
 	return list;
 }
 
-static void create_by_roles(struct errand *e)
+static void create_by_roles(struct pending_request *e)
 {
 	struct pk_bytes body = net_http_body(e->q.http), id = id_in(e->q.values[0]);
 	json_auto_t *options = body.len > 0 ? value_parse(body, &PK_ERR_INIT) : json_object(),
 		    *chosen = json_object();
 
 	if (!json_is_object(options) || id.len == 0) {
-		errand_refuse(e, 400,
-			      "The id may have letters, digits, - and _, and the body must be like "
-			      "{\"masters\": true, \"agents\": false}.");
+		pending_request_refuse(
+			e, 400,
+			"The id may have letters, digits, - and _, and the body must be like "
+			"{\"masters\": true, \"agents\": false}.");
 		return;
 	}
 	if (!json_is_false(json_object_get(options, "masters")))
@@ -270,7 +271,7 @@ static void create_by_roles(struct errand *e)
 	json_auto_t *nodes = values_of(chosen);
 	json_t *record = begin_collection(e, id, nodes);
 	if (record != NULL)
-		errand_answer(e, json_copy(record), "");
+		pending_request_answer(e, json_copy(record), "");
 }
 
 /* Returns whether the word names any node. */
@@ -291,7 +292,7 @@ static bool choose_named(const json_t *nodes, const char *word, json_t *chosen)
 	return is_all || is_masters || is_agents || node != NULL;
 }
 
-static void create_by_names(struct errand *e)
+static void create_by_names(struct pending_request *e)
 {
 	json_auto_t *options = value_parse(net_http_body(e->q.http), &PK_ERR_INIT),
 		    *chosen = json_object();
@@ -307,26 +308,27 @@ static void create_by_names(struct errand *e)
 		       json_pack("{ss}", "status",
 				 "Name each node by its address, name or agent id, or say all, "
 				 "masters or agents."));
-		errand_free(e);
+		pending_request_free(e);
 		return;
 	}
 	json_auto_t *nodes = values_of(chosen);
 	char *id = pk_asprintf("bundle-%.10s-%lld", stamp_time(net_wall_ms()).text,
 			       (long long)net_wall_ms());
 	if (begin_collection(e, pk_bytes_str(id), nodes) != NULL)
-		errand_answer(e,
-			      json_pack("{ss s{ss+}}", "status", "The collection has begun",
-					"extra", "bundle_name", id, SUFFIX),
-			      "");
+		pending_request_answer(e,
+				       json_pack("{ss s{ss+}}", "status",
+						 "The collection has begun", "extra", "bundle_name",
+						 id, SUFFIX),
+				       "");
 	free(id);
 }
 
-static void create(struct system *s, const struct request *q, errand_step_f *when_surveyed)
+static void create(struct system *s, const struct request *q, pending_request_step_f *when_surveyed)
 {
-	struct errand *e = errand_new(s, q, 0, NULL);
+	struct pending_request *e = pending_request_new(s, q, 0, NULL);
 
 	if (e != NULL)
-		errand_survey(e, when_surveyed);
+		pending_request_survey(e, when_surveyed);
 }
 
 void bundles_create(void *owner, const struct request *q)

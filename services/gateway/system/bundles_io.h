@@ -7,7 +7,7 @@
 #ifndef PK_SYSTEM_BUNDLES_IO_H
 #define PK_SYSTEM_BUNDLES_IO_H
 
-#include "system/errand_io.h"
+#include "system/pending_request_io.h"
 
 #define BUNDLES_MAX 20 /* on disk; a further one is refused */
 

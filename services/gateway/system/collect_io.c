@@ -8,8 +8,8 @@
 #include "api/value.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "survey/census.h"
-#include "survey/inquiry_io.h"
+#include "survey/daemon_list.h"
+#include "survey/daemon_query_io.h"
 #include "system/health.h"
 
 #define ANSWER_MS 120000 /* a machine reads its journal for the answer */
@@ -194,12 +194,13 @@ static void ask_daemon(struct collection *c, const struct system_config *cfg, co
 		       const json_t *daemon, const char *caller)
 {
 	for (const struct source *s = sources; s < sources + PK_COUNT(sources); s++) {
-		const struct inquiry question = { .host = value_str(daemon, "host"),
-						  .port = census_main_port(daemon),
-						  .tls = cfg->tls_for(cfg->owner, s->trust),
-						  .target = s->target,
-						  .fields = s->trust != TRUST_KIND_NODE ? caller
-											: NULL };
+		const struct daemon_query question = { .host = value_str(daemon, "host"),
+						       .port = daemon_list_main_port(daemon),
+						       .tls = cfg->tls_for(cfg->owner, s->trust),
+						       .target = s->target,
+						       .fields = s->trust != TRUST_KIND_NODE
+									 ? caller
+									 : NULL };
 
 		if (!value_is(daemon, "kind", s->kind) ||
 		    (s->when == OF_LEADER && !value_is(daemon, "role", "leader")) ||
@@ -211,18 +212,18 @@ static void ask_daemon(struct collection *c, const struct system_config *cfg, co
 	}
 }
 
-static void write_caller(const struct errand *e, struct pk_buf *out)
+static void write_caller(const struct pending_request *e, struct pk_buf *out)
 {
-	struct net_http_field fields[ERRAND_FIELDS_MAX];
+	struct net_http_field fields[PENDING_REQUEST_FIELDS_MAX];
 	char peer[NET_ADDR_TEXT_BYTES];
-	size_t count = errand_caller_fields(e->system, &e->q, peer, fields);
+	size_t count = pending_request_caller_fields(e->system, &e->q, peer, fields);
 
 	for (size_t i = 0; i < count; i++)
 		pk_buf_printf(out, "%s: %s\r\n", fields[i].name, fields[i].value);
 }
 
-struct collection *collection_start(const struct errand *e, const json_t *nodes, const char *path,
-				    collect_done_f *done, void *owner)
+struct collection *collection_start(const struct pending_request *e, const json_t *nodes,
+				    const char *path, collect_done_f *done, void *owner)
 {
 	struct collection *c = pk_alloc(sizeof(*c));
 	struct pk_buf caller = PK_BUF_INIT;
@@ -236,7 +237,7 @@ struct collection *collection_start(const struct errand *e, const json_t *nodes,
 				  .owner = owner,
 				  .size = -1 };
 	STAILQ_INIT(&c->parts);
-	part_add_json(c, "daemons.json", e->census);
+	part_add_json(c, "daemons.json", e->daemon_list);
 	c->inquiries = inquiries_new(c->loop, ANSWER_MS, on_all_answered, c);
 	inquiries_limit(c->inquiries, AT_ONCE);
 	write_caller(e, &caller);

@@ -4,7 +4,7 @@
 #ifndef PK_SYSTEM_COLLECT_IO_H
 #define PK_SYSTEM_COLLECT_IO_H
 
-#include "system/errand_io.h"
+#include "system/pending_request_io.h"
 
 #define COLLECT_BYTES_MAX                                                                          \
 	(256u << 20) /* before compression; what does not fit is named as an error */
@@ -15,8 +15,8 @@ typedef void collect_done_f(void *owner, int64_t size, json_t *errors);
 struct collection;
 
 /* Returns owned. It asks the daemons of `nodes` (see system/health.h) in the name of e's caller, and borrows nothing. */
-struct collection *collection_start(const struct errand *e, const json_t *nodes, const char *path,
-				    collect_done_f *done, void *owner);
+struct collection *collection_start(const struct pending_request *e, const json_t *nodes,
+				    const char *path, collect_done_f *done, void *owner);
 /* No callback follows, and a file that is still being written is removed. `done` may call it. NULL is allowed. */
 void collection_free(struct collection *c);
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "api/stamp.h"
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 #include "system/units.h"
 
 #define DCOS_VERSION "2.2.0"
@@ -11,13 +11,13 @@
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-json_t *health_nodes_of(const json_t *census)
+json_t *health_nodes_of(const json_t *daemon_list)
 {
 	json_auto_t *by_name = json_object();
 	json_t *nodes = json_array(), *daemon;
 	size_t i;
 
-	json_array_foreach (value_at(census, "daemons"), i, daemon) {
+	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon) {
 		const char *name = value_str(daemon, "node"), *host = value_str(daemon, "host");
 		json_t *node = json_object_get(by_name, name);
 
@@ -89,7 +89,7 @@ static int health_of(const json_t *node, const char *kind, struct pk_buf *output
 		json_array_foreach (output != NULL ? value_at(daemon, "problems") : NULL, k,
 				    problem)
 			pk_buf_printf(output, "The %s on port %u %s\n", value_str(daemon, "kind"),
-				      census_main_port(daemon), json_string_value(problem));
+				      daemon_list_main_port(daemon), json_string_value(problem));
 	}
 	return !is_well;
 }
@@ -267,7 +267,7 @@ static json_t *public_addresses(const json_t *node)
 	if (gateway == NULL)
 		return json_array();
 	return json_pack("[o]", json_sprintf(strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
-					     census_main_port(gateway)));
+					     daemon_list_main_port(gateway)));
 }
 
 json_t *health_addresses(const json_t *nodes, int64_t now_ms)

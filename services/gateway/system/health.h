@@ -1,5 +1,5 @@
 /*
- * system/health.h - DC/OS's documents about nodes and units, made from a census. Pure.
+ * system/health.h - DC/OS's documents about nodes and units, made from a daemon list. Pure.
  *
  * A node is a machine: the daemons that share a name or an address. A unit is one kind of daemon. Their `health`
  * is 0 if all is well, and else 1. Every function but health_daemon returns owned.
@@ -11,13 +11,13 @@
 
 #include "base/bytes.h"
 
-/* Returns the nodes of a concluded census, for the functions below. */
-json_t *health_nodes_of(const json_t *census);
+/* Returns the nodes of a concluded daemon list, for the functions below. */
+json_t *health_nodes_of(const json_t *daemon_list);
 /* Returns the node with that address or name, borrowed; or NULL. */
 const json_t *health_node_named(const json_t *nodes, const char *name);
 /* Returns the node of the agent with that id, or with NULL of the leading master; borrowed, or NULL. */
 const json_t *health_node_of(const json_t *nodes, const char *agent_id);
-/* Returns a daemon of the node, borrowed from the census; or NULL. With an id it is that agent, and
+/* Returns a daemon of the node, borrowed from the daemon list; or NULL. With an id it is that agent, and
  * otherwise the leader if the node has several. */
 const json_t *health_daemon(const json_t *node, const char *kind, const char *agent_id);
 

@@ -8,7 +8,7 @@
 #include "base/base64.h"
 #include "base/encode.h"
 #include "base/mem.h"
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 #include "system/entries.h"
 #include "system/health.h"
 #include "system/tail.h"
@@ -22,15 +22,15 @@
 struct log_stream {
 	struct log_query query;
 	struct log_writer writer;
-	errand_step_f *when_drained; /* NULL: the client keeps up */
-	int64_t failing_since_ms;    /* 0: the last call was answered */
+	pending_request_step_f *when_drained; /* NULL: the client keeps up */
+	int64_t failing_since_ms;             /* 0: the last call was answered */
 
 	char *path; /* of a file, as its daemon names it */
 	const char *absent;
 	struct tail tail;
 
 	char *unit;  /* of a journal; NULL: all */
-	size_t used; /* of the errand's body */
+	size_t used; /* of the pending request's body */
 };
 
 static void log_stream_release(void *state)
@@ -65,9 +65,10 @@ static enum log_form form_of(const struct net_http_req *r)
 }
 
 /* Returns NULL after it has refused the request. */
-static struct errand *log_stream_new(struct system *s, const struct request *q)
+static struct pending_request *log_stream_new(struct system *s, const struct request *q)
 {
-	struct errand *e = errand_new(s, q, sizeof(struct log_stream), log_stream_release);
+	struct pending_request *e = pending_request_new(s, q, sizeof(struct log_stream),
+							log_stream_release);
 	const char *last_event = net_http_header(q->http, "Last-Event-ID");
 
 	if (e == NULL)
@@ -80,7 +81,7 @@ static struct errand *log_stream_new(struct system *s, const struct request *q)
 	    read_parameter(&reader, "cursor", last_event))
 		l->query.skip = 0;
 	if (reader.err.code != 0) {
-		errand_refuse(e, 400, "%s", reader.err.text);
+		pending_request_refuse(e, 400, "%s", reader.err.text);
 		return NULL;
 	}
 	l->writer = (struct log_writer){ .form = form_of(q->http),
@@ -96,22 +97,23 @@ static bool follows(const struct log_stream *l)
 
 static void on_drain(void *owner)
 {
-	struct errand *e = owner;
+	struct pending_request *e = owner;
 	struct log_stream *l = e->state;
 
 	if (l->when_drained != NULL)
-		errand_wait(e, 0, l->when_drained);
+		pending_request_wait(e, 0, l->when_drained);
 	l->when_drained = NULL;
 }
 
 static void on_client_gone(void *owner, const char *reason)
 {
 	pk_ignore(reason, "a reader may leave at any time");
-	errand_free(owner);
+	pending_request_free(owner);
 }
 
 /* Sends the entries and takes their memory. Then it ends the stream if `next` is NULL, and else goes on with it. */
-static void deliver(struct errand *e, struct pk_buf *entries, int64_t pause_ms, errand_step_f *next)
+static void deliver(struct pending_request *e, struct pk_buf *entries, int64_t pause_ms,
+		    pending_request_step_f *next)
 {
 	static const struct net_http_stream_ops ops = { .on_drain = on_drain,
 							.on_close = on_client_gone };
@@ -131,35 +133,35 @@ static void deliver(struct errand *e, struct pk_buf *entries, int64_t pause_ms, 
 	if (next == NULL || l->writer.to_write == 0 ||
 	    strcmp(net_http_method(e->q.http), "HEAD") == 0) {
 		net_http_end(e->q.http);
-		errand_free(e);
+		pending_request_free(e);
 	} else if (keeps_up) {
-		errand_wait(e, pause_ms, next);
+		pending_request_wait(e, pause_ms, next);
 	} else {
 		l->when_drained = next;
 	}
 }
 
-/* Returns whether the last call has succeeded. If not, it repeats the call later, or ends the errand. */
-static bool has_answer(struct errand *e, const char *absent, errand_step_f *again)
+/* Returns whether the last call has succeeded. If not, it repeats the call later, or ends the pending request. */
+static bool has_answer(struct pending_request *e, const char *absent, pending_request_step_f *again)
 {
 	struct log_stream *l = e->state;
 	int64_t now_ms = net_now_ms(e->system->loop);
 
 	if (e->status < 500 || !e->is_streaming || !follows(l))
-		return errand_succeeded(e, absent);
+		return pending_request_succeeded(e, absent);
 	if (l->failing_since_ms == 0)
 		l->failing_since_ms = now_ms;
 	if (now_ms - l->failing_since_ms > PATIENCE_MS)
-		return errand_succeeded(e, absent);
-	errand_wait(e, JOURNAL_POLL_MS, again);
+		return pending_request_succeeded(e, absent);
+	pending_request_wait(e, JOURNAL_POLL_MS, again);
 	return false;
 }
 
 /* ---- a file ---------------------------------------------------------------------------------- */
 
-static void read_file(struct errand *e);
+static void read_file(struct pending_request *e);
 
-static void on_file_piece(struct errand *e)
+static void on_file_piece(struct pending_request *e)
 {
 	struct log_stream *l = e->state;
 	struct tail_read asked = tail_next(&l->tail);
@@ -170,7 +172,7 @@ static void on_file_piece(struct errand *e)
 		e->status = 503;
 	if (!(e->status == 404 && asked.is_rotated) && !has_answer(e, l->absent, read_file))
 		return;
-	json_auto_t *answer = errand_json(e);
+	json_auto_t *answer = pending_request_json(e);
 	pk_ignore(pk_base64_decode(pk_bytes_str(value_str(answer, "read_file.data")), &data,
 				   &PK_ERR_INIT),
 		  "a piece that cannot be read counts as the end of the file");
@@ -184,29 +186,29 @@ static void on_file_piece(struct errand *e)
 		l->tail.step != TAIL_DONE ? read_file : NULL);
 }
 
-static void read_file(struct errand *e)
+static void read_file(struct pending_request *e)
 {
 	const struct log_stream *l = e->state;
 	struct tail_read part = tail_next(&l->tail);
 	char *path = pk_asprintf("%s%s", l->path, part.is_rotated ? ".1" : "");
 
-	errand_ask(e, "/api/v1",
-		   json_pack("{ss s{so sI sI}}", "type", "READ_FILE", "read_file", "path",
-			     value_string(path), "offset", (json_int_t)part.offset, "length",
-			     (json_int_t)part.length),
-		   on_file_piece);
+	pending_request_ask(e, "/api/v1",
+			    json_pack("{ss s{so sI sI}}", "type", "READ_FILE", "read_file", "path",
+				      value_string(path), "offset", (json_int_t)part.offset,
+				      "length", (json_int_t)part.length),
+			    on_file_piece);
 	free(path);
 }
 
-/* The errand has dialled the daemon that has the file. */
-static void begin_file(struct errand *e)
+/* The pending request has dialled the daemon that has the file. */
+static void begin_file(struct pending_request *e)
 {
 	struct log_stream *l = e->state;
 	struct pk_err err = PK_ERR_INIT;
 	uint64_t offset;
 
 	if (log_query_offset(&l->query, &offset, &err) != 0) {
-		errand_refuse(e, 400, "%s", err.text);
+		pending_request_refuse(e, 400, "%s", err.text);
 		return;
 	}
 	l->tail = tail_begin(offset, MAX(-l->query.skip, 0), follows(l));
@@ -233,18 +235,18 @@ static char *sandbox_of(const json_t *task)
 			   is_nested ? "/tasks/" : "", is_nested ? id : "");
 }
 
-static void on_task_found(struct errand *e)
+static void on_task_found(struct pending_request *e)
 {
 	static const char absent[] =
 		"No task that you may see has this id. dcos task list --all shows them.";
 	struct log_stream *l = e->state;
 
-	if (!errand_succeeded(e, absent))
+	if (!pending_request_succeeded(e, absent))
 		return;
-	json_auto_t *answer = errand_json(e);
+	json_auto_t *answer = pending_request_json(e);
 	const json_t *task = json_array_get(value_at(answer, "tasks"), 0);
 	if (task == NULL) {
-		errand_refuse(e, 404, "%s", absent);
+		pending_request_refuse(e, 404, "%s", absent);
 		return;
 	}
 	char *sandbox = sandbox_of(task);
@@ -255,29 +257,29 @@ static void on_task_found(struct errand *e)
 	l->writer.fields = json_pack("{ss ss ss so}", "AGENT_ID", value_str(task, "slave_id"),
 				     "FRAMEWORK_ID", value_str(task, "framework_id"), "TASK_ID",
 				     value_str(task, "id"), "FILE", value_string(e->q.rest));
-	errand_dial_agent(e, value_str(task, "slave_id"), begin_file);
+	pending_request_dial_agent(e, value_str(task, "slave_id"), begin_file);
 }
 
 void system_get_task_log(void *owner, const struct request *q)
 {
-	struct errand *e = log_stream_new(owner, q);
+	struct pending_request *e = log_stream_new(owner, q);
 	struct pk_buf target = PK_BUF_INIT;
 
-	if (e == NULL || !errand_dial_master(e))
+	if (e == NULL || !pending_request_dial_master(e))
 		return;
-	char *task = errand_variable(e, 0);
+	char *task = pending_request_variable(e, 0);
 	pk_buf_add_str(&target, "/tasks?limit=1&task_id=");
 	pk_percent_encode(task, PK_PERCENT_UNRESERVED, &target);
-	errand_ask(e, pk_buf_str(&target), NULL, on_task_found);
+	pending_request_ask(e, pk_buf_str(&target), NULL, on_task_found);
 	pk_buf_release(&target);
 	free(task);
 }
 
 /* ---- a journal ------------------------------------------------------------------------------- */
 
-static void read_journal(struct errand *e);
+static void read_journal(struct pending_request *e);
 
-static void write_journal(struct errand *e)
+static void write_journal(struct pending_request *e)
 {
 	struct log_stream *l = e->state;
 	size_t until = MIN(l->used + TAIL_PIECE_BYTES, e->body.len);
@@ -297,7 +299,7 @@ static void write_journal(struct errand *e)
 		deliver(e, &entries, JOURNAL_POLL_MS, follows(l) ? read_journal : NULL);
 }
 
-static void on_journal(struct errand *e)
+static void on_journal(struct pending_request *e)
 {
 	if (!has_answer(e,
 			"The machine's paddock-node serves no journal to the gateway. Upgrade it.",
@@ -320,7 +322,7 @@ static bool cursor_is(const struct log_query *q, const char *word)
 	return q->cursor != NULL && strcmp(q->cursor, word) == 0;
 }
 
-static void read_journal(struct errand *e)
+static void read_journal(struct pending_request *e)
 {
 	struct log_stream *l = e->state;
 	const struct log_query *q = &l->query;
@@ -342,18 +344,18 @@ static void read_journal(struct errand *e)
 	add_parameter("unit", l->unit, &target);
 	for (size_t i = 0; i < q->filters.count; i++)
 		add_parameter("match", q->filters.items[i], &target);
-	errand_ask(e, pk_buf_str(&target), NULL, on_journal);
+	pending_request_ask(e, pk_buf_str(&target), NULL, on_journal);
 	pk_buf_release(&target);
 }
 
 /* ---- a machine ------------------------------------------------------------------------------- */
 
-static void dial_daemon(struct errand *e, enum trust_kind kind, const json_t *daemon)
+static void dial_daemon(struct pending_request *e, enum trust_kind kind, const json_t *daemon)
 {
-	errand_dial(e, kind, value_str(daemon, "host"), census_main_port(daemon));
+	pending_request_dial(e, kind, value_str(daemon, "host"), daemon_list_main_port(daemon));
 }
 
-static void read_machine(struct errand *e, const json_t *node, const char *agent_id)
+static void read_machine(struct pending_request *e, const json_t *node, const char *agent_id)
 {
 	const struct system_unit *unit = system_unit_named(e->q.rest);
 	const char *own_kind = agent_id != NULL ? "agent" : "master";
@@ -362,7 +364,8 @@ static void read_machine(struct errand *e, const json_t *node, const char *agent
 
 	if (runner != NULL && l->query.skip < 0 && l->query.cursor != NULL &&
 	    !cursor_is(&l->query, "END")) {
-		errand_refuse(e, 400, "A journal can be read backwards only from its end.");
+		pending_request_refuse(e, 400,
+				       "A journal can be read backwards only from its end.");
 	} else if (runner != NULL) {
 		l->unit = *e->q.rest != '\0' ? pk_strdup(unit != NULL ? unit->id : e->q.rest)
 					     : NULL;
@@ -376,34 +379,37 @@ static void read_machine(struct errand *e, const json_t *node, const char *agent
 			    health_daemon(node, own_kind, agent_id));
 		begin_file(e);
 	} else {
-		errand_refuse(e, 404,
-			      "No paddock-node runs on this machine, so only the log of its %s can "
-			      "be read here. Use paddock "
-			      "logs or journalctl on the machine.",
-			      own_kind);
+		pending_request_refuse(
+			e, 404,
+			"No paddock-node runs on this machine, so only the log of its %s can "
+			"be read here. Use paddock "
+			"logs or journalctl on the machine.",
+			own_kind);
 	}
 }
 
-static void on_machines_known(struct errand *e)
+static void on_machines_known(struct pending_request *e)
 {
-	char *agent_id = e->q.route->handle == system_get_agent_log ? errand_variable(e, 0) : NULL;
+	char *agent_id = e->q.route->handle == system_get_agent_log ? pending_request_variable(e, 0)
+								    : NULL;
 	const json_t *node = health_node_of(e->nodes, agent_id);
 
 	if (node != NULL)
 		read_machine(e, node, agent_id);
 	else if (agent_id != NULL)
-		errand_refuse(e, 404, "No agent has this id. dcos node list shows them.");
+		pending_request_refuse(e, 404, "No agent has this id. dcos node list shows them.");
 	else
-		errand_refuse(e, 503, "No master leads. paddock status shows the daemons.");
+		pending_request_refuse(e, 503,
+				       "No master leads. paddock status shows the daemons.");
 	free(agent_id);
 }
 
 static void begin_machine(struct system *s, const struct request *q)
 {
-	struct errand *e = log_stream_new(s, q);
+	struct pending_request *e = log_stream_new(s, q);
 
 	if (e != NULL)
-		errand_survey(e, on_machines_known);
+		pending_request_survey(e, on_machines_known);
 }
 
 void system_get_leader_log(void *owner, const struct request *q)

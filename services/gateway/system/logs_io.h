@@ -7,7 +7,7 @@
 #ifndef PK_SYSTEM_LOGS_IO_H
 #define PK_SYSTEM_LOGS_IO_H
 
-#include "system/errand_io.h"
+#include "system/pending_request_io.h"
 
 #define JOURNAL_LINES_MAX 10000 /* in one answer of paddock-node */
 

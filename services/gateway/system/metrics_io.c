@@ -17,18 +17,19 @@ static void figures_release(void *state)
 	json_decref(((struct figures *)state)->earlier);
 }
 
-static void begin_at_agent(struct system *s, const struct request *q, errand_step_f *first)
+static void begin_at_agent(struct system *s, const struct request *q, pending_request_step_f *first)
 {
-	struct errand *e = errand_new(s, q, sizeof(struct figures), figures_release);
+	struct pending_request *e = pending_request_new(s, q, sizeof(struct figures),
+							figures_release);
 
 	if (e == NULL)
 		return;
-	char *id = errand_variable(e, 0);
-	errand_dial_agent(e, id, first);
+	char *id = pending_request_variable(e, 0);
+	pending_request_dial_agent(e, id, first);
 	free(id);
 }
 
-static json_t *dimensions_of(const struct errand *e)
+static json_t *dimensions_of(const struct pending_request *e)
 {
 	const struct system_config *cfg = &e->system->cfg;
 	const struct pk_bytes agent = e->q.values[0];
@@ -39,30 +40,31 @@ static json_t *dimensions_of(const struct errand *e)
 
 /* ---- the machine ----------------------------------------------------------------------------- */
 
-static void ask_machine(struct errand *e);
+static void ask_machine(struct pending_request *e);
 
-static void on_machine(struct errand *e)
+static void on_machine(struct pending_request *e)
 {
 	struct figures *f = e->state;
 
-	if (!errand_succeeded(e, AGENT_IS_OLDER))
+	if (!pending_request_succeeded(e, AGENT_IS_OLDER))
 		return;
-	json_auto_t *sample = errand_json(e), *dimensions = dimensions_of(e);
+	json_auto_t *sample = pending_request_json(e), *dimensions = dimensions_of(e);
 	if (sample == NULL) {
-		errand_refuse(e, ERRAND_UNREACHABLE, "The agent's figures are no JSON.");
+		pending_request_refuse(e, PENDING_REQUEST_UNREACHABLE,
+				       "The agent's figures are no JSON.");
 	} else if (f->earlier == NULL) {
 		f->earlier = json_incref(sample);
-		errand_wait(e, CPU_SAMPLE_MS, ask_machine);
+		pending_request_wait(e, CPU_SAMPLE_MS, ask_machine);
 	} else {
-		errand_answer(e,
-			      datapoints_of_machine(f->earlier, sample, dimensions, net_wall_ms()),
-			      AGENT_IS_OLDER);
+		pending_request_answer(
+			e, datapoints_of_machine(f->earlier, sample, dimensions, net_wall_ms()),
+			AGENT_IS_OLDER);
 	}
 }
 
-static void ask_machine(struct errand *e)
+static void ask_machine(struct pending_request *e)
 {
-	errand_ask(e, MACHINE_PATH, NULL, on_machine);
+	pending_request_ask(e, MACHINE_PATH, NULL, on_machine);
 }
 
 void system_get_node_metrics(void *owner, const struct request *q)
@@ -72,32 +74,32 @@ void system_get_node_metrics(void *owner, const struct request *q)
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
-static void on_containers(struct errand *e)
+static void on_containers(struct pending_request *e)
 {
-	if (!errand_succeeded(e, "The agent has no operator API."))
+	if (!pending_request_succeeded(e, "The agent has no operator API."))
 		return;
-	json_auto_t *answer = errand_json(e), *dimensions = dimensions_of(e);
+	json_auto_t *answer = pending_request_json(e), *dimensions = dimensions_of(e);
 	if (e->q.route->handle == system_get_containers) {
-		errand_answer(e, datapoints_container_ids(answer), "");
+		pending_request_answer(e, datapoints_container_ids(answer), "");
 		return;
 	}
-	char *id = errand_variable(e, 1);
+	char *id = pending_request_variable(e, 1);
 	json_t *figures = datapoints_of_container(answer, id, dimensions, net_wall_ms());
 	free(id);
 	if (figures != NULL) {
-		errand_answer(e, figures, "");
+		pending_request_answer(e, figures, "");
 		return;
 	}
 	answer_text(e->q.http, 204, "");
-	errand_free(e);
+	pending_request_free(e);
 }
 
-static void ask_containers(struct errand *e)
+static void ask_containers(struct pending_request *e)
 {
-	errand_ask(e, "/api/v1",
-		   json_pack("{ss s{sb}}", "type", "GET_CONTAINERS", "get_containers",
-			     "show_nested", true),
-		   on_containers);
+	pending_request_ask(e, "/api/v1",
+			    json_pack("{ss s{sb}}", "type", "GET_CONTAINERS", "get_containers",
+				      "show_nested", true),
+			    on_containers);
 }
 
 void system_get_containers(void *owner, const struct request *q)

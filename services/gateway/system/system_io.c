@@ -30,10 +30,10 @@ static json_t *addresses(const json_t *nodes)
 	return health_addresses(nodes, net_wall_ms());
 }
 
-static json_t *view_of_named(const struct errand *e, const struct view *v)
+static json_t *view_of_named(const struct pending_request *e, const struct view *v)
 {
-	char *name = errand_variable(e, 0),
-	     *unit = v->of_node_unit != NULL ? errand_variable(e, 1) : NULL;
+	char *name = pending_request_variable(e, 0),
+	     *unit = v->of_node_unit != NULL ? pending_request_variable(e, 1) : NULL;
 	const json_t *node = health_node_named(e->nodes, name);
 	json_t *document = NULL;
 
@@ -46,24 +46,25 @@ static json_t *view_of_named(const struct errand *e, const struct view *v)
 	return document;
 }
 
-static void on_surveyed(struct errand *e)
+static void on_surveyed(struct pending_request *e)
 {
 	const struct view *v = e->q.route->data;
 
 	if (v->of_all != NULL)
-		errand_answer(e, v->of_all(e->nodes),
-			      "No master leads. " HEALTH "/nodes lists the nodes.");
+		pending_request_answer(e, v->of_all(e->nodes),
+				       "No master leads. " HEALTH "/nodes lists the nodes.");
 	else
-		errand_answer(e, view_of_named(e, v),
-			      "There is no such node or unit. " HEALTH "/report lists them.");
+		pending_request_answer(e, view_of_named(e, v),
+				       "There is no such node or unit. " HEALTH
+				       "/report lists them.");
 }
 
 static void get_view(void *owner, const struct request *q)
 {
-	struct errand *e = errand_new(owner, q, 0, NULL);
+	struct pending_request *e = pending_request_new(owner, q, 0, NULL);
 
 	if (e != NULL)
-		errand_survey(e, on_surveyed);
+		pending_request_survey(e, on_surveyed);
 }
 
 /* clang-format off */
@@ -137,9 +138,10 @@ void system_close(struct system *s)
 {
 	if (s == NULL)
 		return;
-	for (struct errand *e = LIST_FIRST(&s->errands), *next; e != NULL; e = next) {
+	for (struct pending_request *e = LIST_FIRST(&s->pending_requests), *next; e != NULL;
+	     e = next) {
 		next = LIST_NEXT(e, link);
-		errand_free(e);
+		pending_request_free(e);
 	}
 	bundles_free(s->bundles);
 	router_release(&s->router);

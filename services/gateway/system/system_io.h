@@ -21,7 +21,7 @@ struct system_config {        /* copied; its pointers are borrowed for life */
 	const char *(*master)(void *owner, uint16_t *port);
 	struct net_tls *(*tls_for)(void *owner,
 				   enum trust_kind kind); /* returns borrowed; NULL: plain */
-	/* Begins a survey, unless one runs. Its census must go to system_on_census. */
+	/* Begins a survey, unless one runs. Its daemon list must go to system_on_daemon_list. */
 	int (*survey)(void *owner, struct pk_err *err);
 	json_t *(*cluster_id)(void *owner); /* returns owned */
 };
@@ -33,6 +33,6 @@ void system_close(struct system *s); /* right after the ports close; NULL is all
 /* Return the routers of the two prefixes, borrowed. */
 struct router *system_router(struct system *s);
 struct router *system_net_router(struct system *s);
-void system_on_census(struct system *s, const json_t *census);
+void system_on_daemon_list(struct system *s, const json_t *daemon_list);
 
 #endif

@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 
 struct system_unit {
-	const char *kind; /* as in a census */
+	const char *kind; /* as in a daemon list */
 	const char *id;   /* "paddock-master.service" */
 	const char *title, *description;
 	const char *aliases[2]; /* without ".service" */

@@ -82,7 +82,7 @@ static bool is_local(uint32_t address)
 }
 
 struct search {
-	const struct way *w;
+	const struct path_check *w;
 	ino_t host,
 		found; /* the network namespaces of the node and of the task; 0: not yet found */
 	struct pk_buf tried; /* ino_t */
@@ -126,7 +126,7 @@ static bool shares_network(struct search *s, int pid)
  * A task with a network of its own is found by its address, because programs overwrite their environment. Among
  * the processes in that network, the newest that has the task's id wins, since helpers may have other files.
  */
-int attempt_enter(const struct way *w, struct pk_err *err)
+int attempt_enter(const struct path_check *w, struct pk_err *err)
 {
 	struct stat own;
 
@@ -208,7 +208,7 @@ static bool ask_server(const char *server, const char *name, int64_t wait_ms, ui
 
 /* Asks for each form of the name until one has an address. Returns false if the server fails at the first
  * form; a later one may lie in a domain that it does not serve. */
-static bool resolve_at(struct way *w, const char *server, const struct pk_strs *names)
+static bool resolve_at(struct path_check *w, const char *server, const struct pk_strs *names)
 {
 	size_t k = 0;
 
@@ -221,7 +221,7 @@ static bool resolve_at(struct way *w, const char *server, const struct pk_strs *
 	return true;
 }
 
-static void resolve_by_dns(struct way *w, const char *resolv_conf)
+static void resolve_by_dns(struct path_check *w, const char *resolv_conf)
 {
 	struct pk_strs servers = name_files_servers(resolv_conf);
 	struct pk_strs names = name_files_candidates(resolv_conf, w->host);
@@ -244,7 +244,7 @@ static void resolve_by_dns(struct way *w, const char *resolv_conf)
 	pk_strs_release(&servers);
 }
 
-void attempt_resolve(struct way *w, int pid)
+void attempt_resolve(struct path_check *w, int pid)
 {
 	char *hosts = read_below(pid, "root", "/etc/hosts", NULL);
 	char *resolv_conf = read_below(pid, "root", "/etc/resolv.conf", NULL);
@@ -260,24 +260,24 @@ void attempt_resolve(struct way *w, int pid)
 
 /* ---- connections ---- */
 
-static void set_result(struct way_try *t, int error)
+static void set_result(struct path_check_try *t, int error)
 {
-	t->result = error == 0              ? WAY_ANSWERED
-		    : error == ECONNREFUSED ? WAY_REFUSED
-		    : error == ETIMEDOUT    ? WAY_SILENT
-					    : WAY_UNREACHABLE;
+	t->result = error == 0              ? PATH_CHECK_ANSWERED
+		    : error == ECONNREFUSED ? PATH_CHECK_REFUSED
+		    : error == ETIMEDOUT    ? PATH_CHECK_SILENT
+					    : PATH_CHECK_UNREACHABLE;
 	snprintf(t->error, sizeof(t->error), "%s", strerror(error));
 }
 
 /* Returns the socket to wait for, or -1 if the try has its result already. */
-static int begin_try(struct way_try *t)
+static int begin_try(struct path_check_try *t)
 {
 	bool is_udp = t->to.protocol == IPPROTO_UDP;
 	struct sockaddr_in to = socket_address(t->to.address, t->to.port);
 	int fd = socket(AF_INET, (is_udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC | SOCK_NONBLOCK,
 			0);
 
-	t->result = WAY_SILENT;
+	t->result = PATH_CHECK_SILENT;
 	if (fd >= 0 &&
 	    (connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0 || errno == EINPROGRESS) &&
 	    (!is_udp || send(fd, "", 0, 0) == 0))
@@ -288,7 +288,7 @@ static int begin_try(struct way_try *t)
 	return -1;
 }
 
-static void end_try(struct way_try *t, int fd)
+static void end_try(struct path_check_try *t, int fd)
 {
 	int error = 0;
 	socklen_t len = sizeof(error);
@@ -297,7 +297,7 @@ static void end_try(struct way_try *t, int fd)
 	close(fd);
 }
 
-void attempt_connect(struct way *w)
+void attempt_connect(struct path_check *w)
 {
 	struct pollfd sockets[PK_COUNT(w->tries)];
 	int64_t deadline_ms = net_now_fresh_us() / 1000 + w->wait_ms, left_ms;

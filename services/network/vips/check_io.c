@@ -22,7 +22,7 @@ struct check {
 	pthread_t thread;
 	/* The rest belongs to the thread while there is one. */
 	bool is_resolving;
-	struct way way;
+	struct path_check way;
 	struct pk_err err;
 };
 
@@ -54,11 +54,11 @@ static void refuse(const struct request *q, const struct pk_err *err)
 static void finish(struct check *k)
 {
 	struct checks *c = k->checks;
-	const struct way_map map = c->out.map(c->out.owner);
+	const struct path_check_map map = c->out.map(c->out.owner);
 	struct pk_buf body = PK_BUF_INIT;
 
 	if (k->err.code == 0) {
-		json_auto_t *verdict = way_judge(&k->way, &map, k->request.caller);
+		json_auto_t *verdict = path_check_judge(&k->way, &map, k->request.caller);
 
 		value_format(verdict, &body);
 		answer_body(k->request.http, 200, MEDIA_JSON, &body);
@@ -73,11 +73,11 @@ static void finish(struct check *k)
 
 static void start_thread(struct check *k, bool is_resolving)
 {
-	const struct way_map map = k->checks->out.map(k->checks->out.owner);
+	const struct path_check_map map = k->checks->out.map(k->checks->out.owner);
 
 	k->is_resolving = is_resolving;
 	if (!is_resolving)
-		way_choose_tries(&k->way, &map, k->request.caller);
+		path_check_choose_tries(&k->way, &map, k->request.caller);
 	int rc = pthread_create(&k->thread, NULL, attempt, k);
 	if (rc != 0) {
 		pk_err_sys(&k->err, rc, "cannot start a thread");
@@ -98,7 +98,7 @@ static void on_attempted(void *owner)
 
 void checks_begin(struct checks *c, const struct request *q)
 {
-	const struct way_map map = c->out.map(c->out.owner);
+	const struct path_check_map map = c->out.map(c->out.owner);
 
 	if (c->count == CHECKS_MAX || c->stopping) {
 		request_refuse(q, c->stopping ? 503 : 429,
@@ -112,13 +112,13 @@ void checks_begin(struct checks *c, const struct request *q)
 	k->request = *q;
 	k->wake = net_async_new(c->loop, on_attempted, k);
 	c->count++;
-	if (question == NULL || way_read(&k->way, question, &map, q->caller, &k->err) != 0) {
+	if (question == NULL || path_check_read(&k->way, question, &map, q->caller, &k->err) != 0) {
 		finish(k);
 		return;
 	}
 	request_audit_note(q, "from", k->way.service);
 	request_audit_note(q, "to", value_str(question, "to"));
-	start_thread(k, way_needs_resolver(&k->way));
+	start_thread(k, path_check_needs_resolver(&k->way));
 }
 
 struct checks *checks_new(struct net_loop *l, const struct checks_owner *o)

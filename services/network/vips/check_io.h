@@ -1,6 +1,6 @@
 /*
  * vips/check_io.h - serves POST /v1/check: tries a way from within a task's network, and answers with the verdict
- * of way.h.
+ * of path_check.h.
  *
  * Each check has a thread of its own, because it enters another network namespace and waits for seconds. The
  * loop's pool must do neither.
@@ -9,7 +9,7 @@
 #define PK_VIPS_CHECK_IO_H
 
 #include "api/router_io.h"
-#include "vips/way.h"
+#include "vips/path_check.h"
 
 #define CHECKS_MAX 8 /* at once; more get 429 */
 
@@ -17,7 +17,7 @@ struct checks;
 
 struct checks_owner {
 	void *owner;
-	struct way_map (*map)(void *owner);
+	struct path_check_map (*map)(void *owner);
 	net_call_f *idle; /* a check has ended */
 };
 

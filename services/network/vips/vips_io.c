@@ -296,11 +296,11 @@ void vips_answer_check(struct vips *v, const struct request *q)
 		checks_begin(v->checks, q);
 }
 
-static struct way_map map_of(void *owner)
+static struct path_check_map map_of(void *owner)
 {
 	const struct vips *v = owner;
 
-	return (struct way_map){ &v->directory, v->in_force, &v->site };
+	return (struct path_check_map){ &v->directory, v->in_force, &v->site };
 }
 
 /* ---- start and end ---- */

@@ -1,7 +1,7 @@
 # Each part's module has a line of its own, before the modules that it needs.
 app_DEPS :=
 app_DEPS += kubernetes yamldoc
-app_DEPS += mesos shelf past cause
+app_DEPS += mesos saved_views past cause
 app_DEPS += traffic links flowproto
 app_DEPS += controls
 app_DEPS += view hub graph report

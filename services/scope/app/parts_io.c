@@ -4,7 +4,7 @@
 #include "kubernetes/kubernetes_io.h"
 #include "mesos/cluster_io.h"
 #include "past/past_io.h"
-#include "shelf/routes_io.h"
+#include "saved_views/routes_io.h"
 #include "traffic/traffic_io.h"
 
 /* If two routes fit a request, the earlier one serves it. */
@@ -13,7 +13,7 @@ const struct hub_part *const app_parts[] = {
 	&controls_part, /* before the parts that provide controls */
 	&traffic_part,
 	&past_part,
-	&shelf_part,
+	&saved_views_part,
 	&mesos_part,
 	&kubernetes_part,
 	&observer_part, /* after all parts that give containers their services */

@@ -3,7 +3,7 @@
 #include "base/exposition.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "mesos/errand_io.h"
+#include "mesos/control_action_io.h"
 #include "mesos/keys.h"
 #include "mesos/provider_io.h"
 #include "past/past_io.h"
@@ -30,7 +30,8 @@ static void join(struct mesos_cluster *c)
 	c->joined_revision = graph_totals(c->hub->graph)->shape_revision;
 	c->needs_join = false;
 	/* A control that waits is answered only now, so that its caller finds the result on the map. */
-	for (struct errand *e = LIST_FIRST(&c->errands), *next; e != NULL; e = next) {
+	for (struct control_action *e = LIST_FIRST(&c->control_actions), *next; e != NULL;
+	     e = next) {
 		next = LIST_NEXT(e, link);
 		if (e->on_tasks != NULL)
 			e->on_tasks(e);
@@ -169,9 +170,10 @@ static void close_part(void *owner)
 {
 	struct mesos_cluster *c = owner;
 
-	for (struct errand *e = LIST_FIRST(&c->errands), *next; e != NULL; e = next) {
+	for (struct control_action *e = LIST_FIRST(&c->control_actions), *next; e != NULL;
+	     e = next) {
 		next = LIST_NEXT(e, link);
-		errand_end(e);
+		control_action_end(e);
 	}
 	scheduler_watch_free(c->scheduler);
 	master_events_free(c->master);

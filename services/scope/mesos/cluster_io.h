@@ -26,8 +26,8 @@ struct mesos_cluster {
 	uint64_t joined_revision; /* the graph's shape_revision after the last join */
 	bool needs_join;
 	int64_t master_lost_ms, scheduler_lost_ms; /* since 1970; 0 while it answers */
-	LIST_HEAD(, errand) errands;
-	size_t errand_count;
+	LIST_HEAD(, control_action) control_actions;
+	size_t control_action_count;
 };
 
 /* Returns the settings for a client of a daemon of that kind. */

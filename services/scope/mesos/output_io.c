@@ -4,7 +4,7 @@
  */
 #include "base/base64.h"
 #include "base/mem.h"
-#include "mesos/errand_io.h"
+#include "mesos/control_action_io.h"
 
 #define READ_BYTES 65536 /* the most that an agent gives at once */
 #define POLL_MS    250
@@ -18,7 +18,7 @@ enum step {
 };
 
 struct output {
-	struct errand errand;
+	struct control_action control_action;
 	struct stream {
 		enum step step;
 		int64_t offset;
@@ -28,22 +28,22 @@ struct output {
 	bool has_ended, is_blocked;
 };
 
-static void read_next(struct errand *e);
+static void read_next(struct control_action *e);
 
 static void on_drain(void *owner)
 {
 	struct output *o = owner;
 
 	if (o->is_blocked)
-		read_next(&o->errand);
+		read_next(&o->control_action);
 }
 
 static void on_close(void *owner)
 {
-	struct errand *e = owner;
+	struct control_action *e = owner;
 
 	e->pipe = NULL;
-	errand_end(e);
+	control_action_end(e);
 }
 
 /* Returns the last lines of a piece. Its first line counts only if the piece begins the file. */
@@ -98,13 +98,14 @@ static void go_on(struct output *o)
 	if (o->is_blocked)
 		return;
 	if (o->idle < STREAMS) {
-		read_next(&o->errand);
+		read_next(&o->control_action);
 	} else if (o->has_ended) {
-		errand_end(&o->errand);
+		control_action_end(&o->control_action);
 	} else {
 		o->idle = 0;
-		o->has_ended = !errand_task_is_alive(&o->errand); /* then one more round follows */
-		net_timer_start(o->errand.timer, POLL_MS, 0);
+		o->has_ended = !control_action_task_is_alive(
+			&o->control_action); /* then one more round follows */
+		net_timer_start(o->control_action.timer, POLL_MS, 0);
 	}
 }
 
@@ -112,12 +113,12 @@ static void on_piece(void *owner, const struct net_http_answer *a, const struct 
 {
 	static const struct pipe_ops ops = { .on_drain = on_drain, .on_close = on_close };
 	struct output *o = owner;
-	struct errand *e = &o->errand;
+	struct control_action *e = &o->control_action;
 	struct stream *s = &o->streams[o->turn];
 	/* A file is absent for a moment while it is rotated. */
 	bool is_absent = e->pipe != NULL && a != NULL && a->status == 404;
 
-	if (!is_absent && !errand_succeeded(e, a, err))
+	if (!is_absent && !control_action_succeeded(e, a, err))
 		return;
 	json_auto_t *answer = a != NULL && !is_absent ? value_parse(a->body, NULL) : NULL;
 	struct pk_buf piece = PK_BUF_INIT;
@@ -139,29 +140,30 @@ static void on_piece(void *owner, const struct net_http_answer *a, const struct 
 	go_on(o);
 }
 
-static void read_next(struct errand *e)
+static void read_next(struct control_action *e)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_piece };
 	static const char *const names[STREAMS][2] = { { "stdout", "stdout.1" },
 						       { "stderr", "stderr.1" } };
 	struct output *o = (struct output *)e;
 	const struct stream *s = &o->streams[o->turn];
-	char *path = errand_sandbox_path(e, names[o->turn][s->step == STEP_ROTATED]);
+	char *path = control_action_sandbox_path(e, names[o->turn][s->step == STEP_ROTATED]);
 
 	o->is_blocked = false;
-	errand_post(e, "/api/v1",
-		    json_pack("{ss s{so sI si}}", "type", "READ_FILE", "read_file", "path",
-			      value_string(path), "offset", (json_int_t)s->offset, "length",
-			      s->step == STEP_SIZE ? 0 : READ_BYTES),
-		    &ops);
+	control_action_post(e, "/api/v1",
+			    json_pack("{ss s{so sI si}}", "type", "READ_FILE", "read_file", "path",
+				      value_string(path), "offset", (json_int_t)s->offset, "length",
+				      s->step == STEP_SIZE ? 0 : READ_BYTES),
+			    &ops);
 	free(path);
 }
 
-void errand_output(struct mesos_cluster *c, const struct subject *s, struct control_call *call)
+void control_action_output(struct mesos_cluster *c, const struct subject *s,
+			   struct control_call *call)
 {
-	struct errand *e = errand_new(c, sizeof(struct output), s, call);
+	struct control_action *e = control_action_new(c, sizeof(struct output), s, call);
 
-	if (e == NULL || !errand_connect(e, AT_AGENT))
+	if (e == NULL || !control_action_connect(e, AT_AGENT))
 		return;
 	e->on_timer = read_next;
 	read_next(e);

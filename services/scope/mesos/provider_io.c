@@ -1,6 +1,6 @@
 #include "mesos/provider_io.h"
 
-#include "mesos/errand_io.h"
+#include "mesos/control_action_io.h"
 #include "mesos/keys.h"
 #include "mesosproto/group_path.h"
 
@@ -18,20 +18,20 @@ enum condition {
 static const struct row {
 	const char *control;
 	unsigned conditions, rights;
-	errand_f *run;
+	control_action_f *run;
 } rows[] = {
-	{ CONTROL_ATTACH, IF_TASK | IF_AGENT, RIGHT_SANDBOX_READ, errand_output },
-	{ CONTROL_EXEC, IF_TASK | IF_AGENT | IF_RUNNING, RIGHT_OPERATE, errand_terminal },
-	{ CONTROL_RUN, IF_TASK | IF_AGENT | IF_RUNNING, RIGHT_OPERATE, errand_run_command },
-	{ CONTROL_RESTART, IF_TASK | IF_APP, RIGHT_SERVICE_UPDATE, errand_restart },
+	{ CONTROL_ATTACH, IF_TASK | IF_AGENT, RIGHT_SANDBOX_READ, control_action_output },
+	{ CONTROL_EXEC, IF_TASK | IF_AGENT | IF_RUNNING, RIGHT_OPERATE, control_action_terminal },
+	{ CONTROL_RUN, IF_TASK | IF_AGENT | IF_RUNNING, RIGHT_OPERATE, control_action_run_command },
+	{ CONTROL_RESTART, IF_TASK | IF_APP, RIGHT_SERVICE_UPDATE, control_action_restart },
 	{ CONTROL_RESTART, IF_WHOLE_APP | IF_APP | IF_ROLLING, RIGHT_SERVICE_UPDATE,
-	  errand_restart },
-	{ CONTROL_STOP, IF_TASK | IF_APP, RIGHT_SERVICE_UPDATE, errand_stop },
-	{ CONTROL_STOP, IF_TASK | IF_NO_APP, RIGHT_OPERATE, errand_stop },
-	{ CONTROL_DEFINITION, IF_TASK, RIGHT_OPERATE, errand_definition },
-	{ CONTROL_DEFINITION, IF_WHOLE_APP | IF_APP, RIGHT_OPERATE, errand_definition },
-	{ CONTROL_LIST_FILES, IF_TASK | IF_AGENT, RIGHT_SANDBOX_READ, errand_list_files },
-	{ CONTROL_READ_FILE, IF_TASK | IF_AGENT, RIGHT_SANDBOX_READ, errand_read_file },
+	  control_action_restart },
+	{ CONTROL_STOP, IF_TASK | IF_APP, RIGHT_SERVICE_UPDATE, control_action_stop },
+	{ CONTROL_STOP, IF_TASK | IF_NO_APP, RIGHT_OPERATE, control_action_stop },
+	{ CONTROL_DEFINITION, IF_TASK, RIGHT_OPERATE, control_action_definition },
+	{ CONTROL_DEFINITION, IF_WHOLE_APP | IF_APP, RIGHT_OPERATE, control_action_definition },
+	{ CONTROL_LIST_FILES, IF_TASK | IF_AGENT, RIGHT_SANDBOX_READ, control_action_list_files },
+	{ CONTROL_READ_FILE, IF_TASK | IF_AGENT, RIGHT_SANDBOX_READ, control_action_read_file },
 };
 
 /* The graph may be a second behind the master, so the subject is taken from the part's own nodes. */

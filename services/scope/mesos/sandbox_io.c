@@ -6,18 +6,18 @@
 #include "api/stamp.h"
 #include "base/encode.h"
 #include "base/mem.h"
-#include "mesos/errand_io.h"
+#include "mesos/control_action_io.h"
 
 #define REFUSAL_BYTES_MAX 4096
 
 struct sandbox {
-	struct errand errand;
+	struct control_action control_action;
 	char *path; /* as the user has named it */
 	struct net_http_call *download;
 	struct pk_buf refusal;
 };
 
-static void release(struct errand *e)
+static void release(struct control_action *e)
 {
 	struct sandbox *s = (struct sandbox *)e;
 
@@ -33,7 +33,7 @@ static bool climbs(const char *path)
 	return false;
 }
 
-/* Returns the errand with its client, or NULL after it has refused the call. */
+/* Returns the control action with its client, or NULL after it has refused the call. */
 static struct sandbox *sandbox_new(struct mesos_cluster *c, const struct subject *subject,
 				   struct control_call *call)
 {
@@ -43,20 +43,20 @@ static struct sandbox *sandbox_new(struct mesos_cluster *c, const struct subject
 		control_refuse(call, 400, "path may not hold \"..\": \"/\" is the task's sandbox.");
 		return NULL;
 	}
-	struct sandbox *s = errand_new(c, sizeof(*s), subject, call);
+	struct sandbox *s = control_action_new(c, sizeof(*s), subject, call);
 
 	if (s == NULL)
 		return NULL;
 	s->path = pk_asprintf("/%s", path + strspn(path, "/"));
-	s->errand.release = release;
-	return errand_connect(&s->errand, AT_AGENT) ? s : NULL;
+	s->control_action.release = release;
+	return control_action_connect(&s->control_action, AT_AGENT) ? s : NULL;
 }
 
 static bool was_found(struct sandbox *s, const struct net_http_answer *a, const struct pk_err *err)
 {
 	if (a == NULL || a->status != 404)
-		return errand_succeeded(&s->errand, a, err);
-	errand_fail(&s->errand, 404, "The task's sandbox has no %.200s.", s->path);
+		return control_action_succeeded(&s->control_action, a, err);
+	control_action_fail(&s->control_action, 404, "The task's sandbox has no %.200s.", s->path);
 	return false;
 }
 
@@ -88,25 +88,26 @@ static void on_listed(void *owner, const struct net_http_answer *a, const struct
 
 	for (size_t i = 0; i < json_array_size(infos) && i < CONTROL_ENTRIES_MAX; i++)
 		json_array_append_new(entries, entry_of(json_array_get(infos, i)));
-	errand_answer(&s->errand,
-		      json_pack("{so so sb}", "path", value_string(s->path), "entries", entries,
-				"truncated", json_array_size(infos) > CONTROL_ENTRIES_MAX));
+	control_action_answer(&s->control_action,
+			      json_pack("{so so sb}", "path", value_string(s->path), "entries",
+					entries, "truncated",
+					json_array_size(infos) > CONTROL_ENTRIES_MAX));
 }
 
-void errand_list_files(struct mesos_cluster *c, const struct subject *subject,
-		       struct control_call *call)
+void control_action_list_files(struct mesos_cluster *c, const struct subject *subject,
+			       struct control_call *call)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_listed };
 	struct sandbox *s = sandbox_new(c, subject, call);
 
 	if (s == NULL)
 		return;
-	char *path = errand_sandbox_path(&s->errand, s->path + 1);
+	char *path = control_action_sandbox_path(&s->control_action, s->path + 1);
 
-	errand_post(&s->errand, "/api/v1",
-		    json_pack("{ss s{so}}", "type", "LIST_FILES", "list_files", "path",
-			      value_string(path)),
-		    &ops);
+	control_action_post(&s->control_action, "/api/v1",
+			    json_pack("{ss s{so}}", "type", "LIST_FILES", "list_files", "path",
+				      value_string(path)),
+			    &ops);
 	free(path);
 }
 
@@ -119,22 +120,22 @@ static void on_drain(void *owner)
 
 static void on_close(void *owner)
 {
-	struct errand *e = owner;
+	struct control_action *e = owner;
 
 	e->pipe = NULL;
-	errand_end(e);
+	control_action_end(e);
 }
 
 static void on_head(void *owner, const struct net_http_answer *a)
 {
 	static const struct pipe_ops ops = { .on_drain = on_drain, .on_close = on_close };
 	const char *length = net_http_answer_header(a, "Content-Length");
-	struct errand *e = owner;
+	struct control_action *e = owner;
 
 	if (a->status != 200)
 		return;
 	if (length == NULL) {
-		errand_fail(e, 503, "The agent does not tell the size of the file.");
+		control_action_fail(e, 503, "The agent does not tell the size of the file.");
 		return;
 	}
 	e->pipe = control_answer_pipe(e->call, PIPE_FILE, strtoll(length, NULL, 10), &ops, e);
@@ -145,9 +146,9 @@ static void on_bytes(void *owner, struct pk_bytes piece)
 {
 	struct sandbox *s = owner;
 
-	if (s->errand.pipe == NULL && s->refusal.len < REFUSAL_BYTES_MAX)
+	if (s->control_action.pipe == NULL && s->refusal.len < REFUSAL_BYTES_MAX)
 		pk_buf_add_bytes(&s->refusal, piece);
-	if (s->errand.pipe != NULL && !pipe_write(s->errand.pipe, piece))
+	if (s->control_action.pipe != NULL && !pipe_write(s->control_action.pipe, piece))
 		net_http_call_pause(s->download);
 }
 
@@ -158,12 +159,12 @@ static void on_downloaded(void *owner, const struct net_http_answer *a, const st
 	const struct net_http_answer refusal = { .status = a != NULL ? a->status : 0,
 						 .body = pk_buf_bytes(&s->refusal) };
 
-	if (s->errand.pipe != NULL || was_found(s, a != NULL ? &refusal : NULL, err))
-		errand_end(&s->errand);
+	if (s->control_action.pipe != NULL || was_found(s, a != NULL ? &refusal : NULL, err))
+		control_action_end(&s->control_action);
 }
 
-void errand_read_file(struct mesos_cluster *c, const struct subject *subject,
-		      struct control_call *call)
+void control_action_read_file(struct mesos_cluster *c, const struct subject *subject,
+			      struct control_call *call)
 {
 	static const struct net_http_call_ops ops = { .on_head = on_head,
 						      .on_bytes = on_bytes,
@@ -173,12 +174,13 @@ void errand_read_file(struct mesos_cluster *c, const struct subject *subject,
 
 	if (s == NULL)
 		return;
-	char *path = errand_sandbox_path(&s->errand, s->path + 1);
+	char *path = control_action_sandbox_path(&s->control_action, s->path + 1);
 
 	pk_buf_add_str(&target, "/files/download?path=");
 	pk_percent_encode(path, PK_PERCENT_UNRESERVED "/", &target);
-	s->download = errand_call(
-		&s->errand, (struct net_http_ask){ .target = pk_buf_str(&target) }, NULL, &ops);
+	s->download = control_action_call(&s->control_action,
+					  (struct net_http_ask){ .target = pk_buf_str(&target) },
+					  NULL, &ops);
 	pk_buf_release(&target);
 	free(path);
 }

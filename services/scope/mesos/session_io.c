@@ -12,7 +12,7 @@
 #include "api/answer_io.h"
 #include "api/program_io.h"
 #include "base/base64.h"
-#include "mesos/errand_io.h"
+#include "mesos/control_action_io.h"
 #include "mesos/keys.h"
 #include "mesosproto/recordio.h"
 
@@ -24,7 +24,7 @@
 #define SHELL             "if command -v bash >/dev/null 2>&1; then exec bash; fi; exec sh"
 
 struct session {
-	struct errand errand;
+	struct control_action control_action;
 	bool is_terminal;
 	json_t *container_id;
 	struct net_http_call *output, *input; /* NULL once they have ended */
@@ -52,16 +52,16 @@ static void on_removed(void *owner, const struct net_http_answer *a, const struc
 {
 	pk_ignore(a, "the container's files go with the task's at the latest");
 	pk_ignore(err, "the same");
-	errand_end(owner);
+	control_action_end(owner);
 }
 
 static void on_waited(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_removed };
 	struct session *s = owner;
-	struct errand *e = &s->errand;
+	struct control_action *e = &s->control_action;
 
-	if (!errand_succeeded(e, a, err))
+	if (!control_action_succeeded(e, a, err))
 		return;
 	json_auto_t *answer = value_parse(a->body, NULL);
 	const json_t *known = value_at(answer, "wait_nested_container.exit_status");
@@ -77,28 +77,28 @@ static void on_waited(void *owner, const struct net_http_answer *a, const struct
 						  pk_buf_bytes(&s->gathered[0]),
 						  pk_buf_bytes(&s->gathered[1]), s->is_truncated));
 	e->call = NULL;
-	errand_post(e, "/api/v1",
-		    call_of("REMOVE_NESTED_CONTAINER", "remove_nested_container",
-			    json_pack("{sO}", "container_id", s->container_id)),
-		    &ops);
+	control_action_post(e, "/api/v1",
+			    call_of("REMOVE_NESTED_CONTAINER", "remove_nested_container",
+				    json_pack("{sO}", "container_id", s->container_id)),
+			    &ops);
 }
 
 /* Closes both streams, which ends the command if it still runs, and clears its container away. */
 static void collect(struct session *s)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_waited };
-	struct errand *e = &s->errand;
+	struct control_action *e = &s->control_action;
 
 	if (e->pipe != NULL)
 		pipe_end(e->pipe);
 	e->pipe = NULL;
 	s->input = s->output = NULL;
 	net_timer_stop(e->timer);
-	if (errand_connect(e, AT_AGENT))
-		errand_post(e, "/api/v1",
-			    call_of("WAIT_NESTED_CONTAINER", "wait_nested_container",
-				    json_pack("{sO}", "container_id", s->container_id)),
-			    &ops);
+	if (control_action_connect(e, AT_AGENT))
+		control_action_post(e, "/api/v1",
+				    call_of("WAIT_NESTED_CONTAINER", "wait_nested_container",
+					    json_pack("{sO}", "container_id", s->container_id)),
+				    &ops);
 }
 
 /* ---- input ----------------------------------------------------------------------------------- */
@@ -120,8 +120,8 @@ static void send_io(struct session *s, json_t *io)
 
 	add_input_record(&record, call_of("PROCESS_IO", "process_io", io));
 	if (s->input != NULL && !net_http_call_write(s->input, pk_buf_bytes(&record)) &&
-	    s->errand.pipe != NULL)
-		pipe_hold_input(s->errand.pipe, true);
+	    s->control_action.pipe != NULL)
+		pipe_hold_input(s->control_action.pipe, true);
 	pk_buf_release(&record);
 }
 
@@ -149,7 +149,7 @@ static void on_resize(void *owner, unsigned rows, unsigned columns)
 
 static void on_input_drain(void *owner)
 {
-	const struct errand *e = owner;
+	const struct control_action *e = owner;
 
 	if (e->pipe != NULL)
 		pipe_hold_input(e->pipe, false);
@@ -174,16 +174,16 @@ static void open_input(struct session *s)
 
 	add_input_record(&first,
 			 call_of("CONTAINER_ID", "container_id", json_incref(s->container_id)));
-	s->input = errand_call(&s->errand,
-			       (struct net_http_ask){ .method = "POST",
-						      .target = "/api/v1",
-						      .fields = fields,
-						      .field_count = PK_COUNT(fields),
-						      .body = pk_buf_bytes(&first),
-						      .chunked = true,
-						      .more = true,
-						      .timeout_ms = FOREVER_MS },
-			       NULL, &ops);
+	s->input = control_action_call(&s->control_action,
+				       (struct net_http_ask){ .method = "POST",
+							      .target = "/api/v1",
+							      .fields = fields,
+							      .field_count = PK_COUNT(fields),
+							      .body = pk_buf_bytes(&first),
+							      .chunked = true,
+							      .more = true,
+							      .timeout_ms = FOREVER_MS },
+				       NULL, &ops);
 	pk_buf_release(&first);
 	if (s->is_terminal)
 		return;
@@ -192,7 +192,7 @@ static void open_input(struct session *s)
 	s->input = NULL;
 }
 
-static void on_timer(struct errand *e)
+static void on_timer(struct control_action *e)
 {
 	struct session *s = (struct session *)e;
 
@@ -216,7 +216,7 @@ static void on_pipe_drain(void *owner)
 
 static void on_pipe_close(void *owner)
 {
-	((struct errand *)owner)->pipe = NULL;
+	((struct control_action *)owner)->pipe = NULL;
 	collect(owner);
 }
 
@@ -238,7 +238,7 @@ static int on_record(void *owner, struct pk_bytes record, struct pk_err *err)
 
 	if (!s->is_terminal)
 		gather(s, &s->gathered[value_is(io, "data.type", "STDERR")], pk_buf_bytes(&data));
-	else if (data.len > 0 && !pipe_write(s->errand.pipe, pk_buf_bytes(&data)))
+	else if (data.len > 0 && !pipe_write(s->control_action.pipe, pk_buf_bytes(&data)))
 		net_http_call_pause(s->output);
 	pk_buf_release(&data);
 	return rc;
@@ -251,7 +251,7 @@ static void on_head(void *owner, const struct net_http_answer *a)
 					     .on_drain = on_pipe_drain,
 					     .on_close = on_pipe_close };
 	struct session *s = owner;
-	struct errand *e = &s->errand;
+	struct control_action *e = &s->control_action;
 
 	s->status = a->status;
 	if (a->status != 200)
@@ -274,7 +274,8 @@ static void on_bytes(void *owner, struct pk_bytes piece)
 	if (s->status != 200 && s->gathered[0].len < REFUSAL_BYTES_MAX)
 		pk_buf_add_bytes(&s->gathered[0], piece);
 	if (s->status == 200 && recordio_feed(&s->records, piece, on_record, s, &err) != 0)
-		errand_fail(&s->errand, 503, "The agent's output cannot be read: %s.", err.text);
+		control_action_fail(&s->control_action, 503,
+				    "The agent's output cannot be read: %s.", err.text);
 }
 
 static void on_output_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
@@ -283,7 +284,7 @@ static void on_output_done(void *owner, const struct net_http_answer *a, const s
 	const struct net_http_answer whole = { .status = s->status,
 					       .body = pk_buf_bytes(&s->gathered[0]) };
 
-	if (errand_succeeded(&s->errand, a != NULL ? &whole : NULL, err))
+	if (control_action_succeeded(&s->control_action, a != NULL ? &whole : NULL, err))
 		collect(s);
 }
 
@@ -301,7 +302,7 @@ static json_t *nested_id(const struct map_node *task)
 			 outer != NULL ? json_pack("{so}", "value", value_string(outer)) : NULL);
 }
 
-static void release(struct errand *e)
+static void release(struct control_action *e)
 {
 	struct session *s = (struct session *)e;
 
@@ -339,29 +340,29 @@ static void launch(struct session *s, json_t *argv)
 							{ "Message-Accept", MEDIA_JSON } };
 	struct pk_buf body = PK_BUF_INIT;
 
-	s->container_id = nested_id(&s->errand.task);
+	s->container_id = nested_id(&s->control_action.task);
 	s->records.record_bytes_max = RECORD_BYTES_MAX;
-	s->errand.release = release;
-	s->errand.on_timer = on_timer;
-	if (!errand_connect(&s->errand, AT_AGENT))
+	s->control_action.release = release;
+	s->control_action.on_timer = on_timer;
+	if (!control_action_connect(&s->control_action, AT_AGENT))
 		return;
 	json_auto_t *call = launch_call(s, argv);
 
 	value_format(call, &body);
-	s->output = errand_call(&s->errand,
-				(struct net_http_ask){ .method = "POST",
-						       .target = "/api/v1",
-						       .fields = fields,
-						       .field_count = PK_COUNT(fields),
-						       .body = pk_buf_bytes(&body) },
-				NULL, &ops);
+	s->output = control_action_call(&s->control_action,
+					(struct net_http_ask){ .method = "POST",
+							       .target = "/api/v1",
+							       .fields = fields,
+							       .field_count = PK_COUNT(fields),
+							       .body = pk_buf_bytes(&body) },
+					NULL, &ops);
 	pk_buf_release(&body);
 }
 
-void errand_terminal(struct mesos_cluster *c, const struct subject *subject,
-		     struct control_call *call)
+void control_action_terminal(struct mesos_cluster *c, const struct subject *subject,
+			     struct control_call *call)
 {
-	struct session *s = errand_new(c, sizeof(*s), subject, call);
+	struct session *s = control_action_new(c, sizeof(*s), subject, call);
 	json_auto_t *argv = json_pack("[sss]", "sh", "-c", SHELL);
 
 	if (s == NULL)
@@ -370,8 +371,8 @@ void errand_terminal(struct mesos_cluster *c, const struct subject *subject,
 	launch(s, argv);
 }
 
-void errand_run_command(struct mesos_cluster *c, const struct subject *subject,
-			struct control_call *call)
+void control_action_run_command(struct mesos_cluster *c, const struct subject *subject,
+				struct control_call *call)
 {
 	json_auto_t *argv = value_parse(pk_bytes_str(value_str(call->args, "cmd")), NULL);
 
@@ -380,7 +381,7 @@ void errand_run_command(struct mesos_cluster *c, const struct subject *subject,
 			       "cmd must be an array of strings, such as [\"ls\", \"-l\"].");
 		return;
 	}
-	struct session *s = errand_new(c, sizeof(*s), subject, call);
+	struct session *s = control_action_new(c, sizeof(*s), subject, call);
 
 	if (s != NULL)
 		launch(s, argv);

@@ -1,6 +1,6 @@
 #include "tests/lib/test.h"
 
-#include "network/passage.h"
+#include "network/forward_rules.h"
 #include "network/rtnetlink.h"
 
 #define ETH0   2
@@ -222,11 +222,12 @@ static void test_forward_rules_follow_the_administrators_and_are_added_only_if_n
 	struct pk_buf rules = PK_BUF_INIT;
 
 	(void)state;
-	passage_plan("-P INPUT DROP\n-P FORWARD ACCEPT\n", &rules);
+	forward_rules_plan("-P INPUT DROP\n-P FORWARD ACCEPT\n", &rules);
 	assert_int_equal(rules.len, 0);
-	passage_plan("-P FORWARD DROP\n-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -i eth1 -j DROP\n"
-		     "-A DOCKER-USER -j RETURN\n",
-		     &rules);
+	forward_rules_plan(
+		"-P FORWARD DROP\n-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -i eth1 -j DROP\n"
+		"-A DOCKER-USER -j RETURN\n",
+		&rules);
 	assert_non_null(strstr(pk_buf_str(&rules), "*filter\n-I DOCKER-USER 2 -i paddock-+ "));
 	pk_buf_release(&rules);
 }

@@ -27,9 +27,9 @@ static json_t *parsed(const char *text) /* takes apostrophes for quotes; returns
 
 static void remember(json_t *table, const char *daemons, int64_t now_ms)
 {
-	json_auto_t *census = json_pack("{so}", "daemons", parsed(daemons));
+	json_auto_t *daemon_list = json_pack("{so}", "daemons", parsed(daemons));
 
-	targets_remember(table, census, now_ms);
+	targets_remember(table, daemon_list, now_ms);
 }
 
 static void assert_url(json_t *table, const char *instance, const char *want)

@@ -3,7 +3,7 @@
 
 #include "api/value.h"
 #include "base/mem.h"
-#include "survey/census.h"
+#include "survey/daemon_list.h"
 #include "survey/troubles.h"
 
 static json_t *parsed(const char *text) /* takes apostrophes for quotes; returns owned */
@@ -19,28 +19,28 @@ static json_t *parsed(const char *text) /* takes apostrophes for quotes; returns
 }
 
 /* Returns owned: three servers of the store, of which one is silent, and a silent agent. */
-static json_t *census_with_faults(void)
+static json_t *daemon_list_with_faults(void)
 {
-	json_t *census = census_new();
-	json_t *silent[] = { census_daemon(census, "store", "h2", 2181),
-			     census_daemon(census, "agent", "h9", 5051) };
+	json_t *daemon_list = daemon_list_new();
+	json_t *silent[] = { daemon_list_daemon(daemon_list, "store", "h2", 2181),
+			     daemon_list_daemon(daemon_list, "agent", "h9", 5051) };
 
-	census_daemon(census, "store", "h1", 2181);
-	census_daemon(census, "store", "h3", 2181);
-	census_add_candidate(census, "master", "h1", 5050);
+	daemon_list_daemon(daemon_list, "store", "h1", 2181);
+	daemon_list_daemon(daemon_list, "store", "h3", 2181);
+	daemon_list_add_candidate(daemon_list, "master", "h1", 5050);
 	json_object_set_new(silent[1], "id", json_string("S9"));
 	for (size_t i = 0; i < PK_COUNT(silent); i++) {
 		json_object_set_new(silent[i], "state", json_string("silent"));
-		census_problem(silent[i], "does not answer.");
+		daemon_list_problem(silent[i], "does not answer.");
 	}
-	census_conclude(census);
-	return census;
+	daemon_list_conclude(daemon_list);
+	return daemon_list;
 }
 
 /* Merges what all sources say, with the scheduler's answer replaced by `failure` if that is given. */
 static json_t *merged(const struct caller *caller, const char *failure)
 {
-	json_auto_t *census = census_with_faults();
+	json_auto_t *daemon_list = daemon_list_with_faults();
 	json_auto_t *master = parsed(
 		"{'more':2,'verdicts':[{'kind':'agent','id':'S9','name':'h9','state':'warn'},"
 		"{'kind':'task','id':'t','name':'task of "
@@ -54,7 +54,7 @@ static json_t *merged(const struct caller *caller, const char *failure)
 	json_auto_t *migrations = parsed("{'migrations':[{'migration_id':'m1','name':'barn','"
 					 "alerts':[{'message':'Slow.'}]},{'migration_id':'m2'}]}");
 	const struct trouble_report reports[TROUBLE_SOURCES] = {
-		[TROUBLES_OF_DAEMONS].document = census,
+		[TROUBLES_OF_DAEMONS].document = daemon_list,
 		[TROUBLES_OF_MASTER].document = master,
 		[TROUBLES_OF_SERVICES] = { failure == NULL ? services : NULL, failure, false },
 		[TROUBLES_OF_JOBS].is_pending = true,

@@ -5,8 +5,8 @@
 #include "vips/drain.h"
 #include "vips/listing.h"
 #include "vips/name_files.h"
+#include "vips/path_check.h"
 #include "vips/script.h"
-#include "vips/way.h"
 
 #define DB_VIP "10.1.2.3:5432"
 
@@ -260,18 +260,18 @@ static char *verdict_of(struct node *n, const char *from, const char *to, const 
 			const struct caller *caller)
 {
 	json_auto_t *question = json_pack("{ss ss}", "task", from, "to", to);
-	const struct way_map map = { &n->d, n->plan, &site };
+	const struct path_check_map map = { &n->d, n->plan, &site };
 	struct pk_err err = PK_ERR_INIT;
 	static const char letters[] = "arus";
-	struct way w = { 0 };
+	struct path_check w = { 0 };
 
-	if (way_read(&w, question, &map, caller, &err) != 0)
+	if (path_check_read(&w, question, &map, caller, &err) != 0)
 		return pk_strdup(err.text);
-	way_choose_tries(&w, &map, caller);
+	path_check_choose_tries(&w, &map, caller);
 	assert_int_equal(w.try_count, strlen(results));
 	for (size_t k = 0; k < w.try_count; k++)
-		w.tries[k].result = (enum way_result)(strchr(letters, results[k]) - letters);
-	json_auto_t *v = way_judge(&w, &map, caller);
+		w.tries[k].result = (enum path_check_result)(strchr(letters, results[k]) - letters);
+	json_auto_t *v = path_check_judge(&w, &map, caller);
 	const json_t *last = json_array_get(value_at(v, "steps"), value_count(v, "steps") - 1);
 	return pk_asprintf("%s: %s", value_text_or(v, "endsAt", "open"), value_str(last, "text"));
 }

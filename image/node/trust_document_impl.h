@@ -1,0 +1,20 @@
+/*
+ * node/trust_document_impl.h - the changes of node/trust_document.h. Each either fails before it alters the document,
+ * or succeeds.
+ */
+#ifndef PK_NODE_TRUST_DOCUMENT_IMPL_H
+#define PK_NODE_TRUST_DOCUMENT_IMPL_H
+
+#include "node/trust_document.h"
+
+typedef int trust_document_change_f(json_t *doc, const json_t *change, struct pk_err *err);
+trust_document_change_f trust_document_enrol, trust_document_register, trust_document_remove,
+	trust_document_follow, trust_document_step;
+
+void trust_document_list_add(json_t *doc, const char *list, const char *text);
+/* Marks all authorities and keys as exposed, and withdraws those that are not in use yet. */
+void trust_document_expose(json_t *doc);
+/* Returns whether the record's name, address and role have their forms. */
+bool trust_document_machine_is_valid(const json_t *machine);
+
+#endif

@@ -1,0 +1,242 @@
+/* The changes that add, update and remove the machines of the trust document. */
+#include <strings.h>
+
+#include "base/mem.h"
+#include "node/trust_document_impl.h"
+#include "seed/form.h"
+#include "seed/seed.h"
+
+void trust_document_evict(json_t *doc, const char *id)
+{
+	json_t *machine = trust_document_machine(doc, id);
+
+	/* A pending control machine has not been given the keys. */
+	if (trust_document_is_control(machine) && !value_flag(machine, "pending"))
+		trust_document_expose(doc);
+	trust_document_list_add(doc, "revoked", id);
+	json_object_del(value_at(doc, "machines"), id);
+}
+
+static bool answers_to(const json_t *machine, const char *host)
+{
+	return *host != '\0' && (strcasecmp(value_str(machine, "name"), host) == 0 ||
+				 strcasecmp(value_str(machine, "address"), host) == 0);
+}
+
+enum clash { CLASH_NONE, CLASH_EVICTS, CLASH_REFUSES };
+
+static enum clash clash_of(const json_t *other, const json_t *change)
+{
+	bool control = trust_document_is_control(change), enrols = value_is(change, "op", "enrol");
+	bool name = answers_to(other, value_str(change, "name"));
+	bool address = answers_to(other, value_str(change, "address"));
+	bool outranks = control || !trust_document_is_control(other);
+
+	if (control && value_is(other, "address", value_str(change, "replace")))
+		return enrols ? CLASH_NONE : CLASH_EVICTS;
+	if (!name && !address)
+		return CLASH_NONE;
+	if (enrols)
+		return value_flag(other, "pending") && outranks ? CLASH_EVICTS : CLASH_REFUSES;
+	/* DHCP passes an address on from one worker to the next. */
+	if (!name && !trust_document_is_control(other))
+		return CLASH_NONE;
+	/* An administrator has made a new seed for a machine that was reset. */
+	return outranks ? CLASH_EVICTS : CLASH_REFUSES;
+}
+
+/* Evicts the machines that the new record replaces, unless another machine stands in its way. */
+static int make_room(json_t *doc, const json_t *change, bool may_evict, struct pk_err *err)
+{
+	json_auto_t *machines = json_copy(value_at(doc, "machines"));
+	int64_t number = trust_document_is_control(change) ? value_int(change, "number") : 0;
+	json_t *other;
+	const char *id;
+
+	json_object_del(machines, value_str(change, "id"));
+	json_object_foreach (machines, id, other) {
+		enum clash clash = clash_of(other, change);
+
+		if (clash == CLASH_REFUSES || (clash == CLASH_EVICTS && !may_evict))
+			return pk_err_set(err, PK_EEXIST,
+					  "the machine %s (%s) has that name or address; choose "
+					  "another, or run "
+					  "paddock cluster remove %s",
+					  value_str(other, "name"), value_str(other, "address"),
+					  value_str(other, "name"));
+		if (clash == CLASH_NONE && number != 0 && value_int(other, "number") == number)
+			return pk_err_set(
+				err, PK_EEXIST,
+				"the machine %s has that store number; make the seed again "
+				"with number=%lld",
+				value_str(other, "name"),
+				(long long)value_int(doc, "last_number") + 1);
+	}
+	json_object_foreach (machines, id, other)
+		if (clash_of(other, change) == CLASH_EVICTS)
+			trust_document_evict(doc, id);
+	return 0;
+}
+
+static bool is_reserved(const char *host)
+{
+	const char *found = strcasestr(host, ".paddock");
+
+	while (found != NULL && strcasecmp(found, ".paddock") != 0 &&
+	       strcasecmp(found, ".paddock.") != 0)
+		found = strcasestr(found + 1, ".paddock");
+	return found != NULL;
+}
+
+static int check_record(const json_t *doc, const json_t *change, struct pk_err *err)
+{
+	const char *id = value_str(change, "id");
+
+	if (!trust_node_id_is_valid(pk_bytes_str(id)) || !trust_document_machine_is_valid(change) ||
+	    is_reserved(value_str(change, "address")))
+		return pk_err_set(err, PK_EINVAL,
+				  "want a name, a role, and an address that is not below .paddock");
+	if (trust_document_is_revoked(doc, id))
+		return pk_err_set(err, PK_EAUTH, "this machine was removed from the cluster");
+	if (trust_document_machine(doc, id) == NULL &&
+	    value_count(doc, "machines") >= TRUST_DOCUMENT_MACHINES_MAX)
+		return pk_err_set(err, PK_ELIMIT, "a cluster has at most %d machines",
+				  TRUST_DOCUMENT_MACHINES_MAX);
+	return 0;
+}
+
+static json_t *add_record(json_t *doc, const json_t *change, int64_t number)
+{
+	json_t *machine = json_pack("{s:O, s:O*, s:O, s:i}", "name", value_at(change, "name"),
+				    "address", value_at(change, "address"), "role",
+				    value_at(change, "role"), "epoch", 0);
+
+	if (trust_document_is_control(change)) {
+		json_object_set_new(machine, "number", json_integer(number));
+		if (number > value_int(doc, "last_number"))
+			json_object_set_new(doc, "last_number", json_integer(number));
+	}
+	json_object_set_new(value_at(doc, "machines"), value_str(change, "id"), machine);
+	return machine;
+}
+
+static bool number_is_taken(json_t *doc, const json_t *members, int64_t number)
+{
+	char *text = pk_asprintf("%d", (int)number);
+	bool taken = json_object_get(members, text) != NULL;
+	json_t *machine;
+	const char *id;
+
+	free(text);
+	json_object_foreach (value_at(doc, "machines"), id, machine)
+		taken |= value_int(machine, "number") == number;
+	return taken;
+}
+
+/* Returns a store number that has been unused for as long as possible, or 0. */
+static int64_t free_number(json_t *doc, const json_t *members)
+{
+	for (int64_t i = 0; i < SEED_NUMBER_MAX; i++) {
+		int64_t number = (value_int(doc, "last_number") + i) % SEED_NUMBER_MAX + 1;
+
+		if (!number_is_taken(doc, members, number))
+			return number;
+	}
+	return 0;
+}
+
+int trust_document_enrol(json_t *doc, const json_t *change, struct pk_err *err)
+{
+	const char *token = value_str(change, "token");
+	int64_t number = free_number(doc, value_at(change, "members"));
+
+	if (check_record(doc, change, err) != 0)
+		return err->code;
+	if (value_lists(value_at(doc, "spent"), token))
+		return pk_err_set(
+			err, PK_EAUTH,
+			"a removed machine knows this token; paddock cluster token prints "
+			"a new one");
+	if (number == 0 && trust_document_is_control(change))
+		return pk_err_set(err, PK_ELIMIT, "all store numbers are taken");
+	if (trust_document_machine(doc, value_str(change, "id")) != NULL)
+		return 0;
+	if (make_room(doc, change, true, err) != 0)
+		return err->code;
+	json_t *machine = add_record(doc, change, number);
+	json_object_set_new(machine, "pending", json_true());
+	json_object_set(machine, "epoch", value_at(doc, "epoch"));
+	if (form_spelled(token, "0123456789abcdef", TRUST_NODE_ID_BYTES))
+		json_object_set_new(machine, "token", json_string(token));
+	return 0;
+}
+
+int trust_document_register(json_t *doc, const json_t *change, struct pk_err *err)
+{
+	json_t *machine = trust_document_machine(doc, value_str(change, "id"));
+	int64_t number = value_int(change, "number");
+
+	if (check_record(doc, change, err) != 0)
+		return err->code;
+	if (value_text(change, "address") == NULL ||
+	    (trust_document_is_control(change) && (number < 1 || number > SEED_NUMBER_MAX)))
+		return pk_err_set(err, PK_EINVAL,
+				  "want an address, and a control machine's number");
+	if (machine == NULL) {
+		if (make_room(doc, change, true, err) != 0)
+			return err->code;
+		add_record(doc, change, number);
+		return 0;
+	}
+	bool moved = !value_is(machine, "address", value_str(change, "address"));
+	if (!value_is(machine, "name", value_str(change, "name")) ||
+	    !value_is(machine, "role", value_str(change, "role")) ||
+	    (trust_document_is_control(machine) &&
+	     (moved || value_int(machine, "number") != number)))
+		return pk_err_set(err, PK_EAUTH, "the cluster knows this machine as %s, a %s at %s",
+				  value_str(machine, "name"), value_str(machine, "role"),
+				  value_str(machine, "address"));
+	bool pending = value_flag(machine, "pending");
+	if ((moved || pending) &&
+	    make_room(doc, change, pending && trust_document_is_control(machine), err) != 0)
+		return err->code;
+	json_object_set(machine, "address", value_at(change, "address"));
+	if (pending) {
+		json_object_del(machine, "pending");
+		json_object_set_new(machine, "epoch", json_integer(0));
+	}
+	return 0;
+}
+
+int trust_document_remove(json_t *doc, const json_t *change, struct pk_err *err)
+{
+	const char *id = value_str(change, "id");
+	json_t *machine = trust_document_machine(doc, id);
+	json_auto_t *view = trust_document_view(doc);
+
+	if (machine == NULL)
+		return trust_document_is_revoked(doc, id)
+			       ? 0
+			       : pk_err_set(err, PK_ENOENT, "there is no machine with this id");
+	if (trust_document_is_control(machine) && !value_flag(machine, "pending") &&
+	    value_count(view, "controls") == 1)
+		return pk_err_set(err, PK_ESTATE, "%s is the last control machine",
+				  value_str(machine, "name"));
+	if (form_spelled(value_str(machine, "token"), "0123456789abcdef", TRUST_NODE_ID_BYTES))
+		trust_document_list_add(doc, "spent", value_str(machine, "token"));
+	trust_document_evict(doc, id);
+	return 0;
+}
+
+int trust_document_follow(json_t *doc, const json_t *change, struct pk_err *err)
+{
+	json_t *machine = trust_document_machine(doc, value_str(change, "id"));
+	int64_t epoch = value_int(change, "epoch");
+
+	if (machine == NULL || epoch > value_int(doc, "epoch"))
+		return pk_err_set(err, PK_ENOENT,
+				  "the trust document lacks the machine or the step");
+	if (epoch > value_int(machine, "epoch"))
+		json_object_set_new(machine, "epoch", json_integer(epoch));
+	return 0;
+}

@@ -1,0 +1,51 @@
+/*
+ * survey/daemon_list.h - the list of a cluster's daemons, filled in from what they report. Pure.
+ *
+ * A daemon list is the document of GET /paddock/v1/daemons; docs/operations/gateway.md describes its members.
+ * A daemon is borrowed from its daemon list.
+ */
+#ifndef PK_SURVEY_DAEMON_LIST_H
+#define PK_SURVEY_DAEMON_LIST_H
+
+#include <jansson.h>
+
+#include "base/bytes.h"
+
+#define DAEMON_LIST_DAEMONS_MAX 50000
+#define NODE_PORT               7443
+
+json_t *daemon_list_new(void); /* returns owned */
+/* Returns the daemon of that kind at that address, which is added if it is new. NULL: the address is
+ * unusable, or the daemon list is full. */
+json_t *daemon_list_daemon(json_t *daemon_list, const char *kind, const char *host, int64_t port);
+uint16_t daemon_list_main_port(const json_t *daemon);
+/* Adds a sentence to the problems of a daemon, or of the daemon list itself. */
+void daemon_list_problem(json_t *subject, const char *fmt, ...) PK_PRINTF(2, 3);
+
+/* ---- who exists ---- */
+
+/* Adds the servers in the text of /zookeeper/config. A server without a client port gets `usual_port`; if
+ * that is 0, nothing is added and the result is false. */
+bool daemon_list_add_store(json_t *daemon_list, struct pk_bytes config, uint16_t usual_port);
+/* Adds a candidate of an election. Candidates must come in the election's order. */
+void daemon_list_add_candidate(json_t *daemon_list, const char *kind, const char *host,
+			       uint16_t port);
+void daemon_list_add_agents(json_t *daemon_list, const json_t *slaves); /* the answer of /slaves */
+void daemon_list_add_machines(json_t *daemon_list,
+			      const json_t *trust); /* the document /paddock/trust */
+
+/* ---- what each says ---- */
+
+/* Takes version, role and ports from the store's answer to srvr, conf or envi. Those to srvr and mntr
+ * are also kept as they are. */
+void daemon_list_note_word(json_t *daemon, const char *word, struct pk_bytes answer);
+/* Takes them from the JSON of the daemon's own report. A node's report adds its machine's daemons. */
+void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *report);
+/* `node_id` may be empty. Times are seconds since 1970. */
+void daemon_list_note_certificate(json_t *daemon, const char *node_id, int64_t from_s,
+				  int64_t until_s, int64_t now_s);
+
+/* Names each daemon's machine, and gathers all problems. Call it once, at the end. */
+void daemon_list_conclude(json_t *daemon_list);
+
+#endif

@@ -1,0 +1,135 @@
+#include "network/forward_rules_io.h"
+
+#include <errno.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "net/proc.h"
+#include "network/forward_rules.h"
+
+#define LISTING_BYTES_MAX (4 << 20)
+
+struct forward_rules {
+	struct net_loop *loop;
+	struct net_proc *child; /* NULL between checks */
+	int output;             /* a memory file with the child's output, or -1 */
+	bool is_failing;
+};
+
+static void report_failure(struct forward_rules *p, struct pk_bytes reason)
+{
+	if (!p->is_failing)
+		LOG_ERROR("overlay.iptables",
+			  "error=\"%.*s\" note=\"the chain FORWARD may drop the "
+			  "overlay's packets\"",
+			  (int)reason.len, (const char *)reason.data);
+	p->is_failing = true;
+}
+
+static void forget_child(struct forward_rules *p)
+{
+	net_proc_free(p->child);
+	p->child = NULL;
+	if (p->output >= 0)
+		close(p->output);
+	p->output = -1;
+}
+
+static int start_child(struct forward_rules *p, const char *const *argv, struct pk_bytes input,
+		       net_exit_f *on_exit, struct pk_err *err)
+{
+	int in = memfd_create("rules", MFD_CLOEXEC);
+
+	p->output = memfd_create("iptables", MFD_CLOEXEC);
+	if (in < 0 || p->output < 0 || pwrite(in, input.data, input.len, 0) != (ssize_t)input.len)
+		pk_err_sys(err, errno, "prepare %s", argv[0]);
+	else
+		p->child = net_proc_spawn(p->loop,
+					  &(struct net_proc_opts){ .argv = argv,
+								   .stdin_fd = in,
+								   .stdout_fd = p->output,
+								   .stderr_fd = p->output },
+					  on_exit, p, err);
+	if (in >= 0)
+		close(in);
+	if (p->child != NULL)
+		return 0;
+	forget_child(p);
+	return err->code;
+}
+
+/* Appends the output of the child that has ended. Returns whether the child succeeded. */
+static bool finish_child(struct forward_rules *p, int64_t status, int signal_number,
+			 struct pk_buf *out)
+{
+	off_t size = lseek(p->output, 0, SEEK_END);
+	bool succeeded = status == 0 && signal_number == 0;
+
+	if (size < 0 || size > LISTING_BYTES_MAX ||
+	    pread(p->output, pk_buf_grow(out, (size_t)size), (size_t)size, 0) != size) {
+		pk_buf_clear(out);
+		pk_buf_add_str(out, "the output of iptables is unreadable or longer than 4 MiB");
+		succeeded = false;
+	}
+	forget_child(p);
+	if (!succeeded)
+		report_failure(p, pk_text_line(pk_bytes_str(pk_buf_str(out))));
+	return succeeded;
+}
+
+static void on_restored(void *owner, int64_t status, int signal_number)
+{
+	struct pk_buf output = PK_BUF_INIT;
+
+	if (finish_child(owner, status, signal_number, &output))
+		LOG_INFO("overlay.iptables",
+			 "note=\"added the rules that let the overlay pass FORWARD\"");
+	pk_buf_release(&output);
+}
+
+static void on_listed(void *owner, int64_t status, int signal_number)
+{
+	static const char *const argv[] = { "iptables-restore", "--wait", "--noflush", NULL };
+	struct forward_rules *p = owner;
+	struct pk_buf listing = PK_BUF_INIT, rules = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+
+	if (finish_child(p, status, signal_number, &listing)) {
+		forward_rules_plan(pk_buf_str(&listing), &rules);
+		if (rules.len == 0)
+			p->is_failing = false;
+		else if (start_child(p, argv, pk_buf_bytes(&rules), on_restored, &err) != 0)
+			report_failure(p, pk_bytes_str(err.text));
+	}
+	pk_buf_release(&listing);
+	pk_buf_release(&rules);
+}
+
+void forward_rules_repair(struct forward_rules *p)
+{
+	static const char *const argv[] = { "iptables", "--wait", "-S", NULL };
+	struct pk_err err = PK_ERR_INIT;
+
+	if (p->child == NULL && start_child(p, argv, pk_bytes_str(""), on_listed, &err) != 0 &&
+	    err.code != PK_ENOENT)
+		report_failure(p, pk_bytes_str(err.text));
+}
+
+struct forward_rules *forward_rules_new(struct net_loop *loop)
+{
+	struct forward_rules *p = pk_alloc(sizeof(*p));
+
+	*p = (struct forward_rules){ .loop = loop, .output = -1 };
+	return p;
+}
+
+void forward_rules_free(struct forward_rules *p)
+{
+	if (p == NULL)
+		return;
+	forget_child(p);
+	free(p);
+}
