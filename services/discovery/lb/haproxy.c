@@ -2,7 +2,7 @@
 #include "discovery/lb/haproxy.h"
 
 #include "base/mem.h"
-#include "discovery/entries.h"
+#include "discovery/lb/entries.h"
 #include "discovery/lb/haproxy_impl.h"
 
 #define HELD_MARK "# held by "

@@ -2,8 +2,8 @@
 #include "tests/lib/test.h"
 
 #include "base/mem.h"
-#include "discovery/entries.h"
 #include "discovery/lb/claims.h"
+#include "discovery/lb/entries.h"
 #include "discovery/lb/haproxy.h"
 #include "discovery/lb/versions.h"
 

@@ -1,4 +1,4 @@
-#include "discovery/entries.h"
+#include "discovery/lb/entries.h"
 
 static json_t *entry_of(const struct writer *w, const struct claim *c)
 {

@@ -1,5 +1,5 @@
 /*
- * discovery/registry_io.h - the instances of all services, registered in Consul or etcd.
+ * discovery/lb/registry_io.h - the instances of all services, registered in Consul or etcd.
  *
  * A round lists what is there, adds what is missing and removes what is ours and no longer wanted. So
  * nothing is remembered here, and a registry that lost its data is filled again.

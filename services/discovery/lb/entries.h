@@ -1,5 +1,5 @@
 /*
- * discovery/entries.h - the addresses at which a balancer serves each app, for people to read. A core.
+ * discovery/lb/entries.h - the addresses at which a balancer serves each app, for people to read. A core.
  */
 #ifndef PK_DISCOVERY_ENTRIES_H
 #define PK_DISCOVERY_ENTRIES_H

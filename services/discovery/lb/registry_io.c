@@ -1,4 +1,4 @@
-#include "discovery/registry_io.h"
+#include "discovery/lb/registry_io.h"
 
 #include "api/client_io.h"
 #include "base/base64.h"
