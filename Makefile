@@ -19,12 +19,12 @@ O ?= build$(if $(MUTANTS),/mutants)$(if $(filter-out gcc cc,$(ccname)),/$(ccname
 WERROR ?= -Werror
 WARN := -Wall -Wextra $(WERROR) -Wshadow -Wvla -Wpointer-arith -Wstrict-prototypes \
         -Wmissing-prototypes -Wformat=2 -Wundef -Wwrite-strings
-CPPFLAGS += -D_GNU_SOURCE -DPADDOCK_VERSION='"$(VERSION)"' $(if $(MUTANTS),-DPK_MUTANTS)
+CPPFLAGS += -D_GNU_SOURCE $(if $(MUTANTS),-DPK_MUTANTS)
 CFLAGS_OPT ?= -O2 -g
 # In a build with -O0, the modules that are named here get -O1.
 OPTIMIZED ?=
 CFLAGS += -std=c17 -fPIC -fno-semantic-interposition $(CFLAGS_OPT) $(WARN) -fno-omit-frame-pointer -fstack-protector-strong -pthread
-LDFLAGS += -pthread -rdynamic
+LDFLAGS += -pthread -rdynamic -Wl,-z,relro,-z,now
 # Without the optimiser, gcc takes a pointer to a buffer that is filled later for a read of it.
 CFLAGS += $(if $(and $(filter -O0,$(CFLAGS_OPT)),$(filter gcc cc,$(ccname))),-Wno-maybe-uninitialized)
 ifneq ($(SAN),)
@@ -34,6 +34,9 @@ else ifeq ($(filter -O0,$(CFLAGS_OPT)),)
 CPPFLAGS += -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
 endif
 VERSION := $(shell cat VERSION)
+# A source archive names its commit in a file.
+PADDOCK_COMMIT ?= $(shell cat COMMIT 2>/dev/null || git --git-dir=.git rev-parse --short=8 HEAD 2>/dev/null || echo unknown)
+VERSION_FLAGS := -DPADDOCK_VERSION='"$(VERSION)"' -DPADDOCK_COMMIT='"$(PADDOCK_COMMIT)"'
 # The compilers need less time when malloc uses huge pages.
 $(O)/%.o: export GLIBC_TUNABLES ?= glibc.malloc.hugetlb=1
 
@@ -52,6 +55,25 @@ vpath %.proto $(PARENTS)
 # Tests may include the headers of any module.
 TEST_INCLUDES := $(addprefix -iquote ,$(PARENTS))
 FUZZ_CC ?= clang
+
+# ---- recorded settings -------------------------------------------------------------------------
+# $(O)/recorded/NAME holds the value of recorded_NAME, and is written only when that differs. Whatever depends on the file
+# is therefore made again after a change. Flags are sorted, because a make inside make repeats those of the environment.
+recorded_compiler := $(CC) $(CFLAGS_OPT) $(sort $(filter-out -Werror,$(CPPFLAGS) $(CFLAGS))) $(OPTIMIZED)
+recorded_linker := $(sort $(LDFLAGS))
+recorded_version := $(VERSION_FLAGS)
+define recorded
+ifneq ($$(strip $$(file <$(O)/recorded/$(1))),$$(strip $$(recorded_$(1))))
+$(O)/recorded/$(1): FORCE
+endif
+$(O)/recorded/$(1):
+	@mkdir -p $$(@D) && printf '%s\n' '$$(subst ','\'',$$(recorded_$(1)))' > $$@
+endef
+$(foreach name,compiler linker version,$(eval $(call recorded,$(name))))
+$(O)/base/version.o: $(O)/recorded/version
+$(O)/base/version.o $(O)/lint/lib/base/version.ok: private CPPFLAGS += $(VERSION_FLAGS)
+# Every program and library is linked with this archive.
+$(O)/libbase.a: $(O)/recorded/linker
 
 # ---- modules -----------------------------------------------------------------------------------
 # $(1)_FOLDERS folders inside it that group its files and are no modules: "cli/zk/zk_io.h"
@@ -75,15 +97,15 @@ $(1)_OBJS := $$(addprefix $(O)/$(1)/,$$($(1)_SRCS:.c=.o) $$($(1)_PROTOS:.proto=.
 $(1)_CFLAGS := $$(call pkg_config,cflags,$$($(1)_PKGS))
 $(1)_CFLAGS += $$($(1)_INCLUDES) $$(if $(strip $(call generated,$(1))),-isystem $(O)/gen)
 $(1)_LINK := $$(call pkg_config,libs,$$($(1)_PKGS)) $$($(1)_LIBS)
-$(O)/inc/$(1)/.made: $($(1)_DIR)/module.mk $(call generated,$(1))
+$(O)/inc/$(1)/.made: $($(1)_DIR)/module.mk $(O)/recorded/compiler $(call generated,$(1))
 	@$(BEGIN) "  building $(1)" && rm -rf $$(@D) && mkdir -p $$(@D) && \
-		ln -sfn $$(foreach d,$(1) $$($(1)_DEPS),$(CURDIR)/$$($$(d)_DIR)) $$(@D)/ && touch $$@
+		ln -sfnr $$(foreach d,$$(sort $(1) $$($(1)_DEPS)),$$($$(d)_DIR)) $$(@D)/ && touch $$@
 $(O)/$(1)/%.o: $($(1)_DIR)/%.c $(O)/inc/$(1)/.made
 	@mkdir -p $$(@D) && $(SAY) "  CC   $$<" && $$(CC) $$(CPPFLAGS) $$(CFLAGS) $(if $(filter $(1),$(OPTIMIZED)),-O1) \
 		$$($(1)_CFLAGS) -I$(O)/inc/$(1) -MMD -MP -c -o $$@ $$<
 $$(filter %.pb-c.o,$$($(1)_OBJS)): | $(call generated,$(1))
 $(O)/lib$(1).a: $$($(1)_OBJS)
-	@mkdir -p $$(@D) && rm -f $$@ && ar rcs $$@ $$^
+	@mkdir -p $$(@D) && rm -f $$@ && ar rcs $$@ $$(filter %.o,$$^)
 endef
 include $(MODULE_DIRS:%=%/module.mk)
 
@@ -101,7 +123,7 @@ PROTOC ?= $(if $(wildcard /usr/bin/protoc),/usr/bin/protoc,protoc-c)
 # made by a program, for a program: no warnings, no look at its layout
 $(O)/gen/%.pb-c.h $(O)/gen/%.pb-c.c: %.proto
 	@mkdir -p $(@D) && $(SAY) "  PB   $<" && $(PROTOC) $(addprefix -I,$(PARENTS)) -I/usr/include --c_out=$(O)/gen $*.proto
-$(O)/%.pb-c.o: $(O)/gen/%.pb-c.c
+$(O)/%.pb-c.o: $(O)/gen/%.pb-c.c $(O)/recorded/compiler
 	@mkdir -p $(@D) && $(SAY) "  CC   $<" && $(CC) -std=c17 -fPIC $(CFLAGS_OPT) -w -I$(O)/gen -MMD -MP -c -o $@ $<
 $(foreach m,$(MODULES),$(eval $(call module,$(m))))
 

@@ -11,6 +11,7 @@
 #include "agent/senders_io.h"
 #include "agent/takeover_io.h"
 #include "api/program_io.h"
+#include "base/version.h"
 #include "container/launcher.h"
 #include "container/sys.h"
 
@@ -264,7 +265,7 @@ static int run(struct agent_server *s, struct pk_err *err)
 		return err->code;
 	s->alarm = net_timer_new(s->loop, on_turn, s);
 	s->turn = net_loop_on_turn(s->loop, on_turn, s);
-	LOG_INFO("agent.start", "pid=%s version=%s work_dir=\"%s\"", s->pid, PADDOCK_VERSION,
+	LOG_INFO("agent.start", "pid=%s version=%s work_dir=\"%s\"", s->pid, pk_version,
 		 s->work_dir);
 	if (s->o.recover == RECOVER_CLEANUP) {
 		agent_shutdown(server_core(s), false);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/version.h"
 
 #define ABOUT_INDENT 18
 
@@ -184,7 +185,7 @@ enum cli_line_end cli_line_read(struct cli_line *line, int argc, char *const *ar
 		if (is_any(word, "help", "--help", "-h")) {
 			help = true;
 		} else if (*group == '\0' && is_any(word, "version", "--version", "-version")) {
-			pk_buf_printf(text, "paddock %s\n", PADDOCK_VERSION);
+			pk_buf_printf(text, "paddock %s\n", pk_version_shown());
 			return CLI_LINE_SHOW;
 		} else if (word[0] == '-' && word[1] != '\0') {
 			add(line, word);

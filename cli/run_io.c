@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/version.h"
 #include "cli/remote_io.h"
 #include "cli/zk/zk_io.h"
 
@@ -115,7 +116,7 @@ int cli_run(const struct cli_command *command, int argc, char *const *argv, stru
 		pk_cmd_help(&r.cmd, &text);
 		cli_print(&text, false);
 	} else if (rc == PK_CMD_VERSION) {
-		printf("paddock %s\n", PADDOCK_VERSION);
+		printf("paddock %s\n", pk_version_shown());
 	} else {
 		fputs(pk_buf_str(&r.notes), stderr);
 		status = run(&r, command);

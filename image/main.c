@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/version.h"
 #include "image/extensions.h"
 #include "image/slots.h"
 
@@ -207,7 +208,7 @@ int main(int argc, char **argv)
 	if (rc == PK_CMD_HELP)
 		pk_cmd_help(&command_line, &out);
 	else if (rc == PK_CMD_VERSION)
-		pk_buf_add_str(&out, "paddock-slot " PADDOCK_VERSION "\n");
+		pk_buf_printf(&out, "paddock-slot %s\n", pk_version_shown());
 	else if (rc != PK_CMD_RUN)
 		status = EXIT_USAGE;
 	else if (run(&o, &args, &out, &err) != 0)

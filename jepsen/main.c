@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/opt.h"
+#include "base/version.h"
 #include "jepsen/check.h"
 #include "jepsen/edn.h"
 #include "jepsen/gen.h"
@@ -257,7 +258,7 @@ int main(int argc, char **argv)
 		pk_cmd_help(&command, &help);
 		pk_ignore(fwrite(help.data, 1, help.len, stdout), "nobody would hear of it");
 	} else if (rc == PK_CMD_VERSION) {
-		printf("paddock-check %s\n", PADDOCK_VERSION);
+		printf("paddock-check %s\n", pk_version_shown());
 	} else {
 		status = run(&set, &files);
 	}

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/version.h"
+
 int companion_main(const struct pk_cmd *cmd, void *options, companion_f *run, int argc, char **argv)
 {
 	struct pk_strs args = PK_STRS_INIT;
@@ -15,7 +17,7 @@ int companion_main(const struct pk_cmd *cmd, void *options, companion_f *run, in
 	if (rc == PK_CMD_HELP)
 		pk_cmd_help(cmd, &text);
 	else if (rc == PK_CMD_VERSION)
-		pk_buf_printf(&text, "%s %s\n", cmd->name, PADDOCK_VERSION);
+		pk_buf_printf(&text, "%s %s\n", cmd->name, pk_version_shown());
 	else
 		status = rc == PK_CMD_RUN ? run(options, &err) : rc;
 	fputs(pk_buf_str(&text), stdout);

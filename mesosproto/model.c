@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/mem.h"
+#include "base/version.h"
 #include "mesosproto/json.h"
 
 /* Builds are reproducible, so they have no date of their own. */
@@ -13,7 +14,7 @@ void model_version_info(Mesos__VersionInfo *out)
 	out->version = MESOS_VERSION;
 	out->build_date = "1970-01-01";
 	out->has_build_time = true;
-	out->build_user = "paddock " PADDOCK_VERSION;
+	out->build_user = (char *)pk_product;
 }
 
 void model_version(struct pk_json *j)

@@ -6,6 +6,7 @@
 #include "base/args.h"
 #include "base/log.h"
 #include "base/spelling.h"
+#include "base/version.h"
 #include "migrate/commands_io.h"
 #include "migrate/trace_io.h"
 #include "net/tracer.h"
@@ -234,7 +235,7 @@ static int dispatch(int argc, char **argv, struct pk_buf *out, struct pk_err *er
 	char name[64];
 
 	if (has_word(argc, argv, "--version")) {
-		pk_buf_add_str(out, "zk-migrate " PADDOCK_VERSION "\n");
+		pk_buf_printf(out, "zk-migrate %s\n", pk_version_shown());
 		return 0;
 	}
 	if (strcmp(first, "help") == 0) {

@@ -4,6 +4,7 @@
 
 #include "base/encode.h"
 #include "base/url.h"
+#include "base/version.h"
 
 #define QUOTED_BYTES_MAX 200
 #define BAD_REQUEST      400
@@ -61,7 +62,7 @@ static int perform(CURL *curl, int64_t timeout_ms, struct pk_err *err)
 	long status = 0;
 	int rc = 0;
 
-	curl_easy_setopt(curl, CURLOPT_USERAGENT, "zk-migrate/" PADDOCK_VERSION);
+	curl_easy_setopt(curl, CURLOPT_USERAGENT, PK_VERSIONED("zk-migrate/", ""));
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)timeout_ms);
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_answer);
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, &answer);

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/version.h"
 #include "store/admin_io.h"
 #include "store/commands_words_io.h"
 #include "store/metrics.h"
@@ -68,8 +69,8 @@ static void version_make(struct commands *c)
 	/* Tools read the first three numbers, and some the date: the program file's. */
 	if (stat("/proc/self/exe", &st) == 0 && gmtime_r(&st.st_mtime, &tm) != NULL)
 		pk_ignore(strftime(when, sizeof(when), "%F %R", &tm), "it fits");
-	snprintf(c->version, sizeof(c->version), "3.8.0-paddock-%s, built on %s UTC",
-		 PADDOCK_VERSION, when);
+	snprintf(c->version, sizeof(c->version), "3.8.0-paddock-%s, built on %s UTC", pk_version,
+		 when);
 }
 
 int commands_start(struct commands **out, const struct commands_config *cfg, struct pk_err *err)

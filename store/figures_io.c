@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <uthash.h>
 
+#include "base/version.h"
 #include "store/metrics.h"
 #include "zkproto/record.h"
 
@@ -247,7 +248,7 @@ void command_environment(const struct commands *c, command_property_f *each, voi
 	char host[256] = "localhost", dir[4096] = "?", text[64], buf[1024];
 
 	each(arg, "zookeeper.version", c->version);
-	each(arg, "paddock.version", PADDOCK_VERSION);
+	each(arg, "paddock.version", pk_version);
 	if (gethostname(host, sizeof(host) - 1) != 0)
 		snprintf(host, sizeof(host), "localhost");
 	each(arg, "host.name", host);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/settings_check.h"
 #include "base/spelling.h"
+#include "base/version.h"
 #include "net/daemon.h"
 #include "store/check_io.h"
 #include "store/node_io.h"
@@ -274,7 +275,7 @@ int main(int argc, char **argv)
 		pk_spellings_help(spellings, &text);
 		fputs(pk_buf_str(&text), stdout);
 	} else if (rc == PK_CMD_VERSION) {
-		printf("paddock-store %s\n", PADDOCK_VERSION);
+		printf("paddock-store %s\n", pk_version_shown());
 	} else if (opts.check_flags) {
 		status = check_flags();
 	} else if (opts.list_keys) {

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "consensus/disk_io.h"
 #include "consensus/raft_recover.h"
 #include "net/crypto.h"
@@ -724,8 +725,8 @@ int node_start(struct node **out, struct net_loop *loop, const struct store_conf
 	LOG_INFO("node.start",
 		 "id=%" PRIu64 " version=%s clientPort=%u zxid=%#" PRIx64 " nodes=%" PRIu64
 		 " index=%" PRIu64,
-		 pk_server_number(node_id(cfg)), PADDOCK_VERSION, clients_port(n->clients, 0),
-		 m->zxid, m->nodes, m->index);
+		 pk_server_number(node_id(cfg)), pk_version, clients_port(n->clients, 0), m->zxid,
+		 m->nodes, m->index);
 	*out = n;
 	return 0;
 }

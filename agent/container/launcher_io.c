@@ -63,7 +63,7 @@ static void start(struct launcher *l)
 /* A launcher that ends without the greeting would do so again, so it is not started a second time. */
 static bool is_ready(struct launcher *l)
 {
-	char greeting[sizeof(LAUNCHER_GREETING)];
+	char greeting[PK_VERSIONED_BYTES];
 
 	if (l->ready || l->socket < 0)
 		return l->ready;

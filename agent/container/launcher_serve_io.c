@@ -92,7 +92,7 @@ int launcher_serve(const char *program, monitor_main_f *monitor_main)
 	load_name_service(&a);
 	sys_keep_only(HELPER_FD);
 	if (!forked_become(&a, SYS_ARGV(program, LAUNCHER_FLAG), NULL) ||
-	    send(HELPER_FD, LAUNCHER_GREETING, sizeof(LAUNCHER_GREETING), MSG_NOSIGNAL) < 0)
+	    send(HELPER_FD, LAUNCHER_GREETING, PK_VERSIONED_BYTES, MSG_NOSIGNAL) < 0)
 		fprintf(stderr, "%s: only paddock-agent can start a launcher: %s\n",
 			basename(program), strerror(errno));
 	else

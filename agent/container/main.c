@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "container/external.h"
 #include "container/images/image_cache.h"
 #include "container/images/reference.h"
@@ -119,7 +120,7 @@ int main(int argc, char **argv)
 	if (argc == 2 && strcmp(argv[1], "--help") == 0)
 		return fputs(usage, stdout) < 0;
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)
-		return puts(HELPER_PROGRAM " " PADDOCK_VERSION) < 0;
+		return printf(HELPER_PROGRAM " %s\n", pk_version_shown()) < 0;
 	int rc = dispatch(&a, argc, argv, &err);
 
 	pk_arena_release(&a);

@@ -13,12 +13,14 @@
 #ifndef PK_CONTAINER_RUNTIME_H
 #define PK_CONTAINER_RUNTIME_H
 
+#include "base/version.h"
 #include "container/launcher.h"
 #include "container/record.h"
 
 enum { RUN_OWN = 'O', RUN_COMMAND = 'C', RUN_STDIO = 'I', RUN_STARTED = 'S', RUN_ENDED = 'E' };
 #define RUN_COMMAND_BYTES_MAX (192 << 10)
-#define LAUNCHER_GREETING     "launcher " PADDOCK_VERSION /* its first and only message to the agent */
+/* The launcher's only message to the agent: PK_VERSIONED_BYTES, filled up with zeros. */
+#define LAUNCHER_GREETING     PK_VERSIONED("launcher ", pk_commit)
 
 /* Starts paddock-container in a session of its own, with `fd` (0: none) as HELPER_FD. */
 PK_CHECKED int helper_spawn(struct net_loop *loop, const char *const *args, const int stdio[3],

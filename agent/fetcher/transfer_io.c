@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "download/retry.h"
 #include "fetcher/fetcher_impl.h"
 #include "net/loop.h"
@@ -107,7 +108,7 @@ static void configure(CURL *curl, const char *url, int64_t stall_ms)
 	curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
 	curl_easy_setopt(curl, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
 	curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
-	curl_easy_setopt(curl, CURLOPT_USERAGENT, "paddock-fetcher/" PADDOCK_VERSION);
+	curl_easy_setopt(curl, CURLOPT_USERAGENT, PK_VERSIONED("paddock-fetcher/", ""));
 	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)stall_ms);
 	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(stall_ms + 999) / 1000);

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "base/version.h"
 #include "cli/bench/bench_folder_io.h"
 #include "cli/bench/bench_herd_io.h"
 #include "cli/bench/bench_load_io.h"
@@ -721,7 +722,7 @@ int bench_run(const char *program, int argc, char *const *argv)
 	} else if (rc == PK_CMD_HELP) {
 		help(&command);
 	} else if (rc == PK_CMD_VERSION) {
-		printf("%s %s\n", program, PADDOCK_VERSION);
+		printf("%s %s\n", program, pk_version_shown());
 	} else {
 		pk_ignore(pk_fds_raise(), "socket() says it when they do not suffice");
 		pk_log_setup(PK_LOG_ERROR, PK_LOG_TEXT);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/version.h"
 #include "cli/zk/zk_text.h"
 #include "cli/zk/zk_tree_io.h"
 
@@ -261,6 +262,6 @@ int cmd_zk_addauth(const struct cli *c)
 
 int cmd_zk_version(const struct cli *c)
 {
-	printf("paddock %s\n", PADDOCK_VERSION);
+	printf("paddock %s\n", pk_version_shown());
 	return c->args.count == 0 ? CLI_OK : CLI_USAGE;
 }

@@ -2,6 +2,7 @@
 #include "api/status.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
 #include "node/settings_io.h"
@@ -53,7 +54,7 @@ json_t *api_status(const struct node *n)
 			 n->boot_id.len, "healthy", *problem == '\0', "problem",
 			 value_string(problem), "store", seed_runs(n->seed, "store") ? store : NULL,
 			 "agent", seed_runs(n->seed, "agent"), "members",
-			 value_at(n->state, "members"), "slot", n->slot, "version", PADDOCK_VERSION,
+			 value_at(n->state, "members"), "slot", n->slot, "version", pk_version,
 			 "packaged", n->machine.packaged, "settings", settings_status(n));
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "base/version.h"
 #include "node/console.h"
 #include "node/node_impl.h"
 
@@ -55,7 +56,7 @@ static json_t *image_version(const struct machine *m)
 				 ? strstr(pk_buf_str(&text), key)
 				 : NULL;
 	struct pk_bytes line = pk_text_line(
-		pk_bytes_str(at != NULL ? at + strlen(key) : PADDOCK_VERSION));
+		pk_bytes_str(at != NULL ? at + strlen(key) : pk_version));
 	json_t *version = json_stringn((const char *)line.data, line.len);
 
 	pk_buf_release(&text);

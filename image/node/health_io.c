@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "node/disks_io.h"
 #include "node/node_impl.h"
 
@@ -100,7 +101,7 @@ void health_report(struct node *n, struct net_http_req *r)
 	list_daemon(n, DAEMON_LOGS, "logs.port", 5053, list);
 	list_daemon(n, DAEMON_SCOPE, "scope.http_port", 4040, list);
 	list_daemon(n, DAEMON_NETWORK, "network.port", 5054, list);
-	api_json(r, json_pack("{s:s, s:o, s:o}", "version", PADDOCK_VERSION, "problem",
+	api_json(r, json_pack("{s:s, s:o, s:o}", "version", pk_version, "problem",
 			      value_string(n->problem), "daemons", list));
 }
 

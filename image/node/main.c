@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/spelling.h"
+#include "base/version.h"
 #include "net/tracer.h"
 #include "node/disks_io.h"
 #include "node/first_seed_io.h"
@@ -180,7 +181,7 @@ int main(int argc, char **argv)
 	if (rc == PK_CMD_HELP)
 		pk_cmd_help(&command, &text);
 	else if (rc == PK_CMD_VERSION)
-		pk_buf_printf(&text, "%s %s\n", command.name, PADDOCK_VERSION);
+		pk_buf_printf(&text, "%s %s\n", command.name, pk_version_shown());
 	else
 		status = rc < 0 ? fail(NET_EXIT_USAGE, err.text)
 				: run(&o, args.items[0], args.count > 1 ? args.items[1] : NULL);

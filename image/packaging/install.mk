@@ -75,7 +75,8 @@ deb:
 ## make dist          a source archive of what is committed, with the pages built: it needs no npm
 .PHONY: dist
 dist: pages
-	@git archive --prefix=paddock-$(VERSION)/ -o $(O)/paddock-$(VERSION).tar HEAD
+	@git archive --prefix=paddock-$(VERSION)/ --add-virtual-file=paddock-$(VERSION)/COMMIT:$(PADDOCK_COMMIT) \
+		-o $(O)/paddock-$(VERSION).tar HEAD
 	@tar -rf $(O)/paddock-$(VERSION).tar --owner=0 --group=0 -C $(O) --transform 's#^web#paddock-$(VERSION)/web/built#' web
 	@gzip -nf $(O)/paddock-$(VERSION).tar && echo "$(O)/paddock-$(VERSION).tar.gz"
 

@@ -2,6 +2,7 @@
 
 #include "api/units.h"
 #include "base/mem.h"
+#include "base/version.h"
 
 #define TEXT_INDENT 8
 
@@ -171,7 +172,7 @@ static void write_introduction(const struct writer *w, const struct manual *m)
 		pk_buf_printf(w->out,
 			      ".TH %s 8 \"\" \"Paddock %s\"\n.ad l\n.nh\n.SH NAME\n%s \\- %s\n"
 			      ".SH SYNOPSIS\n.B %s\n",
-			      m->name, PADDOCK_VERSION, m->name, m->summary, m->name);
+			      m->name, pk_version, m->name, m->summary, m->name);
 		write_paragraph(w, arguments);
 		pk_buf_add_str(w->out, ".SH DESCRIPTION\n");
 		write_paragraph(w, description);

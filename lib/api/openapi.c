@@ -6,11 +6,12 @@
 #include "api/value.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "base/version.h"
 
 json_t *openapi_new(const char *title)
 {
 	return json_pack("{ss s{ss ss} s{} s{}}", "openapi", "3.0.3", "info", "title", title,
-			 "version", PADDOCK_VERSION, "paths", "components");
+			 "version", pk_version, "paths", "components");
 }
 
 static void add_parameter(json_t *operation, json_t *parameter)

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/settings_check.h"
+#include "base/version.h"
 #include "net/tracer.h"
 
 /* Prints what the argument asks for; false: it is an ordinary flag. */
@@ -32,7 +33,7 @@ static bool print_about(const struct program *p, const char *argument)
 			p->write_routes(p->routes, p->route_count, &text);
 		}
 	} else if (strcmp(argument, "--version") == 0) {
-		pk_buf_printf(&text, "%s %s (%s)\n", p->name, PADDOCK_VERSION, p->speaks);
+		pk_buf_printf(&text, "%s %s (%s)\n", p->name, pk_version_shown(), p->speaks);
 	} else {
 		return false;
 	}

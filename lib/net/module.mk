@@ -11,7 +11,7 @@ net_LIBS := -lwslay
 else
 LLHTTP_OBJS := $(addprefix $(O)/llhttp/,llhttp.o api.o http.o)
 LLHTTP_CFLAGS := -DLLHTTP_STRICT_MODE=1 -isystem $(LLHTTP)/include/llhttp
-$(O)/llhttp/%.o: $(LLHTTP)/llhttp/%.c
+$(O)/llhttp/%.o: $(LLHTTP)/llhttp/%.c $(O)/recorded/compiler
 	@mkdir -p $(@D) && $(SAY) "  CC   $<" && $(CC) $(CPPFLAGS) $(CFLAGS) -w $(LLHTTP_CFLAGS) -c -o $@ $<
 $(O)/libllhttp.a: $(LLHTTP_OBJS)
 	@rm -f $@ && ar rcs $@ $^

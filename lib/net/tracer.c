@@ -6,6 +6,7 @@
 
 #include "base/rng.h"
 #include "base/settings.h"
+#include "base/version.h"
 #include "net/loop.h"
 #include "net/span_sender.h"
 
@@ -41,7 +42,7 @@ int net_tracer_open(const char *service, const struct pk_trace_flags *flags, str
 	if (rc == 0 && pk_trace_config_is_on(&tracer.config)) {
 		pk_ignore(gethostname(tracer.host, sizeof(tracer.host) - 1),
 			  "then the name stays empty");
-		tracer.source = (struct pk_span_source){ service, tracer.host, PADDOCK_VERSION };
+		tracer.source = (struct pk_span_source){ service, tracer.host, pk_version };
 		tracer.sender = span_sender_new(&tracer.config, &tracer.source, err);
 		rc = tracer.sender != NULL ? 0 : err->code;
 	}

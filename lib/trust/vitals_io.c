@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "base/version.h"
 #include "net/cert_time.h"
 #include "net/tls_policy.h"
 #include "trust/issue_io.h"
@@ -161,7 +162,7 @@ void vitals_expose(const struct vitals *v, struct pk_buf *out)
 						"Always 1. The label has the daemon's version." };
 
 	pk_expose_family(out, &build);
-	pk_expose_sample(out, build.name, "version=\"" PADDOCK_VERSION "\"", 1);
+	pk_expose_sample(out, build.name, PK_VERSIONED("version=\"", "\""), 1);
 	expose_certificates(v, out);
 	expose_directories(v, out);
 }

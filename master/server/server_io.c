@@ -3,6 +3,7 @@
 #include "base/fds.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "master/server/server_impl.h"
 #include "master/server/webui_io.h"
 #include "master/server/whitelist_io.h"
@@ -148,7 +149,7 @@ static int open_port(struct master_server *s, struct pk_err *err)
 		return err->code;
 	s->relay = net_relay_new(s->loop, s->tls.client);
 	name_ourselves(s);
-	LOG_INFO("master.start", "pid=%s version=%s", s->cfg.pid, PADDOCK_VERSION);
+	LOG_INFO("master.start", "pid=%s version=%s", s->cfg.pid, pk_version);
 	return 0;
 }
 

@@ -3,6 +3,7 @@
 #include "api/value.h"
 #include "base/encode.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "gateway/metadata_io.h"
 #include "gateway/modules_io.h"
 #include "gateway/scraping_io.h"
@@ -123,7 +124,7 @@ void daemons_get_own(void *owner, const struct request *q)
 {
 	const struct gateway *g = owner;
 
-	metadata_answer(q->http, json_pack("{ss so* s[{ss ss si}]}", "version", PADDOCK_VERSION,
+	metadata_answer(q->http, json_pack("{ss so* s[{ss ss si}]}", "version", pk_version,
 					   "problem", value_string(modules_trouble(g)), "ports",
 					   "name", "pages", "protocol", "http", "port",
 					   g->pages_http != NULL ? g->cfg.pages_port : 0));

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "base/version.h"
 #include "net/crypto.h"
 
 #define DCOS_VERSION          "2.2.0" /* whose API the gateway has */
@@ -67,7 +68,7 @@ void metadata_get_build(void *owner, const struct request *q)
 {
 	pk_ignore(owner, "all gateways of a version say the same");
 	metadata_answer(q->http, json_pack("{s{ss ss}}", "paddock", "name", "paddock",
-					   "package_version", PADDOCK_VERSION));
+					   "package_version", pk_version));
 }
 
 void metadata_get_authority(void *owner, const struct request *q)

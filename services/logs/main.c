@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "logs/outbox_io.h"
 #include "trust/vitals_io.h"
 
@@ -46,7 +47,7 @@ static void get_info(void *owner, const struct request *q)
 	struct pk_json j = { .out = &body };
 
 	pk_json_object(&j, NULL);
-	pk_json_str(&j, "version", PADDOCK_VERSION);
+	pk_json_str(&j, "version", pk_version);
 	pk_json_array(&j, "receivers");
 	for (size_t i = 0; i < f->receivers.count; i++) {
 		const struct receiver *r = &f->receivers.all[i];
@@ -152,9 +153,8 @@ static int open_outboxes(struct forwarder *f, struct pk_err *err)
 					    err);
 		if (f->outboxes[i] == NULL)
 			return err->code;
-		LOG_INFO("logs.start", "version=%s receiver=%s host=%s port=%u tls=%s",
-			 PADDOCK_VERSION, r->name, r->host, r->port,
-			 r->uses_tls ? "true" : "false");
+		LOG_INFO("logs.start", "version=%s receiver=%s host=%s port=%u tls=%s", pk_version,
+			 r->name, r->host, r->port, r->uses_tls ? "true" : "false");
 	}
 	return 0;
 }

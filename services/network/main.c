@@ -8,6 +8,7 @@
 #include "auth/auth_io.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "network/kernel.h"
 #include "network/overlay_api_io.h"
 #include "recipes/election.h"
@@ -224,7 +225,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 		on_ended(n);
 		return err->code;
 	}
-	LOG_INFO("net.start", "version=%s port=%d", PADDOCK_VERSION, n->o.port);
+	LOG_INFO("net.start", "version=%s port=%d", pk_version, n->o.port);
 	return 0;
 }
 

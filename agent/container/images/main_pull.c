@@ -13,6 +13,7 @@
 
 #include "base/base64.h"
 #include "base/json.h"
+#include "base/version.h"
 #include "container/images/certs.h"
 #include "container/images/image_cache.h"
 #include "container/images/layer.h"
@@ -410,7 +411,7 @@ int main(int argc, char **argv)
 	struct record r;
 
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)
-		return puts(PULL_PROGRAM " " PADDOCK_VERSION) < 0;
+		return printf(PULL_PROGRAM " %s\n", pk_version_shown()) < 0;
 	if (argc != 2 || argv[1][0] != '/') {
 		bool asked = argc == 2 && strcmp(argv[1], "--help") == 0;
 

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "container/images/certs.h"
 #include "container/images/login.h"
 #include "container/images/reference.h"
@@ -152,7 +153,7 @@ static CURLcode perform(struct transfer *t, const char *url, bool with_login)
 			 strcmp(g->scheme, "https") == 0 ? "https" : "http,https");
 	curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, t->form == NULL ? 1L : 0L);
 	curl_easy_setopt(c, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
-	curl_easy_setopt(c, CURLOPT_USERAGENT, "paddock/" PADDOCK_VERSION);
+	curl_easy_setopt(c, CURLOPT_USERAGENT, PK_VERSIONED("paddock/", ""));
 	curl_easy_setopt(c, CURLOPT_HTTPHEADER, g->accept);
 	curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT_MS, (long)g->pull->stall_ms);
 	curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);

@@ -1,6 +1,7 @@
 /* Source of routes and shapes: Mesos-DNS 0.7, resolver/resolver.go. An unknown name is one entry of empty texts. */
 #include "api/answer_io.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "discovery/dns/dns_impl.h"
 #include "trust/vitals_io.h"
 
@@ -130,7 +131,7 @@ static void get_version(void *server, const struct request *q)
 	pk_ignore(server, "the version is the program's");
 	pk_json_object(&out, NULL);
 	pk_json_str(&out, "Service", "Mesos-DNS");
-	pk_json_str(&out, "Version", "paddock-" PADDOCK_VERSION);
+	pk_json_str(&out, "Version", PK_VERSIONED("paddock-", ""));
 	pk_json_str(&out, "URL", "");
 	pk_json_end(&out);
 	answer_body(q->http, 200, MEDIA_JSON, &body);
@@ -141,7 +142,7 @@ static void get_config(void *server, const struct request *q)
 	const struct dns_server *s = server;
 	struct pk_buf body = PK_BUF_INIT;
 
-	answer_field(q->http, VERSION_FIELD, PADDOCK_VERSION);
+	answer_field(q->http, VERSION_FIELD, pk_version);
 	dns_config_write(&s->cfg, &(struct pk_json){ .out = &body });
 	answer_body(q->http, 200, MEDIA_JSON, &body);
 }

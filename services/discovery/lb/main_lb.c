@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "discovery/dns/hosts_io.h"
 #include "discovery/lb/acme_io.h"
 #include "discovery/lb/app_watch_io.h"
@@ -327,7 +328,7 @@ static void add_port(json_t *ports, const char *name, const char *protocol, int 
 static void get_info(void *owner, const struct request *q)
 {
 	const struct lb_config *cfg = &((const struct lb *)owner)->cfg;
-	json_auto_t *info = json_pack("{ss s[]}", "version", PADDOCK_VERSION, "ports");
+	json_auto_t *info = json_pack("{ss s[]}", "version", pk_version, "ports");
 	json_t *ports = value_at(info, "ports");
 	struct pk_buf body = PK_BUF_INIT;
 

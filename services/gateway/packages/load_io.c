@@ -7,11 +7,12 @@
 #include "base/encode.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "base/version.h"
 #include "packages/location.h"
 #include "universe/folder_io.h"
 
 /* The Universe's servers choose the packages by the version of DC/OS in the User-Agent. */
-#define USER_AGENT "paddock/" PADDOCK_VERSION " dcos/2.2.0"
+#define USER_AGENT PK_VERSIONED("paddock/", " dcos/2.2.0")
 #define ACCEPTED                                                                                   \
 	"application/vnd.dcos.universe.repo+json;charset=utf-8;version=v5, "                       \
 	"application/json;q=0.5, "                                                                 \

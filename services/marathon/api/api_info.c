@@ -1,5 +1,6 @@
 /* /v2/info and the metrics. Only members that Debian's Python client knows may be added to
  * /v2/info. */
+#include "base/version.h"
 #include "marathon/api/api.h"
 #include "marathon/measures.h"
 
@@ -65,7 +66,7 @@ void api_info(struct api_call *c)
 	pk_json_object(c->j, NULL);
 	pk_json_str(c->j, "name", o->framework_name);
 	pk_json_str(c->j, "version", MARATHON_API_VERSION);
-	pk_json_str(c->j, "buildref", "paddock-" PADDOCK_VERSION);
+	pk_json_str(c->j, "buildref", PK_VERSIONED("paddock-", ""));
 	pk_json_bool(c->j, "elected", true); /* the leader answers, whoever was asked */
 	write_leader(c);
 	pk_json_str(c->j, "frameworkId", c->m->framework_id);

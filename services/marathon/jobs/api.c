@@ -1,6 +1,7 @@
 /* Routing, and the routes that belong to neither API alone. */
 #include "jobs/api.h"
 
+#include "base/version.h"
 #include "jobs/import.h"
 
 #define METRONOME_VERSION "0.6.68" /* the Metronome whose API is served */
@@ -36,7 +37,7 @@ static void get_info(struct job_call *c)
 {
 	rest_answer(c->reply,
 		    json_pack("{ss ss s{ss?}}", "version", METRONOME_VERSION, "libVersion",
-			      PADDOCK_VERSION, "config", "frameworkId", c->all->framework_id));
+			      pk_version, "config", "frameworkId", c->all->framework_id));
 }
 
 static void get_leader(struct job_call *c)

@@ -2,6 +2,7 @@
 #include "api/flags_io.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "framework/local_metrics_io.h"
 #include "marathon/api/api.h"
 #include "marathon/server/server_io.h"
@@ -105,7 +106,7 @@ static void get_config(void *server, const struct request *q)
 	json_t *flags = json_object();
 
 	flags_each(&marathon_settings, &s->options, add_flag, flags);
-	answer_field(q->http, VERSION_FIELD, PADDOCK_VERSION);
+	answer_field(q->http, VERSION_FIELD, pk_version);
 	answer_value(q->http, flags);
 }
 

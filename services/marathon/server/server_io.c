@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "net/pages.h"
 #include "net/relay.h"
 
@@ -280,7 +281,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	if (rc != 0)
 		on_ended(s);
 	else
-		LOG_INFO("marathon.start", "url=%s version=%s", s->url, PADDOCK_VERSION);
+		LOG_INFO("marathon.start", "url=%s version=%s", s->url, pk_version);
 	return rc;
 }
 

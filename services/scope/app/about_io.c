@@ -6,6 +6,7 @@
 #include "app/parts_io.h"
 #include "base/exposition.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "net/pages.h"
 #include "trust/vitals_io.h"
 #include "view/summary.h"
@@ -35,7 +36,7 @@ static void get_api(void *about, const struct request *q)
 
 	pk_json_object(&j, NULL);
 	pk_json_str(&j, "id", h->id);
-	pk_json_str(&j, "version", PADDOCK_VERSION);
+	pk_json_str(&j, "version", pk_version);
 	pk_json_str(&j, "hostname", h->hostname);
 	pk_json_object(&j, "capabilities");
 	pk_json_bool(&j, "historic_reports", true);

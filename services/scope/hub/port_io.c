@@ -6,6 +6,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "hub/hub_impl.h"
 #include "hub/logins.h"
 #include "report/decode.h"
@@ -251,8 +252,8 @@ int hub_port_listen(struct hub *h, struct pk_err *err)
 	port->http = net_http_listen(h->loop, &opts, router_request, &port->router, err);
 	if (port->http == NULL)
 		return err->code;
-	LOG_INFO("scope.start", "version=%s id=%s address=%s port=%u", PADDOCK_VERSION, h->id,
-		 opts.host, net_http_port(port->http));
+	LOG_INFO("scope.start", "version=%s id=%s address=%s port=%u", pk_version, h->id, opts.host,
+		 net_http_port(port->http));
 	return 0;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "net/addr.h"
 #include "probe/readings_io.h"
 #include "report/control.h"
@@ -239,7 +240,7 @@ struct host_sampler *host_sampler_new(struct probe *p)
 	p->cpus = 1;
 	map_node_set(p->host_node, "host_name", p->hostname);
 	map_node_set(p->host_node, "os", "linux");
-	map_node_set(p->host_node, "host_scope_version", PADDOCK_VERSION);
+	map_node_set(p->host_node, "host_scope_version", pk_version);
 	if (!p->options.controls)
 		map_node_set(p->host_node, CONTROL_SWITCH_KEY, "off");
 	if (p->options.host_shell)

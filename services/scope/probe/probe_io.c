@@ -8,6 +8,7 @@
 #include "base/encode.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "probe/calls_io.h"
 #include "probe/cgroups_io.h"
 #include "probe/dockerd_io.h"
@@ -50,7 +51,7 @@ void probe_write_whole(struct probe *p, probe_send_f *send, void *arg)
 {
 	struct pk_buf message = PK_BUF_INIT;
 
-	wire_add_hello(&message, p->id, p->hostname, PADDOCK_VERSION);
+	wire_add_hello(&message, p->id, p->hostname, pk_version);
 	send(arg, pk_buf_bytes(&message));
 	pk_buf_clear(&message);
 	report_write_whole(p->report, "", net_wall_ms(), &message);
@@ -152,7 +153,7 @@ static void log_start(struct probe *p)
 	const char *blind_spots = map_node_get(p->host_node, "probe_blind_spots");
 
 	LOG_INFO("probe.start", "version=%s host=%s id=%s controls=%s cannot_see=\"%s\"",
-		 PADDOCK_VERSION, p->hostname, p->id, p->options.controls ? "on" : "off",
+		 pk_version, p->hostname, p->id, p->options.controls ? "on" : "off",
 		 blind_spots != NULL ? blind_spots : "");
 	p->has_started = true;
 }

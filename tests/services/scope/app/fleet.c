@@ -12,6 +12,7 @@
 #include "base/fds.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "base/version.h"
 #include "flowproto/flows.pb-c.h"
 #include "net/websocket.h"
 #include "report/report.h"
@@ -221,7 +222,7 @@ static void on_open(void *probe)
 	struct probe *p = probe;
 	struct pk_buf message = PK_BUF_INIT;
 
-	wire_add_hello(&message, p->host, p->host, PADDOCK_VERSION);
+	wire_add_hello(&message, p->host, p->host, pk_version);
 	send_and_clear(p, &message);
 	on_period(p); /* the first changes of a report are all of it */
 	net_timer_start(net_timer_new(p->fleet->loop, on_period, p), (int64_t)chance(p, PERIOD_MS),
