@@ -504,7 +504,7 @@ class DamageState(Damage):
 
 
 class Wipe(Fault):
-    """A server loses its disk. docs/operations/store.md: one at a time, while a majority of the others runs."""
+    """A server loses its disk. docs/by-hand/store.md: one at a time, while a majority of the others runs."""
     name = "wipe"
     least, most = 0.2, 3.0
     heals_alone = False

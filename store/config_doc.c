@@ -73,7 +73,7 @@ static const char intro[] =
 	"- They share one key: `paddock.peerKeyFile`.\n"
 	"- They have certificates: `paddock.peerCert` and `paddock.peerCA`, or `sslQuorum=true`"
 	" with the `ssl.quorum` keys.\n"
-	"- They [trust each other's addresses](operations/peer-addresses.md): "
+	"- They [trust each other's addresses](by-hand/peer-addresses.md): "
 	"`paddock.peerTrust=addresses`.\n"
 	"\n"
 	"`authProvider.N` may name ZooKeeper's SASL, x509, digest or ip provider. Other Java "

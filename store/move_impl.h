@@ -52,7 +52,7 @@ struct move_point {
 };
 
 /* The replicated state of a migration. The struct is stored byte for byte, little-endian
- * (docs/disk-format.md). */
+ * (docs/internals/disk-format.md). */
 struct move_record {
 	/* Is incremented to make the steps that are still on their way to the log void. */
 	uint64_t generation;

@@ -11,7 +11,7 @@ DOCDIR = $(PREFIX)/share/doc/paddock
 
 MD2MAN := image/packaging/man/md2man
 # Pages for those who run servers; how it is built and proved stays in the repository.
-USER_PAGES := README.md $(filter-out $(addprefix docs/,ARCHITECTURE.md disk-format.md raft-guard.md \
+USER_PAGES := README.md $(filter-out $(addprefix docs/,ARCHITECTURE.md internals/disk-format.md internals/raft-guard.md \
 	internals/wire-protocol.md),$(sort $(wildcard docs/*.md docs/*/*.md)))
 USER_FILES := $(sort $(wildcard docs/*.svg docs/pictures/* examples/*.cfg examples/*.jaas examples/*.sh examples/data-*/myid))
 

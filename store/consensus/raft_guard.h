@@ -1,7 +1,7 @@
 /*
  * consensus/raft_guard.h - rules laid around libraft 0.15.0 that contain its known defects.
  *
- * docs/raft-guard.md tells each defect and the test that shows it. The guard looks at every
+ * docs/internals/raft-guard.md tells each defect and the test that shows it. The guard looks at every
  * message before the library does, at every message the library sends, and at its state before a
  * tick; it reads and in a few places writes fields of the public struct raft, whose layout the
  * package fixes (asserted in raft_guard.c). Each clause can be left out, for the tests that show

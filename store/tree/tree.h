@@ -7,7 +7,7 @@
  * ZooKeeper 3.8's (PrepRequestProcessor, DataTree, FinalRequestProcessor at release-3.8.0), all
  * checks included and in its order: here, at the commit point, nothing is decided on stale state.
  *
- * Keys (docs/disk-format.md): N<parent id><name> a node; D<id> data too large to sit in it; A<id>
+ * Keys (docs/internals/disk-format.md): N<parent id><name> a node; D<id> data too large to sit in it; A<id>
  * an ACL list and its use count; S<id> a session; E<session><node id> an ephemeral's path; C<node
  * id> a container's or TTL node's path; M the meta record.
  */

@@ -32,7 +32,7 @@ struct __attribute__((packed)) record_head {
 	uint32_t crc;
 	uint32_t digest;
 };
-static_assert(sizeof(struct record_head) == 89, "the layout of docs/disk-format.md");
+static_assert(sizeof(struct record_head) == 89, "the layout of docs/internals/disk-format.md");
 
 size_t key_u64(uint8_t *to, char kind, uint64_t a)
 {

@@ -2,7 +2,7 @@
  * tree/txn.h - the packed entry: many operations in one Raft entry.
  *
  * Layout (little-endian; the whole padded with zeros to a multiple of 8; format in
- * docs/disk-format.md): header   magic, format, flags, cluster id, proposer id, proposer's term,
+ * docs/internals/disk-format.md): header   magic, format, flags, cluster id, proposer id, proposer's term,
  * the index this entry expects, time, identity count, op count, total bytes, crc32c of all of it
  *     ids      identities (scheme, id) that ops refer to, each once per entry
  *     ops      type, xid, session id, generation, origin server and sequence, identities, body

@@ -24,7 +24,7 @@ SCENARIOS.clear()  # the scenarios of zk-migrate's tests
 RULES = os.path.join(ROOT, "examples/monitoring/alerts.yml")
 ALL_RULES = [RULES, os.path.join(ROOT, "examples/migration-alerts.yml")]
 DASHBOARDS = os.path.join(ROOT, "examples/monitoring/dashboards")
-RUNBOOK = "docs/operations/runbook.md"
+RUNBOOK = "docs/reference/runbook.md"
 PREFIXES = "paddock|mesos|marathon|scope|dns|lb|zk|migration|synced|quorum"
 
 

@@ -73,7 +73,7 @@ def flags_page() -> str:
         text = help_of(daemon)
         parts += [f"## {daemon}", f"    {text.usage}", escaped(text.summary), options_table(text.options)]
     return page("Flags", f"This page lists every flag of {links(DAEMONS + others)}.",
-                "[Masters](../operations/masters.md) explains how to set flags in files and in the environment, and "
+                "[Masters](../by-hand/masters.md) explains how to set flags in files and in the environment, and "
                 "[daemons.md](daemons.md) names those that all daemons share.\nThe keys of the store's configuration "
                 "file are in [configuration.md](../configuration.md).", *parts)
 
@@ -124,7 +124,7 @@ def routes_page() -> str:
                 "[must be](../operations/gateway.md#who-gets-which-status) "
                 "in a secure cluster; master and agent give theirs in `/openapi.json`.\n"
                 "Their *login* says which flag closes the route when you [secure them by hand]"
-                "(../operations/security-by-hand.md).",
+                "(../by-hand/security.md).",
                 *(part for name, table in tables.items() for part in (f"## {name}", table)))
 
 

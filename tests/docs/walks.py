@@ -82,7 +82,7 @@ def one_of_three_machines() -> None:
     """Runs the daemons with the page's files, on loopback. The test stands in for the package and for systemd."""
     with home_with_default_ports() as home, contextlib.ExitStack() as running:
         def step(heading: str) -> list[str]:
-            block, = shell_blocks("docs/operations/by-hand.md", heading)
+            block, = shell_blocks("docs/by-hand/cluster.md", heading)
             for real, ours in {"10.0.0.1:80 ": "10.0.0.1:8000 ", "10.0.0.": "127.0.0.", "chown ": ": ",
                                "/etc/": f"{home.folder}/etc/", "/var/lib/": f"{home.folder}/",
                                "/run/credentials/paddock-lb.service/": f"{home.folder}/etc/paddock/lb.",

@@ -205,8 +205,8 @@ def listed_as_public(kind: str, port_name: str) -> set[str]:
 @scenario
 def public_routes_are_those_of_the_manual() -> None:
     table = c.paddock("security", "check", "--public")
-    expect("docs/operations/ports.md has the output of paddock security check --public",
-           table in Path(ROOT, "docs/operations/ports.md").read_text(), True)
+    expect("docs/reference/ports.md has the output of paddock security check --public",
+           table in Path(ROOT, "docs/reference/ports.md").read_text(), True)
     for port in ports():
         listed = listed_as_public(port.kind, port.name)
         public = {route.pattern for route in routes_of(port) if route.need == "public"}

@@ -24,8 +24,8 @@ EXTRA = [  # we have it, the reference does not
 ]
 
 CHANGED = [  # both have it, differently
-    ("conf", r"dataDir|dataLogDir|dataDirSize|dataLogSize", "our files lie elsewhere: docs/disk-format.md"),
-    ("configuration", r"data_dir|data_log_dir", "our files lie elsewhere: docs/disk-format.md"),
+    ("conf", r"dataDir|dataLogDir|dataDirSize|dataLogSize", "our files lie elsewhere: docs/internals/disk-format.md"),
+    ("configuration", r"data_dir|data_log_dir", "our files lie elsewhere: docs/internals/disk-format.md"),
 ]
 
 # Shapes of lines: of these the reference prints some more, or we do.

@@ -1,7 +1,7 @@
 /*
  * Each guard clause twice: left out, the defect of libraft 0.15.0 that it contains is there to see;
  * with it, it is gone. One real node; its peers are messages written here. The numbers are those
- * of docs/raft-guard.md.
+ * of docs/internals/raft-guard.md.
  */
 #include "tests/lib/test.h"
 

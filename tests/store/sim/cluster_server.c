@@ -804,7 +804,7 @@ static uint64_t log_end(const struct rlog_loaded *l)
 
 /*
  * Is the log as long as it said it was? With damage to the very last write it may not be, for that
- * looks as if it was never whole (docs/disk-format.md): an operator who knows more than we do
+ * looks as if it was never whole (docs/internals/disk-format.md): an operator who knows more than we do
  * replaces such a disk. Without damage it is what must not happen.
  */
 static int nothing_lost(struct sim_server *n, struct pk_err *err)
