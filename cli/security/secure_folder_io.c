@@ -7,9 +7,11 @@
 #include "cli/context_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "seed/credentials_io.h"
+#include "seed/recommended.h"
 #include "seed/trust_io.h"
 
-#define PASSWORD_GROUPS 4
+#define PASSWORD_GROUPS  4
+#define RECOMMENDED_FILE "recommended.conf"
 
 static int load_line(struct remote *r, const char *name, struct pk_buf *out)
 {
@@ -40,6 +42,32 @@ static int require_empty(struct remote *r, const char *folder)
 	return pk_dir_make(folder, 0700, &r->err);
 }
 
+/* The folder keeps the settings of the day when it was made, so that later seeds agree with the first ones. */
+static int store_recommended(struct remote *r)
+{
+	json_auto_t *settings = recommended_settings();
+	struct pk_buf text = PK_BUF_INIT;
+
+	seed_format(settings, false, &text);
+	int rc = secrets_store(r, RECOMMENDED_FILE, &text);
+	pk_buf_release(&text);
+	return rc;
+}
+
+static int add_recommended(struct remote *r, json_t *seed)
+{
+	json_auto_t *settings = json_object();
+	struct pk_buf text = PK_BUF_INIT;
+	int rc = secrets_has(r, RECOMMENDED_FILE) ? secrets_load(r, RECOMMENDED_FILE, &text) : 0;
+
+	if (rc == 0 && text.len > 0 &&
+	    seed_read(settings, pk_buf_bytes(&text), SEED_NEW, &r->err) != 0)
+		rc = pk_err_wrap(&r->err, "%s/" RECOMMENDED_FILE, secrets_folder(r));
+	json_object_update_missing(seed, settings);
+	pk_buf_release(&text);
+	return rc;
+}
+
 /* ca.pem is written last, so that an interrupted run can be repeated. */
 static int fill(struct remote *r, struct pk_buf *password)
 {
@@ -49,6 +77,7 @@ static int fill(struct remote *r, struct pk_buf *password)
 		      trust_random(PASSWORD_GROUPS, password, &r->err) != 0 ||
 		      trust_certificates_of(pk_buf_bytes(&keys.authority), &ca, &r->err) != 0 ||
 		      issue_admin(r, pk_buf_bytes(&keys.authority), &admin) != 0 ||
+		      store_recommended(r) != 0 ||
 		      secrets_store(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
 		      secrets_store(r, SECRETS_PASSWORD, password) != 0 ||
 		      secrets_store(r, "authority.pem", &keys.authority) != 0 ||
@@ -98,7 +127,7 @@ int secure_folder_issue(struct remote *r, json_t *seed)
 	bool failed = load_line(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
 		      secrets_load(r, "authority.pem", &keys.authority) != 0 ||
 		      load_line(r, "cluster.key", &keys.key) != 0 ||
-		      credentials_issue(seed, &keys, &r->err) != 0;
+		      add_recommended(r, seed) != 0 || credentials_issue(seed, &keys, &r->err) != 0;
 
 	if (!failed && seed_text(seed, "tls.authority") != NULL &&
 	    seed_text(seed, "admin.password") == NULL && secrets_has(r, SECRETS_PASSWORD))

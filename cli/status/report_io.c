@@ -79,6 +79,39 @@ json_t *report_daemons(const json_t *report)
 	return list;
 }
 
+/* Prints each setting of new clusters that some machines lack, once. */
+static void print_recommended(const json_t *report)
+{
+	json_auto_t *offers = json_object();
+	const char *setting;
+	json_t *value;
+
+	DOC_EACH (d, value_at(report, "daemons"))
+		json_object_foreach (value_at(d.at, "recommended"), setting, value) {
+			if (json_object_get(offers, setting) == NULL)
+				json_object_set_new(offers, setting,
+						    json_pack("{s:O, s:s, s:[]}", "benefit", value,
+							      "node", doc_text(d.at, "node"),
+							      "others"));
+			else
+				json_array_append(
+					value_at(json_object_get(offers, setting), "others"),
+					value_at(d.at, "node"));
+		}
+	if (json_object_size(offers) > 0)
+		printf("\nNew clusters have these settings. Setting a key to any value ends its "
+		       "offer.\n");
+	json_object_foreach (offers, setting, value) {
+		cli_say("  %s", doc_text(value, "benefit"));
+		if (value_count(value, "others") > 0)
+			cli_say("    paddock node settings %s %s   # and on %zu more",
+				doc_text(value, "node"), setting, value_count(value, "others"));
+		else
+			cli_say("    paddock node settings %s %s", doc_text(value, "node"),
+				setting);
+	}
+}
+
 void report_print(const json_t *report)
 {
 	struct table t = table_new("daemon node address is version");
@@ -99,6 +132,7 @@ void report_print(const json_t *report)
 	}
 	putchar('\n');
 	table_print(&t, "no other daemon is known");
+	print_recommended(report);
 	if (value_count(report, "problems") > 0)
 		cli_say("%s", "");
 	DOC_EACH (problem, value_at(report, "problems"))

@@ -7,6 +7,7 @@
 #include "base/version.h"
 #include "node/disks_io.h"
 #include "node/node_impl.h"
+#include "seed/recommended.h"
 
 #define ROUND_PAUSE_MS     900
 #define ROUND_PAUSE_MAX_MS 10000
@@ -101,8 +102,9 @@ void health_report(struct node *n, struct net_http_req *r)
 	list_daemon(n, DAEMON_LOGS, "logs.port", 5053, list);
 	list_daemon(n, DAEMON_SCOPE, "scope.http_port", 4040, list);
 	list_daemon(n, DAEMON_NETWORK, "network.port", 5054, list);
-	api_json(r, json_pack("{s:s, s:o, s:o}", "version", pk_version, "problem",
-			      value_string(n->problem), "daemons", list));
+	api_json(r, json_pack("{s:o, s:s, s:o, s:o}", "recommended", recommended_missing(n->seed),
+			      "version", pk_version, "problem", value_string(n->problem), "daemons",
+			      list));
 }
 
 /* `paddock cluster init` and `join` show this file as their progress. */

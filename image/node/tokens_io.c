@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/authority_impl.h"
+#include "seed/recommended.h"
 
 #define TOKEN_LIFE_S (INT64_C(24) * 3600)
 
@@ -68,6 +69,7 @@ static void on_enrolled(struct authority *a, struct net_http_req *r, json_t *cha
 	int64_t number = value_int(
 		trust_document_machine(a->trust_document, value_str(change, "id")), "number");
 	struct pk_buf ca = PK_BUF_INIT;
+	json_t *settings = json_object();
 	const char *id;
 	json_t *pem;
 
@@ -76,7 +78,9 @@ static void on_enrolled(struct authority *a, struct net_http_req *r, json_t *cha
 		pk_buf_add_str(&ca, json_string_value(pem));
 	LOG_INFO("node.enrolled", "name=%s role=%s id=%s", value_str(change, "name"),
 		 value_str(change, "role"), value_str(change, "id"));
-	api_json(r, json_pack("{s:s, s:s, s:s, s:o*}", "certificate",
+	pk_ignore(recommended_inherit(settings, a->node->seed, &PK_ERR_INIT),
+		  "the values of a seed are valid");
+	api_json(r, json_pack("{s:o, s:s, s:s, s:s, s:o*}", "settings", settings, "certificate",
 			      value_str(change, "certificate"), "ca", pk_buf_str(&ca), "cluster_id",
 			      value_str(a->trust_document, "cluster_id"), "number",
 			      number > 0 ? json_sprintf("%" PRId64, number) : NULL));

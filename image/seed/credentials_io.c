@@ -5,6 +5,7 @@
 #include "base/rng.h"
 #include "net/crypto.h"
 #include "seed/form.h"
+#include "seed/recommended.h"
 #include "seed/trust_io.h"
 
 int cluster_keys_make(struct cluster_keys *out, struct pk_err *err)
@@ -73,7 +74,9 @@ int credentials_issue(json_t *seed, struct cluster_keys *keys, struct pk_err *er
 int credentials_found(json_t *seed, struct pk_err *err)
 {
 	struct cluster_keys keys = { 0 };
-	bool failed = seed_resolve(seed, err) != 0 || cluster_keys_make(&keys, err) != 0 ||
+	json_auto_t *recommended = recommended_settings();
+	bool failed = recommended_inherit(seed, recommended, err) != 0 ||
+		      seed_resolve(seed, err) != 0 || cluster_keys_make(&keys, err) != 0 ||
 		      credentials_issue(seed, &keys, err) != 0 || seed_finish(seed, err) != 0;
 
 	cluster_keys_release(&keys);

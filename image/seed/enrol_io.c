@@ -6,6 +6,7 @@
 
 #include "net/http_client.h"
 #include "seed/credentials_io.h"
+#include "seed/recommended.h"
 #include "seed/trust_io.h"
 
 #define ANSWER_MS 30000
@@ -130,6 +131,7 @@ static int take_answer(json_t *seed, const json_t *answer, struct pk_bytes key, 
 	bool failed = credentials_set(seed, "tls.identity", pk_buf_bytes(&identity), err) != 0 ||
 		      credentials_set(seed, "tls.ca", pk_bytes_str(value_str(answer, "ca")), err) !=
 			      0 ||
+		      recommended_inherit(seed, value_at(answer, "settings"), err) != 0 ||
 		      seed_set(seed, "security", "true", SEED_NEW, err) != 0 ||
 		      seed_set(seed, "cluster.id", value_str(answer, "cluster_id"), SEED_NEW,
 			       err) != 0 ||

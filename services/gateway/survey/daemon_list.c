@@ -307,6 +307,8 @@ void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *
 		daemon_list_problem(daemon, "says: %.300s", value_str(report, "problem"));
 	if (!value_is(daemon, "kind", "node"))
 		return;
+	if (json_is_object(value_at(report, "recommended")))
+		json_object_set(daemon, "recommended", value_at(report, "recommended"));
 	json_array_foreach (value_at(report, "daemons"), i, other)
 		if (i < PK_COUNT(kinds) && !value_is(other, "kind", "node"))
 			set_text(daemon_list_daemon(daemon_list, value_str(other, "kind"),

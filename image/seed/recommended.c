@@ -1,0 +1,47 @@
+#include "seed/recommended.h"
+
+#include "base/mem.h"
+
+static const struct row {
+	const char *key, *value, *service, *benefit;
+} rows[] = {
+#define RECOMMENDED(...) { __VA_ARGS__ },
+#include "seed/recommended.tbl"
+#undef RECOMMENDED
+	{ 0 },
+};
+
+json_t *recommended_settings(void)
+{
+	json_t *settings = json_object();
+
+	for (const struct row *r = rows; r->key != NULL; r++)
+		json_object_set_new(settings, r->key, json_string(r->value));
+	return settings;
+}
+
+int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err)
+{
+	for (const struct row *r = rows; r->key != NULL; r++) {
+		const char *value = json_string_value(json_object_get(from, r->key));
+
+		if (value != NULL && json_object_get(seed, r->key) == NULL &&
+		    seed_set(seed, r->key, value, SEED_NEW, err) != 0)
+			return err->code;
+	}
+	return 0;
+}
+
+json_t *recommended_missing(const json_t *seed)
+{
+	json_t *missing = json_object();
+
+	for (const struct row *r = rows; r->key != NULL; r++) {
+		if (json_object_get(seed, r->key) != NULL || !seed_runs(seed, r->service))
+			continue;
+		char *setting = pk_asprintf("%s=%s", r->key, r->value);
+		json_object_set_new(missing, setting, json_string(r->benefit));
+		free(setting);
+	}
+	return missing;
+}

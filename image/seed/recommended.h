@@ -1,0 +1,22 @@
+/*
+ * seed/recommended.h - the settings that only newly made clusters get (seed/recommended.tbl). Pure.
+ *
+ * A released default never changes. A better value is written into the seeds of a new secure cluster instead,
+ * a machine that joins inherits the values of the machine that admits it, and `paddock status` offers the
+ * setting to machines that lack the key. Any value that a person has set counts as a decision, and stays.
+ *
+ * Settings are JSON objects of strings, like a seed.
+ */
+#ifndef PK_SEED_RECOMMENDED_H
+#define PK_SEED_RECOMMENDED_H
+
+#include "seed/seed.h"
+
+/* Returns the settings of a new cluster, owned. */
+json_t *recommended_settings(void);
+/* Copies the table's keys from `from`, which may be NULL, unless `seed` has them already. PK_EINVAL. */
+PK_CHECKED int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err);
+/* Returns owned: {"KEY=VALUE": benefit} for each key that the seed lacks although it runs the daemon. */
+json_t *recommended_missing(const json_t *seed);
+
+#endif
