@@ -9,8 +9,11 @@
     with new_site() as site:
         one, two, three = site.cluster(3)   # installed and joined; site.password is that of "admin"
 
-A machine is an overlay of this machine's root in systemd-nspawn. The test itself moves into a mount namespace and a
-network namespace of its own, where it has the address 10.0.0.254, so nothing outside changes or can be reached.
+A machine is an overlay of this machine's root in systemd-nspawn, with cgroups and an ext4 disk of its own. The test
+itself moves into a mount namespace and a network namespace of its own, where it has the address 10.0.0.254, so nothing
+outside changes or can be reached.
+
+A daemon that fails on any machine fails the scenario, unless the scenario has said `site.expect_exit("paddock-lb")`.
 
 The package is $PACKAGE, or ./paddock_*.deb. FRESH=1 puts the programs and units of this checkout into a copy of it.
 HOLD=1 keeps the machines of a failed test until the process is ended, and prints how to enter them.
@@ -31,12 +34,23 @@ from pathlib import Path
 from typing import Callable, Iterator, NoReturn, Optional, TypeVar
 
 from lab.basics import BUILD, ROOT, Missing, NeverHappened, die_with_parent, wait_for
+from lab.disks import Disk
 from lab.scenarios import Broken
 
 T = TypeVar("T")
 PATIENCE_SECONDS = int(os.environ.get("PATIENCE", 300))
 BRIDGE = "site0"
 OWN_ADDRESS = "10.0.0.254"
+DISK_MIB = 16384
+DATA = "var/lib/paddock"
+V1_CONTROLLERS = ("cpu", "cpuacct", "cpu,cpuacct", "memory", "pids", "freezer", "devices")
+# nspawn mounts the machine's part of each cgroup v1 controller read-only, and the agent needs to write there.
+INIT = """#!/bin/sh
+for controller in cpu cpuacct memory pids freezer devices; do
+    [ ! -e /sys/fs/cgroup/$controller/tasks ] || mount -o remount,bind,rw /sys/fs/cgroup/$controller
+done
+exec /lib/systemd/systemd --unit=multi-user.target
+"""
 CLONE_NEWNS, CLONE_NEWNET = 0x00020000, 0x40000000
 ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]
 
@@ -67,8 +81,9 @@ def enter_private_network() -> None:
 
 
 def own_cgroups() -> list[Path]:
-    """Returns this process's directories in the hierarchies that systemd uses to keep track of processes."""
-    places = {"": ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"], "name=systemd": ["/sys/fs/cgroup/systemd"]}
+    """Returns this process's directories in the hierarchies that systemd and the agent use."""
+    places = {"": ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"], "name=systemd": ["/sys/fs/cgroup/systemd"],
+              **{name: [f"/sys/fs/cgroup/{name}"] for name in V1_CONTROLLERS}}
     rows = [line.split(":", 2) for line in Path("/proc/self/cgroup").read_text().splitlines()]
     return [Path(top + path) for _, controllers, path in rows for top in places.get(controllers, [])
             if Path(top + path, "cgroup.procs").exists()]
@@ -88,7 +103,8 @@ class Machine:
         self.name = f"m{number}"
         self.ip = f"10.0.0.{number}"
         self.folder = site.folder / self.name
-        self.root = self.folder / "root"  # the machine's disk, also while it is off
+        self.root = self.folder / "root"  # the machine's files, also while it is off
+        self.disk = Disk(self.folder / "disk")
         self.cgroups = [own / f"{site.folder.name}-{self.name}" for own in own_cgroups()]
         self.nspawn: Optional[subprocess.Popen[bytes]] = None
         self.init_pid = 0
@@ -97,21 +113,36 @@ class Machine:
         file = self.root / path.lstrip("/")
         file.parent.mkdir(parents=True, exist_ok=True)
         file.unlink(missing_ok=True)
-        file.write_text(text)
+        with open(file, "w") as out:
+            out.write(text)
+            out.flush()
+            os.fsync(out.fileno())
 
     def read(self, path: str) -> str:
         return (self.root / path.lstrip("/")).read_text()
 
+    def mount_disk(self) -> None:
+        """Paddock's data lies on ext4 itself, because an overlay cannot hold the overlays of containers."""
+        self.disk.mount()
+        upper, work, data = (self.disk.place / part for part in ("upper", "work", "data"))
+        for directory in (upper, work, data, self.root):
+            directory.mkdir(exist_ok=True)
+        call("mount", "-t", "overlay", "-o", f"lowerdir=/,upperdir={upper},workdir={work}", "overlay", self.root)
+        (self.root / DATA).mkdir(exist_ok=True)
+        call("mount", "--bind", data, self.root / DATA)
+
+    def unmount_disk(self) -> None:
+        subprocess.run(["umount", "--lazy", self.root], stderr=subprocess.DEVNULL)  # after a cut, stat cannot tell
+        self.disk.unmount()
+
     def make_disk(self) -> None:
-        for part in ("upper", "work", "root"):
-            (self.folder / part).mkdir(parents=True)
         try:
-            call("mount", "-t", "overlay", "-o", f"lowerdir=/,upperdir={self.folder}/upper,workdir={self.folder}/work",
-                 "overlay", self.root)
+            self.disk.format(DISK_MIB)
+            self.mount_disk()
         except subprocess.CalledProcessError:
-            not_run("needs overlay mounts")
+            not_run("needs loop devices and overlay mounts")
         units = self.root / "etc/systemd/system"
-        traces = ("etc/paddock", "var/lib/paddock", "root/.config/paddock", "root/.local/share/paddock")
+        traces = ("etc/paddock", "var/log/journal", "root/.config/paddock", "root/.local/share/paddock")
         for folder in (*units.glob("*.wants"), *(self.root / path for path in traces)):
             shutil.rmtree(folder, ignore_errors=True)
         self.write("/etc/hostname", f"{self.name}\n")
@@ -120,10 +151,11 @@ class Machine:
         self.write("/etc/machine-id", f"{os.urandom(16).hex()}\n")
         (self.root / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # its index takes seconds
         shutil.copy(self.site.package, self.root / "root")
+        self.write("/usr/local/sbin/init", INIT)
+        self.disk.sync()
 
     def remove_disk(self) -> None:
-        if os.path.ismount(self.root):
-            call("umount", "--lazy", self.root)
+        self.unmount_disk()
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def plug_in(self) -> None:
@@ -140,6 +172,8 @@ class Machine:
             die_with_parent()
             for cgroup in self.cgroups:
                 cgroup.mkdir()
+                if (cgroup / "cpu.shares").exists():  # or else a dozen daemons would get the time of one process
+                    (cgroup / "cpu.shares").write_text("4096")
                 (cgroup / "cgroup.procs").write_text("0")
 
         self.plug_in()
@@ -147,7 +181,9 @@ class Machine:
             self.nspawn = subprocess.Popen(
                 ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--resolv-conf=off", "--link-journal=no",
                  f"--network-namespace-path=/run/netns/{self.name}", f"--machine={self.name}",
-                 f"--directory={self.root}", "--kill-signal=SIGKILL", "--boot", "--", "--unit=multi-user.target"],
+                 f"--directory={self.root}", "--kill-signal=SIGKILL", "--capability=CAP_NET_ADMIN",
+                 "--console=read-only", "/bin/sh", "/usr/local/sbin/init"],
+                env={**os.environ, "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network"},
                 stdin=subprocess.DEVNULL, stdout=console, stderr=console, preexec_fn=prepare)
         self.init_pid = self.site.wait(f"the systemd of {self.name}", self.find_init, 0.02)
 
@@ -169,17 +205,44 @@ class Machine:
         self.wait_booted()
 
     def power_off(self) -> None:
-        """Kills every process of the machine at once. Its peers get no answer, not even a reset."""
+        """Kills every process of the machine at once, and drops what its disk has not synced. Its peers get no answer,
+        not even a reset."""
         if self.nspawn is None:
             return
+        self.note_exits()
         call("ip", "link", "delete", self.name)
         call("ip", "netns", "delete", self.name)
         with contextlib.suppress(ProcessLookupError):
             os.kill(self.init_pid or self.nspawn.pid, signal.SIGKILL)
+        self.thaw()
         self.nspawn.wait()
+        self.disk.cut_power()
         self.nspawn, self.init_pid = None, 0
         for cgroup in self.cgroups:
             self.site.wait(f"{cgroup} to empty", functools.partial(remove_cgroup, cgroup), 0.02)
+        self.unmount_disk()
+        self.mount_disk()
+
+    def set_frozen(self, frozen: bool) -> None:
+        v1 = [cgroup / "freezer.state" for cgroup in self.cgroups if (cgroup / "freezer.state").exists()]
+        if not v1:
+            (self.cgroups[-1] / "cgroup.freeze").write_text(str(int(frozen)))
+        for state in v1:
+            state.write_text("FROZEN" if frozen else "THAWED")
+
+    def freeze(self) -> None:
+        """Stops every process of the machine. Its kernel still accepts connections."""
+        self.set_frozen(True)
+
+    def thaw(self) -> None:
+        self.set_frozen(False)
+
+    def note_exits(self) -> None:
+        """Remembers how each daemon first failed in this boot, because the lines of its restarts would hide that."""
+        ended = self.attempt("journalctl --no-pager -o cat _PID=1").stdout
+        for unit in set(re.findall(r"(?m)^(paddock-\S+)\.service: Failed with result", ended)):
+            self.site.exits.setdefault((self.name, unit), self.attempt(
+                f"journalctl --no-pager -o short -u {unit} | grep -m 1 -B 40 'Failed with result'").stdout)
 
     def wipe(self) -> None:
         """Replaces the machine by a bare one with the same name and address, and boots that."""
@@ -223,6 +286,7 @@ class Machine:
 
     def install(self) -> None:
         self.run("dpkg -i paddock_*.deb")
+        self.disk.sync()
 
     def join(self, member: "Machine", role: str = "both") -> str:
         token = member.run(f"paddock cluster token --role {role} --quiet").strip()
@@ -234,6 +298,8 @@ class Site:
         self.folder = folder
         self.machines: list[Machine] = []
         self.password = ""
+        self.exits: dict[tuple[str, str], str] = {}  # by machine and unit: the last lines before the failure
+        self.expected_exits: set[str] = set()
         found = glob.glob(os.environ.get("PACKAGE", f"{ROOT}/paddock_*.deb"))
         if not found:
             raise Missing("there is no package: make deb builds it")
@@ -274,18 +340,25 @@ class Site:
         for machine in machines[1:]:
             machine.join(machines[0])
 
-    def report_exits(self) -> None:
-        """Prints how a daemon first failed on each machine, because the lines of its restarts would hide that."""
+    def expect_exit(self, *units: str) -> None:
+        """Lets the units fail whose names begin so, because the scenario kills them or takes what they need."""
+        self.expected_exits.update(units)
+
+    def unexpected_exits(self) -> str:
         for machine in (m for m in self.machines if m.nspawn is not None):
-            found = machine.attempt("journalctl --no-pager -o short -u 'paddock-*' | "
-                                    "grep -m 1 -B 15 'Main process exited'").stdout
-            if found:
-                print(f"---- {machine.name}: a daemon has failed\n{found}", flush=True)
+            machine.note_exits()
+        return "".join(f"{unit} has failed on {name}:\n{lines}" for (name, unit), lines in self.exits.items()
+                       if not unit.startswith(tuple(self.expected_exits)))
+
+    def check_exits(self) -> None:
+        if found := self.unexpected_exits():
+            raise Broken(found)
 
     def report(self) -> None:
         for machine in (m for m in self.machines if m.nspawn is not None):
             print(f"---- {machine.name}: nsenter -t {machine.init_pid} -m -u -i -n -p")
             print(machine.attempt("journalctl --no-pager -o short -n 40 -u 'paddock-*'").stdout, flush=True)
+        print(self.unexpected_exits(), flush=True)
         if os.environ.get("HOLD"):
             print(f"holding the machines; end process {os.getpid()} to remove them", flush=True)
             signal.pause()
@@ -300,7 +373,7 @@ def printed(text: str, pattern: str) -> str:
 
 
 def refresh(tree: Path) -> None:
-    for program in Path(BUILD).glob("paddock*"):
+    for program in (*Path(BUILD).glob("paddock*"), Path(BUILD, "zk-migrate")):
         if program.is_file() and os.access(program, os.X_OK):
             shutil.copy(program, tree / "usr/bin")
     for unit in Path(ROOT, "image/packaging/systemd").glob("paddock-*"):
@@ -319,12 +392,12 @@ def new_site() -> Iterator[Site]:
         site = Site(Path(folder))
         try:
             yield site
+            site.check_exits()
         except Exception as error:
             print(error)
             site.report()
             raise
         finally:
-            site.report_exits()
             for machine in site.machines:
                 machine.power_off()
                 machine.remove_disk()

@@ -30,11 +30,16 @@ def expect(what: str, got: object, want: object) -> None:
 
 
 def run(title: str) -> int:
-    """All, or those whose name begins with one of ONLY. The program's exit status: 1 when one failed, or none ran."""
+    """Runs all, or those whose name begins with one of ONLY, REPEAT times. Returns the program's exit status: 1 if one
+    failed, none ran, or a word of ONLY matches no scenario."""
     on_signals_exit()
     only = [x for x in os.environ.get("ONLY", "").split(",") if x]
+    unknown = [word for word in only if not any(name.startswith(word) for name in SCENARIOS)]
+    if unknown:
+        print(f"FAIL  {title} has no scenario that begins with {' or '.join(unknown)}. It has: {', '.join(SCENARIOS)}")
+        return 1
     failed = count = 0
-    for name, f in SCENARIOS.items():
+    for name, f in list(SCENARIOS.items()) * int(os.environ.get("REPEAT", 1)):
         if only and not any(name.startswith(o) for o in only):
             continue
         count += 1
