@@ -10,6 +10,7 @@
 #include "marathon/engine.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
+#include "marathon/restore.h"
 #include "marathon/trace.h"
 
 /* Past the deadline, a batch that awaits approval is checked for health this often. */
@@ -222,7 +223,8 @@ bool deploy_advance(struct marathon *m)
 	bool advanced = false;
 
 	TAILQ_FOREACH_SAFE (d, &m->running, next, next) {
-		if (d->pending == 0 && d->state == DEPLOY_RUNNING) {
+		if (d->pending == 0 && d->state == DEPLOY_RUNNING &&
+		    restore_awaited(m, d) == NULL) {
 			finish_step(m, d);
 			advanced = true;
 		}
@@ -256,7 +258,8 @@ static void take_locks(struct marathon *m, struct deployment *d)
 	}
 	TAILQ_FOREACH_SAFE (other, &m->running, next, next)
 		if (json_object_get(conflicts, other->id.text) != NULL)
-			deploy_cancel(m, other, d->rollback ? d->reason : superseded);
+			deploy_cancel(m, other,
+				      d->rollback && !d->restore ? d->reason : superseded);
 	free(superseded);
 }
 

@@ -1,5 +1,6 @@
 /* Why a deployment waits, in words. */
 #include "marathon/launch.h"
+#include "marathon/restore.h"
 #include "marathon/volumes.h"
 
 static void explain_checks(const struct instance *i, struct pk_buf *out)
@@ -85,7 +86,10 @@ void explain_deployment(const struct marathon *m, const struct deployment *d, st
 	}
 	if (d->reason != NULL)
 		pk_buf_printf(out, "%s%s", d->reason, c < end ? " " : "");
-	if (c < end) {
+	const char *awaited = restore_awaited((struct marathon *)m, d); /* it only looks up */
+	if (awaited != NULL) {
+		pk_buf_printf(out, " Waiting: the dependency %s is not healthy yet.", awaited);
+	} else if (c < end) {
 		pk_buf_add_str(out, "Waiting: ");
 		explain_change(m, c, out);
 		if (d->pending > 1)

@@ -220,6 +220,7 @@ struct deployment {
 	int64_t step_at;
 	bool approved;         /* the current step is approved */
 	bool rollback;         /* this is a rollback: no gate and no deadline applies */
+	bool restore;          /* see restore.h */
 	bool automatic;        /* a step of autoscale.h, which waits for no instance; not stored */
 	char *reason;          /* why the deployment failed, or why it rolls back */
 	struct pk_trace trace; /* the context of its first span */

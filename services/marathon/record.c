@@ -226,6 +226,8 @@ void record_deployment(struct marathon *m, struct deployment *d)
 	pk_json_int(j, "stepAt", d->step_at);
 	pk_json_bool(j, "approved", d->approved);
 	pk_json_bool(j, "rollback", d->rollback);
+	if (d->restore)
+		pk_json_bool(j, "restore", true);
 	pk_json_str(j, "reason", d->reason);
 	pk_json_str(j, "traceparent",
 		    pk_traceparent_text(d->trace, (char[PK_TRACEPARENT_TEXT_BYTES]){ "" }));

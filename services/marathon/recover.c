@@ -256,6 +256,7 @@ static bool read_deployment(struct marathon *m, const json_t *v)
 	d->step_at = value_int(v, "stepAt");
 	d->approved = value_flag(v, "approved");
 	d->rollback = value_flag(v, "rollback");
+	d->restore = value_flag(v, "restore");
 	d->reason = copy_text(v, "reason");
 	d->trace = pk_traceparent_parse(value_text(v, "traceparent"));
 	json_object_update(d->groups, value_at(v, "groups"));

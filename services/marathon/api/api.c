@@ -2,6 +2,7 @@
 #include "marathon/api/api.h"
 
 #include "marathon/import.h"
+#include "marathon/restore.h"
 
 const struct api_route api_routes[] = {
 #define ROUTE(method, path, handler, access, subject, ...)                                         \
@@ -24,8 +25,8 @@ bool api_flag(const struct api_call *c, const char *name, bool absent)
 
 bool api_is_flag(const char *name)
 {
-	static const char *const flags[] = { "force", "dryRun", "partialUpdate",
-					     "scale", "wipe",   "definitions" };
+	static const char *const flags[] = { "force", "dryRun",      "partialUpdate", "scale",
+					     "wipe",  "definitions", "restore",       "serving" };
 
 	for (size_t k = 0; k < PK_COUNT(flags); k++)
 		if (strcmp(flags[k], name) == 0)
@@ -224,7 +225,9 @@ static bool may_begin(struct api_call *c, bool force)
 				  api_flag(c, "definitions", false) ? drafted_changes(c) : NULL));
 	} else if (json_object_size(conflicts) > 0 && !force) {
 		answer_locked(c, conflicts);
-	} else if (deploy_count(&c->m->running) - json_object_size(conflicts) >= (size_t)limit) {
+	} else if (!c->edit.draft->restore &&
+		   deploy_count(&c->m->running) >=
+			   (size_t)limit + json_object_size(conflicts) + restore_count(c->m)) {
 		rest_error(c->reply, 403,
 			   "%d deployments are running already: wait for one, cancel one, or raise "
 			   "--max_running_deployments.",
@@ -283,6 +286,11 @@ bool api_commit(struct api_call *c, bool force_by_default)
 {
 	bool force = api_flag(c, "force", force_by_default);
 
+	if (api_flag(c, "restore", false)) {
+		if (!api_may(c, RIGHT_ADMINISTER, "/"))
+			return false;
+		restore_mark(c->edit.draft);
+	}
 	if (!is_acceptable(c, force))
 		return false;
 	bool begins = may_begin(c, force);

@@ -7,6 +7,15 @@ static void write_definition(struct pk_json *j, const char *name, const struct s
 		view_spec(j, name, s);
 }
 
+/* Returns the version that was last deployed in full, while the change has yet to replace it; else NULL. */
+static const struct spec *serving_version(const struct change *c)
+{
+	bool replaces = c->to != NULL && c->fallback != NULL &&
+			c->fallback->configured_at != c->to->configured_at;
+
+	return replaces && !c->done ? c->fallback : NULL;
+}
+
 void api_deployment_changes(struct api_call *c)
 {
 	const struct deployment *d = deploy_find(&c->m->running, c->part);
@@ -24,6 +33,8 @@ void api_deployment_changes(struct api_call *c)
 		pk_json_str(c->j, "id", d->changes[k].id);
 		write_definition(c->j, "from", d->changes[k].from);
 		write_definition(c->j, "to", d->changes[k].to);
+		if (api_flag(c, "serving", false))
+			write_definition(c->j, "serving", serving_version(&d->changes[k]));
 		pk_json_end(c->j);
 	}
 	pk_json_end(c->j);
