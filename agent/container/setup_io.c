@@ -1,6 +1,5 @@
 #include "container/setup.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -11,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "api/prefix.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "container/apparmor.h"
@@ -188,11 +188,10 @@ static int read_host_paths(struct probe *p)
 
 static int read_network_flags(struct probe *p)
 {
-	struct words subnet = arena_split(p->a, p->o->bridge_subnet, "/");
-	long bits = subnet.n_all == 2 ? strtol(subnet.all[1], NULL, 10) : 0;
-	struct in_addr address;
+	uint32_t address;
+	unsigned bits;
 
-	if (bits < 8 || bits > 30 || inet_pton(AF_INET, subnet.all[0], &address) != 1)
+	if (!prefix_parse_v4(p->o->bridge_subnet, &address, &bits) || bits < 8 || bits > 30)
 		return pk_err_set(
 			p->err, PK_EINVAL,
 			"--paddock.bridgeSubnet=%s: want an IPv4 network such as 10.9.0.0/22",

@@ -1,7 +1,7 @@
 #include "node/ports.h"
 
+#include "api/prefix.h"
 #include "seed/form.h"
-#include "seed/prefix.h"
 
 #define SSH_PORT 22
 

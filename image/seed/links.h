@@ -7,7 +7,7 @@
 #ifndef PK_SEED_LINKS_H
 #define PK_SEED_LINKS_H
 
-#include "seed/prefix.h"
+#include "api/prefix.h"
 #include "seed/seed.h"
 
 #define LINK_NAME_BYTES_MAX 15 /* IFNAMSIZ, less the NUL */

@@ -3,7 +3,7 @@
 
 #include <fnmatch.h>
 
-#include "seed/prefix.h"
+#include "api/prefix.h"
 
 static bool has(const json_t *seed, const char *key)
 {

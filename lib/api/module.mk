@@ -1,4 +1,4 @@
 api_DEPS := trust net base
 api_PKGS := jansson
 api_LIBS := -lm
-api_FUZZERS := route trace
+api_FUZZERS := route sse trace

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/duration.h"
+
 #define VALUE_MAX 0x1p62
 #define ROUNDING  1e-7 /* 1.1 * 1000 is a little above 1100 */
 
@@ -14,9 +16,8 @@ struct unit {
 
 /* Largest first. */
 static const struct unit durations[] = {
-	{ "weeks", 604800000 }, { "days", 86400000 }, { "hrs", 3600000 },
-	{ "mins", 60000 },      { "secs", 1000 },     { "ms", 1 },
-	{ "us", 1e-3 },         { "ns", 1e-6 },       { NULL, 0 },
+	{ "weeks", 604800000 }, { "days", 86400000 }, { "hrs", 3600000 }, { "mins", 60000 },
+	{ "secs", 1000 },       { "ms", 1 },          { NULL, 0 },
 };
 static const struct unit sizes[] = {
 	{ "TB", 0x1p40 }, { "GB", 0x1p30 }, { "MB", 0x1p20 },
@@ -50,7 +51,7 @@ static void format(const struct unit *u, int64_t value, struct pk_buf *out)
 
 bool units_parse_ms(const char *text, int64_t *ms)
 {
-	return parse(durations, text, ms);
+	return pk_duration_parse_ms(text, ms);
 }
 
 bool units_parse_bytes(const char *text, int64_t *bytes)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/duration.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -129,10 +130,6 @@ static bool number_of(struct pk_bytes text, int64_t *out, struct pk_bytes *rest)
 struct suffix {
 	const char *name;
 	int64_t factor;
-};
-static const struct suffix ms_suffixes[] = {
-	{ "", 1 },        { "ms", 1 },       { "s", 1000 }, { "m", 60000 },
-	{ "h", 3600000 }, { "d", 86400000 }, { NULL, 0 },
 };
 static const struct suffix bytes_suffixes[] = {
 	{ "", 1 },          { "b", 1 },        { "k", 1 << 10 },   { "kb", 1 << 10 },
@@ -288,21 +285,41 @@ static int refuse(const struct pk_opt *row, struct pk_bytes text, int code, stru
 	return code;
 }
 
-static const struct suffix *suffixes_of(const struct pk_opt *row)
+/* A whole number may have a sign or be hexadecimal, and means milliseconds if it has no unit. */
+static bool duration_of(struct pk_bytes text, int64_t *ms)
 {
-	return row->type == PK_OPT_MS      ? ms_suffixes
-	       : row->type == PK_OPT_BYTES ? bytes_suffixes
-					   : no_suffixes;
+	struct pk_bytes rest;
+	int64_t count;
+
+	if (number_of(text, &count, &rest)) {
+		int64_t unit_ms = rest.len > 0 ? pk_duration_unit_ns(trimmed(rest)) / PK_NS_PER_MS
+					       : 1;
+
+		if (unit_ms > 0)
+			return !__builtin_mul_overflow(count, unit_ms, ms);
+	}
+	char *copy = pk_strndup((const char *)text.data, text.len);
+	bool valid = strlen(copy) == text.len && pk_duration_parse_ms(copy, ms);
+
+	free(copy);
+	return valid;
+}
+
+static bool amount_of(const struct pk_opt *row, struct pk_bytes text, int64_t *out)
+{
+	if (row->type == PK_OPT_MS)
+		return duration_of(text, out);
+	return scaled_of(text, row->type == PK_OPT_BYTES ? bytes_suffixes : no_suffixes, out);
 }
 
 int64_t pk_opt_nearest(const struct pk_opt *row, struct pk_bytes text)
 {
 	int64_t v = 0, dflt = row->least;
 
-	if (!scaled_of(trimmed(text), suffixes_of(row), &v) || v > row->most)
+	if (!amount_of(row, trimmed(text), &v) || v > row->most)
 		return row->most;
 	if (v <= 0 && row->dflt != NULL)
-		PK_ASSERT(scaled_of(pk_bytes_str(row->dflt), suffixes_of(row), &dflt));
+		PK_ASSERT(amount_of(row, pk_bytes_str(row->dflt), &dflt));
 	return dflt;
 }
 
@@ -347,7 +364,7 @@ int pk_opt_set(const struct pk_opt *row, void *to, struct pk_bytes text, struct 
 	case PK_OPT_I64:
 		break;
 	}
-	if (!scaled_of(text, suffixes_of(row), &v))
+	if (!amount_of(row, text, &v))
 		return refuse(row, text, PK_EINVAL, err);
 	if (v < row->least || v > row->most)
 		return refuse(row, text, PK_ELIMIT, err);

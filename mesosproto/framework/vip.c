@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "api/prefix.h"
 #include "base/crc.h"
 #include "framework/dns_name.h"
 
@@ -22,18 +23,16 @@ static unsigned long number_behind(const char *sign)
 
 int vip_network_parse(struct vip_network *out, const char *cidr, struct pk_err *err)
 {
-	unsigned long bits = number_behind(strchr(cidr, '/'));
-	struct in_addr base;
-	char ip[32];
+	uint32_t address;
+	unsigned bits;
 
-	snprintf(ip, sizeof(ip), "%.*s", (int)strcspn(cidr, "/"), cidr);
-	if (bits < 8 || bits > 24 || inet_pton(AF_INET, ip, &base) != 1)
+	if (!prefix_parse_v4(cidr, &address, &bits) || bits < 8 || bits > 24)
 		return pk_err_set(
 			err, PK_EINVAL,
 			"'%.60s' is no IPv4 network of /8 to /24, such as " VIP_NETWORK_DEFAULT,
 			cidr);
 	out->size = 1u << (32 - bits);
-	out->first = ntohl(base.s_addr) & ~(out->size - 1);
+	out->first = address & ~(out->size - 1);
 	return 0;
 }
 

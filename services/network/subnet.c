@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/prefix.h"
 #include "base/bytes.h"
 
 static uint32_t mask_of(unsigned bits)
@@ -13,19 +14,11 @@ static uint32_t mask_of(unsigned bits)
 
 int subnet_parse(struct subnet *out, const char *text, struct pk_err *err)
 {
-	size_t len = strcspn(text, "/");
-	const char *prefix = text + len + (text[len] == '/');
-	size_t digits = strspn(prefix, "0123456789");
-	char address[IP_TEXT_BYTES];
-	uint8_t bytes[16];
+	struct subnet s;
 
-	snprintf(address, sizeof(address), "%.*s", (int)len, text);
-	if (ip_parse(bytes, address) != 4 || digits == 0 || digits > 2 || prefix[digits] != '\0' ||
-	    strtoul(prefix, NULL, 10) > 32)
+	if (!prefix_parse_v4(text, &s.first, &s.bits))
 		return pk_err_set(err, PK_EINVAL,
 				  "'%.100s' is not an IPv4 network such as 10.208.0.0/12", text);
-	struct subnet s = { pk_get_be32(bytes), (unsigned)strtoul(prefix, NULL, 10) };
-
 	if ((s.first & ~mask_of(s.bits)) != 0)
 		return pk_err_set(
 			err, PK_EINVAL,

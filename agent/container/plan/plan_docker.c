@@ -7,6 +7,7 @@
 #include <linux/sched.h>
 #include <stdlib.h>
 
+#include "base/duration.h"
 #include "base/json.h"
 #include "container/cgroup.h"
 #include "container/yield.h"
@@ -61,29 +62,7 @@ static const struct field {
 /* Reads a duration as Go writes it, such as 1m30s or 500ms. */
 static bool read_duration(const char *text, int64_t *ns)
 {
-	static const struct {
-		const char *name;
-		double ns;
-	} units[] = { { "ns", 1 },  { "us", 1e3 }, { "ms", 1e6 },
-		      { "s", 1e9 }, { "m", 6e10 }, { "h", 36e11 } };
-	double sum = 0;
-
-	for (bool more = strcmp(text, "0") != 0; more; more = *text != '\0') {
-		char *rest;
-		double amount = strtod(text, &rest);
-		size_t i = 0;
-
-		while (i < PK_COUNT(units) && text_after(rest, units[i].name) == NULL)
-			i++;
-		if (rest == text || i == PK_COUNT(units))
-			return false;
-		sum += amount * units[i].ns;
-		text = rest + strlen(units[i].name);
-	}
-	if (!(sum >= 0 && sum < 1e18))
-		return false;
-	*ns = (int64_t)sum;
-	return true;
+	return pk_duration_parse_ns(strcmp(text, "0") == 0 ? "0s" : text, ns);
 }
 
 int plan_add_engine_parameter(struct planner *p, const char *key, const char *value)

@@ -1,35 +1,10 @@
 #include "discovery/dns/recursion.h"
 
-#include <arpa/inet.h>
-
 #include "base/mem.h"
 #include "base/opt.h"
 
 /* The last two are the agent's mesos-bridge and Docker's bridge. */
-#define ALWAYS     "127.0.0.0/8,::1,172.31.252.0/22,172.17.0.0/16"
-#define IPV4_START 12
-
-static bool parse_address(struct recursion_network *n, const char *text)
-{
-	*n = (struct recursion_network){ .ip = { [10] = 0xff, [11] = 0xff }, .bits = 128 };
-	return inet_pton(AF_INET, text, n->ip + IPV4_START) == 1 ||
-	       inet_pton(AF_INET6, text, n->ip) == 1;
-}
-
-static bool parse_network(struct recursion_network *n, const char *text)
-{
-	char *ip = pk_strndup(text, strcspn(text, "/"));
-	const char *bits = text + strlen(ip);
-	unsigned long most = strchr(ip, ':') != NULL ? 128 : 32;
-	bool valid = parse_address(n, ip);
-
-	free(ip);
-	if (!valid || *bits++ == '\0')
-		return valid;
-	unsigned long count = strtoul(bits, NULL, 10);
-	n->bits = (unsigned)(128 - most + count);
-	return *bits != '\0' && bits[strspn(bits, "0123456789")] == '\0' && count <= most;
-}
+#define ALWAYS "127.0.0.0/8,::1,172.31.252.0/22,172.17.0.0/16"
 
 int recursion_init(struct recursion *r, const char *networks, struct pk_err *err)
 {
@@ -41,7 +16,7 @@ int recursion_init(struct recursion *r, const char *networks, struct pk_err *err
 	for (size_t k = 0; rc == 0 && k < list.count; k++) {
 		if (k == RECURSION_NETWORKS_MAX)
 			rc = pk_err_set(err, PK_EINVAL, "there are too many networks: join some");
-		else if (parse_network(&r->networks[k], list.items[k]))
+		else if (prefix_parse_mapped(&r->networks[k], list.items[k]))
 			r->count++;
 		else
 			rc = pk_err_set(err, PK_EINVAL,
@@ -51,14 +26,6 @@ int recursion_init(struct recursion *r, const char *networks, struct pk_err *err
 	pk_strs_release(&list);
 	free(all);
 	return rc;
-}
-
-static bool contains(const struct recursion_network *n, const uint8_t *ip)
-{
-	unsigned whole = n->bits / 8, rest = n->bits % 8;
-
-	return memcmp(n->ip, ip, whole) == 0 &&
-	       (rest == 0 || (n->ip[whole] ^ ip[whole]) >> (8 - rest) == 0);
 }
 
 static bool has_address(const struct zone *zone, const char *label, const char *domain,
@@ -78,12 +45,12 @@ static bool has_address(const struct zone *zone, const char *label, const char *
 bool recursion_serves(const struct recursion *r, const struct zone *zone, const char *domain,
 		      const char *ip)
 {
-	struct recursion_network client;
+	struct prefix client;
 
-	if (!parse_address(&client, ip))
+	if (!prefix_parse_mapped(&client, ip))
 		return false;
 	for (size_t k = 0; k < r->count; k++)
-		if (contains(&r->networks[k], client.ip))
+		if (prefix_contains(&r->networks[k], &client))
 			return true;
 	return has_address(zone, "master", domain, ip) || has_address(zone, "slave", domain, ip);
 }

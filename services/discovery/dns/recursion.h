@@ -6,16 +6,14 @@
 #ifndef PK_DISCOVERY_RECURSION_H
 #define PK_DISCOVERY_RECURSION_H
 
+#include "api/prefix.h"
 #include "base/err.h"
 #include "discovery/dns/zone.h"
 
 #define RECURSION_NETWORKS_MAX 100
 
 struct recursion {
-	struct recursion_network {
-		uint8_t ip[16]; /* an IPv4 address is mapped into IPv6 */
-		unsigned bits;
-	} networks[RECURSION_NETWORKS_MAX];
+	struct prefix networks[RECURSION_NETWORKS_MAX]; /* mapped into IPv6 */
 	size_t count;
 };
 

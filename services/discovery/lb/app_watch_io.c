@@ -3,22 +3,15 @@
 #include <sys/param.h>
 
 #include "api/json_tree.h"
-#include "api/turns_io.h"
 #include "base/mem.h"
-#include "base/opt.h"
 #include "discovery/lb/versions.h"
+#include "framework/app_events_io.h"
 #include "mesosproto/answer_io.h"
-#include "net/backoff.h"
 
-#define EVENTS          "/v2/events?plan-format=light"
-#define RETRY_LEAST_MS  50
 #define RETRY_MOST_MS   200
 #define GATHER_MS       20 /* events within this time share one request for the list */
 /* The list is also read without an event, to detect a connection that died silently. */
 #define RESYNC_MS       30000
-/* Timeout of the event stream; a scheduler sends a keep-alive every 10 s. */
-#define SILENCE_MS      15000
-#define SUBSCRIBE_MS    5000 /* timeout for the head of the event stream */
 /* Bytes kept of each event. The only kind of event that is parsed is shorter. */
 #define LINE_BYTES_KEPT 8192
 #define LIST_VALUES_MAX 20000000 /* a task has 20 values or more */
@@ -27,15 +20,11 @@ struct app_watch {
 	struct net_loop *loop;
 	struct app_watch_config cfg;
 	struct app_watch_owner out;
-	struct pk_strs urls;
-	size_t attempts, failures;
-	struct pk_backoff backoff;
-	struct api_client remote;
-	struct net_timer *connect_timer, *list_timer;
+	struct app_events *events;
+	struct net_timer *list_timer;
 	bool listing, stale;
 	bool takes_no_serving; /* this scheduler is Marathon, or an older version of ours */
 	int64_t asked_ms;
-	struct pk_buf line;
 	/* The list that waits for versions, and the versions yet to be fetched. */
 	json_t *apps, *missing;
 	json_t *versions;
@@ -44,15 +33,14 @@ struct app_watch {
 	json_t *announced, *asked, *leaving;
 };
 
-static void fail(struct app_watch *w, const char *reason)
+static void on_lost(void *owner, const char *reason, bool is_outage)
 {
-	if (++w->failures == w->urls.count)
-		w->out.lost(w->out.owner, reason);
-	api_client_close(&w->remote);
-	pk_buf_clear(&w->line);
+	struct app_watch *w = owner;
+
 	w->listing = w->stale = w->takes_no_serving = false;
 	net_timer_stop(w->list_timer);
-	net_timer_start(w->connect_timer, net_backoff_next(&w->backoff), 0);
+	if (is_outage)
+		w->out.lost(w->out.owner, reason);
 }
 
 static void deliver(struct app_watch *w)
@@ -63,8 +51,7 @@ static void deliver(struct app_watch *w)
 
 	w->apps = NULL;
 	w->listing = false;
-	w->failures = 0;
-	pk_backoff_reset(&w->backoff);
+	app_events_in_sync(w->events);
 	json_object_update(w->leaving, w->asked);
 	json_object_clear(w->asked);
 	net_timer_start(w->list_timer, w->stale ? MAX(GATHER_MS, took_ms) : RESYNC_MS, 0);
@@ -85,8 +72,8 @@ static void complete_list(struct app_watch *w)
 	const char *target = json_string_value(
 		json_object_iter_value(json_object_iter(w->missing)));
 	if (target != NULL)
-		api_client_call(&w->remote, (struct net_http_ask){ .target = target }, MEDIA_JSON,
-				&ops, w);
+		api_client_call(app_events_client(w->events),
+				(struct net_http_ask){ .target = target }, MEDIA_JSON, &ops, w);
 	else
 		deliver(w);
 }
@@ -96,11 +83,11 @@ static void on_version(void *owner, const struct net_http_answer *a, const struc
 {
 	struct app_watch *w = owner;
 	struct pk_err why = PK_ERR_INIT;
-	bool found = api_client_succeeded(&w->remote, a, err, &why);
+	bool found = api_client_succeeded(app_events_client(w->events), a, err, &why);
 	const char *key = json_object_iter_key(json_object_iter(w->missing));
 
 	if (!found && (a == NULL || a->status >= 500)) {
-		fail(w, why.text);
+		app_events_fail(w->events, why.text, 0);
 		return;
 	}
 	json_t *answer = found ? value_parse(a->body, NULL) : NULL;
@@ -124,11 +111,12 @@ static void on_list(void *owner, const struct net_http_answer *a, const struct p
 	struct pk_err why = {
 		.text = "/v2/apps is no list of apps: is this the scheduler's port?"
 	};
-	json_auto_t *answer = api_client_succeeded(&w->remote, a, err, &why) ? parse_list(a->body)
-									     : NULL;
+	json_auto_t *answer = api_client_succeeded(app_events_client(w->events), a, err, &why)
+				      ? parse_list(a->body)
+				      : NULL;
 
 	if (!json_is_array(value_at(answer, "apps"))) {
-		fail(w, why.text);
+		app_events_fail(w->events, why.text, 0);
 		return;
 	}
 	json_decref(w->apps);
@@ -148,21 +136,19 @@ static void ask_list(void *owner)
 	json_object_clear(w->announced);
 	w->asked_ms = net_now_ms(w->loop);
 	api_client_call(
-		&w->remote,
+		app_events_client(w->events),
 		(struct net_http_ask){ .target = "/v2/apps?embed=apps.tasks&embed=apps.readiness" },
 		MEDIA_JSON, &ops, w);
 }
 
 /* Any event may have changed the list. The tasks of a deleted app are in no list: only events name them. */
-static void take_line(struct app_watch *w, struct pk_bytes line)
+static void on_event(void *owner, struct pk_bytes data)
 {
-	static const char data[] = "data:", draining[] = "instance_draining_event";
+	static const char draining[] = "instance_draining_event";
+	struct app_watch *w = owner;
 
-	if (!pk_bytes_starts(line, pk_bytes_str(data)))
-		return;
-	if (memmem(line.data, line.len, draining, strlen(draining)) != NULL) {
-		json_t *event = value_parse(
-			pk_bytes(line.data + strlen(data), line.len - strlen(data)), NULL);
+	if (memmem(data.data, data.len, draining, strlen(draining)) != NULL) {
+		json_t *event = value_parse(data, NULL);
 
 		if (value_is(event, "eventType", draining))
 			value_set_add(w->announced, value_text_or(event, "taskId", ""));
@@ -171,20 +157,6 @@ static void take_line(struct app_watch *w, struct pk_bytes line)
 	if (!w->stale && !w->listing)
 		net_timer_start(w->list_timer, GATHER_MS, 0);
 	w->stale = true;
-}
-
-static void on_events(void *owner, struct pk_bytes piece)
-{
-	struct app_watch *w = owner;
-
-	for (size_t i = 0; i < piece.len; i++) {
-		if (piece.data[i] == '\n') {
-			take_line(w, pk_buf_bytes(&w->line));
-			pk_buf_clear(&w->line);
-		} else if (w->line.len < LINE_BYTES_KEPT) {
-			pk_buf_add_u8(&w->line, piece.data[i]);
-		}
-	}
 }
 
 void app_watch_leaving(const struct app_watch *w, json_t *task_ids)
@@ -196,67 +168,11 @@ void app_watch_leaving(const struct app_watch *w, json_t *task_ids)
 		json_array_append_new(task_ids, json_string(id));
 }
 
-static void on_events_head(void *owner, const struct net_http_answer *a)
-{
-	struct app_watch *w = owner;
-	struct pk_err why = PK_ERR_INIT;
-
-	if (api_client_succeeded(&w->remote, a, NULL, &why))
-		ask_list(w);
-	else
-		fail(w, why.text);
-}
-
-static void on_events_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
-{
-	fail(owner, a == NULL ? err->text : "the scheduler ended its event stream");
-}
-
-static int open_next(struct app_watch *w, struct pk_err *err)
-{
-	const struct api_client_opts access = {
-		.tls_context = trust_client_tls(w->cfg.trust, TRUST_KIND_SCHEDULER),
-		.tls.trust_file = w->cfg.ca_file,
-		.login = w->cfg.credentials,
-		.login_hint = w->cfg.balancer != NULL ? "--auth_credentials"
-						      : "--marathoncredentials"
-	};
-
-	return api_client_open_turn(&w->remote, w->loop, &w->urls, w->cfg.trust, w->attempts++,
-				    &access, err);
-}
-
-static void connect_next(void *owner)
-{
-	static const struct net_http_call_ops ops = { .on_head = on_events_head,
-						      .on_bytes = on_events,
-						      .on_done = on_events_done };
-	struct app_watch *w = owner;
-	struct pk_err err = PK_ERR_INIT;
-
-	if (open_next(w, &err) != 0) {
-		fail(w, err.text);
-	} else if (w->cfg.once) {
-		ask_list(w);
-	} else {
-		char *target = w->cfg.balancer != NULL
-				       ? pk_asprintf(EVENTS "&balancer=%s", w->cfg.balancer)
-				       : pk_strdup(EVENTS);
-
-		api_client_call(&w->remote,
-				(struct net_http_ask){ .target = target,
-						       .timeout_ms = SUBSCRIBE_MS,
-						       .silence_ms = SILENCE_MS },
-				"text/event-stream", &ops, w);
-		free(target);
-	}
-}
-
 /* A lost report is harmless: the next list names the tasks again if they still wait. */
 static void on_reported(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
 	if (a == NULL)
-		fail(owner, err->text);
+		app_events_fail(((struct app_watch *)owner)->events, err->text, 0);
 }
 
 static void on_serving_reported(void *owner, const struct net_http_answer *a,
@@ -281,7 +197,7 @@ static void report(struct app_watch *w, const char *what, const char *member, co
 	pk_json_object(&out, NULL);
 	value_write(&out, member, value);
 	pk_json_end(&out);
-	api_client_call(&w->remote,
+	api_client_call(app_events_client(w->events),
 			(struct net_http_ask){
 				.method = "POST", .target = target, .body = pk_buf_bytes(&body) },
 			MEDIA_JSON, ops, w);
@@ -291,7 +207,7 @@ static void report(struct app_watch *w, const char *what, const char *member, co
 
 void app_watch_drained(struct app_watch *w, json_t *task_ids)
 {
-	if (w->remote.http == NULL || json_array_size(task_ids) == 0)
+	if (app_events_client(w->events) == NULL || json_array_size(task_ids) == 0)
 		return;
 	for (size_t i = 0; i < json_array_size(task_ids); i++)
 		json_object_del(w->leaving, json_string_value(json_array_get(task_ids, i)));
@@ -300,13 +216,13 @@ void app_watch_drained(struct app_watch *w, json_t *task_ids)
 
 void app_watch_serving(struct app_watch *w, const json_t *task_ids)
 {
-	if (w->remote.http != NULL && w->cfg.balancer != NULL && !w->takes_no_serving)
+	if (app_events_client(w->events) != NULL && w->cfg.balancer != NULL && !w->takes_no_serving)
 		report(w, "serving", "taskIds", task_ids, &serving_ops);
 }
 
 void app_watch_requests(struct app_watch *w, const json_t *rates)
 {
-	if (w->remote.http != NULL)
+	if (app_events_client(w->events) != NULL)
 		report(w, "requests", "requestsPerSecond", rates, &report_ops);
 }
 
@@ -319,36 +235,43 @@ struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_confi
 		.loop = l,
 		.cfg = *cfg,
 		.out = *o,
-		.urls = pk_strs_split(cfg->urls, ", "),
 		.versions = json_object(),
 		.announced = json_object(),
 		.asked = json_object(),
 		.leaving = json_object(),
-		.backoff = { .least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS },
-		.connect_timer = net_timer_new(l, connect_next, w),
 		.list_timer = net_timer_new(l, ask_list, w),
 	};
-	int rc = w->urls.count > 0 ? 0 : pk_err_set(err, PK_EINVAL, "no URL");
-	for (size_t i = 0; rc == 0 && i < w->urls.count; i++)
-		rc = open_next(w, err);
-	if (rc != 0) {
-		pk_err_wrap(err, "--marathon");
-		app_watch_free(w);
-		return NULL;
-	}
-	net_timer_start(w->connect_timer, 0, 0);
-	return w;
+	char *query = cfg->balancer != NULL
+			      ? pk_asprintf("plan-format=light&balancer=%s", cfg->balancer)
+			      : pk_strdup("plan-format=light");
+	const struct app_events_config events = {
+		.urls = cfg->urls,
+		.credentials = cfg->credentials,
+		.ca_file = cfg->ca_file,
+		.login_hint = cfg->balancer != NULL ? "--auth_credentials"
+						    : "--marathoncredentials",
+		.trust = cfg->trust,
+		.query = cfg->once ? NULL : query,
+		.event_bytes_max = LINE_BYTES_KEPT,
+		.retry_most_ms = RETRY_MOST_MS,
+	};
+
+	w->events = app_events_new(
+		l, &events, &(struct app_events_owner){ w, ask_list, on_event, on_lost, NULL },
+		err);
+	free(query);
+	if (w->events != NULL)
+		return w;
+	app_watch_free(w);
+	return NULL;
 }
 
 void app_watch_free(struct app_watch *w)
 {
 	if (w == NULL)
 		return;
-	api_client_close(&w->remote);
-	net_timer_free(w->connect_timer);
+	app_events_free(w->events);
 	net_timer_free(w->list_timer);
-	pk_strs_release(&w->urls);
-	pk_buf_release(&w->line);
 	json_decref(w->apps);
 	json_decref(w->missing);
 	json_decref(w->versions);

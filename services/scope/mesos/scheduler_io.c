@@ -5,18 +5,17 @@
 #include "api/answer_io.h"
 #include "api/json_tree.h"
 #include "base/mem.h"
-#include "net/backoff.h"
+#include "framework/app_events_io.h"
 
 /* Every change of a definition is a deployment. */
 #define EVENTS                                                                                     \
-	"/v2/events?plan-format=light&event_type=deployment_info&event_type=deployment_success"    \
+	"plan-format=light&event_type=deployment_info&event_type=deployment_success"               \
 	"&event_type=deployment_failed"
-#define RETRY_LEAST_MS  100
-#define RETRY_MOST_MS   2000
-#define RESYNC_MS       30000 /* a list without an event finds what a dead connection has lost */
-#define SILENCE_MS      35000 /* a scheduler sends a keep-alive every 10 s */
-#define LIST_VALUES_MAX 5000000
-#define PAUSE_FACTOR    4 /* after a list, the scheduler gets this many times as long a pause */
+#define EVENT_BYTES_KEPT 64
+#define RETRY_MOST_MS    2000
+#define RESYNC_MS        30000 /* a list without an event finds what a dead connection has lost */
+#define LIST_VALUES_MAX  5000000
+#define PAUSE_FACTOR     4 /* after a list, the scheduler gets this many times as long a pause */
 
 struct parse {
 	struct scheduler_watch *watch; /* NULL once the result is not wanted any more */
@@ -27,10 +26,8 @@ struct parse {
 struct scheduler_watch {
 	struct net_loop *loop;
 	struct scheduler_watch_owner out;
-	struct api_client client;
-	struct net_timer *connect_timer, *list_timer;
-	struct pk_backoff backoff;
-	size_t attempt;
+	struct app_events *events;
+	struct net_timer *list_timer;
 	json_t *info;
 	struct parse *parse; /* the list that is being read */
 	bool in_pool, stale;
@@ -48,7 +45,6 @@ static void parse_free(struct parse *p)
 
 static void disconnect(struct scheduler_watch *w)
 {
-	api_client_close(&w->client);
 	net_timer_stop(w->list_timer);
 	if (w->in_pool)
 		w->parse->watch = NULL;
@@ -58,28 +54,19 @@ static void disconnect(struct scheduler_watch *w)
 	w->in_pool = false;
 }
 
-static void fail(struct scheduler_watch *w, const char *reason)
+static void on_lost(void *owner, const char *reason, bool is_outage)
 {
-	w->out.lost(w->out.owner, reason);
+	struct scheduler_watch *w = owner;
+
+	pk_ignore(is_outage, "the owner hears of every failure");
 	disconnect(w);
-	w->attempt++;
-	net_timer_start(w->connect_timer, net_backoff_next(&w->backoff), 0);
-}
-
-static bool succeeded(struct scheduler_watch *w, const struct net_http_answer *a,
-		      const struct pk_err *err)
-{
-	struct pk_err why = PK_ERR_INIT;
-
-	if (api_client_succeeded(&w->client, a, err, &why))
-		return true;
-	fail(w, why.text);
-	return false;
+	w->out.lost(w->out.owner, reason);
 }
 
 static void get(struct scheduler_watch *w, const char *target, const struct net_http_call_ops *ops)
 {
-	api_client_call(&w->client, (struct net_http_ask){ .target = target }, MEDIA_JSON, ops, w);
+	api_client_call(app_events_client(w->events), (struct net_http_ask){ .target = target },
+			MEDIA_JSON, ops, w);
 }
 
 /* ---- the lists ------------------------------------------------------------------------------- */
@@ -105,7 +92,7 @@ static void deliver(struct scheduler_watch *w, const struct parse *p)
 
 	pause_ms = MIN(pause_ms, RETRY_MOST_MS);
 	w->rest_until_ms = now_ms + pause_ms;
-	pk_backoff_reset(&w->backoff);
+	app_events_in_sync(w->events);
 	net_timer_start(w->list_timer, w->stale ? pause_ms : RESYNC_MS, 0);
 	w->out.list(w->out.owner, &list);
 }
@@ -121,7 +108,7 @@ static void parse_done(void *owner)
 		if (json_is_array(value_at(p->apps, "apps")))
 			deliver(w, p);
 		else
-			fail(w, "the answer of /v2/apps is no list of apps");
+			app_events_fail(w->events, "the answer of /v2/apps is no list of apps", 0);
 	}
 	parse_free(p);
 }
@@ -130,7 +117,7 @@ static void on_pods(void *owner, const struct net_http_answer *a, const struct p
 {
 	struct scheduler_watch *w = owner;
 
-	if ((a == NULL || a->status != 404) && !succeeded(w, a, err))
+	if ((a == NULL || a->status != 404) && !app_events_succeeded(w->events, a, err))
 		return;
 	if (a != NULL)
 		pk_buf_add_bytes(&w->parse->pods_text, a->body);
@@ -143,7 +130,7 @@ static void on_apps(void *owner, const struct net_http_answer *a, const struct p
 	static const struct net_http_call_ops ops = { .on_done = on_pods };
 	struct scheduler_watch *w = owner;
 
-	if (!succeeded(w, a, err))
+	if (!app_events_succeeded(w->events, a, err))
 		return;
 	pk_buf_add_bytes(&w->parse->apps_text, a->body);
 	get(w, "/v2/pods", &ops);
@@ -163,75 +150,67 @@ static void ask_list(void *owner)
 
 /* ---- the events ------------------------------------------------------------------------------ */
 
-/* The content of an event does not matter. Only an event has a brace; a keep-alive has none. */
-static void on_events(void *owner, struct pk_bytes piece)
+static void on_event(void *owner, struct pk_bytes data)
 {
 	struct scheduler_watch *w = owner;
 
-	if (piece.len == 0 || memchr(piece.data, '{', piece.len) == NULL || w->stale)
+	pk_ignore(data.len, "the next list tells what has changed");
+	if (w->stale)
 		return;
 	w->stale = true;
 	if (w->parse == NULL)
 		net_timer_start(w->list_timer, MAX(w->rest_until_ms - net_now_ms(w->loop), 0), 0);
 }
 
-static void on_events_head(void *owner, const struct net_http_answer *a)
-{
-	if (succeeded(owner, a, NULL))
-		ask_list(owner);
-}
-
-static void on_events_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
-{
-	fail(owner, a == NULL ? err->text : "the scheduler ended its event stream");
-}
-
 static void on_info(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
-	static const struct net_http_call_ops ops = { .on_head = on_events_head,
-						      .on_bytes = on_events,
-						      .on_done = on_events_done };
 	struct scheduler_watch *w = owner;
 
-	if (!succeeded(w, a, err))
+	if (!app_events_succeeded(w->events, a, err))
 		return;
 	json_decref(w->info);
 	w->info = value_parse(a->body, NULL);
 	if (value_text(w->info, "frameworkId") == NULL)
-		fail(w, "/v2/info names no framework: the scheduler has not subscribed yet, or "
-			"this is not its port");
+		app_events_fail(
+			w->events,
+			"/v2/info names no framework: the scheduler has not subscribed yet, or "
+			"this is not its port",
+			0);
 	else
-		api_client_call(&w->client,
-				(struct net_http_ask){ .target = EVENTS, .silence_ms = SILENCE_MS },
-				"text/event-stream", &ops, w);
+		ask_list(w);
 }
 
-static void connect_next(void *owner)
+static void on_subscribed(void *owner)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_info };
 	struct scheduler_watch *w = owner;
-	struct pk_err err = PK_ERR_INIT;
-	int rc = w->out.open(w->out.owner, w->attempt, &w->client, &err);
 
-	if (rc == 0)
-		get(w, "/v2/info", &ops);
-	else if (rc != PK_EAGAIN)
-		fail(w, err.text);
+	w->stale = true; /* the first list covers all events until then */
+	get(w, "/v2/info", &ops);
+}
+
+static int open_client(void *owner, size_t attempt, struct api_client *client, struct pk_err *err)
+{
+	struct scheduler_watch *w = owner;
+
+	return w->out.open(w->out.owner, attempt, client, err);
 }
 
 struct scheduler_watch *scheduler_watch_new(struct net_loop *l,
 					    const struct scheduler_watch_owner *o)
 {
 	struct scheduler_watch *w = pk_alloc(sizeof(*w));
+	const struct app_events_config events = { .query = EVENTS,
+						  .event_bytes_max = EVENT_BYTES_KEPT,
+						  .retry_most_ms = RETRY_MOST_MS };
+	const struct app_events_owner owner = { w, on_subscribed, on_event, on_lost, open_client };
 
 	*w = (struct scheduler_watch){
 		.loop = l,
 		.out = *o,
-		.connect_timer = net_timer_new(l, connect_next, w),
+		.events = app_events_new(l, &events, &owner, NULL),
 		.list_timer = net_timer_new(l, ask_list, w),
-		.backoff = { .least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS },
 	};
-	net_timer_start(w->connect_timer, 0, 0);
 	return w;
 }
 
@@ -240,7 +219,7 @@ void scheduler_watch_free(struct scheduler_watch *w)
 	if (w == NULL)
 		return;
 	disconnect(w);
-	net_timer_free(w->connect_timer);
+	app_events_free(w->events);
 	net_timer_free(w->list_timer);
 	json_decref(w->info);
 	free(w);
@@ -248,11 +227,10 @@ void scheduler_watch_free(struct scheduler_watch *w)
 
 void scheduler_watch_wake(struct scheduler_watch *w)
 {
-	if (w->client.http == NULL)
-		net_timer_start(w->connect_timer, 0, 0);
+	app_events_wake(w->events);
 }
 
 size_t scheduler_watch_attempt(const struct scheduler_watch *w)
 {
-	return w->attempt;
+	return app_events_attempt(w->events);
 }

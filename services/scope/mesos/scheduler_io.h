@@ -1,8 +1,8 @@
 /*
  * mesos/scheduler_io.h - follows the definitions of a Marathon.
  *
- *     /v2/info ─► /v2/events ─► /v2/apps ─► /v2/pods ─► the owner
- *                      └─ a deployment begins or ends ─► list again
+ *     /v2/events ─► /v2/info ─► /v2/apps ─► /v2/pods ─► the owner
+ *          └─ a deployment begins or ends ─► list again
  *
  * Lists are parsed off the loop. After a failure the watch begins anew, with the next address.
  */

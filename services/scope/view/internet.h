@@ -7,7 +7,7 @@
 #include "graph/graph.h"
 
 struct known_networks { /* zero at first; the hosts' networks are read when they are first needed */
-	struct ip_network *all;
+	struct prefix *all;
 	size_t count;
 	bool is_read;
 };

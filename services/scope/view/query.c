@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "api/stamp.h"
+#include "base/duration.h"
 #include "base/mem.h"
 #include "view/search.h"
 
@@ -188,28 +189,8 @@ void view_query_release(struct view_query *q)
 
 bool view_parse_duration(const char *text, int64_t *ms)
 {
-	static const struct unit {
-		const char *name;
-		double ms;
-	} units[] = { { "ns", 1e-6 }, { "us", 1e-3 }, { "\xc2\xb5s", 1e-3 }, { "ms", 1 },
-		      { "s", 1e3 },   { "m", 60e3 },  { "h", 3600e3 } };
-	double sum = 0;
-
-	while (*text != '\0') {
-		const struct unit *u = units;
-		size_t digits = strspn(text, "0123456789.");
-		char *end;
-		double amount = strtod(text, &end);
-
-		if (digits == 0 || end != text + digits)
-			return false;
-		while (u < units + PK_COUNT(units) && strncmp(end, u->name, strlen(u->name)) != 0)
-			u++;
-		if (u == units + PK_COUNT(units))
-			return false;
-		sum += amount * u->ms;
-		text = end + strlen(u->name);
-	}
-	*ms = (int64_t)ceil(fmin(sum, DURATION_MS_MAX));
+	if (strchr(text, ' ') != NULL || !pk_duration_parse_ms(text, ms))
+		return false;
+	*ms = (int64_t)fmin((double)*ms, DURATION_MS_MAX);
 	return *ms > 0;
 }

@@ -131,6 +131,10 @@ static void test_a_wrong_form_is_refused_and_nothing_changes(void **state)
 	assert_int_equal(set(s, "loud", "maybe", NULL), PK_EINVAL);
 	assert_int_equal(set(s, "colour", "pink", NULL), PK_EINVAL);
 	assert_int_equal(set(s, "colour", "", NULL), PK_EINVAL);
+	assert_int_equal(set(s, "wait", "0.5m1s500ms", NULL), 0);
+	assert_int_equal(s->wait_ms, 31500);
+	assert_int_equal(set(s, "wait", "1m30s", NULL), PK_ELIMIT);
+	assert_int_equal(set(s, "wait", "1m30", NULL), PK_EINVAL);
 	assert_int_equal(set(s, "wait", "9223372036854775807h", NULL), PK_EINVAL);
 	assert_int_equal(set(s, "room", "9223372036854775807k", NULL), PK_EINVAL);
 }

@@ -1,11 +1,18 @@
-#include "seed/prefix.h"
+#include "api/prefix.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "base/mem.h"
-#include "seed/form.h"
+
+static bool is_length(const char *text)
+{
+	size_t digits = strspn(text, "0123456789");
+
+	return digits > 0 && digits <= 3 && text[digits] == '\0';
+}
 
 bool prefix_parse(struct prefix *out, const char *text)
 {
@@ -16,12 +23,37 @@ bool prefix_parse(struct prefix *out, const char *text)
 	unsigned bits_max = p.is_v6 ? 128 : 32;
 
 	free(ip);
-	if (!valid || (text[len] == '/' && !form_spelled(text + len + 1, "0123456789", 3)))
+	if (!valid || (text[len] == '/' && !is_length(text + len + 1)))
 		return false;
 	p.bits = text[len] == '/' ? (unsigned)strtoul(text + len + 1, NULL, 10) : bits_max;
 	if (p.bits > bits_max)
 		return false;
 	*out = p;
+	return true;
+}
+
+bool prefix_parse_v4(const char *text, uint32_t *address, unsigned *bits)
+{
+	struct prefix p;
+
+	if (strchr(text, '/') == NULL || !prefix_parse(&p, text) || p.is_v6)
+		return false;
+	*address = pk_get_be32(p.ip);
+	*bits = p.bits;
+	return true;
+}
+
+bool prefix_parse_mapped(struct prefix *out, const char *text)
+{
+	struct prefix p;
+
+	if (!prefix_parse(&p, text))
+		return false;
+	const struct prefix mapped = { { [10] = 0xff, 0xff, p.ip[0], p.ip[1], p.ip[2], p.ip[3] },
+				       96 + p.bits,
+				       true };
+
+	*out = p.is_v6 ? p : mapped;
 	return true;
 }
 
@@ -41,11 +73,10 @@ bool prefix_same_ip(const struct prefix *a, const struct prefix *b)
 
 bool prefix_contains(const struct prefix *network, const struct prefix *inner)
 {
-	struct prefix cut = *inner, base = prefix_network(network);
+	unsigned whole = network->bits / 8, rest = network->bits % 8;
 
-	cut.bits = network->bits;
-	cut = prefix_network(&cut);
-	return prefix_same_ip(&base, &cut);
+	return network->is_v6 == inner->is_v6 && memcmp(network->ip, inner->ip, whole) == 0 &&
+	       (rest == 0 || (network->ip[whole] ^ inner->ip[whole]) >> (8 - rest) == 0);
 }
 
 struct prefix_text prefix_format(const struct prefix *p, bool with_bits)

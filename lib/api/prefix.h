@@ -1,8 +1,8 @@
 /*
- * seed/prefix.h - IPv4 and IPv6 addresses with a prefix length, as a seed spells them.
+ * api/prefix.h - IPv4 and IPv6 addresses with a prefix length. Pure.
  */
-#ifndef PK_SEED_PREFIX_H
-#define PK_SEED_PREFIX_H
+#ifndef PK_API_PREFIX_H
+#define PK_API_PREFIX_H
 
 #include "base/check.h"
 
@@ -18,6 +18,10 @@ struct prefix_text {
 
 /* Parses ADDRESS/BITS, or an ADDRESS alone, which gets its full length. */
 bool prefix_parse(struct prefix *out, const char *text);
+/* Parses an IPv4 ADDRESS/BITS, whose length must be written. The address is in the host's byte order. */
+bool prefix_parse_v4(const char *text, uint32_t *address, unsigned *bits);
+/* Parses like prefix_parse, but always gives a prefix of IPv6, in which a.b.c.d is ::ffff:a.b.c.d. */
+bool prefix_parse_mapped(struct prefix *out, const char *text);
 /* Returns whether the address of `inner` lies in `network`. The length of `inner` is ignored. */
 bool prefix_contains(const struct prefix *network, const struct prefix *inner);
 bool prefix_same_ip(const struct prefix *a, const struct prefix *b);

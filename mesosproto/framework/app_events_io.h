@@ -1,0 +1,56 @@
+/*
+ * framework/app_events_io.h - follows /v2/events of the scheduler, or of a Marathon.
+ *
+ *     connect ─► subscribed ─► event, event, ... ─► lost ─► a pause ─► connect to the next address
+ *
+ * The owner reads the whole state after `subscribed`, so that no change falls between the state and the events.
+ */
+#ifndef PK_FRAMEWORK_APP_EVENTS_IO_H
+#define PK_FRAMEWORK_APP_EVENTS_IO_H
+
+#include "api/client_io.h"
+#include "trust/trust_io.h"
+
+struct app_events;
+
+struct app_events_config { /* the strings are borrowed for life, except `query` */
+	const char *urls;  /* of the schedulers, joined by commas; unused if the owner has `open` */
+	const char *credentials, *ca_file; /* may be NULL */
+	const char *login_hint;            /* the flag that gives the credentials */
+	struct trust *trust;               /* may be NULL */
+	const char *query; /* of /v2/events. With NULL no stream is opened, and no event comes */
+	size_t event_bytes_max; /* a longer event is cut */
+	int64_t retry_most_ms;
+};
+
+struct app_events_owner {
+	void *owner;
+	net_call_f *subscribed;
+	void (*event)(void *owner, struct pk_bytes data);
+	/* Reports that the client is closed, so its calls get no answer. `is_outage` is set once, when every one of
+	 * `urls` has failed since app_events_in_sync. */
+	void (*lost)(void *owner, const char *reason, bool is_outage);
+	/* Optional: opens the client of an attempt. After PK_EAGAIN the next attempt waits for app_events_wake. */
+	int (*open)(void *owner, size_t attempt, struct api_client *client, struct pk_err *err);
+};
+
+/* Returns owned, or NULL with PK_EINVAL if a URL is unusable. */
+struct app_events *app_events_new(struct net_loop *l, const struct app_events_config *cfg,
+				  const struct app_events_owner *o, struct pk_err *err);
+void app_events_free(struct app_events *e); /* not from a callback; NULL is allowed */
+
+/* Returns the client for further calls to the same scheduler, or NULL between two attempts. */
+struct api_client *app_events_client(struct app_events *e);
+/* Returns whether such a call has succeeded. If it has not, this function calls app_events_fail. */
+bool app_events_succeeded(struct app_events *e, const struct net_http_answer *a,
+			  const struct pk_err *err);
+/* Gives this scheduler up, and calls `lost`. The next attempt waits at least `pause_ms`. */
+void app_events_fail(struct app_events *e, const char *reason, int64_t pause_ms);
+/* Tells that the owner has read the whole state, so the next failure counts as the first. */
+void app_events_in_sync(struct app_events *e);
+/* Ends the pause between two attempts. */
+void app_events_wake(struct app_events *e);
+/* Returns the number of the attempt that is under way, or of the next one. */
+size_t app_events_attempt(const struct app_events *e);
+
+#endif
