@@ -23,6 +23,10 @@ struct rootfs_parent {
 PK_CHECKED int rootfs_build(const struct record *r, const Ct__Image *image,
 			    struct rootfs_parent parent, int users, struct pk_err *err);
 
+/* Sorts the mounts as rootfs_build does: a directory comes before what is mounted in it. The secret
+ * files of running containers are numbered in this order, so it must never change. */
+void rootfs_sort_mounts(const Ct__Plan *plan);
+
 /* Mounts the directory `source` at `target`, where a file of id N belongs to id N of the user
  * namespace `users`. Returns false with errno on failure. */
 PK_CHECKED bool rootfs_mount_mapped(const char *source, const char *target, int users);

@@ -456,6 +456,12 @@ static int by_target(const void *left, const void *right)
 	return strcmp((*(Ct__Mount *const *)left)->target, (*(Ct__Mount *const *)right)->target);
 }
 
+void rootfs_sort_mounts(const Ct__Plan *plan)
+{
+	if (plan->n_mounts > 1)
+		qsort(plan->mounts, plan->n_mounts, sizeof(Ct__Mount *), by_target);
+}
+
 static bool has_source(const Ct__Mount *m)
 {
 	return m->kind == CT__MOUNT__KIND__BIND || m->kind == CT__MOUNT__KIND__SECRET;
@@ -588,8 +594,7 @@ static void mount_volumes(struct builder *b, const Ct__Image *image)
 	int *sources = pk_arena_alloc(b->a, (b->plan->n_mounts + 1) * sizeof(*sources));
 	bool open_early = b->plan->unprivileged || b->plan->n_hidden > 0;
 
-	if (b->plan->n_mounts > 1) /* a folder before what is mounted in it */
-		qsort(b->plan->mounts, b->plan->n_mounts, sizeof(Ct__Mount *), by_target);
+	rootfs_sort_mounts(b->plan);
 	if (open_early)
 		open_before_mounting(b, image, sources);
 	if (b->plan->n_hidden > 0)

@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "container/containerizer_impl.h"
 #include "container/record.h"
+#include "container/rootfs.h"
 #include "container/sys.h"
 
 static bool has_content(const char *path, struct pk_bytes content)
@@ -54,6 +55,9 @@ int container_write_secret(struct container *c, const char *target, struct pk_by
 	const Ct__Plan *plan = record_read(&a, c->dir, "plan", &ct__plan__descriptor, err);
 	int rc = plan != NULL ? 1 : err->code;
 
+	/* A file has the index that its mount had at the launch. Only rootfs_build sorts the mounts. */
+	if (plan != NULL && plan->own_namespaces != 0 && !text_set(plan->docker_socket))
+		rootfs_sort_mounts(plan);
 	for (size_t i = 0; plan != NULL && i < plan->n_mounts && rc >= 0; i++)
 		if (plan->mounts[i]->kind == CT__MOUNT__KIND__SECRET &&
 		    strcmp(plan->mounts[i]->target, target) == 0)

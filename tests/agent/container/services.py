@@ -107,6 +107,7 @@ def web_server_by_the_scheduler() -> None:
     login.parent.mkdir()
     login.write_text(logins(m.registry.host))
     key = login.with_name("key")
+    login.with_name("crt").write_text("public")
     # A scheduler that has a gateway's address keeps secret files current. These come from its directory.
     marathon = Marathon(m.cluster, flags={"secrets_dir": login.parent, "gateway": f"127.0.0.1:{free_port()}"})
     for kind in KINDS:
@@ -116,8 +117,8 @@ def web_server_by_the_scheduler() -> None:
         app["container"].update(type=kind.upper(), docker={"image": image})
         app["healthChecks"][0].update(intervalSeconds=1, delaySeconds=0, maxConsecutiveFailures=0)
         key.write_text("the first value")
-        app["secrets"] = {"key": {"source": key.name}}
-        app["container"]["volumes"] = [{"containerPath": "/etc/key", "secret": "key"}]
+        app["secrets"] = {"key": {"source": key.name}, "crt": {"source": "crt"}}
+        app["container"]["volumes"] = [{"containerPath": f"/etc/{name}", "secret": name} for name in ("key", "crt")]
         if kind == "mesos":
             app["container"]["docker"]["pullConfig"] = {"secret": "login"}
             app["secrets"]["login"] = {"source": login.name}
@@ -135,6 +136,7 @@ def web_server_by_the_scheduler() -> None:
         inside(agent, task["id"], UNTIL_THROTTLED)
         expect("throttled", agent.statistics(task["id"])["cpus_nr_throttled"] > 0, True)
         wait_for("its changed secret", lambda: inside(agent, task["id"], "cat /etc/key")[1] == "changed", 120, 1)
+        expect("the secret whose mount sorts first", inside(agent, task["id"], "cat /etc/crt")[1], "public")
         inside(agent, task["id"], HOG)
         failure: Json = wait_for("its failure",
                                  lambda: marathon.get(f"/v2/apps/web-{kind}")["app"].get("lastTaskFailure"))
