@@ -54,8 +54,10 @@ echo "DO \$\$BEGIN EXECUTE format('ALTER ROLE %I PASSWORD %L', '$DB_USER', conve
 	$as_owner postgres --single -D /proc/self/fd/9 -c exit_on_error=on -c log_min_error_statement=panic template1 >/dev/null
 
 # SIGTERM would make the server wait for its clients to leave. SIGINT ends their sessions and stops it cleanly.
-addresses=127.0.0.1
-[ "$LIBPROCESS_IP" = 127.0.0.1 ] || addresses=$addresses,$LIBPROCESS_IP
+case $LIBPROCESS_IP in
+127.0.0.1 | 0.0.0.0) addresses=$LIBPROCESS_IP ;;
+*) addresses=127.0.0.1,$LIBPROCESS_IP ;;
+esac
 $as_owner postgres -D /proc/self/fd/9 -p "$PORT0" -h "$addresses" -k '' &
 server=$!
 trap 'kill -INT $server; wait $server; exit' TERM INT

@@ -6,8 +6,10 @@ if ! command -v redis-server >/dev/null; then
 	echo "Redis is not installed on $HOST: run 'apt install redis-server' there, or set the option service.image." >&2
 	exit 1
 fi
-addresses=127.0.0.1
-[ "$LIBPROCESS_IP" = 127.0.0.1 ] || addresses="$addresses $LIBPROCESS_IP"
+case $LIBPROCESS_IP in
+127.0.0.1 | 0.0.0.0) addresses=$LIBPROCESS_IP ;;
+*) addresses="127.0.0.1 $LIBPROCESS_IP" ;;
+esac
 escaped=$(printf %s "$REDIS_PASSWORD" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g')
 unset REDIS_PASSWORD
 exec redis-server - <<END
