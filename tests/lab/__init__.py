@@ -10,6 +10,8 @@
     daemon      one process of ours with its log
     cluster     stores, masters and agents together
     secure      a cluster of `paddock up --secure`, and certificates of any kind
+    machines    machines with systemd and the package; disks gives each its own file system
+    reference   the cluster that the manual recommends, in use, with its own checks
     collector   a receiver of spans, with OpenTelemetry's and Zipkin's decoders
     framework   a scheduler on the v1 API
 """
