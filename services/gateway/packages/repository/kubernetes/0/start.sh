@@ -62,7 +62,9 @@ etcd)
 		--peer-cert-file=etcd.pem --peer-key-file=etcd.pem --peer-trusted-ca-file=etcd-ca.pem --peer-client-cert-auth
 	;;
 apiserver)
-	names=DNS:$HOST,IP:$LIBPROCESS_IP,IP:10.96.0.1,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc
+	# Clients dial $HOST, which is an address on the machines of a cluster.
+	case $HOST in *[!0-9.]*) names=DNS:$HOST ;; *) names=IP:$HOST ;; esac
+	names=$names,IP:$LIBPROCESS_IP,IP:10.96.0.1,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc
 	issue "$AUTHORITY" apiserver.pem /CN=kube-apiserver "$names,DNS:kubernetes.default.svc.cluster.local"
 	issue "$AUTHORITY" kubelet-client.pem /O=system:masters/CN=kube-apiserver
 	issue "$STORAGE_AUTHORITY" etcd-client.pem /CN=kube-apiserver
