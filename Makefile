@@ -248,6 +248,10 @@ fmt-check:
 	@clang-format --dry-run -Werror $(SOURCES) && echo "format: $(words $(SOURCES)) files as clang-format wants them"
 tidy: $(foreach m,$(MODULES),$(O)/inc/$(m)/.made)
 	@O=$(O) tests/tidy $(MODULE_DIRS)
+	@.ci/suites check
+.PHONY: compile_commands.json
+compile_commands.json: $(foreach m,$(MODULES),$(O)/inc/$(m)/.made)
+	@$(MAKE) -nB programs check-programs simulators fuzz-programs | tests/lib/compile-commands > $@
 print-%:
 	@echo $($*)
 clean:

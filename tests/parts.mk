@@ -1,30 +1,10 @@
 # The parts of the product, for make help, prove and bench with PART=name. A part is a top-level folder.
-# PROOFS_x lists the targets that test it beyond its unit tests, and BENCHMARKS_x those that measure it.
-PARTS_ALL := store zkproto mesosproto master agent services migrate image lib security cli web docs
+# .ci/steps names the suites of each part. BENCHMARKS_x lists the targets that measure it.
+PARTS_ALL := store zkproto mesosproto master agent services migrate image appliance cluster lib security cli web docs
+# The store's suite with real clients is also the test of the protocol's code.
+SUITES = $(if $(filter zkproto,$(PART)),clients,$(shell .ci/suites targets $(PART)))
 
-PROOFS_store := sim sim-cluster clients diff features admin-check peers-check process-check recover-check disks-check \
-	crash failover upgrade-check examples-check jepsen
-PROOFS_zkproto := clients
-PROOFS_mesosproto := mesos-clients sdk-check sdk-pause-check libmesos-check frameworks-check
-PROOFS_master := sim-master api-check mesos-clients tasks-check takeover-check priorities-check secrets-check
-PROOFS_agent := sim-master agent-check agent-takeover-check containers-check slack-check volumes-check
-PROOFS_services := marathon-check autoscale-check discovery-check logs-check
-PROOFS_services += scope-cluster-check overlay-check vips-check
-PROOFS_services += import-check import-long-check adopt-check placement-check certificates-check
-PROOFS_migrate := sim-move follow-check migrate-check
-PROOFS_image := node-check packaged-check deb-check portable-check image-test
-PROOFS_lib := http-check
-PROOFS_services += metrics-check alerts-check traces-check slow-pull-check
-PROOFS_security := stored-secrets-check vault-check scheduler-security-check trust-check authority-check-all users-check sso-check closing-check audit-check backup-check contexts-check mesos-permissions-check isolation-check
-PROOFS_services += dcos-check
-PROOFS_services += flows-check probe-check scope-app-check scope-kubernetes-check
-PROOFS_security += gateway-check routes-check
-PROOFS_services += packages-check packages-real
-PROOFS_cli := cli-check cli-cluster-check cluster-upgrade-check
 BENCHMARKS_web := bench-site
-PROOFS_web := web-lint web-check site-walk web-sections-check scope-page-check
-PROOFS_docs := docs-check
-
 BENCHMARKS_store := bench-store
 BENCHMARKS_mesosproto := bench-libmesos
 BENCHMARKS_master := bench-master bench-takeover bench-api bench-utilisation
@@ -44,15 +24,15 @@ each_target = failed=; for target in $(1); do echo "== make $$target"; \
 .PHONY: prove bench coverage help
 prove:
 	@$(if $(PART),,$(error Name a part: make prove PART=master. The parts are: $(PARTS_ALL)))
-	@$(call each_target,$(if $(PART_TESTS),check) $(PROOFS_$(PART)))
+	@$(call each_target,$(if $(PART_TESTS),check) $(SUITES))
 bench:
 	@$(if $(BENCHMARKS_$(or $(PART),store)),,$(error $(PART) has no benchmark of its own))
 	@$(call each_target,$(BENCHMARKS_$(or $(PART),store)))
 
 # These suites cannot count lines: they install other builds, or run no C code.
-UNCOUNTED := deb-check packaged-check portable-check web-lint
+UNCOUNTED := deb-check packaged-check portable-check web-lint logs-packaged reference-% jepsen-cluster image-%
 coverage: $(WEB_TOOLS)
-	@tests/coverage '$(MODULE_DIRS)' check $(filter-out $(UNCOUNTED),$(sort $(foreach p,$(PARTS_ALL),$(PROOFS_$(p)))))
+	@tests/coverage '$(MODULE_DIRS)' check image-test $(filter-out $(UNCOUNTED) accept-% %-churn,$(sort $(SUITES)))
 
 # A line that begins with "## " in a .mk file below PART or tests/PART is a line of `make help PART=name`.
 help:
@@ -70,10 +50,12 @@ ifeq ($(PART),)
 	 'make docs man         regenerate the reference in docs/; build the manual pages' \
 	 'make install          DESTDIR= PREFIX=/usr; also: make uninstall, make clean' \
 	 'make deb portable     a Debian package; an archive for any Linux with glibc 2.36' \
+	 'make release          the package, the archive and the images with their checksums, into $(O)/release' \
+	 'make compile_commands.json   tell an editor how each file is compiled' \
 	 'make image            the appliance' \
 	 '' \
 	 'make help PART=x lists the other targets of a part: $(PARTS_ALL)'
 else
 	@sed -n 's/^## //p' /dev/null $(filter $(PART)/% tests/$(PART)/%,$(MAKEFILE_LIST))
-	@echo 'make prove PART=$(PART) runs: $(strip $(if $(PART_TESTS),check) $(PROOFS_$(PART)))'
+	@echo 'make prove PART=$(PART) runs: $(strip $(if $(PART_TESTS),check) $(SUITES))'
 endif

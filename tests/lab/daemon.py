@@ -5,6 +5,7 @@ import subprocess
 from typing import Optional
 
 from lab.basics import BUILD, READY_SECONDS, NeverHappened, die_with_parent, wait_for
+from lab.scenarios import watch
 from lab.web import status_of
 
 
@@ -30,6 +31,7 @@ class Daemon:
             self.process = subprocess.Popen([os.path.join(BUILD, self.command[0]), *self.command[1:]],
                                             env={**os.environ, **self.env}, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, preexec_fn=die_with_parent)
+        watch(self.name, self.process)
 
     def wait_ready(self, path: str = "/health") -> None:
         """Until `path` is answered, and not with a server's error."""

@@ -52,7 +52,8 @@ done
 exec /lib/systemd/systemd --unit=multi-user.target
 """
 CLONE_NEWNS, CLONE_NEWNET = 0x00020000, 0x40000000
-ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"]
+ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
+               "ASAN_OPTIONS=detect_leaks=0"]
 
 
 def not_run(reason: str) -> NoReturn:
@@ -151,6 +152,8 @@ class Machine:
         self.write("/etc/machine-id", f"{os.urandom(16).hex()}\n")
         (self.root / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # its index takes seconds
         shutil.copy(self.site.package, self.root / "root")
+        # LeakSanitizer cannot work under the units' system call filters.
+        self.write("/etc/systemd/system.conf.d/lab.conf", "[Manager]\nDefaultEnvironment=ASAN_OPTIONS=detect_leaks=0\n")
         self.write("/usr/local/sbin/init", INIT)
         self.disk.sync()
 
@@ -288,6 +291,13 @@ class Machine:
         self.run("dpkg -i paddock_*.deb")
         self.disk.sync()
 
+    def upgrade(self, package: Path) -> None:
+        """Installs the package over the present one, and runs the command that it prints."""
+        shutil.copy(package, self.root / "root/next.deb")
+        said = self.run("dpkg -i next.deb")
+        self.disk.sync()
+        self.run(printed(said, r"(systemctl restart .*)"))
+
     def join(self, member: "Machine", role: str = "both") -> str:
         token = member.run(f"paddock cluster token --role {role} --quiet").strip()
         return self.run(f"paddock cluster join {member.ip} --token {token}")
@@ -306,6 +316,7 @@ class Site:
         self.package = Path(found[0])
         if os.environ.get("FRESH"):
             self.package = self.repack("fresh", refresh)
+        self.built_package = self.package  # A scenario may give its machines another `package`.
 
     def repack(self, name: str, change: Callable[[Path], None]) -> Path:
         """Returns a copy of the package, after `change` has edited its unpacked tree."""

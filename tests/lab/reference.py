@@ -231,7 +231,8 @@ class ReferenceCluster:
 
     def check_writes(self) -> None:
         now = time.time()
-        for client in (self.database, self.store):
+        writers: list[DatabaseClient | StoreClient] = [self.database, self.store]
+        for client in writers:
             self.site.wait(f"a new write to {client.name}", lambda: client.has_succeeded(now))
             acknowledged, stored = client.acknowledged(), set[int]()
             self.eventually(lambda: stored.update(client.stored()))

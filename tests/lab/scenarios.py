@@ -6,6 +6,8 @@
     sys.exit(run("peers"))
 """
 import os
+import signal
+import subprocess
 import time
 import traceback
 from typing import Callable
@@ -13,6 +15,8 @@ from typing import Callable
 from lab.basics import Missing, NeverHappened, on_signals_exit
 
 SCENARIOS: dict[str, Callable[[], None]] = {}
+CRASHES = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL)
+_watched: dict["subprocess.Popen[bytes]", str] = {}
 
 
 class Broken(Exception):
@@ -27,6 +31,16 @@ def scenario(f: Callable[[], None]) -> Callable[[], None]:
 def expect(what: str, got: object, want: object) -> None:
     if got != want:
         raise Broken(f"{what}: got {got!r}, want {want!r}")
+
+
+def watch(name: str, process: "subprocess.Popen[bytes]") -> None:
+    """Makes a crash of the process fail the scenario in which it happens."""
+    _watched[process] = name
+
+
+def check_crashes() -> None:
+    ended = [(_watched.pop(process), -process.returncode) for process in list(_watched) if process.poll() is not None]
+    expect("daemons that crashed", [(name, signal.strsignal(cause)) for name, cause in ended if cause in CRASHES], [])
 
 
 def run(title: str) -> int:
@@ -46,6 +60,7 @@ def run(title: str) -> int:
         begin = time.monotonic()
         try:
             f()
+            check_crashes()
             print(f"ok    {name:<34} {time.monotonic() - begin:.1f} s", flush=True)
         except (Broken, NeverHappened, Missing) as e:
             failed += 1

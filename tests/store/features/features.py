@@ -1035,6 +1035,9 @@ def main():
     on_signals_exit()
     wanted = [w for w in os.environ.get("ONLY", "").split(",") if w]
     unwanted = tuple(w for w in os.environ.get("EXCEPT", "").split(",") if w)
+    for word in (*wanted, *unwanted):
+        if not any(name.startswith(word) for name, _, _ in SCENARIOS):
+            sys.exit(f"features: no scenario begins with {word}")
     passed = failed = skipped = 0
     for name, on_reference, run in SCENARIOS:
         if name.startswith(unwanted) or (wanted and not any(name.startswith(w) for w in wanted)):

@@ -1,0 +1,28 @@
+"""The whole reference cluster through ordinary work and the loss of a machine."""
+import sys
+
+from lab import reference_apps as apps
+from lab.reference import reference_cluster
+from lab.scenarios import expect, run, scenario
+
+
+@scenario
+def update_and_power_cut() -> None:
+    with reference_cluster() as cluster:
+        cluster.deploy({**apps.web("shop", 3), "env": {"RELEASE": "2"}})
+        cluster.check()
+        cluster.expect_no_failed_request()
+
+        for machine in cluster.controls:  # The next leader reads the definitions from the store.
+            machine.run("systemctl restart paddock-marathon")
+        machine = cluster.machine_of(apps.DATABASE)
+        machine.power_off()
+        machine.boot()
+        cluster.eventually(cluster.check_tasks)
+        cluster.paddock(f"app restart {apps.NOTES}", "blog")
+        cluster.site.wait("a run of the job", lambda: cluster.job.runs, 1)
+        expect("the store's client has its session", cluster.store.has_its_session(), True)
+
+
+if __name__ == "__main__":
+    sys.exit(run("reference"))
