@@ -123,7 +123,8 @@ static void add_running(const struct remote *r, struct peers *p, const struct cl
 {
 	p->count = 0;
 	for (size_t i = c->count; i < cluster_total(c) && p->count < REMOTE_PEERS_MAX; i++) {
-		if (strcmp(c->servers[i].kind->name, kind) == 0 && proc_alive(&c->servers[i].proc))
+		if (strcmp(c->servers[i].kind->daemon->service, kind) == 0 &&
+		    proc_alive(&c->servers[i].proc))
 			p->all[p->count++] = remote_local_peer(
 				r, c->servers[i].ports[DAEMON_HTTP_PORT]);
 	}

@@ -86,7 +86,7 @@ static const char *port_name(const struct cluster_server *s, int index)
 
 const char *cluster_kind_name(const struct cluster_server *s)
 {
-	return s->kind != NULL ? s->kind->name : "server";
+	return s->kind != NULL ? s->kind->daemon->service : "server";
 }
 
 static int read_server(struct cluster_server *s, const struct daemon_kind *kind, const json_t *from,
@@ -200,9 +200,9 @@ bool cluster_exists(const struct cluster *c)
 
 static json_t *write_server(const struct cluster_server *s)
 {
-	json_t *one = json_pack("{s:s*, s:i, s:s*}", "kind", s->kind != NULL ? s->kind->name : NULL,
-				"id", s->id, "resources",
-				s->resources[0] != '\0' ? s->resources : NULL);
+	json_t *one = json_pack("{s:s*, s:i, s:s*}", "kind",
+				s->kind != NULL ? s->kind->daemon->service : NULL, "id", s->id,
+				"resources", s->resources[0] != '\0' ? s->resources : NULL);
 
 	for (int k = 0; port_name(s, k) != NULL; k++)
 		json_object_set_new(one, port_name(s, k), json_integer(s->ports[k]));

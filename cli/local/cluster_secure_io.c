@@ -64,12 +64,7 @@ char *cluster_secure_dir(const struct cluster *c, size_t i)
 
 static enum trust_kind kind_of(const struct cluster_server *s)
 {
-	if (s->kind == NULL)
-		return TRUST_KIND_STORE;
-	if (s->kind == &daemon_kinds[DAEMON_LOGS] || s->kind == &daemon_kinds[DAEMON_PROBE])
-		return TRUST_KIND_NODE;
-	return s->kind == &daemon_kinds[DAEMON_MARATHON] ? TRUST_KIND_SCHEDULER
-							 : trust_kind_parse(s->kind->name);
+	return s->kind != NULL ? trust_kind_parse(s->kind->daemon->certificate) : TRUST_KIND_STORE;
 }
 
 static int issue(const struct cluster *c, enum trust_kind kind, struct pk_buf *authority,

@@ -215,7 +215,7 @@ static void probe_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 }
 
 /* Names the HTTP ports of a kind that no election lists. */
-static void addresses_flag(const struct cluster *c, enum daemon_kind_id kind, struct pk_strs *out)
+static void addresses_flag(const struct cluster *c, enum daemon_id kind, struct pk_strs *out)
 {
 	struct pk_buf list = PK_BUF_INIT;
 
@@ -225,7 +225,7 @@ static void addresses_flag(const struct cluster *c, enum daemon_kind_id kind, st
 				      c->servers[i].ports[DAEMON_HTTP_PORT]);
 	}
 	if (list.len > 0)
-		flag(out, daemon_kinds[kind].name, pk_buf_str(&list));
+		flag(out, pk_daemons[kind].service, pk_buf_str(&list));
 	pk_buf_release(&list);
 }
 
@@ -322,10 +322,9 @@ static void logs_announce(const struct cluster *c, size_t i)
 
 const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 	[DAEMON_MASTER] = {
-		.name = "master",
-		.program = "paddock-master",
+		.daemon = &pk_daemons[DAEMON_MASTER],
 		.count = 2,
-		.ports = { { "port", "port", 5050 } },
+		.ports = { { "port", "port", 0 } },
 		.flags = master_flags,
 		.probe = "/metrics/snapshot",
 		.proof = "master/elected",
@@ -335,10 +334,9 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = master_announce,
 	},
 	[DAEMON_AGENT] = {
-		.name = "agent",
-		.program = "paddock-agent",
+		.daemon = &pk_daemons[DAEMON_AGENT],
 		.count = 1,
-		.ports = { { "port", "port", 5051 } },
+		.ports = { { "port", "port", 0 } },
 		.flags = agent_flags,
 		.probe = "/metrics/snapshot",
 		.proof = "slave/registered",
@@ -347,11 +345,10 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = agent_announce,
 	},
 	[DAEMON_MARATHON] = {
-		.name = "marathon",
-		.program = "paddock-marathon",
+		.daemon = &pk_daemons[DAEMON_MARATHON],
 		.count = 1,
 		.framework = true,
-		.ports = { { "port", "http_port", 8080 }, { "jobs_port", "jobs_port", 4400 } },
+		.ports = { { "port", "http_port", 0 }, { "jobs_port", "jobs_port", 4400 } },
 		.flags = marathon_flags,
 		.probe = "/v2/info",
 		.proof = "frameworkId",
@@ -360,10 +357,9 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = marathon_announce,
 	},
 	[DAEMON_DNS] = {
-		.name = "dns",
-		.program = "paddock-dns",
+		.daemon = &pk_daemons[DAEMON_DNS],
 		.count = 1,
-		.ports = { { "port", "httpport", 8123 }, { "dns_port", "port", 8053 } },
+		.ports = { { "port", "httpport", 0 }, { "dns_port", "port", 8053 } },
 		.flags = dns_flags,
 		.probe = "/health",
 		.active = "serving",
@@ -371,11 +367,10 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = dns_announce,
 	},
 	[DAEMON_LB] = {
-		.name = "lb",
-		.program = "paddock-lb",
+		.daemon = &pk_daemons[DAEMON_LB],
 		.helper = "haproxy",
 		.count = 1,
-		.ports = { { "port", "port", 9090 },
+		.ports = { { "port", "port", 0 },
 			   { "http_port", "http-port", 8000 },
 			   { "appid_port", "appid-port", 9091 } },
 		.flags = lb_flags,
@@ -385,10 +380,9 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = lb_announce,
 	},
 	[DAEMON_SCOPE] = {
-		.name = "scope",
-		.program = "paddock-scope",
+		.daemon = &pk_daemons[DAEMON_SCOPE],
 		.count = 0, /* cli/local/up_map_io.h adds it, and the probe */
-		.ports = { { "port", "http_port", 4040 } },
+		.ports = { { "port", "http_port", 0 } },
 		.flags = scope_flags,
 		.probe = "/health",
 		.active = "serving",
@@ -396,17 +390,15 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = scope_announce,
 	},
 	[DAEMON_PROBE] = {
-		.name = "probe",
-		.program = "paddock-probe",
+		.daemon = &pk_daemons[DAEMON_PROBE],
 		.flags = probe_flags,
 		.active = "running",
 		.inactive = "starting",
 	},
 	[DAEMON_GATEWAY] = {
-		.name = "gateway",
-		.program = "paddock-gateway",
+		.daemon = &pk_daemons[DAEMON_GATEWAY],
 		.count = 1,
-		.ports = { { "port", "port", 9443 }, { "pages_port", "pages_port", 9444 } },
+		.ports = { { "port", "port", 0 }, { "pages_port", "pages_port", 9444 } },
 		.flags = gateway_flags,
 		.probe = "/health",
 		.active = "serving",
@@ -414,10 +406,9 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.announce = gateway_announce,
 	},
 	[DAEMON_LOGS] = {
-		.name = "logs",
-		.program = "paddock-logs",
+		.daemon = &pk_daemons[DAEMON_LOGS],
 		.count = 0, /* cli/local/up_logs_io.h adds it */
-		.ports = { { "port", "port", 5053 } },
+		.ports = { { "port", "port", 0 } },
 		.flags = logs_flags,
 		.probe = "/health",
 		.active = "running",
@@ -428,14 +419,14 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 
 const struct daemon_kind *daemon_kind_named(const char *name)
 {
-	for (size_t k = 0; k < DAEMON_KINDS; k++) {
-		if (strcmp(daemon_kinds[k].name, name) == 0)
+	for (size_t k = DAEMON_FIRST_KIND; k < DAEMON_KINDS; k++) {
+		if (strcmp(pk_daemons[k].service, name) == 0)
 			return &daemon_kinds[k];
 	}
 	return NULL;
 }
 
-size_t daemons_count(const struct cluster *c, enum daemon_kind_id kind)
+size_t daemons_count(const struct cluster *c, enum daemon_id kind)
 {
 	size_t count = 0;
 
@@ -444,7 +435,7 @@ size_t daemons_count(const struct cluster *c, enum daemon_kind_id kind)
 	return count;
 }
 
-uint16_t daemons_port(const struct cluster *c, enum daemon_kind_id kind)
+uint16_t daemons_port(const struct cluster *c, enum daemon_id kind)
 {
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		if (c->servers[i].kind == &daemon_kinds[kind])

@@ -12,21 +12,13 @@
 #ifndef PK_CLI_DAEMON_KINDS_IO_H
 #define PK_CLI_DAEMON_KINDS_IO_H
 
+#include "base/daemons.h"
 #include "base/opt.h"
 #include "cli/local/cluster_io.h"
 
-enum daemon_kind_id {
-	DAEMON_MASTER,
-	DAEMON_AGENT,
-	DAEMON_MARATHON,
-	DAEMON_DNS,
-	DAEMON_LB,
-	DAEMON_SCOPE,
-	DAEMON_PROBE,
-	DAEMON_GATEWAY,
-	DAEMON_LOGS,
-	DAEMON_KINDS
-};
+/* The table has the rows of base/daemons.tbl from the first of these up to, but without, the second. */
+#define DAEMON_FIRST_KIND DAEMON_MASTER
+#define DAEMON_KINDS      DAEMON_NETWORK
 
 #define DAEMON_HTTP_PORT   0 /* index of the port at which `probe` is asked */
 #define DAEMON_USUAL_BLOCK 2181
@@ -35,15 +27,14 @@ enum daemon_kind_id {
 struct daemon_port {
 	const char *name; /* in cluster.json and status --json; NULL ends the list */
 	const char *flag;
-	uint16_t usual;
+	uint16_t usual; /* 0: the main port of base/daemons.tbl */
 };
 
 struct daemon_kind {
-	const char *name; /* its folders are NAME.1, NAME.2, ... */
-	const char *program;
-	const char *helper; /* another program that it cannot do without, or NULL */
-	int count;          /* in a new cluster */
-	bool framework;     /* it would start tasks again, so it stops before they are ended */
+	const struct pk_daemon *daemon; /* its folders are SERVICE.1, SERVICE.2, ... */
+	const char *helper;             /* another program that it cannot do without, or NULL */
+	int count;                      /* in a new cluster */
+	bool framework; /* it would start tasks again, so it stops before they are ended */
 	struct daemon_port ports[CLUSTER_PORTS];
 	/* Adds "--name=value" for all but the ports. */
 	void (*flags)(const struct cluster *c, size_t i, struct pk_strs *out);
@@ -58,9 +49,9 @@ struct daemon_kind {
 
 extern const struct daemon_kind daemon_kinds[DAEMON_KINDS];
 const struct daemon_kind *daemon_kind_named(const char *name); /* or NULL */
-size_t daemons_count(const struct cluster *c, enum daemon_kind_id kind);
+size_t daemons_count(const struct cluster *c, enum daemon_id kind);
 /* Returns the HTTP port of the first daemon of the kind, or 0 if there is none. */
-uint16_t daemons_port(const struct cluster *c, enum daemon_kind_id kind);
+uint16_t daemons_port(const struct cluster *c, enum daemon_id kind);
 
 /* Both return owned: the URL "zk://127.0.0.1:2181,.../mesos", and an agent's --work_dir. */
 char *daemon_zk_url(const struct cluster *c, const char *root);

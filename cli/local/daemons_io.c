@@ -21,9 +21,9 @@
 /* The gateway chooses first, and must leave the other daemons their ports. */
 #define GATEWAY_PORT_OFFSET 550
 
-int daemons_add(struct cluster *c, enum daemon_kind_id kind, size_t count, struct pk_err *err)
+int daemons_add(struct cluster *c, enum daemon_id kind, size_t count, struct pk_err *err)
 {
-	const char *const needed[] = { daemon_kinds[kind].program, daemon_kinds[kind].helper };
+	const char *const needed[] = { pk_daemons[kind].program, daemon_kinds[kind].helper };
 	size_t have = daemons_count(c, kind);
 
 	if (have >= count)
@@ -66,6 +66,8 @@ static uint16_t port_choose(const struct cluster *c, const struct daemon_kind *k
 	int first = kind == &daemon_kinds[DAEMON_GATEWAY] ? GATEWAY_PORT_OFFSET
 							  : DAEMON_PORT_OFFSET;
 
+	if (usual == 0)
+		usual = pk_daemon_port(kind->daemon)->usual;
 	if (c->block == DAEMON_USUAL_BLOCK && port_available(c, usual))
 		return usual;
 	for (int step = first; step < PORT_SEARCH; step++) {
@@ -87,8 +89,8 @@ static int ports_settle(const struct cluster *c, struct cluster_server *s, struc
 		if (s->ports[k] == 0)
 			return pk_err_set(err, PK_EEXIST, "no port is free");
 		if (old != 0)
-			cli_note("port %u is taken: %s.%d moves to %u", old, s->kind->name, s->id,
-				 s->ports[k]);
+			cli_note("port %u is taken: %s.%d moves to %u", old,
+				 s->kind->daemon->service, s->id, s->ports[k]);
 	}
 	return 0;
 }
@@ -183,7 +185,7 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 	struct cluster_server *s = &c->servers[i];
 	char *folder = cluster_server_path(c, i, "");
 	char *program = NULL;
-	int rc = pk_program_find(s->kind->program, &program, &r->err);
+	int rc = pk_program_find(s->kind->daemon->program, &program, &r->err);
 
 	if (rc == 0)
 		rc = pk_dir_make(folder, FILE_DIR_MODE, &r->err);
@@ -197,7 +199,7 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 		rc = cluster_save(c, &r->err); /* at once, so that no process runs unrecorded */
 	free(program);
 	free(folder);
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s.%d", s->kind->name, s->id);
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s.%d", s->kind->daemon->service, s->id);
 }
 
 void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r)
@@ -211,7 +213,7 @@ void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r)
 	s->child = NULL;
 }
 
-void daemons_stop_kind(struct cluster *c, enum daemon_kind_id kind)
+void daemons_stop_kind(struct cluster *c, enum daemon_id kind)
 {
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		if (c->servers[i].kind == &daemon_kinds[kind])
@@ -244,16 +246,18 @@ static int kind_check(const struct cluster *c, const struct daemon_kind *kind, s
 			continue;
 		enum daemon_state state = daemon_probe(r, s);
 		if (state == DAEMON_DOWN)
-			return pk_err_set(&r->err, PK_EIO, "%s.%d ended", kind->name, s->id);
+			return pk_err_set(&r->err, PK_EIO, "%s.%d ended", kind->daemon->service,
+					  s->id);
 		if (state == DAEMON_SILENT || (state == DAEMON_INACTIVE && !kind->elected))
-			return pk_err_set(&r->err, PK_EAGAIN, "%s.%d is still %s", kind->name,
-					  s->id,
+			return pk_err_set(&r->err, PK_EAGAIN, "%s.%d is still %s",
+					  kind->daemon->service, s->id,
 					  state == DAEMON_SILENT ? "silent" : kind->inactive);
 		count++;
 		active += state == DAEMON_ACTIVE;
 	}
 	if (count > 0 && active == 0)
-		return pk_err_set(&r->err, PK_EAGAIN, "no %s is %s", kind->name, kind->active);
+		return pk_err_set(&r->err, PK_EAGAIN, "no %s is %s", kind->daemon->service,
+				  kind->active);
 	return 0;
 }
 
@@ -274,7 +278,7 @@ static int kind_wait(const struct cluster *c, const struct daemon_kind *kind, st
 	return pk_err_wrap(&r->err, "after %d s", (int)(timeout_ms / 1000));
 }
 
-int daemons_up_kind(struct cluster *c, enum daemon_kind_id id, struct remote *r, int64_t timeout_ms,
+int daemons_up_kind(struct cluster *c, enum daemon_id id, struct remote *r, int64_t timeout_ms,
 		    size_t *started)
 {
 	const struct daemon_kind *kind = &daemon_kinds[id];
@@ -345,7 +349,7 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 	int rc = settle_late_ports(c, r);
 
 	remote_use_security(r, c);
-	for (enum daemon_kind_id k = 0; rc == 0 && k < DAEMON_KINDS; k++) {
+	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k < DAEMON_KINDS; k++) {
 		if (k == DAEMON_SCOPE)
 			up_map_start(c, r, timeout_ms, started);
 		else if (k != DAEMON_PROBE)

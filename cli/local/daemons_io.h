@@ -14,7 +14,7 @@
 /* ---- daemons_io.c ---- */
 
 /* Adds daemons until there are `count` of the kind. PK_ENOENT: its program is not installed. */
-PK_CHECKED int daemons_add(struct cluster *c, enum daemon_kind_id kind, size_t count,
+PK_CHECKED int daemons_add(struct cluster *c, enum daemon_id kind, size_t count,
 			   struct pk_err *err);
 /*
  * Starts the daemons that are down, kind by kind, and waits until each kind is ready. It stops at
@@ -22,9 +22,9 @@ PK_CHECKED int daemons_add(struct cluster *c, enum daemon_kind_id kind, size_t c
  */
 PK_CHECKED int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *started);
 /* Does the same for one kind. */
-PK_CHECKED int daemons_up_kind(struct cluster *c, enum daemon_kind_id id, struct remote *r,
+PK_CHECKED int daemons_up_kind(struct cluster *c, enum daemon_id id, struct remote *r,
 			       int64_t timeout_ms, size_t *started);
-void daemons_stop_kind(struct cluster *c, enum daemon_kind_id kind);
+void daemons_stop_kind(struct cluster *c, enum daemon_id kind);
 /* Lets an agent that is down end its containers and forget its identity, as far as it can. */
 void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r);
 

@@ -42,8 +42,8 @@ static json_t *daemon_status(const struct cluster_server *s, enum daemon_state s
 				      [DAEMON_SILENT] = "silent",
 				      [DAEMON_INACTIVE] = s->kind->inactive,
 				      [DAEMON_ACTIVE] = s->kind->active };
-	json_t *o = json_pack("{s:s, s:i, s:s, s:o, s:s}", "kind", s->kind->name, "id", s->id,
-			      "state", words[state], "pid",
+	json_t *o = json_pack("{s:s, s:i, s:s, s:o, s:s}", "kind", s->kind->daemon->service, "id",
+			      s->id, "state", words[state], "pid",
 			      state != DAEMON_DOWN ? json_integer(s->proc.pid) : json_null(),
 			      "host", "127.0.0.1");
 
@@ -98,7 +98,7 @@ void daemons_status_print(const json_t *status)
 
 void daemons_describe(const struct cluster *c, struct pk_buf *out)
 {
-	for (size_t k = 0; k < DAEMON_KINDS; k++) {
+	for (size_t k = DAEMON_FIRST_KIND; k < DAEMON_KINDS; k++) {
 		size_t running = 0;
 
 		for (size_t i = c->count; i < cluster_total(c); i++)
@@ -109,6 +109,6 @@ void daemons_describe(const struct cluster *c, struct pk_buf *out)
 		pk_buf_add_str(out, out->len > 0 ? ", " : "");
 		if (k == DAEMON_MASTER || k == DAEMON_AGENT)
 			pk_buf_printf(out, "%zu ", running);
-		pk_buf_printf(out, "%s%s", daemon_kinds[k].name, plural(running));
+		pk_buf_printf(out, "%s%s", pk_daemons[k].service, plural(running));
 	}
 }

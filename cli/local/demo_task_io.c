@@ -74,16 +74,15 @@ static int find_running(struct remote *r, json_t **task)
 	return rc;
 }
 
-static int kill_active(struct cluster *c, struct remote *r, enum daemon_kind_id kind,
-		       const char *role)
+static int kill_active(struct cluster *c, struct remote *r, enum daemon_id kind, const char *role)
 {
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		const struct cluster_server *s = &c->servers[i];
 
 		if (s->kind != &daemon_kinds[kind] || daemon_probe(r, s) != DAEMON_ACTIVE)
 			continue;
-		demo_say(r->cli, "kill -9 of %s.%d, %s (pid %d)", s->kind->name, s->id, role,
-			 s->proc.pid);
+		demo_say(r->cli, "kill -9 of %s.%d, %s (pid %d)", s->kind->daemon->service, s->id,
+			 role, s->proc.pid);
 		while (proc_signal(&s->proc, SIGKILL))
 			local_pause(r->loop, POLL_MS);
 		return 0;

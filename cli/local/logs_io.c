@@ -54,7 +54,7 @@ static void print_whole_lines(struct tail *t, bool numbered)
 		if (t->open.data[i] != '\n')
 			continue;
 		if (numbered && t->server->kind != NULL)
-			printf("%s.", t->server->kind->name);
+			printf("%s.", t->server->kind->daemon->service);
 		if (numbered)
 			printf("%d  ", t->server->id);
 		pk_ignore(fwrite(t->open.data + from, 1, i + 1 - from, stdout),

@@ -112,7 +112,7 @@ static bool daemons_asked_for(const struct cli_settings *set)
 /* A kind beyond masters and agents that is not installed is left out. */
 static int plan_daemons(const struct cli_settings *set, struct cluster *c, struct pk_err *err)
 {
-	for (enum daemon_kind_id k = 0; k < DAEMON_KINDS; k++) {
+	for (enum daemon_id k = DAEMON_FIRST_KIND; k < DAEMON_KINDS; k++) {
 		int asked = k == DAEMON_MASTER ? set->masters : k == DAEMON_AGENT ? set->agents : 0;
 
 		if (asked == 0 && daemons_count(c, k) > 0)
@@ -122,7 +122,7 @@ static int plan_daemons(const struct cli_settings *set, struct cluster *c, struc
 		if (rc != 0 && k <= DAEMON_AGENT)
 			return rc;
 		if (rc != 0)
-			cli_note("%s is left out: %s", daemon_kinds[k].name, err->text);
+			cli_note("%s is left out: %s", pk_daemons[k].service, err->text);
 	}
 	return up_logs_plan(c, &set->forward_logs, err);
 }

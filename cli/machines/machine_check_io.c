@@ -11,6 +11,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/daemons.h"
 #include "cli/machines/machine_io.h"
 
 #define LOCK_FILE "/run/paddock-cluster.lock"
@@ -181,54 +182,26 @@ int machine_identify(struct remote *r, json_t *seed, const char *peer)
 
 /* ---- ports ---- */
 
-static const struct port {
-	const char *service, *key;
-	int usual; /* for a key without a default in the seed's table */
-	int type;
-	const char *hint;
-} ports[] = {
-	{ NULL, NULL, 7443, SOCK_STREAM, NULL },
-	{ "store", "store.clientPort", 0, SOCK_STREAM, NULL },
-	{ "store", "store.secureClientPort", 0, SOCK_STREAM, NULL },
-	{ "store", "peer.port", 0, SOCK_STREAM, NULL },
-	{ "master", "master.port", 0, SOCK_STREAM, NULL },
-	{ "agent", "agent.port", 0, SOCK_STREAM, NULL },
-	{ "marathon", "marathon.http_port", 0, SOCK_STREAM, NULL },
-	{ "marathon", "marathon.jobs_port", 4400, SOCK_STREAM, NULL },
-	{ "gateway", "gateway.port", 0, SOCK_STREAM, NULL },
-	{ "gateway", "gateway.pages_port", 9444, SOCK_STREAM, NULL },
-	{ "dns", "dns.port", 53, SOCK_DGRAM,
-	  "It may be dnsmasq, or systemd-resolved with DNSStubListenerExtra; run.dns=false leaves "
-	  "DNS out." },
-	{ "dns", "dns.port", 53, SOCK_STREAM, NULL },
-	{ "dns", "dns.httpport", 8123, SOCK_STREAM, NULL },
-	{ "lb", "lb.http_port", 80, SOCK_STREAM,
-	  "If it is Debian's HAProxy: systemctl disable --now haproxy. run.lb=false leaves the "
-	  "balancer out." },
-	{ "lb", "lb.port", 9090, SOCK_STREAM, NULL },
-	{ "network", "network.port", 5054, SOCK_STREAM, NULL },
-	{ "network", "network.overlay_port", 4789, SOCK_DGRAM,
-	  "It may be another VXLAN: give all machines another network.overlay_port, or leave the "
-	  "cluster's network out with run.network=false." },
-	{ "scope", "scope.http_port", 4040, SOCK_STREAM,
-	  "It may be Spark's driver; run.map=false leaves the map out." },
-};
-
-static int port_number(const struct port *p, const json_t *seed)
+/* Returns 0 for a port that this machine does not need. */
+static int port_number(const struct pk_port *p, const json_t *seed)
 {
-	const char *chosen = p->key != NULL ? seed_text(seed, p->key) : NULL;
+	return !(p->traits & PORT_OPTIONAL) && seed_runs(seed, pk_daemons[p->daemon].service)
+		       ? seed_port(seed, p)
+		       : 0;
+}
 
-	if (p->service != NULL && !seed_runs(seed, p->service))
-		return 0;
-	return chosen != NULL ? (int)strtol(chosen, NULL, 10) : p->usual;
+static int socket_type(const struct pk_port *p)
+{
+	return p->traits & PORT_UDP ? SOCK_DGRAM : SOCK_STREAM;
 }
 
 /* Binds the port as its daemon will: DNS on the machine's address, and the others on all addresses. */
-static bool is_taken(const struct port *p, const json_t *seed)
+static bool is_taken(const struct pk_port *p, const json_t *seed)
 {
 	struct sockaddr_in at = { .sin_family = AF_INET,
 				  .sin_port = htons((uint16_t)port_number(p, seed)) };
-	int fd = socket(AF_INET, p->type | SOCK_CLOEXEC, 0), reuse = p->type == SOCK_STREAM;
+	int fd = socket(AF_INET, socket_type(p) | SOCK_CLOEXEC, 0),
+	    reuse = socket_type(p) == SOCK_STREAM;
 
 	if (fd < 0)
 		return false;
@@ -240,26 +213,26 @@ static bool is_taken(const struct port *p, const json_t *seed)
 	return taken;
 }
 
-static size_t check_port(const struct port *p, const json_t *seed)
+static size_t check_port(const struct pk_port *p, const json_t *seed)
 {
 	int number = port_number(p, seed);
 
 	if (number == 0)
 		return 0;
-	for (const struct port *other = ports; other < p; other++) {
-		if (other->type == p->type && port_number(other, seed) == number) {
+	for (const struct pk_port *other = pk_ports; other < p; other++) {
+		if (socket_type(other) == socket_type(p) && port_number(other, seed) == number) {
 			cli_note("- %s and %s are both %d. Choose another port for one of them.",
-				 other->key != NULL ? other->key : "the port of paddock-node",
-				 p->key, number);
+				 other->key, p->key != NULL ? p->key : "the port of paddock-node",
+				 number);
 			return 1;
 		}
 	}
 	if (!is_taken(p, seed))
 		return 0;
-	cli_note("- Port %d/%s is taken, and paddock-%s needs it. ss -lntup 'sport = %d' shows by "
+	cli_note("- Port %d/%s is taken, and %s needs it. ss -lntup 'sport = %d' shows by "
 		 "what.",
-		 number, p->type == SOCK_STREAM ? "tcp" : "udp",
-		 p->service != NULL ? p->service : "node", number);
+		 number, socket_type(p) == SOCK_STREAM ? "tcp" : "udp",
+		 pk_daemons[p->daemon].program, number);
 	if (p->key != NULL)
 		cli_note("  Stop that program, or add %s=PORT to this command.", p->key);
 	if (p->hint != NULL)
@@ -302,8 +275,8 @@ int machine_check(struct remote *r, const json_t *seed)
 {
 	size_t found = check_hand_written();
 
-	for (size_t i = 0; i < PK_COUNT(ports); i++)
-		found += check_port(&ports[i], seed);
+	for (size_t i = 0; i < pk_port_count; i++)
+		found += check_port(&pk_ports[i], seed);
 	if (seed_runs(seed, "lb") && seed_text(seed, "lb.haproxy") == NULL &&
 	    !find_path("{/usr/local,/usr,}/{sbin,bin}/haproxy", NULL)) {
 		cli_note("- The balancer needs HAProxy: apt install haproxy. run.lb=false leaves "

@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/daemons.h"
 #include "base/mem.h"
 #include "cli/machines/node_io.h"
-#include "seed/effect.h"
 #include "seed/form.h"
 #include "seed/seed.h"
 
@@ -14,31 +14,17 @@
 /* Returns the unit of a daemon that is named as in a seed or in paddock status, or else `word`. */
 static const char *unit_of(const char *word)
 {
-	static const struct {
-		const char *name, *unit;
-	} others[] = {
-		{ "store", "paddock-store@store" }, { "paddock-store", "paddock-store@store" },
-		{ "node", "paddock-node" },         { "scheduler", "paddock-marathon" },
-		{ "net", "paddock-net" },
-	};
+	const struct pk_daemon *daemon = pk_daemon_named(word);
 
-	for (size_t i = 0; i < PK_COUNT(others); i++)
-		if (strcmp(word, others[i].name) == 0)
-			return others[i].unit;
-	char *key = pk_asprintf("%s.", word);
-	const struct seed_daemon *daemon = strchr(word, '.') == NULL ? seed_daemon_of(key) : NULL;
-
-	free(key);
-	return daemon != NULL ? daemon->program : word;
+	return daemon != NULL ? daemon->unit : word;
 }
 
 static void note_daemon_names(const char *word)
 {
 	struct pk_buf names = PK_BUF_INIT;
 
-	for (size_t i = 0; i < seed_daemon_count; i++)
-		pk_buf_printf(&names, ", %.*s", (int)strcspn(seed_daemons[i].prefix, "."),
-			      seed_daemons[i].prefix);
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		pk_buf_printf(&names, ", %s", pk_daemons[id].service);
 	cli_note("the journal has nothing of a unit %s; Paddock's daemons are node%s", word,
 		 pk_buf_str(&names));
 	pk_buf_release(&names);

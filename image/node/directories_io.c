@@ -40,8 +40,8 @@ unsigned directories_kinds(const struct authority *a)
 						 : TRUST_KIND_NODE;
 
 	for (size_t i = 0; i < DAEMON_COUNT; i++)
-		if (seed_runs(a->node->seed, daemons[i].service))
-			kinds |= trust_kind_parse(daemons[i].kind);
+		if (seed_runs(a->node->seed, pk_daemons[i].service))
+			kinds |= trust_kind_parse(pk_daemons[i].kind);
 	return kinds;
 }
 
@@ -203,9 +203,9 @@ static struct keyring *keyring_of(const struct authority *a)
 static const char *group_of(const struct authority *a, enum trust_kind kind)
 {
 	for (size_t i = 0; *a->node->machine.root == '\0' && i < DAEMON_COUNT; i++)
-		if (trust_kind_parse(daemons[i].kind) == kind &&
-		    strcmp(daemons[i].user, "root") != 0)
-			return daemons[i].user;
+		if (trust_kind_parse(pk_daemons[i].kind) == kind &&
+		    strcmp(pk_daemons[i].user, "root") != 0)
+			return pk_daemons[i].user;
 	return NULL;
 }
 

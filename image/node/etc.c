@@ -154,9 +154,7 @@ static void set_text(json_t *flags, const char *flag, const char *value)
 
 static json_t *security_dir(const struct etc_input *in, enum daemon_id id)
 {
-	/* Forwarder and probe have no kind of certificate of their own, and show the machine's. */
-	return json_sprintf("%s" DAEMONS_SECURITY_DIR "/%s", in->root,
-			    id == DAEMON_LOGS || id == DAEMON_PROBE ? "node" : daemons[id].kind);
+	return json_sprintf("%s" DAEMONS_SECURITY_DIR "/%s", in->root, pk_daemons[id].certificate);
 }
 
 static bool needs_peer_key(const struct etc_input *in)
@@ -492,16 +490,16 @@ static void add_login(json_t *flags, const struct etc_input *in, enum daemon_id 
 /* Adds a folder with a file for each flag. */
 static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id id, json_t *members)
 {
+	PK_ASSERT(flag_sources[id].flags != NULL);
 	json_auto_t *flags = flag_sources[id].flags(in, members);
-	char *prefix = pk_asprintf("%s.", daemons[id].service);
 	struct pk_buf text = PK_BUF_INIT;
 	const char *flag;
 	json_t *value;
 
-	if (id != DAEMON_PROBE) /* it serves no requests */
+	if (pk_daemon_port(&pk_daemons[id]) != NULL) /* only requests are traced */
 		add_tracing(flags, in->seed);
 	add_login(flags, in, id);
-	override(flags, in->seed, prefix);
+	override(flags, in->seed, pk_daemons[id].prefix);
 	if (in->enforces && !seed_secure(in->seed))
 		drop_own_logins(flags);
 	if (in->secure)
@@ -509,11 +507,10 @@ static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id 
 	json_object_foreach (flags, flag, value) {
 		pk_buf_printf(&text, "%s\n", json_string_value(value));
 		if (etc_has_drop_in(in, id))
-			put(files, &text, ETC_FLAGS_DIR "/%s/%s", daemons[id].service, flag);
+			put(files, &text, ETC_FLAGS_DIR "/%s/%s", pk_daemons[id].service, flag);
 		else
 			put(files, &text, "%s/%s", flag_sources[id].plain_folder, flag);
 	}
-	free(prefix);
 }
 
 json_t *etc_daemon(const struct etc_input *in, enum daemon_id id)
@@ -533,7 +530,7 @@ json_t *etc_daemon(const struct etc_input *in, enum daemon_id id)
 
 json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 {
-	const struct daemon *d = &daemons[id];
+	const struct pk_daemon *d = &pk_daemons[id];
 	struct pk_buf text = PK_BUF_INIT;
 	json_t *files = json_object();
 

@@ -87,7 +87,7 @@ static void list_daemon(const struct node *n, enum daemon_id id, const char *por
 			uint16_t port_default, json_t *list)
 {
 	if (node_runs(n, id))
-		json_array_append_new(list, json_pack("{s:s, s:i}", "kind", daemons[id].kind,
+		json_array_append_new(list, json_pack("{s:s, s:i}", "kind", pk_daemons[id].kind,
 						      "port", port_of(n, port_key, port_default)));
 }
 
@@ -164,7 +164,7 @@ static void end_probe(struct health *h, const char *problem)
 
 	pk_buf_clear(&h->answer);
 	if (problem != NULL)
-		end_round(h, daemons[probe->daemon].service, problem);
+		end_round(h, pk_daemons[probe->daemon].service, problem);
 	else
 		ask_next(h);
 }
@@ -227,8 +227,8 @@ static void ask(struct health *h, const struct probe *probe)
 	static const struct net_http_call_ops http_ops = { .on_done = on_http_done };
 	struct net_loop *loop = h->node->machine.loop;
 	const char *host = node_local_ip(h->node);
-	struct net_tls *tls = authority_client_tls(h->node,
-						   trust_kind_parse(daemons[probe->daemon].kind));
+	struct net_tls *tls = authority_client_tls(
+		h->node, trust_kind_parse(pk_daemons[probe->daemon].kind));
 	uint16_t port = port_of(h->node,
 				tls != NULL && probe->daemon == DAEMON_STORE
 					? "store.secureClientPort"
@@ -258,8 +258,9 @@ static void ask_next(struct health *h)
 
 	while (h->next < PK_COUNT(probes) && !node_runs(h->node, probes[h->next].daemon))
 		h->next++;
-	const char *service = h->next < PK_COUNT(probes) ? daemons[probes[h->next].daemon].service
-							 : NULL;
+	const char *service = h->next < PK_COUNT(probes)
+				      ? pk_daemons[probes[h->next].daemon].service
+				      : NULL;
 	if (service != NULL && disks_problem(&h->node->machine, h->node->seed, service, &why))
 		end_round(h, service, why.text);
 	else if (service != NULL)

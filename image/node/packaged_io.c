@@ -29,9 +29,9 @@ int packaged_add_users(struct machine *m, struct pk_err *err)
 	size_t count = WORDS;
 
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++) {
-		snprintf(lines[id], sizeof(lines[id]), "u %s - \"Paddock %s\"", daemons[id].user,
-			 daemons[id].kind);
-		if (strcmp(daemons[id].user, "root") != 0)
+		snprintf(lines[id], sizeof(lines[id]), "u %s - \"Paddock %s\"", pk_daemons[id].user,
+			 pk_daemons[id].kind);
+		if (strcmp(pk_daemons[id].user, "root") != 0)
 			argv[count++] = lines[id];
 	}
 	return run(m, argv, err);
@@ -59,7 +59,7 @@ static int stop_daemons(struct machine *m, struct pk_err *err)
 	int rc = run(m, ARGV("systemctl", "disable", "--now", "paddock-node"), err);
 
 	for (int id = DAEMON_COUNT - 1; rc == 0 && id >= 0; id--)
-		rc = run(m, ARGV("systemctl", "stop", daemons[id].unit), err);
+		rc = run(m, ARGV("systemctl", "stop", pk_daemons[id].unit), err);
 	if (rc != 0)
 		return rc;
 	roles_end_tasks(m, on_done, err);
@@ -72,7 +72,7 @@ static int remove_drop_ins(struct machine *m, struct pk_err *err)
 	int rc = 0;
 
 	for (enum daemon_id id = 0; rc == 0 && id < DAEMON_COUNT; id++) {
-		char *path = pk_asprintf(ETC_DROP_IN, daemons[id].unit);
+		char *path = pk_asprintf(ETC_DROP_IN, pk_daemons[id].unit);
 
 		rc = machine_remove(m, path, err);
 		free(path);

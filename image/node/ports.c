@@ -5,55 +5,26 @@
 
 #define SSH_PORT 22
 
-enum protocol { TCP = 1, UDP = 2 };
-
-/* The load balancer's ports for apps, and the ports of tasks, are left open. */
-static const struct port {
-	enum daemon_id daemon;
-	const char *key;
-	const char *usual; /* for a key that has no default in the seed's table */
-	unsigned protocols;
-} ports[] = {
-	{ DAEMON_STORE, "store.clientPort", NULL, TCP },
-	{ DAEMON_STORE, "store.secureClientPort", NULL, TCP },
-	{ DAEMON_STORE, "peer.port", NULL, TCP },
-	{ DAEMON_STORE, "store.metricsProvider.httpPort", "7000", TCP },
-	{ DAEMON_MASTER, "master.port", NULL, TCP },
-	{ DAEMON_MARATHON, "marathon.http_port", NULL, TCP },
-	{ DAEMON_MARATHON, "marathon.https_port", "8443", TCP },
-	{ DAEMON_MARATHON, "marathon.jobs_port", "4400", TCP },
-	{ DAEMON_AGENT, "agent.port", NULL, TCP },
-	{ DAEMON_GATEWAY, "gateway.port", NULL, TCP },
-	{ DAEMON_GATEWAY, "gateway.pages_port", "9444", TCP },
-	{ DAEMON_DNS, "dns.port", "53", TCP | UDP },
-	{ DAEMON_DNS, "dns.httpport", "8123", TCP },
-	{ DAEMON_LB, "lb.port", "9090", TCP },
-	{ DAEMON_LB, "lb.stats_port", NULL, TCP },
-	{ DAEMON_NETWORK, "network.port", "5054", TCP },
-	{ DAEMON_NETWORK, "network.overlay_port", "4789", UDP },
-	{ DAEMON_LOGS, "logs.port", "5053", TCP },
-	{ DAEMON_SCOPE, "scope.http_port", "4040", TCP },
-};
-
-static void add_port(struct pk_buf *list, const json_t *seed, const char *key, const char *usual)
+static void add_port(struct pk_buf *list, uint16_t number)
 {
-	const char *text = seed_text(seed, key) != NULL ? seed_text(seed, key) : usual;
-
-	/* A flag is free text, and 0 turns some ports off. */
-	if (text != NULL && form_number(FORM_PORT, text) > 0)
-		pk_buf_printf(list, "%s%s", list->len > 0 ? ", " : "", text);
+	if (number != 0)
+		pk_buf_printf(list, "%s%u", list->len > 0 ? ", " : "", number);
 }
 
+/* The load balancer's ports for apps, and the ports of tasks, are left open. */
 static void add_ports(struct pk_buf *list, const json_t *seed, unsigned running,
-		      enum protocol protocol)
+		      enum port_trait protocol)
 {
+	static const struct pk_port store_admin = { .key = "store.admin.serverPort",
+						    .usual = 8080 };
 	const char *admin = seed_text(seed, "store.admin.enableServer");
 
-	for (const struct port *p = ports; p < ports + PK_COUNT(ports); p++)
-		if ((running & 1u << p->daemon) != 0 && (p->protocols & protocol) != 0)
-			add_port(list, seed, p->key, p->usual);
-	if (protocol == TCP && admin != NULL && form_number(FORM_FLAG, admin) == 1)
-		add_port(list, seed, "store.admin.serverPort", "8080");
+	for (const struct pk_port *p = pk_ports; p < pk_ports + pk_port_count; p++)
+		if ((running & 1u << p->daemon) && (p->traits & protocol) &&
+		    !(p->traits & PORT_FOR_APPS))
+			add_port(list, seed_port(seed, p));
+	if (protocol == PORT_TCP && admin != NULL && form_number(FORM_FLAG, admin) == 1)
+		add_port(list, seed_port(seed, &store_admin));
 }
 
 static void add_chain(struct pk_buf *out, const json_t *seed)
@@ -87,8 +58,8 @@ void ports_script(const json_t *seed, unsigned running, uint16_t node_port, stru
 	if (seed_text(seed, "ports.allow") == NULL)
 		return;
 	pk_buf_printf(&tcp, "%d, %u", SSH_PORT, node_port);
-	add_ports(&tcp, seed, running, TCP);
-	add_ports(&udp, seed, running, UDP);
+	add_ports(&tcp, seed, running, PORT_TCP);
+	add_ports(&udp, seed, running, PORT_UDP);
 	pk_buf_add_str(out, "table " PORTS_TABLE " {\n");
 	add_chain(out, seed);
 	pk_buf_printf(

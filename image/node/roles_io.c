@@ -56,10 +56,10 @@ static int write_daemon(struct node *n, const struct etc_input *in, enum daemon_
 	const struct machine *m = &n->machine;
 	char folder[PATH_MAX];
 
-	snprintf(folder, sizeof(folder), ETC_FLAGS_DIR "/%s", daemons[id].service);
+	snprintf(folder, sizeof(folder), ETC_FLAGS_DIR "/%s", pk_daemons[id].service);
 	if (!node_runs(n, id))
 		return sweep(m, folder, NULL, err);
-	if (machine_make_dir(m, folder, daemons[id].user, err) != 0)
+	if (machine_make_dir(m, folder, pk_daemons[id].user, err) != 0)
 		return err->code;
 	json_t *files = etc_daemon(in, id);
 	int removed = sweep(m, folder, files, err);
@@ -142,7 +142,7 @@ static void tell_units(struct node *n, const char *verb, const char *option, uns
 
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
 		if (set & 1u << id)
-			argv[count++] = daemons[id].unit;
+			argv[count++] = pk_daemons[id].unit;
 	if (count > WORDS)
 		call_systemctl(n, argv, done);
 }

@@ -2,24 +2,15 @@
 
 #include <fnmatch.h>
 
+#include "base/daemons.h"
 #include "seed/seed.h"
 
-const struct seed_daemon seed_daemons[] = {
-	{ "store.", "paddock-store" },     { "master.", "paddock-master" },
-	{ "agent.", "paddock-agent" },     { "marathon.", "paddock-marathon" },
-	{ "gateway.", "paddock-gateway" }, { "dns.", "paddock-dns" },
-	{ "lb.", "paddock-lb" },           { "logs.", "paddock-logs" },
-	{ "scope.", "paddock-scope" },     { "probe.", "paddock-probe" },
-	{ "network.", "paddock-net" },
-};
-const size_t seed_daemon_count = PK_COUNT(seed_daemons);
-
-const struct seed_daemon *seed_daemon_of(const char *key)
+static bool is_daemon_flag(const char *key)
 {
-	for (size_t i = 0; i < seed_daemon_count; i++)
-		if (seed_suffix(key, seed_daemons[i].prefix) != NULL)
-			return &seed_daemons[i];
-	return NULL;
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		if (seed_suffix(key, pk_daemons[id].prefix) != NULL)
+			return true;
+	return false;
 }
 
 static const struct {
@@ -46,5 +37,5 @@ enum seed_effect seed_effect(const char *key)
 	for (size_t i = 0; i < PK_COUNT(effects); i++)
 		if (fnmatch(effects[i].pattern, key, FNM_EXTMATCH) == 0)
 			return effects[i].effect;
-	return seed_daemon_of(key) != NULL ? EFFECT_RESTART : EFFECT_BOOT;
+	return is_daemon_flag(key) ? EFFECT_RESTART : EFFECT_BOOT;
 }

@@ -1,5 +1,5 @@
 /*
- * seed/effect.h - what a running node must do when a key of its seed changes, and whose flag a key is.
+ * seed/effect.h - what a running node must do when a key of its seed changes.
  */
 #ifndef PK_SEED_EFFECT_H
 #define PK_SEED_EFFECT_H
@@ -15,14 +15,5 @@ enum seed_effect {
 	EFFECT_NETWORK, /* as EFFECT_BOOT, and an administrator must reach the node during the trial */
 };
 enum seed_effect seed_effect(const char *key);
-
-struct seed_daemon {
-	const char *prefix; /* of its flags in a seed: "agent." */
-	const char *program;
-};
-extern const struct seed_daemon seed_daemons[];
-extern const size_t seed_daemon_count;
-/* Returns the daemon whose flag the key is, or NULL. */
-const struct seed_daemon *seed_daemon_of(const char *key);
 
 #endif

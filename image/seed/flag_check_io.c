@@ -5,11 +5,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/daemons.h"
 #include "base/mem.h"
 #include "base/program_path.h"
 #include "base/settings_check.h"
 #include "net/proc.h"
-#include "seed/effect.h"
 
 #define DAEMON_TIMEOUT_MS 120000
 #define OUTPUT_BYTES_MAX  ((size_t)8 << 20)
@@ -17,7 +17,7 @@
 struct flag_check {
 	struct net_loop *loop;
 	json_t *keys;
-	size_t at;             /* the index of the present daemon in seed_daemons */
+	size_t at;             /* the index of the present daemon in pk_daemons */
 	struct net_proc *proc; /* NULL between two daemons */
 	int output_fd;
 	struct net_timer *timer; /* begins the check, and then limits each daemon's time */
@@ -33,7 +33,7 @@ static void add_lines(const struct flag_check *c, struct pk_buf *out)
 	json_t *value;
 
 	json_object_foreach (c->keys, key, value) {
-		const char *flag = seed_suffix(key, seed_daemons[c->at].prefix);
+		const char *flag = seed_suffix(key, pk_daemons[c->at].prefix);
 
 		if (flag != NULL && json_string_length(value) > 0)
 			pk_buf_printf(out, "%s=%s\n", flag, json_string_value(value));
@@ -51,7 +51,7 @@ static void read_output(const struct flag_check *c, struct pk_buf *out)
 /* Each message of the daemon begins with the flag, so the prefix turns that into the seed's key. */
 static void read_verdict(struct flag_check *c)
 {
-	const char *prefix = seed_daemons[c->at].prefix;
+	const char *prefix = pk_daemons[c->at].prefix;
 	struct pk_buf text = PK_BUF_INIT;
 
 	read_output(c, &text);
@@ -88,7 +88,7 @@ static void on_daemon_exit(void *owner, int64_t status, int term_signal)
 	read_verdict(c);
 	if (c->err.code == 0 && (status != 0 || term_signal != 0))
 		pk_err_set(&c->err, PK_EIO, "%s " PK_CHECK_FLAG " failed; is it of this version?",
-			   seed_daemons[c->at].program);
+			   pk_daemons[c->at].program);
 	end_daemon(c);
 	c->at++;
 	ask_next(c);
@@ -116,7 +116,7 @@ static void spawn(struct flag_check *c, const char *program, struct pk_bytes lin
 /* Leaves c->proc NULL after a failure, which is in c->err, and if the daemon is not installed. */
 static void start_daemon(struct flag_check *c, struct pk_bytes lines)
 {
-	const struct seed_daemon *daemon = &seed_daemons[c->at];
+	const struct pk_daemon *daemon = &pk_daemons[c->at];
 	struct pk_err missing = PK_ERR_INIT;
 	char *program;
 
@@ -131,7 +131,7 @@ static void start_daemon(struct flag_check *c, struct pk_bytes lines)
 
 static void ask_next(struct flag_check *c)
 {
-	for (; c->err.code == 0 && c->at < seed_daemon_count; c->at++) {
+	for (; c->err.code == 0 && c->at < DAEMON_COUNT; c->at++) {
 		struct pk_buf lines = PK_BUF_INIT;
 
 		add_lines(c, &lines);

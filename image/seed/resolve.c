@@ -1,4 +1,6 @@
 /* Checks the keys of a seed against each other, and derives the values that follow from them. */
+#include "base/daemons.h"
+#include "seed/form.h"
 #include "seed/seed.h"
 
 #include <fnmatch.h>
@@ -10,44 +12,44 @@ static bool has(const json_t *seed, const char *key)
 	return json_object_get(seed, key) != NULL;
 }
 
-/* Earlier versions refuse these daemons in `services`, so they have keys of their own. */
-static const char *switch_of(const char *service)
+static const struct pk_daemon *daemon_of(const char *service)
 {
-	static const char *const switches[][2] = { { "dns", "run.dns" },
-						   { "lb", "run.lb" },
-						   { "network", "run.network" },
-						   { "scope", "run.map" },
-						   { "probe", "run.map" } };
+	const struct pk_daemon *d = pk_daemon_named(service);
 
-	for (size_t i = 0; i < PK_COUNT(switches); i++)
-		if (strcmp(service, switches[i][0]) == 0)
-			return switches[i][1];
-	return NULL;
+	PK_ASSERT(d != NULL);
+	return d;
 }
 
 bool seed_runs(const json_t *seed, const char *service)
 {
 	const char *chosen = seed_text(seed, "services");
-	const char *own_key = switch_of(service);
+	const struct pk_daemon *d = daemon_of(service);
 
-	if (strcmp(service, "logs") == 0)
+	if (d == &pk_daemons[DAEMON_LOGS])
 		return has(seed, "logs.syslog") || has(seed, "logs.elasticsearch") ||
 		       has(seed, "logs.splunk");
-	if (strcmp(service, "scope") == 0 && value_is(seed, "role", "worker"))
+	if (((d->traits & DAEMON_ON_CONTROL) && value_is(seed, "role", "worker")) ||
+	    ((d->traits & DAEMON_ON_WORKER) && value_is(seed, "role", "control")))
 		return false;
-	if (strcmp(service, "lb") == 0 && seed_flag(seed, "public"))
+	if (d == &pk_daemons[DAEMON_LB] && seed_flag(seed, "public"))
 		return true;
-	if (own_key != NULL)
-		return has(seed, own_key) ? seed_flag(seed, own_key) : chosen == NULL;
-	if (value_is(seed, "role", strcmp(service, "agent") == 0 ? "control" : "worker"))
-		return false;
-	return chosen == NULL || strcmp(service, "store") == 0 || strcmp(service, "gateway") == 0 ||
-	       strstr(chosen, service) != NULL;
+	/* Earlier versions refuse the newer daemons in `services`, so those have keys of their own. */
+	if (d->run_key != NULL)
+		return has(seed, d->run_key) ? seed_flag(seed, d->run_key) : chosen == NULL;
+	return chosen == NULL || (d->traits & DAEMON_ALWAYS) || strstr(chosen, d->service) != NULL;
+}
+
+uint16_t seed_port(const json_t *seed, const struct pk_port *port)
+{
+	const char *chosen = port->key != NULL ? seed_text(seed, port->key) : NULL;
+	int64_t number = chosen != NULL ? form_number(FORM_PORT, chosen) : port->usual;
+
+	return number > 0 ? (uint16_t)number : 0;
 }
 
 bool seed_asks_for(const json_t *seed, const char *service)
 {
-	const char *own_key = switch_of(service);
+	const char *own_key = daemon_of(service)->run_key;
 
 	return own_key == NULL || seed_flag(seed, own_key) || seed_flag(seed, "run.auto") ||
 	       (strcmp(service, "lb") == 0 && seed_flag(seed, "public"));

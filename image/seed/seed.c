@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 
 #include "base/base64.h"
+#include "base/daemons.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "seed/form.h"
@@ -21,12 +22,18 @@ static const struct key {
 #define KEY(pattern, form, dflt, flags) { pattern, dflt, FORM_##form, flags },
 #include "seed/keys.tbl"
 #undef KEY
+/* A row without a pattern matches no key. */
+#define DAEMON(id, service, run_key, ...)                                                          \
+	{ .pattern = (run_key), .form = FORM_FLAG },                                               \
+		{ .pattern = DAEMON_##id < DAEMON_COUNT ? service ".*" : NULL,                     \
+		  .form = FORM_TEXT },
+#include "base/daemons.tbl"
 };
 
 static const struct key *key_find(const char *name)
 {
 	for (size_t i = 0; i < PK_COUNT(keys); i++)
-		if (fnmatch(keys[i].pattern, name, 0) == 0)
+		if (keys[i].pattern != NULL && fnmatch(keys[i].pattern, name, 0) == 0)
 			return &keys[i];
 	return NULL;
 }
@@ -36,7 +43,8 @@ static int refuse_unknown(const char *name, struct pk_err *err)
 	struct pk_nearest nearest = pk_nearest_to(name);
 
 	for (size_t i = 0; i < PK_COUNT(keys); i++)
-		pk_nearest_try(&nearest, keys[i].pattern);
+		if (keys[i].pattern != NULL)
+			pk_nearest_try(&nearest, keys[i].pattern);
 	if (nearest.best != NULL)
 		return pk_err_set(err, PK_EINVAL, "unknown key %s; did you mean %s?", name,
 				  nearest.best);

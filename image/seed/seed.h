@@ -51,6 +51,9 @@ void seed_content(const json_t *seed, const char *key, struct pk_buf *out);
 /* Returns whether the node's role and settings include a daemon, such as store, agent, gateway or dns.
  * node/daemons.h has the further conditions. */
 bool seed_runs(const json_t *seed, const char *service);
+/* Returns the number of a port of base/daemons.h, or 0 if the seed closes it. */
+struct pk_port;
+uint16_t seed_port(const json_t *seed, const struct pk_port *port);
 /* Returns whether a node of an open cluster may start the daemon. A seed from before the daemon existed does
  * not ask for it, because the node's tasks may use the daemon's ports. */
 bool seed_asks_for(const json_t *seed, const char *service);

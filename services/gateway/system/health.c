@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "api/stamp.h"
+#include "base/daemons.h"
 #include "survey/daemon_list.h"
-#include "system/units.h"
 
 #define DCOS_VERSION "2.2.0"
 #define HELP         "paddock status says what is wrong, and dcos node log shows a unit's log."
@@ -29,7 +29,7 @@ json_t *health_nodes_of(const json_t *daemon_list)
 		}
 		json_object_set(by_name, name, node);
 		json_object_set(by_name, host, node);
-		if (system_unit_of_kind(value_str(daemon, "kind")) != NULL)
+		if (pk_daemon_of_kind(value_str(daemon, "kind")) != NULL)
 			json_array_append(value_at(node, "daemons"), daemon);
 	}
 	return nodes;
@@ -126,15 +126,15 @@ json_t *health_node_list(const json_t *nodes)
 
 /* ---- units ----------------------------------------------------------------------------------- */
 
-static json_t *unit_summary(const struct system_unit *unit, int health)
+static json_t *unit_summary(const struct pk_daemon *unit, int health)
 {
-	return json_pack("{ss ss si ss}", "id", unit->id, "name", unit->title, "health", health,
-			 "description", unit->description);
+	return json_pack("{ss+ ss si ss}", "id", unit->unit, ".service", "name", unit->title,
+			 "health", health, "description", unit->description);
 }
 
 json_t *health_node_unit(const json_t *node, const char *name)
 {
-	const struct system_unit *unit = system_unit_named(name);
+	const struct pk_daemon *unit = pk_daemon_named(name);
 	struct pk_buf output = PK_BUF_INIT;
 
 	if (unit == NULL || health_daemon(node, unit->kind, NULL) == NULL)
@@ -153,7 +153,7 @@ static void add_unit_ids(const json_t *node, json_t *set)
 	size_t i;
 
 	json_array_foreach (value_at(node, "daemons"), i, daemon)
-		value_set_add(set, system_unit_of_kind(value_str(daemon, "kind"))->id);
+		value_set_add(set, pk_daemon_of_kind(value_str(daemon, "kind"))->unit);
 }
 
 /* Returns an owned list with describe(subject, id) for each id of the set. */
@@ -182,7 +182,7 @@ json_t *health_node_units(const json_t *node)
 
 json_t *health_unit_nodes(const json_t *nodes, const char *name)
 {
-	const struct system_unit *unit = system_unit_named(name);
+	const struct pk_daemon *unit = pk_daemon_named(name);
 	json_auto_t *list = json_array();
 	const json_t *node;
 	size_t i;
@@ -202,7 +202,7 @@ json_t *health_unit(const json_t *nodes, const char *name)
 
 	json_array_foreach (value_at(having, "nodes"), i, node)
 		health |= (int)value_int(node, "health");
-	return having != NULL ? unit_summary(system_unit_named(name), health) : NULL;
+	return having != NULL ? unit_summary(pk_daemon_named(name), health) : NULL;
 }
 
 json_t *health_unit_list(const json_t *nodes)

@@ -6,13 +6,13 @@
 #include "api/answer_io.h"
 #include "api/value.h"
 #include "base/base64.h"
+#include "base/daemons.h"
 #include "base/encode.h"
 #include "base/mem.h"
 #include "survey/daemon_list.h"
 #include "system/entries.h"
 #include "system/health.h"
 #include "system/tail.h"
-#include "system/units.h"
 
 #define FILE_POLL_MS    250
 #define JOURNAL_POLL_MS 1000  /* each poll starts a journalctl */
@@ -357,7 +357,7 @@ static void dial_daemon(struct pending_request *e, enum trust_kind kind, const j
 
 static void read_machine(struct pending_request *e, const json_t *node, const char *agent_id)
 {
-	const struct system_unit *unit = system_unit_named(e->q.rest);
+	const struct pk_daemon *unit = pk_daemon_named(e->q.rest);
 	const char *own_kind = agent_id != NULL ? "agent" : "master";
 	const json_t *runner = health_daemon(node, "node", NULL);
 	struct log_stream *l = e->state;
@@ -367,11 +367,11 @@ static void read_machine(struct pending_request *e, const json_t *node, const ch
 		pending_request_refuse(e, 400,
 				       "A journal can be read backwards only from its end.");
 	} else if (runner != NULL) {
-		l->unit = *e->q.rest != '\0' ? pk_strdup(unit != NULL ? unit->id : e->q.rest)
+		l->unit = *e->q.rest != '\0' ? pk_strdup(unit != NULL ? unit->unit : e->q.rest)
 					     : NULL;
 		dial_daemon(e, TRUST_KIND_NODE, runner);
 		read_journal(e);
-	} else if (*e->q.rest == '\0' || unit == system_unit_of_kind(own_kind)) {
+	} else if (*e->q.rest == '\0' || unit == pk_daemon_of_kind(own_kind)) {
 		l->path = pk_strdup(agent_id != NULL ? "/slave/log" : "/master/log");
 		l->absent = "The daemon writes no log file. Start it with --log_dir or "
 			    "--external_log_file.";

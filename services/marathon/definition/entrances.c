@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "base/daemons.h"
 #include "framework/vip.h"
 #include "marathon/engine.h"
 
@@ -257,15 +258,9 @@ static bool check_labels(const struct spec *from, const struct spec *to, struct 
 /* A balancer that bound one of these would take the place of one of the machine's own daemons. */
 static bool is_reserved_port(const struct marathon_options *o, long port)
 {
-	static const long ours[] = { 2181, 2281, 2888, 3888, 4400, 5050, 5051, 5054,
-				     7443, 8080, 8123, 9090, 9091, 9443, 9444 };
-
 	if (port >= o->port_min && port <= o->port_max)
 		return false;
-	for (size_t k = 0; k < PK_COUNT(ours); k++)
-		if (port == ours[k])
-			return true;
-	return port < 1024;
+	return port < 1024 || pk_port_is_usual(port);
 }
 
 static const char *after_kind(const char *entrance, const char *kind)

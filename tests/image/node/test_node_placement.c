@@ -24,7 +24,7 @@ static void test_an_old_seed_starts_nothing_new_unless_it_is_told(void **state)
 
 	(void)state;
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++) {
-		assert_int_equal(daemon_runs(id, seed, false), id <= DAEMON_AGENT);
+		assert_int_equal(daemon_runs(id, seed, false), id <= DAEMON_MARATHON);
 		assert_int_equal(daemon_runs(id, seed, true), id != DAEMON_LOGS);
 	}
 	json_object_set_new(seed, "run.dns", json_string("true"));

@@ -280,7 +280,7 @@ static void test_only_the_ports_of_running_daemons_are_limited(void **state)
 	ports_script(seed, 1u << DAEMON_AGENT | 1u << DAEMON_DNS | 1u << DAEMON_LB, 7443, &script);
 	assert_holds(pk_buf_str(&script),
 		     "ip saddr 10.0.0.0/24 accept\n\t\tip6 saddr fd00::1/128 accept\n\t\tdrop\n");
-	assert_holds(pk_buf_str(&script), "tcp dport { 22, 7443, 5051, 53, 8124, 9090 } jump");
+	assert_holds(pk_buf_str(&script), "tcp dport { 22, 7443, 5051, 8124, 53, 9090 } jump");
 	assert_holds(pk_buf_str(&script), "udp dport { 53 } jump");
 	pk_buf_release(&script);
 }

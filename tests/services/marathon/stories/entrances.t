@@ -26,6 +26,11 @@ POST /v2/pods {"id": "/shop/p", "containers": [{"name": "a", "exec": {"command":
 PUT /v2/apps/shop/a {"cmd": "x", "portDefinitions": [{"labels": {"VIP_0": "/cart5425:80"}}]} -> 403
   {"message": "~a VIP whose address is 10.237.104.150:80"}
 PUT /v2/apps/shop/a {"cmd": "x", "ports": [5054]} -> 403 {"message": "~use 0"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [4040]} -> 403 {"message": "~use 0"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [4789]} -> 403 {"message": "~use 0"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [5053]} -> 403 {"message": "~use 0"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [7000]} -> 403 {"message": "~use 0"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [8443]} -> 403 {"message": "~use 0"}
 PUT /v2/apps/shop/web-my {"cmd": "x"} -> 403 {"message": "~DNS name web-my-shop"}
 
 # An operator of the whole cluster is no admin either.
