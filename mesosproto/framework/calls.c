@@ -43,6 +43,17 @@ void calls_revive(const struct calls *c)
 	c->send(c->owner, &call);
 }
 
+void calls_revive_role(const struct calls *c, const char *role)
+{
+	Mesos__Scheduler__Call call = call_of(MESOS__SCHEDULER__CALL__TYPE__REVIVE);
+	Mesos__Scheduler__Call__Revive revive = MESOS__SCHEDULER__CALL__REVIVE__INIT;
+
+	revive.roles = &role;
+	revive.n_roles = 1;
+	call.revive = &revive;
+	c->send(c->owner, &call);
+}
+
 void calls_suppress(const struct calls *c)
 {
 	Mesos__Scheduler__Call call = call_of(MESOS__SCHEDULER__CALL__TYPE__SUPPRESS);

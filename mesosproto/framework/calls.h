@@ -24,6 +24,7 @@ struct calls {
 void calls_answer(const struct calls *c, const Mesos__Offer *offer,
 		  Mesos__Offer__Operation **operations, size_t count, int64_t refuse_ms);
 void calls_revive(const struct calls *c);
+void calls_revive_role(const struct calls *c, const char *role);
 void calls_suppress(const struct calls *c);
 void calls_kill(const struct calls *c, const char *task_id,
 		const char *agent_id); /* agent: or NULL */

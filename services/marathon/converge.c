@@ -130,6 +130,17 @@ static void stop_outdated_inactive(struct marathon *m, struct service *s)
 			stop_instance(m, i, false);
 }
 
+/* A forgotten task is killed when it returns, so overdue instances are kept while the service lacks good ones. */
+static void forget_replaced(struct marathon *m, struct service *s, const struct census *c)
+{
+	int lacking = s->active->instances - c->fresh_good - c->old_good - c->moving;
+	struct instance *i, *next;
+
+	TAILQ_FOREACH_SAFE (i, &s->instances, next, next)
+		if (instance_is_overdue(m, i) && (i->goal != GOAL_RUN || lacking-- <= 0))
+			instance_forget(m, i);
+}
+
 /* ---- the three actions ---- */
 
 static void launch(struct marathon *m, struct service *s, struct spec *spec, int64_t count,
@@ -286,6 +297,7 @@ static bool act(struct marathon *m, struct service *s)
 		return stop_all(m, s);
 	move_step(m, s);
 	struct census c = census_of(m, s);
+	forget_replaced(m, s, &c);
 	if (!change_is_current(s->change))
 		return scale(m, s, &c);
 	if (s->change->deployment->state == DEPLOY_PAUSED) {

@@ -70,9 +70,8 @@ static struct demand *demand_new(struct marathon *m, struct service *s, struct s
 	return d;
 }
 
-static void demand_free(struct marathon *m, struct demand *d)
+void demand_release(struct marathon *m, struct demand *d)
 {
-	TAILQ_REMOVE(&m->queue, d, next);
 	for (size_t k = 0; k < d->last_count; k++)
 		json_decref(d->last[k].offer);
 	free(d->last);
@@ -82,6 +81,12 @@ static void demand_free(struct marathon *m, struct demand *d)
 	json_decref(d->roles);
 	json_decref(d->workload);
 	spec_unref(m, d->spec);
+}
+
+static void demand_free(struct marathon *m, struct demand *d)
+{
+	TAILQ_REMOVE(&m->queue, d, next);
+	demand_release(m, d);
 	free(d);
 }
 

@@ -114,6 +114,8 @@ const char *instance_host(const struct instance *i);
 const char *instance_agent(const struct instance *i);
 /* Returns whether the instance counts as inactive, and is to be replaced. */
 bool instance_is_inactive(const struct marathon *m, const struct instance *i);
+/* Returns whether expungeAfterSeconds have passed. Converging forgets such an instance once it is replaced. */
+bool instance_is_overdue(const struct marathon *m, const struct instance *i);
 /* Returns whether the instance is running, healthy and ready, and is meant to stay. */
 bool instance_is_good(const struct instance *i);
 /* Returns whether the instance must get no traffic yet. Green instances are held back until all are
@@ -155,6 +157,8 @@ enum health { HEALTH_UNKNOWN, HEALTH_GOOD, HEALTH_BAD }; /* UNKNOWN also without
 enum health health_of(const struct instance *i);
 /* Schedules the checks of an instance that is running. */
 void health_begin(struct marathon *m, struct instance *i, bool recovered);
+/* Forgets the failed checks of an instance that was unreachable, and checks it at once. */
+void health_resume(struct marathon *m, struct instance *i);
 int64_t health_due_at(const struct instance *i);
 void health_run_due(struct marathon *m, struct instance *i);
 void health_reported(struct marathon *m, struct instance *i, size_t task, bool healthy);

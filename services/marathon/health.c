@@ -1,7 +1,7 @@
 /* Health and readiness: the checks that the scheduler runs, and the verdicts of executors. */
 #include <stdio.h>
 
-#include "marathon/engine.h"
+#include "marathon/silence.h"
 
 #define FIRST_CHECK_MS 5000 /* at the latest, whatever the interval */
 #define EAGER_MIN_MS   200  /* while failures do not count, a starting task is asked sooner */
@@ -182,6 +182,21 @@ static void count_result(struct marathon *m, struct instance *i, size_t index, c
 	instance_changed(m, i);
 }
 
+void health_resume(struct marathon *m, struct instance *i)
+{
+	for (size_t k = 0; k < i->spec->health_count; k++) {
+		struct check_state *state = &i->checks[k];
+
+		if (app_check_runs_on_agent(check_of(i, k)))
+			continue;
+		state->failures = 0;
+		state->unseen_since = 0;
+		state->seen_failing = false;
+		if (state->due_at != 0)
+			state->due_at = m->now_ms;
+	}
+}
+
 void health_reported(struct marathon *m, struct instance *i, size_t task, bool healthy)
 {
 	for (size_t k = 0; k < i->spec->health_count; k++)
@@ -202,6 +217,15 @@ static void kill_unhealthy(struct marathon *m, struct instance *i, const char *c
 	free(message);
 }
 
+/* The first machine that fell silent had its failures counted before the others followed. */
+static void withdraw_failures(struct marathon *m, struct instance *i, size_t index)
+{
+	int64_t success_at = i->checks[index].success_at;
+
+	count_result(m, i, index, NULL);
+	i->checks[index].success_at = success_at;
+}
+
 static void health_probed(struct marathon *m, struct instance *i, size_t index,
 			  const struct marathon_probe_result *result)
 {
@@ -217,8 +241,14 @@ static void health_probed(struct marathon *m, struct instance *i, size_t index,
 		set_details(&i->checks[index], value_string(failure));
 		return;
 	}
+	silence_note(m, i, index, result);
+	if (silence_excuses(m, &i->checks[index])) {
+		withdraw_failures(m, i, index);
+		return;
+	}
 	count_result(m, i, index, failure);
-	if (failure != NULL && failures_max > 0 && i->checks[index].failures >= failures_max)
+	if (failure != NULL && failures_max > 0 && i->checks[index].failures >= failures_max &&
+	    silence_permits_kill(m, &i->checks[index], result))
 		kill_unhealthy(m, i, failure);
 }
 

@@ -316,6 +316,12 @@ bool instance_is_inactive(const struct marathon *m, const struct instance *i)
 	return unreachable_deadline(i, i->spec->inactive_after_ms) <= m->now_ms;
 }
 
+bool instance_is_overdue(const struct marathon *m, const struct instance *i)
+{
+	return !i->spec->resident &&
+	       unreachable_deadline(i, i->spec->expunge_after_ms) <= m->now_ms;
+}
+
 bool instance_is_good(const struct instance *i)
 {
 	return i->goal == GOAL_RUN && i->phase == PHASE_RUNNING && i->ready &&
@@ -343,9 +349,10 @@ void instance_plan(struct marathon *m, struct instance *i)
 
 	if (misses_volumes(i)) /* all such instances ask at the same moments */
 		due = least(due, (m->now_ms / VOLUME_SEARCH_MS + 1) * VOLUME_SEARCH_MS);
-	due = least(due, unreachable_deadline(i, instance_is_inactive(m, i)
-							 ? i->spec->expunge_after_ms
-							 : i->spec->inactive_after_ms));
+	if (!instance_is_overdue(m, i))
+		due = least(due, unreachable_deadline(i, instance_is_inactive(m, i)
+								 ? i->spec->expunge_after_ms
+								 : i->spec->inactive_after_ms));
 	alarm_set(&m->alarms, &i->alarm, i->kill_at != 0 ? least(due, i->kill_at) : due);
 }
 
@@ -360,10 +367,6 @@ void instance_changed(struct marathon *m, struct instance *i)
 
 static void expunge(struct marathon *m, struct instance *i)
 {
-	if (!i->spec->resident) {
-		instance_forget(m, i);
-		return;
-	}
 	i->abandoned = true;
 	status_end_tasks(m, i, TASK(UNKNOWN),
 			 "The agent was unreachable for relaunchEscalationTimeoutSeconds");
@@ -384,7 +387,7 @@ static void on_alarm(void *core, struct alarm *a)
 		event_instance(m, i);
 		service_touch(m, i->service);
 	}
-	if (unreachable_deadline(i, i->spec->expunge_after_ms) <= m->now_ms) {
+	if (i->spec->resident && unreachable_deadline(i, i->spec->expunge_after_ms) <= m->now_ms) {
 		expunge(m, i);
 		return;
 	}

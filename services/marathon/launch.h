@@ -57,7 +57,7 @@ struct demand {
 	json_t *workload, *roles;
 	struct constraints *constraints;
 
-	json_t *crowds; /* spread.h: agent id -> number of instances on that agent */
+	json_t *crowds; /* spread.h: the numbers of instances by agent and by zone */
 	int64_t counted_at, spread_until;
 	bool spread_over;
 
@@ -100,6 +100,8 @@ struct launch {
 void demand_set(struct marathon *m, struct service *s, struct spec *spec, int count,
 		int reservable);
 void demand_prepare(const struct marathon *m, struct demand *d); /* before each round of offers */
+/* Releases the members of a demand that is in no queue. */
+void demand_release(struct marathon *m, struct demand *d);
 /* Records the verdict on an offer, for /v2/queue. */
 void demand_note(const struct marathon *m, struct demand *d, struct bid *b, struct verdict v);
 const char *refusal_name(enum refusal r);     /* "InsufficientCpus" */
@@ -113,6 +115,8 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count);
 int64_t offers_step(struct marathon *m); /* revives or suppresses; returns when to call it again */
 void offers_sweep(struct marathon *m);   /* asks for offers, to release unused reservations */
+const char *offer_role(const Mesos__Offer *offer); /* "": the offer is for every role */
+bool bid_is_for(const struct bid *b, const char *role);
 /* Appends an empty operation of that type, in the bid's arena, and returns it. */
 Mesos__Offer__Operation *bid_add(struct bid *b, Mesos__Offer__Operation__Type type);
 

@@ -13,6 +13,8 @@
 #include "marathon/move.h"
 #include "marathon/network.h"
 #include "marathon/quotas.h"
+#include "marathon/rebalance.h"
+#include "marathon/spread.h"
 #include "mesosproto/drain.h"
 
 #define ADVANCES_MAX 32 /* rounds of deployment steps in one turn */
@@ -39,6 +41,7 @@ static void on_reconcile(void *core, struct alarm *a)
 	struct marathon *m = core;
 
 	status_reconcile(m);
+	spread_prune(m);
 	if (json_object_size(m->roles) > 1 || json_object_get(m->roles, "*") == NULL)
 		offers_sweep(m); /* only roles have reservations */
 	alarm_set(&m->alarms, a, m->now_ms + m->options->reconcile_interval_ms);
@@ -61,6 +64,9 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->volumes = json_object();
 	m->roles = json_object();
 	m->offering = json_object();
+	m->failures = json_object();
+	m->stale_roles = json_object();
+	m->silence.agents = json_object();
 	m->moves.notices = json_object();
 	m->reconcile.ring = on_reconcile;
 	pk_rng_seed(&m->rng, seed);
@@ -71,6 +77,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	takeover_init(&m->takeover);
 	autoscale_init(m);
 	network_init(m);
+	rebalance_init(m);
 	marathon_use_role(m, options->role);
 	return m;
 }
@@ -83,6 +90,7 @@ void marathon_free(struct marathon *m)
 		return;
 	m->leads = false;
 	import_plan_drop(m);
+	rebalance_release(m);
 	TAILQ_CONCAT(&m->ended, &m->running, next);
 	TAILQ_FOREACH_SAFE (d, &m->ended, next, next)
 		deploy_free(m, d);
@@ -102,6 +110,9 @@ void marathon_free(struct marathon *m)
 	json_decref(m->volumes);
 	json_decref(m->roles);
 	json_decref(m->offering);
+	json_decref(m->failures);
+	json_decref(m->stale_roles);
+	json_decref(m->silence.agents);
 	json_decref(m->moves.notices);
 	json_decref(m->quotas.roles);
 	json_decref(m->region);
@@ -217,6 +228,10 @@ static void resume_instances(struct marathon *m)
 			i->kill_at = m->now_ms;
 		if (i->phase == PHASE_STAGING)
 			i->phase_at = m->now_ms;
+		/* The last leader's clock may have been ahead. */
+		i->phase_at = least(i->phase_at, m->now_ms);
+		i->started_at = least(i->started_at, m->now_ms);
+		i->moving_at = least(i->moving_at, m->now_ms);
 		instance_plan(m, i);
 	}
 }
@@ -237,6 +252,7 @@ static void on_subscribed(struct marathon *m, const Mesos__Scheduler__Event__Sub
 	requests_subscribed(m->requests);
 	resume_instances(m);
 	move_subscribed(m);
+	rebalance_schedule(m);
 	on_reconcile(m, &m->reconcile);
 	event_send(m, first ? "scheduler_registered_event" : "scheduler_reregistered_event",
 		   json_pack("{ss so*}", "frameworkId", m->framework_id, "master",

@@ -41,6 +41,8 @@ struct marathon_probe_result {
 	const char *error; /* NULL: connected, and answered if there was a path */
 	unsigned status;
 	const char *content_type, *body; /* may be NULL */
+	bool timed_out;
+	bool unreachable; /* a connection was neither accepted nor refused */
 };
 
 struct marathon_owner { /* arguments are borrowed for the call */

@@ -35,11 +35,13 @@ struct spec {
 	bool custom_executor;
 	json_t *secrets;           /* of task_secret_uses, or NULL */
 	bool single;               /* two instances must never run at once */
+	bool awaits_end;           /* a single instance that is unreachable is not replaced */
 	json_t *exclusive_volumes; /* names of external volumes that are not shared, or NULL */
 	json_t *external_volumes;  /* of volumes_of_definition, or NULL */
 	json_t *entrances;         /* entrances.h; NULL without --security_dir */
 	json_t *network;           /* network_view.c reads it when it is first needed */
 	json_t *autoscale;         /* that member of the definition, or NULL */
+	enum { REBALANCE_ON_REQUEST, REBALANCE_AUTO, REBALANCE_NEVER } rebalance;
 	char *role;
 	int instances;
 	double health_min, over_max;
@@ -69,8 +71,10 @@ struct check_state {
 	bool passing;
 	int failures;
 	int64_t first_success_at, success_at, failure_at;
-	int64_t due_at;  /* 0: not scheduled */
-	json_t *details; /* the cause of the last failure; a readiness check's last response */
+	int64_t due_at;       /* 0: not scheduled */
+	json_t *details;      /* the cause of the last failure; a readiness check's last response */
+	int64_t unseen_since; /* silence.h: no connection could be made since then; or 0 */
+	bool seen_failing;    /* the last check that reached the machine has failed */
 };
 
 enum goal {
@@ -134,6 +138,7 @@ struct instance {
 	/* The instance's agent was given up. Another instance takes its place, but its volumes are
 	 * kept. */
 	bool abandoned;
+	bool rebalancing; /* rebalance.h has set moving_at; not stored */
 	int64_t staged_at, started_at, phase_at;
 	int64_t moving_at; /* when it began waiting to leave its agent (move.h); 0: it stays */
 	int64_t kill_at;   /* the next KILL; 0: none is planned */
@@ -276,10 +281,19 @@ struct marathon {
 	TAILQ_HEAD(, demand) queue;
 	struct requests *requests; /* ask.h */
 	bool offers_stale;         /* offers that were declined may suit now */
+	json_t *stale_roles;       /* the same, for a set of roles */
 	int64_t revived_at, sweep_until, tokens_at;
 	int tokens;
-	json_t *offering; /* spread.h: agent id -> the round of its last offer */
+	json_t *offering; /* spread.h: agent id -> {place, at, rounds: role -> its last round} */
+	json_t *failures; /* spread.h: agent id -> service id or "*" -> {at, count} */
 	int64_t offer_round;
+	struct rebalance *rebalance;
+
+	struct {                /* silence.h */
+		json_t *agents; /* agent id -> {checkedUntil, silentUntil} */
+		bool widespread;
+		int64_t counted_at, killed_at;
+	} silence;
 
 	struct {
 		json_t *notices; /* agent id -> {offer, startAt, endAt, waitMs} */

@@ -38,7 +38,9 @@ static void mark(struct marathon *m, struct instance *i)
 {
 	bool noticed = notice_of(m, i) != NULL;
 
-	if (noticed == (i->moving_at != 0) || (!noticed && m->now_ms < m->moves.complete_at))
+	i->rebalancing &= !noticed; /* the drain takes the move over */
+	if (i->rebalancing || noticed == (i->moving_at != 0) ||
+	    (!noticed && m->now_ms < m->moves.complete_at))
 		return;
 	i->moving_at = noticed ? m->now_ms : 0;
 	marathon_note(m, PK_LOG_INFO, noticed ? "task.moving" : "task.stays", "instance=%s host=%s",

@@ -3,6 +3,7 @@
 #include "marathon/definition/secrets.h"
 #include "marathon/import.h"
 #include "marathon/measures.h"
+#include "marathon/rebalance.h"
 #include "marathon/spread.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
@@ -47,7 +48,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 	instance_changed(m, i);
 	event_instance(m, i);
 	pk_counter_add(m->metrics, METRIC_LAUNCHES, 1);
-	spread_launched(d, b);
+	spread_count(d->crowds, b->place, 1);
 	b->launches++;
 	d->count--;
 	if (d->asks) {
@@ -64,18 +65,29 @@ static bool is_due(const struct marathon *m, const struct demand *d)
 	       d->missing_secret == NULL && volumes_holder(m, d->spec, NULL) == NULL;
 }
 
+const char *offer_role(const Mesos__Offer *offer)
+{
+	const Mesos__Resource__AllocationInfo *to = offer->allocation_info;
+
+	return to != NULL && to->role != NULL ? to->role : "";
+}
+
+bool bid_is_for(const struct bid *b, const char *role)
+{
+	return *offer_role(b->offer) == '\0' || strcmp(offer_role(b->offer), role) == 0;
+}
+
 /* An offer to another of our roles says nothing about this demand. */
 static bool is_open(const struct marathon *m, const struct demand *d, const struct bid *b)
 {
-	const Mesos__Resource__AllocationInfo *to = b->offer->allocation_info;
-
 	return !b->refused && b->launches < m->options->instances_per_offer &&
-	       (to == NULL || to->role == NULL || strcmp(to->role, d->spec->role) == 0);
+	       bid_is_for(b, d->spec->role) &&
+	       rebalance_admits(m, d->service, b->offer->agent_id->value);
 }
 
 /*
- * Gives one instance to each offer in turn whose agent has at most `crowd` of them. Returns the least
- * crowd among the offers that were passed over, or -1.
+ * Gives one instance to each offer in turn whose rank (spread.h) is at most `crowd`. Returns the least
+ * rank among the offers that were passed over, or -1.
  */
 static int64_t serve_up_to(struct marathon *m, struct demand *d, struct bid *bids, size_t count,
 			   size_t *turn, int64_t crowd)
@@ -89,7 +101,7 @@ static int64_t serve_up_to(struct marathon *m, struct demand *d, struct bid *bid
 		misses++;
 		if (!is_open(m, d, b))
 			continue;
-		int64_t own = spread_crowd(d, b);
+		int64_t own = spread_rank(m, d, b->place);
 		if (own > crowd) {
 			next = next < 0 ? own : least(next, own);
 			continue;
@@ -156,6 +168,7 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 					.arena = &arena,
 					.pool = pool_new(offers[k], &arena),
 					.place = constraint_place(offers[k]) };
+		rebalance_note_offer(m, offers[k]);
 		reserve_notice(m, &bids[k]);
 		reserve_release_unused(m, &bids[k]);
 	}
@@ -194,8 +207,23 @@ static bool wants_offers(const struct marathon *m)
 
 static int64_t revive_at(const struct marathon *m)
 {
-	return m->revived_at +
-	       (m->offers_stale || m->suppressed ? REVIVE_GAP_MS : m->options->revive_interval_ms);
+	bool urgent = m->offers_stale || m->suppressed || json_object_size(m->stale_roles) > 0;
+
+	return m->revived_at + (urgent ? REVIVE_GAP_MS : m->options->revive_interval_ms);
+}
+
+static void revive(struct marathon *m)
+{
+	const char *role;
+	json_t *member;
+
+	if (m->offers_stale || m->suppressed || json_object_size(m->stale_roles) == 0) {
+		calls_revive(&m->calls);
+	} else {
+		json_object_foreach (m->stale_roles, role, member)
+			calls_revive_role(&m->calls, role);
+	}
+	json_object_clear(m->stale_roles);
 }
 
 int64_t offers_step(struct marathon *m)
@@ -213,7 +241,7 @@ int64_t offers_step(struct marathon *m)
 		return m->tokens_at;
 	}
 	if (revive_at(m) <= m->now_ms) {
-		calls_revive(&m->calls);
+		revive(m);
 		m->revived_at = m->now_ms;
 		m->suppressed = m->offers_stale = false;
 	}

@@ -4,6 +4,7 @@
 #include "marathon/launch.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
+#include "marathon/spread.h"
 #include "marathon/trace.h"
 #include "marathon/trouble.h"
 
@@ -21,6 +22,8 @@ void status_note_failure(struct marathon *m, struct instance *i, size_t task,
 		value_string(message), "state", calls_state_name(state), "taskId",
 		instance_task_id(i, task).text, "timestamp", stamp_value(m->now_ms), "version",
 		stamp_value(i->spec->version), "slaveId", instance_agent(i));
+	if (state == TASK(FAILED) || state == TASK(KILLED))
+		spread_note_failure(m, i);
 	trouble_note_end(m, i, state);
 	record_service(m, s);
 	pk_counter_add(m->metrics, METRIC_FAILURES, 1);
@@ -125,6 +128,9 @@ static void judge_end(struct marathon *m, struct instance *i, size_t task,
 		trouble_note_end(m, i, state);
 		record_service(m, i->service);
 	}
+	if (state == TASK(DROPPED) && status->reason == REASON(CONTAINER_LAUNCH_FAILED) &&
+	    spread_note_drop(m, i))
+		return; /* another agent is tried at once */
 	if (state == TASK(FAILED) || state == TASK(ERROR) || state == TASK(DROPPED) ||
 	    (state == TASK(FINISHED) && instance_phase(i) == PHASE_IDLE))
 		service_back_off(m, i);
@@ -134,6 +140,8 @@ static void enter_phase(struct marathon *m, struct instance *i, enum phase phase
 {
 	if (i->phase == PHASE_STAGING)
 		m->tokens = (int)least(m->tokens + 1, m->options->launch_tokens);
+	if (i->phase == PHASE_UNREACHABLE && phase == PHASE_RUNNING)
+		health_resume(m, i);
 	i->phase = phase;
 	i->phase_at = m->now_ms;
 	if (phase == PHASE_RUNNING && i->started_at == 0) {

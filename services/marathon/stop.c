@@ -63,9 +63,12 @@ void stop_kill(struct marathon *m, struct instance *i)
 	for (size_t k = 0; k < i->spec->task_count; k++)
 		if (!calls_state_ended(i->tasks[k].state))
 			calls_kill(&m->calls, instance_task_id(i, k).text, instance_agent(i));
+	bool blocks_successor = i->spec->awaits_end && !i->spec->resident &&
+				i->service->active != NULL;
+
 	/* Nobody would answer. If the task comes back, it is unknown and killed then. */
 	if (i->goal == GOAL_REMOVE && (i->phase == PHASE_UNREACHABLE || i->phase == PHASE_IDLE) &&
-	    !volumes_are_held(i)) {
+	    !volumes_are_held(i) && !blocks_successor) {
 		instance_forget(m, i);
 		return;
 	}

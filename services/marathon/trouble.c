@@ -6,6 +6,7 @@
 #include "marathon/api/access.h"
 #include "marathon/api/api.h"
 #include "marathon/launch.h"
+#include "marathon/silence.h"
 
 /* A large service may lose one instance in so many before it counts as failing. */
 #define INSTANCES_FOR_EACH_END 10
@@ -145,6 +146,25 @@ static bool is_unhealthy(struct hearing *h)
 	return conclude(h, h->census.fresh_good + h->census.old_good == 0, "unhealthy", since_ms);
 }
 
+static bool is_unchecked(struct hearing *h)
+{
+	const struct instance *i;
+
+	TAILQ_FOREACH (i, &h->s->instances, next) {
+		for (size_t k = 0; i->phase == PHASE_RUNNING && k < i->spec->health_count; k++) {
+			if (!silence_excuses(h->m, &i->checks[k]))
+				continue;
+			pk_buf_printf(&h->text,
+				      "The scheduler on %s cannot connect to tasks on several "
+				      "machines, such as %s, so their health is not checked. Check "
+				      "the network and the firewalls between them.",
+				      h->m->options->hostname, instance_host(i));
+			return conclude(h, false, "unreachable", i->checks[k].unseen_since);
+		}
+	}
+	return false;
+}
+
 static bool is_waiting(struct hearing *h)
 {
 	const struct demand *d = h->s->demand;
@@ -167,9 +187,15 @@ static bool is_unreachable(struct hearing *h)
 	if (h->census.fresh_good + h->census.old_good >= h->s->active->instances)
 		return false;
 	TAILQ_FOREACH (i, &h->s->instances, next) {
-		if (i->goal != GOAL_RUN || i->phase != PHASE_UNREACHABLE)
+		if ((i->goal != GOAL_RUN && !i->spec->awaits_end) ||
+		    i->phase != PHASE_UNREACHABLE || instance_is_overdue(h->m, i))
 			continue;
 		pk_buf_printf(&h->text, "An instance on %s is unreachable.", instance_host(i));
+		if (i->spec->awaits_end && !i->spec->resident)
+			pk_buf_printf(&h->text,
+				      " It may still run, so it is not replaced. If that machine "
+				      "is off for good, run `paddock drain --gone %s`.",
+				      instance_agent(i));
 		return conclude(h, false, "unreachable", i->phase_at);
 	}
 	return false;
@@ -212,7 +238,7 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 					  .path = s->id } };
 
 	if (is_failing(&h) || is_unhealthy(&h) || is_waiting(&h) || is_unreachable(&h) ||
-	    is_held_up(&h)) {
+	    is_unchecked(&h) || is_held_up(&h)) {
 		h.verdict.text = pk_buf_str(&h.text);
 		pk_json_object(j, NULL);
 		trouble_write(j, &h.verdict);

@@ -456,6 +456,7 @@ json_t *app_read(const json_t *in, const struct definition_context *c, struct fa
 	check_command(app, f);
 	rules_networks(app, c, f);
 	rules_network_policy(app, f);
+	rules_rebalance(app, f);
 	read_ports(&r, f);
 	read_container(&r, f);
 	read_checks(&r, f);

@@ -93,6 +93,7 @@ json_t *pod_read(const json_t *in, const struct definition_context *c, struct fa
 		faults_add(f, "/containers", "a pod needs at least one container");
 	rules_networks(pod, c, f);
 	rules_network_policy(pod, f);
+	rules_rebalance(pod, f);
 	task_check_environment(pod, "environment", pod, f);
 	rules_each(pod, "volumes", DEFINITION_PARTS_MAX, check_volume, &r, f);
 	rules_volume_ids(c->id, value_at(pod, "volumes"), "name", f);

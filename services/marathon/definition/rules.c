@@ -159,6 +159,14 @@ void rules_replacement(json_t *holder, const char *upgrade_member, bool resident
 	faults_leave(f, mark);
 }
 
+void rules_rebalance(const json_t *definition, struct faults *f)
+{
+	const char *wish = value_text(definition, "labels.PADDOCK_REBALANCE");
+
+	if (wish != NULL && strcmp(wish, "auto") != 0 && strcmp(wish, "never") != 0)
+		faults_add(f, "/labels/PADDOCK_REBALANCE", "must be auto or never");
+}
+
 void rules_dependencies(json_t *holder, const char *base, struct faults *f)
 {
 	json_t *list = value_at(holder, "dependencies"), *item;

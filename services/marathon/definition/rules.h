@@ -25,6 +25,7 @@ void rules_dependencies(json_t *holder, const char *base, struct faults *f);
 
 /* Checks the networkPolicy, and makes its ids absolute against the definition's group. */
 void rules_network_policy(json_t *definition, struct faults *f);
+void rules_rebalance(const json_t *definition, struct faults *f);
 
 void rules_resources(const json_t *requests, const json_t *limits, struct faults *f);
 /* Adds a fault if the constraints allow fewer instances than the workload asks for. */

@@ -63,6 +63,10 @@ static void read_policies(struct spec *s, const json_t *w)
 {
 	bool waits = value_is(w, "unreachableStrategy", "disabled");
 
+	if (value_is(w, "labels.PADDOCK_REBALANCE", "auto"))
+		s->rebalance = REBALANCE_AUTO;
+	if (value_is(w, "labels.PADDOCK_REBALANCE", "never"))
+		s->rebalance = REBALANCE_NEVER;
 	s->oldest_first = value_is(w, "killSelection", "OLDEST_FIRST");
 	s->health_min = value_real(w, "upgradeStrategy.minimumHealthCapacity");
 	/* A stored definition may ask for more than the rules allow today. */
@@ -132,6 +136,10 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		s->service_ports[i] = (uint16_t)value_int(json_array_get(service_ports, i), member);
 	read_tasks(s, w);
 	read_policies(s, w);
+	s->awaits_end = m->options->strict_singles && s->single && s->exclusive_volumes == NULL &&
+			s->inactive_after_ms <= 0;
+	if (s->awaits_end)
+		s->inactive_after_ms = s->expunge_after_ms = -1;
 	read_rollout(s, value_at(w, "rollout"));
 	const struct spec *twin = RB_INSERT(spec_tree, &m->specs, s);
 	PK_ASSERT(twin == NULL);

@@ -8,6 +8,7 @@
 #include "net/tls.h"
 
 #define BODY_BYTES_MAX 4096 /* bytes kept of an answer; the rest is not read */
+#define CONNECT_MS     1500 /* to tell after a failed request whether the port can be reached at all */
 
 struct probe {
 	TAILQ_ENTRY(probe) next;
@@ -19,6 +20,9 @@ struct probe {
 	struct net_timer *deadline;
 	int64_t pulse_mark;
 	int repeats;
+	int64_t began_ms;
+	char *failure; /* of the request, while a bare connection is tried */
+	bool timed_out;
 	unsigned status;
 	struct pk_buf content_type, body;
 };
@@ -68,25 +72,49 @@ static void probe_free(struct probe *p)
 	pk_buf_release(&p->body);
 	free(p->task_id);
 	free(p->host);
+	free(p->failure);
 	free(p->target);
 	free(p);
+}
+
+static void connect_only(struct probe *p, int64_t timeout_ms)
+{
+	struct net_connect_opts opts = { .host = p->host,
+					 .port = p->check.port,
+					 .timeout_ms = timeout_ms };
+
+	p->stream = net_connect(p->prober->loop, &opts, &stream_ops, p);
 }
 
 /* Once there is a status, it is the result, whatever becomes of the body. */
 static void finish(struct probe *p, const char *error)
 {
-	struct marathon_probe_result result = { p->status != 0 ? NULL : error, p->status,
-						pk_buf_str(&p->content_type),
-						pk_buf_str(&p->body) };
+	struct marathon_probe_result result = { .error = p->status != 0 ? NULL : error,
+						.status = p->status,
+						.content_type = pk_buf_str(&p->content_type),
+						.body = pk_buf_str(&p->body) };
 	struct prober *all = p->prober;
 
-	if (result.error != NULL &&
+	if (result.error != NULL && p->failure == NULL &&
 	    net_pulse_was_disturbed(all->pulse, p->pulse_mark, p->check.timeout_ms) &&
 	    p->repeats++ < NET_PULSE_REPEATS_MAX) {
 		end_attempt(p);
 		start(all, p);
 		return;
 	}
+	bool unanswered = result.error != NULL && strstr(error, "connection refused") == NULL;
+
+	if (unanswered && p->target != NULL && p->failure == NULL) {
+		p->failure = pk_strdup(error);
+		p->timed_out = net_now_ms(all->loop) - p->began_ms >= p->check.timeout_ms;
+		end_attempt(p);
+		connect_only(p, CONNECT_MS);
+		return;
+	}
+	result.unreachable = unanswered;
+	result.timed_out = p->timed_out;
+	if (p->failure != NULL)
+		result.error = p->failure;
 	all->done(all->owner, p->task_id, p->check.index, &result);
 	TAILQ_REMOVE(&all->running, p, next);
 	probe_free(p);
@@ -148,15 +176,12 @@ static void start(struct prober *all, struct probe *p)
 	static const struct net_http_field agent = { "User-Agent", "paddock-marathon" };
 	int64_t timeout_ms = p->check.timeout_ms;
 
+	p->began_ms = net_now_ms(all->loop);
 	p->pulse_mark = net_pulse_begin(all->pulse);
 	p->deadline = net_timer_new(all->loop, on_deadline, p);
 	net_timer_start(p->deadline, timeout_ms, 0);
 	if (p->target == NULL) {
-		p->stream = net_connect(all->loop,
-					&(struct net_connect_opts){ .host = p->host,
-								    .port = p->check.port,
-								    .timeout_ms = timeout_ms },
-					&stream_ops, p);
+		connect_only(p, timeout_ms);
 		return;
 	}
 	struct net_http_client_opts server = { .host = p->host,
