@@ -113,8 +113,10 @@ static int use_saved_context(struct remote *r, struct context *c)
 
 	if (gateway_use_context(r, c) != 0)
 		return r->err.code;
-	if (is_stale && !r->cli->set.insecure && r->cli->set.ca == NULL)
-		pk_ignore(gateway_refresh(r), "the command's own request says what is wrong");
+	if (!is_stale || r->cli->set.insecure || r->cli->set.ca != NULL)
+		return 1;
+	gateway_choose(r);
+	pk_ignore(gateway_refresh(r), "the command's own request says what is wrong");
 	return 1;
 }
 

@@ -30,5 +30,8 @@ PK_CHECKED int gateway_use_saved(struct remote *r);
 PK_CHECKED int gateway_refresh(struct remote *r);
 /* Tells the user if a local cluster comes before the context of this name. */
 void gateway_warn_of_local_cluster(const char *name);
+/* Makes the first of several gateways that answers the current one, so that a hung machine costs no timeout. It does
+ * nothing if one is current already. If none answers, the next request tells why. */
+void gateway_choose(struct remote *r);
 
 #endif

@@ -249,6 +249,7 @@ void command_environment(const struct commands *c, command_property_f *each, voi
 
 	each(arg, "zookeeper.version", c->version);
 	each(arg, "paddock.version", pk_version);
+	each(arg, "paddock.commit", pk_commit);
 	if (gethostname(host, sizeof(host) - 1) != 0)
 		snprintf(host, sizeof(host), "localhost");
 	each(arg, "host.name", host);

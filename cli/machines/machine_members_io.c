@@ -7,8 +7,11 @@
 #include "cli/machines/image_io.h"
 #include "cli/machines/machine_io.h"
 #include "cli/machines/node_io.h"
+#include "cli/machines/node_names_io.h"
 #include "cli/security/cluster_keys_io.h"
 #include "cli/table.h"
+#include "survey/clocks.h"
+#include "survey/daemon_query_io.h"
 
 #define REMOVAL_MS 240000
 #define NOTICE_MS  15000 /* for a machine to learn that it was removed */
@@ -145,19 +148,62 @@ int cmd_cluster_token(struct remote *r)
 
 /* ---- list ---- */
 
+static void on_greeted(void *owner, void *machine, const struct outcome *o)
+{
+	pk_ignore(owner, "the machine keeps the result");
+	json_object_set_new(machine, "is_silent", json_boolean(o->timed_out));
+	if (o->head != NULL)
+		clocks_note(machine, http_head_get(o->head, "Date"), net_wall_ms() / 1000);
+}
+
+/* Asks all machines at once for their clocks, so that the waits for silent ones overlap. */
+static void greet(struct remote *r, json_t *machines)
+{
+	struct net_tls *anonymous = net_tls_new(
+		&(struct net_tls_opts){ .no_verify = true, .no_hostname_check = true }, &r->err);
+	struct inquiries *inquiries = inquiries_new(r->loop, r->timeout_ms, NULL, NULL);
+	json_auto_t *all = json_array();
+	struct peer peer;
+	const char *id;
+	json_t *machine;
+
+	json_object_foreach (machines, id, machine) {
+		if (node_find(r, value_str(machine, "address"), &peer) != 0)
+			continue;
+		const struct daemon_query q = { .host = peer.host,
+						.port = peer.port,
+						.tls = anonymous,
+						.target = CLOCKS_TARGET,
+						.head_only = true };
+		inquiries_add(inquiries, &q, on_greeted, machine);
+		json_array_append(all, machine);
+	}
+	while (!inquiries_are_idle(inquiries))
+		net_loop_turn(r->loop, true);
+	clocks_judge(all);
+	inquiries_free(inquiries);
+	net_tls_free(anonymous);
+}
+
 /* Returns the machine with what it says of itself, owned. */
 static json_t *describe(struct remote *r, const json_t *machine)
 {
-	json_auto_t *status = node_status(r, value_str(machine, "address"));
-	const char *problem = status != NULL                   ? value_str(status, "problem")
+	json_auto_t *status = value_flag(machine, "is_silent")
+				      ? NULL
+				      : node_status(r, value_str(machine, "address"));
+	const char *clock = value_text(machine, "clock_problem");
+	const char *problem = clock != NULL                    ? clock
+			      : status != NULL                 ? value_text_or(status, "verdict",
+									       value_str(status, "problem"))
 			      : value_flag(machine, "pending") ? "has not finished joining"
 							       : "does not answer";
 
-	return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:b, s:s}", "name",
+	return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:s?, s:b, s:s+}", "name",
 			 value_str(machine, "name"), "address", value_str(machine, "address"),
 			 "role", value_str(machine, "role"), "store", value_text(status, "store"),
-			 "version", value_text(status, "version"), "healthy", *problem == '\0',
-			 "problem", problem);
+			 "version", value_text(status, "version"), "commit",
+			 value_text(status, "commit"), "healthy", *problem == '\0', "problem",
+			 clock != NULL ? "clock: " : "", problem);
 }
 
 static int by_name(const void *a, const void *b)
@@ -194,6 +240,7 @@ int cmd_cluster_list(struct remote *r)
 
 	if (answer == NULL)
 		return r->err.code;
+	greet(r, value_at(answer, "machines"));
 	json_t **rows = pk_alloc((value_count(answer, "machines") + 1) * sizeof(json_t *));
 	json_object_foreach (value_at(answer, "machines"), id, machine) {
 		rows[count] = describe(r, machine);

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +20,7 @@
 #define POLL_MS             200
 #define FIRST_TOKEN_LIFE_MS (INT64_C(24) * 3600 * 1000)
 #define TOKEN_BYTES_MAX     512
+#define LATE_DAEMONS_MS     45000 /* for daemons that tasks can run without */
 
 json_t *machine_seed(struct remote *r)
 {
@@ -172,6 +174,29 @@ static int await_health(struct remote *r)
 	return rc;
 }
 
+/* The cluster works by now, so this comes after the password has been shown. */
+static int await_other_daemons(struct remote *r)
+{
+	int64_t deadline_ms = net_now_ms(r->loop) + MIN(LATE_DAEMONS_MS, r->cli->set.setup_wait_ms);
+	struct pk_buf verdict = PK_BUF_INIT;
+	int rc = 0;
+
+	while (rc == 0 &&
+	       pk_file_read(PACKAGED_VERDICT, SEED_BYTES_MAX, &verdict, &PK_ERR_INIT) == 0 &&
+	       verdict.len > 0) {
+		cli_progress("  %.76s", pk_buf_str(&verdict));
+		if (net_now_ms(r->loop) >= deadline_ms)
+			rc = pk_err_set(&r->err, PK_ESTATE,
+					"the machine is in the cluster, but is not healthy: %s",
+					pk_buf_str(&verdict));
+		pk_buf_clear(&verdict);
+		local_pause(r->loop, POLL_MS);
+	}
+	cli_progress_end();
+	pk_buf_release(&verdict);
+	return rc;
+}
+
 static int start_node(struct remote *r, const json_t *seed)
 {
 	const char *const argv[] = {
@@ -285,7 +310,8 @@ int cmd_cluster_init(struct remote *r)
 			"this machine has joined the cluster of %s; paddock cluster leave "
 			"takes it out",
 			seed_text(seed, "join"));
-	return start_node(r, seed) == 0 ? finish_init(r, seed) : r->err.code;
+	return start_node(r, seed) == 0 && finish_init(r, seed) == 0 ? await_other_daemons(r)
+								     : r->err.code;
 }
 
 /* ---- join ---- */
@@ -362,5 +388,5 @@ int cmd_cluster_join(struct remote *r)
 	if (seed_runs(seed, "store"))
 		machine_say_quorum(members.count);
 	pk_strs_release(&members);
-	return CLI_OK;
+	return await_other_daemons(r);
 }

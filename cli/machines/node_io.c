@@ -158,7 +158,11 @@ static void add_row(struct table *t, const json_t *status)
 	/* Only an appliance has slots. */
 	table_text(t, value_text_or(status, "slot.version", doc_text(status, "version")));
 	table_text(t, doc_text(status, "slot.state"));
-	table_text(t, value_flag(status, "healthy") ? "healthy" : doc_text(status, "problem"));
+	if (value_flag(status, "healthy") && *doc_text(status, "verdict") != '\0')
+		table_cell(t, "healthy enough for updates, but %s", doc_text(status, "verdict"));
+	else
+		table_text(t,
+			   value_flag(status, "healthy") ? "healthy" : doc_text(status, "problem"));
 }
 
 static int show_statuses(struct remote *r, const struct pk_strs *nodes)

@@ -3,12 +3,20 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/table.h"
+#include "survey/survey_io.h"
+
+#define NODES_SHOWN 8
 
 int report_fetch(struct remote *r, json_t **report)
 {
-	int rc = remote_gateway(r, &(struct request){ .target = "/paddock/v1/daemons" }, report);
+	int rc = remote_gateway(
+		r,
+		&(struct request){ .target = "/paddock/v1/daemons",
+				   .timeout_ms = r->timeout_ms + 3 * SURVEY_ANSWER_MS },
+		report);
 
 	if (rc == 0 && !json_is_array(value_at(*report, "daemons")))
 		return pk_err_set(&r->err, PK_EPROTO, "the gateway's answer lists no daemons");
@@ -70,13 +78,65 @@ json_t *report_daemons(const json_t *report)
 		json_object_set_new(counts, kind_of(d.at), json_integer(id));
 		json_array_append_new(
 			list,
-			json_pack("{s:s, s:I, s:s, s:n, s:s, s:i, s:s, s:s, s:O?}", "kind",
+			json_pack("{s:s, s:I, s:s, s:n, s:s, s:i, s:s, s:s, s:s, s:O?}", "kind",
 				  kind_of(d.at), "id", id, "state", state_of(d.at), "pid", "host",
 				  doc_text(d.at, "host"), "port", first_port(d.at), "node",
 				  doc_text(d.at, "node"), "version", doc_text(d.at, "version"),
-				  "problems", value_at(d.at, "problems")));
+				  "commit", doc_text(d.at, "commit"), "problems",
+				  value_at(d.at, "problems")));
 	}
 	return list;
+}
+
+json_t *report_builds(const json_t *report)
+{
+	json_t *builds = json_object();
+
+	DOC_EACH (d, value_at(report, "daemons")) {
+		if (*doc_text(d.at, "version") == '\0')
+			continue;
+		char *name = value_text(d.at, "commit") != NULL
+				     ? pk_asprintf("%s (commit %s)", doc_text(d.at, "version"),
+						   doc_text(d.at, "commit"))
+				     : pk_strdup(doc_text(d.at, "version"));
+
+		if (json_object_get(builds, name) == NULL)
+			json_object_set_new(builds, name,
+					    json_pack("{s:i, s:[]}", "daemons", 0, "nodes"));
+		json_t *build = json_object_get(builds, name);
+		json_object_set_new(build, "daemons",
+				    json_integer(value_int(build, "daemons") + 1));
+		if (!value_lists(value_at(build, "nodes"), doc_text(d.at, "node")))
+			json_array_append_new(value_at(build, "nodes"),
+					      json_string(doc_text(d.at, "node")));
+		free(name);
+	}
+	return builds;
+}
+
+static void print_builds(const json_t *report)
+{
+	json_auto_t *builds = report_builds(report);
+	const char *name;
+	json_t *build;
+
+	printf(json_object_size(builds) > 1 ? "\nAn upgrade is not finished:\n" : "\n");
+	json_object_foreach (builds, name, build) {
+		size_t count = (size_t)value_int(build, "daemons");
+		struct pk_buf nodes = PK_BUF_INIT;
+
+		DOC_EACH (node, value_at(build, "nodes"))
+			if (node.index <= NODES_SHOWN)
+				pk_buf_printf(&nodes, "%s%s", node.index > 0 ? ", " : "",
+					      node.index < NODES_SHOWN ? json_string_value(node.at)
+								       : "...");
+		if (json_object_size(builds) == 1)
+			cli_say("The daemons run version %s.", name);
+		else
+			cli_say("  %s: %zu daemon%s, on %s", name, count, plural(count),
+				pk_buf_str(&nodes));
+		pk_buf_release(&nodes);
+	}
 }
 
 /* Prints each setting of new clusters that some machines lack, once. */
@@ -132,7 +192,12 @@ void report_print(const json_t *report)
 	}
 	putchar('\n');
 	table_print(&t, "no other daemon is known");
+	print_builds(report);
 	print_recommended(report);
+}
+
+void report_print_problems(const json_t *report)
+{
 	if (value_count(report, "problems") > 0)
 		cli_say("%s", "");
 	DOC_EACH (problem, value_at(report, "problems"))

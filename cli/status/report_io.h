@@ -13,6 +13,10 @@ PK_CHECKED int report_fetch(struct remote *r, json_t **report);
 void report_store_health(const json_t *report, struct health *h);
 /* Returns owned: the other daemons, with the members of a local cluster's, and "node" and "problems". */
 json_t *report_daemons(const json_t *report);
-void report_print(const json_t *report); /* the other daemons, and all problems */
+void report_print(
+	const json_t *report); /* the other daemons, their versions, and offered settings */
+void report_print_problems(const json_t *report);
+/* Returns owned: {"VERSION (commit COMMIT)": {"daemons": COUNT, "nodes": [NAME]}}. */
+json_t *report_builds(const json_t *report);
 
 #endif

@@ -32,7 +32,7 @@ static void set_number(json_t *o, const char *key, int64_t v)
 }
 
 static void status_json(const struct health *h, const struct cluster *c, json_t *daemons,
-			json_t *problems, const json_t *troubles)
+			const json_t *report, const json_t *troubles)
 {
 	json_t *list = json_array();
 	char zxid[32];
@@ -91,8 +91,10 @@ static void status_json(const struct health *h, const struct cluster *c, json_t 
 	PK_ASSERT(root != NULL);
 	if (daemons != NULL)
 		json_object_set(root, "daemons", daemons);
-	if (problems != NULL)
-		json_object_set(root, "problems", problems);
+	if (report != NULL) {
+		json_object_set(root, "problems", value_at(report, "problems"));
+		json_object_set_new(root, "builds", report_builds(report));
+	}
 	if (troubles != NULL)
 		json_object_set(root, "troubles", value_at(troubles, "troubles"));
 	pk_ignore(json_dumpf(root, stdout, JSON_INDENT(2)), "main looks at stdout");
@@ -215,16 +217,15 @@ static int show(const struct cli *cli, struct place *p, struct health *h, struct
 
 /* ---- through a gateway ---- */
 
-static int show_report(struct remote *r, const json_t *report)
+static int show_report(struct remote *r, const json_t *report, const json_t *troubles)
 {
 	struct health h = { 0 };
 	json_auto_t *daemons = report_daemons(report);
-	json_auto_t *troubles = troubles_from_gateway(r);
 	size_t problems = value_count(report, "problems");
 
 	report_store_health(report, &h);
 	if (r->cli->set.json)
-		status_json(&h, NULL, daemons, value_at(report, "problems"), troubles);
+		status_json(&h, NULL, daemons, report, troubles);
 	if (h.verdict == HEALTH_OK && problems > 0) {
 		h.verdict = HEALTH_DEGRADED;
 		snprintf(h.why, sizeof(h.why), "the store serves, but see the %s below",
@@ -233,6 +234,9 @@ static int show_report(struct remote *r, const json_t *report)
 	if (!r->cli->set.json) {
 		status_table(r->cli, &h, NULL);
 		report_print(report);
+		/* Troubles of the same survey name each of its problems. */
+		if (value_at(troubles, "daemon_list") == NULL)
+			report_print_problems(report);
 		troubles_print(r->cli, troubles);
 	}
 	health_release(&h);
@@ -286,10 +290,16 @@ static int status_by_gateway(struct remote *r)
 		rc = gateway_use_saved(r);
 	if (rc <= 0)
 		return rc < 0 ? rc : NO_GATEWAY;
+	gateway_choose(r);
+	json_auto_t *troubles = troubles_from_gateway(r);
+	if (r->status == 0)
+		return r->err.code;
+	if (json_is_array(value_at(troubles, "daemon_list.daemons")))
+		return show_report(r, value_at(troubles, "daemon_list"), troubles);
 	rc = report_fetch(r, &report);
 	if (rc == PK_EAUTH && r->status == 403)
 		return show_own_troubles(r);
-	return rc == 0 ? show_report(r, report) : rc;
+	return rc == 0 ? show_report(r, report, troubles) : rc;
 }
 
 /* ---- the command ---- */

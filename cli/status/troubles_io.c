@@ -8,11 +8,13 @@
 #include "survey/daemon_list.h"
 #include "survey/troubles.h"
 
-#define GATEWAY_MS 25000 /* the gateway waits up to 20 s for its daemons */
-#define DAEMON_MS  5000
+#define GATEWAY_MS         25000 /* the gateway waits up to 20 s for its daemons */
+#define CONSEQUENCES_SHOWN 4
+#define DAEMON_MS          5000
 
-static const struct request fresh_list = { .target = "/paddock/v1/troubles?fresh=true",
-					   .timeout_ms = GATEWAY_MS };
+static const struct request fresh_list = {
+	.target = "/paddock/v1/troubles?fresh=true&daemon_list=true", .timeout_ms = GATEWAY_MS
+};
 
 json_t *troubles_from_gateway(struct remote *r)
 {
@@ -133,6 +135,28 @@ json_t *troubles_of_local(struct remote *r, const struct cluster *c, const struc
 
 /* ---- printing -------------------------------------------------------------------------------- */
 
+static void add_consequences(struct table *t, const json_t *trouble)
+{
+	int64_t count = value_int(trouble, "consequence_count");
+	struct pk_buf names = PK_BUF_INIT;
+
+	if (count == 0)
+		return;
+	DOC_EACH (each, value_at(trouble, "consequences"))
+		if (each.index < CONSEQUENCES_SHOWN)
+			pk_buf_printf(&names, "%s%s%s", each.index > 0 ? ", " : "",
+				      value_is(each.at, "kind", "link")    ? "a link from "
+				      : value_is(each.at, "kind", "agent") ? "agent "
+									   : "",
+				      doc_text(each.at, "name"));
+	if (count > CONSEQUENCES_SHOWN)
+		pk_buf_printf(&names, " and %lld more", (long long)count - CONSEQUENCES_SHOWN);
+	for (int column = 0; column < 3; column++)
+		table_text(t, " ");
+	table_cell(t, "This also affects %s.", pk_buf_str(&names));
+	pk_buf_release(&names);
+}
+
 void troubles_print(const struct cli *cli, const json_t *list)
 {
 	int64_t count = value_int(list, "count");
@@ -149,6 +173,7 @@ void troubles_print(const struct cli *cli, const json_t *list)
 		table_text(&t, doc_text(each.at, "kind"));
 		table_text(&t, doc_text(each.at, "name"));
 		table_text(&t, doc_text(each.at, "text"));
+		add_consequences(&t, each.at);
 	}
 	printf("\n%s%lld thing%s a look, the worst first:%s\n", cli_colour(cli, CLI_BOLD),
 	       (long long)count, count == 1 ? " needs" : "s need", cli_colour(cli, CLI_PLAIN));

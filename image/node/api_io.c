@@ -62,6 +62,11 @@ static void get_status(struct node *n, struct net_http_req *r)
 {
 	json_t *status = api_status(n);
 
+	json_object_set_new(status, "commit", json_string(pk_commit));
+	json_object_set_new(status, "verdict",
+			    value_string(value_flag(status, "healthy")
+						 ? health_verdict(n->health)
+						 : value_str(status, "problem")));
 	json_object_set_new(
 		status, "security",
 		json_pack("{s:s, s:s, s:o}", "mode",

@@ -142,7 +142,9 @@ void waiting_tick(struct node *n);
 
 struct health *health_new(struct node *n);
 void health_tick(struct health *h);
-void health_free(struct health *h);
+/* Returns n->problem, or else the problem of a daemon that is not essential, or "". */
+const char *health_verdict(const struct health *h);
+void health_free(struct health *h); /* only when the loop has ended; NULL is allowed */
 
 /* ---- join_io.c asks control nodes, admit_io.c answers ---- */
 

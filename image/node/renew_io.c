@@ -170,6 +170,13 @@ static void on_signed(struct authority *a, unsigned status, json_t *answer)
 				    json_sprintf("%s%s", certificate, json_string_value(key)));
 		kinds |= trust_kind_parse(kind);
 	}
+	if ((kinds_at_least(a, UNUSABLE) & kinds) != 0) {
+		pk_err_set(&a->renewal.err, PK_EAGAIN,
+			   "new certificates are not valid by this machine's clock; set it, or "
+			   "that of the control machines");
+		certificate_request_fail(&a->renewal);
+		return;
+	}
 	note_renewed(a, kinds, value_str(answer, "address"));
 }
 

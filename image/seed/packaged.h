@@ -18,6 +18,8 @@
 #define PACKAGED_LEFT           PACKAGED_NODE_DIR "/left"
 /* Holds the node's present problem as "SUBJECT: TEXT", and is empty while the node is healthy. */
 #define PACKAGED_PROBLEM        "/run/paddock-node/problem"
+/* The same, but it also names a failed daemon that tasks can run without. */
+#define PACKAGED_VERDICT        "/run/paddock-node/verdict"
 #define PACKAGED_REMOVED        "removed" /* the subject, once the cluster has removed the machine */
 
 /* Returns PK_EINVAL if the seed has a key that takes effect only on an appliance. */

@@ -8,6 +8,7 @@
 #include "api/value.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/version.h"
 
 /* ---- what follows an answer ------------------------------------------------------------------ */
 
@@ -232,12 +233,23 @@ static bool check_guards(struct exchange *x)
 
 /* ---- to the handler -------------------------------------------------------------------------- */
 
+static void tell_build(struct net_http_req *r)
+{
+	char *build = pk_asprintf("%s %s", pk_version, pk_commit);
+
+	answer_field(r, PK_BUILD_FIELD, build);
+	free(build);
+}
+
 static void call_handler(struct exchange *x, route_f *handle, void *owner)
 {
 	struct pk_trace outer = pk_trace_enter(x->q.trace);
 
 	x->audit_due = is_change(&x->q) && x->match.has_method &&
 		       (x->q.route->flags & ROUTE_OWN_AUDIT) == 0;
+	if (x->match.has_method && x->q.route->need != NEED_PUBLIC &&
+	    net_http_header(x->q.http, PK_BUILD_FIELD) != NULL)
+		tell_build(x->q.http);
 	handle(owner, &x->q);
 	pk_trace_enter(outer);
 }

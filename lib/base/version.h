@@ -7,6 +7,8 @@
 #define PK_BASE_VERSION_H
 
 #define PK_VERSIONED_BYTES 96
+/* If a request to a route that is not public has this header field, the answer has it too, as "VERSION COMMIT". */
+#define PK_BUILD_FIELD     "X-Paddock-Build"
 
 extern const char pk_version[]; /* "0.2.0", from the file VERSION */
 extern const char pk_product[]; /* "paddock 0.2.0" */

@@ -1,6 +1,7 @@
 #include "gateway/troubles_io.h"
 
 #include <bsd/sys/queue.h>
+#include <stdio.h>
 
 #include "api/value.h"
 #include "base/encode.h"
@@ -31,6 +32,7 @@ struct source {
 	int64_t asked_ms; /* when the newest question was asked; 0: never */
 	int64_t as_of_ms; /* when the question was asked whose outcome is here; 0: none is */
 	int64_t rest_until_ms;
+	char host[TRUST_NAME_BYTES]; /* that was asked last */
 };
 
 struct reader {
@@ -39,6 +41,7 @@ struct reader {
 	const struct caller *caller; /* holds a reference */
 	int64_t came_ms;
 	bool wants_fresh;
+	bool wants_daemon_list;
 };
 
 struct troubles {
@@ -78,6 +81,22 @@ static void settle(struct troubles *t, struct source *s, json_t *document, const
 }
 
 /* ---- the survey ------------------------------------------------------------------------------ */
+
+/* Returns whether paddock-node runs the daemons, and so tells which of them should run. */
+static bool has_machines(const struct gateway *g)
+{
+	return g->trust != NULL && trust_cluster(g->trust)->control_count > 0;
+}
+
+static bool anybody_wants_daemon_list(const struct troubles *t)
+{
+	const struct reader *r;
+
+	TAILQ_FOREACH (r, &t->readers, next)
+		if (r->wants_daemon_list)
+			return true;
+	return false;
+}
 
 /* A master or scheduler that dies leaves its election, so later surveys would not miss it. */
 static void remember_candidates(struct troubles *t, const json_t *daemon_list)
@@ -132,8 +151,11 @@ static void start_survey(struct troubles *t)
 	json_t *daemon_list = daemons_known(t->gateway);
 	struct pk_err err = PK_ERR_INIT;
 
-	recall_candidates(t, daemon_list);
-	t->survey = daemons_start_survey(t->gateway, daemon_list, is_large, on_daemon_list, &err);
+	if (!has_machines(t->gateway))
+		recall_candidates(t, daemon_list);
+	t->survey = daemons_start_survey(t->gateway, daemon_list,
+					 is_large && !anybody_wants_daemon_list(t), on_daemon_list,
+					 &err);
 	if (t->survey == NULL)
 		settle(t, &t->sources[TROUBLES_OF_DAEMONS], NULL, err.text);
 }
@@ -216,6 +238,7 @@ static void ask(struct troubles *t, enum trouble_source source)
 				       : NULL;
 
 		q.fields = fields;
+		snprintf(s->host, sizeof(s->host), "%s", q.host);
 		inquiries_add(t->inquiries, &q, on_answer, s);
 		free(fields);
 	}
@@ -228,6 +251,21 @@ static int64_t deadline_of(const struct reader *r)
 	return r->came_ms + (r->wants_fresh ? FRESH_WAIT_MS : PATIENCE_MS);
 }
 
+/* Returns whether a survey has found, since the reader came, that the source's machine does not answer. */
+static bool is_on_silent_machine(const struct troubles *t, const struct source *s,
+				 const struct reader *r)
+{
+	const struct source *survey = &t->sources[TROUBLES_OF_DAEMONS];
+	const json_t *daemon;
+	size_t i;
+
+	json_array_foreach (value_at(survey->document, "daemons"), i, daemon)
+		if (value_flag(daemon, "is_cause") && value_is(daemon, "state", "silent") &&
+		    value_is(daemon, "host", s->host))
+			return survey->as_of_ms >= r->came_ms;
+	return false;
+}
+
 /* Asks the sources whose answers are too old for the reader. Returns whether one of them is worth waiting for. */
 static bool renew(struct troubles *t, const struct reader *r)
 {
@@ -236,10 +274,10 @@ static bool renew(struct troubles *t, const struct reader *r)
 	for (enum trouble_source i = 0; i < TROUBLE_SOURCES; i++) {
 		const struct source *s = &t->sources[i];
 		/* The master's answer tells how large the survey may be. */
-		bool is_early = i == TROUBLES_OF_DAEMONS &&
+		bool is_early = i == TROUBLES_OF_DAEMONS && !r->wants_daemon_list &&
 				t->sources[TROUBLES_OF_MASTER].as_of_ms == 0;
 
-		if (s->as_of_ms >= r->came_ms)
+		if (s->as_of_ms >= r->came_ms || (s->is_asked && is_on_silent_machine(t, s, r)))
 			continue;
 		if (!s->is_asked && !is_early && (r->wants_fresh || now_ms(t) >= s->rest_until_ms))
 			ask(t, i);
@@ -261,7 +299,12 @@ static void answer(const struct troubles *t, const struct reader *r)
 		else
 			reports[i].is_pending = true;
 	}
-	metadata_answer(r->http, troubles_merge(reports, r->caller));
+	const struct source *survey = &t->sources[TROUBLES_OF_DAEMONS];
+	json_t *list = troubles_merge(reports, r->caller);
+
+	if (r->wants_daemon_list && survey->document != NULL && survey->as_of_ms >= r->came_ms)
+		json_object_set(list, "daemon_list", survey->document);
+	metadata_answer(r->http, list);
 }
 
 static void reader_free(struct troubles *t, struct reader *r)
@@ -309,6 +352,7 @@ void troubles_get(void *owner, const struct request *q)
 {
 	struct gateway *g = owner;
 	const char *fresh = net_http_query(q->http, "fresh");
+	const char *whole = net_http_query(q->http, "daemon_list");
 
 	if (g->troubles == NULL)
 		g->troubles = troubles_new(g);
@@ -327,6 +371,8 @@ void troubles_get(void *owner, const struct request *q)
 			      .came_ms = now_ms(g->troubles),
 			      .wants_fresh = fresh != NULL && strcmp(fresh, "true") == 0 &&
 					     caller_may(q->caller, RIGHT_VIEW, "/") };
+	r->wants_daemon_list = r->wants_fresh && has_machines(g) && whole != NULL &&
+			       strcmp(whole, "true") == 0;
 	TAILQ_INSERT_TAIL(&g->troubles->readers, r, next);
 	g->troubles->reader_count++;
 	net_timer_start(g->troubles->step, 0, 0);

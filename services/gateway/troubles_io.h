@@ -4,6 +4,7 @@
  *
  * The daemons are asked only while somebody reads the list, and once for all readers. A request waits a moment for new
  * answers, and then gets the latest ones. With ?fresh=true it waits for answers that are newer than itself.
+ * With ?fresh=true&daemon_list=true, a cluster of machines adds the whole daemon list, so that one survey serves both.
  */
 #ifndef PK_GATEWAY_TROUBLES_IO_H
 #define PK_GATEWAY_TROUBLES_IO_H

@@ -4,18 +4,17 @@
 #include <stdarg.h>
 
 #include "api/value.h"
+#include "base/daemons.h"
 #include "base/encode.h"
 #include "base/mem.h"
 #include "mesosproto/libprocess.h"
+#include "survey/causes.h"
 #include "zkproto/server_spec.h"
 
 #define HOST_BYTES_MAX    255
 #define NEVER_S           INT64_C(253402300799) /* the end of the year 9999 */
 /* Certificates are renewed long before only this part of their life is left. */
 #define LAST_PART_OF_LIFE 6
-
-static const char *const kinds[] = { "node", "store", "master", "scheduler", "gateway", "agent",
-				     "dns",  "lb",    "logs",   "scope",     "net" };
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
@@ -70,19 +69,13 @@ static void add_port(json_t *daemon, const char *name, const char *protocol, int
 				  : NULL));
 }
 
-static bool is_kind(const char *kind)
-{
-	for (size_t i = 0; i < PK_COUNT(kinds); i++)
-		if (strcmp(kinds[i], kind) == 0)
-			return true;
-	return false;
-}
-
 json_t *daemon_list_daemon(json_t *daemon_list, const char *kind, const char *host, int64_t port)
 {
-	bool is_store = strcmp(kind, "store") == 0;
+	const struct pk_daemon *row = pk_daemon_of_kind(kind);
+	bool is_store = row == &pk_daemons[DAEMON_STORE];
 
-	if (!is_kind(kind) || !is_host(host) || port <= 0 || port > UINT16_MAX)
+	if (row == NULL || !is_host(host) || port < 0 || port > UINT16_MAX ||
+	    (port == 0) != (pk_daemon_port(row) == NULL))
 		return NULL;
 	char *key = pk_asprintf("%s %s %d", kind, host, (int)port);
 	json_t *daemon = json_object_get(value_at(daemon_list, "index"), key);
@@ -158,6 +151,7 @@ void daemon_list_add_agents(json_t *daemon_list, const json_t *slaves)
 	struct pid pid;
 	size_t i;
 
+	json_object_set_new(daemon_list, "lists_agents", json_boolean(slaves != NULL));
 	json_array_foreach (value_at(slaves, "slaves"), i, agent) {
 		if (pid_parse(&pid, pk_bytes_str(value_str(agent, "pid")), NULL) != 0)
 			continue;
@@ -235,6 +229,10 @@ static void note_line(json_t *daemon, const char *line)
 
 	if ((value = after(line, "Zookeeper version: ")) != NULL) {
 		set_version(daemon, value);
+	} else if ((value = after(line, "paddock.problem=")) != NULL) {
+		daemon_list_problem(daemon, "%.500s", value);
+	} else if ((value = after(line, "paddock.commit=")) != NULL) {
+		set_text(daemon, "commit", value);
 	} else if ((value = after(line, "Mode: ")) != NULL) {
 		set_text(daemon, "role",
 			 strcmp(value, "leader") == 0 || strcmp(value, "standalone") == 0
@@ -284,10 +282,35 @@ static void note_ports(json_t *daemon, const json_t *ports)
 			 value_int(port, "port"), value_text(port, "host"));
 }
 
-void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *report)
+/* Adds the daemons of a machine, each with the problem that its paddock-node has found. */
+static void note_machine(json_t *daemon_list, json_t *node, const json_t *report)
 {
 	const json_t *other;
 	size_t i;
+
+	set_text(node, "machine_problem", value_str(report, "machine_problem"));
+	if (value_is(node, "node", ""))
+		set_text(node, "node", value_str(report, "name"));
+	if (json_is_object(value_at(report, "recommended")))
+		json_object_set(node, "recommended", value_at(report, "recommended"));
+	json_array_foreach (value_at(report, "daemons"), i, other) {
+		if (i >= DAEMON_ROWS || value_is(other, "kind", "node"))
+			continue;
+		json_t *daemon = daemon_list_daemon(daemon_list, value_str(other, "kind"),
+						    value_str(node, "host"),
+						    value_int(other, "port"));
+
+		set_text(daemon, "node", value_str(node, "node"));
+		if (*value_str(other, "problem") != '\0')
+			set_text(daemon, "diagnosis", value_str(other, "problem"));
+	}
+}
+
+void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *report)
+{
+	/* An earlier paddock-node does not tell its machine's problem from those of its daemons. */
+	const char *problem = value_text_or(report, "machine_problem",
+					    value_str(report, "problem"));
 
 	if (value_is(daemon, "kind", "scheduler")) {
 		add_port(daemon, "jobs", "http", number_at(report, "jobs_port"), NULL);
@@ -303,18 +326,20 @@ void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *
 		set_version(daemon, value_str(report, is_ours ? "build_user" : "version"));
 		note_ports(daemon, value_at(report, "ports"));
 	}
-	if (*value_str(report, "problem") != '\0')
-		daemon_list_problem(daemon, "says: %.300s", value_str(report, "problem"));
-	if (!value_is(daemon, "kind", "node"))
+	if (*problem != '\0')
+		daemon_list_problem(daemon, "says: %.300s", problem);
+	if (value_is(daemon, "kind", "node") && report != NULL)
+		note_machine(daemon_list, daemon, report);
+}
+
+void daemon_list_note_build(json_t *daemon, const char *field)
+{
+	const char *space = field != NULL ? strchr(field, ' ') : NULL;
+
+	if (space == NULL)
 		return;
-	if (json_is_object(value_at(report, "recommended")))
-		json_object_set(daemon, "recommended", value_at(report, "recommended"));
-	json_array_foreach (value_at(report, "daemons"), i, other)
-		if (i < PK_COUNT(kinds) && !value_is(other, "kind", "node"))
-			set_text(daemon_list_daemon(daemon_list, value_str(other, "kind"),
-						    value_str(daemon, "host"),
-						    value_int(other, "port")),
-				 "node", value_str(daemon, "node"));
+	set_version(daemon, field);
+	set_text(daemon, "commit", space + 1);
 }
 
 void daemon_list_note_certificate(json_t *daemon, const char *node_id, int64_t from_s,
@@ -346,6 +371,23 @@ static bool is_repeated(json_t *seen, const json_t *daemon)
 
 	free(key);
 	return repeated;
+}
+
+/* The daemon's own machine knows better why it is silent, and also sees a daemon that has no port. */
+static void take_diagnosis(json_t *daemon)
+{
+	const char *diagnosis = value_text(daemon, "diagnosis");
+
+	if (diagnosis == NULL || value_is(daemon, "state", "starting"))
+		return;
+	if (!value_is(daemon, "state", "silent"))
+		set_text(daemon, "state",
+			 daemon_list_main_port(daemon) == 0 ? "silent" : "starting");
+	else if (after(diagnosis, "is stopped") != NULL || after(diagnosis, "has failed") != NULL)
+		json_array_clear(value_at(daemon, "problems"));
+	else if (strcmp(diagnosis, "does not answer") == 0)
+		return;
+	daemon_list_problem(daemon, "%.400s.", diagnosis);
 }
 
 static void judge(json_t *daemon, bool agents_are_known)
@@ -380,45 +422,91 @@ static void place(json_t *daemon, const json_t *machines)
 
 static void report_problems(json_t *daemon_list, const json_t *daemon)
 {
+	struct pk_buf subject = PK_BUF_INIT;
 	const json_t *problem;
 	size_t i;
 
+	if (value_flag(daemon, "is_cause"))
+		pk_buf_printf(&subject, "machine %s", value_str(daemon, "node"));
+	else
+		pk_buf_printf(&subject, "%s on %s",
+			      value_is(daemon, "kind", "node") ? "machine's paddock-node"
+							       : value_str(daemon, "kind"),
+			      value_str(daemon, "node"));
+	if (!value_flag(daemon, "is_cause") && daemon_list_main_port(daemon) != 0)
+		pk_buf_printf(&subject, " (port %u)", daemon_list_main_port(daemon));
 	json_array_foreach (value_at(daemon, "problems"), i, problem)
-		json_array_append_new(
-			value_at(daemon_list, "problems"),
-			json_sprintf("The %s on %s (port %u) %s",
-				     value_is(daemon, "kind", "node") ? "machine's paddock-node"
-								      : value_str(daemon, "kind"),
-				     value_str(daemon, "node"), daemon_list_main_port(daemon),
-				     json_string_value(problem)));
+		json_array_append_new(value_at(daemon_list, "problems"),
+				      json_sprintf("The %s %s", pk_buf_str(&subject),
+						   json_string_value(problem)));
+	pk_buf_release(&subject);
+}
+
+/* Returns owned: each daemon once, by kind, with the control plane first. */
+static json_t *sorted_daemons(const json_t *daemon_list)
+{
+	static const enum daemon_id first[] = { DAEMON_NODE, DAEMON_STORE, DAEMON_MASTER,
+						DAEMON_MARATHON, DAEMON_GATEWAY };
+	json_auto_t *seen = json_object();
+	json_t *sorted = json_array(), *each;
+	size_t i;
+
+	for (size_t k = 0; k < PK_COUNT(first) + DAEMON_ROWS; k++) {
+		const char *kind =
+			pk_daemons[k < PK_COUNT(first) ? first[k] : k - PK_COUNT(first)].kind;
+
+		if (!value_set_add(seen, kind))
+			continue;
+		json_array_foreach (value_at(daemon_list, "daemons"), i, each)
+			if (value_is(each, "kind", kind) && !is_repeated(seen, each))
+				json_array_append(sorted, each);
+	}
+	return sorted;
+}
+
+/* Returns whether machines have reported their daemons, and none of them runs a master or needs one. */
+static bool is_only_a_store(const json_t *daemon_list)
+{
+	const json_t *daemon;
+	bool has_report = false;
+	size_t i;
+
+	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon)
+		has_report |= value_text(daemon, "machine_problem") != NULL;
+	return has_report && count_of(daemon_list, "master", NULL) +
+					     count_of(daemon_list, "agent", NULL) +
+					     count_of(daemon_list, "scheduler", NULL) ==
+				     0;
 }
 
 void daemon_list_conclude(json_t *daemon_list)
 {
-	json_auto_t *machines = json_object(), *seen = json_object();
+	json_auto_t *machines = json_object();
 	bool has_master = count_of(daemon_list, "master", "leader") > 0;
-	json_t *sorted = json_array(), *each;
+	json_t *sorted = sorted_daemons(daemon_list), *each;
 	size_t i;
 
-	json_array_foreach (value_at(daemon_list, "machines"), i, each) {
-		json_object_set(machines, value_str(each, "id"), each);
-		json_object_set(machines, value_str(each, "address"), each);
-	}
-	for (size_t k = 0; k < PK_COUNT(kinds); k++) {
-		json_array_foreach (value_at(daemon_list, "daemons"), i, each) {
-			if (!value_is(each, "kind", kinds[k]) || is_repeated(seen, each))
-				continue;
-			place(each, machines);
-			judge(each, has_master);
-			report_problems(daemon_list, each);
-			json_array_append(sorted, each);
-		}
-	}
-	if (!has_master)
+	if (!has_master && !is_only_a_store(daemon_list))
 		daemon_list_problem(daemon_list, "No master leads.");
 	if (count_of(daemon_list, "scheduler", NULL) > 0 &&
 	    count_of(daemon_list, "scheduler", "leader") == 0)
 		daemon_list_problem(daemon_list, "No scheduler leads.");
+	json_array_foreach (value_at(daemon_list, "machines"), i, each) {
+		json_object_set(machines, value_str(each, "id"), each);
+		json_object_set(machines, value_str(each, "address"), each);
+	}
+	json_array_foreach (sorted, i, each) {
+		place(each, machines);
+		judge(each, value_flag(daemon_list, "lists_agents"));
+		take_diagnosis(each);
+	}
 	json_object_set_new(daemon_list, "daemons", sorted);
 	json_object_del(daemon_list, "index");
+	json_object_del(daemon_list, "lists_agents");
+	causes_find(daemon_list);
+	json_object_set_new(daemon_list, "cluster_problems",
+			    json_copy(value_at(daemon_list, "problems")));
+	json_array_foreach (sorted, i, each)
+		if (value_at(each, "caused_by") == NULL)
+			report_problems(daemon_list, each);
 }

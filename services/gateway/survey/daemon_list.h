@@ -18,7 +18,7 @@ json_t *daemon_list_new(void); /* returns owned */
 /* Returns the daemon of that kind at that address, which is added if it is new. NULL: the address is
  * unusable, or the daemon list is full. */
 json_t *daemon_list_daemon(json_t *daemon_list, const char *kind, const char *host, int64_t port);
-uint16_t daemon_list_main_port(const json_t *daemon);
+uint16_t daemon_list_main_port(const json_t *daemon); /* 0: it listens on no port */
 /* Adds a sentence to the problems of a daemon, or of the daemon list itself. */
 void daemon_list_problem(json_t *subject, const char *fmt, ...) PK_PRINTF(2, 3);
 
@@ -41,6 +41,8 @@ void daemon_list_add_machines(json_t *daemon_list,
 void daemon_list_note_word(json_t *daemon, const char *word, struct pk_bytes answer);
 /* Takes them from the JSON of the daemon's own report. A node's report adds its machine's daemons. */
 void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *report);
+/* Takes version and commit from the value of PK_BUILD_FIELD (base/version.h), which may be NULL. */
+void daemon_list_note_build(json_t *daemon, const char *field);
 /* `node_id` may be empty. Times are seconds since 1970. */
 void daemon_list_note_certificate(json_t *daemon, const char *node_id, int64_t from_s,
 				  int64_t until_s, int64_t now_s);

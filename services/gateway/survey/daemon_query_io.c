@@ -1,12 +1,15 @@
 #include "survey/daemon_query_io.h"
 
 #include <bsd/sys/queue.h>
+#include <sys/param.h>
 
+#include "api/value.h"
 #include "base/mem.h"
 #include "net/http_parser.h"
 #include "net/tls_policy.h"
 
-#define HEAD_BYTES_MAX (64u << 10)
+#define HEAD_BYTES_MAX  (64u << 10)
+#define PATIENCE_FACTOR 3 /* times the slowest answer */
 
 struct pending {
 	TAILQ_ENTRY(pending) next;
@@ -16,6 +19,7 @@ struct pending {
 	void *subject;
 	struct net_stream *stream; /* NULL while it waits for its turn */
 	struct net_timer *timer;
+	int64_t begun_ms;
 	struct http_parser *parser;
 	struct pk_buf body;
 	struct outcome outcome;
@@ -30,6 +34,8 @@ struct inquiries {
 	void *owner;
 	struct pendings waiting, running;
 	size_t running_count, at_once;
+	json_t *heard; /* the set of hosts that have shown life; NULL: silent hosts get the whole timeout */
+	int64_t least_ms, slowest_ms;
 };
 
 static void begin_some(struct inquiries *s);
@@ -55,6 +61,27 @@ static void pending_free(struct pending *p)
 	http_parser_free(p->parser);
 	pk_buf_release(&p->body);
 	free(p);
+}
+
+static void note_life(const struct pending *p)
+{
+	struct inquiries *s = p->all;
+
+	if (s->heard == NULL)
+		return;
+	value_set_add(s->heard, p->daemon_query.host);
+	s->slowest_ms = MAX(s->slowest_ms, net_now_ms(s->loop) - p->begun_ms);
+}
+
+/* Returns how long the question may take in all, by what is known now. */
+static int64_t patience_ms(const struct pending *p)
+{
+	const struct inquiries *s = p->all;
+
+	if (s->heard == NULL || json_object_size(s->heard) == 0 ||
+	    json_object_get(s->heard, p->daemon_query.host) != NULL)
+		return s->timeout_ms;
+	return MIN(s->timeout_ms, MAX(s->least_ms, PATIENCE_FACTOR * s->slowest_ms));
 }
 
 static void finish(struct pending *p, const char *failure)
@@ -137,7 +164,14 @@ static void on_close(void *owner, const char *reason)
 
 static void on_timeout(void *owner)
 {
-	finish(owner, "no answer in time");
+	struct pending *p = owner;
+	int64_t left_ms = p->begun_ms + patience_ms(p) - net_now_ms(p->all->loop);
+
+	p->outcome.timed_out = left_ms <= 0;
+	if (p->outcome.timed_out)
+		finish(p, "no answer in time");
+	else
+		net_timer_start(p->timer, left_ms, 0);
 }
 
 static void write_request(const struct daemon_query *q, struct pk_buf *out)
@@ -157,6 +191,7 @@ static void on_open(void *owner)
 	struct pending *p = owner;
 	struct pk_buf request = PK_BUF_INIT;
 
+	note_life(p);
 	p->outcome.connected = true;
 	p->outcome.certificate = net_stream_peer_validity(p->stream);
 	if (p->daemon_query.word != NULL)
@@ -186,7 +221,8 @@ static void begin_some(struct inquiries *s)
 		p->parser = p->daemon_query.word == NULL ? http_parser_new(false, HEAD_BYTES_MAX)
 							 : NULL;
 		p->timer = net_timer_new(s->loop, on_timeout, p);
-		net_timer_start(p->timer, s->timeout_ms, 0);
+		p->begun_ms = net_now_ms(s->loop);
+		net_timer_start(p->timer, s->heard != NULL ? s->least_ms : s->timeout_ms, 0);
 		p->stream = net_connect(s->loop, &to, &ops, p);
 	}
 }
@@ -210,6 +246,13 @@ void inquiries_limit(struct inquiries *s, size_t at_once)
 {
 	if (at_once > 0 && at_once < s->at_once)
 		s->at_once = at_once;
+}
+
+void inquiries_skip_silent_hosts(struct inquiries *s, int64_t least_ms)
+{
+	PK_ASSERT(s->heard == NULL);
+	s->heard = json_object();
+	s->least_ms = least_ms;
 }
 
 bool inquiries_are_idle(const struct inquiries *s)
@@ -241,5 +284,6 @@ void inquiries_free(struct inquiries *s)
 	TAILQ_CONCAT(&s->running, &s->waiting, next);
 	TAILQ_FOREACH_SAFE (p, &s->running, next, next)
 		pending_free(p);
+	json_decref(s->heard);
 	free(s);
 }

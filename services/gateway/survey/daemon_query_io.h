@@ -26,7 +26,8 @@ struct daemon_query { /* copied */
 
 struct outcome { /* borrowed during the call */
 	const struct daemon_query *daemon_query;
-	bool connected;               /* also by TLS, if that was asked for */
+	bool connected; /* also by TLS, if that was asked for */
+	bool timed_out;
 	const char *failure;          /* NULL: the answer is whole */
 	const struct http_head *head; /* NULL: no HTTP came */
 	struct pk_bytes body;
@@ -44,6 +45,9 @@ struct inquiries *inquiries_new(struct net_loop *l, int64_t timeout_ms, net_call
 void inquiries_free(struct inquiries *s); /* no callback follows; NULL is allowed */
 /* Lowers the number of questions that are under way at once, from INQUIRIES_AT_ONCE. */
 void inquiries_limit(struct inquiries *s, size_t at_once);
+/* Gives up early on a host from which nothing has come at all: after `least_ms`, or after a few times as long as the
+ * slowest answer of other hosts took, so that a busy cluster gets more time. Call it before the first question. */
+void inquiries_skip_silent_hosts(struct inquiries *s, int64_t least_ms);
 /* Calls `done` once, from the loop. It may add further questions. */
 void inquiries_add(struct inquiries *s, const struct daemon_query *q, daemon_query_done_f *done,
 		   void *subject);

@@ -2,19 +2,26 @@
 
 #include "api/answer_io.h"
 #include "api/value.h"
+#include "base/daemons.h"
 #include "base/mem.h"
 #include "base/opt.h"
 #include "base/text.h"
+#include "base/version.h"
 #include "framework/detect_io.h"
 #include "recipes/election.h"
 #include "recipes/leadership_io.h"
 #include "recipes/mirror.h"
+#include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
 #include "zkproto/client_io.h"
 
 #define TRUST_NODE "/paddock/trust"
 
-enum round { ROUND_STORE, ROUND_LISTS, ROUND_DAEMONS };
+enum store_step {
+	STORE_FIND, /* the control machines' servers are asked which of them serves */
+	STORE_READ,
+	STORE_LEFT,
+};
 
 struct source { /* an election */
 	struct survey *survey;
@@ -30,38 +37,36 @@ struct survey {
 	survey_done_f *done;
 	void *owner;
 	json_t *daemon_list;
-	enum round round;
+	enum store_step store_step;
+	size_t asked,
+		agents; /* how many of the list's daemons have been asked, and agents among them */
+	struct net_tls *anonymous; /* NULL until it is needed */
 	struct source masters, schedulers;
 	size_t reads; /* of the store, under way */
 	bool has_members;
-	struct net_timer *step;
+	struct net_timer *step, *store_timeout;
 	struct inquiries *inquiries;
 	char *fields;
 };
 
 /* ---- asking the daemons ---------------------------------------------------------------------- */
 
-static const struct kind_paths {
-	const char *kind;
-	const char *health, *report; /* the first may be NULL */
-} paths[] = {
-	{ "master", NULL, "/version" },   { "agent", NULL, "/version" },
-	{ "scheduler", NULL, "/config" }, { "dns", "/health", "/v1/config" },
-	{ "lb", "/health", "/v1/info" },  { "gateway", "/health", "/paddock/v1/info" },
-	{ "node", NULL, "/v1/daemons" },  { "logs", NULL, "/v1/info" },
-	{ "scope", NULL, "/api" },        { "net", "/health", "/health" },
-};
+static void step_soon(void *owner)
+{
+	net_timer_start(((struct survey *)owner)->step, 0, 0);
+}
+
+static void read_store_at(struct survey *s, const struct daemon_query *server);
 
 static struct daemon_query daemon_query_of(const struct survey *s, const json_t *daemon)
 {
-	enum trust_kind kind = trust_kind_parse(value_str(daemon, "kind"));
+	const struct pk_daemon *row = pk_daemon_of_kind(value_str(daemon, "kind"));
+	enum trust_kind kind = trust_kind_parse(s->cfg.trust != NULL ? row->certificate
+								     : row->kind);
 	struct daemon_query q = { .host = value_str(daemon, "host"),
 				  .port = daemon_list_main_port(daemon),
 				  .fields = s->fields };
 
-	/* In a secure cluster a forwarder of logs shows its machine's certificate. */
-	if (value_is(daemon, "kind", "logs") && s->cfg.trust != NULL)
-		kind = TRUST_KIND_NODE;
 	q.tls = s->cfg.tls_for(s->owner, kind);
 	if (kind == TRUST_KIND_STORE && q.port == TRUST_STORE_PORT && trust_dials_tls(s->cfg.trust))
 		q.port = trust_cluster(s->cfg.trust)->store_tls_port;
@@ -84,9 +89,13 @@ static bool note_contact(json_t *daemon, const struct outcome *o)
 
 static void on_word(void *owner, void *daemon, const struct outcome *o)
 {
-	pk_ignore(owner, "the answer is only about the daemon");
-	if (note_contact(daemon, o))
-		daemon_list_note_word(daemon, o->daemon_query->word, o->body);
+	struct survey *s = owner;
+
+	if (!note_contact(daemon, o))
+		return;
+	daemon_list_note_word(daemon, o->daemon_query->word, o->body);
+	if (s->store_step == STORE_FIND && !value_is(daemon, "role", ""))
+		read_store_at(s, o->daemon_query);
 }
 
 static void on_health(void *owner, void *daemon, const struct outcome *o)
@@ -106,38 +115,66 @@ static json_t *document_of(const struct outcome *o)
 	return o->failure == NULL && o->head->status == 200 ? value_parse(o->body, NULL) : NULL;
 }
 
+static void on_clock(void *owner, void *node, const struct outcome *o)
+{
+	pk_ignore(owner, "the answer is only about the machine");
+	if (o->head != NULL)
+		clocks_note(node, http_head_get(o->head, "Date"), net_wall_ms() / 1000);
+}
+
+/* A clock that is far off makes one side refuse the other's certificate. This question carries no login, and its
+ * unverified answer only explains a failure that is reported anyway. */
+static void ask_clock(struct survey *s, json_t *node)
+{
+	if (s->anonymous == NULL)
+		s->anonymous = net_tls_new(
+			&(struct net_tls_opts){ .no_verify = true, .no_hostname_check = true },
+			&PK_ERR_INIT);
+	const struct daemon_query q = { .host = value_str(node, "host"),
+					.port = daemon_list_main_port(node),
+					.tls = s->anonymous,
+					.target = CLOCKS_TARGET,
+					.head_only = true };
+
+	inquiries_add(s->inquiries, &q, on_clock, node);
+}
+
 static void on_report(void *owner, void *daemon, const struct outcome *o)
 {
 	struct survey *s = owner;
 	json_auto_t *report = document_of(o);
 
+	if (value_is(daemon, "kind", "node")) {
+		on_clock(s, daemon, o);
+		if (o->failure != NULL && !o->timed_out)
+			ask_clock(s, daemon);
+		step_soon(s);
+	}
 	if (!note_contact(daemon, o))
 		return;
 	if (http_head_get(o->head, VERSION_FIELD) != NULL)
 		json_object_set_new(daemon, "version",
 				    value_string(http_head_get(o->head, VERSION_FIELD)));
 	daemon_list_note_report(s->daemon_list, daemon, report);
+	daemon_list_note_build(daemon, http_head_get(o->head, PK_BUILD_FIELD));
 }
 
 static void ask_daemon(struct survey *s, json_t *daemon)
 {
 	static const char *const words[] = { "srvr", "conf", "envi", "mntr" };
-	enum trust_kind kind = trust_kind_parse(value_str(daemon, "kind"));
+	const struct pk_daemon *row = pk_daemon_of_kind(value_str(daemon, "kind"));
 	struct daemon_query q = daemon_query_of(s, daemon);
 
-	for (size_t i = 0; kind == TRUST_KIND_STORE && i < PK_COUNT(words); i++) {
+	for (size_t i = 0; row == &pk_daemons[DAEMON_STORE] && i < PK_COUNT(words); i++) {
 		q.word = words[i];
 		inquiries_add(s->inquiries, &q, on_word, daemon);
 	}
-	for (const struct kind_paths *p = paths; p < paths + PK_COUNT(paths); p++) {
-		if (!value_is(daemon, "kind", p->kind))
-			continue;
-		q.target = p->report;
+	q.target = row->report;
+	if (q.target != NULL)
 		inquiries_add(s->inquiries, &q, on_report, daemon);
-		q.target = p->health;
-		if (q.target != NULL)
-			inquiries_add(s->inquiries, &q, on_health, daemon);
-	}
+	q.target = row->health;
+	if (row->traits & DAEMON_JUDGES_ITSELF)
+		inquiries_add(s->inquiries, &q, on_health, daemon);
 }
 
 static void on_agents(void *owner, void *master, const struct outcome *o)
@@ -149,9 +186,10 @@ static void on_agents(void *owner, void *master, const struct outcome *o)
 		daemon_list_problem(master, "does not list its agents: /slaves has the status %u.",
 				    o->head->status);
 	daemon_list_add_agents(s->daemon_list, answer);
+	step_soon(s);
 }
 
-static void ask_for_lists(struct survey *s)
+static void ask_for_agents(struct survey *s)
 {
 	json_t *daemon;
 	size_t i;
@@ -159,9 +197,6 @@ static void ask_for_lists(struct survey *s)
 	json_array_foreach (value_at(s->daemon_list, "daemons"), i, daemon) {
 		struct daemon_query q = daemon_query_of(s, daemon);
 
-		if (value_is(daemon, "kind", "node") &&
-		    !(s->cfg.control_only && value_flag(daemon, "is_worker")))
-			ask_daemon(s, daemon);
 		if (s->cfg.control_only || !value_is(daemon, "kind", "master") ||
 		    !value_is(daemon, "role", "leader"))
 			continue;
@@ -170,26 +205,20 @@ static void ask_for_lists(struct survey *s)
 	}
 }
 
-static void ask_daemons(struct survey *s)
+/* A daemon is asked as soon as it is known, so that the waits for silent ones overlap. */
+static void ask_new_daemons(struct survey *s)
 {
-	size_t i, agents = 0;
-	json_t *daemon;
+	while (s->asked < value_count(s->daemon_list, "daemons")) {
+		json_t *daemon = json_array_get(value_at(s->daemon_list, "daemons"), s->asked++);
 
-	json_array_foreach (value_at(s->daemon_list, "daemons"), i, daemon) {
-		bool is_agent = value_is(daemon, "kind", "agent");
-
-		agents += is_agent;
-		if (!value_is(daemon, "kind", "node") && (!is_agent || agents <= SURVEY_AGENTS_MAX))
+		if (value_is(daemon, "kind", "agent") && ++s->agents > SURVEY_AGENTS_MAX)
+			continue;
+		if (!s->cfg.control_only || !value_flag(daemon, "is_worker"))
 			ask_daemon(s, daemon);
 	}
 }
 
 /* ---- reading the store ----------------------------------------------------------------------- */
-
-static void step_soon(void *owner)
-{
-	net_timer_start(((struct survey *)owner)->step, 0, 0);
-}
 
 static void read_done(struct survey *s)
 {
@@ -254,8 +283,8 @@ static void on_members(void *owner, const struct zkc_result *r)
 {
 	struct survey *s = owner;
 
-	s->has_members = r->err == ZK_OK &&
-			 daemon_list_add_store(s->daemon_list, r->data, usual_client_port(s));
+	s->has_members |= r->err == ZK_OK &&
+			  daemon_list_add_store(s->daemon_list, r->data, usual_client_port(s));
 	read_done(s);
 }
 
@@ -268,16 +297,13 @@ static void on_trust_document(void *owner, const struct zkc_result *r)
 	read_done(s);
 }
 
-static int source_open(struct survey *s, struct source *from, const char *kind, const char *url,
+/* `server` is the one server to use, or NULL for those of the election's URL. */
+static int source_open(struct survey *s, struct source *from, const struct zkc_io_config *server,
 		       struct pk_err *err)
 {
-	*from = (struct source){ .survey = s, .kind = kind };
-	if (election_url_parse(&from->url, url, err) != 0)
-		return err->code;
-	from->zk = zkc_io_new(
-		s->loop,
-		&(struct zkc_io_config){ .servers = from->url.servers, .trust = s->cfg.trust },
-		err);
+	const struct zkc_io_config named = { .servers = from->url.servers, .trust = s->cfg.trust };
+
+	from->zk = zkc_io_new(s->loop, server != NULL ? server : &named, err);
 	if (from->zk == NULL)
 		return err->code;
 	char *path = from == &s->masters ? pk_strdup(from->url.path)
@@ -315,17 +341,68 @@ static void add_named_servers(struct survey *s)
 	pk_strs_release(&servers);
 }
 
-static void leave_store(struct survey *s)
+static int read_store(struct survey *s, const struct zkc_io_config *server, struct pk_err *err)
 {
-	if (s->reads > 0)
+	s->store_step = STORE_READ;
+	if (source_open(s, &s->masters, server, err) != 0 ||
+	    (s->cfg.marathon != NULL && source_open(s, &s->schedulers, server, err) != 0))
+		return err->code;
+	struct zkc *store = zkc_io_client(s->masters.zk);
+	zkc_get(store, pk_bytes_str("/zookeeper/config"), ZKC_NO_WATCH, on_members, s);
+	s->reads++;
+	if (s->cfg.trust != NULL) {
+		zkc_get(store, pk_bytes_str(TRUST_NODE), ZKC_NO_WATCH, on_trust_document, s);
+		s->reads++;
+	}
+	return 0;
+}
+
+static void read_store_at(struct survey *s, const struct daemon_query *server)
+{
+	char *address = pk_asprintf(strchr(server->host, ':') != NULL ? "[%s]:%u" : "%s:%u",
+				    server->host, server->port);
+	struct pk_err err = PK_ERR_INIT;
+
+	net_timer_start(s->store_timeout, SURVEY_ANSWER_MS, 0);
+	if (read_store(s, &(struct zkc_io_config){ .servers = address, .tls = server->tls },
+		       &err) != 0)
+		daemon_list_problem(s->daemon_list, "The store cannot be read: %s.", err.text);
+	free(address);
+}
+
+/* Adds the control machines of the security directory, which are known even without a quorum. Returns whether
+ * there are any. */
+static bool add_control_machines(struct survey *s)
+{
+	const struct trust_cluster *cluster = trust_cluster(s->cfg.trust);
+	uint16_t port = usual_client_port(s);
+
+	for (size_t i = 0; port != 0 && trust_enforces(s->cfg.trust) && i < cluster->control_count;
+	     i++) {
+		daemon_list_daemon(s->daemon_list, "store", cluster->controls[i], port);
+		daemon_list_daemon(s->daemon_list, "node", cluster->controls[i], NODE_PORT);
+		s->has_members = true;
+	}
+	return s->has_members;
+}
+
+static void leave_store(void *owner)
+{
+	struct survey *s = owner;
+
+	if (s->store_step == STORE_FIND || s->reads > 0)
 		daemon_list_problem(
 			s->daemon_list,
 			"The store at %s does not serve, so daemons may be missing here.",
 			s->masters.url.servers);
 	if (!s->has_members)
 		add_named_servers(s);
+	s->store_step = STORE_LEFT;
+	net_timer_stop(s->store_timeout);
 	source_leave(&s->masters);
 	source_leave(&s->schedulers);
+	ask_for_agents(s);
+	step_soon(s);
 }
 
 /* ---- the survey ------------------------------------------------------------------------------ */
@@ -334,19 +411,16 @@ static void on_step(void *owner)
 {
 	struct survey *s = owner;
 
-	if (s->round == ROUND_DAEMONS) {
+	ask_new_daemons(s);
+	bool is_idle = inquiries_are_idle(s->inquiries);
+
+	if ((s->store_step == STORE_FIND && is_idle) ||
+	    (s->store_step == STORE_READ && s->reads == 0)) {
+		leave_store(s);
+	} else if (s->store_step == STORE_LEFT && is_idle) {
 		daemon_list_conclude(s->daemon_list);
 		s->done(s->owner, s->daemon_list);
-		return;
 	}
-	if (s->round++ == ROUND_STORE) {
-		leave_store(s);
-		ask_for_lists(s);
-	} else {
-		ask_daemons(s);
-	}
-	if (inquiries_are_idle(s->inquiries))
-		step_soon(s);
 }
 
 struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg,
@@ -356,27 +430,32 @@ struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg,
 	struct survey *s = pk_alloc(sizeof(*s));
 
 	*s = (struct survey){
-		.loop = l, .cfg = *cfg, .done = done, .owner = owner, .daemon_list = daemon_list
+		.loop = l,
+		.cfg = *cfg,
+		.done = done,
+		.owner = owner,
+		.daemon_list = daemon_list,
+		.masters = { .survey = s, .kind = "master" },
+		.schedulers = { .survey = s, .kind = "scheduler" },
 	};
 	s->step = net_timer_new(l, on_step, s);
+	s->store_timeout = net_timer_new(l, leave_store, s);
 	s->inquiries = inquiries_new(l, SURVEY_ANSWER_MS, step_soon, s);
+	inquiries_skip_silent_hosts(s->inquiries, SURVEY_SILENT_HOST_MS);
 	s->fields = cfg->authorization != NULL
-			    ? pk_asprintf("Authorization: %s\r\n", cfg->authorization)
-			    : NULL;
-	if (source_open(s, &s->masters, "master", cfg->master, err) != 0 ||
+			    ? pk_asprintf(PK_BUILD_FIELD ": ?\r\nAuthorization: %s\r\n",
+					  cfg->authorization)
+			    : pk_strdup(PK_BUILD_FIELD ": ?\r\n");
+	/* A session that began with a hung server would wait long, so a server that has answered is preferred. */
+	if (election_url_parse(&s->masters.url, cfg->master, err) != 0 ||
 	    (cfg->marathon != NULL &&
-	     source_open(s, &s->schedulers, "scheduler", cfg->marathon, err) != 0)) {
+	     election_url_parse(&s->schedulers.url, cfg->marathon, err) != 0) ||
+	    (!add_control_machines(s) && read_store(s, NULL, err) != 0)) {
 		survey_free(s);
 		return NULL;
 	}
-	struct zkc *store = zkc_io_client(s->masters.zk);
-	zkc_get(store, pk_bytes_str("/zookeeper/config"), ZKC_NO_WATCH, on_members, s);
-	s->reads++;
-	if (cfg->trust != NULL) {
-		zkc_get(store, pk_bytes_str(TRUST_NODE), ZKC_NO_WATCH, on_trust_document, s);
-		s->reads++;
-	}
-	net_timer_start(s->step, SURVEY_ANSWER_MS, 0);
+	net_timer_start(s->store_timeout, SURVEY_ANSWER_MS, 0);
+	step_soon(s);
 	return s;
 }
 
@@ -395,6 +474,8 @@ void survey_free(struct survey *s)
 	source_release(&s->masters);
 	source_release(&s->schedulers);
 	net_timer_free(s->step);
+	net_timer_free(s->store_timeout);
+	net_tls_free(s->anonymous);
 	json_decref(s->daemon_list);
 	free(s->fields);
 	free(s);

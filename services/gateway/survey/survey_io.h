@@ -13,8 +13,10 @@
 #include "survey/daemon_list.h"
 #include "trust/trust_io.h"
 
-#define SURVEY_ANSWER_MS  5000 /* for each answer; a survey has three rounds of them */
-#define SURVEY_AGENTS_MAX 500  /* further agents are described by the master alone */
+#define SURVEY_ANSWER_MS 5000 /* for each answer; at most three follow each other */
+#define SURVEY_SILENT_HOST_MS                                                                      \
+	1200 /* for a machine that shows no life; TCP repeats a lost SYN after 1 s */
+#define SURVEY_AGENTS_MAX 500 /* further agents are described by the master alone */
 
 struct survey_config {      /* its pointers are borrowed for life */
 	const char *master; /* the zk:// URLs of the two elections; the second may be NULL */

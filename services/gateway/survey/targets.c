@@ -144,7 +144,8 @@ void targets_remember(json_t *daemons, const json_t *daemon_list, int64_t now_ms
 	size_t i;
 
 	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon) {
-		note(daemons, daemon, now_ms);
+		if (daemon_list_main_port(daemon) != 0)
+			note(daemons, daemon, now_ms);
 		is_complete |= value_is(daemon, "kind", "master") &&
 			       value_is(daemon, "role", "leader") &&
 			       value_is(daemon, "state", "ok");

@@ -3,6 +3,7 @@
 #include "api/stamp.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "survey/causes.h"
 #include "survey/daemon_list.h"
 
 /* Among troubles of one state, a kind comes first if more depends on it. */
@@ -32,6 +33,7 @@ struct merger {
 	bool sees_cluster;
 	json_t *list;
 	json_t *judged_agents; /* the set of ids on which the master has a verdict */
+	json_t *causes; /* the troubles that explain others, by a machine's name or address, an agent's id, or CAUSE_STORE */
 };
 
 /* Adds a trouble, and returns it, borrowed. Takes `text` and `page`, which is the path of its page in the site. */
@@ -45,6 +47,28 @@ static json_t *add(struct merger *m, bool is_bad, const char *kind, const char *
 
 	json_array_append_new(m->list, trouble);
 	return trouble;
+}
+
+/* Moves the newest trouble below the one that `cause` names, if there is such a one. */
+static void fold(struct merger *m, const char *cause)
+{
+	json_t *parent = json_object_get(m->causes, cause);
+	size_t last = json_array_size(m->list) - 1;
+
+	if (parent == NULL)
+		return;
+	json_t *consequences = value_ensure(parent, "consequences", json_array());
+	if (json_array_size(consequences) < TROUBLES_CONSEQUENCES_MAX)
+		json_array_append(consequences, json_array_get(m->list, last));
+	json_object_set_new(parent, "consequence_count",
+			    json_integer(value_int(parent, "consequence_count") + 1));
+	json_array_remove(m->list, last);
+}
+
+/* Returns the first of two keys that names a cause, or else the second. */
+static const char *either_cause(const struct merger *m, const char *first, const char *second)
+{
+	return json_object_get(m->causes, first) != NULL ? first : second;
 }
 
 static void set_since(json_t *trouble, int64_t since_ms)
@@ -111,6 +135,9 @@ static void add_verdicts(struct merger *m, enum trouble_source source, unsigned 
 				      value_string(value_str(verdict, "text")), page_of(verdict));
 		json_object_set_new(trouble, "word", value_string(value_str(verdict, "word")));
 		set_since(trouble, value_int(verdict, "since"));
+		if (value_is(verdict, "kind", "agent"))
+			fold(m,
+			     either_cause(m, value_str(verdict, "id"), value_str(verdict, "name")));
 	}
 }
 
@@ -150,6 +177,24 @@ static json_t *control_daemons(const json_t *daemon_list)
 	return rows;
 }
 
+static char *daemon_name(const json_t *daemon) /* returns owned */
+{
+	const char *kind = value_str(daemon, "kind"), *node = value_str(daemon, "node");
+
+	if (value_flag(daemon, "is_cause"))
+		return pk_asprintf("machine %s", node);
+	if (daemon_list_main_port(daemon) == 0)
+		return pk_asprintf("%s %s", kind, node);
+	return pk_asprintf("%s %s:%u", kind, node, daemon_list_main_port(daemon));
+}
+
+/* Returns whether the daemon's problem tells more than the master's verdict on the agent of its machine. */
+static bool explains_others(const json_t *daemon)
+{
+	return value_flag(daemon, "is_cause") ||
+	       (value_text(daemon, "diagnosis") != NULL && value_at(daemon, "caused_by") == NULL);
+}
+
 static void add_daemon(struct merger *m, const json_t *daemon, const json_t *store)
 {
 	const char *kind = value_str(daemon, "kind"), *id = value_text(daemon, "id");
@@ -168,31 +213,48 @@ static void add_daemon(struct merger *m, const json_t *daemon, const json_t *sto
 	if (is_store && !is_well)
 		pk_buf_printf(&text, " The store has %d of its %d servers.",
 			      (int)value_int(store, "serving"), (int)value_int(store, "servers"));
-	char *name = pk_asprintf("%s %s:%u", kind, value_str(daemon, "node"),
-				 daemon_list_main_port(daemon));
-	add(m, !is_well, is_store ? "store" : "daemon", name, value_string(pk_buf_str(&text)),
-	    id != NULL ? json_pack("[s s]", "agents", id)
-		       : json_pack("[s]", is_store ? "store" : "daemons"));
+	char *name = daemon_name(daemon);
+	json_t *trouble = add(m, !is_well, is_store ? "store" : "daemon", name,
+			      value_string(pk_buf_str(&text)),
+			      id != NULL ? json_pack("[s s]", "agents", id)
+					 : json_pack("[s]", is_store ? "store" : "daemons"));
+	if (value_flag(daemon, "is_cause")) {
+		json_object_set(m->causes, value_str(daemon, "node"), trouble);
+		json_object_set(m->causes, value_str(daemon, "host"), trouble);
+	} else if (value_text(daemon, "caused_by") != NULL) {
+		fold(m, value_text(daemon, "caused_by"));
+	} else if (id != NULL) {
+		json_object_set(m->causes, id, trouble);
+	}
 	free(name);
 	pk_buf_release(&text);
 }
 
-static void add_daemon_list(struct merger *m, const json_t *daemon_list)
+static void add_daemons(struct merger *m, const json_t *daemon_list, bool causes)
 {
 	json_auto_t *store = count_store(daemon_list);
 	const json_t *each;
-	size_t i, of_daemons = 0;
+	size_t i;
 
-	json_array_foreach (value_at(daemon_list, "daemons"), i, each) {
-		add_daemon(m, each, store);
-		of_daemons += value_count(each, "problems");
+	json_array_foreach (value_at(daemon_list, "daemons"), i, each)
+		if (explains_others(each) == causes)
+			add_daemon(m, each, store);
+}
+
+static void add_causes(struct merger *m, const json_t *daemon_list)
+{
+	const json_t *each;
+	size_t i;
+
+	json_array_foreach (value_at(daemon_list, "cluster_problems"), i, each) {
+		json_t *trouble = add(m, true, "cluster", "cluster",
+				      value_string(json_string_value(each)),
+				      json_pack("[s]", "daemons"));
+
+		if (value_flag(daemon_list, "lost_majority"))
+			json_object_set(m->causes, CAUSE_STORE, trouble);
 	}
-	/* The daemon list repeats its daemons' problems among its own. Each of those names a port. */
-	json_array_foreach (value_at(daemon_list, "problems"), i, each)
-		if (json_is_string(each) &&
-		    (of_daemons == 0 || strstr(json_string_value(each), " (port ") == NULL))
-			add(m, true, "cluster", "cluster", value_string(json_string_value(each)),
-			    json_pack("[s]", "daemons"));
+	add_daemons(m, daemon_list, true);
 }
 
 /* ---- the map and migrations ------------------------------------------------------------------ */
@@ -202,13 +264,16 @@ static void add_incidents(struct merger *m, const json_t *answer)
 	const json_t *incident;
 	size_t i;
 
-	json_array_foreach (value_at(answer, "incidents"), i, incident)
+	json_array_foreach (value_at(answer, "incidents"), i, incident) {
 		set_since(add(m, !value_flag(incident, "partial"), "link",
 			      value_str(incident, "from.label"),
 			      sentence(pk_asprintf("%s %s", value_str(incident, "headline"),
 						   value_str(incident, "detail"))),
 			      json_pack("[s]", "map")),
 			  stamp_parse(value_str(incident, "since")));
+		fold(m, either_cause(m, value_str(incident, "to.label"),
+				     value_str(incident, "from.label")));
+	}
 }
 
 static void add_migrations(struct merger *m, const json_t *answer)
@@ -251,6 +316,7 @@ static void add_failures(struct merger *m)
 		    sentence(pk_asprintf("%s cannot be checked: %s.", sources[s].subject,
 					 m->sees_cluster ? failure : "a daemon does not answer")),
 		    json_pack("[s]", "daemons"));
+		fold(m, CAUSE_STORE);
 	}
 }
 
@@ -309,18 +375,20 @@ static json_t *counts_of(const struct trouble_report *reports)
 json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],
 		       const struct caller *caller)
 {
-	json_auto_t *list = json_array(), *judged_agents = json_object();
-	struct merger m = { reports, caller, caller_may(caller, RIGHT_VIEW, "/"), list,
-			    judged_agents };
+	json_auto_t *list = json_array(), *judged_agents = json_object(), *causes = json_object();
+	struct merger m = { reports, caller,        caller_may(caller, RIGHT_VIEW, "/"),
+			    list,    judged_agents, causes };
 	const json_t *master = reports[TROUBLES_OF_MASTER].document;
 	int64_t more = m.sees_cluster ? value_int(master, "more") : 0;
 	json_t *pending = json_array();
 
+	if (m.sees_cluster)
+		add_causes(&m, reports[TROUBLES_OF_DAEMONS].document);
 	add_verdicts(&m, TROUBLES_OF_MASTER, RIGHT_VIEW);
 	add_verdicts(&m, TROUBLES_OF_SERVICES, RIGHT_SERVICE_READ);
 	add_verdicts(&m, TROUBLES_OF_JOBS, RIGHT_JOB_READ);
 	if (m.sees_cluster) {
-		add_daemon_list(&m, reports[TROUBLES_OF_DAEMONS].document);
+		add_daemons(&m, reports[TROUBLES_OF_DAEMONS].document, false);
 		add_incidents(&m, reports[TROUBLES_OF_MAP].document);
 		add_migrations(&m, reports[TROUBLES_OF_MIGRATIONS].document);
 	}

@@ -11,8 +11,9 @@
 
 #include "api/caller.h"
 
-#define TROUBLES_MAX         500 /* in the list; `count` has them all */
-#define TROUBLES_DAEMONS_MAX 200 /* in the member `daemons` */
+#define TROUBLES_MAX              500 /* in the list; `count` has them all */
+#define TROUBLES_CONSEQUENCES_MAX 50  /* below one trouble; `consequence_count` has them all */
+#define TROUBLES_DAEMONS_MAX      200 /* in the member `daemons` */
 
 enum trouble_source {
 	TROUBLES_OF_DAEMONS, /* a concluded daemon list */

@@ -73,6 +73,14 @@ const json_t *health_node_of(const json_t *nodes, const char *agent_id)
 	return NULL;
 }
 
+static void add_problem(const json_t *daemon, const char *problem, struct pk_buf *output)
+{
+	pk_buf_printf(output, "The %s", value_str(daemon, "kind"));
+	if (daemon_list_main_port(daemon) != 0)
+		pk_buf_printf(output, " on port %u", daemon_list_main_port(daemon));
+	pk_buf_printf(output, " %s\n", problem);
+}
+
 /* Returns the health of the node's daemons of a kind, or with NULL of all. Appends their problems to `output`
  * unless that is NULL. */
 static int health_of(const json_t *node, const char *kind, struct pk_buf *output)
@@ -88,8 +96,7 @@ static int health_of(const json_t *node, const char *kind, struct pk_buf *output
 			  value_count(daemon, "problems") == 0;
 		json_array_foreach (output != NULL ? value_at(daemon, "problems") : NULL, k,
 				    problem)
-			pk_buf_printf(output, "The %s on port %u %s\n", value_str(daemon, "kind"),
-				      daemon_list_main_port(daemon), json_string_value(problem));
+			add_problem(daemon, json_string_value(problem), output);
 	}
 	return !is_well;
 }

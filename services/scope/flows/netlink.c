@@ -95,8 +95,13 @@ static void read_counters(const struct tcp_info *info, unsigned state, struct so
 
 static bool read_destroyed(const struct tcp_info *info, struct socket_sample *s)
 {
+	/* HAProxy ends its health checks by a connect() to AF_UNSPEC. That wipes the port and the counters, as a
+	 * failed connect does, but keeps the shortest round trip, which only a completed handshake measures. */
+	bool has_measured = info->tcpi_min_rtt != 0 && info->tcpi_min_rtt != UINT32_MAX;
+
 	s->state = SOCKET_CLOSED;
-	if (info->tcpi_bytes_acked > 0 || info->tcpi_bytes_received > 0 || info->tcpi_rtt > 0)
+	if (has_measured || info->tcpi_bytes_acked > 0 || info->tcpi_bytes_received > 0 ||
+	    info->tcpi_rtt > 0)
 		return s->tuple.destination_port != 0;
 	/* No handshake was completed. A blocking connect that failed has lost its port and its counters,
 	 * and is nearly always one that was refused. */

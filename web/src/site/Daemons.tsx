@@ -15,7 +15,7 @@ function statusOf({ state, role, problems }: Daemon): Status {
 const COLUMNS: Column<Daemon>[] = [
   { title: "Daemon", value: ({ kind, node }) => `${kind} on ${node}` },
   { title: "State", value: (daemon) => statusOf(daemon)[1], cell: (daemon) => <Marked status={statusOf(daemon)} /> },
-  { title: "Address", wide: true, value: ({ host, port }) => `${host}:${port}` },
+  { title: "Address", wide: true, value: ({ host, port }) => (port === 0 ? host : `${host}:${port}`) },
   { title: "Version", wide: true, value: ({ version }) => version },
 ];
 

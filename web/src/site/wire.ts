@@ -10,6 +10,7 @@ export interface Trouble {
   since?: number;
   /** The parts of the address of its page. */
   page: string[];
+  consequences?: Trouble[];
 }
 
 export interface Daemon {

@@ -95,6 +95,8 @@ export interface Need {
   href: string;
   text: string;
   since?: number;
+  /** Troubles that only follow from this one. */
+  consequences?: { name: string }[];
 }
 
 /** Shows the first `shown`, and the others on request. `more` counts those that the daemon has left out. */
@@ -105,11 +107,16 @@ export function Needs({ needs, more = 0, shown = NEEDS_SHOWN }: { needs: Need[];
   return (
     <section class="pane needs" aria-label="What needs a look">
       <ul>
-        {needs.slice(0, needs.length - folded).map(({ state, name, href, text, since }) => (
+        {needs.slice(0, needs.length - folded).map(({ state, name, href, text, since, consequences }) => (
           <li key={`${href} ${name}`}>
             <Mark state={state} />
             {hasPage(href) ? <a href={href}>{name}</a> : <b>{name}</b>}
-            <span>{text}</span>
+            <span>
+              {text}
+              {consequences && (
+                <span class="dim"> This also affects {consequences.map((each) => each.name).join(", ")}.</span>
+              )}
+            </span>
             <span class="dim wide">
               <Age ms={since} />
             </span>

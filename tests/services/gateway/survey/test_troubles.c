@@ -1,4 +1,5 @@
 /* survey/troubles.h: the order of the list, who sees what, and that silence never looks like health. */
+#include "survey/clocks.h"
 #include "tests/lib/test.h"
 
 #include "api/value.h"
@@ -112,12 +113,80 @@ static void test_a_viewer_of_one_group_sees_only_that(void **state)
 	caller_unref(alice);
 }
 
+/* Adds a machine that runs only the store. A machine whose store is "silent" does not answer at all. */
+static void add_store_machine(json_t *daemon_list, const char *host, const char *state)
+{
+	json_auto_t *report = parsed(
+		"{'machine_problem':'','daemons':[{'kind':'store','port':2181}]}");
+	json_t *node = daemon_list_daemon(daemon_list, "node", host, NODE_PORT);
+	json_t *store = daemon_list_daemon(daemon_list, "store", host, 2181);
+
+	json_object_set_new(store, "state", json_string(state));
+	if (strcmp(state, "ok") != 0)
+		daemon_list_problem(store, "does not serve.");
+	if (strcmp(state, "silent") == 0)
+		json_object_set_new(node, "state", json_string(state));
+	else
+		daemon_list_note_report(daemon_list, node, report);
+}
+
+static void test_a_cluster_that_is_only_a_store_is_healthy(void **state)
+{
+	json_auto_t *daemon_list = daemon_list_new();
+
+	(void)state;
+	add_store_machine(daemon_list, "h1", "ok");
+	daemon_list_conclude(daemon_list);
+	assert_int_equal(value_count(daemon_list, "problems"), 0);
+}
+
+static void test_two_dead_machines_are_three_troubles(void **state)
+{
+	json_auto_t *daemon_list = daemon_list_new();
+	json_auto_t *map = parsed("{'incidents':[{'from':{'label':'h1'},'to':{'label':'h2'}}]}");
+	const struct trouble_report reports[TROUBLE_SOURCES] = {
+		[TROUBLES_OF_DAEMONS].document = daemon_list,
+		[TROUBLES_OF_MASTER].failure = "h2:5050 does not answer",
+		[TROUBLES_OF_MAP].document = map,
+	};
+
+	(void)state;
+	add_store_machine(daemon_list, "h1", "starting");
+	add_store_machine(daemon_list, "h2", "silent");
+	add_store_machine(daemon_list, "h3", "silent");
+	daemon_list_conclude(daemon_list);
+	json_auto_t *list = troubles_merge(reports, NULL);
+	const json_t *troubles = value_at(list, "troubles");
+	assert_names(list, "cluster, machine h2, machine h3");
+	assert_non_null(strstr(value_str(json_array_get(troubles, 0), "text"), "cluster recover"));
+	assert_int_equal(value_int(json_array_get(troubles, 1), "consequence_count"), 2);
+}
+
+static void test_an_observer_with_a_wrong_clock_blames_its_own_machine(void **state)
+{
+	json_auto_t *machines = parsed("[{},{},{},{}]");
+	const char *const dates[] = { "Thu, 01 Jan 1970 08:00:00 GMT",
+				      "Thu, 01 Jan 1970 00:00:00 GMT",
+				      "Thu, 01 Jan 1970 00:00:03 GMT", "soon" };
+
+	(void)state;
+	for (size_t i = 0; i < PK_COUNT(dates); i++)
+		clocks_note(json_array_get(machines, i), dates[i], INT64_C(8) * 3600);
+	clocks_judge(machines);
+	for (size_t i = 0; i < PK_COUNT(dates); i++)
+		assert_int_equal(value_at(json_array_get(machines, i), "clock_problem") != NULL,
+				 i == 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_the_worst_comes_first_and_each_once),
 		cmocka_unit_test(test_a_silent_scheduler_is_named_and_the_master_stands_in),
 		cmocka_unit_test(test_a_viewer_of_one_group_sees_only_that),
+		cmocka_unit_test(test_a_cluster_that_is_only_a_store_is_healthy),
+		cmocka_unit_test(test_two_dead_machines_are_three_troubles),
+		cmocka_unit_test(test_an_observer_with_a_wrong_clock_blames_its_own_machine),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,84 @@
+#include "survey/causes.h"
+
+#include "api/value.h"
+#include "survey/clocks.h"
+#include "survey/daemon_list.h"
+
+static void blame_machine(json_t *node)
+{
+	json_array_clear(value_at(node, "problems"));
+	json_object_set_new(node, "is_cause", json_true());
+}
+
+/* `heard` is the set of machines on which some daemon has answered. */
+static void judge_machine(json_t *node, const json_t *heard)
+{
+	if (value_text(node, "clock_problem") != NULL) {
+		blame_machine(node);
+		daemon_list_problem(node, "has a clock that %s.", value_str(node, "clock_problem"));
+	} else if (*value_str(node, "machine_problem") != '\0') {
+		json_object_set_new(node, "is_cause", json_true());
+	} else if (json_object_get(heard, value_str(node, "node")) == NULL) {
+		json_object_set_new(node, "is_cause", json_true());
+		daemon_list_problem(node,
+				    "may be switched off or cut off, because nothing else answers "
+				    "at %s. If it is lost for good, run paddock cluster remove %s.",
+				    value_str(node, "host"), value_str(node, "node"));
+	}
+}
+
+/* Servers that answer and do not serve may only be electing, so half of the servers must be silent. */
+static void judge_store(json_t *daemon_list)
+{
+	size_t i, servers = 0, silent = 0, serving = 0, nodes = 0;
+	const json_t *daemon;
+
+	json_array_foreach (value_at(daemon_list, "daemons"), i, daemon) {
+		bool is_store = value_is(daemon, "kind", "store");
+
+		nodes += value_is(daemon, "kind", "node");
+		servers += is_store;
+		silent += is_store && value_is(daemon, "state", "silent");
+		serving += is_store && value_is(daemon, "state", "ok");
+	}
+	if (nodes == 0 || servers == 0 || serving > 0 || silent * 2 < servers)
+		return;
+	json_array_clear(value_at(daemon_list, "problems"));
+	json_object_set_new(daemon_list, "lost_majority", json_true());
+	daemon_list_problem(
+		daemon_list,
+		"The store has no majority, with %zu of its %zu servers. Tasks keep running, but "
+		"nothing can be changed until more servers are back.%s",
+		servers - silent, servers,
+		silent < servers
+			? " If their machines are lost for good, run paddock cluster recover."
+			: "");
+}
+
+void causes_find(json_t *daemon_list)
+{
+	json_auto_t *heard = json_object(), *blamed = json_object();
+	json_t *daemons = value_at(daemon_list, "daemons"), *daemon;
+	size_t i;
+
+	clocks_judge(daemons);
+	judge_store(daemon_list);
+	json_array_foreach (daemons, i, daemon)
+		if (!value_is(daemon, "state", "silent"))
+			value_set_add(heard, value_str(daemon, "node"));
+	json_array_foreach (daemons, i, daemon) {
+		if (value_is(daemon, "kind", "node"))
+			judge_machine(daemon, heard);
+		if (value_flag(daemon, "is_cause"))
+			value_set_add(blamed, value_str(daemon, "node"));
+	}
+	json_array_foreach (daemons, i, daemon) {
+		if (value_count(daemon, "problems") == 0 || value_flag(daemon, "is_cause"))
+			continue;
+		if (json_object_get(blamed, value_str(daemon, "node")) != NULL)
+			json_object_set(daemon, "caused_by", value_at(daemon, "node"));
+		else if (value_flag(daemon_list, "lost_majority") &&
+			 !value_is(daemon, "state", "silent"))
+			json_object_set_new(daemon, "caused_by", json_string(CAUSE_STORE));
+	}
+}
