@@ -11,7 +11,7 @@ DOCDIR = $(PREFIX)/share/doc/paddock
 
 MD2MAN := image/packaging/man/md2man
 # Pages for those who run servers; how it is built and proved stays in the repository.
-USER_PAGES := README.md $(filter-out $(addprefix docs/,ARCHITECTURE.md internals/disk-format.md internals/raft-guard.md \
+USER_PAGES := README.md CHANGELOG.md SECURITY.md $(filter-out $(addprefix docs/,ARCHITECTURE.md internals/disk-format.md internals/raft-guard.md \
 	internals/wire-protocol.md),$(sort $(wildcard docs/*.md docs/*/*.md)))
 USER_FILES := $(sort $(wildcard docs/*.svg docs/pictures/* examples/*.cfg examples/*.jaas examples/*.sh examples/data-*/myid))
 
@@ -79,6 +79,11 @@ dist: pages
 		-o $(O)/paddock-$(VERSION).tar HEAD
 	@tar -rf $(O)/paddock-$(VERSION).tar --owner=0 --group=0 -C $(O) --transform 's#^web#paddock-$(VERSION)/web/built#' web
 	@gzip -nf $(O)/paddock-$(VERSION).tar && echo "$(O)/paddock-$(VERSION).tar.gz"
+
+## make release       the package, the portable archive, the source archive and the images, with checksums; KEY= signs the images
+.PHONY: release
+release:
+	@+O=$(O) KEY='$(KEY)' image/packaging/make-release
 
 # The package installed, upgraded, removed and purged under a systemd of its own.
 .PHONY: deb-check
