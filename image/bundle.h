@@ -7,6 +7,8 @@
  *           the first 4096 bytes
  *     8192  the parts. They overlap: what GRUB loads lies inside the unified kernel image.
  *
+ * Since 0.2.0 an update's manifest also has "paddock", the version of the programs in its root.
+ *
  * Unknown keys and parts are ignored, so that an older node installs a newer bundle.
  *
  * An extension has the part "root" alone, and in place of the variant

@@ -64,6 +64,14 @@ static void describe_extensions(struct pk_json *j)
 	pk_strs_release(&names);
 }
 
+static void describe_parts(struct pk_json *j, const struct manifest *m)
+{
+	pk_json_object(j, "parts");
+	for (int i = 0; i < PART_COUNT; i++)
+		pk_json_str(j, m->parts[i].name, m->parts[i].sha256);
+	pk_json_end(j);
+}
+
 static void describe(const struct slots *s, struct pk_buf *out)
 {
 	struct pk_json j = { .out = out };
@@ -71,6 +79,7 @@ static void describe(const struct slots *s, struct pk_buf *out)
 	pk_json_object(&j, NULL);
 	describe_slot(&j, s, s->running);
 	pk_json_str(&j, "variant", s->manifests[s->running].variant);
+	describe_parts(&j, &s->manifests[s->running]);
 	if (slots_state(s, s->other) == NULL) {
 		pk_json_null(&j, "other");
 	} else {

@@ -139,12 +139,37 @@ static int reboot_into(struct update *u, const char *node, const json_t *before)
 	return await_verdict(u, node, doc_text(before, "boot_id"));
 }
 
+/* A node tells its two slots apart by their versions, so it cannot install the one that it runs. */
+static int check_content(struct update *u, const char *node, const json_t *status)
+{
+	/* A cluster of vm and metal nodes is updated with one bundle for each variant. */
+	if (!value_is(status, "slot.version", u->version) ||
+	    strcmp(doc_text(status, "slot.variant"), doc_text(u->manifest, "variant")) != 0)
+		return 0;
+	enum rollout_content content = rollout_compare(status, u->manifest);
+
+	if (content == CONTENT_UNKNOWN)
+		cli_note("%s has a version called %s already, so nothing is installed. It is too "
+			 "old "
+			 "to tell whether the content is the same.",
+			 node, u->version);
+	if (content != CONTENT_DIFFERS)
+		return 0;
+	return pk_err_set(
+		&u->remote->err, PK_ESTATE,
+		"%s runs a version %s with other content than this bundle: build and sign "
+		"the bundle with a new IMAGE_VERSION",
+		node, u->version);
+}
+
 static int update_alone(struct update *u, const char *node)
 {
 	json_t *before = node_status(u->remote, node);
 	int rc;
 
-	if (value_is(before, "slot.version", u->version))
+	if (check_content(u, node, before) != 0)
+		rc = PK_ESTATE;
+	else if (value_is(before, "slot.version", u->version))
 		rc = u->remote->cli->set.no_wait ? 0 : await_verdict(u, node, "");
 	else if (before == NULL || install(u, node) != 0)
 		rc = u->remote->err.code;
@@ -321,6 +346,8 @@ int cmd_cluster_update(struct remote *r)
 		rc = node_names(r, 1, &u.nodes);
 	if (rc == 0)
 		rc = survey(&u, r->timeout_ms);
+	for (size_t i = 0; rc == 0 && i < u.nodes.count; i++)
+		rc = check_content(&u, u.nodes.items[i], json_array_get(u.statuses, i));
 	for (int next; rc == 0 && (next = rollout_next(u.statuses, u.version)) >= 0;) {
 		rc = update_in_turn(&u, (size_t)next);
 		if (rc == 0)

@@ -10,6 +10,22 @@ bool rollout_is_due(const json_t *status, const char *version)
 	return !value_flag(status, "packaged") && !value_is(status, "slot.version", version);
 }
 
+enum rollout_content rollout_compare(const json_t *status, const json_t *manifest)
+{
+	json_t *running = value_at(status, "slot.parts"), *digest;
+	const char *name;
+
+	if (running == NULL)
+		return value_at(manifest, "paddock") != NULL ? CONTENT_DIFFERS : CONTENT_UNKNOWN;
+	json_object_foreach (running, name, digest) {
+		const json_t *part = json_object_get(value_at(manifest, "parts"), name);
+
+		if (!json_equal(digest, json_object_get(part, "sha256")))
+			return CONTENT_DIFFERS;
+	}
+	return CONTENT_SAME;
+}
+
 int rollout_next(const json_t *statuses, const char *version)
 {
 	const json_t *best = NULL;

@@ -8,6 +8,10 @@
 
 /* Returns whether the node is an appliance that lacks `version`. */
 bool rollout_is_due(const json_t *status, const char *version);
+enum rollout_content { CONTENT_SAME, CONTENT_DIFFERS, CONTENT_UNKNOWN };
+/* Compares what a node runs with the manifest of a bundle. The result is unknown only if both are of release 0.1.0,
+ * whose nodes report no digests. */
+enum rollout_content rollout_compare(const json_t *status, const json_t *manifest);
 /* Returns the index of the next node that is due: workers, followers, then the leader. -1: none. */
 int rollout_next(const json_t *statuses, const char *version);
 /* Do the other healthy members among `statuses` make a majority while `node` is down? */

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from common import run, write
+from common import VERSION, run, write
 from kernel import sections_of
 from rootfs import Verity
 
@@ -34,7 +34,7 @@ def create(path: Path, version: str, variant: str, root: bytes, unified: Path) -
     script = b"set arguments='%s'\n" % payload[start:start + length]
     spans = {"root": (0, len(root)), "kernel.efi": (len(root), len(kernel)), "linux": sections[".linux"],
              "initrd": sections[".initrd"], "args.cfg": (len(payload), len(script))}
-    assemble(path, {"version": version, "variant": variant}, payload + script, spans)
+    assemble(path, {"version": version, "variant": variant, "paddock": VERSION}, payload + script, spans)
 
 
 def read(path: Path, name: str) -> bytes:

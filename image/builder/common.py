@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Optional
 
 SOURCE = Path(__file__).resolve().parent.parent
+VERSION = (SOURCE.parent / "VERSION").read_text().strip()
 VARIANTS = ("vm", "metal")
 MIB = 1 << 20
 

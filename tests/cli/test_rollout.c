@@ -51,9 +51,19 @@ static void test_a_machine_with_the_package_counts_for_the_quorum_but_is_not_upd
 	assert_true(rollout_keeps_quorum(all, json_array_get(all, 0)));
 }
 
+static void test_a_node_without_digests_does_not_run_a_newer_release(void **state)
+{
+	json_auto_t *old = node("a", NULL), *bundle = json_object();
+
+	assert_int_equal(rollout_compare(old, bundle), CONTENT_UNKNOWN);
+	json_object_set_new(bundle, "paddock", json_string("0.2.0"));
+	assert_int_equal(rollout_compare(old, bundle), CONTENT_DIFFERS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_node_without_digests_does_not_run_a_newer_release),
 		cmocka_unit_test(test_workers_go_first_and_the_leader_last),
 		cmocka_unit_test(test_only_other_healthy_members_count_and_each_once),
 		cmocka_unit_test(

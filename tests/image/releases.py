@@ -77,8 +77,17 @@ def release(version: str, arguments: str = EMULATED, failing: str = "", variant:
 
 
 @functools.cache
+def with_default_version(build: Path) -> Release:
+    """The image of the checkout that has this build directory, by its own builder."""
+    source, folder = Path(ROOT) if build == Path(BUILD) else build.parent, Path(tempfile.mkdtemp(dir=FOLDER))
+    command(sys.executable, source / "image/builder/main.py", "build", "--quick", "--staged", build / "staged",
+            "--out", folder, f"--append={EMULATED}")
+    return Release(folder, (source / "VERSION").read_text().strip(), "vm")
+
+
+@functools.cache
 def released() -> Release:
-    """The last release, as version 0.9, by its own builder. $OLD is its build folder."""
+    """The release f358160, as version 0.9, by its own builder. $OLD is its build folder."""
     old, folder = Path(os.environ["OLD"]), Path(tempfile.mkdtemp(dir=FOLDER))
     command(sys.executable, old.parent / "image/builder/main.py", "build", "--quick", "--staged", old / "staged",
             "--out", folder, "--version", "0.9", f"--append={EMULATED}")

@@ -57,6 +57,7 @@ def flashed(ending: str) -> Iterator[Folder]:
 @scenario
 def slot_states() -> None:
     update = release("1.1", SHELL_ONLY).update
+    digests = {name: part["sha256"] for name, part in json.loads(bundle.read(update, "manifest"))["parts"].items()}
     for ending in (".raw", "-bios.raw"):
         with flashed(ending) as node:
             node.refuses("not on trial", "reject")
@@ -71,7 +72,7 @@ def slot_states() -> None:
             node.boot("b")
             expect("blessed", node.run("bless"), {"version": "1.1", "slot": "b", "state": "good", "variant": "vm",
                                                   "other": {"version": "1.0", "slot": "a", "state": "good"}, "bad": [],
-                                                  "extensions": {}})
+                                                  "extensions": {}, "parts": digests})
             node.refuses("running already", "install", update)
 
 

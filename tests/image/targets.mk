@@ -1,5 +1,5 @@
 .PHONY: image-test image-test-all image-secure image-site image-tour image-ways image-back image-closing image-mixed
-.PHONY: image-faults image-reproduce
+.PHONY: image-faults image-reproduce image-update
 
 ## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
@@ -10,7 +10,7 @@ image-test: image-staged
 image-test-all: image-staged
 	@$(PROVE) tests/image/run.py
 	@ONLY=secure $(PROVE) tests/image/secure.py
-	@$(MAKE) --no-print-directory image-site image-tour image-ways image-back
+	@$(MAKE) --no-print-directory image-site image-tour image-ways image-back image-update
 
 ## make image-site    nodes with a bond, a VLAN, a proxy, limited ports and more disks; ONLY=site
 image-site: image-staged
@@ -27,6 +27,10 @@ image-ways: image-staged
 ## make image-tour     the README's tour on a secure appliance, after paddock login
 image-tour: image-staged
 	@ONLY=tour $(PROVE) tests/image/ways.py
+
+## make image-update   a secure appliance of the last release is updated by today's bundle, both with their default version
+image-update: image-staged
+	@ONLY=default-update $(PROVE) tests/image/ways.py
 
 STAGE_RELEASED = old=$$($(RELEASED_CLUSTER)) && env -u MAKEFLAGS -u O make -s -C $$old/.. CFLAGS_OPT=-O0 WERROR= image-staged
 

@@ -1,4 +1,4 @@
-"""Names and ways in on booted appliances: make image-tour, image-ways and image-back."""
+"""Names and ways in on booted appliances: make image-tour, image-ways, image-back and image-update."""
 import json
 import os
 import re
@@ -9,15 +9,16 @@ from pathlib import Path
 from typing import Any, Optional
 
 from agent.container.images import AUTH, MEDIA, Front, Registry, logins, self_signed
+from lab import released as last_release
 from lab import web
-from lab.basics import ROOT
+from lab.basics import BUILD, ROOT
 from lab.pebble import Pebble, served
 from lab.scenarios import expect, run, scenario
 from secure import PATIENT, Administrator, administrator, start_released, step  # it extends sys.path
 
-from guide import SETTINGS, app_call, children, write_and_read
+from guide import FEW_DAEMONS, SETTINGS, app_call, children, write_and_read
 from machine import NODE, OUTSIDE, Machine
-from releases import Release, command, key, release, released
+from releases import EMULATED, Release, command, key, release, released, with_default_version
 from tap import own_network
 
 NEW_UNITS = "paddock-dns paddock-lb paddock-net paddock-gateway paddock-scope paddock-probe"
@@ -206,6 +207,29 @@ def back() -> None:
         expect("the task of a user whom the node lacks", stranger.split(), ["nobody", "nameserver", node.ip])
 
         update(admin, node, old_bundle, "0.9")
+
+
+@scenario
+def default_update() -> None:
+    """A secure node of the last release takes today's bundle. Neither build is given a version."""
+    build = last_release.build("image-staged")
+    os.environ["OLD"] = str(build)
+    old, new = with_default_version(build), with_default_version(Path(BUILD))
+    other_content = release(new.version, f"{EMULATED} loglevel=3").update
+    with own_network(), administrator() as admin:
+        command(*admin.env, build / "paddock", "cluster", "create", admin.rack.folder / "secrets")
+        node = start_released(admin, old, "role=both", "members=10.77.0.1", FEW_DAEMONS)
+        expect("the version before", admin.healthy(node)["slot"]["version"], "0.1.0")
+        write_and_read([node], "/kept")
+        admin.deploy(node, "sleeper")
+        for _ in range(2):
+            step(admin.paddock("node", "update", node.address(NODE), new.update, "--timeout=2m"))
+        status = admin.healthy(node)
+        expect("the versions of slot and daemon", (status["slot"]["version"], status["version"]), (new.version,) * 2)
+        expect("the store's data", children(node, "/kept"), {node.name})
+        node.wait("the app to run again", lambda: "1/1" in admin.until(node, "app", "list"), 3)
+        refusal = admin.attempt("node", "update", node.address(NODE), other_content, "--timeout=2m")
+        expect(f"the refusal ({refusal.stderr})", (refusal.returncode, "IMAGE_VERSION" in refusal.stderr), (1, True))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """Appliances as folders, each on a loopback address of its own, with the real daemons."""
 import contextlib
+import hashlib
 import json
 import os
 import re
@@ -175,7 +176,9 @@ class Site:
 
     def bundle(self, version: str) -> Path:
         path = self.folder / f"{version}.bundle"
-        path.write_bytes(json.dumps({"version": version}).encode().ljust(MANIFEST_BYTES) + os.urandom(3 << 20))
+        root = os.urandom(3 << 20)
+        manifest = {"version": version, "parts": {"root": {"sha256": hashlib.sha256(root[-64:]).hexdigest()}}}
+        path.write_bytes(json.dumps(manifest).encode().ljust(MANIFEST_BYTES) + root)
         return path
 
 

@@ -130,6 +130,8 @@ def waiting_and_api() -> None:
         expect("settings", re.findall(r"^(?:ntp|shell)=.*", site.paddock("node", "settings", node.api), re.M),
                ["ntp=time.example"])
         site.paddock("node", "update", node.api, site.bundle("2"), says="runs 2")
+        site.paddock("node", "update", node.api, site.bundle("2"), "--force", status=1, says="IMAGE_VERSION")
+        site.paddock("cluster", "update", site.bundle("2"), node.api, status=1, says="IMAGE_VERSION")
         expect("time", node.read("etc/systemd/timesyncd.conf.d/seed.conf"), "[Time]\nNTP=time.example\n")
 
         site.paddock("node", "reset", node.api, status=2, says="--yes")
