@@ -39,6 +39,7 @@
 #define UUID_BYTES     16
 #define DISK_WAIT_S    60
 #define DISK_POLL_MS   100
+#define SETTLE_POLLS   15 /* drivers find their disks side by side, and some need a second longer */
 #define WATCHDOG_S     600 /* until systemd takes over; includes a check of the data partition */
 #define DEVICE_BYTES   64
 #define VERITY_DEVICE  "/dev/dm-0"
@@ -57,6 +58,7 @@ struct root {
 	unsigned long blocks;
 	char partition[DEVICE_BYTES]; /* "/dev/nvme0n1p3" */
 	char disk[DEVICE_BYTES];      /* "/dev/nvme0n1" */
+	int polls;                    /* since the disk was found */
 };
 
 /* Writes an error to the kernel's log, which every console shows. */
@@ -112,6 +114,18 @@ static void choose_output(void)
 		close(fd);
 }
 
+/* Reads the first line of a small file. A file that cannot be read gives "". */
+static void read_line(const char *path, char line[LINE_BYTES])
+{
+	FILE *file = fopen(path, "r");
+
+	if (file == NULL || fgets(line, LINE_BYTES, file) == NULL)
+		line[0] = '\0';
+	line[strcspn(line, "\n")] = '\0';
+	if (file != NULL)
+		fclose(file);
+}
+
 /* Loads a module and deletes its file. A missing file is thus a module that was tried before. */
 static void load_module(const char *path)
 {
@@ -161,16 +175,10 @@ static void load_disk_drivers(void)
 	if (glob("/sys/bus/{acpi,pci,virtio,vmbus,xen}/devices/*/modalias", GLOB_BRACE, NULL,
 		 &devices) == 0) {
 		for (size_t i = 0; i < devices.gl_pathc; i++) {
-			char device[LINE_BYTES] = "";
-			int fd = open(devices.gl_pathv[i], O_RDONLY);
+			char device[LINE_BYTES];
 
-			if (fd < 0)
-				continue;
-			if (read(fd, device, sizeof(device) - 1) > 0) {
-				device[strcspn(device, "\n")] = '\0';
-				load_driver(aliases, device);
-			}
-			close(fd);
+			read_line(devices.gl_pathv[i], device);
+			load_driver(aliases, device);
 		}
 		globfree(&devices);
 	}
@@ -220,22 +228,51 @@ static bool holds_root(const char *path, const struct root *root)
 	return memcmp(digits, root->hash, sizeof(digits) - 1) == 0;
 }
 
+/* A disk of a storage network may appear once for each path to it. */
+static bool is_same_disk(const char *one, const char *other)
+{
+	char path[PATH_MAX], ids[2][LINE_BYTES];
+
+	for (int i = 0; i < 2; i++) {
+		snprintf(path, sizeof(path), "/sys/block%s/device/wwid",
+			 strrchr(i ? other : one, '/'));
+		read_line(path, ids[i]);
+	}
+	return strcmp(one, other) == 0 || (ids[0][0] != '\0' && strcmp(ids[0], ids[1]) == 0);
+}
+
+/* All disks of one image have the same UUIDs, so nothing tells from which one the firmware has booted. The wrong
+ * choice would start another node, with its keys and data. */
+static _Noreturn void refuse_two_disks(const char *one, const char *other)
+{
+	char both[LINE_BYTES];
+
+	snprintf(both, sizeof(both), "%s and %s hold the same version of Paddock", one, other);
+	die(both, "detach or erase the disk that this machine should not use");
+}
+
+/* Returns true once a disk has held the root for SETTLE_POLLS calls, in which no other such disk has appeared. */
 static bool find_slot(struct root *root)
 {
 	glob_t slots;
-	bool found = false;
 
 	if (glob("/sys/block/*/*[a-z][34]/partition", 0, NULL, &slots) != 0)
 		return false;
-	for (size_t i = 0; i < slots.gl_pathc && !found; i++) {
+	for (size_t i = 0; i < slots.gl_pathc; i++) {
 		char *folder = dirname(slots.gl_pathv[i]);
+		struct root slot = *root;
 
-		snprintf(root->partition, sizeof(root->partition), "/dev/%s", basename(folder));
-		snprintf(root->disk, sizeof(root->disk), "/dev/%s", basename(dirname(folder)));
-		found = holds_root(root->partition, root);
+		snprintf(slot.partition, sizeof(slot.partition), "/dev/%s", basename(folder));
+		snprintf(slot.disk, sizeof(slot.disk), "/dev/%s", basename(dirname(folder)));
+		if (!holds_root(slot.partition, root))
+			continue;
+		if (root->disk[0] == '\0')
+			*root = slot;
+		else if (!is_same_disk(root->disk, slot.disk))
+			refuse_two_disks(root->disk, slot.disk);
 	}
 	globfree(&slots);
-	return found;
+	return root->disk[0] != '\0' && ++root->polls >= SETTLE_POLLS;
 }
 
 /* Leaves the installer's files at MEDIUM, and sets root->disk if they come from a device. */
@@ -267,7 +304,7 @@ static void wait_for_root(bool (*find)(struct root *root), struct root *root)
 	clock_gettime(CLOCK_MONOTONIC, &begin);
 	for (load_disk_drivers(); !find(root); load_disk_drivers()) {
 		clock_gettime(CLOCK_MONOTONIC, &now);
-		if (now.tv_sec - begin.tv_sec >= DISK_WAIT_S)
+		if (root->polls == 0 && now.tv_sec - begin.tv_sec >= DISK_WAIT_S)
 			die(root->hash,
 			    "no disk holds this root; the metal image has more drivers");
 		usleep(DISK_POLL_MS * 1000);
