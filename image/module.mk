@@ -13,16 +13,16 @@ IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py --variant $(VARIANT) --out $(
 $(O)/image/init: $(O)/image/main_initrd.o
 	@$(SAY) "  LD   $@" && $(CC) -static $(filter --coverage,$(LDFLAGS)) -o $@ $^
 
-.PHONY: image image-staged image-sign image-lock
+.PHONY: image image-staged image-sign image-lock image-outdated
 image-staged: NEED_BPF := 1
 image-staged: all $(O)/image/init
 	@rm -rf $(IMAGE_STAGED)
 	@$(MAKE) -s --no-print-directory install DESTDIR=$(IMAGE_STAGED) PREFIX=/usr SYSCONFDIR=/etc >/dev/null
 	@cp $(O)/paddock-slot $(IMAGE_STAGED)/usr/bin/ && cp $(O)/image/init $(IMAGE_STAGED)/
 
-## make image         the appliance, into build/image; VARIANT=metal, EXTENSION=docker, IMAGE_VERSION=, OVERLAY=folder
+## make image         the appliance, into build/image; VARIANT=metal, EXTENSION=docker, IMAGE_VERSION=, OVERLAY=folder, APPEND=arguments
 image: $(if $(EXTENSION),,image-staged)
-	@$(IMAGE_BUILDER) build --staged $(IMAGE_STAGED) $(if $(OVERLAY),--overlay '$(OVERLAY)')
+	@$(IMAGE_BUILDER) build --staged $(IMAGE_STAGED) $(if $(OVERLAY),--overlay '$(OVERLAY)') --append='$(APPEND)'
 
 ## make image-sign    KEY=release.key signs it into build/image/signed; with CERT= also for Secure Boot
 image-sign:
@@ -31,3 +31,7 @@ image-sign:
 ## make image-lock    the current versions of Debian's packages into image/packages.lock
 image-lock:
 	@$(IMAGE_BUILDER) lock
+
+## make image-outdated   lists the locked packages for which Debian has newer versions; SBOM=FILE.spdx.json those of an image
+image-outdated:
+	@$(IMAGE_BUILDER) outdated $(if $(SBOM),--sbom '$(SBOM)')

@@ -71,11 +71,10 @@ def collect(medium: Path, source: Path, disks: dict[str, Path]) -> None:
 
 
 def create_initrd(to: Path, medium: Path, source: Path, epoch: int) -> None:
-    """Writes the initrd of a network boot: the medium, and behind it the image's own initrd."""
+    """Writes the initrd of a network boot: the image's own, whose microcode must come first, and the medium."""
     files = kernel.archive(medium.parent, medium.parent.with_suffix(".cpio"), epoch)
     run("zstd", "-qf", "-3", "--long=25", files, "-o", to)
-    with to.open("ab") as file:
-        file.write(bundle.read(source, "initrd"))
+    write(to, bundle.read(source, "initrd") + to.read_bytes())
 
 
 def ipxe_script(name: str, version: str, source: Path) -> str:

@@ -5,18 +5,34 @@ import re
 from pathlib import Path
 
 from common import CONTENTS, Failure, run, words, write
-from rootfs import Tree, strip
+from rootfs import Tree, Verity, strip
 
 # gpt: use the backup partition table if a power cut tore the first. no_timer_check: it fails on a busy hypervisor.
-ARGUMENTS = "console=tty0 console=ttyS0,115200 quiet panic=3 oops=panic gpt no_timer_check net.ifnames=0"
+ARGUMENTS = "console=tty0 console={serial} quiet panic=3 oops=panic gpt no_timer_check net.ifnames=0"
+SERIAL_CONSOLE = re.compile(r"(?<!\S)console=(ttyS\S+)")
+# Source: Linux 6.1, Documentation/x86/microcode.rst.
+MICROCODE = {"intel-microcode": ("intel-ucode/*", "GenuineIntel.bin"),
+             "amd64-microcode": ("amd-ucode/*.bin", "AuthenticAMD.bin")}
 SECTION_ALIGNMENT = 0x10000
 FIRST_SECTION = 0x100000    # behind the stub's own
+
+
+def serial_console(appended: str) -> str:
+    """Returns the port and its speed. The kernel uses only one serial console, so an appended one replaces ours."""
+    found = SERIAL_CONSOLE.search(appended)
+    return found[1] if found else "ttyS0,115200"
+
+
+def arguments(root: Verity, appended: str) -> str:
+    own = ARGUMENTS.format(serial=serial_console(appended))
+    return f"{own} paddock_root={root.hash}:{root.blocks} {SERIAL_CONSOLE.sub('', appended)}".strip()
 
 
 class Kernel:
     def __init__(self, variant: str, unpacked: dict[str, Path]) -> None:
         self.variant = variant
         self.package = CONTENTS[variant]["kernel"]
+        self.unpacked = unpacked
         self.base = unpacked[self.package]
         self.image, = self.base.glob("boot/vmlinuz-*")
         self.folder, = self.base.glob("usr/lib/modules/*")
@@ -74,6 +90,17 @@ class Kernel:
             lines += [f"{pattern} {paths}\n" for pattern in patterns]
         write(tree / "disks/aliases", "".join(lines))
 
+    def microcode(self, work: Path, epoch: int) -> bytes:
+        """Returns the uncompressed archive in which the kernel looks for it, or nothing."""
+        tree = work / "microcode.d"
+        for package in words(self.variant, "microcode"):
+            pattern, name = MICROCODE[package]
+            files = sorted(self.unpacked[package].glob(f"usr/lib/firmware/{pattern}"))
+            if not files:
+                raise Failure(f"{package} has no {pattern}")
+            write(tree / "kernel/x86/microcode" / name, b"".join(file.read_bytes() for file in files))
+        return archive(tree, work / "microcode.cpio", epoch).read_bytes() if tree.exists() else b""
+
     def make_initrd(self, init: Path, work: Path, epoch: int) -> Path:
         """/init loads /modules/* in the order of their names, then /softdog/* if there is still no watchdog."""
         tree = work / "initrd.d"
@@ -84,7 +111,7 @@ class Kernel:
         strip(init, tree / "init")
         (tree / "init").chmod(0o755)
         run("zstd", "-q", archive(tree, work / "initrd.cpio", epoch), "-o", work / "initrd")
-        return work / "initrd"
+        return write(work / "initrd", self.microcode(work, epoch) + (work / "initrd").read_bytes())
 
 
 def archive(tree: Path, to: Path, epoch: int) -> Path:

@@ -1,4 +1,4 @@
-"""Builds and signs the appliance image. `make image`, `make image-sign` and `make image-lock` call it."""
+"""Builds and signs the appliance image. The targets of image/module.mk call it."""
 import abc
 import argparse
 import os
@@ -17,7 +17,8 @@ import kernel
 import packages
 import rootfs
 import spdx
-from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words, write
+import updates
+from common import CONTENTS, EXTENSIONS, VARIANTS, VERSION, Failure, run, say, sha256, words, write
 
 LARGEST_SHOWN = 8
 
@@ -48,8 +49,8 @@ class Release(abc.ABC):
         self.outputs.append(self.folder / (self.name + ending))
         return self.outputs[-1]
 
-    def pack(self, tree: rootfs.Tree) -> tuple[bytes, rootfs.Verity]:
-        tree.add_notices()
+    def pack(self, tree: rootfs.Tree, outside: list[str]) -> tuple[bytes, rootfs.Verity]:
+        tree.add_notices(outside)
         if self.options.overlay:
             tree.overlay(self.options.overlay)
         verity = rootfs.pack(tree.path, self.work / "root.img", self.epoch, self.options.quick)
@@ -58,7 +59,10 @@ class Release(abc.ABC):
     def list_parts(self, tree: rootfs.Tree, update: Path, outside: list[str]) -> None:
         """`outside` names packages whose files are not in the tree."""
         sizes = tree.sizes()
-        used = [p for name, p in self.packages.items() if name in sizes or name in outside]
+        used = {p: packages.source_of(p, self.options.cache) for name, p in self.packages.items()
+                if name in sizes or name in outside}
+        if not self.options.extension:
+            used |= packages.compiled_in()
         write(self.output(".spdx.json"),
               spdx.document(self.name, self.options.version, sha256(update), used, self.epoch))
         lines = [f"{size / 1e6:8.2f} MB  {name}\n" for name, size in sizes.most_common()]
@@ -87,6 +91,8 @@ class Release(abc.ABC):
         if options.quick:
             return
         sums = self.write_checksums()
+        if options.command == "build":
+            updates.mention(self.packages.values())
         if options.command == "sign":
             run("openssl", "dgst", "-sha256", "-sign", options.key, "-out", f"{sums}.sig", sums)
 
@@ -99,7 +105,7 @@ class Extension(Release):
         tree = rootfs.Tree(self.work / "root", self.unpacked)
         tree.populate_extension(self.options.extension)
         file = self.output(".bundle")
-        bundle.create_extension(file, self.options.version, self.options.extension, *self.pack(tree))
+        bundle.create_extension(file, self.options.version, self.options.extension, *self.pack(tree, []))
         self.list_parts(tree, file, [])
 
     def sign(self, unsigned: Path) -> None:
@@ -109,7 +115,8 @@ class Extension(Release):
 class Image(Release):
     def __init__(self, options: argparse.Namespace, work: Path) -> None:
         variant = options.variant
-        super().__init__(options, work, variant, {CONTENTS[variant]["kernel"], *words(variant, "firmware")})
+        super().__init__(options, work, variant,
+                         {CONTENTS[variant]["kernel"], *words(variant, "firmware"), *words(variant, "microcode")})
         self.efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
         self.grub = self.unpacked["grub-pc-bin"] / "usr/lib/grub/i386-pc"
 
@@ -120,17 +127,18 @@ class Image(Release):
         tree.populate(options.staged, options.version, options.variant)
         linux.add_modules(tree)
         linux.add_firmware(tree)
-        root, verity = self.pack(tree)
-        arguments = f"{kernel.ARGUMENTS} paddock_root={verity.hash}:{verity.blocks} {options.append}"
+        tree.move_shell(kernel.serial_console(options.append).split(",")[0])
+        outside = words("packages", "loaders") + words(options.variant, "microcode")
+        root, verity = self.pack(tree, outside)
         kernel.unify(self.efi / "linuxx64.efi.stub", {
             ".osrel": tree.path / "usr/lib/os-release",
-            ".cmdline": write(work / "cmdline", arguments.strip()),
+            ".cmdline": write(work / "cmdline", kernel.arguments(verity, options.append)),
             ".initrd": linux.make_initrd(options.staged / "init", work, self.epoch),
             ".linux": linux.image,
         }, work / "kernel.efi")
         update = self.output(".bundle")
         bundle.create(update, options.version, options.variant, root, work / "kernel.efi")
-        self.list_parts(tree, update, words("packages", "loaders"))
+        self.list_parts(tree, update, outside)
         self.write_disks(update, self.efi / "systemd-bootx64.efi")
 
     def sign_program(self, program: Path) -> Path:
@@ -189,16 +197,17 @@ def absolute(text: str) -> Path:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("command", choices=("build", "sign", "lock"))
+    parser.add_argument("command", choices=("build", "sign", "lock", "outdated"))
     parser.add_argument("--variant", choices=VARIANTS, default="vm")
     parser.add_argument("--extension", choices=EXTENSIONS, help="this extension in place of the image")
-    parser.add_argument("--version", default=(SOURCE.parent / "VERSION").read_text().strip())
+    parser.add_argument("--version", default=VERSION)
     parser.add_argument("--staged", type=absolute, default="build/staged", help="made by `make image-staged`")
     parser.add_argument("--cache", type=absolute, default=os.environ.get("IMAGE_CACHE", "build/debs"))
     parser.add_argument("--out", type=absolute, default="build/image")
     parser.add_argument("--overlay", type=absolute, help="a folder of further files for the root")
     parser.add_argument("--append", default="", help="further kernel arguments")
     parser.add_argument("--quick", action="store_true", help="light compression, only the raw disks and the bundle")
+    parser.add_argument("--sbom", type=absolute, help="for outdated: an image's .spdx.json, in place of the lock file")
     parser.add_argument("--key", type=absolute, help="private key (PEM; RSA or EC)")
     parser.add_argument("--cert", type=absolute, help="its certificate, for Secure Boot")
     options = parser.parse_args()
@@ -220,6 +229,8 @@ def main() -> None:
     if options.command == "lock":
         packages.renew_lock()
         return
+    if options.command == "outdated":
+        sys.exit(updates.report(spdx.read(options.sbom) if options.sbom else packages.read_lock()[1].values()))
     with tempfile.TemporaryDirectory(prefix="paddock-image-") as work:
         (Extension if options.extension else Image)(options, Path(work)).run()
 

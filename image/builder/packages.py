@@ -14,9 +14,11 @@ import apt_pkg
 from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words, write
 
 LOCK = SOURCE / "packages.lock"
+LLHTTP = "node-llhttp"
+SOURCE_FORMAT = "${source:Package} ${source:Version}"
 KERNELS = {CONTENTS[variant]["kernel"] for variant in VARIANTS}
 EXTENDING = {package for name in EXTENSIONS for package in CONTENTS[f"extension {name}"]}
-FIRMWARE = {package for variant in VARIANTS for package in words(variant, "firmware")}
+FIRMWARE = {package for variant in VARIANTS for package in words(variant, "firmware") + words(variant, "microcode")}
 
 
 class Package(NamedTuple):
@@ -34,8 +36,9 @@ def read_lock() -> tuple[int, dict[str, Package]]:
 @functools.cache
 def firmware_folder() -> tempfile.TemporaryDirectory[str]:
     """Fetches the list of non-free-firmware into a folder of its own, because few machines have that component on."""
-    mirrors = run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) non-free-firmware",
-                  "Identifier: Packages", "Label: Debian", "Codename: bookworm")
+    mirrors = "".join(run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) non-free-firmware",
+                          "Identifier: Packages", "Origin: Debian", f"Codename: {suite}")
+                      for suite in ("bookworm", "bookworm-security"))
     if not mirrors.strip():
         raise Failure("apt knows no mirror of Debian 12 to take firmware from: run `apt-get update`")
     folder = tempfile.TemporaryDirectory(prefix="paddock-firmware-")
@@ -111,10 +114,32 @@ def obtainable(name: str, locked: Package) -> Package:
     return package
 
 
+def source_file(package: Package, cache: Path) -> Path:
+    return cache / f"{package.sha256}.source"
+
+
+def is_cached(package: Package, cache: Path) -> bool:
+    return (cache / package.sha256).exists() and source_file(package, cache).exists()
+
+
+def source_of(package: Package, cache: Path) -> str:
+    """Returns the name and version of the source package, by which Debian lists its advisories."""
+    return source_file(package, cache).read_text()
+
+
+def compiled_in() -> dict[Package, str]:
+    """Returns the packages of this machine whose code is in Paddock's own programs, with their sources."""
+    version, source = run("dpkg-query", "--show", f"--showformat=${{Version}} {SOURCE_FORMAT}", LLHTTP).split(" ", 1)
+    return {Package(LLHTTP, version, ""): source}
+
+
 def unpack(package: Package, downloads: Path, cache: Path) -> None:
     deb, = downloads.glob(f"{package.name}_*.deb")
     if sha256(deb) != package.sha256:
         raise Failure(f"{deb.name} does not have the sha256 that {LOCK.name} names")
+    write(source_file(package, cache), run("dpkg-deb", "--show", f"--showformat={SOURCE_FORMAT}", deb))
+    if (cache / package.sha256).exists():
+        return
     tree = downloads / package.sha256
     run("dpkg-deb", "-x", deb, tree)
     for modules in tree.glob("lib/modules/*"):
@@ -139,13 +164,13 @@ def download(packages: list[Package], cache: Path) -> None:
 def fetch(wanted: set[str], cache: Path) -> dict[str, Package]:
     """Those and all that an image always has, each unpacked in cache/SHA256."""
     unused = (KERNELS | EXTENDING | FIRMWARE) - wanted
-    packages = {name: package if (cache / package.sha256).exists() else obtainable(name, package)
+    packages = {name: package if is_cached(package, cache) else obtainable(name, package)
                 for name, package in read_lock()[1].items() if name not in unused}
     if unlocked := sorted({*wanted, *CONTENTS["root"]} - set(packages)):
         raise Failure(f"{LOCK.name} lacks {', '.join(unlocked)}: run `make image-lock`")
     cache.mkdir(parents=True, exist_ok=True)
     with (cache / "lock").open("w") as lock:    # builds may run side by side
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if missing := [package for package in packages.values() if not (cache / package.sha256).exists()]:
+        if missing := [package for package in packages.values() if not is_cached(package, cache)]:
             download(missing, cache)
     return packages

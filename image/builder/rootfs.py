@@ -112,8 +112,8 @@ class Tree:
         for applet in set(run(self.path / "usr/bin/busybox", "--list").split()) - present:
             (self.path / "usr/bin" / applet).symlink_to("busybox")
 
-    def add_notices(self) -> None:
-        for package in set(self.owners.values()) - {"paddock"}:
+    def add_notices(self, outside: list[str]) -> None:
+        for package in {*self.owners.values(), *outside} - {"paddock"}:
             for notice in self.unpacked[package].glob("usr/share/doc/*/copyright"):
                 self.add(package, self.unpacked[package], notice)
 
@@ -141,6 +141,10 @@ class Tree:
         write(self.path / "etc/ssl/certs/ca-certificates.crt", b"\n".join(file.read_bytes() for file in authorities))
         write(self.path / "usr/lib/os-release", f'ID=paddock\nID_LIKE=debian\nNAME=Paddock\nVERSION_ID={version}\n'
               f'VARIANT_ID={variant}\nPRETTY_NAME="Paddock {version}"\n')
+
+    def move_shell(self, terminal: str) -> None:
+        unit = self.path / "usr/lib/systemd/system/paddock-shell.service"
+        write(unit, unit.read_text().replace("/dev/ttyS0", f"/dev/{terminal}"))
 
     def sizes(self) -> Counter[str]:
         sizes: Counter[str] = Counter()

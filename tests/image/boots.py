@@ -58,6 +58,26 @@ def damaged_root() -> None:
 
 
 @scenario
+def two_disks_of_one_version() -> None:
+    with Rack() as rack:
+        machine = rack.add(release("1.0", SHELL_ONLY))
+        machine.attach(machine.release.image("bios"), "older")
+        machine.power_on()
+        expect("the boot", machine.see("/dev/vda and /dev/vdb|paddock: version")[0], "/dev/vda and /dev/vdb")
+
+
+@scenario
+def second_serial_port() -> None:
+    with Rack() as rack:
+        machine = rack.add(release("1.0", f"{SHELL_ONLY} console=ttyS1,115200"))
+        machine.serial = "null"
+        machine.devices += ["-serial", "stdio"]
+        machine.power_on()
+        expect("the boot", machine.booted(), "1.0 in slot a: good")
+        expect("the shell's terminal", machine.shell("tty"), "/dev/ttyS1")
+
+
+@scenario
 def torn_superblock() -> None:
     mount_time = sum(disk.extent("root-b")) + 1024 + 0x2c   # in its first sector; the checksum is in the second
     with Rack() as rack:

@@ -132,3 +132,5 @@ def firmware_of_metal() -> None:
         for driver in ("bnx2", "bnx2x", "tg3", "qed", "ice", "cxgb4", "r8169"):
             found = machine.shell(f"cd /lib/firmware; ls -L $(modinfo -F firmware {driver}) 2>/dev/null | wc -l")
             expect(f"{driver} has firmware", int(found) > 0, True)
+        early = command("cpio", "--list", "--file", machine.folder / "initrd")
+        expect("microcode before the initrd", ("GenuineIntel.bin" in early, "AuthenticAMD.bin" in early), (True, True))

@@ -8,6 +8,6 @@ from lab.scenarios import run
 if __name__ == "__main__":
     sys.path.append(f"{ROOT}/image/builder")
     for module in ("slots", "guide", "tasks", "engine", "clock", "boots", "hardware", "faults",
-                   "platforms", "installs"):
+                   "platforms", "installs", "outdated"):
         importlib.import_module(module)
     sys.exit(run("image"))
