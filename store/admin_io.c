@@ -4,6 +4,7 @@
 #include "base/startup.h"
 #include "store/admin_commands_io.h"
 #include "store/metrics_io.h"
+#include "trust/client_port_io.h"
 #include "trust/vitals_io.h"
 #include "trust/zones.h"
 
@@ -98,8 +99,10 @@ static void on_admin(void *owner, struct net_http_req *req)
 static void on_prometheus(void *owner, struct net_http_req *req)
 {
 	struct commands *c = owner;
+	bool may_read = c->cfg.cfg->public_metrics ||
+			client_stream_is_certified(net_http_stream(req));
 
-	if (refuse_stranger(c, req, TRUST_KINDS_ALL) || refuse_method(req))
+	if ((!may_read && refuse_stranger(c, req, TRUST_KINDS_ALL)) || refuse_method(req))
 		return;
 	server_now(c->cfg.server, net_now_ms(c->cfg.loop), net_wall_ms());
 	if (strcmp(net_http_path(req), "/metrics") == 0)
@@ -117,9 +120,10 @@ static const char *listen_host(const char *address)
 static int open_metrics_port(struct commands *c, struct pk_err *err)
 {
 	const struct store_config *cfg = c->cfg.cfg;
+	const struct trust_client_port port = { .follows_mode = true };
 	const struct net_http_opts opts = { .host = listen_host(cfg->metrics_address),
 					    .port = (uint16_t)cfg->metrics_port,
-					    .tls = trust_server_tls(c->cfg.trust, 0),
+					    .tls = trust_client_port_tls(c->cfg.trust, &port),
 					    .fds_kept = ADMIN_FDS_KEPT };
 	struct pk_err why = PK_ERR_INIT;
 

@@ -6,23 +6,37 @@
 #include <uthash.h>
 
 #include "base/base64.h"
+#include "base/fds.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/crypto.h"
 #include "net/local_user.h"
+#include "net/tls_policy.h"
 #include "store/refusals.h"
+#include "trust/client.h"
 #include "trust/zones.h"
 
 #define LISTENERS_MAX         8
 #define LINGER_MS             3000
 #define MASK_BYTES            8
 #define DIGEST_AUTH_BYTES_MAX 65536
+#define DAEMON_FDS_SHARE      8
+#define EXCESS_MAX            64   /* handshakes of connections over a limit */
+#define EXCESS_MS             1000 /* after this time such a handshake gives way to a new one */
 
 /* How many connections an address has. */
 struct address {
 	UT_hash_handle hh;
 	char ip[NET_ADDR_TEXT_BYTES];
 	size_t count;
+};
+
+/* A limit that a new connection exceeds. */
+struct excess {
+	enum refusal why; /* REFUSALS: none */
+	size_t have, most;
+	struct client *client; /* whose handshake is under way; NULL: the slot is free */
+	int64_t since_ms;
 };
 
 struct client {
@@ -32,8 +46,9 @@ struct client {
 	struct zk_frame frame;
 	struct address *address;
 	void *sasl;
-	bool secure;  /* it came to a port with TLS */
-	bool started; /* its first bytes were judged */
+	struct excess *excess; /* NULL: it is within the limits, or a daemon's */
+	bool secure;           /* it came to a port with TLS */
+	bool started;          /* its first bytes were judged */
 	bool paused;
 	bool held; /* in the list of those with frames to feed again */
 	char text[NET_ADDR_TEXT_BYTES];
@@ -56,6 +71,7 @@ struct clients {
 	struct address *addresses;
 	struct clients_stats stats;
 	struct refusals refusals;
+	struct excess excess[EXCESS_MAX];
 };
 
 static void tell_refused(struct clients *cs, enum refusal why, const char *from,
@@ -66,6 +82,30 @@ static void tell_refused(struct clients *cs, enum refusal why, const char *from,
 	if (refusal_line(&cs->refusals, why, net_now_ms(cs->loop), from, figures, &line))
 		LOG_WARN("client.refused", "%s", pk_buf_str(&line));
 	pk_buf_release(&line);
+}
+
+static void tell_excess(struct clients *cs, const struct excess *e, const char *ip)
+{
+	char figures[80];
+
+	cs->stats.handshakes_refused += e->why == REFUSED_HANDSHAKES;
+	cs->stats.refused_limit += e->why != REFUSED_HANDSHAKES;
+	snprintf(figures, sizeof(figures), "have=%zu most=%zu", e->have, e->most);
+	tell_refused(cs, e->why, ip, figures);
+}
+
+static void excess_forget(struct client *c)
+{
+	if (c->excess != NULL)
+		c->excess->client = NULL;
+	c->excess = NULL;
+}
+
+static void excess_refuse(struct client *c)
+{
+	tell_excess(c->clients, c->excess, c->address->ip);
+	net_stream_close(c->stream, "%s", refusal_reason(c->excess->why));
+	excess_forget(c);
 }
 
 /* ---- bytes in ---- */
@@ -148,6 +188,13 @@ static void on_bytes(void *owner, struct pk_bytes in)
 	feed(c);
 }
 
+/* ACLs compare subjects, so another authority must not use those of the cluster's. */
+static bool borrows_subject(const struct client *c, const char *subject)
+{
+	return c->clients->cfg.trust != NULL && subject != NULL &&
+	       net_stream_peer_names(c->stream) == NULL && trust_subject_is_reserved(subject);
+}
+
 static void on_open(void *owner)
 {
 	struct client *c = owner;
@@ -163,6 +210,14 @@ static void on_open(void *owner)
 	c->conn = server_conn_new(cs->server, c, &info);
 	cs->stats.handshaking--;
 	cs->stats.tls_handshaking -= c->secure;
+	if (c->excess != NULL && info.kind == TRUST_KIND_NONE) {
+		excess_refuse(c);
+	} else if (borrows_subject(c, subject)) {
+		tell_refused(cs, REFUSED_CERTIFICATE, c->text,
+			     "detail=\"only the cluster's authority may certify O=paddock\"");
+		net_stream_close(c->stream, "its subject is reserved");
+	}
+	excess_forget(c);
 	free(subject);
 }
 
@@ -188,6 +243,7 @@ static void client_free(struct client *c)
 
 	if (c->conn != NULL)
 		server_conn_gone(c->conn);
+	excess_forget(c);
 	if (c->sasl != NULL)
 		cs->cfg.sasl_free(c->sasl);
 	if (c->held)
@@ -222,35 +278,52 @@ static const struct net_stream_ops ops = {
 	.on_open = on_open, .on_bytes = on_bytes, .on_drain = on_drain, .on_close = on_close
 };
 
-/* Is there room for one more? Otherwise it is told why not. */
-static bool may_come(struct clients *cs, const struct port *port, const char *ip, size_t of_address)
+/* Returns the limit on all connections, or 0 if there is none. */
+static size_t conns_most(const struct clients *cs)
 {
-	size_t have = 0, most = 0;
-	enum refusal why = REFUSALS;
-	char figures[80];
+	if (cs->cfg.trust == NULL)
+		return cs->cfg.conns_max;
+	size_t fds = pk_fds_limit(), kept = fds / DAEMON_FDS_SHARE + NET_FDS_KEPT + EXCESS_MAX;
+	size_t most = kept < fds / 2 ? fds - kept : fds / 2;
 
-	if (cs->cfg.conns_max > 0 && cs->stats.now >= cs->cfg.conns_max) {
-		why = REFUSED_CONNECTIONS;
-		have = cs->stats.now;
-		most = cs->cfg.conns_max;
-	} else if (cs->cfg.conns_per_address_max > 0 &&
-		   of_address >= cs->cfg.conns_per_address_max) {
-		why = REFUSED_ADDRESS;
-		have = of_address;
-		most = cs->cfg.conns_per_address_max;
-	} else if (port->secure && cs->cfg.handshakes_max > 0 &&
-		   cs->stats.tls_handshaking >= cs->cfg.handshakes_max) {
-		why = REFUSED_HANDSHAKES;
-		have = cs->stats.tls_handshaking;
-		most = cs->cfg.handshakes_max;
-		cs->stats.handshakes_refused++;
+	return cs->cfg.conns_max > 0 && cs->cfg.conns_max < most ? cs->cfg.conns_max : most;
+}
+
+static struct excess excess_of(const struct clients *cs, const struct port *port, size_t of_address)
+{
+	const struct excess limits[] = {
+		{ .why = REFUSED_CONNECTIONS, .have = cs->stats.now, .most = conns_most(cs) },
+		{ .why = REFUSED_ADDRESS,
+		  .have = of_address,
+		  .most = cs->cfg.conns_per_address_max },
+		{ .why = REFUSED_HANDSHAKES,
+		  .have = cs->stats.tls_handshaking,
+		  .most = port->secure ? cs->cfg.handshakes_max : 0 },
+	};
+
+	for (size_t i = 0; i < PK_COUNT(limits); i++)
+		if (limits[i].most > 0 && limits[i].have >= limits[i].most)
+			return limits[i];
+	return (struct excess){ .why = REFUSALS };
+}
+
+/* Returns a free slot for a connection that may turn out to be a daemon's, or NULL. */
+static struct excess *excess_slot(struct clients *cs)
+{
+	struct excess *oldest = cs->excess;
+
+	if (cs->cfg.trust == NULL)
+		return NULL;
+	for (struct excess *e = cs->excess; e < cs->excess + EXCESS_MAX; e++) {
+		if (e->client == NULL)
+			return e;
+		if (e->since_ms < oldest->since_ms)
+			oldest = e;
 	}
-	if (why == REFUSALS)
-		return true;
-	cs->stats.refused_limit += why != REFUSED_HANDSHAKES;
-	snprintf(figures, sizeof(figures), "have=%zu most=%zu", have, most);
-	tell_refused(cs, why, ip, figures);
-	return false;
+	if (net_now_ms(cs->loop) - oldest->since_ms < EXCESS_MS)
+		return NULL;
+	excess_refuse(oldest->client);
+	return oldest;
 }
 
 static void on_accept(void *owner, struct net_stream *s)
@@ -262,8 +335,11 @@ static void on_accept(void *owner, struct net_stream *s)
 
 	net_addr_ip_text(net_stream_peer(s), ip);
 	HASH_FIND_STR(cs->addresses, ip, a);
-	if (!may_come(cs, port, ip, a != NULL ? a->count : 0))
+	struct excess excess = excess_of(cs, port, a != NULL ? a->count : 0), *slot = NULL;
+	if (excess.why != REFUSALS && (slot = excess_slot(cs)) == NULL) {
+		tell_excess(cs, &excess, ip);
 		return; /* unbound: it is closed */
+	}
 	if (a == NULL) {
 		a = pk_alloc(sizeof(*a));
 		memcpy(a->ip, ip, strlen(ip) + 1);
@@ -275,6 +351,12 @@ static void on_accept(void *owner, struct net_stream *s)
 	c->stream = s;
 	c->address = a;
 	c->secure = port->secure;
+	c->excess = slot;
+	if (slot != NULL) {
+		*slot = excess;
+		slot->client = c;
+		slot->since_ms = net_now_ms(cs->loop);
+	}
 	net_addr_text(net_stream_peer(s), c->text);
 	zk_frame_init(&c->frame, cs->cfg.frame_bytes_max);
 	TAILQ_INSERT_TAIL(&cs->all, c, link);
@@ -381,9 +463,7 @@ static void owner_auth(void *owner, void *io, struct pk_bytes scheme, struct pk_
 	} else if (pk_bytes_is(scheme, "ip")) { /* it has that identity already */
 		r->ok = true;
 	} else if (pk_bytes_is(scheme, "x509")) {
-		char *subject = net_stream_peer_subject(c->stream);
-		r->ok = subject != NULL; /* likewise */
-		free(subject);
+		r->ok = client_is_certified(c); /* likewise */
 	}
 }
 
@@ -563,6 +643,20 @@ struct conn *client_conn(const struct client *c)
 enum trust_kind client_kind(const struct client *c)
 {
 	return trust_peer_of_stream(c->clients->cfg.trust, c->stream).kind;
+}
+
+bool client_stream_is_certified(const struct net_stream *stream)
+{
+	char *subject = stream != NULL ? net_stream_peer_subject(stream) : NULL;
+	bool certified = subject != NULL;
+
+	free(subject);
+	return certified;
+}
+
+bool client_is_certified(const struct client *c)
+{
+	return client_stream_is_certified(c->stream);
 }
 
 bool client_paused(const struct client *c)

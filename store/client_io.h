@@ -7,6 +7,9 @@
  * Bounds: connections in all and per address (maxCnxns, maxClientCnxns), a frame (jute.maxbuffer),
  * the reply queue of a slow reader (past paddock.replyQueueBytes its requests wait; past
  * CLIENT_QUEUE_BYTES_MAX it is closed), the time until a connection asks for a session.
+ *
+ * In a secure cluster the limits on connections do not hold for daemons, and an eighth of the descriptors
+ * is theirs. A connection over a limit may therefore finish its handshake, and stays if it is a daemon's.
  */
 #ifndef PK_STORE_CLIENT_IO_H
 #define PK_STORE_CLIENT_IO_H
@@ -81,6 +84,9 @@ void clients_free(struct clients *cs);
 const char *client_address(const struct client *c);
 struct conn *client_conn(const struct client *c); /* NULL before it is open */
 enum trust_kind client_kind(const struct client *c);
+/* Returns whether the peer of the stream, which may be NULL, has shown a trusted certificate. */
+bool client_stream_is_certified(const struct net_stream *stream);
+bool client_is_certified(const struct client *c);
 bool client_paused(const struct client *c);         /* it is not read from */
 size_t client_queued_bytes(const struct client *c); /* not yet taken by its reader */
 

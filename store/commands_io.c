@@ -23,8 +23,10 @@ static bool word_allowed(const struct commands *c, enum zk_word word)
 /* In a secure cluster the other words would show paths, clients and settings, or reset counters. */
 static bool may_ask(const struct commands *c, const struct client *from, enum zk_word word)
 {
-	bool describes = word == ZK_WORD_MNTR || word == ZK_WORD_CONF || word == ZK_WORD_ENVI;
+	bool describes = word == ZK_WORD_CONF || word == ZK_WORD_ENVI;
 
+	if (word == ZK_WORD_MNTR && (c->cfg.cfg->public_metrics || client_is_certified(from)))
+		return true;
 	return !trust_enforces(c->cfg.trust) || word == ZK_WORD_RUOK || word == ZK_WORD_SRVR ||
 	       word == ZK_WORD_ISRO ||
 	       (client_kind(from) & (ZONE_SUPER | (describes ? TRUST_KIND_GATEWAY : 0))) != 0;
@@ -40,10 +42,10 @@ void commands_word(struct commands *c, struct client *from, enum zk_word word, s
 		pk_buf_printf(out, "%s is not executed because it is not in the whitelist.\n",
 			      name);
 	else if (!may_ask(c, from, word))
-		pk_buf_printf(out,
-			      "%s is not executed because it needs TLS with an administrator's "
-			      "certificate.\n",
-			      name);
+		pk_buf_printf(out, "%s is not executed because it needs TLS with %s.\n", name,
+			      word == ZK_WORD_MNTR
+				      ? "a client certificate, or paddock.publicMetrics=true"
+				      : "an administrator's certificate");
 	else
 		command_word(c, from, word, mask, out);
 	c->words_sent++;

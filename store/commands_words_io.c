@@ -147,10 +147,16 @@ static void print_port(struct to *t, const char *name, const struct net_http *po
 
 static void word_envi(struct to *t)
 {
+	struct pk_buf problem = PK_BUF_INIT;
+
 	pk_buf_add_str(t->out, "Environment:\n");
 	command_environment(t->c, print_property, t);
 	print_port(t, "paddock.adminPort", t->c->admin, t->c->cfg.cfg->admin_address);
 	print_port(t, "paddock.metricsPort", t->c->prometheus, t->c->cfg.cfg->metrics_address);
+	server_room_problem(t->c->cfg.server, &problem);
+	if (problem.len > 0)
+		pk_buf_printf(t->out, "paddock.problem=%s\n", pk_buf_str(&problem));
+	pk_buf_release(&problem);
 }
 
 /* ---- dump ---- */

@@ -143,6 +143,9 @@ static void on_taken(void *to, const struct pk_opt *row)
 	struct store_config *c = to;
 
 	c->tick_given |= row->offset == offsetof(struct store_config, tick_ms);
+	c->client_auth_given |= row->offset == offsetof(struct store_config, ssl_client_auth);
+	if (strncmp(row->name, "ssl.quorum.", strlen("ssl.quorum.")) == 0)
+		c->peer_tls_key = row->name;
 }
 
 const struct pk_settings_table store_settings = {

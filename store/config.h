@@ -77,12 +77,13 @@ struct store_config {
 	int client_port_effective;    /* 0: no plain client port */
 	char *secure_client_host;     /* the same for TLS */
 	enum store_peer_security peer_security;
-	struct store_tls_files client_tls; /* cert NULL: no TLS for clients */
+	struct store_tls_files client_tls; /* cert NULL: no TLS, or the security directory's */
 	struct store_tls_files peer_tls;
 	struct store_tls_files admin_tls; /* cert NULL: the admin port has no HTTPS */
 
 	/* What the checks need to know of how it was said; internal. */
-	bool tick_given;
+	bool tick_given, client_auth_given;
+	const char *peer_tls_key; /* the last key ssl.quorum.* that was set, or NULL */
 	size_t group_count, weight_count;
 	int64_t weight; /* the first one; below 0: none yet */
 	bool weights_differ;

@@ -229,8 +229,38 @@ static int check_ports(struct store_config *c, struct pk_err *err)
 	return 0;
 }
 
-/* The security directory takes the place of all other certificates. */
-static int check_security_dir(struct store_config *c, struct pk_err *err)
+enum { CLIENT_AUTH_NEED, CLIENT_AUTH_WANT, CLIENT_AUTH_NONE }; /* the words of ssl.clientAuth */
+
+/* Earlier versions started with these settings, so they are not refused. */
+static void warn_beside_security_dir(const struct store_config *c, struct pk_buf *notes)
+{
+	const char *peer_key = c->peer_ca != NULL         ? "paddock.peerCA"
+			       : c->peer_cert_key != NULL ? "paddock.peerKey"
+							  : c->peer_tls_key;
+
+	if (peer_key != NULL)
+		pk_settings_note(notes,
+				 "warn: %s has no effect: the servers use the certificates of "
+				 "paddock.securityDir",
+				 peer_key);
+	if (c->admin_https_too)
+		pk_settings_note(notes, "warn: admin.portUnification has no effect: with "
+					"paddock.securityDir the admin port serves only HTTPS");
+	if (c->ssl_crl && c->ssl_trust == NULL)
+		pk_settings_note(notes,
+				 "warn: ssl.crl has no effect without ssl.trustStore.location: "
+				 "paddock client revoke revokes the cluster's own certificates");
+	if (c->ssl_client_auth == CLIENT_AUTH_NONE)
+		pk_settings_note(notes, "warn: ssl.clientAuth=none acts as want: the daemons are "
+					"known by their certificates");
+	if (c->ssl_client_auth == CLIENT_AUTH_NEED && c->plain_clients && !c->known_clients_only)
+		pk_settings_note(notes,
+				 "warn: ssl.clientAuth=need does not hold for clients without "
+				 "TLS: paddock.knownClientsOnly=true refuses them too");
+}
+
+/* The security directory takes the place of all other certificates between servers. */
+static int check_security_dir(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
 	if (c->security_dir == NULL)
 		return c->plain_clients
@@ -238,11 +268,12 @@ static int check_security_dir(struct store_config *c, struct pk_err *err)
 			       : refuse(err,
 					"paddock.plainClients=false wants paddock.securityDir; "
 					"without it, remove clientPort and set secureClientPort");
-	if (c->ssl_cert != NULL || c->peer_cert != NULL || c->peer_ssl || c->peer_trust == 1)
-		return refuse(
-			err,
-			"paddock.securityDir brings its own certificates: remove "
-			"ssl.keyStore.location, sslQuorum, paddock.peerCert and paddock.peerTrust");
+	if (c->peer_cert != NULL || c->peer_ssl || c->peer_trust == 1)
+		return refuse(err, "paddock.securityDir brings its own certificates: remove "
+				   "sslQuorum, paddock.peerCert and paddock.peerTrust");
+	if (!c->client_auth_given)
+		c->ssl_client_auth = CLIENT_AUTH_WANT;
+	warn_beside_security_dir(c, notes);
 	c->auth_x509 = true;
 	c->peer_security = STORE_PEERS_SECURITY_DIR;
 	return 0;
@@ -279,20 +310,22 @@ static int check_store(const char *key, const char *file, int type, struct pk_er
 static int check_client_tls(struct store_config *c, struct pk_err *err)
 {
 	struct store_tls_files *t = &c->client_tls;
-	int rc;
+	bool secure = c->security_dir != NULL; /* it has a certificate and an authority already */
+	int rc = 0;
 
-	if (c->secure_client_port == 0 && !c->client_port_unified)
+	if (!secure && c->secure_client_port == 0 && !c->client_port_unified)
 		return 0;
 	c->auth_x509 = true;
-	if (c->ssl_cert == NULL)
+	if (!secure && c->ssl_cert == NULL)
 		return refuse(err, "a TLS client port wants a certificate: set "
 				   "ssl.keyStore.location to a PEM or PKCS12 file");
-	rc = check_store("ssl.keyStore.location", c->ssl_cert, c->ssl_cert_type, err);
+	if (c->ssl_cert != NULL)
+		rc = check_store("ssl.keyStore.location", c->ssl_cert, c->ssl_cert_type, err);
 	if (rc == 0 && c->ssl_trust != NULL)
 		rc = check_store("ssl.trustStore.location", c->ssl_trust, c->ssl_trust_type, err);
 	if (rc != 0)
 		return rc;
-	if (c->ssl_trust == NULL && c->ssl_client_auth != 2)
+	if (!secure && c->ssl_trust == NULL && c->ssl_client_auth != CLIENT_AUTH_NONE)
 		return refuse(err, "clients must show certificates, but nothing says who may sign "
 				   "them: set ssl.trustStore.location, or ssl.clientAuth=none");
 	if (c->ssl_crl && c->crl_file == NULL)
@@ -439,6 +472,25 @@ static int check_migrate_from(const struct store_config *c, struct pk_err *err)
 	return rc;
 }
 
+/* Anybody has an address and can make up a digest login, so those two schemes prove nothing. */
+static int check_known_clients(struct store_config *c, struct pk_err *err)
+{
+	if (!c->known_clients_only)
+		return 0;
+	if (!c->auth_x509 && !c->auth_sasl)
+		return refuse(err, "paddock.knownClientsOnly=true would admit nobody: it needs "
+				   "paddock.securityDir, a TLS client port or SASL");
+	if (!c->auth_enforced) {
+		c->auth_enforced = true;
+		free(c->auth_schemes);
+		c->auth_schemes = pk_strdup("x509,sasl");
+	}
+	if (store_list_has(c->auth_schemes, "digest") || store_list_has(c->auth_schemes, "ip"))
+		return refuse(err, "paddock.knownClientsOnly=true allows only x509 and sasl in "
+				   "enforce.auth.schemes: anybody can log in by digest or ip");
+	return 0;
+}
+
 static int check_auth(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
 	static const char *const schemes[] = { "digest", "sasl", "x509", "ip" };
@@ -539,13 +591,15 @@ int store_config_check(struct store_config *c, struct pk_buf *notes, struct pk_e
 	if (rc == 0)
 		rc = check_ports(c, err);
 	if (rc == 0)
-		rc = check_security_dir(c, err);
-	if (rc == 0 && c->security_dir == NULL)
+		rc = check_security_dir(c, notes, err);
+	if (rc == 0)
 		rc = check_client_tls(c, err);
 	if (rc == 0 && c->security_dir == NULL)
 		rc = check_admin_tls(c, err);
 	if (rc == 0 && c->security_dir == NULL)
 		rc = check_peers(c, notes, err);
+	if (rc == 0)
+		rc = check_known_clients(c, err);
 	if (rc == 0)
 		rc = check_auth(c, notes, err);
 	if (rc == 0)

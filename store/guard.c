@@ -37,6 +37,30 @@ bool guard_allows(enum trust_kind kind, int32_t opcode, struct pk_bytes body)
 	return true;
 }
 
+static bool grows_only_a_zone(int32_t opcode, struct pk_bytes body)
+{
+	if (opcode == ZK_OP_DELETE || opcode == ZK_OP_CHECK || opcode == ZK_OP_RECONFIG)
+		return true;
+	struct pk_bytes path = path_of(body);
+
+	return path.len > 1 && zone_of(path) != NULL;
+}
+
+bool guard_grows_only_zones(int32_t opcode, struct pk_bytes body)
+{
+	struct zk_multi_op op = ZK_MULTI_OP_INIT;
+	struct zk_rd in = zk_rd(body);
+	int rc;
+
+	if (opcode != ZK_OP_MULTI)
+		return grows_only_a_zone(opcode, body);
+	while ((rc = zk_multi_next(&in, &op)) == 1) {
+		if (!grows_only_a_zone(op.type, op.body))
+			return false;
+	}
+	return rc == 0;
+}
+
 static void write_zone(const struct zone *z, struct pk_buf *out)
 {
 	size_t at = zk_wr_vector_begin(out);

@@ -275,7 +275,7 @@ void node_look_at_room(struct node *n)
 {
 	struct room_seen seen = { .log_short = rlog_is_short(n->log) };
 	uint64_t has = state_dir_disk_bytes(n->states), uses = kv_disk_bytes(n->kv);
-	bool was_low = n->room.low;
+	bool was_low = n->room.low, was_reserved = n->room.reserved;
 
 	disks_see(n->disks, &seen);
 	seen.inside_bytes = has > uses ? has - uses : 0;
@@ -288,6 +288,9 @@ void node_look_at_room(struct node *n)
 			server_refuse_writes(n->server, n->room.low);
 		}
 	}
+	if (n->room.reserved != was_reserved)
+		server_reserve_room(n->server, n->room.reserved);
+	server_measure_growth(n->server, n->room.scarce);
 	struct pk_metrics *m = server_metrics(n->server);
 	pk_gauge_set(m, M_PADDOCK_ROOM_BYTES, (double)n->room.left_bytes);
 	pk_gauge_set(m, M_PADDOCK_DISK_FREE_BYTES,
@@ -299,7 +302,7 @@ void node_look_at_room(struct node *n)
 		net_work_run(n->loop, take_ahead, taken_ahead, n);
 	}
 	disks_keep_spare(n->disks, &seen);
-	if (n->room.low)
+	if (n->room.low || n->room.reserved)
 		disks_ask_again(n->disks, seen.log_short);
 }
 

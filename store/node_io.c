@@ -565,7 +565,7 @@ static void follow_mode(void *owner, unsigned changes)
 static int listen_securely(struct node *n, struct pk_err *err)
 {
 	const struct store_config *cfg = n->cfg;
-	struct net_tls *tls = trust_strict_tls(n->trust, true, 0, NULL);
+	struct net_tls *tls = tls_for_secure_clients(cfg, n->trust, n->client_tls, true);
 	uint16_t port = (uint16_t)cfg->client_port_effective,
 		 tls_port = (uint16_t)cfg->secure_client_port;
 	const char *tls_host = tls_port != 0 ? cfg->secure_client_host : cfg->client_host;
@@ -576,7 +576,11 @@ static int listen_securely(struct node *n, struct pk_err *err)
 		tls_port = trust_cluster(n->trust)->store_tls_port;
 	trust_watch(n->trust, follow_mode, n);
 	follow_mode(n, 0);
-	if (port != 0 && (cfg->plain_clients || tls_port == 0))
+	if (cfg->client_tls.cert != NULL && port == TRUST_STORE_PORT && tls_port != 0)
+		rc = clients_listen(n->clients, cfg->client_host, port, cfg->listen_backlog,
+				    tls_for_secure_clients(cfg, n->trust, n->client_tls, false),
+				    cfg->plain_clients, err);
+	else if (port != 0 && (cfg->plain_clients || tls_port == 0))
 		rc = clients_listen(n->clients, cfg->client_host, port, cfg->listen_backlog, tls,
 				    cfg->plain_clients, err);
 	if (rc == 0 && tls_port != 0)
@@ -615,9 +619,9 @@ static int start_clients(struct node *n, struct pk_err *err)
 	cc.digest_alg = algs[cfg->digest_alg];
 	n->clients = clients_new(n->loop, &cc);
 	clients_set_server(n->clients, n->server);
-	if (n->trust != NULL)
-		return listen_securely(n, err);
 	rc = tls_for_clients(cfg, &n->client_tls, err);
+	if (rc == 0 && n->trust != NULL)
+		return listen_securely(n, err);
 	if (rc == 0 && cfg->client_port_effective != 0)
 		rc = clients_listen(n->clients, cfg->client_host,
 				    (uint16_t)cfg->client_port_effective, cfg->listen_backlog,
@@ -674,6 +678,7 @@ int node_start(struct node **out, struct net_loop *loop, const struct store_conf
 	n->loop = loop;
 	n->cfg = cfg;
 	room_init(&n->room, cfg->disk_low_bytes, (uint64_t)cfg->segment_bytes);
+	n->room.daemon_bytes = cfg->daemon_reserve_bytes;
 	int rc = pk_random_secret(&seed, sizeof(seed), err);
 	if (rc == 0)
 		rc = trust_open(&n->trust, loop, cfg->security_dir, TRUST_KIND_STORE, err);

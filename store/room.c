@@ -9,6 +9,7 @@
 #define RESERVE_MOST     (32 * MIB)
 #define ABOVE_SHARE      4 /* of the mark, and so much at most: how far above it `low` ends */
 #define ABOVE_MOST       (64 * MIB)
+#define SCARCE_MARKS     2 /* default marks above the level at which clients are refused */
 #define SPARING_SEGMENTS 3
 #define SPARE_SHARE      32 /* of the mark */
 #define SPARE_PARTS      8  /* in which it is given back */
@@ -58,12 +59,24 @@ static bool is_low(uint64_t left, uint64_t mark, bool was)
 	return was ? left <= mark + least(mark / ABOVE_SHARE, ABOVE_MOST) : left < mark;
 }
 
+/* Adds one disk's verdict to r->reserved and r->scarce. */
+static void look_ahead(struct room *r, const struct room *was, const struct room_disk *d,
+		       uint64_t left)
+{
+	uint64_t usual = room_mark_bytes(d->size_bytes);
+	uint64_t level = mark_of(r, d) + (r->daemon_bytes >= 0 ? (uint64_t)r->daemon_bytes : usual);
+
+	r->reserved |= r->daemon_bytes != 0 && is_low(left, level, was->reserved);
+	r->scarce |= is_low(left, level + SCARCE_MARKS * usual, was->scarce);
+}
+
 bool room_look(struct room *r, const struct room_seen *seen)
 {
 	uint64_t state = seen->state.free_bytes + seen->inside_bytes, log = seen->log.free_bytes;
 	uint64_t state_mark = mark_of(r, &seen->state), log_mark = mark_of(r, &seen->log);
 	uint64_t scarce = SPARING_SEGMENTS * r->segment_bytes;
 	bool low = r->low, sparing = r->sparing;
+	const struct room was = *r;
 
 	PK_ASSERT(r->segment_bytes > 0);
 	state -= least(state, seen->pending_bytes);
@@ -77,5 +90,9 @@ bool room_look(struct room *r, const struct room_seen *seen)
 	if (sparing)
 		scarce *= 2;
 	r->sparing = log < scarce || seen->state.free_bytes < scarce;
+	r->reserved = r->scarce = false;
+	look_ahead(r, &was, &seen->state, state);
+	if (!seen->one_disk)
+		look_ahead(r, &was, &seen->log, log);
 	return r->low != low || r->sparing != sparing;
 }

@@ -6,6 +6,8 @@
  * same. Deleted nodes leave free pages inside the state's file, which never shrinks: they are room
  * for other nodes, though the file system does not say so.
  *
+ *     scarce   a disk comes near the next two states: the server measures which path grows
+ *     reserved a disk has only the daemons' room left above its mark: only their paths may grow
  *     low      a disk has less room than its mark: what makes the tree larger is refused
  *     sparing  a file system has next to nothing free, whatever room the state's file has inside:
  *              commits are made small, the log is kept short, and both go on in what they have:
@@ -38,14 +40,15 @@ struct room_seen {
 struct room {
 	int64_t low_water_bytes; /* paddock.diskLowWaterBytes; below 0: by the disk's size */
 	uint64_t segment_bytes;
-	bool low, sparing;
+	int64_t daemon_bytes; /* paddock.daemonReserveBytes; below 0: by the disk's size */
+	bool scarce, reserved, low, sparing;
 	/* As last seen, of the disk that has least above its mark. */
 	bool least_is_log;
 	uint64_t left_bytes, mark_bytes;
 };
 
 void room_init(struct room *r, int64_t low_water_bytes, uint64_t segment_bytes);
-/* Updates r from the sizes, and returns true if `low` or `sparing` has changed. Both end at
+/* Updates r from the sizes, and returns true if `low` or `sparing` has changed. All states end at
  * somewhat more free space than they begin at. */
 bool room_look(struct room *r, const struct room_seen *seen);
 

@@ -657,7 +657,7 @@ static int forward_recv(struct server *s, uint64_t from_id, struct pk_bytes byte
 		 * long it then takes to be done. */
 		if (mine && s->clock != NULL && !MUTANT(write_not_heard))
 			session_heard(s, op.session_id);
-		if (mine && s->write_refused && !handover_takes(&op))
+		if (mine && s->write_limited && !handover_admits(s, &op))
 			refuse(s, &op);
 		else if (mine)
 			forward(s, &op, ids, MUTANT(forward_loses_identities) ? 0 : op.id_count);
@@ -1009,7 +1009,7 @@ void server_stats(struct server *s, struct server_stats *out)
 	out->serving = server_serving(s);
 	out->read_only = s->read_only;
 	out->local_sessions = local_count(s);
-	out->write_refused = s->write_refused;
+	out->write_refused = s->write_limited;
 	out->role = s->role;
 	out->leader_id = s->leader_id;
 	out->term = s->term;

@@ -57,7 +57,8 @@ enum server_message { /* between servers; the shell frames and authenticates the
 						   vote? Of a  leader: may you vote? */
 		      SERVER_MSG_JOIN_TELL =
 			      9, /* le64 nonce, le64 term, le64 last index of the leader */
-		      SERVER_MSG_HEALTH = 10, /* u8: 1 the disk is low, 2 waits for a commit */
+		      SERVER_MSG_HEALTH =
+			      10, /* u8: 1 the disk is low, 2 waits for a commit, 4 reserved */
 		      SERVER_MSG_TYPES
 };
 
@@ -256,6 +257,13 @@ bool server_drain(struct server *s);
 /* This server's disks are nearly full. A leader hands over, or refuses what needs room; deletes and
  * sessions go on. */
 void server_refuse_writes(struct server *s, bool refuse);
+/* This server has only the daemons' room left. Once no majority has more, a leader refuses what needs
+ * room outside the paths of trust/zones.h. */
+void server_reserve_room(struct server *s, bool reserve);
+/* Starts or ends counting which path grows. The count costs time for each write. */
+void server_measure_growth(struct server *s, bool on);
+/* If this server lacks room, appends sentences on one line that say so and name the growing path. */
+void server_room_problem(const struct server *s, struct pk_buf *out);
 /*
  * Go on with little room: what was applied is committed at once, so that each commit needs few free
  * pages of the state, and no more than `pages_bytes` of them gather meanwhile. 0: as configured.

@@ -7,6 +7,7 @@
 
 #define DIGESTS      1024
 #define DIGEST_EVERY 128 /* zxids */
+#define ZNODE_BYTES  100 /* roughly what a znode needs besides its path and data */
 
 /* The state that is kept about applied entries. */
 struct applied {
@@ -16,11 +17,18 @@ struct applied {
 	} mark;                                /* the tree as of the last digest operation */
 	struct server_digest digests[DIGESTS]; /* ring */
 	size_t digest_count;                   /* ever */
+	/* An operation is examined if its zxid has none of these bits; 0 while growth is measured. */
+	uint64_t skip_mask;
+	int64_t tree_bytes; /* after the last operation that was measured; 0: not known */
+	struct growth growth;
 };
 
 struct applied *applied_new(void)
 {
-	return pk_alloc(sizeof(struct applied));
+	struct applied *a = pk_alloc(sizeof(*a));
+
+	a->skip_mask = DIGEST_EVERY - 1;
+	return a;
 }
 
 void applied_free(struct applied *a)
@@ -34,6 +42,23 @@ void applied_free(struct applied *a)
 void applied_forget_mark(struct applied *a)
 {
 	a->mark.index = 0;
+	a->tree_bytes = 0;
+}
+
+const struct growth *applied_growth(const struct applied *a)
+{
+	return &a->growth;
+}
+
+void server_measure_growth(struct server *s, bool on)
+{
+	struct applied *a = s->applied;
+
+	if (on == (a->skip_mask == 0))
+		return;
+	a->skip_mask = on ? 0 : DIGEST_EVERY - 1;
+	a->tree_bytes = 0;
+	memset(&a->growth, 0, sizeof(a->growth));
 }
 
 void applied_check(const struct applied *a)
@@ -134,6 +159,27 @@ static void digest_log(struct server *s)
 									  .digest = m->digest };
 }
 
+/* A multi is counted for the first znode that it created, or else for the first that it changed. */
+static void measure_growth(struct applied *a, const struct tree_meta *m)
+{
+	const struct tree_result *r = &a->result;
+	int64_t bytes = (int64_t)(m->data_bytes + m->nodes * ZNODE_BYTES);
+	size_t i = 0;
+
+	while (i < r->event_count && r->events[i].type != ZK_EVENT_CREATED)
+		i++;
+	if (a->tree_bytes != 0 && bytes != a->tree_bytes && r->event_count > 0)
+		growth_add(&a->growth, r->events[i % r->event_count].path, bytes - a->tree_bytes);
+	a->tree_bytes = bytes;
+}
+
+static void examine(struct server *s)
+{
+	digest_log(s);
+	if (s->applied->skip_mask == 0)
+		measure_growth(s->applied, tree_meta(s->tree));
+}
+
 static void fire_events(struct server *s, const struct tree_result *r)
 {
 	struct event told = { 0 };
@@ -175,7 +221,8 @@ void apply_end(struct server *s, const struct txn_header *header, const struct t
 	struct pending p;
 
 	count_op(s, header, op, r);
-	digest_log(s);
+	if ((tree_meta(s->tree)->zxid & s->applied->skip_mask) == 0)
+		examine(s);
 	if (!MUTANT(event_after_reply))
 		fire_events(s, r);
 	if (!apply_pop(s, op, &p))

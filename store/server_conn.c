@@ -714,7 +714,7 @@ static bool take_write(struct conn *c, struct req *q, struct pk_bytes body)
 
 	if (c->read_only)
 		return take_error(q, ZK_ENOTREADONLY);
-	if (s->write_refused && !handover_takes(&op)) {
+	if (s->write_limited && !handover_admits(s, &op)) {
 		pk_counter_add(s->metrics, M_PADDOCK_DISK_LOW_REFUSALS, 1);
 		return take_error(q, ZK_ESYSTEM);
 	}
@@ -952,7 +952,7 @@ struct conn *server_conn_new(struct server *s, void *io, const struct conn_info 
 	memcpy(c->ip, info->ip, len + 1);
 	watcher_init(&c->watcher, c);
 	add_id(c, pk_bytes_str("ip"), pk_bytes_str(info->ip));
-	c->authenticated = scheme_counts(c, pk_bytes_str("ip"));
+	c->authenticated = info->kind != TRUST_KIND_NONE || scheme_counts(c, pk_bytes_str("ip"));
 	if (info->x509_subject != NULL) {
 		add_id(c, pk_bytes_str("x509"), pk_bytes_str(info->x509_subject));
 		c->authenticated |= scheme_counts(c, pk_bytes_str("x509"));

@@ -4,6 +4,8 @@
 
 #include "base/log.h"
 #include "base/server_id.h"
+#include "base/utf8.h"
+#include "store/guard.h"
 #include "zkproto/multi.h"
 
 /*
@@ -13,12 +15,13 @@
  * when a majority could not keep them: then, and while there is nobody to hand over to.
  */
 
-#define HEALTH_FRESH_MS 3000  /* what a voter told counts so long */
-#define WAIT_MOST_MS    5000  /* a leader that waits longer for a commit hands over */
-#define TRY_MS          1000  /* no writes are taken while one is asked to be elected */
-#define AGAIN_MS        10000 /* after one that came to nothing */
+#define HEALTH_FRESH_MS    3000      /* what a voter told counts so long */
+#define WAIT_MOST_MS       5000      /* a leader that waits longer for a commit hands over */
+#define TRY_MS             1000      /* no writes are taken while one is asked to be elected */
+#define AGAIN_MS           10000     /* after one that came to nothing */
+#define GROWTH_NAMED_BYTES (1 << 20) /* a path that grew less has not filled the disk */
 
-enum health { HEALTH_DISK_LOW = 1, HEALTH_WAITS = 2 };
+enum health { HEALTH_DISK_LOW = 1, HEALTH_WAITS = 2, HEALTH_DISK_RESERVED = 4 };
 
 static bool has_room(const struct server *s)
 {
@@ -28,6 +31,7 @@ static bool has_room(const struct server *s)
 static uint8_t own_health(const struct server *s)
 {
 	return (uint8_t)((!has_room(s) ? HEALTH_DISK_LOW : 0) |
+			 (s->handover.disk_reserved ? HEALTH_DISK_RESERVED : 0) |
 			 (commits_waited_ms(s->commits, s->now_ms) >= 0 ? HEALTH_WAITS : 0));
 }
 
@@ -71,7 +75,7 @@ static int health_of(const struct server *s, uint64_t id)
 }
 
 struct group {
-	size_t voters, low;
+	size_t voters, low, reserved, silent;
 	uint64_t successor; /* of those that are well the one with most of the log; 0: nobody */
 };
 
@@ -89,7 +93,9 @@ static struct group look_around(const struct server *s)
 		int health = self ? own_health(s) : health_of(s, members[i].id);
 		g.voters++;
 		g.low += health > 0 && (health & HEALTH_DISK_LOW) != 0;
-		if (!self && health == 0 &&
+		g.reserved += health > 0 && (health & HEALTH_DISK_RESERVED) != 0;
+		g.silent += health < 0;
+		if (!self && (health == 0 || health == HEALTH_DISK_RESERVED) &&
 		    raft_node_progress(s->raft, members[i].id, &match, &recent) && recent &&
 		    match > most) {
 			most = match;
@@ -110,12 +116,15 @@ static const char *reason(const struct server *s)
 
 static void refuse(struct server *s, const struct group *g)
 {
-	bool now = g->low > g->voters - (g->voters / 2 + 1) || (!has_room(s) && g->successor == 0);
+	size_t minority = g->voters - (g->voters / 2 + 1);
+	bool now = g->low > minority || (!has_room(s) && g->successor == 0);
+	bool reserved = g->reserved > 0 && g->reserved + g->silent > minority;
 
 	if (now != s->write_refused)
 		server_note(s, now ? PK_LOG_WARN : PK_LOG_INFO, "writes.refused",
 			    "begin=%d low_disks=%zu voters=%zu", now, g->low, g->voters);
 	s->write_refused = now;
+	s->write_limited = now || reserved;
 }
 
 void handover_tick(struct server *s)
@@ -159,7 +168,7 @@ void handover_end(struct server *s)
 {
 	s->handover.to = 0;
 	s->handover.again_ms = 0;
-	s->write_refused = false;
+	s->write_refused = s->write_limited = false;
 }
 
 /* Deletes, and checks beside them. */
@@ -193,6 +202,15 @@ bool handover_takes(const struct txn_op *op)
 	}
 }
 
+bool handover_admits(const struct server *s, const struct txn_op *op)
+{
+	if (handover_takes(op))
+		return true;
+	/* A migration carries the daemons' writes too, so only the lower mark stops it. */
+	return !s->write_refused && (op->type == TXN_MOVE || op->type == TXN_GUEST ||
+				     guard_grows_only_zones(op->type, op->body));
+}
+
 void handover_room_changed(struct server *s)
 {
 	if (s->established)
@@ -205,6 +223,34 @@ void server_refuse_writes(struct server *s, bool refuse)
 {
 	s->handover.disk_low = refuse;
 	handover_room_changed(s);
+}
+
+void server_reserve_room(struct server *s, bool reserve)
+{
+	server_note(s, reserve ? PK_LOG_ERROR : PK_LOG_INFO, "disk.reserved", "begin=%d%s", reserve,
+		    reserve ? " note=\"only paddock.daemonReserveBytes are left: delete znodes, or "
+			      "enlarge the disk\""
+			    : "");
+	s->handover.disk_reserved = reserve;
+	handover_room_changed(s);
+}
+
+void server_room_problem(const struct server *s, struct pk_buf *out)
+{
+	const struct growth_path *most = growth_largest(applied_growth(s->applied));
+
+	if (has_room(s) && !s->handover.disk_reserved)
+		return;
+	pk_buf_add_str(out, has_room(s) ? "has disk space left only for Paddock's own daemons."
+					: "has no disk space left for writes.");
+	if (most != NULL && most->bytes >= GROWTH_NAMED_BYTES) {
+		pk_buf_add_str(out, " The path ");
+		pk_utf8_add_line(out, pk_bytes(most->path, most->len));
+		pk_buf_printf(out, " has grown most, by %" PRId64 " MiB since space became short.",
+			      most->bytes >> 20);
+	}
+	pk_buf_add_str(out,
+		       " Delete znodes or enlarge the disk; paddock zk setquota -B limits a path.");
 }
 
 void server_spare_room(struct server *s, uint64_t pages_bytes)

@@ -9,6 +9,7 @@
 #include <uthash.h>
 
 #include "base/mem.h"
+#include "store/growth.h"
 #include "store/metrics.h"
 #include "store/refusals.h"
 #include "store/server.h"
@@ -149,8 +150,9 @@ struct server {
 	int64_t container_at_ms;
 	uint64_t digest_entries; /* entries since the last digest operation */
 	bool write_refused;      /* of a leader: server_handover.c */
+	bool write_limited;      /* write_refused, or only the daemons' paths may grow */
 	struct {
-		bool disk_low;
+		bool disk_low, disk_reserved;
 		struct {
 			uint64_t id;
 			int64_t at_ms;
@@ -230,8 +232,9 @@ void server_commit_if_late(struct server *s);       /* here and now */
 
 /* server_apply.c: what the log says */
 struct applied *applied_new(void);
-void applied_free(struct applied *a);        /* NULL does nothing */
-void applied_forget_mark(struct applied *a); /* another tree was opened */
+void applied_free(struct applied *a);                         /* NULL does nothing */
+void applied_forget_mark(struct applied *a);                  /* another tree was opened */
+const struct growth *applied_growth(const struct applied *a); /* borrowed */
 void applied_check(const struct applied *a);
 void apply_entry(struct server *s, uint64_t index, uint64_t term, struct pk_bytes data);
 /* Around a change of the tree that answers `op`: the result to fill, then events and the reply. */
@@ -341,6 +344,8 @@ bool handover_is_due(const struct server *s);
 void handover_end(struct server *s); /* it leads no more */
 /* A full disk takes it: what makes room, and what a client needs to ask for that. */
 bool handover_takes(const struct txn_op *op);
+/* Returns whether a leader takes the operation although its writes are limited. */
+bool handover_admits(const struct server *s, const struct txn_op *op);
 void handover_room_changed(struct server *s); /* of this server: whoever leads is told */
 
 /* move*.c */

@@ -267,7 +267,7 @@ static void session_ask(struct conn *c)
 		conn_close(c, false, MOVE_NOT_SERVING);
 		return;
 	}
-	if (!token_take(s)) {
+	if (c->kind == TRUST_KIND_NONE && !token_take(s)) {
 		pk_counter_add(s->metrics, M_CONNECTION_REJECTED, 1);
 		conn_refuse(c, false, REFUSED_RATE, "most=%" PRId64, s->cfg.conn_tokens);
 		return;

@@ -4,6 +4,8 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "trust/client_port_io.h"
 
 struct net_tls_opts tls_opts_of(const struct store_tls_files *f)
 {
@@ -36,11 +38,47 @@ static const char *private_part(const struct store_tls_files *files)
 	return files->cert_key != NULL ? files->cert_key : files->cert;
 }
 
+/* Builds the context of the keys ssl.* beside a security directory, if any of them is set. */
+static int outside_tls(const struct store_config *cfg, struct net_tls **out, struct pk_err *err)
+{
+	const struct store_tls_files *files = &cfg->client_tls;
+	struct net_tls_opts opts = tls_opts_of(files);
+
+	if (files->cert == NULL && files->trust == NULL && files->protocols == NULL &&
+	    files->ciphers == NULL)
+		return 0;
+	char *identity = pk_asprintf("%s/identity.pem", cfg->security_dir);
+	warn_if_open("ssl.keyStore.location", files->cert);
+	if (files->cert == NULL) {
+		opts.cert_file = identity;
+		opts.cert_type = NET_STORE_PEM;
+	}
+	opts.client_auth = NET_CLIENT_AUTH_NONE; /* the port's policy asks for certificates */
+	*out = net_tls_new(&opts, err);
+	free(identity);
+	return *out != NULL ? 0 : pk_err_wrap(err, "certificates for clients");
+}
+
+struct net_tls *tls_for_secure_clients(const struct store_config *cfg, struct trust *trust,
+				       struct net_tls *outside, bool daemons_dial)
+{
+	struct trust_client_port port = {
+		.needs_certificate = cfg->ssl_client_auth == NET_CLIENT_AUTH_NEED,
+		.outside.tls = outside,
+	};
+
+	if (cfg->client_tls.cert != NULL)
+		port.outside.shown = daemons_dial ? NET_TLS_SHOWN_BY_NAME : NET_TLS_SHOWN_ALWAYS;
+	return trust_client_port_tls(trust, &port);
+}
+
 int tls_for_clients(const struct store_config *cfg, struct net_tls **out, struct pk_err *err)
 {
 	struct net_tls_opts opts = tls_opts_of(&cfg->client_tls);
 
 	*out = NULL;
+	if (cfg->security_dir != NULL)
+		return outside_tls(cfg, out, err);
 	if (cfg->client_tls.cert == NULL)
 		return 0;
 	warn_if_open("ssl.keyStore.location", private_part(&cfg->client_tls));

@@ -15,6 +15,10 @@ struct net_tls_opts tls_opts_of(const struct store_tls_files *f); /* of a server
  * reference. */
 PK_CHECKED int tls_for_clients(const struct store_config *cfg, struct net_tls **out,
 			       struct pk_err *err);
+/* Returns the context of one client port with paddock.securityDir, borrowed from `trust`. `outside` is the
+ * result of tls_for_clients. A port that daemons dial shows ssl.keyStore.location only by name. */
+struct net_tls *tls_for_secure_clients(const struct store_config *cfg, struct trust *trust,
+				       struct net_tls *outside, bool daemons_dial);
 /* Builds the TLS context of the admin port. *out is NULL without HTTPS. The caller owns a
  * reference. */
 PK_CHECKED int tls_for_admin(const struct store_config *cfg, struct net_tls **out,

@@ -263,6 +263,7 @@ void net_tls_free(struct net_tls *t)
 	net_tls_free(t->base);
 	net_tls_free(t->by_name);
 	net_tls_free(t->policy.shared_key);
+	net_tls_free(t->policy.outside.tls);
 	for (size_t i = 0; opt_strings(&t->opts, i) != NULL; i++) {
 		char *text = (char *)(uintptr_t)*opt_strings(&t->opts, i);
 

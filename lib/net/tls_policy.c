@@ -16,6 +16,7 @@ struct net_tls *net_tls_with_policy(struct net_tls *base, const struct net_tls_p
 	t->base = net_tls_ref(base);
 	t->policy = *policy;
 	net_tls_ref(policy->shared_key);
+	net_tls_ref(policy->outside.tls);
 	t->opts.no_hostname_check = true;
 	return t;
 }

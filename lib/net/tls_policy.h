@@ -16,6 +16,22 @@
  * accept the peer, or PK_EAUTH with the reason. */
 typedef int net_tls_judge_f(void *owner, const char *names, struct pk_err *err);
 
+enum net_tls_shown {
+	NET_TLS_SHOWN_NEVER,
+	NET_TLS_SHOWN_BY_NAME, /* to clients that ask (SNI) for a name that only this certificate has */
+	NET_TLS_SHOWN_ALWAYS,
+};
+
+/*
+ * A server's settings for clients outside the base's authorities. The protocols and ciphers of `tls` hold for
+ * all connections. A client that only its trust file vouches for is accepted without the judge, and has no
+ * net_stream_peer_names.
+ */
+struct net_tls_outside {
+	struct net_tls *tls;      /* a server's context, or NULL; a reference is taken */
+	enum net_tls_shown shown; /* when its certificate takes the place of the base's */
+};
+
 struct net_tls_policy {
 	bool cert_optional; /* a server also takes clients without a certificate */
 	net_tls_judge_f *judge;
@@ -23,6 +39,7 @@ struct net_tls_policy {
 	/* A context of net_tls_psk_new, or NULL; a reference is taken. With it, net_tls_allow_plain allows this
 	 * shared key instead of plain connections. */
 	struct net_tls *shared_key;
+	struct net_tls_outside outside;
 };
 
 /* Returns an owned context that serves and dials. It does not compare host names. */

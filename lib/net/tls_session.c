@@ -16,6 +16,7 @@ struct tls_session {
 	char *names;         /* of the peer, once the policy has accepted them */
 	char *matched_name;  /* the last name that tls_peer_has_name has found */
 	char *refusal;       /* the policy's reason, if it has refused the peer */
+	bool outsider;       /* only the policy's outside authorities vouch for the peer */
 	bool failed;         /* OpenSSL allows no call but SSL_free from then on */
 };
 
@@ -117,6 +118,33 @@ static bool is_checked_later(const struct net_tls *t, const char *name, const st
 	       net_addr_ip_eq(&dialled, peer);
 }
 
+/* Verifies the client from the start, against the outside authorities and their revocation lists. */
+static bool outside_vouches(const struct tls_session *s, X509_STORE_CTX *failed)
+{
+	const struct net_tls *outside = s->tls->policy.outside.tls;
+
+	if (outside == NULL || outside->opts.trust_file == NULL)
+		return false;
+	X509_STORE_CTX *check = X509_STORE_CTX_new();
+	bool vouches = check != NULL &&
+		       X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(outside->ctx),
+					   X509_STORE_CTX_get0_cert(failed),
+					   X509_STORE_CTX_get0_untrusted(failed)) == 1 &&
+		       X509_STORE_CTX_set_default(check, "ssl_client") == 1;
+
+	if (vouches) {
+		X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check),
+						 SSL_get_security_level(s->ssl));
+		vouches = X509_verify_cert(check) == 1;
+		/* An authority that knows the issuer has the more useful reason, such as "revoked". */
+		if (!vouches && X509_STORE_CTX_get_num_untrusted(check) <
+					sk_X509_num(X509_STORE_CTX_get0_chain(check)))
+			X509_STORE_CTX_set_error(failed, X509_STORE_CTX_get_error(check));
+	}
+	X509_STORE_CTX_free(check);
+	return vouches;
+}
+
 /* Asks the policy during the handshake, so that a refused peer is told by an alert. */
 static int on_verify(int verified, X509_STORE_CTX *store)
 {
@@ -124,6 +152,11 @@ static int on_verify(int verified, X509_STORE_CTX *store)
 	struct tls_session *s = BIO_get_data(SSL_get_rbio(ssl));
 	struct pk_err err = PK_ERR_INIT;
 
+	if (s->outsider || (!verified && outside_vouches(s, store))) {
+		s->outsider = true;
+		X509_STORE_CTX_set_error(store, X509_V_OK);
+		return 1;
+	}
 	if (!verified || X509_STORE_CTX_get_error_depth(store) != 0)
 		return verified;
 	char *names = x509_dns_names(X509_STORE_CTX_get0_cert(store));
@@ -141,7 +174,7 @@ int tls_judge_peer(struct tls_session *s, struct pk_err *err)
 {
 	const X509 *cert = SSL_get0_peer_certificate(s->ssl);
 
-	if (s->tls->base == NULL || cert == NULL)
+	if (s->tls->base == NULL || cert == NULL || s->outsider)
 		return 0;
 	char *names = s->names != NULL ? s->names : x509_dns_names(cert);
 	int rc = tls_policy_judge(s->tls, SSL_get0_verified_chain(s->ssl), names, err);
@@ -161,18 +194,58 @@ const char *tls_peer_names(const struct tls_session *s)
 	return s->names;
 }
 
-static int on_choose_certificate(SSL *ssl, void *context)
+static bool is_asked_for(const SSL *ssl, const struct net_tls *t)
 {
-	SSL_CTX *other = ((const struct net_tls *)context)->ctx;
 	const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
-	X509 *cert = SSL_CTX_get0_certificate(other);
+
+	return name != NULL &&
+	       X509_check_host(SSL_CTX_get0_certificate(t->ctx), name, 0, 0, NULL) == 1;
+}
+
+static bool show_certificate(SSL *ssl, const struct net_tls *t)
+{
 	STACK_OF(X509) *chain = NULL;
 
-	if (name == NULL || X509_check_host(cert, name, 0, 0, NULL) != 1)
-		return 1;
 	SSL_certs_clear(ssl);
-	return SSL_CTX_get_extra_chain_certs(other, &chain) == 1 &&
-	       SSL_use_cert_and_key(ssl, cert, SSL_CTX_get0_privatekey(other), chain, 1) == 1;
+	return SSL_CTX_get_extra_chain_certs(t->ctx, &chain) == 1 &&
+	       SSL_use_cert_and_key(ssl, SSL_CTX_get0_certificate(t->ctx),
+				    SSL_CTX_get0_privatekey(t->ctx), chain, 1) == 1;
+}
+
+static int on_choose_certificate(SSL *ssl, void *context)
+{
+	return !is_asked_for(ssl, context) || show_certificate(ssl, context);
+}
+
+static int on_choose_base(SSL *ssl, void *context)
+{
+	const struct net_tls *t = context;
+	const struct net_tls_outside *outside = &t->policy.outside;
+
+	if (outside->shown == NET_TLS_SHOWN_ALWAYS ||
+	    (outside->shown == NET_TLS_SHOWN_BY_NAME && is_asked_for(ssl, outside->tls) &&
+	     !is_asked_for(ssl, t->base)))
+		return 1;
+	return show_certificate(ssl, t->base);
+}
+
+/* Gives a session of the outside context the authorities and the certificate of the base. */
+static void add_base(SSL *ssl, struct net_tls *t)
+{
+	/* Java offers a certificate only if the server lists its issuer, or lists none. */
+	STACK_OF(X509_NAME) *none = sk_X509_NAME_new_null();
+	long rc = SSL_set1_verify_cert_store(ssl, SSL_CTX_get_cert_store(t->base->ctx));
+
+	PK_ASSERT(rc == 1 && none != NULL);
+	SSL_set_client_CA_list(ssl, none);
+	SSL_set_cert_cb(ssl, on_choose_base, t);
+}
+
+static SSL_CTX *context_of(const struct net_tls *t)
+{
+	if (t->policy.outside.tls != NULL)
+		return t->policy.outside.tls->ctx;
+	return t->base != NULL ? t->base->ctx : t->ctx;
 }
 
 static int session_setup(struct tls_session *s, bool server, const char *name,
@@ -182,7 +255,7 @@ static int session_setup(struct tls_session *s, bool server, const char *name,
 	BIO *bio;
 	int rc = 0;
 
-	s->ssl = SSL_new(s->tls->base != NULL ? s->tls->base->ctx : s->tls->ctx);
+	s->ssl = SSL_new(context_of(s->tls));
 	bio = BIO_new(bio_method());
 	if (s->ssl == NULL || bio == NULL) {
 		BIO_free(bio);
@@ -200,6 +273,8 @@ static int session_setup(struct tls_session *s, bool server, const char *name,
 			       on_verify);
 	if (server) {
 		SSL_set_accept_state(s->ssl);
+		if (s->tls->policy.outside.tls != NULL)
+			add_base(s->ssl, s->tls);
 		if (s->tls->by_name != NULL)
 			SSL_set_cert_cb(s->ssl, on_choose_certificate, s->tls->by_name);
 		if (s->tls->policy.shared_key != NULL && s->tls->plain_allowed)

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <strings.h>
@@ -13,6 +14,7 @@
 #include "base/rng.h"
 #include "net/addr.h"
 #include "net/tls_impl.h"
+#include "trust/client.h"
 
 #define PEM_BYTES_MAX  (1u << 20)
 #define HOST_BYTES_MAX 253
@@ -146,7 +148,8 @@ static bool set_dates(X509 *cert, const struct trust_cert_request *q)
 	       ASN1_TIME_set(X509_getm_notAfter(cert), now_s + q->life_s) != NULL;
 }
 
-static bool set_fields(X509 *cert, const char *common_name, const X509 *issuer, EVP_PKEY *key)
+static bool set_fields(X509 *cert, const char *unit, const char *common_name, const X509 *issuer,
+		       EVP_PKEY *key)
 {
 	uint64_t serial = 0;
 
@@ -154,6 +157,7 @@ static bool set_fields(X509 *cert, const char *common_name, const X509 *issuer, 
 	       X509_set_version(cert, X509_VERSION_3) &&
 	       ASN1_INTEGER_set_uint64(X509_get_serialNumber(cert), serial | 1) &&
 	       add_name(cert, NID_organizationName, "paddock") &&
+	       (unit == NULL || add_name(cert, NID_organizationalUnitName, unit)) &&
 	       add_name(cert, NID_commonName, common_name) &&
 	       X509_set_issuer_name(cert, X509_get_subject_name(issuer)) &&
 	       X509_set_pubkey(cert, key);
@@ -167,7 +171,7 @@ int trust_authority_make(struct pk_buf *authority, struct pk_err *err)
 	int rc = 0;
 
 	random_hex(name + strlen(name), 4);
-	if (cert != NULL && set_fields(cert, name, cert, key) &&
+	if (cert != NULL && set_fields(cert, NULL, name, cert, key) &&
 	    set_dates(cert, &(struct trust_cert_request){ 0 }) &&
 	    x509_extend(cert, cert, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
 	    x509_extend(cert, cert, NID_key_usage, "critical,keyCertSign,cRLSign") &&
@@ -214,7 +218,7 @@ static int list_names(const struct trust_cert_request *q, struct pk_buf *names, 
 {
 	int rc = 0;
 
-	if (trust_kind_parse(trust_kind_name(q->kind)) == TRUST_KIND_NONE)
+	if (q->client == NULL && trust_kind_parse(trust_kind_name(q->kind)) == TRUST_KIND_NONE)
 		return pk_err_set(err, PK_EINVAL, "a certificate needs exactly one kind");
 	if (q->node_id != NULL && !trust_node_id_is_valid(pk_bytes_str(q->node_id)))
 		return pk_err_set(err, PK_EINVAL,
@@ -225,6 +229,11 @@ static int list_names(const struct trust_cert_request *q, struct pk_buf *names, 
 		return pk_err_set(err, PK_EINVAL,
 				  "a certificate has at most %d addresses and names",
 				  TRUST_HOSTS_MAX);
+	if (q->client != NULL) {
+		PK_ASSERT(q->node_id != NULL && q->kind == TRUST_KIND_NONE);
+		pk_buf_printf(names, "DNS:%s" TRUST_CLIENT_SUFFIX, q->node_id);
+		return trust_client_name_check(q->client, err);
+	}
 	pk_buf_printf(names, "DNS:%s.paddock", trust_kind_name(q->kind));
 	if (q->kind == TRUST_KIND_CONTROL)
 		pk_buf_add_str(names, ",DNS:node.paddock");
@@ -238,10 +247,15 @@ static int list_names(const struct trust_cert_request *q, struct pk_buf *names, 
 static bool fill_leaf(X509 *cert, X509 *issuer, const struct trust_cert_request *q,
 		      const char *names, EVP_PKEY *key)
 {
-	return set_fields(cert, trust_kind_name(q->kind), issuer, key) && set_dates(cert, q) &&
+	bool client = q->client != NULL;
+
+	return set_fields(cert, client ? TRUST_CLIENT_UNIT : NULL,
+			  client ? q->client : trust_kind_name(q->kind), issuer, key) &&
+	       set_dates(cert, q) &&
 	       x509_extend(cert, issuer, NID_basic_constraints, "critical,CA:FALSE") &&
 	       x509_extend(cert, issuer, NID_key_usage, "critical,digitalSignature") &&
-	       x509_extend(cert, issuer, NID_ext_key_usage, "serverAuth,clientAuth") &&
+	       x509_extend(cert, issuer, NID_ext_key_usage,
+			   client ? "clientAuth" : "serverAuth,clientAuth") &&
 	       x509_extend(cert, issuer, NID_subject_key_identifier, "hash") &&
 	       x509_extend(cert, issuer, NID_authority_key_identifier, "keyid,issuer") &&
 	       x509_extend(cert, issuer, NID_subject_alt_name, names);
@@ -324,6 +338,29 @@ int trust_sign(struct pk_bytes authority, const struct trust_cert_request *reque
 	ERR_clear_error();
 	X509_REQ_free(parsed);
 	BIO_free(in);
+	return rc;
+}
+
+int trust_identity_pkcs12(struct pk_bytes identity, const char *alias, const char *password,
+			  struct pk_buf *out, struct pk_err *err)
+{
+	X509 *cert = first_cert(identity);
+	EVP_PKEY *key = first_key(identity);
+	PKCS12 *bundle = cert != NULL && key != NULL
+				 ? PKCS12_create(password, alias, key, cert, NULL, 0, 0, 0, 0, 0)
+				 : NULL;
+	int rc = 0;
+
+	if (bundle != NULL) {
+		BIO *bytes = writer();
+
+		finish(bytes, i2d_PKCS12_bio(bytes, bundle) == 1, out);
+	} else {
+		rc = tls_err(err, PK_EINVAL, "make a PKCS #12 file");
+	}
+	PKCS12_free(bundle);
+	EVP_PKEY_free(key);
+	X509_free(cert);
 	return rc;
 }
 

@@ -32,6 +32,8 @@ struct trust_cert_request {
 	int64_t life_s;   /* from now; 0: valid from 1970 and for ever */
 	int64_t margin_s; /* valid since so long ago, for slow clocks; 0: TRUST_MARGIN_S */
 	int64_t now_s;    /* since 1970; 0: the clock is read */
+	/* The name of an application (trust/client.h), or NULL. It has an id in node_id, and no kind or hosts. */
+	const char *client;
 };
 
 /* Makes a key and its certificate, and appends both. PK_EINVAL: the authority or the request is unusable. */
@@ -45,6 +47,10 @@ PK_CHECKED int trust_signing_request_make(struct pk_buf *key, struct pk_buf *sig
 PK_CHECKED int trust_sign(struct pk_bytes authority, const struct trust_cert_request *request,
 			  struct pk_bytes signing_request, struct pk_buf *certificate,
 			  struct pk_err *err);
+
+/* Appends an identity in the form PKCS #12 under the name `alias`. PK_EINVAL: it is no identity. */
+PK_CHECKED int trust_identity_pkcs12(struct pk_bytes identity, const char *alias,
+				     const char *password, struct pk_buf *out, struct pk_err *err);
 
 struct trust_cert_info {
 	struct trust_peer holder;

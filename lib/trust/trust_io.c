@@ -8,6 +8,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/tls_policy.h"
+#include "trust/client.h"
+#include "trust/client_port_io.h"
 #include "trust/issue_io.h"
 #include "trust/keyring_io.h"
 
@@ -30,6 +32,8 @@ struct context {
 	struct trust *trust;
 	bool server;
 	bool strict, follows_mode;
+	bool serves_clients;
+	struct trust_client_port port; /* zero unless it serves clients */
 	unsigned kinds;
 	struct net_tls *tls;
 	struct context *next;
@@ -70,11 +74,22 @@ static int refuse_kind(enum trust_kind kind, unsigned kinds, int code, struct pk
 	return code;
 }
 
+static int judge_client(const struct context *c, const char *id, struct pk_err *err)
+{
+	if (!c->serves_clients)
+		return pk_err_set(err, PK_EAUTH, "it is good only for the store's clients");
+	if (trust_is_revoked(c->trust, id))
+		return pk_err_set(err, PK_EAUTH, "the client certificate %s was revoked", id);
+	return 0;
+}
+
 static int judge(void *owner, const char *names, struct pk_err *err)
 {
 	const struct context *c = owner;
 	struct trust_peer peer = trust_peer_of_names(names);
 
+	if (trust_client_of_names(names, peer.node_id))
+		return judge_client(c, peer.node_id, err);
 	if (peer.kind == TRUST_KIND_NONE)
 		return pk_err_set(err, PK_EAUTH, "it has no name of the form KIND.paddock");
 	if (trust_is_revoked(c->trust, peer.node_id))
@@ -97,9 +112,10 @@ static struct net_tls *context_add(struct context wanted, struct net_tls *shared
 	struct context *c = pk_memdup(&wanted, sizeof(wanted));
 	struct trust *t = c->trust;
 
-	c->follows_mode = !c->strict || shared_key != NULL;
+	c->follows_mode = !c->strict || shared_key != NULL || c->port.follows_mode;
 	c->tls = net_tls_with_policy(
-		t->base, &(struct net_tls_policy){ c->kinds == 0, judge, c, shared_key });
+		t->base, &(struct net_tls_policy){ c->kinds == 0 && !c->port.needs_certificate,
+						   judge, c, shared_key, c->port.outside });
 	c->next = t->contexts;
 	t->contexts = c;
 	apply_mode(c);
@@ -125,6 +141,15 @@ struct net_tls *trust_strict_tls(struct trust *t, bool server, unsigned kinds,
 	};
 
 	return t != NULL ? context_add(wanted, shared_key) : NULL;
+}
+
+struct net_tls *trust_client_port_tls(struct trust *t, const struct trust_client_port *port)
+{
+	const struct context wanted = {
+		.trust = t, .server = true, .strict = true, .serves_clients = true, .port = *port
+	};
+
+	return t != NULL ? context_add(wanted, NULL) : NULL;
 }
 
 struct net_tls *trust_server_tls(struct trust *t, unsigned kinds)

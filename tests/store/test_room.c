@@ -134,6 +134,21 @@ static void test_the_spare_file_goes_bit_by_bit_and_comes_back_whole(void **stat
 	assert_int_equal(room_spare_bytes(&d, 0), whole);
 }
 
+static void test_the_room_of_the_daemons_lies_above_the_mark(void **state)
+{
+	(void)state;
+	struct room with = fresh(-1), without = fresh(-1);
+
+	with.daemon_bytes = -1;
+	assert_false(is_low(&with, one_disk(256, 129, 0)) || with.scarce);
+	assert_false(is_low(&with, one_disk(256, 65, 0)) || with.reserved);
+	assert_true(with.scarce);
+	assert_true(!is_low(&with, one_disk(256, 63, 0)) && with.reserved);
+	assert_true(!is_low(&with, one_disk(256, 63, 10)) && with.reserved);
+	assert_false(is_low(&with, one_disk(256, 63, 20)) || with.reserved);
+	assert_true(is_low(&without, one_disk(256, 1, 0)) && !without.reserved);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -145,6 +160,7 @@ int main(void)
 		cmocka_unit_test(test_changes_in_memory_need_room_too),
 		cmocka_unit_test(test_a_log_without_a_next_segment_is_low),
 		cmocka_unit_test(test_the_spare_file_goes_bit_by_bit_and_comes_back_whole),
+		cmocka_unit_test(test_the_room_of_the_daemons_lies_above_the_mark),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
