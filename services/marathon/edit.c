@@ -58,7 +58,8 @@ static json_t *read_leniently(struct edit *e, const json_t *in, const struct def
 
 	json_decref(excused.warnings);
 	excused.warnings = NULL;
-	json_t *stored = found.count > 0 ? audit_find(e->m, in, c, pod, &excused) : NULL;
+	json_t *stored = found.count > 0 && !e->strict ? audit_find(e->m, in, c, pod, &excused)
+						       : NULL;
 	if (stored != NULL) { /* reading may have dropped what it found faulty */
 		definition_set_instances(
 			stored, value_int(definition, pod ? "scaling.instances" : "instances"));
@@ -80,7 +81,7 @@ static json_t *read_definition(struct edit *e, const char *id, const json_t *in,
 								: e->m->options->role,
 					.network = e->m->options->network_name };
 
-	if (id_is_below(id, top) && enforces_role(e, top)) {
+	if (id_is_below(id, top) && enforces_role(e, top) && !e->draft->restore) {
 		c.role = top + 1;
 		c.role_enforced = true;
 	}

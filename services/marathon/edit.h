@@ -15,6 +15,7 @@ struct edit {
 	json_t *definitions;      /* id -> definition, or null to delete */
 	size_t reads, group_reads;
 	bool restart; /* also restart services that have not changed */
+	bool strict;  /* a stored version excuses no fault */
 	struct faults faults;
 	const struct caller *caller; /* NULL may do everything */
 	/* The first id that the caller may not change, owned. The edit must then be refused, and its

@@ -286,11 +286,6 @@ bool api_commit(struct api_call *c, bool force_by_default)
 {
 	bool force = api_flag(c, "force", force_by_default);
 
-	if (api_flag(c, "restore", false)) {
-		if (!api_may(c, RIGHT_ADMINISTER, "/"))
-			return false;
-		restore_mark(c->edit.draft);
-	}
 	if (!is_acceptable(c, force))
 		return false;
 	bool begins = may_begin(c, force);
@@ -354,6 +349,15 @@ static bool find_subject(struct api_call *c, const struct api_route *route)
 	return false;
 }
 
+static bool check_restore(struct api_call *c)
+{
+	if (!api_flag(c, "restore", false))
+		return true;
+	restore_mark(c->edit.draft);
+	c->edit.strict = api_flag(c, "dryRun", false); /* a new cluster has no stored versions */
+	return api_may(c, RIGHT_ADMINISTER, "/");
+}
+
 static void run(struct api_call *c, const struct api_route *route, const struct variables *v)
 {
 	char *id = pk_strndup((const char *)v->id.data, v->id.len);
@@ -365,8 +369,9 @@ static void run(struct api_call *c, const struct api_route *route, const struct 
 		import_plan_drop(c->m);
 	edit_init(&c->edit, c->m);
 	c->edit.caller = c->caller;
-	if (check_flags(c) && check_dry_run(c, route) && find_subject(c, route) &&
-	    api_is_current(c, route) && (route->body == NULL || read_body(c)))
+	if (check_flags(c) && check_restore(c) && check_dry_run(c, route) &&
+	    find_subject(c, route) && api_is_current(c, route) &&
+	    (route->body == NULL || read_body(c)))
 		route->handler(c);
 	if (c->deployment != NULL)
 		pk_buf_printf(&c->reply->fields, "Marathon-Deployment-Id: %s\n",
