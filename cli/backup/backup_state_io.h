@@ -1,23 +1,31 @@
 /*
- * cli/backup/backup_state_io.h - the state that paddock backup saves, as the cluster's APIs show it:
- *
- *     {"time", "cluster", "documents": the gateway's tables, "quotas", "weights", "priorities",
- *      "groups": the root group with its apps, "pods", "metronome": jobs, "chronos": jobs}
- *
- * It has definitions, and nothing that names a machine, a framework or a task. So it fits any cluster.
+ * cli/backup/backup_state_io.h - reads the state of cli/backup/backup_state.h from a cluster, and sends parts of it back.
  */
 #ifndef PK_CLI_BACKUP_STATE_IO_H
 #define PK_CLI_BACKUP_STATE_IO_H
 
+#include "cli/backup/backup_state.h"
 #include "cli/gateway_io.h"
 
 #define BACKUP_WAIT_MS 120000 /* for one answer */
 
-/* Reads the state through the gateway. *state is owned, also after a failure. */
+/* Reads the state, without znodes, through the gateway. *state is owned, also after a failure. */
 PK_CHECKED int backup_state_read(struct remote *r, json_t **state);
-/* Returns how many services, jobs, secrets and quotas the state has. */
-size_t backup_state_count(const json_t *state);
-/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota". */
-void backup_state_describe(const json_t *state, struct pk_buf *out);
+/* Reads the state for a backup. It adds the clients' znodes if `znodes` is set, or the cluster is only a store. */
+PK_CHECKED int backup_state_take(struct remote *r, bool znodes, json_t **state);
+
+/* Sends a request to the gateway. The first fault of a refusal goes into r->err. `answer` may be NULL. */
+PK_CHECKED int backup_send(struct remote *r, const char *method, const char *target,
+			   const json_t *body, json_t **answer);
+/* Creates or replaces an app or a pod. `query` is like "force=true". */
+PK_CHECKED int backup_service_put(struct remote *r, const json_t *service, const char *query);
+
+/* Appends the passphrase of --password-file, or asks for it. A new one is asked for twice, and must be long enough. */
+PK_CHECKED int backup_passphrase_read(struct remote *r, bool is_new, struct pk_buf *out);
+/* Asks for the passphrase, and returns the owned state in the file; NULL with r->err. */
+json_t *backup_state_load(struct remote *r, const char *path);
+/* Replaces the file by one that only its owner can read. */
+PK_CHECKED int backup_state_save(const json_t *state, const char *path, struct pk_bytes passphrase,
+				 struct pk_err *err);
 
 #endif

@@ -3,52 +3,57 @@
  *
  * Secrets come first, so that tasks start with them. Users come last, because they replace the login in use.
  */
+#include "cli/backup/restore_io.h"
+
 #include <string.h>
 
 #include "base/encode.h"
-#include "base/file.h"
 #include "base/mem.h"
-#include "cli/backup/backup_file_io.h"
-#include "cli/backup/backup_state_io.h"
-#include "cli/security/password_io.h"
+#include "cli/backup/backup_znodes_io.h"
 
 #define PIECE_BYTES (4u << 20) /* of documents in one request */
 
-/* Sends one definition. A refusal's details go into the message. */
 static int put(struct remote *r, const char *method, const char *target, const json_t *body)
 {
-	json_auto_t *answer = NULL;
-	int rc = remote_gateway(r,
-				&(struct request){ .method = method,
-						   .target = target,
-						   .json = body,
-						   .timeout_ms = BACKUP_WAIT_MS },
-				&answer);
-	const json_t *fault = json_array_get(value_at(answer, "details"), 0);
-	const char *reason = json_string_value(json_array_get(value_at(fault, "errors"), 0));
-
-	if (rc != 0 && reason != NULL)
-		return pk_err_set(&r->err, rc, "%s: %s", doc_text(fault, "path"), reason);
-	return rc;
+	return backup_send(r, method, target, body, NULL);
 }
 
-/* Creates the object, or replaces it if it exists. */
-static int create_or_replace(struct remote *r, const char *collection, const json_t *object)
+static const char *name_of(const json_t *definition)
 {
-	struct pk_buf target = PK_BUF_INIT;
-	const char *id = doc_text(object, "id");
+	return value_text_or(definition, "id",
+			     value_text_or(definition, "name", doc_text(definition, "role")));
+}
 
-	pk_buf_printf(&target, "%s?force=true", collection);
-	int rc = put(r, "POST", pk_buf_str(&target), object);
-	if (r->status == 409) {
-		pk_buf_clear(&target);
-		pk_buf_printf(&target, "%s/", collection);
-		pk_percent_encode(id + (*id == '/'), "/" PK_PERCENT_UNRESERVED, &target);
-		pk_buf_add_str(&target, "?force=true");
-		rc = put(r, "PUT", pk_buf_str(&target), object);
+/* A definition may be refused for the lack of a later one, so the refused ones are tried again while others succeed. */
+int restore_each(struct restore *job, json_t *definitions, restore_put_f *put_one)
+{
+	json_auto_t *left = json_incref(definitions), *reasons = json_array();
+	struct remote *r = job->r;
+
+	for (size_t before = SIZE_MAX; json_array_size(left) < before;) {
+		json_auto_t *tried = left;
+
+		before = json_array_size(tried);
+		left = json_array();
+		json_array_clear(reasons);
+		DOC_EACH (each, tried) {
+			cli_progress("%zu of %zu: %s", each.index + 1, before, name_of(each.at));
+			r->status = 0;
+			int rc = put_one(r, each.at);
+			cli_progress_end();
+			if (rc == 0)
+				continue;
+			if (r->status / 100 != 4 || r->status == 401)
+				return pk_err_wrap(&r->err, "%s", name_of(each.at));
+			json_array_append(left, each.at);
+			json_array_append_new(reasons, value_string(r->err.text));
+		}
 	}
-	pk_buf_release(&target);
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s", id);
+	DOC_EACH (each, left)
+		cli_note("%s is refused: %s", name_of(each.at),
+			 json_string_value(json_array_get(reasons, each.index)));
+	job->refused += json_array_size(left);
+	return 0;
 }
 
 /* ---- the gateway's documents ---- */
@@ -61,9 +66,10 @@ static int put_tables(struct remote *r, const json_t *dump, json_t *tables)
 	return put(r, "POST", "/paddock/v1/backup/load", piece);
 }
 
-static int restore_secrets(struct remote *r, const json_t *state)
+static int restore_secrets(struct restore *job)
 {
-	const json_t *dump = value_at(state, "documents");
+	struct remote *r = job->r;
+	const json_t *dump = value_at(job->state, "documents");
 	json_auto_t *tables = json_pack("{s:{}}", "secrets");
 	json_t *piece = json_object_get(tables, "secrets"), *value;
 	size_t bytes = 0;
@@ -82,153 +88,171 @@ static int restore_secrets(struct remote *r, const json_t *state)
 	return put_tables(r, dump, tables);
 }
 
-static int restore_users(struct remote *r, const json_t *state)
+static int restore_users(struct restore *job)
 {
-	json_auto_t *tables = json_copy(value_at(state, "documents.tables"));
+	json_auto_t *tables = json_copy(value_at(job->state, "documents.tables"));
 
 	json_object_del(tables, "secrets");
-	return put_tables(r, value_at(state, "documents"), tables);
+	return put_tables(job->r, value_at(job->state, "documents"), tables);
 }
 
-/* ---- the master and the scheduler ---- */
+/* ---- the store, the master and the jobs ---- */
 
-/* The machines that the quotas were made for may not all have joined yet. */
-static int restore_quotas(struct remote *r, const json_t *state)
+static int restore_znodes(struct restore *job)
 {
-	json_auto_t *call = remote_v1_call("UPDATE_QUOTA",
-					   json_pack("{s:b, s:O?}", "force", true, "quota_configs",
-						     value_at(state, "quotas")));
-	int rc = value_count(state, "quotas") > 0 ? put(r, "POST", "/mesos/api/v1", call) : 0;
+	return backup_znodes_write(job->r, job->state);
+}
+
+/* The machines that the quota was made for may not all have joined yet. */
+static int put_quota(struct remote *r, const json_t *quota)
+{
+	json_auto_t *call = remote_v1_call(
+		"UPDATE_QUOTA", json_pack("{s:b, s:[O]}", "force", true, "quota_configs", quota));
+
+	return put(r, "POST", "/mesos/api/v1", call);
+}
+
+static int restore_quotas(struct restore *job)
+{
+	const json_t *state = job->state;
+	int rc = restore_each(job, value_at(state, "quotas"), put_quota);
 
 	if (rc == 0 && value_count(state, "weights") > 0)
-		rc = put(r, "PUT", "/mesos/weights", value_at(state, "weights"));
+		rc = put(job->r, "PUT", "/mesos/weights", value_at(state, "weights"));
 	if (rc == 0 && value_count(state, "priorities") > 0)
-		rc = put(r, "PUT", "/mesos/paddock/priorities", value_at(state, "priorities"));
-	return rc;
-}
-
-static int restore_services(struct remote *r, const json_t *state)
-{
-	int rc = put(r, "PUT", "/marathon/v2/groups?force=true", value_at(state, "groups"));
-
-	DOC_EACH (pod, value_at(state, "pods")) {
-		if (rc == 0)
-			rc = create_or_replace(r, "/marathon/v2/pods", pod.at);
-	}
+		rc = put(job->r, "PUT", "/mesos/paddock/priorities", value_at(state, "priorities"));
 	return rc;
 }
 
 static int put_metronome_job(struct remote *r, const json_t *job)
 {
-	return create_or_replace(r, "/service/metronome/v0/scheduled-jobs", job);
+	struct pk_buf target = PK_BUF_INIT;
+
+	pk_buf_add_str(&target, "/service/metronome/v0/scheduled-jobs");
+	int rc = put(r, "POST", pk_buf_str(&target), job);
+	if (r->status == 409) {
+		pk_buf_add_u8(&target, '/');
+		pk_percent_encode(doc_text(job, "id"), PK_PERCENT_UNRESERVED, &target);
+		rc = put(r, "PUT", pk_buf_str(&target), job);
+	}
+	pk_buf_release(&target);
+	return rc;
 }
 
 static int put_chronos_job(struct remote *r, const json_t *job)
 {
-	int rc = put(r, "POST",
-		     value_count(job, "parents") > 0 ? "/service/metronome/scheduler/dependency"
-						     : "/service/metronome/scheduler/iso8601",
-		     job);
-
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s", doc_text(job, "name"));
+	return put(r, "POST",
+		   value_count(job, "parents") > 0 ? "/service/metronome/scheduler/dependency"
+						   : "/service/metronome/scheduler/iso8601",
+		   job);
 }
 
-/* A job is refused while its parents are missing, so the refused ones are tried again while others succeed. */
-static int put_parents_first(struct remote *r, json_t *jobs,
-			     int (*put_job)(struct remote *, const json_t *))
+static int restore_jobs(struct restore *job)
 {
-	json_auto_t *left = json_incref(jobs);
+	int rc = restore_each(job, value_at(job->state, "metronome"), put_metronome_job);
 
-	while (json_array_size(left) > 0) {
-		json_auto_t *tried = left;
-
-		left = json_array();
-		DOC_EACH (job, tried) {
-			if (put_job(r, job.at) == 0)
-				continue;
-			if (r->status != 400 && r->status != 422)
-				return r->err.code;
-			json_array_append(left, job.at);
-		}
-		if (json_array_size(left) == json_array_size(tried))
-			return r->err.code;
-	}
-	return 0;
-}
-
-static int restore_jobs(struct remote *r, const json_t *state)
-{
-	int rc = put_parents_first(r, value_at(state, "metronome"), put_metronome_job);
-
-	return rc == 0 ? put_parents_first(r, value_at(state, "chronos"), put_chronos_job) : rc;
+	return rc == 0 ? restore_each(job, value_at(job->state, "chronos"), put_chronos_job) : rc;
 }
 
 /* ---- the command ---- */
 
-static int check_empty(struct remote *r)
+static int check_cluster(struct restore *job)
 {
 	struct pk_buf summary = PK_BUF_INIT;
-	json_auto_t *present = NULL;
-	int rc = backup_state_read(r, &present);
+	struct remote *r = job->r;
+	bool replace = r->cli->set.replace_state;
+	int rc = backup_state_read(r, &job->present);
 
-	backup_state_describe(present, &summary);
-	if (rc == 0 && backup_state_count(present) > 0)
+	backup_state_describe(job->present, &summary);
+	if (rc == 0 && !replace && backup_state_count(job->present) > 0)
 		rc = pk_err_set(
 			&r->err, PK_ESTATE,
 			"this cluster already has %s. Nothing was changed. To finish an "
 			"interrupted restore, or to replace its apps and users, add --replace",
 			pk_buf_str(&summary));
 	pk_buf_release(&summary);
-	return rc;
+	return rc == 0 ? backup_znodes_check(r, job->state, replace) : rc;
 }
 
-static int restore(struct remote *r, const json_t *state)
+static int take_steps(struct restore *job)
 {
 	static const struct {
-		const char *name;
-		int (*run)(struct remote *r, const json_t *state);
-	} steps[] = { { "secrets", restore_secrets },
-		      { "quotas", restore_quotas },
-		      { "services", restore_services },
-		      { "jobs", restore_jobs },
-		      { "users and settings", restore_users } };
-	struct pk_buf summary = PK_BUF_INIT;
+		const char *name, *member; /* a state without the member needs no such step */
+		int (*run)(struct restore *job);
+	} steps[] = { { "secrets", "documents", restore_secrets },
+		      { "znodes", "znodes", restore_znodes },
+		      { "quotas", "weights", restore_quotas },
+		      { "services", "groups", restore_services },
+		      { "jobs", "metronome", restore_jobs },
+		      { "users and settings", "documents", restore_users } };
 
 	for (size_t i = 0; i < PK_COUNT(steps); i++) {
+		if (value_at(job->state, steps[i].member) == NULL)
+			continue;
 		cli_note("restoring %s", steps[i].name);
-		if (steps[i].run(r, state) != 0)
-			return pk_err_wrap(&r->err,
+		if (steps[i].run(job) != 0)
+			return pk_err_wrap(&job->r->err,
 					   "%s are not restored; run it again with --replace",
 					   steps[i].name);
 	}
-	backup_state_describe(state, &summary);
-	cli_say("Restored %s, and the users, as of %s.", pk_buf_str(&summary),
-		doc_text(state, "time"));
-	cli_say("The passwords of the backup count now: run paddock login. paddock app list shows "
-		"the "
-		"services as they start.");
-	pk_buf_release(&summary);
 	return 0;
+}
+
+static int conclude(const struct restore *job)
+{
+	struct pk_buf summary = PK_BUF_INIT;
+
+	backup_state_describe(job->state, &summary);
+	cli_say("Restored %s, and the users, as of %s%s.", pk_buf_str(&summary),
+		doc_text(job->state, "time"),
+		job->refused > 0 ? ", except what is named above" : "");
+	cli_say("The passwords of the backup count now: run paddock login.%s",
+		value_at(job->state, "groups") != NULL
+			? " paddock app list shows the services as they start."
+			: "");
+	pk_buf_release(&summary);
+	if (job->refused == 0)
+		return 0;
+	return pk_err_set(
+		&job->r->err, PK_ESTATE,
+		"%zu did not come back. The same command with --print ID shows a definition, which "
+		"you can correct and deploy",
+		job->refused);
+}
+
+static int print_definition(const struct restore *job, const char *word)
+{
+	json_auto_t *services = backup_state_services(job->state);
+	char *id = pk_asprintf("/%s", word + (*word == '/'));
+	const json_t *found = doc_find(value_at(job->state, "metronome"), "id", word);
+
+	if (found == NULL)
+		found = doc_find(value_at(job->state, "chronos"), "name", word);
+	if (found == NULL)
+		found = json_object_get(services, id);
+	free(id);
+	if (found == NULL)
+		return pk_err_set(&job->r->err, PK_ENOENT, "the backup has no app, pod or job %s",
+				  word);
+	doc_print(found);
+	return 0;
+}
+
+int restore_run(struct restore *job)
+{
+	if (job->r->cli->set.restore_print != NULL)
+		return print_definition(job, job->r->cli->set.restore_print);
+	int rc = check_cluster(job);
+	if (rc == 0)
+		rc = take_steps(job);
+	json_decref(job->present);
+	return rc == 0 ? conclude(job) : rc;
 }
 
 int cmd_restore(struct remote *r)
 {
-	const char *path = r->cli->args.items[0];
-	struct pk_buf file = PK_BUF_INIT, passphrase = PK_BUF_INIT;
-	json_auto_t *state = NULL;
-	int rc = pk_file_read(path, BACKUP_BYTES_MAX, &file, &r->err);
+	json_auto_t *state = backup_state_load(r, r->cli->args.items[0]);
 
-	if (rc == 0 && backup_check(pk_buf_bytes(&file), &r->err) != 0)
-		rc = pk_err_wrap(&r->err, "%s", path);
-	if (rc == 0)
-		rc = password_read(r->cli->set.password_file, "Passphrase of the backup", false,
-				   &passphrase, &r->err);
-	if (rc == 0 &&
-	    (state = backup_open(pk_buf_bytes(&file), pk_buf_bytes(&passphrase), &r->err)) == NULL)
-		rc = pk_err_wrap(&r->err, "%s", path);
-	pk_buf_release(&file);
-	pk_buf_release(&passphrase);
-	if (rc == 0 && !r->cli->set.replace_state)
-		rc = check_empty(r);
-	return rc == 0 ? restore(r, state) : rc;
+	return state != NULL ? restore_run(&(struct restore){ .r = r, .state = state })
+			     : r->err.code;
 }

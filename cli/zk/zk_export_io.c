@@ -6,19 +6,20 @@
  * parents first: {"path", "data" or "data_base64", "acl": ["world:anyone:cdrwa"]}. Versions, times
  * and the kinds container and TTL are not kept.
  */
+#include "cli/zk/zk_export_io.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "cli/zk/zk_snapshot_io.h"
 #include "cli/zk/zk_text.h"
 #include "net/loop.h"
 
 #define FORMAT      1
 #define WRITE_BYTES (1u << 20)
 
-static void put_header(const struct zk_snapshot *p, const char *root, struct pk_buf *out)
+void zk_export_header(const struct zk_snapshot *p, const char *root, struct pk_buf *out)
 {
 	struct pk_json j = { .out = out };
 
@@ -31,7 +32,7 @@ static void put_header(const struct zk_snapshot *p, const char *root, struct pk_
 	pk_buf_add_str(out, "\n");
 }
 
-static void put_node(const char *path, struct pk_bytes data, const char *acl, struct pk_buf *out)
+void zk_export_node(const char *path, struct pk_bytes data, const char *acl, struct pk_buf *out)
 {
 	struct pk_json j = { .out = out };
 
@@ -49,9 +50,9 @@ static int32_t write_nodes(struct zk_snapshot *p, const char *root, size_t *writ
 	const char *path, *acl;
 	int32_t err = ZK_OK;
 
-	put_header(p, root, &out);
+	zk_export_header(p, root, &out);
 	while (err == ZK_OK && zk_snapshot_next(p, &path, &data, &acl, &err)) {
-		put_node(path, pk_buf_bytes(&data), acl, &out);
+		zk_export_node(path, pk_buf_bytes(&data), acl, &out);
 		pk_buf_clear(&data);
 		++*written;
 		if (out.len >= WRITE_BYTES)

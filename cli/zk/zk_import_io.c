@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/zk/zk_export_io.h"
 #include "cli/zk/zk_text.h"
 #include "cli/zk/zk_tree_io.h"
 #include "net/loop.h"
@@ -301,6 +302,19 @@ static int delete_others(struct load *l)
 	if (status == CLI_OK)
 		fprintf(stderr, "%zu deleted that the export does not have\n", kept);
 	walk_release(&w);
+	return status;
+}
+
+int zk_import_text(struct zks **z, struct pk_bytes text)
+{
+	struct load l = { .c = zks_cli(*z), .z = *z, .replace = true, .ended = true };
+
+	pk_buf_add_bytes(&l.in, text);
+	l.begin_ms = net_now_fresh_us() / 1000;
+	int status = zks_close(*z, import(&l));
+	*z = NULL;
+	pk_buf_release(&l.in);
+	free(l.where);
 	return status;
 }
 

@@ -1,6 +1,7 @@
 """make backup-check: a backup of one cluster is restored into a new one, which shares no key with it."""
 import json
 import os
+import random
 import sys
 import tempfile
 from pathlib import Path
@@ -21,6 +22,8 @@ NIGHTLY = {"id": "shop.nightly", "run": {"cmd": "true", "disk": 0, **TASK},
            "schedules": [{"id": "night", "cron": "0 3 1 1 *", "timezone": "Europe/Berlin"}]}
 PARENT = {"name": "z-parent", "command": "true", "schedule": "R/2999-01-01T00:00:00Z/P1D"}
 CHILD = {"name": "a-child", "command": "true", "parents": ["z-parent"]}
+NOWHERE = [["hostname", "IS", "a-machine-that-is-gone"]]
+VOLUME = {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}
 
 
 def send(c: SecureCluster, method: str, path: str, body: Any) -> None:
@@ -100,6 +103,112 @@ def restore_on_a_new_cluster() -> None:
             c.paddock("restore", str(file), "--password-file=-", "--replace", stdin=PASSPHRASE)
             expect("the definitions after a second restore", definitions(c), before)
             expect("the tasks after it", [t["id"] for t in c.running_tasks("/shop/web")], [t["id"] for t in tasks])
+
+
+def with_passphrase(c: SecureCluster, *args: str) -> str:
+    return c.paddock(*args, "--password-file=-", stdin=PASSPHRASE)
+
+
+def random_service(rng: random.Random, name: str, earlier: list[str]) -> dict[str, Any]:
+    """Most of these never start, like services that were tied to machines of the old cluster."""
+    app = {"id": name, "cmd": "sleep 600", **TASK, "instances": rng.choice([0, 1, 1, 3]), "constraints": NOWHERE,
+           "dependencies": rng.sample(earlier, min(len(earlier), rng.randrange(3)))}
+    extras: list[dict[str, Any]] = [
+        {"role": rng.choice(["shop", "batch"])}, {"container": VOLUME}, {"labels": {"note": 'gr\u00fc\u00df "x"\n'}},
+        {"portDefinitions": [{"port": 0, "name": "a"}, {"port": 0, "protocol": "udp"}]},
+        {"healthChecks": [{"protocol": "MESOS_TCP"}]}, {"rollout": {"strategy": "canary", "approve": True}},
+        {"env": {"S": {"secret": "s"}}, "secrets": {"s": {"source": "deleted"}}}, {"cpus": rng.randrange(1, 999) / 1000}]
+    for extra in rng.sample(extras, rng.randrange(4)):
+        app.update(extra)
+    return app
+
+
+def fill_randomly(c: SecureCluster, rng: random.Random) -> None:
+    groups, made = ["", "/shop", "/shop/data", "/ads", "/ads/a/b"], list[str]()
+    for number in rng.sample(range(1000), rng.randrange(10, 40)):
+        name = f"{rng.choice(groups)}/s{number}"
+        if rng.random() < 0.2:
+            send(c, "POST", "/marathon/v2/pods", {**POD, "id": name, "scaling": {"kind": "fixed", "instances": 0}})
+        else:
+            app = random_service(rng, name, made)
+            if "container" in app:
+                app.pop("rollout", None)
+            send(c, "POST", "/marathon/v2/apps", app)
+        made.append(name)
+    send(c, "PUT", "/marathon/v2/groups", {"id": "/empty", "dependencies": rng.sample(made, 2)})
+    for group in ("shop", "ads"):
+        send(c, "PUT", "/marathon/v2/groups", {"id": group, "enforceRole": rng.random() < 0.7})
+        c.paddock("quota", group, f"mem={rng.randrange(1, 512)}")
+    parents = list[str]()
+    for number in rng.sample(range(100), rng.randrange(1, 6)):
+        route, job = ("dependency", {**CHILD, "parents": [rng.choice(parents)]}) if parents else ("iso8601", PARENT)
+        send(c, "POST", f"/service/metronome/scheduler/{route}", {**job, "name": f"j{number}"})
+        send(c, "POST", "/service/metronome/v0/scheduled-jobs", {**NIGHTLY, "id": f"shop.n{number}"})
+        parents.append(f"j{number}")
+
+
+@scenario
+def random_clusters_come_back_equal() -> None:
+    first = int(os.environ.get("SEED") or random.randrange(10 ** 6))
+    for seed in range(first, first + int(os.environ.get("ROUNDS", 2))):
+        print(f"SEED={seed}", flush=True)
+        with tempfile.NamedTemporaryFile() as file:
+            with SecureCluster(options=["--no-map"]) as c:
+                fill_randomly(c, random.Random(seed))
+                before = definitions(c)
+                with_passphrase(c, "backup", file.name)
+                with_passphrase(c, "backup", "--verify", file.name)
+            with SecureCluster(options=["--no-map"], flags={"marathon.1": ["--max_running_deployments=2"]}) as c:
+                with_passphrase(c, "restore", file.name)
+                expect("the definitions", definitions(c), before)
+
+
+@scenario
+def one_app_holds_up_no_other() -> None:
+    app = {"cmd": "sleep 600", **TASK}
+    with tempfile.NamedTemporaryFile() as file:
+        with SecureCluster(options=["--no-map"]) as c:
+            c.deploy({"id": "/db", **app})
+            c.deploy({"id": "/a-web", **app, "dependencies": ["/db"]})
+            send(c, "PUT", "/marathon/v2/apps/db", {"constraints": NOWHERE})
+            send(c, "POST", "/marathon/v2/apps", {"id": "/a-pinned", **app, "constraints": NOWHERE})
+            send(c, "POST", "/marathon/v2/apps", {"id": "/a-clash", **app, "instances": 0})
+            send(c, "POST", "/service/metronome/v0/scheduled-jobs", NIGHTLY)
+            with_passphrase(c, "backup", file.name)
+        with SecureCluster(options=["--no-map"]) as c:
+            send(c, "POST", "/marathon/v2/pods", {**POD, "id": "/a-clash"})
+            c.deploy({"id": "/new/db", **app, "cmd": "echo rows >data/precious; sleep 600", "container": VOLUME})
+            data = wait_for("the data", lambda: list(Path(c.dir).glob("agent.1/**/volumes/**/precious")), step=0.3)[0]
+            refused(c, 1, "/a-clash is refused", "backup", "--verify", file.name)
+            refused(c, 1, "/a-clash is refused", "restore", file.name, "--replace")
+            printed = json.loads(with_passphrase(c, "restore", file.name, "--print=a-clash"))
+            expect("the printed definition", printed["cmd"], app["cmd"])
+            expect("the jobs", len(c.get(c.url("gateway.1") + "/service/metronome/v1/jobs")), 1)
+            wait_for("the app whose dependency runs", lambda: c.running_tasks("/a-web"), seconds=120, step=0.2)
+            c.paddock("app", "rollback", "/a-pinned")
+            expect("the tasks of /db, as before its update", len(c.running_tasks("/db")), 1)
+            expect("the data of an app that the backup lacks", data.read_text(), "rows\n")
+
+
+def client_znodes(c: SecureCluster) -> list[str]:
+    return c.paddock("zk", "export", "/kafka").splitlines()[1:]
+
+
+@scenario
+def znodes_come_back() -> None:
+    with tempfile.NamedTemporaryFile() as file:
+        with SecureCluster(options=["--no-map"]) as c:
+            nodes = [{"paddock_export": 1}, {"path": "/kafka", "data": "top", "acl": ["world:anyone:cdrwa"]},
+                     {"path": "/kafka/closed", "data_base64": "AP8K", "acl": ["digest:kafka:aGFzaA==:cdrwa"]}]
+            c.paddock("zk", "import", stdin="\n".join(map(json.dumps, nodes)))
+            before = client_znodes(c)
+            said = with_passphrase(c, "backup", file.name, "--znodes", f"--context={c.security_dir('admin')}")
+            expect(said, "2 znodes" in said, True)
+        with SecureCluster(options=["--no-map"]) as c:
+            c.paddock("zk", "create", "/kafka", "newer")
+            refused(c, 1, "already has /kafka", "restore", file.name)
+            with_passphrase(c, "restore", file.name, "--replace")
+            expect("the znodes", client_znodes(c), before)
 
 
 sys.exit(run("backup"))

@@ -1,0 +1,41 @@
+/*
+ * cli/backup/backup_state.h - the state that a backup holds, as the cluster's APIs show it. Pure.
+ *
+ *     time, cluster                  when and where it was read
+ *     documents                      the gateway's tables
+ *     quotas, weights, priorities    absent if the cluster has no master
+ *     groups, pods                   the root group with its apps; absent if the cluster has no scheduler
+ *     metronome, chronos             jobs
+ *     unfinished                     ids of the services that are saved as they were before a running update
+ *     znodes                         optional: {count, tops: paths below /, export}, with the text of paddock zk export
+ *     volumes                        only in a repository: service id -> [{volume's path: restic's snapshot}],
+ *                                    with one element for each instance
+ *
+ * A "service" is the definition of an app or a pod. The state names no machine, framework or task, so it fits any cluster.
+ */
+#ifndef PK_CLI_BACKUP_STATE_H
+#define PK_CLI_BACKUP_STATE_H
+
+#include "cli/doc.h"
+
+/* These return owned objects by id, whose members are shared with the state. Groups come after their parents, and
+ * services after those that they depend on. */
+json_t *backup_state_groups(const json_t *state);
+json_t *backup_state_services(const json_t *state);
+/* Returns whether the service, or a group above it, has a dependency that covers one of the keys of `ids`. */
+bool backup_depends_on(const json_t *groups, const json_t *service, json_t *ids);
+
+/* Returns whether `id` is `group`, or lies below it. */
+bool backup_id_is_within(const char *id, const char *group);
+bool backup_service_is_pod(const json_t *service);
+/* Returns how many persistent volumes each instance has. */
+size_t backup_service_volumes(const json_t *service);
+int64_t backup_service_instances(const json_t *service);
+void backup_service_set_instances(json_t *service, int64_t instances);
+
+/* Returns how many services, jobs, secrets and quotas the state has. */
+size_t backup_state_count(const json_t *state);
+/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", and the znodes if the state has them. */
+void backup_state_describe(const json_t *state, struct pk_buf *out);
+
+#endif

@@ -1,0 +1,237 @@
+#include "cli/backup/backup_state_io.h"
+
+#include "api/stamp.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "cli/backup/backup_file_io.h"
+#include "cli/backup/backup_znodes_io.h"
+#include "cli/security/password_io.h"
+
+#define PASSPHRASE_BYTES_MIN 12
+
+/* ---- reading ---- */
+
+static int read_part(struct remote *r, json_t *state, const char *name, struct request q,
+		     const char *path)
+{
+	json_auto_t *answer = NULL;
+
+	q.timeout_ms = BACKUP_WAIT_MS;
+	cli_progress("reading %s", name);
+	if (remote_gateway(r, &q, &answer) != 0)
+		return pk_err_wrap(&r->err, "reading %s", name);
+	if (answer == NULL)
+		return pk_err_set(&r->err, PK_EPROTO, "reading %s: the answer is not JSON", name);
+	json_object_set(state, name, path != NULL ? value_at(answer, path) : answer);
+	return 0;
+}
+
+/* A master of an older version has no priorities, and no route for them. */
+static int read_priorities(struct remote *r, json_t *state)
+{
+	int rc = read_part(r, state, "priorities",
+			   (struct request){ .target = "/mesos/paddock/priorities" }, NULL);
+
+	if (rc == 0 || r->status != 404)
+		return rc;
+	r->err = PK_ERR_INIT;
+	return 0;
+}
+
+/*
+ * Returns whether the cluster has never run the daemon that is elected at this znode. A daemon that is only down must
+ * fail the backup. The paths are known only where paddock-node has set the daemons up.
+ */
+static bool never_ran(struct remote *r, const char *election)
+{
+	char *target = pk_asprintf("/paddock/v1/znode?limit=1&path=%s", election);
+	json_auto_t *list = NULL;
+	bool is_missing = backup_send(r, "GET", target, NULL, NULL) == PK_ENOENT &&
+			  strstr(pk_buf_str(&r->body), "no such znode") != NULL;
+
+	free(target);
+	return is_missing && backup_send(r, "GET", "/paddock/v1/daemons", NULL, &list) == 0 &&
+	       value_count(list, "machines") > 0;
+}
+
+static int read_master(struct remote *r, json_t *state)
+{
+	json_auto_t *call = remote_v1_call("GET_QUOTA", NULL);
+	int rc = read_part(r, state, "quotas",
+			   (struct request){ .target = "/mesos/api/v1", .json = call },
+			   "get_quota.status.configs");
+
+	if (rc == 0)
+		rc = read_part(r, state, "weights", (struct request){ .target = "/mesos/weights" },
+			       NULL);
+	return rc == 0 ? read_priorities(r, state) : rc;
+}
+
+static int read_scheduler(struct remote *r, json_t *state)
+{
+	static const struct {
+		const char *name, *target;
+	} parts[] = {
+		{ "groups", "/marathon/v2/groups?embed=group.groups&embed=group.apps" },
+		{ "pods", "/marathon/v2/pods" },
+		{ "metronome", "/service/metronome/v1/jobs?embed=schedules" },
+		{ "chronos", "/service/metronome/scheduler/jobs" },
+	};
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(parts); i++)
+		rc = read_part(r, state, parts[i].name,
+			       (struct request){ .target = parts[i].target }, NULL);
+	return rc;
+}
+
+int backup_state_read(struct remote *r, json_t **state)
+{
+	*state = json_pack("{s:s}", "time", stamp_time(net_wall_ms()).text);
+	int rc = read_part(
+		r, *state, "documents",
+		(struct request){ .method = "POST", .target = "/paddock/v1/backup/dump" }, NULL);
+
+	if (rc == 0)
+		rc = read_part(r, *state, "cluster", (struct request){ .target = "/metadata" },
+			       "CLUSTER_ID");
+	if (rc == 0 && !never_ran(r, "/mesos"))
+		rc = read_master(r, *state);
+	if (rc == 0 && !never_ran(r, "/marathon/services/candidates"))
+		rc = read_scheduler(r, *state);
+	cli_progress_end();
+	return rc;
+}
+
+/* An update that is not finished may be broken or not approved, so the backup gets the version that serves. */
+static int prefer_serving(struct remote *r, json_t *state, json_t *services)
+{
+	json_auto_t *deployments = NULL;
+
+	if (backup_send(r, "GET", "/marathon/v2/deployments", NULL, &deployments) != 0)
+		return pk_err_wrap(&r->err, "reading deployments");
+	DOC_EACH (deployment, deployments) {
+		char *target = pk_asprintf("/marathon/v2/deployments/%s/changes?serving=true",
+					   doc_text(deployment.at, "id"));
+		json_auto_t *answer = NULL;
+		int rc = backup_send(r, "GET", target, NULL, &answer);
+
+		free(target);
+		if (rc != 0 && rc != PK_ENOENT) /* a deployment may have ended meanwhile */
+			return pk_err_wrap(&r->err, "reading deployments");
+		DOC_EACH (change, value_at(answer, "changes")) {
+			json_t *service = json_object_get(services, doc_text(change.at, "id"));
+
+			if (service == NULL || value_at(change.at, "serving") == NULL)
+				continue;
+			json_object_clear(service);
+			json_object_update(service, value_at(change.at, "serving"));
+			json_array_append(value_ensure(state, "unfinished", json_array()),
+					  value_at(change.at, "id"));
+		}
+	}
+	return 0;
+}
+
+static void remove_versions(json_t *by_id)
+{
+	const char *id;
+	json_t *each;
+
+	json_object_foreach (by_id, id, each) {
+		json_object_del(each, "version");
+		json_object_del(each, "versionInfo");
+	}
+}
+
+int backup_state_take(struct remote *r, bool znodes, json_t **state)
+{
+	int rc = backup_state_read(r, state);
+	json_auto_t *groups = backup_state_groups(*state),
+		    *services = backup_state_services(*state);
+
+	if (rc == 0 && json_object_size(services) > 0)
+		rc = prefer_serving(r, *state, services);
+	remove_versions(groups);
+	remove_versions(services);
+	if (rc == 0 && (znodes || value_at(*state, "weights") == NULL))
+		rc = backup_znodes_read(r, *state);
+	return rc;
+}
+
+/* ---- sending ---- */
+
+int backup_send(struct remote *r, const char *method, const char *target, const json_t *body,
+		json_t **answer)
+{
+	const struct request q = {
+		.method = method, .target = target, .json = body, .timeout_ms = BACKUP_WAIT_MS
+	};
+	json_auto_t *got = NULL;
+	int rc = remote_gateway(r, &q, &got);
+	const json_t *fault = json_array_get(value_at(got, "details"), 0);
+	const char *reason = json_string_value(json_array_get(value_at(fault, "errors"), 0));
+	const char *member = strchr(doc_text(fault, "path"), '/');
+
+	if (answer != NULL)
+		*answer = json_incref(got);
+	if (rc != 0 && reason != NULL)
+		return pk_err_set(&r->err, rc, "%s: %s", member != NULL ? member : "/", reason);
+	return rc;
+}
+
+int backup_service_put(struct remote *r, const json_t *service, const char *query)
+{
+	bool is_pod = backup_service_is_pod(service);
+	json_auto_t *list = json_pack("[O]", service);
+	char *target = is_pod ? pk_asprintf("/marathon/v2/pods%s?%s", doc_text(service, "id"),
+					    query)
+			      : pk_asprintf("/marathon/v2/apps?partialUpdate=false&%s", query);
+	int rc = backup_send(r, "PUT", target, is_pod ? service : list, NULL);
+
+	free(target);
+	return rc;
+}
+
+/* ---- files ---- */
+
+int backup_passphrase_read(struct remote *r, bool is_new, struct pk_buf *out)
+{
+	int rc = password_read(r->cli->set.password_file,
+			       is_new ? "Passphrase for the backup" : "Passphrase of the backup",
+			       is_new, out, &r->err);
+
+	if (rc == 0 && is_new && out->len < PASSPHRASE_BYTES_MIN)
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "the passphrase protects every secret: use %d characters or more",
+				  PASSPHRASE_BYTES_MIN);
+	return rc;
+}
+
+json_t *backup_state_load(struct remote *r, const char *path)
+{
+	struct pk_buf file = PK_BUF_INIT, passphrase = PK_BUF_INIT;
+	json_t *state = NULL;
+	int rc = pk_file_read(path, BACKUP_BYTES_MAX, &file, &r->err);
+
+	if (rc == 0 && backup_check(pk_buf_bytes(&file), &r->err) != 0)
+		rc = pk_err_wrap(&r->err, "%s", path);
+	if (rc == 0 && backup_passphrase_read(r, false, &passphrase) == 0 &&
+	    (state = backup_open(pk_buf_bytes(&file), pk_buf_bytes(&passphrase), &r->err)) == NULL)
+		pk_err_wrap(&r->err, "%s", path);
+	pk_buf_release(&file);
+	pk_buf_release(&passphrase);
+	return state;
+}
+
+int backup_state_save(const json_t *state, const char *path, struct pk_bytes passphrase,
+		      struct pk_err *err)
+{
+	struct pk_buf file = PK_BUF_INIT;
+	int rc = backup_seal(state, passphrase, BACKUP_COST, &file, err);
+
+	if (rc == 0)
+		rc = pk_file_replace(path, pk_buf_bytes(&file), 0600, true, err);
+	pk_buf_release(&file);
+	return rc;
+}

@@ -1,0 +1,124 @@
+/* Groups, apps and pods in a restore. Each gets a deployment of its own, which marathon/restore.h describes. */
+#include "base/mem.h"
+#include "cli/backup/restore_io.h"
+
+/* Returns the members of an object as an owned array. */
+static json_t *list_of(json_t *by_id)
+{
+	json_t *list = json_array(), *each;
+	const char *id;
+
+	json_object_foreach (by_id, id, each)
+		json_array_append(list, each);
+	return list;
+}
+
+/* ---- what the backup lacks ---- */
+
+static int delete_from(struct remote *r, const char *collection, const char *id)
+{
+	char *target = pk_asprintf("/marathon/v2/%s%s?" RESTORE_QUERY, collection, id);
+	int rc = backup_send(r, "DELETE", target, NULL, NULL);
+
+	free(target);
+	return rc == PK_ENOENT ? 0 : rc;
+}
+
+/* An older scheduler would ignore keepVolumes, and destroy the volumes. */
+static bool scheduler_keeps_volumes(struct remote *r)
+{
+	json_auto_t *answer = NULL;
+
+	return backup_send(r, "GET", "/marathon/v2/volumes", NULL, &answer) == 0 &&
+	       value_at(answer, "persistent") != NULL;
+}
+
+static int remove_app(struct remote *r, const json_t *app)
+{
+	const char *id = doc_text(app, "id");
+	bool has_volumes = backup_service_volumes(app) > 0;
+
+	if (has_volumes && !scheduler_keeps_volumes(r)) {
+		cli_say("%s is not in the backup. It stays, because it has volumes.", id);
+		return 0;
+	}
+	int rc = delete_from(r, "apps", id);
+	if (rc == 0)
+		cli_say("%s is not in the backup, and is removed.%s", id,
+			has_volumes ? " Its volumes are kept: see paddock volume list." : "");
+	return rc;
+}
+
+/* Returns whether the group has a pod or an app with volumes, which must not go with it. */
+static bool must_stay(const char *group, json_t *services)
+{
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (services, id, service)
+		if (backup_id_is_within(id, group) &&
+		    (backup_service_is_pod(service) || backup_service_volumes(service) > 0))
+			return true;
+	return false;
+}
+
+static int remove_others(struct restore *job, const json_t *groups, const json_t *services)
+{
+	json_auto_t *present_groups = backup_state_groups(job->present);
+	json_auto_t *present = backup_state_services(job->present);
+	const char *id;
+	json_t *each;
+
+	json_object_foreach (present, id, each)
+		if (!backup_service_is_pod(each) && json_object_get(services, id) == NULL &&
+		    remove_app(job->r, each) != 0)
+			return pk_err_wrap(&job->r->err, "removing %s", id);
+	json_object_foreach (present_groups, id, each)
+		if (json_object_get(groups, id) == NULL && !must_stay(id, present) &&
+		    delete_from(job->r, "groups", id) != 0)
+			return pk_err_wrap(&job->r->err, "removing %s", id);
+	return 0;
+}
+
+/* ---- what it has ---- */
+
+/* Without the lists of its members, a group's update removes none of them. */
+static int put_group(struct remote *r, const json_t *group)
+{
+	json_auto_t *settings = json_copy((json_t *)group);
+
+	json_object_del(settings, "apps");
+	json_object_del(settings, "groups");
+	return backup_send(r, "PUT", "/marathon/v2/groups?" RESTORE_QUERY, settings, NULL);
+}
+
+static int put_service(struct remote *r, const json_t *service)
+{
+	return backup_service_put(r, service, RESTORE_QUERY);
+}
+
+int restore_services(struct restore *job)
+{
+	json_auto_t *groups = backup_state_groups(job->state), *group_list = list_of(groups);
+	json_auto_t *services = backup_state_services(job->state), *list = list_of(services);
+
+	DOC_EACH (id, value_at(job->state, "unfinished"))
+		cli_say("%s was being updated, and comes back in the version before that update.",
+			json_string_value(id.at));
+	int rc = remove_others(job, groups, services);
+	if (rc == 0)
+		rc = restore_each(job, group_list, put_group);
+	return rc == 0 ? restore_each(job, list, put_service) : rc;
+}
+
+static int try_service(struct remote *r, const json_t *service)
+{
+	return backup_service_put(r, service, RESTORE_QUERY "&dryRun=true");
+}
+
+int restore_try_services(struct restore *job)
+{
+	json_auto_t *services = backup_state_services(job->state), *list = list_of(services);
+
+	return restore_each(job, list, try_service);
+}
