@@ -55,6 +55,7 @@ static void test_a_node_without_digests_does_not_run_a_newer_release(void **stat
 {
 	json_auto_t *old = node("a", NULL), *bundle = json_object();
 
+	(void)state;
 	assert_int_equal(rollout_compare(old, bundle), CONTENT_UNKNOWN);
 	json_object_set_new(bundle, "paddock", json_string("0.2.0"));
 	assert_int_equal(rollout_compare(old, bundle), CONTENT_DIFFERS);

@@ -3,8 +3,8 @@
 mutants-programs: $(O)/tests/store/sim/raft_sim $(O)/tests/store/sim/cluster_sim $(O)/tests/store/sim/move_sim $(O)/tests/master/sim/mesos_sim $(filter $(addprefix %/,$(filter test_%,$(shell sed -n 's/^[^\#|]*| *unit \([^|]*\)|.*/\1/p' tests/mutants/mutants.tbl 2>/dev/null))),$(TESTS))
 # Only the sources that hold a mutant are compiled again. The other objects are copied from the build in UNMUTATED.
 ifdef UNMUTATED
-MUTATED := $(shell grep -l MUTANT $(MODULE_DIRS:%=%/*.c))
-unmutated_sources = $(notdir $(filter-out $(MUTATED),$(addprefix $($(1)_DIR)/,$($(1)_SRCS))))
+MUTATED := $(shell grep -l MUTANT $(foreach m,$(MODULES),$(call sources,$(m))))
+unmutated_sources = $(patsubst $($(1)_DIR)/%,%,$(filter-out $(MUTATED),$(addprefix $($(1)_DIR)/,$($(1)_SRCS))))
 $(foreach m,$(MODULES),$(patsubst %.c,$(O)/$(m)/%.o,$(call unmutated_sources,$(m)))): $(O)/%: $(UNMUTATED)/%
 	@mkdir -p $(@D) && cp $< $@
 endif
