@@ -6,6 +6,7 @@
 #include "node/etc.h"
 #include "node/node_impl.h"
 #include "node/settings_io.h"
+#include "node/store_api_io.h"
 #include "seed/form.h"
 #include "trust/vitals_io.h"
 
@@ -175,6 +176,9 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/authorities", OPEN, ANYBODY, 0, authority_get_authorities, "The certificates of the cluster's authorities."),
 	ROUTE("POST", "/v1/enrol", OPEN, ANYBODY, 0, authority_post_enrol, "Exchanges a join token for a machine certificate."),
 	ROUTE("GET", "/v1/removed", OPEN, ANYBODY, 0, authority_get_removed, "Says whether the machine with the node id ?id= was removed."),
+	ROUTE("POST", "/v1/clients", READWRITE, ADMIN, 0, store_api_post_client, "Signs the certificate of an application that uses the store."),
+	ROUTE("DELETE", "/v1/clients", READWRITE, ADMIN, 0, store_api_delete_client, "Revokes the client certificates with the name or id ?name=."),
+	ROUTE("POST", "/v1/store/restart", READWRITE, ADMIN, 0, store_api_post_restart, "Restarts this machine's store server."),
 	ROUTE("POST", "/v1/tokens", READWRITE, ADMIN, 0, authority_post_token, "Makes a join token."),
 	ROUTE("POST", "/v1/certificates", CLIENT, NODE, 0, authority_post_certificates, "Signs the calling machine's certificates."),
 	ROUTE("GET", "/v1/trust", CLIENT, NODE | ADMIN, 0, authority_get_trust_document, "The trust document; a worker waits for its next view."),

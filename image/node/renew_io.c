@@ -11,7 +11,8 @@
 #include "base/log.h"
 #include "node/authority_impl.h"
 
-#define PAUSE_MS 2000 /* between two renewals, should this machine's clock be wrong */
+#define PAUSE_MS    2000 /* between two renewals, should this machine's clock be wrong */
+#define NAMED_KINDS (TRUST_KIND_STORE | TRUST_KIND_GATEWAY) /* these also get tls.names */
 
 static bool is_machine(enum trust_kind kind)
 {
@@ -114,6 +115,27 @@ static void add_own_ips(struct pk_strs *hosts, const char *name)
 	freeaddrinfo(found);
 }
 
+static const char *extra_names(const struct authority *a)
+{
+	const char *names = seed_text(a->node->seed, "tls.names");
+
+	return names != NULL ? names : "";
+}
+
+static bool has_new_names(const struct authority *a)
+{
+	return strcmp(value_str(a->node->state, "certified_names"), extra_names(a)) != 0;
+}
+
+static void add_extra_names(const struct authority *a, struct pk_strs *hosts)
+{
+	struct pk_strs names = seed_list(a->node->seed, "tls.names");
+
+	for (size_t i = 0; i < names.count; i++)
+		pk_strs_add(hosts, pk_bytes_str(names.items[i]));
+	pk_strs_release(&names);
+}
+
 static void sign_own(struct authority *a, unsigned kinds, const char *address)
 {
 	struct pk_bytes signer = pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES));
@@ -123,11 +145,15 @@ static void sign_own(struct authority *a, unsigned kinds, const char *address)
 	pk_strs_add(&hosts, pk_bytes_str(seed_text(a->node->seed, "name")));
 	pk_strs_add(&hosts, pk_bytes_str(address));
 	add_own_ips(&hosts, address);
+	size_t own_count = hosts.count;
+	add_extra_names(a, &hosts);
 	for (unsigned kind = 1; rc == 0 && kind <= TRUST_KINDS_ALL; kind <<= 1) {
 		struct trust_cert_request request = renew_request(
 			a, kind, authority_node_id(a->node), &hosts);
 		struct pk_buf identity = PK_BUF_INIT;
 
+		if ((kind & NAMED_KINDS) == 0)
+			request.host_count = own_count;
 		if ((kinds & kind) != 0 &&
 		    (rc = trust_issue(signer, &request, &identity, &a->renewal.err)) == 0)
 			json_object_set_new(a->identities, trust_kind_name(kind),
@@ -135,6 +161,10 @@ static void sign_own(struct authority *a, unsigned kinds, const char *address)
 		pk_buf_release(&identity);
 	}
 	pk_strs_release(&hosts);
+	if (rc == 0 && has_new_names(a))
+		pk_ignore(config_learn(a->node,
+				       json_pack("{s:s}", "certified_names", extra_names(a))),
+			  "at worst, the certificates are renewed once more");
 	if (rc == 0)
 		note_renewed(a, kinds, address);
 	else
@@ -212,6 +242,8 @@ void renew_tick(struct authority *a)
 	unsigned kinds = value_is(a->node->state, "certified_address", address)
 				 ? kinds_at_least(a, AGING)
 				 : directories_kinds(a);
+	if (has_new_names(a) && authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) != NULL)
+		kinds |= directories_kinds(a) & NAMED_KINDS;
 	if (kinds == 0)
 		a->renewal.due_ms = net_now_ms(a->node->machine.loop) + PAUSE_MS;
 	else if (authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) != NULL)

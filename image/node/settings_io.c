@@ -8,6 +8,7 @@
 #include "seed/flag_check_io.h"
 #include "seed/links.h"
 #include "seed/site.h"
+#include "seed/store_tls_io.h"
 
 #define RECORD_FILE      MACHINE_STATE_DIR "/settings.json"
 #define RECORD_BYTES_MAX ((size_t)8 * SEED_BYTES_MAX)
@@ -333,6 +334,7 @@ static int make_plan(const struct node *n, struct net_http_req *r, struct change
 
 	if (change_plan_make(n->settings->good, n->settings->record, &request, plan, err) != 0 ||
 	    (authority_secure(n) && seed_refuse_passwords(plan->wanted, err) != 0) ||
+	    (authority_secure(n) && seed_store_check_keys(plan->changes, err) != 0) ||
 	    (n->machine.packaged && packaged_check(plan->wanted, err) != 0))
 		return err->code;
 	return check_links(n, plan, err);

@@ -338,6 +338,8 @@ int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err)
 		{ "remove", trust_document_remove, true },
 		{ "follow", trust_document_follow, false },
 		{ "step", trust_document_step, true },
+		{ "add_client", trust_document_add_client, false },
+		{ "revoke_clients", trust_document_revoke_clients, true },
 		{ "administrator", note_administrator, false },
 	};
 

@@ -8,6 +8,7 @@
  *      "authorities": {"all": {FINGERPRINT: CERTIFICATE}, "current": FINGERPRINT, "next": FINGERPRINT},
  *      "keys": {"all": {KEY_ID: ""}, "current": KEY_ID, "next": KEY_ID},
  *      "machines": {NODE_ID: {"name", "address", "role", "number", "token", "pending", "epoch"}},
+ *      "clients": {ID: {"name", "expires", "authority"}},   optional: the certificates of trust/client.h
  *      "revoked": [NODE_ID], "spent": [TOKEN_ID], "exposed": [FINGERPRINT or KEY_ID],
  *      "last_number": N, "administrator": true}
  *
@@ -25,6 +26,7 @@
 #define TRUST_DOCUMENT_PATH         "/paddock/trust"
 #define TRUST_DOCUMENT_FORMAT       1
 #define TRUST_DOCUMENT_MACHINES_MAX 3000
+#define TRUST_DOCUMENT_CLIENTS_MAX  1000
 #define TRUST_DOCUMENT_BYTES_MAX    1000000 /* a znode holds 1 MiB */
 
 /* The two things that can be replaced. Each is a member of the document. */
@@ -49,6 +51,8 @@ json_t *trust_document_view(json_t *doc);
  *     {"op": "remove", "id"}
  *     {"op": "follow", "id", "epoch"}                 the machine has carried out that step
  *     {"op": "step", "what": "mode" | "authorities" | "keys", "epoch", "new", "public"}
+ *     {"op": "add_client", "id", "name", "expires", "authority", "now"}
+ *     {"op": "revoke_clients", "clients": {ID: ANY}}
  *     {"op": "administrator"}                         the first user exists
  */
 PK_CHECKED int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err);

@@ -232,6 +232,7 @@ static int on_choose_base(SSL *ssl, void *context)
 /* Gives a session of the outside context the authorities and the certificate of the base. */
 static void add_base(SSL *ssl, struct net_tls *t)
 {
+	PK_ASSERT(t->base != NULL);
 	/* Java offers a certificate only if the server lists its issuer, or lists none. */
 	STACK_OF(X509_NAME) *none = sk_X509_NAME_new_null();
 	long rc = SSL_set1_verify_cert_store(ssl, SSL_CTX_get_cert_store(t->base->ctx));
