@@ -30,6 +30,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable, Iterator, NoReturn, Optional, TypeVar
 
@@ -51,6 +52,7 @@ for controller in cpu cpuacct memory pids freezer devices; do
 done
 exec /lib/systemd/systemd --unit=multi-user.target
 """
+LASTING_THREAD = ThreadPoolExecutor(1)  # A machine is killed when the thread ends that has started it.
 CLONE_NEWNS, CLONE_NEWNET = 0x00020000, 0x40000000
 ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
                "ASAN_OPTIONS=detect_leaks=0"]
@@ -181,13 +183,13 @@ class Machine:
 
         self.plug_in()
         with open(self.folder / "console", "wb") as console:
-            self.nspawn = subprocess.Popen(
+            self.nspawn = LASTING_THREAD.submit(lambda: subprocess.Popen(
                 ["systemd-nspawn", "--quiet", "--register=no", "--keep-unit", "--resolv-conf=off", "--link-journal=no",
                  f"--network-namespace-path=/run/netns/{self.name}", f"--machine={self.name}",
                  f"--directory={self.root}", "--kill-signal=SIGKILL", "--capability=CAP_NET_ADMIN",
                  "--console=read-only", "/bin/sh", "/usr/local/sbin/init"],
                 env={**os.environ, "SYSTEMD_NSPAWN_API_VFS_WRITABLE": "network"},
-                stdin=subprocess.DEVNULL, stdout=console, stderr=console, preexec_fn=prepare)
+                stdin=subprocess.DEVNULL, stdout=console, stderr=console, preexec_fn=prepare)).result()
         self.init_pid = self.site.wait(f"the systemd of {self.name}", self.find_init, 0.02)
 
     def find_init(self) -> int:
@@ -213,6 +215,9 @@ class Machine:
         if self.nspawn is None:
             return
         self.note_exits()
+        if self.site.journals:
+            with open(self.site.journals / f"{self.name}.log", "a") as journal:
+                journal.write(self.attempt("journalctl --no-pager --no-hostname -o short-precise").stdout)
         call("ip", "link", "delete", self.name)
         call("ip", "netns", "delete", self.name)
         with contextlib.suppress(ProcessLookupError):
@@ -243,9 +248,9 @@ class Machine:
     def note_exits(self) -> None:
         """Remembers how each daemon first failed in this boot, because the lines of its restarts would hide that."""
         ended = self.attempt("journalctl --no-pager -o cat _PID=1").stdout
-        for unit in set(re.findall(r"(?m)^(paddock-\S+)\.service: Failed with result", ended)):
-            self.site.exits.setdefault((self.name, unit), self.attempt(
-                f"journalctl --no-pager -o short -u {unit} | grep -m 1 -B 40 'Failed with result'").stdout)
+        for unit, result in set(re.findall(r"(?m)^(paddock-\S+)\.service: Failed with result '(.*)'", ended)):
+            self.site.exits.setdefault((self.name, unit, result), self.attempt(
+                f"journalctl --no-pager -o short -u {unit} | grep -m 1 -B 40 'Failed with result .{result}'").stdout)
 
     def wipe(self) -> None:
         """Replaces the machine by a bare one with the same name and address, and boots that."""
@@ -308,8 +313,9 @@ class Site:
         self.folder = folder
         self.machines: list[Machine] = []
         self.password = ""
-        self.exits: dict[tuple[str, str], str] = {}  # by machine and unit: the last lines before the failure
-        self.expected_exits: set[str] = set()
+        self.exits: dict[tuple[str, str, str], str] = {}  # by machine, unit and result: the last lines before
+        self.expected_exits: set[tuple[str, str]] = set()
+        self.journals: Optional[Path] = None  # a directory that gets the journal of each machine
         found = glob.glob(os.environ.get("PACKAGE", f"{ROOT}/paddock_*.deb"))
         if not found:
             raise Missing("there is no package: make deb builds it")
@@ -351,15 +357,16 @@ class Site:
         for machine in machines[1:]:
             machine.join(machines[0])
 
-    def expect_exit(self, *units: str) -> None:
-        """Lets the units fail whose names begin so, because the scenario kills them or takes what they need."""
-        self.expected_exits.update(units)
+    def expect_exit(self, *units: str, result: str = "") -> None:
+        """Lets the units fail whose names begin so, because the scenario kills them or takes what they need.
+        `result` limits that to one of systemd's results, such as "watchdog"."""
+        self.expected_exits.update((unit, result) for unit in units)
 
     def unexpected_exits(self) -> str:
         for machine in (m for m in self.machines if m.nspawn is not None):
             machine.note_exits()
-        return "".join(f"{unit} has failed on {name}:\n{lines}" for (name, unit), lines in self.exits.items()
-                       if not unit.startswith(tuple(self.expected_exits)))
+        return "".join(f"{unit} has failed on {name}:\n{lines}" for (name, unit, result), lines in self.exits.items()
+                       if not any(unit.startswith(begin) and how in ("", result) for begin, how in self.expected_exits))
 
     def check_exits(self) -> None:
         if found := self.unexpected_exits():

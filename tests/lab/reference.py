@@ -30,6 +30,7 @@ from lab.scenarios import Broken, expect
 from lab.web import Json
 
 REGISTRY = f"{OWN_ADDRESS}:5000"
+Preparation = Optional[Callable[[Machine], None]]  # changes each bare machine before it gets the package
 Task = collections.namedtuple("Task", "app id machine process")  # process: its directory in the machine's /proc
 
 
@@ -50,14 +51,15 @@ def tasks_on(machine: Machine) -> list[Task]:
 
 
 class ReferenceCluster:
-    def __init__(self, site: Site, cleanup: contextlib.ExitStack) -> None:
+    def __init__(self, site: Site, cleanup: contextlib.ExitStack, preparation: Preparation = None) -> None:
         self.site = site
         self.controls: list[Machine] = []
         self.workers: list[Machine] = []
         self.secrets = dict(apps.SECRETS)
         self.clients: list[Client] = []
         self._cleanup = cleanup
-        self._certificate, self._key = site.folder / "cert.pem", site.folder / "key.pem"
+        self._preparation = preparation
+        self.certificate, self._key = site.folder / "cert.pem", site.folder / "key.pem"
 
     # ---- for scenarios ----
 
@@ -95,7 +97,9 @@ class ReferenceCluster:
 
     def prepare(self, machine: Machine) -> None:
         """Lets a bare machine pull from the registry."""
-        machine.write(f"/etc/docker/certs.d/{REGISTRY}/ca.crt", self._certificate.read_text())
+        machine.write(f"/etc/docker/certs.d/{REGISTRY}/ca.crt", self.certificate.read_text())
+        if self._preparation:
+            self._preparation(machine)
 
     def new_machine(self) -> Machine:
         """Returns a machine without the package, which is in no cluster yet."""
@@ -123,14 +127,14 @@ class ReferenceCluster:
         names = ",".join([f"IP:{OWN_ADDRESS}", *(f"DNS:{apps.host_of(team)}" for team in apps.TEAMS)])
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                         "-subj", "/CN=reference", "-addext", f"subjectAltName={names}", "-keyout", self._key,
-                        "-out", self._certificate], capture_output=True, check=True)
+                        "-out", self.certificate], capture_output=True, check=True)
         self.registry = images.Registry(str(self.site.folder))  # What is pushed here is also served at REGISTRY.
         self._cleanup.callback(self.registry.daemon.stop)
         self.registry.push("busybox", Env=["PATH=/bin"])
         settings = self.site.folder / "public-registry.yml"
         settings.write_text(json.dumps({
             "version": "0.1", "storage": {"filesystem": {"rootdirectory": f"{self.site.folder}/registry"}},
-            "http": {"addr": REGISTRY, "tls": {"certificate": str(self._certificate), "key": str(self._key)}}}))
+            "http": {"addr": REGISTRY, "tls": {"certificate": str(self.certificate), "key": str(self._key)}}}))
         public = self._cleanup.enter_context(subprocess.Popen(
             ["docker-registry", "serve", settings], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
             preexec_fn=die_with_parent))
@@ -140,7 +144,7 @@ class ReferenceCluster:
     def _deploy(self) -> None:
         for team, user in apps.TEAMS.items():
             self.paddock(f"user add {user} --role operator:/{team} --password-file -", stdin=apps.password_of(user))
-        self.paddock("secret set certificates/web", stdin=self._certificate.read_text() + self._key.read_text())
+        self.paddock("secret set certificates/web", stdin=self.certificate.read_text() + self._key.read_text())
         for name, value in self.secrets.items():
             self.paddock(f"secret set {name}", name.split("/")[0], value)
         for app in (apps.database(), apps.notes(f"{REGISTRY}/busybox"), apps.web("shop", 3), apps.web("blog", 2)):
@@ -155,7 +159,7 @@ class ReferenceCluster:
         def balancers() -> list[str]:
             return [machine.ip for machine in self.running()]
 
-        self.web = [WebClient(team, balancers, str(self._certificate)) for team in apps.TEAMS]
+        self.web = [WebClient(team, balancers, str(self.certificate)) for team in apps.TEAMS]
         self.database = DatabaseClient(balancers)
         self.store = StoreClient(lambda: [machine.ip for machine in self.controls])
         self.clients = [*self.web, self.database, self.store]
@@ -248,11 +252,11 @@ class ReferenceCluster:
 
 
 @contextlib.contextmanager
-def reference_cluster(controls: int = 3, workers: int = 1,
-                      package: Optional[Path] = None) -> Iterator[ReferenceCluster]:
+def reference_cluster(controls: int = 3, workers: int = 1, package: Optional[Path] = None,
+                      prepare: Preparation = None) -> Iterator[ReferenceCluster]:
     with new_site() as site, contextlib.ExitStack() as cleanup:
         site.package = package or site.package
-        cluster = ReferenceCluster(site, cleanup)
+        cluster = ReferenceCluster(site, cleanup, prepare)
         cluster.set_up(controls, workers)
         yield cluster
         cluster.check()
