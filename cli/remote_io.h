@@ -19,8 +19,8 @@
 #define PK_CLI_REMOTE_IO_H
 
 #include "api/client_io.h"
+#include "api/context_io.h"
 #include "cli/cmd.h"
-#include "cli/context_io.h"
 #include "cli/doc.h"
 
 #define REMOTE_HOST_BYTES   256

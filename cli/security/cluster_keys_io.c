@@ -7,10 +7,10 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "api/context_io.h"
 #include "base/base64.h"
 #include "base/file.h"
 #include "base/text.h"
-#include "cli/context_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "net/cert.h"
 #include "seed/seed.h"

@@ -1,10 +1,10 @@
 /* The key folder of a secure cluster of appliances: making it, and keeping it current when keys are replaced. */
 #include <errno.h>
 
+#include "api/context_io.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/context_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "seed/credentials_io.h"
 #include "seed/recommended.h"

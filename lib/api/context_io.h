@@ -1,5 +1,5 @@
 /*
- * cli/context_io.h - contexts: the clusters that a person has logged in to.
+ * api/context_io.h - contexts: the clusters that a person has logged in to.
  *
  * They lie in $XDG_CONFIG_HOME/paddock/contexts, or ~/.config/paddock/contexts, which only their owner can read:
  *
@@ -10,8 +10,8 @@
  * An administrator's security directory (ca.pem, identity.pem, cluster.json) also serves as a context.
  * Its absolute path takes the place of the name.
  */
-#ifndef PK_CLI_CONTEXT_IO_H
-#define PK_CLI_CONTEXT_IO_H
+#ifndef PK_API_CONTEXT_IO_H
+#define PK_API_CONTEXT_IO_H
 
 #include "base/opt.h"
 

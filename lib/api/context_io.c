@@ -1,15 +1,14 @@
-#include "cli/context_io.h"
+#include "api/context_io.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "api/value.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "cli/cmd.h"
-#include "cli/doc.h"
 
 #define FORMAT         1
 #define FILE_BYTES_MAX (1u << 20)
@@ -20,9 +19,11 @@
 /* Returns the owned path of a file below the directory of contexts, or NULL if there is no home. */
 static char *path_of(const char *name, const char *file)
 {
-	const char *config = cli_variable("XDG_CONFIG_HOME"), *home = cli_variable("HOME");
+	const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
 
-	if (config == NULL && home == NULL)
+	if (config != NULL && *config == '\0')
+		config = NULL;
+	if (config == NULL && (home == NULL || *home == '\0'))
 		return NULL;
 	return pk_asprintf("%s%s/paddock/contexts/%s%s%s", config != NULL ? config : home,
 			   config != NULL ? "" : "/.config", name, *file != '\0' ? "/" : "", file);
@@ -57,9 +58,12 @@ static json_t *read_gateways(const char *path, struct pk_strs *gateways, struct 
 		json_decref(doc);
 		return NULL;
 	}
-	DOC_EACH (gateway, value_at(doc, "gateways")) {
-		if (json_is_string(gateway.at))
-			pk_strs_add(gateways, pk_bytes_str(json_string_value(gateway.at)));
+	for (size_t i = 0; i < value_count(doc, "gateways"); i++) {
+		const char *gateway = json_string_value(
+			json_array_get(value_at(doc, "gateways"), i));
+
+		if (gateway != NULL)
+			pk_strs_add(gateways, pk_bytes_str(gateway));
 	}
 	return doc;
 }
