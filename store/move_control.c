@@ -241,6 +241,19 @@ static void keep_first_path(void *arg, struct pk_bytes path)
 		pk_buf_add_bytes(first, path);
 }
 
+static void try_follow(const struct server *s, struct pk_buf *out)
+{
+	const struct server_source *source = &s->out.source;
+	struct pk_err err = PK_ERR_INIT;
+
+	int rc = s->move->rec.sync_mode == ZK_MOVE_PADDOCK && source->try_follow != NULL
+			 ? source->try_follow(source->owner, &s->move->peer, &err)
+			 : pk_err_set(&err, PK_ESTATE,
+				      "it takes part in no migration between two stores");
+	if (rc != PK_EAGAIN)
+		pk_buf_add_str(out, rc == 0 ? ZK_MOVE_ACCEPTED : err.text);
+}
+
 static void answer_question(struct control *ctl, struct pk_bytes body)
 {
 	struct server *s = ctl->conn->server;
@@ -252,6 +265,8 @@ static void answer_question(struct control *ctl, struct pk_bytes body)
 	else if (ctl->op == ZK_MOVE_EPHEMERAL)
 		tree_session_ephemeral_each(s->tree, (uint64_t)zk_rd_long(&in), keep_first_path,
 					    &text);
+	else if (ctl->op == ZK_MOVE_TRY_FOLLOW)
+		try_follow(s, &text);
 	else if (s->out.settings != NULL)
 		s->out.settings(s->out.owner, &text);
 	control_done(ctl, pk_buf_bytes(&text));
@@ -318,7 +333,7 @@ static void request(struct control *ctl, struct pk_bytes body)
 		/* The dump holds all that was acknowledged before, whichever server is asked. */
 		if (ctl->dump == NULL && move_serves(ctl->conn->server))
 			control_submit(ctl, &(struct txn_op){ .type = TXN_SYNC });
-	} else if (ctl->op >= ZK_MOVE_SETTINGS && ctl->op <= ZK_MOVE_EPHEMERAL) {
+	} else if (ctl->op >= ZK_MOVE_SETTINGS && ctl->op <= ZK_MOVE_TRY_FOLLOW) {
 		answer_question(ctl, body);
 	} else if (ctl->op != ZK_MOVE_STATUS) {
 		control_refuse(ctl, ZK_MOVE_REFUSED, "this version does not know the request");

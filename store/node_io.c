@@ -401,7 +401,7 @@ static int start_server(struct node *n, struct pk_err *err)
 	};
 
 	clients_server_owner(&so);
-	n->source = source_new(n->loop, cfg, &n->server, &so.source);
+	n->source = source_new(n->loop, cfg, n->trust, &n->server, &so.source);
 	return server_open(&n->server, &sc, &so, n->kv, &n->rng, net_now_ms(n->loop), net_wall_ms(),
 			   err);
 }

@@ -80,6 +80,8 @@ struct server_source {
 	void (*send)(void *owner, struct pk_bytes bytes); /* copied */
 	void (*pause)(void *owner, bool paused);          /* reading from it */
 	void (*close)(void *owner); /* if it is not closed yet; no more is heard of it */
+	/* Answers ZK_MOVE_TRY_FOLLOW: 0, PK_EAGAIN while the trial runs, or why it has failed. May be NULL. */
+	int (*try_follow)(void *owner, const struct zk_move_peer *peer, struct pk_err *err);
 };
 
 struct server_owner {

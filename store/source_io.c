@@ -3,6 +3,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "net/stream.h"
+#include "store/source_trial_io.h"
 #include "store/tls_io.h"
 #include "zkproto/move.h"
 #include "zkproto/sasl_digest_io.h"
@@ -27,7 +28,9 @@ struct source {
 	struct net_loop *loop;
 	const struct store_config *cfg;
 	struct server *const *server;
+	struct trust *trust;
 	struct attempt *attempt;
+	struct source_trial *trial;
 };
 
 static struct server *server_awake(const struct source *src)
@@ -136,6 +139,10 @@ static struct net_tls *tls_for(const struct source *src, const struct zk_move_pe
 
 	if (opts.cert_file == NULL && opts.trust_file == NULL)
 		opts = tls_opts_of(&src->cfg->peer_tls);
+	/* In a migration between secure clusters both stores have certificates of one authority. */
+	if (opts.cert_file == NULL && opts.trust_file == NULL && src->trust != NULL &&
+	    peer->sync_mode == ZK_MOVE_PADDOCK)
+		return net_tls_ref(trust_client_tls(src->trust, TRUST_KIND_STORE));
 	opts.server = false;
 	opts.no_hostname_check = peer->no_hostname_check;
 	return net_tls_new(&opts, err);
@@ -198,18 +205,49 @@ static void source_close(void *owner)
 	src->attempt = NULL;
 }
 
+static int begin_trial(struct source *src, const struct zk_move_peer *peer, struct pk_err *err)
+{
+	struct pk_arena texts = { 0 };
+	struct net_tls *tls = peer->tls ? tls_for(src, peer, &texts, err) : NULL;
+
+	source_trial_free(src->trial);
+	src->trial = !peer->tls || tls != NULL ? source_trial_new(src->loop, peer, tls) : NULL;
+	net_tls_free(tls);
+	pk_arena_release(&texts);
+	return src->trial != NULL ? 0 : err->code;
+}
+
+static int source_try_follow(void *owner, const struct zk_move_peer *peer, struct pk_err *err)
+{
+	struct source *src = owner;
+
+	if ((src->trial == NULL || source_trial_is_stale(src->trial)) &&
+	    begin_trial(src, peer, err) != 0)
+		return err->code;
+	int rc = source_trial_result(src->trial, err);
+	if (rc != PK_EAGAIN) {
+		source_trial_free(src->trial);
+		src->trial = NULL;
+	}
+	return rc;
+}
+
 struct source *source_new(struct net_loop *loop, const struct store_config *cfg,
-			  struct server *const *server, struct server_source *ops)
+			  struct trust *trust, struct server *const *server,
+			  struct server_source *ops)
 {
 	struct source *src = pk_alloc(sizeof(*src));
 
-	*src = (struct source){ .loop = loop, .cfg = cfg, .server = server };
-	*ops = (struct server_source){ src, source_dial, source_send, source_pause, source_close };
+	*src = (struct source){ .loop = loop, .cfg = cfg, .trust = trust, .server = server };
+	*ops = (struct server_source){ src,          source_dial,  source_send,
+				       source_pause, source_close, source_try_follow };
 	return src;
 }
 
 void source_free(struct source *src)
 {
 	PK_ASSERT(src == NULL || src->attempt == NULL);
+	if (src != NULL)
+		source_trial_free(src->trial);
 	free(src);
 }

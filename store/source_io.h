@@ -8,12 +8,14 @@
 #include "net/loop.h"
 #include "store/config.h"
 #include "store/server.h"
+#include "trust/trust_io.h"
 
 struct source;
 
-/* Returns owned, and fills *ops. Borrows cfg and the place where the server will be. */
+/* Returns owned, and fills *ops. Borrows cfg, trust (may be NULL) and the place where the server will be. */
 struct source *source_new(struct net_loop *loop, const struct store_config *cfg,
-			  struct server *const *server, struct server_source *ops);
+			  struct trust *trust, struct server *const *server,
+			  struct server_source *ops);
 void source_free(struct source *src); /* after the server; NULL does nothing */
 
 #endif

@@ -31,6 +31,7 @@
 #define ZK_MOVE_FRAME_BYTES_MAX (48 << 20) /* behind the hello; 1 MiB is a good size for a load */
 #define ZK_MOVE_KEY_BYTES       16
 #define ZK_MOVE_SESSIONS_LISTED 32
+#define ZK_MOVE_ACCEPTED        "accepted"
 
 enum zk_move_op {
 	ZK_MOVE_STATUS = 1,
@@ -54,7 +55,7 @@ enum zk_move_op {
 	ZK_MOVE_DUMP = 13,          /* the reply's body is a zk_move_piece, not the status */
 	ZK_MOVE_FEED = 14,          /* between stores: store/move_feed.c */
 	/*
-	 * The next three ask one server, and the reply's body is text. Earlier releases refuse them.
+	 * The next four ask one server, and the reply's body is text. Earlier releases refuse them.
 	 *
 	 * SETTINGS gives "key=value" lines under the keys of zoo.cfg, as the four-letter word `conf`
 	 * does. A secret shows as true or false. authProvider.sasl, authProvider.x509, sasl.kerberos
@@ -63,6 +64,9 @@ enum zk_move_op {
 	ZK_MOVE_SETTINGS = 15,
 	ZK_MOVE_CLIENTS = 16,   /* " /ADDRESS(sid=0x1f,to=MS)" for each session, as in `cons` */
 	ZK_MOVE_EPHEMERAL = 17, /* int64 session: the path of one of its nodes, if it has any */
+	/* The server connects to the other store as its follower would. The body is empty while the trial runs,
+	 * so ask again; then it is ZK_MOVE_ACCEPTED, or the reason of the failure. */
+	ZK_MOVE_TRY_FOLLOW = 18,
 };
 
 enum zk_move_flag {

@@ -194,7 +194,7 @@ static void open_server(struct host *h, uint64_t id)
 				     .migrate_from = "10.0.0.0/8" };
 	struct server_owner owner = { .owner = h,
 				      .source = { h, on_source_dial, on_source_send,
-						  on_source_pause, on_source_close },
+						  on_source_pause, on_source_close, NULL },
 				      .send = on_send,
 				      .close = on_close,
 				      .pause = on_pause,
