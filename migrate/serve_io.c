@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "migrate/rest_io.h"
 #include "net/daemon.h"
+#include "net/http_refusal.h"
 
 #define TOKEN_FILE_BYTES_MAX (1u << 20)
 #define HOST_BYTES           256
@@ -150,6 +151,9 @@ static int start(void *owner, struct net_loop *loop, struct pk_err *err)
 	s->http = net_http_listen(loop, &opts, router_request, &s->rest.router, err);
 	if (s->http == NULL)
 		return err->code;
+	net_http_set_too_long(s->http, "application/json",
+			      "{\"error\": \"the body is too long\", \"cure\": \"Send at most 4 "
+			      "MiB.\", \"code\": \"ELIMIT\"}");
 	s->rest.loop = loop;
 	mig_rest_open(&s->rest,
 		      (struct access){ .guard = { .hostname = s->host,

@@ -18,8 +18,9 @@ TAILQ_HEAD(http_reqs, net_http_req);
 struct net_http {
 	struct net_handle h;
 	struct net_loop *loop;
-	struct net_listener *listener; /* NULL once closed */
-	struct net_http_opts opts;     /* with the defaults filled in; host is not kept */
+	struct net_listener *listener;        /* NULL once closed */
+	const char *too_long_type, *too_long; /* net/http_refusal.h; or NULL */
+	struct net_http_opts opts;            /* with the defaults filled in; host is not kept */
 	net_http_f *handler;
 	void *owner;
 	struct http_conns conns;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/http_impl.h"
+#include "net/http_refusal.h"
 
 #define SEND_BYTES (256u * 1024) /* of a long reply at a time: the rest stays out of the queue */
 
@@ -125,17 +126,25 @@ void net_http_reply(struct net_http_req *r, unsigned status, const char *content
 	pk_buf_release(&copy);
 }
 
+void net_http_set_too_long(struct net_http *h, const char *content_type, const char *body)
+{
+	h->too_long_type = content_type;
+	h->too_long = body;
+}
+
 void reply_refusal(struct http_conn *c, unsigned status, const char *why)
 {
+	bool is_own = status == 413 && c->http->too_long != NULL;
 	struct pk_buf text = PK_BUF_INIT, all = PK_BUF_INIT;
 
 	if (c->req != NULL && (c->req->state == REQ_ARRIVING || c->req->state == REQ_OWNED))
 		reply_observed(c->req, status);
-	pk_buf_printf(&text, "%s\n", why);
+	pk_buf_printf(&text, "%s\n", is_own ? c->http->too_long : why);
 	pk_buf_printf(&all,
-		      "HTTP/1.1 %u %s\r\nDate: %s\r\nContent-Type: text/plain\r\n"
+		      "HTTP/1.1 %u %s\r\nDate: %s\r\nContent-Type: %s\r\n"
 		      "Content-Length: %zu\r\nConnection: close\r\n\r\n",
-		      status, http_status_text(status), http_date(c->http), text.len);
+		      status, http_status_text(status), http_date(c->http),
+		      is_own ? c->http->too_long_type : "text/plain", text.len);
 	if (c->req == NULL || strcmp(c->req->head.method, "HEAD") != 0)
 		pk_buf_add_bytes(&all, pk_buf_bytes(&text));
 	conn_write(c, pk_buf_bytes(&all));
