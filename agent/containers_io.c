@@ -8,6 +8,7 @@
 #include "agent/measures_io.h"
 #include "agent/server_impl.h"
 #include "agent/trace_io.h"
+#include "agent/volumes/table_io.h"
 #include "base/file.h"
 #include "container/group_ids.h"
 
@@ -256,6 +257,8 @@ static int on_volume(void *owner, const Mesos__Resource *volume, bool make, stru
 	int rc;
 
 	LOG_INFO(make ? "volume.create" : "volume.destroy", "path=\"%s\"", path);
+	if (!make)
+		volume_table_destroying(s, path);
 	if (make) {
 		rc = pk_dir_make(path, 0755, err);
 	} else if (source != NULL &&

@@ -14,6 +14,7 @@
 #include "agent/catalog_io.h"
 #include "agent/isolation_io.h"
 #include "agent/java_library_io.h"
+#include "agent/volumes/table_io.h"
 #include "container/sys.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/sandbox_io.h"
@@ -277,7 +278,7 @@ void launch_begin(struct agent_server *s, const struct launch_request *r)
 	LIST_INSERT_HEAD(&s->launches, l, link);
 	fill_spec(l, r);
 	if (isolation_apply(s, r, &l->spec, &l->memory, &err) != 0 ||
-	    make_sandbox(l, r, &err) != 0) {
+	    volume_table_launching(s, r->run, &err) != 0 || make_sandbox(l, r, &err) != 0) {
 		fail(l, err.text);
 	} else if (r->command == NULL || r->command->n_uris == 0) {
 		on_fetched(l, NULL);

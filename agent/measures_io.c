@@ -2,6 +2,7 @@
 
 #include "agent/exposition.h"
 #include "agent/sampler_io.h"
+#include "agent/volumes/fullness_io.h"
 #include "base/mem.h"
 #include "container/usage.h"
 #include "trust/vitals_io.h"
@@ -99,6 +100,7 @@ void measures_expose(void *server, struct pk_buf *out)
 
 	agent_expose(s->agent, find_sample, s->sampler, out);
 	expose_containers(s, out);
+	fullness_expose(server, out);
 	pk_expose_gauge(out, "paddock_usage_sampler_cpu_percent",
 			"The share of one cpu that measuring the tasks' usage takes.",
 			sampler_cpu_share(s->sampler) * 100);

@@ -8,6 +8,9 @@
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
 #include "agent/server_impl.h"
+#include "agent/volumes/fullness_io.h"
+#include "agent/volumes/pull_io.h"
+#include "agent/volumes/stream_io.h"
 #include "mesosproto/common_io.h"
 #include "mesosproto/model.h"
 #include "mesosproto/reply_io.h"
@@ -191,6 +194,18 @@ const struct route agent_routes[] = {
 	  .help = "The external volumes that this agent has mounted, each with its last user.", .need = NEED_PATH_VIEWER },
 	{ "/paddock/volumes", "DELETE", REALM_READWRITE, 0, external_route_remove,
 	  .help = "Has a plugin remove an external volume: ?driver=&name=. With keep_data=true the agent only forgets it.", .need = NEED_ADMIN },
+	{ "/paddock/volumes/persistent", "GET", REALM_READONLY, 0, fullness_route,
+	  .help = "The persistent volumes of this agent, and how full they are.", .need = NEED_PATH_VIEWER },
+	{ "/paddock/volumes/archive", "GET", REALM_READONLY, 0, volume_route_export,
+	  .help = "A persistent volume as a tar archive: ?id=&role=.", .need = NEED_PATH_OPERATOR },
+	{ "/paddock/volumes/archive", "PUT", REALM_READWRITE, ROUTE_STREAMED, volume_route_import,
+	  .help = "Makes a tar archive the content of an unused persistent volume: ?id=&role=&replace=.", .need = NEED_PATH_OPERATOR },
+	{ "/paddock/volumes/ticket", "POST", REALM_READWRITE, 0, volume_route_ticket,
+	  .help = "A ticket with which another agent can fetch one pass of a volume's move: ?id=&role=&last=.", .need = NEED_DAEMON, .daemons = "scheduler" },
+	{ "/paddock/volumes/pull", "POST", REALM_READWRITE, ROUTE_NO_CHANGE, volume_route_pull,
+	  .help = "Fetches that pass into a new volume, and tells its progress: ?id=&role=.", .need = NEED_DAEMON, .daemons = "scheduler" },
+	{ VOLUME_CHANGES_PATH, "POST", REALM_OPEN, ROUTE_STREAMED, volume_route_changes,
+	  .help = "Answers a ticket and the index of a copy with what the copy lacks.", .need = NEED_DAEMON, .daemons = "agent" },
 	{ "/containerizer/debug", "GET", REALM_READONLY, ROUTE_ACL, on_pending,
 	  .help = "Launches that wait for the fetcher.", .need = NEED_VIEWER },
 	{ "/files/browse", "GET", REALM_READONLY, 0, on_files,
@@ -304,8 +319,14 @@ static void on_request(void *owner, struct net_http_req *r)
 static bool on_head(void *owner, struct net_http_req *r)
 {
 	const char *type = net_http_header(r, "Content-Type");
+	const struct route *route = mesos_api_is_message(r)
+					    ? NULL
+					    : router_find(
+						      &((struct agent_server *)owner)->api.router,
+						      r);
 
-	if (type == NULL || strcmp(type, MEDIA_RECORDIO) != 0)
+	if ((route == NULL || (route->flags & ROUTE_STREAMED) == 0) &&
+	    (type == NULL || strcmp(type, MEDIA_RECORDIO) != 0))
 		return true;
 	on_request(owner, r);
 	return false;

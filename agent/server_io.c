@@ -10,6 +10,7 @@
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
 #include "agent/takeover_io.h"
+#include "agent/volumes/table_io.h"
 #include "api/program_io.h"
 #include "base/version.h"
 #include "container/launcher.h"
@@ -271,6 +272,7 @@ static int run(struct agent_server *s, struct pk_err *err)
 		agent_shutdown(server_core(s), false);
 	} else {
 		gc_start(s->gc);
+		volume_table_open(s);
 		s->catalog_keeper = catalog_keeper_new(s);
 		work_dir_watch(s);
 		oversubscription_start(s);
@@ -290,6 +292,7 @@ static void on_ended(void *owner)
 	takeover_discard(s);
 	leader_close(s->leader);
 	attachments_release(s); /* their WebSockets must close before the port does */
+	volume_table_close(s);
 	net_http_close(s->http);
 	net_http_close(s->socket);
 	feeds_release(&s->feeds);

@@ -6,12 +6,14 @@
 #include "base/mem.h"
 #include "cli/table.h"
 #include "cli/tasks/task_io.h"
+#include "cli/volumes/list_io.h"
 #include "cli/volumes/volumes.h"
 
 #define REMOVE_MS 400000 /* a plugin has two minutes for each of three calls, by default */
 
 struct survey { /* owns */
 	json_t *volumes, *agents;
+	json_t *usage;     /* an agent's id -> the list of its /paddock/volumes/persistent */
 	json_t *scheduler; /* its /v2/info; NULL if it did not answer */
 	size_t gaps;       /* servers that could not be asked */
 };
@@ -20,6 +22,7 @@ static void survey_release(struct survey *s)
 {
 	json_decref(s->volumes);
 	json_decref(s->agents);
+	json_decref(s->usage);
 	json_decref(s->scheduler);
 }
 
@@ -36,7 +39,7 @@ static void note_gap(struct remote *r, struct survey *s, const char *server)
 
 static void ask_agent(struct remote *r, struct survey *s, const json_t *agent, json_t *external)
 {
-	json_auto_t *answer = NULL;
+	json_auto_t *answer = NULL, *usage = NULL;
 	struct peer peer;
 
 	r->status = 0;
@@ -45,6 +48,10 @@ static void ask_agent(struct remote *r, struct survey *s, const json_t *agent, j
 		note_gap(r, s, agent_name(agent));
 	else
 		volumes_add_of_agent(external, agent, value_at(answer, "volumes"));
+	if (r->status == 200 &&
+	    remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
+		       &usage) == 0)
+		json_object_set(s->usage, doc_text(agent, "id"), value_at(usage, "volumes"));
 }
 
 static void ask_scheduler(struct remote *r, struct survey *s, const json_t *frameworks,
@@ -73,7 +80,7 @@ static int survey_take(struct remote *r, struct survey *s)
 	const char *name;
 	json_t *volume;
 
-	*s = (struct survey){ .volumes = json_array() };
+	*s = (struct survey){ .volumes = json_array(), .usage = json_object() };
 	if (remote_masters_of_scheduler(r) != 0 || agent_list(r, &s->agents) != 0 ||
 	    remote_master_call(r, "GET_FRAMEWORKS", NULL, &frameworks) != 0 ||
 	    remote_master_call(r, "GET_TASKS", NULL, &tasks) != 0)
@@ -86,14 +93,28 @@ static int survey_take(struct remote *r, struct survey *s)
 	ask_scheduler(r, s, value_at(frameworks, "get_frameworks.frameworks"), external);
 	volumes_add_of_tasks(external, value_at(tasks, "get_tasks.tasks"));
 	volumes_add_of_tasks(external, value_at(tasks, "get_tasks.unreachable_tasks"));
+	DOC_EACH (agent, s->agents)
+		volumes_add_usage(s->volumes, agent.at,
+				  json_object_get(s->usage, doc_text(agent.at, "id")));
 	json_object_foreach (external, name, volume)
 		json_array_append(s->volumes, volume);
 	return 0;
 }
 
+int volume_list_all(struct remote *r, json_t **all)
+{
+	struct survey s;
+	int rc = survey_take(r, &s);
+
+	if (rc == 0)
+		*all = json_incref(s.volumes);
+	survey_release(&s);
+	return rc;
+}
+
 static void print_volumes(const json_t *volumes)
 {
-	struct table t = table_new("name kind state owner node size");
+	struct table t = table_new("name kind state owner node size used");
 
 	DOC_EACH (each, volumes) {
 		table_text(&t, doc_text(each.at, "name"));
@@ -105,6 +126,13 @@ static void print_volumes(const json_t *volumes)
 		table_text(&t, value_at(each.at, "size_mb") != NULL
 				       ? amount_size(value_real(each.at, "size_mb")).text
 				       : "");
+		char used[32] = "";
+
+		if (value_at(each.at, "used_mb") != NULL && value_real(each.at, "size_mb") > 0)
+			snprintf(used, sizeof(used), "%.0f%%",
+				 100 * value_real(each.at, "used_mb") /
+					 value_real(each.at, "size_mb"));
+		table_text(&t, used);
 	}
 	table_print(&t, "there is no volume");
 }
@@ -186,6 +214,9 @@ static int check_persistent(struct remote *r, const struct survey *s, const json
 	if (r->cli->set.volume_forget)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "--forget is for external volumes, and %s is persistent", name);
+	if (!has_instance(volume) && value_at(volume, "resource") == NULL)
+		return pk_err_set(&r->err, PK_EAUTH, "only an admin of the cluster can remove %s",
+				  name);
 	if (!has_instance(volume))
 		return 0;
 	if (!value_is(s->scheduler, "frameworkId", doc_text(volume, "framework_id")))

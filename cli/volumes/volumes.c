@@ -106,6 +106,41 @@ void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *fram
 	}
 }
 
+/* The master hides the reservations of a role from a team's users, so a volume may be missing from the list. */
+static json_t *listed_volume(json_t *all, const json_t *agent, const json_t *usage)
+{
+	const char *id = doc_text(usage, "id"), *role = doc_text(usage, "role");
+
+	DOC_EACH (each, all) {
+		if (value_is(each.at, "id", id) &&
+		    value_is(each.at, "agent_id", doc_text(agent, "id")) &&
+		    strcmp(value_text_or(each.at, "role", role), role) == 0)
+			return each.at;
+	}
+	json_t *volume = json_pack("{ss ss ss ss ss ss sf ss}", "kind", "persistent", "id", id,
+				   "name", id, "state",
+				   value_flag(usage, "in_use") ? "in use" : "unused", "node",
+				   agent_name(agent), "agent_id", doc_text(agent, "id"), "size_mb",
+				   value_real(usage, "size_bytes") / (1 << 20), "role", role);
+
+	read_marathon_id(volume, id);
+	set_text(volume, "owner", value_text(usage, "owner"));
+	json_array_append_new(all, volume);
+	return volume;
+}
+
+void volumes_add_usage(json_t *all, const json_t *agent, const json_t *list)
+{
+	DOC_EACH (each, list) {
+		json_t *volume = listed_volume(all, agent, each.at);
+
+		if (value_at(each.at, "used_bytes") != NULL)
+			json_object_set_new(
+				volume, "used_mb",
+				json_real(value_real(each.at, "used_bytes") / (1 << 20)));
+	}
+}
+
 /* ---- external volumes ---- */
 
 static json_t *external_volume(json_t *external, const char *name)

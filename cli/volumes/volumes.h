@@ -9,6 +9,7 @@
  *     owner           an app, a pod or a framework; for an orphan the last one, if it is known
  *     node, agent_id  where the volume is, or was last mounted
  *     size_mb         absent if it is not known
+ *     used_mb         of a persistent volume; absent until its agent has measured it
  *
  * A persistent volume also has `role` and `resource`, and if a Marathon has made it, `framework_id` and
  * `instance`. An external volume also has `driver`; `agents`, the ids of those that remember it; and `recorded`,
@@ -21,6 +22,8 @@
 
 /* Adds the persistent volumes of an element of /slaves. `frameworks` is the list of GET_FRAMEWORKS. */
 void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *frameworks);
+/* Adds the list of an agent's /paddock/volumes/persistent. A volume that only this list has gets no `resource`. */
+void volumes_add_usage(json_t *all, const json_t *agent, const json_t *list);
 
 /* The next three fill `external`, an object of volumes by name. Call them in this order. */
 

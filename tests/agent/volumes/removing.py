@@ -46,7 +46,7 @@ def list_and_remove() -> None:
         marathon.deploy({**app("/shop/web", "sleep 3600", volume("uploads", "folders", shared=True, size=2)),
                          "instances": 2})
         await_states(left="orphan", rows="in use", log="in use", scratch="orphan", uploads="in use")
-        lines = [line.split() for line in run("list").stdout.splitlines()]
+        lines = [line.split()[:6] for line in run("list").stdout.splitlines()]
         rows, log = (next(line[0] for line in lines if f"#{path}#" in line[0]) for path in ("rows", "log"))
         expect("the table", sorted(lines[1:]), sorted([
             ["left", "persistent", "orphan", "-", "north", "16MiB"],

@@ -1,0 +1,271 @@
+#include "agent/volumes/table_io.h"
+
+#include <dirent.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/isolation_io.h"
+#include "agent/volumes/fullness_io.h"
+#include "agent/volumes/persistent.h"
+#include "agent/volumes/pull_io.h"
+#include "agent/volumes/stream_io.h"
+#include "base/encode.h"
+#include "container/group_ids.h"
+#include "container/sys.h"
+#include "mesosproto/group_path.h"
+
+struct volume_table {
+	struct volume *all;
+	struct fullness *fullness;
+};
+
+/* ---- files ---- */
+
+const char *volume_state_file(const struct volume *v, const char *name, struct pk_arena *a)
+{
+	return arena_printf(a, "%s/%s", v->state_dir, name);
+}
+
+static void discard(const struct volume *v, const char *path)
+{
+	const char *name = basename(path);
+	char *directory = pk_strndup(path, (size_t)(name - 1 - path));
+	struct pk_err err = PK_ERR_INIT;
+
+	if (sys_exists(path) && gc_discard(v->server->gc, directory, name, &err) != 0)
+		LOG_WARN("volume.leftover", "error=\"%s\"", err.text);
+	free(directory);
+}
+
+/* The import for DISK/volumes/roles/ROLE/ID is unpacked in DISK/volumes/imports/ROLE/ID. */
+static const char *import_path(const struct volume *v, struct pk_arena *a)
+{
+	const Mesos__Resource__DiskInfo__Source *source = v->resource->disk->source;
+
+	if (source != NULL && source->mount != NULL)
+		return arena_printf(a, "%s/.paddock-import", v->path);
+	const char *role = memrchr(v->path, '/', strlen(v->path) - strlen(v->id) - 1);
+
+	return arena_printf(a, "%.*simports%s", (int)(role - strlen("roles") - v->path), v->path,
+			    role);
+}
+
+void volume_discard_import(const struct volume *v)
+{
+	struct pk_arena a = { 0 };
+
+	discard(v, import_path(v, &a));
+	pk_arena_release(&a);
+}
+
+static void set_owner(struct volume *v, const char *owner)
+{
+	struct pk_arena a = { 0 };
+
+	if (owner == NULL || strcmp(owner, v->owner) == 0 || strcmp(owner, "/") == 0)
+		return;
+	const char *link = volume_state_file(v, "owner", &a);
+
+	free(v->owner);
+	v->owner = pk_strdup(owner);
+	pk_ignore(unlink(link), "a first owner has none");
+	if (sys_mkdirs(v->state_dir, 0700, &PK_ERR_INIT) != 0 || symlink(owner, link) != 0)
+		LOG_WARN("volume.owner_not_saved", "path=\"%s\"", link);
+	pk_arena_release(&a);
+}
+
+bool volume_is_empty(const struct volume *v)
+{
+	DIR *dir = opendir(v->path);
+	bool empty = dir != NULL;
+
+	for (const struct dirent *e; empty && (e = readdir(dir)) != NULL;)
+		empty = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
+			strcmp(e->d_name, "lost+found") == 0;
+	if (dir != NULL)
+		closedir(dir);
+	return empty;
+}
+
+int volume_prepare_job(const struct volume *v, bool import, struct transfer_job *job,
+		       struct pk_arena *a, struct pk_err *err)
+{
+	struct agent_server *s = v->server;
+	const char *group = pk_arena_text(a, group_path_top(isolation_is_on(s) ? v->owner : "/"));
+
+	job->volume = v->path;
+	job->scratch = import ? import_path(v, a) : volume_state_file(v, "index/files", a);
+	if (!import)
+		pk_ignore(sys_mkdirs(volume_state_file(v, "index", a), 0700, err),
+			  "a sender can do without, and a receiver reports it");
+	if (geteuid() != 0 ||
+	    (!isolation_is_on(s) && s->o.container.user_namespaces != USER_NAMESPACES_ON))
+		return 0;
+	return containerizer_group(s->containers, group, &job->first_id, err);
+}
+
+/* ---- the table ---- */
+
+static void load(struct volume *v)
+{
+	char owner[GROUP_PATH_BYTES_MAX];
+	struct pk_buf role = PK_BUF_INIT;
+	struct pk_arena a = { 0 };
+
+	pk_percent_encode(persistent_role(v->resource), "-_", &role);
+	v->state_dir = pk_asprintf("%s/transfers/%s/%s", v->server->work_dir, pk_buf_str(&role),
+				   v->id);
+	ssize_t len = readlink(volume_state_file(v, "owner", &a), owner, sizeof(owner));
+
+	v->owner = len > 0 ? pk_strndup(owner, (size_t)len) : persistent_first_owner(v->resource);
+	set_owner(v, persistent_user(v->server->agent, v->resource));
+	discard(v, volume_state_file(v, "index", &a));
+	volume_discard_import(v);
+	pk_arena_release(&a);
+	pk_buf_release(&role);
+}
+
+static void ensure(void *server, const Mesos__Resource *resource, int64_t size_bytes)
+{
+	struct agent_server *s = server;
+	char *path = container_volume_path(s->work_dir, resource);
+	struct volume *v;
+
+	HASH_FIND_STR(s->volumes->all, path, v);
+	if (v == NULL) {
+		v = pk_alloc(sizeof(*v));
+		*v = (struct volume){ .server = s,
+				      .resource = resource,
+				      .id = resource->disk->persistence->id,
+				      .path = pk_strdup(path),
+				      .used_bytes = -1 };
+		HASH_ADD_KEYPTR(hh, s->volumes->all, v->path, strlen(path), v);
+		load(v);
+	}
+	v->size_bytes = size_bytes;
+	free(path);
+}
+
+struct volume *volume_table_first(struct agent_server *s)
+{
+	if (s->volumes == NULL)
+		return NULL;
+	persistent_each(s->agent, ensure, s);
+	return s->volumes->all;
+}
+
+static void volume_free(struct volume_table *t, struct volume *v, const char *reason)
+{
+	volume_streams_end(v, true, reason);
+	volume_pull_end(v, reason);
+	fullness_forget(t->fullness, v);
+	HASH_DEL(t->all, v);
+	free(v->path);
+	free(v->state_dir);
+	free(v->owner);
+	free(v);
+}
+
+void volume_table_open(struct agent_server *s)
+{
+	s->volumes = pk_alloc(sizeof(*s->volumes));
+	s->volumes->fullness = fullness_new(s);
+	persistent_each(s->agent, ensure, s);
+}
+
+void volume_table_close(struct agent_server *s)
+{
+	struct volume *v, *next;
+
+	if (s->volumes == NULL)
+		return;
+	HASH_ITER (hh, s->volumes->all, v, next)
+		volume_free(s->volumes, v, "the agent is stopping");
+	fullness_free(s->volumes->fullness);
+	free(s->volumes);
+	s->volumes = NULL;
+}
+
+/* ---- tasks and requests ---- */
+
+bool volume_is_in_use(const struct volume *v)
+{
+	return persistent_user(v->server->agent, v->resource) != NULL;
+}
+
+void volume_end_copies(struct volume *v, const char *reason)
+{
+	struct pk_arena a = { 0 };
+
+	volume_streams_end(v, false, reason);
+	volume_pull_end(v, reason);
+	if (unlink(volume_state_file(v, "incoming", &a)) == 0 ||
+	    unlink(volume_state_file(v, "verified", &a)) == 0)
+		discard(v, volume_state_file(v, "index", &a));
+	pk_arena_release(&a);
+}
+
+int volume_table_launching(struct agent_server *s, const struct agent_run *run, struct pk_err *err)
+{
+	for (struct volume *v = run != NULL ? volume_table_first(s) : NULL; v != NULL;
+	     v = v->hh.next) {
+		if (!persistent_is_among(v->resource, run->resources, run->n_resources))
+			continue;
+		if (volume_is_importing(v))
+			return pk_err_set(err, PK_ESTATE,
+					  "An archive is being imported into the volume %s", v->id);
+		volume_end_copies(v, "a task has begun to use the volume");
+		set_owner(v, group_path_of(run->executor->labels));
+	}
+	return 0;
+}
+
+bool volume_table_destroying(struct agent_server *s, const char *path)
+{
+	struct pk_arena a = { 0 };
+	struct volume *v = NULL;
+
+	if (s->volumes != NULL)
+		HASH_FIND_STR(s->volumes->all, path, v);
+	if (v == NULL)
+		return false;
+	bool unfinished = sys_exists(volume_state_file(v, "incoming", &a));
+
+	discard(v, v->state_dir);
+	volume_discard_import(v);
+	volume_free(s->volumes, v, "the volume was destroyed");
+	pk_arena_release(&a);
+	return unfinished;
+}
+
+static bool parameter_is(const struct request *q, const char *name, const char *text, bool absent)
+{
+	const char *value = net_http_query(q->http, name);
+
+	return value != NULL ? strcmp(value, text) == 0 : absent;
+}
+
+struct volume *volume_of_request(const struct request *q, enum acl_action action)
+{
+	struct volume *found = NULL;
+	size_t count = 0;
+
+	for (struct volume *v = volume_table_first(q->router->owner); v != NULL; v = v->hh.next) {
+		if (parameter_is(q, "id", v->id, false) &&
+		    parameter_is(q, "role", persistent_role(v->resource), true) &&
+		    caller_may_within(q->caller, RIGHTS_ADMIN, v->owner)) {
+			found = v;
+			count++;
+		}
+	}
+	if (count != 1) {
+		request_refuse(
+			q, count == 0 ? 404 : 409,
+			count == 0 ? "The parameter id names no persistent volume of this agent."
+				   : "Several roles have a volume with this id: add the parameter "
+				     "role.");
+		return NULL;
+	}
+	request_audit_note(q, "volume", found->id);
+	return request_authorize_at(q, action, NULL, found->owner) ? found : NULL;
+}
