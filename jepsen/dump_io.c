@@ -355,9 +355,10 @@ struct dump *dump_new(struct net_loop *l, struct hist_writer *w, const struct du
 	hist_write(w, &(struct hist_event){ .kind = HIST_FINAL,
 					    .process = opts->first,
 					    .time_ns = net_now_fresh_us() * 1000 });
+	const char *root = strchrnul(opts->servers, '/');
 	for (const char *at = opts->servers; at != NULL && d->count < READERS_MAX;) {
-		size_t len = strcspn(at, ",");
-		char *one = pk_strndup(at, len);
+		size_t len = strcspn(at, ",/");
+		char *one = pk_asprintf("%.*s%s", (int)len, at, root);
 		struct reader *r = &d->readers[d->count];
 
 		r->dump = d;

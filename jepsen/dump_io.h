@@ -21,7 +21,7 @@ struct dump; /* owned by who made it; borrows all it is given */
 typedef void dump_done_f(void *owner, bool whole);
 
 struct dump_opts {
-	const char *servers; /* "10.77.0.1:2181,..." */
+	const char *servers; /* "10.77.0.1:2181,...", which may end with a chroot */
 	struct net_tls *tls; /* NULL: plain TCP */
 	const char *auth;    /* "user:password" of an identity that may read everything; or NULL */
 	uint32_t first;      /* clients are processes `first` and up */

@@ -1,5 +1,5 @@
 /*
- * paddock-rules [--points FILE] HISTORY... - the rules of rules.h over the files of a run, as JSON
+ * paddock-rules [--points FILE] [--page DIR] HISTORY... - the rules of rules.h over the files of a run, as JSON
  * on standard output: what was asked and answered, how long it took, each rule.
  *
  * --points writes a line for each operation, for the pictures: begin and end in ns, process,
@@ -12,15 +12,18 @@
 #include <stdio.h>
 #include <uthash.h>
 
+#include "api/value.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "jepsen/page.h"
+#include "jepsen/plot.h"
 #include "jepsen/rules.h"
 
 #define FILE_BYTES_MAX ((size_t)4 << 30)
 
 struct options {
-	char *points;
+	char *points, *page;
 };
 
 static const struct pk_opt option_rows[] = {
@@ -32,6 +35,14 @@ static const struct pk_opt option_rows[] = {
 	  .group = "Options",
 	  .help = "Write when each operation began and ended.",
 	  .offset = offsetof(struct options, points) },
+	{ .name = "page",
+	  .type = PK_OPT_STRING,
+	  .least = 1,
+	  .most = 4096,
+	  .unit = "DIR",
+	  .group = "Options",
+	  .help = "Read verdict.json in this directory, and write its page and plots there.",
+	  .offset = offsetof(struct options, page) },
 };
 
 static const struct pk_cmd command = {
@@ -55,7 +66,7 @@ struct open_call {
 };
 
 enum { KIND_READ, KIND_WRITE, KINDS };
-enum { END_OK, END_REFUSED, END_UNKNOWN, ENDS };
+enum { END_OK = PLOT_OK, END_REFUSED = PLOT_REFUSED, END_UNKNOWN = PLOT_UNKNOWN, ENDS };
 static const char *const kind_texts[KINDS] = { "read", "write" };
 static const char *const end_texts[ENDS] = { "ok", "refused", "unknown" };
 
@@ -68,7 +79,8 @@ struct tally {
 	struct rules *rules;
 	struct open_call *open;
 	struct hist_scratch invoke_scratch;
-	FILE *points; /* NULL: none */
+	FILE *points;      /* NULL: none */
+	struct plot *plot; /* likewise */
 	uint64_t counts[KINDS][ENDS], events, watches, connects, expired, closed, abandoned;
 	struct times times[KINDS]; /* of successes */
 	int64_t last_ns;
@@ -93,6 +105,10 @@ static void tally_end(struct tally *t, const struct hist_event *invoke, int64_t 
 		}
 		times->ns[times->count++] = end_ns - invoke->time_ns;
 	}
+	if (t->plot != NULL)
+		plot_add(t->plot,
+			 &(struct plot_operation){ invoke->time_ns, end_ns, invoke->process,
+						   kind == KIND_WRITE, (enum plot_outcome)end });
 	if (t->points != NULL)
 		fprintf(t->points, "%" PRId64 " %" PRId64 " %" PRIu32 " %s %s\n", invoke->time_ns,
 			end_ns, invoke->process, kind_texts[kind], end_texts[end]);
@@ -289,10 +305,49 @@ static bool tally_print(struct tally *t)
 	return kept;
 }
 
+static json_t *read_verdict(const char *dir, struct pk_err *err)
+{
+	char *path = pk_asprintf("%s/verdict.json", dir);
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *verdict = pk_file_read(path, FILE_BYTES_MAX, &text, err) == 0
+				  ? value_parse(pk_buf_bytes(&text), err)
+				  : NULL;
+
+	pk_buf_release(&text);
+	free(path);
+	return verdict;
+}
+
+static int write_page(const char *dir, const json_t *verdict, const struct plot *plot,
+		      struct pk_err *err)
+{
+	static const char *const names[] = { "verdict.html", "timeline.svg", "latency.svg" };
+	struct pk_buf texts[PK_COUNT(names)] = { 0 };
+	int rc = 0;
+
+	page_write(verdict, &texts[0]);
+	plot_timeline(plot, &texts[1]);
+	plot_latency(plot, &texts[2]);
+	for (size_t i = 0; i < PK_COUNT(names); i++) {
+		char *path = pk_asprintf("%s/%s", dir, names[i]);
+
+		if (rc == 0)
+			rc = pk_file_replace(path, pk_buf_bytes(&texts[i]), 0644, false, err);
+		pk_buf_release(&texts[i]);
+		free(path);
+	}
+	return rc;
+}
+
 static int run(const struct options *opts, const struct pk_strs *files, bool *kept,
 	       struct pk_err *err)
 {
-	struct tally t = { .rules = rules_new() };
+	json_auto_t *verdict = opts->page != NULL ? read_verdict(opts->page, err) : NULL;
+
+	if (opts->page != NULL && verdict == NULL)
+		return err->code;
+	struct tally t = { .rules = rules_new(),
+			   .plot = verdict != NULL ? plot_new(verdict) : NULL };
 	int rc = 0;
 
 	if (opts->points != NULL && (t.points = fopen(opts->points, "we")) == NULL)
@@ -303,6 +358,8 @@ static int run(const struct options *opts, const struct pk_strs *files, bool *ke
 		rc = tally_close(&t, err);
 	if (t.points != NULL && fclose(t.points) != 0 && rc == 0)
 		rc = pk_err_sys(err, errno, "%s", opts->points);
+	if (rc == 0 && verdict != NULL)
+		rc = write_page(opts->page, verdict, t.plot, err);
 	if (rc == 0)
 		*kept = tally_print(&t);
 	while (t.open != NULL)
@@ -311,6 +368,7 @@ static int run(const struct options *opts, const struct pk_strs *files, bool *ke
 	for (int kind = 0; kind < KINDS; kind++)
 		free(t.times[kind].ns);
 	rules_free(t.rules);
+	plot_free(t.plot);
 	return rc;
 }
 

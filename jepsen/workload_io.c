@@ -587,6 +587,7 @@ static int tls_make(struct run *r, struct pk_err *err)
 	if (r->opts.tls_ca == NULL)
 		return 0;
 	r->tls = net_tls_new(&(struct net_tls_opts){ .cert_file = r->opts.tls_cert,
+						     .key_file = r->opts.tls_key,
 						     .trust_file = r->opts.tls_ca },
 			     err);
 	return r->tls == NULL ? err->code : 0;

@@ -13,3 +13,7 @@ $(call install_file,644,image/packaging/paddock.sysusers,$(SYSUSERSDIR)/paddock.
 
 $(call install_program,paddock-check)
 $(call install_man,paddock-check,1,is this history what a ZooKeeper promises?)
+$(call install_program,paddock-workload)
+$(call install_man,paddock-workload,1,use a ZooKeeper and record a history)
+$(call install_program,paddock-rules)
+$(call install_man,paddock-rules,1,judge a workload by its own rules and draw the run)
