@@ -48,6 +48,7 @@ def _claim_port(choices: range) -> int:
                 s.bind(("127.0.0.1", port))
         except OSError:
             claim.close()
+            time.sleep(0.01)
             continue
         _ports_claimed.append(claim)
         if len(_ports_claimed) > PORTS_CLAIMED_MAX:
@@ -63,6 +64,13 @@ def free_port() -> int:
 def port_block() -> int:
     """The first of a thousand ports for `paddock up --base-port`, below those of free_port."""
     return _claim_port(range(3001, 12000, 1000))
+
+
+def release_port(port: int) -> None:
+    """Gives a claim back. There are only nine blocks, and a suite may make more clusters than that."""
+    for claim in [c for c in _ports_claimed if c.getsockname() == f"\0paddock-test-port-{port}".encode()]:
+        _ports_claimed.remove(claim)
+        claim.close()
 
 
 def task_ports() -> str:

@@ -26,7 +26,7 @@ import tempfile
 from typing import Any, Optional, Sequence
 
 from lab import web
-from lab.basics import BUILD, port_block, wait_for
+from lab.basics import BUILD, port_block, release_port, wait_for
 from lab.scenarios import Broken, expect
 
 COMMAND_SECONDS = 300
@@ -120,6 +120,7 @@ class SecureCluster:
 
     def close(self) -> None:
         self.run("down", "--wipe")
+        release_port(self.base_port)
         shutil.rmtree(self.folder, ignore_errors=True)
 
     # ---- the command line ----
