@@ -71,7 +71,7 @@ int64_t requests_due_ms(const struct requests *r, bool waiting)
 
 bool requests_are_due(const struct requests *r, bool waiting, int64_t now_ms)
 {
-	return requests_due_ms(r, waiting) <= now_ms;
+	return requests_due_ms(r, waiting) <= now_ms || now_ms < r->now_ms;
 }
 
 void requests_subscribed(struct requests *r)
@@ -351,6 +351,8 @@ void requests_send(struct requests *r, int64_t now_ms)
 {
 	json_t *spare = r->sent;
 
+	if (now_ms < r->now_ms) /* the clock was set back */
+		r->repeat_at = r->read_at = r->headroom_until = 0;
 	if (!json_equal(r->draft, r->sent) || (r->total > 0 && r->repeat_at <= now_ms)) {
 		send_draft(r);
 		r->repeat_at = now_ms + REPEAT_MS;

@@ -2,7 +2,8 @@
 #include "framework/requests.h"
 #include "jobs/import.h"
 
-#define RECONCILE_MS 600000
+#define RECONCILE_MS  600000
+#define CLOCK_STEP_MS 1000
 
 static const struct pk_metric_row metric_rows[] = {
 	[JOBS_DEFINED] = { "jobs_defined_gauge", PK_METRIC_GAUGE, "Jobs of both APIs." },
@@ -71,9 +72,30 @@ void jobs_lead(struct jobs *all)
 		}
 }
 
+/* Every wait that began before the clock was set back would be longer by that much. */
+static void restart_waits(struct jobs *all)
+{
+	struct run *r;
+
+	for (size_t dialect = 0; dialect < DIALECTS; dialect++)
+		for (struct job *j = all->by_id[dialect]; j != NULL; j = j->hh.next) {
+			alarm_set(&all->alarms, &j->alarm, all->now_ms);
+			TAILQ_FOREACH (r, &j->active, next) {
+				r->queued_at = least(r->queued_at, all->now_ms);
+				alarm_set(&all->alarms, &r->alarm, all->now_ms);
+			}
+		}
+	if (all->reconcile.order != 0)
+		alarm_set(&all->alarms, &all->reconcile, all->now_ms);
+}
+
 void jobs_now(struct jobs *all, int64_t wall_ms)
 {
+	bool was_set_back = wall_ms < all->now_ms - CLOCK_STEP_MS;
+
 	all->now_ms = wall_ms;
+	if (was_set_back)
+		restart_waits(all);
 }
 
 static void ask_for_offers(struct jobs *all)

@@ -218,6 +218,9 @@ static void wait_for_offer(struct jobs *all, struct run *r)
 		finish(all, r, RUN_FAILED);
 		return;
 	}
+	/* The time may be from a clock that was ahead. */
+	r->retry_at = least(r->retry_at, all->now_ms + most(RETRY_FIRST_MS,
+							    value_int(r->job->plan, "retryMaxMs")));
 	if (!r->queued && r->retry_at <= all->now_ms) {
 		if (value_flag(r->job->plan, "highPriority"))
 			TAILQ_INSERT_HEAD(&all->queue, r, next_queued);

@@ -4,7 +4,9 @@
  */
 #include "jobs/engine.h"
 
-#define CATCH_UP_MAX 10000 /* due times in one step */
+#define CATCH_UP_MAX  10000 /* due times in one step */
+#define STRETCHES_MAX 16
+#define SKEW_MS       60000 /* a cursor that is less far ahead of the clock just waits for it */
 
 bool trigger_check(const struct jobs *all, const json_t *holder, const char *when, const char *zone,
 		   struct faults *f)
@@ -147,10 +149,57 @@ static void start(struct jobs *all, struct job *j, const json_t *trigger, int64_
 		run_miss(all, j, due_at, 1, "too many runs had not ended");
 }
 
+/* Takes back a cursor that a wrong clock has left in the future. "reached" keeps how far it had come. */
+static void rewind_cursor(struct jobs *all, struct job *j, json_t *cursor)
+{
+	int64_t until = value_int(cursor, "until");
+
+	if (until <= all->now_ms + SKEW_MS)
+		return;
+	char *note = pk_asprintf("job=%s reached=%s note=\"a clock was ahead or is behind; the "
+				 "schedule follows the present time\"",
+				 j->id, stamp_time(until).text);
+
+	all->o.note(all->o.owner, PK_LOG_WARN, "job.clock", note);
+	free(note);
+	set_number(cursor, "reached", most(until, value_int(cursor, "reached")));
+	set_number(cursor, "since", least(all->now_ms, value_int(cursor, "since")));
+	set_number(cursor, "until", all->now_ms);
+	job_touch(all, j);
+}
+
+/* "ran" lists the last stretches {from, to} of due times that were handled one by one, and not jumped over. */
+static void note_handled(json_t *cursor, int64_t due_at, bool follows)
+{
+	json_t *ran = value_ensure(cursor, "ran", json_array());
+	json_t *last = json_array_get(ran, json_array_size(ran) - 1);
+
+	if (!follows || last == NULL || value_int(last, "to") != value_int(cursor, "until"))
+		json_array_append_new(ran, json_pack("{sI sI}", "from", (json_int_t)due_at, "to",
+						     (json_int_t)due_at));
+	else
+		set_number(last, "to", due_at);
+	if (json_array_size(ran) > STRETCHES_MAX)
+		json_array_remove(ran, 0);
+}
+
+/* Returns whether the due time was handled before the cursor was taken back. */
+static bool is_repeat(const json_t *cursor, int64_t due_at)
+{
+	json_t *stretch;
+	size_t k;
+
+	json_array_foreach (value_at(cursor, "ran"), k, stretch)
+		if (value_int(stretch, "from") <= due_at && due_at <= value_int(stretch, "to"))
+			return true;
+	return due_at == value_int(cursor, "reached");
+}
+
 /* Starts the trigger's due run. Of several due times, only the last gets a run. Returns the next
  * due time. */
 static int64_t fire(struct jobs *all, struct job *j, const json_t *trigger, json_t *cursor)
 {
+	rewind_cursor(all, j, cursor);
 	struct schedule s = schedule_of(all, trigger, value_int(cursor, "since"));
 	int64_t first = schedule_next(&s, value_int(cursor, "until")), next = first, last = 0;
 	int64_t left = starts_left(&s, cursor), count = 0;
@@ -167,8 +216,13 @@ static int64_t fire(struct jobs *all, struct job *j, const json_t *trigger, json
 	if (count > 1)
 		run_miss(all, j, first, count - caught_up,
 			 "no scheduler led until a later start was due");
-	if (caught_up)
+	if (caught_up && is_repeat(cursor, last)) {
+		run_miss(all, j, last, 1, "it had already happened before a clock was set back");
+		count--;
+	} else if (caught_up) {
 		start(all, j, trigger, last);
+		note_handled(cursor, last, count == 1);
+	}
 	set_number(cursor, "until", last);
 	set_number(cursor, "starts", value_int(cursor, "starts") + count);
 	return most(next, all->now_ms + 1);

@@ -7,6 +7,7 @@
  *     policy {...}                        sets the admission policy
  *     wait 5                              seconds
  *     restart 30                          the scheduler dies; another leads after so many seconds
+ *     clock -60                           the wall clock jumps by so many seconds
  *     lose 2, find 2                      an agent
  *     renew 2                             its lost machine returns under a new agent id
  *     gone 2                              an operator marks the lost agent as gone
@@ -95,6 +96,8 @@ static inline json_t *story_do(struct world *w, const char *command)
 
 	if (strncmp(command, "wait ", 5) == 0) {
 		world_wait(w, (int64_t)(number * 1000));
+	} else if (strncmp(command, "clock ", 6) == 0) {
+		w->now_ms += (int64_t)(number * 1000);
 	} else if (strncmp(command, "as ", 3) == 0) {
 		story_set_caller(w, command + 3);
 	} else if (strncmp(command, "policy ", 7) == 0) {
