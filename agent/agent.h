@@ -91,6 +91,8 @@ struct agent_config {
 	int64_t login_timeout_ms;       /* added to backoff_ms when the agent authenticates */
 	size_t completed_executors_max; /* for each framework */
 	bool additive;                  /* resources and attributes may grow between restarts */
+	/* Tells for each resource of `info` whether it was measured, and so may change (resize.h). Borrowed for life; may be NULL. */
+	const bool *measured;
 	/* Offered on top of the other resources; borrowed for life. */
 	Mesos__Resource **revocable;
 	size_t n_revocable;

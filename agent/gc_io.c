@@ -260,7 +260,11 @@ static void on_watch(void *owner)
 
 	if (statvfs(g->cfg.work_dir, &disk) != 0 || disk.f_blocks == 0)
 		return;
-	g->age_ms_max = age_allowed(g, 1 - (double)disk.f_bfree / (double)disk.f_blocks);
+	double share_free = (double)disk.f_bfree / (double)disk.f_blocks;
+
+	if (disk.f_files > 0) /* the sandboxes of a crashing task use up inodes before blocks */
+		share_free = fmin(share_free, (double)disk.f_ffree / (double)disk.f_files);
+	g->age_ms_max = age_allowed(g, 1 - share_free);
 	g->condemned_ms = net_wall_ms() - g->age_ms_max;
 	on_due(g);
 }

@@ -320,8 +320,15 @@ int host_describe(struct agent_server *s, struct agent_config *cfg, struct pk_er
 				  role_fault(s->o.default_role));
 	if (read_resources(s, info, &size, err) != 0)
 		return pk_err_wrap(err, "--resources");
+	size_t first_mount = info->n_resources;
 	if (read_mount_disks(s, info, err) != 0)
 		return pk_err_wrap(err, "--paddock.mountDisks");
+	bool *measured = pk_arena_alloc(&s->memory, (info->n_resources + 1) * sizeof(*measured));
+	for (size_t i = 0; i < info->n_resources; i++)
+		measured[i] = i >= first_mount ||
+			      machine_measures(s->o.resources, info->resources[i]->name,
+					       &s->memory);
+	cfg->measured = measured;
 	if (machine_attributes(info, s->o.attributes, &s->memory, err) != 0)
 		return pk_err_wrap(err, "--attributes");
 	if (s->o.domain != NULL && read_domain(s, info, err) != 0)

@@ -70,6 +70,15 @@ static bool is_amount(const char *name)
 	       strcmp(name, "disk") == 0;
 }
 
+bool machine_measures(const char *text, const char *name, struct pk_arena *a)
+{
+	char *given = trimmed(a, text);
+
+	if (*given != '[')
+		resources_even_separators(given);
+	return is_amount(name) && !is_named(given, name);
+}
+
 const char *machine_resource_meant(const char *name)
 {
 	static const char *const slips[][2] = {

@@ -23,6 +23,8 @@ PK_CHECKED int machine_resources(Mesos__AgentInfo *info, const char *text, const
 				 struct pk_err *err);
 PK_CHECKED int machine_attributes(Mesos__AgentInfo *info, const char *text, struct pk_arena *a,
 				  struct pk_err *err);
+/* Returns whether machine_resources takes the resource from `size`, given this text. */
+bool machine_measures(const char *text, const char *name, struct pk_arena *a);
 /* Returns the standard resource that a name such as "memory" or "CPUS" probably means, or NULL. */
 const char *machine_resource_meant(const char *name);
 

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/agent_impl.h"
+#include "agent/resize.h"
 
 static Checkpoint__Record record_new(void)
 {
@@ -254,6 +254,7 @@ int agent_recover(struct agent *a, const Checkpoint__Record **records, size_t co
 {
 	const Checkpoint__Agent *self = NULL;
 	const Checkpoint__Resources *resources = NULL;
+	bool has_executors = false;
 
 	for (size_t i = 0; i < count; i++) {
 		if (records[i]->format > AGENT_FORMAT)
@@ -265,8 +266,14 @@ int agent_recover(struct agent *a, const Checkpoint__Record **records, size_t co
 			self = records[i]->agent;
 		if (records[i]->resources != NULL)
 			resources = records[i]->resources;
+		has_executors |= records[i]->executor != NULL && !a->cfg.rebooted;
 	}
-	if (self != NULL && check_info(a, self->info, err) != 0)
+	const Mesos__AgentInfo *old = ag_resize(a, self != NULL ? self->info : NULL, resources,
+						has_executors);
+
+	if (ag_total_with(a, NULL, 0, &a->total, err) != 0)
+		return err->code;
+	if (self != NULL && check_info(a, old, err) != 0)
 		return pk_err_wrap(err, "Incompatible agent info detected");
 	if (resources != NULL && restore_resources(a, resources, self != NULL, err) != 0)
 		return err->code;

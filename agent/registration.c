@@ -184,6 +184,16 @@ static bool executors_awaited(const struct agent *a)
 	return false;
 }
 
+/* A master that misses its agents quickly also wants them back quickly, for their tasks get no traffic meanwhile. */
+static int64_t backoff_ms_max(const struct agent *a)
+{
+	int64_t ms = a->ping_timeout_ms / 4 + a->cfg.backoff_ms + BACKOFF_MS_MIN;
+
+	return a->ping_timeout_ms > 0 && a->ping_timeout_ms < PING_TIMEOUT_MS && ms < BACKOFF_MS_MAX
+		       ? ms
+		       : BACKOFF_MS_MAX;
+}
+
 void ag_registration_step(struct agent *a)
 {
 	if (a->registered && ag_due(a, a->pinged_ms + a->ping_timeout_ms)) {
@@ -193,7 +203,8 @@ void ag_registration_step(struct agent *a)
 	if (a->registered || a->stopping || a->master == NULL || executors_awaited(a) ||
 	    !ag_due(a, a->register_ms))
 		return;
-	a->backoff_ms = 2 * a->backoff_ms < BACKOFF_MS_MAX ? 2 * a->backoff_ms : BACKOFF_MS_MAX;
+	a->backoff_ms = 2 * a->backoff_ms < backoff_ms_max(a) ? 2 * a->backoff_ms
+							      : backoff_ms_max(a);
 	a->register_ms = a->now_ms + pk_rng_range(&a->rng, a->backoff_ms / 2, a->backoff_ms);
 	if (a->out.login != NULL) {
 		a->register_ms += a->cfg.login_timeout_ms;

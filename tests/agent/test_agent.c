@@ -2,6 +2,7 @@
 
 #include <fnmatch.h>
 
+#include "agent/agent_impl.h"
 #include "tests/agent/agent_fix.h"
 
 #define DRIVER  "executor(1)@127.0.0.1:7"
@@ -330,6 +331,24 @@ static void test_recovery_refuses_another_description_or_format(void **state)
 	assert_int_equal(fix_restart(f, RESOURCES ";mem:1"), PK_EFOREIGN);
 }
 
+static void test_a_machine_whose_measured_size_changes_keeps_its_agent(void **state)
+{
+	static const bool measured[] = { true, true };
+
+	f = *state;
+	f->cfg.measured = measured;
+	fix_master_says(f, KIND(apply_operation), CREATE);
+	deliver(COMMAND);
+	assert_int_equal(fix_restart(f, "cpus:8;disk(db):50"), 0);
+	assert_int_equal(resources_milli(&f->agent->total, "cpus"), 8000);
+	assert_int_equal(resources_milli(&f->agent->total, "disk"), 100000); /* a task still runs */
+	f->cfg.rebooted = true;
+	assert_int_equal(fix_restart(f, "cpus:2;disk(db):5"), 0);
+	assert_int_equal(resources_milli(&f->agent->total, "cpus"), 2000);
+	assert_int_equal(resources_milli(&f->agent->total, "disk"), 10000); /* the volume */
+	assert_string_equal(agent_id(f->agent), "A");
+}
+
 static void test_a_full_disk_refuses_tasks_and_operations(void **state)
 {
 	f = *state;
@@ -511,6 +530,7 @@ int main(void)
 		TEST(test_a_task_that_was_handed_over_is_never_launched_again),
 		TEST(test_lost_records_are_written_again),
 		TEST(test_recovery_refuses_another_description_or_format),
+		TEST(test_a_machine_whose_measured_size_changes_keeps_its_agent),
 		TEST(test_a_full_disk_refuses_tasks_and_operations),
 		TEST(test_a_v0_executor_survives_a_restart),
 		TEST(test_a_secure_agent_takes_no_new_v0_executor),

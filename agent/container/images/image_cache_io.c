@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #include "container/volumes.h"
 #include "net/crypto.h"
 
+#define SPARE_BYTES         (UINT64_C(2) << 30) /* a disk is nearly full below this and below a tenth */
 #define LOOSE_LAYER_SECONDS 3600 /* how long a failed pull's layers wait for the next pull */
 
 static const char *algorithm_of(const char *digest)
@@ -311,9 +313,20 @@ static int collect(struct collector *c, int how, struct pk_err *err)
 	return rc;
 }
 
+static bool is_nearly_full(const char *dir)
+{
+	struct statvfs disk;
+
+	return statvfs(dir, &disk) == 0 && disk.f_bavail < disk.f_blocks / 10 &&
+	       (uint64_t)disk.f_bavail * disk.f_frsize < SPARE_BYTES;
+}
+
+/* The disk may be smaller than the cache's limit. */
 void image_cache_collect(const Ct__Pull *pull)
 {
-	struct collector c = { .dir = pull->store_dir, .room_bytes = pull->store_bytes };
+	struct collector c = { .dir = pull->store_dir,
+			       .room_bytes = is_nearly_full(pull->store_dir) ? 0
+									     : pull->store_bytes };
 
 	pk_ignore(collect(&c, LOCK_EX | LOCK_NB, &PK_ERR_INIT), "the lock's holder collects later");
 }
