@@ -144,6 +144,7 @@ void accept_offers(struct master *m, struct framework *f,
 		offer_free(m, o);
 	}
 	PK_ASSERT(a.agent != NULL);
+	f->counts.silent_since_ms = 0;
 	f->counts.offers_accepted += accept->n_offer_ids;
 	m->counts.offers_accepted += accept->n_offer_ids;
 	for (size_t i = 0; i < accept->n_operations; i++)

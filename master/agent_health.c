@@ -40,6 +40,13 @@ static void send_ping(struct master *m, const struct agent *g)
 		    &ping.base);
 }
 
+void master_announce(struct master *m)
+{
+	for (const struct agent *g = m->agents; g != NULL; g = g->hh.next)
+		if (g->state == AGENT_RECOVERED && agent_has_address(g))
+			send_ping(m, g);
+}
+
 static void mark_overdue(struct master *m, struct agent *g)
 {
 	if (g->overdue)

@@ -126,6 +126,8 @@ PK_CHECKED int master_recover(struct master *m, struct pk_bytes name, struct pk_
  * master must then not lead; make a new one. */
 PK_CHECKED bool master_forget(struct master *m, struct pk_bytes name);
 void master_lead(struct master *m); /* starts serving; call it after the last record */
+/* Makes the agents register again at once. Without an election, nothing else tells them of a new term. */
+void master_announce(struct master *m);
 
 /* Sets the clocks: monotonic milliseconds, and nanoseconds since 1970. */
 void master_now(struct master *m, int64_t now_ms, int64_t wall_ns);

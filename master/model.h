@@ -135,6 +135,7 @@ struct framework_counts {
 	uint64_t calls[CALL_TYPES], events[EVENT_TYPES], operations[OPERATION_TYPES];
 	uint64_t tasks[TASK_STATES]; /* as master_counts.tasks */
 	uint64_t offers_sent, offers_accepted, offers_declined, offers_rescinded;
+	int64_t silent_since_ms; /* since then all its offers have expired; 0: it has answered */
 };
 
 struct framework {

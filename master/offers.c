@@ -7,10 +7,11 @@
 #include <math.h>
 #include <stdio.h>
 
-#define RUN_GAP_MS   10   /* freed resources are gathered for this long after a run began */
-#define UNTOLD_MAX   1000 /* a run that has made this many offers sends them before it ends */
-#define REFUSE_S     5.0
-#define REFUSE_S_MAX (365.0 * 24 * 3600)
+#define RUN_GAP_MS    10     /* freed resources are gathered for this long after a run began */
+#define UNTOLD_MAX    1000   /* a run that has made this many offers sends them before it ends */
+#define SILENT_MS_MAX 120000 /* the longest that a silent framework is passed over */
+#define REFUSE_S      5.0
+#define REFUSE_S_MAX  (365.0 * 24 * 3600)
 
 struct offer *offer_find(const struct master *m, const char *id)
 {
@@ -197,7 +198,7 @@ void offer_free(struct master *m, struct offer *o)
 	offer_end(m, o, 0);
 }
 
-void offer_rescind(struct master *m, struct offer *o)
+static void rescind(struct master *m, struct offer *o, int64_t until_ms)
 {
 	if (o->told && o->framework->connected) {
 		Mesos__Scheduler__Event *e = NEW(m, scheduler__event);
@@ -209,7 +210,26 @@ void offer_rescind(struct master *m, struct offer *o)
 		framework_send(m, o->framework, EVENT(RESCIND), e);
 	}
 	allocator_ask(m->allocator, o->agent->alloc);
-	offer_free(m, o);
+	offer_end(m, o, until_ms);
+}
+
+void offer_rescind(struct master *m, struct offer *o)
+{
+	rescind(m, o, 0);
+}
+
+/* A silent framework uses nothing, so it would be the first to get the resources again. If there are others, it is passed over for as long as it has been silent. */
+static void expire(struct master *m, struct offer *o)
+{
+	int64_t *since_ms = &o->framework->counts.silent_since_ms;
+
+	if (*since_ms == 0)
+		*since_ms = o->made_ms;
+	int64_t silent_ms = m->now_ms - *since_ms;
+
+	if (silent_ms > SILENT_MS_MAX)
+		silent_ms = SILENT_MS_MAX;
+	rescind(m, o, HASH_COUNT(m->frameworks) > 1 ? m->now_ms + silent_ms : 0);
 }
 
 int64_t refusal_end_ms(const struct master *m, const Mesos__Filters *filters)
@@ -233,6 +253,7 @@ void offers_decline(struct master *m, struct framework *f, Mesos__OfferID *const
 
 		if (o == NULL || o->framework != f)
 			continue;
+		f->counts.silent_since_ms = 0;
 		f->counts.offers_declined++;
 		m->counts.offers_declined++;
 		offer_end(m, o, until_ms);
@@ -268,7 +289,7 @@ int64_t offers_step(struct master *m)
 		if (m->now_ms - o->made_ms < m->cfg.offer_timeout_ms)
 			break;
 		next = o->hh.next;
-		offer_rescind(m, o);
+		expire(m, o);
 	}
 	if (m->now_ms >= m->allocate_ms) {
 		m->allocate_ms = m->now_ms + m->cfg.allocation_interval_ms;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "net/addr.h"
+#include "net/liveness.h"
 #include "net/stream.h"
 #include "trust/trust_io.h"
 
@@ -27,7 +28,8 @@ struct conn {
 	struct zkc_io *io;
 	uint32_t id;
 	struct net_stream *stream;
-	LIST_ENTRY(conn) link; /* of io->conns */
+	struct net_liveness *liveness; /* or NULL */
+	LIST_ENTRY(conn) link;         /* of io->conns */
 };
 
 /* One question "isro" to a server. */
@@ -87,6 +89,7 @@ static void io_destroy(struct zkc_io *io)
 	PK_ASSERT(io->inside == 0);
 	for (struct conn *conn = LIST_FIRST(&io->conns), *next; conn != NULL; conn = next) {
 		next = LIST_NEXT(conn, link);
+		net_liveness_free(conn->liveness);
 		abandon(conn->stream);
 		free(conn);
 	}
@@ -123,12 +126,43 @@ static struct conn *conn_of(void *owner)
 	return conn;
 }
 
+/* The stream stays open until the session has moved. A server that is back and sees it close would end the session after the close grace. */
+static void conn_on_silent(void *owner)
+{
+	static const char reason[] = "the server's machine is silent";
+	struct conn *conn = conn_of(owner);
+	struct zkc_io *io = conn->io;
+
+	net_liveness_free(conn->liveness);
+	conn->liveness = NULL;
+	if (io->conn != conn)
+		return;
+	LOG_INFO("zkc.close", "reason=\"%s\"", reason);
+	io_enter(io);
+	io->conn = NULL;
+	zkc_on_closed(io->client, conn->id, reason, net_now_ms(io->loop));
+	io->timer_at_ms = INT64_MIN;
+	net_timer_start(io->timer, 0, 0);
+	io_leave(io);
+}
+
+static void close_silent(struct zkc_io *io)
+{
+	struct conn *conn;
+
+	LIST_FOREACH (conn, &io->conns, link)
+		if (conn != io->conn && !net_stream_is_closing(conn->stream))
+			net_stream_close(conn->stream, "the session has moved");
+}
+
 static void conn_on_open(void *owner)
 {
 	struct conn *conn = conn_of(owner);
 	struct zkc_io *io = conn->io;
 
 	io_enter(io);
+	if (io->trust != NULL)
+		conn->liveness = net_liveness_new(conn->stream, conn_on_silent, conn);
 	zkc_on_open(io->client, conn->id, net_now_ms(io->loop));
 	io_leave(io);
 }
@@ -149,6 +183,7 @@ static void conn_on_close(void *owner, const char *reason)
 	struct zkc_io *io = conn->io;
 
 	io_enter(io);
+	net_liveness_free(conn->liveness);
 	LIST_REMOVE(conn, link);
 	if (io->conn == conn)
 		io->conn = NULL;
@@ -379,6 +414,8 @@ static void on_state(void *owner, enum zkc_state state)
 	LOG_INFO("zkc.state", "state=%s server=%s session=%#" PRIx64 " timeout_ms=%d",
 		 zkc_state_name(state), io->servers[info.server].text, (uint64_t)info.session_id,
 		 info.timeout_ms);
+	if (state == ZKC_CONNECTED)
+		close_silent(io);
 	if (io->on_state != NULL)
 		io->on_state(io->owner, state);
 }

@@ -143,7 +143,7 @@ static void enter_election(struct master_server *s)
 	}
 	s->election = election_new(&cfg,
 				   &(struct election_owner){ s, on_leader, on_election_over });
-	s->leader_watch = leader_watch_new(s->loop, s->election);
+	s->leader_watch = leader_watch_new(s->loop, s->election, s->o->fast_failover);
 	pk_buf_release(&info);
 }
 

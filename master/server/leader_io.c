@@ -231,6 +231,8 @@ static void on_loaded(void *owner)
 	if (net_timer_active(s->stand_timer)) /* we are stepping down */
 		return;
 	master_lead(leader_core(s));
+	if (s->o->zk == NULL)
+		master_announce(s->master);
 	apache_master_apply(s->apache_master, s->master);
 	if (s->whitelist != NULL)
 		master_set_whitelist(s->master, whitelist_hostnames(s->whitelist));

@@ -94,7 +94,8 @@ static int read_files(struct master_server *s, struct pk_err *err)
 {
 	const struct master_options *o = s->o;
 
-	if (o->whitelist != NULL) {
+	if (o->whitelist != NULL &&
+	    strcmp(o->whitelist, "*") != 0) { /* as in Mesos, * admits all */
 		s->whitelist = whitelist_new(s->loop, o->whitelist, on_whitelist, s, err);
 		if (s->whitelist == NULL)
 			return pk_err_wrap(err, "--whitelist");

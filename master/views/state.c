@@ -275,11 +275,28 @@ static void write_role(const struct master *m, const struct role_sum *r, struct 
 	pk_json_end(j);
 }
 
+/* Lists the frameworks that hold offers, each with the age of its oldest. */
+static void write_holders(const struct view *v, struct pk_json *j)
+{
+	pk_json_array(j, "holders");
+	for (const struct framework *f = NULL; (f = view_next_framework(v, f)) != NULL;) {
+		if (TAILQ_EMPTY(&f->offers))
+			continue;
+		pk_json_object(j, NULL);
+		pk_json_str(j, "id", f->id);
+		pk_json_str(j, "name", f->info->name);
+		pk_json_int(j, "held_ms", v->master->now_ms - TAILQ_FIRST(&f->offers)->made_ms);
+		pk_json_end(j);
+	}
+	pk_json_end(j);
+}
+
 void state_write_roles(const struct view *v, const struct state_query *q, struct document *d)
 {
 	struct role_sums sums;
 
-	pk_ignore(q, "it has no parameters");
+	if (q->holders != NULL)
+		write_holders(v, &d->json);
 	role_sums_init(&sums, v->master);
 	pk_json_array(&d->json, "roles");
 	for (const struct role_sum *r = sums.all; r != NULL; r = r->hh.next) {

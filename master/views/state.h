@@ -13,7 +13,7 @@
 struct state_query { /* the request's parameters; NULL: not given */
 	const char *slave_id, *framework_id, *task_id;
 	const char *order, *limit, *offset;
-	const char *resources;
+	const char *resources, *holders;
 };
 
 typedef void state_write_f(const struct view *v, const struct state_query *q, struct document *d);

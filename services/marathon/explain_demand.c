@@ -314,7 +314,9 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 		t.refused += d->last[k].verdict.refusals != 0;
 		t.candidates += is_candidate(&d->last[k]);
 	}
-	if (wants_offers && t.refused > 0) {
+	if (wants_offers && quotas_explain_holder(m, out))
+		t.sentences++;
+	if (wants_offers && t.refused + t.sentences > 0) {
 		tell_shortages(&t);
 		for (size_t k = 0; k < d->last_count; k++)
 			if (d->last[k].verdict.refusals != 0 && !is_candidate(&d->last[k]))

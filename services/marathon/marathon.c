@@ -115,6 +115,7 @@ void marathon_free(struct marathon *m)
 	json_decref(m->silence.agents);
 	json_decref(m->moves.notices);
 	json_decref(m->quotas.roles);
+	json_decref(m->quotas.holder);
 	json_decref(m->region);
 	pk_metrics_free(m->metrics);
 	free(m->measures);
@@ -244,8 +245,9 @@ static void on_subscribed(struct marathon *m, const Mesos__Scheduler__Event__Sub
 		json_auto_t *id = value_string(e->framework_id->value);
 
 		m->framework_id = pk_strdup(json_string_value(id));
-		record_framework(m);
 	}
+	/* Calls wait for this write, and it fails if another scheduler leads by now. Otherwise a leader that returns from a partition could kill its successor's tasks as unknown. */
+	record_framework(m);
 	learn_master(m, e->master_info);
 	m->subscribed = m->offers_stale = true;
 	m->suppressed = false;

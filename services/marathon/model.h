@@ -302,7 +302,8 @@ struct marathon {
 	} moves;
 
 	struct {
-		json_t *roles; /* quotas.h: the master's roles that have a limit, or NULL */
+		json_t *roles;  /* quotas.h: the master's roles that have a limit, or NULL */
+		json_t *holder; /* a framework that keeps offers unanswered, or NULL */
 		int64_t review_at;
 	} quotas;
 

@@ -1,6 +1,7 @@
 #include "marathon/quotas.h"
 
-#define ROLES      "/roles"
+#define ROLES      "/roles?holders=true"
+#define HELD_MS    1000 /* a framework that keeps an offer for so long is named */
 #define STALLED_MS 1000 /* without a launch, before the master is asked */
 #define REFRESH_MS 5000
 #define RETRY_MS   60000  /* if the master does not answer, or no role has a limit */
@@ -23,7 +24,8 @@ static int64_t first_stall_ms(const struct marathon *m)
 static void forget(struct marathon *m)
 {
 	json_decref(m->quotas.roles);
-	m->quotas.roles = NULL;
+	json_decref(m->quotas.holder);
+	m->quotas.roles = m->quotas.holder = NULL;
 }
 
 int64_t quotas_step(struct marathon *m)
@@ -49,7 +51,7 @@ int64_t quotas_step(struct marathon *m)
 
 bool quotas_take_answer(struct marathon *m, const char *target, const json_t *answer)
 {
-	json_t *roles = value_at(answer, "roles"), *role;
+	json_t *roles = value_at(answer, "roles"), *role, *holder;
 	size_t k;
 
 	if (strcmp(target, ROLES) != 0)
@@ -61,7 +63,10 @@ bool quotas_take_answer(struct marathon *m, const char *target, const json_t *an
 	json_array_foreach (roles, k, role)
 		if (json_object_size(value_at(role, "quota.limit")) > 0)
 			json_array_append(m->quotas.roles, role);
-	if (json_array_size(m->quotas.roles) > 0)
+	json_array_foreach (value_at(answer, "holders"), k, holder)
+		if (m->quotas.holder == NULL && value_int(holder, "held_ms") >= HELD_MS)
+			m->quotas.holder = json_incref(holder);
+	if (json_array_size(m->quotas.roles) > 0 || value_count(answer, "holders") > 0)
 		m->quotas.review_at = m->now_ms + REFRESH_MS;
 	return true;
 }
@@ -109,4 +114,15 @@ bool quotas_explain(const struct marathon *m, const struct demand *d, struct pk_
 				return true;
 	}
 	return false;
+}
+
+bool quotas_explain_holder(const struct marathon *m, struct pk_buf *out)
+{
+	if (m->quotas.holder == NULL)
+		return false;
+	pk_buf_printf(out,
+		      "The framework '%.100s' holds free resources in offers that it does not "
+		      "answer. Stop it, or let the master's --offer_timeout take them back",
+		      value_str(m->quotas.holder, "name"));
+	return true;
 }

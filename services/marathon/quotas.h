@@ -13,5 +13,7 @@ int64_t quotas_step(struct marathon *m);
 bool quotas_take_answer(struct marathon *m, const char *target, const json_t *answer);
 /* Appends a sentence without its full stop, and returns true, if a quota leaves no room for one more instance. */
 bool quotas_explain(const struct marathon *m, const struct demand *d, struct pk_buf *out);
+/* The same, if another framework keeps offers. The master names it in the same answer. */
+bool quotas_explain_holder(const struct marathon *m, struct pk_buf *out);
 
 #endif

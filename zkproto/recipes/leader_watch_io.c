@@ -5,18 +5,20 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/backoff.h"
+#include "net/liveness.h"
 #include "net/stream.h"
 
-#define DIAL_LEAST_MS 20
-#define DIAL_MOST_MS  2000
+#define DIAL_LEAST_MS    20
+#define DIAL_MOST_MS     2000
 /* A dying process may close its listener last, so a connection can be made and reset between the
  * orderly close and the refusal. A refusal counts within so many dials, unless one of them has lasted
  * for SETTLED_MS. */
-#define SIGN_DIALS    3
-#define SETTLED_MS    4000
-#define GRACE_MS      (ELECTION_CLOSE_GRACE_MS + 200) /* usually the store removes the node first */
-#define ANSWER_MS     1000
-#define HOST_BYTES    256
+#define SIGN_DIALS       3
+#define SETTLED_MS       4000
+#define GRACE_MS         (ELECTION_CLOSE_GRACE_MS + 200) /* usually the store removes the node first */
+#define ANSWER_MS        1000
+#define SILENT_ANSWER_MS 700
+#define HOST_BYTES       256
 
 enum step { STEP_NONE, STEP_DIAL, STEP_CHALLENGE, STEP_POSTING, STEP_DEPOSE };
 
@@ -24,6 +26,7 @@ enum step { STEP_NONE, STEP_DIAL, STEP_CHALLENGE, STEP_POSTING, STEP_DEPOSE };
 struct line {
 	struct leader_watch *watch; /* NULL: the watch has dropped it */
 	struct net_stream *stream;
+	struct net_liveness *liveness; /* or NULL */
 	int64_t dialled_ms;
 	bool opened, closed_in_order;
 };
@@ -37,6 +40,8 @@ struct leader_watch {
 	uint16_t port;
 	struct line *line; /* or NULL */
 	struct pk_backoff backoff;
+	bool fast;
+	bool silent;    /* silence, and not a closed port, has caused the last challenge */
 	bool reached;   /* a connection to this leader has opened */
 	int sign_dials; /* the dials that are left since the last orderly close */
 	char closed_ip[NET_ADDR_TEXT_BYTES]; /* the address that closed; a name may have others */
@@ -50,12 +55,22 @@ static void plan(struct leader_watch *w, enum step step, int64_t after_ms)
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
+static void on_silent(void *owner)
+{
+	struct leader_watch *w = owner;
+
+	w->silent = true;
+	plan(w, STEP_CHALLENGE, 0);
+}
+
 static void on_open(void *owner)
 {
 	struct line *line = owner;
 	struct leader_watch *w = line->watch;
 
 	line->opened = true;
+	if (w->fast)
+		line->liveness = net_liveness_new(line->stream, on_silent, w);
 	if (!w->reached)
 		LOG_INFO("leader.watched", "host=%s port=%u", w->host, w->port);
 	w->reached = true;
@@ -84,6 +99,7 @@ static void plan_after(struct leader_watch *w, const struct line *line, const ch
 
 	if (w->sign_dials > 0 && !line->opened && strstr(reason, "connection refused") != NULL) {
 		w->sign_dials = 0;
+		w->silent = false;
 		plan(w, STEP_CHALLENGE, GRACE_MS);
 		return;
 	}
@@ -104,7 +120,19 @@ static void on_close(void *owner, const char *reason)
 		line->watch->line = NULL;
 		plan_after(line->watch, line, reason);
 	}
+	net_liveness_free(line->liveness);
 	free(line);
+}
+
+static void drop_line(struct leader_watch *w)
+{
+	if (w->line == NULL)
+		return;
+	net_liveness_free(w->line->liveness);
+	w->line->liveness = NULL;
+	w->line->watch = NULL;
+	net_stream_close(w->line->stream, "the watch has ended");
+	w->line = NULL;
 }
 
 static void dial(struct leader_watch *w)
@@ -115,6 +143,7 @@ static void dial(struct leader_watch *w)
 	const struct net_connect_opts opts = { .host = w->sign_dials > 0 ? w->closed_ip : w->host,
 					       .port = w->port };
 
+	drop_line(w);
 	w->line = pk_alloc(sizeof(*w->line));
 	w->line->watch = w;
 	w->line->dialled_ms = net_now_ms(w->loop);
@@ -128,17 +157,18 @@ static void on_challenge(void *owner, enum election_challenge news)
 	struct leader_watch *w = owner;
 
 	if (news == ELECTION_DEPOSED)
-		LOG_WARN("leader.deposed", "host=%s port=%u reason=\"its process has ended\"",
-			 w->host, w->port);
+		LOG_WARN("leader.deposed", "host=%s port=%u reason=\"%s\"", w->host, w->port,
+			 w->silent ? "its machine is silent" : "its process has ended");
 	else if (news == ELECTION_SPARED)
 		LOG_INFO("leader.spared",
-			 "host=%s port=%u note=\"its port has closed, but it has answered in the "
+			 "host=%s port=%u note=\"its port is closed or silent, but it has answered "
+			 "in the "
 			 "store, or has left by itself\"",
 			 w->host, w->port);
 	if (w->next != STEP_POSTING && w->next != STEP_DEPOSE)
 		return;
 	if (news == ELECTION_CHALLENGED)
-		plan(w, STEP_DEPOSE, ANSWER_MS);
+		plan(w, STEP_DEPOSE, w->silent ? SILENT_ANSWER_MS : ANSWER_MS);
 	else
 		plan(w, STEP_DIAL, DIAL_MOST_MS);
 }
@@ -147,7 +177,10 @@ static void on_timer(void *owner)
 {
 	struct leader_watch *w = owner;
 
-	if (w->next == STEP_DIAL) {
+	bool is_back = w->silent && (w->line == NULL || !net_liveness_is_silent(w->line->liveness));
+
+	if (w->next == STEP_DIAL || is_back) {
+		w->next = STEP_DIAL;
 		dial(w);
 	} else if (w->next == STEP_CHALLENGE) {
 		w->next = STEP_POSTING;
@@ -161,12 +194,8 @@ static void on_timer(void *owner)
 
 void leader_watch_follow(struct leader_watch *w, const char *address)
 {
-	if (w->line != NULL) {
-		w->line->watch = NULL;
-		net_stream_close(w->line->stream, "the watch has ended");
-	}
+	drop_line(w);
 	net_timer_stop(w->timer);
-	w->line = NULL;
 	w->next = STEP_NONE;
 	w->reached = false;
 	w->sign_dials = 0;
@@ -177,11 +206,12 @@ void leader_watch_follow(struct leader_watch *w, const char *address)
 		plan(w, STEP_DIAL, 0);
 }
 
-struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e)
+struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e, bool fast)
 {
 	struct leader_watch *w = pk_alloc(sizeof(*w));
 
 	w->loop = l;
+	w->fast = fast;
 	w->election = e;
 	w->timer = net_timer_new(l, on_timer, w);
 	return w;

@@ -9,6 +9,9 @@
  * machine gives neither, and a firewall can refuse or reset a connection but does not close it in
  * order. A proxy that stops gives both signs, so the standby then challenges the leader through the
  * store (election.h), and removes its node only if it does not answer. No session is ended.
+ *
+ * With `fast`, the silence of the leader's kernel (net/liveness.h) also leads to a challenge. A busy or
+ * stopped process gives no sign at all, and keeps its place for as long as its session.
  */
 #ifndef PK_RECIPES_LEADER_WATCH_IO_H
 #define PK_RECIPES_LEADER_WATCH_IO_H
@@ -19,7 +22,7 @@
 struct leader_watch;
 
 /* Returns owned. The election is borrowed for life; free both in the same turn, the watch first. */
-struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e);
+struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e, bool fast);
 void leader_watch_free(struct leader_watch *w); /* NULL is allowed */
 
 /* Watches the process that listens at "host:port". Call it whenever the election names a leader.

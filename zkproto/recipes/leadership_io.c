@@ -33,6 +33,7 @@ struct leadership {
 	char *name, *info, *leader;
 	int64_t timeout_ms;
 	struct trust *trust;
+	bool fast_failover;
 	struct zkc_io *zk;
 	struct election *election;
 	struct leader_watch *watch; /* lives as long as the election */
@@ -373,7 +374,7 @@ static int stand(struct leadership *s, struct pk_err *err)
 	}
 	s->election = election_new(&cfg,
 				   &(struct election_owner){ s, on_leader, on_election_over });
-	s->watch = leader_watch_new(s->loop, s->election);
+	s->watch = leader_watch_new(s->loop, s->election, s->fast_failover);
 	free(path);
 	return 0;
 }
@@ -462,6 +463,7 @@ struct leadership *leadership_new(struct net_loop *l, const struct leadership_co
 				  .info = pk_strdup(cfg->info),
 				  .timeout_ms = cfg->session_timeout_ms,
 				  .trust = cfg->trust,
+				  .fast_failover = cfg->fast_failover,
 				  .backoff = { .least_ms = STAND_AGAIN_LEAST_MS,
 					       .most_ms = STAND_AGAIN_MOST_MS } };
 	STAILQ_INIT(&s->effects);

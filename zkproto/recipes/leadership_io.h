@@ -32,6 +32,7 @@ struct leadership_config { /* copied */
 	const char *info;
 	int64_t session_timeout_ms;
 	struct trust *trust; /* the security directory, borrowed for life; may be NULL */
+	bool fast_failover;  /* see leader_watch_io.h */
 };
 
 struct leadership_owner {

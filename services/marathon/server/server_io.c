@@ -173,7 +173,7 @@ static int open_jobs(struct server *s, struct pk_err *err)
 	s->jobs_address = peer_address(o, o->jobs_port);
 	struct jobs_server_config cfg = {
 		.core = { .framework = config_framework(o), .role = o->role, .bridge_name = o->bridge_name, .address = s->jobs_address, .history_max = (size_t)o->jobs_history, .retry_ms = o->jobs_retry_ms, },
-		.leadership = { o->zk, "jobs", s->jobs_address, o->session_timeout_ms, s->trust },
+		.leadership = { o->zk, "jobs", s->jobs_address, o->session_timeout_ms, s->trust, o->fast_failover },
 		.mesos = { o->master, o->principal, o->secret, s->mesos_tls.client, .trust = s->trust, .login_hint = MASTER_LOGIN_HINT },
 		.leader_tls = s->leader_tls,
 		.access = s->router.access,
@@ -234,8 +234,8 @@ static int open_all(struct server *s, struct pk_err *err)
 		return err->code;
 	s->leadership = leadership_new(s->loop,
 				       &(struct leadership_config){ o->zk, "services", s->address,
-								    o->session_timeout_ms,
-								    s->trust },
+								    o->session_timeout_ms, s->trust,
+								    o->fast_failover },
 				       &owner, err);
 	if (s->leadership == NULL)
 		return pk_err_wrap(err, "--zk");

@@ -1,6 +1,7 @@
 """Where the state lives, and changes of the leader."""
 import contextlib
 import json
+import resource
 import signal
 from typing import Any, Iterator
 
@@ -120,3 +121,21 @@ def records_are_private() -> None:
         expect("the password shows", "hush" in get(master, "/state").text + master.log(), False)
         with contextlib.suppress(NoAuthError):
             raise Broken(f"anybody can list the records: {zk.get_children('/mesos/paddock')}")
+
+
+@scenario
+def agents_learn_of_a_single_masters_new_term() -> None:
+    with Cluster(masters=0, agents=0) as cluster:
+        master = cluster.add_master({"zk": None, "agent_ping_timeout": "1hrs"})
+        cluster.add_agent({"master": f"127.0.0.1:{master.port}"})
+        cluster.wait_for_agents()
+        assert master.process
+        pid = master.process.pid
+        limits = resource.prlimit(pid, resource.RLIMIT_FSIZE)
+        term = cluster.get("/state")["id"]
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, (1, limits[1]))  # Writes fail, as on a full disk.
+        answer = web.request("PUT", master.url + "/weights", [{"role": "a", "weight": 2}])
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, limits)
+        expect("the write", answer.status, 503)
+        wait_for("a new term", lambda: cluster.get("/state")["id"] != term)
+        cluster.wait_for_agents()

@@ -215,6 +215,12 @@ def whitelist() -> None:
 
 
 @scenario
+def whitelist_of_a_star() -> None:
+    with Cluster(master_flags={"whitelist": "*"}) as cluster:
+        expect("offers", len(Scheduler(cluster.leader()).take("OFFERS")["offers"]["offers"]), 1)
+
+
+@scenario
 def reservation_labels_in_any_order() -> None:
     with Cluster() as cluster:
         cluster.wait_for_agents()
