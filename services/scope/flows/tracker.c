@@ -192,8 +192,10 @@ static void merge(struct connection *c, const struct socket_sample *s)
 static bool begins_connection(const struct tracker *t, const struct socket_sample *s,
 			      const struct flow_process *process)
 {
+	/* A socket without a port was disconnected, which wipes its counters. That follows a refusal, but also a
+	 * successful check by HAProxy. */
 	if (s->source == SOCKET_FROM_DESTROY)
-		return !is_buried(t, s->cookie);
+		return s->tuple.destination_port != 0 && !is_buried(t, s->cookie);
 	if (s->protocol == FLOW_UDP || s->state == SOCKET_ATTEMPTING)
 		return true;
 	if (s->state == SOCKET_CONNECTING)

@@ -254,6 +254,21 @@ static void a_connect_without_a_route_is_unreachable(void **state)
 	assert_string_equal(flows_after(w, 500), "box/curl 0 0 1unreachable\n");
 }
 
+static void a_socket_that_was_disconnected_is_no_refusal(void **state)
+{
+	struct world *w = begin(state, false, true);
+	struct socket_sample check = client(5, SOCKET_FAILED, SOCKET_FROM_DESTROY);
+
+	check.failure = FLOW_REFUSED;
+	check.tuple.destination_port = 0;
+	take(w, check, NULL);
+	assert_string_equal(flows_after(w, 3000), "");
+	check.cookie++;
+	check.tuple.destination_port = 80;
+	take(w, check, NULL);
+	assert_non_null(strstr(flows_after(w, 3000), "1refused"));
+}
+
 static void both_halves_of_a_translated_conversation_are_one_client(void **state)
 {
 	struct world *w = begin(state, true, true);
@@ -335,6 +350,7 @@ int main(void)
 		TEST(a_connection_whose_close_was_lost_still_ends),
 		TEST(a_hanging_connect_is_one_timeout_until_it_succeeds),
 		TEST(a_connect_without_a_route_is_unreachable),
+		TEST(a_socket_that_was_disconnected_is_no_refusal),
 		TEST(both_halves_of_a_translated_conversation_are_one_client),
 		TEST(sockets_outside_the_pid_namespace_are_not_reported),
 		cmocka_unit_test(a_full_table_folds_public_clients_and_refuses_others),
