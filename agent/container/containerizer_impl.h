@@ -22,6 +22,7 @@ struct containerizer {
 	struct launcher *launcher;        /* NULL: every supervisor is executed */
 	struct container *all;            /* by name; parents first */
 	struct net_timer *review;         /* for changes that no FIFO reports */
+	struct net_timer *repair;         /* of firewall rules */
 	struct usage_processes processes; /* one reading serves all containers of a request */
 	int64_t processes_until_ms;
 };
@@ -35,7 +36,7 @@ struct container {
 	uint64_t gpus;
 	int events; /* the FIFO; -1: no supervisor is alive */
 	struct net_watch *watch;
-	bool unreviewed, launched, destroying, cleaned, ended;
+	bool unreviewed, launched, destroying, cleaned, ended, needs_rules;
 	bool inherited,
 		watched; /* see container/takeover/inherited.h; watched: we have started a watcher */
 	struct pk_backoff backoff; /* between reviews that fail */

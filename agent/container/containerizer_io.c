@@ -19,6 +19,7 @@
 
 #define RETRY_LEAST_MS 250
 #define RETRY_MOST_MS  1000
+#define REPAIR_MS      5000
 
 static const int no_stdio[3];
 
@@ -35,6 +36,7 @@ static struct container *container_new(struct containerizer *z, const char *dir,
 	c->sandbox = pk_arena_text(&c->arena, pk_bytes_str(plan->sandbox));
 	c->id = message_copy(plan->id, &c->arena);
 	c->gpus = plan->gpus;
+	c->needs_rules = network_needs_rules(plan);
 	c->inherited = plan->inherited != NULL;
 	c->events = -1;
 	c->backoff = (struct pk_backoff){ .least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS };
@@ -215,6 +217,20 @@ static void on_review(void *owner)
 		net_timer_start(z->review, 0, 0);
 }
 
+static void on_repair(void *owner)
+{
+	static const int only_stderr[3] = { 0, 0, STDERR_FILENO };
+	struct containerizer *z = owner;
+	const struct container *c = z->all;
+	struct pk_err err = PK_ERR_INIT;
+
+	while (c != NULL && (!c->needs_rules || !c->launched || c->ended))
+		c = c->hh.next;
+	if (c != NULL && helper_spawn(z->loop, SYS_ARGV("repair-rules", z->setup.dir), only_stderr,
+				      0, &err) != 0)
+		LOG_WARN("container.rules_not_checked", "why=\"%s\"", err.text);
+}
+
 /* ---- start and end of the agent ---- */
 
 static int recover_one(struct containerizer *z, const char *name, struct pk_err *err)
@@ -247,6 +263,8 @@ struct containerizer *containerizer_open(struct net_loop *loop, const struct con
 
 	*z = (struct containerizer){ .loop = loop, .ops = ops, .owner = owner };
 	z->review = net_timer_new(loop, on_review, z);
+	z->repair = net_timer_new(loop, on_repair, z);
+	net_timer_start(z->repair, REPAIR_MS, REPAIR_MS);
 	int rc = setup_open(&z->setup, &z->arena, o, work_dir, err);
 	struct words names = sys_list(&z->arena, z->setup.dir);
 
@@ -299,6 +317,7 @@ void containerizer_close(struct containerizer *z)
 	}
 	launcher_free(z->launcher);
 	net_timer_free(z->review);
+	net_timer_free(z->repair);
 	pid_table_release(&z->processes.table);
 	pk_arena_release(&z->arena);
 	free(z);

@@ -17,6 +17,10 @@
 /* Joins the plan's networks, and records addresses and all that network_detach must undo. */
 PK_CHECKED int network_attach(struct record *r, struct pk_err *err);
 void network_detach(struct record *r);
+/* Returns whether network_attach may add rules of iptables for this plan. */
+bool network_needs_rules(const Ct__Plan *plan);
+/* Adds the rules again that a reload of the firewall has taken from the running containers in `dir`. */
+PK_CHECKED int network_repair_rules(struct pk_arena *a, const char *dir, struct pk_err *err);
 
 /* Prepares the caller's new network namespace: loopback, and the settings that the Engine makes. */
 PK_CHECKED int network_prepare_namespace(const struct record *r, struct pk_err *err);

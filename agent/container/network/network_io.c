@@ -9,6 +9,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/crc.h"
 #include "container/pids.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
@@ -232,6 +233,122 @@ static void forget_flows(const struct record *r)
 			"kernel "
 			"module nf_conntrack_netlink\n",
 			err.text);
+}
+
+/* ---- after a reload of the firewall ---- */
+
+bool network_needs_rules(const Ct__Plan *plan)
+{
+	for (size_t i = 0;
+	     !text_set(plan->docker_socket) && plan->net != NULL && i < plan->net->n_networks; i++)
+		if (plan->net->networks[i]->n_port_mappings > 0 ||
+		    strcmp(plan->net->networks[i]->name, BRIDGE_NETWORK) == 0)
+			return true;
+	return false;
+}
+
+static bool load_running(struct record *r, struct pk_arena *a, const char *dir)
+{
+	return record_load(r, a, dir, &PK_ERR_INIT) == 0 && r->state->prepared &&
+	       r->state->end == NULL && r->state->n_attachments > 0 &&
+	       pid_alive(r->state->supervisor);
+}
+
+static int repair_table(const struct record *r, const char *table, const char *const *rules,
+			size_t count, struct pk_err *err)
+{
+	struct record now;
+
+	for (size_t i = 0; i < count; i++) {
+		if (iptables(r->a, table, "-C", rules[i], err) == 0)
+			continue;
+		if (iptables(r->a, table, "-I", rules[i], err) != 0)
+			return err->code;
+		/* A supervisor records the end before it deletes its rules. */
+		if (load_running(&now, r->a, r->dir))
+			forget_flows(r);
+		else
+			pk_ignore(iptables(r->a, table, "-D", rules[i], err),
+				  "the supervisor has deleted it");
+	}
+	return 0;
+}
+
+static int repair_container(const struct record *r, bool *has_bridge, struct pk_err *err)
+{
+	for (size_t i = 0; i < r->state->n_attachments; i++) {
+		const Ct__Attachment *at = r->state->attachments[i];
+
+		if (!*has_bridge && at->n_plugins > 0 &&
+		    strstr(at->plugins[0], "\"" BRIDGE_DEVICE "\"") != NULL) {
+			*has_bridge = true;
+			if (nat_prepare_bridge(r->a, r->plan->net->bridge_subnet, err) != 0)
+				return err->code;
+		}
+		if (repair_table(r, "filter", at->filter_rules, at->n_filter_rules, err) != 0 ||
+		    repair_table(r, "nat", at->nat_rules, at->n_nat_rules, err) != 0)
+			return err->code;
+	}
+	return 0;
+}
+
+/* Returns a checksum of the containers' names and of the machine's rules. */
+static uint32_t rules_checksum(struct pk_arena *a, struct words dirs)
+{
+	struct sys_call lists[] = { { .argv = SYS_ARGV("iptables", "--wait", "-t", "nat", "-S") },
+				    { .argv = SYS_ARGV("iptables", "--wait", "-S", "FORWARD") } };
+	uint32_t sum = 0;
+
+	for (size_t i = 0; i < dirs.n_all; i++)
+		sum = pk_crc32c(sum, dirs.all[i], strlen(dirs.all[i]));
+	for (size_t i = 0; i < PK_COUNT(lists); i++)
+		if (sys_run(a, &lists[i], &PK_ERR_INIT) == 0)
+			sum = pk_crc32c(sum, lists[i].output, strlen(lists[i].output));
+	return sum;
+}
+
+/* Each rule takes a process to check. The file `checked` therefore holds the last checksum at which none was missing. */
+static int repair_if_changed(struct pk_arena *a, struct words dirs, int checked, struct pk_err *err)
+{
+	uint32_t sum = rules_checksum(a, dirs), last;
+	bool has_bridge = false;
+	struct record r;
+
+	if (pread(checked, &last, sizeof(last), 0) == sizeof(last) && last == sum)
+		return 0;
+	for (size_t i = 0; i < dirs.n_all; i++)
+		if (load_running(&r, a, dirs.all[i]) && repair_container(&r, &has_bridge, err) != 0)
+			return pk_err_wrap(err, "Restore the firewall rules of %s", r.name);
+	if (rules_checksum(a, dirs) == sum)
+		pk_ignore(pwrite(checked, &sum, sizeof(sum), 0),
+			  "the next call checks each rule again");
+	return 0;
+}
+
+int network_repair_rules(struct pk_arena *a, const char *dir, struct pk_err *err)
+{
+	struct words names = sys_list(a, dir), running = { 0 };
+	struct record r;
+
+	for (size_t i = 0; i < names.n_all; i++)
+		if (load_running(&r, a, arena_printf(a, "%s/%s", dir, names.all[i])))
+			ARENA_ADD(a, &running, all, r.dir);
+	if (running.n_all == 0)
+		return 0;
+	if (sys_mkdirs(NETWORK_RUN_DIR, 0700, err) != 0)
+		return err->code;
+	const char *path = arena_printf(a, NETWORK_RUN_DIR "/checked-%08" PRIx32,
+					pk_crc32c(0, dir, strlen(dir)));
+	int checked = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	if (checked < 0)
+		return pk_err_sys(err, errno, "open %s", path);
+	int rc = flock(checked, LOCK_EX | LOCK_NB) == 0
+			 ? repair_if_changed(a, running, checked, err)
+			 : 0;
+
+	close(checked);
+	return rc;
 }
 
 /* ---- bandwidth ---- */

@@ -103,3 +103,20 @@ def firewall_that_ends_with_reject() -> None:
         expect("rules that are left", (rules.count("paddock0"), rules.count("10.5.0.")), (2, 0))
     finally:
         sh("iptables -D FORWARD -j REJECT")
+
+
+@scenario
+def rules_return_after_a_firewall_reload() -> None:
+    def rules() -> list[str]:
+        return sorted(sh(f"iptables-save | grep -e paddock0 -e 'dport {port} ' || true").splitlines())
+
+    m, port = shared(), free_port()
+    name = m.agent.start(SERVER, info("mesos", m.image, ("bridge",), ({"host_port": port, "container_port": 80},)))
+    m.agent.running(name)
+    before = rules()
+    expect("the rules of the bridge and the port", len(before), 4)
+    sh(f"iptables-save | grep -v -e paddock0 -e 'dport {port} ' | iptables-restore")    # the Engine keeps its own
+    wait_for("the rules", lambda: rules() == before, step=0.3)
+    m.agent.stop(name)
+    m.wait_idle()
+    expect("the rules after the task's end", len(rules()), 3)
