@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/startup.h"
+#include "net/kept_sockets.h"
 #include "net/stream_impl.h"
 
 #define LISTENER_MAGIC   0x4c53544eu
@@ -230,6 +231,9 @@ static int fd_listen(const struct net_addr *addr, bool v6_only, int backlog)
 	struct sockaddr_storage ss;
 	socklen_t len = net_addr_to_sockaddr(addr, &ss);
 
+	fd = kept_socket_take(SOCK_STREAM, addr);
+	if (fd >= 0)
+		return fd;
 	fd = socket(ss.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
@@ -237,8 +241,10 @@ static int fd_listen(const struct net_addr *addr, bool v6_only, int backlog)
 	    (ss.ss_family != AF_INET6 ||
 	     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof(only)) == 0) &&
 	    bind(fd, (struct sockaddr *)&ss, len) == 0 &&
-	    (backlog == 0 || listen(fd, backlog) == 0))
+	    (backlog == 0 || listen(fd, backlog) == 0)) {
+		kept_socket_store(SOCK_STREAM, fd);
 		return fd;
+	}
 	e = errno;
 	pk_ignore(close(fd), "never used");
 	return -e;

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/startup.h"
+#include "net/kept_sockets.h"
 #include "net/loop_impl.h"
 
 #define UDP_MAGIC          0x75647073u
@@ -111,6 +112,7 @@ static int bind_with_info(int fd, const struct sockaddr *at, socklen_t len)
 	while (bind(fd, at, len) != 0)
 		if (errno != EADDRINUSE || !pk_startup_retry())
 			return -1;
+	kept_socket_store(SOCK_DGRAM, fd);
 	return 0;
 }
 
@@ -120,7 +122,10 @@ static struct net_udp *udp_open(struct net_loop *l, const struct net_addr *addr,
 	struct sockaddr_storage storage;
 	const struct sockaddr *at = (struct sockaddr *)&storage;
 	socklen_t len = net_addr_to_sockaddr(addr, &storage);
-	int fd = socket(storage.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int kept = listens ? kept_socket_take(SOCK_DGRAM, addr) : -1;
+	int fd = kept >= 0
+			 ? kept
+			 : socket(storage.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	struct net_udp *u = pk_alloc(sizeof(*u));
 	char text[NET_ADDR_TEXT_BYTES];
 
@@ -129,7 +134,8 @@ static struct net_udp *udp_open(struct net_loop *l, const struct net_addr *addr,
 			       .receive = receive,
 			       .owner = owner,
 			       .fd = fd };
-	bool made = fd >= 0 && (listens ? bind_with_info(fd, at, len) : connect(fd, at, len)) == 0;
+	bool made = kept >= 0 || (fd >= 0 && (listens ? bind_with_info(fd, at, len)
+						      : connect(fd, at, len)) == 0);
 	int rc = made ? uv_poll_init(&l->uv, &u->uv, fd) : uv_translate_sys_error(errno);
 	if (rc != 0) {
 		net_err_uv(err, rc, "UDP %s", net_addr_text(addr, text));

@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "api/value.h"
 #include "base/mem.h"
 
 /* ---- the stored form ------------------------------------------------------------------------- */
@@ -29,15 +28,14 @@ static int read_subnets(struct lease *l, const char *path, const json_t *v, stru
 	return 0;
 }
 
-int lease_parse(struct lease *out, const char *path, struct pk_bytes data, struct pk_err *err)
+static int lease_read(struct lease *out, const char *path, const json_t *v, struct pk_err *err)
 {
-	json_auto_t *v = value_parse(data, err);
 	const char *node = value_str(v, "node"), *node_id = value_str(v, "node_id");
 	int64_t port = value_int(v, "port"), mtu = value_int(v, "mtu");
 	struct lease l = { .port = (uint16_t)port, .mtu = (unsigned)mtu };
 	uint8_t address[16];
 
-	if (v == NULL || read_subnets(&l, path, v, err) != 0)
+	if (read_subnets(&l, path, v, err) != 0)
 		return PK_EINVAL;
 	l.address = ip_text_of(address, ip_parse(address, value_str(v, "address")));
 	if (l.address.text[0] == '\0' || port < 1 || port > UINT16_MAX || mtu < LEASE_MTU_MIN ||
@@ -51,6 +49,13 @@ int lease_parse(struct lease *out, const char *path, struct pk_bytes data, struc
 	return 0;
 }
 
+int lease_parse(struct lease *out, const char *path, struct pk_bytes data, struct pk_err *err)
+{
+	json_auto_t *v = value_parse(data, err);
+
+	return v != NULL ? lease_read(out, path, v, err) : PK_EINVAL;
+}
+
 void lease_write(const struct lease *l, struct pk_json *j)
 {
 	pk_json_str(j, "subnet", subnet_text(l->subnet).text);
@@ -60,6 +65,33 @@ void lease_write(const struct lease *l, struct pk_json *j)
 	pk_json_str(j, "node_id", l->node_id);
 	pk_json_str(j, "address", l->address.text);
 	pk_json_int(j, "mtu", l->mtu);
+}
+
+void leases_save(const struct leases *leases, struct pk_json *j, const char *name)
+{
+	pk_json_object(j, name);
+	for (size_t i = 0; i < leases->count; i++) {
+		char *path = lease_path(&leases->all[i]);
+
+		pk_json_object(j, path);
+		lease_write(&leases->all[i], j);
+		pk_json_end(j);
+		free(path);
+	}
+	pk_json_end(j);
+}
+
+struct leases leases_restore(json_t *saved)
+{
+	struct leases leases = { 0 };
+	struct lease l;
+	const char *path;
+	json_t *v;
+
+	json_object_foreach (saved, path, v)
+		if (lease_read(&l, path, v, &PK_ERR_INIT) == 0)
+			leases_add(&leases, &l);
+	return leases;
 }
 
 /* ---- comparing and collecting ---------------------------------------------------------------- */

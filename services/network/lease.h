@@ -11,7 +11,7 @@
 #ifndef PK_NETWORK_LEASE_H
 #define PK_NETWORK_LEASE_H
 
-#include "base/json.h"
+#include "api/value.h"
 #include "network/subnet.h"
 #include "trust/kind.h"
 
@@ -50,6 +50,9 @@ bool lease_agrees(const struct lease *a, const struct lease *b);
 
 void leases_add(struct leases *leases, const struct lease *l);
 struct leases leases_copy(const struct leases *leases); /* returns owned */
+/* Write leases as an object by their paths, and read that object. The result is owned, and lacks damaged leases. */
+void leases_save(const struct leases *leases, struct pk_json *j, const char *name);
+struct leases leases_restore(json_t *saved);
 void leases_release(struct leases *leases);
 
 /* The overlay's bridge, as this node's kernel has it now. */

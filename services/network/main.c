@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "api/answer_io.h"
+#include "api/last_state_io.h"
 #include "api/program_io.h"
 #include "auth/auth_io.h"
 #include "base/log.h"
@@ -185,6 +186,8 @@ static int open_vips(struct node *n, struct pk_err *err)
 			  n->trust },
 		.vip_network = o->vip_network,
 		.site.address = address_parse(self.address.text),
+		.work_dir = o->work_dir,
+		.runtime_dir = o->runtime_dir,
 		.drain_timeout_ms = o->vip_drain_ms,
 		.repair_ms = o->repair_ms,
 	};
@@ -216,6 +219,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	struct node *n = owner;
 
 	n->loop = loop;
+	last_state_default_dirs(&n->o.work_dir, &n->o.runtime_dir);
 	if (n->o.check) {
 		net_loop_stop(loop);
 		return open_overlay(n, err) != 0 ? err->code : open_vips(n, err);

@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "api/last_state_io.h"
 #include "api/program_io.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -42,6 +43,9 @@ struct overlay {
 	struct lease_store *store;
 	struct forward_rules *forward_rules;
 	struct net_timer *repair;
+	struct last_state *saved;
+	struct leases saved_leases; /* from the previous process */
+	struct net_timer *restore_timer;
 
 	struct pass *pass; /* under way, or NULL */
 	bool is_due;       /* another pass must follow it */
@@ -157,7 +161,24 @@ static void adopt(struct overlay *v, const struct lease *self, const struct leas
 				 leases->all[i].subnet.bits, leases->all[i].port,
 				 leases->all[i].address.text);
 	}
+	last_state_touch(v->saved);
 	v->changed(v->owner);
+}
+
+/* Lets this node reach the others' containers while the store is away. It takes no new containers itself, because its
+ * subnet may have gone to another node. */
+static void adopt_saved(struct overlay *v, const struct kernel_state *kernel)
+{
+	struct pk_err err = PK_ERR_INIT;
+	struct lease self = v->wanted;
+	struct lease_step step;
+
+	if (!v->has_view && v->saved_leases.count > 0 && !net_timer_active(v->restore_timer) &&
+	    kernel_complete_lease(kernel, &self, &err) == 0 &&
+	    lease_next_step(&step, &v->saved_leases, &self, kernel_occupancy(kernel), 0, &err) ==
+		    0 &&
+	    step.action == LEASE_KEEP)
+		adopt(v, &step.lease, &v->saved_leases);
 }
 
 static void decide(struct overlay *v, const struct kernel_state *kernel)
@@ -170,8 +191,10 @@ static void decide(struct overlay *v, const struct kernel_state *kernel)
 	uint32_t skip;
 
 	v->figures.containers = bridge.containers;
-	if (leases == NULL)
+	if (leases == NULL) {
+		adopt_saved(v, kernel);
 		return;
+	}
 	random_bytes(NULL, &skip, sizeof(skip));
 	int rc = kernel_complete_lease(kernel, &self, &refusal);
 
@@ -207,7 +230,7 @@ static struct pk_err diagnose(const struct overlay *v, const struct pass *p,
 		return *write_failure;
 	if (lease_store_leases(v->store) == NULL)
 		pk_err_set(&why, PK_EAGAIN, "the store of --zk has not answered yet");
-	else if (!v->is_held || !p->has_view)
+	else if (!v->is_held || !p->has_view || p->definition.len == 0)
 		pk_err_set(&why, PK_EAGAIN, "this node is taking a subnet");
 	else
 		pk_ignore(kernel_check_range(&p->kernel, v->wanted.range, &why), "it is returned");
@@ -259,13 +282,13 @@ static void request_pass(void *owner)
 	struct pass *p = v->pass = pk_alloc(sizeof(*p));
 
 	p->overlay = v;
-	p->has_view = v->is_held;
-	if (v->is_held) {
+	p->has_view = v->is_held || (v->has_view && lease_store_leases(v->store) == NULL);
+	if (p->has_view)
 		p->view = (struct overlay_view){ v->view.self, leases_copy(&v->view.leases) };
+	if (v->is_held)
 		definition_write(&v->view.self, &p->definition);
-	} else if (v->refusal.code != 0) {
+	else if (v->refusal.code != 0)
 		definition_write_unavailable(v->refusal.text, &p->definition);
-	}
 	net_work_run(v->loop, run_pass, on_pass_done, p);
 }
 
@@ -314,6 +337,25 @@ static int lock_machine(struct overlay *v, struct pk_err *err)
 	return pk_err_sys(err, errno, "paddock-net must run as root: lock " RUN_DIR "/lock");
 }
 
+static void write_leases(void *owner, struct pk_json *out, const char *name)
+{
+	leases_save(&((struct overlay *)owner)->view.leases, out, name);
+}
+
+static void read_saved_leases(struct overlay *v, const struct network_options *o)
+{
+	const struct last_state_config file = { o->work_dir, o->runtime_dir, "subnets.json",
+						v->trust, o->zk };
+
+	v->saved = last_state_open(v->loop, &file, write_leases, v);
+	json_auto_t *saved = last_state_read(v->saved);
+
+	v->saved_leases = leases_restore(saved);
+	v->restore_timer = net_timer_new(v->loop, request_pass, v);
+	if (saved != NULL)
+		net_timer_start(v->restore_timer, LAST_STATE_WAIT_MS, 0);
+}
+
 struct overlay *overlay_new(struct net_loop *loop, const struct network_options *o,
 			    struct trust *trust, net_call_f *changed, void *owner,
 			    struct pk_err *err)
@@ -335,6 +377,7 @@ struct overlay *overlay_new(struct net_loop *loop, const struct network_options 
 			 "range=%s note=\"these addresses on the internet cannot be reached\"",
 			 o->overlay_range);
 	pk_err_set(&v->trouble, PK_EAGAIN, "the daemon is starting");
+	read_saved_leases(v, o);
 	v->forward_rules = forward_rules_new(loop);
 	v->repair = net_timer_new(loop, on_repair, v);
 	net_timer_start(v->repair, 0, o->repair_ms);
@@ -354,6 +397,9 @@ void overlay_free(struct overlay *v)
 	if (v == NULL)
 		return;
 	PK_ASSERT(v->pass == NULL);
+	last_state_close(v->saved);
+	leases_release(&v->saved_leases);
+	net_timer_free(v->restore_timer);
 	net_timer_free(v->repair);
 	forward_rules_free(v->forward_rules);
 	lease_store_free(v->store);

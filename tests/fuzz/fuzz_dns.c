@@ -1,5 +1,5 @@
 /*
- * tests/fuzz/fuzz_dns.c - any bytes as a DNS query, as an event of the master in JSON, and as config.json.
+ * tests/fuzz/fuzz_dns.c - any bytes as a DNS query, as an event of the master in JSON, as saved names, and as config.json.
  */
 #include "discovery/dns/catalog.h"
 #include "discovery/dns/dns_packet.h"
@@ -43,7 +43,9 @@ static void tell(const struct naming *n, struct pk_bytes json)
 	const Mesos__Master__Event *e = message_from_json(&mesos__master__event__descriptor, json,
 							  &arena, &PK_ERR_INIT);
 	struct catalog *c = catalog_new(n);
+	json_auto_t *saved = value_parse(json, NULL);
 
+	catalog_restore(c, saved);
 	for (int twice = 0; e != NULL && twice < 2; twice++)
 		catalog_event(c, e);
 	catalog_free(c);

@@ -27,7 +27,7 @@ struct agent {
 	struct pid pid; /* port 0: only its tasks have named it, or it was removed */
 	LIST_HEAD(, task) tasks;
 	uint64_t seen, awaited;
-	struct zone_set claims;
+	struct zone_set claims, restored;
 };
 
 struct framework {
@@ -46,6 +46,7 @@ struct catalog {
 	uint64_t subscription; /* counts them; `seen` and `awaited` hold this number */
 	json_t *fit;           /* by the scheduler's last list; NULL: there was none */
 	struct pk_arena scratch;
+	struct zone_set restored; /* the saved records that belong to no agent */
 };
 
 static void replace_text(char **field, const char *text)
@@ -154,6 +155,7 @@ static void agent_move(struct catalog *c, struct agent *a, const struct pid *pid
 
 static void agent_drop_unseen_tasks(struct catalog *c, struct agent *a)
 {
+	zone_release(c->naming->zone, &a->restored);
 	for (struct task *t = LIST_FIRST(&a->tasks), *next; t != NULL; t = next) {
 		next = LIST_NEXT(t, on_agent);
 		if (t->seen != c->subscription)
@@ -311,6 +313,7 @@ static void drop_unseen(struct catalog *c)
 	struct framework *f, *next_framework;
 	struct agent *a, *next_agent;
 
+	zone_release(c->naming->zone, &c->restored);
 	HASH_ITER (hh, c->agents, a, next_agent)
 		if (a->seen != c->subscription && a->awaited != c->subscription)
 			agent_remove(c, a);
@@ -372,6 +375,72 @@ void catalog_apps(struct catalog *c, const json_t *apps)
 		for (struct task *t = f->tasks; t != NULL; t = t->hh.next)
 			if (t->withheld != is_withheld(c, t))
 				task_publish(c, t);
+}
+
+/* ---- the saved form -------------------------------------------------------------------------- */
+
+static void save_records(const struct zone_set *claims, struct pk_json *out)
+{
+	for (size_t i = 0; i < claims->count; i++) {
+		const struct zone_record *r = claims->records[i];
+
+		pk_json_array(out, NULL);
+		pk_json_str(out, NULL, r->name);
+		pk_json_str(out, NULL, r->target);
+		if (r->type == ZONE_SRV)
+			pk_json_int(out, NULL, r->port);
+		pk_json_end(out);
+	}
+}
+
+void catalog_save(const struct catalog *c, const struct zone_set *masters, struct pk_json *out,
+		  const char *name)
+{
+	pk_json_object(out, name);
+	pk_json_object(out, "agents");
+	for (const struct agent *a = c->agents; a != NULL; a = a->hh.next) {
+		pk_json_array(out, a->id);
+		save_records(&a->restored, out);
+		save_records(&a->claims, out);
+		for (const struct task *t = LIST_FIRST(&a->tasks); t != NULL;
+		     t = LIST_NEXT(t, on_agent))
+			save_records(&t->claims, out);
+		pk_json_end(out);
+	}
+	pk_json_end(out);
+	pk_json_array(out, "others");
+	save_records(&c->restored, out);
+	save_records(masters, out);
+	for (const struct framework *f = c->frameworks; f != NULL; f = f->hh.next)
+		save_records(&f->claims, out);
+	pk_json_end(out);
+	pk_json_end(out);
+}
+
+static void restore_records(struct zone *zone, struct zone_set *claims, const json_t *records)
+{
+	json_t *record;
+	size_t i;
+
+	json_array_foreach (records, i, record) {
+		const char *name, *target;
+		int port;
+
+		if (json_unpack(record, "[ss!]", &name, &target) == 0)
+			zone_add_address(zone, claims, name, target);
+		else if (json_unpack(record, "[ssi]", &name, &target, &port) == 0)
+			zone_add_service(zone, claims, name, target, (uint16_t)port);
+	}
+}
+
+void catalog_restore(struct catalog *c, const json_t *saved)
+{
+	const char *id;
+	json_t *records;
+
+	restore_records(c->naming->zone, &c->restored, value_at(saved, "others"));
+	json_object_foreach (value_at(saved, "agents"), id, records)
+		restore_records(c->naming->zone, &agent_enter(c, id)->restored, records);
 }
 
 /* ---- the whole ------------------------------------------------------------------------------- */

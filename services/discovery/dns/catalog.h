@@ -25,6 +25,16 @@ void catalog_hosts_changed(struct catalog *c); /* call it when naming.resolve ha
  * is fit for traffic. */
 void catalog_apps(struct catalog *c, const json_t *apps);
 
+/*
+ * Writes all records, with those of `masters`, as {"agents": {ID: RECORDS}, "others": RECORDS}. A record is
+ * [NAME, ADDRESS] or [NAME, HOST, PORT].
+ */
+void catalog_save(const struct catalog *c, const struct zone_set *masters, struct pk_json *out,
+		  const char *name);
+/* Publishes saved records before the first event. An agent's records stay until a master tells that the agent is
+ * back or gone, and the others until SUBSCRIBED. */
+void catalog_restore(struct catalog *c, const json_t *saved);
+
 /* Writes the answer of /v1/enumerate, with the tasks that the caller may see. */
 void catalog_enumerate(const struct catalog *c, const struct caller *caller, struct pk_json *out);
 

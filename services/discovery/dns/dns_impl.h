@@ -29,6 +29,9 @@ struct dns_server {
 	struct hosts *hosts;
 	struct master_watch *watch;
 	struct app_watch *apps;
+	struct last_state *saved;
+	struct net_hook *change_hook;
+	uint32_t saved_changes; /* zone_changes, as `saved` last heard of it */
 	struct pk_strs own_ips;
 	struct zone_set own_claims;
 	struct pk_metrics *metrics;

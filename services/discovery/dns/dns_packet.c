@@ -141,7 +141,8 @@ static void answer_question(struct reply *r, const char *name, ldns_rr_type type
 
 	if (apex && (type == LDNS_RR_TYPE_SOA || type == LDNS_RR_TYPE_NS)) {
 		add_apex(r, LDNS_SECTION_ANSWER, type);
-		add_apex(r, LDNS_SECTION_AUTHORITY, type);
+		if (type == LDNS_RR_TYPE_SOA)
+			add_apex(r, LDNS_SECTION_AUTHORITY, type);
 		return;
 	}
 	if (sets != NULL && (any || type == LDNS_RR_TYPE_A))

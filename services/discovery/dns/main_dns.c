@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "api/flags_io.h"
+#include "api/last_state_io.h"
 #include "api/program_io.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -13,6 +14,7 @@
 #include "discovery/lb/app_watch_io.h"
 #include "mesosproto/model.h"
 #include "net/crypto.h"
+#include "net/kept_sockets.h"
 
 #define DNS_PROGRAM "paddock-dns"
 
@@ -111,10 +113,43 @@ static int watch_apps(struct dns_server *s, struct pk_err *err)
 	return s->apps != NULL ? 0 : err->code;
 }
 
+static void write_names(void *owner, struct pk_json *out, const char *name)
+{
+	const struct dns_server *s = owner;
+
+	catalog_save(s->catalog, master_watch_records(s->watch), out, name);
+}
+
+static void note_changes(void *owner)
+{
+	struct dns_server *s = owner;
+
+	if (s->authority.loaded && s->saved_changes != zone_changes(s->naming.zone))
+		last_state_touch(s->saved);
+	s->saved_changes = zone_changes(s->naming.zone);
+}
+
+static void restore_names(struct dns_server *s)
+{
+	last_state_default_dirs(&s->cfg.work_dir, &s->cfg.runtime_dir);
+	const struct last_state_config cfg = { s->cfg.work_dir, s->cfg.runtime_dir, "names.json",
+					       s->trust,
+					       s->cfg.zk != NULL ? s->cfg.zk : s->cfg.masters };
+
+	s->saved = last_state_open(s->loop, &cfg, write_names, s);
+	s->change_hook = net_loop_on_turn(s->loop, note_changes, s);
+	json_auto_t *names = last_state_read(s->saved);
+
+	catalog_restore(s->catalog, names);
+	s->authority.loaded = names != NULL;
+}
+
 static void on_ended(void *owner)
 {
 	struct dns_server *s = owner;
 
+	net_hook_free(s->change_hook);
+	last_state_close(s->saved);
 	net_http_close(s->http);
 	router_release(&s->router);
 	dns_port_close(s->port);
@@ -140,7 +175,11 @@ static int open_ports(struct dns_server *s, struct pk_err *err)
 	if (net_addr_parse(&listener, s->cfg.listener, (uint16_t)s->cfg.port, err) != 0)
 		return pk_err_wrap(err, "listener");
 	find_own_addresses(s, &listener);
-	if (s->cfg.dns_on && (s->port = dns_port_open(s, &listener, err)) == NULL)
+	restore_names(s);
+	net_kept_sockets_begin();
+	s->port = s->cfg.dns_on ? dns_port_open(s, &listener, err) : NULL;
+	net_kept_sockets_end();
+	if (s->cfg.dns_on && s->port == NULL)
 		return err->code;
 	dns_api_init(s);
 	if (s->cfg.http_on &&

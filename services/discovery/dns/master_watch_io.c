@@ -48,6 +48,11 @@ bool master_watch_connected(const struct master_watch *w)
 	return master_events_client(w->events) != NULL;
 }
 
+const struct zone_set *master_watch_records(const struct master_watch *w)
+{
+	return &w->claims;
+}
+
 /* Events do not carry the address of a framework's driver; the summary does. */
 static void on_summary(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
@@ -77,10 +82,11 @@ static void subscribed(struct master_watch *w)
 {
 	const struct dns_config *cfg = w->naming->cfg;
 	const struct api_client *master = master_events_client(w->events);
+	bool is_first = w->leader.port == 0;
 
 	w->leader = address_of(master->host, master->port);
 	master_watch_hosts_changed(w);
-	if (w->complained || !*w->loaded)
+	if (w->complained || is_first)
 		LOG_INFO("dns.following", "master=%s:%u records=%zu", w->leader.host,
 			 w->leader.port, zone_count(w->naming->zone));
 	*w->loaded = true;

@@ -20,5 +20,7 @@ void master_watch_free(struct master_watch *w); /* NULL is allowed */
 
 void master_watch_hosts_changed(struct master_watch *w);
 bool master_watch_connected(const struct master_watch *w);
+/* Returns the records of the masters. There are none until a master has answered. */
+const struct zone_set *master_watch_records(const struct master_watch *w);
 
 #endif

@@ -207,6 +207,12 @@ void balancer_stop(struct balancer *b)
 		b->out.stopped(b->out.owner, false);
 }
 
+void balancer_hand_over(struct balancer *b)
+{
+	if (b != NULL)
+		haproxy_hand_over(b->haproxy);
+}
+
 void balancer_close(struct balancer *b)
 {
 	if (b == NULL)

@@ -36,6 +36,8 @@ struct balancer *balancer_open(struct net_loop *l, const struct balancer_owner *
 			       struct pk_err *err);
 /* Calls `stopped` once no configuration is being applied, perhaps from inside this call. */
 void balancer_stop(struct balancer *b);
+/* Makes balancer_close leave HAProxy running. NULL is allowed. */
+void balancer_hand_over(struct balancer *b);
 /* Frees the balancer. Call it after `stopped`, or before the first update. NULL is allowed. */
 void balancer_close(struct balancer *b);
 

@@ -21,9 +21,9 @@ static bool begins(const char *text, const char *prefix)
 	return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-json_t *certificate_set_saved(const char *work_dir)
+static json_t *read_saved(const char *dir)
 {
-	char *path = pk_asprintf("%s/" SAVED_FILE, work_dir);
+	char *path = pk_asprintf("%s/" SAVED_FILE, dir);
 	struct pk_buf text = PK_BUF_INIT;
 	json_auto_t *saved = pk_file_read(path, SAVED_BYTES_MAX, &text, NULL) == 0
 				     ? value_parse(pk_buf_bytes(&text), NULL)
@@ -33,13 +33,22 @@ json_t *certificate_set_saved(const char *work_dir)
 	pk_buf_release(&text);
 	return value_int(saved, "format") == 1 && json_is_object(value_at(saved, "secrets"))
 		       ? json_incref(value_at(saved, "secrets"))
-		       : json_object();
+		       : NULL;
 }
 
-static int save(json_t *secrets, const char *work_dir, struct pk_err *err)
+json_t *certificate_set_saved(const struct lb_config *cfg)
+{
+	json_t *secrets = cfg->runtime_dir != NULL ? read_saved(cfg->runtime_dir) : NULL;
+
+	if (secrets == NULL)
+		secrets = read_saved(cfg->work_dir);
+	return secrets != NULL ? secrets : json_object();
+}
+
+int certificate_set_save(json_t *secrets, const char *dir, struct pk_err *err)
 {
 	json_auto_t *saved = json_pack("{si sO}", "format", 1, "secrets", secrets);
-	char *path = pk_asprintf("%s/" SAVED_FILE, work_dir);
+	char *path = pk_asprintf("%s/" SAVED_FILE, dir);
 	struct pk_buf text = PK_BUF_INIT;
 
 	value_format(saved, &text);
@@ -49,9 +58,9 @@ static int save(json_t *secrets, const char *work_dir, struct pk_err *err)
 	return rc;
 }
 
-/* Returns the file's name relative to the work directory, owned; or NULL with `err` set. */
-static char *write_by_digest(const char *work_dir, struct pk_bytes content, const char *ending,
-			     struct pk_err *err)
+/* Returns the file's path for HAProxy, owned; or NULL with `err` set. */
+static char *write_by_digest(const struct lb_config *cfg, struct pk_bytes content,
+			     const char *ending, struct pk_err *err)
 {
 	uint8_t digest[NET_DIGEST_BYTES_MAX];
 	char hex[2 * DIGEST_BYTES + 1];
@@ -60,19 +69,20 @@ static char *write_by_digest(const char *work_dir, struct pk_bytes content, cons
 		return NULL;
 	pk_hex_text(pk_bytes(digest, DIGEST_BYTES), hex);
 	char *name = pk_asprintf(FOLDER "/%s.%s", hex, ending);
-	char *path = pk_asprintf("%s/%s", work_dir, name);
-	if (pk_file_replace(path, content, 0600, false, err) != 0) {
-		free(name);
-		name = NULL;
-	}
+	char *path = lb_config_path(cfg, name);
+	char *found_at = pk_file_replace(path, content, 0600, false, err) == 0
+				 ? lb_config_haproxy_path(cfg, name)
+				 : NULL;
+
+	free(name);
 	free(path);
-	return name;
+	return found_at;
 }
 
 /* HAProxy would refuse its whole configuration for one file that OpenSSL cannot use. */
-static bool is_usable(const char *work_dir, const char *file)
+static bool is_usable(const struct lb_config *cfg, const char *file)
 {
-	char *path = pk_asprintf("%s/%s", work_dir, file);
+	char *path = file[0] == '/' ? pk_strdup(file) : lb_config_path(cfg, file);
 	struct net_tls *tls = net_tls_new(
 		&(struct net_tls_opts){
 			.server = true, .cert_file = path, .client_auth = NET_CLIENT_AUTH_NONE },
@@ -84,8 +94,8 @@ static bool is_usable(const char *work_dir, const char *file)
 	return usable;
 }
 
-static int add_certificate(struct certificate_set *set, const char *name, const char *work_dir,
-			   struct pk_buf *list, struct pk_err *err)
+static int add_certificate(struct certificate_set *set, const char *name,
+			   const struct lb_config *cfg, struct pk_buf *list, struct pk_err *err)
 {
 	const char *data = value_str(json_object_get(set->secrets, name), "data");
 	struct pk_buf pem = PK_BUF_INIT;
@@ -93,10 +103,10 @@ static int add_certificate(struct certificate_set *set, const char *name, const 
 	bool is_pem = pk_base64_decode(pk_bytes_str(data), &pem, NULL) == 0 &&
 		      strstr(pk_buf_str(&pem), "-----BEGIN CERTIFICATE") != NULL &&
 		      trust_cert_read(pk_buf_bytes(&pem), &info, &PK_ERR_INIT) == 0;
-	char *file = is_pem ? write_by_digest(work_dir, pk_buf_bytes(&pem), "pem", err) : NULL;
+	char *file = is_pem ? write_by_digest(cfg, pk_buf_bytes(&pem), "pem", err) : NULL;
 	int rc = is_pem && file == NULL ? err->code : 0;
 
-	if (file != NULL && is_usable(work_dir, file)) {
+	if (file != NULL && is_usable(cfg, file)) {
 		pk_buf_printf(list, "%s\n", file);
 		json_object_set_new(set->usable, name,
 				    json_pack("{ss sI sI}", "file", file, "not_before_s",
@@ -123,9 +133,9 @@ static void add_files(json_t *files, const struct certificate_set *set)
 	json_t *entry;
 
 	json_object_foreach (set->usable, name, entry)
-		value_set_add(files, value_str(entry, "file"));
+		value_set_add(files, basename(value_str(entry, "file")));
 	if (set->list != NULL)
-		value_set_add(files, set->list);
+		value_set_add(files, basename(set->list));
 }
 
 static void sweep(const char *folder, const struct certificate_set *set,
@@ -137,12 +147,9 @@ static void sweep(const char *folder, const struct certificate_set *set,
 	add_files(kept, set);
 	add_files(kept, before);
 	for (const struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;) {
-		char *file = pk_asprintf(FOLDER "/%s", e->d_name);
-
-		if (e->d_name[0] != '.' && json_object_get(kept, file) == NULL)
+		if (e->d_name[0] != '.' && json_object_get(kept, e->d_name) == NULL)
 			pk_ignore(unlinkat(dirfd(dir), e->d_name, 0),
 				  "the next change tries again");
-		free(file);
 	}
 	if (dir != NULL)
 		closedir(dir);
@@ -150,9 +157,9 @@ static void sweep(const char *folder, const struct certificate_set *set,
 
 /* If two certificates have the same name, HAProxy takes the first. So those of users come before ACME's. */
 int certificate_set_write(struct certificate_set *set, const struct certificate_set *before,
-			  const char *work_dir, struct pk_err *err)
+			  const struct lb_config *cfg, struct pk_err *err)
 {
-	char *folder = pk_asprintf("%s/" FOLDER, work_dir);
+	char *folder = lb_config_path(cfg, FOLDER);
 	struct pk_buf list = PK_BUF_INIT;
 	const char *name;
 	json_t *secret;
@@ -160,16 +167,16 @@ int certificate_set_write(struct certificate_set *set, const struct certificate_
 
 	set->usable = json_object();
 	set->faults = json_object();
-	if (rc == 0)
-		rc = save(set->secrets, work_dir, err);
+	if (rc == 0 && cfg->runtime_dir != NULL)
+		rc = certificate_set_save(set->secrets, cfg->runtime_dir, err);
 	json_object_foreach (set->secrets, name, secret)
 		if (rc == 0 && !begins(name, CERTIFICATES_ACME))
-			rc = add_certificate(set, name, work_dir, &list, err);
+			rc = add_certificate(set, name, cfg, &list, err);
 	json_object_foreach (set->secrets, name, secret)
 		if (rc == 0 && begins(name, ACME_HOSTS))
-			rc = add_certificate(set, name, work_dir, &list, err);
+			rc = add_certificate(set, name, cfg, &list, err);
 	if (rc == 0 && list.len > 0 &&
-	    (set->list = write_by_digest(work_dir, pk_buf_bytes(&list), "list", err)) == NULL)
+	    (set->list = write_by_digest(cfg, pk_buf_bytes(&list), "list", err)) == NULL)
 		rc = err->code;
 	if (rc == 0)
 		sweep(folder, set, before);

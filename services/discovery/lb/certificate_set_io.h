@@ -5,28 +5,32 @@
  *     certificates/DIGEST.pem   one certificate with its key
  *     certificates/DIGEST.list  HAProxy's crt-list
  *
- * All are in --work_dir. A file's name follows from its content, so HAProxy's configuration changes exactly when a
- * certificate does. Both functions block, keep no state, and may run on a pool thread.
+ * All are in --runtime_dir or else in --work_dir; secrets.json is in both.
+ * A file's name follows from its content, so HAProxy's configuration changes exactly when a
+ * certificate does. The functions block, keep no state, and may run on a pool thread.
  */
 #ifndef PK_DISCOVERY_CERTIFICATE_SET_IO_H
 #define PK_DISCOVERY_CERTIFICATE_SET_IO_H
 
 #include "discovery/lb/acme.h"
+#include "discovery/lb/lb_config.h"
 
 struct certificate_set { /* owns its members; zero is empty */
 	json_t *secrets; /* as in secrets.json */
 	json_t *usable;  /* {NAME: {"file", "not_before_s", "not_after_s"}} */
 	json_t *faults;  /* {NAME: why HAProxy does not get it} */
-	char *list;      /* the crt-list, relative to the folder; NULL if no secret is usable */
+	char *list;      /* the crt-list, as HAProxy finds it; NULL if no secret is usable */
 };
 
 /* Returns the saved secrets, owned. The object is empty if the file is missing or damaged. */
-json_t *certificate_set_saved(const char *work_dir);
-/* Saves set->secrets, writes their files, and fills in the other members. The files of `before` stay, because a
+json_t *certificate_set_saved(const struct lb_config *cfg);
+/* Writes secrets.json in that directory. */
+PK_CHECKED int certificate_set_save(json_t *secrets, const char *dir, struct pk_err *err);
+/* Writes the files of set->secrets, and fills in the other members. The files of `before` stay, because a
  * HAProxy may be starting with them; older files are removed. */
 PK_CHECKED int certificate_set_write(struct certificate_set *set,
-				     const struct certificate_set *before, const char *work_dir,
-				     struct pk_err *err);
+				     const struct certificate_set *before,
+				     const struct lb_config *cfg, struct pk_err *err);
 void certificate_set_release(struct certificate_set *set);
 
 #endif

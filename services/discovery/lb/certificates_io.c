@@ -34,10 +34,11 @@ struct certificates {
 	certificates_done_f *done;
 	void *done_owner;
 
-	bool installing; /* a pool thread uses the next three members, and reads `set` */
+	bool installing; /* a pool thread uses the next members, and reads `set` */
 	struct certificate_set next;
 	int64_t next_fingerprint;
-	struct pk_err install_err;
+	bool is_only_copy; /* no gateway has the secrets, so they count only once they are on the disk */
+	struct pk_err install_err, save_err;
 };
 
 static size_t gateway_count(const struct certificates *c)
@@ -75,9 +76,13 @@ static void write_files(void *owner)
 {
 	struct certificates *c = owner;
 
-	c->install_err = PK_ERR_INIT;
-	pk_ignore(certificate_set_write(&c->next, &c->set, c->cfg->work_dir, &c->install_err),
-		  "take_next looks at install_err");
+	c->install_err = c->save_err = PK_ERR_INIT;
+	if (certificate_set_save(c->next.secrets, c->cfg->work_dir, &c->save_err) != 0 &&
+	    c->is_only_copy)
+		c->install_err = c->save_err;
+	else
+		pk_ignore(certificate_set_write(&c->next, &c->set, c->cfg, &c->install_err),
+			  "take_next looks at install_err");
 }
 
 /* Returns whether the files were written. */
@@ -97,7 +102,8 @@ static bool take_next(struct certificates *c)
 	certificate_set_release(&c->set);
 	c->set = c->next;
 	c->next = (struct certificate_set){ 0 };
-	c->fingerprint = c->next_fingerprint;
+	/* While the disk is full, each read of the gateway tries to save the secrets again. */
+	c->fingerprint = c->save_err.code == 0 ? c->next_fingerprint : 0;
 	return true;
 }
 
@@ -122,6 +128,7 @@ static void install(struct certificates *c, json_t *secrets, int64_t fingerprint
 {
 	c->next.secrets = secrets;
 	c->next_fingerprint = fingerprint;
+	c->is_only_copy = gateway_count(c) == 0;
 	c->installing = true;
 	pk_err_set(&c->obstacle, PK_EAGAIN, "new secrets are being saved");
 	net_work_run(c->loop, write_files, on_files_written, c);
@@ -157,7 +164,8 @@ static void on_read(void *owner, const struct net_http_answer *a, const struct p
 
 	if (fingerprint == 0) {
 		gateway_failed(c, why.text);
-	} else if (json_is_object(secrets) && !json_equal(secrets, c->set.secrets)) {
+	} else if (json_is_object(secrets) &&
+		   (c->save_err.code != 0 || !json_equal(secrets, c->set.secrets))) {
 		install(c, json_deep_copy(secrets), fingerprint);
 	} else {
 		c->fingerprint = fingerprint;
@@ -281,7 +289,7 @@ struct certificates *certificates_open(struct net_loop *l, const struct lb_confi
 				    .owner = owner,
 				    .timer = net_timer_new(l, on_timer, c),
 				    .gateways = pk_strs_split(cfg->gateway, ", "),
-				    .next.secrets = certificate_set_saved(cfg->work_dir) };
+				    .next.secrets = certificate_set_saved(cfg) };
 	for (size_t i = 0; i < c->gateways.count; i++) {
 		if (pk_url_parse(c->gateways.items[i], &url))
 			continue;

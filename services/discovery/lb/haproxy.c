@@ -45,7 +45,7 @@ static void write_head(const struct writer *w)
 		writer_line(w, "bind %s:%d", cfg->secure ? "127.0.0.1" : cfg->bind,
 			    cfg->stats_port);
 	else /* HAProxy does not start without a listener */
-		writer_line(w, "bind unix@stats.sock");
+		writer_line(w, "bind unix@" HAPROXY_STATS_SOCKET);
 	writer_line(w, "http-request use-service prometheus-exporter if { path /metrics }");
 	writer_line(w, "stats enable");
 }

@@ -13,7 +13,8 @@
 #include "discovery/lb/lb_config.h"
 #include "discovery/lb/services.h"
 
-#define HAPROXY_SOCKET "haproxy.sock" /* in HAProxy's working directory */
+#define HAPROXY_SOCKET       "haproxy.sock" /* in HAProxy's working directory */
+#define HAPROXY_STATS_SOCKET "stats.sock"   /* likewise */
 
 struct haproxy_input {
 	const struct lb_config *cfg;

@@ -9,6 +9,9 @@
 
 #define HSTS_SECONDS     15768000 /* half a year, as marathon-lb */
 #define RATE_CLIENTS_MAX 100000   /* a full table forgets its oldest clients */
+/* A task leaves after three failed connections, and is then checked every second until it is back. */
+#define WATCH_CONNECTIONS                                                                          \
+	" observe layer4 error-limit 3 on-error mark-down fastinter 1s downinter 1s"
 
 /* Returns the length of a path without the slashes at its end. */
 static int stem_length(const char *path)
@@ -143,6 +146,17 @@ static void set_server_check(const struct writer *w, const struct proxy *p,
 	pk_buf_release(&options);
 }
 
+/* Returns whether a task that cannot be reached leaves others that may be reachable. */
+static bool has_several_addresses(const struct proxy *p)
+{
+	for (const struct proxy *member = p; member != NULL; member = member->next)
+		for (size_t i = 0; i < member->service->instance_count; i++)
+			if (strcmp(member->service->instances[i].ip, p->service->instances[0].ip) !=
+			    0)
+				return true;
+	return false;
+}
+
 /* One backend while it is written. */
 struct backend {
 	const struct proxy *proxy;
@@ -150,6 +164,7 @@ struct backend {
 	json_t *checks;  /* the health checks of its tasks that differ from the backend's own */
 	json_t *tracked; /* for each of `checks`: the lines of its servers */
 	const struct proxy **owners; /* for each of `checks`: the version that has it */
+	bool watches_connections;
 };
 
 /*
@@ -220,6 +235,12 @@ static void set_server_options(const struct writer *w, struct backend *b, const 
 	} else if (check != NULL) {
 		track_check(w, b, p, check, instance);
 	}
+	/* Options of a template come later in the line, and so take precedence. */
+	if (b->watches_connections && usual)
+		proxy_set(p, "healthCheckOptions", WATCH_CONNECTIONS "%s",
+			  check != NULL             ? proxy_get(p, "healthCheckOptions")
+			  : proxy_flag(p, "STICKY") ? ""
+						    : " check inter 1h rise 1 fall 1");
 }
 
 /* A server's id and cookie follow from its address, so they are the same in every balancer and reload. */
@@ -253,9 +274,15 @@ static void write_server(const struct writer *w, struct backend *b, const struct
 
 static void write_servers(const struct writer *w, const struct proxy *p)
 {
-	struct backend b = { p, json_object(), json_array(), json_array(),
-			     pk_alloc(p->server_count * sizeof(struct proxy *)) };
+	struct backend b = { p,
+			     json_object(),
+			     json_array(),
+			     json_array(),
+			     pk_alloc(p->server_count * sizeof(struct proxy *)),
+			     has_several_addresses(p) };
 
+	if (b.watches_connections && p->check == NULL)
+		writer_line(w, "timeout check 3s"); /* or else it would be the interval */
 	for (const struct proxy *member = p; member != NULL; member = member->next)
 		for (size_t i = 0; i < member->service->instance_count; i++)
 			write_server(w, &b, member, &member->service->instances[i]);

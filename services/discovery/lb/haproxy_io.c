@@ -38,6 +38,7 @@ struct haproxy {
 	uint64_t number;
 	STAILQ_HEAD(, retiring) retiring;
 	struct net_timer *watch;
+	bool hands_over;
 
 	/* These are set while a text is applied. */
 	struct pk_bytes text;
@@ -50,13 +51,16 @@ static char *path_of(const struct haproxy *h, const char *name)
 	return pk_asprintf("%s/%s", h->cfg->work_dir, name);
 }
 
-/* Returns the file's content, owned; "" if the file does not exist. */
+/* Returns the file's content, owned; "" if the file does not exist. After a boot or an upgrade, only the work
+ * directory has it. */
 static char *read_file(const struct haproxy *h, const char *name)
 {
 	struct pk_buf text = PK_BUF_INIT;
-	char *path = path_of(h, name);
+	char *path = lb_config_path(h->cfg, name), *on_disk = path_of(h, name);
 
-	pk_ignore(pk_file_read(path, OUTPUT_BYTES_MAX, &text, NULL), "as good as empty");
+	if (pk_file_read(path, OUTPUT_BYTES_MAX, &text, NULL) == PK_ENOENT)
+		pk_ignore(pk_file_read(on_disk, OUTPUT_BYTES_MAX, &text, NULL), "as good as empty");
+	free(on_disk);
 	free(path);
 	pk_buf_add_u8(&text, 0);
 	return (char *)text.data;
@@ -150,6 +154,28 @@ static void report_alerts(struct haproxy *h)
 	free(output);
 }
 
+/* Lets people, and a paddock-lb without --runtime_dir, find a file in the work directory. */
+static void link_from_work_dir(const struct haproxy *h, const char *name)
+{
+	char *path = lb_config_path(h->cfg, name);
+	struct stat file, link;
+
+	if (stat(path, &file) == 0 && (fstatat(h->folder, name, &link, 0) != 0 ||
+				       link.st_dev != file.st_dev || link.st_ino != file.st_ino)) {
+		pk_ignore(unlinkat(h->folder, name, 0), "there is none at first");
+		pk_ignore(symlinkat(path, h->folder, name), "the disk may be full");
+	}
+	free(path);
+}
+
+static void remove_file(const struct haproxy *h, const char *name)
+{
+	char *path = lb_config_path(h->cfg, name);
+
+	pk_ignore(unlink(path), "there is none before HAProxy has run");
+	free(path);
+}
+
 static void on_started(void *owner, int64_t exit_status, int term_signal)
 {
 	struct haproxy *h = owner;
@@ -157,6 +183,8 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 
 	net_proc_free(h->starting);
 	h->starting = NULL;
+	link_from_work_dir(h, PID_FILE);
+	link_from_work_dir(h, OUTPUT_FILE);
 	if (pidfd < 0) {
 		report_alerts(h);
 		h->out.applied(h->out.owner, h->failure.code != 0
@@ -174,11 +202,15 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 static void write_config(void *owner)
 {
 	struct haproxy *h = owner;
-	char *path = path_of(h, CONFIG_FILE);
+	char *path = lb_config_path(h->cfg, CONFIG_FILE), *on_disk = path_of(h, CONFIG_FILE);
 
 	pk_ignore(pk_file_replace(path, h->text, 0600, false, &h->failure),
 		  "on_written looks at it");
-	pk_ignore(unlinkat(h->folder, OUTPUT_FILE, 0), "there is none at first");
+	if (h->cfg->runtime_dir != NULL)
+		pk_ignore(pk_file_replace(on_disk, h->text, 0600, false, &PK_ERR_INIT),
+			  "HAProxy does not read this copy");
+	remove_file(h, OUTPUT_FILE);
+	free(on_disk);
 	free(path);
 }
 
@@ -190,25 +222,28 @@ static void on_written(void *owner)
 	const char *program = h->cfg->haproxy != NULL             ? h->cfg->haproxy
 			      : access(DEBIAN_PROGRAM, X_OK) == 0 ? DEBIAN_PROGRAM
 								  : "haproxy";
-	const char *argv[] = { program,
-			       "-D",
-			       "-f",
-			       CONFIG_FILE,
-			       "-p",
-			       PID_FILE,
-			       h->pidfd >= 0 ? "-x" : NULL,
-			       HAPROXY_SOCKET,
-			       NULL };
-	char *output = path_of(h, OUTPUT_FILE);
+	char *config = lb_config_haproxy_path(h->cfg, CONFIG_FILE);
+	char *pid = lb_config_haproxy_path(h->cfg, PID_FILE);
+	const char *argv[] = {
+		program,        "-D", "-f", config, "-p", pid, h->pidfd >= 0 ? "-x" : NULL,
+		HAPROXY_SOCKET, NULL
+	};
+	char *output = lb_config_path(h->cfg, OUTPUT_FILE);
 	const struct net_proc_opts opts = {
 		.argv = argv, .cwd = h->cfg->work_dir, .stdout_file = output, .stderr_file = output
 	};
 
+	if (h->pidfd < 0) { /* the old sockets may hold the last inodes of the disk */
+		pk_ignore(unlinkat(h->folder, HAPROXY_SOCKET, 0), "there is none at first");
+		pk_ignore(unlinkat(h->folder, HAPROXY_STATS_SOCKET, 0), "likewise");
+	}
 	if (h->failure.code == 0 &&
 	    (h->starting = net_proc_spawn(h->loop, &opts, on_started, h, &h->failure)) == NULL)
 		pk_err_wrap(&h->failure,
 			    "install the package haproxy, or name the program with --haproxy");
 	free(output);
+	free(config);
+	free(pid);
 	if (h->starting == NULL)
 		h->out.applied(h->out.owner, h->failure.text);
 }
@@ -243,6 +278,10 @@ struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
 		pk_err_wrap(err, "--work_dir");
 		return NULL;
 	}
+	if (cfg->runtime_dir != NULL && pk_dir_make(cfg->runtime_dir, 0700, err) != 0) {
+		pk_err_wrap(err, "--runtime_dir");
+		return NULL;
+	}
 	int folder = open(cfg->work_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (folder < 0 || pk_startup_flock(folder) != 0) {
 		pk_err_sys(err, errno, "each paddock-lb needs a --work_dir of its own: lock %s",
@@ -263,13 +302,22 @@ struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
 	return h;
 }
 
+void haproxy_hand_over(struct haproxy *h)
+{
+	h->hands_over = true;
+}
+
 void haproxy_close(struct haproxy *h)
 {
 	if (h == NULL)
 		return;
 	PK_ASSERT(h->starting == NULL);
-	retire(h);
-	pk_ignore(unlinkat(h->folder, PID_FILE, 0), "there is none if it never ran");
+	if (!h->hands_over) {
+		retire(h);
+		remove_file(h, PID_FILE);
+	} else if (h->pidfd >= 0) {
+		close(h->pidfd);
+	}
 	while (!STAILQ_EMPTY(&h->retiring))
 		forget_oldest(h);
 	net_timer_free(h->watch);

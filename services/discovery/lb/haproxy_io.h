@@ -5,7 +5,7 @@
  *                       ├─ it runs: the old one is told to finish its connections, and is "retiring"
  *                       └─ it refuses: the old one never noticed
  *
- * HAProxy outlives a paddock-lb that is killed, and the next one in that folder takes it over.
+ * HAProxy outlives a paddock-lb that is killed or restarted, and the next one in that folder takes it over.
  */
 #ifndef PK_DISCOVERY_HAPROXY_IO_H
 #define PK_DISCOVERY_HAPROXY_IO_H
@@ -29,6 +29,8 @@ struct haproxy_owner {
 /* Locks cfg->work_dir, and borrows cfg for life. On failure it returns NULL and sets `err`. */
 struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
 			     const struct haproxy_owner *o, struct pk_err *err);
+/* Makes haproxy_close leave HAProxy running, for the next paddock-lb. */
+void haproxy_hand_over(struct haproxy *h);
 /* Tells HAProxy to stop listening and to finish its connections. Call it after the loop has ended,
  * when no text is being applied. */
 void haproxy_close(struct haproxy *h);

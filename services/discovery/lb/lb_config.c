@@ -1,5 +1,6 @@
 #include "discovery/lb/lb_config.h"
 #include "api/own_login_io.h"
+#include "base/mem.h"
 
 static const struct pk_opt rows[] = {
 #define KEY(...) PK_OPT_ROW(struct lb_config, __VA_ARGS__)
@@ -39,6 +40,16 @@ bool lb_config_has_certificates(const struct lb_config *c)
 	return c->certs != NULL || c->certificate_list != NULL;
 }
 
+char *lb_config_path(const struct lb_config *c, const char *name)
+{
+	return pk_asprintf("%s/%s", c->runtime_dir != NULL ? c->runtime_dir : c->work_dir, name);
+}
+
+char *lb_config_haproxy_path(const struct lb_config *c, const char *name)
+{
+	return c->runtime_dir != NULL ? lb_config_path(c, name) : pk_strdup(name);
+}
+
 static const char *acme_fault(const struct lb_config *c)
 {
 	if (c->acme_directory == NULL)
@@ -67,6 +78,11 @@ int lb_config_check(struct lb_config *c, struct pk_err *err)
 	if (!c->balance && c->consul == NULL && c->etcd == NULL)
 		return pk_err_set(err, PK_EINVAL,
 				  "--no-balance leaves nothing to do without --consul or --etcd");
+	if (c->runtime_dir != NULL &&
+	    (c->runtime_dir[0] != '/' || strpbrk(c->runtime_dir, " \t\n'\"#\\") != NULL))
+		return pk_err_set(
+			err, PK_EINVAL,
+			"--runtime_dir must be an absolute path without blanks, quotes, # or \\");
 	if (acme_fault(c) != NULL)
 		return pk_err_set(err, PK_EINVAL, "%s", acme_fault(c));
 	return vip_network_parse(&c->vips, c->vip_network, err);

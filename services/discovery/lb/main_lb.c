@@ -5,10 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <pwd.h>
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "api/answer_io.h"
+#include "api/last_state_io.h"
 #include "api/program_io.h"
 #include "api/router_io.h"
 #include "auth/auth_io.h"
@@ -43,6 +45,10 @@ struct lb {
 		certificates; /* of --ssl_certs, as of the start or the last SIGHUP */
 	struct hosts *hosts;
 	struct app_watch *watch;
+	struct last_state *saved;
+	json_t *saved_apps; /* from the previous process; NULL once a scheduler has answered */
+	struct net_timer *restore_timer;
+	struct net_signal *restart_signal;
 	char *name;
 	struct balancer *balancer;
 	struct certificates *secrets;
@@ -177,7 +183,8 @@ static void update(void *owner)
 		balancer_update(lb->balancer, false);
 	else
 		on_drained(lb, lb->services.leaving);
-	for (int kind = 0; kind < REGISTRY_KINDS; kind++)
+	/* Other balancers may have given the registries a newer list than the saved one. */
+	for (int kind = 0; lb->saved_apps == NULL && kind < REGISTRY_KINDS; kind++)
 		if (lb->registries[kind] != NULL)
 			registry_sync(lb->registries[kind]);
 }
@@ -189,7 +196,40 @@ static void on_apps(void *owner, json_t *apps)
 	json_decref(lb->apps);
 	lb->apps = json_incref(apps);
 	pk_gauge_set(lb->metrics, LB_METRIC_CONNECTED, 1);
+	json_decref(lb->saved_apps);
+	lb->saved_apps = NULL;
 	update(lb);
+	last_state_touch(lb->saved);
+}
+
+static void write_apps(void *owner, struct pk_json *out, const char *name)
+{
+	services_save(&((struct lb *)owner)->services, out, name);
+}
+
+static void serve_saved_apps(void *owner)
+{
+	struct lb *lb = owner;
+
+	if (lb->saved_apps == NULL)
+		return;
+	LOG_WARN("lb.last_state",
+		 "note=\"the last known apps are served until a scheduler answers\"");
+	lb->apps = json_incref(lb->saved_apps);
+	update(lb);
+}
+
+static void read_saved_apps(struct lb *lb)
+{
+	const struct last_state_config cfg = { lb->cfg.work_dir, lb->cfg.runtime_dir, "apps.json",
+					       lb->trust, lb->cfg.marathon };
+
+	lb->saved = last_state_open(lb->loop, &cfg, write_apps, lb);
+	json_auto_t *saved = last_state_read(lb->saved);
+
+	lb->saved_apps = services_restore(&lb->services, saved);
+	lb->restore_timer = net_timer_new(lb->loop, serve_saved_apps, lb);
+	net_timer_start(lb->restore_timer, LAST_STATE_WAIT_MS, 0);
 }
 
 static void on_lost(void *owner, const char *reason)
@@ -346,8 +386,7 @@ static void get_info(void *owner, const struct request *q)
 /* HAProxy's own checks ask with OPTIONS unless they are told otherwise. */
 static const struct route routes[] = {
 	{ "/health", "GET, OPTIONS", REALM_OPEN, ROUTE_ADMIT, get_health,
-	  .help = "200 once a scheduler has answered, and while HAProxy runs.",
-	  .need = NEED_PUBLIC },
+	  .help = "200 once the apps are known, and while HAProxy runs.", .need = NEED_PUBLIC },
 	{ "/_haproxy_health_check", "GET, OPTIONS", REALM_OPEN, ROUTE_ADMIT, get_health,
 	  .help = "The same, by marathon-lb's name.", .need = NEED_PUBLIC },
 	{ "/_haproxy_getconfig", "GET", REALM_OPEN, ROUTE_ADMIT, get_config,
@@ -400,6 +439,10 @@ static void on_ended(void *owner)
 {
 	struct lb *lb = owner;
 
+	last_state_close(lb->saved);
+	json_decref(lb->saved_apps);
+	net_timer_free(lb->restore_timer);
+	net_signal_free(lb->restart_signal);
 	net_http_close(lb->http);
 	router_release(&lb->router);
 	for (int kind = 0; kind < REGISTRY_KINDS; kind++)
@@ -441,10 +484,13 @@ static bool open_outputs(struct lb *lb, struct pk_err *err)
 							    .port = (uint16_t)lb->cfg.port,
 							    .tls = trust_server_tls(lb->trust, 0) },
 				   router_request, &lb->router, err);
-	return lb->http != NULL &&
-	       (!lb->cfg.balance ||
-		((lb->balancer = balancer_open(lb->loop, &owner, err)) != NULL &&
-		 open_certificates(lb, err)));
+	if (lb->http == NULL || !lb->cfg.balance)
+		return lb->http != NULL;
+	lb->balancer = balancer_open(lb->loop, &owner, err);
+	if (lb->balancer == NULL)
+		return false;
+	read_saved_apps(lb);
+	return open_certificates(lb, err);
 }
 
 static char *balancer_name(const struct lb_config *cfg)
@@ -483,10 +529,28 @@ static void follow_security(struct lb *lb)
 	trust_watch(lb->trust, on_trust_changed, lb);
 }
 
+static void on_stop(void *owner)
+{
+	struct lb *lb = owner;
+
+	if (lb->balancer != NULL)
+		balancer_stop(lb->balancer);
+	else
+		on_stopped(lb, false);
+}
+
+static void on_restart(void *owner, int signum)
+{
+	pk_ignore(signum, "it is SIGUSR2");
+	balancer_hand_over(((struct lb *)owner)->balancer);
+	on_stop(owner);
+}
+
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 {
 	struct lb *lb = owner;
 
+	last_state_default_dirs(&lb->cfg.work_dir, &lb->cfg.runtime_dir);
 	if (lb_config_check(&lb->cfg, err) != 0 ||
 	    trust_open(&lb->trust, loop, lb->cfg.security_dir, TRUST_KIND_LB, err) != 0)
 		return err->code;
@@ -503,9 +567,11 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 					    lb->trust };
 	lb->watch = app_watch_new(loop, &watched, &(struct app_watch_owner){ lb, on_apps, on_lost },
 				  err);
-	if (lb->watch != NULL && read_templates(lb, err) == 0 &&
+	lb->restart_signal = net_signal_on(loop, SIGUSR2, on_restart, lb, err);
+	if (lb->watch != NULL && lb->restart_signal != NULL && read_templates(lb, err) == 0 &&
 	    (lb->cfg.dry || open_outputs(lb, err)))
 		return 0;
+	balancer_hand_over(lb->balancer);
 	on_ended(lb);
 	return err->code;
 }
@@ -522,16 +588,6 @@ static void on_reload(void *owner)
 		balancer_update(lb->balancer, true);
 }
 
-static void on_stop(void *owner)
-{
-	struct lb *lb = owner;
-
-	if (lb->balancer != NULL)
-		balancer_stop(lb->balancer);
-	else
-		on_stopped(lb, false);
-}
-
 int main(int argc, char **argv)
 {
 	static const struct net_daemon_ops ops = {
@@ -544,7 +600,8 @@ int main(int argc, char **argv)
 		.usage = "--marathon=http://HOST:8080 --group=external [--FLAG=VALUE ...]\n\n"
 			 "Runs HAProxy for the scheduler's apps, by the labels of marathon-lb. An "
 			 "app with the label HAPROXY_GROUP=external answers on its service port, "
-			 "and with HAPROXY_0_VHOST=NAME on port 80.",
+			 "and with HAPROXY_0_VHOST=NAME on port 80. SIGTERM also stops HAProxy, "
+			 "and SIGUSR2 leaves it running for the next paddock-lb.",
 		.speaks = "mesos " MESOS_VERSION,
 		.flags = &lb_settings,
 		.options = &lb.cfg,

@@ -351,3 +351,44 @@ void services_release(struct services *s)
 	pk_arena_release(&s->memory);
 	*s = (struct services){ 0 };
 }
+
+static void strip_definition(json_t *app)
+{
+	static const char *const members[] = { "env",  "secrets",        "cmd", "args", "fetch",
+					       "uris", "lastTaskFailure" };
+
+	for (size_t k = 0; k < PK_COUNT(members); k++)
+		json_object_del(app, members[k]);
+	json_object_del(value_at(app, "container.docker"), "parameters");
+	json_object_del(value_at(app, "container.docker"), "credential");
+	json_object_del(value_at(app, "labels"), "DCOS_PACKAGE_OPTIONS");
+}
+
+void services_save(const struct services *s, struct pk_json *out, const char *name)
+{
+	json_auto_t *apps = json_deep_copy(s->apps);
+	json_t *app, *earlier;
+	const char *version;
+	size_t i, k;
+
+	json_array_foreach (apps, i, app) {
+		strip_definition(app);
+		json_object_foreach (value_at(app, "taskVersions"), version, earlier)
+			strip_definition(earlier);
+		json_array_foreach (value_at(app, "history"), k, earlier)
+			strip_definition(earlier);
+	}
+	pk_json_object(out, name);
+	value_write(out, "apps", apps);
+	value_write(out, "serving", s->serving);
+	pk_json_end(out);
+}
+
+json_t *services_restore(struct services *s, const json_t *saved)
+{
+	PK_ASSERT(s->serving == NULL);
+	if (!json_is_array(value_at(saved, "apps")))
+		return NULL;
+	s->serving = json_incref(value_at(saved, "serving"));
+	return json_incref(value_at(saved, "apps"));
+}

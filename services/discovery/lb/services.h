@@ -49,6 +49,10 @@ typedef const struct pk_strs *services_resolve_f(void *owner, const char *host);
 /* Replaces the list by that of `apps`, the array of /v2/apps with tasks, and takes a reference. */
 void services_update(struct services *s, json_t *apps, services_resolve_f *resolve, void *owner);
 void services_release(struct services *s);
+/* Writes {"apps", "serving"}, without the members of apps in which people put passwords. */
+void services_save(const struct services *s, struct pk_json *out, const char *name);
+/* Takes from the saved form which tasks got traffic. Returns its apps for services_update, owned; or NULL. */
+json_t *services_restore(struct services *s, const json_t *saved);
 
 /* Returns owned: the set of the ids of tasks that should get traffic. `before` is the previous
  * result, or NULL. */

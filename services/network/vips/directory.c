@@ -5,13 +5,6 @@
 
 #include "base/mem.h"
 
-#define FRAMEWORK_BYTES 101
-
-struct reading {
-	struct directory *d;
-	char framework[FRAMEWORK_BYTES]; /* as it stands in DNS names */
-};
-
 static uint16_t port_at(const json_t *v, const char *member)
 {
 	int64_t port = value_int(v, member);
@@ -19,14 +12,14 @@ static uint16_t port_at(const json_t *v, const char *member)
 	return port > 0 && port <= UINT16_MAX ? (uint16_t)port : 0;
 }
 
-static void add_claim(const struct reading *r, const json_t *v, uint8_t protocol,
+static void add_claim(struct directory *d, const json_t *v, uint8_t protocol,
 		      struct vip_claims *claims)
 {
 	struct vip_claim *c = &claims->all[claims->count++];
 	const char *label = value_str(v, "label");
 	struct vip vip;
 
-	if (!vip_parse(&vip, label, r->framework, r->d->vip_network))
+	if (!vip_parse(&vip, label, d->framework, d->vip_network))
 		vip = (struct vip){ .port = 0 };
 	*c = (struct vip_claim){
 		.vip = { address_parse(vip.ip), vip.port, protocol },
@@ -38,7 +31,7 @@ static void add_claim(const struct reading *r, const json_t *v, uint8_t protocol
 	};
 }
 
-static struct vip_claims claims_read(const struct reading *r, const json_t *record)
+static struct vip_claims claims_read(struct directory *d, const json_t *record)
 {
 	const json_t *vips = value_at(record, "vips");
 	struct vip_claims claims = { 0 };
@@ -50,9 +43,9 @@ static struct vip_claims claims_read(const struct reading *r, const json_t *reco
 	claims.all = pk_alloc(2 * json_array_size(vips) * sizeof(*claims.all));
 	json_array_foreach (vips, k, v) {
 		if (strstr(value_str(v, "protocol"), "tcp") != NULL)
-			add_claim(r, v, IPPROTO_TCP, &claims);
+			add_claim(d, v, IPPROTO_TCP, &claims);
 		if (strstr(value_str(v, "protocol"), "udp") != NULL)
-			add_claim(r, v, IPPROTO_UDP, &claims);
+			add_claim(d, v, IPPROTO_UDP, &claims);
 	}
 	return claims;
 }
@@ -123,7 +116,7 @@ static void remove_instance(struct directory *d, const char *id)
 }
 
 /* `before` is the directory as it was before the update. It may be the one that is being changed. */
-static void put_service(const struct reading *r, const json_t *v, const struct directory *before)
+static void put_service(struct directory *d, const json_t *v, const struct directory *before)
 {
 	const char *id = value_str(v, "id");
 	const struct directory_service *known = directory_service(before, id);
@@ -131,14 +124,14 @@ static void put_service(const struct reading *r, const json_t *v, const struct d
 
 	s->id = pk_strdup(id);
 	s->owner = pk_strdup(value_text_or(v, "owner", id));
-	s->claims = claims_read(r, v);
+	s->claims = claims_read(d, v);
 	s->policy = json_incref(value_at(v, "policy"));
-	s->number = known != NULL ? known->number : ++r->d->numbers;
-	remove_service(r->d, id);
-	HASH_ADD_KEYPTR(hh, r->d->services, s->id, strlen(s->id), s);
+	s->number = known != NULL ? known->number : ++d->numbers;
+	remove_service(d, id);
+	HASH_ADD_KEYPTR(hh, d->services, s->id, strlen(s->id), s);
 }
 
-static void put_instance(const struct reading *r, const json_t *v, const struct directory *before)
+static void put_instance(struct directory *d, const json_t *v, const struct directory *before)
 {
 	const char *id = value_str(v, "id");
 	const struct directory_instance *known = directory_instance(before, id);
@@ -162,9 +155,9 @@ static void put_instance(const struct reading *r, const json_t *v, const struct 
 	i->serving = value_is(v, "state", "serving") ||
 		     (value_is(v, "state", "unchecked") && (known == NULL || known->serving));
 	i->leaving = value_is(v, "state", "leaving");
-	i->claims = claims_read(r, v);
-	remove_instance(r->d, id);
-	HASH_ADD_KEYPTR(hh, r->d->instances, i->id, strlen(i->id), i);
+	i->claims = claims_read(d, v);
+	remove_instance(d, id);
+	HASH_ADD_KEYPTR(hh, d->instances, i->id, strlen(i->id), i);
 }
 
 static void apply_lists(struct directory *d, const json_t *update, const struct directory *before)
@@ -173,12 +166,11 @@ static void apply_lists(struct directory *d, const json_t *update, const struct 
 	const json_t *gone = value_at(update, "goneInstances");
 	const json_t *services = value_at(update, "services");
 	const json_t *instances = value_at(update, "instances");
-	struct reading r = { .d = d };
 	json_t *v;
 	size_t k;
 
-	snprintf(r.framework, sizeof(r.framework), "%s", value_str(update, "framework"));
-	for (char *c = r.framework; *c != '\0'; c++)
+	snprintf(d->framework, sizeof(d->framework), "%s", value_str(update, "framework"));
+	for (char *c = d->framework; *c != '\0'; c++)
 		*c = *c == '_' ? '-' : (char)tolower((unsigned char)*c);
 	json_array_foreach (deleted, k, v)
 		if (json_is_string(v))
@@ -187,9 +179,9 @@ static void apply_lists(struct directory *d, const json_t *update, const struct 
 		if (json_is_string(v))
 			remove_instance(d, json_string_value(v));
 	json_array_foreach (services, k, v)
-		put_service(&r, v, before);
+		put_service(d, v, before);
 	json_array_foreach (instances, k, v)
-		put_instance(&r, v, before);
+		put_instance(d, v, before);
 	d->sequence = value_int(update, "sequence");
 }
 
@@ -208,6 +200,64 @@ bool directory_apply(struct directory *d, const json_t *update, bool whole)
 		apply_lists(d, update, d);
 	}
 	return true;
+}
+
+static void claims_write(const struct vip_claims *claims, struct pk_json *j)
+{
+	pk_json_array(j, "vips");
+	for (size_t k = 0; k < claims->count; k++) {
+		const struct vip_claim *c = &claims->all[k];
+
+		pk_json_object(j, NULL);
+		pk_json_str(j, "label", c->label);
+		pk_json_str(j, "protocol", endpoint_protocol(c->vip));
+		pk_json_int(j, "since", c->since);
+		pk_json_int(j, "containerPort", c->container_port);
+		pk_json_int(j, "hostPort", c->host_port);
+		pk_json_end(j);
+	}
+	pk_json_end(j);
+}
+
+static void instance_write(const struct directory_instance *i, struct pk_json *j)
+{
+	static const char *const modes[] = { [NETWORK_MODE_HOST] = "host",
+					     [NETWORK_MODE_BRIDGE] = "container/bridge",
+					     [NETWORK_MODE_CONTAINER] = "container" };
+
+	pk_json_object(j, NULL);
+	pk_json_str(j, "id", i->id);
+	pk_json_str(j, "service", i->service);
+	pk_json_str(j, "state", i->serving ? "serving" : i->leaving ? "leaving" : "unfit");
+	pk_json_str(j, "mode", modes[i->mode]);
+	pk_json_str(j, "host", i->host);
+	pk_json_str(j, "hostAddress", address_text(i->host_address).text);
+	pk_json_str(j, "address", address_text(i->address).text);
+	claims_write(&i->claims, j);
+	pk_json_end(j);
+}
+
+void directory_write(const struct directory *d, struct pk_json *j, const char *name)
+{
+	pk_json_object(j, name);
+	pk_json_int(j, "sequence", d->sequence);
+	pk_json_str(j, "framework", d->framework);
+	pk_json_array(j, "services");
+	for (const struct directory_service *s = d->services; s != NULL; s = s->hh.next) {
+		pk_json_object(j, NULL);
+		pk_json_str(j, "id", s->id);
+		pk_json_str(j, "owner", s->owner);
+		if (s->policy != NULL)
+			value_write(j, "policy", s->policy);
+		claims_write(&s->claims, j);
+		pk_json_end(j);
+	}
+	pk_json_end(j);
+	pk_json_array(j, "instances");
+	for (const struct directory_instance *i = d->instances; i != NULL; i = i->hh.next)
+		instance_write(i, j);
+	pk_json_end(j);
+	pk_json_end(j);
 }
 
 void directory_release(struct directory *d)

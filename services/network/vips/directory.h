@@ -14,6 +14,8 @@
 #include "base/opt.h"
 #include "vips/endpoint.h"
 
+#define DIRECTORY_FRAMEWORK_BYTES 101
+
 /* One protocol of one label such as VIP_0. */
 struct vip_claim {
 	struct endpoint vip; /* its port is 0 if the label is not valid */
@@ -52,6 +54,9 @@ struct directory { /* set vip_network, and zero the rest */
 	struct directory_service *services;
 	struct directory_instance *instances;
 	uint32_t numbers; /* the last that was given to a service */
+	char framework
+		[DIRECTORY_FRAMEWORK_BYTES]; /* the scheduler's name, as it stands in DNS names */
+	const struct pk_buf *unreachable;    /* see vips/reach.h; borrowed, and may be NULL */
 };
 
 /*
@@ -59,6 +64,8 @@ struct directory { /* set vip_network, and zero the rest */
  * that the directory has already passed is skipped. Returns false if the value is no update.
  */
 bool directory_apply(struct directory *d, const json_t *update, bool whole);
+/* Writes a whole update that gives the same directory. */
+void directory_write(const struct directory *d, struct pk_json *j, const char *name);
 void directory_release(struct directory *d);
 
 /* Both return NULL if there is no such record. */

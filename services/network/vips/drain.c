@@ -10,19 +10,6 @@ static int route_compare(const void *a, const void *b)
 	return order != 0 ? order : endpoint_compare(&x->backend, &y->backend);
 }
 
-static void sort_endpoints(struct pk_buf *array)
-{
-	if (array->len > 0)
-		qsort(array->data, array->len / sizeof(struct endpoint), sizeof(struct endpoint),
-		      endpoint_compare);
-}
-
-static bool has_endpoint(const struct pk_buf *array, struct endpoint e)
-{
-	return array->len > 0 && bsearch(&e, array->data, array->len / sizeof(e), sizeof(e),
-					 endpoint_compare) != NULL;
-}
-
 static bool has_route(const struct pk_buf *array, struct vip_route r)
 {
 	return array->len > 0 &&
@@ -31,6 +18,8 @@ static bool has_route(const struct pk_buf *array, struct vip_route r)
 
 static bool has_lost_backend(const struct plan_vip *before, const struct plan_vip *now)
 {
+	if (before->at.protocol == IPPROTO_TCP && (now == NULL || now->unreachable_count == 0))
+		return false; /* a task that leaves in order finishes its connections */
 	for (size_t k = 0; now != NULL && k < before->backend_count; k++)
 		if (bsearch(&before->backends[k], now->backends, now->backend_count,
 			    sizeof(*now->backends), endpoint_compare) == NULL)
@@ -47,7 +36,7 @@ static void note_changes(struct drain *d, const struct plan *before, const struc
 	for (size_t k = 0; before != NULL && k < before->vip_count; k++) {
 		const struct plan_vip *v = &before->vips[k];
 
-		if (v->at.protocol == IPPROTO_UDP && has_lost_backend(v, plan_vip(now, v->at)))
+		if (has_lost_backend(v, plan_vip(now, v->at)))
 			pk_buf_add(&d->changed, &v->at, sizeof(v->at));
 	}
 }
@@ -101,10 +90,10 @@ bool sweep_begin(struct sweep *s, struct drain *d, const struct plan *p)
 	}
 	s->vips = d->changed;
 	d->changed = PK_BUF_INIT;
-	sort_endpoints(&s->vips);
+	endpoints_sort(&s->vips);
 	for (const struct plan_vip *v = p->vips; s->vips.len > 0 && v < p->vips + p->vip_count;
 	     v++) {
-		for (size_t k = 0; k < v->backend_count && has_endpoint(&s->vips, v->at); k++) {
+		for (size_t k = 0; k < v->backend_count && endpoints_have(&s->vips, v->at); k++) {
 			const struct vip_route route = { v->at, v->backends[k].at };
 
 			pk_buf_add(&s->routes, &route, sizeof(route));
@@ -117,13 +106,14 @@ bool sweep_judge(struct sweep *s, const struct flow *f)
 {
 	bool is_translated = endpoint_compare(&f->asked, &f->reached) != 0;
 
-	if (f->is_open && is_translated && has_endpoint(&s->leaving, f->reached))
+	if (f->is_open && is_translated && endpoints_have(&s->leaving, f->reached))
 		pk_buf_add(&s->busy, &f->reached, sizeof(f->reached));
-	if (!has_endpoint(&s->vips, f->asked))
+	if (!endpoints_have(&s->vips, f->asked))
 		return false;
-	if (f->asked.protocol == IPPROTO_UDP)
+	/* A client repeats an unanswered SYN, which then draws another backend. */
+	if (f->asked.protocol == IPPROTO_UDP || (f->is_unanswered && is_translated))
 		return !has_route(&s->routes, (struct vip_route){ f->asked, f->reached });
-	return f->is_unanswered && !is_translated;
+	return f->is_unanswered;
 }
 
 void sweep_end(struct sweep *s, struct drain *d, const struct plan *p, bool failed, int64_t now_ms)
@@ -132,9 +122,9 @@ void sweep_end(struct sweep *s, struct drain *d, const struct plan *p, bool fail
 	json_t *deadline;
 	const char *id;
 
-	sort_endpoints(&s->busy);
+	endpoints_sort(&s->busy);
 	for (size_t k = 0; k < p->leaving_count; k++)
-		if (failed || has_endpoint(&s->busy, p->leaving[k].at))
+		if (failed || endpoints_have(&s->busy, p->leaving[k].at))
 			value_set_add(connected, p->leaving[k].instance);
 	json_object_foreach (d->deadlines, id, deadline)
 		if (json_integer_value(deadline) <= now_ms ||

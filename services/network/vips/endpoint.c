@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 uint32_t address_parse(const char *text)
@@ -47,4 +48,17 @@ static uint64_t rank(const struct endpoint *e)
 int endpoint_compare(const void *a, const void *b)
 {
 	return (rank(a) > rank(b)) - (rank(a) < rank(b));
+}
+
+void endpoints_sort(struct pk_buf *array)
+{
+	if (array->len > 0)
+		qsort(array->data, array->len / sizeof(struct endpoint), sizeof(struct endpoint),
+		      endpoint_compare);
+}
+
+bool endpoints_have(const struct pk_buf *array, struct endpoint e)
+{
+	return array->len > 0 && bsearch(&e, array->data, array->len / sizeof(e), sizeof(e),
+					 endpoint_compare) != NULL;
 }

@@ -6,6 +6,7 @@
 
 #include <netinet/in.h>
 
+#include "base/bytes.h"
 #include "framework/vip.h"
 
 struct endpoint {
@@ -27,5 +28,9 @@ struct address_text endpoint_text(struct endpoint e); /* "10.1.2.3:80" */
 const char *endpoint_protocol(struct endpoint e);     /* "tcp" or "udp" */
 /* Orders two endpoints, or two structs that begin with one, for qsort and bsearch. */
 int endpoint_compare(const void *a, const void *b);
+
+/* Sort an array of endpoints, and search a sorted one. */
+void endpoints_sort(struct pk_buf *array);
+bool endpoints_have(const struct pk_buf *array, struct endpoint e);
 
 #endif

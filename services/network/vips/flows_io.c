@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <libmnl/libmnl.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
+#include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
 #include "base/mem.h"
+#include "vips/script.h"
 
 #define ANSWER_BYTES  (64 << 10)
 #define REQUEST_BYTES 512
@@ -52,7 +54,7 @@ static struct nlmsghdr *begin_request(void *buffer, uint16_t type, uint16_t flag
 	struct nlmsghdr *request = mnl_nlmsg_put_header(buffer);
 	struct nfgenmsg *head = mnl_nlmsg_put_extra_header(request, sizeof(*head));
 
-	request->nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | type;
+	request->nlmsg_type = type;
 	request->nlmsg_flags = NLM_F_REQUEST | flags;
 	head->nfgen_family = AF_INET;
 	return request;
@@ -61,7 +63,8 @@ static struct nlmsghdr *begin_request(void *buffer, uint16_t type, uint16_t flag
 static void plan_deletion(struct dump *d, const struct nlattr *tuple)
 {
 	uint32_t buffer[REQUEST_BYTES / sizeof(uint32_t)] = { 0 };
-	struct nlmsghdr *request = begin_request(buffer, IPCTNL_MSG_CT_DELETE, NLM_F_ACK);
+	struct nlmsghdr *request = begin_request(
+		buffer, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, NLM_F_ACK);
 
 	/* A request without a tuple would delete every flow. */
 	if (mnl_attr_put_check(request, sizeof(buffer), CTA_TUPLE_ORIG | NLA_F_NESTED,
@@ -97,7 +100,7 @@ static int take_flow(const struct nlmsghdr *message, void *arg)
 
 /* Sends a request, and reads its answers to their end. Returns false with errno set. */
 static bool exchange(struct mnl_socket *socket, const struct nlmsghdr *request, void *buffer,
-		     struct dump *d)
+		     mnl_cb_t take, void *arg)
 {
 	int rc = mnl_socket_sendto(socket, request, request->nlmsg_len) < 0 ? MNL_CB_ERROR
 									    : MNL_CB_OK;
@@ -105,9 +108,7 @@ static bool exchange(struct mnl_socket *socket, const struct nlmsghdr *request, 
 	while (rc == MNL_CB_OK) {
 		ssize_t len = mnl_socket_recvfrom(socket, buffer, ANSWER_BYTES);
 
-		rc = len < 0 ? MNL_CB_ERROR
-			     : mnl_cb_run(buffer, (size_t)len, 0, 0, d != NULL ? take_flow : NULL,
-					  d);
+		rc = len < 0 ? MNL_CB_ERROR : mnl_cb_run(buffer, (size_t)len, 0, 0, take, arg);
 	}
 	return rc == MNL_CB_STOP;
 }
@@ -120,12 +121,14 @@ int flows_sweep(struct sweep *s, struct pk_err *err)
 
 	struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
 	bool ok = socket != NULL && mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) == 0 &&
-		  exchange(socket, begin_request(request, IPCTNL_MSG_CT_GET, NLM_F_DUMP), buffer,
-			   &d);
+		  exchange(socket,
+			   begin_request(request, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
+					 NLM_F_DUMP),
+			   buffer, take_flow, &d);
 	for (size_t at = 0; ok && at < d.deletions.len;) {
 		const struct nlmsghdr *deletion = (const void *)(d.deletions.data + at);
 
-		ok = exchange(socket, deletion, buffer, NULL) || errno == ENOENT;
+		ok = exchange(socket, deletion, buffer, NULL, NULL) || errno == ENOENT;
 		at += deletion->nlmsg_len;
 	}
 	if (!ok)
@@ -137,4 +140,69 @@ int flows_sweep(struct sweep *s, struct pk_err *err)
 	pk_buf_release(&d.deletions);
 	free(buffer);
 	return ok ? 0 : err->code;
+}
+
+/* ---- the sets of handshakes ---- */
+
+/* A key is an address and a port, each padded to four bytes. */
+static int take_elements(const struct nlmsghdr *message, void *arg)
+{
+	const struct nlattr *a, *element;
+
+	mnl_attr_for_each(a, message, sizeof(struct nfgenmsg))
+	{
+		if (mnl_attr_get_type(a) != NFTA_SET_ELEM_LIST_ELEMENTS)
+			continue;
+		mnl_attr_for_each_nested(element, a)
+		{
+			const struct nlattr *key = child(child(element, NFTA_SET_ELEM_KEY),
+							 NFTA_DATA_VALUE);
+
+			if (key == NULL || mnl_attr_get_payload_len(key) != 8)
+				continue;
+			const uint8_t *bytes = mnl_attr_get_payload(key);
+			const struct endpoint at = { pk_get_be32(bytes),
+						     (uint16_t)(pk_get_be32(bytes + 4) >> 16),
+						     IPPROTO_TCP };
+
+			pk_buf_add(arg, &at, sizeof(at));
+		}
+	}
+	return MNL_CB_OK;
+}
+
+static bool read_set(struct mnl_socket *socket, const char *name, struct pk_buf *out)
+{
+	uint32_t room[REQUEST_BYTES / sizeof(uint32_t)] = { 0 };
+	struct nlmsghdr *request = begin_request(
+		room, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETSETELEM, NLM_F_DUMP);
+	void *buffer = pk_alloc(ANSWER_BYTES);
+
+	mnl_attr_put_strz(request, NFTA_SET_ELEM_LIST_TABLE, SCRIPT_SERVICES_TABLE);
+	mnl_attr_put_strz(request, NFTA_SET_ELEM_LIST_SET, name);
+	bool ok = exchange(socket, request, buffer, take_elements, out);
+
+	free(buffer);
+	return ok;
+}
+
+void flows_list_unanswered(struct pk_buf *out)
+{
+	struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
+	struct pk_buf called = PK_BUF_INIT, accepted = PK_BUF_INIT;
+
+	if (socket == NULL)
+		return;
+	if (read_set(socket, SCRIPT_CALLED_SET, &called) && called.len > 0 &&
+	    read_set(socket, SCRIPT_ACCEPTED_SET, &accepted)) {
+		const struct endpoint *all = (const void *)called.data;
+
+		endpoints_sort(&accepted);
+		for (size_t k = 0; k < called.len / sizeof(*all); k++)
+			if (!endpoints_have(&accepted, all[k]))
+				pk_buf_add(out, &all[k], sizeof(all[k]));
+	}
+	mnl_socket_close(socket);
+	pk_buf_release(&called);
+	pk_buf_release(&accepted);
 }

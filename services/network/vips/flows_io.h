@@ -12,5 +12,8 @@
 /* Passes each IPv4 flow to sweep_judge, and deletes those that it condemns. It blocks, so it must not run on
  * the loop. */
 PK_CHECKED int flows_sweep(struct sweep *s, struct pk_err *err);
+/* Appends the TCP backends (struct endpoint) that were called in the last second, but have accepted no call. It
+ * appends none if the kernel lacks the table. It blocks, and may run on any thread. */
+void flows_list_unanswered(struct pk_buf *out);
 
 #endif

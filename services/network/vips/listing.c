@@ -1,5 +1,15 @@
 #include "vips/listing.h"
 
+static void write_backends(struct pk_json *j, const char *name, const struct plan_backend *all,
+			   size_t count, const struct caller *caller)
+{
+	pk_json_array(j, name);
+	for (size_t k = 0; k < count; k++)
+		if (caller_may(caller, RIGHT_SERVICE_READ, all[k].service))
+			pk_json_str(j, NULL, endpoint_text(all[k].at).text);
+	pk_json_end(j);
+}
+
 static void write_vip(struct pk_json *j, const struct plan_vip *v, const struct caller *caller)
 {
 	pk_json_object(j, NULL);
@@ -8,11 +18,10 @@ static void write_vip(struct pk_json *j, const struct plan_vip *v, const struct 
 	pk_json_int(j, "port", v->at.port);
 	pk_json_str(j, "protocol", endpoint_protocol(v->at));
 	pk_json_str(j, "app", v->service);
-	pk_json_array(j, "backends");
-	for (size_t k = 0; k < v->backend_count; k++)
-		if (caller_may(caller, RIGHT_SERVICE_READ, v->backends[k].service))
-			pk_json_str(j, NULL, endpoint_text(v->backends[k].at).text);
-	pk_json_end(j);
+	write_backends(j, "backends", v->backends, v->backend_count, caller);
+	if (v->unreachable_count > 0)
+		write_backends(j, "unreachable", v->backends + v->backend_count,
+			       v->unreachable_count, caller);
 	pk_json_end(j);
 }
 

@@ -174,6 +174,23 @@ static void add_backend(struct making *m, struct plan_vip *v, const struct ask *
 									 keep(m->p, i->id) };
 }
 
+/* If this node reaches no backend, the fault may be its own, so all of them stay. */
+static void leave_out_unreachable(struct plan_vip *v, const struct pk_buf *unreachable)
+{
+	size_t kept = 0;
+
+	for (size_t k = 0; k < v->backend_count; k++) {
+		const struct plan_backend b = v->backends[k];
+
+		if (endpoints_have(unreachable, b.at))
+			continue;
+		v->backends[k] = v->backends[kept];
+		v->backends[kept++] = b;
+	}
+	v->unreachable_count = kept > 0 ? v->backend_count - kept : 0;
+	v->backend_count -= v->unreachable_count;
+}
+
 static void add_vip_elements(struct making *m, const struct plan_vip *v)
 {
 	const struct endpoint *at = &v->at;
@@ -209,6 +226,8 @@ static void add_vip(struct making *m, const struct ask *asks, size_t count)
 		if (may_share(p, asks, ask) && ask->instance != NULL)
 			add_backend(m, &v, ask);
 	qsort(v.backends, v.backend_count, sizeof(*v.backends), endpoint_compare);
+	if (m->d->unreachable != NULL)
+		leave_out_unreachable(&v, m->d->unreachable);
 	if (!has_room(m, 2 * v.backend_count + 2)) {
 		add_problem(p, "/",
 			    "Some VIPs are left out, because a node holds at most %d entries.",

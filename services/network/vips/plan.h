@@ -44,7 +44,8 @@ struct plan_vip {
 	const char *name, *service; /* `name` is "" for a VIP by address */
 	struct plan_backend *backends;
 	size_t backend_count;
-	size_t unfit_count; /* instances that ask for the VIP, but get no traffic */
+	size_t unreachable_count; /* further entries of `backends`, which this node leaves out */
+	size_t unfit_count;       /* instances that ask for the VIP, but get no traffic */
 };
 
 struct plan {

@@ -12,6 +12,10 @@
 /* The balancer serves the VIPs whose addresses are local to the node. */
 #define LEAVE_LOCAL "fib daddr type local accept"
 #define DRAWS       10
+#define RECENT_SET                                                                                 \
+	" { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1s; size 65535; }\n"
+#define ITS_BACKEND " { ct reply ip saddr . ct reply proto-src }\n"
+#define HANDSHAKES  "priority -90; tcp flags & syn == syn ct status dnat goto handshake; }\n"
 
 struct range_text {
 	char text[sizeof("255.255.255.255/4294967295")];
@@ -140,6 +144,22 @@ static void write_translation(const struct site *site, struct pk_buf *out)
 			    "}\n");
 }
 
+/* Each packet passes one of these two hooks after its translation. */
+static void write_handshakes(struct pk_buf *out)
+{
+	pk_buf_add_str(out, "set " SCRIPT_CALLED_SET RECENT_SET);
+	pk_buf_add_str(out, "set " SCRIPT_ACCEPTED_SET RECENT_SET);
+	pk_buf_add_str(out, "chain handshake {\n");
+	pk_buf_add_str(
+		out,
+		"meta l4proto tcp ct direction original update @" SCRIPT_CALLED_SET ITS_BACKEND);
+	pk_buf_add_str(
+		out,
+		"meta l4proto tcp ct direction reply update @" SCRIPT_ACCEPTED_SET ITS_BACKEND);
+	pk_buf_add_str(out, "}\nchain arriving { type filter hook prerouting " HANDSHAKES);
+	pk_buf_add_str(out, "chain departing { type filter hook output " HANDSHAKES);
+}
+
 /*
  * Every packet of a connection is judged, so a new policy also cuts connections that exist. The first two
  * addresses of each subnet belong to its node. A host port is open to everybody. Packets are dropped and not
@@ -257,6 +277,7 @@ void script_services(const struct site *site, const struct plan *p, struct pk_bu
 			    "map guarded { type ipv4_addr : verdict; }\n");
 	write_picks(out);
 	write_translation(site, out);
+	write_handshakes(out);
 	if (site->overlay.size > 0)
 		write_guard(site, out);
 	pk_buf_add_str(out, "}\n");

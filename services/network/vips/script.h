@@ -12,6 +12,9 @@
 #include "vips/plan.h"
 
 #define SCRIPT_SERVICES_TABLE "paddock_services"
+/* Its sets of the TCP backends that were called, and that have accepted a call, within the last second. */
+#define SCRIPT_CALLED_SET     "called"
+#define SCRIPT_ACCEPTED_SET   "accepted"
 #define SCRIPT_OVERLAY_TABLE  "paddock_overlay"
 
 /* The overlay as its table needs it. */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "api/answer_io.h"
+#include "api/last_state_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
@@ -14,6 +15,7 @@
 #include "vips/check_io.h"
 #include "vips/flows_io.h"
 #include "vips/listing.h"
+#include "vips/reach_io.h"
 #include "vips/table_io.h"
 
 #define NODE_NAME_BYTES 100 /* the scheduler's limit */
@@ -42,6 +44,11 @@ struct vips {
 	struct pk_buf overlay_script;
 	struct plan *in_force, *written; /* NULL at first; `written` only while its script runs */
 	struct checks *checks;
+	struct reach reach;
+	struct prober *prober;
+	struct last_state *saved;
+	struct net_timer *restore_timer;
+	bool is_restored; /* the directory is the saved one, and no scheduler has answered yet */
 
 	struct drain drain;
 	struct net_timer *sweep_timer;
@@ -79,7 +86,7 @@ static void on_idle(void *owner)
 
 static void report(struct vips *v)
 {
-	if (v->in_force->has_leaving)
+	if (v->in_force->has_leaving && !v->is_restored)
 		vip_feed_report(v->feed, v->in_force->sequence, drain_busy(&v->drain));
 }
 
@@ -146,6 +153,7 @@ static void on_services_in_force(void *owner, bool whole)
 	plan_free(v->in_force);
 	v->in_force = v->written;
 	v->written = NULL;
+	reach_follow(&v->reach, v->in_force);
 	report(v);
 	if (!net_timer_active(v->sweep_timer))
 		begin_sweep(v);
@@ -153,7 +161,46 @@ static void on_services_in_force(void *owner, bool whole)
 
 static void on_directory_changed(void *owner)
 {
+	struct vips *v = owner;
+
+	v->is_restored = false;
+	net_timer_stop(v->restore_timer);
+	last_state_touch(v->saved);
+	table_touch(v->services);
+}
+
+static void on_reach_changed(void *owner)
+{
+	struct vips *v = owner;
+
+	LOG_INFO("vips.unreachable", "backends=%zu",
+		 v->reach.unreachable.len / sizeof(struct endpoint));
+	table_touch(v->services);
+}
+
+static void write_directory(void *owner, struct pk_json *out, const char *name)
+{
+	directory_write(&((struct vips *)owner)->directory, out, name);
+}
+
+static void use_saved_directory(void *owner)
+{
+	LOG_WARN("vips.last_state",
+		 "note=\"the last known VIPs and policies hold until a scheduler answers\"");
 	table_touch(((struct vips *)owner)->services);
+}
+
+static void read_saved_directory(struct vips *v, const struct vips_config *cfg)
+{
+	const struct last_state_config file = { cfg->work_dir, cfg->runtime_dir, "vips.json",
+						cfg->feed.trust, cfg->feed.urls };
+
+	v->saved = last_state_open(v->loop, &file, write_directory, v);
+	json_auto_t *saved = last_state_read(v->saved);
+
+	v->is_restored = directory_apply(&v->directory, saved, true);
+	if (v->is_restored)
+		net_timer_start(v->restore_timer, LAST_STATE_WAIT_MS, 0);
 }
 
 void vips_set_address(struct vips *v, uint32_t address)
@@ -161,7 +208,7 @@ void vips_set_address(struct vips *v, uint32_t address)
 	if (address == 0 || address == v->site.address)
 		return;
 	v->site.address = address;
-	if (v->directory.sequence != 0)
+	if (v->directory.sequence != 0 && !net_timer_active(v->restore_timer))
 		table_touch(v->services);
 }
 
@@ -238,7 +285,7 @@ const char *vips_trouble(const struct vips *v)
 		return "VIPs and policies do not hold between the containers of this node: load "
 		       "the kernel module br_netfilter, and set net.bridge.bridge-nf-call-iptables "
 		       "and net.bridge.bridge-nf-call-ip6tables to 1";
-	if (v->in_force != NULL)
+	if (v->in_force != NULL && !v->is_restored)
 		return NULL;
 	return vip_feed_trouble(v->feed) != NULL ? vip_feed_trouble(v->feed)
 						 : "the VIPs are being loaded";
@@ -350,6 +397,8 @@ static int open_feed(struct vips *v, const struct vips_config *cfg, struct pk_er
 	v->feed = vip_feed_new(v->loop, &feed, &v->directory, on_directory_changed, v, err);
 	if (v->feed == NULL)
 		return err->code;
+	v->prober = prober_new(v->loop, &v->reach, on_reach_changed, v);
+	read_saved_directory(v, cfg);
 	if (v->site.overlay.size > 0)
 		net_timer_start(v->repair_timer, 0, v->repair_ms);
 	return 0;
@@ -369,6 +418,8 @@ struct vips *vips_open(struct net_loop *l, const struct vips_config *cfg, struct
 		.drain.timeout_ms = cfg->drain_timeout_ms,
 		.sweep_timer = net_timer_new(l, begin_sweep, v),
 		.repair_timer = net_timer_new(l, filter_bridge, v),
+		.restore_timer = net_timer_new(l, use_saved_directory, v),
+		.directory.unreachable = &v->reach.unreachable,
 		.repair_ms = cfg->repair_ms,
 	};
 	if (cfg->feed.urls == NULL && cfg->site.overlay.size == 0)
@@ -395,6 +446,10 @@ void vips_close(struct vips *v)
 {
 	if (v == NULL)
 		return;
+	last_state_close(v->saved);
+	net_timer_free(v->restore_timer);
+	prober_free(v->prober);
+	reach_release(&v->reach);
 	vip_feed_free(v->feed);
 	table_close(v->services);
 	table_close(v->overlay);

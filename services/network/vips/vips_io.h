@@ -2,7 +2,7 @@
  * vips/vips_io.h - everything that paddock-net keeps in nftables: the VIPs, the policies and the overlay's table.
  *
  * Nothing is undone when the daemon ends. A new daemon leaves the rules that it finds in force until a scheduler
- * has told it the present state.
+ * has told it the present state, or until it gives up waiting and uses the saved one.
  */
 #ifndef PK_VIPS_VIPS_IO_H
 #define PK_VIPS_VIPS_IO_H
@@ -18,6 +18,7 @@ struct vips_config {
 		feed; /* without `urls` there are no VIPs and no policies. `node` is copied */
 	const char *vip_network; /* as the flag has it */
 	struct site site;
+	const char *work_dir, *runtime_dir; /* see api/last_state_io.h */
 	int64_t drain_timeout_ms, repair_ms;
 };
 

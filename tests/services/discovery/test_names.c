@@ -181,7 +181,7 @@ static void test_answers_have_their_code_and_sections(void **state)
 		{ "_tcp.marathon.mesos", TYPE_A, NOERROR, 0, 1 },
 		{ "mesos", TYPE_A, NOERROR, 0, 1 },
 		{ "mesos", TYPE_SOA, NOERROR, 1, 1 },
-		{ "mesos", TYPE_NS, NOERROR, 1, 1 },
+		{ "mesos", TYPE_NS, NOERROR, 1, 0 },
 		{ "nobody.mesos", TYPE_A, NXDOMAIN, 0, 1 },
 	};
 	struct server *s = *state;

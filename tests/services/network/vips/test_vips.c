@@ -6,6 +6,7 @@
 #include "vips/listing.h"
 #include "vips/name_files.h"
 #include "vips/path_check.h"
+#include "vips/reach.h"
 #include "vips/script.h"
 
 #define DB_VIP "10.1.2.3:5432"
@@ -355,6 +356,74 @@ static void test_names_follow_the_files_of_the_task(void **state)
 	pk_strs_release(&names);
 }
 
+static void add_two_backends(struct node *n, struct reach *r)
+{
+	n->d.unreachable = &r->unreachable;
+	service(n, "/db", DB_VIP, 1, NULL);
+	instance(n, "10.208.0.2", "/db", "serving", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "serving", DB_VIP);
+	reach_follow(r, n->plan);
+}
+
+static void probe(struct node *n, struct reach *r, uint32_t address, bool answered)
+{
+	reach_result(r, (struct endpoint){ address, 8080, IPPROTO_TCP }, answered);
+	assert_true(reach_conclude(r));
+	service(n, "/db", DB_VIP, 1, NULL);
+	reach_follow(r, n->plan);
+}
+
+static void test_an_unreachable_backend_is_left_out_unless_all_are(void **state)
+{
+	struct reach r = { 0 };
+
+	add_two_backends(*state, &r);
+	probe(*state, &r, 0x0ad00002, false);
+	assert_backends(*state, "10.208.0.3:8080");
+	probe(*state, &r, 0x0ad00003, false);
+	assert_backends(*state, "10.208.0.2:8080 10.208.0.3:8080");
+	probe(*state, &r, 0x0ad00002, true);
+	assert_backends(*state, "10.208.0.2:8080");
+	reach_release(&r);
+}
+
+static void test_only_an_address_that_has_answered_a_ping_can_miss_one(void **state)
+{
+	const struct endpoint answering = { 0x0ad00002, 8080, IPPROTO_UDP };
+	struct reach r = { 0 };
+	struct endpoint due[4];
+
+	add_two_backends(*state, &r);
+	reach_result(&r, answering, true);
+	for (int64_t k = 0; k <= REACH_PINGS_MISSED; k++) {
+		assert_false(reach_conclude(&r));
+		assert_int_equal(reach_begin_probes(&r, k * REACH_PAUSE_MS, due, PK_COUNT(due)), 2);
+	}
+	assert_true(reach_conclude(&r) && endpoints_have(&r.unreachable, answering));
+	assert_int_equal(r.unreachable.len, sizeof(answering));
+	reach_release(&r);
+}
+
+static void test_a_saved_directory_gives_the_same_rules(void **state)
+{
+	struct node *n = *state;
+	struct pk_buf text = PK_BUF_INIT;
+
+	service(n, "/db", DB_VIP, 1, "/shop");
+	instance(n, "10.208.0.2", "/db", "serving", DB_VIP);
+	instance(n, "10.208.0.3", "/db", "leaving", DB_VIP);
+	instance_at(n, "bridged", "/db", "serving", "container/bridge", "10.0.0.1", "172.17.0.2",
+		    DB_VIP);
+	instance_at(n, "plain", "/db", "serving", "host", "a-name", "10.0.0.2", DB_VIP);
+	directory_write(&n->d, &(struct pk_json){ .out = &text }, NULL);
+	json_auto_t *saved = value_parse(pk_buf_bytes(&text), NULL);
+
+	assert_true(directory_apply(&n->d, saved, true));
+	service(n, "/other", NULL, 1, NULL);
+	assert_string_equal(pk_buf_str(&n->script), "");
+	pk_buf_release(&text);
+}
+
 #define ON_A_NODE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -368,6 +437,9 @@ int main(void)
 		ON_A_NODE(test_an_update_that_the_whole_state_includes_is_skipped),
 		ON_A_NODE(test_an_instance_is_busy_until_its_connections_end_or_the_time_is_up),
 		ON_A_NODE(test_a_udp_flow_leaves_a_backend_that_has_left),
+		ON_A_NODE(test_an_unreachable_backend_is_left_out_unless_all_are),
+		ON_A_NODE(test_only_an_address_that_has_answered_a_ping_can_miss_one),
+		ON_A_NODE(test_a_saved_directory_gives_the_same_rules),
 		ON_A_NODE(test_a_verdict_names_where_the_way_ends),
 		ON_A_NODE(test_a_caller_learns_nothing_of_hidden_apps),
 		cmocka_unit_test(test_names_follow_the_files_of_the_task),
