@@ -5,8 +5,9 @@ image_SRCS := bundle.c efi.c extensions_io.c loader_io.c payload_io.c secure_boo
 image_FUZZERS := bundle
 
 VARIANT ?= vm
+IMAGE_OUT ?= $(O)/image
 IMAGE_STAGED = $(O)/staged
-IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py --variant $(VARIANT) --out $(O)/image \
+IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py --variant $(VARIANT) --out $(IMAGE_OUT) \
 	$(if $(IMAGE_VERSION),--version '$(IMAGE_VERSION)') $(if $(EXTENSION),--extension '$(EXTENSION)')
 
 # Alone in the initrd, so static.
@@ -20,6 +21,11 @@ image-staged: all $(O)/image/init
 	@$(MAKE) -s --no-print-directory install DESTDIR=$(IMAGE_STAGED) PREFIX=/usr SYSCONFDIR=/etc >/dev/null
 	@cp $(O)/paddock-slot $(IMAGE_STAGED)/usr/bin/ && cp $(O)/image/init $(IMAGE_STAGED)/
 
+ifneq ($(findstring VERSION_CODENAME=trixie,$(file </etc/os-release)),)
+image image-sign image-lock image-outdated:
+	@env -u MAKEFLAGS -u MFLAGS image/builder/in-debian-12 \
+		make -s -j$$(nproc) O=$(O)/debian-12 IMAGE_OUT=$(IMAGE_OUT) PADDOCK_COMMIT=$(PADDOCK_COMMIT) $@
+else
 ## make image         the appliance, into build/image; VARIANT=metal, EXTENSION=docker, IMAGE_VERSION=, OVERLAY=folder, APPEND=arguments
 image: $(if $(EXTENSION),,image-staged)
 	@$(IMAGE_BUILDER) build --staged $(IMAGE_STAGED) $(if $(OVERLAY),--overlay '$(OVERLAY)') --append='$(APPEND)'
@@ -35,3 +41,4 @@ image-lock:
 ## make image-outdated   lists the locked packages for which Debian has newer versions; SBOM=FILE.spdx.json those of an image
 image-outdated:
 	@$(IMAGE_BUILDER) outdated $(if $(SBOM),--sbom '$(SBOM)')
+endif
