@@ -161,6 +161,12 @@ static int take_new(const json_t *seed, const char *key, const json_t *records,
 	if (owner != NULL)
 		return pk_err_set(err, PK_EINVAL, "%s is the disk of %s; name another disk",
 				  d->path, owner);
+	/* A disk.erase that was left over from the first formatting cannot name the UUID that it has made. */
+	if (value_flag(record, "ready") && !has_uuid(d, name))
+		return pk_err_set(err, PK_EFOREIGN,
+				  "%s holds the data of %s, and was not touched. Use that key "
+				  "again or, to erase the disk, set %s=%s disk.erase=%s",
+				  d->path, value_str(record, "key"), key, d->uuid, d->uuid);
 	if (*d->content != '\0' && !seed_may_erase(seed, name))
 		return pk_err_set(err, PK_EFOREIGN,
 				  "%s holds foreign data (%s), and was not touched. To erase it, "
@@ -180,6 +186,8 @@ int disks_choose(const json_t *seed, const char *key, const json_t *records, con
 			 ? find(all, count, has_uuid, value_str(known, "uuid"), &choice.disk, err)
 			 : find(all, count, has_name, name, &choice.disk, err);
 
+	if (rc == 0 && known == NULL && choice.disk == NULL)
+		rc = find(all, count, has_uuid, name, &choice.disk, err);
 	if (rc == 0 && choice.disk == NULL)
 		rc = refuse_missing(known != NULL
 					    ? "the disk that this node has formatted is missing"

@@ -86,6 +86,18 @@ static void test_an_interrupted_format_is_repeated(void **state)
 	expect((struct story){ "THEIRS", NULL, KEY, "THEIRS", "ours", true }, "foreign data");
 }
 
+static void test_a_forgotten_erase_spares_the_disk_of_a_renamed_key(void **state)
+{
+	(void)state;
+	expect((struct story){ "/dev/sdd", "/dev/sdd", "disk.mount.old", "/dev/sdd", "ours",
+			       false },
+	       "holds the data of disk.mount.old");
+	expect((struct story){ "ours", "/dev/sdd", "disk.mount.old", "/dev/sdd", "ours", false },
+	       "was not touched");
+	expect((struct story){ "ours", "ours", "disk.mount.old", "/dev/sdd", "ours", false },
+	       "format /dev/sdd");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -93,6 +105,7 @@ int main(void)
 		cmocka_unit_test(test_foreign_data_is_erased_only_where_the_seed_names_the_disk),
 		cmocka_unit_test(test_some_disks_are_never_erased),
 		cmocka_unit_test(test_a_formatted_disk_is_found_by_its_uuid_alone),
+		cmocka_unit_test(test_a_forgotten_erase_spares_the_disk_of_a_renamed_key),
 		cmocka_unit_test(test_an_interrupted_format_is_repeated),
 	};
 
