@@ -25,6 +25,7 @@
 
 /* One port of one daemon. */
 struct checked_port {
+	bool timed_out;
 	const json_t *daemon;
 	const char *kind, *name, *host;
 	uint16_t port;
@@ -36,6 +37,7 @@ struct checked_port {
 };
 
 struct check {
+	bool is_incomplete; /* a port that other machines may reach was not checked */
 	struct remote *remote;
 	json_t *daemon_list;
 	json_t *routes; /* by the gateway's prefix: the paths of an OpenAPI document */
@@ -138,6 +140,7 @@ static void add_checked_port(struct check *c, const json_t *daemon, const json_t
 	if (host_is_loopback ? !is_local : value_text(port, "host") != NULL) {
 		note(c, &d, "it listens on its own machine's loopback address.");
 	} else if (d.exposure == NULL && !value_is(port, "protocol", "zookeeper")) {
+		c->is_incomplete = true;
 		note(c, &d, "this version of paddock does not know that port.");
 	} else {
 		d.open = json_object();
@@ -178,6 +181,7 @@ static void on_answer(void *owner, void *checked_port, const struct outcome *o)
 	struct checked_port *d = checked_port;
 
 	pk_ignore(owner, "the door keeps the result");
+	d->timed_out |= o->timed_out;
 	if (q->word != NULL && o->connected) {
 		if (o->body.len > 0 &&
 		    memmem(o->body.data, o->body.len, refusal, strlen(refusal)) == NULL)
@@ -242,6 +246,7 @@ static void on_greeted(void *owner, void *checked_port, const struct outcome *o)
 
 	pk_ignore(owner, "the door keeps the result");
 	d->reached |= o->connected;
+	d->timed_out |= by_tls && o->timed_out;
 	if (d->exposure != NULL)
 		d->speaks[by_tls] = o->head != NULL && (by_tls || o->head->status != 400);
 	else
@@ -332,6 +337,8 @@ static void judge_checked_port(struct check *c, struct checked_port *d)
 	else if (d->speaks[0] && json_array_size(open) == 0)
 		add_finding(c, d, "speaks HTTP without TLS", json_array(),
 			    "--security_dir in the mode enforce allows only TLS");
+	/* A port that ends the handshake for lack of a certificate is closed, but one that hangs is not known. */
+	c->is_incomplete |= !d->reached || d->timed_out;
 	if (!d->reached)
 		note(c, d, "it cannot be reached from this machine.");
 	else if (d->cut_short || (!d->speaks[0] && !d->speaks[1]))
@@ -374,9 +381,11 @@ static int report(const struct check *c)
 			cli_say("not checked: %s", json_string_value(text.at));
 		cli_say("%zu finding%s on %zu port%s. %s", count, plural(count), asked,
 			plural(asked),
-			count > 0 ? CLOSE_ALL : "--public lists what answers by design.");
+			count > 0          ? CLOSE_ALL
+			: c->is_incomplete ? "The check is incomplete."
+					   : "--public lists what answers by design.");
 	}
-	return count > 0 ? CLI_FAILED : asked == 0 ? CLI_NO_ANSWER : CLI_OK;
+	return count > 0 ? CLI_FAILED : asked == 0 || c->is_incomplete ? CLI_NO_ANSWER : CLI_OK;
 }
 
 /* ---- the command ----------------------------------------------------------------------------- */
