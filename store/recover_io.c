@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -43,6 +44,22 @@ static const char *const role_names[] = { [RAFT_NODE_STANDBY] = "observer",
 
 /* ---- what is there ---- */
 
+/* Root works as the owner of the log, because the server could not write to files that root has made. */
+static int become_owner(const char *log_dir, struct pk_err *err)
+{
+	struct stat st;
+
+	if (stat(log_dir, &st) != 0)
+		return pk_err_sys(err, errno, "%s", log_dir);
+	if (geteuid() != 0 || st.st_uid == 0)
+		return 0;
+	const struct passwd *owner = getpwuid(st.st_uid);
+	if ((owner != NULL ? initgroups(owner->pw_name, st.st_gid) : setgroups(0, NULL)) != 0 ||
+	    setegid(st.st_gid) != 0 || seteuid(st.st_uid) != 0)
+		return pk_err_sys(err, errno, "become the owner of %s", log_dir);
+	return 0;
+}
+
 static int open_log(struct recovery *r, struct pk_err *err)
 {
 	struct rlog_config lc = { .segment_bytes = (uint64_t)r->cfg->segment_bytes,
@@ -51,8 +68,8 @@ static int open_log(struct recovery *r, struct pk_err *err)
 
 	r->log_dir = pk_asprintf("%s/log",
 				 r->cfg->log_dir != NULL ? r->cfg->log_dir : r->cfg->data_dir);
-	if (access(r->log_dir, F_OK) != 0)
-		return pk_err_sys(err, errno, "%s", r->log_dir);
+	if (become_owner(r->log_dir, err) != 0)
+		return err->code;
 	int rc = pk_random_secret(&lc.secret, sizeof(lc.secret), err);
 	if (rc == 0)
 		rc = disk_io_open(&r->disk, r->log_dir, r->loop, err);

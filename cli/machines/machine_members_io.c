@@ -80,15 +80,20 @@ static json_t *ask_controls(struct remote *r, const struct pk_strs *hosts, const
 {
 	struct pk_buf text = PK_BUF_INIT;
 	json_t *answer = NULL;
+	struct pk_err refusal = PK_ERR_INIT; /* it says more than the silence of a later host */
 	int rc = pk_err_set(&r->err, PK_ETIMEDOUT, "no other control machine is known");
 
 	for (size_t i = 0; i < hosts->count && (rc == PK_ETIMEDOUT || rc == PK_ENOENT); i++) {
 		if (strcmp(hosts->items[i], except) == 0)
 			continue;
 		rc = node_ask(r, hosts->items[i], q, &text);
+		if (rc != 0 && r->status == 503)
+			refusal = r->err;
 		if (rc == 0 && host != NULL)
 			pk_buf_add_str(host, hosts->items[i]);
 	}
+	if (rc == PK_ETIMEDOUT && refusal.code != 0)
+		r->err = refusal;
 	if (rc == 0)
 		answer = value_parse(pk_buf_bytes(&text), &r->err);
 	pk_buf_release(&text);
@@ -230,6 +235,24 @@ static void print_machines(const struct remote *r, json_t *const *rows, size_t c
 	table_print(&t, "no machines");
 }
 
+static void note_lost_majority(json_t *const *rows, size_t count)
+{
+	size_t controls = 0, silent = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		bool is_control = !value_is(rows[i], "role", "worker");
+
+		if (value_is(rows[i], "store", "leader") || value_is(rows[i], "store", "follower"))
+			return;
+		controls += is_control;
+		silent += is_control && value_is(rows[i], "problem", "does not answer");
+	}
+	fflush(stdout);
+	if (silent > 0 && silent * 2 >= controls)
+		cli_note("The store has no majority. If those control machines are lost for good, "
+			 "run paddock cluster recover.");
+}
+
 int cmd_cluster_list(struct remote *r)
 {
 	json_auto_t *answer = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" },
@@ -248,6 +271,7 @@ int cmd_cluster_list(struct remote *r)
 	}
 	qsort(rows, count, sizeof(json_t *), by_name);
 	print_machines(r, rows, count);
+	note_lost_majority(rows, count);
 	for (size_t i = 0; i < count; i++)
 		json_decref(rows[i]);
 	free(rows);

@@ -164,7 +164,7 @@ static int await_health(struct remote *r)
 				&r->err, PK_ETIMEDOUT,
 				"the machine is not healthy (%s). journalctl -u 'paddock-*' says "
 				"more. The same command goes on waiting, and paddock cluster "
-				"leave undoes it",
+				"leave erases the machine",
 				pk_buf_str(&problem));
 		local_pause(r->loop, POLL_MS);
 	}
@@ -388,5 +388,70 @@ int cmd_cluster_join(struct remote *r)
 	if (seed_runs(seed, "store"))
 		machine_say_quorum(members.count);
 	pk_strs_release(&members);
+	return await_other_daemons(r);
+}
+
+/* ---- readdress ---- */
+
+/* Sets the seed's address to --address, or to the one from which this machine reaches another control machine. */
+static int choose_new_address(struct remote *r, json_t *seed, const char *old,
+			      const struct pk_strs *members)
+{
+	const char *peer = NULL;
+
+	for (size_t i = 0; i < members->count; i++)
+		if (strcmp(members->items[i], old) != 0)
+			peer = members->items[i];
+	json_object_del(seed, "address");
+	if (set_option(r, seed, "address", r->cli->set.machine_address) != 0 ||
+	    machine_identify(r, seed, peer) != 0)
+		return r->err.code;
+	if (!value_is(seed, "address", old) && pk_strs_has(members, seed_text(seed, "address")))
+		return pk_err_set(&r->err, PK_EEXIST,
+				  "another control machine has the address %s; remove or readdress "
+				  "that one first",
+				  seed_text(seed, "address"));
+	seed_follow_address(seed);
+	return seed_finish(seed, &r->err);
+}
+
+/* paddock-node saves the seed too, so it is stopped first. Its last health must not be taken for the new one. */
+static int replace_seed(struct remote *r, const json_t *seed)
+{
+	const char *const argv[] = { "systemctl", "stop", "paddock-node", NULL };
+
+	if (image_tool(r, "systemd", (struct net_proc_opts){ .argv = argv }) != 0)
+		return r->err.code;
+	pk_ignore(unlink(PACKAGED_PROBLEM), "paddock-node may not have run since the boot");
+	return save_seed(r, seed);
+}
+
+int cmd_cluster_readdress(struct remote *r)
+{
+	struct pk_strs members = PK_STRS_INIT;
+
+	if (machine_claim(r) != 0)
+		return r->err.code;
+	json_auto_t *before = machine_seed(r), *seed = json_copy(before);
+	if (before == NULL)
+		return r->err.code == PK_ENOENT
+			       ? pk_err_set(&r->err, PK_EFOREIGN, "this machine is in no cluster")
+			       : r->err.code;
+	machine_members(&members);
+	bool is_alone = seed_runs(seed, "store") && members.count == 1;
+	int rc = choose_new_address(r, seed, value_str(before, "address"), &members);
+	pk_strs_release(&members);
+	if (rc != 0 || (!json_equal(before, seed) && replace_seed(r, seed) != 0) ||
+	    start_node(r, seed) != 0)
+		return r->err.code;
+	cli_say("%s is in the cluster at %s.", seed_text(seed, "name"), seed_text(seed, "address"));
+	if (seed_runs(seed, "agent") && !json_equal(before, seed))
+		cli_say("Its former agent stays listed as lost. Once the services with volumes run "
+			"again, remove that with: paddock drain --gone %s",
+			seed_text(before, "address"));
+	if (is_alone)
+		cli_say("It is the only control machine, so tell each worker: paddock node "
+			"settings WORKER join=%s",
+			seed_text(seed, "address"));
 	return await_other_daemons(r);
 }

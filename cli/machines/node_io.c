@@ -176,6 +176,11 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 		json_t *status = node_status(r, nodes->items[i]);
 
 		answered += status != NULL;
+		if (value_flag(status, "healthy") &&
+		    secrets_follow_address(r, doc_text(status, "name"),
+					   doc_text(status, "address")) != 0)
+			cli_note("Warning: the key folder keeps the old address of %s: %s",
+				 doc_text(status, "name"), r->err.text);
 		healthy += value_flag(status, "healthy");
 		if (status == NULL)
 			status = json_pack("{s:o, s:b, s:o}", "address",
@@ -227,6 +232,12 @@ int cmd_node_reset(struct remote *r)
 	return node_ask_and_print(r, (struct node_request){ .method = "POST",
 							    .target = "/v1/reset",
 							    .timeout_ms = NODE_TOOLS_MS });
+}
+
+int cmd_node_shutdown(struct remote *r)
+{
+	return node_ask_and_print(
+		r, (struct node_request){ .method = "POST", .target = "/v1/shutdown" });
 }
 
 int cmd_node_support(struct remote *r)

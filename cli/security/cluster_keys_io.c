@@ -230,6 +230,21 @@ static void note_node(json_t *doc, const char *address, int64_t number)
 		json_object_set_new(doc, "last", json_integer(number));
 }
 
+int secrets_follow_address(struct remote *r, const char *name, const char *address)
+{
+	json_auto_t *doc = secrets_index(r);
+	json_t *nodes = value_at(doc, "nodes"), *names = value_at(doc, "names");
+	const char *old = json_string_value(json_object_get(names, name));
+
+	/* If the folder has both addresses, the name has passed to a machine with a newer seed. */
+	if (old == NULL || *address == '\0' || json_object_get(nodes, address) != NULL)
+		return 0;
+	note_node(doc, address, json_integer_value(json_object_get(nodes, old)));
+	json_object_del(nodes, old);
+	json_object_set_new(names, name, json_string(address));
+	return write_nodes(r, doc);
+}
+
 /* A name leads to the address of its last seed, or to none if that seed left the address to DHCP. */
 static void record_name(json_t *doc, const json_t *seed)
 {

@@ -33,4 +33,7 @@ PK_CHECKED int secrets_set_forwards(struct remote *r, json_t *forwards);
  * only noted. */
 void secrets_save_context(struct remote *r, const char *gateway_port);
 
+/* Corrects the folder, if it lists the node with that name at another address. */
+PK_CHECKED int secrets_follow_address(struct remote *r, const char *name, const char *address);
+
 #endif

@@ -93,7 +93,8 @@ void admit_tick(struct node *n)
 static bool refuse_without_quorum(const struct node *n, struct net_http_req *r)
 {
 	if (n->store_mode == NULL)
-		api_say(r, 503, "the node that was asked has no store with a quorum");
+		api_say(r, 503,
+			"the node that was asked has no store with a quorum; " NODE_RECOVER_HINT);
 	return n->store_mode == NULL;
 }
 

@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
+#include "node/recovery_io.h"
 #include "node/settings_io.h"
 #include "node/store_api_io.h"
 #include "seed/form.h"
@@ -85,6 +86,18 @@ static void post_reboot(struct node *n, struct net_http_req *r)
 	node_reboot(n);
 }
 
+static void post_shutdown(struct node *n, struct net_http_req *r)
+{
+	if (api_refused_as_packaged(n, r))
+		return;
+	if (n->rebooting) {
+		api_say(r, 409, "the node is rebooting or shutting down already");
+		return;
+	}
+	api_say(r, 200, "the node shuts down");
+	node_shut_down(n);
+}
+
 static void on_reset_marked(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
@@ -163,6 +176,7 @@ static const struct route routes[] = {
 	ROUTE("POST", "/v1/extensions", READWRITE, ADMIN, ROUTE_STREAMED, update_extend, "Installs an extension."),
 	ROUTE("DELETE", "/v1/extensions", READWRITE, ADMIN, 0, update_remove_extension, "Removes an extension."),
 	ROUTE("POST", "/v1/reboot", READWRITE, ADMIN, 0, post_reboot, "Reboots."),
+	ROUTE("POST", "/v1/shutdown", READWRITE, ADMIN, 0, post_shutdown, "Switches the machine off."),
 	ROUTE("POST", "/v1/reset", READWRITE, ADMIN, 0, post_reset, "Reboots, and erases the data."),
 	ROUTE("PUT, DELETE", "/v1/drain", READWRITE, ADMIN, 0, drain_own, "Drains the agent, or undoes that."),
 	ROUTE("PUT, DELETE", "/v1/drain/caller", READWRITE, NODE, 0, drain_caller, "Drains the calling worker's agent, or undoes that."),
@@ -172,6 +186,7 @@ static const struct route routes[] = {
 	ROUTE("POST", "/v1/join", CLIENT, CONTROL, 0, admit_join, "Admits a control node."),
 	ROUTE("GET", "/v1/machines", READONLY, ADMIN, 0, remove_list, "The machines of a secure cluster."),
 	ROUTE("DELETE", "/v1/machines", READWRITE, ADMIN, 0, remove_named, "Removes the machine ?name= from the cluster."),
+	ROUTE("POST", "/v1/recover", READWRITE, ADMIN, 0, recovery_post, "Makes this the only control machine, after the loss of the majority; ?dry_run."),
 	ROUTE("POST", "/v1/leave", READWRITE, NODE, 0, remove_caller, "Removes the calling machine from the cluster."),
 	ROUTE("GET", "/v1/authorities", OPEN, ANYBODY, 0, authority_get_authorities, "The certificates of the cluster's authorities."),
 	ROUTE("POST", "/v1/enrol", OPEN, ANYBODY, 0, authority_post_enrol, "Exchanges a join token for a machine certificate."),

@@ -55,6 +55,8 @@ struct authority {
 	struct examination examinations[TRUST_KIND_COUNT];
 	json_t *new_keys; /* {KIND: key} of the signing requests that are under way */
 	int64_t followed_epoch, reported_epoch, resealed_epoch;
+	size_t inquiries; /* how often another machine was asked whether this one was removed */
+	int64_t first_inquiry_ms, last_inquiry_ms;
 	struct trust *admin; /* this machine's administrator, while the first user is made */
 
 	/* on a control machine */

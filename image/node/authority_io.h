@@ -26,6 +26,8 @@ void authority_release(struct node *n); /* only when the loop has ended */
 bool authority_secure(const struct node *n);
 /* Returns whether every daemon of this secure node has its security directory. */
 bool authority_ready(const struct node *n);
+/* Returns false during the first seconds of a control machine, while it asks the others whether it was removed. */
+bool authority_has_inquired(const struct node *n);
 /* Returns why certificates are missing or cannot be renewed, or NULL. */
 const char *authority_problem(const struct node *n);
 enum trust_mode authority_mode(const struct node *n);

@@ -136,9 +136,13 @@ static int read_request(struct change_plan *plan, struct pk_bytes lines, struct 
 	json_auto_t *before = record_wanted(plan->record, plan->good), *named = json_object();
 
 	plan->wanted = json_deep_copy(before);
-	if (seed_read(plan->wanted, lines, SEED_CHANGE, err) != 0 ||
-	    seed_finish(plan->wanted, err) != 0 || seed_read(named, lines, SEED_NEW, err) != 0)
+	if (seed_read(plan->wanted, lines, SEED_CHANGE, err) != 0)
 		return err->code;
+	seed_follow_address(plan->wanted);
+	if (seed_finish(plan->wanted, err) != 0 || seed_read(named, lines, SEED_NEW, err) != 0)
+		return err->code;
+	if (value_at(named, "address") != NULL && value_at(plan->wanted, "members") != NULL)
+		json_object_set(named, "members", value_at(plan->wanted, "members"));
 	plan->changes = changes_between(before, plan->wanted);
 	add_differences(plan->changes, named, plan->good, plan->wanted);
 	return 0;

@@ -212,6 +212,11 @@ static json_t *store_keys(const struct etc_input *in)
 	return keys;
 }
 
+const char *etc_store_config(bool secure)
+{
+	return secure ? STORE_FLAGS "/store.cfg" : "/etc/paddock/store.cfg";
+}
+
 static void put_store(json_t *files, const struct etc_input *in, json_t *members)
 {
 	struct pk_buf text = PK_BUF_INIT;
@@ -228,7 +233,7 @@ static void put_store(json_t *files, const struct etc_input *in, json_t *members
 		members_line(in->seed, key, json_string_value(value), &text);
 		pk_buf_add_str(&text, "\n");
 	}
-	put(files, &text, "%s/store.cfg", in->secure ? STORE_FLAGS : "/etc/paddock");
+	put(files, &text, "%s", etc_store_config(in->secure));
 	if (needs_peer_key(in))
 		set_text(files, peer_key_path(in), in->cluster_key);
 	json_decref(keys);
@@ -496,7 +501,8 @@ static void put_flags(json_t *files, const struct etc_input *in, enum daemon_id 
 	const char *flag;
 	json_t *value;
 
-	if (pk_daemon_port(&pk_daemons[id]) != NULL) /* only requests are traced */
+	if (!in->omits_tracing &&
+	    pk_daemon_port(&pk_daemons[id]) != NULL) /* only requests are traced */
 		add_tracing(flags, in->seed);
 	add_login(flags, in, id);
 	override(flags, in->seed, pk_daemons[id].prefix);

@@ -25,7 +25,8 @@ struct etc_input {
 	const char *root;                       /* the prefix of the paths that the files name */
 	const char *ip;                         /* the address to listen on; NULL: all addresses */
 	bool secure;                            /* the daemons have security directories */
-	bool enforces; /* every store of the cluster has moved from its key to certificates */
+	bool enforces;      /* every store of the cluster has moved from its key to certificates */
+	bool omits_tracing; /* the keys trace.* would keep the daemons from starting */
 };
 
 /* These functions return owned values. */
@@ -39,5 +40,8 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id);
 /* Appends the settings of an appliance's journal, or nothing if the seed has none. */
 void etc_journal(const json_t *seed, struct pk_buf *out);
 char *etc_zk_url(const json_t *seed, json_t *members, const char *path);
+
+/* Returns the path of the store's configuration file. */
+const char *etc_store_config(bool secure);
 
 #endif

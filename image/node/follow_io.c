@@ -12,6 +12,8 @@
 #define NOTICE_MS             1500 /* the daemons have read their directories after this time */
 #define CHANGE_PAUSE_MS       1000
 #define DAEMON_QUERY_PAUSE_MS 2000
+#define FIRST_INQUIRIES_MS    4000 /* the daemons wait at most so long for the first answers */
+#define INQUIRE_EVERY_MS      15000
 
 static void note_followed(struct authority *a)
 {
@@ -114,7 +116,7 @@ static void follow_as_control(struct authority *a)
 	if (a->own_change || net_now_ms(a->node->machine.loop) < a->own_change_due_ms ||
 	    !trust_document_store_is_current(a->store))
 		return;
-	if (record == NULL) {
+	if (!value_is(record, "address", value_str(a->node->state, "address"))) {
 		change = authority_own_record(a);
 		json_object_update_new(change, json_pack("{s:s, s:s}", "op", "register", "id", id));
 	} else if (value_int(record, "epoch") < a->followed_epoch) {
@@ -128,10 +130,25 @@ static void follow_as_control(struct authority *a)
 
 /* ---- a machine that was removed while it was away ---- */
 
+static bool is_in_first_inquiries(const struct authority *a)
+{
+	size_t members = value_count(a->node->state, "members");
+
+	return authority_is_control(a) && members > 1 && a->inquiries < members;
+}
+
+bool authority_has_inquired(const struct node *n)
+{
+	return !authority_secure(n) || !is_in_first_inquiries(n->authority) ||
+	       net_now_ms(n->machine.loop) - n->authority->first_inquiry_ms >= FIRST_INQUIRIES_MS;
+}
+
 /* A control machine that is cut off too may not know of the removal, so all are asked in turn. */
 static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 {
-	a->daemon_query.due_ms = net_now_ms(a->node->machine.loop) + DAEMON_QUERY_PAUSE_MS;
+	a->inquiries++;
+	a->daemon_query.due_ms = net_now_ms(a->node->machine.loop) +
+				 (is_in_first_inquiries(a) ? 0 : DAEMON_QUERY_PAUSE_MS);
 	if (status != 200)
 		return;
 	a->daemon_query.control_index++;
@@ -142,16 +159,25 @@ static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 	a->dirty = true;
 }
 
-/* The cluster refuses a revoked certificate before any request, so the machine asks without its own. */
+/* The cluster refuses a revoked certificate before any request, so the machine asks without its own.
+ * A control machine asks even while it has a quorum, because the machines that a recovery has removed are a majority. */
 static void inquire(struct authority *a)
 {
 	bool is_cut_off = authority_is_control(a) ? !trust_document_store_is_current(a->store)
 						  : a->follower.err.code != 0;
 	char target[sizeof("/v1/removed?id=") + TRUST_NODE_ID_BYTES];
 
-	if (!is_cut_off || !certificate_request_is_due(&a->daemon_query) ||
+	int64_t now_ms = net_now_ms(a->node->machine.loop);
+	bool is_routine = is_in_first_inquiries(a) ||
+			  (authority_is_control(a) &&
+			   now_ms - a->last_inquiry_ms >= INQUIRE_EVERY_MS);
+
+	if (!(is_cut_off || is_routine) || !certificate_request_is_due(&a->daemon_query) ||
 	    *authority_node_id(a->node) == '\0')
 		return;
+	if (a->first_inquiry_ms == 0)
+		a->first_inquiry_ms = now_ms;
+	a->last_inquiry_ms = now_ms;
 	snprintf(target, sizeof(target), "/v1/removed?id=%s", authority_node_id(a->node));
 	certificate_request_ask_anonymously(&a->daemon_query, target, on_verdict);
 }

@@ -9,8 +9,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/version.h"
+#include "node/address_io.h"
 #include "node/daemon_probe_io.h"
 #include "node/node_impl.h"
+#include "node/sysctl_io.h"
 #include "seed/recommended.h"
 
 #define ROUND_PAUSE_MS     900
@@ -18,12 +20,14 @@
 #define PAUSE_PER_ROUND    4
 #define FREE_BYTES_MIN     (16u << 20)
 #define FREE_INODES_MIN    256
+#define TRACING            "trace.ca_file" /* the subject of a problem that is not essential */
 
 struct health {
 	struct node *node;
 	struct daemon_probe *probes[DAEMON_COUNT];
 	size_t asking; /* probes that are under way */
 	int64_t due_ms, begun_ms;
+	json_t *sysctls;                 /* the set of keys sysctl.* that the kernel has taken */
 	char verdict[PK_ERR_TEXT_BYTES]; /* "SUBJECT: TEXT"; "": healthy */
 	bool blames_daemon;              /* the verdict repeats the problem of a probe */
 };
@@ -87,7 +91,9 @@ static void end_round(struct health *h, const char *subject, const char *problem
 
 	if (problem != NULL)
 		snprintf(text, sizeof(text), "%s: %.400s", subject, problem);
-	const char *essential = blamed == NULL || (blamed->traits & DAEMON_ESSENTIAL) ? text : "";
+	bool is_essential = blamed != NULL ? (blamed->traits & DAEMON_ESSENTIAL) != 0
+					   : strcmp(subject, TRACING) != 0;
+	const char *essential = is_essential ? text : "";
 	if (*essential == '\0' && *n->problem != '\0')
 		LOG_INFO("node.healthy", "name=%s", seed_text(n->seed, "name"));
 	if (problem != NULL && strcmp(text, h->verdict) != 0)
@@ -132,17 +138,24 @@ static void on_probe_done(void *owner)
 
 	if (--h->asking > 0)
 		return;
+	struct pk_err why;
 	const char *disk = disk_problem(n);
 	enum daemon_id failed = first_failed(h, DAEMON_ESSENTIAL);
 
 	if (failed == DAEMON_COUNT && authority_problem(n) == NULL)
 		failed = first_failed(h, 0);
-	if (disk != NULL)
+	if (address_is_missing(n, &why))
+		end_round(h, "address", why.text);
+	else if (sysctl_apply(&n->machine, n->seed, h->sysctls, &why) != 0)
+		end_round(h, "sysctl", why.text);
+	else if (disk != NULL)
 		end_round(h, n->machine.packaged ? "/var/lib/paddock" : "data partition", disk);
 	else if (failed < DAEMON_COUNT)
 		end_round(h, pk_daemons[failed].service, daemon_probe_problem(h->probes[failed]));
-	else
+	else if (authority_problem(n) != NULL)
 		end_round(h, "certificates", authority_problem(n));
+	else
+		end_round(h, TRACING, n->trace_err.code != 0 ? n->trace_err.text : NULL);
 }
 
 void health_tick(struct health *h)
@@ -171,6 +184,9 @@ struct health *health_new(struct node *n)
 	struct health *h = pk_alloc(sizeof(*h));
 
 	h->node = n;
+	h->sysctls = json_object();
+	pk_ignore(sysctl_apply(&n->machine, n->seed, h->sysctls, &PK_ERR_INIT),
+		  "each round tries again, and reports");
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
 		h->probes[id] = daemon_probe_new(n, id, on_probe_done, h);
 	publish(n, PACKAGED_VERDICT, h->verdict, "starting");
@@ -184,5 +200,6 @@ void health_free(struct health *h)
 		return;
 	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
 		daemon_probe_free(h->probes[id]);
+	json_decref(h->sysctls);
 	free(h);
 }

@@ -18,13 +18,15 @@
 #include "seed/packaged.h"
 #include "seed/trust_io.h"
 
-#define NODE_PROBE_MS 10000 /* timeout for an answer from a daemon or another node */
+#define NODE_PROBE_MS     10000 /* timeout for an answer from a daemon or another node */
+#define NODE_RECOVER_HINT "if most control machines are lost for good, run paddock cluster recover"
 
 struct node {
 	struct machine machine;
 	const char *ip; /* the address to listen on; NULL: all addresses */
 	uint16_t port;
 	struct pk_trace_flags trace_flags; /* of the command line and the environment */
+	struct pk_err trace_err;           /* why the daemons run without tracing */
 
 	json_t *seed;  /* the seed of this boot; NULL while the node waits for a seed */
 	json_t *state; /* facts learnt at run time: members, address, key, joined */
@@ -66,6 +68,7 @@ struct node {
 	struct zkc_io *reconfig; /* the store session that changes the members */
 	int64_t reconfig_deadline_ms;
 	struct removal *removal;
+	struct recovery *recovery;
 
 	json_t *slot; /* paddock-slot's status; NULL until it is known */
 	bool slot_busy;
@@ -112,8 +115,8 @@ PK_CHECKED int roles_follow_members(struct node *n, struct pk_err *err);
 /* Changes n->seed (node/changes.h). The next tick restarts the daemons whose files differ then. */
 PK_CHECKED int roles_change_seed(struct node *n, const json_t *changes, struct pk_err *err);
 
-/* Ends the tasks of an agent that was stopped. `done` is not called if there can be none. */
-void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner);
+/* Ends the tasks of an agent that was stopped. Returns false, and does not call `done`, if there can be none. */
+bool roles_end_tasks(struct machine *m, tool_done_f *done, void *owner);
 
 /* ---- packaged_io.c: both run the loop until they are done ---- */
 
@@ -129,12 +132,15 @@ void console_tick(struct node *n);
 /* ---- trace_io.c ---- */
 
 void node_open_tracer(const struct node *n); /* after the seed was read */
+/* Sets or clears n->trace_err, by whether the daemons could use trace.ca_file. Returns whether that has changed. */
+bool node_check_tracing(struct node *n);
 
 /* ---- serve_io.c, waiting_io.c ---- */
 
 extern const struct net_daemon_ops node_daemon;
 const char *node_local_ip(const struct node *n); /* where this node's daemons answer */
 void node_reboot(struct node *n);
+void node_shut_down(struct node *n);
 PK_CHECKED int waiting_start(struct node *n, struct pk_err *err);
 void waiting_tick(struct node *n);
 
@@ -175,6 +181,9 @@ void name_servers_free(struct name_servers *s); /* only when the loop has ended;
 
 void remove_tick(struct node *n);
 void remove_release(struct node *n);
+/* Begins the rest of the removal of a machine that is revoked already. No other removal may be under way. A failure
+ * is written to *problem, which is borrowed until n->removal is NULL again. */
+void remove_revoked(struct node *n, const char *id, json_t *machine, struct pk_err *problem);
 
 /* ---- update_io.c ---- */
 

@@ -23,7 +23,8 @@ enum removal_step {
 };
 
 struct removal {
-	struct net_http_req *request;
+	struct net_http_req *request; /* NULL: a recovery waits, and gets the problem */
+	struct pk_err *problem;
 	enum removal_step step;
 	int64_t deadline_ms;
 	char *id;
@@ -58,7 +59,10 @@ static void finish(void *owner, const struct pk_err *err)
 	struct node *n = owner;
 	struct removal *x = n->removal;
 
-	if (err != NULL) {
+	if (x->request == NULL) {
+		if (err != NULL || x->agent_err.code != 0)
+			*x->problem = err != NULL ? *err : x->agent_err;
+	} else if (err != NULL) {
 		api_fail(x->request, err);
 	} else {
 		LOG_INFO("node.machine_removed", "name=%s", value_str(x->machine, "name"));
@@ -208,6 +212,7 @@ static void step_agent(struct node *n)
 	bool done = x->step == STEP_GONE && json_array_size(x->agent_ids) == 0;
 
 	if (done || value_is(x->machine, "role", "control") ||
+	    value_is(n->seed, "services", "store") ||
 	    (x->agent_err.code != 0 && net_now_ms(n->machine.loop) >= x->deadline_ms))
 		enter(n, STEP_STORE, LEAVE_STORE_MS);
 	else if (x->step == STEP_GONE)
@@ -265,7 +270,13 @@ static void begin(struct node *n, struct net_http_req *r, const char *id, json_t
 			pk_strs_add(&x->hosts, pk_bytes_str(json_string_value(host)));
 	}
 	n->removal = x;
-	remove_tick(n);
+}
+
+void remove_revoked(struct node *n, const char *id, json_t *machine, struct pk_err *problem)
+{
+	PK_ASSERT(n->removal == NULL);
+	begin(n, NULL, id, machine);
+	n->removal->problem = problem;
 }
 
 static bool refused_without_trust_document(const struct node *n, struct net_http_req *r)
@@ -295,12 +306,14 @@ static void remove_id(struct node *n, struct net_http_req *r, const char *id)
 	else if (strcmp(id, authority_node_id(n)) == 0)
 		api_say(r, 409, "a machine cannot remove itself; ask another control machine");
 	else if (n->store_mode == NULL)
-		api_say(r, 503, "the store has no quorum, so the cluster cannot be changed");
+		api_say(r, 503,
+			"the store has no quorum, so the cluster cannot be "
+			"changed; " NODE_RECOVER_HINT);
 	else if (leads_store_of_two(n, machine))
 		api_say(r, 409,
 			"that machine's store server leads the only other one; hand the lead over "
 			"with systemctl restart paddock-store@store on it, and try again");
-	else if (n->removal != NULL)
+	else if (n->removal != NULL || n->recovery != NULL)
 		api_say(r, 409, "another machine is being removed; try again after that");
 	else
 		begin(n, r, id, machine);

@@ -82,6 +82,7 @@ static struct etc_input input_of(const struct node *n, struct trust_text *digest
 		.cluster_key = key,
 		.store_digest = digest->text,
 		.root = n->machine.root,
+		.omits_tracing = n->trace_err.code != 0,
 		.ip = n->ip,
 		.secure = authority_secure(n),
 		.enforces = authority_secure(n) && authority_mode(n) == TRUST_MODE_ENFORCE,
@@ -92,9 +93,20 @@ static struct etc_input input_of(const struct node *n, struct trust_text *digest
 static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 {
 	struct trust_text digest;
-	const struct etc_input in = input_of(n, &digest);
-	int rc = machine_write_all(&n->machine, etc_roles(&in), READ_DAEMONS, err);
+	struct etc_input in = input_of(n, &digest);
+	json_auto_t *first = etc_roles(&in);
+	int rc = machine_write_all(&n->machine, json_incref(first), READ_DAEMONS, err);
 
+	/* The authorities may be a file of the seed, which exists only now. */
+	if (rc >= 0 && node_check_tracing(n)) {
+		in.omits_tracing = n->trace_err.code != 0;
+		json_auto_t *second = etc_roles(&in);
+
+		rc = machine_remove_others(&n->machine, first, second, err);
+		if (rc == 0)
+			rc = machine_write_all(&n->machine, json_incref(second), READ_DAEMONS, err);
+		n->stale_daemons |= n->roles_started ? running_set(n) : 0;
+	}
 	*changed = 0;
 	for (enum daemon_id id = 0; rc >= 0 && id < DAEMON_COUNT; id++) {
 		rc = etc_has_drop_in(&in, id) ? write_daemon(n, &in, id, err) : 0;
@@ -252,15 +264,15 @@ int roles_change_seed(struct node *n, const json_t *changes, struct pk_err *err)
 	return write_roles(n, &changed, err);
 }
 
-void roles_end_tasks(struct machine *m, tool_done_f *done, void *owner)
+bool roles_end_tasks(struct machine *m, tool_done_f *done, void *owner)
 {
-	char *flags = pk_asprintf("--flags_dir=%s" ETC_FLAGS_DIR "/agent", m->root);
-
 	/* Without these flags, no agent has run since the boot. */
-	if (machine_has(m, ETC_FLAGS_DIR "/agent/master"))
-		machine_run(m, ARGV("paddock-agent", flags, "--recover=cleanup"), NULL, done,
-			    owner);
+	if (!machine_has(m, ETC_FLAGS_DIR "/agent/master"))
+		return false;
+	char *flags = pk_asprintf("--flags_dir=%s" ETC_FLAGS_DIR "/agent", m->root);
+	machine_run(m, ARGV("paddock-agent", flags, "--recover=cleanup"), NULL, done, owner);
 	free(flags);
+	return true;
 }
 
 static void on_stopped(void *owner, bool ok, const char *output)
@@ -291,6 +303,7 @@ void roles_tick(struct node *n)
 		return;
 	if (authority_is_removed(n))
 		stop_roles(n);
-	else if ((!n->roles_started || n->stale_daemons != 0) && knows_cluster(n))
+	else if ((!n->roles_started || n->stale_daemons != 0) && knows_cluster(n) &&
+		 authority_has_inquired(n))
 		start_roles(n);
 }

@@ -1,8 +1,10 @@
 /* `paddock-node serve`: one timer drives joining, the start of the roles, and the probes. */
 #include "base/log.h"
 #include "base/text.h"
+#include "node/address_io.h"
 #include "node/etc.h"
 #include "node/node_impl.h"
+#include "node/recovery_io.h"
 #include "node/settings_io.h"
 
 #define TICK_MS 500
@@ -32,6 +34,13 @@ void node_reboot(struct node *n)
 	machine_run(&n->machine, ARGV("systemctl", "reboot"), NULL, on_reboot_asked, n);
 }
 
+void node_shut_down(struct node *n)
+{
+	n->rebooting = true;
+	LOG_INFO("node.shutdown", "name=%s", seed_text(n->seed, "name"));
+	machine_run(&n->machine, ARGV("systemctl", "poweroff"), NULL, on_reboot_asked, n);
+}
+
 static void on_tick(void *owner)
 {
 	struct node *n = owner;
@@ -43,14 +52,16 @@ static void on_tick(void *owner)
 	}
 	if (n->rebooting)
 		return;
+	bool may_start = address_tick(n);
 	authority_tick(n);
 	placement_tick(n->placement);
 	name_servers_tick(n->name_servers);
-	if (ports_tick(n))
+	if (ports_tick(n) && may_start)
 		roles_tick(n);
 	join_tick(n);
 	admit_tick(n);
 	remove_tick(n);
+	recovery_tick(n);
 	health_tick(n->health);
 	settings_tick(n);
 }
@@ -102,6 +113,7 @@ static void on_ended(void *owner)
 	ports_release(&n->ports);
 	admit_release(n);
 	remove_release(n);
+	recovery_release(n);
 	update_release(n);
 	support_release(n);
 	settings_release(n);

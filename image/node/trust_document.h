@@ -57,6 +57,10 @@ json_t *trust_document_view(json_t *doc);
  */
 PK_CHECKED int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err);
 
+/* Removes all control machines but `survivor`, as a step that machines follow. Serial and version leap ahead, so that
+ * the result also counts as newer than changes that only the lost machines had stored. */
+void trust_document_recover(json_t *doc, const char *survivor);
+
 /* A replacement has three steps: trust the new one too, use it, and drop the old one. */
 enum trust_document_phase { TRUST_DOCUMENT_STEADY, TRUST_DOCUMENT_ADDED, TRUST_DOCUMENT_SWITCHED };
 enum trust_document_phase trust_document_phase(const json_t *doc, const char *what);

@@ -6,6 +6,8 @@
 #include "seed/form.h"
 #include "seed/seed.h"
 
+#define RECOVERY_LEAP 1000000
+
 void trust_document_evict(json_t *doc, const char *id)
 {
 	json_t *machine = trust_document_machine(doc, id);
@@ -191,8 +193,7 @@ int trust_document_register(json_t *doc, const json_t *change, struct pk_err *er
 	bool moved = !value_is(machine, "address", value_str(change, "address"));
 	if (!value_is(machine, "name", value_str(change, "name")) ||
 	    !value_is(machine, "role", value_str(change, "role")) ||
-	    (trust_document_is_control(machine) &&
-	     (moved || value_int(machine, "number") != number)))
+	    (trust_document_is_control(machine) && value_int(machine, "number") != number))
 		return pk_err_set(err, PK_EAUTH, "the cluster knows this machine as %s, a %s at %s",
 				  value_str(machine, "name"), value_str(machine, "role"),
 				  value_str(machine, "address"));
@@ -206,6 +207,15 @@ int trust_document_register(json_t *doc, const json_t *change, struct pk_err *er
 		json_object_set_new(machine, "epoch", json_integer(0));
 	}
 	return 0;
+}
+
+static void remove_machine(json_t *doc, const char *id)
+{
+	const char *token = value_str(trust_document_machine(doc, id), "token");
+
+	if (form_spelled(token, "0123456789abcdef", TRUST_NODE_ID_BYTES))
+		trust_document_list_add(doc, "spent", token);
+	trust_document_evict(doc, id);
 }
 
 int trust_document_remove(json_t *doc, const json_t *change, struct pk_err *err)
@@ -222,10 +232,23 @@ int trust_document_remove(json_t *doc, const json_t *change, struct pk_err *err)
 	    value_count(view, "controls") == 1)
 		return pk_err_set(err, PK_ESTATE, "%s is the last control machine",
 				  value_str(machine, "name"));
-	if (form_spelled(value_str(machine, "token"), "0123456789abcdef", TRUST_NODE_ID_BYTES))
-		trust_document_list_add(doc, "spent", value_str(machine, "token"));
-	trust_document_evict(doc, id);
+	remove_machine(doc, id);
 	return 0;
+}
+
+void trust_document_recover(json_t *doc, const char *survivor)
+{
+	json_auto_t *machines = json_copy(value_at(doc, "machines"));
+	json_t *machine;
+	const char *id;
+
+	json_object_foreach (machines, id, machine)
+		if (trust_document_is_control(machine) && strcmp(id, survivor) != 0)
+			remove_machine(doc, id);
+	json_object_set_new(doc, "serial", json_integer(value_int(doc, "serial") + RECOVERY_LEAP));
+	json_object_set_new(doc, "version",
+			    json_integer(value_int(doc, "version") + RECOVERY_LEAP));
+	json_object_set_new(doc, "epoch", json_integer(value_int(doc, "epoch") + 1));
 }
 
 int trust_document_follow(json_t *doc, const json_t *change, struct pk_err *err)

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/node_impl.h"
 #include "recipes/acl.h"
 #include "zkproto/zk.h"
 
@@ -246,7 +247,8 @@ void trust_document_store_tick(struct trust_document_store *s, const struct zkc_
 		if (net_now_ms(s->loop) < c->deadline_ms)
 			continue;
 		pk_err_set(&c->err, PK_EAGAIN, "the store does not take the change: %s",
-			   s->failure.code != 0 ? s->failure.text : "it has no quorum");
+			   s->failure.code != 0 ? s->failure.text
+						: "it has no quorum; " NODE_RECOVER_HINT);
 		finish(s, c);
 	}
 	step(s);

@@ -22,6 +22,7 @@ static const struct {
 	{ "@(shell|ssh.key.*|update.key.*)", EFFECT_SAVED },
 	/* The journal has its settings before paddock-node runs. */
 	{ "journal.*", EFFECT_SAVED },
+	{ "@(address|members|sysctl.net.*)", EFFECT_NETWORK },
 	{ "@(net|ports).*", EFFECT_NETWORK },
 	/* An agent cannot take its tasks along when its description, directories or isolation change. */
 	{ "agent.@(attributes|resources|domain|hostname|work_dir|runtime_dir)", EFFECT_BOOT },

@@ -277,8 +277,9 @@ int seed_links_check_change(const json_t *before, const json_t *after, struct pk
 	if (!prefix_parse(&ip, address) || !has_address(before, &ip) || has_address(after, &ip) ||
 	    turns_dhcp_on(before, after))
 		return 0;
-	return pk_err_set(err, PK_EINVAL,
-			  "no link would have this node's fixed address %s. Keep it in a "
-			  "net.LINK.address, or set net.LINK.dhcp=true if DHCP gives it",
-			  address);
+	return pk_err_set(
+		err, PK_EINVAL,
+		"no link would have this node's fixed address %s. Keep it in a "
+		"net.LINK.address, change address too, or set net.LINK.dhcp=true if DHCP gives it",
+		address);
 }

@@ -6,7 +6,7 @@ int packaged_check(const json_t *seed, struct pk_err *err)
 {
 	static const char *const patterns[] = { "net.*",     "ntp",       "update.key.*", "shell",
 						"ssh.key.*", "journal.*", "proxy*",       "ca.*",
-						"ports.*",   "disk.*" };
+						"ports.*",   "disk.*",    "sysctl.*" };
 	const char *key;
 	json_t *value;
 
@@ -16,7 +16,7 @@ int packaged_check(const json_t *seed, struct pk_err *err)
 				return pk_err_set(
 					err, PK_EINVAL,
 					"%s is only for appliances; Paddock leaves this "
-					"machine's network, disks, clock, journal, logins, "
+					"machine's kernel, network, disks, clock, journal, logins, "
 					"certificate authorities and updates alone",
 					key);
 	return 0;

@@ -145,6 +145,29 @@ static int number_founder(json_t *seed, struct pk_err *err)
 	return 0;
 }
 
+void seed_follow_address(json_t *seed)
+{
+	const char *address = seed_text(seed, "address");
+	size_t number = (size_t)seed_number(seed, "number");
+	struct pk_buf text = PK_BUF_INIT;
+
+	if (address == NULL || !seed_runs(seed, "store") || !has(seed, "members") ||
+	    member_number(seed, address) == number)
+		return;
+	struct pk_strs members = seed_list(seed, "members");
+	/* The place gives the store's number. A former founder that had the new address gets the old one. */
+	for (size_t i = 0; i < members.count && number > 0 && number <= members.count; i++) {
+		const char *other = strcmp(members.items[i], address) == 0
+					    ? members.items[number - 1]
+					    : members.items[i];
+
+		pk_buf_printf(&text, "%s%s", i > 0 ? "," : "", i + 1 == number ? address : other);
+	}
+	json_object_set_new(seed, "members", json_string(pk_buf_str(&text)));
+	pk_strs_release(&members);
+	pk_buf_release(&text);
+}
+
 static const char *contradiction(const json_t *seed)
 {
 	bool control = seed_runs(seed, "store");

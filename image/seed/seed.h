@@ -32,6 +32,8 @@ PK_CHECKED int seed_read(json_t *seed, struct pk_bytes text, enum seed_mode mode
 			 struct pk_err *err);
 /* Derives `address` and a founder's `number`, and checks that the keys agree with each other. */
 PK_CHECKED int seed_resolve(json_t *seed, struct pk_err *err);
+/* Call it after a change of `address`: a founder's seed gets that address in its own place in `members`. */
+void seed_follow_address(json_t *seed);
 /* Calls seed_resolve, and checks that the seed has the credentials that a node needs. */
 PK_CHECKED int seed_finish(json_t *seed, struct pk_err *err);
 /* Calls seed_read and seed_finish. Returns the seed, owned, or NULL with `err` set. */

@@ -139,12 +139,12 @@ void leases_release(struct leases *leases)
 /* ---- this node's next step ------------------------------------------------------------------- */
 
 /* Machines often share a host name, so the name alone does not count. With the bridge's subnet, it
- * identifies a node whose address has changed. */
+ * identifies a node whose address has changed. After a reboot there is no bridge, and a node id takes its place. */
 static bool is_own(const struct lease *l, const struct lease *self, struct occupancy bridge)
 {
 	return strcmp(l->address.text, self->address.text) == 0 ||
-	       (subnet_equals(l->subnet, bridge.subnet) && strcmp(l->node, self->node) == 0 &&
-		strcmp(l->node_id, self->node_id) == 0);
+	       ((subnet_equals(l->subnet, bridge.subnet) || *self->node_id != '\0') &&
+		strcmp(l->node, self->node) == 0 && strcmp(l->node_id, self->node_id) == 0);
 }
 
 static bool fits(struct subnet s, const struct lease *self)

@@ -86,6 +86,26 @@ def check_clock(one: Machine, two: Machine) -> None:
     two.run(f"rm {FAKETIME}; systemctl daemon-reload; systemctl restart paddock-node")
 
 
+def check_tracing(one: Machine, two: Machine) -> None:
+    def change(keys: str) -> None:
+        one.run(f"paddock node settings m2 {keys} --no-trial")
+        two.run("systemctl restart paddock-node")
+
+    for file, said in (("/missing.pem", "/missing.pem"), ("/etc/paddock/node/ca.pem", "only root can read")):
+        change(f"trace.otlp=https://10.0.0.254:4318 trace.ca_file={file}")
+        wait_only_trouble(one, "machine m2", f"trace.ca_file: no spans.*{said}")
+        two.run("systemctl is-active paddock-dns")
+    change("trace.otlp= trace.ca_file=")
+
+
+def check_hidden_port(one: Machine, two: Machine) -> None:
+    one.run("paddock security check --timeout 60s")
+    two.run("nft 'add table ip t; add chain ip t c { type filter hook input priority 0; }; "
+            "add rule ip t c iifname eth0 tcp dport 5051 reject'")
+    one.run("paddock security check", 3, "(?s)5051.*cannot be reached.*incomplete")
+    two.run("nft delete table ip t")
+
+
 def check_hang(one: Machine, two: Machine) -> None:
     """The survey is more patient while the other machines are slow, so this waits for a calm moment."""
     def answers_in_time() -> bool:
@@ -109,7 +129,7 @@ def causes() -> None:
         two.install()
         two.join(one, "worker")
         expect("a new cluster is offered settings", "New clusters have" in one.wait_says("paddock status", ""), False)
-        for check in (check_failed_start, check_inodes, check_clock, check_hang):
+        for check in (check_failed_start, check_inodes, check_clock, check_tracing, check_hidden_port, check_hang):
             check(one, two)
             one.wait_says("paddock cluster list && paddock status", "The daemons run version")
 

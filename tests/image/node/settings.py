@@ -308,3 +308,35 @@ def seed_from_a_url() -> None:
         altered.wait_logged("SHA-256 is .*, not that of the URL")
         expect("a saved seed", (altered.root / SAVED).exists(), False)
         server.shutdown()
+
+
+@scenario
+def sysctls_and_a_shutdown() -> None:
+    with new_site() as site:
+        node = site.add()
+        node.write("proc/sys/vm/max_map_count", b"65530")
+        node.provision(f"members={node.ip}", "services=store", "sysctl.vm.max_map_count=262144", "sysctl.vm.late=1")
+        site.wait("the missing parameter", lambda: "has no parameter vm.late" in node.status()["problem"], 0.2)
+        expect("the parameter", node.read("proc/sys/vm/max_map_count"), "262144")
+        node.write("proc/sys/vm/late", b"0")
+        node.wait_healthy()
+        site.paddock("node", "shutdown", node.api, says="shuts down")
+        site.wait("the order to systemd", lambda: "poweroff" in node.read("requests"))
+
+
+@scenario
+def a_founder_gets_another_address() -> None:
+    with new_site() as site:
+        node = site.add()
+        add_card(node, "eth0", "52:54:00:00:00:01")
+        node.provision(f"members={node.ip}", "services=store")
+        node.wait_healthy()
+        site.paddock("zk", "create", "/kept", "value", f"--server={node.ip}:{site.store_port}")
+        new = "127.0.77.9"
+        site.paddock("node", "settings", node.api, f"address={new}", f"net.eth0.address={new}/8", says="node reboot")
+        node.power_off()
+        node.ip, node.api = new, f"{new}:{site.api_port}"
+        node.boot()
+        site.wait("the end of the trial", lambda: node.status()["healthy"] and f"members={new}" in node.read(SAVED), 1)
+        site.paddock("zk", "get", "/kept", f"--server={new}:{site.store_port}", says="value")
+        site.paddock("node", "status", f"{node.name}:{site.api_port}", says=new)

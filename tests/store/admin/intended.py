@@ -17,7 +17,7 @@ MISSING = [  # the reference has it, we do not
 ]
 
 EXTRA = [  # we have it, the reference does not
-    ("envi environment", r"paddock\.version", "our version beside the ZooKeeper version that we speak"),
+    ("envi environment", r"paddock\.(version|commit)", "our version beside the ZooKeeper version that we speak"),
     ("envi", r"paddock\.(admin|metrics)Port", "the HTTP ports that are open, for paddock security check"),
     ("system_properties", r".*", "every setting in use, under the name it would have as a Java property"),
     ("mntr monitor", r"((avg|min|max|cnt|sum|p50|p95|p99|p999)_)?(\d+_)?paddock_.*", "our own metrics"),

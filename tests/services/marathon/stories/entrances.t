@@ -1,7 +1,7 @@
 # The names and ports of one group's app cannot be taken by another group, however they are spelled.
 as bob operator:/bank operator:/my-shop
 POST /v2/apps {"id": "/bank/web", "cmd": "serve", "instances": 0, "labels": {"HAPROXY_0_VHOST": "bank.example"},
-  "portDefinitions": [{"port": 7000, "labels": {"VIP_0": "/bank/web:80", "VIP_1": "/pay885:80"}}]} -> 201
+  "portDefinitions": [{"port": 7700, "labels": {"VIP_0": "/bank/web:80", "VIP_1": "/pay885:80"}}]} -> 201
 POST /v2/apps {"id": "/my-shop/web", "cmd": "serve", "instances": 0} -> 201
 POST /v2/apps {"id": "/bank/api", "cmd": "serve", "labels": {"HAPROXY_0_VHOST": "bank.example", "HAPROXY_0_PATH": "/api"}} -> 201
 wait 3
@@ -14,8 +14,8 @@ PUT /v2/apps/shop/a {"cmd": "x", "labels": {"HAPROXY_0_VHOST": "*.example"}} -> 
 PUT /v2/apps/shop/a {"cmd": "x", "labels": {"HAPROXY_0_VHOST": "web.bank.marathon.mesos"}} -> 403
 PUT /v2/apps/shop/a {"cmd": "x", "labels": {"HAPROXY_DEPLOYMENT_GROUP": "bank/web"}} -> 403
 PUT /v2/apps/shop/a {"cmd": "x", "labels": {"HAPROXY_DEPLOYMENT_GROUP": "bank/later"}} -> 403
-PUT /v2/apps/shop/a {"cmd": "x", "labels": {"HAPROXY_0_PORT": "07000"}} -> 403 {"message": "~service port 7000"}
-PUT /v2/apps/shop/a {"cmd": "x", "ports": [7000]} -> 403
+PUT /v2/apps/shop/a {"cmd": "x", "labels": {"HAPROXY_0_PORT": "07700"}} -> 403 {"message": "~service port 7700"}
+PUT /v2/apps/shop/a {"cmd": "x", "ports": [7700]} -> 403
 PUT /v2/apps/shop/a {"cmd": "x", "ports": [443]} -> 403 {"message": "~use 0"}
 PUT /v2/apps/shop/a {"cmd": "x", "ports": [9444]} -> 403 {"message": "~use 0"}
 PUT /v2/apps/shop/a {"cmd": "x", "portDefinitions": [{"labels": {"vip_1": "BankWeb:81"}}]} -> 403 {"message": "~VIP bankweb"}
