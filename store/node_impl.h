@@ -68,6 +68,7 @@ struct node {
 	struct net_tls *client_tls, *admin_tls, *peer_tls_server, *peer_tls_client;
 
 	struct net_timer *tick;
+	struct net_async *list_step;
 	struct net_hook *turn;
 	struct disks *disks;
 	struct room room;

@@ -166,6 +166,23 @@ static bool owner_peer_upgraded(void *owner, uint64_t peer_id)
 	return n->peers != NULL && peers_upgraded(n->peers, peer_id);
 }
 
+static void on_list_step(void *owner)
+{
+	struct node *n = owner;
+
+	node_now(n);
+	server_list_step(n->server);
+}
+
+static void owner_list_soon(void *owner)
+{
+	struct node *n = owner;
+
+	if (n->list_step == NULL)
+		n->list_step = net_async_new(n->loop, on_list_step, n);
+	net_async_send(n->list_step);
+}
+
 static void owner_note(void *owner, int level, const char *event, const char *text)
 {
 	pk_ignore(owner, "only told");
@@ -397,6 +414,7 @@ static int start_server(struct node *n, struct pk_err *err)
 		.clock_us = owner_clock_us,
 		.peer_upgraded = owner_peer_upgraded,
 		.settings = owner_settings,
+		.list_soon = owner_list_soon,
 		.note = owner_note,
 	};
 
@@ -856,6 +874,7 @@ void node_free(struct node *n)
 	clients_free(n->clients);
 	applier_stop(n->applier);
 	server_close(n->server);
+	net_async_free(n->list_step);
 	source_free(n->source);
 	sasl_free(n->sasl);
 	if (n->kv != NULL)

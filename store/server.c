@@ -890,6 +890,7 @@ int server_open(struct server **out, const struct server_config *cfg,
 	s->join.nonce = s->members.nonce = (uint64_t)wall_ms << 16;
 	s->leaderless_since_ms = now_ms > 0 ? now_ms : 1;
 	TAILQ_INIT(&s->conns);
+	TAILQ_INIT(&s->listers);
 	TAILQ_INIT(&s->new_conns);
 	TAILQ_INIT(&s->ahead_conns);
 	TAILQ_INIT(&s->moved_conns);
@@ -960,6 +961,7 @@ void server_close(struct server *s)
 	if (s->tree != NULL)
 		tree_close(s->tree);
 	applied_free(s->applied);
+	tree_listing_free(s->listing);
 	pk_buf_release(&s->frame);
 	s->magic = 0;
 	free(s);

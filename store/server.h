@@ -141,6 +141,8 @@ struct server_owner {
 	/* This member was of a later version than the first release when it last greeted us. NULL:
 	 * none is known to be. */
 	bool (*peer_upgraded)(void *owner, uint64_t peer_id);
+	/* Asks for server_list_step in the next turn. NULL: long lists of children are made at once. */
+	void (*list_soon)(void *owner);
 	/* Appends the answer to ZK_MOVE_SETTINGS. NULL: the answer is empty. */
 	void (*settings)(void *owner, struct pk_buf *out);
 	/* Something worth a log line happened; `event` dotted, `text` key=value. Level as
@@ -212,6 +214,8 @@ void server_now(struct server *s, int64_t now_ms, int64_t wall_ms);
 void server_tick(struct server *s);
 /* Once per loop turn, after everything that arrived was fed: proposes, forwards, commits. */
 void server_turn(struct server *s);
+/* Goes on with a long list of children, for about a millisecond. */
+void server_list_step(struct server *s);
 
 /* ---- clients ---- */
 /* Sets whether the requests that arrive from now on are held to trust/zones.h. */

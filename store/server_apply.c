@@ -17,8 +17,9 @@ struct applied {
 	} mark;                                /* the tree as of the last digest operation */
 	struct server_digest digests[DIGESTS]; /* ring */
 	size_t digest_count;                   /* ever */
-	/* An operation is examined if its zxid has none of these bits; 0 while growth is measured. */
+	/* An operation is examined if its zxid has none of these bits. */
 	uint64_t skip_mask;
+	bool measures;
 	int64_t tree_bytes; /* after the last operation that was measured; 0: not known */
 	struct growth growth;
 };
@@ -50,13 +51,19 @@ const struct growth *applied_growth(const struct applied *a)
 	return &a->growth;
 }
 
+void apply_choose_examined(struct server *s)
+{
+	s->applied->skip_mask = s->applied->measures || s->listing != NULL ? 0 : DIGEST_EVERY - 1;
+}
+
 void server_measure_growth(struct server *s, bool on)
 {
 	struct applied *a = s->applied;
 
-	if (on == (a->skip_mask == 0))
+	if (on == a->measures)
 		return;
-	a->skip_mask = on ? 0 : DIGEST_EVERY - 1;
+	a->measures = on;
+	apply_choose_examined(s);
 	a->tree_bytes = 0;
 	memset(&a->growth, 0, sizeof(a->growth));
 }
@@ -176,7 +183,9 @@ static void measure_growth(struct applied *a, const struct tree_meta *m)
 static void examine(struct server *s)
 {
 	digest_log(s);
-	if (s->applied->skip_mask == 0)
+	if (s->listing != NULL)
+		tree_listing_note(s->listing, &s->applied->result);
+	if (s->applied->measures)
 		measure_growth(s->applied, tree_meta(s->tree));
 }
 

@@ -203,8 +203,23 @@ static struct req ring_pop(struct conn *c)
 	return q;
 }
 
+static void ring_push_front(struct conn *c, const struct req *q)
+{
+	ring_push(c, q);
+	c->ring_head--;
+	*ring_at(c, 0) = *q;
+}
+
+static void stop_listing(struct conn *c)
+{
+	if (c->lists)
+		TAILQ_REMOVE(&c->server->listers, c, list_link);
+	c->lists = false;
+}
+
 static void ring_clear(struct conn *c)
 {
+	stop_listing(c);
 	while (c->ring_count > 0)
 		free(ring_pop(c).body);
 	free(c->ring);
@@ -365,11 +380,50 @@ static void whoami(struct conn *c, struct pk_buf *out)
 	}
 }
 
+static void keep_body(struct req *q, struct pk_bytes body)
+{
+	q->body = pk_memdup(body.data, body.len);
+	q->len = (uint32_t)body.len;
+}
+
+/* Puts a request for many children back at the head of the queue, and blocks its connection. */
+static void wait_for_list(struct conn *c, struct req q, struct pk_bytes body)
+{
+	struct server *s = c->server;
+
+	q.seq = 1;
+	keep_body(&q, body);
+	ring_push_front(c, &q);
+	if (!c->lists)
+		TAILQ_INSERT_TAIL(&s->listers, c, list_link);
+	c->lists = c->blocked = true;
+	conn_flow(c);
+	s->out.list_soon(s->out.owner);
+}
+
+/* A request waits only once. It comes here early if a later write of its connection is being applied. */
+static void answer_long_list(struct conn *c, const struct req *q, struct pk_bytes body)
+{
+	struct server *s = c->server;
+	struct tree_read r = { .out = reply_begin(c), .listing = s->listing };
+
+	if (q->seq == 0 && s->out.list_soon != NULL) {
+		wait_for_list(c, *q, body);
+		return;
+	}
+	tree_read(s->tree, q->op, body, c->session_id, c->ids, c->id_count,
+		  (s->cfg.txn_flags & TXN_SKIP_ACL) != 0, s->cfg.response_bytes_max, &r);
+	watch_from_read(c, &r);
+	if (r.err == 0)
+		count_read(s, q->op, body, r.out->len - REPLY_HEADER_BYTES);
+	reply_end(c, q, last_zxid(c), r.err);
+}
+
 static void answer(struct conn *c, const struct req *q, struct pk_bytes body)
 {
 	struct server *s = c->server;
 	struct pk_buf *f = reply_begin(c);
-	struct tree_read r = { .out = f };
+	struct tree_read r = { .out = f, .defers = true };
 
 	switch (q->op) {
 	case ZK_OP_PING:
@@ -414,10 +468,14 @@ static void answer(struct conn *c, const struct req *q, struct pk_bytes body)
 			grace_ask(c, body);
 		break;
 	}
-	if (r.err != 0 && q->op != ZK_OP_MULTI_READ)
-		f->len = REPLY_HEADER_BYTES;
-	else
+	if (r.err == 0 || q->op == ZK_OP_MULTI_READ) {
 		count_read(s, q->op, body, f->len - REPLY_HEADER_BYTES);
+	} else if (r.err == TREE_ELARGE) {
+		answer_long_list(c, q, body);
+		return;
+	} else {
+		f->len = REPLY_HEADER_BYTES;
+	}
 	reply_end(c, q, last_zxid(c), r.err);
 }
 
@@ -656,12 +714,6 @@ static bool take_error(struct req *q, int32_t err)
 	q->kind = REQ_ERROR;
 	q->seq = (uint64_t)(int64_t)err;
 	return true;
-}
-
-static void keep_body(struct req *q, struct pk_bytes body)
-{
-	q->body = pk_memdup(body.data, body.len);
-	q->len = (uint32_t)body.len;
 }
 
 static bool take_read(struct conn *c, struct req *q, struct pk_bytes body)
@@ -995,13 +1047,49 @@ void server_conn_frame(struct conn *c, struct pk_bytes body)
 
 static void conn_unblock(struct conn *c)
 {
-	if (!c->blocked || c->state == CONN_CLOSED)
+	if (!c->blocked || c->lists || c->state == CONN_CLOSED)
 		return;
 	c->blocked = false;
 	drain(c, false);
 	if (!c->blocked && !c->deferred && c->state == CONN_OPEN)
 		conn_feed_held(c);
 	conn_flow(c);
+}
+
+/* Returns whether the connection has nothing left to wait for. */
+static bool list_step(struct server *s, struct conn *c)
+{
+	const struct req *q = c->ring_count > 0 ? ring_at(c, 0) : NULL;
+
+	if (q == NULL || q->kind != REQ_READ || q->seq == 0)
+		return true;
+	struct zk_rd in = zk_rd(pk_bytes(q->body, q->len));
+
+	if (s->listing == NULL)
+		s->listing = tree_listing_new();
+	return tree_listing_step(s->listing, s->tree, zk_rd_ustring(&in));
+}
+
+void server_list_step(struct server *s)
+{
+	struct conn *c;
+
+	if (s->dead || s->tree == NULL)
+		return;
+	TAILQ_FOREACH (c, &s->listers, list_link)
+		conn_touch(c); /* its pings are not read meanwhile */
+	c = TAILQ_FIRST(&s->listers);
+	if (c == NULL) {
+		tree_listing_free(s->listing);
+		s->listing = NULL;
+	} else if (list_step(s, c)) {
+		stop_listing(c);
+		if (c->out_bytes <= s->cfg.out_bytes_max)
+			conn_unblock(c);
+	}
+	apply_choose_examined(s);
+	if (c != NULL)
+		s->out.list_soon(s->out.owner);
 }
 
 void server_conn_drained(struct conn *c)

@@ -16,6 +16,7 @@
 #include "store/server_commit.h"
 #include "store/server_outbox.h"
 #include "store/session.h"
+#include "tree/tree_listing.h"
 
 #define SERVER_MAGIC 0x53525652u
 #define CONN_MAGIC   0x434f4e4eu
@@ -32,7 +33,7 @@ enum conn_state {
 enum req_kind {
 	REQ_WRITE, /* in the log; answered when applied */
 	REQ_SYNC,  /* waits for the shared sync operation `seq` */
-	REQ_READ,  /* answered when it comes to the head */
+	REQ_READ,  /* answered when it comes to the head; `seq` 1: it has waited for a long list */
 	REQ_ERROR, /* answered with `seq` as the error when it comes to the head */
 };
 
@@ -64,6 +65,8 @@ struct conn {
 	bool paused;         /* what the shell was told */
 	size_t out_bytes;    /* of a slow reader, as of the last reply; else 0 */
 	bool starved;        /* blocked because all slow readers together are over the limit */
+	bool lists;          /* blocked until the list for its first request is ready */
+	TAILQ_ENTRY(conn) list_link;
 	bool touched;
 	bool read_only_ok; /* it asked for that */
 	bool read_only;    /* it was told so: it goes when a leader is found */
@@ -148,9 +151,11 @@ struct server {
 	bool epoch_proposed, established;
 	struct session_clock *clock; /* while established */
 	int64_t container_at_ms;
-	uint64_t digest_entries; /* entries since the last digest operation */
-	bool write_refused;      /* of a leader: server_handover.c */
-	bool write_limited;      /* write_refused, or only the daemons' paths may grow */
+	uint64_t digest_entries;      /* entries since the last digest operation */
+	TAILQ_HEAD(, conn) listers;   /* connections that wait for a long list, in their order */
+	struct tree_listing *listing; /* for the first of them; NULL while none waits */
+	bool write_refused;           /* of a leader: server_handover.c */
+	bool write_limited;           /* write_refused, or only the daemons' paths may grow */
 	struct {
 		bool disk_low, disk_reserved;
 		struct {
@@ -235,6 +240,7 @@ struct applied *applied_new(void);
 void applied_free(struct applied *a);                         /* NULL does nothing */
 void applied_forget_mark(struct applied *a);                  /* another tree was opened */
 const struct growth *applied_growth(const struct applied *a); /* borrowed */
+void apply_choose_examined(struct server *s); /* call it when s->listing comes or goes */
 void applied_check(const struct applied *a);
 void apply_entry(struct server *s, uint64_t index, uint64_t term, struct pk_bytes data);
 /* Around a change of the tree that answers `op`: the result to fill, then events and the reply. */

@@ -105,8 +105,13 @@ void tree_result_release(struct tree_result *r);
 
 /* ---- reads: from the current view ---- */
 
+struct tree_listing;  /* tree/tree_listing.h */
+#define TREE_ELARGE 1 /* no error of the protocol; see tree_read.defers */
+
 struct tree_read {
-	int32_t err;        /* the reply header's */
+	int32_t err; /* the reply header's */
+	bool defers; /* a long list of children that `listing` does not have gives TREE_ELARGE */
+	const struct tree_listing *listing; /* may be NULL */
 	struct pk_buf *out; /* body appended here when err is 0; untouched otherwise */
 	/* What the caller should watch now, if the request asked for it. */
 	enum { TREE_WATCH_NONE, TREE_WATCH_DATA, TREE_WATCH_EXISTS, TREE_WATCH_CHILD } watch;

@@ -192,6 +192,9 @@ void node_change_end(struct tree *t, struct node *n);
 void node_insert(struct tree *t, struct node *n, struct pk_bytes path, struct pk_bytes data);
 void node_set_data(struct tree *t, struct node *n, struct pk_bytes path, struct pk_bytes data);
 void node_remove(struct tree *t, const struct node *n, struct pk_bytes path);
+/* Returns the bytes that listing_write would append, or 0 unless `l` has all children of n as they are now. */
+size_t listing_bytes(const struct tree_listing *l, const struct node *n);
+void listing_write(const struct tree_listing *l, const struct node *n, struct pk_buf *out);
 uint32_t node_crc(struct pk_bytes path, struct pk_bytes data);
 uint32_t node_digest(const struct node *n);
 uint64_t node_extra(const struct node *n);

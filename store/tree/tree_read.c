@@ -1,4 +1,5 @@
 #include "tree/tree_impl.h"
+#include "tree/tree_listing.h"
 #include "zkproto/multi.h"
 #include "zkproto/zk.h"
 
@@ -79,6 +80,21 @@ static int32_t put_children(struct reading *g, const struct node *n)
 	return err;
 }
 
+static int32_t put_listed(struct reading *g, const struct node *n)
+{
+	if (n->children < TREE_LISTING_LEAST)
+		return put_children(g, n);
+	size_t bytes = listing_bytes(g->r->listing, n);
+
+	if (bytes == 0)
+		return g->r->defers ? TREE_ELARGE : put_children(g, n);
+	if (too_long(g, bytes))
+		return ZK_EMARSHALLING;
+	pk_ignore(pk_buf_reserve(g->out, bytes), "the buffer then grows only once");
+	listing_write(g->r->listing, n, g->out);
+	return 0;
+}
+
 static int32_t decode_path_watch(struct reading *g, struct pk_bytes body,
 				 struct zk_path_watch_req *req)
 {
@@ -142,7 +158,7 @@ static int32_t read_children(struct reading *g, struct pk_bytes body)
 	if (err == 0)
 		err = find_readable(g, req.path, ZK_PERM_READ, &n);
 	if (err == 0)
-		err = put_children(g, &n);
+		err = put_listed(g, &n);
 	if (err == 0)
 		want_watch(g, &req, TREE_WATCH_CHILD);
 	return err;
@@ -157,7 +173,7 @@ static int32_t read_children2(struct reading *g, struct pk_bytes body)
 	if (err == 0)
 		err = find_readable(g, req.path, ZK_PERM_READ, &n);
 	if (err == 0)
-		err = put_children(g, &n);
+		err = put_listed(g, &n);
 	if (err != 0)
 		return err;
 	put_stat(g, &n);
