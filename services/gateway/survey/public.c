@@ -4,42 +4,14 @@ static const struct public_row {
 	const char *kinds, *ports, *what, *reason;
 } rows[] = {
 #define PUBLIC(...) { __VA_ARGS__ },
+#define EXPOSURE(...)
 #include "survey/public.tbl"
 };
 
-#define MESOS_GETS "/state /flags /metrics/snapshot /files/debug /version"
-
 static const struct exposure exposures[] = {
-	{ "master", "http", "/mesos", "/ /slaves " MESOS_GETS, "/api/v1 /api/v1/scheduler",
-	  "--credentials with the five --authenticate_* flags closes the master's APIs" },
-	{ "agent", "http", "/agent", "/containers " MESOS_GETS, "/api/v1",
-	  "--http_credentials with the three --authenticate_http_* flags closes the agent's APIs" },
-	{ "scheduler", "http https", "/marathon", "/ /v2/apps /v2/info /config", "/v2/apps",
-	  "--http_credentials closes the scheduler's APIs" },
-	{ "scheduler", "jobs", "/service/metronome", "/v1/jobs /v1/scheduler/jobs", "/v1/jobs",
-	  "--http_credentials closes the scheduler's APIs" },
-	{ "dns", "http", "/mesos_dns", "/v1/enumerate /v1/config /metrics", "",
-	  "--no-httpon closes this port" },
-	{ "lb", "http", "/balancer",
-	  "/_haproxy_getconfig /problems /v1/entries /v1/info /metrics /openapi.json", "",
-	  "--ip=127.0.0.1 hides this port from other machines" },
-	{ "lb", "stats", NULL, "/haproxy?stats /metrics", "", "--stats_port=0 closes this port" },
-	{ "logs", "http", NULL, "/v1/info /metrics /openapi.json", "",
-	  "--ip=127.0.0.1 hides this port from other machines" },
-	{ "scope", "http", "/scope", "/api /api/topology /api/report /metrics /openapi.json",
-	  "/api/report", "--http_credentials or --credentials closes the map" },
-	{ "net", "http", NULL, "/v1/overlay /v1/vips /metrics /openapi.json", "",
-	  "a firewall hides this port" },
-	{ "gateway", "http", "", "/mesos/state /marathon/v2/apps /metadata /paddock/v1/daemons", "",
-	  "--ip=127.0.0.1 hides the gateway from other machines" },
-	{ "gateway", "pages", NULL, "/service/", "", "--pages_port=0 closes this port" },
-	{ "store", "admin", NULL, "/commands /commands/configuration", "",
-	  "admin.enableServer=false closes this port" },
-	{ "store", "metrics", NULL, "/metrics", "",
-	  "metricsProvider.httpHost=127.0.0.1 hides this port from other machines" },
-	{ "node", "http", NULL,
-	  "/v1/status /v1/settings /v1/members /v1/trust /v1/daemons /metrics /openapi.json",
-	  "/v1/tokens", "a firewall hides this port" },
+#define PUBLIC(...)
+#define EXPOSURE(...) { __VA_ARGS__ },
+#include "survey/public.tbl"
 };
 
 /* Returns whether a list with spaces has the word. An entry that ends in "/" and a star covers what is below. */
