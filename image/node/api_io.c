@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "node/etc.h"
+#include "node/migration_io.h"
 #include "node/node_impl.h"
 #include "node/recovery_io.h"
 #include "node/settings_io.h"
@@ -200,6 +201,13 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/trust/secrets", CLIENT, CONTROL | ADMIN, 0, authority_get_secrets, "The keys of the authorities, and the cluster keys."),
 	ROUTE("POST", "/v1/trust/begin", READWRITE, ADMIN, 0, authority_post_begin, "Gives a control node of an open cluster its certificates."),
 	ROUTE("POST", "/v1/trust/steps", READWRITE, ADMIN, 0, authority_post_step, "Takes one step in closing the cluster or replacing a key."),
+	ROUTE("GET", "/v1/migration", READONLY, ADMIN, 0, migration_get, "What zk-migrate needs to know of this machine."),
+	ROUTE("PUT", "/v1/migration", READWRITE, ADMIN, 0, migration_put, "Says which daemons run in this phase of a migration."),
+	ROUTE("DELETE", "/v1/migration", READWRITE, ADMIN, 0, migration_delete, "Ends this machine's part in a migration."),
+	ROUTE("PUT, DELETE", "/v1/migration/identity", READWRITE, ADMIN, 0, migration_change_identity, "Takes on the identity of a migration's source, or returns to the machine's own."),
+	ROUTE("PUT, DELETE", "/v1/migration/machines", READWRITE, ADMIN, 0, migration_change_machines, "Adds the machines of a migration's target, or revokes one side."),
+	ROUTE("POST", "/v1/migration/agent", READWRITE, ADMIN, 0, migration_try_agent, "Calls an agent with the certificate of this machine's master."),
+	ROUTE("POST", "/v1/migration/certificate", READWRITE, GATEWAY, 0, migration_sign_administrator, "Signs an administrator's certificate for zk-migrate."),
 	ROUTE("GET", "/metrics", READONLY, GATEWAY | ADMIN, 0, get_metrics, "Metrics for Prometheus."),
 	ROUTE_OPENAPI(REALM_READONLY),
 };

@@ -88,6 +88,15 @@ PK_CHECKED int authority_found(struct authority *a, const char *cluster_id, cons
 PK_CHECKED int authority_convert(struct authority *a, struct pk_bytes authorities,
 				 struct pk_bytes identity, const char *cluster_id,
 				 struct pk_err *err);
+/* Replaces the saved document, secrets and MACHINE_DIR. Call it before they are loaded. Blocks. */
+PK_CHECKED int authority_replace(struct authority *a, json_t *trust_document, json_t *secrets,
+				 struct pk_bytes authorities, struct pk_bytes identity,
+				 struct pk_err *err);
+/* Sets *out to owned JSON, or to NULL if there is no such file. */
+PK_CHECKED int authority_read_json(const struct authority *a, const char *path, json_t **out,
+				   struct pk_err *err);
+PK_CHECKED int authority_write_json(const struct authority *a, const char *path, const json_t *json,
+				    struct pk_err *err);
 /* Returns the members name, address, role, number and replace of this machine, owned. */
 json_t *authority_own_record(const struct authority *a);
 

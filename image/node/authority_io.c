@@ -4,6 +4,8 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "node/identity_io.h"
+#include "node/migration_io.h"
 #include "trust/keyring_io.h"
 
 #define SECRETS_FILE   MACHINE_STATE_DIR "/secrets.json"
@@ -46,8 +48,8 @@ bool authority_has_all_secrets(const struct authority *a)
 	return true;
 }
 
-static int write_json(const struct authority *a, const char *path, const json_t *json,
-		      struct pk_err *err)
+int authority_write_json(const struct authority *a, const char *path, const json_t *json,
+			 struct pk_err *err)
 {
 	struct pk_buf text = PK_BUF_INIT;
 
@@ -62,7 +64,7 @@ static int save_secrets(const struct authority *a, struct pk_err *err)
 	json_auto_t *file = json_pack("{s:i, s:O}", "format", SECRETS_FORMAT, "secrets",
 				      a->secrets);
 
-	return write_json(a, SECRETS_FILE, file, err);
+	return authority_write_json(a, SECRETS_FILE, file, err);
 }
 
 int authority_keep(struct authority *a, const char *what, const char *secret,
@@ -152,11 +154,15 @@ struct zkc_io_config authority_store_config(struct node *n)
 	const char *key;
 	json_t *item;
 
+	/* During a migration, the machines of the other side have another ensemble. */
+	bool incoming = trust_document_is_incoming(
+		trust_document_machine(a->trust_document, authority_node_id(n)));
 	pk_buf_clear(&a->store_servers);
 	json_object_foreach (value_at(n->state, "members"), key, item)
 		add_server(a, &seen, item);
 	json_object_foreach (value_at(a->trust_document, "machines"), key, item)
-		if (trust_document_is_control(item) && !value_flag(item, "pending"))
+		if (trust_document_is_control(item) && !value_flag(item, "pending") &&
+		    trust_document_is_incoming(item) == incoming)
 			add_server(a, &seen, value_at(item, "address"));
 	pk_strs_release(&seen);
 	return (struct zkc_io_config){ .servers = pk_buf_str(&a->store_servers),
@@ -200,6 +206,17 @@ int authority_convert(struct authority *a, struct pk_bytes authorities, struct p
 	return 0;
 }
 
+int authority_replace(struct authority *a, json_t *trust_document, json_t *secrets,
+		      struct pk_bytes authorities, struct pk_bytes identity, struct pk_err *err)
+{
+	json_object_update(a->secrets, secrets);
+	if (save_secrets(a, err) != 0 ||
+	    authority_write_json(a, TRUST_DOCUMENT_FILE, trust_document, err) != 0)
+		return err->code;
+	return write_machine_dir(a, authorities, identity, value_str(trust_document, "cluster_id"),
+				 err);
+}
+
 int authority_found(struct authority *a, const char *cluster_id, const char *authority,
 		    enum trust_mode mode, struct pk_err *err)
 {
@@ -216,7 +233,7 @@ int authority_found(struct authority *a, const char *cluster_id, const char *aut
 	pk_buf_release(&certificate);
 	if (doc == NULL || trust_document_validate(doc, err) != 0)
 		return err->code;
-	return write_json(a, TRUST_DOCUMENT_FILE, doc, err);
+	return authority_write_json(a, TRUST_DOCUMENT_FILE, doc, err);
 }
 
 /* The cluster.json of MACHINE_DIR is written last, so a start that was cut short is repeated. */
@@ -244,8 +261,8 @@ static int start_from_seed(struct authority *a, struct pk_err *err)
 
 /* ---- life ---- */
 
-/* Sets *out to owned JSON, or to NULL if there is no such file. */
-static int read_json(const struct authority *a, const char *path, json_t **out, struct pk_err *err)
+int authority_read_json(const struct authority *a, const char *path, json_t **out,
+			struct pk_err *err)
 {
 	struct pk_buf text = PK_BUF_INIT;
 	int rc = machine_read(&a->node->machine, path, &text, err);
@@ -277,8 +294,8 @@ static int load(struct authority *a, struct pk_err *err)
 
 	if (trust_open(&a->trust, m->loop, machine_path(m, MACHINE_DIR).text,
 		       authority_is_control(a) ? TRUST_KIND_CONTROL : TRUST_KIND_NODE, err) != 0 ||
-	    read_json(a, SECRETS_FILE, &file, err) != 0 ||
-	    read_json(a, TRUST_DOCUMENT_FILE, &a->trust_document, err) != 0)
+	    authority_read_json(a, SECRETS_FILE, &file, err) != 0 ||
+	    authority_read_json(a, TRUST_DOCUMENT_FILE, &a->trust_document, err) != 0)
 		return err->code;
 	if (file != NULL && value_int(file, "format") != SECRETS_FORMAT)
 		return pk_err_set(err, PK_ECORRUPT,
@@ -311,7 +328,7 @@ int authority_open(struct node *n, struct pk_err *err)
 		return 0;
 	if (!begun && start_from_seed(a, err) != 0)
 		return err->code;
-	return load(a, err);
+	return identity_install(n, err) == 0 ? load(a, err) : err->code;
 }
 
 void authority_tick(struct node *n)
@@ -323,7 +340,7 @@ void authority_tick(struct node *n)
 	if (a->store != NULL && a->trust_document != NULL) {
 		struct zkc_io_config config = authority_store_config(n);
 
-		trust_document_store_tick(a->store, &config);
+		trust_document_store_tick(a->store, migration_isolates(n) ? NULL : &config);
 		waiters_wake(a);
 	}
 	if (!authority_is_removed(n)) {

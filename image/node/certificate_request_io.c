@@ -95,6 +95,10 @@ static struct pk_strs control_hosts(const struct authority *a)
 		add_host(&hosts, host);
 	json_object_foreach (value_at(a->node->state, "members"), number, host)
 		add_host(&hosts, host);
+	/* A machine that a migration has left behind can learn that only from the other side. */
+	json_object_foreach (value_at(a->trust_document, "machines"), number, host)
+		if (trust_document_is_control(host))
+			add_host(&hosts, value_at(host, "address"));
 	for (i = 0; i < seeded.count; i++)
 		if (!pk_strs_has(&hosts, seeded.items[i]))
 			pk_strs_add(&hosts, pk_bytes_str(seeded.items[i]));

@@ -27,6 +27,7 @@ struct health {
 	struct daemon_probe *probes[DAEMON_COUNT];
 	size_t asking; /* probes that are under way */
 	int64_t due_ms, begun_ms;
+	int64_t judged_ms;               /* when the round of the verdict began */
 	json_t *sysctls;                 /* the set of keys sysctl.* that the kernel has taken */
 	char verdict[PK_ERR_TEXT_BYTES]; /* "SUBJECT: TEXT"; "": healthy */
 	bool blames_daemon;              /* the verdict repeats the problem of a probe */
@@ -35,6 +36,11 @@ struct health {
 const char *health_verdict(const struct health *h)
 {
 	return h->verdict;
+}
+
+const char *health_verdict_since(const struct health *h, int64_t since_ms)
+{
+	return h->judged_ms > since_ms ? h->verdict : "starting";
 }
 
 void health_report(struct node *n, struct net_http_req *r)
@@ -101,6 +107,7 @@ static void end_round(struct health *h, const char *subject, const char *problem
 	publish(n, PACKAGED_VERDICT, h->verdict, text);
 	publish(n, PACKAGED_PROBLEM, n->problem, essential);
 	h->blames_daemon = blamed != NULL;
+	h->judged_ms = h->begun_ms;
 	h->due_ms = net_now_ms(n->machine.loop) + pause_ms(h);
 	update_observe(n);
 }

@@ -51,6 +51,7 @@ struct node {
 
 	struct authority *authority;
 	struct placement *placement;
+	struct migration *migration;
 	struct name_servers *name_servers;
 	struct settings *settings;
 	struct health *health;
@@ -150,6 +151,8 @@ struct health *health_new(struct node *n);
 void health_tick(struct health *h);
 /* Returns n->problem, or else the problem of a daemon that is not essential, or "". */
 const char *health_verdict(const struct health *h);
+/* Returns the verdict, or "starting" until a round has ended that began after `since_ms` of the loop's clock. */
+const char *health_verdict_since(const struct health *h, int64_t since_ms);
 void health_free(struct health *h); /* only when the loop has ended; NULL is allowed */
 
 /* ---- join_io.c asks control nodes, admit_io.c answers ---- */

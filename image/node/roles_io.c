@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "node/changes.h"
 #include "node/etc.h"
+#include "node/migration_io.h"
 #include "node/node_impl.h"
 #include "node/placement.h"
 
@@ -13,7 +14,7 @@
 
 bool node_runs(const struct node *n, enum daemon_id id)
 {
-	return daemon_runs(id, n->seed, authority_secure(n)) &&
+	return daemon_runs(id, n->seed, authority_secure(n)) && !migration_holds(n, id) &&
 	       (id != DAEMON_LB || placement_balances(n->seed, n->state));
 }
 

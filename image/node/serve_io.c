@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "node/address_io.h"
 #include "node/etc.h"
+#include "node/migration_io.h"
 #include "node/node_impl.h"
 #include "node/recovery_io.h"
 #include "node/settings_io.h"
@@ -54,6 +55,7 @@ static void on_tick(void *owner)
 		return;
 	bool may_start = address_tick(n);
 	authority_tick(n);
+	migration_tick(n);
 	placement_tick(n->placement);
 	name_servers_tick(n->name_servers);
 	if (ports_tick(n) && may_start)
@@ -102,6 +104,7 @@ static void on_ended(void *owner)
 	name_servers_free(n->name_servers);
 	authority_release(n);
 	drain_release(n);
+	migration_release(n);
 	net_http_close(n->http);
 	router_release(&n->router);
 	net_timer_free(n->timer);

@@ -341,13 +341,16 @@ int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err)
 		{ "add_client", trust_document_add_client, false },
 		{ "revoke_clients", trust_document_revoke_clients, true },
 		{ "administrator", note_administrator, false },
+		{ "begin_migration", trust_document_begin_migration, true },
+		{ "end_migration", trust_document_end_migration, true },
 	};
 
 	for (size_t i = 0; i < PK_COUNT(ops); i++) {
 		if (!value_is(change, "op", ops[i].op))
 			continue;
 		json_auto_t *before = ops[i].alters_view ? trust_document_view(doc) : NULL;
-		if (ops[i].apply(doc, change, err) != 0)
+		if (trust_document_check_migration(doc, change, err) != 0 ||
+		    ops[i].apply(doc, change, err) != 0)
 			return err->code;
 		json_auto_t *after = ops[i].alters_view ? trust_document_view(doc) : NULL;
 		if (ops[i].alters_view && !json_equal(before, after))

@@ -10,11 +10,12 @@
  *      "machines": {NODE_ID: {"name", "address", "role", "number", "token", "pending", "epoch"}},
  *      "clients": {ID: {"name", "expires", "authority"}},   optional: the certificates of trust/client.h
  *      "revoked": [NODE_ID], "spent": [TOKEN_ID], "exposed": [FINGERPRINT or KEY_ID],
- *      "last_number": N, "administrator": true}
+ *      "last_number": N, "administrator": true, "migration": NAME}
  *
  * It holds no secret. A machine is `pending` between the exchange of its token and its first own request.
  * `spent` lists the tokens with which removed machines had joined. `exposed` lists the authorities and keys
  * in use that somebody outside the cluster may know. Workers get only the view, which lacks the machines.
+ * During a migration the machines of its target are marked "incoming". They run a store ensemble of their own.
  */
 #ifndef PK_NODE_TRUST_DOCUMENT_H
 #define PK_NODE_TRUST_DOCUMENT_H
@@ -54,6 +55,9 @@ json_t *trust_document_view(json_t *doc);
  *     {"op": "add_client", "id", "name", "expires", "authority", "now"}
  *     {"op": "revoke_clients", "clients": {ID: ANY}}
  *     {"op": "administrator"}                         the first user exists
+ *     {"op": "begin_migration", "migration", "machines": {ID: {"name", "address", "role", "number"}}}
+ *     {"op": "end_migration", "migration", "keep": "source" | "target", "erased"}   revokes the other side;
+ *                                                     `erased` says that its machines have deleted the keys
  */
 PK_CHECKED int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err);
 
@@ -69,6 +73,7 @@ json_t *trust_document_all(const json_t *doc, const char *what);
 enum trust_mode trust_document_mode(const json_t *doc);
 json_t *trust_document_machine(const json_t *doc, const char *id); /* NULL: there is none */
 bool trust_document_is_control(const json_t *machine);
+bool trust_document_is_incoming(const json_t *machine);
 bool trust_document_is_revoked(const json_t *doc, const char *id);
 /* Returns the names of the machines that have yet to follow the last step, owned. */
 json_t *trust_document_lagging(json_t *doc);

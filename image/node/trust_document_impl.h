@@ -18,4 +18,16 @@ void trust_document_expose(json_t *doc);
 /* Returns whether the record's name, address and role have their forms. */
 bool trust_document_machine_is_valid(const json_t *machine);
 
+/* Notes that the machine's join token may not be used again. */
+void trust_document_spend_token(json_t *doc, const json_t *machine);
+
+trust_document_change_f trust_document_begin_migration, trust_document_end_migration;
+/* Refuses new machines and new keys during a migration. */
+PK_CHECKED int trust_document_check_migration(const json_t *doc, const json_t *change,
+					      struct pk_err *err);
+PK_CHECKED int trust_document_add_incoming(json_t *doc, const char *id, const json_t *machine,
+					   struct pk_err *err);
+/* Ends the migration if only one side still has a control machine. */
+void trust_document_close_migration(json_t *doc);
+
 #endif

@@ -211,11 +211,34 @@ int trust_document_register(json_t *doc, const json_t *change, struct pk_err *er
 
 static void remove_machine(json_t *doc, const char *id)
 {
-	const char *token = value_str(trust_document_machine(doc, id), "token");
-
-	if (form_spelled(token, "0123456789abcdef", TRUST_NODE_ID_BYTES))
-		trust_document_list_add(doc, "spent", token);
+	trust_document_spend_token(doc, trust_document_machine(doc, id));
 	trust_document_evict(doc, id);
+	trust_document_close_migration(doc);
+}
+
+int trust_document_add_incoming(json_t *doc, const char *id, const json_t *machine,
+				struct pk_err *err)
+{
+	/* The change has no number, because each side numbers its own store servers. */
+	json_auto_t *change = json_pack("{s:s, s:s, s:s, s:s, s:s}", "op", "enrol", "id", id,
+					"name", value_str(machine, "name"), "address",
+					value_str(machine, "address"), "role",
+					value_str(machine, "role"));
+	int64_t number = value_int(machine, "number");
+
+	if (trust_document_machine(doc, id) != NULL ||
+	    (trust_document_is_control(machine) && (number < 1 || number > SEED_NUMBER_MAX)))
+		return pk_err_set(err, PK_EINVAL, "want a new id, and a control machine's number");
+	if (check_record(doc, change, err) != 0 || make_room(doc, change, false, err) != 0)
+		return err->code;
+	json_object_set_new(add_record(doc, change, number), "incoming", json_true());
+	return 0;
+}
+
+void trust_document_spend_token(json_t *doc, const json_t *machine)
+{
+	if (form_spelled(value_str(machine, "token"), "0123456789abcdef", TRUST_NODE_ID_BYTES))
+		trust_document_list_add(doc, "spent", value_str(machine, "token"));
 }
 
 int trust_document_remove(json_t *doc, const json_t *change, struct pk_err *err)

@@ -216,15 +216,21 @@ static void on_state(void *owner, enum zkc_state state)
 		net_timer_start(s->soon, 0, 0);
 }
 
-static void reopen(struct trust_document_store *s, struct zkc_io_config config)
+static void disconnect(struct trust_document_store *s)
 {
-	struct pk_err err = PK_ERR_INIT;
-
 	zkc_io_free(s->io);
+	s->io = NULL;
 	json_decref(s->writing);
 	s->writing = NULL;
 	s->busy = s->known = s->readable = false;
 	settle(s, false);
+}
+
+static void reopen(struct trust_document_store *s, struct zkc_io_config config)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	disconnect(s);
 	free(s->servers);
 	s->servers = pk_strdup(config.servers);
 	config.client.on_state = on_state;
@@ -239,8 +245,10 @@ void trust_document_store_tick(struct trust_document_store *s, const struct zkc_
 	enum zkc_state state = state_of(s);
 	struct change *c, *next;
 
-	if ((state != ZKC_CONNECTING && state != ZKC_CONNECTED) ||
-	    strcmp(config->servers, s->servers) != 0)
+	if (config == NULL)
+		disconnect(s);
+	else if ((state != ZKC_CONNECTING && state != ZKC_CONNECTED) ||
+		 strcmp(config->servers, s->servers) != 0)
 		reopen(s, *config);
 	DL_FOREACH_SAFE(s->changes, c, next)
 	{

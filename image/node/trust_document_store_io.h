@@ -27,7 +27,8 @@ struct trust_document_store *trust_document_store_new(
 	struct net_loop *loop, const struct trust_document_store_owner *owner);
 /* Frees it without any callback. NULL is allowed. */
 void trust_document_store_free(struct trust_document_store *s);
-/* Opens a session if there is none or the servers have changed, and ends changes that took too long. */
+/* Opens a session if there is none or the servers have changed, and ends changes that took too long.
+ * With a NULL `config` it closes the session instead. */
 void trust_document_store_tick(struct trust_document_store *s, const struct zkc_io_config *config);
 /* Returns whether the last document is the present one, as far as a connected client can know. */
 bool trust_document_store_is_current(const struct trust_document_store *s);

@@ -17,7 +17,7 @@ static const struct {
 	const char *pattern;
 	enum seed_effect effect;
 } effects[] = {
-	{ "@(health.*|login|token|join|security.lifetime|tls.names)", EFFECT_NOW },
+	{ "@(health.*|login|token|join|security.*|tls.names)", EFFECT_NOW },
 	/* These keys are how a person gets into a node that is not healthy, so they must not go back. */
 	{ "@(shell|ssh.key.*|update.key.*)", EFFECT_SAVED },
 	/* The journal has its settings before paddock-node runs. */

@@ -11,6 +11,7 @@
 #include "gateway/lookup_io.h"
 #include "gateway/scraping_io.h"
 #include "gateway/service_names.h"
+#include "survey/daemon_list.h"
 
 #define AGENT_ID_BYTES_MAX 255
 #define MAP_TRIES          7 /* enough for the apps of all control machines */
@@ -159,6 +160,20 @@ bool prefixes_find_map(const struct gateway *g, unsigned failures, const char **
 	return true;
 }
 
+static enum located locate_authority(void *owner, const struct attempt *a, struct destination *out)
+{
+	const struct gateway *g = owner;
+	const struct trust_cluster *cluster = trust_cluster(g->trust);
+
+	if (!trust_enforces(g->trust) || cluster->control_count == 0)
+		return refuse(a->q, 409, "This is no secure cluster of machines.\n");
+	out->host = cluster->controls[a->failures % cluster->control_count];
+	out->port = NODE_PORT;
+	out->tls = gateway_client_tls(g, TRUST_KIND_NODE);
+	out->base = "/v1/migration/certificate";
+	return LOCATED;
+}
+
 static enum located locate_map(void *owner, const struct attempt *a, struct destination *out)
 {
 	if (prefixes_find_map(owner, a->failures, &out->host, &out->port, &out->tls))
@@ -296,6 +311,9 @@ static const struct forward_plan to_balancer = { "balancer", SEE_STATUS,   AUDIE
 						 false,      SERVER_TRIES, locate_balancer };
 static const struct forward_plan to_map = { "app of the map", SEE_STATUS, AUDIENCE_CONTROL, false,
 					    MAP_TRIES,        locate_map };
+static const struct forward_plan to_authority = { "control machine", SEE_STATUS,
+						  AUDIENCE_WORKER,   false,
+						  MAP_TRIES,         locate_authority };
 static const struct forward_plan to_task = { "service",     "paddock app status shows its tasks.",
 					     AUDIENCE_TASK, false,
 					     SERVER_TRIES,  locate_service };
@@ -336,6 +354,9 @@ static const struct route routes[] = {
 	TO_DAEMON("/mesos_dns", to_dns, "Paths below it go to a DNS server's HTTP port."),
 	TO_DAEMON("/balancer", to_balancer, "Paths below it go to a balancer's own port."),
 	TO_DAEMON("/scope", to_map, "Paths below it go to the app of the map, WebSockets too."),
+	{ "/paddock/v1/migration/certificate", "POST", REALM_READWRITE, ROUTE_STREAMED, pass_on,
+	  .help = "Has an administrator's certificate signed for zk-migrate.",
+	  .data = &to_authority, .need = NEED_ADMIN },
 	{ SERVICE_PREFIX, METHODS, REALM_OPEN, ROUTE_SUBTREE | ROUTE_STREAMED, pass_on,
 	  .help = "Paths below /service/NAME go to a task of that app, or to that framework's "
 		  "webui_url.",

@@ -182,10 +182,47 @@ static void test_the_view_changes_only_when_workers_must_know(void **state)
 	assert_non_null(strstr(err.text, "format 2"));
 }
 
+#define BEGIN(name)                                                                                \
+	"{'op':'begin_migration','migration':'m','machines':{'n2':{'name':'n2','address':'h8','"   \
+	"role':'worker'},"                                                                         \
+	"'n1':{'name':'" name "','address':'h9','role':'both','number':1}}}"
+
+static void test_a_migration_ends_with_the_machines_of_one_side(void **state)
+{
+	json_auto_t *doc = cluster(TRUST_MODE_ENFORCE);
+
+	(void)state;
+	REFUSED(doc, PK_EEXIST, BEGIN("w1"));
+	OK(doc, BEGIN("n1"));
+	OK(doc, BEGIN("n1"));
+	all_follow(doc);
+	REFUSED(doc, PK_ESTATE, "{'op':'step','what':'keys','new':'b2'}");
+	REFUSED(doc, PK_ESTATE, "{'op':'enrol','id':'w2','name':'w2','role':'worker'}");
+	OK(doc, "{'op':'end_migration','migration':'other','keep':'target'}");
+	assert_int_equal(value_count(doc, "machines"), 5);
+	json_auto_t *back = json_deep_copy(doc), *by_hand = json_deep_copy(doc);
+
+	OK(doc, "{'op':'end_migration','migration':'m','keep':'target'}");
+	OK(doc, "{'op':'end_migration','migration':'m','keep':'target'}");
+	assert_int_equal(value_count(doc, "machines"), 2);
+	assert_true(trust_document_is_revoked(doc, "w1"));
+	assert_int_equal(value_count(doc, "exposed"), 2);
+	OK(doc, "{'op':'step','what':'keys','new':'b2'}");
+
+	OK(back, "{'op':'end_migration','migration':'m','keep':'source','erased':true}");
+	assert_int_equal(value_count(back, "machines"), 3);
+	assert_int_equal(value_count(back, "exposed"), 0);
+	REFUSED(back, PK_EAUTH, BEGIN("n1"));
+
+	OK(by_hand, "{'op':'remove','id':'n1'}");
+	OK(by_hand, "{'op':'step','what':'keys','new':'b2'}");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_step_waits_for_every_machine),
+		cmocka_unit_test(test_a_migration_ends_with_the_machines_of_one_side),
 		cmocka_unit_test(
 			test_what_a_removed_control_machine_knows_is_exposed_until_it_is_dropped),
 		cmocka_unit_test(test_an_open_cluster_closes_before_its_keys_are_replaced),
