@@ -43,6 +43,13 @@ groups:
         annotations:
           summary: 'The {{ $labels.directory }} directory of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left.'
           runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#disknearlyfull
+      - alert: VolumeNearlyFull
+        expr: paddock_volume_used_bytes{daemon!="task"} / paddock_volume_size_bytes >= 0.85
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The volume {{ $labels.volume }} of {{ $labels.app }} is {{ $value | humanizePercentage }} full.'
+          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#volumenearlyfull
       - alert: DiskFull
         expr: paddock_directory_free_bytes{daemon!="task"} / paddock_directory_size_bytes < 0.02
         for: 1m

@@ -82,6 +82,8 @@ CASES = {
                                    {**certificate("shop.pem", 15, 300), **certificate("identity", 2, 5)}),
     "CertificateExpired": Case(certificate("identity", -0.1, 30), certificate("identity", 0.1, 30)),
     "DiskNearlyFull": disk(9, 11),
+    "VolumeNearlyFull": single(of("agent", "paddock_volume_used_bytes"), steady(86), steady(84),
+                               {of("agent", "paddock_volume_size_bytes"): steady(100)}),
     "DiskFull": disk(1, 3),
     "StoreQuorumLost": leaderless("store", "paddock_serving"),
     "StoreServerMissing": single(of("store", "synced_followers"), steady(1), steady(2),

@@ -115,7 +115,8 @@ def dashboards_have_data_and_alerts_reach_their_receivers() -> None:
                                identity=c.admin)
             expect(answer.text, answer.status, 201)
 
-        c.deploy({"id": "/web", "cmd": "exec sleep 600", "cpus": 0.1})
+        c.deploy({"id": "/web", "cmd": "exec sleep 600", "cpus": 0.1,
+                  "container": {"volumes": [{"containerPath": "data", "persistent": {"size": 16}}]}})
         p.wait_until_scraped()
         hear("CertificateExpiresSoon", "warnings")
         p.wait_for_data("marathon_app_instances_healthy")
