@@ -162,6 +162,8 @@ void troubles_print(const struct cli *cli, const json_t *list)
 	int64_t count = value_int(list, "count");
 	int64_t unlisted = count - (int64_t)value_count(list, "troubles");
 
+	if (*doc_text(list, "backups") != '\0')
+		cli_say("%s", doc_text(list, "backups"));
 	if (count == 0 && value_count(list, "pending") == 0)
 		return;
 	struct table t = table_new("is kind name why");

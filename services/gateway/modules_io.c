@@ -4,6 +4,8 @@
 #include "base/mem.h"
 #include "documents/backup_route_io.h"
 #include "documents/key_route_io.h"
+#include "gateway/backups.h"
+#include "gateway/backups_io.h"
 #include "gateway/leaders_io.h"
 #include "gateway/prefixes_io.h"
 #include "gateway/system_host_io.h"
@@ -17,6 +19,7 @@ struct modules {
 	struct documents *documents;
 	struct key_route *keys;
 	struct backup_route *backup;
+	struct backups *backups;
 	struct secrets *secrets;
 	struct packages *packages;
 	struct trail *trail;
@@ -96,6 +99,8 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	gateway_mount(g, KEY_ROUTE_PATH, key_route_router(m->keys));
 	m->backup = backup_route_open(m->documents);
 	gateway_mount(g, BACKUP_ROUTE_PREFIX, backup_route_router(m->backup));
+	m->backups = backups_open(g, m->documents);
+	gateway_mount(g, BACKUPS_PREFIX, backups_router(m->backups));
 	m->secrets = secrets_open(g->loop, m->documents);
 	gateway_mount(g, SECRETS_PREFIX, secrets_router(m->secrets));
 	open_packages(g, m);
@@ -112,8 +117,17 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	return open_trail(g, m, err);
 }
 
+json_t *modules_backups(const struct gateway *g)
+{
+	return backups_present_status(g->modules->backups);
+}
+
 void modules_metrics(const struct gateway *g, struct pk_buf *out)
 {
+	json_auto_t *backups = modules_backups(g);
+
+	if (backups != NULL)
+		backups_expose(backups, out);
 	if (g->modules->iam != NULL)
 		iam_metrics(g->modules->iam, out);
 }
@@ -127,6 +141,7 @@ void modules_close(struct gateway *g)
 	trail_close(m->trail);
 	system_close(g->system);
 	znodes_close(m->znodes);
+	backups_close(m->backups);
 	backup_route_close(m->backup);
 	admission_route_close(m->admission);
 	iam_close(m->iam);

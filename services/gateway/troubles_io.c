@@ -10,6 +10,7 @@
 #include "gateway/leaders_io.h"
 #include "gateway/metadata_io.h"
 #include "gateway/migrations_io.h"
+#include "gateway/modules_io.h"
 #include "gateway/prefixes_io.h"
 #include "survey/daemon_query_io.h"
 #include "survey/survey_io.h"
@@ -230,6 +231,8 @@ static void ask(struct troubles *t, enum trouble_source source)
 	s->asked_ms = now_ms(t);
 	if (source == TROUBLES_OF_DAEMONS) {
 		start_survey(t);
+	} else if (source == TROUBLES_OF_BACKUPS) {
+		settle(t, s, modules_backups(t->gateway), NULL);
 	} else if (!aim(t, source, &q)) {
 		settle(t, s, NULL, NULL);
 	} else {

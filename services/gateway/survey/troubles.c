@@ -20,6 +20,7 @@ static const struct {
 	[TROUBLES_OF_JOBS] = { "jobs", "/v1/verdicts", "Jobs" },
 	[TROUBLES_OF_MAP] = { "map", "/api/incidents", "The links between services" },
 	[TROUBLES_OF_MIGRATIONS] = { "migrations", "/api/v1/migrations", "Migrations" },
+	[TROUBLES_OF_BACKUPS] = { "backups", NULL, "Backups" },
 };
 
 const char *troubles_target(enum trouble_source source)
@@ -298,6 +299,16 @@ static void add_migrations(struct merger *m, const json_t *answer)
 	}
 }
 
+static void add_backups(struct merger *m, const json_t *status)
+{
+	json_t *problem;
+	size_t i;
+
+	json_array_foreach (value_at(status, "problems"), i, problem)
+		add(m, false, "cluster", "backups", value_string(json_string_value(problem)),
+		    json_pack("[s]", "daemons"));
+}
+
 /* ---- the list -------------------------------------------------------------------------------- */
 
 /* A source that cannot be asked is a trouble, so that silence never looks like health. */
@@ -391,13 +402,17 @@ json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],
 		add_daemons(&m, reports[TROUBLES_OF_DAEMONS].document, false);
 		add_incidents(&m, reports[TROUBLES_OF_MAP].document);
 		add_migrations(&m, reports[TROUBLES_OF_MIGRATIONS].document);
+		add_backups(&m, reports[TROUBLES_OF_BACKUPS].document);
 	}
 	add_failures(&m);
 	for (enum trouble_source s = 0; s < TROUBLE_SOURCES; s++)
 		if (reports[s].is_pending)
 			json_array_append_new(pending, json_string(sources[s].name));
 	return json_pack(
-		"{so sI so ss so so}", "troubles", worst_of(list), "count",
+		"{ss* so sI so ss so so}", "backups",
+		m.sees_cluster ? value_text(reports[TROUBLES_OF_BACKUPS].document, "summary")
+			       : NULL,
+		"troubles", worst_of(list), "count",
 		(json_int_t)json_array_size(list) + (more > 0 && more < INT32_MAX ? more : 0),
 		"pending", pending, "cluster", value_str(master, "cluster"), "counts",
 		m.sees_cluster ? counts_of(reports) : json_object(), "daemons",

@@ -22,6 +22,7 @@ enum trouble_source {
 	TROUBLES_OF_JOBS,
 	TROUBLES_OF_MAP,
 	TROUBLES_OF_MIGRATIONS,
+	TROUBLES_OF_BACKUPS, /* the gateway's own {summary, problems} */
 	TROUBLE_SOURCES
 };
 
@@ -32,7 +33,7 @@ struct trouble_report { /* borrows */
 	bool is_pending;     /* the source has been asked, and has not answered yet */
 };
 
-/* Returns the target at which the source's daemon answers, or NULL for the daemon list. */
+/* Returns the target at which the source's daemon answers, or NULL for the daemon list and the backups. */
 const char *troubles_target(enum trouble_source source);
 /* Returns owned: the list as the caller may see it. A NULL caller sees everything. */
 json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],

@@ -1,0 +1,43 @@
+/*
+ * gateway/backups.h - the schedule of backups, and how they went. Pure.
+ *
+ * The gateway makes no backup. A timer on each control machine runs `paddock backups run --due`, which claims the
+ * run, renews its claim, and reports the end. All of that is one document, with times in ms since 1970:
+ *
+ *     schedule       the body of the last BACKUPS_SET, and `since`
+ *     requestedAt    when a person last asked for a run
+ *     run            {number, machine, beganAt, leaseUntil, error, hasStopped}; leaseUntil is 0 once it has ended
+ *     goodAt         when the last run began that ended well
+ *     stopped        id -> instances: the services that a run has stopped. If it dies, the next run starts them.
+ *     daily          machine -> {at, goodAt, error}: the copies that control machines keep for themselves
+ */
+#ifndef PK_GATEWAY_BACKUPS_H
+#define PK_GATEWAY_BACKUPS_H
+
+#include "api/value.h"
+
+#define BACKUPS_LEASE_MS     (5 * 60000LL)
+#define BACKUPS_RETRY_MS     3600000LL /* after a failed run that has stopped no service */
+#define BACKUPS_MACHINES_MAX 64
+
+enum backups_change {
+	BACKUPS_SET, /* {repository, passphrase, everyMs, offsetMs, keep, volumes, znodes, stopLimitMs, s3} */
+	BACKUPS_UNSET,
+	BACKUPS_REQUEST,
+	BACKUPS_CLAIM,  /* {machine}; answers {number, schedule, stopped} */
+	BACKUPS_REPORT, /* {number, stopped, ended, error} */
+	BACKUPS_DAILY,  /* {machine, error} */
+	BACKUPS_CHANGES
+};
+
+/* Applies a request to the document, and returns its owned answer. Returns NULL with PK_EINVAL (a faulty body) or
+ * PK_ESTATE (not now); the document is then unchanged. */
+json_t *backups_change(json_t *document, enum backups_change change, const json_t *body,
+		       int64_t now_ms, struct pk_err *err);
+/* Returns owned: the document (may be NULL) without its secrets, and with `due`, `running`, `nextAt`, `dailyKept`,
+ * the sentence `summary`, and the sentences `problems`. `daily_kept` is --daily_backups. */
+json_t *backups_status(const json_t *document, int daily_kept, int64_t now_ms);
+/* Appends the Prometheus families of such a status. */
+void backups_expose(const json_t *status, struct pk_buf *out);
+
+#endif
