@@ -58,6 +58,7 @@ struct documents {
 	size_t operation_count;
 	/* Rounds of `sync` are numbered. One is under way at a time. */
 	uint64_t sync_wanted, sync_sent, sync_answered;
+	int64_t sync_due_ms; /* a round before this time is only a read; 0: somebody needs a real sync */
 	int refusal; /* the code with which the store last refused to make a table, or ZK_OK */
 
 	size_t resealing; /* writes under way */

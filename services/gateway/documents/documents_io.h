@@ -26,6 +26,7 @@
 #define TABLE_DOCUMENTS_MAX    100000
 #define TABLE_BYTES_MAX        (256u << 20) /* as stored */
 #define DOCUMENTS_WAITING_MAX  4096         /* writes and syncs that have no result yet */
+#define DOCUMENTS_SYNC_MS      30000        /* see documents_poll */
 #define DOCUMENTS_TIMEOUT_MS   10000        /* for the result of a write or a sync */
 
 #define REVISION_NONE 0    /* the document must not exist */
@@ -112,6 +113,9 @@ void table_delete(struct table *t, const char *key, int64_t revision, documents_
 /* Calls `done` when all tables are loaded, and have every write that any gateway had confirmed
  * before this call. Syncs of one turn share one round trip. */
 void documents_sync(struct documents *d, documents_done_f *done, void *owner);
+/* The same for callers that ask again and again. A sync is a write to every store server's disk, so this one
+ * catches up only with the gateway's own server, unless the last sync is DOCUMENTS_SYNC_MS old. */
+void documents_poll(struct documents *d, documents_done_f *done, void *owner);
 /* Drops the pending `done` callbacks of this owner. Its writes go on. */
 void documents_forget(struct documents *d, const void *owner);
 

@@ -34,10 +34,16 @@ struct operation {
 	void *owner;
 };
 
-static void wait_for_sync(struct operation *op)
+static void wait_for_round(struct operation *op)
 {
 	op->sync = op->all->sync_wanted = op->all->sync_sent + 1;
 	documents_wake(op->all);
+}
+
+static void wait_for_sync(struct operation *op)
+{
+	op->all->sync_due_ms = 0;
+	wait_for_round(op);
 }
 
 static struct operation *operation_new(struct documents *d, documents_done_f *done, void *owner)
@@ -176,6 +182,12 @@ static size_t advance_write(struct operation *op)
 
 /* ---- stepping ---- */
 
+static void repeat_round(struct documents *d)
+{
+	d->sync_sent = d->sync_answered;
+	d->sync_due_ms = 0;
+}
+
 static void on_synced(void *owner, const struct zkc_result *r)
 {
 	struct documents *d = owner;
@@ -183,9 +195,20 @@ static void on_synced(void *owner, const struct zkc_result *r)
 	if (r->err == ZK_OK)
 		d->sync_answered = d->sync_sent;
 	else
-		d->sync_sent = d->sync_answered;
+		repeat_round(d);
 	if (r->err == ZK_OK || r->err == ZK_ECONNECTIONLOSS) /* else the upkeep tries again */
 		documents_wake(d);
+}
+
+static void send_round(struct documents *d)
+{
+	d->sync_sent++;
+	if (net_now_ms(d->loop) < d->sync_due_ms) {
+		zkc_exists(d->client, pk_bytes_str("/"), ZKC_NO_WATCH, on_synced, d);
+		return;
+	}
+	d->sync_due_ms = net_now_ms(d->loop) + DOCUMENTS_SYNC_MS;
+	zkc_sync(d->client, pk_bytes_str(DOCUMENTS_ROOT), on_synced, d);
 }
 
 static void expire(struct operation *op)
@@ -232,11 +255,8 @@ void operations_step(void *documents)
 			value_set_add(busy, op->path);
 		current = current && documents_are_current(d); /* a callback may open a table */
 	}
-	if (d->client != NULL && d->sync_wanted > d->sync_sent &&
-	    d->sync_sent == d->sync_answered) {
-		d->sync_sent++;
-		zkc_sync(d->client, pk_bytes_str(DOCUMENTS_ROOT), on_synced, d);
-	}
+	if (d->client != NULL && d->sync_wanted > d->sync_sent && d->sync_sent == d->sync_answered)
+		send_round(d);
 }
 
 void operations_session_lost(struct documents *d)
@@ -244,7 +264,7 @@ void operations_session_lost(struct documents *d)
 	struct operation *op;
 
 	zkc_forget(d->client, d);
-	d->sync_sent = d->sync_answered;
+	repeat_round(d);
 	TAILQ_FOREACH (op, &d->operations, next) {
 		if (!op->sent)
 			continue;
@@ -306,12 +326,18 @@ void table_reseal(struct table *t, const struct document *document, documents_do
 	op->revision = document->revision;
 }
 
-void documents_sync(struct documents *d, documents_done_f *done, void *owner)
+void documents_poll(struct documents *d, documents_done_f *done, void *owner)
 {
 	struct operation *op = operation_new(d, done, owner);
 
 	op->decided = true;
-	wait_for_sync(op);
+	wait_for_round(op);
+}
+
+void documents_sync(struct documents *d, documents_done_f *done, void *owner)
+{
+	d->sync_due_ms = 0;
+	documents_poll(d, done, owner);
 }
 
 void documents_forget(struct documents *d, const void *owner)

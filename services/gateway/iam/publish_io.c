@@ -94,6 +94,14 @@ static void beat(void *owner)
 	struct publisher *p = owner;
 
 	if (!p->is_syncing)
+		documents_poll(p->iam->cfg.documents, on_synced, p);
+	p->is_syncing = true;
+}
+
+/* A new follower may come from a gateway that was ahead of this one. */
+static void catch_up(struct publisher *p)
+{
+	if (!p->is_syncing)
 		documents_sync(p->iam->cfg.documents, on_synced, p);
 	p->is_syncing = true;
 }
@@ -160,7 +168,7 @@ void serve_policy(void *iam, const struct request *q)
 	LIST_INSERT_HEAD(&p->followers, f, link);
 	p->follower_count++;
 	net_http_begin(q->http, 200, "application/x-ndjson", &ops, f);
-	beat(p);
+	catch_up(p);
 }
 
 size_t publisher_follower_count(const struct iam *iam)

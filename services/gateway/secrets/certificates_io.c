@@ -65,7 +65,7 @@ static void reply_certificates(struct pending *c)
 
 void secrets_get_certificates(void *owner, const struct request *q)
 {
-	pending_after_sync(pending_new(owner, q), reply_certificates);
+	pending_after_poll(pending_new(owner, q), fingerprint(owner), reply_certificates);
 }
 
 static int check_write(const json_t *body, const char *name, struct pk_err *err)

@@ -196,5 +196,5 @@ static void hold(struct pending *c)
 
 void secrets_changes(void *owner, const struct request *q)
 {
-	pending_after_sync(pending_new(owner, q), hold);
+	pending_after_poll(pending_new(owner, q), fingerprint(owner), hold);
 }

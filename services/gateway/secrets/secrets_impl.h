@@ -54,6 +54,8 @@ struct secrets {
 struct pending *pending_new(struct secrets *s, const struct request *q);
 /* Runs `step` when the mirrors have caught up with the store, or else answers with the failure. */
 void pending_after_sync(struct pending *c, pending_step_f *step);
+/* The same for a daemon that asks for changes. If its ?after= is `fingerprint`, documents_poll is enough. */
+void pending_after_poll(struct pending *c, int64_t fingerprint, pending_step_f *step);
 documents_done_f pending_written; /* answers with c->success, or with the failure */
 /* These answer the request, and free the call. */
 void pending_fail(struct pending *c, const struct pk_err *why);

@@ -82,6 +82,17 @@ void pending_after_sync(struct pending *c, pending_step_f *step)
 	documents_sync(c->all->documents, on_synced, c);
 }
 
+void pending_after_poll(struct pending *c, int64_t fingerprint, pending_step_f *step)
+{
+	const char *after = net_http_query(c->q.http, "after");
+
+	c->step = step;
+	if (after != NULL && strtoll(after, NULL, 10) == fingerprint)
+		documents_poll(c->all->documents, on_synced, c);
+	else
+		documents_sync(c->all->documents, on_synced, c);
+}
+
 void pending_written(void *owner, const struct pk_err *result)
 {
 	struct pending *c = owner;
