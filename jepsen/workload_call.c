@@ -58,7 +58,8 @@ void calls_drop(struct client *c)
 }
 
 /* The results of a multi: parts, and the memory of lists in *text. */
-static uint32_t multi_parts(struct zk_rd rd, struct hist_part **out, struct pk_buf *text)
+static uint32_t multi_parts(const struct zkc *zk, struct zk_rd rd, struct hist_part **out,
+			    struct pk_buf *text)
 {
 	struct zk_multi_result one;
 	uint32_t count = 0, cap = 8;
@@ -80,10 +81,10 @@ static uint32_t multi_parts(struct zk_rd rd, struct hist_part **out, struct pk_b
 			p->err = one.err;
 			break;
 		case ZK_OP_CREATE:
-			p->created = one.u.create.path;
+			p->created = zkc_strip(zk, one.u.create.path);
 			break;
 		case ZK_OP_CREATE2:
-			p->created = one.u.create2.path;
+			p->created = zkc_strip(zk, one.u.create2.path);
 			p->has_stat = true;
 			p->stat = one.u.create2.stat;
 			break;
@@ -112,9 +113,22 @@ static uint32_t multi_parts(struct zk_rd rd, struct hist_part **out, struct pk_b
 	return count;
 }
 
+/* getEphemerals answers with the server's paths, and the history has those below the chroot. */
+static void add_names(const struct zkc *zk, struct zk_strings names, struct pk_buf *text)
+{
+	struct pk_buf stripped = PK_BUF_INIT;
+	struct pk_bytes name;
+
+	for (struct zk_strings left = names; zk_strings_next(&left, &name);)
+		zk_wr_ustring(&stripped, zkc_strip(zk, name));
+	names.raw = pk_buf_bytes(&stripped);
+	hist_names_add(text, names);
+	pk_buf_release(&stripped);
+}
+
 /* What a success answered, in the fields that its operation has. */
-static void fill_part(struct hist_part *p, int32_t op, const struct zkc_result *r,
-		      struct pk_buf *text)
+static void fill_part(const struct zkc *zk, struct hist_part *p, int32_t op,
+		      const struct zkc_result *r, struct pk_buf *text)
 {
 	p->has_stat = r->stat != NULL;
 	if (r->stat != NULL)
@@ -130,7 +144,7 @@ static void fill_part(struct hist_part *p, int32_t op, const struct zkc_result *
 		break;
 	case ZK_OP_GET_CHILDREN2:
 	case ZK_OP_GET_EPHEMERALS:
-		hist_names_add(text, r->names);
+		add_names(zk, r->names, text);
 		p->has_names = true;
 		p->names = pk_buf_bytes(text);
 		break;
@@ -164,10 +178,10 @@ static void on_done(void *owner, const struct zkc_result *r)
 		e.kind = HIST_OK;
 		e.part.err = ZK_OK; /* of a multi that failed the parts tell */
 		if (many) {
-			e.part_count = multi_parts(r->multi, &parts, &text);
+			e.part_count = multi_parts(c->zk, r->multi, &parts, &text);
 			e.parts = parts;
 		} else {
-			fill_part(&e.part, k->op, r, &text);
+			fill_part(c->zk, &e.part, k->op, r, &text);
 		}
 	}
 	record_end(k, &e);

@@ -5,7 +5,7 @@
 #ifndef PK_CLI_MACHINE_IO_H
 #define PK_CLI_MACHINE_IO_H
 
-#include "cli/remote_io.h"
+#include "cli/machines/node_io.h"
 #include "seed/packaged.h"
 
 #define MACHINE_NODE_DIR                                                                           \
@@ -31,6 +31,8 @@ PK_CHECKED int machine_mark(struct remote *r, const char *path); /* makes an emp
 
 /* ---- machine_members_io.c ---- */
 
+/* Sends a request as the administrator to the first control machine that answers. Returns the answer, owned, or NULL. */
+json_t *machine_ask_cluster(struct remote *r, struct node_request q);
 /* Asks a control machine for a token. Returns it, owned, or NULL. */
 char *machine_token(struct remote *r, const char *role, int64_t life_ms, struct pk_buf *address);
 /* Says what a store of that many servers survives. */

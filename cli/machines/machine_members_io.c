@@ -8,7 +8,7 @@
 #include "cli/machines/machine_io.h"
 #include "cli/machines/node_io.h"
 #include "cli/machines/node_names_io.h"
-#include "cli/security/cluster_keys_io.h"
+#include "cli/security/cluster_keys_impl.h"
 #include "cli/table.h"
 #include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
@@ -66,7 +66,7 @@ static int find_controls(struct remote *r, struct pk_strs *hosts)
 		machine_members(hosts);
 		return use_identity(r, CONTEXT_MACHINE_DIR);
 	}
-	if (!has_folder && access("paddock-secrets", F_OK) != 0)
+	if (!has_folder && access(secrets_folder(r), F_OK) != 0)
 		return pk_err_set(
 			&r->err, PK_EAUTH,
 			"run this as root on a control machine, or give --secrets with the "
@@ -108,6 +108,11 @@ static json_t *ask_as_admin(struct remote *r, struct node_request q, struct pk_b
 
 	pk_strs_release(&hosts);
 	return answer;
+}
+
+json_t *machine_ask_cluster(struct remote *r, struct node_request q)
+{
+	return ask_as_admin(r, q, NULL);
 }
 
 /* ---- token ---- */

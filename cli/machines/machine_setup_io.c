@@ -15,6 +15,7 @@
 #include "cli/machines/image_io.h"
 #include "cli/machines/machine_io.h"
 #include "seed/credentials_io.h"
+#include "seed/store_tls_io.h"
 #include "seed/trust_io.h"
 
 #define POLL_MS             200
@@ -85,7 +86,8 @@ static int read_wishes(struct remote *r, size_t first, json_t *seed)
 					own[i]);
 	if (rc != 0 || set_option(r, seed, "name", c->set.machine_name) != 0 ||
 	    set_option(r, seed, "address", c->set.machine_address) != 0 ||
-	    set_option(r, seed, "role", c->set.machine_role) != 0)
+	    set_option(r, seed, "role", c->set.machine_role) != 0 ||
+	    seed_store_check_keys(seed, &r->err) != 0 || seed_store_check_files(seed, &r->err) != 0)
 		return r->err.code;
 	return packaged_check(seed, &r->err) == 0 ? image_check_flags(r, seed) : r->err.code;
 }

@@ -23,6 +23,7 @@
 static bool is_about_nodes(const struct cli *c)
 {
 	return c->command != NULL && (seed_suffix(c->command, "paddock node ") != NULL ||
+				      seed_suffix(c->command, "paddock client ") != NULL ||
 				      seed_suffix(c->command, "paddock cluster ") != NULL);
 }
 

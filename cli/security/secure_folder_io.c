@@ -5,9 +5,11 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/machines/founders_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "seed/credentials_io.h"
 #include "seed/recommended.h"
+#include "seed/store_tls_io.h"
 #include "seed/trust_io.h"
 
 #define PASSWORD_GROUPS  4
@@ -105,17 +107,21 @@ int cmd_cluster_create(struct remote *r)
 
 	with_folder.set.secrets = folder;
 	r->cli = &with_folder;
-	int rc = secure_folder_create(r, &password);
-	r->cli = given;
+	json_auto_t *seeds = founders_plan(r);
+	int rc = seeds != NULL ? secure_folder_create(r, &password) : r->err.code;
 	if (rc == 0) {
 		cli_say("The keys of a new cluster are in %s. Keep that folder safe: it opens the "
 			"cluster.",
 			folder);
 		cli_say("The first password of the user admin is %s", pk_buf_str(&password));
+	}
+	if (rc == 0 && json_array_size(seeds) > 0)
+		rc = founders_write(r, seeds);
+	else if (rc == 0)
 		cli_say("Next, make a seed for each node: paddock image seed FILE --secrets %s "
 			"KEY=VALUE...",
 			folder);
-	}
+	r->cli = given;
 	pk_buf_release(&password);
 	return rc;
 }
@@ -127,7 +133,9 @@ int secure_folder_issue(struct remote *r, json_t *seed)
 	bool failed = load_line(r, SECRETS_CLUSTER_ID, &keys.id) != 0 ||
 		      secrets_load(r, "authority.pem", &keys.authority) != 0 ||
 		      load_line(r, "cluster.key", &keys.key) != 0 ||
-		      add_recommended(r, seed) != 0 || credentials_issue(seed, &keys, &r->err) != 0;
+		      seed_store_check_keys(seed, &r->err) != 0 ||
+		      seed_store_check_files(seed, &r->err) != 0 || add_recommended(r, seed) != 0 ||
+		      credentials_issue(seed, &keys, &r->err) != 0;
 
 	if (!failed && seed_text(seed, "tls.authority") != NULL &&
 	    seed_text(seed, "admin.password") == NULL && secrets_has(r, SECRETS_PASSWORD))

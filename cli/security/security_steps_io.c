@@ -198,6 +198,17 @@ static int find_nodes(struct steps *s, size_t first)
 				    "name a control node: the folder of --secrets lists none");
 }
 
+static bool has_clients(const json_t *doc)
+{
+	const char *id;
+	json_t *client;
+
+	json_object_foreach (value_at(doc, "clients"), id, client)
+		if (value_is(client, "authority", value_str(doc, "authorities.current")))
+			return true;
+	return false;
+}
+
 static int rotate(struct steps *s, const char *word)
 {
 	struct remote *r = s->remote;
@@ -210,6 +221,12 @@ static int rotate(struct steps *s, const char *word)
 	if (!value_is(s->trust_document, "mode", "enforce"))
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "paddock security enable has yet to finish; run it again");
+	if (ca && !r->cli->set.drop_clients && progress_of(s, &rings[0]) == 0 &&
+	    has_clients(s->trust_document))
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"a new authority shuts out the applications of paddock client list until "
+			"each has a new certificate; confirm with --drop-clients");
 	int rc = await(s, check_followed);
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(rings); i++)
 		if (all || strcmp(word, rings[i].word) == 0)

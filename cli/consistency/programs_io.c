@@ -1,0 +1,223 @@
+/* The programs that a consistency test runs: its clients and its judges. */
+#include <signal.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/program_path.h"
+#include "cli/consistency/test_impl.h"
+
+#define OUTPUT_BYTES_MAX (64u << 20)
+#define SESSIONS         3   /* of each workload */
+#define FIRST_SETUP      900 /* the numbers of the clients in the histories */
+#define FIRST_FINAL      950
+#define SETUP_S          60
+#define ORPHAN_S                                                                                   \
+	60 /* clients that this command did not stop end so long after its last fault could */
+
+/* `mix` is left out, because it needs TTL nodes and an administrator. With lost requests the checker cannot
+ * explain every history of `watches`, so that one runs only without faults. */
+#define WORKLOADS_UNDER_FAULTS "register,set,counter,lock,election,queue,bank,sessions"
+#define WORKLOADS              WORKLOADS_UNDER_FAULTS ",watches"
+
+static void PK_PRINTF(2, 3) add_word(struct pk_strs *words, const char *fmt, ...)
+{
+	struct pk_buf word = PK_BUF_INIT;
+	va_list args;
+
+	va_start(args, fmt);
+	pk_buf_vprintf(&word, fmt, args);
+	va_end(args);
+	pk_strs_add(words, pk_buf_bytes(&word));
+	pk_buf_release(&word);
+}
+
+static void on_program_exit(void *owner, int64_t status, int term_signal)
+{
+	struct test_program *p = owner;
+
+	p->status = term_signal != 0 ? -1 : (int)status;
+	net_proc_free(p->proc);
+	p->proc = NULL;
+}
+
+/* Takes `words`. */
+static int start(struct test *t, struct test_program *p, const char *program, struct pk_strs *words,
+		 const char *log_name)
+{
+	const char **argv = pk_alloc((words->count + 2) * sizeof(*argv));
+	struct remote *r = t->remote;
+	char *path = NULL;
+
+	p->log = pk_asprintf("%s/%s.log", t->dir, log_name);
+	if (pk_program_find(program, &path, &r->err) == 0) {
+		const struct net_proc_opts opts = { .argv = argv,
+						    .stdout_file = p->log,
+						    .stderr_file = p->log };
+
+		argv[0] = path;
+		for (size_t i = 0; i < words->count; i++)
+			argv[i + 1] = words->items[i];
+		p->proc = net_proc_spawn(r->loop, &opts, on_program_exit, p, &r->err);
+	}
+	pk_strs_release(words);
+	free(path);
+	free(argv);
+	if (p->proc != NULL)
+		return 0;
+	free(p->log);
+	p->log = NULL;
+	return r->err.code;
+}
+
+/* Waits for the end, and returns the status if it is at most `status_max`. Only a failure keeps its log. */
+static int finish(struct test *t, struct test_program *p, int status_max, struct pk_buf *out)
+{
+	struct remote *r = t->remote;
+	int rc = 0;
+
+	while (p->proc != NULL)
+		net_loop_turn(r->loop, true);
+	if (p->status < 0 || p->status > status_max)
+		rc = pk_err_set(&r->err, PK_ETIMEDOUT,
+				"a part of the test ended with status %d; see %s", p->status,
+				p->log);
+	else if (out != NULL)
+		rc = pk_file_read(p->log, OUTPUT_BYTES_MAX, out, &r->err);
+	if (rc == 0)
+		pk_ignore(unlink(p->log), "it is only a log");
+	free(p->log);
+	p->log = NULL;
+	return rc == 0 ? p->status : rc;
+}
+
+/* ---- clients ---- */
+
+int test_choose_workloads(struct test *t)
+{
+	static const char *const programs[] = { "paddock-workload", "paddock-rules",
+						"paddock-check" };
+	const struct cli_settings *set = &t->remote->cli->set;
+	const char *offered = set->test_faults ? WORKLOADS_UNDER_FAULTS : WORKLOADS;
+	struct pk_strs known = pk_strs_split(offered, ",");
+	struct pk_strs named = pk_strs_split(
+		set->test_workloads != NULL ? set->test_workloads : offered, ", ");
+	bool valid = named.count > 0;
+
+	for (size_t i = 0; valid && i < named.count; i++) {
+		valid = pk_strs_has(&known, named.items[i]);
+		if (valid && !pk_strs_has(&t->workloads, named.items[i]))
+			pk_strs_add(&t->workloads, pk_bytes_str(named.items[i]));
+	}
+	pk_strs_release(&known);
+	pk_strs_release(&named);
+	int rc = valid ? 0
+		       : pk_err_set(&t->remote->err, PK_EINVAL, "--workload: choose from %s",
+				    offered);
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(programs); i++) {
+		char *path = NULL;
+
+		rc = pk_program_find(programs[i], &path, &t->remote->err);
+		free(path);
+	}
+	return rc;
+}
+
+static int start_client(struct test *t, struct test_program *p, const char *workload,
+			const char *phase, size_t first, int64_t seconds)
+{
+	char *name = pk_asprintf("history-%zu-%s", first,
+				 strcmp(phase, "run") == 0 ? workload : phase);
+	size_t len = strlen(t->servers), count = t->workloads.count;
+	struct pk_strs words = PK_STRS_INIT;
+
+	add_word(&t->histories, "%s/%s", t->dir, name);
+	add_word(&words, "--history=%s/%s", t->dir, name);
+	add_word(&words, "--servers=%.*s%s", (int)len - (t->servers[len - 1] == '/'), t->servers,
+		 t->path);
+	add_word(&words, "--workload=%s", workload);
+	add_word(&words, "--phase=%s", phase);
+	add_word(&words, "--first=%zu", first);
+	add_word(&words, "--sessions=%d", SESSIONS);
+	add_word(&words, "--seconds=%lld", (long long)seconds);
+	add_word(&words, "--seed=%lld", (long long)value_int(t->verdict, "seed"));
+	add_word(&words, "--rate=%zu", ((size_t)t->remote->cli->set.test_rate + count - 1) / count);
+	if (t->ca != NULL)
+		add_word(&words, "--ca=%s", t->ca);
+	if (t->cert != NULL)
+		add_word(&words, "--cert=%s", t->cert);
+	if (t->key != NULL)
+		add_word(&words, "--key=%s", t->key);
+	int rc = start(t, p, "paddock-workload", &words, name);
+	free(name);
+	return rc;
+}
+
+static int run_phase(struct test *t, const char *workload, const char *phase, size_t first)
+{
+	struct test_program p = { 0 };
+	int rc = start_client(t, &p, workload, phase, first, SETUP_S);
+
+	return rc != 0 ? rc : finish(t, &p, 0, NULL);
+}
+
+int test_start_clients(struct test *t)
+{
+	const struct cli_settings *set = &t->remote->cli->set;
+	int64_t most_s = (set->test_ms + (set->test_faults ? 2 * set->test_wait_ms : 0)) / 1000 +
+			 ORPHAN_S;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < t->workloads.count; i++)
+		rc = run_phase(t, t->workloads.items[i], "setup", FIRST_SETUP + i);
+	for (size_t i = 0; rc == 0 && i < t->workloads.count; i++)
+		rc = start_client(t, &t->clients[i], t->workloads.items[i], "run", 1 + i * SESSIONS,
+				  most_s);
+	return rc;
+}
+
+bool test_clients_run(const struct test *t)
+{
+	for (size_t i = 0; i < t->workloads.count; i++)
+		if (t->clients[i].proc == NULL)
+			return false;
+	return true;
+}
+
+int test_stop_clients(struct test *t)
+{
+	struct test_program *end = t->clients + t->workloads.count;
+	int rc = 0;
+
+	for (struct test_program *p = t->clients; p < end; p++)
+		if (p->proc != NULL)
+			pk_ignore(net_proc_kill(p->proc, SIGTERM, &PK_ERR_INIT),
+				  "it may just have ended");
+	for (struct test_program *p = t->clients; p < end; p++)
+		if (p->log != NULL && finish(t, p, 0, NULL) != 0)
+			rc = t->remote->err.code;
+	return rc;
+}
+
+int test_read_trees(struct test *t)
+{
+	return run_phase(t, t->workloads.items[0], "final", FIRST_FINAL);
+}
+
+/* ---- judges ---- */
+
+int test_judge_with(struct test *t, const char *program, const char *const *options,
+		    struct pk_buf *out)
+{
+	struct pk_strs words = PK_STRS_INIT;
+	struct test_program p = { 0 };
+
+	for (; *options != NULL; options++)
+		add_word(&words, "%s", *options);
+	add_word(&words, "--");
+	for (size_t i = 0; i < t->histories.count; i++)
+		if (access(t->histories.items[i], F_OK) == 0)
+			add_word(&words, "%s", t->histories.items[i]);
+	int rc = start(t, &p, program, &words, program);
+	return rc != 0 ? rc : finish(t, &p, 1, out);
+}

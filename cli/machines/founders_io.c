@@ -1,0 +1,153 @@
+#include "cli/machines/founders_io.h"
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "cli/machines/image_io.h"
+#include "cli/machines/machine_io.h"
+#include "cli/security/cluster_keys_impl.h"
+#include "seed/site.h"
+#include "seed/store_tls_io.h"
+
+/* Sets a key that differs from node to node, or that an option stands for. Takes `value`. */
+static int set_own(struct remote *r, json_t *seed, const char *key, char *value)
+{
+	int rc = json_object_get(seed, key) == NULL
+			 ? seed_set(seed, key, value, SEED_NEW, &r->err)
+			 : pk_err_set(&r->err, PK_EINVAL,
+				      "%s follows from the other arguments; leave it out", key);
+
+	free(value);
+	return rc;
+}
+
+/* Reads [NAME@]ADDRESS[/PREFIX] into a seed. */
+static int place_node(struct remote *r, const char *word, size_t number, json_t *seed)
+{
+	const char *at = strchr(word, '@'), *address = at != NULL ? at + 1 : word;
+	char *key = pk_asprintf("net.%s.address", r->cli->set.founder_link);
+	int rc = set_own(r, seed, "name",
+			 at != NULL ? pk_strndup(word, (size_t)(at - word))
+				    : pk_asprintf("n%zu", number));
+
+	if (rc == 0)
+		rc = set_own(r, seed, "address", pk_strndup(address, strcspn(address, "/")));
+	if (rc == 0 && strchr(address, '/') != NULL)
+		rc = set_own(r, seed, key, pk_strdup(address));
+	free(key);
+	if (rc == 0 && (seed_text(seed, "name") == NULL || seed_text(seed, "address") == NULL))
+		rc = pk_err_set(&r->err, PK_EINVAL, "want [NAME@]ADDRESS[/PREFIX]");
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s", word);
+}
+
+static int gather_common(struct remote *r, struct pk_strs *nodes, json_t *common)
+{
+	const struct cli *given = r->cli;
+	struct cli only_keys = *given;
+
+	only_keys.args = PK_STRS_INIT;
+	for (size_t i = 1; i < given->args.count; i++)
+		pk_strs_add(strchr(given->args.items[i], '=') != NULL ? &only_keys.args : nodes,
+			    pk_bytes_str(given->args.items[i]));
+	r->cli = &only_keys;
+	int rc = image_gather(r, 0, common);
+	r->cli = given;
+	pk_strs_release(&only_keys.args);
+	if (rc == 0 && given->set.founders_store_only &&
+	    (rc = set_own(r, common, "role", pk_strdup("control"))) == 0)
+		rc = set_own(r, common, "services", pk_strdup("store"));
+	if (rc == 0 && nodes->count == 0 && json_object_size(common) > 0)
+		rc = pk_err_set(&r->err, PK_EINVAL,
+				"settings are for seeds: also name the address of each node");
+	return rc;
+}
+
+/* Returns the addresses with commas, owned; with their ports of `port_key`, unless that is NULL. */
+static char *address_list(const json_t *seeds, const char *port_key)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	DOC_EACH (seed, seeds) {
+		pk_buf_add_str(&text, text.len > 0 ? "," : "");
+		if (port_key != NULL)
+			seed_add_endpoint(&text, seed_text(seed.at, "address"),
+					  seed_text(seed.at, port_key));
+		else
+			pk_buf_add_str(&text, seed_text(seed.at, "address"));
+	}
+	char *list = pk_strdup(pk_buf_str(&text));
+	pk_buf_release(&text);
+	return list;
+}
+
+static int check_seed(struct remote *r, const json_t *seeds, json_t *seed)
+{
+	static const char *const unique[] = { "name", "address" };
+
+	for (size_t i = 0; i < PK_COUNT(unique); i++)
+		if (doc_find(seeds, unique[i], seed_text(seed, unique[i])) != seed)
+			return pk_err_set(&r->err, PK_EINVAL, "two nodes have the %s %s", unique[i],
+					  seed_text(seed, unique[i]));
+	bool failed = set_own(r, seed, "members", address_list(seeds, NULL)) != 0 ||
+		      seed_resolve(seed, &r->err) != 0 || seed_site_check(seed, &r->err) != 0 ||
+		      seed_refuse_passwords(seed, &r->err) != 0 ||
+		      seed_store_check_keys(seed, &r->err) != 0 ||
+		      seed_store_check_files(seed, &r->err) != 0;
+	return failed ? r->err.code : 0;
+}
+
+json_t *founders_plan(struct remote *r)
+{
+	json_auto_t *common = json_object(), *seeds = json_array();
+	struct pk_strs nodes = PK_STRS_INIT;
+	int rc = gather_common(r, &nodes, common);
+
+	for (size_t i = 0; rc == 0 && i < nodes.count; i++) {
+		json_array_append_new(seeds, json_deep_copy(common));
+		rc = place_node(r, nodes.items[i], i + 1, json_array_get(seeds, i));
+	}
+	for (size_t i = 0; rc == 0 && i < nodes.count; i++)
+		rc = check_seed(r, seeds, json_array_get(seeds, i));
+	pk_strs_release(&nodes);
+	return rc == 0 ? json_incref(seeds) : NULL;
+}
+
+static int write_seed(struct remote *r, json_t *seed, bool *updatable)
+{
+	char *name = pk_asprintf("seeds/%s.conf", seed_text(seed, "name"));
+	struct pk_buf text = PK_BUF_INIT;
+	int rc = secrets_enrol(r, seed);
+
+	seed_format(seed, false, &text);
+	*updatable = strstr(pk_buf_str(&text), "\nupdate.key.") != NULL;
+	if (rc == 0)
+		rc = secrets_store(r, name, &text);
+	if (rc == 0)
+		cli_say("    sudo paddock image flash DISK IMAGE --seed %s/%s    # %s",
+			secrets_folder(r), name, seed_text(seed, "address"));
+	pk_buf_release(&text);
+	free(name);
+	return rc;
+}
+
+int founders_write(struct remote *r, json_t *seeds)
+{
+	int rc = pk_dir_make(secrets_path(secrets_folder(r), "seeds").text, 0700, &r->err);
+	bool updatable = false;
+
+	cli_say("Next, write each node's disk, and boot it:");
+	for (size_t i = 0; rc == 0 && i < json_array_size(seeds); i++)
+		rc = write_seed(r, json_array_get(seeds, i), &updatable);
+	if (rc != 0)
+		return rc;
+	char *plain = address_list(seeds, "store.clientPort");
+	char *tls = address_list(seeds, "store.secureClientPort");
+	cli_say("The store's connect string is %s", plain);
+	cli_say("For clients with TLS it is %s", tls);
+	free(plain);
+	free(tls);
+	machine_say_quorum(json_array_size(seeds));
+	secrets_save_context(r, seed_text(json_array_get(seeds, 0), "gateway.port"));
+	if (!updatable)
+		cli_note("Warning: without --update-key the nodes take no update.");
+	return 0;
+}
