@@ -22,6 +22,7 @@
 #include "container/sys.h"
 #include "container/volumes.h"
 
+#define LINKS_MAX 40 /* in one path, as in Linux */
 #define TTY_GROUP 5
 #define INERT     (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
@@ -476,12 +477,34 @@ static int open_source(struct builder *b, size_t index)
 	return source;
 }
 
+/* Makes a directory in the image. As in Docker, a link on its way may lead to a directory that is missing. */
+static void make_through_links(struct builder *b, const char *path)
+{
+	const char *done = "";
+	char target[PATH_MAX];
+
+	for (int links = 0; b->rc == 0 && path[strspn(path, "/")] != '\0';) {
+		path += strspn(path, "/");
+		const char *name = arena_printf(b->a, "%.*s", (int)strcspn(path, "/"), path);
+		int above = open_target(b, arena_printf(b->a, "%s/", done), S_IFDIR);
+		ssize_t len = above >= 0 ? readlinkat(above, name, target, sizeof(target)) : -1;
+
+		sys_close(above);
+		path += strlen(name);
+		if (len > 0 && links++ < LINKS_MAX) {
+			path = arena_printf(b->a, "%.*s%s", (int)len, target, path);
+			done = target[0] == '/' ? "" : done;
+		} else {
+			done = arena_printf(b->a, "%s/%s", done, name);
+		}
+	}
+	sys_close(open_target(b, arena_printf(b->a, "%s/", done), S_IFDIR));
+}
+
 static void make_work_dir(struct builder *b, const Ct__Image *image)
 {
 	if (image != NULL)
-		sys_close(open_target(
-			b, arena_printf(b->a, "/%s", plan_work_dir(b->plan, image->config)),
-			S_IFDIR));
+		make_through_links(b, plan_work_dir(b->plan, image->config));
 }
 
 /*

@@ -238,3 +238,30 @@ def cache_collection() -> None:
     expect("PRUNE_IMAGES", agent.call("PRUNE_IMAGES").status, 200)
     wait_for("all unused images to go", lambda: cached() == ["used"])
     agent.stop(user)
+
+
+@scenario
+def unused_images_leave_a_nearly_full_disk() -> None:
+    m = shared()
+    disk = Path(m.folder, "tight")
+    sh(f"mkdir {disk}; mount -t tmpfs -o size=64m tmpfs {disk}")
+    agent = Agent(m, work_dir=disk)
+    blob = random_layer(1 << 20)
+    agent.run(":", info("mesos", m.registry.push("unused", blob)))
+    user = agent.start("sleep 600", info("mesos", m.image))
+    agent.running(user)
+    expect("cached while there is room", digest(blob) in agent.cached("layers"), True)
+    sh(f"cat /dev/zero 2>&1 >{disk}/filler; truncate -s -3M {disk}/filler")
+    agent.stop(user)
+    wait_for("the unused image to go", lambda: digest(blob) not in agent.cached("layers"))
+
+
+@scenario
+def working_directory_that_is_a_link() -> None:
+    m = shared()
+    agent = Agent(m)
+    image = m.registry.push("current", layer({"releases/2/name": b"two", "app": "/releases/2"}), WorkingDir="/app")
+    expect("the file", agent.result(agent.start("cat name", info("mesos", image))), "two")
+    for name, target in ("missing", "releases/3"), ("sandbox", "/mnt/mesos/sandbox/below"):
+        image = m.registry.push(name, layer({"app": target}), WorkingDir="/app")
+        expect(name, agent.result(agent.start("pwd -P", info("mesos", image))).strip(), os.path.join("/", target))
