@@ -120,6 +120,21 @@ static const char *dns_stem(struct master *m, const char *name)
 	return stem;
 }
 
+/* Returns whether DNS has the label for the cluster's own machines. */
+static bool is_machine_label(const char *stem)
+{
+	static const char *const labels[] = { "leader", "master", "slave", "ns" };
+
+	for (size_t i = 0; i < PK_COUNT(labels); i++) {
+		size_t len = strlen(labels[i]);
+
+		if (strncmp(stem, labels[i], len) == 0 &&
+		    stem[len + strspn(stem + len, "0123456789")] == '\0')
+			return true;
+	}
+	return false;
+}
+
 /* DNS names a task TASK.FRAMEWORK, so a group's framework could pose as another group's service.
  * The frameworks of `paddock run` share their name, and serve nothing. */
 static const char *name_fault(struct master *m, const char *name)
@@ -128,6 +143,11 @@ static const char *name_fault(struct master *m, const char *name)
 
 	if (pk_bytes_starts(pk_bytes_str(stem), pk_bytes_str("paddockrun")))
 		return NULL;
+	if (is_machine_label(stem))
+		return scratch_printf(m,
+				      "In DNS, the name '%.100s' stands for the cluster's "
+				      "machines: choose another",
+				      name);
 	for (const struct framework *f = m->frameworks; f != NULL; f = f->hh.next) {
 		if (!f->removed && group_path_label(f->info->labels) == NULL &&
 		    strcmp(dns_stem(m, f->info->name), stem) == 0)

@@ -13,6 +13,10 @@ f1 $in(a|shop|, $at(/shop/../bank))
 	403 The label paddock.path must be a group path such as /shop/web, not '/shop/../bank'
 f1 $in(a|bank|, $at(/shop))
 	403 A framework of /shop may use only the role 'shop' and those below it, not 'bank'
+f1 SUBSCRIBE {framework_info: {user: u, name: Leader, role: shop}}
+	403 In DNS, the name 'Leader' stands for the cluster's machines: choose another
+f1 SUBSCRIBE {framework_info: {user: u, name: master0, role: shop}}
+	403 In DNS, the name 'master0' stands for the cluster's machines: choose another
 # The role * becomes the group's.
 a1 $register(cpus:1)
 	a1 <- SlaveRegistered m1-S0
