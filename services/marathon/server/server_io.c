@@ -12,6 +12,7 @@
 #include "net/pages.h"
 #include "net/relay.h"
 
+#define STORE_ADMIN_PORT 8080
 #define CONNS_MAX        10000
 #define KEEP_ALIVE_MS    10000
 #define SECRET_BYTES_MAX 65536
@@ -57,6 +58,10 @@ static int complete_options(struct marathon_options *o, struct pk_err *err)
 		o->hostname = pk_strdup(is_wildcard(api_address(o)) ? machine : api_address(o));
 	if (o->mesos_user == NULL && user == NULL)
 		return pk_err_set(err, PK_EINVAL, "the current user has no name: set --mesos_user");
+	if (o->mesos_user == NULL && strcmp(user->pw_name, "paddock") == 0)
+		LOG_WARN("marathon.task_user",
+			 "note=\"tasks run as the user paddock, who can change the data of store "
+			 "and master: set --mesos_user=nobody\"");
 	if (o->mesos_user == NULL)
 		o->mesos_user = pk_strdup(user->pw_name);
 	return o->secret_file != NULL ? read_secret(o, err) : 0;
@@ -127,6 +132,18 @@ static char *peer_address(const struct marathon_options *o, int port)
 	return host_port("", by_name ? o->hostname : api_address(o), port);
 }
 
+static int blame_http_port(const struct marathon_options *o, struct pk_err *err)
+{
+	struct pk_err cause = *err;
+
+	if (err->code == PK_EEXIST && o->http_port == STORE_ADMIN_PORT)
+		pk_err_set(err, cause.code,
+			   "%.150s. The admin server of a store or ZooKeeper takes this port "
+			   "unless its zoo.cfg has admin.enableServer=false",
+			   cause.text);
+	return pk_err_wrap(err, "--http_port");
+}
+
 static int open_ports(struct server *s, struct pk_err *err)
 {
 	struct marathon_options *o = &s->options;
@@ -134,7 +151,7 @@ static int open_ports(struct server *s, struct pk_err *err)
 	if (!o->disable_http &&
 	    (s->http = open_port(s, o->http_address, &o->http_port, trust_server_tls(s->trust, 0),
 				 http_request, err)) == NULL)
-		return pk_err_wrap(err, "--http_port");
+		return blame_http_port(o, err);
 	if (s->tls != NULL && (s->https = open_port(s, o->https_address, &o->https_port, s->tls,
 						    http_request, err)) == NULL)
 		return pk_err_wrap(err, "--https_port");
