@@ -64,14 +64,16 @@ struct root {
 /* Writes an error to the kernel's log, which every console shows. */
 __attribute__((format(printf, 1, 2))) static void complain(const char *format, ...)
 {
-	char text[LINE_BYTES];
+	char text[LINE_BYTES], line[2 * LINE_BYTES];
 	va_list arguments;
 	int fd = open("/dev/kmsg", O_WRONLY);
 
 	va_start(arguments, format);
 	vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
-	pk_ignore(dprintf(fd >= 0 ? fd : STDERR_FILENO, "<3>paddock: %s\n", text),
+	/* dprintf would write nothing, because it first seeks in a way that /dev/kmsg refuses. */
+	snprintf(line, sizeof(line), "<3>paddock: %s\n", text);
+	pk_ignore(write(fd >= 0 ? fd : STDERR_FILENO, line, strlen(line)),
 		  "no message may end a boot");
 	if (fd >= 0)
 		close(fd);

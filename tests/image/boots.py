@@ -63,7 +63,7 @@ def two_disks_of_one_version() -> None:
         machine = rack.add(release("1.0", SHELL_ONLY))
         machine.attach(machine.release.image("bios"), "older")
         machine.power_on()
-        expect("the boot", machine.see("/dev/vda and /dev/vdb|paddock: version")[0], "/dev/vda and /dev/vdb")
+        expect("the boot", machine.see("/dev/vda and /dev/vdb|paddock: version|panic")[0], "/dev/vda and /dev/vdb")
 
 
 @scenario
