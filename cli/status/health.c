@@ -238,13 +238,16 @@ static void why_down(struct health *h, const struct tally *t)
 	const char *reason = t->reason != NULL ? t->reason : "";
 	const char *semicolon = t->reason != NULL ? "; " : "";
 	bool told = h->members.count > 0 || t->all > h->count;
+	size_t answering = 0;
 
+	for (size_t i = 0; i < h->count; i++)
+		answering += h->servers[i].answers || h->servers[i].serving;
 	if (h->serving == 0 && h->named && !told)
 		snprintf(h->why, sizeof(h->why),
 			 "nobody leads: no server that was asked serves%s%s", semicolon, reason);
 	else
 		snprintf(h->why, sizeof(h->why), "nobody leads: %zu of %zu servers answer%s%s",
-			 h->serving, t->all, semicolon, reason);
+			 answering, t->all, semicolon, reason);
 }
 
 /* Only mntr tells of a full disk, and a server refuses that word unless its whitelist has it. */

@@ -21,7 +21,8 @@ def lost_majority() -> None:
         second.run("systemctl stop paddock-store@store")
         survivor.wait_says("! paddock cluster recover --yes", f"{second.name} still answers")
         second.power_off()
-        survivor.wait_says("! paddock status", "(?s)1 of 3 servers.*paddock cluster recover")
+        survivor.wait_says("! paddock status",
+                           f"(?s)1 of 3 servers.*\\n3 things need.*paddock cluster recover.*machine {second.name}")
         survivor.run("paddock cluster list", 1, "paddock cluster recover")
         survivor.run(f"paddock cluster remove {first.name}", 3, "paddock cluster recover")
         survivor.run("paddock cluster recover", 2, "(?s)are lost, even if.*confirm with --yes")

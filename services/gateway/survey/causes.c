@@ -11,7 +11,7 @@ static void blame_machine(json_t *node)
 }
 
 /* `heard` is the set of machines on which some daemon has answered. */
-static void judge_machine(json_t *node, const json_t *heard)
+static void judge_machine(json_t *node, const json_t *heard, bool has_majority)
 {
 	if (value_text(node, "clock_problem") != NULL) {
 		blame_machine(node);
@@ -20,10 +20,14 @@ static void judge_machine(json_t *node, const json_t *heard)
 		json_object_set_new(node, "is_cause", json_true());
 	} else if (json_object_get(heard, value_str(node, "node")) == NULL) {
 		json_object_set_new(node, "is_cause", json_true());
-		daemon_list_problem(node,
-				    "may be switched off or cut off, because nothing else answers "
-				    "at %s. If it is lost for good, run paddock cluster remove %s.",
-				    value_str(node, "host"), value_str(node, "node"));
+		daemon_list_problem(
+			node, "may be switched off or cut off, because nothing else answers at %s.",
+			value_str(node, "host"));
+		if (has_majority)
+			daemon_list_problem(node,
+					    "can be taken out with paddock cluster remove %s, if "
+					    "it is lost for good.",
+					    value_str(node, "node"));
 	}
 }
 
@@ -68,7 +72,7 @@ void causes_find(json_t *daemon_list)
 			value_set_add(heard, value_str(daemon, "node"));
 	json_array_foreach (daemons, i, daemon) {
 		if (value_is(daemon, "kind", "node"))
-			judge_machine(daemon, heard);
+			judge_machine(daemon, heard, !value_flag(daemon_list, "lost_majority"));
 		if (value_flag(daemon, "is_cause"))
 			value_set_add(blamed, value_str(daemon, "node"));
 	}

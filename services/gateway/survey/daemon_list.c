@@ -172,6 +172,8 @@ void daemon_list_add_machines(json_t *daemon_list, const json_t *trust)
 	const json_t *machine;
 	const char *id;
 
+	if (value_at(trust, "machines") != NULL)
+		json_array_clear(value_at(daemon_list, "machines"));
 	json_object_foreach (value_at(trust, "machines"), id, machine) {
 		const char *address = value_str(machine, "address");
 		int64_t port = value_int(machine, "port") != 0 ? value_int(machine, "port")
@@ -289,6 +291,8 @@ static void note_machine(json_t *daemon_list, json_t *node, const json_t *report
 	size_t i;
 
 	set_text(node, "machine_problem", value_str(report, "machine_problem"));
+	if (value_count(daemon_list, "machines") == 0 && !value_flag(node, "is_worker"))
+		daemon_list_add_machines(daemon_list, report);
 	if (value_is(node, "node", ""))
 		set_text(node, "node", value_str(report, "name"));
 	if (json_is_object(value_at(report, "recommended")))

@@ -272,8 +272,10 @@ static void add_incidents(struct merger *m, const json_t *answer)
 						   value_str(incident, "detail"))),
 			      json_pack("[s]", "map")),
 			  stamp_parse(value_str(incident, "since")));
-		fold(m, either_cause(m, value_str(incident, "to.label"),
-				     value_str(incident, "from.label")));
+		fold(m, value_is(incident, "cause.kind", "silent")
+				? value_str(incident, "cause.party.label")
+				: either_cause(m, value_str(incident, "to.label"),
+					       value_str(incident, "from.label")));
 	}
 }
 
