@@ -127,6 +127,36 @@ json_t *backup_state_services(const json_t *state)
 	return o.ordered;
 }
 
+json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, struct pk_err *err)
+{
+	json_auto_t *services = backup_state_services(state);
+	json_t *chosen = json_array(), *service;
+	const char *id;
+
+	DOC_EACH (each, ids) {
+		const char *group = json_is_string(each.at) ? json_string_value(each.at) : "/";
+		bool found = strcmp(group, "/") == 0;
+
+		json_object_foreach (services, id, service) {
+			if (!backup_id_is_within(id, group) || backup_service_volumes(service) == 0)
+				continue;
+			found = true;
+			if (!value_lists(chosen, id))
+				json_array_append_new(chosen, json_string(id));
+		}
+		if (!found)
+			pk_err_set(err, PK_ENOENT,
+				   "--volumes %s names no app or pod with a persistent volume",
+				   group);
+	}
+	return chosen;
+}
+
+bool backup_state_is_of_store(const json_t *state)
+{
+	return value_at(state, "weights") == NULL;
+}
+
 /* ---- counting ---- */
 
 static const char *const nouns[] = { "app", "pod", "job", "secret", "quota" };
@@ -167,4 +197,7 @@ void backup_state_describe(const json_t *state, struct pk_buf *out)
 	size_t znodes = (size_t)value_int(state, "znodes.count");
 	if (value_at(state, "znodes") != NULL)
 		pk_buf_printf(out, ", %zu znode%s", znodes, plural(znodes));
+	size_t services = value_count(state, "volumes");
+	if (services > 0)
+		pk_buf_printf(out, ", the volumes of %zu service%s", services, plural(services));
 }

@@ -25,6 +25,12 @@ json_t *backup_state_services(const json_t *state);
 /* Returns whether the service, or a group above it, has a dependency that covers one of the keys of `ids`. */
 bool backup_depends_on(const json_t *groups, const json_t *service, json_t *ids);
 
+/* Returns an owned array: the ids of the services with volumes that lie within one of `ids`. It also sets `err` if
+ * one of `ids`, other than "/", has no such service. */
+json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, struct pk_err *err);
+/* Returns whether the cluster is only a store. */
+bool backup_state_is_of_store(const json_t *state);
+
 /* Returns whether `id` is `group`, or lies below it. */
 bool backup_id_is_within(const char *id, const char *group);
 bool backup_service_is_pod(const json_t *service);
@@ -35,7 +41,7 @@ void backup_service_set_instances(json_t *service, int64_t instances);
 
 /* Returns how many services, jobs, secrets and quotas the state has. */
 size_t backup_state_count(const json_t *state);
-/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", and the znodes if the state has them. */
+/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", and the znodes and volumes if the state has them. */
 void backup_state_describe(const json_t *state, struct pk_buf *out);
 
 #endif

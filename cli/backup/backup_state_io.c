@@ -1,5 +1,7 @@
 #include "cli/backup/backup_state_io.h"
 
+#include <sys/stat.h>
+
 #include "api/stamp.h"
 #include "base/file.h"
 #include "base/mem.h"
@@ -133,6 +135,20 @@ static int prefer_serving(struct remote *r, json_t *state, json_t *services)
 	return 0;
 }
 
+/* A scheduled backup may have stopped a service just now, which must not come back stopped. */
+static void undo_stops(struct remote *r, const json_t *services)
+{
+	json_auto_t *status = NULL;
+	json_t *instances;
+	const char *id;
+
+	pk_ignore(backup_send(r, "GET", BACKUPS_ROUTE "/status", NULL, &status),
+		  "an older gateway has no schedule");
+	json_object_foreach (value_at(status, "stopped"), id, instances)
+		backup_service_set_instances(json_object_get(services, id),
+					     json_integer_value(instances));
+}
+
 static void remove_versions(json_t *by_id)
 {
 	const char *id;
@@ -150,11 +166,13 @@ int backup_state_take(struct remote *r, bool znodes, json_t **state)
 	json_auto_t *groups = backup_state_groups(*state),
 		    *services = backup_state_services(*state);
 
-	if (rc == 0 && json_object_size(services) > 0)
+	if (rc == 0 && json_object_size(services) > 0) {
+		undo_stops(r, services);
 		rc = prefer_serving(r, *state, services);
+	}
 	remove_versions(groups);
 	remove_versions(services);
-	if (rc == 0 && (znodes || value_at(*state, "weights") == NULL))
+	if (rc == 0 && (znodes || backup_state_is_of_store(*state)))
 		rc = backup_znodes_read(r, *state);
 	return rc;
 }
@@ -222,6 +240,24 @@ json_t *backup_state_load(struct remote *r, const char *path)
 	pk_buf_release(&file);
 	pk_buf_release(&passphrase);
 	return state;
+}
+
+/* An earlier backup may be replaced, but a slip of the hand must not destroy another file. */
+int backup_check_target(const char *path, struct pk_err *err)
+{
+	char start[64] = "";
+	struct stat s;
+
+	if (stat(path, &s) != 0 || (S_ISREG(s.st_mode) && s.st_size == 0))
+		return 0;
+	FILE *in = S_ISREG(s.st_mode) ? fopen(path, "re") : NULL;
+	size_t len = in != NULL ? fread(start, 1, sizeof(start), in) : 0;
+
+	if (in != NULL)
+		pk_ignore(fclose(in), "it was only read");
+	if (len > 0 && memcmp(start, "paddock backup ", strlen("paddock backup ")) == 0)
+		return 0;
+	return pk_err_set(err, PK_EINVAL, "%s exists and is not a backup: name another file", path);
 }
 
 int backup_state_save(const json_t *state, const char *path, struct pk_bytes passphrase,

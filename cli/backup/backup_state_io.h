@@ -7,6 +7,7 @@
 #include "cli/backup/backup_state.h"
 #include "cli/gateway_io.h"
 
+#define BACKUPS_ROUTE  "/paddock/v1/backups"
 #define BACKUP_WAIT_MS 120000 /* for one answer */
 
 /* Reads the state, without znodes, through the gateway. *state is owned, also after a failure. */
@@ -24,6 +25,8 @@ PK_CHECKED int backup_service_put(struct remote *r, const json_t *service, const
 PK_CHECKED int backup_passphrase_read(struct remote *r, bool is_new, struct pk_buf *out);
 /* Asks for the passphrase, and returns the owned state in the file; NULL with r->err. */
 json_t *backup_state_load(struct remote *r, const char *path);
+/* Returns PK_EINVAL if the path names something other than an earlier backup or an empty file. */
+PK_CHECKED int backup_check_target(const char *path, struct pk_err *err);
 /* Replaces the file by one that only its owner can read. */
 PK_CHECKED int backup_state_save(const json_t *state, const char *path, struct pk_bytes passphrase,
 				 struct pk_err *err);

@@ -211,6 +211,9 @@ static int conclude(const struct restore *job)
 			? " paddock app list shows the services as they start."
 			: "");
 	pk_buf_release(&summary);
+	if (job->repository != NULL)
+		cli_say("A restore does not bring back the schedule of backups: see paddock "
+			"backups status.");
 	if (job->refused == 0)
 		return 0;
 	return pk_err_set(

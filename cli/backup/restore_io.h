@@ -8,14 +8,17 @@
 
 #define RESTORE_QUERY "force=true&restore=true&keepVolumes=true"
 
+struct restic;
+
 struct restore {
 	struct remote *r;
-	const json_t *state; /* of the backup */
-	json_t *present;     /* owned: the state of the cluster before the restore */
-	size_t refused;      /* counts what was named to the user and left out */
+	const json_t *state;             /* of the backup */
+	const struct restic *repository; /* has the data of its volumes; NULL for a file */
+	json_t *present;                 /* owned: the state of the cluster before the restore */
+	size_t refused;                  /* counts what was named to the user and left out */
 };
 
-/* Does what the options of paddock restore ask for. The caller sets `r` and `state`, and zeroes the rest. */
+/* Does what the options of paddock restore ask for. The caller sets the first three members, and zeroes the rest. */
 PK_CHECKED int restore_run(struct restore *job);
 
 /* Sends each element of the array by `put_one`. A refused one is named and counted, and does not stop the others. */
@@ -24,7 +27,11 @@ PK_CHECKED int restore_each(struct restore *job, json_t *definitions, restore_pu
 
 /* restore_services_io.c */
 PK_CHECKED int restore_services(struct restore *job);
-/* Asks the scheduler whether it would take each service, and counts those that it would refuse. Changes nothing. */
-PK_CHECKED int restore_try_services(struct restore *job);
+/* Says what the backup has, and asks the scheduler whether it would take each service. Changes nothing. */
+PK_CHECKED int restore_verify(struct restore *job, const char *name);
+
+/* restore_volumes_io.c: both return 1 while the service must wait for its data, 0 when it may be deployed, or a code. */
+PK_CHECKED int restore_volumes_begin(struct restore *job, const json_t *service);
+PK_CHECKED int restore_volumes_fill(struct restore *job, const json_t *service);
 
 #endif

@@ -1,6 +1,8 @@
 /* Groups, apps and pods in a restore. Each gets a deployment of its own, which marathon/restore.h describes. */
 #include "base/mem.h"
 #include "cli/backup/restore_io.h"
+#include "cli/backup/service_volumes_io.h"
+#include "cli/local/local_io.h"
 
 /* Returns the members of an object as an owned array. */
 static json_t *list_of(json_t *by_id)
@@ -97,10 +99,76 @@ static int put_service(struct remote *r, const json_t *service)
 	return backup_service_put(r, service, RESTORE_QUERY);
 }
 
+/* Deploys the services of `left` that neither wait for their data nor depend on such a one, and removes them there. */
+static int put_ready(struct restore *job, const json_t *groups, json_t *left, json_t *waiting)
+{
+	json_auto_t *held = json_copy(waiting), *ready = json_array();
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (left, id, service) {
+		if (json_object_get(held, id) != NULL || backup_depends_on(groups, service, held))
+			json_object_set(held, id, service);
+		else
+			json_array_append(ready, service);
+	}
+	DOC_EACH (each, ready)
+		json_object_del(left, doc_text(each.at, "id"));
+	return restore_each(job, ready, put_service);
+}
+
+/* Takes a step for each waiting service. One whose data cannot be restored is left out, and does not start empty. */
+static void step_waiting(struct restore *job, json_t *left, json_t *waiting,
+			 int (*step)(struct restore *job, const json_t *service))
+{
+	json_t *service;
+	const char *id;
+	void *next;
+
+	json_object_foreach_safe (waiting, next, id, service) {
+		int rc = step(job, service);
+
+		if (rc < 0) {
+			cli_progress_end();
+			cli_note("%s and its data are not restored: %s", id, job->r->err.text);
+			job->refused++;
+			json_object_del(left, id);
+		}
+		if (rc <= 0)
+			json_object_del(waiting, id);
+	}
+}
+
+static int give_up(struct restore *job, const json_t *service)
+{
+	return pk_err_set(&job->r->err, PK_ESTATE,
+			  "it got no machine within --wait; paddock app show %s says why. Then "
+			  "restore again with --replace",
+			  doc_text(service, "id"));
+}
+
+static int put_services(struct restore *job, const json_t *groups, json_t *left)
+{
+	json_auto_t *waiting = json_copy(left);
+
+	step_waiting(job, left, waiting, restore_volumes_begin);
+	int rc = put_ready(job, groups, left, waiting);
+	for (int64_t ms = 0; rc == 0 && json_object_size(waiting) > 0; ms += SERVICE_POLL_MS) {
+		cli_progress("waiting for the volumes of %s",
+			     json_object_iter_key(json_object_iter(waiting)));
+		local_pause(job->r->loop, SERVICE_POLL_MS);
+		step_waiting(job, left, waiting,
+			     ms < job->r->cli->set.restore_wait_ms ? restore_volumes_fill
+								   : give_up);
+		rc = put_ready(job, groups, left, waiting);
+	}
+	return rc;
+}
+
 int restore_services(struct restore *job)
 {
 	json_auto_t *groups = backup_state_groups(job->state), *group_list = list_of(groups);
-	json_auto_t *services = backup_state_services(job->state), *list = list_of(services);
+	json_auto_t *services = backup_state_services(job->state);
 
 	DOC_EACH (id, value_at(job->state, "unfinished"))
 		cli_say("%s was being updated, and comes back in the version before that update.",
@@ -108,7 +176,7 @@ int restore_services(struct restore *job)
 	int rc = remove_others(job, groups, services);
 	if (rc == 0)
 		rc = restore_each(job, group_list, put_group);
-	return rc == 0 ? restore_each(job, list, put_service) : rc;
+	return rc == 0 ? put_services(job, groups, services) : rc;
 }
 
 static int try_service(struct remote *r, const json_t *service)
@@ -116,9 +184,23 @@ static int try_service(struct remote *r, const json_t *service)
 	return backup_service_put(r, service, RESTORE_QUERY "&dryRun=true");
 }
 
-int restore_try_services(struct restore *job)
+/* The encryption proves that no byte has changed. Only a scheduler knows whether today's rules take the services. */
+int restore_verify(struct restore *job, const char *name)
 {
 	json_auto_t *services = backup_state_services(job->state), *list = list_of(services);
+	struct pk_buf summary = PK_BUF_INIT;
 
-	return restore_each(job, list, try_service);
+	backup_state_describe(job->state, &summary);
+	cli_say("%s is whole. It has %s, and the users, as of %s.", name, pk_buf_str(&summary),
+		doc_text(job->state, "time"));
+	pk_buf_release(&summary);
+	if (restore_each(job, list, try_service) != 0)
+		return pk_err_wrap(&job->r->err, "its apps and pods were not checked");
+	if (job->refused > 0)
+		return pk_err_set(&job->r->err, PK_ESTATE,
+				  "a restore would leave out %zu of its %zu apps and pods",
+				  job->refused, json_array_size(list));
+	if (json_array_size(list) > 0)
+		cli_say("This cluster's scheduler accepts each of its apps and pods.");
+	return 0;
 }

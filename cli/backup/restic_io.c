@@ -1,0 +1,286 @@
+#include "cli/backup/restic_io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/text.h"
+#include "cli/backup/backup_file_io.h"
+#include "cli/backup/backup_state_io.h"
+#include "cli/backup/s3_credentials.h"
+#include "net/proc.h"
+
+#define PIPE_BYTES (1 << 20)
+
+extern char **environ;
+
+/* ---- settings ---- */
+
+/* Other kinds of restic's repositories start programs, which a schedule must not name. */
+static int check_repository(const char *name, struct pk_err *err)
+{
+	if (*name == '/' || (strncmp(name, "s3:", 3) == 0 && strncmp(name, "s3://", 5) != 0 &&
+			     strchr(name, '@') == NULL))
+		return 0;
+	return pk_err_set(err, PK_EINVAL,
+			  "the repository must be an absolute path, or s3:https://HOST/BUCKET "
+			  "without a login; "
+			  "Amazon's HOST is s3.amazonaws.com");
+}
+
+static json_t *read_credentials(struct remote *r)
+{
+	const char *path = r->cli->set.s3_credentials;
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *s3 = NULL;
+
+	for (const char *const *name = s3_variables; path == NULL && *name != NULL; name++)
+		if (cli_variable(*name) != NULL)
+			pk_buf_printf(&text, "%s=%s\n", *name, cli_variable(*name));
+	if ((path == NULL || pk_file_read(path, S3_CREDENTIALS_BYTES_MAX, &text, &r->err) == 0) &&
+	    (s3 = s3_credentials_parse(pk_buf_bytes(&text), &r->err)) == NULL)
+		pk_err_wrap(&r->err, "%s",
+			    path != NULL ? path
+					 : "give --s3-credentials FILE, or set the variables");
+	pk_buf_release(&text);
+	return s3;
+}
+
+json_t *restic_settings_read(struct remote *r, bool is_new)
+{
+	const char *name = r->cli->args.items[0];
+	struct pk_buf passphrase = PK_BUF_INIT;
+	json_auto_t *s3 = NULL;
+	json_t *settings = NULL;
+
+	if (check_repository(name, &r->err) != 0 ||
+	    (*name != '/' && (s3 = read_credentials(r)) == NULL))
+		return NULL;
+	if (*name == '/' && r->cli->set.s3_credentials != NULL)
+		pk_err_set(&r->err, PK_EINVAL, "%s is a directory, and needs no --s3-credentials",
+			   name);
+	else if (backup_passphrase_read(r, is_new, &passphrase) == 0 &&
+		 (settings = json_pack("{ss ss sO*}", "repository", name, "passphrase",
+				       pk_buf_str(&passphrase), "s3", s3)) == NULL)
+		pk_err_set(&r->err, PK_EINVAL,
+			   "the repository's name and its passphrase must be UTF-8");
+	pk_buf_release(&passphrase);
+	return settings;
+}
+
+/* ---- signals ---- */
+
+/* A stream may block in its pipe, where the loop's timers and signals cannot reach it. */
+static volatile sig_atomic_t running_pid, is_interrupted, is_late;
+
+static void on_signal(int signum)
+{
+	if (signum == SIGALRM)
+		is_late = true;
+	else
+		is_interrupted = true;
+	if (running_pid > 0)
+		kill(running_pid, SIGKILL);
+}
+
+void restic_catch_signals(void)
+{
+	static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGALRM };
+
+	for (size_t i = 0; i < PK_COUNT(signals); i++)
+		sigaction(signals[i],
+			  &(struct sigaction){ .sa_handler = on_signal, .sa_flags = SA_RESTART },
+			  NULL);
+}
+
+void restic_limit_time(int64_t ms)
+{
+	alarm((unsigned)((ms + 999) / 1000));
+	is_late = false;
+}
+
+int restic_check_signals(struct remote *r)
+{
+	if (is_interrupted)
+		return pk_err_set(&r->err, PK_ECLOSED, "a signal has interrupted it");
+	return is_late ? pk_err_set(&r->err, PK_ELIMIT, "the copy took longer than --stop-limit")
+		       : 0;
+}
+
+/* ---- one call ---- */
+
+struct call {
+	struct net_proc *proc;
+	int output, errors; /* files in memory */
+	bool ended, succeeded;
+};
+
+static void on_end(void *owner, int64_t exit_status, int term_signal)
+{
+	struct call *c = owner;
+
+	running_pid = 0;
+	c->ended = true;
+	c->succeeded = exit_status == 0 && term_signal == 0;
+}
+
+static void add_variable(struct pk_strs *all, const char *name, const char *value)
+{
+	char *both = value != NULL ? pk_asprintf("%s=%s", name, value) : NULL;
+
+	if (both != NULL)
+		pk_strs_add(all, pk_bytes_str(both));
+	free(both);
+}
+
+static struct pk_strs environment_of(const json_t *settings)
+{
+	struct pk_strs all = PK_STRS_INIT;
+
+	for (char **each = environ; *each != NULL; each++)
+		if (strncmp(*each, "RESTIC_", 7) != 0 && strncmp(*each, "AWS_", 4) != 0)
+			pk_strs_add(&all, pk_bytes_str(*each));
+	add_variable(&all, "RESTIC_REPOSITORY", doc_text(settings, "repository"));
+	add_variable(&all, "RESTIC_PASSWORD", doc_text(settings, "passphrase"));
+	for (const char *const *name = s3_variables; *name != NULL; name++)
+		add_variable(&all, *name, value_text(value_at(settings, "s3"), *name));
+	return all;
+}
+
+/* Returns an owned array that borrows the items, and ends with NULL. */
+static const char **terminated(const struct pk_strs *list)
+{
+	const char **array = pk_alloc((list->count + 1) * sizeof(*array));
+
+	for (size_t i = 0; i < list->count; i++)
+		array[i] = list->items[i];
+	return array;
+}
+
+/* A descriptor of 0 is not used. Call call_end in any case. */
+static int call_begin(const struct restic *x, const char *const *args, int input, int output,
+		      struct call *c)
+{
+	struct pk_err *err = &x->r->err;
+
+	*c = (struct call){ .output = memfd_create("restic", MFD_CLOEXEC),
+			    .errors = memfd_create("restic", MFD_CLOEXEC) };
+	if (c->output < 0 || c->errors < 0)
+		return pk_err_sys(err, errno, "memfd_create");
+	if (restic_check_signals(x->r) != 0 ||
+	    check_repository(doc_text(x->settings, "repository"), err) != 0)
+		return err->code;
+	struct pk_strs words = pk_strs_split("restic --no-cache --quiet", " "),
+		       variables = environment_of(x->settings);
+	for (; *args != NULL; args++)
+		pk_strs_add(&words, pk_bytes_str(*args));
+	const char **argv = terminated(&words), **env = terminated(&variables);
+	const struct net_proc_opts opts = { .argv = argv,
+					    .env = env,
+					    .stdin_fd = input,
+					    .stdout_fd = output > 0 ? output : c->output,
+					    .stderr_fd = c->errors };
+
+	c->proc = net_proc_spawn(x->r->loop, &opts, on_end, c, err);
+	running_pid = c->proc != NULL ? net_proc_pid(c->proc) : 0;
+	free(argv);
+	free(env);
+	pk_strs_release(&words);
+	pk_strs_release(&variables);
+	if (c->proc == NULL && err->code == PK_ENOENT)
+		return pk_err_set(err, PK_ENOENT,
+				  "this machine lacks the program restic: run apt install restic");
+	return c->proc != NULL ? 0 : err->code;
+}
+
+static int read_memory_file(int fd, struct pk_buf *out, struct pk_err *err)
+{
+	char *path = pk_asprintf("/proc/self/fd/%d", fd);
+	int rc = pk_file_read(path, BACKUP_BYTES_MAX, out, err);
+
+	free(path);
+	return rc;
+}
+
+/* restic's own complaint explains more than the broken pipe that follows from it. */
+static int explain_failure(const struct call *c, int rc, struct pk_err *err)
+{
+	struct pk_buf said = PK_BUF_INIT;
+
+	pk_ignore(read_memory_file(c->errors, &said, NULL),
+		  "the failure is reported without its text");
+	const char *fatal = strstr(pk_buf_str(&said), "Fatal: ");
+	const char *text = fatal != NULL ? fatal + strlen("Fatal: ") : pk_buf_str(&said);
+
+	if (strstr(text, "wrong password") != NULL)
+		rc = pk_err_set(err, PK_EAUTH, "the repository has another passphrase");
+	else if (*text != '\0')
+		rc = pk_err_set(err, PK_EIO, "restic: %.*s", (int)strcspn(text, "\n"), text);
+	else if (rc == 0)
+		rc = pk_err_set(
+			err, PK_EIO,
+			"restic has ended without a message; it may have run out of memory");
+	pk_buf_release(&said);
+	return rc;
+}
+
+/* `rc` is the result so far. */
+static int call_end(struct remote *r, struct call *c, int rc, struct pk_buf *out)
+{
+	while (c->proc != NULL && !c->ended)
+		net_loop_turn(r->loop, true);
+	if (c->proc != NULL && !c->succeeded)
+		rc = restic_check_signals(r) != 0 ? r->err.code : explain_failure(c, rc, &r->err);
+	if (rc == 0 && out != NULL)
+		rc = read_memory_file(c->output, out, &r->err);
+	net_proc_free(c->proc);
+	if (c->output >= 0)
+		close(c->output);
+	if (c->errors >= 0)
+		close(c->errors);
+	return rc;
+}
+
+int restic_run(const struct restic *x, const char *const *args, struct pk_buf *out)
+{
+	struct call c;
+	int rc = call_begin(x, args, 0, 0, &c);
+
+	return call_end(x->r, &c, rc, out);
+}
+
+static int run_piped(const struct restic *x, const char *const *args, bool feeds,
+		     restic_stream_f *stream, const void *arg, struct pk_buf *out)
+{
+	struct call c;
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) != 0)
+		return pk_err_sys(&x->r->err, errno, "pipe");
+	pk_ignore(fcntl(ends[0], F_SETPIPE_SZ, PIPE_BYTES), "a small pipe is only slower");
+	signal(SIGPIPE, SIG_IGN);
+	int ours = ends[feeds ? 1 : 0], theirs = ends[feeds ? 0 : 1];
+	int rc = call_begin(x, args, feeds ? theirs : 0, feeds ? 0 : theirs, &c);
+
+	close(theirs);
+	if (rc == 0 && (rc = stream(x->r, arg, ours)) != 0)
+		pk_ignore(net_proc_kill(c.proc, SIGKILL, NULL), "it may have ended by itself");
+	close(ours);
+	return call_end(x->r, &c, rc, out);
+}
+
+int restic_feed(const struct restic *x, const char *const *args, restic_stream_f *stream,
+		const void *arg, struct pk_buf *out)
+{
+	return run_piped(x, args, true, stream, arg, out);
+}
+
+int restic_drain(const struct restic *x, const char *const *args, restic_stream_f *stream,
+		 const void *arg)
+{
+	return run_piped(x, args, false, stream, arg, NULL);
+}

@@ -1,0 +1,43 @@
+/*
+ * cli/backup/restic_io.h - runs the program restic on one repository, one call at a time.
+ *
+ * restic encrypts, removes duplicate data, and speaks S3. It gets its secrets in its environment.
+ */
+#ifndef PK_CLI_RESTIC_IO_H
+#define PK_CLI_RESTIC_IO_H
+
+#include "cli/remote_io.h"
+
+#define RESTIC_ARGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+struct restic {
+	struct remote *r; /* borrowed, for its loop and r->err */
+	const json_t
+		*settings; /* borrowed: {repository, passphrase, s3}, as in gateway/backups.h */
+};
+
+/* Returns owned settings, from the first argument, --s3-credentials or the environment, and --password-file; or NULL
+ * with r->err. A new passphrase is asked for twice. */
+json_t *restic_settings_read(struct remote *r, bool is_new);
+
+/* Runs restic, and appends its output to `out`, which may be NULL. PK_EAUTH: the passphrase is wrong. */
+PK_CHECKED int restic_run(const struct restic *x, const char *const *args, struct pk_buf *out);
+
+/* Writes to or reads from the borrowed pipe `fd`, up to the end. It leaves a failure in r->err. */
+typedef int restic_stream_f(struct remote *r, const void *arg, int fd);
+/* Runs restic while `stream` writes its input. If `stream` fails, restic is ended before it sees the end of the input. */
+PK_CHECKED int restic_feed(const struct restic *x, const char *const *args, restic_stream_f *stream,
+			   const void *arg, struct pk_buf *out);
+/* Runs restic while `stream` reads its output. */
+PK_CHECKED int restic_drain(const struct restic *x, const char *const *args,
+			    restic_stream_f *stream, const void *arg);
+
+/* After this call, SIGINT, SIGTERM and SIGHUP do not end the process. They make the running call and all later ones
+ * fail, so that the caller can start the services that it has stopped. */
+void restic_catch_signals(void);
+/* Makes calls fail in the same way once `ms` have passed. 0 lifts the limit. */
+void restic_limit_time(int64_t ms);
+/* Returns 0, or sets r->err if a signal has come or the time is up. */
+PK_CHECKED int restic_check_signals(struct remote *r);
+
+#endif

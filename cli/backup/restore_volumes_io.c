@@ -1,0 +1,155 @@
+/*
+ * The data of volumes in a restore. Only a launch makes a volume, but a database must not serve from an empty one. So a
+ * placeholder with the service's id, resources and volumes runs first:
+ *
+ *     deploy the placeholder ──its volumes exist──> scale to 0 ──> import ──> deploy the service
+ *
+ * Nothing is imported into the volumes of anything but a placeholder.
+ */
+#include "base/mem.h"
+#include "cli/backup/repository_io.h"
+#include "cli/backup/restore_io.h"
+#include "cli/backup/service_volumes_io.h"
+#include "cli/tasks/task_io.h"
+#include "cli/volumes/archive_io.h"
+
+#define PLACEHOLDER_LABEL   "PADDOCK_RESTORING"
+#define PLACEHOLDER_COMMAND "exec sleep 1000000"
+
+static const json_t *snapshots_of(const struct restore *job, const json_t *service)
+{
+	return json_object_get(value_at(job->state, "volumes"), doc_text(service, "id"));
+}
+
+static void remove_behaviour(json_t *holder)
+{
+	static const char *const members[] = {
+		"args",         "healthChecks", "healthCheck", "readinessChecks", "check",
+		"dependencies", "fetch",        "artifacts",   "autoscale"
+	};
+
+	for (size_t i = 0; i < PK_COUNT(members); i++)
+		json_object_del(holder, members[i]);
+}
+
+static json_t *placeholder_of(const json_t *service, size_t instances)
+{
+	json_t *placeholder = json_deep_copy(service);
+
+	remove_behaviour(placeholder);
+	json_object_set_new(placeholder, "labels", json_pack("{ss}", PLACEHOLDER_LABEL, "true"));
+	backup_service_set_instances(placeholder, (int64_t)instances);
+	if (!backup_service_is_pod(service))
+		json_object_set_new(placeholder, "cmd", json_string(PLACEHOLDER_COMMAND));
+	DOC_EACH (container, value_at(placeholder, "containers")) {
+		remove_behaviour(container.at);
+		json_object_set_new(container.at, "exec",
+				    json_pack("{s{ss}}", "command", "shell", PLACEHOLDER_COMMAND));
+	}
+	return placeholder;
+}
+
+int restore_volumes_begin(struct restore *job, const json_t *service)
+{
+	json_auto_t *present = NULL, *instances = NULL;
+	const char *id = doc_text(service, "id");
+	struct remote *r = job->r;
+
+	if (snapshots_of(job, service) == NULL || job->repository == NULL) {
+		if (backup_service_volumes(service) > 0)
+			cli_note("The backup does not have the data of the volumes of %s.", id);
+		return 0;
+	}
+	if (service_volumes_list(r, id, &instances) != 0 ||
+	    (json_array_size(instances) > 0 && service_read(r, id, &present) != 0))
+		return r->err.code;
+	if (present != NULL && value_at(present, "labels." PLACEHOLDER_LABEL) == NULL) {
+		cli_say("%s has volumes on this cluster, and keeps their present data.", id);
+		return 0;
+	}
+	json_auto_t *placeholder = placeholder_of(service,
+						  json_array_size(snapshots_of(job, service)));
+	return backup_service_put(r, placeholder, RESTORE_QUERY) == 0 ? 1 : r->err.code;
+}
+
+/* The scheduler lists a volume as soon as it has asked for it, so the agent must confirm it. */
+static bool exists_on_agent(struct remote *r, const json_t *volume)
+{
+	json_auto_t *agent = NULL, *list = NULL;
+	struct peer peer;
+
+	return agent_by_id(r, doc_text(volume, "agent_id"), &agent) == 0 &&
+	       agent_address(r, agent, &peer) == 0 &&
+	       remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
+			  &list) == 0 &&
+	       doc_find(value_at(list, "volumes"), "id", doc_text(volume, "id")) != NULL;
+}
+
+static bool all_exist(struct remote *r, const json_t *instances)
+{
+	const char *path;
+	json_t *volume;
+
+	DOC_EACH (instance, instances) {
+		json_object_foreach (instance.at, path, volume)
+			if (!exists_on_agent(r, volume))
+				return false;
+	}
+	return true;
+}
+
+/* A task that is killed while it is being staged may take its reservation with it. An image without a shell fails. */
+static bool has_run(const json_t *placeholder)
+{
+	return backup_service_is_pod(placeholder) ||
+	       value_at(placeholder, "lastTaskFailure") != NULL ||
+	       value_int(placeholder, "tasksRunning") == backup_service_instances(placeholder);
+}
+
+static int read_volume(struct remote *r, const void *volume, int fd)
+{
+	return volume_import(r, volume, fd, true);
+}
+
+static int import_all(const struct restore *job, const json_t *snapshots, const json_t *instances)
+{
+	const char *path;
+	json_t *snapshot;
+
+	DOC_EACH (saved, snapshots) {
+		json_object_foreach (saved.at, path, snapshot) {
+			const json_t *volume = json_object_get(
+				json_array_get(instances, saved.index), path);
+
+			if (volume == NULL || !json_is_string(snapshot))
+				return pk_err_set(&job->r->err, PK_ESTATE, "it has no volume '%s'",
+						  path);
+			if (repository_read_volume(job->repository, json_string_value(snapshot),
+						   read_volume, volume) != 0)
+				return job->r->err.code;
+		}
+	}
+	return 0;
+}
+
+int restore_volumes_fill(struct restore *job, const json_t *service)
+{
+	json_auto_t *placeholder = NULL, *instances = NULL, *resting = NULL;
+	const json_t *snapshots = snapshots_of(job, service);
+	const char *id = doc_text(service, "id");
+	struct remote *r = job->r;
+
+	if (service_read(r, id, &placeholder) != 0 || service_volumes_list(r, id, &instances) != 0)
+		return r->err.code;
+	if (value_at(placeholder, "labels." PLACEHOLDER_LABEL) == NULL)
+		return pk_err_set(&r->err, PK_ESTATE, "somebody has deployed it meanwhile");
+	if (json_array_size(instances) < json_array_size(snapshots) || !has_run(placeholder) ||
+	    !all_exist(r, instances))
+		return 1;
+	cli_progress_end();
+	cli_note("restoring the volumes of %s", id);
+	if (service_scale(r, placeholder, 0, true) != 0 || service_volumes_await_rest(r, id) != 0 ||
+	    service_volumes_list(r, id, &resting) != 0)
+		return r->err.code;
+	return import_all(job, snapshots, resting);
+}

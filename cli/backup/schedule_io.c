@@ -1,0 +1,250 @@
+/* paddock backups schedule, unschedule, status and run. */
+#include <limits.h>
+#include <sys/param.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "api/stamp.h"
+#include "api/trouble.h"
+#include "base/mem.h"
+#include "cli/backup/scheduled_run_io.h"
+#include "cli/local/local_io.h"
+
+#define POLL_MS 1000
+#define BEGIN_MINUTES                                                                              \
+	4 /* the timer of a control machine rings every minute, from two minutes after its start */
+#define ELECTION_MS 60000 /* a run waits so long for a new leader */
+
+static int read_status(struct remote *r, json_t **status)
+{
+	int rc = backup_send(r, "GET", BACKUPS_ROUTE "/status", NULL, status);
+
+	return rc == PK_ENOENT
+		       ? pk_err_set(&r->err, rc, "this gateway cannot schedule backups: upgrade it")
+		       : rc;
+}
+
+/* ---- status ---- */
+
+static void print_schedule(const json_t *status, const json_t *schedule)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	const char *period;
+	json_t *count;
+
+	cli_say("repository  %s", doc_text(schedule, "repository"));
+	cli_say("every       %s, next at %s", trouble_span(value_int(schedule, "everyMs")).text,
+		stamp_time(value_int(status, "nextAt")).text);
+	json_object_foreach (value_at(schedule, "keep"), period, count)
+		pk_buf_printf(&text, "%s%s=%d", text.len > 0 ? "," : "", period,
+			      (int)json_integer_value(count));
+	cli_say("keep        %s", pk_buf_str(&text));
+	pk_buf_clear(&text);
+	doc_join(value_at(schedule, "volumes"), &text);
+	cli_say("volumes     %s", text.len > 0 ? pk_buf_str(&text) : "none");
+	cli_say("znodes      %s", value_flag(schedule, "znodes") ? "yes" : "no");
+	if (value_flag(status, "running"))
+		cli_say("running     on %s, since %s", doc_text(status, "run.machine"),
+			stamp_time(value_int(status, "run.beganAt")).text);
+	pk_buf_release(&text);
+}
+
+static void print_status(const json_t *status)
+{
+	if (value_at(status, "schedule") != NULL)
+		print_schedule(status, value_at(status, "schedule"));
+	else
+		cli_say("No backup leaves the cluster: paddock backups schedule sets that up.");
+	if (*doc_text(status, "summary") != '\0')
+		cli_say("%s", doc_text(status, "summary"));
+	DOC_EACH (problem, value_at(status, "problems"))
+		cli_say("%s", json_string_value(problem.at));
+}
+
+int cmd_backups_status(struct remote *r)
+{
+	json_auto_t *status = NULL;
+
+	if (read_status(r, &status) != 0)
+		return r->err.code;
+	(r->cli->set.json ? doc_print : print_status)(status);
+	return value_count(status, "problems") > 0 ? CLI_FAILED : CLI_OK;
+}
+
+/* ---- the schedule ---- */
+
+/* The gateway checks the names of the periods. */
+static int read_keep(const char *text, json_t *keep, struct pk_err *err)
+{
+	struct pk_strs rules = pk_strs_split(text, ", ");
+	bool valid = rules.count > 0;
+
+	for (size_t i = 0; valid && i < rules.count; i++) {
+		char *number = rules.items[i], *period = strsep(&number, "="), *end = NULL;
+
+		valid = number != NULL &&
+			json_object_set_new(keep, period, json_integer(strtol(number, &end, 10))) ==
+				0 &&
+			end != number && *end == '\0';
+	}
+	pk_strs_release(&rules);
+	return valid ? 0
+		     : pk_err_set(err, PK_EINVAL, "--keep %s: write it like daily=7,weekly=4",
+				  text);
+}
+
+static int read_options(const struct cli_settings *set, json_t *schedule, struct pk_err *err)
+{
+	json_t *volumes = value_ensure(schedule, "volumes", json_array());
+	struct tm at = { 0 };
+	const char *end = strptime(set->backup_at, "%H:%M", &at);
+
+	if (end == NULL || *end != '\0')
+		return pk_err_set(err, PK_EINVAL, "--at %s: write a time in UTC like 02:30",
+				  set->backup_at);
+	for (size_t i = 0; i < set->backup_volumes.count; i++) {
+		const char *id = set->backup_volumes.items[i];
+		char *absolute = pk_asprintf("/%s", id + (*id == '/'));
+
+		json_array_append_new(volumes, value_string(absolute));
+		free(absolute);
+	}
+	json_object_update_new(
+		schedule,
+		json_pack("{sI si sI sb}", "everyMs", (json_int_t)set->backup_every_ms, "offsetMs",
+			  (at.tm_hour * 60 + at.tm_min) * 60000, "stopLimitMs",
+			  (json_int_t)set->backup_stop_limit_ms, "znodes", set->backup_znodes));
+	return read_keep(set->backup_keep, value_ensure(schedule, "keep", json_object()), err);
+}
+
+/* Checks the choice of volumes against the cluster, and says which services each backup will interrupt. */
+static int review(struct remote *r, json_t *schedule)
+{
+	json_auto_t *state = NULL;
+
+	if (backup_state_read(r, &state) != 0)
+		return r->err.code;
+	r->err = PK_ERR_INIT;
+	json_auto_t *chosen = backup_state_choose_volumes(state, value_at(schedule, "volumes"),
+							  &r->err);
+	json_auto_t *services = backup_state_services(state);
+
+	if (backup_state_is_of_store(state))
+		json_object_set_new(schedule, "znodes", json_true());
+	DOC_EACH (id, chosen)
+		if (value_at(json_object_get(services, json_string_value(id.at)),
+			     "labels." PREPARE_LABEL) == NULL)
+			cli_say("Each backup stops %s for the last copy, because it has no "
+				"label " PREPARE_LABEL ".",
+				json_string_value(id.at));
+	return r->err.code;
+}
+
+int cmd_backups_schedule(struct remote *r)
+{
+	json_auto_t *schedule = json_object(), *status = NULL;
+
+	if (read_options(&r->cli->set, schedule, &r->err) != 0 || review(r, schedule) != 0 ||
+	    json_object_update_new(schedule, restic_settings_read(r, true)) != 0 ||
+	    backup_send(r, "PUT", BACKUPS_ROUTE "/schedule", schedule, NULL) != 0 ||
+	    read_status(r, &status) != 0)
+		return r->err.code;
+	print_schedule(status, value_at(status, "schedule"));
+	cli_say("Keep the passphrase outside the cluster: without it, nobody can restore these "
+		"backups.");
+	cli_say("The repository has not been tried yet. paddock backups run makes the first backup "
+		"now.");
+	return 0;
+}
+
+int cmd_backups_unschedule(struct remote *r)
+{
+	int rc = backup_send(r, "DELETE", BACKUPS_ROUTE "/schedule", NULL, NULL);
+
+	if (rc == 0)
+		cli_say("No backup is scheduled. The repository stays as it is.");
+	return rc;
+}
+
+/* ---- running ---- */
+
+/* A directory is never made: if it is missing, its disk is not mounted or belongs to another machine. */
+static bool has_repository(const json_t *status)
+{
+	const char *name = doc_text(status, "schedule.repository");
+
+	return *name != '/' || access(name, F_OK) == 0;
+}
+
+static int run_what_is_due(struct remote *r, const char *machine, const json_t *status)
+{
+	size_t kept = (size_t)value_int(status, "dailyKept");
+	bool daily_failed = kept > 0 && daily_backup_make(r, machine, kept) != 0;
+	int rc = 0;
+
+	if (daily_failed)
+		cli_note("%s", r->err.text);
+	/* Any machine can start the services that a dead one has stopped. */
+	if (value_flag(status, "due") &&
+	    (has_repository(status) || value_count(status, "stopped") > 0))
+		rc = scheduled_run_make(r, machine);
+	if (rc != 0 && rc != PK_EEXIST)
+		return rc;
+	return daily_failed ? CLI_FAILED : CLI_OK;
+}
+
+static int await_run(struct remote *r, int64_t last_number)
+{
+	for (int64_t idle_ms = 0; idle_ms < BEGIN_MINUTES * 60000LL;
+	     local_pause(r->loop, POLL_MS)) {
+		json_auto_t *status = NULL;
+
+		if (read_status(r, &status) != 0)
+			return r->err.code;
+		if (value_flag(status, "running")) {
+			cli_progress(
+				"%s has been saving for %s", doc_text(status, "run.machine"),
+				trouble_span(
+					MAX(net_wall_ms() - value_int(status, "run.beganAt"), 0))
+					.text);
+		} else if (value_int(status, "run.number") <= last_number) {
+			cli_progress("waiting for a control machine, which can take a minute");
+			idle_ms += POLL_MS;
+		} else if (value_int(status, "goodAt") != value_int(status, "run.beganAt")) {
+			return pk_err_set(&r->err, PK_EIO, "on %s: %s",
+					  doc_text(status, "run.machine"),
+					  value_text_or(status, "run.error",
+							"the machine did not finish it"));
+		} else {
+			return 0;
+		}
+	}
+	return pk_err_set(&r->err, PK_ESTATE,
+			  "no control machine has begun within %d minutes. A directory must exist "
+			  "on one of them. If "
+			  "paddock-node does not run this cluster, add --here",
+			  BEGIN_MINUTES);
+}
+
+int cmd_backups_run(struct remote *r)
+{
+	json_auto_t *status = NULL, *request = NULL;
+	char machine[HOST_NAME_MAX + 1] = "unnamed";
+
+	pk_ignore(gethostname(machine, sizeof(machine)), "the name is only shown");
+	if (read_status(r, &status) != 0)
+		return r->err.code;
+	r->timeout_ms = MAX(r->timeout_ms, ELECTION_MS);
+	if (r->cli->set.backup_due)
+		return run_what_is_due(r, machine, status);
+	if (backup_send(r, "POST", BACKUPS_ROUTE "/request", NULL, &request) != 0)
+		return r->err.code;
+	if (r->cli->set.backup_here ||
+	    r->context.gateways.count == 0) /* a local cluster has no timer */
+		return scheduled_run_make(r, machine);
+	int rc = await_run(r, value_int(request, "number"));
+	cli_progress_end();
+	if (rc == 0)
+		cli_say("The backup is saved to %s.", doc_text(status, "schedule.repository"));
+	return rc;
+}

@@ -1,0 +1,40 @@
+/*
+ * cli/backup/scheduled_run_io.h - the backups that a control machine makes by itself.
+ *
+ * The gateway keeps the schedule, and gives each run to one machine: see gateway/backups.h.
+ */
+#ifndef PK_CLI_SCHEDULED_RUN_IO_H
+#define PK_CLI_SCHEDULED_RUN_IO_H
+
+#include "cli/backup/backup_state_io.h"
+#include "cli/backup/repository_io.h"
+
+#define PREPARE_LABEL "PADDOCK_BACKUP_PREPARE"
+#define FINISH_LABEL  "PADDOCK_BACKUP_FINISH"
+
+struct scheduled_run {
+	struct remote *r;
+	struct restic restic; /* its settings are the schedule */
+	json_t *claim;
+	json_t *stopped; /* id -> instances */
+	json_t *state;   /* owned */
+	struct api_client renewals;
+	size_t gateway_failures; /* after each one, the next gateway gets the renewals */
+};
+
+/* Claims the run that is due, makes it, and reports it. PK_EEXIST: it is not due, or another machine has it. */
+PK_CHECKED int scheduled_run_make(struct remote *r, const char *machine);
+/* Stores run->stopped at the gateway. It fails if another machine has taken over. */
+PK_CHECKED int scheduled_run_report(struct scheduled_run *run);
+
+/* save_volumes_io.c */
+
+/* Saves the volumes that the schedule chooses, and names them in the state. A failure does not stop the others. */
+PK_CHECKED int scheduled_run_save_volumes(struct scheduled_run *run);
+/* Starts the services of run->stopped. */
+PK_CHECKED int scheduled_run_start_services(struct scheduled_run *run);
+
+/* daily_io.c: makes today's backup on this machine if it is missing, and keeps the last `kept` ones. */
+PK_CHECKED int daily_backup_make(struct remote *r, const char *machine, size_t kept);
+
+#endif
