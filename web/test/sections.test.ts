@@ -186,6 +186,11 @@ describe("the sections of a secure cluster's site", () => {
     assert.equal(await tab.page.getByRole("button", { name: "Delete…" }).count(), 0);
   });
 
+  it("show on a service's page how full its volume is", async () => {
+    await site.go("services/shop/db");
+    await row(/data.*0.% of 10.MiB/).waitFor();
+  });
+
   it("list an external volume, also after its service is gone", async () => {
     const external = { name: "uploads", size: 2, options: { "dvdi/driver": "rclone" } };
     const volumes = [{ containerPath: "uploads", external }];

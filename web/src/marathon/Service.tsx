@@ -17,6 +17,7 @@ import { sandboxOf } from "../ui/tail";
 import { Addresses } from "./Addresses";
 import { Changes, type Subject, Versions } from "./Changes";
 import { DeploymentPane, Progress } from "./Deployments";
+import { Fullness } from "./Fullness";
 import { PodPage } from "./Pod";
 import {
   api,
@@ -203,6 +204,7 @@ function AppDetails({ app, error }: { app: App; error?: string }) {
           columns={columnsOf(app, use)}
           empty="None is running."
         />
+        <Fullness tasks={app.tasks ?? []} />
         <Waterfall appId={app.id} />
         {!outputLeads && output}
       </Columns>
