@@ -1,6 +1,6 @@
 /* Tells the master which runs wait for resources, so that it can evict tasks of a lower priority. */
 #include "framework/requests.h"
-#include "jobs/engine.h"
+#include "jobs/roles.h"
 
 /* Returns false when the list is full. */
 static bool add_run(struct jobs *all, const struct run *r)
@@ -8,13 +8,13 @@ static bool add_run(struct jobs *all, const struct run *r)
 	const json_t *task = value_at(r->job->plan, "task");
 	struct request_want want = {
 		.id = r->job->id,
-		.role = all->cfg.role,
+		.role = run_role(all, r),
 		.count = 1,
 		.constraints = value_count(task, "constraints") > 0 ? r->job->constraints : NULL,
 		.waited_ms = all->now_ms - r->queued_at,
 	};
 
-	if (want.waited_ms < REQUESTS_AFTER_MS || r->lacks_secret ||
+	if (want.waited_ms < REQUESTS_AFTER_MS || want.role == NULL || r->lacks_secret ||
 	    (!value_flag(r->job->plan, "concurrent") && r != TAILQ_FIRST(&r->job->active)))
 		return true;
 	for (enum scalar s = 0; s < SCALARS; s++)
@@ -38,5 +38,7 @@ int64_t jobs_ask(struct jobs *all)
 
 void jobs_master_answer(struct jobs *all, const char *target, const json_t *answer)
 {
-	pk_ignore(requests_take_answer(all->requests, target, answer), "nothing else is read");
+	if (!roles_take_answer(all, target, answer))
+		pk_ignore(requests_take_answer(all->requests, target, answer),
+			  "nothing else is read");
 }

@@ -108,6 +108,10 @@ struct jobs {
 	bool parents_changed;
 	char *framework_id;
 	struct takeover takeover; /* see import.h */
+	struct {                  /* roles.h */
+		json_t *roles;    /* name -> name, of the roles that have a limit */
+		int64_t asked_at, read_at;
+	} quotas;
 	bool changed_framework; /* an import has set framework_id, and the owner has yet to learn it */
 	bool suppressed, revive;
 	struct alarm reconcile;

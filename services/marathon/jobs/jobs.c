@@ -1,6 +1,7 @@
 /* The core's life, its turn, and its subscription to Mesos. */
 #include "framework/requests.h"
 #include "jobs/import.h"
+#include "jobs/roles.h"
 
 #define RECONCILE_MS  600000
 #define CLOCK_STEP_MS 1000
@@ -32,6 +33,7 @@ struct jobs *jobs_new(const struct jobs_config *cfg, const struct jobs_owner *o,
 		.calls = { o->call, o->owner },
 		.metrics = pk_metrics_new(metric_rows, PK_COUNT(metric_rows)),
 		.outputs = json_object(),
+		.quotas.roles = json_object(),
 		.suppressed = true,
 		.reconcile.ring = reconcile,
 	};
@@ -53,6 +55,7 @@ void jobs_free(struct jobs *all)
 	requests_free(all->requests);
 	takeover_release(&all->takeover);
 	json_decref(all->outputs);
+	json_decref(all->quotas.roles);
 	pk_metrics_free(all->metrics);
 	free(all->framework_id);
 	free(all);
@@ -120,7 +123,7 @@ int64_t jobs_step(struct jobs *all)
 	}
 	jobs_store_touched(all);
 	ask_for_offers(all);
-	return least(jobs_ask(all), alarms_next_ms(&all->alarms));
+	return least(least(roles_step(all), jobs_ask(all)), alarms_next_ms(&all->alarms));
 }
 
 bool jobs_need_mesos(const struct jobs *all)
@@ -139,7 +142,7 @@ bool jobs_take_framework_change(struct jobs *all)
 
 Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_arena *a)
 {
-	json_auto_t *roles = json_object();
+	json_auto_t *roles = json_copy(all->quotas.roles);
 	struct calls_framework framework = all->cfg.framework;
 
 	framework.revocable = true;

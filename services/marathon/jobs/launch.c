@@ -4,6 +4,7 @@
 #include "framework/pool.h"
 #include "framework/requests.h"
 #include "framework/value_message.h"
+#include "jobs/roles.h"
 #include "jobs/trace.h"
 
 #define REFUSE_MS       2000 /* while runs wait; an agent's free resources may grow */
@@ -101,8 +102,12 @@ static Mesos__TaskInfo *task_info(const struct jobs *all, const struct run *r, s
 /* Returns the run's task, or NULL if the offer does not suit or an earlier run must end first. */
 static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offered *o)
 {
+	const Mesos__Resource__AllocationInfo *to = o->offer->allocation_info;
+	const char *role = run_role(all, r);
 	struct pool_share share = { 0 };
 
+	if (role == NULL || (to != NULL && to->role != NULL && strcmp(to->role, role) != 0))
+		return NULL;
 	if (!value_flag(r->job->plan, "concurrent") && r != TAILQ_FIRST(&r->job->active))
 		return NULL;
 	if (!run_has_secrets(all, r))
@@ -111,8 +116,11 @@ static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offer
 
 	if (lack != NULL) {
 		free(r->message);
-		r->message = pk_asprintf("The last offer, of %s, was refused for %s.",
-					 value_text(o->place, "@hostname"), lack);
+		r->message = pk_asprintf(
+			"The last offer, of %s, was refused for %s.%s",
+			value_text(o->place, "@hostname"), lack,
+			role != all->cfg.role ? " The quota of the job's group limits its offers."
+					      : "");
 		return NULL;
 	}
 	begin_attempt(all, r, o->offer);
