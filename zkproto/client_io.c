@@ -14,6 +14,7 @@
 
 #define CONN_MAGIC     0x5a4b434eu
 #define PROBE_MAGIC    0x5a4b5042u
+#define SILENT_DIAL_MS 50
 #define TLS_WARNING_MS 10000
 
 struct server {
@@ -27,6 +28,7 @@ struct conn {
 	uint32_t magic;
 	struct zkc_io *io;
 	uint32_t id;
+	struct server server;
 	struct net_stream *stream;
 	struct net_liveness *liveness; /* or NULL */
 	LIST_ENTRY(conn) link;         /* of io->conns */
@@ -55,6 +57,7 @@ struct zkc_io {
 	struct conn *conn;       /* NULL: none */
 	LIST_HEAD(, conn) conns; /* all, also those that are closing */
 	struct probe *probe;
+	struct server silent; /* whose silence has ended the last connection; else zeros */
 	void (*on_state)(void *owner, enum zkc_state state);
 	void *owner;
 	int64_t timer_at_ms; /* INT64_MAX: it does not run */
@@ -139,6 +142,7 @@ static void conn_on_silent(void *owner)
 		return;
 	LOG_INFO("zkc.close", "reason=\"%s\"", reason);
 	io_enter(io);
+	io->silent = conn->server;
 	io->conn = NULL;
 	zkc_on_closed(io->client, conn->id, reason, net_now_ms(io->loop));
 	io->timer_at_ms = INT64_MIN;
@@ -217,17 +221,25 @@ static void conn_start(struct zkc_io *io, uint32_t id, uint32_t server)
 {
 	struct conn *conn = pk_alloc(sizeof(*conn));
 
+	/* The order of the servers is drawn anew when their list changes, so the silent one may be next. */
+	bool was_silent = io->server_count > 1 &&
+			  strcmp(io->servers[server].text, io->silent.text) == 0;
+
+	io->silent = (struct server){ 0 };
+	conn->server = io->servers[server];
 	LOG_DEBUG("zkc.dial", "server=%s", io->servers[server].text);
 	conn->magic = CONN_MAGIC;
 	conn->io = io;
 	conn->id = id;
 	LIST_INSERT_HEAD(&io->conns, conn, link);
 	io->conn = conn;
-	conn->stream = net_connect(io->loop,
-				   &(struct net_connect_opts){ .host = io->servers[server].host,
-							       .port = port_of(io, server),
-							       .tls = io->tls },
-				   &conn_ops, conn);
+	conn->stream = net_connect(
+		io->loop,
+		&(struct net_connect_opts){ .host = io->servers[server].host,
+					    .port = port_of(io, server),
+					    .timeout_ms = was_silent ? SILENT_DIAL_MS : 0,
+					    .tls = io->tls },
+		&conn_ops, conn);
 }
 
 /* ---- the probe ---- */
