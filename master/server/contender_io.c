@@ -13,8 +13,8 @@
 #include "net/backoff.h"
 #include "recipes/acl.h"
 #include "recipes/leader_watch_io.h"
+#include "recipes/session_io.h"
 #include "trust/zones.h"
-#include "zkproto/client_io.h"
 
 #define STAND_AGAIN_LEAST_MS 650
 #define STAND_AGAIN_MOST_MS  1000
@@ -137,10 +137,8 @@ static void enter_election(struct master_server *s)
 				       .path = s->url.path,
 				       .label = "json.info_",
 				       .info = &bytes };
-	if (s->url.auth != NULL) {
-		zkc_add_auth(cfg.client, "digest", pk_bytes_str(s->url.auth), NULL, NULL);
+	if (s->url.auth != NULL)
 		cfg.acl = acl_public();
-	}
 	s->election = election_new(&cfg,
 				   &(struct election_owner){ s, on_leader, on_election_over });
 	s->leader_watch = leader_watch_new(s->loop, s->election, s->o->fast_failover);
@@ -167,20 +165,15 @@ static void on_cut_off(void *owner)
 
 static int stand(struct master_server *s, struct pk_err *err)
 {
-	const struct zkc_io_config cfg = {
-		.servers = s->url.servers,
-		.trust = s->trust,
-		.client = { .timeout_ms = (int32_t)s->o->zk_session_timeout_ms,
-			    .on_state = on_session_state,
-			    .owner = s },
-	};
+	const struct store_session_config cfg = { s->url.servers, s->url.auth, s->trust,
+						  (int32_t)s->o->zk_session_timeout_ms };
 
 	new_id(s);
 	if (s->o->zk == NULL) {
 		set_leader(s, s->cfg.pid, s->cfg.hostname);
 		return leader_begin(s, NULL, err);
 	}
-	s->zk = zkc_io_new(s->loop, &cfg, err);
+	s->zk = store_session_dial(s->loop, &cfg, on_session_state, s, err);
 	if (s->zk == NULL)
 		return pk_err_wrap(err, "--zk");
 	enter_election(s);

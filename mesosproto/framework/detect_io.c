@@ -6,13 +6,9 @@
 #include "base/mem.h"
 #include "base/opt.h"
 #include "net/addr.h"
-#include "net/backoff.h"
 #include "recipes/election.h"
 #include "recipes/mirror.h"
-#include "zkproto/client_io.h"
-
-#define RENEW_LEAST_MS 200
-#define RENEW_MOST_MS  1000
+#include "recipes/session_io.h"
 
 struct locations {
 	struct master_location all[DETECTOR_MASTERS_MAX];
@@ -20,20 +16,15 @@ struct locations {
 };
 
 struct detector {
-	struct net_loop *loop;
-	struct trust *trust;
 	struct detector_owner o;
 	struct locations given, candidates;
 	struct master_location elected, redirected; /* port 0: none */
 	size_t attempts;
 
 	struct election_url url; /* servers NULL: there is no election to watch */
-	int32_t session_timeout_ms;
-	struct zkc_io *zk;
+	struct store_session *session;
 	struct election *election;
 	struct mirror *mirror;
-	struct net_timer *renew;
-	struct pk_backoff backoff;
 };
 
 /* ---- addresses ------------------------------------------------------------------------------- */
@@ -89,13 +80,9 @@ bool detector_next(struct detector *d, struct master_location *out)
 
 int detector_explain(const struct detector *d, struct pk_err *why)
 {
-	struct zkc_info session = { .state = ZKC_CLOSED };
-
 	if (d->elected.port != 0 || d->given.count > 0)
 		return 0;
-	if (d->zk != NULL)
-		zkc_info(zkc_io_client(d->zk), &session);
-	if (session.state != ZKC_CONNECTED)
+	if (!store_session_is_connected(d->session))
 		return pk_err_set(why, PK_EIO, "no ZooKeeper server at %s gives us a session",
 				  d->url.servers);
 	return pk_err_set(why, PK_ENOENT,
@@ -124,7 +111,7 @@ static void on_leader(void *owner, const struct election_leader *l)
 	struct detector *d = owner;
 	struct pk_err err = PK_ERR_INIT;
 
-	pk_backoff_reset(&d->backoff);
+	store_session_confirm(d->session);
 	d->elected.port = d->redirected.port = 0;
 	if (l != NULL && master_location_read(&d->elected, l->info, &err) != 0) {
 		pk_err_wrap(&err, "the leader's node %s", l->path);
@@ -153,56 +140,53 @@ static void on_candidates(void *owner)
 
 static void on_session_over(void *owner, const char *reason)
 {
+	store_session_fail(((struct detector *)owner)->session, reason);
+}
+
+static void on_session_failed(void *owner, const char *reason)
+{
 	struct detector *d = owner;
 	struct pk_err err = PK_ERR_INIT;
 
-	if (net_timer_active(d->renew)) /* the election and the mirror both tell of it */
-		return;
-	net_timer_start(d->renew, net_backoff_next(&d->backoff), 0);
 	pk_err_set(&err, PK_ECLOSED, "the election at %s%s: %s", d->url.servers, d->url.path,
 		   reason);
 	d->o.trouble(d->o.owner, err.text);
 }
 
-static int session_open(struct detector *d, struct pk_err *err)
+static void start_watching(void *owner, struct zkc *client)
 {
-	const struct zkc_io_config session = { .servers = d->url.servers,
-					       .trust = d->trust,
-					       .client.timeout_ms = d->session_timeout_ms };
-
-	d->zk = zkc_io_new(d->loop, &session, err);
-	if (d->zk == NULL)
-		return PK_EINVAL;
-	const struct election_config cfg = { .client = zkc_io_client(d->zk),
+	struct detector *d = owner;
+	const struct election_config cfg = { .client = client,
 					     .path = d->url.path,
 					     .label = MASTER_ELECTION_LABEL };
-	if (d->url.auth != NULL)
-		zkc_add_auth(cfg.client, "digest", pk_bytes_str(d->url.auth), NULL, NULL);
+
 	d->election = election_new(&cfg, &(struct election_owner){ d, on_leader, on_session_over });
 	if (d->o.masters != NULL)
 		d->mirror = mirror_new(
 			cfg.client, cfg.path, 1,
 			&(struct mirror_owner){ d, on_candidates, on_session_over, NULL });
-	return 0;
 }
 
-static void stop_watching(struct detector *d)
+static void stop_watching(void *owner)
 {
+	struct detector *d = owner;
+
 	election_free(d->election);
 	mirror_free(d->mirror);
 	d->election = NULL;
 	d->mirror = NULL;
 }
 
-static void on_renew(void *owner)
+static int session_open(struct detector *d, struct net_loop *l, const struct detector_config *cfg,
+			struct pk_err *err)
 {
-	struct detector *d = owner;
-	struct pk_err err = PK_ERR_INIT;
+	const struct store_session_config session = { d->url.servers, d->url.auth, cfg->trust,
+						      cfg->session_timeout_ms };
+	const struct store_session_owner o = { d, start_watching, stop_watching,
+					       on_session_failed };
 
-	stop_watching(d);
-	zkc_io_free(d->zk);
-	if (session_open(d, &err) != 0)
-		on_session_over(d, err.text);
+	d->session = store_session_new(l, &session, &o, err);
+	return d->session != NULL ? 0 : PK_EINVAL;
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
@@ -248,13 +232,8 @@ struct detector *detector_new(struct net_loop *l, const struct detector_config *
 {
 	struct detector *d = pk_alloc(sizeof(*d));
 
-	d->loop = l;
 	d->o = *o;
-	d->trust = cfg->trust;
-	d->session_timeout_ms = cfg->session_timeout_ms;
-	d->backoff = (struct pk_backoff){ .least_ms = RENEW_LEAST_MS, .most_ms = RENEW_MOST_MS };
-	d->renew = net_timer_new(l, on_renew, d);
-	if (read_config(d, cfg, err) == 0 && (cfg->zk == NULL || session_open(d, err) == 0))
+	if (read_config(d, cfg, err) == 0 && (cfg->zk == NULL || session_open(d, l, cfg, err) == 0))
 		return d;
 	detector_free(d);
 	return NULL;
@@ -263,9 +242,8 @@ struct detector *detector_new(struct net_loop *l, const struct detector_config *
 void detector_close(struct detector *d)
 {
 	stop_watching(d);
-	net_timer_stop(d->renew);
-	if (d->zk != NULL)
-		zkc_close(zkc_io_client(d->zk));
+	if (d->session != NULL)
+		store_session_close(d->session);
 }
 
 void detector_free(struct detector *d)
@@ -273,8 +251,7 @@ void detector_free(struct detector *d)
 	if (d == NULL)
 		return;
 	stop_watching(d);
-	zkc_io_free(d->zk);
-	net_timer_free(d->renew);
+	store_session_free(d->session);
 	election_url_release(&d->url);
 	free(d);
 }

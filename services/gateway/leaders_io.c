@@ -5,13 +5,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/addr.h"
-#include "net/backoff.h"
 #include "recipes/election.h"
 #include "recipes/leadership_io.h"
-#include "zkproto/client_io.h"
-
-#define RENEW_LEAST_MS 100
-#define RENEW_MOST_MS  2000
+#include "recipes/session_io.h"
 
 static const char *const names[LEADER_KINDS] = { "master", "services", "jobs" };
 
@@ -24,16 +20,12 @@ struct leader {
 };
 
 struct leaders {
-	struct net_loop *loop;
-	struct trust *trust;
 	leaders_change_f *changed;
 	void *owner;
 	struct leader leaders[LEADER_KINDS];
 	struct detector *detector;
 	struct election_url url; /* of the schedulers */
-	struct zkc_io *zk;
-	struct net_timer *renew;
-	struct pk_backoff backoff;
+	struct store_session *session;
 };
 
 const struct leader_address *leaders_get(const struct leaders *s, enum leader_kind kind)
@@ -75,31 +67,23 @@ static void on_scheduler(void *owner, const struct election_leader *l)
 				? pk_strndup((const char *)l->info.data, l->info.len)
 				: NULL;
 
-	pk_backoff_reset(&o->all->backoff);
+	store_session_confirm(o->all->session);
 	leader_set(o, address);
 	free(address);
 }
 
 static void on_election_over(void *owner, const char *reason)
 {
-	struct leaders *s = ((struct leader *)owner)->all;
-
-	if (net_timer_active(s->renew))
-		return;
-	on_trouble(s, reason);
-	net_timer_start(s->renew, net_backoff_next(&s->backoff), 0);
+	store_session_fail(((struct leader *)owner)->all->session, reason);
 }
 
-static int session_open(struct leaders *s, struct pk_err *err)
+static void start_watching(void *owner, struct zkc *client)
 {
-	s->zk = zkc_io_new(s->loop,
-			   &(struct zkc_io_config){ .servers = s->url.servers, .trust = s->trust },
-			   err);
-	if (s->zk == NULL)
-		return err->code;
+	struct leaders *s = owner;
+
 	for (struct leader *o = &s->leaders[LEADER_SERVICES]; o < s->leaders + LEADER_KINDS; o++) {
 		char *path = leadership_election_path(s->url.path, names[o->kind]);
-		const struct election_config cfg = { .client = zkc_io_client(s->zk),
+		const struct election_config cfg = { .client = client,
 						     .path = path,
 						     .label = LEADERSHIP_LABEL };
 
@@ -107,27 +91,16 @@ static int session_open(struct leaders *s, struct pk_err *err)
 			&cfg, &(struct election_owner){ o, on_scheduler, on_election_over });
 		free(path);
 	}
-	return 0;
 }
 
-static void session_close(struct leaders *s)
+static void stop_watching(void *owner)
 {
+	struct leaders *s = owner;
+
 	for (struct leader *o = s->leaders; o < s->leaders + LEADER_KINDS; o++) {
 		election_free(o->election);
 		o->election = NULL;
 	}
-	zkc_io_free(s->zk);
-	s->zk = NULL;
-}
-
-static void on_renew(void *owner)
-{
-	struct leaders *s = owner;
-	struct pk_err err = PK_ERR_INIT;
-
-	session_close(s);
-	if (session_open(s, &err) != 0)
-		on_election_over(&s->leaders[LEADER_SERVICES], err.text);
 }
 
 struct leaders *leaders_new(struct net_loop *l, const struct gateway_config *cfg,
@@ -136,21 +109,21 @@ struct leaders *leaders_new(struct net_loop *l, const struct gateway_config *cfg
 {
 	struct leaders *s = pk_alloc(sizeof(*s));
 
-	*s = (struct leaders){ .loop = l,
-			       .trust = trust,
-			       .changed = changed,
-			       .owner = owner,
-			       .renew = net_timer_new(l, on_renew, s),
-			       .backoff = { .least_ms = RENEW_LEAST_MS,
-					    .most_ms = RENEW_MOST_MS } };
+	*s = (struct leaders){ .changed = changed, .owner = owner };
 	for (enum leader_kind kind = 0; kind < LEADER_KINDS; kind++)
 		s->leaders[kind] = (struct leader){ .all = s, .kind = kind };
 	s->detector = detector_new(
 		l, &(struct detector_config){ .zk = cfg->master, .trust = trust },
 		&(struct detector_owner){ .owner = s, .leader = on_master, .trouble = on_trouble },
 		err);
-	if (s->detector != NULL && election_url_parse(&s->url, cfg->marathon, err) == 0 &&
-	    session_open(s, err) == 0)
+	if (s->detector != NULL && election_url_parse(&s->url, cfg->marathon, err) == 0)
+		s->session = store_session_new(
+			l,
+			&(struct store_session_config){ .servers = s->url.servers, .trust = trust },
+			&(struct store_session_owner){ s, start_watching, stop_watching,
+						       on_trouble },
+			err);
+	if (s->session != NULL)
 		return s;
 	pk_err_wrap(err, s->detector == NULL ? "--master" : "--marathon");
 	leaders_free(s);
@@ -162,8 +135,8 @@ void leaders_free(struct leaders *s)
 	if (s == NULL)
 		return;
 	detector_free(s->detector);
-	session_close(s);
-	net_timer_free(s->renew);
+	stop_watching(s);
+	store_session_free(s->session);
 	election_url_release(&s->url);
 	free(s);
 }

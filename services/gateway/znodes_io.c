@@ -8,7 +8,7 @@
 #include "gateway/metadata_io.h"
 #include "gateway/znodes.h"
 #include "recipes/election.h"
-#include "zkproto/client_io.h"
+#include "recipes/session_io.h"
 #include "zkproto/path.h"
 
 /* One request. It asks the store for the stat, the ACL, the data and the children, one after the other. */
@@ -24,7 +24,8 @@ struct reading {
 struct znodes {
 	const struct gateway *gateway;
 	struct router router;
-	struct zkc_io *session;
+	struct election_url url;
+	struct store_session *session;
 	LIST_HEAD(, reading) readings;
 	size_t reading_count;
 };
@@ -80,8 +81,8 @@ static void read_children(struct reading *r)
 	if (value_int(r->view, "stat.children") > ZNODE_CHILDREN_MAX)
 		finish(r);
 	else
-		zkc_children(zkc_io_client(r->all->session), pk_bytes_str(r->path), ZKC_NO_WATCH,
-			     on_children, r);
+		zkc_children(store_session_client(r->all->session), pk_bytes_str(r->path),
+			     ZKC_NO_WATCH, on_children, r);
 }
 
 static void on_data(void *reading, const struct zkc_result *result)
@@ -106,7 +107,7 @@ static void on_acl(void *reading, const struct zkc_result *result)
 	if (znode_is_private(r->path))
 		read_children(r);
 	else
-		zkc_get(zkc_io_client(r->all->session), pk_bytes_str(r->path), ZKC_NO_WATCH,
+		zkc_get(store_session_client(r->all->session), pk_bytes_str(r->path), ZKC_NO_WATCH,
 			on_data, r);
 }
 
@@ -118,28 +119,33 @@ static void on_stat(void *reading, const struct zkc_result *result)
 		return;
 	if (result->err == ZK_OK)
 		json_object_set_new(r->view, "stat", znode_stat_view(result->stat));
-	zkc_get_acl(zkc_io_client(r->all->session), pk_bytes_str(r->path), on_acl, r);
+	zkc_get_acl(store_session_client(r->all->session), pk_bytes_str(r->path), on_acl, r);
 }
 
-/* A session that has ended is replaced, once its last callbacks have come. */
+static void on_session_ended(void *owner)
+{
+	struct znodes *z = owner;
+
+	for (struct reading *r = LIST_FIRST(&z->readings), *next; r != NULL; r = next) {
+		next = LIST_NEXT(r, next);
+		goes_on(r, &(struct zkc_result){ .err = ZK_ESESSIONEXPIRED });
+	}
+}
+
 static int session_ensure(struct znodes *z, struct pk_err *err)
 {
-	struct zkc_info info = { .state = ZKC_CLOSED };
-	struct election_url url = { 0 };
+	if (z->url.servers == NULL && election_url_parse(&z->url, z->gateway->cfg.master, err) != 0)
+		return err->code;
+	const struct store_session_config cfg = { .servers = z->url.servers,
+						  .trust = z->gateway->trust };
+	const struct store_session_owner o = { .owner = z, .ended = on_session_ended };
 
-	if (z->session != NULL)
-		zkc_info(zkc_io_client(z->session), &info);
-	if (z->reading_count > 0 || info.state == ZKC_CONNECTING || info.state == ZKC_CONNECTED)
-		return 0;
-	zkc_io_free(z->session);
-	z->session = NULL;
-	if (election_url_parse(&url, z->gateway->cfg.master, err) == 0)
-		z->session = zkc_io_new(z->gateway->loop,
-					&(struct zkc_io_config){ .servers = url.servers,
-								 .trust = z->gateway->trust },
-					err);
-	election_url_release(&url);
-	return z->session != NULL ? 0 : err->code;
+	if (z->session == NULL &&
+	    (z->session = store_session_new(z->gateway->loop, &cfg, &o, err)) == NULL)
+		return err->code;
+	return store_session_client(z->session) != NULL
+		       ? 0
+		       : pk_err_set(err, PK_EAGAIN, "The store gives no session.");
 }
 
 static const char *query_or(const struct request *q, const char *name, const char *absent)
@@ -173,7 +179,7 @@ static void reading_start(struct znodes *z, const struct request *q, const char 
 			    znode_is_private(path));
 	LIST_INSERT_HEAD(&z->readings, r, next);
 	z->reading_count++;
-	zkc_exists(zkc_io_client(z->session), pk_bytes_str(path), ZKC_NO_WATCH, on_stat, r);
+	zkc_exists(store_session_client(z->session), pk_bytes_str(path), ZKC_NO_WATCH, on_stat, r);
 }
 
 static void get_znode(void *owner, const struct request *q)
@@ -221,7 +227,8 @@ void znodes_close(struct znodes *z)
 {
 	if (z == NULL)
 		return;
-	zkc_io_free(z->session);
+	store_session_free(z->session);
+	election_url_release(&z->url);
 	for (struct reading *r = LIST_FIRST(&z->readings), *next; r != NULL; r = next) {
 		next = LIST_NEXT(r, next);
 		reading_free(r);

@@ -2,26 +2,18 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/backoff.h"
 #include "recipes/acl.h"
 #include "recipes/election.h"
 #include "recipes/mirror.h"
-#include "zkproto/client_io.h"
-
-#define RENEW_LEAST_MS 200
-#define RENEW_MOST_MS  3000
+#include "recipes/session_io.h"
 
 struct lease_store {
-	struct net_loop *loop;
-	struct trust *trust;
 	struct election_url url;
 	net_call_f *changed;
 	void *owner;
 
-	struct zkc_io *zk;
+	struct store_session *session;
 	struct mirror *mirror; /* NULL until the session's server has caught up */
-	struct net_timer *renew;
-	struct pk_backoff backoff;
 
 	struct leases leases;
 	bool is_loaded;
@@ -64,7 +56,7 @@ static void on_deleted(void *owner, const struct zkc_result *r)
 void lease_store_write(struct lease_store *s, const struct lease_step *step, lease_written_f *done,
 		       void *owner)
 {
-	struct zkc *client = zkc_io_client(s->zk);
+	struct zkc *client = store_session_client(s->session);
 	struct zk_acls acl = s->url.auth != NULL ? acl_public() : zk_acls_open();
 	char *path = lease_path(&step->lease);
 	struct pk_buf data = PK_BUF_INIT;
@@ -110,7 +102,7 @@ static void on_mirrored(void *owner)
 {
 	struct lease_store *s = owner;
 
-	pk_backoff_reset(&s->backoff);
+	store_session_confirm(s->session);
 	leases_release(&s->leases);
 	mirror_each(s->mirror, add_lease, &s->leases);
 	s->is_loaded = true;
@@ -119,11 +111,15 @@ static void on_mirrored(void *owner)
 
 static void on_session_over(void *owner, const char *reason)
 {
+	store_session_fail(((struct lease_store *)owner)->session, reason);
+}
+
+static void on_session_failed(void *owner, const char *reason)
+{
 	struct lease_store *s = owner;
 
 	LOG_WARN("overlay.no_store", "servers=%s reason=\"%s\" note=\"the known routes stay\"",
 		 s->url.servers, reason);
-	net_timer_start(s->renew, net_backoff_next(&s->backoff), 0);
 }
 
 static void on_synced(void *owner, const struct zkc_result *r)
@@ -134,43 +130,23 @@ static void on_synced(void *owner, const struct zkc_result *r)
 		on_session_over(s, zk_error_name(r->err));
 	else
 		s->mirror = mirror_new(
-			zkc_io_client(s->zk), LEASES_PATH, 1,
+			store_session_client(s->session), LEASES_PATH, 1,
 			&(struct mirror_owner){ s, on_mirrored, on_session_over, NULL });
 }
 
-static int session_open(struct lease_store *s, struct pk_err *err)
+/* A server that lags would hide nodes, and their routes would be deleted. */
+static void on_session_begun(void *owner, struct zkc *client)
 {
-	s->zk = zkc_io_new(s->loop,
-			   &(struct zkc_io_config){ .servers = s->url.servers, .trust = s->trust },
-			   err);
-	if (s->zk == NULL)
-		return PK_EINVAL;
-	struct zkc *client = zkc_io_client(s->zk);
-
-	if (s->url.auth != NULL)
-		zkc_add_auth(client, "digest", pk_bytes_str(s->url.auth), NULL, NULL);
-	/* A server that lags would hide nodes, and their routes would be deleted. */
-	zkc_sync(client, pk_bytes_str("/"), on_synced, s);
-	return 0;
+	zkc_sync(client, pk_bytes_str("/"), on_synced, owner);
 }
 
-static void session_close(struct lease_store *s)
-{
-	mirror_free(s->mirror);
-	zkc_io_free(s->zk);
-	s->mirror = NULL;
-	s->zk = NULL;
-}
-
-static void on_renew(void *owner)
+static void on_session_ended(void *owner)
 {
 	struct lease_store *s = owner;
-	struct pk_err err = PK_ERR_INIT;
 
-	session_close(s);
+	mirror_free(s->mirror);
+	s->mirror = NULL;
 	finish_write(s, ZK_ESESSIONEXPIRED);
-	if (session_open(s, &err) != 0)
-		on_session_over(s, err.text);
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
@@ -179,16 +155,16 @@ struct lease_store *lease_store_new(struct net_loop *loop, const char *url, stru
 				    net_call_f *changed, void *owner, struct pk_err *err)
 {
 	struct lease_store *s = pk_alloc(sizeof(*s));
+	const struct store_session_owner o = { s, on_session_begun, on_session_ended,
+					       on_session_failed };
 
-	*s = (struct lease_store){
-		.loop = loop,
-		.trust = trust,
-		.changed = changed,
-		.owner = owner,
-		.renew = net_timer_new(loop, on_renew, s),
-		.backoff = { .least_ms = RENEW_LEAST_MS, .most_ms = RENEW_MOST_MS },
-	};
-	if (election_url_parse(&s->url, url, err) == 0 && session_open(s, err) == 0)
+	*s = (struct lease_store){ .changed = changed, .owner = owner };
+	if (election_url_parse(&s->url, url, err) == 0)
+		s->session = store_session_new(
+			loop,
+			&(struct store_session_config){ s->url.servers, s->url.auth, trust, 0 }, &o,
+			err);
+	if (s->session != NULL)
 		return s;
 	lease_store_free(s);
 	return NULL;
@@ -198,8 +174,8 @@ void lease_store_free(struct lease_store *s)
 {
 	if (s == NULL)
 		return;
-	session_close(s);
-	net_timer_free(s->renew);
+	mirror_free(s->mirror);
+	store_session_free(s->session);
 	election_url_release(&s->url);
 	leases_release(&s->leases);
 	free(s);
@@ -212,11 +188,7 @@ const struct leases *lease_store_leases(const struct lease_store *s)
 
 bool lease_store_is_connected(const struct lease_store *s)
 {
-	struct zkc_info session = { .state = ZKC_CLOSED };
-
-	if (s->mirror != NULL && !net_timer_active(s->renew))
-		zkc_info(zkc_io_client(s->zk), &session);
-	return session.state == ZKC_CONNECTED;
+	return s->mirror != NULL && store_session_is_connected(s->session);
 }
 
 bool lease_store_is_ready(const struct lease_store *s)

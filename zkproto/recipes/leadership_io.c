@@ -8,9 +8,9 @@
 #include "recipes/acl.h"
 #include "recipes/election.h"
 #include "recipes/leader_watch_io.h"
+#include "recipes/session_io.h"
 #include "trust/trust_io.h"
 #include "trust/zones.h"
-#include "zkproto/client_io.h"
 
 #define WITHDRAW_MS          2000 /* for the ensemble to remove our node; else it goes with the session */
 #define STAND_AGAIN_LEAST_MS 130
@@ -350,16 +350,13 @@ static void close_folders(struct leadership *s)
 
 static int stand(struct leadership *s, struct pk_err *err)
 {
-	struct zkc_io_config session = {
-		.servers = s->url.servers,
-		.trust = s->trust,
-		.client = { .timeout_ms = (int32_t)s->timeout_ms, .on_state = on_state, .owner = s }
-	};
+	const struct store_session_config session = { s->url.servers, s->url.auth, s->trust,
+						      (int32_t)s->timeout_ms };
 	struct pk_bytes info = pk_bytes_str(s->info);
 
 	s->unreadable = s->resigning = false;
 	on_state(s, ZKC_CONNECTING);
-	s->zk = zkc_io_new(s->loop, &session, err);
+	s->zk = store_session_dial(s->loop, &session, on_state, s, err);
 	if (s->zk == NULL)
 		return err->code;
 	char *path = leadership_election_path(s->url.path, s->name);
@@ -368,7 +365,6 @@ static int stand(struct leadership *s, struct pk_err *err)
 				       .label = LEADERSHIP_LABEL,
 				       .info = &info };
 	if (s->url.auth != NULL) {
-		zkc_add_auth(cfg.client, "digest", pk_bytes_str(s->url.auth), NULL, NULL);
 		cfg.acl = acl_public();
 		close_folders(s);
 	}

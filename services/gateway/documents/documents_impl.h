@@ -48,7 +48,7 @@ struct documents {
 	struct trust_watch *watch;
 	struct keyring *local_keyring;
 	struct election_url url;
-	struct zkc_io *session;
+	struct store_session *session;
 	struct zkc *client; /* NULL between sessions */
 	uint64_t session_number;
 	STAILQ_HEAD(, table) tables;

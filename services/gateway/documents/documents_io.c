@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "recipes/session_io.h"
 #include "trust/trust_io.h"
-#include "zkproto/client_io.h"
 
 #define UPKEEP_MS          500
 #define KEY_FILE_BYTES_MAX 4096
@@ -51,18 +51,9 @@ bool documents_are_loaded(const struct documents *d)
 
 /* ---- the session ---- */
 
-static enum zkc_state session_state(const struct documents *d)
-{
-	struct zkc_info info = { .state = ZKC_CLOSED };
-
-	if (d->client != NULL)
-		zkc_info(d->client, &info);
-	return info.state;
-}
-
 bool documents_are_connected(const struct documents *d)
 {
-	return session_state(d) == ZKC_CONNECTED;
+	return store_session_is_connected(d->session);
 }
 
 struct zkc *documents_client(const struct documents *d)
@@ -70,50 +61,52 @@ struct zkc *documents_client(const struct documents *d)
 	return d->client;
 }
 
-static int session_begin(struct documents *d, struct pk_err *err)
+static void attach_tables(void *owner, struct zkc *client)
 {
-	struct zkc_io_config cfg = { .servers = d->url.servers, .trust = d->trust };
+	struct documents *d = owner;
 	struct table *t;
 
-	d->session = zkc_io_new(d->loop, &cfg, err);
-	if (d->session == NULL)
-		return err->code;
-	d->client = zkc_io_client(d->session);
+	d->client = client;
 	d->session_number++;
-	if (d->url.auth != NULL)
-		zkc_add_auth(d->client, "digest", pk_bytes_str(d->url.auth), NULL, NULL);
 	STAILQ_FOREACH(t, &d->tables, next)
 	table_attach(t);
-	return 0;
 }
 
-static void session_end(struct documents *d)
+static void detach_tables(void *owner)
 {
+	struct documents *d = owner;
 	struct table *t;
 
-	if (d->session == NULL)
+	if (d->client == NULL)
 		return;
 	operations_session_lost(d);
 	STAILQ_FOREACH(t, &d->tables, next)
 	table_detach(t);
-	zkc_io_free(d->session);
-	d->session = NULL;
 	d->client = NULL;
+}
+
+static void on_session_failed(void *owner, const char *reason)
+{
+	pk_ignore(owner, "it is only logged");
+	LOG_WARN("documents.session_lost", "state=\"%s\"", reason);
+}
+
+static int session_begin(struct documents *d, struct pk_err *err)
+{
+	const struct store_session_config cfg = { d->url.servers, d->url.auth, d->trust, 0 };
+	const struct store_session_owner o = { d, attach_tables, detach_tables, on_session_failed };
+
+	d->session = store_session_new(d->loop, &cfg, &o, err);
+	return d->session != NULL ? 0 : err->code;
 }
 
 static void on_upkeep(void *owner)
 {
 	struct documents *d = owner;
-	enum zkc_state state = session_state(d);
-	struct pk_err err = PK_ERR_INIT;
 	struct table *t;
 
-	if (state == ZKC_EXPIRED || state == ZKC_AUTH_FAILED || state == ZKC_CLOSED) {
-		LOG_WARN("documents.session_lost", "state=%s", zkc_state_name(state));
-		session_end(d);
-		if (session_begin(d, &err) != 0)
-			LOG_ERROR("documents.no_session", "error=\"%s\"", err.text);
-	} else if (state == ZKC_CONNECTED) {
+	if (documents_are_connected(d)) {
+		store_session_confirm(d->session);
 		STAILQ_FOREACH(t, &d->tables, next)
 		table_repair(t);
 		reseal_step(d);
@@ -188,7 +181,9 @@ void documents_close(struct documents *d)
 
 	if (d == NULL)
 		return;
-	session_end(d);
+	detach_tables(d);
+	store_session_free(d->session);
+	d->session = NULL;
 	operations_free(d);
 	loads_free(d);
 	while ((t = STAILQ_FIRST(&d->tables)) != NULL) {

@@ -6,17 +6,14 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "net/backoff.h"
 #include "recipes/acl.h"
 #include "recipes/election.h"
 #include "recipes/mirror.h"
+#include "recipes/session_io.h"
 #include "saved_views/saved_views_io.h"
 #include "trust/trust_io.h"
-#include "zkproto/client_io.h"
 #include "zkproto/zk.h"
 
-#define RENEW_LEAST_MS 100
-#define RENEW_MOST_MS  2000
 #define GUARDED_PATH                                                                               \
 	"/paddock-map" /* a secure store lets only the apps of the map write below it */
 
@@ -32,14 +29,11 @@ struct batch {
 
 struct store_saved_views {
 	struct saved_views saved_views;
-	struct net_loop *loop;
 	struct trust *trust;
 	struct election_url url;
-	struct zkc_io *zk;
+	struct store_session *session;
 	struct mirror *mirror;
 	json_t *loading; /* the entries of a new session, until all are read */
-	struct net_timer *renew;
-	struct pk_backoff backoff;
 	LIST_HEAD(, batch) batches;
 	size_t batch_count;
 };
@@ -93,7 +87,7 @@ static void send_change(struct store_saved_views *s, struct batch *b, const char
 {
 	struct zk_acls acl = s->url.auth != NULL ? zk_acls_creator() : zk_acls_open();
 	char *path = pk_asprintf("%s/%s", s->url.path, key);
-	struct zkc *client = zkc_io_client(s->zk);
+	struct zkc *client = store_session_client(s->session);
 	struct pk_buf text = PK_BUF_INIT;
 
 	if (json_is_null(value)) {
@@ -113,12 +107,7 @@ static void send_change(struct store_saved_views *s, struct batch *b, const char
 
 static bool is_connected(const struct store_saved_views *s)
 {
-	struct zkc_info info;
-
-	if (s->zk == NULL || s->loading != NULL)
-		return false;
-	zkc_info(zkc_io_client(s->zk), &info);
-	return info.state == ZKC_CONNECTED;
+	return s->mirror != NULL && s->loading == NULL && store_session_is_connected(s->session);
 }
 
 static void write_changes(struct saved_views *saved_views, json_t *changes,
@@ -170,25 +159,28 @@ static void on_current(void *owner)
 	s->saved_views.entries = s->loading;
 	s->saved_views.revision++;
 	s->loading = NULL;
-	pk_backoff_reset(&s->backoff);
+	store_session_confirm(s->session);
 	LOG_INFO("shelf.loaded", "entries=%zu", json_object_size(s->saved_views.entries));
 }
 
 static void on_over(void *owner, const char *reason)
 {
-	struct store_saved_views *s = owner;
-
-	LOG_WARN("shelf.session_over", "reason=\"%s\"", reason);
-	net_timer_start(s->renew, net_backoff_next(&s->backoff), 0);
+	store_session_fail(((struct store_saved_views *)owner)->session, reason);
 }
 
-static void session_close(struct store_saved_views *s)
+static void on_session_failed(void *owner, const char *reason)
 {
+	pk_ignore(owner, "it is only logged");
+	LOG_WARN("shelf.session_over", "reason=\"%s\"", reason);
+}
+
+static void stop_mirroring(void *owner)
+{
+	struct store_saved_views *s = owner;
+
 	mirror_free(s->mirror);
-	zkc_io_free(s->zk);
 	json_decref(s->loading);
 	s->mirror = NULL;
-	s->zk = NULL;
 	s->loading = NULL;
 	for (struct batch *b = LIST_FIRST(&s->batches), *next; b != NULL; b = next) {
 		next = LIST_NEXT(b, link);
@@ -197,36 +189,21 @@ static void session_close(struct store_saved_views *s)
 	}
 }
 
-static int session_open(struct store_saved_views *s, struct pk_err *err)
+static void start_mirroring(void *owner, struct zkc *client)
 {
-	s->zk = zkc_io_new(s->loop,
-			   &(struct zkc_io_config){ .servers = s->url.servers, .trust = s->trust },
-			   err);
-	if (s->zk == NULL)
-		return err->code;
-	if (s->url.auth != NULL)
-		zkc_add_auth(zkc_io_client(s->zk), "digest", pk_bytes_str(s->url.auth), NULL, NULL);
+	struct store_saved_views *s = owner;
+
 	s->loading = json_object();
-	s->mirror = mirror_new(zkc_io_client(s->zk), s->url.path, 2,
+	s->mirror = mirror_new(client, s->url.path, 2,
 			       &(struct mirror_owner){ s, on_current, on_over, on_node });
-	return 0;
-}
-
-static void on_renew(void *owner)
-{
-	struct pk_err err = PK_ERR_INIT;
-
-	session_close(owner);
-	if (session_open(owner, &err) != 0)
-		on_over(owner, err.text);
 }
 
 static void close_saved_views(struct saved_views *saved_views)
 {
 	struct store_saved_views *s = (struct store_saved_views *)saved_views;
 
-	session_close(s);
-	net_timer_free(s->renew);
+	stop_mirroring(s);
+	store_session_free(s->session);
 	election_url_release(&s->url);
 	json_decref(saved_views->entries);
 	free(s);
@@ -254,13 +231,15 @@ struct saved_views *saved_views_open_store(struct net_loop *l, const char *url, 
 	*s = (struct store_saved_views){
 		.saved_views = { json_object(), .is_shared = true, .write = write_changes,
 				 .close = close_saved_views },
-		.loop = l,
 		.trust = trust,
-		.renew = net_timer_new(l, on_renew, s),
-		.backoff = { .least_ms = RENEW_LEAST_MS, .most_ms = RENEW_MOST_MS },
 	};
-	if (election_url_parse(&s->url, url, err) == 0 && check_path(s, err) == 0 &&
-	    session_open(s, err) == 0)
+	if (election_url_parse(&s->url, url, err) == 0 && check_path(s, err) == 0)
+		s->session = store_session_new(
+			l, &(struct store_session_config){ s->url.servers, s->url.auth, trust, 0 },
+			&(struct store_session_owner){ s, start_mirroring, stop_mirroring,
+						       on_session_failed },
+			err);
+	if (s->session != NULL)
 		return &s->saved_views;
 	pk_err_wrap(err, "--zk");
 	close_saved_views(&s->saved_views);
