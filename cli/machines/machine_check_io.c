@@ -284,6 +284,11 @@ int machine_check(struct remote *r, const json_t *seed)
 			 "balancer out.");
 		found++;
 	}
+	if (seed_text(seed, "floating.address") != NULL &&
+	    !find_path("/usr/sbin/keepalived", NULL)) {
+		cli_note("- The floating address needs keepalived: apt install keepalived.");
+		found++;
+	}
 	if (found > 0)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "this machine is not ready, so nothing was changed");

@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "node/address_io.h"
 #include "node/daemon_probe_io.h"
+#include "node/floating_io.h"
 #include "node/node_impl.h"
 #include "node/sysctl_io.h"
 #include "seed/recommended.h"
@@ -157,6 +158,8 @@ static void on_probe_done(void *owner)
 		end_round(h, "sysctl", why.text);
 	else if (disk != NULL)
 		end_round(h, n->machine.packaged ? "/var/lib/paddock" : "data partition", disk);
+	else if (floating_problem(n->floating) != NULL)
+		end_round(h, "floating.address", floating_problem(n->floating));
 	else if (failed < DAEMON_COUNT)
 		end_round(h, pk_daemons[failed].service, daemon_probe_problem(h->probes[failed]));
 	else if (authority_problem(n) != NULL)

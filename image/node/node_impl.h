@@ -53,6 +53,7 @@ struct node {
 	struct placement *placement;
 	struct migration *migration;
 	struct name_servers *name_servers;
+	struct floating *floating;
 	struct settings *settings;
 	struct health *health;
 	/* "leader" or "follower"; NULL: the store does not serve. */

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "node/etc.h"
+#include "node/floating.h"
 #include "node/node_impl.h"
 
 static void on_done(void *owner, bool ok, const char *output)
@@ -58,6 +59,8 @@ static int stop_daemons(struct machine *m, struct pk_err *err)
 {
 	int rc = run(m, ARGV("systemctl", "disable", "--now", "paddock-node"), err);
 
+	if (rc == 0 && machine_has(m, FLOATING_CONFIG))
+		rc = run(m, ARGV("systemctl", "stop", FLOATING_UNIT), err);
 	for (int id = DAEMON_COUNT - 1; rc == 0 && id >= 0; id--)
 		rc = run(m, ARGV("systemctl", "stop", pk_daemons[id].unit), err);
 	if (rc != 0)
@@ -102,6 +105,10 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 					    "/var/lib/paddock/master",
 					    "/var/lib/paddock-gateway",
 					    "/var/lib/paddock-lb",
+					    "/run/paddock-lb",
+					    "/var/lib/paddock-dns",
+					    "/run/paddock-dns",
+					    "/var/lib/paddock-net",
 					    "/var/lib/paddock-logs",
 					    "/var/lib/paddock-scope" };
 	int rc = stop_daemons(m, err);

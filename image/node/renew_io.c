@@ -115,21 +115,27 @@ static void add_own_ips(struct pk_strs *hosts, const char *name)
 	freeaddrinfo(found);
 }
 
-static const char *extra_names(const struct authority *a)
+/* Returns owned: tls.names and the floating address, as one string. */
+static json_t *extra_names(const struct authority *a)
 {
 	const char *names = seed_text(a->node->seed, "tls.names");
+	const char *floating = seed_text(a->node->seed, "floating.address");
 
-	return names != NULL ? names : "";
+	return json_sprintf("%s%s%s", names != NULL ? names : "", floating != NULL ? "," : "",
+			    floating != NULL ? floating : "");
 }
 
 static bool has_new_names(const struct authority *a)
 {
-	return strcmp(value_str(a->node->state, "certified_names"), extra_names(a)) != 0;
+	json_auto_t *wanted = extra_names(a);
+
+	return strcmp(value_str(a->node->state, "certified_names"), json_string_value(wanted)) != 0;
 }
 
 static void add_extra_names(const struct authority *a, struct pk_strs *hosts)
 {
-	struct pk_strs names = seed_list(a->node->seed, "tls.names");
+	json_auto_t *wanted = extra_names(a);
+	struct pk_strs names = pk_strs_split(json_string_value(wanted), ", ");
 
 	for (size_t i = 0; i < names.count; i++)
 		pk_strs_add(hosts, pk_bytes_str(names.items[i]));
@@ -163,7 +169,7 @@ static void sign_own(struct authority *a, unsigned kinds, const char *address)
 	pk_strs_release(&hosts);
 	if (rc == 0 && has_new_names(a))
 		pk_ignore(config_learn(a->node,
-				       json_pack("{s:s}", "certified_names", extra_names(a))),
+				       json_pack("{s:o}", "certified_names", extra_names(a))),
 			  "at worst, the certificates are renewed once more");
 	if (rc == 0)
 		note_renewed(a, kinds, address);

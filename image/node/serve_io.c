@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "node/address_io.h"
 #include "node/etc.h"
+#include "node/floating_io.h"
 #include "node/migration_io.h"
 #include "node/node_impl.h"
 #include "node/recovery_io.h"
@@ -60,6 +61,7 @@ static void on_tick(void *owner)
 	name_servers_tick(n->name_servers);
 	if (ports_tick(n) && may_start)
 		roles_tick(n);
+	floating_tick(n->floating);
 	join_tick(n);
 	admit_tick(n);
 	remove_tick(n);
@@ -88,6 +90,7 @@ static int start_configured(struct node *n, struct pk_err *err)
 	n->health = health_new(n);
 	n->placement = placement_new(n);
 	n->name_servers = name_servers_new(n);
+	n->floating = floating_new(n);
 	if (authority_open(n, err) != 0)
 		return err->code;
 	n->client_tls = authority_secure(n)
@@ -113,6 +116,7 @@ static void on_ended(void *owner)
 	machine_release(&n->machine);
 	health_free(n->health);
 	placement_free(n->placement);
+	floating_free(n->floating);
 	ports_release(&n->ports);
 	admit_release(n);
 	remove_release(n);

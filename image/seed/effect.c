@@ -30,7 +30,7 @@ static const struct {
 	  EFFECT_BOOT },
 	/* The security directories name this port, and the Docker Engine reads this file. */
 	{ "@(store.secureClientPort|file.daemon.json)", EFFECT_BOOT },
-	{ "file.*", EFFECT_RESTART },
+	{ "@(file|floating).*", EFFECT_RESTART },
 };
 
 enum seed_effect seed_effect(const char *key)

@@ -289,6 +289,8 @@ const char *form_check(enum form form, const char *value)
 			      "up to 32 different IP addresses or DNS names, without ports");
 	case FORM_IPS:
 		return unless(is_list(value, seed_is_ip), "up to 32 different IP addresses");
+	case FORM_IP:
+		return unless(seed_is_ip(value), "one IP address without a length, as 10.0.0.100");
 	case FORM_PREFIXES:
 		return unless(is_list(value, is_prefix), "addresses with a length, as 10.0.0.5/24");
 	case FORM_NUMBER:

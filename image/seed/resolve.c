@@ -184,6 +184,12 @@ static const char *contradiction(const json_t *seed)
 		return "health.hold must be shorter than health.deadline";
 	if (seed_flag(seed, "public") && has(seed, "run.lb") && !seed_flag(seed, "run.lb"))
 		return "a public node runs the balancer: remove public=true or run.lb=false";
+	if (has(seed, "floating.id") && !has(seed, "floating.address"))
+		return "floating.id has no effect without floating.address";
+	if (has(seed, "floating.address") &&
+	    (value_is(seed, "address", seed_text(seed, "floating.address")) ||
+	     member_number(seed, seed_text(seed, "floating.address")) > 0))
+		return "floating.address is a machine's own address: choose an unused one";
 	if (has(seed, "tls.authority") && !(control && seed_secure(seed)))
 		return "tls.authority is for a control node with security=true";
 	return NULL;

@@ -20,6 +20,11 @@ PEER = "/usr/bin/python3 -I -S /usr/local/lib/peer.py"
 CONTROL_PLANE = "paddock-gateway paddock-marathon paddock-master paddock-store@store"
 SERVING = "paddock-lb paddock-dns paddock-net"
 VIP_NAME = "web.marathon.l4lb.thisdcos.directory"
+FLOATING = "10.0.0.100"
+
+
+def add_peer(machine: Machine) -> None:
+    machine.write("/usr/local/lib/peer.py", Path(ROOT, "tests/services/network/vips/peer.py").read_text())
 
 
 def set_up(site: Site, roles: tuple[str, ...] = ("worker",)) -> list[Machine]:
@@ -30,7 +35,7 @@ def set_up(site: Site, roles: tuple[str, ...] = ("worker",)) -> list[Machine]:
         machine.install()
         machine.join(first, role)
     for machine in site.machines:
-        machine.write("/usr/local/lib/peer.py", Path(ROOT, "tests/services/network/vips/peer.py").read_text())
+        add_peer(machine)
     return site.machines
 
 
@@ -182,6 +187,46 @@ def upgrade_refuses_no_connection() -> None:
             machine.upgrade(site.built_package)
             machine.wait_says("cat /run/paddock-lb/haproxy.pid", r"\d")
             restart(machine)
+
+
+@scenario
+def floating_address() -> None:
+    def holders() -> list[Machine]:
+        return [m for m in site.machines if m.init_pid and FLOATING in m.run("ip -brief address")]
+
+    def wait_holder(machine: Machine) -> None:
+        site.wait(f"{machine.name} to hold the address alone", lambda: holders() == [machine])
+        site.wait("the balancer at the address", lambda: web.status_of(f"http://{FLOATING}/") and has_page(FLOATING))
+
+    with new_site() as site:
+        first, second = site.add(), site.add()
+        for machine in site.machines:
+            machine.install()
+            add_peer(machine)
+        first.run(f"paddock cluster init floating.address={first.ip} || true", says="choose an unused one")
+        first.run(f"paddock cluster init floating.address={FLOATING} health.hold=1s")
+        token = first.run("paddock cluster token --role worker --quiet").strip()
+        second.run(f"paddock cluster join {first.ip} --token {token} health.hold=1s")
+        first.run(f"paddock node settings {second.ip} floating.address={FLOATING}")
+        deploy(first, [second])
+        wait_holder(first)
+        second.run(f"curl -fsS --cacert /var/lib/paddock/security/node/ca.pem https://{FLOATING}:9443/health")
+        with never_fails(site, "requests", lambda: has_page(FLOATING) and holders() == [first]):
+            first.run("systemctl restart paddock-node paddock-gateway")
+            restart(first)
+        first.run("systemctl stop paddock-lb")
+        wait_holder(second)
+        first.run("systemctl start paddock-lb")
+        wait_holder(first)
+        first.power_off()
+        wait_holder(second)
+        first.boot()
+        wait_holder(first)
+        first.wait_says("paddock cluster list", "")
+        first.run(f"paddock node settings {first.ip} floating.address=")
+        wait_holder(second)
+        second.run("paddock cluster leave --yes")
+        expect("holders after the last has left", holders(), [])
 
 
 if __name__ == "__main__":
