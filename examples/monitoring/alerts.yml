@@ -21,6 +21,13 @@ groups:
         annotations:
           summary: 'The probe of {{ $labels.host }} has not reported for 5 minutes.'
           runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#probeoffline
+      - alert: BackupFailing
+        expr: max by (job) (paddock_backup_problems{daemon!="task"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A backup has failed, or is overdue.'
+          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#backupfailing
       - alert: CertificateExpiresSoon
         expr: |
           0 < (paddock_certificate_expiry_timestamp_seconds{daemon!="task"} - time()) < 14 * 86400

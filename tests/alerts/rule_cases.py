@@ -112,6 +112,7 @@ CASES = {
                                    becomes(3, 2, 5), becomes(3, 2, 4),
                                    {of("scheduler", "marathon_app_instances", app="/web"): steady(3)}),
     "DeploymentSlow": single(of("scheduler", "marathon_deployment_oldest_age_seconds"), steady(1801), steady(1799)),
+    "BackupFailing": single(of("gateway", "paddock_backup_problems"), becomes(0, 1, 6), becomes(0, 1, 2)),
     "NamesStale": single(of("dns", "dns_master_connected"), becomes(1, 0, 2), becomes(1, 0, 1)),
     "BalancerStale": single(of("lb", "lb_scheduler_connected"), becomes(1, 0, 2), becomes(1, 0, 1)),
     "BalancerOmitsService": single(of("lb", "lb_problems"), steady(1), steady(0)),
