@@ -59,7 +59,9 @@ void health_report(struct node *n, struct net_http_req *r)
 					  port != NULL ? seed_port(n->seed, port) : 0, "problem",
 					  value_string(daemon_probe_problem(h->probes[id]))));
 	}
-	api_json(r, json_pack("{s:s, s:s, s:s, s:o, s:o, s:o, s:o}", "name",
+	/* Without a quorum the gateway cannot read the machines from the store. */
+	api_json(r, json_pack("{s:O*, s:s, s:s, s:s, s:o, s:o, s:o, s:o}", "machines",
+			      n->store_mode == NULL ? authority_machines(n) : NULL, "name",
 			      seed_text(n->seed, "name"), "version", pk_version, "commit",
 			      pk_commit, "problem", value_string(n->problem), "machine_problem",
 			      value_string(h->blames_daemon ? "" : h->verdict), "daemons", list,
