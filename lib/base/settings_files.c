@@ -138,6 +138,12 @@ static int settle(struct pk_settings *s, const struct pk_opt *row, char **path, 
 	return rc;
 }
 
+/* A row with the default "*" takes that in place of a file. */
+static bool means_all(const struct pk_opt *row, const char *value)
+{
+	return row->dflt != NULL && strcmp(row->dflt, "*") == 0 && strcmp(value, "*") == 0;
+}
+
 int pk_settings_paths(struct pk_settings *s, struct pk_err *err)
 {
 	const struct pk_settings_table *t = s->table;
@@ -147,7 +153,7 @@ int pk_settings_paths(struct pk_settings *s, struct pk_err *err)
 		const struct pk_opt *row = &t->opts[i];
 		char **path = (char **)(void *)((char *)s->to + row->offset);
 
-		if (settings_is_path(row) && *path != NULL)
+		if (settings_is_path(row) && *path != NULL && !means_all(row, *path))
 			rc = settle(s, row, path, err);
 	}
 	return rc;

@@ -126,7 +126,9 @@ def records_are_private() -> None:
 @scenario
 def agents_learn_of_a_single_masters_new_term() -> None:
     with Cluster(masters=0, agents=0) as cluster:
-        master = cluster.add_master({"zk": None, "agent_ping_timeout": "1hrs"})
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGXFSZ])  # The master inherits this.
+        master = cluster.add_master({"zk": None, "agent_ping_timeout": "15mins"})
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         cluster.add_agent({"master": f"127.0.0.1:{master.port}"})
         cluster.wait_for_agents()
         assert master.process
@@ -134,8 +136,8 @@ def agents_learn_of_a_single_masters_new_term() -> None:
         limits = resource.prlimit(pid, resource.RLIMIT_FSIZE)
         term = cluster.get("/state")["id"]
         resource.prlimit(pid, resource.RLIMIT_FSIZE, (1, limits[1]))  # Writes fail, as on a full disk.
-        answer = web.request("PUT", master.url + "/weights", [{"role": "a", "weight": 2}])
+        with contextlib.suppress(ConnectionError):  # A master that steps down cannot tell the outcome.
+            web.request("PUT", master.url + "/weights", [{"role": "a", "weight": 2}])
         resource.prlimit(pid, resource.RLIMIT_FSIZE, limits)
-        expect("the write", answer.status, 503)
         wait_for("a new term", lambda: cluster.get("/state")["id"] != term)
         cluster.wait_for_agents()
