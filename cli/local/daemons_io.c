@@ -1,6 +1,7 @@
 #include "cli/local/daemons_io.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
@@ -12,6 +13,7 @@
 #include "cli/local/up_map_io.h"
 #include "cli/tasks/task_io.h"
 
+#define DEFAULT_FLAGS       "default-flags"
 #define POLL_MS             25
 #define FLAGS_BYTES_MAX     (1u << 20)
 #define DYING_MS            1000
@@ -132,10 +134,10 @@ static void flags_add_line(struct pk_strs *flags, const char *text)
 	free(line);
 }
 
-static int flags_add_own(const struct cluster *c, size_t i, struct pk_strs *flags,
+static int flags_add_own(const struct cluster *c, size_t i, const char *name, struct pk_strs *flags,
 			 struct pk_err *err)
 {
-	char *path = cluster_server_path(c, i, "flags");
+	char *path = cluster_server_path(c, i, name);
 	struct pk_buf raw = PK_BUF_INIT, text = PK_BUF_INIT;
 	int rc = pk_file_read(path, FLAGS_BYTES_MAX, &raw, err);
 
@@ -148,6 +150,29 @@ static int flags_add_own(const struct cluster *c, size_t i, struct pk_strs *flag
 	pk_buf_release(&text);
 	free(path);
 	return rc == PK_ENOENT ? 0 : rc;
+}
+
+/* A daemon that has never run gets the limits that keep one user from stopping the others. */
+static int directory_make(const struct cluster *c, size_t i, const char *directory,
+			  struct pk_err *err)
+{
+	char *log = cluster_server_path(c, i, "log");
+	bool is_new = access(log, F_OK) != 0;
+	int rc = pk_dir_make(directory, FILE_DIR_MODE, err);
+	const char *flags = NULL;
+
+	free(log);
+	if (c->servers[i].kind == &daemon_kinds[DAEMON_MASTER])
+		flags = "--offer_timeout=60secs\n";
+	if (c->servers[i].kind == &daemon_kinds[DAEMON_AGENT] && cluster_is_secure(c))
+		flags = "--paddock.pidsMax=16384\n";
+	if (rc != 0 || !is_new || flags == NULL)
+		return rc;
+	char *path = cluster_server_path(c, i, DEFAULT_FLAGS);
+
+	rc = pk_file_replace(path, pk_bytes_str(flags), 0600, false, err);
+	free(path);
+	return rc;
 }
 
 static int spawn(struct cluster *c, size_t i, const char *program, const char *extra,
@@ -164,7 +189,9 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 		flags_set(&words, pk_asprintf("--security_dir=%s/%s", c->dir, dir));
 		free(dir);
 	}
-	int rc = flags_add_own(c, i, &words, &r->err);
+	int rc = flags_add_own(c, i, DEFAULT_FLAGS, &words, &r->err);
+	if (rc == 0)
+		rc = flags_add_own(c, i, "flags", &words, &r->err);
 	for (size_t k = 0; k < CLUSTER_PORTS && s->kind->ports[k].name != NULL; k++)
 		flags_set(&words, pk_asprintf("--%s=%u", s->kind->ports[k].flag, s->ports[k]));
 	if (extra != NULL)
@@ -188,7 +215,7 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 	int rc = pk_program_find(s->kind->daemon->program, &program, &r->err);
 
 	if (rc == 0)
-		rc = pk_dir_make(folder, FILE_DIR_MODE, &r->err);
+		rc = directory_make(c, i, folder, &r->err);
 	if (rc == 0)
 		rc = ports_settle(c, s, &r->err);
 	if (rc == 0)
