@@ -1,10 +1,13 @@
 """The scheduler as a process: elections, the deaths of its neighbours, logins and TLS."""
 import base64
+import glob
 import http.client
 import signal
 import ssl
 import subprocess
 import time
+
+from kazoo.client import KazooClient
 
 from lab import web
 from lab.basics import BUILD, free_port, wait_for
@@ -135,3 +138,26 @@ def state_of_a_marathon_is_named() -> None:
     wait_for("a warning with the node and the cure",
              lambda: "node=/old/state" in daemon.log() and "paddock import marathon zk://HOSTS/old" in daemon.log())
     daemon.stop()
+
+
+@scenario
+def crashes_leave_a_bounded_trail() -> None:
+    with Cluster(master_flags={**QUICK_MASTER, "max_completed_tasks_per_framework": 5},
+                 agent_flags={**agent_flags("a"), "gc_delay": "100ms"}) as cluster:
+        m, store = Marathon(cluster), KazooClient(cluster.store.hosts())
+
+        def records(path: str) -> int:
+            """Empty znodes are the buckets of the tables, whose number is fixed."""
+            return bool(store.get(path)[0]) + sum(records(f"{path}/{name}") for name in store.get_children(path))
+
+        def records_after(failures: int) -> int:
+            m.call("POST", "/v2/apps", sleeper("/crash", cmd="exit 1", instances=4, backoffSeconds=0), 201)
+            wait_for("the failures", lambda: cluster.get("/metrics/snapshot")["master/tasks_failed"] >= failures)
+            m.finish(m.call("DELETE", "/v2/apps/crash?force=true"))
+            wait_for("the sandboxes to go", lambda: not glob.glob(f"{cluster.folder}/agent1/slaves/*/frameworks/*"))
+            return records("/mesos") + records("/marathon")
+
+        store.start()
+        first, second = records_after(20), records_after(80)
+        store.stop()
+        expect(f"only the two deployments are new among {first} and {second} records", second - first <= 5, True)
