@@ -290,6 +290,7 @@ static void on_tick(void *owner)
 	if (net_now_ms(n->loop) >= n->quiet_look_ms) {
 		n->quiet_look_ms = net_now_ms(n->loop) + QUIET_LOOK_MS;
 		rest_when_quiet(n);
+		server_reclaim_room(n->server);
 		rlog_retry(n->log);
 	}
 	if (n->stopping)

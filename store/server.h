@@ -266,6 +266,8 @@ void server_refuse_writes(struct server *s, bool refuse);
 /* This server has only the daemons' room left. Once no majority has more, a leader refuses what needs
  * room outside the paths of trust/zones.h. */
 void server_reserve_room(struct server *s, bool reserve);
+/* Asks for a commit if room is lacking and the tree has changed: deleted nodes give room back only then. */
+void server_reclaim_room(struct server *s);
 /* Starts or ends counting which path grows. The count costs time for each write. */
 void server_measure_growth(struct server *s, bool on);
 /* If this server lacks room, appends sentences on one line that say so and name the growing path. */

@@ -235,6 +235,13 @@ void server_reserve_room(struct server *s, bool reserve)
 	handover_room_changed(s);
 }
 
+void server_reclaim_room(struct server *s)
+{
+	if ((s->handover.disk_low || s->handover.disk_reserved) && s->tree != NULL &&
+	    tree_meta(s->tree)->zxid != commits_durable(s->commits)->zxid)
+		commits_want(s->commits);
+}
+
 void server_room_problem(const struct server *s, struct pk_buf *out)
 {
 	const struct growth_path *most = growth_largest(applied_growth(s->applied));

@@ -81,12 +81,9 @@ static char *address_list(const json_t *seeds, const char *port_key)
 
 static int check_seed(struct remote *r, const json_t *seeds, json_t *seed)
 {
-	static const char *const unique[] = { "name", "address" };
-
-	for (size_t i = 0; i < PK_COUNT(unique); i++)
-		if (doc_find(seeds, unique[i], seed_text(seed, unique[i])) != seed)
-			return pk_err_set(&r->err, PK_EINVAL, "two nodes have the %s %s", unique[i],
-					  seed_text(seed, unique[i]));
+	if (doc_find(seeds, "name", seed_text(seed, "name")) != seed)
+		return pk_err_set(&r->err, PK_EINVAL, "two nodes have the name %s",
+				  seed_text(seed, "name"));
 	bool failed = set_own(r, seed, "members", address_list(seeds, NULL)) != 0 ||
 		      seed_resolve(seed, &r->err) != 0 || seed_site_check(seed, &r->err) != 0 ||
 		      seed_refuse_passwords(seed, &r->err) != 0 ||

@@ -1,0 +1,81 @@
+"""make consistency-check: paddock consistency against servers that already run."""
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+from typing import Iterator
+from unittest import mock
+from xml.etree import ElementTree
+
+from lab.basics import BUILD, ROOT, wait_for
+from lab.ensemble import Ensemble
+from lab.scenarios import expect, run, scenario
+from store_sessions import session
+
+
+@contextlib.contextmanager
+def servers(kind: str, count: int) -> Iterator[Ensemble]:
+    """Whatever a test finds, it must leave the tree as it was."""
+    with Ensemble(kind, count) as cluster:
+        cluster.start()
+        yield cluster
+        with session(cluster.hosts()) as zk:
+            zk.sync("/")
+            expect("the tree afterwards", zk.get_children("/"), ["zookeeper"])
+
+
+def command(cluster: Ensemble, *options: str, chroot: str = "") -> list[str]:
+    return [f"{BUILD}/paddock", "consistency", "--server", cluster.hosts() + chroot, "--timeout=60s",
+            "--out", f"{cluster.folder}/out", *options]
+
+
+def expect_end(words: list[str], status: int, says: str) -> None:
+    done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300)
+    expect(done.stdout, (done.returncode, says in done.stdout), (status, True))
+
+
+@scenario
+def the_store_is_valid() -> None:
+    with servers("ours", 3) as cluster, session(cluster.hosts()) as zk:
+        expect_end(command(cluster, "--faults", "--yes"), 2, "--secrets")
+        expect_end(command(cluster, "--workload=banks"), 2, "choose from")
+        expect_end(command(cluster, "--time=5s", chroot=zk.create("/team")), 0, "Paddock's promises")
+        zk.delete("/team")
+        out = Path(cluster.folder, "out")
+        rules = json.loads((out / "verdict.json").read_text())["numbers"]["rules"]
+        expect("rules that judged nothing", [rule["rule"] for rule in rules if not rule["checked"]], [])
+        for plot in ("timeline.svg", "latency.svg"):
+            expect(plot, len(ElementTree.parse(out / plot).findall("{*}path")) > 25, True)
+            expect("the page", plot in (out / "verdict.html").read_text(), True)
+        expect_end(command(cluster), 2, "name a new directory")
+
+
+@scenario
+def an_interrupted_run_is_incomplete() -> None:
+    with servers("ours", 1) as cluster:
+        with subprocess.Popen(command(cluster, "--workload=set"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              text=True) as child:
+            wait_for("the client", Path(cluster.folder, "out/history-1-set").exists)
+            child.send_signal(signal.SIGINT)
+            text = child.communicate(timeout=120)[0]
+        expect(text, (child.returncode, "incomplete: " in text), (3, True))
+
+
+@scenario
+def a_planted_defect_is_found() -> None:
+    planted = {"PADDOCK_STORE": f"{ROOT}/build/mutants/paddock-store", "PK_MUTANT": "event_after_reply"}
+    with mock.patch.dict(os.environ, planted), servers("ours", 1) as cluster:
+        expect_end(command(cluster, "--time=4s", "--workload=watches"), 1, "VIOLATION watch-")
+
+
+@scenario
+def zookeeper_is_judged_by_its_own_promises() -> None:
+    with servers("reference", 1) as cluster:
+        expect_end(command(cluster, "--time=5s"), 0, "ZooKeeper's promises")
+
+
+if __name__ == "__main__":
+    sys.exit(run("consistency"))
