@@ -3,6 +3,7 @@
 
 #include "api/units.h"
 #include "base/mutant.h"
+#include "mesosproto/unmount.h"
 
 #define HEARTBEAT_MS (30 * 60 * 1000)
 /* Built-in executors kill their tasks after the grace period, and get this long to report it. */
@@ -309,6 +310,14 @@ static struct ag_cause exit_cause(struct agent *a, const struct ag_executor *x,
 	return cause;
 }
 
+/* Returns the container's message if it tells of a failed unmount, which the scheduler must hear whatever the cause. */
+static const char *failed_unmount(const struct agent_exit *end)
+{
+	const char *text = end->message != NULL ? end->message : end->detail;
+
+	return text != NULL && strstr(text, UNMOUNT_FAILED_WORDS) != NULL ? text : NULL;
+}
+
 void agent_exited(struct agent *a, const char *container_id, const struct agent_exit *end)
 {
 	struct ag_executor *x = by_container(a, container_id);
@@ -326,15 +335,22 @@ void agent_exited(struct agent *a, const char *container_id, const struct agent_
 		return;
 	}
 	struct ag_cause cause = exit_cause(a, x, end);
+	const char *mounted = failed_unmount(end),
+		   *detail = mounted != NULL ? mounted : end->detail;
+	char *both = NULL;
+
+	if (mounted != NULL && cause.message != mounted)
+		cause.message = both = pk_asprintf("%s. %s", cause.message, mounted);
 	a->counters.executors_ended++;
 	a->counters.launch_errors += cause.reason == REASON(CONTAINER_LAUNCH_FAILED);
 	ag_executor_disconnect(a, x);
 	TAILQ_FOREACH (t, &x->tasks, link) {
-		if (end->detail != NULL && ag_task_is_unmounting(t))
-			ag_task_amend_end(a, t, end->detail);
+		if (detail != NULL && ag_task_is_unmounting(t))
+			ag_task_amend_end(a, t, detail);
 		if (!MUTANT(agent_exit_ends_no_task))
 			ag_task_end(a, t, &cause);
 	}
+	free(both);
 	FIELD_SET(x->saved, exited, true);
 	if (!TAILQ_EMPTY(&x->tasks))
 		ag_save_executor(a, x);

@@ -23,6 +23,8 @@ PK_CHECKED int external_mount(struct record *r, struct pk_err *err);
 /* Unmounts the volumes whose mount a plugin has confirmed, and with `doubtful` also those whose mount got
  * no answer. A failure is added to the message of r->state->end. Returns false if it must be called again. */
 bool external_unmount(struct record *r, bool doubtful);
+/* Adds to that message that the container, which could not be removed, may still have its volumes. */
+void external_report_held(struct record *r);
 
 /* Appends the volumes that the folder remembers, as a JSON array of
  * {name, driver, app, path, size, in_use, mounted_ms}. */

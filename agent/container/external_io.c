@@ -8,8 +8,10 @@
 #include "base/json.h"
 #include "container/docker/engine.h"
 #include "container/group_ids.h"
+#include "container/pids.h"
 #include "container/plugin.h"
 #include "container/sys.h"
+#include "mesosproto/unmount.h"
 #include "net/loop.h"
 
 #define RECORD_FILE "volume"
@@ -373,23 +375,38 @@ int external_mount(struct record *r, struct pk_err *err)
 	return 0;
 }
 
+/* The scheduler keeps such a volume from other agents. No mount outlasts a reboot, whatever the plugin says. */
+static void report_mounted(struct record *r, const char *name, const char *cause)
+{
+	Ct__End *end = r->state->end;
+
+	if (!r->state->finished && !pid_is_of_earlier_boot(r->state->supervisor))
+		end->message = arena_printf(r->a, "%s%s" UNMOUNT_FAILED_FORMAT ": %s", end->message,
+					    text_set(end->message) ? ". " : "", name, cause);
+}
+
+void external_report_held(struct record *r)
+{
+	for (size_t i = 0; r->state->launched && i < r->plan->n_mounts; i++)
+		if (text_set(r->plan->mounts[i]->external))
+			report_mounted(r, r->plan->mounts[i]->external,
+				       "its container could not be removed");
+}
+
 /* A plugin that has answered is not asked again, because one that only counts its mounts would then drop
  * the mount of another task. */
 static void call_unmount(struct record *r, Ct__ExternalMount *mount)
 {
 	struct engine plugin = plugin_of(r, mount);
 	struct pk_err err = PK_ERR_INIT;
-	Ct__End *end = r->state->end;
 	int rc = call(&plugin, "VolumeDriver.Unmount",
 		      plugin_request(r->a, mount->name, r->name, NULL),
 		      &(struct plugin_answer){ 0 }, &err);
 
 	if (was_answered(rc))
 		mount->phase = CT__EXTERNAL_MOUNT__PHASE__NONE;
-	if (rc != 0 && !r->state->finished)
-		end->message = arena_printf(
-			r->a, "%s%sThe external volume '%s' was not unmounted: %s", end->message,
-			text_set(end->message) ? ". " : "", mount->name, err.text);
+	if (rc != 0)
+		report_mounted(r, mount->name, err.text);
 }
 
 bool external_unmount(struct record *r, bool doubtful)
@@ -402,6 +419,8 @@ bool external_unmount(struct record *r, bool doubtful)
 		if (mount->phase == CT__EXTERNAL_MOUNT__PHASE__MOUNTED ||
 		    (mount->phase == CT__EXTERNAL_MOUNT__PHASE__ASKED && doubtful))
 			call_unmount(r, mount);
+		else if (mount->phase == CT__EXTERNAL_MOUNT__PHASE__ASKED)
+			report_mounted(r, mount->name, "the plugin may still be mounting it");
 		done &= mount->phase == CT__EXTERNAL_MOUNT__PHASE__NONE;
 	}
 	while (done && locks.count > 0)

@@ -11,6 +11,7 @@ Ct__Process *pid_identify(struct pk_arena *a, int pid); /* NULL: no such process
 int pid_open(const Ct__Process *p);      /* a pidfd; -1: it has ended */
 int pid_open_root(const Ct__Process *p); /* its root folder, O_PATH; or -1 */
 bool pid_alive(const Ct__Process *p);
+bool pid_is_of_earlier_boot(const Ct__Process *p);
 bool pid_signal(const Ct__Process *p, int signum, int value); /* as sigqueue; false: it has ended */
 void pid_await(const Ct__Process *p, int timeout_ms);
 /* Moves this thread into the namespaces of `p`. `kinds` is a set of CLONE_NEW* flags. */

@@ -77,6 +77,11 @@ int pid_open(const Ct__Process *p)
 	return -1;
 }
 
+bool pid_is_of_earlier_boot(const Ct__Process *p)
+{
+	return p != NULL && strcmp(p->boot_id, boot_id()) != 0;
+}
+
 bool pid_alive(const Ct__Process *p)
 {
 	int fd = pid_open(p);

@@ -456,6 +456,8 @@ static void finish(struct supervisor *s, Ct__End *why)
 	pid_kill_children();
 	bool unmounted = external_unmount(r, false);
 
+	if (!removed && text_set(r->plan->docker_socket))
+		external_report_held(r);
 	quota_release(r);
 	sys_remove(record_path(r, "secrets"));
 	r->state->finished = true;

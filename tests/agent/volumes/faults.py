@@ -56,11 +56,12 @@ def faults_of_plugins() -> None:
         agent.wait_ready()
         mount = plugin.hold("Mount", "hung")
         framework.launch(user_of("hung"))
-        contains("a plugin that hangs", framework.wait_state("hung", "TASK_FAILED", WAIT_SECONDS)["message"],
-                 "'hung' cannot be mounted", "has not answered within 5 s")
+        message = framework.wait_state("hung", "TASK_FAILED", WAIT_SECONDS)["message"]
+        contains("a plugin that hangs", message, "'hung' cannot be mounted", "has not answered within 5 s")
         expect("the task that unmounts", cluster.get("/tasks?task_id=slow")["tasks"][0]["state"], "TASK_RUNNING")
         unmount.set()
         framework.wait_state("slow", "TASK_FINISHED", WAIT_SECONDS)
         if ("Mount", "hung") in plugin.calls:   # on a slow machine an earlier call may have timed out
+            contains("a mount that may still happen", message, "'hung' was not unmounted")
             mount.set()
             plugin.await_call("Unmount", "hung")
