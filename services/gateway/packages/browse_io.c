@@ -179,7 +179,9 @@ bool browse_rendering(struct operation *op, struct render_request request, struc
 
 static void render(struct operation *op)
 {
-	json_auto_t *package = find_named(op);
+	json_auto_t *source = NULL;
+	json_auto_t *package = browse_find(op, value_str(op->body, "packageName"),
+					   browse_text(op, "packageVersion"), &source);
 	struct rendering rendering;
 
 	if (package == NULL ||
@@ -189,6 +191,12 @@ static void render(struct operation *op)
 						       .id = browse_text(op, "appId") },
 			      &rendering))
 		return;
+	json_t *definition = rendering.definition;
+	json_auto_t *apps = render_is_group(definition) ? json_incref(value_at(definition, "apps"))
+							: json_pack("[O]", definition);
+
+	installed_stamp(apps, value_str(definition, "id"), package, rendering.given,
+			json_string_value(source));
 	operation_reply(op, json_pack("{sO}", "marathonJson", rendering.definition));
 	rendering_release(&rendering);
 }

@@ -85,6 +85,7 @@ def api_is_that_of_cosmos() -> None:
     options = {"service": {"word": "one"}}
     expect("install", call("install", {**named, "options": options}, 2)["postInstallNotes"], "It sleeps.")
     labels = c.apps()["/echo"]["labels"]
+    expect("the labels of render", call("render", {**named, "options": options})["marathonJson"]["labels"], labels)
     expect("the labels", [json.loads(base64.b64decode(labels["DCOS_PACKAGE_" + name]))
                           for name in ("OPTIONS", "DEFINITION")], [options, package])
     expect("list", [(p["appId"], p["packageInformation"]["packageDefinition"]["version"])
