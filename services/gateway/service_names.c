@@ -39,6 +39,28 @@ static bool is_fit_to_serve(const json_t *app, const json_t *task)
 	       passed >= value_count(app, "healthChecks");
 }
 
+/* Every machine reaches the overlay. An app's own executor could report any address as its task's. */
+static bool is_on_overlay(const json_t *app)
+{
+	const json_t *network = json_array_get(value_at(app, "networks"), 0);
+
+	return value_is(network, "mode", "container") && value_is(network, "name", "dcos") &&
+	       (*value_str(app, "executor") == '\0' || value_is(app, "executor", "//cmd"));
+}
+
+static void add_task(json_t *servers, const json_t *app, const json_t *task, size_t port_index)
+{
+	int64_t host_port = json_integer_value(json_array_get(value_at(task, "ports"), port_index));
+	const json_t *mapping = json_array_get(value_at(app, "container.portMappings"), port_index);
+	const json_t *address = json_array_get(value_at(task, "ipAddresses"), 0);
+
+	if (host_port != 0)
+		add_server(servers, value_str(task, "host"), host_port);
+	else if (is_on_overlay(app) && !value_is(address, "ipAddress", value_str(task, "host")))
+		add_server(servers, value_str(address, "ipAddress"),
+			   value_int(mapping, "containerPort"));
+}
+
 static json_t *service_of_app(const json_t *app, size_t port_index)
 {
 	json_t *servers = json_array();
@@ -47,9 +69,7 @@ static json_t *service_of_app(const json_t *app, size_t port_index)
 
 	json_array_foreach (value_at(app, "tasks"), i, task)
 		if (is_fit_to_serve(app, task))
-			add_server(servers, value_str(task, "host"),
-				   json_integer_value(
-					   json_array_get(value_at(task, "ports"), port_index)));
+			add_task(servers, app, task, port_index);
 	return json_pack("{ss sb sb so}", "path", value_str(app, "id"), "https",
 			 strcasecmp(value_str(app, "labels.DCOS_SERVICE_SCHEME"), "https") == 0,
 			 "keeps_prefix",

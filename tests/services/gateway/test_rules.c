@@ -103,6 +103,21 @@ static void a_name_leads_to_healthy_tasks_of_its_rightful_app(void **state)
 	assert_null(service_names_find(names, "webs", &bytes));
 }
 
+static void a_task_on_the_overlay_needs_no_host_port(void **state)
+{
+	json_auto_t *answer = json_pack(
+		"{s[{ss s{ss ss} s[{ss ss}] s{s[{si}]} s[{ss ss s[] s[{ss}]}]}]}", "apps", "id",
+		"/web", "labels", "DCOS_SERVICE_NAME", "web", "DCOS_SERVICE_PORT_INDEX", "0",
+		"networks", "mode", "container", "name", "dcos", "container", "portMappings",
+		"containerPort", 8080, "tasks", "state", "TASK_RUNNING", "host", "h1", "ports",
+		"ipAddresses", "ipAddress", "9.0.1.2");
+	json_auto_t *names = service_names_of_apps(answer);
+	json_auto_t *want = json_pack("[{ss si}]", "host", "9.0.1.2", "port", 8080);
+
+	pk_ignore(state, "no fixture");
+	assert_true(json_equal(value_at(names, "web.servers"), want));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -111,6 +126,7 @@ int main(void)
 		cmocka_unit_test(a_prefix_ends_with_its_segment),
 		cmocka_unit_test(redirects_stay_below_the_prefix_unless_they_lead_elsewhere),
 		cmocka_unit_test(a_name_leads_to_healthy_tasks_of_its_rightful_app),
+		cmocka_unit_test(a_task_on_the_overlay_needs_no_host_port),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
