@@ -6,6 +6,7 @@
 #include "node/etc.h"
 #include "node/floating.h"
 #include "node/node_impl.h"
+#include "seed/daily_backups.h"
 
 static void on_done(void *owner, bool ok, const char *output)
 {
@@ -102,6 +103,7 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 						 "/etc/paddock/files", DAEMONS_SECURITY_DIR };
 	static const char *const data[] = { ETC_STORE_DIR,
 					    ETC_AGENT_DIR,
+					    DAILY_BACKUPS_DIR,
 					    "/var/lib/paddock/master",
 					    "/var/lib/paddock-gateway",
 					    "/var/lib/paddock-lb",

@@ -1,10 +1,11 @@
 /*
  * tests/fuzz/fuzz_backup.c - the input as the file of a backup, and as a change to a true one. Only the
- * true file may open.
+ * true file may open. The input is also read as a file of keys for S3.
  */
 #include <string.h>
 
 #include "cli/backup/backup_file_io.h"
+#include "cli/backup/s3_credentials.h"
 
 #define COST_AT strlen("paddock backup 1\n")
 
@@ -28,7 +29,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct pk_buf file = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
 	json_auto_t *state = json_pack("{s:i}", "size", (int)size);
+	json_auto_t *keys = s3_credentials_parse(pk_bytes(data, size), &PK_ERR_INIT);
 
+	PK_ASSERT(keys == NULL || *value_str(keys, "AWS_SECRET_ACCESS_KEY") != '\0');
 	pk_buf_add(&file, data, size);
 	PK_ASSERT(!opens(&file));
 	pk_buf_clear(&file);

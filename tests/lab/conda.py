@@ -25,6 +25,7 @@ VERSIONS = {
     "kubernetes-server": "1.34.3",
     "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load
     "pyspark": "3.5.5",
+    "seaweedfs": "4.18",
     "vault": "2.0.1",
 }
 
