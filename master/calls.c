@@ -1,6 +1,7 @@
 /* Calls of a subscribed framework: validation, and the way to the file that handles each. */
 #include "master/eviction/eviction.h"
 #include "master/master_impl.h"
+#include "master/resize.h"
 #include "master/rights.h"
 
 static const char *missing_field(const Mesos__Scheduler__Call *c)
@@ -60,12 +61,12 @@ static void shut_executor_down(struct master *m, const struct framework *f,
 		agent_send(m, g, msg);
 }
 
-static void message_executor(struct master *m, const struct framework *f,
+static void message_executor(struct master *m, struct framework *f,
 			     const Mesos__Scheduler__Call__Message *c)
 {
 	Mesos__Internal__FrameworkToExecutorMessage *msg = NEW(
 		m, internal__framework_to_executor_message);
-	const struct agent *g = agent_find(m, c->agent_id->value);
+	struct agent *g = agent_find(m, c->agent_id->value);
 
 	COUNT(m, FRAMEWORK_TO_EXECUTOR);
 	if (g == NULL || !g->connected) {
@@ -77,7 +78,8 @@ static void message_executor(struct master *m, const struct framework *f,
 	msg->framework_id = f->info->id;
 	msg->executor_id = c->executor_id;
 	msg->data = c->data;
-	agent_send(m, g, msg);
+	if (resize_filter_message(m, f, g, msg))
+		agent_send(m, g, msg);
 }
 
 #define ROLES(body)                                                                                \
