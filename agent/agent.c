@@ -148,9 +148,10 @@ static void on_framework_message(struct agent *a, const struct ag_message *in)
 	const Mesos__Internal__FrameworkToExecutorMessage *m = in->body;
 	struct ag_executor *x = ag_executor_find(ag_framework_find(a, m->framework_id),
 						 m->executor_id);
+	bool from_master = same_address(in->from, a->master);
 
-	if (ag_take_secret_files(a, x, pk_bytes(m->data.data, m->data.len),
-				 same_address(in->from, a->master)))
+	if (ag_take_secret_files(a, x, field_bytes(m->data), from_master) ||
+	    ag_take_resize(a, x, field_bytes(m->data), from_master))
 		return;
 	if (x == NULL || !x->connected) {
 		a->counters.messages_invalid++;

@@ -78,6 +78,8 @@ struct agent_owner {
 	void (*login)(void *owner, const char *master_pid);
 	bool (*may_run)(void *owner, const Mesos__FrameworkInfo *framework, const char *user);
 	bool (*isolates)(void *owner); /* whether new executors are kept apart by top-level group */
+	/* Returns the bytes of a container's memory that cannot be reclaimed, or 0 if they are unknown. */
+	int64_t (*memory_used)(void *owner, const Mesos__ContainerID *id);
 };
 
 struct agent_config {

@@ -220,6 +220,10 @@ void ag_forward_message(struct agent *a, const struct ag_executor *x, ProtobufCB
 bool ag_take_secret_files(struct agent *a, const struct ag_executor *x, struct pk_bytes data,
 			  bool from_master);
 
+/* task_resize.c. Works like ag_take_secret_files, for a step of mesosproto/resize.h. */
+bool ag_take_resize(struct agent *a, const struct ag_executor *x, struct pk_bytes data,
+		    bool from_master);
+
 /* launch.c */
 ag_handler_f ag_on_run_task, ag_on_run_group;
 void ag_deliver(struct agent *a, struct ag_executor *x);

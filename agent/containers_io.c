@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/catalog_io.h"
+#include "agent/deleted_volumes_io.h"
 #include "agent/measures_io.h"
 #include "agent/server_impl.h"
 #include "agent/trace_io.h"
@@ -184,6 +185,17 @@ static int on_resize(void *owner, const struct agent_run *run, struct pk_err *er
 	return c != NULL ? container_update(c, &resources, err) : 0;
 }
 
+static int64_t on_memory_used(void *owner, const Mesos__ContainerID *id)
+{
+	const struct container *c = container_find(((struct agent_server *)owner)->containers, id);
+	struct pk_arena a = { 0 };
+	const Mesos__ResourceStatistics *use = c != NULL ? container_usage(c, &a) : NULL;
+	int64_t bytes = use != NULL ? (int64_t)use->mem_rss_bytes : 0;
+
+	pk_arena_release(&a);
+	return bytes;
+}
+
 static void on_completed(void *owner, const struct agent_run *run)
 {
 	struct agent_server *s = owner;
@@ -257,14 +269,15 @@ static int on_volume(void *owner, const Mesos__Resource *volume, bool make, stru
 	int rc;
 
 	LOG_INFO(make ? "volume.create" : "volume.destroy", "path=\"%s\"", path);
-	if (!make)
-		volume_table_destroying(s, path);
 	if (make) {
 		rc = pk_dir_make(path, 0755, err);
+		if (rc == 0)
+			rc = deleted_volumes_restore(s->deleted_volumes, path, err);
 	} else if (source != NULL &&
 		   source->type == MESOS__RESOURCE__DISK_INFO__SOURCE__TYPE__MOUNT) {
+		volume_table_destroying(s, path);
 		rc = empty_disk(s, path, err);
-	} else {
+	} else if ((rc = deleted_volumes_keep(s->deleted_volumes, volume, path, err)) == 0) {
 		*slash = 0;
 		rc = gc_discard(s->gc, path, slash + 1, err);
 	}
@@ -289,6 +302,7 @@ void containers_serve(struct agent_owner *o)
 	o->destroy = containers_destroy;
 	o->exists = on_exists;
 	o->resize = on_resize;
+	o->memory_used = on_memory_used;
 	o->completed = on_completed;
 	o->describe = on_describe;
 	o->launch_ended = trace_launch_ended;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "agent/deleted_volumes_io.h"
 #include "agent/exposition.h"
 #include "agent/external_io.h"
 #include "agent/measures_io.h"
@@ -206,6 +207,14 @@ const struct route agent_routes[] = {
 	  .help = "Fetches that pass into a new volume, and tells its progress: ?id=&role=.", .need = NEED_DAEMON, .daemons = "scheduler" },
 	{ VOLUME_CHANGES_PATH, "POST", REALM_OPEN, ROUTE_STREAMED, volume_route_changes,
 	  .help = "Answers a ticket and the index of a copy with what the copy lacks.", .need = NEED_DAEMON, .daemons = "agent" },
+	{ "/paddock/volumes/deleted", "GET", REALM_READONLY, 0, deleted_volumes_route_list,
+	  .help = "The destroyed persistent volumes whose data this agent still has.", .need = NEED_PATH_VIEWER },
+	{ "/paddock/volumes/deleted", "DELETE", REALM_READWRITE, 0, deleted_volumes_route_purge,
+	  .help = "Erases the data of a destroyed volume: ?key=.", .need = NEED_PATH_OPERATOR },
+	{ "/paddock/volumes/undelete", "POST", REALM_READWRITE, 0, deleted_volumes_route_undelete,
+	  .help = "Marks a destroyed volume, so that the next one with its role and id gets its data: ?key=.", .need = NEED_PATH_OPERATOR },
+	{ "/paddock/volumes/undelete", "DELETE", REALM_READWRITE, 0, deleted_volumes_route_undelete,
+	  .help = "Takes that mark back: ?key=.", .need = NEED_PATH_OPERATOR },
 	{ "/containerizer/debug", "GET", REALM_READONLY, ROUTE_ACL, on_pending,
 	  .help = "Launches that wait for the fetcher.", .need = NEED_VIEWER },
 	{ "/files/browse", "GET", REALM_READONLY, 0, on_files,

@@ -54,7 +54,8 @@ struct agent_server {
 	struct oversubscription *oversubscription; /* agent/oversubscription_io.h; may be NULL */
 	struct measures *measures;                 /* agent/measures_io.h */
 	struct gc *gc;
-	struct volume_table *volumes; /* agent/volumes/table_io.h */
+	struct deleted_volumes *deleted_volumes; /* agent/deleted_volumes_io.h */
+	struct volume_table *volumes;            /* agent/volumes/table_io.h */
 	struct catalog_keeper *catalog_keeper;
 	struct leader *leader;
 	struct links *links;

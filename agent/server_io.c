@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "agent/catalog_io.h"
+#include "agent/deleted_volumes_io.h"
 #include "agent/external_io.h"
 #include "agent/isolation_io.h"
 #include "agent/measures_io.h"
@@ -175,6 +176,7 @@ static int open_work_dir(struct agent_server *s, struct pk_err *err)
 	fetch_empty_cache(s);
 	s->measures = measures_new();
 	s->gc = gc_new(s->loop, &gc);
+	s->deleted_volumes = deleted_volumes_open(s, gc.headroom);
 	s->containers = containerizer_open(s->loop, &s->o.container, s->work_dir, &containers_ops,
 					   s, err);
 	if (s->containers == NULL)
@@ -306,6 +308,7 @@ static void on_ended(void *owner)
 	containerizer_close(s->containers);
 	measures_free(s->measures);
 	gc_free(s->gc);
+	deleted_volumes_close(s->deleted_volumes);
 	work_dir_release(s);
 	agent_free(s->agent);
 	links_free(s->links);
