@@ -6,6 +6,8 @@
  */
 #include "marathon/launch.h"
 #include "marathon/move.h"
+#include "marathon/reserve_update.h"
+#include "marathon/resize.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
 
@@ -96,7 +98,7 @@ static void rank_crowds(const struct service *s, struct candidate *all, size_t c
 	constraints_free(constraints);
 }
 
-/* Stops `count` of the `total` instances of that standing. */
+/* Stops `count` of the `total` instances of that standing. An old one stays until its successor has room. */
 static void stop_some(struct marathon *m, struct service *s, enum standing standing, int total,
 		      int64_t count)
 {
@@ -107,13 +109,14 @@ static void stop_some(struct marathon *m, struct service *s, enum standing stand
 		return;
 	struct candidate *all = pk_alloc((size_t)total * sizeof(*all));
 	TAILQ_FOREACH (i, &s->instances, next)
-		if (standing_of(m, i) == standing)
+		if (standing_of(m, i) == standing &&
+		    (standing != STANDING_OLD || !reserve_awaits_room(i)))
 			all[found++] = candidate_of(i);
-	PK_ASSERT(found == (size_t)total && count <= total);
+	PK_ASSERT(found <= (size_t)total && count <= total);
 	qsort(all, found, sizeof(*all), candidate_cmp);
 	rank_crowds(s, all, found);
 	qsort(all, found, sizeof(*all), candidate_cmp);
-	for (int64_t k = 0; k < count; k++)
+	for (int64_t k = 0; k < least(count, (int64_t)found); k++)
 		stop_instance(m, all[k].instance, false);
 	free(all);
 }
@@ -224,6 +227,23 @@ static bool is_blocked_by_old(const struct marathon *m, const struct service *s)
 	return false;
 }
 
+/* Asks for offers for the old instances that wait for room. Returns how many of those are not good. */
+static int watch_room(struct marathon *m, const struct service *s)
+{
+	struct instance *i;
+	int count = 0;
+
+	if (!s->active->resident)
+		return 0;
+	TAILQ_FOREACH (i, &s->instances, next) {
+		if (standing_of(m, i) == STANDING_OLD && reserve_awaits_room(i)) {
+			instance_plan(m, i);
+			count += !instance_is_good(i);
+		}
+	}
+	return count;
+}
+
 static bool restart(struct marathon *m, struct service *s, const struct census *c)
 {
 	struct bounds b = bounds_of(s->active);
@@ -237,10 +257,12 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 	int64_t spare = most(least(c->fresh_good, instances) + c->old_good - b.good_min, 0);
 
 	stop_some(m, s, STANDING_FRESH, c->fresh, c->fresh - instances);
+	int stuck = watch_room(m, s);
 	stop_some(m, s, STANDING_OLD, c->old,
-		  is_blocked_by_old(m, s) ? c->old
-					  : least(c->old - old_min, c->old - c->old_good + spare));
-	if (gated && c->fresh >= fresh_max)
+		  is_blocked_by_old(m, s)
+			  ? c->old
+			  : least(c->old - old_min, c->old - c->old_good - stuck + spare));
+	if ((gated && c->fresh >= fresh_max) || reserve_needs_fallback(s))
 		hold(m, s, c);
 	else
 		launch(m, s, s->active,
@@ -307,7 +329,8 @@ static bool act(struct marathon *m, struct service *s)
 	stop_outdated_inactive(m, s);
 	if (s->change->action == ACTION_RESTART && yields_to_move(m, s, &c))
 		return false;
-	return s->change->action == ACTION_RESTART ? restart(m, s, &c) : scale(m, s, &c);
+	bool done = s->change->action == ACTION_RESTART ? restart(m, s, &c) : scale(m, s, &c);
+	return (s->change->deployment->automatic || resize_step(m, s)) && done;
 }
 
 void converge(struct marathon *m, struct service *s)

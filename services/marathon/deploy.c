@@ -8,6 +8,7 @@
  * The last --zk_max_versions ended ones are kept: they say why, and are the history of groups.
  */
 #include "marathon/engine.h"
+#include "marathon/kept.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
 #include "marathon/restore.h"
@@ -163,6 +164,9 @@ static void end(struct marathon *m, struct deployment *d, enum deploy_state stat
 			c->service->change = NULL;
 			service_activate(m, c->service);
 		}
+		if (c->from != NULL &&
+		    c->from->resident) /* its reservations may have a surplus now */
+			offers_sweep(m);
 		c->service = NULL;
 	}
 	measures_deployment_ended(m->measures, d);
@@ -316,8 +320,39 @@ void deploy_begin(struct marathon *m, struct deployment *d)
 
 /* ---- going back ---- */
 
+/* A leader that dies right after this leaves the service as a cancel without rollback would. */
+struct deployment *deploy_split(struct marathon *m, struct change *c, const char *reason)
+{
+	struct deployment *d = c->deployment, *part = deploy_new(m);
+
+	c->service->change = NULL;
+	service_touch(m, c->service);
+	d->pending -= change_is_current(c);
+	part->changes[part->change_count++] = (struct change){ .deployment = part,
+							       .id = c->id,
+							       .from = c->from,
+							       .to = c->to,
+							       .fallback = c->fallback,
+							       .action = c->action };
+	for (d->change_count--; c < d->changes + d->change_count; c++) {
+		*c = c[1];
+		c->service->change = c;
+	}
+	release_texts(d);
+	record_deployment(m, d);
+	m->version = part->version;
+	part->state = DEPLOY_FAILED;
+	part->step_count = 1;
+	part->start_step = -1;
+	part->reason = pk_strdup(reason);
+	record_deployment(m, part);
+	release_texts(part);
+	TAILQ_INSERT_TAIL(&m->ended, part, next);
+	return part;
+}
+
 struct deployment *deploy_roll_back(struct marathon *m, struct deployment *d, const char *reason,
-				    bool to_fallback, struct faults *f)
+				    unsigned how, struct faults *f)
 {
 	struct deployment *back = deploy_new(m);
 	const char *id;
@@ -325,9 +360,15 @@ struct deployment *deploy_roll_back(struct marathon *m, struct deployment *d, co
 
 	back->rollback = true;
 	back->reason = pk_strdup(reason);
-	for (const struct change *c = d->changes; c < d->changes + d->change_count; c++)
-		deploy_add(back, c->id, c->to,
-			   to_fallback && c->fallback != NULL ? c->fallback : c->from);
+	for (const struct change *c = d->changes; c < d->changes + d->change_count; c++) {
+		struct spec *to = (how & ROLLBACK_TO_FALLBACK) && c->fallback != NULL ? c->fallback
+										      : c->from;
+
+		if (to == NULL && c->to != NULL)
+			kept_add_removal(m, back, c->to, how & ROLLBACK_KEEPS_VOLUMES);
+		else
+			deploy_add(back, c->id, c->to, to);
+	}
 	json_object_foreach (d->groups, id, change)
 		json_object_set_new(back->groups, id,
 				    json_pack("{sO* sO*}", "from", value_at(change, "to"), "to",
@@ -354,7 +395,8 @@ static void go_back(struct marathon *m, const struct change *late)
 	explain_change(m, late, &reason);
 	pk_buf_add_u8(&reason, '.');
 	pk_counter_add(m->metrics, METRIC_RETURNS, 1);
-	if (deploy_roll_back(m, late->deployment, pk_buf_str(&reason), true, &f) == NULL)
+	if (deploy_roll_back(m, late->deployment, pk_buf_str(&reason),
+			     ROLLBACK_TO_FALLBACK | ROLLBACK_KEEPS_VOLUMES, &f) == NULL)
 		deploy_cancel(m, late->deployment,
 			      "It was not healthy within returnAfterSeconds, and the previous "
 			      "version conflicts with later changes.");

@@ -1,6 +1,8 @@
 #include "marathon/edit.h"
 
 #include "marathon/definition/audit.h"
+#include "marathon/kept.h"
+#include "marathon/resize.h"
 #include "marathon/scaling.h"
 #include "marathon/volumes.h"
 
@@ -220,45 +222,14 @@ static void assign_service_ports(struct edit *e)
 
 /* ---- versions ---- */
 
-/* Returns owned: the resources that an instance's reservation holds. */
-static json_t *footprint(const struct spec *spec)
-{
-	json_auto_t *w = spec_workload(spec);
-	const json_t *ports = value_at(w, "ports");
-	json_t *v = json_pack("[s O f f f f]", spec->role, value_at(w, "persistent"),
-			      workload_total(w, "cpus"), workload_total(w, "mem"),
-			      workload_total(w, "disk"), workload_total(w, "gpus"));
-
-	for (size_t k = 0; k < json_array_size(ports); k++)
-		json_array_append_new(
-			v, json_pack("O?", value_at(json_array_get(ports, k), "hostPort")));
-	return v;
-}
-
-static void check_reservations(struct edit *e, const struct service *s, const struct spec *to)
-{
-	const struct instance *i = s != NULL ? TAILQ_FIRST(&s->instances) : NULL;
-
-	while (i != NULL && (!i->spec->resident || i->goal == GOAL_REMOVE))
-		i = TAILQ_NEXT(i, next);
-	if (i == NULL)
-		return;
-	json_auto_t *reserved = footprint(i->spec), *needed = footprint(to);
-	if (!json_equal(reserved, needed))
-		faults_add(
-			&e->faults, "",
-			"%s has reservations, so its resources, ports, role and persistent volumes "
-			"cannot change: deploy it under a new id, or scale to 0 and wipe its tasks",
-			to->id);
-}
-
 /* After a cancel without rollback, sending the same definition again finishes the update. */
 static bool has_outdated_instances(const struct service *s)
 {
 	const struct instance *i;
 
 	TAILQ_FOREACH (i, &s->instances, next)
-		if (i->goal == GOAL_RUN && i->spec->configured_at != s->wanted->configured_at)
+		if ((i->goal == GOAL_RUN && i->spec->configured_at != s->wanted->configured_at) ||
+		    resize_is_due(i))
 			return true;
 	return false;
 }
@@ -273,7 +244,7 @@ static void add_change(struct edit *e, const char *id, const json_t *definition)
 
 	if (json_is_null(definition)) {
 		if (from != NULL)
-			deploy_add(e->draft, id, from, NULL);
+			kept_add_removal(e->m, e->draft, from, e->keep_volumes);
 		return;
 	}
 	if (before != NULL && json_equal(before, definition)) {
@@ -281,10 +252,10 @@ static void add_change(struct edit *e, const char *id, const json_t *definition)
 			deploy_add(e->draft, id, from, from);
 		return;
 	}
-	if (before != NULL && definition_same_config(before, definition))
+	bool resizes = e->in_place && resize_check(from, definition, &e->faults);
+	if (before != NULL && (resizes || definition_same_config(before, definition)))
 		times.configured_at = from->configured_at;
 	struct spec *to = spec_new(e->m, definition, &times);
-	check_reservations(e, s, to);
 	deploy_add(e->draft, id, from, to);
 	spec_unref(e->m, to);
 }
@@ -379,6 +350,7 @@ void edit_plan(struct edit *e)
 	json_object_clear(e->definitions);
 	check_app_count(e);
 	check_external_volumes(e);
+	kept_check(e->m, e->draft, &e->faults);
 	volumes_check_count(e->m, e->draft, &e->faults);
 	plan_make(e->m, e->draft, &e->faults);
 }

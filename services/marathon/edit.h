@@ -14,8 +14,10 @@ struct edit {
 	struct deployment *draft; /* owned until the deployment has begun */
 	json_t *definitions;      /* id -> definition, or null to delete */
 	size_t reads, group_reads;
-	bool restart; /* also restart services that have not changed */
-	bool strict;  /* a stored version excuses no fault */
+	bool restart;      /* also restart services that have not changed */
+	bool strict;       /* a stored version excuses no fault */
+	bool in_place;     /* running tasks get the new cpus and mem: see resize.h */
+	bool keep_volumes; /* a service that has persistent volumes is kept, not deleted: see kept.h */
 	struct faults faults;
 	const struct caller *caller; /* NULL may do everything */
 	/* The first id that the caller may not change, owned. The edit must then be refused, and its

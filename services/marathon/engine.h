@@ -204,10 +204,18 @@ bool deploy_advance(struct marathon *m);
 void deploy_promote(struct marathon *m, struct change *c);
 void deploy_change_done(struct change *c);
 void deploy_cancel(struct marathon *m, struct deployment *d, const char *reason);
+enum rollback {
+	ROLLBACK_TO_FALLBACK = 1, /* to the last versions that were deployed in full */
+	ROLLBACK_KEEPS_VOLUMES =
+		2, /* of the services that the deployment has created: see kept.h */
+};
+/* Takes the change out of its deployment, which goes on without it. Returns an ended deployment that has only
+ * this change, for deploy_roll_back. */
+struct deployment *deploy_split(struct marathon *m, struct change *c, const char *reason);
 /* Cancels the deployment, and returns the deployment that undoes it. If the rollback has faults, it
- * returns NULL and changes nothing. */
+ * returns NULL and changes nothing. `how` is a set of enum rollback bits. */
 struct deployment *deploy_roll_back(struct marathon *m, struct deployment *d, const char *reason,
-				    bool to_fallback, struct faults *f);
+				    unsigned how, struct faults *f);
 void deploy_set_state(struct marathon *m, struct deployment *d, enum deploy_state state);
 struct deployment *deploy_find(struct deployments *list, const char *id);
 size_t deploy_count(const struct deployments *list);

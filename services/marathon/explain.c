@@ -1,5 +1,7 @@
 /* Why a deployment waits, in words. */
 #include "marathon/launch.h"
+#include "marathon/reserve_update.h"
+#include "marathon/resize.h"
 #include "marathon/restore.h"
 #include "marathon/volumes.h"
 
@@ -45,6 +47,8 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 	const struct service *s = c->service;
 	struct census census = census_of(m, s);
 
+	if (resize_explain(c, out))
+		return;
 	if (c->to == NULL || (census.fresh_good >= c->to->instances && !c->awaits_approval)) {
 		int count = census.old + census.leaving;
 		const struct instance *i;
@@ -67,6 +71,7 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 		pk_buf_printf(out, "; the last failure was %s (%.300s)",
 			      value_text(s->last_failure, "state"),
 			      value_text(s->last_failure, "message"));
+	reserve_explain(s, out);
 	if (s->demand != NULL) {
 		pk_buf_add_str(out, ". ");
 		demand_explain(m, s->demand, out);

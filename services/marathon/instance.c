@@ -3,6 +3,7 @@
 
 #include "marathon/launch.h"
 #include "marathon/network.h"
+#include "marathon/reserve_update.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
 
@@ -55,6 +56,8 @@ static void release_incarnation(struct marathon *m, struct instance *i)
 		json_decref(i->checks[k].details);
 	volumes_remove_mounts(m, i);
 	release_place(m, i);
+	pk_buf_release(&i->resize.error);
+	i->resize = (struct instance_resize){ 0 };
 	free(i->tasks);
 	free(i->checks);
 	free(i->ports);
@@ -76,6 +79,7 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 	i->ready = i->abandoned = false;
 	i->staged_at = i->phase_at = m->now_ms;
 	i->started_at = i->kill_at = i->moving_at = 0;
+	i->room_for = i->no_room_for = 0;
 	i->draining = 0;
 	i->network.awaited = false;
 	i->tasks = pk_alloc(spec->task_count * sizeof(*i->tasks));
@@ -347,8 +351,11 @@ void instance_plan(struct marathon *m, struct instance *i)
 {
 	int64_t due = least(health_due_at(i), launch_deadline(m, i));
 
-	if (misses_volumes(i)) /* all such instances ask at the same moments */
+	if (misses_volumes(i) ||
+	    reserve_watch(m, i)) /* all such instances ask at the same moments */
 		due = least(due, (m->now_ms / VOLUME_SEARCH_MS + 1) * VOLUME_SEARCH_MS);
+	if (i->resize.retry_at != 0)
+		due = least(due, i->resize.retry_at);
 	if (!instance_is_overdue(m, i))
 		due = least(due, unreachable_deadline(i, instance_is_inactive(m, i)
 								 ? i->spec->expunge_after_ms
@@ -377,8 +384,12 @@ static void on_alarm(void *core, struct alarm *a)
 	struct marathon *m = core;
 	struct instance *i = PK_CONTAINER(a, struct instance, alarm);
 
-	if (misses_volumes(i))
+	if (misses_volumes(i) || reserve_watch(m, i))
 		offers_sweep(m);
+	if (i->resize.retry_at != 0 && i->resize.retry_at <= m->now_ms) {
+		i->resize.retry_at = 0;
+		service_touch(m, i->service);
+	}
 	if (i->kill_at != 0 && i->kill_at <= m->now_ms) {
 		stop_kill(m, i);
 		return;

@@ -77,7 +77,8 @@ struct bid {
 	Mesos__Offer__Operation **operations; /* owns the array */
 	size_t operation_count;
 	int launches;
-	bool refused; /* the demand whose turn it is has refused the offer */
+	bool refused;             /* the demand whose turn it is has refused the offer */
+	bool changes_reservation; /* its volumes can be used only in the next offer */
 };
 
 /* The resources that one instance takes from a bid. They live in the bid's arena. */
@@ -125,6 +126,17 @@ struct verdict match_offer(struct marathon *m, const struct demand *d, struct bi
 			   struct match *out);
 
 /* reserve.c */
+bool reserve_is_volume(const Mesos__Resource *r);
+/* Returns the instance id in the labels of a reservation that this framework has made, or NULL. */
+const char *reserve_holder(const struct marathon *m, const Mesos__Resource *r);
+/* Returns the instance that the resource is reserved for, or NULL. */
+struct instance *reserve_owner(struct marathon *m, const Mesos__Resource *r);
+/* Returns the role, principal and labels of a new reservation for the instance. */
+Mesos__Resource__ReservationInfo *reserve_info(const struct marathon *m, const struct instance *i,
+					       struct pk_arena *a);
+/* Add a RESERVE, which marks the share's resources with `info`, or an UNRESERVE. An empty share adds nothing. */
+void reserve_add(struct bid *b, struct pool_share *share, Mesos__Resource__ReservationInfo *info);
+void reserve_release(struct bid *b, const struct pool_share *share);
 void reserve_create(const struct launch *l, struct bid *b, struct match *match);
 /* Takes the offer of an unreachable instance's volumes as proof that its tasks have ended. */
 void reserve_notice(struct marathon *m, const struct bid *b);

@@ -14,6 +14,7 @@
 #include "marathon/network.h"
 #include "marathon/quotas.h"
 #include "marathon/rebalance.h"
+#include "marathon/resize.h"
 #include "marathon/spread.h"
 #include "mesosproto/drain.h"
 
@@ -63,6 +64,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->places = json_object();
 	m->volumes = json_object();
 	m->roles = json_object();
+	m->reserving = json_object();
 	m->offering = json_object();
 	m->failures = json_object();
 	m->stale_roles = json_object();
@@ -109,6 +111,7 @@ void marathon_free(struct marathon *m)
 	json_decref(m->places);
 	json_decref(m->volumes);
 	json_decref(m->roles);
+	json_decref(m->reserving);
 	json_decref(m->offering);
 	json_decref(m->failures);
 	json_decref(m->stale_roles);
@@ -315,7 +318,7 @@ static void on_message(struct marathon *m, const Mesos__Scheduler__Event__Messag
 {
 	struct pk_buf data = PK_BUF_INIT;
 
-	if (secrets_take_message(m, e))
+	if (secrets_take_message(m, e) || resize_take_message(m, e))
 		return;
 	pk_base64_encode(pk_bytes(e->data.data, e->data.len), &data);
 	event_send(m, "framework_message_event",

@@ -1,4 +1,5 @@
 /* Does an offer suit one more instance, and with which resources? */
+#include "marathon/kept.h"
 #include "marathon/launch.h"
 
 #define DISK_SOURCE(type) MESOS__RESOURCE__DISK_INFO__SOURCE__TYPE__##type
@@ -39,12 +40,11 @@ static bool wastes_gpus(const struct marathon *m, const struct demand *d, const 
 	return false;
 }
 
-static struct verdict judge_agent(const struct marathon *m, const struct demand *d,
-				  const struct bid *b)
+static struct verdict judge_agent(struct marathon *m, const struct demand *d, const struct bid *b)
 {
 	struct verdict v = { .constraint = constraints_refuse(d->constraints, b->place) };
 
-	if (d->spec->resident && d->reservable <= 0)
+	if (d->spec->resident && d->reservable <= kept_count_coming(m, d->spec))
 		return (struct verdict){ 1u << REFUSAL_RESERVATION, -1 };
 	if (!pool_admits(b->pool, &(struct pool_filter){ .roles = d->roles }))
 		v.refusals |= 1u << REFUSAL_ROLE;
@@ -91,15 +91,19 @@ static bool take_ports(struct marathon *m, const struct demand *d, struct bid *b
 
 	json_array_foreach (ports, k, port) {
 		uint16_t wanted = (uint16_t)value_int(port, "hostPort");
+		struct pool_share *share = &out->tasks[value_int(port, "task")];
 
-		if (out->instance != NULL && k < out->instance->spec->port_count)
-			wanted = out->instance->ports[k];
 		if (value_at(port, "hostPort") == NULL || (wanted != 0) != fixed)
 			continue;
-		out->ports[k] = has_port(out, k, wanted)
-					? wanted
-					: pool_take_port(b->pool, filter, wanted, &m->rng,
-							 &out->tasks[value_int(port, "task")]);
+		/* An instance with volumes keeps the random ports of its last launch. */
+		if (!fixed && out->instance != NULL && k < out->instance->spec->port_count)
+			out->ports[k] = pool_take_port(b->pool, filter, out->instance->ports[k],
+						       &m->rng, share);
+		if (out->ports[k] == 0)
+			out->ports[k] = has_port(out, k, wanted)
+						? wanted
+						: pool_take_port(b->pool, filter, wanted, &m->rng,
+								 share);
 		if (out->ports[k] == 0)
 			return false;
 	}

@@ -43,7 +43,10 @@ struct spec {
 	json_t *autoscale;         /* that member of the definition, or NULL */
 	enum { REBALANCE_ON_REQUEST, REBALANCE_AUTO, REBALANCE_NEVER } rebalance;
 	char *role;
+	bool kept;          /* it stands in for a deleted service: see kept.h */
+	char *volumes_from; /* the id of the kept service whose volumes it takes, or NULL */
 	int instances;
+	double cpus, mem; /* of an app; 0 for a pod */
 	double health_min, over_max;
 	double backoff_ms, backoff_factor, backoff_max_ms;
 	int64_t inactive_after_ms, expunge_after_ms; /* -1: never */
@@ -120,6 +123,13 @@ struct instance_network {
 	int64_t sequence; /* of the update that said it */
 };
 
+/* A change of an instance's size in place: see resize.h. */
+struct instance_resize {
+	bool asked; /* the task may have any size that was asked for, until one is confirmed */
+	int64_t retry_at;    /* 0: the next step may be sent */
+	struct pk_buf error; /* the last refusal */
+};
+
 struct instance {
 	UT_hash_handle hh;
 	TAILQ_ENTRY(instance) next;
@@ -128,7 +138,7 @@ struct instance {
 	struct service *service;
 	struct spec *spec;
 	json_t *place;   /* as in framework/constraint.h; shared */
-	json_t *origin;  /* the names that Marathon gave it (import.h), or NULL */
+	json_t *origin;  /* its names from Marathon (import.h) or another app (kept.h), or NULL */
 	char *ip[2];     /* IPv4 and IPv6, or NULL */
 	int incarnation; /* counts the launches on one reservation */
 	enum goal goal;
@@ -144,6 +154,9 @@ struct instance {
 	int64_t kill_at;   /* the next KILL; 0: none is planned */
 	uint64_t draining; /* a bit for each balancer that has yet to confirm */
 	struct alarm alarm;
+	/* The version for which offers have shown enough room, or too little: see reserve_update.h. */
+	int64_t room_for, no_room_for;
+	struct instance_resize resize;
 	struct instance_trace trace;
 	struct instance_network network;
 	struct task *tasks;         /* spec->task_count */
@@ -287,6 +300,7 @@ struct marathon {
 	json_t *offering; /* spread.h: agent id -> {place, at, rounds: role -> its last round} */
 	json_t *failures; /* spread.h: agent id -> service id or "*" -> {at, count} */
 	int64_t offer_round;
+	json_t *reserving; /* reserve_update.h: the set of the UUIDs of instances that wait for offers */
 	struct rebalance *rebalance;
 
 	struct {                /* silence.h */

@@ -4,6 +4,7 @@
 #include "marathon/import.h"
 #include "marathon/measures.h"
 #include "marathon/rebalance.h"
+#include "marathon/reserve_update.h"
 #include "marathon/spread.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
@@ -172,6 +173,8 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 		reserve_notice(m, &bids[k]);
 		reserve_release_unused(m, &bids[k]);
 	}
+	marathon_settle(m);
+	reserve_update_offers(m, bids, count);
 	marathon_settle(m);
 	spread_begin_round(m, bids, count);
 	serve_queue(m, bids, count);

@@ -173,6 +173,8 @@ void record_instance(struct marathon *m, const struct instance *i)
 	pk_json_int(j, "goal", i->goal);
 	pk_json_bool(j, "ready", i->ready);
 	pk_json_bool(j, "confirmed", i->confirmed);
+	if (i->resize.asked)
+		pk_json_bool(j, "resizing", true);
 	if (i->abandoned)
 		pk_json_bool(j, "abandoned", true);
 	pk_json_int(j, "stagedAt", i->staged_at);

@@ -200,6 +200,7 @@ static bool read_instance(struct marathon *m, const json_t *v)
 	i->goal = (enum goal)value_int(v, "goal");
 	i->ready = value_flag(v, "ready");
 	i->confirmed = value_flag(v, "confirmed");
+	i->resize.asked = value_flag(v, "resizing");
 	i->abandoned = value_flag(v, "abandoned");
 	i->staged_at = value_int(v, "stagedAt");
 	i->started_at = value_int(v, "startedAt");

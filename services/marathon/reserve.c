@@ -7,15 +7,17 @@
 
 #include "framework/value_message.h"
 #include "marathon/import.h"
+#include "marathon/kept.h"
+#include "marathon/reserve_update.h"
 
 #define FRAMEWORK_LABEL "marathon_framework_id"
 
-static bool is_volume(const Mesos__Resource *r)
+bool reserve_is_volume(const Mesos__Resource *r)
 {
 	return r->disk != NULL && r->disk->persistence != NULL;
 }
 
-static const char *holder_of(const struct marathon *m, const Mesos__Resource *r)
+const char *reserve_holder(const struct marathon *m, const Mesos__Resource *r)
 {
 	const char *framework = pool_label(r, FRAMEWORK_LABEL);
 
@@ -65,36 +67,71 @@ static void create_volumes(const struct launch *l, struct bid *b, struct pool_sh
 	bid_add(b, MESOS__OFFER__OPERATION__TYPE__CREATE)->create = create;
 }
 
+Mesos__Resource__ReservationInfo *reserve_info(const struct marathon *m, const struct instance *i,
+					       struct pk_arena *a)
+{
+	json_auto_t *labels = json_pack("{ss ss}", FRAMEWORK_LABEL, m->framework_id,
+					POOL_HOLDER_LABEL, instance_id(i).text);
+
+	return value_to_message(
+		&mesos__resource__reservation_info__descriptor,
+		json_pack("{ss ss so* so*}", "type", "DYNAMIC", "role", i->spec->role, "principal",
+			  value_string(m->options->principal), "labels", task_labels(labels)),
+		a);
+}
+
+void reserve_add(struct bid *b, struct pool_share *share, Mesos__Resource__ReservationInfo *info)
+{
+	struct pool_share all = { 0 };
+
+	if (share->count == 0)
+		return;
+	Mesos__Offer__Operation__Reserve *reserve = message_new(
+		&mesos__offer__operation__reserve__descriptor, b->arena);
+
+	reserve_share(share, info, &all, b->arena);
+	reserve->resources = all.all;
+	reserve->n_resources = all.count;
+	bid_add(b, MESOS__OFFER__OPERATION__TYPE__RESERVE)->reserve = reserve;
+}
+
+void reserve_release(struct bid *b, const struct pool_share *share)
+{
+	if (share->count == 0)
+		return;
+	Mesos__Offer__Operation__Unreserve *unreserve = message_new(
+		&mesos__offer__operation__unreserve__descriptor, b->arena);
+
+	unreserve->resources = share->all;
+	unreserve->n_resources = share->count;
+	bid_add(b, MESOS__OFFER__OPERATION__TYPE__UNRESERVE)->unreserve = unreserve;
+}
+
 void reserve_create(const struct launch *l, struct bid *b, struct match *match)
 {
 	const struct instance *i = l->instance;
-	json_auto_t *labels = json_pack("{ss ss}", FRAMEWORK_LABEL, l->m->framework_id,
-					POOL_HOLDER_LABEL, instance_id(i).text);
-	Mesos__Resource__ReservationInfo *info = value_to_message(
-		&mesos__resource__reservation_info__descriptor,
-		json_pack("{ss ss so* so*}", "type", "DYNAMIC", "role", i->spec->role, "principal",
-			  value_string(l->m->options->principal), "labels", task_labels(labels)),
-		b->arena);
-	Mesos__Offer__Operation__Reserve *reserve = message_new(
-		&mesos__offer__operation__reserve__descriptor, b->arena);
+	Mesos__Resource__ReservationInfo *info = reserve_info(l->m, i, b->arena);
 	struct pool_share all = { 0 };
 
 	for (size_t k = 0; k < i->spec->task_count; k++)
 		reserve_share(&match->tasks[k], info, &all, b->arena);
 	reserve_share(&match->executor, info, &all, b->arena);
 	reserve_share(&match->volumes, info, &all, b->arena);
-	reserve->resources = all.all;
-	reserve->n_resources = all.count;
-	bid_add(b, MESOS__OFFER__OPERATION__TYPE__RESERVE)->reserve = reserve;
+	reserve_add(b, &all, info);
 	create_volumes(l, b, &match->volumes);
+}
+
+struct instance *reserve_owner(struct marathon *m, const Mesos__Resource *r)
+{
+	const char *holder = reserve_holder(m, r);
+
+	return holder != NULL ? instance_of_holder(m, holder) : NULL;
 }
 
 /* Returns the instance that the resource is a volume of, or NULL. */
 static struct instance *volume_owner(struct marathon *m, const Mesos__Resource *r)
 {
-	const char *holder = is_volume(r) ? holder_of(m, r) : NULL;
-
-	return holder != NULL ? instance_of_holder(m, holder) : NULL;
+	return reserve_is_volume(r) ? reserve_owner(m, r) : NULL;
 }
 
 void reserve_notice(struct marathon *m, const struct bid *b)
@@ -112,6 +149,8 @@ void reserve_notice(struct marathon *m, const struct bid *b)
 		if (i->phase == PHASE_IDLE &&
 		    strcmp(instance_agent(i), b->offer->agent_id->value) != 0)
 			instance_move(m, i, b->place);
+		if (i->phase == PHASE_IDLE)
+			kept_hand_over(m, i);
 	}
 }
 
@@ -130,7 +169,8 @@ void reserve_find(struct marathon *m, const struct demand *d, struct bid *b, str
 		const Mesos__Resource *r = b->offer->resources[k];
 		struct instance *i = volume_owner(m, r);
 
-		if (i == NULL || !may_launch_on(i, d, b))
+		if (i == NULL || !may_launch_on(i, d, b) || b->changes_reservation ||
+		    reserve_volume_lack(d->workload, r) > 0)
 			continue;
 		if (out->instance == NULL)
 			out->instance = i;
@@ -159,13 +199,13 @@ void reserve_release_unused(struct marathon *m, struct bid *b)
 
 	for (size_t k = 0; k < b->offer->n_resources; k++) {
 		const Mesos__Resource *r = b->offer->resources[k];
-		const char *holder = holder_of(m, r);
+		const char *holder = reserve_holder(m, r);
 
 		if (holder == NULL || instance_of_holder(m, holder) != NULL ||
 		    import_spares_reservation(m, holder, b->offer, r))
 			continue;
 		Mesos__Resource *copy = pool_share_add(&reserved, r, b->arena);
-		if (is_volume(r)) {
+		if (reserve_is_volume(r)) {
 			marathon_note(m, PK_LOG_INFO, "volume.destroyed", "id=%s",
 				      r->disk->persistence->id);
 			pool_share_add(&volumes, r, b->arena);
@@ -180,12 +220,5 @@ void reserve_release_unused(struct marathon *m, struct bid *b)
 		destroy->n_volumes = volumes.count;
 		bid_add(b, MESOS__OFFER__OPERATION__TYPE__DESTROY)->destroy = destroy;
 	}
-	if (reserved.count > 0) {
-		Mesos__Offer__Operation__Unreserve *unreserve = message_new(
-			&mesos__offer__operation__unreserve__descriptor, b->arena);
-
-		unreserve->resources = reserved.all;
-		unreserve->n_resources = reserved.count;
-		bid_add(b, MESOS__OFFER__OPERATION__TYPE__UNRESERVE)->unreserve = unreserve;
-	}
+	reserve_release(b, &reserved);
 }

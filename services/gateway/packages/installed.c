@@ -12,6 +12,7 @@
 #define DEFINITION_LABEL "DCOS_PACKAGE_DEFINITION"
 #define FRAMEWORK_LABEL  "DCOS_PACKAGE_FRAMEWORK_NAME"
 #define GROUP_LABEL      "PADDOCK_PACKAGE_GROUP"
+#define REMOVED_LABEL    "PADDOCK_VOLUMES_KEPT" /* the scheduler has kept a deleted app */
 #define KEPT_LABEL       "PADDOCK_PACKAGE_KEPT"
 #define MISSPELT         "is not a known field"
 
@@ -136,7 +137,8 @@ static void describe_service(json_t *service)
 	size_t i;
 
 	json_array_foreach (value_at(service, "apps"), i, app) {
-		kept = kept && *label(app, KEPT_LABEL) != '\0';
+		kept = kept &&
+		       (*label(app, KEPT_LABEL) != '\0' || *label(app, REMOVED_LABEL) != '\0');
 		if (strcmp(value_str(app, "version"), stamp) > 0)
 			stamp = value_str(app, "version");
 	}

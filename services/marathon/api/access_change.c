@@ -1,6 +1,8 @@
 /* Checks what a caller may put into a definition, beyond the right to change its id. */
 #include "marathon/api/access.h"
 #include "marathon/definition/entrances.h"
+#include "marathon/kept.h"
+#include "marathon/resize.h"
 #include "marathon/volumes.h"
 
 #define RESIDENT_ROLE "slave_public" /* the default of apps with persistent volumes */
@@ -103,6 +105,9 @@ static bool check_operator(struct marathon *m, const struct caller *caller, cons
 
 	if (replaced != NULL && value_flag(replaced->settings, "enforceRole"))
 		return refuse_enforce_role(to->id, reply);
+	if (to->volumes_from != NULL &&
+	    !gate_may(caller, RIGHT_SERVICE_DELETE, to->volumes_from, reply))
+		return false;
 	return check_role(m, from, to, reply) && volumes_are_free(m, caller, from, to, reply) &&
 	       check_dependencies(caller, from != NULL ? from->dependencies : NULL,
 				  to->dependencies, reply);
@@ -112,7 +117,8 @@ static bool is_new_definition(const struct spec *from, const struct spec *to)
 {
 	if (to == NULL || from == NULL)
 		return to != NULL;
-	if (from->configured_at == to->configured_at)
+	if ((from->configured_at == to->configured_at && !resize_differs(from, to)) ||
+	    kept_stands_for(from, to))
 		return false;
 	json_auto_t *before = spec_definition(from), *after = spec_definition(to);
 	return !definition_same_config(before, after) && !MUTANT(scheduler_update_not_admitted);

@@ -2,6 +2,7 @@
 #include "marathon/api/api.h"
 
 #include "marathon/import.h"
+#include "marathon/kept.h"
 #include "marathon/restore.h"
 
 const struct api_route api_routes[] = {
@@ -25,8 +26,9 @@ bool api_flag(const struct api_call *c, const char *name, bool absent)
 
 bool api_is_flag(const char *name)
 {
-	static const char *const flags[] = { "force", "dryRun",      "partialUpdate", "scale",
-					     "wipe",  "definitions", "restore",       "serving" };
+	static const char *const flags[] = { "force",   "dryRun",      "partialUpdate", "scale",
+					     "wipe",    "definitions", "keepVolumes",   "inPlace",
+					     "restore", "serving" };
 
 	for (size_t k = 0; k < PK_COUNT(flags); k++)
 		if (strcmp(flags[k], name) == 0)
@@ -130,10 +132,23 @@ void api_faults(struct api_call *c)
 	rest_faults(c->reply, 422, &c->edit.faults);
 }
 
+/* Returns owned: the volumes of the services that the deployment keeps in place of deleting them, or NULL. */
+static json_t *kept_volumes(const struct api_call *c, const struct deployment *d)
+{
+	json_auto_t *volumes = json_array();
+
+	for (const struct change *x = d->changes; x < d->changes + d->change_count; x++)
+		if (x->to != NULL && x->to->kept && access_sees(c->caller, x->id))
+			kept_describe(service_find(c->m, x->id), volumes);
+	return json_array_size(volumes) > 0 ? json_incref(volumes) : NULL;
+}
+
 void api_deployed(struct api_call *c)
 {
-	rest_answer(c->reply, json_pack("{so ss}", "version", stamp_value(c->deployment->version),
-					"deploymentId", c->deployment->id.text));
+	rest_answer(c->reply,
+		    json_pack("{so ss so*}", "version", stamp_value(c->deployment->version),
+			      "deploymentId", c->deployment->id.text, "keptVolumes",
+			      kept_volumes(c, c->deployment)));
 }
 
 void api_created(struct api_call *c, const char *collection, const char *id)
@@ -221,7 +236,8 @@ static bool may_begin(struct api_call *c, bool force)
 		c->reply->status = 200;
 		rest_answer(
 			c->reply,
-			json_pack("{so so*}", "steps", view_steps(c->edit.draft), "changes",
+			json_pack("{so so* so*}", "steps", view_steps(c->edit.draft), "keptVolumes",
+				  kept_volumes(c, c->edit.draft), "changes",
 				  api_flag(c, "definitions", false) ? drafted_changes(c) : NULL));
 	} else if (json_object_size(conflicts) > 0 && !force) {
 		answer_locked(c, conflicts);
@@ -369,6 +385,8 @@ static void run(struct api_call *c, const struct api_route *route, const struct 
 		import_plan_drop(c->m);
 	edit_init(&c->edit, c->m);
 	c->edit.caller = c->caller;
+	c->edit.in_place = api_flag(c, "inPlace", false);
+	c->edit.keep_volumes = api_flag(c, "keepVolumes", false);
 	if (check_flags(c) && check_restore(c) && check_dry_run(c, route) &&
 	    find_subject(c, route) && api_is_current(c, route) &&
 	    (route->body == NULL || read_body(c)))

@@ -33,6 +33,28 @@ void api_deployment_show(struct api_call *c)
 		rest_error(c->reply, 404, "DeploymentPlan %s does not exist", c->part);
 }
 
+static bool may_roll_back(struct api_call *c, const struct deployment *d)
+{
+	return access_may_undo(c->caller, d, c->reply) &&
+	       access_admit(c->m, c->request->gate, d, true, c->reply) &&
+	       gate_pass(c->request->gate, c->reply);
+}
+
+/* Rolls back c->deployment, or only one of its changes. */
+static void roll_back(struct api_call *c, struct change *only, unsigned how)
+{
+	char *reason = pk_asprintf("Deployment %s was rolled back on request.", c->part);
+
+	if (only != NULL)
+		c->deployment = deploy_split(c->m, only, reason);
+	c->deployment = deploy_roll_back(c->m, c->deployment, reason, how, &c->edit.faults);
+	free(reason);
+	if (c->deployment != NULL)
+		api_deployed(c);
+	else
+		api_faults(c);
+}
+
 void api_deployment_cancel(struct api_call *c)
 {
 	if (api_flag(c, "force", false)) {
@@ -41,17 +63,37 @@ void api_deployment_cancel(struct api_call *c)
 		c->reply->status = 202;
 		return;
 	}
-	if (!access_may_undo(c->caller, c->deployment, c->reply) ||
-	    !access_admit(c->m, c->request->gate, c->deployment, true, c->reply) ||
-	    !gate_pass(c->request->gate, c->reply))
+	if (may_roll_back(c, c->deployment))
+		roll_back(c, NULL, c->edit.keep_volumes ? ROLLBACK_KEEPS_VOLUMES : 0);
+}
+
+void api_deployment_undo_change(struct api_call *c)
+{
+	const char *id = rest_param(c->request, "id");
+
+	free(c->id);
+	c->id = id_resolve("/", id != NULL ? id : "");
+	if (!api_may(c, RIGHT_SERVICE_UPDATE, c->id))
 		return;
-	char *reason = pk_asprintf("Deployment %s was rolled back on request.", c->part);
-	c->deployment = deploy_roll_back(c->m, c->deployment, reason, false, &c->edit.faults);
-	free(reason);
-	if (c->deployment != NULL)
-		api_deployed(c);
-	else
-		api_faults(c);
+	const struct service *s = service_find(c->m, c->id);
+	if (s == NULL || s->change == NULL ||
+	    strcmp(s->change->deployment->id.text, c->part) != 0) {
+		rest_error(c->reply, 404, "No running deployment %s changes '%s'.", c->part, c->id);
+		return;
+	}
+	struct change only = *s->change;
+	/* A change that was taken over from a superseded deployment has its start in `fallback`. */
+	bool taken_over = only.from == only.to && only.fallback != NULL;
+
+	if (taken_over)
+		only.from = only.fallback;
+	if (!may_roll_back(c, &(struct deployment){ .changes = &only, .change_count = 1 }))
+		return;
+	c->deployment = only.deployment;
+	bool is_alone = c->deployment->change_count == 1 &&
+			json_object_size(c->deployment->groups) == 0;
+	roll_back(c, is_alone ? NULL : s->change,
+		  ROLLBACK_KEEPS_VOLUMES | (taken_over ? ROLLBACK_TO_FALLBACK : 0));
 }
 
 static void set_state(struct api_call *c, enum deploy_state state)

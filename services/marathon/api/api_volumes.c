@@ -1,5 +1,6 @@
-/* The list of external volumes. */
+/* The lists of external and persistent volumes. */
 #include "marathon/api/api.h"
+#include "marathon/kept.h"
 #include "marathon/volumes.h"
 
 /* Returns owned: the name of a volume -> the ids of the apps that name it. */
@@ -55,7 +56,10 @@ void api_volumes_list(struct api_call *c)
 						       visible(c, tasks)));
 		json_array_append_new(volumes, view);
 	}
-	rest_answer(c->reply, json_pack("{so}", "volumes", volumes));
+	json_t *persistent = json_array();
+	for (struct service *s = NULL; (s = api_next(c, "/", s)) != NULL;)
+		kept_describe(s, persistent);
+	rest_answer(c->reply, json_pack("{so so}", "volumes", volumes, "persistent", persistent));
 }
 
 void api_volume_forget(struct api_call *c)

@@ -280,6 +280,24 @@ static void check_volume(json_t *volume, void *arg, struct faults *f)
 		faults_add(f, "/external/name", "is used by two volumes, and is not shared");
 }
 
+/* A relative hostPath lies in the sandbox, unless it begins with the name of another volume. */
+static void check_host_path(json_t *volume, void *arg, struct faults *f)
+{
+	const struct reading *r = arg;
+	const char *path = value_text_or(volume, "hostPath", "/");
+	const char *name = strncmp(path, "./", 2) == 0 ? path + 2 : path;
+	/* Such a path can also be a fetched file, or a named volume of the Docker Engine. */
+	bool has_other_use = value_count(r->app, "fetch") > 0 ||
+			     value_is(r->app, "container.type", "DOCKER");
+
+	if (*path != '/' && !value_is(volume, "mode", "RO") && (r->resident || !has_other_use) &&
+	    json_object_getn(r->paths, name, strcspn(name, "/")) == NULL)
+		faults_warn(f, "/hostPath",
+			    "'%.100s' is not the containerPath of a persistent volume, so the next "
+			    "task may not find what is written there",
+			    path);
+}
+
 static void read_container(struct reading *r, struct faults *f)
 {
 	json_t *container = value_at(r->app, "container");
@@ -303,6 +321,8 @@ static void read_container(struct reading *r, struct faults *f)
 			  r->app, f);
 	rules_each(container, "portMappings", DEFINITION_PORTS_MAX, check_port, r, f);
 	rules_each(container, "volumes", DEFINITION_PARTS_MAX, check_volume, r, f);
+	if (value_count(container, "volumes") <= DEFINITION_PARTS_MAX)
+		rules_each(container, "volumes", DEFINITION_PARTS_MAX, check_host_path, r, f);
 	faults_leave(f, mark);
 }
 

@@ -28,7 +28,7 @@
 #define DEFINITION_MEMBERS_MAX                                                                     \
 	20000 /* apps, and groups, in one request: the loop reads them at once */
 
-extern const struct schema_field app_fields[], pod_fields[], group_fields[];
+extern const struct schema_field app_fields[], pod_fields[], group_fields[], undelete_fields[];
 
 struct definition_context {
 	const char *id;      /* absolute */

@@ -320,4 +320,19 @@ const struct schema_field group_fields[] = {
 	{ "pods", IGNORED },
 	{ 0 },
 };
+
+TABLE(deleted_volume,
+	{ "id", TEXT, REQUIRED },
+	{ "path", TEXT, REQUIRED },
+	{ "size", INT, REQUIRED, .least = 1 },
+	{ "root", TEXT });
+
+const struct schema_field undelete_fields[] = {
+	{ "id", TEXT, REQUIRED },
+	{ "role", TEXT, REQUIRED },
+	{ "agentId", TEXT, REQUIRED },
+	{ "host", TEXT, REQUIRED },
+	{ "volumes", OBJECT(deleted_volume), PARTS },
+	{ 0 },
+};
 /* clang-format on */

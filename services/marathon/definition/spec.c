@@ -1,6 +1,7 @@
 /* Versions of apps and pods, counted by reference. */
 #include "marathon/definition/entrances.h"
 #include "marathon/engine.h"
+#include "marathon/kept.h"
 #include "marathon/volumes.h"
 
 #define CANARY_SHARE 0.1
@@ -126,6 +127,8 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		.autoscale = json_incref(value_at(definition, "autoscale")),
 		.role = pk_strdup(value_text_or(w, "role", "*")),
 		.instances = (int)value_int(w, "instances"),
+		.cpus = value_real(definition, "cpus"),
+		.mem = value_real(definition, "mem"),
 		.port_count = value_count(w, "ports"),
 	};
 	pk_buf_release(&text);
@@ -136,6 +139,7 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		s->service_ports[i] = (uint16_t)value_int(json_array_get(service_ports, i), member);
 	read_tasks(s, w);
 	read_policies(s, w);
+	kept_read_labels(s, value_at(definition, "labels"));
 	s->awaits_end = m->options->strict_singles && s->single && s->exclusive_volumes == NULL &&
 			s->inactive_after_ms <= 0;
 	if (s->awaits_end)
@@ -170,6 +174,7 @@ void spec_unref(struct marathon *m, struct spec *s)
 	json_decref(s->checks);
 	free(s->service_ports);
 	free(s->role);
+	free(s->volumes_from);
 	free(s->text);
 	free(s->id);
 	free(s);

@@ -39,7 +39,7 @@ POST /v2/apps {"id": "db", "cmd": "x", "role": "db",
   "container": {"volumes": [{"containerPath": "data", "persistent": {"size": 10}}]}}
   -> 201 {"upgradeStrategy": {"minimumHealthCapacity": 0.5, "maximumOverCapacity": 0}, "unreachableStrategy": "disabled"}
 wait 1
-PUT /v2/apps/db {"mem": 256} -> 422
+PUT /v2/apps/db {"role": "other"} -> 422
 PUT /v2/apps/db {"instances": 0} -> 200
 wait 2
 reserved -> 1

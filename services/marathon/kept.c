@@ -1,0 +1,322 @@
+#include "marathon/kept.h"
+
+#include "marathon/network.h"
+
+void kept_read_labels(struct spec *s, const json_t *labels)
+{
+	s->kept = value_at(labels, KEPT_LABEL) != NULL ||
+		  (s->instances == 0 && value_at(labels, KEPT_PACKAGE_LABEL) != NULL);
+	if (value_text(labels, KEPT_SOURCE_LABEL) == NULL)
+		return;
+	char *group = id_parent(s->id);
+
+	s->volumes_from = id_resolve(group, value_text(labels, KEPT_SOURCE_LABEL));
+	free(group);
+}
+
+static bool has_volumes(const struct instance *i)
+{
+	return i->spec->resident && i->goal != GOAL_REMOVE;
+}
+
+const struct instance *kept_first_holder(const struct service *s)
+{
+	const struct instance *i = s != NULL ? TAILQ_FIRST(&s->instances) : NULL;
+
+	while (i != NULL && !has_volumes(i))
+		i = TAILQ_NEXT(i, next);
+	return i;
+}
+
+/* ---- the definition of a kept service ---- */
+
+static void drop_labels(json_t *labels, const char *prefix)
+{
+	const char *name;
+	json_t *value;
+	void *next;
+
+	json_object_foreach_safe (labels, next, name, value) {
+		if (strncmp(name, prefix, strlen(prefix)) == 0)
+			json_object_del(labels, name);
+	}
+}
+
+static void drop_port_labels(const json_t *ports)
+{
+	for (size_t k = 0; k < json_array_size(ports); k++)
+		json_object_clear(value_at(json_array_get(ports, k), "labels"));
+}
+
+/* Returns owned. The definition claims no host name, VIP or external volume, which a successor may need. */
+static json_t *kept_definition(const struct spec *deleted)
+{
+	json_t *definition = spec_definition(deleted), *container;
+	const char *member;
+	size_t k;
+	json_t *labels = value_ensure(definition, "labels", json_object());
+	json_t *volumes = value_at(definition, "container.volumes");
+
+	definition_set_instances(definition, 0);
+	json_array_clear(value_at(definition, "dependencies"));
+	json_object_del(definition, "autoscale");
+	json_object_del(definition, "rollout");
+	drop_labels(labels, "HAPROXY_");
+	drop_labels(labels, "DCOS_SERVICE_");
+	json_object_del(labels, KEPT_SOURCE_LABEL);
+	json_object_set_new(labels, KEPT_LABEL, json_string("true"));
+	drop_port_labels(app_service_ports(definition, &member));
+	json_array_foreach (value_at(definition, "containers"), k, container)
+		drop_port_labels(value_at(container, "endpoints"));
+	for (k = json_array_size(volumes); k-- > 0;)
+		if (value_at(json_array_get(volumes, k), "external") != NULL)
+			json_array_remove(volumes, k);
+	return definition;
+}
+
+void kept_add_removal(struct marathon *m, struct deployment *draft, struct spec *from, bool keep)
+{
+	int64_t version = draft->version;
+
+	if (!keep || kept_first_holder(service_find(m, from->id)) == NULL) {
+		deploy_add(draft, from->id, from, NULL);
+	} else if (!from->kept) {
+		json_auto_t *definition = kept_definition(from);
+		struct spec *to = spec_new(m, definition,
+					   &(struct spec){ .version = version,
+							   .configured_at = version,
+							   .scaled_at = version });
+
+		deploy_add(draft, from->id, from, to);
+		spec_unref(m, to);
+	} else {
+		deploy_add(draft, from->id, from, from);
+	}
+}
+
+bool kept_stands_for(const struct spec *from, const struct spec *to)
+{
+	if (!to->kept)
+		return false;
+	json_auto_t *expected = kept_definition(from), *definition = spec_definition(to);
+
+	return json_equal(expected, definition);
+}
+
+/* ---- checks of a new version ---- */
+
+/* Returns owned: a volume's name -> its member `persistent`. */
+static json_t *disks_of(const struct spec *spec)
+{
+	json_auto_t *workload = spec_workload(spec);
+	json_t *disks = json_object(), *volume;
+	size_t k;
+
+	json_array_foreach (value_at(workload, "persistent"), k, volume)
+		json_object_set(disks, value_text(volume, "containerPath"),
+				value_at(volume, "persistent"));
+	return disks;
+}
+
+bool kept_volumes_suit(const struct spec *from, const struct spec *to)
+{
+	if (from == to)
+		return true;
+	json_auto_t *made = disks_of(from), *wanted = disks_of(to);
+	const char *name;
+	json_t *disk;
+
+	json_object_foreach (made, name, disk) {
+		if (!value_is(json_object_get(wanted, name), "type", value_str(disk, "type")))
+			return false;
+	}
+	return json_object_size(made) == json_object_size(wanted) &&
+	       strcmp(from->role, to->role) == 0;
+}
+
+static void check_volumes(const struct spec *from, const struct spec *to, struct faults *f)
+{
+	json_auto_t *made = disks_of(from), *wanted = disks_of(to);
+	const char *name;
+	json_t *disk;
+
+	if (!kept_volumes_suit(from, to)) {
+		faults_add(f, "",
+			   "%s has reservations, so the role '%s' and the names and types of its "
+			   "persistent volumes must stay: paddock volume export and import copy "
+			   "the data to another app",
+			   from->id, from->role);
+		return;
+	}
+	json_object_foreach (made, name, disk) {
+		double size = value_real(json_object_get(wanted, name), "size");
+
+		if (size < value_real(disk, "size"))
+			faults_warn(
+				f, "/container/volumes",
+				"the volume '%.70s' of %s does not shrink: only new instances get "
+				"the smaller size",
+				name, from->id);
+		else if (size > value_real(disk, "size") && !value_is(disk, "type", "root"))
+			faults_add(f, "/container/volumes",
+				   "the volume '%.70s' of %s cannot grow, because only the type "
+				   "root can: paddock volume export and import copy the data",
+				   name, from->id);
+	}
+}
+
+static void check_source(struct marathon *m, const struct deployment *draft, const struct spec *to,
+			 struct faults *f)
+{
+	const struct instance *holder = kept_first_holder(service_find(m, to->volumes_from));
+	const struct spec *source = service_wanted(m, to->volumes_from);
+	const char *path = "/labels/" KEPT_SOURCE_LABEL;
+	bool has_own = kept_first_holder(service_find(m, to->id)) != NULL;
+
+	for (size_t k = 0; k < draft->change_count; k++)
+		if (strcmp(draft->changes[k].id, to->volumes_from) == 0)
+			source = draft->changes[k].to;
+	if (holder == NULL && !has_own)
+		faults_warn(f, path, "%s has no volumes, so %s starts with empty ones",
+			    to->volumes_from, to->id);
+	else if (holder == NULL)
+		return;
+	else if (has_own)
+		faults_warn(f, path,
+			    "%s has volumes already, so only further instances take those of %s",
+			    to->id, to->volumes_from);
+	else if (source == NULL)
+		faults_add(f, path, "the volumes of %s would be destroyed: add ?keepVolumes=true",
+			   to->volumes_from);
+	else if (!source->kept)
+		faults_add(f, path, "%s still uses its volumes: run paddock app rm --keep-volumes",
+			   to->volumes_from);
+	else
+		check_volumes(holder->spec, to, f);
+}
+
+void kept_check(struct marathon *m, const struct deployment *draft, struct faults *f)
+{
+	for (size_t k = 0; k < draft->change_count; k++) {
+		const struct spec *to = draft->changes[k].to;
+
+		if (to == NULL || to == draft->changes[k].from)
+			continue;
+		const struct instance *holder = kept_first_holder(service_find(m, to->id));
+
+		if (to->kept && to->instances > 0)
+			faults_add(f, "/instances",
+				   "%s was removed, and only its volumes are kept: deploy its "
+				   "definition again, without the label " KEPT_LABEL,
+				   to->id);
+		if (holder != NULL && !to->kept)
+			check_volumes(holder->spec, to, f);
+		if (to->volumes_from != NULL && !draft->restore)
+			check_source(m, draft, to, f);
+	}
+}
+
+/* ---- a new owner ---- */
+
+static bool may_take(const struct spec *spec, const struct instance *i)
+{
+	const struct spec *source = i->service->wanted;
+
+	return source != NULL && source->kept && spec->volumes_from != NULL &&
+	       strcmp(spec->volumes_from, source->id) == 0 && has_volumes(i) && !i->abandoned &&
+	       kept_volumes_suit(i->spec, spec);
+}
+
+int kept_count_coming(struct marathon *m, const struct spec *spec)
+{
+	const struct service *source = spec != NULL && spec->volumes_from != NULL
+					       ? service_find(m, spec->volumes_from)
+					       : NULL;
+	int count = 0;
+
+	for (const struct instance *i = kept_first_holder(source); i != NULL;
+	     i = TAILQ_NEXT(i, next))
+		count += may_take(spec, i);
+	return count;
+}
+
+void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json_t *place,
+		 json_t *volumes)
+{
+	instance_stage(m, i, spec, place);
+	json_decref(i->origin);
+	i->origin = NULL;
+	i->origin = json_pack("{ss so}", "id", instance_id(i).text, "volumes", volumes);
+	for (size_t k = 0; k < spec->task_count; k++)
+		i->tasks[k].state = TASK(KILLED);
+	i->phase = PHASE_IDLE;
+	i->goal = GOAL_STOP;
+	i->confirmed = true;
+	instance_changed(m, i);
+}
+
+static void change_owner(struct marathon *m, struct instance *i, struct demand *d)
+{
+	json_auto_t *disks = disks_of(i->spec), *place = json_copy(i->place);
+	json_t *volumes = json_object(), *disk;
+	const char *name;
+
+	json_object_foreach (disks, name, disk)
+		json_object_set_new(
+			volumes, name,
+			json_pack("{ss}", "persistenceId", instance_volume_id(i, name).text));
+	marathon_note(m, PK_LOG_INFO, "volume.taken", "instance=%s by=%s", instance_id(i).text,
+		      d->service->id);
+	network_forget_instance(m, i);
+	service_touch(m, i->service);
+	TAILQ_REMOVE(&i->service->instances, i, next);
+	i->service = d->service;
+	TAILQ_INSERT_TAIL(&i->service->instances, i, next);
+	kept_assign(m, i, d->spec, place, volumes);
+	d->reservable--;
+}
+
+void kept_hand_over(struct marathon *m, struct instance *i)
+{
+	struct demand *d;
+
+	if (i->service->wanted == NULL || !i->service->wanted->kept)
+		return;
+	TAILQ_FOREACH (d, &m->queue, next) {
+		if (d->reservable > 0 && may_take(d->spec, i)) {
+			change_owner(m, i, d);
+			return;
+		}
+	}
+}
+
+/* ---- the list ---- */
+
+static const char *state_of(const struct instance *i, const char *name)
+{
+	if (value_flag(json_object_get(value_at(i->origin, "volumes"), name), "deleted"))
+		return "undeleting";
+	if (i->phase != PHASE_IDLE)
+		return "in use";
+	return i->service->wanted != NULL && i->service->wanted->kept ? "kept" : "unused";
+}
+
+void kept_describe(const struct service *s, json_t *volumes)
+{
+	for (const struct instance *i = kept_first_holder(s); i != NULL; i = TAILQ_NEXT(i, next)) {
+		json_auto_t *disks = has_volumes(i) ? disks_of(i->spec) : NULL;
+		const char *name;
+		json_t *disk;
+
+		json_object_foreach (disks, name, disk)
+			json_array_append_new(
+				volumes,
+				json_pack("{so ss ss ss sO* sO* ss ss ss}", "id",
+					  value_string(instance_volume_id(i, name).text), "owner",
+					  s->id, "instance", instance_id(i).text, "path", name,
+					  "size", value_at(disk, "size"), "type",
+					  value_at(disk, "type"), "agentId", instance_agent(i),
+					  "host", value_text_or(i->place, "name", instance_host(i)),
+					  "state", state_of(i, name)));
+	}
+}

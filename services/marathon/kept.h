@@ -1,0 +1,45 @@
+/*
+ * marathon/kept.h - persistent volumes that outlive their service.
+ *
+ * With ?keepVolumes=true, a service that has persistent volumes is not deleted. It gets a version with no instances
+ * and the label KEPT_LABEL, and its idle instances keep the volumes. That is an ordinary definition, so a scheduler
+ * of an earlier release keeps the volumes too.
+ *
+ * A new version with the same id uses those instances again. A service with another id takes them by naming the kept
+ * service in KEPT_SOURCE_LABEL. One record changes for each instance, and its `origin` (import.h) holds the ids of
+ * its volumes.
+ */
+#ifndef PK_MARATHON_KEPT_H
+#define PK_MARATHON_KEPT_H
+
+#include "marathon/launch.h"
+
+#define KEPT_LABEL         "PADDOCK_VOLUMES_KEPT"
+#define KEPT_PACKAGE_LABEL "PADDOCK_PACKAGE_KEPT" /* set by the uninstall of a package */
+#define KEPT_SOURCE_LABEL  "PADDOCK_VOLUMES_FROM"
+
+/* Sets the members `kept` and `volumes_from` of a new spec. */
+void kept_read_labels(struct spec *s, const json_t *labels);
+/* Returns the first instance that has volumes and is not being wiped, or NULL. `s` may be NULL. */
+const struct instance *kept_first_holder(const struct service *s);
+/* Adds the deletion of a service to a draft. With `keep`, a service that has volumes becomes a kept one instead. */
+void kept_add_removal(struct marathon *m, struct deployment *draft, struct spec *from, bool keep);
+/* Returns whether `to` is exactly what kept_add_removal makes of `from`. */
+bool kept_stands_for(const struct spec *from, const struct spec *to);
+/* Returns whether a task of `to` can use the volumes that were made for `from`. Their sizes may differ. */
+bool kept_volumes_suit(const struct spec *from, const struct spec *to);
+/* Adds the faults and warnings that concern the persistent volumes of a draft's changes. */
+void kept_check(struct marathon *m, const struct deployment *draft, struct faults *f);
+
+/* Returns how many instances a launch of `spec` can expect from the service that it names as its source. */
+int kept_count_coming(struct marathon *m, const struct spec *spec);
+/* Gives an idle instance, whose volumes are on offer, to a service that waits for them. */
+void kept_hand_over(struct marathon *m, struct instance *i);
+/* Makes the instance an idle one of `spec` at `place`. Takes `volumes`: a volume's name -> {persistenceId}. */
+void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json_t *place,
+		 json_t *volumes);
+
+/* Appends {id, owner, instance, path, size, type, agentId, host, state} for each persistent volume of the service. */
+void kept_describe(const struct service *s, json_t *volumes);
+
+#endif

@@ -1,0 +1,69 @@
+# A group's file that leaves out the database keeps its volume, and the stand-in claims no host name.
+PUT /v2/groups/shop {"apps": [{"id": "db", "cmd": "x", "labels": {"HAPROXY_0_VHOST": "db"},
+  "container": {"volumes": [{"containerPath": "data", "persistent": {"size": 10}}]}}]} -> 200
+wait 3
+GET /v2/volumes -> 200 {"persistent": [{"id": "=V", "owner": "/shop/db", "state": "in use"}]}
+PUT /v2/groups/shop?keepVolumes=true {"apps": []} -> 200 {"keptVolumes": [{"id": "$V"}]}
+wait 3
+restart 1
+DELETE /v2/groups/shop?keepVolumes=true -> 200 {"keptVolumes": [{"id": "$V", "state": "kept"}]}
+wait 30
+tasks -> []
+reserved -> 1
+GET /v2/apps/shop/db -> 200 {"app": {"instances": 0, "labels": {"HAPROXY_0_VHOST": null}}}
+PUT /v2/apps/shop/db {"instances": 1} -> 422 {"details": [{"errors": ["~only its volumes are kept"]}]}
+
+# Another id takes the volume, if it has the same volumes and may delete the source.
+PUT /v2/apps/shop/pg {"cmd": "x", "labels": {"PADDOCK_VOLUMES_FROM": "db"},
+  "container": {"volumes": [{"containerPath": "other", "persistent": {"size": 10}}]}} -> 422
+as bob operator:/bank
+GET /v2/volumes -> 200 {"persistent": []}
+PUT /v2/apps/bank/pg {"cmd": "x", "labels": {"PADDOCK_VOLUMES_FROM": "/shop/db"},
+  "container": {"volumes": [{"containerPath": "data", "persistent": {"size": 10}}]}} -> 403
+POST /v2/volumes/undelete {"id": "/bank/pg", "role": "slave_public", "agentId": "a0", "host": "a0",
+  "volumes": [{"id": "shop_old#data#1", "path": "data", "size": 10}]} -> 403
+as alice operator:/shop
+POST /v2/volumes/undelete {"id": "/shop/twin", "role": "slave_public", "agentId": "a0", "host": "a0",
+  "volumes": [{"id": "$V", "path": "data", "size": 10}]} -> 409
+PUT /v2/apps/shop/pg {"cmd": "x", "labels": {"PADDOCK_VOLUMES_FROM": "db"},
+  "container": {"volumes": [{"containerPath": "data", "persistent": {"size": 10}}]}} -> 201
+wait 3
+restart 1
+wait 3
+GET /v2/volumes -> 200 {"persistent": [{"id": "$V", "owner": "/shop/pg", "state": "in use"}]}
+tasks -> [{"task_id": {"value": "~shop_pg.instance-"}}]
+DELETE /v2/apps/shop/db -> 200
+
+# Without room for the new version, the old task keeps running, and starts again if it ends.
+GET /v2/apps/shop/pg/tasks -> 200 {"tasks": [{"id": "=T"}]}
+PUT /v2/apps/shop/pg {"mem": 100128} -> 200 {"deploymentId": "=D"}
+wait 60
+GET /v2/deployments/$D -> 200 {"explanation": "~(mem +100000), so the old task keeps running"}
+tasks -> [{"task_id": {"value": "$T"}}]
+evict
+wait 10
+tasks -> [{"resources": [{"name": "mem", "scalar": {"value": 128}}, "..."]}]
+DELETE /v2/deployments/$D/changes?id=/shop/pg -> 200
+wait 5
+GET /v2/deployments -> 200 []
+
+# The rollback of one app leaves the rest of its deployment alone, and keeps the volume of a new app.
+PUT /v2/apps [{"id": "/shop/a", "cmd": "hang"}, {"id": "/shop/b", "cmd": "hang"},
+  {"id": "/shop/c", "cmd": "x", "container": {"volumes": [{"containerPath": "d", "persistent": {"size": 1}}]}}]
+  -> 200 {"deploymentId": "=D"}
+wait 3
+DELETE /v2/deployments/$D/changes?id=/shop/pg -> 404
+DELETE /v2/deployments/$D/changes?id=/shop/a -> 200
+wait 3
+restart 1
+GET /v2/deployments -> 200 [{"id": "$D", "affectedApps": ["/shop/b", "/shop/c"]}]
+GET /v2/apps/shop/a -> 404
+DELETE /v2/deployments/$D?keepVolumes=true -> 200 {"keptVolumes": [{"owner": "/shop/c"}]}
+wait 30
+GET /v2/apps -> 200 {"apps": [{"id": "/shop/c", "instances": 0}, {"id": "/shop/pg"}]}
+reserved -> 1
+
+# Marathon's own call destroys the volume.
+DELETE /v2/apps/shop/c -> 200
+wait 5
+reserved -> 0
