@@ -1,5 +1,5 @@
 /*
- * paddock app deploy, scale, restart, rollback, rm, pause, resume and approve: each sends one change
+ * paddock app deploy, scale, resize, restart, rollback, rm, pause, resume and approve: each sends one change
  * and then follows its deployment.
  */
 #include <stdio.h>
@@ -8,6 +8,8 @@
 #include "cli/apps/app_io.h"
 #include "cli/files_io.h"
 #include "cli/local/local_io.h"
+#include "cli/tasks/scalars.h"
+#include "cli/volumes/loss_io.h"
 #include "net/relay.h"
 
 #define POLL_MS       100
@@ -147,20 +149,51 @@ static const char *kind_of(const json_t *definition)
 	return "apps";
 }
 
+/* Returns owned: the ids of the apps and pods that a deployment or a dry run removes. */
+static json_t *removals_of(const json_t *plan)
+{
+	json_t *ids = json_array();
+
+	DOC_EACH (step, value_at(plan, "steps")) {
+		DOC_EACH (action, value_at(step.at, "actions")) {
+			if (value_is(action.at, "action", "StopApplication") ||
+			    value_is(action.at, "action", "StopPod"))
+				json_array_append_new(ids, json_string(value_text_or(
+								   action.at, "app",
+								   doc_text(action.at, "pod"))));
+		}
+	}
+	return ids;
+}
+
 /* A group's lists replace those that it had, which removes every member that they leave out. */
 static void note_removals(struct remote *r, const char *id)
 {
 	json_auto_t *deployment = NULL;
 
 	pk_ignore(read_deployment(r, id, &deployment), "the change is made all the same");
-	DOC_EACH (step, value_at(deployment, "steps")) {
-		DOC_EACH (action, value_at(step.at, "actions")) {
-			if (value_is(action.at, "action", "StopApplication") ||
-			    value_is(action.at, "action", "StopPod"))
-				cli_note("this deployment removes %s%s", doc_text(action.at, "app"),
-					 doc_text(action.at, "pod"));
-		}
-	}
+	json_auto_t *ids = removals_of(deployment);
+	DOC_EACH (each, ids)
+		cli_note("this deployment removes %s", json_string_value(each.at));
+}
+
+/* Fails if the scheduler would destroy volumes with the members that the group leaves out. */
+static int check_group(struct remote *r, const json_t *group)
+{
+	json_auto_t *plan = NULL;
+	int rc = app_scheduler_has(r, "keep_volumes");
+
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
+	char *target = app_target("groups", doc_text(group, "id"), "?dryRun=true");
+	rc = remote_scheduler(
+		r, &(struct request){ .method = "PUT", .target = target, .json = group }, &plan);
+	free(target);
+	json_auto_t *ids = removals_of(plan);
+	if (rc == 0)
+		return app_refuse_loss(r, ids);
+	doc_note_faults(plan);
+	return rc;
 }
 
 /* `watch` may be NULL. Its owner is the id of the deployment. */
@@ -172,6 +205,7 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch)
 	char *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
 
 	doc_note_faults(answer);
+	app_note_kept(answer);
 	if (r->status == 409 && value_count(answer, "deployments") > 0)
 		rc = pk_err_set(
 			&r->err, PK_ESTATE,
@@ -232,9 +266,13 @@ int app_deploy(struct remote *r, json_t *definition, const char *done)
 	json_object_del(definition, "version");
 	DOC_EACH (app, definition)
 		json_object_del(app.at, "version");
+	if (strcmp(kind, "groups") == 0 && check_group(r, definition) != 0)
+		return r->err.code;
 	return send_change(
-		r, (struct change){ "PUT", change_target(r, kind, id, "?partialUpdate=false&"),
-				    json_incref(definition), several ? "the list" : id, done });
+		r,
+		(struct change){
+			"PUT", change_target(r, kind, id, "?partialUpdate=false&keepVolumes=true&"),
+			json_incref(definition), several ? "the list" : id, done });
 }
 
 int cmd_app_deploy(struct remote *r)
@@ -260,6 +298,26 @@ int cmd_app_scale(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL, "%s is no number of instances from 0 to %d",
 				  text, INSTANCES_MAX);
 	return change_app(r, "PUT", "?", json_pack("{s:i}", "instances", (int)count), "is scaled");
+}
+
+int cmd_app_resize(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *size = json_object();
+
+	if ((set->resize_cpus != NULL &&
+	     scalars_set(size, "cpus", set->resize_cpus, &r->err) != 0) ||
+	    (set->resize_mem != NULL && scalars_set(size, "mem", set->resize_mem, &r->err) != 0))
+		return r->err.code;
+	if (json_object_size(size) == 0)
+		return pk_err_set(&r->err, PK_EINVAL, "give --cpus, --mem or both");
+	int rc = app_scheduler_has(r, "resize_in_place");
+	if (rc == 0)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this scheduler cannot resize running tasks: upgrade it, "
+				  "or deploy the new size with a restart");
+	return rc < 0 ? rc
+		      : change_app(r, "PUT", "?inPlace=true&", json_incref(size), "is resized");
 }
 
 int app_restart(struct remote *r, const char *id)
@@ -293,12 +351,21 @@ int cmd_app_rm(struct remote *r)
 
 	if (*id == '\0')
 		return pk_err_set(&r->err, PK_EINVAL, "the name is empty");
-	if (rc != 0)
+	json_auto_t *ids = json_pack("[o]", value_string(id));
+	bool keeps = set->group || set->keep_volumes;
+	if (rc == 0 && keeps && (rc = app_scheduler_has(r, "keep_volumes")) == 0)
+		rc = app_refuse_loss(r, ids);
+	if (rc < 0)
 		return rc;
-	return send_watched(r,
-			    (struct change){ "DELETE", app_target(kind, id, "?force=true"), NULL,
-					     id, "is removed" },
-			    watch_removal);
+	if (!keeps)
+		loss_note_service(r, id);
+	return send_watched(
+		r,
+		(struct change){ "DELETE",
+				 app_target(kind, id,
+					    keeps ? "?force=true&keepVolumes=true" : "?force=true"),
+				 NULL, id, "is removed" },
+		watch_removal);
 }
 
 /* A stored version without what scaling and restarting change. *definition is owned. */
@@ -355,12 +422,29 @@ static int read_previous(struct remote *r, const char *version, json_t **previou
 	return rc;
 }
 
+/* An app that is kept only for its volumes returns with the instances that it had. */
+static int bring_back(struct remote *r, const json_t *app)
+{
+	json_auto_t *list = NULL;
+
+	if (app_get(r, doc_text(app, "id"), "/versions", &list) != 0)
+		return r->err.code;
+	const char *version = version_before(value_at(list, "versions"), doc_text(app, "version"));
+	if (version == NULL)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "%s has no earlier definition: deploy its file",
+				  doc_text(app, "id"));
+	return change_app(r, "PUT", "?", json_pack("{s:s}", "version", version), "is rolled back");
+}
+
 /* Unless a version is named, the app keeps its present size. */
 static int go_back(struct remote *r, const json_t *app)
 {
 	const struct pk_strs *args = &r->cli->args;
 	json_t *previous = NULL;
 
+	if (args->count == 1 && value_at(app, "labels.PADDOCK_VOLUMES_KEPT") != NULL)
+		return bring_back(r, app);
 	if (args->count > 1)
 		return change_app(r, "PUT", "?",
 				  json_pack("{s:o}", "version", value_string(args->items[1])),
@@ -383,6 +467,40 @@ static int find_deployment(struct remote *r, json_t **answer, const char **id)
 	return rc;
 }
 
+/* Marathon and earlier schedulers can only roll back a whole deployment. */
+static int check_alone(struct remote *r, const char *id)
+{
+	json_auto_t *all = NULL;
+	int rc = remote_scheduler(r, &(struct request){ .target = "/v2/deployments" }, &all);
+	const json_t *deployment = doc_find(all, "id", id);
+
+	if (value_count(deployment, "affectedApps") + value_count(deployment, "affectedPods") > 1)
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"this scheduler would roll back the other apps of deployment %s too: "
+			"upgrade it, or name a VERSION and add --force",
+			id);
+	return rc;
+}
+
+/* Takes the app of the first argument out of the deployment `id`, and undoes only its change. */
+static int undo_change(struct remote *r, const char *id)
+{
+	const char *app = r->cli->args.items[0];
+	struct pk_buf rest = PK_BUF_INIT;
+	int has = app_scheduler_has(r, "keep_volumes");
+
+	if (has < 0 || (has == 0 && check_alone(r, id) != 0))
+		return r->err.code;
+	if (has > 0) {
+		pk_buf_add_str(&rest, "/changes?id=");
+		net_url_add(&rest, app);
+	}
+	char *target = app_target("deployments", id, pk_buf_str(&rest));
+	pk_buf_release(&rest);
+	return send_change(r, (struct change){ "DELETE", target, NULL, app, "is rolled back" });
+}
+
 int cmd_app_rollback(struct remote *r)
 {
 	json_t *answer = NULL;
@@ -390,9 +508,7 @@ int cmd_app_rollback(struct remote *r)
 	int rc = find_deployment(r, &answer, &id);
 
 	if (rc == 0 && id != NULL && r->cli->args.count == 1)
-		rc = send_change(r,
-				 (struct change){ "DELETE", app_target("deployments", id, ""), NULL,
-						  r->cli->args.items[0], "is rolled back" });
+		rc = undo_change(r, id);
 	else if (rc == 0)
 		rc = go_back(r, value_at(answer, "app"));
 	json_decref(answer);

@@ -25,4 +25,15 @@ PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject,
 /* Appends why an entry of the queue has instances without a place; nothing if it has none. */
 void app_explain_wait(const json_t *entry, struct pk_buf *out);
 
+/* ---- app_volumes_io.c ---- */
+
+/* Returns 1 if /v2/info lists the feature, 0 if not, or a negative code. A scheduler ignores the parameters of a
+ * feature that it lacks. */
+PK_CHECKED int app_scheduler_has(struct remote *r, const char *feature);
+/* Fails if an app or a pod at or below one of the ids (an array of strings) has persistent volumes. It is for a
+ * scheduler without the feature "keep_volumes". */
+PK_CHECKED int app_refuse_loss(struct remote *r, const json_t *ids);
+/* Names the volumes that a change with ?keepVolumes=true has kept. */
+void app_note_kept(const json_t *answer);
+
 #endif

@@ -10,6 +10,8 @@
 #include "cli/machines/node_names_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "cli/table.h"
+#include "cli/volumes/loss_io.h"
+#include "seed/local_volumes_io.h"
 #include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
 
@@ -331,6 +333,11 @@ int cmd_cluster_remove(struct remote *r)
 	if (value_is(own, "address", address))
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "that is this machine; use paddock cluster leave");
+	/* Scripts need no --yes, because the data stays on the removed machine's disk. */
+	if (loss_note_machine(r, value_str(machine, "name"), address) > 0 && isatty(STDIN_FILENO) &&
+	    image_confirm(r, value_str(machine, "name")) != 0)
+		return r->err.code;
+	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
 	/* This machine is certainly alive, so it is asked first. */
 	if (own != NULL && seed_runs(own, "store"))
 		pk_strs_add(&controls, pk_bytes_str(value_str(own, "address")));
@@ -395,6 +402,8 @@ static int leave_cluster(struct remote *r)
 
 	if (seed == NULL && r->err.code == PK_ENOENT)
 		return pk_err_set(&r->err, PK_EFOREIGN, "this machine is in no cluster");
+	json_auto_t *volumes = local_volumes_list(LOCAL_VOLUMES_DIR);
+	loss_note_ids("this machine", volumes);
 	if (seed == NULL || image_confirm(r, seed_text(seed, "name")) != 0)
 		return r->err.code;
 	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */

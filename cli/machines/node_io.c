@@ -10,6 +10,7 @@
 #include "cli/machines/node_settings_io.h"
 #include "cli/security/cluster_keys_io.h"
 #include "cli/table.h"
+#include "cli/volumes/loss_io.h"
 #include "seed/trust_io.h"
 
 #define PIECE_BYTES ((size_t)256 * 1024)
@@ -224,8 +225,24 @@ int node_ask_and_print(struct remote *r, struct node_request q)
 	return rc;
 }
 
+static void note_volumes(struct remote *r, const char *node)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *answer = node_ask(r, node, (struct node_request){ .target = "/v1/volumes" },
+				       &text) == 0
+				      ? value_parse(pk_buf_bytes(&text), &r->err)
+				      : NULL;
+
+	if (answer == NULL)
+		cli_note("The node's volumes could not be listed (%s): see paddock volume list.",
+			 r->err.text);
+	loss_note_ids(node, value_at(answer, "volumes"));
+	pk_buf_release(&text);
+}
+
 int cmd_node_reset(struct remote *r)
 {
+	note_volumes(r, r->cli->args.items[0]);
 	if (image_confirm(r, r->cli->args.items[0]) != 0)
 		return r->err.code;
 	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */

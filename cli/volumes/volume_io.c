@@ -6,7 +6,9 @@
 #include "base/mem.h"
 #include "cli/table.h"
 #include "cli/tasks/task_io.h"
+#include "cli/volumes/deleted_io.h"
 #include "cli/volumes/list_io.h"
+#include "cli/volumes/loss_io.h"
 #include "cli/volumes/volumes.h"
 
 #define REMOVE_MS 400000 /* a plugin has two minutes for each of three calls, by default */
@@ -72,6 +74,8 @@ static void ask_scheduler(struct remote *r, struct survey *s, const json_t *fram
 		note_gap(r, s, "the scheduler");
 	else
 		volumes_add_of_scheduler(external, value_at(answer, "volumes"));
+	volumes_add_owners(s->volumes, value_at(answer, "persistent"),
+			   value_text(info, "frameworkId"));
 }
 
 static int survey_take(struct remote *r, struct survey *s)
@@ -139,6 +143,8 @@ static void print_volumes(const json_t *volumes)
 
 int cmd_volume_list(struct remote *r)
 {
+	if (r->cli->set.volume_deleted)
+		return deleted_list(r);
 	struct survey s;
 	int rc = survey_take(r, &s);
 
@@ -395,6 +401,10 @@ int cmd_volume_rm(struct remote *r)
 		rc = r->err.code;
 	if (rc == 0)
 		rc = choose(r, &s, node, chosen);
+	DOC_EACH (each, rc == 0 ? chosen : NULL) {
+		if (!is_external(each.at))
+			loss_note_volume(r, each.at);
+	}
 	for (size_t i = 0; rc == 0 && i < json_array_size(chosen); i++)
 		rc = remove_volume(r, &s, json_array_get(chosen, i), node);
 	if (rc == 0 && r->cli->set.json)

@@ -141,6 +141,47 @@ void volumes_add_usage(json_t *all, const json_t *agent, const json_t *list)
 	}
 }
 
+void volumes_add_owners(json_t *all, const json_t *list, const char *framework_id)
+{
+	json_auto_t *by_id = doc_index(all, "id");
+
+	DOC_EACH (each, list) {
+		const char *id = doc_text(each.at, "id");
+		json_t *volume = json_object_get(by_id, id);
+
+		if (volume == NULL) {
+			volume = json_pack("{ss ss ss ss ss sf ss* sO*}", "kind", "persistent",
+					   "id", id, "name", id, "node", doc_text(each.at, "host"),
+					   "agent_id", doc_text(each.at, "agentId"), "size_mb",
+					   value_real(each.at, "size"), "framework_id",
+					   framework_id, "type", value_at(each.at, "type"));
+			read_marathon_id(volume, id);
+			json_array_append_new(all, volume);
+		}
+		set_text(volume, "owner", value_text(each.at, "owner"));
+		set_text(volume, "instance", value_text(each.at, "instance"));
+		if (!value_is(volume, "state", "in use"))
+			set_text(volume, "state", value_text(each.at, "state"));
+	}
+}
+
+void volumes_add_deleted(json_t *all, const json_t *agent, const json_t *list)
+{
+	DOC_EACH (each, list) {
+		json_t *resource = value_at(each.at, "resource");
+
+		if (value_text(resource, "disk.persistence.id") == NULL)
+			continue;
+		json_t *volume = persistent_volume(
+			agent, doc_text(doc_last(value_at(resource, "reservations")), "role"),
+			resource, NULL);
+
+		json_object_update(volume, each.at);
+		set_text(volume, "state", "deleted");
+		json_array_append_new(all, volume);
+	}
+}
+
 /* ---- external volumes ---- */
 
 static json_t *external_volume(json_t *external, const char *name)

@@ -24,6 +24,11 @@
 void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *frameworks);
 /* Adds the list of an agent's /paddock/volumes/persistent. A volume that only this list has gets no `resource`. */
 void volumes_add_usage(json_t *all, const json_t *agent, const json_t *list);
+/* Merges the list `persistent` of the scheduler's /v2/volumes. It has the present owners, the states "kept" and
+ * "undeleting", and the volumes that the master does not show, which get no `role` and `resource`. */
+void volumes_add_owners(json_t *all, const json_t *list, const char *framework_id);
+/* Adds the list of an agent's /paddock/volumes/deleted, with its members and the state "deleted". */
+void volumes_add_deleted(json_t *all, const json_t *agent, const json_t *list);
 
 /* The next three fill `external`, an object of volumes by name. Call them in this order. */
 

@@ -10,6 +10,7 @@
 #include "node/settings_io.h"
 #include "node/store_api_io.h"
 #include "seed/form.h"
+#include "seed/local_volumes_io.h"
 #include "trust/vitals_io.h"
 
 #define STALL_MS        120000
@@ -122,6 +123,13 @@ static void post_reset(struct node *n, struct net_http_req *r)
 	machine_run(&n->machine, ARGV("paddock-slot", "reset"), NULL, on_reset_marked, n);
 }
 
+static void get_volumes(struct node *n, struct net_http_req *r)
+{
+	api_json(r,
+		 json_pack("{so}", "volumes",
+			   local_volumes_list(machine_path(&n->machine, LOCAL_VOLUMES_DIR).text)));
+}
+
 static void get_metrics(struct node *n, struct net_http_req *r)
 {
 	struct pk_buf text = PK_BUF_INIT;
@@ -178,6 +186,7 @@ static const struct route routes[] = {
 	ROUTE("DELETE", "/v1/extensions", READWRITE, ADMIN, 0, update_remove_extension, "Removes an extension."),
 	ROUTE("POST", "/v1/reboot", READWRITE, ADMIN, 0, post_reboot, "Reboots."),
 	ROUTE("POST", "/v1/shutdown", READWRITE, ADMIN, 0, post_shutdown, "Switches the machine off."),
+	ROUTE("GET", "/v1/volumes", READONLY, ADMIN, 0, get_volumes, "The persistent volumes that a reset would erase."),
 	ROUTE("POST", "/v1/reset", READWRITE, ADMIN, 0, post_reset, "Reboots, and erases the data."),
 	ROUTE("PUT, DELETE", "/v1/drain", READWRITE, ADMIN, 0, drain_own, "Drains the agent, or undoes that."),
 	ROUTE("PUT, DELETE", "/v1/drain/caller", READWRITE, NODE, 0, drain_caller, "Drains the calling worker's agent, or undoes that."),

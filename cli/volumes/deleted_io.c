@@ -1,0 +1,271 @@
+/* paddock volume list --deleted, undelete and purge. */
+#include "cli/volumes/deleted_io.h"
+
+#include "base/mem.h"
+#include "cli/local/local_io.h"
+#include "cli/tasks/task_io.h"
+#include "cli/volumes/volumes.h"
+#include "net/relay.h"
+
+#define DELETED     "/paddock/volumes/deleted"
+#define UNDELETE    "/paddock/volumes/undelete"
+#define POLL_MS     200
+#define UNDELETE_MS 60000
+
+/* Fills `all` as cli/volumes/volumes.h says. Returns CLI_FAILED after a note if an agent could not be asked. */
+static int gather(struct remote *r, json_t *all)
+{
+	const char *node = r->cli->set.volume_node;
+	json_auto_t *agents = NULL;
+	const json_t *only = NULL;
+	int rc = 0;
+
+	if (remote_masters_of_scheduler(r) != 0 || agent_list(r, &agents) != 0 ||
+	    (node != NULL && (only = agent_pick(agents, node, &r->err)) == NULL))
+		return r->err.code;
+	DOC_EACH (agent, agents) {
+		json_auto_t *answer = NULL;
+		struct peer peer;
+
+		if (only != NULL && agent.at != only)
+			continue;
+		r->status = 0;
+		if (agent_address(r, agent.at, &peer) == 0 &&
+		    remote_ask(r, &peer, &(struct request){ .target = DELETED }, &answer) == 0) {
+			volumes_add_deleted(all, agent.at, value_at(answer, "volumes"));
+		} else if (r->status != 404) {
+			cli_note("The deleted volumes of %s are missing: %s", agent_name(agent.at),
+				 r->err.text);
+			rc = CLI_FAILED;
+		}
+	}
+	return rc;
+}
+
+int deleted_list(struct remote *r)
+{
+	json_auto_t *all = json_array();
+	int rc = gather(r, all);
+	double now_ms = (double)net_wall_ms();
+
+	if (rc >= 0 && r->cli->set.json)
+		doc_print(all);
+	if (rc < 0 || r->cli->set.json)
+		return rc;
+	struct table t = table_new("name owner node size deleted expires key");
+
+	DOC_EACH (each, all) {
+		table_text(&t, doc_text(each.at, "name"));
+		table_text(&t, doc_text(each.at, "owner"));
+		table_text(&t, doc_text(each.at, "node"));
+		table_text(&t, amount_size(value_real(each.at, "size_mb")).text);
+		table_text(&t,
+			   amount_age((now_ms - value_real(each.at, "deleted_ms")) / 1000).text);
+		table_text(&t,
+			   amount_age((value_real(each.at, "expires_ms") - now_ms) / 1000).text);
+		table_text(&t, doc_text(each.at, "key"));
+	}
+	table_print(&t, "there is no deleted volume");
+	return rc;
+}
+
+static json_t *pick(struct remote *r, const json_t *all, const char *word)
+{
+	json_t *found = NULL;
+	size_t count = 0;
+
+	DOC_EACH (each, all) {
+		if (value_is(each.at, "name", word) || value_is(each.at, "id", word) ||
+		    value_is(each.at, "key", word)) {
+			found = each.at;
+			count++;
+		}
+	}
+	if (count == 0)
+		pk_err_set(
+			&r->err, PK_ENOENT,
+			"no deleted volume is named %s; paddock volume list --deleted shows them",
+			word);
+	else if (count > 1)
+		pk_err_set(&r->err, PK_ENOENT,
+			   "several deleted volumes are named %s: give the key "
+			   "from paddock volume list --deleted, or --node",
+			   word);
+	return count == 1 ? found : NULL;
+}
+
+/* Sends a request about each volume to its agent. */
+static int ask_agents(struct remote *r, const char *method, const char *path, const json_t *volumes)
+{
+	DOC_EACH (each, volumes) {
+		struct pk_buf target = PK_BUF_INIT;
+		json_auto_t *agent = NULL;
+		struct peer peer;
+
+		pk_buf_printf(&target, "%s?key=", path);
+		net_url_add(&target, doc_text(each.at, "key"));
+		bool failed = agent_by_id(r, doc_text(each.at, "agent_id"), &agent) != 0 ||
+			      agent_address(r, agent, &peer) != 0 ||
+			      remote_ask(r, &peer,
+					 &(struct request){ .method = method,
+							    .target = pk_buf_str(&target) },
+					 NULL) != 0;
+
+		pk_buf_release(&target);
+		if (failed)
+			return pk_err_wrap(&r->err, "%s", doc_text(each.at, "name"));
+	}
+	return 0;
+}
+
+static int report(const struct remote *r, const json_t *volumes, const char *done)
+{
+	if (r->cli->set.json)
+		doc_print(volumes);
+	DOC_EACH (each, r->cli->set.json ? NULL : volumes)
+		cli_say("%s %s", done, doc_text(each.at, "name"));
+	return 0;
+}
+
+int cmd_volume_purge(struct remote *r)
+{
+	json_auto_t *all = json_array(), *chosen = json_array();
+
+	if (gather(r, all) < 0)
+		return r->err.code;
+	for (size_t i = 0; i < r->cli->args.count; i++) {
+		json_t *volume = pick(r, all, r->cli->args.items[i]);
+
+		if (volume == NULL)
+			return r->err.code;
+		if (doc_find(chosen, "key", doc_text(volume, "key")) != volume)
+			json_array_append(chosen, volume);
+	}
+	return ask_agents(r, "DELETE", DELETED, chosen) == 0 ? report(r, chosen, "purged")
+							     : r->err.code;
+}
+
+/* ---- undelete ---- */
+
+static int create_by_scheduler(struct remote *r, const json_t *volumes, const char *app)
+{
+	const json_t *first = json_array_get(volumes, 0);
+	json_auto_t *body = json_pack(
+		"{so ss ss ss s[]}", "id", value_string(app), "role", doc_text(first, "role"),
+		"agentId", doc_text(first, "agent_id"), "host", doc_text(first, "node"), "volumes");
+
+	DOC_EACH (each, volumes)
+		json_array_append_new(
+			value_at(body, "volumes"),
+			json_pack("{ss ss sI sO*}", "id", doc_text(each.at, "id"), "path",
+				  doc_text(each.at, "resource.disk.volume.container_path"), "size",
+				  (json_int_t)value_real(each.at, "size_mb"), "root",
+				  value_at(each.at, "resource.disk.source.path.root")));
+	json_auto_t *answer = NULL;
+	int rc = remote_scheduler(
+		r, &(struct request){ .target = "/v2/volumes/undelete", .json = body }, &answer);
+
+	doc_note_faults(answer);
+	return rc;
+}
+
+static int operate(struct remote *r, const char *type, const json_t *volume, const char *member,
+		   json_t *resource)
+{
+	return remote_master_call(r, type,
+				  json_pack("{s{ss} s[O]}", "agent_id", "value",
+					    doc_text(volume, "agent_id"), member, resource),
+				  NULL);
+}
+
+/* The volume's disk may still be reserved. If not, the master answers 409. */
+static int create_by_master(struct remote *r, const json_t *volume)
+{
+	json_t *resource = value_at(volume, "resource");
+	json_auto_t *disk = json_deep_copy(resource);
+	int rc = operate(r, "CREATE_VOLUMES", volume, "volumes", resource);
+
+	if (r->status != 409)
+		return rc;
+	json_object_del(disk, "shared");
+	json_object_del(disk, "disk");
+	json_object_set_new(disk, "disk",
+			    json_pack("{sO}", "source", value_at(resource, "disk.source")));
+	rc = operate(r, "RESERVE_RESOURCES", volume, "resources", disk);
+	return rc == 0 ? operate(r, "CREATE_VOLUMES", volume, "volumes", resource) : rc;
+}
+
+/* Waits until the agent has taken the data out of its list, which it does when it creates the volume. */
+static int await_return(struct remote *r, const json_t *volume)
+{
+	int64_t end_ms = net_now_ms(r->loop) + UNDELETE_MS;
+	json_auto_t *agent = NULL;
+	struct peer peer;
+
+	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
+	    agent_address(r, agent, &peer) != 0)
+		return r->err.code;
+	for (; net_now_ms(r->loop) < end_ms; local_pause(r->loop, POLL_MS)) {
+		json_auto_t *answer = NULL;
+
+		if (remote_ask(r, &peer, &(struct request){ .target = DELETED }, &answer) == 0 &&
+		    doc_find(value_at(answer, "volumes"), "key", doc_text(volume, "key")) == NULL)
+			return 0;
+		cli_progress("waiting for the disk on %s", doc_text(volume, "node"));
+	}
+	return pk_err_set(
+		&r->err, PK_ESTATE,
+		"%s is not back yet: it returns as soon as %s offers %s of disk to the role %s",
+		doc_text(volume, "name"), doc_text(volume, "node"),
+		amount_size(value_real(volume, "size_mb")).text, doc_text(volume, "role"));
+}
+
+static int undelete(struct remote *r, const json_t *volumes, const char *app)
+{
+	const json_t *first = json_array_get(volumes, 0);
+	int rc = ask_agents(r, "POST", UNDELETE, volumes);
+
+	if (rc == 0)
+		rc = app != NULL ? create_by_scheduler(r, volumes, app)
+				 : create_by_master(r, first);
+	if (rc == 0) {
+		rc = await_return(r, first);
+		cli_progress_end();
+	} else if (app == NULL && r->status == 400) { /* only its own principal may create it */
+		pk_err_wrap(&r->err, "the data returns when its framework creates %s again",
+			    doc_text(first, "id"));
+	} else if (r->status / 100 == 4 && !value_flag(first, "undelete")) {
+		struct pk_err why = r->err;
+
+		pk_ignore(ask_agents(r, "DELETE", UNDELETE, volumes),
+			  "the data then only stays longer");
+		r->err = why;
+	}
+	return rc;
+}
+
+int cmd_volume_undelete(struct remote *r)
+{
+	json_auto_t *all = json_array(), *volumes = json_array();
+	const json_t *named = gather(r, all) >= 0 ? pick(r, all, r->cli->args.items[0]) : NULL;
+	const char *instance = value_text(named, "instance"), *app = r->cli->set.volume_app;
+
+	if (named == NULL)
+		return r->err.code;
+	if (instance == NULL && app != NULL)
+		return pk_err_set(&r->err, PK_EINVAL, "--app is for the volumes of apps and pods");
+	if (instance != NULL && app == NULL)
+		app = doc_text(named, "owner");
+	DOC_EACH (each, all) {
+		if (each.at == named ||
+		    (instance != NULL && value_is(each.at, "instance", instance) &&
+		     value_is(each.at, "agent_id", doc_text(named, "agent_id"))))
+			json_array_append(volumes, each.at);
+	}
+	if (undelete(r, volumes, app) != 0)
+		return r->err.code;
+	if (app != NULL)
+		cli_note("The data belongs to %s now. Deploy that app's definition to use it.",
+			 app);
+	return report(r, volumes, "undeleted");
+}
