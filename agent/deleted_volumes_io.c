@@ -332,19 +332,20 @@ void deleted_volumes_close(struct deleted_volumes *d)
 
 /* ---- DESTROY and CREATE ---- */
 
-static const char *owner_of(struct agent_server *s, const char *path)
+static const struct volume *volume_at(struct agent_server *s, const char *path)
 {
 	const struct volume *v = volume_table_first(s);
 
 	while (v != NULL && strcmp(v->path, path) != 0)
 		v = v->hh.next;
-	return v != NULL ? v->owner : "/";
+	return v;
 }
 
 /* Returns owned. `path` is DISK/volumes/roles/ROLE/ID. */
 static json_t *record_new(struct deleted_volumes *d, const Mesos__Resource *volume,
 			  const char *path)
 {
+	const struct volume *v = volume_at(d->server, path);
 	struct pk_arena a = { 0 };
 	struct pk_buf resource = PK_BUF_INIT;
 	char *volumes = arena_printf(&a, "%s", path);
@@ -358,13 +359,16 @@ static json_t *record_new(struct deleted_volumes *d, const Mesos__Resource *volu
 	message_to_json(volume, &(struct pk_json){ .out = &resource }, NULL);
 	json_t *record = json_pack("{si ss so so so* sI so so so}", "format", DELETED_FORMAT, "key",
 				   key, "id", value_string(volume->disk->persistence->id), "owner",
-				   value_string(owner_of(d->server, path)), "resource",
+				   value_string(v != NULL ? v->owner : "/"), "resource",
 				   json_loads(pk_buf_str(&resource), 0, NULL), "deleted_ms",
 				   (json_int_t)now_ms, "disk",
 				   value_string(arena_printf(&a, "%s/deleted", volumes)), "data",
 				   value_string(arena_printf(&a, "%s/deleted/%s", volumes, key)),
 				   "home", value_string(path));
 
+	if (v != NULL) /* the core's resource has no amount */
+		json_object_set_new(value_at(record, "resource"), "scalar",
+				    json_pack("{sf}", "value", (double)v->size_bytes / (1 << 20)));
 	pk_buf_release(&resource);
 	pk_arena_release(&a);
 	return record;
