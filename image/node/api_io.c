@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/version.h"
+#include "node/backups_io.h"
 #include "node/etc.h"
 #include "node/migration_io.h"
 #include "node/node_impl.h"
@@ -181,6 +182,8 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/logs", READONLY, ADMIN, 0, journal_get_text, "The end of the journal; ?lines=&unit=."),
 	ROUTE("GET", "/v1/journal", READONLY, GATEWAY | ADMIN, 0, journal_get_json, "The journal as JSON lines; ?lines=&unit=&after=&match=."),
 	ROUTE("GET", "/v1/support", READONLY, GATEWAY | ADMIN, 0, support_collect, "Logs and state, for a report."),
+	ROUTE("GET", "/v1/backups", READONLY, ADMIN, 0, backups_get_list, "The days of this machine's daily backups, and their passphrase."),
+	ROUTE("GET", "/v1/backups/file", READONLY, ADMIN, 0, backups_get_piece, "A piece of a daily backup; ?day=&offset=."),
 	ROUTE("POST", "/v1/update", READWRITE, ADMIN, ROUTE_STREAMED, update_upload, "Installs an update."),
 	ROUTE("POST", "/v1/extensions", READWRITE, ADMIN, ROUTE_STREAMED, update_extend, "Installs an extension."),
 	ROUTE("DELETE", "/v1/extensions", READWRITE, ADMIN, 0, update_remove_extension, "Removes an extension."),
