@@ -4,3 +4,16 @@ $(O)/jepsen-clock.so: jepsen/clock_shim_io.c
 .PHONY: jepsen
 jepsen: $(PROGRAMS) $(O)/jepsen-clock.so
 	@$(PROVE) jepsen/run
+
+## make jepsen-cluster   the reference cluster under faults, after make deb; SEED=1-20, TIME=180, SCHEDULE='10:power:m1:45'
+.PHONY: jepsen-cluster
+jepsen-cluster: $(PROGRAMS) $(O)/jepsen-clock.so
+	@$(PROVE) jepsen/cluster/run.py
+
+## make jepsen-cluster-check   the checker on made-up histories, and one fixed schedule
+FIXED_SCHEDULE := 5:disk:m4:60 12:deploy:m1:0 62:kill:m2:0:lb 65:secret:m1:0 70:partition:m1:50:isolated \
+	75:clock:m3:20:28800 80:update:m1:0 125:power:m4:30
+.PHONY: jepsen-cluster-check
+jepsen-cluster-check:
+	@$(PROVE) tests/jepsen/cluster_rules.py
+	@$(MAKE) --no-print-directory jepsen-cluster SCHEDULE='$(FIXED_SCHEDULE)'

@@ -1,0 +1,105 @@
+"""The faults of a schedule, on the machines of the reference cluster. Each lasts as long as its `with` block."""
+import contextlib
+import os
+import shutil
+import struct
+import subprocess
+from typing import Callable, ContextManager, Iterator
+
+from lab.basics import BUILD, Missing
+from lab.machines import Machine
+from schedule import Event
+
+CLOCK_FILE, CLOCK_LIBRARY = "/usr/lib/jepsen-clock", "/usr/lib/jepsen-clock.so"
+CLOCK_BYTES, WALL_OFFSET = 48, 8  # struct shift of ../clock_shim_io.c
+LOSS_PERCENT = 20
+MEMORY_LEFT_BYTES = 128 << 20
+
+
+def prepare(machine: Machine) -> None:
+    """Gives the daemons of a bare machine a clock that can be wrong, and the planted defect that PK_MUTANT names."""
+    shutil.copy(f"{BUILD}/jepsen-clock.so", machine.root / CLOCK_LIBRARY[1:])
+    machine.write(CLOCK_FILE, "\0" * CLOCK_BYTES)
+    machine.write("/etc/systemd/system/paddock-.service.d/jepsen.conf",
+                  f"[Service]\nEnvironment=LD_PRELOAD={CLOCK_LIBRARY} PADDOCK_CLOCK={CLOCK_FILE} "
+                  f"PK_MUTANT={os.environ.get('PK_MUTANT', '')} ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0\n")
+
+
+@contextlib.contextmanager
+def kill(machine: Machine, event: Event) -> Iterator[None]:
+    machine.site.expect_exit(f"paddock-{event.detail}", result="signal")
+    machine.attempt(f"systemctl kill --kill-whom=main --signal=KILL paddock-{event.detail}")  # It may be restarting.
+    yield
+
+
+@contextlib.contextmanager
+def freeze(machine: Machine, event: Event) -> Iterator[None]:
+    if event.seconds >= 15:  # systemd's watchdog may end a daemon that stood still for so long.
+        machine.site.expect_exit("paddock-", result="watchdog")
+    machine.freeze()
+    yield
+    machine.thaw()
+
+
+@contextlib.contextmanager
+def power(machine: Machine, event: Event) -> Iterator[None]:
+    machine.power_off()
+    yield
+    machine.start()
+
+
+@contextlib.contextmanager
+def drop_packets(machine: Machine, event: Event) -> Iterator[None]:
+    """The rule is in the switch between the machines, so the test's clients still reach each of them."""
+    table = f"bridge fault_{event.machine}_{event.at}"
+    share = f"numgen random mod 100 < {LOSS_PERCENT}" if event.kind == "loss" else ""
+    rules = "".join(f"iifname {sender} oifname {receiver} {share} drop;" for sender, receiver in event.links())
+    subprocess.run(["nft", f"table {table} {{ chain forward {{ type filter hook forward priority 0; {rules} }}; }}"],
+                   check=True)
+    yield
+    subprocess.run(["nft", f"delete table {table}"], check=True)
+
+
+@contextlib.contextmanager
+def disk(machine: Machine, event: Event) -> Iterator[None]:
+    machine.disk.fill()
+    yield
+    machine.disk.free()
+
+
+@contextlib.contextmanager
+def clock(machine: Machine, event: Event) -> Iterator[None]:
+    with open(machine.root / CLOCK_FILE[1:], "r+b") as file:
+        os.pwrite(file.fileno(), struct.pack("<q", int(event.detail) * 10**9), WALL_OFFSET)
+        yield
+        os.pwrite(file.fileno(), struct.pack("<q", 0), WALL_OFFSET)
+        os.fsync(file.fileno())
+
+
+@contextlib.contextmanager
+def firewall(machine: Machine, event: Event) -> Iterator[None]:
+    machine.run("nft flush ruleset")
+    yield
+
+
+@contextlib.contextmanager
+def memory(machine: Machine, event: Event) -> Iterator[None]:
+    """A program outside Paddock takes the rest of the machine's memory, again and again."""
+    forms = (("memory.limit_in_bytes", "memory.usage_in_bytes", "-1"), ("memory.max", "memory.current", "max"))
+    found = [(cgroup / limit, cgroup / usage, none) for cgroup in machine.cgroups for limit, usage, none in forms
+             if (cgroup / limit).exists()]
+    if not found:
+        raise Missing("the fault `memory` needs the memory controller in the cgroups of the test's machines")
+    limit, usage, unlimited = found[0]
+    total = int(usage.read_text()) + MEMORY_LEFT_BYTES
+    limit.write_text(str(total))
+    machine.attempt("systemd-run --unit=hungry --collect -p Restart=always -p RestartSec=4 -p StartLimitIntervalSec=0 "
+                    f"dd if=/dev/zero of=/dev/null bs={total} count=1")
+    yield
+    limit.write_text(unlimited)
+    machine.run("systemctl stop hungry")
+
+
+BY_KIND: dict[str, Callable[[Machine, Event], ContextManager[None]]] = {
+    "kill": kill, "freeze": freeze, "power": power, "partition": drop_packets, "loss": drop_packets, "disk": disk,
+    "clock": clock, "firewall": firewall, "memory": memory}

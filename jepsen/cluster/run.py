@@ -1,0 +1,119 @@
+"""make jepsen-cluster: the reference cluster under overlapping faults, while people work on it.
+
+SEED=1, or a range such as 1-20, chooses the schedules, and TIME=180 their seconds.
+SCHEDULE= gives one as a run prints it.
+"""
+import os
+import shutil
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import checker
+import faults
+import report
+import schedule
+from history import History, Occurrence
+from lab.basics import BUILD, NeverHappened, on_signals_exit
+from lab.reference import ReferenceCluster, reference_cluster
+from lab.scenarios import Broken
+from observer import observing
+from people import People
+from schedule import Event
+
+SANITIZED_SLOWDOWN = 3
+
+
+def follow(events: list[Event], cluster: ReferenceCluster, people: People, h: History) -> None:
+    """The faults of each machine have a thread, and so have the people."""
+    machines = {machine.name: machine for machine in cluster.machines}
+    interrupted = threading.Event()
+
+    def follow_lane(lane: list[Event]) -> None:
+        for event in lane:
+            if interrupted.wait(max(0, h.begun + event.at - time.time())):
+                return
+            occurrence, machine = Occurrence(event, time.time()), machines[event.machine]
+            h.occurrences.append(occurrence)
+            print(f"  {occurrence.begun - h.begun:4.0f} s  {event}", flush=True)
+            if event.kind in schedule.FAULTS:
+                with faults.BY_KIND[event.kind](machine, event):
+                    interrupted.wait(event.seconds)
+            else:
+                try:
+                    getattr(people, event.kind)(machine, event)
+                except (Broken, OSError) as error:
+                    occurrence.error = str(error)
+            occurrence.ended = time.time()
+
+    lanes = [[e for e in events if e.kind in schedule.FAULTS and e.machine == name] for name in machines]
+    with ThreadPoolExecutor(len(lanes) + 1) as pool:
+        try:
+            list(pool.map(follow_lane, [*lanes, [e for e in events if e.kind in schedule.ACTIONS]]))
+        finally:
+            interrupted.set()
+
+
+def recover(cluster: ReferenceCluster, people: People) -> None:
+    begun, allowed = time.time(), checker.RECOVERY_SECONDS * (SANITIZED_SLOWDOWN if os.environ.get("SAN") else 1)
+    cluster.eventually(people.finish)
+    cluster.check()
+    seconds = time.time() - begun
+    print(f"  the cluster was whole after {seconds:.0f} s", flush=True)
+    if seconds > allowed:
+        raise Broken(f"the cluster needed {seconds:.0f} s to become whole, and may need {allowed}")
+    people.check_acknowledged()
+    cluster.site.wait("the job to run again", lambda: any(at > begun for at, _ in cluster.job.runs), 1)
+
+
+def run_one(name: str, events: list[Event]) -> bool:
+    directory = Path(BUILD, "jepsen/cluster", name)
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    h, problems = History(time.time()), []
+    try:
+        with reference_cluster(prepare=faults.prepare) as cluster:
+            cluster.site.journals = directory
+            cluster.deploy({"id": checker.SINGLE, "cmd": "exec sleep 86400", "cpus": 0.01, "mem": 16,
+                            "labels": {"MARATHON_SINGLE_INSTANCE_APP": "true"},
+                            "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}})
+            cluster.check()
+            h.begun, people = time.time(), People(cluster, h)
+            with observing(cluster, h, people.control):
+                follow(events, cluster, people, h)
+                recover(cluster, people)
+    except (Broken, NeverHappened) as error:
+        problems.append(str(error))
+    h.ended = min(h.ended, time.time())
+    problems += checker.violations(h)
+    page = os.path.relpath(report.write(h, name, problems, directory))
+    print(f"{'FAIL' if problems else 'ok':<5} {name}: {page}", *problems, sep="\n", flush=True)
+    if problems:
+        print(f"This repeats it: make jepsen-cluster SCHEDULE='{' '.join(map(str, events))}'", flush=True)
+    return not problems
+
+
+def schedules() -> dict[str, list[Event]]:
+    if given := os.environ.get("SCHEDULE"):
+        return {os.environ.get("PK_MUTANT") or "given": schedule.parse(given)}
+    first, _, last = (os.environ.get("SEED") or "1").partition("-")
+    return {f"seed-{seed}": schedule.choose(seed, int(os.environ.get("TIME") or 180))
+            for seed in range(int(first), int(last or first) + 1)}
+
+
+def main() -> int:
+    on_signals_exit()
+    try:
+        chosen = schedules()
+    except ValueError as error:
+        print(f"jepsen-cluster: {error}\n\n{__doc__}", file=sys.stderr)
+        return 2
+    passed = sum(run_one(name, events) for name, events in chosen.items())
+    print(f"jepsen-cluster: {passed} passed, {len(chosen) - passed} failed")
+    return 0 if passed == len(chosen) > 0 else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
