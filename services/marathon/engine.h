@@ -241,6 +241,7 @@ enum record_kind {
 	RECORD_DEPLOYMENT = 'd',
 	RECORD_IMPORT = 'm', /* TAKEOVER_RECORD, which has a format of its own */
 	RECORD_VOLUME = 'x',
+	RECORD_RELOCATION = 'w',
 };
 
 void record_framework(struct marathon *m);
@@ -252,6 +253,7 @@ void record_group(struct marathon *m, const struct group *g);
 void record_instance(struct marathon *m, const struct instance *i);
 void record_deployment(struct marathon *m, struct deployment *d);
 void record_volume(struct marathon *m, const json_t *volume);
+void record_relocation(struct marathon *m, const json_t *relocation);
 void record_remove(struct marathon *m, enum record_kind kind, const char *key);
 void record_remove_expired(struct marathon *m);
 

@@ -14,6 +14,7 @@
 #include "marathon/network.h"
 #include "marathon/quotas.h"
 #include "marathon/rebalance.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/resize.h"
 #include "marathon/spread.h"
 #include "mesosproto/drain.h"
@@ -76,6 +77,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	TAILQ_INIT(&m->running);
 	TAILQ_INIT(&m->ended);
 	TAILQ_INIT(&m->queue);
+	TAILQ_INIT(&m->relocations);
 	takeover_init(&m->takeover);
 	autoscale_init(m);
 	network_init(m);
@@ -92,6 +94,7 @@ void marathon_free(struct marathon *m)
 		return;
 	m->leads = false;
 	import_plan_drop(m);
+	relocations_release(m);
 	rebalance_release(m);
 	TAILQ_CONCAT(&m->ended, &m->running, next);
 	TAILQ_FOREACH_SAFE (d, &m->ended, next, next)
@@ -175,6 +178,8 @@ int64_t marathon_step(struct marathon *m)
 {
 	PK_ASSERT(m->leads);
 	marathon_settle(m);
+	int64_t relocations_ms = relocations_step(m);
+	marathon_settle(m);
 	network_step(m);
 	while (alarms_next_ms(&m->alarms) <= m->now_ms) {
 		alarms_ring(&m->alarms, m->now_ms, m);
@@ -183,6 +188,7 @@ int64_t marathon_step(struct marathon *m)
 	}
 	record_remove_expired(m);
 	int64_t next_ms = least(offers_step(m), alarms_next_ms(&m->alarms));
+	next_ms = least(next_ms, relocations_ms);
 	next_ms = least(next_ms, ask_step(m));
 	next_ms = least(next_ms, quotas_step(m));
 	if (m->advances == ADVANCES_MAX)
@@ -275,6 +281,7 @@ void marathon_master_answer(struct marathon *m, const char *target, const json_t
 			    const char *error)
 {
 	if (!requests_take_answer(m->requests, target, answer) &&
+	    !relocations_take_answer(m, target, 0, answer, error) &&
 	    !quotas_take_answer(m, target, answer))
 		autoscale_take_usage(m, target, answer, error);
 	if (error != NULL)

@@ -69,6 +69,9 @@ struct marathon_owner { /* arguments are borrowed for the call */
 	/* Both may be NULL. `enter_trace` is pk_trace_enter, for the notes about a deployment. */
 	pk_span_f *span;
 	struct pk_trace (*enter_trace)(struct pk_trace trace);
+	/* Posts JSON to the agent at HOST:PORT; answer with marathon_agent_answer and the same key. */
+	void (*post)(void *owner, const char *key, const char *address, const char *target,
+		     const json_t *body);
 };
 
 /* Returns owned. The options are borrowed for life, with hostname and mesos_user set. */
@@ -114,6 +117,9 @@ void marathon_disconnected(struct marathon *m);
 /* Delivers what `read` was asked for. After a failure `answer` is NULL, and `error` names the cause. */
 void marathon_master_answer(struct marathon *m, const char *target, const json_t *answer,
 			    const char *error);
+/* Delivers the answer to a `post` in the same way. `status` is 0 if the agent has not answered. */
+void marathon_agent_answer(struct marathon *m, const char *key, unsigned status,
+			   const json_t *answer, const char *error);
 
 /* Asks for the secrets again: launches that waited go on, and the files of running tasks are updated. Returns
  * true if it should be called again very soon. */

@@ -273,6 +273,7 @@ struct marathon {
 	json_t *places;                 /* by agent id */
 	struct mounted_volume *mounted; /* by name: the external volumes that instances have */
 	json_t *volumes;                /* volumes.h: name -> record */
+	TAILQ_HEAD(, relocation) relocations; /* relocation/relocation.h */
 	struct deployments running, ended;
 	struct timelines *timelines;
 	const struct rest_request *request; /* set while a request is served */

@@ -4,6 +4,7 @@
 #include "marathon/import.h"
 #include "marathon/measures.h"
 #include "marathon/rebalance.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
 #include "marathon/spread.h"
 #include "marathon/trace.h"
@@ -178,6 +179,7 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 	marathon_settle(m);
 	spread_begin_round(m, bids, count);
 	serve_queue(m, bids, count);
+	relocations_use_offers(m, bids, count);
 	for (struct bid *b = bids; b < bids + count; b++) {
 		bool used = b->operation_count > 0;
 

@@ -111,6 +111,14 @@ void record_volume(struct marathon *m, const json_t *volume)
 	put(m, &w, RECORD_VOLUME, value_text(volume, "name"));
 }
 
+void record_relocation(struct marathon *m, const json_t *relocation)
+{
+	struct writing w;
+
+	value_write(begin(&w), "relocation", relocation);
+	put(m, &w, RECORD_RELOCATION, value_text(relocation, "move.id"));
+}
+
 void record_service(struct marathon *m, const struct service *s)
 {
 	struct writing w;

@@ -11,6 +11,7 @@
 #include "marathon/definition/audit.h"
 #include "marathon/import.h"
 #include "marathon/network.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/trouble.h"
 #include "marathon/volumes.h"
 
@@ -280,6 +281,7 @@ static const struct reader {
 	{ RECORD_SPEC, AT_ONCE, read_spec, drop_spec },
 	{ RECORD_GROUP, AT_ONCE, read_group, drop_group },
 	{ RECORD_VOLUME, AT_ONCE, volumes_read_record, volumes_drop_record },
+	{ RECORD_RELOCATION, AT_ONCE, relocation_read_record, relocation_drop_record },
 	{ RECORD_SERVICE, AFTER_SPECS, read_service, drop_service },
 	{ RECORD_INSTANCE, AFTER_SPECS, read_instance, drop_instance },
 	{ RECORD_DEPLOYMENT, AFTER_SPECS, read_deployment, drop_deployment },

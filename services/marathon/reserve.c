@@ -8,6 +8,7 @@
 #include "framework/value_message.h"
 #include "marathon/import.h"
 #include "marathon/kept.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
 
 #define FRAMEWORK_LABEL "marathon_framework_id"
@@ -169,8 +170,8 @@ void reserve_find(struct marathon *m, const struct demand *d, struct bid *b, str
 		const Mesos__Resource *r = b->offer->resources[k];
 		struct instance *i = volume_owner(m, r);
 
-		if (i == NULL || !may_launch_on(i, d, b) || b->changes_reservation ||
-		    reserve_volume_lack(d->workload, r) > 0)
+		if (i == NULL || !may_launch_on(i, d, b) || relocations_block(m, i, d) ||
+		    b->changes_reservation || reserve_volume_lack(d->workload, r) > 0)
 			continue;
 		if (out->instance == NULL)
 			out->instance = i;
@@ -202,6 +203,7 @@ void reserve_release_unused(struct marathon *m, struct bid *b)
 		const char *holder = reserve_holder(m, r);
 
 		if (holder == NULL || instance_of_holder(m, holder) != NULL ||
+		    relocations_spare(m, holder) ||
 		    import_spares_reservation(m, holder, b->offer, r))
 			continue;
 		Mesos__Resource *copy = pool_share_add(&reserved, r, b->arena);

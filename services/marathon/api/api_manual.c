@@ -2,6 +2,7 @@
 #include "api/openapi.h"
 #include "marathon/api/api.h"
 #include "marathon/import.h"
+#include "marathon/relocation/relocation.h"
 
 static json_t *array_of(json_t *item)
 {
@@ -44,6 +45,7 @@ static void add_schemas(json_t *doc)
 	openapi_schema(doc, "Drained", schema_describe(drained));
 	openapi_schema(doc, "Requests", schema_describe(requests));
 	openapi_schema(doc, "NodeReport", schema_describe(node_report));
+	openapi_schema(doc, "VolumeMove", schema_describe(relocation_fields));
 	openapi_schema(doc, "Import", schema_describe(import_fields));
 	openapi_schema(doc, "Undelete", schema_describe(undelete_fields));
 	openapi_schema(doc, "Error", schema_describe(error));

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "framework/leading_io.h"
+#include "marathon/server/agent_posts_io.h"
 #include "marathon/server/server_io.h"
 #include "net/tracer.h"
 #include "zkproto/zk.h"
@@ -125,6 +126,7 @@ static void on_reads(void *owner)
 					  .enter_trace = pk_trace_enter,
 					  .wants_full_plan = stream_wants_full_plan,
 					  .plan_event = stream_publish_plan,
+					  .post = agent_post,
 					  .read = on_read };
 	uint64_t seed;
 
@@ -221,6 +223,7 @@ static void on_leadership_lost(void *owner)
 	struct server *s = owner;
 
 	stream_end_all(s);
+	agent_posts_cancel(s);
 	master_reader_free(s->reader);
 	scheduler_driver_free(s->driver);
 	prober_free(s->prober);

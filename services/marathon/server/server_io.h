@@ -58,6 +58,7 @@ struct server {                          /* set the options, and zero the rest *
 	struct scheduler_driver *driver;
 	struct master_reader *reader;
 	struct prober *prober;
+	LIST_HEAD(, agent_post) agent_posts;
 	LIST_HEAD(, subscriber) subscribers;
 };
 

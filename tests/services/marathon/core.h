@@ -11,7 +11,7 @@
 struct core {
 	struct marathon *m, *standby;
 	struct marathon_options options;
-	json_t *probes;
+	json_t *probes, *posts;
 	json_t *followed; /* the store as the standby knows it */
 	unsigned starts, steps;
 	bool light_plans, network_events;
@@ -67,6 +67,15 @@ static void core_probe(void *world, const struct marathon_probe *p)
 						   (int)p->index, "status", sick ? 503 : 200));
 }
 
+static void core_post(void *world, const char *key, const char *address, const char *target,
+		      const json_t *body)
+{
+	struct core *c = ((struct world *)world)->core;
+
+	json_array_append_new(c->posts, json_pack("{ss ss ss sO}", "key", key, "address", address,
+						  "target", target, "body", body));
+}
+
 static void core_resubscribe(void *world)
 {
 	(void)world; /* its offers are for every role */
@@ -88,7 +97,8 @@ static void core_new_standby(struct world *w)
 					core_publish_plan,
 					world_read,
 					NULL,
-					NULL };
+					NULL,
+					core_post };
 	struct core *c = w->core;
 
 	marathon_free(c->standby);
@@ -129,6 +139,7 @@ static struct core *core_new(void)
 	c->options.mesos_user = pk_strdup("nobody");
 	c->options.versions_max = c->options.deployments_max = 5;
 	c->probes = json_array();
+	c->posts = json_array();
 	c->followed = json_object();
 	return c;
 }
@@ -154,12 +165,14 @@ static void core_free(struct world *w)
 	struct core *c = w->core;
 
 	marathon_free(c->m);
+	json_array_clear(c->posts);
 	json_array_clear(c->probes);
 	if (!w->ends)
 		return;
 	marathon_free(c->standby);
 	pk_opt_release(marathon_settings.opts, marathon_settings.opts_count, &c->options);
 	json_decref(c->probes);
+	json_decref(c->posts);
 	json_decref(c->followed);
 	free(c);
 	w->core = NULL;

@@ -1,0 +1,131 @@
+/* /v2/volumes/moves: moves of persistent volumes. */
+#include "marathon/api/api.h"
+#include "marathon/relocation/relocation.h"
+
+#define AGENT_NAME_BYTES_MAX 255
+
+const struct schema_field relocation_fields[] = { { "volume", .required = true },
+						  { .name = "to" },
+						  { 0 } };
+
+void api_moves_list(struct api_call *c)
+{
+	json_t *moves = json_array();
+	struct relocation *r;
+
+	TAILQ_FOREACH (r, &c->m->relocations, next)
+		if (access_sees(c->caller, value_str(r->move, "appId")))
+			json_array_append(moves, r->move);
+	rest_answer(c->reply, json_pack("{so}", "moves", moves));
+}
+
+static bool has_volume(const struct instance *i, const char *id)
+{
+	json_auto_t *workload = spec_workload(i->spec);
+	json_t *volume;
+	size_t k;
+
+	json_array_foreach (value_at(workload, "persistent"), k, volume) {
+		if (strcmp(instance_volume_id(i, value_str(volume, "containerPath")).text, id) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Only the volumes of an instance with an origin can have ids that do not end with its UUID. */
+static const struct instance *owner_of(const struct api_call *c, const char *id)
+{
+	for (const struct instance *i = c->m->instances; i != NULL; i = i->hh.next)
+		if (i->spec->resident && (i->origin != NULL || strstr(id, i->uuid.text) != NULL) &&
+		    access_sees(c->caller, i->service->id) && has_volume(i, id))
+			return i;
+	return NULL;
+}
+
+/* Returns the move that is taking the volume away, or with `done` that has taken it away; or NULL. */
+static const struct relocation *move_of(const struct api_call *c, const char *id, bool done)
+{
+	const struct relocation *r;
+	json_t *volume;
+	size_t k;
+
+	TAILQ_FOREACH (r, &c->m->relocations, next) {
+		json_array_foreach (value_at(r->move, "volumes"), k, volume) {
+			if (r->state <= (done ? RELOCATION_DONE : RELOCATION_STARTING) &&
+			    value_is(volume, "from", id) &&
+			    access_sees(c->caller, value_str(r->move, "appId")))
+				return r;
+		}
+	}
+	return NULL;
+}
+
+static void answer_move(struct api_call *c, const struct relocation *r)
+{
+	rest_answer(c->reply, json_incref(r->move));
+}
+
+static void begin(struct api_call *c, const struct instance *i, const char *to)
+{
+	size_t running = 0;
+
+	RELOCATIONS_EACH_RUNNING(r, c->m)
+	{
+		running++;
+	}
+	if (relocation_obstacle(i) != NULL)
+		rest_error(c->reply, 409, "%s.", relocation_obstacle(i));
+	else if (to != NULL && relocation_names_place(to, i->place))
+		rest_error(c->reply, 409, "The volume is on %s already.", to);
+	else if (running >= RELOCATIONS_RUNNING_MAX)
+		rest_error(c->reply, 429, "%d moves are under way: wait until one has ended.",
+			   RELOCATIONS_RUNNING_MAX);
+	else
+		answer_move(c, relocation_begin(c->m, i, to));
+}
+
+void api_move_begin(struct api_call *c)
+{
+	const char *id = value_text(c->body, "volume"), *to = value_text(c->body, "to");
+
+	if (id == NULL || json_object_size(c->body) != 1u + (to != NULL) ||
+	    (to != NULL && strlen(to) > AGENT_NAME_BYTES_MAX)) {
+		rest_error(c->reply, 422,
+			   "The body must be {\"volume\": ID}, and may also have \"to\" with an "
+			   "agent's id or name.");
+		return;
+	}
+	const struct instance *i = owner_of(c, id);
+	const struct relocation *r = move_of(c, id, i == NULL);
+
+	if (r != NULL && (to == NULL || value_is(r->move, "to", to) ||
+			  relocation_names_place(to, value_at(r->record, "place"))))
+		answer_move(c, r);
+	else if (r != NULL && r->state != RELOCATION_DONE)
+		rest_error(c->reply, 409,
+			   "The volume is moving to %s: wait for that move, or cancel it.",
+			   value_text_or(r->move, "toHost", "another agent"));
+	else if (i == NULL)
+		rest_error(c->reply, 404, "No app or pod has the persistent volume '%.200s'.", id);
+	else if (api_may(c, RIGHT_SERVICE_UPDATE, i->service->id))
+		begin(c, i, to);
+}
+
+void api_move_cancel(struct api_call *c)
+{
+	const char *id = rest_param(c->request, "id");
+	struct relocation *r = id != NULL ? relocation_find(c->m, id) : NULL;
+
+	if (r == NULL || !access_sees(c->caller, value_str(r->move, "appId"))) {
+		rest_error(c->reply, 404, "The parameter id names no move.");
+	} else if (!api_may(c, RIGHT_SERVICE_UPDATE, value_str(r->move, "appId"))) {
+		return;
+	} else if (r->state == RELOCATION_STARTING || r->state == RELOCATION_DONE) {
+		rest_error(c->reply, 409, "The app already has the copy on %s: move that back.",
+			   value_str(r->move, "toHost"));
+	} else {
+		if (r->state != RELOCATION_FAILED)
+			relocation_end(c->m, r, "The move was cancelled");
+		answer_move(c, r);
+	}
+}

@@ -1,0 +1,115 @@
+/* Choosing the agent that a move leads to, and reserving there all that the instance needs. */
+#include "marathon/relocation/relocation.h"
+
+#define ROOM_MS   20000 /* for an offer that suits */
+#define REPEAT_MS 5000  /* a RESERVE whose volumes are not offered by then was lost */
+
+static bool offers_new_volumes(const struct marathon *m, const struct relocation *r,
+			       const Mesos__Offer *offer)
+{
+	const json_t *volumes = value_at(r->move, "volumes");
+	size_t found = 0;
+
+	for (size_t k = 0; k < offer->n_resources; k++) {
+		const Mesos__Resource__DiskInfo *disk = offer->resources[k]->disk;
+
+		for (size_t v = 0;
+		     disk != NULL && disk->persistence != NULL && v < json_array_size(volumes); v++)
+			found += value_is(json_array_get(volumes, v), "to",
+					  disk->persistence->id) &&
+				 reserve_holder(m, offer->resources[k]) != NULL;
+	}
+	return found == json_array_size(volumes);
+}
+
+/* Constraints are judged as if this move, and the app's other moves, had ended. */
+static void prepare_demand(struct marathon *m, struct relocation *r, const struct instance *source)
+{
+	struct demand *d = &r->demand;
+
+	if (d->spec == NULL)
+		*d = (struct demand){ .service = source->service,
+				      .spec = spec_ref(source->service->active),
+				      .count = 1,
+				      .reservable = 1,
+				      .queued_at = m->now_ms };
+	demand_prepare(m, d);
+	constraints_count(d->constraints, source->place, -1);
+	RELOCATIONS_EACH_RUNNING(other, m)
+	{
+		if (other != r && other->state < RELOCATION_STARTING &&
+		    value_at(other->record, "place") != NULL &&
+		    value_is(other->move, "appId", source->service->id))
+			constraints_count(d->constraints, value_at(other->record, "place"), 1);
+	}
+}
+
+/* The first choice stands, because a RESERVE that seems lost may yet take effect. */
+static void try_offer(struct marathon *m, struct relocation *r, const struct instance *source,
+		      struct bid *b)
+{
+	const char *to = value_text_or(r->move, "toAgentId", value_text(r->move, "to"));
+	struct instance draft = relocation_draft(value_str(r->move, "id"), source);
+	struct match match = { 0 };
+
+	if (!bid_is_for(b, draft.spec->role) || value_is(b->place, "@id", instance_agent(source)) ||
+	    (to != NULL && !relocation_names_place(to, b->place)) ||
+	    (r->reserved_at != 0 && m->now_ms < r->reserved_at + REPEAT_MS))
+		return;
+	prepare_demand(m, r, source);
+	struct verdict v = match_offer(m, &r->demand, b, &match);
+
+	demand_note(m, &r->demand, b, v);
+	if (v.refusals != 0)
+		return;
+	relocation_set_target(m, r, b->place);
+	reserve_create(&(struct launch){ m, &draft, { .workload = r->demand.workload } }, b,
+		       &match);
+	r->reserved_at = m->now_ms;
+	m->offers_stale = true;
+}
+
+void relocations_use_offers(struct marathon *m, struct bid *bids, size_t count)
+{
+	RELOCATIONS_EACH_RUNNING(r, m)
+	{
+		const struct instance *source = r->state <= RELOCATION_COPYING
+							? relocation_source(m, r)
+							: NULL;
+
+		for (struct bid *b = bids; source != NULL && b < bids + count; b++) {
+			if (!offers_new_volumes(m, r, b->offer)) {
+				if (r->state == RELOCATION_RESERVING)
+					try_offer(m, r, source, b);
+			} else if (r->state == RELOCATION_RESERVING ||
+				   !value_is(r->move, "toAgentId", b->offer->agent_id->value)) {
+				relocation_set_target(m, r, b->place);
+				relocation_enter(m, r, RELOCATION_COPYING);
+			}
+		}
+	}
+}
+
+void relocation_await_room(struct marathon *m, struct relocation *r)
+{
+	struct pk_buf why = PK_BUF_INIT;
+
+	if (m->sweep_until <= m->now_ms)
+		offers_sweep(m);
+	if (m->now_ms < r->state_at + ROOM_MS)
+		return;
+	if (value_at(r->record, "place") != NULL)
+		pk_buf_printf(&why, "%s has not confirmed the reservation",
+			      value_str(r->move, "toHost"));
+	else if (r->demand.last_count > 0)
+		demand_explain(m, &r->demand, &why);
+	else
+		pk_buf_add_str(&why, "No offer has come. The target must be active, and the role's "
+				     "quota must have room for a second copy of the instance");
+	relocation_end(m, r, "%s. %s",
+		       value_at(r->move, "to") != NULL
+			       ? "The named agent, which alone was tried, cannot take the volume"
+			       : "No other agent can take the volume",
+		       pk_buf_str(&why));
+	pk_buf_release(&why);
+}

@@ -1,0 +1,285 @@
+/* Moves of a persistent volume, with agents whose data is one number: how often its task has written. */
+#include "tests/mesosproto/framework/story.h"
+
+#include "tests/services/marathon/core.h"
+
+#define SEEDS 30
+#define APP                                                                                        \
+	"POST /v2/apps {\"id\": \"db\", \"cmd\": \"x\", \"role\": \"db\", \"container\": "         \
+	"{\"volumes\": "                                                                           \
+	"[{\"containerPath\": \"d\", \"persistent\": {\"size\": 1}}]}} -> 201"
+
+struct fixture {
+	struct world w;
+	json_t *data; /* the UUID of an instance -> the writes that its volume holds */
+	int64_t writes;
+	struct pk_buf volume;  /* the id of the volume that was last written */
+	const char *last_pass; /* the state with which last passes end */
+	uint64_t seed;
+};
+
+static const char *uuid_at_end(const char *text)
+{
+	return text + strlen(text) - 36;
+}
+
+static const char *volume_in(const json_t *resources)
+{
+	return value_text(json_array_get(resources, json_array_size(resources) - 1),
+			  "disk.persistence.id");
+}
+
+/* Every task must find all earlier writes. */
+static void write_as_tasks(struct fixture *f)
+{
+	const char *id;
+	json_t *task;
+
+	json_object_foreach (f->w.tasks, id, task) {
+		const char *volume = volume_in(value_at(task, "info.resources"));
+
+		if (!world_is_alive(task))
+			continue;
+		if (value_int(f->data, uuid_at_end(volume)) != f->writes)
+			fail_msg("seed %d: %s runs on outdated data", (int)f->seed, id);
+		json_object_set_new(f->data, uuid_at_end(volume), json_integer(++f->writes));
+		pk_buf_clear(&f->volume);
+		pk_buf_add_str(&f->volume, volume);
+	}
+}
+
+/* A ticket carries the data as it was when the pass began. */
+static json_t *answer_of_agent(struct fixture *f, const json_t *post)
+{
+	const char *uuid = uuid_at_end(value_str(post, "target")),
+		   *ticket = value_text(post, "body.ticket");
+	const char *state = value_flag(post, "body.last") ? f->last_pass : "done";
+
+	if (f->w.lost[value_str(post, "address")[1] - '0'])
+		return NULL;
+	if (ticket == NULL)
+		return json_pack("{so}", "ticket",
+				 json_sprintf("%d", (int)value_int(f->data, uuid)));
+	if (strcmp(state, "done") == 0)
+		json_object_set_new(f->data, uuid, json_integer(strtol(ticket, NULL, 10)));
+	return json_pack("{ss ss}", "state", state, "error", "as planned");
+}
+
+/* The world itself knows a reservation only from a task that has used it. */
+static void note_reservation(struct world *w, const json_t *accept)
+{
+	const json_t *operations = value_at(accept, "operations");
+	size_t count = json_array_size(operations);
+	json_t *volumes = value_at(json_array_get(operations, count - 1), "create.volumes");
+
+	if (volumes == NULL)
+		return;
+	json_t *all = json_copy(
+		value_at(json_array_get(operations, count - 2), "reserve.resources"));
+
+	json_array_set(all, json_array_size(all) - 1, json_array_get(volumes, 0));
+	json_t *info = json_pack("{sO so}", "agent_id",
+				 json_array_get(value_at(accept, "offer_ids"), 0), "resources",
+				 all);
+
+	json_object_set_new(w->reserved, world_holder_of(info), info);
+}
+
+static void run(struct fixture *f, int seconds, uint32_t crash_ppm)
+{
+	struct world *w = &f->w;
+	json_t *posts = ((struct core *)w->core)->posts, *item;
+	size_t k;
+
+	for (int tick = 0; tick < seconds * 1000 / WORLD_TICK_MS; tick++) {
+		bool commits = value_flag(json_array_get(posts, 0), "body.last");
+
+		world_tick(w);
+		write_as_tasks(f);
+		json_array_foreach (posts, k, item) {
+			json_auto_t *answer = answer_of_agent(f, item);
+
+			marathon_agent_answer(core_of(w), value_str(item, "key"), 0, answer,
+					      "no answer");
+		}
+		json_array_clear(posts);
+		if (pk_rng_chance(&w->rng, commits ? 8 * crash_ppm : crash_ppm)) {
+			world_crash(w, 100);
+			continue;
+		}
+		json_array_foreach (w->calls, k, item)
+			note_reservation(w, value_at(item, "accept"));
+		world_commit(w, SIZE_MAX);
+	}
+}
+
+static void begin(struct fixture *f, uint64_t seed)
+{
+	*f = (struct fixture){ .data = json_object(), .last_pass = "done", .seed = seed };
+	world_init(&f->w, seed);
+	for (int agent = 0; agent < WORLD_AGENTS; agent++) {
+		json_auto_t *target = json_sprintf("/slaves?slave_id=a%d", agent);
+
+		json_object_set_new(f->w.documents, json_string_value(target),
+				    json_pack("{s[{so}]}", "slaves", "pid",
+					      json_sprintf("slave(1)@a%d:5051", agent)));
+		f->w.withheld[agent] = agent > 0;
+	}
+	story_expect(&f->w, APP);
+	run(f, 2, 0);
+	memset(f->w.withheld, 0, sizeof(f->w.withheld));
+}
+
+/* One task runs, and no other reservation is left. */
+static void end(struct fixture *f, const char *host)
+{
+	char *line = pk_asprintf("GET /v2/apps/db -> 200 {\"app\": {\"tasks\": [{\"host\": \"%s\", "
+				 "\"state\": \"TASK_RUNNING\"}]}}",
+				 host);
+
+	story_expect(&f->w, line);
+	assert_int_equal(json_object_size(f->w.reserved), 0);
+	free(line);
+	world_release(&f->w);
+	json_decref(f->data);
+	pk_buf_release(&f->volume);
+}
+
+static void move_to(struct fixture *f, const char *host)
+{
+	char *line = pk_asprintf(
+		"POST /v2/volumes/moves {\"volume\": \"%s\", \"to\": \"%s\"} -> 200",
+		pk_buf_str(&f->volume), host);
+
+	story_expect(&f->w, line);
+	world_commit(&f->w, SIZE_MAX);
+	free(line);
+}
+
+static void expect_move(struct fixture *f, const char *state, const char *words)
+{
+	char *line = pk_asprintf("GET /v2/volumes/moves -> 200 {\"moves\": [{\"state\": \"%s\", "
+				 "\"message\": \"~%s\"}]}",
+				 state, words);
+
+	story_expect(&f->w, line);
+	free(line);
+}
+
+static void a_move_survives_the_schedulers_death_between_any_two_writes(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		begin(&f, seed);
+		move_to(&f, "a1");
+		run(&f, 10, 100000);
+		run(&f, 10, 0);
+		expect_move(&f, "done", "");
+		end(&f, "a1");
+	}
+}
+
+static void the_app_runs_on_its_original_while_the_target_is_lost(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	f.last_pass = "running";
+	move_to(&f, "a1");
+	run(&f, 10, 0);
+	story_expect(&f.w, "tasks -> []");
+	f.w.lost[1] = true;
+	run(&f, 20, 0);
+	expect_move(&f, "copying", "a1: no answer");
+	story_expect(&f.w, "tasks -> [{\"agent_id\": {\"value\": \"a0\"}}]");
+	f.w.lost[1] = false;
+	f.last_pass = "done";
+	run(&f, 20, 0);
+	end(&f, "a1");
+}
+
+static void a_failed_move_leaves_only_the_original(void **state)
+{
+	static const char *const cases[][3] = { { "a1", "failed", "as planned" },
+						{ "a1", "interrupted", "as planned" },
+						{ "nowhere", "done", "No offer has come" } };
+	struct fixture f;
+
+	(void)state;
+	for (size_t k = 0; k < PK_COUNT(cases); k++) {
+		begin(&f, 1);
+		f.last_pass = cases[k][1];
+		move_to(&f, cases[k][0]);
+		run(&f, 70, 0);
+		expect_move(&f, "failed", cases[k][2]);
+		end(&f, "a0");
+	}
+}
+
+static void a_new_definition_ends_the_move(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	f.last_pass = "running";
+	move_to(&f, "a1");
+	run(&f, 10, 0);
+	story_expect(&f.w, "PUT /v2/apps/db {\"cmd\": \"y\"} -> 200");
+	run(&f, 10, 0);
+	expect_move(&f, "failed", "definition has changed");
+	end(&f, "a0");
+}
+
+static void the_target_must_meet_the_constraints(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	story_expect(&f.w, "PUT /v2/apps/db {\"constraints\": [[\"rack\", \"IS\", \"r0\"], "
+			   "[\"rack\", \"UNIQUE\"]]} -> 200");
+	run(&f, 5, 0);
+	move_to(&f, "a1");
+	run(&f, 25, 0);
+	expect_move(&f, "failed", "rack");
+	move_to(&f, "a2");
+	run(&f, 10, 0);
+	end(&f, "a2");
+}
+
+static void a_spare_volume_does_not_stand_in_for_the_moving_one(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	f.w.withheld[0] = f.w.withheld[1] = f.w.withheld[3] = true;
+	story_expect(&f.w, "PUT /v2/apps/db {\"instances\": 2} -> 200");
+	story_expect(&f.w, "wait 5");
+	story_expect(&f.w, "PUT /v2/apps/db {\"instances\": 1} -> 200");
+	story_expect(&f.w, "wait 5");
+	memset(f.w.withheld, 0, sizeof(f.w.withheld));
+	move_to(&f, "a1");
+	run(&f, 10, 0);
+	story_expect(&f.w, "DELETE /v2/apps/db/tasks?host=a2&wipe=true -> 200");
+	run(&f, 5, 0);
+	end(&f, "a1");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_move_survives_the_schedulers_death_between_any_two_writes),
+		cmocka_unit_test(the_app_runs_on_its_original_while_the_target_is_lost),
+		cmocka_unit_test(a_failed_move_leaves_only_the_original),
+		cmocka_unit_test(a_new_definition_ends_the_move),
+		cmocka_unit_test(the_target_must_meet_the_constraints),
+		cmocka_unit_test(a_spare_volume_does_not_stand_in_for_the_moving_one),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
