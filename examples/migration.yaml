@@ -9,6 +9,8 @@ migration:
     mesos_masters: [m1.barn.example:5050, m2.barn.example:5050, m3.barn.example:5050]
     mesos_agents: []        # all that the target does not list
     mode: learner
+    # context: old          # a secure cluster, in place of the three lists; or its key folder:
+    # secrets: paddock-secrets
     # quorum: [zk1.barn.example:2888, zk2.barn.example:2888, zk3.barn.example:2888]
     # auth: {digest: "super:password", sasl: "user:password", quorum: "user:password", mesos: "user:password"}
     # tls: {enabled: true, quorum: true, ca: /etc/paddock/ca.pem, cert: /etc/paddock/migrate.pem}

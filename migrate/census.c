@@ -56,6 +56,7 @@ static void add_resources(struct mig_resources *sum, const json_t *resources)
 
 		sum->cpus += is(resource, "name", "cpus") ? thousandths : 0;
 		sum->mem += is(resource, "name", "mem") ? thousandths : 0;
+		sum->disk += is(resource, "name", "disk") ? thousandths : 0;
 	}
 }
 
@@ -95,7 +96,7 @@ static json_t *count_agents(const json_t *agents, const struct mig_roster *roste
 	return sides;
 }
 
-/* Returns the ids of the frameworks that have subscribed to this master, as an owned set. */
+/* Returns the FrameworkInfo of each framework that has subscribed to this master, by id; owned. */
 static json_t *count_frameworks(const json_t *doc, int64_t since_ms, struct mig_mesos *out)
 {
 	const json_t *live = json_object_get(doc, "frameworks"),
@@ -107,9 +108,8 @@ static json_t *count_frameworks(const json_t *doc, int64_t since_ms, struct mig_
 
 		out->frameworks_active += value_flag(framework, "active");
 		if (!value_flag(framework, "recovered"))
-			json_object_set_new(
-				ids, id_of(json_object_get(framework, "framework_info"), "id"),
-				json_true());
+			json_object_set(ids, value_str(framework, "framework_info.id.value"),
+					value_at(framework, "framework_info"));
 	}
 	for (size_t i = 0; i < json_array_size(ended); i++)
 		out->frameworks_ended += json_number_value(member(json_array_get(ended, i),
@@ -140,6 +140,89 @@ static void count_ended(const json_t *tasks, int64_t since_ms, struct mig_mesos 
 	}
 }
 
+static const char *label_of(const json_t *holder, const char *key)
+{
+	const json_t *label;
+	size_t i;
+
+	json_array_foreach (value_at(holder, "labels.labels"), i, label)
+		if (is(label, "key", key))
+			return value_str(label, "value");
+	return NULL;
+}
+
+/* Returns the URL of a framework that replaces its tasks before a drain, or NULL. */
+static const char *scheduler_of(const json_t *framework)
+{
+	return label_of(framework, "paddock.moves_tasks") != NULL
+		       ? value_text(framework, "webui_url")
+		       : NULL;
+}
+
+/* Marathon's id shop_db#data#UUID belongs to /shop/db. Returns owned. */
+static char *owner_of(const char *id)
+{
+	char *owner = pk_asprintf("/%.*s", (int)strcspn(id, "#"), id);
+
+	for (char *c = owner; (c = strchr(c, '_')) != NULL;)
+		*c = '/';
+	return owner;
+}
+
+static void add_volumes(const json_t *agent, json_t *side, const json_t *frameworks, json_t *out)
+{
+	const json_t *resource;
+	size_t i;
+
+	json_array_foreach (value_at(agent, "total_resources"), i, resource) {
+		const json_t *reservations = value_at(resource, "reservations");
+		const char *id = value_text(resource, "disk.persistence.id");
+		const char *maker = label_of(
+			json_array_get(reservations, json_array_size(reservations) - 1),
+			"marathon_framework_id");
+
+		if (id == NULL || side == NULL)
+			continue;
+		char *owner = maker != NULL ? owner_of(id)
+					    : pk_asprintf("the task with the volume %s", id);
+		json_array_append_new(
+			out,
+			json_pack("{ss ss sO ss ss sf ss*}", "id", id, "owner", owner, "side", side,
+				  "agent", value_str(agent, "agent_info.id.value"), "host",
+				  value_str(agent, "agent_info.hostname"), "size_mb",
+				  value_real(resource, "scalar.value"), "scheduler",
+				  maker != NULL ? scheduler_of(json_object_get(frameworks, maker))
+						: NULL));
+		free(owner);
+	}
+}
+
+/* Finds the volumes, and the frameworks that move their tasks and those that do not. */
+static void find_what_moves(const json_t *get_state, const json_t *sides, json_t *frameworks,
+			    struct mig_mesos *out)
+{
+	const char *id;
+	json_t *item;
+	size_t i;
+
+	out->volumes = json_array();
+	out->killed_frameworks = json_object();
+	json_array_foreach (member(get_state, "get_agents", "agents"), i, item)
+		add_volumes(item, json_object_get(sides, value_str(item, "agent_info.id.value")),
+			    frameworks, out->volumes);
+	json_object_foreach (frameworks, id, item)
+		if (out->scheduler == NULL && scheduler_of(item) != NULL)
+			out->scheduler = pk_strdup(scheduler_of(item));
+	json_array_foreach (member(get_state, "get_tasks", "tasks"), i, item) {
+		const json_t *framework = json_object_get(frameworks, id_of(item, "framework_id"));
+		const json_t *side = json_object_get(sides, id_of(item, "agent_id"));
+
+		if (framework != NULL && scheduler_of(framework) == NULL && side != NULL &&
+		    json_integer_value(side) == MIG_SOURCE)
+			value_set_add(out->killed_frameworks, value_str(framework, "name"));
+	}
+}
+
 void mig_census(const json_t *get_state, const struct mig_roster *agents, int64_t since_ms,
 		struct mig_mesos *out)
 {
@@ -163,6 +246,7 @@ void mig_census(const json_t *get_state, const struct mig_roster *agents, int64_
 	out->orphans += (int64_t)json_array_size(
 		member(get_state, "get_tasks", "unreachable_tasks"));
 	count_ended(member(get_state, "get_tasks", "completed_tasks"), since_ms, out);
+	find_what_moves(get_state, sides, frameworks, out);
 	json_decref(sides);
 	json_decref(frameworks);
 }
@@ -172,6 +256,9 @@ void mig_mesos_release(struct mig_mesos *mesos)
 	for (size_t i = 0; i < mesos->agent_count; i++)
 		free(mesos->agents[i].id);
 	free(mesos->agents);
+	free(mesos->scheduler);
+	json_decref(mesos->volumes);
+	json_decref(mesos->killed_frameworks);
 	for (int side = 0; side < MIG_SIDES; side++)
 		pk_strs_release(&mesos->rivals[side]);
 	*mesos = (struct mig_mesos){ 0 };

@@ -45,7 +45,8 @@ const char *mig_rollback_obstacle(const struct mig_state *state)
 	return NULL;
 }
 
-/* Each check appends its findings to `out`, and returns whether it has passed. */
+/* Each check appends its findings to `out`, and returns whether it has passed. A check that has tried
+ * nothing appends nothing, and is left out of the list. */
 typedef bool check_f(const struct mig_state *s, struct pk_buf *out);
 
 /* ---- the stores ---- */
@@ -121,11 +122,9 @@ static bool logins_accepted(const struct mig_state *s, struct pk_buf *out)
 {
 	const char *problem = s->survey.login_problem;
 
-	if (s->config.side[MIG_SOURCE].sasl == NULL)
-		pk_buf_add_str(out, "ACLs and digests move with the tree; no SASL login is given");
-	else if (!s->survey.login_tried)
-		pk_buf_add_str(out, "the source's SASL login is tried when the target is in step");
-	else if (*problem == '\0')
+	if (!s->survey.login_tried)
+		return true;
+	if (*problem == '\0')
 		pk_buf_add_str(out, "the target takes the source's SASL login");
 	else
 		pk_buf_printf(out,
@@ -140,11 +139,7 @@ static bool settings_compatible(const struct mig_state *s, struct pk_buf *out)
 
 	if (*failures != '\0')
 		pk_buf_printf(out, "%s (`validate` looks again)", failures);
-	else if (s->record.settings_checked_ms == 0)
-		pk_buf_add_str(
-			out,
-			"`validate` and `advance` compare the tree with the target's settings");
-	else
+	else if (s->record.settings_checked_ms != 0)
 		pk_buf_add_str(out,
 			       "the target's settings lack nothing that is known to be needed");
 	return *failures == '\0';
@@ -256,7 +251,79 @@ static bool sync_ended(const struct mig_state *s, struct pk_buf *out)
 	return ended;
 }
 
+/* ---- trials, and secure clusters ---- */
+
+static bool proven(const struct mig_state *s, enum mig_proof_id id, struct pk_buf *out)
+{
+	pk_buf_add_str(out, s->survey.proofs[id].detail);
+	return !s->survey.proofs[id].tried || s->survey.proofs[id].passed;
+}
+
+static bool target_reads_secrets(const struct mig_state *s, struct pk_buf *out)
+{
+	return proven(s, MIG_PROOF_SECRETS, out);
+}
+
+static bool audit_trail_copied(const struct mig_state *s, struct pk_buf *out)
+{
+	return proven(s, MIG_PROOF_AUDIT, out);
+}
+
+static bool agents_accept_target(const struct mig_state *s, struct pk_buf *out)
+{
+	return proven(s, MIG_PROOF_AGENTS, out);
+}
+
+static bool source_can_follow(const struct mig_state *s, struct pk_buf *out)
+{
+	return proven(s, MIG_PROOF_FOLLOW, out);
+}
+
+static bool target_daemons_started(const struct mig_state *s, struct pk_buf *out)
+{
+	const struct mig_record *r = &s->record;
+	bool started = r->adopts ? r->daemons_running >= mig_record_daemons_needed(r)
+				 : !mig_record_may_finish(r);
+
+	if (r->adopts || !started)
+		pk_buf_printf(out, "the target's machines %s this phase's daemons",
+			      started ? "have started" : "have yet to start");
+	return started;
+}
+
+static bool target_restored(const struct mig_state *s, struct pk_buf *out)
+{
+	bool restored = s->record.stage == MIG_STAGE_NONE;
+
+	if (s->record.target_is_secure)
+		pk_buf_printf(out, "the target %s its own keys and users back",
+			      restored ? "has" : "has yet to get");
+	return restored;
+}
+
 /* ---- Mesos ---- */
+
+static bool volumes_movable(const struct mig_state *s, struct pk_buf *out)
+{
+	const json_t *volume;
+	size_t i, count = 0;
+
+	json_array_foreach (s->survey.mesos.volumes, i, volume) {
+		if (value_int(volume, "side") != MIG_SOURCE)
+			continue;
+		if (value_text(volume, "scheduler") == NULL) {
+			pk_buf_printf(out,
+				      "%s would stay down: no connected framework can move its "
+				      "volume from %s",
+				      value_str(volume, "owner"), value_str(volume, "host"));
+			return false;
+		}
+		count++;
+	}
+	pk_buf_printf(out, "the source's agents have %zu persistent volumes%s", count,
+		      count > 0 ? ", all of Paddock's scheduler" : "");
+	return true;
+}
 
 static bool one_stable_leader(const struct mig_state *s, struct pk_buf *out)
 {
@@ -448,6 +515,11 @@ static const struct check {
 	CHECK(sync_running, ALWAYS, REQUIRED, DONE(1, 5)),
 	CHECK(sync_lag_acceptable, ALWAYS, LISTED, DONE(1, 5)),
 	CHECK(backup_exists, ALWAYS, LISTED, DONE(1, 1) | BEFORE(2, 6)),
+	CHECK(target_daemons_started, LEARNER, REQUIRED, DONE(1, 6)),
+	CHECK(target_reads_secrets, LEARNER, WAIVABLE, DONE(1, 5)),
+	CHECK(audit_trail_copied, LEARNER, WAIVABLE, DONE(1, 5)),
+	CHECK(agents_accept_target, LEARNER, WAIVABLE, BEFORE(2, 3)),
+	CHECK(source_can_follow, LEARNER, WAIVABLE, BEFORE(6, 6)),
 	CHECK(logins_accepted, LEARNER, WAIVABLE, BEFORE(2, 6)),
 	CHECK(settings_compatible, ALWAYS, WAIVABLE, BEFORE(2, 6)),
 	CHECK(nothing_left_behind, CLIENT, WAIVABLE, BEFORE(6, 6)),
@@ -466,6 +538,7 @@ static const struct check {
 	CHECK(agents_reconnected, MASTERS, WAIVABLE, DONE(2, 3)),
 	CHECK(target_agents_active, AGENTS, WAIVABLE, DONE(4, 4)),
 	CHECK(resource_capacity, AGENTS, LISTED, BEFORE(5, 5)),
+	CHECK(volumes_movable, AGENTS, WAIVABLE, BEFORE(5, 5)),
 	CHECK(source_agents_drained, AGENTS, REQUIRED, DONE(5, 5)),
 	CHECK(source_agents_active, AGENTS, WAIVABLE, BACK_AT(0, 4)),
 	CHECK(target_agents_drained, AGENTS, WAIVABLE, BACK_AT(0, 3)),
@@ -476,6 +549,7 @@ static const struct check {
 	CHECK(service_discovery_working, MASTERS, LISTED, DONE(6, 6)),
 	CHECK(target_masters_stopped, LEARNER, REQUIRED, MIG_PARTING | BACK_AT(0, 0)),
 	CHECK(sync_ended, ALWAYS, REQUIRED, BACK_AT(0, 0)),
+	CHECK(target_restored, LEARNER, REQUIRED, BACK_AT(0, 0)),
 #undef CHECK
 };
 
@@ -521,6 +595,8 @@ json_t *mig_checks(const struct mig_state *state, unsigned occasions)
 			pk_buf_add_str(&detail, state->survey.mesos.problem);
 		else
 			passed = check->holds(state, &detail);
+		if (passed && detail.len == 0)
+			continue;
 		json_array_append_new(checks,
 				      json_pack("{ss sb so}", "name", check->name, "passed", passed,
 						"detail", mig_json_bytes(pk_buf_bytes(&detail))));

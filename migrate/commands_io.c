@@ -6,6 +6,8 @@
 #include "migrate/conduct_io.h"
 #include "migrate/files_io.h"
 #include "migrate/inspect_io.h"
+#include "migrate/proofs_io.h"
+#include "migrate/secure_io.h"
 #include "migrate/sync_mode_io.h"
 #include "migrate/view.h"
 #include "migrate/worker_io.h"
@@ -34,6 +36,7 @@ static struct mig_order order_of(const struct mig_options *o, int64_t phase)
 	return (struct mig_order){ .phase = phase,
 				   .confirmed = o->confirm,
 				   .force = o->force,
+				   .shared_source = o->shared_source,
 				   .timeout_ms = o->timeout_ms,
 				   .replace_target = o->replace_target,
 				   .both_ways = o->both_ways,
@@ -82,6 +85,8 @@ static int reconfigure(struct mig_call *call, struct mig_order *order, struct pk
 			      "the migration '%s' has started with other clusters or paths",
 			      state->record.id);
 
+	if (rc == 0 && state->record.phase != MIG_PHASE_NONE)
+		mig_secure_list_daemons(&call->run);
 	json_t *before = mig_config_json(&stored.state.config, true),
 	       *after = mig_config_json(&state->config, true);
 	order->config_changed = !json_equal(before, after) || order->replace_target ||
@@ -100,6 +105,8 @@ static int prepare(struct mig_call *call, struct mig_order *order, struct pk_err
 	if (mig_call_configure(call, err) != 0)
 		return err->code;
 	bool described = call->options.config != NULL ||
+			 mig_cluster_has_context(&call->run.state.config.side[MIG_SOURCE]) ||
+			 mig_cluster_has_context(&call->run.state.config.side[MIG_TARGET]) ||
 			 call->run.state.config.side[MIG_SOURCE].zookeeper.count > 0 ||
 			 call->run.state.config.side[MIG_TARGET].zookeeper.count > 0;
 	if (call->options.id == NULL && described)
@@ -212,6 +219,8 @@ static int check_phase(struct mig_call *call, const char *which, bool with_setti
 		return err->code;
 	if (current || next)
 		phase = current ? record->phase : mig_record_next(record);
+	if (with_settings)
+		mig_prove(&call->run, phase);
 	answer(call, mig_view_validation(&call->run.state, phase), mig_render_validation);
 	call->negative = !value_flag(call->result, "healthy");
 	return 0;
@@ -400,6 +409,11 @@ static struct mig_ensemble *open_side(struct mig_call *call, enum mig_side side,
 	if (mig_call_configure(call, err) != 0 ||
 	    mig_ensemble_open(&run->side[side], run->loop, &run->state.config, side, err) != 0)
 		return NULL;
+	if (run->side[side].cluster->zookeeper.count == 0) {
+		mig_fail(err, PK_EINVAL, "Name its servers and its `tls` files.",
+			 "this command does not take the %s's context", mig_side_name(side));
+		return NULL;
+	}
 	if (mig_cluster_has_chroot(run->side[side].cluster)) {
 		mig_fail(err, PK_EINVAL, "Leave out the path behind the servers.",
 			 "files hold a whole tree");
@@ -410,12 +424,17 @@ static struct mig_ensemble *open_side(struct mig_call *call, enum mig_side side,
 
 int mig_cmd_import(struct mig_call *call, struct pk_err *err)
 {
-	struct mig_ensemble *target = open_side(call, MIG_TARGET, err);
 	struct mig_import how = { .folder = call->arguments.items[0],
 				  .log_folder = call->options.log_dir,
 				  .replace = call->options.replace_target,
 				  .seed = call->options.seed };
 
+	call->render = mig_render_message;
+	if (mig_call_configure(call, err) != 0)
+		return err->code;
+	if (mig_cluster_has_context(&call->run.state.config.side[MIG_TARGET]))
+		return mig_secure_import(&call->run, how, &call->result, err);
+	struct mig_ensemble *target = open_side(call, MIG_TARGET, err);
 	return target != NULL ? mig_import(target, &how, &call->result, err) : err->code;
 }
 

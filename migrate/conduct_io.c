@@ -6,11 +6,15 @@
 #include "migrate/files_io.h"
 #include "migrate/inspect_io.h"
 #include "migrate/mesos_io.h"
+#include "migrate/proofs_io.h"
+#include "migrate/scheduler_io.h"
+#include "migrate/secure_io.h"
 #include "migrate/sync_mode_io.h"
 #include "migrate/view.h"
 
 #define POLL_MS_MIN   10
 #define POLL_MS_MAX   1000
+#define FINISH_MS     180000
 #define FIRST_LINK_MS 20000 /* plus the time of the configured retries */
 
 /* ACLs and their digests move with the tree. SASL users are part of each server's configuration. */
@@ -42,6 +46,8 @@ void mig_survey(struct mig_run *run)
 	struct mig_survey *s = &run->state.survey;
 	struct mig_record *record = &run->state.record;
 
+	mig_run_follow_identity(run);
+	memset(s->proofs, 0, sizeof(s->proofs));
 	for (enum mig_side side = 0; side < MIG_SIDES; side++)
 		mig_ensemble_probe(&run->side[side], &s->health[side], &s->store[side]);
 	mig_sync_mode_of(run)->survey(run);
@@ -101,13 +107,25 @@ static int start_sync(struct mig_run *run, struct pk_err *err)
 	const struct mig_state *s = &run->state;
 	int64_t patience_ms = FIRST_LINK_MS + s->config.max_retries * s->config.retry_backoff_ms;
 
+	if (mig_secure_prepare(run, err) != 0)
+		return err->code;
 	if (s->survey.sync.state == MIG_SYNC_CONNECTING && s->survey.sync.bytes == 0 &&
 	    s->survey.sync.problem[0] != '\0' && s->survey.health[MIG_TARGET].quorum &&
 	    s->survey.wall_ms - s->record.ordered_ms > patience_ms)
 		return pk_err_set(err, PK_ESTATE, "the sync cannot begin: %s",
 				  s->survey.sync.problem);
 	int rc = mig_sync_mode_of(run)->start(run, err);
-	return rc == 0 ? mig_back_up(run, err) : rc;
+	if (rc == 0)
+		rc = mig_back_up(run, err);
+	if (rc == 0)
+		mig_prove(run, MIG_PHASE_SYNC);
+	return rc;
+}
+
+static int elect(struct mig_run *run, enum mig_side side, struct pk_err *err)
+{
+	return mig_mesos_elect(run, side, err) == 0 ? mig_scheduler_elect(run, side, err)
+						    : err->code;
 }
 
 static int act_forward(struct mig_run *run, struct pk_err *err)
@@ -115,11 +133,13 @@ static int act_forward(struct mig_run *run, struct pk_err *err)
 	if (run->state.survey.sync.state == MIG_SYNC_FAILED)
 		return pk_err_set(err, PK_ESTATE, "the sync has failed: %s",
 				  run->state.survey.sync.problem);
+	if (mig_secure_advance(run, err) != 0)
+		return err->code;
 	switch (run->state.record.phase) {
 	case MIG_PHASE_SYNC:
 		return start_sync(run, err);
 	case MIG_PHASE_OLD_MASTERS:
-		return mig_mesos_elect(run, MIG_TARGET, err);
+		return elect(run, MIG_TARGET, err);
 	case MIG_PHASE_NEW_AGENTS:
 		return mig_mesos_activate(run, MIG_TARGET, err);
 	case MIG_PHASE_DRAIN:
@@ -135,9 +155,10 @@ static int undo(struct mig_run *run, int64_t phase, struct pk_err *err)
 {
 	switch (phase) {
 	case MIG_PHASE_SYNC:
-		return mig_sync_mode_of(run)->end(run, err);
+		return mig_sync_mode_of(run)->end(run, err) == 0 ? mig_secure_return(run, err)
+								 : err->code;
 	case MIG_PHASE_NEW_MASTERS:
-		return mig_mesos_elect(run, MIG_SOURCE, err);
+		return elect(run, MIG_SOURCE, err);
 	case MIG_PHASE_NEW_AGENTS:
 		return mig_mesos_drain(run, MIG_TARGET, err);
 	case MIG_PHASE_DRAIN:
@@ -163,10 +184,14 @@ static int act_back(struct mig_run *run, struct pk_err *err)
 	const struct mig_record *record = &run->state.record;
 	int rc = 0;
 
+	/* The stores are not linked in these stages, and the target's may not answer. */
+	if (record->stage == MIG_STAGE_PREPARING || record->stage == MIG_STAGE_RETURNING)
+		return mig_secure_return(run, err);
 	for (int64_t phase = record->phase; phase > record->rollback_to && rc == 0; phase--) {
 		/* Undoing phase 1 empties the target: everything else must be rolled back first. */
 		if (phase == MIG_PHASE_SYNC &&
-		    !holds(run, MIG_BACK_AT(MIG_PHASE_SYNC) | MIG_PARTING))
+		    (!holds(run, MIG_BACK_AT(MIG_PHASE_SYNC)) ||
+		     (rc = mig_secure_withdraw(run, err)) != 0 || !holds(run, MIG_PARTING)))
 			break;
 		if (record->phases[phase].status != MIG_SKIPPED)
 			rc = undo(run, phase, err);
@@ -274,6 +299,48 @@ static void mend_late_hand_over(struct mig_run *run)
 	mig_audit(run, "accepted", "an earlier order reached the %s late", mig_side_name(unwanted));
 }
 
+/* The masters of a secure source stay as standbys, so one of them leads if the target's leader restarts. */
+static int tend(struct mig_run *run, struct pk_err *err)
+{
+	const struct mig_record *r = &run->state.record;
+	const struct mig_mesos *mesos = &run->state.survey.mesos;
+
+	if (mig_sync_mode_of(run)->tend(run, err) != 0)
+		return err->code;
+	if (r->adopts && r->phases[MIG_PHASE_OLD_MASTERS].status == MIG_COMPLETED &&
+	    !r->rolling_back && !r->paused && mesos->known && mesos->leader_side == MIG_SOURCE)
+		return mig_mesos_elect(run, MIG_TARGET, err);
+	return mig_secure_finish(run, err);
+}
+
+int mig_finish(struct mig_run *run, struct pk_err *err)
+{
+	int64_t deadline_ms = mig_now_ms() + FINISH_MS;
+	struct mig_progress progress = { 0 };
+	int rc = 0;
+
+	while (rc == 0 && mig_record_may_finish(&run->state.record) &&
+	       (rc = mig_run_lock(run, true, err)) == 0) {
+		struct pk_err trouble = PK_ERR_INIT;
+
+		mig_survey(run);
+		int code = tend(run, &trouble);
+		rc = mig_run_unlock(run, 0, err);
+		mig_take_cure(&trouble);
+		if (code == PK_EAGAIN && mig_now_ms() < deadline_ms) {
+			mig_progress_show(&progress, 0, 0, "the end waits: %s", trouble.text);
+			mig_sleep(run->loop, POLL_MS_MAX);
+		} else if (code != 0) {
+			rc = mig_fail(err, PK_ESTATE,
+				      "Remove the cause and run `zk-migrate sync stop` again, or "
+				      "add --force.",
+				      "the migration has not ended: %s", trouble.text);
+		}
+	}
+	mig_progress_end(&progress);
+	return rc;
+}
+
 static void step_locked(struct mig_run *run)
 {
 	struct mig_record *record = &run->state.record;
@@ -281,7 +348,7 @@ static void step_locked(struct mig_run *run)
 
 	mend_late_hand_over(run);
 	end_retention(run);
-	int rc = mig_sync_mode_of(run)->tend(run, &trouble);
+	int rc = tend(run, &trouble);
 	if (rc == 0 && mig_record_busy(record) && !record->paused)
 		rc = record->rolling_back ? act_back(run, &trouble) : act_forward(run, &trouble);
 	trouble.code = rc;

@@ -21,6 +21,9 @@ PK_CHECKED int mig_step(struct mig_run *run, bool wait, struct pk_err *err);
  * condition does not hold. */
 PK_CHECKED int mig_drive(struct mig_run *run, struct pk_err *err);
 
+/* Waits until the machines of a secure target have been told that the migration has ended, if it has. */
+PK_CHECKED int mig_finish(struct mig_run *run, struct pk_err *err);
+
 /* ---- the operator's orders: orders_io.c. Each is audited, and returns when it is done. ---- */
 
 struct mig_order {
@@ -29,6 +32,7 @@ struct mig_order {
 	bool force;                                       /* waives the checks that can be waived */
 	int64_t timeout_ms;                               /* 0: phase_timeout_minutes */
 	bool replace_target, both_ways, ordinary_watches; /* flags of a start */
+	bool shared_source; /* a hand-over in client mode waits for no client */
 	bool config_changed;
 };
 

@@ -383,6 +383,8 @@ const struct pk_strs *mig_config_roots(const struct mig_config *config)
 
 const char *mig_cluster_chroot(const struct mig_cluster *cluster)
 {
+	if (cluster->zookeeper.count == 0)
+		return "";
 	const char *path = strchr(cluster->zookeeper.items[cluster->zookeeper.count - 1], '/');
 
 	return path != NULL && path[1] != '\0' ? path : "";
@@ -398,4 +400,14 @@ char *mig_cluster_path(const struct mig_cluster *cluster, const char *path)
 bool mig_cluster_has_chroot(const struct mig_cluster *cluster)
 {
 	return *mig_cluster_chroot(cluster) != '\0';
+}
+
+bool mig_cluster_has_context(const struct mig_cluster *cluster)
+{
+	return cluster->context != NULL || cluster->secrets != NULL;
+}
+
+bool mig_config_shares_source(const struct mig_config *config)
+{
+	return !mig_config_whole_tree(config) || mig_cluster_has_chroot(&config->side[MIG_SOURCE]);
 }

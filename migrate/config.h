@@ -19,6 +19,7 @@ enum mig_mode {
 };
 
 struct mig_cluster {
+	char *context, *secrets; /* a saved context or a key folder, or NULL */
 	struct pk_strs zookeeper, masters, agents, quorum;
 	int mode;                                        /* enum mig_mode */
 	char *digest, *sasl, *quorum_sasl, *mesos_login; /* "user:password", or NULL */
@@ -62,12 +63,15 @@ json_t *mig_config_json(const struct mig_config *config, bool secrets);
 
 /* Returns the time that a phase, 1 to 6, or a rollback from it may take. */
 int64_t mig_config_phase_timeout_ms(const struct mig_config *config, int64_t phase);
-/* Returns the path behind the cluster's servers, or "". The cluster must have servers. */
+/* Returns the path behind the cluster's servers, or "". */
 const char *mig_cluster_chroot(const struct mig_cluster *cluster);
 /* Returns a path with the cluster's chroot in front; owned. */
 char *mig_cluster_path(const struct mig_cluster *cluster, const char *path);
 bool mig_cluster_has_chroot(const struct mig_cluster *cluster);
+bool mig_cluster_has_context(const struct mig_cluster *cluster); /* or a key folder */
 bool mig_config_whole_tree(const struct mig_config *config);
+/* Returns whether the copy leaves out a part of the source's tree, by paths or by a chroot. */
+bool mig_config_shares_source(const struct mig_config *config);
 const char *mig_config_prefix(const struct mig_config *config);          /* "" for none */
 const struct pk_strs *mig_config_roots(const struct mig_config *config); /* the paths, or "/" */
 /* Returns whether the path /zookeeper means a cluster's own nodes on either side. Below a chroot it

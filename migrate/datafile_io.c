@@ -303,6 +303,7 @@ static int read_record(struct input *in, struct mig_sink sink, struct mig_file_t
 		return damaged(in, "the record's checksum does not match", err);
 	if (zk_txn_decode(body, &txn, err) != 0)
 		return damaged(in, err->text, err);
+	totals->logged_zxid = txn.zxid;
 	if (txn.zxid > totals->zxid) {
 		if (!follows(txn.zxid, totals->zxid))
 			return mig_fail(err, PK_ECORRUPT,

@@ -24,8 +24,9 @@ struct mig_sink {
 
 struct mig_file_totals {
 	int64_t nodes, transactions, bytes;
-	int64_t zxid;    /* the last zxid read so far */
-	int64_t torn_at; /* the offset of the last log's incomplete record; 0: it has none */
+	int64_t zxid;        /* the last zxid read so far */
+	int64_t logged_zxid; /* the last zxid in a log, even if the snapshot has it */
+	int64_t torn_at;     /* the offset of the last log's incomplete record; 0: it has none */
 };
 
 /* Reads a snapshot, and passes its body to the sink item by item. */

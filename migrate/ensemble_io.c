@@ -25,8 +25,12 @@ int mig_ensemble_open(struct mig_ensemble *e, struct net_loop *loop,
 				    .cluster = cluster,
 				    .name = mig_side_name(side),
 				    .servers = mig_list_join(&cluster->zookeeper) };
-	if (cluster->zookeeper.count == 0 || cluster->zookeeper.count > ZKC_SERVERS_MAX)
-		return mig_fail(err, PK_EINVAL, "Name them as host:port,host:port.",
+	/* The servers of a context are found when the migration is planned. */
+	if ((cluster->zookeeper.count == 0 && !mig_cluster_has_context(cluster)) ||
+	    cluster->zookeeper.count > ZKC_SERVERS_MAX)
+		return mig_fail(err, PK_EINVAL,
+				"Name them as host:port,host:port, or name a secure cluster by its "
+				"context.",
 				"the %s needs 1 to %u servers, by --%s-zk or by %s.zookeeper",
 				e->name, ZKC_SERVERS_MAX, e->name, e->name);
 	if (cluster->tls && (e->tls = mig_cluster_tls(cluster, err)) == NULL)

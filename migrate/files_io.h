@@ -10,6 +10,9 @@
 #define MIG_REPLACE_CURE "Use an empty target, or add --replace-target to delete what it holds."
 
 struct mig_import {
+	/* Runs when the files have been checked, before the target is touched. May be NULL. */
+	int (*prepare)(void *owner, struct pk_err *err);
+	void *owner;
 	const char *folder;
 	const char *log_folder; /* NULL: the logs are in `folder` */
 	bool replace;

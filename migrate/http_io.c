@@ -9,6 +9,7 @@
 
 struct exchange {
 	int status; /* 0 until the request has ended */
+	size_t json_flags;
 	json_t **answer;
 	struct pk_err *err;
 };
@@ -28,8 +29,7 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 			   a->body.len < QUOTED_BYTES_MAX ? (int)a->body.len : QUOTED_BYTES_MAX,
 			   body);
 	else if (x->answer != NULL)
-		*x->answer = json_loadb(body, a->body.len, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL,
-					NULL);
+		*x->answer = json_loadb(body, a->body.len, JSON_ALLOW_NUL | x->json_flags, NULL);
 }
 
 int mig_http_post(struct net_loop *loop, const struct mig_post *post, json_t **answer,
@@ -38,22 +38,30 @@ int mig_http_post(struct net_loop *loop, const struct mig_post *post, json_t **a
 	static const struct net_http_call_ops ops = { .on_done = on_done };
 	const struct mig_cluster *cluster = post->cluster;
 	struct api_client_opts opts = { .connect_ms = MIG_CONNECT_MS,
+					.tls_context = net_tls_ref(post->tls),
+					.tls_name = post->tls_name,
+					.token = post->token,
 					.body_bytes_max = ANSWER_BYTES_MAX };
 	struct api_client client;
 	struct pk_buf body = PK_BUF_INIT;
-	struct exchange x = { .answer = answer, .err = err };
+	struct exchange x = { .answer = answer,
+			      .json_flags = post->keeps_integers ? 0 : JSON_DECODE_INT_AS_REAL,
+			      .err = err };
 
 	if (answer != NULL)
 		*answer = NULL;
-	if (post->url.https && (opts.tls_context = mig_cluster_tls(cluster, err)) == NULL)
+	if (post->url.https && post->tls == NULL &&
+	    (opts.tls_context = mig_cluster_tls(cluster, err)) == NULL)
 		return err->code;
-	struct pk_bytes login = cluster->mesos_login != NULL ? pk_bytes_str(cluster->mesos_login)
-							     : post->url.login;
+	struct pk_bytes login = post->tls == NULL && cluster->mesos_login != NULL
+					? pk_bytes_str(cluster->mesos_login)
+					: post->url.login;
 	char *authorization = login.len > 0 ? pk_basic_authorization(login) : NULL;
 	opts.authorization = authorization;
-	mig_json_dump(post->body, JSON_COMPACT, &body);
+	if (post->body != NULL)
+		mig_json_dump(post->body, JSON_COMPACT, &body);
 
-	struct net_http_ask ask = { .method = "POST",
+	struct net_http_ask ask = { .method = post->method != NULL ? post->method : "POST",
 				    .target = *post->url.path != '\0' ? post->url.path : "/",
 				    .body = pk_buf_bytes(&body),
 				    .timeout_ms = post->timeout_ms };

@@ -7,11 +7,18 @@
 #include "base/url.h"
 #include "migrate/config.h"
 #include "net/loop.h"
+#include "net/tls.h"
 
 struct mig_post {
 	struct pk_url url;
-	const struct mig_cluster *cluster; /* gives the TLS files and the Mesos login */
-	const json_t *body;
+	const struct mig_cluster
+		*cluster;     /* gives the TLS files and the Mesos login; may be NULL with `tls` */
+	struct net_tls *tls;  /* takes the place of the cluster's files; borrowed */
+	const char *tls_name; /* that the server's certificate must carry; NULL: its host */
+	const char *token;    /* a bearer token, or NULL */
+	const char *method;   /* NULL: POST */
+	const json_t *body;   /* may be NULL */
+	bool keeps_integers; /* else the answer has only reals, because Mesos sends numbers beyond int64 */
 	int64_t timeout_ms;
 };
 

@@ -139,6 +139,22 @@ static int read_files(struct loader *l, struct pk_err *err)
 	return rc;
 }
 
+/* A server that has just received its leader's snapshot has such logs too, so --log-dir settles the doubt. */
+static int check_logs_reach_snapshot(const struct loader *l, const struct mig_import *how,
+				     struct pk_err *err)
+{
+	if (how->log_folder != NULL || l->totals.logged_zxid == 0 ||
+	    l->totals.logged_zxid >= snapshot_zxid(l))
+		return 0;
+	return mig_fail(err, PK_ESTATE,
+			"Name ZooKeeper's dataLogDir with --log-dir. If it has none, give the "
+			"dataDir to --log-dir too.",
+			"the logs in %s end at zxid 0x%" PRIx64
+			", before the newest snapshot at 0x%" PRIx64
+			", so later writes may be missing",
+			how->folder, (uint64_t)l->totals.logged_zxid, (uint64_t)snapshot_zxid(l));
+}
+
 static int check_target(struct mig_ensemble *target, bool replace, struct pk_err *err)
 {
 	struct mig_health health;
@@ -153,9 +169,11 @@ static int check_target(struct mig_ensemble *target, bool replace, struct pk_err
 	if (mig_control_status(target, &store, err) != 0)
 		return err->code;
 	if (!store.status.empty && !replace)
-		return mig_fail(err, PK_ESTATE, MIG_REPLACE_CURE,
-				"the target is not empty: it holds %" PRId64 " znodes",
-				store.status.nodes);
+		return mig_fail(
+			err, PK_ESTATE,
+			MIG_REPLACE_CURE
+			" A secure cluster keeps its users if you name it with --target-context.",
+			"the target is not empty: it holds %" PRId64 " znodes", store.status.nodes);
 	return 0;
 }
 
@@ -242,7 +260,11 @@ int mig_import(struct mig_ensemble *target, const struct mig_import *how, json_t
 	if (rc == 0)
 		rc = read_files(&l, err);
 	if (rc == 0)
+		rc = check_logs_reach_snapshot(&l, how, err);
+	if (rc == 0)
 		rc = check_target(target, how->replace, err);
+	if (rc == 0 && how->prepare != NULL)
+		rc = how->prepare(how->owner, err);
 	l.target = target;
 	l.bytes_expected = l.totals.bytes;
 	if (rc == 0)

@@ -1,6 +1,7 @@
 #include "migrate/inspect_io.h"
 
 #include "migrate/clients.h"
+#include "migrate/scheduler_io.h"
 
 #define CLIENTS_NAMED_MAX 3
 
@@ -87,6 +88,22 @@ static void name_client(struct mig_run *run, enum mig_side side, int64_t session
 		pk_buf_printf(out, " with %.*s", path.len < 60 ? (int)path.len : 60, path.data);
 }
 
+/* Drops the daemons of the source's machines, which end with those machines. Returns how many. */
+static int64_t drop_daemons(const struct mig_run *run, struct mig_client_list *list)
+{
+	size_t count = list->count;
+
+	list->count = 0;
+	for (size_t i = 0; i < count; i++) {
+		char *host = pk_strndup(list->items[i].address, list->items[i].host_len);
+
+		if (!mig_access_has_host(&run->access[MIG_SOURCE], host))
+			list->items[list->count++] = list->items[i];
+		free(host);
+	}
+	return (int64_t)(count - list->count);
+}
+
 void mig_survey_clients(struct mig_run *run, enum mig_side side, struct mig_clients *out)
 {
 	const struct mig_store *target = &run->state.survey.store[MIG_TARGET];
@@ -97,6 +114,8 @@ void mig_survey_clients(struct mig_run *run, enum mig_side side, struct mig_clie
 	int64_t named = 0;
 
 	out->count = ask_clients(run, side, &list);
+	if (side == MIG_SOURCE && run->state.record.adopts)
+		out->count -= drop_daemons(run, &list);
 	for (size_t i = 0; i < list.count && named < CLIENTS_NAMED_MAX; i++, named++)
 		name_client(run, side, list.items[i].session, &list.items[i], &names);
 	/* The learner also knows sessions that have no connection, but it knows no local session. */
@@ -210,6 +229,19 @@ static void set_clauses(char **field, const struct pk_strs *clauses)
 	pk_buf_release(&text);
 }
 
+static void note_interruptions(struct mig_run *run)
+{
+	struct mig_record *record = &run->state.record;
+	struct pk_strs clauses = PK_STRS_INIT;
+
+	if (record->phase >= MIG_PHASE_DRAIN ||
+	    record->phases[MIG_PHASE_DRAIN].status == MIG_SKIPPED || !run->state.survey.mesos.known)
+		return;
+	mig_scheduler_interruptions(run, &clauses);
+	set_clauses(&record->interruptions, &clauses);
+	pk_strs_release(&clauses);
+}
+
 void mig_check_settings(struct mig_run *run)
 {
 	struct mig_record *record = &run->state.record;
@@ -222,7 +254,9 @@ void mig_check_settings(struct mig_run *run)
 	/* In client mode the target itself refuses what it cannot hold, and the sync lists that. */
 	if (!record->client_mode && (sync == MIG_SYNC_LIVE || sync == MIG_SYNC_HANDED_OVER))
 		read_needs(&run->side[MIG_TARGET], &needs, &found);
-	add_needs_of_clients(run, &needs);
+	note_interruptions(run);
+	if (run->state.survey.health[MIG_TARGET].servers > 0)
+		add_needs_of_clients(run, &needs);
 	compare_servers(json_array_get(sources, 0), targets, &needs, &found);
 	set_clauses(&record->settings_failures, &found.failures);
 	set_clauses(&record->settings_notes, &found.notes);

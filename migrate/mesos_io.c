@@ -4,29 +4,35 @@
 
 #include "framework/detect_io.h"
 #include "migrate/http_io.h"
+#include "migrate/scheduler_io.h"
 #include "recipes/election.h"
 
 #define CALL_MS       5000
 #define STATE_MS      60000
 #define DRAIN_BATCHES 10
+#define DRAIN_WAIT_NS                                                                              \
+	(INT64_C(60) * 1000000000) /* for a replacement to start, as in `paddock drain` */
 
-/* Takes `call`. Returns as mig_http_post does. */
+/* Takes `call`; NULL asks for the registry. Returns as mig_http_post does. */
 static int call_master(struct mig_run *run, enum mig_side side, const char *address, json_t *call,
 		       json_t **answer, struct pk_err *err)
 {
 	bool is_state = strcmp(value_str(call, "type"), "GET_STATE") == 0;
 	struct mig_post post = { .cluster = &run->state.config.side[side],
 				 .body = call,
+				 .method = call != NULL ? "POST" : "GET",
+				 .tls = mig_run_tls(run, side),
 				 .timeout_ms = is_state ? STATE_MS : CALL_MS };
 	bool valid = pk_url_parse(address, &post.url);
 
 	PK_ASSERT(valid); /* the configuration has checked the address */
-	post.url.path = "/api/v1";
+	post.url.path = call != NULL ? "/api/v1" : "/registrar(1)/registry";
 	if (post.url.port == 0)
 		post.url.port = MASTER_PORT_DEFAULT;
 	int status = mig_http_post(run->loop, &post, answer, err);
 	if (status / 100 != 2)
-		pk_err_wrap(err, "%s to the master %s", value_str(call, "type"), address);
+		pk_err_wrap(err, "%s to the master %s", value_text_or(call, "type", "a request"),
+			    address);
 	json_decref(call);
 	return status;
 }
@@ -79,6 +85,15 @@ static void make_rosters(struct mig_run *run)
 	}
 }
 
+/* A secure target's masters lead a cluster of their own before phase 2, and the source's are retired at the end. */
+static bool masters_take_part(const struct mig_record *r, enum mig_side side)
+{
+	if (!r->target_is_secure)
+		return true;
+	return side == MIG_TARGET ? r->daemons_ordered >= MIG_RUNS_CONTROL
+				  : r->stage != MIG_STAGE_FINISHED && !mig_record_may_finish(r);
+}
+
 /* Only the leader answers a call; the others redirect. */
 static int find_leader(struct mig_run *run, struct pk_err *err)
 {
@@ -88,7 +103,8 @@ static int find_leader(struct mig_run *run, struct pk_err *err)
 	for (enum mig_side side = 0; side < MIG_SIDES; side++) {
 		const struct pk_strs *masters = &run->state.config.side[side].masters;
 
-		for (size_t i = 0; i < masters->count; i++) {
+		for (size_t i = 0;
+		     masters_take_part(&run->state.record, side) && i < masters->count; i++) {
 			int status = call_master(run, side, masters->items[i],
 						 call_of("GET_MASTER"), NULL, err);
 
@@ -141,6 +157,8 @@ static struct mig_ensemble *serving_side(struct mig_run *run)
 {
 	enum mig_sync_state state = run->state.survey.sync.state;
 
+	if (mig_record_is_parting(&run->state.record))
+		return &run->side[MIG_SOURCE];
 	return &run->side[state == MIG_SYNC_LIVE || state == MIG_SYNC_HANDED_OVER ? MIG_TARGET
 										  : MIG_SOURCE];
 }
@@ -260,16 +278,19 @@ int mig_mesos_elect(struct mig_run *run, enum mig_side side, struct pk_err *err)
 	return 0;
 }
 
-static int call_agent(struct mig_run *run, const char *type, const char *field,
-		      const struct mig_agent *agent, struct pk_err *err)
+static int call_agent(struct mig_run *run, const char *type, const char *field, const char *id,
+		      struct pk_err *err)
 {
-	int rc = call_leader(
-		run,
-		json_pack("{ss s{s{ss}}}", "type", type, field, "agent_id", "value", agent->id),
-		NULL, err);
+	json_t *arguments = json_pack("{s{ss}}", "agent_id", "value", id);
+
+	/* Paddock's scheduler then replaces its tasks before they are killed. */
+	if (strcmp(type, "DRAIN_AGENT") == 0)
+		json_object_set_new(arguments, "paddock_wait",
+				    json_pack("{sI}", "nanoseconds", (json_int_t)DRAIN_WAIT_NS));
+	int rc = call_leader(run, json_pack("{ss so}", "type", type, field, arguments), NULL, err);
 
 	if (rc == 0)
-		mig_audit(run, "done", "%s %s", type, agent->id);
+		mig_audit(run, "done", "%s %s", type, id);
 	return rc;
 }
 
@@ -282,7 +303,8 @@ int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *e
 		const struct mig_agent *agent = &mesos->agents[i];
 
 		if (agent->side == side && agent->deactivated && !agent->draining)
-			rc = call_agent(run, "REACTIVATE_AGENT", "reactivate_agent", agent, err);
+			rc = call_agent(run, "REACTIVATE_AGENT", "reactivate_agent", agent->id,
+					err);
 	}
 	return rc;
 }
@@ -305,8 +327,11 @@ int mig_mesos_drain(struct mig_run *run, enum mig_side side, struct pk_err *err)
 		if (agent->side == side && agent->draining)
 			batch = 0;
 		if (agent->side == side && !agent->deactivated)
-			rc = call_agent(run, "DEACTIVATE_AGENT", "deactivate_agent", agent, err);
+			rc = call_agent(run, "DEACTIVATE_AGENT", "deactivate_agent", agent->id,
+					err);
 	}
+	if (rc == 0 && batch > 0)
+		rc = mig_scheduler_move_volumes(run, side, err);
 	if (rc == 0 && batch > 0 && patient && !mig_tasks_stable(state))
 		return pk_err_set(err, PK_EAGAIN,
 				  "task_count_stable: %" PRId64 " tasks run, of %" PRId64
@@ -314,9 +339,35 @@ int mig_mesos_drain(struct mig_run *run, enum mig_side side, struct pk_err *err)
 				  mesos->running, state->record.tasks);
 	for (size_t i = 0; i < mesos->agent_count && batch > 0 && rc == 0; i++) {
 		if (mesos->agents[i].side == side && !mesos->agents[i].drained) {
-			rc = call_agent(run, "DRAIN_AGENT", "drain_agent", &mesos->agents[i], err);
+			rc = call_agent(run, "DRAIN_AGENT", "drain_agent", mesos->agents[i].id,
+					err);
 			batch--;
 		}
 	}
+	return rc;
+}
+
+int mig_mesos_mark_gone(struct mig_run *run, enum mig_side side, struct pk_err *err)
+{
+	static const char *const lists[][3] = {
+		{ "slaves.slaves", "info.hostname", "info.id.value" },
+		{ "unreachable.slaves", "paddock_hostname", "id.value" }
+	};
+	const struct mig_mesos *mesos = &run->state.survey.mesos;
+	json_auto_t *registry = NULL;
+	const json_t *agent;
+	size_t at;
+
+	if (!mig_config_has_masters(&run->state.config))
+		return 0;
+	if (!mesos->known)
+		return pk_err_set(err, PK_EAGAIN, "%s", mesos->problem);
+	int rc = call_leader(run, NULL, &registry, err);
+	for (size_t i = 0; i < PK_COUNT(lists); i++)
+		json_array_foreach (value_at(registry, lists[i][0]), at, agent)
+			if (rc == 0 &&
+			    mig_access_has_host(&run->access[side], value_str(agent, lists[i][1])))
+				rc = call_agent(run, "MARK_AGENT_GONE", "mark_agent_gone",
+						value_str(agent, lists[i][2]), err);
 	return rc;
 }

@@ -15,8 +15,11 @@ void mig_mesos_survey(struct mig_run *run);
 PK_CHECKED int mig_mesos_elect(struct mig_run *run, enum mig_side side, struct pk_err *err);
 /* Reactivates the agents of `side` that are deactivated and not draining. */
 PK_CHECKED int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *err);
-/* Deactivates all agents of `side`, then drains a tenth of them at a time. Each batch begins when
+/* Deactivates all agents of `side`, moves their volumes, and drains a tenth of them at a time. Each batch begins when
  * the tasks of the previous batch run again. */
 PK_CHECKED int mig_mesos_drain(struct mig_run *run, enum mig_side side, struct pk_err *err);
+
+/* Tells the master that the agents of a secure side will not return. */
+PK_CHECKED int mig_mesos_mark_gone(struct mig_run *run, enum mig_side side, struct pk_err *err);
 
 #endif

@@ -3,6 +3,8 @@
 
 #include "migrate/inspect_io.h"
 #include "migrate/preflight_io.h"
+#include "migrate/proofs_io.h"
+#include "migrate/secure_io.h"
 #include "migrate/sync_mode_io.h"
 
 #define LARGE_TREE_NODES  100000
@@ -38,6 +40,7 @@ static int carry_out(struct mig_run *run, const struct mig_order *order, const c
 static int require(struct mig_run *run, unsigned occasions, int64_t phase, struct pk_err *err)
 {
 	for (int retries = run->state.config.max_retries;; retries--) {
+		mig_prove(run, phase);
 		json_t *checks = mig_checks(&run->state, occasions);
 		const json_t *failed = mig_checks_failed(checks);
 		int rc = failed == NULL
@@ -132,7 +135,8 @@ int mig_resume(struct mig_run *run, const struct mig_order *order, struct pk_err
 	if (mig_record_status(&run->state.record) == MIG_PENDING &&
 	    run->state.record.latency_us != 0)
 		return mig_start(run, order, err);
-	return carry_out(run, order, "resume", decide_resume, err);
+	return carry_out(run, order, "resume", decide_resume, err) == 0 ? mig_finish(run, err)
+									: err->code;
 }
 
 /* A follower without its stream drops its clients. In client mode, the copies of ephemeral nodes
@@ -174,6 +178,11 @@ static int decide_stop(struct mig_run *run, const struct mig_order *order, struc
 
 	if (require_started(run, err) != 0)
 		return err->code;
+	if (record->adopts && record->handed_over_ms == 0 && !order->force)
+		return mig_fail(err, PK_ESTATE,
+				"Go on to `zk-migrate advance --phase=6 --confirm`, or give the "
+				"move up with `zk-migrate rollback --to-phase=0`.",
+				"the target's machines depend on the sync");
 	if (!order->force && mig_record_effective(record) > MIG_PHASE_SYNC &&
 	    mig_record_status(record) != MIG_COMPLETED)
 		return mig_fail(
@@ -185,13 +194,16 @@ static int decide_stop(struct mig_run *run, const struct mig_order *order, struc
 		return err->code;
 	record->sync_stopped = true;
 	record->paused |= mig_record_busy(record);
+	record->force |= order->force && mig_record_may_finish(record);
 	return mig_run_save(run, err) == 0 ? mig_sync_mode_of(run)->tend(run, err) : err->code;
 }
 
 int mig_stop_sync(struct mig_run *run, const struct mig_order *order, struct pk_err *err)
 {
-	return take_order(run, order, "sync stop", decide_stop, err) == 0 ? mig_step(run, true, err)
-									  : err->code;
+	return take_order(run, order, "sync stop", decide_stop, err) == 0 &&
+			       mig_finish(run, err) == 0
+		       ? mig_step(run, true, err)
+		       : err->code;
 }
 
 static int decide_reconfigure(struct mig_run *run, const struct mig_order *order,
@@ -225,8 +237,9 @@ static int take_flags(struct mig_state *state, const struct mig_order *order, st
 
 int mig_plan(struct mig_run *run, const struct mig_order *order, struct pk_err *err)
 {
-	if (take_flags(&run->state, order, err) != 0)
+	if (take_flags(&run->state, order, err) != 0 || mig_secure_discover(run, err) != 0)
 		return err->code;
+	mig_record_plan(&run->state.record, &run->state.config);
 	run->state.record.force = order->force;
 	mig_survey(run);
 	if (mig_preflight(run, err) != 0)
@@ -294,6 +307,10 @@ static int decide_advance(struct mig_run *run, const struct mig_order *order, st
 
 	if (mig_record_may_advance(record, phase, err) != 0)
 		return err->code;
+	if (order->shared_source && !record->client_mode)
+		return pk_err_set(
+			err, PK_EINVAL,
+			"--shared-source is for client mode; a learner moves every tenant");
 	if (!order->confirmed &&
 	    (run->state.config.manual_approval || phase == MIG_PHASE_HAND_OVER))
 		return mig_fail(err, PK_ESTATE, "Add --confirm; over REST, \"confirmed\": true.",
@@ -303,6 +320,7 @@ static int decide_advance(struct mig_run *run, const struct mig_order *order, st
 		return decide_start(run, order, err);
 	if (phase == record->phase && record->phases[phase].status == MIG_COMPLETED)
 		return 0;
+	record->shared_source = order->shared_source;
 	record->force = order->force;
 	if (record->rolling_back && cancel_rollback(run, err) != 0)
 		return err->code;
@@ -357,6 +375,9 @@ static int decide_roll_back(struct mig_run *run, const struct mig_order *order, 
 	if (order->phase >= record->phase)
 		return mig_fail(err, PK_ESTATE, "Name an earlier phase; 0 undoes everything.",
 				"the migration is in phase %" PRId64, record->phase);
+	if (order->phase != MIG_PHASE_NONE && mig_record_is_parting(record))
+		return mig_fail(err, PK_ESTATE, "`zk-migrate resume` finishes it.",
+				"a rollback to phase 0 is under way");
 	if (obstacle != NULL)
 		return mig_fail(err, PK_ESTATE,
 				"Go back by files (`zk-migrate export`), by client mode "
@@ -428,6 +449,10 @@ static int decide_salvage(struct mig_run *run, const struct mig_order *order, st
 	if (mig_store_joined(&run->state, survivor) &&
 	    mig_control_flags(&run->side[survivor], ZK_MOVE_DETACH, ZK_MOVE_FORCE, err) != 0)
 		return err->code;
+	if (survivor == MIG_SOURCE && mig_secure_abandon(run, err) != 0)
+		return mig_fail(err, PK_ESTATE,
+				"Run `zk-migrate salvage --confirm` again when a master leads.",
+				"%s", err->text);
 	record->paused = false;
 	record->sync_stopped = true;
 	record->rolling_back = survivor == MIG_SOURCE;
@@ -436,10 +461,13 @@ static int decide_salvage(struct mig_run *run, const struct mig_order *order, st
 	enter(&run->state, order,
 	      record->rolling_back ? mig_record_effective(record) : MIG_PHASE_HAND_OVER);
 	mig_record_complete(record, net_wall_ms());
+	record->force = mig_record_may_finish(
+		record); /* the lost side cannot send its last audit records */
 	return 0;
 }
 
 int mig_salvage(struct mig_run *run, const struct mig_order *order, struct pk_err *err)
 {
-	return carry_out(run, order, "salvage", decide_salvage, err);
+	return carry_out(run, order, "salvage", decide_salvage, err) == 0 ? mig_finish(run, err)
+									  : err->code;
 }

@@ -2,6 +2,7 @@
 
 #include "base/url.h"
 #include "migrate/files_io.h"
+#include "migrate/secure_io.h"
 #include "zkproto/path.h"
 #include "zkproto/server_spec.h"
 
@@ -24,12 +25,13 @@ int mig_choose_mode(struct mig_state *state, struct pk_err *err)
 	bool whole = mig_config_whole_tree(config), masters = mig_config_has_masters(config),
 	     both_ways = state->record.both_ways;
 
-	if (source->zookeeper.count == 0 || target->zookeeper.count == 0)
+	bool lacks_source = source->zookeeper.count == 0 && !mig_cluster_has_context(source);
+	if (lacks_source || (target->zookeeper.count == 0 && !mig_cluster_has_context(target)))
 		return mig_fail(err, PK_EINVAL,
 				"Give --source-zk and --target-zk, or source.zookeeper and "
 				"target.zookeeper in migration.yaml.",
 				"the %s's servers are not named",
-				source->zookeeper.count == 0 ? "source" : "target");
+				lacks_source ? "source" : "target");
 	bool chroot = mig_cluster_has_chroot(source) || mig_cluster_has_chroot(target);
 	bool client = mode == MIG_MODE_CLIENT ||
 		      (mode == MIG_MODE_AUTO && !masters && (!whole || chroot || both_ways));
@@ -320,7 +322,9 @@ static int check_target(struct mig_run *run, struct pk_err *err)
 		return mig_fail(err, PK_ESTATE, "Run `zk-migrate import --seed` first.",
 				"the mode is `files`, but the target holds no unchanged import of "
 				"a ZooKeeper");
-	if (record->replace_target || seeded)
+	/* mig_secure_check has judged the tree of a secure target. */
+	if (record->replace_target || seeded ||
+	    (record->target_is_secure && mig_store_is(&store, ZK_MOVE_ALONE)))
 		return 0;
 	if (!mig_store_is(&store, ZK_MOVE_ALONE))
 		return mig_fail(err, PK_ESTATE, MIG_REPLACE_CURE,
@@ -358,6 +362,8 @@ int mig_preflight(struct mig_run *run, struct pk_err *err)
 		rc = check_distinct(run, err);
 	if (rc == 0)
 		rc = check_paths_exist(run, err);
+	if (rc == 0)
+		rc = mig_secure_check(run, err);
 	if (rc == 0)
 		rc = record->client_mode ? check_client_mode(run, err) : check_source(run, err);
 	if (rc == 0 && !record->client_mode)

@@ -103,7 +103,9 @@ int mig_record_read(struct mig_record *r, const json_t *doc, struct pk_err *err)
 				"a later version of zk-migrate has written it");
 	read_fields(&fresh, doc);
 	bool sound = mig_id_valid(fresh.id) && (uint64_t)fresh.phase <= MIG_PHASE_LAST &&
-		     (uint64_t)fresh.rollback_to < MIG_PHASE_LAST;
+		     (uint64_t)fresh.rollback_to < MIG_PHASE_LAST &&
+		     (uint64_t)fresh.stage <= MIG_STAGE_FINISHED &&
+		     (uint64_t)fresh.daemons_ordered <= MIG_RUNS_ALL;
 	for (size_t n = 1; n <= MIG_PHASE_LAST; n++)
 		sound &= read_phase(&fresh.phases[n],
 				    json_array_get(json_object_get(doc, "phases"), n - 1));
@@ -170,7 +172,7 @@ int mig_record_may_advance(const struct mig_record *r, int64_t phase, struct pk_
 	if (r->paused)
 		return mig_fail(err, PK_ESTATE, "Run `zk-migrate resume` first.",
 				"the migration is paused");
-	if (r->rolling_back && phase != r->phase)
+	if (r->rolling_back && (phase != r->phase || mig_record_is_parting(r)))
 		return mig_fail(err, PK_ESTATE, "`zk-migrate resume` finishes it.",
 				"a rollback to phase %" PRId64 " is under way", r->rollback_to);
 	if (phase < r->phase)
@@ -195,6 +197,7 @@ void mig_record_enter(struct mig_record *r, int64_t phase, int64_t now_ms)
 	r->phase = phase;
 	r->timed_out = false;
 	r->final_request = 0;
+	mig_record_set_text(&r->volume_moves, "");
 	mig_record_set_text(&r->waiting_for, "");
 }
 
@@ -223,4 +226,26 @@ void mig_record_leave_clients(struct mig_record *r, int64_t count, const char *n
 						  "the source at the hand-over: %s.",
 						  count, count == 1 ? "client was" : "clients were",
 						  names);
+}
+
+/* ---- a secure target ---- */
+
+enum mig_daemons mig_record_daemons_needed(const struct mig_record *r)
+{
+	if (r->phase == MIG_PHASE_SYNC || r->phases[MIG_PHASE_NEW_MASTERS].status == MIG_SKIPPED)
+		return MIG_RUNS_GATEWAY;
+	return r->phase < MIG_PHASE_NEW_AGENTS ? MIG_RUNS_CONTROL : MIG_RUNS_ALL;
+}
+
+bool mig_record_is_parting(const struct mig_record *r)
+{
+	return r->target_is_secure && r->rolling_back && r->rollback_to == MIG_PHASE_NONE &&
+	       r->stage != MIG_STAGE_LINKED;
+}
+
+bool mig_record_may_finish(const struct mig_record *r)
+{
+	return r->stage == MIG_STAGE_LINKED && r->phase == MIG_PHASE_HAND_OVER &&
+	       r->handed_over_ms != 0 && !r->rolling_back &&
+	       (r->sync_stopped || !r->source_is_paddock);
 }

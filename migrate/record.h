@@ -37,6 +37,17 @@ enum mig_status {
 	MIG_ROLLED_BACK
 };
 
+/* These two are stored as numbers. */
+enum mig_stage {
+	MIG_STAGE_NONE,
+	MIG_STAGE_PREPARING,
+	MIG_STAGE_LINKED,
+	MIG_STAGE_LEAVING,
+	MIG_STAGE_RETURNING,
+	MIG_STAGE_FINISHED
+};
+enum mig_daemons { MIG_RUNS_STORE, MIG_RUNS_GATEWAY, MIG_RUNS_CONTROL, MIG_RUNS_ALL };
+
 struct mig_phase {
 	enum mig_status status;
 	int64_t started_ms, completed_ms;
@@ -83,5 +94,12 @@ void mig_record_complete(struct mig_record *r, int64_t now_ms);
 
 /* Notes the clients that a hand-over leaves on the source. */
 void mig_record_leave_clients(struct mig_record *r, int64_t count, const char *names);
+
+/* Returns the daemons that a secure target must run in the current phase. */
+enum mig_daemons mig_record_daemons_needed(const struct mig_record *r);
+/* Returns whether a rollback has begun to take a secure target out of the source's cluster. */
+bool mig_record_is_parting(const struct mig_record *r);
+/* Returns whether a secure target owns the tree for good, and its machines have yet to be told. */
+bool mig_record_may_finish(const struct mig_record *r);
 
 #endif

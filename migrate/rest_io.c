@@ -425,7 +425,7 @@ static const struct route routes[] = {
 	      "A migration's state"),
 	ROUTE("POST", ONE "/start", READWRITE, ORDER, "start", "replace_target both_ways force timeout_ms", "State",
 	      "Enter phase 1"),
-	ROUTE("POST", ONE "/advance", READWRITE, ORDER, "advance", "phase confirmed force timeout_ms", "State",
+	ROUTE("POST", ONE "/advance", READWRITE, ORDER, "advance", "phase confirmed force shared_source timeout_ms", "State",
 	      "Enter a phase"),
 	ROUTE("POST", ONE "/rollback", READWRITE, ORDER, "rollback", "to_phase confirmed force timeout_ms", "State",
 	      "Go back to an earlier phase"),

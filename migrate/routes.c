@@ -11,6 +11,7 @@ static const struct member {
 	{ "force", "force", "boolean" },
 	{ "timeout_ms", "timeout", "integer" },
 	{ "replace_target", "replace-target", "boolean" },
+	{ "shared_source", "shared-source", "boolean" },
 	{ "both_ways", "both-ways", "boolean" },
 	{ "resolve", "resolve", "string" },
 	{ "with", "with", "string" },

@@ -12,6 +12,7 @@
 #include "migrate/trace_io.h"
 
 #define FILE_BYTES_MAX (256u << 20)
+#define ACCESS_FILE    "access.json"
 
 static const char *variable(const char *name)
 {
@@ -73,6 +74,26 @@ void mig_home_list(const char *home, struct pk_strs *ids)
 char *mig_run_path(const struct mig_run *run, const char *name)
 {
 	return pk_asprintf("%s/%s/%s", run->home, run->state.record.id, name);
+}
+
+bool mig_run_has(const struct mig_run *run, const char *name)
+{
+	char *path = mig_run_path(run, name);
+	bool has = access(path, F_OK) == 0 || errno != ENOENT;
+
+	free(path);
+	return has;
+}
+
+int mig_run_remove(const struct mig_run *run, const char *name, struct pk_err *err)
+{
+	char *path = mig_run_path(run, name), *folder = mig_run_path(run, "");
+	int rc = unlink(path) == 0 || errno == ENOENT ? pk_dir_sync(folder, err)
+						      : pk_err_sys(err, errno, "remove %s", path);
+
+	free(path);
+	free(folder);
+	return rc;
 }
 
 static int open_file(const struct mig_run *run, const char *name, int flags, struct pk_err *err)
@@ -214,14 +235,61 @@ void mig_run_init(struct mig_run *run, struct net_loop *loop, const char *home, 
 void mig_run_release(struct mig_run *run)
 {
 	PK_ASSERT(run->lock_fd < 0);
-	for (int side = 0; side < MIG_SIDES; side++)
+	for (int side = 0; side < MIG_SIDES; side++) {
 		mig_ensemble_close(&run->side[side]);
+		mig_access_release(&run->access[side]);
+	}
 	mig_mesos_release(&run->state.survey.mesos);
 	mig_record_release(&run->state.record);
 	mig_config_release(&run->state.config);
 	json_decref(run->masters.sides);
 	json_decref(run->agents.sides);
 	json_decref(run->saved);
+}
+
+struct net_tls *mig_run_tls(const struct mig_run *run, enum mig_side side)
+{
+	const struct mig_record *r = &run->state.record;
+	bool adopted = r->adopts && r->stage >= MIG_STAGE_LINKED && r->stage != MIG_STAGE_RETURNING;
+
+	return run->access[adopted ? MIG_SOURCE : side].tls;
+}
+
+void mig_run_follow_identity(struct mig_run *run)
+{
+	for (enum mig_side side = 0; side < MIG_SIDES; side++) {
+		struct mig_ensemble *e = &run->side[side];
+		struct net_tls *tls = mig_run_tls(run, side);
+
+		if (tls == NULL || tls == e->tls)
+			continue;
+		mig_session_close(e);
+		mig_control_close(e);
+		net_tls_free(e->tls);
+		e->tls = net_tls_ref(tls);
+	}
+}
+
+static int save_access(const struct mig_run *run, struct pk_err *err)
+{
+	json_auto_t *file = json_pack("{si sO* sO*}", "format", MIG_RECORD_FORMAT, "source",
+				      run->access[MIG_SOURCE].doc, "target",
+				      run->access[MIG_TARGET].doc);
+
+	if (!run->discovered || (json_object_size(file) == 1 && !mig_run_has(run, ACCESS_FILE)))
+		return 0;
+	return mig_run_write(run, ACCESS_FILE, file, true, err);
+}
+
+static int load_access(struct mig_run *run, struct pk_err *err)
+{
+	if (!mig_run_has(run, ACCESS_FILE))
+		return 0;
+	json_auto_t *file = mig_run_read(run, ACCESS_FILE, err);
+	int rc = file != NULL ? 0 : err->code;
+	for (enum mig_side side = 0; side < MIG_SIDES && rc == 0; side++)
+		rc = mig_access_load(&run->access[side], value_at(file, mig_side_name(side)), err);
+	return rc;
 }
 
 int mig_run_connect(struct mig_run *run, struct pk_err *err)
@@ -232,6 +300,8 @@ int mig_run_connect(struct mig_run *run, struct pk_err *err)
 		mig_ensemble_close(&run->side[side]);
 		rc = mig_ensemble_open(&run->side[side], run->loop, &run->state.config, side, err);
 	}
+	if (rc == 0)
+		mig_run_follow_identity(run);
 	return rc;
 }
 
@@ -241,7 +311,7 @@ int mig_run_save_config(struct mig_run *run, struct pk_err *err)
 	int rc = mig_run_write(run, "config.json", doc, true, err);
 
 	json_decref(doc);
-	return rc;
+	return rc == 0 ? save_access(run, err) : rc;
 }
 
 int mig_run_save(struct mig_run *run, struct pk_err *err)
@@ -338,7 +408,7 @@ int mig_run_open(struct mig_run *run, const char *id, struct pk_err *err)
 	if (rc == 0 && mig_config_parse(&run->state.config, pk_buf_bytes(&text), false, err) != 0)
 		rc = pk_err_wrap(err, "%s/%s/config.json", run->home, id);
 	pk_buf_release(&text);
-	return rc;
+	return rc == 0 ? load_access(run, err) : rc;
 }
 
 int mig_run_lock(struct mig_run *run, bool wait, struct pk_err *err)

@@ -3,6 +3,8 @@
  *
  *     config.json    migration.yaml with all defaults; it has the secrets
  *     state.json     record.h; replaced as a whole, under `lock`
+ *     access.json    the machines of secure sides, and an administrator's key for each (access_io.h)
+ *     own-znodes.json   the users and records of a secure target (own_znodes_io.h)
  *     audit.jsonl    one line for everything that was asked or has happened
  *     alerts.json    alerts that a receiver has not taken yet (alerts_io.h)
  *     backup-TIME/   a snapshot, taken in phase 1
@@ -11,6 +13,7 @@
 #ifndef PK_MIGRATE_RUN_IO_H
 #define PK_MIGRATE_RUN_IO_H
 
+#include "migrate/access_io.h"
 #include "migrate/census.h"
 #include "migrate/checks.h"
 #include "migrate/ensemble_io.h"
@@ -24,6 +27,8 @@ struct mig_run {
 	const char *home;  /* the folder of all migrations; borrowed */
 	const char *actor; /* for the audit log; borrowed */
 	struct mig_ensemble side[MIG_SIDES];
+	struct mig_access access[MIG_SIDES];
+	bool discovered;                   /* this process has asked the clusters for `access` */
 	struct mig_roster masters, agents; /* made when they are first needed */
 	json_t *saved;                     /* the record as it is on disk */
 	int lock_fd;
@@ -47,6 +52,11 @@ PK_CHECKED int mig_run_reload(struct mig_run *run, struct pk_err *err); /* reads
 /* Sets up both ensembles anew from the configuration. They connect at their first use. */
 PK_CHECKED int mig_run_connect(struct mig_run *run, struct pk_err *err);
 
+/* Returns the TLS context that a secure side accepts in this stage, borrowed; NULL for another side. */
+struct net_tls *mig_run_tls(const struct mig_run *run, enum mig_side side);
+/* Makes the ensembles use those contexts. */
+void mig_run_follow_identity(struct mig_run *run);
+
 /* Takes the lock and reloads the record. Without `wait`, PK_EAGAIN if another process has it. */
 PK_CHECKED int mig_run_lock(struct mig_run *run, bool wait, struct pk_err *err);
 /* Writes the record durably, unless it is unchanged. */
@@ -63,9 +73,12 @@ json_t *mig_audit_read(const struct mig_run *run);
 /* Name, read and write a file in the migration's folder. The results are owned. mig_run_read
  * returns NULL if the document cannot be read. */
 char *mig_run_path(const struct mig_run *run, const char *name);
+bool mig_run_has(const struct mig_run *run, const char *name);
 json_t *mig_run_read(const struct mig_run *run, const char *name, struct pk_err *err);
 PK_CHECKED int mig_run_write(const struct mig_run *run, const char *name, const json_t *doc,
 			     bool durable, struct pk_err *err);
+/* Removes a file durably. It need not exist. */
+PK_CHECKED int mig_run_remove(const struct mig_run *run, const char *name, struct pk_err *err);
 /* Locks a file until the returned descriptor is closed or the process ends. Without `wait`, returns
  * PK_EAGAIN if another process holds the lock. */
 PK_CHECKED int mig_run_lock_file(const struct mig_run *run, const char *name, bool wait,

@@ -45,6 +45,8 @@ int mig_call_configure(struct mig_call *call, struct pk_err *err)
 		if (flags[i].value != NULL &&
 		    mig_config_set(config, flags[i].key, flags[i].value, err) != 0)
 			return pk_err_wrap(err, "--%s", flags[i].name);
+	for (int side = 0; side < MIG_SIDES; side++)
+		make_absolute(&config->side[side].secrets);
 	return 0;
 }
 
@@ -57,12 +59,24 @@ static size_t shared_items(const struct pk_strs *a, const struct pk_strs *b)
 	return count;
 }
 
+static bool same_name(const char *a, const char *b)
+{
+	return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+static bool same_cluster(const struct mig_cluster *a, const struct mig_cluster *b)
+{
+	if (a->zookeeper.count > 0 && b->zookeeper.count > 0)
+		return shared_items(&a->zookeeper, &b->zookeeper) > 0;
+	return same_name(a->context, b->context) || same_name(a->secrets, b->secrets);
+}
+
 bool mig_same_copy(const struct mig_config *a, const struct mig_config *b)
 {
 	const struct pk_strs *roots = mig_config_roots(a);
 
 	for (int side = 0; side < MIG_SIDES; side++)
-		if (shared_items(&a->side[side].zookeeper, &b->side[side].zookeeper) == 0)
+		if (!same_cluster(&a->side[side], &b->side[side]))
 			return false;
 	return strcmp(mig_config_prefix(a), mig_config_prefix(b)) == 0 &&
 	       roots->count == mig_config_roots(b)->count &&

@@ -63,7 +63,7 @@ struct mig_agent {
 };
 
 struct mig_resources {
-	int64_t cpus, mem; /* in thousandths */
+	int64_t cpus, mem, disk; /* in thousandths */
 };
 
 struct mig_mesos {
@@ -83,10 +83,28 @@ struct mig_mesos {
 	size_t agent_count;
 	int64_t agents_connected, frameworks_active, frameworks_ended;
 	int64_t running, orphans;
+	/* Persistent volumes: [{"id", "owner", "side", "agent", "host", "size_mb", "scheduler"}]. `scheduler` is there
+ * if Paddock's scheduler has made the volume, and so can move it. */
+	json_t *volumes;
+	char *scheduler; /* the URL of Paddock's scheduler of apps, or NULL */
+	json_t *killed_frameworks; /* a set: those whose tasks on the source a drain kills without a replacement */
 	/* Tasks since the phase began. `ended` counts those that finished or that their owner
 	 * killed. */
 	int64_t failed, ended;
 	char problem[MIG_TEXT_BYTES];
+};
+
+/* The result of a trial (proofs_io.h). */
+enum mig_proof_id {
+	MIG_PROOF_SECRETS,
+	MIG_PROOF_AUDIT,
+	MIG_PROOF_AGENTS,
+	MIG_PROOF_FOLLOW,
+	MIG_PROOFS
+};
+struct mig_proof {
+	bool tried, passed;
+	char detail[MIG_TEXT_BYTES];
 };
 
 struct mig_survey {
@@ -96,6 +114,7 @@ struct mig_survey {
 	struct mig_sync sync;
 	struct mig_mesos mesos;
 	struct mig_clients source_clients; /* only while a hand-over depends on them */
+	struct mig_proof proofs[MIG_PROOFS];
 	bool backup_present;
 	bool login_tried;                   /* the source's SASL login was tried on the target */
 	char login_problem[MIG_TEXT_BYTES]; /* empty: it was accepted */

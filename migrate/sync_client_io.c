@@ -6,8 +6,9 @@
 
 #include "migrate/worker_io.h"
 
-#define WORKER_MS 30000 /* for the worker to start, to stop, or to take an order */
-#define POLL_MS   10
+#define TENANTS_MS 5000  /* for the last clients of a chroot to leave */
+#define WORKER_MS  30000 /* for the worker to start, to stop, or to take an order */
+#define POLL_MS    10
 
 static void survey(struct mig_run *run)
 {
@@ -125,8 +126,18 @@ static int hand_over(struct mig_run *run, struct pk_err *err)
 	if (raise_epoch(run, MIG_TARGET, err) != 0)
 		return err->code;
 	/* With a copy of some paths, the source may rightly keep the clients of its other paths. */
-	if (clients->count > 0 && mig_config_whole_tree(&run->state.config) && !record->force) {
+	if (clients->count > 0 && mig_config_whole_tree(&run->state.config) && !record->force &&
+	    !record->shared_source) {
 		record->final_request = 0;
+		/* No server tells a client's chroot, and other tenants will never leave. */
+		if (mig_config_shares_source(&run->state.config) &&
+		    s->wall_ms - record->ordered_ms > TENANTS_MS)
+			return pk_err_set(
+				err, PK_ESTATE,
+				"the source still has clients; if none of them uses %.100s, run "
+				"`zk-migrate advance --phase=6 --confirm --shared-source`: %s",
+				mig_cluster_chroot(&run->state.config.side[MIG_SOURCE]),
+				clients->names);
 		return pk_err_set(err, PK_EAGAIN,
 				  "%" PRId64 " %s still connected to the source: %s",
 				  clients->count, clients->count == 1 ? "client is" : "clients are",

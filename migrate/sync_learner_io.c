@@ -94,6 +94,23 @@ static struct pk_bytes text_or_empty(const char *text)
 	return pk_bytes_str(text != NULL ? text : "");
 }
 
+/* Stores with one identity use their own certificates. An open source has none, and dials the plain port. */
+static void describe_secure_peer(const struct mig_run *run, struct zk_move_peer *peer,
+				 char **addresses)
+{
+	if (run->state.record.adopts) {
+		peer->tls = true;
+		peer->cert_file = peer->key_file = peer->trust_file = pk_bytes_str("");
+	} else if (!peer->tls) {
+		struct pk_strs plain = mig_access_endpoints(&run->access[MIG_TARGET], "store",
+							    "plain", "");
+
+		*addresses = mig_list_join(&plain);
+		peer->addresses = pk_bytes_str(*addresses);
+		pk_strs_release(&plain);
+	}
+}
+
 /* Tells the store of `side` about the other side. */
 static int introduce(struct mig_run *run, enum mig_side side, enum zk_move_op op,
 		     struct pk_err *err)
@@ -101,14 +118,16 @@ static int introduce(struct mig_run *run, enum mig_side side, enum zk_move_op op
 	const struct mig_record *record = &run->state.record;
 	const struct mig_cluster *other = &run->state.config.side[mig_other(side)];
 	const char *login = other->quorum_sasl != NULL ? other->quorum_sasl : ":";
-	char *name = mig_move_name(record);
+	bool replaces = record->replace_target ||
+			(record->target_is_secure && !mig_store_joined(&run->state, MIG_TARGET));
+	char *name = mig_move_name(record), *addresses = NULL;
 	struct pk_buf arguments = PK_BUF_INIT;
 	uint8_t key[32];
 
 	net_hmac_sha256(pk_bytes_str(record->secret), pk_bytes_str(name), key);
 	struct zk_move_peer peer = {
 		.sync_mode = record->source_is_paddock ? ZK_MOVE_PADDOCK : ZK_MOVE_ZOOKEEPER,
-		.flags = op == ZK_MOVE_FOLLOW && record->replace_target ? ZK_MOVE_REPLACE : 0,
+		.flags = op == ZK_MOVE_FOLLOW && replaces ? ZK_MOVE_REPLACE : 0,
 		.name = pk_bytes_str(name),
 		.key = pk_bytes(key, ZK_MOVE_KEY_BYTES),
 		.addresses = pk_bytes_str(record->source_is_paddock
@@ -124,9 +143,12 @@ static int introduce(struct mig_run *run, enum mig_side side, enum zk_move_op op
 		.trust_file = text_or_empty(other->ca_file),
 		.trust_password = text_or_empty(other->tls_password),
 	};
+	if (run->access[mig_other(side)].doc != NULL)
+		describe_secure_peer(run, &peer, &addresses);
 	zk_move_peer_encode(&arguments, &peer);
 	int rc = mig_control(&run->side[side], op, pk_buf_bytes(&arguments), NULL, err);
 	pk_buf_release(&arguments);
+	free(addresses);
 	free(name);
 	return rc;
 }

@@ -62,9 +62,7 @@ static json_t *phase_view(const struct mig_state *s, int number)
 
 int64_t mig_znodes_to_copy(const struct mig_state *s)
 {
-	bool whole = !s->record.client_mode ||
-		     (mig_config_whole_tree(&s->config) &&
-		      !mig_cluster_has_chroot(&s->config.side[MIG_SOURCE]));
+	bool whole = !s->record.client_mode || !mig_config_shares_source(&s->config);
 
 	return whole && s->survey.sync.state == MIG_SYNC_COPYING
 		       ? s->survey.health[MIG_SOURCE].nodes
@@ -167,11 +165,47 @@ static void note_text(json_t *list, const char *before, const char *text, const 
 	free(note);
 }
 
+static void note_interruptions(json_t *list, const struct mig_record *r)
+{
+	struct pk_strs clauses = pk_strs_split(r->interruptions, ";");
+
+	for (size_t i = 0; i < clauses.count && r->phase < MIG_PHASE_DRAIN; i++)
+		note_text(list, "Phase 5 interrupts ",
+			  clauses.items[i] + strspn(clauses.items[i], " "), ".");
+	pk_strs_release(&clauses);
+}
+
+static void note_security(json_t *list, const struct mig_record *r)
+{
+	bool ended = r->stage == MIG_STAGE_FINISHED;
+
+	note_text(list,
+		  "The target keeps these paths for its own daemons, and other clients get NoAuth "
+		  "below them: ",
+		  r->closed_paths, ".");
+	note_if(list, r->adopts && r->phase <= MIG_PHASE_SYNC,
+		"In phase 1 the source's authority, users and secrets replace the target's own. "
+		"Use the source's context for both sides until the migration ends.");
+	note_if(list,
+		r->target_is_secure && !r->adopts && !ended &&
+			mig_record_status(r) != MIG_ROLLED_BACK,
+		"The target keeps its users and keys. From phase 1 it runs only its store, until "
+		"nothing that it writes can reach the source.");
+	note_if(list, r->target_is_secure && r->handed_over_ms != 0 && !ended,
+		"Point all clients to the target's machines, then end the migration with "
+		"`zk-migrate sync stop`.");
+	note_if(list, r->adopts && ended,
+		"The source's machines are revoked, and can be switched off. They knew the "
+		"cluster's keys: replace those with `paddock security rotate all`.");
+}
+
 static json_t *findings(const struct mig_state *s)
 {
 	const struct mig_record *r = &s->record;
 	json_t *list = json_array();
 
+	note_security(list, r);
+	note_interruptions(list, r);
 	note_text(list, "When the migration started, the source had no ", r->missing_paths, ".");
 	note_text(list, "The target's settings fall short: ", r->settings_failures, ".");
 	note_text(list, "Check the target's settings: ", r->settings_notes, ".");
@@ -264,7 +298,7 @@ json_t *mig_view_state(const struct mig_state *s)
 	json_object_set_new(doc, "handed_over_at", mig_json_time(r->handed_over_ms));
 	json_object_set_new(doc, "source_may_be_in_use",
 			    json_boolean(r->client_mode && (*r->left_on_source != '\0' ||
-							    !mig_config_whole_tree(&s->config))));
+							    mig_config_shares_source(&s->config))));
 	json_object_set_new(doc, "rollback_until",
 			    mig_json_time(r->handed_over_ms != 0 && mig_rollback_obstacle(s) == NULL
 						  ? r->handed_over_ms + s->config.retention_ms

@@ -37,7 +37,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
 static int remove_tree(const struct machine *m, const char *path, struct pk_err *err)
 {
 	if (!machine_has(m, path) || nftw(machine_path(m, path).text, remove_entry, OPEN_DIRS_MAX,
-					  FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0)
+					  FTW_DEPTH | FTW_PHYS) == 0)
 		return 0;
 	return pk_err_sys(err, errno, "remove %s", path);
 }

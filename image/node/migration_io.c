@@ -295,8 +295,7 @@ static void on_agent_answer(void *owner, const struct net_http_answer *a, const 
 	if (a != NULL && a->status == 200)
 		api_json(m->request, json_object());
 	else
-		api_say(m->request, 502,
-			a != NULL ? "the agent refuses the master's certificate" : err->text);
+		api_say(m->request, 502, a != NULL ? "the agent is not healthy" : err->text);
 	net_http_client_free(m->client);
 	m->client = NULL;
 }
@@ -340,11 +339,11 @@ void migration_try_agent(struct node *n, struct net_http_req *r)
 				.host = value_str(body, "address"),
 				.port = (uint16_t)port,
 				.tls = trust_client_tls(m->master, TRUST_KIND_AGENT) });
-		/* The route needs a login, for which only the certificate can serve. */
-		net_http_call(m->client,
-			      &(struct net_http_ask){ .target = "/metrics/snapshot",
-						      .timeout_ms = NODE_PROBE_MS },
-			      &ops, m);
+		/* The agent ends the handshake unless it trusts the certificate. */
+		net_http_call(
+			m->client,
+			&(struct net_http_ask){ .target = "/health", .timeout_ms = NODE_PROBE_MS },
+			&ops, m);
 	}
 }
 

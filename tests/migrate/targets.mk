@@ -2,3 +2,8 @@
 .PHONY: migrate-check
 migrate-check: programs
 	@$(PROVE) tests/migrate/run.py
+
+## make migrate-secure-check   zk-migrate into secure stores, on the package that make deb has built; ONLY=name
+.PHONY: migrate-secure-check
+migrate-secure-check: programs
+	@$(PROVE) tests/migrate/secure.py

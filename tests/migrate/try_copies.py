@@ -149,3 +149,15 @@ def stop_spares_a_followers_clients() -> None:
         on_a.stop()
         desk.do("sync stop")
         expect_words(desk.text(f"export --source-zk={b.hosts()} data"), "move its version-2 away")
+
+
+@scenario
+def copies_one_chroot_of_a_shared_source() -> None:
+    with Desk() as desk:
+        a, b = desk.cluster(), desk.cluster()
+        other_tenant = desk.client(a)
+        other_tenant.create("/kafka/topic", b"moved", makepath=True)
+        desk.do(f"sync start --source={a.hosts()}/kafka --target={b.hosts()}/kafka {QUICK}")
+        desk.refused("advance --phase=6 --confirm", "has failed", "--shared-source")
+        expect_words(desk.text("advance --phase=6 --confirm --shared-source"), "1 client was", "nothing else needs it")
+        expect("the copy", value(desk.client(b), "/kafka/topic"), b"moved")

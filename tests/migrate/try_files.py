@@ -69,6 +69,9 @@ def files_both_ways() -> None:
 
         os.truncate(log, log.read_bytes().index(b"the last record"))
         os.renames(log, f"{desk.folder}/logs/{log.name}")
+        older = newest(data, "log")
+        os.truncate(older, older.read_bytes().index(b"/queue/item-0000000020"))
+        desk.refused(load, "before the newest snapshot", "--log-dir")
         expect_words(desk.text(f"{load} --log-dir=logs"), "torn tail")
         client = desk.client(b)
         expect("around the tear", (value(client, "/middle"), value(client, "/last")), (b"in the middle", None))

@@ -111,6 +111,17 @@ def rest_and_stores_over_tls() -> None:
         expect_words(desk.text("report"), "CN=client")
 
 
+@scenario
+def rest_refuses_a_long_body_in_json() -> None:
+    with Desk() as desk:
+        connection = http.client.HTTPConnection("127.0.0.1", serve(desk).port)
+        connection.request("POST", ALL, headers={"Content-Length": str(5 << 20)})
+        answer = connection.getresponse()
+        expect("the answer", (answer.status, answer.getheader("Content-Type"), json.load(answer)["code"]),
+               (413, "application/json", "ELIMIT"))
+        connection.close()
+
+
 class Receiver(http.server.BaseHTTPRequestHandler):
     got: list[tuple[str, str]] = []
 

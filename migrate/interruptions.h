@@ -1,0 +1,12 @@
+/*
+ * migrate/interruptions.h - which work cannot move from the source's agents without a gap. A core.
+ */
+#ifndef PK_MIGRATE_INTERRUPTIONS_H
+#define PK_MIGRATE_INTERRUPTIONS_H
+
+#include "migrate/survey.h"
+
+/* Appends a clause for each such app, volume and framework. `apps` is the scheduler's list, or NULL. */
+void mig_interruptions(const struct mig_mesos *mesos, const json_t *apps, struct pk_strs *out);
+
+#endif

@@ -1,0 +1,142 @@
+"""zk-migrate with secure stores on packaged machines: make migrate-secure-check."""
+import contextlib
+import json
+import sys
+from typing import Iterator
+
+from kazoo.client import KazooClient
+
+from lab.ensemble import Ensemble
+from lab.machines import OWN_ADDRESS, Machine, new_site
+from lab.migration import ADMIN_DIRECTORY, Workstation, found_cluster, manual
+from lab.scenarios import expect, run, scenario
+
+
+@contextlib.contextmanager
+def client_of(hosts: str) -> Iterator[KazooClient]:
+    client = KazooClient(hosts, timeout=40)
+    client.start(60)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def make_key_folder(desk: Workstation, name: str, machine: Machine) -> None:
+    folder = desk.home / name
+    folder.mkdir()
+    (folder / "ca.pem").write_text(machine.read(f"{ADMIN_DIRECTORY}/ca.pem"))
+    (folder / "admin.pem").write_text(machine.read(f"{ADMIN_DIRECTORY}/identity.pem"))
+    (folder / "nodes.json").write_text(json.dumps({"format": 1, "last": 1, "nodes": {machine.ip: 1}}))
+
+
+@scenario
+def from_zookeeper() -> None:
+    settings = {"quorumListenOnAllIPs": "true", "tickTime": 2000}
+    with new_site() as site, Ensemble("reference", 2, settings) as zookeeper:
+        new, desk = site.add(), Workstation(site)
+        password = found_cluster([new])
+        new.run("printf kept | paddock secret set own")
+        desk.log_in("new", new, password)
+        zookeeper.start()
+        desk.env["OLD"] = zookeeper.hosts()
+        quorum = " --source-quorum=" + ",".join(f"{OWN_ADDRESS}:{server.peer_port}" for server in zookeeper.servers)
+        plan, start, *rest = manual("From ZooKeeper")
+        with client_of(zookeeper.hosts()) as old:
+            old.create("/app/setting", b"moved", makepath=True)
+            old.create("/marathon/state", makepath=True)
+            desk.run(plan, says="NoAuth below them: /marathon")
+            desk.run(f"{plan} --mode=client --replace-target", 1, "would delete the target's users")
+            desk.run_with_kills(start + quorum)
+            new.power_off()
+            new.boot()
+            new.wait_says("paddock cluster list", "healthy")
+            expect("the source's paths", sorted(old.get_children("/")), ["app", "marathon", "zookeeper"])
+            old.create("/paddock/trust", b"written where nothing guards it", makepath=True)
+        for line in rest:
+            desk.run_with_kills(line)
+        with client_of(zookeeper.hosts()) as old, client_of(new.ip) as moved:
+            expect("what the target has written to the source", old.get_children("/paddock"), ["trust"])
+            expect("the znode", moved.get("/app/setting")[0], b"moved")
+        desk.log_in("new", new, password)
+        desk.run("paddock secret get own", says="kept")
+        new.wait_says("paddock status && paddock audit verify && paddock run 'echo it runs'", "it runs")
+        new.run("paddock security rotate all")
+
+
+@scenario
+def from_files_and_open_stores() -> None:
+    with new_site() as site, Ensemble("ours", 1) as store:
+        new, desk = site.add(), Workstation(site)
+        desk.log_in("new", new, found_cluster([new], "services=store"))
+        new.run("printf kept | paddock secret set own")
+        store.start()
+        with client_of(store.hosts()) as old:
+            old.create("/imported")
+            desk.run(f"zk-migrate export --source-zk {store.hosts()} data")
+            old.create("/copied")
+        load = "zk-migrate import data --target-context new"
+        desk.kill_when(load, lambda: list(desk.home.glob(".local/state/paddock/migrate/*/own-znodes.json")))
+        desk.run(load)
+        desk.run(load, 1, "a client has made /imported")
+        desk.run(f"zk-migrate sync start --source {store.hosts()} --target-context new --paths /copied "
+                 "--lag-threshold 10s")
+        desk.run("zk-migrate advance --confirm")
+        with client_of(new.ip) as moved:
+            expect("missing znodes", {"imported", "copied"} - set(moved.get_children("/")), set())
+        desk.run("paddock secret get own", says="kept")
+        desk.run("paddock audit verify")
+
+
+@scenario
+def stores_by_key_folders() -> None:
+    with new_site() as site:
+        old, new, desk = site.add(), site.add(), Workstation(site)
+        for name, machine in ("old", old), ("new", new):
+            desk.log_in(name, machine, found_cluster([machine], "services=store"))
+            make_key_folder(desk, name, machine)
+        old.run("printf moved | paddock secret set own; "
+                "echo password-of-ann | paddock user add ann --role operator --password-file -")
+        desk.log_in("ann", old, "password-of-ann", "ann")
+        desk.run("zk-migrate plan --source-context ann --target-context new", 1, "as an administrator")
+        desk.run("zk-migrate plan --source-context old --target-context typo", 2, "there is no context typo")
+        desk.run("zk-migrate plan --source-context old --target-context old", 1, "one and the same")
+        desk.run(f"zk-migrate plan --source-zk {old.ip} --target-context new", 1, "--source-context")
+        old.run(f"paddock node settings {old.ip} security.migrate_by_login=false")
+        desk.run("zk-migrate plan --source-context old --target-context new", 1, "needs the key folder")
+        (desk.home / "files.yaml").write_text(json.dumps({"migration": {
+            side: {"zookeeper": f"{machine.ip}:2281", "tls": {"ca": f"{name}/ca.pem", "cert": f"{name}/admin.pem"}}
+            for side, name, machine in (("source", "old", old), ("target", "new", new))}}))
+        desk.run("zk-migrate plan --config files.yaml", says="replace the target's own")
+
+        start = "zk-migrate start --source-secrets old --target-secrets new --lag-threshold=10s"
+        with client_of(new.ip) as client:
+            client.create("/used")
+            desk.run(start, 1, "a client has made /used")
+            client.delete("/used")
+        desk.kill_when(start, (new.root / "var/lib/paddock/node/identity.json").exists)
+        new.power_off()
+        new.boot()
+        desk.run("zk-migrate rollback --to-phase=0")
+        desk.run("paddock --context new audit verify")
+
+        desk.run(start)
+        old.run("paddock security rotate all", 1, "zk-migrate sync stop")
+        old.run("nft 'add table ip cut; add chain ip cut out { type filter hook output priority 0; }; "
+                f"add rule ip cut out ip daddr {new.ip} tcp dport 2281 reject with tcp reset'")
+        desk.run("zk-migrate advance --phase=6 --confirm", 1, "source_can_follow")
+        old.run("nft delete table ip cut")
+        desk.run("zk-migrate advance --phase=6 --confirm")
+        desk.run("zk-migrate validate")
+        old.power_off()
+        desk.run("zk-migrate sync stop")
+        for name in "old", "new":
+            expect("the machines", old.name in desk.run(f"paddock cluster list --secrets {name}", says=new.name), False)
+        desk.run("paddock --context ann secret get own", says="moved")
+        old.boot()
+        old.wait_says("journalctl -u paddock-node", "node.removed")
+        desk.run("paddock security rotate all --secrets new")
+
+
+sys.exit(run("migrate-secure"))
