@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	use_site_keys(seed);
 	check_paths(etc_system(seed));
 	check_paths(etc_roles(&(struct etc_input){ seed, members, NULL, "a", "key", "digest", "",
-						   NULL, false, false }));
+						   NULL, false, false, false }));
 	json_decref(members);
 	json_decref(again);
 	json_decref(seed);
