@@ -315,6 +315,10 @@ static void lose_task(struct master *m, struct task *t, struct verdict v)
 		if (m->cfg.unreachable_tasks_max > 0 &&
 		    t->framework->counts.tasks[STATE(UNREACHABLE)] > m->cfg.unreachable_tasks_max)
 			task_complete(m, t);
+	} else {
+		/* The end may be known only from the agent's report, and nobody will send its update now. */
+		outbox_hold(m, &t->framework->gate);
+		task_reconcile(m, t);
 	}
 }
 

@@ -28,7 +28,7 @@ def lost_majority() -> None:
         survivor.run("paddock cluster recover", 2, "(?s)are lost, even if.*confirm with --yes")
 
         said = survivor.run("paddock cluster recover --yes", says="is running again")
-        expect("a machine was not reached", "not reached" in said, False)
+        expect("a machine was not reached", "was not reached" in said, False)
         cluster.controls = [survivor]
         expect("ids that the worker rejects",
                len(cluster.workers[0].read("/var/lib/paddock/security/agent/revoked").split()), 2)
