@@ -267,7 +267,8 @@ static int put_directory(struct writer *w, const char *name, struct archive_entr
 		if (push(w, name, err) != 0)
 			return err->code;
 	}
-	pk_ignore(chmod(".", 0700), "only an agent that is not root needs it");
+	if (geteuid() != 0)
+		pk_ignore(chmod(".", 0700), "a write then tells the cause");
 	archive_entry_free(w->level->entry);
 	w->level->entry = archive_entry_clone(entry);
 	return 0;

@@ -291,19 +291,25 @@ static int undrain(struct update *u, const char *node, int outcome)
 	return outcome;
 }
 
-/* The node runs paddock drain, whose output names the services that found no replacement. */
-static int drain(struct update *u, const char *node)
+/* The node runs paddock drain, whose output names first what will be down, and in the end what found no replacement. */
+static int drain(struct update *u, const char *node, bool waits)
 {
 	const struct node_request q = { .method = "PUT",
-					.target = "/v1/drain",
+					.target = waits ? "/v1/drain" : "/v1/drain?dry_run",
 					.timeout_ms = u->remote->cli->set.node_wait_ms };
 	struct pk_buf output = PK_BUF_INIT;
 	int rc = node_ask(u->remote, node, q, &output);
 	struct pk_strs lines = pk_strs_split(pk_buf_str(&output), "\n");
 
-	for (size_t i = 0; rc == 0 && i < lines.count; i++)
-		if (strstr(lines.items[i], DRAIN_UNREPLACED) != NULL)
-			cli_note("%s: %s", node, strstr(lines.items[i], DRAIN_UNREPLACED));
+	for (size_t i = 0; rc == 0 && i < lines.count; i++) {
+		const char *unreplaced = strstr(lines.items[i], DRAIN_UNREPLACED);
+		const char *news = unreplaced != NULL || waits
+					   ? unreplaced
+					   : strstr(lines.items[i], DRAIN_DOWNTIME);
+
+		if (news != NULL)
+			cli_note("%s: %s", node, news);
+	}
 	pk_strs_release(&lines);
 	pk_buf_release(&output);
 	return rc;
@@ -318,7 +324,8 @@ static int update_in_turn(struct update *u, size_t index)
 	if (!value_flag(json_array_get(u->statuses, index), "agent"))
 		return reboot_if_safe(u, index);
 	cli_say("%s: draining", node);
-	if (drain(u, node) != 0)
+	/* A node of an earlier release ignores dry_run, and does the whole drain at once. */
+	if (drain(u, node, false) != 0 || drain(u, node, true) != 0)
 		return pk_err_wrap(&u->remote->err, "drain");
 	return undrain(u, node, reboot_if_safe(u, index));
 }

@@ -8,8 +8,10 @@
 
 #include "cli/doc.h"
 
-/* paddock drain says this, and paddock cluster update looks for it in a node's answer. */
+/* paddock drain says these, and paddock cluster update looks for them in a node's answer. */
 #define DRAIN_UNREPLACED "no replacement could start for"
+#define DRAIN_DOWNTIME                                                                             \
+	"these have a volume on the machine, and will be down until it takes tasks again:"
 
 /*
  * Returns owned: service id -> {"all": its live instances, "here": those on the agent}. `frameworks`

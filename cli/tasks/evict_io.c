@@ -6,6 +6,7 @@
 #include "cli/local/local_io.h"
 #include "cli/tasks/drain.h"
 #include "cli/tasks/task_io.h"
+#include "cli/volumes/move_io.h"
 
 #define POLL_MS     100
 #define CENSUS_MS   2000 /* between two lists of all tasks */
@@ -252,24 +253,37 @@ static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *n
 	}
 }
 
-int cmd_drain(struct remote *r)
+/* Moves the agent's volumes if that was asked for. Then appends to `down` who stays bound to the agent. */
+static int prepare_volumes(struct remote *r, json_t **agent, struct pk_buf *down)
+{
+	json_t *now = NULL;
+
+	if (r->cli->set.move_volumes) {
+		if (volumes_move_off(r, *agent) != 0 ||
+		    agent_by_id(r, doc_text(*agent, "id"), &now) != 0)
+			return r->err.code;
+		json_decref(*agent);
+		*agent = now;
+	}
+	volumes_name_users(r, *agent, down);
+	if (down->len > 0 && r->cli->set.gone)
+		cli_note("these lose their volumes with the machine: %s", pk_buf_str(down));
+	else if (down->len > 0)
+		cli_note(DRAIN_DOWNTIME " %s", pk_buf_str(down));
+	return 0;
+}
+
+static int drain(struct remote *r, const json_t *agent, const char *down)
 {
 	const struct cli_settings *set = &r->cli->set;
 	const char *state = "";
 	struct pk_buf names = PK_BUF_INIT;
-	json_t *agent = NULL;
-
-	if (set->undo && (set->gone || set->grace_ms > 0))
-		return pk_err_set(&r->err, PK_EINVAL, "--undo goes without --gone and --grace");
-	int rc = find_agent(r, r->cli->args.items[0], &agent);
 	bool is_unreachable = value_flag(agent, "unreachable");
-	if (is_unreachable && !set->gone)
-		rc = refuse_unreachable(r, agent);
-	json_auto_t *before = rc == 0 && !is_unreachable && !set->undo && set->drain_wait_ms > 0
+	json_auto_t *before = !is_unreachable && !set->undo && set->drain_wait_ms > 0
 				      ? take_census(r, agent)
 				      : NULL;
-	if (rc == 0)
-		rc = send_drain(r, agent);
+	int rc = send_drain(r, agent);
+
 	if (rc == 0) {
 		announce_moves(r, before);
 		rc = await_drained(r, agent, &names, &state);
@@ -287,6 +301,39 @@ int cmd_drain(struct remote *r)
 	if (rc == 0 && set->gone && !is_unreachable)
 		cli_note("Run systemctl disable --now paddock-agent on that machine. Otherwise "
 			 "systemd starts the agent again, and it joins with a new id");
+	if (rc == 0 && *down != 0 && !set->no_wait && !set->gone && !set->allow_downtime)
+		rc = pk_err_set(&r->err, PK_ESTATE,
+				"down until --undo or --move-volumes: %.300s. With "
+				"--allow-downtime that is no error",
+				down);
+	return rc;
+}
+
+int cmd_drain(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	struct pk_buf down = PK_BUF_INIT;
+	json_t *agent = NULL;
+
+	if (set->undo && (set->gone || set->grace_ms > 0))
+		return pk_err_set(&r->err, PK_EINVAL, "--undo goes without --gone and --grace");
+	if (set->undo && (set->move_volumes || set->allow_downtime))
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "--undo goes without --move-volumes and --allow-downtime");
+	if (set->drain_dry_run && (set->undo || set->move_volumes))
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "--dry-run goes without --undo and --move-volumes");
+	int rc = find_agent(r, r->cli->args.items[0], &agent);
+	bool is_unreachable = value_flag(agent, "unreachable");
+	if (is_unreachable && (!set->gone || set->move_volumes))
+		rc = refuse_unreachable(r, agent);
+	if (rc == 0 && !set->undo)
+		rc = prepare_volumes(r, &agent, &down);
+	if (rc == 0 && set->drain_dry_run && down.len == 0)
+		cli_note("no task has a persistent volume on %s", agent_name(agent));
+	if (rc == 0 && !set->drain_dry_run)
+		rc = drain(r, agent, pk_buf_str(&down));
+	pk_buf_release(&down);
 	json_decref(agent);
 	return rc;
 }

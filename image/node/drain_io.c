@@ -25,7 +25,9 @@ static void run_drain(struct node *n, struct net_http_req *r, const char *host)
 			       : pk_asprintf("PADDOCK_MASTER=%s", chosen != NULL ? chosen : url);
 
 	machine_run(&n->machine,
-		    ARGV("paddock", "drain", "--timeout=2m", host, undo ? "--undo" : NULL),
+		    ARGV("paddock", "drain", "--timeout=2m", host,
+			 undo ? "--undo" : "--allow-downtime",
+			 net_http_query(r, "dry_run") != NULL ? "--dry-run" : NULL),
 		    ARGV("PATH=/usr/bin", cluster, closed ? NULL : login), on_drained, r);
 	free(url);
 	free(cluster);
@@ -52,15 +54,18 @@ static void relay(struct node *n, struct net_http_req *r)
 		api_say(r, 409, "a drain is under way");
 		return;
 	}
+	char *target = pk_asprintf("/v1/drain/caller?%s%s",
+				   net_http_query(r, "dry_run") != NULL ? "dry_run&" : "",
+				   seed_text(n->seed, "agent.hostname") != NULL ? "by_name" : "");
+
 	n->drain_request = r;
 	n->drain_client = certificate_request_connect(&n->authority->follower);
 	net_http_call(n->drain_client,
 		      &(struct net_http_ask){ .method = net_http_method(r),
-					      .target = seed_text(n->seed, "agent.hostname") != NULL
-								? "/v1/drain/caller?by_name"
-								: "/v1/drain/caller",
+					      .target = target,
 					      .timeout_ms = RELAY_MS },
 		      &ops, n);
+	free(target);
 }
 
 void drain_own(struct node *n, struct net_http_req *r)

@@ -10,6 +10,6 @@ from lab.scenarios import run
 if __name__ == "__main__":
     if os.geteuid() != 0:
         not_run("the owners of files need root")
-    for scenarios in ("passes", "archives"):
+    for scenarios in ("passes", "archives", "moves"):
         importlib.import_module(f"agent.volumes.{scenarios}")
     sys.exit(in_namespaces(lambda: run("volume-moves")))

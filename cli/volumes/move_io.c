@@ -1,0 +1,304 @@
+/* paddock volume move, and the moves of paddock drain. */
+#include "cli/volumes/move_io.h"
+
+#include "base/mem.h"
+#include "cli/local/local_io.h"
+#include "cli/tasks/task_io.h"
+#include "cli/volumes/archive_io.h"
+#include "cli/volumes/volumes.h"
+
+#define MOVES      "/v2/volumes/moves"
+#define POLL_MS    200
+#define SILENCE_MS 120000 /* of the schedulers, as during an election or a restart */
+#define START_MS   300000 /* for the app to become healthy on the new agent */
+#define RELEASE_MS 10000  /* for the original to be destroyed */
+
+static bool has_ended(const json_t *move)
+{
+	return value_is(move, "state", "done") || value_is(move, "state", "failed");
+}
+
+static int list_moves(struct remote *r, json_t **answer)
+{
+	int rc = remote_scheduler(r, &(struct request){ .target = MOVES }, answer);
+
+	return rc != 0 && r->status == 404
+		       ? pk_err_set(&r->err, PK_ESTATE,
+				    "this scheduler cannot move volumes: upgrade it")
+		       : rc;
+}
+
+static void announce(const json_t *move)
+{
+	const char *app = doc_text(move, "appId"), *to = doc_text(move, "toHost");
+
+	if (value_is(move, "state", "copying"))
+		cli_note("%s: copying from %s to %s", app, doc_text(move, "fromHost"), to);
+	else if (value_is(move, "state", "stopping"))
+		cli_note("%s: stopping", app);
+	else if (value_is(move, "state", "finishing"))
+		cli_note("%s: stopped; copying the rest, and verifying", app);
+	else if (value_is(move, "state", "starting"))
+		cli_note("%s: verified; starting on %s", app, to);
+}
+
+static void show_progress(const json_t *before, const json_t *move)
+{
+	int64_t total = 0, bytes = value_int(move, "bytes");
+
+	if (!value_is(before, "state", doc_text(move, "state"))) {
+		cli_progress_end();
+		announce(move);
+	}
+	if (!has_ended(move) && *doc_text(move, "message") != 0 &&
+	    !value_is(before, "message", doc_text(move, "message")) &&
+	    !value_is(move, "state", "finishing")) {
+		cli_progress_end();
+		cli_note("%s: waiting: %s", doc_text(move, "appId"), doc_text(move, "message"));
+	}
+	DOC_EACH (volume, value_at(move, "volumes"))
+		total += value_int(volume.at, "usedBytes");
+	cli_progress("%s: %lld of about %lld MiB copied", doc_text(move, "state"),
+		     (long long)(bytes >> 20), (long long)((total > bytes ? total : bytes) >> 20));
+}
+
+/* Keeps *move current until the move has ended. */
+static int follow(struct remote *r, json_t **move)
+{
+	int64_t heard_ms = net_now_ms(r->loop), start_ms = heard_ms;
+
+	for (announce(*move); !has_ended(*move); local_pause(r->loop, POLL_MS)) {
+		json_auto_t *answer = NULL;
+
+		if (list_moves(r, &answer) != 0) {
+			if (r->err.code == PK_EAUTH || net_now_ms(r->loop) > heard_ms + SILENCE_MS)
+				return pk_err_wrap(
+					&r->err,
+					"the move goes on, and the same command follows it again");
+			continue;
+		}
+		json_t *now = doc_find(value_at(answer, "moves"), "id", doc_text(*move, "id"));
+
+		if (now == NULL)
+			return pk_err_set(
+				&r->err, PK_ENOENT,
+				"the scheduler no longer knows the move: see paddock volume list");
+		show_progress(*move, now);
+		json_decref(*move);
+		*move = json_incref(now);
+		heard_ms = net_now_ms(r->loop);
+		start_ms = value_is(now, "state", "starting") ? start_ms : heard_ms;
+		if (heard_ms > start_ms + START_MS)
+			return pk_err_set(&r->err, PK_ESTATE,
+					  "the volume has moved to %s, but the app is not healthy "
+					  "there: see paddock app show %s",
+					  doc_text(now, "toHost"), doc_text(now, "appId"));
+	}
+	return 0;
+}
+
+/* Returns owned: the agent's persistent volumes, as the master knows them. */
+static json_t *volumes_on(const json_t *agent)
+{
+	json_t *all = json_array();
+
+	volumes_add_persistent(all, agent, NULL);
+	return all;
+}
+
+/* The scheduler can release the original only while its agent makes offers, so a drain must not begin too early. */
+static void await_release(struct remote *r, const json_t *move)
+{
+	const char *id = doc_text(doc_last(value_at(move, "volumes")), "from");
+
+	for (int64_t until_ms = net_now_ms(r->loop) + RELEASE_MS; net_now_ms(r->loop) < until_ms;
+	     local_pause(r->loop, POLL_MS)) {
+		json_auto_t *agent = NULL, *list = NULL;
+		struct peer peer;
+
+		if (agent_by_id(r, doc_text(move, "fromAgentId"), &agent) != 0 ||
+		    strcmp(agent_state(agent), "active") != 0 ||
+		    agent_address(r, agent, &peer) != 0 ||
+		    remote_ask(r, &peer,
+			       &(struct request){ .target = "/paddock/volumes/persistent" },
+			       &list) != 0)
+			break;
+		if (doc_find(value_at(list, "volumes"), "id", id) == NULL)
+			return;
+	}
+	cli_note("the outdated original stays on %s until that agent takes tasks again",
+		 doc_text(move, "fromHost"));
+}
+
+/* Begins the move, or finds it under way. *move is owned. */
+static int request_move(struct remote *r, const char *volume_id, const char *agent_id,
+			json_t **move)
+{
+	json_auto_t *body = json_pack("{ss ss*}", "volume", volume_id, "to", agent_id);
+
+	return remote_scheduler(r, &(struct request){ .target = MOVES, .json = body }, move);
+}
+
+static int await_move(struct remote *r, json_t **move)
+{
+	int rc = follow(r, move);
+
+	cli_progress_end();
+	if (rc != 0)
+		return rc;
+	if (value_is(*move, "state", "failed"))
+		return pk_err_set(&r->err, PK_ESTATE, "%s was not moved from %s. %s",
+				  doc_text(*move, "appId"), doc_text(*move, "fromHost"),
+				  doc_text(*move, "message"));
+	await_release(r, *move);
+	DOC_EACH (volume, r->cli->set.json ? NULL : value_at(*move, "volumes"))
+		cli_say("moved %s to %s; its volume is now %s", doc_text(*move, "appId"),
+			doc_text(*move, "toHost"), doc_text(volume.at, "to"));
+	return 0;
+}
+
+/* ---- paddock drain ---- */
+
+int volumes_move_off(struct remote *r, const json_t *agent)
+{
+	json_auto_t *volumes = volumes_on(agent), *seen = json_object();
+
+	if (json_array_size(volumes) > 0 && list_moves(r, NULL) != 0)
+		return r->err.code;
+	DOC_EACH (each, volumes) {
+		json_auto_t *move = NULL;
+		int rc = request_move(r, doc_text(each.at, "id"), NULL, &move);
+
+		if (rc != 0 && r->status == 404 && !value_is(each.at, "state", "in use"))
+			cli_note("%s stays, because no app or pod has it",
+				 doc_text(each.at, "name"));
+		else if (rc != 0 ||
+			 (value_set_add(seen, doc_text(move, "id")) && await_move(r, &move) != 0))
+			return pk_err_wrap(&r->err, "%s was not drained", agent_name(agent));
+	}
+	return 0;
+}
+
+/* Only the agent knows the present owner of a volume that another app has taken over. */
+void volumes_name_users(struct remote *r, const json_t *agent, struct pk_buf *out)
+{
+	json_auto_t *volumes = volumes_on(agent), *seen = json_object(), *list = NULL,
+		    *queue = NULL;
+	struct peer peer;
+
+	if (json_array_size(volumes) > 0 && strcmp(agent_state(agent), "active") != 0)
+		pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/queue" }, &queue),
+			  "a cluster need not have a scheduler of services");
+	if (json_array_size(volumes) > 0 && agent_address(r, agent, &peer) == 0)
+		pk_ignore(remote_ask(r, &peer,
+				     &(struct request){ .target = "/paddock/volumes/persistent" },
+				     &list),
+			  "the volume's id names an owner too");
+	DOC_EACH (each, volumes) {
+		const char *owner = value_text_or(
+			doc_find(value_at(list, "volumes"), "id", doc_text(each.at, "id")), "owner",
+			"/");
+
+		if (strcmp(owner, "/") == 0)
+			owner = value_text_or(each.at, "owner", doc_text(each.at, "name"));
+		bool waits = doc_find(value_at(queue, "queue"), "app.id", owner) != NULL ||
+			     doc_find(value_at(queue, "queue"), "pod.id", owner) != NULL;
+
+		if ((waits || value_is(each.at, "state", "in use")) && value_set_add(seen, owner))
+			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", owner);
+	}
+}
+
+/* ---- paddock volume move ---- */
+
+static bool names_volume(const char *word, const char *id)
+{
+	const char *last = strrchr(word, '#');
+
+	return strcmp(word, id) == 0 || (last != NULL && strlen(last + 1) == strlen("3f2a91c0") &&
+					 strncmp(word, id, strlen(word)) == 0);
+}
+
+/* Returns the only running move that the word names, or NULL. During a move an app has two volumes in the list. */
+static json_t *running_move(const json_t *moves, const char *word)
+{
+	json_t *found = NULL;
+
+	DOC_EACH (move, moves) {
+		const char *app = value_text_or(move.at, "appId", "/");
+		bool named = strcmp(word, app) == 0 ||
+			     (app[0] == '/' && strcmp(word, app + 1) == 0);
+
+		DOC_EACH (volume, value_at(move.at, "volumes"))
+			named |= names_volume(word, doc_text(volume.at, "from"));
+		if (!named || has_ended(move.at))
+			continue;
+		if (found != NULL)
+			return NULL;
+		found = move.at;
+	}
+	return found;
+}
+
+static int cancel(struct remote *r, const json_t *running, json_t **move)
+{
+	if (running == NULL)
+		return pk_err_set(&r->err, PK_ENOENT,
+				  "%s does not name exactly one move that is under way",
+				  r->cli->args.items[0]);
+	char *target = pk_asprintf(MOVES "?id=%s", doc_text(running, "id"));
+	int rc = remote_scheduler(r, &(struct request){ .method = "DELETE", .target = target },
+				  move);
+
+	if (rc == 0 && !r->cli->set.json)
+		cli_say("cancelled; %s stays on %s", doc_text(running, "appId"),
+			doc_text(running, "fromHost"));
+	free(target);
+	return rc;
+}
+
+static int move_volume(struct remote *r, const json_t *running, json_t **move)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *volume = NULL, *agent = NULL;
+
+	if (remote_masters_of_scheduler(r) != 0 || agent_find(r, set->volume_to, &agent) != 0 ||
+	    (running == NULL && volume_find(r, r->cli->args.items[0], &volume) != 0))
+		return r->err.code;
+	if (value_is(volume, "agent_id", doc_text(agent, "id"))) {
+		cli_note("%s is on %s already", doc_text(volume, "name"), agent_name(agent));
+		*move = json_pack("{ss ss}", "state", "done", "toHost", agent_name(agent));
+		return 0;
+	}
+	if (running == NULL && strcmp(agent_state(agent), "active") != 0)
+		return pk_err_set(&r->err, PK_ESTATE, "%s is %s, and cannot take a volume",
+				  agent_name(agent), agent_state(agent));
+	if (request_move(r,
+			 value_text_or(doc_last(value_at(running, "volumes")), "from",
+				       doc_text(volume, "id")),
+			 value_text(agent, "id"), move) != 0)
+		return r->err.code;
+	if (set->no_wait && !set->json)
+		cli_say("%s is moving; the same command without --no-wait follows the move",
+			doc_text(*move, "appId"));
+	return set->no_wait ? 0 : await_move(r, move);
+}
+
+int cmd_volume_move(struct remote *r)
+{
+	json_auto_t *answer = NULL, *move = NULL;
+
+	if (r->cli->set.volume_cancel == (r->cli->set.volume_to != NULL))
+		return pk_err_set(
+			&r->err, PK_EINVAL,
+			"give either --to MACHINE, with a name of paddock agents, or --cancel");
+	if (list_moves(r, &answer) != 0)
+		return r->err.code;
+	const json_t *running = running_move(value_at(answer, "moves"), r->cli->args.items[0]);
+	int rc = r->cli->set.volume_cancel ? cancel(r, running, &move)
+					   : move_volume(r, running, &move);
+
+	if (rc == 0 && r->cli->set.json)
+		doc_print(move);
+	return rc;
+}
