@@ -91,6 +91,8 @@ static void add_instance(struct marathon *m, struct service *s, const json_t *re
 					      value_at(volume, "id"), "size",
 					      value_at(volume, "size"), "root",
 					      value_at(volume, "root"), "deleted", true));
+	if (s->active == NULL) /* a service without an active version wipes its instances */
+		service_activate(m, s);
 	kept_assign(m, instance_new(m, s, import_new_uuid(m).text), s->wanted, place, volumes);
 }
 

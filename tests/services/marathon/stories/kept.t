@@ -67,3 +67,11 @@ reserved -> 1
 DELETE /v2/apps/shop/c -> 200
 wait 5
 reserved -> 0
+
+# An undeleted volume has an instance from the start, also under a new leader.
+POST /v2/volumes/undelete {"id": "/shop/c", "role": "slave_public", "agentId": "a0", "host": "a0",
+  "volumes": [{"id": "shop_c#d#1", "path": "d", "size": 1}]} -> 200
+wait 3
+restart 1
+wait 3
+GET /v2/volumes -> 200 {"persistent": [{"id": "shop_c#d#1", "owner": "/shop/c", "state": "undeleting"}, {}]}
