@@ -139,6 +139,8 @@ static void exchange_run(struct remote *r, const struct peer *p, const struct re
 						    "application/x-www-form-urlencoded" };
 	struct pk_buf body = PK_BUF_INIT;
 
+	/* After a prompt or long work, the loop's clock is behind, and the server may have closed the connection. */
+	net_loop_turn(r->loop, false);
 	if (!peer_same(p, &r->client_peer))
 		api_client_close(&r->client);
 	r->client_peer = *p;
