@@ -2,6 +2,7 @@
 #include "marathon/volumes.h"
 
 #include "framework/requests.h"
+#include "marathon/stuck_volumes.h"
 
 /* Returns how many instances need resources that an eviction can free. An idle instance with volumes
  * has its reservation. */
@@ -29,7 +30,8 @@ static bool add_demand(struct marathon *m, struct demand *d)
 
 	d->asks = (d->asks || waited_ms >= REQUESTS_AFTER_MS) && d->missing_secret == NULL &&
 		  d->service->launch_at <= m->now_ms && missing_count(d) > 0 &&
-		  volumes_holder(m, d->spec, NULL) == NULL;
+		  volumes_holder(m, d->spec, NULL) == NULL &&
+		  stuck_volumes_find(m, d->spec, NULL) == NULL;
 	if (!d->asks)
 		return true;
 	demand_prepare(m, d);

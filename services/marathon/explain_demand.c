@@ -9,6 +9,7 @@
 
 #include "marathon/launch.h"
 #include "marathon/quotas.h"
+#include "marathon/stuck_volumes.h"
 #include "marathon/volumes.h"
 
 #define BIT(refusal) (1u << (refusal))
@@ -303,7 +304,8 @@ static void tell_unsuitable(struct telling *t, size_t first)
 void demand_explain(const struct marathon *m, const struct demand *d, struct pk_buf *out)
 {
 	int64_t delay_ms = d->service->launch_at - m->now_ms;
-	bool lacks_volume = volumes_holder(m, d->spec, NULL) != NULL;
+	const json_t *stuck = stuck_volumes_find(m, d->spec, NULL);
+	bool lacks_volume = stuck != NULL || volumes_holder(m, d->spec, NULL) != NULL;
 	bool wants_offers = m->subscribed && delay_ms <= 0 && m->tokens > 0 &&
 			    d->missing_secret == NULL && !lacks_volume;
 	struct telling t = { .d = d, .out = out };
@@ -326,7 +328,10 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 	pk_buf_printf(out, "%d %s ", d->count, d->count == 1 ? "instance waits" : "instances wait");
 	if (m->subscribed && lacks_volume) {
 		pk_buf_add_str(out, "for ");
-		volumes_explain(m, d->spec, out);
+		if (stuck != NULL)
+			stuck_volumes_explain(stuck, out);
+		else
+			volumes_explain(m, d->spec, out);
 		return;
 	}
 	if (!m->subscribed)

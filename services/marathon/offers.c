@@ -7,6 +7,7 @@
 #include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
 #include "marathon/spread.h"
+#include "marathon/stuck_volumes.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
 
@@ -84,6 +85,7 @@ static bool is_open(const struct marathon *m, const struct demand *d, const stru
 {
 	return !b->refused && b->launches < m->options->instances_per_offer &&
 	       bid_is_for(b, d->spec->role) &&
+	       stuck_volumes_find(m, d->spec, b->offer->agent_id->value) == NULL &&
 	       rebalance_admits(m, d->service, b->offer->agent_id->value);
 }
 

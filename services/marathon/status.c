@@ -5,6 +5,7 @@
 #include "marathon/measures.h"
 #include "marathon/network.h"
 #include "marathon/spread.h"
+#include "marathon/stuck_volumes.h"
 #include "marathon/trace.h"
 #include "marathon/trouble.h"
 
@@ -199,6 +200,8 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	read_check(&i->tasks[task], status->check_status);
 	if (progress) {
 		trace_status(m, i, task, status);
+		if (calls_state_ended(state))
+			stuck_volumes_note_end(m, i, status);
 		i->confirmed |= proves_launch(state);
 		i->tasks[task].state = state;
 		i->tasks[task].changed_at = m->now_ms;

@@ -7,6 +7,7 @@
 #include "marathon/api/api.h"
 #include "marathon/launch.h"
 #include "marathon/silence.h"
+#include "marathon/stuck_volumes.h"
 
 /* A large service may lose one instance in so many before it counts as failing. */
 #define INSTANCES_FOR_EACH_END 10
@@ -165,6 +166,18 @@ static bool is_unchecked(struct hearing *h)
 	return false;
 }
 
+static bool has_stuck_volume(struct hearing *h)
+{
+	const json_t *stuck = stuck_volumes_find(h->m, h->s->active, NULL);
+
+	if (stuck == NULL)
+		return false;
+	pk_buf_add_str(&h->text, "It cannot start on another machine because of ");
+	stuck_volumes_explain(stuck, &h->text);
+	pk_buf_add_u8(&h->text, '.');
+	return conclude(h, h->s->demand != NULL, "volume stuck", 0);
+}
+
 static bool is_waiting(struct hearing *h)
 {
 	const struct demand *d = h->s->demand;
@@ -237,8 +250,8 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 					  .name = s->id + 1,
 					  .path = s->id } };
 
-	if (is_failing(&h) || is_unhealthy(&h) || is_waiting(&h) || is_unreachable(&h) ||
-	    is_unchecked(&h) || is_held_up(&h)) {
+	if (has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) || is_waiting(&h) ||
+	    is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h)) {
 		h.verdict.text = pk_buf_str(&h.text);
 		pk_json_object(j, NULL);
 		trouble_write(j, &h.verdict);

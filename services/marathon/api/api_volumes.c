@@ -1,6 +1,7 @@
 /* The lists of external and persistent volumes. */
 #include "marathon/api/api.h"
 #include "marathon/kept.h"
+#include "marathon/stuck_volumes.h"
 #include "marathon/volumes.h"
 
 /* Returns owned: the name of a volume -> the ids of the apps that name it. */
@@ -60,6 +61,16 @@ void api_volumes_list(struct api_call *c)
 	for (struct service *s = NULL; (s = api_next(c, "/", s)) != NULL;)
 		kept_describe(s, persistent);
 	rest_answer(c->reply, json_pack("{so so}", "volumes", volumes, "persistent", persistent));
+}
+
+void api_volume_release(struct api_call *c)
+{
+	const char *name = rest_param(c->request, "name");
+
+	if (name == NULL)
+		rest_error(c->reply, 400, "Name the volume in the parameter name.");
+	else if (!stuck_volumes_release(c->m, name))
+		rest_error(c->reply, 404, "No external volume '%.200s' is stuck.", name);
 }
 
 void api_volume_forget(struct api_call *c)
