@@ -19,6 +19,7 @@ from agent.container import images
 from lab import conda, web
 from lab.basics import BUILD, ROOT, free_port, need, wait_for
 from lab.scenarios import expect, run, scenario
+from lab.secure import password_of
 from package_lab import SECONDS, Lab, says
 
 STACK = contextlib.ExitStack()
@@ -63,11 +64,15 @@ def output(*command: str, **env: str) -> str:
 @scenario
 def nginx_serves_its_page() -> None:
     need("/usr/sbin/nginx", "nginx-light")
-    options = {"page": 'He said "$hello"', "directives": "location = /tea { return 418; }"}
+    options = {"page": 'He said "$hello"',
+               "directives": "location = /tea { return 418; } location = /old { return 301 /new; }"}
     with installed("nginx", nginx=options, service={"instances": 2}) as c:
         url = c.url("gateway.1") + "/service/nginx/"
         expect("the page", web.request("GET", url).text, options["page"] + "\n")
         expect("the directive", web.request("GET", url + "tea").status, 418)
+        expect("a redirect", web.request("GET", f"http://127.0.0.1:{c.task_port('/nginx')}/old").headers["Location"],
+               "/new")
+        wait_for("the access log", lambda: "GET /tea" in c.paddock("app", "logs", "nginx"), SECONDS, 0.5)
 
 
 @scenario
@@ -85,6 +90,7 @@ def redis_keeps_its_keys() -> None:
             return output("redis-cli", "-p", str(c.task_port("/redis")), *words,
                           REDISCLI_AUTH=c.paddock("secret", "get", "redis-password"))
         says("no password", output("redis-cli", "-p", str(c.task_port("/redis")), "ping"), "NOAUTH")
+        expect("its own limit", ask("config", "get", "maxmemory"), f"maxmemory\n{128 << 20}\n")
         ask("set", "n", "42")
         c.package("update", "redis", "--set", 'redis.settings=["maxmemory 1mb"]')
         expect("after an update", (ask("get", "n"), ask("config", "get", "maxmemory")),
@@ -125,6 +131,40 @@ def postgres_runs_in_an_image() -> None:
         expect("the answer", output("psql", "-Atq", "-h", "127.0.0.1", "-p", str(c.task_port("/postgres")), "-U", "ada",
                                     "-c", "SELECT current_database(), pg_stat_file('/usr/bin/psql', true)", "shop",
                                     PGPASSWORD=c.paddock("secret", "get", "postgres-password")), "shop|\n")
+
+
+@scenario
+def postgres_of_the_first_version_changes() -> None:
+    c = cluster()
+
+    def client(program: str, user: str, *words: str) -> str:
+        return output(program, "-h", "127.0.0.1", "-p", str(c.task_port("/postgres")), "-U", user, *words,
+                      PGPASSWORD=c.paddock("secret", "get", "postgres-password"))
+    c.package("install", "postgres", "--package-version=1.0")
+    client("psql", "postgres", "-c", "CREATE TABLE t AS SELECT 7")
+    says("a reserved user", c.refusal("update", "postgres", "--package-version=1.1", "--set=postgres.user=pg_x"),
+         "postgres.user")
+    c.package("update", "postgres", "--package-version=1.1", "--set=postgres.user=ada", "--set=postgres.database=shop",
+              "--set=service.mem=640", "--set=service.volume=1500")
+    expect("the row", client("psql", "ada", "-Atc", "TABLE t", "postgres"), "7\n")
+    expect("the new database", client("psql", "ada", "-Atc", "SELECT 1", "shop"), "1\n")
+    client("pg_basebackup", "ada", "--checkpoint=fast", "--no-sync", "-D", f"{c.folder}/copy")
+    c.package("uninstall", "postgres", "--volumes")
+
+
+@scenario
+def prometheus_logs_in() -> None:
+    need("/usr/bin/prometheus", "prometheus")
+    with Lab(secure=True) as c:
+        c.add_user("watcher", "viewer:/")
+        c.paddock("secret", "set", "ops/prometheus-password", stdin=password_of("watcher"))
+        c.paddock("secret", "set", "ops/prometheus-authority", stdin=Path(c.ca).read_text())
+        c.package("install", "prometheus", "--app-id=ops/prometheus", "--set=prometheus.user=watcher",
+                  "--set=prometheus.interval=1s", f"--set=prometheus.discovery={c.url('gateway.1')}/paddock/v1/targets")
+        url = f"http://127.0.0.1:{c.task_port('/ops/prometheus')}"
+        wait_for("a metric of the master", lambda: web.request(
+            "GET", url + "/api/v1/query?query=mesos_master_elected").json()["data"]["result"], SECONDS, 1)
+        says("its page's address", web.request("GET", url + "/").headers["Location"], "/service/ops/prometheus/")
 
 
 @scenario
