@@ -98,11 +98,11 @@ function GoBack({ deployment }: { deployment: Deployment }) {
       label="Go back"
       confirm="Go back"
       start={() => changesOf(deployment).then(({ before, after }) => ({ before: after, after: before }))}
-      run={() => send("DELETE", api("deployments", deployment.id))}
+      run={() => send("DELETE", `${api("deployments", deployment.id)}?keepVolumes=true`)}
     >
       {created.length > 0 ? (
         <Note state="warn">
-          This deployment created {some(created)}. Going back removes what it created, with its persistent volumes.
+          This deployment created {some(created)}. Going back removes what it created, but keeps persistent volumes.
         </Note>
       ) : (
         <p>A new deployment returns {subjectOf(deployment)} to the definition before this one.</p>

@@ -19,6 +19,15 @@ import { type Agent, type Framework, isOrphan, type Volume, volumeName, volumesO
 
 const POLL_MS = 3000;
 
+/** A volume's id names the service that made it. Only the scheduler knows whether another has taken it since. */
+async function correctOwners(volumes: Volume[]) {
+  const list = await getIfThere<{ persistent?: { id: string; owner: string; instance: string }[] }>(
+    apiUrl("marathon", "v2/volumes"),
+  );
+  const owners = new Map(list?.persistent?.map(({ id, owner, instance }) => [id, { id: owner, instance }]));
+  for (const { id, service } of volumes) if (service) Object.assign(service, owners.get(id));
+}
+
 /** `scheduler` is the framework id of the cluster's own scheduler of services, if that answers. */
 async function read(): Promise<{ volumes: Volume[]; scheduler?: string }> {
   const [{ slaves }, { get_frameworks }] = await Promise.all([
@@ -33,6 +42,7 @@ async function read(): Promise<{ volumes: Volume[]; scheduler?: string }> {
   const info = volumes.some(({ service }) => service)
     ? await get<{ frameworkId?: string }>(apiUrl("marathon", "v2/info")).catch(() => undefined)
     : undefined;
+  if (info) await correctOwners(volumes);
   return { volumes, scheduler: info?.frameworkId };
 }
 
