@@ -7,3 +7,8 @@ volumes-check: programs
 ## make volume-moves-check export, import and moves of persistent volumes, as root; ONLY=export
 volume-moves-check: programs
 	@$(PROVE) tests/agent/volumes/moves_run.py
+
+.PHONY: volume-safety-check
+## make volume-safety-check  kept, deleted and growing volumes, app resize, and random operations; SEED=7 STEPS=100
+volume-safety-check: programs
+	@$(PROVE) tests/agent/volumes/safety.py
