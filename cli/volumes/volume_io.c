@@ -139,6 +139,11 @@ static void print_volumes(const json_t *volumes)
 		table_text(&t, used);
 	}
 	table_print(&t, "there is no volume");
+	DOC_EACH (each, volumes)
+		if (value_at(each.at, "stuck") != NULL)
+			cli_note("%s is stuck: it may still be mounted on %s. See paddock volume "
+				 "release --help.",
+				 doc_text(each.at, "name"), doc_text(each.at, "stuck.host"));
 }
 
 int cmd_volume_list(struct remote *r)
@@ -176,6 +181,10 @@ static int check_external(struct remote *r, const struct survey *s, const json_t
 	const char *name = doc_text(volume, "name");
 	const struct cli_settings *set = &r->cli->set;
 
+	if (value_at(volume, "stuck") != NULL)
+		return pk_err_set(&r->err, PK_EEXIST,
+				  "%s may still be mounted on %s: run paddock volume release first",
+				  name, doc_text(volume, "stuck.host"));
 	if (value_is(volume, "state", "unused"))
 		return pk_err_set(&r->err, PK_EEXIST,
 				  "%s is still in the definition of an app: remove it there first",
@@ -387,6 +396,19 @@ static int remove_volume(struct remote *r, const struct survey *s, const json_t 
 		printf("removed %s; its disk stays reserved for the role %s\n", name,
 		       doc_text(volume, "role"));
 	return 0;
+}
+
+int cmd_volume_release(struct remote *r)
+{
+	struct pk_buf target = PK_BUF_INIT;
+
+	add_encoded(&target, "/v2/volumes/release?name=", r->cli->args.items[0]);
+	int rc = remote_scheduler(
+		r, &(struct request){ .method = "POST", .target = pk_buf_str(&target) }, NULL);
+	if (rc == 0)
+		cli_say("released %s; any agent may mount it now", r->cli->args.items[0]);
+	pk_buf_release(&target);
+	return rc;
 }
 
 int cmd_volume_rm(struct remote *r)

@@ -231,6 +231,7 @@ void volumes_add_of_scheduler(json_t *external, const json_t *list)
 		set_text(volume, "owner", value_text(each.at, "owner"));
 		set_text(volume, "driver", value_text(each.at, "driver"));
 		set_size(volume, value_int(each.at, "size"));
+		json_object_set(volume, "stuck", value_at(each.at, "stuck"));
 		if (value_is(volume, "state", "in use"))
 			continue;
 		set_text(volume, "state", value_text(each.at, "state"));
