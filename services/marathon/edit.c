@@ -131,6 +131,8 @@ void edit_read(struct edit *e, const char *id, const json_t *in, enum edit_input
 	json_auto_t *definition = read_definition(e, id, merged != NULL ? merged : in,
 						  kind == EDIT_POD);
 
+	if (merged != NULL && value_at(in, "container") != NULL)
+		app_warn_of_dropped(before, definition, &e->faults);
 	scaling_settle(definition, value_at(in, "instances") != NULL,
 		       current != NULL ? current->instances : -1, &e->faults);
 	if (usable)

@@ -506,6 +506,48 @@ static bool leaves_host_network(const json_t *update)
 	       strcasecmp(value_text_or(update, "container.docker.network", "host"), "host") != 0;
 }
 
+static bool names_only_image(const json_t *app, const json_t *update)
+{
+	return json_object_size(value_at(update, "container")) == 1 &&
+	       json_object_size(value_at(update, "container.docker")) == 1 &&
+	       value_text(update, "container.docker.image") != NULL &&
+	       value_at(app, "container.docker") != NULL;
+}
+
+/* Appends the items of the container's list whose `key` no item has any more. */
+static void list_dropped(const json_t *before, const json_t *after, const char *key,
+			 struct pk_buf *out)
+{
+	json_t *item;
+	size_t i;
+
+	json_array_foreach (before, i, item) {
+		const json_t *name = value_at(item, key);
+		bool kept = false;
+
+		for (size_t k = 0; !kept && k < json_array_size(after); k++)
+			kept = json_equal(name, value_at(json_array_get(after, k), key));
+		if (!kept && json_is_string(name))
+			pk_buf_printf(out, ", the volume %.100s", json_string_value(name));
+		else if (!kept && json_integer_value(name) != 0)
+			pk_buf_printf(out, ", the port %d", (int)json_integer_value(name));
+	}
+}
+
+void app_warn_of_dropped(const json_t *before, const json_t *after, struct faults *f)
+{
+	struct pk_buf dropped = PK_BUF_INIT;
+
+	list_dropped(value_at(before, "container.portMappings"),
+		     value_at(after, "container.portMappings"), "containerPort", &dropped);
+	list_dropped(value_at(before, "container.volumes"), value_at(after, "container.volumes"),
+		     "containerPath", &dropped);
+	if (dropped.len > 0)
+		faults_warn(f, "/container", "replaces the whole container, and so drops%.300s",
+			    pk_buf_str(&dropped) + 1);
+	pk_buf_release(&dropped);
+}
+
 json_t *app_merge(const json_t *app, const json_t *update)
 {
 	static const struct {
@@ -530,6 +572,12 @@ json_t *app_merge(const json_t *app, const json_t *update)
 	json_object_foreach ((json_t *)update, key, member) {
 		if (!json_is_null(member))
 			json_object_set(merged, key, member);
+	}
+	if (names_only_image(app, update)) {
+		json_object_set_new(merged, "container",
+				    json_deep_copy(value_at(app, "container")));
+		json_object_update(value_at(merged, "container.docker"),
+				   value_at(update, "container.docker"));
 	}
 	return merged;
 }

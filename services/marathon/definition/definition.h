@@ -43,6 +43,8 @@ json_t *app_read(const json_t *in, const struct definition_context *c, struct fa
 json_t *pod_read(const json_t *in, const struct definition_context *c, struct faults *f);
 /* Merges a partial update into an app, and returns the input for app_read, owned. */
 json_t *app_merge(const json_t *app, const json_t *update);
+/* Warns of the ports and volumes that a partial update takes from the container. */
+void app_warn_of_dropped(const json_t *before, const json_t *after, struct faults *f);
 json_t *workload_of(const json_t *definition);
 
 bool definition_is_pod(const json_t *definition);
