@@ -43,7 +43,7 @@ void silence_note(struct marathon *m, struct instance *i, size_t check,
 	const json_t *rule = json_array_get(i->spec->checks, check);
 	struct check_state *state = &i->checks[check];
 
-	if (state->first_success_at == 0)
+	if (state->first_success_at == 0 || MUTANT(unseen_tasks_killed))
 		return;
 	/* A result holds for two rounds of its check. */
 	int64_t until = m->now_ms + 2000 * (value_int(rule, "intervalSeconds") +

@@ -114,7 +114,8 @@ int64_t spread_rank(const struct marathon *m, const struct demand *d, const json
 	bool avoided = failures_of(m, agent, ALL_SERVICES) > 0 ||
 		       failures_of(m, agent, d->service->id) >= FAILURES_MIN;
 
-	return spread_crowd(d->crowds, place) + (avoided ? RANK_AVOIDED : 0);
+	return spread_crowd(d->crowds, place) +
+	       (avoided && !MUTANT(full_agent_gets_work) ? RANK_AVOIDED : 0);
 }
 
 static void prune(json_t *table, int64_t before)

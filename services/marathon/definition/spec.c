@@ -141,7 +141,7 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 	read_policies(s, w);
 	kept_read_labels(s, value_at(definition, "labels"));
 	s->awaits_end = m->options->strict_singles && s->single && s->exclusive_volumes == NULL &&
-			s->inactive_after_ms <= 0;
+			s->inactive_after_ms <= 0 && !MUTANT(single_instance_replaced);
 	if (s->awaits_end)
 		s->inactive_after_ms = s->expunge_after_ms = -1;
 	read_rollout(s, value_at(w, "rollout"));

@@ -1,0 +1,123 @@
+"""The scheduler's answers to machines that die, stall, fill up or are hidden by a firewall."""
+import collections
+import json
+import os
+import sys
+import time
+
+from lab import reference_apps as apps
+from lab.machines import Machine, call
+from lab.reference import ReferenceCluster, reference_cluster
+from lab.scenarios import expect, run, scenario
+
+WEB = "/shop/web"
+
+
+def leader_of(cluster: ReferenceCluster) -> Machine:
+    address = cluster.api("/marathon/v2/leader")["leader"]
+    return next(machine for machine in cluster.controls if address.startswith(f"{machine.ip}:"))
+
+
+def crowds(cluster: ReferenceCluster, app: str) -> list[int]:
+    return sorted(collections.Counter(task.machine.name for task in cluster.tasks(app)).values())
+
+
+def journals(cluster: ReferenceCluster) -> str:
+    return "".join(machine.run("journalctl -b -o cat -u paddock-marathon -u paddock-master")
+                   for machine in cluster.running())
+
+
+def spread_beside_a_database(cluster: ReferenceCluster) -> None:
+    for number in range(3):
+        app = f"/shop/spread{number}"
+        cluster.deploy({"id": app, "cmd": "exec sleep 1000", "instances": 3, "cpus": 0.01, "mem": 32})
+        cluster.eventually(lambda: expect(f"tasks of {app} by machine", crowds(cluster, app), [1, 1, 1]))
+        cluster.api(f"/marathon/v2/apps{app}", "-X DELETE")
+
+
+def hide_tasks_from_the_leader(cluster: ReferenceCluster) -> None:
+    leader, before = leader_of(cluster), {task.id for task in cluster.tasks(WEB)}
+    leader.run("nft 'add table inet hide; add chain inet hide out { type filter hook output priority 0; }; "
+               f"add rule inet hide out ip daddr != {leader.ip} tcp dport 31000-32000 drop'")
+    leader.wait_says("paddock status || true", "firewalls")
+    expect("running tasks", cluster.api(f"/marathon/v2/apps{WEB}")["app"]["tasksRunning"], 3)
+    leader.run("nft delete table inet hide")
+    cluster.check()
+    expect("the tasks", {task.id for task in cluster.tasks(WEB)}, before)
+
+
+def stall_the_leader(cluster: ReferenceCluster) -> None:
+    """The length of the stall is the fault: it is more than a takeover needs, and less than the session."""
+    leader = leader_of(cluster)
+    leader.run("systemctl kill -s STOP paddock-marathon; sleep 4; systemctl kill -s CONT paddock-marathon")
+    expect("the leader after a stall", leader_of(cluster).name, leader.name)
+    expect("a leader was deposed", "leader.deposed" in journals(cluster), False)
+
+
+def cut_the_leaders_power(cluster: ReferenceCluster) -> Machine:
+    """The time is printed and not judged, since it depends on the load of the test's machine."""
+    leader = leader_of(cluster)
+    other = next(machine for machine in cluster.controls if machine is not leader)
+    app = json.dumps({"cmd": "true", "instances": 0})
+    call("ip", "link", "set", leader.name, "down")
+    began = time.monotonic()
+    other.run(f"until curl -fsk -m 60 -u admin:{cluster.site.password} -X PUT --json '{app}' "
+              f"https://{other.ip}:9443/marathon/v2/apps/after?force=true; do sleep 0.05; done")
+    print(f"a deployment was accepted after {time.monotonic() - began:.1f} s", flush=True)
+    leader.power_off()
+    expect("the takeover has not waited for the session", "its machine is silent" in journals(cluster), True)
+    return leader
+
+
+def rebalance_after_the_return(cluster: ReferenceCluster, machine: Machine) -> None:
+    cluster.eventually(lambda: expect("tasks by machine", crowds(cluster, WEB), [1, 2]))
+    machine.boot()
+    cluster.check()
+    began = time.time()
+    cluster.paddock("cluster rebalance --dry-run", says=rf"{WEB} +\S+ +{machine.name} +planned")
+    expect("after the dry run", crowds(cluster, WEB), [1, 2])
+    cluster.paddock("cluster rebalance", says=rf"{WEB} +\S+ +{machine.name} +moved")
+    expect("after rebalancing", crowds(cluster, WEB), [1, 1, 1])
+    cluster.expect_no_failed_request(began)
+
+
+@scenario
+def leaders_and_placement() -> None:
+    with reference_cluster(workers=0) as cluster:
+        spread_beside_a_database(cluster)
+        hide_tasks_from_the_leader(cluster)
+        stall_the_leader(cluster)
+        for _ in range(int(os.environ.get("ROUNDS", 1))):
+            rebalance_after_the_return(cluster, cut_the_leaders_power(cluster))
+
+
+@scenario
+def full_and_grown_worker() -> None:
+    with reference_cluster(controls=1, workers=1) as cluster:
+        worker = cluster.workers[0]
+        before = {task.id for task in cluster.tasks()}
+        worker.run(f"echo 0-{os.cpu_count()} > /run/cpus")
+        worker.run("mount --bind /run/cpus /sys/devices/system/cpu/online && systemctl restart paddock-agent")
+        worker.wait_says("journalctl -u paddock-agent", "agent.resized")
+        cluster.check()
+        expect("the tasks", {task.id for task in cluster.tasks()}, before)
+
+        worker.disk.fill()
+        cluster.deploy({**apps.web("shop", 4), "id": "/shop/more", "labels": {}})
+        worker.disk.free()
+
+
+@scenario
+def team_quota_holds_for_jobs() -> None:
+    with reference_cluster(controls=1, workers=0) as cluster:
+        cluster.paddock("quota blog cpus=0.2")
+        for name, cpus in ("large", 0.3), ("small", 0.1):
+            cluster.paddock(f"job add blog.{name} 'sleep 1000' --cpus {cpus} --mem 32", "blog")
+            cluster.paddock(f"job run blog.{name} --no-wait", "blog")
+        cluster.eventually(lambda: expect("cpus of the tasks in the team's role", [
+            task["resources"]["cpus"] for task in cluster.api("/mesos/tasks")["tasks"] if task["role"] == "blog"],
+            [0.1]))
+
+
+if __name__ == "__main__":
+    sys.exit(run("healing"))
