@@ -1,7 +1,7 @@
 # An agent reports that a task has ended, and is lost before it can send the update. The framework still learns of the end.
 failover
 let agent #m2-S0
-let ended {name: t, task_id: #%1, framework_id: $fw, agent_id: $agent, state: TASK_GONE, resources: <cpus:1>}
+let ended {name: t, task_id: #%1, framework_id: $fw, agent_id: $agent, state: TASK_GONE, resources: [<cpus:1>]}
 a1 $register(cpus:1)
 	a1 <- SlaveRegistered m2-S0
 f1 $subscribe(r)
