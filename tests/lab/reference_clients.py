@@ -121,7 +121,14 @@ class DatabaseClient(Client):
         if self.connection is None or self.connection.closed:
             self.connection = self.connect(address)
             self.connection.cursor().execute("CREATE TABLE IF NOT EXISTS writes (number bigint)")
-        self.connection.cursor().execute("INSERT INTO writes VALUES (%s)", (number,))
+        # libpq has no timeout for a reply, and its keepalives reach only the balancer.
+        with socket.fromfd(self.connection.fileno(), socket.AF_INET, socket.SOCK_STREAM) as same:
+            deadline = threading.Timer(30, same.shutdown, [socket.SHUT_RDWR])
+            deadline.start()
+            try:
+                self.connection.cursor().execute("INSERT INTO writes VALUES (%s)", (number,))
+            finally:
+                deadline.cancel()
 
     def stored(self) -> set[int]:
         with contextlib.closing(self.connect(self.addresses()[0])) as connection:

@@ -1,6 +1,7 @@
 #include "survey/causes.h"
 
 #include "api/value.h"
+#include "base/mutant.h"
 #include "survey/clocks.h"
 #include "survey/daemon_list.h"
 
@@ -73,6 +74,11 @@ void causes_find(json_t *daemon_list)
 	json_array_foreach (daemons, i, daemon) {
 		if (value_is(daemon, "kind", "node"))
 			judge_machine(daemon, heard, !value_flag(daemon_list, "lost_majority"));
+		if (MUTANT(silent_machine_healthy) &&
+		    json_object_get(heard, value_str(daemon, "node")) == NULL) {
+			json_array_clear(value_at(daemon, "problems"));
+			json_object_set_new(daemon, "state", json_string("ok"));
+		}
 		if (value_flag(daemon, "is_cause"))
 			value_set_add(blamed, value_str(daemon, "node"));
 	}
