@@ -4,6 +4,7 @@
  */
 #include "base/mem.h"
 #include "store/guard.h"
+#include "trust/client.h"
 #include "trust/issue_io.h"
 #include "trust/keyring_io.h"
 
@@ -55,6 +56,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char *names = pk_strndup((const char *)data, size);
 	struct trust_peer peer = trust_peer_of_names(names);
 	PK_ASSERT(peer.node_id[0] == '\0' || trust_node_id_is_valid(pk_bytes_str(peer.node_id)));
+	PK_ASSERT(!trust_client_of_names(names, peer.node_id) || peer.kind == TRUST_KIND_NONE);
 	free(names);
 	if (trust_revoked_parse(in, &revoked, NULL) == 0) {
 		PK_ASSERT(revoked.count == 0 || trust_revoked_has(&revoked, revoked.ids[0]));

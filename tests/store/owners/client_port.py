@@ -38,7 +38,8 @@ def daemons_connect_when_clients_have_taken_all() -> None:
 @scenario
 def one_setting_admits_only_known_clients() -> None:
     with store("paddock.knownClientsOnly=true") as c:
-        for way in ([], ["--tls", "--ca", c.ca], ["--auth", "digest:any:body"]):
+        ways: list[list[str]] = [[], ["--tls", "--ca", c.ca], ["--auth", "digest:any:body"]]
+        for way in ways:
             expect(f"a write with {way}", c.run("zk", "create", "/x", "-S", c.zk(), *way).returncode, 4)
         c.paddock("zk", "create", "/x")
 

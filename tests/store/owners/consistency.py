@@ -58,7 +58,8 @@ def an_interrupted_run_is_incomplete() -> None:
     with servers("ours", 1) as cluster:
         with subprocess.Popen(command(cluster, "--workload=set"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               text=True) as child:
-            wait_for("the client", Path(cluster.folder, "out/history-1-set").exists)
+            log = Path(cluster.folder, "out/history-1-set.log")
+            wait_for("the client to work", lambda: log.exists() and "ok=" in log.read_text())
             child.send_signal(signal.SIGINT)
             text = child.communicate(timeout=120)[0]
         expect(text, (child.returncode, "incomplete: " in text), (3, True))

@@ -102,6 +102,8 @@ def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None]
     owner.wait_healthy()
     serve_clients(owner, servers)
     monitor_and_name(owner, host, company)
+    (home / "passphrase").write_text("a long passphrase")
+    owner.paddock("backup zk.backup --password-file passphrase", says="znode")
     revoke(owner, servers)
     owner.paddock("consistency --faults", status=2, says="--yes")
     owner.paddock(f"consistency --faults --yes --time={seconds}s --out=result", says="(?m)^valid: ")
