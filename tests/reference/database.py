@@ -5,12 +5,13 @@ import sys
 from lab import reference_apps as apps
 from lab.reference import reference_cluster
 from lab.scenarios import expect, run, scenario
+from lab.web import Json
 
 
 @scenario
 def grows_and_is_undeleted() -> None:
     with reference_cluster(controls=1, workers=1) as c:
-        bigger = {**apps.database(), "mem": 320}
+        bigger: Json = {**apps.database(), "mem": 320}
         bigger["container"]["volumes"][0]["persistent"]["size"] = 400
         c.deploy(bigger)
         before = [task.id for task in c.tasks(apps.DATABASE)]
@@ -20,9 +21,9 @@ def grows_and_is_undeleted() -> None:
         c.machine_of(apps.DATABASE).run("paddock cluster leave </dev/null 2>&1", 2, "shop_db#data#")
 
         c.api(f"/marathon/v2/apps{apps.DATABASE}", "-X DELETE")
-        deleted, = c.site.wait("the deleted volume",
-                               lambda: json.loads(c.paddock("volume list --deleted --json", "shop")), 1)
-        c.paddock(f"volume undelete {deleted['key']}", "shop")
+        deleted: list[Json] = c.site.wait(
+            "the deleted volume", lambda: json.loads(c.paddock("volume list --deleted --json", "shop")), 1)
+        c.paddock(f"volume undelete {deleted[0]['key']}", "shop")
         c.deploy(bigger)
 
         worker = c.add("worker")
