@@ -332,20 +332,11 @@ void deleted_volumes_close(struct deleted_volumes *d)
 
 /* ---- DESTROY and CREATE ---- */
 
-static const struct volume *volume_at(struct agent_server *s, const char *path)
-{
-	const struct volume *v = volume_table_first(s);
-
-	while (v != NULL && strcmp(v->path, path) != 0)
-		v = v->hh.next;
-	return v;
-}
-
 /* Returns owned. `path` is DISK/volumes/roles/ROLE/ID. */
 static json_t *record_new(struct deleted_volumes *d, const Mesos__Resource *volume,
 			  const char *path)
 {
-	const struct volume *v = volume_at(d->server, path);
+	const struct volume *v = volume_table_find(d->server, path);
 	struct pk_arena a = { 0 };
 	struct pk_buf resource = PK_BUF_INIT;
 	char *volumes = arena_printf(&a, "%s", path);

@@ -154,6 +154,32 @@ struct volume *volume_table_first(struct agent_server *s)
 	return s->volumes->all;
 }
 
+struct wanted {
+	struct agent_server *server;
+	const char *path;
+};
+
+static void ensure_wanted(void *owner, const Mesos__Resource *resource, int64_t size_bytes)
+{
+	const struct wanted *w = owner;
+	char *path = container_volume_path(w->server->work_dir, resource);
+
+	if (strcmp(path, w->path) == 0)
+		ensure(w->server, resource, size_bytes);
+	free(path);
+}
+
+struct volume *volume_table_find(struct agent_server *s, const char *path)
+{
+	struct volume *v;
+
+	if (s->volumes == NULL)
+		return NULL;
+	persistent_each(s->agent, ensure_wanted, &(struct wanted){ s, path });
+	HASH_FIND_STR(s->volumes->all, path, v);
+	return v;
+}
+
 static void volume_free(struct volume_table *t, struct volume *v, const char *reason)
 {
 	volume_streams_end(v, true, reason);

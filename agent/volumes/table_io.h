@@ -42,6 +42,9 @@ void volume_table_open(struct agent_server *s);
 void volume_table_close(struct agent_server *s); /* call it before net_http_close */
 /* Returns the first volume, or NULL; hh.next leads to the others. */
 struct volume *volume_table_first(struct agent_server *s);
+/* Returns the volume at `path`, or NULL. Use it while volumes are being destroyed: the core still lists them all
+ * then, so volume_table_first would enter the destroyed ones again. */
+struct volume *volume_table_find(struct agent_server *s, const char *path);
 
 /* Ends the copies from and to the volumes of a launch. PK_ESTATE: an import into one of them is under way. */
 PK_CHECKED int volume_table_launching(struct agent_server *s, const struct agent_run *run,
