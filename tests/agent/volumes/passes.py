@@ -109,3 +109,15 @@ def last_pass_sends_only_changes_and_verifies() -> None:
         os.utime(source / "random", ns=(before.st_atime_ns, before.st_mtime_ns))
         contains("damage on the way", copy(source, target, True, spoil=b"same size")[1], "the copy differs")
         expect("the last pass is small", finish("the copy", source, target) < 100_000, True)
+
+
+@scenario
+def import_of_gnu_tar_into_a_mount_disk() -> None:
+    with two_volumes() as (source, target):
+        trees.fill(source, SOURCE_ID)
+        (target / "old").mkdir()
+        for flags in (["--xattrs"], ["--acls", "--xattrs", "--xattrs-include=user.*", "--xz"]):
+            archive = subprocess.check_output(["tar", "-cSf", "-", "--format=pax", *flags, "-C", source, "."])
+            subprocess.run([f"{BUILD}/paddock-transfer", "import", target, target / ".new", str(TARGET_ID), "0"],
+                           input=archive, check=True)
+            trees.expect_same(f"tar {flags}", trees.describe(target, TARGET_ID), trees.describe(source, SOURCE_ID))
