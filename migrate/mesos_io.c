@@ -318,6 +318,14 @@ int mig_mesos_drain(struct mig_run *run, enum mig_side side, struct pk_err *err)
 	size_t batch = (mesos->side[side].agents + DRAIN_BATCHES - 1) / DRAIN_BATCHES;
 	int rc = 0;
 
+	/* The machines are revoked later, and the master lists no volume of an agent that is away. */
+	if (mesos->known && state->record.stage == MIG_STAGE_LINKED &&
+	    state->record.daemons_running == MIG_RUNS_ALL && !state->record.force &&
+	    mesos->side[side].agents < state->config.side[side].agents.count)
+		return pk_err_set(
+			err, PK_EAGAIN,
+			"an agent of the %s is away, and may have volumes (--force gives them up)",
+			mig_side_name(side));
 	if (mesos->known && mesos->side[mig_other(side)].agents_offering == 0)
 		return pk_err_set(err, PK_EAGAIN, "no agent of the %s could take the tasks",
 				  mig_side_name(mig_other(side)));

@@ -221,6 +221,10 @@ static int rotate(struct steps *s, const char *word)
 	if (!value_is(s->trust_document, "mode", "enforce"))
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "paddock security enable has yet to finish; run it again");
+	if (value_text(s->trust_document, "migration") != NULL)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "a migration is under way; end it with zk-migrate sync stop, or "
+				  "with zk-migrate rollback --to-phase=0");
 	if (ca && !r->cli->set.drop_clients && progress_of(s, &rings[0]) == 0 &&
 	    has_clients(s->trust_document))
 		return pk_err_set(

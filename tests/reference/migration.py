@@ -62,14 +62,17 @@ class Move:
         for machine in self.old:
             machine.wait_says("systemctl is-active paddock-gateway paddock-agent | sort -u || true", r"^inactive\n$")
             machine.power_off()
-        self.check_sound(self.new)
+        cluster.eventually(cluster.check_network)
+        cluster.check_writes()
         self.check_undisturbed()
         for machine in self.new:
             machine.power_off()
         for machine in self.new:
             machine.boot()
         now = time.time()
-        self.check_sound(self.new)
+        cluster.eventually(cluster.check_tasks)
+        cluster.eventually(lambda: cluster.paddock("status", status=1, says="run paddock security rotate all"))
+        cluster.eventually(lambda: cluster.paddock("audit verify"))
         for context in ("old", "new"):
             self.desk.run(f"paddock --context {context} --timeout 60s user list", says="alice")
         self.new[0].run("paddock security rotate all")
