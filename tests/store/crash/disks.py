@@ -203,8 +203,8 @@ def written(kind: str) -> None:
     """Filled by its own clients: refused in time; deletes make room for others, though the file does not shrink."""
     with Disks(kind, 1, 64) as cluster:
         server = cluster.start().servers[0]
-        c = Client(server, timeout=60000)
         count = write_until_refused([server], "/n", 20000, 4000)
+        c = Client(server, timeout=60000)
         if count * 20000 < 16 * MIB:
             raise Broken(f"it refuses after {count * 20000 >> 20} MiB of 64")
         for i in range(count):
