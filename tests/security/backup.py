@@ -20,8 +20,8 @@ POD = {"id": "/shop/pair", "containers": [{"name": "one", "resources": TASK,
                                            "exec": {"command": {"shell": "sleep 600"}}}]}
 NIGHTLY = {"id": "shop.nightly", "run": {"cmd": "true", "disk": 0, **TASK},
            "schedules": [{"id": "night", "cron": "0 3 1 1 *", "timezone": "Europe/Berlin"}]}
-PARENT = {"name": "z-parent", "command": "true", "schedule": "R/2999-01-01T00:00:00Z/P1D"}
-CHILD = {"name": "a-child", "command": "true", "parents": ["z-parent"]}
+PARENT: dict[str, Any] = {"name": "z-parent", "command": "true", "schedule": "R/2999-01-01T00:00:00Z/P1D"}
+CHILD: dict[str, Any] = {"name": "a-child", "command": "true", "parents": ["z-parent"]}
 NOWHERE = [["hostname", "IS", "a-machine-that-is-gone"]]
 VOLUME = {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}
 
@@ -117,7 +117,8 @@ def random_service(rng: random.Random, name: str, earlier: list[str]) -> dict[st
         {"role": rng.choice(["shop", "batch"])}, {"container": VOLUME}, {"labels": {"note": 'gr\u00fc\u00df "x"\n'}},
         {"portDefinitions": [{"port": 0, "name": "a"}, {"port": 0, "protocol": "udp"}]},
         {"healthChecks": [{"protocol": "MESOS_TCP"}]}, {"rollout": {"strategy": "canary", "approve": True}},
-        {"env": {"S": {"secret": "s"}}, "secrets": {"s": {"source": "deleted"}}}, {"cpus": rng.randrange(1, 999) / 1000}]
+        {"env": {"S": {"secret": "s"}}, "secrets": {"s": {"source": "deleted"}}},
+        {"cpus": rng.randrange(1, 999) / 1000}]
     for extra in rng.sample(extras, rng.randrange(4)):
         app.update(extra)
     return app
@@ -187,6 +188,9 @@ def one_app_holds_up_no_other() -> None:
             wait_for("the app whose dependency runs", lambda: c.running_tasks("/a-web"), seconds=120, step=0.2)
             c.paddock("app", "rollback", "/a-pinned")
             expect("the tasks of /db, as before its update", len(c.running_tasks("/db")), 1)
+            wait_for("the deployments", lambda: not c.get(c.url("marathon.1") + "/v2/deployments"), 120, 0.2)
+            expect("the states of the volumes", [v["state"] for v in json.loads(c.paddock("volume", "list", "--json"))],
+                   ["kept"])
             expect("the data of an app that the backup lacks", data.read_text(), "rows\n")
 
 
