@@ -12,6 +12,7 @@
 #include "agent/volumes/fullness_io.h"
 #include "agent/volumes/pull_io.h"
 #include "agent/volumes/stream_io.h"
+#include "api/request_limits_io.h"
 #include "mesosproto/common_io.h"
 #include "mesosproto/model.h"
 #include "mesosproto/reply_io.h"
@@ -324,6 +325,16 @@ static void on_request(void *owner, struct net_http_req *r)
 	free(executor);
 }
 
+/* Lets the router judge a large request before its body is read, unless on_request goes past the router. */
+static bool check_large_head(struct agent_server *s, struct net_http_req *r)
+{
+	char *executor = token_check(s, net_http_header(r, "Authorization"));
+	bool is_routed = executor == NULL && !sender_needs_tls(s->trust, r);
+
+	free(executor);
+	return !is_routed || mesos_api_head(&s->api, r);
+}
+
 /* A streamed call is handled before its body, which has no end. */
 static bool on_head(void *owner, struct net_http_req *r)
 {
@@ -336,7 +347,7 @@ static bool on_head(void *owner, struct net_http_req *r)
 
 	if ((route == NULL || (route->flags & ROUTE_STREAMED) == 0) &&
 	    (type == NULL || strcmp(type, MEDIA_RECORDIO) != 0))
-		return true;
+		return !request_is_large(r) || check_large_head(owner, r);
 	on_request(owner, r);
 	return false;
 }

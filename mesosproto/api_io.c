@@ -2,6 +2,7 @@
 
 #include "api/json_tree.h"
 #include "api/login_io.h"
+#include "api/request_limits_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "mesosproto/answer_io.h"
@@ -258,6 +259,20 @@ void mesos_api_request(void *api, struct net_http_req *r)
 		router_serve(&t->router, r, refuse_disabled, NULL);
 	else
 		router_request(&t->router, r);
+}
+
+bool mesos_api_head(void *api, struct net_http_req *r)
+{
+	struct mesos_api *t = api;
+
+	if (!request_is_large(r) || (t->message != NULL && mesos_api_is_message(r)))
+		return true;
+	const struct route *route = router_find(&t->router, r);
+
+	if (route == NULL || !is_disabled(t, route->path))
+		return router_head(&t->router, r);
+	router_serve(&t->router, r, refuse_disabled, NULL);
+	return false;
 }
 
 /* ---- the manual ------------------------------------------------------------------------------ */

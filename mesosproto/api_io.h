@@ -60,6 +60,7 @@ void mesos_api_reload(struct mesos_api *t); /* on SIGHUP: the credentials; a fai
 
 /* A net_http_f whose owner is the struct mesos_api. May also be called from a `head` hook. */
 void mesos_api_request(void *api, struct net_http_req *r);
+bool mesos_api_head(void *api, struct net_http_req *r); /* the net_http_head_f that goes with it */
 bool mesos_api_is_message(
 	const struct net_http_req *r); /* a libprocess message, which has no route */
 struct mesos_api *mesos_api_of(const struct request *q);

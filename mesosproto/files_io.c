@@ -15,6 +15,7 @@
 #include "mesosproto/agent.pb-c.h"
 #include "mesosproto/answer_io.h"
 #include "mesosproto/fields.h"
+#include "net/http_body.h"
 
 #define NS_PER_SECOND 1000000000
 #define UTF8_TAIL_MAX 3
@@ -315,13 +316,18 @@ struct download {
 	uint64_t bytes_left;
 };
 
-static void download_free(void *owner, const char *reason)
+static void download_free(void *owner)
 {
 	struct download *d = owner;
 
-	pk_ignore(reason, "a client may leave");
 	close(d->fd);
 	free(d);
+}
+
+static void on_client_left(void *owner, const char *reason)
+{
+	pk_ignore(owner, "it is freed with the request");
+	pk_ignore(reason, "a client may leave");
 }
 
 static void download_more(void *owner)
@@ -340,7 +346,6 @@ static void download_more(void *owner)
 			return;
 	}
 	net_http_end(d->http);
-	download_free(d, NULL);
 }
 
 /* RFC 6266: a name that is not a plain token is percent-encoded. */
@@ -363,10 +368,11 @@ static void add_download_headers(struct net_http_req *r, const char *name, uint6
 void files_send(struct net_http_req *r, int fd, const char *name, uint64_t size)
 {
 	static const struct net_http_stream_ops ops = { .on_drain = download_more,
-							.on_close = download_free };
+							.on_close = on_client_left };
 	struct download *d = pk_alloc(sizeof(*d));
 
 	*d = (struct download){ r, fd, strcmp(net_http_method(r), "HEAD") == 0 ? 0 : size };
+	net_http_on_free(r, download_free, d);
 	add_download_headers(r, name, size);
 	net_http_begin(r, 200, "application/octet-stream", &ops, d);
 	download_more(d);

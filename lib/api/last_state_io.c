@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/snapshot.h"
+#include "net/work.h"
 
 #define FORMAT         1
 #define BYTES_MAX      (512u << 20)
@@ -131,7 +132,7 @@ static void begin_write(void *owner)
 	c->is_stale = false;
 	c->is_writing = true;
 	stage(c);
-	net_work_run(c->state->loop, write_staged, on_written, c);
+	net_work_run_to_end(c->state->loop, write_staged, on_written, c);
 }
 
 static json_t *read_copy(const struct copy *c)

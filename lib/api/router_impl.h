@@ -19,8 +19,11 @@ struct exchange {
 	bool audited;   /* its record is written */
 	struct pk_buf audit_notes;
 	struct net_addr peer;
-	bool checked;  /* it has passed all checks of its head */
-	bool answered; /* at least the head of the answer is written */
+	bool checked;        /* it has passed all checks of its head */
+	bool answered;       /* at least the head of the answer is written */
+	bool awaits_body;    /* its body is large, and stays unread until the checks have passed */
+	bool has_own_audit;  /* a copy of its route's flag, because the route may be freed first */
+	bool is_user_stream; /* see request_take_stream */
 	struct net_span span;
 	char span_method[16]; /* a copy, because the span may end after the request */
 
@@ -40,6 +43,9 @@ bool method_is_change(const char *method);
 void exchange_let_go(struct exchange *x);
 /* Runs the checks that follow the login, and then the handler. */
 void exchange_resume(struct exchange *x);
+
+/* request_limits_io.c: has the server read the body, or answers 413. */
+void exchange_gather(struct exchange *x);
 
 /* router_trace_io.c */
 void exchange_trace_begin(struct exchange *x); /* sets x->q.trace */

@@ -3,6 +3,7 @@
 #include "api/answer_io.h"
 #include "api/login_io.h"
 #include "api/openapi.h"
+#include "api/request_limits_io.h"
 #include "api/route_stats.h"
 #include "api/router_impl.h"
 #include "api/value.h"
@@ -22,10 +23,9 @@ static bool is_change(const struct request *q)
 static bool is_in_scope(const struct exchange *x, unsigned status)
 {
 	const struct caller *c = x->q.caller;
-	bool has_own_audit = x->q.route != NULL && (x->q.route->flags & ROUTE_OWN_AUDIT) != 0;
 
 	if (audit_get_scope() >= AUDIT_REFUSALS && audit_is_refusal(status) &&
-	    (x->q.principal == NULL || !has_own_audit))
+	    (x->q.principal == NULL || !x->has_own_audit))
 		return true;
 	return audit_get_scope() == AUDIT_EVERY_CALL && c != NULL &&
 	       (c->kind == CALLER_USER || caller_is_daemon(c, "admin"));
@@ -102,6 +102,7 @@ static struct exchange *exchange_new(struct router *t, struct net_http_req *r)
 				 .peer = &x->peer,
 				 .exchange = x };
 	x->peer = *net_http_peer(r);
+	x->has_own_audit = x->q.route != NULL && (x->q.route->flags & ROUTE_OWN_AUDIT) != 0;
 	x->holds = 2;
 	x->begun_us = net_now_fresh_us();
 	exchange_trace_begin(x);
@@ -299,8 +300,12 @@ void exchange_resume(struct exchange *x)
 	struct pk_trace outer = pk_trace_enter(x->q.trace);
 
 	x->suspended = x->identifying;
-	if (!x->suspended && (x->checked || check_head(x)))
-		dispatch(x);
+	if (!x->suspended && (x->checked || check_head(x))) {
+		if (x->awaits_body)
+			exchange_gather(x);
+		else
+			dispatch(x);
+	}
 	pk_trace_enter(outer);
 }
 
@@ -321,14 +326,16 @@ void router_request(void *router, struct net_http_req *r)
 bool router_head(void *router, struct net_http_req *r)
 {
 	struct exchange *x = exchange_new(router, r);
-	/* While a login takes its time, the body of an ordinary route is gathered. */
+	/* While a login takes its time, a small body is gathered. */
 	bool passed = check_guards(x) && (x->identifying || check_head(x));
 	bool streamed = passed && x->q.route != NULL && (x->q.route->flags & ROUTE_STREAMED) != 0;
+	bool large = passed && !streamed && request_is_large(r);
 
-	if (streamed)
+	x->awaits_body = large;
+	if (streamed || large)
 		exchange_resume(x);
 	exchange_let_go(x);
-	return passed && !streamed;
+	return passed && !streamed && !large;
 }
 
 void router_serve(struct router *t, struct net_http_req *r, route_f *handle, void *owner)

@@ -73,6 +73,7 @@ struct router {
 	/* For ROUTE_ADMIT. False: it has answered, by a redirect to the leader or with 503. */
 	bool (*admit)(void *owner, const struct request *q);
 	struct leader_source leader; /* for ROUTE_FORWARD */
+	size_t body_bytes_max; /* whole MiB, for the routes that no daemon calls; 0: as many as the port takes */
 
 	/* Mesos and Marathon ask for the login and the leader first, and their clients know that. */
 	bool method_last;           /* 405 comes just before the handler */

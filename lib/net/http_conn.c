@@ -1,6 +1,7 @@
 /* One connection of the HTTP server: bytes in, requests to the handler, one after the other. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/http_body.h"
 #include "net/http_impl.h"
 #include "net/http_raw.h"
 
@@ -38,6 +39,7 @@ static struct net_http_req *req_new(struct http_conn *c)
 	*head = empty;
 	r->peer = *net_stream_peer(c->stream);
 	r->left_bytes = -1;
+	r->body_bytes_max = c->http->opts.body_bytes_max;
 	r->whole = !r->head.chunked && r->head.body_bytes <= 0;
 	TAILQ_INSERT_TAIL(&c->http->reqs, r, link);
 	c->req = r;
@@ -48,6 +50,10 @@ void req_free(struct net_http_req *r)
 {
 	if (req_check(r)->observer != NULL)
 		r->observer->on_free(r->observer_owner);
+	if (r->release != NULL)
+		r->release(r->release_owner);
+	if (r->state == REQ_ARRIVING)
+		r->http->gathered_bytes -= r->body.len;
 	TAILQ_REMOVE(&r->http->reqs, r, link);
 	http_head_release(&r->head);
 	http_target_release(&r->target);
@@ -93,6 +99,15 @@ static void body_wanted(struct net_http_req *r)
 	r->wants_100 = false;
 }
 
+static void begin_gathering(struct net_http_req *r)
+{
+	r->state = REQ_ARRIVING;
+	if (r->head.body_bytes > 0 && (uint64_t)r->head.body_bytes > r->body_bytes_max)
+		reply_refusal(r->conn, 413, "the body is too long");
+	else
+		body_wanted(r);
+}
+
 static void on_head(struct http_conn *c)
 {
 	struct net_http_req *r = req_new(c);
@@ -111,12 +126,24 @@ static void on_head(struct http_conn *c)
 		if (!o->head(c->http->owner, r))
 			return;
 		PK_ASSERT(c->req == r && r->state == REQ_OWNED);
-		r->state = REQ_ARRIVING;
 	}
-	if (r->head.body_bytes > 0 && (uint64_t)r->head.body_bytes > o->body_bytes_max)
-		reply_refusal(c, 413, "the body is too long");
-	else
-		body_wanted(r);
+	begin_gathering(r);
+}
+
+static void bound_gathered(struct net_http *h)
+{
+	while (h->gathered_bytes > NET_HTTP_GATHERED_BYTES_MAX &&
+	       h->gathered_bytes / 2 > h->opts.body_bytes_max) {
+		struct net_http_req *r, *largest = NULL;
+
+		TAILQ_FOREACH (r, &h->reqs, link)
+			if (r->state == REQ_ARRIVING &&
+			    (largest == NULL || r->body.len > largest->body.len))
+				largest = r;
+		PK_ASSERT(largest != NULL);
+		reply_refusal(largest->conn, 503,
+			      "too many large bodies are arriving; try again later");
+	}
 }
 
 static void on_body(struct http_conn *c, struct pk_bytes piece)
@@ -127,10 +154,12 @@ static void on_body(struct http_conn *c, struct pk_bytes piece)
 	if (r->in_pieces) {
 		if (r->ops->on_bytes != NULL)
 			r->ops->on_bytes(r->owner, piece);
-	} else if (piece.len > c->http->opts.body_bytes_max - r->body.len) {
+	} else if (piece.len > r->body_bytes_max - r->body.len) {
 		reply_refusal(c, 413, "the body is too long");
 	} else {
 		pk_buf_add_bytes(&r->body, piece);
+		c->http->gathered_bytes += piece.len;
+		bound_gathered(c->http);
 	}
 }
 
@@ -145,6 +174,7 @@ static void on_end(struct http_conn *c)
 		if (r->ops->on_end != NULL)
 			r->ops->on_end(r->owner);
 	} else if (r->state == REQ_ARRIVING) {
+		c->http->gathered_bytes -= r->body.len;
 		r->state = REQ_OWNED;
 		c->http->handler(c->http->owner, r);
 	}
@@ -315,6 +345,32 @@ void net_http_take_body(struct net_http_req *r, const struct net_http_stream_ops
 		return;
 	body_wanted(r);
 	conn_go_on(r->conn);
+}
+
+int64_t net_http_announced_bytes(const struct net_http_req *r)
+{
+	if (req_check(r)->head.chunked)
+		return -1;
+	return r->head.body_bytes > 0 ? r->head.body_bytes : 0;
+}
+
+void net_http_gather(struct net_http_req *r, size_t bytes_max)
+{
+	PK_ASSERT(req_check(r)->state == REQ_OWNED && !r->in_pieces && !r->whole);
+	if (r->conn == NULL) {
+		req_free(r);
+		return;
+	}
+	if (bytes_max < r->body_bytes_max)
+		r->body_bytes_max = bytes_max;
+	conn_go_on(r->conn);
+	begin_gathering(r);
+}
+
+void net_http_on_free(struct net_http_req *r, net_call_f *release, void *owner)
+{
+	req_check(r)->release = release;
+	r->release_owner = owner;
 }
 
 void net_http_keep(struct net_http_req *r)

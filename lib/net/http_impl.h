@@ -27,6 +27,7 @@ struct net_http {
 	struct http_conns idle; /* connections without a request, longest idle first */
 	struct http_reqs reqs;
 	size_t conn_count;
+	size_t gathered_bytes; /* in the bodies of all requests that are REQ_ARRIVING */
 	uint16_t port;
 	bool closing;
 	struct net_defer stop; /* the second half of closing, off the owner's stack */
@@ -93,11 +94,14 @@ struct net_http_req {
 	bool wants_100; /* the client waits for 100 Continue before it sends the body */
 	bool abandoned_at_eof;
 	struct pk_buf body;
+	size_t body_bytes_max;
 
 	const struct net_http_stream_ops *ops;
 	void *owner;
 	const struct net_http_observer *observer;
 	void *observer_owner;
+	net_call_f *release; /* net_http_on_free */
+	void *release_owner;
 	bool stopped;         /* net_http_write has returned false */
 	bool no_body;         /* HEAD, 204, 304: what is written is left out */
 	bool chunked;         /* the reply is chunked */

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "net/loop_impl.h"
+#include "net/work.h"
 
 #define LOOP_MAGIC   0x4c4f4f50u
 #define TIMER_MAGIC  0x54494d52u
@@ -56,6 +57,7 @@ struct work {
 	net_call_f *work;
 	net_call_f *done;
 	void *owner;
+	bool runs_to_end;
 	uv_work_t uv;
 };
 
@@ -657,15 +659,15 @@ static void on_work_done(uv_work_t *uv, int status)
 
 	PK_ASSERT(w->magic == WORK_MAGIC);
 	PK_ASSERT(status == 0); /* never cancelled */
-	if (!w->loop->freeing) {
+	if (!w->loop->freeing)
 		loop_enter(w->loop);
+	if (!w->loop->freeing || w->runs_to_end)
 		w->done(w->owner);
-	}
 	w->magic = 0;
 	free(w);
 }
 
-void net_work_run(struct net_loop *l, net_call_f *work, net_call_f *done, void *owner)
+static struct work *queue_work(struct net_loop *l, net_call_f *work, net_call_f *done, void *owner)
 {
 	struct work *w = pk_alloc(sizeof(*w));
 	sigset_t old;
@@ -680,4 +682,15 @@ void net_work_run(struct net_loop *l, net_call_f *work, net_call_f *done, void *
 	rc = uv_queue_work(&l->uv, &w->uv, on_work, on_work_done);
 	PK_ASSERT(rc == 0);
 	loop_pool_unmask(&old);
+	return w;
+}
+
+void net_work_run(struct net_loop *l, net_call_f *work, net_call_f *done, void *owner)
+{
+	queue_work(l, work, done, owner);
+}
+
+void net_work_run_to_end(struct net_loop *l, net_call_f *work, net_call_f *done, void *owner)
+{
+	queue_work(l, work, done, owner)->runs_to_end = true;
 }

@@ -10,6 +10,7 @@
 #include "base/fds.h"
 #include "base/mem.h"
 #include "net/loop_impl.h"
+#include "net/work.h"
 
 #define CHILD_FD 3 /* the pipe, in the child */
 
@@ -93,7 +94,7 @@ static void stop_reading(struct net_snapshot *s)
 	uv_close((uv_handle_t *)&s->poll, on_poll_closed);
 	close(s->fd);
 	s->fd = -1;
-	net_work_run(s->loop, reap, on_reaped, s);
+	net_work_run_to_end(s->loop, reap, on_reaped, s);
 }
 
 static void on_readable(uv_poll_t *uv, int status, int events)

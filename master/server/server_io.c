@@ -143,6 +143,7 @@ static int open_port(struct master_server *s, struct pk_err *err)
 		.has_read_login = trust_enforces(s->trust) || o->authenticate_readonly,
 		.tls = s->tls.server,
 		.plain_too = s->tls.plain_too,
+		.head = mesos_api_head,
 	};
 
 	s->http = listen_open(s->loop, &at, mesos_api_request, &s->api, s->endpoint, err);

@@ -5,6 +5,7 @@
  *
  * One subscriber is started at a time, and a large state is written by a snapshot.
  */
+#include "api/request_limits_io.h"
 #include "base/mem.h"
 #include "master/server/server_impl.h"
 #include "master/views/state_v1.h"
@@ -303,7 +304,8 @@ void subscribers_add(struct subscribers *all, const struct request *q, enum subs
 
 	u->all = all;
 	u->kind = kind;
-	if (!subscriber_accept(u, q->http)) {
+	if (!request_take_stream(q, (size_t)s->o->subscribers_max) ||
+	    !subscriber_accept(u, q->http)) {
 		free(u);
 		return;
 	}

@@ -9,6 +9,7 @@
 
 #include "api/answer_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "auth/auth_io.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -106,6 +107,7 @@ static int open_port(struct forwarder *f, struct pk_err *err)
 	f->http = net_http_listen(f->loop,
 				  &(struct net_http_opts){ .host = f->o.ip,
 							   .port = (uint16_t)f->o.port,
+							   .head = router_head_if_large,
 							   .tls = trust_server_tls(f->trust, 0) },
 				  router_request, &f->router, err);
 	return f->http != NULL ? 0 : err->code;

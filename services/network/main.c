@@ -6,6 +6,7 @@
 #include "api/answer_io.h"
 #include "api/last_state_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "auth/auth_io.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -111,6 +112,7 @@ static int open_port(struct node *n, struct pk_err *err)
 	n->http = net_http_listen(n->loop,
 				  &(struct net_http_opts){ .host = n->o.ip,
 							   .port = (uint16_t)n->o.port,
+							   .head = router_head_if_large,
 							   .tls = trust_server_tls(n->trust, 0) },
 				  router_request, &n->router, err);
 	return n->http != NULL ? 0 : err->code;

@@ -18,6 +18,11 @@ packaged-check: deb
 gateway-check routes-check: %-check: $(SECURE_LAB)
 	@$(PROVE) tests/security/$*.py
 
+## make request-limits-check   unfinished bodies on every route, and each user's share of the streams
+.PHONY: request-limits-check
+request-limits-check: $(SECURE_LAB)
+	@$(PROVE) tests/security/request_limits.py
+
 ## make bench-gateway   the gateway's latency, throughput beside HAProxy and memory, into docs/bench.md
 .PHONY: bench-gateway
 bench-gateway: $(SECURE_LAB)

@@ -7,6 +7,7 @@
 #include "api/flags_io.h"
 #include "api/last_state_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "discovery/dns/dns_impl.h"
@@ -169,6 +170,7 @@ static int open_ports(struct dns_server *s, struct pk_err *err)
 {
 	const struct net_http_opts http = { .host = s->cfg.http_listener,
 					    .port = (uint16_t)s->cfg.http_port,
+					    .head = router_head_if_large,
 					    .tls = trust_server_tls(s->trust, 0) };
 	struct net_addr listener;
 

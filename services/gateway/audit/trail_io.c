@@ -3,12 +3,14 @@
 #include <string.h>
 
 #include "api/answer_io.h"
+#include "api/request_limits_io.h"
 #include "api/status.h"
 #include "audit/copier_io.h"
 #include "audit/reading_io.h"
 #include "auth/audit_sender_io.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "net/work.h"
 #include "trust/trust_io.h"
 
 #define SETTINGS_KEY "settings"
@@ -98,7 +100,7 @@ static void on_job_done(void *job)
 		j->trail->job_count--;
 		*queue_of(j) = j->next;
 		if (j->next != NULL)
-			net_work_run(j->trail->place.loop, run_job, on_job_done, j->next);
+			net_work_run_to_end(j->trail->place.loop, run_job, on_job_done, j->next);
 	}
 	job_free(j);
 }
@@ -134,7 +136,7 @@ static void job_start(struct job *j)
 	*last = j;
 	j->trail->job_count++;
 	if (last == queue_of(j))
-		net_work_run(j->trail->place.loop, run_job, on_job_done, j);
+		net_work_run_to_end(j->trail->place.loop, run_job, on_job_done, j);
 }
 
 static void add_all_chains(struct trail *t, struct reading *r)
@@ -367,6 +369,7 @@ struct trail *trail_open(struct net_loop *l, const struct trail_config *cfg, str
 	t->dir = pk_asprintf("%s/audit", cfg->work_dir);
 	t->place = (struct trail_place){ l, cfg->trust, cfg->documents, NULL, t->dir };
 	t->router = (struct router){ .loop = l,
+				     .body_bytes_max = REQUEST_MODEST_BYTES_MAX,
 				     .owner = t,
 				     .title = "Paddock audit trail",
 				     .routes.tables = { { routes, PK_COUNT(routes) } },

@@ -1,6 +1,7 @@
 #include "iam/admission_io.h"
 
 #include "api/answer_io.h"
+#include "api/request_limits_io.h"
 #include "api/rest.h"
 #include "auth/admission.h"
 #include "base/log.h"
@@ -123,6 +124,7 @@ struct admission_route *admission_route_open(struct iam *iam)
 		iam->cfg.documents,
 		&(struct table_config){ .name = "admission", .owner = a, .changed = on_changed });
 	a->router = (struct router){ .loop = iam->loop,
+				     .body_bytes_max = REQUEST_MODEST_BYTES_MAX,
 				     .owner = a,
 				     .title = "Paddock admission",
 				     .routes.tables[0] = { routes, PK_COUNT(routes) } };

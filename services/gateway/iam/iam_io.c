@@ -4,6 +4,7 @@
 
 #include "api/answer_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "auth/auth_io.h"
 #include "base/encode.h"
 #include "base/mem.h"
@@ -161,6 +162,7 @@ static void open_router(struct iam *iam)
 						 .need = iam_routes[i].need };
 	iam->router = (struct router){
 		.loop = iam->loop,
+		.body_bytes_max = REQUEST_MODEST_BYTES_MAX,
 		.owner = iam,
 		.title = "Paddock users (DC/OS IAM API)",
 		.routes.tables = { { shell_routes, PK_COUNT(shell_routes) },

@@ -1,6 +1,7 @@
 /* The routes and the fields of their requests. The names are those of dcos/client-go, api_cosmos.go. */
 #include "packages/packages_io.h"
 
+#include "api/request_limits_io.h"
 #include "packages/steps_io.h"
 #include "recipes/election.h"
 
@@ -67,6 +68,7 @@ static const struct route service_routes[] = {
 static void open_router(struct packages *p, struct router *router, struct route_table table)
 {
 	*router = (struct router){ .loop = p->loop,
+				   .body_bytes_max = REQUEST_MODEST_BYTES_MAX,
 				   .owner = p,
 				   .title = "Paddock packages (Cosmos's API)",
 				   .routes = { .tables[0] = table },

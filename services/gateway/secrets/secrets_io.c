@@ -219,11 +219,14 @@ struct secrets *secrets_open(struct net_loop *l, struct documents *documents)
 						   .sealed = true,
 						   .owner = s,
 						   .changed = vault_settings_changed });
-	s->router = (struct router){ .loop = l,
-				     .owner = s,
-				     .title = "Paddock secrets (DC/OS API)",
-				     .routes = { .tables[0] = { routes, PK_COUNT(routes) } },
-				     .refuse = refuse };
+	s->router = (struct router){
+		.loop = l,
+		.body_bytes_max = 8 * SECRET_VALUE_BYTES_MAX, /* JSON may escape each byte */
+		.owner = s,
+		.title = "Paddock secrets (DC/OS API)",
+		.routes = { .tables[0] = { routes, PK_COUNT(routes) } },
+		.refuse = refuse
+	};
 	router_init(&s->router);
 	return s;
 }

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "api/answer_io.h"
+#include "api/request_limits_io.h"
 #include "api/value.h"
 #include "base/base64.h"
 #include "base/daemons.h"
@@ -67,12 +68,14 @@ static enum log_form form_of(const struct net_http_req *r)
 /* Returns NULL after it has refused the request. */
 static struct pending_request *log_stream_new(struct system *s, const struct request *q)
 {
+	if (!request_take_stream(q, PENDING_REQUESTS_MAX))
+		return NULL;
 	struct pending_request *e = pending_request_new(s, q, sizeof(struct log_stream),
 							log_stream_release);
-	const char *last_event = net_http_header(q->http, "Last-Event-ID");
 
 	if (e == NULL)
 		return NULL;
+	const char *last_event = net_http_header(q->http, "Last-Event-ID");
 	struct log_stream *l = e->state;
 	struct query_reader reader = { &l->query, PK_ERR_INIT };
 

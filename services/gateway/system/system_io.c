@@ -1,5 +1,6 @@
 #include "system/system_io.h"
 
+#include "api/request_limits_io.h"
 #include "base/mem.h"
 #include "system/bundles_io.h"
 #include "system/health.h"
@@ -117,6 +118,7 @@ static const struct route net_routes[] = {
 static void open_router(struct system *s, struct router *t, struct route_table table)
 {
 	*t = (struct router){ .loop = s->loop,
+			      .body_bytes_max = REQUEST_MODEST_BYTES_MAX,
 			      .owner = s,
 			      .title = "Paddock system API",
 			      .routes.tables = { table } };

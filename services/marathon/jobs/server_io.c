@@ -2,6 +2,7 @@
 
 #include "admission/gatekeeper_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "framework/alarm.h"
@@ -282,6 +283,11 @@ struct jobs_server *jobs_server_new(struct net_loop *l, const struct jobs_server
 void jobs_server_request(struct jobs_server *s, struct net_http_req *r)
 {
 	router_request(&s->router, r);
+}
+
+bool jobs_server_head(struct jobs_server *s, struct net_http_req *r)
+{
+	return router_head_if_large(&s->router, r);
 }
 
 void jobs_server_stop(struct jobs_server *s, net_call_f *stopped, void *owner)

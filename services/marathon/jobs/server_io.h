@@ -30,6 +30,7 @@ struct jobs_server_config { /* its pointers are borrowed for life */
 struct jobs_server *jobs_server_new(struct net_loop *l, const struct jobs_server_config *cfg,
 				    struct pk_err *err);
 void jobs_server_request(struct jobs_server *s, struct net_http_req *r); /* takes r */
+bool jobs_server_head(struct jobs_server *s, struct net_http_req *r);    /* see net_http_head_f */
 bool jobs_server_review_secrets(struct jobs_server *s); /* as jobs_review_secrets */
 void jobs_server_stop(struct jobs_server *s, net_call_f *stopped, void *owner);
 void jobs_server_free(struct jobs_server *s); /* before its port closes; NULL is allowed */

@@ -4,6 +4,7 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include "api/request_limits_io.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -90,6 +91,16 @@ static int load_certificates(struct server *s, struct pk_err *err)
 	return listen_tls_init_trusting(&s->mesos_tls, s->trust, TRUST_KIND_MASTER, err);
 }
 
+static bool on_head(void *server, struct net_http_req *r)
+{
+	return router_head_if_large(&((struct server *)server)->router, r);
+}
+
+static bool on_jobs_head(void *server, struct net_http_req *r)
+{
+	return jobs_server_head(((struct server *)server)->jobs, r);
+}
+
 /* Sets *port to the one that was bound. */
 static struct net_http *open_port(struct server *s, const char *address, int *port,
 				  struct net_tls *tls, net_http_f *handler, struct pk_err *err)
@@ -97,6 +108,7 @@ static struct net_http *open_port(struct server *s, const char *address, int *po
 	struct net_http_opts opts = { .host = address,
 				      .port = (uint16_t)*port,
 				      .tls = tls,
+				      .head = handler == http_jobs_request ? on_jobs_head : on_head,
 				      .conns_max = CONNS_MAX,
 				      .body_bytes_max = LISTEN_BODY_BYTES_MAX,
 				      .stall_ms = LISTEN_STALL_MS };

@@ -1,8 +1,11 @@
 /* The subscribers of /v2/events, as server-sent events. */
+#include "api/request_limits_io.h"
 #include "api/stamp.h"
 #include "base/mem.h"
 #include "marathon/api/access.h"
 #include "marathon/server/server_io.h"
+
+#define SUBSCRIBER_PLACES 4096 /* of the port's connections */
 
 struct subscriber {
 	LIST_ENTRY(subscriber) next;
@@ -169,6 +172,8 @@ void stream_subscribe(struct server *s, const struct request *q)
 	json_auto_t *query = rest_query(r);
 	const char *balancer = net_http_query(r, "balancer"), *node = net_http_query(r, "node");
 
+	if (!request_take_stream(q, SUBSCRIBER_PLACES))
+		return;
 	if (node != NULL && balancer != NULL) {
 		rest_say(r, 400, "A subscriber is a balancer or a node, but not both.");
 		return;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/proc.h"
+#include "net/work.h"
 #include "vips/flows_io.h"
 
 #define ROUND_MS   250
@@ -177,7 +178,7 @@ static void begin_round(void *owner)
 		return;
 	p->is_listing = p->reach->backends.len > 0;
 	if (p->is_listing)
-		net_work_run(p->loop, list_unanswered, on_listed, p);
+		net_work_run_to_end(p->loop, list_unanswered, on_listed, p);
 	else
 		probe(p);
 }

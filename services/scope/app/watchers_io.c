@@ -2,6 +2,7 @@
 
 #include <utlist.h>
 
+#include "api/request_limits_io.h"
 #include "api/stamp.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -258,6 +259,8 @@ void watchers_add(struct watchers *all, struct asking *a, const struct graph *g)
 			   period);
 		return;
 	}
+	if (!request_take_stream(&a->q, WATCHERS_MAX))
+		return;
 	if (all->count == WATCHERS_MAX) {
 		hub_refuse(&a->q, 503, "%d readers follow the map already.", WATCHERS_MAX);
 		return;

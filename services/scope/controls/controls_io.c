@@ -1,5 +1,6 @@
 #include "controls/controls_io.h"
 
+#include "api/request_limits_io.h"
 #include "base/mem.h"
 #include "controls/pipes_io.h"
 #include "controls/probe_links_io.h"
@@ -250,10 +251,12 @@ static void run(struct controls *c, const struct control_order *order, struct co
 	const struct provider *provider = offer != NULL ? offer->provider : NULL;
 
 	offers_release(&offers);
-	if (provider != NULL && opens_pipe(order->control) && !pipes_have_room(c->pipes))
+	if (provider != NULL && opens_pipe(order->control) &&
+	    !pipes_have_room(c->pipes, order->caller))
 		control_refuse(call, 503,
-			       "%d terminals, outputs and downloads are open: close one first.",
-			       PIPES_MAX);
+			       "%d terminals, outputs and downloads are open, or %zu of yours: "
+			       "close one first.",
+			       PIPES_MAX, streams_of_one_user(PIPES_MAX));
 	else if (provider != NULL)
 		provider->ops->run(provider->owner, order->node, call);
 	else

@@ -7,6 +7,7 @@
 
 #include "api/answer_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "base/encode.h"
 #include "base/mem.h"
 #include "controls/probe_links_io.h"
@@ -460,9 +461,17 @@ void pipes_close_of_probe(struct pipes *all, const char *probe_id)
 	}
 }
 
-bool pipes_have_room(const struct pipes *all)
+bool pipes_have_room(const struct pipes *all, const struct caller *caller)
 {
-	return all->count < PIPES_MAX;
+	char *user = controls_identity(caller);
+	const struct pipe *p;
+	size_t own = 0;
+
+	LIST_FOREACH (p, &all->list, entry)
+		own += p->user != NULL && strcmp(p->user, user) == 0;
+	free(user);
+	return all->count < PIPES_MAX && (caller == NULL || caller->kind != CALLER_USER ||
+					  own < streams_of_one_user(PIPES_MAX));
 }
 
 struct pipes *pipes_new(struct controls *c)

@@ -16,7 +16,8 @@
 struct pipes *pipes_new(struct controls *c);
 void pipes_free(struct pipes *all);
 void pipes_sweep(struct pipes *all); /* call it once a second */
-bool pipes_have_room(const struct pipes *all);
+/* Returns whether the pool has room, and the caller has not used up a user's share of it. */
+bool pipes_have_room(const struct pipes *all, const struct caller *caller);
 
 /* Returns the pipe that a probe's answer names, which now belongs to the call's user; NULL at the limit. */
 struct pipe *pipes_adopt(struct pipes *all, const char *id, const char *probe_id,

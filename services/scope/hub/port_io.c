@@ -215,6 +215,7 @@ static void set_up_router(struct hub_port *port)
 	}
 	port->router = (struct router){
 		.loop = h->loop,
+		.body_bytes_max = BODY_BYTES_MAX,
 		.owner = port,
 		.title = "Paddock map",
 		.routes.tables[0] = { port->rows, count },

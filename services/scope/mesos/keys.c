@@ -38,10 +38,17 @@ bool app_is_pod(const struct map_node *app)
 	return strcmp(map_node_get(app, KEY_APP_KIND), "pod") == 0;
 }
 
+#define OWN_VALUES_KEPT 128 /* of a node's places, which labels cannot take */
+
 void keys_set_label(struct map_node *n, const char *prefix, const char *name, const char *value)
 {
 	struct pk_buf masked = PK_BUF_INIT;
 
+	if (n->lists[FACTS_LATEST].count + OWN_VALUES_KEPT >= MAP_NODE_FACTS_MAX &&
+	    strcmp(name, GROUP_PATH_LABEL) != 0) {
+		n->is_cut = true;
+		return;
+	}
 	/* Rights are checked against the path, so the path must stay as it is. */
 	if (value != NULL && strcmp(name, GROUP_PATH_LABEL) != 0) {
 		mask_value(NULL, pk_bytes_str(name), pk_bytes_str(value), &masked);
