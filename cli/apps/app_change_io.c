@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/files_io.h"
 #include "cli/local/local_io.h"
@@ -283,8 +284,11 @@ int cmd_app_deploy(struct remote *r)
 		return PK_ESTATE;
 	/* The answers of GET /v2/apps/ID and GET /v2/apps are taken as they were saved. */
 	json_t *inner = value_at(file, value_at(file, "app") != NULL ? "app" : "apps");
-	int rc = app_deploy(r, inner != NULL && value_at(file, "id") == NULL ? inner : file,
-			    "is deployed");
+	json_t *definition = inner != NULL && value_at(file, "id") == NULL ? inner : file;
+	int rc = app_deploy(r, definition, "is deployed");
+
+	if (rc == 0)
+		app_note_balancer_problems(r, definition);
 	json_decref(file);
 	return rc;
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_search_io.h"
 #include "cli/tasks/output_io.h"
 #include "net/relay.h"
@@ -233,6 +234,8 @@ int cmd_app_show(struct remote *r)
 		doc_print(value_at(answer, "app"));
 	else if (rc == 0)
 		print_app(r, value_at(answer, "app"));
+	if (rc == 0 && !r->cli->set.json)
+		app_note_balancer_problems(r, value_at(answer, "app"));
 	json_decref(answer);
 	return rc;
 }

@@ -192,6 +192,7 @@ static void lb_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	flag_take(out, "work-dir", daemon_work_dir(c, i));
 	flag(out, "group", "*");
 	flag(out, "bind", LOOPBACK);
+	flag(out, "repeat-gets", "false");
 	gateway_flag(c, out);
 }
 

@@ -376,6 +376,22 @@ static json_t *dns_flags(const struct etc_input *in, json_t *members)
 	return flags;
 }
 
+/* Returns the TCP ports that this machine's daemons open, joined by commas; owned. */
+static json_t *daemon_ports(const struct etc_input *in)
+{
+	struct pk_buf list = PK_BUF_INIT;
+
+	for (const struct pk_port *p = pk_ports; p < pk_ports + pk_port_count; p++)
+		if ((p->traits & (PORT_TCP | PORT_OPTIONAL)) == PORT_TCP &&
+		    seed_port(in->seed, p) != 0 && daemon_runs(p->daemon, in->seed, in->secure))
+			pk_buf_printf(&list, "%s%u", list.len > 0 ? "," : "",
+				      seed_port(in->seed, p));
+	json_t *value = json_string(pk_buf_str(&list));
+
+	pk_buf_release(&list);
+	return value;
+}
+
 /* The port that routes by an app's id would bypass the apps' host names, so it is off. */
 static json_t *lb_flags(const struct etc_input *in, json_t *members)
 {
@@ -385,6 +401,10 @@ static json_t *lb_flags(const struct etc_input *in, json_t *members)
 		"work_dir", in->root, "/var/lib/paddock-lb", "ip", listen_ip(in), "bind",
 		seed_is_ipv6(in->address) ? listen_ip(in) : in->ip, "appid_port", "0");
 
+	if (in->ip == NULL) /* the daemons listen on all addresses */
+		json_object_set_new(flags, "reserved_ports", daemon_ports(in));
+	if (daemon_runs(DAEMON_NETWORK, in->seed, in->secure))
+		set_text(flags, "kernel_vips", "true");
 	free(schedulers);
 	return flags;
 }

@@ -1,5 +1,6 @@
 /* The table of apps and pods, their wanted and active versions, and their backoff. */
 #include "marathon/autoscale.h"
+#include "marathon/definition/entrances.h"
 #include "marathon/launch.h"
 #include "marathon/network.h"
 #include "marathon/volumes.h"
@@ -84,6 +85,7 @@ static void count_uses(struct marathon *m, const struct spec *spec, int delta)
 	m->app_count += (size_t)delta;
 	for (size_t i = 0; i < spec->port_count; i++)
 		m->service_port_uses[spec->service_ports[i]] += (uint32_t)delta;
+	entrances_count_ports(spec->entrances, m->service_port_uses, delta);
 }
 
 void service_want(struct marathon *m, struct service *s, struct spec *spec)

@@ -246,9 +246,23 @@ static void add_host_ports(const struct subject *s, const char *scope)
 	}
 }
 
+/* Marathon marks a port mapping whose number is the host's, which a container's own address does not serve. */
+static bool needs_agent_address(const struct subject *s, const Mesos__Port *port)
+{
+	for (size_t i = 0; port->labels != NULL && i < port->labels->n_labels; i++) {
+		const Mesos__Label *label = port->labels->labels[i];
+
+		if (strcmp(label->key, "network-scope") == 0 && label->value != NULL &&
+		    strcmp(label->value, "host") == 0)
+			return s->naming->cfg->sources[0] != IP_HOST;
+	}
+	return false;
+}
+
 static void add_discovery_port(const struct subject *s, const Mesos__Port *port)
 {
-	struct name host = in_framework(s, s->instance.text, "");
+	struct name host = in_framework(s, s->instance.text,
+					needs_agent_address(s, port) ? "slave." : "");
 	struct name protocol = label_of(s->naming, port->protocol),
 		    name = label_of(s->naming, port->name);
 

@@ -19,6 +19,7 @@ struct balancer {
 	json_t *next_leaving; /* the array that `next` was written with */
 	struct net_timer *retry, *forgive;
 	struct pk_backoff backoff;
+	struct pk_err trouble; /* of the last configuration, if no part of it could be left out */
 	bool serving, applying, stopping;
 	bool stale; /* the services changed while `next` was being applied */
 	/* Apply the next text (force) or the current text (forced) even if it has not changed. */
@@ -66,6 +67,7 @@ static void next_is_in_force(struct balancer *b)
 	json_object_foreach (b->next.problems, problem, value)
 		if (json_object_get(b->current.problems, problem) == NULL)
 			LOG_WARN("lb.problem", "text=\"%s\"", problem);
+	b->trouble = PK_ERR_INIT;
 	report_serving(b);
 	haproxy_config_release(&b->current);
 	b->current = b->next;
@@ -112,6 +114,12 @@ static void on_refused(void *owner, size_t line, const char *reason)
 	const char *part = haproxy_config_part(
 		&b->next, line > 0 ? line : haproxy_config_find(&b->next, reason));
 
+	/* The running HAProxy may hold the port for an app. A configuration without both sets it free. */
+	if (haproxy_has_run(b->haproxy) && strstr(reason, "marathon_https_in") != NULL &&
+	    strstr(reason, "cannot bind") != NULL) {
+		part = HAPROXY_HTTPS_PART;
+		net_timer_start(b->retry, RETRY_MOST_MS, 0);
+	}
 	if (part == NULL || json_object_get(b->refused, part) != NULL)
 		return;
 	json_object_set_new(b->refused, part, value_string(reason));
@@ -134,6 +142,10 @@ static void on_applied(void *owner, const char *failure)
 		next_is_in_force(b);
 	} else if (stuck) {
 		LOG_ERROR("lb.haproxy", "folder=%s error=\"%s\"", b->out.cfg->work_dir, failure);
+		pk_err_set(&b->trouble, PK_EIO,
+			   "HAProxy serves an old configuration, because it refuses the new one: "
+			   "%.350s",
+			   failure);
 		b->stopping |= !haproxy_has_run(b->haproxy);
 	}
 	if (!stuck)
@@ -157,6 +169,7 @@ static void on_died(void *owner)
 
 static void on_retry(void *owner)
 {
+	json_object_del(((struct balancer *)owner)->refused, HAPROXY_HTTPS_PART);
 	balancer_update(owner, false);
 }
 
@@ -166,6 +179,11 @@ static void on_forgive(void *owner)
 
 	json_object_clear(b->refused);
 	balancer_update(b, false);
+}
+
+const char *balancer_trouble(const struct balancer *b)
+{
+	return b->trouble.code != 0 ? b->trouble.text : NULL;
 }
 
 const struct haproxy_config *balancer_config(const struct balancer *b)

@@ -44,6 +44,8 @@ void balancer_close(struct balancer *b);
 /* Tells the balancer that the services have changed. Set `force` if files that the configuration
  * names have changed too. */
 void balancer_update(struct balancer *b, bool force);
+/* Returns why HAProxy takes no new configuration, or NULL. */
+const char *balancer_trouble(const struct balancer *b);
 /* Returns the configuration in force, or NULL if there is none. */
 const struct haproxy_config *balancer_config(const struct balancer *b);
 

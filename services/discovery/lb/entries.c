@@ -25,6 +25,23 @@ json_t *entries_of(const struct writer *w, const struct claims *claims)
 	return entries;
 }
 
+/* A problem's first word that begins with a slash is its app. A conflict also names the other app. */
+static bool may_read_problem(const struct caller *caller, const char *sentence)
+{
+	struct pk_strs words = pk_strs_split(sentence, " ");
+	bool may = false;
+
+	for (size_t i = 0; i < words.count; i++) {
+		if (words.items[i][0] != '/')
+			continue;
+		may = caller_may(caller, RIGHT_SERVICE_READ, words.items[i]);
+		if (!may || strstr(sentence, " had it first") == NULL)
+			break;
+	}
+	pk_strs_release(&words);
+	return may || caller_may(caller, RIGHT_VIEW, "/");
+}
+
 json_t *entries_view(const struct haproxy_config *c, const struct caller *caller)
 {
 	json_t *entries = json_array(), *problems = json_array(), *each;
@@ -35,7 +52,7 @@ json_t *entries_view(const struct haproxy_config *c, const struct caller *caller
 		if (caller_may(caller, RIGHT_SERVICE_READ, value_str(each, "app")))
 			json_array_append(entries, each);
 	json_object_foreach (c->problems, sentence, each)
-		if (caller_may(caller, RIGHT_VIEW, "/"))
+		if (may_read_problem(caller, sentence))
 			json_array_append_new(problems, value_string(sentence));
 	return json_pack("{so so}", "entries", entries, "problems", problems);
 }

@@ -14,6 +14,10 @@ static void write_head(const struct writer *w)
 		"retries 5",
 		"option http-server-close",
 		"option idle-close-on-response", /* a reload closes no connection under a request */
+		"option srvtcpka", /* a connection to a machine that is gone ends after a minute */
+		"srvtcpka-idle 20s",
+		"srvtcpka-intvl 10s",
+		"srvtcpka-cnt 4",
 		"timeout connect 3s",
 		"timeout queue 30s",
 		"timeout client 30s",
@@ -38,6 +42,8 @@ static void write_head(const struct writer *w)
 	writer_section(w, "defaults", "");
 	for (size_t i = 0; i < PK_COUNT(defaults); i++)
 		writer_line(w, "%s", defaults[i]);
+	if (cfg->access_log != NULL)
+		writer_line(w, "log %s local0\n  option httplog", cfg->access_log);
 	writer_template(w, NULL, "HEAD");
 	writer_section(w, "frontend", "stats");
 	writer_line(w, "mode http");

@@ -15,6 +15,8 @@
 
 #define HAPROXY_SOCKET       "haproxy.sock" /* in HAProxy's working directory */
 #define HAPROXY_STATS_SOCKET "stats.sock"   /* likewise */
+/* The name of the HTTPS frontend in `refused`. */
+#define HAPROXY_HTTPS_PART   "The HTTPS port"
 
 struct haproxy_input {
 	const struct lb_config *cfg;

@@ -34,9 +34,12 @@ static void write_rewrites(const struct writer *w, const struct proxy *p)
 	if (start != NULL)
 		writer_line(w, "http-request redirect code 301 location %s if { path / }", start);
 	if (strip != NULL && !writer_template(w, p, "HTTP_BACKEND_PROXYPASS_GLUE")) {
-		if (host[0] != '\0')
-			writer_line(w, "http-request set-header Host %s", host);
-		writer_line(w, "http-request replace-path '^\\Q%.*s\\E/?(.*)' '/\\1'",
+		if (host[0] != '\0' && host[0] != '*') /* for clients that came by no host name */
+			writer_line(
+				w,
+				"http-request set-header Host %s unless { var(txn.app) -m found }",
+				host);
+		writer_line(w, "http-request replace-path '^\\Q%.*s\\E(?:/|$)(.*)' '/\\1'",
 			    stem_length(strip), strip);
 	}
 	if (restore != NULL && !writer_template(w, p, "HTTP_BACKEND_REVPROXY_GLUE"))
@@ -54,15 +57,17 @@ static void write_secure_options(const struct writer *w, const struct proxy *p)
 		writer_line(w, "http-request auth realm '%s' unless { http_auth(user_%s) }",
 			    proxy_get(p, "realm"), p->name);
 	if (template_find(w, p, "BACKEND_HTTP_OPTIONS") == NULL)
-		writer_line(w, "http-request del-header X-Forwarded-Proto");
+		writer_line(w, "http-request del-header X-Forwarded-Proto%s",
+			    writer_trusted_proxies(w) ? " unless trusted_proxy" : "");
 }
 
 static void write_http_options(const struct writer *w, const struct proxy *p)
 {
-	/* A task may die during a request. A request that changes nothing is then retried on
-	 * another task. */
-	writer_line(w, "retry-on conn-failure empty-response");
-	writer_line(w, "http-request disable-l7-retry unless METH_GET");
+	/* HAProxy has one count for these retries and for those of a connection, so they cannot be limited to one. */
+	if (w->in->cfg->repeat_gets) {
+		writer_line(w, "retry-on conn-failure empty-response");
+		writer_line(w, "http-request disable-l7-retry unless METH_GET");
+	}
 	if (proxy_flag(p, "USE_HSTS") && !writer_template(w, p, "BACKEND_HSTS_OPTIONS"))
 		writer_line(w, "http-response set-header Strict-Transport-Security max-age=%d",
 			    HSTS_SECONDS);
@@ -102,6 +107,14 @@ static void set_check_placeholders(const struct proxy *p)
 	proxy_set(p, "healthCheckFalls", "%d", check_number(p, "maxConsecutiveFailures", 0) + 1);
 }
 
+/* Returns the host that the app's own check names: the agent asks at loopback, and the scheduler at the task's address. */
+static const char *check_host(const struct proxy *p)
+{
+	if (strncmp(proxy_get(p, "healthCheckProtocol"), "MESOS", strlen("MESOS")) == 0)
+		return "127.0.0.1";
+	return strchr(p->service->instances[0].ip, ':') != NULL ? "[%[bc_dst]]" : "%[bc_dst]";
+}
+
 /* Without `linger`, a check ends its connection with a reset, which many servers log as an error. */
 static void write_check(const struct writer *w, const struct proxy *p)
 {
@@ -114,6 +127,10 @@ static void write_check(const struct writer *w, const struct proxy *p)
 	} else if (!writer_template(w, p, "BACKEND_HTTP_HEALTHCHECK_OPTIONS")) {
 		writer_line(w, "option httpchk GET %s", proxy_get(p, "healthCheckPath"));
 		writer_line(w, "http-check connect default linger");
+		writer_line(
+			w,
+			"http-check send meth GET uri %s ver HTTP/1.1 hdr Host %s:%%[bc_dst_port]",
+			proxy_get(p, "healthCheckPath"), check_host(p));
 		writer_line(w, "timeout check %ss", proxy_get(p, "healthCheckTimeoutSeconds"));
 	}
 }
@@ -221,6 +238,9 @@ static void set_server_options(const struct writer *w, struct backend *b, const 
 
 	proxy_set(p, "otherOptions", "%s%.0u%s", instance->weight != 0 ? " weight " : "",
 		  instance->weight, instance->draining ? " disabled" : "");
+	if (proxy_flag(p, "HTTP2")) /* the app's own HTTP check speaks HTTP/1.1 */
+		proxy_set(p, "otherOptions", "%s proto h2%s", proxy_get(p, "otherOptions"),
+			  check != NULL && usual && checks_http(b->proxy) ? " check-proto h1" : "");
 	proxy_set(p, "cookieOptions", "%s", "");
 	proxy_set(p, "healthCheckOptions", "%s", "");
 	if (proxy_flag(p, "STICKY"))
@@ -326,6 +346,8 @@ void write_backend(const struct writer *w, const struct proxy *p)
 		writer_line(w, "mode %s", proxy_get(p, "mode"));
 		writer_line(w, "balance %s", proxy_get(p, "balance"));
 	}
+	if (p->timeout_ms > 0)
+		writer_line(w, "timeout %s %" PRId64, p->http ? "server" : "tunnel", p->timeout_ms);
 	write_allowed_networks(w, p);
 	if (p->rate_limit > 0)
 		write_rate_limit(w, p);

@@ -35,9 +35,16 @@ bool writer_serves(const struct writer *w, const struct claim *c)
 	if (c->kind != CLAIM_PORT && c->kind != CLAIM_VIP)
 		return true;
 	char *part = listener_part(c);
-	bool refused = writer_refuses(w, part);
+	bool reserved = lb_config_reserves(w->in->cfg, c->name, c->port),
+	     refused = writer_refuses(w, part);
+
+	if (reserved && !(c->kind == CLAIM_VIP && w->in->cfg->kernel_vips))
+		writer_problem(
+			w,
+			"%s is left out, because the cluster itself uses that port: choose another",
+			part);
 	free(part);
-	return !refused;
+	return !reserved && !refused;
 }
 
 /* If two ports of one version ask for the same entrance, the first port gets it. */
@@ -105,8 +112,8 @@ static void write_shared_head(const struct writer *w, const char *template, cons
 	if (!writer_template(w, &none, template)) {
 		writer_section(w, "frontend", name);
 		writer_line(w, "mode http");
-		writer_line(w, "bind %s:%d%s%s", w->in->cfg->bind, port, tls ? " ssl" : "",
-			    proxy_get(&none, "sslCerts"));
+		writer_line(w, "bind %s:%d%s%s", w->in->cfg->bind, port,
+			    tls ? " ssl alpn h2,http/1.1" : "", proxy_get(&none, "sslCerts"));
 	}
 	proxy_release(&none);
 	pk_strs_release(&files);
@@ -125,6 +132,11 @@ static void write_paths(const struct writer *w, const struct proxy *p)
 	pk_strs_release(&words);
 }
 
+static bool is_wildcard(const struct claim *c)
+{
+	return c->name[0] == '*';
+}
+
 static void write_route(const struct writer *w, const struct claim *c, const char *share)
 {
 	const struct proxy *p = c->owner;
@@ -133,20 +145,25 @@ static void write_route(const struct writer *w, const struct claim *c, const cha
 			     : pk_strdup("");
 
 	writer_line(
-		w, "http-request set-var(txn.app,ifnotset) str(%s) if { hdr(host)%s -i -- %s }%s%s",
-		p->name, strchr(c->name, ':') != NULL ? "" : ",field(1,:)", c->name, path, share);
+		w,
+		"http-request set-var(txn.app,ifnotset) str(%s) if { hdr(host)%s -i%s -- %s }%s%s",
+		p->name, strchr(c->name, ':') != NULL ? "" : ",field(1,:)",
+		is_wildcard(c) ? " -m end" : "", c->name + is_wildcard(c), path, share);
 	free(path);
 }
 
 /* A request gets the login and the redirect of the service that took it, and no other's. */
 static void write_guard(const struct writer *w, const struct proxy *p, bool tls)
 {
-	if (!tls && proxy_flag(p, "REDIRECT_TO_HTTPS"))
-		writer_line(
-			w,
-			"http-request redirect scheme https code 301 if { var(txn.app) -m str %s }",
-			p->name);
-	else if (proxy_label(p, "AUTH") != NULL)
+	bool redirects = !tls && proxy_flag(p, "REDIRECT_TO_HTTPS"),
+	     has_proxies = w->in->cfg->trusted_proxies != NULL;
+
+	if (redirects)
+		writer_line(w,
+			    "http-request redirect scheme https code 301 if { var(txn.app) -m str "
+			    "%s }%s",
+			    p->name, has_proxies ? " !{ var(txn.was_https) -m found }" : "");
+	if (proxy_label(p, "AUTH") != NULL && (!redirects || has_proxies))
 		writer_line(w,
 			    "http-request auth realm '%s' if { var(txn.app) -m str %s } !{ "
 			    "http_auth(user_%s) }",
@@ -199,18 +216,53 @@ static void write_host(const struct writer *w, const struct entrance *e, bool tl
 	}
 }
 
-/* The first rule that matches takes the request: the rule with the higher weight, then the rule
- * with the longer path. */
+/* The first rule that matches takes the request: a whole name before a wildcard, a longer wildcard before a shorter,
+ * then the rule with the higher weight, then the rule with the longer path. */
+static int compare_routes(const struct claim *x, const struct claim *y)
+{
+	if (is_wildcard(x) != is_wildcard(y))
+		return is_wildcard(x) ? 1 : -1;
+	if (is_wildcard(x) && strlen(x->name) != strlen(y->name))
+		return strlen(x->name) > strlen(y->name) ? -1 : 1;
+	if (x->weight != y->weight)
+		return x->weight > y->weight ? -1 : 1;
+	return (strlen(x->path) < strlen(y->path)) - (strlen(x->path) > strlen(y->path));
+}
+
 static int by_precedence(const void *a, const void *b)
 {
 	const struct claim *x = ((const struct entrance *)a)->claims[0],
 			   *y = ((const struct entrance *)b)->claims[0];
+	int order = compare_routes(x, y);
 
-	if (x->weight != y->weight)
-		return x->weight > y->weight ? -1 : 1;
-	if (strlen(x->path) != strlen(y->path))
-		return strlen(x->path) > strlen(y->path) ? -1 : 1;
-	return (x > y) - (x < y);
+	return order != 0 ? order : (x > y) - (x < y);
+}
+
+/* Ordinary routes only set txn.app, which counts after all templates. This lets the routes so far go before the
+ * templates that follow. */
+static void write_rank_end(const struct writer *w, size_t number)
+{
+	writer_begin(w, NULL);
+	writer_line(w, "http-request set-var(txn.rank%zu) var(txn.app)", number);
+	writer_line(w, "use_backend %%[var(txn.app)] if { var(txn.rank%zu) -m found }", number);
+}
+
+/* Returns whether a route of the same precedence as the `first` has a template. */
+static bool rank_has_template(const struct writer *w, const struct entrances *hosts, size_t first,
+			      bool tls)
+{
+	bool found = false;
+
+	for (size_t i = first; i < hosts->count && compare_routes(hosts->all[first].claims[0],
+								  hosts->all[i].claims[0]) == 0;
+	     i++) {
+		const struct proxy *p = hosts->all[i].claims[0]->owner;
+		char *template = host_template(p, tls);
+
+		found |= template_find(w, p, template) != NULL;
+		free(template);
+	}
+	return found;
 }
 
 static void write_hosts(const struct writer *w, const struct claims *claims, bool tls)
@@ -219,8 +271,16 @@ static void write_hosts(const struct writer *w, const struct claims *claims, boo
 	json_auto_t *written = json_object();
 
 	qsort(hosts.all, hosts.count, sizeof(*hosts.all), by_precedence);
-	for (size_t i = 0; i < hosts.count; i++)
+	if (!tls && writer_trusted_proxies(w))
+		writer_line(w, "http-request set-var(txn.was_https) bool(true) if trusted_proxy { "
+			       "req.hdr(x-forwarded-proto,-1) -i https }");
+	for (size_t i = 0; i < hosts.count; i++) {
+		if (i > 0 &&
+		    compare_routes(hosts.all[i - 1].claims[0], hosts.all[i].claims[0]) != 0 &&
+		    rank_has_template(w, &hosts, i, tls))
+			write_rank_end(w, i);
 		write_host(w, &hosts.all[i], tls, written);
+	}
 	writer_begin(w, NULL);
 	writer_line(w, "use_backend %%[var(txn.app)]");
 	free(hosts.all);
@@ -351,7 +411,8 @@ void write_frontends(const struct writer *w, const struct claims *claims)
 		write_challenges(w, claims);
 		write_hosts(w, claims, false);
 	}
-	if (cfg->https_port != 0 && lb_config_has_certificates(cfg)) {
+	if (cfg->https_port != 0 && lb_config_has_certificates(cfg) &&
+	    !writer_refuses(w, HAPROXY_HTTPS_PART)) {
 		write_shared_head(w, "HTTPS_FRONTEND_HEAD", "marathon_https_in", cfg->https_port,
 				  true);
 		write_hosts(w, claims, true);

@@ -31,6 +31,7 @@ struct proxy {
 	size_t weight;       /* the sum of those servers' weights */
 	/* One client may send this many requests, or open this many connections, in a period. 0: any number. */
 	long rate_limit, rate_period_s;
+	int64_t timeout_ms; /* for a silent task; 0: the default */
 };
 
 /* haproxy_proxy.c. Returns false if the service is not ours, or has wrong labels, which are then noted. */
@@ -53,6 +54,8 @@ void writer_begin(const struct writer *w, const char *part);
 void writer_line(const struct writer *w, const char *fmt, ...) PK_PRINTF(2, 3);
 void writer_section(const struct writer *w, const char *kind, const char *name);
 void writer_problem(const struct writer *w, const char *fmt, ...) PK_PRINTF(2, 3);
+/* Defines the ACL trusted_proxy in this section. Returns false if there are no trusted proxies. */
+bool writer_trusted_proxies(const struct writer *w);
 /* Returns whether HAProxy has refused the part, and if so notes the reason. */
 bool writer_refuses(const struct writer *w, const char *part);
 /* Returns the user's template of this name, from p's labels or from the template folder, or NULL.

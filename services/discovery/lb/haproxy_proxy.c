@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <sys/param.h>
 
+#include "base/duration.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "discovery/lb/haproxy_impl.h"
@@ -11,6 +12,7 @@
 #define PATH_SIGNS      "/-._~%+=:@,;!&?"
 #define VALUE_BYTES_MAX 4000
 #define RATE_LIMIT_MAX  1000000
+#define TIMEOUT_MS_MAX  86400000
 
 enum label_kind { LABEL_TEXT, LABEL_NUMBER, LABEL_RAW };
 
@@ -28,6 +30,7 @@ static const struct label_rule {
 	{ "BIND_ADDR", LABEL_TEXT, "*.:[]" },
 	{ "ENABLED", LABEL_TEXT, "" },
 	{ "GROUP", LABEL_TEXT, " ,-._/*" },
+	{ "HTTP2", LABEL_TEXT, "" },
 	{ "HTTP_BACKEND_PROXYPASS_PATH", LABEL_TEXT, "/-._~" },
 	{ "HTTP_BACKEND_REDIR", LABEL_TEXT, "/-._~:?=&" },
 	{ "HTTP_BACKEND_REVPROXY_PATH", LABEL_TEXT, "/-._~" },
@@ -38,8 +41,9 @@ static const struct label_rule {
 	{ "REDIRECT_TO_HTTPS", LABEL_TEXT, "" },
 	{ "SSL_CERT", LABEL_TEXT, "/-._" },
 	{ "STICKY", LABEL_TEXT, "" },
+	{ "TIMEOUT", LABEL_TEXT, " ." },
 	{ "USE_HSTS", LABEL_TEXT, "" },
-	{ "VHOST", LABEL_TEXT, " ,-._:" },
+	{ "VHOST", LABEL_TEXT, " ,-._:*" },
 	{ "BIND_OPTIONS", LABEL_RAW, NULL },
 	{ "USERLIST_HEAD", LABEL_RAW, NULL },
 	{ "FRONTEND_HEAD", LABEL_RAW, NULL },
@@ -232,6 +236,24 @@ static bool read_rate_limit(struct proxy *p, const char *text)
 	return p->rate_limit > 0 && p->rate_limit <= RATE_LIMIT_MAX && p->rate_period_s > 0;
 }
 
+/* Reads TIMEOUT, and checks HTTP2 and wildcards. Returns a description of the fault, or NULL. */
+static const char *read_options(struct proxy *p)
+{
+	const char *timeout = proxy_label(p, "TIMEOUT");
+
+	for (size_t i = 0; i < p->vhosts.count; i++) {
+		const char *host = p->vhosts.items[i];
+
+		if (strchr(host + (strncmp(host, "*.", 2) == 0), '*') != NULL)
+			return "its VHOST may have a * only as in *.example.com";
+	}
+	if (timeout != NULL && (!pk_duration_parse_ms(timeout, &p->timeout_ms) ||
+				p->timeout_ms == 0 || p->timeout_ms > TIMEOUT_MS_MAX))
+		return "its TIMEOUT must be a time of up to 24h with its unit, such as 5m";
+	return proxy_flag(p, "HTTP2") && !p->http ? "its HTTP2 needs a VHOST or the MODE http"
+						  : NULL;
+}
+
 /* Reads the settings from the labels. Returns a description of the fault, or NULL. */
 static const char *read_settings(struct proxy *p, const struct lb_config *cfg)
 {
@@ -267,7 +289,7 @@ static const char *read_settings(struct proxy *p, const struct lb_config *cfg)
 		       "as 100/s";
 	if (!consists_of(pk_bytes_str(s->id), true, "/-._"))
 		return "its HAPROXY_DEPLOYMENT_GROUP must look like an app's id";
-	return p->port > UINT16_MAX ? "its PORT must be below 65536" : NULL;
+	return p->port > UINT16_MAX ? "its PORT must be below 65536" : read_options(p);
 }
 
 static void set_placeholders(struct proxy *p, const struct lb_config *cfg)

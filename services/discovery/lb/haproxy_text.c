@@ -1,4 +1,5 @@
 /* The text of a configuration: lines, the parts that they belong to, and users' templates. */
+#include <ctype.h>
 #include <stdarg.h>
 
 #include "discovery/lb/haproxy_impl.h"
@@ -74,8 +75,21 @@ void writer_problem(const struct writer *w, const char *fmt, ...)
 	va_start(ap, fmt);
 	pk_buf_vprintf(&sentence, fmt, ap);
 	va_end(ap);
+	for (size_t i = 0; i < sentence.len; i++) /* the keys of labels reach terminals and logs */
+		if (!isprint(sentence.data[i]) || sentence.data[i] == '"')
+			sentence.data[i] = sentence.data[i] == '"' ? '\'' : '?';
 	json_object_set_new_nocheck(w->out->problems, pk_buf_str(&sentence), json_true());
 	pk_buf_release(&sentence);
+}
+
+bool writer_trusted_proxies(const struct writer *w)
+{
+	struct pk_strs networks = pk_strs_split(w->in->cfg->trusted_proxies, ", ");
+
+	for (size_t i = 0; i < networks.count; i++)
+		writer_line(w, "acl trusted_proxy src %s", networks.items[i]);
+	pk_strs_release(&networks);
+	return w->in->cfg->trusted_proxies != NULL;
 }
 
 bool writer_refuses(const struct writer *w, const char *part)

@@ -1,6 +1,9 @@
 #include "discovery/lb/lb_config.h"
 #include "api/own_login_io.h"
+#include "api/prefix.h"
 #include "base/mem.h"
+
+#define NOT_IN_A_WORD " \t\n'\"#\\" /* of HAProxy's configuration */
 
 static const struct pk_opt rows[] = {
 #define KEY(...) PK_OPT_ROW(struct lb_config, __VA_ARGS__)
@@ -69,6 +72,47 @@ static const char *acme_fault(const struct lb_config *c)
 	return NULL;
 }
 
+static int check_lists(const struct lb_config *c, struct pk_err *err)
+{
+	struct pk_strs proxies = pk_strs_split(c->trusted_proxies, ", ");
+	struct prefix network;
+	bool valid = c->trusted_proxies == NULL || proxies.count > 0;
+
+	for (size_t i = 0; i < proxies.count; i++)
+		valid &= prefix_parse(&network, proxies.items[i]);
+	pk_strs_release(&proxies);
+	if (!valid)
+		return pk_err_set(
+			err, PK_EINVAL,
+			"--trusted_proxies: write networks such as 10.0.0.0/24, joined by commas");
+	if (c->reserved_ports != NULL &&
+	    c->reserved_ports[strspn(c->reserved_ports, "0123456789, ")] != '\0')
+		return pk_err_set(err, PK_EINVAL,
+				  "--reserved_ports: write numbers, joined by commas");
+	if (c->access_log != NULL && strpbrk(c->access_log, NOT_IN_A_WORD) != NULL)
+		return pk_err_set(err, PK_EINVAL, "--access_log: write /dev/log or HOST:PORT");
+	return 0;
+}
+
+static bool is_everywhere(const char *address)
+{
+	return address[strspn(address, "*0.:[]")] == '\0';
+}
+
+/* The HTTPS port opens with the first certificate, when an app may hold it. HAProxy's other ports are open from the start. */
+bool lb_config_reserves(const struct lb_config *c, const char *address, long port)
+{
+	struct pk_strs reserved = pk_strs_split(c->reserved_ports, ", ");
+	bool is_own = port == c->https_port && lb_config_has_certificates(c);
+	bool found = is_own && (is_everywhere(c->bind) || is_everywhere(address) ||
+				strcmp(address, c->bind) == 0);
+
+	for (size_t i = 0; i < reserved.count; i++)
+		found |= strtol(reserved.items[i], NULL, 10) == port;
+	pk_strs_release(&reserved);
+	return found;
+}
+
 int lb_config_check(struct lb_config *c, struct pk_err *err)
 {
 	if (c->balance && c->groups.count == 0)
@@ -79,10 +123,12 @@ int lb_config_check(struct lb_config *c, struct pk_err *err)
 		return pk_err_set(err, PK_EINVAL,
 				  "--no-balance leaves nothing to do without --consul or --etcd");
 	if (c->runtime_dir != NULL &&
-	    (c->runtime_dir[0] != '/' || strpbrk(c->runtime_dir, " \t\n'\"#\\") != NULL))
+	    (c->runtime_dir[0] != '/' || strpbrk(c->runtime_dir, NOT_IN_A_WORD) != NULL))
 		return pk_err_set(
 			err, PK_EINVAL,
 			"--runtime_dir must be an absolute path without blanks, quotes, # or \\");
+	if (check_lists(c, err) != 0)
+		return PK_EINVAL;
 	if (acme_fault(c) != NULL)
 		return pk_err_set(err, PK_EINVAL, "%s", acme_fault(c));
 	return vip_network_parse(&c->vips, c->vip_network, err);

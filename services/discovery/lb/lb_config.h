@@ -26,6 +26,8 @@ bool lb_config_has_certificates(const struct lb_config *c);
 char *lb_config_path(const struct lb_config *c, const char *name);
 /* Returns owned: the same path for HAProxy itself, which runs in --work_dir. */
 char *lb_config_haproxy_path(const struct lb_config *c, const char *name);
+/* Returns whether a listener there would keep the balancer or another daemon from its port. */
+bool lb_config_reserves(const struct lb_config *c, const char *address, long port);
 /* Checks the configuration. Call it when all settings are made. */
 PK_CHECKED int lb_config_check(struct lb_config *c, struct pk_err *err);
 

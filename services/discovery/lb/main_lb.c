@@ -12,6 +12,7 @@
 #include "api/answer_io.h"
 #include "api/last_state_io.h"
 #include "api/program_io.h"
+#include "api/request_limits_io.h"
 #include "api/router_io.h"
 #include "auth/auth_io.h"
 #include "base/file.h"
@@ -305,10 +306,20 @@ static bool open_certificates(struct lb *lb, struct pk_err *err)
 #define TEXT_TYPE "text/plain; charset=utf-8"
 #define NO_ROUTE  "No such route: try /health, /metrics, /problems or /_haproxy_getconfig.\n"
 
-static void get_health(void *owner, const struct request *q)
+static void get_serving(void *owner, const struct request *q)
 {
 	pk_ignore(owner, "admit has found it healthy");
 	answer_text(q->http, 200, "ok\n");
+}
+
+static void get_health(void *owner, const struct request *q)
+{
+	const struct lb *lb = owner;
+
+	if (lb->balancer != NULL && balancer_trouble(lb->balancer) != NULL)
+		answer_printf(q->http, 503, "%s\n", balancer_trouble(lb->balancer));
+	else
+		get_serving(owner, q);
 }
 
 static void get_metrics(void *owner, const struct request *q)
@@ -337,6 +348,8 @@ static void get_config(void *owner, const struct request *q)
 	if (strcmp(q->route->path, "/problems") == 0) {
 		list_problems(balancer_config(lb->balancer), "", &body);
 		list_certificate_problems(lb, &body);
+		if (balancer_trouble(lb->balancer) != NULL)
+			pk_buf_printf(&body, "%s\n", balancer_trouble(lb->balancer));
 	} else {
 		pk_buf_add_bytes(&body, pk_buf_bytes(&balancer_config(lb->balancer)->text));
 	}
@@ -386,9 +399,10 @@ static void get_info(void *owner, const struct request *q)
 /* HAProxy's own checks ask with OPTIONS unless they are told otherwise. */
 static const struct route routes[] = {
 	{ "/health", "GET, OPTIONS", REALM_OPEN, ROUTE_ADMIT, get_health,
-	  .help = "200 once the apps are known, and while HAProxy runs.", .need = NEED_PUBLIC },
-	{ "/_haproxy_health_check", "GET, OPTIONS", REALM_OPEN, ROUTE_ADMIT, get_health,
-	  .help = "The same, by marathon-lb's name.", .need = NEED_PUBLIC },
+	  .help = "200 once the apps are known, and while HAProxy runs and takes changes.",
+	  .need = NEED_PUBLIC },
+	{ "/_haproxy_health_check", "GET, OPTIONS", REALM_OPEN, ROUTE_ADMIT, get_serving,
+	  .help = "200 while HAProxy runs, also with an old configuration.", .need = NEED_PUBLIC },
 	{ "/_haproxy_getconfig", "GET", REALM_OPEN, ROUTE_ADMIT, get_config,
 	  .help = "HAProxy's configuration.", .need = NEED_ADMIN },
 	{ "/problems", "GET", REALM_OPEN, ROUTE_ADMIT, get_config,
@@ -482,6 +496,7 @@ static bool open_outputs(struct lb *lb, struct pk_err *err)
 	lb->http = net_http_listen(lb->loop,
 				   &(struct net_http_opts){ .host = lb->cfg.ip,
 							    .port = (uint16_t)lb->cfg.port,
+							    .head = router_head_if_large,
 							    .tls = trust_server_tls(lb->trust, 0) },
 				   router_request, &lb->router, err);
 	if (lb->http == NULL || !lb->cfg.balance)

@@ -1,6 +1,7 @@
 #include "marathon/definition/entrances.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <strings.h>
 
 #include "base/daemons.h"
@@ -12,6 +13,9 @@
 #define PORT_ENTRANCE   "the service port "
 #define ID_ENTRANCE     "the deployment group "
 #define ADDRESS_VIP     "the VIP address "
+#define DNS_ENTRANCE    "the DNS name "
+#define TASK_PORT_MIN   31000 /* an agent's default range */
+#define TASK_PORT_MAX   32000
 
 /* ---- what a workload asks for ---- */
 
@@ -35,7 +39,7 @@ static void add_dns_name(json_t *all, const char *name, const char *how)
 
 	for (char *dot = label; (dot = strchr(dot, '.')) != NULL;)
 		*dot = '-';
-	add(all, "the DNS name ", label, how);
+	add(all, DNS_ENTRANCE, label, how);
 	free(label);
 }
 
@@ -200,10 +204,25 @@ json_t *entrances_of(const struct marathon_options *o, const json_t *workload)
 
 /* ---- who may ask for it ---- */
 
+/* HAProxy computes the hash at each start and for each request, and serves nobody on that thread meanwhile. */
+static bool is_costly_hash(const char *auth)
+{
+	struct pk_strs parts = pk_strs_split(auth, ":");
+	const char *hash = parts.count > 0 ? parts.items[parts.count - 1] : "";
+	bool is_cheap = strstr(hash, "rounds=") == NULL &&
+			fnmatch("@([!$_]|$[156]$|$2[aby]$0|$2[aby]$10|$y$j9T$)*", hash,
+				FNM_EXTMATCH) == 0;
+	bool is_costly = *hash != '\0' && !is_cheap;
+
+	pk_strs_release(&parts);
+	return is_costly;
+}
+
 /* Every other label HAPROXY_n_NAME holds configuration, names a file, or chooses an address. */
 static bool is_plain_label(const char *name, const char *value)
 {
 	static const char *const names[] = {
+		"ACME",
 		"AUTH",
 		"BACKEND_HEALTHCHECK_PORT_INDEX",
 		"BACKEND_NETWORK_ALLOWED_ACL",
@@ -211,19 +230,24 @@ static bool is_plain_label(const char *name, const char *value)
 		"BALANCE",
 		"ENABLED",
 		"GROUP",
+		"HTTP2",
 		"HTTP_BACKEND_PROXYPASS_PATH",
 		"HTTP_BACKEND_REDIR",
 		"HTTP_BACKEND_REVPROXY_PATH",
 		"MODE",
 		"PATH",
 		"PORT",
+		"RATE_LIMIT",
 		"REDIRECT_TO_HTTPS",
 		"STICKY",
+		"TIMEOUT",
 		"USE_HSTS",
 		"VHOST",
 	};
 
 	if (strpbrk(value, "\r\n") != NULL)
+		return false;
+	if (strcmp(name, "AUTH") == 0 && is_costly_hash(value))
 		return false;
 	if (strcmp(name, "VHOST") == 0 && strchr(value, '*') != NULL)
 		return false;
@@ -260,7 +284,8 @@ static bool is_reserved_port(const struct marathon_options *o, long port)
 {
 	if (port >= o->port_min && port <= o->port_max)
 		return false;
-	return port < 1024 || pk_port_is_usual(port);
+	return port < 1024 || pk_port_is_usual(port) ||
+	       (port >= TASK_PORT_MIN && port <= TASK_PORT_MAX);
 }
 
 static const char *after_kind(const char *entrance, const char *kind)
@@ -293,6 +318,15 @@ bool entrances_may_share(const struct caller *caller, const char *id, const char
 	       (same_group && caller_may(caller, RIGHT_SERVICE_UPDATE, holder));
 }
 
+static bool refuse_taken(struct rest_reply *reply, const char *id, const char *entrance)
+{
+	rest_error(reply, 403,
+		   "%s cannot have %.200s, which belongs to another group: choose another, or ask "
+		   "an admin.",
+		   id, entrance);
+	return false;
+}
+
 /* Checks a holder's entrances against `wanted`. The refusal does not name the holder. */
 static bool check_holder(const struct caller *caller, const struct spec *holder,
 			 const json_t *wanted, struct rest_reply *reply)
@@ -303,13 +337,8 @@ static bool check_holder(const struct caller *caller, const struct spec *holder,
 	json_object_foreach (holder != NULL ? holder->entrances : NULL, entrance, how) {
 		const char *id = json_string_value(json_object_get(wanted, entrance));
 
-		if (id == NULL || entrances_may_share(caller, id, holder->id))
-			continue;
-		rest_error(reply, 403,
-			   "%s cannot have %.200s, which belongs to another group: choose another, "
-			   "or ask an admin.",
-			   id, entrance);
-		return false;
+		if (id != NULL && !entrances_may_share(caller, id, holder->id))
+			return refuse_taken(reply, id, entrance);
 	}
 	return true;
 }
@@ -337,6 +366,53 @@ bool entrances_ask(const struct marathon *m, const struct caller *caller, const 
 	return true;
 }
 
+/* Returns whether the DNS name ends with a top-level group that has apps, is not the caller's, and is not that of `id`. */
+static bool is_in_other_group(struct marathon *m, const struct caller *caller, const char *id,
+			      const char *name)
+{
+	bool is_own = false, is_others = false;
+
+	for (const char *dash = name; !is_own && !is_others && (dash = strchr(dash, '-')) != NULL;
+	     dash++) {
+		char *group = pk_asprintf("/%s", dash + 1);
+		const char *rest = after_kind(id, group);
+
+		is_own = (rest != NULL && *rest == '/') ||
+			 caller_may(caller, RIGHT_SERVICE_CREATE, group);
+		is_others = !is_own && service_below(m, group, NULL) != NULL;
+		free(group);
+	}
+	return is_others;
+}
+
+static bool check_groups(struct marathon *m, const struct caller *caller, const json_t *wanted,
+			 struct rest_reply *reply)
+{
+	const char *entrance;
+	json_t *id;
+
+	json_object_foreach ((json_t *)wanted, entrance, id) {
+		const char *name = after_kind(entrance, DNS_ENTRANCE);
+
+		if (name != NULL && is_in_other_group(m, caller, json_string_value(id), name))
+			return refuse_taken(reply, json_string_value(id), entrance);
+	}
+	return true;
+}
+
+void entrances_count_ports(const json_t *entrances, uint32_t *uses, int delta)
+{
+	const char *entrance;
+	json_t *how;
+
+	json_object_foreach ((json_t *)entrances, entrance, how) {
+		const char *number = after_kind(entrance, PORT_ENTRANCE);
+
+		if (number != NULL && strtoul(number, NULL, 10) <= UINT16_MAX)
+			uses[strtoul(number, NULL, 10)] += (uint32_t)delta;
+	}
+}
+
 /* The version that a deployment replaces still has tasks, and may come back, so it holds its entrances too. */
 bool entrances_are_free(struct marathon *m, const struct caller *caller, const json_t *wanted,
 			struct rest_reply *reply)
@@ -351,5 +427,5 @@ bool entrances_are_free(struct marathon *m, const struct caller *caller, const j
 				   !check_holder(caller, c->fallback, wanted, reply))))
 			return false;
 	}
-	return true;
+	return check_groups(m, caller, wanted, reply);
 }

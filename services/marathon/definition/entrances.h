@@ -15,6 +15,9 @@
 /* Returns owned: entrance -> the exact way in which the workload asks for it. */
 json_t *entrances_of(const struct marathon_options *o, const json_t *workload);
 
+/* Adds `delta` to uses[PORT] for each service port among the entrances, also for those of labels. */
+void entrances_count_ports(const json_t *entrances, uint32_t *uses, int delta);
+
 /* Returns whether the app `id` may share an entrance or a volume with the app `holder`: they are in one
  * top-level group, and the caller may change both. */
 bool entrances_may_share(const struct caller *caller, const char *id, const char *holder);

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "base/mem.h"
+#include "base/mutant.h"
 
 /* A claim with the record that it comes from. `instance` is NULL for the claim of a service itself. */
 struct ask {
@@ -226,7 +227,7 @@ static void add_vip(struct making *m, const struct ask *asks, size_t count)
 		if (may_share(p, asks, ask) && ask->instance != NULL)
 			add_backend(m, &v, ask);
 	qsort(v.backends, v.backend_count, sizeof(*v.backends), endpoint_compare);
-	if (m->d->unreachable != NULL)
+	if (m->d->unreachable != NULL && !MUTANT(vip_keeps_unreachable))
 		leave_out_unreachable(&v, m->d->unreachable);
 	if (!has_room(m, 2 * v.backend_count + 2)) {
 		add_problem(p, "/",

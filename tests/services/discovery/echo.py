@@ -1,6 +1,7 @@
 """A service that tells who answered, and what was asked.
 
 It listens on $LISTEN, or else $PORT0. With $HEALTH_PATH, every other path that begins with /health is unknown.
+/drop gets no answer, and /hang none until the client leaves. The file $REQUESTS gets a line for each request.
 """
 import json
 import os
@@ -10,9 +11,13 @@ import socketserver
 class Echo(socketserver.StreamRequestHandler):
     def handle(self) -> None:
         request = self.rfile.readline().decode().split()
-        while self.rfile.readline().strip():
-            pass
-        if request:
+        headers = [line.decode().lower() for line in iter(lambda: self.rfile.readline().strip(), b"")]
+        if "REQUESTS" in os.environ:
+            with open(os.environ["REQUESTS"], "a") as log:
+                print(*request, *headers, file=log)
+        if "/hang" in request:
+            self.rfile.read()
+        elif request and "/drop" not in request:
             path = request[1]
             known = not path.startswith("/health") or path == os.environ.get("HEALTH_PATH", path)
             body = json.dumps({"app": os.environ["MARATHON_APP_ID"], "task": os.environ["MESOS_TASK_ID"], "path": path})

@@ -4,6 +4,7 @@ import sys
 import balancing  # noqa: F401 (its scenarios)
 import names  # noqa: F401 (its scenarios)
 import resolvers  # noqa: F401 (its scenarios)
+import routing  # noqa: F401 (its scenarios)
 import shares  # noqa: F401 (its scenarios)
 import updates  # noqa: F401 (its scenarios)
 from lab.scenarios import run

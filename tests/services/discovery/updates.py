@@ -2,6 +2,7 @@
 import collections
 import contextlib
 import pathlib
+import signal
 import shutil
 import subprocess
 import time
@@ -128,7 +129,10 @@ def lb_checks_leave_no_errors_in_a_servers_log() -> None:
         service.update(cmd=f'echo hi >index.html; exec python3 -c "$SERVER" 2>{log}', env={"SERVER": SLOW_SERVER})
         service["healthChecks"][0].update(intervalSeconds=1, timeoutSeconds=20)
         site.deploy(service)
-        wait_for("three checks by HAProxy", lambda: log.read_text().count("GET / HTTP/1.0") >= 3)
+        site.wait_servers(1)
+        site.marathon.leader().signal(signal.SIGSTOP)   # one of its checks may still be under way
+        enough = log.read_text().count("GET / ") + 1 + 3
+        wait_for("three checks by HAProxy", lambda: log.read_text().count("GET / ") >= enough)
         expect("errors", "Error" in log.read_text(), False)
 
 
