@@ -79,13 +79,15 @@ def unfinished_bodies_are_bounded() -> None:
 
 @scenario
 def subscribers_leave_room_for_other_users_and_daemons() -> None:
+    links = contextlib.ExitStack()
+
     def subscribe(user: str) -> int:
         call = b'{"type": "SUBSCRIBE"}'
         return status_at(links.enter_context(
             begin(c.port("master.1"), "POST /api/v1", {**users[user], "Content-Length": str(len(call))}, call)))
 
     lost = c.log("dns.1").count("dns.no_master")
-    with contextlib.ExitStack() as links:
+    with links:
         expect("one user", [subscribe("blog") for _ in range(SUBSCRIBERS + 1)], [200] * 2 + [503] * (SUBSCRIBERS - 1))
         expect("another user", subscribe("shop"), 200)
         links.close()
@@ -95,13 +97,13 @@ def subscribers_leave_room_for_other_users_and_daemons() -> None:
 
 @scenario
 def followed_logs_spare_the_gateway() -> None:
-    def follow(headers: Login) -> int:
-        return status_at(links.enter_context(begin(port, line, {**headers, "Accept": "text/event-stream"})))
-
     port = c.port("gateway.1")
     task, = c.deploy({"id": "/blog/web", "cmd": "echo hello; sleep 600", "cpus": 0.1, "mem": 32})
     line = f"GET /system/v1/logs/v2/task/{task['id']}/file/stdout"
     with contextlib.ExitStack() as links:
+        def follow(headers: Login) -> int:
+            return status_at(links.enter_context(begin(port, line, {**headers, "Accept": "text/event-stream"})))
+
         expect("one user", [follow(users["blog"]) for _ in range(LOGS_OF_ONE_USER + 1)],
                [200] * LOGS_OF_ONE_USER + [503])
         expect("another user", follow(c.add_user("colleague", "operator:/blog")), 200)
@@ -145,7 +147,7 @@ if __name__ == "__main__":
         tls = c.tls()
         users = {name: c.add_user(name, f"operator:/{name}") for name in ("shop", "blog")}
         scope = App.of_cluster(c, map_port)
-        scope.command.append(f"--master={c.zk()}")
+        scope.command.append(f"--master=zk://{c.zk()}/mesos")
         with scope:
             result = run("request-limits")
     sys.exit(result)

@@ -24,7 +24,7 @@ def lb_orders_hosts_wildcards_and_templates() -> None:
         site = Site(cluster)
         site.deploy(app("/www", VHOST="www.a.test,www.b.test"), app("/wild", VHOST="*.b.test"),
                     app("/rest", VHOST="a.test", BACKEND_WEIGHT="-1", HTTP_FRONTEND_ACL=CATCH_ALL),
-                    app("/wrong", VHOST="w*.test", **{"\x1b[2J\n": "x"}))
+                    app("/wrong", 1, VHOST="w*.test", **{"\x1b[2J\n": "x"}))
         site.wait_servers(3)
         expect("the apps",
                [site.get(host).json()["app"] for host in ("www.a.test", "x.a.test", "www.b.test", "X.b.test:80")],
