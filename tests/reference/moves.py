@@ -15,6 +15,7 @@ from lab.scenarios import expect, run, scenario
 from lab.web import Json
 
 STEPS = ("reserving", "copying", "stopping", "finishing", "starting")
+HOLD = "/etc/hold-database"  # The database does not start on a machine that has this file.
 
 
 def copies(cluster: ReferenceCluster) -> list[str]:
@@ -37,7 +38,7 @@ def last_move(cluster: ReferenceCluster) -> Json:
 @scenario
 def database_grows_moves_and_is_undeleted() -> None:
     with reference_cluster(controls=1, workers=1) as cluster:
-        larger = {**apps.database(), "mem": 384}
+        larger: Json = {**apps.database(), "mem": 384}
         larger["container"]["volumes"][0]["persistent"]["size"] = 512
         cluster.deploy(larger)
         cluster.check_writes()
@@ -50,22 +51,23 @@ def database_grows_moves_and_is_undeleted() -> None:
 
 
 def bring_to(cluster: ReferenceCluster, step: str, source: Machine, target: Machine) -> None:
-    """Begins a move, and holds it in the step, by stopping a process that the step waits for."""
+    """Begins a move, and holds it in the step, by holding up what the step waits for."""
     def reach(state: str) -> None:
-        cluster.site.wait(f"the move to be {state}", lambda: last_move(cluster)["state"] == state, 0.05)
+        cluster.site.wait(f"the move to be {state}", lambda: last_move(cluster)["state"] == state)
 
     volume = cluster.api(f"/marathon/v2/apps{apps.DATABASE}")["app"]["tasks"][0]["localVolumes"][0]["persistenceId"]
     if step == "reserving":
         cluster.paddock(f"drain --wait=0 {target.ip}")
     elif step == "copying":
         signal_agent(target, signal.SIGSTOP)
+    elif step == "starting":
+        target.run(f"touch {HOLD}")
     else:
         signal_executor(source, signal.SIGSTOP)
     cluster.api("/marathon/v2/volumes/moves", f"""--json '{{"volume": "{volume}", "to": "{target.ip}"}}'""")
-    if step in ("finishing", "starting"):
+    if step == "finishing":
         reach("stopping")
-        if step == "finishing":
-            signal_agent(target, signal.SIGSTOP)
+        signal_agent(target, signal.SIGSTOP)
         signal_executor(source, signal.SIGCONT)
     reach(step)
 
@@ -86,6 +88,8 @@ def power_cut_of_each_side_in_each_step() -> None:
     every = ",".join(f"{step}:{side}" for step in STEPS for side in ("source", "target", "scheduler"))
     with reference_cluster(controls=1, workers=2) as cluster:
         source, target = cluster.workers
+        database = apps.database()
+        cluster.deploy({**database, "cmd": f"while test -e {HOLD}; do sleep 0.2; done\n{database['cmd']}"})
         move(cluster, source)
         for cut in os.environ.get("CUTS", every).split(","):
             step, side = cut.split(":")
@@ -98,6 +102,7 @@ def power_cut_of_each_side_in_each_step() -> None:
             if side == "target" and step != "starting":
                 cluster.check_writes()  # The database does not wait for the target.
             victim.boot()
+            target.run(f"rm -f {HOLD}")
             if step == "reserving":
                 cluster.eventually(lambda: cluster.paddock(f"drain --undo {target.ip}"))
             cluster.eventually(lambda: expect("the move has ended", "endedAt" in last_move(cluster), True))

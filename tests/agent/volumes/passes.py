@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
-from typing import Iterator
+from typing import Callable, Iterator
 
 from agent.container.machine import contains
 from agent.volumes import trees
@@ -71,11 +71,13 @@ def change(top: Path, chance: random.Random) -> None:
             with open(os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW), "r+b") as file:
                 os.pwrite(file.fileno(), (chance.randbytes if kind else bytes)(chance.randrange(90_000)), offset)
         else:
-            [lambda: path.mkdir(parents=True), lambda: os.truncate(path, offset), lambda: os.rename(path, other),
-             lambda: shutil.rmtree(path) if path.is_dir() else path.unlink(),
-             lambda: os.link(path, other, follow_symlinks=False), lambda: os.symlink(f"none/{offset}", path),
-             lambda: os.setxattr(path, f"user.{offset % 3}", b"%d" % offset),
-             lambda: os.chmod(path, offset & 0o7777)][kind - 3]()
+            changes: list[Callable[[], None]] = [
+                lambda: path.mkdir(parents=True), lambda: os.truncate(path, offset), lambda: os.rename(path, other),
+                lambda: shutil.rmtree(path) if path.is_dir() else path.unlink(),
+                lambda: os.link(path, other, follow_symlinks=False), lambda: os.symlink(f"none/{offset}", path),
+                lambda: os.setxattr(path, f"user.{offset % 3}", b"%d" % offset),
+                lambda: os.chmod(path, offset & 0o7777)]
+            changes[kind - 3]()
 
 
 @scenario
