@@ -1,7 +1,7 @@
 /*
  * gateway/znodes.h - what the znode browser shows of a node. Pure.
  *
- * The functions that return JSON return it owned. docs/operations/site.md describes the members.
+ * The functions that return JSON return it owned. docs/reference/site-api.md describes the members.
  */
 #ifndef PK_GATEWAY_ZNODES_H
 #define PK_GATEWAY_ZNODES_H

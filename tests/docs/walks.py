@@ -1,4 +1,4 @@
-"""Runs the commands of the README's tour and of the Start pages. tests/image/guide.py runs the appliance's page.
+"""Runs the commands of the Start pages. tests/image/guide.py runs the appliance's page.
 
 Blocks that pull an image cannot run here, because they need a public registry. Nothing is installed either.
 """
@@ -50,7 +50,7 @@ def follow(home: Home, blocks: list[str]) -> None:
 @scenario
 def tour() -> None:
     with home_with_default_ports() as home:
-        follow(home, shell_blocks("README.md", "A tour"))
+        follow(home, shell_blocks("docs/start/tour.md"))
 
 
 @scenario

@@ -20,11 +20,11 @@ image-site: image-staged
 image-secure: image-staged
 	@ONLY=secure $(PROVE) tests/image/secure.py
 
-## make image-ways     two open appliances: the README's tour, names, a VIP over the overlay, and ACME
+## make image-ways     two open appliances: the manual's tour, names, a VIP over the overlay, and ACME
 image-ways: image-staged
 	@ONLY=ways-in $(PROVE) tests/image/ways.py
 
-## make image-tour     the README's tour on a secure appliance, after paddock login
+## make image-tour     the manual's tour on a secure appliance, after paddock login
 image-tour: image-staged
 	@ONLY=tour $(PROVE) tests/image/ways.py
 

@@ -70,7 +70,7 @@ def become_newcomer(admin: Administrator) -> None:
 
 
 def follow_tour(admin: Administrator, *options: str) -> None:
-    tour = Path(ROOT, "README.md").read_text().partition("## A tour\n")[2].partition("\n## ")[0]
+    tour = Path(ROOT, "docs/start/tour.md").read_text()
     lines = re.findall(r"^paddock ((?:run|app \w+)) (.*)", tour, re.M)
     expect("the tour's lines", len(lines), 4)
     for verb, rest in lines:
