@@ -69,7 +69,8 @@ def change(top: Path, chance: random.Random) -> None:
         kind = chance.randrange(11)
         if kind < 3:
             with open(os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW), "r+b") as file:
-                os.pwrite(file.fileno(), (chance.randbytes if kind else bytes)(chance.randrange(90_000)), offset)
+                size = chance.randrange(90_000)
+                os.pwrite(file.fileno(), chance.randbytes(size) if kind else bytes(size), offset)
         else:
             changes: list[Callable[[], None]] = [
                 lambda: path.mkdir(parents=True), lambda: os.truncate(path, offset), lambda: os.rename(path, other),
