@@ -83,3 +83,8 @@ authority-check: $(PROGRAMS)
 	@ONLY=$(or $(ONLY),joining$(comma)rotation$(comma)enable) $(PROVE) tests/security/authority.py
 authority-check-all: $(PROGRAMS)
 	@$(PROVE) tests/security/authority.py
+
+## make backup-schedule-check   scheduled backups with volumes, their retention and their failures; it needs restic
+.PHONY: backup-schedule-check
+backup-schedule-check: programs
+	@$(PROVE) tests/security/backup_schedule.py
