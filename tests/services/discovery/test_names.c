@@ -297,6 +297,23 @@ static void test_a_task_gets_the_names_of_its_discovery_info(void **state)
 			 3);
 }
 
+static void test_a_mapped_host_port_is_named_with_the_agent(void **state)
+{
+	struct server *s = *state;
+	json_t *bridged = task("db.1", "db");
+
+	json_object_set_new(bridged, "discovery",
+			    json_pack("{ss ss s{s[{si s{s[{ss ss}]}}]}}", "visibility", "FRAMEWORK",
+				      "name", "db", "ports", "ports", "number", 31000, "labels",
+				      "labels", "key", "network-scope", "value", "host"));
+	tell(s, json_pack("{ss s{so}}", "type", "TASK_ADDED", "task_added", "task", bridged));
+	const char *host =
+		zone_find(s->naming.zone, "_db._tcp.marathon.mesos.")[ZONE_SRV].records[0]->target;
+
+	assert_true(zone_name_within(host, "marathon.slave.mesos."));
+	assert_int_equal(records(s, host, ZONE_A), 1);
+}
+
 static void add_task_at(struct server *s, const char *name, const char *networks)
 {
 	json_t *t = task(name, name);
@@ -508,6 +525,7 @@ int main(void)
 		TEST(test_answers_have_their_code_and_sections),
 		TEST(test_questions_that_cannot_be_answered_are_told_why),
 		TEST(test_a_task_gets_the_names_of_its_discovery_info),
+		TEST(test_a_mapped_host_port_is_named_with_the_agent),
 		TEST(test_autoip_is_the_address_at_which_a_task_is_reached),
 		TEST(test_names_follow_health_and_the_schedulers_verdict),
 		TEST(test_names_go_with_their_tasks_agents_and_frameworks),
