@@ -151,5 +151,8 @@ int mig_contexts_follow(struct mig_run *run, const json_t *trust_document, const
 	pk_strs_release(&names);
 	if (rc == 0 && source != NULL)
 		rc = list_machines(source, trust_document, err);
+	/* An admin.pem that was copied from a machine is revoked with that machine. */
+	if (rc == 0 && source != NULL)
+		rc = give_keys(source, ca, trust_document, secrets, err);
 	return rc == 0 && target != NULL ? give_keys(target, ca, trust_document, secrets, err) : rc;
 }

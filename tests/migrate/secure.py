@@ -128,7 +128,7 @@ def stores_by_key_folders() -> None:
         desk.run("zk-migrate advance --phase=6 --confirm", 1, "source_can_follow")
         old.run("nft delete table ip cut")
         desk.run("zk-migrate advance --phase=6 --confirm")
-        desk.run("zk-migrate validate")
+        new.wait_says("paddock audit verify", "intact")
         old.power_off()
         desk.run("zk-migrate sync stop")
         for name in "old", "new":
@@ -137,6 +137,22 @@ def stores_by_key_folders() -> None:
         old.boot()
         old.wait_says("journalctl -u paddock-node", "node.removed")
         desk.run("paddock security rotate all --secrets new")
+
+
+@scenario
+def salvage_of_either_side() -> None:
+    with new_site() as site:
+        old, lost, new, desk = site.add(), site.add(), site.add(), Workstation(site)
+        for machine in old, lost, new:
+            desk.log_in(machine.name, machine, found_cluster([machine], "services=store"))
+        old.run("printf kept | paddock secret set own")
+        for target, victim, survivor in (lost, lost, old), (new, old, new):
+            desk.run(f"zk-migrate start --source-context {old.name} --target-context {target.name} --lag-threshold=10s")
+            victim.power_off()
+            desk.run("zk-migrate salvage --confirm")
+            expect("the lost machine is listed", victim.name in survivor.wait_says("paddock cluster list", ""), False)
+            survivor.wait_says("paddock secret get own", "kept")
+        new.run("paddock security rotate all")
 
 
 sys.exit(run("migrate-secure"))
