@@ -33,8 +33,10 @@ class Move:
         now = time.time()
         for client in (*self.cluster.web, store):
             self.cluster.site.wait(f"{client.name} at its new address", lambda: client.has_succeeded(now))
-        store.zk._connection._socket.shutdown(socket.SHUT_RDWR)  # kazoo keeps a connection to a former address
-        self.cluster.check_writes()
+        # kazoo keeps its connection, and then tries the rest of its former addresses first.
+        while store.zk._connection._socket.getpeername()[0] not in store.addresses():
+            store.zk._connection._socket.shutdown(socket.SHUT_RDWR)
+            self.cluster.check_writes()
 
     def check_sound(self, machines: list[Machine]) -> None:
         """The cluster consists of these machines, and has lost nothing."""
