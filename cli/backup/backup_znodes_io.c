@@ -83,7 +83,7 @@ static int session_close(struct store_session *s, int rc)
 	return rc;
 }
 
-static int read_snapshot(struct zk_snapshot *snapshot, json_t *state, struct pk_err *err)
+static int read_snapshot(struct zk_tree_copy *snapshot, json_t *state, struct pk_err *err)
 {
 	struct pk_buf text = PK_BUF_INIT, data = PK_BUF_INIT;
 	json_t *tops = json_array();
@@ -93,7 +93,7 @@ static int read_snapshot(struct zk_snapshot *snapshot, json_t *state, struct pk_
 
 	zk_export_header(snapshot, "/", &text);
 	while (failure == ZK_OK && text.len < BACKUP_BYTES_MAX &&
-	       zk_snapshot_next(snapshot, &path, &data, &acl, &failure)) {
+	       zk_tree_copy_next(snapshot, &path, &data, &acl, &failure)) {
 		if (zone_of(pk_bytes_str(path)) == NULL) {
 			zk_export_node(path, pk_buf_bytes(&data), acl, &text);
 			count++;
@@ -119,14 +119,14 @@ static int read_snapshot(struct zk_snapshot *snapshot, json_t *state, struct pk_
 
 int backup_znodes_read(struct remote *r, json_t *state)
 {
-	struct zk_snapshot *snapshot = NULL;
+	struct zk_tree_copy *snapshot = NULL;
 	struct store_session s;
 	char *where = NULL;
 
 	if (session_open(r, &s) != 0)
 		return session_close(&s, r->err.code);
 	cli_progress("reading znodes");
-	int32_t failure = zk_snapshot_take(s.z, "/", &snapshot, &where);
+	int32_t failure = zk_tree_copy_take(s.z, "/", &snapshot, &where);
 	int rc = failure == ZK_OK
 			 ? read_snapshot(snapshot, state, &r->err)
 			 : pk_err_set(&r->err, PK_EIO, "reading znodes: %s: %s%s", where,
@@ -135,7 +135,7 @@ int backup_znodes_read(struct remote *r, json_t *state)
 							    : "");
 
 	cli_progress_end();
-	zk_snapshot_free(snapshot);
+	zk_tree_copy_free(snapshot);
 	free(where);
 	return session_close(&s, rc);
 }

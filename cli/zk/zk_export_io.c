@@ -19,14 +19,14 @@
 #define FORMAT      1
 #define WRITE_BYTES (1u << 20)
 
-void zk_export_header(const struct zk_snapshot *p, const char *root, struct pk_buf *out)
+void zk_export_header(const struct zk_tree_copy *p, const char *root, struct pk_buf *out)
 {
 	struct pk_json j = { .out = out };
 
 	pk_json_object(&j, NULL);
 	pk_json_int(&j, "paddock_export", FORMAT);
 	pk_json_str(&j, "root", root);
-	pk_json_printf(&j, "zxid", "0x%" PRIx64, (uint64_t)zk_snapshot_zxid(p));
+	pk_json_printf(&j, "zxid", "0x%" PRIx64, (uint64_t)zk_tree_copy_zxid(p));
 	pk_json_int(&j, "time_ms", net_wall_ms());
 	pk_json_end(&j);
 	pk_buf_add_str(out, "\n");
@@ -44,14 +44,14 @@ void zk_export_node(const char *path, struct pk_bytes data, const char *acl, str
 	pk_buf_printf(out, ",\"acl\":%s}\n", acl);
 }
 
-static int32_t write_nodes(struct zk_snapshot *p, const char *root, size_t *written)
+static int32_t write_nodes(struct zk_tree_copy *p, const char *root, size_t *written)
 {
 	struct pk_buf out = PK_BUF_INIT, data = PK_BUF_INIT;
 	const char *path, *acl;
 	int32_t err = ZK_OK;
 
 	zk_export_header(p, root, &out);
-	while (err == ZK_OK && zk_snapshot_next(p, &path, &data, &acl, &err)) {
+	while (err == ZK_OK && zk_tree_copy_next(p, &path, &data, &acl, &err)) {
 		zk_export_node(path, pk_buf_bytes(&data), acl, &out);
 		pk_buf_clear(&data);
 		++*written;
@@ -66,14 +66,14 @@ static int32_t write_nodes(struct zk_snapshot *p, const char *root, size_t *writ
 int cmd_zk_export(const struct cli *c)
 {
 	struct zks *z;
-	struct zk_snapshot *p = NULL;
+	struct zk_tree_copy *p = NULL;
 	char *root, *where = NULL;
 	size_t written = 0;
 	int status = zks_begin(c, c->args.count > 0 ? c->args.items[0] : "/", &z, &root);
 
 	if (status != CLI_OK)
 		return status;
-	int32_t err = zk_snapshot_take(z, root, &p, &where);
+	int32_t err = zk_tree_copy_take(z, root, &p, &where);
 	if (err == ZK_OK)
 		err = write_nodes(p, root, &written);
 	if (err != ZK_OK)
@@ -82,8 +82,8 @@ int cmd_zk_export(const struct cli *c)
 		fprintf(stderr,
 			"%zu nodes written, as of zxid 0x%" PRIx64
 			", %zu ephemeral ones left out\n",
-			written, (uint64_t)zk_snapshot_zxid(p), zk_snapshot_ephemerals(p));
-	zk_snapshot_free(p);
+			written, (uint64_t)zk_tree_copy_zxid(p), zk_tree_copy_ephemerals(p));
+	zk_tree_copy_free(p);
 	free(where);
 	return zks_end(z, root, NULL, status);
 }

@@ -1,4 +1,4 @@
-#include "cli/zk/zk_snapshot_io.h"
+#include "cli/zk/zk_tree_copy_io.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ struct acl { /* the same for most nodes: kept once */
 };
 
 struct node {
-	struct zk_snapshot *p;
+	struct zk_tree_copy *p;
 	char *path;
 	long at; /* of its data in the spool */
 	size_t bytes;
@@ -52,7 +52,7 @@ enum phase {
 	CHECKING,  /* the moment is known: an event is of a change behind it */
 };
 
-struct zk_snapshot {
+struct zk_tree_copy {
 	struct zks *z;
 	FILE *spool;
 	struct node *nodes; /* by path; owned */
@@ -83,7 +83,7 @@ static void nodes_add(struct nodes *l, struct node *n)
 	l->items[l->count++] = n;
 }
 
-static void failed(struct zk_snapshot *p, const char *path, int32_t err)
+static void failed(struct zk_tree_copy *p, const char *path, int32_t err)
 {
 	if (err == ZK_ECONNECTIONLOSS)
 		p->broken = true;
@@ -93,7 +93,7 @@ static void failed(struct zk_snapshot *p, const char *path, int32_t err)
 	p->where = pk_strdup(path);
 }
 
-static struct node *node_at(struct zk_snapshot *p, struct pk_bytes path)
+static struct node *node_at(struct zk_tree_copy *p, struct pk_bytes path)
 {
 	struct node *n = NULL;
 
@@ -124,12 +124,12 @@ static void enqueue(struct node *n)
 	nodes_add(&n->p->queue, n);
 }
 
-static size_t queue_left(const struct zk_snapshot *p)
+static size_t queue_left(const struct zk_tree_copy *p)
 {
 	return p->queue.count - p->head;
 }
 
-static struct node *queue_pop(struct zk_snapshot *p)
+static struct node *queue_pop(struct zk_tree_copy *p)
 {
 	struct node *n = p->queue.items[p->head++];
 
@@ -139,7 +139,7 @@ static struct node *queue_pop(struct zk_snapshot *p)
 	return n;
 }
 
-static const struct acl *acl_kept(struct zk_snapshot *p, const struct zkc_result *r)
+static const struct acl *acl_kept(struct zk_tree_copy *p, const struct zkc_result *r)
 {
 	struct pk_buf text = PK_BUF_INIT, one = PK_BUF_INIT;
 	struct pk_json j = { .out = &text };
@@ -253,7 +253,7 @@ static void node_read(struct node *n)
 }
 
 /* One turn of the loop. False when there is no point in another. */
-static bool turn(struct zk_snapshot *p)
+static bool turn(struct zk_tree_copy *p)
 {
 	if (!zks_turn(p->z))
 		failed(p, "the session",
@@ -263,7 +263,7 @@ static bool turn(struct zk_snapshot *p)
 
 /* Read until nothing is under way, all that was there is found, and no more than `left` nodes
  * wait. */
-static bool read_queue(struct zk_snapshot *p, size_t left)
+static bool read_queue(struct zk_tree_copy *p, size_t left)
 {
 	bool good = p->err == ZK_OK && !p->broken;
 
@@ -281,7 +281,7 @@ static bool read_queue(struct zk_snapshot *p, size_t left)
 
 static void on_event(void *owner, const struct zkc_event *e)
 {
-	struct zk_snapshot *p = owner;
+	struct zk_tree_copy *p = owner;
 
 	if (e->type == ZK_EVENT_NONE || zk_path_under(e->path, pk_bytes_str(RESERVED)))
 		return;
@@ -306,7 +306,7 @@ static void on_event(void *owner, const struct zkc_event *e)
 
 static void on_few(void *owner, const struct zkc_result *r)
 {
-	struct zk_snapshot *p = owner;
+	struct zk_tree_copy *p = owner;
 	struct zk_rd results = r->multi;
 	struct zk_multi_result one;
 
@@ -329,7 +329,7 @@ static void on_few(void *owner, const struct zkc_result *r)
 
 /* Chooses the nodes to read at once, from those that are queued and those that kept changing. A
  * node that was never read has no ACL yet, so it is read after the moment. */
-static void choose_few(struct zk_snapshot *p, struct node *root)
+static void choose_few(struct zk_tree_copy *p, struct node *root)
 {
 	size_t bytes = 0;
 
@@ -360,7 +360,7 @@ static bool is_settled(struct node *n, int64_t moment)
 }
 
 /* Returns whether all is known as it was at p->moment. */
-static bool check_late(struct zk_snapshot *p)
+static bool check_late(struct zk_tree_copy *p)
 {
 	bool settled = true;
 
@@ -385,7 +385,7 @@ static bool check_late(struct zk_snapshot *p)
 	return settled && p->err == ZK_OK && !p->broken;
 }
 
-static bool find_moment(struct zk_snapshot *p, struct node *root)
+static bool find_moment(struct zk_tree_copy *p, struct node *root)
 {
 	for (int tries = 0; tries < TRIES_MAX && read_queue(p, FEW); tries++) {
 		choose_few(p, root);
@@ -412,7 +412,7 @@ static bool find_moment(struct zk_snapshot *p, struct node *root)
 
 /* ---- all of it ---- */
 
-static void nodes_free(struct zk_snapshot *p)
+static void nodes_free(struct zk_tree_copy *p)
 {
 	struct node *n, *next;
 	struct acl *a, *next_acl;
@@ -436,21 +436,21 @@ static void nodes_free(struct zk_snapshot *p)
 
 static void on_state(void *owner, enum zkc_state state)
 {
-	struct zk_snapshot *p = owner;
+	struct zk_tree_copy *p = owner;
 
 	p->broken = p->broken || state == ZKC_CONNECTING;
 }
 
 static void on_watching(void *owner, const struct zkc_result *r)
 {
-	struct zk_snapshot *p = owner;
+	struct zk_tree_copy *p = owner;
 
 	p->answered = true;
 	if (r->err != ZK_OK)
 		failed(p, "a recursive watch", r->err);
 }
 
-static bool begin_anew(struct zk_snapshot *p, const char *path)
+static bool begin_anew(struct zk_tree_copy *p, const char *path)
 {
 	nodes_free(p);
 	rewind(p->spool);
@@ -475,7 +475,7 @@ static int by_path(const void *a, const void *b)
 	return zks_path_cmp((*(struct node *const *)a)->path, (*(struct node *const *)b)->path);
 }
 
-static void choose_out(struct zk_snapshot *p)
+static void choose_out(struct zk_tree_copy *p)
 {
 	struct node *n, *next;
 
@@ -490,9 +490,9 @@ static void choose_out(struct zk_snapshot *p)
 		qsort(p->out.items, p->out.count, sizeof(struct node *), by_path);
 }
 
-int32_t zk_snapshot_take(struct zks *z, const char *root, struct zk_snapshot **out, char **where)
+int32_t zk_tree_copy_take(struct zks *z, const char *root, struct zk_tree_copy **out, char **where)
 {
-	struct zk_snapshot *p = pk_alloc(sizeof(*p));
+	struct zk_tree_copy *p = pk_alloc(sizeof(*p));
 	bool taken = false;
 
 	p->z = z;
@@ -514,22 +514,22 @@ int32_t zk_snapshot_take(struct zks *z, const char *root, struct zk_snapshot **o
 	int32_t err = p->err;
 	*where = p->where;
 	p->where = NULL;
-	zk_snapshot_free(p);
+	zk_tree_copy_free(p);
 	return err;
 }
 
-int64_t zk_snapshot_zxid(const struct zk_snapshot *p)
+int64_t zk_tree_copy_zxid(const struct zk_tree_copy *p)
 {
 	return p->moment;
 }
 
-size_t zk_snapshot_ephemerals(const struct zk_snapshot *p)
+size_t zk_tree_copy_ephemerals(const struct zk_tree_copy *p)
 {
 	return p->ephemerals;
 }
 
-bool zk_snapshot_next(struct zk_snapshot *p, const char **path, struct pk_buf *data,
-		      const char **acl, int32_t *err)
+bool zk_tree_copy_next(struct zk_tree_copy *p, const char **path, struct pk_buf *data,
+		       const char **acl, int32_t *err)
 {
 	if (p->next == p->out.count)
 		return false;
@@ -543,7 +543,7 @@ bool zk_snapshot_next(struct zk_snapshot *p, const char **path, struct pk_buf *d
 	return true;
 }
 
-void zk_snapshot_free(struct zk_snapshot *p)
+void zk_tree_copy_free(struct zk_tree_copy *p)
 {
 	struct nodes *const lists[] = {
 		&p->queue, &p->few, &p->hot, &p->late, &p->beyond, &p->out

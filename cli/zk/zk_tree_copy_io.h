@@ -1,5 +1,5 @@
 /*
- * cli/zk/zk_snapshot_io.h - a subtree as it was at one moment, read from a running server with ordinary
+ * cli/zk/zk_tree_copy_io.h - a subtree as it was at one moment, read from a running server with ordinary
  * requests, whatever is written meanwhile.
  *
  * A recursive watch tells which nodes change while all are read; these are read again, until few
@@ -14,24 +14,24 @@
  * or a later one (ZooKeeper Programmer's Guide, Consistency Guarantees); FinalRequestProcessor
  * answers a multiRead from one state.
  */
-#ifndef PK_CLI_ZK_SNAPSHOT_IO_H
-#define PK_CLI_ZK_SNAPSHOT_IO_H
+#ifndef PK_CLI_ZK_TREE_COPY_IO_H
+#define PK_CLI_ZK_TREE_COPY_IO_H
 
 #include "cli/zk/zk_io.h"
 
-struct zk_snapshot;
+struct zk_tree_copy;
 
 /* Reads the subtree at `root`. Returns ZK_OK and sets *out (owned), or returns the error and sets
  * *where to its path (owned; never NULL then). ZK_EUNIMPLEMENTED: the server knows no recursive
  * watches or no multiRead. */
-int32_t zk_snapshot_take(struct zks *z, const char *root, struct zk_snapshot **out, char **where);
-int64_t zk_snapshot_zxid(const struct zk_snapshot *p);
-size_t zk_snapshot_ephemerals(const struct zk_snapshot *p); /* how many were left out */
+int32_t zk_tree_copy_take(struct zks *z, const char *root, struct zk_tree_copy **out, char **where);
+int64_t zk_tree_copy_zxid(const struct zk_tree_copy *p);
+size_t zk_tree_copy_ephemerals(const struct zk_tree_copy *p); /* how many were left out */
 /* Reads the next node, parents first. Returns false after the last node. Data are appended; `acl`
  * is a JSON array of "world:anyone:cdrwa"; both borrowed. ZK_ESYSTEM in *err: the temporary file
  * cannot be read. */
-bool zk_snapshot_next(struct zk_snapshot *p, const char **path, struct pk_buf *data,
-		      const char **acl, int32_t *err);
-void zk_snapshot_free(struct zk_snapshot *p); /* NULL is allowed */
+bool zk_tree_copy_next(struct zk_tree_copy *p, const char **path, struct pk_buf *data,
+		       const char **acl, int32_t *err);
+void zk_tree_copy_free(struct zk_tree_copy *p); /* NULL is allowed */
 
 #endif
