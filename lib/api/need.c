@@ -56,9 +56,3 @@ void need_describe(enum need need, const char *daemons, struct pk_buf *out)
 		pk_buf_printf(out, "%s the certificate of: %s",
 			      need == NEED_DAEMON ? " with" : ", or", daemons);
 }
-
-void need_summarize(enum need need, const char *daemons, struct pk_buf *out)
-{
-	pk_buf_printf(out, "%s%s%s", need_name(need), daemons != NULL ? "; " : "",
-		      daemons != NULL ? daemons : "");
-}

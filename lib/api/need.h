@@ -26,7 +26,5 @@ bool need_is_met(enum need need, const char *daemons, const struct caller *c);
 const char *need_name(enum need need);
 /* Appends the need for people to read: "an operator of the cluster, or the certificate of: agent". */
 void need_describe(enum need need, const char *daemons, struct pk_buf *out);
-/* Appends the same in short, for a table in the manual: "operator; agent". */
-void need_summarize(enum need need, const char *daemons, struct pk_buf *out);
 
 #endif

@@ -19,8 +19,6 @@ struct auth {
 	struct trust *trust;
 	struct trust_watch *watch;
 	struct authenticator authenticator;
-	net_call_f *changed;
-	void *changed_owner;
 
 	json_t *policy;
 	bool is_fresh; /* the policy was confirmed within AUTH_STALE_MS */

@@ -27,17 +27,10 @@ static bool is_current(void *auth, const struct caller *c, const struct route *r
 	return (a->is_fresh || is_framework) && policy_upholds(a->policy, c);
 }
 
-static void tell_of_change(struct auth *a)
-{
-	authenticator_review(&a->authenticator);
-	if (a->changed != NULL)
-		a->changed(a->changed_owner);
-}
-
 static void on_trust_change(void *auth, unsigned changes)
 {
 	if ((changes & (TRUST_CHANGED_CLUSTER | TRUST_CHANGED_REVOKED)) != 0)
-		tell_of_change(auth);
+		authenticator_review(&((struct auth *)auth)->authenticator);
 }
 
 /* ---- the policy ------------------------------------------------------------------------------ */
@@ -87,7 +80,7 @@ void auth_set_policy(struct auth *a, json_t *policy)
 		  value_count(policy, "users"));
 	audit_set_scope(value_flag(policy, "audit.every_call") ? AUDIT_EVERY_CALL : AUDIT_REFUSALS);
 	wake_logins(a);
-	tell_of_change(a);
+	authenticator_review(&a->authenticator);
 }
 
 void auth_set_source(struct auth *a, password_check_f *check, void *source)
@@ -132,18 +125,6 @@ const struct caller *auth_find(struct auth *a, const char *name)
 		&(struct trust_peer){ .kind = trust_kind_parse(name + strlen(DAEMON_PREFIX)) });
 }
 
-const struct caller *auth_peer(struct auth *a, const struct net_http_req *r)
-{
-	if (a == NULL)
-		return NULL;
-	/* A forwarded request is somebody else's, whatever certificate it came with. */
-	if (net_http_header(r, CALLER_FIELD) != NULL)
-		return &caller_nobody;
-	struct trust_peer peer = trust_peer_of_request(a->trust, r);
-
-	return auth_daemon(&peer);
-}
-
 /* ---- life ------------------------------------------------------------------------------------ */
 
 void auth_attach(struct auth *a, struct router *t)
@@ -156,14 +137,6 @@ void auth_attach_always(struct auth *a, struct router *t)
 {
 	auth_attach(a, t);
 	t->access.always_enforced = true;
-}
-
-void auth_on_change(struct auth *a, net_call_f *changed, void *owner)
-{
-	if (a == NULL)
-		return;
-	a->changed = changed;
-	a->changed_owner = owner;
 }
 
 struct auth *auth_open(struct net_loop *l, struct trust *trust)

@@ -39,14 +39,9 @@ bool auth_is_enforced(const struct auth *a);
 /* Returns a reference (for caller_unref) to the caller of that name with its present rights: a user, or
  * "paddock:KIND". An unknown name gives caller_nobody. NULL: logins are not enforced. */
 const struct caller *auth_find(struct auth *a, const char *name);
-/* Returns a reference to the daemon whose certificate came with the request, or caller_nobody, in every mode. This
- * is for what passes no router, such as messages between daemons. NULL: `a` is NULL. */
-const struct caller *auth_peer(struct auth *a, const struct net_http_req *r);
 /* Returns whether a policy has arrived. Before that, auth_find knows no user. */
 bool auth_has_policy(const struct auth *a);
 /* Returns the admission policy (auth/admission.h), borrowed until the next turn; NULL for the default one. */
 const json_t *auth_admission(const struct auth *a);
-/* Sets the function that is called after the policy or the mode has changed. */
-void auth_on_change(struct auth *a, net_call_f *changed, void *owner);
 
 #endif

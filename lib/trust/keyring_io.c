@@ -141,11 +141,6 @@ void keyring_write(const struct keyring *k, struct pk_buf *out)
 	pk_buf_add_str(out, "\n");
 }
 
-struct keyring *keyring_copy(const struct keyring *k)
-{
-	return pk_memdup(k, sizeof(*k));
-}
-
 void keyring_free(struct keyring *k)
 {
 	if (k != NULL)

@@ -29,7 +29,6 @@ struct keyring *keyring_new(const char *const *cluster_keys, size_t count, struc
 /* Reads keys.json. Returns owned, or NULL with PK_EINVAL. */
 struct keyring *keyring_parse(struct pk_bytes text, struct pk_err *err);
 void keyring_write(const struct keyring *k, struct pk_buf *out); /* appends keys.json */
-struct keyring *keyring_copy(const struct keyring *k);           /* returns owned */
 void keyring_free(struct keyring *k);                            /* NULL is allowed */
 
 size_t keyring_count(const struct keyring *k);

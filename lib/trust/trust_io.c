@@ -452,8 +452,3 @@ bool trust_is_revoked(const struct trust *t, const char *node_id)
 {
 	return t != NULL && trust_revoked_has(&t->revoked, node_id);
 }
-
-int64_t trust_expiry_s(const struct trust *t)
-{
-	return t != NULL ? t->self.not_after_s : 0;
-}

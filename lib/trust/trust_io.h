@@ -42,7 +42,6 @@ const struct keyring *trust_keyring(const struct trust *t); /* NULL without keys
 bool trust_enforces(const struct trust *t);                 /* the mode is enforce */
 bool trust_dials_tls(const struct trust *t);                /* the mode is prefer or enforce */
 bool trust_is_revoked(const struct trust *t, const char *node_id);
-int64_t trust_expiry_s(const struct trust *t); /* of the own certificate, since 1970 */
 
 enum trust_change {
 	TRUST_CHANGED_AUTHORITIES = 1 << 0,

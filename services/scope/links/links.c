@@ -139,11 +139,6 @@ const struct link *links_next(const struct link *link)
 	return next ? &next->link : NULL;
 }
 
-size_t links_count(const struct links *l)
-{
-	return HASH_COUNT(l->links);
-}
-
 static void each_listener_of(const struct probe *p, link_listener_f *each, void *owner)
 {
 	for (const struct listener *one = p->listeners; one; one = one->hh.next)

@@ -68,7 +68,6 @@ void links_step(struct links *l, int64_t now_ms, link_change_f *changed, void *o
 /* These walk over all links, oldest first. A link stays valid and unchanged until the next step. */
 const struct link *links_first(const struct links *l);
 const struct link *links_next(const struct link *link);
-size_t links_count(const struct links *l);
 
 /* Calls `each` for every socket that listens on `host`, or on any host if that is NULL. */
 typedef void link_listener_f(void *owner, const struct link_listener *listener);

@@ -252,11 +252,6 @@ static void write_node(const struct view *v, const struct view_node *n, const ch
 	pk_buf_release(&minor);
 }
 
-void feed_write_node(const struct view *v, const struct view_node *n, struct pk_json *out)
-{
-	write_node(v, n, n->id, true, out);
-}
-
 static void write_link_key(const char *from, const char *to, unsigned port, bool is_udp,
 			   struct pk_json *out)
 {
@@ -292,11 +287,6 @@ static void write_link(const struct view_edge *e, const char *from, const char *
 		write_count(out, "retransmits", sum->retransmits + sum->server_retransmits);
 	}
 	pk_json_end(out);
-}
-
-void feed_write_link(const struct view_edge *e, struct pk_json *out)
-{
-	write_link(e, e->from->id, e->to->id, NULL, out);
 }
 
 static void write_gone_link(const struct item *i, struct pk_json *out)

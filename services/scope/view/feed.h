@@ -28,8 +28,4 @@ bool feed_write_map(struct feed *f, const struct view *v, bool figures_later, st
 /* Returns whether the last message left changes of figures to later ones. */
 bool feed_is_behind(const struct feed *f);
 
-/* These two write one node and one link as /api/map has them, with whole ids. */
-void feed_write_node(const struct view *v, const struct view_node *n, struct pk_json *out);
-void feed_write_link(const struct view_edge *e, struct pk_json *out);
-
 #endif
