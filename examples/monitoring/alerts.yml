@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Name this file under rule_files; docs/operations/alerts.md explains it.
+# Alert rules for Prometheus. Name this file under rule_files; docs/topics/alerts.md explains it.
 # The label `job` tells clusters apart. If you serve the manual on a web site, put its address into the runbook links.
 groups:
   - name: paddock-daemons

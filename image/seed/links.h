@@ -2,7 +2,7 @@
  * seed/links.h - the network links that the keys net.LINK.* of a seed describe.
  *
  * A link is a network card, a bond (net.LINK.bond), or a VLAN, whose name is PARENT.ID. A card is found
- * by net.LINK.mac, or else by the kernel's name for it. docs/operations/networks-and-disks.md is the manual.
+ * by net.LINK.mac, or else by the kernel's name for it. docs/topics/networks-and-disks.md is the manual.
  */
 #ifndef PK_SEED_LINKS_H
 #define PK_SEED_LINKS_H

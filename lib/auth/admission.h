@@ -13,7 +13,7 @@
  *
  * The policy grants them. A cluster admin needs no grant. Everybody else has the policy's `registries`,
  * the user nobody, and the sum of all rules that match. Rules only grant, so their order means nothing.
- * docs/operations/admission.md describes the document.
+ * docs/topics/admission.md describes the document.
  *
  * A policy is the canonical JSON that admission_read returns. NULL stands for the default policy.
  */

@@ -121,7 +121,7 @@ def routes_page() -> str:
     return page("HTTP routes", f"This page lists the routes of {links(list(tables))}.",
                 "Each daemon also describes its routes at `/openapi.json`. [daemons.md](daemons.md) has the rules that "
                 "they share.\nThe *need* is the least that a caller "
-                "[must be](../operations/gateway.md#who-gets-which-status) "
+                "[must be](../topics/gateway.md#who-gets-which-status) "
                 "in a secure cluster; master and agent give theirs in `/openapi.json`.\n"
                 "Their *login* says which flag closes the route when you [secure them by hand]"
                 "(../by-hand/security.md).",

@@ -68,13 +68,13 @@ def secrets_guide() -> None:
 @scenario
 def priorities_guide() -> None:
     with home_with_default_ports() as home:
-        follow(home, shell_blocks("docs/guides/priorities.md"))
+        follow(home, shell_blocks("docs/topics/priorities.md"))
 
 
 @scenario
 def gateway() -> None:
     with home_with_default_ports() as home:
-        follow(home, shell_blocks("docs/operations/gateway.md"))
+        follow(home, shell_blocks("docs/topics/gateway.md"))
 
 
 @scenario

@@ -1,4 +1,4 @@
-"""make frameworks-check: the recipes of docs/guides/frameworks.md, with unchanged frameworks and real faults."""
+"""make frameworks-check: the recipes of docs/topics/frameworks.md, with unchanged frameworks and real faults."""
 import importlib
 import sys
 

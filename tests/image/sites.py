@@ -1,4 +1,4 @@
-"""The keys of docs/operations/networks-and-disks.md on booted nodes. ONLY= chooses scenarios."""
+"""The keys of docs/topics/networks-and-disks.md on booted nodes. ONLY= chooses scenarios."""
 import contextlib
 import hashlib
 import json

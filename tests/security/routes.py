@@ -25,7 +25,7 @@ from lab.secure import SecureCluster, replace, tls_context
 
 ROLES = {"admin": "admin", "viewer": "viewer", "other": "operator:/other"}
 CALLERS = ("nobody", "viewer", "other", "admin")
-# For each need, the users that the router lets pass. docs/operations/gateway.md has the same table.
+# For each need, the users that the router lets pass. docs/topics/gateway.md has the same table.
 PASSES = {"public": CALLERS, "user": ("viewer", "other", "admin"), "path-viewer": ("viewer", "other", "admin"),
           "viewer": ("viewer", "admin"), "path-operator": ("other", "admin"), "operator": ("admin",),
           "path-admin": ("admin",), "admin": ("admin",), "daemon": ()}

@@ -22,7 +22,7 @@ from lab.scenarios import expect, run, scenario
 from lab.secure import SecureCluster, new_authority, read, replace
 
 EXAMPLES = os.path.join(os.path.dirname(__file__), "../../examples/admission")
-PAGE = "docs/operations/admission.md"
+PAGE = "docs/topics/admission.md"
 PASSWORD = "a password for tests"
 USERS = {"alice": "operator:/shop", "bob": "operator:/bank", "victor": "viewer"}
 RESOURCES: web.Json = {"cpus": 0.01, "mem": 32}

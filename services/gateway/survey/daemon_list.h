@@ -1,7 +1,7 @@
 /*
  * survey/daemon_list.h - the list of a cluster's daemons, filled in from what they report. Pure.
  *
- * A daemon list is the document of GET /paddock/v1/daemons; docs/operations/gateway.md describes its members.
+ * A daemon list is the document of GET /paddock/v1/daemons; docs/topics/gateway.md describes its members.
  * A daemon is borrowed from its daemon list.
  */
 #ifndef PK_SURVEY_DAEMON_LIST_H

@@ -278,7 +278,7 @@ def balancer() -> None:
 
 @scenario
 def guide() -> None:
-    """The example of docs/guides/vips.md."""
+    """The example of docs/topics/vips.md."""
     with vip_cluster(2) as c:
         done = c.paddock("app", "deploy", str(Path(__file__).parents[4] / "examples/network/shop.json"))
         expect(f"paddock app deploy ({done.stderr})", done.returncode, 0)

@@ -18,7 +18,7 @@ from rig import APP_PORT, PATIENCE_SECONDS, End, Map, Row, named, open_map, serv
 from workload import BURST, CASES, DB, WEB, Case, Workload
 
 LONG_WINDOW = "--flow_window=1h"
-MANUAL = Path(ROOT, "docs/operations/map-traffic.md")
+MANUAL = Path(ROOT, "docs/topics/map-traffic.md")
 hosts: Hosts
 workload: Workload
 
