@@ -1,4 +1,4 @@
-"""An operator's workstation beside packaged machines, with contexts and zk-migrate but no key of any cluster."""
+"""An operator's workstation beside test machines, with contexts and zk-migrate but no key of any cluster."""
 import json
 import os
 import re
@@ -6,8 +6,8 @@ import subprocess
 from pathlib import Path
 from typing import Callable
 
-from lab.basics import BUILD, ROOT, die_with_parent
-from lab.machines import PATIENCE_SECONDS, Machine, Site, printed
+from lab.basics import BUILD, ROOT, die_with_parent, wait_for
+from lab.machines import PATIENCE_SECONDS, Machine, printed
 from lab.scenarios import Broken
 from lab.web import Json
 
@@ -31,9 +31,8 @@ def found_cluster(machines: list[Machine], settings: str = "", workers: int = 0)
 
 
 class Workstation:
-    def __init__(self, site: Site) -> None:
-        self.site = site
-        self.home = site.folder / "workstation"
+    def __init__(self, parent: Path) -> None:
+        self.home = parent / "workstation"
         self.home.mkdir()
         self.env = {"HOME": str(self.home), "PATH": f"{BUILD}:{os.environ['PATH']}"}
 
@@ -69,7 +68,8 @@ class Workstation:
         """Kills the command when the condition holds. Returns False if it has succeeded before that."""
         process = self.begin(line)
         try:
-            self.site.wait(f"the moment to kill {line}", lambda: process.poll() is not None or condition(), 0.01)
+            wait_for(f"the moment to kill {line}", lambda: process.poll() is not None or condition(), PATIENCE_SECONDS,
+                     0.01)
         finally:
             process.kill()
         output = process.communicate()[0]

@@ -49,7 +49,7 @@ class Client:
 
     def _run(self) -> None:
         for number in itertools.count():
-            if self._over.wait(PAUSE_SECONDS):
+            if self._over.wait(self._pause_seconds):
                 return
             if addresses := self.addresses():
                 address, begun, error = addresses[number % len(addresses)], time.time(), ""
@@ -66,7 +66,8 @@ class Client:
             return True
         return False
 
-    def start(self) -> None:
+    def start(self, pause_seconds: float = PAUSE_SECONDS) -> None:
+        self._pause_seconds = pause_seconds
         self._thread.start()
 
     def stop(self) -> None:
@@ -160,6 +161,12 @@ class StoreClient(Client):
 
     def stored(self) -> set[int]:
         return set(map(int, self.zk.get_children_async(f"{self.PATH}/writes").get(timeout=TIMEOUT_SECONDS)))
+
+    def leave_former_servers(self, wait_for_write: Callable[[], None]) -> None:
+        """kazoo keeps its connection when the addresses change, and then tries the rest of the former ones first."""
+        while self.zk._connection._socket.getpeername()[0] not in self.addresses():
+            self.zk._connection._socket.shutdown(socket.SHUT_RDWR)
+            wait_for_write()
 
     def has_its_session(self) -> bool:
         return self.sessions_lost == 0 and self.zk.exists(f"{self.PATH}/session") is not None

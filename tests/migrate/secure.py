@@ -35,7 +35,7 @@ def make_key_folder(desk: Workstation, name: str, machine: Machine) -> None:
 def from_zookeeper() -> None:
     settings = {"quorumListenOnAllIPs": "true", "tickTime": 2000}
     with new_site() as site, Ensemble("reference", 2, settings) as zookeeper:
-        new, desk = site.add(), Workstation(site)
+        new, desk = site.add(), Workstation(site.folder)
         password = found_cluster([new])
         new.run("printf kept | paddock secret set own")
         desk.log_in("new", new, password)
@@ -68,7 +68,7 @@ def from_zookeeper() -> None:
 @scenario
 def from_files_and_open_stores() -> None:
     with new_site() as site, Ensemble("ours", 1) as store:
-        new, desk = site.add(), Workstation(site)
+        new, desk = site.add(), Workstation(site.folder)
         desk.log_in("new", new, found_cluster([new], "services=store"))
         new.run("printf kept | paddock secret set own")
         store.start()
@@ -92,7 +92,7 @@ def from_files_and_open_stores() -> None:
 @scenario
 def stores_by_key_folders() -> None:
     with new_site() as site:
-        old, new, desk = site.add(), site.add(), Workstation(site)
+        old, new, desk = site.add(), site.add(), Workstation(site.folder)
         for name, machine in ("old", old), ("new", new):
             desk.log_in(name, machine, found_cluster([machine], "services=store"))
             make_key_folder(desk, name, machine)
@@ -142,7 +142,7 @@ def stores_by_key_folders() -> None:
 @scenario
 def salvage_of_either_side() -> None:
     with new_site() as site:
-        old, lost, new, desk = site.add(), site.add(), site.add(), Workstation(site)
+        old, lost, new, desk = site.add(), site.add(), site.add(), Workstation(site.folder)
         for machine in old, lost, new:
             desk.log_in(machine.name, machine, found_cluster([machine], "services=store"))
         old.run("printf kept | paddock secret set own")

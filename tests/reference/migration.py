@@ -4,7 +4,6 @@ MACHINES=3 gives each side three machines in place of one, and WORKERS=1 a worke
 """
 import contextlib
 import os
-import socket
 import sys
 import time
 from typing import Iterator
@@ -23,7 +22,7 @@ class Move:
         self.cluster = cluster
         self.old = cluster.machines
         self.new = [cluster.new_machine() for _ in self.old]
-        self.desk = Workstation(cluster.site)
+        self.desk = Workstation(cluster.site.folder)
         self.desk.log_in("new", self.new[0], found_cluster(self.new, workers=WORKERS))
         self.desk.log_in("old", self.old[0], cluster.site.password)
 
@@ -33,10 +32,7 @@ class Move:
         now = time.time()
         for client in (*self.cluster.web, store):
             self.cluster.site.wait(f"{client.name} at its new address", lambda: client.has_succeeded(now))
-        # kazoo keeps its connection, and then tries the rest of its former addresses first.
-        while store.zk._connection._socket.getpeername()[0] not in store.addresses():
-            store.zk._connection._socket.shutdown(socket.SHUT_RDWR)
-            self.cluster.check_writes()
+        store.leave_former_servers(self.cluster.check_writes)
 
     def check_sound(self, machines: list[Machine]) -> None:
         """The cluster consists of these machines, and has lost nothing."""
