@@ -1,7 +1,7 @@
 /* tests/fuzz/fuzz_installed.c - the labels of apps, the master's agents, and the URLs of repositories. The input is
  * {"apps", "agents", "record", "details", "changes", "uri", "redirect"}. */
+#include "api/difference.h"
 #include "base/mem.h"
-#include "packages/difference.h"
 #include "packages/fit.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"

@@ -5,10 +5,10 @@
  */
 #include "packages/steps_io.h"
 
+#include "api/difference.h"
 #include "base/encode.h"
 #include "base/rng.h"
 #include "net/cert.h"
-#include "packages/difference.h"
 #include "packages/fit.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"

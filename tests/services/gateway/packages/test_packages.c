@@ -1,7 +1,7 @@
 /* Labels, the estimate of room, what a framework leaves, and the URLs of repositories. */
 #include "samples.h"
 
-#include "packages/difference.h"
+#include "api/difference.h"
 #include "packages/fit.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"

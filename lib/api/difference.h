@@ -1,8 +1,8 @@
 /*
- * packages/difference.h - what an update changes. Pure.
+ * api/difference.h - what an update changes. Pure.
  */
-#ifndef PK_PACKAGES_DIFFERENCE_H
-#define PK_PACKAGES_DIFFERENCE_H
+#ifndef PK_API_DIFFERENCE_H
+#define PK_API_DIFFERENCE_H
 
 #include "api/value.h"
 

@@ -1,4 +1,4 @@
-#include "packages/difference.h"
+#include "api/difference.h"
 
 struct comparison {
 	struct pk_buf path;
