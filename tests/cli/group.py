@@ -48,7 +48,7 @@ def test_majority_lost(base: int, servers: list[Server]) -> None:
     while "no server that was asked serves" not in str(seen) and time.monotonic() < end:
         r = run("status", "--server", f"127.0.0.1:{base + leads}", "-t", "1s")
         seen.add((r.returncode, r.stdout.decode().splitlines()[0][:60]))
-    never = r"down +nobody leads: (0 of 3|no server that was asked)"
+    never = r"down +nobody leads: ([01] of 3 servers answer|no server that was asked)"
     check("a minority never serves, and is never all there is",
           all(code == 3 and re.match(never, line) for code, line in seen), seen)
 

@@ -142,7 +142,8 @@ def page() -> None:
             machine.write("/etc/apt/apt.conf.d/99offline", 'APT::Get::Assume-Yes "1"; APT::Install-Recommends "0";\n')
             machine.run("rm -rf /var/lib/apt/lists/*")
             follow(machine, "Install the package")
-        name_and_network = "hostname; cat /etc/host{name,s} /etc/resolv.conf /etc/paddock/store.cfg; ip -4 address"
+        name_and_network = ("hostname; cat /etc/host{name,s} /etc/resolv.conf /etc/paddock/store.cfg; "
+                            "ip -4 -oneline address | grep -v paddock-br")
         before = one.run(name_and_network)
         said = follow(one, "Make the cluster")
         site.password, pids = printed(said, r"password +(\S+)"), daemon_pids(one)

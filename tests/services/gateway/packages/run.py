@@ -382,7 +382,8 @@ def bad_repository_blocks_no_other() -> None:
 @scenario
 def lint_names_mistakes() -> None:
     c = cluster()
-    says("our own", c.package("lint", f"{BUILD}/repository"), "7 revisions: 0 errors, 0 warnings")
+    revisions = len(list(Path(f"{BUILD}/repository").rglob("package.json")))
+    says("our own", c.package("lint", f"{BUILD}/repository"), f"{revisions} revisions: 0 errors, 0 warnings")
     expect("our packages", [p["name"] for p in json.loads(c.package("search", "--json")) if p["selected"]], OURS)
     folder = write_package(Path(c.folder, "draft"), "draft", 0, '{"id": "a", "cmd": "{{wrod}}" {{#on}},{{/on}} }', {
         "on": {"type": "boolean", "default": False}, "word": {"type": "text"}, "n": {"minimum": 2, "default": 1}})

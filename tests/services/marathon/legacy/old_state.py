@@ -1,7 +1,7 @@
 """Writes the stored state of Marathon, Metronome and Chronos.
 
-The messages are built from field numbers here, without services/marathon/legacy/*.proto, so a wrong number in either place
-fails a test.
+The messages are built from field numbers here, without services/marathon/legacy/*.proto, so a wrong number in either
+place fails a test.
 """
 import base64
 import datetime
