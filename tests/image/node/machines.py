@@ -100,6 +100,7 @@ class Machine:
     def power_off(self) -> None:
         while self.daemons:
             self.daemons.popitem()[1].kill()
+        self.requests_done = self.read("requests").count("\n")
 
     def stop_node(self) -> None:
         """Checks that SIGTERM ends paddock-node cleanly. A node that has only just started has no handler for it."""
@@ -117,6 +118,7 @@ class Machine:
                     raise Broken(f"{self.name} did not stop cleanly")
                 self.power_off()
                 self.boot()
+                return
             for unit in units if "node" in self.daemons else []:
                 if verb in ("try-restart", "restart", "stop") and unit in self.daemons:
                     self.daemons.pop(unit).stop()
