@@ -10,7 +10,7 @@ trust-check: $(SECURE_LAB)
 
 ## make packaged-check   bare machines under systemd with the package: init, join, losses, removal, restore; ONLY=page
 .PHONY: packaged-check
-packaged-check: deb
+packaged-check: $(if $(PACKAGE),,deb)
 	@$(PROVE) tests/security/packaged.py
 ## make gateway-check   the gateway's prefixes, streams, leaders, rules for browsers and list of daemons
 ## make routes-check   every route of every daemon as four kinds of caller, and paddock security check

@@ -9,7 +9,7 @@ logs-outage: $(PROGRAMS)
 	@ONLY=syslog-outage OUTAGE_SECONDS=60 $(PROVE) tests/services/logs/run.py
 
 ## make logs-packaged   forwarding on a machine under systemd with the package: the unit, its rights, and the real journal
-logs-packaged: deb
+logs-packaged: $(if $(PACKAGE),,deb)
 	@$(PROVE) tests/services/logs/under_systemd.py
 
 ## make bench-logs   lines a second that one agent's forwarder delivers in each format; LINES_PER_SECOND=50000 DURATION=10 TASKS=4

@@ -7,5 +7,5 @@ store-clients-check: $(PROGRAMS)
 consistency-check: $(PROGRAMS) $(MODULES:%=$(O)/lib%.a)
 	@$(MAKE) --no-print-directory MUTANTS=1 O=build/mutants UNMUTATED=$(O) build/mutants/paddock-store
 	@$(PROVE) tests/store/owners/consistency.py
-store-machines-check: $(PROGRAMS) deb
+store-machines-check: $(PROGRAMS) $(if $(PACKAGE),,deb)
 	@$(PROVE) tests/store/owners/store_machines.py
