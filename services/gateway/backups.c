@@ -253,7 +253,7 @@ static void judge_schedule(const json_t *d, int64_t now_ms, json_t *problems)
 		json_array_append_new(
 			problems,
 			json_sprintf("The scheduled backup was due %s ago. No control machine runs "
-				     "paddock-backup.timer and has %s.",
+				     "paddock-node-backups.timer and has %s.",
 				     trouble_span(late_ms).text,
 				     value_str(d, "schedule.repository")));
 	json_object_foreach (is_running(d, now_ms) ? NULL : value_at(d, "stopped"), id, instances)
@@ -277,7 +277,7 @@ static void judge_daily(const json_t *d, int64_t now_ms, json_t *problems)
 		json_array_append_new(
 			problems,
 			json_string("No control machine has made its daily backup for two days. "
-				    "The log of the unit paddock-backup says why."));
+				    "The log of the unit paddock-node-backups says why."));
 }
 
 static void describe_age(const char *kind, int64_t good_at, int64_t now_ms, struct pk_buf *out)

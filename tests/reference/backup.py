@@ -17,7 +17,7 @@ WEED, OLD_PACKAGE = conda.program("weed", "seaweedfs"), released.package()  # be
 KEYS = {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "only-for-this-test"}
 PASSPHRASE = "--password-file <(echo a long enough passphrase)"
 S3 = f"s3:http://{OWN_ADDRESS}:8333/backups/main --s3-credentials /root/s3 {PASSPHRASE}"
-TIMER_RINGS = "systemctl start paddock-backup.service"
+TIMER_RINGS = "systemctl start paddock-node-backups.service"
 
 
 @contextlib.contextmanager
