@@ -28,8 +28,9 @@ struct copy {
 	struct net_timer *pause;
 	bool is_stale, is_writing, has_failed;
 
-	pthread_mutex_t
-		lock; /* guards the rest against the last write, which does not go through the pool */
+	/* The lock guards the rest against the last write, which does not go through the pool. */
+	pthread_mutex_t lock;
+	bool has_dir; /* A directory that the user has moved away is not made again. */
 	struct pk_buf text;
 	struct pk_err err;
 };
@@ -93,7 +94,8 @@ static void write_staged(void *owner)
 	bool durable = c == &c->state->copies[ON_DISK];
 
 	pthread_mutex_lock(&c->lock);
-	if (c->text.len > 0 && pk_dir_make(c->dir, 0700, &c->err) == 0 &&
+	c->has_dir = c->has_dir || pk_dir_make(c->dir, 0700, &c->err) == 0;
+	if (c->text.len > 0 && c->has_dir &&
 	    pk_file_replace(c->path, pk_buf_bytes(&c->text), 0600, durable, &c->err) != 0 &&
 	    !durable)
 		pk_ignore(unlink(c->path), "an old copy here would hide a newer one on the disk");
@@ -273,6 +275,7 @@ struct last_state *last_state_open(struct net_loop *l, const struct last_state_c
 		c->pause = net_timer_new(l, begin_write, c);
 		c->dir = dirs[k] != NULL ? pk_strdup(dirs[k]) : NULL;
 		c->path = dirs[k] != NULL ? pk_asprintf("%s/%s", dirs[k], cfg->file) : NULL;
+		c->has_dir = c->dir != NULL && pk_dir_make(c->dir, 0700, &PK_ERR_INIT) == 0;
 		pthread_mutex_init(&c->lock, NULL);
 	}
 	return s;
