@@ -67,8 +67,8 @@ int machine_claim(struct remote *r)
 
 static bool serves_containers(const char *link)
 {
-	static const char *const patterns[] = { "docker*", "br-*", "virbr*",  "veth*",
-						"cni*",    "lxc*", "podman*", "mesos*" };
+	static const char *const patterns[] = { "docker*", "br-*",    "virbr*", "veth*",    "cni*",
+						"lxc*",    "podman*", "mesos*", "paddock-*" };
 
 	for (size_t i = 0; i < PK_COUNT(patterns); i++)
 		if (fnmatch(patterns[i], link, 0) == 0)

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "node/etc.h"
 #include "node/floating.h"
@@ -84,6 +85,16 @@ static int remove_drop_ins(struct machine *m, struct pk_err *err)
 	return rc == 0 ? run(m, ARGV("systemctl", "daemon-reload"), err) : rc;
 }
 
+/* It fails on a machine whose kernel never took the rules, and that machine must still be erased. */
+static void remove_network(struct machine *m)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	if (machine_has(m, "/run/paddock-net") &&
+	    run(m, ARGV("paddock-net", "--remove"), &err) != 0)
+		LOG_WARN("erase.network_stays_until_reboot", "error=\"%s\"", err.text);
+}
+
 /* Renames the directory first, so that no part of it outlives the seed. */
 static int remove_node_dir(struct machine *m, struct pk_err *err)
 {
@@ -111,12 +122,15 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 					    "/var/lib/paddock-dns",
 					    "/run/paddock-dns",
 					    "/var/lib/paddock-net",
+					    "/run/paddock-net",
 					    "/var/lib/paddock-logs",
 					    "/var/lib/paddock-scope" };
 	int rc = stop_daemons(m, err);
 
-	if (rc == 0)
+	if (rc == 0) {
+		remove_network(m);
 		rc = remove_drop_ins(m, err);
+	}
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(generated); i++)
 		rc = remove_tree(m, generated[i], err);
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(data); i++)

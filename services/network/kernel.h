@@ -91,6 +91,8 @@ PK_CHECKED int kernel_check_range(const struct kernel_state *k, struct subnet ra
 PK_CHECKED int kernel_plan(struct pk_buf *changes, const struct kernel_state *k,
 			   const struct lease *self, const struct leases *leases,
 			   struct pk_err *err);
+/* Appends the changes that remove the overlay's routes and links. */
+void kernel_plan_removal(struct pk_buf *changes, const struct kernel_state *k);
 /* Appends a change in words, for messages: "add the route to 10.208.2.0/23". */
 void kernel_change_describe(const struct kernel_change *c, struct pk_buf *out);
 

@@ -161,3 +161,17 @@ int kernel_converge(struct kernel_state *k, const struct lease *self, const stru
 	pk_buf_release(&changes);
 	return rc != 0 ? rc : enable_forwarding(changed, err);
 }
+
+int kernel_remove(struct pk_err *err)
+{
+	struct kernel_state k = { 0 };
+	struct pk_buf changes = PK_BUF_INIT;
+
+	if (kernel_read(&k, err) == 0) {
+		kernel_plan_removal(&changes, &k);
+		apply(&changes, err);
+	}
+	pk_buf_release(&changes);
+	kernel_state_release(&k);
+	return err->code;
+}

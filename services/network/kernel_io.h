@@ -13,5 +13,7 @@ PK_CHECKED int kernel_read(struct kernel_state *k, struct pk_err *err);
  * it read in *k, and adds the number of its changes to *changed. One failure does not stop the others. */
 PK_CHECKED int kernel_converge(struct kernel_state *k, const struct lease *self,
 			       const struct leases *leases, size_t *changed, struct pk_err *err);
+/* Removes the overlay's routes and links. IPv4 forwarding stays on, since other programs may need it. */
+PK_CHECKED int kernel_remove(struct pk_err *err);
 
 #endif

@@ -198,6 +198,21 @@ int kernel_plan(struct pk_buf *changes, const struct kernel_state *k, const stru
 	return rc;
 }
 
+void kernel_plan_removal(struct pk_buf *changes, const struct kernel_state *k)
+{
+	const struct kernel_link *vxlan = kernel_find_link(k, OVERLAY_VXLAN);
+	const struct kernel_link *bridge = kernel_find_link(k, OVERLAY_BRIDGE);
+
+	KERNEL_EACH (struct kernel_entry, e, &k->entries) {
+		if (e->kind == ENTRY_ROUTE && is_ours(e, 0, 0))
+			add_change(changes, (struct kernel_change){ ENTRY_DELETE, .entry = *e });
+	}
+	if (vxlan != NULL && vxlan->kind == LINK_VXLAN)
+		add_change(changes, (struct kernel_change){ LINK_DELETE, .link = *vxlan });
+	if (bridge != NULL && bridge->kind == LINK_BRIDGE)
+		add_change(changes, (struct kernel_change){ LINK_DELETE, .link = *bridge });
+}
+
 void kernel_change_describe(const struct kernel_change *c, struct pk_buf *out)
 {
 	static const char *const verbs[] = { [LINK_CREATE] = "create",

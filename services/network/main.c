@@ -11,10 +11,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/version.h"
-#include "network/kernel.h"
+#include "network/kernel_io.h"
 #include "network/overlay_api_io.h"
 #include "recipes/election.h"
 #include "trust/vitals_io.h"
+#include "vips/nftables_io.h"
 #include "vips/vips_io.h"
 #include "zkproto/client_io.h"
 
@@ -216,6 +217,16 @@ static void on_ended(void *owner)
 	trust_close(n->trust);
 }
 
+static int remove_from_kernel(struct pk_err *err)
+{
+	struct pk_buf script = PK_BUF_INIT;
+
+	if (kernel_remove(err) != 0)
+		return err->code;
+	script_removal(&script);
+	return nftables_run_now(&script, err);
+}
+
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 {
 	struct node *n = owner;
@@ -225,6 +236,10 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	if (n->o.check) {
 		net_loop_stop(loop);
 		return open_overlay(n, err) != 0 ? err->code : open_vips(n, err);
+	}
+	if (n->o.remove) {
+		net_loop_stop(loop);
+		return remove_from_kernel(err);
 	}
 	if (trust_open(&n->trust, loop, n->o.security_dir, TRUST_KIND_NET, err) != 0 ||
 	    open_overlay(n, err) != 0 || open_vips(n, err) != 0 || open_port(n, err) != 0) {

@@ -109,7 +109,10 @@ def backup_and_volume_of_the_last_release_come_back() -> None:
         machine.wait_says(f"mkdir -p /srv/b; paddock backups schedule /srv/b --volumes / {PASSPHRASE}", "next at")
         machine.wait_says("paddock backups run --here", "the volumes of 1 service")
         for restore, rows in (("restore /root/old", "^first\n$"), ("backups restore /srv/b", "later")):
-            machine.run(f"paddock cluster leave --force --yes && paddock cluster init --address {machine.ip}")
+            machine.run("paddock cluster leave --force --yes")
+            expect("the network that is left",
+                   machine.run("(ip link; ip route; nft list tables) | grep -E 'paddock|proto 80' || true"), "")
+            machine.run("paddock cluster init")
             machine.run(f"paddock {restore} {PASSPHRASE}")
             machine.wait_says("paddock exec db.shop -- sh -c 'touch data/rows && cat data/rows'", rows)
 

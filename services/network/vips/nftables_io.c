@@ -54,6 +54,19 @@ static void run_script(void *owner)
 	pthread_mutex_unlock(&library);
 }
 
+int nftables_run_now(struct pk_buf *script, struct pk_err *err)
+{
+	struct nftables n = { .script = *script };
+
+	*script = PK_BUF_INIT;
+	run_script(&n);
+	int rc = n.failure != NULL ? pk_err_set(err, PK_EIO, "nftables: %s", n.failure) : 0;
+
+	pk_buf_release(&n.script);
+	free(n.failure);
+	return rc;
+}
+
 static void take_event(struct nftables *n, const struct nlmsghdr *event)
 {
 	const struct nlattr *a;

@@ -27,5 +27,7 @@ void nftables_close(struct nftables *n);
 bool nftables_is_busy(const struct nftables *n);
 /* Takes the script, which must change the table. No other script may be running. */
 void nftables_run(struct nftables *n, struct pk_buf *script);
+/* Takes the script, and blocks until it is in force. PK_EIO: nothing has changed. */
+PK_CHECKED int nftables_run_now(struct pk_buf *script, struct pk_err *err);
 
 #endif

@@ -31,9 +31,21 @@ static struct range_text range_text(struct vip_network range)
 }
 
 /* A table can be deleted only if it exists. */
+static void delete_table(const char *table, struct pk_buf *out)
+{
+	pk_buf_printf(out, "add table %s\ndelete table %s\n", table, table);
+}
+
 static void begin_table(const char *table, struct pk_buf *out)
 {
-	pk_buf_printf(out, "add table %s\ndelete table %s\ntable %s {\n", table, table, table);
+	delete_table(table, out);
+	pk_buf_printf(out, "table %s {\n", table);
+}
+
+void script_removal(struct pk_buf *out)
+{
+	delete_table(SERVICES, out);
+	delete_table(OVERLAY, out);
 }
 
 /* ---- the overlay ---- */

@@ -33,5 +33,7 @@ void script_services(const struct site *site, const struct plan *p, struct pk_bu
 /* Appends a script that leads from one plan to the other; nothing if the kernel needs no change. It reads only
  * the plans' elements. */
 void script_change(const struct plan *from, const struct plan *to, struct pk_buf *out);
+/* Appends a script that removes both tables, whether they exist or not. */
+void script_removal(struct pk_buf *out);
 
 #endif
