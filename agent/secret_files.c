@@ -55,6 +55,7 @@ bool ag_take_secret_files(struct agent *a, const struct ag_executor *x, struct p
 	write_files(a, x, &m, &err);
 	secret_message_begin(&answer, SECRET_ANSWER_MAGIC, m.tag, m.task_id);
 	secret_message_add(&answer, pk_bytes_str(err.text));
+	secret_message_add(&answer, pk_bytes_str(SECRET_ANSWER_EXACT));
 	ag_forward_message(a, x, (ProtobufCBinaryData){ answer.len, answer.data });
 	pk_buf_release(&answer);
 	return true;

@@ -6,7 +6,10 @@
  * answered. Numbers are little-endian, and a text is its length in four bytes and then its bytes:
  *
  *     update   SECRET_UPDATE_MAGIC, tag (8), task id, and for each file: container path, content
- *     answer   SECRET_ANSWER_MAGIC, tag (8), task id, error (empty: all files were written)
+ *     answer   SECRET_ANSWER_MAGIC, tag (8), task id, error (empty: all files were written), SECRET_ANSWER_EXACT
+ *
+ * An agent of version 0.1.0 leaves out the last text. It may have written the contents to each other's files, so the
+ * framework goes on repeating the update until that agent has been upgraded.
  */
 #ifndef PK_MESOSPROTO_SECRET_FILES_H
 #define PK_MESOSPROTO_SECRET_FILES_H
@@ -15,6 +18,7 @@
 
 #define SECRET_UPDATE_MAGIC "\xffpaddock secret update 1\n"
 #define SECRET_ANSWER_MAGIC "\xffpaddock secret answer 1\n"
+#define SECRET_ANSWER_EXACT "exact"
 
 struct secret_message { /* borrows from the data */
 	uint64_t tag;   /* chosen by the framework, and repeated in the answer */

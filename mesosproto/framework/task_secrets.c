@@ -172,21 +172,23 @@ bool secret_files_answer_read(const Mesos__Scheduler__Event__Message *e,
 			      struct secret_files_answer *out)
 {
 	struct secret_message m;
-	struct pk_bytes error;
+	struct pk_bytes error, mark;
 
 	if (!secret_message_read(pk_bytes(e->data.data, e->data.len), SECRET_ANSWER_MAGIC, &m) ||
 	    !secret_message_next(&m, &error))
 		return false;
-	*out = (struct secret_files_answer){ m.tag, line_of(m.task_id),
-					     error.len > 0
-						     ? line_of(pk_utf8_cut(error, ERROR_BYTES_MAX))
-						     : NULL };
+	bool is_exact = secret_message_next(&m, &mark) && pk_bytes_is(mark, SECRET_ANSWER_EXACT);
+
+	*out = (struct secret_files_answer){
+		m.tag, line_of(m.task_id),
+		error.len > 0 ? line_of(pk_utf8_cut(error, ERROR_BYTES_MAX)) : NULL, is_exact
+	};
 	return true;
 }
 
 void secret_files_answered(struct secret_files *f, struct secret_files_answer *answer)
 {
-	if (f != NULL && answer->error == NULL && answer->tag == f->sent)
+	if (f != NULL && answer->error == NULL && answer->is_exact && answer->tag == f->sent)
 		f->written = answer->tag;
 	free(answer->task_id);
 	free(answer->error);

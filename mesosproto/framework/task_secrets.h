@@ -84,7 +84,8 @@ size_t secret_files_send(struct secret_files *f, const struct task_secrets *s,
 struct secret_files_answer { /* owns both texts */
 	uint64_t tag;
 	char *task_id;
-	char *error; /* NULL: the files were written */
+	char *error;   /* NULL: the files were written */
+	bool is_exact; /* see mesosproto/secret_files.h */
 };
 /* Returns false if the message is not an agent's answer to an update. */
 bool secret_files_answer_read(const Mesos__Scheduler__Event__Message *e,

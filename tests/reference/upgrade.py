@@ -19,6 +19,7 @@ def upgrade_from_the_last_release() -> None:
             cluster.controls[0].wait_says("paddock cluster list | grep -c ' healthy$'", f"^{len(cluster.machines)}\n")
             if machine is cluster.machines[0]:
                 machine.wait_says("paddock status", f"(?is)upgrad.*{version}")
+        cluster.eventually(cluster.check_secret_files)  # The old agents exchange them at each change of the leader.
         cluster.check()
         expect("the tasks and their processes", cluster.tasks(), tasks)
         expect("the store's client has its session", cluster.store.has_its_session(), True)
