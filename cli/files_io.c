@@ -1,5 +1,6 @@
 #include "cli/files_io.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <mntent.h>
 #include <stdio.h>
@@ -8,6 +9,7 @@
 #include "api/value.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "yamldoc/yaml_doc.h"
 
 #define JSON_MIB_MAX 64
 #define READ_BYTES   65536
@@ -34,6 +36,23 @@ int file_write(const char *path, struct pk_bytes text, struct pk_err *err)
 json_t *file_read_json(const char *path, struct pk_err *err)
 {
 	return file_read_with(path, value_parse, err);
+}
+
+/* A text that begins as JSON does is held to JSON's rules, so that its mistakes are named in JSON's terms. */
+static json_t *parse_definition(struct pk_bytes text, struct pk_err *err)
+{
+	size_t at = 0;
+
+	while (at < text.len && !isgraph(text.data[at])) /* white space and byte order marks */
+		at++;
+	if (at == text.len || text.data[at] == '{' || text.data[at] == '[')
+		return value_parse(text, err);
+	return yaml_doc_parse(text, err);
+}
+
+json_t *file_read_definition(const char *path, struct pk_err *err)
+{
+	return file_read_with(path, parse_definition, err);
 }
 
 json_t *file_read_with(const char *path, json_t *(*parse)(struct pk_bytes, struct pk_err *),

@@ -23,6 +23,7 @@ bool file_id_same(struct file_id a, struct file_id b); /* false when either is n
 PK_CHECKED int file_write(const char *path, struct pk_bytes text, struct pk_err *err);
 /* Reads a JSON file that a user wrote; "-" is standard input. Returns owned; NULL with err. */
 json_t *file_read_json(const char *path, struct pk_err *err);
+json_t *file_read_definition(const char *path, struct pk_err *err); /* JSON or YAML */
 /* Does the same with another parser. */
 json_t *file_read_with(const char *path, json_t *(*parse)(struct pk_bytes, struct pk_err *),
 		       struct pk_err *err);

@@ -8,87 +8,16 @@
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/files_io.h"
-#include "cli/local/local_io.h"
 #include "cli/tasks/scalars.h"
 #include "cli/volumes/loss_io.h"
 #include "net/relay.h"
 
-#define POLL_MS       100
-#define WATCH_POLLS   5
-#define STALLED_MS    2000 /* without progress, before the reason is printed */
-#define REPEAT_MS     10000
-#define BAR           "########################"
 #define INSTANCES_MAX 1000000
 
 /* ---- following a deployment ---- */
 
-/* Marathon itself only lists those under way, and does not tell how one ended. */
-static int read_listed(struct remote *r, const char *id, json_t **deployment)
+static void report(const json_t *deployment, const char *subject, const char *done)
 {
-	json_t *all = NULL;
-	int rc = remote_scheduler(r, &(struct request){ .target = "/v2/deployments" }, &all);
-
-	*deployment = json_pack("{s:s, s:s}", "id", id, "state",
-				doc_find(all, "id", id) != NULL ? "running" : "ended");
-	json_decref(all);
-	return rc;
-}
-
-/* Replaces *deployment. */
-static int read_deployment(struct remote *r, const char *id, json_t **deployment)
-{
-	char *target = app_target("deployments", id, "");
-
-	json_decref(*deployment);
-	*deployment = NULL;
-	int rc = remote_scheduler(r, &(struct request){ .target = target }, deployment);
-	free(target);
-	if (r->status != 404 && r->status != 405)
-		return rc;
-	json_decref(*deployment);
-	return read_listed(r, id, deployment);
-}
-
-struct progress {
-	int64_t ready, explain_ms;
-	char said[PK_ERR_TEXT_BYTES];
-};
-
-static void show_progress(struct progress *p, const json_t *deployment, int64_t now_ms)
-{
-	const char *why = doc_text(deployment, "explanation");
-	int ready = (int)value_int(deployment, "progress.ready");
-	int wanted = (int)value_int(deployment, "progress.wanted");
-	int width = (int)strlen(BAR);
-
-	if (ready != p->ready)
-		p->explain_ms = now_ms + STALLED_MS;
-	p->ready = ready;
-	if (now_ms >= p->explain_ms && strncmp(why, p->said, sizeof(p->said) - 1) != 0) {
-		snprintf(p->said, sizeof(p->said), "%s", why);
-		p->explain_ms = now_ms + REPEAT_MS;
-		cli_note("%s", why);
-	}
-	cli_progress("[%-*.*s] %d of %d ready, %d old", width,
-		     wanted > 0 ? (int)((double)width * ready / wanted) : 0, BAR, ready, wanted,
-		     (int)value_int(deployment, "progress.old"));
-}
-
-static int report(struct remote *r, const json_t *deployment, const char *subject, const char *done,
-		  bool is_done)
-{
-	const char *why = doc_text(deployment, "explanation");
-
-	if (r->cli->set.json)
-		doc_print(deployment);
-	if (value_is(deployment, "state", "failed"))
-		return pk_err_set(&r->err, PK_ESTATE, "the deployment failed: %s", why);
-	if (value_is(deployment, "state", "running") && !is_done)
-		return pk_err_set(&r->err, PK_ESTATE,
-				  "not done in time; it goes on until paddock app rollback. %s",
-				  why);
-	if (r->cli->set.json)
-		return 0;
 	if (value_is(deployment, "state", "awaitingApproval"))
 		cli_say("%s waits for paddock app approve, or rollback", subject);
 	else if (value_is(deployment, "state", "paused"))
@@ -97,38 +26,37 @@ static int report(struct remote *r, const json_t *deployment, const char *subjec
 		cli_say("%s: the deployment has ended", subject);
 	else
 		cli_say("%s %s", subject, done);
-	return 0;
+}
+
+static int follow(struct remote *r, const struct app_wait *w, const char *subject, const char *done)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *deployment = NULL;
+
+	if (set->no_wait && set->json)
+		doc_print_line(json_pack("{s:s}", "id", w->deployment));
+	else if (set->no_wait)
+		cli_say("%s: deployment %s has begun", subject, w->deployment);
+	if (set->no_wait)
+		return 0;
+	int rc = app_wait(r, w, &deployment);
+	if (value_at(deployment, "state") == NULL)
+		return rc;
+	if (set->json)
+		doc_print(deployment);
+	else if (rc == 0)
+		report(deployment, subject, done);
+	if (rc == PK_ESTATE && w->watch == NULL && !value_is(deployment, "state", "failed"))
+		cli_note("the scheduler keeps trying until you deploy a correction, or run paddock "
+			 "app rollback");
+	return rc;
 }
 
 int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
 	       app_watch_f *watch, void *owner)
 {
-	const struct cli_settings *set = &r->cli->set;
-	int64_t begin_ms = net_now_ms(r->loop);
-	struct progress progress = { .ready = -1 };
-	json_t *deployment = NULL;
-	unsigned polls = 0;
-	int rc;
-
-	if (set->no_wait && set->json)
-		doc_print_line(json_pack("{s:s}", "id", id));
-	else if (set->no_wait)
-		cli_say("%s: deployment %s has begun", subject, id);
-	if (set->no_wait)
-		return 0;
-	while ((rc = read_deployment(r, id, &deployment)) == 0 &&
-	       value_is(deployment, "state", "running") &&
-	       (set->deploy_wait_ms == 0 || net_now_ms(r->loop) - begin_ms < set->deploy_wait_ms)) {
-		show_progress(&progress, deployment, net_now_ms(r->loop));
-		if (watch != NULL && ++polls % WATCH_POLLS == 0 && (rc = watch(r, owner)) != 0)
-			break;
-		local_pause(r->loop, POLL_MS);
-	}
-	cli_progress_end();
-	if (rc == 0 || rc == APP_WATCH_DONE)
-		rc = report(r, deployment, subject, done, rc == APP_WATCH_DONE);
-	json_decref(deployment);
-	return rc;
+	return follow(r, &(struct app_wait){ .deployment = id, .watch = watch, .owner = owner },
+		      subject, done);
 }
 
 /* ---- sending a change ---- */
@@ -172,7 +100,7 @@ static void note_removals(struct remote *r, const char *id)
 {
 	json_auto_t *deployment = NULL;
 
-	pk_ignore(read_deployment(r, id, &deployment), "the change is made all the same");
+	pk_ignore(app_read_deployment(r, id, &deployment), "the change is made all the same");
 	json_auto_t *ids = removals_of(deployment);
 	DOC_EACH (each, ids)
 		cli_note("this deployment removes %s", json_string_value(each.at));
@@ -197,17 +125,33 @@ static int check_group(struct remote *r, const json_t *group)
 	return rc;
 }
 
-/* `watch` may be NULL. Its owner is the id of the deployment. */
-static int send_watched(struct remote *r, struct change c, app_watch_f *watch)
+/*
+ * `watch` may be NULL; its owner is the id of the deployment. `defined` is NULL, or an array of the ids whose
+ * definitions the change replaces. Such a change also replaces a deployment in which they fail.
+ */
+static int send_watched(struct remote *r, struct change c, app_watch_f *watch,
+			const json_t *defined)
 {
 	struct request request = { .method = c.method, .target = c.target, .json = c.body };
 	json_t *answer = NULL;
 	int rc = remote_scheduler(r, &request, &answer);
-	char *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
 
+	if (r->status == 409 && defined != NULL && app_corrects_failure(r, answer, defined)) {
+		/* The last parameter of change_target is force. */
+		char *forced = pk_asprintf("%.*s=true", (int)(strrchr(c.target, '=') - c.target),
+					   c.target);
+
+		cli_note("this replaces a deployment that does not succeed");
+		request.target = forced;
+		json_decref(answer);
+		answer = NULL;
+		rc = remote_scheduler(r, &request, &answer);
+		free(forced);
+	}
+	char *id = pk_strdup(value_text_or(answer, "deploymentId", r->deployment_id));
 	doc_note_faults(answer);
 	app_note_kept(answer);
-	if (r->status == 409 && value_count(answer, "deployments") > 0)
+	if (rc != 0 && value_count(answer, "deployments") > 0)
 		rc = pk_err_set(
 			&r->err, PK_ESTATE,
 			"%s is being deployed: wait, or replace that deployment with --force",
@@ -215,7 +159,7 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch)
 	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
 		note_removals(r, id);
 	if (rc == 0)
-		rc = app_follow(r, id, c.subject, c.done, watch, id);
+		rc = follow(r, &(struct app_wait){ id, defined, watch, id }, c.subject, c.done);
 	free(id);
 	free(c.target);
 	json_decref(c.body);
@@ -225,7 +169,7 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch)
 
 static int send_change(struct remote *r, struct change c)
 {
-	return send_watched(r, c, NULL);
+	return send_watched(r, c, NULL, NULL);
 }
 
 static char *change_target(const struct remote *r, const char *kind, const char *id,
@@ -259,26 +203,33 @@ int app_deploy(struct remote *r, json_t *definition, const char *done)
 	const char *id = doc_text(definition, "id"), *kind = kind_of(definition);
 	bool several = json_is_array(definition);
 
+	if (*id == '\0' && value_at(definition, "services") != NULL)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "this is a Compose file: give it to paddock apply");
 	if (!several && *id == '\0')
 		return pk_err_set(
 			&r->err, PK_ESTATE,
 			"the definition has no \"id\": write {\"id\": \"web\", \"cmd\": ...}");
 	/* With a version Marathon would go back to it; a saved answer has one by accident. */
 	json_object_del(definition, "version");
-	DOC_EACH (app, definition)
+	json_auto_t *ids = several ? json_array() : json_pack("[s]", id);
+	DOC_EACH (app, definition) {
 		json_object_del(app.at, "version");
+		json_array_append(ids, value_at(app.at, "id"));
+	}
 	if (strcmp(kind, "groups") == 0 && check_group(r, definition) != 0)
 		return r->err.code;
-	return send_change(
+	return send_watched(
 		r,
 		(struct change){
 			"PUT", change_target(r, kind, id, "?partialUpdate=false&keepVolumes=true&"),
-			json_incref(definition), several ? "the list" : id, done });
+			json_incref(definition), several ? "the list" : id, done },
+		NULL, ids);
 }
 
 int cmd_app_deploy(struct remote *r)
 {
-	json_t *file = file_read_json(r->cli->args.items[0], &r->err);
+	json_t *file = file_read_definition(r->cli->args.items[0], &r->err);
 
 	if (file == NULL)
 		return PK_ESTATE;
@@ -341,7 +292,7 @@ int cmd_app_restart(struct remote *r)
 static int watch_removal(struct remote *r, void *id)
 {
 	json_auto_t *deployment = NULL;
-	int rc = read_deployment(r, id, &deployment);
+	int rc = app_read_deployment(r, id, &deployment);
 
 	return rc == 0 && value_int(deployment, "currentStep") > 1 ? APP_WATCH_DONE : rc;
 }
@@ -369,7 +320,7 @@ int cmd_app_rm(struct remote *r)
 				 app_target(kind, id,
 					    keeps ? "?force=true&keepVolumes=true" : "?force=true"),
 				 NULL, id, "is removed" },
-		watch_removal);
+		watch_removal, NULL);
 }
 
 /* A stored version without what scaling and restarting change. *definition is owned. */

@@ -4,7 +4,7 @@
 #ifndef PK_CLI_APP_IO_H
 #define PK_CLI_APP_IO_H
 
-#include "cli/remote_io.h"
+#include "cli/apps/app_wait_io.h"
 
 #define APP_QUEUE "/v2/queue"
 
@@ -16,10 +16,7 @@ PK_CHECKED int app_get(struct remote *r, const char *id, const char *rest, json_
 /* These two send a change and follow its deployment. `done` ends the line of a success: "is deployed". */
 PK_CHECKED int app_restart(struct remote *r, const char *id);
 PK_CHECKED int app_deploy(struct remote *r, json_t *definition, const char *done);
-/* Follows the deployment `id` as --wait and --no-wait say. `watch` may be NULL; it is called about twice a second,
- * and ends the wait by a failure, or by APP_WATCH_DONE when the rest of the deployment does not matter. */
-#define APP_WATCH_DONE 1
-typedef int app_watch_f(struct remote *r, void *owner);
+/* Waits for the deployment `id` as app_wait does, unless --no-wait is given, and prints the result. */
 PK_CHECKED int app_follow(struct remote *r, const char *id, const char *subject, const char *done,
 			  app_watch_f *watch, void *owner);
 /* Appends why an entry of the queue has instances without a place; nothing if it has none. */

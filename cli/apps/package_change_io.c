@@ -6,10 +6,9 @@
 #include "base/text.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/package_io.h"
-#include "cli/tasks/output_io.h"
+#include "cli/table.h"
 
-#define FAILURE_LINES 10
-#define FAILURES_MAX  2 /* a first start may fail for a port that is still in use */
+#define FAILURES_MAX 2 /* a first start may fail for a port that is still in use */
 
 /* Asks only at a terminal: a script has said what it wants by its command line. */
 static int confirm(struct remote *r, const char *question)
@@ -32,31 +31,6 @@ struct watch {
 	const char *advice;
 };
 
-/* A package's script says on its standard error what the agent lacks. */
-static void show_last_words(struct remote *r, const char *task_id)
-{
-	struct pk_buf streams[OUTPUT_STREAMS] = { 0 };
-	struct output output = { 0 };
-	json_auto_t *task = NULL;
-
-	if (task_find(r, task_id, &task) != 0)
-		return;
-	int rc = output_open(&output, r, task);
-	output.gather = streams;
-	if (rc == 0 && output_seek(&output, r, FAILURE_LINES) == 0)
-		pk_ignore(output_pump(&output, r),
-			  "the failure is reported without the output then");
-	output_release(&output, r);
-	for (int s = 0; s < OUTPUT_STREAMS; s++) {
-		struct pk_strs lines = pk_strs_split(pk_buf_str(&streams[s]), "\n");
-
-		for (size_t i = 0; i < lines.count; i++)
-			cli_note("  | %s", lines.items[i]);
-		pk_strs_release(&lines);
-		pk_buf_release(&streams[s]);
-	}
-}
-
 static int watch_app(struct remote *r, struct watch *w, const char *id)
 {
 	json_auto_t *answer = NULL;
@@ -72,7 +46,7 @@ static int watch_app(struct remote *r, struct watch *w, const char *id)
 	if (json_object_size(w->failed) < FAILURES_MAX)
 		return 0;
 	cli_progress_end();
-	show_last_words(r, doc_text(failure, "taskId"));
+	app_note_last_lines(r, doc_text(failure, "taskId"));
 	return pk_err_set(&r->err, PK_ESTATE,
 			  "the tasks of %s fail: %.200s. The scheduler keeps trying; %s", id,
 			  doc_text(failure, "message"), w->advice);

@@ -97,10 +97,10 @@ static int restart_users(struct remote *r)
 {
 	json_auto_t *users = json_array();
 	struct pk_buf left = PK_BUF_INIT;
-	int rc = find_users(r, SECRET_IN_ENVIRONMENT, false, users);
+	int rc = find_users(r, SECRET_DECLARED, false, users);
 
 	if (rc == 0 && json_array_size(users) == 0)
-		cli_note("no app or pod that you may see has it in its environment");
+		cli_note("no app or pod that you may see uses it");
 	while (rc == 0 && json_array_size(users) > 0)
 		if ((rc = restart(r, json_array_get(users, 0))) == 0)
 			json_array_remove(users, 0);

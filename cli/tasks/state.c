@@ -88,6 +88,62 @@ struct short_id task_short_id(const json_t *task)
 	return s;
 }
 
+/* Marathon names a task of /shop/db "shop_db.instance-UUID._app.1"; before version 1.8, "shop_db.UUID". */
+struct service_name task_service(const json_t *task)
+{
+	const char *id = doc_text(task, "id");
+	struct service_name s = { "" };
+
+	for (const char *dot = id; (dot = strchr(dot, '.')) != NULL; dot++) {
+		bool has_prefix = strncmp(dot, ".instance-", 10) == 0 ||
+				  strncmp(dot, ".marathon-", 10) == 0;
+
+		if (begins_with_uuid(dot + (has_prefix ? 10 : 1))) {
+			snprintf(s.text, sizeof(s.text), "%.*s", (int)(dot - id), id);
+			break;
+		}
+	}
+	for (char *c = s.text; (c = strchr(c, '_')) != NULL;)
+		*c = '/';
+	return s;
+}
+
+struct service_name task_label(const json_t *task)
+{
+	struct service_name service = task_service(task), label;
+	struct short_id id = task_short_id(task);
+
+	if (service.text[0] != '\0' && id.text[0] != '\0')
+		snprintf(label.text, sizeof(label.text), "%.255s %s", service.text, id.text);
+	else
+		snprintf(label.text, sizeof(label.text), "%s", doc_text(task, "id"));
+	return label;
+}
+
+bool service_is_within(const char *id, const char *group)
+{
+	id += strspn(id, "/");
+	group += strspn(group, "/");
+	size_t len = strlen(group);
+
+	while (len > 0 && group[len - 1] == '/')
+		len--;
+	return len == 0 || (strncmp(id, group, len) == 0 && (id[len] == '\0' || id[len] == '/'));
+}
+
+bool task_is_within(const json_t *task, const char *group)
+{
+	struct service_name service = task_service(task);
+
+	return service.text[0] != '\0' && *group != '\0' && service_is_within(service.text, group);
+}
+
+bool task_is_of(const json_t *task, const char *service)
+{
+	service += strspn(service, "/");
+	return *service != '\0' && strcmp(task_service(task).text, service) == 0;
+}
+
 /* Returns how well the word matches the task: higher is better, and 0 is no match. */
 static int task_rank(const json_t *task, const char *word)
 {
@@ -95,7 +151,7 @@ static int task_rank(const json_t *task, const char *word)
 
 	if (value_is(task, "id", word))
 		match = 3;
-	else if (value_is(task, "name", word))
+	else if (value_is(task, "name", word) || task_is_of(task, word))
 		match = 2;
 	else if (strncmp(doc_text(task, "id"), word, strlen(word)) == 0 ||
 		 strcmp(task_short_id(task).text, word) == 0)

@@ -24,13 +24,25 @@ struct short_id {
  * this short form. The text is empty for other ids. */
 struct short_id task_short_id(const json_t *task);
 
+struct service_name {
+	char text[320];
+};
+/* Returns the id of the task's app or pod without the first slash, "shop/db"; empty for any other task. */
+struct service_name task_service(const json_t *task);
+/* Returns "shop/db 1f0c3a9e", with the short id, for the task of a service; else the task's id. */
+struct service_name task_label(const json_t *task);
+/* These return whether a service, or a task's service, is `group` or lies below it. Outer slashes do not count. */
+bool service_is_within(const char *id, const char *group);
+bool task_is_within(const json_t *task, const char *group);
+bool task_is_of(const json_t *task, const char *service); /* exactly that app or pod */
+
 /* Returns the attribute `name`, which tells the agents of one machine apart; else the host name. */
 const char *agent_name(const json_t *agent);
 /* Returns "active", "draining", "drained", "deactivated", "disconnected" or "unreachable". */
 const char *agent_state(const json_t *agent);
 
 /*
- * Returns the task whose id is `word`, else whose name is, else whose id begins with it. Tasks that
+ * Returns the task whose id is `word`, else whose name or service is, else whose id begins with it. Tasks that
  * run come before ended ones, and of ended ones the latest counts. Returns NULL with err if no task
  * or several tasks match.
  */

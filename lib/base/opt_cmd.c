@@ -57,6 +57,12 @@ static void note_bare_ms(const struct pk_cmd *cmd, const struct pk_opt *row, str
 			      row->name, v, v, v);
 }
 
+/* A time with the unit "duration" takes no bare number but 0. */
+static bool needs_unit(const struct pk_opt *row)
+{
+	return row->type == PK_OPT_MS && row->unit != NULL && strcmp(row->unit, "duration") == 0;
+}
+
 /* Reads one "--..." argument; *taken is set when the following word was its value. */
 static int flag_read(const struct pk_cmd *cmd, const char *arg, const char *next, void *to,
 		     bool *taken, struct pk_err *err)
@@ -85,6 +91,9 @@ static int flag_read(const struct pk_cmd *cmd, const char *arg, const char *next
 	} else {
 		return pk_err_set(err, PK_EINVAL, "--%s wants a value", row->name);
 	}
+	if (needs_unit(row) && value.len > 0 && isdigit(value.data[value.len - 1]) &&
+	    !pk_bytes_is(value, "0"))
+		return pk_err_set(err, PK_EINVAL, "--%s needs a unit, as in 30s or 5m", row->name);
 	note_bare_ms(cmd, row, value);
 	rc = pk_opt_set(row, to, value, err);
 	return rc != 0 ? pk_err_wrap(err, "command line") : 0;
@@ -182,7 +191,7 @@ static void help_value(const struct pk_opt *row, struct pk_buf *out)
 		pk_buf_add_str(out, " N");
 		return;
 	case PK_OPT_MS:
-		pk_buf_add_str(out, " TIME");
+		pk_buf_add_str(out, needs_unit(row) ? " DURATION" : " TIME");
 		return;
 	case PK_OPT_BYTES:
 		pk_buf_add_str(out, " SIZE");
@@ -249,7 +258,7 @@ static void help_option(const struct pk_opt *row, struct pk_buf *out)
 static bool has_type(const struct pk_cmd *cmd, enum pk_opt_type type)
 {
 	for (size_t i = 0; i < cmd->opts_count; i++) {
-		if (cmd->opts[i].type == type)
+		if (cmd->opts[i].type == type && !needs_unit(&cmd->opts[i]))
 			return true;
 	}
 	return false;

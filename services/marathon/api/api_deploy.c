@@ -1,11 +1,16 @@
 /* /v2/deployments and /v2/queue */
 #include "marathon/api/api.h"
 
-static void write_deployment(struct api_call *c, const struct deployment *d, unsigned embed)
+static void write_deployment(struct api_call *c, const struct deployment *d, unsigned embed,
+			     bool with_stability)
 {
 	struct deployment part = access_part_of(c->caller, d);
 
-	view_deployment(c->j, c->m, &part, embed);
+	pk_json_object(c->j, NULL);
+	view_deployment_members(c->j, c->m, &part, embed);
+	if (with_stability)
+		view_stability(c->j, c->m, d, c->caller);
+	pk_json_end(c->j);
 	free(part.changes);
 }
 
@@ -17,7 +22,7 @@ void api_deployments_list(struct api_call *c)
 	pk_json_array(c->j, NULL);
 	TAILQ_FOREACH (d, &c->m->running, next)
 		if (access_sees_deployment(c->caller, d))
-			write_deployment(c, d, embed);
+			write_deployment(c, d, embed, false);
 	pk_json_end(c->j);
 }
 
@@ -28,7 +33,7 @@ void api_deployment_show(struct api_call *c)
 	if (d == NULL)
 		d = deploy_find(&c->m->ended, c->part);
 	if (d != NULL && access_sees_deployment(c->caller, d))
-		write_deployment(c, d, EMBED_STATUS);
+		write_deployment(c, d, EMBED_STATUS, api_flag(c, "stability", false));
 	else
 		rest_error(c->reply, 404, "DeploymentPlan %s does not exist", c->part);
 }

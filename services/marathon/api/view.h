@@ -38,8 +38,14 @@ void view_pod_instance(struct pk_json *j, const struct instance *i);
 /* view_deploy.c */
 json_t *view_steps(const struct deployment *d);
 json_t *view_current_step(const struct deployment *d); /* NULL if it has no steps */
-void view_deployment(struct pk_json *j, const struct marathon *m, const struct deployment *d,
-		     unsigned embed);
+/* Writes into an object that the caller has opened. */
+void view_deployment_members(struct pk_json *j, const struct marathon *m,
+			     const struct deployment *d, unsigned embed);
+
+/* view_stability.c */
+/* Adds "stability": the services that the deployment changes, and all others whose tasks have ended lately. */
+void view_stability(struct pk_json *j, struct marathon *m, const struct deployment *d,
+		    const struct caller *caller);
 
 /* view_queue.c */
 json_t *view_offer(const Mesos__Offer *offer);

@@ -137,12 +137,11 @@ static bool has_rollout(const struct deployment *d)
 	return false;
 }
 
-void view_deployment(struct pk_json *j, const struct marathon *m, const struct deployment *d,
-		     unsigned embed)
+void view_deployment_members(struct pk_json *j, const struct marathon *m,
+			     const struct deployment *d, unsigned embed)
 {
 	json_auto_t *steps = view_steps(d);
 
-	pk_json_object(j, NULL);
 	pk_json_str(j, "id", d->id.text);
 	stamp_write(j, "version", d->version);
 	write_affected(j, "affectedApps", d, false);
@@ -153,5 +152,4 @@ void view_deployment(struct pk_json *j, const struct marathon *m, const struct d
 	pk_json_int(j, "totalSteps", d->step_count);
 	if ((embed & EMBED_STATUS) || has_rollout(d))
 		write_status(j, m, d);
-	pk_json_end(j);
 }

@@ -1,0 +1,325 @@
+#include "cli/apps/app_wait_io.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+
+#include "cli/apps/app_io.h"
+#include "cli/local/local_io.h"
+#include "cli/tasks/output_io.h"
+
+#define POLL_MS                100
+#define WATCH_POLLS            5
+#define STALLED_MS             2000 /* without progress, before the reason is printed */
+#define REPEAT_MS              10000
+#define BAR                    "########################"
+#define LAST_LINES             15
+#define ENDS_MAX               3
+/* A large service may lose one more task for so many instances. */
+#define INSTANCES_FOR_EACH_END 10
+
+/* Marathon itself only lists those under way, and does not tell how one ended. */
+static int read_listed(struct remote *r, const char *id, json_t **deployment)
+{
+	json_t *all = NULL;
+	int rc = remote_scheduler(r, &(struct request){ .target = "/v2/deployments" }, &all);
+
+	*deployment = json_pack("{s:s, s:s}", "id", id, "state",
+				doc_find(all, "id", id) != NULL ? "running" : "ended");
+	json_decref(all);
+	return rc;
+}
+
+int app_read_deployment(struct remote *r, const char *id, json_t **deployment)
+{
+	char *target = app_target("deployments", id, "?stability=true");
+
+	json_decref(*deployment);
+	*deployment = NULL;
+	int rc = remote_scheduler(r, &(struct request){ .target = target }, deployment);
+	free(target);
+	if (r->status != 404 && r->status != 405)
+		return rc;
+	json_decref(*deployment);
+	return read_listed(r, id, deployment);
+}
+
+static bool is_among(const char *id, const json_t *ids)
+{
+	DOC_EACH (each, ids)
+		if (json_is_string(each.at) && service_is_within(id, json_string_value(each.at)))
+			return true;
+	return false;
+}
+
+/* ---- the program's last lines ---- */
+
+static void note_output(struct remote *r, const json_t *task)
+{
+	struct pk_buf streams[OUTPUT_STREAMS] = { 0 };
+	struct output output = { 0 };
+	int rc = output_open(&output, r, task);
+
+	output.gather = streams;
+	if (rc == 0 && output_seek(&output, r, LAST_LINES) == 0)
+		pk_ignore(output_pump(&output, r),
+			  "the failure is reported without the output then");
+	output_release(&output, r);
+	if (streams[OUTPUT_STDOUT].len + streams[OUTPUT_STDERR].len > 0)
+		cli_note("the last lines of %s:", task_label(task).text);
+	for (int s = 0; s < OUTPUT_STREAMS; s++) {
+		for (const char *line = pk_buf_str(&streams[s]); *line != '\0';) {
+			size_t len = strcspn(line, "\n");
+
+			cli_note("  | %.*s", (int)len, line);
+			line += len + (line[len] != '\0');
+		}
+		pk_buf_release(&streams[s]);
+	}
+}
+
+void app_note_last_lines(struct remote *r, const char *task_id)
+{
+	json_auto_t *task = NULL;
+
+	if (remote_masters_of_scheduler(r) == 0 && task_find(r, task_id, &task) == 0)
+		note_output(r, task);
+}
+
+/* The scheduler does not count status 0 as a failure, so only the master remembers such a task. */
+static void note_last_finished(struct remote *r, const char *service)
+{
+	json_auto_t *tasks = NULL;
+	const json_t *last = NULL;
+
+	if (remote_masters_of_scheduler(r) != 0 || task_list(r, &tasks) != 0)
+		return;
+	DOC_EACH (task, tasks)
+		if (value_is(task.at, "state", "TASK_FINISHED") &&
+		    task_is_within(task.at, service) &&
+		    task_started_s(task.at) >= task_started_s(last))
+			last = task.at;
+	if (last != NULL)
+		note_output(r, last);
+}
+
+/* `service` is an element of a deployment's "stability", or NULL. */
+static void note_service_output(struct remote *r, const json_t *service)
+{
+	if (value_text(service, "ends.lastFailure.taskId") != NULL)
+		app_note_last_lines(r, value_text(service, "ends.lastFailure.taskId"));
+	else if (value_at(service, "ends") != NULL)
+		note_last_finished(r, doc_text(service, "id"));
+	else if (value_text(service, "unreadyTaskId") != NULL)
+		app_note_last_lines(r, value_text(service, "unreadyTaskId"));
+}
+
+/* ---- judging the services ---- */
+
+enum stability { STABLE, YOUNG, UNREADY, RESTARTING, CRASHING }; /* from the best to the worst */
+
+static enum stability stability_of(const json_t *service, const struct cli_settings *set)
+{
+	int64_t wanted = value_int(service, "wanted");
+	bool is_complete = value_int(service, "ready") >= wanted;
+	bool is_young = value_at(service, "uptimeMs") != NULL &&
+			value_int(service, "uptimeMs") < set->min_uptime_ms;
+
+	if (is_complete && !is_young)
+		return STABLE;
+	if (value_at(service, "ends") == NULL && value_at(service, "unreadyTaskId") != NULL)
+		return UNREADY;
+	if (value_at(service, "ends") == NULL)
+		return is_young ? YOUNG : STABLE;
+	if (set->crash_timeout_ms > 0 && value_flag(service, "ends.current") &&
+	    value_int(service, "ends.count") >= ENDS_MAX + wanted / INSTANCES_FOR_EACH_END &&
+	    value_int(service, "ends.spanMs") >= set->crash_timeout_ms)
+		return CRASHING;
+	return RESTARTING;
+}
+
+struct progress {
+	int64_t ready, explain_ms;
+	json_t *said; /* the set of explanations that were printed, without their digits */
+	enum stability stability;
+	json_t *worst; /* owned: the service with that stability, or NULL */
+};
+
+static void judge(struct progress *p, const struct cli_settings *set, const json_t *ids,
+		  const json_t *deployment)
+{
+	json_t *worst = NULL;
+
+	p->stability = STABLE;
+	DOC_EACH (service, value_at(deployment, "stability")) {
+		enum stability stability = stability_of(service.at, set);
+
+		if (stability > p->stability && (value_flag(service.at, "changed") ||
+						 is_among(doc_text(service.at, "id"), ids))) {
+			p->stability = stability;
+			worst = service.at;
+		}
+	}
+	json_decref(p->worst);
+	p->worst = json_incref(worst);
+}
+
+static const char *last_end(const json_t *service)
+{
+	return value_text_or(
+		service, "ends.lastFailure.message",
+		"status 0, but a service must keep running; paddock job add is for work that ends");
+}
+
+/* ---- progress ---- */
+
+/* Counts and times change with every answer, and are no reason to print a line again. */
+static bool is_new_explanation(struct progress *p, const char *why)
+{
+	struct pk_buf words = PK_BUF_INIT;
+
+	for (; *why != '\0'; why++)
+		if (!isdigit((unsigned char)*why))
+			pk_buf_add_u8(&words, (uint8_t)*why);
+	bool is_new = words.len > 0 && value_set_add(p->said, pk_buf_str(&words));
+	pk_buf_release(&words);
+	return is_new;
+}
+
+static void show_deployment(struct progress *p, const json_t *deployment, int64_t now_ms)
+{
+	const char *why = doc_text(deployment, "explanation");
+	int ready = (int)value_int(deployment, "progress.ready");
+	int wanted = (int)value_int(deployment, "progress.wanted");
+	int width = (int)strlen(BAR);
+
+	if (ready != p->ready)
+		p->explain_ms = now_ms + STALLED_MS;
+	p->ready = ready;
+	if (now_ms >= p->explain_ms && is_new_explanation(p, why)) {
+		p->explain_ms = now_ms + REPEAT_MS;
+		cli_note("%s", why);
+	}
+	cli_progress("[%-*.*s] %d of %d ready, %d old", width,
+		     wanted > 0 ? (int)((double)width * ready / wanted) : 0, BAR, ready, wanted,
+		     (int)value_int(deployment, "progress.old"));
+}
+
+static void show_uptime(struct progress *p, const struct cli_settings *set)
+{
+	const char *id = doc_text(p->worst, "id");
+
+	if (p->stability == RESTARTING && value_set_add(p->said, id))
+		cli_note("a task of %s has ended (%.200s); waiting for the next to stay up", id,
+			 last_end(p->worst));
+	cli_progress("[%s] %s has been up for %" PRId64 " of %" PRId64 " s", BAR, id,
+		     value_int(p->worst, "uptimeMs") / 1000, set->min_uptime_ms / 1000);
+}
+
+/* ---- the wait ---- */
+
+static bool awaits_uptime(const struct progress *p, const struct cli_settings *set,
+			  const json_t *deployment)
+{
+	return value_is(deployment, "state", "succeeded") && set->min_uptime_ms > 0 &&
+	       p->stability != STABLE &&
+	       (p->stability != UNREADY || value_int(p->worst, "uptimeMs") < set->min_uptime_ms);
+}
+
+static int conclude(struct remote *r, const struct progress *p, const json_t *deployment)
+{
+	const char *why = doc_text(deployment, "explanation");
+	bool runs = value_is(deployment, "state", "running");
+	bool has_failed = value_is(deployment, "state", "failed");
+	bool is_down = value_is(deployment, "state", "succeeded") &&
+		       r->cli->set.min_uptime_ms > 0 && p->stability >= UNREADY;
+	size_t ends = (size_t)value_int(p->worst, "ends.count");
+
+	if (!runs && !has_failed && !is_down)
+		return 0;
+	note_service_output(r, p->worst);
+	if (has_failed)
+		return pk_err_set(&r->err, PK_ESTATE, "the deployment failed: %s", why);
+	if (runs && p->stability != CRASHING)
+		return pk_err_set(&r->err, PK_ESTATE, "not done in time. %s", why);
+	if (p->stability == UNREADY)
+		return pk_err_set(&r->err, PK_ESTATE, "%s has started, but is no longer healthy",
+				  doc_text(p->worst, "id"));
+	return pk_err_set(&r->err, PK_ESTATE,
+			  "%s does not stay up: %zu task%s ended, the last with: %.200s",
+			  doc_text(p->worst, "id"), ends, plural(ends), last_end(p->worst));
+}
+
+int app_wait(struct remote *r, const struct app_wait *w, json_t **deployment)
+{
+	const struct cli_settings *set = &r->cli->set;
+	int64_t begin_ms = net_now_ms(r->loop);
+	struct progress p = { .ready = -1, .said = json_object() };
+	int rc;
+
+	for (unsigned polls = 1; (rc = app_read_deployment(r, w->deployment, deployment)) == 0;
+	     polls++) {
+		bool runs = value_is(*deployment, "state", "running");
+		int64_t now_ms = net_now_ms(r->loop);
+
+		/* After a failure, the figures are those of the version that has come back. */
+		if (w->watch == NULL && !value_is(*deployment, "state", "failed"))
+			judge(&p, set, w->ids, *deployment);
+		if ((!runs && !awaits_uptime(&p, set, *deployment)) || p.stability == CRASHING ||
+		    (set->deploy_wait_ms > 0 && now_ms - begin_ms >= set->deploy_wait_ms))
+			break;
+		if (runs)
+			show_deployment(&p, *deployment, now_ms);
+		else
+			show_uptime(&p, set);
+		if (w->watch != NULL && polls % WATCH_POLLS == 0 &&
+		    (rc = w->watch(r, w->owner)) != 0)
+			break;
+		local_pause(r->loop, POLL_MS);
+	}
+	cli_progress_end();
+	if (rc == 0)
+		rc = conclude(r, &p, *deployment);
+	if (rc == 0 && set->min_uptime_ms > 0 && value_is(*deployment, "state", "succeeded") &&
+	    value_at(*deployment, "stability") == NULL)
+		cli_note("this scheduler does not tell whether the tasks stay up: see paddock app "
+			 "list");
+	json_object_del(*deployment, "stability");
+	json_decref(p.said);
+	json_decref(p.worst);
+	return rc == APP_WATCH_DONE ? 0 : rc;
+}
+
+/* ---- corrections ---- */
+
+static bool is_held_up(const json_t *deployment, const json_t *verdicts, const json_t *ids)
+{
+	static const char *const words[] = { "failing", "unhealthy", "waiting", "stalled" };
+
+	DOC_EACH (verdict, verdicts) {
+		const char *id = doc_text(verdict.at, "id");
+
+		if (!is_among(id, ids) || (!value_lists(value_at(deployment, "affectedApps"), id) &&
+					   !value_lists(value_at(deployment, "affectedPods"), id)))
+			continue;
+		for (size_t k = 0; k < PK_COUNT(words); k++)
+			if (value_is(verdict.at, "word", words[k]))
+				return true;
+	}
+	return false;
+}
+
+bool app_corrects_failure(struct remote *r, const json_t *conflict, const json_t *ids)
+{
+	json_auto_t *verdicts = NULL;
+	json_auto_t *deployment = NULL;
+
+	if (value_count(conflict, "deployments") == 0 ||
+	    remote_scheduler(r, &(struct request){ .target = "/v2/verdicts" }, &verdicts) != 0)
+		return false;
+	DOC_EACH (each, value_at(conflict, "deployments"))
+		if (app_read_deployment(r, doc_text(each.at, "id"), &deployment) != 0 ||
+		    !value_is(deployment, "state", "running") ||
+		    !is_held_up(deployment, value_at(verdicts, "verdicts"), ids))
+			return false;
+	return true;
+}
