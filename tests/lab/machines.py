@@ -151,6 +151,8 @@ class Machine:
         self.write("/etc/hostname", f"{self.name}\n")
         self.write("/etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")
         self.write("/etc/resolv.conf", f"nameserver {OWN_ADDRESS}\n")
+        # The machines have Debian's own TLS settings, as an appliance has, whatever the host has added to them.
+        self.write("/etc/ssl/openssl.cnf", re.sub(r"(?m)^\.include.*", "", self.read("/etc/ssl/openssl.cnf")))
         self.write("/etc/machine-id", f"{os.urandom(16).hex()}\n")
         (self.root / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # its index takes seconds
         shutil.copy(self.site.package, self.root / "root")
