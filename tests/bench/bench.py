@@ -1,12 +1,12 @@
 #!/usr/bin/python3
-"""make bench: our servers and the reference's in turn, on this machine, row by row; docs/bench.md and its plots.
+"""make bench: our servers and the reference's in turn, row by row; tests/bench/RESULTS.md and its plots.
 
     ROWS=get,create-64x16     rows whose name begins so; all without it (names: make bench ROWS=?)
     ROUNDS=3                  how often each is measured with each, ours and the reference in turn
     BENCH_MINUTES=28          windows and fills are sized to fit; when time is over the rest is left for another run
     HEAP=2g                   the reference's heap
     FRESH=1                   forget what earlier runs of these very programs measured
-    WRITE=1                   write docs/bench.md though rows are missing
+    WRITE=1                   write tests/bench/RESULTS.md though rows are missing
 
 Three servers each, the same zoo.cfg for both, every write synced by both. Both clusters run while rows of load are
 measured, and only one is loaded at a time; for rows about size and memory each has the machine for itself. Every pair

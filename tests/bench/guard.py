@@ -23,7 +23,7 @@ from lab import ensemble
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TABLE = os.path.join(HERE, "guard.tbl")
-PAGE = os.path.join(os.path.dirname(os.path.dirname(HERE)), "docs", "bench.md")
+PAGE = os.path.join(HERE, "RESULTS.md")
 BEGIN, END = "<!-- begin: make bench-guard -->", "<!-- end: make bench-guard -->"
 LIMIT = 1.10
 # a pause of the machine's brings timers and commits into a count, nothing takes any out: the least is the code's

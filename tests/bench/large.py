@@ -8,7 +8,7 @@
     LARGE_MS=6000             a window of load
     MEMORY_NODES=3000000      znodes of the server that is allowed a quarter of its state's size
     SPREAD_NODES=1000000      znodes that writes are spread over, and that an emptied follower fetches
-    WRITE=1                   write docs/bench.md though the sizes are not these
+    WRITE=1                   write tests/bench/RESULTS.md though the sizes are not these
 
 What a part measured is kept in build/bench/large.jsonl with commit, date and how busy others kept the machine. The page
 has of each part the last that was measured at full size. A part that fails does not keep the others from running; the

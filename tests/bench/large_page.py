@@ -1,4 +1,4 @@
-"""The records of make bench-large, and its part of docs/bench.md."""
+"""The records of make bench-large, and its part of tests/bench/RESULTS.md."""
 import datetime
 import json
 import os
@@ -72,9 +72,9 @@ def circumstances(record):
 
 
 def write(parts, full, force=False):
-    """docs/bench.md when there are records of the full sizes (or any, when forced); else a copy beside the records."""
+    """RESULTS.md when there are records of the full sizes (or any, when forced); else a copy beside the records."""
     found = latest(full, any_size=force)
-    target = os.path.join(ROOT, "docs")
+    target = os.path.join(ROOT, "tests/bench")
     if not found:
         found, target = latest(full, any_size=True), FOLDER
     if not found:
@@ -89,15 +89,15 @@ def write(parts, full, force=False):
             lines += [*shown[:2],
                       *([f"`make bench-large PARTS={part}`: {circumstances(found[part])}", ""] if i == 0 else []),
                       *shown[2:]]
-    with open(os.path.join(ROOT, "docs", "bench.md"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "tests/bench", "RESULTS.md"), encoding="utf-8") as f:
         text = f.read()
     if BEGIN not in text or END not in text:
-        print(f"docs/bench.md has no place for this: want {BEGIN} and {END}", file=sys.stderr)
+        print(f"tests/bench/RESULTS.md has no place for this: want {BEGIN} and {END}", file=sys.stderr)
         raise SystemExit(1)
     text = text[:text.index(BEGIN)] + "\n".join(lines + [END]) + text[text.index(END) + len(END):]
-    path = os.path.join(target, "bench.md" if target != FOLDER else "large.md")
+    path = os.path.join(target, "RESULTS.md" if target != FOLDER else "large.md")
     with open(path + ".new", "w", encoding="utf-8") as f:
         f.write(text)
     os.rename(path + ".new", path)
     print(f"bench-large: {os.path.relpath(path, ROOT)} is written"
-          + ("" if target != FOLDER else "; docs/bench.md gets it at full size, or with WRITE=1"))
+          + ("" if target != FOLDER else "; tests/bench/RESULTS.md gets it at full size, or with WRITE=1"))

@@ -1,4 +1,4 @@
-"""docs/bench.md and its plots, from what bench.py measured."""
+"""tests/bench/RESULTS.md and its plots, from what bench.py measured."""
 import datetime
 import math
 import os
@@ -9,6 +9,7 @@ import sys
 
 from rows import COLUMNS, FIGURES
 
+PAGE = "tests/bench/RESULTS.md"
 BEGIN, END = "<!-- begin: make bench -->", "<!-- end: make bench -->"
 NOISY_PERCENT = 5       # of the machine, used by others
 WIDE = 1.5              # the largest of a figure over the smallest
@@ -276,7 +277,8 @@ def page_part(results, rows, rounds, setup, root):
                     f"({capacity(x):,.0f}/s from a whole one)" for x in setup["generator"])
     out += [f"The load generator alone, against a server that does nothing, reaches at 64x16: {gen}.", "",
             "### Ratios", "", *ratios_table(results, have), "",
-            "![operations a second](bench-throughput.svg)", "", "![latencies](bench-latency.svg)", ""]
+            "![operations a second](../../docs/bench-throughput.svg)", "",
+            "![latencies](../../docs/bench-latency.svg)", ""]
     loads, others = figures_tables(results, have)
     out += ["### All figures", "",
             f"Each figure is the median of {rounds} rounds (least–most). CPU and "
@@ -294,25 +296,25 @@ def write(results, rows, rounds, setup, folder, root, force=False):
     if not any(results.of(r) for r in rows):
         return
     part, complete = page_part(results, rows, rounds, setup, root)
-    docs = os.path.join(root, "docs")
     keep = complete or force
-    where = docs if keep else folder
-    with open(os.path.join(docs, "bench.md"), encoding="utf-8") as f:
+    where = root if keep else folder
+    with open(os.path.join(root, PAGE), encoding="utf-8") as f:
         page = f.read()
     if BEGIN not in page or END not in page:
-        print(f"docs/bench.md has no place for the table: want {BEGIN} and {END}", file=sys.stderr)
+        print(f"tests/bench/RESULTS.md has no place for the table: want {BEGIN} and {END}", file=sys.stderr)
         raise SystemExit(1)
     page = page[:page.index(BEGIN)] + part + page[page.index(END) + len(END):]
-    for name, content in (("bench.md", page), ("bench-throughput.svg", throughput_plot(results, rows)),
-                          ("bench-latency.svg", latency_plot(results, rows))):
+    for name, content in ((PAGE, page), ("docs/bench-throughput.svg", throughput_plot(results, rows)),
+                          ("docs/bench-latency.svg", latency_plot(results, rows))):
         if not content:
             continue
         path = os.path.join(where, name)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path + ".new", "w", encoding="utf-8") as f:
             f.write(content)
         os.rename(path + ".new", path)
     for heading in targets_table(results, rows)[2:]:
         print(heading)
-    print(f"bench: {os.path.relpath(where, root)}/bench.md and its plots are written"
-          + ("" if keep else "; docs/bench.md stays as it is until every row has all rounds (WRITE=1 "
+    print(f"bench: {os.path.relpath(os.path.join(where, PAGE), root)} and its plots are written"
+          + ("" if keep else "; tests/bench/RESULTS.md stays as it is until every row has all rounds (WRITE=1 "
                              "writes it all the same)"))

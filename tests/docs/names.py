@@ -13,6 +13,8 @@ from programs import commands_below, help_of, output
 
 PROGRAMS = [*reference.DAEMONS, "paddock", "zk-migrate", "paddock-store", "paddock-node", "paddock-bench",
             "paddock-check"]
+MAIN_PATH = ["start", "guides", "operations", "moving"]
+MAIN_PATH_WORDS_MAX = 50_000
 FLAG = re.compile(r"(?<![\w-])--([a-zA-Z][\w.-]*\w)(?![\w*-])")
 
 
@@ -80,6 +82,15 @@ def index_lists_every_page() -> None:
     listed = {index, *(index.parent / link for link in pages.links(index))}
     report([str(page.relative_to(ROOT)) for page in pages.every_page()
             if index.parent in page.parents and page not in listed])
+
+
+@scenario
+def main_path_is_short() -> None:
+    words = sum(len(page.read_text("utf-8").split())
+                for part in MAIN_PATH for page in Path(ROOT, "docs", part).glob("*.md"))
+    if not 0 < words <= MAIN_PATH_WORDS_MAX:
+        raise Broken(f"{', '.join(MAIN_PATH)} have {words} words, and the limit is {MAIN_PATH_WORDS_MAX}: "
+                     "shorten a page, or move details to docs/reference")
 
 
 @scenario

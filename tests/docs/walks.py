@@ -12,8 +12,8 @@ from home import Home, temporary_home
 from lab import web
 from lab.basics import ROOT, wait_for
 from lab.daemon import Daemon
-from lab.scenarios import Broken, scenario
-from pages import shell_blocks
+from lab.scenarios import Broken, expect, scenario
+from pages import code, shell_blocks
 
 PORTS = [2181, 4400, 5050, 5051, 8000, 8053, 8080, 8123, 9090, 9091, 9443, 9444]
 NEEDS_REGISTRY = re.compile(r'docker\.json|"image"')
@@ -57,6 +57,27 @@ def tour() -> None:
 def concepts_and_first_service() -> None:
     with home_with_default_ports() as home:
         follow(home, shell_blocks("docs/start/concepts.md") + shell_blocks("docs/start/first-service.md"))
+
+
+@scenario
+def seeds_of_three_stores() -> None:
+    """tests/store/owners/in_place_of_zookeeper.py takes the page's other steps, which need running machines."""
+    page = Path(ROOT, "docs/start/three-stores.md")
+    create, = (line for line in code(page) if line.startswith("paddock cluster create"))
+    with temporary_home() as home:
+        home.run("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=release -keyout release.key -out release.pem")
+        connect_string = re.findall(r"(?:[\d.]+:2181,){2}[\d.]+:2181", home.run(create))[0]
+        expect("the page names the connect string", connect_string in code(page), True)
+        seed, = re.findall(r"--seed (\S+)", page.read_text("utf-8"))
+        expect(f"{seed} exists", Path(home.folder, seed).exists(), True)
+
+
+@scenario
+def every_start_page_has_a_test() -> None:
+    """A test that runs the commands of a page has its path as a string."""
+    tests = "".join(path.read_text("utf-8") for path in Path(ROOT, "tests").rglob("*.py"))
+    expect("pages whose commands no test reads", [page.name for page in Path(ROOT, "docs/start").glob("*.md")
+                                                  if code(page) and f'"docs/start/{page.name}"' not in tests], [])
 
 
 @scenario

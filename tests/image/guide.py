@@ -1,4 +1,4 @@
-"""Whole nodes, set up by the commands of docs/start/first-appliance.md and used by real clients."""
+"""Whole nodes, set up by the commands of the manual and used by real clients."""
 import contextlib
 import json
 import logging
@@ -24,6 +24,7 @@ SETTINGS = ["shell=true", "health.hold=3s", "store.maxSessionTimeout=300000", "a
 # Scenarios that need DNS, balancer or overlay on an open node leave this out, since each daemon costs time too.
 FEW_DAEMONS = "run.auto=false"
 # The values in the guide's commands that differ in a rack, as patterns.
+PAGES = ["docs/start/first-appliance.md", "docs/operations/appliances.md"]
 EXAMPLES = {
     "SECRETS": r"paddock-secrets", "IMAGE": r"\S+\.raw\.zst", "BUNDLE": r"\S+-vm\.bundle",
     "ENGINE": r"\S+-docker\.bundle", "CODE": r"(?<=--code )\S+", "WAITING": r"(?<=adopt )\S+|(?<=reset )\S+",
@@ -48,7 +49,7 @@ class Operator:
 
     def follow(self, section: str, **variables: object) -> str:
         script, = re.findall(rf"^## {section}\n.*?^```sh\n(.*?)^```",
-                             Path(ROOT, "docs/start/first-appliance.md").read_text(),
+                             "".join(Path(ROOT, page).read_text() for page in PAGES),
                              re.M | re.S)
         variables |= {"IMAGE": release("1.0").file(".raw"), "SECRETS": "secrets"}
         for machine in self.rack.machines:

@@ -1,7 +1,7 @@
 """make bench-gateway: the gateway of a secure cluster, beside HAProxy with TLS, in front of the same server.
 
 The server is an HAProxy that answers by itself and runs as a task. The client is wrk. The table goes into
-docs/bench.md. ONLY=latency,throughput,streams measures a part, and only prints; STREAMS=1000 opens fewer.
+tests/bench/RESULTS.md. ONLY=latency,throughput,streams measures a part, and only prints; STREAMS=1000 opens fewer.
 """
 import contextlib
 import os

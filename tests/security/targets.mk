@@ -23,7 +23,7 @@ gateway-check routes-check: %-check: $(SECURE_LAB)
 request-limits-check: $(SECURE_LAB)
 	@$(PROVE) tests/security/request_limits.py
 
-## make bench-gateway   the gateway's latency, throughput beside HAProxy and memory, into docs/bench.md
+## make bench-gateway   the gateway's latency, throughput beside HAProxy and memory, into tests/bench/RESULTS.md
 .PHONY: bench-gateway
 bench-gateway: $(SECURE_LAB)
 	@go build -o $(O)/tests/security/open_streams tests/security/open_streams.go

@@ -8,7 +8,7 @@
 ## make crash, failover, disks-check   servers killed under load; small and full disks
 ## make peers-check, recover-check   keys and certificates between servers; a lost majority
 ## make upgrade-check, process-check, examples-check   the released version; signals and descriptors; examples/
-## make bench         the store and ZooKeeper in turn, into docs/bench.md; ROWS=get, BENCH_MINUTES=28
+## make bench         the store and ZooKeeper in turn, into tests/bench/RESULTS.md; ROWS=get, BENCH_MINUTES=28
 ## make bench-large   ten million znodes, a million children, ten thousand sessions; PARTS=tree,herd
 ## make bench-guard   instructions for each operation beside the recorded ones; RECORD=1 records
 ## make checker-bench operations a second that paddock-check judges; CHECK_OPS=10000000

@@ -2,7 +2,7 @@
 
 Every contender runs the same cached image, whose command writes one byte to a FIFO on a volume. Rounds take the
 contenders in turn. CPU time is the whole machine's, from the launch until the container is removed.
-With the default sizes, the figures go into docs/bench.md.
+With the default sizes, the figures go into tests/bench/RESULTS.md.
 """
 import json
 import os

@@ -1,4 +1,4 @@
-"""The same definitions by both containerizers. The table of what they show is the one in docs/guides/containers.md."""
+"""The same definitions by both containerizers. The table of what they show is in docs/reference/containers.md."""
 import base64
 import json
 import socket
@@ -159,8 +159,8 @@ def parity() -> None:
         for mesos, docker in [pool.map(part, KINDS) for part in parts]:
             table += "".join(f"| {row} | `{seen}` | {'the same' if docker[row] == seen else f'`{docker[row]}`'} |\n"
                              for row, seen in mesos.items())
-    if table not in Path(ROOT, "docs/guides/containers.md").read_text():
-        raise Broken(f"docs/guides/containers.md has another table than this one:\n{table}")
+    if table not in Path(ROOT, "docs/reference/containers.md").read_text():
+        raise Broken(f"docs/reference/containers.md has another table than this one:\n{table}")
 
 
 @scenario

@@ -2,7 +2,7 @@
 
 MESOS=DIR names the folder of Mesos's programs; without it only Paddock is measured. MESOS_OPT=-O1 states Mesos's
 optimisation level if its programs do not record it. ONLY=launch,short,state,memory selects rows, and ROUNDS=3 is the
-number of turns. A run of both sides with all rows and the default rounds rewrites the table in docs/bench.md.
+number of turns. A run of both sides with all rows and the default rounds rewrites the table in tests/bench/RESULTS.md.
 """
 import contextlib
 import itertools
@@ -77,7 +77,7 @@ def find_mesos() -> tuple[Optional[str], Optional[str]]:
         if all(os.access(f"{folder}/{program}", os.X_OK) for program in programs):
             level = stated or optimisation_of(f"{folder}/mesos-agent")
             if level is None:
-                print(f"{folder}/mesos-agent does not record its optimisation level, so docs/bench.md stays as it is. "
+                print(f"{folder}/mesos-agent does not record its optimisation level, so RESULTS.md stays as it is. "
                       "State the level, as in MESOS_OPT=-O2.", file=sys.stderr)
             return folder, level
     sys.exit(f"MESOS={given} must be a folder that holds {', '.join(programs)}")

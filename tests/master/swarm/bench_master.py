@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """make bench-master: the swarm against a real master on three real stores, all on this machine.
 
-ONLY=launch,offer runs some parts, PERCENT=10 a tenth of the sizes. Only a whole run writes docs/bench.md.
+ONLY=launch,offer runs some parts, PERCENT=10 a tenth of the sizes. Only a whole run writes tests/bench/RESULTS.md.
 SECURE=1 runs the same with TLS, permissions and the audit trail, and leaves that page alone.
 TRACE=1 has the masters send spans at the default sampling, and leaves that page alone too.
 """

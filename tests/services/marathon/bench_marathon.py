@@ -1,6 +1,6 @@
 """make bench-marathon: a real scheduler, master and store with the simulated agents of tests/master/swarm.
 
-Writes its table into docs/bench.md. PERCENT=10 runs a tenth of the sizes, and only prints.
+Writes its table into tests/bench/RESULTS.md. PERCENT=10 runs a tenth of the sizes, and only prints.
 """
 import contextlib
 import os

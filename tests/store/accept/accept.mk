@@ -10,7 +10,7 @@ accept-fill: $(PROGRAMS)
 accept-catchup: $(PROGRAMS)
 	@$(PROVE) tests/store/accept/catchup.py
 
-# Ours and the reference in turn, every row, into docs/bench.md and its plots; goes on where it was when cut short.
+# Ours and the reference in turn, every row, into tests/bench/RESULTS.md and its plots; goes on where it was when cut short.
 # ROWS=get,create-64x16 ROUNDS=3 BENCH_MINUTES=28 HEAP=2g FRESH=1 WRITE=1; ROWS=? lists them
 .PHONY: bench-store
 bench-store: $(PROGRAMS)
@@ -22,7 +22,7 @@ bench-store: $(PROGRAMS)
 bench-released: $(PROGRAMS)
 	@ROUNDS=$(or $(ROUNDS),5) $(PROVE) tests/bench/released.py
 
-# Our servers alone, with much in them, into docs/bench.md: tree children herd values memory snapshots, about 12 minutes.
+# Our servers alone, with much in them, into tests/bench/RESULTS.md: tree children herd values memory snapshots, about 12 minutes.
 # PARTS=tree,herd NODES=10000000 CHILDREN=1000000 SESSIONS=10000 MEMORY_NODES=3000000 SPREAD_NODES=1000000 LARGE_MS=6000 WRITE=1
 .PHONY: bench-large
 bench-large: $(PROGRAMS)
@@ -34,7 +34,7 @@ bench-large: $(PROGRAMS)
 bench-guard: $(PROGRAMS)
 	@$(PROVE) tests/bench/guard.py
 
-## make bench-profile   where the store's servers spend their CPU time, into docs/bench.md; needs perf
+## make bench-profile   where the store's servers spend their CPU time, into tests/bench/RESULTS.md; needs perf
 .PHONY: bench-profile
 bench-profile: $(PROGRAMS)
 	@$(PROVE) tests/bench/cpu_profile.py

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""make bench-migrate: the migration's figures in docs/bench.md. Both clusters and the load run on this machine.
+"""make bench-migrate: the figures in tests/bench/RESULTS.md. Both clusters and the load run on this machine.
 
     NODES=1000000 SESSIONS=1000 ROUNDS=100 ONLY=zookeeper|stores
 
