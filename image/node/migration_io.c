@@ -7,6 +7,7 @@
 
 #define BIT(daemon)          (1u << (daemon))
 #define NAME_BYTES_MAX       200
+#define BY_LOGIN             "security.migrate_by_login"
 #define ADMINISTRATOR_LIFE_S 600
 
 struct migration {
@@ -256,6 +257,25 @@ void migration_change_machines(struct node *n, struct net_http_req *r)
 	pending_start(n->authority, r, body, on_machines_changed);
 }
 
+/* The certificate gives access to the authority's key. An administrator's login has that anyway on a control
+ * machine with an agent, where it may run a task as root. Elsewhere, only the machine's owner can allow it. */
+static bool accepts_logins(const json_t *seed)
+{
+	return json_object_get(seed, BY_LOGIN) != NULL ? seed_flag(seed, BY_LOGIN)
+						       : seed_runs(seed, "agent");
+}
+
+static void refuse_login(const struct node *n, struct net_http_req *r)
+{
+	char *text = pk_asprintf(
+		"a migration needs the key folder, because it gets the authority's key; to allow "
+		"it for a login, run `paddock node settings %s " BY_LOGIN "=true` as root there",
+		seed_text(n->seed, "name"));
+
+	api_say(r, 403, text);
+	free(text);
+}
+
 /* A gateway passes this request on only for a user who is an administrator. */
 void migration_sign_administrator(struct node *n, struct net_http_req *r)
 {
@@ -271,9 +291,8 @@ void migration_sign_administrator(struct node *n, struct net_http_req *r)
 	const char *current = trust_document_current(a->trust_document, TRUST_DOCUMENT_AUTHORITIES);
 	if (authority_mode(n) != TRUST_MODE_ENFORCE)
 		api_say(r, 409, "paddock security enable has yet to finish; run it again");
-	else if (!seed_flag(n->seed, "security.migrate_by_login"))
-		api_say(r, 403,
-			"security.migrate_by_login is false, so a migration needs the key folder");
+	else if (!accepts_logins(n->seed))
+		refuse_login(n, r);
 	else if (trust_sign(pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES)), &wish,
 			    pk_bytes_str(value_str(body, "request")), &certificate, &err) != 0)
 		api_fail(r, &err);

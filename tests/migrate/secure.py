@@ -7,9 +7,11 @@ from typing import Iterator
 from kazoo.client import KazooClient
 
 from lab.ensemble import Ensemble
-from lab.machines import OWN_ADDRESS, Machine, new_site
+from lab.machines import OWN_ADDRESS, Machine, new_site, printed
 from lab.migration import ADMIN_DIRECTORY, Workstation, found_cluster, manual
 from lab.scenarios import expect, run, scenario
+
+STORE_BY_LOGIN = "services=store security.migrate_by_login=true"
 
 
 @contextlib.contextmanager
@@ -69,7 +71,7 @@ def from_zookeeper() -> None:
 def from_files_and_open_stores() -> None:
     with new_site() as site, Ensemble("ours", 1) as store:
         new, desk = site.add(), Workstation(site.folder)
-        desk.log_in("new", new, found_cluster([new], "services=store"))
+        desk.log_in("new", new, found_cluster([new], STORE_BY_LOGIN))
         new.run("printf kept | paddock secret set own")
         store.start()
         with client_of(store.hosts()) as old:
@@ -98,6 +100,9 @@ def stores_by_key_folders() -> None:
             make_key_folder(desk, name, machine)
         old.run("printf moved | paddock secret set own; "
                 "echo password-of-ann | paddock user add ann --role operator --password-file -")
+        for name, machine in ("old", old), ("new", new):
+            refusal = desk.run(f"zk-migrate plan --source-context {name} --target-context {name}", 1)
+            machine.run(printed(refusal, "`(paddock node settings .*=true)`"))
         desk.log_in("ann", old, "password-of-ann", "ann")
         desk.run("zk-migrate plan --source-context ann --target-context new", 1, "as an administrator")
         desk.run("zk-migrate plan --source-context old --target-context typo", 2, "there is no context typo")
@@ -144,7 +149,7 @@ def salvage_of_either_side() -> None:
     with new_site() as site:
         old, lost, new, desk = site.add(), site.add(), site.add(), Workstation(site.folder)
         for machine in old, lost, new:
-            desk.log_in(machine.name, machine, found_cluster([machine], "services=store"))
+            desk.log_in(machine.name, machine, found_cluster([machine], STORE_BY_LOGIN))
         old.run("printf kept | paddock secret set own")
         for target, victim, survivor in (lost, lost, old), (new, old, new):
             desk.run(f"zk-migrate start --source-context {old.name} --target-context {target.name} --lag-threshold=10s")
