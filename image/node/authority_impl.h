@@ -57,7 +57,10 @@ struct authority {
 	int64_t followed_epoch, reported_epoch, resealed_epoch;
 	size_t inquiries; /* how often another machine was asked whether this one was removed */
 	int64_t first_inquiry_ms, last_inquiry_ms;
-	struct trust *admin; /* this machine's administrator, while the first user is made */
+	bool asks_itself;          /* in the inquiry that is under way */
+	size_t control_host_count; /* at the last inquiry */
+	size_t connected_inquiries; /* since another machine first answered, and including that one */
+	struct trust *admin;        /* this machine's administrator, while the first user is made */
 
 	/* on a control machine */
 	struct trust_document_store *store;
@@ -128,6 +131,8 @@ void local_gateway_tick(struct authority *a);
 /* ---- certificate_request_io.c ---- */
 
 bool certificate_request_is_due(const struct certificate_request *e);
+/* Returns the control machines that a request tries in turn, owned. */
+struct pk_strs certificate_request_hosts(const struct authority *a);
 /* Returns an owned client for the control machine that the certificate request would ask now. */
 struct net_http_client *certificate_request_connect(const struct certificate_request *e);
 /* Sends the request to a control machine; a failure moves on to the next. Takes `body`, which may be NULL.

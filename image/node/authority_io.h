@@ -28,6 +28,8 @@ bool authority_secure(const struct node *n);
 bool authority_ready(const struct node *n);
 /* Returns false during the first seconds of a control machine, while it asks the others whether it was removed. */
 bool authority_has_inquired(const struct node *n);
+/* Returns true until a control machine has asked all others over a network that works, but at most for a minute. */
+bool authority_awaits_verdict(const struct node *n);
 /* Returns why certificates are missing or cannot be renewed, or NULL. */
 const char *authority_problem(const struct node *n);
 enum trust_mode authority_mode(const struct node *n);

@@ -84,7 +84,7 @@ static void add_host(struct pk_strs *hosts, const json_t *host)
 }
 
 /* The seed's addresses may be out of date, so they come last. */
-static struct pk_strs control_hosts(const struct authority *a)
+struct pk_strs certificate_request_hosts(const struct authority *a)
 {
 	struct pk_strs hosts = PK_STRS_INIT, seeded = seed_list(a->node->seed, "join");
 	json_t *host;
@@ -110,7 +110,7 @@ static struct net_http_client *connect_with(const struct certificate_request *e,
 					    struct net_tls *tls)
 {
 	const struct node *n = e->authority->node;
-	struct pk_strs hosts = control_hosts(e->authority);
+	struct pk_strs hosts = certificate_request_hosts(e->authority);
 
 	PK_ASSERT(hosts.count > 0);
 	const struct net_http_client_opts opts = {

@@ -13,6 +13,7 @@
 #define CHANGE_PAUSE_MS       1000
 #define DAEMON_QUERY_PAUSE_MS 2000
 #define FIRST_INQUIRIES_MS    4000 /* the daemons wait at most so long for the first answers */
+#define NETWORK_START_MS      60000 /* a link, DHCP and spanning tree may take so long after a boot */
 #define INQUIRE_EVERY_MS      15000
 
 static void note_followed(struct authority *a)
@@ -143,12 +144,24 @@ bool authority_has_inquired(const struct node *n)
 	       net_now_ms(n->machine.loop) - n->authority->first_inquiry_ms >= FIRST_INQUIRIES_MS;
 }
 
+bool authority_awaits_verdict(const struct node *n)
+{
+	const struct authority *a = n->authority;
+
+	return authority_secure(n) && authority_is_control(a) &&
+	       value_count(n->state, "members") > 1 &&
+	       a->connected_inquiries < a->control_host_count &&
+	       net_now_ms(n->machine.loop) - a->first_inquiry_ms < NETWORK_START_MS;
+}
+
 /* A control machine that is cut off too may not know of the removal, so all are asked in turn. */
 static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 {
 	a->inquiries++;
+	if (a->connected_inquiries > 0 || (status != 0 && !a->asks_itself))
+		a->connected_inquiries++;
 	a->daemon_query.due_ms = net_now_ms(a->node->machine.loop) +
-				 (is_in_first_inquiries(a) ? 0 : DAEMON_QUERY_PAUSE_MS);
+				 (authority_awaits_verdict(a->node) ? 0 : DAEMON_QUERY_PAUSE_MS);
 	if (status != 200)
 		return;
 	a->daemon_query.control_index++;
@@ -157,6 +170,17 @@ static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 		return;
 	trust_document_evict(a->trust_document, authority_node_id(a->node));
 	a->dirty = true;
+}
+
+static void note_next_host(struct authority *a)
+{
+	struct pk_strs hosts = certificate_request_hosts(a);
+
+	PK_ASSERT(hosts.count > 0);
+	a->control_host_count = hosts.count;
+	a->asks_itself = value_is(a->node->state, "address",
+				  hosts.items[a->daemon_query.control_index % hosts.count]);
+	pk_strs_release(&hosts);
 }
 
 /* The cluster refuses a revoked certificate before any request, so the machine asks without its own.
@@ -168,7 +192,7 @@ static void inquire(struct authority *a)
 	char target[sizeof("/v1/removed?id=") + TRUST_NODE_ID_BYTES];
 
 	int64_t now_ms = net_now_ms(a->node->machine.loop);
-	bool is_routine = is_in_first_inquiries(a) ||
+	bool is_routine = is_in_first_inquiries(a) || authority_awaits_verdict(a->node) ||
 			  (authority_is_control(a) &&
 			   now_ms - a->last_inquiry_ms >= INQUIRE_EVERY_MS);
 
@@ -178,6 +202,7 @@ static void inquire(struct authority *a)
 	if (a->first_inquiry_ms == 0)
 		a->first_inquiry_ms = now_ms;
 	a->last_inquiry_ms = now_ms;
+	note_next_host(a);
 	snprintf(target, sizeof(target), "/v1/removed?id=%s", authority_node_id(a->node));
 	certificate_request_ask_anonymously(&a->daemon_query, target, on_verdict);
 }

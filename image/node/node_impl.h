@@ -38,7 +38,8 @@ struct node {
 	bool restart_roles;       /* the next start restarts every daemon */
 	unsigned stale_daemons;   /* a bit for each whose unit has yet to hear of its new files */
 	unsigned systemctl_calls; /* that start or stop daemons, and have not ended */
-	bool roles_stopped;       /* the cluster has removed this machine */
+	bool store_waits;   /* for its first start since the boot; see authority_awaits_verdict */
+	bool roles_stopped; /* the cluster has removed this machine */
 	bool rebooting;
 	struct ports ports;
 

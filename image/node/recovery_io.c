@@ -226,6 +226,7 @@ static void step_ask(struct node *n)
 		return;
 	}
 	LOG_WARN("node.recovery", "lost=%zu", json_array_size(x->lost));
+	n->store_waits = false;
 	n->systemctl_calls++; /* nothing else may start the store until on_store_started */
 	enter(n, STEP_TOOLS);
 	machine_run(&n->machine, ARGV("systemctl", "stop", pk_daemons[DAEMON_STORE].unit), NULL,

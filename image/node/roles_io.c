@@ -174,10 +174,11 @@ int roles_follow_members(struct node *n, struct pk_err *err)
 static void start_units(struct node *n)
 {
 	unsigned running = running_set(n);
+	unsigned due = running & ~((unsigned)n->store_waits << DAEMON_STORE);
 
 	tell_units(n, "stop", "--no-block", n->stale_daemons & ~running, on_units_told);
-	tell_units(n, "restart", "--no-block", n->stale_daemons & running, on_units_told);
-	tell_units(n, "start", "--no-block", ~n->stale_daemons & running, on_units_told);
+	tell_units(n, "restart", "--no-block", n->stale_daemons & due, on_units_told);
+	tell_units(n, "start", "--no-block", ~n->stale_daemons & due, on_units_told);
 	n->stale_daemons = 0;
 }
 
@@ -201,8 +202,11 @@ static void start_roles(struct node *n)
 {
 	struct pk_err err = PK_ERR_INIT;
 	unsigned changed;
-	int rc = write_roles(n, &changed, &err);
 
+	/* The machines that a recovery has removed could elect a leader, and acknowledge writes that nobody keeps. */
+	if (!n->restart_roles && !machine_has(&n->machine, etc_store_config(true)))
+		n->store_waits = authority_awaits_verdict(n);
+	int rc = write_roles(n, &changed, &err);
 	n->stale_daemons |= changed | (n->restart_roles ? running_set(n) : 0);
 	n->restart_roles = false;
 	n->roles_started = true;
@@ -302,6 +306,10 @@ void roles_tick(struct node *n)
 {
 	if (n->roles_stopped || n->systemctl_calls > 0)
 		return;
+	if (n->store_waits && !authority_awaits_verdict(n)) {
+		n->store_waits = false;
+		n->stale_daemons |= 1u << DAEMON_STORE;
+	}
 	if (authority_is_removed(n))
 		stop_roles(n);
 	else if ((!n->roles_started || n->stale_daemons != 0) && knows_cluster(n) &&
