@@ -13,7 +13,7 @@
 #include "seed/trust_io.h"
 
 #define PASSWORD_GROUPS  4
-#define RECOMMENDED_FILE "recommended.conf"
+#define RECOMMENDED_FILE "recommended.count"
 
 static int load_line(struct remote *r, const char *name, struct pk_buf *out)
 {
@@ -44,13 +44,12 @@ static int require_empty(struct remote *r, const char *folder)
 	return pk_dir_make(folder, 0700, &r->err);
 }
 
-/* The folder keeps the settings of the day when it was made, so that later seeds agree with the first ones. */
+/* The folder keeps the number of recommended settings of its first day, so that later seeds agree with the first ones. */
 static int store_recommended(struct remote *r)
 {
-	json_auto_t *settings = recommended_settings();
 	struct pk_buf text = PK_BUF_INIT;
 
-	seed_format(settings, false, &text);
+	pk_buf_printf(&text, "%zu\n", recommended_count());
 	int rc = secrets_store(r, RECOMMENDED_FILE, &text);
 	pk_buf_release(&text);
 	return rc;
@@ -58,14 +57,16 @@ static int store_recommended(struct remote *r)
 
 static int add_recommended(struct remote *r, json_t *seed)
 {
-	json_auto_t *settings = json_object();
 	struct pk_buf text = PK_BUF_INIT;
-	int rc = secrets_has(r, RECOMMENDED_FILE) ? secrets_load(r, RECOMMENDED_FILE, &text) : 0;
 
-	if (rc == 0 && text.len > 0 &&
-	    seed_read(settings, pk_buf_bytes(&text), SEED_NEW, &r->err) != 0)
-		rc = pk_err_wrap(&r->err, "%s/" RECOMMENDED_FILE, secrets_folder(r));
-	json_object_update_missing(seed, settings);
+	if (!secrets_has(r, RECOMMENDED_FILE))
+		return 0;
+	int rc = load_line(r, RECOMMENDED_FILE, &text);
+	if (rc == 0 && (text.len == 0 || strspn(pk_buf_str(&text), "0123456789") != text.len))
+		rc = pk_err_set(&r->err, PK_EINVAL, "%s/" RECOMMENDED_FILE " must hold a number",
+				secrets_folder(r));
+	if (rc == 0)
+		json_object_set_new(seed, RECOMMENDED_MARK, json_string(pk_buf_str(&text)));
 	pk_buf_release(&text);
 	return rc;
 }

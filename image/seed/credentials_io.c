@@ -74,8 +74,7 @@ int credentials_issue(json_t *seed, struct cluster_keys *keys, struct pk_err *er
 int credentials_found(json_t *seed, struct pk_err *err)
 {
 	struct cluster_keys keys = { 0 };
-	json_auto_t *recommended = recommended_settings();
-	bool failed = recommended_inherit(seed, recommended, err) != 0 ||
+	bool failed = recommended_add(seed, recommended_count(), err) != 0 ||
 		      seed_resolve(seed, err) != 0 || cluster_keys_make(&keys, err) != 0 ||
 		      credentials_issue(seed, &keys, err) != 0 || seed_finish(seed, err) != 0;
 

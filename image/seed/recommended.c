@@ -11,13 +11,18 @@ static const struct row {
 	{ 0 },
 };
 
-json_t *recommended_settings(void)
+size_t recommended_count(void)
 {
-	json_t *settings = json_object();
+	return PK_COUNT(rows) - 1;
+}
 
-	for (const struct row *r = rows; r->key != NULL; r++)
-		json_object_set_new(settings, r->key, json_string(r->value));
-	return settings;
+int recommended_add(json_t *seed, size_t count, struct pk_err *err)
+{
+	for (size_t i = 0; i < count && i < recommended_count(); i++)
+		if (json_object_get(seed, rows[i].key) == NULL &&
+		    seed_set(seed, rows[i].key, rows[i].value, SEED_NEW, err) != 0)
+			return err->code;
+	return 0;
 }
 
 int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err)

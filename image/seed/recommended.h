@@ -5,6 +5,10 @@
  * a machine that joins inherits the values of the machine that admits it, and `paddock status` offers the
  * setting to machines that lack the key. Any value that a person has set counts as a decision, and stays.
  *
+ * A seed file may meet an image that is older than its writer, and whose daemons refuse unknown flags. The file
+ * therefore has only the line "#recommended=N", which stands for the table's first N rows. A reader takes those
+ * that it has, and a reader without the table sees a comment.
+ *
  * Settings are JSON objects of strings, like a seed.
  */
 #ifndef PK_SEED_RECOMMENDED_H
@@ -12,8 +16,11 @@
 
 #include "seed/seed.h"
 
-/* Returns the settings of a new cluster, owned. */
-json_t *recommended_settings(void);
+#define RECOMMENDED_MARK "#recommended"
+
+size_t recommended_count(void);
+/* Sets the keys of the first `count` rows, as far as the table has them and `seed` lacks them. PK_ELIMIT. */
+PK_CHECKED int recommended_add(json_t *seed, size_t count, struct pk_err *err);
 /* Copies the table's keys from `from`, which may be NULL, unless `seed` has them already. PK_EINVAL. */
 PK_CHECKED int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err);
 /* Returns owned: {"KEY=VALUE": benefit} for each key that the seed lacks although it runs the daemon. */

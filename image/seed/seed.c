@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "seed/form.h"
+#include "seed/recommended.h"
 #include "seed/site.h"
 
 #define KEY_BYTES_MAX 128
@@ -146,10 +147,20 @@ static struct pk_bytes bare_value(struct pk_bytes text)
 	return pk_text_unquote(pk_bytes(text.data, quoted + tail.len));
 }
 
+static int read_comment(json_t *seed, struct pk_bytes line, struct pk_err *err)
+{
+	char *text = trimmed(line);
+	const char *count = seed_suffix(text, RECOMMENDED_MARK "=");
+	int rc = count != NULL ? recommended_add(seed, strtoul(count, NULL, 10), err) : 0;
+
+	free(text);
+	return rc;
+}
+
 static int read_line(json_t *seed, struct pk_bytes line, enum seed_mode mode, struct pk_err *err)
 {
 	if (line.len == 0 || line.data[0] == '#')
-		return 0;
+		return read_comment(seed, line, err);
 	const uint8_t *equals = memchr(line.data, '=', line.len);
 	if (equals == NULL || memchr(line.data, '\0', line.len) != NULL)
 		return pk_err_set(err, PK_EINVAL, "want KEY=VALUE");

@@ -92,6 +92,21 @@ static void test_refusals_name_the_cause(void **state)
 	}
 }
 
+static void test_a_comment_stands_for_recommended_settings(void **state)
+{
+	json_auto_t *earlier = founder_with("#recommended=1", SEED_NEW, &PK_ERR_INIT);
+	json_auto_t *later = founder_with(
+		"store.enforceQuota=false\n#recommended=9999\ngateway.daily_backups=1", SEED_NEW,
+		&PK_ERR_INIT);
+
+	(void)state;
+	assert_string_equal(seed_text(earlier, "agent.paddock.keepDeletedVolumes"), "7days");
+	assert_null(seed_text(earlier, "master.fast_failover"));
+	assert_string_equal(seed_text(later, "master.fast_failover"), "true");
+	assert_string_equal(seed_text(later, "store.enforceQuota"), "false");
+	assert_string_equal(seed_text(later, "gateway.daily_backups"), "1");
+}
+
 static void test_later_keys_are_kept_and_secrets_hidden(void **state)
 {
 	json_t *seed = founder_with(
@@ -190,6 +205,7 @@ int main(void)
 		cmocka_unit_test(test_a_founder_takes_the_address_that_members_lists),
 		cmocka_unit_test(test_a_packaged_machine_may_set_the_length_of_trials),
 		cmocka_unit_test(test_refusals_name_the_cause),
+		cmocka_unit_test(test_a_comment_stands_for_recommended_settings),
 		cmocka_unit_test(test_later_keys_are_kept_and_secrets_hidden),
 		cmocka_unit_test(test_links_without_an_address_use_dhcp),
 		cmocka_unit_test(test_daemons_get_members_and_their_own_flags),
