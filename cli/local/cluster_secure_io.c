@@ -11,7 +11,7 @@
 #include "trust/issue_io.h"
 #include "trust/keyring_io.h"
 
-#define FILE_BYTES_MAX 65536
+#define FILE_BYTES_MAX (1u << 20)
 
 static char *path_of(const struct cluster *c, const char *name)
 {
@@ -27,8 +27,8 @@ static bool has(const struct cluster *c, const char *name)
 	return there;
 }
 
-static int read_file(const struct cluster *c, const char *name, struct pk_buf *out,
-		     struct pk_err *err)
+int cluster_secure_read(const struct cluster *c, const char *name, struct pk_buf *out,
+			struct pk_err *err)
 {
 	char *path = path_of(c, name);
 	int rc = pk_file_read(path, FILE_BYTES_MAX, out, err);
@@ -37,8 +37,8 @@ static int read_file(const struct cluster *c, const char *name, struct pk_buf *o
 	return rc;
 }
 
-static int write_secret(const struct cluster *c, const char *name, const struct pk_buf *secret,
-			struct pk_err *err)
+int cluster_secure_write(const struct cluster *c, const char *name, const struct pk_buf *secret,
+			 struct pk_err *err)
 {
 	char *path = path_of(c, name);
 	int rc = pk_file_replace(path, pk_buf_bytes(secret), 0600, true, err);
@@ -75,7 +75,7 @@ static int issue(const struct cluster *c, enum trust_kind kind, struct pk_buf *a
 	const struct trust_cert_request request = {
 		.kind = kind, .node_id = id, .hosts = hosts, .host_count = PK_COUNT(hosts)
 	};
-	int rc = read_file(c, "authority.pem", authority, err);
+	int rc = cluster_secure_read(c, "authority.pem", authority, err);
 
 	trust_node_id_make(id);
 	return rc != 0 ? rc : trust_issue(pk_buf_bytes(authority), &request, identity, err);
@@ -86,7 +86,7 @@ static struct keyring *load_keyring(const struct cluster *c, struct pk_err *err)
 	struct pk_buf key = PK_BUF_INIT;
 	struct keyring *keyring = NULL;
 
-	if (read_file(c, "cluster.key", &key, err) == 0)
+	if (cluster_secure_read(c, "cluster.key", &key, err) == 0)
 		keyring = keyring_new((const char *const[]){ pk_buf_str(&key) }, 1, err);
 	pk_buf_release(&key);
 	return keyring;
@@ -132,8 +132,8 @@ int cluster_secure_found(const struct cluster *c, struct pk_err *err)
 	trust_node_id_make(settings.cluster_id);
 	if (pk_dir_make(dir, 0700, err) != 0 || trust_authority_make(&authority, err) != 0 ||
 	    trust_random(TRUST_KEY_GROUPS, &key, err) != 0 ||
-	    write_secret(c, "authority.pem", &authority, err) != 0 ||
-	    write_secret(c, "cluster.key", &key, err) != 0 ||
+	    cluster_secure_write(c, "authority.pem", &authority, err) != 0 ||
+	    cluster_secure_write(c, "cluster.key", &key, err) != 0 ||
 	    write_dir(c, "admin", TRUST_KIND_ADMIN, &settings, err) != 0)
 		rc = err->code;
 	pk_buf_release(&authority);
@@ -162,7 +162,7 @@ int cluster_secure_update(const struct cluster *c, struct pk_err *err)
 
 	if (!cluster_is_secure(c))
 		return 0;
-	int rc = read_file(c, "admin/cluster.json", &text, err);
+	int rc = cluster_secure_read(c, "admin/cluster.json", &text, err);
 	if (rc == 0 && trust_cluster_parse(pk_buf_bytes(&text), &settings, err) != 0)
 		rc = pk_err_wrap(err, "%s/security/admin/cluster.json", c->dir);
 	list_gateways(c, &settings);

@@ -13,6 +13,11 @@
 #include "cli/local/cluster_io.h"
 
 bool cluster_is_secure(const struct cluster *c);
+/* Append, and durably replace, a private file below security/. */
+PK_CHECKED int cluster_secure_read(const struct cluster *c, const char *name, struct pk_buf *out,
+				   struct pk_err *err);
+PK_CHECKED int cluster_secure_write(const struct cluster *c, const char *name,
+				    const struct pk_buf *secret, struct pk_err *err);
 /* Makes the authority, the cluster key and the administrator's directory in c->dir. */
 PK_CHECKED int cluster_secure_found(const struct cluster *c, struct pk_err *err);
 /* Makes the directories that are missing, and gives all of them the gateways' present ports. Does nothing

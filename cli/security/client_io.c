@@ -5,6 +5,7 @@
 #include "base/encode.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cli/local/clients_io.h"
 #include "cli/machines/machine_io.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "cli/table.h"
@@ -25,6 +26,26 @@ static const char *expiry_date(const json_t *client, char text[PK_TIME_TEXT_BYTE
 	pk_ignore(pk_time_text(value_int(client, "expires") * 1000, text), "it returns text");
 	text[DATE_BYTES] = '\0';
 	return text;
+}
+
+/* Without --dir, the local cluster is meant only if there are no keys of a cluster of machines. */
+static int choose_cluster(struct remote *r, bool *is_local)
+{
+	const struct cli_settings *set = &r->cli->set;
+	bool names_keys = set->secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL ||
+			  cli_variable("PADDOCK_CONTEXT") != NULL;
+	bool names_dir = set->dir != NULL || (!names_keys && cli_variable("PADDOCK_DIR") != NULL);
+
+	*is_local = false;
+	if (set->dir != NULL && set->secrets != NULL)
+		return pk_err_set(&r->err, PK_EINVAL, "give either --dir or --secrets");
+	if (!names_dir && secrets_login(r) == 0)
+		return 0;
+	*is_local = (names_dir || !names_keys) && local_clients_available(r->cli);
+	if (!*is_local && names_dir)
+		pk_err_set(&r->err, PK_EINVAL,
+			   "that directory has no secure cluster; paddock up --secure makes one");
+	return *is_local ? 0 : r->err.code;
 }
 
 /* ---- add ---- */
@@ -48,7 +69,8 @@ static char *make_directory(struct remote *r, const char *path)
 }
 
 /* Makes the key here, so that it never crosses the network. Returns the answer, owned; or NULL. */
-static json_t *request_certificate(struct remote *r, const char *name, struct pk_buf *key)
+static json_t *request_certificate(struct remote *r, bool is_local, const char *name,
+				   struct pk_buf *key)
 {
 	struct pk_buf text = PK_BUF_INIT;
 
@@ -56,7 +78,9 @@ static json_t *request_certificate(struct remote *r, const char *name, struct pk
 		return NULL;
 	json_auto_t *wish = json_pack("{s:s, s:s, s:I}", "name", name, "request", pk_buf_str(&text),
 				      "life_s", (json_int_t)r->cli->set.client_days * 86400);
-	pk_buf_clear(&text);
+	pk_buf_release(&text);
+	if (is_local)
+		return local_clients_add(r->cli, wish, &r->err);
 	value_format(wish, &text);
 	json_t *answer = machine_ask_cluster(r, (struct node_request){ .method = "POST",
 								       .target = "/v1/clients",
@@ -125,13 +149,14 @@ int cmd_client_add(struct remote *r)
 {
 	const char *name = r->cli->args.items[0], *out = r->cli->set.client_out;
 	struct pk_buf key = PK_BUF_INIT;
+	bool is_local;
 
-	if (trust_client_name_check(name, &r->err) != 0 || secrets_login(r) != 0)
+	if (trust_client_name_check(name, &r->err) != 0 || choose_cluster(r, &is_local) != 0)
 		return r->err.code;
 	char *dir = make_directory(r, out != NULL ? out : name);
 	if (dir == NULL)
 		return r->err.code;
-	json_auto_t *answer = request_certificate(r, name, &key);
+	json_auto_t *answer = request_certificate(r, is_local, name, &key);
 	int rc = answer != NULL ? write_files(r, dir, answer, pk_buf_bytes(&key)) : r->err.code;
 	if (rc == 0)
 		say_usage(name, dir, answer);
@@ -155,11 +180,16 @@ static const char *state_of(const json_t *doc, const json_t *client)
 
 int cmd_client_list(struct remote *r)
 {
-	json_auto_t *doc = machine_ask_cluster(r, (struct node_request){ .target = "/v1/trust" });
 	char date[PK_TIME_TEXT_BYTES];
 	const char *id;
 	json_t *client;
+	bool is_local;
 
+	if (choose_cluster(r, &is_local) != 0)
+		return r->err.code;
+	const struct node_request q = { .target = "/v1/trust" };
+	json_auto_t *doc = is_local ? local_clients_list(r->cli, &r->err)
+				    : machine_ask_cluster(r, q);
 	if (doc == NULL)
 		return r->err.code;
 	if (r->cli->set.json) {
@@ -183,15 +213,18 @@ int cmd_client_list(struct remote *r)
 
 int cmd_client_revoke(struct remote *r)
 {
-	const char *id;
+	const char *name = r->cli->args.items[0], *id;
 	json_t *client;
+	bool is_local;
 
-	if (trust_client_name_check(r->cli->args.items[0], &r->err) != 0)
+	if (trust_client_name_check(name, &r->err) != 0 || choose_cluster(r, &is_local) != 0)
 		return r->err.code;
-	char *target = pk_asprintf("/v1/clients?name=%s", r->cli->args.items[0]);
-	json_auto_t *revoked = machine_ask_cluster(
-		r, (struct node_request){
-			   .method = "DELETE", .target = target, .timeout_ms = CHANGE_MS });
+	char *target = pk_asprintf("/v1/clients?name=%s", name);
+	const struct node_request q = { .method = "DELETE",
+					.target = target,
+					.timeout_ms = CHANGE_MS };
+	json_auto_t *revoked = is_local ? local_clients_revoke(r->cli, name, &r->err)
+					: machine_ask_cluster(r, q);
 	free(target);
 	if (revoked == NULL)
 		return r->err.code;

@@ -45,6 +45,26 @@ def one_setting_admits_only_known_clients() -> None:
 
 
 @scenario
+def a_local_cluster_issues_and_revokes_certificates() -> None:
+    with store("paddock.knownClientsOnly=true") as c:
+        for name in "shop", "blog":
+            expect("the connect string", c.zk() in c.paddock("client", "add", name, f"--out={c.folder}/{name}"), True)
+        ca, shop, blog = (f"{c.folder}/{path}.pem" for path in ("shop/ca", "shop/client", "blog/client"))
+        with session(c.zk(), ca, shop) as zk:
+            zk.create("/shop")
+            with refused("a daemon's path", NoAuthError):
+                zk.create("/paddock")
+            c.paddock("client", "revoke", "shop")
+            wait_for("the open connection to close", lambda: not zk.connected)
+        c.paddock("down")
+        c.up()
+        expect("the answers after a restart", [word(c.zk(), "ruok", ca, one) for one in (shop, blog)], ["", "imok"])
+        expect("the list", c.paddock("client", "list", f"--dir={c.dir}").split()[4::3], ["blog", "valid"])
+        expect("a second revocation", c.run("client", "revoke", "shop").returncode, 1)
+        expect("another directory", c.run("client", "list", f"--dir={c.folder}").returncode, 2)
+
+
+@scenario
 def a_company_has_clients_but_no_daemons() -> None:
     with tempfile.TemporaryDirectory() as folder:
         company = Company(Path(folder))
