@@ -16,12 +16,13 @@
 #include "node/sysctl_io.h"
 #include "seed/recommended.h"
 
-#define ROUND_PAUSE_MS     900
-#define ROUND_PAUSE_MAX_MS 10000
-#define PAUSE_PER_ROUND    4
-#define FREE_BYTES_MIN     (16u << 20)
-#define FREE_INODES_MIN    256
-#define TRACING            "trace.ca_file" /* the subject of a problem that is not essential */
+#define ROUND_PAUSE_MS       900
+#define ROUND_PAUSE_MAX_MS   10000
+#define PAUSE_PER_ROUND      4
+#define PAUSE_PER_GOOD_ROUND 16
+#define FREE_BYTES_MIN       (16u << 20)
+#define FREE_INODES_MIN      256
+#define TRACING              "trace.ca_file" /* the subject of a problem that is not essential */
 
 struct health {
 	struct node *node;
@@ -84,7 +85,8 @@ static void publish(struct node *n, const char *path, char kept[PK_ERR_TEXT_BYTE
 /* On a secure node the store's probe costs TLS handshakes, so a slow or busy machine is asked less often. */
 static int64_t pause_ms(const struct health *h)
 {
-	int64_t wanted_ms = (net_now_ms(h->node->machine.loop) - h->begun_ms) * PAUSE_PER_ROUND;
+	int factor = *h->verdict == '\0' ? PAUSE_PER_GOOD_ROUND : PAUSE_PER_ROUND;
+	int64_t wanted_ms = (net_now_ms(h->node->machine.loop) - h->begun_ms) * factor;
 
 	if (!authority_secure(h->node) || wanted_ms < ROUND_PAUSE_MS)
 		return ROUND_PAUSE_MS;
