@@ -20,6 +20,7 @@
 #include "container/network/network.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
+#include "container/volume_copy.h"
 #include "container/volumes.h"
 
 #define LINKS_MAX 40 /* in one path, as in Linux */
@@ -350,6 +351,10 @@ static void mount_image(struct builder *b, const Ct__Image *image)
 	bool privileged = b->plan->confinement->privileged;
 
 	mount_root(b, image);
+	for (size_t i = 0; i < b->plan->n_mounts && b->rc == 0; i++) {
+		if (b->plan->mounts[i]->copy_bytes_max > 0)
+			b->rc = volume_copy_from_image(b->r, b->plan->mounts[i], b->root, b->err);
+	}
 	link_mtab(b);
 	mount_image_volumes(b, image->config);
 	mount_new(b, "proc", "/proc", INERT, "");

@@ -127,7 +127,8 @@ int volume_open_source(const struct record *r, size_t index, struct pk_err *err)
 	if (m->kind == CT__MOUNT__KIND__SECRET) {
 		path = arena_printf(r->a, "%s/secrets/%zu", r->dir, index);
 		if (sys_mkdirs(record_path(r, "secrets"), 0700, err) != 0 ||
-		    sys_write(path, pk_bytes(m->secret.data, m->secret.len), 0444, err) != 0)
+		    sys_write(path, pk_bytes(m->secret.data, m->secret.len),
+			      m->executable ? 0555 : 0444, err) != 0)
 			return err->code;
 	}
 	int fd = m->kind == CT__MOUNT__KIND__SECRET ? sys_open_in("/", path, 0, err)
@@ -234,6 +235,21 @@ static void give_external(const struct record *r, const char *mountpoint, const 
 		pk_ignore(chown(mountpoint, id->uid, id->gid), "some file systems have no owners");
 }
 
+/* Returns whether a volume that started with the image's files belongs to one of the image's other users than root. */
+static bool has_image_owner(const Ct__Plan *plan, const char *volume)
+{
+	struct stat st;
+
+	for (size_t i = 0;
+	     i < plan->n_mounts && !identity_is_planned(plan) && !text_set(plan->image_user); i++) {
+		if (plan->mounts[i]->copy_bytes_max > 0 &&
+		    strcmp(plan->mounts[i]->within, volume) == 0)
+			return stat(volume, &st) == 0 && st.st_uid != 0 &&
+			       st.st_uid != plan->first_id;
+	}
+	return false;
+}
+
 void volumes_hand_over(const struct record *r, const struct identity *id)
 {
 	if (id->uid == 0 || geteuid() != 0)
@@ -245,7 +261,8 @@ void volumes_hand_over(const struct record *r, const struct identity *id)
 			give_external(r, r->plan->mounts[i]->mountpoint, id);
 	}
 	for (size_t i = 0; i < r->limits->n_volumes && !r->plan->holds_tasks; i++) {
-		if (!r->limits->volumes[i]->read_only)
+		if (!r->limits->volumes[i]->read_only &&
+		    !has_image_owner(r->plan, r->limits->volumes[i]->host_path))
 			pk_ignore(chown(r->limits->volumes[i]->host_path, id->uid, id->gid),
 				  "the task will tell what it cannot use");
 	}

@@ -18,6 +18,7 @@
 
 #include "container/docker/engine.h"
 #include "container/sys.h"
+#include "container/volume_copy.h"
 #include "container/volumes.h"
 
 #define PINS_DIR "pinned"
@@ -116,6 +117,8 @@ static int resolve_source(const struct record *r, size_t index, struct pk_err *e
 
 	if (fd < 0)
 		return fd;
+	m->engine_copies = m->copy_bytes_max > 0 && !m->read_only &&
+			   volume_has_no_files(r->a, m->within);
 	m->resolved = volume_real_path(r->a, fd, err);
 	if (m->resolved != NULL && needs_pin(r, m))
 		m->resolved = pin(r, record_path(r, PINS_DIR), index, fd, err);

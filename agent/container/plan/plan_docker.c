@@ -7,6 +7,7 @@
 #include <linux/sched.h>
 #include <stdlib.h>
 
+#include "api/value.h"
 #include "base/duration.h"
 #include "base/json.h"
 #include "container/cgroup.h"
@@ -173,6 +174,17 @@ static void write_limits(struct pk_json *j, const Ct__Limits *l)
 	}
 }
 
+/* The Engine copies the image's files only into a volume of its own, so it gets one that is bound to ours. */
+static void write_filled_mount(struct pk_json *j, const Ct__Mount *m)
+{
+	json_auto_t *mount = json_pack("{ss so s{s{ss s{ss ss so}}}}", "Type", "volume", "Target",
+				       value_string(m->target), "VolumeOptions", "DriverConfig",
+				       "Name", "local", "Options", "type", "none", "o", "bind",
+				       "device", value_string(m->resolved));
+
+	value_write(j, NULL, mount);
+}
+
 static void write_mount(struct pk_json *j, const Ct__Plan *plan, const Ct__Mount *m)
 {
 	bool volume = m->kind == CT__MOUNT__KIND__DOCKER_VOLUME ||
@@ -214,7 +226,9 @@ static void write_files(struct pk_json *j, const Ct__Plan *plan)
 	pk_json_array(j, "Mounts");
 	write_mount(j, plan, &sandbox);
 	for (size_t i = 0; i < plan->n_mounts; i++) {
-		if (plan->mounts[i]->kind != CT__MOUNT__KIND__TMPFS)
+		if (plan->mounts[i]->engine_copies)
+			write_filled_mount(j, plan->mounts[i]);
+		else if (plan->mounts[i]->kind != CT__MOUNT__KIND__TMPFS)
 			write_mount(j, plan, plan->mounts[i]);
 	}
 	pk_json_end(j);

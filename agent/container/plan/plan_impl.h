@@ -52,6 +52,7 @@ int plan_need_privilege(struct planner *p, const char *what);
 /* The handlers of those Docker parameters that are read outside plan_parameters.c. */
 typedef int plan_parameter_f(struct planner *p, const char *value);
 plan_parameter_f plan_set_volume, plan_set_mount, plan_set_tmpfs, plan_set_env_file;
+plan_parameter_f plan_set_executable_file, plan_set_copy_from_image;
 plan_parameter_f plan_set_network, plan_set_publish, plan_set_expose;
 plan_parameter_f plan_set_cpus, plan_set_cpu_quota, plan_set_cpu_period, plan_set_cpu_shares,
 	plan_set_memory, plan_set_memory_reservation;

@@ -179,6 +179,42 @@ int plan_set_mount(struct planner *p, const char *value)
 	return text_set(r.target) ? add_request(p, &r) : PLAN_REFUSE(p, "it needs a target");
 }
 
+static Ct__Mount *mount_at(const struct planner *p, const char *target, Ct__Mount__Kind kind)
+{
+	for (size_t i = 0; i < p->plan->n_mounts; i++) {
+		if (p->plan->mounts[i]->kind == kind &&
+		    strcmp(p->plan->mounts[i]->target, target) == 0)
+			return p->plan->mounts[i];
+	}
+	return NULL;
+}
+
+int plan_set_executable_file(struct planner *p, const char *value)
+{
+	Ct__Mount *m = mount_at(p, value, CT__MOUNT__KIND__SECRET);
+
+	if (m == NULL)
+		return PLAN_REFUSE(p, "want the path of a config file or a secret");
+	m->executable = true;
+	return 0;
+}
+
+int plan_set_copy_from_image(struct planner *p, const char *value)
+{
+	Ct__Mount *m = mount_at(p, value, CT__MOUNT__KIND__BIND);
+
+	for (size_t i = 0; m != NULL && !text_set(m->source) && i < p->limits->n_volumes; i++) {
+		const Ct__Volume *v = p->limits->volumes[i];
+
+		if (!v->read_only && strcmp(m->within, v->host_path) == 0) {
+			m->copy_bytes_max = v->quota_bytes > 0 ? v->quota_bytes : INT64_MAX;
+			return 0;
+		}
+	}
+	return PLAN_REFUSE(p,
+			   "want the path at which a whole, writable persistent volume is mounted");
+}
+
 /* Mesos runs `docker` in the sandbox, so a relative path names a fetched file. */
 int plan_set_env_file(struct planner *p, const char *value)
 {

@@ -83,6 +83,15 @@ static int set_user(struct planner *p, const char *value)
 	return 0;
 }
 
+/* Unlike `user`, this parameter needs no grant, so it never names a user of the host in a secure cluster. */
+static int set_image_user(struct planner *p, const char *value)
+{
+	if (p->plan->as_group)
+		return PLAN_REFUSE(p, "this container gets no user namespace, and must run as its "
+				      "group's user: leave the user out");
+	return set_user(p, value);
+}
+
 static int set_workdir(struct planner *p, const char *value)
 {
 	p->plan->work_dir = value;
@@ -362,6 +371,7 @@ static const struct {
 	{ "add-host", set_host },
 	{ "cap-add", set_cap_add },
 	{ "cap-drop", set_cap_drop },
+	{ "copy-from-image", plan_set_copy_from_image },
 	{ "cpu-period", plan_set_cpu_period },
 	{ "cpu-quota", plan_set_cpu_quota },
 	{ "cpu-shares", plan_set_cpu_shares },
@@ -374,8 +384,10 @@ static const struct {
 	{ "entrypoint", set_entrypoint },
 	{ "env", set_env },
 	{ "env-file", plan_set_env_file },
+	{ "executable-file", plan_set_executable_file },
 	{ "expose", plan_set_expose },
 	{ "hostname", set_hostname },
+	{ "image-user", set_image_user },
 	{ "init", set_init },
 	{ "memory", plan_set_memory },
 	{ "memory-reservation", plan_set_memory_reservation },
