@@ -1,5 +1,7 @@
 #include "framework/fields.h"
 
+#include "framework/group_names.h"
+
 const struct schema_field secret_use_fields[] = {
 	{ "secret", TEXT, REQUIRED },
 	{ 0 },
@@ -24,7 +26,13 @@ const struct schema_field network_fields[] = {
 	{ "name", TEXT },
 	{ "mode", ONE_OF("host|container|container/bridge"), DEFAULT("container") },
 	{ "labels", TEXT, MAP },
+	{ "aliases", TEXT, LIST, .items_max = GROUP_ALIASES_MAX },
 	{ 0 },
+};
+
+const struct schema_field file_fields[] = {
+	{ "path", TEXT, REQUIRED }, { "content", TEXT },   { "base64", TEXT },
+	{ "executable", BOOL },     { "directory", BOOL }, { 0 },
 };
 
 const struct schema_field parameter_fields[] = {

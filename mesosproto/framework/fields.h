@@ -6,6 +6,7 @@
 #define PK_FRAMEWORK_FIELDS_H
 
 #include "api/schema.h"
+#include "framework/task_files.h"
 
 #define TEXT             .type = SCHEMA_TEXT
 #define INT              .type = SCHEMA_INT
@@ -20,9 +21,10 @@
 #define REQUIRED         .required = true
 #define DEFAULT(...)     .dflt = #__VA_ARGS__
 #define ONE_OF(texts)    TEXT, .words = (texts)
+#define FILES            OBJECT(file_fields), LIST, .items_max = TASK_FILES_MAX
 #define TABLE(name, ...) static const struct schema_field name[] = { __VA_ARGS__, { 0 } }
 
 extern const struct schema_field secret_use_fields[], secret_fields[], artifact_fields[],
-	network_fields[], parameter_fields[];
+	network_fields[], parameter_fields[], file_fields[];
 
 #endif

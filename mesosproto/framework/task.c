@@ -2,6 +2,7 @@
 
 #include "api/secret_name.h"
 #include "base/base64.h"
+#include "framework/group_names.h"
 
 #define INNER_PORT_FIRST 20000 /* for a container that names no port and has no host port */
 
@@ -151,6 +152,16 @@ static json_t *environment_of(const struct task_context *c, const json_t *env)
 	return json_pack("{so}", "variables", variables);
 }
 
+/* A task without an image, or in a pod, cannot have the parameter dns-search. glibc takes this variable instead. */
+static void add_search_domain(const struct task_context *c, const json_t *task, json_t *variables)
+{
+	if (group_aliases(c->workload) != NULL && c->path != NULL &&
+	    value_at(task, "env.LOCALDOMAIN") == NULL &&
+	    (value_at(task, "container.docker") == NULL || value_flag(c->workload, "pod")))
+		json_array_append_new(variables, json_pack("{ss so}", "name", "LOCALDOMAIN",
+							   "value", group_domain(c->path)));
+}
+
 json_t *task_describe(const struct task_context *c, const json_t *task, const json_t *env)
 {
 	bool entrypoint = value_at(task, "container.docker") != NULL &&
@@ -160,6 +171,7 @@ json_t *task_describe(const struct task_context *c, const json_t *task, const js
 
 	json_object_set_new(command, "uris", uris_of(task));
 	json_object_set_new(command, "environment", environment_of(c, env));
+	add_search_domain(c, task, value_at(command, "environment.variables"));
 	json_object_set(command, "user", value_at(task, "user"));
 	json_object_set_new(info, "container", task_container(c, task));
 	json_object_set_new(info, "kill_policy", kill_policy_of(task));

@@ -1,7 +1,7 @@
 /*
  * framework/task.h - the parts of a TaskInfo, from a description with the fields of a Marathon app.
  *
- * A task has cmd or args, user, fetch, container, labels, tty, resourceLimits and
+ * A task has cmd or args, user, fetch, files, container, labels, tty, resourceLimits and
  * taskKillGracePeriodSeconds; its workload has networks, ports and secrets. Both have passed their
  * schema. Results are owned, in the JSON form that value_to_message takes.
  */

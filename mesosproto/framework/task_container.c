@@ -1,6 +1,9 @@
 /* The ContainerInfo of a task or of a pod's executor: image, volumes, networks. */
 #include "framework/task.h"
 
+#include "framework/group_names.h"
+#include "framework/task_files.h"
+
 #define DVDI_PREFIX "dvdi/"
 
 static json_t *external_source(const json_t *external)
@@ -52,6 +55,11 @@ static json_t *volumes_of(const struct task_context *c, const json_t *container)
 					       "container_path", value_at(volume, "containerPath"),
 					       "host_path", value_at(volume, "hostPath"), "source",
 					       volume_source(c, volume)));
+		else if (value_at(volume, "mountPath") != NULL)
+			json_array_append_new(
+				all, json_pack("{sO sO sO}", "mode", value_at(volume, "mode"),
+					       "container_path", value_at(volume, "mountPath"),
+					       "host_path", value_at(volume, "containerPath")));
 	}
 	return all;
 }
@@ -101,7 +109,35 @@ static json_t *network_infos(const struct task_context *c, bool docker)
 	return all;
 }
 
-static json_t *docker_info(const struct task_context *c, const json_t *docker)
+static void add_parameter(json_t *all, const char *key, json_t *value)
+{
+	if (value != NULL)
+		json_array_append_new(all, json_pack("{ss sO}", "key", key, "value", value));
+}
+
+/* What Mesos has no field for travels as a Docker parameter, because an agent refuses one that it does not know. */
+static json_t *parameters_of(const struct task_context *c, const json_t *task)
+{
+	json_t *all = json_array(), *item;
+	size_t k;
+
+	if (group_aliases(c->workload) != NULL && c->path != NULL &&
+	    !value_flag(c->workload, "pod")) {
+		json_auto_t *domain = group_domain(c->path);
+
+		add_parameter(all, "dns-search", domain);
+	}
+	json_array_foreach (value_at(task, "files"), k, item)
+		if (value_flag(item, "executable") && !value_flag(item, "directory"))
+			add_parameter(all, "executable-file", value_at(item, "path"));
+	json_array_foreach (value_at(task, "container.volumes"), k, item)
+		add_parameter(all, "copy-from-image", value_at(item, "mountPath"));
+	if (value_is(task, "container.type", "DOCKER"))
+		json_array_extend(all, value_at(task, "container.docker.parameters"));
+	return all;
+}
+
+static json_t *docker_info(const struct task_context *c, const json_t *docker, json_t *parameters)
 {
 	const char *mode = task_network_mode(c->workload);
 	const char *own_network = strcmp(mode, "container") == 0 ? "USER" : "BRIDGE";
@@ -110,9 +146,8 @@ static json_t *docker_info(const struct task_context *c, const json_t *docker)
 	return json_pack("{sO ss so* sO sO sO}", "image", value_at(docker, "image"), "network",
 			 host ? "HOST" : own_network, "port_mappings",
 			 host ? NULL : port_mappings(c, NULL), "privileged",
-			 value_at(docker, "privileged"), "parameters",
-			 value_at(docker, "parameters"), "force_pull_image",
-			 value_at(docker, "forcePullImage"));
+			 value_at(docker, "privileged"), "parameters", parameters,
+			 "force_pull_image", value_at(docker, "forcePullImage"));
 }
 
 static json_t *mesos_info(const struct task_context *c, const json_t *docker)
@@ -150,17 +185,24 @@ json_t *task_container(const struct task_context *c, const json_t *task)
 		     *image = value_at(container, "docker");
 	bool docker = value_is(container, "type", "DOCKER"), pod = value_flag(c->workload, "pod");
 
-	if (container == NULL && !value_flag(task, "tty"))
+	if (container == NULL && !value_flag(task, "tty") && value_count(task, "files") == 0)
 		return NULL;
 	json_t *info = json_pack(
 		"{ss so so*}", "type", docker ? "DOCKER" : "MESOS", "volumes",
 		volumes_of(c, container), "linux_info",
 		linux_info(value_at(container, "linuxInfo"),
 			   pod && !value_flag(c->workload, "legacySharedCgroups")));
+	json_auto_t *parameters = image != NULL ? parameters_of(c, task) : NULL;
+
+	task_files_add_volumes(task, value_at(info, "volumes"));
 	if (docker)
-		json_object_set_new(info, "docker", docker_info(c, image));
+		json_object_set_new(info, "docker", docker_info(c, image, parameters));
 	else if (image != NULL)
 		json_object_set_new(info, "mesos", mesos_info(c, image));
+	if (!docker && json_array_size(parameters) > 0)
+		json_object_set_new(info, "docker",
+				    json_pack("{sO sO}", "image", value_at(image, "image"),
+					      "parameters", parameters));
 	if (!pod)
 		json_object_set_new(info, "network_infos", network_infos(c, docker));
 	if (value_flag(task, "tty"))

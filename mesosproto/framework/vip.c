@@ -36,6 +36,22 @@ int vip_network_parse(struct vip_network *out, const char *cidr, struct pk_err *
 	return 0;
 }
 
+static struct in_addr hashed_address(const char *text, struct vip_network network)
+{
+	uint32_t hash = pk_crc32c(0, text, strlen(text));
+
+	return (struct in_addr){ htonl(network.first + 1 + hash % (network.size - 2)) };
+}
+
+struct vip vip_of_service(const char *id, struct vip_network network)
+{
+	struct in_addr ip = hashed_address(id, network);
+	struct vip vip = { .port = 0 };
+
+	inet_ntop(AF_INET, &ip, vip.ip, sizeof(vip.ip));
+	return vip;
+}
+
 bool vip_is_label(const char *key)
 {
 	return strncasecmp(key, "VIP_", 4) == 0;
@@ -59,8 +75,7 @@ bool vip_parse(struct vip *out, const char *value, const char *framework,
 		snprintf(out->name, sizeof(out->name), "%s.%.100s." VIP_DOMAIN, host, framework);
 		if (!dns_name_is_valid(out->name))
 			return false;
-		uint32_t hash = pk_crc32c(0, out->name, strlen(out->name));
-		ip.s_addr = htonl(network.first + 1 + hash % (network.size - 2));
+		ip = hashed_address(out->name, network);
 	}
 	return inet_ntop(AF_INET, &ip, out->ip, sizeof(out->ip)) != NULL;
 }

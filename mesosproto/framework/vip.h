@@ -29,6 +29,8 @@ struct vip {
 
 /* Returns PK_EINVAL unless `cidr` is an IPv4 network of /8 to /24. */
 PK_CHECKED int vip_network_parse(struct vip_network *out, const char *cidr, struct pk_err *err);
+/* Returns the fixed address of an app or pod with names (framework/group_names.h). It has no name or port. */
+struct vip vip_of_service(const char *id, struct vip_network network);
 bool vip_is_label(const char *key);
 /* Parses a label's value. Returns false if the value has neither of the two forms. */
 bool vip_parse(struct vip *out, const char *value, const char *framework,

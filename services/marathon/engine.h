@@ -230,7 +230,9 @@ void explain_deployment(const struct marathon *m, const struct deployment *d, st
 
 /* ---- record.c: nothing is written unless the core leads ---- */
 
-#define RECORD_FORMAT 1
+#define RECORD_FORMAT          1
+/* A version with newer fields has this format, so that no older scheduler leads and launches it without them. */
+#define RECORD_FORMAT_EXTENDED 2
 
 enum record_kind {
 	RECORD_FRAMEWORK = 'f',

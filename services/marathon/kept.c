@@ -44,8 +44,10 @@ static void drop_labels(json_t *labels, const char *prefix)
 
 static void drop_port_labels(const json_t *ports)
 {
-	for (size_t k = 0; k < json_array_size(ports); k++)
+	for (size_t k = 0; k < json_array_size(ports); k++) {
 		json_object_clear(value_at(json_array_get(ports, k), "labels"));
+		json_object_del(json_array_get(ports, k), "publish");
+	}
 }
 
 /* Returns owned. The definition claims no host name, VIP or external volume, which a successor may need. */
@@ -61,6 +63,7 @@ static json_t *kept_definition(const struct spec *deleted)
 	json_array_clear(value_at(definition, "dependencies"));
 	json_object_del(definition, "autoscale");
 	json_object_del(definition, "rollout");
+	json_object_del(json_array_get(value_at(definition, "networks"), 0), "aliases");
 	drop_labels(labels, "HAPROXY_");
 	drop_labels(labels, "DCOS_SERVICE_");
 	json_object_del(labels, KEPT_SOURCE_LABEL);

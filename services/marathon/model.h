@@ -33,6 +33,8 @@ struct spec {
 	/* Values that the engine needs often. */
 	bool pod, resident, oldest_first;
 	bool custom_executor;
+	bool extended;             /* see definition_is_extended */
+	json_t *names;             /* of group_names, or NULL */
 	json_t *secrets;           /* of task_secret_uses, or NULL */
 	bool single;               /* two instances must never run at once */
 	bool awaits_end;           /* a single instance that is unreachable is not replaced */

@@ -9,9 +9,12 @@
  * An update is {sequence, framework, services, instances, deletedServices, goneInstances}. A reader applies
  * the last two lists first. The sequence grows with each update, also from one leader to the next.
  *
- *     service    {id, owner, policy, vips}; apps with the same owner may share a VIP
- *     instance   {id, service, state, mode, host, hostAddress, address, vips}
- *     vip        {label, protocol, since, containerPort, hostPort}
+ *     service    {id, names, owner, policy, vips}; apps with the same owner may share a VIP
+ *     instance   {id, name, service, state, mode, host, hostAddress, address, vips}
+ *     vip        {label, protocol, since, containerPort, hostPort, nodePort}
+ *
+ * The names are those of framework/group_names.h. A VIP with the protocol "all" is the service's fixed address, and
+ * its label is the service's id. A VIP with `nodePort` is that port of each node's own address.
  *
  * `since` is the version from which the service has asked for that VIP without a break.
  *

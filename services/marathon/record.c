@@ -14,12 +14,17 @@ struct writing {
 	struct pk_json j;
 };
 
-static struct pk_json *begin(struct writing *w)
+static struct pk_json *begin_format(struct writing *w, int format)
 {
 	*w = (struct writing){ .j.out = &w->text };
 	pk_json_object(&w->j, NULL);
-	pk_json_int(&w->j, "format", RECORD_FORMAT);
+	pk_json_int(&w->j, "format", format);
 	return &w->j;
+}
+
+static struct pk_json *begin(struct writing *w)
+{
+	return begin_format(w, RECORD_FORMAT);
 }
 
 static void put(struct marathon *m, struct writing *w, enum record_kind kind, const char *key)
@@ -76,7 +81,7 @@ void record_spec(struct marathon *m, struct spec *s)
 
 	if (s == NULL || s->stored)
 		return;
-	struct pk_json *j = begin(&w);
+	struct pk_json *j = begin_format(&w, s->extended ? RECORD_FORMAT_EXTENDED : RECORD_FORMAT);
 	char *key = spec_key(s);
 	pk_json_int(j, "version", s->version);
 	pk_json_int(j, "configuredAt", s->configured_at);

@@ -302,7 +302,7 @@ static int read_record(struct marathon *m, struct pk_bytes name, struct pk_bytes
 	const struct reader *reader = reader_of(name);
 
 	if (value_int(v, "format") >
-	    (pk_bytes_is(name, TAKEOVER_RECORD) ? TAKEOVER_FORMAT : RECORD_FORMAT))
+	    (pk_bytes_is(name, TAKEOVER_RECORD) ? TAKEOVER_FORMAT : RECORD_FORMAT_EXTENDED))
 		return pk_err_set(
 			err, PK_EFOREIGN,
 			"record %.*s was written by a newer version: upgrade this scheduler",

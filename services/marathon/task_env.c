@@ -75,7 +75,8 @@ json_t *task_environment(const struct launch *l, size_t index)
 	json_t *env = json_pack("{ss}", "MESOS_TASK_ID", instance_task_id(l->instance, index).text);
 
 	task_variables_add_identity(env, spec->id, spec->version, spec->pod, task);
-	add_location(env, l);
+	if (spec->names == NULL) /* images take HOST and PORT for their own settings */
+		add_location(env, l);
 	json_object_update(env, value_at(task, "env"));
 	return env;
 }

@@ -23,6 +23,8 @@ static json_t *check_target(const struct launch *l, const json_t *probe)
 
 static json_t *check_command(const json_t *check)
 {
+	if (value_count(check, "command.argv") > 0)
+		return task_command(NULL, value_at(check, "command.argv"), false);
 	return task_command(
 		value_text_or(check, "command.value", value_text(check, "exec.command.shell")),
 		value_at(check, "exec.command.argv"), false);

@@ -205,8 +205,9 @@ static const struct route routes[] = {
 
 static bool admit(void *server, const struct request *q)
 {
-	const struct dns_server *s = server;
+	struct dns_server *s = server;
 
+	names_file_refresh(&s->names, s->naming.zone);
 	if (!s->authority.loaded)
 		request_refuse(q, 503,
 			       "No master has answered yet: see --zk, --masters and the log.\n");

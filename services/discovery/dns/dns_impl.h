@@ -9,6 +9,7 @@
 #include "base/metrics.h"
 #include "discovery/dns/dns_packet.h"
 #include "discovery/dns/master_watch_io.h"
+#include "discovery/dns/names_file_io.h"
 #include "trust/trust_io.h"
 
 enum dns_metric {
@@ -27,6 +28,7 @@ struct dns_server {
 	struct dns_authority authority;
 	struct catalog *catalog;
 	struct hosts *hosts;
+	struct names_file names;
 	struct master_watch *watch;
 	struct app_watch *apps;
 	struct last_state *saved;

@@ -6,6 +6,8 @@
 #include "base/mem.h"
 #include "discovery/dns/naming.h"
 
+#include "framework/group_names.h"
+
 #define UDP_BYTES_PLAIN   512
 #define UDP_BYTES_MAX     1232 /* With EDNS. This size crosses any IPv6 path unfragmented. */
 #define TCP_BYTES_MAX     65535
@@ -245,6 +247,10 @@ static const char *apex_of(const struct dns_authority *a, const char *name)
 {
 	if (zone_name_within(name, a->cfg->domain))
 		return a->cfg->domain;
+	if (zone_name_within(name, GROUP_NAMES_DOMAIN ".") &&
+	    zone_has_names_below(a->zone, GROUP_NAMES_DOMAIN "."))
+		return GROUP_NAMES_DOMAIN
+			"."; /* a cluster without such names passes the domain on */
 	return zone_name_within(name, VIP_DOMAIN) ? VIP_DOMAIN : naming_dcos_domain(name);
 }
 

@@ -88,6 +88,7 @@ static void client_query(struct client *c, struct pk_bytes query)
 	struct dns_port *p = c->port;
 
 	dns_trace_query(&c->trace, query);
+	names_file_refresh(&p->server->names, p->server->naming.zone);
 	pk_buf_clear(&p->out);
 	switch (dns_answer(&p->server->authority, query, c->udp, &p->out)) {
 	case DNS_ANSWERED:

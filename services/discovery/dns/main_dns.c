@@ -159,6 +159,7 @@ static void on_ended(void *owner)
 	catalog_free(s->catalog);
 	hosts_free(s->hosts);
 	zone_release(s->naming.zone, &s->own_claims);
+	zone_release(s->naming.zone, &s->names.claims);
 	zone_free(s->naming.zone);
 	pk_strs_release(&s->own_ips);
 	pk_metrics_free(s->metrics);

@@ -174,7 +174,8 @@ static bool in_our_groups(const struct service *s, const struct lb_config *cfg)
 	const char *of_port = service_label(s, "GROUP");
 	struct pk_strs groups = pk_strs_split(
 		of_port != NULL ? of_port : value_text(s->app, "labels.HAPROXY_GROUP"), ",");
-	bool ours = pk_strs_has(&cfg->groups, "*");
+	bool ours = pk_strs_has(&cfg->groups, "*") ||
+		    (groups.count == 0 && value_flag(s->port, "publish"));
 
 	for (size_t i = 0; i < groups.count; i++)
 		ours |= pk_strs_has(&cfg->groups, groups.items[i]);
@@ -329,8 +330,9 @@ static bool proxy_read(struct proxy *p, const struct writer *w)
 	if (proxy_flag(p, "ACME") && (p->vhosts.count == 0 || !p->http))
 		writer_problem(w, "%s: label ACME is ignored: it needs VHOST and the MODE http",
 			       p->part);
-	p->exposed &= proxy_label(p, "ENABLED") != NULL ? proxy_flag(p, "ENABLED")
-							: !w->in->cfg->strict;
+	p->exposed &= proxy_label(p, "ENABLED") != NULL
+			      ? proxy_flag(p, "ENABLED")
+			      : !w->in->cfg->strict || value_flag(p->service->port, "publish");
 	return p->exposed || has_vip(p->service);
 }
 

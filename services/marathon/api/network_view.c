@@ -31,6 +31,21 @@ static int64_t asked_since(const struct spec *spec, const struct spec *before, c
 	return spec->version;
 }
 
+static json_t *vip_new(const struct spec *spec, const struct spec *before, json_t *label,
+		       const char *protocol)
+{
+	return json_pack("{sO ss sI}", "label", label, "protocol", protocol, "since",
+			 (json_int_t)asked_since(spec, before, label));
+}
+
+/* Takes `vip`. */
+static void add_port_vip(json_t *vips, json_t *vip, const json_t *port, size_t index)
+{
+	json_object_set_new(vip, "portIndex", json_integer((json_int_t)index));
+	json_object_set(vip, "containerPort", value_at(port, "containerPort"));
+	json_array_append_new(vips, vip);
+}
+
 static json_t *read_vips(const struct spec *spec, const struct spec *before, const json_t *ports)
 {
 	json_t *vips = json_array(), *port, *label;
@@ -40,16 +55,25 @@ static json_t *read_vips(const struct spec *spec, const struct spec *before, con
 	json_array_foreach (ports, k, port) {
 		json_t *labels = value_at(port, "labels");
 
-		json_object_foreach (labels, key, label) {
-			if (!vip_is_label(key))
-				continue;
-			json_array_append_new(
-				vips, json_pack("{sO ss sI si sO*}", "label", label, "protocol",
-						value_text_or(port, "protocol", "tcp"), "since",
-						(json_int_t)asked_since(spec, before, label),
-						"portIndex", (int)k, "containerPort",
-						value_at(port, "containerPort")));
+		json_object_foreach (labels, key, label)
+			if (vip_is_label(key))
+				add_port_vip(vips,
+					     vip_new(spec, before, label,
+						     value_text_or(port, "protocol", "tcp")),
+					     port, k);
+		if (value_flag(port, "publish") &&
+		    strstr(value_str(port, "protocol"), "udp") != NULL) {
+			json_auto_t *number = json_sprintf("%u", spec->service_ports[k]);
+			json_t *vip = vip_new(spec, before, number, "udp");
+
+			json_object_set(vip, "nodePort", value_at(port, "servicePort"));
+			add_port_vip(vips, vip, port, k);
 		}
+	}
+	if (spec->names != NULL) {
+		json_auto_t *id = json_string(spec->id);
+
+		json_array_append_new(vips, vip_new(spec, before, id, "all"));
 	}
 	return vips;
 }
@@ -91,9 +115,10 @@ json_t *network_view_service(struct marathon *m, const struct service *s)
 	if (spec == NULL)
 		return NULL;
 	const json_t *network = network_of(m, spec);
-	return json_pack("{ss sO sO* sO*}", "id", s->id, "owner", value_at(network, "owner"),
-			 "policy", value_at(network, "policy"), "vips",
-			 spec->instances > 0 ? value_at(network, "vips") : NULL);
+	return json_pack("{ss sO* sO sO* sO*}", "id", s->id, "names", spec->names, "owner",
+			 value_at(network, "owner"), "policy", value_at(network, "policy"), "vips",
+			 spec->instances > 0 || spec->names != NULL ? value_at(network, "vips")
+								    : NULL);
 }
 
 json_t *network_view_instance(struct marathon *m, const struct instance *i, const char *address)
@@ -109,8 +134,9 @@ json_t *network_view_instance(struct marathon *m, const struct instance *i, cons
 	json_array_foreach (asked, k, vip) {
 		json_t *copy = json_copy(vip);
 
-		json_object_set_new(copy, "hostPort",
-				    json_integer(i->ports[value_int(vip, "portIndex")]));
+		if (value_at(vip, "portIndex") != NULL)
+			json_object_set_new(copy, "hostPort",
+					    json_integer(i->ports[value_int(vip, "portIndex")]));
 		json_array_append_new(vips, copy);
 	}
 	return json_pack("{ss ss ss sO ss sO* so* so}", "id", instance_id(i).text, "service",

@@ -8,6 +8,8 @@ static void open_spec(struct pk_json *j, const char *name, const struct spec *s)
 	pk_buf_add(j->out, s->text + 1, strlen(s->text) - strlen("{}"));
 	pk_buf_add_u8(j->out, ',');
 	stamp_write(j, "version", s->version);
+	if (s->names != NULL)
+		value_write(j, "dnsNames", s->names);
 	if (s->pod)
 		return;
 	pk_json_object(j, "versionInfo");

@@ -1,6 +1,7 @@
 /* Reading an app: old fields are converted, then the rules that span fields are checked. */
 #include <stdlib.h>
 
+#include "framework/task_files.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/rules.h"
 #include "marathon/scaling.h"
@@ -253,6 +254,21 @@ static void read_ports(struct reading *r, struct faults *f)
 	r->ports = mappings;
 }
 
+static void check_mount_path(const json_t *volume, const struct reading *r, struct faults *f)
+{
+	const char *path = value_text(volume, "mountPath");
+
+	if (path == NULL)
+		return;
+	if (value_at(volume, "persistent") == NULL || value_at(r->app, "container.docker") == NULL)
+		faults_add(f, "/mountPath",
+			   "needs a persistent volume and an image: use containerPath alone");
+	else if (*path != '/' || !task_path_is_clean(path))
+		faults_add(f, "/mountPath", "must be an absolute path such as /var/lib/data");
+	else if (!value_set_add(r->paths, path))
+		faults_add(f, "/mountPath", "is used by two volumes");
+}
+
 static void check_volume(json_t *volume, void *arg, struct faults *f)
 {
 	struct reading *r = arg;
@@ -272,6 +288,7 @@ static void check_volume(json_t *volume, void *arg, struct faults *f)
 		faults_add(f, "/containerPath",
 			   "must be a plain name such as \"data\"; a second volume with that name "
 			   "as hostPath mounts it elsewhere");
+	check_mount_path(volume, r, f);
 	rules_persistent(volume, f);
 	task_check_secret(value_text(volume, "secret"), "/secret", r->app, f);
 	r->resident |= persistent;
@@ -363,6 +380,9 @@ static void check_health(json_t *check, void *arg, struct faults *f)
 	if (value_is(check, "protocol", "COMMAND")) {
 		if (value_at(check, "command") == NULL)
 			faults_add(f, "/command", "is missing: add {\"value\": \"...\"}");
+		else if ((*value_str(check, "command.value") != 0) ==
+			 (value_count(check, "command.argv") > 0))
+			faults_add(f, "/command/value", "give exactly one of value and argv");
 		return;
 	}
 	if (strstr(value_text(check, "protocol"), "HTTP") != NULL)
@@ -479,6 +499,7 @@ json_t *app_read(const json_t *in, const struct definition_context *c, struct fa
 	rules_rebalance(app, f);
 	read_ports(&r, f);
 	read_container(&r, f);
+	task_files_check(app, f);
 	read_checks(&r, f);
 	read_replacement(&r, f);
 	scaling_check(app, f);

@@ -48,6 +48,8 @@ void app_warn_of_dropped(const json_t *before, const json_t *after, struct fault
 json_t *workload_of(const json_t *definition);
 
 bool definition_is_pod(const json_t *definition);
+/* Returns whether it has a field that a scheduler of record format 1 would ignore. */
+bool definition_is_extended(const json_t *definition);
 void definition_set_instances(json_t *definition, int64_t count);
 /* Returns whether the definitions differ at most in the number of instances, in autoscale and in
  * networkPolicy, so that tasks need no restart. */

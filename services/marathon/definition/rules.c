@@ -5,6 +5,7 @@
 
 #include "api/stamp.h"
 #include "framework/constraint.h"
+#include "framework/group_names.h"
 #include "marathon/definition/id.h"
 
 #define POLICY_NAME_BYTES_MAX 100
@@ -132,6 +133,7 @@ void rules_networks(json_t *definition, const struct definition_context *c, stru
 	if (all.count == 0)
 		json_object_set_new(definition, "networks", json_pack("[{ss}]", "mode", "host"));
 	rules_each(definition, "networks", DEFINITION_PARTS_MAX, check_network, &all, f);
+	group_names_check(c->id, definition, f);
 }
 
 void rules_replacement(json_t *holder, const char *upgrade_member, bool resident, struct faults *f)

@@ -1,4 +1,5 @@
 /* Versions of apps and pods, counted by reference. */
+#include "framework/group_names.h"
 #include "marathon/definition/entrances.h"
 #include "marathon/engine.h"
 #include "marathon/kept.h"
@@ -119,6 +120,8 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		.scaled_at = times->scaled_at,
 		.text = pk_strdup(pk_buf_str(&text)),
 		.pod = value_flag(w, "pod"),
+		.extended = definition_is_extended(definition),
+		.names = group_names(value_text(w, "id"), w),
 		.resident = value_count(w, "persistent") > 0,
 		.single = app_is_single(definition) && !value_flag(w, "pod"),
 		.exclusive_volumes = app_exclusive_volumes(definition),
@@ -167,6 +170,7 @@ void spec_unref(struct marathon *m, struct spec *s)
 	json_decref(s->external_volumes);
 	json_decref(s->entrances);
 	json_decref(s->network);
+	json_decref(s->names);
 	json_decref(s->autoscale);
 	json_decref(s->dependencies);
 	json_decref(s->task_names);

@@ -238,6 +238,27 @@ bool definition_is_pod(const json_t *definition)
 	return value_at(definition, "containers") != NULL;
 }
 
+bool definition_is_extended(const json_t *definition)
+{
+	static const struct {
+		const char *list, *member;
+	} fields[] = {
+		{ "files", "path" },
+		{ "networks", "aliases" },
+		{ "container.volumes", "mountPath" },
+		{ "container.portMappings", "publish" },
+		{ "healthChecks", "command.argv" },
+	};
+	json_t *item;
+	size_t i;
+
+	for (size_t k = 0; k < PK_COUNT(fields); k++)
+		json_array_foreach (value_at(definition, fields[k].list), i, item)
+			if (value_at(item, fields[k].member) != NULL)
+				return true;
+	return false;
+}
+
 void definition_set_instances(json_t *definition, int64_t count)
 {
 	if (definition_is_pod(definition))

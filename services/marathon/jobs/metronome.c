@@ -1,4 +1,6 @@
 /* Metronome's definitions: checking them, and their plan. */
+#include "framework/group_names.h"
+#include "framework/task_files.h"
 #include "framework/task_variables.h"
 #include "jobs/engine.h"
 
@@ -68,6 +70,8 @@ static void check_run(const json_t *run, const json_t *task, struct faults *f)
 	if (value_flag(run, "ucr.privileged"))
 		faults_add(f, "/ucr/privileged", "is not supported: use docker");
 	job_check_container(task, f);
+	task_files_check(task, f);
+	group_names_check(NULL, task, f);
 	task_check_environment(run, "env", run, f);
 	constraints_check(value_at(task, "constraints"), "/placement/constraints", f);
 	faults_leave(f, mark);
@@ -166,6 +170,8 @@ json_t *metronome_task(const struct run *r, const char *host)
 		*dot = '/';
 	task_variables_add_identity(env, app_id, r->created_at, false, task);
 	free(app_id);
+	if (group_aliases(task) != NULL) /* images take it for their own setting */
+		json_object_del(env, "HOST");
 	json_object_update_missing(value_at(task, "env"), env);
 	json_object_set_new(task, "name", json_sprintf("%s.%s", r->id, r->job->id));
 	return task;

@@ -6,11 +6,14 @@
  *     m:import                    see import.h
  *     o:DIALECT:ID:RUN:STREAM     output
  */
+#include "framework/group_names.h"
 #include "jobs/engine.h"
 
-/* A job has format 2 only if a scheduler of format 1 could not read one of its schedules. */
-#define FORMAT        1
-#define FORMAT_NEWEST 2
+/* A job has format 2 only if a scheduler of format 1 could not read one of its schedules, and format 3
+ * only if it has fields that older schedulers would ignore. */
+#define FORMAT           1
+#define FORMAT_SCHEDULES 2
+#define FORMAT_NEWEST    3
 
 enum kind { TEXT, NUMBER };
 
@@ -125,8 +128,11 @@ void job_store(struct jobs *all, const struct job *j)
 			      "runs");
 	char *name = name_of(j);
 
-	if (j->extended)
+	if (value_count(j->plan, "task.files") > 0 ||
+	    group_aliases(value_at(j->plan, "task")) != NULL)
 		json_object_set_new(v, "format", json_integer(FORMAT_NEWEST));
+	else if (j->extended)
+		json_object_set_new(v, "format", json_integer(FORMAT_SCHEDULES));
 	add_runs(value_at(v, "runs"), &j->active);
 	add_runs(value_at(v, "runs"), &j->history);
 	jobs_store(all, name, add_members(v, job_members, j));

@@ -19,7 +19,9 @@ static void add_claim(struct directory *d, const json_t *v, uint8_t protocol,
 	const char *label = value_str(v, "label");
 	struct vip vip;
 
-	if (!vip_parse(&vip, label, d->framework, d->vip_network))
+	if (protocol == PROTOCOL_ALL)
+		vip = vip_of_service(label, d->vip_network);
+	else if (!vip_parse(&vip, label, d->framework, d->vip_network))
 		vip = (struct vip){ .port = 0 };
 	*c = (struct vip_claim){
 		.vip = { address_parse(vip.ip), vip.port, protocol },
@@ -28,6 +30,7 @@ static void add_claim(struct directory *d, const json_t *v, uint8_t protocol,
 		.since = value_int(v, "since"),
 		.container_port = port_at(v, "containerPort"),
 		.host_port = port_at(v, "hostPort"),
+		.node_port = protocol == IPPROTO_UDP ? port_at(v, "nodePort") : 0,
 	};
 }
 
@@ -42,6 +45,8 @@ static struct vip_claims claims_read(struct directory *d, const json_t *record)
 		return claims;
 	claims.all = pk_alloc(2 * json_array_size(vips) * sizeof(*claims.all));
 	json_array_foreach (vips, k, v) {
+		if (value_is(v, "protocol", "all"))
+			add_claim(d, v, PROTOCOL_ALL, &claims);
 		if (strstr(value_str(v, "protocol"), "tcp") != NULL)
 			add_claim(d, v, IPPROTO_TCP, &claims);
 		if (strstr(value_str(v, "protocol"), "udp") != NULL)
@@ -79,6 +84,7 @@ static void service_free(struct directory_service *s)
 {
 	claims_free(&s->claims);
 	json_decref(s->policy);
+	json_decref(s->names);
 	free(s->owner);
 	free(s->id);
 	free(s);
@@ -89,6 +95,7 @@ static void instance_free(struct directory_instance *i)
 	claims_free(&i->claims);
 	free(i->service);
 	free(i->host);
+	free(i->name);
 	free(i->id);
 	free(i);
 }
@@ -125,6 +132,7 @@ static void put_service(struct directory *d, const json_t *v, const struct direc
 	s->id = pk_strdup(id);
 	s->owner = pk_strdup(value_text_or(v, "owner", id));
 	s->claims = claims_read(d, v);
+	s->names = json_incref(value_at(v, "names"));
 	s->policy = json_incref(value_at(v, "policy"));
 	s->number = known != NULL ? known->number : ++d->numbers;
 	remove_service(d, id);
@@ -138,6 +146,7 @@ static void put_instance(struct directory *d, const json_t *v, const struct dire
 	struct directory_instance *i = pk_alloc(sizeof(*i));
 
 	i->id = pk_strdup(id);
+	i->name = pk_strdup(value_str(v, "name"));
 	i->service = pk_strdup(value_str(v, "service"));
 	i->host = pk_strdup(value_str(v, "host"));
 	i->mode = value_is(v, "mode", "host")        ? NETWORK_MODE_HOST
@@ -214,6 +223,8 @@ static void claims_write(const struct vip_claims *claims, struct pk_json *j)
 		pk_json_int(j, "since", c->since);
 		pk_json_int(j, "containerPort", c->container_port);
 		pk_json_int(j, "hostPort", c->host_port);
+		if (c->node_port != 0)
+			pk_json_int(j, "nodePort", c->node_port);
 		pk_json_end(j);
 	}
 	pk_json_end(j);
@@ -227,6 +238,8 @@ static void instance_write(const struct directory_instance *i, struct pk_json *j
 
 	pk_json_object(j, NULL);
 	pk_json_str(j, "id", i->id);
+	if (i->name[0] != '\0')
+		pk_json_str(j, "name", i->name);
 	pk_json_str(j, "service", i->service);
 	pk_json_str(j, "state", i->serving ? "serving" : i->leaving ? "leaving" : "unfit");
 	pk_json_str(j, "mode", modes[i->mode]);
@@ -247,6 +260,8 @@ void directory_write(const struct directory *d, struct pk_json *j, const char *n
 		pk_json_object(j, NULL);
 		pk_json_str(j, "id", s->id);
 		pk_json_str(j, "owner", s->owner);
+		if (s->names != NULL)
+			value_write(j, "names", s->names);
 		if (s->policy != NULL)
 			value_write(j, "policy", s->policy);
 		claims_write(&s->claims, j);

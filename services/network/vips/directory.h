@@ -22,6 +22,7 @@ struct vip_claim {
 	char *label, *name;  /* `name` has no final dot, and is "" for a VIP by address */
 	int64_t since;       /* the version from which the service has asked for it */
 	uint16_t container_port, host_port;
+	uint16_t node_port; /* if not 0, the VIP is this port of the node's own address */
 };
 
 struct vip_claims {
@@ -33,6 +34,7 @@ struct directory_service {
 	UT_hash_handle hh;
 	char *id, *owner;
 	struct vip_claims claims;
+	json_t *names;   /* of its fixed address, or NULL */
 	json_t *policy;  /* {name, from}, or NULL */
 	uint32_t number; /* names the policy's chain; it stays the same while the service exists */
 };
@@ -42,6 +44,7 @@ enum network_mode { NETWORK_MODE_HOST, NETWORK_MODE_BRIDGE, NETWORK_MODE_CONTAIN
 struct directory_instance {
 	UT_hash_handle hh;
 	char *id, *service, *host;
+	char *name; /* in DNS; "" unless the instance has a number */
 	enum network_mode mode;
 	uint32_t address, host_address; /* 0: not known */
 	bool serving, leaving;

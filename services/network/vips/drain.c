@@ -102,18 +102,26 @@ bool sweep_begin(struct sweep *s, struct drain *d, const struct plan *p)
 	return s->vips.len > 0 || s->leaving.len > 0;
 }
 
-bool sweep_judge(struct sweep *s, const struct flow *f)
+/* Judges a flow as one of the route, which has either its ports or its whole addresses. */
+static bool judge_as(struct sweep *s, const struct flow *f, struct vip_route route)
 {
 	bool is_translated = endpoint_compare(&f->asked, &f->reached) != 0;
 
-	if (f->is_open && is_translated && endpoints_have(&s->leaving, f->reached))
-		pk_buf_add(&s->busy, &f->reached, sizeof(f->reached));
-	if (!endpoints_have(&s->vips, f->asked))
+	if (f->is_open && is_translated && endpoints_have(&s->leaving, route.backend))
+		pk_buf_add(&s->busy, &route.backend, sizeof(route.backend));
+	if (!endpoints_have(&s->vips, route.vip))
 		return false;
 	/* A client repeats an unanswered SYN, which then draws another backend. */
 	if (f->asked.protocol == IPPROTO_UDP || (f->is_unanswered && is_translated))
-		return !has_route(&s->routes, (struct vip_route){ f->asked, f->reached });
+		return !has_route(&s->routes, route);
 	return f->is_unanswered;
+}
+
+bool sweep_judge(struct sweep *s, const struct flow *f)
+{
+	return judge_as(s, f, (struct vip_route){ f->asked, f->reached }) ||
+	       judge_as(s, f,
+			(struct vip_route){ endpoint_whole(f->asked), endpoint_whole(f->reached) });
 }
 
 void sweep_end(struct sweep *s, struct drain *d, const struct plan *p, bool failed, int64_t now_ms)

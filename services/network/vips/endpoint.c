@@ -31,13 +31,19 @@ struct address_text endpoint_text(struct endpoint e)
 	struct address_text out = address_text(e.address);
 	size_t len = strlen(out.text);
 
-	snprintf(out.text + len, sizeof(out.text) - len, ":%u", e.port);
+	if (e.protocol != PROTOCOL_ALL)
+		snprintf(out.text + len, sizeof(out.text) - len, ":%u", e.port);
 	return out;
 }
 
 const char *endpoint_protocol(struct endpoint e)
 {
-	return e.protocol == IPPROTO_UDP ? "udp" : "tcp";
+	return e.protocol == IPPROTO_UDP ? "udp" : e.protocol == PROTOCOL_ALL ? "all" : "tcp";
+}
+
+struct endpoint endpoint_whole(struct endpoint e)
+{
+	return (struct endpoint){ e.address, 0, PROTOCOL_ALL };
 }
 
 static uint64_t rank(const struct endpoint *e)

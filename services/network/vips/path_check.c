@@ -128,7 +128,10 @@ void path_check_choose_tries(struct path_check *w, const struct path_check_map *
 	add_try(w, w->target);
 	w->is_vip = vip != NULL;
 	for (size_t k = 0; vip != NULL && k < vip->backend_count; k++)
-		add_try(w, vip->backends[k].at);
+		add_try(w, vip->at.protocol != PROTOCOL_ALL
+				   ? vip->backends[k].at
+				   : (struct endpoint){ vip->backends[k].at.address, w->target.port,
+							w->target.protocol });
 }
 
 /* ---- the verdict ---- */

@@ -91,6 +91,14 @@ static struct endpoint backend_of(const struct site *site, const struct director
 	return (struct endpoint){ i->host_address, c->host_port, c->vip.protocol };
 }
 
+/* The kernel does not translate packets from loopback, so a node there publishes on its bridge. */
+static uint32_t public_address(const struct site *site)
+{
+	return site->address >> 24 == IN_LOOPBACKNET && site->overlay.size > 0
+		       ? site->overlay.first + 1
+		       : site->address;
+}
+
 static void add_asks(struct making *m, const struct directory_service *s,
 		     const struct directory_instance *i)
 {
@@ -98,9 +106,12 @@ static void add_asks(struct making *m, const struct directory_service *s,
 
 	for (size_t k = 0; k < claims->count; k++) {
 		const struct vip_claim *c = &claims->all[k];
-		const struct ask ask = { c->vip, c, s, i };
+		struct ask ask = { c->vip, c, s, i };
 
-		if (c->vip.port != 0)
+		if (c->node_port != 0)
+			ask.vip = (struct endpoint){ public_address(m->site), c->node_port,
+						     c->vip.protocol };
+		if (ask.vip.port != 0 || ask.vip.protocol == PROTOCOL_ALL)
 			pk_buf_add(&m->asks, &ask, sizeof(ask));
 		else
 			add_problem(m->p, s->id,
@@ -117,7 +128,7 @@ static void add_leaving(struct making *m, const struct directory_instance *i)
 						keep(m->p, i->service), keep(m->p, i->id) };
 
 		m->p->has_leaving = true;
-		if (b.at.protocol == IPPROTO_TCP)
+		if (b.at.protocol != IPPROTO_UDP)
 			pk_buf_add(&m->leaving, &b, sizeof(b));
 	}
 }
@@ -140,7 +151,9 @@ static bool may_share(struct plan *p, const struct ask *holder, const struct ask
 {
 	const char *id = ask->service->id;
 
-	if (strcmp(ask->claim->name, holder->claim->name) != 0)
+	if (strcmp(ask->claim->name, holder->claim->name) != 0 ||
+	    ask->vip.protocol != holder->vip.protocol ||
+	    (ask->vip.protocol == PROTOCOL_ALL && ask->service != holder->service))
 		add_problem(p, id,
 			    "%s does not get the VIP %.100s, because another VIP has its address "
 			    "%s: choose another name or port.",
@@ -162,7 +175,7 @@ static void add_backend(struct making *m, struct plan_vip *v, const struct ask *
 
 	if (!i->serving)
 		v->unfit_count++;
-	else if (at.address == 0 || at.port == 0)
+	else if (at.address == 0 || (at.port == 0 && at.protocol != PROTOCOL_ALL))
 		add_problem(m->p, i->service,
 			    "%s is left out of the VIP %.100s, because it has no %s.", i->id,
 			    ask->claim->label,
@@ -173,6 +186,39 @@ static void add_backend(struct making *m, struct plan_vip *v, const struct ask *
 	else
 		v->backends[v->backend_count++] = (struct plan_backend){ at, keep(m->p, i->service),
 									 keep(m->p, i->id) };
+}
+
+/* While no task is healthy, a fixed address leads to the others, because a check may call its own service by name. */
+static void add_unfit_backends(struct making *m, struct plan_vip *v, const struct ask *asks,
+			       size_t count)
+{
+	for (size_t k = 0; k < count && v->backend_count < PLAN_BACKENDS_MAX; k++) {
+		const struct directory_instance *i = asks[k].instance;
+
+		if (i != NULL && asks[k].service == asks->service && !i->leaving &&
+		    address_is_in(i->address, m->site->overlay))
+			v->backends[v->backend_count++] = (struct plan_backend){
+				{ i->address, 0, PROTOCOL_ALL }, v->service, keep(m->p, i->id)
+			};
+	}
+}
+
+static void add_name(struct plan *p, const char *name, uint32_t address)
+{
+	if (name != NULL && *name != '\0' && address != 0)
+		json_array_append_new(p->names,
+				      json_pack("[ss]", name, address_text(address).text));
+}
+
+static void add_service_names(struct plan *p, struct plan_vip *v, const json_t *names)
+{
+	for (size_t k = 0; k < json_array_size(names); k++) {
+		const char *name = json_string_value(json_array_get(names, k));
+
+		add_name(p, name, v->at.address);
+		if (k == 0 && name != NULL)
+			v->name = keep(p, name);
+	}
 }
 
 /* If this node reaches no backend, the fault may be its own, so all of them stay. */
@@ -196,11 +242,12 @@ static void add_vip_elements(struct making *m, const struct plan_vip *v)
 {
 	const struct endpoint *at = &v->at;
 	uint32_t slots = v->backend_count > 0;
+	bool whole = at->protocol == PROTOCOL_ALL;
 
 	for (uint32_t k = 0; k < v->backend_count; k++) {
 		const struct endpoint *to = &v->backends[k].at;
 
-		add_element(m, (struct element){ ELEMENT_BACKEND,
+		add_element(m, (struct element){ whole ? ELEMENT_WHOLE_BACKEND : ELEMENT_BACKEND,
 						 { at->address, at->protocol, at->port, k },
 						 { to->address, to->port } });
 		if (address_is_in(to->address, m->site->overlay))
@@ -208,10 +255,12 @@ static void add_vip_elements(struct making *m, const struct plan_vip *v)
 	}
 	while (slots < v->backend_count)
 		slots *= 2;
-	add_element(m, (struct element){
-			       ELEMENT_KNOWN, { at->address, at->protocol, at->port }, { 0 } });
-	add_element(m, (struct element){
-			       ELEMENT_VIP, { at->address, at->protocol, at->port }, { slots } });
+	add_element(m, (struct element){ whole ? ELEMENT_WHOLE_KNOWN : ELEMENT_KNOWN,
+					 { at->address, at->protocol, at->port },
+					 { 0 } });
+	add_element(m, (struct element){ whole ? ELEMENT_WHOLE_VIP : ELEMENT_VIP,
+					 { at->address, at->protocol, at->port },
+					 { slots } });
 }
 
 /* Adds the VIP that all of `asks` want. The first of them holds it. */
@@ -226,6 +275,8 @@ static void add_vip(struct making *m, const struct ask *asks, size_t count)
 	for (const struct ask *ask = asks; ask < asks + count; ask++)
 		if (may_share(p, asks, ask) && ask->instance != NULL)
 			add_backend(m, &v, ask);
+	if (v.at.protocol == PROTOCOL_ALL && v.backend_count == 0)
+		add_unfit_backends(m, &v, asks, count);
 	qsort(v.backends, v.backend_count, sizeof(*v.backends), endpoint_compare);
 	if (m->d->unreachable != NULL && !MUTANT(vip_keeps_unreachable))
 		leave_out_unreachable(&v, m->d->unreachable);
@@ -236,7 +287,31 @@ static void add_vip(struct making *m, const struct ask *asks, size_t count)
 		return;
 	}
 	add_vip_elements(m, &v);
+	if (asks->claim->node_port != 0)
+		add_element(m, (struct element){ ELEMENT_PUBLISHED,
+						 { v.at.address, v.at.protocol, v.at.port },
+						 { 0 } });
+	if (v.at.protocol == PROTOCOL_ALL)
+		add_service_names(p, &v, asks->service->names);
 	p->vips[p->vip_count++] = v;
+}
+
+/* Adds the VIPs of one address. The oldest claim decides whether the address is taken whole or by ports. */
+static void add_address(struct making *m, const struct ask *asks, size_t count)
+{
+	const struct ask *oldest = asks;
+
+	for (size_t k = 1; k < count; k++)
+		if (asks[k].claim->since < oldest->claim->since)
+			oldest = &asks[k];
+	for (size_t first = 0, end = 0; first < count; first = end) {
+		while (end < count && endpoint_compare(&asks[first], &asks[end]) == 0)
+			end++;
+		if ((oldest->vip.protocol != PROTOCOL_ALL &&
+		     asks[first].vip.protocol != PROTOCOL_ALL) ||
+		    may_share(m->p, oldest, &asks[first]))
+			add_vip(m, asks + first, end - first);
+	}
 }
 
 static void add_vips(struct making *m)
@@ -248,6 +323,8 @@ static void add_vips(struct making *m)
 
 		if (s != NULL)
 			add_asks(m, s, i);
+		add_name(m->p, i->name,
+			 i->mode == NETWORK_MODE_CONTAINER ? i->address : i->host_address);
 		if (i->leaving)
 			add_leaving(m, i);
 	}
@@ -257,9 +334,9 @@ static void add_vips(struct making *m)
 	size_t count = m->asks.len / sizeof(*asks);
 	m->p->vips = pk_arena_alloc(&m->p->memory, (count + 1) * sizeof(*m->p->vips));
 	for (size_t first = 0, end = 0; first < count; first = end) {
-		while (end < count && endpoint_compare(&asks[first], &asks[end]) == 0)
+		while (end < count && asks[first].vip.address == asks[end].vip.address)
 			end++;
-		add_vip(m, asks + first, end - first);
+		add_address(m, asks + first, end - first);
 	}
 }
 
@@ -374,6 +451,7 @@ struct plan *plan_new(const struct directory *d, const struct site *site)
 	struct making m = { .d = d, .site = site, .p = pk_alloc(sizeof(*m.p)) };
 
 	m.p->sequence = d->sequence;
+	m.p->names = json_array();
 	m.p->policies = json_object();
 	m.p->problems = json_object();
 	add_vips(&m);
@@ -394,6 +472,7 @@ void plan_free(struct plan *p)
 	free(p->elements);
 	free(p->leaving);
 	json_decref(p->policies);
+	json_decref(p->names);
 	json_decref(p->problems);
 	pk_arena_release(&p->memory);
 	free(p);
@@ -401,7 +480,10 @@ void plan_free(struct plan *p)
 
 const struct plan_vip *plan_vip(const struct plan *p, struct endpoint at)
 {
-	return bsearch(&at, p->vips, p->vip_count, sizeof(*p->vips), endpoint_compare);
+	const struct plan_vip *v = bsearch(&at, p->vips, p->vip_count, sizeof(*p->vips),
+					   endpoint_compare);
+
+	return v != NULL || at.protocol == PROTOCOL_ALL ? v : plan_vip(p, endpoint_whole(at));
 }
 
 static bool has_element(const struct plan *p, struct element e)
@@ -418,8 +500,10 @@ void plan_check(const struct plan *p)
 		struct element needed = *e;
 
 		PK_ASSERT(k == 0 || element_compare(e - 1, e) < 0);
-		if (e->kind == ELEMENT_VIP && e->value[0] > 0) { /* V2 */
-			needed.kind = ELEMENT_BACKEND;
+		if ((e->kind == ELEMENT_VIP || e->kind == ELEMENT_WHOLE_VIP) &&
+		    e->value[0] > 0) { /* V2 */
+			needed.kind = e->kind == ELEMENT_VIP ? ELEMENT_BACKEND
+							     : ELEMENT_WHOLE_BACKEND;
 			needed.key[3] = e->value[0] / 2;
 		} else if (e->kind == ELEMENT_GUARDED || e->kind == ELEMENT_SOURCE) {
 			needed = (struct element){ ELEMENT_POLICY,

@@ -24,9 +24,14 @@ enum element_kind {
 	ELEMENT_SOURCE,  /* key: a policy's number, and an address that it allows */
 	ELEMENT_GUARDED, /* key: an address; value: its policy's number */
 	ELEMENT_HAIRPIN, /* key: the address of a backend on the overlay */
+	/* The next three are the three that follow them, for VIPs with PROTOCOL_ALL. */
+	ELEMENT_WHOLE_BACKEND,
+	ELEMENT_WHOLE_KNOWN,
+	ELEMENT_WHOLE_VIP,
 	ELEMENT_BACKEND, /* key: a VIP's address, protocol and port, and a slot; value: address and port */
-	ELEMENT_KNOWN, /* key: a VIP */
-	ELEMENT_VIP,   /* key: a VIP; value: its number of slots, a power of two or 0 */
+	ELEMENT_KNOWN,     /* key: a VIP */
+	ELEMENT_VIP,       /* key: a VIP; value: its number of slots, a power of two or 0 */
+	ELEMENT_PUBLISHED, /* key: a VIP at the node's own address */
 };
 
 struct element {
@@ -56,6 +61,7 @@ struct plan {
 	struct plan_backend *leaving;
 	size_t vip_count, element_count, leaving_count, policy_count;
 	bool has_leaving; /* an instance with a VIP is being stopped, so the scheduler awaits a report */
+	json_t *names;    /* the content of GROUP_NAMES_FILE */
 	json_t *policies; /* the id of a service -> its policy */
 	json_t *problems; /* sentence -> the id of the service that it is about */
 	struct pk_arena memory;
@@ -66,7 +72,8 @@ void plan_free(struct plan *p);                                            /* NU
 /* Asserts the invariants of README.md. */
 void plan_check(const struct plan *p);
 
-const struct plan_vip *plan_vip(const struct plan *p, struct endpoint at); /* may return NULL */
+/* Returns the VIP at that endpoint or at its whole address, or NULL. */
+const struct plan_vip *plan_vip(const struct plan *p, struct endpoint at);
 /* Orders elements by kind and key, for qsort. */
 int element_compare(const void *a, const void *b);
 

@@ -52,6 +52,8 @@ void reach_suspect(struct reach *r, struct endpoint at)
 
 	if (b != NULL)
 		b->is_suspect = true;
+	if (at.protocol != PROTOCOL_ALL)
+		reach_suspect(r, endpoint_whole(at));
 }
 
 static bool begin_probe(struct backend *b, int64_t now_ms)
@@ -62,9 +64,10 @@ static bool begin_probe(struct backend *b, int64_t now_ms)
 	    !(is_udp || b->is_suspect || b->is_out))
 		return false;
 	b->next_probe_ms = now_ms + REACH_PAUSE_MS;
-	b->is_connecting = !is_udp;
-	/* An address that has never answered may be behind a firewall that drops pings. */
-	if (is_udp && b->has_answered && b->pings_missed++ >= REACH_PINGS_MISSED)
+	b->is_connecting = b->at.protocol == IPPROTO_TCP;
+	/* An address that has never answered may be behind a firewall that drops pings, unless it is on the overlay. */
+	if (((is_udp && b->has_answered) || b->at.protocol == PROTOCOL_ALL) &&
+	    b->pings_missed++ >= REACH_PINGS_MISSED)
 		b->is_out = true;
 	return true;
 }

@@ -67,7 +67,7 @@ static void begin_connection(struct prober *p, struct endpoint at)
 	};
 
 	if (c.fd < 0) /* that is no fault of the backend */
-		reach_result(p->reach, at, true);
+		reach_result(p->reach, at.port != 0 ? at : endpoint_whole(at), true);
 	else if (advance(p, &c))
 		p->connections[p->connection_count++] = c;
 }
@@ -141,7 +141,7 @@ static void probe(struct prober *p)
 					  PROBES_MAX - p->connection_count);
 
 	for (size_t k = 0; k < count; k++) {
-		if (due[k].protocol == IPPROTO_UDP)
+		if (due[k].protocol != IPPROTO_TCP)
 			ping(p, due[k]);
 		else
 			begin_connection(p, due[k]);

@@ -3,15 +3,17 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-#define SERVICES    "ip " SCRIPT_SERVICES_TABLE
-#define OVERLAY     "inet " SCRIPT_OVERLAY_TABLE
-#define VIP_TYPE    "ipv4_addr . inet_proto . inet_service"
-#define VIP_KEY     "ip daddr . meta l4proto . th dport"
-#define TCP_OR_UDP  "meta l4proto { tcp, udp } "
-#define WENT_TO_VIP TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst @known"
+#define SERVICES      "ip " SCRIPT_SERVICES_TABLE
+#define OVERLAY       "inet " SCRIPT_OVERLAY_TABLE
+#define VIP_TYPE      "ipv4_addr . inet_proto . inet_service"
+#define VIP_KEY       "ip daddr . meta l4proto . th dport"
+#define TCP_OR_UDP    "meta l4proto { tcp, udp } "
+#define WENT_TO_VIP   TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst @known"
+#define WENT_TO_WHOLE "ct original ip daddr @whole_known"
+#define TRANSLATE     VIP_KEY " vmap @vips; ip daddr vmap @whole_vips; }\n"
 /* The balancer serves the VIPs whose addresses are local to the node. */
-#define LEAVE_LOCAL "fib daddr type local accept"
-#define DRAWS       10
+#define LEAVE_LOCAL   "fib daddr type local " VIP_KEY " != @published accept"
+#define DRAWS         10
 #define RECENT_SET                                                                                 \
 	" { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1s; size 65535; }\n"
 #define ITS_BACKEND " { ct reply ip saddr . ct reply proto-src }\n"
@@ -109,29 +111,39 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 
 /* ---- the fixed part of the services' table ---- */
 
-static void write_draw(unsigned slots, struct pk_buf *out)
+static void write_draw(unsigned slots, bool whole, struct pk_buf *out)
 {
-	pk_buf_printf(out,
-		      TCP_OR_UDP "dnat ip to " VIP_KEY " . numgen random mod %u map @backends\n",
-		      slots);
+	if (whole)
+		pk_buf_printf(out,
+			      "dnat ip to ip daddr . numgen random mod %u map @whole_backends\n",
+			      slots);
+	else
+		pk_buf_printf(out,
+			      TCP_OR_UDP "dnat ip to " VIP_KEY
+					 " . numgen random mod %u map @backends\n",
+			      slots);
 }
 
 /*
  * All VIPs with up to `slots` backends share one chain, so that no change adds a rule. More than half of the
  * slots are filled. A draw that finds an empty slot falls through to the next, and the last cannot miss.
  */
-static void write_picks(struct pk_buf *out)
+static void write_picks(bool whole, struct pk_buf *out)
 {
-	pk_buf_add_str(out, "chain pick_0 {\n" LEAVE_LOCAL "\n"
-			    "meta l4proto tcp reject with tcp reset\n"
-			    "reject\n"
-			    "}\n");
+	const char *prefix = whole ? "whole_" : "";
+
+	pk_buf_printf(out,
+		      "chain %spick_0 {\n" LEAVE_LOCAL "\n"
+		      "meta l4proto tcp reject with tcp reset\n"
+		      "reject\n"
+		      "}\n",
+		      prefix);
 	for (unsigned slots = 1; slots <= PLAN_BACKENDS_MAX; slots *= 2) {
-		pk_buf_printf(out, "chain pick_%u {\n" LEAVE_LOCAL "\n", slots);
+		pk_buf_printf(out, "chain %spick_%u {\n" LEAVE_LOCAL "\n", prefix, slots);
 		for (int draw = 0; draw < (slots > 2 ? DRAWS : 1); draw++)
-			write_draw(slots, out);
+			write_draw(slots, whole, out);
 		if (slots > 2)
-			write_draw(slots / 2, out);
+			write_draw(slots / 2, whole, out);
 		pk_buf_add_str(out, "}\n");
 	}
 }
@@ -142,10 +154,8 @@ static void write_picks(struct pk_buf *out)
  */
 static void write_translation(const struct site *site, struct pk_buf *out)
 {
-	pk_buf_add_str(out, "chain prerouting { type nat hook prerouting priority -110; " VIP_KEY
-			    " vmap @vips; }\n"
-			    "chain output { type nat hook output priority -110; " VIP_KEY
-			    " vmap @vips; }\n"
+	pk_buf_add_str(out, "chain prerouting { type nat hook prerouting priority -110; " TRANSLATE
+			    "chain output { type nat hook output priority -110; " TRANSLATE
 			    "chain postrouting {\n"
 			    "type nat hook postrouting priority 90;\n");
 	if (site->overlay.size > 0)
@@ -153,6 +163,7 @@ static void write_translation(const struct site *site, struct pk_buf *out)
 			      "ip saddr %s ip daddr %s ip saddr . ip daddr != @hairpins accept\n",
 			      range_text(site->overlay).text, range_text(site->overlay).text);
 	pk_buf_add_str(out, "oif != lo ct status dnat " WENT_TO_VIP " masquerade\n"
+			    "ct status dnat " WENT_TO_WHOLE " masquerade\n"
 			    "}\n");
 }
 
@@ -174,7 +185,7 @@ static void write_handshakes(struct pk_buf *out)
 
 /*
  * Every packet of a connection is judged, so a new policy also cuts connections that exist. The first two
- * addresses of each subnet belong to its node. A host port is open to everybody. Packets are dropped and not
+ * addresses of each subnet belong to its node. A host port or a published port is open to everybody. Packets are dropped and not
  * rejected, because TCP then tries again, which hides the moment until a new task's address is known here.
  */
 static void write_guard(const struct site *site, struct pk_buf *out)
@@ -183,7 +194,9 @@ static void write_guard(const struct site *site, struct pk_buf *out)
 		      "chain unlisted {\n"
 		      "ct direction reply accept\n"
 		      "ct state related accept\n"
-		      "ip saddr %s ip saddr & %s == 0.0.0.0 accept\n" WENT_TO_VIP " counter drop\n"
+		      "ip saddr %s ip saddr & %s == 0.0.0.0 accept\n" TCP_OR_UDP
+		      "ct original ip daddr . meta l4proto . ct original proto-dst @published "
+		      "accept\n" WENT_TO_VIP " counter drop\n" WENT_TO_WHOLE " counter drop\n"
 		      "ct status dnat accept\n"
 		      "counter drop\n"
 		      "}\n"
@@ -203,7 +216,7 @@ static void write_key(const struct element *e, struct pk_buf *out)
 		pk_buf_printf(out, " . %s", address.text);
 	if (e->kind >= ELEMENT_BACKEND)
 		pk_buf_printf(out, " . %u . %u", e->key[1], e->key[2]);
-	if (e->kind == ELEMENT_BACKEND)
+	if (e->kind == ELEMENT_BACKEND || e->kind == ELEMENT_WHOLE_BACKEND)
 		pk_buf_printf(out, " . %u", e->key[3]);
 }
 
@@ -215,6 +228,10 @@ static void write_value(const struct element *e, struct pk_buf *out)
 		pk_buf_printf(out, " : %s . %u", address_text(e->value[0]).text, e->value[1]);
 	else if (e->kind == ELEMENT_VIP)
 		pk_buf_printf(out, " : goto pick_%u", e->value[0]);
+	else if (e->kind == ELEMENT_WHOLE_BACKEND)
+		pk_buf_printf(out, " : %s", address_text(e->value[0]).text);
+	else if (e->kind == ELEMENT_WHOLE_VIP)
+		pk_buf_printf(out, " : goto whole_pick_%u", e->value[0]);
 }
 
 static void write_policy(unsigned number, bool add, struct pk_buf *out)
@@ -251,9 +268,16 @@ static void batch_end(struct batch *b)
 static void batch_add(struct batch *b, const struct element *e)
 {
 	static const char *const sets[] = {
-		[ELEMENT_SOURCE] = "sources_",  [ELEMENT_GUARDED] = "guarded",
-		[ELEMENT_HAIRPIN] = "hairpins", [ELEMENT_BACKEND] = "backends",
-		[ELEMENT_KNOWN] = "known",      [ELEMENT_VIP] = "vips"
+		[ELEMENT_SOURCE] = "sources_",
+		[ELEMENT_GUARDED] = "guarded",
+		[ELEMENT_HAIRPIN] = "hairpins",
+		[ELEMENT_BACKEND] = "backends",
+		[ELEMENT_KNOWN] = "known",
+		[ELEMENT_VIP] = "vips",
+		[ELEMENT_PUBLISHED] = "published",
+		[ELEMENT_WHOLE_BACKEND] = "whole_backends",
+		[ELEMENT_WHOLE_KNOWN] = "whole_known",
+		[ELEMENT_WHOLE_VIP] = "whole_vips",
 	};
 
 	if (b->last != NULL && (b->last->kind != e->kind ||
@@ -281,13 +305,19 @@ void script_services(const struct site *site, const struct plan *p, struct pk_bu
 	struct batch additions = { out, true, NULL };
 
 	begin_table(SERVICES, out);
-	pk_buf_add_str(out, "map vips { type " VIP_TYPE " : verdict; }\n"
-			    "set known { type " VIP_TYPE "; }\n"
-			    "map backends { typeof " VIP_KEY
-			    " . numgen random mod 1 : ip daddr . th dport; }\n"
-			    "set hairpins { type ipv4_addr . ipv4_addr; }\n"
-			    "map guarded { type ipv4_addr : verdict; }\n");
-	write_picks(out);
+	pk_buf_add_str(out,
+		       "map vips { type " VIP_TYPE " : verdict; }\n"
+		       "set known { type " VIP_TYPE "; }\n"
+		       "map backends { typeof " VIP_KEY
+		       " . numgen random mod 1 : ip daddr . th dport; }\n"
+		       "set published { type " VIP_TYPE "; }\n"
+		       "map whole_vips { type ipv4_addr : verdict; }\n"
+		       "set whole_known { type ipv4_addr; }\n"
+		       "map whole_backends { typeof ip daddr . numgen random mod 1 : ip daddr; }\n"
+		       "set hairpins { type ipv4_addr . ipv4_addr; }\n"
+		       "map guarded { type ipv4_addr : verdict; }\n");
+	write_picks(false, out);
+	write_picks(true, out);
 	write_translation(site, out);
 	write_handshakes(out);
 	if (site->overlay.size > 0)

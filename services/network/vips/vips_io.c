@@ -8,9 +8,11 @@
 
 #include "api/answer_io.h"
 #include "api/last_state_io.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "framework/group_names.h"
 #include "net/proc.h"
 #include "vips/check_io.h"
 #include "vips/flows_io.h"
@@ -49,6 +51,10 @@ struct vips {
 	struct last_state *saved;
 	struct net_timer *restore_timer;
 	bool is_restored; /* the directory is the saved one, and no scheduler has answered yet */
+
+	json_t *names; /* as last written to GROUP_NAMES_FILE, or NULL */
+	struct pk_err names_error;
+	struct net_timer *names_timer;
 
 	struct drain drain;
 	struct net_timer *sweep_timer;
@@ -126,6 +132,27 @@ static void begin_sweep(void *owner)
 	net_work_run(v->loop, run_sweep, on_swept, v);
 }
 
+/* The file lies in memory, so the loop may write it. */
+static void write_names(void *owner)
+{
+	struct vips *v = owner;
+	struct pk_buf text = PK_BUF_INIT;
+
+	v->names_error = PK_ERR_INIT;
+	if (json_equal(v->names, v->in_force->names) ||
+	    (json_array_size(v->in_force->names) == 0 && access(GROUP_NAMES_FILE, F_OK) != 0))
+		return;
+	value_format(v->in_force->names, &text);
+	if (pk_file_replace(GROUP_NAMES_FILE, pk_buf_bytes(&text), 0644, false, &v->names_error) ==
+	    0) {
+		json_decref(v->names);
+		v->names = json_incref(v->in_force->names);
+	} else {
+		net_timer_start(v->names_timer, v->repair_ms, 0);
+	}
+	pk_buf_release(&text);
+}
+
 /* ---- the two tables ---- */
 
 static void write_services(void *owner, bool whole, struct pk_buf *script)
@@ -153,6 +180,7 @@ static void on_services_in_force(void *owner, bool whole)
 	plan_free(v->in_force);
 	v->in_force = v->written;
 	v->written = NULL;
+	write_names(v);
 	reach_follow(&v->reach, v->in_force);
 	report(v);
 	if (!net_timer_active(v->sweep_timer))
@@ -281,6 +309,8 @@ const char *vips_trouble(const struct vips *v)
 		return NULL;
 	if (table_trouble(v->services) != NULL)
 		return table_trouble(v->services);
+	if (v->names_error.code != 0)
+		return v->names_error.text;
 	if (v->bridge_is_unfiltered)
 		return "VIPs and policies do not hold between the containers of this node: load "
 		       "the kernel module br_netfilter, and set net.bridge.bridge-nf-call-iptables "
@@ -416,6 +446,7 @@ struct vips *vips_open(struct net_loop *l, const struct vips_config *cfg, struct
 		.node = name_for_scheduler(cfg->feed.node),
 		.checks = checks_new(l, &(struct checks_owner){ v, map_of, on_idle }),
 		.drain.timeout_ms = cfg->drain_timeout_ms,
+		.names_timer = net_timer_new(l, write_names, v),
 		.sweep_timer = net_timer_new(l, begin_sweep, v),
 		.repair_timer = net_timer_new(l, filter_bridge, v),
 		.restore_timer = net_timer_new(l, use_saved_directory, v),
@@ -455,6 +486,8 @@ void vips_close(struct vips *v)
 	table_close(v->overlay);
 	checks_free(v->checks);
 	net_timer_free(v->sweep_timer);
+	net_timer_free(v->names_timer);
+	json_decref(v->names);
 	net_timer_free(v->repair_timer);
 	net_proc_free(v->modprobe);
 	drain_release(&v->drain);

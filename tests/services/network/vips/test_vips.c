@@ -116,6 +116,47 @@ static const char *first_problem(const struct node *n)
 	return json_object_iter_key(json_object_iter(n->plan->problems));
 }
 
+static json_t *fixed_address(void)
+{
+	return json_pack("[{ss ss si}]", "label", "/db", "protocol", "all", "since", 10);
+}
+
+static void named_instance(struct node *n, const char *address, const char *state)
+{
+	update(n, "instances",
+	       json_pack("{ss ss ss ss ss so}", "id", address, "service", "/db", "state", state,
+			 "mode", "container", "address", address, "vips", fixed_address()));
+}
+
+static void test_a_fixed_address_belongs_to_one_service_on_every_port(void **state)
+{
+	struct node *n = *state;
+	struct sweep sweep = { 0 };
+
+	update(n, "services",
+	       json_pack("{ss s[s] so}", "id", "/db", "names", "db.paddock.internal", "vips",
+			 fixed_address()));
+	const struct endpoint at = { n->plan->vips[0].at.address, 5432, IPPROTO_TCP };
+
+	assert_true(value_lists(json_array_get(n->plan->names, 0), address_text(at.address).text));
+	named_instance(n, "10.208.0.2", "unfit");
+	assert_holds(pk_buf_str(&n->script), " . 0 : 10.208.0.2");
+	named_instance(n, "10.208.0.3", "serving");
+	assert_int_equal(plan_vip(n->plan, at)->backend_count, 1);
+	service(n, "/later", endpoint_text(at).text, 20, NULL);
+	assert_string_equal(plan_vip(n->plan, at)->service, "/db");
+	assert_holds(first_problem(n), "/later does not get the VIP");
+
+	named_instance(n, "10.208.0.3", "leaving");
+	assert_true(sweep_begin(&sweep, &n->drain, n->plan));
+	assert_false(sweep_judge(
+		&sweep, &(struct flow){ at, { 0x0ad00003, 5432, IPPROTO_TCP }, .is_open = true }));
+	sweep_end(&sweep, &n->drain, n->plan, false, 0);
+	json_auto_t *busy = drain_busy(&n->drain);
+
+	assert_true(value_lists(busy, "10.208.0.3"));
+}
+
 static void test_a_vip_leads_only_to_serving_instances(void **state)
 {
 	struct node *n = *state;
@@ -430,6 +471,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		ON_A_NODE(test_a_vip_leads_only_to_serving_instances),
+		ON_A_NODE(test_a_fixed_address_belongs_to_one_service_on_every_port),
 		ON_A_NODE(test_each_network_mode_has_its_own_way_to_a_backend),
 		ON_A_NODE(test_the_app_that_asked_first_keeps_a_vip),
 		ON_A_NODE(test_a_policy_lists_a_group_but_not_its_namesakes),
