@@ -11,6 +11,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/cmd.h"
+#include "cli/local/up_network_io.h"
+#include "framework/vip.h"
 
 #define LOOPBACK           "127.0.0.1"
 #define MEM_KEPT_MIB       1024 /* left to the machine, as a Mesos agent does */
@@ -142,6 +144,7 @@ static void agent_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	mesos_flags(c, i, out);
 	flag_take(out, "master", daemon_zk_url(c, "mesos"));
 	flag(out, "containerizers", "auto");
+	flag_take(out, "paddock.resolvConf", pk_asprintf("%s/" UP_NETWORK_RESOLVER, c->dir));
 	flag(out, "resources", c->servers[i].resources);
 	flag_take(out, "attributes", pk_asprintf("name:agent.%d", c->servers[i].id));
 }
@@ -173,11 +176,15 @@ static void marathon_flags(const struct cluster *c, size_t i, struct pk_strs *ou
 
 static void dns_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 {
-	pk_ignore(i, "all are alike");
 	flag_take(out, "zk", daemon_zk_url(c, "mesos"));
-	flag(out, "listener", LOOPBACK);
+	if (up_network_is_dns(&c->servers[i])) {
+		flag_take(out, "listener", up_network_address());
+		flag(out, "vipnetwork", VIP_NETWORK_KERNEL);
+	} else {
+		flag(out, "listener", LOOPBACK);
+		flag(out, "externalon", "false");
+	}
 	flag(out, "httplistener", LOOPBACK);
-	flag(out, "externalon", "false");
 	flag(out, "ttl", "1");
 }
 
@@ -254,7 +261,29 @@ static void logs_flags(const struct cluster *c, size_t i, struct pk_strs *out)
 	flag(out, "flags_dir", "");
 }
 
+static void network_flags(const struct cluster *c, size_t i, struct pk_strs *out)
+{
+	pk_ignore(i, "there is only one");
+	flag_take(out, "zk", daemon_zk_url(c, "mesos"));
+	flag_take(out, "marathon",
+		  pk_asprintf("%s://" LOOPBACK ":%u", scheme(c), daemons_port(c, DAEMON_MARATHON)));
+	flag(out, "node", "local");
+	flag(out, "node_ip", LOOPBACK);
+	flag(out, "flags_dir", "");
+}
+
 /* ---- what up says ---- */
+
+static void network_announce(const struct cluster *c, size_t i)
+{
+	char *address = up_network_address();
+
+	if (proc_alive(&c->servers[i].proc))
+		printf("network     the overlay dcos; its name server and published UDP ports are "
+		       "at %s\n",
+		       address);
+	free(address);
+}
 
 static void master_announce(const struct cluster *c, size_t i)
 {
@@ -415,6 +444,16 @@ const struct daemon_kind daemon_kinds[DAEMON_KINDS] = {
 		.active = "running",
 		.inactive = "starting",
 		.announce = logs_announce,
+	},
+	[DAEMON_NETWORK] = {
+		.daemon = &pk_daemons[DAEMON_NETWORK],
+		.count = 0, /* cli/local/up_network_io.h adds it */
+		.ports = { { "port", "port", 0 } },
+		.flags = network_flags,
+		.probe = "/health",
+		.active = "running",
+		.inactive = "starting",
+		.announce = network_announce,
 	},
 };
 

@@ -18,7 +18,7 @@
 
 /* The table has the rows of base/daemons.tbl from the first of these up to, but without, the second. */
 #define DAEMON_FIRST_KIND DAEMON_MASTER
-#define DAEMON_KINDS      DAEMON_NETWORK
+#define DAEMON_KINDS      DAEMON_NODE
 
 #define DAEMON_HTTP_PORT   0 /* index of the port at which `probe` is asked */
 #define DAEMON_USUAL_BLOCK 2181

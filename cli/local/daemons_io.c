@@ -11,6 +11,7 @@
 #include "cli/local/cluster_secure_io.h"
 #include "cli/local/local_io.h"
 #include "cli/local/up_map_io.h"
+#include "cli/local/up_network_io.h"
 #include "cli/tasks/task_io.h"
 
 #define DEFAULT_FLAGS       "default-flags"
@@ -18,6 +19,7 @@
 #define FLAGS_BYTES_MAX     (1u << 20)
 #define DYING_MS            1000
 #define RESET_MS            15000
+#define RESOLVER_PORT       53 /* resolv.conf can name no other */
 #define PORT_TRIES          3
 #define PORT_SEARCH         5000
 /* The gateway chooses first, and must leave the other daemons their ports. */
@@ -85,6 +87,10 @@ static int ports_settle(const struct cluster *c, struct cluster_server *s, struc
 	for (size_t k = 0; k < CLUSTER_PORTS && s->kind->ports[k].name != NULL; k++) {
 		uint16_t old = s->ports[k];
 
+		if (up_network_is_dns(s) && k != DAEMON_HTTP_PORT) {
+			s->ports[k] = RESOLVER_PORT;
+			continue;
+		}
 		if (old != 0 && cluster_port_free(old))
 			continue;
 		s->ports[k] = port_choose(c, s->kind, s->kind->ports[k].usual);
@@ -261,6 +267,16 @@ static bool port_is_lost(const struct cluster_server *s, struct net_loop *l)
 
 /* ---- up ---- */
 
+/* The name server of the containers listens on the bridge, so it waits for paddock-net. */
+static bool can_start(const struct cluster *c, const struct cluster_server *s)
+{
+	for (size_t i = c->count; up_network_is_dns(s) && i < cluster_total(c); i++) {
+		if (c->servers[i].kind == &daemon_kinds[DAEMON_NETWORK])
+			return proc_alive(&c->servers[i].proc);
+	}
+	return true;
+}
+
 /* Returns PK_EAGAIN, and says what is missing, while the daemons of the kind are not ready. */
 static int kind_check(const struct cluster *c, const struct daemon_kind *kind, struct remote *r)
 {
@@ -269,7 +285,7 @@ static int kind_check(const struct cluster *c, const struct daemon_kind *kind, s
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		const struct cluster_server *s = &c->servers[i];
 
-		if (s->kind != kind)
+		if (s->kind != kind || !can_start(c, s))
 			continue;
 		enum daemon_state state = daemon_probe(r, s);
 		if (state == DAEMON_DOWN)
@@ -314,7 +330,8 @@ int daemons_up_kind(struct cluster *c, enum daemon_id id, struct remote *r, int6
 		int rc = 0;
 
 		for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
-			if (c->servers[i].kind != kind || proc_alive(&c->servers[i].proc))
+			if (c->servers[i].kind != kind || proc_alive(&c->servers[i].proc) ||
+			    !can_start(c, &c->servers[i]))
 				continue;
 			/* An agent cannot keep its identity at another port. */
 			if (port_is_lost(&c->servers[i], r->loop) &&
@@ -379,6 +396,8 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k < DAEMON_KINDS; k++) {
 		if (k == DAEMON_SCOPE)
 			up_map_start(c, r, timeout_ms, started);
+		else if (k == DAEMON_NETWORK)
+			rc = up_network_start(c, r, false, timeout_ms, started);
 		else if (k != DAEMON_PROBE)
 			rc = daemons_up_kind(c, k, r, timeout_ms, started);
 		if (rc == 0 && k == DAEMON_AGENT)

@@ -109,6 +109,7 @@ void daemons_describe(const struct cluster *c, struct pk_buf *out)
 		pk_buf_add_str(out, out->len > 0 ? ", " : "");
 		if (k == DAEMON_MASTER || k == DAEMON_AGENT)
 			pk_buf_printf(out, "%zu ", running);
-		pk_buf_printf(out, "%s%s", pk_daemons[k].service, plural(running));
+		pk_buf_printf(out, "%s%s", pk_daemons[k].service,
+			      k != DAEMON_DNS ? plural(running) : "");
 	}
 }
