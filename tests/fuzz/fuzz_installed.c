@@ -2,7 +2,7 @@
  * {"apps", "agents", "record", "details", "changes", "uri", "redirect"}. */
 #include "api/difference.h"
 #include "base/mem.h"
-#include "packages/fit.h"
+#include "framework/fit.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"
 #include "packages/location.h"

@@ -2,7 +2,7 @@
 #include "samples.h"
 
 #include "api/difference.h"
-#include "packages/fit.h"
+#include "framework/fit.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"
 #include "packages/location.h"

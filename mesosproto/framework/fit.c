@@ -1,4 +1,4 @@
-#include "packages/fit.h"
+#include "framework/fit.h"
 
 #include "base/mem.h"
 #include "framework/constraint.h"

@@ -1,11 +1,11 @@
 /*
- * packages/fit.h - whether apps would find room on the agents now. Pure.
+ * framework/fit.h - whether apps would find room on the agents now. Pure.
  *
  * The answer is an estimate. It counts cpus, memory, disk, gpus, ports and constraints, but neither quotas nor the
  * tasks that a framework would launch later.
  */
-#ifndef PK_PACKAGES_FIT_H
-#define PK_PACKAGES_FIT_H
+#ifndef PK_FRAMEWORK_FIT_H
+#define PK_FRAMEWORK_FIT_H
 
 #include "api/value.h"
 
