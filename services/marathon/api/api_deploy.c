@@ -45,6 +45,19 @@ static bool may_roll_back(struct api_call *c, const struct deployment *d)
 	       gate_pass(c->request->gate, c->reply);
 }
 
+static bool may_roll_back_to_serving(struct api_call *c, const struct deployment *d)
+{
+	struct deployment copy = *d;
+
+	copy.changes = pk_memdup(d->changes, d->change_count * sizeof(*d->changes));
+	for (size_t k = 0; k < copy.change_count; k++)
+		if (copy.changes[k].fallback != NULL)
+			copy.changes[k].from = copy.changes[k].fallback;
+	bool may = may_roll_back(c, &copy);
+	free(copy.changes);
+	return may;
+}
+
 /* Rolls back c->deployment, or only one of its changes. */
 static void roll_back(struct api_call *c, struct change *only, unsigned how)
 {
@@ -68,8 +81,12 @@ void api_deployment_cancel(struct api_call *c)
 		c->reply->status = 202;
 		return;
 	}
-	if (may_roll_back(c, c->deployment))
-		roll_back(c, NULL, c->edit.keep_volumes ? ROLLBACK_KEEPS_VOLUMES : 0);
+	bool to_serving = api_flag(c, "serving", false);
+
+	if ((to_serving ? may_roll_back_to_serving : may_roll_back)(c, c->deployment))
+		roll_back(c, NULL,
+			  (c->edit.keep_volumes ? ROLLBACK_KEEPS_VOLUMES : 0) |
+				  (to_serving ? ROLLBACK_TO_FALLBACK : 0));
 }
 
 void api_deployment_undo_change(struct api_call *c)

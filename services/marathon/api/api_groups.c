@@ -27,7 +27,8 @@ static void write_group(struct api_call *c, const struct group *g, unsigned embe
 	stamp_write(c->j, "version", g->version);
 	if (access_sees(c->caller, g->id)) {
 		json_object_foreach (g->settings, key, setting)
-			value_write(c->j, key, setting);
+			if (strcmp(key, "release") != 0) /* /v2/releases shows it */
+				value_write(c->j, key, setting);
 	} else {
 		pk_json_array(c->j, "dependencies");
 		pk_json_end(c->j);
@@ -109,6 +110,7 @@ void api_group_version(struct api_call *c)
 
 		if (access_sees(c->caller, id))
 			json_object_update(node, value);
+		json_object_del(node, "release");
 		json_object_set_new(nodes, id, node);
 	}
 	json_object_foreach (nodes, id, value) {

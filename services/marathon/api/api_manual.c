@@ -1,6 +1,7 @@
 /* /openapi.json and /help, made from the tables of routes and fields. */
 #include "api/openapi.h"
 #include "marathon/api/api.h"
+#include "marathon/api/release_fields.h"
 #include "marathon/import.h"
 #include "marathon/relocation/relocation.h"
 
@@ -47,6 +48,7 @@ static void add_schemas(json_t *doc)
 	openapi_schema(doc, "NodeReport", schema_describe(node_report));
 	openapi_schema(doc, "VolumeMove", schema_describe(relocation_fields));
 	openapi_schema(doc, "Import", schema_describe(import_fields));
+	openapi_schema(doc, "Release", schema_describe(release_fields));
 	openapi_schema(doc, "Undelete", schema_describe(undelete_fields));
 	openapi_schema(doc, "Error", schema_describe(error));
 }

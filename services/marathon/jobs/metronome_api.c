@@ -127,19 +127,37 @@ static void show_job(struct job_call *c)
 	rest_answer(c->reply, job_view(c, c->job));
 }
 
-/* Defines the job. If that is forbidden, or it has faults, replies and returns false. */
-static bool define(struct job_call *c, const json_t *in)
+/* Returns the owned job with its defaults. If it is forbidden, or has faults, replies and returns NULL. */
+static json_t *read_job(struct job_call *c, const json_t *in)
 {
 	if (!job_call_may_define(c, DIALECT_METRONOME,
 				 value_text_or(in, "id", c->job != NULL ? c->job->id : ""),
 				 value_at(in, "dependencies")))
-		return false;
+		return NULL;
 	json_auto_t *job = c->faults.count == 0 ? metronome_read(c->all, in, &c->faults) : NULL;
 
 	if (c->faults.count > 0) {
 		rest_faults(c->reply, 422, &c->faults);
-		return false;
+		return NULL;
 	}
+	return json_incref(job);
+}
+
+static void check_job(struct job_call *c)
+{
+	json_t *job = read_job(c, c->body);
+
+	if (job != NULL)
+		rest_answer(c->reply, job);
+}
+
+/* Defines the job. If that is forbidden, or it has faults, replies and returns false. */
+static bool define(struct job_call *c, const json_t *in)
+{
+	json_auto_t *job = read_job(c, in);
+
+	if (job == NULL)
+		return false;
 	json_auto_t *plan = metronome_plan(job);
 	if (!job_call_may_plan(c, DIALECT_METRONOME, value_text(job, "id"), plan))
 		return false;
@@ -365,6 +383,8 @@ const struct job_route metronome_routes[] = {
 	  "Stop a run." },
 	{ "GET", "/v1/jobs/{job}/runs/{run}/output", show_output, 200, false, RIGHT_SANDBOX_READ,
 	  "Show the end of a finished run's stdout and stderr." },
+	{ "POST", "/v1/check", check_job, 200, true, RIGHT_JOB_CREATE,
+	  "Check a job's fields, and show it with its defaults. Nothing is stored." },
 	{ "GET", "/v1/queue", list_queue, 200, false, RIGHT_JOB_READ,
 	  "List the runs that wait to be launched." },
 	{ "POST", "/v0/scheduled-jobs", create_job, 201, true, RIGHT_JOB_CREATE, "Create a job." },

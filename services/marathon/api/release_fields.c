@@ -1,0 +1,19 @@
+#include "marathon/api/release_fields.h"
+
+#include "framework/fields.h"
+
+/* clang-format off */
+TABLE(record,
+	{ "jobs", ANY, LIST, DEFAULT([]) },
+	{ "machine", TEXT },
+	{ "partial", BOOL });
+
+const struct schema_field release_fields[] = {
+	{ "id", IGNORED },
+	{ "apps", ANY, LIST },
+	{ "pods", ANY, LIST },
+	{ "remove", TEXT, LIST },
+	{ "release", OBJECT(record), DEFAULT({}) },
+	{ 0 },
+};
+/* clang-format on */
