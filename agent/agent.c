@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "agent/agent_impl.h"
+#include "base/log_fields.h"
 
 #define DECODED_BYTES_MAX (256u << 20)
 #define IDLE_MS           60000
@@ -16,7 +17,7 @@ void ag_note(struct agent *a, int level, const char *event, const char *fmt, ...
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
+	pk_log_fields(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	a->out.note(a->out.owner, level, event, text);
 }

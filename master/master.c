@@ -1,4 +1,5 @@
 /* The master's life and its turn, and small things that all its files use. */
+#include "base/log_fields.h"
 #include "base/uuid.h"
 #include "master/eviction/eviction.h"
 #include "master/master_impl.h"
@@ -14,7 +15,7 @@ void master_notef(struct master *m, int level, const char *event, const char *fm
 	va_list ap;
 
 	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
+	pk_log_fields(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	/* Names come from users, and must not start a new log line. */
 	for (char *c = text; *c != 0; c++)

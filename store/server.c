@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "base/log_fields.h"
 #include "base/mutant.h"
 #include "base/server_id.h"
 #include "store/server_impl.h"
@@ -35,7 +36,7 @@ void server_note(struct server *s, int level, const char *event, const char *fmt
 	va_list args;
 
 	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
+	pk_log_fields(text, sizeof(text), fmt, args);
 	va_end(args);
 	s->out.note(s->out.owner, level, event, text);
 }

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/log_fields.h"
 #include "base/log_out.h"
 #include "base/trace_context.h"
 #include "base/utf8.h"
@@ -256,7 +257,7 @@ void pk_log_write(enum pk_log_level level, const char *event, const char *fmt, .
 	va_list args;
 
 	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
+	pk_log_fields(text, sizeof(text), fmt, args);
 	va_end(args);
 	for (char *c = text; *c != 0; c++)
 		if (*c == '\n' || *c == '\r')

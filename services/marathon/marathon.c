@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/base64.h"
+#include "base/log_fields.h"
 #include "framework/requests.h"
 #include "marathon/api/timeline.h"
 #include "marathon/ask.h"
@@ -33,7 +34,7 @@ void marathon_note(struct marathon *m, enum pk_log_level level, const char *even
 	va_list args;
 
 	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
+	pk_log_fields(text, sizeof(text), fmt, args);
 	va_end(args);
 	m->o.note(m->o.owner, (int)level, event, text);
 }

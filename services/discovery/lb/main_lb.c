@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "base/version.h"
 #include "discovery/dns/hosts_io.h"
 #include "discovery/lb/acme_io.h"
@@ -112,8 +113,11 @@ static void list_problems(const struct haproxy_config *config, const char *prefi
 	const char *problem;
 	json_t *value;
 
-	json_object_foreach (config->problems, problem, value)
-		pk_buf_printf(out, "%s%s\n", prefix, problem);
+	json_object_foreach (config->problems, problem, value) {
+		pk_buf_add_str(out, prefix);
+		pk_utf8_add_line(out, pk_bytes_str(problem));
+		pk_buf_add_u8(out, '\n');
+	}
 }
 
 static void on_stopped(void *owner, bool failed)

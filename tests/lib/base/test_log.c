@@ -135,6 +135,8 @@ static void test_text_lines_stay_as_they_are(void **state)
 	pk_log_setup(PK_LOG_INFO, PK_LOG_TEXT);
 	CAUGHT(text, LOG_ERROR("disk.full", "free=%d\nmore", 17));
 	assert_non_null(strstr(text, "Z error disk.full free=17 more\n"));
+	CAUGHT(text, LOG_ERROR("quotes", "name=\"%s\" %s", "a\" admin=\"\\", "note=\"b\""));
+	assert_non_null(strstr(text, " quotes name=\"a\\\" admin=\\\"\\\\\" note=\"b\"\n"));
 	CAUGHT(text, LOG_ERROR("from", "name=\"é\x1b[2J\xc3\""));
 	assert_non_null(strstr(text, "Z error from name=\"é [2J\uFFFD\"\n"));
 }

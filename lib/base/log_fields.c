@@ -1,0 +1,59 @@
+#include "base/log_fields.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+
+#define SPECIAL "\"\\"
+
+/* `text` and `blanked` differ exactly where a special character comes from the format. */
+static void escape(char *out, size_t size, const char *text, const char *blanked)
+{
+	bool is_quoted = false, follows_backslash = false;
+	size_t len = 0;
+
+	for (size_t i = 0; text[i] != '\0'; i++) {
+		bool is_of_format = text[i] != blanked[i];
+		bool needs_backslash = is_quoted && !is_of_format &&
+				       strchr(SPECIAL, text[i]) != NULL;
+
+		if (len + needs_backslash + 1 >= size)
+			break;
+		if (needs_backslash)
+			out[len++] = '\\';
+		out[len++] = text[i];
+		if (is_of_format && text[i] == '"' && !follows_backslash)
+			is_quoted = !is_quoted;
+		follows_backslash = is_of_format && text[i] == '\\' && !follows_backslash;
+	}
+	out[len] = '\0';
+}
+
+static PK_PRINTF(3, 0) void format(char *out, size_t size, const char *fmt, va_list args)
+{
+	va_list copy;
+
+	va_copy(copy, args);
+	vsnprintf(out, size, fmt, copy);
+	va_end(copy);
+}
+
+void pk_log_fields(char *out, size_t size, const char *fmt, va_list args)
+{
+	format(out, size, fmt, args);
+	if (strchr(fmt, '"') == NULL)
+		return;
+	char *text = pk_strdup(out), *blanked = pk_strdup(out), *blanked_fmt = pk_strdup(fmt);
+
+	for (char *c = blanked_fmt; (c = strpbrk(c, SPECIAL)) != NULL;)
+		*c = ' ';
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* the conversions are those of `fmt` */
+	format(blanked, strlen(text) + 1, blanked_fmt, args);
+#pragma GCC diagnostic pop
+	escape(out, size, text, blanked);
+	free(blanked_fmt);
+	free(blanked);
+	free(text);
+}

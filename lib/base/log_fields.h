@@ -1,0 +1,15 @@
+/*
+ * base/log_fields.h - formats the key=value part of a log line. Pure, so the notes of cores use it too.
+ */
+#ifndef PK_BASE_LOG_FIELDS_H
+#define PK_BASE_LOG_FIELDS_H
+
+#include <stdarg.h>
+
+#include "base/check.h"
+
+/* Works like vsnprintf, but escapes the quotes and backslashes of each argument that `fmt` puts between quotes. A user's
+ * text therefore cannot end its value and add keys. `size` must not be 0. */
+void pk_log_fields(char *out, size_t size, const char *fmt, va_list args) PK_PRINTF(3, 0);
+
+#endif
