@@ -355,6 +355,7 @@ static void entry_free(struct entry *e)
 {
 	cgroup_dirs_release(&e->dirs);
 	mask_release(&e->c.mask);
+	secret_files_close(&e->c.secret_files);
 	free(e->c.bundle);
 	free(e->c.cgroup_name);
 	free(e->c.id);

@@ -9,6 +9,7 @@
 
 #include "probe/kernel_text.h"
 #include "probe/probe_io.h"
+#include "probe/secret_files_io.h"
 #include "report/mask.h"
 
 #define INVENTORY_CONTAINERS_MAX 10000
@@ -21,6 +22,7 @@ struct probe_container { /* owns its members; the runtime's shell sets those aft
 	enum container_runtime runtime;
 	char *cgroup_name; /* the part of its cgroups' names that is its own; NULL: the id */
 	struct mask mask;
+	struct secret_files secret_files;
 	bool is_task;    /* it belongs to a Mesos agent, so the probe must not act on it */
 	bool is_running; /* or paused */
 	uint64_t oom_events;

@@ -271,6 +271,8 @@ static void identify(struct processes *ps, struct process *x, unsigned depth)
 	place(ps, x, parent);
 	struct probe_container *c = container_of(ps, x);
 
+	if (c != NULL)
+		secret_files_learn(&c->secret_files, &c->mask);
 	show_user(ps, x);
 	show_command(ps, x, c);
 	show_container(ps, x, c);

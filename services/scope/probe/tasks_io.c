@@ -64,6 +64,16 @@ static void prepare_mask(struct mask *m, const Ct__Plan *plan)
 		mask_add_name(m, plan->secret_variables[i]);
 }
 
+static void watch_secret_files(struct probe_container *c, const struct record *r)
+{
+	for (size_t i = 0; i < r->plan->n_mounts; i++) {
+		if (r->plan->mounts[i]->kind == CT__MOUNT__KIND__SECRET) {
+			secret_files_open(&c->secret_files, r->dir);
+			return;
+		}
+	}
+}
+
 static bool has_variable(const json_t *variables, const char *name_and_equals)
 {
 	json_t *item;
@@ -102,8 +112,10 @@ void tasks_describe_docker(struct probe_container *c, const json_t *inspected,
 
 	prepare_mask(&c->mask, has_record ? r.plan : NULL);
 	map_node_set(draft, "mesos_container_id", name);
-	if (has_record)
+	if (has_record) {
 		add_ids(draft, &r, name);
+		watch_secret_files(c, &r);
+	}
 	pk_arena_release(&a);
 }
 
@@ -170,6 +182,7 @@ static void describe(struct probe *p, struct probe_container *c, const struct re
 
 	inventory_draft(c, &draft);
 	mask_release(&c->mask);
+	watch_secret_files(c, r);
 	add_ids(&draft, r, c->id);
 	add_process(&draft, r, &c->mask);
 	add_state(&draft, r, c);

@@ -115,7 +115,7 @@ def report_containerd() -> None:
 
 def pod_shows_its_containers(framework: Framework, environment: Json) -> None:
     w = world()
-    command = {"value": "exec sh -c 'trap exit TERM; sleep 9002 & wait' pod-marked $COLOUR", "environment": environment}
+    command = {"value": "exec sh -c 'trap exit TERM; sleep 9002 & wait' pod-marked $COLOUR $(cat $MESOS_SANDBOX/pw)", "environment": environment}
     executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": {"value": framework.id},
                 "resources": scalars(cpus=0.1, mem=32, disk=10)}
     framework.accept_next(lambda offer: [{"type": "LAUNCH_GROUP", "launch_group": {"executor": executor, "task_group": {
@@ -136,8 +136,11 @@ def report_tasks() -> None:
     w = world()
     secret = {"name": "COLOUR", "type": "SECRET", "secret": {"type": "VALUE", "value": {"data": "dHVycXVvaXNl"}}}
     environment = {"variables": [secret, {"name": "SHAPE", "value": "round"}]}
-    containers: dict[str, Json] = {"native": {},
-                                   "engine": {"container": {"type": "DOCKER", "docker": {"image": IMAGE}}}}
+    volumes = [{"container_path": "pw", "mode": "RO",
+                "source": {"type": "SECRET", "secret": {"type": "VALUE", "value": {"data": "cGx1bWNha2U="}}}}]
+    containers: dict[str, Json] = {
+        "native": {"container": {"type": "MESOS", "volumes": volumes}},
+        "engine": {"container": {"type": "DOCKER", "docker": {"image": IMAGE}, "volumes": volumes}}}
 
     with Cluster(agents=0, master_flags={"ip": "0.0.0.0", "advertise_ip": OWN_ADDRESS}) as cluster:
         agent = w.host.daemon("agent", [
@@ -151,7 +154,8 @@ def report_tasks() -> None:
                 framework.launch(task(name, "", command={"value": shell, "environment": environment}, **container))
             for name in containers:
                 status = framework.wait_state(name, "TASK_RUNNING", 180)
-                node_id = until("its container", lambda: parent(w.process(f"{name}-marked {MASK}"), "containers"))
+                node_id = until("its container",
+                                lambda: parent(w.process(f"{name}-marked {MASK} {MASK}"), "containers"))
                 until("its figures", lambda: metric(w.container(node_id), "docker_memory_usage").get("value"))
                 node = w.container(node_id)
                 expect("its memory limit", metric(node, "docker_memory_usage")["max"] < 100 << 20, True)
