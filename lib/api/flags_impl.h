@@ -12,6 +12,7 @@ struct flags_reading {
 	const struct flag_sources *from;
 	const struct flag_habits *habits; /* never NULL */
 	char **origins;                   /* for each row of the table: who set it last, or NULL */
+	struct pk_strs tls_flags;         /* as "VARIABLE=value" */
 	struct pk_strs exports;           /* "NAME=value" from shell files that are no flags */
 };
 
@@ -36,5 +37,8 @@ PK_CHECKED int flags_read_etc(struct flags_reading *r, struct pk_err *err);
 
 /* flags_libprocess_io.c: LIBPROCESS_* and the choice of address, after all other sources */
 PK_CHECKED int flags_read_libprocess(struct flags_reading *r, struct pk_err *err);
+/* Returns true if the flag stands for a variable, as ssl_enabled does for LIBPROCESS_SSL_ENABLED.
+ * flags_read_libprocess then sets that variable. */
+bool flags_take_tls(struct flags_reading *r, const char *name, const char *value);
 
 #endif

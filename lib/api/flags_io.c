@@ -199,7 +199,9 @@ int flags_set(struct flags_reading *r, const char *source, const char *given_nam
 	struct pk_buf text = PK_BUF_INIT;
 	int rc;
 
-	if (!is_known(s->table, name) && s->table->unknown != NULL)
+	if (!is_known(s->table, name) && flags_take_tls(r, name, value))
+		rc = 0;
+	else if (!is_known(s->table, name) && s->table->unknown != NULL)
 		rc = refuse_unknown(r, source, given_name, name, err);
 	else if (row == NULL)
 		rc = pk_settings_set(s, source, name, value, err);
@@ -361,6 +363,7 @@ static int read_sources(struct pk_settings *s, const struct flag_sources *from, 
 		free(r.origins[i]);
 	free(r.origins);
 	pk_strs_release(&r.exports);
+	pk_strs_release(&r.tls_flags);
 	return rc == 0 ? check_paths(s, err) : rc;
 }
 

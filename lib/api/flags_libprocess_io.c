@@ -3,6 +3,7 @@
  * announces. Source: Mesos 1.12, docs/configuration/libprocess.md and docs/ssl.md.
  */
 #include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "api/flags_impl.h"
@@ -58,6 +59,31 @@ static bool is_listed(const char *const *names, size_t count, const char *assign
 			return true;
 	}
 	return false;
+}
+
+bool flags_take_tls(struct flags_reading *r, const char *name, const char *value)
+{
+	for (size_t i = 0; r->habits->is_mesos && i < PK_COUNT(tls_names); i++) {
+		if (strcasecmp(name, tls_names[i]) != 0)
+			continue;
+		char *assignment = pk_asprintf(PREFIX "%s=%s", tls_names[i], value);
+
+		pk_strs_add(&r->tls_flags, pk_bytes_str(assignment));
+		pk_settings_note(r->settings->notes, "info: %s is read as " PREFIX "%s", name,
+				 tls_names[i]);
+		free(assignment);
+		return true;
+	}
+	return false;
+}
+
+static void export_tls_flags(const struct flags_reading *r)
+{
+	for (size_t i = 0; i < r->tls_flags.count; i++) {
+		char *value = r->tls_flags.items[i], *name = strsep(&value, "=");
+
+		pk_ignore(setenv(name, value, 1), "the name is one of tls_names");
+	}
 }
 
 /* libprocess still reads SSL_ENABLED and its relatives, the names that it had before Mesos 1.0. */
@@ -181,6 +207,7 @@ int flags_read_libprocess(struct flags_reading *r, struct pk_err *err)
 		return 0;
 	if (r->habits->is_mesos)
 		rename_old_tls_variables(r);
+	export_tls_flags(r);
 	note_unread_variables(r);
 	int rc = read_addresses(r, err);
 	return rc != 0 || has_address(r) ? rc : check_loopback(r, err);

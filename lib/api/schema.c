@@ -159,6 +159,18 @@ static double upper_bound(const struct schema_field *field)
 	return field->most != 0 ? field->most : INT32_MAX;
 }
 
+/* Case and underscores do not count, so YoungestFirst spells YOUNGEST_FIRST. */
+static bool spells(const char *text, const char *word)
+{
+	for (; *word != '\0'; word++) {
+		if (strncasecmp(text, word, 1) == 0)
+			text++;
+		else if (*word != '_')
+			return false;
+	}
+	return *text == '\0';
+}
+
 static json_t *read_text(const struct schema_field *field, const json_t *in, struct faults *f)
 {
 	json_auto_t *words = allowed_words(field);
@@ -169,7 +181,7 @@ static json_t *read_text(const struct schema_field *field, const json_t *in, str
 	if (text == NULL)
 		return mismatch("a string in double quotes", in, f);
 	json_array_foreach (words, i, word) {
-		if (strcasecmp(json_string_value(word), text) == 0)
+		if (spells(text, json_string_value(word)))
 			return json_incref(word);
 	}
 	if (words != NULL)

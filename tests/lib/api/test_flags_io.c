@@ -219,7 +219,10 @@ static void test_advice_goes_by_meaning(void **state)
 {
 	(void)state;
 	refused("--passwords=a", "use --login");
-	refused("--ssl_enabled=true", "LIBPROCESS_SSL_ENABLED");
+	refused("--tls=true", "LIBPROCESS_SSL_ENABLED");
+	taken("--ssl_cert_file=/cert.pem");
+	assert_string_equal(getenv("LIBPROCESS_SSL_CERT_FILE"), "/cert.pem");
+	assert_int_equal(unsetenv("LIBPROCESS_SSL_CERT_FILE"), 0);
 	assert_int_equal(setenv("MESOS_SSL_ENABLED", "1", 1), 0);
 	assert_int_equal(setenv("LIBPROCESS_SSL_ENABLE", "1", 1), 0);
 	assert_int_equal(setenv("SSL_ENABLED", "true", 1), 0);
