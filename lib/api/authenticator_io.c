@@ -96,6 +96,7 @@ bool request_demand(const struct request *q, enum need need, const char *daemons
 
 void exchange_unlist(struct exchange *x)
 {
+	exchange_leave_share(x);
 	if (x->is_listed)
 		LIST_REMOVE(x, link);
 	x->is_listed = false;

@@ -37,6 +37,8 @@ struct authenticator {
 	void *owner;
 	LIST_HEAD(, exchange) exchanges; /* the open requests of all its routers */
 	struct net_timer *grace;
+	struct user_share *shares; /* by name, of the users with open requests */
+	size_t user_requests;
 };
 
 void authenticator_init(struct authenticator *a, struct net_loop *l,

@@ -1,10 +1,19 @@
 #include "api/request_limits_io.h"
 
+#include <uthash.h>
+
 #include "api/router_impl.h"
 #include "base/mem.h"
 #include "net/http_body.h"
 
 #define SHARES 4
+
+struct user_share {
+	UT_hash_handle hh;
+	struct authenticator *authenticator;
+	size_t requests;
+	char name[];
+};
 
 bool request_is_large(const struct net_http_req *r)
 {
@@ -48,6 +57,66 @@ size_t streams_of_one_user(size_t places)
 	return (places + SHARES - 1) / SHARES;
 }
 
+bool streams_have_room(size_t places, size_t own, size_t all)
+{
+	return own < streams_of_one_user(places) && all < places - places / SHARES;
+}
+
+/* Returns false after it has answered 503. */
+static bool check_room(const struct request *q, const char *what, size_t places, size_t own,
+		       size_t all)
+{
+	if (streams_have_room(places, own, all))
+		return true;
+	char *text = pk_asprintf(
+		"Too many %s are open here: %zu of yours, and %zu of all users. Close some.", what,
+		own, all);
+
+	request_refuse(q, 503, text);
+	free(text);
+	return false;
+}
+
+bool exchange_take_share(struct exchange *x)
+{
+	struct authenticator *a = x->q.router->access.authenticator;
+	const struct caller *user = x->q.caller;
+	struct user_share *share;
+
+	if (!x->is_listed || user == NULL || user->kind != CALLER_USER)
+		return true;
+	size_t len = strlen(user->name);
+
+	HASH_FIND(hh, a->shares, user->name, len, share);
+	if (!check_room(&x->q, "requests", net_http_conns_max(x->q.http),
+			share != NULL ? share->requests : 0, a->user_requests))
+		return false;
+	if (share == NULL) {
+		share = pk_alloc(sizeof(*share) + len);
+		share->authenticator = a;
+		memcpy(share->name, user->name, len);
+		HASH_ADD_KEYPTR(hh, a->shares, share->name, len, share);
+	}
+	share->requests++;
+	a->user_requests++;
+	x->share = share;
+	return true;
+}
+
+void exchange_leave_share(struct exchange *x)
+{
+	struct user_share *share = x->share;
+
+	if (share == NULL)
+		return;
+	x->share = NULL;
+	share->authenticator->user_requests--;
+	if (--share->requests > 0)
+		return;
+	HASH_DEL(share->authenticator->shares, share);
+	free(share);
+}
+
 bool request_take_stream(const struct request *q, size_t places)
 {
 	const struct caller *user = q->exchange->q.caller;
@@ -62,15 +131,8 @@ bool request_take_stream(const struct request *q, size_t places)
 		all++;
 		own += strcmp(x->q.caller->name, user->name) == 0;
 	}
-	if (own < streams_of_one_user(places) && all < places - places / SHARES) {
-		q->exchange->is_user_stream = true;
-		return true;
-	}
-	char *text = pk_asprintf(
-		"Too many streams are open here: %zu of yours, and %zu of all users. Close some.",
-		own, all);
-
-	request_refuse(q, 503, text);
-	free(text);
-	return false;
+	if (!check_room(q, "streams", places, own, all))
+		return false;
+	q->exchange->is_user_stream = true;
+	return true;
 }

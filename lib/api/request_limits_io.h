@@ -3,6 +3,9 @@
  *
  * A large body is read only after login and permission have passed. A small one is read first, so that a refusal leaves
  * the connection open.
+ *
+ * In a secure cluster, a user gets a quarter of a pool's places and all users three quarters; the rest is left to daemons.
+ * The router applies that to the connections of each port, and so to every kind of stream, download and terminal.
  */
 #ifndef PK_API_REQUEST_LIMITS_IO_H
 #define PK_API_REQUEST_LIMITS_IO_H
@@ -20,10 +23,9 @@ bool router_head_if_large(void *router, struct net_http_req *r);
 
 /* Returns how many of a pool's `places` one user may hold. */
 size_t streams_of_one_user(size_t places);
-/*
- * Counts the request as one of its router's streams until it ends. In a secure cluster, a user gets a quarter of the
- * `places` and all users three quarters; the rest is left to daemons. Returns false after it has answered 503.
- */
+/* Returns whether a user who holds `own` of the places may take another, while all users hold `all`. */
+bool streams_have_room(size_t places, size_t own, size_t all);
+/* Counts the request as one of its router's streams until it ends. Returns false after it has answered 503. */
 bool request_take_stream(const struct request *q, size_t places);
 
 #endif

@@ -17,7 +17,7 @@ struct exchange {
 	char *principal;
 	bool audit_due; /* it is a change that has passed all checks, and has no record yet */
 	bool audited;   /* its record is written */
-	struct pk_buf audit_notes;
+	struct pk_buf audit_notes, audit_ids;
 	struct net_addr peer;
 	bool checked;        /* it has passed all checks of its head */
 	bool answered;       /* at least the head of the answer is written */
@@ -34,6 +34,7 @@ struct exchange {
 	bool suspended;   /* request_identified must resume the checks */
 	bool is_revoked;  /* it ends when the authenticator's grace is over */
 	struct login_result failure;
+	struct user_share *share; /* of its user, while it counts there */
 
 	char path[];
 };
@@ -46,6 +47,9 @@ void exchange_resume(struct exchange *x);
 
 /* request_limits_io.c: has the server read the body, or answers 413. */
 void exchange_gather(struct exchange *x);
+/* Counts the request in its user's share of the port's connections. Returns false after it has answered 503. */
+bool exchange_take_share(struct exchange *x);
+void exchange_leave_share(struct exchange *x);
 
 /* router_trace_io.c */
 void exchange_trace_begin(struct exchange *x); /* sets x->q.trace */

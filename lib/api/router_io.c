@@ -3,6 +3,7 @@
 #include "api/answer_io.h"
 #include "api/login_io.h"
 #include "api/openapi.h"
+#include "api/request_audit_io.h"
 #include "api/request_limits_io.h"
 #include "api/route_stats.h"
 #include "api/router_impl.h"
@@ -35,10 +36,19 @@ static void write_audit(struct exchange *x, unsigned status)
 {
 	if (x->audited || !(x->audit_due || is_in_scope(x, status)))
 		return;
-	char *detail = pk_asprintf("%s%s", x->path, pk_buf_str(&x->audit_notes));
+	const char *ids = pk_buf_str(&x->audit_ids);
+
 	x->audited = true;
-	audit_write(x->q.principal, x->q.peer, x->q.method, status, detail);
-	free(detail);
+	do {
+		size_t len = strnlen(ids, REQUEST_AUDIT_IDS_BYTES);
+
+		len += strcspn(ids + len, " ");
+		char *detail = pk_asprintf("%s%s%.*s", x->path, pk_buf_str(&x->audit_notes),
+					   (int)len, ids);
+		audit_write(x->q.principal, x->q.peer, x->q.method, status, detail);
+		free(detail);
+		ids += len;
+	} while (*ids != '\0');
 }
 
 void exchange_let_go(struct exchange *x)
@@ -46,6 +56,7 @@ void exchange_let_go(struct exchange *x)
 	if (--x->holds > 0)
 		return;
 	pk_buf_release(&x->audit_notes);
+	pk_buf_release(&x->audit_ids);
 	caller_unref(x->q.caller);
 	free(x->principal);
 	free(x);
@@ -140,6 +151,17 @@ void request_audit_note(const struct request *q, const char *name, const char *v
 	pk_buf_printf(&q->exchange->audit_notes, " %s=%s", name, value);
 }
 
+static bool ends_with(const char *text, const char *end)
+{
+	return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
+}
+
+void request_audit_changed(const struct request *q, const char *id)
+{
+	if (!ends_with(q->path, id) && !ends_with(pk_buf_str(&q->exchange->audit_notes), id))
+		pk_buf_printf(&q->exchange->audit_ids, " id=%s", id);
+}
+
 static void refuse_login(const struct request *q, const char *realm)
 {
 	const char *challenge = q->router->access.challenge;
@@ -219,7 +241,7 @@ static bool check_head(struct exchange *x)
 	const struct access *a = &t->access;
 
 	x->checked = check_path(x) && (t->method_last || check_method(x)) && check_caller(x) &&
-		     (a->permit == NULL || a->permit(a->owner, &x->q));
+		     (a->permit == NULL || a->permit(a->owner, &x->q)) && exchange_take_share(x);
 	return x->checked;
 }
 

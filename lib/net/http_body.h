@@ -16,6 +16,8 @@ int64_t net_http_announced_bytes(const struct net_http_req *r);
 /* Takes back a request that `head` has kept, in that call or later. The handler gets it with its whole body, unless
  * that is longer than `bytes_max` or than the port allows (413). */
 void net_http_gather(struct net_http_req *r, size_t bytes_max);
+/* Returns how many connections the request's port takes. */
+size_t net_http_conns_max(const struct net_http_req *r);
 /* Calls `release` when the request is freed, which also happens after net_http_close. */
 void net_http_on_free(struct net_http_req *r, net_call_f *release, void *owner);
 

@@ -367,6 +367,11 @@ void net_http_gather(struct net_http_req *r, size_t bytes_max)
 	begin_gathering(r);
 }
 
+size_t net_http_conns_max(const struct net_http_req *r)
+{
+	return req_check(r)->http->opts.conns_max;
+}
+
 void net_http_on_free(struct net_http_req *r, net_call_f *release, void *owner)
 {
 	req_check(r)->release = release;

@@ -26,6 +26,7 @@ struct subscriber {
 	struct net_http_req *http; /* either this or `socket` is set */
 	struct net_websocket *socket;
 	char *principal;
+	bool is_user; /* of a secure cluster */
 	const struct caller
 		*caller; /* a reference; the router ends the stream if rights are lost */
 	struct net_snapshot *snapshot;
@@ -297,6 +298,30 @@ static bool subscriber_accept(struct subscriber *u, struct net_http_req *r)
 	return true;
 }
 
+/* Returns the subscriber that makes room for a new one: the oldest of a user, or else the oldest. */
+static struct subscriber *first_to_close(struct subscribers *all)
+{
+	struct subscriber *u;
+
+	TAILQ_FOREACH (u, &all->list, link)
+		if (u->is_user)
+			return u;
+	return TAILQ_FIRST(&all->list);
+}
+
+/* Returns false after it has answered 503. A user never displaces anybody. */
+static bool take_place(const struct subscriber *u, const struct request *q)
+{
+	const struct master_server *s = u->all->server;
+
+	if (!u->is_user || s->metrics.subscribers < (size_t)s->o->subscribers_max)
+		return request_take_stream(q, (size_t)s->o->subscribers_max);
+	request_refuse(q, 503,
+		       "The master has no room for another subscriber. Close some, or raise "
+		       "--max_operator_event_stream_subscribers.");
+	return false;
+}
+
 void subscribers_add(struct subscribers *all, const struct request *q, enum subscription kind)
 {
 	struct master_server *s = all->server;
@@ -304,8 +329,8 @@ void subscribers_add(struct subscribers *all, const struct request *q, enum subs
 
 	u->all = all;
 	u->kind = kind;
-	if (!request_take_stream(q, (size_t)s->o->subscribers_max) ||
-	    !subscriber_accept(u, q->http)) {
+	u->is_user = q->caller != NULL && q->caller->kind == CALLER_USER;
+	if (!take_place(u, q) || !subscriber_accept(u, q->http)) {
 		free(u);
 		return;
 	}
@@ -316,7 +341,7 @@ void subscribers_add(struct subscribers *all, const struct request *q, enum subs
 	if (all->first_waiting == NULL)
 		all->first_waiting = u;
 	if (++s->metrics.subscribers > (size_t)s->o->subscribers_max)
-		subscriber_end(TAILQ_FIRST(&all->list));
+		subscriber_end(first_to_close(all));
 	net_timer_start(all->timer, 0, 0);
 }
 

@@ -1,27 +1,45 @@
 """make request-limits-check: unfinished bodies and too many streams, on the daemons of a secure cluster.
 
-The routes come from the daemons' OpenAPI documents.
+The routes come from the daemons' OpenAPI documents. Each daemon runs under a memory cap, unless it is sanitized.
 """
 import contextlib
 import http.client
+import json
 import re
+import resource
 import signal
 import socket
 import ssl
 import sys
 from pathlib import Path
+from typing import Callable
+from urllib.parse import quote
 
 from lab.basics import free_port, wait_for
+from lab.overlay import idle_net
 from lab.scenarios import expect, run, scenario
 from lab.scope import App
 from lab.secure import SecureCluster, basic, password_of
 
 LARGE = 30_000_000
-MEMORY_MIB_MAX = 256
+SPARE_BYTES = 256 << 20     # what a daemon may allocate after its start
 SUBSCRIBERS = 8
-LOGS_OF_ONE_USER = 128
+GATEWAY_CONNECTIONS = 600
+SERVICE_PORTS = 40
+OF_ONE_USER = {"logs": 128, "events": 1024, "views": 64, "pipes": 128}  # as docs/reference/limits.md says
 DAEMONS = ("gateway.1", "master.1", "agent.1", "marathon.1", "dns.1", "lb.1")
 Login = dict[str, str]
+STREAM = {"Accept": "text/event-stream"}
+WEBSOCKET = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
+             "Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA=="}
+EVENTS = "/v2/events?event_type=pod_created_event"
+SUBSCRIBE = b'{"type": "SUBSCRIBE"}'
+
+
+def cap_memory(pid: int) -> None:
+    if "asan" not in Path(f"/proc/{pid}/maps").read_text():     # a sanitizer keeps freed memory
+        used = int(re.findall(r"VmData:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) << 10
+        resource.prlimit(pid, resource.RLIMIT_DATA, (used + SPARE_BYTES,) * 2)
 
 
 def begin(port: int, line: str, headers: Login, body: bytes = b"") -> ssl.SSLSocket:
@@ -38,14 +56,36 @@ def status_at(link: ssl.SSLSocket) -> int:
         return response.status
 
 
+def stream(links: contextlib.ExitStack, port: int, line: str, headers: Login, body: bytes = b"") -> int:
+    """Returns the status of a request, which stays open as long as `links`."""
+    length = {"Content-Length": str(len(body))} if body else {}
+    return status_at(links.enter_context(begin(port, line, {**headers, **length}, body)))
+
+
+def pass_share_by_one(share: int, port: int, line: str, headers: Login, body: bytes = b"", status: int = 200) -> None:
+    with contextlib.ExitStack() as links:
+        def opened(user: str) -> int:
+            return stream(links, port, line, {**users[user], **headers}, body)
+
+        expect("one user's share", {opened("blog") for _ in range(share)}, {status})
+        expect("one more", opened("blog"), 503)
+        expect("another user", opened("colleague"), status)
+        links.close()
+        wait_for("the share to be free again", lambda: opened("blog") == status)
+
+
+def log_line() -> str:
+    return f"GET /system/v1/logs/v2/task/{task['id']}/file/stdout"
+
+
 @scenario
 def no_route_waits_for_a_large_body_without_a_login() -> None:
     count = 0
-    for port in (*map(c.port, DAEMONS), map_port, c.port("marathon.1", "jobs_port")):
+    for port in (*map(c.port, DAEMONS), map_port, net_port, c.port("marathon.1", "jobs_port")):
         for pattern, operations in c.get(f"https://127.0.0.1:{port}/openapi.json")["paths"].items():
             for method in operations:
                 line = f"{method.upper()} {re.sub('{[^}]*}', 'x', pattern)}"
-                with begin(port, line, {"Content-Length": str(LARGE)}) as link:
+                with begin(port, line, {"Content-Length": str(LARGE)}, b" " * 70_000) as link:
                     status = status_at(link)
                 expect(f"{line} at port {port} is refused ({status})", 400 <= status < 500, True)
                 count += 1
@@ -65,48 +105,83 @@ def a_large_body_waits_for_the_check_of_a_password() -> None:
 
 @scenario
 def unfinished_bodies_are_bounded() -> None:
-    status = Path(f"/proc/{c.daemons()['marathon.1']['pid']}/status")
-    with contextlib.ExitStack() as stack:
-        links = [stack.enter_context(begin(c.port("marathon.1"), "POST /v2/apps",
-                                           {**users["blog"], "Content-Length": str(LARGE + 1)}, b" " * LARGE))
-                 for _ in range(12)]
-        expect("the oldest upload", status_at(links[0]), 503)
-        c.deploy({"id": "/shop/beside", "cmd": "true", "instances": 0})
-    if "asan" not in status.with_name("maps").read_text():      # a sanitizer keeps freed memory
-        peak_mib = int(re.findall(r"VmHWM:\s*(\d+)", status.read_text())[0]) >> 10
-        expect(f"the scheduler's {peak_mib} MiB are within the bound", peak_mib < MEMORY_MIB_MAX, True)
+    """A message of libprocess has no route, and its sender is judged only when it is whole."""
+    for name, line, headers in (("marathon.1", "POST /v2/apps", users["blog"]),
+                                ("master.1", "POST /master/x", {"Libprocess-From": f"x@127.0.0.1:{map_port}"})):
+        with contextlib.ExitStack() as stack:
+            links = [stack.enter_context(begin(c.port(name), line, {**headers, "Content-Length": str(LARGE + 1)},
+                                               b" " * LARGE)) for _ in range(12)]
+            expect("the oldest upload", status_at(links[0]), 503)
+            expect("a request beside them", stream(stack, c.port(name), "GET /openapi.json", users["shop"]), 200)
 
 
 @scenario
 def subscribers_leave_room_for_other_users_and_daemons() -> None:
-    links = contextlib.ExitStack()
+    port, lost = c.port("master.1"), c.log("dns.1").count("dns.no_master")
+    pass_share_by_one(SUBSCRIBERS // 4, port, "POST /api/v1", {}, SUBSCRIBE)
+    with contextlib.ExitStack() as links:
+        def subscribe_with_a_certificate() -> None:
+            link = links.enter_context(contextlib.closing(
+                http.client.HTTPSConnection("127.0.0.1", port, context=c.tls(c.admin))))
+            link.request("POST", "/api/v1", SUBSCRIBE, {"Content-Type": "application/json"})
+            expect("a daemon", link.getresponse().status, 200)
 
-    def subscribe(user: str) -> int:
-        call = b'{"type": "SUBSCRIBE"}'
-        return status_at(links.enter_context(
-            begin(c.port("master.1"), "POST /api/v1", {**users[user], "Content-Length": str(len(call))}, call)))
-
-    lost = c.log("dns.1").count("dns.no_master")
-    with links:
-        expect("one user", [subscribe("blog") for _ in range(SUBSCRIBERS + 1)], [200] * 2 + [503] * (SUBSCRIBERS - 1))
-        expect("another user", subscribe("shop"), 200)
-        links.close()
-        wait_for("the share to be free again", lambda: subscribe("blog") == 200)
+        for _ in range(SUBSCRIBERS // 2):
+            subscribe_with_a_certificate()
+        statuses = [stream(links, port, "POST /api/v1", login, SUBSCRIBE) for login in [*users.values()] * 2]
+        expect("users in a full pool", (statuses[0], statuses[-1]), (200, 503))
+        subscribe_with_a_certificate()
+        c.deploy({"id": "/shop/later", "cmd": "sleep 600", "cpus": 0.1, "mem": 32})
     expect("the DNS server's lost streams", c.log("dns.1").count("dns.no_master"), lost)
 
 
 @scenario
 def followed_logs_spare_the_gateway() -> None:
-    port = c.port("gateway.1")
-    task, = c.deploy({"id": "/blog/web", "cmd": "echo hello; sleep 600", "cpus": 0.1, "mem": 32})
-    line = f"GET /system/v1/logs/v2/task/{task['id']}/file/stdout"
-    with contextlib.ExitStack() as links:
-        def follow(headers: Login) -> int:
-            return status_at(links.enter_context(begin(port, line, {**headers, "Accept": "text/event-stream"})))
+    pass_share_by_one(OF_ONE_USER["logs"], c.port("gateway.1"), log_line(), STREAM)
 
-        expect("one user", [follow(users["blog"]) for _ in range(LOGS_OF_ONE_USER + 1)],
-               [200] * LOGS_OF_ONE_USER + [503])
-        expect("another user", follow(c.add_user("colleague", "operator:/blog")), 200)
+
+@scenario
+def event_streams_spare_the_scheduler() -> None:
+    pass_share_by_one(OF_ONE_USER["events"], c.port("marathon.1"), f"GET {EVENTS}", STREAM)
+
+
+@scenario
+def views_spare_the_map() -> None:
+    pass_share_by_one(OF_ONE_USER["views"], map_port, "GET /api/topology/hosts/ws", WEBSOCKET, status=101)
+
+
+@scenario
+def forwarded_streams_spare_the_gateway() -> None:
+    port, line, share = c.port("gateway.1"), f"GET /marathon{EVENTS}", GATEWAY_CONNECTIONS // 4
+    pass_share_by_one(share, port, line, STREAM)
+    last = c.add_user("last", "viewer")
+    with contextlib.ExitStack() as links:
+        for login in [*users.values()] * share:
+            wait_for("a stream", lambda: stream(links, port, line, {**login, **STREAM}) == 200)
+        expect("one more than all users may have", stream(links, port, line, {**last, **STREAM}), 503)
+        c.get(c.url("gateway.1") + "/marathon/v2/info")
+
+
+@scenario
+def pipes_spare_the_map() -> None:
+    def attach(user: str) -> int:
+        return c.request("POST", f"{scope.url}/api/control/mesos/{quote(node, '')}/docker_attach_container",
+                         headers=users[user]).status
+
+    node = wait_for("the task on the map", lambda: [
+        key for key, one in scope.nodes("containers").items() if "blog_web" in json.dumps(one)], step=0.5)[0]
+    expect("one user's share", {attach("blog") for _ in range(OF_ONE_USER["pipes"])}, {200})
+    expect("one more, and another user", [attach("blog"), attach("colleague")], [503, 200])
+
+
+@scenario
+def a_group_leaves_service_ports_to_the_others() -> None:
+    def ask(team: str, count: int) -> int:
+        app = {"cmd": "true", "instances": 0, "portDefinitions": [{"port": 0}] * count}
+        return c.request("PUT", f"{c.url('marathon.1')}/v2/apps/{team}/ports", app, users[team]).status
+
+    expect("most, half and a few",
+           [ask("blog", SERVICE_PORTS * 3 // 4), ask("blog", SERVICE_PORTS // 2), ask("shop", 3)], [403, 201, 201])
 
 
 @scenario
@@ -129,25 +204,53 @@ def an_owner_learns_why_the_balancer_leaves_an_app_out() -> None:
 
 @scenario
 def daemons_stop_under_open_requests() -> None:
-    ports = {name: [c.port(name)] for name in DAEMONS}
-    ports["marathon.1"].append(c.port("marathon.1", "jobs_port"))
-    for name in reversed(DAEMONS):
+    def stop(ports: list[int], streams: list[tuple[str, Login, bytes]], end: Callable[[], object]) -> None:
         with contextlib.ExitStack() as links:
-            for port in ports[name]:
+            for line, headers, body in streams:
+                status = stream(links, ports[0], line, {**users["colleague"], **headers}, body)
+                expect(f"{line} is open ({status})", status in (101, 200), True)
+            for port in ports:
                 link = links.enter_context(begin(port, "GET /openapi.json", {
                     **users["shop"], "Content-Length": "100000", "Expect": "100-continue"}))
-                expect(f"{name} waits for the body", link.recv(12), b"HTTP/1.1 100")
-            c.kill(name, signal.SIGTERM)
+                expect(f"port {port} waits for the body", link.recv(12), b"HTTP/1.1 100")
+                links.enter_context(begin(port, "POST /v1/jobs", {**basic("shop", "wrong"), "Content-Length": "9"}))
+            end()
+
+    sandbox, = Path(c.dir, "agent.1").glob(f"**/executors/{task['id']}/runs/latest/large")
+    download = f"/files/download?path={sandbox.resolve()}"
+    streams: dict[str, list[tuple[str, Login, bytes]]] = {
+        "gateway.1": [(log_line(), STREAM, b""), (f"GET /marathon{EVENTS}", STREAM, b""),
+                      (f"GET /agent/{task['slaveId']}{download}", {}, b"")],
+        "master.1": [("POST /api/v1", {}, SUBSCRIBE)],
+        "agent.1": [(f"GET {download}", {}, b"")],
+        "marathon.1": [(f"GET {EVENTS}", STREAM, b"")]}
+    stop([map_port], [("GET /api/topology/hosts/ws", WEBSOCKET, b"")], lambda: expect("the map", scope.stop(), 0))
+    scope.start()
+    for name in DAEMONS:
+        ports = [c.port(name), *([c.port(name, "jobs_port")] if name == "marathon.1" else [])]
+        stop(ports, streams.get(name, []), lambda: c.kill(name, signal.SIGTERM))
         expect(f"reports of {name}", re.findall("invariant broken|Sanitizer", c.log(name)), [])
+        c.up()
+    scope.wait_until_serving()
 
 
 if __name__ == "__main__":
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     map_port = free_port()
-    with SecureCluster(flags={"master.1": [f"--max_operator_event_stream_subscribers={SUBSCRIBERS}"]}) as c:
-        tls = c.tls()
-        users = {name: c.add_user(name, f"operator:/{name}") for name in ("shop", "blog")}
+    with SecureCluster(flags={"master.1": [f"--max_operator_event_stream_subscribers={SUBSCRIBERS}"],
+                              "gateway.1": [f"--max_connections={GATEWAY_CONNECTIONS}"],
+                              "marathon.1": ["--local_port_min=19001", f"--local_port_max={19000 + SERVICE_PORTS}"]
+                              }) as c, idle_net(c) as net_url:
+        tls, net_port = c.tls(), int(net_url.rpartition(":")[2])
+        users = {name: c.add_user(name, f"operator:/{group}")
+                 for name, group in (("shop", "shop"), ("blog", "blog"), ("colleague", "blog"))}
+        task, = c.deploy({"id": "/blog/web", "cmd": "truncate -s 100M large; echo hello; sleep 6000", "cpus": 0.1,
+                          "mem": 32})
         scope = App.of_cluster(c, map_port)
         scope.command.append(f"--master=zk://{c.zk()}/mesos")
         with scope:
+            assert scope.process is not None
+            for pid in scope.process.pid, *(c.daemons()[name]["pid"] for name in DAEMONS):
+                cap_memory(pid)
             result = run("request-limits")
     sys.exit(result)

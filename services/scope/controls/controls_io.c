@@ -254,9 +254,9 @@ static void run(struct controls *c, const struct control_order *order, struct co
 	if (provider != NULL && opens_pipe(order->control) &&
 	    !pipes_have_room(c->pipes, order->caller))
 		control_refuse(call, 503,
-			       "%d terminals, outputs and downloads are open, or %zu of yours: "
-			       "close one first.",
-			       PIPES_MAX, streams_of_one_user(PIPES_MAX));
+			       "Too many terminals, outputs and downloads are open: close one "
+			       "first. A user may have %zu.",
+			       streams_of_one_user(PIPES_MAX));
 	else if (provider != NULL)
 		provider->ops->run(provider->owner, order->node, call);
 	else

@@ -471,7 +471,7 @@ bool pipes_have_room(const struct pipes *all, const struct caller *caller)
 		own += p->user != NULL && strcmp(p->user, user) == 0;
 	free(user);
 	return all->count < PIPES_MAX && (caller == NULL || caller->kind != CALLER_USER ||
-					  own < streams_of_one_user(PIPES_MAX));
+					  streams_have_room(PIPES_MAX, own, all->count));
 }
 
 struct pipes *pipes_new(struct controls *c)
