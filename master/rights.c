@@ -241,13 +241,32 @@ static void settle_user(struct master *m, const struct framework *f, Mesos__Comm
 	}
 }
 
-static const char *admission_fault(struct master *m, const Mesos__TaskInfo *t, bool group,
-				   const char *path)
+static bool has_extra_memory(const Mesos__TaskInfo *t)
+{
+	double extra_mib = 0;
+
+	for (size_t i = 0; i < t->n_limits; i++)
+		if (t->limits[i]->key != NULL && t->limits[i]->value != NULL &&
+		    strcmp(t->limits[i]->key, "mem") == 0)
+			extra_mib += t->limits[i]->value->value;
+	for (size_t i = 0; i < t->n_resources; i++)
+		if (strcmp(t->resources[i]->name, "mem") == 0 && t->resources[i]->scalar != NULL)
+			extra_mib -= t->resources[i]->scalar->value;
+	return extra_mib > 0;
+}
+
+static const char *admission_fault(struct master *m, const struct framework *f,
+				   const Mesos__TaskInfo *t, bool group, const char *path)
 {
 	json_auto_t *needs = json_object();
 	struct pk_err why = PK_ERR_INIT;
 
 	task_needs_task(needs, t, group);
+	if (has_extra_memory(t)) {
+		task_needs_extra_memory(needs, path, f->info->role != NULL ? f->info->role : "");
+		for (size_t i = 0; i < f->info->n_roles; i++)
+			task_needs_extra_memory(needs, path, f->info->roles[i]);
+	}
 	if (admission_allows_unasked(m->admission, m->caller, path, needs, &why))
 		return NULL;
 	return scratch_printf(m, "%s", why.text);
@@ -270,7 +289,7 @@ static const char *task_fault(struct master *m, const struct framework *f, Mesos
 	if (executor_path != NULL && strcmp(path, executor_path) != 0)
 		return scratch_printf(m, "A task of %.200s cannot run in an executor of %.200s",
 				      path, executor_path);
-	return is_trusted(m) ? NULL : admission_fault(m, t, group, path);
+	return is_trusted(m) ? NULL : admission_fault(m, f, t, group, path);
 }
 
 const char *rights_launch_fault(struct master *m, const struct framework *f,

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "mesosproto/group_path.h"
 
 static void add(json_t *needs, const char *kind, const char *text)
 {
@@ -242,4 +243,10 @@ void task_needs_task(json_t *needs, const Mesos__TaskInfo *task, bool nested)
 		task_needs_command(needs, task->health_check->command);
 	if (task->check != NULL && task->check->command != NULL)
 		task_needs_command(needs, task->check->command->command);
+}
+
+void task_needs_extra_memory(json_t *needs, const char *path, const char *role)
+{
+	if (*role != '\0' && pk_bytes_eq(group_path_top(path), pk_bytes(role, strcspn(role, "/"))))
+		add(needs, "extraMemory", "a memory limit above mem");
 }

@@ -26,6 +26,9 @@ void task_needs_host_root(json_t *needs, const Mesos__CommandInfo *command,
 void task_needs_executor(json_t *needs, const Mesos__ExecutorInfo *executor);
 /* Adds the task's command, checks, container and executor. `nested`: it belongs to a task group. */
 void task_needs_task(json_t *needs, const Mesos__TaskInfo *task, bool nested);
+/* Notes that a task at the group path has a memory limit above its request. That is a need only in the role of the
+ * top-level group, which carries the team's quota. */
+void task_needs_extra_memory(json_t *needs, const char *path, const char *role);
 
 /* Returns whether the container, which may be NULL, has an image of its own as its root. */
 bool task_has_image(const Mesos__ContainerInfo *container);

@@ -110,7 +110,8 @@ static json_t *rules_for(const json_t *policy, const struct caller *caller, cons
 {
 	json_t *registries = value_at(policy, "registries"), *all = value_at(policy, "rules"),
 	       *rule;
-	json_t *rules = json_pack("[{s[s] so}]", "runAs", "nobody", "registries",
+	json_t *rules = json_pack("[{s[s] sb so}]", "runAs", "nobody", "extraMemory",
+				  !value_flag(policy, ADMISSION_STRICT_MEMORY), "registries",
 				  registries != NULL ? json_incref(registries)
 						     : json_pack("[s]", "*"));
 	size_t k;
@@ -137,6 +138,7 @@ static const struct need_kind {
 	{ "readOnlyHostPaths", "readOnlyHostPaths", "hostPaths", covers_path,
 	  "read the host path" },
 	{ "volumes", "volumes", NULL, covers_name, "use the volume" },
+	{ "extraMemory", "extraMemory", NULL, NULL, "set" },
 	{ "images", "registries", NULL, covers_image, "run the image" },
 };
 

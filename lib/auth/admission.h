@@ -9,6 +9,7 @@
  *     hostPaths           absolute paths of the agent's machine that it may write
  *     readOnlyHostPaths   paths that it only reads
  *     volumes             names of Docker volumes and external volumes
+ *     extraMemory         a description, if a memory limit reaches past the team's quota
  *     images              names of images, as they were written
  *
  * The policy grants them. A cluster admin needs no grant. Everybody else has the policy's `registries`,
@@ -23,10 +24,12 @@
 #include "api/caller.h"
 #include "api/schema.h"
 
-#define ADMISSION_FORMAT    1
-#define ADMISSION_RULES_MAX 1000
-#define ADMISSION_ITEMS_MAX 200 /* in one list of a rule */
-#define ADMISSION_BYTES_MAX (256u << 10)
+#define ADMISSION_FORMAT        1
+#define ADMISSION_RULES_MAX     1000
+#define ADMISSION_ITEMS_MAX     200 /* in one list of a rule */
+#define ADMISSION_BYTES_MAX     (256u << 10)
+/* The gateway adds this boolean to the policy that it publishes. Without it, everybody has extraMemory. */
+#define ADMISSION_STRICT_MEMORY "strictMemory"
 
 /* Reads a policy as a person wrote it, and returns the canonical form, owned. An unknown key is a
  * fault. The result may be used only if no fault was added to `f`. */

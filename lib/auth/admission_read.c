@@ -15,6 +15,7 @@ static const struct schema_field rule_fields[] = {
 	NAMES("groups"),
 	NAMES("paths"),
 	{ "privileged", .type = SCHEMA_BOOL },
+	{ "extraMemory", .type = SCHEMA_BOOL },
 	NAMES("runAs"),
 	NAMES("hostPaths"),
 	NAMES("readOnlyHostPaths"),
@@ -124,7 +125,7 @@ static void check_rule(const json_t *rule, struct faults *f)
 		{ "hostPaths", doubt_path, true },  { "readOnlyHostPaths", doubt_path, true },
 		{ "volumes", doubt_pattern, true }, { "registries", doubt_registry, true },
 	};
-	bool grants = value_flag(rule, "privileged");
+	bool grants = value_flag(rule, "privileged") || value_flag(rule, "extraMemory");
 
 	for (size_t k = 0; k < PK_COUNT(lists); k++) {
 		const json_t *list = json_object_get(rule, lists[k].name);
@@ -138,7 +139,7 @@ static void check_rule(const json_t *rule, struct faults *f)
 	if (!grants)
 		faults_add(f, "",
 			   "grants nothing, and a rule cannot forbid: add privileged, runAs, "
-			   "hostPaths, readOnlyHostPaths, volumes or registries");
+			   "hostPaths, readOnlyHostPaths, extraMemory, volumes or registries");
 }
 
 /* A YAML key without a value is null, which must not turn a rule for some into a rule for all. */

@@ -37,7 +37,7 @@ struct audit_sender {
 	struct pk_connect_limit connect_limit;
 	bool has_warned;
 
-	json_t *refusals; /* by address, in the present minute */
+	json_t *refusals; /* by "ADDRESS" or "ADDRESS USER", in the present minute */
 	int64_t minute_ms;
 	struct net_timer *minute_end;
 };
@@ -96,27 +96,42 @@ static void report_dropped(struct audit_sender *s)
 
 /* ---- refusals without a login ---- */
 
+static void report_refusals(struct audit_sender *s, const char *key, json_int_t count)
+{
+	char *user = pk_strdup(key), *address = strsep(&user, " ");
+	const struct audit_record refusal = {
+		.action = user != NULL ? AUDIT_LOGIN_FAILED : "NO_LOGIN",
+		.status = 401,
+		.detail = user != NULL ? user : "refused requests in this minute",
+	};
+
+	if (user == NULL)
+		LOG_WARN("audit.refusals", "from=%s count=%lld", address, count);
+	enqueue(s, &refusal, address, s->minute_ms, count);
+	free(address);
+}
+
 static void on_minute_end(void *sender)
 {
-	const struct audit_record refusal = { .action = "NO_LOGIN",
-					      .status = 401,
-					      .detail = "refused requests in this minute" };
 	struct audit_sender *s = sender;
-	const char *address;
+	const char *key;
 	json_t *count;
 
-	json_object_foreach (s->refusals, address, count) {
-		LOG_WARN("audit.refusals", "from=%s count=%lld", address,
-			 json_integer_value(count));
-		enqueue(s, &refusal, address, s->minute_ms, json_integer_value(count));
-	}
+	json_object_foreach (s->refusals, key, count)
+		report_refusals(s, key, json_integer_value(count));
 	json_object_clear(s->refusals);
 }
 
-static void count_refusal(struct audit_sender *s, const struct net_addr *peer)
+/* Returns owned. */
+static char *refusal_key(const struct audit_record *r, const char *address)
 {
-	char ip[NET_ADDR_TEXT_BYTES];
-	const char *address = net_addr_ip_text(peer, ip);
+	return strcmp(r->action, AUDIT_LOGIN_FAILED) == 0 ? pk_asprintf("%s %s", address, r->detail)
+							  : pk_strdup(address);
+}
+
+static void count_refusal(struct audit_sender *s, const struct audit_record *r)
+{
+	char ip[NET_ADDR_TEXT_BYTES], *key = refusal_key(r, net_addr_ip_text(r->peer, ip));
 
 	if (json_object_size(s->refusals) == 0) {
 		int64_t now_ms = net_wall_ms();
@@ -124,12 +139,15 @@ static void count_refusal(struct audit_sender *s, const struct net_addr *peer)
 		s->minute_ms = now_ms - now_ms % MINUTE_MS;
 		net_timer_start(s->minute_end, s->minute_ms + MINUTE_MS - now_ms, 0);
 	}
-	if (json_object_get(s->refusals, address) == NULL &&
-	    json_object_size(s->refusals) >= AUDIT_ADDRESSES_MAX)
-		address = "others";
+	if (json_object_get(s->refusals, key) == NULL &&
+	    json_object_size(s->refusals) >= AUDIT_ADDRESSES_MAX) {
+		free(key);
+		key = refusal_key(r, "others");
+	}
 	json_object_set_new(
-		s->refusals, address,
-		json_integer(json_integer_value(json_object_get(s->refusals, address)) + 1));
+		s->refusals, key,
+		json_integer(json_integer_value(json_object_get(s->refusals, key)) + 1));
+	free(key);
 }
 
 static void on_record(void *sender, const struct audit_record *r)
@@ -137,7 +155,7 @@ static void on_record(void *sender, const struct audit_record *r)
 	char from[NET_ADDR_TEXT_BYTES];
 
 	if (r->principal == NULL && audit_is_refusal(r->status)) {
-		count_refusal(sender, r->peer);
+		count_refusal(sender, r);
 		return;
 	}
 	audit_log(r);

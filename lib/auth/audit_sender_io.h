@@ -2,7 +2,8 @@
  * auth/audit_sender_io.h - sends this process's audit records (api/audit_io.h) to any gateway.
  *
  * Each record is also logged, as without security. Records wait in memory until a gateway has made them durable.
- * Refusals without a login are only counted, and give one record for each address and minute.
+ * Refusals without a login are only counted, and give one record for each address and minute. Wrong passwords are
+ * counted in the same way for each user.
  */
 #ifndef PK_AUTH_AUDIT_SENDER_IO_H
 #define PK_AUTH_AUDIT_SENDER_IO_H
@@ -13,6 +14,9 @@
 #define AUDIT_WAITING_BYTES_MAX                                                                    \
 	(32u << 20)              /* beyond it records are only logged, and one says how many */
 #define AUDIT_ADDRESSES_MAX 1000 /* in a minute; the rest is counted as "others" */
+
+#define AUDIT_LOGIN_FAILED                                                                         \
+	"LOGIN_FAILED" /* an action, whose detail is the name of an existing user */
 
 struct audit_sender;
 struct trust;

@@ -102,7 +102,9 @@ bool browser_add_slash(const struct request *q)
 bool browser_isolate(struct gateway *g, const struct request *q, const char *app_id)
 {
 	uint16_t own = origins_port_of(&g->origins, app_id), port = port_of(q);
-	uint16_t wanted = own != 0 ? own : shared_pages_port(g);
+	bool may_share = g->cfg.groups_share_pages ||
+			 strchr(app_id + strspn(app_id, "/"), '/') == NULL;
+	uint16_t wanted = own == 0 && may_share ? shared_pages_port(g) : own;
 
 	if (port == wanted)
 		return false;

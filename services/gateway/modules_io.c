@@ -111,7 +111,7 @@ int modules_open(struct gateway *g, struct pk_err *err)
 		m->iam = iam_open(g->loop, &(struct iam_config){ g->trust, g->auth, m->documents,
 								 g->cfg.token_life_ms / 1000 });
 		gateway_mount(g, IAM_PREFIX, iam_router(m->iam));
-		m->admission = admission_route_open(m->iam);
+		m->admission = admission_route_open(m->iam, g->cfg.strict_memory);
 		gateway_mount(g, ADMISSION_PATH, admission_route_router(m->admission));
 	}
 	return open_trail(g, m, err);

@@ -304,7 +304,8 @@ static void check_volume(struct edit *e, const struct change *c, const char *nam
 	(had_it ? faults_warn : faults_add)(
 		&e->faults, "/container/volumes",
 		"the external volume '%.70s' of %s is also that of %s: use another, or set shared",
-		name, c->id, other);
+		name, c->id,
+		caller_may(e->caller, RIGHT_SERVICE_READ, other) ? other : "another group");
 }
 
 static void check_external_volumes(struct edit *e)

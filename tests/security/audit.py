@@ -47,6 +47,12 @@ def what_is_recorded() -> None:
         expect("bob deletes", c.request("DELETE", scheduler + "/v2/apps/shop/web", headers=bob).status, 403)
         expect("his refusal", await_record(c, "--user=bob", "--refused")["status"], 403)
 
+        group = {"apps": [{"id": f"ledger{k}", "cmd": "true", "instances": 0} for k in range(120)]}
+        c.request("PUT", scheduler + "/v2/groups/shop/books", group, alice)
+        await_record(c, "--user=alice", "--grep=/shop/books/ledger119")
+        for name in "bob", "hunter2":
+            c.iam("POST", "/auth/login", {"uid": name, "password": "a guess"}, {})
+
         as_alice = "--login=alice:password of alice"
         c.paddock("secret", "set", as_alice, "shop/db", stdin="hunter2-hunter2")
         c.paddock("secret", "get", as_alice, "shop/db")
@@ -54,6 +60,8 @@ def what_is_recorded() -> None:
         task = wait_for("the task", lambda: c.running_tasks("/shop/web"), seconds=120, step=0.2)[0]
         c.paddock("exec", as_alice, task["id"], "true")
         wait_for("the terminal", lambda: [r for r in records(c, "--user=alice") if r["daemon"] == "agent"], step=0.3)
+        c.request("POST", scheduler + "/v2/tasks/delete", {"ids": [task["id"]]}, alice)
+        await_record(c, "--user=alice", "--grep=/v2/tasks/delete id=/shop/web")
         expect("a user reads the trail", c.run("audit", as_alice).returncode, 4)
 
         c.request("GET", scheduler + "/v2/queue", headers=alice)
@@ -67,6 +75,8 @@ def what_is_recorded() -> None:
         def counted() -> int:
             return sum(r["count"] for r in records(c, "--action=NO_LOGIN") if r["daemon"] == "master")
         wait_for("the count of refusals", lambda: counted() >= 20, seconds=180, step=1)
+        failed = wait_for("failed logins", lambda: records(c, "--action=LOGIN_FAILED"), seconds=180, step=1)
+        expect("the tried users", [(r["object"], r["count"]) for r in failed], [("bob", 1)])
         expect("single records of those refusals", records(c, "--grep=/state"), [])
         expect("the secret in the trail", "hunter2" in json.dumps(records(c)), False)
         expect("a search in the future", records(c, "--since=2999-01-01"), [])

@@ -15,6 +15,7 @@
 
 struct admission_route {
 	struct iam *iam;
+	bool strict_memory;
 	struct table *table;
 	struct router router;
 	LIST_HEAD(, call) calls;
@@ -43,6 +44,10 @@ static void on_changed(void *route)
 		json_array_clear(value_at(policy, "registries"));
 	}
 	faults_release(&f);
+	if (a->strict_memory) {
+		policy = policy != NULL ? policy : admission_default();
+		json_object_set_new(policy, ADMISSION_STRICT_MEMORY, json_true());
+	}
 	iam_share(a->iam, "admission", policy);
 }
 
@@ -115,11 +120,12 @@ static const struct route routes[] = {
 	  .help = "Replaces the admission policy." },
 };
 
-struct admission_route *admission_route_open(struct iam *iam)
+struct admission_route *admission_route_open(struct iam *iam, bool strict_memory)
 {
 	struct admission_route *a = pk_alloc(sizeof(*a));
 
 	a->iam = iam;
+	a->strict_memory = strict_memory;
 	a->table = documents_table(
 		iam->cfg.documents,
 		&(struct table_config){ .name = "admission", .owner = a, .changed = on_changed });

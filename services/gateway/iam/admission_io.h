@@ -13,7 +13,7 @@ struct iam;
 struct admission_route;
 
 /* Returns owned. Call it in the same turn as iam_open, so that no policy is published without it. */
-struct admission_route *admission_route_open(struct iam *iam);
+struct admission_route *admission_route_open(struct iam *iam, bool strict_memory);
 /* Call it after the port has closed, and before iam_close. NULL is allowed. */
 void admission_route_close(struct admission_route *a);
 struct router *admission_route_router(struct admission_route *a); /* borrowed */

@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "auth/audit_sender_io.h"
 #include "auth/token_io.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -22,6 +23,7 @@ struct attempt {
 	TAILQ_ENTRY(attempt) link;
 	struct checker *checker;
 	char user[USER_NAME_BYTES], address[NET_ADDR_TEXT_BYTES];
+	struct net_addr peer;
 	char *secret; /* a password, or a token */
 	bool is_token, is_synced;
 	password_done_f *done;
@@ -122,6 +124,8 @@ static void on_worked(void *owner)
 		/* An unknown name may be a password that was typed into the wrong field. */
 		LOG_WARN("login.refused", "user=\"%s\" from=\"%s\"", a->is_known ? a->user : "",
 			 a->address);
+		if (a->is_known)
+			audit_write(NULL, &a->peer, AUDIT_LOGIN_FAILED, 401, a->user);
 		throttle_failed(&c->throttle, a->user, a->address, now_ms);
 		finish(a, OUTCOME_WRONG);
 	}
@@ -194,6 +198,7 @@ void checker_ask(struct iam *iam, const struct attempt_question *question)
 		iam->checker, is_token ? question->token : question->password, question->owner);
 	struct net_addr peer = *question->peer;
 
+	a->peer = peer;
 	a->is_token = is_token;
 	a->done = question->done;
 	/* No user has the name "?", and all malformed names count as that one. */

@@ -75,11 +75,24 @@ json_t *gate_needs(const json_t *workload)
 				     add_container(needs, json_incref(value_at(info, "container")),
 						   pod, &arena));
 	}
-	if (pod)
+	if (pod) {
+		task_needs_user(needs, value_text(workload, "user"));
 		add_container(needs, task_pod_container(&context), false, &arena);
+	}
 	pk_arena_release(&arena);
 	free(ports);
 	return needs;
+}
+
+static void add_memory_limits(json_t *needs, const struct gate_workload *w)
+{
+	for (size_t k = 0; k < task_count(w->workload); k++) {
+		const json_t *task = task_at(w->workload, k);
+		const json_t *limit = value_at(task, "resourceLimits.mem");
+
+		if (json_is_string(limit) || json_number_value(limit) > value_real(task, "mem"))
+			task_needs_extra_memory(needs, w->path, value_str(w->workload, "role"));
+	}
 }
 
 /* Returns owned: the labels without HAProxy's, which may hold the hash of a password. */
@@ -175,6 +188,7 @@ bool gate_admit(struct gate *g, const struct gate_workload *w, struct rest_reply
 	if (!asks && caller_may(g->caller, RIGHT_ADMINISTER, "/"))
 		return true;
 	json_auto_t *needs = gate_needs(w->workload);
+	add_memory_limits(needs, w);
 	if (!admission_allows(g->policy, g->caller, w->path, needs, &why)) {
 		rest_error(reply, 403, "%s", why.text);
 		return false;
@@ -192,4 +206,10 @@ bool gate_pass(struct gate *g, struct rest_reply *reply)
 		return true;
 	reply->status = REST_LATER;
 	return false;
+}
+
+void gate_note_change(struct gate *g, const char *id)
+{
+	if (g != NULL && g->changed != NULL)
+		value_set_add(g->changed, id);
 }

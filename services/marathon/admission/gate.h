@@ -13,11 +13,12 @@
 #include "api/caller.h"
 #include "api/rest.h"
 
-struct gate { /* the shell zeroes it, and sets the first four members, which are borrowed */
+struct gate { /* the shell zeroes it, and sets the first five members, which are borrowed */
 	const struct caller *caller;
 	const json_t *policy;   /* as in auth/admission.h */
 	bool policy_is_unknown; /* no gateway has been heard since the start */
 	const json_t *approved; /* the workloads that the outside service has allowed, or NULL */
+	json_t *changed;        /* a set that gets the ids for the audit record, or NULL */
 	json_t *workloads;      /* owned: what the outside service must allow, or NULL */
 };
 
@@ -38,5 +39,7 @@ bool gate_admit(struct gate *g, const struct gate_workload *w, struct rest_reply
 /* Returns whether the admitted definitions may take effect. If not, the reply's status is REST_LATER: the
  * shell asks the outside service about g->workloads, or waits for the policy, and repeats the request. */
 bool gate_pass(struct gate *g, struct rest_reply *reply);
+/* Names an app, a pod or a group in the request's audit record. */
+void gate_note_change(struct gate *g, const char *id);
 
 #endif

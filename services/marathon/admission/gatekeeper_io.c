@@ -4,6 +4,7 @@
 
 #include "admission/gate.h"
 #include "admission/webhook_io.h"
+#include "api/request_audit_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -52,13 +53,24 @@ static void refuse(struct passage *p, unsigned status, const char *text)
 	passage_free(p);
 }
 
+static void audit_changes(const struct request *q, json_t *changed)
+{
+	const char *id;
+	json_t *member;
+
+	json_object_foreach (changed, id, member)
+		request_audit_changed(q, id);
+}
+
 static void ask_core(void *passage, const struct rest_request *request, struct rest_reply *reply)
 {
 	struct passage *p = passage;
 	struct gatekeeper *k = p->keeper;
 	const json_t *policy = auth_admission(k->auth);
 	json_t *service = value_at(policy, "webhook");
+	json_auto_t *changed = json_object();
 	struct gate gate = { .caller = request->caller,
+			     .changed = changed,
 			     .policy = policy,
 			     .policy_is_unknown = !auth_has_policy(k->auth),
 			     .approved = json_equal(service, p->service) ? p->workloads : NULL };
@@ -66,6 +78,7 @@ static void ask_core(void *passage, const struct rest_request *request, struct r
 
 	gated.gate = &gate;
 	k->handler(k->owner, &gated, reply);
+	audit_changes(&p->q, changed);
 	if (p->warning != NULL) {
 		json_auto_t *warnings = json_pack("[o]", value_string(p->warning));
 

@@ -298,6 +298,17 @@ static bool is_acceptable(struct api_call *c, bool force)
 	       gate_pass(gate, c->reply);
 }
 
+static void note_changes(const struct api_call *c, const struct deployment *d)
+{
+	const char *id;
+	json_t *change;
+
+	for (size_t k = 0; k < d->change_count; k++)
+		gate_note_change(c->request->gate, d->changes[k].id);
+	json_object_foreach (d->groups, id, change)
+		gate_note_change(c->request->gate, id);
+}
+
 bool api_commit(struct api_call *c, bool force_by_default)
 {
 	bool force = api_flag(c, "force", force_by_default);
@@ -310,6 +321,7 @@ bool api_commit(struct api_call *c, bool force_by_default)
 		return false;
 	c->deployment = c->edit.draft;
 	c->edit.draft = NULL;
+	note_changes(c, c->deployment);
 	deploy_begin(c->m, c->deployment);
 	return true;
 }
@@ -359,6 +371,8 @@ static bool find_subject(struct api_call *c, const struct api_route *route)
 		 (d == NULL || !access_sees_deployment(c->caller, d)))
 		rest_error(c->reply, 404, "DeploymentPlan %s does not exist", c->part);
 	else if (d == NULL || access_may_steer(c->caller, d, c->reply)) {
+		if (d != NULL)
+			note_changes(c, d);
 		c->deployment = d;
 		return true;
 	}

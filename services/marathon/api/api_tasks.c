@@ -118,8 +118,12 @@ static bool kill_instances(struct api_call *c, json_t *victims)
 	}
 	if (scale && !scale_down(c, victims))
 		return false;
-	json_object_foreach (victims, id, member)
-		stop_instance(c->m, instance_find(c->m, id), wipe);
+	json_object_foreach (victims, id, member) {
+		struct instance *i = instance_find(c->m, id);
+
+		gate_note_change(c->request->gate, i->service->id);
+		stop_instance(c->m, i, wipe);
+	}
 	if (scale)
 		api_deployed(c);
 	return !scale;

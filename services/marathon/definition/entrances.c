@@ -16,6 +16,8 @@
 #define DNS_ENTRANCE    "the DNS name "
 #define TASK_PORT_MIN   31000 /* an agent's default range */
 #define TASK_PORT_MAX   32000
+#define HELD_PER_FREE                                                                              \
+	3 /* a group may take three quarters of the service ports that the others leave */
 
 /* ---- what a workload asks for ---- */
 
@@ -183,6 +185,17 @@ static void add_vips(json_t *all, const char *framework, const json_t *labels)
 	}
 }
 
+/* The gateway serves the app at /service/NAME/. It ignores a name with a slash unless that is the app's own id. */
+static void add_service_name(json_t *all, const json_t *labels)
+{
+	const char *name = value_str(labels, "DCOS_SERVICE_NAME");
+
+	name += *name == '/';
+	if (*name != '\0' && strchr(name, '/') == NULL &&
+	    value_at(labels, "DCOS_SERVICE_PORT_INDEX") != NULL)
+		add(all, "the service name ", name, name);
+}
+
 json_t *entrances_of(const struct marathon_options *o, const json_t *workload)
 {
 	const char *id = value_text(workload, "id"), *member;
@@ -194,6 +207,7 @@ json_t *entrances_of(const struct marathon_options *o, const json_t *workload)
 	add(all, ID_ENTRANCE, id, "");
 	add_dns_name(all, name, "");
 	add_labels(all, o->framework_name, value_at(workload, "labels"));
+	add_service_name(all, value_at(workload, "labels"));
 	for (size_t k = 0; k < json_array_size(service_ports); k++)
 		add_port(all, (long)value_int(json_array_get(service_ports, k), member));
 	for (size_t k = 0; k < json_array_size(ports); k++)
@@ -413,6 +427,54 @@ void entrances_count_ports(const json_t *entrances, uint32_t *uses, int delta)
 	}
 }
 
+/* Returns the id that asks for an unused port of the scheduler's range, or NULL if nobody does. */
+static const char *taker_of_free_port(const struct marathon *m, const json_t *wanted)
+{
+	const char *entrance;
+	json_t *id;
+
+	json_object_foreach ((json_t *)wanted, entrance, id) {
+		const char *number = after_kind(entrance, PORT_ENTRANCE);
+		long port = number != NULL ? strtol(number, NULL, 10) : -1;
+
+		if (port >= m->options->port_min && port <= m->options->port_max &&
+		    m->service_port_uses[port] == 0)
+			return json_string_value(id);
+	}
+	return NULL;
+}
+
+static bool check_port_share(struct marathon *m, const json_t *wanted, struct rest_reply *reply)
+{
+	const char *id = taker_of_free_port(m, wanted),
+		   *slash = id != NULL ? strchr(id + 1, '/') : NULL;
+
+	if (id == NULL)
+		return true;
+	char *group = slash != NULL ? pk_strndup(id, (size_t)(slash - id)) : pk_strdup(id);
+	uint32_t *own = pk_alloc((UINT16_MAX + 1) * sizeof(*own));
+	int held = 0, unused = 0;
+
+	entrances_count_ports(wanted, own, 1);
+	for (struct service *s = NULL; (s = service_below(m, group, s)) != NULL;)
+		if (s->wanted != NULL)
+			entrances_count_ports(s->wanted->entrances, own, 1);
+	for (int port = m->options->port_min; port <= m->options->port_max; port++) {
+		held += own[port] > 0;
+		unused += own[port] == 0 && m->service_port_uses[port] == 0;
+	}
+	bool is_fair = held == 1 || held <= HELD_PER_FREE * unused;
+	if (!is_fair)
+		rest_error(reply, 403,
+			   "%s would have %d service ports, and leave only %d to the other groups: "
+			   "give apps that need none \"portDefinitions\": [], or ask an admin to "
+			   "raise --local_port_max.",
+			   group, held, unused);
+	free(own);
+	free(group);
+	return is_fair;
+}
+
 /* The version that a deployment replaces still has tasks, and may come back, so it holds its entrances too. */
 bool entrances_are_free(struct marathon *m, const struct caller *caller, const json_t *wanted,
 			struct rest_reply *reply)
@@ -427,5 +489,5 @@ bool entrances_are_free(struct marathon *m, const struct caller *caller, const j
 				   !check_holder(caller, c->fallback, wanted, reply))))
 			return false;
 	}
-	return check_groups(m, caller, wanted, reply);
+	return check_groups(m, caller, wanted, reply) && check_port_share(m, wanted, reply);
 }
