@@ -1,5 +1,5 @@
 # Every key of a migration. Only the two `zookeeper` lines are needed; the numbers are the defaults.
-# docs/moving/live-migration.md explains them. Check a file with: zk-migrate plan --config=migration.yaml
+# docs/reference/zk-migrate.md explains them. Check a file with: zk-migrate plan --config=migration.yaml
 migration:
   name: barn-to-meadow
   description: The production cluster moves to new machines.

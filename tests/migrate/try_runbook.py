@@ -32,8 +32,10 @@ def run_section(script: str) -> None:
 
 @scenario
 def runbook() -> None:
-    with open(f"{ROOT}/docs/moving/live-migration.md", encoding="utf-8") as f:
-        scripts = ["".join(re.findall(r"```sh\n(.*?)```", section, re.S)) for section in f.read().split("\n## ")]
+    scripts: list[str] = []
+    for page in ("moving/live-migration.md", "reference/zk-migrate.md"):
+        with open(f"{ROOT}/docs/{page}", encoding="utf-8") as f:
+            scripts += ["".join(re.findall(r"```sh\n(.*?)```", section, re.S)) for section in f.read().split("\n## ")]
     expect("sections with commands", sum(map(bool, scripts)), 4)
     for script in filter(None, scripts):
         run_section(script)
