@@ -259,7 +259,7 @@ static bool is_relayed(const char *path)
 	static const char *const paths[] = { "/files/browse",   "/files/read",
 					     "/files/download", "/monitor/statistics",
 					     "/paddock/usage",  "/state",
-					     "/version" };
+					     "/version",        "/containers" };
 
 	for (size_t i = 0; i < PK_COUNT(paths); i++) {
 		if (strcmp(path, paths[i]) == 0)
@@ -415,9 +415,8 @@ const struct route master_routes[] = {
 	  .help = "The operator's event stream as a WebSocket, one JSON event a message.",
 	  .need = NEED_PATH_VIEWER },
 	{ "/paddock/agents", "GET", REALM_READONLY, ROUTE_ADMIT | ROUTE_SUBTREE, get_from_agent,
-	  .help = "Relays `ID/files/*`, `ID/monitor/statistics`, `ID/paddock/usage`, `ID/state` "
-		  "and "
-		  "`ID/version` from that agent.",
+	  .help = "Relays `ID/files/*`, `ID/monitor/statistics`, `ID/paddock/usage`, "
+		  "`ID/containers`, `ID/state` and `ID/version` from that agent.",
 	  .need = NEED_PATH_VIEWER },
 	{ "/", "GET", REALM_OPEN, ROUTE_SUBTREE, get_page,
 	  .help = "The pages; with --webui_dir also `/app/*` and `/assets/*`.", .need = NEED_USER },
