@@ -64,7 +64,8 @@ struct run {
 	int drops;
 	int64_t due_at, created_at, started_at, finished_at;
 	int64_t retry_at, start_by, queued_at;
-	int64_t progress; /* Chronos's count of processed elements */
+	int64_t unreachable_at; /* not stored, because a new leader asks after each task */
+	int64_t progress;       /* Chronos's count of processed elements */
 	struct alarm alarm;
 };
 TAILQ_HEAD(runs, run);

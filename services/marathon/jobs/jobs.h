@@ -26,6 +26,7 @@ struct jobs_config { /* its strings are borrowed for life */
 	size_t history_max;  /* runs of each outcome that a job keeps */
 	int64_t retry_ms;    /* the longest pause before a Chronos job is retried */
 	bool labels_paths;   /* tasks get TASK_PATH_LABEL */
+	bool awaits_ends;    /* an attempt that is only unreachable is not retried */
 };
 
 struct jobs_owner { /* arguments are borrowed for the call */

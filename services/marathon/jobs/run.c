@@ -247,17 +247,26 @@ static void on_alarm(void *core, struct alarm *a)
 
 /* ---- status updates ---- */
 
-static void retry_or_fail(struct jobs *all, struct run *r)
+/* Returns when the run would be retried if its attempt failed now, or 0 if it would not. */
+static int64_t next_retry_at(const struct jobs *all, const struct run *r)
 {
 	const json_t *plan = r->job->plan;
 	int64_t retries = value_int(plan, "retries"), window_ms = value_int(plan, "retryForMs");
+	int64_t at = all->now_ms +
+		     least(RETRY_FIRST_MS << least(r->failures, 30), value_int(plan, "retryMaxMs"));
 
-	r->retry_at = all->now_ms + least(RETRY_FIRST_MS << least(r->failures, 30),
-					  value_int(plan, "retryMaxMs"));
+	if ((retries >= 0 && r->failures >= retries) ||
+	    (window_ms > 0 && at > r->created_at + window_ms))
+		return 0;
+	return at;
+}
+
+static void retry_or_fail(struct jobs *all, struct run *r)
+{
+	r->retry_at = next_retry_at(all, r);
 	r->failures++;
 	r->start_by = 0;
-	if ((retries >= 0 && r->failures > retries) ||
-	    (window_ms > 0 && r->retry_at > r->created_at + window_ms))
+	if (r->retry_at == 0)
 		finish(all, r, RUN_FAILED);
 	else
 		run_enter(all, r, RUN_WAITING);
@@ -295,14 +304,27 @@ static void end_attempt(struct jobs *all, struct run *r, const Mesos__TaskStatus
 	}
 }
 
+/* Returns whether the attempt stays open, because a retry could overlap its task (J7). */
+static bool awaits_end(const struct jobs *all, const struct run *r, const Mesos__TaskStatus *status)
+{
+	return all->cfg.awaits_ends && status->state == TASK(UNREACHABLE) && !r->stopping &&
+	       next_retry_at(all, r) != 0;
+}
+
 void run_update(struct jobs *all, const Mesos__TaskStatus *status)
 {
 	bool over = calls_state_ended(status->state) || status->state == TASK(UNREACHABLE);
 	struct run *r;
 
 	HASH_FIND_STR(all->by_task, status->task_id->value, r);
-	if (r != NULL)
+	if (r != NULL && awaits_end(all, r, status)) {
+		over = false;
+		if (r->unreachable_at == 0)
+			r->unreachable_at = all->now_ms;
+	} else if (r != NULL) {
+		r->unreachable_at = 0;
 		run_trace_update(all, r, status);
+	}
 	if (r == NULL) {
 		if (!jobs_import_spares(all, status) && !over && status->state != TASK(KILLING))
 			calls_kill(&all->calls, status->task_id->value, NULL);

@@ -20,13 +20,29 @@ static const char *last_failure(const struct job *j)
 	return NULL;
 }
 
+static const struct run *first_unreachable(const struct job *j)
+{
+	const struct run *r = TAILQ_FIRST(&j->active);
+
+	while (r != NULL && r->unreachable_at == 0)
+		r = TAILQ_NEXT(r, next);
+	return r;
+}
+
 /* Fills in the verdict and appends its text. Leaves the word NULL if the job is well. */
 static void judge(const struct jobs *all, const struct job *j, struct trouble *t,
 		  struct pk_buf *text)
 {
-	const struct run *oldest = TAILQ_FIRST(&j->active);
+	const struct run *oldest = TAILQ_FIRST(&j->active), *unreachable = first_unreachable(j);
 
-	if (j->failures_in_a_row > 0) {
+	if (unreachable != NULL) {
+		pk_buf_printf(text,
+			      "The run %s is unreachable. It may still run, so it is not retried. "
+			      "If its machine is off for good, run `paddock drain --gone %s`.",
+			      unreachable->id, unreachable->agent_id);
+		t->word = "unreachable";
+		t->since_ms = unreachable->unreachable_at;
+	} else if (j->failures_in_a_row > 0) {
 		if (j->failures_in_a_row == 1)
 			pk_buf_add_str(text, "Its last run failed.");
 		else

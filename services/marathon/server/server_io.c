@@ -201,7 +201,7 @@ static int open_jobs(struct server *s, struct pk_err *err)
 		return err->code;
 	s->jobs_address = peer_address(o, o->jobs_port);
 	struct jobs_server_config cfg = {
-		.core = { .framework = config_framework(o), .role = o->role, .bridge_name = o->bridge_name, .address = s->jobs_address, .history_max = (size_t)o->jobs_history, .retry_ms = o->jobs_retry_ms, },
+		.core = { .framework = config_framework(o), .role = o->role, .bridge_name = o->bridge_name, .address = s->jobs_address, .history_max = (size_t)o->jobs_history, .retry_ms = o->jobs_retry_ms, .awaits_ends = o->strict_singles, },
 		.leadership = { o->zk, "jobs", s->jobs_address, o->session_timeout_ms, s->trust, o->fast_failover },
 		.mesos = { o->master, o->principal, o->secret, s->mesos_tls.client, .trust = s->trust, .login_hint = MASTER_LOGIN_HINT },
 		.leader_tls = s->leader_tls,
