@@ -16,12 +16,13 @@
 #include "net/kept_sockets.h"
 #include "net/stream_impl.h"
 
-#define LISTENER_MAGIC   0x4c53544eu
-#define ADDRS_MAX        16  /* of one host name */
-#define ACCEPTS_PER_TURN 64  /* of one socket, so that a storm of clients does not stop the loop */
-#define RETRY_MS         100 /* when there are no descriptors */
-#define PORT_ZERO_TRIES  8   /* the port that the first address got may be taken on the second */
-#define TELL_MS          60000 /* between two lines in the log about descriptors */
+#define LISTENER_MAGIC       0x4c53544eu
+#define ADDRS_MAX            16 /* of one host name */
+#define ACCEPTS_PER_TURN     64 /* of one socket, so that a storm of clients does not stop the loop */
+#define TLS_ACCEPTS_PER_TURN 8   /* each handshake takes milliseconds of one of the next turns */
+#define RETRY_MS             100 /* when there are no descriptors */
+#define PORT_ZERO_TRIES      8 /* the port that the first address got may be taken on the second */
+#define TELL_MS              60000 /* between two lines in the log about descriptors */
 
 struct listen_socket {
 	struct net_handle h;
@@ -205,7 +206,8 @@ static void on_poll(uv_poll_t *uv, int status, int events)
 	pk_ignore(events, "readable is all that was asked for");
 	pk_ignore(status, "accept tells what is wrong");
 	loop_enter(n->loop);
-	for (int i = 0; i < ACCEPTS_PER_TURN && !n->closing; i++) {
+	int accepts_max = n->tls != NULL ? TLS_ACCEPTS_PER_TURN : ACCEPTS_PER_TURN;
+	for (int i = 0; i < accepts_max && !n->closing; i++) {
 		struct sockaddr_storage ss = { 0 };
 		socklen_t len = sizeof(ss);
 		int fd = accept4(k->fd, (struct sockaddr *)&ss, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);

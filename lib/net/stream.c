@@ -1,5 +1,6 @@
 #include "net/stream.h"
 
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -390,6 +391,20 @@ static void stream_ended(struct net_stream *s)
 	}
 }
 
+/*
+ * Returns whether `in` is the TLS hello of a client that has already given up. An overloaded server
+ * that answered these would spend all its time on them, while the next clients give up as well.
+ */
+static bool is_abandoned_hello(const struct net_stream *s, struct pk_bytes in)
+{
+	struct pollfd end = { .events = POLLRDHUP };
+
+	if (s->listener == NULL || s->has_read || s->state >= STREAM_OPEN ||
+	    in.data[0] != TLS_FIRST_BYTE)
+		return false;
+	return uv_fileno((const uv_handle_t *)&s->tcp, &end.fd) == 0 && poll(&end, 1, 0) == 1;
+}
+
 static void on_uv_read(uv_stream_t *uv, ssize_t n, const uv_buf_t *buf)
 {
 	struct net_stream *s = stream_of_uv(uv->data);
@@ -397,7 +412,10 @@ static void on_uv_read(uv_stream_t *uv, ssize_t n, const uv_buf_t *buf)
 	loop_enter(s->loop);
 	if (s->state == STREAM_CLOSED)
 		return;
-	if (n > 0) {
+	if (n > 0 && is_abandoned_hello(s, pk_bytes(buf->base, (size_t)n))) {
+		stream_ended(s);
+	} else if (n > 0) {
+		s->has_read = true;
 		stream_take(s, pk_bytes(buf->base, (size_t)n));
 		read_update(s);
 	} else if (n == UV_EOF) {

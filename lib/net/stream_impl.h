@@ -26,6 +26,7 @@ struct net_stream {
 	enum stream_state state;
 	bool reading;
 	bool paused;
+	bool has_read;   /* bytes have come from the wire */
 	bool end_held;   /* TLS end read while paused */
 	bool at_end;     /* the peer's end was read */
 	bool end_sent;   /* and ours sent */

@@ -1,5 +1,6 @@
 #include "tests/lib/net/net_test.h"
 
+#include <netinet/in.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -661,6 +662,34 @@ static void test_a_silent_client_is_dropped_after_the_handshake_time(void **stat
 	net_tls_free(t);
 }
 
+static void test_a_client_that_has_given_up_costs_no_handshake(void **state)
+{
+	struct story recorded = { 0 };
+	struct acceptor a = { 0 };
+	struct net_listen_opts opts = { .host = "127.0.0.1", .tls = plain_server() };
+	const struct pk_buf *hello = &recorded.a.peers[0].in;
+	char answer;
+
+	(void)state;
+	story_begin(&recorded, NULL, trusting_client(NULL), false);
+	RUN_UNTIL(recorded.l, hello->len > 0);
+	struct net_listener *n = net_listen(recorded.l, &opts, acceptor_accept, &a, NULL);
+	struct sockaddr_in to = { .sin_family = AF_INET,
+				  .sin_port = htons(net_listener_port(n)),
+				  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof(to)), 0);
+	assert_int_equal(write(fd, hello->data, hello->len), hello->len);
+	assert_int_equal(shutdown(fd, SHUT_WR), 0);
+	RUN_UNTIL(recorded.l, a.peers[0].closes == 1);
+	assert_int_equal(read(fd, &answer, 1), 0);
+	assert_int_equal(close(fd), 0);
+	net_listener_close(n);
+	story_end(&recorded);
+	net_tls_free(opts.tls);
+}
+
 static void test_the_loop_may_go_in_the_middle_of_handshakes(void **state)
 {
 	(void)state;
@@ -701,6 +730,7 @@ int main(void)
 		cmocka_unit_test(test_one_port_serves_tls_and_plain),
 		cmocka_unit_test(test_plain_bytes_on_a_tls_port_are_refused),
 		cmocka_unit_test(test_a_silent_client_is_dropped_after_the_handshake_time),
+		cmocka_unit_test(test_a_client_that_has_given_up_costs_no_handshake),
 		cmocka_unit_test(test_the_loop_may_go_in_the_middle_of_handshakes),
 	};
 	return cmocka_run_group_tests(tests, setup_certs, remove_certs);
