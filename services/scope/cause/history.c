@@ -7,7 +7,8 @@
 #include "cause/blame.h"
 
 #define MENDED_MS     2000  /* the least time without failures after a success */
-#define QUIET_MS      15000 /* the same if nothing has succeeded: the caller has stopped trying */
+#define MENDED_MAX_MS 60000 /* and the most, however rare the failures were */
+#define QUIET_MS      15000 /* the least if nothing has succeeded: the caller has stopped trying */
 #define GAPS_QUIET    3     /* a caller that tries seldom gets this many of its own pauses */
 #define SUSPECT_MS    HISTORY_BEFORE_MS
 #define BLAME_OPEN_MS 60000 /* news of a change may come after the failures that it caused */
@@ -220,9 +221,9 @@ static int64_t end_of(const struct history *h, const json_t *incident, const cha
 	bool is_mended = success_ms > last_ms;
 	/* After a restart the probes need a moment to report that the link is still broken. */
 	int64_t quiet_ms = now_ms - (is_mended ? last_ms : MAX(last_ms, h->started_ms));
+	int64_t pauses_ms = MIN(GAPS_QUIET * gap_ms, is_mended ? MENDED_MAX_MS : SUSPECT_MS);
 
-	if (now_ms >= last_ms &&
-	    quiet_ms < MAX(is_mended ? MENDED_MS : QUIET_MS, MIN(GAPS_QUIET * gap_ms, SUSPECT_MS)))
+	if (now_ms >= last_ms && quiet_ms < MAX(is_mended ? MENDED_MS : QUIET_MS, pauses_ms))
 		return 0;
 	return MAX(since_ms, last_ms);
 }

@@ -188,6 +188,16 @@ static void test_a_caller_that_tries_seldom_keeps_one_incident(void **state)
 	assert_int_equal(value_count(ask(s, 0), "incidents"), 0);
 }
 
+static void test_a_link_that_works_again_is_not_reported_for_long(void **state)
+{
+	run(*state, 1, 8443, 1, 0);
+	run(*state, 200, 8443, 0, 0);
+	run(*state, 1, 8443, 1, 0);
+	assert_int_equal(value_count(ask(*state, 0), "incidents"), 1);
+	run(*state, 61, 8443, 0, 1);
+	assert_int_equal(value_count(ask(*state, 0), "incidents"), 0);
+}
+
 static void test_a_link_that_works_in_part_says_so(void **state)
 {
 	run(*state, 10, 8443, 1, 3);
@@ -273,6 +283,7 @@ int main(void)
 		STORY(test_the_callers_own_version_and_a_silent_host_count),
 		STORY(test_a_repair_on_another_port_ends_it_and_the_past_keeps_it),
 		STORY(test_a_caller_that_tries_seldom_keeps_one_incident),
+		STORY(test_a_link_that_works_again_is_not_reported_for_long),
 		STORY(test_a_link_that_works_in_part_says_so),
 		STORY(test_a_port_scan_is_bounded),
 		STORY(test_an_open_incident_goes_on_after_a_short_restart),
