@@ -17,3 +17,15 @@ FIXED_SCHEDULE := 5:disk:m4:60 12:deploy:m1:0 62:kill:m2:0:lb 65:secret:m1:0 70:
 jepsen-cluster-check:
 	@$(PROVE) tests/jepsen/cluster_rules.py
 	@$(MAKE) --no-print-directory jepsen-cluster SCHEDULE='$(FIXED_SCHEDULE)'
+
+## make jepsen-cluster-mutants   each rule of the checker catches a planted defect; M=name, CONTROL=1 without the defects
+.PHONY: jepsen-cluster-mutants
+jepsen-cluster-mutants: $(PROGRAMS) $(MODULES:%=$(O)/lib%.a)
+	@$(MAKE) --no-print-directory MUTANTS=1 O=build/mutants UNMUTATED=$(O) $(PROGRAMS:$(O)/%=build/mutants/%) build/mutants/jepsen-clock.so
+	@FRESH=1 $(subst O=$(O),O=build/mutants,$(PROVE)) jepsen/cluster/mutants.py
+
+## make jepsen-cluster-growth   memory, descriptors, disk and znodes level off under deployments and crashes; TIME=3600
+## make jepsen-cluster-busy   a busy loop on each core changes no leader and ends no task; TIME=600
+.PHONY: jepsen-cluster-growth jepsen-cluster-busy
+jepsen-cluster-growth jepsen-cluster-busy: jepsen-cluster-%: $(PROGRAMS)
+	@$(PROVE) jepsen/cluster/$*.py

@@ -11,7 +11,7 @@ from schedule import ACTIONS, FAULTS, MACHINES
 
 SINGLE = "/shop/single"
 STEADY = {"/blog/web": 2, apps.NOTES: 2, apps.PACKAGE: 1, apps.DATABASE: 1, SINGLE: 1}  # nobody changes their instances
-DEPLOYED_INSTANCES = 3
+DEPLOYED_INSTANCES = len(MACHINES)  # so that spreading leads to each machine, also to a full one
 NOTICE_SECONDS = 25    # for health checks to notice that a machine has gone or returned
 DEPLOY_SECONDS = 45
 RECOVERY_SECONDS = 180
@@ -75,7 +75,7 @@ def places_work_well(h: History) -> Iterator[str]:
         if due > h.ended or len(around) > 1 or any(o.event.kind != "disk" for o in around):
             continue
         machines = sorted(life.machine for life in h.running(app, due, due))
-        if len(set(machines)) < DEPLOYED_INSTANCES:
+        if len(machines) < DEPLOYED_INSTANCES or len(set(machines)) < len(MACHINES) - 1:
             yield f"after {DEPLOY_SECONDS} s, the {DEPLOYED_INSTANCES} instances of {app} ran on {machines}"
 
 
@@ -107,7 +107,8 @@ def reports_the_truth(h: History) -> Iterator[str]:
                     fault.begun + event.seconds < report.ended:
                 continue
             names = (event.machine, f"10.0.0.{MACHINES.index(event.machine) + 1}")
-            if report.is_ok or len(faults) == 1 and not any(name in report.text for name in names):
+            troubles = report.text.rpartition("the worst first")[2]  # The tables above them name every machine.
+            if report.is_ok or len(faults) == 1 and not any(name in troubles for name in names):
                 yield f"{when} did not report the fault {event}"
 
 

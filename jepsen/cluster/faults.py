@@ -13,6 +13,7 @@ from schedule import Event
 CLOCK_FILE, CLOCK_LIBRARY = "/usr/lib/jepsen-clock", "/usr/lib/jepsen-clock.so"
 CLOCK_BYTES, WALL_OFFSET = 48, 8  # struct shift of ../clock_shim_io.c
 LOSS_PERCENT = 20
+TASK_PORTS = "31000-32000"
 MEMORY_LEFT_BYTES = 128 << 20
 
 
@@ -20,9 +21,13 @@ def prepare(machine: Machine) -> None:
     """Gives the daemons of a bare machine a clock that can be wrong, and the planted defect that PK_MUTANT names."""
     shutil.copy(f"{BUILD}/jepsen-clock.so", machine.root / CLOCK_LIBRARY[1:])
     machine.write(CLOCK_FILE, "\0" * CLOCK_BYTES)
+    set_environment(machine, os.environ.get("PK_MUTANT", ""))
+
+
+def set_environment(machine: Machine, mutant: str) -> None:
     machine.write("/etc/systemd/system/paddock-.service.d/jepsen.conf",
                   f"[Service]\nEnvironment=LD_PRELOAD={CLOCK_LIBRARY} PADDOCK_CLOCK={CLOCK_FILE} "
-                  f"PK_MUTANT={os.environ.get('PK_MUTANT', '')} ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0\n")
+                  f"PK_MUTANT={mutant} ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0\n")
 
 
 @contextlib.contextmanager
@@ -53,7 +58,8 @@ def drop_packets(machine: Machine, event: Event) -> Iterator[None]:
     """The rule is in the switch between the machines, so the test's clients still reach each of them."""
     table = f"bridge fault_{event.machine}_{event.at}"
     share = f"numgen random mod 100 < {LOSS_PERCENT}" if event.kind == "loss" else ""
-    rules = "".join(f"iifname {sender} oifname {receiver} {share} drop;" for sender, receiver in event.links())
+    ports = f"tcp dport {TASK_PORTS}" if event.detail == "tasks" else ""
+    rules = "".join(f"iifname {sender} oifname {receiver} {ports} {share} drop;" for sender, receiver in event.links())
     subprocess.run(["nft", f"table {table} {{ chain forward {{ type filter hook forward priority 0; {rules} }}; }}"],
                    check=True)
     yield

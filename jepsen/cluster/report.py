@@ -1,19 +1,25 @@
-"""The page of a run: its verdict, and the faults, requests and instances on one time axis."""
+"""The page of a run: its verdict, and the faults, requests and instances on one time axis, or the gauges."""
 import itertools
+import shutil
 from html import escape
 from pathlib import Path
 from typing import Iterator
 
 from checker import is_excused
+from gauges import AUDIT_TRAIL, NOISE, Gauge, Samples, growth
 from history import History
+from lab.basics import BUILD
 from schedule import FAULTS
 
 WIDTH, LEFT, LANE, TICK_SECONDS = 1200, 130, 14, 30
+PLOT_WIDTH, PLOT_HEIGHT = 192, 56
 GOOD, EXCUSED, BAD, WORK, TASK = "#2a7f62", "#e0a458", "#d1495b", "#30638e", "#a9c5de"
 KEY = {BAD: "fault or violation", WORK: "people's work", GOOD: "succeeded", EXCUSED: "failed during a fault",
        TASK: "a task's process"}
 STYLE = """body { font: 14px/1.45 sans-serif; max-width: 1240px; margin: 24px auto; padding: 0 12px; }
-pre { background: #f6f6f4; padding: 10px; white-space: pre-wrap; } svg { font-size: 10px; }"""
+pre { background: #f6f6f4; padding: 10px; white-space: pre-wrap; } svg { font-size: 10px; }
+figure { display: inline-block; margin: 0 8px 12px 0; font-size: 10px; }
+figure svg { display: block; background: #f6f6f4; }"""
 Bar = tuple[float, float, str, str]  # begin, end, colour, title
 
 
@@ -50,15 +56,42 @@ def draw(h: History) -> str:
     return f'<svg viewBox="0 0 {WIDTH} {y + LANE}">{"".join(parts)}</svg>'
 
 
-def write(h: History, name: str, problems: list[str], directory: Path) -> Path:
+def new_directory(name: str) -> Path:
+    directory = Path(BUILD, "jepsen/cluster", name)
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    return directory
+
+
+def write_page(name: str, problems: list[str], directory: Path, body: list[str]) -> Path:
     title = escape(f"{name} is {'invalid' if problems else 'valid'}")
-    slowest = max((report.ended - report.begun for report in h.reports), default=0)
     page = directory / "verdict.html"
     page.write_text("\n".join([
         f"<!doctype html><meta charset='utf-8'><title>{title}</title><style>{STYLE}</style><h1>{title}</h1>",
-        *(f"<pre>{escape(problem)}</pre>" for problem in problems),
+        *(f"<pre>{escape(problem)}</pre>" for problem in problems), *body]), encoding="utf-8")
+    return page
+
+
+def write(h: History, name: str, problems: list[str], directory: Path) -> Path:
+    slowest = max((report.ended - report.begun for report in h.reports), default=0)
+    return write_page(name, problems, directory, [
         *(f"<span style='color: {colour}'>■</span> {meaning} &nbsp;" for colour, meaning in KEY.items()), draw(h),
         f"<p>The slowest <code>paddock status</code> took {slowest:.1f} s.</p>",
-        *(f"<h3>{escape(str(o.event))} failed</h3><pre>{escape(o.error)}</pre>" for o in h.occurrences if o.error),
-    ]), encoding="utf-8")
-    return page
+        *(f"<h3>{escape(str(o.event))} failed</h3><pre>{escape(o.error)}</pre>" for o in h.occurrences if o.error)])
+
+
+def plot(gauge: Gauge, samples: Samples) -> str:
+    (seconds, last), peak = samples[-1], max(value for _, value in samples)
+    points = " ".join(f"{at / seconds * PLOT_WIDTH:.1f},{(1 - value / (1.1 * peak or 1)) * PLOT_HEIGHT:.1f}"
+                      for at, value in samples)
+    colour = EXCUSED if gauge.subject == AUDIT_TRAIL else BAD if growth(gauge, samples) else GOOD
+    return (f'<figure>{gauge.machine} {escape(gauge.subject)}<svg width="{PLOT_WIDTH}" height="{PLOT_HEIGHT}">'
+            f'<polyline points="{points}" fill="none" stroke="{colour}"/></svg>peak {peak:,}, last {last:,}</figure>')
+
+
+def write_growth(series: dict[Gauge, Samples], summary: str, problems: list[str], directory: Path) -> Path:
+    body = [f"<p>There were {escape(summary)}. Each plot shows the whole run, from zero to the peak. "
+            "The audit trail is not judged, because its shortest retention is a day.</p>"]
+    for kind in NOISE:
+        body += [f"<h2>{kind}</h2>", *(plot(gauge, series[gauge]) for gauge in sorted(series) if gauge.kind == kind)]
+    return write_page("The test of growth", problems, directory, body)

@@ -3,20 +3,21 @@
 SEED=1, or a range such as 1-20, chooses the schedules, and TIME=180 their seconds.
 SCHEDULE= gives one as a run prints it.
 """
+import contextlib
 import os
-import shutil
 import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Iterator
 
 import checker
 import faults
 import report
 import schedule
 from history import History, Occurrence
-from lab.basics import BUILD, NeverHappened, on_signals_exit
+from lab.basics import NeverHappened, on_signals_exit
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import Broken
 from observer import observing
@@ -46,6 +47,8 @@ def follow(events: list[Event], cluster: ReferenceCluster, people: People, h: Hi
                     getattr(people, event.kind)(machine, event)
                 except (Broken, OSError) as error:
                     occurrence.error = str(error)
+                    print(f"  {time.time() - h.begun:4.0f} s  {event} failed: {str(error).splitlines()[-1]}",
+                          flush=True)
             occurrence.ended = time.time()
 
     lanes = [[e for e in events if e.kind in schedule.FAULTS and e.machine == name] for name in machines]
@@ -68,22 +71,31 @@ def recover(cluster: ReferenceCluster, people: People) -> None:
     cluster.site.wait("the job to run again", lambda: any(at > begun for at, _ in cluster.job.runs), 1)
 
 
+@contextlib.contextmanager
+def cluster_under_test(journals: Path) -> Iterator[ReferenceCluster]:
+    with reference_cluster(prepare=faults.prepare) as cluster:
+        cluster.site.journals = journals
+        cluster.deploy({"id": checker.SINGLE, "cmd": "exec sleep 86400", "cpus": 0.01, "mem": 16,
+                        "labels": {"MARATHON_SINGLE_INSTANCE_APP": "true"},
+                        "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}})
+        yield cluster
+
+
+def record(events: list[Event], cluster: ReferenceCluster, h: History) -> None:
+    """Fills the history, from a whole cluster until it is whole again."""
+    cluster.check()
+    h.begun, people = time.time(), People(cluster, h)
+    with observing(cluster, h, people.control):
+        follow(events, cluster, people, h)
+        recover(cluster, people)
+
+
 def run_one(name: str, events: list[Event]) -> bool:
-    directory = Path(BUILD, "jepsen/cluster", name)
-    shutil.rmtree(directory, ignore_errors=True)
-    directory.mkdir(parents=True)
+    directory = report.new_directory(name)
     h, problems = History(time.time()), []
     try:
-        with reference_cluster(prepare=faults.prepare) as cluster:
-            cluster.site.journals = directory
-            cluster.deploy({"id": checker.SINGLE, "cmd": "exec sleep 86400", "cpus": 0.01, "mem": 16,
-                            "labels": {"MARATHON_SINGLE_INSTANCE_APP": "true"},
-                            "upgradeStrategy": {"minimumHealthCapacity": 0, "maximumOverCapacity": 0}})
-            cluster.check()
-            h.begun, people = time.time(), People(cluster, h)
-            with observing(cluster, h, people.control):
-                follow(events, cluster, people, h)
-                recover(cluster, people)
+        with cluster_under_test(directory) as cluster:
+            record(events, cluster, h)
     except (Broken, NeverHappened) as error:
         problems.append(str(error))
     h.ended = min(h.ended, time.time())

@@ -9,7 +9,7 @@ CONTROL_DAEMONS = ("store@store", "master", "marathon", "gateway")
 WORKER_DAEMONS = ("agent", "dns", "lb", "net", "node")
 FAULTS = ("kill", "freeze", "power", "partition", "loss", "disk", "clock", "firewall", "memory")
 ACTIONS = ("deploy", "update", "scale", "secret", "drain", "move", "rotate", "upgrade", "visit")
-SHAPES = ("isolated", "deaf", "halves", "bridge", "ring", "all")
+SHAPES = ("isolated", "deaf", "halves", "bridge", "ring", "all", "tasks")  # "tasks": "all", for the tasks' ports only
 CLOCK_ERRORS_SECONDS = (-3600, 90, 8 * 3600, 400 * 86400)
 Link = tuple[str, str]
 
@@ -36,8 +36,10 @@ class Event:
         a, b, c, d = MACHINES[first:] + MACHINES[:first]
         if self.detail == "deaf":
             return {(b, a), (c, a), (d, a)}
-        pairs = {"halves": [(a, c), (a, d), (b, c), (b, d)], "bridge": [(b, c), (b, d)], "ring": [(a, c), (b, d)],
-                 "all": list(itertools.combinations(MACHINES, 2))}.get(self.detail, [(a, b), (a, c), (a, d)])
+        if self.detail in ("all", "tasks"):
+            return {(sender, receiver) for sender, receiver in itertools.permutations(MACHINES, 2)}
+        pairs = {"halves": [(a, c), (a, d), (b, c), (b, d)], "bridge": [(b, c), (b, d)],
+                 "ring": [(a, c), (b, d)]}.get(self.detail, [(a, b), (a, c), (a, d)])
         return {*pairs, *((receiver, sender) for sender, receiver in pairs)}
 
 

@@ -47,7 +47,7 @@ def a_task_may_end_only_with_a_cause_or_a_replacement() -> None:
 
 @scenario
 def a_deployment_spreads_beside_a_full_disk() -> None:
-    for machines, rules in (("m1 m2 m3", []), ("m1 m2", ["rule 3"]), ("m1 m1 m2", ["rule 3"])):
+    for machines, rules in (("m1 m1 m2 m3", []), ("m1 m2 m3", ["rule 3"]), ("m1 m1 m2 m2", ["rule 3"])):
         expect(machines, broken_rules("5:disk:m4:70", deployed={"/new": 10},
                                       lives=[life("/new", machine, 12) for machine in machines.split()]), rules)
 
@@ -65,7 +65,8 @@ def nothing_single_runs_twice() -> None:
 def the_status_is_true() -> None:
     off = "50:power:m4:70"
     for events, is_ok, text, rules in (("", True, "", []), ("", False, "", ["rule 6"]), (off, False, "m4 is off", []),
-                                       (off, True, "m4", ["rule 6"]), (off, False, "no gateway", ["rule 6"])):
+                                       (off, True, "m4", ["rule 6"]), (off, False, "no gateway", ["rule 6"]),
+                                       (off, False, "m4 serving\nthe worst first:\nm1 is slow", ["rule 6"])):
         expect(f"{events} {is_ok} {text}", broken_rules(events, reports=[Report(100, 101, is_ok, text)]), rules)
 
 
