@@ -2,7 +2,9 @@
 """Balancer, DNS and VIPs of packaged machines, while daemons restart, disks are full and machines are gone."""
 import contextlib
 import json
+import select
 import shlex
+import socket
 import sys
 import threading
 from pathlib import Path
@@ -174,6 +176,26 @@ def unreachable_tasks_are_left_out() -> None:
         control.run(f"iptables -D INPUT -s {worker.ip} -j DROP")
         wait_answerers(2)
         worker.wait_says(f"curl -fsS -w '\n' -H Host:web '{worker.ip}/[1-4]' | grep ^web | sort -u | wc -l", "^2")
+
+
+@scenario
+def connections_to_a_dead_machine_end() -> None:
+    with new_site() as site:
+        control, worker = set_up(site)
+        app = {"id": "/echo", "cmd": "exec busybox nc -ll -p $PORT0 -e cat", "cpus": 0.1, "mem": 32,
+               "constraints": [["name", "IS", worker.name]], "portDefinitions": [{"port": 15000}],
+               "labels": {"HAPROXY_GROUP": "external"}}
+        control.run(f"echo {shlex.quote(json.dumps(app))} | paddock --timeout 120s app deploy -")
+        balancer = (control.ip, 15000)
+        control.wait_says(f"echo ready | busybox nc {control.ip} 15000", "ready")
+        with socket.create_connection(balancer, 60) as idle, socket.create_connection(balancer, 60) as asking:
+            for connection in (idle, asking):
+                connection.sendall(b"?")
+                expect("the echo", connection.recv(1), b"?")
+            worker.power_off()
+            asking.sendall(b"?")
+            for name, connection in (("idle", idle), ("asking", asking)):
+                expect(f"the {name} connection has ended", bool(select.select([connection], [], [], 100)[0]), True)
 
 
 @scenario

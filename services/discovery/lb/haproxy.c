@@ -14,7 +14,7 @@ static void write_head(const struct writer *w)
 		"retries 5",
 		"option http-server-close",
 		"option idle-close-on-response", /* a reload closes no connection under a request */
-		"option srvtcpka", /* a connection to a machine that is gone ends after a minute */
+		"option srvtcpka", /* an idle connection to a dead machine ends after a minute */
 		"srvtcpka-idle 20s",
 		"srvtcpka-intvl 10s",
 		"srvtcpka-cnt 4",

@@ -241,6 +241,9 @@ static void set_server_options(const struct writer *w, struct backend *b, const 
 	if (proxy_flag(p, "HTTP2")) /* the app's own HTTP check speaks HTTP/1.1 */
 		proxy_set(p, "otherOptions", "%s proto h2%s", proxy_get(p, "otherOptions"),
 			  check != NULL && usual && checks_http(b->proxy) ? " check-proto h1" : "");
+	if (w->in->cfg->send_timeout_ms > 0) /* HAProxy 2.6 ignores this in default-server */
+		proxy_set(p, "otherOptions", "%s tcp-ut %" PRId64, proxy_get(p, "otherOptions"),
+			  w->in->cfg->send_timeout_ms);
 	proxy_set(p, "cookieOptions", "%s", "");
 	proxy_set(p, "healthCheckOptions", "%s", "");
 	if (proxy_flag(p, "STICKY"))
