@@ -10,9 +10,11 @@
 #include "output/files_io.h"
 #include "output/job_io.h"
 
-#define SWEEP_MS_MAX  600000
-/* An entry outlives a sandbox that was collected early, so that a forwarder can count the lines that it missed. */
-#define ENTRY_KEPT_MS 3600000
+#define SWEEP_MS_MAX      600000
+/* An entry outlives a sandbox that was collected early, so that a forwarder can count the lines that it missed.
+ * A shorter --paddock.outputRetention shortens this time, down to the minimum. */
+#define ENTRY_KEPT_MS     3600000
+#define ENTRY_KEPT_MS_MIN 300000
 
 struct catalog_keeper {
 	struct agent_server *server;
@@ -117,10 +119,13 @@ static void sweep_ended(const struct agent_server *s, const struct output_entry 
 			int64_t ended_ms)
 {
 	int64_t now_ms = net_wall_ms(), retention_ms = s->o.output_retention_ms;
+	int64_t kept_ms = retention_ms > 0
+				  ? MIN(MAX(retention_ms, ENTRY_KEPT_MS_MIN), ENTRY_KEPT_MS)
+				  : ENTRY_KEPT_MS;
 	int folder = output_folder_open(s->work_dir, e->sandbox);
 
 	if (folder < 0) {
-		if (errno == ENOENT && now_ms - ended_ms > ENTRY_KEPT_MS)
+		if (errno == ENOENT && now_ms - ended_ms > kept_ms)
 			output_catalog_remove(s->work_dir, e->container);
 		return;
 	}
