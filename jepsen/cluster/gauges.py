@@ -5,13 +5,18 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Iterator
 
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoNodeError
+
 from lab.machines import Machine, printed
 from lab.reference import ReferenceCluster
 
 MEMORY, DESCRIPTORS, DISK, FILES, ZNODES = "memory in KiB", "descriptors", "disk in KiB", "files", "znodes"
 NOISE = {MEMORY: 256, DESCRIPTORS: 2, DISK: 256, FILES: 10, ZNODES: 10}  # A smaller rise is no growth,
 NOISE_SHARE = 0.05                                                       # and neither is this share of the value.
-AUDIT_TRAIL = "/var/lib/paddock-gateway/audit"  # It is not judged, because its shortest retention is a day.
+AUDIT_TRAIL, BUCKETS = "/var/lib/paddock-gateway/audit", "hash buckets"
+NOT_JUDGED = {AUDIT_TRAIL: "The audit trail is not judged, because its shortest retention is a day.",
+              BUCKETS: "Hash buckets are not judged: a table of records has at most 4,096, and makes them as needed."}
 DIRECTORIES = f"{AUDIT_TRAIL}* /var/lib/paddock/*/ /var/lib/paddock-*/ /run/"
 Samples = list[tuple[float, int]]  # seconds after the start, and the value
 
@@ -39,19 +44,44 @@ def read_directories(machine: Machine) -> Iterator[tuple[Gauge, int]]:
             yield Gauge(kind, directory, machine.name), int(size)
 
 
+def count_buckets(zk: KazooClient, path: str) -> int:
+    """Counts the directories PATH/all/XXX of the tables of records (recipes/records.h) at and below a znode."""
+    try:
+        children = zk.get_children(path)
+    except NoNodeError:
+        return 0
+    if "all" in children:
+        return int(zk.exists(f"{path}/all").numChildren)
+    return sum(count_buckets(zk, f"{path}/{child}") for child in children)
+
+
+def read_znodes(machine: Machine) -> Iterator[tuple[Gauge, int]]:
+    buckets = 0
+    for owner, path in (("master", "/mesos"), ("scheduler", "/marathon")):
+        files = machine.root / "var/lib/paddock/security" / owner
+        zk = KazooClient(machine.ip, timeout=40, use_ssl=True, ca=f"{files}/ca.pem", certfile=f"{files}/identity.pem",
+                         keyfile=f"{files}/identity.pem")
+        zk.start(120)
+        buckets += count_buckets(zk, path)
+        zk.stop()
+        zk.close()
+    total = int(printed(machine.run(f"echo srvr | busybox nc {machine.ip} 2181"), r"Node count: (\d+)"))
+    yield Gauge(ZNODES, BUCKETS, machine.name), buckets
+    yield Gauge(ZNODES, "others", machine.name), total - buckets
+
+
 def read(cluster: ReferenceCluster) -> Iterator[tuple[Gauge, int]]:
     for machine in cluster.machines:
         yield from read_daemons(machine)
         yield from read_directories(machine)
     for machine in cluster.controls:
-        facts = machine.run(f"echo srvr | busybox nc {machine.ip} 2181")
-        yield Gauge(ZNODES, "paddock-store", machine.name), int(printed(facts, r"Node count: (\d+)"))
+        yield from read_znodes(machine)
 
 
 def growth(gauge: Gauge, samples: Samples) -> str:
     """Rule 7: returns a sentence if the median of the last quarter is above the peak of the second quarter."""
     values, quarter = [value for _, value in samples], len(samples) // 4
-    if quarter == 0 or gauge.subject == AUDIT_TRAIL:
+    if quarter == 0 or gauge.subject in NOT_JUDGED:
         return ""
     earlier, later = max(values[quarter:2 * quarter]), statistics.median_low(values[-quarter:])
     if later - earlier <= max(NOISE[gauge.kind], NOISE_SHARE * earlier):

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Iterator
 
 from checker import is_excused
-from gauges import AUDIT_TRAIL, NOISE, Gauge, Samples, growth
+from gauges import NOISE, NOT_JUDGED, Gauge, Samples, growth
 from history import History
 from lab.basics import BUILD
 from schedule import FAULTS
@@ -84,14 +84,14 @@ def plot(gauge: Gauge, samples: Samples) -> str:
     (seconds, last), peak = samples[-1], max(value for _, value in samples)
     points = " ".join(f"{at / seconds * PLOT_WIDTH:.1f},{(1 - value / (1.1 * peak or 1)) * PLOT_HEIGHT:.1f}"
                       for at, value in samples)
-    colour = EXCUSED if gauge.subject == AUDIT_TRAIL else BAD if growth(gauge, samples) else GOOD
+    colour = EXCUSED if gauge.subject in NOT_JUDGED else BAD if growth(gauge, samples) else GOOD
     return (f'<figure>{gauge.machine} {escape(gauge.subject)}<svg width="{PLOT_WIDTH}" height="{PLOT_HEIGHT}">'
             f'<polyline points="{points}" fill="none" stroke="{colour}"/></svg>peak {peak:,}, last {last:,}</figure>')
 
 
 def write_growth(series: dict[Gauge, Samples], summary: str, problems: list[str], directory: Path) -> Path:
-    body = [f"<p>There were {escape(summary)}. Each plot shows the whole run, from zero to the peak. "
-            "The audit trail is not judged, because its shortest retention is a day.</p>"]
+    body = [f"<p>There were {escape(summary)}. Each plot shows the whole run, from zero to the peak.",
+            *NOT_JUDGED.values(), "</p>"]
     for kind in NOISE:
         body += [f"<h2>{kind}</h2>", *(plot(gauge, series[gauge]) for gauge in sorted(series) if gauge.kind == kind)]
     return write_page("The test of growth", problems, directory, body)
