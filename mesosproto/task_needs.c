@@ -117,11 +117,32 @@ static void add_volume_parameter(json_t *needs, const char *value)
 static bool is_harmless_parameter(const char *key, const char *value)
 {
 	static const char *const keys[] = {
-		"add-host",    "cap-drop",     "dns",        "dns-opt", "dns-option",
-		"dns-search",  "domainname",   "entrypoint", "env",     "expose",
-		"hostname",    "init",         "label",      "name",    "no-healthcheck",
-		"pids-limit",  "read-only",    "restart",    "rm",      "shm-size",
-		"stop-signal", "stop-timeout", "workdir",
+		"add-host",
+		"cap-drop",
+		"dns",
+		"dns-opt",
+		"dns-option",
+		"dns-search",
+		"domainname",
+		"entrypoint",
+		"env",
+		"expose",
+		"hostname",
+		"init",
+		"label",
+		"name",
+		"no-healthcheck",
+		"pids-limit",
+		"read-only",
+		"restart",
+		"rm",
+		"shm-size",
+		"stop-signal",
+		"stop-timeout",
+		"workdir",
+		"copy-from-image",
+		"executable-file",
+		"image-user",
 	};
 
 	for (size_t k = 0; k < PK_COUNT(keys); k++)

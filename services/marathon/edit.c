@@ -1,6 +1,7 @@
 #include "marathon/edit.h"
 
 #include "marathon/definition/audit.h"
+#include "marathon/definition/published.h"
 #include "marathon/kept.h"
 #include "marathon/resize.h"
 #include "marathon/scaling.h"
@@ -353,6 +354,7 @@ void edit_plan(struct edit *e)
 	json_object_clear(e->definitions);
 	check_app_count(e);
 	check_external_volumes(e);
+	published_check(e->m, e->draft, &e->faults);
 	kept_check(e->m, e->draft, &e->faults);
 	volumes_check_count(e->m, e->draft, &e->faults);
 	plan_make(e->m, e->draft, &e->faults);
