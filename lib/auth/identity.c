@@ -25,8 +25,11 @@ static bool is_word(struct pk_bytes text, size_t bytes_max, const char *signs)
 
 bool identity_name_is_valid(struct pk_bytes name)
 {
-	return is_word(name, USER_NAME_BYTES - 1, "._@+-") && name.data[0] != '.' &&
-	       name.data[0] != '-';
+	bool is_address = name.len > 0 && memchr(name.data, '@', name.len) != NULL;
+
+	/* An e-mail address may have an apostrophe, as pat.o'neil@example.com does. */
+	return is_word(name, USER_NAME_BYTES - 1, is_address ? "._@+-'" : "._@+-") &&
+	       name.data[0] != '.' && name.data[0] != '-';
 }
 
 bool identity_set(struct auth_identity *id, struct pk_bytes user, struct pk_bytes session)

@@ -11,7 +11,7 @@
 
 #include "auth/identity.h"
 
-#define TOKEN_BYTES_MAX 16384
+#define TOKEN_BYTES_MAX 65536
 
 struct token_parts { /* owned, and NOT verified: only for choosing the key */
 	json_t *header, *claims;

@@ -4,8 +4,12 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/proxy.h"
 #include "net/lookup.h"
+#include "net/proxy.h"
 #include "net/stream_impl.h"
+
+#define PROXY_ANSWER_BYTES_MAX 16384
 
 /* Lives until its callback, which libuv makes in any case, before the handle's close callback. */
 struct connect_op {
@@ -24,7 +28,8 @@ struct dial {
 	struct net_addr addrs[NET_LOOKUP_ADDRS_MAX];
 	size_t addr_count;
 	size_t addr_next;
-	char failure[256]; /* of the last address */
+	char failure[256];                         /* of the last address */
+	struct pk_buf proxy_request, proxy_answer; /* empty without a proxy */
 };
 
 static void dial_next(struct net_stream *s);
@@ -47,6 +52,8 @@ void dial_free(struct net_stream *s)
 	free(d->text);
 	free(d->path);
 	free(d->tls_name);
+	pk_buf_release(&d->proxy_request);
+	pk_buf_release(&d->proxy_answer);
 	free(d);
 }
 
@@ -86,6 +93,52 @@ static void attempt_failed(struct net_stream *s, const char *why)
 	uv_close((uv_handle_t *)&s->tcp, on_attempt_closed);
 }
 
+static void on_proxy_alloc(uv_handle_t *uv, size_t suggested, uv_buf_t *buf)
+{
+	pk_ignore(suggested, "all streams of a loop read into one buffer");
+	*buf = uv_buf_init((char *)stream_of_uv(uv->data)->loop->read_buf, LOOP_READ_BYTES);
+}
+
+/* In TLS the client speaks first, so no byte of the server can follow the proxy's answer. */
+static void on_proxy_read(uv_stream_t *uv, ssize_t n, const uv_buf_t *buf)
+{
+	struct net_stream *s = stream_of_uv(uv->data);
+	struct dial *d = s->dial;
+
+	loop_enter(s->loop);
+	if (n < 0 || d->proxy_answer.len > PROXY_ANSWER_BYTES_MAX) {
+		attempt_failed(s, "the proxy does not answer CONNECT");
+		return;
+	}
+	pk_buf_add(&d->proxy_answer, buf->base, (size_t)n);
+	const char *answer = pk_buf_str(&d->proxy_answer);
+
+	if (strstr(answer, "\r\n\r\n") == NULL)
+		return;
+	long status = strtol(answer + strcspn(answer, " "), NULL, 10);
+
+	pk_ignore(uv_read_stop(uv), "it cannot fail");
+	if (status / 100 == 2)
+		stream_start(s, d->tls, false, false, d->tls_name);
+	else
+		net_stream_close(s, "the proxy answers with status %ld%s", status,
+				 status == 407 ? ": check the login in its address" : "");
+}
+
+/* A new socket has room for the whole request. */
+static void ask_proxy(struct net_stream *s)
+{
+	struct dial *d = s->dial;
+	uv_stream_t *uv = (uv_stream_t *)&s->tcp;
+	uv_buf_t request = uv_buf_init((char *)d->proxy_request.data,
+				       (unsigned)d->proxy_request.len);
+
+	pk_buf_clear(&d->proxy_answer);
+	if (uv_try_write(uv, &request, 1) != (int)request.len ||
+	    uv_read_start(uv, on_proxy_alloc, on_proxy_read) != 0)
+		attempt_failed(s, "the proxy takes no request");
+}
+
 static void on_uv_connect(uv_connect_t *uv, int status)
 {
 	struct connect_op *op = PK_CONTAINER(uv, struct connect_op, uv);
@@ -103,7 +156,10 @@ static void on_uv_connect(uv_connect_t *uv, int status)
 	stream_timer_start(s, s->dial->deadline_ms > net_now_ms(s->loop)
 				      ? s->dial->deadline_ms - net_now_ms(s->loop)
 				      : 0);
-	stream_start(s, s->dial->tls, false, false, s->dial->tls_name);
+	if (s->dial->proxy_request.len > 0)
+		ask_proxy(s);
+	else
+		stream_start(s, s->dial->tls, false, false, s->dial->tls_name);
 }
 
 static void dial_next(struct net_stream *s)
@@ -198,8 +254,38 @@ void dial_on_timer(struct net_stream *s)
 		attempt_failed(s, "timed out");
 }
 
-struct net_stream *net_connect(struct net_loop *l, const struct net_connect_opts *opts,
-			       const struct net_stream_ops *ops, void *owner)
+static void dial_host(struct net_stream *s, const char *host, uint16_t port, int64_t timeout_ms)
+{
+	struct dial *d = s->dial;
+
+	d->port = port;
+	d->deadline_ms = net_now_ms(s->loop) + timeout_ms;
+	if (net_addr_parse(&d->addrs[0], host, port, NULL) == 0) {
+		d->addr_count = 1;
+		dial_next(s);
+	} else {
+		stream_timer_start(s, timeout_ms);
+		d->lookup = net_lookup(s->loop, host, on_found, s);
+	}
+}
+
+static void dial_proxy(struct net_stream *s, const char *proxy, int64_t timeout_ms)
+{
+	struct dial *d = s->dial;
+	char *direct = d->text;
+	struct pk_url url;
+	bool is_checked = pk_url_parse(proxy, &url);
+
+	PK_ASSERT(is_checked);
+	pk_proxy_request(&url, direct + strlen("connect "), &d->proxy_request);
+	d->text = pk_asprintf("%s through the proxy %s", direct, url.host);
+	free(direct);
+	dial_host(s, url.host, url.port, timeout_ms);
+}
+
+struct net_stream *net_connect_through(struct net_loop *l, const char *proxy,
+				       const struct net_connect_opts *opts,
+				       const struct net_stream_ops *ops, void *owner)
 {
 	struct net_stream *s = stream_new(l, &opts->limits);
 	struct dial *d = pk_alloc(sizeof(*d));
@@ -218,14 +304,15 @@ struct net_stream *net_connect(struct net_loop *l, const struct net_connect_opts
 			      opts->port);
 	d->tls = net_tls_ref(opts->tls);
 	d->tls_name = pk_strdup(opts->tls_name != NULL ? opts->tls_name : opts->host);
-	d->port = opts->port;
-	d->deadline_ms = net_now_ms(l) + timeout_ms;
-	if (net_addr_parse(&d->addrs[0], opts->host, opts->port, NULL) == 0) {
-		d->addr_count = 1;
-		dial_next(s);
-	} else {
-		stream_timer_start(s, timeout_ms);
-		d->lookup = net_lookup(l, opts->host, on_found, s);
-	}
+	if (proxy != NULL && opts->tls != NULL)
+		dial_proxy(s, proxy, timeout_ms);
+	else
+		dial_host(s, opts->host, opts->port, timeout_ms);
 	return s;
+}
+
+struct net_stream *net_connect(struct net_loop *l, const struct net_connect_opts *opts,
+			       const struct net_stream_ops *ops, void *owner)
+{
+	return net_connect_through(l, NULL, opts, ops, owner);
 }

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "net/http_client_impl.h"
+#include "net/proxy.h"
 #include "net/tls.h"
 
 #define CLIENT_MAGIC          0x4843434cu
@@ -369,6 +370,7 @@ static void on_timer_closed(uv_handle_t *uv)
 	free((char *)(uintptr_t)c->opts.host);
 	free((char *)(uintptr_t)c->opts.tls_name);
 	free(c->host_field);
+	free(c->proxy);
 	c->h.magic = 0;
 	free(c);
 }
@@ -477,4 +479,10 @@ struct net_http_client *net_http_client_new(struct net_loop *l,
 	PK_ASSERT(rc == 0);
 	c->timer.data = &c->h;
 	return c;
+}
+
+void net_http_client_use_proxy(struct net_http_client *c, const char *proxy)
+{
+	free(c->proxy);
+	c->proxy = proxy != NULL ? pk_strdup(proxy) : NULL;
 }

@@ -19,6 +19,7 @@ struct net_http_client {
 	struct net_loop *loop;
 	struct net_http_client_opts opts; /* with the defaults; its texts are ours */
 	char *host_field;                 /* "10.0.0.7:5050" */
+	char *proxy;                      /* or NULL */
 	struct http_links links;
 	struct http_calls waiting; /* calls that wait for a connection */
 	struct http_calls over;    /* failed calls whose owners have not been told yet */

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "net/http_client_impl.h"
+#include "net/proxy.h"
 
 #define LINK_MAGIC 0x484c4e4bu
 #define SEND_BYTES (256u * 1024) /* of a long request at a time */
@@ -322,7 +323,7 @@ struct http_link *http_link_new(struct net_http_client *c)
 		http_parser_be_lenient(k->parser);
 	TAILQ_INIT(&k->calls);
 	TAILQ_INSERT_TAIL(&c->links, k, entry);
-	k->stream = net_connect(c->loop, &to, &ops, k);
+	k->stream = net_connect_through(c->loop, c->proxy, &to, &ops, k);
 	return k;
 }
 

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "net/backoff.h"
 #include "net/http_client.h"
+#include "net/retry_after.h"
 #include "net/tls.h"
 
 #define RETRY_LEAST_MS   500
@@ -217,6 +218,7 @@ static void on_answer(void *queue, const struct net_http_answer *a, const struct
 	struct queue *q = queue;
 	bool accepted = a != NULL && a->status / 100 == 2;
 	bool may_repeat = a == NULL || a->status == 429 || (a->status >= 502 && a->status <= 504);
+	int64_t wait_ms = net_retry_after_ms(a);
 
 	log_outcome(q, accepted, a, err);
 	q->is_calling = false;
@@ -224,6 +226,8 @@ static void on_answer(void *queue, const struct net_http_answer *a, const struct
 	if (!may_repeat) {
 		settle_posted(q, accepted);
 		pk_backoff_reset(&q->backoff);
+	} else if (wait_ms > 0) {
+		net_timer_start(q->timer, wait_ms, 0);
 	}
 	step(q->sender);
 }

@@ -85,6 +85,7 @@ class Sink:
                 self.send_response(sink.take(self.path, dict(self.headers),
                                              self.rfile.read(int(self.headers["Content-Length"]))))
                 self.send_header("Content-Length", "0")
+                self.send_header("Retry-After", str(sink.retry_after_s))
                 self.end_headers()
 
             def log_message(self, *arguments: Any) -> None:
@@ -93,6 +94,7 @@ class Sink:
         self.bodies: dict[str, list[bytes]] = {OTLP: [], ZIPKIN: []}
         self.headers: dict[str, str] = {}   # of the last post
         self.statuses: list[int] = []
+        self.retry_after_s = 0
         self._server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         setattr(self._server, "handle_error", lambda *_: None)  # tests kill the daemons that are connected
         if tls:

@@ -19,10 +19,13 @@ from lab.basics import BUILD
 NOT_RUN = 77
 VERSIONS = {
     "apache-flink-libraries": "1.20.1",
+    "consul": "1.7.3",
     "kubernetes-client": "1.34.3",
     "kubernetes-helm": "4.2.0",
     "kubernetes-node": "1.34.3",
     "kubernetes-server": "1.34.3",
+    "openjdk": "21",
+    "opensearch": "3.5.0",
     "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load
     "pyspark": "3.5.5",
     "seaweedfs": "4.18",

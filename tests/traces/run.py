@@ -8,6 +8,7 @@ import secrets
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 from typing import Any
 
@@ -210,12 +211,13 @@ def collector_with_tls_and_faults() -> None:
                 web.request("GET", master.url + "/health?token=hush", headers=header)
                 return trace_id
 
-            collector.statuses = [503]
+            collector.statuses, collector.retry_after_s, began = [503], 4, time.monotonic()
             ask("00")
             expect("an invalid header", web.request("GET", master.url + "/health", None, {"traceparent": "x"}).status,
                    200)
             repeated = ask()
             wait_for("the repeated batch", lambda: span_count(master, "sent") == 1)
+            expect("it has waited for Retry-After", time.monotonic() - began >= 4, True)
             expect("the headers", (collector.headers["X-Team"], collector.headers["Authorization"]),
                    ("a b", "Basic bWU6aHVzaA=="))
             collector.statuses = [401]
