@@ -19,6 +19,9 @@ struct batch {
 	json_t *positions;
 	size_t weight_bytes; /* what the batch counts against the collector's window */
 	int64_t made_ms;
+	/* Splunk has taken the first `unindexed` records, and has yet to acknowledge `ack_id`. */
+	size_t unindexed;
+	int64_t ack_id, posted_ms;
 };
 STAILQ_HEAD(batches, batch);
 

@@ -10,6 +10,7 @@
 #define SYSLOG_TLS_PORT    6514
 #define SYSLOG_TCP_PORT    514
 #define ELASTICSEARCH_PORT 9200
+#define RELP_PORT          2514
 #define SPLUNK_PORT        8088
 #define INDEX_CHARACTERS   "abcdefghijklmnopqrstuvwxyz0123456789._-"
 #define BULK_PATH          "/_bulk"
@@ -64,14 +65,22 @@ static int add_syslog(struct receivers *all, const struct logs_options *o, struc
 		return pk_err_set(
 			err, PK_EINVAL,
 			"--syslog: UDP loses lines without telling; use tls:// or tcp://");
+	r->uses_relp = strncasecmp(text, "relp", strlen("relp")) == 0 &&
+		       strstr(text, "://") != NULL;
 	r->uses_tls = skip_scheme(&text, "tls://") || skip_scheme(&text, "tcp+tls://") ||
-		      !skip_scheme(&text, "tcp://");
+		      skip_scheme(&text, "relp+tls://") ||
+		      !(skip_scheme(&text, "tcp://") || skip_scheme(&text, "relp://"));
+	r->format.ends_lines = o->syslog_framing != 0;
 	if (strstr(text, "://") != NULL || !pk_url_parse(text, &url) || url.login.len > 0 ||
 	    url.path[strspn(url.path, "/")] != '\0')
 		return pk_err_set(err, PK_EINVAL,
-				  "--syslog must be tls://HOST[:PORT] or tcp://HOST[:PORT]");
+				  "--syslog must be tls://HOST[:PORT] or tcp://HOST[:PORT], or the "
+				  "same with relp+tls:// or relp://");
 	memcpy(r->host, url.host, sizeof(r->host));
-	r->port = url.port != 0 ? url.port : r->uses_tls ? SYSLOG_TLS_PORT : SYSLOG_TCP_PORT;
+	r->port = url.port != 0  ? url.port
+		  : r->uses_relp ? RELP_PORT
+		  : r->uses_tls  ? SYSLOG_TLS_PORT
+				 : SYSLOG_TCP_PORT;
 	return 0;
 }
 
@@ -144,7 +153,8 @@ static int add_elasticsearch(struct receivers *all, const struct logs_options *o
 {
 	const char *index = o->elasticsearch_index;
 	struct receiver *r = add_receiver(all, "elasticsearch",
-					  (struct format){ FORMAT_ELASTICSEARCH, .index = index });
+					  (struct format){ FORMAT_ELASTICSEARCH, .index = index,
+							   .omits_date = !o->elasticsearch_daily });
 
 	if (index[strspn(index, INDEX_CHARACTERS)] != '\0' || strchr("._-", *index) != NULL)
 		return pk_err_set(
@@ -170,6 +180,7 @@ static int add_splunk(struct receivers *all, const struct logs_options *o, struc
 
 	if (set_url(r, o->splunk, SPLUNK_PORT, COLLECTOR_PATH, "/event", err) != 0)
 		return err->code;
+	r->tls_name = o->splunk_name;
 	if (o->splunk_token == NULL)
 		return pk_err_set(err, PK_EINVAL, "--splunk needs --splunk_token=file://PATH");
 	return set_token(r, "splunk_token", "Splunk", o->splunk_token, err);
@@ -198,6 +209,10 @@ static int check_needs(const struct receivers *all, const struct logs_options *o
 		  is_set(o->elasticsearch) },
 		{ "splunk_token", o->splunk_token, "--splunk", is_set(o->splunk) },
 		{ "splunk_index", o->splunk_index, "--splunk", is_set(o->splunk) },
+		{ "splunk_server_name", o->splunk_name, "--splunk with https://",
+		  is_set(o->splunk) && all->all[all->count - 1].uses_tls },
+		{ "syslog_framing", o->syslog_framing != 0 ? "line" : NULL,
+		  "--syslog with tls:// or tcp://", is_set(o->syslog) && !all->all[0].uses_relp },
 		{ "ca_file", o->ca_file, "a receiver with tls:// or https://", uses_tls },
 		{ "cert_file", o->cert_file, "a receiver with tls:// or https://", uses_tls },
 		{ "key_file", o->key_file, "--cert_file", is_set(o->cert_file) },

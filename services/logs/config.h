@@ -19,9 +19,10 @@ struct receiver {
 	const char *name; /* its flag, its label in metrics, and its folder of positions */
 	char host[256];
 	uint16_t port;
-	bool uses_tls;
-	char *target;        /* of HTTP requests; owned, or NULL */
-	char *authorization; /* owned, or NULL. It is secret */
+	bool uses_tls, uses_relp;
+	const char *tls_name; /* that its certificate must carry; NULL: the host */
+	char *target;         /* of HTTP requests; owned, or NULL */
+	char *authorization;  /* owned, or NULL. It is secret */
 };
 
 struct receivers {

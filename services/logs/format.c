@@ -79,6 +79,15 @@ static void write_head(const struct record *r, struct pk_buf *out)
 	add_label(out, "trace_id", value_text(r->fields, "trace_id"));
 }
 
+/* An entry of the journal may have line ends in its text, which is the last `len` bytes. They become blanks. */
+static void end_line(struct pk_buf *out, size_t len)
+{
+	for (size_t i = out->len - len; i < out->len; i++)
+		if (out->data[i] == '\n' || out->data[i] == '\0')
+			out->data[i] = ' ';
+	pk_buf_add_u8(out, '\n');
+}
+
 static void write_syslog(const struct format *f, const struct record *r, struct pk_buf *out)
 {
 	struct pk_buf head = PK_BUF_INIT;
@@ -92,10 +101,13 @@ static void write_syslog(const struct format *f, const struct record *r, struct 
 		bool is_last = piece.len == rest.len;
 		const char *middle = r->continues || !is_last ? CONTINUES "] " : "] ";
 
-		pk_buf_printf(out, "%zu ", head.len + strlen(middle) + piece.len);
+		if (!f->ends_lines)
+			pk_buf_printf(out, "%zu ", head.len + strlen(middle) + piece.len);
 		pk_buf_add_bytes(out, pk_buf_bytes(&head));
 		pk_buf_add_str(out, middle);
 		pk_buf_add_bytes(out, piece);
+		if (f->ends_lines)
+			end_line(out, piece.len);
 		if (is_last)
 			break;
 		rest = pk_bytes(rest.data + piece.len, rest.len - piece.len);
@@ -169,10 +181,12 @@ static void write_elasticsearch(const struct format *f, const struct record *r, 
 {
 	struct stamp time = stamp_time(r->time_ms);
 
-	/* The flag's check has left nothing in the prefix that JSON would escape. */
-	pk_buf_printf(out, "{\"index\":{\"_index\":\"%s-%s-%.4s.%.2s.%.2s\"}}\n", f->index,
-		      class_of(r), time.text, time.text + strlen("2026-"),
-		      time.text + strlen("2026-01-"));
+	/* The flag's check has left nothing in the prefix that JSON would escape. A data stream takes only `create`. */
+	pk_buf_printf(out, "{\"create\":{\"_index\":\"%s-%s", f->index, class_of(r));
+	if (!f->omits_date)
+		pk_buf_printf(out, "-%.4s.%.2s.%.2s", time.text, time.text + strlen("2026-"),
+			      time.text + strlen("2026-01-"));
+	pk_buf_add_str(out, "\"}}\n");
 	write_document(&(struct pk_json){ .out = out }, NULL, r, time.text);
 	pk_buf_add_u8(out, '\n');
 }

@@ -20,6 +20,8 @@ struct format {
 	const char
 		*index; /* borrowed: the prefix for Elasticsearch; for Splunk the index, or NULL */
 	size_t message_bytes_max; /* for syslog; at least 2048 */
+	bool ends_lines; /* for syslog: a line end follows each message, which has no length in front */
+	bool omits_date; /* from the names of Elasticsearch's indices */
 };
 
 /* Appends the record to the batch, as one record of the batch. */

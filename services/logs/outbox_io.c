@@ -37,7 +37,9 @@ struct outbox *outbox_new(struct net_loop *loop, const struct logs_options *opti
 		.receiver = receiver,
 		.tls = receiver->uses_tls ? tls : NULL,
 		.positions = pk_asprintf("%s/%s", options->work_dir, receiver->name),
-		.ops = receiver->format.kind == FORMAT_SYSLOG ? &syslog_sender : &bulk_sender,
+		.ops = receiver->uses_relp                      ? &relp_sender
+		       : receiver->format.kind == FORMAT_SYSLOG ? &syslog_sender
+								: &bulk_sender,
 		.pause = net_timer_new(loop, on_pause_over, o),
 		.backoff = { .least_ms = RETRY_MS_LEAST, .most_ms = RETRY_MS_MOST },
 	};
@@ -79,6 +81,22 @@ void outbox_confirm_oldest(struct outbox *o)
 	collector_confirm(o->collector, b);
 }
 
+void outbox_confirm_empty(struct outbox *o)
+{
+	while (!STAILQ_EMPTY(&o->batches) && STAILQ_FIRST(&o->batches)->count == 0)
+		outbox_confirm_oldest(o);
+}
+
+struct net_stream *outbox_connect(const struct outbox *o, const struct net_stream_ops *ops,
+				  void *sender)
+{
+	const struct net_connect_opts to = { .host = o->receiver->host,
+					     .port = o->receiver->port,
+					     .tls = o->tls };
+
+	return net_connect(o->loop, &to, ops, sender);
+}
+
 void outbox_note_success(struct outbox *o, size_t accepted)
 {
 	if (o->is_failing)
@@ -100,6 +118,11 @@ void outbox_note_rejection(struct outbox *o, size_t rejected, const char *reason
 
 void outbox_note_failure(struct outbox *o, const char *reason)
 {
+	outbox_note_busy(o, reason, 0);
+}
+
+void outbox_note_busy(struct outbox *o, const char *reason, int64_t wait_ms)
+{
 	if (!o->is_failing || net_now_ms(o->loop) >= o->complain_ms) {
 		o->complain_ms = net_now_ms(o->loop) + COMPLAIN_MS;
 		LOG_WARN("logs.receiver_failed",
@@ -108,7 +131,7 @@ void outbox_note_failure(struct outbox *o, const char *reason)
 	}
 	o->is_failing = true;
 	o->failures++;
-	net_timer_start(o->pause, net_backoff_next(&o->backoff), 0);
+	net_timer_start(o->pause, wait_ms + net_backoff_next(&o->backoff), 0);
 }
 
 /* ---- metrics --------------------------------------------------------------------------------- */

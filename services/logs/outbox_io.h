@@ -1,7 +1,7 @@
 /*
  * logs/outbox_io.h - the batches that wait for one receiver, and the sender that delivers them.
  *
- *     collector ──batches──► outbox ──► sender (syslog_io.c or bulk_io.c) ──► receiver
+ *     collector ──batches──► outbox ──► sender (syslog_io.c, relp_io.c or bulk_io.c) ──► receiver
  *               ◄─confirmed─┘
  */
 #ifndef PK_LOGS_OUTBOX_IO_H
@@ -9,6 +9,7 @@
 
 #include "base/backoff.h"
 #include "logs/collector_io.h"
+#include "net/stream.h"
 #include "net/tls.h"
 
 struct outbox;
@@ -20,7 +21,7 @@ struct sender_ops {
 	void (*resume)(void *sender);
 	void (*destroy)(void *sender); /* after the loop has stopped */
 };
-extern const struct sender_ops syslog_sender, bulk_sender;
+extern const struct sender_ops syslog_sender, relp_sender, bulk_sender;
 
 struct outbox { /* a sender may read all fields */
 	struct net_loop *loop;
@@ -49,10 +50,16 @@ void outboxes_expose(struct outbox *const *all, size_t count, struct pk_buf *out
 
 /* For senders. The oldest batch is delivered, with all records that it still holds. */
 void outbox_confirm_oldest(struct outbox *o);
+void outbox_confirm_empty(struct outbox *o); /* the oldest batches, while they hold no record */
+/* Begins a connection to the receiver, as net_connect does. */
+struct net_stream *outbox_connect(const struct outbox *o, const struct net_stream_ops *ops,
+				  void *sender);
 /* The receiver works, and has taken so many records out of a batch. */
 void outbox_note_success(struct outbox *o, size_t accepted);
 void outbox_note_rejection(struct outbox *o, size_t rejected, const char *reason);
 /* The receiver has failed. The sender does nothing until it is resumed. */
 void outbox_note_failure(struct outbox *o, const char *reason);
+/* The same, for a receiver that has asked for a pause of at least `wait_ms`. */
+void outbox_note_busy(struct outbox *o, const char *reason, int64_t wait_ms);
 
 #endif

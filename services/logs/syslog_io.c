@@ -5,6 +5,7 @@
  * sessions of a few seconds, each on a connection of its own. We end a session by closing our side. A receiver
  * closes its side when it has read that far, which proves that it has read every line. It may still hold them only in
  * memory, so they count as delivered when it has also lived through the following session, which may be empty.
+ * A proxy closes by itself, so this says nothing about a server behind it.
  */
 #include "base/mem.h"
 #include "logs/outbox_io.h"
@@ -106,15 +107,10 @@ static void resume(void *sender)
 			send_batches(s);
 		return;
 	}
-	while (s->newest == NULL && !STAILQ_EMPTY(&o->batches) &&
-	       STAILQ_FIRST(&o->batches)->count == 0)
-		outbox_confirm_oldest(o);
+	if (s->newest == NULL)
+		outbox_confirm_empty(o);
 	if (!STAILQ_EMPTY(&o->batches))
-		s->stream = net_connect(o->loop,
-					&(struct net_connect_opts){ .host = o->receiver->host,
-								    .port = o->receiver->port,
-								    .tls = o->tls },
-					&ops, s);
+		s->stream = outbox_connect(o, &ops, s);
 }
 
 static void on_quiet(void *sender)

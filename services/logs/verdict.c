@@ -93,6 +93,11 @@ static bool judge_collector(unsigned status, const json_t *answer, struct batch 
 	int64_t code = json_is_integer(value_at(answer, "code")) ? value_int(answer, "code") : -1;
 	int64_t bad = json_is_integer(number) ? json_integer_value(number) : -1;
 
+	if (status == 200 && code == SUCCESS && json_is_integer(value_at(answer, "ackId"))) {
+		b->unindexed = sent;
+		b->ack_id = value_int(answer, "ackId");
+		return true;
+	}
 	if (status == 200 && code == SUCCESS) {
 		batch_remove(b, v->accepted = sent, NULL);
 		return true;
@@ -105,6 +110,20 @@ static bool judge_collector(unsigned status, const json_t *answer, struct batch 
 	v->rejected = 1;
 	explain(v, status, value_text(answer, "text"));
 	batch_remove(b, v->accepted + 1, NULL);
+	return true;
+}
+
+/* Elasticsearch before 7.5 takes `create` only with an id. Returns whether that is the answer, and the records have got
+ * the action `index` instead. */
+static bool fall_back_to_index(const json_t *answer, struct batch *b)
+{
+	static const char refused[] = "{\"create\"", taken[sizeof(refused)] = "{ \"index\"";
+
+	if (strstr(value_str(answer, "error.reason"), "an id must be provided") == NULL ||
+	    !pk_bytes_starts(pk_buf_bytes(&b->data), pk_bytes_str(refused)))
+		return false;
+	for (size_t i = 0; i < b->count; i++)
+		memcpy(b->data.data + batch_front(b, i).len, taken, sizeof(taken) - 1);
 	return true;
 }
 
@@ -125,7 +144,9 @@ struct verdict verdict_apply(enum format_kind kind, unsigned status, struct pk_b
 	struct verdict v = { 0 };
 
 	PK_ASSERT(sent > 0 && sent <= b->count);
-	if (status == 413) {
+	if (status == 400 && fall_back_to_index(answer, b)) {
+		v.is_rewritten = true;
+	} else if (status == 413) {
 		v.is_too_large = sent > 1;
 		v.rejected = sent == 1;
 		explain(&v, status, "the line is too large");
@@ -136,4 +157,33 @@ struct verdict verdict_apply(enum format_kind kind, unsigned status, struct pk_b
 		explain(&v, status, failure_words(status, answer));
 	}
 	return v;
+}
+
+size_t verdict_ask_indexed(const struct batches *all, struct pk_buf *out)
+{
+	size_t count = 0;
+
+	pk_buf_add_str(out, "{\"acks\":[");
+	for (const struct batch *b = STAILQ_FIRST(all); b != NULL; b = STAILQ_NEXT(b, link))
+		if (b->unindexed > 0)
+			pk_buf_printf(out, "%s%lld", count++ > 0 ? "," : "", (long long)b->ack_id);
+	pk_buf_add_str(out, "]}");
+	return count;
+}
+
+size_t verdict_apply_indexed(struct pk_bytes body, struct batches *all)
+{
+	json_auto_t *answer = body.len > 0 ? value_parse(body, &PK_ERR_INIT) : NULL;
+	size_t count = 0;
+	char path[32];
+
+	for (struct batch *b = STAILQ_FIRST(all); b != NULL; b = STAILQ_NEXT(b, link)) {
+		snprintf(path, sizeof(path), "acks.%lld", (long long)b->ack_id);
+		if (b->unindexed > 0 && json_is_true(value_at(answer, path))) {
+			count += b->unindexed;
+			batch_remove(b, b->unindexed, NULL);
+			b->unindexed = 0;
+		}
+	}
+	return count;
 }

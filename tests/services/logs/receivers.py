@@ -117,6 +117,7 @@ class BulkHandler(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
+        self.server.channel = self.headers["X-Splunk-Request-Channel"]
         status, answer = self.server.take(self.path, self.headers["Authorization"], self.headers["Content-Type"], body)
         data = json.dumps(answer).encode()
         self.send_response(status)
@@ -139,6 +140,7 @@ class BulkServer(http.server.ThreadingHTTPServer):
         self.documents: list[Json] = []  # of Elasticsearch, each with its "_index"
         self.events: list[Json] = []  # of Splunk
         self.is_down = False
+        self.channel: Optional[str] = None  # of the last request
         self.body_bytes_max = 1 << 20
         self.judge: Callable[[Json], int] = lambda document: 201
         self.secret_files = {"elasticsearch_login": f"{folder}/login", "splunk_token": f"{folder}/token"}
@@ -179,10 +181,10 @@ class BulkServer(http.server.ThreadingHTTPServer):
         lines = [json.loads(line.decode("utf-8")) for line in body.split(b"\n")[:-1]]
         if is_bulk:
             statuses = [self.judge(document) for document in lines[1::2]]
-            self.documents += [{**document, "_index": action["index"]["_index"]}
+            self.documents += [{**document, "_index": action["create"]["_index"]}
                                for action, document, status in zip(lines[::2], lines[1::2], statuses) if status == 201]
             return 200, {"errors": set(statuses) != {201}, "items": [
-                {"index": {"status": status, **({} if status == 201 else {"error": {"reason": "no room, or no fit"}})}}
+                {"create": {"status": status, **({} if status == 201 else {"error": {"reason": "no room, or no fit"}})}}
                 for status in statuses]}
         for number, event in enumerate(lines):
             if self.judge(event["event"]) == 400:

@@ -152,9 +152,26 @@ static void test_addresses_are_taken_as_people_paste_them(void **state)
 	}
 }
 
+static void test_an_old_elasticsearch_gets_the_action_index(void **state)
+{
+	struct pk_bytes answer = pk_bytes_str(
+		"{\"error\":{\"reason\":\"an id must be provided\"}}");
+	struct batch *b = batch_new();
+
+	(void)state;
+	for (int i = 0; i < 2; i++)
+		format_record(&(struct format){ FORMAT_ELASTICSEARCH, .index = "logs" },
+			      &(struct record){ .line = pk_bytes_str("a") }, b);
+	assert_true(verdict_apply(FORMAT_ELASTICSEARCH, 400, answer, b, 2).is_rewritten);
+	assert_null(strstr(pk_buf_str(&b->data), "create"));
+	assert_true(verdict_apply(FORMAT_ELASTICSEARCH, 400, answer, b, 2).must_wait);
+	batch_free(b);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_an_old_elasticsearch_gets_the_action_index),
 		cmocka_unit_test(test_a_syslog_message_has_its_length_and_escaped_labels),
 		cmocka_unit_test(test_the_longest_labels_leave_room_for_the_line),
 		cmocka_unit_test(test_each_answer_leaves_the_right_records),
