@@ -13,6 +13,7 @@ from typing import Optional
 
 from lab import web
 from lab.basics import BUILD, die_with_parent, free_port, wait_for
+from lab.proxy import proxy
 from lab.scenarios import Broken, expect, run, scenario
 from lab.secure import SecureCluster, issue, new_authority, read, replace
 
@@ -187,6 +188,32 @@ def who_is_refused() -> None:
     other.ask(start_url("corp"))
     expect_refusal(other.ask(callback), 400, "another browser")
     expect_refusal(b.ask(start_url("nobody")), 404, "no such provider")
+
+
+@scenario
+def accounts_are_known_by_their_subject() -> None:
+    c, p = world()
+    name = "pat.o'neil@example.com"
+
+    def user_of(subject: str, email: str, verified: bool = True) -> str:
+        p.account(subject, email, verified=verified)
+        b = Browser(subject)
+        expect(f"the login of {subject}", b.log_in().status, 303)
+        return str(c.iam("GET", "/auth/whoami", headers=b.cookies(c.url("gateway.1"))).json()["uid"])
+
+    c.paddock("user", "add", name, "--sso", "corp", "--role", "viewer")
+    expect("other capitals, and a new address", {user_of("u-1", name.title()), user_of("u-1", "p@example.com")}, {name})
+    c.paddock("user", "bind", name, "u-2")
+    expect("the new account", user_of("u-2", name), name)
+    expect("the old account", Browser("u-1").log_in().status, 403)
+    c.paddock("user", "add", "boss", "--sso", "corp", "--subject", "u-3")
+    expect("a prepared subject", user_of("u-3", "any@example.com", False), "boss")
+    c.paddock("user", "bind", name)
+    with proxy() as (url, asked):
+        c.paddock("user", "sso", "set", "corp", "--emails", "trusted", "--proxy", url)
+        asked.clear()
+        expect("a trusted provider behind a proxy", (user_of("u-4", name, False), bool(asked)), (name, True))
+    c.paddock("user", "sso", "set", "corp", "--emails=", "--proxy=")
 
 
 @scenario

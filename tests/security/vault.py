@@ -11,6 +11,7 @@ from typing import Any
 
 from lab import conda, web
 from lab.basics import die_with_parent, free_port, wait_for
+from lab.proxy import proxy
 from lab.scenarios import expect, scenario
 from master.secrets import search
 from secret_site import SECONDS, STACK, contains, key_file, main, site, variable, wait_key_file
@@ -202,6 +203,45 @@ def tokens_are_renewed() -> None:
     wait_for("a new login at the token's maximum", lambda: any(
         t["creation_time"] > renewed["creation_time"] for t in v.role_tokens().values()), SECONDS, 0.3)
     wait_for("a read with it", readable, SECONDS, 0.5)
+
+
+@scenario
+def an_ended_secret_id_locks_nobody_out() -> None:
+    c, v, role = site(), vault(), "auth/approle/role/ending"
+    v.put("ending/db", value="readable")
+    v.call("POST", role, {"token_policies": ["paddock"]})
+    role_id = v.call("GET", f"{role}/role-id")["data"]["role_id"]
+    old, new = (v.call("POST", f"{role}/secret-id", {})["data"]["secret_id"] for _ in range(2))
+
+    def fail_to_log_in(count: int) -> None:
+        for _ in range(count):
+            v.request("POST", "auth/approle/login", {"role_id": role_id, "secret_id": old})
+
+    v.connect(old, "--role-id", role_id)
+    v.call("POST", f"{role}/secret-id/destroy", {"secret_id": old})
+    fail_to_log_in(3)   # The fifth failure locks the role, so all gateways together have one.
+    for _ in range(2):
+        c.kill("gateway.1")
+        c.up()
+        wait_for("the pause", lambda: "logins pause" in c.run("secret", "vault").stderr, SECONDS, 0.5)
+    v.connect(new, "--role-id", role_id)
+    expect("with the new secret id", c.paddock("secret", "get", "vault/secret/ending/db"), "readable")
+    fail_to_log_in(5)
+    contains("a locked role", c.refusal("secret", "vault", "set", "--role-id", role_id, stdin=new), "locks a role")
+
+
+@scenario
+def a_proxy_and_a_namespace_are_used() -> None:
+    """This edition of Vault has no namespaces, so its audit log shows the header."""
+    c, v = site(), vault()
+    v.call("PUT", "sys/audit/file", {"type": "file", "options": {"file_path": f"{v.folder}/audit"}})
+    v.call("PUT", "sys/config/auditing/request-headers/X-Vault-Namespace", {"hmac": False})
+    with proxy() as (url, asked):
+        said = v.connect(v.token(), "--proxy", url, "--namespace", "root")
+        expect("the tunnels, and the password", (set(asked), "password" in said), ({v.url[len("https://"):]}, False))
+        contains("Vault's log", Path(v.folder, "audit").read_text(), '"x-vault-namespace":["root"]')
+        contains("a wrong login", c.refusal("secret", "vault", "set", "--proxy", url.replace("word", "")), "407")
+    contains("without both", c.paddock("secret", "vault", "set", "--proxy=", "--namespace="), "accepted")
 
 
 if __name__ == "__main__":

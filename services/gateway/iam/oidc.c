@@ -3,9 +3,7 @@
 #include "api/value.h"
 #include "base/encode.h"
 #include "base/mem.h"
-#include "base/url.h"
-
-#define SUBJECT_BYTES_MAX 255
+#include "base/proxy.h"
 
 /* ---- settings and discovery ------------------------------------------------------------------ */
 
@@ -55,6 +53,14 @@ int oidc_check_provider(const json_t *provider, struct pk_err *err)
 		return pk_err_set(err, PK_EINVAL,
 				  "base_url must be the gateway's address without a path, such as "
 				  "https://paddock.example.com:9443");
+	if (value_at(provider, "proxy") != NULL &&
+	    (!pk_proxy_is_valid(value_str(provider, "proxy")) || !is_safe_url(issuer, false)))
+		return pk_err_set(err, PK_EINVAL,
+				  "A proxy is written " PK_PROXY_FORM
+				  ", and needs an issuer with https://");
+	if (value_at(provider, "emails") != NULL && !value_is(provider, "emails", "verified") &&
+	    !value_is(provider, "emails", "trusted"))
+		return pk_err_set(err, PK_EINVAL, "emails is verified or trusted, or is left out");
 	return 0;
 }
 
@@ -215,127 +221,4 @@ int oidc_check_claims(const json_t *provider, const json_t *flow, const json_t *
 	if (subject_bytes == 0 || subject_bytes > SUBJECT_BYTES_MAX)
 		return pk_err_set(err, PK_EAUTH, "the ID token has no usable subject");
 	return 0;
-}
-
-/* A claim's name may hold dots, as a URL does, or be a path into an object, as "realm_access.roles". */
-static json_t *find_claim(const json_t *claims, const char *name)
-{
-	json_t *whole = json_object_get(claims, name);
-
-	return whole != NULL ? whole : value_at(claims, name);
-}
-
-static const char *user_claim(const json_t *provider)
-{
-	return value_text_or(provider, "user_claim", "email");
-}
-
-static json_t *claimed_groups(const json_t *provider, const json_t *claims)
-{
-	return find_claim(claims, value_text_or(provider, "groups_claim", "groups"));
-}
-
-bool oidc_lacks_claims(const json_t *provider, const json_t *claims)
-{
-	return find_claim(claims, user_claim(provider)) == NULL ||
-	       (value_count(provider, "groups") > 0 && claimed_groups(provider, claims) == NULL);
-}
-
-int oidc_merge_userinfo(json_t *claims, json_t *userinfo, struct pk_err *err)
-{
-	if (!value_is(userinfo, "sub", value_str(claims, "sub")))
-		return pk_err_set(err, PK_EAUTH, "the provider's userinfo is about another person");
-	json_object_update_missing(claims, userinfo);
-	return 0;
-}
-
-/* ---- the user -------------------------------------------------------------------------------- */
-
-/* Returns owned: those of the person's groups that are mapped, in the order of the mapping. */
-static json_t *mapped_groups(const json_t *provider, const json_t *claims)
-{
-	const json_t *claimed = claimed_groups(provider, claims);
-	json_t *list = json_array(), *ours;
-	const char *theirs;
-
-	json_object_foreach (value_at(provider, "groups"), theirs, ours)
-		if (value_lists(claimed, theirs) ||
-		    (json_is_string(claimed) && strcmp(json_string_value(claimed), theirs) == 0))
-			json_array_append_new(list, json_string(theirs));
-	return list;
-}
-
-static int read_name(const json_t *provider, const json_t *claims, struct auth_identity *id,
-		     struct pk_err *err)
-{
-	const char *claim = user_claim(provider);
-	const char *name = json_string_value(find_claim(claims, claim));
-
-	if (name == NULL)
-		return pk_err_set(
-			err, PK_EAUTH,
-			"the provider sent no claim '%.100s': an admin must set user_claim or "
-			"scopes",
-			claim);
-	if (strcmp(claim, "email") == 0 && (json_is_false(value_at(claims, "email_verified")) ||
-					    value_is(claims, "email_verified", "false")))
-		return pk_err_set(err, PK_EAUTH,
-				  "the provider has not verified your e-mail address");
-	if (!identity_set(id, pk_bytes_str(name), pk_bytes_str(IDENTITY_NO_SESSION)))
-		return pk_err_set(
-			err, PK_EAUTH,
-			"'%.140s' cannot name a user: an admin must set another user_claim", name);
-	return 0;
-}
-
-static json_t *create_user(json_t *draft, const char *provider_id, const char *name,
-			   const json_t *groups, struct pk_err *err)
-{
-	if (json_array_size(groups) == 0) {
-		pk_err_set(
-			err, PK_EAUTH,
-			"%s is in no group that this cluster knows. An admin can run: paddock user "
-			"add %s --sso %s --role ROLE",
-			name, name, provider_id);
-		return NULL;
-	}
-	if (value_count(draft, "users") >= USERS_MAX) {
-		pk_err_set(err, PK_EAUTH, "the cluster has %d users, which is its limit",
-			   USERS_MAX);
-		return NULL;
-	}
-	json_t *user = json_pack("{ss}", "provider_id", provider_id);
-
-	directory_end_logins(draft, user);
-	json_object_set_new(value_at(draft, "users"), name, user);
-	return user;
-}
-
-int oidc_admit(json_t *draft, const char *provider_id, const json_t *claims,
-	       struct auth_identity *id, struct pk_err *err)
-{
-	const json_t *provider = directory_find(draft, "providers", provider_id);
-	const char *subject = value_str(claims, "sub");
-
-	if (provider == NULL)
-		return pk_err_set(err, PK_EAUTH, "the provider has been removed");
-	if (read_name(provider, claims, id, err) != 0)
-		return PK_EAUTH;
-	json_auto_t *groups = mapped_groups(provider, claims);
-	json_t *user = directory_find(draft, "users", id->user);
-
-	if (user == NULL && (user = create_user(draft, provider_id, id->user, groups, err)) == NULL)
-		return PK_EAUTH;
-	if (!value_is(user, "provider_id", provider_id))
-		return pk_err_set(err, PK_EAUTH, "the user %s logs in in another way", id->user);
-	if (strcmp(value_text_or(user, "subject", subject), subject) != 0)
-		return pk_err_set(err, PK_EAUTH,
-				  "the name %s belongs to another account at the provider",
-				  id->user);
-	if (value_at(user, "subject") != NULL &&
-	    json_equal(value_at(user, "provider_groups"), groups))
-		return 0;
-	json_object_set_new(user, "subject", json_string(subject));
-	json_object_set(user, "provider_groups", groups);
-	return 1;
 }

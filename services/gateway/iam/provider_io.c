@@ -9,6 +9,7 @@
 #include "api/value.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "net/proxy.h"
 #include "net/tls.h"
 
 #define ANSWER_MS        15000
@@ -82,6 +83,7 @@ void provider_ask(struct provider_link *link, const char *url, const char *autho
 							    .port = pk_url_port(&parts),
 							    .tls = parts.https ? link->tls : NULL,
 							    .body_bytes_max = ANSWER_BYTES_MAX });
+	net_http_client_use_proxy(link->client, link->proxy);
 	net_http_call(link->client, &ask, &ops, link);
 }
 

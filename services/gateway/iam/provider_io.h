@@ -15,6 +15,7 @@ struct provider_link { /* set the first three members, and the rest to zero */
 	struct net_loop *loop;
 	provider_done_f *done;
 	void *owner;
+	const char *proxy;   /* borrowed, or NULL */
 	struct net_tls *tls; /* owned */
 	struct net_http_client *client;
 	char *url;

@@ -1,6 +1,7 @@
 /* The routes of OpenID providers, and the list of all ways to log in. */
 #include "iam/calls_impl.h"
 
+#include "base/proxy.h"
 #include "iam/oidc.h"
 
 #define URL_BYTES_MAX   1024
@@ -16,6 +17,8 @@ static const struct body_member members[] = {
 	{ "scopes", BODY_TEXT, URL_BYTES_MAX },
 	{ "user_claim", BODY_TEXT, URL_BYTES_MAX },
 	{ "groups_claim", BODY_TEXT, URL_BYTES_MAX },
+	{ "emails", BODY_TEXT, URL_BYTES_MAX },
+	{ "proxy", BODY_TEXT, URL_BYTES_MAX },
 	{ "groups", BODY_MAP, URL_BYTES_MAX },
 	{ 0 },
 };
@@ -69,6 +72,10 @@ void providers_get(struct iam_call *c)
 		return;
 	c->answer = json_deep_copy(provider);
 	json_object_del(c->answer, "client_secret");
+	if (value_at(provider, "proxy") != NULL)
+		json_object_set_new(
+			c->answer, "proxy",
+			json_string(pk_proxy_without_login(value_str(provider, "proxy"))));
 }
 
 static void apply(struct iam_call *c, json_t *provider)

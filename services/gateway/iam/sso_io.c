@@ -100,7 +100,7 @@ static void on_answer(void *owner, json_t *answer, const struct pk_err *err)
 	struct trip *t = owner;
 
 	t->err = *err;
-	if (answer != NULL)
+	if (answer != NULL || t->claims != NULL) /* on_userinfo judges a failure itself */
 		t->answered(t, answer);
 	else
 		trip_end(t);
@@ -163,7 +163,10 @@ static void trip_begin(struct iam *iam, struct trip wanted, const json_t *provid
 
 	t->iam = iam;
 	t->provider = json_deep_copy(provider);
-	t->to = (struct provider_link){ .loop = iam->loop, .done = on_answer, .owner = t };
+	t->to = (struct provider_link){ .loop = iam->loop,
+					.done = on_answer,
+					.owner = t,
+					.proxy = value_text(t->provider, "proxy") };
 	LIST_INSERT_HEAD(&iam->sso->trips, t, link);
 	for (size_t i = 0; t->q != NULL && i < PROVIDERS_MAX; i++) {
 		const struct discovery *d = &iam->sso->known[i];
@@ -307,6 +310,16 @@ static json_t *admit(void *owner, const json_t *directory)
 	return changed == 1 ? json_incref(draft) : NULL;
 }
 
+static void log_missing_groups(const struct trip *t)
+{
+	struct pk_buf why = PK_BUF_INIT;
+
+	if (oidc_explain_groups(t->provider, t->claims, &why))
+		LOG_INFO("login.sso_groups", "user=%s note=\"%s\"", t->identity.user,
+			 pk_buf_str(&why));
+	pk_buf_release(&why);
+}
+
 static void on_admitted(void *owner, const struct pk_err *result)
 {
 	struct trip *t = owner;
@@ -322,6 +335,7 @@ static void on_admitted(void *owner, const struct pk_err *result)
 		trip_end(t);
 		return;
 	}
+	log_missing_groups(t);
 	if (value_is(t->flow, "target", OIDC_SHOW_TOKEN)) {
 		html_token(t->identity.user, token, &page);
 		iam_answer_page(t->q, 200, &page);
@@ -335,7 +349,9 @@ static void on_admitted(void *owner, const struct pk_err *result)
 
 static void on_userinfo(struct trip *t, json_t *answer)
 {
-	if (oidc_merge_userinfo(t->claims, answer, &t->err) == 0)
+	if (answer != NULL ? oidc_merge_userinfo(t->claims, answer, &t->err) == 0
+			   : !oidc_needs_userinfo(iam_directory(t->iam),
+						  value_str(t->flow, "provider"), t->claims))
 		iam_visit(t->iam, admit, on_admitted, t);
 	else
 		trip_end(t);
@@ -362,6 +378,29 @@ static json_t *verify_id_token(struct pk_bytes token, const json_t *keys)
 	return claims;
 }
 
+/* Debian 12's libjwt refuses every type but JWT before it looks at the signature. */
+static void explain_unverified(struct pk_bytes token, struct pk_err *err)
+{
+	struct token_parts parts;
+	const char *type = token_peek(token, &parts) ? value_text(parts.header, "typ") : NULL;
+
+	if (token.len > TOKEN_BYTES_MAX)
+		pk_err_set(
+			err, PK_EAUTH,
+			"the ID token has more than %d bytes: let the provider send fewer groups",
+			TOKEN_BYTES_MAX);
+	else if (type != NULL && strcasecmp(type, "JWT") != 0)
+		pk_err_set(err, PK_EAUTH,
+			   "the ID token of type '%.40s' cannot be verified: let the provider give "
+			   "it the type JWT",
+			   type);
+	else
+		pk_err_set(
+			err, PK_EAUTH,
+			"the ID token is not signed by a key of the provider with RS256 or ES256");
+	token_parts_release(&parts);
+}
+
 static void on_keys(struct trip *t, json_t *answer)
 {
 	const char *userinfo = value_text(t->discovery, "userinfo_endpoint");
@@ -369,9 +408,7 @@ static void on_keys(struct trip *t, json_t *answer)
 	t->claims = verify_id_token(pk_bytes_str(value_str(t->tokens, "id_token")),
 				    value_at(answer, "keys"));
 	if (t->claims == NULL)
-		pk_err_set(
-			&t->err, PK_EAUTH,
-			"the ID token is not signed by a key of the provider with RS256 or ES256");
+		explain_unverified(pk_bytes_str(value_str(t->tokens, "id_token")), &t->err);
 	if (t->claims == NULL || oidc_check_claims(t->provider, t->flow, t->claims,
 						   net_wall_ms() / 1000, &t->err) != 0) {
 		trip_end(t);
@@ -434,7 +471,8 @@ void serve_sso_callback(void *iam, const struct request *q)
 	json_auto_t *flow = open_flow(iam, q);
 	const json_t *provider = directory_find(iam_directory(iam), "providers",
 						value_str(flow, "provider"));
-	char text[256];
+	const char *reason = net_http_query(q->http, "error_description");
+	char text[512];
 
 	if (flow == NULL) {
 		show_failure(q, 400, "This login has expired, or was begun in another browser.");
@@ -444,8 +482,9 @@ void serve_sso_callback(void *iam, const struct request *q)
 	if (issuer != NULL && !value_is(provider, "issuer", issuer)) { /* RFC 9207 */
 		show_failure(q, 403, "The answer is from another provider.");
 	} else if (error != NULL || net_http_query(q->http, "code") == NULL) {
-		snprintf(text, sizeof(text), "The provider has refused the login: %.100s",
-			 error != NULL ? error : "it sent no code");
+		snprintf(text, sizeof(text), "The provider has refused the login: %.100s%s%.300s",
+			 error != NULL ? error : "it sent no code", reason != NULL ? ": " : "",
+			 reason != NULL ? reason : "");
 		show_failure(q, 403, text);
 	} else {
 		begin_for_browser(iam, q, flow, redeem_code);

@@ -1,6 +1,7 @@
 /* The routes below /users. */
 #include "iam/calls_impl.h"
 
+#include "iam/oidc.h"
 #include "iam/rights.h"
 
 #define KEY_BYTES_MAX 8192
@@ -13,14 +14,15 @@ json_t *user_show(const json_t *directory, const char *name)
 	const char *provider = value_text(user, "provider_id");
 	json_t *roles = value_at(user, "roles");
 
-	return json_pack(
-		"{ss ss so sb sb ss ss ss* so so}", "uid", name, "description",
-		value_str(user, "description"), "url", call_url("users", name), "is_remote",
-		provider != NULL, "is_service", value_at(user, "public_key") != NULL,
-		"provider_type", provider != NULL ? "oidc" : "internal", "provider_id",
-		provider != NULL ? provider : "", "public_key", value_text(user, "public_key"),
-		"roles", roles != NULL ? json_deep_copy(roles) : json_array(), "groups",
-		directory_groups_of(directory, user));
+	return json_pack("{ss ss so sb sb ss ss ss* ss* so so}", "uid", name, "description",
+			 value_str(user, "description"), "url", call_url("users", name),
+			 "is_remote", provider != NULL, "is_service",
+			 value_at(user, "public_key") != NULL, "provider_type",
+			 provider != NULL ? "oidc" : "internal", "provider_id",
+			 provider != NULL ? provider : "", "public_key",
+			 value_text(user, "public_key"), "subject", value_text(user, "subject"),
+			 "roles", roles != NULL ? json_deep_copy(roles) : json_array(), "groups",
+			 directory_groups_of(directory, user));
 }
 
 /* Lists the users of the query's type; with `group`, only its members, in the form of memberships. */
@@ -181,6 +183,28 @@ static bool set_provider(struct iam_call *c, json_t *user)
 	return call_find(c, "providers", value_str(c->body, "provider_id")) != NULL;
 }
 
+/* An empty subject frees the user for the next account that logs in with its name. */
+static bool bind_subject(struct iam_call *c, json_t *user)
+{
+	const char *provider = value_text(user, "provider_id"),
+		   *subject = value_text(c->body, "subject");
+
+	if (subject == NULL)
+		return true;
+	if (provider == NULL)
+		return call_refuse(c, 400, ERR_INVALID,
+				   "Only a user of single sign-on has a subject.");
+	const char *holder = oidc_user_of_subject(c->directory, provider, subject);
+
+	if (holder != NULL && strcmp(holder, c->names[0]) != 0)
+		return call_refuse(c, 409, ERR_INVALID, "That subject belongs to the user '%s'.",
+				   holder);
+	call_copy(c, user, "subject");
+	json_object_del(user, "provider_groups");
+	directory_end_logins(c->directory, user);
+	return true;
+}
+
 static bool change_groups(struct iam_call *c, json_t *user, const char *member)
 {
 	bool removes = strcmp(member, "remove_groups") == 0;
@@ -227,6 +251,7 @@ void users_put(struct iam_call *c)
 		{ "public_key", BODY_TEXT, KEY_BYTES_MAX },
 		{ "provider_id", BODY_TEXT, USER_NAME_BYTES },
 		{ "provider_type", BODY_TEXT, USER_NAME_BYTES },
+		{ "subject", BODY_TEXT, SUBJECT_BYTES_MAX },
 		{ "roles", BODY_LIST, ROLE_BYTES },
 		{ "groups", BODY_LIST, USER_NAME_BYTES },
 		{ 0 },
@@ -241,12 +266,10 @@ void users_put(struct iam_call *c)
 		return;
 	if (is_first && strcmp(c->names[0], "admin") == 0 && value_at(c->body, "roles") == NULL)
 		member_set_add(user, "roles", "admin:/");
-	if (has(c, "password"))
-		set_password(c, user);
-	else if (has(c, "public_key"))
-		set_public_key(c, user);
-	else
-		set_provider(c, user);
+	if (has(c, "password")     ? set_password(c, user)
+	    : has(c, "public_key") ? set_public_key(c, user)
+				   : set_provider(c, user))
+		bind_subject(c, user);
 }
 
 /* The shell checks current_password. Without it, a stolen token would be enough to take the account. */
@@ -284,6 +307,7 @@ void users_patch(struct iam_call *c)
 		{ "password", BODY_TEXT, LOGIN_PASSWORD_BYTES_MAX },
 		{ "current_password", BODY_TEXT, LOGIN_PASSWORD_BYTES_MAX },
 		{ "public_key", BODY_TEXT, KEY_BYTES_MAX },
+		{ "subject", BODY_TEXT, SUBJECT_BYTES_MAX },
 		{ "add_roles", BODY_LIST, ROLE_BYTES },
 		{ "remove_roles", BODY_LIST, ROLE_BYTES },
 		{ "add_groups", BODY_LIST, USER_NAME_BYTES },
@@ -295,8 +319,9 @@ void users_patch(struct iam_call *c)
 		return;
 	json_t *user = call_find(c, "users", c->names[0]);
 
-	if (user != NULL && change_login(c, user) && call_change_roles(c, user) &&
-	    change_groups(c, user, "remove_groups") && change_groups(c, user, "add_groups"))
+	if (user != NULL && change_login(c, user) && bind_subject(c, user) &&
+	    call_change_roles(c, user) && change_groups(c, user, "remove_groups") &&
+	    change_groups(c, user, "add_groups"))
 		call_copy(c, user, "description");
 }
 

@@ -40,6 +40,8 @@ struct secrets {
 	struct net_loop *loop;
 	struct documents *documents;
 	struct table *table, *vault_table;
+	/* VAULT_KEY: {"revision" of the settings, "at_ms"}, for the last login that Vault has refused */
+	struct table *refusal_table;
 	struct router router;
 	struct vault *vault; /* NULL: see `no_vault` */
 	struct pk_err no_vault;
@@ -80,5 +82,6 @@ route_f secrets_get_certificates, secrets_put_certificate;
 /* vault_routes_io.c */
 route_f vault_settings_get, vault_settings_put, vault_settings_delete;
 void vault_settings_changed(void *secrets);
+void vault_refusal_changed(void *secrets);
 
 #endif

@@ -214,6 +214,11 @@ struct secrets *secrets_open(struct net_loop *l, struct documents *documents)
 							   .sealed = true,
 							   .owner = s,
 							   .changed = on_secrets_changed });
+	s->refusal_table = documents_table(
+		s->documents, &(struct table_config){ .name = "vault-refusal",
+						      .transient = true,
+						      .owner = s,
+						      .changed = vault_refusal_changed });
 	s->vault_table = documents_table(
 		documents, &(struct table_config){ .name = "vault",
 						   .sealed = true,

@@ -3,7 +3,8 @@
  *
  *     {"format": 1, "address": "https://vault.example.com:8200", "ca": "PEM",
  *      "token": "..." or "approle": {"role_id": "...", "secret_id": "...", "mount": "approle"},
- *      "allow": [{"path": "secret/shop", "group": "/shop"}], "refresh_s": 30}
+ *      "allow": [{"path": "secret/shop", "group": "/shop"}], "refresh_s": 30,
+ *      "namespace": "admin", "proxy": "http://proxy.example.com:3128"}
  *
  * A rule in `allow` gives everything below a path of Vault to everything below a group. A segment that
  * is a star matches any name in the path, and stands for that name in the group.
@@ -47,6 +48,9 @@ PK_CHECKED int vault_check_user(const json_t *settings, const char *path, const 
 /* Turns an answer other than 200 into an error: PK_EAUTH, PK_ENOENT, PK_EAGAIN (sealed, or not active)
  * or PK_EPROTO. */
 int vault_refusal(unsigned status, const json_t *body, struct pk_err *err);
+
+/* Adds the cause and the cure to the error of an AppRole login that Vault has answered with `status`. */
+void vault_explain_login(unsigned status, struct pk_err *err);
 
 /* Appends the target that tells the mount of a path. */
 void vault_mount_target(const char *path, struct pk_buf *out);

@@ -38,6 +38,16 @@ int vault_refusal(unsigned status, const json_t *body, struct pk_err *err)
 	return rc;
 }
 
+void vault_explain_login(unsigned status, struct pk_err *err)
+{
+	if (status == 403)
+		pk_err_set(err, PK_EAUTH,
+			   "Vault denies it. After five failed logins it locks a role for 15 "
+			   "minutes: see vault read sys/locked-users. Otherwise check "
+			   "--approle-mount and --namespace");
+	pk_err_wrap(err, "the AppRole login fails");
+}
+
 static void add_path(const char *path, struct pk_buf *out)
 {
 	pk_percent_encode(path, PK_PERCENT_UNRESERVED "/", out);

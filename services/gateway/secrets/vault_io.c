@@ -12,12 +12,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/backoff.h"
+#include "net/proxy.h"
 
 #define CONNS_MAX        8
 #define ANSWER_BYTES_MAX (4u << 20)
 #define RETRY_LEAST_MS   500
 #define RETRY_MOST_MS    10000
 #define LOGIN_GAP_MS     2000 /* reads cause a new login at most this often */
+#define FIRST_LOGIN_MS   2000 /* unless a read comes first */
 #define LOOKUP_TARGET    "/v1/auth/token/lookup-self"
 
 enum token_call { CALL_NONE, CALL_LOGIN, CALL_LOOKUP, CALL_RENEW };
@@ -48,6 +50,9 @@ struct vault {
 	int64_t full_life_ms;  /* of an AppRole's token, at the login */
 	bool suspect;          /* Vault has denied a request, perhaps because the token is gone */
 	struct pk_err failure; /* of the last call about the token */
+	int64_t paused_until_ms;
+	net_call_f *refused; /* or NULL */
+	void *owner;
 
 	TAILQ_HEAD(, read) reads;
 	size_t read_count;
@@ -56,16 +61,22 @@ struct vault {
 static void ask(struct vault *v, const char *target, const json_t *body, const char *token,
 		const struct net_http_call_ops *ops, void *owner)
 {
-	struct net_http_field field = { "X-Vault-Token", token };
+	const char *space = value_text(v->settings, "namespace");
+	struct net_http_field fields[2];
 	struct pk_buf text = PK_BUF_INIT;
+	size_t count = 0;
 
+	if (token != NULL)
+		fields[count++] = (struct net_http_field){ "X-Vault-Token", token };
+	if (space != NULL)
+		fields[count++] = (struct net_http_field){ "X-Vault-Namespace", space };
 	if (body != NULL)
 		value_format(body, &text);
 	api_client_call(&v->client,
 			(struct net_http_ask){ .method = body != NULL ? "POST" : "GET",
 					       .target = target,
-					       .fields = &field,
-					       .field_count = token != NULL,
+					       .fields = fields,
+					       .field_count = count,
 					       .body = pk_buf_bytes(&text),
 					       .timeout_ms = VAULT_TIMEOUT_MS },
 			MEDIA_JSON, ops, owner);
@@ -94,6 +105,13 @@ static json_t *body_of(const struct vault *v, const struct net_http_answer *a,
 
 static void call_about_token(void *owner);
 
+/* Returns a random time from half of `ms` to one and a half. Gateways call at different moments, so that the first
+ * whose login is refused can stop the others. */
+static int64_t about(int64_t ms)
+{
+	return net_backoff_next(&(struct pk_backoff){ .least_ms = ms, .most_ms = ms });
+}
+
 static void take_lease(struct vault *v, enum token_call call, const struct vault_lease *lease)
 {
 	if (call == CALL_LOGIN && lease->token != NULL) {
@@ -118,7 +136,35 @@ static void take_lease(struct vault *v, enum token_call call, const struct vault
 		net_timer_start(v->renewal, 0, 0);
 	else
 		net_timer_start(v->renewal,
-				lease->life_ms > 0 ? lease->life_ms / 2 : RETRY_LEAST_MS, 0);
+				lease->life_ms > 0
+					? lease->life_ms * 2 / 5 + about(lease->life_ms / 10)
+					: RETRY_LEAST_MS,
+				0);
+}
+
+/* A locked role answers 403, which Vault does not count as a further failure. */
+static void note_refused_login(struct vault *v, unsigned status, struct pk_err *err)
+{
+	vault_explain_login(status, err);
+	if (status != 400)
+		return;
+	vault_pause_logins(v, VAULT_PAUSE_MS);
+	if (v->refused != NULL)
+		v->refused(v->owner);
+}
+
+/* Returns whether the next call is a login that must wait, and sets the timer for it if so. */
+static bool postpone_login(struct vault *v)
+{
+	int64_t left_ms = v->paused_until_ms - net_now_ms(v->loop);
+
+	if (v->next_call != CALL_LOGIN || left_ms <= 0)
+		return false;
+	pk_err_set(&v->failure, PK_EAUTH,
+		   "Vault has refused the AppRole's secret id, so logins pause to keep the role "
+		   "from being locked: give a new one with paddock secret vault set --role-id ID");
+	net_timer_start(v->renewal, left_ms, 0);
+	return true;
 }
 
 static void on_token(void *owner, const struct net_http_answer *a, const struct pk_err *failure)
@@ -138,8 +184,8 @@ static void on_token(void *owner, const struct net_http_answer *a, const struct 
 		take_lease(v, call, &lease);
 		return;
 	}
-	if (call == CALL_LOGIN && err.code != PK_EAGAIN)
-		pk_err_wrap(&err, "the AppRole login fails");
+	if (call == CALL_LOGIN && a != NULL && err.code != PK_EAGAIN)
+		note_refused_login(v, a->status, &err);
 	if (strcmp(err.text, v->failure.text) != 0)
 		LOG_WARN("vault.no_token", "error=\"%s\"", err.text);
 	v->failure = err;
@@ -159,6 +205,8 @@ static void call_about_token(void *owner)
 	json_auto_t *body = json_object();
 	struct pk_buf target = PK_BUF_INIT;
 
+	if (postpone_login(v))
+		return;
 	net_timer_stop(v->renewal);
 	v->call = v->next_call;
 	v->called_ms = net_now_ms(v->loop);
@@ -203,6 +251,8 @@ static void on_read(void *owner, const struct net_http_answer *a, const struct p
 	int rc = err.code;
 
 	v->suspect |= rc == PK_EAUTH && v->approle != NULL;
+	if (rc == PK_EAUTH && v->next_call == CALL_LOGIN && v->failure.code != 0)
+		err = v->failure;
 	if (body != NULL && r->state == READ_PROBE)
 		rc = vault_lease_read(body, &lease, &err);
 	else if (body != NULL && r->state == READ_VALUE)
@@ -317,11 +367,24 @@ struct vault *vault_open(struct net_loop *l, json_t *settings, struct pk_err *er
 		vault_close(v);
 		return NULL;
 	}
+	net_http_client_use_proxy(v->client.http, value_text(settings, "proxy"));
 	if (v->approle == NULL)
 		v->token = pk_strdup(value_str(settings, "token"));
 	v->next_call = v->approle != NULL ? CALL_LOGIN : CALL_LOOKUP;
-	call_about_token(v);
+	v->called_ms = net_now_ms(l) - LOGIN_GAP_MS;
+	net_timer_start(v->renewal, v->approle != NULL ? about(FIRST_LOGIN_MS) : 0, 0);
 	return v;
+}
+
+void vault_on_refusal(struct vault *v, net_call_f *refused, void *owner)
+{
+	v->refused = refused;
+	v->owner = owner;
+}
+
+void vault_pause_logins(struct vault *v, int64_t pause_ms)
+{
+	v->paused_until_ms = net_now_ms(v->loop) + pause_ms + about(VAULT_PAUSE_MS / 16);
 }
 
 void vault_close(struct vault *v)

@@ -4,6 +4,34 @@
 #include "api/json_tree.h"
 #include "base/log.h"
 
+static void publish_refusal(void *secrets)
+{
+	struct secrets *s = secrets;
+	const struct document *settings = table_get(s->vault_table, VAULT_KEY);
+
+	if (settings == NULL)
+		return;
+	json_auto_t *refusal = json_pack("{sI sI}", "revision", (json_int_t)settings->revision,
+					 "at_ms", (json_int_t)net_wall_ms());
+
+	table_put(s->refusal_table, VAULT_KEY, refusal, REVISION_ANY, NULL, NULL);
+}
+
+void vault_refusal_changed(void *secrets)
+{
+	struct secrets *s = secrets;
+	const struct document *settings = table_get(s->vault_table, VAULT_KEY);
+	const struct document *refusal = table_get(s->refusal_table, VAULT_KEY);
+
+	if (s->vault == NULL || settings == NULL || refusal == NULL ||
+	    value_int(refusal->value, "revision") != settings->revision)
+		return;
+	int64_t age_ms = net_wall_ms() - value_int(refusal->value, "at_ms");
+
+	if (age_ms < VAULT_PAUSE_MS)
+		vault_pause_logins(s->vault, VAULT_PAUSE_MS - (age_ms > 0 ? age_ms : 0));
+}
+
 void vault_settings_changed(void *secrets)
 {
 	struct secrets *s = secrets;
@@ -17,6 +45,9 @@ void vault_settings_changed(void *secrets)
 			   "no Vault is set up (an admin does that with paddock secret vault set)");
 	else if (s->vault == NULL)
 		LOG_ERROR("vault.unusable", "error=\"%s\"", s->no_vault.text);
+	else
+		vault_on_refusal(s->vault, publish_refusal, s);
+	vault_refusal_changed(s);
 	vault_close(old);
 	net_timer_start(s->holding, 0, 0);
 }
@@ -75,6 +106,7 @@ static void on_tried(void *owner, struct pk_bytes value, const struct pk_err *re
 /* Keeps the settings that the body leaves out. But a saved login is never sent to another address. */
 static json_t *merged(const json_t *saved, json_t *body, struct pk_err *err)
 {
+	static const char *const of_address[] = { "ca", "namespace", "proxy" };
 	bool has_login = value_at(body, "token") != NULL || value_at(body, "approle") != NULL;
 	bool moves = value_at(body, "address") != NULL &&
 		     !json_equal(value_at(body, "address"), value_at(saved, "address"));
@@ -84,9 +116,13 @@ static json_t *merged(const json_t *saved, json_t *body, struct pk_err *err)
 		json_object_del(all, "token");
 		json_object_del(all, "approle");
 	}
-	if (moves)
-		json_object_del(all, "ca");
+	for (size_t i = 0; moves && i < PK_COUNT(of_address); i++)
+		json_object_del(all, of_address[i]);
 	json_object_update(all, body);
+	if (value_is(all, "namespace", ""))
+		json_object_del(all, "namespace");
+	if (value_is(all, "proxy", ""))
+		json_object_del(all, "proxy");
 	return vault_settings_read(all, err);
 }
 

@@ -4,7 +4,7 @@
 #include "api/secret_name.h"
 #include "api/value.h"
 #include "base/mem.h"
-#include "base/url.h"
+#include "base/proxy.h"
 #include "base/utf8.h"
 
 #define REFRESH_S_MAX 86400
@@ -176,8 +176,8 @@ static bool is_word(const char *text)
 
 static const char *unknown_member(const json_t *in)
 {
-	json_auto_t *known = json_pack("[sssssss]", "format", "address", "ca", "token", "approle",
-				       "allow", "refresh_s");
+	json_auto_t *known = json_pack("[sssssssss]", "format", "address", "ca", "token", "approle",
+				       "allow", "refresh_s", "namespace", "proxy");
 	const char *name;
 	json_t *member;
 
@@ -211,6 +211,21 @@ static const char *settings_fault(const json_t *in)
 	return NULL;
 }
 
+static const char *route_fault(const json_t *in)
+{
+	struct pk_url url;
+
+	if (value_at(in, "namespace") != NULL && !is_word(value_str(in, "namespace")))
+		return "a namespace is one word, such as admin or admin/shop";
+	if (value_at(in, "proxy") == NULL)
+		return NULL;
+	if (!pk_proxy_is_valid(value_str(in, "proxy")))
+		return "a proxy is written " PK_PROXY_FORM;
+	return pk_url_parse(value_str(in, "address"), &url) && url.https
+		       ? NULL
+		       : "a proxy needs an address with https://";
+}
+
 json_t *vault_settings_read(const json_t *in, struct pk_err *err)
 {
 	const char *unknown = unknown_member(in), *fault = settings_fault(in);
@@ -223,7 +238,7 @@ json_t *vault_settings_read(const json_t *in, struct pk_err *err)
 	else if (unknown != NULL)
 		pk_err_set(err, PK_EINVAL, "the settings for Vault have no member '%.60s'",
 			   unknown);
-	else if (fault != NULL)
+	else if (fault != NULL || (fault = route_fault(in)) != NULL)
 		pk_err_set(err, PK_EINVAL, "%s", fault);
 	else
 		rules = read_rules(value_at(in, "allow"), err);
@@ -239,8 +254,10 @@ json_t *vault_settings_read(const json_t *in, struct pk_err *err)
 
 json_t *vault_settings_view(const json_t *settings)
 {
-	return json_pack("{sO ss sb sO sO}", "address", value_at(settings, "address"), "login",
-			 value_at(settings, "approle") != NULL ? "approle" : "token", "own_ca",
-			 value_at(settings, "ca") != NULL, "allow", value_at(settings, "allow"),
-			 "refresh_s", value_at(settings, "refresh_s"));
+	return json_pack("{sO ss sb sO sO ss* ss*}", "address", value_at(settings, "address"),
+			 "login", value_at(settings, "approle") != NULL ? "approle" : "token",
+			 "own_ca", value_at(settings, "ca") != NULL, "allow",
+			 value_at(settings, "allow"), "refresh_s", value_at(settings, "refresh_s"),
+			 "namespace", value_text(settings, "namespace"), "proxy",
+			 pk_proxy_without_login(value_text(settings, "proxy")));
 }

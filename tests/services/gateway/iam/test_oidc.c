@@ -104,6 +104,45 @@ static void test_a_repeated_login_writes_nothing(void **state)
 	directory_check(draft);
 }
 
+static void test_a_refusal_names_its_cause(void **state)
+{
+	static const char *const cases[][2] = {
+		{ "{}", "sent no claim 'groups'" },
+		{ "{'groups': ['/a']}", "groups ['/a']" },
+		{ "{'_claim_names': {'groups': 'src1'}}", "too many groups" },
+		{ "{'groups': ['a'], 'email_verified': false}", "--emails trusted" },
+	};
+	json_auto_t *draft = directory_draft(NULL, 1000);
+	struct auth_identity id = { 0 };
+	struct pk_err err = PK_ERR_INIT;
+
+	(void)state;
+	json_object_set_new(value_at(draft, "providers"), "corp", parse(PROVIDER));
+	for (size_t i = 0; i < PK_COUNT(cases); i++) {
+		json_auto_t *claims = varied("{'sub': 's', 'email': 'a@example.com'}", cases[i][0]);
+
+		assert_int_equal(oidc_admit(draft, "corp", claims, &id, &err), PK_EAUTH);
+		assert_non_null(strstr(err.text, cases[i][1]));
+	}
+}
+
+static void test_an_address_without_its_flag_needs_userinfo_once(void **state)
+{
+	json_auto_t *draft = directory_draft(NULL, 1000), *provider = parse(PROVIDER);
+	json_auto_t *claims = parse("{'sub': 's', 'email': 'a@example.com', 'groups': ['a']}");
+	struct auth_identity id = { 0 };
+
+	(void)state;
+	json_object_set(value_at(draft, "providers"), "corp", provider);
+	assert_true(oidc_lacks_claims(provider, claims) &&
+		    oidc_needs_userinfo(draft, "corp", claims));
+	json_object_set_new(provider, "emails", json_string("verified"));
+	assert_int_equal(oidc_admit(draft, "corp", claims, &id, NULL), PK_EAUTH);
+	json_object_del(provider, "emails");
+	assert_int_equal(oidc_admit(draft, "corp", claims, &id, NULL), 1);
+	assert_false(oidc_needs_userinfo(draft, "corp", claims));
+}
+
 static void test_a_login_never_leads_to_another_site(void **state)
 {
 	static const char *const targets[] = { "https://example.com", "//example.com",
@@ -122,6 +161,8 @@ int main(void)
 		cmocka_unit_test(test_a_provider_with_https_cannot_name_a_plain_endpoint),
 		cmocka_unit_test(test_userinfo_adds_claims_only_about_the_same_subject),
 		cmocka_unit_test(test_a_repeated_login_writes_nothing),
+		cmocka_unit_test(test_a_refusal_names_its_cause),
+		cmocka_unit_test(test_an_address_without_its_flag_needs_userinfo_once),
 		cmocka_unit_test(test_a_login_never_leads_to_another_site),
 	};
 
