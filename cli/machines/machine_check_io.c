@@ -13,6 +13,7 @@
 
 #include "base/daemons.h"
 #include "cli/machines/machine_io.h"
+#include "seed/store_tls_io.h"
 
 #define LOCK_FILE "/run/paddock-cluster.lock"
 
@@ -164,6 +165,26 @@ static int choose_address(struct remote *r, json_t *seed, const char *peer)
 	return rc;
 }
 
+/* People type the name that `hostname -f` prints, so the gateway's certificate needs it. */
+static void add_full_name(json_t *seed)
+{
+	char name[HOST_NAME_MAX + 1] = "";
+	struct addrinfo *found = NULL;
+
+	if (seed_text(seed, "tls.names") != NULL || value_is(seed, "role", "worker") ||
+	    gethostname(name, sizeof(name) - 1) != 0)
+		return;
+	bool is_known = getaddrinfo(name, NULL, &(struct addrinfo){ .ai_flags = AI_CANONNAME },
+				    &found) == 0;
+	const char *full = is_known && found->ai_canonname != NULL ? found->ai_canonname : name;
+
+	if (strchr(full, '.') != NULL && seed_name_is_certifiable(full))
+		pk_ignore(seed_set(seed, "tls.names", full, SEED_NEW, &PK_ERR_INIT),
+			  "the short name and the address remain");
+	if (is_known)
+		freeaddrinfo(found);
+}
+
 int machine_identify(struct remote *r, json_t *seed, const char *peer)
 {
 	char name[HOST_NAME_MAX + 1] = "";
@@ -177,6 +198,7 @@ int machine_identify(struct remote *r, json_t *seed, const char *peer)
 					  "with up to 63 letters, digits and dashes",
 					  name);
 	}
+	add_full_name(seed);
 	return choose_address(r, seed, peer);
 }
 

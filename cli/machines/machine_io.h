@@ -21,6 +21,11 @@ PK_CHECKED int machine_identify(struct remote *r, json_t *seed, const char *peer
 /* Prints each thing that would stop the seed's daemons, with its cure. PK_ESTATE if there is any. */
 PK_CHECKED int machine_check(struct remote *r, const json_t *seed);
 
+/* ---- machine_firewall_io.c ---- */
+
+/* Names an active firewalld, ufw or systemd-resolved, with what the administrator must do about it. */
+void machine_note_network(void);
+
 /* ---- machine_setup_io.c ---- */
 
 /* Returns this machine's seed, owned. NULL with PK_ENOENT: the machine is in no cluster. */

@@ -205,6 +205,7 @@ static int start_node(struct remote *r, const json_t *seed)
 		"systemctl", "enable", "--quiet", "--now", "paddock-node", NULL
 	};
 
+	machine_note_network();
 	cli_note("Starting %s at %s, with the role %s.", seed_text(seed, "name"),
 		 seed_text(seed, "address"), seed_text(seed, "role"));
 	if (image_tool(r, "systemd", (struct net_proc_opts){ .argv = argv }) != 0)

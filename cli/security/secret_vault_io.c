@@ -22,6 +22,10 @@ static int show(struct remote *r)
 	} else {
 		cli_say("address  %s%s", doc_text(vault, "address"),
 			value_flag(vault, "own_ca") ? ", with its own certificate authority" : "");
+		if (value_at(vault, "namespace") != NULL)
+			cli_say("         in the namespace %s", doc_text(vault, "namespace"));
+		if (value_at(vault, "proxy") != NULL)
+			cli_say("proxy    %s", doc_text(vault, "proxy"));
 		cli_say("login    %s, %s", doc_text(vault, "login"),
 			value_at(vault, "problem") != NULL ? "not working" : "accepted");
 		cli_say("refresh  every %d s", (int)value_int(vault, "refresh_s"));
@@ -91,7 +95,9 @@ static int set_up(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
 	const char *address = r->cli->args.count > 1 ? r->cli->args.items[1] : NULL;
-	json_auto_t *body = json_pack("{so*}", "address", value_string(address));
+	json_auto_t *body = json_pack("{so* so* so*}", "address", value_string(address),
+				      "namespace", value_string(set->vault_namespace), "proxy",
+				      value_string(set->gateway_proxy));
 	int rc = add_rules(r, body);
 
 	if (rc == 0 && set->vault_mount != NULL && set->vault_role == NULL)
@@ -114,7 +120,8 @@ static bool has_settings(const struct cli *c)
 
 	return c->args.count > 1 || set->vault_allow.count > 0 || set->vault_ca != NULL ||
 	       set->vault_role != NULL || set->vault_mount != NULL || set->vault_login != NULL ||
-	       set->vault_refresh_ms != 0;
+	       set->vault_refresh_ms != 0 || set->vault_namespace != NULL ||
+	       set->gateway_proxy != NULL;
 }
 
 int cmd_secret_vault(struct remote *r)

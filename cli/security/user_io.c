@@ -248,6 +248,7 @@ static int choose_login(struct remote *r, json_t *body, struct pk_buf *made)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "give only one of --password-file, --public-key and --sso");
 	user_set_text(body, "provider_id", set->user_provider);
+	user_set_text(body, "subject", set->user_subject);
 	if (set->first_password != NULL)
 		return user_set_password(r, body, "password", set->first_password, "Password",
 					 false);
@@ -291,6 +292,19 @@ int cmd_user_add(struct remote *r)
 		say_added(r, body, made.len > 0 ? pk_buf_str(&made) : NULL);
 	pk_buf_release(&made);
 	return rc;
+}
+
+int cmd_user_bind(struct remote *r)
+{
+	const struct pk_strs *args = &r->cli->args;
+	json_auto_t *body = json_object();
+
+	user_set_text(body, "subject", args->count > 1 ? args->items[1] : "");
+	if (user_ask(r, "PATCH", "users", args->items[0], body, NULL) != 0)
+		return r->err.code;
+	return say_done(r, args->items[0],
+			args->count > 1 ? "is bound to that account, and its logins have ended"
+					: "goes to the next account that logs in with this name");
 }
 
 int cmd_user_rm(struct remote *r)

@@ -83,6 +83,8 @@ static int read_settings(struct remote *r, json_t *body)
 	user_set_text(body, "scopes", set->sso_scopes);
 	user_set_text(body, "user_claim", set->sso_user_claim);
 	user_set_text(body, "groups_claim", set->sso_groups_claim);
+	user_set_text(body, "emails", set->sso_emails);
+	user_set_text(body, "proxy", set->gateway_proxy);
 	if (read_mapping(r, body) != 0 || user_set_file(r, body, "ca_certs", set->sso_ca) != 0)
 		return r->err.code;
 	return set->sso_secret == NULL ? 0

@@ -25,14 +25,19 @@ static const struct {
 };
 
 /* A name that no certificate may have would stop the renewal of all certificates. */
+bool seed_name_is_certifiable(const char *name)
+{
+	return seed_is_ip(name) || fnmatch("@(|.*|*.|*.paddock|*[!a-z0-9._-]*)", name,
+					   FNM_EXTMATCH | FNM_CASEFOLD) != 0;
+}
+
 static int check_names(const json_t *keys, struct pk_err *err)
 {
 	struct pk_strs names = seed_list(keys, "tls.names");
 	bool valid = names.count <= NAMES_MAX;
 
 	for (size_t i = 0; valid && i < names.count; i++)
-		valid = fnmatch("@(.*|*.|*.paddock)", names.items[i],
-				FNM_EXTMATCH | FNM_CASEFOLD) != 0;
+		valid = seed_name_is_certifiable(names.items[i]);
 	pk_strs_release(&names);
 	if (valid)
 		return 0;
