@@ -4,6 +4,9 @@
 #include "framework/requests.h"
 #include "marathon/stuck_volumes.h"
 
+#define FAILING_PAUSE_MS     60000 /* for each further failure in a row */
+#define FAILING_PAUSE_MS_MAX 600000
+
 /* Returns how many instances need resources that an eviction can free. An idle instance with volumes
  * has its reservation. */
 static int missing_count(const struct demand *d)
@@ -22,6 +25,17 @@ static json_t *fixed_ports(const json_t *workload)
 	return numbers;
 }
 
+/* Evicted tasks take their place back while a failing service backs off, so each of its attempts would evict anew. */
+static bool has_failed_too_often(const struct marathon *m, const struct demand *d)
+{
+	const struct streak *k = &d->service->streak;
+	int64_t pauses = least(k->count - 1, FAILING_PAUSE_MS_MAX / FAILING_PAUSE_MS);
+
+	return k->configured_at == d->spec->configured_at &&
+	       m->now_ms < k->last_at + pauses * FAILING_PAUSE_MS &&
+	       census_of(m, d->service).fresh_good == 0;
+}
+
 /* Returns false when the list is full. A demand that has begun to ask goes on while its instances are
  * launched, or the master would give up the places that it is making for the others. */
 static bool add_demand(struct marathon *m, struct demand *d)
@@ -30,7 +44,7 @@ static bool add_demand(struct marathon *m, struct demand *d)
 
 	d->asks = (d->asks || waited_ms >= REQUESTS_AFTER_MS) && d->missing_secret == NULL &&
 		  d->service->launch_at <= m->now_ms && missing_count(d) > 0 &&
-		  volumes_holder(m, d->spec, NULL) == NULL &&
+		  !has_failed_too_often(m, d) && volumes_holder(m, d->spec, NULL) == NULL &&
 		  stuck_volumes_find(m, d->spec, NULL) == NULL;
 	if (!d->asks)
 		return true;

@@ -10,7 +10,9 @@ struct autoscaler {
 	struct scaling_window window;
 	json_t *means; /* measure -> its last mean for each instance */
 	json_t *steps;
-	json_t *status; /* a sentence; NULL if the last round was held */
+	int grown_from,
+		grown_to; /* the defined size and the needed one, for autoscale_extra; or 0 */
+	json_t *status;   /* a sentence; NULL if the last round was held */
 };
 
 struct autoscaling {
@@ -145,9 +147,41 @@ static void explain_rest(const struct autoscaler *a, struct finding *found)
 		pk_buf_add_str(out, "The size is right.");
 }
 
+int autoscale_extra(const struct service *s)
+{
+	const struct autoscaler *a = s->autoscaler;
+
+	if (a == NULL || s->active == NULL || s->active->instances != a->grown_from)
+		return 0;
+	return (int)most(least(a->grown_to, a->rule.max) - a->grown_from, 0);
+}
+
+static bool waits_for_person(const struct change *c)
+{
+	return change_is_current(c) && c->action == ACTION_RESTART && c->fallback != NULL &&
+	       !c->to->resident && (c->awaits_approval || c->deployment->state == DEPLOY_PAUSED);
+}
+
+/* The deployment locks the definition, so the app only grows, by instances of the version that serves. */
+static void grow_meanwhile(struct marathon *m, struct autoscaler *a, int size, int count)
+{
+	struct service *s = a->service;
+
+	if (count > size) {
+		a->grown_from = s->wanted->instances;
+		a->grown_to = size = count;
+		marathon_note(m, PK_LOG_INFO, "autoscale.grow", "app=%s to=%d", s->id, count);
+		service_touch(m, s);
+	}
+	set_status(a,
+		   json_sprintf(
+			   "The app has a size of %d. It can only grow while its deployment waits.",
+			   size));
+}
+
 static const char *why_held(const struct service *s)
 {
-	if (s->change != NULL)
+	if (s->change != NULL && !waits_for_person(s->change))
 		return "Autoscaling waits until the deployment has ended.";
 	if (s->wanted->instances == 0)
 		return "The app is suspended. Scale it to 1 or more to resume autoscaling.";
@@ -156,7 +190,7 @@ static const char *why_held(const struct service *s)
 
 static void decide(struct marathon *m, struct autoscaler *a)
 {
-	int size = a->service->wanted->instances;
+	int extra = autoscale_extra(a->service), size = a->service->wanted->instances + extra;
 
 	json_object_clear(a->means);
 	if (why_held(a->service) != NULL) {
@@ -168,7 +202,12 @@ static void decide(struct marathon *m, struct autoscaler *a)
 	int count = scaling_decide(&a->rule, &a->window, size, found.need, found.lacks == NULL,
 				   m->now_ms);
 
-	if (count == size) {
+	if (a->service->change != NULL) {
+		grow_meanwhile(m, a, size, count);
+	} else if (extra > 0) {
+		scale_to(m, a, (int)most(count, size),
+			 "The app has grown while its deployment waited.");
+	} else if (count == size) {
 		explain_rest(a, &found);
 		set_status(a, value_string(pk_buf_str(&found.reason)));
 	} else {
@@ -288,6 +327,8 @@ void autoscale_review(struct marathon *m, struct service *s)
 	/* A size that a person has set lasts for one window. */
 	if (stamp_parse(value_str(json_array_get(a->steps, 0), "version")) != s->wanted->version)
 		a->window = (struct scaling_window){ 0 };
+	if (s->wanted->instances != a->grown_from)
+		a->grown_from = a->grown_to = 0;
 	a->rule = scaling_rule_of(definition);
 }
 

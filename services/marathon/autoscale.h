@@ -31,4 +31,8 @@ void autoscale_recover_steps(struct service *s, const json_t *steps);
 /* Returns owned: the rule, the last figures, the steps, and why the app has its size. */
 json_t *autoscale_view(const struct service *s);
 
+/* Returns how many instances the service needs beyond those of its active version. It gets them while its deployment waits
+ * for a person, and a step writes them into its definition when the deployment has ended. */
+int autoscale_extra(const struct service *s);
+
 #endif

@@ -1,4 +1,5 @@
 /* Asserts the invariants of README.md, as far as they can be seen in the state after a step. */
+#include "marathon/autoscale.h"
 #include "marathon/launch.h"
 #include "marathon/volumes.h"
 
@@ -43,7 +44,7 @@ static void check_demand(const struct marathon *m, const struct service *s)
 	if (!change_is_current(s->change))
 		PK_ASSERT(total >= s->active->instances);
 	else if (s->change->action == ACTION_RESTART && queued > 0)
-		PK_ASSERT(total <= converge_total_max(s->active));
+		PK_ASSERT(total <= converge_total_max(s->active) + autoscale_extra(s));
 	if (queued > 0 && s->demand->spec->resident)
 		PK_ASSERT(s->demand->reservable + c.reservations <= s->active->instances);
 }

@@ -4,6 +4,7 @@
  * Every decision follows from the instances as they are now, never from what was decided before. So a
  * new leader continues an update by running the same function on the stored instances.
  */
+#include "marathon/autoscale.h"
 #include "marathon/launch.h"
 #include "marathon/move.h"
 #include "marathon/reserve_update.h"
@@ -150,8 +151,8 @@ static void launch(struct marathon *m, struct service *s, struct spec *spec, int
 		   const struct census *c)
 {
 	if (c->moving > 0)
-		count = least(count, bounds_of(s->active).total_max - c->fresh - c->old -
-					     c->moving - c->leaving);
+		count = least(count, bounds_of(s->active).total_max + autoscale_extra(s) -
+					     c->fresh - c->old - c->moving - c->leaving);
 	demand_set(m, s, spec, (int)most(count, 0), s->active->instances - c->reservations);
 }
 
@@ -163,9 +164,10 @@ static void hold(struct marathon *m, struct service *s, const struct census *c)
 	/* New instances that get no traffic cannot take the place of moving ones. */
 	bool green = change_is_gated(s->change) &&
 		     s->active->rollout.strategy == STRATEGY_BLUE_GREEN;
-	int64_t idle = c->moving == 0 ? 0 : green ? c->fresh : c->fresh - c->fresh_good;
+	int extra = fallback != NULL ? autoscale_extra(s) : 0;
+	int64_t idle = c->moving + extra == 0 ? 0 : green ? c->fresh : c->fresh - c->fresh_good;
 
-	launch(m, s, fallback, wanted + idle - c->fresh - c->old - c->leaving, c);
+	launch(m, s, fallback, wanted + extra + idle - c->fresh - c->old - c->leaving, c);
 }
 
 int64_t share_up(int count, double share)
@@ -247,8 +249,10 @@ static int watch_room(struct marathon *m, const struct service *s)
 static bool restart(struct marathon *m, struct service *s, const struct census *c)
 {
 	struct bounds b = bounds_of(s->active);
-	int instances = s->active->instances;
+	int extra = autoscale_extra(s), instances = s->active->instances + extra;
 
+	b.good_min += extra;
+	b.total_max += extra;
 	review_gate(m, s->change, c);
 	bool gated = change_is_gated(s->change);
 	int64_t fresh_max = gated ? first_batch(s->active) : instances;
@@ -257,6 +261,9 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 	int64_t spare = most(least(c->fresh_good, instances) + c->old_good - b.good_min, 0);
 
 	stop_some(m, s, STANDING_FRESH, c->fresh, c->fresh - instances);
+	/* A new leader does not know yet that the app has grown. */
+	if (gated && s->autoscaler != NULL && c->fresh >= fresh_max)
+		old_min = most(old_min, c->old);
 	int stuck = watch_room(m, s);
 	stop_some(m, s, STANDING_OLD, c->old,
 		  is_blocked_by_old(m, s)
@@ -290,7 +297,7 @@ static bool yields_to_move(struct marathon *m, struct service *s, const struct c
 static bool scale(struct marathon *m, struct service *s, const struct census *c)
 {
 	const struct spec *before = s->change != NULL ? s->change->fallback : NULL;
-	int instances = s->active->instances;
+	int instances = s->active->instances + autoscale_extra(s);
 	bool shrinks = before != NULL && before->instances > instances;
 
 	stop_some(m, s, STANDING_FRESH, c->fresh, c->fresh - instances);

@@ -178,6 +178,43 @@ static void test_it_holds_still_during_a_deployment(void **state)
 	world_release(&s.w);
 }
 
+static void test_the_serving_version_grows_while_a_rollout_waits(void **state)
+{
+	static const char *const updates[] = {
+		"PUT /v2/apps/web {\"cmd\": \"two\", \"rollout\": {\"strategy\": \"canary\", "
+		"\"approve\": true}} -> 200",
+		"PUT /v2/apps/web {\"cmd\": \"two\", \"rollout\": {\"strategy\": \"blueGreen\", "
+		"\"approve\": true}} -> 200",
+	};
+	struct stage s;
+
+	(void)state;
+	for (size_t k = 0; k < 2 * PK_COUNT(updates); k++) {
+		begin(&s, WEB "\"autoscale\": {\"min\": 2, \"max\": 8, \"cpu\": 0.5}} -> 201", 1);
+		play(&s, 5);
+		story_expect(&s.w, updates[k / 2]);
+		s.cpus = 6;
+		play(&s, 60);
+		json_auto_t *list = world_request(&s.w, "GET /v2/deployments");
+		char *decision = pk_asprintf(
+			k % 2 == 0 ? "POST /v2/deployments/%s/approve -> 200"
+				   : "DELETE /v2/deployments/%s -> 200",
+			value_str(json_array_get(value_at(list, "body"), 0), "id"));
+
+		story_expect(&s.w, "restart 0");
+		for (int second = 0; second < 90; second++) {
+			if (second == 60)
+				story_expect(&s.w, decision);
+			play(&s, 1);
+			assert_in_range(running_count(&s.w), 8, 16);
+		}
+		story_expect(&s.w, "GET /v2/apps/web -> 200 {\"app\": {\"instances\": 8, "
+				   "\"tasksRunning\": 8, \"deployments\": []}}");
+		free(decision);
+		world_release(&s.w);
+	}
+}
+
 static void test_a_step_without_room_locks_nothing_and_keeps_the_versions_of_people(void **state)
 {
 	struct stage s;
@@ -247,6 +284,7 @@ int main(void)
 		cmocka_unit_test(
 			test_missing_figures_allow_growth_that_is_certain_but_no_shrinking),
 		cmocka_unit_test(test_an_unreachable_instance_keeps_the_app_from_shrinking),
+		cmocka_unit_test(test_the_serving_version_grows_while_a_rollout_waits),
 		cmocka_unit_test(test_it_holds_still_during_a_deployment),
 		cmocka_unit_test(
 			test_a_step_without_room_locks_nothing_and_keeps_the_versions_of_people),
