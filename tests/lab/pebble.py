@@ -11,9 +11,10 @@ from lab import web
 from lab.basics import die_with_parent, free_port, need, wait_for
 
 
-def self_signed(path: Path, name: str, address: str = "127.0.0.1") -> str:
+def self_signed(path: Path, name: str, address: str = "127.0.0.1", rsa: bool = False) -> str:
     """Writes a certificate with its key, and returns both."""
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+    key = ["rsa:2048"] if rsa else ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
+    subprocess.run(["openssl", "req", "-x509", "-newkey", *key, "-nodes",
                     "-subj", f"/CN={name}", "-addext", f"subjectAltName=DNS:{name},IP:127.0.0.1,IP:{address}",
                     "-keyout", path, "-out", path], check=True, capture_output=True)
     return path.read_text()
@@ -53,7 +54,7 @@ class Pebble:
             return None
         with subprocess.Popen([need("/usr/bin/pebble", "pebble"), "-config", self.config, "-dnsserver",
                                dns_server], stdout=subprocess.DEVNULL, preexec_fn=die_with_parent,
-                              env={"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"}) as process:
+                              env={"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "5"}) as process:
             try:
                 yield wait_for("Pebble", root, 240, 0.2)
             finally:

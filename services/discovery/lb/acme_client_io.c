@@ -27,8 +27,15 @@ static const char order_script[] =
 	"echo 'CA=$ACME_DIRECTORY CONTACT_EMAIL=$ACME_EMAIL WELLKNOWN=$BASEDIR/challenges' "
 	">acme/config\n"
 	"echo 'KEY_ALGO=prime256v1 CURL_OPTS=\"--max-time 60\"' >>acme/config\n"
-	"client() { dehydrated --config \"$PWD/acme/config\" --privkey \"$PWD/acme/account.pem\" "
-	"\"$@\"; }\n"
+	/* A client should repeat a request whose nonce was refused (RFC 8555, section 6.5), and dehydrated gives up. */
+	"client() {\n"
+	"  for attempt in $(seq 10); do\n"
+	"    dehydrated --config \"$PWD/acme/config\" --privkey \"$PWD/acme/account.pem\" \"$@\" "
+	"2>acme/errors && return\n"
+	"    grep -q badNonce acme/errors || break\n"
+	"  done\n"
+	"  cat acme/errors; return 1\n"
+	"}\n"
 	"client --register --accept-terms\n"
 	"client --cron --domain \"$1\"\n"
 	"cat \"acme/certs/$1/fullchain.pem\" \"acme/certs/$1/privkey.pem\" >" RESULT_FILE "\n";

@@ -7,8 +7,9 @@
 #include "base/encode.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "net/cert_name.h"
+#include "net/cert_time.h"
 #include "net/crypto.h"
-#include "net/tls.h"
 #include "trust/issue_io.h"
 
 #define SAVED_FILE      "secrets.json"
@@ -79,23 +80,42 @@ static char *write_by_digest(const struct lb_config *cfg, struct pk_bytes conten
 	return found_at;
 }
 
-/* HAProxy would refuse its whole configuration for one file that OpenSSL cannot use. */
-static bool is_usable(const struct lb_config *cfg, const char *file)
+/* HAProxy would refuse its whole configuration for one file that OpenSSL cannot use, for which this returns NULL. */
+static struct net_tls *load(const struct lb_config *cfg, const char *file)
 {
 	char *path = file[0] == '/' ? pk_strdup(file) : lb_config_path(cfg, file);
 	struct net_tls *tls = net_tls_new(
 		&(struct net_tls_opts){
 			.server = true, .cert_file = path, .client_auth = NET_CLIENT_AUTH_NONE },
 		&PK_ERR_INIT);
-	bool usable = tls != NULL;
 
-	net_tls_free(tls);
 	free(path);
-	return usable;
+	return tls;
+}
+
+struct listing {
+	struct pk_buf files;
+	json_t *covered; /* the set of ACME's secrets whose host has a valid certificate of a user */
+};
+
+/* HAProxy keeps a certificate of each key type for a name, and would prefer ACME's ECDSA to a user's RSA. */
+static void list_certificate(struct listing *list, json_t *secrets, const char *name,
+			     const char *file, const struct net_tls *tls)
+{
+	const char *other;
+	json_t *secret;
+
+	if (json_object_get(list->covered, name) == NULL)
+		pk_buf_printf(&list->files, "%s\n", file);
+	if (begins(name, ACME_HOSTS) || net_tls_validity(tls).until_s < net_wall_ms() / 1000)
+		return;
+	json_object_foreach (secrets, other, secret)
+		if (begins(other, ACME_HOSTS) && net_tls_covers(tls, other + strlen(ACME_HOSTS)))
+			value_set_add(list->covered, other);
 }
 
 static int add_certificate(struct certificate_set *set, const char *name,
-			   const struct lb_config *cfg, struct pk_buf *list, struct pk_err *err)
+			   const struct lb_config *cfg, struct listing *list, struct pk_err *err)
 {
 	const char *data = value_str(json_object_get(set->secrets, name), "data");
 	struct pk_buf pem = PK_BUF_INIT;
@@ -105,9 +125,10 @@ static int add_certificate(struct certificate_set *set, const char *name,
 		      trust_cert_read(pk_buf_bytes(&pem), &info, &PK_ERR_INIT) == 0;
 	char *file = is_pem ? write_by_digest(cfg, pk_buf_bytes(&pem), "pem", err) : NULL;
 	int rc = is_pem && file == NULL ? err->code : 0;
+	struct net_tls *tls = file != NULL ? load(cfg, file) : NULL;
 
-	if (file != NULL && is_usable(cfg, file)) {
-		pk_buf_printf(list, "%s\n", file);
+	if (tls != NULL) {
+		list_certificate(list, set->secrets, name, file, tls);
 		json_object_set_new(set->usable, name,
 				    json_pack("{ss sI sI}", "file", file, "not_before_s",
 					      (json_int_t)info.not_before_s, "not_after_s",
@@ -122,6 +143,7 @@ static int add_certificate(struct certificate_set *set, const char *name,
 					      "%d bytes",
 					      CERTIFICATE_BYTES_MAX));
 	}
+	net_tls_free(tls);
 	pk_buf_release(&pem);
 	free(file);
 	return rc;
@@ -160,7 +182,7 @@ int certificate_set_write(struct certificate_set *set, const struct certificate_
 			  const struct lb_config *cfg, struct pk_err *err)
 {
 	char *folder = lb_config_path(cfg, FOLDER);
-	struct pk_buf list = PK_BUF_INIT;
+	struct listing list = { .covered = json_object() };
 	const char *name;
 	json_t *secret;
 	int rc = pk_dir_make(folder, 0700, err);
@@ -175,12 +197,13 @@ int certificate_set_write(struct certificate_set *set, const struct certificate_
 	json_object_foreach (set->secrets, name, secret)
 		if (rc == 0 && begins(name, ACME_HOSTS))
 			rc = add_certificate(set, name, cfg, &list, err);
-	if (rc == 0 && list.len > 0 &&
-	    (set->list = write_by_digest(cfg, pk_buf_bytes(&list), "list", err)) == NULL)
+	if (rc == 0 && list.files.len > 0 &&
+	    (set->list = write_by_digest(cfg, pk_buf_bytes(&list.files), "list", err)) == NULL)
 		rc = err->code;
 	if (rc == 0)
 		sweep(folder, set, before);
-	pk_buf_release(&list);
+	pk_buf_release(&list.files);
+	json_decref(list.covered);
 	free(folder);
 	return rc;
 }

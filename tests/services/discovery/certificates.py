@@ -84,6 +84,12 @@ def acme_shared() -> None:
             expect("orders", (c.log("lb.1") + second.log()).count("lb.acme_order"), 2)
             expect("a name that cannot be proved", "no certificate for nodot" in problems(c, urls[0]), True)
 
+            own = self_signed(Path(c.folder, "own.pem"), HOST, rsa=True)
+            c.paddock("secret", "set", "certificates/own", stdin=own)
+            wait_served(https[1], HOST, own)
+            c.paddock("secret", "rm", "certificates/own")
+            wait_served(https[1], HOST, root)
+
             c.kill("gateway.1")
             expect("exit status", second.stop(), 0)
             wait_for("HAProxy to end", lambda: served(https[1], HOST, root) is None)

@@ -7,3 +7,8 @@ discovery-check: $(PROGRAMS)
 .PHONY: certificates-check
 certificates-check: $(PROGRAMS)
 	@$(PROVE) tests/services/discovery/certificates.py
+
+## make discovery-servers   the balancer with Consul, and with a gRPC client and server; ONLY=real-grpc
+.PHONY: discovery-servers
+discovery-servers: $(PROGRAMS)
+	@$(PROVE) tests/services/discovery/servers.py
