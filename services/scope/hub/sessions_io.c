@@ -66,6 +66,22 @@ static void end_former_session(struct sessions *all, const char *probe_id)
 	}
 }
 
+static void warn_of_same_name(const struct session *s, const struct graph_probe *probe)
+{
+	const struct graph *g = s->sessions->hub->graph;
+
+	for (const struct graph_probe *p = NULL; (p = graph_next_probe(g, p)) != NULL;) {
+		if (p != probe && p->is_connected && !p->is_silent &&
+		    strcmp(p->hostname, probe->hostname) == 0) {
+			LOG_WARN("probe.same_name",
+				 "host=\"%s\" from=%s note=\"the map shows two probes as one host: "
+				 "give each its own --hostname\"",
+				 probe->hostname, s->peer);
+			return;
+		}
+	}
+}
+
 static int greet(struct session *s, const Wire__Hello *hello, struct pk_err *err)
 {
 	struct hub *h = s->sessions->hub;
@@ -78,6 +94,7 @@ static int greet(struct session *s, const Wire__Hello *hello, struct pk_err *err
 	s->probe_id = pk_strdup(hello->id);
 	LOG_INFO("probe.joined", "host=\"%s\" version=\"%s\" from=%s", probe->hostname,
 		 probe->version, s->peer);
+	warn_of_same_name(s, probe);
 	tell_parts(h, s->probe_id, true);
 	return 0;
 }

@@ -161,6 +161,26 @@ static void mark_url_password(const struct marks *k, size_t at)
 		mark(k, colon + 1, end - 1);
 }
 
+/* Marks the password of USER:PASSWORD@tcp(HOST)/DB, the form of Go's MySQL driver, where `at` follows the colon. */
+static void mark_dsn_password(const struct marks *k, size_t at)
+{
+	static const char *const addresses[] = { "@tcp(",  "@tcp4(",     "@tcp6(", "@tcp/",
+						 "@unix(", "@cloudsql(", "@(",     "@/" };
+
+	if (memchr(k->text.data + at, '@', k->text.len - at) == NULL)
+		return;
+	for (size_t end = find_end(k, at, " \t\n"); end-- > at;) {
+		struct pk_bytes rest = pk_bytes(k->text.data + end, k->text.len - end);
+
+		for (size_t i = 0; *rest.data == '@' && i < PK_COUNT(addresses); i++) {
+			if (pk_bytes_starts(rest, pk_bytes_str(addresses[i]))) {
+				mark(k, at, end);
+				return;
+			}
+		}
+	}
+}
+
 /* Marks what follows a word, if the word announces a secret. Returns where the search goes on. */
 static size_t mark_after(const struct marks *k, struct pk_bytes word, size_t at)
 {
@@ -173,6 +193,8 @@ static size_t mark_after(const struct marks *k, struct pk_bytes word, size_t at)
 		mark_url_password(&login, at + 3);
 		return at;
 	}
+	if (has_at(k, at, ":"))
+		mark_dsn_password(&login, at + 1);
 	if (has_at(k, at, " =") && is_one_of(word, user_flags, PK_COUNT(user_flags))) {
 		size_t colon = find_end(&login, at + 1, ": ");
 		bool has_password = has_at(k, colon, ":") && !has_at(k, at + 1, "0123456789");

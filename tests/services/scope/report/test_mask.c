@@ -58,6 +58,7 @@ static void values_that_look_secret_are_masked_under_any_name(void **state)
 	static const char *const cases[][2] = {
 		{ "postgres://shop:p@ss/word@db:5432/shop",
 		  "postgres://shop:********@db:5432/shop" },
+		{ "shop:p@ss@tcp(db:3306)/orders", "shop:********@tcp(db:3306)/orders" },
 		{ "redis://:word@cache", "redis://:********@cache" },
 		{ "http://api/v1?token=abc&page=2", "http://api/v1?token=********&page=2" },
 		{ "Server=db;Password=abc;Port=1", "Server=db;Password=********;Port=1" },
