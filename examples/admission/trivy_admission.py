@@ -12,12 +12,20 @@ import argparse
 import http.server
 import json
 import pathlib
+import re
 import ssl
 from typing import Any, Optional
 
 QUESTION_BYTES_MAX = 16 << 20
 SEVERITIES = ("UNKNOWN", "LOW", "MEDIUM", "HIGH", "CRITICAL")
 NAMED_MAX = 3
+
+
+def normalised(image: str) -> str:
+    """Return the one spelling of a name that leaves out Docker Hub's host, and has a tag or else only a digest."""
+    name, at, digest = re.sub(r"^((index\.|registry-1\.)?docker\.io/)?(library/)?", "", image).partition("@")
+    repository = re.sub(r":[^/]*$", "", name)
+    return repository + (at + digest or name[len(repository):] or ":latest")
 
 
 def read_reports(directory: pathlib.Path) -> dict[str, Any]:
@@ -31,15 +39,17 @@ def read_reports(directory: pathlib.Path) -> dict[str, Any]:
         except (OSError, ValueError, KeyError, AttributeError) as error:
             print(f"{file} is not a Trivy report in JSON: {error!r}", flush=True)
             continue
-        reports.update(dict.fromkeys(names, report))
+        reports.update(dict.fromkeys(map(normalised, names), report))
     return reports
 
 
 def objection(image: str, reports: dict[str, Any], severities: set[str]) -> Optional[str]:
     """Return why the image must not run, or None."""
-    report = reports.get(image) or reports.get(image + ":latest")
+    report = reports.get(normalised(image))
     if report is None:
         return f"{image} has not been scanned"
+    if not any(result.get("Class") in ("os-pkgs", "lang-pkgs") for result in report.get("Results") or []):
+        return f"the report of {image} shows no scan of packages: run Trivy with --scanners vuln"
     found = sorted({f"{v['VulnerabilityID']} in {v['PkgName']}" for result in report.get("Results") or []
                     for v in result.get("Vulnerabilities") or [] if v["Severity"] in severities})
     more = f" and {len(found) - NAMED_MAX} more" if len(found) > NAMED_MAX else ""

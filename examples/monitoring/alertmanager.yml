@@ -1,16 +1,16 @@
 # An example for Alertmanager: warnings go to Slack, and critical alerts to PagerDuty.
-# A critical alert that still fires goes to the lead after 15 minutes, and to the director after 30.
-# To acknowledge an alert and stop the escalation, silence it.
+# By the rules of escalation.yml, a critical alert that still fires goes to the lead after 15 minutes, and to the director after 30.
+# To acknowledge an alert and stop the escalation, silence cause=ITS_NAME.
 route:
   receiver: warnings
-  group_by: [job, alertname]
+  group_by: [job, alertname, cause]
   group_wait: 30s
   group_interval: 5m
   repeat_interval: 4h
   routes:
-    - {matchers: [severity="critical"], receiver: on-call, group_wait: 10s, continue: true}
-    - {matchers: [severity="critical"], receiver: lead, group_wait: 15m, continue: true}
-    - {matchers: [severity="critical"], receiver: director, group_wait: 30m}
+    - {matchers: [severity="critical"], receiver: on-call, group_wait: 10s}
+    - {matchers: [escalate_to="lead"], receiver: lead}
+    - {matchers: [escalate_to="director"], receiver: director}
 
 receivers:
   - name: warnings
@@ -29,6 +29,9 @@ receivers:
 inhibit_rules:
   - source_matchers: [alertname="StoreQuorumLost"]
     target_matchers: [alertname=~"SchedulerNotElected|NamesStale|BalancerStale"]
+    equal: [job]
+  - source_matchers: [alertname="StoreQuorumLost"]
+    target_matchers: [cause=~"SchedulerNotElected|NamesStale|BalancerStale"]
     equal: [job]
   - {source_matchers: [alertname="ManyTasksFail"], target_matchers: [alertname="TasksFail"], equal: [job]}
   - {source_matchers: [alertname="AgentsDroppedSharply"], target_matchers: [alertname="AgentsDropped"], equal: [job]}

@@ -14,8 +14,7 @@ from lab.scenarios import expect
 from lab.secure import read, replace
 
 # The example's waits, and those of the test.
-WAITS = {"group_wait: 30s": "group_wait: 1s", "group_wait: 10s": "group_wait: 1s",
-         "group_wait: 15m": "group_wait: 6s", "group_wait: 30m": "group_wait: 12s"}
+WAITS = {"group_wait: 30s": "group_wait: 1s", "group_wait: 10s": "group_wait: 1s"}
 
 
 class Alertmanager(contextlib.ExitStack):
@@ -54,6 +53,9 @@ class Alertmanager(contextlib.ExitStack):
             config = config.replace(theirs, ours)
         replace(f"{folder}/config.yml", f"global: {{pagerduty_url: '{url}'}}\n{config}")
         replace(f"{folder}/slack-webhook", url)
+        self.escalation_rules = f"{folder}/escalation.yml"
+        rules = read(os.path.join(ROOT, "examples/monitoring/escalation.yml"))
+        replace(self.escalation_rules, rules.replace("for: 15m", "for: 6s").replace("for: 30m", "for: 12s"))
         for key in "on-call", "lead", "director":
             replace(f"{folder}/pagerduty-{key}", key)
         process = self.enter_context(subprocess.Popen(

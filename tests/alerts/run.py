@@ -105,7 +105,8 @@ def dashboards_have_data_and_alerts_reach_their_receivers() -> None:
     map_port = free_port()
     c.set_flags("gateway.1", [f"--scope=127.0.0.1:{map_port}"])
     with (c, App.of_cluster(c, map_port) as scope, Alertmanager() as manager,
-          Prometheus.of_cluster(c, rule_files=ALL_RULES, alertmanager=manager.address) as p):
+          Prometheus.of_cluster(c, rule_files=[*ALL_RULES, manager.escalation_rules],
+                                alertmanager=manager.address) as p):
         def hear(alert: str, *receivers: str) -> None:
             wait_for(f"{receivers} to hear of {alert}", lambda: len(manager.told(alert)) >= len(receivers), 180, 0.2)
             expect(f"who is told of {alert}", sorted(manager.told(alert)), sorted(receivers))
@@ -120,7 +121,7 @@ def dashboards_have_data_and_alerts_reach_their_receivers() -> None:
         p.wait_until_scraped()
         hear("CertificateExpiresSoon", "warnings")
         p.wait_for_data("marathon_app_instances_healthy")
-        firing = {a["labels"]["alertname"] for a in p.alerts() if a["state"] == "firing"}
+        firing = {a["labels"].get("cause", a["labels"]["alertname"]) for a in p.alerts() if a["state"] == "firing"}
         expect("the alerts of a sound cluster", firing - {"DiskFull"}, {"CertificateExpiresSoon"})
         create("/huge", "exec sleep 600", 1000)
         create("/broken", "exit 1", 0.1)

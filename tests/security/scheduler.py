@@ -259,6 +259,7 @@ def the_example_refuses_an_image_by_its_trivy_report() -> None:
     os.mkdir(reports)
     replace(os.path.join(reports, "old.json"), report("registry.example/web:1", "LOW", "CRITICAL"))
     replace(os.path.join(reports, "new.json"), report("registry.example/web:2", "LOW"))
+    replace(os.path.join(reports, "secrets.json"), json.dumps({"SchemaVersion": 2, "ArtifactName": "nginx"}))
     old, new = (with_image("/shop/scanned", f"registry.example/web:{tag}") for tag in (1, 2))
     command = [sys.executable, os.path.join(EXAMPLES, "trivy_admission.py"), "--reports", reports,
                "--cert", c.certificate("node"), "--port", str(port)]
@@ -272,6 +273,8 @@ def the_example_refuses_an_image_by_its_trivy_report() -> None:
             job = ask_jobs("alice", "POST", "/v1/scheduler/iso8601",
                            {"name": "shop.j", "container": {"image": "other"}})
             expect(job.text, [job.status, "other has not been scanned" in job.text], [403, True])
+            empty = try_app("alice", with_image("/shop/scanned", "docker.io/library/nginx:latest"))
+            expect(empty.text, [empty.status, "no scan of packages" in empty.text], [403, True])
             expect("a clean image", ask("alice", "POST", "/v2/apps", new).status, 201)
 
             stranger = new_authority(os.path.join(c.folder, "stranger.pem"))

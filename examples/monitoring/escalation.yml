@@ -1,0 +1,17 @@
+# Rules for Prometheus that escalate a critical alert which has fired without a break. alertmanager.yml routes them.
+groups:
+  - name: paddock-escalation
+    rules:
+      - alert: StillCritical
+        expr: &critical |
+          count by (job, cause) (label_replace(ALERTS{severity="critical", alertstate="firing"}, "cause", "$1", "alertname", "(.*)"))
+        for: 15m
+        labels: {escalate_to: lead}
+        annotations: &annotations
+          summary: '{{ $labels.cause }} is still firing.'
+          runbook_url: 'file:///usr/share/doc/paddock/docs/reference/runbook.md#{{ $labels.cause | toLower }}'
+      - alert: StillCritical
+        expr: *critical
+        for: 30m
+        labels: {escalate_to: director}
+        annotations: *annotations
