@@ -36,6 +36,15 @@ PK_CHECKED int cgroup_create(struct pk_arena *a, const Ct__Cgroup *g, int64_t pi
 			     struct pk_err *err);
 PK_CHECKED int cgroup_limit(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l,
 			    struct pk_err *err);
+
+struct cgroup_sums { /* of the agent's outermost containers that are not revocable */
+	int64_t cpu_shares, mem_request_bytes; /* below the agent's cgroup */
+	int64_t engine_cpu_shares;             /* below the Docker Engine's */
+};
+/* Sets the weight and the protected memory of the agent's cgroup, which bound those of its containers. */
+PK_CHECKED int cgroup_weigh_root(struct pk_arena *a, const Ct__Cgroup *root,
+				 const struct cgroup_sums *sums, struct pk_err *err);
+
 /* Denies all devices but these and the usual ones: null, zero, random, terminals. */
 PK_CHECKED int cgroup_allow_devices(struct pk_arena *a, const Ct__Cgroup *g,
 				    Ct__Device *const *devices, size_t count, struct pk_err *err);

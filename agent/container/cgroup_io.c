@@ -4,13 +4,15 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "container/sys.h"
 
-#define LEAF       "/main.leaf" /* no container's id has a dot */
-#define AGENT_LEAF "/agent.leaf"
+#define LEAF           "/main.leaf" /* no container's id has a dot */
+#define AGENT_LEAF     "/agent.leaf"
+#define ROOT_RATIO_MAX 16 /* so the machine's daemons, which are siblings too, keep a share */
 
 static const struct {
 	const char *v1, *v2; /* v2 NULL: every cgroup can do it */
@@ -294,6 +296,26 @@ int cgroup_limit(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l, s
 	if (cgroup_dir(g, CGROUP_MEMORY) != NULL)
 		memory = (g->v2 ? limit_memory_v2 : limit_memory_v1)(a, g, l, err);
 	return memory != 0 ? memory : cpu;
+}
+
+/* Weights count only among siblings. The Engine's parent has the default, so ours gets the ratio of the two sums. */
+int cgroup_weigh_root(struct pk_arena *a, const Ct__Cgroup *root, const struct cgroup_sums *sums,
+		      struct pk_err *err)
+{
+	const char *cpu = cgroup_dir(root, CGROUP_CPU), *memory = cgroup_dir(root, CGROUP_MEMORY);
+
+	if (memory != NULL && root->v2 &&
+	    put(a, memory, "memory.low", arena_printf(a, "%" PRId64, sums->mem_request_bytes),
+		err) != 0)
+		return err->code;
+	if (cpu == NULL)
+		return 0;
+	int64_t usual = root->v2 ? 100 : 1024, weight = usual;
+
+	if (sums->cpu_shares > 0 && sums->engine_cpu_shares > 0)
+		weight = usual * sums->cpu_shares / sums->engine_cpu_shares;
+	weight = MAX(usual / ROOT_RATIO_MAX, MIN(weight, usual * ROOT_RATIO_MAX));
+	return put(a, cpu, root->v2 ? "cpu.weight" : "cpu.shares", amount(a, root, weight), err);
 }
 
 /* ---- processes ---- */

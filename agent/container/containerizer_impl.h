@@ -8,6 +8,7 @@
 #include <uthash.h>
 
 #include "base/backoff.h"
+#include "container/cgroup.h"
 #include "container/launcher.h"
 #include "container/plan/plan.h"
 #include "container/usage.h"
@@ -22,7 +23,9 @@ struct containerizer {
 	struct launcher *launcher;        /* NULL: every supervisor is executed */
 	struct container *all;            /* by name; parents first */
 	struct net_timer *review;         /* for changes that no FIFO reports */
-	struct net_timer *repair;         /* of firewall rules */
+	struct net_timer *repair;         /* of firewall rules, name servers and the root cgroup */
+	uint64_t names_version;           /* of the host's files, at the last repair */
+	struct cgroup_sums sums;          /* as the root cgroup has them */
 	struct usage_processes processes; /* one reading serves all containers of a request */
 	int64_t processes_until_ms;
 };
@@ -34,7 +37,8 @@ struct container {
 	const char *dir, *name, *sandbox;
 	const Mesos__ContainerID *id;
 	uint64_t gpus;
-	int events; /* the FIFO; -1: no supervisor is alive */
+	struct cgroup_sums sums; /* its part of them */
+	int events;              /* the FIFO; -1: no supervisor is alive */
 	struct net_watch *watch;
 	bool unreviewed, launched, destroying, cleaned, ended, needs_rules;
 	bool inherited,

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
+#include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/runtime.h"
 #include "container/sys.h"
@@ -217,13 +218,66 @@ static void on_review(void *owner)
 		net_timer_start(z->review, 0, 0);
 }
 
+static void note_limits(struct container *c, const Ct__Plan *plan, const Ct__Limits *l)
+{
+	if (c->parent != NULL || plan->yield != NULL || l == NULL)
+		return;
+	if (text_set(plan->docker_socket))
+		c->sums = (struct cgroup_sums){ .engine_cpu_shares = l->cpu_shares };
+	else
+		c->sums = (struct cgroup_sums){ .cpu_shares = l->cpu_shares,
+						.mem_request_bytes = l->mem_request_bytes };
+}
+
+static void weigh_root(struct containerizer *z)
+{
+	struct cgroup_sums sums = { 0 };
+	struct pk_err err = PK_ERR_INIT;
+	struct pk_arena a = { 0 };
+
+	for (const struct container *c = z->all; c != NULL; c = c->hh.next) {
+		if (c->ended)
+			continue;
+		sums.cpu_shares += c->sums.cpu_shares;
+		sums.mem_request_bytes += c->sums.mem_request_bytes;
+		sums.engine_cpu_shares += c->sums.engine_cpu_shares;
+	}
+	if (memcmp(&sums, &z->sums, sizeof(sums)) != 0 &&
+	    cgroup_weigh_root(&a, z->setup.cgroup, &sums, &err) != 0)
+		LOG_WARN("container.root_not_weighed", "why=\"%s\"", err.text);
+	z->sums = sums;
+	pk_arena_release(&a);
+}
+
+static const int only_stderr[3] = { 0, 0, STDERR_FILENO };
+
+/* A container that is being built may lose its mounts too, so the repair is repeated until none is. */
+static void repair_names(struct containerizer *z)
+{
+	uint64_t version = host_names_version();
+	struct pk_err err = PK_ERR_INIT;
+
+	if (version == z->names_version || !z->setup.namespaces)
+		return;
+	if (helper_spawn(z->loop, SYS_ARGV("repair-names", z->setup.dir), only_stderr, 0, &err) !=
+	    0) {
+		LOG_WARN("container.names_not_checked", "why=\"%s\"", err.text);
+		return;
+	}
+	for (const struct container *c = z->all; c != NULL; c = c->hh.next)
+		if (!c->launched && !c->ended)
+			return;
+	z->names_version = version;
+}
+
 static void on_repair(void *owner)
 {
-	static const int only_stderr[3] = { 0, 0, STDERR_FILENO };
 	struct containerizer *z = owner;
 	const struct container *c = z->all;
 	struct pk_err err = PK_ERR_INIT;
 
+	weigh_root(z);
+	repair_names(z);
 	while (c != NULL && (!c->needs_rules || !c->launched || c->ended))
 		c = c->hh.next;
 	if (c != NULL && helper_spawn(z->loop, SYS_ARGV("repair-rules", z->setup.dir), only_stderr,
@@ -242,6 +296,7 @@ static int recover_one(struct containerizer *z, const char *name, struct pk_err 
 	if (rc == 0) {
 		struct container *c = container_new(z, r.dir, r.plan);
 
+		note_limits(c, r.plan, r.limits);
 		c->launched = r.state->launched;
 		review_later(c, 0);
 		rc = watch(c, err);
@@ -270,6 +325,7 @@ struct containerizer *containerizer_open(struct net_loop *loop, const struct con
 
 	for (size_t i = 0; i < names.n_all && rc == 0; i++)
 		rc = recover_one(z, names.all[i], err);
+	z->names_version = z->all == NULL ? host_names_version() : 0;
 	if (rc == 0 && z->setup.docker && o->docker_kill_orphans)
 		rc = helper_spawn(loop, SYS_ARGV("sweep", z->setup.dir, o->docker_socket), no_stdio,
 				  0, err);
@@ -443,6 +499,7 @@ struct container *container_launch(struct containerizer *z, const struct contain
 		c = container_new(
 			z, arena_printf(&a, "%s/%s", z->setup.dir, plan_name(&a, spec->id, err)),
 			plan);
+		note_limits(c, plan, limits);
 		/* The empty state takes the disk block in which the end will be recorded. */
 		if (sys_mkdirs(c->dir, 0700, err) != 0 ||
 		    volumes_link(&a, plan, NULL, limits, err) != 0 ||
@@ -506,6 +563,7 @@ int container_update(struct container *c, const struct container_resources *reso
 	int rc = record_load(&r, &a, c->dir, err);
 
 	if (rc == 0 && !message_equal(plan_adjust_limits(r.plan, limits), r.limits)) {
+		note_limits(c, r.plan, limits);
 		rc = volumes_link(&a, r.plan, r.limits, limits, err);
 		if (rc == 0)
 			rc = record_write(c->dir, "limits", limits, err);

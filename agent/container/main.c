@@ -12,6 +12,7 @@
 #include "container/external.h"
 #include "container/images/image_cache.h"
 #include "container/images/reference.h"
+#include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/runtime.h"
 #include "container/sys.h"
@@ -28,6 +29,7 @@ static const char usage[] =
 	"  run FOLDER                       run one command in a container\n"
 	"  sweep CONTAINERS SOCKET          remove the agent's orphans from Docker\n"
 	"  repair-rules CONTAINERS          restore their rules after a firewall reload\n"
+	"  repair-names CONTAINERS          mount their resolv.conf again\n"
 	"  prune STORE REGISTRY [IMAGE...]  remove all unused images but these\n"
 	"  volumes FOLDER                   list the agent's external volumes as JSON\n"
 	"  forget-volume FOLDER DRIVER NAME drop an external volume from that list\n"
@@ -92,6 +94,8 @@ static int dispatch(struct pk_arena *a, int argc, char **argv, struct pk_err *er
 		return docker_sweep(a, argv[3], argv[2], err);
 	if (argc == 3 && strcmp(argv[1], "repair-rules") == 0)
 		return network_repair_rules(a, argv[2], err);
+	if (argc == 3 && strcmp(argv[1], "repair-names") == 0)
+		return host_names_repair(a, argv[2], err);
 	if (argc >= 4 && strcmp(argv[1], "prune") == 0)
 		return prune(a, argv[2], argv[3], argv + 4, err);
 	if (argc == 3 && strcmp(argv[1], "volumes") == 0)

@@ -17,6 +17,7 @@
 #include "container/cgroup.h"
 #include "container/group_ids.h"
 #include "container/images/image_cache.h"
+#include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
@@ -394,36 +395,21 @@ static void mount_shm(struct builder *b, struct rootfs_parent parent)
 		bind_path(b, "/dev/shm", "/dev/shm", false);
 }
 
-/* The mount covers a symbolic link itself. A mount on the link's target would vanish when the host's
- * resolver replaces that file. */
-static void mount_only_resolver(struct builder *b, const char *dir)
-{
-	static const char target[] = "/etc/resolv.conf";
-	struct stat st;
-
-	if (b->rc != 0 || lstat(target, &st) != 0)
-		return;
-	int tree = clone_tree(AT_FDCWD, arena_printf(b->a, "%s/resolv.conf", dir));
-	check(b, tree < 0 ? tree : move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH),
-	      "Mount", target);
-	sys_close(tree);
-}
-
 static void mount_names(struct builder *b)
 {
 	const char *dir = network_names_dir(b->r);
 
-	if (network_has_only_resolver(b->r)) {
-		mount_only_resolver(b, dir);
+	if (!b->image) {
+		if (b->rc == 0)
+			b->rc = host_names_mount(b->r, b->err);
 		return;
 	}
 	for (const char *const *file = SYS_ARGV("hosts", "hostname", "resolv.conf");
 	     dir != NULL && *file != NULL; file++) {
 		const char *target = arena_printf(b->a, "/etc/%s", *file);
 
-		if (b->image || sys_exists(target))
-			bind_path(b, arena_printf(b->a, "%s/%s", dir, *file), target,
-				  b->plan->confinement->read_only_root);
+		bind_path(b, arena_printf(b->a, "%s/%s", dir, *file), target,
+			  b->plan->confinement->read_only_root);
 	}
 }
 

@@ -1,6 +1,7 @@
 #include "network/forward_rules_io.h"
 
 #include <errno.h>
+#include <net/if.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -8,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/proc.h"
+#include "network/engine_rules.h"
 #include "network/forward_rules.h"
 
 #define LISTING_BYTES_MAX (4 << 20)
@@ -16,8 +18,11 @@ struct forward_rules {
 	struct net_loop *loop;
 	struct net_proc *child; /* NULL between checks */
 	int output;             /* a memory file with the child's output, or -1 */
+	struct engine_rules engine;
 	bool is_failing;
 };
+
+static const char *const restore_argv[] = { "iptables-restore", "--wait", "--noflush", NULL };
 
 static void report_failure(struct forward_rules *p, struct pk_bytes reason)
 {
@@ -92,7 +97,6 @@ static void on_restored(void *owner, int64_t status, int signal_number)
 
 static void on_listed(void *owner, int64_t status, int signal_number)
 {
-	static const char *const argv[] = { "iptables-restore", "--wait", "--noflush", NULL };
 	struct forward_rules *p = owner;
 	struct pk_buf listing = PK_BUF_INIT, rules = PK_BUF_INIT;
 	struct pk_err err = PK_ERR_INIT;
@@ -101,21 +105,58 @@ static void on_listed(void *owner, int64_t status, int signal_number)
 		forward_rules_plan(pk_buf_str(&listing), &rules);
 		if (rules.len == 0)
 			p->is_failing = false;
-		else if (start_child(p, argv, pk_buf_bytes(&rules), on_restored, &err) != 0)
+		else if (start_child(p, restore_argv, pk_buf_bytes(&rules), on_restored, &err) != 0)
 			report_failure(p, pk_bytes_str(err.text));
 	}
 	pk_buf_release(&listing);
 	pk_buf_release(&rules);
 }
 
-void forward_rules_repair(struct forward_rules *p)
+static void check_forward(struct forward_rules *p)
 {
 	static const char *const argv[] = { "iptables", "--wait", "-S", NULL };
 	struct pk_err err = PK_ERR_INIT;
 
-	if (p->child == NULL && start_child(p, argv, pk_bytes_str(""), on_listed, &err) != 0 &&
-	    err.code != PK_ENOENT)
+	if (start_child(p, argv, pk_bytes_str(""), on_listed, &err) != 0 && err.code != PK_ENOENT)
 		report_failure(p, pk_bytes_str(err.text));
+}
+
+static void on_engine_restored(void *owner, int64_t status, int signal_number)
+{
+	struct pk_buf output = PK_BUF_INIT;
+
+	if (finish_child(owner, status, signal_number, &output))
+		LOG_INFO("overlay.iptables", "note=\"restored the Docker Engine's rules\"");
+	pk_buf_release(&output);
+	check_forward(owner);
+}
+
+static void on_saved(void *owner, int64_t status, int signal_number)
+{
+	struct pk_buf saved = PK_BUF_INIT, missing = PK_BUF_INIT;
+	struct forward_rules *p = owner;
+
+	if (finish_child(p, status, signal_number, &saved))
+		engine_rules_plan(&p->engine, pk_buf_str(&saved), &missing);
+	if (missing.len == 0 || start_child(p, restore_argv, pk_buf_bytes(&missing),
+					    on_engine_restored, &PK_ERR_INIT) != 0)
+		check_forward(p);
+	pk_buf_release(&saved);
+	pk_buf_release(&missing);
+}
+
+/* The Engine's rules come first, because ours go into one of its chains. */
+void forward_rules_repair(struct forward_rules *p)
+{
+	static const char *const argv[] = { "iptables-save", NULL };
+
+	if (p->child != NULL)
+		return;
+	if (if_nametoindex("docker0") == 0)
+		engine_rules_release(&p->engine);
+	else if (start_child(p, argv, pk_bytes_str(""), on_saved, &PK_ERR_INIT) == 0)
+		return;
+	check_forward(p);
 }
 
 struct forward_rules *forward_rules_new(struct net_loop *loop)
@@ -130,6 +171,7 @@ void forward_rules_free(struct forward_rules *p)
 {
 	if (p == NULL)
 		return;
+	engine_rules_release(&p->engine);
 	forget_child(p);
 	free(p);
 }

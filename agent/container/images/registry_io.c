@@ -303,22 +303,42 @@ static CURLcode request(struct transfer *t, const char *what)
 		       g->basic);
 }
 
-/*
- * Returns the challenge of the first response, or NULL: a host that we were redirected to gets no
- * login. A Bearer challenge is preferred over others.
- */
-static const char *challenge_of(const struct registry *g)
+enum response { FIRST_RESPONSE = 0, LAST_RESPONSE = -1 }; /* as libcurl counts them */
+
+/* Returns the challenge of a response, or NULL. A Bearer challenge is preferred over others. */
+static const char *challenge_of(const struct registry *g, enum response response)
 {
 	struct curl_header *field;
 	const char *found = NULL;
 
-	for (size_t i = 0;
-	     curl_easy_header(g->curl, "WWW-Authenticate", i, CURLH_HEADER, 0, &field) == CURLHE_OK;
+	for (size_t i = 0; curl_easy_header(g->curl, "WWW-Authenticate", i, CURLH_HEADER, response,
+					    &field) == CURLHE_OK;
 	     i++) {
 		if (found == NULL || strncasecmp(field->value, "Bearer", strlen("Bearer")) == 0)
 			found = arena_printf(g->a, "%s", field->value);
 	}
 	return found;
+}
+
+/* Some hosts redirect to another registry, which wants an anonymous token of its own. That registry gets no login. */
+static int follow_anonymously(struct transfer *t, const char *challenge, struct pk_err *err)
+{
+	struct registry *first = t->g, other = *first;
+	const char *url = "";
+
+	curl_easy_getinfo(other.curl, CURLINFO_EFFECTIVE_URL, &url);
+	url = arena_printf(other.a, "%s", url);
+	other.login = (struct login){ 0 };
+	other.is_mirror = true;
+	t->g = &other;
+	int rc = fetch_token(&other, challenge, err);
+
+	if (rc == 0)
+		rc = judge(t, perform(t, url, false), err);
+	curl_easy_setopt(other.curl, CURLOPT_ERRORBUFFER, first->error);
+	first->retry_after_ms = other.retry_after_ms;
+	t->g = first;
+	return rc;
 }
 
 static int attempt(struct transfer *t, const char *what, struct pk_err *err)
@@ -332,7 +352,7 @@ static int attempt(struct transfer *t, const char *what, struct pk_err *err)
 		if (!g->has_answered)
 			g->scheme = "https";
 	}
-	const char *challenge = t->status == 401 ? challenge_of(g) : NULL;
+	const char *challenge = t->status == 401 ? challenge_of(g, FIRST_RESPONSE) : NULL;
 
 	if (challenge != NULL && g->login.registry_token == NULL) {
 		g->basic = strncasecmp(challenge, "Bearer", strlen("Bearer")) != 0;
@@ -340,6 +360,10 @@ static int attempt(struct transfer *t, const char *what, struct pk_err *err)
 			return err->code;
 		code = request(t, what);
 	}
+	if (t->status == 401 && challenge_of(g, FIRST_RESPONSE) == NULL &&
+	    (challenge = challenge_of(g, LAST_RESPONSE)) != NULL &&
+	    strncasecmp(challenge, "Bearer", strlen("Bearer")) == 0)
+		return follow_anonymously(t, challenge, err);
 	return judge(t, code, err);
 }
 

@@ -28,12 +28,13 @@ static const char *dump(struct pk_arena *a, const json_t *value)
 	return text;
 }
 
+/* The hairpin mode lets a task reach itself through its VIP. */
 static json_t *builtin_bridge(const Ct__Networking *net)
 {
-	return json_pack("{ss ss ss ss sb s{ss ss ss}}", "cniVersion", "0.4.0", "name",
+	return json_pack("{ss ss ss ss sb sb s{ss ss ss}}", "cniVersion", "0.4.0", "name",
 			 BRIDGE_NETWORK, "type", "bridge", "bridge", BRIDGE_DEVICE,
-			 "isDefaultGateway", true, "ipam", "type", "host-local", "subnet",
-			 net->bridge_subnet, "dataDir", NETWORK_RUN_DIR);
+			 "isDefaultGateway", true, "hairpinMode", true, "ipam", "type",
+			 "host-local", "subnet", net->bridge_subnet, "dataDir", NETWORK_RUN_DIR);
 }
 
 /* Returns the first configuration for the network `name`. The error mentions a broken file, since

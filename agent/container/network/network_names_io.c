@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "container/network/host_names.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
 
@@ -140,5 +141,5 @@ int network_write_names(const struct record *r, const Ct__Dns *offered, struct p
 				       err);
 		pk_buf_release(&texts[i]);
 	}
-	return rc;
+	return rc == 0 ? host_names_write_nsswitch(r, err) : rc;
 }

@@ -10,6 +10,7 @@
 #define DEFINITION_FILE  DEFINITION_DIR "/" OVERLAY_NETWORK ".conf"
 #define ENGINE_LOCK_FILE "/run/paddock-net/engine.lock"
 #define DEFINITION_LABEL "paddock-overlay" /* holds the request that created the Engine's network */
+#define ENGINE_28_API    "1.48"
 #define START_WAIT_MS    60000
 #define START_POLL_MS    200
 
@@ -62,10 +63,10 @@ json_t *overlay_cni_config(struct pk_arena *a, struct pk_err *err)
 
 /* ---- the docker containerizer ---- */
 
-static bool joins_overlay(const struct record *r)
+static bool joins(const struct record *r, const char *network)
 {
 	for (size_t i = 0; i < r->plan->net->n_networks; i++) {
-		if (strcmp(r->plan->net->networks[i]->name, OVERLAY_NETWORK) == 0)
+		if (strcmp(r->plan->net->networks[i]->name, network) == 0)
 			return true;
 	}
 	return false;
@@ -112,15 +113,31 @@ static int renew_network(const struct engine *e, json_t *wanted, struct pk_err *
 	    engine_call(e, "DELETE /networks/" OVERLAY_NETWORK, NULL, err) == NULL) {
 		if (strcmp(subnet_of(present), subnet_of(wanted)) != 0)
 			return err->code;
-		fprintf(stderr,
-			"The network " OVERLAY_NETWORK " keeps its earlier MTU until all Docker "
-			"containers of this machine have left it\n");
+		fprintf(stderr, "The network " OVERLAY_NETWORK
+				" keeps its earlier MTU and options until all Docker "
+				"containers of this machine have left it\n");
 		return 0;
 	}
 	json_object_set_new(wanted, "Labels", json_pack("{ss}", DEFINITION_LABEL, request));
 	return engine_call(e, "POST /networks/create", text_of(e->a, wanted), err) != NULL
 		       ? 0
 		       : err->code;
+}
+
+/* From version 28 on, the Engine drops what other links route to the bridge, unless the network has this mode. Our own
+ * tables decide who may pass. Version 27 knows the option, and refuses the mode. */
+static int allow_routing(const struct engine *e, json_t *wanted, struct pk_err *err)
+{
+	const char *reply = engine_call(e, "GET /version", NULL, err);
+	json_auto_t *about = reply != NULL ? value_parse(pk_bytes_str(reply), err) : NULL;
+
+	if (about == NULL)
+		return err->code;
+	if (strverscmp(value_str(about, "ApiVersion"), ENGINE_28_API) >= 0)
+		json_object_set_new(value_at(wanted, "Options"),
+				    "com.docker.network.bridge.gateway_mode_ipv4",
+				    json_string("nat-unprotected"));
+	return 0;
 }
 
 static int prepare_network(const struct engine *e, struct pk_err *err)
@@ -138,6 +155,8 @@ static int prepare_network(const struct engine *e, struct pk_err *err)
 		return err->code;
 	if (!json_is_object(wanted))
 		return pk_err_set(err, PK_EINVAL, DEFINITION_FILE " has no member dockerNetwork");
+	if (allow_routing(e, wanted, err) != 0)
+		return err->code;
 	if (value_is(present, "Labels." DEFINITION_LABEL, text_of(e->a, wanted)))
 		return 0;
 	/* Two requests at once would make two networks of one name. */
@@ -150,26 +169,31 @@ static int prepare_network(const struct engine *e, struct pk_err *err)
 
 int overlay_prepare_engine(const struct record *r, const struct engine *e, struct pk_err *err)
 {
-	if (!joins_overlay(r) || prepare_network(e, err) == 0)
+	if (!joins(r, OVERLAY_NETWORK) || prepare_network(e, err) == 0)
 		return 0;
 	return pk_err_wrap(err, "Network '" OVERLAY_NETWORK "'");
 }
 
 /* The Engine has no option for this, and does not tell the container's port, so all ports are set. */
-void overlay_allow_hairpin(const struct record *r)
+static void set_hairpin(const struct record *r, const char *bridge)
 {
-	if (!joins_overlay(r))
-		return;
-	json_auto_t *definition = parse_definition(r->a, &PK_ERR_INIT);
-
-	if (!value_flag(definition, "hairpinMode"))
-		return;
-	const char *dir = arena_printf(r->a, "/sys/class/net/%s/brif",
-				       value_str(definition, "bridge"));
+	const char *dir = arena_printf(r->a, "/sys/class/net/%s/brif", bridge);
 	struct words ports = sys_list(r->a, dir);
 
 	for (size_t i = 0; i < ports.n_all; i++)
 		pk_ignore(sys_write(arena_printf(r->a, "%s/%s/hairpin_mode", dir, ports.all[i]),
 				    pk_bytes_str("1"), 0, &PK_ERR_INIT),
 			  "the port's container may have ended");
+}
+
+void overlay_allow_hairpin(const struct record *r)
+{
+	json_auto_t *definition = parse_definition(r->a, &PK_ERR_INIT);
+
+	if (!value_flag(definition, "hairpinMode"))
+		return;
+	if (joins(r, OVERLAY_NETWORK))
+		set_hairpin(r, value_str(definition, "bridge"));
+	if (joins(r, "bridge"))
+		set_hairpin(r, "docker0");
 }

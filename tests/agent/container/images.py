@@ -157,6 +157,8 @@ class Front:
         self.faults: dict[str, list[str]] = {}
         self.go_on = threading.Event()
         self.paths: list[str] = []
+        self.moved_to = ""                          # the URL of another Front, to which this one redirects
+        self.login: Optional[str] = f"Basic {AUTH}"     # that gets a token
         self.ranges: dict[str, list[str]] = {}      # of each request, by digest
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         if tls:
@@ -171,9 +173,11 @@ class Front:
         headers = {"WWW-Authenticate": f'Bearer realm="{self.url}/token",service="a, b"'}
         form = urllib.parse.parse_qs(request.rfile.read(int(request.headers.get("Content-Length", 0))).decode())
         self.paths.append(request.path)
-        if form.get("refresh_token") == [REFRESH_TOKEN] and form.get("grant_type") == ["refresh_token"]:
+        if self.moved_to:
+            status, headers = 307, {"Location": self.moved_to + request.path}
+        elif form.get("refresh_token") == [REFRESH_TOKEN] and form.get("grant_type") == ["refresh_token"]:
             status, body = 200, b'{"access_token": "granted"}'
-        elif request.path.startswith("/token") and login == f"Basic {AUTH}":
+        elif request.path.startswith("/token") and login == self.login:
             status, body = 200, b'{"token": "granted"}'
         elif login == "Bearer granted":
             self.ranges.setdefault(name, []).append(request.headers.get("Range", ""))

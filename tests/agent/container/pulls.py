@@ -144,6 +144,15 @@ def certificates_of_any_name_and_a_mirror_with_a_path() -> None:
 
 
 @scenario
+def redirect_to_a_public_registry() -> None:
+    m = shared()
+    first, public = Front(m.registry), Front(m.registry)
+    first.moved_to, public.login = public.url, None
+    agent = Agent(m, docker_config=logins(first.host))
+    expect("the task", agent.run("echo pulled", info("mesos", f"{first.host}/busybox")), "pulled")
+
+
+@scenario
 def registry_faults() -> None:
     m = shared()
     front, dead = Front(m.registry), f"127.0.0.1:{free_port()}"

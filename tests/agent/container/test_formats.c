@@ -282,6 +282,9 @@ static void test_limits_and_counters_in_the_words_of_cgroups_v2(void **state)
 	cgroup_usage(&arena, &g, &s);
 	assert_true(s.cpus_user_time_secs == 1.5 && s.mem_rss_bytes == 4096);
 	assert_int_equal(cgroup_oom_kills(&arena, &g), 2);
+	assert_int_equal(
+		cgroup_weigh_root(&arena, &g, &(struct cgroup_sums){ 3072, 70000, 1024 }, &err), 0);
+	assert_string_equal(sh("paste -d, cpu.weight memory.low"), "300,70000");
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)

@@ -136,6 +136,26 @@ def tasks() -> None:
         check_reach(c, places)
 
 
+@scenario
+def docker_after_a_flush() -> None:
+    """A task on Docker's bridge reaches the outside and its own VIP, also after the firewall was reloaded."""
+    def check(name: str, vip: str) -> None:
+        app = overlay_app(name, "cd /tmp; " + SERVE, docker=True, networks=[{"mode": "container/bridge"}])
+        app["container"]["portMappings"] = [{"containerPort": 8080, "hostPort": 0, "labels": {"VIP_0": vip}}]
+        task = c.deploy(app)[0]
+        for address in vip, f"{node.host.ip}:{task['ports'][0]}":
+            until(address, lambda: node.host.attempt(f"busybox timeout 5 busybox wget -qO- {address}")[0] == 0)
+        node.inside(address_of(task), f"busybox ping -c 1 -W 120 {OWN_ADDRESS} && {FETCH} {vip}")
+
+    with new_cluster(hosts=1, engines=1, net_flags=FOLLOW_SCHEDULER) as c:
+        node = c.nodes[0]
+        check("/before", "192.168.77.1:80")
+        node.host.run("nft flush ruleset; iptables -P FORWARD DROP")
+        until("the Engine's rules", lambda: "DOCKER-USER -i paddock" in node.host.run("iptables -S"))
+        check("/before", "192.168.77.1:80")
+        check("/after", "192.168.77.2:80")
+
+
 def check_refusal(c: OverlayCluster, node: Node) -> None:
     """A node keeps its subnet while containers use it, and a new task's status says why it cannot join."""
     node.net.command.append("--overlay_range=172.24.0.0/14")
