@@ -17,7 +17,6 @@ NOISE_SHARE = 0.05                                                       # and n
 AUDIT_TRAIL, BUCKETS = "/var/lib/paddock-gateway/audit", "hash buckets"
 NOT_JUDGED = {AUDIT_TRAIL: "The audit trail is not judged, because its shortest retention is a day.",
               BUCKETS: "Hash buckets are not judged: a table of records has at most 4,096, and makes them as needed."}
-DIRECTORIES = f"{AUDIT_TRAIL}* /var/lib/paddock/*/ /var/lib/paddock-*/ /run/"
 Samples = list[tuple[float, int]]  # seconds after the start, and the value
 
 
@@ -39,7 +38,9 @@ def read_daemons(machine: Machine) -> Iterator[tuple[Gauge, int]]:
 def read_directories(machine: Machine) -> Iterator[tuple[Gauge, int]]:
     """du counts a file only for the first directory that holds it. journald limits its own files."""
     for kind, flag in ((DISK, "-k"), (FILES, "--inodes")):
-        sizes = machine.attempt(f"du -sx {flag} --exclude=/run/log {DIRECTORIES}").stdout  # Files vanish meanwhile.
+        # -x leaves out the containers' mounts, but on an overlay it would leave out all files. Files vanish meanwhile.
+        sizes = machine.attempt(f"du -sx {flag} --exclude=/run/log /var/lib/paddock/*/ /run/ || true; "
+                                f"du -s {flag} {AUDIT_TRAIL} /var/lib/paddock-*/").stdout
         for size, directory in re.findall(r"(?m)^(\d+)\t(.*?)/?$", sizes):
             yield Gauge(kind, directory, machine.name), int(size)
 
