@@ -5,12 +5,11 @@ static bool is_blank(char c)
 	return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-/* One word, quotes and all; returns what is behind it, or NULL for an open quote. */
-static const char *take_word(const char *at, struct pk_buf *word)
+const char *words_take(const char *at, const char *ends, struct pk_buf *word)
 {
 	char quote = '\0';
 
-	for (; *at != '\0' && (quote != '\0' || !is_blank(*at)); at++) {
+	for (; *at != '\0' && (quote != '\0' || strchr(ends, *at) == NULL); at++) {
 		if (*at == quote) {
 			quote = '\0';
 		} else if (quote == '\0' && (*at == '\'' || *at == '"')) {
@@ -34,7 +33,7 @@ int words_split(const char *line, struct pk_strs *out, struct pk_err *err)
 		if (*line == '\0' || *line == '#')
 			break;
 		pk_buf_clear(&word);
-		line = take_word(line, &word);
+		line = words_take(line, WORDS_BLANKS, &word);
 		if (line != NULL)
 			pk_strs_add(out, pk_buf_bytes(&word));
 	}

@@ -11,4 +11,9 @@
 /* Appends the words. PK_EINVAL for a quote that is not closed; then some may have been added. */
 PK_CHECKED int words_split(const char *line, struct pk_strs *out, struct pk_err *err);
 
+#define WORDS_BLANKS " \t\r\n"
+/* Appends one word, which ends before an unquoted character of `ends`. Returns the rest of the line, or NULL if a
+ * quote is not closed. */
+const char *words_take(const char *at, const char *ends, struct pk_buf *word);
+
 #endif

@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 import tempfile
@@ -13,6 +14,8 @@ from lab.cluster import processes_below
 from lab.scenarios import Broken
 
 SCRIPT_SECONDS = 300
+# On a busy machine an answer may take longer than the default of 10 s.
+PATIENT = 'paddock() { command paddock --timeout 60s "$@"; }\n'
 
 
 class Home:
@@ -30,6 +33,12 @@ class Home:
         if done.returncode != 0:
             raise Broken(f"status {done.returncode} of\n{script}\n{done.stdout}{done.stderr}")
         return done.stdout
+
+    def follow(self, block: str) -> None:
+        """A comment "# prints: TEXT" must come true, and only a command marked "# degraded" ends with status 1."""
+        script = re.sub(r"^(.*?) +# degraded.*", r"status=0; \1 || status=$?; [ $status = 1 ]", block, flags=re.M)
+        script = re.sub(r"^(.*?) +# prints: (.*)", r"out=$(\1); [[ $out = *'\2'* ]]", script, flags=re.M)
+        self.run(PATIENT + script)
 
     def daemons(self) -> dict[str, Any]:
         """Returns one running daemon of each kind."""

@@ -18,8 +18,6 @@ from pages import code, shell_blocks
 PORTS = [2181, 4400, 5050, 5051, 8000, 8053, 8080, 8123, 9090, 9091, 9443, 9444]
 NEEDS_REGISTRY = re.compile(r'docker\.json|"image"')
 NEEDS_INSTALLING = re.compile(r"\bapt install\b")
-# On a busy machine an answer may take longer than the default of 10 s.
-PATIENT = 'paddock() { command paddock --timeout 60s "$@"; }\n'
 
 
 @contextlib.contextmanager
@@ -37,14 +35,11 @@ def home_with_default_ports() -> Iterator[Home]:
 
 
 def follow(home: Home, blocks: list[str]) -> None:
-    """A comment "# prints: TEXT" must come true, and only a command marked "# degraded" ends with status 1."""
     runnable = [block for block in blocks if not NEEDS_REGISTRY.search(block) and not NEEDS_INSTALLING.search(block)]
     if not runnable:
         raise Broken("the page has no commands to run")
     for block in runnable:
-        script = re.sub(r"^(.*?) +# degraded.*", r"status=0; \1 || status=$?; [ $status = 1 ]", block, flags=re.M)
-        script = re.sub(r"^(.*?) +# prints: (.*)", r"out=$(\1); [[ $out = *'\2'* ]]", script, flags=re.M)
-        home.run(PATIENT + script)
+        home.follow(block)
 
 
 @scenario

@@ -1,5 +1,5 @@
 $(call install_program,paddock-marathon,marathon)
 $(call install_own_man,paddock-marathon)
 $(call install_unit,paddock-marathon.service)
-USER_FILES += $(wildcard examples/apps/*.json examples/etc/marathon/conf/*)
+USER_FILES += $(wildcard examples/apps/*.json examples/shop/*.* examples/etc/marathon/conf/*)
 USER_FILES += $(wildcard examples/admission/*)

@@ -1,0 +1,155 @@
+#include "cli/apps/app_preview_io.h"
+
+#include <stdio.h>
+
+#include "api/difference.h"
+#include "cli/apps/package_io.h"
+#include "cli/table.h"
+
+#define LINES_SHOWN_MAX 20
+
+static void show_line(const struct cli *c, char sign, const char *path, const char *text)
+{
+	fputs(cli_colour(c, sign == '-' ? CLI_RED : CLI_GREEN), stdout);
+	cli_say("    %c %s: %s", sign, path, text);
+	fputs(cli_colour(c, CLI_PLAIN), stdout);
+}
+
+static void show_value(const struct cli *c, char sign, const char *path, const json_t *value)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	if (value == NULL)
+		return;
+	package_add_value(value, &text);
+	show_line(c, sign, path, pk_buf_str(&text));
+	pk_buf_release(&text);
+}
+
+/* Prints the lines of `text` that `other` lacks, and returns their number. */
+static size_t show_own_lines(const struct cli *c, char sign, const char *path, const char *text,
+			     const char *other)
+{
+	struct pk_strs lines = pk_strs_split(text, "\n"), others = pk_strs_split(other, "\n");
+	json_auto_t *seen = json_object();
+	size_t count = 0;
+
+	for (size_t i = 0; i < others.count; i++)
+		value_set_add(seen, others.items[i]);
+	for (size_t i = 0; i < lines.count && count <= LINES_SHOWN_MAX; i++)
+		if (value_set_add(seen, lines.items[i]))
+			show_line(c, sign, path,
+				  ++count > LINES_SHOWN_MAX ? "..." : lines.items[i]);
+	pk_strs_release(&lines);
+	pk_strs_release(&others);
+	return count;
+}
+
+/* Returns owned: the definition without its versions, and with its files by their paths. */
+static json_t *comparable(const json_t *definition)
+{
+	json_t *copy = json_deep_copy(definition), *files = json_object();
+	json_t *holder = value_at(copy, "run") != NULL ? value_at(copy, "run") : copy;
+
+	json_object_del(copy, "version");
+	json_object_del(copy, "versionInfo");
+	DOC_EACH (file, value_at(holder, "files"))
+		json_object_set(files, doc_text(file.at, "path"),
+				json_object_size(file.at) == 2 &&
+						value_at(file.at, "content") != NULL
+					? value_at(file.at, "content")
+					: file.at);
+	json_object_del(holder, "files");
+	json_object_update_new(copy, files);
+	return copy;
+}
+
+void app_show_difference(const struct cli *c, const json_t *from, const json_t *to)
+{
+	json_auto_t *before = comparable(from), *after = comparable(to),
+		    *fields = difference_of(before, after);
+
+	DOC_EACH (field, fields) {
+		const char *path = doc_text(field.at, "path"), *old = doc_text(field.at, "before"),
+			   *new = doc_text(field.at, "after");
+		size_t shown = 0;
+
+		if (strchr(old, '\n') != NULL && strchr(new, '\n') != NULL) {
+			shown += show_own_lines(c, '-', path, old, new);
+			shown += show_own_lines(c, '+', path, new, old);
+		}
+		if (shown > 0)
+			continue;
+		show_value(c, '-', path, value_at(field.at, "before"));
+		show_value(c, '+', path, value_at(field.at, "after"));
+	}
+}
+
+static void show_new(const char *id, const json_t *to)
+{
+	size_t count = (size_t)(value_int(to, "instances") + value_int(to, "scaling.instances"));
+	double limit = value_real(to, "resourceLimits.mem");
+	struct pk_buf size = PK_BUF_INIT;
+
+	if (value_at(to, "mem") != NULL)
+		pk_buf_printf(&size, " with %g cpus and %g MiB of memory", value_real(to, "cpus"),
+			      value_real(to, "mem"));
+	if (limit > value_real(to, "mem"))
+		pk_buf_printf(&size, ", and a limit of %g MiB", limit);
+	cli_say("+ %s starts: %zu instance%s%s", id, count, plural(count), pk_buf_str(&size));
+	pk_buf_release(&size);
+}
+
+static void show_volumes(const json_t *from, const json_t *to)
+{
+	bool is_pod = value_at(to, "containers") != NULL;
+	const char *list = is_pod ? "volumes" : "container.volumes",
+		   *key = is_pod ? "name" : "containerPath";
+
+	DOC_EACH (volume, value_at(to, list)) {
+		const char *name = doc_text(volume.at, key);
+		int size = (int)value_int(volume.at, "persistent.size");
+
+		if (size > 0)
+			cli_say("    the volume %s (%d MiB) %s", name, size,
+				doc_find(value_at(from, list), key, name) != NULL ? "keeps its data"
+				: value_at(to, "labels.PADDOCK_VOLUMES_FROM") != NULL
+					? "is taken over"
+					: "is new");
+	}
+}
+
+static bool restarts(const json_t *preview, const char *id)
+{
+	DOC_EACH (step, value_at(preview, "steps"))
+		DOC_EACH (action, value_at(step.at, "actions"))
+			if ((value_is(action.at, "app", id) &&
+			     value_is(action.at, "action", "RestartApplication")) ||
+			    (value_is(action.at, "pod", id) &&
+			     value_is(action.at, "action", "RestartPod")))
+				return true;
+	return false;
+}
+
+void app_show_preview(const struct cli *c, const json_t *preview)
+{
+	DOC_EACH (change, value_at(preview, "changes")) {
+		const json_t *from = value_at(change.at, "from"), *to = value_at(change.at, "to");
+		const char *id = doc_text(change.at, "id");
+		bool stops_first = value_at(to, "upgradeStrategy") != NULL &&
+				   value_real(to, "upgradeStrategy.maximumOverCapacity") == 0;
+
+		if (to == NULL || value_at(to, "labels.PADDOCK_VOLUMES_KEPT") != NULL) {
+			cli_say("- %s is %s", id, to == NULL ? "removed" : "stopped");
+		} else if (from == NULL || value_at(from, "labels.PADDOCK_VOLUMES_KEPT") != NULL) {
+			show_new(id, to);
+		} else {
+			cli_say("~ %s %s", id,
+				!restarts(preview, id) ? "changes without a restart"
+				: stops_first          ? "restarts, and an old instance stops first"
+						       : "restarts");
+			app_show_difference(c, from, to);
+		}
+		show_volumes(from, to);
+	}
+}

@@ -1,0 +1,137 @@
+/* paddock apply: reads a project from the disk, and takes it through the stages of apply_io.h. */
+#include "cli/apps/apply_io.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "cli/table.h"
+
+static enum path_kind kind_of(const char *path)
+{
+	struct stat target, link;
+
+	if (stat(path, &target) != 0 || lstat(path, &link) != 0)
+		return errno == ENOENT ? PATH_MISSING : PATH_OTHER;
+	if (S_ISDIR(target.st_mode))
+		return S_ISLNK(link.st_mode) ? PATH_LINKED_DIRECTORY : PATH_DIRECTORY;
+	return !S_ISREG(target.st_mode)     ? PATH_OTHER
+	       : (target.st_mode & S_IXUSR) ? PATH_PROGRAM
+					    : PATH_FILE;
+}
+
+static int list_directory(const char *path, struct pk_strs *names, struct pk_err *err)
+{
+	struct dirent **entries;
+	int count = scandir(path, &entries, NULL, versionsort);
+
+	if (count < 0)
+		return pk_err_sys(err, errno, "%s", path);
+	for (int i = 0; i < count; i++) {
+		if (strcmp(entries[i]->d_name, ".") != 0 && strcmp(entries[i]->d_name, "..") != 0)
+			pk_strs_add(names, pk_bytes_str(entries[i]->d_name));
+		free(entries[i]);
+	}
+	free(entries);
+	return 0;
+}
+
+static json_t *read_environment(void)
+{
+	json_t *variables = json_object();
+
+	for (char **pair = environ; *pair != NULL; pair++)
+		if (strchr(*pair, '=') != NULL)
+			json_object_setn_new(variables, *pair, strcspn(*pair, "="),
+					     json_string(strchr(*pair, '=') + 1));
+	return variables;
+}
+
+static int read_release(const struct cli *c, struct release *out, struct pk_err *err)
+{
+	static const struct project_disk disk = { kind_of, pk_file_read, list_directory };
+	char *directory = get_current_dir_name();
+
+	if (directory == NULL)
+		return pk_err_sys(err, errno, "the working directory");
+	json_auto_t *environment = read_environment();
+	struct project_options options = { .disk = &disk,
+					   .working_directory = directory,
+					   .paths = c->args,
+					   .env_files = c->set.apply_env_files,
+					   .profiles = c->set.apply_profiles,
+					   .environment = environment,
+					   .name = c->set.apply_project,
+					   .free_ports = c->set.apply_free_ports };
+	struct project project;
+	const char *sentence;
+	json_t *ignored;
+
+	project_init(&project, &options);
+	release_read(out, &project);
+	json_object_foreach (project.notes, sentence, ignored)
+		cli_note("note: %s", sentence);
+	json_object_foreach (project.problems, sentence, ignored)
+		cli_note("%s", sentence);
+	size_t problems = json_object_size(project.problems);
+	project_release(&project);
+	free(directory);
+	return problems == 0 ? 0
+			     : pk_err_set(err, PK_ESTATE,
+					  "the files have %zu problem%s, so nothing was changed",
+					  problems, plural(problems));
+}
+
+static void render(const struct release *release)
+{
+	json_auto_t *group = release_render(release, NULL);
+
+	if (release->machine == NULL && release_has_pinned(release))
+		cli_note("note: on a cluster, the services that use a machine's paths or network "
+			 "also get a constraint for one machine");
+	doc_print(group);
+}
+
+static int plan_and_ship(struct apply *a)
+{
+	const struct cli_settings *set = &a->remote->cli->set;
+	int rc = apply_plan(a);
+
+	if (rc != 0)
+		return rc;
+	apply_show_plan(a);
+	if (set->apply_dry_run || (rc = apply_ship(a)) != 0)
+		return rc;
+	if (!set->json)
+		apply_show_addresses(a);
+	return 0;
+}
+
+int cmd_apply(struct remote *r)
+{
+	const struct cli *given = r->cli;
+	struct cli c = *given;
+	struct apply a = { .remote = r };
+
+	if (c.set.apply_render && c.set.apply_dry_run)
+		return pk_err_set(&r->err, PK_EINVAL, "give either --render or --dry-run");
+	c.set.deploy_wait_ms =
+		c.set.apply_wait_ms; /* this command's --wait has a default of its own */
+	r->cli = &c;
+	int rc = read_release(&c, &a.release, &r->err);
+	if (rc == 0 && c.set.apply_render)
+		render(&a.release);
+	else if (rc == 0)
+		rc = plan_and_ship(&a);
+	r->cli = given;
+	release_release(&a.release);
+	json_decref(a.before);
+	json_decref(a.request);
+	json_decref(a.preview);
+	json_decref(a.jobs_before);
+	json_decref(a.job_changes);
+	json_decref(a.secrets_before);
+	return rc;
+}

@@ -1,0 +1,296 @@
+/*
+ * Makes a planned release: its secrets; for each job that runs once, the services that it needs and then its run; all
+ * services; the jobs. If the command is interrupted, the same command goes on from what it finds.
+ */
+#include "cli/apps/app_io.h"
+#include "cli/apps/app_wait_io.h"
+#include "cli/apps/apply_io.h"
+#include "cli/apps/apply_jobs_io.h"
+#include "cli/local/up_network_io.h"
+
+struct shipment {
+	struct apply *plan;
+	struct remote *remote;
+	json_t *deployed;   /* the set of ids whose deployment has succeeded */
+	json_t *deployment; /* the last one, as the scheduler has described it */
+	bool has_migrated;
+};
+
+static bool is_held(const struct shipment *s)
+{
+	return value_is(s->deployment, "state", "paused") ||
+	       value_is(s->deployment, "state", "awaitingApproval");
+}
+
+static int await(struct shipment *s, const char *deployment, const json_t *ids)
+{
+	int rc = app_wait(s->remote, &(struct app_wait){ .deployment = deployment, .ids = ids },
+			  &s->deployment);
+
+	if (rc == 0 && is_held(s))
+		return pk_err_set(&s->remote->err, PK_ESTATE,
+				  "the release waits for paddock app approve or resume; run this "
+				  "command again afterwards");
+	return rc;
+}
+
+static json_t *ids_of(const json_t *request)
+{
+	json_t *ids = json_array();
+
+	DOC_EACH (app, value_at(request, "apps"))
+		json_array_append(ids, value_at(app.at, "id"));
+	DOC_EACH (pod, value_at(request, "pods"))
+		json_array_append(ids, value_at(pod.at, "id"));
+	json_array_extend(ids, value_at(request, "remove"));
+	return ids;
+}
+
+/* Sends a release or a part of one, and waits until it has stayed up. */
+static int deploy(struct shipment *s, const json_t *request, bool force)
+{
+	json_auto_t *ids = ids_of(request), *answer = NULL;
+	int rc = apply_ask(s->plan,
+			   (struct request){ .method = "PUT",
+					     .target = force ? "?force=true" : "",
+					     .json = request },
+			   &answer);
+
+	if (!force && s->remote->status == 409) {
+		if (app_corrects_failure(s->remote, answer, ids))
+			return deploy(s, request, true);
+		return pk_err_set(
+			&s->remote->err, PK_ESTATE,
+			"%s is being deployed: wait, or replace that deployment with --force",
+			s->plan->release.group);
+	}
+	doc_note_faults(answer);
+	app_note_kept(answer);
+	if (rc != 0)
+		return rc;
+	rc = await(s, doc_text(answer, "deploymentId"), ids);
+	DOC_EACH (id, value_is(s->deployment, "state", "succeeded") ? ids : NULL)
+		value_set_add(s->deployed, json_string_value(id.at));
+	return rc;
+}
+
+/* Waits for the deployments of the members in the set that an interrupted command has left running. */
+static int await_earlier(struct shipment *s, const json_t *paths)
+{
+	json_auto_t *all = NULL;
+	int rc = remote_scheduler(s->remote, &(struct request){ .target = "/v2/deployments" },
+				  &all);
+
+	DOC_EACH (each, all) {
+		json_t *affected = value_at(each.at, "affectedApps");
+		bool is_needed = false, is_ours = true;
+
+		json_array_extend(affected, value_at(each.at, "affectedPods"));
+		DOC_EACH (id, affected) {
+			is_needed |= json_object_get(paths, json_string_value(id.at)) != NULL;
+			is_ours &= json_object_get(s->plan->release.members,
+						   json_string_value(id.at)) != NULL;
+		}
+		if (rc != 0 || !is_needed)
+			continue;
+		rc = await(s, doc_text(each.at, "id"), NULL);
+		if (!is_ours) /* go_back must not undo the changes of others */
+			json_object_clear(s->deployment);
+	}
+	return rc;
+}
+
+static int deploy_needs(struct shipment *s, const char *path)
+{
+	struct apply *a = s->plan;
+	json_auto_t *needs = json_object();
+	bool changes = false;
+
+	release_add_needs(&a->release, path, needs);
+	DOC_EACH (change, value_at(a->preview, "changes"))
+		changes |= json_object_get(needs, doc_text(change.at, "id")) != NULL &&
+			   json_object_get(s->deployed, doc_text(change.at, "id")) == NULL;
+	if (changes) {
+		json_auto_t *request = release_render(&a->release, needs);
+
+		json_object_del(request, "jobs");
+		json_object_set_new(request, "release",
+				    json_pack("{sb sO* sO*}", "partial", true, "jobs",
+					      value_at(a->before, "release.jobs"), "machine",
+					      a->release.machine));
+		cli_note("deploying what %s needs", path);
+		if (deploy(s, request, s->remote->cli->set.apply_force) != 0)
+			return s->remote->err.code;
+	}
+	return await_earlier(s, needs);
+}
+
+static int run_once_jobs(struct shipment *s)
+{
+	const char *path;
+	json_t *member;
+
+	json_object_foreach (s->plan->release.members, path, member) {
+		if (!value_flag(member, "once"))
+			continue;
+		if (deploy_needs(s, path) != 0 ||
+		    apply_put_job(s->remote, value_at(member, "definition")) != 0)
+			return s->remote->err.code;
+		cli_note("running %s", doc_text(member, "definition.id"));
+		if (apply_run_job(s->remote, doc_text(member, "definition.id")) != 0)
+			return s->remote->err.code;
+		s->has_migrated = true;
+	}
+	return 0;
+}
+
+/* A new secret stays when the release goes back, because a kept volume may be of no use without it. */
+static int write_secrets(struct apply *a, const json_t *values)
+{
+	const char *name;
+	json_t *before;
+
+	json_object_foreach (a->secrets_before, name, before) {
+		const char *value = json_string_value(json_object_get(values, name));
+
+		if (value != NULL &&
+		    apply_ask_secret(a->remote, json_is_null(before) ? "PUT" : "PATCH", name,
+				     value) != 0)
+			return a->remote->err.code;
+	}
+	return 0;
+}
+
+static int go_forward(struct shipment *s)
+{
+	struct apply *a = s->plan;
+
+	if (apply_changes_something(a)) {
+		if (write_secrets(a, a->release.secrets) != 0 || run_once_jobs(s) != 0)
+			return s->remote->err.code;
+		cli_note("deploying %s", a->release.group);
+	}
+	if (deploy(s, a->request, s->remote->cli->set.apply_force) != 0 ||
+	    await_earlier(s, a->release.members) != 0)
+		return s->remote->err.code;
+	return json_array_size(a->job_changes) > 0
+		       ? apply_set_jobs(s->remote, a->release.group,
+					value_at(a->request, "release.jobs"))
+		       : 0;
+}
+
+/* ---- going back ---- */
+
+/* The rollback of a running deployment keeps the instances that still serve. */
+static int roll_back_running(struct shipment *s)
+{
+	char *target = app_target("deployments", doc_text(s->deployment, "id"),
+				  "?keepVolumes=true&serving=true");
+	json_auto_t *answer = NULL;
+	int rc = remote_scheduler(
+		s->remote, &(struct request){ .method = "DELETE", .target = target }, &answer);
+
+	free(target);
+	doc_note_faults(answer);
+	app_note_kept(answer);
+	if (rc != PK_ENOENT)
+		return rc == 0 ? await(s, doc_text(answer, "deploymentId"), NULL) : rc;
+	DOC_EACH (change, value_at(s->plan->preview, "changes")) /* it has just ended */
+		value_set_add(s->deployed, doc_text(change.at, "id"));
+	return 0;
+}
+
+/* Returns owned: the request that undoes the deployments that have succeeded. */
+static json_t *inverse_request(const struct shipment *s)
+{
+	json_t *request = json_pack("{s[] s[] s[]}", "apps", "pods", "remove");
+	json_t *record = json_copy(value_at(s->plan->before, "release"));
+
+	if (record == NULL)
+		record = json_pack("{sb}", "partial", true);
+	if (value_at(record, "machine") == NULL)
+		json_object_set(record, "machine", s->plan->release.machine);
+	json_object_set_new(request, "release", record);
+	DOC_EACH (change, value_at(s->plan->preview, "changes")) {
+		json_t *from = value_at(change.at, "from");
+
+		if (json_object_get(s->deployed, doc_text(change.at, "id")) == NULL)
+			continue;
+		if (from == NULL)
+			json_array_append(value_at(request, "remove"), value_at(change.at, "id"));
+		else
+			json_array_append(value_at(request, value_at(from, "containers") != NULL
+								    ? "pods"
+								    : "apps"),
+					  from);
+	}
+	return request;
+}
+
+static int go_back(struct shipment *s)
+{
+	struct apply *a = s->plan;
+	int rc = write_secrets(a, a->secrets_before);
+
+	if (rc == 0 && value_is(s->deployment, "state", "running"))
+		rc = roll_back_running(s);
+	if (rc == 0 && json_object_size(s->deployed) > 0) {
+		json_auto_t *request = inverse_request(s);
+
+		rc = deploy(s, request, true);
+	}
+	return rc == 0 && json_array_size(a->job_changes) > 0
+		       ? apply_set_jobs(s->remote, a->release.group, a->jobs_before)
+		       : rc;
+}
+
+static int handle_failure(struct shipment *s)
+{
+	struct pk_err *err = &s->remote->err;
+	const char *group = s->plan->release.group;
+
+	if (err->code == PK_ETIMEDOUT)
+		return pk_err_wrap(err, "the release may go on, so run this command again");
+	if (is_held(s) ||
+	    (!apply_changes_something(s->plan) && !value_is(s->deployment, "state", "running")))
+		return err->code;
+	/* The scheduler has rolled it back, or somebody's later change has replaced it. */
+	if (value_is(s->deployment, "state", "failed"))
+		return pk_err_wrap(err, "paddock app history %s shows what runs now", group);
+	int code = err->code;
+	cli_note("%s", err->text);
+	cli_note("going back");
+	if (go_back(s) != 0)
+		return pk_err_wrap(
+			err,
+			"the release failed, and so did going back; see paddock app history %s",
+			group);
+	return pk_err_set(err, code, "the release failed, and %s is as it was before%s", group,
+			  s->has_migrated ? ", except for what its jobs have done" : "");
+}
+
+static bool needs_overlay(const struct release *release)
+{
+	const char *path;
+	json_t *member;
+
+	json_object_foreach (release->members, path, member)
+		if (doc_find(value_at(member, value_is(member, "kind", "jobs")
+						      ? "definition.run.networks"
+						      : "definition.networks"),
+			     "name", "dcos") != NULL)
+			return true;
+	return false;
+}
+
+int apply_ship(struct apply *a)
+{
+	if (needs_overlay(&a->release) && up_network_ensure(a->remote) != 0)
+		return a->remote->err.code;
+	struct shipment s = { .plan = a, .remote = a->remote, .deployed = json_object() };
+	int rc = go_forward(&s) == 0 ? 0 : handle_failure(&s);
+
+	json_decref(s.deployed);
+	json_decref(s.deployment);
+	return rc;
+}

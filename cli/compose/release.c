@@ -1,0 +1,263 @@
+#include "cli/compose/release.h"
+
+#include <ctype.h>
+
+#include "cli/compose/compose.h"
+#include "cli/compose/variables.h"
+
+/* ---- members ---- */
+
+char *release_id_of(const char *name)
+{
+	char *id = pk_alloc(strlen(name) + 1), *to = id;
+
+	for (; *name != '\0'; name++)
+		if (isalnum((unsigned char)*name))
+			*to++ = (char)tolower((unsigned char)*name);
+		else if (to > id && isalnum((unsigned char)name[1]))
+			*to++ = '-';
+	return id;
+}
+
+json_t *release_job_id(const char *path)
+{
+	char *id = pk_strdup(path + (*path == '/'));
+
+	for (char *slash = id; (slash = strchr(slash, '/')) != NULL;)
+		*slash = '.';
+	json_t *result = value_string(id);
+	free(id);
+	return result;
+}
+
+void release_name(struct release *r, struct project *p, const char *name)
+{
+	struct pk_strs parts = pk_strs_split(name, "/");
+	struct pk_buf group = PK_BUF_INIT;
+
+	for (size_t i = 0; i < parts.count; i++) {
+		char *id = release_id_of(parts.items[i]);
+
+		pk_buf_printf(&group, "%s%s", *id != '\0' ? "/" : "", id);
+		free(id);
+	}
+	if (group.len == 0)
+		project_problem(
+			p, "",
+			"the project's name has no letter or digit: give one with --project");
+	r->group = pk_strdup(pk_buf_str(&group));
+	pk_buf_release(&group);
+	pk_strs_release(&parts);
+}
+
+json_t *release_add(struct release *r, struct project *p, const char *place, const char *kind,
+		    const char *path, json_t *definition)
+{
+	const json_t *twin = json_object_get(r->members, path);
+
+	if (twin != NULL)
+		project_problem(p, place, "its id %s is also that of %s: rename one", path,
+				value_str(twin, "place"));
+	json_object_set_new(definition, "id",
+			    strcmp(kind, "jobs") == 0 ? release_job_id(path) : json_string(path));
+	if (value_at(definition, "labels") == NULL)
+		json_object_set_new(definition, "labels", json_object());
+	json_object_set_new(value_at(definition, "labels"), RELEASE_LABEL, json_string(r->group));
+	json_object_set_new(r->members, path,
+			    json_pack("{ss so so s[]}", "kind", kind, "definition", definition,
+				      "place", value_string(place), "needs"));
+	return json_object_get(r->members, path);
+}
+
+json_t *release_render(const struct release *r, const json_t *only)
+{
+	json_t *group = json_pack("{ss}", "id", r->group), *member;
+	const char *path;
+
+	json_object_foreach (r->members, path, member)
+		if (only == NULL || json_object_get(only, path) != NULL)
+			json_array_append(
+				value_ensure(group, value_str(member, "kind"), json_array()),
+				value_at(member, "definition"));
+	return group;
+}
+
+void release_add_needs(const struct release *r, const char *path, json_t *set)
+{
+	DOC_EACH (need, value_at(json_object_get(r->members, path), "needs"))
+		if (value_set_add(set, json_string_value(need.at)))
+			release_add_needs(r, json_string_value(need.at), set);
+}
+
+bool release_has_pinned(const struct release *r)
+{
+	const char *path;
+	json_t *member;
+
+	json_object_foreach (r->members, path, member)
+		if (value_flag(member, "pinned"))
+			return true;
+	return false;
+}
+
+void release_pin(struct release *r, const char *host)
+{
+	const char *path;
+	json_t *member;
+
+	r->machine = value_string(host);
+	json_object_foreach (r->members, path, member) {
+		if (!value_flag(member, "pinned"))
+			continue;
+		if (value_is(member, "kind", "jobs"))
+			json_array_append_new(
+				value_at(member, "definition.run.placement.constraints"),
+				json_pack("{ss ss ss}", "attribute", "hostname", "operator", "IS",
+					  "value", host));
+		else
+			json_array_append_new(value_at(member, "definition.constraints"),
+					      json_pack("[sss]", "hostname", "IS", host));
+	}
+}
+
+void release_release(struct release *r)
+{
+	free(r->group);
+	json_decref(r->members);
+	json_decref(r->secrets);
+	json_decref(r->machine);
+}
+
+/* ---- their order ---- */
+
+static void visit(const struct release *r, struct project *p, const char *path, json_t *seen,
+		  json_t *sorted)
+{
+	json_t *member = json_object_get(r->members, path);
+
+	if (member == NULL || json_object_get(sorted, path) != NULL)
+		return;
+	if (!value_set_add(seen, path)) {
+		project_problem(p, value_str(member, "place"),
+				"its dependencies lead back to itself: remove one");
+		return;
+	}
+	DOC_EACH (need, value_at(member, "needs"))
+		visit(r, p, json_string_value(need.at), seen, sorted);
+	json_object_set(sorted, path, member);
+}
+
+static void sort_members(struct release *r, struct project *p)
+{
+	json_auto_t *seen = json_object();
+	json_t *sorted = json_object(), *member;
+	const char *path;
+
+	json_object_foreach (r->members, path, member)
+		visit(r, p, path, seen, sorted);
+	json_decref(r->members);
+	r->members = sorted;
+}
+
+/* ---- the files ---- */
+
+static void add_paths(const char *directory, const struct pk_strs *names, struct pk_strs *paths)
+{
+	for (size_t i = 0; i < names->count; i++) {
+		char *path = project_path(directory, names->items[i]);
+
+		pk_strs_add(paths, pk_bytes_str(path));
+		free(path);
+	}
+}
+
+static bool add_first(const struct pk_strs *present, const char *wanted, struct pk_strs *names)
+{
+	struct pk_strs each = pk_strs_split(wanted, " ");
+	size_t before = names->count;
+
+	for (size_t i = 0; i < each.count && names->count == before; i++)
+		if (pk_strs_has(present, each.items[i]))
+			pk_strs_add(names, pk_bytes_str(each.items[i]));
+	pk_strs_release(&each);
+	return names->count > before;
+}
+
+static bool is_definition_file(const char *name)
+{
+	const char *dot = strrchr(name, '.');
+
+	return dot != NULL && *name != '.' &&
+	       (strcmp(dot, ".yaml") == 0 || strcmp(dot, ".yml") == 0 || strcmp(dot, ".json") == 0);
+}
+
+/* Returns false if the directory has no Compose file; `paths` then has all its YAML and JSON files. */
+static bool search_directory(struct project *p, struct pk_strs *paths)
+{
+	struct pk_strs present = PK_STRS_INIT,
+		       names = pk_strs_split(value_str(p->variables, "COMPOSE_FILE"), ":");
+	struct pk_err err = PK_ERR_INIT;
+
+	if (p->options->disk->list(p->directory, &present, &err) != 0)
+		project_problem(p, "", "%s", err.text);
+	if (names.count == 0 &&
+	    add_first(&present, "compose.yaml compose.yml docker-compose.yml docker-compose.yaml",
+		      &names))
+		add_first(&present,
+			  "compose.override.yml compose.override.yaml docker-compose.override.yml "
+			  "docker-compose.override.yaml",
+			  &names);
+	bool has_compose = names.count > 0;
+	for (size_t i = 0; !has_compose && i < present.count; i++)
+		if (is_definition_file(present.items[i]))
+			pk_strs_add(&names, pk_bytes_str(present.items[i]));
+	add_paths(p->directory, &names, paths);
+	pk_strs_release(&present);
+	pk_strs_release(&names);
+	return has_compose;
+}
+
+static void translate(struct release *r, struct project *p, const struct pk_strs *paths,
+		      bool was_searched, bool is_compose)
+{
+	struct source *files = pk_alloc((paths->count + 1) * sizeof(*files));
+
+	for (size_t i = 0; i < paths->count; i++) {
+		source_init(&files[i], p, "", paths->items[i]);
+		is_compose |= !was_searched &&
+			      json_object_get(files[i].document, "services") != NULL;
+	}
+	json_auto_t *model = is_compose ? compose_read(p, files, paths->count) : NULL;
+	if (is_compose)
+		release_from_compose(r, p, model);
+	else
+		release_from_definitions(r, p, files, paths->count);
+	for (size_t i = 0; i < paths->count; i++)
+		source_release(&files[i]);
+	free(files);
+}
+
+void release_read(struct release *out, struct project *p)
+{
+	struct pk_strs paths = PK_STRS_INIT;
+
+	*out = (struct release){ .members = json_object(), .secrets = json_object() };
+	variables_load(p);
+	add_paths(p->options->working_directory, &p->options->paths, &paths);
+	bool searches = paths.count == 0 ||
+			(paths.count == 1 && strcmp(paths.items[0], p->directory) == 0);
+	if (searches)
+		pk_strs_release(&paths);
+	bool is_compose = searches && search_directory(p, &paths);
+	translate(out, p, &paths, searches, is_compose);
+	pk_strs_release(&paths);
+	if (json_object_size(out->members) > PROJECT_SERVICES_MAX)
+		project_problem(p, "", "a project may have %d services: divide it",
+				PROJECT_SERVICES_MAX);
+	else if (json_object_size(out->members) == 0 && !project_has_problems(p))
+		project_problem(p, p->directory,
+				"no service is defined here: name a Compose file or its directory, "
+				"or add a --profile. paddock app rm --group removes a project");
+	else
+		sort_members(out, p);
+}

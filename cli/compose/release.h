@@ -1,0 +1,53 @@
+/*
+ * cli/compose/release.h - what a project's files ask of the cluster, as the scheduler's ordinary definitions.
+ */
+#ifndef PK_CLI_RELEASE_H
+#define PK_CLI_RELEASE_H
+
+#include "cli/compose/source.h"
+
+#define RELEASE_LABEL "PADDOCK_PROJECT" /* on all that a release makes; its value is the group */
+
+struct release {     /* owns its members */
+	char *group; /* "/shop" */
+	/*
+	 * A path such as "/shop/web" -> an object. Each member comes after those that it needs.
+	 *     kind        "apps", "pods" or "jobs"
+	 *     definition  as the scheduler takes it
+	 *     place       where it was written
+	 *     needs       the paths of the members that must be deployed first
+	 *     once        true for a job that runs once for each release
+	 *     pinned      true if it mounts a path of the machine, and names no machine itself
+	 */
+	json_t *members;
+	json_t *secrets; /* name -> the value in base64, or null for a secret that must exist */
+	json_t *machine; /* the host name for the pinned members, or NULL */
+};
+
+/* Reads the project's files. The result is complete only if the project has no problems. Release it in any case. */
+void release_read(struct release *out, struct project *p);
+void release_release(struct release *r);
+/* Returns owned: {id, apps, pods, jobs}, without empty lists. `only` is a set of paths, or NULL for all. */
+json_t *release_render(const struct release *r, const json_t *only);
+/* Adds to the set the paths of all that the member needs, directly or not. */
+void release_add_needs(const struct release *r, const char *path, json_t *set);
+bool release_has_pinned(const struct release *r);
+/* Holds the pinned members on this machine. */
+void release_pin(struct release *r, const char *host);
+
+/* ---- for the translations ---- */
+
+/* Sets the group from a project's name, which may have slashes. */
+void release_name(struct release *r, struct project *p, const char *name);
+/* Returns owned: the name in lower case, with one '-' for each run of other signs than letters and digits. */
+char *release_id_of(const char *name);
+json_t *release_job_id(const char *path); /* returns owned: "shop.report" for "/shop/report" */
+/* Takes the definition, and gives it its id and label. Returns the new member, borrowed. */
+json_t *release_add(struct release *r, struct project *p, const char *place, const char *kind,
+		    const char *path, json_t *definition);
+
+void release_from_compose(struct release *r, struct project *p, const json_t *model);
+void release_from_definitions(struct release *r, struct project *p, struct source *files,
+			      size_t count);
+
+#endif

@@ -1,0 +1,262 @@
+/* A Compose service's names, networks and ports. */
+#include "base/daemons.h"
+#include "cli/compose/service.h"
+
+#define HTTP_PORT  80
+#define HTTPS_PORT 443
+#define OVERLAY    "dcos"
+
+/* ---- names ---- */
+
+/* `owners` maps each host name to its service. */
+static void claim_alias(struct translation *t, json_t *owners, const char *service,
+			const char *alias, const char *place)
+{
+	if (alias == NULL || *alias == '\0' || json_object_get(t->jobs, service) != NULL)
+		return;
+	const char *owner = json_string_value(json_object_get(owners, alias));
+	if (owner == NULL) {
+		json_object_set_new(owners, alias, json_string(service));
+		json_array_append_new(json_object_get(t->aliases, service), json_string(alias));
+	} else if (strcmp(owner, service) != 0) {
+		project_note(t->project, place,
+			     "the host name %s leads to the service %s, which had it first", alias,
+			     owner);
+	}
+}
+
+void service_assign_aliases(struct translation *t)
+{
+	json_auto_t *owners = json_object();
+	json_t *services = value_at(t->model, "services"), *service, *network;
+	const char *name, *ignored;
+
+	json_object_foreach (services, name, service) {
+		json_object_set_new(t->aliases, name, json_array());
+		json_object_set_new(
+			owners,
+			strrchr(json_string_value(json_object_get(t->paths, name)), '/') + 1,
+			json_string(name));
+		claim_alias(t, owners, name, name, keys_place(service, KEYS_PLACES));
+	}
+	json_object_foreach (services, name, service) {
+		claim_alias(t, owners, name, value_text(service, "container_name"),
+			    keys_place(service, "container_name"));
+		claim_alias(t, owners, name, value_text(service, "hostname"),
+			    keys_place(service, "hostname"));
+		json_object_foreach (value_at(service, "networks"), ignored, network)
+			DOC_EACH (alias, value_at(network, "aliases"))
+				claim_alias(t, owners, name, json_string_value(alias.at),
+					    keys_place(network, "aliases"));
+		DOC_EACH (link, value_at(service, "links")) {
+			char *alias = pk_strdup(json_string_value(link.at)),
+			     *target = strsep(&alias, ":");
+
+			claim_alias(t, owners, target, alias, keys_place(service, "links"));
+			free(target);
+		}
+	}
+}
+
+/* ---- networks ---- */
+
+static bool shares_network(const json_t *a, const json_t *b)
+{
+	const char *name;
+	json_t *ignored;
+
+	json_object_foreach (value_at(a, "networks"), name, ignored)
+		if (json_object_get(value_at(b, "networks"), name) != NULL)
+			return true;
+	return false;
+}
+
+/* Returns whether one of the service's networks is open to other projects. */
+static bool check_networks(struct compose_service *s)
+{
+	bool is_external = false;
+	const char *name;
+	json_t *ignored;
+
+	json_object_foreach (value_at(s->keys, "networks"), name, ignored) {
+		const json_t *network = json_object_get(value_at(s->all->model, "networks"), name);
+		const char *driver = value_text_or(network, "driver", "bridge");
+
+		is_external |= value_at(network, "external") != NULL &&
+			       !json_is_false(value_at(network, "external"));
+		if (strcmp(driver, "bridge") != 0 && strcmp(driver, "overlay") != 0)
+			SERVICE_PROBLEM(s, network, "driver",
+					"the cluster has only its overlay network: remove the "
+					"driver, and publish ports");
+	}
+	return is_external;
+}
+
+/* Keeps out the services that share no network with this one. */
+static void add_policy(struct compose_service *s, bool is_external)
+{
+	json_auto_t *from = json_array();
+	bool excludes = false, has_job = s->is_job;
+	const char *name;
+	json_t *other;
+
+	json_object_foreach (value_at(s->all->model, "services"), name, other) {
+		bool shares = shares_network(s->keys, other);
+
+		excludes |= !shares && value_count(other, "networks") > 0;
+		has_job |= shares && json_object_get(s->all->jobs, name) != NULL;
+		if (shares && other != s->keys)
+			json_array_append(from, json_object_get(s->all->paths, name));
+	}
+	if (excludes && (has_job || is_external))
+		SERVICE_NOTE(s, s->keys, "networks",
+			     "services of other networks can reach %s too, because a network "
+			     "policy cannot admit %s",
+			     s->name, has_job ? "a job" : "an external network");
+	else if (excludes)
+		json_object_set_new(s->app, "networkPolicy", json_pack("{sO}", "from", from));
+}
+
+/* ---- ports ---- */
+
+int service_main_port(const struct compose_service *s)
+{
+	if (value_at(s->keys, "x-paddock.port") != NULL)
+		return (int)value_int(s->keys, "x-paddock.port");
+	DOC_EACH (port, value_at(s->keys, "ports"))
+		if (value_is(port.at, "protocol", "tcp"))
+			return (int)value_int(port.at, "target");
+	DOC_EACH (port, value_at(s->keys, "expose"))
+		if (strcasestr(json_string_value(port.at), "/udp") == NULL)
+			return (int)strtol(json_string_value(port.at), NULL, 10);
+	return value_at(s->keys, "x-paddock.host") != NULL ? HTTP_PORT : 0;
+}
+
+static void set_label(struct compose_service *s, size_t index, const char *name, const char *value)
+{
+	char *key = pk_asprintf("HAPROXY_%zu_%s", index, name);
+
+	json_object_set_new(value_at(s->app, "labels"), key, json_string(value));
+	free(key);
+}
+
+/* Returns the number at which the cluster publishes the port, or 0 for a free one. */
+static int published_number(struct compose_service *s, const json_t *port)
+{
+	int number = (int)strtol(value_str(port, "published"), NULL, 10);
+	bool is_web = number == HTTP_PORT || number == HTTPS_PORT;
+
+	if (number == 0 || (!is_web && !pk_port_is_usual(number)))
+		return number;
+	if (!s->all->project->options->free_ports)
+		SERVICE_PROBLEM(s, port, "published",
+				"the port %d belongs to the cluster: %schoose another port, or add "
+				"--free-ports to publish on a free one",
+				number, is_web ? "replace it by x-paddock: {host: NAME}, " : "");
+	return 0;
+}
+
+/* `seen` maps "PUBLISHED:TARGET" to its mapping, because one mapping serves both protocols. */
+static void publish(struct compose_service *s, const json_t *port, json_t *mappings, json_t *seen)
+{
+	const char *address = value_str(port, "host_ip"), *protocol = value_str(port, "protocol");
+	bool is_bound = *address != '\0' && strcmp(address, "0.0.0.0") != 0 &&
+			strcmp(address, "::") != 0;
+	char *key = pk_asprintf("%s:%s:%d", is_bound ? address : "", value_str(port, "published"),
+				(int)value_int(port, "target"));
+	json_t *mapping = json_object_get(seen, key);
+
+	if (is_bound && strcmp(protocol, "udp") == 0)
+		SERVICE_PROBLEM(s, port, "host_ip",
+				"a UDP port is published on all addresses: remove the address");
+	if (value_is(port, "mode", "host"))
+		SERVICE_NOTE(s, port, "mode",
+			     "this key has no effect: a port is published on all machines");
+	if (mapping == NULL) {
+		if (is_bound)
+			set_label(s, json_array_size(mappings), "BIND_ADDR", address);
+		mapping = json_pack("{sO* si ss sb}", "containerPort", value_at(port, "target"),
+				    "servicePort", published_number(s, port), "protocol", protocol,
+				    "publish", true);
+		json_object_set(seen, key, mapping);
+		json_array_append_new(mappings, mapping);
+	} else if (!value_is(mapping, "protocol", protocol)) {
+		json_object_set_new(mapping, "protocol", json_string("udp,tcp"));
+	}
+	free(key);
+}
+
+/* The host names get a mapping of their own. Its service port is on loopback, so it is no way around HTTPS. */
+static void add_hosts(struct compose_service *s, json_t *mappings)
+{
+	const json_t *extension = value_at(s->keys, "x-paddock");
+	bool is_secure = value_flag(extension, "https") || value_flag(extension, "acme");
+	size_t index = json_array_size(mappings);
+	struct pk_buf hosts = PK_BUF_INIT;
+
+	if (value_count(extension, "host") == 0) {
+		if (is_secure)
+			SERVICE_PROBLEM(s, extension, "https", "HTTPS needs a host name: add host");
+		return;
+	}
+	json_array_append_new(mappings, json_pack("{si sb}", "containerPort", service_main_port(s),
+						  "publish", true));
+	DOC_EACH (host, value_at(extension, "host"))
+		pk_buf_printf(&hosts, "%s%s", host.index > 0 ? "," : "",
+			      json_string_value(host.at));
+	set_label(s, index, "VHOST", pk_buf_str(&hosts));
+	set_label(s, index, "BIND_ADDR", "127.0.0.1");
+	if (is_secure)
+		set_label(s, index, "REDIRECT_TO_HTTPS", "true");
+	if (value_flag(extension, "acme"))
+		set_label(s, index, "ACME", "true");
+	pk_buf_release(&hosts);
+}
+
+static void join_overlay(struct compose_service *s)
+{
+	json_t *mappings = value_ensure(value_at(s->app, "container"), "portMappings",
+					json_array());
+	json_auto_t *seen = json_object();
+
+	json_object_set_new(s->app, "networks",
+			    json_pack("[{ss ss sO}]", "mode", "container", "name", OVERLAY,
+				      "aliases", json_object_get(s->all->aliases, s->name)));
+	if (value_count(s->keys, "networks") > 0)
+		add_policy(s, check_networks(s));
+	DOC_EACH (port, value_at(s->keys, "ports"))
+		publish(s, port.at, mappings, seen);
+	add_hosts(s, mappings);
+}
+
+void service_add_network(struct compose_service *s)
+{
+	const char *mode = value_text_or(s->keys, "network_mode", "default");
+
+	DOC_EACH (host, value_at(s->keys, "extra_hosts")) {
+		const char *pair = json_string_value(host.at), *sign = strchr(pair, '=');
+
+		service_add_parameter(s, "add-host",
+				      json_sprintf("%.*s:%s", (int)(sign - pair), pair, sign + 1));
+	}
+	if (strcmp(mode, "default") == 0 || strcmp(mode, "bridge") == 0) {
+		join_overlay(s);
+		return;
+	}
+	json_object_set_new(s->app, "portDefinitions", json_array());
+	if (strcmp(mode, "none") == 0)
+		service_add_parameter(s, "network", json_string(mode));
+	else if (strcmp(mode, "host") == 0)
+		s->stops_first = s->is_pinned = true;
+	else
+		SERVICE_PROBLEM(s, s->keys, "network_mode",
+				"a service cannot join another's network: call that service by its "
+				"name, or define both as one pod");
+	if (value_count(s->keys, "ports") > 0)
+		SERVICE_NOTE(s, s->keys, "ports",
+			     "this key has no effect with network_mode, as in Compose");
+	if (value_at(s->keys, "x-paddock.host") != NULL || value_count(s->keys, "networks") > 0)
+		SERVICE_PROBLEM(
+			s, s->keys, "network_mode",
+			"networks and host names need the overlay network: remove network_mode");
+}

@@ -1,0 +1,214 @@
+#include "tests/lib/test.h"
+
+#include "tests/cli/memory_disk.h"
+
+#define WEB "services:\n  web:\n    image: nginx\n"
+
+static json_t *result;
+
+/* `parts` has names and texts in turn. */
+static void read_files(const char *const *parts)
+{
+	json_t *files = json_object();
+
+	for (; *parts != NULL; parts += 2) {
+		char *path = project_path("/shop", parts[0]);
+
+		json_object_set_new(files, path, json_string_nocheck(parts[1]));
+		free(path);
+	}
+	json_decref(result);
+	result = memory_read_release(files);
+}
+#define READ(...)    read_files((const char *const[]){ __VA_ARGS__, NULL })
+#define COMPOSE(...) READ("compose.yaml", __VA_ARGS__)
+
+/* Compares a field of a member with a value in YAML. The project must have no problem. */
+static void expect(const char *path, const char *yaml)
+{
+	json_auto_t *want = yaml_doc_parse(pk_bytes_str(yaml), NULL);
+	const json_t *got = value_at(value_at(result, "members"), path);
+
+	if (value_count(result, "problems") > 0)
+		fail_msg("%s",
+			 json_object_iter_key(json_object_iter(value_at(result, "problems"))));
+	if (!json_equal(want, got != NULL ? got : json_null()))
+		fail_msg("%s is %s", path,
+			 got != NULL ? json_dumps(got, JSON_ENCODE_ANY) : "absent");
+}
+
+static void expect_message(const char *list, const char *part)
+{
+	const char *sentence;
+	json_t *ignored;
+
+	json_object_foreach (value_at(result, list), sentence, ignored)
+		if (strstr(sentence, part) != NULL)
+			return;
+	fail_msg("'%s' is not in %s", part, json_dumps(value_at(result, list), 0));
+}
+
+static void test_variables_come_from_the_environment_and_then_from_env_files(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    env_file: web.env\n    environment:\n"
+		    "      A: ${EMPTY:-${NONE-x}} ${EMPTY-y}$SET ${SET:+z} $$SET $DOT\n"
+		    "      B: 010\n      C: 1.10\n      D: no\n      E: !!str 010\n      SET:\n    "
+		    "  NONE:\n",
+		".env", "SET=no\nexport DOT=a#b # comment\n", "web.env",
+		"A=lost\nF=\"1\\n$SET\"\nG='$SET\n2'");
+	expect("/shop/web.definition.env", "{A: 'x yes z $SET a#b', B: '8', C: '1.1', D: no, E: "
+					   "'010', SET: yes, F: \"1\\nyes\", G: \"$SET\\n2\"}");
+}
+
+static void test_files_saved_on_windows_read_like_clean_ones(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    init: true\n    tty: false\n    env_file: .env\n", ".env",
+		"A=1\nB=\"2\"\nC=3\n");
+	json_auto_t *clean = json_incref(result);
+	COMPOSE("\xEF\xBB\xBFservices:\r\n  web:\r\n    image: nginx\r\n    init: TRUE\r\n    tty: "
+		"False\r\n    env_file: .env\r\n",
+		".env",
+		"\xEF\xBB\xBF"
+		"A=1 \r\nB=\"2\"\rC=3");
+	expect("/shop/web.definition.env", "{A: '1', B: '2', C: '3'}");
+	assert_true(json_equal(clean, result));
+}
+
+static void test_anchors_extends_overrides_and_profiles_merge(void **state)
+{
+	(void)state;
+	COMPOSE("x-a: &a {image: lost, command: a 'b c', dns: 1.1.1.1, init: true}\n" WEB
+		"    <<: *a\n    extends: {file: lib/base.yaml, service: base}\n  debug: {build: "
+		"., profiles: [debug]}\n",
+		"lib/base.yaml", "services: {base: {environment: [A=1, B=1], cap_drop: [ALL]}}",
+		"compose.override.yaml",
+		"services: {web: {environment: {B: 2}, dns: [1.1.1.1, 2.2.2.2], init: !reset null, "
+		"cap_drop: !override [KILL]}}");
+	expect("/shop/web.definition.env", "{A: '1', B: '2'}");
+	expect("/shop/web.definition.args", "[a, b c]");
+	expect("/shop/web.definition.container.docker",
+	       "{image: nginx, parameters: [{key: cap-drop, value: KILL}, {key: dns, value: "
+	       "1.1.1.1}, {key: dns, value: 2.2.2.2}]}");
+	expect("/shop/debug", "null");
+}
+
+static void test_all_problems_are_listed_with_their_lines(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    enviroment: {}\n    ports:\n    - 8080:80\n    - 70000\n    pid: host\n"
+		    "    volumes: [./gone.conf:/a, v:/v]\n    logging: {}\n  api: {build: ., user: "
+		    "'${U:?who}', depends_on: [api, db]}\n");
+	expect_message("problems", "compose.yaml:4: services.web.enviroment: this key is unknown: "
+				   "did you mean environment?");
+	expect_message("problems",
+		       ":6: services.web.ports.0: the port 8080 belongs to the cluster");
+	expect_message("problems", ":7: services.web.ports.1: write a port");
+	expect_message("problems", ":8: services.web.pid");
+	expect_message("problems", "gone.conf");
+	expect_message("problems", "v is not declared");
+	expect_message("problems", "docker compose build --push");
+	expect_message("problems", "set the variable U");
+	expect_message("problems", "there is no service db");
+	expect_message("problems", "lead back to itself");
+	expect_message("notes", ":10: services.web.logging: this key has no effect");
+	COMPOSE("services:\n\tweb: {}\n");
+	expect_message("problems", "line 2: YAML allows no tab");
+}
+
+static void test_mounts_become_files_volumes_or_host_paths(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    volumes: [./conf:/etc/c, ./db:/var/lib/db, v:/v, /srv:/srv]\nvolumes: {v: "
+		    "{x-paddock: {size: 2g}}}\n",
+		"conf/a", "text", "conf/b", "\xff", "conf/.env", "A=1", "db/table", "rows");
+	expect("/shop/web.definition.files", "[{path: /etc/c, directory: true}, {path: /etc/c/a, "
+					     "content: text}, {path: /etc/c/b, base64: /w==}]");
+	expect("/shop/web.definition.container.volumes",
+	       "[{containerPath: var-lib-db, mountPath: /var/lib/db, persistent: {size: 1024}}, "
+	       "{containerPath: v, mountPath: /v, persistent: {size: 2048}}, {containerPath: /srv, "
+	       "hostPath: /srv, mode: RW}]");
+	expect("/shop/web.pinned", "true");
+	expect("/shop/web.definition.upgradeStrategy.maximumOverCapacity", "0");
+	expect_message("notes", "db becomes the volume var-lib-db, without the files");
+	COMPOSE(WEB "    volumes: [v:/v]\n  api: {image: a, volumes: [v:/v]}\nvolumes: {v: }\n");
+	expect_message("problems", "a volume belongs to one service");
+}
+
+static void test_names_ports_and_networks_keep_their_meaning(void **state)
+{
+	(void)state;
+	COMPOSE(WEB
+		"    ports: [3000:80, 3000:80/udp]\n  api: {image: a, networks: [default, back], "
+		"links: [My_DB:sql]}\n  My_DB: {image: a, networks: [back]}\nnetworks: {back: }\n");
+	expect("/shop/web.definition.container.portMappings",
+	       "[{containerPort: 80, servicePort: 3000, protocol: 'udp,tcp', publish: true}]");
+	expect("/shop/my-db.definition.networks",
+	       "[{mode: container, name: dcos, aliases: [My_DB, sql]}]");
+	expect("/shop/my-db.definition.networkPolicy", "{from: [/shop/api]}");
+	expect("/shop/api.definition.networkPolicy", "null");
+}
+
+static void test_a_migration_comes_between_its_database_and_its_service(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    depends_on: {m: {condition: service_completed_successfully}}\n  m: "
+		    "{image: a, depends_on: [db]}\n  db: {image: a}\n");
+	for (int form = 0; form < 2; form++) {
+		expect("/shop/m.definition.id", "shop.m");
+		expect("/shop/m.once", "true");
+		expect("/shop/m.needs", "[/shop/db]");
+		assert_int_equal(value_count(result, "members./shop/web.definition.dependencies"),
+				 0);
+		assert_string_equal(
+			json_object_iter_key(json_object_iter(value_at(result, "members"))),
+			"/shop/db");
+		READ("apps.yaml", "[{id: web, dependencies: [m]}, {id: db}]", "job.json",
+		     "{\"id\": \"m\", \"run\": {}, \"dependencies\": [\"db\"]}");
+	}
+}
+
+static void test_expansions_have_limits(void **state)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	(void)state;
+	pk_buf_add_str(&text, "x-0: &a0 {a: b}\n");
+	for (int i = 1; i < 40; i++)
+		pk_buf_printf(&text, "x-%d: &a%d {<<: [*a%d, *a%d]}\n", i, i, i - 1, i - 1);
+	COMPOSE(pk_buf_str(&text));
+	expect_message("problems", "100,000 values");
+	pk_buf_clear(&text);
+	pk_buf_printf(&text, "- &a x%0100000d\n", 0);
+	for (int i = 0; i < 1000; i++)
+		pk_buf_add_str(&text, "- *a\n");
+	COMPOSE(pk_buf_str(&text));
+	expect_message("problems", "16 MiB");
+	pk_buf_clear(&text);
+	for (int i = 0; i < 60; i++)
+		pk_buf_add_str(&text, "A=x$A$A\n");
+	COMPOSE(WEB, ".env", pk_buf_str(&text));
+	expect_message("problems", "64 MiB");
+	COMPOSE(WEB "    extends: web\n");
+	expect_message("problems", "does not extend this one");
+	pk_buf_release(&text);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_variables_come_from_the_environment_and_then_from_env_files),
+		cmocka_unit_test(test_files_saved_on_windows_read_like_clean_ones),
+		cmocka_unit_test(test_anchors_extends_overrides_and_profiles_merge),
+		cmocka_unit_test(test_all_problems_are_listed_with_their_lines),
+		cmocka_unit_test(test_mounts_become_files_volumes_or_host_paths),
+		cmocka_unit_test(test_names_ports_and_networks_keep_their_meaning),
+		cmocka_unit_test(test_a_migration_comes_between_its_database_and_its_service),
+		cmocka_unit_test(test_expansions_have_limits),
+	};
+	int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+	json_decref(result);
+	return failed;
+}
