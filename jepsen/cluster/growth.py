@@ -14,6 +14,7 @@ import report
 from lab import reference_apps as apps
 from lab.reference import REGISTRY, ReferenceCluster, reference_cluster
 from lab.scenarios import Broken, expect, run, scenario
+from lab.web import Json
 
 ROUND_SECONDS = 20
 WORKER_RETENTION = ("health.hold=5s agent.gc_delay=2mins agent.disk_watch_interval=10secs "
@@ -21,8 +22,8 @@ WORKER_RETENTION = ("health.hold=5s agent.gc_delay=2mins agent.disk_watch_interv
                     "agent.paddock.outputRetention=1mins")
 CONTROL_RETENTION = ("master.max_completed_tasks_per_framework=20 marathon.zk_max_versions=5 marathon.jobs_history=3 "
                      "store.paddock.snapshotLogBytes=1MiB store.paddock.segmentBytes=1MiB scope.past_size=256KiB")
-SMALL = {"cpus": 0.01, "mem": 32, "backoffSeconds": 1, "backoffFactor": 1}
-LASTING_APPS = (
+SMALL: Json = {"cpus": 0.01, "mem": 32, "backoffSeconds": 1, "backoffFactor": 1}
+LASTING_APPS: tuple[Json, ...] = (
     {**SMALL, "id": "/shop/crashing", "cmd": "seq 5000; sleep 3; exit 1", "env": {"PASSWORD": {"secret": "password"}},
      "secrets": {"password": {"source": "shop/db-password"}}},
     {**SMALL, "id": "/blog/crashing", "cmd": "sleep 10; exit 1", "networks": [{"mode": "container", "name": "dcos"}],
@@ -51,6 +52,7 @@ def work(cluster: ReferenceCluster, seconds: int, directory: Path) -> list[str]:
     series: dict[gauges.Gauge, gauges.Samples] = collections.defaultdict(list)
     begun = time.monotonic()
     for rounds in itertools.count(1):
+        next_round = time.monotonic() + ROUND_SECONDS  # Catching up after a slow round would look like growth.
         deploy_round(cluster, rounds)
         elapsed = time.monotonic() - begun
         for gauge, value in gauges.read(cluster):
@@ -63,7 +65,7 @@ def work(cluster: ReferenceCluster, seconds: int, directory: Path) -> list[str]:
             print(f"  {summary}: {os.path.relpath(page)}", flush=True)
         if elapsed >= seconds:
             break
-        time.sleep(max(0, begun + rounds * ROUND_SECONDS - time.monotonic()))
+        time.sleep(max(0, next_round - time.monotonic()))
     expect("the kinds that were judged", {gauge.kind for gauge in series if len(series[gauge]) >= 4}, set(gauges.NOISE))
     expect("a crash for each round, at least", crashes >= rounds, True)
     return problems

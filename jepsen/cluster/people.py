@@ -34,6 +34,14 @@ class People:
     def paddock(self, words: str, stdin: str = "") -> str:
         return self.control().run(f"timeout {COMMAND_SECONDS} {self.cluster.command(words, stdin=stdin)}")
 
+    def ensure(self, words: str, needless: str) -> None:
+        """Runs a command that refuses with the words `needless` if there is nothing left to do."""
+        try:
+            self.paddock(words)
+        except Broken as refusal:
+            if needless not in str(refusal):
+                raise
+
     def insist(self, name: str, step: Callable[[], object]) -> None:
         self.unfinished[name] = step
         step()
@@ -60,7 +68,7 @@ class People:
         try:
             self.paddock(f"drain --move-volumes {machine.ip}")
         finally:
-            self.insist(f"drain of {machine.name}", lambda: self.paddock(f"drain --undo {machine.ip}"))
+            self.insist(f"drain of {machine.name}", lambda: self.ensure(f"drain --undo {machine.ip}", "not deactivated"))
 
     def move(self, machine: Machine, event: Event) -> None:
         self.paddock(f"volume move {apps.DATABASE} --to {machine.ip}")
@@ -93,16 +101,19 @@ class People:
             self.paddock(f"drain --move-volumes {visitor.ip}")
             self.cluster.workers.remove(visitor)
             visitor.power_off()
-        try:
-            self.paddock(f"cluster remove {visitor.name}")
-        except Broken as refusal:
-            if f"no machine {visitor.name}" not in str(refusal):  # An earlier attempt has removed it.
-                raise
+        self.ensure(f"cluster remove {visitor.name}", f"no machine {visitor.name}")
         self.visitor = None
 
     def finish(self) -> None:
+        """Tries every step, because one may wait for a later one, as a rotation does for a machine's removal."""
+        errors = []
         for name, step in list(self.unfinished.items()):
-            self.insist(name, step)
+            try:
+                self.insist(name, step)
+            except Broken as error:
+                errors.append(str(error))
+        if errors:
+            raise Broken("\n".join(errors))
 
     def check_acknowledged(self) -> None:
         defined = {app["id"] for app in self.cluster.api("/marathon/v2/apps")["apps"]}
