@@ -158,6 +158,9 @@ void ag_registered(struct agent *a, const Mesos__AgentID *id,
 	if (!take_id(a, id)) {
 		ag_note(a, PK_LOG_ERROR, "agent.id_refused", "id=%s master=%s", id->value,
 			a->master);
+		/* The master has taken a repeated request for a new agent's. Its pings would hide that for ever. */
+		if (a->registered)
+			ag_register_again(a);
 		return;
 	}
 	a->pinged_ms = a->now_ms;

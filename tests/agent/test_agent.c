@@ -428,6 +428,14 @@ static void test_draining_survives_a_restart_and_ends_with_the_last_task(void **
 	expect_effects("*TASK_KILLED*AGENT_DRAINING*'LAUNCH'*");
 }
 
+static void test_a_second_id_leads_to_registering_again(void **state)
+{
+	f = *state;
+	fix_master_says(f, KIND(slave_registered), "{'slave_id':{'value':'B'}}");
+	fix_elapse(f, f->cfg.backoff_ms);
+	expect_effects("*ReregisterSlave*'id':{'value':'A'}*");
+}
+
 static void test_silence_and_lost_links_lead_to_registering_again(void **state)
 {
 	f = *state;
@@ -536,6 +544,7 @@ int main(void)
 		TEST(test_a_secure_agent_takes_no_new_v0_executor),
 		TEST(test_an_operation_is_applied_once_and_told_until_acknowledged),
 		TEST(test_draining_survives_a_restart_and_ends_with_the_last_task),
+		TEST(test_a_second_id_leads_to_registering_again),
 		TEST(test_silence_and_lost_links_lead_to_registering_again),
 		TEST(test_a_shutdown_waits_for_executors_and_for_nobody_else),
 		TEST(test_resources_that_are_not_named_are_measured),
