@@ -311,6 +311,19 @@ def seed_from_a_url() -> None:
 
 
 @scenario
+def recommended_settings_are_a_comment_to_older_images() -> None:
+    with new_site() as site:
+        node = site.add()
+        site.paddock("cluster", "create", "secrets")
+        seed = node.seed(f"members={node.ip}", "gateway.daily_backups=3").read_text()
+        expect("the seed has a flag that a released master refuses", "fast_failover" in seed, False)
+        node.write("efi/seed/node.conf", seed.encode())
+        node.configure()
+        wanted = {"master.fast_failover=true", "gateway.daily_backups=3"}
+        expect("missing settings", wanted - set(node.read(SAVED).splitlines()), set())
+
+
+@scenario
 def sysctls_and_a_shutdown() -> None:
     with new_site() as site:
         node = site.add()
