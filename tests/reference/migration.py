@@ -103,6 +103,7 @@ def moves() -> None:
                               says=r"ok +target_reads_secrets.*\n +ok +audit_trail_copied.*\n +ok +agents_accept")
             if phase in (4, 5):
                 move.check_networks_are_joined()
+        move.cluster.check_writes()  # The client may still be connecting again after the hand-over.
         move.desk.run(manual("End")[0], 1, "would drop its 1 clients")
         move.point_clients_to(move.new)
         move.desk.run(manual("End")[0])
