@@ -31,7 +31,8 @@ def found_cluster(machines: list[Machine], settings: str = "", workers: int = 0)
 
 
 class Workstation:
-    def __init__(self, parent: Path) -> None:
+    def __init__(self, parent: Path, command_seconds: int = 2 * PATIENCE_SECONDS) -> None:
+        self.command_seconds = command_seconds
         self.home = parent / "workstation"
         self.home.mkdir()
         self.env = {"HOME": str(self.home), "PATH": f"{BUILD}:{os.environ['PATH']}"}
@@ -44,7 +45,7 @@ class Workstation:
     def run(self, line: str, status: int = 0, says: str = "") -> str:
         process = self.begin(line)
         try:
-            output = process.communicate(timeout=2 * PATIENCE_SECONDS)[0]
+            output = process.communicate(timeout=self.command_seconds)[0]
         except subprocess.TimeoutExpired:
             process.kill()
             output = process.communicate()[0]

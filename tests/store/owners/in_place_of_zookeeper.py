@@ -88,8 +88,8 @@ def revoke(owner: Owner, servers: str) -> None:
 
 
 def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None], faults: set[str],
-                seconds: int = 12) -> None:
-    """`nodes` are the addresses for `cluster create`. A test of so many seconds must cause the named faults."""
+                load: str = "--time=12s") -> None:
+    """`nodes` are the addresses for `cluster create`, and then its options. A test with `load` must cause `faults`."""
     owner, company, host = Owner(home), Company(home), nodes[0].partition("/")[0]
     create = (f"cluster create paddock-secrets --store-only {' '.join(nodes)} store.paddock.knownClientsOnly=true "
               "tls.names=zk.example.com store.ssl.keyStore.location=/etc/paddock/files/zk.pem")
@@ -106,7 +106,7 @@ def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None]
     owner.paddock("backup zk.backup --password-file passphrase", says="znode")
     revoke(owner, servers)
     owner.paddock("consistency --faults", status=2, says="--yes")
-    owner.paddock(f"consistency --faults --yes --time={seconds}s --out=result", says="(?m)^valid: ")
+    owner.paddock(f"consistency --faults --yes {load} --out=result", says="(?m)^valid: ")
     verdict = json.loads((home / "result/verdict.json").read_text())
     expect("the faults", {fault["name"] for fault in verdict["faults"]}, faults)
     leaders = [name for name, states in verdict["states"].items() if any(s["state"] == "leader" for s in states)]
