@@ -169,6 +169,13 @@ static enum agent_past past_of(const struct agent *g)
 	return g->state == AGENT_RECOVERED ? WAS_RECOVERED : WAS_UNREACHABLE;
 }
 
+/* A new agent gets two ids if the link to it fails between two of its requests, and it may keep the first. */
+static bool is_second_id(const struct agent *g, const struct application *a)
+{
+	return g->connected && g->reregistered_s == 0 &&
+	       strcmp(g->info->hostname, a->info->hostname) == 0;
+}
+
 void agent_on_reregister(struct master *m, const char *from, void *message)
 {
 	const Mesos__Internal__ReregisterSlaveMessage *r = message;
@@ -183,7 +190,9 @@ void agent_on_reregister(struct master *m, const char *from, void *message)
 	enum agent_past past = past_of(g);
 	if (!admit(m, &a, g))
 		return;
-	if (at_address != NULL && at_address != g)
+	if (at_address != NULL && g == NULL && is_second_id(at_address, &a))
+		agent_remove(m, at_address, "it has kept its earlier id");
+	else if (at_address != NULL && at_address != g)
 		agent_mark_unreachable(m, at_address, "another agent has its address");
 	if (g == NULL)
 		g = agent_add(m, r->slave->id->value);
