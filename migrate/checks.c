@@ -465,6 +465,8 @@ static bool no_orphaned_tasks(const struct mig_state *s, struct pk_buf *out)
 {
 	pk_buf_printf(out, "%" PRId64 " tasks are unreachable or without a framework",
 		      s->survey.mesos.orphans);
+	if (s->survey.mesos.orphans > 0)
+		pk_buf_add_str(out, "; bring a lost agent back, or run `paddock drain --gone`");
 	return s->survey.mesos.orphans == 0;
 }
 
