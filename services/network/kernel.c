@@ -69,8 +69,14 @@ static const struct kernel_entry *default_route(const struct kernel_state *k)
 /* Returns the entry of the address `wanted`, or of the default route's address if that is "". */
 static const struct kernel_entry *find_address(const struct kernel_state *k, const char *wanted)
 {
+	/* A cluster of one machine may use this address, which the state leaves out. Loopback is always link 1. */
+	static const struct kernel_entry loopback = { .kind = ENTRY_ADDRESS,
+						      .link = 1,
+						      .ip = { "127.0.0.1" } };
 	const struct kernel_entry *route = default_route(k);
 
+	if (strcmp(wanted, loopback.ip.text) == 0)
+		return &loopback;
 	if (wanted[0] == '\0' && route == NULL)
 		return NULL;
 	if (wanted[0] == '\0')
