@@ -68,7 +68,8 @@ class People:
         try:
             self.paddock(f"drain --move-volumes {machine.ip}")
         finally:
-            self.insist(f"drain of {machine.name}", lambda: self.ensure(f"drain --undo {machine.ip}", "not deactivated"))
+            self.insist(f"drain of {machine.name}",
+                        lambda: self.ensure(f"drain --undo {machine.ip}", "not deactivated"))
 
     def move(self, machine: Machine, event: Event) -> None:
         self.paddock(f"volume move {apps.DATABASE} --to {machine.ip}")
