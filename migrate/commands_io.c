@@ -120,14 +120,46 @@ static int prepare(struct mig_call *call, struct mig_order *order, struct pk_err
 	return rc == 0 ? mig_run_connect(&call->run, err) : rc;
 }
 
-static int start(struct mig_call *call, struct pk_err *err)
+typedef int plan_f(struct mig_run *run, const struct mig_order *order, struct pk_err *err);
+
+/* A learner takes the whole tree as it is. It stands in only for a copy that renames and deletes nothing. */
+static bool learner_will_do(const struct mig_run *run, const struct mig_order *order)
+{
+	const struct mig_config *config = &run->state.config;
+
+	for (enum mig_side side = 0; side < MIG_SIDES; side++)
+		if (mig_cluster_has_chroot(&config->side[side]) ||
+		    mig_cluster_has_context(&config->side[side]))
+			return false;
+	return !order->replace_target && !order->both_ways && *mig_config_prefix(config) == '\0';
+}
+
+/* Plans a copy, or learner mode if the copy would hold an election. If neither works, `err` is the copy's refusal. */
+static int plan_sync(struct mig_run *run, const struct mig_order *order, struct pk_err *err)
+{
+	int rc = mig_plan(run, order, err);
+
+	if (rc == 0 || !run->needs_learner || !learner_will_do(run, order))
+		return rc;
+	run->state.config.side[MIG_SOURCE].mode = MIG_MODE_AUTO;
+	pk_strs_release(&run->state.config.paths);
+	if (mig_plan(run, order, &PK_ERR_INIT) != 0)
+		return rc;
+	*err = PK_ERR_INIT;
+	fputs("The source has a running election, so the target follows its whole tree in learner "
+	      "mode.\n",
+	      stderr);
+	return 0;
+}
+
+static int start(struct mig_call *call, plan_f *plan, struct pk_err *err)
 {
 	struct mig_order order = order_of(&call->options, -1);
 	struct mig_run *run = &call->run;
 
 	int rc = prepare(call, &order, err);
 	/* A start that is refused leaves no migration behind. */
-	if (rc == 0 && *run->state.record.id == '\0' && (rc = mig_plan(run, &order, err)) == 0)
+	if (rc == 0 && *run->state.record.id == '\0' && (rc = plan(run, &order, err)) == 0)
 		rc = mig_run_create(run, call->options.id, err);
 	if (rc == 0)
 		rc = mig_start(run, &order, err);
@@ -151,7 +183,7 @@ int mig_cmd_plan(struct mig_call *call, struct pk_err *err)
 
 int mig_cmd_start(struct mig_call *call, struct pk_err *err)
 {
-	return start(call, err) == 0 ? answer_state(call) : err->code;
+	return start(call, mig_plan, err) == 0 ? answer_state(call) : err->code;
 }
 
 int mig_cmd_sync_start(struct mig_call *call, struct pk_err *err)
@@ -164,7 +196,7 @@ int mig_cmd_sync_start(struct mig_call *call, struct pk_err *err)
 	if (mig_config_set(config, "validation.pre_migration",
 			   "cluster_health,network_connectivity", err) != 0)
 		return err->code;
-	return start(call, err) == 0 ? answer_sync(call) : err->code;
+	return start(call, plan_sync, err) == 0 ? answer_sync(call) : err->code;
 }
 
 /* ---- phases ---- */

@@ -182,6 +182,7 @@ static int check_no_election(struct mig_run *run, struct pk_err *err)
 	for (size_t i = 0; i < roots->count; i++)
 		mig_walk_add(&walk, roots->items[i]);
 	int rc = mig_walk_run(run->loop, &walk, 0, err);
+	run->needs_learner = rc == 0 && search.contender != NULL && learnable;
 	if (rc == 0 && search.contender != NULL)
 		rc = mig_fail(
 			err, PK_ESTATE,

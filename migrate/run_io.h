@@ -32,6 +32,7 @@ struct mig_run {
 	struct mig_roster masters, agents; /* made when they are first needed */
 	json_t *saved;                     /* the record as it is on disk */
 	int lock_fd;
+	bool needs_learner; /* the plan was refused for an election, which learner mode could carry */
 };
 
 char *mig_absolute(const char *path); /* returns owned */

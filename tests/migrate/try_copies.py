@@ -114,13 +114,24 @@ def copies_list_large_values() -> None:
 
 
 @scenario
+def sync_follows_an_election_as_a_learner() -> None:
+    with Desk() as desk:
+        a, b = desk.cluster(), desk.cluster()
+        on_a = desk.client(a)
+        node = on_a.create("/mesos/json.info_", ephemeral=True, sequence=True, makepath=True)
+        desk.do(f"sync start {desk.between(a, b)} --paths=/mesos --conflict-resolution=source-wins")
+        expect("the contender, with its own session", desk.client(b).exists(node), on_a.exists(node))
+        expect("alarms", desk.do("sync status")["alarms"], [])
+
+
+@scenario
 def copies_carry_no_election() -> None:
     with Desk() as desk:
         a, b = desk.cluster(), desk.cluster()
         on_a = desk.client(a)
         for label in "/mesos/json.info_", "/marathon/leader/member_":
             node = on_a.create(label, ephemeral=True, sequence=True, makepath=True)
-            desk.refused(f"sync start {desk.between(a, b)}", node, "election", "zk-migrate start")
+            desk.refused(f"sync start {desk.between(a, b)} --prefix=/copy", node, "election", "zk-migrate start")
             on_a.delete(node)
 
         desk.do(f"sync start {desk.between(a, b)} --paths=/mesos")
