@@ -25,10 +25,6 @@ static const struct flag_habits habits = {
 			{ "zk", "an agent takes that address as --master=zk://..." },
 			{ "credentials", "the agent's login at the master is --credential, and the "
 					 "logins of its clients are --http_credentials" },
-			{ "cgroups_cpu_shares_per_cpu",
-			  "each CPU always has 1024 shares; remove the flag" },
-			{ "docker_pull_timeout", "a pull may take as long as it makes progress; "
-						 "--paddock.registryStallTimeout limits a stall" },
 			{ 0 } },
 	.check_value = check_value,
 	.ip_flag = "ip",

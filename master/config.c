@@ -196,7 +196,9 @@ static int check_combinations(const struct master_options *o, struct pk_err *err
 		return pk_err_set(err, PK_EINVAL,
 				  "the state needs a place: --zk=zk://HOST:PORT/mesos, or "
 				  "--work_dir=DIR for a single master");
-	if (has_login && o->credentials == NULL)
+	bool has_message_login = o->authenticate_agents || o->authenticate_frameworks;
+	if (has_login && o->credentials == NULL &&
+	    (o->http_credentials == NULL || has_message_login))
 		return pk_err_set(err, PK_EINVAL, "authentication needs --credentials=FILE");
 	return 0;
 }

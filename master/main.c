@@ -20,8 +20,6 @@ static const struct flag_habits habits = {
 						   { 0 } },
 	.advice =
 		(const struct flag_pair[]){
-			{ "http_credentials", "the master reads all logins, those for HTTP too, "
-					      "from the file of --credentials" },
 			{ "credential",
 			  "the master reads all logins from the file of --credentials" },
 			{ "max_tasks_per_offer",

@@ -129,6 +129,18 @@ static void on_level_timer(void *owner)
 	pk_log_set_level((enum pk_log_level)t->usual_level);
 }
 
+static char *login_by_either_file(void *owner, const struct request *q)
+{
+	const struct mesos_api *t = mesos_api_of(q);
+	const char *field = net_http_header(q->http, "Authorization");
+	const char *name = login_check(&t->http_credentials, field);
+
+	pk_ignore(owner, "the request leads to the credentials");
+	if (name == NULL)
+		name = login_check(&t->credentials, field);
+	return name != NULL ? pk_strdup(name) : NULL;
+}
+
 int mesos_api_init(struct mesos_api *t, struct pk_err *err)
 {
 	t->prefix = pk_asprintf("/%s", t->process);
@@ -143,8 +155,14 @@ int mesos_api_init(struct mesos_api *t, struct pk_err *err)
 	if (t->credentials_path != NULL &&
 	    login_load(&t->credentials, t->credentials_path, err) != 0)
 		return pk_err_wrap(err, "credentials");
+	if (t->http_credentials_path != NULL) {
+		t->router.access.login = login_by_either_file;
+		if (login_load(&t->http_credentials, t->http_credentials_path, err) != 0)
+			return pk_err_wrap(err, "--http_credentials");
+	}
 	for (size_t i = 0; i < REALMS; i++) {
-		if (t->router.access.realms[i] != NULL && t->credentials.count == 0)
+		if (t->router.access.realms[i] != NULL &&
+		    t->credentials.count + t->http_credentials.count == 0)
 			return pk_err_set(err, PK_EINVAL,
 					  "the login of realm '%s' needs a file of credentials",
 					  t->router.access.realms[i]);
@@ -157,25 +175,32 @@ int mesos_api_init(struct mesos_api *t, struct pk_err *err)
 	return t->acls != NULL ? 0 : pk_err_wrap(err, "--acls");
 }
 
-void mesos_api_reload(struct mesos_api *t)
+static void reload(struct credentials *present, const char *path)
 {
 	struct credentials fresh = { 0 };
 	struct pk_err err = PK_ERR_INIT;
 
-	if (t->credentials_path == NULL)
+	if (path == NULL)
 		return;
-	if (login_load(&fresh, t->credentials_path, &err) != 0) {
+	if (login_load(&fresh, path, &err) != 0) {
 		LOG_ERROR("login.reload", "error=\"%s\" note=\"the old ones stay\"", err.text);
 		credentials_release(&fresh);
 		return;
 	}
-	credentials_release(&t->credentials);
-	t->credentials = fresh;
+	credentials_release(present);
+	*present = fresh;
 	LOG_INFO("login.reload", "principals=%zu", fresh.count);
+}
+
+void mesos_api_reload(struct mesos_api *t)
+{
+	reload(&t->credentials, t->credentials_path);
+	reload(&t->http_credentials, t->http_credentials_path);
 }
 
 void mesos_api_release(struct mesos_api *t)
 {
+	credentials_release(&t->http_credentials);
 	credentials_release(&t->credentials);
 	replies_release(t);
 	acls_free(t->acls);

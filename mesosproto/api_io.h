@@ -21,8 +21,9 @@ struct mesos_api {
 	/* The daemon sets loop, owner, title, its table, admit, the guard and the realms. REALM_CLIENT is
 	 * that of frameworks on a master and of executors on an agent. */
 	struct router router;
-	const char *process;          /* "master", "slave(1)" */
-	const char *credentials_path; /* the three flags; each may be NULL */
+	const char *process;               /* "master", "slave(1)" */
+	const char *http_credentials_path; /* further logins that count only for HTTP, or NULL */
+	const char *credentials_path;      /* the three flags; each may be NULL */
 	const char *acls_text, *firewall_text;
 	const struct pk_settings_table *flags; /* for /flags */
 	const void *options;
@@ -41,7 +42,7 @@ struct mesos_api {
 
 	/* Made by mesos_api_init, for reading. */
 	char *prefix; /* "/master" */
-	struct credentials credentials;
+	struct credentials credentials, http_credentials;
 	struct acls *acls;
 	struct pk_strs disabled;       /* paths that the firewall closes */
 	struct net_timer *level_timer; /* ends a raised logging level */

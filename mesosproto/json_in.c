@@ -301,6 +301,14 @@ static int read_field(struct reader *r, const ProtobufCFieldDescriptor *f, json_
 	return rc < 0 ? rc : 0;
 }
 
+/* Mesos's drivers fill in a framework's user, so examples leave it out. It is then read as empty. */
+static bool is_framework_user(const ProtobufCMessageDescriptor *kind,
+			      const ProtobufCFieldDescriptor *f)
+{
+	return f->label == PROTOBUF_C_LABEL_REQUIRED && strcmp(f->name, "user") == 0 &&
+	       strcmp(kind->short_name, "FrameworkInfo") == 0;
+}
+
 static int read_message(struct reader *r, const ProtobufCMessageDescriptor *kind, const json_t *v,
 			void **to)
 {
@@ -315,8 +323,13 @@ static int read_message(struct reader *r, const ProtobufCMessageDescriptor *kind
 	for (unsigned i = 0; rc == 0 && i < kind->n_fields; i++) {
 		json_t *field = json_object_get(v, kind->fields[i].name);
 
-		if (field != NULL && !json_is_null(field))
+		if (field != NULL && !json_is_null(field)) {
 			rc = read_field(r, &kind->fields[i], field, m);
+		} else if (is_framework_user(kind, &kind->fields[i])) {
+			json_auto_t *empty = json_string("");
+
+			rc = read_field(r, &kind->fields[i], empty, m);
+		}
 	}
 	r->depth--;
 	*to = m;
@@ -370,7 +383,7 @@ static void find_missing(const ProtobufCMessageDescriptor *kind, const json_t *v
 		const json_t *field = json_object_get(v, f->name);
 
 		if (field == NULL || json_is_null(field)) {
-			if (f->label == PROTOBUF_C_LABEL_REQUIRED)
+			if (f->label == PROTOBUF_C_LABEL_REQUIRED && !is_framework_user(kind, f))
 				pk_buf_printf(names, "%s%s%s", names->len > 0 ? ", " : "", path,
 					      f->name);
 		} else if (f->type == PROTOBUF_C_TYPE_MESSAGE) {

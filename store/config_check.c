@@ -279,26 +279,13 @@ static int check_security_dir(struct store_config *c, struct pk_buf *notes, stru
 	return 0;
 }
 
-/* The form of a key store, by its type or its file's ending; JKS is refused with the way out. */
+/* Refuses a BCFKS store. A .jks file is judged when it is read, because keytool writes PKCS12 under that name. */
 static int check_store(const char *key, const char *file, int type, struct pk_err *err)
 {
-	static const struct {
-		const char *ending;
-		int type;
-	} endings[] = {
-		{ ".pem", STORE_KEYS_PEM },    { ".crt", STORE_KEYS_PEM },
-		{ ".p12", STORE_KEYS_PKCS12 }, { ".pfx", STORE_KEYS_PKCS12 },
-		{ ".jks", STORE_KEYS_JKS },    { ".bcfks", STORE_KEYS_BCFKS },
-	};
-	size_t len = strlen(file);
+	const char *ending = strrchr(file, '.');
 
-	for (size_t i = 0; type == STORE_KEYS_AUTO && i < PK_COUNT(endings); i++) {
-		size_t n = strlen(endings[i].ending);
-
-		if (len >= n && strcasecmp(file + len - n, endings[i].ending) == 0)
-			type = endings[i].type;
-	}
-	if (type == STORE_KEYS_JKS || type == STORE_KEYS_BCFKS)
+	if (type == STORE_KEYS_BCFKS ||
+	    (type == STORE_KEYS_AUTO && ending != NULL && strcasecmp(ending, ".bcfks") == 0))
 		return pk_err_set(err, PK_EINVAL,
 				  "%s=%.120s is refused: Java key stores cannot be read; convert "
 				  "it once: keytool -importkeystore -srckeystore %.120s "

@@ -79,7 +79,7 @@ static const char intro[] =
 	"`authProvider.N` may name ZooKeeper's SASL, x509, digest or ip provider. Other Java "
 	"classes are refused. `superUser.N` adds SASL administrators. Java's own key stores "
 	"(JKS, BCFKS) are refused, and the message gives the `keytool` command that converts "
-	"them to PKCS12.\n"
+	"them to PKCS12. A `.jks` file that holds PKCS12, as today's `keytool` writes it, works.\n"
 	"\n"
 	"## Derived times\n"
 	"\n"

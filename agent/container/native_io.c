@@ -104,6 +104,7 @@ static const Ct__Image *provide_image(struct record *r, struct pk_err *err)
 {
 	const Ct__Pull *pull = r->plan->pull;
 	struct sys_call call = { .argv = SYS_ARGV(PULL_PROGRAM, r->dir),
+				 .timeout_ms = (int)pull->timeout_ms,
 				 .pass_stderr = true,
 				 .cancellable = true };
 	const Ct__Image *image = pull->force || pull->copy ? NULL : image_cache_lease_cached(r);
@@ -115,7 +116,9 @@ static const Ct__Image *provide_image(struct record *r, struct pk_err *err)
 	record_pull_begins(r);
 	if (record_pull_ended(r, sys_run(r->a, &call, err)) == 0)
 		return record_read(r->a, r->dir, "image", &ct__image__descriptor, err);
-	if (text_set(call.output))
+	if (err->code == PK_ETIMEDOUT)
+		pk_err_wrap(err, "--docker_pull_timeout");
+	else if (text_set(call.output))
 		pk_err_set(err, PK_EIO, "%s", call.output);
 	pk_err_wrap(err, "Failed to pull image '%s'", pull->name);
 	return NULL;

@@ -153,6 +153,7 @@ static int read_pull_flags(struct probe *p)
 	pull->mirrors = mirrors.all;
 	pull->n_mirrors = mirrors.n_all;
 	pull->certs_dir = absolute(p->a, o->registry_certs);
+	pull->timeout_ms = o->pull_timeout_ms;
 	pull->stall_ms = o->registry_stall_ms;
 	pull->policy = absolute(p->a, o->image_policy);
 	pull->store_bytes = o->image_cache_bytes;

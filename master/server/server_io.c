@@ -64,6 +64,7 @@ static int set_up_router(struct master_server *s, struct pk_err *err)
 			    .admit = routes_admit },
 		.process = "master",
 		.credentials_path = o->credentials,
+		.http_credentials_path = o->http_credentials,
 		.acls_text = o->acls,
 		.firewall_text = o->firewall_rules,
 		.flags = &master_settings,
@@ -83,6 +84,9 @@ static int set_up_router(struct master_server *s, struct pk_err *err)
 		s->api.router.access.realms[REALM_CLIENT] = "mesos-master-scheduler";
 	if (mesos_api_refuse_login_flag(
 		    "credentials", trust_enforces(s->trust) && o->credentials != NULL, err) != 0 ||
+	    mesos_api_refuse_login_flag("http_credentials",
+					trust_enforces(s->trust) && o->http_credentials != NULL,
+					err) != 0 ||
 	    mesos_api_init(&s->api, err) != 0)
 		return err->code;
 	s->auth = auth_open(s->loop, s->trust);

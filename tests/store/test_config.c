@@ -635,9 +635,9 @@ static void test_servers_apart_must_prove_who_they_are(void **state)
 	good(f, THREE "paddock.peerTrust=addresses\n");
 	assert_int_equal(f->c.peer_security, STORE_PEERS_LOOPBACK);
 	bad(f,
-	    APART "sslQuorum=true\nssl.quorum.keyStore.location=c.jks\n"
+	    APART "sslQuorum=true\nssl.quorum.keyStore.location=c.bcfks\n"
 		  "ssl.quorum.trustStore.location=t.jks\n",
-	    "keytool -importkeystore -srckeystore c.jks");
+	    "keytool -importkeystore -srckeystore c.bcfks");
 }
 
 static void test_a_tls_port_wants_its_files(void **state)
@@ -652,7 +652,7 @@ static void test_a_tls_port_wants_its_files(void **state)
 	good(f, TLS "ssl.keyStore.location=s.pem\nssl.trustStore.location=t.pem\n"
 		    "ssl.protocol=TLSv1.2\nssl.enabledProtocols=TLSv1.2,TLSv1.3\n");
 	assert_string_equal(f->c.client_tls.protocols, "TLSv1.2,TLSv1.3");
-	bad(f, TLS "ssl.keyStore.location=s.JKS\nssl.clientAuth=none\n", "keytool");
+	good(f, TLS "ssl.keyStore.location=s.JKS\nssl.clientAuth=none\n");
 	bad(f, TLS "ssl.keyStore.location=s\nssl.keyStore.type=BCFKS\nssl.clientAuth=none\n",
 	    "keytool");
 	bad(f, TLS "ssl.keyStore.location=s.pem\nssl.clientAuth=none\nssl.crl=true\n",

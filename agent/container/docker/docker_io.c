@@ -49,7 +49,7 @@ static const char *auth_field(struct pk_arena *a, struct login login)
 }
 
 /* The reply has status 200 and a line for each step; a failure is one of the lines. */
-static int follow_pull(const struct engine *e, int fd, struct pk_err *err)
+static int follow_pull(const struct engine *e, int fd, int64_t deadline_ms, struct pk_err *err)
 {
 	struct pk_buf lines = PK_BUF_INIT;
 	int rc;
@@ -65,6 +65,9 @@ static int follow_pull(const struct engine *e, int fd, struct pk_err *err)
 			json_decref(step);
 			pk_buf_drop(&lines, len + 1);
 		}
+		if (rc > 0 && sys_now_ms() > deadline_ms)
+			rc = pk_err_set(err, PK_ETIMEDOUT,
+					"it takes longer than --docker_pull_timeout");
 		if (rc < 0)
 			break;
 	}
@@ -78,9 +81,11 @@ static int pull(const struct record *r, struct pk_err *err)
 	struct engine e = engine_of(r);
 	struct reference reference;
 	struct login login;
+	int64_t limit_ms = r->plan->pull->timeout_ms;
+	int64_t deadline_ms = limit_ms > 0 ? sys_now_ms() + limit_ms : INT64_MAX;
 
 	e.cancellable = true;
-	e.timeout_ms = PULL_SILENCE_MS;
+	e.timeout_ms = limit_ms > 0 ? (int)limit_ms : PULL_SILENCE_MS;
 	if (reference_parse(&reference, r->a, name, DOCKER_HUB, err) != 0 ||
 	    login_find(r, reference.host, reference.path, &login, err) != 0)
 		return err->code;
@@ -89,7 +94,7 @@ static int pull(const struct record *r, struct pk_err *err)
 			     arena_printf(r->a, "POST /images/create?fromImage=%s&tag=%s",
 					  arena_escape(r->a, name), reference.version),
 			     login_is_set(&login) ? auth_field(r->a, login) : NULL, NULL, err);
-	int rc = fd < 0 ? fd : follow_pull(&e, fd, err);
+	int rc = fd < 0 ? fd : follow_pull(&e, fd, deadline_ms, err);
 
 	if (rc == PK_ECLOSED)
 		interrupted_pull = fd;
@@ -108,7 +113,7 @@ void docker_finish_pull(const struct record *r)
 	struct engine e = engine_of(r);
 
 	e.timeout_ms = (int)r->plan->pull->stall_ms;
-	pk_ignore(follow_pull(&e, interrupted_pull, &PK_ERR_INIT),
+	pk_ignore(follow_pull(&e, interrupted_pull, INT64_MAX, &PK_ERR_INIT),
 		  "the next launch reports a failure");
 	close(interrupted_pull);
 	interrupted_pull = -1;

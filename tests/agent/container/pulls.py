@@ -153,6 +153,18 @@ def redirect_to_a_public_registry() -> None:
 
 
 @scenario
+def pull_timeout() -> None:
+    m = shared()
+    front = Front(m.registry)
+    agent = Agent(m, docker_config=logins(front.host), docker_pull_timeout="2secs", cgroups_cpu_shares_per_cpu="1024")
+    for kind in KINDS:
+        blob = random_layer()
+        m.registry.push(f"endless-{kind}", blob)
+        front.faults[digest(blob)] = ["stall"] * 9
+        agent.fails(agent.start(":", info(kind, f"{front.host}/endless-{kind}")), "Failed to pull image")
+
+
+@scenario
 def registry_faults() -> None:
     m = shared()
     front, dead = Front(m.registry), f"127.0.0.1:{free_port()}"

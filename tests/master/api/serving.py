@@ -6,7 +6,7 @@ import socket
 import time
 
 import mistakes
-from clients import Events, Scheduler, expect_in, get, operator, single_master, typed, write
+from clients import Events, Scheduler, basic, expect_in, get, operator, single_master, typed, write
 from lab import web
 from lab.basics import READY_SECONDS, wait_for
 from lab.cluster import Cluster
@@ -137,6 +137,18 @@ def kept_texts_follow_their_tasks() -> None:
         expect("the states after a kill", {t["id"]: (t["state"], t["statuses"][-1]["state"])
                                            for t in shown["tasks"] + shown["completed_tasks"]},
                {"a": ("TASK_RUNNING",) * 2, "b": ("TASK_KILLED",) * 2, "c": ("TASK_RUNNING",) * 2})
+
+
+@scenario
+def habits_from_guides() -> None:
+    """Guides give the master --http_credentials, and subscribe a framework without a user."""
+    logins = {flag: json.dumps({"credentials": [{"principal": flag, "secret": "s"}]})
+              for flag in ("credentials", "http_credentials")}
+    with single_master(authenticate_http_readwrite="true", **logins) as (_, master):
+        expect("the logins", [web.request("POST", master.url + "/api/v1", typed("GET_HEALTH"), basic(name, "s")).status
+                              for name in (*logins, "other")], [200, 200, 401])
+        Events(master.url + "/api/v1/scheduler", typed("SUBSCRIBE", {"framework_info": {"name": "a"}})).take(
+            "SUBSCRIBED")
 
 
 @scenario
