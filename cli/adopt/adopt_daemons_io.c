@@ -68,10 +68,10 @@ static bool asked(const struct sweep_answer *a, const char *target)
 }
 
 /* Returns the owned value of the header for a login option, or a copy of `otherwise` if that option is NULL. */
-static char *authorization_of(const char *login, const char *otherwise)
+static char *authorization_of(const char *login)
 {
 	if (login == NULL)
-		return otherwise != NULL ? pk_strdup(otherwise) : NULL;
+		return NULL;
 	return strchr(login, ':') != NULL ? pk_basic_authorization(pk_bytes_str(login))
 					  : pk_asprintf("Bearer %s", login);
 }
@@ -261,7 +261,7 @@ int adopt_read_agents(struct remote *r, json_t *report)
 {
 	json_auto_t *flags = json_object();
 	struct asking k = { r, report, "agent", "--agent-login", flags, NULL };
-	char *authorization = authorization_of(r->cli->set.agent_login, r->authorization);
+	char *authorization = authorization_of(r->cli->set.agent_login);
 	int rc = sweep_run(r, &(struct sweep){ .what = "agents",
 					       .daemons = value_at(report, "agents"),
 					       .target = "/version",
@@ -319,7 +319,7 @@ static const char *take_import(void *owner, json_t *scheduler, const struct swee
 int adopt_read_imports(struct remote *r, json_t *report)
 {
 	/* Any client of ZooKeeper can enter an address as a scheduler's, so the masters' login stays away from it. */
-	char *authorization = authorization_of(r->cli->set.scheduler_login, NULL);
+	char *authorization = authorization_of(r->cli->set.scheduler_login);
 	int rc = 0;
 
 	DOC_EACH (scheduler, value_at(report, "new_schedulers")) {

@@ -180,7 +180,8 @@ def logins_and_tls() -> None:
     with Played("/guarded") as played:
         master = played.master("op:first", by_name)
         agent = played.daemon(AGENT_FLAGS, "op:second", by_address)
-        master.lead([listed_agent("a0", agent.address)], [])
+        twin = played.daemon(AGENT_FLAGS, "op:first", by_address)
+        master.lead([listed_agent("a0", twin.address)], [])
         store().add_auth("digest", "zk:third")
         store().set_acls("/guarded", [make_digest_acl("zk", "third", all=True)])
         says(paddock("adopt", played.zk, status=4), "/guarded may not be read", "--auth")
@@ -192,7 +193,8 @@ def logins_and_tls() -> None:
         expect("without a login", places(report, "unread", "refused /slaves (HTTP 401)"), [master.address])
         expect("the steps that cannot be judged", states(report)[2:4], ["unknown", "unknown"])
         report = adopt(zk, *tls, "--login=op:first", status=1)
-        expect("with the masters' login", places(report, "unread", "--agent-login"), [agent.address])
+        expect("with the masters' login", places(report, "unread", "--agent-login"), [twin.address])
+        master.lead([listed_agent("a0", agent.address)], [])
         logins = ["--login=op:first", "--agent-login=op:second"]
         text = paddock("adopt", zk, *tls, *logins)
         says(text, "MESOS_ZK=zk://USER:PASSWORD@NEW_STORE/guarded")
