@@ -191,8 +191,9 @@ static void add_task(json_t *table, const struct task_target *t)
 {
 	bool has_port = t->port > 0 && t->port <= UINT16_MAX;
 
-	if (json_object_size(table) == TARGETS_TASKS_MAX ||
-	    !consists_of(t->id, LETTERS DIGITS "-._") ||
+	bool is_surplus = json_object_size(table) >= TARGETS_TASKS_MAX;
+
+	if (!consists_of(t->id, LETTERS DIGITS "-._") ||
 	    !consists_of(t->host, LETTERS DIGITS "-._:"))
 		return;
 	json_t *target = json_pack("{s{ss so ss ss ss} ss sI ss sb}", "labels", "daemon", "task",
@@ -200,12 +201,18 @@ static void add_task(json_t *table, const struct task_target *t)
 				   t->host, "app", value_str(t->definition, "id"), "task", t->id,
 				   "host", t->host, "port", (json_int_t)t->port, "path", "/metrics",
 				   "relayed", true);
-	char *key = pk_asprintf("task/%s", t->id);
+	/* A task's id begins with its app's, so the surplus tasks of one app replace each other. */
+	const char *dot = is_surplus ? strstr(t->id, ".instance-") : NULL;
+	char *key = dot != NULL ? pk_asprintf("task/%.*s", (int)(dot - t->id), t->id)
+				: pk_asprintf("task/%s", is_surplus ? "surplus" : t->id);
 
 	apply_labels(target, value_at(t->definition, "labels"));
 	if (!has_port)
 		set_problem(target, "The label " TARGETS_LABEL " must name a port that has a host "
 				    "port: by its name, or in an app by its index from 0.");
+	if (is_surplus)
+		set_problem(target, "This task and others of its app are not scraped, because too "
+				    "many tasks have the label " TARGETS_LABEL ".");
 	json_object_set_new(table, key, target);
 	free(key);
 }

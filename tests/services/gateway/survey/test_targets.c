@@ -164,6 +164,23 @@ static void a_task_has_the_node_label_of_its_agent(void **state)
 	assert_string_equal(value_str(json_array_get(groups, 2), "labels.node"), "h2");
 }
 
+static void tasks_beyond_the_limit_leave_one_failing_target(void **state)
+{
+	json_auto_t *answer = parsed(
+		"{'apps':[{'id':'/a','labels':{'PROMETHEUS_PORT':'0'},'tasks':[]}]}");
+	json_t *all = value_at(json_array_get(value_at(answer, "apps"), 0), "tasks");
+
+	(void)state;
+	for (int k = 0; k < TARGETS_TASKS_MAX + 3; k++)
+		json_array_append_new(all, json_pack("{so ss ss}", "id",
+						     json_sprintf("a.instance-%d", k), "host", "h",
+						     "state", "TASK_RUNNING"));
+	json_auto_t *tasks = targets_of_apps(answer);
+	assert_int_equal(json_object_size(tasks), TARGETS_TASKS_MAX + 1);
+	assert_non_null(
+		strstr(value_str(json_object_get(tasks, "task/a"), "problem"), "too many tasks"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -174,6 +191,7 @@ int main(void)
 		cmocka_unit_test(a_store_without_a_reachable_port_says_so),
 		cmocka_unit_test(labels_choose_a_host_port_or_name_their_fault),
 		cmocka_unit_test(a_task_has_the_node_label_of_its_agent),
+		cmocka_unit_test(tasks_beyond_the_limit_leave_one_failing_target),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
