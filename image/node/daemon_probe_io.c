@@ -60,6 +60,13 @@ static void finish_by_unit(struct daemon_probe *p)
 	finish(p, *p->unit_problem == '\0' && has_port ? "does not answer" : p->unit_problem);
 }
 
+/* Removes the backslashes by which a log line escapes a quoted value. */
+static void unescape(char *text)
+{
+	for (char *at = text; (at = strchr(at, '\\')) != NULL && at[1] != '\0'; at++)
+		memmove(at, at + 1, strlen(at));
+}
+
 static void on_last_line(void *owner, bool ok, const char *output)
 {
 	static const char field[] = "error=\"";
@@ -77,6 +84,8 @@ static void on_last_line(void *owner, bool ok, const char *output)
 		snprintf(p->unit_problem, sizeof(p->unit_problem),
 			 "has failed; paddock node logs %s %s shows its log",
 			 seed_text(p->node->seed, "name"), pk_daemons[p->id].service);
+	if (error != NULL)
+		unescape(p->unit_problem);
 	finish_by_unit(p);
 }
 

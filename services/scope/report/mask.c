@@ -465,10 +465,13 @@ static void learn(struct mask *m, struct pk_bytes secret)
 
 	if (m->known == NULL)
 		m->known = json_object();
-	m->known_bytes += secret.len;
+	size_t pieces = json_object_size(m->known);
+
 	/* The last piece overlaps the one before it, since a short rest would match in other places. */
 	for (size_t at = 0; at < secret.len; at += len)
 		learn_piece(m, secret.data + MIN(at, secret.len - len), len);
+	if (json_object_size(m->known) > pieces)
+		m->known_bytes += secret.len;
 }
 
 void mask_add_name(struct mask *m, const char *name)
