@@ -21,7 +21,8 @@ WORKER_RETENTION = ("health.hold=5s agent.gc_delay=2mins agent.disk_watch_interv
                     "agent.max_completed_executors_per_framework=10 agent.paddock.outputSize=64KiB "
                     "agent.paddock.outputRetention=1mins")
 CONTROL_RETENTION = ("master.max_completed_tasks_per_framework=20 marathon.zk_max_versions=5 marathon.jobs_history=3 "
-                     "store.paddock.snapshotLogBytes=1MiB store.paddock.segmentBytes=1MiB scope.past_size=256KiB")
+                     "store.paddock.snapshotLogBytes=1MiB store.paddock.segmentBytes=1MiB scope.past_size=256KiB "
+                     "scope.incident_retention=5mins")
 SMALL: Json = {"cpus": 0.01, "mem": 32, "backoffSeconds": 1, "backoffFactor": 1}
 LASTING_APPS: tuple[Json, ...] = (
     {**SMALL, "id": "/shop/crashing", "cmd": "seq 5000; sleep 3; exit 1", "env": {"PASSWORD": {"secret": "password"}},

@@ -22,7 +22,8 @@ void history_init(struct history *h, int64_t now_ms)
 			       .minor = json_array(),
 			       .pairs = json_object(),
 			       .unsaved = json_array(),
-			       .started_ms = now_ms };
+			       .started_ms = now_ms,
+			       .kept_ms = HISTORY_KEPT_MS };
 }
 
 void history_release(struct history *h)
@@ -254,10 +255,10 @@ static bool review(struct history *h, json_t *incident, int64_t now_ms, history_
 	return changed;
 }
 
-static void forget_old(json_t *list, const char *time_name, int64_t now_ms)
+static void forget_old(json_t *list, const char *time_name, int64_t before_ms)
 {
 	if (json_array_size(list) > 0 &&
-	    now_ms - value_int(json_array_get(list, 0), time_name) > HISTORY_KEPT_MS)
+	    value_int(json_array_get(list, 0), time_name) < before_ms)
 		json_array_remove(list, 0);
 }
 
@@ -297,8 +298,8 @@ bool history_tick(struct history *h, int64_t now_ms, history_listens_f *listens,
 	}
 	json_decref(h->pairs);
 	h->pairs = pairs;
-	forget_old(h->ended, "until", now_ms);
-	forget_old(h->changes, "time", now_ms);
+	forget_old(h->ended, "until", now_ms - h->kept_ms);
+	forget_old(h->changes, "time", now_ms - h->kept_ms);
 	return moved;
 }
 

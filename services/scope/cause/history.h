@@ -30,7 +30,7 @@ struct party {
 struct change {
 	int64_t time_ms;
 	/*
-	 * "version", "scale", "created", "removed", "oom" and "silent" are kept for HISTORY_KEPT_MS.
+	 * "version", "scale", "created", "removed", "oom" and "silent" are kept for `kept_ms`.
 	 * "started" and "stopped" are minor: they are kept only as part of an incident.
 	 */
 	const char *kind;
@@ -62,6 +62,7 @@ struct history { /* the members are read by answers.c and journal.c, and changed
 	json_t *pairs; /* object: the two parties of an open link -> the time of their last success */
 	json_t *unsaved; /* array of {"incident": ...} and {"change": ...} that the journal lacks */
 	int64_t started_ms;
+	int64_t kept_ms; /* for ended incidents and changes: HISTORY_KEPT_MS, unless the owner sets it */
 	uint64_t opened, overlooked; /* incidents; failing links for which there was no room */
 };
 

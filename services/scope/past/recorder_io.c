@@ -162,6 +162,7 @@ static int open_part(struct hub *h, void **owner, struct pk_err *err)
 	r->hub = h;
 	r->due_ms = net_now_ms(h->loop) + MIN(FIRST_MS, h->options.past_interval_ms);
 	history_init(&r->history, graph_now_ms(h->graph));
+	r->history.kept_ms = h->options.incidents_kept_ms;
 	r->worker = worker_new(h->loop, err);
 	if (r->worker != NULL)
 		r->archive = archive_open(r->worker, h->options.work_dir,

@@ -198,6 +198,18 @@ static void test_a_link_that_works_again_is_not_reported_for_long(void **state)
 	assert_int_equal(value_count(ask(*state, 0), "incidents"), 0);
 }
 
+static void test_changes_go_after_the_retention(void **state)
+{
+	struct story *s = *state;
+
+	s->h.kept_ms = 300000;
+	change(s, 290000, "version", payments, "17", "18");
+	run(s, 5, 8443, 0, 0);
+	assert_int_equal(json_array_size(s->h.changes), 1);
+	run(s, 10, 8443, 0, 0);
+	assert_int_equal(json_array_size(s->h.changes), 0);
+}
+
 static void test_a_link_that_works_in_part_says_so(void **state)
 {
 	run(*state, 10, 8443, 1, 3);
@@ -284,6 +296,7 @@ int main(void)
 		STORY(test_a_repair_on_another_port_ends_it_and_the_past_keeps_it),
 		STORY(test_a_caller_that_tries_seldom_keeps_one_incident),
 		STORY(test_a_link_that_works_again_is_not_reported_for_long),
+		STORY(test_changes_go_after_the_retention),
 		STORY(test_a_link_that_works_in_part_says_so),
 		STORY(test_a_port_scan_is_bounded),
 		STORY(test_an_open_incident_goes_on_after_a_short_restart),
