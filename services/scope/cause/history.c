@@ -257,8 +257,7 @@ static bool review(struct history *h, json_t *incident, int64_t now_ms, history_
 
 static void forget_old(json_t *list, const char *time_name, int64_t before_ms)
 {
-	if (json_array_size(list) > 0 &&
-	    value_int(json_array_get(list, 0), time_name) < before_ms)
+	if (json_array_size(list) > 0 && value_int(json_array_get(list, 0), time_name) < before_ms)
 		json_array_remove(list, 0);
 }
 
