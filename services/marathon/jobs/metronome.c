@@ -2,7 +2,7 @@
 #include "framework/group_names.h"
 #include "framework/task_files.h"
 #include "framework/task_variables.h"
-#include "jobs/engine.h"
+#include "jobs/parameters.h"
 
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 
@@ -71,6 +71,7 @@ static void check_run(const json_t *run, const json_t *task, struct faults *f)
 		faults_add(f, "/ucr/privileged", "is not supported: use docker");
 	job_check_container(task, f);
 	task_files_check(task, f);
+	parameters_check(run, f);
 	group_names_check(NULL, task, f);
 	task_check_environment(run, "env", run, f);
 	constraints_check(value_at(task, "constraints"), "/placement/constraints", f);
@@ -172,6 +173,7 @@ json_t *metronome_task(const struct run *r, const char *host)
 	free(app_id);
 	if (group_aliases(task) != NULL) /* images take it for their own setting */
 		json_object_del(env, "HOST");
+	parameters_add_variables(r, env);
 	json_object_update_missing(value_at(task, "env"), env);
 	json_object_set_new(task, "name", json_sprintf("%s.%s", r->id, r->job->id));
 	return task;

@@ -1,5 +1,6 @@
 /* /v1/jobs. Source: Metronome 0.6, its routes and the API's description. */
 #include "jobs/api.h"
+#include "jobs/parameters.h"
 
 /* ---- views ---- */
 
@@ -20,9 +21,10 @@ static json_t *run_view(const struct run *r)
 			tasks, json_pack("{ss so ss}", "id", r->task_id, "startedAt",
 					 time_view(r->started_at), "status",
 					 r->state == RUN_ACTIVE ? "TASK_RUNNING" : "TASK_STAGING"));
-	return json_pack("{ss ss ss so so so ss*}", "id", r->id, "jobId", r->job->id, "status",
+	return json_pack("{ss ss ss so so so ss* so*}", "id", r->id, "jobId", r->job->id, "status",
 			 states[r->state], "createdAt", time_view(r->created_at), "completedAt",
-			 time_view(r->finished_at), "tasks", tasks, "message", r->message);
+			 time_view(r->finished_at), "tasks", tasks, "message", r->message,
+			 "parameters", parameters_given(r));
 }
 
 static json_t *active_runs(const struct job *j)
@@ -48,6 +50,7 @@ static json_t *finished_runs(const struct job_call *c, const struct job *j, enum
 				      time_view(r->created_at), "finishedAt",
 				      time_view(r->finished_at), "tasks", r->task_id, "message",
 				      r->message);
+		json_object_set_new(v, "parameters", parameters_given(r));
 		if (c->job != NULL)
 			json_object_update_new(v, job_call_output(c, r));
 		json_array_append_new(runs, v);
@@ -312,7 +315,18 @@ static void list_runs(struct job_call *c)
 
 static void start_run(struct job_call *c)
 {
-	answer_run(c, job_call_start(c));
+	struct pk_buf parameters = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+	struct run *r = NULL;
+
+	if (parameters_read(c->job, c->request->body, &parameters, &err) != 0)
+		rest_error(c->reply, 422, "%s", err.text);
+	else if (parameters.len == 0 || job_call_may_add_arguments(c))
+		r = job_call_start(c);
+	if (r != NULL && parameters.len > 0)
+		run_set_text(&r->arguments, pk_buf_str(&parameters));
+	answer_run(c, r);
+	pk_buf_release(&parameters);
 }
 
 static void show_run(struct job_call *c)

@@ -128,7 +128,7 @@ void job_store(struct jobs *all, const struct job *j)
 			      "runs");
 	char *name = name_of(j);
 
-	if (value_count(j->plan, "task.files") > 0 ||
+	if (value_count(j->plan, "task.files") + value_count(j->plan, "task.parameters") > 0 ||
 	    group_aliases(value_at(j->plan, "task")) != NULL)
 		json_object_set_new(v, "format", json_integer(FORMAT_NEWEST));
 	else if (j->extended)
