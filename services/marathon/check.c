@@ -1,5 +1,6 @@
 /* Asserts the invariants of README.md, as far as they can be seen in the state after a step. */
 #include "marathon/autoscale.h"
+#include "marathon/every_machine.h"
 #include "marathon/launch.h"
 #include "marathon/volumes.h"
 
@@ -35,7 +36,7 @@ static void check_demand(const struct marathon *m, const struct service *s)
 	int queued = s->demand != NULL ? s->demand->count : 0;
 
 	PK_ASSERT(s->demand == NULL || (queued > 0 && s->demand->service == s));
-	if (s->active == NULL) {
+	if (s->active == NULL || every_machine_waits(m, s)) {
 		PK_ASSERT(queued == 0);
 		return;
 	}

@@ -5,8 +5,10 @@
  * new leader continues an update by running the same function on the stored instances.
  */
 #include "marathon/autoscale.h"
+#include "marathon/every_machine.h"
 #include "marathon/launch.h"
 #include "marathon/move.h"
+#include "marathon/numbers.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
 #include "marathon/trace.h"
@@ -48,7 +50,8 @@ struct census census_of(const struct marathon *m, const struct service *s)
 		c.old_good += standing == STANDING_OLD && good;
 		c.moving += standing == STANDING_MOVING;
 		c.leaving += standing == STANDING_LEAVING && !MUTANT(scheduler_replaces_too_early);
-		c.reservations += i->spec->resident && i->goal != GOAL_REMOVE && !i->abandoned;
+		c.reservations += i->spec->resident && i->goal != GOAL_REMOVE && !i->abandoned &&
+				  !numbers_is_surplus(i);
 	}
 	return c;
 }
@@ -184,7 +187,8 @@ struct bounds bounds_of(const struct spec *spec)
 
 	if (spec->rollout.strategy == STRATEGY_BLUE_GREEN)
 		return (struct bounds){ spec->instances, INT32_MAX };
-	if (b.good_min == b.total_max && (spec->resident || spec->single))
+	if (b.good_min == b.total_max &&
+	    (spec->resident || spec->single || spec->numbered || spec->every_machine))
 		b.good_min--;
 	else if (b.good_min == b.total_max)
 		b.total_max++;
@@ -324,6 +328,12 @@ static bool act(struct marathon *m, struct service *s)
 {
 	if (s->active == NULL)
 		return stop_all(m, s);
+	every_machine_resize(m, s);
+	if (every_machine_waits(m, s)) {
+		demand_set(m, s, NULL, 0, 0);
+		return false;
+	}
+	numbers_stop_surplus(m, s);
 	move_step(m, s);
 	struct census c = census_of(m, s);
 	forget_replaced(m, s, &c);

@@ -130,9 +130,10 @@ void demand_prepare(const struct marathon *m, struct demand *d)
 		return;
 	constraints_reset(d->constraints);
 	TAILQ_FOREACH (i, &d->service->instances, next)
-		if (i->spec->resident ? !i->abandoned
-				      : i->spec->configured_at == d->spec->configured_at &&
-						i->moving_at == 0 && !instance_is_inactive(m, i))
+		if (i->spec->resident || d->spec->every_machine
+			    ? !i->abandoned
+			    : i->spec->configured_at == d->spec->configured_at &&
+				      i->moving_at == 0 && !instance_is_inactive(m, i))
 			constraints_count(d->constraints, i->place, 1);
 }
 

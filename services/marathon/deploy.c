@@ -63,6 +63,7 @@ void deploy_free(struct marathon *m, struct deployment *d)
 	json_decref(d->groups);
 	free(d->changes);
 	free(d->reason);
+	free(d->author);
 	free(d);
 }
 
@@ -300,11 +301,20 @@ void deploy_resume(struct marathon *m, struct deployment *d)
 	run_step(m, d);
 }
 
+static char *author_of(const struct rest_request *r)
+{
+	const char *name = r->caller != NULL && r->caller->name != NULL ? r->caller->name
+									: r->client_ip;
+
+	return name != NULL ? pk_strdup(name) : NULL;
+}
+
 /* The deployment's record is the commit point: the records written after it can be made again from
  * it. */
 void deploy_begin(struct marathon *m, struct deployment *d)
 {
 	m->version = d->version;
+	d->author = m->request != NULL ? author_of(m->request) : NULL;
 	trace_begin(m, d);
 	d->step_at = m->now_ms;
 	for (size_t k = 0; k < d->change_count; k++)

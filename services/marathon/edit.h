@@ -52,5 +52,7 @@ json_t *history_versions(struct marathon *m, const char *group); /* the newest f
 /* Returns {"services": {id: version}, "groups": {id: settings}} for the group and everything below
  * it at that version, or NULL if the version is not known. */
 json_t *history_at(struct marathon *m, const char *group, int64_t version);
+/* Returns the newest deployment before that version, ended or not; or NULL. */
+const struct deployment *history_newest_before(struct marathon *m, int64_t version);
 
 #endif

@@ -50,6 +50,7 @@ static void return_to(struct edit *e, const char *id, const char *version)
 			   id);
 		return;
 	}
+	e->draft->returns_to = stamp_parse(version);
 	json_object_foreach (value_at(past, "services"), member, value) {
 		const struct spec *spec = spec_find(e->m, member, json_integer_value(value));
 

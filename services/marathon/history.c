@@ -9,7 +9,7 @@ static bool is_within(const char *id, const char *group)
 	return strcmp(id, group) == 0 || id_is_below(id, group);
 }
 
-static const struct deployment *newest_before(struct marathon *m, int64_t version)
+const struct deployment *history_newest_before(struct marathon *m, int64_t version)
 {
 	const struct deployments *lists[] = { &m->running, &m->ended };
 	const struct deployment *d, *newest = NULL;
@@ -42,8 +42,8 @@ json_t *history_versions(struct marathon *m, const char *group)
 	int64_t current = group_find(m, group)->version;
 	json_t *versions = json_pack("[o]", stamp_value(current));
 
-	for (const struct deployment *d = newest_before(m, current);
-	     d != NULL && d->version >= m->history_from; d = newest_before(m, d->version))
+	for (const struct deployment *d = history_newest_before(m, current);
+	     d != NULL && d->version >= m->history_from; d = history_newest_before(m, d->version))
 		if (touches(d, group))
 			json_array_append_new(versions, stamp_value(d->version));
 	return versions;
@@ -78,8 +78,8 @@ json_t *history_at(struct marathon *m, const char *group, int64_t version)
 			json_object_set_new(services, s->id, json_integer(s->wanted->version));
 	for (struct group *g = NULL; (g = group_below(m, group, g)) != NULL;)
 		json_object_set(groups, g->id, g->settings);
-	for (const struct deployment *d = newest_before(m, INT64_MAX);
-	     d != NULL && d->version > version; d = newest_before(m, d->version))
+	for (const struct deployment *d = history_newest_before(m, INT64_MAX);
+	     d != NULL && d->version > version; d = history_newest_before(m, d->version))
 		undo(d, group, services, groups);
 	return json_object_get(groups, group) != NULL
 		       ? json_pack("{sO sO}", "services", services, "groups", groups)

@@ -3,6 +3,7 @@
 
 #include "marathon/launch.h"
 #include "marathon/network.h"
+#include "marathon/numbers.h"
 #include "marathon/reserve_update.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
@@ -17,6 +18,7 @@ struct instance *instance_new(struct marathon *m, struct service *s, const char 
 
 	snprintf(i->uuid.text, sizeof(i->uuid.text), "%s", uuid);
 	i->service = s;
+	i->number = NUMBER_NONE;
 	i->alarm.ring = on_alarm;
 	HASH_ADD(hh, m->instances, uuid.text, STAMP_UUID_LEN, i);
 	TAILQ_INSERT_TAIL(&s->instances, i, next);

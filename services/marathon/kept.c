@@ -314,12 +314,13 @@ void kept_describe(const struct service *s, json_t *volumes)
 		json_object_foreach (disks, name, disk)
 			json_array_append_new(
 				volumes,
-				json_pack("{so ss ss ss sO* sO* ss ss ss}", "id",
+				json_pack("{so ss ss ss sO* sO* ss ss ss so*}", "id",
 					  value_string(instance_volume_id(i, name).text), "owner",
 					  s->id, "instance", instance_id(i).text, "path", name,
 					  "size", value_at(disk, "size"), "type",
 					  value_at(disk, "type"), "agentId", instance_agent(i),
 					  "host", value_text_or(i->place, "name", instance_host(i)),
-					  "state", state_of(i, name)));
+					  "state", state_of(i, name), "number",
+					  i->number >= 0 ? json_integer(i->number) : NULL));
 	}
 }

@@ -9,6 +9,7 @@
 #include "marathon/ask.h"
 #include "marathon/autoscale.h"
 #include "marathon/definition/secrets.h"
+#include "marathon/every_machine.h"
 #include "marathon/import.h"
 #include "marathon/measures.h"
 #include "marathon/move.h"
@@ -109,6 +110,7 @@ void marathon_free(struct marathon *m)
 		free(m->balancers[b].name);
 	takeover_release(&m->takeover);
 	autoscale_release(m);
+	json_decref(m->machines.places);
 	network_release(m);
 	requests_free(m->requests);
 	timelines_free(m->timelines);
@@ -283,7 +285,7 @@ void marathon_master_answer(struct marathon *m, const char *target, const json_t
 {
 	if (!requests_take_answer(m->requests, target, answer) &&
 	    !relocations_take_answer(m, target, 0, answer, error) &&
-	    !quotas_take_answer(m, target, answer))
+	    !quotas_take_answer(m, target, answer) && !every_machine_take_answer(m, target, answer))
 		autoscale_take_usage(m, target, answer, error);
 	if (error != NULL)
 		marathon_note(m, PK_LOG_DEBUG, "master.read", "target=%s error=\"%s\"", target,

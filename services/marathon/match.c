@@ -1,6 +1,7 @@
 /* Does an offer suit one more instance, and with which resources? */
 #include "marathon/kept.h"
 #include "marathon/launch.h"
+#include "marathon/numbers.h"
 
 #define DISK_SOURCE(type) MESOS__RESOURCE__DISK_INFO__SOURCE__TYPE__##type
 
@@ -20,7 +21,8 @@ static bool is_remote(const struct marathon *m, const struct demand *d, const st
 	const json_t *region = value_at(b->place, "@region"),
 		     *constraints = value_at(d->workload, "constraints");
 
-	if (region == NULL || m->region == NULL || json_equal(region, m->region))
+	if (d->spec->every_machine || region == NULL || m->region == NULL ||
+	    json_equal(region, m->region))
 		return false;
 	for (size_t k = 0; k < json_array_size(constraints); k++)
 		if (value_lists(json_array_get(constraints, k), "@region"))
@@ -30,7 +32,7 @@ static bool is_remote(const struct marathon *m, const struct demand *d, const st
 
 static bool wastes_gpus(const struct marathon *m, const struct demand *d, const Mesos__Offer *offer)
 {
-	if (m->options->gpu_scheduling == GPU_UNRESTRICTED)
+	if (m->options->gpu_scheduling == GPU_UNRESTRICTED || d->spec->every_machine)
 		return false;
 	for (size_t k = 0; k < offer->n_resources; k++)
 		if (strcmp(offer->resources[k]->name, "gpus") == 0)
@@ -44,7 +46,8 @@ static struct verdict judge_agent(struct marathon *m, const struct demand *d, co
 {
 	struct verdict v = { .constraint = constraints_refuse(d->constraints, b->place) };
 
-	if (d->spec->resident && d->reservable <= kept_count_coming(m, d->spec))
+	if ((d->spec->resident && d->reservable <= kept_count_coming(m, d->spec)) ||
+	    !numbers_allow(m, d, NULL))
 		return (struct verdict){ 1u << REFUSAL_RESERVATION, -1 };
 	if (!pool_admits(b->pool, &(struct pool_filter){ .roles = d->roles }))
 		v.refusals |= 1u << REFUSAL_ROLE;

@@ -33,6 +33,10 @@ struct spec {
 	/* Values that the engine needs often. */
 	bool pod, resident, oldest_first;
 	bool custom_executor;
+	bool numbered;      /* numbers.h */
+	bool every_machine; /* every_machine.h, which keeps `instances` and the next two up to date */
+	json_t *machines;   /* set: the ids of the agents that meet the constraints */
+	int64_t machines_changes;
 	bool extended;             /* see definition_is_extended */
 	json_t *names;             /* of group_names, or NULL */
 	json_t *secrets;           /* of task_secret_uses, or NULL */
@@ -143,6 +147,7 @@ struct instance {
 	json_t *origin;  /* its names from Marathon (import.h) or another app (kept.h), or NULL */
 	char *ip[2];     /* IPv4 and IPv6, or NULL */
 	int incarnation; /* counts the launches on one reservation */
+	int number;      /* numbers.h */
 	enum goal goal;
 	enum phase phase;
 	bool ready;     /* has passed its readiness checks, or needs none */
@@ -238,11 +243,13 @@ struct deployment {
 	int start_step; /* the step that only announces new services; -1: none */
 	size_t pending; /* changes of this step that are not done */
 	int64_t step_at;
-	bool approved;         /* the current step is approved */
-	bool rollback;         /* this is a rollback: no gate and no deadline applies */
-	bool restore;          /* see restore.h */
-	bool automatic;        /* a step of autoscale.h, which waits for no instance; not stored */
-	char *reason;          /* why the deployment failed, or why it rolls back */
+	bool approved;  /* the current step is approved */
+	bool rollback;  /* this is a rollback: no gate and no deadline applies */
+	bool restore;   /* see restore.h */
+	bool automatic; /* a step of autoscale.h, which waits for no instance; not stored */
+	char *reason;   /* why the deployment failed, or why it rolls back */
+	char *author; /* a user's name, or an address without security; NULL: the scheduler itself */
+	int64_t returns_to;    /* the version of a group to which it returns, or 0 */
 	struct pk_trace trace; /* the context of its first span */
 	struct alarm alarm;
 };
@@ -323,6 +330,12 @@ struct marathon {
 		json_t *holder; /* a framework that keeps offers unanswered, or NULL */
 		int64_t review_at;
 	} quotas;
+
+	struct {                /* every_machine.h */
+		json_t *places; /* of the active agents, by id; NULL: not known */
+		int64_t changes;
+		struct alarm refresh; /* has no `ring` while no app needs the list */
+	} machines;
 
 	struct autoscaling *autoscaling;
 	struct balancer balancers[MARATHON_BALANCERS_MAX];

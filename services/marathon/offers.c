@@ -3,6 +3,7 @@
 #include "marathon/definition/secrets.h"
 #include "marathon/import.h"
 #include "marathon/measures.h"
+#include "marathon/numbers.h"
 #include "marathon/rebalance.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
@@ -41,6 +42,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 		d->reservable--;
 	}
 	instance_stage(m, i, d->spec, b->place);
+	numbers_assign(m, i);
 	trace_launch(m, d, i);
 	memcpy(i->ports, match->ports, d->spec->port_count * sizeof(*i->ports));
 	if (is_new && d->spec->resident)

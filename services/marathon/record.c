@@ -183,6 +183,8 @@ void record_instance(struct marathon *m, const struct instance *i)
 	pk_json_str(j, "ipv4", i->ip[0]);
 	pk_json_str(j, "ipv6", i->ip[1]);
 	pk_json_int(j, "incarnation", i->incarnation);
+	if (i->number >= 0)
+		pk_json_int(j, "number", i->number);
 	pk_json_int(j, "goal", i->goal);
 	pk_json_bool(j, "ready", i->ready);
 	pk_json_bool(j, "confirmed", i->confirmed);
@@ -244,6 +246,9 @@ void record_deployment(struct marathon *m, struct deployment *d)
 	if (d->restore)
 		pk_json_bool(j, "restore", true);
 	pk_json_str(j, "reason", d->reason);
+	pk_json_str(j, "author", d->author);
+	if (d->returns_to != 0)
+		pk_json_int(j, "returnsTo", d->returns_to);
 	pk_json_str(j, "traceparent",
 		    pk_traceparent_text(d->trace, (char[PK_TRACEPARENT_TEXT_BYTES]){ "" }));
 	value_write(j, "groups", d->groups);

@@ -206,6 +206,8 @@ static bool read_instance(struct marathon *m, const json_t *v)
 	i->staged_at = value_int(v, "stagedAt");
 	i->started_at = value_int(v, "startedAt");
 	i->phase_at = value_int(v, "phaseAt");
+	if (value_at(v, "number") != NULL)
+		i->number = (int)value_int(v, "number");
 	i->moving_at = value_int(v, "movingAt");
 	read_instance_lists(i, v);
 	i->phase = instance_phase(i);
@@ -260,6 +262,8 @@ static bool read_deployment(struct marathon *m, const json_t *v)
 	d->rollback = value_flag(v, "rollback");
 	d->restore = value_flag(v, "restore");
 	d->reason = copy_text(v, "reason");
+	d->author = copy_text(v, "author");
+	d->returns_to = value_int(v, "returnsTo");
 	d->trace = pk_traceparent_parse(value_text(v, "traceparent"));
 	json_object_update(d->groups, value_at(v, "groups"));
 	insert_by_version(d->state < DEPLOY_SUCCEEDED ? &m->running : &m->ended, d);

@@ -8,6 +8,7 @@
 #include "framework/value_message.h"
 #include "marathon/import.h"
 #include "marathon/kept.h"
+#include "marathon/numbers.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
 
@@ -170,8 +171,9 @@ void reserve_find(struct marathon *m, const struct demand *d, struct bid *b, str
 		const Mesos__Resource *r = b->offer->resources[k];
 		struct instance *i = volume_owner(m, r);
 
-		if (i == NULL || !may_launch_on(i, d, b) || relocations_block(m, i, d) ||
-		    b->changes_reservation || reserve_volume_lack(d->workload, r) > 0)
+		if (i == NULL || !may_launch_on(i, d, b) || !numbers_allow(m, d, i) ||
+		    relocations_block(m, i, d) || b->changes_reservation ||
+		    reserve_volume_lack(d->workload, r) > 0)
 			continue;
 		if (out->instance == NULL)
 			out->instance = i;

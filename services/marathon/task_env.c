@@ -1,4 +1,5 @@
 /* A task's environment. Source of the names: Marathon 1.11, task-environment-vars.md. */
+#include "framework/group_names.h"
 #include "framework/task_variables.h"
 #include "marathon/launch.h"
 
@@ -77,6 +78,12 @@ json_t *task_environment(const struct launch *l, size_t index)
 	task_variables_add_identity(env, spec->id, spec->version, spec->pod, task);
 	if (spec->names == NULL) /* images take HOST and PORT for their own settings */
 		add_location(env, l);
+	if (spec->numbered)
+		json_object_update_new(
+			env,
+			json_pack("{so so}", "PADDOCK_INSTANCE",
+				  json_sprintf("%d", l->instance->number), "PADDOCK_INSTANCE_NAME",
+				  group_instance_name(spec->id, l->instance->number)));
 	json_object_update(env, value_at(task, "env"));
 	return env;
 }

@@ -1,6 +1,8 @@
 #include "marathon/api/network_view.h"
 
+#include "framework/group_names.h"
 #include "framework/vip.h"
+#include "marathon/numbers.h"
 
 enum network_state network_state_of(const struct instance *i, int64_t led_at)
 {
@@ -139,8 +141,12 @@ json_t *network_view_instance(struct marathon *m, const struct instance *i, cons
 					    json_integer(i->ports[value_int(vip, "portIndex")]));
 		json_array_append_new(vips, copy);
 	}
-	return json_pack("{ss ss ss sO ss sO* so* so}", "id", instance_id(i).text, "service",
-			 i->service->id, "state", states[i->network.state], "mode",
+	json_t *name = numbers_of(i) != NUMBER_NONE
+			       ? group_instance_name(i->service->id, numbers_of(i))
+			       : NULL;
+
+	return json_pack("{ss so* ss ss sO ss sO* so* so}", "id", instance_id(i).text, "name", name,
+			 "service", i->service->id, "state", states[i->network.state], "mode",
 			 value_at(network, "mode"), "host", instance_host(i), "hostAddress",
 			 value_at(i->place, "@ip"), "address", value_string(address), "vips", vips);
 }

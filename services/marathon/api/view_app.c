@@ -1,12 +1,30 @@
 /* Apps and their tasks. */
 #include "marathon/api/view.h"
 
+#include "marathon/numbers.h"
+
+/* The stored definition of an app for every machine does not have its present size. */
+static void write_with_size(struct pk_json *j, const struct spec *s)
+{
+	json_auto_t *definition = spec_definition(s);
+	const char *name;
+	json_t *member;
+
+	json_object_set_new(definition, "instances", json_integer(s->instances));
+	json_object_foreach (definition, name, member)
+		value_write(j, name, member);
+}
+
 /* Opens an object with the definition's members, copied as text: this is what makes listings fast. */
-static void open_spec(struct pk_json *j, const char *name, const struct spec *s)
+static void open_spec(struct pk_json *j, const char *name, const struct spec *s, bool with_size)
 {
 	pk_json_object(j, name);
-	pk_buf_add(j->out, s->text + 1, strlen(s->text) - strlen("{}"));
-	pk_buf_add_u8(j->out, ',');
+	if (with_size) {
+		write_with_size(j, s);
+	} else {
+		pk_buf_add(j->out, s->text + 1, strlen(s->text) - strlen("{}"));
+		pk_buf_add_u8(j->out, ',');
+	}
 	stamp_write(j, "version", s->version);
 	if (s->names != NULL)
 		value_write(j, "dnsNames", s->names);
@@ -20,7 +38,7 @@ static void open_spec(struct pk_json *j, const char *name, const struct spec *s)
 
 void view_spec(struct pk_json *j, const char *name, const struct spec *s)
 {
-	open_spec(j, name, s);
+	open_spec(j, name, s, false);
 	pk_json_end(j);
 }
 
@@ -139,6 +157,8 @@ void view_task(struct pk_json *j, const char *name, const struct instance *i)
 	stamp_write(j, "startedAt", i->phase != PHASE_IDLE ? i->started_at : 0);
 	stamp_write(j, "version", i->spec->version);
 	pk_json_str(j, "role", i->spec->role);
+	if (numbers_of(i) != NUMBER_NONE)
+		pk_json_int(j, "number", numbers_of(i));
 	write_location(j, i);
 	write_health(j, i);
 	view_local_volumes(j, i);
@@ -288,7 +308,7 @@ void view_app(struct pk_json *j, const char *name, const struct marathon *m,
 {
 	const struct instance *i;
 
-	open_spec(j, name, s->wanted);
+	open_spec(j, name, s->wanted, s->wanted->every_machine);
 	if (embed & EMBED_COUNTS)
 		write_counts(j, s);
 	if (embed & EMBED_DEPLOYMENTS)

@@ -459,6 +459,50 @@ static void check_single(json_t *app, struct faults *f)
 		faults_add(f, "/upgradeStrategy/minimumHealthCapacity", "must be 0 with %s", cause);
 }
 
+static void check_every_machine(const struct reading *r, struct faults *f)
+{
+	json_t *constraint;
+	size_t k;
+
+	definition_set_instances(r->app, value_int(r->app, "instances"));
+	if (r->resident || app_is_single(r->app) || value_flag(r->app, "numbered") ||
+	    value_count(r->app, "autoscale") > 0)
+		faults_add(f, "/everyMachine",
+			   "cannot be combined with numbered, autoscale, a single instance or a "
+			   "persistent volume");
+	json_array_foreach (value_at(r->app, "constraints"), k, constraint) {
+		const char *word = json_string_value(json_array_get(constraint, 1));
+
+		if (word != NULL && strcasecmp(word, "IS") != 0 && strcasecmp(word, "LIKE") != 0 &&
+		    strcasecmp(word, "UNLIKE") != 0)
+			faults_add(f, "/constraints",
+				   "may use only IS, LIKE and UNLIKE with everyMachine");
+	}
+}
+
+/* A number or a machine has one instance at a time, so an update stops each before it starts the next. */
+static void read_places(const struct reading *r, struct faults *f)
+{
+	json_t *app = r->app;
+	const char *field = value_flag(app, "everyMachine") ? "everyMachine" : "numbered";
+
+	if (!value_flag(app, field))
+		return;
+	if (value_flag(app, "everyMachine"))
+		check_every_machine(r, f);
+	else if (value_int(app, "instances") > DEFINITION_NUMBERED_MAX ||
+		 value_int(app, "autoscale.max") > DEFINITION_NUMBERED_MAX)
+		faults_add(f, "/instances", "may be at most %d with numbered",
+			   DEFINITION_NUMBERED_MAX);
+	value_ensure(app, "upgradeStrategy",
+		     json_pack("{si si}", "maximumOverCapacity", 0, "minimumHealthCapacity", 1));
+	if (value_real(app, "upgradeStrategy.maximumOverCapacity") > 0)
+		faults_add(f, "/upgradeStrategy/maximumOverCapacity", "must be 0 with %s", field);
+	if (value_is(app, "rollout.strategy", "blueGreen"))
+		faults_add(f, "/rollout/strategy", "cannot be blueGreen with %s: use rolling",
+			   field);
+}
+
 static void read_replacement(const struct reading *r, struct faults *f)
 {
 	json_t *app = r->app;
@@ -466,6 +510,7 @@ static void read_replacement(const struct reading *r, struct faults *f)
 
 	if (single)
 		check_single(app, f);
+	read_places(r, f);
 	if (r->resident)
 		value_ensure(app, "residency",
 			     json_pack("{si ss}", "relaunchEscalationTimeoutSeconds", 3600,

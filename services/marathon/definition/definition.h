@@ -21,6 +21,7 @@
 #include "framework/task.h"
 
 #define DEFINITION_INSTANCES_MAX      1000000
+#define DEFINITION_NUMBERED_MAX       1000 /* instances of an app with `numbered` */
 #define DEFINITION_PORTS_MAX          1000
 #define DEFINITION_POLICY_SOURCES_MAX 1000
 /* The limit for each of containers, volumes, networks and checks. */

@@ -172,6 +172,8 @@ const struct schema_field app_fields[] = {
 	{ "user", TEXT },
 	{ "env", OBJECT(secret_use_fields), MAP, .words = "*", DEFAULT({}) },
 	INSTANCES,
+	{ "everyMachine", BOOL },
+	{ "numbered", BOOL },
 	RESOURCES,
 	{ "resourceLimits", OBJECT(limits) },
 	{ "executor", TEXT, DEFAULT("") },

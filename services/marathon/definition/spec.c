@@ -120,6 +120,8 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		.scaled_at = times->scaled_at,
 		.text = pk_strdup(pk_buf_str(&text)),
 		.pod = value_flag(w, "pod"),
+		.numbered = value_flag(w, "numbered"),
+		.every_machine = value_flag(w, "everyMachine"),
 		.extended = definition_is_extended(definition),
 		.names = group_names(value_text(w, "id"), w),
 		.resident = value_count(w, "persistent") > 0,
@@ -171,6 +173,7 @@ void spec_unref(struct marathon *m, struct spec *s)
 	json_decref(s->entrances);
 	json_decref(s->network);
 	json_decref(s->names);
+	json_decref(s->machines);
 	json_decref(s->autoscale);
 	json_decref(s->dependencies);
 	json_decref(s->task_names);

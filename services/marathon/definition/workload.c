@@ -61,6 +61,11 @@ static json_t *of_app(json_t *app)
 							 : 0));
 		json_array_append_new(ports, copy);
 	}
+	if (value_flag(app, "everyMachine")) {
+		json_object_set_new(w, "constraints", json_copy(value_at(app, "constraints")));
+		json_array_append_new(value_at(w, "constraints"),
+				      json_pack("[ss]", "@id", "UNIQUE"));
+	}
 	json_object_set_new(task, "name", json_string("_app"));
 	json_object_update_new(
 		w,
@@ -256,7 +261,7 @@ bool definition_is_extended(const json_t *definition)
 		json_array_foreach (value_at(definition, fields[k].list), i, item)
 			if (value_at(item, fields[k].member) != NULL)
 				return true;
-	return false;
+	return value_flag(definition, "numbered") || value_flag(definition, "everyMachine");
 }
 
 void definition_set_instances(json_t *definition, int64_t count)
@@ -266,7 +271,9 @@ void definition_set_instances(json_t *definition, int64_t count)
 			definition, "scaling",
 			json_pack("{ss sI}", "kind", "fixed", "instances", (json_int_t)count));
 	else
-		json_object_set_new(definition, "instances", json_integer(count));
+		json_object_set_new(
+			definition, "instances",
+			json_integer(value_flag(definition, "everyMachine") ? count > 0 : count));
 }
 
 bool definition_same_config(const json_t *a, const json_t *b)

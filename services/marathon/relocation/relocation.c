@@ -280,6 +280,7 @@ static void commit(struct marathon *m, struct relocation *r, const struct instan
 	struct instance *i = instance_new(m, source->service, value_str(r->move, "id"));
 	json_auto_t *workload = spec_workload(source->service->active);
 
+	i->number = source->number;
 	instance_stage(m, i, source->service->active, value_at(r->record, "place"));
 	for (size_t k = 0; k < i->spec->port_count; k++)
 		i->ports[k] = (uint16_t)value_int(json_array_get(value_at(workload, "ports"), k),

@@ -1,0 +1,160 @@
+/* /v2/history: who changed an app, a pod or a group, and how. It is read from the deployments that are kept. */
+#include "marathon/api/api.h"
+
+static bool concerns(const struct change *change, const char *id)
+{
+	return change->from != change->to &&
+	       (strcmp(change->id, id) == 0 || id_is_below(change->id, id));
+}
+
+static bool changes_settings(const struct deployment *d, const char *id)
+{
+	const json_t *change = json_object_get(d->groups, id);
+
+	return change != NULL && !json_equal(value_at(change, "from"), value_at(change, "to"));
+}
+
+static const struct deployment *next_older(const struct api_call *c, int64_t version)
+{
+	for (const struct deployment *d; (d = history_newest_before(c->m, version)) != NULL;
+	     version = d->version) {
+		for (size_t k = 0; k < d->change_count; k++)
+			if (concerns(&d->changes[k], c->id))
+				return d;
+		if (changes_settings(d, c->id))
+			return d;
+	}
+	return NULL;
+}
+
+static bool is_new_config(const struct change *change)
+{
+	if (change->from == NULL || change->to == NULL)
+		return true;
+	json_auto_t *before = spec_definition(change->from), *after = spec_definition(change->to);
+
+	definition_set_instances(before, 0);
+	definition_set_instances(after, 0);
+	return !json_equal(before, after);
+}
+
+/* Returns whether the deployment does more than scale or restart. */
+static bool is_release(const struct deployment *d, const char *id)
+{
+	for (size_t k = 0; k < d->change_count; k++)
+		if (concerns(&d->changes[k], id) && is_new_config(&d->changes[k]))
+			return true;
+	return changes_settings(d, id);
+}
+
+/* `paddock apply` deploys a part of a release ahead of a migration. */
+static bool is_partial(const struct deployment *d, const char *id)
+{
+	return value_flag(json_object_get(d->groups, id), "to.release.partial");
+}
+
+/* Returns the deployment that first made the present release, passing over all that has been undone; or NULL. */
+static const struct deployment *present_release(const struct api_call *c)
+{
+	const struct deployment *d = next_older(c, INT64_MAX);
+	bool undone = false;
+
+	while (d != NULL) {
+		bool undoes = d->rollback && !d->restore;
+
+		if (d->returns_to == 0 && !undoes && !(undone && d->state == DEPLOY_FAILED) &&
+		    is_release(d, c->id))
+			break;
+		undone = undoes;
+		d = next_older(c, d->returns_to != 0 ? least(d->returns_to + 1, d->version)
+						     : d->version);
+	}
+	return d;
+}
+
+static void write_previous(struct api_call *c)
+{
+	const struct deployment *d = present_release(c);
+
+	while (d != NULL && (d = next_older(c, d->version)) != NULL) {
+		if (d->state == DEPLOY_SUCCEEDED && !is_partial(d, c->id)) {
+			stamp_write(c->j, "previous", d->version);
+			return;
+		}
+	}
+}
+
+static void write_change(struct pk_json *j, const char *id, const char *action,
+			 const json_t *before, const json_t *after)
+{
+	pk_json_object(j, NULL);
+	pk_json_str(j, "id", id);
+	pk_json_str(j, "action", action);
+	if (before != NULL && after != NULL) {
+		value_write(j, "from", before);
+		value_write(j, "to", after);
+	}
+	pk_json_end(j);
+}
+
+static void write_service(struct pk_json *j, const struct change *change, bool detailed)
+{
+	if (change->from == NULL || change->to == NULL || change->to->kept) {
+		write_change(j, change->id, change->from == NULL ? "added" : "removed", NULL, NULL);
+		return;
+	}
+	json_auto_t *before = detailed ? spec_definition(change->from) : NULL,
+		    *after = detailed ? spec_definition(change->to) : NULL;
+
+	write_change(j, change->id,
+		     strcmp(change->from->text, change->to->text) == 0 ? "restarted" : "changed",
+		     before, after);
+}
+
+static void write_entry(struct api_call *c, const struct deployment *d, bool detailed)
+{
+	const json_t *settings = json_object_get(d->groups, c->id);
+
+	pk_json_object(c->j, NULL);
+	stamp_write(c->j, "version", d->version);
+	pk_json_str(c->j, "author", d->author);
+	pk_json_str(c->j, "state",
+		    d->state == DEPLOY_SUCCEEDED ? "succeeded"
+		    : d->state == DEPLOY_FAILED  ? "failed"
+						 : "running");
+	pk_json_bool(c->j, "rollback", d->returns_to != 0 || (d->rollback && !d->restore));
+	pk_json_bool(c->j, "partial", is_partial(d, c->id));
+	pk_json_array(c->j, "changes");
+	for (size_t k = 0; k < d->change_count; k++)
+		if (concerns(&d->changes[k], c->id))
+			write_service(c->j, &d->changes[k], detailed);
+	if (changes_settings(d, c->id) && value_at(settings, "from") != NULL)
+		write_change(c->j, c->id, value_at(settings, "to") != NULL ? "changed" : "removed",
+			     detailed && caller_may(c->caller, RIGHT_JOB_READ, c->id)
+				     ? value_at(settings, "from")
+				     : NULL,
+			     value_at(settings, "to"));
+	pk_json_end(c->j);
+	pk_json_end(c->j);
+}
+
+void api_history(struct api_call *c)
+{
+	const char *asked = rest_param(c->request, "version");
+
+	if (!access_sees(c->caller, c->id) ||
+	    (service_wanted(c->m, c->id) == NULL && group_find(c->m, c->id) == NULL)) {
+		rest_error(c->reply, 404, "There is no app, pod or group '%s'", c->id);
+		return;
+	}
+	pk_json_object(c->j, NULL);
+	if (asked == NULL)
+		write_previous(c);
+	pk_json_array(c->j, "history");
+	for (const struct deployment *d = next_older(c, INT64_MAX); d != NULL;
+	     d = next_older(c, d->version))
+		if (asked == NULL || stamp_parse(asked) == d->version)
+			write_entry(c, d, asked != NULL);
+	pk_json_end(c->j);
+	pk_json_end(c->j);
+}

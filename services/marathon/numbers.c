@@ -1,0 +1,69 @@
+#include "marathon/numbers.h"
+
+int numbers_of(const struct instance *i)
+{
+	return i->spec->numbered ? i->number : NUMBER_NONE;
+}
+
+static bool holds_number(const struct marathon *m, const struct instance *i)
+{
+	return i->number >= 0 && i->number < DEFINITION_NUMBERED_MAX &&
+	       (i->spec->resident ? !i->abandoned : !instance_is_inactive(m, i));
+}
+
+/* Returns the number that `i` would get, or NUMBER_NONE. Volumes never change their number. */
+static int next_number(const struct marathon *m, const struct service *s, const struct instance *i)
+{
+	bool held[DEFINITION_NUMBERED_MAX] = { false };
+	const struct instance *other;
+
+	TAILQ_FOREACH (other, &s->instances, next)
+		if (other != i && holds_number(m, other))
+			held[other->number] = true;
+	for (int number = 0; number < least(s->active->instances, DEFINITION_NUMBERED_MAX);
+	     number++)
+		if (!held[number] && (i == NULL || i->number == NUMBER_NONE || i->number == number))
+			return number;
+	return NUMBER_NONE;
+}
+
+bool numbers_allow(const struct marathon *m, const struct demand *d, const struct instance *i)
+{
+	return !d->spec->numbered || next_number(m, d->service, i) != NUMBER_NONE;
+}
+
+void numbers_assign(struct marathon *m, struct instance *i)
+{
+	struct instance *other, *next;
+
+	if (!i->spec->numbered)
+		return;
+	i->number = next_number(m, i->service, i);
+	TAILQ_FOREACH_SAFE (other, &i->service->instances, next, next) {
+		if (other == i || other->number != i->number || other->spec->resident)
+			continue;
+		stop_instance(m, other, false);
+		other->number = NUMBER_NONE;
+		other->network.incarnation =
+			0; /* makes the feed tell of the instance again, without its name */
+		instance_changed(m, other);
+	}
+}
+
+bool numbers_is_surplus(const struct instance *i)
+{
+	const struct spec *active = i->service->active;
+
+	return active != NULL && active->numbered && i->number >= active->instances;
+}
+
+void numbers_stop_surplus(struct marathon *m, struct service *s)
+{
+	struct instance *i;
+
+	if (!s->active->numbered)
+		return;
+	TAILQ_FOREACH (i, &s->instances, next)
+		if (numbers_is_surplus(i) && i->goal == GOAL_RUN && i->phase != PHASE_IDLE)
+			stop_instance(m, i, false);
+}

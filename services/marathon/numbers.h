@@ -1,0 +1,24 @@
+/*
+ * marathon/numbers.h - the numbers of the instances of an app with `numbered`, from 0 up to its size.
+ *
+ * An instance holds its number until its task has ended, and one with persistent volumes for as long as it has
+ * them. An unreachable instance loses the number to its replacement, and is stopped if it returns.
+ */
+#ifndef PK_MARATHON_NUMBERS_H
+#define PK_MARATHON_NUMBERS_H
+
+#include "marathon/launch.h"
+
+#define NUMBER_NONE (-1)
+
+/* Returns whether the demand needs no number, or has one for the idle instance `i`. NULL is a new instance. */
+bool numbers_allow(const struct marathon *m, const struct demand *d, const struct instance *i);
+/* Gives a number to an instance that numbers_allow has allowed, and that has just been staged. */
+void numbers_assign(struct marathon *m, struct instance *i);
+/* Returns the number that the instance's task has, or NUMBER_NONE. */
+int numbers_of(const struct instance *i);
+/* Returns whether the app has become too small for the instance's number. */
+bool numbers_is_surplus(const struct instance *i);
+void numbers_stop_surplus(struct marathon *m, struct service *s);
+
+#endif
