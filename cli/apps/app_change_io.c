@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
+#include "cli/apps/app_history_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/files_io.h"
 #include "cli/tasks/scalars.h"
@@ -458,6 +459,8 @@ static int undo_change(struct remote *r, const char *id)
 
 int cmd_app_rollback(struct remote *r)
 {
+	if (r->cli->set.rollback_group)
+		return app_roll_back_group(r);
 	json_t *answer = NULL;
 	const char *id;
 	int rc = find_deployment(r, &answer, &id);

@@ -157,12 +157,40 @@ int cmd_job_logs(struct remote *r)
 	return rc;
 }
 
+/* The names are checked here too, because an older scheduler would start the run without its parameters. */
+static int start_with_parameters(struct remote *r, json_t **run)
+{
+	json_auto_t *job = NULL, *body = json_pack("{s{}}", "parameters");
+
+	if (job_ask(r, "GET", "", &job) != 0)
+		return r->err.code;
+	for (size_t i = 1; i < r->cli->args.count; i++) {
+		const char *pair = r->cli->args.items[i];
+		size_t len = strcspn(pair, "=");
+
+		if (pair[len] != '=' || json_object_setn_new(value_at(body, "parameters"), pair,
+							     len, json_string(pair + len + 1)) != 0)
+			return pk_err_set(&r->err, PK_EINVAL,
+					  "a parameter is NAME=VALUE in UTF-8, not %.100s", pair);
+		if (json_object_getn(value_at(job, "run.parameters"), pair, len) == NULL)
+			return pk_err_set(&r->err, PK_ESTATE,
+					  "the job has no parameter %.*s: add it to run.parameters",
+					  (int)len, pair);
+	}
+	char *target = pk_asprintf(JOBS_PREFIX "/v1/jobs/%s/runs", doc_text(job, "id"));
+	int rc = remote_gateway(r, &(struct request){ .target = target, .json = body }, run);
+
+	free(target);
+	return rc;
+}
+
 int cmd_job_run(struct remote *r)
 {
 	const char *job = r->cli->args.items[0];
 	struct attempt attempt = { 0 };
 	json_auto_t *run = NULL;
-	int rc = job_ask(r, "POST", "/runs", &run);
+	int rc = r->cli->args.count > 1 ? start_with_parameters(r, &run)
+					: job_ask(r, "POST", "/runs", &run);
 
 	if (rc != 0)
 		return rc;

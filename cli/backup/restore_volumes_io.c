@@ -30,6 +30,11 @@ static void remove_behaviour(json_t *holder)
 
 	for (size_t i = 0; i < PK_COUNT(members); i++)
 		json_object_del(holder, members[i]);
+	json_t *parameters = value_at(holder, "container.docker.parameters");
+
+	for (size_t i = json_array_size(parameters); i-- > 0;)
+		if (value_is(json_array_get(parameters, i), "key", "entrypoint"))
+			json_array_remove(parameters, i);
 }
 
 static json_t *placeholder_of(const json_t *service, size_t instances)

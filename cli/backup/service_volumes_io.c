@@ -6,9 +6,20 @@
 
 #define STOP_MINUTES 15
 
+/* Numbered instances are listed in order, so that a restore gives each number its own data. */
+static void insert_by_number(json_t *instances, json_t *numbers, json_t *volumes, int64_t number)
+{
+	size_t at = json_array_size(numbers);
+
+	while (at > 0 && json_integer_value(json_array_get(numbers, at - 1)) > number)
+		at--;
+	json_array_insert_new(numbers, at, json_integer(number));
+	json_array_insert(instances, at, volumes);
+}
+
 int service_volumes_list(struct remote *r, const char *id, json_t **instances)
 {
-	json_auto_t *answer = NULL, *by_instance = json_object();
+	json_auto_t *answer = NULL, *by_instance = json_object(), *numbers = json_array();
 
 	if (backup_send(r, "GET", "/marathon/v2/volumes", NULL, &answer) != 0)
 		return r->err.code;
@@ -23,7 +34,8 @@ int service_volumes_list(struct remote *r, const char *id, json_t **instances)
 					       json_object());
 
 		if (json_object_size(volumes) == 0)
-			json_array_append(*instances, volumes);
+			insert_by_number(*instances, numbers, volumes,
+					 value_int(each.at, "number"));
 		json_object_set_new(volumes, doc_text(each.at, "path"),
 				    json_pack("{ss ss ss ss}", "id", doc_text(each.at, "id"),
 					      "name", id, "agent_id", doc_text(each.at, "agentId"),

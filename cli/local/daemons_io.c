@@ -397,7 +397,7 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 		if (k == DAEMON_SCOPE)
 			up_map_start(c, r, timeout_ms, started);
 		else if (k == DAEMON_NETWORK)
-			rc = up_network_start(c, r, false, timeout_ms, started);
+			rc = up_network_start(c, r, r->cli->set.overlay, timeout_ms, started);
 		else if (k != DAEMON_PROBE)
 			rc = daemons_up_kind(c, k, r, timeout_ms, started);
 		if (rc == 0 && k == DAEMON_AGENT)

@@ -106,7 +106,7 @@ static int up_failed(const struct cli *cli, struct cluster *c, bool found, size_
 
 static bool daemons_asked_for(const struct cli_settings *set)
 {
-	return set->agents != 0 || set->masters != 0 || set->forward_logs.count > 0;
+	return set->agents != 0 || set->masters != 0 || set->forward_logs.count > 0 || set->overlay;
 }
 
 /* A kind beyond masters and agents that is not installed is left out. */
@@ -206,9 +206,9 @@ static void say_ready(const struct cli *cli, const struct cluster *c, bool with_
 int cmd_up(const struct cli *cli)
 {
 	if (cli->set.store_only && daemons_asked_for(&cli->set))
-		return cli_fail(
-			cli, CLI_USAGE,
-			"--store-only goes without --masters and --agents, and without --logs");
+		return cli_fail(cli, CLI_USAGE,
+				"--store-only goes without --masters and --agents, and without "
+				"--logs and --network");
 
 	struct cluster c = CLUSTER_INIT;
 	struct pk_err err = PK_ERR_INIT;
