@@ -117,7 +117,7 @@ int apply_set_jobs(struct remote *r, const char *group, const json_t *jobs)
 	return rc == 0 ? remove_jobs(r, stale) : rc;
 }
 
-int apply_restore_jobs(struct remote *r, const char *group)
+static int follow_record(struct remote *r, const char *group, bool removes)
 {
 	char *target = app_target("releases", group, "");
 	json_auto_t *answer = NULL;
@@ -128,7 +128,18 @@ int apply_restore_jobs(struct remote *r, const char *group)
 		return rc == PK_ENOENT ? 0 : rc;
 	if (value_count(answer, "release.jobs") == 0 && gateway_find(r) != 0)
 		return 0; /* without a gateway, no release has made a job */
-	return apply_set_jobs(r, doc_text(answer, "id"), value_at(answer, "release.jobs"));
+	return apply_set_jobs(r, doc_text(answer, "id"),
+			      removes ? NULL : value_at(answer, "release.jobs"));
+}
+
+int apply_restore_jobs(struct remote *r, const char *group)
+{
+	return follow_record(r, group, false);
+}
+
+int apply_remove_jobs(struct remote *r, const char *group)
+{
+	return follow_record(r, group, true);
 }
 
 /* ---- one run ---- */

@@ -16,6 +16,8 @@ PK_CHECKED int apply_put_job(struct remote *r, const json_t *job);
 PK_CHECKED int apply_set_jobs(struct remote *r, const char *group, const json_t *jobs);
 /* Sets the jobs of the release that the group has now, as after a rollback. It does nothing without a release. */
 PK_CHECKED int apply_restore_jobs(struct remote *r, const char *group);
+/* Removes the jobs that releases of the group have made. Call it before the group is removed. */
+PK_CHECKED int apply_remove_jobs(struct remote *r, const char *group);
 /* Runs the job, and waits as long as --wait says. If it fails, it prints the program's last lines. */
 PK_CHECKED int apply_run_job(struct remote *r, const char *id);
 

@@ -65,6 +65,8 @@ static void read_member(struct release *r, struct source *s, const char *group, 
 			       path, r->group);
 	} else {
 		json_object_del(v, "version");
+		json_object_update_missing_new(
+			run, json_pack("{sf si si}", "cpus", 0.1, "mem", 128, "disk", 0));
 		read_files(s, run != NULL ? run : v);
 		release_add(r, s->project, source_place(s),
 			    run != NULL                         ? "jobs"

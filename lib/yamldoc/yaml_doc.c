@@ -194,8 +194,14 @@ static int syntax_error(const yaml_parser_t *parser, struct pk_err *err)
 		return pk_err_set(err, PK_EINVAL,
 				  "line %zu: YAML allows no tab here: indent with spaces",
 				  parser->problem_mark.line + 1);
-	return pk_err_set(err, PK_EINVAL, "line %zu: %s", parser->problem_mark.line + 1,
-			  parser->problem != NULL ? parser->problem : "this is not YAML");
+	const char *text = (const char *)parser->input.string.start;
+	const char *hint = strncmp(text, "```", 3) == 0 ? "; remove the lines with ```"
+			   : strstr(text, "\xC2\xA0") != NULL
+				   ? "; the text has no-break spaces: replace them by spaces"
+				   : "";
+
+	return pk_err_set(err, PK_EINVAL, "line %zu: %s%s", parser->problem_mark.line + 1,
+			  parser->problem != NULL ? parser->problem : "this is not YAML", hint);
 }
 
 /* Checks the syntax, and the limits without which loading would take quadratic time. */

@@ -115,6 +115,8 @@ static void test_all_problems_are_listed_with_their_lines(void **state)
 	expect_message("notes", ":10: services.web.logging: this key has no effect");
 	COMPOSE("services:\n\tweb: {}\n");
 	expect_message("problems", "line 2: YAML allows no tab");
+	COMPOSE(WEB "    user:\xC2\xA0me\n    init: true\n");
+	expect_message("problems", "no-break spaces");
 }
 
 static void test_mounts_become_files_volumes_or_host_paths(void **state)

@@ -67,8 +67,10 @@ static const char *default_role(const json_t *accepted, bool resident,
 		role = resident ? DCOS_ROLE : NULL;
 	if (role == NULL)
 		return c->role;
-	faults_warn(f, "/role", "is missing, and the role '*' has no reservations: '%.60s' is used",
-		    role);
+	if (!f->strict) /* only a release is read strictly, and a Compose file has no roles */
+		faults_warn(f, "/role",
+			    "is missing, and the role '*' has no reservations: '%.60s' is used",
+			    role);
 	return role;
 }
 
