@@ -9,6 +9,7 @@
 #include "node/etc_site.h"
 #include "node/members.h"
 #include "node/placement.h"
+#include "seed/form.h"
 #include "trust/cluster.h"
 
 #define WORDS_KEY     "4lw.commands.whitelist"
@@ -554,6 +555,13 @@ json_t *etc_daemon(const struct etc_input *in, enum daemon_id id)
 	return files;
 }
 
+static bool has_host_shell(const json_t *seed)
+{
+	const char *value = seed_text(seed, "probe.host_shell");
+
+	return value != NULL && form_number(FORM_FLAG, value) == 1;
+}
+
 json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 {
 	const struct pk_daemon *d = &pk_daemons[id];
@@ -566,6 +574,10 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 	if (strcmp(d->user, "root") != 0)
 		pk_buf_printf(&text, "User=%s\nGroup=%s\nSupplementaryGroups=paddock\n", d->user,
 			      d->user);
+	/* A shell on the host is for repairs, and needs all of root's rights. */
+	if (id == DAEMON_PROBE && has_host_shell(in->seed))
+		pk_buf_add_str(&text, "CapabilityBoundingSet=~\nNoNewPrivileges=no\nProtectSystem="
+				      "no\nProtectHome=no\nPrivateDevices=no\nSystemCallFilter=\n");
 	pk_buf_printf(&text, "LoadCredential=\nSetCredential=\nExecStart=\nExecStart=%s ",
 		      d->program);
 	if (id == DAEMON_STORE)
