@@ -45,7 +45,7 @@ struct check {
 	struct inquiries *inquiries;
 	struct checked_port *checked_ports;
 	size_t checked_port_count;
-	json_t *findings, *notes;
+	json_t *findings, *notes, *remaining;
 };
 
 /* ---- who is there ---------------------------------------------------------------------------- */
@@ -346,6 +346,32 @@ static void judge_checked_port(struct check *c, struct checked_port *d)
 		     "it left questions unanswered, as a port does that requires a certificate.");
 }
 
+/* Lists what no login closes between teams. These are no findings, and do not change the exit status. */
+static void list_remaining(struct check *c)
+{
+	json_auto_t *info = NULL;
+
+	if (c->remote->cli->set.master != NULL)
+		return;
+	if (remote_gateway(c->remote, &(struct request){ .target = "/paddock/v1/info" }, &info) ==
+		    0 &&
+	    !value_flag(info, "pages_are_apart"))
+		json_array_append_new(
+			c->remaining,
+			json_string(
+				"The task pages of groups without a port in gateway.group_pages "
+				"share one origin, and can call each other with the viewer's "
+				"login. Set gateway.groups_share_pages=false."));
+	json_array_append_new(
+		c->remaining,
+		json_string("A task on the host's network passes network policies if its machine "
+			    "lacks network.strict_policies=true, if it runs as a named user, or if "
+			    "it forges the overlay's packets."));
+	json_array_append_new(c->remaining,
+			      json_string("Every task reaches host ports and the balancer's ports, "
+					  "so give services logins of their own."));
+}
+
 static void print_finding(const json_t *f)
 {
 	struct pk_buf examples = PK_BUF_INIT;
@@ -370,8 +396,9 @@ static int report(const struct check *c)
 
 	for (size_t i = 0; i < c->checked_port_count; i++)
 		asked += c->checked_ports[i].reached;
-	json_auto_t *all = json_pack("{sI sO sO}", "ports_asked", (json_int_t)asked, "findings",
-				     c->findings, "not_checked", c->notes);
+	json_auto_t *all = json_pack("{sI sO sO sO}", "ports_asked", (json_int_t)asked, "findings",
+				     c->findings, "not_checked", c->notes, "remaining",
+				     c->remaining);
 	if (c->remote->cli->set.json) {
 		doc_print(all);
 	} else {
@@ -379,6 +406,8 @@ static int report(const struct check *c)
 			print_finding(finding.at);
 		DOC_EACH (text, c->notes)
 			cli_say("not checked: %s", json_string_value(text.at));
+		DOC_EACH (text, c->remaining)
+			cli_say("between teams: %s", json_string_value(text.at));
 		cli_say("%zu finding%s on %zu port%s. %s", count, plural(count), asked,
 			plural(asked),
 			count > 0          ? CLOSE_ALL
@@ -416,6 +445,7 @@ static int check_cluster(struct check *c)
 	ask_checked_ports(c);
 	for (size_t i = 0; i < c->checked_port_count; i++)
 		judge_checked_port(c, &c->checked_ports[i]);
+	list_remaining(c);
 	return report(c);
 }
 
@@ -435,7 +465,8 @@ int cmd_security_check(struct remote *r)
 	struct check c = { .remote = r,
 			   .routes = json_object(),
 			   .findings = json_array(),
-			   .notes = json_array() };
+			   .notes = json_array(),
+			   .remaining = json_array() };
 	c.anonymous = net_tls_new(
 		&(struct net_tls_opts){ .no_verify = true, .no_hostname_check = true }, &r->err);
 	int status = c.anonymous != NULL ? check_cluster(&c) : r->err.code;
@@ -449,5 +480,6 @@ int cmd_security_check(struct remote *r)
 	json_decref(c.routes);
 	json_decref(c.findings);
 	json_decref(c.notes);
+	json_decref(c.remaining);
 	return status;
 }

@@ -189,6 +189,7 @@ static int open_vips(struct node *n, struct pk_err *err)
 			  n->trust },
 		.vip_network = o->vip_network,
 		.site.address = address_parse(self.address.text),
+		.site.strict_policies = o->strict_policies,
 		.work_dir = o->work_dir,
 		.runtime_dir = o->runtime_dir,
 		.drain_timeout_ms = o->vip_drain_ms,

@@ -11,6 +11,7 @@ import signal
 import socket
 import ssl
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable
 from urllib.parse import quote
@@ -67,7 +68,8 @@ def pass_share_by_one(share: int, port: int, line: str, headers: Login, body: by
         def opened(user: str) -> int:
             return stream(links, port, line, {**users[user], **headers}, body)
 
-        expect("one user's share", {opened("blog") for _ in range(share)}, {status})
+        with ThreadPoolExecutor(4) as pool:
+            expect("one user's share", set(pool.map(opened, ["blog"] * share)), {status})
         expect("one more", opened("blog"), 503)
         expect("another user", opened("colleague"), status)
         links.close()
@@ -156,8 +158,11 @@ def forwarded_streams_spare_the_gateway() -> None:
     pass_share_by_one(share, port, line, STREAM)
     last = c.add_user("last", "viewer")
     with contextlib.ExitStack() as links:
-        for login in [*users.values()] * share:
+        def hold(login: Login) -> None:
             wait_for("a stream", lambda: stream(links, port, line, {**login, **STREAM}) == 200)
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(hold, [*users.values()] * share))
         expect("one more than all users may have", stream(links, port, line, {**last, **STREAM}), 503)
         c.get(c.url("gateway.1") + "/marathon/v2/info")
 
@@ -168,8 +173,8 @@ def pipes_spare_the_map() -> None:
         return c.request("POST", f"{scope.url}/api/control/mesos/{quote(node, '')}/docker_attach_container",
                          headers=users[user]).status
 
-    node = wait_for("the task on the map", lambda: [
-        key for key, one in scope.nodes("containers").items() if "blog_web" in json.dumps(one)], step=0.5)[0]
+    node = wait_for("the task on the map", lambda: re.findall(
+        f'"([^"]*{task["id"]}[^"]*;<[a-z_]*task>)"', json.dumps(scope.get("/api/report"))), step=0.5)[0]
     expect("one user's share", {attach("blog") for _ in range(OF_ONE_USER["pipes"])}, {200})
     expect("one more, and another user", [attach("blog"), attach("colleague")], [503, 200])
 
@@ -242,8 +247,8 @@ if __name__ == "__main__":
                               "marathon.1": ["--local_port_min=19001", f"--local_port_max={19000 + SERVICE_PORTS}"]
                               }) as c, idle_net(c) as net_url:
         tls, net_port = c.tls(), int(net_url.rpartition(":")[2])
-        users = {name: c.add_user(name, f"operator:/{group}")
-                 for name, group in (("shop", "shop"), ("blog", "blog"), ("colleague", "blog"))}
+        users = {name: c.add_user(name, "operator:/blog", "viewer") for name in ("blog", "colleague")}
+        users["shop"] = c.add_user("shop", "operator:/shop")
         task, = c.deploy({"id": "/blog/web", "cmd": "truncate -s 100M large; echo hello; sleep 6000", "cpus": 0.1,
                           "mem": 32})
         scope = App.of_cluster(c, map_port)

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -160,6 +161,19 @@ int attempt_enter(const struct path_check *w, struct pk_err *err)
 				  strerror(s.refusal));
 	return pk_err_set(err, PK_ENOENT, "no container on this node has the task's address %s",
 			  address_text(w->source).text);
+}
+
+void attempt_take_id(struct path_check *w, int pid)
+{
+	char path[32];
+	struct stat process;
+
+	snprintf(path, sizeof(path), "/proc/%d", pid);
+	w->has_task_id = w->mode == NETWORK_MODE_HOST && stat(path, &process) == 0 &&
+			 process.st_uid >= SITE_TASK_ID_FIRST &&
+			 process.st_uid <= SITE_TASK_ID_LAST;
+	if (w->has_task_id)
+		pk_ignore(setfsuid(process.st_uid), "it returns the former id, and no error");
 }
 
 /* ---- names ---- */

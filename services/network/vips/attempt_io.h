@@ -14,6 +14,8 @@
 int attempt_enter(const struct path_check *w, struct pk_err *err);
 /* Resolves the way's name by the process's /etc/hosts and /etc/resolv.conf. Sets the target, or name_failure. */
 void attempt_resolve(struct path_check *w, int pid);
+/* Gives the thread's sockets the id of a task on the host's network, by which strict policies know that task. */
+void attempt_take_id(struct path_check *w, int pid);
 /* Makes all of the way's tries at once, and sets their results. */
 void attempt_connect(struct path_check *w);
 

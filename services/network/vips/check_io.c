@@ -32,10 +32,12 @@ static void *attempt(void *arg)
 
 	net_thread_block_signals();
 	int pid = attempt_enter(&k->way, &k->err);
-	if (pid > 0 && k->is_resolving)
+	if (pid > 0 && k->is_resolving) {
 		attempt_resolve(&k->way, pid);
-	else if (pid > 0)
+	} else if (pid > 0) {
+		attempt_take_id(&k->way, pid);
 		attempt_connect(&k->way);
+	}
 	net_async_send(k->wake);
 	return NULL;
 }

@@ -42,6 +42,7 @@ struct path_check {
 	/* The question. */
 	char instance[PATH_CHECK_TEXT_BYTES], service[PATH_CHECK_TEXT_BYTES];
 	enum network_mode mode;
+	bool has_task_id;      /* the tries were made with the Unix id of the task's group */
 	uint32_t host_address; /* of the instance's agent; 0: not known */
 	uint32_t source;       /* the instance's own address, unless it has the host's network */
 	char host[PATH_CHECK_TEXT_BYTES]; /* a name, an address, or the id of an app or a pod */

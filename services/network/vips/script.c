@@ -190,15 +190,27 @@ static void write_handshakes(struct pk_buf *out)
  */
 static void write_guard(const struct site *site, struct pk_buf *out)
 {
+	char of_task[80];
+
+	snprintf(of_task, sizeof(of_task), "meta skuid %u-%u fib saddr type local",
+		 SITE_TASK_ID_FIRST, SITE_TASK_ID_LAST);
+	if (site->strict_policies)
+		pk_buf_printf(out,
+			      "chain host_tasks { type filter hook output priority filter; %s ip "
+			      "daddr vmap @guarded; }\n",
+			      of_task);
+	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_VIP " counter drop\n"
+			    "ct status dnat accept\n"
+			    "counter drop\n"
+			    "}\n"
+			    "chain unlisted {\n"
+			    "ct direction reply accept\n"
+			    "ct state related accept\n");
+	if (site->strict_policies)
+		pk_buf_printf(out, "%s goto stranger\n", of_task);
 	pk_buf_printf(out,
-		      "chain unlisted {\n"
-		      "ct direction reply accept\n"
-		      "ct state related accept\n"
-		      "ip saddr %s ip saddr & %s == 0.0.0.0 accept\n" TCP_OR_UDP
-		      "ct original ip daddr . meta l4proto . ct original proto-dst @published "
-		      "accept\n" WENT_TO_VIP " counter drop\n" WENT_TO_WHOLE " counter drop\n"
-		      "ct status dnat accept\n"
-		      "counter drop\n"
+		      "ip saddr %s ip saddr & %s == 0.0.0.0 accept\n"
+		      "goto stranger\n"
 		      "}\n"
 		      "chain forward { type filter hook forward priority filter; ip daddr vmap "
 		      "@guarded; }\n",

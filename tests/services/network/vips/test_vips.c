@@ -11,7 +11,7 @@
 
 #define DB_VIP "10.1.2.3:5432"
 
-static const struct site site = { { 0x0ad00000, 1 << 20 }, 512, 0x0a000001 };
+static const struct site site = { { 0x0ad00000, 1 << 20 }, 512, 0x0a000001, false };
 static const struct endpoint db_tcp = { 0x0a010203, 5432, IPPROTO_TCP };
 static const struct endpoint db_udp = { 0x0a010203, 5432, IPPROTO_UDP };
 

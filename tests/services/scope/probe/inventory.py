@@ -115,7 +115,7 @@ def report_containerd() -> None:
 
 def pod_shows_its_containers(framework: Framework, environment: Json) -> None:
     w = world()
-    command = {"value": "exec sh -c 'trap exit TERM; sleep 9002 & wait' pod-marked $COLOUR $(cat $MESOS_SANDBOX/pw)", "environment": environment}
+    command = {"value": "exec sh -c 'trap exit TERM; sleep 9002 & wait' pod-marked $COLOUR", "environment": environment}
     executor = {"type": "DEFAULT", "executor_id": {"value": "pod"}, "framework_id": {"value": framework.id},
                 "resources": scalars(cpus=0.1, mem=32, disk=10)}
     framework.accept_next(lambda offer: [{"type": "LAUNCH_GROUP", "launch_group": {"executor": executor, "task_group": {
@@ -146,11 +146,11 @@ def report_tasks() -> None:
         agent = w.host.daemon("agent", [
             "paddock-agent", f"--master={OWN_ADDRESS}:{cluster.masters[0].port}", f"--ip={w.host.ip}", "--flags_dir=",
             f"--work_dir={w.host.folder}/agent", "--containerizers=docker,mesos", "--resources=cpus:2;mem:512",
-            f"--hostname={w.host.ip}", "--isolation=cgroups/cpu,cgroups/mem"])
+            f"--hostname={w.host.ip}", "--isolation=cgroups/cpu,cgroups/mem,filesystem/linux"])
         agent.start()
         with Framework(cluster) as framework:
             for name, container in containers.items():
-                shell = f"exec sh -c 'trap exit TERM; sleep 9002 & wait' {name}-marked $COLOUR"
+                shell = f"exec sh -c 'trap exit TERM; sleep 9002 & wait' {name}-marked $COLOUR $(cat $MESOS_SANDBOX/pw)"
                 framework.launch(task(name, "", command={"value": shell, "environment": environment}, **container))
             for name in containers:
                 status = framework.wait_state(name, "TASK_RUNNING", 180)
