@@ -8,6 +8,7 @@
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_history_io.h"
 #include "cli/apps/app_io.h"
+#include "cli/apps/apply_jobs_io.h"
 #include "cli/files_io.h"
 #include "cli/tasks/scalars.h"
 #include "cli/volumes/loss_io.h"
@@ -313,6 +314,8 @@ int cmd_app_rm(struct remote *r)
 		rc = app_refuse_loss(r, ids);
 	if (rc < 0)
 		return rc;
+	if (set->group && apply_remove_jobs(r, id) != 0)
+		return r->err.code;
 	if (!keeps)
 		loss_note_service(r, id);
 	return send_watched(

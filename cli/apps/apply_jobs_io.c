@@ -125,7 +125,7 @@ static int follow_record(struct remote *r, const char *group, bool removes)
 
 	free(target);
 	if (value_at(answer, "release") == NULL)
-		return rc == PK_ENOENT ? 0 : rc;
+		return r->status / 100 == 4 ? 0 : rc; /* there is no such group, or no such route */
 	if (value_count(answer, "release.jobs") == 0 && gateway_find(r) != 0)
 		return 0; /* without a gateway, no release has made a job */
 	return apply_set_jobs(r, doc_text(answer, "id"),

@@ -211,6 +211,7 @@ static json_t *inverse_request(const struct shipment *s)
 	if (value_at(record, "machine") == NULL)
 		json_object_set(record, "machine", s->plan->release.machine);
 	json_object_set_new(request, "release", record);
+	json_object_set(request, "returnsTo", value_at(s->plan->before, "version"));
 	DOC_EACH (change, value_at(s->plan->preview, "changes")) {
 		json_t *from = value_at(change.at, "from");
 

@@ -3,6 +3,11 @@
 cli-cluster-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/whole_cluster.py
 
+## make apply-check   paddock apply on a local cluster, and the page "A first application"; needs root
+.PHONY: apply-check
+apply-check: $(PROGRAMS)
+	@$(PROVE) tests/cli/apply.py
+
 ## make cli-check     paddock from the outside: a store, every zk command, the leader killed
 .PHONY: cli-check
 cli-check: $(PROGRAMS)

@@ -17,6 +17,7 @@ void api_release_show(struct api_call *c)
 
 	pk_json_object(c->j, NULL);
 	pk_json_str(c->j, "id", c->id);
+	stamp_write(c->j, "version", api_group(c, c->id)->version);
 	if (release != NULL && access_sees(c->caller, c->id) &&
 	    caller_may(c->caller, RIGHT_JOB_READ, c->id))
 		value_write(c->j, "release", release);
@@ -115,6 +116,9 @@ void api_release_put(struct api_call *c)
 		api_faults(c);
 		return;
 	}
+	c->edit.draft->returns_to = stamp_parse(value_str(body, "returnsTo"));
+	if (value_at(body, "returnsTo") != NULL && c->edit.draft->returns_to == 0)
+		faults_add(f, "/returnsTo", "must be a version of the group");
 	weigh_apps(value_at(body, "apps"), f);
 	read_members(c, body, "apps");
 	read_members(c, body, "pods");

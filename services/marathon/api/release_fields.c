@@ -13,6 +13,7 @@ const struct schema_field release_fields[] = {
 	{ "apps", ANY, LIST },
 	{ "pods", ANY, LIST },
 	{ "remove", TEXT, LIST },
+	{ "returnsTo", TEXT }, /* for the history: the version of the group that this request restores */
 	{ "release", OBJECT(record), DEFAULT({}) },
 	{ 0 },
 };

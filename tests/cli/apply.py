@@ -1,0 +1,143 @@
+"""make apply-check: paddock apply on a local cluster. tests/reference/shop.py ships examples/shop."""
+import contextlib
+import json
+import os
+import shlex
+import sys
+from pathlib import Path
+from typing import Iterator
+
+from agent.container.images import Registry, logins
+from agent.container.machine import CGROUP_VARIABLE, contains, in_namespaces
+from docs.home import Home, temporary_home
+from docs.pages import shell_blocks
+from lab import images
+from lab.scenarios import expect, run, scenario
+from lab.web import Json
+
+SMALL = {"cpus": 0.05, "mem": 32}
+
+
+@contextlib.contextmanager
+def new_home() -> Iterator[Home]:
+    with temporary_home() as home:
+        home.env["MESOS_CGROUPS_ROOT"] = os.environ[CGROUP_VARIABLE]
+        yield home
+
+
+def apply(home: Home, project: Json, flags: str = "", status: int = 0) -> str:
+    Path(home.folder, "project.json").write_text(json.dumps(project, indent=1))
+    return home.run(f"s=0; paddock apply --timeout 60s --crash-timeout 2s project.json {flags} 2>&1 || s=$?; "
+                    f"[ $s = {status} ]")
+
+
+def ask(home: Home, address: str) -> Json:
+    return dict(json.loads(home.run(f"curl -fsS 127.0.0.1:{shlex.quote(address)}")))
+
+
+def commands(home: Home) -> dict[str, str]:
+    return {app["id"]: app["cmd"] for app in ask(home, "8080/v2/apps")["apps"] if app["instances"]}
+
+
+def project(web: str = "sleep 1001", db: str = "sleep 1002", migrate: str = "true") -> Json:
+    return {"id": "shop", "apps": [
+        {"id": "web", "cmd": web, "dependencies": ["migrate"], **SMALL},
+        {"id": "db", "cmd": db, "container": {"volumes": [{"containerPath": "d", "persistent": {"size": 9}}]},
+         **SMALL}],
+        "pods": [{"id": "pair", "containers": [
+            {"name": "a", "exec": {"command": {"shell": "sleep 1003"}}, "resources": SMALL}]}],
+        "jobs": [{"id": "mail", "dependencies": [{"id": "migrate"}], "run": {"cmd": "true", **SMALL}},
+                 {"id": "migrate", "dependencies": ["db"], "run": {"cmd": migrate, **SMALL}}]}
+
+
+def migrations(home: Home) -> int:
+    return int(ask(home, "4400/v1/jobs/shop.migrate?embed=history")["history"]["successCount"])
+
+
+@scenario
+def own_definitions() -> None:
+    with new_home() as home:
+        home.run("paddock up --servers 1 --masters 1 --agents 1 --timeout 120s")
+        by_hand = {"id": "/shop/by-hand", "cmd": "sleep 1000", **SMALL}
+        home.run(f"paddock app deploy --no-wait - <<< '{json.dumps(by_hand)}'")
+        contains("a foreign app", apply(home, by_hand, status=1), "was not made by paddock apply")
+        contains("an unknown field", apply(home, {"id": "shop", "apps": [{"id": "a", "cmd": "x", "owner": "me"}]},
+                                           status=1), "project.json:4: apps.0: /owner: is not a known field")
+        contains("a large app", apply(home, {"id": "/shop/a", "cmd": "x", "mem": 1e8}, "--dry-run"), "does not fit")
+        contains("the first plan", apply(home, project(), "--dry-run"), "the release fits")
+        expect("the apps after dry runs", list(commands(home)), ["/shop/by-hand"])
+
+        apply(home, project())
+        served, version = commands(home), ask(home, "8080/v2/groups/shop")["version"]
+        contains("the same files", apply(home, project()), "nothing changes")
+        expect("version and migrations", (ask(home, "8080/v2/groups/shop")["version"], migrations(home)), (version, 1))
+
+        broken = project("sleep 2001", "sleep 2002", "echo no table $((6 * 7)); false")
+        contains("a failed migration", apply(home, broken, status=1), "no table 42")
+        expect("the apps after it", commands(home), served)
+        contains("a crash", apply(home, project("echo no file $((6 * 7)); sleep 1; false"), status=1), "no file 42")
+        contains("the files that served", apply(home, project(), "--dry-run"), "nothing changes")
+
+        expect("a rollback would pass over the failed releases",
+               ask(home, "8080/v2/history/shop")["previous"] < version, True)
+
+        contains("a removal", apply(home, {"id": "/shop/web", "cmd": "sleep 1001", **SMALL}), "keeps its data")
+        expect("the remaining apps", sorted(commands(home)), ["/shop/by-hand", "/shop/web"])
+        expect("the remaining jobs", json.loads(home.run("paddock job list --json")), [])
+        expect("the volume", [each["state"] for each in ask(home, "8080/v2/volumes")["persistent"]], ["kept"])
+        home.run("paddock app rollback --timeout 60s --group shop")
+        contains("the files after a rollback", apply(home, project(), "--dry-run"), "nothing changes")
+        home.run("paddock app rm --timeout 60s --group shop")
+        expect("the jobs of a removed project", json.loads(home.run("paddock job list --json")), [])
+
+
+@contextlib.contextmanager
+def home_with_registry() -> Iterator[tuple[Home, Registry]]:
+    with new_home() as home, contextlib.ExitStack() as cleanup:
+        registry = Registry(home.folder)
+        cleanup.callback(registry.daemon.stop)
+        home.env["MESOS_DOCKER_CONFIG"] = logins(registry.host)
+        yield home, registry
+
+
+@scenario
+def first_application() -> None:
+    with home_with_registry() as (home, registry):
+        images.push(registry, "nginx")
+        for block in shell_blocks("docs/start/first-application.md"):
+            home.follow(block.replace("image: nginx", f"image: {registry.host}/nginx"))
+
+
+@scenario
+def keys_reach_the_container() -> None:
+    with home_with_registry() as (home, registry):
+        home.run("paddock up --servers 1 --masters 1 --agents 1 --timeout 120s; mkdir conf; echo text > conf/a")
+        image = registry.push("busybox", Env=["PATH=/bin"], Entrypoint=["false"], Cmd=["lost"])
+        facts = "id -u; hostname; pwd; ulimit -n; cat /conf/a /run/secrets/s /c; grep -c other /etc/hosts; " \
+                "touch /data/a /more/a /cache/a && test -e /again/a && ls /machine/passwd; touch /a || echo read-only"
+        file: Json = {"name": "keys", "volumes": {"v": {"x-paddock": {"size": "9m"}}}, "services": {"My_App": {
+            "image": image, "entrypoint": "sh -c", "command": [f"({facts}) > /tmp/index.html; httpd -f -h /tmp"],
+            "user": "1000:1000", "hostname": "box", "working_dir": "/tmp", "ulimits": {"nofile": 999},
+            "read_only": True, "init": True, "tmpfs": "/tmp:rw,noexec,size=1m", "shm_size": "8m", "cap_drop": ["ALL"],
+            "security_opt": ["no-new-privileges:true"], "extra_hosts": ["other:192.0.2.1"], "pids_limit": 99,
+            "ports": ["8080:80"], "secrets": ["s"], "configs": ["c"], "stop_grace_period": "1s",
+            "healthcheck": {"test": ["CMD", "wget", "-qO-", "http://My_App"]},
+            "volumes": ["./conf:/conf:ro", "v:/data", "v:/again:ro", "/etc:/machine:ro",
+                        {"type": "bind", "source": "./more", "target": "/more", "x-paddock": {"size": "9m"}},
+                        {"type": "tmpfs", "target": "/cache", "tmpfs": {"size": "1m", "mode": 0o777}}]}},
+            "secrets": {"s": {"environment": "VALUE"}}, "configs": {"c": {"content": "config\n"}}}
+        home.env["VALUE"] = "secret\n"
+        contains("a port of the cluster", apply(home, file, status=1), "--free-ports")
+        address = apply(home, file, "--free-ports").split(" -> 80/tcp")[0].split()[-1]
+        expect("what the container sees", home.run(f"curl -fsS --retry 5 {address}").split(),
+               ["1000", "box", "/tmp", "999", "text", "secret", "config", "1", "/machine/passwd", "read-only"])
+        contains("the same file", apply(home, file, "--free-ports"), "nothing changes")
+
+        home.env["VALUE"] = "wrong"
+        file["services"]["My_App"]["command"] = ["false"]
+        contains("a broken release", apply(home, file, "--free-ports", 1), "as it was before")
+        expect("the secret after it", home.run("paddock secret get keys/s").strip(), "secret")
+
+
+if __name__ == "__main__":
+    sys.exit(in_namespaces(lambda: run("apply")))
