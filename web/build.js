@@ -4,6 +4,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { manualFiles } from "./manual.js";
 
 // These limits count compressed bytes.
 const FIRST_SCRIPTS_BYTES_MAX = 60_000; // a site's main script with all that it imports at once
@@ -20,8 +21,7 @@ const COMMON = {
   write: false,
 };
 
-function index(site, names, [main, ...imports]) {
-  const file = (start, ending) => names.find((name) => name.startsWith(start) && name.endsWith(ending));
+function index(site, file, [main, ...imports]) {
   return `<!doctype html>
 <html lang="en" data-site="${site}">
 <meta charset="utf-8">
@@ -78,9 +78,10 @@ function firstScripts(site, outputs) {
 
 async function buildSite(site, folder) {
   const inputs = [];
+  const hasManual = site === "site";
   const { outputFiles, metafile } = await build({
     ...COMMON,
-    entryPoints: [`src/${site}/main.tsx`, "src/ui/icon.svg"],
+    entryPoints: [`src/${site}/main.tsx`, "src/ui/icon.svg", ...(hasManual ? ["src/manual/search.tsx"] : [])],
     entryNames: "[name]-[hash]",
     loader: { ".woff2": "file", ".svg": "copy" },
     splitting: true,
@@ -88,12 +89,17 @@ async function buildSite(site, folder) {
     outdir: folder,
   });
   // The main style sheet already holds the styles of the scripts that are loaded later.
-  const isUsed = (name) => !name.endsWith(".css") || name.startsWith("main-");
+  const isUsed = (name) => !name.endsWith(".css") || /^(main|search)-/.test(name);
   const files = new Map(
     outputFiles.map((file) => [basename(file.path), file.contents]).filter(([name]) => isUsed(name)),
   );
   const first = firstScripts(site, metafile.outputs);
-  files.set("index.html", index(site, [...files.keys()], first));
+  const file = (start, ending) => [...files.keys()].find((name) => name.startsWith(start) && name.endsWith(ending));
+  files.set("index.html", index(site, file, first));
+  if (hasManual) {
+    const assets = { icon: file("icon", ".svg"), style: file("search", ".css"), script: file("search", ".js") };
+    manualFiles(dirname(here), assets).forEach((contents, name) => files.set(name, contents));
+  }
   files.set("licenses.txt", licenses([...inputs, ...Object.keys(metafile.inputs)]));
 
   rmSync(folder, { recursive: true, force: true });

@@ -1,5 +1,6 @@
 # The pages of all daemons, into $(O)/web/SITE. Building installs only the packages of the bundle; checking adds its tools.
-WEB_SOURCES := $(wildcard web/src/*/*) web/build.js web/tsconfig.json
+WEB_SOURCES := $(wildcard web/src/*/*) web/build.js web/manual.js web/tsconfig.json \
+	$(wildcard docs/* docs/*/*) README.md CHANGELOG.md SECURITY.md VERSION
 WEB_PACKAGES := web/node_modules/.for-bundle
 WEB_TOOLS := web/node_modules/.for-checks
 WEB_BUILT := $(O)/web/.built

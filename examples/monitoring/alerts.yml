@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. Name this file under rule_files; docs/topics/alerts.md explains it.
-# The label `job` tells clusters apart. If you serve the manual on a web site, put its address into the runbook links.
+# The label `job` tells clusters apart. Prometheus's external label `runbook` points the links at a gateway's manual.
 groups:
   - name: paddock-daemons
     rules:
@@ -9,7 +9,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.daemon }} at {{ $labels.instance }} does not answer.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#daemondown
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#daemondown'
       - alert: ProbeOffline
         # The app that heard a probe last counts. An app that starts anew does not know the probes that were silent before.
         expr: |
@@ -20,14 +20,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The probe of {{ $labels.host }} has not reported for 5 minutes.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#probeoffline
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#probeoffline'
       - alert: BackupFailing
         expr: max by (job) (paddock_backup_problems{daemon!="task"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'A backup has failed, or is overdue.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#backupfailing
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#backupfailing'
       - alert: CertificateExpiresSoon
         expr: |
           0 < (paddock_certificate_expiry_timestamp_seconds{daemon!="task"} - time()) < 14 * 86400
@@ -36,34 +36,34 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The certificate {{ $labels.certificate }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#certificateexpiressoon
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#certificateexpiressoon'
       - alert: CertificateExpired
         expr: (paddock_certificate_expiry_timestamp_seconds{daemon!="task"} - time()) <= 0
         labels: {severity: critical}
         annotations:
           summary: 'The certificate {{ $labels.certificate }} of {{ $labels.instance }} has expired.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#certificateexpired
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#certificateexpired'
       - alert: DiskNearlyFull
         expr: paddock_directory_free_bytes{daemon!="task"} / paddock_directory_size_bytes < 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: 'The {{ $labels.directory }} directory of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#disknearlyfull
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#disknearlyfull'
       - alert: VolumeNearlyFull
         expr: paddock_volume_used_bytes{daemon!="task"} / paddock_volume_size_bytes >= 0.85
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: 'The volume {{ $labels.volume }} of {{ $labels.app }} is {{ $value | humanizePercentage }} full.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#volumenearlyfull
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#volumenearlyfull'
       - alert: DiskFull
         expr: paddock_directory_free_bytes{daemon!="task"} / paddock_directory_size_bytes < 0.02
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'The disk under the {{ $labels.directory }} directory of {{ $labels.instance }} is full.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#diskfull
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#diskfull'
   - name: paddock-store
     rules:
       - alert: StoreQuorumLost
@@ -72,27 +72,27 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No store server serves clients.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#storequorumlost
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#storequorumlost'
       - alert: StoreServerMissing
         expr: synced_followers{daemon="store"} < quorum_size - 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'The store''s leader {{ $labels.instance }} lacks a follower.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#storeservermissing
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#storeservermissing'
       - alert: StoreRefusesWrites
         expr: paddock_writes_refused{daemon="store"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'The store server {{ $labels.instance }} refuses writes, because its disk is nearly full.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#storerefuseswrites
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#storerefuseswrites'
       - alert: StoreRepairedDamage
         expr: time() - (paddock_heal_time{daemon="store"} > 0) < 3600
         labels: {severity: warning}
         annotations:
           summary: 'The store server {{ $labels.instance }} found damaged data, and fetched a new copy.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#storerepaireddamage
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#storerepaireddamage'
   - name: paddock-masters
     rules:
       # The share of the tasks that failed, among those that run or have ended in the last 5 minutes.
@@ -109,14 +109,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No master leads the cluster.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#masternotelected
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#masternotelected'
       - alert: MasterQuorumLost
         expr: avg by (job) (up{daemon="master"}) <= 0.5
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: 'Only {{ $value | humanizePercentage }} of the masters answer.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#masterquorumlost
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#masterquorumlost'
       - alert: AgentsDropped
         expr: |
           1 - sum by (job) (mesos_master_agents_active{daemon="master"})
@@ -126,7 +126,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The cluster has lost {{ $value | humanizePercentage }} of its agents.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#agentsdropped
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#agentsdropped'
       - alert: AgentsDroppedSharply
         expr: |
           1 - sum by (job) (mesos_master_agents_active{daemon="master"})
@@ -136,31 +136,31 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The cluster has lost {{ $value | humanizePercentage }} of its agents.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#agentsdroppedsharply
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#agentsdroppedsharply'
       - alert: AgentsFailOften
         expr: sum by (job) (increase(mesos_master_slave_unreachable_completed{daemon="master"}[1h])) > 5
         labels: {severity: warning}
         annotations:
           summary: 'Agents became unreachable {{ $value | printf "%.0f" }} times in an hour.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#agentsfailoften
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#agentsfailoften'
       - alert: FrameworksDisconnectOften
         expr: sum by (job) (increase(mesos_master_framework_disconnections_total{daemon="master"}[10m])) > 3
         labels: {severity: critical}
         annotations:
           summary: 'Frameworks lost their connection {{ $value | printf "%.0f" }} times in 10 minutes.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#frameworksdisconnectoften
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#frameworksdisconnectoften'
       - alert: TasksFail
         expr: paddock:task_failures:ratio5m > 0.01
         labels: {severity: warning}
         annotations:
           summary: '{{ $value | humanizePercentage }} of the tasks of the last 5 minutes have failed.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#tasksfail
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#tasksfail'
       - alert: ManyTasksFail
         expr: paddock:task_failures:ratio5m > 0.05 and sum by (job) (increase(mesos_master_tasks_failed{daemon="master"}[5m])) > 4.5
         labels: {severity: critical}
         annotations:
           summary: '{{ $value | humanizePercentage }} of the tasks of the last 5 minutes have failed.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#manytasksfail
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#manytasksfail'
       - alert: ResourcesNearlyAllocated
         expr: |
           max by (job, resource) (label_replace(
@@ -169,7 +169,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $value | humanizePercentage }} of the cluster''s {{ $labels.resource }} is allocated.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#resourcesnearlyallocated
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#resourcesnearlyallocated'
   - name: paddock-services
     rules:
       - alert: SchedulerNotElected
@@ -178,53 +178,53 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'No scheduler leads, so services are not kept running.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#schedulernotelected
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#schedulernotelected'
       - alert: ServiceBelowCapacity
         expr: max by (job, app) (marathon_app_instances{daemon="scheduler"} - marathon_app_instances_healthy) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.app }} lacks {{ $value }} of its instances.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#servicebelowcapacity
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#servicebelowcapacity'
       - alert: DeploymentSlow
         expr: max by (job) (marathon_deployment_oldest_age_seconds{daemon="scheduler"}) > 1800
         labels: {severity: warning}
         annotations:
           summary: 'A deployment has been running for {{ $value | humanizeDuration }}.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#deploymentslow
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#deploymentslow'
       - alert: NamesStale
         expr: dns_master_connected{daemon="dns"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: 'The DNS server {{ $labels.instance }} reaches no master, and serves old names.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#namesstale
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#namesstale'
       - alert: BalancerStale
         expr: lb_scheduler_connected{daemon="lb"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: 'The load balancer {{ $labels.instance }} reaches no scheduler, and has an old list of tasks.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#balancerstale
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#balancerstale'
       - alert: BalancerOmitsService
         expr: lb_problems{daemon="lb"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: 'The load balancer {{ $labels.instance }} has left something out of its configuration.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#balanceromitsservice
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#balanceromitsservice'
       - alert: LogsNotForwarded
         expr: paddock_logs_delay_seconds{daemon="logs"} > 600
         labels: {severity: warning}
         annotations:
           summary: 'Logs of {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for {{ $labels.receiver }}.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#logsnotforwarded
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#logsnotforwarded'
       - alert: LogsDropped
         expr: increase(paddock_logs_dropped_lines_total{daemon="logs"}[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: 'Lines of {{ $labels.instance }} did not reach {{ $labels.receiver }}: {{ $labels.reason }}.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#logsdropped
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#logsdropped'
   - name: paddock-migration
     rules:
       - alert: MigrationQuorumLost
@@ -233,17 +233,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The store of cluster {{ $labels.cluster }} in {{ $labels.migration_id }} has no quorum.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#migrationquorumlost
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#migrationquorumlost'
       - alert: MigrationSyncLagSustained
         expr: zk_sync_lag_milliseconds{daemon!="task"} > 500 and migration_progress_ratio < 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: 'The following side of {{ $labels.migration_id }} is {{ $value }} ms behind.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#migrationsynclagsustained
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#migrationsynclagsustained'
       - alert: MigrationManyConflicts
         expr: increase(zk_sync_conflicts_total{daemon!="task"}[1h]) > 10
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.migration_id }} had {{ $value | printf "%.0f" }} conflicts in an hour.'
-          runbook_url: file:///usr/share/doc/paddock/docs/reference/runbook.md#migrationmanyconflicts
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#migrationmanyconflicts'

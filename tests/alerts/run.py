@@ -28,12 +28,22 @@ RUNBOOK = "docs/reference/runbook.md"
 PREFIXES = "paddock|mesos|marathon|scope|dns|lb|zk|migration|synced|quorum"
 
 
+def link_test(external_labels: dict[str, str], page: str) -> dict[str, object]:
+    """Returns a test for promtool in which an alert links to that page."""
+    alert = {"exp_labels": {"daemon": "dns", "instance": "m1", "severity": "warning"},
+             "exp_annotations": {"summary": "The dns at m1 does not answer.", "runbook_url": f"{page}#daemondown"}}
+    return {"interval": "1m", "external_labels": external_labels,
+            "input_series": [{"series": 'up{daemon="dns", instance="m1"}', "values": "0 0 0 0"}],
+            "alert_rule_test": [{"eval_time": "3m", "alertname": "DaemonDown", "exp_alerts": [alert]}]}
+
+
 @scenario
 def every_alert_has_a_runbook_entry_and_passes_its_unit_test() -> None:
     text = "".join(map(read, ALL_RULES))
     names = re.findall(r"- alert: (\w+)", text)
     expect("the runbook's entries", sorted(re.findall(r"^### (\w+)", read(f"{ROOT}/{RUNBOOK}"), re.M)), sorted(names))
-    expect("the links", re.findall(rf"runbook_url: \S+/{RUNBOOK}#(\w+)", text), [name.lower() for name in names])
+    expect("the links", re.findall(rf'runbook_url: .*/{RUNBOOK}" }}}}#(\w+)', text),
+           [name.lower() for name in names])
     expect("the tested alerts", sorted(CASES), sorted(names))
     inputs, checks = [], []
     for name, case in CASES.items():
@@ -42,7 +52,9 @@ def every_alert_has_a_runbook_entry_and_passes_its_unit_test() -> None:
             inputs += [{"series": key.replace("JOB", job), "values": values} for key, values in series.items()]
             checks.append({"expr": f'count(ALERTS{{alertname="{name}", alertstate="firing", job=~"{job}.*"}})',
                            "eval_time": f"{MINUTES}m", "exp_samples": samples})
-    tests = [{"interval": "1m", "input_series": inputs, "promql_expr_test": checks}]
+    tests = [{"interval": "1m", "input_series": inputs, "promql_expr_test": checks},
+             link_test({}, f"file:///usr/share/doc/paddock/{RUNBOOK}"),
+             link_test({"runbook": "https://gateway/runbook.html"}, "https://gateway/runbook.html")]
     with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
         json.dump({"rule_files": ALL_RULES, "evaluation_interval": "1m", "tests": tests}, file)
         file.flush()

@@ -117,6 +117,22 @@ describe("every page of the site", () => {
     await visit(await firstTask("mail/outbox state:failed"));
   });
 
+  it("leads from a trouble to the manual, which has a search", async () => {
+    await tab.follow("Overview");
+    const needs = tab.page.getByRole("region", { name: "What needs a look" }).getByRole("listitem");
+    await needs.filter({ hasText: "mail/outbox" }).getByRole("link", { name: "What to do" }).click();
+    await tab.page.locator(":target").getByText("Why does my app not start?").waitFor();
+    await tab.fill("Search", "lost majorit");
+    const result = tab.page
+      .getByRole("list", { name: "Results" })
+      .getByRole("link", { name: /Recover from a lost majority/ });
+    await result.waitFor();
+    await tab.inspect("manual");
+    await result.click();
+    await tab.page.locator(":target").getByText("Recover from a lost majority").waitFor();
+    await tab.page.goto(site);
+  });
+
   it("shows a viewer of one group its troubles, and no action", async () => {
     await cluster.paddockWith(`${PASSWORD}\n`, "user", "add", "vera", "--role", "viewer:/shop", "--password-file", "-");
     await tab.follow("Log out");
