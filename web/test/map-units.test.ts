@@ -10,6 +10,7 @@ import { arrange } from "../src/map/layout";
 import { Model, shortId } from "../src/map/model";
 import { overlay, pictureOf } from "../src/map/picture";
 import { CARD, NODE_ROOM, Places, type Sketch } from "../src/map/places";
+import { linksBeside, PLATFORM, platformOf } from "../src/map/platform";
 import { hit, middleOf, neighbour, sceneOf, sketchOf } from "../src/map/scene";
 import { positionOf, stopAfter, stopAt, stopBefore } from "../src/map/stops";
 import type { MapMessage, WireLink, WireNode } from "../src/map/wire";
@@ -258,4 +259,21 @@ test("the slider stops at every break, also between two of its regular stops", (
   assert.deepEqual(dragged, [20_000, 30_000, 33_000, 62_000, 0]);
   const positions = dragged.map((at) => positionOf(period, at));
   assert.deepEqual(positions, [2, 2, 3, 4, 5]);
+});
+
+test("the platform is one group beside the services, and hides no broken link", () => {
+  const daemons = [node("agent", { kind: "process" }), node("m1", { kind: "host" })];
+  const outside = ["ntp", "bank"].map((id) => node(id, { kind: "address", pseudo: true }));
+  const nodes = [node("web", { kind: "app" }), ...daemons, ...outside];
+  const links = [link("web", "agent"), link("web", "m1", { failed: 2 }), link("m1", "ntp"), link("web", "bank")];
+  const platform = platformOf(nodes, links);
+  const labels = (open: string[]) =>
+    pictureOf(fold(nodes, "none", open, "", platform).parts, links, "cpu").items.map(({ label }) => label);
+  assert.deepEqual(labels([]), ["bank", "Platform", "web"]);
+  assert.deepEqual(labels([PLATFORM]), ["agent", "bank", "m1", "ntp", "web"]);
+  assert.deepEqual(
+    linksBeside(platform, links).map(({ to }) => to),
+    ["m1", "bank"],
+  );
+  assert.equal(platformOf(daemons, []).size, 0);
 });

@@ -116,7 +116,7 @@ describe("the master's pages", () => {
   it("show use, revocable resources and evictions", async () => {
     await assert.rejects(cluster.paddock("run", "--revocable", "--name", "guest", "sleep 600"), /short of memory/);
     await tab.follow("Utilisation");
-    await tab.says(/Tasks use \d+.% of the cpus, and were promised/);
+    await tab.says(/Tasks use \d+.% of the cpus, and were allocated/);
     await tab.shows(/0.MiB of 768.MiB/);
     await tab.shows(/0 evictions for a higher priority and 1 for lack of memory/);
     await tab.inspect("utilisation");

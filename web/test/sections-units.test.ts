@@ -1,6 +1,7 @@
 /** The logic of the sections that needs no browser. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sumOf } from "../src/marathon/history";
 import { causeOf, headline, statusOfVerdict, workText } from "../src/marathon/words";
 import { type Daemon, membersOf, storeSentence } from "../src/store/members";
 import { isOrphan, type Resource, volumeName, volumesOf } from "../src/volumes/model";
@@ -68,4 +69,16 @@ test("a volume is an orphan if no registered framework can get it", () => {
       ["left", undefined, true],
     ],
   );
+});
+
+test("the use of instances adds up although their agents measure at different moments", () => {
+  const steady = (mem: number, ...times: number[]) => ({
+    step_ms: 10_000,
+    points: times.map((time): [number, number, number] => [time, 1, mem]),
+  });
+  assert.deepEqual(
+    sumOf([steady(100, 1, 11, 21, 31), steady(50, 19, 30)]).points.map(([, , mem]) => mem),
+    [100, 150, 150, 150],
+  );
+  assert.deepEqual(sumOf([]).points, []);
 });

@@ -36,7 +36,7 @@ const DATABASE = {
   ...SMALL,
   id: "/shop/db",
   container: { type: "MESOS", volumes: [{ containerPath: "data", mode: "RW", persistent: { size: 10 } }] },
-  portDefinitions: [{ port: 0 }],
+  portDefinitions: [{ port: 0, labels: { VIP_0: "/db:15432" } }],
   labels: { HAPROXY_GROUP: "external", HAPROXY_0_VHOST: "db.example.com" },
   secrets: { password: { source: "shop/db-password" } },
   env: { PASSWORD: { secret: "password" } },
@@ -161,8 +161,18 @@ describe("the sections of a secure cluster's site", () => {
     await pane("Addresses")
       .getByText(/http:\/\/db\.example\.com:\d+/)
       .waitFor();
-    await pane("Real use")
+    await pane("Addresses")
+      .getByRole("definition")
+      .first()
+      .getByText("db.marathon.l4lb.thisdcos.directory:15432")
+      .waitFor();
+    assert.doesNotMatch(await pane("Addresses").innerText(), /127\.[\d.]+:15432/);
+    await pane("Usage")
       .getByText(/of 32.MiB/)
+      .waitFor();
+    await pane("Usage").getByRole("img", { name: "Memory over time" }).waitFor();
+    await pane("Instances")
+      .getByRole("link", { name: /^agent\.\d$/ })
       .waitFor();
     await pane("Labels").getByText("HAPROXY_0_VHOST").waitFor();
     await pane("Environment").getByRole("link", { name: "shop/db-password" }).waitFor();

@@ -49,6 +49,7 @@ describe("the pages of services", () => {
     await tab.says("shop/web is running: its one instance works.");
     await tab.shows("healthy");
     await tab.shows("edition 1");
+    await tab.page.getByRole("img", { name: "Memory over time" }).waitFor();
   });
 
   it("scale and edit", async () => {

@@ -55,6 +55,14 @@ describe("the gateway's site", () => {
     await statusNames(TROUBLES, 0);
   });
 
+  it("lists what runs, and counts only the troubles beside a mark in the menu", async () => {
+    await tab.page.getByRole("region", { name: "Services" }).getByRole("link", { name: "shop/front" }).waitFor();
+    await tab.page
+      .getByRole("navigation")
+      .getByRole("link", { name: /^Services.* 6$/ })
+      .waitFor();
+  });
+
   it("calls an app failing while it runs between two crashes", async () => {
     const running = async () => (await app("mail/outbox")).tasks.find(({ state }) => state === "TASK_RUNNING")?.id;
     const troubles = await eventually("a list that was made while one task ran", async () => {
@@ -74,7 +82,7 @@ describe("the gateway's site", () => {
     await tab.says("7 things need a look.");
     await statusNames({ ...TROUBLES, [name]: /The store has 2 of its 3 servers/ }, 1);
     await eventually("the same order on the page and in paddock status", async () => {
-      const shown = await needs().locator("a, b").allTextContents();
+      const shown = await needs().locator(":scope > :is(a, b)").allTextContents();
       assert.deepEqual(
         shown,
         (await status()).troubles.map((trouble) => trouble.name),

@@ -10,9 +10,10 @@ import { Choices, Menu } from "./Menu";
 import { GROUP_KEYS, type Metric, METRICS } from "./model";
 import { type Differences, EDGES_MAX, overlay, pictureOf } from "./picture";
 import type { Layout } from "./places";
+import { linksBeside } from "./platform";
 import { Slider } from "./Slider";
 import { Stage } from "./Stage";
-import { address, go, href, refusal, type Shown } from "./store";
+import { address, folded, go, href, platform, refusal, seesAll, type Shown } from "./store";
 import { Tables } from "./Tables";
 import { VIEWS, viewOf } from "./views";
 import type { Comparison, Topology, WireLink, WireNode } from "./wire";
@@ -95,7 +96,7 @@ function Header({
         ))}
       </nav>
       <Menu chip label={viewOf(view).tab ? `Show ${viewOf(view).many}` : "Show"}>
-        <Options counts={counts} />
+        {seesAll.value && <Options counts={counts} />}
         {grouping && <Choices title="Groups" of={groupings} />}
       </Menu>
       {top !== undefined && (
@@ -151,12 +152,15 @@ function Drawing({ data, nodes, links, differences }: Contents) {
     chosen.current = { subject: `${data.subject} ${group}`, grouping: "none" };
   const natural = useMemo(() => naturalGrouping(nodes, chosen.current.grouping), [nodes, chosen.current]);
   const grouping = group || (chosen.current.grouping = natural);
-  const inGroup = grouping === "none" ? "" : node;
+  const inGroup = grouping === "none" && !platform.value.has(node) ? "" : node;
   const { parts, opened } = useMemo(
-    () => fold(nodes, grouping, open, inGroup),
-    [nodes, grouping, open.join("\n"), inGroup],
+    () => fold(nodes, grouping, open, inGroup, platform.value),
+    [nodes, grouping, open.join("\n"), inGroup, platform.value],
   );
-  const picture = useMemo(() => pictureOf(parts, links, metric, differences), [parts, links, metric, differences]);
+  const picture = useMemo(
+    () => pictureOf(parts, linksBeside(folded.value, links), metric, differences),
+    [parts, links, metric, differences, folded.value],
+  );
   if (chosen.current.layout === undefined || parts.length > 2 * FLOW_ITEMS_MAX)
     chosen.current.layout = parts.length > FLOW_ITEMS_MAX ? "force" : "flow";
   const layout = wanted === "flow" || wanted === "force" ? wanted : chosen.current.layout;
@@ -169,7 +173,11 @@ function Drawing({ data, nodes, links, differences }: Contents) {
   return (
     <>
       <Header layout={layout} counts={data.counts} grouping={grouping} top={picture.top} />
-      <Stage picture={picture} layout={layout} subject={`${data.subject} ${grouping} ${arranged}`}>
+      <Stage
+        picture={picture}
+        layout={layout}
+        subject={`${data.subject} ${grouping} ${folded.value.size > 0} ${arranged}`}
+      >
         <button title="Nodes keep their places until you ask for a new layout" onClick={arrange}>
           Arrange
         </button>
@@ -217,7 +225,7 @@ export function Board({ data, comparison }: { data?: Shown; comparison?: Compari
         <div class="nothing">{refusal.value ? <p role="alert">{refusal.value}</p> : data && <Empty data={data} />}</div>
       )}
       {filled && (table ? <Tables {...both} /> : <Drawing data={data} {...both} />)}
-      <Slider />
+      {seesAll.value && <Slider />}
     </section>
   );
 }

@@ -30,7 +30,7 @@ function sectionsOf({ nodes, links }: Comparison): [string, Children[]][] {
   ));
   const sections: [string, Children[]][] = [
     ["Links that broke", links.broke.map(linkRow)],
-    ["Links that were mended", links.mended.map(linkRow)],
+    ["Links that work again", links.mended.map(linkRow)],
     ["New nodes", nodes.added.map(nodeRow)],
     ["Nodes that have gone", nodes.removed.map(nodeRow)],
     ["Nodes that changed", changed],

@@ -11,7 +11,8 @@ import { LinkPanel } from "./LinkPanel";
 import { ManyPanel } from "./ManyPanel";
 import "./map.css";
 import { NodePanel } from "./NodePanel";
-import { address, incidents, mayAct, picked, refusal, type Shown, shown } from "./store";
+import { linksBeside } from "./platform";
+import { address, folded, incidents, mayAct, picked, refusal, type Shown, shown } from "./store";
 import { SummaryPanel } from "./SummaryPanel";
 import { Toolbar } from "./Toolbar";
 import { ToolDialog } from "./Tools";
@@ -31,9 +32,9 @@ function sentenceOf(data?: Shown): [string, string] {
   if (total === 0 && data.total === 0) return ["No probe reports yet.", `${when}The map is empty until one does.`];
 
   const { one, many } = viewOf(data.view);
-  const nodes = data.nodes.filter((node) => !node.pseudo).length;
+  const nodes = data.nodes.filter((node) => !node.pseudo && !folded.value.has(node.id)).length;
   const failing = data.links.filter((link) => link.failed).length;
-  const contents = `${count(nodes, `${one} has`, `${many} have`)} ${count(data.links.length, "link")}.`;
+  const contents = `${count(nodes, `${one} has`, `${many} have`)} ${count(linksBeside(folded.value, data.links).length, "link")}.`;
   const verdict =
     failing > 0
       ? `${count(failing, "link has", "links have")} failed connects.`

@@ -14,7 +14,7 @@ import { shortId, trafficOf, verdictOf } from "./model";
 import { incidentHref, IncidentNote, nodeHref, Panel, Part } from "./Panel";
 import { statesOf } from "./picture";
 
-import { address, go, href, incidents, type Shown } from "./store";
+import { address, go, href, incidents, seesAll, type Shown } from "./store";
 import { apart, bytes, percentage, rate, rounded, roundTrip } from "./units";
 import { viewOf } from "./views";
 import type { Details, Fact, FactTable, Figure } from "./wire";
@@ -288,7 +288,7 @@ export function NodePanel({ data }: { data: Shown }) {
             <a href={incidentHref(incident, at)}>See what changed</a>
           </IncidentNote>
         ))}
-        {node && !at && !summary?.pseudo && <Controls node={node} />}
+        {node && !at && !summary?.pseudo && seesAll.value && <Controls node={node} />}
       </div>
       {node && <Parts node={node} />}
     </Panel>

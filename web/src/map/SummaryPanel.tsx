@@ -89,7 +89,7 @@ export function SummaryPanel({ data }: { data?: Shown }) {
         </Part>
       ) : null}
       <IncidentRows title="Also broken" rows={others} />
-      <IncidentRows title="Mended within the hour" rows={incidents.value?.recent ?? []} />
+      <IncidentRows title="Resolved within the hour" rows={incidents.value?.recent ?? []} />
       <div class="part wide">
         <h3>Keys on the map</h3>
         <Facts of={{ ...KEYS, Space: mayAct.value && "Select many. Shift and a click does too" }} />

@@ -6,7 +6,8 @@ import { type Column, Table } from "../ui/Table";
 import { linkId, METRICS, statusOf, trafficOf, verdictOf } from "./model";
 import { type Differences, statesOf } from "./picture";
 import { pairId } from "./places";
-import { href, mayAct, pick, picked } from "./store";
+import { linksBeside, PLATFORM } from "./platform";
+import { folded, href, mayAct, pick, picked } from "./store";
 import { roundTrip } from "./units";
 import type { WireLink, WireNode } from "./wire";
 
@@ -42,15 +43,22 @@ export function Tables({
   links: WireLink[];
   differences?: Differences;
 }) {
+  const hidden = folded.value;
   const byId = useMemo(() => new Map(nodes.map((node) => [node.id, node])), [nodes]);
   const label = (id: string) => byId.get(id)?.label ?? id;
   const stateOf = useMemo(() => statesOf(links), [links]);
-  const nodeRows = useMemo(() => [...nodes].sort((a, b) => byName(a.label, b.label)), [nodes]);
-  const linkRows = useMemo(
-    () => [...links].sort((a, b) => Number(!a.failed) - Number(!b.failed) || byName(label(a.from), label(b.from))),
-    [links, byId],
+  const nodeRows = useMemo(
+    () => nodes.filter(({ id }) => !hidden.has(id)).sort((a, b) => byName(a.label, b.label)),
+    [nodes, hidden],
   );
-  const selectable = useMemo(() => nodes.filter((node) => !node.pseudo), [nodes]);
+  const linkRows = useMemo(
+    () =>
+      [...linksBeside(hidden, links)].sort(
+        (a, b) => Number(!a.failed) - Number(!b.failed) || byName(label(a.from), label(b.from)),
+      ),
+    [links, byId, hidden],
+  );
+  const selectable = useMemo(() => nodeRows.filter((node) => !node.pseudo), [nodeRows]);
 
   function nodeWord(node: WireNode): string {
     const [own, word] = statusOf(node);
@@ -109,6 +117,11 @@ export function Tables({
         columns={nodeColumns}
         empty="There are no nodes."
       />
+      {hidden.size > 0 && (
+        <p class="tools">
+          <a href={href({ open: [PLATFORM] })}>Show the platform's {count(hidden.size, "node")}</a>
+        </p>
+      )}
       {mayAct.value && selectable.length > 1 && (
         <p class="tools">
           <button onClick={() => pick(selectable)}>

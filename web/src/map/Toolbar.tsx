@@ -8,7 +8,7 @@ import { Note } from "../ui/parts";
 import { parseAddress, printAddress } from "./address";
 import { api, segments } from "./api";
 import { Menu } from "./Menu";
-import { about, address, go, href, shown } from "./store";
+import { about, address, go, href, seesAll, shown } from "./store";
 import { TABS, viewOf } from "./views";
 import type { SavedViews } from "./wire";
 
@@ -122,9 +122,11 @@ export function Toolbar() {
         })}
       </nav>
       <Search />
-      <Menu label="Saved views">
-        <Saved />
-      </Menu>
+      {seesAll.value && (
+        <Menu label="Saved views">
+          <Saved />
+        </Menu>
+      )}
       <CopyLink />
     </div>
   );

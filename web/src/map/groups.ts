@@ -1,6 +1,7 @@
 /** Folds a large map into groups that open. */
 import { byName } from "../ui/format";
 import { GROUP_KEYS, type GroupKey } from "./model";
+import { PLATFORM } from "./platform";
 import type { WireNode } from "./wire";
 
 /** A map folds by itself above the first size, and unfolds only below the second, so that it does not flicker. */
@@ -55,7 +56,8 @@ function byKey(nodes: WireNode[], key: GroupKey): Group[] {
 }
 
 /** Returns what the map shows, and the groups that are open: those of `open`, and those that hold the node `chosen`. */
-export function fold(nodes: WireNode[], grouping: Grouping, open: string[], chosen = "") {
+export function fold(all: WireNode[], grouping: Grouping, open: string[], chosen = "", platform = new Set<string>()) {
+  const nodes = all.filter(({ id }) => !platform.has(id));
   const parts: Part[] = [];
   const opened: Group[] = [];
 
@@ -73,5 +75,6 @@ export function fold(nodes: WireNode[], grouping: Grouping, open: string[], chos
   apart.forEach((node) => parts.push({ node }));
   const rest = nodes.filter((node) => !apart.has(node));
   if (grouping !== "none") (grouping === "name" ? ranges(rest, "name") : byKey(rest, grouping)).forEach((g) => show(g));
+  if (platform.size > 0) show({ id: PLATFORM, label: "Platform", members: all.filter(({ id }) => platform.has(id)) });
   return { parts, opened };
 }

@@ -79,7 +79,7 @@ export function overlay(nodes: WireNode[], links: WireLink[], comparison: Compar
   for (const [kind, word] of [
     ["removed", "gone"],
     ["added", "new"],
-    ["mended", "mended"],
+    ["mended", "resolved"],
     ["broke", "broke"],
   ] as const)
     for (const link of comparison.links[kind]) {

@@ -2,7 +2,7 @@
 import type { ComponentType } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { get, messageOf } from "../ui/http";
-import { Head } from "../ui/parts";
+import { Head, Loading } from "../ui/parts";
 import type { Section } from "../ui/section";
 import { api } from "./api";
 import { connect, incidents } from "./store";
@@ -19,7 +19,13 @@ function LazyMap() {
       (failure) => setLoaded({ error: messageOf(failure) }),
     );
   }, []);
-  return Page ? <Page /> : error ? <Head say="The map could not be loaded. Load the page again." more={error} /> : null;
+  return Page ? (
+    <Page />
+  ) : error ? (
+    <Head say="The map could not be loaded. Load the page again." more={error} />
+  ) : (
+    <Loading />
+  );
 }
 
 async function find(view: string, terms: string[]) {

@@ -7,6 +7,7 @@ import { route } from "../ui/route";
 import { type Address, changed, parseAddress, printAddress, requestOf, timestamp } from "./address";
 import { api, zone } from "./api";
 import { Model, type Snapshot } from "./model";
+import { PLATFORM, platformOf } from "./platform";
 import type { About, Incidents, MapMessage } from "./wire";
 
 /** A large map is drawn more rarely than a small one. */
@@ -42,8 +43,22 @@ export const incidents = signal<Incidents | undefined>(undefined);
 /** The nodes that the reader has selected, with their labels. */
 export const picked = signal<ReadonlyMap<string, string>>(new Map());
 
+const NONE = new Set<string>();
+const foldsPlatform = computed(() => !address.value.q && !address.value.group && shown.value?.view === "services");
+const shownNodes = computed(() => shown.value?.nodes ?? []);
+const shownLinks = computed(() => shown.value?.links ?? []);
+/** The ids of the platform's nodes. A search, another view or another grouping treats them like all others. */
+export const platform = computed(() => (foldsPlatform.value ? platformOf(shownNodes.value, shownLinks.value) : NONE));
+/** The same ids, unless the reader has opened the platform or chosen a part of it. */
+export const folded = computed(() =>
+  address.value.open.includes(PLATFORM) || platform.value.has(address.value.node) ? NONE : platform.value,
+);
+
+/** The past, saved views and options belong to the whole cluster, so a team has none of them. */
+export const seesAll = computed(() => about.value !== undefined && about.value.role !== "team");
+
 /** Whether the reader may select many nodes and change them. The past cannot be changed. */
-export const mayAct = computed(() => about.value !== undefined && about.value.role !== "viewer" && !address.value.at);
+export const mayAct = computed(() => seesAll.value && about.value?.role !== "viewer" && !address.value.at);
 
 export function pick(nodes: { id: string; label: string }[]): void {
   const next = new Map(picked.value);

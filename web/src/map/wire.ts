@@ -4,7 +4,8 @@ export interface About {
   hostname: string;
   plugins?: { id: string; label: string; status: string }[] | null;
   user?: string;
-  role: "viewer" | "operator" | "admin";
+  /** "team" is a reader with a role for some groups only. */
+  role: "team" | "viewer" | "operator" | "admin";
 }
 
 export interface WireNode {

@@ -1,5 +1,5 @@
-/** The addresses at which an app answers. The DNS server and the balancer confirm each one that is shown. */
-import { addressOf, KINDS, readEntries } from "../names/entries";
+/** The addresses at which an app answers. The name that other tasks use comes first. */
+import { addressOf, isLoopback, KINDS, readEntries } from "../names/entries";
 import { get } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Pane } from "../ui/parts";
@@ -10,6 +10,8 @@ import { info, working } from "./store";
 import type { App } from "./wire";
 
 const POLL_MS = 5000;
+const NAMES_SHOWN = 3;
+const INSIDE = "Inside the cluster";
 
 interface Address {
   kind: string;
@@ -20,6 +22,7 @@ interface Address {
 const portsOf = (app: App) => [...(app.portDefinitions ?? []), ...(app.container?.portMappings ?? [])];
 
 async function dnsNames(app: App): Promise<Address[]> {
+  if (app.dnsNames?.length) return app.dnsNames.slice(0, NAMES_SHOWN).map((text) => ({ kind: INSIDE, text }));
   const framework = info.value?.name ?? "marathon";
   const { Domain = "mesos" } = may("view") ? await get<{ Domain?: string }>(apiUrl("dns", "v1/config")) : {};
   const name = `${app.id.split("/").filter(Boolean).reverse().join(".")}.${framework}.${Domain}`;
@@ -28,11 +31,11 @@ async function dnsNames(app: App): Promise<Address[]> {
     .filter(([key, value]) => /^vip/i.test(key) && value.startsWith("/"))
     .map(([, value]) => value.replaceAll("/", "").replace(":", `.${framework}.l4lb.thisdcos.directory:`));
   const confirmed = await Promise.all(
-    [name, ...vips].map(async (text) => {
+    [...vips, name].map(async (text) => {
       const hosts = await get<{ ip: string }[]>(
         apiUrl("dns", `v1/hosts/${encodeURIComponent(text.split(":")[0] ?? "")}`),
       );
-      return hosts.some(({ ip }) => ip) ? [{ kind: "DNS name", text }] : [];
+      return hosts.some(({ ip }) => ip) ? [{ kind: INSIDE, text }] : [];
     }),
   );
   return confirmed.flat();
@@ -41,7 +44,7 @@ async function dnsNames(app: App): Promise<Address[]> {
 async function balanced(app: App): Promise<Address[]> {
   const { entries } = await readEntries();
   return entries
-    .filter((entry) => entry.app === app.id)
+    .filter((entry) => entry.app === app.id && !isLoopback(entry))
     .map((entry) => ({ kind: KINDS[entry.kind], text: addressOf(entry) }));
 }
 
@@ -55,11 +58,11 @@ function published(app: App): Address[] {
 function Confirmed({ app }: { app: App }) {
   const names = usePolled(app.version, () => dnsNames(app), POLL_MS);
   const entries = usePolled(app.version, () => balanced(app), POLL_MS);
-  const addresses = [...(entries.data ?? []), ...(names.data ?? []), ...published(app)];
+  const addresses = [...(names.data ?? []), ...(entries.data ?? []), ...published(app)];
   return (
     <Pane title="Addresses">
       {addresses.length > 0 && (
-        <dl class="settings">
+        <dl class="settings across">
           {addresses.map(({ kind, text, href }) => (
             <div>
               <dt class="dim">{kind}</dt>

@@ -1,7 +1,7 @@
 /** How full the persistent volumes of a service are. Only the gateway's site can ask the agents for that. */
 import { percent, size } from "../ui/format";
 import { get } from "../ui/http";
-import { AgentLink } from "../ui/links";
+import { HostLink } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { apiUrl, inSite } from "../ui/place";
@@ -45,7 +45,7 @@ const COLUMNS: Column<Row>[] = [
   {
     title: "Agent",
     value: ({ task }) => task.host,
-    cell: ({ task }) => <AgentLink id={task.slaveId} name={task.host} />,
+    cell: ({ task }) => <HostLink id={task.slaveId} host={task.host} />,
   },
   { title: "Used", value: shareOf, cell: (row) => <Marked status={statusOf(row)} /> },
 ];
@@ -56,5 +56,5 @@ export function Fullness({ tasks }: { tasks: Instance[] }) {
   const { data = [] } = usePolled(agents.join(), async () => (await Promise.all(agents.map(read))).flat(), POLL_MS);
   if (agents.length === 0) return null;
   const rows: Row[] = volumes.map((volume) => ({ ...volume, usage: data.find(({ id }) => id === volume.id) }));
-  return <Table title="Volumes" rows={rows} rowKey={({ id }) => id} columns={COLUMNS} empty="" />;
+  return <Table brief title="Volumes" rows={rows} rowKey={({ id }) => id} columns={COLUMNS} empty="" />;
 }

@@ -1,11 +1,12 @@
 /** One pod. The output of each container is on the page of its task. */
-import { AgentLink, TaskLink, taskHref, To } from "../ui/links";
+import { HostLink, TaskLink, taskHref, To } from "../ui/links";
 import { Marked } from "../ui/Mark";
 import { Columns, Head } from "../ui/parts";
 import type { State } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
 import { Changes, type Subject, Versions } from "./Changes";
 import { Progress } from "./Deployments";
+import { Events } from "./Events";
 import { instanceName, podStatus, podWanted, podWorking, shortName, verdicts } from "./store";
 import { Waterfall } from "./Waterfall";
 import type { Pod, PodInstance } from "./wire";
@@ -24,7 +25,7 @@ const COLUMNS: Column<PodInstance>[] = [
     title: "Agent",
     wide: true,
     value: ({ agentHostname = "" }) => agentHostname,
-    cell: ({ agentId, agentHostname }) => agentId && <AgentLink id={agentId} name={agentHostname} />,
+    cell: ({ agentId, agentHostname }) => agentId && <HostLink id={agentId} host={agentHostname} />,
   },
   {
     title: "Containers",
@@ -71,6 +72,7 @@ export function PodPage({ pod }: { pod: Pod }) {
           columns={COLUMNS}
           empty="None is running."
         />
+        <Events id={pod.id} />
         <Waterfall appId={pod.id} />
       </Columns>
     </>

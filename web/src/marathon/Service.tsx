@@ -1,11 +1,14 @@
 /** One app: its instances with their health, use and output, its addresses and its settings. */
-import { useRef } from "preact/hooks";
-import { count, number, share, size, words } from "../ui/format";
-import { AgentLink, taskHref, To } from "../ui/links";
+import { useMemo, useRef } from "preact/hooks";
+import { UseCharts } from "../master/RealUse";
+import type { History } from "../master/wire";
+import { agentName } from "../ui/agents";
+import { clock, count, size, words } from "../ui/format";
+import { HostLink, taskHref, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { agentUrl, Output } from "../ui/Output";
-import { Age, Columns, Facts, Gauge, Head, Pane, Time } from "../ui/parts";
+import { Age, Columns, Facts, Head, Pane, Time } from "../ui/parts";
 import { getIfThere, Outdated, Unread } from "../ui/reading";
 import { may } from "../ui/rights";
 import { link, route } from "../ui/route";
@@ -17,7 +20,9 @@ import { sandboxOf } from "../ui/tail";
 import { Addresses } from "./Addresses";
 import { Changes, type Subject, Versions } from "./Changes";
 import { DeploymentPane, Progress } from "./Deployments";
+import { Events } from "./Events";
 import { Fullness } from "./Fullness";
+import { sumOf } from "./history";
 import { PodPage } from "./Pod";
 import {
   api,
@@ -32,7 +37,7 @@ import {
   verdicts,
   working,
 } from "./store";
-import { type Use, useRealUse } from "./use";
+import { useRealUse } from "./use";
 import { Waterfall } from "./Waterfall";
 import type { App, Instance } from "./wire";
 import { causeOf, headline } from "./words";
@@ -55,7 +60,7 @@ const outputLink = (app: App, task: string, agent: string) =>
 const instanceLink = (app: App, { id, slaveId }: Instance) =>
   hasPage(taskHref(id)) ? taskHref(id) : outputLink(app, id, slaveId);
 
-const columnsOf = (app: App, use: Map<string, Use>): Column<Instance>[] => [
+const columnsOf = (app: App, use: Map<string, History>): Column<Instance>[] => [
   {
     title: "Instance",
     value: ({ id }) => id,
@@ -70,13 +75,17 @@ const columnsOf = (app: App, use: Map<string, Use>): Column<Instance>[] => [
     value: (instance) => instanceStatus(instance)[1],
     cell: (instance) => <Marked status={instanceStatus(instance)} />,
   },
-  { title: "Agent", value: ({ host }) => host, cell: ({ slaveId, host }) => <AgentLink id={slaveId} name={host} /> },
+  {
+    title: "Agent",
+    value: ({ slaveId, host }) => agentName(slaveId, host),
+    cell: ({ slaveId, host }) => <HostLink id={slaveId} host={host} />,
+  },
   { title: "Ports", wide: true, value: ({ ports = [] }) => ports.join(", ") },
   {
     title: "Memory",
     wide: true,
-    value: ({ id }) => use.get(id)?.mem ?? 0,
-    cell: ({ id }) => use.has(id) && size(use.get(id)?.mem ?? 0),
+    value: ({ id }) => use.get(id)?.points.at(-1)?.[2] ?? 0,
+    cell: ({ id }) => use.has(id) && size(use.get(id)?.points.at(-1)?.[2] ?? 0),
   },
   {
     title: "Age",
@@ -86,23 +95,13 @@ const columnsOf = (app: App, use: Map<string, Use>): Column<Instance>[] => [
   },
 ];
 
-function RealUse({ app, use }: { app: App; use: Map<string, Use> }) {
-  const all = [...use.values()];
-  const timed = all.filter(({ cpus }) => cpus !== undefined);
-  const cpus = timed.reduce((sum, each) => sum + (each.cpus ?? 0), 0);
-  const mem = all.reduce((sum, each) => sum + each.mem, 0);
-  return all.length === 0 ? null : (
-    <Pane title="Real use" aside={count(all.length, "instance")}>
-      <Gauge
-        label="Cores"
-        value={timed.length > 0 ? `${number(cpus)} of ${number(app.cpus * timed.length)}` : "being measured"}
-        share={share(cpus, app.cpus * timed.length)}
-      />
-      <Gauge
-        label="Memory"
-        value={`${size(mem)} of ${size(app.mem * all.length)}`}
-        share={share(mem, app.mem * all.length)}
-      />
+function RealUse({ app, use }: { app: App; use: Map<string, History> }) {
+  const history = useMemo(() => sumOf([...use.values()]), [use]);
+  const [first] = history.points;
+  if (!first) return null;
+  return (
+    <Pane title="Usage" aside={`${count(use.size, "instance")}, since ${clock(first[0] * 1000)}`}>
+      <UseCharts history={history} limits={{ cpus: app.cpus * use.size, mem: app.mem * use.size }} />
     </Pane>
   );
 }
@@ -114,7 +113,7 @@ function About({ app }: { app: App }) {
     ...(app.container?.portMappings ?? []).map(({ servicePort }) => servicePort),
   ];
   return (
-    <Pane title="What it is">
+    <Pane title="Settings">
       <Facts
         of={{
           Command: command && <code>{command}</code>,
@@ -158,6 +157,7 @@ function InstanceOutput({ app, failing }: { app: App; failing: boolean }) {
   return (
     <Output
       key={task}
+      both
       title={`Output of ${instanceName(task)}`}
       agent={agentUrl("../", agent)}
       sandbox={sandboxOf(info.value?.frameworkId ?? "", task)}
@@ -168,7 +168,7 @@ function InstanceOutput({ app, failing }: { app: App; failing: boolean }) {
 }
 
 function AppDetails({ app, error }: { app: App; error?: string }) {
-  const use = useRealUse(app.id, app.tasks ?? []);
+  const use = useRealUse(app.tasks ?? []);
   const verdict = verdicts.value.get(app.id);
   const failing = verdict?.word === "failing";
   const subject: Subject = { kind: "apps", id: app.id, version: app.version, running: app.tasksRunning };
@@ -183,12 +183,12 @@ function AppDetails({ app, error }: { app: App; error?: string }) {
         <Changes subject={subject} />
       </Head>
       <Outdated error={error} />
+      <Addresses app={app} />
       {outputLeads && output}
       <Progress id={app.id} />
       <Columns
         side={
           <>
-            <Addresses app={app} />
             <RealUse app={app} use={use} />
             <About app={app} />
             <Settings title="Environment" values={app.env} secrets={app.secrets} />
@@ -198,6 +198,7 @@ function AppDetails({ app, error }: { app: App; error?: string }) {
         }
       >
         <Table
+          brief
           title="Instances"
           rows={app.tasks ?? []}
           rowKey={({ id }) => id}
@@ -205,8 +206,9 @@ function AppDetails({ app, error }: { app: App; error?: string }) {
           empty="None is running."
         />
         <Fullness tasks={app.tasks ?? []} />
-        <Waterfall appId={app.id} />
+        <Events id={app.id} />
         {!outputLeads && output}
+        <Waterfall appId={app.id} />
       </Columns>
     </>
   );

@@ -64,7 +64,7 @@ const APP_COLUMNS: Column<App>[] = [
     cell: (app) => <StateCell status={appStatus(app)} />,
   },
   { title: "Instances", wide: true, value: (app) => app.instances, cell: (app) => <InstanceBlocks app={app} /> },
-  { title: "Work", value: working, cell: (app) => workCell(working(app), app.instances) },
+  { title: "Ready", value: working, cell: (app) => workCell(working(app), app.instances) },
   { title: "CPU", wide: true, value: (app) => app.cpus },
   { title: "Memory", wide: true, value: (app) => app.mem, cell: (app) => size(app.mem) },
   {
@@ -78,7 +78,7 @@ const APP_COLUMNS: Column<App>[] = [
 const POD_COLUMNS: Column<Pod>[] = [
   { title: "Pod", value: (pod) => shortName(pod.id), cell: (pod) => <a href={appLink(pod.id)}>{shortName(pod.id)}</a> },
   { title: "State", value: (pod) => podStatus(pod)[1], cell: (pod) => <StateCell status={podStatus(pod)} /> },
-  { title: "Work", value: podWorking, cell: (pod) => workCell(podWorking(pod), podWanted(pod)) },
+  { title: "Ready", value: podWorking, cell: (pod) => workCell(podWorking(pod), podWanted(pod)) },
   { title: "Containers", wide: true, value: (pod) => pod.spec.containers.map(({ name }) => name).join(", ") },
 ];
 
@@ -133,14 +133,6 @@ export function Services() {
         )}
       </Head>
       <Needs needs={needs} />
-      {shown.map((deployment) => (
-        <DeploymentPane key={deployment.id} deployment={deployment} />
-      ))}
-      {hidden > 0 && (
-        <p>
-          <a href={link("deployments")}>{count(hidden, "more deployment is", "more deployments are")} under way.</a>
-        </p>
-      )}
       <Table
         title="Services"
         rows={apps.value}
@@ -149,12 +141,20 @@ export function Services() {
         chips={{ "Not as asked": "-state:running -state:suspended" }}
         empty={
           <>
-            Start one with New service, or with <code>paddock app deploy app.json</code>
+            Start one with New service, or with <code>paddock apply compose.yaml</code>
           </>
         }
       />
       {pods.value.length > 0 && (
         <Table title="Pods" rows={pods.value} rowKey={(pod) => pod.id} columns={POD_COLUMNS} empty="" />
+      )}
+      {shown.map((deployment) => (
+        <DeploymentPane key={deployment.id} deployment={deployment} />
+      ))}
+      {hidden > 0 && (
+        <p>
+          <a href={link("deployments")}>{count(hidden, "more deployment is", "more deployments are")} under way.</a>
+        </p>
       )}
     </>
   );

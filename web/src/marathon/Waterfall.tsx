@@ -89,7 +89,8 @@ function Rows({ trace, appId }: { trace: Trace; appId: string }) {
   const [showsAll, setShowsAll] = useState(false);
   // A balancer's step may end after the deployment.
   const totalMs = Math.max(1, trace.durationMs, ...trace.spans.map((span) => span.startMs + span.durationMs));
-  const shown = trace.spans.filter((span, k) => showsAll || k < ROWS_AT_FIRST || span.spanId === trace.longestSpanId);
+  const first = new Set(trace.spans.filter((span) => (span.appId ?? appId) === appId).slice(0, ROWS_AT_FIRST));
+  const shown = trace.spans.filter((span) => showsAll || first.has(span) || span.spanId === trace.longestSpanId);
   const subjects = shown.map(({ appId: own = appId, instanceId = "" }) =>
     `${own === appId ? "" : shortName(own)} ${instanceName(instanceId)}`.trim(),
   );

@@ -31,6 +31,7 @@ export interface App {
   version: string;
   container?: { docker?: { image: string }; portMappings?: Port[] };
   portDefinitions?: Port[];
+  dnsNames?: string[];
   labels?: Record<string, string>;
   env?: Record<string, string | { secret: string }>;
   secrets?: Record<string, { source: string }>;

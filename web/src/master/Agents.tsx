@@ -5,7 +5,7 @@ import { agentHref } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { agentUrl } from "../ui/Output";
-import { Columns, Facts, Head, Note, Pane, Time } from "../ui/parts";
+import { Columns, Facts, Head, Loading, Note, Pane, Time } from "../ui/parts";
 import { may } from "../ui/rights";
 import { isTrouble } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
@@ -152,7 +152,7 @@ const About = ({ agent }: { agent: Agent }) => (
 
 export function AgentPage({ ids: [id = ""] }: { ids: string[] }) {
   const { data, error } = usePolled(id, () => readAgents({ agent_id: id }), QUICK_MS);
-  if (!data) return error ? <Note state="bad">The agent cannot be read: {error}</Note> : null;
+  if (!data) return error ? <Note state="bad">The agent cannot be read: {error}</Note> : <Loading />;
   const agent = data.find((each) => each.id === id);
   if (!agent) return <Head say="The master does not list this agent." more="It has left the cluster." />;
   return (

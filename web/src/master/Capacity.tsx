@@ -18,7 +18,7 @@ function Gauges({ held, total, kind = "" }: { held: Scalars; total: Scalars; kin
 }
 
 export const Capacity = ({ of }: { of: Figures }) => (
-  <Pane title="Capacity" aside="promised to tasks">
+  <Pane title="Capacity" aside="allocated to tasks">
     <Gauges held={of.promised} total={of.total} />
     <Gauges held={of.slackTaken} total={of.slack} kind=", revocable" />
   </Pane>
@@ -29,6 +29,7 @@ export function resourceColumns<Row>(held: (row: Row) => Scalars, limit?: (row: 
   return (["cpus", "mem"] as const).map((name) => ({
     title: RESOURCES[name],
     wide: true,
+    width: limit && { cpus: 15, mem: 20 }[name],
     value: (row) => held(row)[name] ?? 0,
     cell(row) {
       const [part, whole] = [held(row)[name] ?? 0, limit?.(row)[name]];

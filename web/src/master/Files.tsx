@@ -2,7 +2,7 @@
 import { byName, number, size } from "../ui/format";
 import { get, Refusal } from "../ui/http";
 import { usePolled } from "../ui/live";
-import { Age, Note, Pane } from "../ui/parts";
+import { Age, Loading, Note, Pane } from "../ui/parts";
 import { link, route } from "../ui/route";
 import { type Column, Table } from "../ui/Table";
 import type { SandboxFile } from "./wire";
@@ -52,7 +52,7 @@ function Folder({ place, parts }: { place: Place; parts: string[] }) {
     { title: "Mode", wide: true, value: (file) => file.mode, cell: (file) => <code>{file.mode}</code> },
     { title: "Age", wide: true, value: (file) => -file.mtime, cell: (file) => <Age ms={file.mtime * 1000} /> },
   ];
-  if (!data) return error ? <Note state="off">{error}</Note> : null;
+  if (!data) return error ? <Note state="off">{error}</Note> : <Loading />;
   const rows = [...data].sort((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || byName(a.path, b.path));
   return <Table title="Files" rows={rows} rowKey={nameOf} columns={columns} empty="This folder is empty." />;
 }

@@ -4,7 +4,7 @@ import { get } from "../ui/http";
 import { AgentLink } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
-import { Columns, Facts, Head, Note, Pane } from "../ui/parts";
+import { Columns, Facts, Head, Loading, Note, Pane } from "../ui/parts";
 import { may } from "../ui/rights";
 import { link, webAddress } from "../ui/route";
 import { type Column, Table } from "../ui/Table";
@@ -32,7 +32,7 @@ const COLUMNS: Column<Framework>[] = [
 
 export function Frameworks() {
   const { data, error } = usePolled("frameworks", async () => (await readFrameworks()).reverse(), QUICK_MS);
-  if (!data) return error ? <Note state="bad">The frameworks cannot be read: {error}</Note> : null;
+  if (!data) return error ? <Note state="bad">The frameworks cannot be read: {error}</Note> : <Loading />;
   const subscribed = data.filter(({ word }) => word !== "completed").length;
   const away = data.filter(({ word }) => word === "disconnected").length;
   const all = subscribed > 0 ? count(subscribed, "framework is", "frameworks are") : "No framework is";
@@ -92,7 +92,7 @@ function About({ framework }: { framework: Framework }) {
 
 export function FrameworkPage({ ids: [id = ""] }: { ids: string[] }) {
   const { data, error } = usePolled(id, () => readFrameworks(id), QUICK_MS);
-  if (!data) return error ? <Note state="bad">The framework cannot be read: {error}</Note> : null;
+  if (!data) return error ? <Note state="bad">The framework cannot be read: {error}</Note> : <Loading />;
   const framework = data.find((each) => each.id === id);
   if (!framework) return <Head say="The master does not know this framework." />;
   const { info } = framework;

@@ -152,8 +152,8 @@ function Cells({ agents }: { agents: Agent[] }) {
       />
       <p class="dim">
         {chosen
-          ? `${chosen.agent.name}: ${chosen.agent.status[1]}, ${percent(load(chosen.agent))} promised`
-          : "A cell for each agent. The stronger its colour, the more of its CPU or memory is promised."}
+          ? `${chosen.agent.name}: ${chosen.agent.status[1]}, ${percent(load(chosen.agent))} allocated`
+          : "A cell for each agent. The stronger its colour, the more of its CPU or memory is allocated."}
       </p>
     </>
   );
@@ -167,7 +167,7 @@ const Named = ({ agent }: { agent: Agent }) => (
         <a href={link("agents", agent.id)}>{agent.name}</a>
       </>
     }
-    value={`${percent(load(agent))} promised`}
+    value={`${percent(load(agent))} allocated`}
     share={load(agent)}
   />
 );

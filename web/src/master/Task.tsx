@@ -7,7 +7,7 @@ import { AgentLink, OwnerLink, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { ownerOf, taskName } from "../ui/names";
 import { agentUrl, Output } from "../ui/Output";
-import { Columns, Facts, Head, Note, Pane, Timeline } from "../ui/parts";
+import { Columns, Facts, Head, Loading, Note, Pane, Timeline } from "../ui/parts";
 import { inSite } from "../ui/place";
 import { may } from "../ui/rights";
 import { link, route, setParameter } from "../ui/route";
@@ -114,7 +114,7 @@ function Inside({ task }: { task: WholeTask }) {
 export function TaskPage({ ids }: { ids: string[] }) {
   const url = outlineUrl("task", { task_id: ids.at(-1), framework_id: ids.at(-2) });
   const { data, error } = usePolled(url, () => get<{ task: WholeTask | null }>(url), QUICK_MS);
-  if (!data) return error ? <Note state="bad">The task cannot be read: {error}</Note> : null;
+  if (!data) return error ? <Note state="bad">The task cannot be read: {error}</Note> : <Loading />;
   const { task } = data;
   if (!task)
     return <Head say="The master does not know this task." more="It keeps only the latest of those that have ended." />;

@@ -1,11 +1,11 @@
-/** What tasks were promised, what they really use, what runs in the slack between the two, and who was evicted. */
+/** What tasks were allocated, what they really use, what runs in the slack between the two, and who was evicted. */
 import { useRef } from "preact/hooks";
 import { amount, count, number, percent, share } from "../ui/format";
 import { get } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { taskName } from "../ui/names";
 import { agentUrl } from "../ui/Output";
-import { Age, Head, Note } from "../ui/parts";
+import { Age, Head, Loading, Note } from "../ui/parts";
 import { link } from "../ui/route";
 import { isTrouble } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
@@ -50,7 +50,8 @@ const partOf = (name: string, part = 0, whole = 0) => `${amount(name, part)} of 
 
 const amountColumns = (name: "cpus" | "mem"): Column<Row>[] => [
   {
-    title: `${RESOURCES[name]} promised`,
+    title: `${RESOURCES[name]} allocated`,
+    width: name === "mem" ? 17 : undefined,
     wide: true,
     value: ({ agent }) => agent.promised[name] ?? 0,
     cell: ({ agent }) => partOf(name, agent.promised[name], agent.total[name]),
@@ -62,6 +63,7 @@ const amountColumns = (name: "cpus" | "mem"): Column<Row>[] => [
   },
   {
     title: `${RESOURCES[name]} revocable`,
+    width: name === "mem" ? 17 : undefined,
     wide: true,
     value: ({ agent }) => agent.slack[name] ?? 0,
     cell: ({ agent }) => (agent.slack[name] ? partOf(name, agent.slackTaken[name], agent.slack[name]) : "none"),
@@ -71,6 +73,7 @@ const amountColumns = (name: "cpus" | "mem"): Column<Row>[] => [
 const AGENT_COLUMNS: Column<Row>[] = [
   {
     title: "Agent",
+    width: 22,
     value: ({ agent }) => agent.name,
     cell: ({ agent }) => <a href={link("agents", agent.id)}>{agent.name}</a>,
   },
@@ -97,7 +100,7 @@ function usageSentence(rows: Row[]): string {
   const part = (amounts: (row: Row) => Scalars | undefined) => percent(share(cpusOf(amounts) ?? 0, total));
   if (measured.length === 0) return rows.length > 0 ? "The agents are being measured." : "No agent is registered.";
   const where = measured.length < rows.length ? ` on ${number(measured.length)} of ${number(rows.length)} agents` : "";
-  return `Tasks use ${part((row) => row.used)} of the cpus${where}, and were promised ${part((row) => row.agent.promised)}.`;
+  return `Tasks use ${part((row) => row.used)} of the cpus${where}, and were allocated ${part((row) => row.agent.promised)}.`;
 }
 
 function evictionsSentence({ counts, places = [] }: Evictions): string {
@@ -114,7 +117,7 @@ export function Utilisation() {
     () => get<Evictions>(masterUrl("paddock/evictions")),
     MEASURE_EVERY_MS,
   );
-  if (!agents) return null;
+  if (!agents) return <Loading />;
   const rows = agents.map((agent) => ({ agent, used: used.get(agent.id) }));
   return (
     <>

@@ -4,7 +4,7 @@ import { count, duration } from "../ui/format";
 import { get, send } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
-import { Columns, type Happening, Head, Note, Pane, type Step, Steps, Timeline } from "../ui/parts";
+import { Columns, type Happening, Head, Loading, Note, Pane, type Step, Steps, Timeline } from "../ui/parts";
 import { may } from "../ui/rights";
 import { API, LAST_PHASE, MARKS, nameOf, sentence, spaced, wayBack } from "./store";
 import { Wings } from "./Wings";
@@ -128,7 +128,7 @@ const happening = ({ when, who, what, result }: Report["audit"][number]): Happen
 
 export function MigrationPage({ id }: { id: string }) {
   const { data: m, error } = usePolled(id, () => get<Report>(`${API}/${encodeURIComponent(id)}/report`));
-  if (!m) return error ? <Head say="The migration cannot be shown." more={error} /> : null;
+  if (!m) return error ? <Head say="The migration cannot be shown." more={error} /> : <Loading />;
   return (
     <>
       <Head

@@ -23,3 +23,6 @@ export function addressOf({ kind, host, port, path }: Entry): string {
   if (port === 0) return `https://${host}${path}`;
   return `http://${host}${port === 80 || host?.includes(":") ? "" : `:${port}`}${path}`;
 }
+
+/** The balancer serves a named VIP on a loopback address, which a container with a network of its own cannot reach. */
+export const isLoopback = ({ kind, host = "" }: Entry) => kind === "vip" && host.startsWith("127.");

@@ -3,11 +3,11 @@ import { byName, count } from "../ui/format";
 import { get } from "../ui/http";
 import { OwnerLink, ServiceLink } from "../ui/links";
 import { usePolled } from "../ui/live";
-import { Head, Note, Pane } from "../ui/parts";
+import { Head, Loading, Note, Pane } from "../ui/parts";
 import { apiUrl } from "../ui/place";
 import type { Section } from "../ui/section";
 import { type Column, Table } from "../ui/Table";
-import { addressOf, type Entry, KINDS, readEntries } from "./entries";
+import { addressOf, type Entry, isLoopback, KINDS, readEntries } from "./entries";
 
 const POLL_MS = 5000;
 
@@ -39,7 +39,11 @@ async function readNames(): Promise<Name[]> {
 const ENTRY_COLUMNS: Column<Entry>[] = [
   { title: "Service", value: ({ app }) => app.slice(1), cell: ({ app }) => <ServiceLink id={app} /> },
   { title: "Address", value: addressOf, cell: (entry) => <code title={addressOf(entry)}>{addressOf(entry)}</code> },
-  { title: "Kind", wide: true, value: ({ kind }) => KINDS[kind] },
+  {
+    title: "Kind",
+    wide: true,
+    value: (entry) => (isLoopback(entry) ? "Only on the balancer's machine" : KINDS[entry.kind]),
+  },
   { title: "Tasks", wide: true, value: ({ servers }) => servers },
 ];
 
@@ -59,7 +63,7 @@ const Silent = ({ title, error }: { title: string; error: string }) => (
 function Names() {
   const names = usePolled("names", readNames, POLL_MS);
   const balancer = usePolled("entries", readEntries, POLL_MS);
-  if (!(names.data ?? names.error) || !(balancer.data ?? balancer.error)) return null;
+  if (!(names.data ?? names.error) || !(balancer.data ?? balancer.error)) return <Loading />;
   const { entries = [], problems = [] } = balancer.data ?? {};
   const services = new Set(entries.map(({ app }) => app)).size;
   const sentences = [

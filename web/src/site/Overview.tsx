@@ -12,6 +12,8 @@ import { Columns, Gauge, Head, Needs, Note, Pane } from "../ui/parts";
 import { apiUrl } from "../ui/place";
 import { may, maySomewhere } from "../ui/rights";
 import { link } from "../ui/route";
+import { helpFor } from "./help";
+import { Running } from "./Running";
 import { troubles } from "./session";
 import type { Troubles } from "./wire";
 
@@ -58,8 +60,9 @@ function UnderWay() {
   );
 }
 
-function Panes({ counts }: Pick<Troubles, "counts">) {
+function Panes({ counts, troubles }: Troubles) {
   useEffect(() => followSummary(), []);
+  const hasServices = (counts.services !== undefined || !may("view")) && maySomewhere("service_read");
   const capacity = isSilent.value ? undefined : summary.value;
   return (
     <Columns
@@ -67,10 +70,11 @@ function Panes({ counts }: Pick<Troubles, "counts">) {
         <>
           {capacity && may("view") && <Capacity of={capacity} />}
           {counts.store && <StorePane store={counts.store} />}
-          {(counts.services !== undefined || !may("view")) && maySomewhere("service_read") && <UnderWay />}
+          {hasServices && <UnderWay />}
         </>
       }
     >
+      {hasServices && <Running troubles={troubles} />}
       {isSilent.value ? (
         <Note state="off">No master answers, so agents and tasks are not shown. The page keeps trying.</Note>
       ) : (
@@ -94,11 +98,11 @@ export function Overview() {
     <>
       <Head say={agents ? `${agentsSentence(agents)} ${verdict}` : verdict} more={more.filter(Boolean).join(" ")} />
       <Needs
-        needs={list.troubles.map((trouble) => ({ ...trouble, href: link(...trouble.page) }))}
+        needs={list.troubles.map((trouble) => ({ ...trouble, href: link(...trouble.page), help: helpFor(trouble) }))}
         more={list.count - list.troubles.length}
         shown={20}
       />
-      {maySomewhere("view") && <Panes counts={list.counts} />}
+      {maySomewhere("view") && <Panes {...list} />}
     </>
   );
 }

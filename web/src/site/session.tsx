@@ -49,13 +49,17 @@ export function connect(): void {
   effect(() => (known.value ? poll(readTroubles, TROUBLES_EVERY_MS, 0) : undefined));
 }
 
+/** For each page: the state of its worst trouble, and how many troubles it has. */
 const marks = computed(() => {
-  const worst = new Map<string, State>();
-  for (const { page, state } of troubles.value?.troubles ?? [])
-    if (page[0] && !worst.has(page[0])) worst.set(page[0], state);
-  return worst;
+  const all = new Map<string | undefined, { state: State; count: number }>();
+  for (const { page, state } of troubles.value?.troubles ?? []) {
+    const before = all.get(page[0]) ?? { state, count: 0 };
+    all.set(page[0], { ...before, count: before.count + 1 });
+  }
+  return all;
 });
 
+/** A number beside a mark counts the troubles, and any other number the page's things. */
 export function badge(path: string): { count?: number | string; state?: State } {
   const { agents, tasks, frameworks, services, jobs, store } = troubles.value?.counts ?? {};
   const counts: Partial<Record<string, number | string>> = {
@@ -67,18 +71,20 @@ export function badge(path: string): { count?: number | string; state?: State } 
     maintenance: agents?.resting || undefined,
     store: store && `${store.serving} of ${store.servers}`,
   };
-  return { count: counts[path], state: marks.value.get(path) };
+  return marks.value.get(path) ?? { count: counts[path] };
 }
 
-export const Account = () =>
-  me.value?.name ? (
-    <p class="account row">
-      {me.value.name}
-      <a class="end" href={LOGOUT}>
-        Log out
-      </a>
-    </p>
-  ) : null;
+export const Account = () => (
+  <p class="account row">
+    <a href="manual.html">Manual</a>
+    {me.value?.name && (
+      <>
+        <span class="end">{me.value.name}</span>
+        <a href={LOGOUT}>Log out</a>
+      </>
+    )}
+  </p>
+);
 
 /** Tells of a new leading master, and links to the other gateways while nothing answers. */
 export function Notice() {

@@ -49,7 +49,11 @@ function useTail(url: string, everyMs: number) {
     },
     everyMs,
   );
-  return { tail, error: found === false ? "The task has not started, or its sandbox is gone." : error };
+  return {
+    tail,
+    isRead: found === true,
+    error: found === false ? "The task has not started, or its sandbox is gone." : error,
+  };
 }
 
 /** The lines that stand still, and how many lines the file had then. */
@@ -58,6 +62,8 @@ export type Pause = { lines: string[]; total: number } | undefined;
 interface LinesProps {
   name: string;
   tail: LineBuffer;
+  /** It is false until the text has arrived. */
+  isRead?: boolean;
   find: string;
   wrap: boolean;
   /** The window shares the pane with the other stream. */
@@ -67,7 +73,7 @@ interface LinesProps {
 }
 
 /** A window on the end of a text. It pauses when the reader scrolls up. */
-export function Lines({ name, tail, find, wrap, half, pause, onPause }: LinesProps) {
+export function Lines({ name, tail, isRead = true, find, wrap, half, pause, onPause }: LinesProps) {
   const { lines } = pause ?? tail;
   const text = useMemo(
     () => coloured(lines.filter((line) => line.toLowerCase().includes(find.toLowerCase())).join("\n")),
@@ -89,7 +95,7 @@ export function Lines({ name, tail, find, wrap, half, pause, onPause }: LinesPro
       {half && (
         <p class="tools dim">
           {name}
-          {isEmpty(tail) && " is empty"}
+          {isEmpty(tail) && (isRead ? " is empty" : " has not been read yet")}
         </p>
       )}
       <div
@@ -112,10 +118,10 @@ const isEmpty = (tail: LineBuffer) => tail.total === 0 && !tail.lines[0];
 
 function useStream(name: string, { agent, sandbox }: OutputProps, followed: boolean) {
   const file = `?path=${encodeURIComponent(`${sandbox}/${name}`)}`;
-  const { tail, error } = useTail(`${agent}/files/read${file}`, followed ? FOLLOW_EVERY_MS : GLANCE_EVERY_MS);
+  const { tail, isRead, error } = useTail(`${agent}/files/read${file}`, followed ? FOLLOW_EVERY_MS : GLANCE_EVERY_MS);
   const [pause, onPause] = useState<Pause>(undefined);
   useLayoutEffect(() => onPause(undefined), [tail, followed]);
-  return { name, tail, error, pause, onPause, download: `${agent}/files/download${file}` };
+  return { name, tail, isRead, error, pause, onPause, download: `${agent}/files/download${file}` };
 }
 
 interface OutputProps {
@@ -126,6 +132,8 @@ interface OutputProps {
   ended?: boolean;
   /** The task has failed. The pane then opens on the last lines of both streams. */
   failed?: boolean;
+  /** The pane opens on both streams in any case. */
+  both?: boolean;
 }
 
 export function Output(props: OutputProps) {
@@ -133,7 +141,7 @@ export function Output(props: OutputProps) {
   const [chosen, setChosen] = useState<string>();
   const [find, setFind] = useState("");
   const [wrap, setWrap] = useState(false);
-  const choice = chosen ?? (failed ? "both" : "stdout");
+  const choice = chosen ?? (failed || props.both ? "both" : "stdout");
   const stdout = useStream("stdout", props, !ended && choice !== "stderr");
   const stderr = useStream("stderr", props, !ended && choice !== "stdout");
   const shown = [stdout, stderr].filter(({ name }) => choice === name || choice === "both");

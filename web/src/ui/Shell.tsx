@@ -9,7 +9,7 @@ import { messageOf } from "./http";
 import { keyHandler, KEYS } from "./keys";
 import { attend, heardAt, lastFailure, lost, now, refresh } from "./live";
 import { Mark } from "./Mark";
-import { Facts, Head, Note } from "./parts";
+import { Facts, Head, Loading, Note } from "./parts";
 import { link, route } from "./route";
 import { entries, type Entry, type Page, type Section, type Target } from "./section";
 import type { State } from "./state";
@@ -77,15 +77,18 @@ function Side({ site, current, onFind }: { site: Site; current?: string; onFind:
       <nav class="links" aria-label="Pages" onClick={() => setMenu(false)}>
         {shownOf(site)
           .filter(({ below }) => !below)
-          .map(({ path, title, gap }) => {
+          .map(({ path, title, heading }, at, all) => {
             const { count, state } = site.badge(path);
             return (
-              <a href={link(path)} class={gap ? "gap" : undefined} aria-current={path === current ? "page" : undefined}>
-                {title}
-                <span class="end dim">
-                  {state && <Mark state={state} />} {typeof count === "number" ? number(count) : count}
-                </span>
-              </a>
+              <>
+                {heading !== all[at - 1]?.heading && <p>{heading}</p>}
+                <a href={link(path)} aria-current={path === current ? "page" : undefined}>
+                  {title}
+                  <span class="end dim">
+                    {state && <Mark state={state} />} {typeof count === "number" ? number(count) : count}
+                  </span>
+                </a>
+              </>
             );
           })}
         {site.neighbours?.().map(({ name, href }) => (
@@ -131,7 +134,9 @@ function Content({ section, page, ids }: { section: Section; page?: Page; ids: s
   if (section.ready?.() === false)
     return lost.value || lastFailure.value ? (
       <Head say="The server has not answered." more={lastFailure.value} />
-    ) : null;
+    ) : (
+      <Loading />
+    );
   return page.Detail && ids.length > 0 ? <page.Detail ids={ids} /> : <page.List />;
 }
 
@@ -180,6 +185,7 @@ function Shell({ site }: { site: Site }) {
         )}
         {site.Notice && <site.Notice />}
         {section && <Content key={route.value.path.join("/")} section={section} page={page} ids={ids} />}
+        {!section && !error && (entry || site.ready?.() === false) && <Loading />}
         {error && <Head say="This page could not be loaded. Load the site again." more={error} />}
         {!entry && (site.ready?.() ?? true) && <Missing />}
       </main>

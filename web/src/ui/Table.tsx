@@ -7,6 +7,7 @@ import { route, setParameter } from "./route";
 import { filterRows, holdRows, sortRows, type Values } from "./rows";
 
 const SPARE_ROWS = 8;
+const BRIEF_ROWS_MAX = 10;
 export const PAGE_ROWS = 200;
 
 export interface Column<Row> extends Values<Row> {
@@ -22,6 +23,8 @@ interface TableProps<Row> {
   rows: Row[];
   rowKey: (row: Row) => string;
   columns: Column<Row>[];
+  /** The table has a filter only when it is long. */
+  brief?: boolean;
   /** The usual filters by their labels. */
   chips?: Record<string, string>;
   /** What will be here, and how to start it. */
@@ -92,7 +95,7 @@ function useHeldRows<Row>(fresh: Row[], rowKey: (row: Row) => string, held: bool
   }, [fresh, held, view]);
 }
 
-export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empty, paged }: TableProps<Row>) {
+export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empty, paged, brief }: TableProps<Row>) {
   const name = title.toLowerCase();
   const { query, order, offset } = tableView(title);
   const scroller = useRef<HTMLDivElement>(null);
@@ -124,25 +127,27 @@ export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empt
     );
   return (
     <Pane flush title={title} aside={query ? `${number(matched)} of ${number(total)}` : number(total)}>
-      <div class="tools row">
-        <input
-          type="search"
-          aria-label={`Filter ${name}`}
-          placeholder="Filter: text, column:value, -not"
-          value={query}
-          onInput={(event) => choose(name, event.currentTarget.value)}
-        />
-        {Object.entries(chips).map(([label, filter]) => (
-          <button aria-pressed={query === filter} onClick={() => choose(name, query === filter ? "" : filter)}>
-            {label}
-          </button>
-        ))}
-        {waiting > 0 && (
-          <button class="end" onClick={() => setReleases(releases + 1)}>
-            Show {number(waiting)} new
-          </button>
-        )}
-      </div>
+      {(!brief || total > BRIEF_ROWS_MAX || query || waiting > 0) && (
+        <div class="tools row">
+          <input
+            type="search"
+            aria-label={`Filter ${name}`}
+            placeholder="Filter: text, column:value, -not"
+            value={query}
+            onInput={(event) => choose(name, event.currentTarget.value)}
+          />
+          {Object.entries(chips).map(([label, filter]) => (
+            <button aria-pressed={query === filter} onClick={() => choose(name, query === filter ? "" : filter)}>
+              {label}
+            </button>
+          ))}
+          {waiting > 0 && (
+            <button class="end" onClick={() => setReleases(releases + 1)}>
+              Show {number(waiting)} new
+            </button>
+          )}
+        </div>
+      )}
       <div
         ref={scroller}
         class="window"

@@ -1,5 +1,6 @@
 /** Links between sections. On a daemon's own port, a link to a page that only the gateway's site has is plain text. */
 import type { ComponentChildren as Children } from "preact";
+import { agentName } from "./agents";
 import { ownerOf, serviceName, taskName } from "./names";
 import { link } from "./route";
 import { hasPage } from "./section";
@@ -15,6 +16,10 @@ export const To = ({ href, children }: { href: string; children: Children }) =>
 
 export const ServiceLink = ({ id }: { id: string }) => <To href={serviceHref(id)}>{serviceName(id)}</To>;
 export const AgentLink = ({ id, name }: { id: string; name?: string }) => <To href={agentHref(id)}>{name ?? id}</To>;
+/** Links to an agent of which the caller knows only the host name. */
+export const HostLink = ({ id, host }: { id: string; host?: string }) => (
+  <AgentLink id={id} name={agentName(id, host)} />
+);
 export const TaskLink = ({ id, name }: { id: string; name?: string }) => (
   <To href={taskHref(id)}>{taskName(id, name)}</To>
 );

@@ -22,6 +22,13 @@ export const Head = ({ say, more, children }: { say: string; more?: Children; ch
   </div>
 );
 
+/** Stands for a page whose data are on their way. */
+export const Loading = () => (
+  <p class="dim" role="status">
+    Loading…
+  </p>
+);
+
 /** `flush`: the content reaches the edges, as a table does. */
 export const Pane = (props: { title: string; aside?: Children; flush?: boolean; children: Children }) => (
   <section class="pane" aria-label={props.title}>
@@ -95,6 +102,8 @@ export interface Need {
   href: string;
   text: string;
   since?: number;
+  /** The address of its section in the manual. */
+  help?: string;
   /** Troubles that only follow from this one. */
   consequences?: { name: string }[];
 }
@@ -107,7 +116,7 @@ export function Needs({ needs, more = 0, shown = NEEDS_SHOWN }: { needs: Need[];
   return (
     <section class="pane needs" aria-label="What needs a look">
       <ul>
-        {needs.slice(0, needs.length - folded).map(({ state, name, href, text, since, consequences }) => (
+        {needs.slice(0, needs.length - folded).map(({ state, name, href, text, since, consequences, help }) => (
           <li key={`${href} ${name}`}>
             <Mark state={state} />
             {hasPage(href) ? <a href={href}>{name}</a> : <b>{name}</b>}
@@ -115,6 +124,11 @@ export function Needs({ needs, more = 0, shown = NEEDS_SHOWN }: { needs: Need[];
               {text}
               {consequences && (
                 <span class="dim"> This also affects {consequences.map((each) => each.name).join(", ")}.</span>
+              )}{" "}
+              {help && (
+                <a class="dim" href={help}>
+                  What to do
+                </a>
               )}
             </span>
             <span class="dim wide">

@@ -1,6 +1,6 @@
 /** For pages that read one thing, which may be missing or out of reach. */
 import { get, Refusal } from "./http";
-import { Head, Note } from "./parts";
+import { Head, Loading, Note } from "./parts";
 
 /** Returns `undefined` for status 404. */
 export async function getIfThere<T>(url: string): Promise<T | undefined> {
@@ -12,9 +12,9 @@ export async function getIfThere<T>(url: string): Promise<T | undefined> {
   }
 }
 
-/** Stands for a page that has no data: it is empty until the first answer, and then names the error. */
+/** Stands for a page that has no data: it says that it is loading, or names the error. */
 export const Unread = ({ what, error }: { what: string; error?: string }) =>
-  error ? <Head say={`${what} cannot be shown.`} more={error} /> : null;
+  error ? <Head say={`${what} cannot be shown.`} more={error} /> : <Loading />;
 
 /** Warns that the data on the page are older than the error. */
 export const Outdated = ({ error }: { error?: string }) =>

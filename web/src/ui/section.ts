@@ -45,8 +45,8 @@ export interface Entry {
   title: string;
   /** Returns the section that has the page `path`. */
   load: () => Promise<{ section: Section }>;
-  /** A gap in the menu comes before it. */
-  gap?: boolean;
+  /** The heading of its group in the menu. */
+  heading?: string;
   /** The page is reached by links and by the search, and the menu marks the entry with this path instead. */
   below?: string;
   /** Returns false if the reader may not see the page, or the cluster does not have it. */

@@ -1,6 +1,6 @@
 /** The table of external volumes, as the scheduler of services lists them. */
 import { size } from "../ui/format";
-import { AgentLink, ServiceLink } from "../ui/links";
+import { HostLink, ServiceLink } from "../ui/links";
 import { Marked } from "../ui/Mark";
 import type { Status } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
@@ -41,7 +41,7 @@ const COLUMNS: Column<ExternalVolume>[] = [
     title: "Agent",
     wide: true,
     value: ({ host }) => host ?? "",
-    cell: ({ agentId, host }) => (agentId && host ? <AgentLink id={agentId} name={host} /> : ""),
+    cell: ({ agentId, host }) => (agentId && host ? <HostLink id={agentId} host={host} /> : ""),
   },
   {
     title: "Size",

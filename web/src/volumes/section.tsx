@@ -1,9 +1,10 @@
 /** The page of persistent and external volumes. */
 import type { App } from "../marathon/wire";
 import { Act } from "../ui/Act";
+import { agentName } from "../ui/agents";
 import { byName, count, size } from "../ui/format";
 import { get, send } from "../ui/http";
-import { AgentLink, ServiceLink, To } from "../ui/links";
+import { HostLink, ServiceLink, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { Head, Note } from "../ui/parts";
@@ -81,7 +82,7 @@ function Delete({ volume, scheduler }: { volume: Volume; scheduler?: string }) {
       run={() => (service ? wipe(volume.id, service) : destroy(volume))}
     >
       <p>
-        All files of this volume of {size(volume.size)} on {agent.hostname} are deleted.{" "}
+        All files of this volume of {size(volume.size)} on {agentName(agent.id, agent.hostname)} are deleted.{" "}
         {service
           ? "So are the other volumes of its instance. An instance that takes its place starts with empty ones."
           : `The disk stays reserved for the role ${role}.`}
@@ -113,8 +114,8 @@ const columnsOf = (scheduler?: string): Column<Volume>[] => [
   {
     title: "Agent",
     wide: true,
-    value: ({ agent }) => agent.hostname,
-    cell: ({ agent }) => <AgentLink id={agent.id} name={agent.hostname} />,
+    value: ({ agent }) => `${agentName(agent.id, "")} ${agent.hostname}`,
+    cell: ({ agent }) => <HostLink id={agent.id} host={agent.hostname} />,
   },
   { title: "Size", wide: true, value: (volume) => volume.size, cell: (volume) => size(volume.size) },
   { title: "Action", value: () => "", cell: (volume) => <Delete volume={volume} scheduler={scheduler} /> },

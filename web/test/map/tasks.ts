@@ -118,7 +118,7 @@ describe("the map in the site of a secure cluster", () => {
     await tab.follow("Stop comparing");
     await tab.page.locator(".failures").first().waitFor();
     await deploy(payments(18443));
-    await tab.shows("Mended within the hour");
+    await tab.shows("Resolved within the hour");
 
     // The break may be shorter than one step of the slider, so the slider must stop at its exact time.
     const { marks } = (await (await tab.page.waitForResponse(/\/api\/past\?/)).json()) as Past;
@@ -135,7 +135,7 @@ describe("the map in the site of a secure cluster", () => {
     await tab.page.getByRole("heading", { name: "checkout cannot reach payments." }).waitFor();
     await reader.inspect("past");
     await tab.follow("Back to now");
-    await tab.shows("Mended within the hour");
+    await tab.shows("Resolved within the hour");
   });
 
   it("offers a viewer no control", async () => {

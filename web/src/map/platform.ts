@@ -1,0 +1,21 @@
+/** Tells a cluster's services from the platform below them, which the first view folds into one group. */
+import type { WireLink, WireNode } from "./wire";
+
+export const PLATFORM = "platform";
+const KINDS = ["process", "host", "uncontained"];
+
+/**
+ * Returns the ids of the machines, of the programs outside containers, and of the outside addresses that no service talks to.
+ * A map without services has no platform.
+ */
+export function platformOf(nodes: WireNode[], links: WireLink[]): Set<string> {
+  if (!nodes.some(({ kind }) => kind === "app" || kind === "service")) return new Set();
+  const services = new Set(nodes.filter(({ kind, pseudo }) => !pseudo && !KINDS.includes(kind)).map(({ id }) => id));
+  const peers = new Set(links.flatMap(({ from, to }) => (services.has(from) || services.has(to) ? [from, to] : [])));
+  const isPlatform = ({ id, kind, pseudo }: WireNode) => KINDS.includes(kind) || (pseudo && !peers.has(id));
+  return new Set(nodes.filter(isPlatform).map(({ id }) => id));
+}
+
+/** Leaves out the working links into the platform: every task has those, to its agent and to DNS. */
+export const linksBeside = (platform: Set<string>, links: WireLink[]) =>
+  platform.size === 0 ? links : links.filter(({ to, failed }) => failed || !platform.has(to));
