@@ -9,7 +9,7 @@ groups:
         labels: {escalate_to: lead}
         annotations: &annotations
           summary: '{{ $labels.cause }} is still firing.'
-          runbook_url: 'file:///usr/share/doc/paddock/docs/reference/runbook.md#{{ $labels.cause | toLower }}'
+          runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#{{ $labels.cause | toLower }}'
       - alert: StillCritical
         expr: *critical
         for: 30m
