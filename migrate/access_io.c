@@ -155,13 +155,19 @@ static void add_hosts(struct login *l, const struct pk_strs *endpoints)
 			pk_strs_add(&l->hosts, pk_bytes_str(url.host));
 }
 
-static int use_files(struct login *l, const char *ca, const char *identity, struct pk_err *err)
+char *mig_key_folder_of(const char *identity_file)
 {
-	char *path = realpath(identity, NULL);
+	char *path = realpath(identity_file, NULL), *folder = NULL;
 
 	if (path != NULL && strcmp(strrchr(path, '/'), "/admin.pem") == 0)
-		l->folder = pk_strdup(dirname(path));
+		folder = pk_strdup(dirname(path));
 	free(path);
+	return folder;
+}
+
+static int use_files(struct login *l, const char *ca, const char *identity, struct pk_err *err)
+{
+	l->folder = mig_key_folder_of(identity);
 	l->tls = net_tls_new(&(struct net_tls_opts){ .cert_file = identity, .trust_file = ca },
 			     err);
 	return l->tls != NULL ? 0 : err->code;

@@ -40,4 +40,7 @@ PK_CHECKED int mig_node_call(struct net_loop *loop, struct net_tls *tls, const c
 PK_CHECKED int mig_gateway_call(struct net_loop *loop, struct net_tls *tls, const json_t *machine,
 				struct mig_request q, json_t **answer, struct pk_err *err);
 
+/* Returns the absolute path of the key folder whose admin.pem this is, owned; or NULL. */
+char *mig_key_folder_of(const char *identity_file);
+
 #endif

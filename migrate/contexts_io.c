@@ -115,24 +115,53 @@ static void take_login(struct context *c, const char *source_name)
 	context_release(&source);
 }
 
-static int follow_context(const struct mig_run *run, const char *name, const char *ca,
-			  struct pk_err *err)
+struct ending { /* borrows all */
+	const struct mig_run *run;
+	const char *ca;
+	const json_t *trust_document, *secrets;
+};
+
+/* The source's folder gets keys too: an admin.pem that was copied from a machine is revoked with that machine. */
+static int follow_folder(const struct ending *e, enum mig_side side, const char *folder,
+			 struct pk_err *err)
 {
-	const struct mig_cluster *side = run->state.config.side;
+	if (folder == NULL)
+		return 0;
+	if (side == MIG_SOURCE && list_machines(folder, e->trust_document, err) != 0)
+		return err->code;
+	return give_keys(folder, e->ca, e->trust_document, e->secrets, err);
+}
+
+/* The key folder comes first, because a repeated run no longer recognizes the saved context. */
+static int move_context(const struct ending *e, enum mig_side from, struct context *c,
+			struct pk_err *err)
+{
+	const struct mig_cluster *side = e->run->state.config.side;
+	char *folder = c->identity_file != NULL ? mig_key_folder_of(c->identity_file) : NULL;
+	int rc = follow_folder(e, from, folder, err);
+
+	free(folder);
+	if (rc != 0)
+		return rc;
+	if (c->token != NULL && side[MIG_TARGET].context != NULL &&
+	    strcmp(c->name, side[MIG_TARGET].context) == 0)
+		take_login(c, side[MIG_SOURCE].context);
+	pk_strs_release(&c->gateways);
+	c->gateways = mig_access_endpoints(&e->run->access[MIG_TARGET], "gateway", "gateway", "");
+	return context_save(c, pk_bytes_str(e->ca), err);
+}
+
+static int follow_context(const struct ending *e, const char *name, struct pk_err *err)
+{
 	struct context c;
 	int rc = 0;
 
 	if (context_load(&c, name, &PK_ERR_INIT) != 0)
 		return 0;
-	if (leads_to(&c, &run->access[MIG_SOURCE]) || leads_to(&c, &run->access[MIG_TARGET])) {
-		if (c.token != NULL && side[MIG_TARGET].context != NULL &&
-		    strcmp(name, side[MIG_TARGET].context) == 0)
-			take_login(&c, side[MIG_SOURCE].context);
-		pk_strs_release(&c.gateways);
-		c.gateways = mig_access_endpoints(&run->access[MIG_TARGET], "gateway", "gateway",
-						  "");
-		rc = context_save(&c, pk_bytes_str(ca), err);
-	}
+	if (leads_to(&c, &e->run->access[MIG_SOURCE]))
+		rc = move_context(e, MIG_SOURCE, &c, err);
+	else if (leads_to(&c, &e->run->access[MIG_TARGET]))
+		rc = move_context(e, MIG_TARGET, &c, err);
 	context_release(&c);
 	return rc;
 }
@@ -140,19 +169,15 @@ static int follow_context(const struct mig_run *run, const char *name, const cha
 int mig_contexts_follow(struct mig_run *run, const json_t *trust_document, const json_t *secrets,
 			struct pk_err *err)
 {
-	const char *ca = value_str(run->access[MIG_SOURCE].doc, "ca");
-	const char *source = value_text(run->access[MIG_SOURCE].doc, "folder"),
-		   *target = value_text(run->access[MIG_TARGET].doc, "folder");
+	const json_t *source = run->access[MIG_SOURCE].doc, *target = run->access[MIG_TARGET].doc;
+	const struct ending e = { run, value_str(source, "ca"), trust_document, secrets };
 	struct pk_strs names = context_names();
 	int rc = 0;
 
 	for (size_t i = 0; i < names.count && rc == 0; i++)
-		rc = follow_context(run, names.items[i], ca, err);
+		rc = follow_context(&e, names.items[i], err);
 	pk_strs_release(&names);
-	if (rc == 0 && source != NULL)
-		rc = list_machines(source, trust_document, err);
-	/* An admin.pem that was copied from a machine is revoked with that machine. */
-	if (rc == 0 && source != NULL)
-		rc = give_keys(source, ca, trust_document, secrets, err);
-	return rc == 0 && target != NULL ? give_keys(target, ca, trust_document, secrets, err) : rc;
+	if (rc == 0)
+		rc = follow_folder(&e, MIG_SOURCE, value_text(source, "folder"), err);
+	return rc == 0 ? follow_folder(&e, MIG_TARGET, value_text(target, "folder"), err) : rc;
 }

@@ -33,6 +33,17 @@ def make_key_folder(desk: Workstation, name: str, machine: Machine) -> None:
     (folder / "nodes.json").write_text(json.dumps({"format": 1, "last": 1, "nodes": {machine.ip: 1}}))
 
 
+def save_key_folder_as_context(desk: Workstation, machine: Machine) -> None:
+    """Makes what `paddock cluster create` leaves to an owner of appliances, under the name MACHINE-keys."""
+    name = f"{machine.name}-keys"
+    make_key_folder(desk, name, machine)
+    context = desk.home / ".config/paddock/contexts" / name
+    context.mkdir()
+    (context / "ca.pem").write_text((desk.home / name / "ca.pem").read_text())
+    (context / "context.json").write_text(json.dumps({"format": 1, "gateways": [f"{machine.ip}:9443"], "own_ca": True,
+                                                      "identity_file": f"{desk.home}/{name}/admin.pem"}))
+
+
 @scenario
 def from_zookeeper() -> None:
     settings = {"quorumListenOnAllIPs": "true", "tickTime": 2000}
@@ -150,6 +161,8 @@ def salvage_of_either_side() -> None:
         old, lost, new, desk = site.add(), site.add(), site.add(), Workstation(site.folder)
         for machine in old, lost, new:
             desk.log_in(machine.name, machine, found_cluster([machine], STORE_BY_LOGIN))
+        for machine in old, new:
+            save_key_folder_as_context(desk, machine)
         old.run("printf kept | paddock secret set own")
         for target, victim, survivor in (lost, lost, old), (new, old, new):
             desk.run(f"zk-migrate start --source-context {old.name} --target-context {target.name} --lag-threshold=10s")
@@ -157,6 +170,8 @@ def salvage_of_either_side() -> None:
             desk.run("zk-migrate salvage --confirm")
             expect("the lost machine is listed", victim.name in survivor.wait_says("paddock cluster list", ""), False)
             survivor.wait_says("paddock secret get own", "kept")
+        for machine in old, new:
+            desk.run(f"paddock cluster list --timeout 60s --secrets {machine.name}-keys", says=new.name)
         new.run("paddock security rotate all")
 
 
