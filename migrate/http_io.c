@@ -37,7 +37,9 @@ int mig_http_post(struct net_loop *loop, const struct mig_post *post, json_t **a
 {
 	static const struct net_http_call_ops ops = { .on_done = on_done };
 	const struct mig_cluster *cluster = post->cluster;
-	struct api_client_opts opts = { .connect_ms = MIG_CONNECT_MS,
+	/* A busy machine may need long for a handshake, and many calls to its node or gateway are not repeated. */
+	int64_t connect_ms = post->tls_name != NULL ? NET_HANDSHAKE_TIMEOUT_MS : MIG_CONNECT_MS;
+	struct api_client_opts opts = { .connect_ms = connect_ms,
 					.tls_context = net_tls_ref(post->tls),
 					.tls_name = post->tls_name,
 					.token = post->token,
