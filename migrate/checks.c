@@ -209,11 +209,15 @@ static bool no_late_writes(const struct mig_state *s, struct pk_buf *out)
 static bool performance_baseline_met(const struct mig_state *s, struct pk_buf *out)
 {
 	const struct mig_health *target = &s->survey.health[MIG_TARGET];
+	/* A plain source had no TLS handshake. The factor covers the part that follows our side's. */
+	bool adds_tls = (s->record.target_is_secure || s->config.side[MIG_TARGET].tls) &&
+			!s->record.adopts && !s->config.side[MIG_SOURCE].tls;
+	int64_t baseline_us = s->record.latency_us + (adds_tls ? target->connect_us : 0);
 
 	pk_buf_printf(out, "the target answers in %.1f ms; the source took %.1f ms",
 		      (double)target->latency_us / 1000, (double)s->record.latency_us / 1000);
 	return target->quorum &&
-	       target->latency_us <= s->record.latency_us * BASELINE_FACTOR + BASELINE_SLACK_US;
+	       target->latency_us <= baseline_us * BASELINE_FACTOR + BASELINE_SLACK_US;
 }
 
 /* Only the source knows whether it has begun to take the tree back. */

@@ -70,9 +70,16 @@ struct probe {
 	struct net_stream *stream;
 	struct mig_health *health;
 	struct pk_buf answer;
-	int64_t began_us, took_us;
+	int64_t began_us, connect_us, took_us;
 	bool done;
 };
+
+static void on_probe_open(void *owner)
+{
+	struct probe *p = owner;
+
+	p->connect_us = net_now_fresh_us() - p->began_us;
+}
 
 static void on_answer(void *owner, struct pk_bytes in)
 {
@@ -109,8 +116,10 @@ static bool add_answer(struct mig_health *h, struct probe *p)
 
 	if (p->answer.len == 0)
 		return false;
-	if (h->answering++ == 0 || p->took_us < h->latency_us)
+	if (h->answering++ == 0 || p->took_us < h->latency_us) {
 		h->latency_us = p->took_us;
+		h->connect_us = p->connect_us;
+	}
 	if (mode.len == 0 || pk_bytes_starts(mode, pk_bytes_str("read-only"))) {
 		snprintf(h->problem, sizeof(h->problem), "a server answers, but does not serve");
 		return false;
@@ -138,7 +147,8 @@ static bool add_answer(struct mig_health *h, struct probe *p)
 static void run_probes(struct mig_ensemble *e, const char *word, struct mig_health *health,
 		       struct probe probes[ZKC_SERVERS_MAX])
 {
-	static const struct net_stream_ops ops = { .on_bytes = on_answer,
+	static const struct net_stream_ops ops = { .on_open = on_probe_open,
+						   .on_bytes = on_answer,
 						   .on_close = on_probe_closed };
 	size_t count = e->cluster->zookeeper.count;
 	int64_t deadline_ms = mig_now_ms() + MIG_CONNECT_MS;

@@ -18,6 +18,7 @@ struct mig_health {
 	int64_t zxid, nodes, connections;
 	int64_t proposal_bytes_max; /* the largest write since its leader began; 0: not known */
 	int64_t latency_us;         /* the latency of the quickest server */
+	int64_t connect_us; /* the part of that latency until our side of the connection was open */
 	char problem[MIG_TEXT_BYTES];
 };
 

@@ -81,6 +81,33 @@ static void test_finished_tasks_are_not_missed_but_drained_ones_are(void **state
 	assert_null(mig_alert_text(*state, MIG_ALERT_TASKS));
 }
 
+static bool meets_baseline(const struct mig_state *s)
+{
+	json_auto_t *checks = mig_checks(s, MIG_DONE(MIG_PHASE_HAND_OVER));
+	json_t *check;
+	size_t i;
+
+	json_array_foreach (checks, i, check)
+		if (value_is(check, "name", "performance_baseline_met"))
+			return value_flag(check, "passed");
+	return false;
+}
+
+static void test_a_handshake_that_the_source_lacks_is_no_slowness(void **state)
+{
+	struct mig_state *s = *state;
+
+	s->record.latency_us = 3000;
+	s->survey.health[MIG_TARGET] = (struct mig_health){ .quorum = true,
+							    .latency_us = 300000,
+							    .connect_us = 200000 };
+	assert_false(meets_baseline(s));
+	s->record.target_is_secure = true;
+	assert_true(meets_baseline(s));
+	s->survey.health[MIG_TARGET].latency_us = 900000;
+	assert_false(meets_baseline(s));
+}
+
 static void test_only_failures_during_the_phase_alert(void **state)
 {
 	survey_tasks(*state, "TASK_FAILED", 99, "");
@@ -120,6 +147,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_finished_tasks_are_not_missed_but_drained_ones_are),
+		TEST(test_a_handshake_that_the_source_lacks_is_no_slowness),
 		TEST(test_only_failures_during_the_phase_alert),
 		TEST(test_lists_and_force_never_waive_a_required_check),
 		TEST(test_a_record_of_a_later_format_is_left_alone),
