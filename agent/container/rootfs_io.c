@@ -498,6 +498,13 @@ static void make_work_dir(struct builder *b, const Ct__Image *image)
 		make_through_links(b, plan_work_dir(b->plan, image->config));
 }
 
+/* Returns whether all that the container mounts belongs to its group, so that its root could write there anyway. */
+static bool has_only_own_files(const Ct__Plan *plan)
+{
+	return plan->user_namespace && plan->isolated && !identity_is_planned(plan) &&
+	       !volumes_reach_host(plan) && plan->plugins == NULL;
+}
+
 /*
  * Once a volume is mounted, a path can lead through it to any folder of the host. For an
  * unprivileged container we therefore open all sources and make all mount points before the first
@@ -516,7 +523,8 @@ static void open_before_mounting(struct builder *b, const Ct__Image *image, int 
 				open_target(b, m->target, S_ISDIR(st.st_mode) ? S_IFDIR : S_IFREG));
 	}
 	make_work_dir(b, image);
-	b->maker = b->r->state->user;
+	if (!has_only_own_files(b->plan))
+		b->maker = b->r->state->user;
 }
 
 /* ---- an isolated command without an image ---- */
