@@ -108,6 +108,25 @@ def redis_keeps_its_keys() -> None:
         wait_for("its virtual address", answers, SECONDS, 0.5)
 
 
+@scenario
+def registry_takes_a_push_and_serves_a_task() -> None:
+    pull, push = free_port(), free_port()
+
+    def copy(port: int, *flags: str) -> bool:
+        return subprocess.run([need("/usr/bin/skopeo", "skopeo"), "--insecure-policy", "copy", "--src-tls-verify=false",
+                               "--dest-tls-verify=false", f"--src-creds={images.USER}:{images.PASSWORD}", *flags,
+                               f"docker://{source}", f"docker://127.0.0.1:{port}/hello"],
+                              capture_output=True, timeout=SECONDS).returncode == 0
+    source = registry().push("hello", Env=["PATH=/bin"])
+    with installed("registry", registry={"pullPort": pull, "pushPort": push}, service={"volume": 64}) as c:
+        login = "--dest-creds=push:" + c.paddock("secret", "get", "registry-password")
+        wait_for("a push", lambda: copy(push, login), SECONDS, 1)
+        expect("pushes without the login, and to the port for pulls", (copy(push), copy(pull, login)), (False, False))
+        c.paddock("app", "restart", "registry")
+        says("a task from the image", c.paddock("run", "--image", f"127.0.0.1:{pull}/hello", "cat /www/index.html"),
+             "hello")
+
+
 def layer_of(programs: list[str], folders: list[str]) -> bytes:
     """Return a layer with programs of this machine, their libraries, and some folders."""
     libraries = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=False).stdout
