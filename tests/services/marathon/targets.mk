@@ -6,6 +6,11 @@ $(O)/marathon-clients/package-lock.json: $(wildcard tests/services/marathon/pack
 marathon-check: programs $(O)/marathon-clients/package-lock.json
 	@$(PROVE) tests/services/marathon/run.py
 
+.PHONY: application-check
+## make application-check   config files, names, published ports and volumes with real images under paddock up; needs root
+application-check: programs
+	@$(PROVE) tests/services/marathon/application.py
+
 .PHONY: bench-marathon
 ## make bench-marathon   launches, an update, a listing, memory and takeover on simulated agents; PERCENT=10
 bench-marathon: programs $(O)/tests/master/swarm/swarm

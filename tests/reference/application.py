@@ -1,0 +1,22 @@
+"""A team's operator runs nginx, Python, PostgreSQL and Redis with config files, bare names and published ports."""
+import sys
+
+from lab import images
+from lab.application import check_application
+from lab.reference import REGISTRY, reference_cluster
+from lab.scenarios import run, scenario
+
+
+@scenario
+def operator_runs_an_application() -> None:
+    with reference_cluster(1, 1) as cluster:
+        def paddock(words: str, stdin: str) -> str:
+            line = cluster.command(words, "shop", stdin)
+            return cluster.machines[0].run(line.replace("--timeout 120s", "") if words.startswith("exec") else line)
+
+        images.push(cluster.registry, "nginx", "python", "postgres", "redis")
+        check_application(paddock, REGISTRY, cluster.machines[0].ip, [machine.ip for machine in cluster.machines])
+
+
+if __name__ == "__main__":
+    sys.exit(run("application"))
