@@ -3,11 +3,15 @@
 #include <math.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "mesosproto/fields.h"
 
-#define TYPE(name)      MESOS__CHECK_INFO__TYPE__##name
-#define INTERVAL_MS_MIN 10
+#define TYPE(name)            MESOS__CHECK_INFO__TYPE__##name
+#define INTERVAL_MS_MIN       10
+#define DELAY_DEFAULT_MS      15000 /* of both Mesos and Marathon */
+#define STARTING_PAUSE_MS_MIN 500
+#define STARTING_PAUSE_MS_MAX 5000
 
 static struct probe_spec timed(double delay, double interval, double timeout)
 {
@@ -49,6 +53,13 @@ static bool is_type(const Mesos__HealthCheck *health, Mesos__HealthCheck__Type t
 	return field != NULL && (!health->has_type || health->type == type);
 }
 
+/* Returns whether a try that begins at that age of the task ends before failures count. */
+static bool ends_in_grace(const Mesos__HealthCheck *health, const struct probe_spec *s,
+			  int64_t running_ms)
+{
+	return s->timeout_ms < field_seconds_ms(health->grace_period_seconds) - running_ms;
+}
+
 struct probe_spec probe_of_health(const Mesos__HealthCheck *health)
 {
 	Mesos__NetworkInfo__Protocol protocol = MESOS__NETWORK_INFO__PROTOCOL__IPv4;
@@ -58,6 +69,8 @@ struct probe_spec probe_of_health(const Mesos__HealthCheck *health)
 	struct probe_spec s = timed(health->delay_seconds, health->interval_seconds,
 				    health->timeout_seconds);
 
+	if (s.delay_ms == DELAY_DEFAULT_MS && ends_in_grace(health, &s, s.delay_ms))
+		s.delay_ms = STARTING_PAUSE_MS_MIN;
 	if (is_type(health, MESOS__HEALTH_CHECK__TYPE__COMMAND, health->command)) {
 		s.type = TYPE(COMMAND);
 		s.command = health->command;
@@ -193,4 +206,14 @@ enum health_verdict health_judge(struct health *h, const Mesos__HealthCheck *che
 		return HEALTH_SILENT;
 	h->known = true;
 	return ++h->failures >= check->consecutive_failures ? HEALTH_KILL : HEALTH_REPORT;
+}
+
+int64_t health_pause_ms(const struct health *h, const Mesos__HealthCheck *check, int64_t running_ms)
+{
+	struct probe_spec s = probe_of_health(check);
+	int64_t pause_ms = MIN(MAX(running_ms / 4, STARTING_PAUSE_MS_MIN), STARTING_PAUSE_MS_MAX);
+
+	if (h->ever_passed || !ends_in_grace(check, &s, running_ms + pause_ms))
+		return s.interval_ms;
+	return MIN(pause_ms, s.interval_ms);
 }

@@ -40,5 +40,9 @@ struct health {            /* zero at first */
 enum health_verdict { HEALTH_SILENT, HEALTH_REPORT, HEALTH_KILL };
 enum health_verdict health_judge(struct health *h, const Mesos__HealthCheck *check, int result,
 				 int64_t running_ms);
+/* Returns the pause before the next try. It is shorter than the interval while a task starts and failures do not
+ * count. For the same reason, probe_of_health shortens the default delay, but no other. */
+int64_t health_pause_ms(const struct health *h, const Mesos__HealthCheck *check,
+			int64_t running_ms);
 
 #endif

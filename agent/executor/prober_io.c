@@ -217,6 +217,11 @@ struct prober *prober_new(struct net_loop *loop, const char *container_dir, stru
 	return p;
 }
 
+void prober_set_pause(struct prober *p, int64_t pause_ms)
+{
+	net_timer_start(p->next, pause_ms, 0);
+}
+
 void prober_free(struct prober *p)
 {
 	if (p == NULL)

@@ -60,10 +60,11 @@ static void on_check(void *owner, int result)
 static void on_health_check(void *owner, int result)
 {
 	struct task *t = owner;
-	enum health_verdict verdict = health_judge(&t->health, t->info->health_check, result,
-						   net_now_ms(t->executor->loop) -
-							   t->running_since_ms);
+	const Mesos__HealthCheck *check = t->info->health_check;
+	int64_t running_ms = net_now_ms(t->executor->loop) - t->running_since_ms;
+	enum health_verdict verdict = health_judge(&t->health, check, result, running_ms);
 
+	prober_set_pause(t->health_checker, health_pause_ms(&t->health, check, running_ms));
 	if (verdict != HEALTH_SILENT)
 		report_running(t, REASON(TASK_HEALTH_CHECK_STATUS_UPDATED));
 	if (verdict == HEALTH_KILL)

@@ -37,6 +37,27 @@ static void test_failures_count_after_the_grace_period(void **state)
 	assert_int_equal(health_judge(&h, check, 0, 10000), HEALTH_KILL);
 }
 
+static void test_a_starting_task_is_checked_often_while_failures_do_not_count(void **state)
+{
+	const Mesos__HealthCheck *check = parse(state,
+						"{\"tcp\": {\"port\": 1}, \"interval_seconds\": "
+						"60, \"grace_period_seconds\": 300}");
+	struct health h = { 0 };
+
+	assert_int_equal(probe_of_health(check).delay_ms, 500);
+	assert_int_equal(health_pause_ms(&h, check, 500), 500);
+	assert_int_equal(health_pause_ms(&h, check, 100000), 5000);
+	assert_int_equal(health_pause_ms(&h, check, 280000), 60000);
+	assert_int_equal(health_judge(&h, check, 1, 1000), HEALTH_REPORT);
+	assert_int_equal(health_pause_ms(&h, check, 1000), 60000);
+
+	assert_int_equal(probe_of_health(parse(state, "{\"tcp\": {\"port\": 1}}")).delay_ms, 15000);
+	check = parse(
+		state,
+		"{\"tcp\": {\"port\": 1}, \"delay_seconds\": 30, \"grace_period_seconds\": 300}");
+	assert_int_equal(probe_of_health(check).delay_ms, 30000);
+}
+
 static void test_odd_settings_give_a_usable_probe(void **state)
 {
 	struct probe_spec spec = probe_of_health(parse(
@@ -90,6 +111,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_the_grace_period_ends_with_the_first_success),
 		TEST(test_failures_count_after_the_grace_period),
+		TEST(test_a_starting_task_is_checked_often_while_failures_do_not_count),
 		TEST(test_odd_settings_give_a_usable_probe),
 		TEST(test_redirects_are_followed_on_loopback_only),
 	};
