@@ -228,9 +228,11 @@ int plan_set_env_file(struct planner *p, const char *value)
  * the value from the environment of `docker`, of which a task may see nothing. */
 int plan_env_file(struct pk_arena *a, const char *text, Ct__Command *to, struct pk_err *err)
 {
+	const char *line_end = strchr(text, '\n') != NULL ? "\n" : "\r";
+
 	for (int number = 1; *text != '\0'; number++) {
 		text += strspn(text, " \t");
-		size_t len = strcspn(text, "\n"), name_len = strcspn(text, "=\n");
+		size_t len = strcspn(text, line_end), name_len = strcspn(text, "=\n");
 		struct pk_bytes line = pk_bytes(text, len - (len > 0 && text[len - 1] == '\r'));
 
 		if (text[0] != '#' && name_len < len) {
@@ -241,7 +243,7 @@ int plan_env_file(struct pk_arena *a, const char *text, Ct__Command *to, struct 
 					number);
 			ARENA_ADD(a, to, env, pk_arena_text(a, line));
 		}
-		text += len + (text[len] == '\n');
+		text += len + (text[len] != '\0');
 	}
 	return 0;
 }

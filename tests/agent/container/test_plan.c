@@ -214,6 +214,9 @@ static void test_an_env_file_names_its_wrong_line(void **state)
 	assert_contains(err.text, "line 3");
 	assert_int_equal(command.n_env, 1);
 	assert_string_equal(command.env[0], "A=b c ");
+	assert_int_equal(plan_env_file(&arena, "B=1\rC=2\r", &command, &err), 0);
+	assert_int_equal(command.n_env, 3);
+	assert_string_equal(command.env[2], "C=2");
 }
 
 static bool has_variable(const Ct__Plan *p, const char *variable)
