@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "container/network/port_relay.h"
 #include "container/pids.h"
 #include "container/sys.h"
 
@@ -129,6 +130,8 @@ static Ct__End *run(struct runner *rn, struct record *r, struct pk_err *err)
 		if (record_load(rn->target, r->a, above, err) != 0)
 			return NULL;
 	}
+	if (port_relay_is_asked(rn))
+		return port_relay_run(rn, err);
 	return runtime_of(rn->target->plan)->run(rn, err);
 }
 
