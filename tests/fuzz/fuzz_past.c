@@ -25,8 +25,9 @@ static void try_journal(struct pk_bytes text)
 	history_init(&h, NOW_MS);
 	history_init(&again, NOW_MS);
 	if (journal_load(&h, text, NULL) >= 0) {
-		answer_incidents(&h, &(struct viewpoint){ NOW_MS - 5000, true, -ZONE_MINUTES_MAX },
-				 false, &(struct pk_json){ .out = &out });
+		answer_incidents(
+			&h, &(struct viewpoint){ NOW_MS - 5000, true, -ZONE_MINUTES_MAX, NULL },
+			false, &(struct pk_json){ .out = &out });
 		answer_marks(&h, 1, NOW_MS, NULL, &(struct pk_json){ .out = &out });
 		pk_buf_clear(&out);
 		journal_add_all(&h, &out);

@@ -25,7 +25,9 @@ static const char *role_of(const struct caller *c)
 		return "admin";
 	if (caller_may(c, RIGHT_OPERATE, "/"))
 		return "operator";
-	return caller_may(c, RIGHT_VIEW, "/") ? "viewer" : "probe";
+	if (caller_may(c, RIGHT_VIEW, "/"))
+		return "viewer";
+	return c->kind == CALLER_USER && c->grant_count > 0 ? "team" : "probe";
 }
 
 static void get_api(void *about, const struct request *q)
@@ -41,7 +43,8 @@ static void get_api(void *about, const struct request *q)
 	pk_json_object(&j, "capabilities");
 	pk_json_bool(&j, "historic_reports", true);
 	pk_json_end(&j);
-	export_write_plugins(h->graph, "plugins", &j);
+	if (strcmp(role_of(q->caller), "team") != 0)
+		export_write_plugins(h->graph, "plugins", &j);
 	if (q->principal != NULL)
 		pk_json_str(&j, "user", q->principal);
 	pk_json_str(&j, "role", role_of(q->caller));
@@ -155,13 +158,13 @@ static void close_about(void *about)
 static const struct route routes[] = {
 	{ "/api", "GET", REALM_READONLY, HUB_ROUTE_PROBE, get_api,
 	  .help = "The app's id and version, the plugins, and the caller's role.",
-	  .need = NEED_VIEWER, .daemons = HUB_PROBE_DAEMONS },
+	  .need = NEED_PATH_VIEWER, .daemons = HUB_PROBE_DAEMONS },
 	{ "/api/probes", "GET", REALM_READONLY, 0, get_probes,
 	  .help = "The probes that report; with ?sparse, only whether there is one.",
 	  .need = NEED_VIEWER },
 	{ "/api/render-time", "POST", REALM_READONLY, ROUTE_NO_CHANGE, post_render_time,
 	  .help = "The page reports how long it took to draw, for the metrics.",
-	  .need = NEED_VIEWER },
+	  .need = NEED_PATH_VIEWER },
 	{ "/metrics", "GET", REALM_READONLY, 0, get_metrics, .help = "Metrics for Prometheus.",
 	  .need = NEED_VIEWER },
 	{ "/health", "GET", REALM_OPEN, 0, get_health, .help = "200 while the app runs.",

@@ -62,6 +62,8 @@ static bool read_query(struct asking *a, const char *view, bool is_for_page)
 	net_http_query_each(a->q.http, note_option, &has_options);
 	a->query.is_filtered = has_options || is_for_page;
 	a->query.is_for_page = is_for_page;
+	if (!caller_may(a->q.caller, RIGHT_VIEW, "/"))
+		a->query.team = caller_ref(a->q.caller);
 	return true;
 }
 

@@ -92,14 +92,17 @@ static void write_details(struct asking *a, const struct view *v, const struct v
 static void answer_details(struct asking *a, const struct graph *g)
 {
 	/* No filter hides a node here, and the nodes that only the page's views have are found too. */
-	const struct view_query q = { a->query.kind, .is_for_page = true, .splits_addresses = true,
+	const struct view_query q = { a->query.kind,
+				      .is_for_page = true,
+				      .splits_addresses = true,
+				      .team = a->query.team,
 				      .hides_arguments = a->query.hides_arguments,
 				      .hides_environment = a->query.hides_environment };
 	struct pk_buf body = PK_BUF_INIT;
 	struct view *v = view_build(g, &q, NULL);
 	const struct view_node *n = view_find(v, id_in_path(a));
 
-	if (n == NULL) {
+	if (n == NULL || (q.team != NULL && n->is_hidden)) {
 		hub_refuse(&a->q, 404, "The view %s has no node with the id '%.200s'.",
 			   q.kind->name, id_in_path(a));
 		view_free(v);
@@ -168,7 +171,8 @@ static void get_by_query(void *views, const struct request *q)
 		     data->is_for_page, answer);
 }
 
-#define ANSWER(...) .data = &(const struct route_data){ __VA_ARGS__ }, .need = NEED_VIEWER
+#define ANSWER(...)    .data = &(const struct route_data){ __VA_ARGS__ }, .need = NEED_VIEWER
+#define FOR_TEAMS(...) .data = &(const struct route_data){ __VA_ARGS__ }, .need = NEED_PATH_VIEWER
 
 static const struct route routes[] = {
 	{ TOPOLOGY_PATH, "GET", REALM_READONLY, 0, get_by_query,
@@ -183,12 +187,13 @@ static const struct route routes[] = {
 	{ (TOPOLOGY_PATH "/{view}/{id}"), "GET", REALM_READONLY, ROUTE_LONG_ID, get_by_path,
 	  .help = "One node with its controls, children, connections and the samples of its "
 		  "metrics.",
-	  ANSWER(answer_details, false) },
+	  FOR_TEAMS(answer_details, false) },
 	{ "/api/map", "GET", REALM_READONLY, 0, get_by_query,
 	  .help = "The nodes and links of a view in short, as the page draws them.",
-	  ANSWER(answer_map, true) },
+	  FOR_TEAMS(answer_map, true) },
 	{ "/api/map/ws", "GET", REALM_READONLY, 0, get_by_query,
-	  .help = "A WebSocket with the same, and then its changes.", ANSWER(answer_socket, true) },
+	  .help = "A WebSocket with the same, and then its changes.",
+	  FOR_TEAMS(answer_socket, true) },
 	{ "/api/report", "GET", REALM_READONLY, 0, get_by_query,
 	  .help = "All that the app knows, as one report in Weave Scope's format.",
 	  ANSWER(answer_report, false) },

@@ -9,6 +9,7 @@
 #include "net/gzip.h"
 #include "net/websocket.h"
 #include "view/feed.h"
+#include "view/place.h"
 
 #define TICK_MS 50
 #define SHAPE_EVERY_MS                                                                             \
@@ -68,6 +69,22 @@ static void count_views(const struct graph *g, size_t counts[VIEW_KINDS])
 	}
 }
 
+/* Counts a team's nodes without building each view, so a view of groups gets the number of their members. */
+static void count_visible(const struct view *v, size_t counts[VIEW_KINDS])
+{
+	memset(counts, 0, VIEW_KINDS * sizeof(*counts));
+	for (enum topology t = TOPOLOGY_NONE + 1; t < TOPOLOGIES; t++) {
+		size_t visible = 0;
+
+		for (const struct map_node *n = NULL; (n = graph_next(v->graph, t, n)) != NULL;)
+			visible += place_is_visible(v, n);
+		for (size_t i = 0; i < VIEW_KINDS; i++)
+			if ((view_kinds[i].topologies & 1u << t) != 0 ||
+			    (view_kinds[i].group_key != NULL && view_kinds[i].members == t))
+				counts[i] += visible;
+	}
+}
+
 static void refresh_counts(struct watchers *all)
 {
 	const struct graph *g = all->hub->graph;
@@ -83,12 +100,14 @@ static void refresh_counts(struct watchers *all)
 
 void watchers_write_map_head(struct watchers *all, const struct view *v, struct pk_json *out)
 {
-	size_t past_counts[VIEW_KINDS], *counts = all->counts, silent = 0;
+	size_t own_counts[VIEW_KINDS], *counts = all->counts, silent = 0;
 
-	if (v->graph == all->hub->graph)
+	if (v->query->team != NULL)
+		count_visible(v, counts = own_counts);
+	else if (v->graph == all->hub->graph)
 		refresh_counts(all);
 	else
-		count_views(v->graph, counts = past_counts);
+		count_views(v->graph, counts = own_counts);
 	pk_json_str(out, "view", v->query->kind->name);
 	stamp_write(out, "time", graph_now_ms(v->graph));
 	pk_json_uint(out, "total", v->unsearched_count);

@@ -141,6 +141,22 @@ static void write_incidents(struct entries *e, size_t most, const struct viewpoi
 	free(e->all);
 }
 
+static bool is_own_app(const json_t *party, const struct caller *caller)
+{
+	return value_is(party, "view", "services") && value_str(party, "id")[0] == '/' &&
+	       caller_may(caller, RIGHT_VIEW, value_str(party, "label"));
+}
+
+/* An incident tells of the changes at both ends, so a team sees it only if both are its own, or one is an address. */
+static bool is_visible(const json_t *incident, const struct caller *caller)
+{
+	const json_t *to = value_at(incident, "to");
+
+	return caller_may(caller, RIGHT_VIEW, "/") ||
+	       (is_own_app(value_at(incident, "from"), caller) &&
+		(is_own_app(to, caller) || value_at(to, "id") == NULL));
+}
+
 void answer_incidents(const struct history *h, const struct viewpoint *v, bool is_live,
 		      struct pk_json *out)
 {
@@ -150,12 +166,14 @@ void answer_incidents(const struct history *h, const struct viewpoint *v, bool i
 	size_t i;
 
 	json_object_foreach (h->open, key, incident)
-		if (value_text(incident, "id") != NULL &&
+		if (value_text(incident, "id") != NULL && is_visible(incident, v->caller) &&
 		    (is_live || value_int(incident, "since") <= v->time_ms))
 			entries_add(&broken, by_gravity(incident));
 	json_array_foreach (h->ended, i, incident) {
 		int64_t until_ms = value_int(incident, "until");
 
+		if (!is_visible(incident, v->caller))
+			continue;
 		if (!is_live && value_int(incident, "since") <= v->time_ms &&
 		    v->time_ms <= until_ms)
 			entries_add(&broken, by_gravity(incident));

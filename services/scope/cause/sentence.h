@@ -4,6 +4,7 @@
 #ifndef PK_CAUSE_SENTENCE_H
 #define PK_CAUSE_SENTENCE_H
 
+#include "api/caller.h"
 #include "api/value.h"
 
 #define ZONE_MINUTES_MAX (16 * 60)
@@ -11,8 +12,9 @@
 /* The reader's place in time. An incident that ended before `time_ms` is told in the past tense. */
 struct viewpoint {
 	int64_t time_ms;
-	bool has_zone;    /* without it, clock times are followed by "UTC" */
-	int zone_minutes; /* east of UTC */
+	bool has_zone;               /* without it, clock times are followed by "UTC" */
+	int zone_minutes;            /* east of UTC */
+	const struct caller *caller; /* borrowed; NULL sees every incident */
 };
 
 /* "payments went to version 18", without a full stop. */

@@ -178,7 +178,7 @@ static int open_part(struct hub *h, void **owner, struct pk_err *err)
 static const struct route routes[] = {
 	{ "/api/incidents", "GET", REALM_READONLY, 0, past_get_incidents,
 	  .help = "The links that are broken, and what changed just before each broke.",
-	  .need = NEED_VIEWER },
+	  .need = NEED_PATH_VIEWER },
 	{ "/api/past", "GET", REALM_READONLY, 0, past_get_period,
 	  .help = "The traffic, the failures and the changes of a period, for the slider.",
 	  .need = NEED_VIEWER },

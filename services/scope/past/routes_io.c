@@ -56,7 +56,9 @@ void past_get_incidents(void *owner, const struct request *q)
 	struct recorder *r = owner;
 	int64_t now_ms = graph_now_ms(r->hub->graph);
 	const char *zone = net_http_query(q->http, "tz");
-	struct viewpoint v = { .time_ms = now_ms, .has_zone = zone != NULL && *zone != '\0' };
+	struct viewpoint v = { .time_ms = now_ms,
+			       .caller = q->caller,
+			       .has_zone = zone != NULL && *zone != '\0' };
 	struct pk_buf body = PK_BUF_INIT;
 
 	if (!read_time(q, "timestamp", &v.time_ms) ||

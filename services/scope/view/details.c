@@ -58,6 +58,7 @@ static void write_child_group(const struct view *v, const struct view_node *oute
 			      const struct child_group *group, struct pk_json *out)
 {
 	const struct view_query q = { view_kind_named(group->view), .only_host = outer->host_id,
+				      .team = v->query->team,
 				      .hides_arguments = v->query->hides_arguments,
 				      .hides_environment = v->query->hides_environment };
 	struct map_index written = { 0 };
@@ -72,7 +73,8 @@ static void write_child_group(const struct view *v, const struct view_node *oute
 	       (n = graph_next(v->graph, group->topology, n)) != NULL) {
 		if (place_is_elsewhere(outer->host_id, describe_host_id(n)))
 			continue;
-		const char *id = n != outer->node && view_contains(v, outer, n)
+		const char *id = n != outer->node && view_contains(v, outer, n) &&
+						 place_is_visible(v, n)
 					 ? id_in(v, q.kind, n, &scratch)
 					 : NULL;
 
@@ -209,7 +211,7 @@ static void write_connections(const struct view *v, const struct view_node *n, b
 
 	for (const struct view_edge *e = as_server ? n->in : n->out; e != NULL;
 	     e = as_server ? e->next_in : e->next_out) {
-		if (e->sum.port != 0)
+		if (e->sum.port != 0 && (v->query->team == NULL || view_edge_is_shown(e)))
 			rows[count++] = (struct row){ e, as_server ? e->from : e->to };
 	}
 	qsort(rows, count, sizeof(*rows), compare_rows);

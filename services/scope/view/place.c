@@ -16,11 +16,27 @@ static bool is_listed(const char *list, const char *name)
 	return false;
 }
 
+/* The keys are those that mesos/ gives to apps and tasks. */
+bool place_is_visible(const struct view *v, const struct map_node *n)
+{
+	if (v->query->team == NULL)
+		return true;
+	const struct map_node *app = describe_ancestor(v->graph, n, TOPOLOGY_APP);
+	const struct map_node *task = describe_ancestor(v->graph, n, TOPOLOGY_TASK);
+	const char *path = app != NULL    ? map_node_get(app, "marathon_app_id")
+			   : task != NULL ? map_node_get(task, "mesos_label_paddock.path")
+					  : NULL;
+
+	return path != NULL && caller_may(v->query->team, RIGHT_VIEW, path);
+}
+
 bool place_passes(const struct view *v, const struct map_node *n)
 {
 	const struct view_query *q = v->query;
 	int stopped = q->options[OPTION_STOPPED], system = q->options[OPTION_SYSTEM];
 
+	if (!place_is_visible(v, n))
+		return false;
 	if (!q->is_filtered)
 		return true;
 	if (q->namespaces != NULL && q->kind->has_namespaces &&
@@ -136,6 +152,16 @@ static struct view_node *outside_node(struct view *v, const char *address, bool 
 	else
 		n = pseudo_node(v, "pseudo:", pk_bytes_str(address != NULL ? address : "unknown"),
 				"address", NULL);
+	n->is_outside = true;
+	return n;
+}
+
+struct view_node *place_others(struct view *v, bool is_client)
+{
+	struct view_node *n = pseudo_node(v,
+					  "pseudo:others:", pk_bytes_str(is_client ? "in" : "out"),
+					  "address", "Outside your groups");
+
 	n->is_outside = true;
 	return n;
 }
@@ -269,7 +295,7 @@ void place_nodes(struct view *v)
 		place_members(v, kind->members);
 	if ((kind->topologies & (BIT(TOPOLOGY_SERVICE) | BIT(TOPOLOGY_DEPLOYMENT))) != 0)
 		place_members(v, TOPOLOGY_POD);
-	if ((kind->options & BIT(OPTION_SYSTEM)) != 0 && q->only_host == NULL &&
+	if ((kind->options & BIT(OPTION_SYSTEM)) != 0 && q->only_host == NULL && q->team == NULL &&
 	    (!q->is_filtered || q->options[OPTION_PSEUDO] == OPTION_SHOW))
 		place_uncontained(v);
 }

@@ -28,4 +28,9 @@ bool place_passes(const struct view *v, const struct map_node *n);
 /* Returns the value by which the view groups this member, or an empty text. */
 struct pk_bytes place_group_name(const struct view *v, const struct map_node *member);
 
+/* Returns whether the query's team, if it has one, may see the node. `n` may be NULL. */
+bool place_is_visible(const struct view *v, const struct map_node *n);
+/* Returns the pseudo node that stands for all clients, or all servers, that the team may not see. */
+struct view_node *place_others(struct view *v, bool is_client);
+
 #endif

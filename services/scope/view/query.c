@@ -182,6 +182,7 @@ int view_query_parse(struct view_query *q, const struct view_kind *kind, view_pa
 
 void view_query_release(struct view_query *q)
 {
+	caller_unref(q->team);
 	free(q->namespaces);
 	search_free(q->search);
 	*q = (struct view_query){ 0 };

@@ -4,6 +4,7 @@
 #ifndef PK_VIEW_QUERY_H
 #define PK_VIEW_QUERY_H
 
+#include "api/caller.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "report/node.h"
@@ -50,6 +51,9 @@ struct view_query { /* zero but for the kind, it shows everything */
 	bool splits_addresses; /* an edge to or from the internet is for one address */
 	/* The id of a host, or NULL. Only that host's nodes and their own links then need to be in the view. */
 	const char *only_host;
+	/* A caller who may view only some groups, or NULL. The view then hides every node outside those groups, and
+	 * their links to the outside end at a pseudo node. view_query_release drops a reference. */
+	const struct caller *team;
 };
 
 /* Returns the value of a parameter of the request, or NULL. */

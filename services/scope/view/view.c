@@ -72,18 +72,25 @@ static bool is_the_internet(const struct view_node *n)
 	return n->is_outside && strcmp(n->kind, "internet") == 0;
 }
 
-/* `service` may be NULL. It stands for the end in the views that show services. */
-static void place_service_or_end(struct view *v, const struct map_node *service,
+/* `service` may be NULL. It stands for the end in the views that show services. Returns false for an end
+ * that the team may not see. */
+static bool place_service_or_end(struct view *v, const struct map_node *service,
 				 const struct map_end *end, bool is_client, struct places *out)
 {
 	struct view_node *own = service != NULL
 					? map_index_find(&v->by_id, pk_bytes_str(service->id))
 					: NULL;
 
-	if (own != NULL && own->node == service)
+	if (own != NULL && own->node == service && place_is_visible(v, service)) {
 		*out = (struct places){ { own }, 1 };
-	else
+	} else if (v->query->team == NULL ||
+		   place_is_visible(v, graph_find(v->graph, end->container))) {
 		place_end(v, end, is_client, out);
+	} else {
+		*out = (struct places){ { place_others(v, is_client) }, 1 };
+		return false;
+	}
+	return true;
 }
 
 static void add_link(void *view, const struct map_link *link)
@@ -94,8 +101,12 @@ static void add_link(void *view, const struct map_link *link)
 
 	if (place_is_elsewhere(v->query->only_host, link->from.host))
 		return;
-	place_service_or_end(v, graph_find(v->graph, link->from_service), &link->from, true, &from);
-	place_service_or_end(v, service, &link->to, false, &to);
+	bool sees_client = place_service_or_end(v, graph_find(v->graph, link->from_service),
+						&link->from, true, &from);
+	bool sees_server = place_service_or_end(v, service, &link->to, false, &to);
+
+	if (!sees_client && !sees_server)
+		return;
 	for (size_t f = 0; f < from.count; f++) {
 		from.all[f]->failed += link->failed;
 		for (size_t t = 0; t < to.count; t++) {
@@ -109,7 +120,7 @@ static void add_link(void *view, const struct map_link *link)
 							   address);
 
 			add_figures(e, link);
-			if (service != NULL)
+			if (service != NULL && place_is_visible(v, service))
 				e->service = describe_label(service);
 		}
 	}
@@ -123,7 +134,7 @@ static void add_adjacency(struct view *v, struct view_node *n)
 	for (uint32_t i = 0; i < called->count; i++) {
 		struct view_node *to = map_index_find(&v->by_id, pk_bytes_str(called->all[i]->key));
 
-		if (to != NULL)
+		if (to != NULL && v->query->team == NULL)
 			edge_between(v, n, to, &(struct map_link){ 0 }, NULL);
 	}
 }

@@ -143,6 +143,36 @@ def check_other_framework(c: LocalMap, login: Headers) -> None:
     expect("stop", one.act("stop").json().get("state"), "exited")
 
 
+def check_map_of_a_team(c: LocalMap, login: Headers) -> None:
+    """The shop calls itself and the bank, on a port that serves and on a closed one."""
+    calls = "".join(f"busybox wget -qO /dev/null http://127.0.0.1:{port}/; " for port in (7001, 7002, 7003))
+    for name, port in (("/shop/api", 7001), ("/bank/api", 7002)):
+        c.deploy({"id": name, "cmd": f"busybox httpd -p {port}; while :; do {calls}busybox sleep 1; done",
+                  "cpus": 0.05, "mem": 32, "portDefinitions": []})
+    until("the links", lambda: c.link("shop/api", "bank/api") and c.link("bank/api", "shop/api"))
+    until("the bank's incident", lambda: "bank" in c.call("GET", "/api/incidents").text)
+
+    def seen(path: str) -> Any:
+        answer = c.call("GET", path, login=login)
+        expect(f"the status, and the bank, in {path}: {answer.text}", (answer.status, "bank" in answer.text),
+               (200, False))
+        return answer.json()
+    services = seen("/api/map?view=services")
+    expect("the links to the outside", {("/shop/api;<app>", "pseudo:others:out", 7002),
+                                        ("pseudo:others:in", "/shop/api;<app>", 7001)} -
+           {(link["from"], link["to"], link["port"]) for link in services["links"]}, set())
+    for view in services["counts"]:
+        for node in seen(f"/api/map?view={view}&pseudo=show&system=all")["nodes"]:
+            details = c.call("GET", f"/api/topology/{view}/{quote(node['id'])}", login=login)
+            expect(f"the bank in {details.text}", "bank" in details.text, False)
+    seen(f"/api/topology/services/{quote('/shop/api;<app>')}")
+    seen("/api/incidents")
+    expect("what stays closed", [c.call("GET", path, login=login).status for path in (
+        f"/api/topology/services/{quote('/bank/api;<app>')}", "/api/report", "/api/past")], [404, 403, 403])
+    expect("the daemons in paddock map", ["paddock-store" in c.paddock("map", *words)
+                                          for words in (["shop"], ["--all"])], [False, True])
+
+
 def task_controls(hosts: Hosts) -> None:
     host = hosts.add("secure")
     host.start_engine()
@@ -169,4 +199,5 @@ def task_controls(hosts: Hosts) -> None:
                                  for user in ("viewer", "operator")], [403, 200])
         until("the scheduler's record of the user", lambda: any(
             "the-owner" in line and "/v2/tasks/delete" in line for line in c.paddock("audit", "--json").splitlines()))
+        check_map_of_a_team(c, logins["owner"])
     host.power_off()
