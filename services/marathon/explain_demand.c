@@ -134,6 +134,28 @@ static void add_need(const struct demand *d, enum refusal r, struct pk_buf *out)
 			      r == REFUSAL_MEM ? "memory" : "disk");
 }
 
+/* A port that no task uses may still lie outside the range that an agent offers. */
+static void tell_port_range(struct telling *t, const struct last_offer *last)
+{
+	int64_t lowest = INT64_MAX, highest = 0;
+	json_t *resource, *range;
+	size_t k, n;
+
+	json_array_foreach (value_at(last->offer, "resources"), k, resource) {
+		if (!value_is(resource, "name", "ports"))
+			continue;
+		json_array_foreach (value_at(resource, "ranges"), n, range) {
+			lowest = least(lowest, value_int(range, "begin"));
+			highest = most(highest, value_int(range, "end"));
+		}
+	}
+	if (highest > 0)
+		pk_buf_printf(t->out,
+			      ". The ports that %.100s offers lie between %" PRId64 " and %" PRId64
+			      "; a service port may lie outside",
+			      agent_name(last), lowest, highest);
+}
+
 static void add_needs(const struct demand *d, unsigned refusals, struct pk_buf *out)
 {
 	for (enum refusal r = REFUSAL_CPUS; r <= REFUSAL_PORTS; r++) {
@@ -192,6 +214,8 @@ static void tell_shortages(struct telling *t)
 		tell_none_has(t, BIT(r));
 		if (amount_needed(t->d, r) >= 0)
 			tell_best(t, r);
+		else if (r == REFUSAL_PORTS)
+			tell_port_range(t, best);
 	}
 	if (everywhere != 0)
 		return;

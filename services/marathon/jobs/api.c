@@ -142,6 +142,8 @@ static void run_route(struct job_call *c, const struct api *api, const struct jo
 	char *id = pk_strndup((const char *)values[0].data, values[0].len);
 
 	c->reply->status = route->status;
+	c->faults.warnings = json_array();
+	c->faults.quoted_numbers = true;
 	c->job = names_job ? job_find(c->all, api->dialect, id) : NULL;
 	c->part = pk_strndup((const char *)values[names_job].data, values[names_job].len);
 	bool reads = route->right == RIGHT_JOB_READ;
@@ -152,6 +154,7 @@ static void run_route(struct job_call *c, const struct api *api, const struct jo
 	else if (allowed && check_dry_run(c, route) && job_call_is_current(c) &&
 		 (!route->has_body || (c->body = rest_body(c->request, c->reply)) != NULL))
 		route->handler(c);
+	rest_warnings(c->reply, &c->faults);
 	faults_release(&c->faults);
 	json_decref(c->body);
 	free(c->part);

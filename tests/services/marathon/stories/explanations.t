@@ -25,7 +25,7 @@ GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation":
 PUT /v2/apps/w?force=true&partialUpdate=false {"cmd": "x", "requirePorts": true, "ports": [80, 443]} -> 200
 wait 1
 GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation":
-  "No agent has ports 80 and 443 free."}}]}
+  "~No agent has ports 80 and 443 free. The ports that a"}}]}
 PUT /v2/apps/w?force=true&partialUpdate=false {"cmd": "x", "role": "edge", "acceptedResourceRoles": ["edge"]} -> 200
 wait 1
 GET /v2/queue -> 200 {"queue": [{"processedOffersSummary": {"explanation":
