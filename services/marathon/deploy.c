@@ -8,6 +8,7 @@
  * The last --zk_max_versions ended ones are kept: they say why, and are the history of groups.
  */
 #include "marathon/engine.h"
+#include "marathon/event_log.h"
 #include "marathon/kept.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
@@ -160,6 +161,7 @@ static void end(struct marathon *m, struct deployment *d, enum deploy_state stat
 {
 	d->state = state;
 	trace_end(m, d);
+	event_log_deployment(m, d);
 	for (struct change *c = d->changes; c < d->changes + d->change_count; c++) {
 		if (c->service->change == c) {
 			c->service->change = NULL;
@@ -321,6 +323,7 @@ void deploy_begin(struct marathon *m, struct deployment *d)
 		record_spec(m, d->changes[k].to);
 	record_deployment(m, d);
 	deploy_resume(m, d);
+	event_log_deployment(m, d);
 	pk_counter_add(m->metrics, METRIC_DEPLOYMENTS, 1);
 	trace_note(m, d, "deployment.begun", "id=%s changes=%zu first=%s", d->id.text,
 		   d->change_count, d->change_count > 0 ? d->changes[0].id : "none");

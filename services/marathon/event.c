@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "marathon/api/view.h"
+#include "marathon/event_log.h"
 
 bool event_wanted(const struct marathon *m, const char *type)
 {
@@ -17,6 +18,7 @@ void event_send(struct marathon *m, const char *type, json_t *members)
 
 void event_status(struct marathon *m, const struct instance *i, size_t task, const char *message)
 {
+	event_log_task(m, i, task, message);
 	if (!event_wanted(m, "status_update_event"))
 		return;
 	json_t *ports = json_array(), *addresses = json_array();

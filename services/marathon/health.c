@@ -1,6 +1,7 @@
 /* Health and readiness: the checks that the scheduler runs, and the verdicts of executors. */
 #include <stdio.h>
 
+#include "marathon/event_log.h"
 #include "marathon/silence.h"
 
 #define FIRST_CHECK_MS 5000 /* at the latest, whatever the interval */
@@ -175,6 +176,8 @@ static void count_result(struct marathon *m, struct instance *i, size_t index, c
 			 json_pack("{sb}", "alive", state->passing));
 	if (health_of(i) == before)
 		return;
+	if (health_of(i) != HEALTH_UNKNOWN)
+		event_log_health(m, i, failure);
 	event_send(m, "instance_health_changed_event",
 		   json_pack("{ss ss so sb}", "instanceId", instance_id(i).text, "runSpecId",
 			     i->service->id, "runSpecVersion", stamp_value(i->spec->version),

@@ -9,6 +9,7 @@
 #include "marathon/ask.h"
 #include "marathon/autoscale.h"
 #include "marathon/definition/secrets.h"
+#include "marathon/event_log.h"
 #include "marathon/every_machine.h"
 #include "marathon/import.h"
 #include "marathon/measures.h"
@@ -113,6 +114,7 @@ void marathon_free(struct marathon *m)
 	json_decref(m->machines.places);
 	network_release(m);
 	requests_free(m->requests);
+	event_log_free(m->event_log);
 	timelines_free(m->timelines);
 	json_decref(m->places);
 	json_decref(m->volumes);

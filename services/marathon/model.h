@@ -285,6 +285,7 @@ struct marathon {
 	TAILQ_HEAD(, relocation) relocations; /* relocation/relocation.h */
 	struct deployments running, ended;
 	struct timelines *timelines;
+	struct event_log *event_log;        /* NULL until this scheduler leads */
 	const struct rest_request *request; /* set while a request is served */
 	int64_t history_from; /* every deployment after this version is in the two lists */
 	int advances;         /* rounds of deployment steps in this turn */

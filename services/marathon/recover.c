@@ -9,6 +9,7 @@
 
 #include "marathon/autoscale.h"
 #include "marathon/definition/audit.h"
+#include "marathon/event_log.h"
 #include "marathon/import.h"
 #include "marathon/network.h"
 #include "marathon/relocation/relocation.h"
@@ -416,6 +417,7 @@ int marathon_lead(struct marathon *m, struct pk_err *err)
 		record_framework(m);
 	}
 	resume_deployments(m);
+	event_log_begin(m);
 	volumes_claim_all(m);
 	specs_retain(m);
 	audit_begin(m);

@@ -1,4 +1,5 @@
 /* The scheduler's routes: what every scheduler answers itself, and the way into the leader's core. */
+#include "api/audit_io.h"
 #include "api/flags_io.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -24,11 +25,36 @@ static void on_core_request(void *server, const struct rest_request *request,
 	marathon_request(leader_core(server), request, reply);
 }
 
+/* Followers poll, so each user and id get one record a minute. */
+static void audit_event_log(struct server *s, const struct request *q)
+{
+	const char *id = net_http_query(q->http, "id") != NULL ? net_http_query(q->http, "id")
+							       : "/";
+	int64_t minute = net_now_ms(s->loop) / MINUTE_MS;
+	char *key = pk_asprintf("%s %s", q->principal, id);
+	bool is_new = true;
+
+	if (minute != s->audited_minute)
+		s->audited_count = 0;
+	s->audited_minute = minute;
+	for (size_t k = 0; k < s->audited_count; k++)
+		is_new &= strcmp(s->audited_reads[k], key) != 0;
+	if (is_new && s->audited_count < PK_COUNT(s->audited_reads) &&
+	    strlen(key) < sizeof(s->audited_reads[0]))
+		memcpy(s->audited_reads[s->audited_count++], key, strlen(key) + 1);
+	if (is_new)
+		audit_write(q->principal, q->peer, "READ_EVENTS", 200, id);
+	free(key);
+}
+
 static void ask_core(void *server, const struct request *q)
 {
 	struct server *s = server;
 
 	mark_as_leaders(s, q->http);
+	if (q->caller != NULL && q->principal != NULL &&
+	    strcmp(q->route->path, "/v2/eventlog") == 0)
+		audit_event_log(s, q);
 	gatekeeper_serve(s->gatekeeper, q);
 }
 

@@ -47,6 +47,10 @@ struct server {                          /* set the options, and zero the rest *
 	struct net_timer *keep_alive;
 	struct logging *logging;
 	struct secret_client *secrets;
+	/* "USER ID" of the first reads of the event log that got an audit record in this minute. */
+	char audited_reads[32][256];
+	size_t audited_count;
+	int64_t audited_minute;
 
 	struct marathon *core; /* also exists on a standby, which follows the leader's records */
 

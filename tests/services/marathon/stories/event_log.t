@@ -1,0 +1,16 @@
+# The event log tells what happened to the services at or below an id, oldest first.
+POST /v2/apps {"id": "/shop/web", "cmd": "x"} -> 201
+POST /v2/apps {"id": "/shopping", "cmd": "x", "instances": 0} -> 201
+wait 2
+GET /v2/eventlog?id=shop -> 200 {"events": [{"id": "/shop/web", "text": "~The deployment of version"},
+  {"kind": "task", "warning": false, "text": "~is running."}, {"text": "The deployment finished."}]}
+PUT /v2/apps/shop/web {"instances": 0} -> 200
+wait 30
+GET /v2/eventlog?id=shop/web&limit=3 -> 200 {"events": [{"text": "Scaling from 1 to 0 began."},
+  {"warning": false, "text": "~was stopped."}, {"text": "The deployment finished."}]}
+GET /v2/eventlog?after=99999999999999999999 -> 200 {"events": []}
+GET /v2/eventlog?limit=-1 -> 400
+
+# A new leader knows the stored deployments.
+restart
+GET /v2/eventlog?id=shop -> 200 {"events": [{"text": "~The deployment of version"}, {"text": "Scaling from 1 to 0 began."}]}
