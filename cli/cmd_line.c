@@ -5,29 +5,59 @@
 
 #include "base/mem.h"
 #include "base/version.h"
+#include "cli/help.h"
 
 #define ABOUT_INDENT 18
 
-/* The command words of other tools, and our commands for them. */
+/* The command words of other tools, and our commands for them. The rows of zk also hold without a group. */
 static const struct {
-	const char *word, *ours;
+	const char *group, *word, *ours;
 } habits[] = {
-	{ "put", "paddock zk set, or zk create" },
-	{ "del", "paddock zk rm" },
-	{ "cat", "paddock zk get" },
-	{ "txn", "paddock zk multi" },
-	{ "member", "paddock zk config, or paddock status" },
-	{ "members", "paddock zk config, or paddock status" },
-	{ "endpoint", "paddock status" },
-	{ "snapshot", "paddock zk export, and zk import" },
-	{ "kv", "paddock zk" },
-	{ "agent", "paddock up, or paddock agents" },
-	{ "ps", "paddock tasks" },
-	{ "top", "paddock stats" },
-	{ "deploy", "paddock app deploy" },
-	{ "start", "paddock up" },
-	{ "stop", "paddock down" },
-	{ "monitor", "paddock logs -f" },
+	{ "zk", "put", "paddock zk set, or zk create" },
+	{ "zk", "del", "paddock zk rm" },
+	{ "zk", "cat", "paddock zk get" },
+	{ "zk", "txn", "paddock zk multi" },
+	{ "zk", "member", "paddock zk config, or paddock status" },
+	{ "zk", "members", "paddock zk config, or paddock status" },
+	{ "zk", "endpoint", "paddock status" },
+	{ "zk", "snapshot", "paddock zk export, and zk import" },
+	{ "zk", "kv", "paddock zk" },
+	{ "", "agent", "paddock up, or paddock agents" },
+	{ "", "nodes", "paddock agents, or paddock cluster list" },
+	{ "", "top", "paddock stats" },
+	{ "", "deploy", "paddock apply, or paddock app deploy" },
+	{ "", "rm", "paddock app rm" },
+	{ "", "delete", "paddock app rm" },
+	{ "", "start", "paddock up" },
+	{ "", "stop", "paddock down for the local cluster, or paddock app scale APP 0" },
+	{ "", "monitor", "paddock logs -f" },
+	{ "app", "stop", "paddock app scale APP 0" },
+	{ "app", "start", "paddock app scale APP INSTANCES" },
+	{ "app", "add", "paddock app deploy" },
+	{ "app", "create", "paddock app deploy" },
+	{ "app", "update", "paddock app deploy" },
+	{ "app", "exec", "paddock exec" },
+	{ "app", "events", "paddock events" },
+	{ "job", "start", "paddock job run" },
+	{ "job", "stop", "paddock job kill" },
+	{ "secret", "add", "paddock secret set" },
+	{ "secret", "create", "paddock secret set" },
+	{ "node", "rm", "paddock cluster remove" },
+	{ "node", "delete", "paddock cluster remove" },
+	{ "node", "drain", "paddock drain" },
+};
+
+/* A verb that a group lacks means the first of these that the group has. */
+static const struct {
+	const char *group; /* NULL: every group */
+	const char *verbs, *ours;
+} synonyms[] = {
+	{ "", "ps ls", "tasks" },
+	{ "client", "rm remove delete", "revoke" },
+	{ NULL, "ls list", "list ls status" },
+	{ NULL, "rm remove delete", "rm remove uninstall" },
+	{ NULL, "show status describe inspect", "show describe status" },
+	{ NULL, "create", "add" },
 };
 
 /* Is it one of the group's, without a further blank? */
@@ -112,7 +142,10 @@ void cli_unknown(const char *group, const char *word, struct pk_buf *out)
 
 	pk_buf_printf(out, "unknown command %s", word);
 	for (size_t i = 0; i < PK_COUNT(habits); i++) {
-		if (strcmp(habits[i].word, word) == 0) {
+		bool fits = strcmp(habits[i].group, group) == 0 ||
+			    (*group == '\0' && strcmp(habits[i].group, "zk") == 0);
+
+		if (fits && strcmp(habits[i].word, word) == 0) {
 			pk_buf_printf(out, ": here it is %s\n", habits[i].ours);
 			return;
 		}
@@ -139,6 +172,25 @@ const struct cli_command *cli_command_named(const char *group, const char *word)
 			return &cli_commands[i];
 	}
 	return NULL;
+}
+
+static const struct cli_command *command_meant(const char *group, const char *word)
+{
+	const struct cli_command *command = cli_command_named(group, word);
+
+	for (size_t i = 0; command == NULL && i < PK_COUNT(synonyms); i++) {
+		struct pk_strs verbs = pk_strs_split(synonyms[i].verbs, " ");
+		struct pk_strs ours = pk_strs_split(synonyms[i].ours, " ");
+		bool fits = pk_strs_has(&verbs, word) &&
+			    (synonyms[i].group != NULL ? strcmp(synonyms[i].group, group) == 0
+						       : *group != '\0');
+
+		for (size_t k = 0; fits && command == NULL && k < ours.count; k++)
+			command = cli_command_named(group, ours.items[k]);
+		pk_strs_release(&verbs);
+		pk_strs_release(&ours);
+	}
+	return command;
 }
 
 static bool is_group(const char *word)
@@ -184,6 +236,9 @@ enum cli_line_end cli_line_read(struct cli_line *line, int argc, char *const *ar
 
 		if (is_any(word, "help", "--help", "-h")) {
 			help = true;
+		} else if (strcmp(word, HELP_ALL) == 0) {
+			cli_overview(group, text);
+			return CLI_LINE_SHOW;
 		} else if (*group == '\0' && is_any(word, "version", "--version", "-version")) {
 			pk_buf_printf(text, "paddock %s\n", pk_version_shown());
 			return CLI_LINE_SHOW;
@@ -192,14 +247,17 @@ enum cli_line_end cli_line_read(struct cli_line *line, int argc, char *const *ar
 			if (cli_option_takes_next(word) && i + 1 < argc)
 				add(line, argv[++i]);
 		} else {
-			line->command = cli_command_named(group, word);
+			line->command = command_meant(group, word);
 			if (line->command == NULL && (*group != '\0' || !is_group(word)))
 				return refuse(group, word, text);
 			group = line->command == NULL ? word : group;
 		}
 	}
 	if (line->command == NULL) {
-		cli_overview(group, text);
+		if (*group == '\0')
+			help_first_screen(text);
+		else
+			cli_overview(group, text);
 		return help ? CLI_LINE_SHOW : CLI_LINE_REFUSE;
 	}
 	if (help)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "cli/bench/bench_io.h"
-#include "cli/cmd.h"
+#include "cli/completion_names_io.h"
 
 #define NAME_BYTES 64
 
@@ -79,7 +79,7 @@ static void bash(void)
 
 	printf("# bash completion for paddock, made by: paddock completion bash\n"
 	       "_paddock() {\n"
-	       "\tlocal cur=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]} words=\n"
+	       "\tlocal cur=${COMP_WORDS[COMP_CWORD]} command=${COMP_WORDS[1]} words= names=\n"
 	       "\tif [ \"$COMP_CWORD\" -gt 2 ] && ");
 	group_test();
 	printf("; then\n"
@@ -104,9 +104,13 @@ static void bash(void)
 			printf("--%s ", cmd->opts[k].name);
 		printf("--help");
 		arguments(cli_commands[i].name);
-		printf("' ;;\n");
+		printf("'%s ;;\n", completion_has_names(&cli_commands[i]) ? " names=1" : "");
 	}
 	printf("\tesac\n"
+	       "\tif [[ $names && $cur != -* ]]; then\n"
+	       "\t\twords=$(\"${COMP_WORDS[0]}\" completion names \"$command\" 2>/dev/null)\n"
+	       "\t\tif [[ $cur == /* && $words ]]; then words=/${words//$'\\n'/ /}; fi\n"
+	       "\tfi\n"
 	       "\tmapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$cur\")\n"
 	       "\tif [ ${#COMPREPLY[@]} = 0 ] && [[ $cur != -* ]]; then compopt -o default "
 	       "2>/dev/null; "
@@ -175,6 +179,11 @@ static void zsh(void)
 			quoted(text, strlen(text));
 		}
 		printf(" '*:argument:");
+		if (completion_has_names(&cli_commands[i])) {
+			printf("{compadd -- $(paddock completion names \"%s\" 2>/dev/null)}' ;;\n",
+			       cli_commands[i].name);
+			continue;
+		}
 		if (!has_arguments(cli_commands[i].name)) {
 			printf("_files' ;;\n");
 			continue;
@@ -208,6 +217,10 @@ static void fish(void)
 		printf("complete -c paddock -f -n '%s' -a %s -d ", before, leaf);
 		quoted(cmd->about, cli_sentence(cmd->about));
 		putchar('\n');
+		if (completion_has_names(&cli_commands[i]))
+			printf("complete -c paddock -f -n '%s' -a '(paddock completion names "
+			       "\"%s\" 2>/dev/null)'\n",
+			       when, cli_commands[i].name);
 		if (has_arguments(cli_commands[i].name)) {
 			printf("complete -c paddock -f -n '%s' -a '", when);
 			arguments(cli_commands[i].name);
@@ -233,7 +246,9 @@ int cmd_completion(const struct cli *c)
 		void (*print)(void);
 	} shells[] = { { "bash", bash }, { "zsh", zsh }, { "fish", fish } };
 
-	for (size_t i = 0; i < PK_COUNT(shells); i++) {
+	if (c->args.count == 2 && strcmp(c->args.items[0], "names") == 0)
+		return completion_print_names(c);
+	for (size_t i = 0; c->args.count == 1 && i < PK_COUNT(shells); i++) {
 		if (strcmp(c->args.items[0], shells[i].name) == 0) {
 			shells[i].print();
 			return CLI_OK;

@@ -70,14 +70,35 @@ static void print_table(const json_t *all)
 		table_text(&t, doc_text(c.at, "fingerprint"));
 	}
 	table_print(&t, "There is no context: paddock login URL saves one.");
+	DOC_EACH (c, all)
+		if (value_flag(c.at, "current") && !value_is(c.at, "name", "(machine)"))
+			gateway_warn_of_local_cluster(doc_text(c.at, "name"));
+}
+
+static bool exists(const char *name)
+{
+	struct pk_strs names = context_names();
+	bool found = pk_strs_has(&names, name);
+
+	pk_strs_release(&names);
+	return found;
 }
 
 int cmd_context(struct remote *r)
 {
 	const struct cli *c = r->cli;
-	const char *name = c->args.count > 0 ? c->args.items[0] : NULL;
+	const char *verb = c->args.count > 0 ? c->args.items[0] : "";
+	const char *name = c->args.count > 0 ? c->args.items[c->args.count - 1] : NULL;
+	bool removes = c->set.remove_context;
 
-	if (name == NULL && c->set.remove_context)
+	if (c->args.count == 2 &&
+	    (strcmp(verb, "rm") == 0 || strcmp(verb, "remove") == 0 || strcmp(verb, "delete") == 0))
+		removes = true;
+	else if (c->args.count == 2 && strcmp(verb, "use") != 0)
+		return pk_err_set(&r->err, PK_EINVAL, "write use NAME or rm NAME");
+	if ((strcmp(verb, "ls") == 0 || strcmp(verb, "list") == 0) && !exists(verb))
+		name = NULL;
+	if (name == NULL && removes)
 		return pk_err_set(&r->err, PK_EINVAL, "name the context to remove");
 	if (name == NULL) {
 		json_auto_t *all = describe_all();
@@ -88,8 +109,8 @@ int cmd_context(struct remote *r)
 			print_table(all);
 		return 0;
 	}
-	int rc = c->set.remove_context ? context_remove(name, &r->err) : context_use(name, &r->err);
-	if (rc == 0 && c->set.remove_context)
+	int rc = removes ? context_remove(name, &r->err) : context_use(name, &r->err);
+	if (rc == 0 && removes)
 		cli_say("The context %s and its token are removed.", name);
 	else if (rc == 0)
 		cli_say("The current context is now %s.", name);

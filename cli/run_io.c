@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/version.h"
+#include "cli/help.h"
 #include "cli/remote_io.h"
 #include "cli/zk/zk_io.h"
 
@@ -55,6 +57,23 @@ static int exec_own_words(int argc, char *const *argv)
 	return argc;
 }
 
+/* Some commands take their verb as an argument: user group [list|add|rm]. */
+static void accept_usual_verb(const struct cli_command *command, struct pk_strs *args)
+{
+	static const char *const verbs[][2] = { { "ls", "list" },
+						{ "remove", "rm" },
+						{ "delete", "rm" } };
+	bool has_verb = strncmp(command->args, "[list", 5) == 0 ||
+			strncmp(command->args, "[show", 5) == 0;
+
+	for (size_t i = 0; has_verb && args->count > 0 && i < PK_COUNT(verbs); i++) {
+		if (strcmp(args->items[0], verbs[i][0]) == 0) {
+			free(args->items[0]);
+			args->items[0] = pk_strdup(verbs[i][1]);
+		}
+	}
+}
+
 int cli_read(struct cli_reading *r, const struct cli_command *command, int argc, char *const *argv,
 	     struct zks *session, struct pk_err *err)
 {
@@ -73,6 +92,7 @@ int cli_read(struct cli_reading *r, const struct cli_command *command, int argc,
 	int rc = pk_cmd_parse(&r->cmd, own, argv, &r->cli.set, &r->cli.args, err);
 	for (int i = own; i < argc; i++)
 		pk_strs_add(&r->cli.args, pk_bytes_str(argv[i]));
+	accept_usual_verb(command, &r->cli.args);
 	if (session == NULL && command->run == cmd_zk_create)
 		note_zkcli_ttl(argc, argv, &r->notes);
 	return rc;
@@ -97,23 +117,36 @@ static int run(const struct cli_reading *r, const struct cli_command *command)
 	return status;
 }
 
+static int run_own(const struct cli_command *command, int argc, char *const *argv)
+{
+	char name[CLI_NAME_BYTES], help[] = "--help";
+	struct pk_buf text = PK_BUF_INIT;
+
+	snprintf(name, sizeof(name), "paddock %s", command->name);
+	if (argc != 2 || (strcmp(argv[1], help) != 0 && strcmp(argv[1], HELP_ALL) != 0))
+		return command->own_run(name, argc, argv);
+	help_examples(command, &text);
+	cli_print(&text, false);
+	return command->own_run(name, argc, (char *[]){ argv[0], help, NULL });
+}
+
 int cli_run(const struct cli_command *command, int argc, char *const *argv, struct zks *session)
 {
 	struct cli_reading r;
-	char name[CLI_NAME_BYTES];
 	struct pk_err err = PK_ERR_INIT;
 	struct pk_buf text = PK_BUF_INIT;
 	int status = CLI_OK;
 
-	if (command->own_run != NULL) {
-		snprintf(name, sizeof(name), "paddock %s", command->name);
-		return command->own_run(name, argc, argv);
-	}
+	if (command->own_run != NULL)
+		return run_own(command, argc, argv);
 	int rc = cli_read(&r, command, argc, argv, session, &err);
-	if (rc < 0) {
+	if (rc < 0 && strcmp(argv[argc - 1], HELP_ALL) != 0) {
 		status = cli_fail(&r.cli, CLI_USAGE, "%s", err.text);
-	} else if (rc == PK_CMD_HELP) {
-		pk_cmd_help(&r.cmd, &text);
+	} else if (rc < 0 || rc == PK_CMD_HELP) {
+		if (session != NULL)
+			pk_cmd_help(&r.cmd, &text);
+		else
+			help_command(command, strcmp(argv[argc - 1], HELP_ALL) == 0, &text);
 		cli_print(&text, false);
 	} else if (rc == PK_CMD_VERSION) {
 		printf("paddock %s\n", pk_version_shown());

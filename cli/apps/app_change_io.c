@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
+#include "cli/apps/app_group_io.h"
 #include "cli/apps/app_history_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/apply_jobs_io.h"
@@ -246,7 +247,7 @@ int cmd_app_deploy(struct remote *r)
 	return rc;
 }
 
-int cmd_app_scale(struct remote *r)
+static int scale_one(struct remote *r)
 {
 	const char *text = r->cli->args.items[1];
 	long count = strtol(text, NULL, 10);
@@ -257,7 +258,12 @@ int cmd_app_scale(struct remote *r)
 	return change_app(r, "PUT", "?", json_pack("{s:i}", "instances", (int)count), "is scaled");
 }
 
-int cmd_app_resize(struct remote *r)
+int cmd_app_scale(struct remote *r)
+{
+	return app_for_each(r, scale_one);
+}
+
+static int resize_one(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
 	json_auto_t *size = json_object();
@@ -277,17 +283,27 @@ int cmd_app_resize(struct remote *r)
 		      : change_app(r, "PUT", "?inPlace=true&", json_incref(size), "is resized");
 }
 
+int cmd_app_resize(struct remote *r)
+{
+	return app_for_each(r, resize_one);
+}
+
 int app_restart(struct remote *r, const char *id)
 {
 	return send_change(r, (struct change){ "POST", change_target(r, "apps", id, "/restart?"),
 					       NULL, id, "is restarted" });
 }
 
-int cmd_app_restart(struct remote *r)
+static int restart_one(struct remote *r)
 {
 	int rc = app_get(r, r->cli->args.items[0], "", NULL);
 
 	return rc == 0 ? app_restart(r, r->cli->args.items[0]) : rc;
+}
+
+int cmd_app_restart(struct remote *r)
+{
+	return app_for_each(r, restart_one);
 }
 
 /* Stops are a deployment's first step. Any later step belongs to the deployments that the removal has replaced. */
@@ -308,6 +324,10 @@ int cmd_app_rm(struct remote *r)
 
 	if (*id == '\0')
 		return pk_err_set(&r->err, PK_EINVAL, "the name is empty");
+	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, id) : NULL;
+	if (members != NULL)
+		return pk_err_set(&r->err, rc,
+				  "%s is a group: add --group to remove all that is in it", id);
 	json_auto_t *ids = json_pack("[o]", value_string(id));
 	bool keeps = set->group || set->keep_volumes;
 	if (rc == 0 && keeps && (rc = app_scheduler_has(r, "keep_volumes")) == 0)
@@ -483,6 +503,18 @@ int cmd_app_steer(struct remote *r)
 	json_t *answer = NULL;
 	int rc = find_deployment(r, &answer, &id);
 
+	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, app) : NULL;
+	DOC_EACH (member, members) {
+		const char *own = value_text(doc_last(value_at(member.at, "deployments")), "id");
+
+		if (own != NULL && id != NULL && strcmp(own, id) != 0) {
+			rc = pk_err_set(&r->err, PK_ESTATE,
+					"%s has several deployments: name one app", app);
+			break;
+		}
+		id = own != NULL ? own : id;
+		rc = 0;
+	}
 	if (rc == 0 && id == NULL)
 		rc = pk_err_set(&r->err, PK_ESTATE, "no deployment of %s is under way", app);
 	if (rc == 0) {

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
+#include "cli/apps/app_group_io.h"
 #include "cli/apps/app_search_io.h"
 #include "cli/tasks/output_io.h"
 #include "net/relay.h"
@@ -97,13 +98,18 @@ int cmd_app_list(struct remote *r)
 	struct request request = { .target = "/v2/apps?embed=apps.counts&embed=apps.deployments" };
 	json_t *answer = NULL;
 	int rc = remote_scheduler(r, &request, &answer);
+	json_t *apps = value_at(answer, "apps");
 
+	for (size_t k = json_array_size(apps); r->cli->args.count > 0 && k-- > 0;)
+		if (!service_is_within(doc_text(json_array_get(apps, k), "id"),
+				       r->cli->args.items[0]))
+			json_array_remove(apps, k);
 	if (rc == 0 && r->cli->set.json) {
-		doc_print(value_at(answer, "apps"));
+		doc_print(apps);
 	} else if (rc == 0) {
 		struct table t = table_new(APP_HEADINGS);
 
-		DOC_EACH (app, value_at(answer, "apps"))
+		DOC_EACH (app, apps)
 			add_app(&t, app.at);
 		table_print(&t, "no apps; paddock app deploy FILE starts one");
 	}
@@ -210,6 +216,53 @@ static void print_failure(const json_t *failure)
 		has_output ? doc_text(failure, "taskId") : "");
 }
 
+/* The label /shop/db:5432 has the name shopdb, followed by the scheduler's usual name. */
+static void print_vip(const char *label)
+{
+	const char *port = strrchr(label, ':');
+	struct pk_buf name = PK_BUF_INIT;
+	struct net_addr address;
+
+	for (const char *c = label; port != NULL && c < port; c++)
+		if (*c != '/')
+			pk_buf_add_u8(&name, (uint8_t)*c);
+	if (port != NULL)
+		cli_say("address for tasks: %s%s%s", pk_buf_str(&name),
+			*label == '[' || net_addr_parse(&address, pk_buf_str(&name), 0, NULL) == 0
+				? ""
+				: ".marathon.l4lb.thisdcos.directory",
+			port);
+	pk_buf_release(&name);
+}
+
+/* Prints the names at which the app answers. */
+static void print_addresses(const json_t *app)
+{
+	const json_t *mappings = value_at(app, "container.portMappings");
+	const char *name = json_string_value(json_array_get(value_at(app, "dnsNames"), 0));
+
+	if (name != NULL && json_array_size(mappings) == 0)
+		cli_say("address for tasks: %s", name);
+	DOC_EACH (port, mappings != NULL ? mappings : value_at(app, "portDefinitions")) {
+		char host_label[48];
+		const char *key;
+		json_t *value;
+
+		if (name != NULL)
+			cli_say("address for tasks: %s:%d", name,
+				(int)value_int(port.at, "containerPort"));
+		json_object_foreach (value_at(port.at, "labels"), key, value)
+			if (strncmp(key, "VIP", 3) == 0 && json_is_string(value))
+				print_vip(json_string_value(value));
+		if (value_flag(port.at, "publish"))
+			cli_say("published: port %d of the cluster's machines",
+				(int)value_int(port.at, "servicePort"));
+		snprintf(host_label, sizeof(host_label), "labels.HAPROXY_%zu_VHOST", port.index);
+		if (value_text(app, host_label) != NULL)
+			cli_say("host name at the load balancer: %s", value_text(app, host_label));
+	}
+}
+
 static void print_app(struct remote *r, const json_t *app)
 {
 	struct table t = table_new(APP_HEADINGS);
@@ -218,6 +271,7 @@ static void print_app(struct remote *r, const json_t *app)
 	table_print(&t, "");
 	putchar('\n');
 	print_instances(value_at(app, "tasks"));
+	print_addresses(app);
 	if (value_at(app, "autoscale") != NULL)
 		print_autoscaling(r, doc_text(app, "id"));
 	print_waiting(r, app);
@@ -225,19 +279,33 @@ static void print_app(struct remote *r, const json_t *app)
 		print_failure(value_at(app, "lastTaskFailure"));
 }
 
+static void print_group(struct remote *r, const json_t *apps)
+{
+	DOC_EACH (app, apps) {
+		if (app.index > 0)
+			putchar('\n');
+		print_app(r, app.at);
+	}
+}
+
 int cmd_app_show(struct remote *r)
 {
 	json_t *answer = NULL;
 	int rc = app_get(r, r->cli->args.items[0], DETAILS, &answer);
+	json_auto_t *members = rc == PK_ENOENT ? app_group_members(r, r->cli->args.items[0]) : NULL;
 
-	if (rc == 0 && r->cli->set.json)
+	if (members != NULL && r->cli->set.json)
+		doc_print(members);
+	else if (members != NULL)
+		print_group(r, members);
+	else if (rc == 0 && r->cli->set.json)
 		doc_print(value_at(answer, "app"));
 	else if (rc == 0)
 		print_app(r, value_at(answer, "app"));
 	if (rc == 0 && !r->cli->set.json)
 		app_note_balancer_problems(r, value_at(answer, "app"));
 	json_decref(answer);
-	return rc;
+	return members != NULL ? 0 : rc;
 }
 
 static int add_task(struct remote *r, const char *id, json_t *tasks)
@@ -250,19 +318,37 @@ static int add_task(struct remote *r, const char *id, json_t *tasks)
 }
 
 /* An app that keeps failing has no instance most of the time: then its last failure is shown. */
-static int find_instances(struct remote *r, const json_t *seen, json_t *tasks)
+static int add_instances(struct remote *r, const json_t *app, const json_t *seen, json_t *tasks)
 {
-	json_t *answer = NULL;
-	int rc = app_get(r, r->cli->args.items[0], DETAILS, &answer);
-	const char *failed = value_text(answer, "app.lastTaskFailure.taskId");
+	const char *failed = value_text(app, "lastTaskFailure.taskId");
+	bool is_down = value_int(app, value_count(app, "healthChecks") > 0 ? "tasksHealthy"
+									   : "tasksRunning") == 0;
+	int rc = failed != NULL && is_down ? add_task(r, failed, tasks) : 0;
 
-	DOC_EACH (instance, value_at(answer, "app.tasks")) {
+	DOC_EACH (instance, value_at(app, "tasks")) {
 		if (rc == 0 && json_object_get(seen, doc_text(instance.at, "id")) == NULL)
 			rc = add_task(r, doc_text(instance.at, "id"), tasks);
 	}
-	if (rc == 0 && failed != NULL && value_int(answer, "app.tasksRunning") == 0)
-		rc = add_task(r, failed, tasks);
-	json_decref(answer);
+	return rc;
+}
+
+static int find_instances(struct remote *r, const json_t *seen, json_t *tasks)
+{
+	const char *id = r->cli->args.items[0];
+	json_auto_t *answer = NULL, *all = NULL;
+	int rc = app_get(r, id, DETAILS, &answer);
+
+	if (rc != PK_ENOENT)
+		return rc == 0 ? add_instances(r, value_at(answer, "app"), seen, tasks) : rc;
+	if ((rc = app_check_exists(r, id)) != 0 || (rc = task_list(r, &all)) != 0)
+		return rc;
+	json_auto_t *members = app_group_members(r, id), *listed = doc_index(all, "id");
+	DOC_EACH (app, members)
+		if (rc == 0)
+			rc = add_instances(r, app.at, listed, tasks);
+	DOC_EACH (task, all) /* also those of pods */
+		if (task_is_within(task.at, id) && !task_has_ended(task.at))
+			json_array_append(tasks, task.at);
 	return rc;
 }
 

@@ -9,7 +9,7 @@
 #include "api/stamp.h"
 #include "base/encode.h"
 #include "base/mem.h"
-#include "cli/apps/app_io.h"
+#include "cli/apps/app_group_io.h"
 #include "cli/local/local_io.h"
 #include "cli/moment_io.h"
 #include "cli/tasks/task_io.h"
@@ -31,6 +31,7 @@ struct stream {
 struct search {
 	struct remote *r;
 	char *app;
+	json_t *members;    /* the apps to search: that one, or those of that group */
 	struct stamp since; /* "" without --since */
 	json_t *scheduler;  /* its /v2/info, or NULL */
 	json_t *seen;       /* for each container its index in `streams` */
@@ -102,7 +103,7 @@ static void add_task(struct search *s, const struct peer *agent, json_t *task)
 }
 
 /* Only a refused login is an error; an agent that cannot be asked is reported. */
-static int ask_agent(struct search *s, const json_t *agent)
+static int ask_agent(struct search *s, const json_t *agent, const char *app)
 {
 	struct pk_buf target = PK_BUF_INIT;
 	json_auto_t *answer = NULL;
@@ -111,7 +112,7 @@ static int ask_agent(struct search *s, const json_t *agent)
 
 	if (rc == 0) {
 		pk_buf_add_str(&target, "/output/tasks?app=");
-		pk_percent_encode(s->app, PK_PERCENT_UNRESERVED, &target);
+		pk_percent_encode(app, PK_PERCENT_UNRESERVED, &target);
 		add_parameter(&target, "since", s->since.text);
 		rc = ask(s->r, &peer, &target, &answer);
 	}
@@ -134,8 +135,9 @@ static int find_instances(struct search *s)
 	int rc = agent_list(s->r, &agents);
 
 	DOC_EACH (agent, agents) {
-		if (rc == 0)
-			rc = ask_agent(s, agent.at);
+		DOC_EACH (app, s->members)
+			if (rc == 0)
+				rc = ask_agent(s, agent.at, doc_text(app.at, "id"));
 	}
 	return rc;
 }
@@ -262,17 +264,6 @@ static int merge(struct search *s)
 
 /* ---- the command ----------------------------------------------------------------------------- */
 
-/* Tells a misspelt name from an app or a pod that has no output. */
-static int check_exists(const struct search *s)
-{
-	json_auto_t *app = NULL, *pod = NULL;
-	char *target = app_target("pods", s->app, "");
-	int rc = remote_scheduler(s->r, &(struct request){ .target = target }, &pod);
-
-	free(target);
-	return rc == 0 ? 0 : app_get(s->r, s->app, "", &app);
-}
-
 static int prepare(struct search *s)
 {
 	const struct cli *c = s->r->cli;
@@ -296,6 +287,9 @@ static int prepare(struct search *s)
 		pk_ignore(remote_scheduler(s->r, &(struct request){ .target = "/v2/info" },
 					   &s->scheduler),
 			  "the agents know the app's output without the scheduler");
+	s->members = s->scheduler != NULL ? app_group_members(s->r, s->app) : NULL;
+	if (s->members == NULL)
+		s->members = json_pack("[{so}]", "id", value_string(s->app));
 	return rc;
 }
 
@@ -307,7 +301,7 @@ int app_search(struct remote *r)
 	if (rc == 0)
 		rc = find_instances(&s);
 	if (rc == 0 && s.count == 0 && json_object_size(s.failed) == 0)
-		rc = check_exists(&s);
+		rc = app_check_exists(r, s.app);
 	for (unsigned polls = 1; rc == 0 && (rc = merge(&s)) == 0 && r->cli->set.follow; polls++) {
 		local_pause(r->loop, POLL_MS);
 		if (polls % POLLS_PER_LOOK == 0)
@@ -321,6 +315,7 @@ int app_search(struct remote *r)
 		json_decref(s.streams[i].page);
 	}
 	json_decref(s.scheduler);
+	json_decref(s.members);
 	json_decref(s.seen);
 	json_decref(s.failed);
 	json_decref(s.kept);

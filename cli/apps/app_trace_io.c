@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "cli/apps/app_group_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/table.h"
 
@@ -120,7 +121,7 @@ static int get_traces(struct remote *r, const char *app, json_t **answer)
 	return pk_err_set(&r->err, rc, "there is no app %s: see paddock app list", app);
 }
 
-int cmd_app_trace(struct remote *r)
+static int trace_one(struct remote *r)
 {
 	const char *app = r->cli->args.items[0];
 	json_auto_t *answer = NULL;
@@ -146,4 +147,9 @@ int cmd_app_trace(struct remote *r)
 			putchar('\n');
 	}
 	return 0;
+}
+
+int cmd_app_trace(struct remote *r)
+{
+	return app_for_each(r, trace_one);
 }

@@ -95,7 +95,9 @@ static json_t *job_of_file(const struct cli *c, struct pk_err *err)
 			   path);
 		return NULL;
 	}
-	json_auto_t *job = file_read_json(path, err);
+	json_auto_t *job = file_read_definition(path, err);
+	json_object_update_missing_new(value_at(job, "run"),
+				       json_pack("{sf si si}", "cpus", 0.1, "mem", 128, "disk", 0));
 	if (job == NULL)
 		err->code = PK_ESTATE;
 	else if (*doc_text(job, "id") == '\0')

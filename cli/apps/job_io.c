@@ -18,16 +18,27 @@ static const char *job_name(const struct remote *r)
 	return r->cli->args.items[0];
 }
 
+/* Returns owned: "shop.report" for "shop/report", which is how an app would be named. */
+static char *job_id_of(const char *name)
+{
+	char *id = pk_strdup(name);
+
+	for (char *slash = id; (slash = strchr(slash, '/')) != NULL;)
+		*slash = '.';
+	return id;
+}
+
 int job_ask(struct remote *r, const char *method, const char *rest, json_t **answer)
 {
 	struct pk_buf target = PK_BUF_INIT;
+	const char *name = job_name(r) + strspn(job_name(r), "/");
 
-	if (*job_name(r) == '\0' || strchr(job_name(r), '/') != NULL)
-		return pk_err_set(&r->err, PK_EINVAL,
-				  "a job's name has dots between its groups, as in shop.report: "
-				  "see paddock job list");
+	if (*name == '\0')
+		return pk_err_set(&r->err, PK_EINVAL, "name a job: see paddock job list");
+	char *id = job_id_of(name);
 	pk_buf_add_str(&target, JOBS_PREFIX "/v1/jobs/");
-	pk_percent_encode(job_name(r), PK_PERCENT_UNRESERVED, &target);
+	pk_percent_encode(id, PK_PERCENT_UNRESERVED, &target);
+	free(id);
 	pk_buf_add_str(&target, rest);
 	int rc = remote_gateway(
 		r, &(struct request){ .method = method, .target = pk_buf_str(&target) }, answer);

@@ -90,7 +90,7 @@ static int show_rest(struct attempt *a, struct remote *r, const json_t *run)
 	bool has_shown = a->is_open &&
 			 a->output.offset[OUTPUT_STDOUT] + a->output.offset[OUTPUT_STDERR] > 0;
 
-	if (rc == 0 || rc == PK_ECLOSED || has_shown ||
+	if (rc == 0 || rc == PK_ECLOSED || has_shown || r->cli->set.json ||
 	    (value_at(run, "stdout") == NULL && value_at(run, "stderr") == NULL))
 		return rc;
 	cli_note("the sandbox cannot be read, so this is only the end of the output");
@@ -195,7 +195,10 @@ int cmd_job_run(struct remote *r)
 	if (rc != 0)
 		return rc;
 	if (r->cli->set.no_wait) {
-		cli_say("%s", doc_text(run, "id"));
+		if (r->cli->set.json)
+			doc_print_line(json_incref(run));
+		else
+			cli_say("%s", doc_text(run, "id"));
 		return 0;
 	}
 	cli_note("run %s of %s has begun", doc_text(run, "id"), job);
@@ -204,6 +207,8 @@ int cmd_job_run(struct remote *r)
 		cli_note("the output cannot be shown: %s", r->err.text);
 	if (attempt.is_open)
 		output_release(&attempt.output, r);
+	if (rc == 0 && r->cli->set.json)
+		doc_print_line(json_incref(run));
 	if (rc == 0 && !value_is(run, "status", "SUCCESS"))
 		return pk_err_set(&r->err, PK_ESTATE, "run %s failed: %s", doc_text(run, "id"),
 				  doc_text(run, "message"));

@@ -168,12 +168,8 @@ static int find_named(struct remote *r, const json_t *seen, json_t *tasks)
 	int rc = 0;
 
 	pk_ignore(seen, "asked only once");
-	for (size_t i = 0; rc == 0 && i < r->cli->args.count; i++) {
-		json_t *task = NULL;
-
-		rc = task_find(r, r->cli->args.items[i], &task);
-		json_array_append_new(tasks, task);
-	}
+	for (size_t i = 0; rc == 0 && i < r->cli->args.count; i++)
+		rc = task_find_all(r, r->cli->args.items[i], tasks);
 	return rc;
 }
 

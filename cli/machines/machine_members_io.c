@@ -146,7 +146,10 @@ int cmd_cluster_token(struct remote *r)
 		return r->err.code;
 	char *token = machine_token(r, role, set->token_life_ms, &address);
 	int rc = token != NULL ? CLI_OK : r->err.code;
-	if (token != NULL && set->token_only) {
+	if (token != NULL && set->json) {
+		doc_print_line(json_pack("{ss ss ss}", "token", token, "address",
+					 pk_buf_str(&address), "role", role));
+	} else if (token != NULL && set->token_only) {
 		cli_say("%s", token);
 	} else if (token != NULL) {
 		cli_note("For the next %s, this adds a machine with the role %s:",

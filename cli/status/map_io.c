@@ -9,6 +9,7 @@
 #include "cli/local/local_io.h"
 #include "cli/moment_io.h"
 #include "cli/status/map_client_io.h"
+#include "cli/tasks/state.h"
 
 #define FOLLOW_MS     1000
 #define SENTENCES_MAX 10
@@ -61,7 +62,53 @@ static void note_probes(const json_t *map)
 			 silent == 1 ? " is" : "s are");
 }
 
+/* A name fits a whole label, its last parts or its group: "web", "/shop/web" and "shop" all fit "shop/web". */
+static bool name_fits(const char *name, const char *label)
+{
+	name += name[0] == '/' && label[0] != '/';
+	size_t name_len = strlen(name), label_len = strlen(label);
+
+	if (name_len > 0 && service_is_within(label, name))
+		return true;
+	return name_len <= label_len && strcmp(label + label_len - name_len, name) == 0 &&
+	       (name_len == label_len || label[label_len - name_len - 1] == '/');
+}
+
 /* ---- paddock map ---- */
+
+static void keep_named(json_t *list, const char *name, const char *from, const char *to)
+{
+	for (size_t k = json_array_size(list); k-- > 0;)
+		if (!name_fits(name, value_str(json_array_get(list, k), from)) &&
+		    !name_fits(name, value_str(json_array_get(list, k), to)))
+			json_array_remove(list, k);
+}
+
+static bool is_workload(const json_t *node)
+{
+	return value_is(node, "kind", "app") || value_is(node, "kind", "service") ||
+	       value_is(node, "kind", "container");
+}
+
+/* Where there are apps, working links among daemons and hosts would hide theirs. Returns how many were left out. */
+static size_t add_links(struct table *t, const struct cli *cli, const json_t *map,
+			const json_t *links)
+{
+	json_auto_t *nodes = doc_index(value_at(map, "nodes"), "id");
+	bool folds = !cli->set.all_links && cli->args.count == 0 &&
+		     doc_find(value_at(map, "nodes"), "kind", "app") != NULL;
+	size_t folded = 0;
+
+	DOC_EACH (link, links) {
+		if (folds && value_int(link.at, "failed") == 0 &&
+		    !is_workload(json_object_get(nodes, value_str(link.at, "from"))) &&
+		    !is_workload(json_object_get(nodes, value_str(link.at, "to"))))
+			folded++;
+		else
+			map_add_link_row(t, link.at);
+	}
+	return folded;
+}
 
 static void print_map(const struct cli *cli, const json_t *map, const json_t *links,
 		      const json_t *incidents)
@@ -77,12 +124,13 @@ static void print_map(const struct cli *cli, const json_t *map, const json_t *li
 		printf("%zu more links are broken; --json tells of all.\n", count - SENTENCES_MAX);
 	if (count > 0)
 		putchar('\n');
-	DOC_EACH (link, links)
-		map_add_link_row(&t, link.at);
+	size_t folded = add_links(&t, cli, map, links);
 	table_print(&t, value_count(map, "nodes") == 0 && cli->set.at == NULL &&
 					value_int(map, "probes.total") == 0
 				? "no probe reports to the map"
 				: "no links");
+	if (folded > 0)
+		cli_note("--all adds %zu working link%s of the platform", folded, plural(folded));
 	note_probes(map);
 }
 
@@ -102,6 +150,11 @@ int cmd_map(struct remote *r)
 		at_ms = stamp_parse(value_str(map, "time"));
 	if (rc == 0)
 		rc = get_incidents(&m, at_ms, &incidents);
+	if (r->cli->args.count > 0) {
+		keep_named(links, r->cli->args.items[0], "from_label", "to_label");
+		keep_named(value_at(incidents, "incidents"), r->cli->args.items[0], "from.label",
+			   "to.label");
+	}
 	if (rc == 0 && set->json) {
 		json_auto_t *all = json_pack("{sO? sO? sO? sO sO?}", "time", value_at(map, "time"),
 					     "view", value_at(map, "view"), "incidents",
@@ -124,16 +177,6 @@ struct follower {
 	json_t *told;     /* the set of the incidents that were printed */
 	bool has_headings;
 };
-
-/* A name fits a whole label or its last parts: "web" and "/shop/web" both fit "shop/web". */
-static bool name_fits(const char *name, const char *label)
-{
-	name += name[0] == '/' && label[0] != '/';
-	size_t name_len = strlen(name), label_len = strlen(label);
-
-	return name_len <= label_len && strcmp(label + label_len - name_len, name) == 0 &&
-	       (name_len == label_len || label[label_len - name_len - 1] == '/');
-}
 
 static bool concerns(const struct follower *f, const json_t *v, const char *from, const char *to)
 {

@@ -243,7 +243,7 @@ static int show_report(struct remote *r, const json_t *report, const json_t *tro
 	return exits[h.verdict];
 }
 
-/* A user with a role for some groups sees their troubles, but gets no verdict on the cluster. */
+/* A user with a role for some groups sees their apps and troubles. The status tells whether the daemons answer. */
 static int show_own_troubles(struct remote *r)
 {
 	struct pk_err refusal = r->err;
@@ -253,14 +253,17 @@ static int show_own_troubles(struct remote *r)
 		r->err = refusal;
 		return PK_EAUTH;
 	}
+	int rc = r->cli->set.json
+			 ? remote_scheduler(r, &(struct request){ .target = "/v2/leader" }, NULL)
+			 : cmd_app_list(r);
+
 	if (r->cli->set.json)
 		doc_print_line(json_pack("{s:O*}", "troubles", value_at(troubles, "troubles")));
-	else if (value_int(troubles, "count") + (int64_t)value_count(troubles, "pending") == 0)
-		cli_say("nothing in your groups needs a look");
-	else
+	else if (value_int(troubles, "count") + (int64_t)value_count(troubles, "pending") > 0)
 		troubles_print(r->cli, troubles);
-	return pk_err_set(&r->err, PK_EAUTH, "the cluster's daemons are not shown: %s",
-			  refusal.text);
+	else if (rc == 0)
+		cli_say("nothing in your groups needs a look");
+	return rc == 0 && value_count(troubles, "pending") > 0 ? CLI_FAILED : rc;
 }
 
 /* Returns whether nothing names the store's servers, and there is no local cluster. */

@@ -18,12 +18,18 @@
 static int find_victims(struct remote *r, json_t *victims)
 {
 	for (size_t i = 0; i < r->cli->args.count; i++) {
-		json_t *task = NULL;
-		int rc = task_find(r, r->cli->args.items[i], &task);
+		const char *word = r->cli->args.items[i];
+		size_t before = json_array_size(victims);
+		int rc = task_find_all(r, word, victims);
+		const json_t *task = doc_last(victims);
 
 		if (rc != 0)
 			return rc;
-		json_array_append_new(victims, task);
+		if (json_array_size(victims) > before + 1 && strchr(word, '/') == NULL)
+			return pk_err_set(&r->err, PK_ENOENT,
+					  "%s means several tasks: give the id of one, or /APP or "
+					  "/GROUP for all",
+					  word);
 		if (task_has_ended(task))
 			return pk_err_set(&r->err, PK_ESTATE, "%s has already ended: %s",
 					  doc_text(task, "id"),

@@ -5,6 +5,9 @@
  *     ATTACH_CONTAINER_INPUT            its body streams input and window sizes; empty data is EOF
  *     WAIT_NESTED_CONTAINER             the wait status
  */
+#include "cli/tasks/exec_io.h"
+
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -31,6 +34,7 @@
 
 struct session {
 	struct remote *r;
+	const struct exec_opts *opts;
 	struct api_client client;
 	json_t *container_id;
 	bool done;
@@ -104,7 +108,7 @@ static void end_input(struct session *s)
 {
 	s->input_ended = true;
 	if (s->r->cli->set.tty) { /* a terminal's input is never closed: it gets Ctrl-D */
-		if (s->r->cli->set.interactive)
+		if (s->opts->input >= 0)
 			send_data(s, pk_bytes_str("\004"));
 		return;
 	}
@@ -118,11 +122,11 @@ static void end_input(struct session *s)
 static void read_chunk(void *owner)
 {
 	struct session *s = owner;
-	struct pollfd in = { .fd = STDIN_FILENO, .events = POLLIN };
+	struct pollfd in = { .fd = s->opts->input, .events = POLLIN };
 
 	s->chunk_len = -1;
 	if (poll(&in, 1, INPUT_POLL_MS) == 1) {
-		ssize_t n = read(STDIN_FILENO, s->chunk, sizeof(s->chunk));
+		ssize_t n = read(s->opts->input, s->chunk, sizeof(s->chunk));
 
 		s->chunk_len = n > 0 ? n : 0;
 	}
@@ -157,7 +161,7 @@ static void on_input_done(void *owner, const struct net_http_answer *a, const st
 
 	pk_ignore(err, "a command may end before its input does");
 	s->input = NULL;
-	if (a != NULL && a->status == 403 && s->r->cli->set.interactive)
+	if (a != NULL && a->status == 403 && s->opts->input >= 0)
 		finish(s, remote_refused(s->r, a->status, a->body));
 }
 
@@ -182,7 +186,7 @@ static void open_input(struct session *s)
 				    .timeout_ms = FOREVER_MS };
 	s->input = api_client_call(&s->client, ask, NULL, &ops, s);
 	pk_buf_release(&first);
-	if (s->r->cli->set.interactive)
+	if (s->opts->input >= 0)
 		read_input(s);
 	else
 		end_input(s);
@@ -205,20 +209,31 @@ static void on_signal(void *owner, int signum)
 
 /* ---- output ---- */
 
+static bool write_all(int fd, struct pk_bytes data)
+{
+	for (size_t done = 0; done < data.len;) {
+		ssize_t n = write(fd, data.data + done, data.len - done);
+
+		if (n < 0 && errno != EINTR)
+			return false;
+		done += n > 0 ? (size_t)n : 0;
+	}
+	return true;
+}
+
 static int on_record(void *owner, struct pk_bytes record, struct pk_err *err)
 {
 	struct session *s = owner;
 	json_t *io = value_parse(record, err);
 	bool errors = value_is(io, "data.type", "STDERR");
 	struct pk_buf *data = &s->gathered[errors];
-	FILE *to = errors ? stderr : stdout;
 	int rc = io != NULL ? pk_base64_decode(pk_bytes_str(doc_text(io, "data.data")), data, err)
 			    : PK_EPROTO;
 
 	json_decref(io);
 	if (rc != 0 || s->r->cli->set.json || data->len == 0)
 		return rc;
-	if (fwrite(data->data, 1, data->len, to) != data->len || fflush(to) != 0)
+	if (!write_all(errors ? STDERR_FILENO : s->opts->output, pk_buf_bytes(data)))
 		return pk_err_set(err, PK_ECLOSED, "the output cannot be written");
 	pk_buf_clear(data);
 	return 0;
@@ -259,8 +274,9 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 static json_t *launch_call(const struct session *s)
 {
 	const struct cli *c = s->r->cli;
-	json_t *fields = json_pack("{s:O, s:o}", "container_id", s->container_id, "command",
-				   doc_program(&c->args, 1));
+	json_t *fields = json_pack(
+		"{s:O, s:o}", "container_id", s->container_id, "command",
+		doc_program(&(struct pk_strs){ s->opts->words, s->opts->word_count }, 0));
 
 	if (c->set.tty) {
 		json_object_set_new(
@@ -351,22 +367,22 @@ static int collect(struct session *s, const struct peer *agent)
 	return rc;
 }
 
-static int exec_in(struct remote *r, const json_t *task, const struct peer *agent)
+int exec_run(struct remote *r, const json_t *task, const struct exec_opts *opts)
 {
-	struct session s = { .r = r,
-
-			     .records.record_bytes_max = RECORD_BYTES_MAX };
+	struct session s = { .r = r, .opts = opts, .records.record_bytes_max = RECORD_BYTES_MAX };
+	struct peer agent;
 	uint64_t id;
 
 	if (pk_random_secret(&id, sizeof(id), &r->err) != 0 ||
-	    remote_connect(r, agent, &s.client) != 0)
+	    task_agent_address(r, task, &agent) != 0 || remote_connect(r, &agent, &s.client) != 0)
 		return r->err.code;
-	s.container_id = json_pack("{s:o, s:O}", "value", json_sprintf("exec-%016" PRIx64, id),
-				   "parent", task_container_id(task));
+	s.container_id = json_pack("{s:o, s:O}", "value",
+				   json_sprintf("%s-%016" PRIx64, opts->purpose, id), "parent",
+				   task_container_id(task));
 	int rc = converse(&s);
 	api_client_close(&s.client);
 	if (rc == 0)
-		rc = collect(&s, agent);
+		rc = collect(&s, &agent);
 	if (rc >= 0 && r->cli->set.json)
 		output_print_result(NULL, rc, s.gathered);
 	json_decref(s.container_id);
@@ -379,19 +395,11 @@ static int exec_in(struct remote *r, const json_t *task, const struct peer *agen
 
 int cmd_exec(struct remote *r)
 {
-	json_t *task = NULL;
-	struct peer agent;
-	int rc = task_find(r, r->cli->args.items[0], &task);
+	const struct cli *c = r->cli;
+	const struct exec_opts opts = { "exec", c->args.items + 1, c->args.count - 1,
+					c->set.interactive ? STDIN_FILENO : -1, STDOUT_FILENO };
+	json_auto_t *task = NULL;
+	int rc = task_find_running(r, c->args.items[0], &task);
 
-	if (rc == 0 &&
-	    (!value_is(task, "state", "TASK_RUNNING") || task_container_id(task) == NULL))
-		rc = pk_err_set(&r->err, PK_ESTATE, "%s is not running: its state is %s",
-				doc_text(task, "id"),
-				task_state_word(doc_text(task, "state")).text);
-	if (rc == 0)
-		rc = task_agent_address(r, task, &agent);
-	if (rc == 0)
-		rc = exec_in(r, task, &agent);
-	json_decref(task);
-	return rc;
+	return rc == 0 ? exec_run(r, task, &opts) : rc;
 }

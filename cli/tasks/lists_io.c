@@ -104,7 +104,8 @@ static int load_tasks(struct remote *r, json_t **list)
 	*list = json_array();
 	DOC_EACH (task, all) {
 		if ((r->cli->set.all || !task_has_ended(task.at)) &&
-		    (strstr(doc_text(task.at, "id"), part) != NULL ||
+		    (task_is_within(task.at, part) ||
+		     strstr(doc_text(task.at, "id"), part) != NULL ||
 		     strstr(doc_text(task.at, "name"), part) != NULL))
 			json_array_append(*list, task.at);
 	}

@@ -210,6 +210,7 @@ void output_print_result(json_t *about, int exit_status, const struct pk_buf *ga
 struct shown {
 	json_t *task;
 	struct output output;
+	char *label;
 	bool ended;
 };
 
@@ -225,6 +226,7 @@ struct viewer {
 static void viewer_drop(struct viewer *v, size_t i)
 {
 	output_release(&v->all[i].output, v->r);
+	free(v->all[i].label);
 	json_decref(v->all[i].task);
 	v->count--;
 	memmove(&v->all[i], &v->all[i + 1], (v->count - i) * sizeof(*v->all));
@@ -236,13 +238,14 @@ static int viewer_add(struct viewer *v, json_t *task, bool labelled, int lines)
 	struct shown *s = &v->all[v->count++];
 
 	s->task = json_incref(task);
+	s->label = pk_strdup(task_label(task).text);
 	s->ended = task_has_ended(task);
 	int rc = output_open(&s->output, v->r, task);
 	if (rc != 0) {
 		viewer_drop(v, v->count - 1);
 		return rc;
 	}
-	s->output.label = labelled ? s->output.task_id : NULL;
+	s->output.label = labelled ? s->label : NULL;
 	json_object_set_new(v->seen, s->output.task_id, json_true());
 	if (lines >= 0)
 		pk_ignore(output_seek(&s->output, v->r, lines),

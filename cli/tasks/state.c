@@ -114,7 +114,7 @@ struct service_name task_label(const json_t *task)
 	struct short_id id = task_short_id(task);
 
 	if (service.text[0] != '\0' && id.text[0] != '\0')
-		snprintf(label.text, sizeof(label.text), "%.255s %s", service.text, id.text);
+		snprintf(label.text, sizeof(label.text), "%.255s@%s", service.text, id.text);
 	else
 		snprintf(label.text, sizeof(label.text), "%s", doc_text(task, "id"));
 	return label;
@@ -149,7 +149,7 @@ static int task_rank(const json_t *task, const char *word)
 {
 	int match = 0;
 
-	if (value_is(task, "id", word))
+	if (value_is(task, "id", word) || strcmp(task_label(task).text, word) == 0)
 		match = 3;
 	else if (value_is(task, "name", word) || task_is_of(task, word))
 		match = 2;
@@ -186,6 +186,30 @@ json_t *task_pick(const json_t *tasks, const char *word, struct pk_err *err)
 	else if (best == NULL)
 		pk_err_set(err, PK_ENOENT, "there is no task %s: see paddock tasks --all", word);
 	return rival == NULL ? best : NULL;
+}
+
+int task_pick_all(const json_t *tasks, const char *word, json_t *chosen, struct pk_err *err)
+{
+	json_auto_t *of_service = json_array(), *of_group = json_array();
+	bool names_task = word[strspn(word, "/")] == '\0';
+
+	DOC_EACH (task, tasks) {
+		bool has_name = value_is(task.at, "name", word), is_live = !task_has_ended(task.at);
+
+		if (value_is(task.at, "id", word) ||
+		    (has_name && is_live && task_service(task.at).text[0] == '\0'))
+			names_task = true;
+		else if (is_live && (has_name || task_is_of(task.at, word)))
+			json_array_append(of_service, task.at);
+		else if (is_live && task_is_within(task.at, word))
+			json_array_append(of_group, task.at);
+	}
+	json_t *several = json_array_size(of_service) > 0 ? of_service : of_group;
+	if (!names_task && json_array_size(several) > 0) {
+		json_array_extend(chosen, several);
+		return 0;
+	}
+	return json_array_append(chosen, task_pick(tasks, word, err)) == 0 ? 0 : PK_ENOENT;
 }
 
 /* ---- agents ---- */

@@ -29,7 +29,7 @@ struct service_name {
 };
 /* Returns the id of the task's app or pod without the first slash, "shop/db"; empty for any other task. */
 struct service_name task_service(const json_t *task);
-/* Returns "shop/db 1f0c3a9e", with the short id, for the task of a service; else the task's id. */
+/* Returns "shop/db@1f0c3a9e" for the task of a service, else the task's id. task_pick accepts both. */
 struct service_name task_label(const json_t *task);
 /* These return whether a service, or a task's service, is `group` or lies below it. Outer slashes do not count. */
 bool service_is_within(const char *id, const char *group);
@@ -47,6 +47,10 @@ const char *agent_state(const json_t *agent);
  * or several tasks match.
  */
 json_t *task_pick(const json_t *tasks, const char *word, struct pk_err *err);
+/* Appends to `chosen` the live tasks of the app, pod or group `word`, or else the result of task_pick. A task's own
+ * id or name comes before a group's. Returns PK_ENOENT if there is none. */
+PK_CHECKED int task_pick_all(const json_t *tasks, const char *word, json_t *chosen,
+			     struct pk_err *err);
 /* Returns the agent with that id, end of id ("S3"), name, host name or HOST:PORT. */
 json_t *agent_pick(const json_t *agents, const char *word, struct pk_err *err);
 

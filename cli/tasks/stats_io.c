@@ -23,14 +23,10 @@ static int choose_tasks(struct remote *r, json_t *chosen)
 			json_array_append(chosen, task.at);
 	}
 	for (size_t i = 0; rc == 0 && i < r->cli->args.count; i++) {
-		json_t *task = task_pick(all, r->cli->args.items[i], &r->err);
-
-		if (task == NULL)
-			rc = PK_ENOENT;
-		else if (task_has_ended(task))
-			rc = pk_err_set(&r->err, PK_ESTATE, "%s has ended", doc_text(task, "id"));
-		else
-			json_array_append(chosen, task);
+		rc = task_pick_all(all, r->cli->args.items[i], chosen, &r->err);
+		if (rc == 0 && task_has_ended(doc_last(chosen)))
+			rc = pk_err_set(&r->err, PK_ESTATE, "%s has ended",
+					doc_text(doc_last(chosen), "id"));
 	}
 	json_decref(all);
 	return rc;

@@ -45,16 +45,62 @@ json_t *agent_list_unreachable(struct remote *r)
 	return agents;
 }
 
+/* A whole id spares the list of all tasks. */
+static int list_candidates(struct remote *r, const char *word, json_t **tasks)
+{
+	int rc = list_with(r, "/tasks?task_id=", word, "tasks", tasks);
+
+	if (rc != 0 || json_array_size(*tasks) > 0)
+		return rc;
+	json_decref(*tasks);
+	*tasks = NULL;
+	return task_list(r, tasks);
+}
+
+int task_find_all(struct remote *r, const char *word, json_t *chosen)
+{
+	json_auto_t *tasks = NULL;
+	int rc = list_candidates(r, word, &tasks);
+
+	return rc == 0 ? task_pick_all(tasks, word, chosen, &r->err) : rc;
+}
+
+int task_find_running(struct remote *r, const char *word, json_t **task)
+{
+	json_auto_t *all = json_array();
+	int rc = task_find_all(r, word, all);
+	json_t *first = json_array_get(all, 0), *oldest = NULL;
+
+	if (rc != 0)
+		return rc;
+	DOC_EACH (each, all) {
+		if (!value_is(each.at, "name", doc_text(first, "name")) ||
+		    strcmp(task_service(each.at).text, task_service(first).text) != 0)
+			return pk_err_set(
+				&r->err, PK_ENOENT,
+				"%s means several tasks, such as %s and %s: name one app or task",
+				word, task_label(first).text, task_label(each.at).text);
+		if (value_is(each.at, "state", "TASK_RUNNING") &&
+		    task_container_id(each.at) != NULL &&
+		    (oldest == NULL || task_started_s(each.at) < task_started_s(oldest)))
+			oldest = each.at;
+	}
+	if (oldest == NULL)
+		return pk_err_set(&r->err, PK_ESTATE, "%s is not running: its state is %s",
+				  doc_text(first, "id"),
+				  task_state_word(doc_text(first, "state")).text);
+	if (json_array_size(all) > 1)
+		cli_note("using %s, one of %zu instances", task_label(oldest).text,
+			 json_array_size(all));
+	*task = json_incref(oldest);
+	return 0;
+}
+
 int task_find(struct remote *r, const char *word, json_t **task)
 {
 	json_t *tasks = NULL;
-	int rc = list_with(r, "/tasks?task_id=", word, "tasks", &tasks);
+	int rc = list_candidates(r, word, &tasks);
 
-	if (rc == 0 && json_array_size(tasks) == 0) {
-		json_decref(tasks);
-		tasks = NULL;
-		rc = task_list(r, &tasks);
-	}
 	if (rc == 0) {
 		*task = json_incref(task_pick(tasks, word, &r->err));
 		rc = *task != NULL ? 0 : PK_ENOENT;

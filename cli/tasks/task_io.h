@@ -20,6 +20,11 @@ json_t *agent_list_unreachable(struct remote *r);
 /* These find a task or an agent as task_pick and agent_pick of cli/tasks/state.h do. */
 PK_CHECKED int task_find(struct remote *r, const char *word, json_t **task);
 PK_CHECKED int agent_find(struct remote *r, const char *word, json_t **agent);
+/* Appends to `chosen` as task_pick_all does. */
+PK_CHECKED int task_find_all(struct remote *r, const char *word, json_t *chosen);
+/* Finds a running task to enter. Of an app's instances it takes the oldest, and says so. It refuses to choose among
+ * different apps, or among the containers of a pod. */
+PK_CHECKED int task_find_running(struct remote *r, const char *word, json_t **task);
 /* Replaces *task by its present state. PK_ENOENT: the master has forgotten it. */
 PK_CHECKED int task_refresh(struct remote *r, json_t **task);
 /* Finds the agent with exactly this id. PK_ENOENT: the master does not list it. */

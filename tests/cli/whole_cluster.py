@@ -170,7 +170,7 @@ def app_from_deploy_to_rm() -> None:
     saved_on_windows = b"\xef\xbb\xbf" + app(id="shop/cart", cmd="echo first; sleep 600").replace(b"\n", b"\r\n")
     paddock("app", "deploy", "-", stdin=saved_on_windows, out="shop/cart is deployed")
     follower = paddock.start("app", "logs", "-f", "shop/cart")
-    read_until(follower.stdout, r"^shop_cart\S+  first")
+    read_until(follower.stdout, r"^shop/cart@\w+  first")
     edited = json.dumps({**paddock.json("app", "show", "shop/cart"), "cmd": "echo second; sleep 600"})
     paddock("app", "deploy", "-", stdin=edited.encode())
     read_until(follower.stdout, "second")
@@ -284,7 +284,7 @@ def job_mistakes_name_their_cure() -> None:
     paddock("job", "add", "report", "date", "--timezone", "UTC", status=2, err="no effect without --cron")
     paddock("job", "add", "report", "date", "-e", "WORD", status=2, err="NAME=VALUE")
     paddock("job", "add", "Report", "date", "--cron", "every day", status=1, err=r"/id[\s\S]*/cron")
-    paddock("job", "run", "shop/report", status=2, err="as in shop.report")
+    paddock("job", "run", "shop/report", status=1, err="there is no job")
     for command in ("show", "run", "history", "logs", "kill", "rm"):
         paddock("job", command, "absent", status=1, err="there is no job absent")
 

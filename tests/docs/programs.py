@@ -10,6 +10,8 @@ from lab.basics import BUILD
 @functools.cache
 def output(command: str, flag: str = "--help") -> str:
     program, *words = command.split()
+    if (program, flag) == ("paddock", "--help"):
+        flag = "--help=all"
     return subprocess.check_output([f"{BUILD}/{program}", *words, flag], text=True)
 
 
@@ -24,7 +26,7 @@ class Help:
 @functools.cache
 def help_of(command: str) -> Help:
     """Parses the help of a command such as "paddock app deploy"."""
-    usage, _, rest = output(command).partition("\n\n")
+    usage, _, rest = re.sub(r"\AExample:\n(.+\n)+\n", "", output(command)).partition("\n\n")
     rows = re.findall(r"^  (\S.*?)  +(\S.*)$", re.sub(r"\n {9,}", "  ", rest), re.M)
     summary = "" if rest.startswith(" ") else rest.partition("\n\n")[0]
     return Help(usage.removeprefix("usage: "), " ".join(summary.split()),

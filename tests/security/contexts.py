@@ -74,8 +74,8 @@ def check_commands(alice: Person) -> None:
     task = json.loads(alice.run("tasks", "--json"))[0]["id"]
     alice.run("exec", "-i", task, "cat", stdin="there and back", says="there and back")
     alice.run("stats", says="web")
-    expect("her status", list(json.loads(alice.run("status", "--json", status=4, says="not shown"))), ["troubles"])
-    alice.run("status", status=4, says="a look")
+    expect("her status", list(json.loads(alice.run("status", "--json"))), ["troubles"])
+    alice.run("status", says="/shop/web")
     alice.run("run", "--cpus=0.1", "--mem=32", "echo ran; exit 7", status=7, says="ran")
     alice.run("app", "deploy", "-", stdin=json.dumps({**app, "id": "/bank/web"}), status=4)
 

@@ -221,6 +221,7 @@ def restart_loses_no_request() -> None:
                                                  {"Host": "roll.test"}).status == 200, SECONDS, 0.2)
     contains("without --restart", c.run("secret", "set", "roll/db", stdin="between").stderr, "app /roll/web",
              "pod /roll/pod", "--restart")
+    wait_key_file(with_file, b"between")
     before = {task["id"] for task in c.running_tasks("/roll/web")}
     with contextlib.closing(Traffic(port, "roll.test")) as traffic:
         traffic.wait_for_more()
@@ -236,7 +237,8 @@ def restart_loses_no_request() -> None:
                 values.add(variable(process, "S"))
     expect("their value", values, {b"new"})
     expect("the pod's", variable(c.wait_process("/roll/pod.a"), "S"), b"new")
-    wait_key_file(with_file, b"new")
+    wait_key_file(c.wait_process("/roll/file"), b"new")
+    expect("the task with the file is replaced", c.wait_process("/roll/file") != with_file, True)
 
 
 def everything_shown(c: Site) -> search.Found:

@@ -12,6 +12,7 @@ from agent.container.images import logins
 from agent.container.isolation import HOG
 from agent.container.machine import HOST_ADDRESS, KINDS, Agent, contains, info, shared
 from agent.container.parity import CGROUP_FILES, SERVER, page
+from lab import web
 from lab.basics import ROOT, free_port, wait_for
 from lab.framework import scalars
 from lab.marathon import Marathon
@@ -49,6 +50,23 @@ def at_a_terminal(agent: Agent, name: str) -> None:
     expect("the shell's status", shell.wait(60), 4)
     os.close(ours)
     os.close(theirs)
+
+
+@scenario
+def cp_and_port_forward() -> None:
+    agent = shared().agent
+    for kind in KINDS:
+        name, port = agent.start(SERVER, info(kind, shared().image, ("bridge",)), cpus=1), free_port()
+        agent.running(name)
+        subprocess.run(agent.cli("cp", f"{ROOT}/VERSION", f"{name}:/www/version"), check=True, timeout=120)
+        with subprocess.Popen(agent.cli("port-forward", name, f"{port}:80")) as forward:
+            try:
+                url = f"http://127.0.0.1:{port}/version"
+                wait_for("the forwarded port", lambda: web.status_of(url) == 200, 120, 0.5)
+                expect("the file", web.request("GET", url).text, Path(ROOT, "VERSION").read_text())
+            finally:
+                forward.terminate()
+        agent.stop(name)
 
 
 @scenario

@@ -1,0 +1,54 @@
+#include "cli/apps/app_group_io.h"
+
+#include "cli/apps/app_io.h"
+
+static int get(struct remote *r, const char *kind, const char *id, const char *rest,
+	       json_t **answer)
+{
+	char *target = app_target(kind, id, rest);
+	int rc = remote_scheduler(r, &(struct request){ .target = target }, answer);
+
+	free(target);
+	return rc;
+}
+
+json_t *app_group_members(struct remote *r, const char *id)
+{
+	struct pk_err before = r->err;
+	json_auto_t *answer = NULL;
+
+	/* An empty variable in a script must not mean every app, and neither must a path that leads up. */
+	if (id[strspn(id, "/.")] != '\0' && strstr(id, "..") == NULL)
+		pk_ignore(get(r, "apps", id,
+			      "/*?embed=apps.tasks&embed=apps.counts&embed=apps.deployments&embed="
+			      "apps.lastTaskFailure",
+			      &answer),
+			  "the caller goes on as for an app");
+	r->err = before;
+	return value_count(answer, "*") > 0 ? json_incref(value_at(answer, "*")) : NULL;
+}
+
+int app_check_exists(struct remote *r, const char *id)
+{
+	if (get(r, "groups", id, "?embed=group.groups", NULL) == 0 ||
+	    get(r, "pods", id, "", NULL) == 0)
+		return 0;
+	return app_get(r, id, "", NULL);
+}
+
+int app_for_each(struct remote *r, cli_remote_f *command)
+{
+	char **first = &r->cli->args.items[0], *given = *first;
+	json_auto_t *apps = app_group_members(r, given);
+	int rc = apps == NULL ? command(r) : 0;
+
+	DOC_EACH (app, apps) {
+		*first = (char *)doc_text(app.at, "id");
+		if (rc == 0 && value_at(app.at, "labels.PADDOCK_VOLUMES_KEPT") == NULL)
+			rc = command(r);
+		else
+			cli_note("%s is left out", *first);
+	}
+	*first = given;
+	return rc;
+}

@@ -1,0 +1,214 @@
+"""A team's daily work with the paddock command, through the gateway of a secure cluster: make cli-daily-check"""
+import atexit
+import concurrent.futures
+import functools
+import io
+import json
+import os
+import select
+import shlex
+import signal
+import socket
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+from typing import Any
+
+from lab.basics import free_port, wait_for
+from lab.scenarios import expect, run, scenario
+from local import COMMAND_SECONDS, Done, Local, read_until
+
+PASSWORD = "a long password"
+AT_ONCE = "--min-uptime=0"
+SERVES = "touch ready; echo up; exec sleep 600"
+CRASHES = "echo no queue at $((6000 + 379)) >&2; exit 3"
+CHECKED = [{"protocol": "COMMAND", "command": {"value": "test -e ready"}}]
+ECHO_SERVER = """
+import os, socketserver
+class Echo(socketserver.BaseRequestHandler):
+    def handle(self):
+        while data := self.request.recv(65536):
+            self.request.sendall(data)
+        self.request.sendall(b"end")
+socketserver.ThreadingTCPServer(("127.0.0.1", int(os.environ["PORT0"])), Echo).serve_forever()
+"""
+
+
+def app(name: str, **fields: Any) -> bytes:
+    return json.dumps({"id": name, "cmd": SERVES, "cpus": 0.01, "mem": 64, **fields}).encode()
+
+
+@functools.cache
+def admin() -> Local:
+    paddock = Local()
+    atexit.register(paddock.close)
+    os.chmod(paddock.root, 0o755)
+    paddock.make("--secure", "--servers=1", "--masters=1", "--no-map", "--timeout=100s")
+    paddock("user", "add", "alice", "--role=operator:/shop", "--password-file=-", stdin=PASSWORD.encode())
+    paddock("app", "deploy", AT_ONCE, "-", stdin=app("/bank/web"))
+    return paddock
+
+
+@functools.cache
+def login() -> list[str]:
+    return [f"--gateway=https://127.0.0.1:{admin().daemon('gateway')['port']}", f"--login=alice:{PASSWORD}",
+            f"--ca={admin().folder}/security/admin/ca.pem"]
+
+
+def alice(*words: str, **how: Any) -> Done:
+    return admin()(*login(), *words, **how)
+
+
+def expect_audited(text: str) -> None:
+    wait_for(f"an audit record with {text}", lambda: any(
+        text in line and "alice" in line for line in admin()("audit", "-jn1000").stdout.decode().splitlines()),
+        COMMAND_SECONDS, 0.5)
+
+
+@scenario
+def a_crashing_version_is_not_deployed() -> None:
+    deploy = ("app", "deploy", "--crash-timeout=1s", "--min-uptime=1m", "-")
+    for _ in range(2):      # the second time, the file changes nothing
+        alice(*deploy, stdin=app("/shop/worker", cmd=CRASHES), status=1, err=r"\| no queue at 6379[\s\S]*not stay up")
+    alice(*deploy, stdin=app("/shop/worker", cmd="echo all done"), status=1, err=r"\| all done[\s\S]*status 0")
+    alice(*deploy, stdin=app("/shop/worker", cmd=CRASHES, healthChecks=CHECKED), status=1, err="no queue at 6379")
+    alice("app", "logs", "shop/worker", err="no queue at 6379")
+    alice("app", "deploy", "--min-uptime=1s", "-", stdin=app("/shop/worker", healthChecks=CHECKED),
+          out="is deployed", err="replaces a deployment")
+    alice("events", "shop/worker", out=r"warning .* failed: .*status 3[\s\S]*is healthy[\s\S]*deployment finished")
+    alice("app", "delete", "shop/worker")
+
+
+@scenario
+def commands_take_an_app_or_a_group() -> None:
+    alice("app", "deploy", AT_ONCE, "-", stdin=b"\xef\xbb\xbf# Two apps.\r\nid: /shop/g\r\napps:\r\n- %s\r\n- %s\r\n"
+          % (app("a", instances=2), app("b", portDefinitions=[{"labels": {"VIP_0": "/shop/g/b:80"}}])))
+    wait_for("all lines", lambda: alice("logs", "shop/g").stdout.count(b"  up\n") == 3, COMMAND_SECONDS)
+    label = alice("app", "logs", "shop/g", out=r"^shop/g/b@\w{8}  up$").stdout.split()[0].decode()
+    alice("exec", label, "true")
+    expect("lines found", alice("app", "logs", "shop/g", "--grep=up").stdout.count(b"  up\n"), 3)
+    alice("app", "show", "shop/g", out=r"^/shop/g/a [\s\S]*shopgb.marathon.l4lb.thisdcos.directory:80")
+    for command in ("tasks", "stats"):
+        expect(command, len(json.loads(alice(command, "--json", "/shop/g").stdout)), 3)
+    alice("exec", "shop/g/a", "true", err="one of 2 instances")
+    alice("exec", "shop/g", "true", status=1, err="several tasks")
+    alice("kill", "a.g.shop", status=1, err="several tasks")
+    expect("the other team in the status", b"bank" in alice("status", out="^/shop/g/a +running").stdout, False)
+    script = 'eval "$("$0" completion bash)"; COMP_WORDS=("$0" app show /shop/g); COMP_CWORD=3; _paddock; '
+    admin()("-c", script + 'echo "${COMPREPLY[@]}"', admin().program, program="bash",
+            out="^/shop/g/a /shop/g /shop/g/b$")
+    alice("app", "scale", "", "0", status=2)
+    alice("app", "scale", "shop/g", "0", out="g/a is scaled\n.*g/b is scaled")
+    alice("app", "rm", "shop/g", status=1, err="add --group")
+    alice("app", "rm", "--group", "shop/g")
+
+
+@scenario
+def jobs_are_read_and_named_like_apps() -> None:
+    alice("job", "add", "-", stdin=b'id: shop.once\nrun: {cmd: echo done, mem: "64"}\n', err="warning: /run/mem")
+    lines = [json.loads(line) for line in alice("job", "run", "--json", "shop/once").stdout.splitlines()]
+    expect("output and result", (lines[0]["line"], lines[-1]["status"]), ("done", "SUCCESS"))
+    alice("secret", "set", "shop/key", stdin=b"x")
+    for command, name in (("job run", "shop.once"), ("secret get", "shop/key"), ("user rm", "alice"),
+                          ("exec", "bank/web"), ("drain", "agent.1")):
+        wait_for(name, lambda: name.encode() in admin().start("completion", "names", command).communicate()[0].split())
+    alice("job", "delete", "/shop/once")
+
+
+@scenario
+def cp_copies_both_ways() -> None:
+    here, data = Path(admin().root), os.urandom(1 << 20)
+    (here / "tree/empty").mkdir(parents=True)
+    (here / "tree/-ä b").write_bytes(data)
+    (here / "tree/link").symlink_to("-ä b")
+    alice("app", "deploy", AT_ONCE, "-", stdin=app("/shop/files"))
+    alice("cp", f"{here}/tree/", "shop/files:copy")
+    alice("cp", "/shop/files:copy", f"{here}/back")
+    subprocess.run(["diff", "-r", "--no-dereference", here / "tree", here / "back"], check=True)
+    alice("cp", f"{here}/tree/-ä b", "shop/files:copy/empty")
+    alice("cp", "shop/files:copy/empty/-ä b", str(here))
+    alice("cp", "shop/files:absent", f"{here}/-ä b", status=1, err="No such file")
+    expect("the single file", (here / "-ä b").read_bytes() == data, True)
+    alice("cp", f"{here}/tree", "shop/files:absent/", status=1, err="not complete")
+    alice("cp", "bank/web:stdout", str(here), status=1, err="there is no task")
+    alice("cp", "a", "b", status=2, err="APP:PATH")
+    expect_audited(".cp-")
+    alice("app", "rm", "shop/files")
+
+
+@scenario
+def cp_writes_nothing_beside_its_target() -> None:
+    here = Path(admin().root, "guarded")
+    here.mkdir()
+    alice("app", "deploy", AT_ONCE, "-", stdin=app("/shop/odd", env={"PATH": ".:/usr/bin:/bin"}))
+    link = tarfile.TarInfo("./x/up")
+    link.type, link.linkname = tarfile.SYMTYPE, ".."
+    for name in ("./beside", "./x/../beside", "./x/up/beside"):
+        archive = io.BytesIO()
+        with tarfile.open(fileobj=archive, mode="w") as tar:
+            tar.addfile(link)
+            tar.addfile(tarfile.TarInfo(name))
+        alice("exec", "-i", "shop/odd", "sh", "-c", "cat > answer; echo cat answer > tar; chmod +x tar",
+              stdin=archive.getvalue())
+        alice("cp", "shop/odd:x", str(here), status=1, err="beside")
+        expect("the files", os.listdir(here), ["x"])
+    alice("app", "rm", "shop/odd")
+
+
+def echoed(port: int, data: bytes) -> bytes:
+    with socket.create_connection(("127.0.0.1", port), COMMAND_SECONDS) as s:
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            answer = pool.submit(s.makefile("rb").read)
+            s.sendall(data)
+            s.shutdown(socket.SHUT_WR)
+            return answer.result()
+
+
+@scenario
+def port_forward_outlives_a_restart() -> None:
+    alice("app", "deploy", AT_ONCE, "-", stdin=app(
+        "/shop/echo", cmd=f"exec /usr/bin/python3 -Sc {shlex.quote(ECHO_SERVER)}", healthChecks=[{"protocol": "TCP"}]))
+    port, data = free_port(), os.urandom(2 << 20)
+    forward = admin().start(*login(), "port-forward", "shop/echo", f"{port}:")
+    read_until(forward.stdout, f"127.0.0.1:{port} leads to")
+    with socket.create_connection(("127.0.0.1", port), COMMAND_SECONDS) as other:
+        expect("beside an idle connection", echoed(port, data) == data + b"end", True)
+        other.sendall(b"x")
+        expect("the idle connection", other.recv(1), b"x")
+    alice("app", "restart", AT_ONCE, "shop/echo")
+    expect("the next task", echoed(port, b"again"), b"againend")
+    alice("port-forward", "shop/echo", str(port), status=1, err="takes a free one")
+    forward.terminate()
+    forward.wait()
+    forward = admin().start(*login(), "port-forward", "shop/echo", f"{port}:{free_port()}")
+    read_until(forward.stdout, "leads to")
+    expect("a closed port", echoed(port, b""), b"")
+    read_until(forward.stderr, "refused")
+    forward.terminate()
+    alice("port-forward", "bank/web", status=1, err="there is no task")
+    alice("port-forward", "shop/echo", "70000", status=2)
+    expect_audited(".port-forward-")
+    alice("app", "rm", "shop/echo")
+
+
+@scenario
+def events_are_followed_across_schedulers() -> None:
+    alice("app", "deploy", AT_ONCE, "-", stdin=app("/shop/idle", instances=0))
+    follower = admin().start(*login(), "events", "-f", "shop/idle")
+    read_until(follower.stdout, "deployment finished")
+    admin()("events", "bank", out="/bank/web .* is running")
+    expect("the other team's events", b"bank" in alice("events", "-n", "1000").stdout, False)
+    alice("events", "bank", status=1, err="there is no app")
+    expect_audited("READ_EVENTS")
+    pid = admin().daemon("marathon")["pid"]
+    ended = os.pidfd_open(pid)
+    os.kill(pid, signal.SIGTERM)
+    select.select([ended], [], [], COMMAND_SECONDS)
+    admin()("up", "--timeout=100s")
+    alice("events", "--timeout=100s", "shop/idle", out="deployment of version .* began")
+    alice("app", "scale", "shop/idle", "1")
+    read_until(follower.stdout, "Scaling from 0 to 1")
+
+
+sys.exit(run("cli-daily"))
