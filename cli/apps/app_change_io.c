@@ -9,6 +9,7 @@
 #include "cli/apps/app_group_io.h"
 #include "cli/apps/app_history_io.h"
 #include "cli/apps/app_io.h"
+#include "cli/apps/app_preview_io.h"
 #include "cli/apps/apply_jobs_io.h"
 #include "cli/files_io.h"
 #include "cli/tasks/scalars.h"
@@ -201,6 +202,33 @@ static int change_app(struct remote *r, const char *method, const char *rest, js
 
 /* ---- the commands ---- */
 
+/* Marathon ignores dryRun for an app and makes the change, so the scheduler is asked first what it is. */
+static int preview(struct remote *r, const json_t *definition)
+{
+	json_auto_t *answer = NULL;
+	int rc = app_scheduler_has(r, "keep_volumes");
+
+	if (rc <= 0)
+		return rc < 0 ? rc
+			      : pk_err_set(&r->err, PK_ESTATE,
+					   "this scheduler cannot show a preview: upgrade it");
+	char *target = app_target(
+		kind_of(definition), doc_text(definition, "id"),
+		"?dryRun=true&definitions=true&partialUpdate=false&keepVolumes=true&force=true");
+	rc = remote_scheduler(
+		r, &(struct request){ .method = "PUT", .target = target, .json = definition },
+		&answer);
+	free(target);
+	doc_note_faults(answer);
+	if (rc == 0 && r->cli->set.json)
+		doc_print(answer);
+	else if (rc == 0 && value_count(answer, "changes") == 0)
+		cli_say("no app or pod would change");
+	else if (rc == 0)
+		app_show_preview(r->cli, answer);
+	return rc;
+}
+
 int app_deploy(struct remote *r, json_t *definition, const char *done)
 {
 	const char *id = doc_text(definition, "id"), *kind = kind_of(definition);
@@ -220,6 +248,8 @@ int app_deploy(struct remote *r, json_t *definition, const char *done)
 		json_object_del(app.at, "version");
 		json_array_append(ids, value_at(app.at, "id"));
 	}
+	if (r->cli->set.package_dry_run)
+		return preview(r, definition);
 	if (strcmp(kind, "groups") == 0 && check_group(r, definition) != 0)
 		return r->err.code;
 	return send_watched(
@@ -241,7 +271,7 @@ int cmd_app_deploy(struct remote *r)
 	json_t *definition = inner != NULL && value_at(file, "id") == NULL ? inner : file;
 	int rc = app_deploy(r, definition, "is deployed");
 
-	if (rc == 0)
+	if (rc == 0 && !r->cli->set.package_dry_run)
 		app_note_balancer_problems(r, definition);
 	json_decref(file);
 	return rc;

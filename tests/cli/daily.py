@@ -20,6 +20,7 @@ from lab.scenarios import expect, run, scenario
 from local import COMMAND_SECONDS, Done, Local, read_until
 
 PASSWORD = "a long password"
+PATIENT = "--timeout=100s"
 AT_ONCE = "--min-uptime=0"
 SERVES = "touch ready; echo up; exec sleep 600"
 CRASHES = "echo no queue at $((6000 + 379)) >&2; exit 3"
@@ -44,8 +45,8 @@ def admin() -> Local:
     paddock = Local()
     atexit.register(paddock.close)
     os.chmod(paddock.root, 0o755)
-    paddock.make("--secure", "--servers=1", "--masters=1", "--no-map", "--timeout=100s")
-    paddock("user", "add", "alice", "--role=operator:/shop", "--password-file=-", stdin=PASSWORD.encode())
+    paddock.make("--secure", "--servers=1", "--masters=1", "--no-map", PATIENT)
+    paddock("user", "add", PATIENT, "alice", "--role=operator:/shop", "--password-file=-", stdin=PASSWORD.encode())
     paddock("app", "deploy", AT_ONCE, "-", stdin=app("/bank/web"))
     return paddock
 
@@ -57,7 +58,7 @@ def login() -> list[str]:
 
 
 def alice(*words: str, **how: Any) -> Done:
-    return admin()(*login(), *words, **how)
+    return admin()(*login(), *[PATIENT] * (words[0] != "exec"), *words, **how)
 
 
 def expect_audited(text: str) -> None:
@@ -98,6 +99,8 @@ def commands_take_an_app_or_a_group() -> None:
     script = 'eval "$("$0" completion bash)"; COMP_WORDS=("$0" app show /shop/g); COMP_CWORD=3; _paddock; '
     admin()("-c", script + 'echo "${COMPREPLY[@]}"', admin().program, program="bash",
             out="^/shop/g/a /shop/g /shop/g/b$")
+    alice("app", "deploy", "--dry-run", "-", stdin=app("/shop/g/b", mem=96), out=r"g/b restarts[\s\S]*64[\s\S]*96")
+    alice("app", "ls", "shop/g/b", out=r"\A.*\n.* 64MiB .*\n\Z")
     alice("app", "scale", "", "0", status=2)
     alice("app", "scale", "shop/g", "0", out="g/a is scaled\n.*g/b is scaled")
     alice("app", "rm", "shop/g", status=1, err="add --group")
@@ -205,8 +208,8 @@ def events_are_followed_across_schedulers() -> None:
     ended = os.pidfd_open(pid)
     os.kill(pid, signal.SIGTERM)
     select.select([ended], [], [], COMMAND_SECONDS)
-    admin()("up", "--timeout=100s")
-    alice("events", "--timeout=100s", "shop/idle", out="deployment of version .* began")
+    admin()("up", PATIENT)
+    alice("events", "shop/idle", out="deployment of version .* began")
     alice("app", "scale", "shop/idle", "1")
     read_until(follower.stdout, "Scaling from 0 to 1")
 

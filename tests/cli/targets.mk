@@ -8,6 +8,11 @@ cli-cluster-check: $(PROGRAMS)
 apply-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/apply.py
 
+## make cli-daily-check   a team's operator deploys, and uses events, cp and port-forward, on a secure cluster
+.PHONY: cli-daily-check
+cli-daily-check: $(PROGRAMS)
+	@$(PROVE) tests/cli/daily.py
+
 ## make cli-check     paddock from the outside: a store, every zk command, the leader killed
 .PHONY: cli-check
 cli-check: $(PROGRAMS)
