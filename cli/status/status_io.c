@@ -9,6 +9,7 @@
 #include "cli/local/cluster_meet_io.h"
 #include "cli/local/cluster_secure_io.h"
 #include "cli/local/daemons_io.h"
+#include "cli/local/local_io.h"
 #include "cli/place_io.h"
 #include "cli/status/diagnose_io.h"
 #include "cli/status/report_io.h"
@@ -243,12 +244,19 @@ static int show_report(struct remote *r, const json_t *report, const json_t *tro
 	return exits[h.verdict];
 }
 
-/* A user with a role for some groups sees their apps and troubles. The status tells whether the daemons answer. */
+/* A user with a role for some groups sees their apps and troubles. The status tells whether the scheduler answers. */
 static int show_own_troubles(struct remote *r)
 {
 	struct pk_err refusal = r->err;
+	int64_t end_ms = net_now_ms(r->loop) + r->timeout_ms;
 	json_auto_t *troubles = troubles_from_gateway(r);
 
+	/* For such a user the gateway does not wait for slow daemons. */
+	while (value_count(troubles, "pending") > 0 && net_now_ms(r->loop) < end_ms) {
+		local_pause(r->loop, QUICK_MS);
+		json_decref(troubles);
+		troubles = troubles_from_gateway(r);
+	}
 	if (r->status != 200) {
 		r->err = refusal;
 		return PK_EAUTH;
@@ -263,7 +271,7 @@ static int show_own_troubles(struct remote *r)
 		troubles_print(r->cli, troubles);
 	else if (rc == 0)
 		cli_say("nothing in your groups needs a look");
-	return rc == 0 && value_count(troubles, "pending") > 0 ? CLI_FAILED : rc;
+	return rc;
 }
 
 /* Returns whether nothing names the store's servers, and there is no local cluster. */
