@@ -7,9 +7,10 @@ from lab import reference_apps as apps
 from lab.machines import Machine
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import expect, run, scenario
+from lab.web import Json
 
 LIMITS = ["CapBnd", "Seccomp_filters"]
-SMALL = {"cpus": 0.01, "mem": 32}
+SMALL: Json = {"cpus": 0.01, "mem": 32}
 GUARDED = {"id": "/shop/guarded", "cmd": "echo hi >index.html; exec busybox httpd -f -p 8000", **SMALL,
            "networks": [{"mode": "container", "name": "dcos"}], "networkPolicy": {"from": []},
            "container": {"type": "MESOS", "portMappings": [{"containerPort": 8000}]},

@@ -47,8 +47,9 @@ def what_is_recorded() -> None:
         expect("bob deletes", c.request("DELETE", scheduler + "/v2/apps/shop/web", headers=bob).status, 403)
         expect("his refusal", await_record(c, "--user=bob", "--refused")["status"], 403)
 
-        group = {"apps": [{"id": f"ledger{k}", "cmd": "true", "instances": 0} for k in range(120)]}
-        c.request("PUT", scheduler + "/v2/groups/shop/books", group, alice)
+        apps = [{"id": f"ledger{k}", "cmd": "true", "instances": 0, "portDefinitions": []} for k in range(120)]
+        answer = c.request("PUT", scheduler + "/v2/groups/shop/books", {"apps": apps}, alice)
+        expect(f"a group: {answer.text[:200]}", answer.status // 100, 2)
         await_record(c, "--user=alice", "--grep=/shop/books/ledger119")
         for name in "bob", "hunter2":
             c.iam("POST", "/auth/login", {"uid": name, "password": "a guess"}, {})

@@ -169,14 +169,20 @@ def forwarded_streams_spare_the_gateway() -> None:
 
 @scenario
 def pipes_spare_the_map() -> None:
-    def attach(user: str) -> int:
-        return c.request("POST", f"{scope.url}/api/control/mesos/{quote(node, '')}/docker_attach_container",
-                         headers=users[user]).status
+    def attach(user: str) -> str:
+        """Scope's route gives status 400 to every refusal, so the text tells them apart."""
+        answer = c.request("POST", f"{scope.url}/api/control/mesos/{quote(node, '')}/docker_attach_container",
+                           headers=users[user])
+        if answer.status == 200:    # a pipe without a reader would expire
+            stream(links, map_port, f"GET /api/pipe/{answer.json()['pipe']}", {**users[user], **WEBSOCKET})
+        return "open" if answer.status == 200 else answer.text
 
     node = wait_for("the task on the map", lambda: re.findall(
         f'"([^"]*{task["id"]}[^"]*;<[a-z_]*task>)"', json.dumps(scope.get("/api/report"))), step=0.5)[0]
-    expect("one user's share", {attach("blog") for _ in range(OF_ONE_USER["pipes"])}, {200})
-    expect("one more, and another user", [attach("blog"), attach("colleague")], [503, 200])
+    with contextlib.ExitStack() as links, ThreadPoolExecutor(4) as pool:
+        expect("one user's share", set(pool.map(attach, ["blog"] * OF_ONE_USER["pipes"])), {"open"})
+        expect("one more is refused", "Too many terminals" in attach("blog"), True)
+        expect("another user", attach("colleague"), "open")
 
 
 @scenario
