@@ -15,7 +15,7 @@ from lab import images
 from lab.scenarios import expect, run, scenario
 from lab.web import Json
 
-SMALL = {"cpus": 0.05, "mem": 32}
+SMALL: Json = {"cpus": 0.05, "mem": 32}
 
 
 @contextlib.contextmanager
@@ -115,7 +115,7 @@ def keys_reach_the_container() -> None:
         image = registry.push("busybox", Env=["PATH=/bin"], Entrypoint=["false"], Cmd=["lost"])
         facts = "id -u; hostname; pwd; ulimit -n; cat /conf/a /run/secrets/s /c; grep -c other /etc/hosts; " \
                 "touch /data/a /more/a /cache/a && test -e /again/a && ls /machine/passwd; touch /a || echo read-only"
-        file: Json = {"name": "keys", "volumes": {"v": {"x-paddock": {"size": "9m"}}}, "services": {"My_App": {
+        service: Json = {
             "image": image, "entrypoint": "sh -c", "command": [f"({facts}) > /tmp/index.html; httpd -f -h /tmp"],
             "user": "1000:1000", "hostname": "box", "working_dir": "/tmp", "ulimits": {"nofile": 999},
             "read_only": True, "init": True, "tmpfs": "/tmp:rw,noexec,size=1m", "shm_size": "8m", "cap_drop": ["ALL"],
@@ -124,8 +124,9 @@ def keys_reach_the_container() -> None:
             "healthcheck": {"test": ["CMD", "wget", "-qO-", "http://My_App"]},
             "volumes": ["./conf:/conf:ro", "v:/data", "v:/again:ro", "/etc:/machine:ro",
                         {"type": "bind", "source": "./more", "target": "/more", "x-paddock": {"size": "9m"}},
-                        {"type": "tmpfs", "target": "/cache", "tmpfs": {"size": "1m", "mode": 0o777}}]}},
-            "secrets": {"s": {"environment": "VALUE"}}, "configs": {"c": {"content": "config\n"}}}
+                        {"type": "tmpfs", "target": "/cache", "tmpfs": {"size": "1m", "mode": 0o777}}]}
+        file = {"name": "keys", "services": {"My_App": service}, "volumes": {"v": {"x-paddock": {"size": "9m"}}},
+                "secrets": {"s": {"environment": "VALUE"}}, "configs": {"c": {"content": "config\n"}}}
         home.env["VALUE"] = "secret\n"
         contains("a port of the cluster", apply(home, file, status=1), "--free-ports")
         address = apply(home, file, "--free-ports").split(" -> 80/tcp")[0].split()[-1]
@@ -134,7 +135,7 @@ def keys_reach_the_container() -> None:
         contains("the same file", apply(home, file, "--free-ports"), "nothing changes")
 
         home.env["VALUE"] = "wrong"
-        file["services"]["My_App"]["command"] = ["false"]
+        service["command"] = ["false"]
         contains("a broken release", apply(home, file, "--free-ports", 1), "as it was before")
         expect("the secret after it", home.run("paddock secret get keys/s").strip(), "secret")
 

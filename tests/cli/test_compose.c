@@ -6,22 +6,25 @@
 
 static json_t *result;
 
-/* `parts` has names and texts in turn. */
-static void read_files(const char *const *parts)
+/* Takes names and texts in turn, up to NULL. */
+static void read_files(const char *name, ...)
 {
 	json_t *files = json_object();
+	va_list parts;
 
-	for (; *parts != NULL; parts += 2) {
-		char *path = project_path("/shop", parts[0]);
+	va_start(parts, name);
+	for (; name != NULL; name = va_arg(parts, const char *)) {
+		char *path = project_path("/shop", name);
 
-		json_object_set_new(files, path, json_string_nocheck(parts[1]));
+		json_object_set_new(files, path, json_string_nocheck(va_arg(parts, const char *)));
 		free(path);
 	}
+	va_end(parts);
 	json_decref(result);
 	result = memory_read_release(files);
 }
-#define READ(...)    read_files((const char *const[]){ __VA_ARGS__, NULL })
-#define COMPOSE(...) READ("compose.yaml", __VA_ARGS__)
+#define READ(...)    read_files(__VA_ARGS__, NULL)
+#define COMPOSE(...) read_files("compose.yaml", __VA_ARGS__, NULL)
 
 /* Compares a field of a member with a value in YAML. The project must have no problem. */
 static void expect(const char *path, const char *yaml)
