@@ -16,6 +16,7 @@
 #include "cli/doc.h"
 #include "cli/local/cluster_secure_io.h"
 #include "cli/local/daemon_kinds_io.h"
+#include "cli/local/up_network_io.h"
 
 #define JSON_BYTES_MAX (1u << 20)
 #define FORMAT         1
@@ -516,8 +517,9 @@ int cluster_wipe(struct cluster *c, struct pk_err *err)
 		failed = remove_security(c, err);
 	if (failed != 0)
 		return failed;
-	static const char *const names[] = { "cluster.json", "lock" };
-	for (size_t i = 0; i < PK_COUNT(names); i++) {
+	static const char *const names[] = { UP_NETWORK_RESOLVER, "cluster.json", "lock" };
+	bool has_resolver = daemons_count(c, DAEMON_NETWORK) > 0;
+	for (size_t i = has_resolver ? 0 : 1; i < PK_COUNT(names); i++) {
 		char *path = pk_asprintf("%s/%s", c->dir, names[i]);
 
 		if (unlink(path) != 0 && errno != ENOENT) {
