@@ -76,7 +76,7 @@ static int add_one(const char *name, unsigned *isolators, struct pk_err *err)
 	}
 	return pk_err_set(err, PK_EINVAL, "--isolation: unknown isolator '%s'; %s%s", name,
 			  nearest.best != NULL ? "the nearest is "
-					       : "see docs/guides/containers.md",
+					       : "see docs/reference/containers.md",
 			  nearest.best != NULL ? nearest.best : "");
 }
 

@@ -73,7 +73,7 @@ int plan_add_engine_parameter(struct planner *p, const char *key, const char *va
 
 	while (strcmp(f->key, key) != 0) {
 		if (++f == fields + PK_COUNT(fields))
-			return PLAN_REFUSE(p, "it is not supported; docs/guides/containers.md "
+			return PLAN_REFUSE(p, "it is not supported; docs/reference/containers.md "
 					      "lists those that are");
 	}
 	/* No task can see labels or the Engine's own health checks. Marathon labels every task. */
