@@ -1,5 +1,5 @@
 .PHONY: image-test image-test-all image-secure image-site image-tour image-ways image-back image-closing image-mixed
-.PHONY: image-faults image-reproduce image-update
+.PHONY: image-faults image-reproduce image-update image-move image-from-zookeeper image-stores
 
 ## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
@@ -31,6 +31,18 @@ image-tour: image-staged
 ## make image-update   a secure appliance of the last release is updated by today's bundle, both with their default version
 image-update: image-staged
 	@ONLY=default-update $(PROVE) tests/image/ways.py
+
+## make image-move     a secure appliance in use moves to another one by zk-migrate
+image-move: image-staged
+	@ONLY=between $(PROVE) tests/image/moves.py
+
+## make image-from-zookeeper   Debian's ZooKeeper moves into a secure appliance
+image-from-zookeeper: image-staged
+	@ONLY=from $(PROVE) tests/image/moves.py
+
+## make image-stores   three appliances in place of ZooKeeper: clients, faults, update, recovery and restore
+image-stores: image-staged
+	@$(PROVE) tests/image/stores.py
 
 STAGE_RELEASED = old=$$($(RELEASED_CLUSTER)) && env -u MAKEFLAGS -u O make -s -C $$old/.. CFLAGS_OPT=-O0 WERROR= image-staged
 

@@ -1,0 +1,89 @@
+"""The owner of secure appliances without a shell, at a workstation in their network."""
+import contextlib
+import os
+import re
+import signal
+from pathlib import Path
+from typing import Iterator
+
+from lab.basics import NeverHappened, wait_for
+from lab.migration import Workstation
+from lab.scenarios import Broken
+from secure import PATIENT, step  # it extends sys.path
+
+from guide import SETTINGS
+from machine import SECONDS, Machine, Rack
+from releases import Release
+from tap import own_network, plugged_into
+
+EMULATOR_SETTINGS = [*(setting for setting in SETTINGS if setting != "shell=true"), *PATIENT, "run.map=false"]
+
+
+class ApplianceOwner(Workstation):
+    def __init__(self, rack: Rack, image: Release) -> None:
+        super().__init__(rack.folder, 3 * SECONDS)
+        self.rack, self.image = rack, image
+        (self.home / "emulator.conf").write_text("\n".join(EMULATOR_SETTINGS))
+
+    def paddock(self, words: str, status: int = 0, says: str = "") -> str:
+        step(f"paddock {words}")
+        return self.run(f"paddock --timeout=2m {words}", status, says)
+
+    def until(self, words: str, status: int = 0, says: str = "") -> str:
+        """Repeats a command while daemons start or elect their leaders."""
+        last = ""
+
+        def succeeded() -> bool:
+            nonlocal last
+            try:
+                last = self.run(f"paddock --timeout=2m {words}", status, says)
+            except Broken as error:
+                last = str(error)
+                return False
+            return True
+
+        step(f"paddock {words}")
+        try:
+            wait_for("a command", succeeded, SECONDS, 5)
+        except NeverHappened as error:
+            raise Broken(f"{error}: {last}") from error
+        return last
+
+    def flash_and_start(self, node: Machine, seed: Path | str) -> None:
+        self.run(f"paddock image flash --yes {node.disk} {self.image.image(node.firmware)} --seed {seed}")
+        node.power_on()
+
+    def start_cluster(self, keys: str, options: str = "") -> Machine:
+        """Makes the key folder of a cluster of one node, and begins to boot the node."""
+        node = self.rack.add(self.image)
+        self.paddock(f"cluster create {keys} --from emulator.conf {node.name}@{node.ip}/24 {options}")
+        self.flash_and_start(node, f"{keys}/seeds/{node.name}.conf")
+        return node
+
+    def log_in_as_admin(self, context: str, node: Machine, keys: str) -> None:
+        self.until(f"login https://{node.ip}:9443 --name {context} --user admin --ca {keys}/ca.pem "
+                   f"--password-file {keys}/admin.password")
+
+    def listed_machines(self, keys: str) -> list[str]:
+        return re.findall(r"(?m)^(\S+) .*\b10\.77\.0\.", self.until(f"cluster list --secrets {keys}"))
+
+
+def wait_healthy(*nodes: Machine) -> None:
+    """Reads the consoles, because each question over TLS would slow the boot."""
+    for node in nodes:
+        node.wait("node.healthy", lambda: "node.healthy" in node.console().rpartition("paddock: version")[2])
+
+
+@contextlib.contextmanager
+def appliance_owner(image: Release) -> Iterator[ApplianceOwner]:
+    """HOLD=1 keeps the machines of a failed test until the process is ended."""
+    with own_network(), Rack() as rack, plugged_into(rack):
+        owner = ApplianceOwner(rack, image)
+        try:
+            yield owner
+        except Exception as error:
+            if os.environ.get("HOLD"):
+                print(f"{error}\nholding: nsenter -n -t {os.getpid()} env -C {owner.home} HOME={owner.home} paddock",
+                      flush=True)
+                signal.pause()
+            raise
