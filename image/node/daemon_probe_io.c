@@ -109,7 +109,7 @@ static void on_unit_state(void *owner, bool ok, const char *output)
 	if (p->id == DAEMON_STORE && p->node->store_waits)
 		snprintf(p->unit_problem, sizeof(p->unit_problem),
 			 "waits for an answer of the other control machines");
-	else if (ok && seed_suffix(output, "dead") != NULL)
+	else if (ok && seed_suffix(output, "dead") != NULL && p->node->systemctl_calls == 0)
 		snprintf(p->unit_problem, sizeof(p->unit_problem),
 			 "is stopped; systemctl start %s starts it, and so does a reboot", unit);
 	else if (seed_suffix(output, "start") == NULL ||
