@@ -45,7 +45,7 @@ class Owner:
 
     def wait_healthy(self) -> None:
         for line in ("node status", "status"):
-            wait_for(f"paddock {line}", lambda: self.attempt(line).returncode == 0, PATIENCE_SECONDS, 1)
+            wait_for(f"paddock {line}", lambda: self.attempt(line).returncode == 0, PATIENCE_SECONDS, 5)
 
 
 def serve_clients(owner: Owner, servers: str) -> None:
