@@ -41,13 +41,13 @@ static json_t *healthy_members(struct test *t, const char *old_boot_id)
 		if (status == NULL)
 			return NULL;
 		json_array_append_new(all, status);
-		if (value_flag(status, "healthy") &&
+		if (value_flag(status, "healthy") && !value_is(status, "store", "down") &&
 		    value_count(status, "members") == t->nodes.count &&
 		    (old_boot_id == NULL || !value_is(status, "boot_id", old_boot_id)))
 			continue;
 		pk_err_set(&r->err, PK_ESTATE, "%s is not ready: %s", t->nodes.items[i],
 			   value_flag(status, "healthy")
-				   ? "it has not rebooted, or the members have changed"
+				   ? "it has not rebooted, or its store has changed"
 				   : value_str(status, "problem"));
 		return NULL;
 	}

@@ -11,6 +11,8 @@
 #define SESSIONS         3   /* of each workload */
 #define FIRST_SETUP      900 /* the numbers of the clients in the histories */
 #define FIRST_FINAL      950
+#define SESSION_MS_MIN   4000
+#define SESSION_MS_MAX   30000
 #define SETUP_S          60
 #define ORPHAN_S                                                                                   \
 	60 /* clients that this command did not stop end so long after its last fault could */
@@ -123,6 +125,17 @@ int test_choose_workloads(struct test *t)
 	return rc;
 }
 
+/* All clients must get through their TLS handshakes within a session timeout. Otherwise they give up and try
+ * again, and keep a slow server from doing anything else. */
+static int64_t session_ms(const struct test *t)
+{
+	int64_t ms = t->ca != NULL ? 2 * t->answer_ms * SESSIONS * (int64_t)t->workloads.count : 0;
+
+	if (ms < SESSION_MS_MIN)
+		return SESSION_MS_MIN;
+	return ms < SESSION_MS_MAX ? ms : SESSION_MS_MAX;
+}
+
 static int start_client(struct test *t, struct test_program *p, const char *workload,
 			const char *phase, size_t first, int64_t seconds)
 {
@@ -139,6 +152,7 @@ static int start_client(struct test *t, struct test_program *p, const char *work
 	add_word(&words, "--phase=%s", phase);
 	add_word(&words, "--first=%zu", first);
 	add_word(&words, "--sessions=%d", SESSIONS);
+	add_word(&words, "--timeout=%lld", (long long)session_ms(t));
 	add_word(&words, "--seconds=%lld", (long long)seconds);
 	add_word(&words, "--seed=%lld", (long long)value_int(t->verdict, "seed"));
 	add_word(&words, "--rate=%zu", ((size_t)t->remote->cli->set.test_rate + count - 1) / count);

@@ -202,7 +202,11 @@ int test_find_servers(struct test *t)
 		rc = pk_err_set(&r->err, PK_EINVAL, "name at most %d servers", TEST_SERVERS_MAX);
 	if (rc == 0)
 		rc = cli_tls(&options, &t->tls, &r->err);
-	return rc == 0 ? look_within(t, r->timeout_ms, &r->err) : rc;
+	int64_t begun_us = net_now_fresh_us();
+	if (rc == 0)
+		rc = look_within(t, r->timeout_ms, &r->err);
+	t->answer_ms = (net_now_fresh_us() - begun_us) / 1000;
+	return rc;
 }
 
 /* ---- the path ---- */

@@ -27,8 +27,9 @@ struct test { /* owns all but `remote` */
 	struct net_tls *tls;
 	struct health *health; /* the servers, as they last answered */
 	bool is_zookeeper;
-	char *path; /* of the run in the tree; NULL until it exists */
-	char *dir;  /* of the results */
+	int64_t answer_ms; /* the slowest server took so long to connect and answer, before the test */
+	char *path;        /* of the run in the tree; NULL until it exists */
+	char *dir;         /* of the results */
 	struct pk_strs workloads, histories;
 	struct test_program clients[TEST_WORKLOADS_MAX];
 	struct pk_strs nodes; /* of all members of the store, for faults */
