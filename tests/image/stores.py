@@ -55,7 +55,7 @@ def recover(owner: ApplianceOwner, nodes: list[Machine]) -> None:
     owner.paddock("cluster recover n1 --yes", 1, "has its majority")
     third.power_off()
     second.power_off()
-    owner.until("status", 1, "paddock cluster recover")
+    owner.until("status", 3, "paddock cluster recover")
     owner.until("cluster recover n1", 2, "confirm with --yes")
     owner.paddock("cluster recover n1 --yes", says="is running again")
     with session_at(owner, survivor) as zk:
