@@ -16,6 +16,7 @@ from in_place_of_zookeeper import follow_page  # noqa: E402
 from store_sessions import session, word  # noqa: E402
 
 KEYS = "paddock-secrets"
+KEYS_ARE_KNOWN = "(?s)1 thing needs a look.*paddock security rotate all"
 CLIENT = "other"  # follow_page leaves this certificate valid
 
 
@@ -60,7 +61,7 @@ def recover(owner: ApplianceOwner, nodes: list[Machine]) -> None:
     owner.paddock("cluster recover n1 --yes", says="is running again")
     with session_at(owner, survivor) as zk:
         zk.create("/kept/after-the-recovery")
-    owner.until("status")
+    owner.until("status", 1, KEYS_ARE_KNOWN)
 
 
 def let_lost_nodes_return(owner: ApplianceOwner, nodes: list[Machine]) -> None:
@@ -88,7 +89,7 @@ def let_lost_nodes_return(owner: ApplianceOwner, nodes: list[Machine]) -> None:
     with session_at(owner, survivor) as zk:
         expect("the znodes", sorted(zk.get_children("/kept")), ["after-the-recovery", "before-the-update"])
     expect("the machines", owner.listed_machines(KEYS), ["n1"])
-    owner.until("status")
+    owner.until("status", 1, KEYS_ARE_KNOWN)
     expect("they stay removed", both_know(), True)
 
 
