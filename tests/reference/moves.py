@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 from lab import reference_apps as apps
+from lab import released
 from lab.machines import Machine
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import expect, run, scenario
@@ -35,19 +36,36 @@ def last_move(cluster: ReferenceCluster) -> Json:
     return dict(cluster.api("/marathon/v2/volumes/moves")["moves"][-1])
 
 
+def grow_move_and_undelete(cluster: ReferenceCluster) -> None:
+    larger: Json = {**apps.database(), "mem": 384}
+    larger["container"]["volumes"][0]["persistent"]["size"] = 512
+    cluster.deploy(larger)
+    cluster.check_writes()
+    move(cluster, next(one for one in cluster.machines if one != cluster.machine_of(apps.DATABASE)))
+    cluster.paddock("volume list", "shop", says="512MiB")
+    cluster.api(f"/marathon/v2/apps{apps.DATABASE}", "-X DELETE")
+    cluster.site.wait("the volume to be destroyed", lambda: not copies(cluster), 1)
+    cluster.paddock(f"volume undelete '{last_move(cluster)['volumes'][0]['to']}'", "shop")
+    cluster.deploy(larger)
+
+
+@scenario
+def volume_of_the_last_release_grows_moves_and_is_undeleted() -> None:
+    with reference_cluster(controls=1, workers=1, package=released.package()) as cluster:
+        for machine in cluster.machines:
+            machine.upgrade(cluster.site.built_package)
+            cluster.controls[0].wait_says(
+                f"paddock node settings {machine.ip} --no-trial agent.paddock.keepDeletedVolumes=7days", "")
+        cluster.eventually(cluster.check_status)
+        cluster.paddock(f"app resize {apps.DATABASE} --mem 320", "shop")
+        grow_move_and_undelete(cluster)
+        cluster.eventually(cluster.check_secret_files)
+
+
 @scenario
 def database_grows_moves_and_is_undeleted() -> None:
     with reference_cluster(controls=1, workers=1) as cluster:
-        larger: Json = {**apps.database(), "mem": 384}
-        larger["container"]["volumes"][0]["persistent"]["size"] = 512
-        cluster.deploy(larger)
-        cluster.check_writes()
-        move(cluster, next(one for one in cluster.machines if one != cluster.machine_of(apps.DATABASE)))
-        cluster.paddock("volume list", "shop", says="512MiB")
-        cluster.api(f"/marathon/v2/apps{apps.DATABASE}", "-X DELETE")
-        cluster.site.wait("the volume to be destroyed", lambda: not copies(cluster), 1)
-        cluster.paddock(f"volume undelete '{last_move(cluster)['volumes'][0]['to']}'", "shop")
-        cluster.deploy(larger)
+        grow_move_and_undelete(cluster)
 
 
 def bring_to(cluster: ReferenceCluster, step: str, source: Machine, target: Machine) -> None:
