@@ -1,17 +1,14 @@
 """The faults of a schedule, on the machines of the reference cluster. Each lasts as long as its `with` block."""
 import contextlib
 import os
-import shutil
-import struct
 import subprocess
 from typing import Callable, ContextManager, Iterator
 
-from lab.basics import BUILD, Missing
+from lab import clocks
+from lab.basics import Missing
 from lab.machines import Machine
 from schedule import Event
 
-CLOCK_FILE, CLOCK_LIBRARY = "/usr/lib/jepsen-clock", "/usr/lib/jepsen-clock.so"
-CLOCK_BYTES, WALL_OFFSET = 48, 8  # struct shift of ../clock_shim_io.c
 LOSS_PERCENT = 20
 TASK_PORTS = "31000-32000"
 MEMORY_LEFT_BYTES = 128 << 20
@@ -19,15 +16,12 @@ MEMORY_LEFT_BYTES = 128 << 20
 
 def prepare(machine: Machine) -> None:
     """Gives the daemons of a bare machine a clock that can be wrong, and the planted defect that PK_MUTANT names."""
-    shutil.copy(f"{BUILD}/jepsen-clock.so", machine.root / CLOCK_LIBRARY[1:])
-    machine.write(CLOCK_FILE, "\0" * CLOCK_BYTES)
+    clocks.prepare(machine)
     set_environment(machine, os.environ.get("PK_MUTANT", ""))
 
 
 def set_environment(machine: Machine, mutant: str) -> None:
-    machine.write("/etc/systemd/system/paddock-.service.d/jepsen.conf",
-                  f"[Service]\nEnvironment=LD_PRELOAD={CLOCK_LIBRARY} PADDOCK_CLOCK={CLOCK_FILE} "
-                  f"PK_MUTANT={mutant} ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0\n")
+    machine.write("/etc/systemd/system/paddock-.service.d/jepsen.conf", f"[Service]\nEnvironment=PK_MUTANT={mutant}\n")
 
 
 @contextlib.contextmanager
@@ -75,11 +69,8 @@ def disk(machine: Machine, event: Event) -> Iterator[None]:
 
 @contextlib.contextmanager
 def clock(machine: Machine, event: Event) -> Iterator[None]:
-    with open(machine.root / CLOCK_FILE[1:], "r+b") as file:
-        os.pwrite(file.fileno(), struct.pack("<q", int(event.detail) * 10**9), WALL_OFFSET)
+    with clocks.shifted(machine, int(event.detail)):
         yield
-        os.pwrite(file.fileno(), struct.pack("<q", 0), WALL_OFFSET)
-        os.fsync(file.fileno())
 
 
 @contextlib.contextmanager

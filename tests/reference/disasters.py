@@ -1,0 +1,209 @@
+"""One disaster in each scenario, on three machines that all scenarios share.
+
+They use only commands that version 0.1.0 has. With its package as $PACKAGE, each scenario fails.
+"""
+import contextlib
+import functools
+import json
+import os
+import shlex
+import subprocess
+import sys
+from typing import Iterator
+
+from lab import clocks
+from lab.machines import Machine, Site, call, new_site
+from lab.reference import tasks_on
+from lab.reference_clients import JobReceiver
+from lab.scenarios import expect, run, scenario
+from lab.web import Json
+
+CLEANUP = contextlib.ExitStack()
+
+
+@functools.cache
+def site() -> Site:
+    made = CLEANUP.enter_context(new_site())
+    for _ in range(3):
+        clocks.prepare(made.add())
+    made.set_up(made.machines)
+    return made
+
+
+def machines() -> list[Machine]:
+    site().machines[0].wait_says("paddock cluster list | grep -c ' healthy$'", "^3")
+    return site().machines
+
+
+def curl(machine: Machine, path: str, body: Json | None = None, flags: str = "", port: int = 9443) -> str:
+    data = f"--json {shlex.quote(json.dumps(body))}" if body else ""
+    return f"curl -fsSk -u admin:{site().password} {data} {flags} 'https://{machine.ip}:{port}{path}'"
+
+
+@contextlib.contextmanager
+def app(name: str, on: str = "m.", **fields: object) -> Iterator[str]:
+    first = site().machines[0]
+    definition = {"id": name, "cmd": "exec sleep 10000", "cpus": 0.01, "mem": 32,
+                  "constraints": [["name", "LIKE", on]], **fields}
+    first.wait_says(curl(first, f"/marathon/v2/apps{name}?force=true", definition, "-X PUT"), "")
+    try:
+        wait_running(name, fields.get("instances", 1))
+        yield name
+    finally:
+        first.wait_says(curl(first, f"/marathon/v2/apps{name}?force=true", flags="-X DELETE"), "")
+
+
+def wait_running(name: str, count: object) -> None:
+    first = site().machines[0]
+    first.wait_says(curl(first, f"/marathon/v2/apps{name}") + " | grep -o 'tasksRunning[^,]*'", f":{count}\n")
+
+
+def tasks(name: str) -> dict[str, Machine]:
+    return {task.id: machine for machine in site().machines for task in tasks_on(machine) if task.app == name}
+
+
+@contextlib.contextmanager
+def cut_off(machine: Machine) -> Iterator[None]:
+    call("ip", "link", "set", machine.name, "down")
+    try:
+        yield
+    finally:
+        call("ip", "link", "set", machine.name, "up")
+
+
+@scenario
+def work_avoids_a_full_disk() -> None:
+    full = machines()[2]
+    full.disk.sync()
+    full.disk.fill()
+    try:
+        with app("/beside", instances=4) as name:
+            expect("running instances", len(tasks(name)), 4)
+    finally:
+        full.disk.free()
+
+
+@scenario
+def instances_spread_beside_a_volume() -> None:
+    volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": 32}}
+    names = [machine.name for machine in machines()]
+    with app("/db", container={"type": "MESOS", "volumes": [volume]}):
+        for number in range(4):
+            with app(f"/spread{number}", instances=3) as name:
+                expect("the machines of three instances", sorted(m.name for m in tasks(name).values()), names)
+
+
+@scenario
+def output_is_rotated() -> None:
+    machine = machines()[0]
+    with app("/talker", machine.name, cmd="yes $(seq 100) | head -c 30M; touch written; exec sleep 10000"):
+        sandbox = machine.wait_says("find /var/lib/paddock -name written -printf %h", "/")
+        expect("files above 21 MiB", machine.run(f"find {sandbox} -size +21M -printf '%f '"), "")
+
+
+@scenario
+def bridge_survives_a_firewall_reload() -> None:
+    machine, outside = machines()[1], JobReceiver()
+    CLEANUP.callback(outside.stop)
+    with app("/bridged", machine.name, networks=[{"mode": "container/bridge"}], container={"type": "MESOS"}) as name:
+        task, = (task for task in tasks_on(machine) if task.app == name)
+        request = f"nsenter -n -t {task.process.name} curl -fsS -m 5 {outside.url}"
+        machine.wait_says(request, "")
+        machine.run("nft flush ruleset")
+        machine.wait_says(request, "")
+
+
+@scenario
+def silent_framework_stops_no_deployment() -> None:
+    first = machines()[0]
+    subscribe = {"type": "SUBSCRIBE", "subscribe": {"framework_info": {"user": "nobody", "name": "silent"}}}
+    stream = curl(first, "/mesos/api/v1/scheduler", subscribe, "-N -o events")
+    with subprocess.Popen(first.command(f"echo $$ > silent.pid; exec {stream}")):
+        try:
+            first.wait_says("""grep -o '"hostname":"[^"]*"' events | sort -u | wc -l""", "^3")
+            with app("/waiting", instances=3) as name:
+                expect("running instances", len(tasks(name)), 3)
+        finally:
+            first.attempt("kill $(cat silent.pid)")
+
+
+@scenario
+def single_instance_runs_once() -> None:
+    first, *others = machines()
+    with app("/single", "m[23]", labels={"MARATHON_SINGLE_INSTANCE_APP": "true"},
+             upgradeStrategy={"minimumHealthCapacity": 0, "maximumOverCapacity": 0}) as single:
+        before = tasks(single)
+        holder, = before.values()
+        with cut_off(holder):
+            first.wait_says(curl(first, "/mesos/tasks"), "TASK_UNREACHABLE")
+            with app("/later", next(machine.name for machine in others if machine is not holder)):
+                expect("its tasks after a later launch", list(tasks(single)), list(before))
+
+
+@scenario
+def returning_task_is_kept() -> None:
+    machine = machines()[2]
+    with app("/pinned", machine.name) as name:
+        before = list(tasks(name))
+        with cut_off(machine):
+            wait_running(name, 0)
+        wait_running(name, 1)
+        expect("its tasks", list(tasks(name)), before)
+
+
+@scenario
+def lack_of_inodes_is_reported() -> None:
+    first, _, machine = machines()
+    machine.run("cd /var/lib/paddock; mount -t tmpfs -o nr_inodes=50 none /mnt; cp -a node/. /mnt; mount -B /mnt node")
+    try:
+        first.wait_says("paddock cluster list || true", f"{machine.name} .*inodes")
+    finally:
+        machine.run("umount /var/lib/paddock/node /mnt")
+
+
+@scenario
+def grown_machine_keeps_its_agent() -> None:
+    machine = machines()[1]
+    machine.run(f"echo 0-{os.cpu_count()} > /run/cpus; mount --bind /run/cpus /sys/devices/system/cpu/online")
+    try:
+        machine.attempt("systemctl restart paddock-agent")
+        with app("/grown", machine.name) as name:
+            expect("running instances", len(tasks(name)), 1)
+    finally:
+        machine.run("umount /sys/devices/system/cpu/online; systemctl reset-failed; systemctl restart paddock-agent")
+
+
+@scenario
+def jobs_resume_after_a_wrong_clock() -> None:
+    def wait_runs(when: str, count: int) -> None:
+        enough = len(receiver.runs) + count
+        site().wait(f"the job to run {when}", lambda: len(receiver.runs) >= enough)
+
+    first, receiver = machines()[0], JobReceiver()
+    CLEANUP.callback(receiver.stop)
+    job = {"name": "tick", "command": f"busybox wget -qO- {receiver.url}", "schedule": "R/2020-01-01T00:00:00Z/PT10S"}
+    first.run(curl(first, "/v1/scheduler/iso8601", job, port=4400))
+    wait_runs("at first", 1)
+    with contextlib.ExitStack() as shifts:
+        for machine in machines():
+            shifts.enter_context(clocks.shifted(machine, 8 * 3600))
+        wait_runs("by the wrong clock", 2)
+    wait_runs("after the correction", 2)
+
+
+@scenario
+def failover_waits_for_no_session() -> None:
+    """It must be the last scenario, because the machine stays off."""
+    asked = machines()[0]
+    address = asked.wait_says(curl(asked, "/marathon/v2/leader"), "leader")
+    leader, second, third = sorted(machines(), key=lambda machine: f"{machine.ip}:" not in address)
+    leader.power_off()
+    second.wait_says(curl(second, "/marathon/v2/apps/after?force=true", {"cmd": "true", "instances": 0}, "-X PUT"), "")
+    said = "".join(machine.run("journalctl -o cat -u paddock-marathon") for machine in (second, third))
+    expect("a standby has noticed the silence itself", "its machine is silent" in said, True)
+
+
+if __name__ == "__main__":
+    with CLEANUP:
+        site()
+        sys.exit(run("disasters"))
