@@ -12,5 +12,5 @@ GET /v2/eventlog?after=99999999999999999999 -> 200 {"events": []}
 GET /v2/eventlog?limit=-1 -> 400
 
 # A new leader knows the stored deployments.
-restart
+restart 0
 GET /v2/eventlog?id=shop -> 200 {"events": [{"text": "~The deployment of version"}, {"text": "Scaling from 1 to 0 began."}]}
