@@ -3,7 +3,8 @@ import { ENVIRONMENT, LABELS, resource, SECRETS } from "../ui/fields";
 import type { Schema } from "../ui/schema";
 import type { Definition } from "./wire";
 
-const READ_ONLY = /^(version|versionInfo|dnsNames|tasks.*|taskStats|deployments|lastTaskFailure|readinessCheckResults)$/;
+const READ_ONLY =
+  /^(version|versionInfo|dnsNames|tasks.*|taskStats|deployments|lastTaskFailure|readinessCheckResults)$/;
 
 /** Returns the definition without the members that only report. */
 export const settingsOf = (stored: object = {}): Definition =>
