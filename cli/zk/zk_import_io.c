@@ -135,14 +135,15 @@ static int read_acl(const json_t *list, struct pk_buf *items, struct zk_acls *ou
 	*out = (struct zk_acls){ .count = 0 };
 	for (size_t i = 0; i < count; i++) {
 		const char *text = json_string_value(json_array_get(list, i));
-		uint32_t n = 0;
-		int rc = text == NULL || strchr(text, ',') != NULL
+		struct zk_acl acl;
+		int rc = text == NULL
 				 ? pk_err_set(err, PK_EINVAL, "\"acl\" has an entry that is none")
-				 : acl_parse(text, items, &n, err);
+				 : acl_parse_entry(pk_bytes_str(text), &acl, err);
 
 		if (rc != 0)
 			return rc;
-		out->count += n;
+		zk_acl_encode(items, &acl);
+		out->count++;
 	}
 	out->raw = pk_buf_bytes(items);
 	return 0;

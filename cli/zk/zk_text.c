@@ -131,7 +131,7 @@ void acl_text(const struct zk_acl *acl, struct pk_buf *out)
 	acl_perms_text(acl->perms, out);
 }
 
-static int parse_one(struct pk_bytes text, struct zk_acl *out, struct pk_err *err)
+int acl_parse_entry(struct pk_bytes text, struct zk_acl *out, struct pk_err *err)
 {
 	const uint8_t *first = memchr(text.data, ':', text.len);
 	const uint8_t *last = memrchr(text.data, ':', text.len);
@@ -155,14 +155,25 @@ static int parse_one(struct pk_bytes text, struct zk_acl *out, struct pk_err *er
 	return 0;
 }
 
+/* The id of an x509 entry is a subject, which has commas of its own. */
+static size_t entry_length(const char *text)
+{
+	static const char x509[] = "x509:";
+	size_t skipped = 0;
+
+	if (strncmp(text, x509, strlen(x509)) == 0)
+		skipped = strlen(x509) + strcspn(text + strlen(x509), ":");
+	return skipped + strcspn(text + skipped, ",");
+}
+
 int acl_parse(const char *text, struct pk_buf *items, uint32_t *count, struct pk_err *err)
 {
 	uint32_t n = 0;
 
 	for (const char *at = text; *at != '\0'; n++) {
-		size_t len = strcspn(at, ",");
+		size_t len = entry_length(at);
 		struct zk_acl acl;
-		int rc = parse_one(pk_bytes(at, len), &acl, err);
+		int rc = acl_parse_entry(pk_bytes(at, len), &acl, err);
 
 		if (rc != 0)
 			return rc;

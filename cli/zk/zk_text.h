@@ -29,6 +29,8 @@ PK_CHECKED int node_data_from_json(const json_t *object, struct pk_buf *out, str
 void acl_text(const struct zk_acl *acl, struct pk_buf *out);
 /* "cdrwa" */
 void acl_perms_text(int32_t perms, struct pk_buf *out);
+/* Reads what acl_text has written. *out borrows from the text. PK_EINVAL. */
+PK_CHECKED int acl_parse_entry(struct pk_bytes text, struct zk_acl *out, struct pk_err *err);
 /* "a:b:cdrwa,..." appended as the items of a vector; the permissions are behind the last colon.
  * PK_EINVAL. */
 PK_CHECKED int acl_parse(const char *text, struct pk_buf *items, uint32_t *count,

@@ -65,6 +65,18 @@ def a_local_cluster_issues_and_revokes_certificates() -> None:
 
 
 @scenario
+def an_acl_with_a_subject_is_set_exported_and_imported() -> None:
+    subject = "CN=shop,OU=clients,O=paddock"
+    with store() as c, session(c.zk(), c.ca, c.admin) as zk:
+        c.paddock("zk", "create", "/shop", f"--acl=x509:{subject}:rw,world:anyone:r")
+        saved = c.paddock("zk", "export", "/shop")
+        zk.delete("/shop")
+        c.paddock("zk", "import", stdin=saved)
+        expect("the ACL", zk.get_acls("/shop")[0],
+               [make_acl("x509", subject, read=True, write=True), make_acl("world", "anyone", read=True)])
+
+
+@scenario
 def a_company_has_clients_but_no_daemons() -> None:
     with tempfile.TemporaryDirectory() as folder:
         company = Company(Path(folder))
