@@ -162,7 +162,8 @@ def check_map_of_a_team(c: LocalMap, login: Headers) -> None:
                                         ("pseudo:others:in", "/shop/api;<app>", 7001)} -
            {(link["from"], link["to"], link["port"]) for link in services["links"]}, set())
     for view in services["counts"]:
-        for node in seen(f"/api/map?view={view}&pseudo=show&system=all")["nodes"]:
+        nodes = seen(f"/api/map?view={view}&pseudo=show&system=all")["nodes"]
+        for node in {node["label"]: node for node in nodes}.values():   # each call leaves another process
             details = c.call("GET", f"/api/topology/{view}/{quote(node['id'])}", login=login)
             expect(f"the bank in {details.text}", "bank" in details.text, False)
     seen(f"/api/topology/services/{quote('/shop/api;<app>')}")
