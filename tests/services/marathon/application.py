@@ -11,7 +11,7 @@ import tempfile
 from typing import Iterator
 
 from agent.container.images import Registry, logins
-from agent.container.machine import CGROUP_VARIABLE, Engine, contains, in_namespaces
+from agent.container.machine import CGROUP_VARIABLE, Engine, contains, in_namespaces, sh
 from lab import images
 from lab.application import Paddock, check_application, page
 from lab.basics import BUILD, wait_for
@@ -41,6 +41,9 @@ def check_locally(with_engine: bool) -> None:
         cleanup.callback(registry.daemon.stop)
         images.push(registry, "nginx", "python", "postgres", "redis")
         if with_engine:
+            # The agent finds the bridge's ports in /sys, which still shows the links of the outer network.
+            sh("set -e; mkdir -p /run/sys; mountpoint -q /run/sys || mount -t sysfs sysfs /run/sys; "
+               "for part in class/net devices/virtual/net; do mount --bind /run/sys/$part /sys/$part; done")
             engine.start()
             cleanup.callback(engine.daemon.stop)
         with local_cluster(folder, MESOS_DOCKER_CONFIG=logins(registry.host),
