@@ -57,6 +57,9 @@ class Site:
 
     def wait_servers(self, count: int) -> None:
         wait_for(f"{count} servers", lambda: self.page("/_haproxy_getconfig").count("  server ") == count)
+        # The previous HAProxy shares the socket, and routes by its old configuration until it has handled its signal.
+        holders = ["ss", "-Hltnp", f"sport = {self.http}"]
+        wait_for("the old HAProxy to stop accepting", lambda: subprocess.check_output(holders).count(b"pid=") <= 1)
 
     def get(self, host: str, path: str = "/", headers: Optional[dict[str, str]] = None) -> web.Answer:
         return web.request("GET", f"http://127.0.0.1:{self.http}{path}", headers={"Host": host, **(headers or {})})
