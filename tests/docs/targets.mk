@@ -8,8 +8,6 @@ docs: cluster-docs
 cluster-docs: $(PROGRAMS) $(O)/tests/security/issue
 	@$(PROVE) tests/docs/reference.py
 
-## make pictures      renews the screenshots in docs/pictures, from a real local cluster
-pictures: $(WEB_BUILT) $(WEB_TOOLS) $(PROGRAMS)
-	@cd web && npx esbuild test/pictures.ts --bundle --packages=external --platform=node --format=esm \
-		--log-level=warning --outfile=node_modules/.pictures.mjs
-	@cd web && BUILD="$(abspath $(O))" node node_modules/.pictures.mjs ../docs/pictures
+## make pictures      renews the screenshots in docs/pictures, from examples/shop; needs root; SHOTS=folder adds all looks
+pictures: web/node_modules/.pictures.mjs $(PROGRAMS)
+	@$(PROVE) tests/docs/pictures.py

@@ -1,37 +1,83 @@
-/** Takes the manual's screenshots of a real cluster, into the directory that the first argument names. */
-import { writeFileSync } from "node:fs";
+/**
+ * Takes the manual's screenshots of examples/shop, into the directory that the first argument names. With SHOTS=directory it
+ * also keeps those pages in every look, with the shop healthy and broken. tests/docs/pictures.py provides the images.
+ */
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Tab } from "./browser";
+import { ALL_LOOKS, Tab } from "./browser";
 import { Cluster } from "./cluster";
+import { ask } from "./troubles";
 
-const WIDTH = 1280;
-const CHECK = { protocol: "COMMAND", command: { value: "true" }, delaySeconds: 0, intervalSeconds: 30 };
-const APPS = [
-  { id: "/shop/front", instances: 3, cpus: 0.1, mem: 512 },
-  { id: "/shop/cart", instances: 2, cpus: 0.1, mem: 256 },
-  { id: "/shop/search", instances: 2, cpus: 0.15, mem: 1024 },
-  { id: "/mail/outbox", instances: 1, cpus: 0.05, mem: 128 },
-  { id: "/reports", instances: 1, cpus: 0.1, mem: 512 },
-].map((app) => ({ ...app, cmd: "sleep 600", healthChecks: [CHECK] }));
+const VISIT_EVERY_MS = 3000;
+/** For each picture: its page, its height, and the part that arrives last. */
+const PAGES = [
+  { name: "overview", path: "overview", height: 640, last: ".tiles" },
+  { name: "map", path: "map", height: 760, last: "[data-drawn]" },
+  { name: "services", path: "services/shop/db", height: 900, last: "[role=log]:not(:empty)" },
+];
 
 const cluster = new Cluster();
 const tab = await Tab.open();
+const visitor = setInterval(
+  () =>
+    void fetch("http://127.0.0.1:3000")
+      .then((page) => page.text())
+      .catch(() => ""),
+  VISIT_EVERY_MS,
+);
 
-async function shoot(name: string, height: number, daemon: { url: string }, text: string | RegExp, last = "main") {
-  await tab.page.setViewportSize({ width: WIDTH, height });
-  await tab.page.goto(daemon.url);
-  await tab.shows(text);
-  await tab.page.waitForSelector(last);
-  await tab.page.screenshot({ path: join(process.argv[2] ?? ".", `${name}.png`) });
+async function ship() {
+  const shop = join(cluster.folder, "shop");
+  const file = join(shop, "compose.yaml");
+  cpSync("../examples/shop", shop, { recursive: true });
+  writeFileSync(
+    file,
+    readFileSync(file, "utf8")
+      .replace(/(image: .*):\d+$/gm, "$1")
+      .replace(", https: true", ""),
+  );
+  writeFileSync(join(shop, ".env"), "DB_PASSWORD=for the pictures\n");
+  await cluster.paddock("apply", shop);
+}
+
+async function shoot(site: string, state: "healthy" | "broken") {
+  for (const { name, path, height, last } of PAGES) {
+    await tab.page.goto(`${site}/ui/#/${path}`);
+    await tab.page.locator(last).first().waitFor();
+    for (const { name: look, colorScheme, viewport } of process.env.SHOTS ? ALL_LOOKS : []) {
+      await tab.page.emulateMedia({ colorScheme });
+      await tab.page.setViewportSize(viewport);
+      if (look !== "narrow") await tab.page.locator(last).first().waitFor();
+      await tab.page.screenshot({ path: `${process.env.SHOTS}/${name}-${state}-${look}.png` });
+    }
+    if (state === "broken") continue;
+    await tab.page.setViewportSize({ width: 1280, height });
+    await tab.page
+      .locator(name === "services" ? ".spark" : last)
+      .first()
+      .waitFor();
+    await tab.page.screenshot({ path: join(process.argv[2] ?? ".", `${name}.png`) });
+  }
 }
 
 try {
-  await cluster.up("--agents", "3", "--servers", "3");
-  const file = join(cluster.folder, "apps.json");
-  writeFileSync(file, JSON.stringify(APPS));
-  await cluster.paddock("app", "deploy", "--wait", "60s", file);
-  await shoot("overview", 560, await cluster.daemon("gateway"), /Nothing needs a look/, "a[href*='agents/']");
-  await shoot("services", 440, { url: `${(await cluster.daemon("gateway")).url}/ui/#/services` }, "reports");
+  await cluster.up("--network", "--masters", "1", "--agents", "1");
+  await ship();
+  const site = (await cluster.daemon("gateway")).url;
+  await tab.page.goto(`${site}/ui/#/map?layout=table`);
+  await tab.page
+    .getByRole("row", { name: /shop\/api shop\/cache/ })
+    .first()
+    .waitFor();
+  await tab.says(/None is broken/);
+  await shoot(site, "healthy");
+  if (process.env.SHOTS) {
+    await ask(`${site}/marathon/v2/apps/shop/db`, "PUT", { args: ["postgres", "-c", "max_connections=many"] });
+    await ask(`${site}/marathon/v2/apps/shop/cache`, "PUT", { instances: 0 });
+    await tab.says(/shop\/db is failing/);
+    await shoot(site, "broken");
+  }
 } finally {
+  clearInterval(visitor);
   await Promise.all([tab.close(), cluster.down()]);
 }
