@@ -155,7 +155,8 @@ def services_need_a_role_on_their_app() -> None:
 @scenario
 def a_claimed_name_leads_to_neither_app() -> None:
     rival = {**echo_app("/other/rival", "echo"), "instances": 0}
-    expect("created", ask("POST", "/marathon/v2/apps", "other", rival).status, 201)
+    expect("another group claims it", ask("POST", "/marathon/v2/apps", "other", rival).status, 403)
+    expect("an admin claims it", ask("POST", "/marathon/v2/apps", "admin", rival).status, 201)
     wait_for("the conflict", lambda: ask("GET", "/service/echo/").status == 409)
     expect("removed", ask("DELETE", "/marathon/v2/apps/other/rival?force=true").status, 200)
     wait_for("the service", lambda: ask("GET", "/service/echo/").status == 200)

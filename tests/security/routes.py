@@ -218,7 +218,7 @@ def public_routes_are_those_of_the_manual() -> None:
 @scenario
 def check_finds_nothing_on_a_closed_cluster() -> None:
     report = json.loads(c.paddock("security", "check", "--json"))
-    expect("the shared origin is named", "gateway.groups_share_pages" in report["remaining"][0], True)
+    expect("the shared origin is named", "gateway.groups_share_pages" in report.pop("remaining")[0], True)
     expect("report", report, {"ports_asked": 12, "findings": [], "not_checked": []})
 
 
