@@ -3,7 +3,7 @@ groups:
   - name: paddock-escalation
     rules:
       - alert: StillCritical
-        expr: &critical |
+        expr: |
           count by (job, cause) (label_replace(ALERTS{severity="critical", alertstate="firing"}, "cause", "$1", "alertname", "(.*)"))
         for: 15m
         labels: {escalate_to: lead}
@@ -11,7 +11,9 @@ groups:
           summary: '{{ $labels.cause }} is still firing.'
           runbook_url: '{{ or $externalLabels.runbook "file:///usr/share/doc/paddock/docs/reference/runbook.md" }}#{{ $labels.cause | toLower }}'
       - alert: StillCritical
-        expr: *critical
+        # Prometheus reads a YAML alias here as the name of a metric, so the expression is repeated.
+        expr: |
+          count by (job, cause) (label_replace(ALERTS{severity="critical", alertstate="firing"}, "cause", "$1", "alertname", "(.*)"))
         for: 30m
         labels: {escalate_to: director}
         annotations: *annotations
