@@ -28,4 +28,5 @@ def package() -> Path:
     """Returns its Debian package, or $RELEASED_PACKAGE. Call it before new_site(), because building needs a network."""
     if given := os.environ.get("RELEASED_PACKAGE"):
         return Path(given)
-    return next(build().parent.glob("paddock_*.deb"), None) or next(build("deb").parent.glob("paddock_*.deb"))
+    built = next(build().parent.glob("paddock_*.deb"), None)
+    return built or next(build("deb").parent.glob("paddock_*.deb"))

@@ -40,8 +40,8 @@ def prepare(machine: Machine) -> None:
 
 def server(network: str) -> Json:
     """Returns an app without an image, with a task on each machine."""
-    port = {"labels": {"VIP_0": f"/{network}:80"}}
-    ports = {"portDefinitions": [port]} if network == "host" else {
+    port: Json = {"labels": {"VIP_0": f"/{network}:80"}}
+    ports: Json = {"portDefinitions": [port]} if network == "host" else {
         "container": {"type": "MESOS", "portMappings": [{**port, "containerPort": 0, "hostPort": 0}]}}
     return {"id": f"/{network}", "cmd": "echo hello > index.html; exec busybox httpd -f -p $PORT0", "instances": 2,
             "cpus": 0.01, "mem": 32, "constraints": [["hostname", "UNIQUE"]], "networks": [NETWORKS[network]], **ports}

@@ -104,8 +104,8 @@ class AcknowledgingSplunk(BulkServer):
 def splunk_confirms_what_it_has_indexed() -> None:
     with with_lines() as (folder, flags):
         make_certificate(folder, ip="127.0.0.9")    # so only its common name fits
-        with AcknowledgingSplunk(folder) as server, \
-                forwarding(folder, {**flags, **server.splunk, "splunk_server_name": "receiver"}) as f:
+        server = AcknowledgingSplunk(folder)
+        with server, forwarding(folder, {**flags, **server.splunk, "splunk_server_name": "receiver"}) as f:
             wait_for("repeated questions", lambda: server.questions > 1, SECONDS, 0.1)
             expect("confirmed before the indexing", f.metric("forwarded_lines_total"), 0)
             server.taken, server.indexes = {}, True     # a restart

@@ -174,7 +174,8 @@ def postgres_of_the_first_version_changes() -> None:
 @scenario
 def prometheus_logs_in() -> None:
     need("/usr/bin/prometheus", "prometheus")
-    with Lab(secure=True) as c:
+    c = Lab(secure=True)
+    with c:
         c.add_user("watcher", "viewer:/")
         c.paddock("secret", "set", "ops/prometheus-password", stdin=password_of("watcher"))
         c.paddock("secret", "set", "ops/prometheus-authority", stdin=Path(c.ca).read_text())
