@@ -55,7 +55,8 @@ def check_tasks_reach_everything(cluster: ReferenceCluster) -> None:
         expect(f"the tasks of /{network}", len(tasks), 2)
         for task in tasks:
             urls = [*vips, f"{OWN_ADDRESS}:{OUTSIDE_PORT}", *(machine.ip for machine in cluster.machines)]
-            script = (f"host -t A leader.mesos {task.machine.ip} && curl --fail-early -fsS -m 20 "
+            # The cluster's name server gets the first name from systemd-resolved.
+            script = (f"host -t A {task.machine.name}.corp.example {task.machine.ip} && curl --fail-early -fsS -m 20 "
                       f"-H 'Host: {apps.host_of('shop')}' {shlex.join(urls)} # on the {network}")
             task.machine.wait_says(f"nsenter -m -n -t {task.process.name} sh -c {shlex.quote(script)}", "shop")
 
@@ -88,7 +89,7 @@ def firewalld_ufw_and_resolved() -> None:
             machine.run("busybox httpd -p 999 -h /var/tmp >/dev/null 2>&1; curl -s -m 60 127.0.0.1:999")
             expect(f"another port of {machine.name} is open", other.succeeds(f"curl -m 3 {machine.ip}:999"), False)
         cluster.controls[0].run("curl -fsS --cacert /var/lib/paddock/security/node/ca.pem "
-                                "https://m1.corp.example:9443/health")
+                                f"--connect-to ::{cluster.controls[0].ip}: https://m1.corp.example:9443/health")
 
 
 if __name__ == "__main__":

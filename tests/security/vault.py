@@ -224,6 +224,7 @@ def an_ended_secret_id_locks_nobody_out() -> None:
         c.kill("gateway.1")
         c.up()
         wait_for("the pause", lambda: "logins pause" in c.run("secret", "vault").stderr, SECONDS, 0.5)
+        wait_for("its record", lambda: "default" in c.paddock("zk", "ls", "/paddock/vault-refusal"), SECONDS, 0.5)
     v.connect(new, "--role-id", role_id)
     expect("with the new secret id", c.paddock("secret", "get", "vault/secret/ending/db"), "readable")
     fail_to_log_in(5)

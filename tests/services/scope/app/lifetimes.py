@@ -19,6 +19,12 @@ def silent(app: App, view: str) -> dict[str, bool]:
 
 
 @scenario
+def two_probes_with_one_name_are_logged() -> None:
+    with App("--silent_after=10m") as app, PlayedProbe(app, "one", "first"), PlayedProbe(app, "one", "second"):
+        until("the warning", lambda: "probe.same_name" in app.log())
+
+
+@scenario
 def silent_probes_are_marked_until_they_return() -> None:
     with App("--silent_after=1secs") as app:
         with PlayedProbe(app, "one", "first") as probe:
