@@ -574,10 +574,15 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 	if (strcmp(d->user, "root") != 0)
 		pk_buf_printf(&text, "User=%s\nGroup=%s\nSupplementaryGroups=paddock\n", d->user,
 			      d->user);
-	/* A shell on the host is for repairs, and needs all of root's rights. */
-	if (id == DAEMON_PROBE && has_host_shell(in->seed))
-		pk_buf_add_str(&text, "CapabilityBoundingSet=~\nNoNewPrivileges=no\nProtectSystem="
-				      "no\nProtectHome=no\nPrivateDevices=no\nSystemCallFilter=\n");
+	/* The probe's own unit has no limits, because a shell on the host needs all of root's rights. */
+	if (id == DAEMON_PROBE && in->packaged && !has_host_shell(in->seed))
+		pk_buf_add_str(&text, "CapabilityBoundingSet=CAP_BPF CAP_PERFMON CAP_NET_ADMIN "
+				      "CAP_SYS_ADMIN CAP_SYS_RESOURCE CAP_SYS_PTRACE "
+				      "CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL\n"
+				      "NoNewPrivileges=yes\nProtectSystem=strict\n"
+				      "ProtectHome=read-only\nPrivateDevices=yes\n"
+				      "SystemCallFilter=@system-service bpf\n"
+				      "SystemCallErrorNumber=EPERM\n");
 	pk_buf_printf(&text, "LoadCredential=\nSetCredential=\nExecStart=\nExecStart=%s ",
 		      d->program);
 	if (id == DAEMON_STORE)

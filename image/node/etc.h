@@ -26,6 +26,7 @@ struct etc_input {
 	const char *ip;                         /* the address to listen on; NULL: all addresses */
 	bool secure;                            /* the daemons have security directories */
 	bool enforces;      /* every store of the cluster has moved from its key to certificates */
+	bool packaged;      /* the machine is no appliance */
 	bool omits_tracing; /* the keys trace.* would keep the daemons from starting */
 };
 

@@ -83,6 +83,7 @@ static struct etc_input input_of(const struct node *n, struct trust_text *digest
 		.cluster_key = key,
 		.store_digest = digest->text,
 		.root = n->machine.root,
+		.packaged = n->machine.packaged,
 		.omits_tracing = n->trace_err.code != 0,
 		.ip = n->ip,
 		.secure = authority_secure(n),
