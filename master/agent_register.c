@@ -172,7 +172,7 @@ static enum agent_past past_of(const struct agent *g)
 /* A new agent gets two ids if the link to it fails between two of its requests, and it may keep the first. */
 static bool is_second_id(const struct agent *g, const struct application *a)
 {
-	return g->connected && g->reregistered_s == 0 &&
+	return g->state == AGENT_REGISTERED && g->reregistered_s == 0 &&
 	       strcmp(g->info->hostname, a->info->hostname) == 0;
 }
 
