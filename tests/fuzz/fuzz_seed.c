@@ -60,8 +60,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	json_t *members = members_of_config(pk_buf_str(&saved));
 	use_site_keys(seed);
 	check_paths(etc_system(seed));
-	check_paths(etc_roles(&(struct etc_input){ seed, members, NULL, "a", "key", "digest", "",
-						   NULL, false, false, false }));
+	check_paths(etc_roles(&(struct etc_input){ .seed = seed,
+						   .members = members,
+						   .address = "a",
+						   .cluster_key = "key",
+						   .store_digest = "digest",
+						   .root = "" }));
 	json_decref(members);
 	json_decref(again);
 	json_decref(seed);

@@ -144,8 +144,12 @@ static void test_daemons_get_members_and_their_own_flags(void **state)
 		"store.x=a\\\nstore.4lw.commands.whitelist=stat\nagent.hostname=h", SEED_NEW,
 		&PK_ERR_INIT);
 	json_t *members = members_of_config("serverId=1\nserver.7=a:1:2:participant\nversion=1");
-	json_t *files = etc_roles(&(struct etc_input){ seed, members, NULL, "b", "key", "digest",
-						       "", NULL, false, false, false });
+	json_t *files = etc_roles(&(struct etc_input){ .seed = seed,
+						       .members = members,
+						       .address = "b",
+						       .cluster_key = "key",
+						       .store_digest = "digest",
+						       .root = "" });
 
 	(void)state;
 	assert_holds(file(files, "/etc/paddock/store.cfg"),
@@ -162,8 +166,13 @@ static void test_a_closed_store_gets_no_key_and_no_password(void **state)
 {
 	json_auto_t *seed = founder_with("store.clientPort=3181", SEED_NEW, &PK_ERR_INIT);
 	json_auto_t *members = members_of_seed(seed);
-	struct etc_input in = { seed, members, NULL, "10.0.0.2", "key", "digest",
-				"",   NULL,    true, false,      false };
+	struct etc_input in = { .seed = seed,
+				.members = members,
+				.address = "10.0.0.2",
+				.cluster_key = "key",
+				.store_digest = "digest",
+				.root = "",
+				.secure = true };
 	json_auto_t *opening = etc_daemon(&in, DAEMON_STORE), *shared = etc_roles(&in);
 
 	(void)state;
@@ -187,8 +196,14 @@ static void test_a_secure_cluster_notices_a_dead_agent_within_30_s(void **state)
 
 	(void)state;
 	json_object_set_new(seed, "number", json_string("1"));
-	json_auto_t *files = etc_daemon(&(struct etc_input){ seed, members, NULL, "a", "", "", "",
-							     NULL, true, true, false },
+	json_auto_t *files = etc_daemon(&(struct etc_input){ .seed = seed,
+							     .members = members,
+							     .address = "a",
+							     .cluster_key = "",
+							     .store_digest = "",
+							     .root = "",
+							     .secure = true,
+							     .enforces = true },
 					DAEMON_MASTER);
 	long ping_s = atol(file(files, ETC_FLAGS_DIR "/master/agent_ping_timeout")),
 	     pings = atol(file(files, ETC_FLAGS_DIR "/master/max_agent_ping_timeouts"));
