@@ -142,6 +142,7 @@ def page() -> None:
             machine.write("/etc/apt/apt.conf.d/99offline", 'APT::Get::Assume-Yes "1"; APT::Install-Recommends "0";\n')
             machine.run("rm -rf /var/lib/apt/lists/*")
             follow(machine, "Install the package")
+            machine.disk.sync()  # The host's dpkg may have force-unsafe-io, and a power cut follows.
         name_and_network = ("hostname; cat /etc/host{name,s} /etc/resolv.conf /etc/paddock/store.cfg; "
                             "ip -4 -oneline address | grep -v paddock-br")
         before = one.run(name_and_network)
