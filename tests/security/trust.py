@@ -349,7 +349,7 @@ def lock_out() -> None:
     wait_for("the removed agent to be cut off",
              lambda: active_agents(c) == [f"slave(1)@127.0.0.1:{c.port('agent.1')}"], step=0.2)
     wait_for("the removed server to be cut off", lambda: "Mode" not in word(c, "server.3", "srvr", None), step=0.2)
-    expect_in("the reason", "node server3 was removed", c.log("server.1"))
+    wait_for("the reason", lambda: "node server3 was removed" in c.log("server.1"), step=0.2)
     wait_for("both sides of the store to say why",
              lambda: "zkc.refused" in c.log("agent.2") and "TLS handshake failed" in c.log("server.1"), step=0.2)
     c.deploy({**APP, "id": "/after-lock-out"})
