@@ -426,6 +426,7 @@ static int check_cluster(struct check *c)
 
 	if (rc != 0)
 		return rc;
+	c->is_incomplete = value_count(c->daemon_list, "problems") > 0;
 	DOC_EACH (problem, value_at(c->daemon_list, "problems"))
 		json_array_append_new(c->notes,
 				      json_sprintf("a port may be missing from the list. %s",

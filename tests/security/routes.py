@@ -8,6 +8,7 @@ import http.client
 import json
 import re
 import select
+import signal
 import ssl
 import subprocess
 import sys
@@ -270,6 +271,18 @@ def check_finds_the_doors_of_an_open_cluster() -> None:
         expect("the store is unchanged", paddock("zk", "ls", "/mesos").stdout, nodes)
     finally:
         paddock("down", "--wipe")
+
+
+@scenario
+def check_is_incomplete_without_the_list_of_agents() -> None:
+    def check() -> Optional[subprocess.CompletedProcess[str]]:
+        done = other.run("security", "check")
+        return done if "No master leads" in done.stdout else None
+
+    with SecureCluster() as other:
+        other.kill("master.1", signal.SIGTERM)
+        done = wait_for("the check to miss the master", check, step=0.5)
+        expect(f"the exit status after {done.stdout}", done.returncode, 3)
 
 
 if __name__ == "__main__":
