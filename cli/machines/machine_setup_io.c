@@ -239,18 +239,37 @@ static int set_password(struct remote *r, const char *password)
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "set the administrator's password");
 }
 
-static void say_founded(const json_t *seed, const char *password, const char *token)
+/* Returns owned. `password` is NULL if it has been shown before. */
+static json_t *describe_cluster(const json_t *seed, const char *password, const char *token)
 {
 	const char *address = seed_text(seed, "address");
 	struct trust_cert_info authority;
 	struct pk_buf pem = PK_BUF_INIT;
+	bool has_authority = pk_file_read(CONTEXT_MACHINE_DIR "/ca.pem", SEED_BYTES_MAX, &pem,
+					  &PK_ERR_INIT) == 0 &&
+			     trust_cert_read(pk_buf_bytes(&pem), &authority, &PK_ERR_INIT) == 0;
 
+	pk_buf_release(&pem);
+	return json_pack("{ss so ss* ss ss* ss}", "address", address, "url",
+			 json_sprintf("https://%s:%s", address, seed_text(seed, "gateway.port")),
+			 "authority", has_authority ? authority.fingerprint : NULL, "user", "admin",
+			 "password", password, "token", token);
+}
+
+static void say_founded(const struct remote *r, const json_t *seed, const char *password,
+			const char *token)
+{
+	json_auto_t *cluster = describe_cluster(seed, password, token);
+
+	if (r->cli->set.json) {
+		doc_print(cluster);
+		return;
+	}
 	cli_say("The cluster is running.");
 	cli_say("%s", "");
-	cli_say("  address    https://%s:%s", address, seed_text(seed, "gateway.port"));
-	if (pk_file_read(CONTEXT_MACHINE_DIR "/ca.pem", SEED_BYTES_MAX, &pem, &PK_ERR_INIT) == 0 &&
-	    trust_cert_read(pk_buf_bytes(&pem), &authority, &PK_ERR_INIT) == 0)
-		cli_say("  authority  %s", authority.fingerprint);
+	cli_say("  address    %s", value_str(cluster, "url"));
+	if (value_text(cluster, "authority") != NULL)
+		cli_say("  authority  %s", value_str(cluster, "authority"));
 	if (password != NULL) {
 		cli_say("  user       admin");
 		cli_say("  password   %s   (it is not shown again)", password);
@@ -259,8 +278,7 @@ static void say_founded(const json_t *seed, const char *password, const char *to
 	cli_say("To add a machine within 24 hours, run this on it. The token gives full control, "
 		"so keep it secret.");
 	cli_say("%s", "");
-	cli_say("  sudo paddock cluster join %s --token %s", address, token);
-	pk_buf_release(&pem);
+	cli_say("  sudo paddock cluster join %s --token %s", value_str(cluster, "address"), token);
 }
 
 static int finish_init(struct remote *r, const json_t *seed)
@@ -275,7 +293,7 @@ static int finish_init(struct remote *r, const json_t *seed)
 	if (rc == 0 && is_new)
 		rc = set_password(r, pk_buf_str(&password));
 	if (rc == 0)
-		say_founded(seed, is_new ? pk_buf_str(&password) : NULL, token);
+		say_founded(r, seed, is_new ? pk_buf_str(&password) : NULL, token);
 	if (rc == 0 && (fflush(stdout) != 0 || ferror(stdout)))
 		rc = pk_err_set(&r->err, PK_EIO,
 				"the cluster runs, but the output was not written; run this again");

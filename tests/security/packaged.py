@@ -232,7 +232,10 @@ def refusals_and_a_worker() -> None:
         one, two = installed(site, 2)
         check_refusals_of_init(one)
         # systemd-resolved has this port of loopback.
-        one.run(listening("DGRAM", "127.0.0.53", 53) + "paddock cluster init --address 10.0.0.1 --role control")
+        one.run(listening("DGRAM", "127.0.0.53", 53)
+                + "paddock cluster init --address 10.0.0.1 --role control --json >founded")
+        site.password = json.loads(one.read("/root/founded"))["password"]
+        log_in(site, one, "first")
         if "password" in one.run("paddock cluster init"):
             raise Broken("a second init has changed the password")
         one.run("paddock cluster init --name other", 1, "in a cluster already")
