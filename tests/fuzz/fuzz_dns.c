@@ -1,8 +1,10 @@
 /*
- * tests/fuzz/fuzz_dns.c - any bytes as a DNS query, as an event of the master in JSON, as saved names, and as config.json.
+ * tests/fuzz/fuzz_dns.c - any bytes as a DNS query, as an event of the master in JSON, as saved names,
+ * as the names of groups, and as config.json.
  */
 #include "discovery/dns/catalog.h"
 #include "discovery/dns/dns_packet.h"
+#include "discovery/dns/names_file_io.h"
 #include "mesosproto/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -44,7 +46,10 @@ static void tell(const struct naming *n, struct pk_bytes json)
 							  &arena, &PK_ERR_INIT);
 	struct catalog *c = catalog_new(n);
 	json_auto_t *saved = value_parse(json, NULL);
+	struct names_file groups = { 0 };
 
+	names_file_publish(&groups, n->zone, saved);
+	names_file_publish(&groups, n->zone, NULL);
 	catalog_restore(c, saved);
 	for (int twice = 0; e != NULL && twice < 2; twice++)
 		catalog_event(c, e);

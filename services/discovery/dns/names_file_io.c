@@ -9,7 +9,7 @@
 
 #define FILE_BYTES_MAX (16 << 20)
 
-static void publish(struct names_file *n, struct zone *zone, const json_t *records)
+void names_file_publish(struct names_file *n, struct zone *zone, const json_t *records)
 {
 	struct zone_set before = n->claims;
 	const char *name, *address;
@@ -47,7 +47,7 @@ void names_file_refresh(struct names_file *n, struct zone *zone)
 	n->inode = st.st_ino;
 	n->changed_ns = changed_ns;
 	if (records != NULL)
-		publish(n, zone, records);
+		names_file_publish(n, zone, records);
 	else
 		LOG_WARN("dns.names_unread", "file=" GROUP_NAMES_FILE " error=\"%s\"", err.text);
 	pk_buf_release(&text);

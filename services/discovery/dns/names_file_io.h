@@ -5,6 +5,8 @@
 #ifndef PK_DISCOVERY_NAMES_FILE_IO_H
 #define PK_DISCOVERY_NAMES_FILE_IO_H
 
+#include <jansson.h>
+
 #include "discovery/dns/zone.h"
 
 struct names_file { /* zero at first */
@@ -15,5 +17,7 @@ struct names_file { /* zero at first */
 
 /* Reads the file if it has changed. Otherwise it costs one stat, so it can be called before each answer. */
 void names_file_refresh(struct names_file *n, struct zone *zone);
+/* Replaces the published names by `records`, the parsed file. It skips what is no name and address. */
+void names_file_publish(struct names_file *n, struct zone *zone, const json_t *records);
 
 #endif
