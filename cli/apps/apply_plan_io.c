@@ -58,7 +58,7 @@ static double memory_of(const json_t *resources)
 	return sum;
 }
 
-/* A project keeps its machine, because its data is there. A backup restores only the constraints. */
+/* A project keeps its machine, because its data is there. A backup by an older command has only the constraints. */
 static const char *earlier_machine(const struct apply *a)
 {
 	if (value_at(a->before, "release") != NULL)

@@ -6,6 +6,7 @@
  *     quotas, weights, priorities    absent if the cluster has no master
  *     groups, pods                   the root group with its apps; absent if the cluster has no scheduler
  *     metronome, chronos             jobs
+ *     releases                       optional: [{id, release}], the record of each project of paddock apply
  *     unfinished                     ids of the services that are saved as they were before a running update
  *     znodes                         optional: {count, tops: paths below /, export}, with the text of paddock zk export
  *     volumes                        only in a repository: service id -> [{volume's path: restic's snapshot}],

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cli/backup/backup_file_io.h"
 #include "cli/backup/backup_znodes_io.h"
+#include "cli/compose/release.h"
 #include "cli/security/password_io.h"
 
 #define PASSPHRASE_BYTES_MIN 12
@@ -149,6 +150,43 @@ static void undo_stops(struct remote *r, const json_t *services)
 					     json_integer_value(instances));
 }
 
+/* Returns an owned set: the groups that the labels of services and jobs name as their project. */
+static json_t *projects_of(const json_t *state, json_t *services)
+{
+	json_t *projects = json_object(), *service;
+	const char *id;
+
+	json_object_foreach (services, id, service)
+		value_set_add(projects, doc_text(service, "labels." RELEASE_LABEL));
+	DOC_EACH (job, value_at(state, "metronome"))
+		value_set_add(projects, doc_text(job.at, "labels." RELEASE_LABEL));
+	return projects;
+}
+
+static int read_releases(struct remote *r, json_t *state, json_t *groups, json_t *services)
+{
+	json_auto_t *projects = projects_of(state, services);
+	const char *id;
+	json_t *group;
+
+	json_object_foreach (groups, id, group) {
+		if (json_object_get(projects, id) == NULL)
+			continue;
+		char *target = pk_asprintf("/marathon/v2/releases%s", id);
+		json_auto_t *answer = NULL;
+		int rc = backup_send(r, "GET", target, NULL, &answer);
+
+		free(target);
+		if (rc != 0 && rc != PK_ENOENT) /* an older scheduler has no releases */
+			return pk_err_wrap(&r->err, "reading the release of %s", id);
+		if (value_at(answer, "release") != NULL)
+			json_array_append_new(value_ensure(state, "releases", json_array()),
+					      json_pack("{ss sO}", "id", id, "release",
+							value_at(answer, "release")));
+	}
+	return 0;
+}
+
 static void remove_versions(json_t *by_id)
 {
 	const char *id;
@@ -170,6 +208,8 @@ int backup_state_take(struct remote *r, bool znodes, json_t **state)
 		undo_stops(r, services);
 		rc = prefer_serving(r, *state, services);
 	}
+	if (rc == 0)
+		rc = read_releases(r, *state, groups, services);
 	remove_versions(groups);
 	remove_versions(services);
 	if (rc == 0 && (znodes || backup_state_is_of_store(*state)))

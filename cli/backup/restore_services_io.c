@@ -94,6 +94,17 @@ static int put_group(struct remote *r, const json_t *group)
 	return backup_send(r, "PUT", "/marathon/v2/groups?" RESTORE_QUERY, settings, NULL);
 }
 
+/* The record tells a later apply, rollback or removal which jobs belong to the project. */
+static int put_release(struct remote *r, const json_t *project)
+{
+	char *target = pk_asprintf("/marathon/v2/releases%s?" RESTORE_QUERY,
+				   doc_text(project, "id"));
+	int rc = backup_send(r, "PUT", target, project, NULL);
+
+	free(target);
+	return rc;
+}
+
 static int put_service(struct remote *r, const json_t *service)
 {
 	return backup_service_put(r, service, RESTORE_QUERY);
@@ -176,6 +187,8 @@ int restore_services(struct restore *job)
 	int rc = remove_others(job, groups, services);
 	if (rc == 0)
 		rc = restore_each(job, group_list, put_group);
+	if (rc == 0)
+		rc = restore_each(job, value_at(job->state, "releases"), put_release);
 	return rc == 0 ? put_services(job, groups, services) : rc;
 }
 

@@ -1,16 +1,20 @@
-"""A team's operator ships examples/shop. A good update, a broken update and a rollback fail no request."""
+"""A team's operator ships examples/shop. A good update, a broken update and a rollback fail no request.
+
+The shop also comes back with its rows after a power cut, and from a backup.
+"""
 import http.client
 import os
 import re
 import socket
 import ssl
 import sys
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 from agent.container.images import AUTH, MEDIA, Registry
 from lab import images, web
 from lab.basics import ROOT
+from lab.machines import new_site
 from lab.reference import REGISTRY, ReferenceCluster, reference_cluster
 from lab.reference_clients import TIMEOUT_SECONDS, Client
 from lab.scenarios import expect, run, scenario
@@ -74,17 +78,22 @@ def apply(cluster: ReferenceCluster, status: int = 0, says: str = "") -> None:
     print(cluster.paddock(f"apply /root/shop --project {GROUP}", "shop", status=status, says=says), flush=True)
 
 
+def ship(cluster: ReferenceCluster) -> Visitor:
+    machine, visitor = cluster.machines[0], Visitor(cluster)
+    push_images(cluster.registry)
+    for name in ("compose.yaml", "nginx.conf", "app.py"):
+        machine.write(f"/root/shop/{name}", (EXAMPLE / name).read_text())
+    machine.write("/root/shop/.env", f"REGISTRY={REGISTRY}\nSHOP_HOST={HOST}\nDB_PASSWORD='a password'\n")
+    apply(cluster, says=f"https://{HOST}")
+    cluster.site.wait("all balancers", lambda: all(map(visitor.works, visitor.addresses())))
+    return visitor
+
+
 @scenario
 def operator_ships_the_shop() -> None:
     expect("the example is short", len((EXAMPLE / "compose.yaml").read_text().splitlines()) <= 45, True)
-    with reference_cluster(int(os.environ.get("CONTROLS", 1)), 1) as cluster:
-        machine, visitor = cluster.machines[0], Visitor(cluster)
-        push_images(cluster.registry)
-        for name in ("compose.yaml", "nginx.conf", "app.py"):
-            machine.write(f"/root/shop/{name}", (EXAMPLE / name).read_text())
-        machine.write("/root/shop/.env", f"REGISTRY={REGISTRY}\nSHOP_HOST={HOST}\nDB_PASSWORD='a password'\n")
-        apply(cluster, says=f"https://{HOST}")
-        cluster.site.wait("all balancers", lambda: all(map(visitor.works, visitor.addresses())))
+    with reference_cluster(int(os.environ.get("CONTROLS", 3)), 1) as cluster:
+        visitor = ship(cluster)
         cluster.paddock("job run shop.example.cleanup", "shop", says="DELETE 0")
         visitor.start(0.1)
         try:
@@ -95,6 +104,37 @@ def operator_ships_the_shop() -> None:
         expect("failed requests", visitor.failed(), [])
         cluster.expect_no_failed_request()
         cluster.paddock(f"app rm --group {GROUP}", "shop")  # The last check cannot find nginx's and Redis's tasks.
+
+
+@scenario
+def shop_comes_back() -> None:
+    psql = f"paddock exec /{GROUP}/db -- psql -At -U postgres -c"
+    repository = "/srv/backups --password-file <(echo a long enough passphrase)"
+
+    def check_shop() -> None:
+        machine.wait_says(f"{psql} 'SELECT id FROM carts'", "^42\n")
+        site.wait("the shop", lambda: visitor.works(machine.ip))
+        machine.run(f"paddock apply /root/shop --project {GROUP}", says="nothing changes")
+        machine.run("paddock job run shop.example.cleanup", says="DELETE 0")
+
+    with new_site() as site, ExitStack() as cleanup:
+        cluster = ReferenceCluster(site, cleanup)
+        cluster.set_up(controls=1, workers=0)
+        machine, visitor = cluster.machines[0], ship(cluster)
+        for client in cluster.clients:
+            client.stop()
+        machine.run(f"{psql} 'INSERT INTO carts VALUES (42)'")
+        machine.power_off()
+        machine.boot()
+        check_shop()
+
+        machine.run(f"mkdir -p /srv/backups; paddock backups schedule {repository} --volumes /{GROUP}")
+        machine.wait_says("paddock backups run --here", "the volumes of 1 service")
+        machine.run("paddock cluster leave --force --yes; paddock cluster init")
+        machine.run(f"paddock backups restore {repository}", says="the volumes of 1 service")
+        check_shop()
+        machine.run(f"paddock app rm --group {GROUP}")
+        expect("jobs of the removed shop", "shop.example" in machine.run("paddock job list"), False)
 
 
 if __name__ == "__main__":
