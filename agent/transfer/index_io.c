@@ -4,6 +4,9 @@
 #include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h> /* the same hashes, with AVX where the processor has it */
+#endif
 
 #include "base/encode.h"
 #include "base/mem.h"
