@@ -10,7 +10,7 @@ import { arrange } from "../src/map/layout";
 import { Model, shortId } from "../src/map/model";
 import { overlay, pictureOf } from "../src/map/picture";
 import { CARD, NODE_ROOM, Places, type Sketch } from "../src/map/places";
-import { linksBeside, PLATFORM, platformOf } from "../src/map/platform";
+import { appTrouble, linksBeside, PLATFORM, platformOf } from "../src/map/platform";
 import { hit, middleOf, neighbour, sceneOf, sketchOf } from "../src/map/scene";
 import { positionOf, stopAfter, stopAt, stopBefore } from "../src/map/stops";
 import type { MapMessage, WireLink, WireNode } from "../src/map/wire";
@@ -276,4 +276,13 @@ test("the platform is one group beside the services, and hides no broken link", 
     ["m1", "bank"],
   );
   assert.equal(platformOf(daemons, []).size, 0);
+});
+
+test("the map names a service that is down, also during its deployment", () => {
+  const updating = node("api", { kind: "app", state: "move", status: "2 of 2 running, deploying" });
+  const degraded = node("cache", { kind: "app", state: "warn", status: "1 of 2 running" });
+  const down = node("db", { kind: "app", state: "move", status: "0 of 1 running, deploying" });
+  assert.equal(appTrouble([updating]), "");
+  assert.equal(appTrouble([updating, degraded]), "cache is degraded: 1 of 2 running.");
+  assert.equal(appTrouble([degraded, down]), "db is down: 0 of 1 running, deploying. 1 more service needs a look.");
 });

@@ -74,7 +74,7 @@ try {
   if (process.env.SHOTS) {
     await ask(`${site}/marathon/v2/apps/shop/db`, "PUT", { args: ["postgres", "-c", "max_connections=many"] });
     await ask(`${site}/marathon/v2/apps/shop/cache`, "PUT", { instances: 0 });
-    await tab.says(/shop\/db is failing/);
+    await tab.says(/shop\/db is failing: [4-9] times/);
     await shoot(site, "broken");
   }
 } finally {

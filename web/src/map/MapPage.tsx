@@ -11,7 +11,7 @@ import { LinkPanel } from "./LinkPanel";
 import { ManyPanel } from "./ManyPanel";
 import "./map.css";
 import { NodePanel } from "./NodePanel";
-import { linksBeside } from "./platform";
+import { appTrouble, linksBeside } from "./platform";
 import { address, folded, incidents, mayAct, picked, refusal, type Shown, shown } from "./store";
 import { SummaryPanel } from "./SummaryPanel";
 import { Toolbar } from "./Toolbar";
@@ -20,14 +20,17 @@ import { moment } from "./units";
 import { viewOf } from "./views";
 import type { Comparison } from "./wire";
 
-/** Returns the page's sentence, and the line below it. A broken link comes before everything else. */
+/** Returns the page's sentence, and the line below it. A service's broken link comes first, and then a service that is down. */
 function sentenceOf(data?: Shown): [string, string] {
   const broken = incidents.value;
   if (refusal.value) return ["The app cannot show this view.", "The reason stands below."];
   if (!data)
     return [lost.value || lastFailure.value ? "The map's app has not answered." : "The map", lastFailure.value];
   const when = data.at ? `This is the map of ${moment(data.at)}. ` : "";
-  if (broken?.headline) return [broken.headline, when + broken.detail];
+  const trouble = appTrouble(data.nodes);
+  const serviceLinkFails = data.links.some(({ from, failed }) => failed && !folded.value.has(from));
+  if (broken?.headline && (serviceLinkFails || !trouble))
+    return [broken.headline, `${when}${broken.detail} ${trouble}`.trim()];
   const { total, silent } = data.probes;
   if (total === 0 && data.total === 0) return ["No probe reports yet.", `${when}The map is empty until one does.`];
 
@@ -43,6 +46,7 @@ function sentenceOf(data?: Shown): [string, string] {
         : "";
   if (silent > 0)
     return [`${count(silent, "probe is", "probes are")} silent, so a part of the map is old.`, `${when}${contents}`];
+  if (trouble) return [trouble, `${when}${contents} ${broken?.headline || verdict}`];
   const hidden = data.total - data.nodes.length;
   return [
     `${contents} ${verdict}`,

@@ -54,7 +54,10 @@ export function Tables({
   const linkRows = useMemo(
     () =>
       [...linksBeside(hidden, links)].sort(
-        (a, b) => Number(!a.failed) - Number(!b.failed) || byName(label(a.from), label(b.from)),
+        (a, b) =>
+          Number(!a.failed) - Number(!b.failed) ||
+          Number(hidden.has(a.from)) - Number(hidden.has(b.from)) ||
+          byName(label(a.from), label(b.from)),
       ),
     [links, byId, hidden],
   );
@@ -101,15 +104,20 @@ export function Tables({
     },
   ];
 
+  const linkTable = (
+    <Table
+      title="Links"
+      rows={linkRows}
+      rowKey={linkId}
+      columns={linkColumns}
+      empty="No link was seen in the last 15 s."
+    />
+  );
+
+  // The first view begins with the services, and the others with the links.
   return (
     <div class="tables">
-      <Table
-        title="Links"
-        rows={linkRows}
-        rowKey={linkId}
-        columns={linkColumns}
-        empty="No link was seen in the last 15 s."
-      />
+      {hidden.size === 0 && linkTable}
       <Table
         title="Nodes"
         rows={nodeRows}
@@ -117,6 +125,7 @@ export function Tables({
         columns={nodeColumns}
         empty="There are no nodes."
       />
+      {hidden.size > 0 && linkTable}
       {hidden.size > 0 && (
         <p class="tools">
           <a href={href({ open: [PLATFORM] })}>Show the platform's {count(hidden.size, "node")}</a>

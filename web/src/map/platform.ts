@@ -1,4 +1,5 @@
 /** Tells a cluster's services from the platform below them, which the first view folds into one group. */
+import { byName, count } from "../ui/format";
 import type { WireLink, WireNode } from "./wire";
 
 export const PLATFORM = "platform";
@@ -19,3 +20,14 @@ export function platformOf(nodes: WireNode[], links: WireLink[]): Set<string> {
 /** Leaves out the working links into the platform: every task has those, to its agent and to DNS. */
 export const linksBeside = (platform: Set<string>, links: WireLink[]) =>
   platform.size === 0 ? links : links.filter(({ to, failed }) => failed || !platform.has(to));
+
+/** Returns a sentence about the apps that lack instances or are unhealthy, or "". A deployment counts if nothing runs. */
+export function appTrouble(nodes: WireNode[]): string {
+  const isDown = ({ state, status = "" }: WireNode) =>
+    state === "bad" || (state === "move" && /^0 of [1-9]/.test(status));
+  const apps = nodes.filter(({ kind, status }) => kind === "app" && status).sort((a, b) => byName(a.label, b.label));
+  const [first, ...others] = [...apps.filter(isDown), ...apps.filter(({ state }) => state === "warn")];
+  if (!first) return "";
+  const more = others.length > 0 ? ` ${count(others.length, "more service needs", "more services need")} a look.` : "";
+  return `${first.label} is ${isDown(first) ? "down" : "degraded"}: ${first.status}.${more}`;
+}
