@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -13,6 +12,7 @@
 #include "api/value.h"
 #include "base/file.h"
 #include "container/sys.h"
+#include "container/volumes.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/json.h"
 
@@ -96,15 +96,8 @@ static int move(const char *from, const char *to, struct pk_err *err)
 static void measure_work(void *owner)
 {
 	struct deleted_volumes *d = owner;
-	FTS *walk = fts_open((char *[]){ d->job.path, NULL }, FTS_PHYSICAL | FTS_XDEV | FTS_NOCHDIR,
-			     NULL);
 
-	if (walk == NULL)
-		return;
-	for (FTSENT *e; (e = fts_read(walk)) != NULL;)
-		if (e->fts_info == FTS_F || e->fts_info == FTS_D)
-			d->job.bytes += e->fts_statp->st_blocks * S_BLKSIZE;
-	fts_close(walk);
+	d->job.bytes = (int64_t)volume_bytes(d->job.path);
 }
 
 static void erase_work(void *owner)

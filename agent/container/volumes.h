@@ -42,7 +42,7 @@ PK_CHECKED int volumes_claim(const struct record *r, struct pk_err *err);
 PK_CHECKED int volume_open_within(const struct record *r, const Ct__Mount *m, mode_t make,
 				  struct pk_err *err);
 
-/* The next two functions walk whole trees, and change the working directory while they do. */
+/* The next two functions walk whole trees. They follow no link, and enter no other file system. */
 uint64_t volume_bytes(const char *path);
 Ct__DiskReport *volumes_measure(const struct record *r);
 /* Returns how the container must end if the report shows an exceeded quota; otherwise NULL. */

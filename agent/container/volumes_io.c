@@ -314,26 +314,6 @@ int volumes_claim(const struct record *r, struct pk_err *err)
 	return rc;
 }
 
-uint64_t volume_bytes(const char *path)
-{
-	char *roots[] = { (char *)path, NULL };
-	FTS *walk = text_set(path) ? fts_open(roots, FTS_PHYSICAL | FTS_XDEV, NULL) : NULL;
-	uint64_t bytes = 0;
-
-	if (walk == NULL)
-		return 0;
-	for (FTSENT *e; (e = fts_read(walk)) != NULL;) {
-		const struct stat *st = e->fts_statp;
-
-		if (e->fts_info == FTS_D)
-			bytes += (uint64_t)st->st_blocks * S_BLKSIZE;
-		else if (e->fts_info == FTS_F && st->st_nlink > 0) /* each name has its share */
-			bytes += (uint64_t)st->st_blocks * S_BLKSIZE / st->st_nlink;
-	}
-	fts_close(walk);
-	return bytes;
-}
-
 static Mesos__DiskStatistics *use_of(struct pk_arena *a, const char *path, int64_t quota_bytes)
 {
 	Mesos__DiskStatistics *use = ARENA_NEW(a, mesos__disk_statistics);

@@ -1,6 +1,7 @@
 /* The ids of top-level groups, and what an isolated container is planned to get. */
 #include "tests/lib/test.h"
 
+#include <fcntl.h>
 #include <linux/sched.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -171,6 +172,44 @@ static void test_a_volume_goes_to_one_group_with_all_its_files(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static uint64_t bytes_at(int above, const char *name)
+{
+	struct stat st;
+
+	assert_int_equal(fstatat(above, name, &st, 0), 0);
+	return (uint64_t)st.st_blocks * S_BLKSIZE;
+}
+
+/* The tree is deeper than a path can be long. Each level has a file with two names, and a link to the outside. */
+static void test_a_volume_is_measured_to_any_depth(void **state)
+{
+	const char *deeper = arena_printf(&arena, "%0100d", 0);
+	int level = open(dir, O_RDONLY | O_DIRECTORY);
+	uint64_t want = 0;
+
+	(void)state;
+	for (int depth = 0; depth < 100; depth++) {
+		assert_int_equal(mkdirat(level, deeper, 0700), 0);
+		int next = openat(level, deeper, O_RDONLY | O_DIRECTORY);
+
+		want += depth > 0 ? bytes_at(level, ".") : 0;
+		close(level);
+		level = next;
+		assert_int_equal(mkdirat(level, "a", 0700) | mkdirat(level, "a/b", 0700), 0);
+		int file = openat(level, "a/b/file", O_WRONLY | O_CREAT, 0600);
+
+		assert_int_equal(posix_fallocate(file, 0, 8192), 0);
+		close(file);
+		assert_int_equal(linkat(level, "a/b/file", level, "same", 0), 0);
+		assert_int_equal(symlinkat("/usr", level, "outside"), 0);
+		want += bytes_at(level, "a") + bytes_at(level, "a/b") + bytes_at(level, "same");
+	}
+	want += bytes_at(level, ".");
+	close(level);
+	assert_int_equal(volume_bytes(arena_printf(&arena, "%s/%s", dir, deeper)), want);
+	assert_int_equal(volume_bytes(arena_printf(&arena, "%s/missing", dir)), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -181,6 +220,7 @@ int main(void)
 		TEST(test_the_flag_gives_a_user_namespace_without_security),
 		TEST(test_a_sandbox_is_not_opened_through_a_link),
 		TEST(test_a_volume_goes_to_one_group_with_all_its_files),
+		TEST(test_a_volume_is_measured_to_any_depth),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
