@@ -42,7 +42,7 @@ image-from-zookeeper: image-staged
 
 ## make image-stores   three appliances in place of ZooKeeper: clients, faults, update, recovery and restore
 image-stores: image-staged
-	@$(PROVE) tests/image/stores.py
+	@ONLY=three-stores $(PROVE) tests/image/stores.py
 
 STAGE_RELEASED = old=$$($(RELEASED_CLUSTER)) && env -u MAKEFLAGS -u O make -s -C $$old/.. CFLAGS_OPT=-O0 WERROR= image-staged
 
