@@ -24,11 +24,12 @@ class Recorder implements InvocationHandler {
     public Object invoke(Object proxy, Method method, Object[] args) throws Exception {
         Object[] call = args.clone();
         call[0] = method.getName();     // so the recorder does not keep the driver alive
+        Hook present = hook;            // a test that sees this call may set the hook for the next one
         synchronized (this) {
             calls.add(call);
             notifyAll();
         }
-        hook.call(method.getName(), args);
+        present.call(method.getName(), args);
         return null;
     }
 
