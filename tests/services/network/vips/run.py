@@ -3,6 +3,7 @@
 import functools
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -87,13 +88,18 @@ def a_check_names_each_end(c: VipCluster) -> None:
     expect("paddock net vips lists the VIP", f"db.{DOMAIN}" in c.paddock("net", "vips").stdout, True)
 
 
+def lasting_words(table: str) -> list[str]:
+    """Leaves out the elements that traffic adds and that expire by themselves."""
+    return sorted(re.sub(r"(timeout \w+)\s+elements = {[^}]*}", r"\1", table).replace(",", " ").split())
+
+
 def flushed_rules_come_back(c: VipCluster, web_task: web.Json) -> None:
     node = c.overlay.node_of(web_task)
-    before = sorted(node.host.run("nft --stateless list table ip paddock_services").replace(",", " ").split())
+    before = lasting_words(node.host.run("nft --stateless list table ip paddock_services"))
     for damage in ("flush ruleset", "flush map ip paddock_services backends"):
         node.host.run(f"nft {damage}")
-        until(f"the rules after {damage}", lambda: before == sorted(
-            node.host.attempt("nft --stateless list table ip paddock_services")[1].replace(",", " ").split()))
+        until(f"the rules after {damage}", lambda: before == lasting_words(
+            node.host.attempt("nft --stateless list table ip paddock_services")[1]))
     until("the overlay's table", lambda: node.host.attempt("nft list table inet paddock_overlay")[0] == 0)
     expect("answers after a flush", len(answerers(c.inside(web_task, f"get {c.wait_backends('db', 3)} 80"))), 3)
 
