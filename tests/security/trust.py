@@ -44,21 +44,38 @@ def shared() -> SecureCluster:
     return c
 
 
-def leader(c: SecureCluster) -> str:
-    def find() -> Optional[str]:
-        with contextlib.suppress(*web.FAILURES):
-            return next((name for name in ("master.1", "master.2")
-                         if c.request("GET", c.url(name) + "/slaves", identity=c.admin).status == 200), None)
+def ask_leader(c: SecureCluster) -> tuple[str, web.Json]:
+    """Return the leading master's name and its /slaves. The leader may change before a second request."""
+    def find() -> Optional[tuple[str, web.Json]]:
+        for name in ("master.1", "master.2"):
+            with contextlib.suppress(*web.FAILURES):
+                answer = c.request("GET", c.url(name) + "/slaves", identity=c.admin)
+                if answer.status == 200:
+                    return name, answer.json()
         return None
     return wait_for("a leading master", find, step=0.2)
 
 
+def leader(c: SecureCluster) -> str:
+    return ask_leader(c)[0]
+
+
 def active_agents(c: SecureCluster) -> list[str]:
-    return [a["pid"] for a in c.get(c.url(leader(c)) + "/slaves")["slaves"] if a["active"]]
+    return [a["pid"] for a in ask_leader(c)[1]["slaves"] if a["active"]]
 
 
 def task_id(c: SecureCluster) -> str:
     return str(wait_for("the task", lambda: c.running_tasks("/web"), step=0.2)[0]["id"])
+
+
+def deploy_after_election(c: SecureCluster, app_id: str) -> None:
+    """The store's servers have lost their connections, so the scheduler may be without a leader for a moment."""
+    def put() -> Optional[int]:
+        status = c.request("PUT", f"{c.url('marathon.1')}/v2/apps{app_id}?force=true", {**APP, "id": app_id},
+                           identity=c.admin).status
+        return status if status != 503 else None
+    expect(f"the class of the answer for {app_id}", wait_for("a leading scheduler", put, step=0.2) // 100, 2)
+    wait_for(f"the task of {app_id}", lambda: c.running_tasks(app_id), seconds=120, step=0.2)
 
 
 def expect_in(what: str, part: str, text: str) -> None:
@@ -323,7 +340,7 @@ def authority_is_replaced() -> None:
             lambda: c.request("GET", c.url("agent.1") + "/state", identity=old_admin), web.FAILURES)
     wait_for("both agents", lambda: len(active_agents(c)) == 2, step=0.2)
     expect("the task", task_id(c), task)
-    c.deploy({**APP, "id": "/after-replacement"})
+    deploy_after_election(c, "/after-replacement")
 
 
 @scenario
@@ -352,7 +369,7 @@ def lock_out() -> None:
     wait_for("the reason", lambda: "node server3 was removed" in c.log("server.1"), step=0.2)
     wait_for("both sides of the store to say why",
              lambda: "zkc.refused" in c.log("agent.2") and "TLS handshake failed" in c.log("server.1"), step=0.2)
-    c.deploy({**APP, "id": "/after-lock-out"})
+    deploy_after_election(c, "/after-lock-out")
 
 
 # ---- other clusters ----
