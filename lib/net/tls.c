@@ -159,6 +159,21 @@ static int set_versions(SSL_CTX *ctx, const struct versions *v, struct pk_err *e
 	return 0;
 }
 
+/*
+ * OpenSSL would search the trust store for our issuers in every handshake, and send the root, which the
+ * peer must have anyway. That is about half of a handshake's cost. A chain from the file stays as it is.
+ */
+static void build_chain_once(SSL_CTX *ctx)
+{
+	STACK_OF(X509) *given = NULL;
+
+	if (SSL_CTX_get0_chain_certs(ctx, &given) == 1 && sk_X509_num(given) <= 0 &&
+	    SSL_CTX_build_cert_chain(ctx, SSL_BUILD_CHAIN_FLAG_NO_ROOT |
+						  SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR) > 0)
+		SSL_CTX_set_mode(ctx, SSL_MODE_NO_AUTO_CHAIN);
+	ERR_clear_error();
+}
+
 static int ctx_build(SSL_CTX **out, const struct net_tls_opts *o, struct pk_err *err)
 {
 	SSL_CTX *ctx = ctx_new();
@@ -190,6 +205,8 @@ static int ctx_build(SSL_CTX **out, const struct net_tls_opts *o, struct pk_err 
 		SSL_CTX_free(ctx);
 		return rc;
 	}
+	if (o->cert_file != NULL)
+		build_chain_once(ctx);
 	SSL_CTX_set_verify(ctx, mode, NULL);
 	*out = ctx;
 	return 0;

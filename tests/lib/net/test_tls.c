@@ -387,6 +387,28 @@ static void test_a_trust_store_needs_no_root(void **state)
 	}
 }
 
+static void test_an_intermediate_of_the_trust_store_is_sent(void **state)
+{
+	(void)state;
+	assert_int_equal(sh("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes "
+			    "-subj '/CN=middle' -CA ca.pem -CAkey ca.key -keyout middle.key "
+			    "-out middle.pem && cat middle.pem ca.pem >authorities.pem"),
+			 0);
+	make_cert("middle", "leaf", "/CN=leaf", "DNS:localhost");
+	const struct net_tls_opts server = { .server = true,
+					     .cert_file = file("leaf.both.pem"),
+					     .trust_file = file("authorities.pem"),
+					     .client_auth = NET_CLIENT_AUTH_NONE };
+	const struct net_tls_opts client = { .trust_file = file("ca.pem") };
+	struct story y = { 0 };
+
+	story_begin(&y, tls_or_fail(&server), tls_or_fail(&client), false);
+	RUN_UNTIL(y.l, y.a.peers[0].opens == 1 || y.c.closes == 1);
+	if (y.a.peers[0].opens != 1)
+		fail_msg("%s", y.c.reason);
+	story_end(&y);
+}
+
 static void test_a_wanted_client_certificate_may_be_missing(void **state)
 {
 	struct story y = { 0 };
@@ -716,6 +738,7 @@ int main(void)
 		cmocka_unit_test(test_no_client_certificate_where_one_is_needed),
 		cmocka_unit_test(test_a_strangers_client_certificate_is_refused),
 		cmocka_unit_test(test_a_trust_store_needs_no_root),
+		cmocka_unit_test(test_an_intermediate_of_the_trust_store_is_sent),
 		cmocka_unit_test(test_a_wanted_client_certificate_may_be_missing),
 		cmocka_unit_test(test_a_revoked_certificate_is_refused),
 		cmocka_unit_test(test_pkcs12_serves_and_protocols_and_ciphers_are_kept),
