@@ -47,6 +47,7 @@ static void on_tick(void *owner)
 {
 	struct node *n = owner;
 
+	net_timer_every(n->timer, TICK_MS);
 	console_tick(n);
 	if (n->seed == NULL) {
 		waiting_tick(n);
@@ -137,7 +138,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 
 	n->machine.loop = loop;
 	n->timer = net_timer_new(loop, on_tick, n);
-	net_timer_start(n->timer, 0, TICK_MS);
+	net_timer_start(n->timer, 0, 0);
 	int rc = config_load(n, err);
 	if (rc == 0 && n->seed != NULL)
 		rc = settings_open(n, err);

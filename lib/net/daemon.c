@@ -62,7 +62,7 @@ static void run(struct daemon *d, struct net_loop *loop)
 
 		net_timer_start(watchdog, every_ms, every_ms);
 	}
-	net_timer_start(log, LOG_FLUSH_MS, LOG_FLUSH_MS);
+	net_timer_every(log, LOG_FLUSH_MS);
 	notify("READY=1");
 	net_loop_run(loop);
 	net_timer_free(watchdog);

@@ -23,6 +23,7 @@ struct net_timer {
 	struct net_loop *loop;
 	net_call_f *call;
 	void *owner;
+	int64_t period_ms; /* of net_timer_every */
 	uv_timer_t uv;
 };
 
@@ -478,6 +479,23 @@ void net_timer_start(struct net_timer *t, int64_t after_ms, int64_t repeat_ms)
 	PK_ASSERT(after_ms >= 0 && repeat_ms >= 0);
 	time_refresh(t->loop);
 	rc = uv_timer_start(&t->uv, on_timer, (uint64_t)after_ms, (uint64_t)repeat_ms);
+	PK_ASSERT(rc == 0);
+}
+
+static void on_period(uv_timer_t *uv)
+{
+	struct net_timer *t = PK_CONTAINER(uv, struct net_timer, uv);
+
+	net_timer_every(t, t->period_ms);
+	on_timer(uv);
+}
+
+void net_timer_every(struct net_timer *t, int64_t period_ms)
+{
+	PK_ASSERT(t->h.magic == TIMER_MAGIC && period_ms > 0);
+	t->period_ms = period_ms;
+	int rc = uv_timer_start(&t->uv, on_period,
+				(uint64_t)(period_ms - net_now_ms(t->loop) % period_ms), 0);
 	PK_ASSERT(rc == 0);
 }
 

@@ -75,6 +75,9 @@ struct net_timer *net_timer_new(struct net_loop *l, net_call_f *call, void *owne
 /* In after_ms (0: next turn), then every repeat_ms unless that is 0. A running timer starts anew.
  */
 void net_timer_start(struct net_timer *t, int64_t after_ms, int64_t repeat_ms);
+/* At each multiple of period_ms on the monotonic clock, so the first call comes within one period. Timers of
+ * regular work then fire together, and wake an idle process once. */
+void net_timer_every(struct net_timer *t, int64_t period_ms);
 void net_timer_stop(struct net_timer *t);
 bool net_timer_active(const struct net_timer *t);
 void net_timer_free(struct net_timer *t);

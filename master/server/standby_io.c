@@ -31,7 +31,7 @@ void standby_begin(struct master_server *s)
 	s->standby_interrupted = false;
 	s->records = leader_records_new(s, NULL);
 	s->standby_timer = net_timer_new(s->loop, on_timer, s);
-	net_timer_start(s->standby_timer, FOLLOW_MS, FOLLOW_MS);
+	net_timer_every(s->standby_timer, FOLLOW_MS);
 }
 
 void standby_end(struct master_server *s)

@@ -263,7 +263,7 @@ struct acme *acme_open(struct net_loop *l, const struct acme_owner *o, struct pk
 			    .client = acme_client_new(l, o->cfg, on_client_done, a),
 			    .timer = net_timer_new(l, acme_step, a),
 			    .failures = json_object() };
-	net_timer_start(a->timer, TICK_MS, TICK_MS);
+	net_timer_every(a->timer, TICK_MS);
 	if (path == NULL ||
 	    (pk_file_read(path, CERTIFICATE_BYTES_MAX, &a->account_key, err) == 0 &&
 	     net_jwk_thumbprint(pk_buf_bytes(&a->account_key), &a->thumbprint, err) == 0))

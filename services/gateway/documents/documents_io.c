@@ -166,7 +166,7 @@ struct documents *documents_open(struct net_loop *l, const struct documents_conf
 	d->step = net_timer_new(l, operations_step, d);
 	d->upkeep = net_timer_new(l, on_upkeep, d);
 	d->watch = trust_watch(d->trust, on_trust_change, d);
-	net_timer_start(d->upkeep, UPKEEP_MS, UPKEEP_MS);
+	net_timer_every(d->upkeep, UPKEEP_MS);
 	if ((d->trust != NULL || cfg->key_file == NULL ||
 	     load_key_file(d, cfg->key_file, err) == 0) &&
 	    election_url_parse(&d->url, cfg->zk, err) == 0 && session_begin(d, err) == 0)

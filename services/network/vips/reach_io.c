@@ -192,7 +192,7 @@ struct prober *prober_new(struct net_loop *l, struct reach *reach, net_call_f *c
 			      .changed = changed,
 			      .owner = owner,
 			      .timer = net_timer_new(l, begin_round, p) };
-	net_timer_start(p->timer, ROUND_MS, ROUND_MS);
+	net_timer_every(p->timer, ROUND_MS);
 	return p;
 }
 

@@ -311,7 +311,7 @@ struct flows *flows_open(struct net_loop *loop, const struct flows_config *confi
 	f->watch = f->epoll_fd >= 0 ? net_watch_new(loop, f->epoll_fd, on_events, f, NULL) : NULL;
 	f->rest = net_timer_new(loop, on_rested, f);
 	f->step = net_timer_new(loop, on_step, f);
-	net_timer_start(f->step, TRACKER_STEP_MS, TRACKER_STEP_MS);
+	net_timer_every(f->step, TRACKER_STEP_MS);
 	f->surveyed = net_async_new(loop, on_surveyed, f);
 	sem_init(&f->planned, 0, 0);
 

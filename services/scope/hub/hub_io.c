@@ -174,7 +174,7 @@ int hub_open(struct hub *h, struct pk_err *err)
 	}
 	h->turn = net_loop_on_turn(h->loop, on_turn, h);
 	h->tick = net_timer_new(h->loop, on_tick, h);
-	net_timer_start(h->tick, TICK_MS, TICK_MS);
+	net_timer_every(h->tick, TICK_MS);
 	return hub_port_listen(h, err);
 }
 

@@ -167,7 +167,7 @@ static int open_part(struct hub *h, void **owner, struct pk_err *err)
 	t->hub = h;
 	t->links = link_table_new();
 	t->step = net_timer_new(h->loop, on_step, t);
-	net_timer_start(t->step, LINKS_STEP_MS, LINKS_STEP_MS);
+	net_timer_every(t->step, LINKS_STEP_MS);
 	*owner = t;
 	return 0;
 }

@@ -71,6 +71,22 @@ static void test_a_repeating_timer_fires_until_freed(void **state)
 	net_loop_free(g.loop);
 }
 
+static void test_a_regular_timer_repeats_until_freed_or_stopped(void **state)
+{
+	struct log g = { .loop = test_loop() };
+	struct net_timer *stopped = net_timer_new(g.loop, on_call, &g);
+
+	(void)state;
+	g.timer = net_timer_new(g.loop, on_repeat, &g);
+	net_timer_every(g.timer, 2);
+	net_timer_every(stopped, 2);
+	net_timer_stop(stopped);
+	net_loop_run(g.loop);
+	assert_int_equal(g.calls, 3);
+	net_timer_free(stopped);
+	net_loop_free(g.loop);
+}
+
 static void test_a_stopped_timer_does_not_fire_and_a_restarted_one_does(void **state)
 {
 	struct log g = { .loop = test_loop() }, h = { .loop = g.loop };
@@ -297,6 +313,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_one_shot_timer_fires_once),
 		cmocka_unit_test(test_a_repeating_timer_fires_until_freed),
+		cmocka_unit_test(test_a_regular_timer_repeats_until_freed_or_stopped),
 		cmocka_unit_test(test_a_stopped_timer_does_not_fire_and_a_restarted_one_does),
 		cmocka_unit_test(test_the_turn_hook_runs_once_per_turn_after_all_callbacks),
 		cmocka_unit_test(test_a_hook_may_free_itself),
