@@ -20,7 +20,7 @@
 #define OUTPUT_FILE      "haproxy.out"
 #define DEBIAN_PROGRAM   "/usr/sbin/haproxy" /* not in an ordinary user's PATH */
 #define OUTPUT_BYTES_MAX (16u << 20)
-#define WATCH_MS         50
+#define WATCH_MS         50 /* between two looks, while a HAProxy is ending */
 
 struct retiring {
 	STAILQ_ENTRY(retiring) next;
@@ -37,6 +37,7 @@ struct haproxy {
 	int pidfd; /* refers to the running HAProxy; -1: none */
 	uint64_t number;
 	STAILQ_HEAD(, retiring) retiring;
+	struct net_watch *end; /* of pidfd; NULL if there is none, or it cannot be watched */
 	struct net_timer *watch;
 	bool hands_over;
 
@@ -92,6 +93,24 @@ static bool has_ended(int pidfd)
 	return poll(&(struct pollfd){ .fd = pidfd, .events = POLLIN }, 1, 0) > 0;
 }
 
+static void on_end(void *owner, unsigned events)
+{
+	struct haproxy *h = owner;
+
+	pk_ignore(events, "on_watch asks the descriptor");
+	net_watch_want(h->end, 0);
+	net_timer_start(h->watch, WATCH_MS, WATCH_MS);
+}
+
+/* Makes `pidfd` that of the running HAProxy; -1: none runs. The former one is not closed. */
+static void set_running(struct haproxy *h, int pidfd)
+{
+	net_watch_free(h->end);
+	h->pidfd = pidfd;
+	h->end = pidfd >= 0 ? net_watch_new(h->loop, pidfd, on_end, h, NULL) : NULL;
+	net_timer_start(h->watch, WATCH_MS, WATCH_MS);
+}
+
 static void retire(struct haproxy *h)
 {
 	if (h->pidfd < 0)
@@ -102,7 +121,7 @@ static void retire(struct haproxy *h)
 				.until_ms = net_now_ms(h->loop) + h->cfg->drain_ms };
 	STAILQ_INSERT_TAIL(&h->retiring, r, next);
 	pk_ignore(pidfd_send_signal(h->pidfd, SIGUSR1, NULL, 0), "it may have ended");
-	h->pidfd = -1;
+	set_running(h, -1);
 }
 
 static void forget_oldest(struct haproxy *h)
@@ -124,10 +143,14 @@ static void on_watch(void *owner)
 		forget_oldest(h);
 		h->out.retired(h->out.owner);
 	}
-	if (h->pidfd >= 0 && has_ended(h->pidfd)) {
-		close(h->pidfd);
-		h->pidfd = -1;
+	int pidfd = h->pidfd;
+
+	if (pidfd >= 0 && has_ended(pidfd)) {
+		set_running(h, -1);
+		close(pidfd);
 		h->out.died(h->out.owner);
+	} else if (STAILQ_EMPTY(&h->retiring) && (pidfd < 0 || h->end != NULL)) {
+		net_timer_stop(h->watch);
 	}
 }
 
@@ -193,7 +216,7 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 		return;
 	}
 	retire(h);
-	h->pidfd = pidfd;
+	set_running(h, pidfd);
 	h->number++;
 	h->out.applied(h->out.owner, NULL);
 }
@@ -297,8 +320,7 @@ struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
 			       .folder = folder,
 			       .watch = net_timer_new(l, on_watch, h) };
 	STAILQ_INIT(&h->retiring);
-	h->pidfd = find_running(h);
-	net_timer_start(h->watch, WATCH_MS, WATCH_MS);
+	set_running(h, find_running(h));
 	return h;
 }
 
@@ -316,6 +338,7 @@ void haproxy_close(struct haproxy *h)
 		retire(h);
 		remove_file(h, PID_FILE);
 	} else if (h->pidfd >= 0) {
+		net_watch_free(h->end);
 		close(h->pidfd);
 	}
 	while (!STAILQ_EMPTY(&h->retiring))
