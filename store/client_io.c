@@ -171,8 +171,17 @@ static bool word_first(struct client *c)
 	mask = pk_bytes(taken.data + 4, taken.len - 4);
 	cs->stats.words++;
 	cs->cfg.word(cs->cfg.owner, c, word, mask, &out);
+	bool keeps = client_kind(c) != TRUST_KIND_NONE && zk_frame_pending_bytes(&c->frame) == 1 &&
+		     zk_frame_take(&c->frame, 1, &taken) && pk_bytes_is(taken, ZK_WORD_KEEP);
+
+	if (keeps) {
+		pk_buf_add_u8(&out, 0);
+		server_conn_word(c->conn);
+		c->started = false;
+	}
 	net_stream_write(c->stream, pk_buf_bytes(&out));
-	net_stream_close_flushed(c->stream, LINGER_MS, "a four-letter word was answered");
+	if (!keeps)
+		net_stream_close_flushed(c->stream, LINGER_MS, "a four-letter word was answered");
 	pk_buf_release(&out);
 	return true;
 }

@@ -233,6 +233,7 @@ struct conn *server_conn_new(
 	const struct conn_info *info); /* owned by the server until conn_gone */
 /* One frame's body; borrowed for the call. The connection may be closed by it (owner->close). */
 void server_conn_frame(struct conn *c, struct pk_bytes body);
+void server_conn_word(struct conn *c); /* it has sent a word, and may wait anew without a session */
 void server_conn_drained(struct conn *c); /* its output is below the limit again */
 void server_conn_gone(struct conn *c);    /* takes c: the connection is no more */
 /* Close from outside (crst, connection limits, ...). */

@@ -1017,6 +1017,17 @@ struct conn *server_conn_new(struct server *s, void *io, const struct conn_info 
 	return c;
 }
 
+void server_conn_word(struct conn *c)
+{
+	struct server *s = c->server;
+
+	if (c->state != CONN_NEW)
+		return;
+	c->since_ms = s->now_ms;
+	TAILQ_REMOVE(&s->new_conns, c, new_link);
+	TAILQ_INSERT_TAIL(&s->new_conns, c, new_link);
+}
+
 void server_conn_frame(struct conn *c, struct pk_bytes body)
 {
 	PK_ASSERT(c->magic == CONN_MAGIC && !c->gone);

@@ -72,6 +72,9 @@ enum zk_word zk_frame_word(struct zk_frame *f);
 /* Take len bytes as they are (a word, or the mask behind "stmk"); false when they are not there
  * yet. *out is borrowed as from zk_frame_next. */
 bool zk_frame_take(struct zk_frame *f, size_t len, struct pk_bytes *out);
+/* A daemon of a secure cluster may send this right after a word. Our server then ends its answer with a NUL byte,
+ * and keeps the connection for the next word. Any other server closes it. */
+#define ZK_WORD_KEEP "+"
 /* "ruok"; NULL for what is no word. */
 const char *zk_word_name(enum zk_word word);
 /* ZK_WORD_NONE when `name` is not exactly a word. */

@@ -1,18 +1,23 @@
 #include "node/daemon_probe_io.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/tls_policy.h"
 #include "node/disks_io.h"
 #include "node/node_impl.h"
+#include "zkproto/frame.h"
 
 #define ANSWER_BYTES_MAX (1u << 20)
 #define QUOTE_BYTES_MAX  300
-#define UNIT_EVERY_MS    4000 /* systemd is asked about a unit at most so often */
-#define CONNECTION_MS                                                                              \
-	30000 /* a new connection shows whether the daemon's certificate is still good */
+#define INVOCATION_BYTES 40
+#define UNIT_EVERY_MS    4000  /* systemd is asked about a unit at most so often */
+#define RUNNING_UNIT_MS  60000 /* and so rarely while the unit's invocation stays the same */
+/* A new connection shows whether the daemon's certificate is still good. */
+#define CONNECTION_MS    60000
 
 struct daemon_probe {
 	struct node *node;
@@ -22,16 +27,18 @@ struct daemon_probe {
 	struct net_timer *start, *timeout;
 	char problem[PK_ERR_TEXT_BYTES];
 
-	struct net_http_client
-		*client; /* is kept between rounds, because a TLS handshake is the main cost */
+	/* The connection is kept between rounds, because a TLS handshake is the main cost. */
+	struct net_http_client *client;
+	struct net_stream *stream; /* to the store */
 	int64_t connected_ms;
 	bool is_reused;
 
-	struct net_stream *stream; /* to the store */
-	const char *word;
+	const char *word; /* NULL unless the store's answer is awaited */
 	struct pk_buf answer;
 
-	int64_t unit_due_ms;
+	int64_t unit_asked_ms;
+	char invocation
+		[INVOCATION_BYTES]; /* in which the unit was running then; "": none is known */
 	char unit_problem[PK_ERR_TEXT_BYTES]; /* "": systemd knows of none */
 };
 
@@ -44,6 +51,19 @@ static void finish(struct daemon_probe *p, const char *problem)
 {
 	snprintf(p->problem, sizeof(p->problem), "%s", problem);
 	p->done(p->owner);
+}
+
+static void disconnect(struct daemon_probe *p)
+{
+	static const struct net_stream_ops nobody;
+
+	net_http_client_free(p->client);
+	p->client = NULL;
+	if (p->stream != NULL) {
+		net_stream_bind(p->stream, &nobody, NULL);
+		net_stream_close(p->stream, "no longer needed");
+		p->stream = NULL;
+	}
 }
 
 static int quoted_length(struct pk_bytes line)
@@ -95,6 +115,8 @@ static void on_unit_state(void *owner, bool ok, const char *output)
 	struct daemon_probe *p = owner;
 	const char *unit = pk_daemons[p->id].unit;
 
+	if (!ok || seed_suffix(output, "running") == NULL)
+		*p->invocation = '\0';
 	if (ok && (seed_suffix(output, "auto-restart") != NULL ||
 		   seed_suffix(output, "failed") != NULL)) {
 		char *match = pk_asprintf("_SYSTEMD_UNIT=%s.service", unit);
@@ -118,14 +140,34 @@ static void on_unit_state(void *owner, bool ok, const char *output)
 	finish_by_unit(p);
 }
 
+/* systemd keeps a link to the id of each unit's present run. Reading it saves a call of systemctl. */
+static void read_invocation(const struct daemon_probe *p, char id[INVOCATION_BYTES])
+{
+	char *link = pk_asprintf("/run/systemd/units/invocation:%s.service",
+				 pk_daemons[p->id].unit);
+	ssize_t len = readlink(machine_path(&p->node->machine, link).text, id,
+			       INVOCATION_BYTES - 1);
+
+	id[len > 0 ? len : 0] = '\0';
+	free(link);
+}
+
 /* A unit also looks stopped while paddock-node's own order to start it is under way. */
 static void ask_systemd(struct daemon_probe *p)
 {
-	if (now_ms(p) < p->unit_due_ms || p->node->systemctl_calls > 0) {
+	char invocation[INVOCATION_BYTES];
+
+	read_invocation(p, invocation);
+	bool runs_on = pk_daemon_port(&pk_daemons[p->id]) == NULL && *invocation != '\0' &&
+		       strcmp(invocation, p->invocation) == 0;
+
+	if (now_ms(p) - p->unit_asked_ms < (runs_on ? RUNNING_UNIT_MS : UNIT_EVERY_MS) ||
+	    p->node->systemctl_calls > 0) {
 		finish_by_unit(p);
 		return;
 	}
-	p->unit_due_ms = now_ms(p) + UNIT_EVERY_MS;
+	p->unit_asked_ms = now_ms(p);
+	memcpy(p->invocation, invocation, sizeof(invocation));
 	machine_run(
 		&p->node->machine,
 		ARGV("systemctl", "show", "--value", "--property=SubState", pk_daemons[p->id].unit),
@@ -159,21 +201,44 @@ static void take_members(struct daemon_probe *p, const char *answer)
 	finish(p, member ? "" : "is no member of the ensemble");
 }
 
+static void end_word(struct daemon_probe *p)
+{
+	bool was_srvr = strcmp(p->word, "srvr") == 0;
+
+	p->word = NULL;
+	net_timer_stop(p->timeout);
+	if (p->answer.len == 0) {
+		p->node->store_mode = NULL;
+		ask_systemd(p);
+		return;
+	}
+	*p->unit_problem = '\0';
+	if (was_srvr)
+		take_mode(p, pk_buf_str(&p->answer));
+	else
+		take_members(p, pk_buf_str(&p->answer));
+}
+
 static void give_up(void *owner)
 {
 	struct daemon_probe *p = owner;
 
 	pk_buf_clear(&p->answer);
-	net_stream_close(p->stream, "no usable answer");
+	disconnect(p);
+	end_word(p);
 }
 
 static void on_word_bytes(void *owner, struct pk_bytes in)
 {
 	struct daemon_probe *p = owner;
 
+	if (p->word == NULL)
+		return;
 	pk_buf_add_bytes(&p->answer, in);
 	if (p->answer.len > ANSWER_BYTES_MAX)
 		give_up(p);
+	else if (memchr(in.data, '\0', in.len) != NULL)
+		end_word(p);
 }
 
 static void on_word_closed(void *owner, const char *reason)
@@ -182,17 +247,10 @@ static void on_word_closed(void *owner, const char *reason)
 
 	(void)reason;
 	p->stream = NULL;
-	net_timer_stop(p->timeout);
-	if (p->answer.len == 0) {
-		p->node->store_mode = NULL;
-		ask_systemd(p);
-		return;
-	}
-	*p->unit_problem = '\0';
-	if (strcmp(p->word, "srvr") == 0)
-		take_mode(p, pk_buf_str(&p->answer));
-	else
-		take_members(p, pk_buf_str(&p->answer));
+	if (p->word != NULL && p->answer.len == 0 && p->is_reused)
+		ask_word(p, p->word);
+	else if (p->word != NULL)
+		end_word(p);
 }
 
 static void ask_word(struct daemon_probe *p, const char *word)
@@ -209,20 +267,20 @@ static void ask_word(struct daemon_probe *p, const char *word)
 
 	pk_buf_clear(&p->answer);
 	p->word = word;
-	p->stream = net_connect(n->machine.loop, &to, &ops, p);
+	p->is_reused = p->stream != NULL;
+	if (p->stream == NULL) {
+		p->stream = net_connect(n->machine.loop, &to, &ops, p);
+		p->connected_ms = now_ms(p);
+	}
 	net_stream_write(p->stream, pk_bytes_str(word));
+	if (net_tls_is_active(tls))
+		net_stream_write(p->stream, pk_bytes_str(ZK_WORD_KEEP));
 	net_timer_start(p->timeout, NODE_PROBE_MS, 0);
 }
 
 /* ---- asking the other daemons ---- */
 
 static void ask_path(struct daemon_probe *p);
-
-static void disconnect(struct daemon_probe *p)
-{
-	net_http_client_free(p->client);
-	p->client = NULL;
-}
 
 static bool is_registered(struct pk_bytes snapshot)
 {
@@ -281,8 +339,6 @@ static void ask_path(struct daemon_probe *p)
 		.body_bytes_max = ANSWER_BYTES_MAX,
 	};
 
-	if (now_ms(p) - p->connected_ms > CONNECTION_MS)
-		disconnect(p);
 	p->is_reused = p->client != NULL;
 	if (p->client == NULL) {
 		p->client = net_http_client_new(n->machine.loop, &opts);
@@ -301,8 +357,9 @@ static void on_start(void *owner)
 	const struct pk_daemon *d = &pk_daemons[p->id];
 	struct pk_err why;
 
-	if (!node_runs(p->node, p->id)) {
+	if (!node_runs(p->node, p->id) || now_ms(p) - p->connected_ms > CONNECTION_MS)
 		disconnect(p);
+	if (!node_runs(p->node, p->id)) {
 		finish(p, "");
 	} else if (disks_problem(&p->node->machine, p->node->seed, d->service, &why)) {
 		finish(p, why.text);
@@ -330,7 +387,9 @@ struct daemon_probe *daemon_probe_new(struct node *n, enum daemon_id id, net_cal
 {
 	struct daemon_probe *p = pk_alloc(sizeof(*p));
 
-	*p = (struct daemon_probe){ .node = n, .id = id, .done = done, .owner = owner };
+	*p = (struct daemon_probe){
+		.node = n, .id = id, .done = done, .owner = owner, .unit_asked_ms = -RUNNING_UNIT_MS
+	};
 	p->start = net_timer_new(n->machine.loop, on_start, p);
 	p->timeout = net_timer_new(n->machine.loop, give_up, p);
 	return p;

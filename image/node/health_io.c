@@ -82,7 +82,7 @@ static void publish(struct node *n, const char *path, char kept[PK_ERR_TEXT_BYTE
 		LOG_WARN("node.problem_not_written", "reason=\"%s\"", err.text);
 }
 
-/* On a secure node the store's probe costs TLS handshakes, so a slow or busy machine is asked less often. */
+/* On a secure node a probe may cost TLS handshakes, so a slow or busy machine is asked less often. */
 static int64_t pause_ms(const struct health *h)
 {
 	int factor = *h->verdict == '\0' ? PAUSE_PER_GOOD_ROUND : PAUSE_PER_ROUND;

@@ -194,6 +194,18 @@ def store_words_and_ports_need_a_certificate() -> None:
 
 
 @scenario
+def store_keeps_a_daemons_connection_for_words() -> None:
+    c = shared()
+    expect("without a certificate", word(c, "server.1", "ruok+", None), "imok")
+    with connect(c, "server.1", c.identity("agent.1")) as s:
+        for _ in range(2):
+            s.sendall(b"ruok+")
+            expect("the answer on a kept connection", s.recv(100), b"imok\0")
+        s.sendall(b"ruok")
+        expect("the last answer", read_to_end(s), b"imok")
+
+
+@scenario
 def store_without_a_plain_port() -> None:
     with SecureCluster(masters=0, options=["--set=paddock.plainClients=false"]) as c:
         expect("a plain client", four_letters("127.0.0.1", c.port("server.1", "client_port"), "ruok\n", 60), "")
