@@ -8,6 +8,8 @@
 #ifndef PK_CONTAINER_CGROUP_H
 #define PK_CONTAINER_CGROUP_H
 
+#include <poll.h>
+
 #include "container/arena_text.h"
 
 #define CPU_PERIOD_US 100000
@@ -54,6 +56,11 @@ PK_CHECKED int cgroup_join(struct pk_arena *a, const Ct__Cgroup *g, struct pk_er
 void cgroup_destroy(const Ct__Cgroup *g);
 
 uint64_t cgroup_oom_kills(struct pk_arena *a, const Ct__Cgroup *g);
+/* Returns an owned descriptor that poll(2) finds ready when the cgroup runs out of memory, and perhaps when it only
+ * reaches its limit. The kill may follow a moment later. fd is -1 if there is nothing to watch, or no way to. */
+struct pollfd cgroup_watch_memory(struct pk_arena *a, const Ct__Cgroup *g);
+/* Makes such a descriptor wait for the next event. */
+void cgroup_clear_memory_event(const Ct__Cgroup *g, int fd);
 /* Returns whether the cgroup exists, and has never reached its own memory limit. */
 bool cgroup_within_limit(struct pk_arena *a, const Ct__Cgroup *g);
 /* Sets the fields of `s` that the cgroup's controllers count. */

@@ -1,9 +1,11 @@
 #include "container/cgroup.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -388,13 +390,44 @@ void cgroup_destroy(const Ct__Cgroup *g)
 
 /* ---- counters ---- */
 
+static const char *oom_file(const Ct__Cgroup *g)
+{
+	return g->v2 ? "memory.events" : "memory.oom_control";
+}
+
 uint64_t cgroup_oom_kills(struct pk_arena *a, const Ct__Cgroup *g)
 {
 	if (cgroup_dir(g, CGROUP_MEMORY) == NULL)
 		return 0;
-	const char *file = g->v2 ? "memory.events" : "memory.oom_control";
+	return keyed(get(a, home(a, g, CGROUP_MEMORY), oom_file(g)), "oom_kill");
+}
 
-	return keyed(get(a, home(a, g, CGROUP_MEMORY), file), "oom_kill");
+struct pollfd cgroup_watch_memory(struct pk_arena *a, const Ct__Cgroup *g)
+{
+	if (cgroup_dir(g, CGROUP_MEMORY) == NULL)
+		return (struct pollfd){ .fd = -1 };
+	const char *dir = home(a, g, CGROUP_MEMORY);
+	int file = open(arena_printf(a, "%s/%s", dir, oom_file(g)), O_RDONLY | O_CLOEXEC);
+
+	if (g->v2 || file < 0)
+		return (struct pollfd){ .fd = file, .events = POLLPRI };
+	int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+
+	if (event >= 0 &&
+	    put(a, dir, "cgroup.event_control", arena_printf(a, "%d %d", event, file), NULL) != 0) {
+		sys_close(event);
+		event = -1;
+	}
+	sys_close(file);
+	return (struct pollfd){ .fd = event, .events = POLLIN };
+}
+
+void cgroup_clear_memory_event(const Ct__Cgroup *g, int fd)
+{
+	uint64_t some;
+
+	pk_ignore(g->v2 ? pread(fd, &some, sizeof(some), 0) : read(fd, &some, sizeof(some)),
+		  "an event that stays is looked at again");
 }
 
 bool cgroup_within_limit(struct pk_arena *a, const Ct__Cgroup *g)

@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -30,7 +31,10 @@
 #include "container/volumes.h"
 #include "container/yield.h"
 
-#define TICK_MS         500
+#define TICK_MS 500
+#define QUIET_TICK_MS                                                                              \
+	15000 /* cgroup v1 does not tell of a kill for the whole machine's lack of memory */
+#define ALERT_MS        3000 /* after an event of the memory, ticks look for its kill for so long */
 #define STOP_WAIT_MS    30000 /* for a runner or a nested container that was told to end */
 #define REMOVE_PAUSE_MS 1000
 #define REMOVE_ATTEMPTS 600
@@ -43,7 +47,7 @@ struct supervisor {
 	int channel;                  /* to a child that is a runner */
 	Ct__End *exit;                /* how the child ended */
 	uint64_t oom_kills;           /* the count of a shared cgroup before this container began */
-	int64_t measure_at_ms;
+	int64_t measure_at_ms, alert_until_ms;
 	/* A memory limit that we enforce by polling, not by a cgroup; 0: none. */
 	int64_t polled_bytes;
 	bool limits_stale, done;
@@ -363,26 +367,49 @@ static void take_reports(struct supervisor *s)
 	s->done |= s->exit != NULL;
 }
 
-static void watch(struct supervisor *s)
+/* Returns how long poll(2) may wait until the next tick; -1: until an event. */
+static int pause_ms(const struct supervisor *s, bool hears_of_memory)
 {
 	const Ct__Plan *plan = s->r->plan;
-	bool ticks = plan->cgroup != NULL || text_set(plan->docker_socket) ||
-		     plan->disk_watch_ms > 0;
+	bool has_memory = cgroup_dir(plan->cgroup, CGROUP_MEMORY) != NULL;
+
+	if (text_set(plan->docker_socket) || plan->yield != NULL || s->polled_bytes > 0 ||
+	    s->limits_stale || (has_memory && !hears_of_memory))
+		return TICK_MS;
+	if (plan->disk_watch_ms > 0 && s->measurer <= 0)
+		return (int)MIN(MAX(s->measure_at_ms - sys_now_ms(), TICK_MS), QUIET_TICK_MS);
+	return has_memory ? QUIET_TICK_MS : -1;
+}
+
+static void watch(struct supervisor *s)
+{
+	const Ct__Cgroup *cgroup = s->r->plan->cgroup;
 	sigset_t all;
 
 	sigfillset(&all);
 	struct pollfd fds[] = {
 		{ .fd = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK), .events = POLLIN },
 		{ .fd = s->channel, .events = POLLIN },
+		cgroup_watch_memory(s->r->a, cgroup),
 	};
+	struct pollfd *memory = &fds[PK_COUNT(fds) - 1];
 
 	s->polled_bytes = limit_to_poll(s->r);
+	s->alert_until_ms = sys_now_ms() + TICK_MS;
 	while (!s->done && fds[0].fd >= 0) {
+		/* A container at its limit has events all the time, so they do not count during an alert. */
+		bool listens = memory->fd >= 0 && sys_now_ms() >= s->alert_until_ms;
+
 		tick(s);
-		poll(fds, PK_COUNT(fds), ticks || s->polled_bytes > 0 ? TICK_MS : -1);
+		if (poll(fds, PK_COUNT(fds) - !listens, pause_ms(s, listens)) > 0 && listens &&
+		    memory->revents != 0) {
+			cgroup_clear_memory_event(cgroup, memory->fd);
+			s->alert_until_ms = sys_now_ms() + ALERT_MS;
+		}
 		take_signals(s, fds[0].fd);
 		take_reports(s);
 	}
+	sys_close(memory->fd);
 	sys_close(fds[0].fd);
 }
 
