@@ -93,7 +93,8 @@ json_t *report_builds(const json_t *report)
 	json_t *builds = json_object();
 
 	DOC_EACH (d, value_at(report, "daemons")) {
-		if (*doc_text(d.at, "version") == '\0')
+		/* A store that answered only some questions has told its version, but not its commit. */
+		if (*doc_text(d.at, "version") == '\0' || value_is(d.at, "state", "silent"))
 			continue;
 		char *name = value_text(d.at, "commit") != NULL
 				     ? pk_asprintf("%s (commit %s)", doc_text(d.at, "version"),

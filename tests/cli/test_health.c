@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 
+#include "api/value.h"
 #include "cli/status/health.h"
+#include "cli/status/report_io.h"
 
 static struct health health;
 
@@ -163,6 +165,17 @@ static void test_a_session_tells_whose_it_is(void **state)
 	health = (struct health){ 0 };
 }
 
+static void test_a_store_that_did_not_tell_its_commit_is_no_other_build(void **state)
+{
+	json_auto_t *report = json_pack("{s[{ss ss ss} {ss ss}]}", "daemons", "version", "0.2.0",
+					"commit", "00ff1d3a", "state", "ok", "version", "0.2.0",
+					"state", "silent");
+	json_auto_t *builds = report_builds(report);
+
+	(void)state;
+	assert_int_equal(json_object_size(builds), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -173,6 +186,7 @@ int main(void)
 		cmocka_unit_test(test_a_full_disk_is_not_well),
 		cmocka_unit_test(test_what_servers_say),
 		cmocka_unit_test(test_a_session_tells_whose_it_is),
+		cmocka_unit_test(test_a_store_that_did_not_tell_its_commit_is_no_other_build),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
