@@ -34,6 +34,7 @@ struct merger {
 	bool sees_cluster;
 	json_t *list;
 	json_t *judged_agents; /* the set of ids on which the master has a verdict */
+	json_t *services;      /* the troubles of apps and pods, by name */
 	json_t *causes; /* the troubles that explain others, by a machine's name or address, an agent's id, or CAUSE_STORE */
 };
 
@@ -50,20 +51,26 @@ static json_t *add(struct merger *m, bool is_bad, const char *kind, const char *
 	return trouble;
 }
 
-/* Moves the newest trouble below the one that `cause` names, if there is such a one. */
-static void fold(struct merger *m, const char *cause)
+/* Moves the newest trouble below `parent`. Returns false if that is NULL. */
+static bool fold_below(struct merger *m, json_t *parent)
 {
-	json_t *parent = json_object_get(m->causes, cause);
 	size_t last = json_array_size(m->list) - 1;
 
 	if (parent == NULL)
-		return;
+		return false;
 	json_t *consequences = value_ensure(parent, "consequences", json_array());
 	if (json_array_size(consequences) < TROUBLES_CONSEQUENCES_MAX)
 		json_array_append(consequences, json_array_get(m->list, last));
 	json_object_set_new(parent, "consequence_count",
 			    json_integer(value_int(parent, "consequence_count") + 1));
 	json_array_remove(m->list, last);
+	return true;
+}
+
+/* Moves the newest trouble below the one that `cause` names. Returns false if there is no such trouble. */
+static bool fold(struct merger *m, const char *cause)
+{
+	return fold_below(m, json_object_get(m->causes, cause));
 }
 
 /* Returns the first of two keys that names a cause, or else the second. */
@@ -136,6 +143,8 @@ static void add_verdicts(struct merger *m, enum trouble_source source, unsigned 
 				      value_string(value_str(verdict, "text")), page_of(verdict));
 		json_object_set_new(trouble, "word", value_string(value_str(verdict, "word")));
 		set_since(trouble, value_int(verdict, "since"));
+		if (source == TROUBLES_OF_SERVICES && value_is(verdict, "state", "bad"))
+			json_object_set(m->services, value_str(verdict, "name"), trouble);
 		if (value_is(verdict, "kind", "agent"))
 			fold(m,
 			     either_cause(m, value_str(verdict, "id"), value_str(verdict, "name")));
@@ -272,10 +281,14 @@ static void add_incidents(struct merger *m, const json_t *answer)
 						   value_str(incident, "detail"))),
 			      json_pack("[s]", "map")),
 			  stamp_parse(value_str(incident, "since")));
-		fold(m, value_is(incident, "cause.kind", "silent")
-				? value_str(incident, "cause.party.label")
-				: either_cause(m, value_str(incident, "to.label"),
-					       value_str(incident, "from.label")));
+		const char *to = value_str(incident, "to.label");
+
+		/* A client's own trouble explains no link, because the link may be its cause. */
+		if (!fold(m, value_is(incident, "cause.kind", "silent")
+				     ? value_str(incident, "cause.party.label")
+				     : either_cause(m, to, value_str(incident, "from.label"))) &&
+		    value_is(incident, "to.view", "services"))
+			fold_below(m, json_object_get(m->services, to));
 	}
 }
 
@@ -389,8 +402,10 @@ json_t *troubles_merge(const struct trouble_report reports[TROUBLE_SOURCES],
 		       const struct caller *caller)
 {
 	json_auto_t *list = json_array(), *judged_agents = json_object(), *causes = json_object();
+	json_auto_t *services = json_object();
 	struct merger m = { reports, caller,        caller_may(caller, RIGHT_VIEW, "/"),
-			    list,    judged_agents, causes };
+			    list,    judged_agents, services,
+			    causes };
 	const json_t *master = reports[TROUBLES_OF_MASTER].document;
 	int64_t more = m.sees_cluster ? value_int(master, "more") : 0;
 	json_t *pending = json_array();

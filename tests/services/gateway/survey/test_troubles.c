@@ -162,6 +162,27 @@ static void test_two_dead_machines_are_three_troubles(void **state)
 	assert_int_equal(value_int(json_array_get(troubles, 1), "consequence_count"), 2);
 }
 
+static void test_a_link_to_a_failed_service_is_its_consequence(void **state)
+{
+	json_auto_t *services = parsed(
+		"{'verdicts':[{'kind':'app','id':'/a/db','name':'a/db','state':'bad'}]}");
+	json_auto_t *map = parsed(
+		"{'incidents':[{'from':{'label':'h1'},'to':{'label':'a/db','view':'services'}},"
+		"{'from':{'label':'a/db'},'to':{'label':'b/disk','view':'services'}}]}");
+	const struct trouble_report reports[TROUBLE_SOURCES] = {
+		[TROUBLES_OF_SERVICES].document = services,
+		[TROUBLES_OF_MAP].document = map,
+	};
+	json_auto_t *list = troubles_merge(reports, NULL);
+	const json_t *troubles = value_at(list, "troubles");
+
+	(void)state;
+	assert_int_equal(json_array_size(troubles), 2);
+	assert_string_equal(value_str(json_array_get(troubles, 0), "kind"), "app");
+	assert_int_equal(value_int(json_array_get(troubles, 0), "consequence_count"), 1);
+	assert_string_equal(value_str(json_array_get(troubles, 1), "kind"), "link");
+}
+
 static void test_an_observer_with_a_wrong_clock_blames_its_own_machine(void **state)
 {
 	json_auto_t *machines = parsed("[{},{},{},{}]");
@@ -186,6 +207,7 @@ int main(void)
 		cmocka_unit_test(test_a_viewer_of_one_group_sees_only_that),
 		cmocka_unit_test(test_a_cluster_that_is_only_a_store_is_healthy),
 		cmocka_unit_test(test_two_dead_machines_are_three_troubles),
+		cmocka_unit_test(test_a_link_to_a_failed_service_is_its_consequence),
 		cmocka_unit_test(test_an_observer_with_a_wrong_clock_blames_its_own_machine),
 	};
 
