@@ -212,6 +212,14 @@ static bool note_ports(json_t *incident, history_listens_f *listens, void *owner
 	return true;
 }
 
+/* A host stands for an end without a known process. A success has such a process, so it counts for another pair. */
+static bool sees_successes(const json_t *incident)
+{
+	return value_is(incident, "from.view", "services") ||
+	       (!value_is(incident, "from.view", "hosts") &&
+		!value_is(incident, "to.view", "hosts"));
+}
+
 /* Returns the time of the last failure if the incident is over, or 0 if it lasts. */
 static int64_t end_of(const struct history *h, const json_t *incident, const char *pair,
 		      int64_t now_ms)
@@ -222,7 +230,9 @@ static int64_t end_of(const struct history *h, const json_t *incident, const cha
 	bool is_mended = success_ms > last_ms;
 	/* After a restart the probes need a moment to report that the link is still broken. */
 	int64_t quiet_ms = now_ms - (is_mended ? last_ms : MAX(last_ms, h->started_ms));
-	int64_t pauses_ms = MIN(GAPS_QUIET * gap_ms, is_mended ? MENDED_MAX_MS : SUSPECT_MS);
+	int64_t pauses_ms = MIN(GAPS_QUIET * gap_ms, is_mended || !sees_successes(incident)
+							     ? MENDED_MAX_MS
+							     : SUSPECT_MS);
 
 	if (now_ms >= last_ms && quiet_ms < MAX(is_mended ? MENDED_MS : QUIET_MS, pauses_ms))
 		return 0;

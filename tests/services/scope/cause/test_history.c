@@ -198,6 +198,24 @@ static void test_a_link_that_works_again_is_not_reported_for_long(void **state)
 	assert_int_equal(value_count(ask(*state, 0), "incidents"), 0);
 }
 
+static void test_two_restarts_of_a_daemon_are_not_reported_for_long(void **state)
+{
+	const struct party host = { "a;<host>", "a", "hosts" };
+	struct story *s = *state;
+
+	for (int restart = 0; restart < 2; restart++) {
+		run(s, 100, 80, 0, 0);
+		history_see(&s->h,
+			    &(struct sighting){ host, host, host.id, "tcp", 9443, .failed = 1,
+						.failure = "refused" },
+			    s->now_ms);
+	}
+	run(s, 1, 80, 0, 0);
+	assert_int_equal(value_count(ask(s, 0), "incidents"), 1);
+	run(s, 60, 80, 0, 0);
+	assert_int_equal(value_count(ask(s, 0), "incidents"), 0);
+}
+
 static void test_changes_go_after_the_retention(void **state)
 {
 	struct story *s = *state;
@@ -296,6 +314,7 @@ int main(void)
 		STORY(test_a_repair_on_another_port_ends_it_and_the_past_keeps_it),
 		STORY(test_a_caller_that_tries_seldom_keeps_one_incident),
 		STORY(test_a_link_that_works_again_is_not_reported_for_long),
+		STORY(test_two_restarts_of_a_daemon_are_not_reported_for_long),
 		STORY(test_changes_go_after_the_retention),
 		STORY(test_a_link_that_works_in_part_says_so),
 		STORY(test_a_port_scan_is_bounded),
