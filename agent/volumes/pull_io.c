@@ -238,7 +238,9 @@ static int start(struct volume_pull *p, struct pk_arena *a, struct pk_err *err)
 				  "%s has data of its own, which a copy must not overwrite",
 				  v->path);
 	if (api_client_open(&p->sender, s->loop, value_str(p->order, "address"), &opts, err) != 0 ||
-	    mark_copy(v, false, err) != 0 || volume_prepare_job(v, false, &job, a, err) != 0)
+	    mark_copy(v, false, err) != 0 ||
+	    sys_mkdirs(volume_state_file(v, "index", a), 0700, err) != 0 ||
+	    volume_prepare_job(v, false, &job, a, err) != 0)
 		return err->code;
 	p->helper = helper_start(s->loop, value_flag(p->order, "last") ? "receive-last" : "receive",
 				 &job, &ops, p, err);

@@ -97,7 +97,7 @@ int volume_prepare_job(const struct volume *v, bool import, struct transfer_job 
 	job->scratch = import ? import_path(v, a) : volume_state_file(v, "index/files", a);
 	if (!import)
 		pk_ignore(sys_mkdirs(volume_state_file(v, "index", a), 0700, err),
-			  "a sender can do without, and a receiver reports it");
+			  "a sender can do without, and a receiver has made it");
 	if (geteuid() != 0 ||
 	    (!isolation_is_on(s) && s->o.container.user_namespaces != USER_NAMESPACES_ON))
 		return 0;
