@@ -88,6 +88,8 @@ def memory(machine: Machine, event: Event) -> Iterator[None]:
     if not found:
         raise Missing("the fault `memory` needs the memory controller in the cgroups of the test's machines")
     limit, usage, unlimited = found[0]
+    for result in ("oom-kill", "signal"):  # The unit asks the kernel to end it first, and its timer tries again.
+        machine.site.expect_exit("paddock-node-backups", result=result)
     total = int(usage.read_text()) + MEMORY_LEFT_BYTES
     limit.write_text(str(total))
     machine.attempt("systemd-run --unit=hungry --collect -p Restart=always -p RestartSec=4 -p StartLimitIntervalSec=0 "
