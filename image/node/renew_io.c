@@ -254,12 +254,15 @@ void renew_tick(struct authority *a)
 				 : directories_kinds(a);
 	if (has_new_names(a) && authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) != NULL)
 		kinds |= directories_kinds(a) & NAMED_KINDS;
-	if (kinds == 0)
+	if (kinds == 0) {
+		/* A renewal that a wrong clock has asked for may have failed, and is not tried again. */
+		a->renewal.err = PK_ERR_INIT;
 		a->renewal.due_ms = net_now_ms(a->node->machine.loop) + PAUSE_MS;
-	else if (authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) != NULL)
+	} else if (authority_secret(a, TRUST_DOCUMENT_AUTHORITIES) != NULL) {
 		sign_own(a, kinds, address);
-	else
+	} else {
 		ask_to_sign(a, kinds);
+	}
 }
 
 void renew_release(struct authority *a)

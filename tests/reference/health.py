@@ -6,6 +6,7 @@ import sys
 import time
 from pathlib import Path
 
+from lab import clocks
 from lab.basics import ROOT
 from lab.machines import Machine, new_site
 from lab.reference import ReferenceCluster, reference_cluster
@@ -132,6 +133,19 @@ def causes() -> None:
         for check in (check_failed_start, check_inodes, check_clock, check_tracing, check_hidden_port, check_hang):
             check(one, two)
             one.wait_says("paddock cluster list && paddock status", "The daemons run version")
+
+
+@scenario
+def worker_is_healthy_after_a_wrong_clock() -> None:
+    with new_site() as site:
+        one, = site.cluster(1)
+        two = site.add()
+        clocks.prepare(two)
+        two.install()
+        two.join(one, "worker")
+        with clocks.shifted(two, 400 * 86400):
+            two.wait_says("journalctl -o cat -u paddock-node", "node.unhealthy.*certificates")
+        one.wait_says("paddock cluster list && paddock status", "")
 
 
 @scenario
