@@ -1,12 +1,16 @@
 """An ext4 file system in a sparse file, which can fill up and lose its power."""
+import contextlib
 import fcntl
 import os
 import struct
 import subprocess
+import threading
 from pathlib import Path
+from typing import Optional
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
+REFILL_SECONDS = 0.02
 
 
 class Disk:
@@ -16,6 +20,8 @@ class Disk:
         self.place = place
         self.image = place.with_suffix(".ext4")
         self.filler = place / "filler"
+        self._freed = threading.Event()
+        self._keeper: Optional[threading.Thread] = None
 
     def format(self, mib: int) -> None:
         self.place.mkdir(parents=True)
@@ -45,11 +51,11 @@ class Disk:
             os.close(directory)
 
     def unmount(self) -> None:
+        self._stop_filling()
         if os.path.ismount(self.place):
             subprocess.run(["umount", "--lazy", self.place], check=True)
 
-    def fill(self, leave_mib: int = 0) -> None:
-        """Takes all free blocks but `leave_mib`. They are only allocated, so this costs no memory."""
+    def _allocate_the_rest(self) -> None:
         with open(self.filler, "ab") as filler:
             step = 1 << 30
             while step >= 4096:
@@ -57,8 +63,31 @@ class Disk:
                     os.posix_fallocate(filler.fileno(), self.filler.stat().st_size, step)
                 except OSError:
                     step //= 8
-            if leave_mib:
-                filler.truncate(max(0, self.filler.stat().st_size - (leave_mib << 20)))
+
+    def _keep_full(self) -> None:
+        """journald makes room when it meets a full disk, enough for several launches."""
+        while not self._freed.wait(REFILL_SECONDS):
+            with contextlib.suppress(OSError):
+                if os.statvfs(self.place).f_bavail > 0:
+                    self._allocate_the_rest()
+
+    def fill(self, leave_mib: int = 0) -> None:
+        """Takes all free blocks but `leave_mib`. They are only allocated, so this costs no memory. Without `leave_mib`
+        it also takes those that become free, until free() or unmount()."""
+        self.sync()
+        self._allocate_the_rest()
+        if leave_mib:
+            os.truncate(self.filler, max(0, self.filler.stat().st_size - (leave_mib << 20)))
+            return
+        self._freed.clear()
+        self._keeper = threading.Thread(target=self._keep_full, daemon=True)
+        self._keeper.start()
+
+    def _stop_filling(self) -> None:
+        self._freed.set()
+        if self._keeper:
+            self._keeper.join()
 
     def free(self) -> None:
+        self._stop_filling()
         self.filler.unlink(missing_ok=True)
