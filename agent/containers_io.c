@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/catalog_io.h"
@@ -13,7 +14,9 @@
 #include "base/file.h"
 #include "container/group_ids.h"
 
-#define LAUNCH_FAILED MESOS__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED
+#define LAUNCH_FAILED     MESOS__TASK_STATUS__REASON__REASON_CONTAINER_LAUNCH_FAILED
+#define FULL_BELOW_BYTES  (64u << 20)
+#define FULL_BELOW_INODES 1024
 
 const Mesos__ContainerID *id_root(const Mesos__ContainerID *id)
 {
@@ -58,6 +61,17 @@ static void on_launched(void *owner, struct container *c)
 	waiters_wake(owner, id, NULL);
 }
 
+/* Returns whether a launch has failed because the agent's own disk is full, and not a quota of the task. */
+static bool lacked_space(const struct agent_server *s, const struct container_end *end)
+{
+	struct statvfs disk;
+
+	return end->reason == LAUNCH_FAILED && strstr(end->message, strerror(ENOSPC)) != NULL &&
+	       statvfs(s->work_dir, &disk) == 0 &&
+	       (disk.f_bavail * disk.f_frsize < FULL_BELOW_BYTES ||
+		(disk.f_files > 0 && disk.f_favail < FULL_BELOW_INODES));
+}
+
 void containers_ended(struct agent_server *s, const Mesos__ContainerID *id,
 		      const struct container_end *end)
 {
@@ -79,7 +93,8 @@ void containers_ended(struct agent_server *s, const Mesos__ContainerID *id,
 		told.reason = end->reason;
 		told.limitation = end->limitation;
 		told.dropped = end->reason ==
-			       MESOS__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED;
+				       MESOS__TASK_STATUS__REASON__REASON_EXECUTOR_TERMINATED ||
+			       lacked_space(s, end);
 	} else if (*end->message != 0) {
 		told.detail = end->message;
 	}

@@ -72,18 +72,6 @@ def cut_off(machine: Machine) -> Iterator[None]:
 
 
 @scenario
-def work_avoids_a_full_disk() -> None:
-    full = machines()[2]
-    full.disk.sync()
-    full.disk.fill()
-    try:
-        with app("/beside", instances=4) as name:
-            expect("running instances", len(tasks(name)), 4)
-    finally:
-        full.disk.free()
-
-
-@scenario
 def instances_spread_beside_a_volume() -> None:
     volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": 32}}
     names = [machine.name for machine in machines()]
@@ -91,6 +79,32 @@ def instances_spread_beside_a_volume() -> None:
         for number in range(4):
             with app(f"/spread{number}", instances=3) as name:
                 expect("the machines of three instances", sorted(m.name for m in tasks(name).values()), names)
+
+
+@scenario
+def work_avoids_a_full_disk() -> None:
+    """The scheduler avoids the machine for a while afterwards, so this follows the scenario that spreads."""
+    full = machines()[2]
+    full.disk.fill()
+    try:
+        with app("/beside", instances=4) as name:
+            expect("instances on the other machines", sum(m is not full for m in tasks(name).values()), 4)
+    finally:
+        full.disk.free()
+
+
+@scenario
+def app_is_not_blamed_for_a_nearly_full_disk() -> None:
+    first, full, _ = machines()
+    first.run("head -c 8M /dev/zero > /opt/large; systemd-run busybox httpd -f -p 8099 -h /opt")
+    first.wait_says(f"curl -fsI {first.ip}:8099/large", "")
+    full.disk.fill(leave_mib=4)
+    try:
+        with app("/large", instances=3, fetch=[{"uri": f"http://{first.ip}:8099/large"}]) as name:
+            failure = json.loads(first.run(curl(first, f"/marathon/v2/apps{name}")))["app"]["lastTaskFailure"]
+            expect("the failed launch", (failure["host"], failure["state"]), (full.ip, "TASK_DROPPED"))
+    finally:
+        full.disk.free()
 
 
 @scenario
