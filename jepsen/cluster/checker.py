@@ -60,8 +60,8 @@ def spares_working_tasks(h: History) -> Iterator[str]:
     for life in h.lives:
         if life.app not in STEADY or life.ended == math.inf or has_died(h, life):
             continue
-        # The scheduler cannot know yet that a replacement has just died.
-        others = [other for other in h.running(life.app, life.ended, life.last_seen - NOTICE_SECONDS)
+        # A replacement was seen beside the task. The scheduler cannot know yet that one has just died.
+        others = [other for other in h.running(life.app, life.last_seen, life.last_seen - NOTICE_SECONDS)
                   if other.last_seen > life.last_seen or has_died(h, other)]
         if len(others) < STEADY[life.app] and not h.during(life.ended - NOTICE_SECONDS, life.ended, MOVING):
             yield f"{life.task} on {life.machine} was ended at {life.ended - h.begun:.0f} s, without a replacement"

@@ -41,6 +41,7 @@ def a_request_may_fail_only_without_a_reachable_task() -> None:
 def a_task_may_end_only_with_a_cause_or_a_replacement() -> None:
     ended, cut = life("/blog/pages", "m4", ended=100), "30:partition:m4:70:isolated"
     expect("killed on its return", broken_rules(cut, lives=[ended, life(ended.app, "m1", 102)]), ["rule 2"])
+    expect("started again between two looks", broken_rules(cut, lives=[ended, life(ended.app, "m1", 100)]), ["rule 2"])
     expect("replaced before", broken_rules(cut, lives=[ended, life(ended.app, "m1", 60)]), [])
     expect("in a power cut", broken_rules("99:power:m4:20", lives=[ended]), [])
 
