@@ -48,7 +48,8 @@ def show(title: str, before: Usage, after: Usage, seconds: float) -> None:
     print(f"\n{title:<24}{'% of a core':>12}{'wake-ups/s':>12}{'PSS MiB':>9}")
     for name, ns, count, kib in (*rows, ("all", cpu_ns.total(), wake_ups.total(), after.pss_kib.total())):
         print(f"  {name:<22}{ns / seconds / 1e7:>12.2f}{count / seconds:>12.1f}{kib / 1024:>9.1f}")
-    print(f"  disk writes: {(after.written_bytes - before.written_bytes) / seconds * DAY_SECONDS / 2**20:.0f} MiB a day")
+    written_mib = (after.written_bytes - before.written_bytes) / 2**20
+    print(f"  disk writes: {written_mib / seconds * DAY_SECONDS:.0f} MiB a day")
 
 
 def main() -> int:

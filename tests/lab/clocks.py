@@ -6,7 +6,7 @@ import struct
 from typing import Iterator
 
 from lab.basics import BUILD
-from lab.machines import Machine
+from lab.machines import ASAN_OPTIONS, Machine
 
 FILE, LIBRARY = "/usr/lib/jepsen-clock", "/usr/lib/jepsen-clock.so"
 FILE_BYTES, WALL_OFFSET = 48, 8  # struct shift of jepsen/clock_shim_io.c
@@ -18,7 +18,7 @@ def prepare(machine: Machine) -> None:
     machine.write(FILE, "\0" * FILE_BYTES)
     machine.write("/etc/systemd/system/paddock-.service.d/clock.conf",
                   f"[Service]\nEnvironment=LD_PRELOAD={LIBRARY} PADDOCK_CLOCK={FILE} "
-                  "ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0\n")
+                  f"{ASAN_OPTIONS}:verify_asan_link_order=0\n")
 
 
 @contextlib.contextmanager

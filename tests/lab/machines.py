@@ -54,8 +54,11 @@ exec /lib/systemd/systemd --unit=multi-user.target
 """
 LASTING_THREAD = ThreadPoolExecutor(1)  # A machine is killed when the thread ends that has started it.
 CLONE_NEWNS, CLONE_NEWNET = 0x00020000, 0x40000000
+# LeakSanitizer cannot work under the units' system call filters. With the default quarantine each daemon grows by
+# 256 MiB, and the kernel ends it first when memory runs out.
+ASAN_OPTIONS = "ASAN_OPTIONS=detect_leaks=0:quarantine_size_mb=16"
 ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
-               "ASAN_OPTIONS=detect_leaks=0"]
+               ASAN_OPTIONS]
 
 
 def not_run(reason: str) -> NoReturn:
@@ -156,8 +159,7 @@ class Machine:
         self.write("/etc/machine-id", f"{os.urandom(16).hex()}\n")
         (self.root / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # its index takes seconds
         shutil.copy(self.site.package, self.root / "root")
-        # LeakSanitizer cannot work under the units' system call filters.
-        self.write("/etc/systemd/system.conf.d/lab.conf", "[Manager]\nDefaultEnvironment=ASAN_OPTIONS=detect_leaks=0\n")
+        self.write("/etc/systemd/system.conf.d/lab.conf", f"[Manager]\nDefaultEnvironment={ASAN_OPTIONS}\n")
         self.write("/usr/local/sbin/init", INIT)
         self.disk.sync()
 
