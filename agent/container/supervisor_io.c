@@ -31,10 +31,10 @@
 #include "container/volumes.h"
 #include "container/yield.h"
 
-#define TICK_MS 500
-#define QUIET_TICK_MS                                                                              \
-	15000 /* cgroup v1 does not tell of a kill for the whole machine's lack of memory */
-#define ALERT_MS        3000 /* after an event of the memory, ticks look for its kill for so long */
+#define TICK_MS         500
+/* Cgroup v1 has no event for a kill that follows the whole machine's lack of memory. */
+#define QUIET_TICK_MS   15000
+#define ALERT_MS        3000  /* after a memory event, ticks look for the kill for so long */
 #define STOP_WAIT_MS    30000 /* for a runner or a nested container that was told to end */
 #define REMOVE_PAUSE_MS 1000
 #define REMOVE_ATTEMPTS 600

@@ -37,8 +37,7 @@ struct daemon_probe {
 	struct pk_buf answer;
 
 	int64_t unit_asked_ms;
-	char invocation
-		[INVOCATION_BYTES]; /* in which the unit was running then; "": none is known */
+	char invocation[INVOCATION_BYTES];    /* of the unit if it was running then, or "" */
 	char unit_problem[PK_ERR_TEXT_BYTES]; /* "": systemd knows of none */
 };
 
