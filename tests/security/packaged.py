@@ -170,7 +170,7 @@ def page() -> None:
         two.run("paddock cluster remove m3", 1, "would lose its quorum, because 10.0.0.1 does not answer")
         join = printed(follow(two, "Replace a dead machine"), r"sudo (paddock cluster join .*)")
         expect("agents that are gone", len(registry(two, "gone")), 1)
-        expect("the stores after the removal", stores(two), [two.ip, three.ip])
+        site.wait("the status to list only the stores that are left", lambda: stores(two) == [two.ip, three.ip])
         one.boot()
         check_locked_out(one, two)
         one.run("paddock cluster leave --yes")
