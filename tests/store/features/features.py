@@ -638,6 +638,7 @@ def local_sessions():
         cluster.start()
         for server in (cluster.followers()[0], cluster.leader()):
             c = Client(server)
+            expect("a write, after which the server has all earlier ones", c.create(f"/first{server.number}"), 0)
             before = zxid_of(c)
             others = [Client(server) for _ in range(5)]
             expect("sessions take no zxid", zxid_of(c), before)
