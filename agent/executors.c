@@ -290,6 +290,15 @@ static struct ag_cause timed_out(struct agent *a, struct ag_cause cause, int64_t
 	return cause;
 }
 
+/* A framework that does not know TASK_DROPPED would get TASK_LOST, which says less about a failed launch. */
+static bool is_dropped(const struct ag_executor *x, const struct agent_exit *end)
+{
+	return end->dropped &&
+	       (end->reason != REASON(CONTAINER_LAUNCH_FAILED) ||
+		field_capable(x->framework->saved->info,
+			      MESOS__FRAMEWORK_INFO__CAPABILITY__TYPE__PARTITION_AWARE));
+}
+
 static struct ag_cause exit_cause(struct agent *a, const struct ag_executor *x,
 				  const struct agent_exit *end)
 {
@@ -302,7 +311,7 @@ static struct ag_cause exit_cause(struct agent *a, const struct ag_executor *x,
 	if (x->cause != NULL)
 		return *x->cause;
 	if (end->message != NULL)
-		return (struct ag_cause){ end->dropped ? STATE(DROPPED) : STATE(FAILED),
+		return (struct ag_cause){ is_dropped(x, end) ? STATE(DROPPED) : STATE(FAILED),
 					  end->reason, end->message, end->limitation };
 	struct ag_cause cause = x->recovered && end->status == -1 ? vanished : exited;
 	if (end->detail != NULL)
