@@ -13,7 +13,7 @@
 #include "trust/issue_io.h"
 #include "trust/keyring_io.h"
 
-#define POLL_MS        500
+#define POLL_MS        200
 #define RETRY_MS       2000 /* between attempts to read a file that was unusable */
 #define FILE_BYTES_MAX (4u << 20)
 
@@ -369,7 +369,7 @@ int trust_open(struct trust **out, struct net_loop *loop, const char *dir, unsig
 	}
 	if (loop != NULL) {
 		t->timer = net_timer_new(loop, on_timer, t);
-		net_timer_every(t->timer, POLL_MS);
+		net_timer_start(t->timer, POLL_MS, POLL_MS);
 	}
 	*out = t;
 	return 0;
