@@ -10,7 +10,6 @@ from typing import NamedTuple
 from lab.basics import on_signals_exit
 from lab.machines import Machine, new_site
 
-SETTLE_SECONDS = 20
 SECTOR_BYTES = 512
 DAY_SECONDS = 86400
 
@@ -60,8 +59,9 @@ def main() -> int:
         worker.install()
         worker.join(first, "worker")
         first.wait_says("paddock status", "")
-        print(f"The cluster is healthy. Measuring begins in {SETTLE_SECONDS} s.", flush=True)
-        time.sleep(SETTLE_SECONDS)
+        print("The cluster is healthy. Measuring begins after its first daily backup, in two minutes.", flush=True)
+        for machine in site.machines[:-1]:
+            machine.wait_says("ls /var/lib/paddock-backups/*.backup && ! systemctl is-active paddock-node-backups", "")
         for machine in site.machines:
             machine.disk.sync()
         before, begun = [usage_of(machine) for machine in site.machines], time.monotonic()
