@@ -1,16 +1,13 @@
 """An ext4 file system in a sparse file, which can fill up and lose its power."""
-import contextlib
 import fcntl
 import os
 import struct
 import subprocess
-import threading
 from pathlib import Path
-from typing import Optional
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
-REFILL_SECONDS = 0.02
+USUAL_RESERVED_BLOCKS = 4096
 
 
 class Disk:
@@ -20,8 +17,6 @@ class Disk:
         self.place = place
         self.image = place.with_suffix(".ext4")
         self.filler = place / "filler"
-        self._freed = threading.Event()
-        self._keeper: Optional[threading.Thread] = None
 
     def format(self, mib: int) -> None:
         self.place.mkdir(parents=True)
@@ -51,7 +46,6 @@ class Disk:
             os.close(directory)
 
     def unmount(self) -> None:
-        self._stop_filling()
         if os.path.ismount(self.place):
             subprocess.run(["umount", "--lazy", self.place], check=True)
 
@@ -64,30 +58,22 @@ class Disk:
                 except OSError:
                     step //= 8
 
-    def _keep_full(self) -> None:
-        """journald makes room when it meets a full disk, enough for several launches."""
-        while not self._freed.wait(REFILL_SECONDS):
-            with contextlib.suppress(OSError):
-                if os.statvfs(self.place).f_bavail > 0:
-                    self._allocate_the_rest()
+    def _reserve(self, blocks: int) -> None:
+        """Sets the number of free blocks that ext4 gives to no file, not even to root's. Mounting resets it."""
+        device = os.stat(self.place).st_dev
+        name = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve().name
+        Path(f"/sys/fs/ext4/{name}/reserved_clusters").write_text(str(blocks))
 
     def fill(self, leave_mib: int = 0) -> None:
         """Takes all free blocks but `leave_mib`. They are only allocated, so this costs no memory. Without `leave_mib`
-        it also takes those that become free, until free() or unmount()."""
+        the disk stays full until free(), although journald deletes files when it meets a full disk."""
         self.sync()
         self._allocate_the_rest()
         if leave_mib:
             os.truncate(self.filler, max(0, self.filler.stat().st_size - (leave_mib << 20)))
-            return
-        self._freed.clear()
-        self._keeper = threading.Thread(target=self._keep_full, daemon=True)
-        self._keeper.start()
-
-    def _stop_filling(self) -> None:
-        self._freed.set()
-        if self._keeper:
-            self._keeper.join()
+        else:
+            self._reserve(os.statvfs(self.place).f_blocks)
 
     def free(self) -> None:
-        self._stop_filling()
         self.filler.unlink(missing_ok=True)
+        self._reserve(USUAL_RESERVED_BLOCKS)
