@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "node/node_impl.h"
 #include "recipes/acl.h"
+#include "recipes/session_io.h"
 #include "zkproto/zk.h"
 
 struct change {
@@ -22,7 +23,7 @@ struct trust_document_store {
 	struct net_loop *loop;
 	struct trust_document_store_owner owner;
 	struct net_timer *soon;
-	struct zkc_io *io;
+	struct store_session *session;
 	char *servers;
 	struct change *changes;
 	size_t change_count;
@@ -137,7 +138,7 @@ static void on_written(void *owner, const struct zkc_result *r)
 
 static void send_document(struct trust_document_store *s, json_t *doc, struct pk_bytes text)
 {
-	struct zkc *client = zkc_io_client(s->io);
+	struct zkc *client = store_session_client(s->session);
 
 	s->busy = true;
 	s->writing = json_incref(doc);
@@ -182,74 +183,76 @@ static void write_changes(struct trust_document_store *s)
 	pk_buf_release(&text);
 }
 
-static enum zkc_state state_of(const struct trust_document_store *s)
-{
-	struct zkc_info info = { .state = ZKC_CLOSED };
-
-	if (s->io != NULL)
-		zkc_info(zkc_io_client(s->io), &info);
-	return info.state;
-}
-
 static void step(void *owner)
 {
 	struct trust_document_store *s = owner;
 
-	if (s->busy || state_of(s) != ZKC_CONNECTED)
+	if (s->busy || !store_session_is_connected(s->session))
 		return;
 	if (s->known) {
 		write_changes(s);
 		return;
 	}
+	struct zkc *client = store_session_client(s->session);
+
 	/* A server that lags behind would show an older document than the machine's copy. */
 	s->busy = true;
-	zkc_sync(zkc_io_client(s->io), pk_bytes_str("/"), NULL, NULL);
-	zkc_get(zkc_io_client(s->io), pk_bytes_str(TRUST_DOCUMENT_PATH),
-		(struct zkc_watch){ on_changed, s }, on_read, s);
+	zkc_sync(client, pk_bytes_str("/"), NULL, NULL);
+	zkc_get(client, pk_bytes_str(TRUST_DOCUMENT_PATH), (struct zkc_watch){ on_changed, s },
+		on_read, s);
 }
 
-static void on_state(void *owner, enum zkc_state state)
+static void on_connected(void *owner)
 {
 	struct trust_document_store *s = owner;
 
-	if (state == ZKC_CONNECTED)
-		net_timer_start(s->soon, 0, 0);
+	store_session_confirm(s->session);
+	net_timer_start(s->soon, 0, 0);
 }
 
-static void disconnect(struct trust_document_store *s)
+static void on_session_ended(void *owner)
 {
-	zkc_io_free(s->io);
-	s->io = NULL;
+	struct trust_document_store *s = owner;
+
 	json_decref(s->writing);
 	s->writing = NULL;
 	s->busy = s->known = s->readable = false;
 	settle(s, false);
 }
 
-static void reopen(struct trust_document_store *s, struct zkc_io_config config)
+static void disconnect(struct trust_document_store *s)
 {
+	store_session_free(s->session);
+	s->session = NULL;
+	on_session_ended(s);
+}
+
+static void reopen(struct trust_document_store *s, const struct zkc_io_config *config)
+{
+	const struct store_session_owner owner = { .owner = s,
+						   .ended = on_session_ended,
+						   .connected = on_connected };
 	struct pk_err err = PK_ERR_INIT;
 
 	disconnect(s);
 	free(s->servers);
-	s->servers = pk_strdup(config.servers);
-	config.client.on_state = on_state;
-	config.client.owner = s;
-	s->io = zkc_io_new(s->loop, &config, &err);
-	if (s->io == NULL)
+	s->servers = pk_strdup(config->servers);
+	s->session = store_session_new(
+		s->loop,
+		&(struct store_session_config){ .servers = s->servers, .tls = config->tls }, &owner,
+		&err);
+	if (s->session == NULL)
 		complain(s, err.text);
 }
 
 void trust_document_store_tick(struct trust_document_store *s, const struct zkc_io_config *config)
 {
-	enum zkc_state state = state_of(s);
 	struct change *c, *next;
 
 	if (config == NULL)
 		disconnect(s);
-	else if ((state != ZKC_CONNECTING && state != ZKC_CONNECTED) ||
-		 strcmp(config->servers, s->servers) != 0)
-		reopen(s, *config);
+	else if (s->session == NULL || strcmp(config->servers, s->servers) != 0)
+		reopen(s, config);
 	DL_FOREACH_SAFE(s->changes, c, next)
 	{
 		if (net_now_ms(s->loop) < c->deadline_ms)
@@ -264,7 +267,7 @@ void trust_document_store_tick(struct trust_document_store *s, const struct zkc_
 
 bool trust_document_store_is_current(const struct trust_document_store *s)
 {
-	return s != NULL && s->doc != NULL && s->readable && state_of(s) == ZKC_CONNECTED;
+	return s != NULL && s->doc != NULL && s->readable && store_session_is_connected(s->session);
 }
 
 void trust_document_store_change(struct trust_document_store *s, json_t *change,
@@ -302,7 +305,7 @@ void trust_document_store_free(struct trust_document_store *s)
 		json_decref(c->json);
 		free(c);
 	}
-	zkc_io_free(s->io);
+	store_session_free(s->session);
 	net_timer_free(s->soon);
 	json_decref(s->doc);
 	json_decref(s->writing);

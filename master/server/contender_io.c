@@ -165,8 +165,12 @@ static void on_cut_off(void *owner)
 
 static int stand(struct master_server *s, struct pk_err *err)
 {
-	const struct store_session_config cfg = { s->url.servers, s->url.auth, s->trust,
-						  (int32_t)s->o->zk_session_timeout_ms };
+	const struct store_session_config cfg = {
+		.servers = s->url.servers,
+		.auth = s->url.auth,
+		.trust = s->trust,
+		.timeout_ms = (int32_t)s->o->zk_session_timeout_ms
+	};
 
 	new_id(s);
 	if (s->o->zk == NULL) {

@@ -180,10 +180,12 @@ static void stop_watching(void *owner)
 static int session_open(struct detector *d, struct net_loop *l, const struct detector_config *cfg,
 			struct pk_err *err)
 {
-	const struct store_session_config session = { d->url.servers, d->url.auth, cfg->trust,
-						      cfg->session_timeout_ms };
-	const struct store_session_owner o = { d, start_watching, stop_watching,
-					       on_session_failed };
+	const struct store_session_config session = { .servers = d->url.servers,
+						      .auth = d->url.auth,
+						      .trust = cfg->trust,
+						      .timeout_ms = cfg->session_timeout_ms };
+	const struct store_session_owner o = { d, start_watching, stop_watching, on_session_failed,
+					       NULL };
 
 	d->session = store_session_new(l, &session, &o, err);
 	return d->session != NULL ? 0 : PK_EINVAL;

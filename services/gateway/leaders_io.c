@@ -120,8 +120,8 @@ struct leaders *leaders_new(struct net_loop *l, const struct gateway_config *cfg
 		s->session = store_session_new(
 			l,
 			&(struct store_session_config){ .servers = s->url.servers, .trust = trust },
-			&(struct store_session_owner){ s, start_watching, stop_watching,
-						       on_trouble },
+			&(struct store_session_owner){ s, start_watching, stop_watching, on_trouble,
+						       NULL },
 			err);
 	if (s->session != NULL)
 		return s;

@@ -156,14 +156,15 @@ struct lease_store *lease_store_new(struct net_loop *loop, const char *url, stru
 {
 	struct lease_store *s = pk_alloc(sizeof(*s));
 	const struct store_session_owner o = { s, on_session_begun, on_session_ended,
-					       on_session_failed };
+					       on_session_failed, NULL };
 
 	*s = (struct lease_store){ .changed = changed, .owner = owner };
 	if (election_url_parse(&s->url, url, err) == 0)
 		s->session = store_session_new(
 			loop,
-			&(struct store_session_config){ s->url.servers, s->url.auth, trust, 0 }, &o,
-			err);
+			&(struct store_session_config){
+				.servers = s->url.servers, .auth = s->url.auth, .trust = trust },
+			&o, err);
 	if (s->session != NULL)
 		return s;
 	lease_store_free(s);

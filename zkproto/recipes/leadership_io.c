@@ -350,8 +350,10 @@ static void close_folders(struct leadership *s)
 
 static int stand(struct leadership *s, struct pk_err *err)
 {
-	const struct store_session_config session = { s->url.servers, s->url.auth, s->trust,
-						      (int32_t)s->timeout_ms };
+	const struct store_session_config session = { .servers = s->url.servers,
+						      .auth = s->url.auth,
+						      .trust = s->trust,
+						      .timeout_ms = (int32_t)s->timeout_ms };
 	struct pk_bytes info = pk_bytes_str(s->info);
 
 	s->unreadable = s->resigning = false;

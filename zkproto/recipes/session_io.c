@@ -25,6 +25,7 @@ struct zkc_io *store_session_dial(struct net_loop *l, const struct store_session
 	const struct zkc_io_config config = {
 		.servers = cfg->servers,
 		.trust = cfg->trust,
+		.tls = cfg->tls,
 		.client = { .timeout_ms = cfg->timeout_ms, .on_state = on_state, .owner = owner },
 	};
 	struct zkc_io *zk = zkc_io_new(l, &config, err);
@@ -56,6 +57,8 @@ static void on_client_state(void *owner, enum zkc_state state)
 	s->state = state;
 	if (state == ZKC_EXPIRED || state == ZKC_AUTH_FAILED || state == ZKC_CLOSED)
 		plan_renewal(s);
+	else if (state == ZKC_CONNECTED && s->o.connected != NULL)
+		s->o.connected(s->o.owner);
 }
 
 static int begin(struct store_session *s, struct pk_err *err)

@@ -14,7 +14,9 @@ struct store_session_config { /* borrows for the session's life */
 	const char *servers;
 	const char *auth;    /* "user:password" for the scheme digest, or NULL */
 	struct trust *trust; /* or NULL */
-	int32_t timeout_ms;  /* 0: the client's default */
+	struct net_tls
+		*tls; /* instead of `trust`, for servers that need not be its control machines */
+	int32_t timeout_ms; /* 0: the client's default */
 };
 
 struct store_session_owner {
@@ -25,6 +27,8 @@ struct store_session_owner {
 	void (*ended)(void *owner);
 	/* Tells why the session is replaced, once for each session. May be NULL. */
 	void (*failed)(void *owner, const char *reason);
+	/* Tells that the client has a connection, also after each reconnect. May be NULL. */
+	void (*connected)(void *owner);
 };
 
 struct store_session;

@@ -93,8 +93,11 @@ static void on_session_failed(void *owner, const char *reason)
 
 static int session_begin(struct documents *d, struct pk_err *err)
 {
-	const struct store_session_config cfg = { d->url.servers, d->url.auth, d->trust, 0 };
-	const struct store_session_owner o = { d, attach_tables, detach_tables, on_session_failed };
+	const struct store_session_config cfg = { .servers = d->url.servers,
+						  .auth = d->url.auth,
+						  .trust = d->trust };
+	const struct store_session_owner o = { d, attach_tables, detach_tables, on_session_failed,
+					       NULL };
 
 	d->session = store_session_new(d->loop, &cfg, &o, err);
 	return d->session != NULL ? 0 : err->code;

@@ -235,9 +235,11 @@ struct saved_views *saved_views_open_store(struct net_loop *l, const char *url, 
 	};
 	if (election_url_parse(&s->url, url, err) == 0 && check_path(s, err) == 0)
 		s->session = store_session_new(
-			l, &(struct store_session_config){ s->url.servers, s->url.auth, trust, 0 },
+			l,
+			&(struct store_session_config){
+				.servers = s->url.servers, .auth = s->url.auth, .trust = trust },
 			&(struct store_session_owner){ s, start_mirroring, stop_mirroring,
-						       on_session_failed },
+						       on_session_failed, NULL },
 			err);
 	if (s->session != NULL)
 		return &s->saved_views;
