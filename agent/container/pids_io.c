@@ -7,10 +7,10 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "base/process.h"
 #include "container/sys.h"
 
@@ -68,7 +68,7 @@ int pid_open(const Ct__Process *p)
 
 	if (p == NULL || strcmp(p->boot_id, boot_id()) != 0)
 		return -1;
-	int fd = pidfd_open(p->pid, 0);
+	int fd = pk_pidfd_open(p->pid);
 
 	if (fd >= 0 && row_read(p->pid, &row) && row.start_ticks == p->start_ticks &&
 	    sys_wait(fd, 0, false, NULL) == PK_ETIMEDOUT)
@@ -106,7 +106,7 @@ bool pid_signal(const Ct__Process *p, int signum, int value)
 	int fd = pid_open(p);
 
 	info.si_value.sival_int = value;
-	bool sent = fd >= 0 && pidfd_send_signal(fd, signum, &info, 0) == 0;
+	bool sent = fd >= 0 && pk_pidfd_send_signal(fd, signum, &info) == 0;
 
 	sys_close(fd);
 	return sent;

@@ -14,6 +14,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
 #include "container/images/image_cache.h"
@@ -90,8 +91,8 @@ static void mount_new(struct builder *b, const char *type, const char *target, u
 
 static int clone_tree(int dir, const char *path)
 {
-	return open_tree(dir, path,
-			 OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE | AT_EMPTY_PATH);
+	return pk_open_tree(dir, path,
+			    OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE | AT_EMPTY_PATH);
 }
 
 /* Mounts `tree`, a result of clone_tree, at `target`. */
@@ -104,11 +105,11 @@ static void attach(struct builder *b, int tree, const char *target, bool read_on
 	int fd = open_target(b, target, S_ISDIR(st.st_mode) ? S_IFDIR : S_IFREG);
 
 	if (fd >= 0) {
-		check(b, mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &attr, sizeof(attr)),
-		      "Protect", target);
+		check(b, pk_mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &attr), "Protect",
+		      target);
 		check(b,
-		      move_mount(tree, "", fd, "",
-				 MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH),
+		      pk_move_mount(tree, "", fd, "",
+				    MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH),
 		      "Mount", target);
 	}
 	sys_close(fd);
@@ -134,10 +135,9 @@ static int clone_sandbox(struct builder *b)
 bool rootfs_mount_mapped(const char *source, const char *target, int users)
 {
 	struct mount_attr attr = { .attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (unsigned)users };
-	int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-	bool mounted = tree >= 0 &&
-		       mount_setattr(tree, "", AT_EMPTY_PATH, &attr, sizeof(attr)) == 0 &&
-		       move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) == 0;
+	int tree = pk_open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+	bool mounted = tree >= 0 && pk_mount_setattr(tree, "", AT_EMPTY_PATH, &attr) == 0 &&
+		       pk_move_mount(tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) == 0;
 
 	sys_close(tree);
 	return mounted;
@@ -374,8 +374,8 @@ static int clone_shm_of(struct builder *b, struct rootfs_parent parent)
 	int root = open("/", O_PATH | O_CLOEXEC), tree = -1;
 
 	if (ours >= 0 && root >= 0 && setns(parent.init, CLONE_NEWNS) == 0) {
-		tree = open_tree(parent.root, "dev/shm",
-				 OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_SYMLINK_NOFOLLOW);
+		tree = pk_open_tree(parent.root, "dev/shm",
+				    OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_SYMLINK_NOFOLLOW);
 		if (setns(ours, CLONE_NEWNS) != 0 || fchdir(root) != 0 || chroot(".") != 0)
 			check(b, -1, "Return from", "the parent");
 	}
@@ -647,8 +647,7 @@ static void change_root(struct builder *b, const Ct__Image *image)
 	    umount2(".", MNT_DETACH) != 0 || chdir("/") != 0)
 		check(b, -1, "Change the root to", b->root);
 	else if (b->plan->confinement->read_only_root)
-		check(b, mount_setattr(AT_FDCWD, "/", 0, &read_only, sizeof(read_only)), "Protect",
-		      "/");
+		check(b, pk_mount_setattr(AT_FDCWD, "/", 0, &read_only), "Protect", "/");
 }
 
 int rootfs_build(const struct record *r, const Ct__Image *image, struct rootfs_parent parent,

@@ -30,6 +30,7 @@ struct setup {
 	const char *work_dir, *dir; /* dir holds the containers' folders */
 	bool mesos, docker;         /* which containerizers are enabled */
 	bool namespaces;            /* the agent may create namespaces */
+	bool kernel_is_old;         /* it may not, because the kernel is older than Linux 5.12 */
 	bool user_namespaces;       /* images can run in a user namespace */
 	bool images;                /* the mesos containerizer can run images */
 	unsigned isolators;

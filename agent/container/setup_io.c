@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "api/prefix.h"
+#include "base/kernel.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "container/apparmor.h"
@@ -211,9 +212,8 @@ static int read_network_flags(struct probe *p)
 static bool try_namespaces(const char *dir)
 {
 	return chdir(dir) == 0 && unshare(CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC) == 0 &&
-	       mount_setattr(AT_FDCWD, "/", AT_RECURSIVE,
-			     &(struct mount_attr){ .propagation = MS_PRIVATE },
-			     sizeof(struct mount_attr)) == 0;
+	       pk_mount_setattr(AT_FDCWD, "/", AT_RECURSIVE,
+				&(struct mount_attr){ .propagation = MS_PRIVATE }) == 0;
 }
 
 static bool try_overlay(const char *dir)
@@ -260,12 +260,26 @@ static int try_in_child(const struct probe *p, bool (*attempt)(const char *dir))
 	return WIFEXITED(status) ? WEXITSTATUS(status) : EPERM;
 }
 
+static int probe_kernel(struct probe *p)
+{
+	struct pk_err lack = PK_ERR_INIT;
+
+	if (pk_kernel_require(PK_KERNEL_PIDFD_OPEN, "The agent needs", p->err) != 0)
+		return p->err->code;
+	p->s->kernel_is_old = pk_kernel_require(PK_KERNEL_MOUNT_SETATTR,
+						"Images, networks and private mounts need",
+						&lack) != 0;
+	if (p->s->kernel_is_old)
+		LOG_WARN("kernel.too_old", "why=\"%s\"", lack.text);
+	return 0;
+}
+
 static int probe_namespaces(struct probe *p)
 {
 	const unsigned needy = ISOLATE_FILESYSTEM | ISOLATE_PID_NAMESPACE | ISOLATE_IPC_NAMESPACE |
 			       ISOLATE_CAPABILITIES;
 	struct setup *s = p->s;
-	int failure = try_in_child(p, try_namespaces);
+	int failure = p->s->kernel_is_old ? ENOSYS : try_in_child(p, try_namespaces);
 
 	s->namespaces = failure == 0 || (failure == ENOSPC && geteuid() == 0);
 	if (!s->namespaces && (s->images || (s->isolators & needy) != 0))
@@ -482,7 +496,8 @@ static const char *describe_mesos(const struct probe *p)
 		      sys_program(p->a, "iptables", NULL) != NULL;
 
 	if (!s->namespaces)
-		return arena_printf(p->a, "mesos (%s; images and networks need root)", cgroups);
+		return arena_printf(p->a, "mesos (%s; images and networks need %s)", cgroups,
+				    s->kernel_is_old ? "Linux 5.12" : "root");
 	return arena_printf(
 		p->a, "mesos (%s, %s, %s%s, %s)", cgroups, images,
 		s->apparmor != NULL ? "AppArmor " : "no AppArmor",
@@ -510,11 +525,10 @@ int setup_open(struct setup *s, struct pk_arena *a, const struct container_optio
 	       const char *work_dir, struct pk_err *err)
 {
 	static int (*const steps[])(struct probe *) = {
-		read_containerizers,   read_host_paths,    read_json_flags,
-		read_pull_flags,       read_network_flags, probe_namespaces,
-		probe_user_namespaces, probe_confinement,  probe_apparmor,
-		probe_quota,           probe_gpus,         probe_cgroups,
-		probe_docker,          probe_idle_cgroup,  announce,
+		read_containerizers, read_host_paths, read_json_flags,   read_pull_flags,
+		read_network_flags,  probe_kernel,    probe_namespaces,  probe_user_namespaces,
+		probe_confinement,   probe_apparmor,  probe_quota,       probe_gpus,
+		probe_cgroups,       probe_docker,    probe_idle_cgroup, announce,
 	};
 	struct probe p = { .s = s, .a = a, .o = o, .err = err };
 

@@ -50,6 +50,17 @@ PK_CHECKED int sys_open_sandbox(const char *path, struct pk_err *err);
 /* Works like sys_open_in, for a root that sys_open_sandbox opens. */
 PK_CHECKED int sys_open_in_sandbox(const char *sandbox, const char *path, mode_t make,
 				   struct pk_err *err);
+
+/* The next four return a descriptor, or -1 with errno. They work on kernels without openat2 too. */
+/* Opens `path` with O_PATH, as if `root` were "/". No link of /proc leads out. */
+int sys_resolve_in(int root, const char *path);
+/* Does the same without openat2. Unless `follows_links`, any link is refused with ELOOP. */
+int sys_resolve_by_steps(int root, const char *path, bool follows_links);
+/* Opens a directory with O_PATH, and refuses any link on the way. */
+int sys_resolve_without_links(const char *path);
+/* Opens the directory `name` for reading, unless it is a link or a mount point. */
+int sys_open_same_mount(int above, const char *name);
+
 const char *sys_fd_path(struct pk_arena *a, int fd); /* /proc/self/fd/N */
 
 /* Returns the path of a program in one of the colon-separated `folders`, or NULL. If `folders` is

@@ -3,12 +3,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <poll.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -122,22 +120,10 @@ int sys_lock(const char *path, int how, struct pk_err *err)
 	return rc;
 }
 
-static int resolve_in(int root, const char *path)
-{
-	struct open_how how = { .flags = O_PATH | O_CLOEXEC,
-				.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS };
-	long fd;
-
-	do /* EAGAIN: a rename or a mount elsewhere raced with ".." */
-		fd = syscall(SYS_openat2, root, text_set(path) ? path : ".", &how, sizeof(how));
-	while (fd < 0 && errno == EAGAIN);
-	return (int)fd;
-}
-
 /* Cuts `path` at its slashes. A dangling link counts as the file, since a mount can cover it. */
 static int make_in(int root, char *path, mode_t make)
 {
-	int fd = resolve_in(root, path);
+	int fd = sys_resolve_in(root, path);
 	char *slash = strrchr(path, '/');
 	const char *name = slash != NULL ? slash + 1 : path;
 	struct stat owner;
@@ -146,7 +132,7 @@ static int make_in(int root, char *path, mode_t make)
 		return fd;
 	if (slash != NULL)
 		*slash = '\0';
-	int above = slash != NULL ? make_in(root, path, S_IFDIR) : resolve_in(root, ".");
+	int above = slash != NULL ? make_in(root, path, S_IFDIR) : sys_resolve_in(root, ".");
 
 	if (above < 0 || name[0] == '\0')
 		return above;
@@ -193,14 +179,9 @@ int sys_open_in(const char *root, const char *path, mode_t make, struct pk_err *
 
 int sys_open_sandbox(const char *path, struct pk_err *err)
 {
-	struct open_how how = { .flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
-				.resolve = RESOLVE_NO_SYMLINKS };
-	long fd = syscall(SYS_openat2, AT_FDCWD, path, &how, sizeof(how));
+	int fd = sys_resolve_without_links(path);
 
-	/* Linux before 5.6 lacks the call, and old seccomp profiles forbid it. Volumes then fail too. */
-	if (fd < 0 && (errno == ENOSYS || errno == EPERM))
-		fd = open(path, (int)how.flags | O_NOFOLLOW);
-	return fd >= 0 ? (int)fd : pk_err_sys(err, errno, "open %s", path);
+	return fd >= 0 ? fd : pk_err_sys(err, errno, "open %s", path);
 }
 
 int sys_open_in_sandbox(const char *sandbox, const char *path, mode_t make, struct pk_err *err)

@@ -7,10 +7,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define DEPTH_MAX 32 /* deeper folders are moved up, which bounds stack and descriptors */
@@ -22,9 +20,8 @@ struct removal {
 
 static DIR *open_folder(int above, const char *name, int depth)
 {
-	struct open_how how = { .flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC,
-				.resolve = depth > 0 ? RESOLVE_NO_XDEV : 0 };
-	int fd = (int)syscall(SYS_openat2, above, name, &how, sizeof(how));
+	int fd = depth > 0 ? sys_open_same_mount(above, name)
+			   : openat(above, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
 
 	if (dir == NULL)

@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "base/text.h"
 #include "net/loop.h"
 
@@ -102,8 +102,8 @@ void sys_drop_stdio(void)
 void sys_keep_only(int fd)
 {
 	if (fd > 3)
-		close_range(3, (unsigned)fd - 1, 0);
-	close_range(fd >= 3 ? (unsigned)fd + 1 : 3, ~0u, 0);
+		pk_close_range(3, (unsigned)fd - 1);
+	pk_close_range(fd >= 3 ? (unsigned)fd + 1 : 3, ~0u);
 }
 
 void sys_keep_both(int fd, int other)
@@ -114,9 +114,9 @@ void sys_keep_both(int fd, int other)
 		sys_keep_only(high);
 		return;
 	}
-	close_range(3, (unsigned)low - 1, 0); /* an empty range is refused, and closes nothing */
-	close_range((unsigned)low + 1, (unsigned)high - 1, 0);
-	close_range((unsigned)high + 1, ~0u, 0);
+	pk_close_range(3, (unsigned)low - 1);
+	pk_close_range((unsigned)low + 1, (unsigned)high - 1);
+	pk_close_range((unsigned)high + 1, ~0u);
 }
 
 void sys_new_session(void)
@@ -143,7 +143,7 @@ static PK_NORETURN void call_exec(const char *program, const struct sys_call *ca
 static int call_finish(struct pk_arena *a, struct sys_call *call, pid_t pid, int out,
 		       struct pk_err *err)
 {
-	int status = 0, fd = pidfd_open(pid, 0), usual_ms = call->cancellable ? -1 : RUN_TIMEOUT_MS;
+	int status = 0, fd = pk_pidfd_open(pid), usual_ms = call->cancellable ? -1 : RUN_TIMEOUT_MS;
 	int rc = fd < 0 ? pk_err_sys(err, errno, "watch it")
 			: sys_wait(fd, call->timeout_ms > 0 ? call->timeout_ms : usual_ms,
 				   call->cancellable, err);

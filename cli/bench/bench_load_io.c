@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "base/mem.h"
 #include "net/addr.h"
 #include "zkproto/frame.h"
@@ -601,11 +602,8 @@ static uint64_t turn_ns(const struct bench_load *l)
 static int turn(struct bench_load *l, struct pk_err *err)
 {
 	struct epoll_event events[EVENTS_PER_TURN];
-	struct timespec wait = { .tv_nsec = (long)turn_ns(l) };
-	int n = epoll_pwait2(l->epoll_fd, events, EVENTS_PER_TURN, &wait, NULL);
+	int n = pk_epoll_wait_ns(l->epoll_fd, events, EVENTS_PER_TURN, turn_ns(l));
 	int rc = 0;
-
-	static_assert(TURN_MS < 1000, "tv_nsec is below a second");
 
 	if (n < 0 && errno != EINTR)
 		return pk_err_sys(err, errno, "epoll");

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/fds.h"
+#include "base/kernel.h"
 #include "base/mem.h"
 #include "net/loop_impl.h"
 #include "net/work.h"
@@ -40,20 +40,12 @@ void net_snapshot_write(struct pk_bytes piece)
 	}
 }
 
-/* Sockets that the child kept open would hide from their peers that the parent closed them. */
-static void close_other_files(void)
-{
-	if (close_range(CHILD_FD + 1, ~0u, 0) == 0)
-		return;
-	for (size_t fd = pk_fds_limit(); fd > CHILD_FD; fd--)
-		close((int)fd);
-}
-
 static PK_NORETURN void run_child(const struct net_snapshot_ops *ops, void *owner, int fd)
 {
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || dup2(fd, CHILD_FD) < 0)
 		_exit(EXIT_FAILURE);
-	close_other_files();
+	/* Sockets that the child kept open would hide from their peers that the parent closed them. */
+	pk_close_range(CHILD_FD + 1, ~0u);
 	ops->produce(owner);
 	_exit(EXIT_SUCCESS);
 }

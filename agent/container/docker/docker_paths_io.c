@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "container/docker/engine.h"
 #include "container/sys.h"
 #include "container/volume_copy.h"
@@ -221,7 +222,7 @@ static bool cover(const char *path)
 	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
 
 	return mount(path, path, NULL, MS_BIND | MS_REC, NULL) == 0 &&
-	       (mount_setattr(AT_FDCWD, path, AT_RECURSIVE, &read_only, sizeof(read_only)) == 0 ||
+	       (pk_mount_setattr(AT_FDCWD, path, AT_RECURSIVE, &read_only) == 0 ||
 		mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) == 0);
 }
 

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "container/network/network.h"
 #include "container/pids.h"
 #include "container/sys.h"
@@ -75,7 +76,7 @@ static const char *source_of(const struct record *r, int file)
 
 static int clone_file(const char *source)
 {
-	return open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+	return pk_open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
 }
 
 /* Takes `tree`. The mount covers a symbolic link itself, because a resolver often replaces the link's target. */
@@ -83,7 +84,7 @@ static int cover(int tree, const char *path, struct pk_err *err)
 {
 	int rc = 0;
 
-	if (tree < 0 || move_mount(tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH) != 0)
+	if (tree < 0 || pk_move_mount(tree, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH) != 0)
 		rc = pk_err_sys(err, errno, "Mount %s", path);
 	sys_close(tree);
 	return rc;

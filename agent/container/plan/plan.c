@@ -72,6 +72,11 @@ static int plan_image(struct planner *p)
 	} else {
 		return 0;
 	}
+	if (!p->engine && !p->s->images && p->s->kernel_is_old)
+		return PLAN_REFUSE(p,
+				   "This agent cannot run the image '%s': it needs Linux 5.12 or "
+				   "later, or the Docker Engine",
+				   pull->name);
 	if (!p->engine && !p->s->images)
 		return PLAN_REFUSE(p,
 				   "This agent cannot run the image '%s': start it as root with %s",

@@ -303,8 +303,9 @@ int plan_networks(struct planner *p)
 	if (net->n_networks == 0)
 		return 0;
 	if (!p->engine && !p->s->namespaces)
-		return PLAN_REFUSE(p, "The network '%s' needs an agent that runs as root",
-				   net->networks[0]->name);
+		return PLAN_REFUSE(p, "The network '%s' needs %s", net->networks[0]->name,
+				   p->s->kernel_is_old ? "Linux 5.12 or later"
+						       : "an agent that runs as root");
 	p->plan->own_namespaces |= CLONE_NEWNET;
 	if (!text_set(net->hostname))
 		net->hostname = arena_printf(p->a, "%.*s", HOSTNAME_BYTES_MAX - 1,

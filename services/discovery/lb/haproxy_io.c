@@ -4,12 +4,12 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/pidfd.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/kernel.h"
 #include "base/mem.h"
 #include "base/startup.h"
 #include "discovery/lb/haproxy.h"
@@ -85,7 +85,7 @@ static int find_running(const struct haproxy *h)
 
 	free(cwd);
 	free(text);
-	return found ? pidfd_open(pid, 0) : -1;
+	return found ? pk_pidfd_open(pid) : -1;
 }
 
 static bool has_ended(int pidfd)
@@ -120,7 +120,7 @@ static void retire(struct haproxy *h)
 				.number = h->number,
 				.until_ms = net_now_ms(h->loop) + h->cfg->drain_ms };
 	STAILQ_INSERT_TAIL(&h->retiring, r, next);
-	pk_ignore(pidfd_send_signal(h->pidfd, SIGUSR1, NULL, 0), "it may have ended");
+	pk_ignore(pk_pidfd_send_signal(h->pidfd, SIGUSR1, NULL), "it may have ended");
 	set_running(h, -1);
 }
 
@@ -297,6 +297,8 @@ uint64_t haproxy_oldest(const struct haproxy *h)
 struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
 			     const struct haproxy_owner *o, struct pk_err *err)
 {
+	if (pk_kernel_require(PK_KERNEL_PIDFD_OPEN, "The balancer needs", err) != 0)
+		return NULL;
 	if (pk_dir_make(cfg->work_dir, 0700, err) != 0) {
 		pk_err_wrap(err, "--work_dir");
 		return NULL;

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "base/mem.h"
 #include "net/loop.h"
 #include "vips/name_files.h"
@@ -25,11 +25,10 @@
 /* Returns owned: the start of a regular file below /proc/PID, or "". Links cannot lead out of `folder`. */
 static char *read_below(int pid, const char *folder, const char *path, size_t *len)
 {
-	struct open_how how = { .flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY,
-				.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS };
 	char *root = pk_asprintf("/proc/%d/%s", pid, folder), *text = pk_alloc(FILE_BYTES_MAX + 1);
 	int root_fd = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	int fd = (int)syscall(SYS_openat2, root_fd, path, &how, sizeof(how));
+	int fd = pk_openat2(root_fd, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY,
+			    RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS);
 	struct stat info;
 	ssize_t got = fstat(fd, &info) == 0 && S_ISREG(info.st_mode)
 			      ? read(fd, text, FILE_BYTES_MAX)

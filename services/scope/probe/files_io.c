@@ -5,16 +5,15 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 #include "api/stamp.h"
 #include "base/mem.h"
+#include "container/sys.h"
 
 #define CHUNK_BYTES (128u * 1024)
 
@@ -114,9 +113,7 @@ static void refuse_with_errno(struct file_job *j)
 /* Opening a device or a FIFO may block or have an effect, so the type is checked through O_PATH first. */
 static void open_inside(struct file_job *j, mode_t type)
 {
-	struct open_how how = { .flags = O_PATH | O_CLOEXEC,
-				.resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS };
-	int handle = (int)syscall(SYS_openat2, j->root, j->path, &how, sizeof(how));
+	int handle = sys_resolve_in(j->root, j->path);
 	struct statfs system;
 	struct stat st;
 	char again[32];
