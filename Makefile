@@ -135,8 +135,9 @@ libs = $($(1)_LINK) $(foreach d,$($(1)_DEPS),$($(d)_LINK))
 define program
 $(O)/$(1): $(O)/$(2)/$(3).o $(call archives,$(2))
 	@$(SAY) "  LD   $$@" && $$(CC) $$(LDFLAGS) -o $$@ $$^ $(call libs,$(2))
-$(O)/portable/bin/$(1): $(O)/$(2)/$(3).o $(call archives,$(2))
-	@mkdir -p $$(@D) && $(SAY) "  LD   $$@" && $$(CC) $$(LDFLAGS) $$(PORTABLE_LDFLAGS) -o $$@ $$^ $(call libs,$(2))
+$(O)/portable/bin/$(1): $(O)/$(2)/$(3).o $(call archives,$(2)) $(O)/portable/old_glibc.o
+	@mkdir -p $$(@D) && $(SAY) "  LD   $$@" && $$(CC) $$(LDFLAGS) $$(PORTABLE_LDFLAGS) -o $$@ $$^ \
+		$$(call portable_libs,$$(call libs,$(2)))
 PROGRAMS += $(O)/$(1)
 endef
 PROGRAMS :=

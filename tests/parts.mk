@@ -49,7 +49,7 @@ ifeq ($(PART),)
 	 'make fmt tidy lint    format the C code; check the layering rules; run the linters' \
 	 'make docs man         regenerate the reference in docs/; build the manual pages' \
 	 'make install          DESTDIR= PREFIX=/usr; also: make uninstall, make clean' \
-	 'make deb portable     a Debian package; an archive for any Linux with glibc 2.36' \
+	 'make deb rpm portable   a Debian or RPM package; an archive for any Linux with glibc 2.34' \
 	 'make release          the package, the archive and the images with their checksums, into $(O)/release' \
 	 'make compile_commands.json   tell an editor how each file is compiled' \
 	 'make image            the appliance' \

@@ -5,6 +5,7 @@
 #include <fnmatch.h>
 #include <glob.h>
 #include <ifaddrs.h>
+#include <libgen.h>
 #include <limits.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -38,6 +39,32 @@ static bool find_path(const char *pattern, struct pk_buf *out)
 	return first != NULL;
 }
 
+char *machine_archive_installer(void)
+{
+	char *self = realpath("/proc/self/exe", NULL);
+	char *top = self != NULL ? dirname(dirname(self)) : NULL;
+	char *installer = pk_asprintf("%s/install", top != NULL ? top : "");
+	char *mark = pk_asprintf("%s/lib/paddock/set-up-system", top != NULL ? top : "");
+
+	if (!exists(installer) || !exists(mark) || exists("/usr/bin/paddock-node")) {
+		free(installer);
+		installer = NULL;
+	}
+	free(mark);
+	free(self);
+	return installer;
+}
+
+static bool can_have_units(void)
+{
+	char *installer = machine_archive_installer();
+	bool can = installer != NULL ||
+		   find_path("{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service", NULL);
+
+	free(installer);
+	return can;
+}
+
 int machine_claim(struct remote *r)
 {
 	if (geteuid() != 0)
@@ -50,8 +77,7 @@ int machine_claim(struct remote *r)
 			&r->err, PK_ESTATE,
 			"this machine does not run systemd, which supervises the daemons; "
 			"paddock up --secure starts a local cluster without it");
-	if (!find_path("{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service",
-		       NULL))
+	if (!can_have_units())
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "Paddock's units are not installed: install the package, or run "
 				  "make install");
@@ -293,6 +319,11 @@ static size_t check_hand_written(void)
 	return found;
 }
 
+static const char *package_manager(void)
+{
+	return exists("/usr/bin/dnf") ? "dnf" : "apt";
+}
+
 int machine_check(struct remote *r, const json_t *seed)
 {
 	size_t found = check_hand_written();
@@ -301,14 +332,13 @@ int machine_check(struct remote *r, const json_t *seed)
 		found += check_port(&pk_ports[i], seed);
 	if (seed_runs(seed, "lb") && seed_text(seed, "lb.haproxy") == NULL &&
 	    !find_path("{/usr/local,/usr,}/{sbin,bin}/haproxy", NULL)) {
-		cli_note("- The balancer needs HAProxy: apt install haproxy. run.lb=false leaves "
-			 "the "
-			 "balancer out.");
+		cli_note("- The balancer needs HAProxy: %s install haproxy. run.lb=false leaves "
+			 "the balancer out.", package_manager());
 		found++;
 	}
 	if (seed_text(seed, "floating.address") != NULL &&
 	    !find_path("/usr/sbin/keepalived", NULL)) {
-		cli_note("- The floating address needs keepalived: apt install keepalived.");
+		cli_note("- The floating address needs keepalived: %s install keepalived.", package_manager());
 		found++;
 	}
 	if (found > 0)

@@ -13,7 +13,10 @@
 
 /* ---- machine_check_io.c: nothing here changes the machine ---- */
 
-/* Checks that this is root on a machine with systemd and the package, and keeps other such commands out
+/* Returns the owned path of the portable archive's `install`, if this program runs from that archive and no package is
+ * installed. Otherwise it returns NULL. */
+char *machine_archive_installer(void);
+/* Checks that this is root on a machine with systemd and the package or the archive, and keeps other such commands out
  * until the process ends. */
 PK_CHECKED int machine_claim(struct remote *r);
 /* Sets `name` and `address` in the seed, unless it has them. `peer` is the machine to join, or NULL. */

@@ -199,12 +199,24 @@ static int await_other_daemons(struct remote *r)
 	return rc;
 }
 
+static int install_from_archive(struct remote *r)
+{
+	char *installer = machine_archive_installer();
+	const char *const argv[] = { installer, NULL };
+	int rc = installer != NULL ? image_tool(r, "the archive", (struct net_proc_opts){ .argv = argv }) : 0;
+
+	free(installer);
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "install the archive in /usr/local");
+}
+
 static int start_node(struct remote *r, const json_t *seed)
 {
 	const char *const argv[] = {
 		"systemctl", "enable", "--quiet", "--now", "paddock-node", NULL
 	};
 
+	if (install_from_archive(r) != 0)
+		return r->err.code;
 	machine_note_network();
 	cli_note("Starting %s at %s, with the role %s.", seed_text(seed, "name"),
 		 seed_text(seed, "address"), seed_text(seed, "role"));

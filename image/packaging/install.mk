@@ -80,7 +80,7 @@ dist: pages
 	@tar -rf $(O)/paddock-$(VERSION).tar --owner=0 --group=0 -C $(O) --transform 's#^web#paddock-$(VERSION)/web/built#' web
 	@gzip -nf $(O)/paddock-$(VERSION).tar && echo "$(O)/paddock-$(VERSION).tar.gz"
 
-## make release       the package, the portable archive, the source archive and the images, with checksums; KEY= signs the images
+## make release       the packages, the portable archive, the source archive and the images, with checksums; KEY= signs the images
 .PHONY: release
 release:
 	@+O=$(O) KEY='$(KEY)' image/packaging/make-release

@@ -1,0 +1,26 @@
+/*
+ * The two functions that Debian's static libarchive and libgcc want from glibc 2.36. The programs of the portable
+ * archive are linked with this file, so that they load with glibc 2.34.
+ */
+#include <stdlib.h>
+#include <sys/random.h>
+
+#define HIDDEN __attribute__((visibility("hidden")))
+
+HIDDEN void arc4random_buf(void *buffer, size_t len)
+{
+	for (size_t done = 0; done < len;) {
+		ssize_t got = getrandom((char *)buffer + done, len - done, 0);
+
+		done += got > 0 ? (size_t)got : 0;
+	}
+}
+
+/* Only the unwinding of a C++ exception in libsnappy calls it. No code catches one, so the program ends either way. */
+HIDDEN int find_no_object(void *address, void *result) __asm__("_dl_find_object");
+HIDDEN int find_no_object(void *address, void *result)
+{
+	(void)address;
+	(void)result;
+	return -1;
+}
