@@ -32,11 +32,11 @@ static void add_chain(struct pk_buf *out, const json_t *seed)
 	struct pk_strs networks = seed_list(seed, "ports.allow");
 	struct prefix network;
 
-	/* An appliance has bridges and VXLAN devices only for containers, which must reach the
+	/* An appliance has bridges, VXLAN and WireGuard devices only for containers, which must reach the
 	 * agent and the name server. */
 	pk_buf_add_str(out, "\tchain sources {\n"
 			    "\t\tiifname \"lo\" accept\n"
-			    "\t\tmeta iifkind { \"bridge\", \"vxlan\" } accept\n");
+			    "\t\tmeta iifkind { \"bridge\", \"vxlan\", \"wireguard\" } accept\n");
 	for (size_t i = 0; i < networks.count; i++) {
 		bool checked = prefix_parse(&network, networks.items[i]);
 

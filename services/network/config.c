@@ -83,7 +83,9 @@ int network_options_lease(struct lease *out, const struct network_options *o, co
 {
 	struct lease l = { .subnet.bits = (unsigned)o->overlay_prefix,
 			   .port = (uint16_t)o->overlay_port,
-			   .mtu = (unsigned)o->overlay_mtu };
+			   .mtu = (unsigned)o->overlay_mtu,
+			   .encryption = (enum encryption_wish)o->overlay_encryption,
+			   .key_port = (uint16_t)o->overlay_encryption_port };
 
 	if (read_range(&l, o, err) != 0 ||
 	    (o->node_ip != NULL && read_address(&l, o->node_ip, err) != 0))

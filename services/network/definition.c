@@ -40,7 +40,8 @@ static void write_docker_network(struct pk_json *j, const struct lease *self, st
 	pk_json_str(j, DOCKER_OPTION "bridge.enable_ip_masquerade", "false");
 	pk_json_printf(j, DOCKER_OPTION "driver.mtu", "%u", self->mtu);
 	/* From version 28 on, the Engine drops packets that other links route to its containers. */
-	pk_json_str(j, DOCKER_OPTION "bridge.trusted_host_interfaces", OVERLAY_VXLAN);
+	pk_json_str(j, DOCKER_OPTION "bridge.trusted_host_interfaces",
+		    lease_has_key(self) ? OVERLAY_VXLAN ":" OVERLAY_WIREGUARD : OVERLAY_VXLAN);
 	pk_json_end(j);
 	pk_json_end(j);
 }

@@ -7,7 +7,8 @@
  *
  * Each other node has three entries here. A route leads its subnet to that subnet's first address, a
  * neighbour entry gives that address a MAC address that is derived from it, and a forwarding entry sends
- * that MAC address to the node. So the kernel never has to ask, learn or broadcast.
+ * that MAC address to the node. So the kernel never has to ask, learn or broadcast. With network/encryption.h, a
+ * node has only a route, which leads to paddock-wg.
  */
 #ifndef PK_NETWORK_KERNEL_H
 #define PK_NETWORK_KERNEL_H
@@ -17,7 +18,8 @@
 #define OVERLAY_NAME           "dcos"
 #define OVERLAY_BRIDGE         "paddock-br"
 #define OVERLAY_VXLAN          "paddock-vx"
-#define OVERLAY_DEVICES        "paddock-+" /* both, as iptables writes it */
+#define OVERLAY_WIREGUARD      "paddock-wg"
+#define OVERLAY_DEVICES        "paddock-+" /* all three, as iptables writes it */
 #define OVERLAY_VNI            7023
 #define OVERLAY_ROUTE_PROTOCOL 80 /* marks our routes: ip route show proto 80 */
 #define LINK_NAME_BYTES        16
@@ -26,7 +28,7 @@
 struct kernel_link {
 	uint32_t index, master;
 	char name[LINK_NAME_BYTES];
-	enum { LINK_OTHER, LINK_LOOPBACK, LINK_BRIDGE, LINK_VXLAN } kind;
+	enum { LINK_OTHER, LINK_LOOPBACK, LINK_BRIDGE, LINK_VXLAN, LINK_WIREGUARD } kind;
 	unsigned mtu;
 	bool is_up;
 	uint8_t mac[MAC_BYTES];
@@ -93,6 +95,8 @@ PK_CHECKED int kernel_plan(struct pk_buf *changes, const struct kernel_state *k,
 			   struct pk_err *err);
 /* Appends the changes that remove the overlay's routes and links. */
 void kernel_plan_removal(struct pk_buf *changes, const struct kernel_state *k);
+/* Appends the removal of the WireGuard link, unless that belongs to wireguard-go. */
+void kernel_plan_wireguard_removal(struct pk_buf *changes, const struct kernel_state *k);
 /* Appends a change in words, for messages: "add the route to 10.208.2.0/23". */
 void kernel_change_describe(const struct kernel_change *c, struct pk_buf *out);
 

@@ -80,7 +80,10 @@ int kernel_read(struct kernel_state *k, struct pk_err *err)
 static int explain(const struct kernel_change *c, int error, struct pk_err *err)
 {
 	struct pk_buf what = PK_BUF_INIT;
+	bool is_wireguard = c->action == LINK_CREATE && c->link.kind == LINK_WIREGUARD;
 	const char *cure = error == EPERM        ? ": run paddock-net as root"
+			   : is_wireguard        ? ": load the kernel module wireguard, or run "
+						   "wireguard-go " OVERLAY_WIREGUARD
 			   : error == EOPNOTSUPP ? ": load the kernel modules vxlan and bridge"
 			   : error == EADDRINUSE ? ": another program has the UDP port, so set "
 						   "another --overlay_port on every node"
@@ -162,16 +165,39 @@ int kernel_converge(struct kernel_state *k, const struct lease *self, const stru
 	return rc != 0 ? rc : enable_forwarding(changed, err);
 }
 
-int kernel_remove(struct pk_err *err)
+int kernel_add_wireguard(struct pk_err *err)
+{
+	struct kernel_change c = { LINK_CREATE,
+				   .link = { .name = OVERLAY_WIREGUARD, .kind = LINK_WIREGUARD } };
+	struct pk_buf changes = PK_BUF_INIT;
+
+	pk_buf_add(&changes, &c, sizeof(c));
+	size_t made = apply(&changes, err);
+
+	pk_buf_release(&changes);
+	return made == 1 ? 0 : err->code;
+}
+
+static int remove_by(void (*plan)(struct pk_buf *, const struct kernel_state *), struct pk_err *err)
 {
 	struct kernel_state k = { 0 };
 	struct pk_buf changes = PK_BUF_INIT;
 
 	if (kernel_read(&k, err) == 0) {
-		kernel_plan_removal(&changes, &k);
+		plan(&changes, &k);
 		apply(&changes, err);
 	}
 	pk_buf_release(&changes);
 	kernel_state_release(&k);
 	return err->code;
+}
+
+int kernel_remove(struct pk_err *err)
+{
+	return remove_by(kernel_plan_removal, err);
+}
+
+int kernel_remove_wireguard(struct pk_err *err)
+{
+	return remove_by(kernel_plan_wireguard_removal, err);
 }

@@ -15,5 +15,8 @@ PK_CHECKED int kernel_converge(struct kernel_state *k, const struct lease *self,
 			       const struct leases *leases, size_t *changed, struct pk_err *err);
 /* Removes the overlay's routes and links. IPv4 forwarding stays on, since other programs may need it. */
 PK_CHECKED int kernel_remove(struct pk_err *err);
+/* These create the WireGuard link, down and without a key, and remove it. */
+PK_CHECKED int kernel_add_wireguard(struct pk_err *err);
+PK_CHECKED int kernel_remove_wireguard(struct pk_err *err);
 
 #endif

@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "network/encryption.h"
+
 #define MAC_VXLAN  0x50 /* the second byte of our MAC addresses */
 #define MAC_BRIDGE 0x51
 
@@ -44,6 +46,21 @@ static int plan_link(struct pk_buf *changes, const struct kernel_state *k,
 	return 0;
 }
 
+/* The containers keep their MTU. Their own node tells them that the path's is a little smaller. */
+static void plan_wireguard_link(struct pk_buf *changes, const struct kernel_state *k,
+				const struct lease *self)
+{
+	const struct kernel_link *l = kernel_find_link(k, OVERLAY_WIREGUARD);
+	struct kernel_link wanted = { .name = OVERLAY_WIREGUARD,
+				      .kind = LINK_WIREGUARD,
+				      .mtu = self->mtu - WIREGUARD_EXTRA_BYTES };
+
+	if (l == NULL || !lease_has_key(self) || (l->is_up && l->mtu == wanted.mtu))
+		return;
+	wanted.index = l->index;
+	add_change(changes, (struct kernel_change){ LINK_ADJUST, .link = wanted });
+}
+
 static int plan_links(struct pk_buf *changes, const struct kernel_state *k,
 		      const struct lease *self, struct pk_err *err)
 {
@@ -62,6 +79,7 @@ static int plan_links(struct pk_buf *changes, const struct kernel_state *k,
 	derive_mac(vxlan.mac, MAC_VXLAN, self->subnet);
 	int rc = plan_link(changes, k, bridge, err);
 
+	plan_wireguard_link(changes, k, self);
 	return rc != 0 ? rc : plan_link(changes, k, vxlan, err);
 }
 
@@ -91,8 +109,23 @@ static void want_peer(struct pk_buf *wanted, uint32_t vxlan, const struct lease 
 						 .protocol = OVERLAY_ROUTE_PROTOCOL });
 }
 
+/* Without the link, the peer is unreachable: its traffic must not fall back to VXLAN. */
+static void want_encrypted_peer(struct pk_buf *wanted, const struct kernel_link *wireguard,
+				const struct lease *self, const struct lease *peer)
+{
+	if (wireguard != NULL)
+		add_entry(wanted,
+			  (struct kernel_entry){ ENTRY_ROUTE, wireguard->index, .to = peer->subnet,
+						 .ip = ipv4_text(self->subnet.first + 1),
+						 .mtu = peer->mtu < self->mtu
+								? peer->mtu - WIREGUARD_EXTRA_BYTES
+								: 0,
+						 .protocol = OVERLAY_ROUTE_PROTOCOL });
+}
+
 static void want_entries(struct pk_buf *wanted, uint32_t bridge, uint32_t vxlan,
-			 const struct lease *self, const struct leases *leases)
+			 const struct kernel_link *wireguard, const struct lease *self,
+			 const struct leases *leases)
 {
 	struct subnet gateway = { self->subnet.first + 1, self->subnet.bits };
 
@@ -104,7 +137,11 @@ static void want_entries(struct pk_buf *wanted, uint32_t bridge, uint32_t vxlan,
 	for (size_t i = 0; i < leases->count; i++) {
 		const struct lease *peer = &leases->all[i];
 
-		if (lease_agrees(peer, self) && !subnet_equals(peer->subnet, self->subnet))
+		if (!lease_agrees(peer, self) || subnet_equals(peer->subnet, self->subnet))
+			continue;
+		if (encryption_joins(peer, self))
+			want_encrypted_peer(wanted, wireguard, self, peer);
+		else
 			want_peer(wanted, vxlan, self, peer);
 	}
 }
@@ -166,7 +203,7 @@ static void plan_entries(struct pk_buf *changes, const struct kernel_state *k,
 	uint32_t vxlan = kernel_find_link(k, OVERLAY_VXLAN)->index;
 	struct pk_buf wanted = PK_BUF_INIT, present = PK_BUF_INIT;
 
-	want_entries(&wanted, bridge, vxlan, self, leases);
+	want_entries(&wanted, bridge, vxlan, kernel_find_link(k, OVERLAY_WIREGUARD), self, leases);
 	KERNEL_EACH (struct kernel_entry, e, &k->entries) {
 		if (is_ours(e, bridge, vxlan))
 			add_entry(&present, *e);
@@ -198,6 +235,14 @@ int kernel_plan(struct pk_buf *changes, const struct kernel_state *k, const stru
 	return rc;
 }
 
+void kernel_plan_wireguard_removal(struct pk_buf *changes, const struct kernel_state *k)
+{
+	const struct kernel_link *l = kernel_find_link(k, OVERLAY_WIREGUARD);
+
+	if (l != NULL && l->kind == LINK_WIREGUARD)
+		add_change(changes, (struct kernel_change){ LINK_DELETE, .link = *l });
+}
+
 void kernel_plan_removal(struct pk_buf *changes, const struct kernel_state *k)
 {
 	const struct kernel_link *vxlan = kernel_find_link(k, OVERLAY_VXLAN);
@@ -207,6 +252,7 @@ void kernel_plan_removal(struct pk_buf *changes, const struct kernel_state *k)
 		if (e->kind == ENTRY_ROUTE && is_ours(e, 0, 0))
 			add_change(changes, (struct kernel_change){ ENTRY_DELETE, .entry = *e });
 	}
+	kernel_plan_wireguard_removal(changes, k);
 	if (vxlan != NULL && vxlan->kind == LINK_VXLAN)
 		add_change(changes, (struct kernel_change){ LINK_DELETE, .link = *vxlan });
 	if (bridge != NULL && bridge->kind == LINK_BRIDGE)

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/base64.h"
 #include "base/mem.h"
 
 /* ---- the stored form ------------------------------------------------------------------------- */
@@ -28,6 +29,27 @@ static int read_subnets(struct lease *l, const char *path, const json_t *v, stru
 	return 0;
 }
 
+static int read_encryption(struct lease *l, const json_t *v, struct pk_err *err)
+{
+	const char *key = value_str(v, "key");
+	int64_t port = value_int(v, "key_port");
+	struct pk_buf raw = PK_BUF_INIT;
+
+	if (json_is_boolean(value_at(v, "encryption")))
+		l->encryption = value_flag(v, "encryption") ? ENCRYPTION_ON : ENCRYPTION_OFF;
+	if (key[0] == '\0')
+		return 0;
+	bool is_key = pk_base64_decode(pk_bytes_str(key), &raw, err) == 0 &&
+		      raw.len == X25519_KEY_BYTES;
+
+	pk_buf_release(&raw);
+	if (!is_key || port < 1 || port > UINT16_MAX)
+		return pk_err_set(err, PK_EINVAL, "its key or key_port is wrong");
+	memcpy(l->key, key, sizeof(l->key));
+	l->key_port = (uint16_t)port;
+	return 0;
+}
+
 static int lease_read(struct lease *out, const char *path, const json_t *v, struct pk_err *err)
 {
 	const char *node = value_str(v, "node"), *node_id = value_str(v, "node_id");
@@ -35,7 +57,7 @@ static int lease_read(struct lease *out, const char *path, const json_t *v, stru
 	struct lease l = { .port = (uint16_t)port, .mtu = (unsigned)mtu };
 	uint8_t address[16];
 
-	if (read_subnets(&l, path, v, err) != 0)
+	if (read_subnets(&l, path, v, err) != 0 || read_encryption(&l, v, err) != 0)
 		return PK_EINVAL;
 	l.address = ip_text_of(address, ip_parse(address, value_str(v, "address")));
 	if (l.address.text[0] == '\0' || port < 1 || port > UINT16_MAX || mtu < LEASE_MTU_MIN ||
@@ -65,6 +87,12 @@ void lease_write(const struct lease *l, struct pk_json *j)
 	pk_json_str(j, "node_id", l->node_id);
 	pk_json_str(j, "address", l->address.text);
 	pk_json_int(j, "mtu", l->mtu);
+	if (l->encryption != ENCRYPTION_AS_OTHERS)
+		pk_json_bool(j, "encryption", l->encryption == ENCRYPTION_ON);
+	if (lease_has_key(l)) {
+		pk_json_str(j, "key", l->key);
+		pk_json_int(j, "key_port", l->key_port);
+	}
 }
 
 void leases_save(const struct leases *leases, struct pk_json *j, const char *name)
@@ -111,7 +139,8 @@ bool lease_equals(const struct lease *a, const struct lease *b)
 {
 	return lease_agrees(a, b) && a->subnet.first == b->subnet.first && a->mtu == b->mtu &&
 	       strcmp(a->node, b->node) == 0 && strcmp(a->node_id, b->node_id) == 0 &&
-	       strcmp(a->address.text, b->address.text) == 0;
+	       strcmp(a->address.text, b->address.text) == 0 && a->encryption == b->encryption &&
+	       strcmp(a->key, b->key) == 0 && (!lease_has_key(a) || a->key_port == b->key_port);
 }
 
 void leases_add(struct leases *leases, const struct lease *l)

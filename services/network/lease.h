@@ -6,6 +6,8 @@
  *     {"subnet": "10.208.2.0/23", "range": "10.208.0.0/12", "port": 4789,
  *      "node": "worker-1", "node_id": "k3x9", "address": "192.168.1.7", "mtu": 1450}
  *
+ * With network/encryption.h it may also have "encryption": true or false, "key" and "key_port".
+ *
  * A lease does not expire, because a node's containers go on talking while its daemon is down.
  */
 #ifndef PK_NETWORK_LEASE_H
@@ -14,6 +16,7 @@
 #include "api/value.h"
 #include "network/subnet.h"
 #include "trust/kind.h"
+#include "trust/x25519_io.h"
 
 #define LEASES_PATH      "/paddock-net/subnets"
 #define LEASES_MAX       4096 /* subnets in a range */
@@ -23,6 +26,12 @@
 #define LEASE_MTU_MIN    576
 #define LEASE_MTU_MAX    65000
 
+enum encryption_wish {
+	ENCRYPTION_AS_OTHERS,
+	ENCRYPTION_ON,
+	ENCRYPTION_OFF
+}; /* the order of the flag's words */
+
 struct lease {
 	struct subnet subnet, range;
 	uint16_t port; /* of VXLAN */
@@ -30,7 +39,15 @@ struct lease {
 	char node_id[TRUST_NODE_ID_BYTES]; /* from the node's certificate; "" without security */
 	struct ip_text address;            /* where the node receives VXLAN */
 	unsigned mtu;                      /* of its containers */
+	enum encryption_wish encryption;
+	char key[X25519_TEXT_BYTES]; /* its public key for WireGuard, or "" */
+	uint16_t key_port;           /* where it receives WireGuard; it counts only with a key */
 };
+
+static inline bool lease_has_key(const struct lease *l)
+{
+	return l->key[0] != '\0';
+}
 
 struct leases {            /* zero when empty */
 	struct lease *all; /* owned */

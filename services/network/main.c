@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/version.h"
+#include "network/encryption.h"
 #include "network/kernel_io.h"
 #include "network/overlay_api_io.h"
 #include "recipes/election.h"
@@ -135,11 +136,12 @@ static void on_overlay_changed(void *owner)
 	LOG_INFO("overlay.view", "subnet=%s mtu=%u nodes=%zu", subnet_text(view->self.subnet).text,
 		 view->self.mtu, view->leases.count);
 	for (size_t k = 0; k < view->leases.count; k++)
-		pk_strs_add(&peers, pk_bytes_str(view->leases.all[k].address.text));
+		if (!encryption_joins(&view->leases.all[k], &view->self))
+			pk_strs_add(&peers, pk_bytes_str(view->leases.all[k].address.text));
 	vips_set_tunnel(n->vips,
 			&(struct tunnel){ range_of(view->self.range), view->self.subnet.first + 1,
-					  OVERLAY_BRIDGE, OVERLAY_VXLAN, view->self.port,
-					  OVERLAY_VNI, &peers });
+					  OVERLAY_BRIDGE, OVERLAY_VXLAN, OVERLAY_WIREGUARD,
+					  view->self.port, OVERLAY_VNI, &peers });
 	vips_set_address(n->vips, address_parse(view->self.address.text));
 	pk_strs_release(&peers);
 }
@@ -283,8 +285,7 @@ int main(int argc, char **argv)
 			 "an address that all nodes and containers can reach. It runs as root and "
 			 "only "
 			 "programs the kernel, so traffic goes on while it is down. The overlay is "
-			 "not "
-			 "encrypted.",
+			 "encrypted only with --overlay_encryption=true.",
 		.speaks = "VXLAN",
 		.folder = "/etc/paddock/net",
 		.flags = &network_settings,

@@ -2,6 +2,7 @@
 
 #include "api/answer_io.h"
 #include "base/exposition.h"
+#include "network/encryption.h"
 #include "network/kernel.h"
 
 static bool refuse_if_off(const struct overlay *v, const struct request *q)
@@ -37,6 +38,8 @@ void overlay_answer_status(const struct overlay *v, const struct request *q)
 		lease_write(&leases->all[i], &j);
 		pk_json_bool(&j, "routed",
 			     view != NULL && lease_agrees(&leases->all[i], &view->self));
+		pk_json_bool(&j, "encrypted",
+			     view != NULL && encryption_joins(&leases->all[i], &view->self));
 		pk_json_end(&j);
 	}
 	pk_json_end(&j);

@@ -13,8 +13,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "network/definition.h"
+#include "network/encryption.h"
 #include "network/forward_rules_io.h"
 #include "network/kernel_io.h"
+#include "network/wireguard_io.h"
 #include "trust/trust_io.h"
 
 #define DEFINITION_BYTES_MAX 65536
@@ -27,9 +29,15 @@ struct pass {
 	struct overlay_view view;
 	struct pk_buf definition; /* empty: the file stays as it is */
 
-	struct kernel_state kernel; /* these three are the results */
+	struct wireguard
+		*wireguard; /* borrowed from the overlay, which leaves it alone meanwhile */
+	enum { KEY_UNDECIDED, KEY_NONE, KEY_KEEP, KEY_MAY_REPLACE } key_order;
+
+	struct kernel_state kernel; /* the rest are the results */
 	size_t changes;
 	struct pk_err err;
+	char key[X25519_TEXT_BYTES];
+	struct pk_err no_key; /* why the order for a key has failed */
 };
 
 struct overlay {
@@ -42,6 +50,7 @@ struct overlay {
 	int lock;            /* on RUN_DIR, or -1 */
 	struct lease_store *store;
 	struct forward_rules *forward_rules;
+	struct wireguard *wireguard;
 	struct net_timer *repair;
 	struct last_state *saved;
 	struct leases saved_leases; /* from the previous process */
@@ -81,10 +90,20 @@ static int publish(struct pk_bytes definition, struct pk_err *err)
 static void run_pass(void *owner)
 {
 	struct pass *p = owner;
+
+	if (p->key_order >= KEY_KEEP)
+		pk_ignore(wireguard_prepare(p->wireguard, p->key_order == KEY_MAY_REPLACE, p->key,
+					    &p->no_key),
+			  "the pass keeps the error");
 	int rc = p->has_view ? kernel_converge(&p->kernel, &p->view.self, &p->view.leases,
 					       &p->changes, &p->err)
 			     : kernel_read(&p->kernel, &p->err);
 
+	/* A link sends its greetings only when it is up, so this follows the kernel's changes. */
+	if (rc == 0 && p->has_view && lease_has_key(&p->view.self))
+		rc = wireguard_configure(p->wireguard, &p->view.self, &p->view.leases, &p->err);
+	else if (rc == 0 && p->has_view && p->key_order == KEY_NONE)
+		rc = wireguard_retire(p->wireguard, &p->err);
 	if (rc == 0 && p->definition.len > 0)
 		pk_ignore(publish(pk_buf_bytes(&p->definition), &p->err),
 			  "the pass keeps the error");
@@ -167,10 +186,9 @@ static void adopt(struct overlay *v, const struct lease *self, const struct leas
 
 /* Lets this node reach the others' containers while the store is away. It takes no new containers itself, because its
  * subnet may have gone to another node. */
-static void adopt_saved(struct overlay *v, const struct kernel_state *kernel)
+static void adopt_saved(struct overlay *v, const struct kernel_state *kernel, struct lease self)
 {
 	struct pk_err err = PK_ERR_INIT;
-	struct lease self = v->wanted;
 	struct lease_step step;
 
 	if (!v->has_view && v->saved_leases.count > 0 && !net_timer_active(v->restore_timer) &&
@@ -181,8 +199,26 @@ static void adopt_saved(struct overlay *v, const struct kernel_state *kernel)
 		adopt(v, &step.lease, &v->saved_leases);
 }
 
-static void decide(struct overlay *v, const struct kernel_state *kernel)
+static bool has_stored_key(const struct leases *leases, const struct lease *l)
 {
+	for (size_t i = 0; i < leases->count; i++)
+		if (subnet_equals(leases->all[i].subnet, l->subnet))
+			return lease_has_key(&leases->all[i]);
+	return false;
+}
+
+/* Returns whether the nodes shall have keys, by the store's leases or else by the last known ones. */
+static bool wants_key(const struct overlay *v)
+{
+	const struct leases *leases = lease_store_leases(v->store);
+
+	return encryption_is_wanted(leases != NULL ? leases : &v->saved_leases,
+				    v->has_view ? &v->view.self : &v->wanted);
+}
+
+static void decide(struct overlay *v, const struct pass *p)
+{
+	const struct kernel_state *kernel = &p->kernel;
 	const struct leases *leases = lease_store_leases(v->store);
 	struct occupancy bridge = kernel_occupancy(kernel);
 	struct pk_err refusal = PK_ERR_INIT;
@@ -191,8 +227,14 @@ static void decide(struct overlay *v, const struct kernel_state *kernel)
 	uint32_t skip;
 
 	v->figures.containers = bridge.containers;
+	if (wants_key(v) !=
+	    (p->key_order >= KEY_KEEP)) { /* The pass began before the leases changed. */
+		v->is_due = true;
+		return;
+	}
+	memcpy(self.key, p->key, sizeof(self.key));
 	if (leases == NULL) {
-		adopt_saved(v, kernel);
+		adopt_saved(v, kernel, self);
 		return;
 	}
 	random_bytes(NULL, &skip, sizeof(skip));
@@ -201,6 +243,10 @@ static void decide(struct overlay *v, const struct kernel_state *kernel)
 	if (rc == 0)
 		rc = lease_next_step(&step, leases, &self, bridge, skip % (1u << v->collisions),
 				     &refusal);
+	/* A node that cannot encrypt must neither join an encrypted overlay, nor make the others give up its key. */
+	if (rc == 0 && p->no_key.code != 0 &&
+	    (step.action == LEASE_CREATE || has_stored_key(leases, &step.lease)))
+		rc = (refusal = p->no_key).code;
 	bool is_held = rc == 0 && step.action == LEASE_KEEP;
 
 	v->is_due |= is_held != v->is_held ||
@@ -226,14 +272,16 @@ static struct pk_err diagnose(const struct overlay *v, const struct pass *p,
 		return p->err;
 	if (v->refusal.code != 0)
 		return v->refusal;
+	if (p->no_key.code != 0)
+		return p->no_key;
 	if (!v->is_held && write_failure->code != 0)
 		return *write_failure;
 	if (lease_store_leases(v->store) == NULL)
 		pk_err_set(&why, PK_EAGAIN, "the store of --zk has not answered yet");
 	else if (!v->is_held || !p->has_view || p->definition.len == 0)
 		pk_err_set(&why, PK_EAGAIN, "this node is taking a subnet");
-	else
-		pk_ignore(kernel_check_range(&p->kernel, v->wanted.range, &why), "it is returned");
+	else if (kernel_check_range(&p->kernel, v->wanted.range, &why) == 0)
+		pk_ignore(encryption_check(&v->view.leases, &v->view.self, &why), "it is returned");
 	return why;
 }
 
@@ -246,7 +294,7 @@ static void conclude(struct overlay *v, const struct pass *p)
 	if (p->changes > 0)
 		LOG_INFO("overlay.programmed", "changes=%zu", p->changes);
 	if (p->kernel.links.len > 0)
-		decide(v, &p->kernel);
+		decide(v, p);
 	struct pk_err why = diagnose(v, p, &write_failure);
 
 	if (why.code != 0 && why.code != PK_EAGAIN && strcmp(why.text, v->trouble.text) != 0)
@@ -282,6 +330,12 @@ static void request_pass(void *owner)
 	struct pass *p = v->pass = pk_alloc(sizeof(*p));
 
 	p->overlay = v;
+	p->wireguard = v->wireguard;
+	if (wants_key(v))
+		p->key_order = v->is_held && lease_store_is_ready(v->store) ? KEY_MAY_REPLACE
+									    : KEY_KEEP;
+	else
+		p->key_order = v->is_held ? KEY_NONE : KEY_UNDECIDED;
 	p->has_view = v->is_held || (v->has_view && lease_store_leases(v->store) == NULL);
 	if (p->has_view)
 		p->view = (struct overlay_view){ v->view.self, leases_copy(&v->view.leases) };
@@ -379,6 +433,8 @@ struct overlay *overlay_new(struct net_loop *loop, const struct network_options 
 	pk_err_set(&v->trouble, PK_EAGAIN, "the daemon is starting");
 	read_saved_leases(v, o);
 	v->forward_rules = forward_rules_new(loop);
+	v->wireguard = wireguard_new(o->work_dir != NULL ? o->work_dir : RUN_DIR,
+				     o->overlay_key_lifetime_ms);
 	v->repair = net_timer_new(loop, on_repair, v);
 	net_timer_start(v->repair, 0, o->repair_ms);
 	return v;
@@ -402,6 +458,7 @@ void overlay_free(struct overlay *v)
 	net_timer_free(v->restore_timer);
 	net_timer_free(v->repair);
 	forward_rules_free(v->forward_rules);
+	wireguard_free(v->wireguard);
 	lease_store_free(v->store);
 	leases_release(&v->view.leases);
 	if (v->lock >= 0)

@@ -100,6 +100,8 @@ static void read_link(struct kernel_state *k, const struct nlmsghdr *m)
 		l.kind = LINK_LOOPBACK;
 	else if (is_text(info.of[IFLA_INFO_KIND], "bridge"))
 		l.kind = LINK_BRIDGE;
+	else if (is_text(info.of[IFLA_INFO_KIND], "wireguard"))
+		l.kind = LINK_WIREGUARD;
 	else if (is_text(info.of[IFLA_INFO_KIND], "vxlan"))
 		read_vxlan(&l, attributes_in(info.of[IFLA_INFO_DATA]));
 	pk_buf_add(&k->links, &l, sizeof(l));
@@ -233,7 +235,10 @@ static void put_link_kind(struct nlmsghdr *m, const struct kernel_link *l)
 {
 	struct nlattr *info = mnl_attr_nest_start(m, IFLA_LINKINFO);
 
-	mnl_attr_put_strz(m, IFLA_INFO_KIND, l->kind == LINK_VXLAN ? "vxlan" : "bridge");
+	mnl_attr_put_strz(m, IFLA_INFO_KIND,
+			  l->kind == LINK_VXLAN       ? "vxlan"
+			  : l->kind == LINK_WIREGUARD ? "wireguard"
+						      : "bridge");
 	if (l->kind == LINK_VXLAN) {
 		struct nlattr *data = mnl_attr_nest_start(m, IFLA_INFO_DATA);
 
@@ -256,7 +261,8 @@ static struct nlmsghdr *write_link(struct rtnetlink_request *to, const struct ke
 	head->ifi_index = (int)c->link.index;
 	if (c->action == LINK_DELETE)
 		return m;
-	mnl_attr_put(m, IFLA_ADDRESS, MAC_BYTES, c->link.mac);
+	if (c->link.kind != LINK_WIREGUARD)
+		mnl_attr_put(m, IFLA_ADDRESS, MAC_BYTES, c->link.mac);
 	if (c->action == LINK_CREATE) {
 		mnl_attr_put_strz(m, IFLA_IFNAME, c->link.name);
 		put_link_kind(m, &c->link);
@@ -312,9 +318,11 @@ static void put_route(struct nlmsghdr *m, const struct kernel_entry *e)
 	head->rtm_type = e->link != 0 ? RTN_UNICAST : RTN_UNREACHABLE;
 	if (e->link == 0)
 		return;
-	head->rtm_flags = RTNH_F_ONLINK;
 	mnl_attr_put_u32(m, RTA_OIF, e->link);
-	mnl_attr_put_u32(m, RTA_GATEWAY, htonl(e->gateway));
+	if (e->gateway != 0) {
+		head->rtm_flags = RTNH_F_ONLINK;
+		mnl_attr_put_u32(m, RTA_GATEWAY, htonl(e->gateway));
+	}
 	put_ip(m, RTA_PREFSRC, RTA_PREFSRC, e->ip);
 	if (e->mtu != 0) {
 		struct nlattr *metrics = mnl_attr_nest_start(m, RTA_METRICS);

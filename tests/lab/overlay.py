@@ -175,6 +175,13 @@ def until(what: str, condition: Callable[[], Optional[T]]) -> T:
     return wait_for(what, condition, PATIENCE_SECONDS, 0.1)
 
 
+def start_wireguard(host: Host, link: str = "paddock-wg") -> None:
+    """Makes the link with wireguard-go, unless the kernel has made it."""
+    if host.attempt(f"ip link show {link}")[0] != 0:
+        host.daemon(link, [need("/usr/bin/wireguard-go", "wireguard-go"), "--foreground", link]).start()
+        until("wireguard-go", lambda: host.attempt(f"wg show {link}")[0] == 0)
+
+
 def wait_healthy(net: HostDaemon) -> None:
     def is_healthy() -> bool:
         if not net.running:

@@ -94,9 +94,9 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 	pk_buf_printf(out,
 		      "table " OVERLAY " {\nchain tunnel_out {\n"
 		      "type nat hook postrouting priority 80;\n"
-		      "oifname \"%s\" ip saddr != %s snat ip to %s\n"
+		      "oifname { \"%s\", \"%s\" } ip saddr != %s snat ip to %s\n"
 		      "}\n}\n",
-		      t->vxlan, range.text, address_text(t->gateway).text);
+		      t->vxlan, t->wireguard, range.text, address_text(t->gateway).text);
 	/* The kernel gives each container a link-local IPv6 address, by which its neighbours on the bridge would
 	 * get past its policy. */
 	pk_buf_printf(out,

@@ -20,11 +20,12 @@
 /* The overlay as its table needs it. */
 struct tunnel {
 	struct vip_network range;
-	uint32_t gateway;           /* the node's own address on the overlay */
-	const char *bridge, *vxlan; /* the names of the two links */
+	uint32_t gateway;                       /* the node's own address on the overlay */
+	const char *bridge, *vxlan, *wireguard; /* the names of the links */
 	uint16_t port;
 	uint32_t vni;
-	const struct pk_strs *peers; /* the IPv4 or IPv6 addresses of all nodes */
+	const struct pk_strs
+		*peers; /* the IPv4 or IPv6 addresses of the nodes that may send VXLAN */
 };
 
 /* Both append a script that replaces the whole table. */

@@ -8,6 +8,6 @@ overlay-check: $(PROGRAMS) $(O)/tests/security/issue
 overlay-churn: $(PROGRAMS)
 	@ONLY=tasks CHURN=200 ENGINES=3 VIPS=1 $(PROVE) tests/services/network/overlay_run.py
 
-## make bench-overlay   throughput across the overlay, against a VXLAN set up by hand; ROUNDS=9 DURATION=3
+## make bench-overlay   throughput across the overlay, against a VXLAN set up by hand; ROUNDS=9 DURATION=3 ENCRYPTED=1
 bench-overlay: $(PROGRAMS)
 	@$(PROVE) tests/services/network/overlay_bench.py

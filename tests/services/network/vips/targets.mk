@@ -8,6 +8,6 @@ vips-check: $(PROGRAMS) $(O)/tests/security/issue
 bench-vips: $(PROGRAMS)
 	@$(PROVE) tests/services/network/vips/bench.py
 
-## make bench-network   bench-overlay and then bench-vips
+## make bench-network   bench-overlay without and with encryption, and then bench-vips
 bench-network: $(PROGRAMS)
-	@status=0; for one in bench-overlay bench-vips; do $(MAKE) -s $$one || status=1; done; exit $$status
+	@status=0; for one in bench-overlay "bench-overlay ENCRYPTED=1" bench-vips; do $(MAKE) -s $$one || status=1; done; exit $$status

@@ -1,0 +1,66 @@
+#include "network/encryption.h"
+
+bool encryption_is_wanted(const struct leases *leases, const struct lease *self)
+{
+	bool any_on = self->encryption == ENCRYPTION_ON,
+	     any_off = self->encryption == ENCRYPTION_OFF;
+	bool any_key = false;
+
+	for (size_t i = 0; i < leases->count; i++) {
+		const struct lease *l = &leases->all[i];
+		bool is_own = strcmp(l->address.text, self->address.text) ==
+			      0; /* it may be outdated */
+
+		any_on |= !is_own && l->encryption == ENCRYPTION_ON;
+		any_off |= !is_own && l->encryption == ENCRYPTION_OFF;
+		any_key |= lease_has_key(l);
+	}
+	return any_on || (any_key && !any_off);
+}
+
+bool encryption_joins(const struct lease *a, const struct lease *b)
+{
+	return lease_has_key(a) && lease_has_key(b);
+}
+
+int encryption_check(const struct leases *leases, const struct lease *self, struct pk_err *err)
+{
+	const struct lease *first = NULL;
+	size_t count = 0;
+
+	for (size_t i = 0; lease_has_key(self) && i < leases->count; i++) {
+		if (lease_has_key(&leases->all[i]))
+			continue;
+		first = first != NULL ? first : &leases->all[i];
+		count++;
+	}
+	if (first == NULL)
+		return 0;
+	return pk_err_set(
+		err, PK_EAGAIN,
+		"the traffic to %.64s%s is not encrypted, because it has no WireGuard key: its "
+		"paddock-net is stopped or too old, or says why",
+		first->node, count > 1 ? " and to further nodes" : "");
+}
+
+void encryption_write_config(const struct leases *leases, const struct lease *self,
+			     const char *private_key, const json_t *known, struct pk_buf *out)
+{
+	pk_buf_printf(out, "[Interface]\nPrivateKey=%s\nListenPort=%u\n", private_key,
+		      self->key_port);
+	for (size_t i = 0; i < leases->count; i++) {
+		const struct lease *peer = &leases->all[i];
+		bool is_ipv6 = strchr(peer->address.text, ':') != NULL;
+
+		if (!lease_agrees(peer, self) || !encryption_joins(peer, self) ||
+		    strcmp(peer->key, self->key) == 0)
+			continue;
+		pk_buf_printf(out,
+			      "[Peer]\nPublicKey=%s\nEndpoint=%s%s%s:%u\nAllowedIPs=%"
+			      "s\nPersistentKeepalive=%s\n",
+			      peer->key, is_ipv6 ? "[" : "", peer->address.text, is_ipv6 ? "]" : "",
+			      peer->key_port, subnet_text(peer->subnet).text,
+			      known != NULL && json_object_get(known, peer->key) == NULL ? "25"
+											 : "off");
+	}
+}
