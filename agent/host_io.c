@@ -18,6 +18,7 @@
 #include "container/sys.h"
 #include "mesosproto/json.h"
 #include "mesosproto/resources.h"
+#include "mesosproto/well_known.h"
 
 #define MB (1024 * 1024)
 
@@ -331,6 +332,11 @@ int host_describe(struct agent_server *s, struct agent_config *cfg, struct pk_er
 	cfg->measured = measured;
 	if (machine_attributes(info, s->o.attributes, &s->memory, err) != 0)
 		return pk_err_wrap(err, "--attributes");
+	if (s->o.is_public)
+		machine_add_automatic(info, ATTRIBUTE_PUBLIC, &s->memory);
+	if (s->containers != NULL && containerizer_found_gpus(s->containers) &&
+	    machine_measures(s->o.resources, "gpus", &s->memory))
+		machine_add_automatic(info, ATTRIBUTE_FOUND_GPUS, &s->memory);
 	if (s->o.domain != NULL && read_domain(s, info, err) != 0)
 		return pk_err_wrap(err, "--domain");
 	warn_of_slips(info);

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "mesosproto/fields.h"
 #include "mesosproto/resources.h"
+#include "mesosproto/well_known.h"
 
 /* The amounts that are left to the system. A small machine keeps half of what it has. */
 #define SPARE_MEM_MB  1024
@@ -142,6 +143,20 @@ int machine_resources(Mesos__AgentInfo *info, const char *text, const char *role
 	return rc;
 }
 
+int64_t machine_pinned_cpus(const char *text, struct pk_arena *a)
+{
+	Mesos__AgentInfo holder = MESOS__AGENT_INFO__INIT;
+	double sum = 0;
+
+	if (machine_resources(&holder, text, "*", NULL, a, &PK_ERR_INIT) != 0)
+		return 0;
+	for (size_t i = 0; i < holder.n_resources; i++)
+		if (strcmp(holder.resources[i]->name, RESOURCE_PINNED_CPUS) == 0 &&
+		    holder.resources[i]->scalar != NULL)
+			sum += holder.resources[i]->scalar->value;
+	return (int64_t)ceil(fmin(sum, INT32_MAX));
+}
+
 /* ---- attributes ------------------------------------------------------------------------------ */
 
 /* Parses a range or a set, which has the same syntax as in resources. */
@@ -186,6 +201,20 @@ static int read_attribute(Mesos__Attribute *at, char *item, struct pk_arena *a, 
 		at->text->value = value;
 	}
 	return 0;
+}
+
+void machine_add_automatic(Mesos__AgentInfo *info, const char *name, struct pk_arena *a)
+{
+	Mesos__Attribute *at = message_new(&mesos__attribute__descriptor, a);
+
+	for (size_t i = 0; i < info->n_attributes; i++)
+		if (strcmp(info->attributes[i]->name, name) == 0)
+			return;
+	at->name = name;
+	at->type = MESOS__VALUE__TYPE__TEXT;
+	at->text = message_new(&mesos__value__text__descriptor, a);
+	at->text->value = "true";
+	FIELD_ADD(a, info, attributes, at);
 }
 
 int machine_attributes(Mesos__AgentInfo *info, const char *text, struct pk_arena *a,

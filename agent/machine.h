@@ -27,5 +27,9 @@ PK_CHECKED int machine_attributes(Mesos__AgentInfo *info, const char *text, stru
 bool machine_measures(const char *text, const char *name, struct pk_arena *a);
 /* Returns the standard resource that a name such as "memory" or "CPUS" probably means, or NULL. */
 const char *machine_resource_meant(const char *name);
+/* Adds an attribute of mesosproto/well_known.h, unless --attributes has set it. Borrows `name`. */
+void machine_add_automatic(Mesos__AgentInfo *info, const char *name, struct pk_arena *a);
+/* Returns the amount of RESOURCE_PINNED_CPUS in the text of --resources, or 0 if the text is malformed. */
+int64_t machine_pinned_cpus(const char *text, struct pk_arena *a);
 
 #endif

@@ -1,6 +1,6 @@
 agent_PROTOS := checkpoint.proto mesos_state.proto
 agent_FOLDERS := volumes
-agent_DEPS := transfer output auth container framework recipes mesosproto zkproto api trust net base
+agent_DEPS := transfer output auth container yamldoc framework recipes mesosproto zkproto api trust net base
 agent_PKGS := libprotobuf-c jansson
 agent_PROGRAMS := paddock-agent=main
 agent_FUZZERS := agent mesos_state

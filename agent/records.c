@@ -4,6 +4,8 @@
 
 #include "agent/resize.h"
 
+#include "mesosproto/well_known.h"
+
 static Checkpoint__Record record_new(void)
 {
 	Checkpoint__Record r = CHECKPOINT__RECORD__INIT;
@@ -101,7 +103,7 @@ static bool has_attributes(const Mesos__AgentInfo *info, const Mesos__AgentInfo 
 		while (k < info->n_attributes &&
 		       !message_equal(info->attributes[k], part->attributes[i]))
 			k++;
-		if (k == info->n_attributes)
+		if (k == info->n_attributes && !attribute_is_automatic(part->attributes[i]))
 			return false;
 	}
 	return true;

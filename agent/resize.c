@@ -2,6 +2,8 @@
 
 #include <math.h>
 
+#include "mesosproto/well_known.h"
+
 static const void *source_of(const Mesos__Resource *r)
 {
 	return r->disk != NULL ? r->disk->source : NULL;
@@ -35,11 +37,37 @@ static Mesos__Value__Scalar *amount_in(const Mesos__AgentInfo *info, const Mesos
 	return NULL;
 }
 
+static bool has_found_gpus(const Mesos__AgentInfo *info)
+{
+	return attribute_is_true(info->attributes, info->n_attributes, ATTRIBUTE_FOUND_GPUS);
+}
+
+/* GPUs that the agent finds by itself come and go with their driver, so `old` gets those that it has now. */
+static void follow_found_gpus(struct agent *a, Mesos__AgentInfo *old)
+{
+	const Mesos__AgentInfo *now = a->saved->info;
+	Mesos__AgentInfo changed = MESOS__AGENT_INFO__INIT;
+
+	if (has_found_gpus(now) == has_found_gpus(old))
+		return;
+	for (size_t i = 0; i < old->n_resources; i++)
+		if (strcmp(old->resources[i]->name, "gpus") != 0)
+			FIELD_ADD(&a->scratch, &changed, resources, old->resources[i]);
+	for (size_t i = 0; i < now->n_resources; i++)
+		if (strcmp(now->resources[i]->name, "gpus") == 0)
+			FIELD_ADD(&a->scratch, &changed, resources,
+				  message_copy(now->resources[i], &a->scratch));
+	old->resources = changed.resources;
+	old->n_resources = changed.n_resources;
+}
+
 const Mesos__AgentInfo *ag_resize(struct agent *a, const Mesos__AgentInfo *old,
 				  const Checkpoint__Resources *reserved, bool has_executors)
 {
-	const Mesos__AgentInfo *resized = old != NULL ? message_copy(old, &a->scratch) : NULL;
+	Mesos__AgentInfo *resized = old != NULL ? message_copy(old, &a->scratch) : NULL;
 
+	if (resized != NULL)
+		follow_found_gpus(a, resized);
 	for (size_t i = 0; a->cfg.measured != NULL && i < a->saved->info->n_resources; i++) {
 		const Mesos__Resource *r = a->saved->info->resources[i];
 

@@ -5,6 +5,7 @@
 #include "agent/deleted_volumes_io.h"
 #include "agent/external_io.h"
 #include "agent/isolation_io.h"
+#include "agent/machine.h"
 #include "agent/measures_io.h"
 #include "agent/oversubscription_io.h"
 #include "agent/sampler_io.h"
@@ -177,6 +178,7 @@ static int open_work_dir(struct agent_server *s, struct pk_err *err)
 	s->measures = measures_new();
 	s->gc = gc_new(s->loop, &gc);
 	s->deleted_volumes = deleted_volumes_open(s, gc.headroom);
+	s->o.container.pinned_cpus = machine_pinned_cpus(s->o.resources, &s->memory);
 	s->containers = containerizer_open(s->loop, &s->o.container, s->work_dir, &containers_ops,
 					   s, err);
 	if (s->containers == NULL)

@@ -2,6 +2,7 @@
 #include "base/mutant.h"
 #include "master/eviction/eviction.h"
 #include "master/master_impl.h"
+#include "mesosproto/well_known.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -93,7 +94,8 @@ const char *admission_obstacle(const struct master *m, const struct framework_ro
 	const char *here = region_of(m->cfg.domain), *there = region_of(g->info->domain);
 
 	if (!m->cfg.gpus_for_all && !CAN(f, GPU_RESOURCES) &&
-	    resources_milli(&g->total, "gpus") > 0)
+	    resources_milli(&g->total, "gpus") > 0 &&
+	    !attribute_is_true(g->info->attributes, g->info->n_attributes, ATTRIBUTE_FOUND_GPUS))
 		return "the agent has GPUs, and the framework lacks the capability GPU_RESOURCES";
 	if (here != NULL && there != NULL && strcmp(here, there) != 0 && !CAN(f, REGION_AWARE))
 		return "the agent is in another region, and the framework is not REGION_AWARE";

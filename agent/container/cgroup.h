@@ -21,6 +21,7 @@ enum cgroup_controller {                 /* stored in records: add at the end */
 			 CGROUP_MEMORY,
 			 CGROUP_PIDS,
 			 CGROUP_DEVICES,
+			 CGROUP_CPUSET,
 			 CGROUP_CONTROLLERS,
 };
 

@@ -19,9 +19,10 @@
 static const struct {
 	const char *v1, *v2; /* v2 NULL: every cgroup can do it */
 } names[CGROUP_CONTROLLERS] = {
-	[CGROUP_FREEZER] = { "freezer", NULL }, [CGROUP_CPU] = { "cpu", "cpu" },
-	[CGROUP_CPUACCT] = { "cpuacct", NULL }, [CGROUP_MEMORY] = { "memory", "memory" },
-	[CGROUP_PIDS] = { "pids", "pids" },     [CGROUP_DEVICES] = { "devices", NULL },
+	[CGROUP_FREEZER] = { "freezer", NULL },   [CGROUP_CPU] = { "cpu", "cpu" },
+	[CGROUP_CPUACCT] = { "cpuacct", NULL },   [CGROUP_MEMORY] = { "memory", "memory" },
+	[CGROUP_PIDS] = { "pids", "pids" },       [CGROUP_DEVICES] = { "devices", NULL },
+	[CGROUP_CPUSET] = { "cpuset", "cpuset" },
 };
 
 const char *cgroup_v1_name(enum cgroup_controller c)
@@ -120,6 +121,20 @@ static int delegate(struct pk_arena *a, const char *dir, int c, struct pk_err *e
 	return put(a, dir, "cgroup.subtree_control", arena_printf(a, "+%s", names[c].v2), err);
 }
 
+/* A new cpuset of v1 has neither CPUs nor memory nodes, and takes no process until it has both. */
+static int fill_cpuset(struct pk_arena *a, const char *dir, struct pk_err *err)
+{
+	const char *above = arena_printf(a, "%.*s", (int)(strrchr(dir, '/') - dir), dir);
+
+	for (const char *const *file = SYS_ARGV("cpuset.cpus", "cpuset.mems"); *file != NULL;
+	     file++)
+		if (strcmp(get(a, dir, *file), "\n") == 0 &&
+		    (fill_cpuset(a, above, err) != 0 ||
+		     put(a, dir, *file, get(a, above, *file), err) != 0))
+			return err->code;
+	return 0;
+}
+
 static bool may_make(struct pk_arena *a, const char *top, const char *root)
 {
 	for (char *dir = arena_printf(a, "%s/%s", top, root);; *strrchr(dir, '/') = '\0') {
@@ -184,7 +199,10 @@ static const char *make_root_v1(struct pk_arena *a, const char *hierarchy, const
 		pk_err_set(err, PK_ENOENT, "it is not mounted");
 		return NULL;
 	}
-	return sys_mkdirs(dir, 0755, err) == 0 ? dir : NULL;
+	if (sys_mkdirs(dir, 0755, err) != 0 ||
+	    (c == CGROUP_CPUSET && fill_cpuset(a, dir, err) != 0))
+		return NULL;
+	return dir;
 }
 
 Ct__Cgroup *cgroup_open_root(struct pk_arena *a, const char *hierarchy, const char *root,
@@ -231,6 +249,8 @@ int cgroup_create(struct pk_arena *a, const Ct__Cgroup *g, int64_t pids_max, str
 		rc = sys_mkdirs(arena_printf(a, "%s%s", dir, g->leaf ? LEAF : ""), 0755, err);
 		if (rc == 0 && g->v2)
 			rc = delegate(a, dir, c, err);
+		if (rc == 0 && !g->v2 && c == CGROUP_CPUSET)
+			rc = fill_cpuset(a, dir, err);
 		if (rc == 0 && c == CGROUP_PIDS && pids_max > 0)
 			rc = put(a, dir, "pids.max", amount(a, g, pids_max), err);
 	}
@@ -256,6 +276,37 @@ static int limit_cpu(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *
 		     err);
 
 	return rc == PK_ENOENT && l->cpu_quota_us == 0 ? 0 : rc;
+}
+
+/* On v1 a cpuset must hold the CPUs of its children at every moment. */
+static int limit_cpuset_v1(struct pk_arena *a, const char *dir, const char *cpus,
+			   struct pk_err *err)
+{
+	struct words below = sys_list(a, dir);
+	int rc = 0;
+
+	for (size_t i = 0; i < below.n_all && rc == 0; i++) {
+		const char *child = arena_printf(a, "%s/%s", dir, below.all[i]);
+
+		if (sys_exists(arena_printf(a, "%s/cpuset.cpus", child)) &&
+		    (rc = put(a, dir, "cpuset.cpus",
+			      arena_printf(a, "%s,%s", cpus, get(a, dir, "cpuset.cpus")), err)) ==
+			    0)
+			rc = limit_cpuset_v1(a, child, cpus, err);
+	}
+	return rc != 0 ? rc : put(a, dir, "cpuset.cpus", cpus, err);
+}
+
+/* On v2 the file also appears in a container that was started before the agent used the controller. */
+static int limit_cpuset(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l,
+			struct pk_err *err)
+{
+	const char *dir = cgroup_dir(g, g != NULL && g->v2 ? CGROUP_FREEZER : CGROUP_CPUSET);
+
+	if (dir == NULL || !text_set(l->cpuset))
+		return 0;
+	return g->v2 ? put(a, dir, "cpuset.cpus", l->cpuset, err)
+		     : limit_cpuset_v1(a, dir, l->cpuset, err);
 }
 
 static int limit_memory_v1(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l,
@@ -295,6 +346,8 @@ int cgroup_limit(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l, s
 {
 	int cpu = limit_cpu(a, g, l, err), memory = 0;
 
+	if (cpu == 0)
+		cpu = limit_cpuset(a, g, l, err);
 	if (cgroup_dir(g, CGROUP_MEMORY) != NULL)
 		memory = (g->v2 ? limit_memory_v2 : limit_memory_v1)(a, g, l, err);
 	return memory != 0 ? memory : cpu;

@@ -30,7 +30,7 @@ struct containerizer;
 struct container;
 
 struct container_resources {
-	/* Requests: cpus, mem, disk, gpus. Persistent volumes appear at their container_path. */
+	/* Requests: cpus, mem, disk, gpus and those of mesosproto/well_known.h. Persistent volumes appear at their container_path. */
 	Mesos__Resource *const *all;
 	size_t count;
 	/* TaskInfo.limits. 0: not set; INFINITY: unlimited. */
@@ -131,6 +131,8 @@ void containerizer_close(struct containerizer *z);
  * Returns the number of GPUs that containers can get, which is the default of the resource "gpus".
  */
 size_t containerizer_gpus(const struct containerizer *z);
+/* Returns whether --containerizers=auto has found them, and no other flag asked for GPUs. */
+bool containerizer_found_gpus(const struct containerizer *z);
 /* Sets *first_id to the first Unix id of the top-level group `name`, which is the same after every
  * restart. The agent must run as root. PK_ELIMIT: no ids are left. */
 PK_CHECKED int containerizer_group(const struct containerizer *z, const char *name,

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "container/cdi.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
 #include "container/network/host_names.h"
@@ -125,6 +126,7 @@ static void report_end(struct container *c, const Ct__State *state)
 				     c->dir));
 	c->end = end_export(end, c->launched, &c->arena);
 	c->ended = true;
+	pinning_share(c->z);
 	if (c->parent != NULL && c->parent->events < 0)
 		review_later(c->parent, 0);
 	c->z->ops->ended(c->z->owner, c, &c->end);
@@ -277,6 +279,7 @@ static void on_repair(void *owner)
 	struct pk_err err = PK_ERR_INIT;
 
 	weigh_root(z);
+	pinning_share(z);
 	repair_names(z);
 	while (c != NULL && (!c->needs_rules || !c->launched || c->ended))
 		c = c->hh.next;
@@ -297,6 +300,7 @@ static int recover_one(struct containerizer *z, const char *name, struct pk_err 
 		struct container *c = container_new(z, r.dir, r.plan);
 
 		note_limits(c, r.plan, r.limits);
+		pinning_recover(c, r.limits);
 		c->launched = r.state->launched;
 		review_later(c, 0);
 		rc = watch(c, err);
@@ -440,6 +444,11 @@ static Ct__Plan *plan_for(struct containerizer *z, const struct container_spec *
 		free_gpus &= c->ended ? UINT64_MAX : ~c->gpus;
 	struct setup setup = z->setup;
 	setup.cluster_dns = network_cluster_dns(a, setup.o->resolv_conf);
+	bool gets_gpus = parent != NULL ? parent->gpus != 0
+					: plan_milli(&spec->resources, "gpus") > 0;
+
+	if (gets_gpus && setup.gpus != 0 && cdi_load(&setup.cdi, a, setup.o->cdi_dirs, err) != 0)
+		return NULL;
 	return plan_make(a, &setup, spec, parent != NULL ? &r : NULL, free_gpus, err);
 }
 
@@ -488,7 +497,7 @@ struct container *container_launch(struct containerizer *z, const struct contain
 	struct container *c = NULL;
 
 	if (plan != NULL) {
-		const Ct__Limits *limits = plan_adjust_limits(
+		Ct__Limits *limits = plan_adjust_limits(
 			plan, plan_limits(&a, &z->setup, &spec->resources));
 
 		if (spec->resources.cpus_limit > 0 && limits->cpu_quota_us > 0 &&
@@ -501,7 +510,7 @@ struct container *container_launch(struct containerizer *z, const struct contain
 			plan);
 		note_limits(c, plan, limits);
 		/* The empty state takes the disk block in which the end will be recorded. */
-		if (sys_mkdirs(c->dir, 0700, err) != 0 ||
+		if (pinning_assign(c, limits, &a, err) != 0 || sys_mkdirs(c->dir, 0700, err) != 0 ||
 		    volumes_link(&a, plan, NULL, limits, err) != 0 ||
 		    record_create(c->dir, "limits", limits, err) != 0 ||
 		    record_create(c->dir, "state", ARENA_NEW(&a, ct__state), err) != 0 ||
@@ -511,6 +520,7 @@ struct container *container_launch(struct containerizer *z, const struct contain
 			container_forget(c);
 			c = NULL;
 		}
+		pinning_share(z);
 	}
 	pk_arena_release(&a);
 	return c;
@@ -562,15 +572,15 @@ int container_update(struct container *c, const struct container_resources *reso
 	struct record r;
 	int rc = record_load(&r, &a, c->dir, err);
 
+	if (rc == 0)
+		rc = pinning_assign(c, limits, &a, err);
 	if (rc == 0 && !message_equal(plan_adjust_limits(r.plan, limits), r.limits)) {
 		note_limits(c, r.plan, limits);
 		rc = volumes_link(&a, r.plan, r.limits, limits, err);
 		if (rc == 0)
-			rc = record_write(c->dir, "limits", limits, err);
-		/* Read again: a supervisor that has not recorded itself by now sees the new file. */
-		if (rc == 0 && (rc = record_load(&r, &a, c->dir, err)) == 0)
-			pid_signal(r.state->supervisor, SIGNAL_UPDATE, 0);
+			rc = record_update_limits(&r, limits, err);
 	}
+	pinning_share(c->z);
 	pk_arena_release(&a);
 	return rc;
 }

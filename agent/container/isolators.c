@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #define QUOTA_HEADROOM_BYTES (10 << 20) /* lets a container get above its disk, and be seen there */
-#define OTHER_CONTROLLER     "the controllers here are cgroups/cpu, mem, pids and devices"
+#define OTHER_CONTROLLER     "the controllers here are cgroups/cpu, cpuset, mem, pids and devices"
 
 static const struct {
 	const char *name;
@@ -44,7 +44,7 @@ static const struct {
 	{ "linux/nnp", ISOLATE_NO_NEW_PRIVILEGES, NULL },
 	{ "gpu/nvidia", ISOLATE_GPUS | ISOLATE_DEVICES, NULL },
 	{ "cgroups/blkio", 0, OTHER_CONTROLLER },
-	{ "cgroups/cpuset", 0, OTHER_CONTROLLER },
+	{ "cgroups/cpuset", ISOLATE_CPUSET, NULL },
 	{ "cgroups/hugetlb", 0, OTHER_CONTROLLER },
 	{ "cgroups/net_cls", 0, OTHER_CONTROLLER },
 	{ "cgroups/net_prio", 0, OTHER_CONTROLLER },

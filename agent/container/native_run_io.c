@@ -20,6 +20,7 @@
 #include "container/pids.h"
 #include "container/plan/plan.h"
 #include "container/rootfs.h"
+#include "container/selinux.h"
 #include "container/sys.h"
 #include "container/volumes.h"
 #include "container/yield.h"
@@ -51,6 +52,8 @@ static int step_inside(struct entry *e, struct syscall_filter **filter, struct p
 	if (yield_enter(e->a, e->plan, err) != 0)
 		return err->code;
 	if (text_set(c->apparmor) && apparmor_enter_on_exec(e->a, c->apparmor, err) != 0)
+		return err->code;
+	if (selinux_enter_on_exec(e->a, e->plan, err) != 0)
 		return err->code;
 	/*
 	 * The mount namespace's root differs from init's root if the agent itself runs in a chroot.

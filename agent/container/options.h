@@ -15,6 +15,7 @@ struct container_options {
 #define KEY(field, name, type, dflt, least, most, unit, group, help) PK_OPT_FIELD(type, field)
 #include "container/options.tbl"
 	bool revocable_yields; /* no flag: the agent oversubscribes (container/yield.h) */
+	int64_t pinned_cpus;   /* no flag: the agent's amount of that resource */
 };
 
 #endif

@@ -39,6 +39,8 @@ struct record {
 PK_CHECKED int record_load(struct record *r, struct pk_arena *a, const char *dir,
 			   struct pk_err *err);
 PK_CHECKED int record_save_state(const struct record *r, struct pk_err *err);
+/* Replaces the file `limits`, and tells the supervisor. It loads `r` again. For the agent. */
+PK_CHECKED int record_update_limits(struct record *r, const Ct__Limits *limits, struct pk_err *err);
 /* Note in r->state that the pull of the image begins, or has ended with the code `rc`, which is
  * returned. The state is saved later, with the outcome of the launch. */
 void record_pull_begins(const struct record *r);

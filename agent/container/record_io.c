@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "container/cgroup.h"
+#include "container/pids.h"
 #include "container/sys.h"
 
 void *record_read(struct pk_arena *a, const char *dir, const char *file,
@@ -130,6 +131,16 @@ static int64_t wall_ms(void)
 void record_work_begins(const struct record *r)
 {
 	r->state->began_ms = wall_ms();
+}
+
+int record_update_limits(struct record *r, const Ct__Limits *limits, struct pk_err *err)
+{
+	/* A supervisor that has not recorded itself by the second reading sees the new file. */
+	if (record_write(r->dir, "limits", limits, err) != 0 ||
+	    record_load(r, r->a, r->dir, err) != 0)
+		return err->code;
+	pid_signal(r->state->supervisor, SIGNAL_UPDATE, 0);
+	return 0;
 }
 
 void record_pull_begins(const struct record *r)

@@ -21,6 +21,7 @@
 #include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/plan/plan.h"
+#include "container/selinux.h"
 #include "container/sys.h"
 #include "container/volume_copy.h"
 #include "container/volumes.h"
@@ -85,6 +86,8 @@ static void mount_new(struct builder *b, const char *type, const char *target, u
 
 	if (fd < 0)
 		return;
+	if (strcmp(type, "tmpfs") == 0 || strcmp(type, "devpts") == 0)
+		options = arena_printf(b->a, "%s%s", options, selinux_mount_option(b->a, b->plan));
 	check(b, mount(type, sys_fd_path(b->a, fd), type, flags, options), "Mount", target);
 	close(fd);
 }
@@ -181,8 +184,8 @@ static void mount_overlay(struct builder *b, const Ct__Image *image)
 	if (b->rc == 0)
 		check(b,
 		      mount("overlay", b->root, "overlay", MS_NODEV,
-			    arena_printf(b->a, "lowerdir=%s,upperdir=upper,workdir=work,volatile",
-					 lower)),
+			    arena_printf(b->a, "lowerdir=%s,upperdir=upper,workdir=work,volatile%s",
+					 lower, selinux_mount_option(b->a, b->plan))),
 		      "Mount the layers of", image->name);
 }
 

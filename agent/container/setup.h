@@ -4,7 +4,7 @@
 #ifndef PK_CONTAINER_SETUP_H
 #define PK_CONTAINER_SETUP_H
 
-#include "container/arena_text.h"
+#include "container/cpu_sets.h"
 #include "container/options.h"
 
 enum isolator {
@@ -21,6 +21,7 @@ enum isolator {
 	ISOLATE_NO_NEW_PRIVILEGES = 1 << 10,
 	ISOLATE_GPUS = 1 << 11,
 	ISOLATE_QUOTA = 1 << 12,
+	ISOLATE_CPUSET = 1 << 13,
 
 	ISOLATE_CGROUPS = ISOLATE_CPU | ISOLATE_MEMORY | ISOLATE_PIDS | ISOLATE_DEVICES,
 };
@@ -39,15 +40,18 @@ struct setup {
 	Ct__Pull *pull;          /* the pull settings that do not depend on the task */
 	Ct__Quota *quota;        /* NULL: no hard disk limits */
 	const char *seccomp_dir, *cni_config_dir;
-	const char *apparmor;     /* the profile of the mesos containerizer; NULL: none */
-	uint64_t gpus;            /* a bit for each GPU */
+	const char *apparmor; /* the profile of the mesos containerizer; NULL: none */
+	uint64_t gpus;        /* a bit for each GPU */
+	bool found_gpus;      /* by --containerizers=auto, without gpu/nvidia in --isolation */
+	cpu_set_t cpus; /* that containers may use; set only if the agent offers pinned CPUs */
 	struct words gpu_control; /* devices that go with any GPU */
 	/* The flags that are JSON; NULL when not set. */
 	Mesos__ContainerInfo *default_info;
 	Mesos__CapabilityInfo *effective_caps, *bounding_caps;
 	Mesos__DeviceWhitelist *devices;
 	Ct__DnsRules *dns;
-	Ct__Dns *cluster_dns; /* from --paddock.resolvConf; set only in the copy for one launch */
+	Ct__Dns *cluster_dns;  /* from --paddock.resolvConf; set only in the copy for one launch */
+	const struct cdi *cdi; /* likewise, for a launch with GPUs; NULL: there is no CDI file */
 };
 
 /*

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "container/apparmor.h"
+#include "container/cdi.h"
 #include "container/cgroup.h"
 #include "container/docker/engine.h"
 #include "container/group_ids.h"
@@ -24,8 +25,7 @@
 #include "container/sys.h"
 #include "container/yield.h"
 #include "mesosproto/json.h"
-
-#define GPUS_MAX 64
+#include "mesosproto/well_known.h"
 
 struct probe {
 	struct setup *s;
@@ -331,6 +331,7 @@ static Ct__Cgroup *open_cgroups(const struct probe *p, const char *root, unsigne
 	controllers |= isolators & ISOLATE_MEMORY ? 1u << CGROUP_MEMORY : 0;
 	controllers |= isolators & ISOLATE_PIDS ? 1u << CGROUP_PIDS : 0;
 	controllers |= isolators & ISOLATE_DEVICES ? 1u << CGROUP_DEVICES : 0;
+	controllers |= isolators & ISOLATE_CPUSET ? 1u << CGROUP_CPUSET : 0;
 	return cgroup_open_root(p->a, p->o->cgroups_hierarchy, root, controllers, p->err);
 }
 
@@ -342,7 +343,8 @@ static int probe_cgroups(struct probe *p)
 	if (p->automatic && p->o->launcher != LAUNCHER_POSIX &&
 	    open_cgroups(p, p->o->cgroups_root, usual) != NULL)
 		s->isolators |= usual;
-	if ((s->isolators & ISOLATE_CGROUPS) == 0 && p->o->launcher != LAUNCHER_LINUX)
+	if ((s->isolators & (ISOLATE_CGROUPS | ISOLATE_CPUSET)) == 0 &&
+	    p->o->launcher != LAUNCHER_LINUX)
 		return 0;
 	s->cgroup = open_cgroups(p, p->o->cgroups_root, s->isolators);
 	return s->cgroup != NULL ? 0 : p->err->code;
@@ -417,7 +419,9 @@ static int probe_gpus(struct probe *p)
 	struct words chosen = arena_split(p->a, p->o->gpu_devices, ",");
 	struct setup *s = p->s;
 
-	if (!(s->isolators & ISOLATE_GPUS))
+	bool searches = !(s->isolators & ISOLATE_GPUS);
+
+	if (searches && (!p->automatic || !s->namespaces || p->o->launcher == LAUNCHER_POSIX))
 		return 0;
 	for (size_t i = 0; i < PK_COUNT(control); i++) {
 		if (sys_exists(control[i]))
@@ -432,10 +436,37 @@ static int probe_gpus(struct probe *p)
 		if (wanted && sys_exists(arena_printf(p->a, "/dev/nvidia%s", number)))
 			s->gpus |= UINT64_C(1) << gpu;
 	}
+	if (searches) {
+		s->found_gpus = s->gpus != 0 &&
+				open_cgroups(p, p->o->cgroups_root, ISOLATE_DEVICES) != NULL;
+		if (s->gpus != 0 && !s->found_gpus)
+			LOG_WARN("gpus.unused", "why=\"%s\"", p->err->text);
+		s->gpus = s->found_gpus ? s->gpus : 0;
+		s->isolators |= s->found_gpus ? ISOLATE_GPUS | ISOLATE_DEVICES : 0;
+		return 0;
+	}
 	if (s->gpus == 0 || (size_t)__builtin_popcountll(s->gpus) < chosen.n_all)
 		return pk_err_set(p->err, PK_ENOENT,
 				  "gpu/nvidia: /dev/nvidiaN is missing; load NVIDIA's driver, and "
 				  "check --nvidia_gpu_devices");
+	return 0;
+}
+
+static int probe_cpus(struct probe *p)
+{
+	struct setup *s = p->s;
+
+	if (p->o->pinned_cpus == 0)
+		return 0;
+	if (sched_getaffinity(0, sizeof(s->cpus), &s->cpus) != 0)
+		return pk_err_sys(p->err, errno,
+				  "--resources: find the CPUs for " RESOURCE_PINNED_CPUS);
+	if (p->o->pinned_cpus >= CPU_COUNT(&s->cpus))
+		return pk_err_set(p->err, PK_EINVAL,
+				  "--resources: " RESOURCE_PINNED_CPUS " can be %d at most, "
+				  "because the other tasks need one of this machine's CPUs",
+				  CPU_COUNT(&s->cpus) - 1);
+	s->isolators |= s->mesos ? ISOLATE_CPUSET : 0;
 	return 0;
 }
 
@@ -525,10 +556,23 @@ int setup_open(struct setup *s, struct pk_arena *a, const struct container_optio
 	       const char *work_dir, struct pk_err *err)
 {
 	static int (*const steps[])(struct probe *) = {
-		read_containerizers, read_host_paths, read_json_flags,   read_pull_flags,
-		read_network_flags,  probe_kernel,    probe_namespaces,  probe_user_namespaces,
-		probe_confinement,   probe_apparmor,  probe_quota,       probe_gpus,
-		probe_cgroups,       probe_docker,    probe_idle_cgroup, announce,
+		read_containerizers,
+		read_host_paths,
+		read_json_flags,
+		read_pull_flags,
+		read_network_flags,
+		probe_kernel,
+		probe_namespaces,
+		probe_user_namespaces,
+		probe_confinement,
+		probe_apparmor,
+		probe_quota,
+		probe_gpus,
+		probe_cpus,
+		probe_cgroups,
+		probe_docker,
+		probe_idle_cgroup,
+		announce,
 	};
 	struct probe p = { .s = s, .a = a, .o = o, .err = err };
 

@@ -16,6 +16,11 @@ size_t containerizer_gpus(const struct containerizer *z)
 	return (size_t)__builtin_popcountll(z->setup.gpus);
 }
 
+bool containerizer_found_gpus(const struct containerizer *z)
+{
+	return z->setup.found_gpus;
+}
+
 struct container *container_find(const struct containerizer *z, const Mesos__ContainerID *id)
 {
 	struct pk_arena a = { 0 };

@@ -27,6 +27,7 @@
 #include "container/forked.h"
 #include "container/pids.h"
 #include "container/quota.h"
+#include "container/selinux.h"
 #include "container/sys.h"
 #include "container/volumes.h"
 #include "container/yield.h"
@@ -214,7 +215,7 @@ static int start(struct supervisor *s, struct pk_err *err)
 	for (size_t i = 0; i < r->plan->n_notices; i++)
 		dprintf(STDERR_FILENO, "%s\n", r->plan->notices[i]);
 	if (volumes_claim(r, err) != 0 || env_files_read(r, err) != 0 ||
-	    external_mount(r, err) != 0)
+	    external_mount(r, err) != 0 || selinux_label_files(r, err) != 0)
 		return err->code;
 	if (!r->plan->debug && runtime_of(r->plan)->prepare(r, err) != 0)
 		return err->code;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/daemons.h"
+#include "base/mem.h"
 #include "cli/machines/machine_io.h"
 #include "seed/store_tls_io.h"
 
@@ -58,8 +59,10 @@ char *machine_archive_installer(void)
 static bool can_have_units(void)
 {
 	char *installer = machine_archive_installer();
-	bool can = installer != NULL ||
-		   find_path("{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service", NULL);
+	bool can =
+		installer != NULL ||
+		find_path("{/etc,/usr/local/lib,/usr/lib,/lib}/systemd/system/paddock-node.service",
+			  NULL);
 
 	free(installer);
 	return can;
@@ -333,12 +336,14 @@ int machine_check(struct remote *r, const json_t *seed)
 	if (seed_runs(seed, "lb") && seed_text(seed, "lb.haproxy") == NULL &&
 	    !find_path("{/usr/local,/usr,}/{sbin,bin}/haproxy", NULL)) {
 		cli_note("- The balancer needs HAProxy: %s install haproxy. run.lb=false leaves "
-			 "the balancer out.", package_manager());
+			 "the balancer out.",
+			 package_manager());
 		found++;
 	}
 	if (seed_text(seed, "floating.address") != NULL &&
 	    !find_path("/usr/sbin/keepalived", NULL)) {
-		cli_note("- The floating address needs keepalived: %s install keepalived.", package_manager());
+		cli_note("- The floating address needs keepalived: %s install keepalived.",
+			 package_manager());
 		found++;
 	}
 	if (found > 0)

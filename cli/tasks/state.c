@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "mesosproto/well_known.h"
 
 #define AGENTS_EXPLAINED 10
 #define SLACK            0.0005 /* scalars are thousandths */
@@ -356,7 +357,8 @@ static bool explain_agent(json_t *wanted, const char *role, const json_t *agent,
 		pk_buf_clear(out);
 		pk_buf_printf(out, "is %s", agent_state(agent));
 	} else if (out->len == 0 && scalar(agent, "resources", "gpus") > 0 &&
-		   value_real(wanted, "gpus") == 0) {
+		   value_real(wanted, "gpus") == 0 &&
+		   !value_is(agent, "attributes." ATTRIBUTE_FOUND_GPUS, "true")) {
 		pk_buf_add_str(out, "is kept for tasks that ask for gpus");
 	} else if (out->len == 0) {
 		pk_buf_add_str(out, "has room, but no offer of it has fitted");

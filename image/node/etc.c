@@ -310,6 +310,8 @@ static json_t *agent_flags(const struct etc_input *in, json_t *members)
 	if (mount_disks != NULL)
 		set_text(flags, "paddock.mountDisks", mount_disks);
 	free(mount_disks);
+	if (seed_flag(in->seed, "public"))
+		set_text(flags, "paddock.public", "true");
 	/* An agent from before `paddock security enable` would lose its tasks by new attributes. */
 	if (seed_secure(in->seed))
 		json_object_set_new(flags, "attributes",

@@ -281,9 +281,10 @@ Ct__Plan *plan_make(struct pk_arena *a, const struct setup *s, const struct cont
 		    const struct record *parent, uint64_t free_gpus, struct pk_err *err)
 {
 	static int (*const steps[])(struct planner *) = {
-		plan_containerizer, plan_image,   plan_group,        plan_process,  plan_volumes,
-		plan_confinement,   plan_devices, plan_parameters,   plan_networks, plan_namespaces,
-		plan_yield,         plan_cgroup,  plan_unprivileged,
+		plan_containerizer, plan_image,       plan_group,        plan_process,
+		plan_volumes,       plan_confinement, plan_devices,      plan_parameters,
+		plan_check_gpus,    plan_labels,      plan_networks,     plan_namespaces,
+		plan_yield,         plan_cgroup,      plan_unprivileged,
 	};
 	Mesos__ContainerInfo plain = MESOS__CONTAINER_INFO__INIT;
 	struct planner p = { .a = a,

@@ -21,6 +21,8 @@ Ct__Plan *plan_make(struct pk_arena *a, const struct setup *s, const struct cont
 		    const struct record *parent, uint64_t free_gpus, struct pk_err *err);
 Ct__Limits *plan_limits(struct pk_arena *a, const struct setup *s,
 			const struct container_resources *r);
+/* Returns the amount of a scalar in thousandths, without persistent volumes. */
+int64_t plan_milli(const struct container_resources *r, const char *name);
 /* Applies Docker parameters such as `cpus` and `memory` to `limits`, and returns `limits`. */
 Ct__Limits *plan_adjust_limits(const Ct__Plan *plan, Ct__Limits *limits);
 /* Returns the values of a parameter that the plan keeps as text, such as sysctl. */

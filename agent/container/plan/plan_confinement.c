@@ -1,4 +1,4 @@
-/* The rights of a container's processes: capabilities, seccomp, rlimits and devices. */
+/* The rights of a container's processes: capabilities, seccomp and rlimits. */
 #include "container/plan/plan_impl.h"
 
 #include <linux/capability.h>
@@ -183,50 +183,4 @@ int plan_unprivileged(struct planner *p)
 		c->bounding_caps &= granted;
 	}
 	return 0;
-}
-
-void plan_add_device(struct planner *p, const char *source, const char *target, const char *access)
-{
-	Ct__Device *d = ARENA_NEW(p->a, ct__device);
-
-	d->source = source;
-	d->target = target;
-	d->access = access;
-	ARENA_ADD(p->a, p->plan, devices, d);
-}
-
-static int plan_gpus(struct planner *p)
-{
-	int64_t milli = plan_milli(&p->spec->resources, "gpus");
-	uint64_t available = p->parent != NULL ? p->parent->plan->gpus : p->free_gpus;
-
-	if (milli % 1000 != 0 || milli / 1000 > __builtin_popcountll(available))
-		return PLAN_REFUSE(p, "The container asks for %g GPUs; %d whole ones are free",
-				   (double)milli / 1000, __builtin_popcountll(available));
-	/* A nested container shares all GPUs of its parent. */
-	for (; available != 0 && (milli > 0 || p->parent != NULL); milli -= 1000) {
-		int gpu = __builtin_ctzll(available);
-		const char *path = arena_printf(p->a, "/dev/nvidia%d", gpu);
-
-		available &= available - 1;
-		p->plan->gpus |= UINT64_C(1) << gpu;
-		plan_add_device(p, path, path, "rwm");
-	}
-	for (size_t i = 0; p->plan->gpus != 0 && i < p->s->gpu_control.n_all; i++)
-		plan_add_device(p, p->s->gpu_control.all[i], p->s->gpu_control.all[i], "rwm");
-	return 0;
-}
-
-int plan_devices(struct planner *p)
-{
-	for (size_t i = 0; p->s->devices != NULL && i < p->s->devices->n_allowed_devices; i++) {
-		const Mesos__DeviceAccess *d = p->s->devices->allowed_devices[i];
-		const char *access = arena_printf(p->a, "%s%s%s", d->access->read ? "r" : "",
-						  d->access->write ? "w" : "",
-						  d->access->mknod ? "m" : "");
-
-		if (text_set(access))
-			plan_add_device(p, d->device->path, d->device->path, access);
-	}
-	return p->s->isolators & ISOLATE_GPUS ? plan_gpus(p) : 0;
 }

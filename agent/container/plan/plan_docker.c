@@ -12,6 +12,7 @@
 #include "base/json.h"
 #include "container/cgroup.h"
 #include "container/yield.h"
+#include "mesosproto/well_known.h"
 
 enum section { IN_CONFIG, IN_HOST, IN_LOG, IN_ENDPOINT, IN_HEALTH };
 enum shape { TEXT, NUMBER, SWITCH, LIST, MAP, DURATION, SHELL_TEST, NO_TEST };
@@ -81,6 +82,9 @@ int plan_add_engine_parameter(struct planner *p, const char *key, const char *va
 		return PLAN_REFUSE(p, "it needs the docker containerizer");
 	if (!p->engine && f->section == IN_HEALTH && f->shape != NO_TEST)
 		plan_pass_over(p, key, "only the docker containerizer runs Docker's health checks");
+	if (strcmp(key, "cpuset-cpus") == 0 && p->s->o->pinned_cpus > 0)
+		return PLAN_REFUSE(p, "this agent hands out its CPUs: ask for the "
+				      "resource " RESOURCE_PINNED_CPUS);
 	if (f->shape == NUMBER && !plan_number(value, &number))
 		return PLAN_REFUSE(p, "want a number");
 	if (f->shape == DURATION && !read_duration(value, &number))
@@ -167,6 +171,8 @@ static void write_limits(struct pk_json *j, const Ct__Limits *l)
 	pk_json_int(j, "CpuShares", l->cpu_shares);
 	pk_json_int(j, "CpuPeriod", CPU_PERIOD_US);
 	pk_json_int(j, "CpuQuota", l->cpu_quota_us > 0 ? l->cpu_quota_us : -1);
+	if (text_set(l->cpuset))
+		pk_json_str(j, "CpusetCpus", l->cpuset);
 	pk_json_int(j, "MemoryReservation", l->mem_request_bytes);
 	if (l->mem_limit_bytes > 0) {
 		pk_json_int(j, "Memory", l->mem_limit_bytes);
@@ -283,6 +289,8 @@ static void write_confinement(struct pk_json *j, const struct record *r)
 		pk_json_str(j, NULL, "no-new-privileges");
 	if (values_of(r, "security-opt").n_all > 0)
 		pk_json_str(j, NULL, "label=disable");
+	for (size_t i = 0; i < c->n_selinux_options; i++)
+		pk_json_printf(j, NULL, "label=%s", c->selinux_options[i]);
 	if (!c->seccomp_builtin)
 		pk_json_str(j, NULL, "seccomp=unconfined");
 	if (text_set(c->apparmor))

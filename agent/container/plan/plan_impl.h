@@ -34,6 +34,8 @@ int plan_group(struct planner *p);
 int plan_volumes(struct planner *p);
 int plan_confinement(struct planner *p);
 int plan_devices(struct planner *p);
+int plan_check_gpus(struct planner *p);
+int plan_labels(struct planner *p);
 int plan_networks(struct planner *p);
 int plan_parameters(struct planner *p);
 int plan_unprivileged(struct planner *p);
@@ -44,6 +46,8 @@ void plan_add_device(struct planner *p, const char *source, const char *target, 
 int plan_add_rlimit(struct planner *p, Mesos__RLimitInfo__RLimit *limit);
 /* Makes `path` the source of `m`, unless --paddock.hostPaths forbids it. */
 int plan_host_source(struct planner *p, Ct__Mount *m, const char *path);
+/* Has the source of `m` labelled for SELinux, or tells the user why it is not. */
+void plan_set_relabel(struct planner *p, Ct__Mount *m, Ct__Mount__Relabel how);
 /* Refuses `what` if the ACLs forbid root. */
 int plan_need_root(struct planner *p, const char *what);
 /* Refuses `what` if the ACLs forbid root, or if the agent does not allow privileged containers. */
@@ -53,6 +57,7 @@ int plan_need_privilege(struct planner *p, const char *what);
 typedef int plan_parameter_f(struct planner *p, const char *value);
 plan_parameter_f plan_set_volume, plan_set_mount, plan_set_tmpfs, plan_set_env_file;
 plan_parameter_f plan_set_executable_file, plan_set_copy_from_image;
+plan_parameter_f plan_set_gpus, plan_set_label;
 plan_parameter_f plan_set_network, plan_set_publish, plan_set_expose;
 plan_parameter_f plan_set_cpus, plan_set_cpu_quota, plan_set_cpu_period, plan_set_cpu_shares,
 	plan_set_memory, plan_set_memory_reservation;
@@ -63,7 +68,6 @@ void plan_pass_over(struct planner *p, const char *key, const char *why);
 /* Takes a parameter that goes to the Engine as it is. */
 int plan_add_engine_parameter(struct planner *p, const char *key, const char *value);
 
-int64_t plan_milli(const struct container_resources *r, const char *name);
 /* Returns the secret's value. Returns NULL with err if the secret is a reference, since no store of
  * secrets exists to look it up in. */
 const ProtobufCBinaryData *plan_secret(const Mesos__Secret *secret, struct pk_err *err);

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "container/cgroup.h"
 #include "container/yield.h"
+#include "mesosproto/well_known.h"
 
 /* The smallest limits that Mesos gives a container, and the most shares that the kernel takes. */
 #define MEMORY_BYTES_MIN (32 << 20)
@@ -119,6 +120,7 @@ Ct__Limits *plan_limits(struct pk_arena *a, const struct setup *s,
 		l->mem_limit_bytes = at_least(megabytes(thousandths(r->mem_limit_mb)),
 					      MEMORY_BYTES_MIN);
 	l->mem_limit_asked = thousandths(r->mem_limit_mb) > 0;
+	l->pinned_cpus = (plan_milli(r, RESOURCE_PINNED_CPUS) + 999) / 1000;
 	l->limit_swap = s->o->cgroups_swap;
 	l->disk_bytes = megabytes(plan_milli(r, "disk"));
 	return l;

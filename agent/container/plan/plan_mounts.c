@@ -16,6 +16,7 @@ struct request {
 	const char *type; /* bind, volume or tmpfs */
 	const char *source, *target;
 	bool read_only, follow_host, create;
+	Ct__Mount__Relabel relabel;
 	const char *driver;
 	Mesos__Parameters *driver_options;
 	const char *tmpfs_options;
@@ -72,6 +73,8 @@ static int add_request(struct planner *p, const struct request *r)
 		return PK_EINVAL;
 	Ct__Mount *m = p->plan->mounts[p->plan->n_mounts - 1];
 
+	if (r->relabel != CT__MOUNT__RELABEL__KEEP)
+		plan_set_relabel(p, m, r->relabel);
 	m->follow_host = r->follow_host;
 	m->create &= r->create || text_set(m->create_in);
 	return 0;
@@ -105,7 +108,10 @@ int plan_set_volume(struct planner *p, const char *value)
 		const char *option = options.all[i];
 
 		r.read_only |= strcmp(option, "ro") == 0;
-		/* z and Z concern SELinux, and the last three Docker for macOS. */
+		if (is_one_of(p, option, "z Z"))
+			r.relabel = option[0] == 'z' ? CT__MOUNT__RELABEL__SHARED
+						     : CT__MOUNT__RELABEL__PRIVATE;
+		/* The last three concern Docker for macOS. */
 		if (is_one_of(p, option, "ro rw z Z cached delegated consistent"))
 			continue;
 		if (!is_one_of(p, option, "private rprivate slave rslave shared rshared"))

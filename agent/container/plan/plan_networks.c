@@ -9,6 +9,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "mesosproto/well_known.h"
+
+#define BYTES_PER_KBIT      125
 #define HOSTNAME_BYTES_MAX  64
 #define NETWORKS_MAX        32
 #define EXPOSED_PORTS_MAX   4096
@@ -291,6 +294,7 @@ int plan_networks(struct planner *p)
 {
 	const struct container_options *o = p->s->o;
 	Ct__Networking *net = p->plan->net;
+	int64_t asked_bytes = plan_milli(&p->spec->resources, RESOURCE_BANDWIDTH) * BYTES_PER_KBIT;
 	int rc = add_networks(p);
 
 	if (rc != 0)
@@ -300,6 +304,10 @@ int plan_networks(struct planner *p)
 	if (!is_name(net->hostname) || strlen(net->hostname) > HOSTNAME_BYTES_MAX)
 		return PLAN_REFUSE(p, "'%s' is no host name", net->hostname);
 	net->dns = p->s->cluster_dns;
+	if (net->n_networks == 0 && asked_bytes > 0)
+		ARENA_ADD(p->a, p->plan, notices,
+			  "The resource " RESOURCE_BANDWIDTH
+			  " is not enforced, because the container has no network of its own");
 	if (net->n_networks == 0)
 		return 0;
 	if (!p->engine && !p->s->namespaces)
@@ -315,7 +323,7 @@ int plan_networks(struct planner *p)
 	net->cni_config_dir = p->s->cni_config_dir;
 	net->cni_plugins_dir = o->cni_plugins_dir;
 	net->bridge_subnet = o->bridge_subnet;
-	net->egress_bytes = o->egress_bytes;
-	net->ingress_bytes = o->ingress_bytes;
+	net->egress_bytes = asked_bytes > 0 ? asked_bytes : o->egress_bytes;
+	net->ingress_bytes = asked_bytes > 0 ? asked_bytes : o->ingress_bytes;
 	return 0;
 }

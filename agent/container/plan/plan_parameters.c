@@ -193,18 +193,15 @@ static int set_security(struct planner *p, const char *value)
 		c->no_new_privileges |= plan_switched_on(setting);
 		return 0;
 	}
-	if (strcmp(name, "label") == 0 && strcmp(setting, "disable") == 0) {
-		plan_keep_parameter(p, "security-opt",
-				    "label=disable"); /* only the Engine sets labels */
-		return p->engine ? plan_need_root(p, "it") : 0;
-	}
+	if (strcmp(name, "label") == 0 && parts.n_all > 1)
+		return plan_set_label(p, value + strcspn(value, "=:") + 1);
 	if (strcmp(name, "apparmor") == 0) {
 		c->apparmor = setting;
 	} else if (strcmp(name, "seccomp") == 0 && strcmp(setting, "unconfined") == 0) {
 		c->seccomp_builtin = false;
 		c->seccomp_file = "";
 	} else {
-		return PLAN_REFUSE(p, "want no-new-privileges, label=disable, apparmor=PROFILE or "
+		return PLAN_REFUSE(p, "want no-new-privileges, label=..., apparmor=PROFILE or "
 				      "seccomp=unconfined");
 	}
 	return plan_need_privilege(p, "it");
@@ -386,6 +383,7 @@ static const struct {
 	{ "env-file", plan_set_env_file },
 	{ "executable-file", plan_set_executable_file },
 	{ "expose", plan_set_expose },
+	{ "gpus", plan_set_gpus },
 	{ "hostname", set_hostname },
 	{ "image-user", set_image_user },
 	{ "init", set_init },
