@@ -40,7 +40,9 @@ TABLE(service_extension,
 	{ "schedule", IS(TEXT) },
 	{ "timezone", IS(TEXT) },
 	{ "autoscale", OBJECT(autoscale) },
-	{ "gpus", IS(INTEGER) });
+	{ "gpus", IS(INTEGER) },
+	{ "pinned_cpus", IS(INTEGER) },
+	{ "network_bandwidth", IS(REAL) });
 TABLE(volume_extension, { "size", IS(BYTES) });
 TABLE(file_extension, { "machine", IS(TEXT) });
 

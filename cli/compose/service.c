@@ -151,9 +151,16 @@ static void judge_job(struct compose_service *s)
 
 static json_t *job_of_app(struct compose_service *s)
 {
-	static const char *const same[] = { "args",  "env",     "cpus",
-					    "mem",   "gpus",    "networks",
-					    "files", "secrets", "taskKillGracePeriodSeconds" };
+	static const char *const same[] = { "args",
+					    "env",
+					    "cpus",
+					    "mem",
+					    "gpus",
+					    "networks",
+					    "files",
+					    "secrets",
+					    "customResources",
+					    "taskKillGracePeriodSeconds" };
 	const json_t *extension = value_at(s->keys, "x-paddock");
 	json_t *constraints = json_array(), *schedules = json_array();
 	json_t *run = json_pack("{sO sO si s{so}}", "docker", value_at(s->app, "container.docker"),

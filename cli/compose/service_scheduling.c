@@ -1,6 +1,10 @@
 /* A Compose service's resources, instances, placement and health check. */
 #include "cli/compose/service.h"
 
+#include <math.h>
+
+#include "mesosproto/well_known.h"
+
 /* A JVM takes a quarter of its limit as heap, and PostgreSQL 128 MiB of buffers. */
 #define DEFAULT_MIB   512
 #define LEAST_MIB     32
@@ -50,6 +54,15 @@ static void add_memory(struct compose_service *s, json_t *limits)
 	json_object_set_new(limits, "mem", json_integer(limit));
 }
 
+static void add_custom_resource(struct compose_service *s, const char *name)
+{
+	json_t *amount = json_object_get(value_at(s->keys, "x-paddock"), name);
+
+	if (json_number_value(amount) != 0)
+		json_object_set(value_ensure(s->app, "customResources", json_object()), name,
+				amount);
+}
+
 static void add_resources(struct compose_service *s)
 {
 	json_t *limit = either(s, "deploy.resources.limits.cpus", "cpus");
@@ -60,7 +73,11 @@ static void add_resources(struct compose_service *s)
 		cpus = s->is_job ? JOB_CPUS : RESERVED_CPUS;
 	if (limit != NULL && (s->is_job || json_number_value(limit) < cpus))
 		cpus = json_number_value(limit);
-	json_object_set_new(s->app, "cpus", json_real(cpus));
+	json_object_set_new(
+		s->app, "cpus",
+		json_real(fmax(cpus, value_real(s->keys, "x-paddock." RESOURCE_PINNED_CPUS))));
+	add_custom_resource(s, RESOURCE_PINNED_CPUS);
+	add_custom_resource(s, RESOURCE_BANDWIDTH);
 	json_object_set_new(limits, "cpus",
 			    limit != NULL ? json_incref(limit) : json_string("unlimited"));
 	add_memory(s, limits);

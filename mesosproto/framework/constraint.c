@@ -2,13 +2,14 @@
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <inttypes.h>
+#include <math.h>
 #include <pcre2.h>
 
 #include "base/mem.h"
 
 #define MATCH_STEPS_MAX 100000 /* a pattern that backtracks more does not match */
 
-enum rule { UNIQUE, CLUSTER, GROUP_BY, MAX_PER, LIKE, UNLIKE, IS };
+enum rule { UNIQUE, CLUSTER, GROUP_BY, MAX_PER, LIKE, UNLIKE, IS, LT, LE, GT, GE };
 
 static const struct {
 	const char *name;
@@ -17,6 +18,8 @@ static const struct {
 	{ "UNIQUE", UNIQUE },   { "CLUSTER", CLUSTER }, { "GROUP_BY", GROUP_BY },
 	{ "MAX_PER", MAX_PER }, { "LIKE", LIKE },       { "UNLIKE", UNLIKE },
 	{ "IS", IS },           { "EQ", IS },           { "EQUALS", IS },
+	{ "LT", LT },           { "LE", LE },           { "GT", GT },
+	{ "GE", GE },
 };
 
 struct constraint {
@@ -24,6 +27,7 @@ struct constraint {
 	enum rule rule;
 	const char *field, *value; /* borrowed from the list */
 	int64_t number;
+	double bound; /* of a comparison */
 	pcre2_code *pattern;
 	json_t *counts; /* field value -> instances, without zeroes */
 };
@@ -102,6 +106,30 @@ static bool equals(const char *a, const char *b)
 					      : strcmp(a, b) == 0;
 }
 
+static bool read_number(const char *text, double *number)
+{
+	char *end;
+
+	*number = strtod(text, &end);
+	return end != text && *end == 0 && isfinite(*number) && strpbrk(text, "xX") == NULL;
+}
+
+static bool is_comparison(enum rule rule)
+{
+	return rule >= LT;
+}
+
+static bool compares(const struct constraint *c, const char *value)
+{
+	double number;
+
+	if (!read_number(value, &number))
+		return false;
+	if (number == c->bound)
+		return c->rule == LE || c->rule == GE;
+	return (number < c->bound) == (c->rule == LT || c->rule == LE);
+}
+
 static bool is_smallest_group(const struct constraint *c, int64_t here)
 {
 	const char *key;
@@ -119,7 +147,8 @@ static bool is_smallest_group(const struct constraint *c, int64_t here)
 static const char *field_at(const struct constraint *c, const json_t *place)
 {
 	const char *value = json_string_value(json_object_get(place, c->field));
-	bool counts = c->rule != IS && c->rule != LIKE && c->rule != UNLIKE;
+	bool counts = c->rule != IS && c->rule != LIKE && c->rule != UNLIKE &&
+		      !is_comparison(c->rule);
 
 	/* The agents of `paddock up` share the loopback address, but each stands for a machine. */
 	if (counts && strcmp(c->field, "@hostname") == 0 &&
@@ -149,6 +178,11 @@ static bool admits(const struct constraint *c, const char *value)
 		return here > 0 || json_object_size(c->counts) == 0;
 	case IS:
 		return equals(value, c->value);
+	case LT:
+	case LE:
+	case GT:
+	case GE:
+		return compares(c, value);
 	case LIKE:
 	case UNLIKE:
 		break;
@@ -184,6 +218,9 @@ static void read_value(struct constraint *c, const char *name, struct faults *f)
 		c->rule = IS;
 	} else if (c->rule == LIKE || c->rule == UNLIKE) {
 		read_pattern(c, f);
+	} else if (is_comparison(c->rule)) {
+		if (!read_number(c->value, &c->bound))
+			faults_add(f, "", "%s needs a number, not '%.60s'", name, c->value);
 	} else if (c->rule != IS) {
 		c->number = strtoll(c->value, &end, 10);
 		if (*end != 0 || c->number < 1)
@@ -215,7 +252,7 @@ static void read_constraint(struct constraint *c, const json_t *in, struct fault
 	}
 	faults_add(f, "",
 		   "'%.60s' is not an operator: use UNIQUE, CLUSTER, GROUP_BY, MAX_PER, LIKE, "
-		   "UNLIKE or IS",
+		   "UNLIKE, IS, LT, LE, GT or GE",
 		   name);
 }
 
@@ -225,6 +262,9 @@ static bool excludes(const struct constraint *a, const struct constraint *b)
 		return false;
 	if (a->rule == IS)
 		return !admits(b, a->value);
+	if ((a->rule == GT || a->rule == GE) && (b->rule == LT || b->rule == LE))
+		return a->bound > b->bound ||
+		       (a->bound == b->bound && (a->rule == GT || b->rule == LT));
 	return a->rule == LIKE && b->rule == UNLIKE && strcmp(a->value, b->value) == 0;
 }
 
@@ -336,6 +376,22 @@ int64_t constraints_crowd(const struct constraints *c, const json_t *place)
 		if (one->rule == GROUP_BY)
 			crowd += count_of(one, field_at(one, place));
 	return crowd;
+}
+
+bool constraints_compare_numbers(const json_t *list)
+{
+	json_t *constraint;
+	size_t k;
+
+	json_array_foreach (list, k, constraint) {
+		const char *name = json_string_value(json_array_get(constraint, 1));
+
+		for (size_t i = 0; name != NULL && i < PK_COUNT(operators); i++)
+			if (is_comparison(operators[i].rule) &&
+			    strcmp(operators[i].name, name) == 0)
+				return true;
+	}
+	return false;
 }
 
 void constraints_check(const json_t *list, const char *member, struct faults *f)

@@ -7,6 +7,7 @@
  *     CLUSTER v    all on v; without v, wherever the first one is
  *     IS v         the field equals v (Metronome's EQ and Chronos's EQUALS too)
  *     LIKE, UNLIKE a regular expression matches the whole field, or does not
+ *     LT, LE, GT, GE n   the field is a number, and less than n, at most n, greater than n, or at least n
  *
  * A field is an agent's attribute, or hostname, @hostname, @ip, @region or @zone. An agent without the
  * field meets only UNLIKE. A place is a JSON object of an agent's fields, as texts.
@@ -34,6 +35,8 @@ json_t *constraint_place(const Mesos__Offer *offer);
 struct constraints *constraints_new(const json_t *list, struct faults *f);
 /* Reports the faults of `list` at `member` as constraints_new does, and keeps nothing. */
 void constraints_check(const json_t *list, const char *member, struct faults *f);
+/* Returns whether the list has a comparison, which the release 0.1.0 would leave out. */
+bool constraints_compare_numbers(const json_t *list);
 void constraints_free(struct constraints *c); /* NULL is allowed */
 /* Returns the most instances that any cluster could hold under the constraints; INT64_MAX: they set
  * no bound. */

@@ -2,6 +2,7 @@
 #include "framework/requests.h"
 #include "marathon/api/view.h"
 #include "marathon/definition/secrets.h"
+#include "mesosproto/well_known.h"
 
 static const struct {
 	const char *name, *resource;
@@ -16,6 +17,7 @@ static const struct {
 	[REFUSAL_GPUS] = { "InsufficientGpus", "gpus" },
 	[REFUSAL_PORTS] = { "InsufficientPorts", NULL },
 	[REFUSAL_SCARCE] = { "DeclinedScarceResources", NULL },
+	[REFUSAL_CUSTOM] = { "InsufficientCustomResources", NULL },
 };
 
 const char *refusal_name(enum refusal r)
@@ -79,6 +81,7 @@ void demand_release(struct marathon *m, struct demand *d)
 	constraints_free(d->constraints);
 	json_decref(d->crowds);
 	json_decref(d->roles);
+	json_decref(d->public_roles);
 	json_decref(d->workload);
 	spec_unref(m, d->spec);
 }
@@ -124,6 +127,10 @@ void demand_prepare(const struct marathon *m, struct demand *d)
 	if (d->workload == NULL) {
 		d->workload = spec_workload(d->spec);
 		d->roles = accepted_roles(m, d);
+		if (value_lists(d->roles, ROLE_PUBLIC)) {
+			d->public_roles = json_copy(d->roles);
+			json_array_append_new(d->public_roles, json_string("*"));
+		}
 		d->constraints = constraints_new(value_at(d->workload, "constraints"), NULL);
 	}
 	if (value_count(d->workload, "constraints") == 0)
@@ -135,6 +142,15 @@ void demand_prepare(const struct marathon *m, struct demand *d)
 			    : i->spec->configured_at == d->spec->configured_at &&
 				      i->moving_at == 0 && !instance_is_inactive(m, i))
 			constraints_count(d->constraints, i->place, 1);
+}
+
+const json_t *demand_roles_at(const struct demand *d, const struct bid *b)
+{
+	return d->public_roles != NULL &&
+			       attribute_is_true(b->offer->attributes, b->offer->n_attributes,
+						 ATTRIBUTE_PUBLIC)
+		       ? d->public_roles
+		       : d->roles;
 }
 
 static struct last_offer *last_of_agent(struct demand *d, const char *agent_id)
@@ -170,6 +186,6 @@ void demand_note(const struct marathon *m, struct demand *d, struct bid *b, stru
 	for (enum refusal r = REFUSAL_CPUS; r <= REFUSAL_GPUS; r++)
 		if (v.refusals & 1u << r)
 			last->left[r - REFUSAL_CPUS] = pool_left(
-				b->pool, &(struct pool_filter){ .roles = d->roles },
+				b->pool, &(struct pool_filter){ .roles = demand_roles_at(d, b) },
 				refusal_resource(r));
 }

@@ -11,6 +11,7 @@
 #include "marathon/quotas.h"
 #include "marathon/stuck_volumes.h"
 #include "marathon/volumes.h"
+#include "mesosproto/well_known.h"
 
 #define BIT(refusal) (1u << (refusal))
 #define SHORTAGES                                                                                  \
@@ -235,6 +236,7 @@ static const struct {
 	[REFUSAL_RESERVATION] = { "offers", "does not offer", "do not offer" },
 	[REFUSAL_MAINTENANCE] = { "is free of", "is due for", "are due for" },
 	[REFUSAL_SCARCE] = { "is without", "has", "have" },
+	[REFUSAL_CUSTOM] = { "has", "does not have", "do not have" },
 };
 
 static void add_roles(const struct demand *d, struct pk_buf *out)
@@ -246,6 +248,23 @@ static void add_roles(const struct demand *d, struct pk_buf *out)
 	pk_buf_add_str(out, json_object_size(roles) > 0 ? "free resources of the role "
 							: "free resources");
 	add_names(out, roles, " or ");
+	if (d->public_roles != NULL)
+		pk_buf_add_str(out, " (a machine with public=true serves " ROLE_PUBLIC ")");
+}
+
+static void add_custom_resources(const struct demand *d, struct pk_buf *out)
+{
+	json_auto_t *needs = json_object();
+	const char *name;
+	json_t *amount;
+
+	json_object_foreach (value_at(d->workload, "customResources"), name, amount) {
+		json_auto_t *need = json_sprintf("%.10g %s", json_number_value(amount), name);
+
+		value_set_add(needs, json_string_value(need));
+	}
+	add_names(out, needs, " and ");
+	pk_buf_add_str(out, " free (an agent offers custom resources by --resources)");
 }
 
 static void add_constraint(const struct demand *d, int index, struct pk_buf *out)
@@ -287,6 +306,8 @@ static void add_object(const struct demand *d, struct verdict v, struct pk_buf *
 		add_constraint(d, v.constraint, out);
 	else if (r == REFUSAL_RESERVATION)
 		add_volumes(d, out);
+	else if (r == REFUSAL_CUSTOM)
+		add_custom_resources(d, out);
 	else if (r == REFUSAL_MAINTENANCE)
 		pk_buf_add_str(out, "maintenance");
 	else

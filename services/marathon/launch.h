@@ -25,6 +25,7 @@ enum refusal {
 	REFUSAL_GPUS,
 	REFUSAL_PORTS,
 	REFUSAL_SCARCE,
+	REFUSAL_CUSTOM, /* Marathon lacks it */
 	REFUSALS,
 };
 
@@ -56,6 +57,7 @@ struct demand {
 	/* These three are NULL until demand_prepare, so that a long queue stays small. */
 	json_t *workload, *roles;
 	struct constraints *constraints;
+	json_t *public_roles; /* in place of `roles` on a public agent; NULL: they do not differ */
 
 	json_t *crowds; /* spread.h: the numbers of instances by agent and by zone */
 	int64_t counted_at, spread_until;
@@ -101,6 +103,8 @@ struct launch {
 void demand_set(struct marathon *m, struct service *s, struct spec *spec, int count,
 		int reservable);
 void demand_prepare(const struct marathon *m, struct demand *d); /* before each round of offers */
+/* Returns the roles whose resources the demand may take from the offer, borrowed; NULL: any. */
+const json_t *demand_roles_at(const struct demand *d, const struct bid *b);
 /* Releases the members of a demand that is in no queue. */
 void demand_release(struct marathon *m, struct demand *d);
 /* Records the verdict on an offer, for /v2/queue. */

@@ -1,7 +1,9 @@
 /* Does an offer suit one more instance, and with which resources? */
+#include "framework/custom_resources.h"
 #include "marathon/kept.h"
 #include "marathon/launch.h"
 #include "marathon/numbers.h"
+#include "mesosproto/well_known.h"
 
 #define DISK_SOURCE(type) MESOS__RESOURCE__DISK_INFO__SOURCE__TYPE__##type
 
@@ -32,7 +34,8 @@ static bool is_remote(const struct marathon *m, const struct demand *d, const st
 
 static bool wastes_gpus(const struct marathon *m, const struct demand *d, const Mesos__Offer *offer)
 {
-	if (m->options->gpu_scheduling == GPU_UNRESTRICTED || d->spec->every_machine)
+	if (m->options->gpu_scheduling == GPU_UNRESTRICTED || d->spec->every_machine ||
+	    attribute_is_true(offer->attributes, offer->n_attributes, ATTRIBUTE_FOUND_GPUS))
 		return false;
 	for (size_t k = 0; k < offer->n_resources; k++)
 		if (strcmp(offer->resources[k]->name, "gpus") == 0)
@@ -49,7 +52,7 @@ static struct verdict judge_agent(struct marathon *m, const struct demand *d, co
 	if ((d->spec->resident && d->reservable <= kept_count_coming(m, d->spec)) ||
 	    !numbers_allow(m, d, NULL))
 		return (struct verdict){ 1u << REFUSAL_RESERVATION, -1 };
-	if (!pool_admits(b->pool, &(struct pool_filter){ .roles = d->roles }))
+	if (!pool_admits(b->pool, &(struct pool_filter){ .roles = demand_roles_at(d, b) }))
 		v.refusals |= 1u << REFUSAL_ROLE;
 	if (v.constraint >= 0 || is_remote(m, d, b))
 		v.refusals |= 1u << REFUSAL_CONSTRAINT;
@@ -151,7 +154,7 @@ static unsigned take_resources(struct marathon *m, const struct demand *d, struc
 	const char *holder = out->instance != NULL
 				     ? pool_label(out->volumes.all[0], POOL_HOLDER_LABEL)
 				     : NULL;
-	struct pool_filter filter = { d->roles, holder };
+	struct pool_filter filter = { demand_roles_at(d, b), holder };
 	const json_t *tasks = value_at(d->workload, "tasks");
 	const json_t *new_volumes = out->instance == NULL ? value_at(d->workload, "persistent")
 							  : NULL;
@@ -167,8 +170,11 @@ static unsigned take_resources(struct marathon *m, const struct demand *d, struc
 				    disk_suits, value_at(item, "persistent"), &out->volumes))
 			refusals |= 1u << REFUSAL_DISK;
 	}
-	json_array_foreach (tasks, k, item)
+	json_array_foreach (tasks, k, item) {
 		refusals |= take_scalars(b, &filter, item, &out->tasks[k]);
+		if (custom_resources_take(item, b->pool, &filter, &out->tasks[k]) != NULL)
+			refusals |= 1u << REFUSAL_CUSTOM;
+	}
 	if (!take_ports(m, d, b, &filter, true, out) || !take_ports(m, d, b, &filter, false, out))
 		refusals |= 1u << REFUSAL_PORTS;
 	return refusals;

@@ -1,7 +1,9 @@
 #include "marathon/reserve_update.h"
 
 #include <math.h>
+#include <stdio.h>
 
+#include "framework/custom_resources.h"
 #include "marathon/kept.h"
 
 #define AMOUNT_MIN 0.0005 /* resources count in thousandths */
@@ -9,15 +11,27 @@
 
 /* What an instance needs besides its volumes and the resources of its live tasks. */
 struct need_more {
-	double scalars[REFUSAL_SCALARS]; /* indexed from REFUSAL_CPUS */
+	/* The usual scalars are indexed from REFUSAL_CPUS, and the custom ones follow. */
+	double scalars[REFUSAL_SCALARS + CUSTOM_RESOURCES_MAX];
+	char custom_names[CUSTOM_RESOURCES_MAX][CUSTOM_RESOURCE_NAME_BYTES_MAX + 1];
+	size_t scalar_count;
 	uint16_t fixed_ports[DEFINITION_PORTS_MAX];
 	size_t fixed_count;
 	int64_t random_count;
 };
 
-static const char *scalar_name(size_t index)
+static const char *scalar_name(const struct need_more *n, size_t index)
 {
-	return refusal_resource((enum refusal)(REFUSAL_CPUS + index));
+	return index < REFUSAL_SCALARS ? refusal_resource((enum refusal)(REFUSAL_CPUS + index))
+				       : n->custom_names[index - REFUSAL_SCALARS];
+}
+
+static double scalar_of(const json_t *workload, const struct need_more *n, size_t index)
+{
+	return index < REFUSAL_SCALARS
+		       ? workload_total(workload, scalar_name(n, index))
+		       : json_number_value(json_object_get(value_at(workload, "customResources"),
+							   scalar_name(n, index)));
 }
 
 static bool has_port(const uint16_t *ports, size_t count, uint16_t port)
@@ -52,11 +66,17 @@ double reserve_volume_lack(const json_t *workload, const Mesos__Resource *volume
 
 static void need_all(const json_t *workload, struct need_more *n)
 {
-	json_t *port;
+	json_t *port, *amount;
+	const char *name;
 	size_t k;
 
-	for (k = 0; k < REFUSAL_SCALARS; k++)
-		n->scalars[k] = workload_total(workload, scalar_name(k));
+	n->scalar_count = REFUSAL_SCALARS;
+	json_object_foreach (value_at(workload, "customResources"), name, amount)
+		if (n->scalar_count < PK_COUNT(n->scalars))
+			snprintf(n->custom_names[n->scalar_count++ - REFUSAL_SCALARS],
+				 sizeof(n->custom_names[0]), "%s", name);
+	for (k = 0; k < n->scalar_count; k++)
+		n->scalars[k] = scalar_of(workload, n, k);
 	json_array_foreach (value_at(workload, "ports"), k, port) {
 		uint16_t fixed = (uint16_t)value_int(port, "hostPort");
 
@@ -81,8 +101,8 @@ static bool need_beyond(const struct instance *i, const struct spec *to, struct 
 		n->scalars[DISK] += fmax(
 			0, value_real(volume, "persistent.size") -
 				   volume_size(has, value_str(volume, "containerPath")));
-	for (k = 0; k < REFUSAL_SCALARS; k++) {
-		n->scalars[k] = fmax(0, n->scalars[k] - workload_total(has, scalar_name(k)));
+	for (k = 0; k < n->scalar_count; k++) {
+		n->scalars[k] = fmax(0, n->scalars[k] - scalar_of(has, n, k));
 		any |= n->scalars[k] >= AMOUNT_MIN;
 	}
 	for (k = 0; k < i->spec->port_count; k++)
@@ -172,11 +192,11 @@ static bool take_need(const struct update *u, const struct need_more *n, struct 
 	struct pool_share has = { 0 };
 	bool fits = true;
 
-	for (size_t k = 0; k < REFUSAL_SCALARS; k++) {
-		double missing = n->scalars[k] - pool_left(pool, &u->held, scalar_name(k));
+	for (size_t k = 0; k < n->scalar_count; k++) {
+		double missing = n->scalars[k] - pool_left(pool, &u->held, scalar_name(n, k));
 
-		if (!pool_take(pool, &u->held, scalar_name(k), n->scalars[k], &has))
-			fits &= pool_take(pool, &u->unreserved, scalar_name(k), missing, more);
+		if (!pool_take(pool, &u->held, scalar_name(n, k), n->scalars[k], &has))
+			fits &= pool_take(pool, &u->unreserved, scalar_name(n, k), missing, more);
 	}
 	for (size_t k = 0; k < n->fixed_count + (size_t)most(n->random_count, 0); k++) {
 		uint16_t port = k < n->fixed_count ? n->fixed_ports[k] : 0;
@@ -412,9 +432,9 @@ static void add_need(const struct instance *i, struct pk_buf *out)
 	struct need_more need = { 0 };
 
 	need_beyond(i, next_version(i), &need);
-	for (size_t k = 0; k < REFUSAL_SCALARS; k++)
+	for (size_t k = 0; k < need.scalar_count; k++)
 		if (need.scalars[k] >= AMOUNT_MIN)
-			pk_buf_printf(out, "%s +%.10g, ", scalar_name(k), need.scalars[k]);
+			pk_buf_printf(out, "%s +%.10g, ", scalar_name(&need, k), need.scalars[k]);
 	if (need.fixed_count > 0)
 		pk_buf_printf(out, "port %u, ", need.fixed_ports[0]);
 	if (need.random_count > 0)

@@ -4,8 +4,7 @@
 #include "marathon/kept.h"
 #include "marathon/resize.h"
 #include "marathon/volumes.h"
-
-#define RESIDENT_ROLE "slave_public" /* the default of apps with persistent volumes */
+#include "mesosproto/well_known.h"
 
 bool access_may_steer(const struct caller *caller, const struct deployment *d,
 		      struct rest_reply *reply)
@@ -59,7 +58,7 @@ static bool check_role(const struct marathon *m, const struct spec *from, const 
 
 	if (strcmp(to->role, m->options->role) == 0 ||
 	    (from != NULL && strcmp(to->role, from->role) == 0) ||
-	    (to->resident && strcmp(to->role, RESIDENT_ROLE) == 0) ||
+	    (to->resident && strcmp(to->role, ROLE_PUBLIC) == 0) ||
 	    (strcspn(to->role, "/") == len && strncmp(to->role, to->id + 1, len) == 0))
 		return true;
 	rest_error(reply, 403, "Only an admin may give %s the role '%s': use '%.*s' or '%s'.",

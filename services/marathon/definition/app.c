@@ -1,6 +1,8 @@
 /* Reading an app: old fields are converted, then the rules that span fields are checked. */
+#include <fnmatch.h>
 #include <stdlib.h>
 
+#include "framework/custom_resources.h"
 #include "framework/task_files.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/rules.h"
@@ -473,10 +475,11 @@ static void check_every_machine(const struct reading *r, struct faults *f)
 	json_array_foreach (value_at(r->app, "constraints"), k, constraint) {
 		const char *word = json_string_value(json_array_get(constraint, 1));
 
-		if (word != NULL && strcasecmp(word, "IS") != 0 && strcasecmp(word, "LIKE") != 0 &&
-		    strcasecmp(word, "UNLIKE") != 0)
-			faults_add(f, "/constraints",
-				   "may use only IS, LIKE and UNLIKE with everyMachine");
+		if (word != NULL &&
+		    fnmatch("@(IS|LIKE|UNLIKE|[LG][TE])", word, FNM_EXTMATCH | FNM_CASEFOLD) != 0)
+			faults_add(
+				f, "/constraints",
+				"may use only IS, LIKE, UNLIKE and comparisons with everyMachine");
 	}
 }
 
@@ -551,6 +554,7 @@ json_t *app_read(const json_t *in, const struct definition_context *c, struct fa
 	drop_empty(app, "acceptedResourceRoles");
 	rules_role(app, value_at(app, "acceptedResourceRoles"), r.resident, c, f);
 	rules_resources(app, value_at(app, "resourceLimits"), f);
+	custom_resources_check(app, f);
 	task_check_environment(app, "env", app, f);
 	constraints_check(value_at(app, "constraints"), "/constraints", f);
 	rules_room(app, "/constraints", f);

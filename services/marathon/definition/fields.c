@@ -176,6 +176,7 @@ const struct schema_field app_fields[] = {
 	{ "numbered", BOOL },
 	RESOURCES,
 	{ "resourceLimits", OBJECT(limits) },
+	{ "customResources", REAL, MAP },
 	{ "executor", TEXT, DEFAULT("") },
 	{ "executorResources", OBJECT(executor_resources) },
 	{ "constraints", ANY, CONSTRAINTS, DEFAULT([]) },

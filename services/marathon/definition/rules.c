@@ -7,12 +7,12 @@
 #include "framework/constraint.h"
 #include "framework/group_names.h"
 #include "marathon/definition/id.h"
+#include "mesosproto/well_known.h"
 
 #define POLICY_NAME_BYTES_MAX 100
 
 #define NAME_BYTES_MAX     63
 #define MESOS_ID_BYTES_MAX 255
-#define DCOS_ROLE          "slave_public"
 #define ALPHANUMERIC       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 void rules_each(const json_t *holder, const char *member, size_t most, rules_item_f *rule,
@@ -64,7 +64,7 @@ static const char *default_role(const json_t *accepted, bool resident,
 	if (strcmp(c->role, "*") != 0)
 		return c->role;
 	if (role == NULL || value_lists(accepted, "*"))
-		role = resident ? DCOS_ROLE : NULL;
+		role = resident ? ROLE_PUBLIC : NULL;
 	if (role == NULL)
 		return c->role;
 	if (!f->strict) /* only a release is read strictly, and a Compose file has no roles */

@@ -1,6 +1,8 @@
 /* Apps and pods in one form; see definition.h. */
 #include "marathon/definition/definition.h"
 
+#include "framework/constraint.h"
+
 struct rename {
 	const char *to, *from;
 };
@@ -261,7 +263,12 @@ bool definition_is_extended(const json_t *definition)
 		json_array_foreach (value_at(definition, fields[k].list), i, item)
 			if (value_at(item, fields[k].member) != NULL)
 				return true;
-	return value_flag(definition, "numbered") || value_flag(definition, "everyMachine");
+	json_auto_t *pod = definition_is_pod(definition) ? workload_of(definition) : NULL;
+
+	return constraints_compare_numbers(
+		       value_at(pod != NULL ? pod : definition, "constraints")) ||
+	       value_count(definition, "customResources") > 0 ||
+	       value_flag(definition, "numbered") || value_flag(definition, "everyMachine");
 }
 
 void definition_set_instances(json_t *definition, int64_t count)

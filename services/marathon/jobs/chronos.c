@@ -4,6 +4,7 @@
 
 #include "base/number.h"
 #include "base/opt.h"
+#include "framework/custom_resources.h"
 #include "jobs/engine.h"
 
 static bool is_name(const char *name)
@@ -70,6 +71,7 @@ json_t *chronos_read(const struct jobs *all, const json_t *in, struct faults *f)
 			  value_at(job, "parents"), "/parents", f);
 
 	json_auto_t *plan = chronos_plan(all, job);
+	custom_resources_check(value_at(plan, "task"), f);
 	size_t mark = faults_enter(f, "/container");
 	job_check_container(value_at(plan, "task"), f);
 	faults_leave(f, mark);

@@ -1,6 +1,7 @@
 /* Launches waiting runs on offers. */
 #include <inttypes.h>
 
+#include "framework/custom_resources.h"
 #include "framework/pool.h"
 #include "framework/requests.h"
 #include "framework/value_message.h"
@@ -36,8 +37,10 @@ static const char *take(struct offered *o, const struct job *j, struct pool_shar
 			return resources[k];
 		}
 	}
-	pool_commit(o->pool);
-	return NULL;
+	const char *lack = custom_resources_take(task, o->pool, NULL, share);
+
+	(lack != NULL ? pool_undo : pool_commit)(o->pool);
+	return lack;
 }
 
 /* Chronos puts a run's arguments last in a task id. The run's id stands in that place, to keep two

@@ -1,4 +1,5 @@
 /* Metronome's definitions: checking them, and their plan. */
+#include "framework/custom_resources.h"
 #include "framework/group_names.h"
 #include "framework/task_files.h"
 #include "framework/task_variables.h"
@@ -71,6 +72,7 @@ static void check_run(const json_t *run, const json_t *task, struct faults *f)
 		faults_add(f, "/ucr/privileged", "is not supported: use docker");
 	job_check_container(task, f);
 	task_files_check(task, f);
+	custom_resources_check(task, f);
 	parameters_check(run, f);
 	group_names_check(NULL, task, f);
 	task_check_environment(run, "env", run, f);

@@ -129,6 +129,8 @@ void job_store(struct jobs *all, const struct job *j)
 	char *name = name_of(j);
 
 	if (value_count(j->plan, "task.files") + value_count(j->plan, "task.parameters") > 0 ||
+	    value_count(j->plan, "task.customResources") > 0 ||
+	    constraints_compare_numbers(value_at(j->plan, "task.constraints")) ||
 	    group_aliases(value_at(j->plan, "task")) != NULL)
 		json_object_set_new(v, "format", json_integer(FORMAT_NEWEST));
 	else if (j->extended)

@@ -4,7 +4,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from agent.container.machine import CGROUP_VARIABLE, CGROUPS_V2, ISOLATION, Agent, contains, info, sh, shared
+from agent.container.machine import (CGROUP_VARIABLE, CGROUPS_V2, ISOLATION, Agent, contains, info, launch_group, plain,
+                                     sh, shared)
 from lab.basics import BUILD, wait_for
 from lab.framework import scalars
 from lab.scenarios import expect, scenario
@@ -12,10 +13,6 @@ from lab.web import Json
 
 OOM = ("REASON_CONTAINER_LIMITATION_MEMORY", "Memory limit exceeded")
 HOG = "dd if=/dev/zero of=/dev/null bs=500M count=1"
-
-
-def plain(**fields: object) -> Json:
-    return {"type": "MESOS", **fields}
 
 
 @scenario
@@ -87,14 +84,6 @@ def missing_at_start() -> None:
                   work_dir=poor / "l/auto")
     contains("the log", agent.daemon.log(), "mesos (no cgroups, images without overlay, ", "AppArmor", "docker (")
     expect("an image", agent.run("cat /www/index.html", info("mesos", m.image)), "hello")
-
-
-def launch_group(agent: Agent, executor: str, container: Json, *tasks: Json) -> list[str]:
-    operation = {"type": "LAUNCH_GROUP", "launch_group": {"task_group": {"tasks": tasks}, "executor": {
-        "type": "DEFAULT", "executor_id": {"value": executor}, "framework_id": {"value": agent.framework.id},
-        "resources": scalars(cpus=0.1, mem=32, disk=32), "container": container}}}
-    agent.accept(operation)
-    return [one["name"] for one in tasks]
 
 
 @scenario

@@ -20,7 +20,7 @@ from lab import web
 from lab.basics import BUILD, need, on_signals_exit, wait_for
 from lab.cluster import Cluster
 from lab.daemon import Daemon
-from lab.framework import ENDED, Framework, task, thousandths
+from lab.framework import ENDED, Framework, scalars, task, thousandths
 from lab.scenarios import Broken
 from lab.web import Json
 
@@ -213,6 +213,24 @@ class Agent:
 
     def cached(self, folder: str) -> list[str]:
         return [os.path.basename(path) for path in sorted(glob.glob(f"{self.work_dir}/images/{folder}/*"))]
+
+
+def plain(**fields: object) -> Json:
+    return {"type": "MESOS", **fields}
+
+
+def launch_group(agent: Agent, executor: str, container: Json, *tasks: Json) -> list[str]:
+    operation = {"type": "LAUNCH_GROUP", "launch_group": {"task_group": {"tasks": tasks}, "executor": {
+        "type": "DEFAULT", "executor_id": {"value": executor}, "framework_id": {"value": agent.framework.id},
+        "resources": scalars(cpus=0.1, mem=32, disk=32), "container": container}}}
+    agent.accept(operation)
+    return [one["name"] for one in tasks]
+
+
+def inside(agent: Agent, name: str, shell: str, text: str = "") -> tuple[int, str, str]:
+    done = subprocess.run(agent.cli("exec", "-i", name, "sh", "-c", shell), input=text, capture_output=True, text=True,
+                          timeout=120)
+    return done.returncode, done.stdout.strip(), done.stderr.strip()
 
 
 class Machine:

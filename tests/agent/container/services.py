@@ -10,7 +10,7 @@ from pathlib import Path
 
 from agent.container.images import logins
 from agent.container.isolation import HOG
-from agent.container.machine import HOST_ADDRESS, KINDS, Agent, contains, info, shared
+from agent.container.machine import HOST_ADDRESS, KINDS, Agent, contains, info, inside, shared
 from agent.container.parity import CGROUP_FILES, SERVER, page
 from lab import web
 from lab.basics import ROOT, free_port, wait_for
@@ -21,12 +21,6 @@ from lab.web import Json
 
 LIMITS = f"cd /sys/fs/cgroup; echo $(cut -d' ' -f1 {' '.join(CGROUP_FILES)})"
 UNTIL_THROTTLED = "until grep -qs 'nr_throttled [1-9]' /sys/fs/cgroup/cpu.stat /sys/fs/cgroup/cpu/cpu.stat; do :; done"
-
-
-def inside(agent: Agent, name: str, shell: str, text: str = "") -> tuple[int, str, str]:
-    done = subprocess.run(agent.cli("exec", "-i", name, "sh", "-c", shell), input=text, capture_output=True, text=True,
-                          timeout=120)
-    return done.returncode, done.stdout.strip(), done.stderr.strip()
 
 
 def read_until(fd: int, want: bytes) -> None:

@@ -8,8 +8,7 @@ import tarfile
 from pathlib import Path
 
 from agent.container.images import layer
-from agent.container.isolation import launch_group, plain
-from agent.container.machine import KINDS, Agent, contains, info, sh, shared
+from agent.container.machine import KINDS, Agent, contains, info, launch_group, plain, sh, shared
 from lab.basics import wait_for
 from lab.cluster import Cluster
 from lab.framework import Framework

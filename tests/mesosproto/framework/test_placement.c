@@ -18,7 +18,9 @@ static void test_each_operator_admits_the_right_agents(void **state)
 		{ "CLUSTER", NULL, "aaa...a." }, { "CLUSTER", "b", "...b...b" },
 		{ "GROUP_BY", "3", "a..b2.ab" }, { "GROUP_BY", NULL, "aaab2..b" },
 		{ "IS", "2.0", "....2..." },     { "LIKE", "|b|\\d", "...b2..b" },
-		{ "UNLIKE", "a", "...b2-.b" },
+		{ "UNLIKE", "a", "...b2-.b" },   { "LT", "10", "....2..." },
+		{ "LE", "2", "....2..." },       { "GT", "2", "........" },
+		{ "GE", "-2e0", "....2..." },
 	};
 
 	(void)state;

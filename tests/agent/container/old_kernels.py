@@ -1,0 +1,79 @@
+"""make old-kernels-check: the daemons under a seccomp filter that answers newer system calls with ENOSYS.
+
+The filter hides whole calls. It cannot hide the newer flags of older calls. Needs root.
+"""
+import ctypes
+import errno
+import os
+import struct
+import subprocess
+import sys
+from pathlib import Path
+
+from agent.container.machine import KINDS, Agent, contains, in_namespaces, info, open_machine
+from lab.basics import BUILD, wait_for
+from lab.scenarios import expect, run, scenario
+
+# Since Linux 5.1, a new system call has the same number on all architectures.
+LAST_CALL = {"5.14": 447, "5.4": 435, "5.2": 433}
+PR_SET_SECCOMP, SECCOMP_MODE_FILTER = 22, 2
+LOAD_NUMBER, JUMP_IF_ABOVE, RETURN = 0x20, 0x25, 0x06
+RET_ERRNO, RET_ALLOW = 0x00050000, 0x7fff0000
+
+
+def become(version: str) -> None:
+    """Takes the newer calls from this thread and its later children, for good."""
+    rows = [(LOAD_NUMBER, 0, 0, 0), (JUMP_IF_ABOVE, 0, 1, LAST_CALL[version]),
+            (RETURN, 0, 0, RET_ERRNO | errno.ENOSYS), (RETURN, 0, 0, RET_ALLOW)]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *row) for row in rows))
+    program = struct.pack("HP", len(rows), ctypes.addressof(code))
+    expect("loading the filter", ctypes.CDLL(None).prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, program, 0, 0), 0)
+
+
+def output_on(version: str, *command: str) -> tuple[int, str]:
+    done = subprocess.run([f"{BUILD}/{command[0]}", *command[1:]], preexec_fn=lambda: become(version), text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300)
+    return done.returncode, done.stdout
+
+
+@scenario
+def daemons_name_what_is_missing() -> None:
+    for command in (("paddock-agent", "--master=127.0.0.1:1", "--port=0", "--work_dir=/run/agent"),
+                    ("paddock-lb", "--marathon=http://127.0.0.1:1", "--group=external", "--work_dir=/run/lb")):
+        status, said = output_on("5.2", *command)
+        expect(f"{command[0]} fails", status != 0, True)
+        contains(command[0], said, "needs Linux 5.3 or later", "pidfd_open")
+
+
+@scenario
+def demo_on_5_4() -> None:
+    status, said = output_on("5.4", "paddock", "demo")
+    expect(said, status, 0)
+
+
+@scenario
+def tasks_on_5_14_and_5_4() -> None:
+    with open_machine() as m:
+        become("5.14")
+        agent = Agent(m, containerizers="auto", isolation=None, image_providers=None)
+        for kind in KINDS:
+            expect("an image on a bridge", agent.run("cat /www/index.html", info(kind, m.image, ("bridge",))), "hello")
+
+        become("5.4")
+        agent = Agent(m, containerizers="auto", isolation=None, image_providers=None, gc_delay="3secs")
+        contains("the log", agent.daemon.log(), "kernel.too_old", "Linux 5.12 or later", "mount_setattr")
+        expect("a command's descriptors", agent.run("exec ls /proc/self/fd").split(), ["0", "1", "2", "3"])
+        agent.fails(agent.start(":", info("mesos", m.image)), "it needs Linux 5.12")
+        expect("an image under the Engine", agent.run("cat /www/index.html", info("docker", m.image)), "hello")
+
+        kept = Path(m.folder, "kept")
+        (kept / "file").mkdir(parents=True)
+        name = agent.start(f"mkdir -p a/b mounted; ln -s {kept} a/link; mount --bind {kept} mounted")
+        expect("its end", agent.end(name)["state"], "TASK_FINISHED")
+        wait_for("the removal to stop at the mount", lambda: "is something mounted there?" in agent.daemon.log())
+        expect("the rest of the sandbox", list(Path(agent.work_dir).rglob("link")), [])
+        expect("the files behind a link and a mount", os.listdir(kept), ["file"])
+
+
+if __name__ == "__main__":
+    sys.exit(in_namespaces(lambda: run("old kernels")))
