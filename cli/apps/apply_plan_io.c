@@ -202,7 +202,7 @@ static int plan_secret(struct apply *a, const char *name, const char *wanted)
 {
 	struct remote *r = a->remote;
 	struct pk_buf present = PK_BUF_INIT;
-	int rc = secret_name_in_vault(name) != NULL ? 0 : apply_ask_secret(r, "GET", name, NULL);
+	int rc = secret_name_is_external(name) ? 0 : apply_ask_secret(r, "GET", name, NULL);
 
 	if (wanted == NULL && rc == PK_ENOENT)
 		return pk_err_set(&r->err, PK_ESTATE,

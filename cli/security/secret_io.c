@@ -254,7 +254,7 @@ int cmd_secret_set(struct remote *r)
 
 int cmd_secret_get(struct remote *r)
 {
-	if (secret_name_in_vault(name_of(r)) == NULL && secret_name_check(name_of(r), &r->err) != 0)
+	if (!secret_name_is_external(name_of(r)) && secret_name_check(name_of(r), &r->err) != 0)
 		return r->err.code;
 	int rc = ask(r, (struct request){ .method = "GET", .media = MEDIA_BYTES }, NULL);
 	if (rc != 0)

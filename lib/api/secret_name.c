@@ -26,6 +26,16 @@ const char *secret_name_in_vault(const char *name)
 	return after(name, SECRET_VAULT_PREFIX);
 }
 
+const char *secret_name_in_aws(const char *name)
+{
+	return after(name, SECRET_AWS_PREFIX);
+}
+
+bool secret_name_is_external(const char *name)
+{
+	return secret_name_in_vault(name) != NULL || secret_name_in_aws(name) != NULL;
+}
+
 int secret_name_check(const char *name, struct pk_err *err)
 {
 	if (strlen(name) > SECRET_NAME_BYTES_MAX)
@@ -35,6 +45,10 @@ int secret_name_check(const char *name, struct pk_err *err)
 		return pk_err_set(err, PK_EINVAL,
 				  "names below vault/ belong to HashiCorp Vault: change the secret "
 				  "there, or choose another name");
+	if (secret_name_in_aws(name) != NULL)
+		return pk_err_set(err, PK_EINVAL,
+				  "names that begin with aws: belong to AWS Secrets Manager: "
+				  "change the secret there");
 	for (const char *at = name;; at++) {
 		size_t len = strspn(at, NAME_CHARACTERS);
 

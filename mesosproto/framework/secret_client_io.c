@@ -31,8 +31,8 @@
 #define CHANGES_MS       30000
 #define CONNECT_MS       2000
 
-/* Each lane has one request under way, so that a slow Vault holds up no other secret. */
-enum lane_kind { LANE_OWN, LANE_VAULT, LANES };
+/* Each lane has one request under way, so that a slow Vault or AWS holds up no stored secret. */
+enum lane_kind { LANE_OWN, LANE_EXTERNAL, LANES };
 
 struct entry {
 	UT_hash_handle hh;
@@ -132,7 +132,7 @@ static struct entry *entry_ensure(struct secret_client *c, const char *path, con
 	if (e != NULL || HASH_COUNT(c->entries) >= SECRET_CLIENT_ENTRIES_MAX)
 		return e;
 	e = pk_alloc(sizeof(*e) + c->key.len);
-	*e = (struct entry){ .lane = secret_name_in_vault(name) != NULL ? LANE_VAULT : LANE_OWN,
+	*e = (struct entry){ .lane = secret_name_is_external(name) ? LANE_EXTERNAL : LANE_OWN,
 			     .state = SECRET_ASKED,
 			     .read_ms = -1 };
 	memcpy(e->key, c->key.data, c->key.len);
@@ -216,7 +216,7 @@ static void take_result(struct lane *l, struct entry *e, const json_t *result)
 		e->read_ms = l->sent_ms;
 		e->wanted = false;
 	}
-	if (e->lane == LANE_VAULT && e->check_ms != 0)
+	if (e->lane == LANE_EXTERNAL && e->check_ms != 0)
 		e->check_ms = net_now_ms(c->loop) +
 			      (e->state == SECRET_KNOWN ? c->vault_refresh_ms : RECHECK_MS);
 }
@@ -246,7 +246,7 @@ static void lane_fill(struct lane *l, bool for_launch, json_t *items)
 {
 	struct secret_client *c = l->client;
 	enum lane_kind kind = (enum lane_kind)(l - c->lanes);
-	size_t count_max = kind == LANE_VAULT ? VAULT_BATCH_MAX : BATCH_MAX;
+	size_t count_max = kind == LANE_EXTERNAL ? VAULT_BATCH_MAX : BATCH_MAX;
 
 	for (struct entry *e = c->entries; e != NULL && l->count < count_max; e = e->hh.next) {
 		if (e->lane != kind || e->sent ||

@@ -1,7 +1,8 @@
-/* tests/fuzz/fuzz_secrets.c - requests about secrets, the settings for Vault, its paths and its answers. */
+/* tests/fuzz/fuzz_secrets.c - requests about secrets, and the settings, paths and answers of Vault and AWS. */
 #include "api/secret_name.h"
 #include "api/value.h"
 #include "base/mem.h"
+#include "secrets/aws.h"
 #include "secrets/secret_body.h"
 #include "secrets/vault.h"
 
@@ -10,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void check_reference(const char *text, const json_t *settings)
 {
 	struct pk_buf target = PK_BUF_INIT;
-	struct vault_reference r;
+	struct external_reference r;
 
 	if (secret_name_check(text, NULL) == 0)
 		PK_ASSERT(secret_name_check_user(text, text, NULL) == 0);
@@ -20,7 +21,7 @@ static void check_reference(const char *text, const json_t *settings)
 	PK_ASSERT(strstr(pk_buf_str(&target), "/../") == NULL);
 	PK_ASSERT(strpbrk(pk_buf_str(&target), "?# \r\n") == NULL);
 	pk_ignore(vault_check_user(settings, r.path, "/shop/web", NULL), "any answer is right");
-	vault_reference_release(&r);
+	external_reference_release(&r);
 	pk_buf_release(&target);
 }
 
@@ -54,6 +55,29 @@ static void check_answer(const json_t *answer)
 	pk_buf_release(&out);
 }
 
+static void check_aws(const json_t *in, const char *text)
+{
+	json_auto_t *settings = aws_settings_read(in, NULL);
+	struct external_reference r = { 0 };
+	struct aws_request q = { 0 };
+	struct pk_buf out = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+
+	if (aws_reference_parse(&r, text, NULL) == 0)
+		PK_ASSERT(strchr(r.path, ':') == NULL);
+	if (settings != NULL) {
+		aws_request_make(&q, settings, "a", 1);
+		PK_ASSERT(strpbrk(pk_buf_str(&q.authorization), "\r\n") == NULL &&
+			  strpbrk(pk_buf_str(&q.host), "\r\n") == NULL);
+	}
+	PK_ASSERT(aws_refusal(400, in, &err) != 0 && strchr(err.text, '\n') == NULL);
+	pk_ignore(aws_read_value(in, NULL, &out, &err), "any answer is right");
+	pk_ignore(aws_read_value(in, "user", &out, &err), "any answer is right");
+	pk_buf_release(&out);
+	aws_request_release(&q);
+	external_reference_release(&r);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct pk_bytes in = pk_bytes(data, size);
@@ -67,6 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	check_reference(text, rules);
 	check_settings(tree);
 	check_answer(tree);
+	check_aws(tree, text);
 	free(text);
 	return 0;
 }

@@ -3,7 +3,7 @@
     spark_home = conda.package("pyspark") + "/pyspark"
     vault = conda.program("vault")
 
-A package is installed once, without its dependencies, into PADDOCK_TEST_TOOLS (default: tools/ in the build folder).
+A package is installed once, mostly without its dependencies, into PADDOCK_TEST_TOOLS (default: tools/ in the build folder).
 Where it cannot be had, the test ends with exit status 77 and says why. Call these functions before starting a cluster.
 """
 import fcntl
@@ -24,6 +24,7 @@ VERSIONS = {
     "kubernetes-helm": "4.2.0",
     "kubernetes-node": "1.34.3",
     "kubernetes-server": "1.34.3",
+    "moto": "5.1.22",
     "openjdk": "21",
     "opensearch": "3.5.0",
     "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load
@@ -31,6 +32,7 @@ VERSIONS = {
     "seaweedfs": "4.18",
     "vault": "2.0.1",
 }
+NEED_DEPENDENCIES = {"moto"}
 
 
 def not_run(reason: str) -> NoReturn:
@@ -53,7 +55,8 @@ def package(name: str, version: Optional[str] = None) -> str:
             not_run(f"{spec} comes from conda-forge, and there is no micromamba on PATH to install it")
         shutil.rmtree(prefix, ignore_errors=True)
         done = subprocess.run(["micromamba", "create", "-qy", "-p", str(prefix), "--override-channels", "-c",
-                               "conda-forge", "--no-deps", spec], capture_output=True, text=True, check=False)
+                               "conda-forge", *([] if name in NEED_DEPENDENCIES else ["--no-deps"]), spec],
+                              capture_output=True, text=True, check=False)
         if done.returncode != 0:
             not_run(f"micromamba cannot install {spec} from conda-forge:\n{done.stderr.strip()}")
         complete.touch()

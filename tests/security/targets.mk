@@ -31,7 +31,10 @@ bench-gateway: $(SECURE_LAB)
 
 ## make stored-secrets-check   secrets from the command line to the task, and their changes; ONLY=files,restart
 ## make vault-check   secrets from a real Vault, which it installs from conda-forge unless one is on PATH
-.PHONY: stored-secrets-check vault-check
+## make aws-check     secrets from moto, an emulator of AWS, which it installs from conda-forge
+.PHONY: stored-secrets-check vault-check aws-check
+aws-check: $(SECURE_LAB)
+	@$(PROVE) tests/security/aws.py
 stored-secrets-check: $(SECURE_LAB)
 	@$(PROVE) tests/security/stored_secrets.py
 vault-check: $(SECURE_LAB)

@@ -21,7 +21,7 @@
 #define HELD_MAX              256
 #define VERSION_MASK          ((UINT64_C(1) << 53) - 1)
 
-struct vault_item {
+struct external_item {
 	struct pending *call;
 	json_t *item; /* lies in the call's state */
 };
@@ -57,16 +57,17 @@ static void finish(struct pending *c)
 
 	if (--c->reads > 0)
 		return;
-	const json_t *settings = c->all->vault != NULL ? vault_settings(c->all->vault) : NULL;
+	int64_t refresh_s = external_refresh_s(c->all);
+
 	results = json_array();
 	json_array_foreach (c->state, k, item)
 		json_array_append(results, value_at(item, "result"));
 	pending_reply(c, 200,
-		      json_pack("{so sO*}", "secrets", results, "vault_refresh_s",
-				value_at(settings, "refresh_s")));
+		      json_pack("{so so*}", "secrets", results, "vault_refresh_s",
+				refresh_s > 0 ? json_integer(refresh_s) : NULL));
 }
 
-/* Version 1 of Vault's engine counts no versions, so a digest of the value serves for both. */
+/* Version 1 of Vault's engine counts no versions, so a digest of the value serves for all sources. */
 static int64_t version_of(struct pk_bytes value)
 {
 	uint8_t digest[32];
@@ -75,9 +76,9 @@ static int64_t version_of(struct pk_bytes value)
 	return (int64_t)((pk_get_le64(digest) & VERSION_MASK) | 1);
 }
 
-static void on_vault_value(void *owner, struct pk_bytes value, const struct pk_err *result)
+static void on_external_value(void *owner, struct pk_bytes value, const struct pk_err *result)
 {
-	struct vault_item *v = owner;
+	struct external_item *v = owner;
 	struct pk_buf encoded = PK_BUF_INIT;
 
 	pk_base64_encode(value, &encoded);
@@ -91,23 +92,21 @@ static void on_vault_value(void *owner, struct pk_bytes value, const struct pk_e
 	free(v);
 }
 
-static int resolve_in_vault(struct pending *c, json_t *item, const char *text, struct pk_err *err)
+static int resolve_external(struct pending *c, json_t *item, const char *name, struct pk_err *err)
 {
-	struct vault *vault = c->all->vault;
-	struct vault_reference reference;
+	struct external_item *waiting = pk_memdup(&(struct external_item){ c, item },
+						  sizeof(*waiting));
+	struct external_secret secret;
+	int rc = external_find(c->all, name, &secret, err);
 
-	if (vault == NULL)
-		return (*err = c->all->no_vault).code;
-	if (vault_reference_parse(&reference, text, err) != 0)
-		return err->code;
-	int rc = vault_check_user(vault_settings(vault), reference.path, value_str(item, "for"),
-				  err);
-	if (rc == 0) {
+	if (rc == 0)
+		rc = external_read(c->all, &secret, value_str(item, "for"), on_external_value,
+				   waiting, err);
+	if (rc == 0)
 		c->reads++;
-		vault_read(vault, &reference, on_vault_value,
-			   pk_memdup(&(struct vault_item){ c, item }, sizeof(struct vault_item)));
-	}
-	vault_reference_release(&reference);
+	else
+		free(waiting);
+	external_reference_release(&secret.reference);
 	return rc;
 }
 
@@ -130,11 +129,11 @@ static void resolve(struct pending *c)
 
 	c->reads = 1;
 	json_array_foreach (c->state, k, item) {
-		const char *name = value_str(item, "name"), *in_vault = secret_name_in_vault(name);
+		const char *name = value_str(item, "name");
 		struct pk_err err = PK_ERR_INIT;
 
-		if ((in_vault != NULL ? resolve_in_vault(c, item, in_vault, &err)
-				      : resolve_own(c, item, name, &err)) != 0)
+		if ((secret_name_is_external(name) ? resolve_external : resolve_own)(c, item, name,
+										     &err) != 0)
 			item_fail(c, item, &err);
 	}
 	finish(c);
@@ -157,12 +156,14 @@ void secrets_resolve(void *owner, const struct request *q)
 /* Revisions are random, so their sum names a state, and names it alike at every gateway. */
 static int64_t fingerprint(struct secrets *s)
 {
-	const struct document *vault = table_get(s->vault_table, VAULT_KEY);
+	const struct document *vault = table_get(s->vault_table, SETTINGS_KEY);
+	const struct document *aws = table_get(s->aws_table, SETTINGS_KEY);
 
 	if (s->fingerprint == 0)
 		for (const struct document *d = table_first(s->table); d != NULL; d = table_next(d))
 			s->fingerprint += (uint64_t)d->revision;
-	return (int64_t)((s->fingerprint + (uint64_t)(vault != NULL ? vault->revision : 0)) &
+	return (int64_t)((s->fingerprint + (uint64_t)(vault != NULL ? vault->revision : 0) +
+			  (uint64_t)(aws != NULL ? aws->revision : 0)) &
 			 VERSION_MASK);
 }
 

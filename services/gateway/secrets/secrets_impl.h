@@ -13,38 +13,42 @@
 #include "api/secret_name.h"
 #include "api/value.h"
 #include "base/mem.h"
+#include "secrets/aws_io.h"
 #include "secrets/secrets_io.h"
 #include "secrets/vault_io.h"
 
 #define SECRET_FORMAT 1
-#define VAULT_KEY     "default" /* of the settings in their table */
+#define SETTINGS_KEY  "default" /* of the settings for Vault or AWS, in their table */
 
 struct pending;
 typedef void pending_step_f(struct pending *c);
 
-/* A request that waits: for the store, for Vault, or for a change. */
+/* A request that waits: for the store, for Vault or AWS, or for a change. */
 struct pending {
 	LIST_ENTRY(pending) next;
 	struct secrets *all;
 	struct request q;
 	pending_step_f *step;
-	unsigned success;        /* the status that follows a write */
-	json_t *state;           /* owned; the handler's own */
-	size_t reads;            /* of Vault, under way */
-	size_t data_bytes;       /* of the values in the answer */
-	struct vault *candidate; /* owned: settings that are being tried */
-	int64_t held_until_ms;   /* not 0: it waits for a change */
+	unsigned success;             /* the status that follows a write */
+	json_t *state;                /* owned; the handler's own */
+	size_t reads;                 /* of Vault or AWS, under way */
+	size_t data_bytes;            /* of the values in the answer */
+	struct vault *candidate;      /* owned: settings that are being tried */
+	struct aws *aws_candidate;    /* likewise */
+	struct table *settings_table; /* in which they are to be saved */
+	int64_t held_until_ms;        /* not 0: it waits for a change */
 };
 
 struct secrets {
 	struct net_loop *loop;
 	struct documents *documents;
-	struct table *table, *vault_table;
-	/* VAULT_KEY: {"revision" of the settings, "at_ms"}, for the last login that Vault has refused */
+	struct table *table, *vault_table, *aws_table;
+	/* SETTINGS_KEY: {"revision" of the settings, "at_ms"}, for the last login that Vault has refused */
 	struct table *refusal_table;
 	struct router router;
 	struct vault *vault; /* NULL: see `no_vault` */
-	struct pk_err no_vault;
+	struct aws *aws;     /* NULL: see `no_aws` */
+	struct pk_err no_vault, no_aws;
 	struct net_timer *holding;
 	uint64_t fingerprint;             /* of all revisions in `table`; 0: to be computed */
 	int64_t certificates_fingerprint; /* likewise, of the secrets for balancers */
@@ -78,6 +82,29 @@ void secrets_release_held(void *secrets); /* answers those of secrets_changes wh
 
 /* certificates_io.c */
 route_f secrets_get_certificates, secrets_put_certificate;
+
+/* external_io.c */
+struct external_secret {
+	bool in_aws;
+	struct external_reference reference;
+	const json_t *settings; /* of its source, borrowed; NULL: that is not set up */
+};
+/* Parses a name for which secret_name_is_external holds. PK_EINVAL. Release out->reference in any case. */
+PK_CHECKED int external_find(const struct secrets *s, const char *name, struct external_secret *out,
+			     struct pk_err *err);
+/* Begins a read, for the app or job `user` unless that is NULL. After a failure, `done` is not called. */
+PK_CHECKED int external_read(struct secrets *s, const struct external_secret *e, const char *user,
+			     external_done_f *done, void *owner, struct pk_err *err);
+int64_t external_refresh_s(
+	const struct secrets *s); /* the shorter of both sources; 0: there is none */
+json_t *external_settings_body(const struct pending *c,
+			       struct pk_err *err); /* returns an owned object, or NULL */
+/* These end a probe for the call that is their owner: they answer with c->state, or save it in c->settings_table. */
+external_done_f external_on_state, external_on_tried;
+
+/* aws_routes_io.c */
+route_f aws_settings_get, aws_settings_put, aws_settings_delete;
+void aws_settings_changed(void *secrets);
 
 /* vault_routes_io.c */
 route_f vault_settings_get, vault_settings_put, vault_settings_delete;

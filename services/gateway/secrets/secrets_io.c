@@ -19,6 +19,7 @@ void pending_free(struct pending *c)
 	LIST_REMOVE(c, next);
 	documents_forget(c->all->documents, c);
 	vault_close(c->candidate);
+	aws_close(c->aws_candidate);
 	json_decref(c->state);
 	free(c);
 }
@@ -181,6 +182,12 @@ static const struct route routes[] = {
 	  .help = "Tries new settings for Vault, and saves them if they work." },
 	{ SECRETS_PREFIX "/vault", "DELETE", REALM_READWRITE, 0, vault_settings_delete,
 	  .need = NEED_ADMIN, .help = "Removes the settings for Vault." },
+	{ SECRETS_PREFIX "/aws", "GET", REALM_READONLY, 0, aws_settings_get, .need = NEED_ADMIN,
+	  .help = "Shows the settings for AWS Secrets Manager, and whether it accepts the key." },
+	{ SECRETS_PREFIX "/aws", "PUT", REALM_READWRITE, 0, aws_settings_put, .need = NEED_ADMIN,
+	  .help = "Tries new settings for AWS, and saves them if they work." },
+	{ SECRETS_PREFIX "/aws", "DELETE", REALM_READWRITE, 0, aws_settings_delete,
+	  .need = NEED_ADMIN, .help = "Removes the settings for AWS." },
 	{ SECRETS_PREFIX "/resolve", "POST", REALM_CLIENT, ROUTE_OWN_AUDIT, secrets_resolve,
 	  .need = NEED_DAEMON, .daemons = "scheduler",
 	  .help = "Gives the scheduler the secrets of apps and jobs." },
@@ -224,6 +231,11 @@ struct secrets *secrets_open(struct net_loop *l, struct documents *documents)
 						   .sealed = true,
 						   .owner = s,
 						   .changed = vault_settings_changed });
+	s->aws_table = documents_table(documents,
+				       &(struct table_config){ .name = "aws",
+							       .sealed = true,
+							       .owner = s,
+							       .changed = aws_settings_changed });
 	s->router = (struct router){
 		.loop = l,
 		.body_bytes_max = 8 * SECRET_VALUE_BYTES_MAX, /* JSON may escape each byte */
@@ -242,6 +254,7 @@ void secrets_close(struct secrets *s)
 		return;
 	s->closing = true;
 	vault_close(s->vault);
+	aws_close(s->aws);
 	for (struct pending *c = LIST_FIRST(&s->calls), *next; c != NULL; c = next) {
 		next = LIST_NEXT(c, next);
 		pending_free(c);

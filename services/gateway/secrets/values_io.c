@@ -112,7 +112,7 @@ static void read_own(struct pending *c)
 	pk_buf_release(&value);
 }
 
-static void on_vault_value(void *owner, struct pk_bytes value, const struct pk_err *result)
+static void on_external_value(void *owner, struct pk_bytes value, const struct pk_err *result)
 {
 	if (result->code == 0)
 		reply_value(owner, value, NULL);
@@ -121,11 +121,9 @@ static void on_vault_value(void *owner, struct pk_bytes value, const struct pk_e
 }
 
 /* A user may read what an app could read that the user may deploy. */
-static bool may_read_in_vault(const struct pending *c, const char *path)
+static bool may_read_external(const struct pending *c, const struct external_secret *secret)
 {
-	json_auto_t *groups = c->all->vault != NULL
-				      ? vault_groups(vault_settings(c->all->vault), path)
-				      : NULL;
+	json_auto_t *groups = external_groups(secret->settings, secret->reference.path);
 	json_t *group;
 	size_t k;
 
@@ -135,20 +133,18 @@ static bool may_read_in_vault(const struct pending *c, const char *path)
 	return caller_may(c->q.caller, RIGHT_ADMINISTER, "/");
 }
 
-static void read_in_vault(struct pending *c)
+static void read_external(struct pending *c)
 {
-	struct vault_reference reference = { 0 };
 	struct pk_err err = PK_ERR_INIT;
+	struct external_secret secret;
 
-	if (vault_reference_parse(&reference, secret_name_in_vault(name_of(c)), &err) != 0)
+	if (external_find(c->all, name_of(c), &secret, &err) != 0)
 		pending_fail(c, &err);
-	else if (!may_read_in_vault(c, reference.path))
+	else if (!may_read_external(c, &secret))
 		forbid(c, "secret.read", "read");
-	else if (c->all->vault == NULL)
-		fail_read(c, c->all->no_vault);
-	else
-		vault_read(c->all->vault, &reference, on_vault_value, c);
-	vault_reference_release(&reference);
+	else if (external_read(c->all, &secret, NULL, on_external_value, c, &err) != 0)
+		fail_read(c, err);
+	external_reference_release(&secret.reference);
 }
 
 /* `array` is DC/OS's list, relative to the path. `secrets` has whole names, and more about each. */
@@ -179,8 +175,8 @@ void secret_get(void *owner, const struct request *q)
 
 	if (*name_of(c) == '\0' || (wants_list != NULL && strcasecmp(wants_list, "false") != 0))
 		pending_after_sync(c, list);
-	else if (secret_name_in_vault(name_of(c)) != NULL)
-		pending_after_sync(c, read_in_vault);
+	else if (secret_name_is_external(name_of(c)))
+		pending_after_sync(c, read_external);
 	else if (admit(c, RIGHT_SECRET_READ, "secret.read", "read"))
 		pending_after_sync(c, read_own);
 }

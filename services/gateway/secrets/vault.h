@@ -6,22 +6,14 @@
  *      "allow": [{"path": "secret/shop", "group": "/shop"}], "refresh_s": 30,
  *      "namespace": "admin", "proxy": "http://proxy.example.com:3128"}
  *
- * A rule in `allow` gives everything below a path of Vault to everything below a group. A segment that
- * is a star matches any name in the path, and stands for that name in the group.
- *
  * Source: the HTTP API of Vault 2.0, as observed.
  */
 #ifndef PK_SECRETS_VAULT_H
 #define PK_SECRETS_VAULT_H
 
-#include <jansson.h>
+#include "secrets/external.h"
 
-#include "base/bytes.h"
-#include "base/err.h"
-
-#define VAULT_FORMAT            1
-#define VAULT_RULES_MAX         1000
-#define VAULT_REFRESH_S_DEFAULT 30
+#define VAULT_FORMAT 1
 
 /* Checks settings that a user sent, and returns them owned, with the defaults filled in. NULL with
  * PK_EINVAL, or PK_EFOREIGN for a later format. */
@@ -29,18 +21,10 @@ json_t *vault_settings_read(const json_t *in, struct pk_err *err);
 /* Returns owned: the settings without token and secret id. */
 json_t *vault_settings_view(const json_t *settings);
 
-/* A reference is "MOUNT/PATH" or "MOUNT/PATH#FIELD". */
-struct vault_reference { /* owns both */
-	char *path;
-	char *field; /* NULL: the secret's only field, or else the field "value" */
-};
-/* PK_EINVAL. Release *out after a success. */
-PK_CHECKED int vault_reference_parse(struct vault_reference *out, const char *text,
+/* Reads "MOUNT/PATH" or "MOUNT/PATH#FIELD". Without a field, the secret's only field is meant, or else the field
+ * "value". PK_EINVAL. Release *out after a success. */
+PK_CHECKED int vault_reference_parse(struct external_reference *out, const char *text,
 				     struct pk_err *err);
-void vault_reference_release(struct vault_reference *r);
-
-/* Returns an owned array of the groups to which the rules give a path of Vault. */
-json_t *vault_groups(const json_t *settings, const char *path);
 /* PK_EAUTH unless the rules give the path to the app or job `user`. */
 PK_CHECKED int vault_check_user(const json_t *settings, const char *path, const char *user,
 				struct pk_err *err);

@@ -29,10 +29,10 @@ struct read {
 	TAILQ_ENTRY(read) next;
 	struct vault *vault;
 	enum read_state state;
-	struct vault_reference reference; /* its path is NULL in a probe */
+	struct external_reference reference; /* its path is NULL in a probe */
 	int version;
 	struct pk_err refusal; /* set if the read is not even tried */
-	vault_done_f *done;
+	external_done_f *done;
 	void *owner;
 };
 
@@ -233,7 +233,7 @@ static void read_end(struct read *r, struct pk_bytes value, const struct pk_err 
 	TAILQ_REMOVE(&r->vault->reads, r, next);
 	r->vault->read_count--;
 	r->done(r->owner, value, result);
-	vault_reference_release(&r->reference);
+	external_reference_release(&r->reference);
 	free(r);
 }
 
@@ -304,7 +304,7 @@ static void on_wake(void *owner)
 	}
 }
 
-void vault_read(struct vault *v, const struct vault_reference *reference, vault_done_f *done,
+void vault_read(struct vault *v, const struct external_reference *reference, external_done_f *done,
 		void *owner)
 {
 	struct read *r = pk_alloc(sizeof(*r));
@@ -321,9 +321,9 @@ void vault_read(struct vault *v, const struct vault_reference *reference, vault_
 	net_timer_start(v->wake, 0, 0);
 }
 
-void vault_probe(struct vault *v, vault_done_f *done, void *owner)
+void vault_probe(struct vault *v, external_done_f *done, void *owner)
 {
-	vault_read(v, &(struct vault_reference){ 0 }, done, owner);
+	vault_read(v, &(struct external_reference){ 0 }, done, owner);
 }
 
 /* ---- opening and closing ---- */

@@ -19,9 +19,6 @@
 
 struct vault;
 
-/* Gets the value, borrowed for the call, if result->code is 0. It must not close the vault. */
-typedef void vault_done_f(void *owner, struct pk_bytes value, const struct pk_err *result);
-
 /* Begins to log in. `settings` come from vault_settings_read, and a reference is kept. Returns owned, or
  * NULL with PK_EINVAL if the certificate authority is unusable. */
 struct vault *vault_open(struct net_loop *l, json_t *settings, struct pk_err *err);
@@ -34,9 +31,9 @@ void vault_close(struct vault *v);
 const json_t *vault_settings(const struct vault *v);
 
 /* Reads a secret. Copies the reference. `done` is called once, and never from inside this call. */
-void vault_read(struct vault *v, const struct vault_reference *reference, vault_done_f *done,
+void vault_read(struct vault *v, const struct external_reference *reference, external_done_f *done,
 		void *owner);
 /* Checks that Vault accepts the token now. `done` is called as by vault_read, with an empty value. */
-void vault_probe(struct vault *v, vault_done_f *done, void *owner);
+void vault_probe(struct vault *v, external_done_f *done, void *owner);
 
 #endif

@@ -1,27 +1,26 @@
 /* The settings for Vault: /secrets/v1/vault. */
 #include "secrets/secrets_impl.h"
 
-#include "api/json_tree.h"
 #include "base/log.h"
 
 static void publish_refusal(void *secrets)
 {
 	struct secrets *s = secrets;
-	const struct document *settings = table_get(s->vault_table, VAULT_KEY);
+	const struct document *settings = table_get(s->vault_table, SETTINGS_KEY);
 
 	if (settings == NULL)
 		return;
 	json_auto_t *refusal = json_pack("{sI sI}", "revision", (json_int_t)settings->revision,
 					 "at_ms", (json_int_t)net_wall_ms());
 
-	table_put(s->refusal_table, VAULT_KEY, refusal, REVISION_ANY, NULL, NULL);
+	table_put(s->refusal_table, SETTINGS_KEY, refusal, REVISION_ANY, NULL, NULL);
 }
 
 void vault_refusal_changed(void *secrets)
 {
 	struct secrets *s = secrets;
-	const struct document *settings = table_get(s->vault_table, VAULT_KEY);
-	const struct document *refusal = table_get(s->refusal_table, VAULT_KEY);
+	const struct document *settings = table_get(s->vault_table, SETTINGS_KEY);
+	const struct document *refusal = table_get(s->refusal_table, SETTINGS_KEY);
 
 	if (s->vault == NULL || settings == NULL || refusal == NULL ||
 	    value_int(refusal->value, "revision") != settings->revision)
@@ -35,7 +34,7 @@ void vault_refusal_changed(void *secrets)
 void vault_settings_changed(void *secrets)
 {
 	struct secrets *s = secrets;
-	const struct document *d = table_get(s->vault_table, VAULT_KEY);
+	const struct document *d = table_get(s->vault_table, SETTINGS_KEY);
 	json_auto_t *settings = d != NULL ? vault_settings_read(d->value, &s->no_vault) : NULL;
 	struct vault *old = s->vault;
 
@@ -52,16 +51,6 @@ void vault_settings_changed(void *secrets)
 	net_timer_start(s->holding, 0, 0);
 }
 
-static void on_state(void *owner, struct pk_bytes value, const struct pk_err *result)
-{
-	struct pending *c = owner;
-
-	pk_ignore(value, "a probe has none");
-	json_object_set_new(c->state, "problem",
-			    result->code != 0 ? value_string(result->text) : json_null());
-	pending_reply(c, 200, json_incref(c->state));
-}
-
 static void show(struct pending *c)
 {
 	if (c->all->vault == NULL) {
@@ -69,38 +58,12 @@ static void show(struct pending *c)
 		return;
 	}
 	c->state = vault_settings_view(vault_settings(c->all->vault));
-	vault_probe(c->all->vault, on_state, c);
+	vault_probe(c->all->vault, external_on_state, c);
 }
 
 void vault_settings_get(void *owner, const struct request *q)
 {
 	pending_after_sync(pending_new(owner, q), show);
-}
-
-static void refuse_settings(struct pending *c)
-{
-	struct pk_err err = PK_ERR_INIT;
-
-	pk_err_set(&err, PK_EINVAL, "nothing was saved: %s", value_str(c->state, "problem"));
-	pending_fail(c, &err);
-}
-
-/* Both ways answer in a later turn, because the answer closes the candidate. */
-static void on_tried(void *owner, struct pk_bytes value, const struct pk_err *result)
-{
-	struct pending *c = owner;
-
-	pk_ignore(value, "a probe has none");
-	if (c->all->closing)
-		return;
-	if (result->code != 0) {
-		json_object_set_new(c->state, "problem", value_string(result->text));
-		pending_after_sync(c, refuse_settings);
-		return;
-	}
-	c->step = NULL;
-	c->success = 204;
-	table_put(c->all->vault_table, VAULT_KEY, c->state, REVISION_ANY, pending_written, c);
 }
 
 /* Keeps the settings that the body leaves out. But a saved login is never sent to another address. */
@@ -128,18 +91,17 @@ static json_t *merged(const json_t *saved, json_t *body, struct pk_err *err)
 
 static void try_settings(struct pending *c)
 {
-	const struct document *saved = table_get(c->all->vault_table, VAULT_KEY);
+	const struct document *saved = table_get(c->all->vault_table, SETTINGS_KEY);
 	struct pk_err err = PK_ERR_INIT;
-	json_auto_t *body = json_tree_parse_file(net_http_body(c->q.http), &err);
+	json_auto_t *body = external_settings_body(c, &err);
 
-	if (body != NULL && !json_is_object(body))
-		pk_err_set(&err, PK_EINVAL, "the settings for Vault are a JSON object");
-	else if (body != NULL)
+	c->settings_table = c->all->vault_table;
+	if (body != NULL)
 		c->state = merged(saved != NULL ? saved->value : NULL, body, &err);
 	if (c->state != NULL)
 		c->candidate = vault_open(c->all->loop, c->state, &err);
 	if (c->candidate != NULL)
-		vault_probe(c->candidate, on_tried, c);
+		vault_probe(c->candidate, external_on_tried, c);
 	else
 		pending_fail(c, &err);
 }
@@ -161,5 +123,5 @@ void vault_settings_delete(void *owner, const struct request *q)
 	struct pending *c = pending_new(owner, q);
 
 	c->success = 204;
-	table_delete(c->all->vault_table, VAULT_KEY, REVISION_ANY, on_deleted, c);
+	table_delete(c->all->vault_table, SETTINGS_KEY, REVISION_ANY, on_deleted, c);
 }

@@ -146,7 +146,7 @@ static bool check_labels(const struct gate_workload *w, struct rest_reply *reply
 	return true;
 }
 
-/* The gateway judges Vault's secrets, and all others again, at each launch. */
+/* The gateway judges the secrets of Vault and AWS, and all others again, at each launch. */
 static bool check_secrets(const struct gate *g, const struct gate_workload *w,
 			  struct rest_reply *reply)
 {
@@ -159,7 +159,7 @@ static bool check_secrets(const struct gate *g, const struct gate_workload *w,
 		const char *source = secret_source_name(value_str(secret, "source"));
 
 		if (strstr(source, "..") == NULL &&
-		    (secret_name_in_vault(source) != NULL ||
+		    (secret_name_is_external(source) ||
 		     secret_name_check_user(source, w->path, NULL) == 0))
 			continue;
 		rest_error(

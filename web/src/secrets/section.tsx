@@ -83,7 +83,7 @@ const columnsOf = (users?: Map<string, User[]>): Column<Secret>[] => [
 function missingOf(secrets: Secret[], users = new Map<string, User[]>()): Need[] {
   const stored = new Set(secrets.map(({ name }) => name));
   return [...users]
-    .filter(([name]) => !stored.has(name) && !name.startsWith("vault/") && may("secret_list", name))
+    .filter(([name]) => !stored.has(name) && !/^(vault\/|aws:)/.test(name) && may("secret_list", name))
     .map(([name, wanting]) => ({
       state: "warn",
       name,

@@ -158,7 +158,7 @@ static void test_a_reference_cannot_leave_its_directory(void **state)
 	json_auto_t *mount = json_of(
 		"{'data': {'path': 'kv/', 'type': 'kv', 'options': {'version': '2'}}}");
 	struct pk_buf target = PK_BUF_INIT;
-	struct vault_reference r;
+	struct external_reference r;
 
 	for (size_t k = 0; k < PK_COUNT(bad); k++)
 		assert_int_equal(vault_reference_parse(&r, bad[k], NULL), PK_EINVAL);
@@ -167,7 +167,7 @@ static void test_a_reference_cannot_leave_its_directory(void **state)
 	assert_int_equal(vault_read_target(mount, r.path, &target, NULL), 2);
 	assert_string_equal(pk_buf_str(&target), "/v1/kv/data/a/%252e%252e/b%3Fc");
 	assert_int_equal(vault_read_target(mount, "other/a", &target, NULL), PK_EPROTO);
-	vault_reference_release(&r);
+	external_reference_release(&r);
 	pk_buf_release(&target);
 }
 

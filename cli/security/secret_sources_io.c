@@ -1,4 +1,4 @@
-/* paddock secret vault: the settings with which the gateways reach HashiCorp Vault. */
+/* paddock secret vault and paddock secret aws: the settings with which the gateways reach those sources of secrets. */
 #include <unistd.h>
 
 #include "base/file.h"
@@ -8,7 +8,15 @@
 #include "cli/security/password_io.h"
 
 #define TARGET       "/secrets/v1/vault"
+#define AWS_TARGET   "/secrets/v1/aws"
 #define CA_BYTES_MAX (512u << 10)
+
+static void show_rules(const json_t *settings)
+{
+	cli_say("refresh  every %d s", (int)value_int(settings, "refresh_s"));
+	DOC_EACH (rule, value_at(settings, "allow"))
+		cli_say("allow    %s=%s", doc_text(rule.at, "path"), doc_text(rule.at, "group"));
+}
 
 static int show(struct remote *r)
 {
@@ -28,17 +36,14 @@ static int show(struct remote *r)
 			cli_say("proxy    %s", doc_text(vault, "proxy"));
 		cli_say("login    %s, %s", doc_text(vault, "login"),
 			value_at(vault, "problem") != NULL ? "not working" : "accepted");
-		cli_say("refresh  every %d s", (int)value_int(vault, "refresh_s"));
-		DOC_EACH (rule, value_at(vault, "allow"))
-			cli_say("allow    %s=%s", doc_text(rule.at, "path"),
-				doc_text(rule.at, "group"));
+		show_rules(vault);
 	}
 	if (value_at(vault, "problem") != NULL)
 		return pk_err_set(&r->err, PK_ESTATE, "%s", doc_text(vault, "problem"));
 	return 0;
 }
 
-static int add_rules(struct remote *r, json_t *body)
+static int add_rules_and_refresh(struct remote *r, json_t *body)
 {
 	const struct pk_strs *rules = &r->cli->set.vault_allow;
 
@@ -55,6 +60,9 @@ static int add_rules(struct remote *r, json_t *body)
 						value_string(sign + 1)));
 		free(path);
 	}
+	if (r->cli->set.vault_refresh_ms != 0)
+		json_object_set_new(body, "refresh_s",
+				    json_integer((r->cli->set.vault_refresh_ms + 999) / 1000));
 	return 0;
 }
 
@@ -68,17 +76,25 @@ static int add_authority(struct remote *r, json_t *body)
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "--vault-ca");
 }
 
-/* The token, or with --role-id the secret id, comes from --login-file, a prompt or standard input. */
+/* Sets *word to an owned text from --login-file, a prompt or standard input. */
+static int read_login(struct remote *r, const char *what, json_t **word)
+{
+	const char *file = r->cli->set.vault_login;
+	struct pk_buf line = PK_BUF_INIT;
+	int rc = password_read(file != NULL || isatty(STDIN_FILENO) ? file : "-", what, false,
+			       &line, &r->err);
+	struct pk_bytes trimmed = pk_text_trim(pk_bytes(pk_buf_str(&line), line.len));
+
+	*word = json_stringn((const char *)trimmed.data, trimmed.len);
+	pk_buf_release(&line);
+	return rc;
+}
+
 static int add_login(struct remote *r, json_t *body)
 {
 	const struct cli_settings *set = &r->cli->set;
-	const char *what = set->vault_role != NULL ? "Secret id" : "Vault token";
-	struct pk_buf line = PK_BUF_INIT;
-	int rc = password_read(set->vault_login != NULL || isatty(STDIN_FILENO) ? set->vault_login
-										: "-",
-			       what, false, &line, &r->err);
-	struct pk_bytes word = pk_text_trim(pk_bytes(pk_buf_str(&line), line.len));
-	json_t *login = json_stringn((const char *)word.data, word.len);
+	json_t *login;
+	int rc = read_login(r, set->vault_role != NULL ? "Secret id" : "Vault token", &login);
 
 	if (set->vault_role == NULL)
 		json_object_set_new(body, "token", login);
@@ -87,7 +103,6 @@ static int add_login(struct remote *r, json_t *body)
 				    json_pack("{so so* so*}", "role_id",
 					      value_string(set->vault_role), "secret_id", login,
 					      "mount", value_string(set->vault_mount)));
-	pk_buf_release(&line);
 	return rc;
 }
 
@@ -98,13 +113,10 @@ static int set_up(struct remote *r)
 	json_auto_t *body = json_pack("{so* so* so*}", "address", value_string(address),
 				      "namespace", value_string(set->vault_namespace), "proxy",
 				      value_string(set->gateway_proxy));
-	int rc = add_rules(r, body);
+	int rc = add_rules_and_refresh(r, body);
 
 	if (rc == 0 && set->vault_mount != NULL && set->vault_role == NULL)
 		rc = pk_err_set(&r->err, PK_EINVAL, "--approle-mount needs --role-id");
-	if (set->vault_refresh_ms != 0)
-		json_object_set_new(body, "refresh_s",
-				    json_integer((set->vault_refresh_ms + 999) / 1000));
 	if (rc == 0 && set->vault_ca != NULL)
 		rc = add_authority(r, body);
 	if (rc == 0 && (address != NULL || set->vault_role != NULL || set->vault_login != NULL))
@@ -121,7 +133,7 @@ static bool has_settings(const struct cli *c)
 	return c->args.count > 1 || set->vault_allow.count > 0 || set->vault_ca != NULL ||
 	       set->vault_role != NULL || set->vault_mount != NULL || set->vault_login != NULL ||
 	       set->vault_refresh_ms != 0 || set->vault_namespace != NULL ||
-	       set->gateway_proxy != NULL;
+	       set->gateway_proxy != NULL || set->aws_key != NULL || set->aws_endpoint != NULL;
 }
 
 int cmd_secret_vault(struct remote *r)
@@ -139,5 +151,68 @@ int cmd_secret_vault(struct remote *r)
 	int rc = remote_gateway(r, &(struct request){ .method = "DELETE", .target = TARGET }, NULL);
 	if (rc == 0 && !r->cli->set.json)
 		cli_say("Vault is not used any more; new tasks that need it will wait");
+	return rc;
+}
+
+/* ---- AWS ---- */
+
+static int show_aws(struct remote *r)
+{
+	json_auto_t *aws = NULL;
+	int rc = remote_gateway(r, &(struct request){ .target = AWS_TARGET }, &aws);
+
+	if (rc != 0)
+		return rc;
+	if (r->cli->set.json) {
+		doc_print(aws);
+	} else {
+		cli_say("region   %s, at %s", doc_text(aws, "region"), doc_text(aws, "address"));
+		if (value_at(aws, "proxy") != NULL)
+			cli_say("proxy    %s", doc_text(aws, "proxy"));
+		cli_say("key      %s, %s", doc_text(aws, "access_key_id"),
+			value_at(aws, "problem") != NULL ? "not working" : "accepted");
+		show_rules(aws);
+	}
+	return value_at(aws, "problem") == NULL
+		       ? 0
+		       : pk_err_set(&r->err, PK_ESTATE, "%s", doc_text(aws, "problem"));
+}
+
+static int set_up_aws(struct remote *r)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *body = json_pack(
+		"{so* so* so* so*}", "region",
+		value_string(r->cli->args.count > 1 ? r->cli->args.items[1] : NULL),
+		"access_key_id", value_string(set->aws_key), "address",
+		value_string(set->aws_endpoint), "proxy", value_string(set->gateway_proxy));
+	json_auto_t *secret = NULL;
+	int rc = add_rules_and_refresh(r, body);
+
+	if (rc == 0 && (set->aws_key != NULL || set->vault_login != NULL))
+		rc = read_login(r, "Secret access key", &secret);
+	json_object_set(body, "secret_access_key", secret);
+	if (rc == 0)
+		rc = remote_gateway(r, &(struct request){ "PUT", AWS_TARGET, .json = body }, NULL);
+	return rc == 0 ? show_aws(r) : rc;
+}
+
+int cmd_secret_aws(struct remote *r)
+{
+	const char *action = r->cli->args.count > 0 ? r->cli->args.items[0] : "show";
+
+	if (strcmp(action, "set") == 0)
+		return set_up_aws(r);
+	if (has_settings(r->cli) || (strcmp(action, "show") != 0 && strcmp(action, "rm") != 0))
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "write show, rm, or set with a region and options: paddock "
+				  "secret aws set eu-central-1 --access-key ID");
+	if (strcmp(action, "show") == 0)
+		return show_aws(r);
+	int rc = remote_gateway(r, &(struct request){ .method = "DELETE", .target = AWS_TARGET },
+				NULL);
+
+	if (rc == 0 && !r->cli->set.json)
+		cli_say("AWS is not used any more; new tasks that need it will wait");
 	return rc;
 }

@@ -1,0 +1,85 @@
+"""make aws-check: secrets from moto, an emulator of AWS that checks signatures and policies. No test has used AWS itself."""
+import json
+import subprocess
+import sys
+from typing import Any
+
+from lab import conda, web
+from lab.basics import die_with_parent, free_port, wait_for
+from lab.scenarios import expect, scenario
+from master.secrets import search
+from secret_site import SECONDS, STACK, contains, key_file, main, site, variable, wait_key_file
+
+REGION = "eu-central-1"
+CALL = """import boto3, json, sys
+url, key, secret, service, method, arguments = sys.argv[1:]
+client = boto3.client(service, "%s", endpoint_url=url, aws_access_key_id=key, aws_secret_access_key=secret)
+print(json.dumps(getattr(client, method)(**json.loads(arguments)), default=str))""" % REGION
+
+
+class Moto:
+    def __init__(self) -> None:
+        port = free_port()
+        self.url = f"http://127.0.0.1:{port}"
+        self._login = ["none", "none"]
+        # The three calls that make the user need no login. All later ones are checked.
+        self._env = {"INITIAL_NO_AUTH_ACTION_COUNT": "3", "AWS_EC2_METADATA_DISABLED": "true", "HOME": site().folder}
+        self.process = subprocess.Popen([conda.program("moto_server", "moto"), "-H", "127.0.0.1", "-p", str(port)],
+                                        env=self._env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                                        preexec_fn=die_with_parent)
+        STACK.callback(self.process.kill)
+        wait_for("moto to listen", lambda: web.status_of(f"{self.url}/moto-api/data.json") == 200, SECONDS, 0.2)
+        self.call("iam", "create_user", UserName="paddock")
+        self.call("iam", "put_user_policy", UserName="paddock", PolicyName="all", PolicyDocument=json.dumps({
+            "Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}]}))
+        made = self.call("iam", "create_access_key", UserName="paddock")["AccessKey"]
+        self.key, self.secret = self._login = [made["AccessKeyId"], made["SecretAccessKey"]]
+
+    def call(self, service: str, method: str, **arguments: str) -> Any:
+        return json.loads(subprocess.check_output([conda.program("python", "moto"), "-c", CALL, self.url, *self._login,
+                                                   service, method, json.dumps(arguments)], env=self._env))
+
+
+@scenario
+def secrets_reach_their_group() -> None:
+    c, aws = site(), Moto()
+    for name, value in (("paddock/shop/db", {"SecretString": '{"user": "shop", "password": "from AWS"}'}),
+                        ("paddock/shop/key", {"SecretBinary": "binary"}), ("paddock/bank/db", {"SecretString": "x"})):
+        aws.call("secretsmanager", "create_secret", Name=name, **value)
+    connect = ("secret", "aws", "set", REGION, "--endpoint-url", aws.url, "--refresh", "1s", "--access-key", aws.key)
+    contains("a wrong secret", c.refusal(*connect, stdin="wrong"), "nothing was saved", "check the access key")
+    contains("before a success", c.refusal("secret", "get", "aws:paddock/shop/db"), "is not set up")
+    contains("a success", c.paddock(*connect, stdin=aws.secret + "\r\n"), f"{aws.key}, accepted", "paddock/*=/*")
+    stored = [place for place, data in search.files(c.dir, f"{c.dir}/agent.1/work") if aws.secret.encode() in data]
+    expect("the key in files and answers", (stored, aws.secret in c.paddock("secret", "aws", "--json")), ([], False))
+
+    c.start_app("/shop/web", "aws:paddock/shop/key", "aws:paddock/shop/db#user")
+    c.start_chronos_job("shop.report", "secret://aws:paddock/shop/db#password")
+    c.start_chronos_job("shop.other", "secret://aws:paddock/bank/db")
+    app = c.wait_process("/shop/web")
+    expect("in an app", (variable(app, "S"), key_file(app)), (b"binary", b"shop"))
+    expect("in a job", variable(c.wait_process("shop.report"), "S"), b"from AWS")
+    c.wait_reason("/v1/scheduler/job/stat/shop.other", "no rule gives this secret of AWS to /shop/other")
+    operator = c.add_user("olga", "operator:/shop")
+    for name, status in (("shop/db%23user", 200), ("bank/db", 403), ("shop/absent", 404)):
+        expect(name, c.call("GET", f"/secrets/v1/secret/default/aws:paddock/{name}", None, operator).status, status)
+    contains("an ARN", c.refusal("secret", "get", "aws:arn:aws:secretsmanager:x"), "not its ARN")
+    contains("a field of a text", c.refusal("secret", "get", "aws:paddock/bank/db#user"), "no JSON object")
+    contains("a write", c.refusal("secret", "set", "aws:paddock/shop/db", stdin="x"), "change the secret there")
+
+    aws.call("secretsmanager", "put_secret_value", SecretId="paddock/shop/db", SecretString='{"user": "rotated"}')
+    wait_key_file(app, b"rotated")
+    contains("other rules", c.paddock("secret", "aws", "set", "--allow", "paddock=/"), "paddock=/")
+    expect("the job that waited", variable(c.wait_process("shop.other"), "S"), b"x")
+
+    aws.process.kill()
+    c.send("PUT", "/v2/apps/shop/web?force=true", {"instances": 2})
+    c.wait_reason("/v2/queue", "does not answer")
+    expect("the running task", (app.exists(), key_file(app)), (True, b"rotated"))
+    c.paddock("secret", "aws", "rm")
+    contains("afterwards", c.refusal("secret", "aws"), "is not set up")
+
+
+if __name__ == "__main__":
+    conda.package("moto")
+    sys.exit(main("aws"))
