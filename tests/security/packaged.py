@@ -243,7 +243,8 @@ def refusals_and_a_worker() -> None:
 
         token = one.run("paddock cluster token --quiet").strip()
         two.run(f"echo {token} | paddock cluster join https://{one.ip}:9443/ --token -")
-        expect("a worker's keys", two.run("ls /var/lib/paddock/security").split(), ["agent", "dns", "lb", "node"])
+        expect("a worker's keys", two.run("ls /var/lib/paddock/security").split(),
+               ["agent", "dns", "lb", "net", "node"])
         two.run("grep -E '^(cluster.key|tls.authority)=' /var/lib/paddock/node/node.conf", 1)
         two.run("paddock cluster token", 4, "control machine")
         deploy(one, "/nap")
