@@ -332,6 +332,9 @@ int host_describe(struct agent_server *s, struct agent_config *cfg, struct pk_er
 	cfg->measured = measured;
 	if (machine_attributes(info, s->o.attributes, &s->memory, err) != 0)
 		return pk_err_wrap(err, "--attributes");
+#if defined(__aarch64__)
+	machine_add_automatic(info, ATTRIBUTE_ARM64, &s->memory);
+#endif
 	if (s->o.is_public)
 		machine_add_automatic(info, ATTRIBUTE_PUBLIC, &s->memory);
 	if (s->containers != NULL && containerizer_found_gpus(s->containers) &&

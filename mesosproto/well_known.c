@@ -13,5 +13,6 @@ bool attribute_is_true(Mesos__Attribute *const *all, size_t count, const char *n
 bool attribute_is_automatic(const Mesos__Attribute *attribute)
 {
 	return strcmp(attribute->name, ATTRIBUTE_PUBLIC) == 0 ||
-	       strcmp(attribute->name, ATTRIBUTE_FOUND_GPUS) == 0;
+	       strcmp(attribute->name, ATTRIBUTE_FOUND_GPUS) == 0 ||
+	       strcmp(attribute->name, ATTRIBUTE_ARM64) == 0;
 }

@@ -15,7 +15,12 @@
 /* An agent adds these attributes by itself, with the text "true". They may change across its restarts. */
 #define ATTRIBUTE_PUBLIC "public_ip" /* it serves apps that accept only ROLE_PUBLIC */
 #define ATTRIBUTE_FOUND_GPUS                                                                       \
-	"found_gpus" /* nobody asked for its GPUs, so it takes tasks without GPUs too */
+	"found_gpus"            /* nobody asked for its GPUs, so it takes tasks without GPUs too */
+#define ATTRIBUTE_ARM64 "arm64" /* its processor is no amd64 */
+
+/* An agent refuses an image for another processor with one of these, followed by its own architecture. */
+#define NO_VARIANT_WORDS    "it has no variant for linux/"
+#define OTHER_MACHINE_WORDS ", and this machine is linux/"
 
 /* Returns whether the list has that attribute, with the text "true". */
 bool attribute_is_true(Mesos__Attribute *const *all, size_t count, const char *name);

@@ -18,6 +18,7 @@ static const struct {
 	[REFUSAL_PORTS] = { "InsufficientPorts", NULL },
 	[REFUSAL_SCARCE] = { "DeclinedScarceResources", NULL },
 	[REFUSAL_CUSTOM] = { "InsufficientCustomResources", NULL },
+	[REFUSAL_ARCHITECTURE] = { "WrongArchitecture", NULL },
 };
 
 const char *refusal_name(enum refusal r)

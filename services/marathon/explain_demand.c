@@ -308,6 +308,8 @@ static void add_object(const struct demand *d, struct verdict v, struct pk_buf *
 		add_volumes(d, out);
 	else if (r == REFUSAL_CUSTOM)
 		add_custom_resources(d, out);
+	else if (r == REFUSAL_ARCHITECTURE)
+		pk_buf_add_str(out, "a processor that the image is not built for");
 	else if (r == REFUSAL_MAINTENANCE)
 		pk_buf_add_str(out, "maintenance");
 	else

@@ -25,7 +25,8 @@ enum refusal {
 	REFUSAL_GPUS,
 	REFUSAL_PORTS,
 	REFUSAL_SCARCE,
-	REFUSAL_CUSTOM, /* Marathon lacks it */
+	REFUSAL_CUSTOM, /* Marathon lacks this one and the next */
+	REFUSAL_ARCHITECTURE,
 	REFUSALS,
 };
 

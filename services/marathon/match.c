@@ -58,6 +58,8 @@ static struct verdict judge_agent(struct marathon *m, const struct demand *d, co
 		v.refusals |= 1u << REFUSAL_CONSTRAINT;
 	if (in_maintenance(m, b->offer->unavailability))
 		v.refusals |= 1u << REFUSAL_MAINTENANCE;
+	if (architecture_refuses(&d->spec->unfit, m->architectures, b->place, m->now_ms))
+		v.refusals |= 1u << REFUSAL_ARCHITECTURE;
 	if (wastes_gpus(m, d, b->offer))
 		v.refusals |= 1u << REFUSAL_SCARCE;
 	return v;

@@ -11,6 +11,7 @@
 
 #include "api/stamp.h"
 #include "framework/alarm.h"
+#include "framework/architecture.h"
 #include "framework/takeover.h"
 #include "marathon/marathon.h"
 
@@ -51,6 +52,7 @@ struct spec {
 	char *role;
 	bool kept;          /* it stands in for a deleted service: see kept.h */
 	char *volumes_from; /* the id of the kept service whose volumes it takes, or NULL */
+	struct unfit_architecture unfit; /* not stored */
 	int instances;
 	double cpus, mem; /* of an app; 0 for a pod */
 	double health_min, over_max;
@@ -293,6 +295,7 @@ struct marathon {
 	uint32_t service_port_uses[UINT16_MAX + 1];
 
 	char *framework_id, *master_url;
+	unsigned architectures; /* of the agents that have made offers */
 	json_t *roles, *region; /* the set of subscribed roles; the master's region */
 	bool subscribed, suppressed;
 	struct alarm reconcile;

@@ -152,6 +152,7 @@ void spread_begin_round(struct marathon *m, const struct bid *bids, size_t count
 		json_t *entry = value_ensure(m->offering, value_text(b->place, "@id"),
 					     json_object());
 
+		m->architectures |= architecture_of(b->place);
 		json_object_set(entry, "place", b->place);
 		json_object_set_new(entry, "at", json_integer(m->now_ms));
 		json_object_set_new(value_ensure(entry, "rounds", json_object()),

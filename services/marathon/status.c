@@ -108,13 +108,30 @@ static bool is_lost_launch(const struct instance *i, const Mesos__TaskStatus *st
 		status->reason == REASON(RECONCILIATION));
 }
 
+/* Returns whether the image is not for this machine, and the instance goes to another. New volumes are given up,
+ * because no task has used them. */
+static bool leaves_architecture(struct marathon *m, struct instance *i, const char *message)
+{
+	bool has_no_data = !i->spec->resident || (i->incarnation == 1 && i->origin == NULL);
+
+	if (i->started_at != 0 || !has_no_data ||
+	    !architecture_note_end(&i->spec->unfit, m->architectures, message, m->now_ms) ||
+	    architecture_of(i->place) != i->spec->unfit.which)
+		return false;
+	marathon_note(m, PK_LOG_INFO, "task.wrong_architecture", "instance=%s host=%s",
+		      instance_id(i).text, instance_host(i));
+	if (i->spec->resident)
+		i->goal = GOAL_REMOVE;
+	return true;
+}
+
 static void judge_end(struct marathon *m, struct instance *i, size_t task,
 		      const Mesos__TaskStatus *status)
 {
 	Mesos__TaskState state = status->state;
 	bool unhealthy = status->has_healthy && !status->healthy;
 
-	if (is_lost_launch(i, status))
+	if (is_lost_launch(i, status) || leaves_architecture(m, i, status->message))
 		return;
 	if (status_is_eviction(status)) { /* no fault of the app's: no failure, and no backoff */
 		marathon_note(m, PK_LOG_INFO, "task.evicted", "task=%s message=\"%s\"",

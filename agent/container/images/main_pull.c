@@ -24,6 +24,7 @@
 #include "container/sys.h"
 #include "container/volumes.h"
 #include "mesosproto/json.h"
+#include "mesosproto/well_known.h"
 
 #define DOCUMENT_BYTES_MAX (16 << 20) /* a manifest or a configuration */
 #define LAYERS_MAX         499        /* overlay stacks 500 */
@@ -180,8 +181,7 @@ static const Ct__Manifest *fetch_manifest(struct puller *p)
 	for (size_t i = 0; i < p->offered.n_all && i < MANIFESTS_MAX; i++)
 		others = arena_printf(p->a, "%s, %s%s", others, i == 0 ? "only for " : "",
 				      p->offered.all[i]);
-	pk_err_set(p->err, PK_ENOENT, "it has no variant for linux/" IMAGE_ARCHITECTURE "%s",
-		   others);
+	pk_err_set(p->err, PK_ENOENT, NO_VARIANT_WORDS IMAGE_ARCHITECTURE "%s", others);
 	return NULL;
 }
 
@@ -244,10 +244,11 @@ static int check_platform(struct puller *p, const Ct__ImageFile *file, const Ct_
 	for (size_t i = 0; i < image->n_layers; i++) {
 		if (layer_has_foreign_program(
 			    image_cache_path(p->r, "layers", image->layers[i]->name), mode))
-			return pk_err_set(p->err, PK_EINVAL,
-					  "it is built for %s, and this machine is "
-					  "linux/" IMAGE_ARCHITECTURE ": build it for both",
-					  platform_name(p->a, on));
+			return pk_err_set(
+				p->err, PK_EINVAL,
+				"it is built for %s" OTHER_MACHINE_WORDS IMAGE_ARCHITECTURE
+				": build it for both",
+				platform_name(p->a, on));
 	}
 	return 0;
 }

@@ -48,7 +48,7 @@ static int64_t write_funnel(struct pk_json *j, const char *name, const int64_t *
 {
 	pk_json_array(j, name);
 	for (enum refusal r = 0; r < REFUSALS; r++) {
-		if (r == REFUSAL_CUSTOM && refused[r] == 0) /* Marathon's clients do not know it */
+		if (r >= REFUSAL_CUSTOM && refused[r] == 0) /* Marathon's clients do not know it */
 			continue;
 		pk_json_object(j, NULL);
 		pk_json_str(j, "reason", refusal_name(r));

@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "framework/alarm.h"
+#include "framework/architecture.h"
 #include "framework/constraint.h"
 #include "framework/takeover.h"
 #include "jobs/jobs.h"
@@ -78,6 +79,7 @@ struct job {
 	json_t *definition, *plan;
 	json_t *secrets; /* of job_secret_uses */
 	struct constraints *constraints;
+	struct unfit_architecture unfit; /* not stored */
 	json_t *cursors; /* trigger id -> {when, since, until, starts}: handled up to `until` */
 	json_t *seen;    /* parent -> its `completions` when this job last ran */
 	/* `active` has the oldest run first, and `history` the newest. */
@@ -107,6 +109,7 @@ struct jobs {
 	struct requests *requests;
 	json_t *outputs; /* record name -> text, or null while it is fetched */
 	bool parents_changed;
+	unsigned architectures; /* of the agents that have made offers */
 	char *framework_id;
 	struct takeover takeover; /* see import.h */
 	struct {                  /* roles.h */

@@ -115,7 +115,10 @@ static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offer
 		return NULL;
 	if (!run_has_secrets(all, r))
 		return NULL;
-	const char *lack = take(o, r->job, &share);
+	const char *lack = architecture_refuses(&r->job->unfit, all->architectures, o->place,
+						all->now_ms)
+				   ? "a processor that the image is not built for"
+				   : take(o, r->job, &share);
 
 	if (lack != NULL) {
 		free(r->message);
@@ -143,6 +146,7 @@ static void use_offer(struct jobs *all, const Mesos__Offer *offer)
 	Mesos__TaskInfo *tasks[OFFER_TASKS_MAX];
 	struct run *r, *next;
 
+	all->architectures |= architecture_of(o.place);
 	o.pool = pool_new(offer, &o.arena);
 	TAILQ_FOREACH_SAFE (r, &all->queue, next_queued, next) {
 		tasks[launch.n_task_infos] = try_launch(all, r, &o);

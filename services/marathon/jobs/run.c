@@ -295,7 +295,10 @@ static void end_attempt(struct jobs *all, struct run *r, const Mesos__TaskStatus
 		r->drops++;
 		r->start_by = 0; /* the run did start in time */
 		run_enter(all, r, RUN_WAITING);
-	} else if (status->state == TASK(DROPPED) && r->state == RUN_STARTING) {
+	} else if (r->state == RUN_STARTING &&
+		   (status->state == TASK(DROPPED) ||
+		    architecture_note_end(&r->job->unfit, all->architectures, status->message,
+					  all->now_ms))) {
 		r->drops++;
 		r->retry_at = all->now_ms + RETRY_FIRST_MS;
 		run_enter(all, r, RUN_WAITING);
