@@ -1,7 +1,8 @@
 /*
- * The two functions that Debian's static libarchive and libgcc want from glibc 2.36. The programs of the portable
- * archive are linked with this file, so that they load with glibc 2.34.
+ * The functions that Debian's static libarchive, libstdc++ and libgcc want from glibc 2.36. The programs of the
+ * portable archive are linked with this file, so that they load with glibc 2.34.
  */
+#include <stdint.h>
 #include <stdlib.h>
 #include <sys/random.h>
 
@@ -14,6 +15,14 @@ HIDDEN void arc4random_buf(void *buffer, size_t len)
 
 		done += got > 0 ? (size_t)got : 0;
 	}
+}
+
+HIDDEN uint32_t arc4random(void)
+{
+	uint32_t number;
+
+	arc4random_buf(&number, sizeof(number));
+	return number;
 }
 
 /* Only the unwinding of a C++ exception in libsnappy calls it. No code catches one, so the program ends either way. */
