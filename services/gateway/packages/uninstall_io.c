@@ -2,7 +2,7 @@
  * Uninstalling. For each service:
  *
  *     note its framework -> save the record -> stop its apps -> tear the framework down -> release reservations
- *       -> remove its znode, its secrets and its empty group -> drop the record, unless volumes are kept
+ *       -> remove its znode, its secrets, its empty group and the record, unless volumes are kept
  *
  * Every step can be repeated, so the same request finishes what a failure has left.
  */
@@ -35,6 +35,7 @@ struct uninstall {
 	struct znode_removal *removal;
 	size_t apps_stopped, connected_checks;
 	bool apps_are_gone, keeps_volumes, is_unfinished;
+	bool keeps_apps;       /* they have volumes, and are only scaled to zero */
 	bool was_disconnected; /* the framework, before this request stopped the apps */
 	int64_t until_ms;
 };
@@ -199,6 +200,12 @@ static void on_znodes_removed(struct operation *op)
 static void remove_znodes(struct operation *op)
 {
 	struct uninstall *u = op->work;
+
+	/* The znodes of a replicated database say which of the kept volumes has the newest data. */
+	if (u->keeps_apps) {
+		remove_secrets(op);
+		return;
+	}
 	char *path = render_znode(id_of(u));
 
 	u->removal = znodes_remove(op->all->loop, op->all->cfg.documents, path, operation_on_stored,
@@ -457,6 +464,7 @@ static void stop_apps(struct operation *op)
 	char *target = operation_target("/v2/apps", value_str(app, "id"),
 					keeps ? "?force=true&partialUpdate=false" : "?force=true");
 	u->keeps_volumes |= keeps;
+	u->keeps_apps |= keeps;
 	if (!keeps && installed_has_volumes(app))
 		json_array_append(u->deleted_apps, value_at(app, "id"));
 	operation_ask_scheduler(op, keeps ? "PUT" : "DELETE", target, retired, on_app_stopped);

@@ -1,0 +1,28 @@
+#!/bin/sh
+# Starts member.py as the owner of the volume "data", which it gets as descriptor 9.
+set -eu
+cd "$MESOS_SANDBOX"
+
+# Debian keeps each major version in its own folder. Existing data needs the version that has made it.
+version=$(cat data/member/pg/PG_VERSION 2>/dev/null || echo '*')
+for folder in $(find /usr/lib/postgresql -maxdepth 2 -path "/usr/lib/postgresql/$version/bin" 2>/dev/null | sort -V); do
+	PATH=$folder:$PATH
+done
+PATH=$PATH:/usr/sbin
+if ! { command -v initdb && command -v haproxy && /usr/bin/python3 -c 'import kazoo, patroni'; } >/dev/null 2>&1; then
+	echo "A program is missing on $HOST: run 'apt install postgresql patroni python3-kazoo haproxy' there." >&2
+	exit 1
+fi
+
+# PostgreSQL refuses to run as root, and its own user may not enter the folders above the sandbox.
+as_owner=
+mkdir -p data/member
+chmod 700 data/member
+if [ "$(id -u)" = 0 ]; then
+	user=$(id -u postgres 2>/dev/null || echo 65534) group=$(id -g postgres 2>/dev/null || echo 65534)
+	chown -R "$user:$group" data/member
+	as_owner="setpriv --reuid=$user --regid=$group --clear-groups"
+fi
+exec 9<data/member
+cd /
+exec $as_owner /usr/bin/python3 -c "$MEMBER_PROGRAM"

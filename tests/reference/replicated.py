@@ -1,0 +1,213 @@
+"""make reference-replicated: the packages postgres-ha and hdfs lose machines and members, and keep their data."""
+import contextlib
+import functools
+import json
+import shlex
+import shutil
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import Iterator
+
+from kazoo.exceptions import NoAuthError
+
+from lab import conda, debian
+from lab.basics import die_with_parent
+from lab.machines import Machine, printed
+from lab.reference import ReferenceCluster, reference_cluster
+from lab.scenarios import Broken, expect, run, scenario
+from lab.web import Json
+
+HERE = Path(__file__).parent
+ORDERS, HDFS = "/shop/orders", "/shop/hdfs"
+
+
+def instances(c: ReferenceCluster, app: str) -> list[Json]:
+    return list(c.api(f"/marathon/v2/apps{app}")["app"]["tasks"])
+
+
+def wait_whole(c: ReferenceCluster, app: str, count: int) -> None:
+    def check() -> None:
+        running = {machine.ip for machine in c.running()}
+        expect(f"healthy tasks of {app}", sum(
+            task["host"] in running and task["state"] == "TASK_RUNNING"
+            and any(result["alive"] for result in task.get("healthCheckResults", []))
+            for task in instances(c, app)), count)
+    c.eventually(check)
+
+
+def address_of(machine: Machine, name: str) -> str:
+    answer = machine.wait_says(f"host -t A {name}.marathon.l4lb.thisdcos.directory {machine.ip}", "has address")
+    return printed(answer, r"has address (\S+)")
+
+
+def only_on(*machines: Machine) -> str:
+    rules = [["hostname", "UNIQUE"], ["hostname", "LIKE", "|".join(machine.ip for machine in machines)]]
+    return f"--set service.constraints={shlex.quote(json.dumps(rules))}"
+
+
+def replace(c: ReferenceCluster, worker: Machine) -> None:
+    worker.power_off()
+    c.workers.remove(worker)
+    c.paddock(f"cluster remove {worker.name} --yes")
+
+
+@contextlib.contextmanager
+def showing_logs(c: ReferenceCluster, *apps: str) -> Iterator[None]:
+    try:
+        yield
+    except Exception:
+        for app in apps:
+            print(c.running()[0].attempt(f"paddock app show {app}; paddock logs {app} --lines 25").stdout, flush=True)
+        raise
+
+
+class Orders:
+    """The database as a client on the first machine sees it, which has no member."""
+
+    def __init__(self, c: ReferenceCluster) -> None:
+        self.c, self.home = c, c.controls[0]
+        self.dsn = (f"host={address_of(self.home, 'orders-shop')} user=postgres dbname=orders connect_timeout=5 "
+                    f"password={c.paddock('secret get shop/orders-password', 'shop').strip()}")
+        self.ask("CREATE TABLE writes (number bigint)")
+        self.home.write("/root/writer.py", (HERE / "postgres_writer.py").read_text())
+        self.writer = subprocess.Popen(self.home.command(f"exec python3 writer.py '{self.dsn}' >/run/acknowledged"),
+                                       preexec_fn=die_with_parent)
+
+    def ask(self, *statements: str) -> str:
+        words = " ".join(f"-c {shlex.quote(statement)}" for statement in statements)
+        return self.home.wait_says(f"psql -qAt -v ON_ERROR_STOP=1 '{self.dsn}' {words}", "").strip()
+
+    def primary(self) -> Machine:
+        address = self.ask("SELECT inet_server_addr()")
+        return next(machine for machine in self.c.machines if machine.ip == address)
+
+    def acknowledged(self) -> dict[int, float]:
+        lines = self.home.attempt("cat /run/acknowledged").stdout.split("\n")[:-1]
+        return {int(line.split()[0]): float(line.split()[1]) for line in lines if line[0].isdigit()}
+
+    def check(self) -> float:
+        """Waits for more writes, compares the table with all acknowledged ones, and returns when writes resumed."""
+        begun = time.time()
+        self.c.site.wait("writes", lambda: sum(at > begun for at in self.acknowledged().values()) > 20, 1)
+        acknowledged = self.acknowledged()
+        stored = set(map(int, self.ask("SELECT number FROM writes").split()))
+        expect("acknowledged rows that are lost", sorted(acknowledged.keys() - stored), [])
+        return min(at for at in acknowledged.values() if at > begun)
+
+    def wait_replicated(self) -> None:
+        wait_whole(self.c, ORDERS, 3)
+        self.c.eventually(lambda: expect("the standbys", self.ask(
+            "SELECT string_agg(sync_state, ' ' ORDER BY sync_state) FROM pg_stat_replication "
+            "WHERE state = 'streaming' AND application_name LIKE 'member%'"), "async sync"))
+
+
+def cut_the_primary(c: ReferenceCluster, orders: Orders) -> None:
+    primary = orders.primary()
+    primary.power_off()
+    cut = time.time()
+    print(f"      writes resumed {orders.check() - cut:.1f} s after the power cut", flush=True)
+    # The new primary removes the WAL that the former one would need.
+    orders.ask(*["CREATE TABLE filler ()", "DROP TABLE filler", "SELECT pg_switch_wal()", "CHECKPOINT"] * 6)
+    primary.boot()
+    orders.wait_replicated()
+    orders.check()
+
+
+@scenario
+def postgres_survives_its_machines() -> None:
+    archives = debian.archives("patroni")
+
+    def install_patroni(machine: Machine) -> None:
+        for archive in archives:
+            shutil.copy(archive, machine.root / "var/tmp")
+        machine.run("for archive in /var/tmp/*.deb; do dpkg-deb --fsys-tarfile $archive | tar -xC / ./usr; done; sync")
+
+    with reference_cluster(prepare=install_patroni) as c, showing_logs(c, ORDERS):
+        worker, spare = c.add("worker"), c.workers[0]
+        c.paddock(f"package install postgres-ha --app-id {ORDERS} --set postgres.database=orders "
+                  "--set service.volume=512 --set 'postgres.settings=[\"wal_keep_size=16MB\"]' "
+                  + only_on(*c.controls[1:], worker), "shop")
+        orders = Orders(c)
+        orders.wait_replicated()
+        with contextlib.suppress(NoAuthError):
+            c.store.zk.delete("/dcos-service-shop__orders/patroni/leader")
+            raise Broken("a client without a login has removed the primary's lock")
+        orders.check()
+        cut_the_primary(c, orders)
+
+        c.paddock(f"package update {ORDERS} --yes --set 'postgres.settings=[\"max_connections = 150\"]' "
+                  + only_on(*c.controls[1:], worker, spare), "shop")
+        orders.wait_replicated()
+        expect("the changed setting", orders.ask("SHOW max_connections"), "150")
+        replace(c, worker)
+        orders.wait_replicated()
+        expect("the members' machines", {task.machine for task in c.tasks(ORDERS)}, {*c.controls[1:], spare})
+        orders.check()
+
+        c.paddock(f"package uninstall {ORDERS} --yes", "shop", says="kept")
+        c.paddock(f"package install postgres-ha --app-id {ORDERS} --set postgres.database=orders "
+                  "--set service.volume=512", "shop")
+        orders.check()
+        orders.home.run("pkill -f '^python3 writer.py'")
+        orders.writer.wait()
+        c.paddock(f"package uninstall {ORDERS} --volumes --yes", "shop")
+        expect("the service's znode", c.store.zk.exists("/dcos-service-shop__orders"), None)
+
+
+def install_hadoop(hadoop: str, spark: str, machine: Machine) -> None:
+    for source, target in ((f"{hadoop}/pyspark", "opt/hadoop"), (f"{spark}/pyspark", "opt/spark")):
+        shutil.copytree(source, machine.root / target)
+    machine.disk.sync()
+
+
+def active_name_node(c: ReferenceCluster) -> Machine:
+    def find() -> list[Machine]:
+        return [machine for machine in c.running() if machine.succeeds(
+            f"curl -fs -m 5 '{machine.ip}:31901/jmx?qry=Hadoop:service=NameNode,name=NameNodeStatus' | grep active")]
+    return c.site.wait("an active NameNode", find, 1)[0]
+
+
+@scenario
+def spark_outlives_the_active_name_node() -> None:
+    prepare = functools.partial(install_hadoop, conda.package("pyspark", "2.4.6"), conda.package("pyspark"))
+    apps = {f"{HDFS}/journal": 3, f"{HDFS}/name": 2, f"{HDFS}/data": 3}
+    with reference_cluster(controls=1, workers=1, prepare=prepare) as c, showing_logs(c, *apps):
+        home, worker = c.controls[0], c.add("worker")
+        c.paddock(f"--timeout 10m package install hdfs --app-id {HDFS} --set data.volume=1024 --set name.mem=640 "
+                  "--set journal.mem=256 --set data.mem=320 --set name.cpus=0.1 --set journal.cpus=0.1 "
+                  "--set data.cpus=0.1", "shop")
+        site = address_of(home, "hdfs-shop")
+        home.run(f"mkdir -m 755 /opt/conf && cd /opt/conf && curl -fsS -O {site}/static/core-site.xml "
+                 f"-O {site}/static/hdfs-site.xml")
+        home.write("/root/job.py", (HERE / "hdfs_job.py").read_text())
+        begun = time.time()
+        home.run(f"echo nameserver {home.ip} >resolv.conf")  # The driver is no task, and needs the cluster's names.
+        submit = (f"export HADOOP_CONF_DIR=/opt/conf SPARK_HOME=/opt/spark SPARK_LOCAL_IP={home.ip} "
+                  "LIBPROCESS_SSL_ENABLED=1 LIBPROCESS_SSL_CA_FILE=/etc/paddock/node/ca.pem "
+                  "SPARK_MESOS_PRINCIPAL=alice SPARK_MESOS_SECRET=password-of-alice "
+                  "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1; "
+                  "unshare -m sh -c 'mount --bind resolv.conf /etc/resolv.conf && exec \"$@\"' sh "
+                  f"/opt/spark/bin/spark-submit --master mesos://zk://{home.ip}:2181/mesos --conf spark.cores.max=1 "
+                  "--conf spark.mesos.role=shop --conf spark.ui.enabled=false --executor-memory 512m job.py")
+        home.run(f"({submit} write) >job.log 2>&1 &")
+        home.wait_says("cat job.log", "the second part has begun")
+        first = active_name_node(c)
+        first.run("pkill -9 -f 'server[.]namenode[.]NameNode'")
+        home.wait_says("cat job.log", r"the sum is 499999500000\b")
+        expect("another NameNode has become active", active_name_node(c) is not first, True)
+        c.site.wait("a run of the job", lambda: any(at > begun for at, _ in c.job.runs), 1)
+        c.expect_no_failed_request(begun)
+
+        # A machine with a JournalNode and a DataNode is replaced. The new JournalNode must count for the quorum.
+        c.add("worker")
+        replace(c, worker)
+        for app, count in apps.items():
+            wait_whole(c, app, count)
+        home.run(f"{submit} read 2>&1", says=r"the sum is 499999500000\b")
+        c.paddock(f"package uninstall {HDFS} --volumes --yes", "shop")
+
+
+if __name__ == "__main__":
+    sys.exit(run("reference replicated"))
