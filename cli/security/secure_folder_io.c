@@ -12,8 +12,7 @@
 #include "seed/store_tls_io.h"
 #include "seed/trust_io.h"
 
-#define PASSWORD_GROUPS  4
-#define RECOMMENDED_FILE "recommended.count"
+#define PASSWORD_GROUPS 4
 
 static int load_line(struct remote *r, const char *name, struct pk_buf *out)
 {
@@ -50,7 +49,7 @@ static int store_recommended(struct remote *r)
 	struct pk_buf text = PK_BUF_INIT;
 
 	pk_buf_printf(&text, "%zu\n", recommended_count());
-	int rc = secrets_store(r, RECOMMENDED_FILE, &text);
+	int rc = secrets_store(r, SECRETS_RECOMMENDED, &text);
 	pk_buf_release(&text);
 	return rc;
 }
@@ -59,11 +58,11 @@ static int add_recommended(struct remote *r, json_t *seed)
 {
 	struct pk_buf text = PK_BUF_INIT;
 
-	if (!secrets_has(r, RECOMMENDED_FILE))
+	if (!secrets_has(r, SECRETS_RECOMMENDED))
 		return 0;
-	int rc = load_line(r, RECOMMENDED_FILE, &text);
+	int rc = load_line(r, SECRETS_RECOMMENDED, &text);
 	if (rc == 0 && (text.len == 0 || strspn(pk_buf_str(&text), "0123456789") != text.len))
-		rc = pk_err_set(&r->err, PK_EINVAL, "%s/" RECOMMENDED_FILE " must hold a number",
+		rc = pk_err_set(&r->err, PK_EINVAL, "%s/" SECRETS_RECOMMENDED " must hold a number",
 				secrets_folder(r));
 	if (rc == 0)
 		json_object_set_new(seed, RECOMMENDED_MARK, json_string(pk_buf_str(&text)));
