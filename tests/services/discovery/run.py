@@ -6,6 +6,7 @@ import names  # noqa: F401 (its scenarios)
 import resolvers  # noqa: F401 (its scenarios)
 import routing  # noqa: F401 (its scenarios)
 import shares  # noqa: F401 (its scenarios)
+import templates  # noqa: F401 (its scenarios)
 import updates  # noqa: F401 (its scenarios)
 from lab.scenarios import run
 

@@ -204,7 +204,7 @@ void mustache_escape(struct pk_bytes text, struct pk_buf *out)
 
 static void write_text(struct renderer *r, struct pk_bytes text)
 {
-	for (size_t i = 0; i < text.len; i++) {
+	for (size_t i = 0; !r->out->is_plain && i < text.len; i++) {
 		if (r->after_backslash)
 			r->after_backslash = false;
 		else if (text.data[i] == '"')
@@ -298,7 +298,8 @@ static int write_value(struct renderer *r, const struct token *t)
 	if (r->after_backslash)
 		return pk_err_set(r->err, PK_EINVAL, "line %zu: {{%.*s}} follows a backslash",
 				  line_of(r->m, t->text.data), NAME_OF(t));
-	bool as_text = json_is_string(found.value) && (r->in_string || !found.is_element);
+	bool as_text = json_is_string(found.value) &&
+		       (r->in_string || r->out->is_plain || !found.is_element);
 	if (!as_text)
 		format_value(found.value, &json);
 	struct pk_bytes text = as_text ? pk_bytes(json_string_value(found.value),
@@ -306,7 +307,7 @@ static int write_value(struct renderer *r, const struct token *t)
 				       : pk_buf_bytes(&json);
 	if (r->in_string)
 		mustache_escape(text, &r->out->text);
-	else if (as_text)
+	else if (as_text && !r->out->is_plain)
 		write_bare_string(r, t, text);
 	else
 		pk_buf_add_bytes(&r->out->text, text);

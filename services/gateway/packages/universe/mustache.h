@@ -31,7 +31,8 @@ void mustache_free(struct mustache *m); /* NULL is allowed */
  * used outside every section. */
 json_t *mustache_names(const struct mustache *m);
 
-struct mustache_output { /* zero at first */
+struct mustache_output { /* zero at first, but for is_plain */
+	bool is_plain; /* the template is no JSON: values are written as they are, and all stand outside a string */
 	struct pk_buf text;
 	json_t *absent; /* owned: a set of the names without a value that stood outside a string */
 };
