@@ -65,6 +65,27 @@ static int explain_absence(const struct visits *all, struct pk_err *err)
 	return pk_err_set(err, PK_EAGAIN, "The users are not set up yet: see the gateway's log.");
 }
 
+static bool needs_key(const struct visits *all, const json_t *directory)
+{
+	const struct keyring *keyring = trust_keyring(all->iam->cfg.trust);
+
+	return keyring != NULL && directory_needs_key(directory, keyring_id(keyring, 0));
+}
+
+/* Returns 0 if the visit may run now, and PK_EAGAIN if it may later. A login must wait for a new signing key,
+ * because its token would end with the old one. */
+static int explain_delay(const struct visit *v, struct pk_err *err)
+{
+	const json_t *directory = iam_directory(v->all->iam);
+
+	if (directory == NULL)
+		return explain_absence(v->all, err) == PK_EAGAIN && v->is_upkeep ? 0 : err->code;
+	if (!v->is_upkeep && v->all->is_upkeep_running && needs_key(v->all, directory))
+		return pk_err_set(err, PK_EAGAIN,
+				  "The key for logins is being replaced: try again.");
+	return 0;
+}
+
 /* ---- visits ---------------------------------------------------------------------------------- */
 
 static void finish(struct visit *v, const struct pk_err *result)
@@ -115,8 +136,7 @@ static void step(void *owner)
 		next = TAILQ_NEXT(v, link);
 		if (!v->is_synced)
 			continue;
-		if (iam_directory(all->iam) != NULL ||
-		    (explain_absence(all, &why) == PK_EAGAIN && v->is_upkeep))
+		if (explain_delay(v, &why) == 0)
 			run(v);
 		else if (why.code != PK_EAGAIN || net_now_ms(all->iam->loop) >= v->deadline_ms)
 			finish(v, &why);
@@ -158,13 +178,6 @@ void iam_visit(struct iam *iam, visit_f *visit, visit_done_f *done, void *owner)
 }
 
 /* ---- the first directory, and its signing key ------------------------------------------------ */
-
-static bool needs_key(const struct visits *all, const json_t *directory)
-{
-	const struct keyring *keyring = trust_keyring(all->iam->cfg.trust);
-
-	return keyring != NULL && directory_needs_key(directory, keyring_id(keyring, 0));
-}
 
 /* Tokens name the revision at which they were issued, and daemons wait for it. So it must not go back. */
 static bool has_gone_back(const struct visits *all, const json_t *directory)
