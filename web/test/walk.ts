@@ -72,6 +72,7 @@ describe("every page of the site", () => {
       join(cluster.folder, "gateway.1/flags"),
       `--migrate=${await serveMigrations()}\n--migrate_token=s3cret\n`,
     );
+    delete process.env.NO_PADDOCK_MAP; // The walk includes the map.
     const printed = await cluster.up("--secure", "--servers", "3", "--agents", "2");
     site = /https:\/\/[\d.:]+/.exec(printed)?.[0] ?? "";
     tab = await Tab.open();
