@@ -3,7 +3,7 @@
     spark_home = conda.package("pyspark") + "/pyspark"
     vault = conda.program("vault")
 
-A package is installed once, mostly without its dependencies, into PADDOCK_TEST_TOOLS (default: tools/ in the build folder).
+A package is installed once, mostly without its dependencies, into PADDOCK_TEST_TOOLS (default: build/tools).
 Where it cannot be had, the test ends with exit status 77 and says why. Call these functions before starting a cluster.
 """
 import fcntl
@@ -30,6 +30,7 @@ VERSIONS = {
     "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load
     "pyspark": "3.5.5",
     "seaweedfs": "4.18",
+    "sysroot_linux-64": "2.34",
     "vault": "2.0.1",
 }
 NEED_DEPENDENCIES = {"moto"}

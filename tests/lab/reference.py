@@ -42,9 +42,9 @@ def tasks_on(machine: Machine) -> list[Task]:
             name = (process / "comm").read_text()
             variables = dict(re.findall(r"(\w+)=([^\0]*)\0", (process / "environ").read_text(errors="replace")))
             app, task = variables.get("MARATHON_APP_ID"), variables.get("MESOS_TASK_ID")
-            if name in ("nginx\n", "redis-server\n"):  # These overwrite their environment, but a sandbox names the task.
+            if name in ("nginx\n", "redis-server\n"):  # They overwrite their environment, but a sandbox names the task.
                 task = next(iter(re.findall(r"executors/([^/]+)", (process / "mountinfo").read_text())), "")
-                app = "/" + task.partition(".instance-")[0].replace("_", "/")
+                app = "/" + str(task).partition(".instance-")[0].replace("_", "/")
             if app and task and not name.startswith("paddock"):
                 found.setdefault(task, Task(app, task, machine, process))
     return list(found.values())

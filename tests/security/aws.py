@@ -1,4 +1,4 @@
-"""make aws-check: secrets from moto, an emulator of AWS that checks signatures and policies. No test has used AWS itself."""
+"""make aws-check: secrets from moto, an emulator of AWS that checks signatures and policies."""
 import json
 import subprocess
 import sys
@@ -31,7 +31,8 @@ class Moto:
         wait_for("moto to listen", lambda: web.status_of(f"{self.url}/moto-api/data.json") == 200, SECONDS, 0.2)
         self.call("iam", "create_user", UserName="paddock")
         self.call("iam", "put_user_policy", UserName="paddock", PolicyName="all", PolicyDocument=json.dumps({
-            "Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}]}))
+            "Version": "2012-10-17",
+            "Statement": [{"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}]}))
         made = self.call("iam", "create_access_key", UserName="paddock")["AccessKey"]
         self.key, self.secret = self._login = [made["AccessKeyId"], made["SecretAccessKey"]]
 

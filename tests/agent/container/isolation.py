@@ -9,7 +9,6 @@ from agent.container.machine import (CGROUP_VARIABLE, CGROUPS_V2, ISOLATION, Age
 from lab.basics import BUILD, wait_for
 from lab.framework import scalars
 from lab.scenarios import expect, scenario
-from lab.web import Json
 
 OOM = ("REASON_CONTAINER_LIMITATION_MEMORY", "Memory limit exceeded")
 HOG = "dd if=/dev/zero of=/dev/null bs=500M count=1"

@@ -20,7 +20,8 @@ from lab.web import Json
 
 MACHINES: list[Machine] = []
 OWN_CPUS = "sed -n 's/^Cpus_allowed_list:\\s*//p' /proc/self/status"
-OPENS = "for n in 0 1; do [ -c /dev/nvidia$n ] && head -c0 /dev/nvidia$n 2>&1 | grep -q 'No such dev' && echo $n; done; :"
+OPENS = ("for n in 0 1; do [ -c /dev/nvidia$n ] && head -c0 /dev/nvidia$n 2>&1 | grep -q 'No such dev' && echo $n; "
+         "done; :")
 CDI_FILE = """---
 cdiVersion: 0.5.0
 kind: nvidia.com/gpu
@@ -87,7 +88,8 @@ def pinned_cpus() -> None:
     own, rest = {max(everything)}, everything - {max(everything)}
     agent = Agent(m, resources="cpus:64;mem:4096;pinned_cpus:1")
     others = [agent.start("exec sleep 600", info(kind, m.image)) for kind in KINDS] + [agent.start("exec sleep 600")]
-    others += launch_group(agent, "pod", plain(), agent.task("exec sleep 600", plain(linux_info={"share_cgroups": False})))
+    others += launch_group(agent, "pod", plain(),
+                           agent.task("exec sleep 600", plain(linux_info={"share_cgroups": False})))
     for name in others:
         agent.running(name)
     for kind in KINDS:
@@ -114,8 +116,9 @@ def pinned_cpus() -> None:
     expect("failures", scheduler().app("/pinned").get("lastTaskFailure"), None)
     remove("/pinned")
     agent.daemon.stop()
-    done = subprocess.run([f"{BUILD}/paddock-agent", f"--master={m.cluster.zk}", "--port=0", f"--work_dir={m.folder}/all",
-                           f"--resources=pinned_cpus:{len(everything)}"], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([f"{BUILD}/paddock-agent", f"--master={m.cluster.zk}", "--port=0",
+                           f"--work_dir={m.folder}/all", f"--resources=pinned_cpus:{len(everything)}"],
+                          capture_output=True, text=True, timeout=60)
     contains("the refusal", done.stderr, f"pinned_cpus can be {len(rest)} at most")
 
 
@@ -139,8 +142,10 @@ def bandwidth() -> None:
 @scenario
 def custom_resources_and_comparisons() -> None:
     m = machine()
-    old, new = (Agent(m, resources="cpus:4;mem:1024;disk:1024;fpga.lut:3", attributes=f"generation:{n}") for n in (9, 10))
-    app = app_on(new, "/custom", instances=2, customResources={"fpga.lut": 2}, constraints=[["generation", "GT", "9.5"]])
+    old, new = (Agent(m, resources="cpus:4;mem:1024;disk:1024;fpga.lut:3", attributes=f"generation:{n}")
+                for n in (9, 10))
+    app = app_on(new, "/custom", instances=2, customResources={"fpga.lut": 2},
+                 constraints=[["generation", "GT", "9.5"]])
     scheduler().begin(app)
     explanation("/custom", "does not have 2 fpga.lut free")
     task, = wait_for("one instance", lambda: scheduler().tasks("/custom"))
@@ -186,25 +191,29 @@ def public_agent() -> None:
     agent.daemon.stop()
 
 
+def last_failure(app: str) -> str:
+    return wait_for("a failure", lambda: str(scheduler().app(app).get("lastTaskFailure", {}).get("message", "")))
+
+
 @scenario
 def gpus() -> None:
     m, driver = machine(), Path(machine().folder, "driver")
     flags = {"containerizers": "auto", "isolation": None, "paddock_cdiDirs": f"/absent:{driver}"}
     blind = Agent(m, resources="cpus:4;mem:1024;gpus:2")
     scheduler().begin(app_on(blind, "/blind", gpus=1, container={"type": "MESOS", "docker": {"image": m.image}}))
-    contains("the failure", wait_for("it", lambda: scheduler().app("/blind").get("lastTaskFailure"))["message"],
-             "would see none")
+    contains("the failure", last_failure("/blind"), "would see none")
     remove("/blind")
     blind.daemon.stop()
 
     agent = Agent(m, **flags)
     earlier = agent.start("exec sleep 600")
     agent.running(earlier)
-    sh("cd /dev; mknod -m 666 nvidia0 c 195 0; mknod -m 666 nvidia1 c 195 1; mknod nvidiactl c 195 255; mknod card1 c 226 1")
+    sh("cd /dev; mknod -m 666 nvidia0 c 195 0; mknod -m 666 nvidia1 c 195 1; mknod nvidiactl c 195 255; "
+       "mknod card1 c 226 1")
     driver.mkdir()
     (driver / "libcuda.so.550.54").write_text("driver\n")
     (driver / "libcuda.so.1").symlink_to("libcuda.so.550.54")
-    (driver / "nvidia.yaml").write_bytes(("\ufeff" + CDI_FILE.replace("DRIVER", str(driver))).replace("\n", "\r\n").encode())
+    (driver / "nvidia.yaml").write_text(CDI_FILE.replace("DRIVER", str(driver)), "utf-8-sig", newline="\r\n")
     agent.restart()
     expect("the task from before the driver was loaded", inside(agent, earlier, "echo runs")[1], "runs")
     expect("the GPUs of a task that asks for none", agent.run(OPENS), "")
@@ -222,8 +231,7 @@ def gpus() -> None:
     remove("/mesos")
     (driver / "libcuda.so.550.54").unlink()
     scheduler().begin(app_on(agent, "/stale", gpus=1))
-    contains("the failure", wait_for("it", lambda: scheduler().app("/stale").get("lastTaskFailure"))["message"],
-             "libcuda.so.550.54 is missing", "nvidia-ctk cdi generate")
+    contains("the failure", last_failure("/stale"), "libcuda.so.550.54 is missing", "nvidia-ctk cdi generate")
     for name in ("/stale", "/docker"):
         remove(name)
     agent.stop(earlier)
@@ -244,7 +252,8 @@ def selinux_labels() -> None:
         contains("stderr", agent.output(name, "stderr"), "SELinux is off", "/etc gets no SELinux label")
 
     library = f"{m.folder}/selinux.so"
-    sh(f"gcc -shared -fPIC -D_GNU_SOURCE -DCALLS='\"{calls}\"' -o {library} {Path(__file__).with_name('selinux_stand_in.c')}")
+    sh(f"gcc -shared -fPIC -D_GNU_SOURCE -DCALLS='\"{calls}\"' -o {library} "
+       f"{Path(__file__).with_name('selinux_stand_in.c')}")
     agent.restart(LD_PRELOAD=library, ASAN_OPTIONS="verify_asan_link_order=0:detect_leaks=0")
     for kind in KINDS:
         calls.write_text("")
@@ -267,7 +276,8 @@ def selinux_labels() -> None:
 
 
 def main() -> int:
-    sh("""set -e; mkdir /run/dev; mount -t tmpfs -o mode=755 tmpfs /run/dev; cp -ax /dev/. /run/dev; rm -f /run/dev/nvidia*
+    sh("""set -e; mkdir /run/dev; mount -t tmpfs -o mode=755 tmpfs /run/dev; cp -ax /dev/. /run/dev
+          rm -f /run/dev/nvidia*
           for inner in pts shm; do mount --bind /dev/$inner /run/dev/$inner; done; mount --rbind /run/dev /dev""")
     with open_machine() as opened:
         MACHINES.append(opened)

@@ -44,10 +44,9 @@ def template_reloads_nginx() -> None:
 
         service = app("/shop/web")
         scale(1)
-        for text, words, complaint in (("{{adress}}", [], "{{adress}} is unknown"),
-                                       ("{{#tasks}}{{addresses.admin}}{{/tasks}}", [], "has no value"),
-                                       (example, ["--reload=false"], "is unchanged")):
-            status, said = attempt(text, *words)
+        for text, complaint in (("{{adress}}", "{{adress}} is unknown"), (example, "is unchanged"),
+                                ("{{#tasks}}{{addresses.admin}}{{/tasks}}", "has no value")):
+            status, said = attempt(text, "--reload=false")
             expect(f"a refusal ({said})", (status != 0, complaint in said, filled.exists()), (True, True, False))
         expect("a file from Windows", attempt("\ufeff" + example.replace("\n", "\r\n")), (0, ""))
         expect("no reload without a change", attempt(example.replace("\n", "\r\n"), "--reload=false"), (0, ""))

@@ -78,7 +78,8 @@ def encryption() -> None:
         start_wireguard(two.host)
         wait_routes(c, "paddock-wg")
         expect("the marker with encryption", is_readable(), False)
-        expect("the client's address", one.inside(client, f"curl -fsS http://{target}:8080/cgi-bin/peer").strip(), client)
+        expect("the client's address", one.inside(client, f"curl -fsS http://{target}:8080/cgi-bin/peer").strip(),
+               client)
 
         first_key = key_of(two)
         restart(two)
