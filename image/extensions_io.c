@@ -11,6 +11,11 @@
 
 #define FOLDER "var/lib/paddock/extensions"
 #define ENDING ".bundle"
+#if defined(__x86_64__)
+#define HAS_EXTENSIONS true
+#else
+#define HAS_EXTENSIONS false
+#endif
 
 static char *path_of(const char *name)
 {
@@ -22,6 +27,9 @@ static int keep(const struct bundle *b, struct pk_err *err)
 	if (*b->manifest.extension.name == '\0')
 		return pk_err_set(err, PK_ESTATE,
 				  "the bundle is an update: `paddock node update` installs it");
+	if (!HAS_EXTENSIONS)
+		return pk_err_set(err, PK_ESTATE,
+				  "extensions hold programs for amd64, which this node cannot run");
 	if (payload_verify(b, err) != 0 || pk_dir_make(FOLDER, 0700, err) != 0)
 		return err->code;
 

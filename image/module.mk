@@ -4,10 +4,9 @@ image_PROGRAMS := paddock-slot=main
 image_SRCS := bundle.c efi.c extensions_io.c loader_io.c payload_io.c secure_boot_io.c slots_io.c
 image_FUZZERS := bundle
 
-VARIANT ?= vm
 IMAGE_OUT ?= $(O)/image
 IMAGE_STAGED = $(O)/staged
-IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py --variant $(VARIANT) --out $(IMAGE_OUT) \
+IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py $(if $(VARIANT),--variant $(VARIANT)) --out $(IMAGE_OUT) \
 	$(if $(IMAGE_VERSION),--version '$(IMAGE_VERSION)') $(if $(EXTENSION),--extension '$(EXTENSION)')
 
 # Alone in the initrd, so static.

@@ -1,6 +1,8 @@
 """What all steps of the build share: contents.ini, other programs, digests."""
 import configparser
 import hashlib
+import os
+import platform
 import re
 import subprocess
 from pathlib import Path
@@ -8,12 +10,15 @@ from typing import Optional
 
 SOURCE = Path(__file__).resolve().parent.parent
 VERSION = (SOURCE.parent / "VERSION").read_text().strip()
-VARIANTS = ("vm", "metal")
+ARCHITECTURE = os.environ.get("ARCHITECTURE", "arm64" if platform.machine() == "aarch64" else "amd64")
+# An update must have its node's variant, so the name has the architecture too.
+VARIANTS = ("vm", "metal") if ARCHITECTURE == "amd64" else (f"vm-{ARCHITECTURE}",)
 MIB = 1 << 20
 
 CONTENTS = configparser.ConfigParser(interpolation=configparser.ExtendedInterpolation())
 CONTENTS.read(SOURCE / "contents.ini", encoding="utf-8-sig")
-EXTENSIONS = [section.split()[1] for section in CONTENTS if section.startswith("extension ")]
+CONTENTS["machine"] = MACHINE = dict(CONTENTS[ARCHITECTURE])
+EXTENSIONS = MACHINE["extensions"].split()
 
 
 class Failure(Exception):

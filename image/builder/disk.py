@@ -4,9 +4,10 @@ import struct
 from pathlib import Path
 
 import bundle
-from common import MIB, SOURCE, Failure, run, write
+from common import MACHINE, MIB, SOURCE, Failure, run, write
 
 SECTOR_BYTES = 512
+EFI_PROGRAM = f"EFI/BOOT/BOOT{MACHINE['efi'].upper()}.EFI"
 SHIPPED = ("esp", "bios", "root-a")
 GRUB_MODULES = ("biosdisk", "part_gpt", "fat", "normal", "configfile", "linux", "loadenv", "test", "reboot")
 GRUBENV_BYTES = 1024
@@ -53,7 +54,7 @@ def create(disk: Path, source: Path, parts: tuple[str, ...], loader: dict[str, b
 
 def create_uefi(disk: Path, source: Path, systemd_boot: Path, work: Path) -> None:
     create(disk, source, ("kernel.efi",), {
-        "EFI/BOOT/BOOTX64.EFI": systemd_boot.read_bytes(),
+        EFI_PROGRAM: systemd_boot.read_bytes(),
         "loader/loader.conf": b"timeout 0\neditor no\nauto-entries no\nauto-firmware no\n",
         "loader/entries/1a.conf": b"title Paddock, slot a\nefi /paddock/a/kernel.efi\n",
     }, work)

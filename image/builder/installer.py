@@ -85,7 +85,7 @@ def create_efi_partition(to: Path, program: Path) -> None:
     to.parent.mkdir(parents=True, exist_ok=True)
     run("mkfs.fat", "--invariant", "-C", to, (program.stat().st_size // MIB + 2) * 1024)
     run("mmd", "-i", to, "::EFI", "::EFI/BOOT")
-    run("mcopy", "-i", to, program, "::EFI/BOOT/BOOTX64.EFI")
+    run("mcopy", "-i", to, program, f"::{disk.EFI_PROGRAM}")
 
 
 def create_iso(to: Path, medium: Path, source: Path, program: Path, grub: Path, version: str, epoch: int) -> None:

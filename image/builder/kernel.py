@@ -4,12 +4,12 @@ import os
 import re
 from pathlib import Path
 
-from common import CONTENTS, Failure, run, words, write
+from common import CONTENTS, MACHINE, Failure, run, words, write
 from rootfs import Tree, Verity, strip
 
 # gpt: use the backup partition table if a power cut tore the first. no_timer_check: it fails on a busy hypervisor.
 ARGUMENTS = "console=tty0 console={serial} quiet panic=3 oops=panic gpt no_timer_check net.ifnames=0"
-SERIAL_CONSOLE = re.compile(r"(?<!\S)console=(ttyS\S+)")
+SERIAL_CONSOLE = re.compile(r"(?<!\S)console=(tty(?:S|AMA)\S+)")
 # Source: Linux 6.1, Documentation/x86/microcode.rst.
 MICROCODE = {"intel-microcode": ("intel-ucode/*", "GenuineIntel.bin"),
              "amd64-microcode": ("amd-ucode/*.bin", "AuthenticAMD.bin")}
@@ -20,7 +20,7 @@ FIRST_SECTION = 0x100000    # behind the stub's own
 def serial_console(appended: str) -> str:
     """Returns the port and its speed. The kernel uses only one serial console, so an appended one replaces ours."""
     found = SERIAL_CONSOLE.search(appended)
-    return found[1] if found else "ttyS0,115200"
+    return found[1] if found else f"{MACHINE['serial']},115200"
 
 
 def arguments(root: Verity, appended: str) -> str:

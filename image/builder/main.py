@@ -18,7 +18,7 @@ import packages
 import rootfs
 import spdx
 import updates
-from common import CONTENTS, EXTENSIONS, VARIANTS, VERSION, Failure, run, say, sha256, words, write
+from common import CONTENTS, EXTENSIONS, MACHINE, VARIANTS, VERSION, Failure, run, say, sha256, words, write
 
 LARGEST_SHOWN = 8
 
@@ -117,8 +117,12 @@ class Image(Release):
         variant = options.variant
         super().__init__(options, work, variant,
                          {CONTENTS[variant]["kernel"], *words(variant, "firmware"), *words(variant, "microcode")})
-        self.efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
-        self.grub = self.unpacked["grub-pc-bin"] / "usr/lib/grub/i386-pc"
+        efi = self.unpacked["systemd-boot-efi"] / "usr/lib/systemd/boot/efi"
+        self.stub, self.loader = efi / f"linux{MACHINE['efi']}.efi.stub", efi / f"systemd-boot{MACHINE['efi']}.efi"
+
+    @property
+    def grub(self) -> Path:
+        return self.unpacked["grub-pc-bin"] / "usr/lib/grub/i386-pc"
 
     def build(self) -> None:
         options, work = self.options, self.work
@@ -128,9 +132,9 @@ class Image(Release):
         linux.add_modules(tree)
         linux.add_firmware(tree)
         tree.move_shell(kernel.serial_console(options.append).split(",")[0])
-        outside = words("packages", "loaders") + words(options.variant, "microcode")
+        outside = words("machine", "loaders") + words(options.variant, "microcode")
         root, verity = self.pack(tree, outside)
-        kernel.unify(self.efi / "linuxx64.efi.stub", {
+        kernel.unify(self.stub, {
             ".osrel": tree.path / "usr/lib/os-release",
             ".cmdline": write(work / "cmdline", kernel.arguments(verity, options.append)),
             ".initrd": linux.make_initrd(options.staged / "init", work, self.epoch),
@@ -139,7 +143,7 @@ class Image(Release):
         update = self.output(".bundle")
         bundle.create(update, options.version, options.variant, root, work / "kernel.efi")
         self.list_parts(tree, update, outside)
-        self.write_disks(update, self.efi / "systemd-bootx64.efi")
+        self.write_disks(update, self.loader)
 
     def sign_program(self, program: Path) -> Path:
         if not self.options.cert:
@@ -157,23 +161,27 @@ class Image(Release):
         update = self.output(".bundle")
         bundle.create(update, options.version, options.variant, bundle.read(unsigned, "root"), unified)
         bundle.sign(update, options.key, self.work)
-        self.write_disks(update, self.sign_program(self.efi / "systemd-bootx64.efi"))
+        self.write_disks(update, self.sign_program(self.loader))
 
     def write_disks(self, update: Path, systemd_boot: Path) -> None:
         """Writes the raw disks, and unless --quick all other forms of them."""
-        uefi, bios = self.output(".raw"), self.output("-bios.raw")
-        disk.create_uefi(uefi, update, systemd_boot, self.work)
-        disk.create_bios(bios, update, self.grub, self.work)
+        disks = {"": self.output(".raw")}  # by the ending of their names
+        disk.create_uefi(disks[""], update, systemd_boot, self.work)
+        if has_bios := "grub-pc-bin" in self.unpacked:
+            disks["-bios"] = self.output("-bios.raw")
+            disk.create_bios(disks["-bios"], update, self.grub, self.work)
         if self.options.quick:
             return
         say("compressing")
-        for image, ending in ((uefi, ""), (bios, "-bios")):
+        for ending, image in disks.items():
             run("zstd", "-qf", "-9", "-T0", image, "-o", self.output(f"{ending}.raw.zst"))
+        for ending, image in disks.items():
+            if self.options.variant != "metal":
+                hypervisors.create_qcow2(self.output(f"{ending}.qcow2"), image, self.work)
         if self.options.variant == "vm":
-            hypervisors.create_qcow2(self.output(".qcow2"), uefi, self.work)
-            hypervisors.create_qcow2(self.output("-bios.qcow2"), bios, self.work)
-            hypervisors.create_ova(self.output(".ova"), bios, self.options.version, self.work, self.epoch)
-        self.write_installers(update, {"uefi": uefi, "bios": bios})
+            hypervisors.create_ova(self.output(".ova"), disks["-bios"], self.options.version, self.work, self.epoch)
+        if has_bios:
+            self.write_installers(update, {"uefi": disks[""], "bios": disks["-bios"]})
 
     def write_installers(self, update: Path, disks: dict[str, Path]) -> None:
         version, work = self.options.version, self.work
@@ -182,7 +190,7 @@ class Image(Release):
         linux = write(self.output(".linux"), bundle.read(update, "linux"))
         installer.create_initrd(self.output(".initrd"), medium, update, self.epoch)
         write(self.output(".ipxe"), installer.ipxe_script(self.name, version, update))
-        kernel.unify(self.efi / "linuxx64.efi.stub", {
+        kernel.unify(self.stub, {
             ".cmdline": write(work / "cmdline", installer.arguments_of(update)),
             ".initrd": write(work / "initrd", bundle.read(update, "initrd")),
             ".linux": linux,
@@ -198,7 +206,7 @@ def absolute(text: str) -> Path:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("command", choices=("build", "sign", "lock", "outdated"))
-    parser.add_argument("--variant", choices=VARIANTS, default="vm")
+    parser.add_argument("--variant", choices=VARIANTS, default=VARIANTS[0])
     parser.add_argument("--extension", choices=EXTENSIONS, help="this extension in place of the image")
     parser.add_argument("--version", default=VERSION)
     parser.add_argument("--staged", type=absolute, default="build/staged", help="made by `make image-staged`")

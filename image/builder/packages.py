@@ -11,9 +11,10 @@ from typing import Any, NamedTuple
 import apt
 import apt_pkg
 
-from common import CONTENTS, EXTENSIONS, SOURCE, VARIANTS, Failure, run, say, sha256, words, write
+from common import (ARCHITECTURE, CONTENTS, EXTENSIONS, MACHINE, SOURCE, VARIANTS, Failure, run, say, sha256, words,
+                    write)
 
-LOCK = SOURCE / "packages.lock"
+LOCK = SOURCE / MACHINE["lock"]
 LLHTTP = "node-llhttp"
 SOURCE_FORMAT = "${source:Package} ${source:Version}"
 KERNELS = {CONTENTS[variant]["kernel"] for variant in VARIANTS}
@@ -54,10 +55,12 @@ def firmware_settings(folder: str) -> dict[str, str]:
 
 
 def apt_settings(firmware: bool) -> dict[str, str]:
-    return firmware_settings(firmware_folder().name) if firmware else {}
+    return {"APT::Architecture": ARCHITECTURE, **(firmware_settings(firmware_folder().name) if firmware else {})}
 
 
 def apt_options(settings: dict[str, str]) -> list[str]:
+    if Path("/proc/self/setgroups").read_text().strip() == "deny":  # for-arm64's user namespace has no user _apt
+        settings = {**settings, "APT::Sandbox::User": "root"}
     return [f"-o{name}={value}" for name, value in {"Acquire::Retries": "3", **settings}.items()]
 
 
@@ -67,6 +70,8 @@ def index(firmware: bool) -> Any:
     before = {name: apt_pkg.config.find(name) for name in settings}
     for name, value in settings.items():
         apt_pkg.config.set(name, value)
+    del before["APT::Architecture"]
+    apt_pkg.init_system()
     try:
         return apt.Cache()
     finally:
@@ -78,7 +83,7 @@ def candidate(name: str) -> Any:
     """The current version; for a kernel's meta package, that of the kernel it stands for."""
     offered = index(name in FIRMWARE)
     if name not in offered or not offered[name].candidate.downloadable:
-        raise Failure(f"apt cannot download {name}: run `apt-get update`, on Debian 12 for amd64")
+        raise Failure(f"apt cannot download {name}: run `apt-get update`, on Debian 12 for {ARCHITECTURE}")
     version = offered[name].candidate
     return candidate(version.dependencies[0][0].name) if name in KERNELS else version
 
@@ -89,7 +94,7 @@ def current(name: str) -> Package:
 
 
 def renew_lock() -> None:
-    names = KERNELS | FIRMWARE | set(words("packages", "loaders"))
+    names = KERNELS | FIRMWARE | set(words("machine", "loaders"))
     pending = [*CONTENTS["root"], *EXTENDING, *words("packages", "libraries")]
     while pending:
         name = pending.pop()

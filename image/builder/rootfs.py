@@ -6,11 +6,11 @@ from collections import Counter
 from pathlib import Path
 from typing import NamedTuple
 
-from common import CONTENTS, SOURCE, Failure, files_below, run, words, write
+from common import CONTENTS, MACHINE, SOURCE, Failure, files_below, run, words, write
 
 BLOCK_BYTES = 4096
 VERITY_UUID_OFFSET = 16
-LIBRARY_FOLDERS = ("usr/lib/x86_64-linux-gnu", "usr/lib/x86_64-linux-gnu/systemd")
+LIBRARY_FOLDERS = (f"usr/lib/{MACHINE['triplet']}", f"usr/lib/{MACHINE['triplet']}/systemd")
 FOLDERS = ("dev", "efi", "mnt", "proc", "run", "sys", "tmp", "var")
 LINKS = {
     "bin": "usr/bin", "sbin": "usr/sbin", "lib": "usr/lib", "lib64": "usr/lib64",
@@ -102,8 +102,8 @@ class Tree:
         """ICU's 31 MB of tables come with libarchive, by way of libxml2, for xar archives in rare encodings."""
         for library in self.path.glob("usr/lib/*/libicudata.so.*.*"):
             major = library.name.split(".")[2]
-            run("gcc", "-shared", "-nostdlib", "-s", f"-Wl,-soname,{library.stem}", "-o", library, "-xc", "-",
-                stdin=f"const char icudt{major}_dat[64] = {{0}};")
+            run(f"{MACHINE['triplet']}-gcc", "-shared", "-nostdlib", "-s", f"-Wl,-soname,{library.stem}", "-o", library,
+                "-xc", "-", stdin=f"const char icudt{major}_dat[64] = {{0}};")
 
     def add_links(self) -> None:
         for name, target in LINKS.items():

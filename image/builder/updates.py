@@ -6,7 +6,7 @@ from typing import Iterable
 import apt_pkg
 
 import packages
-from common import CONTENTS, Failure, run, say
+from common import CONTENTS, VARIANTS, Failure, run, say
 from packages import Package
 
 LISTS_AGE_DAYS_MAX = 7  # Debian's security archive declares its own lists invalid after a week
@@ -30,7 +30,7 @@ def outdated(used: Iterable[Package]) -> list[str]:
     for package in sorted(used):
         # Each kernel is a package of its own, so only the meta package knows the newest.
         is_kernel = package.name.startswith("linux-image-")
-        offer = packages.candidate(CONTENTS["vm"]["kernel"] if is_kernel else package.name)
+        offer = packages.candidate(CONTENTS[VARIANTS[0]]["kernel"] if is_kernel else package.name)
         if apt_pkg.version_compare(offer.version, package.version) > 0:
             is_security = any(origin.label == "Debian-Security" for origin in offer.origins)
             lines.append(f"  {package.name:<32} {package.version} -> {offer.version}" +

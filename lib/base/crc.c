@@ -5,6 +5,9 @@
 #if defined(__x86_64__)
 #include <nmmintrin.h>
 #include <wmmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 static uint32_t crc32c_table[256];
@@ -38,6 +41,32 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, con
 		c = _mm_crc32_u8((uint32_t)c, *at);
 	return (uint32_t)c;
 }
+#elif defined(__aarch64__)
+/* ARMv8.0 may lack the instructions. They serve both polynomials. */
+static bool has_crc_instructions(void)
+{
+	return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+}
+
+__attribute__((target("+crc"))) static uint32_t crc32c_arm(uint32_t crc, const uint8_t *at,
+							   size_t len)
+{
+	for (; len >= 8; at += 8, len -= 8)
+		crc = __crc32cd(crc, pk_get_le64(at));
+	for (; len > 0; at++, len--)
+		crc = __crc32cb(crc, *at);
+	return crc;
+}
+
+__attribute__((target("+crc"))) static uint32_t crc32_arm(uint32_t crc, const uint8_t *at,
+							  size_t len)
+{
+	for (; len >= 8; at += 8, len -= 8)
+		crc = __crc32d(crc, pk_get_le64(at));
+	for (; len > 0; at++, len--)
+		crc = __crc32b(crc, *at);
+	return crc;
+}
 #endif
 
 uint32_t pk_crc32c(uint32_t crc, const void *data, size_t len)
@@ -46,6 +75,9 @@ uint32_t pk_crc32c(uint32_t crc, const void *data, size_t len)
 #if defined(__x86_64__)
 	if (__builtin_cpu_supports("sse4.2"))
 		return ~crc32c_sse42(crc, data, len);
+#elif defined(__aarch64__)
+	if (has_crc_instructions())
+		return ~crc32c_arm(crc, data, len);
 #endif
 	return ~crc32c_plain(crc, data, len);
 }
@@ -129,6 +161,9 @@ uint32_t pk_crc32(uint32_t crc, const void *data, size_t len)
 #if defined(__x86_64__)
 	if (len >= LANE_BYTES && __builtin_cpu_supports("pclmul"))
 		return ~crc32_clmul(~crc, data, len);
+#elif defined(__aarch64__)
+	if (has_crc_instructions())
+		return ~crc32_arm(~crc, data, len);
 #endif
 	/* zlib takes a NULL buffer as "give me the start value" */
 	return len > 0 ? (uint32_t)crc32_z(crc, data, len) : crc;

@@ -42,7 +42,7 @@ def unpacked_kernel(packed: bytes) -> Path:
 
 
 class Machine:
-    """`firmware` is uefi, secure, bios, or direct: QEMU loads the release's kernel, whatever the slots hold."""
+    """`firmware` is uefi, secure, bios, arm64, or direct: QEMU loads the release's kernel, whatever the slots hold."""
 
     def __init__(self, rack: "Rack", release: Release, firmware: str) -> None:
         self.rack, self.release, self.firmware = rack, release, firmware
@@ -77,6 +77,13 @@ class Machine:
         self.devices += ["-drive", f"if=none,id={name},format=raw,readonly=on,file={file}",
                          "-device", f"virtio-blk-pci,drive={name},serial={name}"]
 
+    def _emulator(self) -> list[str]:
+        if self.firmware == "arm64":
+            return [need("/usr/bin/qemu-system-aarch64", "qemu-system-arm"), "-machine", "virt,accel=tcg",
+                    "-cpu", "cortex-a72", "-device", "virtio-rng-pci"]
+        return [need("/usr/bin/qemu-system-x86_64", "qemu-system-x86"), "-machine", "q35,accel=tcg,sata=off",
+                "-cpu", "qemu64,+rdrand"]
+
     def _firmware_options(self) -> list[str]:
         if self.firmware == "bios":
             return []
@@ -86,6 +93,8 @@ class Machine:
             linux = unpacked_kernel(bundle.read(source, "linux"))
             arguments = bundle.read(source, "args.cfg").decode().split("'")[1]
             return ["-kernel", str(linux), "-initrd", "initrd", "-append", f"{arguments} {self.arguments}"]
+        if self.firmware == "arm64":
+            return ["-bios", need("/usr/share/qemu-efi-aarch64/QEMU_EFI.fd", "qemu-efi-aarch64")]
         code, variables = (need(f"/usr/share/OVMF/{name}", "ovmf") for name in OVMF[self.firmware])
         shutil.copyfile(variables, self.folder / "variables")
         return ["-drive", f"if=pflash,format=raw,readonly=on,file={code}",
@@ -108,8 +117,7 @@ class Machine:
         self._read, self._prompted = 0, False
         with (self.folder / "console").open("wb") as console:
             self.process = subprocess.Popen([
-                need("/usr/bin/qemu-system-x86_64", "qemu-system-x86"), "-machine", "q35,accel=tcg,sata=off",
-                "-cpu", "qemu64,+rdrand", "-m", "768", "-nodefaults", "-display", "none", "-serial", self.serial,
+                *self._emulator(), "-m", "768", "-nodefaults", "-display", "none", "-serial", self.serial,
                 "-monitor", "unix:monitor,server=on,wait=off",
                 "-drive", f"if=none,id=disk,{drive}",
                 *(word for device in self.controller[:-1] for word in ("-device", device)),

@@ -1,5 +1,6 @@
 .PHONY: image-test image-test-all image-secure image-site image-tour image-ways image-back image-closing image-mixed
 .PHONY: image-faults image-reproduce image-update image-move image-from-zookeeper image-stores
+.PHONY: image-arm64 image-encryption
 
 ## make image-test    the appliance under QEMU: a cluster formed and repaired, two power cuts of each kind; ONLY=boot
 image-test: image-staged
@@ -59,6 +60,12 @@ image-mixed: image-staged
 	@ONLY=mixed $(PROVE) tests/image/secure.py
 
 ## make image-faults  power cuts in first boots and updates; ROUNDS=30 SEED=1 FIRMWARE=bios
+image-arm64: $(PROGRAMS) $(WEB_PACKAGES)
+	@$(FOR_ARM64) image-staged && ONLY=mixed-architectures $(PROVE) tests/image/arm64.py
+
+image-encryption: image-staged
+	@ONLY=$(or $(ONLY),tpm$(comma)wireguard) $(PROVE) tests/image/encryption.py
+
 image-faults: image-staged
 	@ONLY=$(or $(ONLY),cut) ROUNDS=$(or $(ROUNDS),30) $(PROVE) tests/image/run.py
 

@@ -15,7 +15,7 @@ $(FLOWS_BPF): $(wildcard services/scope/flows/bpf/*) services/scope/flows/event.
 		$(if $(shell test -s $(FLOWS_BPF) || echo empty),look-for-clang)
 	@mkdir -p $(@D); if $(BPF_CC) -target bpf -fsyntax-only -x c - <<<'#include <stdbool.h>' 2>/dev/null; then \
 		$(SAY) "  BPF  $@" && $(BPF_CC) -target bpf -O2 -g -Wall -fdebug-compilation-dir=. \
-			-idirafter /usr/include/$$(uname -m)-linux-gnu -c -o $@ services/scope/flows/bpf/hooks.c; \
+			-idirafter /usr/include/$$($(CC) -print-multiarch) -c -o $@ services/scope/flows/bpf/hooks.c; \
 	elif [ -n "$(NEED_BPF)" ]; then echo "This build needs BPF: install clang." >&2; exit 1; \
 	else echo "  $(FLOWS_NO_BPF); install it and run make again to see short connections' processes and UDP."; \
 		[ -e $@ ] && [ ! -s $@ ] || : > $@; fi
