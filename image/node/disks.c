@@ -167,7 +167,7 @@ static int take_new(const json_t *seed, const char *key, const json_t *records,
 				  "%s holds the data of %s, and was not touched. Use that key "
 				  "again or, to erase the disk, set %s=%s disk.erase=%s",
 				  d->path, value_str(record, "key"), key, d->uuid, d->uuid);
-	if (*d->content != '\0' && !seed_may_erase(seed, name))
+	if (*d->content != '\0' && !seed_lists_disk(seed, "disk.erase", name))
 		return pk_err_set(err, PK_EFOREIGN,
 				  "%s holds foreign data (%s), and was not touched. To erase it, "
 				  "set disk.erase=%s",
@@ -195,7 +195,18 @@ int disks_choose(const json_t *seed, const char *key, const json_t *records, con
 				    all, count, err);
 	if (rc == 0 && known == NULL)
 		rc = take_new(seed, key, records, &choice, err);
-	if (rc == 0)
-		*out = choice;
-	return rc;
+	if (rc != 0)
+		return rc;
+	bool wants_encryption = seed_lists_disk(seed, "disk.encrypt", name);
+
+	choice.is_encrypted = choice.needs_format
+				      ? wants_encryption
+				      : strcmp(choice.disk->content, "crypto_LUKS") == 0;
+	if (wants_encryption && !choice.is_encrypted)
+		return pk_err_set(err, PK_EINVAL,
+				  "%s was formatted without encryption, and was not touched. "
+				  "Remove it from disk.encrypt, or use a new disk",
+				  choice.disk->path);
+	*out = choice;
+	return 0;
 }

@@ -29,6 +29,7 @@ struct disk {
 struct disk_choice {
 	const struct disk *disk;
 	bool needs_format;
+	bool is_encrypted; /* as it is, or as it is to be formatted */
 };
 
 /* Returns owned: the mount point of a key's disk. */

@@ -10,10 +10,16 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "base/text.h"
 
 #define RECORDS        MACHINE_STATE_DIR "/disks.json"
 #define RECORDS_FORMAT 1
+#define KEY_FILE       MACHINE_STATE_DIR "/disks.key"
+#define KEY_BYTES      32
+#define OPENED_DATA    "/dev/mapper/data"
+/* udev has no rules for the device mapper here, and cryptsetup would wait for it for ever. */
+#define CRYPTSETUP     "env", "DM_DISABLE_UDEV=1", "cryptsetup"
 #define RETRY_S        5
 #define MOUNT_OPTIONS  "noatime,errors=remount-ro,prjquota"
 #define DOCKER_DIR     "/var/lib/docker"
@@ -68,52 +74,104 @@ static int save_record(const struct machine *m, json_t *records, const json_t *s
 	return rc;
 }
 
-/* The record is written first, so that a power cut leaves no file system that the node would call foreign. */
-static int format(struct machine *m, json_t *records, const json_t *seed, const char *key,
-		  const struct disk *d, struct pk_err *err)
+/* One key opens all encrypted disks. It lies on the data partition, so that must be encrypted too. */
+static int ensure_key(struct machine *m, struct pk_err *err)
 {
-	struct pk_buf random = PK_BUF_INIT;
-	int rc = machine_read(m, "/proc/sys/kernel/random/uuid", &random, err);
+	uint8_t key[KEY_BYTES];
 
-	random.len = pk_text_line(pk_buf_bytes(&random)).len;
-	const char *uuid = pk_buf_str(&random);
-	LOG_INFO("node.disk_format", "key=%s disk=%s erased=\"%s\"", key, d->path, d->content);
-	bool failed = rc != 0 || save_record(m, records, seed, key, uuid, false, err) != 0 ||
-		      disks_run(m, ARGV("wipefs", "--all", d->path), NULL, err) != 0 ||
-		      disks_run(m,
-				ARGV("mke2fs", "-q", "-F", "-text4", "-m0", "-Lpaddock-disk", "-U",
-				     uuid, "-Oquota,project",
-				     "-Elazy_journal_init,quotatype=prjquota", d->path),
-				NULL, err) != 0 ||
-		      save_record(m, records, seed, key, uuid, true, err) != 0;
-	pk_buf_release(&random);
-	return failed ? err->code : 0;
+	if (access(machine_path(m, OPENED_DATA).text, F_OK) != 0)
+		return pk_err_set(err, PK_EINVAL,
+				  "disk.encrypt needs an encrypted data partition: put data.key or "
+				  "data.tpm on the seed volume, and reset the node");
+	if (access(machine_path(m, KEY_FILE).text, F_OK) == 0)
+		return 0;
+	int rc = pk_random_secret(key, sizeof(key), err);
+
+	if (rc == 0)
+		rc = machine_write(m, KEY_FILE, pk_bytes(key, sizeof(key)), READ_ROOT, err);
+	explicit_bzero(key, sizeof(key));
+	return rc;
+}
+
+/* Gives the disk its new UUID. The record comes first, so that a power cut leaves nothing that the node would call foreign. */
+static int begin_format(struct machine *m, json_t *records, const json_t *seed, const char *key,
+			struct disk_choice choice, struct pk_buf *uuid, struct pk_err *err)
+{
+	const struct disk *d = choice.disk;
+	struct machine_path key_file = machine_path(m, KEY_FILE);
+
+	if ((choice.is_encrypted && ensure_key(m, err) != 0) ||
+	    machine_read(m, "/proc/sys/kernel/random/uuid", uuid, err) != 0)
+		return err->code;
+	uuid->len = pk_text_line(pk_buf_bytes(uuid)).len;
+	LOG_INFO("node.disk_format", "key=%s disk=%s erased=\"%s\" encrypted=%d", key, d->path,
+		 d->content, choice.is_encrypted);
+	if (save_record(m, records, seed, key, pk_buf_str(uuid), false, err) != 0 ||
+	    disks_run(m, ARGV("wipefs", "--all", d->path), NULL, err) != 0)
+		return err->code;
+	/* A random key needs no slow derivation. */
+	return !choice.is_encrypted
+		       ? 0
+		       : disks_run(m,
+				   ARGV(CRYPTSETUP, "luksFormat", "--batch-mode", "--pbkdf=pbkdf2",
+					"--pbkdf-force-iterations=1000", "--uuid", pk_buf_str(uuid),
+					"--key-file", key_file.text, d->path),
+				   NULL, err);
 }
 
 /* e2fsck also fails when it has repaired something, so a second run tells whether the disk is sound. */
-static int check(struct machine *m, const struct disk *d, struct pk_err *err)
+static int check(struct machine *m, const char *device, struct pk_err *err)
 {
-	if (disks_run(m, ARGV("e2fsck", "-p", d->path), NULL, err) == 0)
+	if (disks_run(m, ARGV("e2fsck", "-p", device), NULL, err) == 0)
 		return 0;
-	return disks_run(m, ARGV("e2fsck", "-p", d->path), NULL, err);
+	return disks_run(m, ARGV("e2fsck", "-p", device), NULL, err);
+}
+
+static int mount_device(struct machine *m, const char *device, const char *point,
+			struct pk_err *err)
+{
+	struct machine_path target = machine_path(m, point);
+
+	if (pk_dir_make(target.text, 0755, err) != 0)
+		return err->code;
+	return disks_run(m, ARGV("mount", "-t", "ext4", "-o", MOUNT_OPTIONS, device, target.text),
+			 NULL, err);
 }
 
 static int mount_chosen(struct machine *m, const json_t *seed, const char *key, const char *point,
 			json_t *records, struct disk_choice choice, struct pk_err *err)
 {
 	const struct disk *d = choice.disk;
-	struct machine_path target = machine_path(m, point);
-	bool failed = choice.needs_format
-			      ? format(m, records, seed, key, d, err) != 0
-			      : save_record(m, records, seed, key, d->uuid, true, err) != 0 ||
-					check(m, d, err) != 0;
+	struct machine_path key_file = machine_path(m, KEY_FILE);
+	struct pk_buf new_uuid = PK_BUF_INIT;
+	int rc = choice.needs_format ? begin_format(m, records, seed, key, choice, &new_uuid, err)
+				     : 0;
+	const char *uuid = choice.needs_format ? pk_buf_str(&new_uuid) : d->uuid;
+	char *opened = pk_asprintf("/dev/mapper/%s", uuid);
+	const char *device = choice.is_encrypted ? opened : d->path;
 
-	if (failed || pk_dir_make(target.text, 0755, err) != 0 ||
-	    disks_run(m, ARGV("mount", "-t", "ext4", "-o", MOUNT_OPTIONS, d->path, target.text),
-		      NULL, err) != 0)
-		return err->code;
-	LOG_INFO("node.disk_mounted", "key=%s disk=%s path=%s", key, d->path, point);
-	return 0;
+	if (rc == 0 && choice.is_encrypted)
+		rc = disks_run(m,
+			       ARGV(CRYPTSETUP, "open", "--key-file", key_file.text, d->path, uuid),
+			       NULL, err);
+	if (rc == 0)
+		rc = !choice.needs_format
+			     ? check(m, device, err)
+			     : disks_run(m,
+					 ARGV("mke2fs", "-q", "-F", "-text4", "-m0",
+					      "-Lpaddock-disk", "-U", uuid, "-Oquota,project",
+					      "-Elazy_journal_init,quotatype=prjquota", device),
+					 NULL, err);
+	if (rc == 0 && (rc = save_record(m, records, seed, key, uuid, true, err)) == 0)
+		rc = mount_device(m, device, point, err);
+	if (rc == 0)
+		LOG_INFO("node.disk_mounted", "key=%s disk=%s path=%s", key, d->path, point);
+	else if (choice.is_encrypted)
+		pk_ignore(disks_run(m, ARGV(CRYPTSETUP, "close", uuid), NULL, &PK_ERR_INIT),
+			  "it may not be open");
+	free(opened);
+	pk_buf_release(&new_uuid);
+	return rc;
 }
 
 static int mount_disk(struct machine *m, const json_t *seed, const char *key, const char *point,

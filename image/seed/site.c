@@ -11,9 +11,9 @@ const char *seed_disk_service(const char *key)
 	return NULL;
 }
 
-bool seed_may_erase(const json_t *seed, const char *disk)
+bool seed_lists_disk(const json_t *seed, const char *list, const char *disk)
 {
-	struct pk_strs listed = seed_list(seed, "disk.erase");
+	struct pk_strs listed = seed_list(seed, list);
 	bool found = pk_strs_has(&listed, disk);
 
 	pk_strs_release(&listed);
@@ -35,17 +35,17 @@ static int check_disk(const json_t *seed, const char *key, json_t *users, struct
 	return 0;
 }
 
-static int check_erase(const json_t *seed, const json_t *users, struct pk_err *err)
+static int check_list(const json_t *seed, const char *list, const json_t *users, struct pk_err *err)
 {
-	struct pk_strs listed = seed_list(seed, "disk.erase");
+	struct pk_strs listed = seed_list(seed, list);
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < listed.count; i++)
 		if (json_object_get(users, listed.items[i]) == NULL)
 			rc = pk_err_set(err, PK_EINVAL,
-					"disk.erase lists %s, which is not the value of disk.log, "
+					"%s lists %s, which is not the value of disk.log, "
 					"disk.images or a disk.mount.NAME",
-					listed.items[i]);
+					list, listed.items[i]);
 	pk_strs_release(&listed);
 	return rc;
 }
@@ -69,7 +69,9 @@ static int check_disks(const json_t *seed, struct pk_err *err)
 	    seed_text(seed, "agent.docker_store_dir") != NULL)
 		return pk_err_set(err, PK_EINVAL,
 				  "set only one of disk.images and agent.docker_store_dir");
-	return check_erase(seed, users, err);
+	return check_list(seed, "disk.erase", users, err) != 0
+		       ? err->code
+		       : check_list(seed, "disk.encrypt", users, err);
 }
 
 static bool is_allowed(const struct pk_strs *networks, const struct prefix *ip)

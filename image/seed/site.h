@@ -12,7 +12,7 @@
 PK_CHECKED int seed_site_check(const json_t *seed, struct pk_err *err);
 /* Returns "store" or "agent" for a key that names a disk of that daemon, and NULL for any other key. */
 const char *seed_disk_service(const char *key);
-/* Returns whether disk.erase lists the disk, in the spelling that its own key has. */
-bool seed_may_erase(const json_t *seed, const char *disk);
+/* Returns whether disk.erase or disk.encrypt lists the disk, in the spelling that its own key has. */
+bool seed_lists_disk(const json_t *seed, const char *list, const char *disk);
 
 #endif

@@ -15,10 +15,11 @@ static const struct disk machine[] = {
 	{ "/dev/sdf", "BUSY", .bytes = GIB, .is_busy = true },
 	{ "/dev/sdg", "TWICE", .bytes = GIB },
 	{ "/dev/sdh", "TWICE", .bytes = GIB },
+	{ "/dev/sdi", "LOCKED", .bytes = GIB, .uuid = "locked", .content = "crypto_LUKS" },
 };
 
 struct story {
-	const char *disk, *erase;
+	const char *disk, *erase, *encrypt;
 	const char *record_key, *record_disk, *record_uuid;
 	bool is_unfinished;
 };
@@ -26,8 +27,8 @@ struct story {
 /* The outcome is "format PATH", "keep PATH", or a part of the refusal. */
 static void expect(struct story s, const char *outcome)
 {
-	json_auto_t *seed = json_pack("{s:s, s:s*, s:s}", KEY, s.disk, "disk.erase", s.erase,
-				      "disk.log", "LOG");
+	json_auto_t *seed = json_pack("{s:s, s:s*, s:s*, s:s}", KEY, s.disk, "disk.erase", s.erase,
+				      "disk.encrypt", s.encrypt, "disk.log", "LOG");
 	json_auto_t *records = json_pack("[{s:s*, s:s*, s:s*, s:b}]", "key", s.record_key, "disk",
 					 s.record_disk, "uuid", s.record_uuid, "ready",
 					 !s.is_unfinished);
@@ -35,8 +36,8 @@ static void expect(struct story s, const char *outcome)
 	struct disk_choice choice;
 
 	if (disks_choose(seed, KEY, records, machine, PK_COUNT(machine), &choice, &err) == 0)
-		pk_err_set(&err, PK_EAGAIN, "%s %s", choice.needs_format ? "format" : "keep",
-			   choice.disk->path);
+		pk_err_set(&err, PK_EAGAIN, "%s %s %s", choice.needs_format ? "format" : "keep",
+			   choice.disk->path, choice.is_encrypted ? "encrypted" : "plain");
 	if (strstr(err.text, outcome) == NULL)
 		fail_msg("want \"%s\" in \"%s\"", outcome, err.text);
 }
@@ -98,6 +99,24 @@ static void test_a_forgotten_erase_spares_the_disk_of_a_renamed_key(void **state
 	       "format /dev/sdd");
 }
 
+static void test_a_disk_keeps_the_encryption_of_its_format(void **state)
+{
+	(void)state;
+	expect((struct story){ .disk = "BLANK" }, "format /dev/sdb plain");
+	expect((struct story){ .disk = "BLANK", .encrypt = "BLANK" }, "format /dev/sdb encrypted");
+	expect((struct story){ .disk = "LOCKED",
+			       .record_key = KEY,
+			       .record_disk = "LOCKED",
+			       .record_uuid = "locked" },
+	       "keep /dev/sdi encrypted");
+	expect((struct story){ .disk = "OURS",
+			       .encrypt = "OURS",
+			       .record_key = KEY,
+			       .record_disk = "OURS",
+			       .record_uuid = "ours" },
+	       "formatted without encryption");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -107,6 +126,7 @@ int main(void)
 		cmocka_unit_test(test_a_formatted_disk_is_found_by_its_uuid_alone),
 		cmocka_unit_test(test_a_forgotten_erase_spares_the_disk_of_a_renamed_key),
 		cmocka_unit_test(test_an_interrupted_format_is_repeated),
+		cmocka_unit_test(test_a_disk_keeps_the_encryption_of_its_format),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
