@@ -59,7 +59,7 @@ def showing_logs(c: ReferenceCluster, *apps: str) -> Iterator[None]:
         yield
     except Exception:
         for app in apps:
-            print(c.running()[0].attempt(f"paddock app show {app}; paddock logs {app} --lines 25").stdout, flush=True)
+            print(c.running()[0].attempt(f"paddock app show {app}; paddock logs {app} --lines 12").stdout, flush=True)
         raise
 
 
@@ -169,6 +169,12 @@ def active_name_node(c: ReferenceCluster) -> Machine:
     return c.site.wait("an active NameNode", find, 1)[0]
 
 
+def wait_printed(machine: Machine, text: str) -> None:
+    said = machine.wait_says("cat job.log", f"{text}|the job has ended")
+    if text not in said:
+        raise Broken(f"Spark has not printed {text!r}:\n{said[-6000:]}")
+
+
 @scenario
 def spark_outlives_the_active_name_node() -> None:
     prepare = functools.partial(install_hadoop, conda.package("pyspark", "2.4.6"), conda.package("pyspark"))
@@ -177,7 +183,7 @@ def spark_outlives_the_active_name_node() -> None:
         home, worker = c.controls[0], c.add("worker")
         c.paddock(f"--timeout 10m package install hdfs --app-id {HDFS} --set data.volume=1024 --set name.mem=640 "
                   "--set journal.mem=256 --set data.mem=320 --set name.cpus=0.1 --set journal.cpus=0.1 "
-                  "--set data.cpus=0.1", "shop")
+                  "--set data.cpus=0.1")
         site = address_of(home, "hdfs-shop")
         home.run(f"mkdir -m 755 /opt/conf && cd /opt/conf && curl -fsS -O {site}/static/core-site.xml "
                  f"-O {site}/static/hdfs-site.xml")
@@ -187,15 +193,15 @@ def spark_outlives_the_active_name_node() -> None:
         submit = (f"export HADOOP_CONF_DIR=/opt/conf SPARK_HOME=/opt/spark SPARK_LOCAL_IP={home.ip} "
                   "LIBPROCESS_SSL_ENABLED=1 LIBPROCESS_SSL_CA_FILE=/etc/paddock/node/ca.pem "
                   "SPARK_MESOS_PRINCIPAL=alice SPARK_MESOS_SECRET=password-of-alice "
-                  "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1; "
+                  "JAVA_TOOL_OPTIONS='-XX:TieredStopAtLevel=1 -XX:-UseContainerSupport'; "
                   "unshare -m sh -c 'mount --bind resolv.conf /etc/resolv.conf && exec \"$@\"' sh "
                   f"/opt/spark/bin/spark-submit --master mesos://zk://{home.ip}:2181/mesos --conf spark.cores.max=1 "
                   "--conf spark.mesos.role=shop --conf spark.ui.enabled=false --executor-memory 512m job.py")
-        home.run(f"({submit} write) >job.log 2>&1 &")
-        home.wait_says("cat job.log", "the second part has begun")
+        home.run(f"({submit} write || :; echo the job has ended) >job.log 2>&1 &")
+        wait_printed(home, "the second part has begun")
         first = active_name_node(c)
         first.run("pkill -9 -f 'server[.]namenode[.]NameNode'")
-        home.wait_says("cat job.log", r"the sum is 499999500000\b")
+        wait_printed(home, "the sum is 499999500000\n")
         expect("another NameNode has become active", active_name_node(c) is not first, True)
         c.site.wait("a run of the job", lambda: any(at > begun for at, _ in c.job.runs), 1)
         c.expect_no_failed_request(begun)

@@ -150,7 +150,7 @@ class Proxy:
         self.target = target
 
 
-class Member(Patroni):  # type: ignore[misc]
+class Member(Patroni):
     def __init__(self, config: Any) -> None:
         self.has_accounts = self.is_serving = False
         self.stalled_at, self.stalled_since = "", 0.0
