@@ -122,7 +122,7 @@ def compare(cluster):
     for server in cluster.servers:
         row = bench(cluster, "verify", "-n", NODES, *SHAPE, servers=[server])
         print(f"server {server.number}: {row['ops']} values read, each the one written", flush=True)
-    trees = [read_all(s, "/bench") for s in cluster.servers]
+    trees = [read_all(s, "/fill") for s in cluster.servers]
     for tree in trees[1:]:
         odd = [p for p in set(tree) | set(trees[0]) if tree.get(p) != trees[0].get(p)]
         if odd:
