@@ -19,16 +19,16 @@ static const struct disk machine[] = {
 };
 
 struct story {
-	const char *disk, *erase, *encrypt;
+	const char *disk, *erase;
 	const char *record_key, *record_disk, *record_uuid;
 	bool is_unfinished;
 };
 
 /* The outcome is "format PATH", "keep PATH", or a part of the refusal. */
-static void expect(struct story s, const char *outcome)
+static void expect_with(struct story s, const char *encrypt, const char *outcome)
 {
 	json_auto_t *seed = json_pack("{s:s, s:s*, s:s*, s:s}", KEY, s.disk, "disk.erase", s.erase,
-				      "disk.encrypt", s.encrypt, "disk.log", "LOG");
+				      "disk.encrypt", encrypt, "disk.log", "LOG");
 	json_auto_t *records = json_pack("[{s:s*, s:s*, s:s*, s:b}]", "key", s.record_key, "disk",
 					 s.record_disk, "uuid", s.record_uuid, "ready",
 					 !s.is_unfinished);
@@ -40,6 +40,11 @@ static void expect(struct story s, const char *outcome)
 			   choice.disk->path, choice.is_encrypted ? "encrypted" : "plain");
 	if (strstr(err.text, outcome) == NULL)
 		fail_msg("want \"%s\" in \"%s\"", outcome, err.text);
+}
+
+static void expect(struct story s, const char *outcome)
+{
+	expect_with(s, NULL, outcome);
 }
 
 static void test_a_blank_disk_is_formatted(void **state)
@@ -103,18 +108,11 @@ static void test_a_disk_keeps_the_encryption_of_its_format(void **state)
 {
 	(void)state;
 	expect((struct story){ .disk = "BLANK" }, "format /dev/sdb plain");
-	expect((struct story){ .disk = "BLANK", .encrypt = "BLANK" }, "format /dev/sdb encrypted");
-	expect((struct story){ .disk = "LOCKED",
-			       .record_key = KEY,
-			       .record_disk = "LOCKED",
-			       .record_uuid = "locked" },
+	expect_with((struct story){ .disk = "BLANK" }, "BLANK", "format /dev/sdb encrypted");
+	expect((struct story){ "LOCKED", NULL, KEY, "LOCKED", "locked", false },
 	       "keep /dev/sdi encrypted");
-	expect((struct story){ .disk = "OURS",
-			       .encrypt = "OURS",
-			       .record_key = KEY,
-			       .record_disk = "OURS",
-			       .record_uuid = "ours" },
-	       "formatted without encryption");
+	expect_with((struct story){ "OURS", NULL, KEY, "OURS", "ours", false }, "OURS",
+		    "formatted without encryption");
 }
 
 int main(void)
