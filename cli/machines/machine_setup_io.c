@@ -203,7 +203,9 @@ static int install_from_archive(struct remote *r)
 {
 	char *installer = machine_archive_installer();
 	const char *const argv[] = { installer, NULL };
-	int rc = installer != NULL ? image_tool(r, "the archive", (struct net_proc_opts){ .argv = argv }) : 0;
+	int rc = installer != NULL
+			 ? image_tool(r, "the archive", (struct net_proc_opts){ .argv = argv })
+			 : 0;
 
 	free(installer);
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "install the archive in /usr/local");

@@ -13,6 +13,7 @@
 #include "secrets/external.h"
 
 #define AWS_FORMAT     1
+#define AWS_SERVICE    "secretsmanager"
 #define AWS_MEDIA      "application/x-amz-json-1.1"
 #define AWS_TARGET     "secretsmanager.GetSecretValue"
 #define AWS_DATE_BYTES sizeof("20260131T080000Z")
@@ -35,7 +36,7 @@ struct aws_request { /* a POST to "/"; its texts are the values of header fields
 	struct pk_buf body, host, authorization;
 	char date[AWS_DATE_BYTES];
 };
-/* Fills the zeroed *out with the signed request for a secret. `now_ms` counts from 1970. */
+/* aws_request_io.c. Fills the zeroed *out with the signed request for a secret. `now_ms` counts from 1970. */
 void aws_request_make(struct aws_request *out, const json_t *settings, const char *name,
 		      int64_t now_ms);
 void aws_request_release(struct aws_request *q);
