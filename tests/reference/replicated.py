@@ -207,10 +207,12 @@ def spark_outlives_the_active_name_node() -> None:
         c.expect_no_failed_request(begun)
 
         # A machine with a JournalNode and a DataNode is replaced. The new JournalNode must count for the quorum.
-        c.add("worker")
+        spare = c.add("worker")
         replace(c, worker)
         for app, count in apps.items():
             wait_whole(c, app, count)
+        home.wait_says(f"curl -fs '{spare.ip}:31904/jmx?qry=Hadoop:service=JournalNode,name=Journal-hdfs'",
+                       '"LastWrittenTxId" : [1-9]')
         home.run(f"{submit} read 2>&1", says=r"the sum is 499999500000\b")
         c.paddock(f"package uninstall {HDFS} --volumes --yes", "shop")
 

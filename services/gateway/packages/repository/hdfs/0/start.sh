@@ -22,6 +22,7 @@ as_xml() {
 	echo '</configuration>'
 }
 
+# Without the timeouts, a call to a machine that has lost power would never end.
 for_clients() {
 	cat <<END
 dfs.nameservices=hdfs
@@ -30,6 +31,8 @@ dfs.namenode.rpc-address.hdfs.name0=name-0.$domain:$NAME_PORT
 dfs.namenode.rpc-address.hdfs.name1=name-1.$domain:$NAME_PORT
 dfs.client.failover.proxy.provider.hdfs=org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider
 dfs.client.block.write.replace-datanode-on-failure.best-effort=true
+ipc.client.rpc-timeout.ms=20000
+ipc.client.connect.timeout=5000
 END
 }
 
@@ -45,6 +48,7 @@ dfs.namenode.avoid.write.stale.datanode=true
 dfs.namenode.safemode.extension=5000
 dfs.ha.automatic-failover.enabled=true
 dfs.ha.fencing.methods=shell(true)
+dfs.ha.log-roll.period=60
 dfs.ha.zkfc.port=$FAILOVER_PORT
 ha.zookeeper.quorum=$STORE
 ha.zookeeper.parent-znode=$ZNODE
