@@ -5,6 +5,7 @@
 #include "cli/bench/bench_hist.h"
 #include "cli/bench/bench_proc_io.h"
 #include "cli/bench/bench_work.h"
+#include "tests/lib/emulator.h"
 #include "zkproto/frame.h"
 #include "zkproto/zk.h"
 
@@ -380,6 +381,8 @@ static void test_our_own_process_has_memory_and_time(void **state)
 	struct bench_proc_use before = bench_proc_use(&pids), use;
 
 	(void)state;
+	if (test_runs_in_qemu_user())
+		skip();
 	assert_true(before.rss_bytes > 100000);
 	do /* until the kernel has counted a tick of it */
 		use = bench_proc_use(&pids);

@@ -11,6 +11,7 @@
 #include "container/sys.h"
 #include "net/loop.h"
 #include "tests/agent/container/fixture.h"
+#include "tests/lib/emulator.h"
 
 static struct pk_arena arena;
 static struct pk_err err;
@@ -375,5 +376,7 @@ int main(void)
 	setenv("PATH", arena_printf(&arena, "%s/../../..", dirname(self)),
 	       1); /* paddock-container */
 	free(self);
+	if (test_runs_in_qemu_user()) /* make image-arm64 runs supervisors on a real kernel */
+		cmocka_set_skip_filter("*");
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,12 +7,15 @@
 #include <unistd.h>
 
 #include "base/process.h"
+#include "tests/lib/emulator.h"
 
 static void test_a_name_cannot_shift_the_fields(void **state)
 {
 	struct pk_process before, after;
 
 	(void)state;
+	if (test_runs_in_qemu_user())
+		skip();
 	assert_true(pk_process_read(getpid(), &before));
 	assert_int_equal(prctl(PR_SET_NAME, "a) Z 1 (b"), 0);
 	assert_true(pk_process_read(getpid(), &after));
