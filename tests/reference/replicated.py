@@ -165,7 +165,7 @@ def install_hadoop(hadoop: str, spark: str, machine: Machine) -> None:
 def active_name_node(c: ReferenceCluster) -> Machine:
     def find() -> list[Machine]:
         return [machine for machine in c.running() if machine.succeeds(
-            f"curl -fs -m 5 '{machine.ip}:31901/jmx?qry=Hadoop:service=NameNode,name=NameNodeStatus' | grep active")]
+            f"curl -fs -m 5 '{machine.ip}:9870/jmx?qry=Hadoop:service=NameNode,name=NameNodeStatus' | grep active")]
     return c.site.wait("an active NameNode", find, 1)[0]
 
 
@@ -183,11 +183,14 @@ def spark_outlives_the_active_name_node() -> None:
         home, worker = c.controls[0], c.add("worker")
         c.paddock(f"--timeout 10m package install hdfs --app-id {HDFS} --set data.volume=1024 --set name.mem=640 "
                   "--set journal.mem=256 --set data.mem=320 --set name.cpus=0.1 --set journal.cpus=0.1 "
-                  "--set data.cpus=0.1")
+                  "--set data.cpus=0.1", "shop")
         site = address_of(home, "hdfs-shop")
         home.run(f"mkdir -m 755 /opt/conf && cd /opt/conf && curl -fsS -O {site}/static/core-site.xml "
                  f"-O {site}/static/hdfs-site.xml")
         home.write("/root/job.py", (HERE / "hdfs_job.py").read_text())
+        chronos = f"curl -fsSk -u admin:{c.site.password} https://{home.ip}:9443/service/metronome/v1/scheduler"
+        report = {"name": "report", "command": "sleep 5", "schedule": "R//PT20S", "cpus": 0.05, "mem": 32}
+        home.run(f"{chronos}/iso8601 --json {shlex.quote(json.dumps(report))}")
         begun = time.time()
         home.run(f"echo nameserver {home.ip} >resolv.conf")  # The driver is no task, and needs the cluster's names.
         submit = (f"export HADOOP_CONF_DIR=/opt/conf SPARK_HOME=/opt/spark SPARK_LOCAL_IP={home.ip} "
@@ -203,7 +206,9 @@ def spark_outlives_the_active_name_node() -> None:
         first.run("pkill -9 -f 'server[.]namenode[.]NameNode'")
         wait_printed(home, "the sum is 499999500000\n")
         expect("another NameNode has become active", active_name_node(c) is not first, True)
-        c.site.wait("a run of the job", lambda: any(at > begun for at, _ in c.job.runs), 1)
+        report, = json.loads(home.run(f"{chronos}/jobs"))
+        expect("the Chronos job's runs", (bool(report["successCount"]), report["errorCount"]), (True, 0))
+        home.run(f"{chronos}/job/report -X DELETE")
         c.expect_no_failed_request(begun)
 
         # A machine with a JournalNode and a DataNode is replaced. The new JournalNode must count for the quorum.
@@ -211,7 +216,8 @@ def spark_outlives_the_active_name_node() -> None:
         replace(c, worker)
         for app, count in apps.items():
             wait_whole(c, app, count)
-        home.wait_says(f"curl -fs '{spare.ip}:31904/jmx?qry=Hadoop:service=JournalNode,name=Journal-hdfs'",
+        port, = next(task["ports"] for task in instances(c, f"{HDFS}/journal") if task["host"] == spare.ip)
+        home.wait_says(f"curl -fs '{spare.ip}:{port}/jmx?qry=Hadoop:service=JournalNode,name=Journal-hdfs'",
                        '"LastWrittenTxId" : [1-9]')
         home.run(f"{submit} read 2>&1", says=r"the sum is 499999500000\b")
         c.paddock(f"package uninstall {HDFS} --volumes --yes", "shop")

@@ -13,6 +13,7 @@ ls "$JARS"/hadoop-hdfs*.jar >/dev/null 2>&1 || missing "Hadoop is not in $JARS" 
 
 domain=${PADDOCK_INSTANCE_NAME#*.} volume=$PWD/data
 mem=${MARATHON_APP_RESOURCE_MEM%.*}
+PORT_HTTP=${PORT_HTTP:-$NAME_HTTP_PORT} # A NameNode has only fixed ports.
 export HADOOP_USER_NAME=hdfs
 
 # Writes the lines NAME=VALUE of its input as a configuration file. A later line wins.
@@ -54,11 +55,11 @@ ha.zookeeper.quorum=$STORE
 ha.zookeeper.parent-znode=$ZNODE
 ha.zookeeper.session-timeout.ms=15000
 dfs.journalnode.edits.dir=$volume
-dfs.journalnode.rpc-address=$HOST:$PORT_RPC
+dfs.journalnode.rpc-address=$HOST:$JOURNAL_PORT
 dfs.journalnode.http-address=$HOST:$PORT_HTTP
 dfs.datanode.data.dir=$volume/blocks
 dfs.datanode.hostname=$HOST
-dfs.datanode.ipc.address=$HOST:$PORT_RPC
+dfs.datanode.ipc.address=$HOST:${PORT_RPC:-0}
 dfs.datanode.http.address=$HOST:$PORT_HTTP
 dfs.datanode.address=$HOST:${PORT_BLOCKS:-0}
 dfs.datanode.synconclose=true
@@ -160,7 +161,7 @@ start_data() {
 	hadoop $((mem / 2)) server.datanode.DataNode
 }
 
-# Hadoop's web server needs its folders on the class path. The NameNodes serve the clients' settings from one of them.
+# Hadoop's web server needs its folders on the class path. The JournalNodes serve the clients' settings from one of them.
 mkdir -p tmp conf/webapps/hdfs conf/webapps/journal conf/webapps/datanode conf/webapps/static
 echo fs.defaultFS=hdfs://hdfs | as_xml | tee conf/core-site.xml >conf/webapps/static/core-site.xml
 for_clients | as_xml >conf/webapps/static/hdfs-site.xml
