@@ -141,7 +141,8 @@ static void on_overlay_changed(void *owner)
 	vips_set_tunnel(n->vips,
 			&(struct tunnel){ range_of(view->self.range), view->self.subnet.first + 1,
 					  OVERLAY_BRIDGE, OVERLAY_VXLAN, OVERLAY_WIREGUARD,
-					  view->self.port, OVERLAY_VNI, &peers });
+					  view->self.port, OVERLAY_VNI, &peers,
+					  lease_has_key(&view->self) ? view->self.key_port : 0 });
 	vips_set_address(n->vips, address_parse(view->self.address.text));
 	pk_strs_release(&peers);
 }

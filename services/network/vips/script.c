@@ -105,6 +105,14 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 		      "meta nfproto ipv6 iifname \"%s\" oifname \"%s\" drop\n"
 		      "}\n}\n",
 		      t->bridge, t->bridge);
+	/* Like VXLAN's, WireGuard's own packets need no connection tracking. */
+	if (t->wireguard_port != 0)
+		pk_buf_printf(out,
+			      "add rule " OVERLAY
+			      " prerouting udp sport %u udp dport %u iifname != \"%s\" notrack\n"
+			      "add rule " OVERLAY " output udp sport %u udp dport %u notrack\n",
+			      t->wireguard_port, t->wireguard_port, t->bridge, t->wireguard_port,
+			      t->wireguard_port);
 	write_peers(t, AF_INET, out);
 	write_peers(t, AF_INET6, out);
 }

@@ -25,7 +25,8 @@ struct tunnel {
 	uint16_t port;
 	uint32_t vni;
 	const struct pk_strs
-		*peers; /* the IPv4 or IPv6 addresses of the nodes that may send VXLAN */
+		*peers;          /* the IPv4 or IPv6 addresses of the nodes that may send VXLAN */
+	uint16_t wireguard_port; /* 0 while this node does not encrypt */
 };
 
 /* Both append a script that replaces the whole table. */
