@@ -16,7 +16,7 @@
 #define ATTRIBUTE_PUBLIC "public_ip" /* it serves apps that accept only ROLE_PUBLIC */
 #define ATTRIBUTE_FOUND_GPUS                                                                       \
 	"found_gpus"            /* nobody asked for its GPUs, so it takes tasks without GPUs too */
-#define ATTRIBUTE_ARM64 "arm64" /* its processor is no amd64 */
+#define ATTRIBUTE_ARM64 "arm64" /* it runs on arm64 */
 
 /* An agent refuses an image for another processor with one of these, followed by its own architecture. */
 #define NO_VARIANT_WORDS    "it has no variant for linux/"

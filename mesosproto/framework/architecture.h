@@ -16,7 +16,7 @@
 
 enum architecture { ARCHITECTURE_AMD64 = 1, ARCHITECTURE_ARM64 = 2 }; /* bits of a set */
 
-/* What is known of one workload. All zeros mean that nothing is known. */
+/* This is the architecture that a workload avoids, and until when. A zeroed struct avoids none. */
 struct unfit_architecture {
 	enum architecture which;
 	int64_t until;

@@ -27,7 +27,7 @@ struct wireguard {
 	struct x25519_pair pair; /* its texts are empty until there is a key */
 	time_t made_at;
 
-	/* What the link was given last. */
+	/* These members hold the settings that the link got last. */
 	struct pk_buf config;
 	json_t *peer_keys; /* a set */
 	unsigned link, calls;
