@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <poll.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -13,14 +15,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/startup.h"
+#include "net/accept_queue.h"
 #include "net/kept_sockets.h"
 #include "net/stream_impl.h"
 
 #define LISTENER_MAGIC       0x4c53544eu
 #define ADDRS_MAX            16 /* of one host name */
 #define ACCEPTS_PER_TURN     64 /* of one socket, so that a storm of clients does not stop the loop */
-#define TLS_ACCEPTS_PER_TURN 8   /* each handshake takes milliseconds of one of the next turns */
-#define RETRY_MS             100 /* when there are no descriptors */
+#define TLS_ACCEPTS_PER_TURN 1024  /* these only join the queue */
+#define QUEUED_MAX           16384 /* and at most a quarter of the descriptors */
+#define RETRY_MS             100   /* when there are no descriptors */
 #define PORT_ZERO_TRIES      8 /* the port that the first address got may be taken on the second */
 #define TELL_MS              60000 /* between two lines in the log about descriptors */
 
@@ -48,6 +52,8 @@ struct net_listener {
 	int64_t tell_ms;         /* when a want of descriptors may be told again */
 	struct net_timer *retry; /* runs while accepting rests; NULL mostly */
 	struct net_tls *tls;
+	struct accept_queue queue; /* used only with `tls` */
+	struct net_timer *admit;   /* runs while the queue holds connections; NULL otherwise */
 	bool sniff_tls;
 	struct net_stream_limits limits;
 };
@@ -97,6 +103,16 @@ static void retry_stop(struct net_listener *n)
 	n->retry = NULL;
 }
 
+static void queue_close(struct net_listener *n)
+{
+	struct accepted a;
+
+	while (accept_queue_take_next(&n->queue, 0, &a))
+		pk_ignore(close(a.fd), "nothing was written to it");
+	net_timer_free(n->admit);
+	n->admit = NULL;
+}
+
 static void socket_abandon(struct net_handle *h)
 {
 	struct listen_socket *k = (struct listen_socket *)(void *)h;
@@ -104,6 +120,7 @@ static void socket_abandon(struct net_handle *h)
 	PK_ASSERT(h->magic == LISTENER_MAGIC);
 	k->listener->closing = true;
 	retry_stop(k->listener);
+	queue_close(k->listener);
 	socket_close(k);
 }
 
@@ -197,33 +214,96 @@ static void accepted(struct net_listener *n, int fd, const struct sockaddr *peer
 		stream_start(s, n->tls, true, n->sniff_tls, NULL);
 }
 
+/* A plain client may end its side after its request, and still wait for the answer. */
+static bool has_given_up(int fd)
+{
+	struct pollfd end = { .fd = fd, .events = POLLRDHUP };
+	uint8_t first;
+
+	return poll(&end, 1, 0) == 1 &&
+	       (recv(fd, &first, 1, MSG_PEEK) != 1 || first == TLS_FIRST_BYTE);
+}
+
+static void admit_some(void *owner)
+{
+	struct net_listener *n = owner;
+	int64_t now_ms = net_now_ms(n->loop);
+	struct accepted a;
+
+	for (size_t begun = 0, batch = accept_queue_batch(&n->queue, now_ms);
+	     begun < batch && accept_queue_take_next(&n->queue, now_ms, &a);) {
+		if (now_ms - a.at_ms >= ACCEPT_QUEUE_FRESH_MS && has_given_up(a.fd)) {
+			pk_ignore(close(a.fd), "nothing was written to it");
+		} else {
+			accepted(n, a.fd, (struct sockaddr *)&a.peer);
+			begun++;
+		}
+	}
+	if (n->queue.count == 0) {
+		queue_close(n);
+		return;
+	}
+	if (n->admit == NULL)
+		n->admit = net_timer_new(n->loop, admit_some, n);
+	net_timer_start(n->admit, 0, 0);
+}
+
+/* Closes the queued connection whose client has most likely given up. Returns false if all are fresh. */
+static bool drop_stale(struct net_listener *n)
+{
+	struct accepted a;
+
+	if (!accept_queue_take_stale(&n->queue, net_now_ms(n->loop), &a))
+		return false;
+	pk_ignore(close(a.fd), "nothing was written to it");
+	n->refused++;
+	return true;
+}
+
+/* Returns whether more clients may be waiting in the kernel. */
+static bool accept_one(struct net_listener *n, int listening_fd)
+{
+	struct accepted a = { .at_ms = net_now_ms(n->loop) };
+	socklen_t len = sizeof(a.peer);
+
+	a.fd = accept4(listening_fd, (struct sockaddr *)&a.peer, &len,
+		       SOCK_NONBLOCK | SOCK_CLOEXEC);
+	if (a.fd >= 0 && !fd_allowed(n, a.fd)) {
+		pk_ignore(close(a.fd), "nothing was written to it");
+		pk_ignore(drop_stale(n), "the next client may get its descriptor");
+	} else if (a.fd >= 0 && n->tls != NULL) {
+		accept_queue_add(&n->queue, &a);
+	} else if (a.fd >= 0) {
+		accepted(n, a.fd, (struct sockaddr *)&a.peer);
+	} else if (errno == EAGAIN) {
+		return false;
+	} else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+		rest(n, errno);
+		return false;
+	} /* else this one client is gone */
+	return true;
+}
+
+static bool has_room(struct net_listener *n)
+{
+	return n->queue.count == 0 || n->queue.count < MIN(QUEUED_MAX, pk_fds_limit() / 4) ||
+	       drop_stale(n);
+}
+
 static void on_poll(uv_poll_t *uv, int status, int events)
 {
 	struct listen_socket *k = PK_CONTAINER(uv, struct listen_socket, poll);
 	struct net_listener *n = k->listener;
+	int left = n->tls != NULL ? TLS_ACCEPTS_PER_TURN : ACCEPTS_PER_TURN;
 
 	PK_ASSERT(n->magic == LISTENER_MAGIC);
 	pk_ignore(events, "readable is all that was asked for");
 	pk_ignore(status, "accept tells what is wrong");
 	loop_enter(n->loop);
-	int accepts_max = n->tls != NULL ? TLS_ACCEPTS_PER_TURN : ACCEPTS_PER_TURN;
-	for (int i = 0; i < accepts_max && !n->closing; i++) {
-		struct sockaddr_storage ss = { 0 };
-		socklen_t len = sizeof(ss);
-		int fd = accept4(k->fd, (struct sockaddr *)&ss, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
-
-		if (fd >= 0 && !fd_allowed(n, fd)) {
-			pk_ignore(close(fd), "nothing was written to it");
-		} else if (fd >= 0) {
-			accepted(n, fd, (struct sockaddr *)&ss);
-		} else if (errno == EAGAIN) {
-			return;
-		} else if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
-			   errno == ENOMEM) {
-			rest(n, errno);
-			return;
-		} /* else this one client is gone: the next */
-	}
+	while (left-- > 0 && !n->closing && has_room(n) && accept_one(n, k->fd))
+		continue;
+	if (n->admit == NULL && n->queue.count > 0)
+		admit_some(n);
 }
 
 /* A bound, listening descriptor (backlog 0: only bound), or minus errno. */
@@ -383,6 +463,7 @@ static struct net_listener *listener_new(struct net_loop *l, const struct net_li
 
 	n->magic = LISTENER_MAGIC;
 	n->loop = l;
+	accept_queue_init(&n->queue);
 	n->accept = accept;
 	n->owner = owner;
 	n->conns_max = opts->conns_max;
@@ -484,6 +565,7 @@ void net_listener_close(struct net_listener *n)
 	PK_ASSERT(n->magic == LISTENER_MAGIC && !n->closing);
 	n->closing = true;
 	retry_stop(n);
+	queue_close(n);
 	sockets_close(n);
 	listener_maybe_free(n);
 }

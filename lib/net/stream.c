@@ -10,7 +10,6 @@
 #define STREAM_MAGIC      0x5354524du
 #define EARLY_FLUSH_BYTES (256u * 1024) /* do not let one turn's writes pile up beyond this */
 #define TLS_RECORD_BYTES  (16u * 1024)
-#define TLS_FIRST_BYTE    0x16 /* a handshake record: RFC 8446 section 5.1 */
 #define END_LINGER_MS     5000 /* for what was queued when the peer ended */
 #define KEEPALIVE_IDLE_S  60
 #define STREAM_QUEUED_BYTES_CEILING                                                                \

@@ -89,7 +89,7 @@ uint16_t net_listener_port(const struct net_listener *n);
 /* The i-th bound address, i < net_listener_addr_count. */
 size_t net_listener_addr_count(const struct net_listener *n);
 const struct net_addr *net_listener_addr(const struct net_listener *n, size_t i);
-/* Connections that were closed at once: over conns_max, or for want of descriptors. */
+/* Connections that were closed at once: over conns_max, from a full accept queue, or for want of descriptors. */
 size_t net_listener_refused(const struct net_listener *n);
 /* No accept comes after this; its streams live on. NULL is allowed. */
 void net_listener_close(struct net_listener *n);

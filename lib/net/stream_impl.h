@@ -8,6 +8,8 @@
 #include "net/stream.h"
 #include "net/tls_impl.h"
 
+#define TLS_FIRST_BYTE 0x16 /* a handshake record: RFC 8446 section 5.1 */
+
 enum stream_state {
 	STREAM_DIAL,      /* looking up a name, connecting: connect.c */
 	STREAM_SNIFF,     /* the first byte will tell TLS from plain */
