@@ -7,13 +7,13 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/directory_watch.h"
 #include "net/tls_policy.h"
 #include "trust/client.h"
 #include "trust/client_port_io.h"
 #include "trust/issue_io.h"
 #include "trust/keyring_io.h"
 
-#define POLL_MS        200
 #define RETRY_MS       2000 /* between attempts to read a file that was unusable */
 #define FILE_BYTES_MAX (4u << 20)
 
@@ -49,7 +49,7 @@ struct trust_watch {
 struct trust {
 	char *dir;
 	unsigned own_kinds;
-	struct net_timer *timer;
+	struct net_directory_watch *directory; /* NULL without a loop */
 	struct file_state files[FILE_COUNT];
 	struct net_tls *base;
 	struct trust_cert_info self;
@@ -331,7 +331,7 @@ void trust_reload(struct trust *t)
 	tell_watches(t, changes);
 }
 
-static void on_timer(void *owner)
+static void look(void *owner)
 {
 	struct trust *t = owner;
 	char when[PK_TIME_TEXT_BYTES];
@@ -367,10 +367,8 @@ int trust_open(struct trust **out, struct net_loop *loop, const char *dir, unsig
 			return pk_err_wrap(err, "security directory");
 		}
 	}
-	if (loop != NULL) {
-		t->timer = net_timer_new(loop, on_timer, t);
-		net_timer_start(t->timer, POLL_MS, POLL_MS);
-	}
+	if (loop != NULL)
+		t->directory = net_directory_watch_new(loop, dir, look, t);
 	*out = t;
 	return 0;
 }
@@ -391,7 +389,7 @@ void trust_close(struct trust *t)
 	}
 	for (enum file file = 0; file < FILE_COUNT; file++)
 		free(t->files[file].path);
-	net_timer_free(t->timer);
+	net_directory_watch_free(t->directory);
 	net_tls_free(t->base);
 	trust_revoked_release(&t->revoked);
 	keyring_free(t->keyring);
