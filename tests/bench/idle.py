@@ -18,6 +18,7 @@ class Usage(NamedTuple):
     cpu_ns: collections.Counter[str]    # by program; the children that have ended count for their parent
     wake_ups: collections.Counter[str]
     pss_kib: collections.Counter[str]
+    dirtied_bytes: collections.Counter[str]     # of files, without the file system's journal
     written_bytes: int
 
 
@@ -27,7 +28,8 @@ def written_bytes(machine: Machine) -> int:
 
 
 def usage_of(machine: Machine) -> Usage:
-    usage = Usage(collections.Counter(), collections.Counter(), collections.Counter(), written_bytes(machine))
+    usage = Usage(collections.Counter(), collections.Counter(), collections.Counter(), collections.Counter(),
+                  written_bytes(machine))
     for process in Path(f"/proc/{machine.init_pid}/root/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
             name = (process / "comm").read_text().strip()
@@ -38,6 +40,7 @@ def usage_of(machine: Machine) -> Usage:
                 usage.cpu_ns[name] += running_ns
                 usage.wake_ups[name] += slices
             usage.pss_kib[name] += int((process / "smaps_rollup").read_text().partition("\nPss:")[2].split()[0])
+            usage.dirtied_bytes[name] += int((process / "io").read_text().partition("\nwrite_bytes:")[2].split()[0])
     return usage
 
 
@@ -49,6 +52,8 @@ def show(title: str, before: Usage, after: Usage, seconds: float) -> None:
         print(f"  {name:<22}{ns / seconds / 1e7:>12.2f}{count / seconds:>12.1f}{kib / 1024:>9.1f}")
     written_mib = (after.written_bytes - before.written_bytes) / 2**20
     print(f"  disk writes: {written_mib / seconds * DAY_SECONDS:.0f} MiB a day")
+    for name, count in (after.dirtied_bytes - before.dirtied_bytes).most_common():
+        print(f"    by {name}: {count / 2**20 / seconds * DAY_SECONDS:.0f}")
 
 
 def main() -> int:

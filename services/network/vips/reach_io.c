@@ -11,10 +11,11 @@
 #include "net/work.h"
 #include "vips/flows_io.h"
 
-#define ROUND_MS   250
-#define CONNECT_MS 1200 /* TCP repeats a lost SYN after a second */
-#define PROBES_MAX 256  /* connections at a time, and pings in a round */
-#define PING_ID    0x706b
+#define ROUND_MS       250
+#define EMPTY_ROUND_MS 1000 /* while no VIP has a task */
+#define CONNECT_MS     1200 /* TCP repeats a lost SYN after a second */
+#define PROBES_MAX     256  /* connections at a time, and pings in a round */
+#define PING_ID        0x706b
 
 struct connection {
 	struct endpoint at;
@@ -177,6 +178,7 @@ static void begin_round(void *owner)
 	if (p->is_listing)
 		return;
 	p->is_listing = p->reach->backends.len > 0;
+	net_timer_every(p->timer, p->is_listing ? ROUND_MS : EMPTY_ROUND_MS);
 	if (p->is_listing)
 		net_work_run_to_end(p->loop, list_unanswered, on_listed, p);
 	else

@@ -25,6 +25,7 @@
 #define FULL_DUMP_EVERY_MS     60000 /* with BPF, this finds the sockets of other cgroups */
 #define CONVERSATIONS_EVERY_MS 500
 /* After events have woken the loop, further ones wait for so long. Without root their buffer is small. */
+#define QUIET_STEP_MS          CONVERSATIONS_EVERY_MS /* between two steps while no event comes */
 #define REST_MS                20
 #define REST_MS_UNPRIVILEGED   2
 #define READY_MAX              256
@@ -93,6 +94,7 @@ static void on_events(void *owner, unsigned events)
 
 	(void)events;
 	read_events(f);
+	net_timer_every(f->step, TRACKER_STEP_MS);
 	net_watch_want(f->watch, 0);
 	net_timer_start(f->rest, f->means.may_use_conntrack ? REST_MS : REST_MS_UNPRIVILEGED, 0);
 }
@@ -195,6 +197,7 @@ static void on_surveyed(void *owner)
 	int64_t now_ms = net_now_ms(f->loop);
 
 	f->is_surveying = false;
+	net_timer_every(f->step, TRACKER_STEP_MS);
 	adopt_feeds(f);
 	read_events(f);
 	tracker_take_findings(f->tracker, &f->plan, &f->found);
@@ -236,11 +239,16 @@ static void on_step(void *owner)
 
 	read_events(f);
 	if (f->hooks && net_now_ms(f->loop) >= f->conversations_due_ms) {
-		f->conversations_due_ms = net_now_ms(f->loop) + CONVERSATIONS_EVERY_MS;
+		f->conversations_due_ms = net_now_ms(f->loop) + CONVERSATIONS_EVERY_MS -
+					  TRACKER_STEP_MS / 2;
 		hooks_read_conversations(f->hooks, f->tracker);
 	}
 	tracker_step(f->tracker, &update);
 	survey_if_due(f);
+	bool is_quiet = f->watch != NULL && !tracker_has_pending(f->tracker) &&
+			!tracker_needs_survey(f->tracker);
+
+	net_timer_every(f->step, is_quiet ? QUIET_STEP_MS : TRACKER_STEP_MS);
 	if (update.len > 0)
 		f->config.changed(f->config.owner, pk_buf_bytes(&update));
 	pk_buf_release(&update);

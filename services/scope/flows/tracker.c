@@ -438,6 +438,11 @@ void tracker_step(struct tracker *t, struct pk_buf *update)
 	pk_arena_release(&arena);
 }
 
+bool tracker_has_pending(const struct tracker *t)
+{
+	return !TAILQ_EMPTY(&t->pending);
+}
+
 void tracker_write_whole(const struct tracker *t, struct pk_buf *update)
 {
 	Flowproto__Update message = FLOWPROTO__UPDATE__INIT;

@@ -48,6 +48,8 @@ void tracker_take_findings(struct tracker *t, const struct survey_plan *plan,
 
 /* Adds the connections that are ready to their flows. Appends a message Update if anything has changed. */
 void tracker_step(struct tracker *t, struct pk_buf *update);
+/* Returns whether connections wait for a later step. Without them and without events, steps may be rarer. */
+bool tracker_has_pending(const struct tracker *t);
 /* Appends a message Update with all that the steps have told so far. */
 void tracker_write_whole(const struct tracker *t, struct pk_buf *update);
 void tracker_each_listening(const struct tracker *t, flow_ports_f *each, void *owner);

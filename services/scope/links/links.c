@@ -103,7 +103,7 @@ int links_apply(struct links *l, const char *host, struct pk_bytes update, struc
 	return rc;
 }
 
-void links_step(struct links *l, int64_t now_ms, link_change_f *changed, void *owner)
+bool links_step(struct links *l, int64_t now_ms, link_change_f *changed, void *owner)
 {
 	size_t swept = l->flow_count < SWEPT_EACH_STEP ? l->flow_count : SWEPT_EACH_STEP;
 
@@ -125,6 +125,7 @@ void links_step(struct links *l, int64_t now_ms, link_change_f *changed, void *o
 			flow_queue(l, f);
 	}
 	shares_publish(l, changed, owner);
+	return l->queued_count > 0 || l->flow_count > SWEPT_EACH_STEP;
 }
 
 const struct link *links_first(const struct links *l)

@@ -11,7 +11,8 @@
 #include "base/err.h"
 #include "flowproto/flow.h"
 
-#define LINKS_STEP_MS 100 /* how often to call links_step */
+#define LINKS_STEP_MS       100 /* how often to call links_step */
+#define LINKS_QUIET_STEP_MS 500
 
 /* The texts are never NULL, and are not always UTF-8. */
 struct link_end {
@@ -61,9 +62,10 @@ typedef bool links_keep_f(void *owner, const char *host);
 void links_keep_only(struct links *l, links_keep_f *keep, void *owner);
 
 /* Joins what has changed, with a bounded amount of work, and calls `changed` for each link that has
- * appeared, changed or gone. `now_ms` is monotonic. */
+ * appeared, changed or gone. `now_ms` is monotonic. Returns whether work is left; if not, the next step may
+ * wait for LINKS_QUIET_STEP_MS or for the next message. */
 typedef void link_change_f(void *owner, const struct link *link, bool is_gone);
-void links_step(struct links *l, int64_t now_ms, link_change_f *changed, void *owner);
+bool links_step(struct links *l, int64_t now_ms, link_change_f *changed, void *owner);
 
 /* These walk over all links, oldest first. A link stays valid and unchanged until the next step. */
 const struct link *links_first(const struct links *l);

@@ -106,7 +106,7 @@ static void on_step(void *owner)
 {
 	struct traffic *t = owner;
 
-	links_step(t->links, net_now_ms(t->hub->loop), on_link_changed, t);
+	bool is_busy = links_step(t->links, net_now_ms(t->hub->loop), on_link_changed, t);
 	if (t->wants_renaming && !t->next_to_rename) {
 		t->next_to_rename = links_first(t->links);
 		t->wants_renaming = false;
@@ -115,6 +115,8 @@ static void on_step(void *owner)
 		on_link_changed(t, t->next_to_rename, false);
 		t->next_to_rename = links_next(t->next_to_rename);
 	}
+	net_timer_every(t->step,
+			is_busy || t->next_to_rename ? LINKS_STEP_MS : LINKS_QUIET_STEP_MS);
 }
 
 static void on_flows(void *owner, const struct graph_probe *probe, struct pk_bytes flows)
@@ -125,6 +127,7 @@ static void on_flows(void *owner, const struct graph_probe *probe, struct pk_byt
 			 ? links_apply(t->links, probe->host_id, flows, &err)
 			 : pk_err_set(&err, PK_EPROTO, "the probe has reported no host");
 
+	net_timer_every(t->step, LINKS_STEP_MS);
 	if (rc == 0)
 		return;
 	t->refused_messages++;
