@@ -145,10 +145,6 @@ void stop_kill(struct marathon *m, struct instance *i);
 bool stop_is_draining(const struct instance *i);
 /* Plans the kill at once, unless the instance is still draining. */
 void stop_review(struct marathon *m, struct instance *i);
-int balancer_find(const struct marathon *m, const char *name); /* -1: unknown */
-void balancer_drained(struct marathon *m, int balancer, struct instance *i);
-/* Expects the balancers that the last leader knew to attach again within the drain timeout. */
-void balancers_expect(struct marathon *m, const json_t *names);
 
 /* ---- health.c ---- */
 
@@ -247,6 +243,9 @@ enum record_kind {
 };
 
 void record_framework(struct marathon *m);
+/* Stores the names of the balancers and nodes, which are a part of that record: in this step if there are few, and
+ * otherwise after a delay that grows with their number. */
+void record_followers(struct marathon *m);
 /* Writes the spec, unless it is NULL or already stored. */
 void record_spec(struct marathon *m, struct spec *s);
 void record_spec_expired(struct marathon *m, const struct spec *s);

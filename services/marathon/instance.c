@@ -1,6 +1,7 @@
 /* Instances: their names, their memory and their deadlines. */
 #include <stdio.h>
 
+#include "marathon/balancers.h"
 #include "marathon/launch.h"
 #include "marathon/network.h"
 #include "marathon/numbers.h"
@@ -52,6 +53,7 @@ static void release_incarnation(struct marathon *m, struct instance *i)
 {
 	if (i->spec == NULL)
 		return;
+	balancers_end_drain(i);
 	for (size_t k = 0; k < i->spec->task_count; k++)
 		json_decref(i->tasks[k].check_result);
 	for (size_t k = 0; k < json_array_size(i->spec->checks); k++)
@@ -82,7 +84,6 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 	i->staged_at = i->phase_at = m->now_ms;
 	i->started_at = i->kill_at = i->moving_at = 0;
 	i->room_for = i->no_room_for = 0;
-	i->draining = 0;
 	i->network.awaited = false;
 	i->tasks = pk_alloc(spec->task_count * sizeof(*i->tasks));
 	i->checks = pk_alloc(json_array_size(spec->checks) * sizeof(*i->checks));

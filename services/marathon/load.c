@@ -1,5 +1,7 @@
 #include "marathon/load.h"
 
+#include "marathon/balancers.h"
+
 #define TARGET_START    "/paddock/agents/"
 #define TARGET_END      "/monitor/statistics"
 #define FRESH_INTERVALS 3
@@ -196,15 +198,13 @@ static struct load requests_of(const struct marathon *m, const struct loads *l,
 	struct load load = { .count = s->wanted->instances };
 	bool served = false;
 
-	for (const struct balancer *b = m->balancers; b < m->balancers + MARATHON_BALANCERS_MAX;
-	     b++) {
-		const json_t *report = b->name != NULL ? json_object_get(l->reports, b->name)
-						       : NULL;
+	for (const struct balancer *b = balancers_first(m); b != NULL; b = b->hh.next) {
+		const json_t *report = json_object_get(l->reports, b->name);
 		const json_t *rate = json_object_get(value_at(report, "rates"), s->id);
 
 		served |= rate != NULL;
 		load.sum += json_number_value(rate);
-		if (b->name != NULL && report == NULL && load.lacks == NULL)
+		if (report == NULL && load.lacks == NULL)
 			load.lacks = pk_asprintf(
 				"the balancer %.100s has not reported its requests", b->name);
 	}

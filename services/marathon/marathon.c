@@ -8,6 +8,7 @@
 #include "marathon/api/timeline.h"
 #include "marathon/ask.h"
 #include "marathon/autoscale.h"
+#include "marathon/balancers.h"
 #include "marathon/definition/secrets.h"
 #include "marathon/event_log.h"
 #include "marathon/every_machine.h"
@@ -84,6 +85,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	takeover_init(&m->takeover);
 	autoscale_init(m);
 	network_init(m);
+	balancers_init(m);
 	rebalance_init(m);
 	marathon_use_role(m, options->role);
 	return m;
@@ -107,8 +109,7 @@ void marathon_free(struct marathon *m)
 	specs_retain(m);
 	PK_ASSERT(RB_EMPTY(&m->specs));
 	groups_free(m);
-	for (size_t b = 0; b < MARATHON_BALANCERS_MAX; b++)
-		free(m->balancers[b].name);
+	balancers_release(m);
 	takeover_release(&m->takeover);
 	autoscale_release(m);
 	json_decref(m->machines.places);

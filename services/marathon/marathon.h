@@ -18,8 +18,8 @@
 #include "marathon/config.h"
 
 #define MARATHON_API_VERSION       "1.11.24" /* the Marathon whose API is served */
-#define MARATHON_BALANCERS_MAX     64
-#define MARATHON_NETWORK_NODES_MAX 5000
+#define MARATHON_BALANCERS_MAX     16384     /* a multiple of 64 */
+#define MARATHON_NETWORK_NODES_MAX 16384
 /* These events are sent only to subscribers that ask for them. */
 #define MARATHON_NETWORK           "network_event"
 #define MARATHON_DRAINING          "instance_draining_event"

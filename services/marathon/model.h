@@ -111,7 +111,7 @@ struct instance_trace {
 	} stage;
 	int64_t version;    /* of the deployment */
 	int64_t since_us;   /* when the stage began, since 1970 */
-	uint64_t balancers; /* a bit for each balancer that has yet to report the instance */
+	uint64_t balancers; /* those of balancers_traced that have yet to report the instance */
 };
 
 enum network_state {
@@ -159,9 +159,9 @@ struct instance {
 	bool abandoned;
 	bool rebalancing; /* rebalance.h has set moving_at; not stored */
 	int64_t staged_at, started_at, phase_at;
-	int64_t moving_at; /* when it began waiting to leave its agent (move.h); 0: it stays */
-	int64_t kill_at;   /* the next KILL; 0: none is planned */
-	uint64_t draining; /* a bit for each balancer that has yet to confirm */
+	int64_t moving_at;   /* when it began waiting to leave its agent (move.h); 0: it stays */
+	int64_t kill_at;     /* the next KILL; 0: none is planned */
+	struct drain *drain; /* the balancers that have yet to confirm, or NULL */
 	struct alarm alarm;
 	/* The version for which offers have shown enough room, or too little: see reserve_update.h. */
 	int64_t room_for, no_room_for;
@@ -257,11 +257,6 @@ struct deployment {
 };
 TAILQ_HEAD(deployments, deployment);
 
-struct balancer {
-	char *name;     /* NULL: a free slot */
-	size_t streams; /* 0: known from the last leader, and expected back */
-};
-
 struct marathon {
 	const struct marathon_options *options;
 	struct marathon_owner o;
@@ -342,8 +337,8 @@ struct marathon {
 	} machines;
 
 	struct autoscaling *autoscaling;
-	struct balancer balancers[MARATHON_BALANCERS_MAX];
-	struct alarm balancers_overdue;
+	struct balancers *balancers;
+	struct alarm store_followers; /* is set while record_followers delays a write */
 	struct network_feed *network;
 };
 

@@ -29,9 +29,8 @@ struct network_feed {
 	struct network_node *nodes;
 	json_t *busy; /* by an instance's id: how many nodes that are not silent have connections to it */
 	int64_t reported; /* the lowest sequence of those nodes, when the waits were last reviewed */
-	bool has_report;  /* that sequence may have risen */
-	bool nodes_changed; /* the list of names must be stored */
-	bool must_review;   /* a wait may have ended */
+	size_t lowest_count; /* of the nodes that had that sequence then, and have not left it */
+	bool must_review;    /* a wait may have ended */
 	struct alarm overdue;
 };
 
@@ -204,8 +203,9 @@ static struct network_node *node_find(const struct network_feed *f, const char *
 }
 
 /* Returns NULL if the name is not valid, or if there are too many nodes. */
-static struct network_node *node_ensure(struct network_feed *f, const char *name)
+static struct network_node *node_ensure(struct marathon *m, const char *name)
 {
+	struct network_feed *f = m->network;
 	struct network_node *n = node_find(f, name);
 	size_t len = strspn(name, NAME_CHARACTERS);
 
@@ -215,7 +215,7 @@ static struct network_node *node_ensure(struct network_feed *f, const char *name
 	n = pk_alloc(sizeof(*n));
 	n->name = pk_strdup(name);
 	HASH_ADD_KEYPTR(hh, f->nodes, n->name, len, n);
-	f->nodes_changed = true;
+	record_followers(m);
 	return n;
 }
 
@@ -240,9 +240,11 @@ static void count_busy(struct network_feed *f, const json_t *ids, int sign)
 
 static void node_set_silent(struct network_feed *f, struct network_node *n, bool silent)
 {
-	if (n->silent != silent)
-		count_busy(f, n->busy, silent ? -1 : 1);
+	if (n->silent == silent)
+		return;
+	count_busy(f, n->busy, silent ? -1 : 1);
 	n->silent = silent;
+	f->must_review = true;
 }
 
 static void node_free(struct network_feed *f, struct network_node *n)
@@ -280,20 +282,24 @@ static void on_overdue(void *core, struct alarm *a)
 		}
 		HASH_DEL(f->nodes, n);
 		node_free(f, n);
-		f->nodes_changed = f->must_review = true;
+		f->must_review = true;
+		record_followers(m);
 	}
 	alarm_set(&m->alarms, a, due);
 }
 
 static void expect(struct marathon *m, struct network_node *n)
 {
+	struct alarm *overdue = &m->network->overdue;
+
 	n->expected_until = m->now_ms + m->options->drain_timeout_ms;
-	alarm_set(&m->alarms, &m->network->overdue, m->now_ms);
+	if (overdue->order == 0)
+		alarm_set(&m->alarms, overdue, n->expected_until);
 }
 
 bool marathon_node_attach(struct marathon *m, const char *name)
 {
-	struct network_node *n = node_ensure(m->network, name);
+	struct network_node *n = node_ensure(m, name);
 
 	if (n != NULL) {
 		n->streams++;
@@ -309,6 +315,11 @@ void marathon_node_detach(struct marathon *m, const char *name)
 	PK_ASSERT(n != NULL && n->streams > 0);
 	if (--n->streams == 0)
 		expect(m, n);
+}
+
+size_t network_node_count(const struct marathon *m)
+{
+	return HASH_COUNT(m->network->nodes);
 }
 
 void network_write_nodes(const struct marathon *m, struct pk_json *j, const char *name)
@@ -329,8 +340,7 @@ void network_expect_nodes(struct marathon *m, const json_t *names)
 	nodes_free(m->network); /* a standby reads the record again whenever it changes */
 	json_array_foreach (names, k, name)
 		if (json_is_string(name))
-			node_ensure(m->network, json_string_value(name));
-	m->network->nodes_changed = false;
+			node_ensure(m, json_string_value(name));
 }
 
 void api_network_report(struct api_call *c)
@@ -353,8 +363,11 @@ void api_network_report(struct api_call *c)
 	n->busy = json_incref(value_at(c->body, "busy"));
 	count_busy(f, n->busy, 1);
 	count_busy(f, before, -1);
-	n->sequence = least(value_int(c->body, "sequence"), f->sequence);
-	f->has_report = true;
+	int64_t sequence = least(value_int(c->body, "sequence"), f->sequence);
+
+	if (n->sequence <= f->reported && sequence != n->sequence && f->lowest_count > 0)
+		f->lowest_count--;
+	n->sequence = sequence;
 }
 
 /* ---- the wait before a kill ---- */
@@ -387,33 +400,32 @@ void network_drain_expired(struct marathon *m, struct instance *i)
 	}
 }
 
-static int64_t lowest_sequence(const struct network_feed *f)
+static void find_lowest_sequence(struct network_feed *f)
 {
-	int64_t lowest = INT64_MAX;
-
-	for (const struct network_node *n = f->nodes; n != NULL; n = n->hh.next)
-		if (!n->silent)
-			lowest = least(lowest, n->sequence);
-	return lowest;
+	f->reported = INT64_MAX;
+	f->lowest_count = 0;
+	for (const struct network_node *n = f->nodes; n != NULL; n = n->hh.next) {
+		if (n->silent || n->sequence > f->reported)
+			continue;
+		f->lowest_count = n->sequence == f->reported ? f->lowest_count + 1 : 1;
+		f->reported = n->sequence;
+	}
 }
 
 /* Every node reports after every update, but only the last of these reports can end a wait. */
 static void end_waits(struct marathon *m)
 {
 	struct network_feed *f = m->network;
-	int64_t reported = lowest_sequence(f);
 	const char *uuid;
 	json_t *value;
 	void *next;
 
-	if (!f->must_review && reported == f->reported)
-		return;
-	f->reported = reported;
+	find_lowest_sequence(f);
 	json_object_foreach_safe (f->waiting, next, uuid, value) {
 		struct instance *i = instance_by_uuid(m, uuid, strlen(uuid));
 
 		if (i != NULL && i->network.awaited) {
-			if (i->network.sequence > reported ||
+			if (i->network.sequence > f->reported ||
 			    json_object_get(f->busy, instance_id(i).text) != NULL)
 				continue;
 			i->network.awaited = false;
@@ -428,11 +440,9 @@ void network_step(struct marathon *m)
 	struct network_feed *f = m->network;
 
 	send_update(m);
-	if (f->nodes_changed)
-		record_framework(m);
-	if ((f->must_review || f->has_report) && json_object_size(f->waiting) > 0)
+	if ((f->must_review || f->lowest_count == 0) && json_object_size(f->waiting) > 0)
 		end_waits(m);
-	f->nodes_changed = f->must_review = f->has_report = false;
+	f->must_review = false;
 }
 
 /* ---- start and end ---- */

@@ -48,6 +48,7 @@ void network_drain(struct marathon *m, struct instance *i);
 /* Ends the wait for an instance whose time is up. Nodes that have not reported are not awaited again until they do. */
 void network_drain_expired(struct marathon *m, struct instance *i);
 
+size_t network_node_count(const struct marathon *m);
 /* Writes the names of the nodes as an array, and expects those of such an array to attach again. */
 void network_write_nodes(const struct marathon *m, struct pk_json *j, const char *name);
 void network_expect_nodes(struct marathon *m, const json_t *names);

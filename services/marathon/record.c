@@ -6,8 +6,11 @@
 #include <inttypes.h>
 
 #include "marathon/autoscale.h"
+#include "marathon/balancers.h"
 #include "marathon/network.h"
 #include "marathon/trouble.h"
+
+#define DELAY_MS_PER_100_FOLLOWERS 10
 
 struct writing {
 	struct pk_buf text;
@@ -62,12 +65,28 @@ void record_framework(struct marathon *m)
 	pk_json_str(j, "id", m->framework_id);
 	pk_json_int(j, "historyFrom", m->history_from);
 	pk_json_array(j, "balancers");
-	for (size_t b = 0; b < MARATHON_BALANCERS_MAX; b++)
-		if (m->balancers[b].name != NULL)
-			pk_json_str(j, NULL, m->balancers[b].name);
+	for (const struct balancer *b = balancers_first(m); b != NULL; b = b->hh.next)
+		pk_json_str(j, NULL, b->name);
 	pk_json_end(j);
 	network_write_nodes(m, j, "networkNodes");
 	put(m, &w, RECORD_FRAMEWORK, "framework");
+}
+
+static void on_followers_due(void *core, struct alarm *a)
+{
+	pk_ignore(a, "there is only one");
+	record_framework(core);
+}
+
+void record_followers(struct marathon *m)
+{
+	size_t hundreds = (balancers_count(m) + network_node_count(m)) / 100;
+
+	if (!m->leads || m->store_followers.order != 0)
+		return;
+	m->store_followers.ring = on_followers_due;
+	alarm_set(&m->alarms, &m->store_followers,
+		  m->now_ms + (int64_t)hundreds * DELAY_MS_PER_100_FOLLOWERS);
 }
 
 static char *spec_key(const struct spec *s)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "marathon/autoscale.h"
+#include "marathon/balancers.h"
 #include "marathon/definition/audit.h"
 #include "marathon/event_log.h"
 #include "marathon/import.h"

@@ -1,5 +1,6 @@
 /* Status updates from Mesos, and reconciliation. */
 #include "framework/requests.h"
+#include "marathon/balancers.h"
 #include "marathon/import.h"
 #include "marathon/launch.h"
 #include "marathon/measures.h"
@@ -179,7 +180,7 @@ static void enter_phase(struct marathon *m, struct instance *i, enum phase phase
 	}
 	if (phase == PHASE_IDLE) {
 		i->kill_at = 0;
-		i->draining = 0;
+		balancers_end_drain(i);
 		i->network.awaited = false;
 		m->offers_stale = true;
 	}

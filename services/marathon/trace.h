@@ -14,6 +14,7 @@
 #define PK_MARATHON_TRACE_H
 
 #include "marathon/api/timeline.h"
+#include "marathon/balancers.h"
 #include "marathon/launch.h"
 
 /* ---- trace_deploy.c ---- */
@@ -47,7 +48,7 @@ void trace_status(struct marathon *m, struct instance *i, size_t task,
 		  const Mesos__TaskStatus *status);
 void trace_instance(struct marathon *m, struct instance *i); /* after any change of the instance */
 void trace_forget(struct marathon *m, struct instance *i);
-void trace_served(struct marathon *m, struct instance *i, int balancer);
+void trace_served(struct marathon *m, struct instance *i, const struct balancer *b);
 
 /* ---- the steps that have not ended; the visitor borrows each ---- */
 

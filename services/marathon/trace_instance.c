@@ -239,15 +239,6 @@ void trace_status(struct marathon *m, struct instance *i, size_t task,
 
 /* ---- later stages ---- */
 
-static uint64_t attached_balancers(const struct marathon *m)
-{
-	uint64_t bits = 0;
-
-	for (int b = 0; b < MARATHON_BALANCERS_MAX; b++)
-		bits |= m->balancers[b].streams > 0 ? UINT64_C(1) << b : 0;
-	return bits;
-}
-
 static bool is_stopping(const struct instance *i)
 {
 	return i->trace.stage == TRACE_DRAIN || i->trace.stage == TRACE_STOP;
@@ -263,7 +254,7 @@ static void follow_start(struct marathon *m, struct instance *i)
 		finish_stage(m, i, "The instance has ended, or is unreachable.", TRACE_NONE);
 	} else if (instance_is_good(i)) {
 		finish_stage(m, i, NULL, TRACE_BALANCERS);
-		i->trace.balancers = attached_balancers(m);
+		i->trace.balancers = balancers_traced(m);
 	} else if (stage != TRACE_CHECKS) {
 		finish_stage(m, i, NULL, TRACE_CHECKS);
 	}
@@ -301,12 +292,12 @@ void trace_forget(struct marathon *m, struct instance *i)
 		finish_stage(m, i, is_stopping(i) ? NULL : "The instance has ended.", TRACE_NONE);
 }
 
-void trace_served(struct marathon *m, struct instance *i, int balancer)
+void trace_served(struct marathon *m, struct instance *i, const struct balancer *b)
 {
-	uint64_t bit = UINT64_C(1) << balancer;
+	uint64_t bit = b->number < 64 ? UINT64_C(1) << b->number : 0;
 	bool is_awaited = i->trace.stage == TRACE_BALANCERS && (i->trace.balancers & bit) != 0;
 	struct timeline *t = is_awaited ? timeline_of(m, i) : NULL;
-	const char *name = m->balancers[balancer].name;
+	const char *name = b->name;
 	struct texts texts;
 
 	if (t == NULL)

@@ -99,9 +99,8 @@ bool api_new_id(struct api_call *c);
 /* Returns the array of strings at `member` of the body, or the body itself if `member` is NULL. If
  * that value is not an array of strings, it answers 422 and returns NULL. */
 const json_t *api_ids(struct api_call *c, const char *member);
-/* Returns the index of the balancer that the path names. If it is not connected, it answers 404 and
- * returns -1. */
-int api_balancer(struct api_call *c);
+/* Returns the balancer that the path names. If it is not connected, it answers 404 and returns NULL. */
+const struct balancer *api_balancer(struct api_call *c);
 /* Returns owned: {clientIp, uri} for an event. A secure cluster adds podId, by which it filters. */
 json_t *api_origin(const struct api_call *c);
 

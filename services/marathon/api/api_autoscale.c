@@ -40,7 +40,7 @@ void api_balancer_requests(struct api_call *c)
 {
 	json_t *rates = value_at(c->body, "requestsPerSecond");
 
-	if (api_balancer(c) < 0)
+	if (api_balancer(c) == NULL)
 		return;
 	if (are_rates(rates)) {
 		autoscale_take_requests(c->m, c->part, rates);

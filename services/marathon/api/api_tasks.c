@@ -1,6 +1,8 @@
 /* Listing and killing the tasks of apps. */
 #include "marathon/api/api.h"
 
+#include "marathon/balancers.h"
+
 /* Returns a bit for each phase that the query's values of `name` ask for. */
 static unsigned phases_of(const struct api_call *c, const char *name)
 {
@@ -197,11 +199,11 @@ void api_tasks_kill(struct api_call *c)
 		kill_and_list(c, victims);
 }
 
-int api_balancer(struct api_call *c)
+const struct balancer *api_balancer(struct api_call *c)
 {
-	int balancer = balancer_find(c->m, c->part);
+	const struct balancer *balancer = balancer_find(c->m, c->part);
 
-	if (balancer < 0)
+	if (balancer == NULL)
 		rest_error(c->reply, 404,
 			   "Balancer '%.100s' is not connected: subscribe to "
 			   "/v2/events?balancer=NAME first.",
@@ -211,11 +213,11 @@ int api_balancer(struct api_call *c)
 
 void api_drained(struct api_call *c)
 {
-	int balancer = api_balancer(c);
+	const struct balancer *balancer = api_balancer(c);
 	size_t k, task;
 	json_t *id;
 
-	if (balancer < 0)
+	if (balancer == NULL)
 		return;
 	const json_t *ids = api_ids(c, "taskIds");
 	json_array_foreach (ids, k, id) {

@@ -169,7 +169,7 @@ void api_traces(struct api_call *c)
 /* A report may come from a balancer that has just lost its event stream, which is no error. */
 void api_serving(struct api_call *c)
 {
-	int balancer = balancer_find(c->m, c->part);
+	const struct balancer *balancer = balancer_find(c->m, c->part);
 	const json_t *ids = api_ids(c, "taskIds");
 	size_t k, task;
 	json_t *id;
@@ -177,7 +177,7 @@ void api_serving(struct api_call *c)
 	json_array_foreach (ids, k, id) {
 		struct instance *i = instance_of_task(c->m, json_string_value(id), &task);
 
-		if (i != NULL && balancer >= 0)
+		if (i != NULL && balancer != NULL)
 			trace_served(c->m, i, balancer);
 	}
 }

@@ -1,10 +1,13 @@
 #include "marathon/server/server_io.h"
 
+#include <sys/param.h>
+
 #include <limits.h>
 #include <pwd.h>
 #include <unistd.h>
 
 #include "api/request_limits_io.h"
+#include "base/fds.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -14,7 +17,7 @@
 #include "net/relay.h"
 
 #define STORE_ADMIN_PORT 8080
-#define CONNS_MAX        10000
+#define CONNS_MAX        65536 /* the daemons of each machine keep about four open */
 #define KEEP_ALIVE_MS    10000
 #define SECRET_BYTES_MAX 65536
 
@@ -109,7 +112,7 @@ static struct net_http *open_port(struct server *s, const char *address, int *po
 				      .port = (uint16_t)*port,
 				      .tls = tls,
 				      .head = handler == http_jobs_request ? on_jobs_head : on_head,
-				      .conns_max = CONNS_MAX,
+				      .conns_max = MIN(CONNS_MAX, pk_fds_limit() / 10 * 9),
 				      .body_bytes_max = LISTEN_BODY_BYTES_MAX,
 				      .stall_ms = LISTEN_STALL_MS };
 	struct net_http *http = net_http_listen(s->loop, &opts, handler, s, err);

@@ -6,6 +6,7 @@
 #include "marathon/server/server_io.h"
 
 #define SUBSCRIBER_PLACES 4096 /* of the port's connections */
+#define STREAM_EVENTS     "event_stream_"
 
 struct subscriber {
 	LIST_ENTRY(subscriber) next;
@@ -25,6 +26,9 @@ static bool wants(const struct subscriber *sub, const char *type)
 		return true;
 	if (strcmp(type, MARATHON_NETWORK) == 0)
 		return sub->node != NULL;
+	/* A balancer reads all apps after each event, so all would do that whenever one of them connects. */
+	if (sub->balancer != NULL && strncmp(type, STREAM_EVENTS, strlen(STREAM_EVENTS)) == 0)
+		return false;
 	return strcmp(type, MARATHON_DRAINING) == 0 ? sub->balancer != NULL : sub->types == NULL;
 }
 
@@ -161,7 +165,7 @@ static void on_close(void *owner, const char *reason)
 		marathon_balancer_detach(leader_core(sub->server), sub->balancer);
 	if (sub->node != NULL && leadership_is_held(sub->server->leadership))
 		marathon_node_detach(leader_core(sub->server), sub->node);
-	announce(sub, "event_stream_detached");
+	announce(sub, STREAM_EVENTS "detached");
 	subscriber_free(sub);
 }
 
@@ -204,7 +208,7 @@ void stream_subscribe(struct server *s, const struct request *q)
 	net_addr_ip_text(q->peer, sub->address);
 	LIST_INSERT_HEAD(&s->subscribers, sub, next);
 	net_http_begin(r, 200, "text/event-stream", &ops, sub);
-	announce(sub, "event_stream_attached");
+	announce(sub, STREAM_EVENTS "attached");
 }
 
 void stream_keep_alive(void *server)

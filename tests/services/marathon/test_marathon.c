@@ -66,6 +66,36 @@ static void test_a_kill_waits_for_every_balancer_also_under_a_new_leader(void **
 	world_release(&w);
 }
 
+static void test_a_kill_waits_for_the_last_of_hundreds_of_balancers(void **state)
+{
+	struct world w;
+	char name[16];
+
+	(void)state;
+	world_init(&w, 1);
+	story_expect(&w, "POST /v2/apps {\"id\": \"web\", \"cmd\": \"serve\"} -> 201");
+	for (int b = 0; b < 300; b++) {
+		snprintf(name, sizeof(name), "b%d", b);
+		assert_true(marathon_balancer_attach(core_of(&w), name));
+	}
+	world_wait(&w, 2000);
+	story_expect(&w, "DELETE /v2/apps/web -> 200");
+	world_crash(&w, 0);
+	assert_true(marathon_balancer_attach(core_of(&w), "b7"));
+	marathon_balancer_detach(core_of(&w), "b7");
+	assert_true(marathon_balancer_attach(core_of(&w), "late"));
+	for (int b = 0; b < 299; b++) {
+		snprintf(name, sizeof(name), "b%d", b);
+		confirm(&w, b != 7 ? name : "late");
+	}
+	world_wait(&w, 1000);
+	story_expect(&w, "tasks -> [{}]");
+	confirm(&w, "b299");
+	world_wait(&w, 1000);
+	story_expect(&w, "tasks -> []");
+	world_release(&w);
+}
+
 static void test_a_silent_balancer_delays_a_kill_only_for_the_timeout(void **state)
 {
 	struct world w;
@@ -211,6 +241,7 @@ int main(void)
 		cmocka_unit_test(test_stories),
 		cmocka_unit_test(test_volumes_of_a_release_without_their_records_get_an_owner),
 		cmocka_unit_test(test_a_kill_waits_for_every_balancer_also_under_a_new_leader),
+		cmocka_unit_test(test_a_kill_waits_for_the_last_of_hundreds_of_balancers),
 		cmocka_unit_test(test_a_silent_balancer_delays_a_kill_only_for_the_timeout),
 		cmocka_unit_test(test_damaged_and_newer_records_are_refused),
 		cmocka_unit_test(test_a_standby_that_takes_over_shows_what_a_new_scheduler_shows),

@@ -1,0 +1,36 @@
+/*
+ * marathon/balancers.h - the load balancers that follow the scheduler, and the wait for them before a task is killed.
+ *
+ * Each balancer has a number below MARATHON_BALANCERS_MAX, which is used again after the balancer has left.
+ */
+#ifndef PK_MARATHON_BALANCERS_H
+#define PK_MARATHON_BALANCERS_H
+
+#include "marathon/engine.h"
+
+struct balancer {
+	UT_hash_handle hh; /* hh.next leads to the next balancer */
+	char *name;
+	size_t number;
+	size_t streams; /* 0: known from the last leader, and expected back */
+};
+
+void balancers_init(struct marathon *m);
+void balancers_release(struct marathon *m); /* after all instances were freed */
+
+const struct balancer *balancers_first(const struct marathon *m); /* NULL: there is none */
+size_t balancers_count(const struct marathon *m);
+const struct balancer *balancer_find(const struct marathon *m, const char *name); /* or NULL */
+/* Returns a bit for each connected balancer whose number is below 64. A deployment's trace shows only these. */
+uint64_t balancers_traced(const struct marathon *m);
+/* Expects the balancers that the last leader knew to attach again within the drain timeout. */
+void balancers_expect(struct marathon *m, const json_t *names);
+
+/* Makes the instance's kill wait for all present balancers. */
+void balancers_drain(struct marathon *m, struct instance *i);
+/* Notes the balancer's confirmation, and plans the kill if that was the last one. */
+void balancer_drained(struct marathon *m, const struct balancer *b, struct instance *i);
+/* Ends the instance's wait, if it has one, and plans nothing. */
+void balancers_end_drain(struct instance *i);
+
+#endif
