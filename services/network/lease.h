@@ -19,7 +19,7 @@
 #include "trust/x25519_io.h"
 
 #define LEASES_PATH      "/paddock-net/subnets"
-#define LEASES_MAX       4096 /* subnets in a range */
+#define LEASES_MAX       16384 /* subnets in a range */
 #define LEASE_NODE_BYTES 254
 #define LEASE_BITS_MIN   16
 #define LEASE_BITS_MAX   28

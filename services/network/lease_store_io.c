@@ -7,7 +7,11 @@
 #include "recipes/mirror.h"
 #include "recipes/session_io.h"
 
+/* Daemons of 0.1.0 set a lease's data in place, and they refuse a range with more subnets than this. */
+#define RELEASED_LEASES_MAX 4096
+
 struct lease_store {
+	bool is_secure; /* then the store is ours, and knows lasting watches */
 	struct election_url url;
 	net_call_f *changed;
 	void *owner;
@@ -73,7 +77,12 @@ void lease_store_write(struct lease_store *s, const struct lease_step *step, lea
 		zkc_create(client, pk_bytes_str(path), pk_buf_bytes(&data), acl,
 			   ZK_CREATE_PERSISTENT, 0, on_written, s);
 	} else if (step->action == LEASE_UPDATE) {
-		zkc_set(client, pk_bytes_str(path), pk_buf_bytes(&data), -1, on_written, s);
+		struct zkc_multi *replace = zkc_multi_new(client); /* see mirror_new_folder */
+
+		zkc_multi_delete(replace, pk_bytes_str(path), -1);
+		zkc_multi_create(replace, pk_bytes_str(path), pk_buf_bytes(&data), acl,
+				 ZK_CREATE_PERSISTENT, 0);
+		zkc_multi_send(replace, on_written, s);
 	} else {
 		zkc_delete(client, pk_bytes_str(path), -1, on_deleted, s);
 	}
@@ -125,13 +134,20 @@ static void on_session_failed(void *owner, const char *reason)
 static void on_synced(void *owner, const struct zkc_result *r)
 {
 	struct lease_store *s = owner;
+	struct zkc *client = store_session_client(s->session);
+	const struct mirror_owner o = { s, on_mirrored, on_session_over, NULL };
 
 	if (r->err != ZK_OK)
 		on_session_over(s, zk_error_name(r->err));
+	else if (s->is_secure)
+		s->mirror = mirror_new_folder(client, LEASES_PATH, RELEASED_LEASES_MAX, &o);
 	else
-		s->mirror = mirror_new(
-			store_session_client(s->session), LEASES_PATH, 1,
-			&(struct mirror_owner){ s, on_mirrored, on_session_over, NULL });
+		s->mirror = mirror_new(client, LEASES_PATH, 1, &o);
+}
+
+static void on_session_connected(void *owner)
+{
+	mirror_reconnected(((struct lease_store *)owner)->mirror);
 }
 
 /* A server that lags would hide nodes, and their routes would be deleted. */
@@ -156,9 +172,9 @@ struct lease_store *lease_store_new(struct net_loop *loop, const char *url, stru
 {
 	struct lease_store *s = pk_alloc(sizeof(*s));
 	const struct store_session_owner o = { s, on_session_begun, on_session_ended,
-					       on_session_failed, NULL };
+					       on_session_failed, on_session_connected };
 
-	*s = (struct lease_store){ .changed = changed, .owner = owner };
+	*s = (struct lease_store){ .is_secure = trust != NULL, .changed = changed, .owner = owner };
 	if (election_url_parse(&s->url, url, err) == 0)
 		s->session = store_session_new(
 			loop,

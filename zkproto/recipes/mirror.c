@@ -5,9 +5,11 @@
 #include <uthash.h>
 
 #include "base/mem.h"
+#include "zkproto/path.h"
 #include "zkproto/zk.h"
 
-#define READS_SENT_MAX 1000
+#define READS_SENT_MAX        1000
+#define FOLDER_READS_SENT_MAX 32 /* thousands of clients may read a folder at the same time */
 
 struct node {
 	UT_hash_handle hh;
@@ -15,7 +17,7 @@ struct node {
 	char path[];
 };
 
-enum read_kind { READ_DATA, READ_CHILDREN, READ_EXISTS };
+enum read_kind { READ_DATA, READ_CHILDREN, READ_EXISTS, READ_ADD_WATCH, READ_FOLDER_STAT };
 
 struct read {
 	STAILQ_ENTRY(read) next;
@@ -31,6 +33,13 @@ struct mirror {
 	struct node *nodes;
 	STAILQ_HEAD(, read) waiting, sent; /* answers come in the order of `sent` */
 	size_t sent_count;
+
+	/* These are only for mirror_new_folder. */
+	bool is_folder;
+	size_t reread_max;
+	bool asks_stat;    /* a READ_FOLDER_STAT is waiting or sent */
+	uint64_t connects; /* of the client, at the last answer to that read */
+	int64_t pzxid;     /* in that answer: the last creation or deletion of a child */
 };
 
 static void send_reads(struct mirror *m);
@@ -74,6 +83,31 @@ static void mirror_end(struct mirror *m, const char *reason)
 	m->out.over(m->out.owner, reason);
 }
 
+static void ask_folder_stat(struct mirror *m)
+{
+	if (!m->asks_stat)
+		queue_read(m, READ_FOLDER_STAT, pk_bytes_str(m->root));
+	m->asks_stat = true;
+}
+
+/* The server keeps no events of a lasting watch for a client that is away. On one connection, every change that a
+ * reply shows has been announced before that reply. */
+static void take_folder_stat(struct mirror *m, int64_t pzxid)
+{
+	struct zkc_info client;
+
+	zkc_info(m->client, &client);
+	if (client.connects != m->connects &&
+	    (pzxid != m->pzxid || HASH_COUNT(m->nodes) <= m->reread_max)) {
+		for (const struct node *n = m->nodes; n != NULL; n = n->hh.next)
+			queue_read(m, READ_DATA, pk_bytes_str(n->path));
+		queue_read(m, READ_CHILDREN, pk_bytes_str(m->root));
+	}
+	m->asks_stat = false;
+	m->connects = client.connects;
+	m->pzxid = pzxid;
+}
+
 static void on_watch(void *owner, const struct zkc_event *event)
 {
 	struct mirror *m = owner;
@@ -82,8 +116,13 @@ static void on_watch(void *owner, const struct zkc_event *event)
 		mirror_end(m, zkc_state_name(event->state));
 		return;
 	}
-	queue_read(m, event->type == ZK_EVENT_CHILDREN_CHANGED ? READ_CHILDREN : READ_DATA,
-		   event->path);
+	if (!m->is_folder) {
+		queue_read(m, event->type == ZK_EVENT_CHILDREN_CHANGED ? READ_CHILDREN : READ_DATA,
+			   event->path);
+	} else if (pk_bytes_eq(zk_path_parent(event->path), pk_bytes_str(m->root))) {
+		queue_read(m, READ_DATA, event->path);
+		ask_folder_stat(m);
+	}
 	send_reads(m);
 }
 
@@ -134,8 +173,9 @@ static void on_answer(void *owner, const struct zkc_result *result)
 	struct read *r = STAILQ_FIRST(&m->sent);
 	int32_t code = result->err;
 
-	if (code != ZK_OK && code != ZK_ENONODE && code != ZK_ENOAUTH &&
-	    code != ZK_ECONNECTIONLOSS) {
+	bool is_absent = (code == ZK_ENONODE || code == ZK_ENOAUTH) && r->kind != READ_ADD_WATCH;
+
+	if (code != ZK_OK && code != ZK_ECONNECTIONLOSS && !is_absent) {
 		mirror_end(m, zk_error_name(code));
 		return;
 	}
@@ -147,6 +187,10 @@ static void on_answer(void *owner, const struct zkc_result *result)
 		take_data(m, r->path, result);
 	else if (code == ZK_OK && r->kind == READ_CHILDREN)
 		take_children(m, r->path, result->names);
+	else if (r->kind == READ_FOLDER_STAT)
+		take_folder_stat(m, code == ZK_OK ? result->stat->pzxid : 0);
+	else if (r->kind == READ_ADD_WATCH)
+		queue_read(m, READ_FOLDER_STAT, pk_bytes_str(r->path));
 	else if (code == ZK_OK)
 		queue_read(m, READ_DATA, pk_bytes_str(r->path));
 	free(r);
@@ -155,27 +199,37 @@ static void on_answer(void *owner, const struct zkc_result *result)
 		m->out.changed(m->out.owner);
 }
 
+static void add_watch(struct zkc *c, struct pk_bytes path, struct zkc_watch watch, zkc_done_f *done,
+		      void *owner)
+{
+	zkc_add_watch(c, path, ZK_ADD_WATCH_RECURSIVE, watch, done, owner);
+}
+
 static void send_reads(struct mirror *m)
 {
 	static void (*const calls[])(struct zkc *, struct pk_bytes, struct zkc_watch, zkc_done_f *,
 				     void *) = {
-		[READ_DATA] = zkc_get,
-		[READ_CHILDREN] = zkc_children,
-		[READ_EXISTS] = zkc_exists,
+		[READ_DATA] = zkc_get,           [READ_CHILDREN] = zkc_children,
+		[READ_EXISTS] = zkc_exists,      [READ_ADD_WATCH] = add_watch,
+		[READ_FOLDER_STAT] = zkc_exists,
 	};
+	size_t sent_max = m->is_folder ? FOLDER_READS_SENT_MAX : READS_SENT_MAX;
 	struct read *r;
 
-	while (m->sent_count < READS_SENT_MAX && (r = STAILQ_FIRST(&m->waiting)) != NULL) {
+	while (m->sent_count < sent_max && (r = STAILQ_FIRST(&m->waiting)) != NULL) {
+		bool watches = !m->is_folder || r->kind == READ_ADD_WATCH;
+
 		STAILQ_REMOVE_HEAD(&m->waiting, next);
 		STAILQ_INSERT_TAIL(&m->sent, r, next);
 		m->sent_count++;
-		calls[r->kind](m->client, pk_bytes_str(r->path), (struct zkc_watch){ on_watch, m },
+		calls[r->kind](m->client, pk_bytes_str(r->path),
+			       watches ? (struct zkc_watch){ on_watch, m } : ZKC_NO_WATCH,
 			       on_answer, m);
 	}
 }
 
-struct mirror *mirror_new(struct zkc *client, const char *path, unsigned depth,
-			  const struct mirror_owner *o)
+static struct mirror *mirror_make(struct zkc *client, const char *path, unsigned depth,
+				  const struct mirror_owner *o)
 {
 	struct mirror *m = pk_alloc(sizeof(*m));
 
@@ -185,9 +239,38 @@ struct mirror *mirror_new(struct zkc *client, const char *path, unsigned depth,
 			      .deepest = level_of(path) + depth };
 	STAILQ_INIT(&m->waiting);
 	STAILQ_INIT(&m->sent);
+	return m;
+}
+
+struct mirror *mirror_new(struct zkc *client, const char *path, unsigned depth,
+			  const struct mirror_owner *o)
+{
+	struct mirror *m = mirror_make(client, path, depth, o);
+
 	queue_read(m, READ_DATA, pk_bytes_str(path));
 	send_reads(m);
 	return m;
+}
+
+struct mirror *mirror_new_folder(struct zkc *client, const char *path, size_t reread_max,
+				 const struct mirror_owner *o)
+{
+	struct mirror *m = mirror_make(client, path, 1, o);
+
+	m->is_folder = true;
+	m->reread_max = reread_max;
+	m->asks_stat = true; /* no read may come before the watch */
+	queue_read(m, READ_ADD_WATCH, pk_bytes_str(path));
+	send_reads(m);
+	return m;
+}
+
+void mirror_reconnected(struct mirror *m)
+{
+	if (m == NULL || !m->is_folder)
+		return;
+	ask_folder_stat(m);
+	send_reads(m);
 }
 
 void mirror_free(struct mirror *m)

@@ -1,7 +1,7 @@
 /*
  * recipes/mirror.h - a subtree held in memory and kept current. A core over zkproto/client.h.
  *
- * It uses ordinary watches, so it works on any ZooKeeper. The root need not exist. Nodes that the
+ * mirror_new uses ordinary watches, so it works on any ZooKeeper. The root need not exist. Nodes that the
  * client may not read are left out. A mirror lives as long as its client's session.
  */
 #ifndef PK_RECIPES_MIRROR_H
@@ -26,6 +26,16 @@ struct mirror_owner {
  * client for life. */
 struct mirror *mirror_new(struct zkc *client, const char *path, unsigned depth,
 			  const struct mirror_owner *o);
+/*
+ * Returns an owned mirror of the children of `path`, for a large folder that many clients follow. It needs ZooKeeper 3.6.
+ * The server keeps one watch for it, and a change costs two reads. After a reconnect it reads all children again if there
+ * are at most `reread_max`, or if one was created or deleted meanwhile. In a larger folder, writers must therefore replace
+ * a child in a multi, and not set its data.
+ */
+struct mirror *mirror_new_folder(struct zkc *client, const char *path, size_t reread_max,
+				 const struct mirror_owner *o);
+/* Call this whenever the client of a folder's mirror has connected. Other mirrors and NULL are allowed. */
+void mirror_reconnected(struct mirror *m);
 void mirror_free(struct mirror *m); /* also from a callback; NULL is allowed */
 /* Returns whether every change heard of so far has been read. */
 bool mirror_is_current(const struct mirror *m);
