@@ -105,8 +105,9 @@ void admit_members(struct node *n, struct net_http_req *r)
 	if (refuse_without_quorum(n, r))
 		return;
 	placement_note_worker(n, r);
-	api_json(r, json_pack("{s:O, s:b, s:s, s:O*}", "members", value_at(n->state, "members"),
-			      "secure", authority_secure(n), "you",
+	api_json(r, json_pack("{s:I, s:O, s:b, s:s, s:O*}", "machine_count",
+			      (json_int_t)json_object_size(authority_machines(n)), "members",
+			      value_at(n->state, "members"), "secure", authority_secure(n), "you",
 			      net_addr_ip_text(net_http_peer(r), ip), "public",
 			      value_at(n->state, "public")));
 }

@@ -15,7 +15,7 @@
 #include "trust/vitals_io.h"
 
 #define STALL_MS        120000
-#define CONNECTIONS_MAX 8192 /* each worker of a secure cluster keeps two open */
+#define CONNECTIONS_MAX 32768 /* each worker of a secure cluster keeps up to three open */
 
 void api_say(struct net_http_req *r, unsigned status, const char *text)
 {

@@ -1,4 +1,5 @@
 /* A control machine's answers to other machines: the trust document, certificates and secrets. */
+#include <uthash.h>
 #include <utlist.h>
 
 #include "base/mem.h"
@@ -8,7 +9,7 @@
 
 /* A worker's request for the next view. Each machine has at most one. */
 struct waiter {
-	struct waiter *prev, *next;
+	UT_hash_handle hh; /* by id */
 	struct net_http_req *request;
 	char id[TRUST_NODE_ID_BYTES];
 	int64_t version, deadline_ms;
@@ -133,34 +134,56 @@ void pending_start(struct authority *a, struct net_http_req *r, json_t *change,
 
 /* ---- the trust document ---- */
 
-static void waiter_free(struct authority *a, struct waiter *w)
+json_t *authority_view(struct authority *a)
 {
-	DL_DELETE(a->waiters, w);
+	if (a->view == NULL)
+		a->view = trust_document_view(a->trust_document);
+	return a->view;
+}
+
+static struct waiter *waiter_find(const struct authority *a, const char *id)
+{
+	struct waiter *w;
+
+	HASH_FIND_STR(a->waiters, id, w);
+	return w;
+}
+
+/* Without the store this machine would not hear of a removal, so its workers should ask another. That costs each a TLS
+ * handshake, so a large cluster first waits a moment for the store. */
+static bool keeps_workers(struct authority *a)
+{
+	int64_t now_ms = net_now_ms(a->node->machine.loop);
+
+	if (!trust_document_store_is_current(a->store))
+		return a->store_current_ms != 0 &&
+		       now_ms - a->store_current_ms < node_crowd_ms(a->node);
+	a->store_current_ms = now_ms;
+	return true;
+}
+
+static void waiter_review(struct authority *a, struct waiter *w)
+{
+	bool current = keeps_workers(a);
+	bool news = value_int(a->trust_document, "version") > w->version;
+
+	if (current && !news && net_now_ms(a->node->machine.loop) < w->deadline_ms)
+		return;
+	if (current || news)
+		api_json(w->request, json_incref(authority_view(a)));
+	else
+		api_say(w->request, 503, "this control machine does not reach the store");
+	HASH_DEL(a->waiters, w);
 	free(w);
 }
 
-/* Without the store this machine would not hear of a removal, so its workers should ask another. */
 void waiters_wake(struct authority *a)
 {
-	bool current = trust_document_store_is_current(a->store);
-	int64_t now_ms = net_now_ms(a->node->machine.loop);
-	json_auto_t *view = NULL;
 	struct waiter *w, *next;
 
-	DL_FOREACH_SAFE(a->waiters, w, next)
-	{
-		bool news = value_int(a->trust_document, "version") > w->version;
-
-		if (current && !news && now_ms < w->deadline_ms)
-			continue;
-		if (view == NULL)
-			view = trust_document_view(a->trust_document);
-		if (current || news)
-			api_json(w->request, json_incref(view));
-		else
-			api_say(w->request, 503, "this control machine does not reach the store");
-		waiter_free(a, w);
-	}
+	pk_ignore(keeps_workers(a), "it notes the time, also while no worker waits");
+	HASH_ITER (hh, a->waiters, w, next)
+		waiter_review(a, w);
 }
 
 static int64_t query_number(struct net_http_req *r, const char *name)
@@ -172,11 +195,12 @@ static void hold(struct authority *a, struct net_http_req *r, const char *id)
 {
 	json_t *machine = trust_document_machine(a->trust_document, id);
 	int64_t epoch = query_number(r, "epoch");
-	struct waiter *w;
+	struct waiter *w = waiter_find(a, id);
 
-	DL_FOREACH(a->waiters, w)
-	if (strcmp(w->id, id) == 0)
+	if (w != NULL) {
 		w->deadline_ms = 0;
+		waiter_review(a, w);
+	}
 	if (machine != NULL && epoch > value_int(machine, "epoch") &&
 	    trust_document_store_is_current(a->store))
 		trust_document_store_change(a->store,
@@ -188,8 +212,8 @@ static void hold(struct authority *a, struct net_http_req *r, const char *id)
 	memcpy(w->id, id, strlen(id) + 1);
 	w->version = query_number(r, "version");
 	w->deadline_ms = net_now_ms(a->node->machine.loop) + TRUST_DOCUMENT_HOLD_MS;
-	DL_APPEND(a->waiters, w);
-	waiters_wake(a);
+	HASH_ADD_STR(a->waiters, id, w);
+	waiter_review(a, w);
 }
 
 json_t *authority_old_workers(const struct node *n)
@@ -286,7 +310,7 @@ static void sign_all(struct authority *a, struct net_http_req *r, json_t *change
 				      address, "roster",
 				      trust_document_is_control(change)
 					      ? json_incref(a->trust_document)
-					      : trust_document_view(a->trust_document)));
+					      : json_incref(authority_view(a))));
 }
 
 /* A machine proves its name by its certificate, and its address by that or by its connection. */
@@ -340,11 +364,14 @@ void authority_post_certificates(struct node *n, struct net_http_req *r)
 
 void authority_api_release(struct authority *a)
 {
-	struct waiter *w, *next_waiter;
+	struct waiter *w = a->waiters, *next_waiter;
 	struct pending *p, *next;
 
-	DL_FOREACH_SAFE(a->waiters, w, next_waiter)
-	free(w);
+	HASH_CLEAR(hh, a->waiters);
+	for (; w != NULL; w = next_waiter) {
+		next_waiter = w->hh.next;
+		free(w);
+	}
 	DL_FOREACH_SAFE(a->pending, p, next)
 	{
 		json_decref(p->change);

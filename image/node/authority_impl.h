@@ -39,6 +39,7 @@ struct authority {
 	struct node *node;
 	struct trust *trust; /* of MACHINE_DIR; NULL: the node is not secure */
 	json_t *trust_document; /* the document on a control machine, else the view; NULL: not known yet */
+	json_t *view;           /* of that; NULL until authority_view makes it */
 	json_t *secrets;        /* {FINGERPRINT or KEY_ID: authority or cluster key} */
 	json_t *identities; /* {KIND: certificate and key} */
 
@@ -68,6 +69,7 @@ struct authority {
 	bool own_change; /* a change of this machine's record is under way */
 	int64_t own_change_due_ms;
 	struct pk_err own_change_err;
+	int64_t store_current_ms; /* when the store was last seen to be current; 0: never */
 	struct waiter *waiters;
 	struct pending *pending;
 	json_t *old_workers; /* {NAME: last request in ms} of workers that have no node id */
@@ -159,6 +161,7 @@ void pending_start(struct authority *a, struct net_http_req *r, json_t *change,
 /* Returns the authority of a control machine that can sign; or answers the request and returns NULL. */
 struct authority *api_authority(struct node *n, struct net_http_req *r);
 char *authority_old_name(const struct net_http_req *r); /* the caller's common name, owned */
+json_t *authority_view(struct authority *a);            /* borrowed until the document changes */
 void waiters_wake(struct authority *a);
 void authority_api_release(struct authority *a);
 

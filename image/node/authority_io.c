@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/identity_io.h"
@@ -122,6 +123,8 @@ void authority_adopt(struct authority *a, json_t *trust_document)
 	forget_dropped(a, trust_document);
 	json_decref(a->trust_document);
 	a->trust_document = json_incref(trust_document);
+	json_decref(a->view);
+	a->view = NULL;
 	a->dirty = true;
 	waiters_wake(a);
 	directories_tick(a);
@@ -265,7 +268,8 @@ int authority_read_json(const struct authority *a, const char *path, json_t **ou
 			struct pk_err *err)
 {
 	struct pk_buf text = PK_BUF_INIT;
-	int rc = machine_read(&a->node->machine, path, &text, err);
+	int rc = pk_file_read(machine_path(&a->node->machine, path).text,
+			      TRUST_DOCUMENT_TEXT_BYTES_MAX, &text, err);
 
 	*out = rc == 0 ? value_parse(pk_buf_bytes(&text), err) : NULL;
 	pk_buf_release(&text);
@@ -367,6 +371,7 @@ void authority_release(struct node *n)
 	trust_close(a->admin);
 	trust_close(a->trust);
 	json_decref(a->trust_document);
+	json_decref(a->view);
 	json_decref(a->members);
 	json_decref(a->secrets);
 	json_decref(a->identities);

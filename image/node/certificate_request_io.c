@@ -28,8 +28,12 @@ void certificate_request_cancel(struct certificate_request *e)
 void certificate_request_fail(struct certificate_request *e)
 {
 	if (e->backoff.most_ms == 0)
-		e->backoff = (struct pk_backoff){ .least_ms = RETRY_LEAST_MS,
-						  .most_ms = RETRY_MOST_MS };
+		e->backoff = (struct pk_backoff){
+			.least_ms = RETRY_LEAST_MS,
+			.most_ms = RETRY_MOST_MS + (authority_is_control(e->authority)
+							    ? 0
+							    : node_crowd_ms(e->authority->node))
+		};
 	e->due_ms = net_now_ms(loop_of(e)) + net_backoff_next(&e->backoff);
 	e->control_index++;
 	certificate_request_cancel(e);
@@ -119,7 +123,7 @@ static struct net_http_client *connect_with(const struct certificate_request *e,
 		.tls = tls,
 		.tls_name = TRUST_CONTROL,
 		.connect_ms = CONNECT_MS,
-		.body_bytes_max = 2 * TRUST_DOCUMENT_BYTES_MAX,
+		.body_bytes_max = 2 * TRUST_DOCUMENT_TEXT_BYTES_MAX,
 	};
 	struct net_http_client *client = net_http_client_new(loop_of(e), &opts);
 	pk_strs_release(&hosts);

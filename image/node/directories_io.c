@@ -238,7 +238,7 @@ void directories_tick(struct authority *a)
 	    net_now_ms(a->node->machine.loop) < a->install_due_ms)
 		return;
 	struct install *job = pk_alloc(sizeof(*job));
-	json_auto_t *view = trust_document_view(a->trust_document);
+	json_t *view = authority_view(a);
 	const char *id;
 	json_t *item;
 	size_t i;

@@ -292,6 +292,8 @@ static json_t *master_flags(const struct etc_input *in, json_t *members)
 		set_text(flags, "max_agent_ping_timeouts", "4");
 		set_text(flags, "zk_session_timeout", "6secs");
 		set_text(flags, "agent_reregister_timeout", "15secs");
+		/* The DNS server of every machine is a subscriber. */
+		set_text(flags, "max_operator_event_stream_subscribers", "12000");
 	}
 	return flags;
 }

@@ -162,6 +162,8 @@ static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 		a->connected_inquiries++;
 	a->daemon_query.due_ms = net_now_ms(a->node->machine.loop) +
 				 (authority_awaits_verdict(a->node) ? 0 : DAEMON_QUERY_PAUSE_MS);
+	if (!authority_is_control(a))
+		a->daemon_query.due_ms += node_crowd_ms(a->node);
 	if (status != 200)
 		return;
 	a->daemon_query.control_index++;
@@ -169,6 +171,8 @@ static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 	if (!value_flag(answer, "removed"))
 		return;
 	trust_document_evict(a->trust_document, authority_node_id(a->node));
+	json_decref(a->view);
+	a->view = NULL;
 	a->dirty = true;
 }
 

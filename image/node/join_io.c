@@ -2,20 +2,32 @@
  * Questions to the control nodes. A new control node repeats one request until the answer lists it
  * as a member, so either side may restart at any point. A worker keeps asking who the members are.
  */
+#include <sys/param.h>
+
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/backoff.h"
 #include "node/node_impl.h"
 #include "node/placement.h"
 
-#define RETRY_LEAST_MS 500
-#define RETRY_MOST_MS  1000
-#define REFRESH_MS     10000
+#define RETRY_LEAST_MS            500
+#define RETRY_MOST_MS             1000
+#define REFRESH_MS                10000
+#define CROWD_MS_PER_100_MACHINES 300
+#define CROWD_MS_MAX              30000
 
 bool join_pending(const struct node *n)
 {
 	return seed_runs(n->seed, "store") && seed_text(n->seed, "join") != NULL &&
 	       !value_flag(n->state, "joined");
+}
+
+int64_t node_crowd_ms(const struct node *n)
+{
+	int64_t count = MAX(n->machine_count, (int64_t)json_object_size(authority_machines(n)));
+
+	return MIN(count / 100, CROWD_MS_MAX / CROWD_MS_PER_100_MACHINES) *
+	       CROWD_MS_PER_100_MACHINES;
 }
 
 static void learn_as_control(struct node *n, json_t *members, const char *key)
@@ -50,6 +62,8 @@ static void take_answer(struct node *n, const struct net_http_answer *a)
 	json_t *body = a->status == 200 ? value_parse(a->body, &n->contact_err) : NULL;
 	json_t *members = value_at(body, "members"), *public_nodes = value_at(body, "public");
 
+	if (body != NULL)
+		n->machine_count = value_int(body, "machine_count");
 	if (placement_public_is_valid(public_nodes))
 		config_learn(n, json_pack("{s:O}", "public", public_nodes));
 	if (!members_valid(members))
@@ -69,12 +83,17 @@ static void on_answer(void *owner, const struct net_http_answer *a, const struct
 	struct node *n = owner;
 
 	if (n->contact_err.code == 0) /* the previous question did not fail */
-		n->contact_backoff = (struct pk_backoff){ .least_ms = RETRY_LEAST_MS,
-							  .most_ms = RETRY_MOST_MS };
+		n->contact_backoff = (struct pk_backoff){
+			.least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS + node_crowd_ms(n)
+		};
 	n->contact_due_ms = net_now_ms(n->machine.loop) + net_backoff_next(&n->contact_backoff);
 	n->contact_err = a != NULL ? PK_ERR_INIT : *err;
 	if (a != NULL)
 		take_answer(n, a);
+	n->is_asking = false;
+	/* A worker keeps its connection, or else a control machine would do little but TLS handshakes. */
+	if (n->contact_err.code == 0 && !seed_runs(n->seed, "store"))
+		return;
 	if (n->contact_err.code != 0)
 		n->contact_index++;
 	net_http_client_free(n->contact);
@@ -121,7 +140,7 @@ void join_tick(struct node *n)
 	struct net_http_ask ask = { .target = "/v1/members", .timeout_ms = NODE_PROBE_MS };
 	struct pk_buf body = PK_BUF_INIT;
 
-	if (n->contact != NULL || net_now_ms(n->machine.loop) < n->contact_due_ms ||
+	if (n->is_asking || net_now_ms(n->machine.loop) < n->contact_due_ms ||
 	    (seed_runs(n->seed, "store") && !join_pending(n)))
 		return;
 	/* A control node may need a worker's DNS server and balancer. */
@@ -135,7 +154,9 @@ void join_tick(struct node *n)
 		ask.target = "/v1/join";
 		ask.body = pk_buf_bytes(&body);
 	}
-	n->contact = connect_next(n);
+	if (n->contact == NULL)
+		n->contact = connect_next(n);
+	n->is_asking = true;
 	net_http_call(n->contact, &ask, &ops, n);
 	free(as_worker);
 	pk_buf_release(&body);

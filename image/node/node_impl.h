@@ -62,7 +62,9 @@ struct node {
 	char problem[PK_ERR_TEXT_BYTES]; /* "": healthy */
 
 	struct net_tls *client_tls;
-	struct net_http_client *contact; /* the control node that is being asked */
+	struct net_http_client *contact; /* the control node that is asked */
+	bool is_asking;
+	int64_t machine_count; /* of a secure cluster, as a control node last told this worker */
 	size_t contact_index;
 	int64_t contact_due_ms;
 	struct pk_backoff contact_backoff;
@@ -162,6 +164,9 @@ void health_free(struct health *h); /* only when the loop has ended; NULL is all
 /* Returns whether this node runs a store that has yet to join the cluster. */
 bool join_pending(const struct node *n);
 void join_tick(struct node *n);
+/* Returns a time that grows with the cluster, and is 0 below 100 machines. A machine may add it to a pause, so that all
+ * together make only as many new connections as a slow control machine can take. */
+int64_t node_crowd_ms(const struct node *n);
 void admit_tick(struct node *n);
 void admit_release(struct node *n);
 /* Begins to take the store server `number` out of the ensemble, unless a change is under way. */

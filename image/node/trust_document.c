@@ -348,12 +348,16 @@ int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err)
 	for (size_t i = 0; i < PK_COUNT(ops); i++) {
 		if (!value_is(change, "op", ops[i].op))
 			continue;
-		json_auto_t *before = ops[i].alters_view ? trust_document_view(doc) : NULL;
+		/* A worker that comes alters the view only by evicting another machine. */
+		bool compares = ops[i].alters_view && !value_is(change, "role", "worker");
+		size_t revoked_count = value_count(doc, "revoked");
+		json_auto_t *before = compares ? trust_document_view(doc) : NULL;
 		if (trust_document_check_migration(doc, change, err) != 0 ||
 		    ops[i].apply(doc, change, err) != 0)
 			return err->code;
-		json_auto_t *after = ops[i].alters_view ? trust_document_view(doc) : NULL;
-		if (ops[i].alters_view && !json_equal(before, after))
+		json_auto_t *after = compares ? trust_document_view(doc) : NULL;
+		if (compares ? !json_equal(before, after)
+			     : value_count(doc, "revoked") != revoked_count)
 			count_up(doc, "version");
 		return 0;
 	}

@@ -23,12 +23,11 @@
 #include "api/value.h"
 #include "base/opt.h"
 #include "trust/cluster.h"
+#include "trust/document_znode.h"
 
-#define TRUST_DOCUMENT_PATH         "/paddock/trust"
 #define TRUST_DOCUMENT_FORMAT       1
-#define TRUST_DOCUMENT_MACHINES_MAX 3000
+#define TRUST_DOCUMENT_MACHINES_MAX 10000
 #define TRUST_DOCUMENT_CLIENTS_MAX  1000
-#define TRUST_DOCUMENT_BYTES_MAX    1000000 /* a znode holds 1 MiB */
 
 /* The two things that can be replaced. Each is a member of the document. */
 #define TRUST_DOCUMENT_AUTHORITIES "authorities"

@@ -19,26 +19,46 @@ void trust_document_evict(json_t *doc, const char *id)
 	json_object_del(value_at(doc, "machines"), id);
 }
 
-static bool answers_to(const json_t *machine, const char *host)
+/* The members of a change that are compared with every machine. */
+struct claim {
+	const char *id, *name, *address, *replace;
+	int64_t number; /* 0: none */
+	bool control, enrols;
+};
+
+static struct claim claim_of(const json_t *change)
 {
-	return *host != '\0' && (strcasecmp(value_str(machine, "name"), host) == 0 ||
-				 strcasecmp(value_str(machine, "address"), host) == 0);
+	bool control = trust_document_is_control(change);
+
+	return (struct claim){ .id = value_str(change, "id"),
+			       .name = value_str(change, "name"),
+			       .address = value_str(change, "address"),
+			       .replace = value_str(change, "replace"),
+			       .number = control ? value_int(change, "number") : 0,
+			       .control = control,
+			       .enrols = value_is(change, "op", "enrol") };
+}
+
+static bool answers_to(const char *name, const char *address, const char *host)
+{
+	return *host != '\0' && (strcasecmp(name, host) == 0 || strcasecmp(address, host) == 0);
 }
 
 enum clash { CLASH_NONE, CLASH_EVICTS, CLASH_REFUSES };
 
-static enum clash clash_of(const json_t *other, const json_t *change)
+static enum clash clash_of(const json_t *other, const struct claim *claim)
 {
-	bool control = trust_document_is_control(change), enrols = value_is(change, "op", "enrol");
-	bool name = answers_to(other, value_str(change, "name"));
-	bool address = answers_to(other, value_str(change, "address"));
-	bool outranks = control || !trust_document_is_control(other);
+	const char *its_name = value_str(other, "name"), *its_address = value_str(other, "address");
+	bool name = answers_to(its_name, its_address, claim->name);
+	bool address = answers_to(its_name, its_address, claim->address);
 
-	if (control && value_is(other, "address", value_str(change, "replace")))
-		return enrols ? CLASH_NONE : CLASH_EVICTS;
+	if (claim->control && value_is(other, "address", claim->replace))
+		return claim->enrols ? CLASH_NONE : CLASH_EVICTS;
 	if (!name && !address)
 		return CLASH_NONE;
-	if (enrols)
+	bool outranks = claim->control || !trust_document_is_control(other);
+
+	if (claim->enrols)
 		return value_flag(other, "pending") && outranks ? CLASH_EVICTS : CLASH_REFUSES;
 	/* DHCP passes an address on from one worker to the next. */
 	if (!name && !trust_document_is_control(other))
@@ -50,14 +70,15 @@ static enum clash clash_of(const json_t *other, const json_t *change)
 /* Evicts the machines that the new record replaces, unless another machine stands in its way. */
 static int make_room(json_t *doc, const json_t *change, bool may_evict, struct pk_err *err)
 {
-	json_auto_t *machines = json_copy(value_at(doc, "machines"));
-	int64_t number = trust_document_is_control(change) ? value_int(change, "number") : 0;
+	const struct claim claim = claim_of(change);
+	json_auto_t *evicted = json_object();
 	json_t *other;
 	const char *id;
 
-	json_object_del(machines, value_str(change, "id"));
-	json_object_foreach (machines, id, other) {
-		enum clash clash = clash_of(other, change);
+	json_object_foreach (value_at(doc, "machines"), id, other) {
+		if (strcmp(id, claim.id) == 0)
+			continue;
+		enum clash clash = clash_of(other, &claim);
 
 		if (clash == CLASH_REFUSES || (clash == CLASH_EVICTS && !may_evict))
 			return pk_err_set(err, PK_EEXIST,
@@ -66,17 +87,19 @@ static int make_room(json_t *doc, const json_t *change, bool may_evict, struct p
 					  "paddock cluster remove %s",
 					  value_str(other, "name"), value_str(other, "address"),
 					  value_str(other, "name"));
-		if (clash == CLASH_NONE && number != 0 && value_int(other, "number") == number)
+		if (clash == CLASH_NONE && claim.number != 0 &&
+		    value_int(other, "number") == claim.number)
 			return pk_err_set(
 				err, PK_EEXIST,
 				"the machine %s has that store number; make the seed again "
 				"with number=%lld",
 				value_str(other, "name"),
 				(long long)value_int(doc, "last_number") + 1);
+		if (clash == CLASH_EVICTS)
+			value_set_add(evicted, id);
 	}
-	json_object_foreach (machines, id, other)
-		if (clash_of(other, change) == CLASH_EVICTS)
-			trust_document_evict(doc, id);
+	json_object_foreach (evicted, id, other)
+		trust_document_evict(doc, id);
 	return 0;
 }
 
@@ -150,7 +173,9 @@ static int64_t free_number(json_t *doc, const json_t *members)
 int trust_document_enrol(json_t *doc, const json_t *change, struct pk_err *err)
 {
 	const char *token = value_str(change, "token");
-	int64_t number = free_number(doc, value_at(change, "members"));
+	int64_t number = trust_document_is_control(change)
+				 ? free_number(doc, value_at(change, "members"))
+				 : 0;
 
 	if (check_record(doc, change, err) != 0)
 		return err->code;

@@ -9,6 +9,8 @@
 #include "recipes/session_io.h"
 #include "zkproto/zk.h"
 
+#define APPLY_US 200000 /* the changes that do not fit into this time wait for the next write */
+
 struct change {
 	struct change *prev, *next;
 	json_t *json;
@@ -34,6 +36,7 @@ struct trust_document_store {
 	int32_t znode_version;
 	bool readable; /* the last read brought a valid document */
 	json_t *writing;
+	int64_t written_zxid;  /* if this machine has written `doc`, and else 0 */
 	struct pk_err failure; /* the last one, which was logged */
 };
 
@@ -90,6 +93,22 @@ static void on_changed(void *owner, const struct zkc_event *event)
 	net_timer_start(s->soon, 0, 0);
 }
 
+static json_t *parse_znode(struct pk_bytes data, struct pk_err *err)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *doc = trust_document_unpack(data, &text, err) == 0
+			      ? value_parse(pk_buf_bytes(&text), err)
+			      : NULL;
+
+	pk_buf_release(&text);
+	return doc;
+}
+
+static bool is_own_write(const struct trust_document_store *s, const struct zk_stat *stat)
+{
+	return s->doc != NULL && s->written_zxid != 0 && stat->mzxid == s->written_zxid;
+}
+
 static void on_read(void *owner, const struct zkc_result *r)
 {
 	struct trust_document_store *s = owner;
@@ -103,7 +122,12 @@ static void on_read(void *owner, const struct zkc_result *r)
 			take(s, NULL, 0);
 		return;
 	}
-	json_auto_t *doc = r->err == ZK_OK ? value_parse(r->data, &err) : NULL;
+	if (r->err == ZK_OK && is_own_write(s, r->stat)) {
+		s->known = true;
+		take(s, json_incref(s->doc), r->stat->version);
+		return;
+	}
+	json_auto_t *doc = r->err == ZK_OK ? parse_znode(r->data, &err) : NULL;
 	if (r->err != ZK_OK)
 		complain(s, zk_error_name(r->err));
 	else if (doc == NULL || trust_document_validate(doc, &err) != 0)
@@ -113,6 +137,7 @@ static void on_read(void *owner, const struct zkc_result *r)
 		complain(s, "the store holds the trust document of another cluster");
 	else {
 		s->known = true;
+		s->written_zxid = 0;
 		take(s, json_incref(doc), r->stat->version);
 	}
 }
@@ -125,6 +150,7 @@ static void on_written(void *owner, const struct zkc_result *r)
 	s->writing = NULL;
 	s->busy = s->known = false;
 	if (r->err == ZK_OK) {
+		s->written_zxid = r->stat != NULL ? r->stat->mzxid : 0;
 		take(s, doc, 0);
 	} else {
 		json_decref(doc);
@@ -157,14 +183,15 @@ static void write_changes(struct trust_document_store *s)
 {
 	json_t *copy = s->owner.copy(s->owner.owner);
 	bool restores = s->doc == NULL || value_int(copy, "serial") > value_int(s->doc, "serial");
-	struct pk_buf text = PK_BUF_INIT;
+	struct pk_buf text = PK_BUF_INIT, data = PK_BUF_INIT;
 	struct change *c;
 
 	if (!restores && s->changes == NULL)
 		return;
 	json_auto_t *doc = json_deep_copy(restores ? copy : s->doc);
-	DL_FOREACH(s->changes, c)
-	{
+	int64_t end_us = net_now_fresh_us() + APPLY_US;
+	for (c = s->changes; c != NULL && (c == s->changes || net_now_fresh_us() < end_us);
+	     c = c->next) {
 		c->sent = true;
 		c->err = PK_ERR_INIT;
 		pk_ignore(trust_document_apply(doc, c->json, &c->err),
@@ -173,14 +200,17 @@ static void write_changes(struct trust_document_store *s)
 	bool differs = !json_equal(doc, s->doc);
 	json_object_set_new(doc, "serial", json_integer(value_int(doc, "serial") + 1));
 	value_format(doc, &text);
-	if (text.len > TRUST_DOCUMENT_BYTES_MAX)
-		DL_FOREACH(s->changes, c)
-	pk_err_set(&c->err, PK_ELIMIT, "the trust document is full");
-	if (differs && text.len <= TRUST_DOCUMENT_BYTES_MAX)
-		send_document(s, doc, pk_buf_bytes(&text));
+	bool fits = trust_document_pack(pk_buf_bytes(&text), &data);
+	for (c = s->changes; !fits && c != NULL && c->sent; c = c->next)
+		pk_err_set(&c->err, PK_ELIMIT, "the trust document is full");
+	if (differs && fits)
+		send_document(s, doc, pk_buf_bytes(&data));
 	else
 		settle(s, true);
+	if (!s->busy && s->changes != NULL)
+		net_timer_start(s->soon, 0, 0);
 	pk_buf_release(&text);
+	pk_buf_release(&data);
 }
 
 static void step(void *owner)
@@ -217,6 +247,7 @@ static void on_session_ended(void *owner)
 	json_decref(s->writing);
 	s->writing = NULL;
 	s->busy = s->known = s->readable = false;
+	s->written_zxid = 0;
 	settle(s, false);
 }
 

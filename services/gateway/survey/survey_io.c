@@ -13,9 +13,8 @@
 #include "recipes/mirror.h"
 #include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
+#include "trust/document_znode.h"
 #include "zkproto/client_io.h"
-
-#define TRUST_NODE "/paddock/trust"
 
 enum store_step {
 	STORE_FIND, /* the control machines' servers are asked which of them serves */
@@ -291,8 +290,13 @@ static void on_members(void *owner, const struct zkc_result *r)
 static void on_trust_document(void *owner, const struct zkc_result *r)
 {
 	struct survey *s = owner;
-	json_auto_t *document = r->err == ZK_OK ? value_parse(r->data, NULL) : NULL;
+	struct pk_buf text = PK_BUF_INIT;
+	json_auto_t *document = r->err == ZK_OK && trust_document_unpack(r->data, &text,
+									 &PK_ERR_INIT) == 0
+					? value_parse(pk_buf_bytes(&text), NULL)
+					: NULL;
 
+	pk_buf_release(&text);
 	daemon_list_add_machines(s->daemon_list, document);
 	read_done(s);
 }
@@ -351,7 +355,8 @@ static int read_store(struct survey *s, const struct zkc_io_config *server, stru
 	zkc_get(store, pk_bytes_str("/zookeeper/config"), ZKC_NO_WATCH, on_members, s);
 	s->reads++;
 	if (s->cfg.trust != NULL) {
-		zkc_get(store, pk_bytes_str(TRUST_NODE), ZKC_NO_WATCH, on_trust_document, s);
+		zkc_get(store, pk_bytes_str(TRUST_DOCUMENT_PATH), ZKC_NO_WATCH, on_trust_document,
+			s);
 		s->reads++;
 	}
 	return 0;
