@@ -15,7 +15,7 @@
 #include "cli/tasks/task_io.h"
 
 #define DEFAULT_FLAGS       "default-flags"
-#define POLL_MS             25
+#define POLL_MS             10
 #define FLAGS_BYTES_MAX     (1u << 20)
 #define DYING_MS            1000
 #define RESET_MS            15000
@@ -321,27 +321,32 @@ static int kind_wait(const struct cluster *c, const struct daemon_kind *kind, st
 	return pk_err_wrap(&r->err, "after %d s", (int)(timeout_ms / 1000));
 }
 
+static int kind_start(struct cluster *c, enum daemon_id id, struct remote *r, size_t *started)
+{
+	const struct daemon_kind *kind = &daemon_kinds[id];
+	int rc = 0;
+
+	for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
+		if (c->servers[i].kind != kind || proc_alive(&c->servers[i].proc) ||
+		    !can_start(c, &c->servers[i]))
+			continue;
+		/* An agent cannot keep its identity at another port. */
+		if (port_is_lost(&c->servers[i], r->loop) && id == DAEMON_AGENT)
+			daemon_reset_agent(c, i, r);
+		rc = daemon_start(c, i, NULL, r);
+		*started += rc == 0;
+	}
+	return rc;
+}
+
 int daemons_up_kind(struct cluster *c, enum daemon_id id, struct remote *r, int64_t timeout_ms,
 		    size_t *started)
 {
-	const struct daemon_kind *kind = &daemon_kinds[id];
-
 	for (int tries = 1;; tries++) {
-		int rc = 0;
+		int rc = kind_start(c, id, r, started);
 
-		for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
-			if (c->servers[i].kind != kind || proc_alive(&c->servers[i].proc) ||
-			    !can_start(c, &c->servers[i]))
-				continue;
-			/* An agent cannot keep its identity at another port. */
-			if (port_is_lost(&c->servers[i], r->loop) &&
-			    kind == &daemon_kinds[DAEMON_AGENT])
-				daemon_reset_agent(c, i, r);
-			rc = daemon_start(c, i, NULL, r);
-			*started += rc == 0;
-		}
 		if (rc == 0)
-			rc = kind_wait(c, kind, r, timeout_ms);
+			rc = kind_wait(c, &daemon_kinds[id], r, timeout_ms);
 		if (rc == PK_EIO)
 			local_pause(r->loop, POLL_MS); /* the loop learns how the child ended */
 		if (rc != PK_EIO || tries == PORT_TRIES || !local_port_was_taken(c))
@@ -393,6 +398,9 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 	int rc = settle_late_ports(c, r);
 
 	remote_use_security(r, c);
+	/* These find each other through the store, so none has to wait for another to start. */
+	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k <= DAEMON_MARATHON; k++)
+		rc = kind_start(c, k, r, started);
 	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k < DAEMON_KINDS; k++) {
 		if (k == DAEMON_SCOPE)
 			up_map_start(c, r, timeout_ms, started);

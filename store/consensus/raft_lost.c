@@ -1,5 +1,7 @@
 #include "consensus/raft_node_impl.h"
 
+#define NO_LEADER_YET UINT64_MAX
+
 /* Returns our rank among the remaining voters. They ask for votes one after the other, so that the
  * votes are not split. */
 static unsigned lost_rank(const struct raft_node *n)
@@ -50,6 +52,17 @@ void raft_lost_step(struct raft_node *n, int64_t now_ms)
 		r->election_timer_start = (raft_time)now_ms - 2ull * r->election_timeout - 1;
 		*l = (struct lost){ .leader = 0 };
 	}
+}
+
+void raft_node_founded(struct raft_node *n)
+{
+	if (n->raft.state != RAFT_FOLLOWER)
+		return;
+	n->lost = (struct lost){ .leader = NO_LEADER_YET,
+				 .since_ms = n->rio.now_ms,
+				 .forgotten = true,
+				 .timer = n->raft.election_timer_start };
+	n->lost.elect_ms = n->rio.now_ms + (1 + 2 * (int64_t)lost_rank(n)) * n->cfg.heartbeat_ms;
 }
 
 void raft_node_peer_down(struct raft_node *n, uint64_t id)

@@ -136,6 +136,8 @@ PK_CHECKED int raft_node_recv(struct raft_node *n, uint64_t from_id, struct pk_b
  * timeout (Raft is safe whatever the timers do; pre-vote keeps a leader that others still hear).
  */
 void raft_node_peer_down(struct raft_node *n, uint64_t id);
+/* Call this on a voter of a new cluster. No leader can be heard, so the first election need not wait for its timeout. */
+void raft_node_founded(struct raft_node *n);
 
 /*
  * Propose one entry (copied). PK_ESTATE when not leader, PK_EAGAIN when RAFT_NODE_INFLIGHT_MAX are
