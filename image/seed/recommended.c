@@ -25,16 +25,27 @@ int recommended_add(json_t *seed, size_t count, struct pk_err *err)
 	return 0;
 }
 
+static int inherit(json_t *seed, const json_t *from, const char *key, struct pk_err *err)
+{
+	const char *value = json_string_value(json_object_get(from, key));
+
+	return value != NULL && json_object_get(seed, key) == NULL
+		       ? seed_set(seed, key, value, SEED_NEW, err)
+		       : 0;
+}
+
 int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err)
 {
-	for (const struct row *r = rows; r->key != NULL; r++) {
-		const char *value = json_string_value(json_object_get(from, r->key));
+	static const char *const same_everywhere[] = { "network.overlay_range",
+						       "network.overlay_prefix",
+						       "network.overlay_port" };
+	int rc = 0;
 
-		if (value != NULL && json_object_get(seed, r->key) == NULL &&
-		    seed_set(seed, r->key, value, SEED_NEW, err) != 0)
-			return err->code;
-	}
-	return 0;
+	for (const struct row *r = rows; rc == 0 && r->key != NULL; r++)
+		rc = inherit(seed, from, r->key, err);
+	for (size_t i = 0; rc == 0 && i < PK_COUNT(same_everywhere); i++)
+		rc = inherit(seed, from, same_everywhere[i], err);
+	return rc;
 }
 
 json_t *recommended_missing(const json_t *seed)

@@ -21,7 +21,8 @@
 size_t recommended_count(void);
 /* Sets the keys of the first `count` rows, as far as the table has them and `seed` lacks them. PK_ELIMIT. */
 PK_CHECKED int recommended_add(json_t *seed, size_t count, struct pk_err *err);
-/* Copies the table's keys from `from`, which may be NULL, unless `seed` has them already. PK_EINVAL. */
+/* Copies the table's keys, and those of the overlay that must be the same everywhere, from `from`, which may be NULL.
+ * A key that `seed` has already stays. PK_EINVAL. */
 PK_CHECKED int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err);
 /* Returns owned: {"KEY=VALUE": benefit} for each key that the seed lacks although it runs the daemon. */
 json_t *recommended_missing(const json_t *seed);
