@@ -1,9 +1,8 @@
 #include "marathon/server/server_io.h"
 
-#include <sys/param.h>
-
 #include <limits.h>
 #include <pwd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "api/request_limits_io.h"

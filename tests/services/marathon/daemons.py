@@ -73,6 +73,8 @@ def standby_reads_again_only_if_it_missed_changes() -> None:
         m.deploy(sleeper("/seen", instances=0))
         m.schedulers[0].kill()
         expect("its apps", ids(m.get("/v2/apps")["apps"]), {"/seen", "/unseen"})
+        wait_for("it to subscribe, which changes a record", lambda: "driver.subscribed" in standby.log())
+        m.deploy(sleeper("/seen", instances=0, mem=33))     # Its answer comes when the earlier changes are stored.
         third = m.add_standby({"zk_session_timeout": 40000})
         restart_store()
         wait_for("it to be back", lambda: third.log().count("state=connected") >= 2)
