@@ -13,7 +13,7 @@ from lab.scenarios import Broken, expect, scenario
 from machine import AGENT, MARATHON, OUTSIDE, TASK, Machine, Rack
 from releases import Release, shipped
 
-DOWNLOAD_MB_MAX, ROOT_MB_MAX = 70, 150
+DOWNLOAD_MB_MAX, ROOT_MB_MAX = 80, 160    # Of the root, restic takes 19 MB, and keepalived with its libraries 13.
 IMAGE = f"{OUTSIDE}/nginx"
 SERVER_PID = "pidof httpd | xargs -n1 | sort -n | head -1"
 ONCE = {"backoffSeconds": 3600, "maxLaunchDelaySeconds": 3600}
