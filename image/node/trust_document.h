@@ -23,7 +23,7 @@
 #include "api/value.h"
 #include "base/opt.h"
 #include "trust/cluster.h"
-#include "trust/document_znode.h"
+#include "trust/document_znode_io.h"
 
 #define TRUST_DOCUMENT_FORMAT       1
 #define TRUST_DOCUMENT_MACHINES_MAX 10000

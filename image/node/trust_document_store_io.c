@@ -208,7 +208,7 @@ static void write_changes(struct trust_document_store *s)
 	else
 		settle(s, true);
 	if (!s->busy && s->changes != NULL)
-		net_timer_start(s->soon, 0, 0);
+		net_timer_start(s->soon, 1, 0);
 	pk_buf_release(&text);
 	pk_buf_release(&data);
 }

@@ -245,7 +245,8 @@ static void admit_some(void *owner)
 	}
 	if (n->admit == NULL)
 		n->admit = net_timer_new(n->loop, admit_some, n);
-	net_timer_start(n->admit, 0, 0);
+	net_timer_start(n->admit, 1,
+			0); /* with 0, libuv would call again before it reads any socket */
 }
 
 /* Closes the queued connection whose client has most likely given up. Returns false if all are fresh. */
@@ -284,12 +285,6 @@ static bool accept_one(struct net_listener *n, int listening_fd)
 	return true;
 }
 
-static bool has_room(struct net_listener *n)
-{
-	return n->queue.count == 0 || n->queue.count < MIN(QUEUED_MAX, pk_fds_limit() / 4) ||
-	       drop_stale(n);
-}
-
 static void on_poll(uv_poll_t *uv, int status, int events)
 {
 	struct listen_socket *k = PK_CONTAINER(uv, struct listen_socket, poll);
@@ -300,7 +295,9 @@ static void on_poll(uv_poll_t *uv, int status, int events)
 	pk_ignore(events, "readable is all that was asked for");
 	pk_ignore(status, "accept tells what is wrong");
 	loop_enter(n->loop);
-	while (left-- > 0 && !n->closing && has_room(n) && accept_one(n, k->fd))
+	size_t queued_max = MIN(QUEUED_MAX, pk_fds_limit() / 4 + 1);
+	while (left-- > 0 && !n->closing && (n->queue.count < queued_max || drop_stale(n)) &&
+	       accept_one(n, k->fd))
 		continue;
 	if (n->admit == NULL && n->queue.count > 0)
 		admit_some(n);

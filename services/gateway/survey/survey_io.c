@@ -13,7 +13,7 @@
 #include "recipes/mirror.h"
 #include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
-#include "trust/document_znode.h"
+#include "trust/document_znode_io.h"
 #include "zkproto/client_io.h"
 
 enum store_step {

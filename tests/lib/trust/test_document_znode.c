@@ -1,7 +1,7 @@
 #include "tests/lib/test.h"
 
 #include "base/rng.h"
-#include "trust/document_znode.h"
+#include "trust/document_znode_io.h"
 
 /* Returns whether a text of that many machines fits, and checks that it comes back unchanged. */
 static bool round_trip(size_t machines, bool *is_plain)

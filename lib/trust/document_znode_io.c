@@ -1,4 +1,4 @@
-#include "trust/document_znode.h"
+#include "trust/document_znode_io.h"
 
 #include "net/gunzip.h"
 #include "net/gzip.h"

@@ -1,5 +1,5 @@
 /*
- * trust/document_znode.h - how the trust document (node/trust_document.h) is stored in its znode. Pure.
+ * trust/document_znode_io.h - how the trust document (node/trust_document.h) is stored in its znode.
  *
  * The znode holds the document's JSON text. A text that is too long for a znode is stored with gzip, which daemons
  * of 0.1.0 cannot read; they never wrote a document of that size.
