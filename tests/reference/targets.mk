@@ -8,3 +8,11 @@ reference-disasters reference-health: $(O)/jepsen-clock.so
 .PHONY: bench-idle
 bench-idle:
 	@$(PROVE) tests/bench/idle.py
+
+## make bench-fleet  a control machine's CPU time with simulated workers, after make deb; SIZES=1000,4000
+.PHONY: bench-fleet
+bench-fleet: $(O)/tests/reference/fleet
+	@$(PROVE) tests/bench/bench_fleet.py
+reference-scale: $(O)/tests/reference/fleet
+$(O)/tests/reference/fleet: $(wildcard tests/reference/fleet/*)
+	@cd tests/reference/fleet && go build -buildvcs=false -o $(abspath $@)
