@@ -466,7 +466,9 @@ void node_probe_step(struct node *n)
 
 	if (n->raft != NULL)
 		return;
-	switch (bootstrap_verdict(&n->bootstrap)) {
+	enum bootstrap_verdict verdict = bootstrap_verdict(&n->bootstrap);
+
+	switch (verdict) {
 	case BOOTSTRAP_WAIT:
 		return;
 	case BOOTSTRAP_JOIN:
@@ -490,6 +492,8 @@ void node_probe_step(struct node *n)
 	}
 	if (rc == 0)
 		rc = open_raft(n, &err);
+	if (rc == 0 && verdict == BOOTSTRAP_NEW)
+		raft_node_founded(n->raft);
 	if (rc != 0)
 		owner_fatal(n, &err);
 	else
