@@ -387,6 +387,15 @@ static size_t owner_send(void *io, struct pk_bytes bytes)
 	return net_stream_queued_bytes(c->stream);
 }
 
+static size_t owner_send_buf(void *io, struct pk_buf *reply)
+{
+	struct client *c = io;
+
+	if (!net_stream_write_buf(c->stream, reply))
+		tell_refused(c->clients, REFUSED_SLOW_READER, c->text, "");
+	return net_stream_queued_bytes(c->stream);
+}
+
 static void owner_close(void *io, bool flush, const char *reason)
 {
 	struct client *c = io;
@@ -504,6 +513,7 @@ static bool owner_is_local_admin(void *io)
 void clients_server_owner(struct server_owner *out)
 {
 	out->send = owner_send;
+	out->send_buf = owner_send_buf;
 	out->close = owner_close;
 	out->pause = owner_pause;
 	out->widen = owner_widen;

@@ -89,6 +89,8 @@ struct server_owner {
 	struct server_source source;
 	/* To a client: copied. Returns the bytes that wait on that connection, these included. */
 	size_t (*send)(void *io, struct pk_bytes bytes);
+	/* Does the same with a long reply, whose memory it may take. NULL: `send` is used. */
+	size_t (*send_buf)(void *io, struct pk_buf *reply);
 	/* Close once what was sent has gone out (flush) or at once. server_conn_gone follows,
 	 * later. */
 	void (*close)(void *io, bool flush, const char *reason);

@@ -8,7 +8,8 @@
 #include "store/server_impl.h"
 #include "zkproto/record.h"
 
-#define REPLY_HEADER_BYTES 20 /* frame length, xid, zxid, err */
+#define LONG_REPLY_BYTES   (2u << 20) /* it is not copied */
+#define REPLY_HEADER_BYTES 20         /* frame length, xid, zxid, err */
 
 void conn_unref(struct conn *c)
 {
@@ -33,12 +34,8 @@ static bool out_full(const struct server *s)
 	return s->out_total > s->cfg.out_total_max;
 }
 
-void conn_send(struct conn *c, struct pk_bytes frame)
+static void note_sent(struct conn *c, size_t waiting)
 {
-	if (c->state == CONN_CLOSED)
-		return;
-	size_t waiting = c->server->out.send(c->io, frame);
-
 	c->stats.sent++;
 	c->server->stats.packets_sent++;
 	if (waiting > CONN_OUT_COUNTED) {
@@ -50,6 +47,12 @@ void conn_send(struct conn *c, struct pk_bytes frame)
 		pk_counter_add(c->server->metrics, M_PADDOCK_REPLY_QUEUE_PAUSES, 1);
 		conn_flow(c);
 	}
+}
+
+void conn_send(struct conn *c, struct pk_bytes frame)
+{
+	if (c->state != CONN_CLOSED)
+		note_sent(c, c->server->out.send(c->io, frame));
 }
 
 /* Start a reply in the scratch frame; the body is appended to what it returns. */
@@ -113,7 +116,12 @@ static void reply_end(struct conn *c, const struct req *q, uint64_t zxid, int32_
 	c->stats.last_zxid = zxid;
 	conn_answered(c, q);
 	count_reply(s, f->len);
-	conn_send(c, pk_buf_bytes(f));
+	if (f->len < LONG_REPLY_BYTES || s->out.send_buf == NULL || c->state == CONN_CLOSED) {
+		conn_send(c, pk_buf_bytes(f));
+		return;
+	}
+	s->frame_touched_bytes = 0;
+	note_sent(c, s->out.send_buf(c->io, f));
 }
 
 static void reply_error(struct conn *c, const struct req *q, uint64_t zxid, int32_t err)
@@ -1078,7 +1086,17 @@ static bool list_step(struct server *s, struct conn *c)
 
 	if (s->listing == NULL)
 		s->listing = tree_listing_new();
-	return tree_listing_step(s->listing, s->tree, zk_rd_ustring(&in));
+	bool is_whole = tree_listing_step(s->listing, s->tree, zk_rd_ustring(&in));
+	size_t bytes = tree_listing_bytes(s->listing);
+
+	/* The first use of a page costs more than copying it, so the reply's memory is used step by step. */
+	if (bytes > s->frame_touched_bytes) {
+		pk_buf_clear(&s->frame);
+		memset(pk_buf_reserve(&s->frame, bytes) + s->frame_touched_bytes, 0,
+		       bytes - s->frame_touched_bytes);
+		s->frame_touched_bytes = bytes;
+	}
+	return is_whole;
 }
 
 void server_list_step(struct server *s)

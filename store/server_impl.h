@@ -154,8 +154,9 @@ struct server {
 	uint64_t digest_entries;      /* entries since the last digest operation */
 	TAILQ_HEAD(, conn) listers;   /* connections that wait for a long list, in their order */
 	struct tree_listing *listing; /* for the first of them; NULL while none waits */
-	bool write_refused;           /* of a leader: server_handover.c */
-	bool write_limited;           /* write_refused, or only the daemons' paths may grow */
+	size_t frame_touched_bytes; /* how much of `frame` the steps of a listing have written to */
+	bool write_refused;         /* of a leader: server_handover.c */
+	bool write_limited;         /* write_refused, or only the daemons' paths may grow */
 	struct {
 		bool disk_low, disk_reserved;
 		struct {

@@ -304,7 +304,8 @@ static void on_dirty(struct net_dirty *d)
 	stream_flush(PK_CONTAINER(d, struct net_stream, dirty));
 }
 
-bool net_stream_write(struct net_stream *s, struct pk_bytes bytes)
+/* `whole` is NULL, or a buffer with just these bytes, which an empty queue takes instead of copying them. */
+static bool enqueue(struct net_stream *s, struct pk_bytes bytes, struct pk_buf *whole)
 {
 	size_t queued;
 
@@ -317,9 +318,14 @@ bool net_stream_write(struct net_stream *s, struct pk_bytes bytes)
 				 queued, bytes.len, s->queued_bytes_max);
 		return false;
 	}
-	if (s->out.cap == 0)
-		s->out = loop_buf_take(s->loop);
-	pk_buf_add_bytes(&s->out, bytes);
+	if (s->out.cap == 0 && whole != NULL) {
+		s->out = *whole;
+		*whole = PK_BUF_INIT;
+	} else {
+		if (s->out.cap == 0)
+			s->out = loop_buf_take(s->loop);
+		pk_buf_add_bytes(&s->out, bytes);
+	}
 	if (queued + bytes.len > s->drain_bytes)
 		s->want_drain = true;
 	if (s->state != STREAM_OPEN)
@@ -329,6 +335,16 @@ bool net_stream_write(struct net_stream *s, struct pk_bytes bytes)
 	else
 		loop_dirty(s->loop, &s->dirty, on_dirty);
 	return true;
+}
+
+bool net_stream_write(struct net_stream *s, struct pk_bytes bytes)
+{
+	return enqueue(s, bytes, NULL);
+}
+
+bool net_stream_write_buf(struct net_stream *s, struct pk_buf *b)
+{
+	return enqueue(s, pk_buf_bytes(b), b);
 }
 
 void net_stream_flush(struct net_stream *s)

@@ -114,6 +114,8 @@ struct net_stream *net_connect(struct net_loop *l, const struct net_connect_opts
 /* Copies. Before on_open it is kept until then; after close it is dropped. false: it would be more than
  * may wait, and the stream is closed for that. */
 bool net_stream_write(struct net_stream *s, struct pk_bytes bytes);
+/* Does the same, but may take the buffer's memory instead of copying it, and then leaves *b as PK_BUF_INIT. */
+bool net_stream_write_buf(struct net_stream *s, struct pk_buf *b);
 /* Do not wait for the end of the turn. */
 void net_stream_flush(struct net_stream *s);
 size_t net_stream_queued_bytes(const struct net_stream *s);

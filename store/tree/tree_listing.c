@@ -170,15 +170,20 @@ void tree_listing_note(struct tree_listing *l, const struct tree_result *r)
 	}
 }
 
-size_t listing_bytes(const struct tree_listing *l, const struct node *n)
+size_t tree_listing_bytes(const struct tree_listing *l)
 {
 	size_t bytes = 4;
 
-	if (l == NULL || !is_of(l, n) || l->changes != changes_of(n) || l->stale_count > 0)
-		return 0;
 	for (size_t i = 0; i < l->count; i++)
 		bytes += l->pieces[i].names.len;
 	return bytes;
+}
+
+size_t listing_bytes(const struct tree_listing *l, const struct node *n)
+{
+	if (l == NULL || !is_of(l, n) || l->changes != changes_of(n) || l->stale_count > 0)
+		return 0;
+	return tree_listing_bytes(l);
 }
 
 void listing_write(const struct tree_listing *l, const struct node *n, struct pk_buf *out)

@@ -20,5 +20,7 @@ void tree_listing_free(struct tree_listing *l); /* NULL is allowed */
 bool tree_listing_step(struct tree_listing *l, struct tree *t, struct pk_bytes path);
 /* Notes the changes of an operation that was applied. */
 void tree_listing_note(struct tree_listing *l, const struct tree_result *r);
+/* Returns the size that the names gathered so far have in a reply. */
+size_t tree_listing_bytes(const struct tree_listing *l);
 
 #endif
