@@ -5,7 +5,7 @@ PARTS_ALL := store zkproto mesosproto master agent services migrate image applia
 SUITES = $(if $(filter zkproto,$(PART)),clients,$(shell .ci/suites targets $(PART)))
 
 BENCHMARKS_web := bench-site
-BENCHMARKS_store := bench-store
+BENCHMARKS_store := bench-store bench-etcd
 BENCHMARKS_mesosproto := bench-libmesos
 BENCHMARKS_master := bench-master bench-takeover bench-api bench-utilisation
 BENCHMARKS_agent := bench-agent bench-containers bench-scrape bench-slack bench-mesos

@@ -25,6 +25,7 @@ VERSIONS = {
     "kubernetes-node": "1.34.3",
     "kubernetes-server": "1.34.3",
     "moto": "5.1.22",
+    "nomad": "1.11.3",
     "openjdk": "21",
     "opensearch": "3.5.0",
     "opentelemetry-proto": "1.27.0",    # a version that Debian 12's python3-protobuf can load

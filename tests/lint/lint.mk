@@ -24,7 +24,7 @@ lint-scripts:
 	@tests/lint/scripts sh | xargs -r shellcheck
 	@tests/lint/scripts python | xargs -r flake8
 	@tests/lint/mypy
-	@! gofmt -d tests/master/clients | grep .
+	@! gofmt -d tests/master/clients tests/reference/fleet tests/bench/etcd | grep .
 	@tests/lint/scripts js | grep -v '^web/' | xargs -r tests/lint/eslint
 lint:
 	@env -u MAKEFLAGS -u MFLAGS $(MAKE) -s --no-print-directory -k -j$(shell nproc) O=$(O) CC=$(CC) lint-scripts lint-c

@@ -29,6 +29,11 @@ bench-large: $(PROGRAMS)
 	@tests/lib/deps
 	@$(PROVE) tests/bench/large.py
 
+## make bench-large-beside   random sets, a fetch of the state and a list of a million children, beside ZooKeeper
+.PHONY: bench-large-beside
+bench-large-beside: $(PROGRAMS)
+	@$(PROVE) tests/bench/large_beside.py
+
 # Instructions for each operation beside those recorded. ROWS=get PROFILE=30; RECORD=1 records
 .PHONY: bench-guard
 bench-guard: $(PROGRAMS)

@@ -1,0 +1,3 @@
+module etcd-load
+
+go 1.19

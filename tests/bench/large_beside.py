@@ -1,0 +1,84 @@
+"""make bench-large-beside: three loads on a large tree, for three servers of ours and then for three of ZooKeeper.
+
+KINDS=ours measures one side, and SPREAD_NODES=1000000 is the size. A run with the defaults rewrites the table in
+tests/bench/RESULTS.md.
+"""
+import os
+import statistics
+import sys
+import time
+
+from bench import HEAP, wait_for_rest
+from lab import ensemble
+from lab.basics import on_signals_exit
+from lab.bench_page import measured_today, write_section
+from lab.ensemble import Ensemble
+from lab.load import bench
+from large import MANY, SMALL_GETS, SPREAD_NODES, STEADY_GETS, STEADY_SETS, Beside, fetched, filled
+
+TITLES = {"ours": "Paddock", "reference": "ZooKeeper 3.8"}
+SETTINGS = {"tickTime": 2000, "initLimit": 100, "snapCount": 100000, "preAllocSize": 65536}
+TREE = ["--filled", "--dirs", 1]    # The znodes are the children of one.
+SECONDS = 15    # long enough for several commits or snapshots
+FEW = 2000
+
+
+def random_sets(cluster: Ensemble) -> dict[str, float]:
+    few, spread = (bench(cluster, "set", *TREE, "--keys", keys, *MANY, "-t", f"{seconds}s", "-w", "2s")
+                   for keys, seconds in ((FEW, SECONDS // 3), (SPREAD_NODES, SECONDS)))
+    return {f"random sets a second over {FEW:,} znodes": few["ops_per_s"],
+            "random sets a second over all": spread["ops_per_s"],
+            "the second as a share of the first, %": 100 * spread["ops_per_s"] / few["ops_per_s"],
+            "bytes that all servers write for such a set": spread["server_written_bytes_per_op"]}
+
+
+def sets_during_a_fetch(cluster: Ensemble) -> dict[str, float]:
+    victim = cluster.followers()[0]
+    others = [server for server in cluster.servers if server is not victim]
+    spread = [*TREE, "--keys", SPREAD_NODES, "-c", 6, "-p", 8]
+    loads = {"set": ("set", *spread, "--rate", STEADY_SETS), "get": ("get", *spread, "--rate", STEADY_GETS)}
+    with Beside(cluster, loads, others) as usual:
+        time.sleep(SECONDS)
+    with Beside(cluster, loads, others) as fetching:
+        took = fetched(cluster, victim, others, SECONDS)
+    return {f"p99 of {STEADY_SETS:,} sets a second, ms": usual["set"]["p99_ms"],
+            "the same while an emptied follower fetches the state, ms": fetching["set"]["p99_ms"],
+            "one such fetch, s": statistics.median(took)}
+
+
+def gets_during_a_list(cluster: Ensemble) -> dict[str, float]:
+    one = cluster.followers()[0]
+    gets = {"get": ("get", *TREE, "--keys", FEW, "--rate", SMALL_GETS, "-c", 4, "-p", 8)}
+    with Beside(cluster, gets, [one]) as beside:
+        lists = bench(cluster, "children", "--filled", "--children", SPREAD_NODES, "-c", 1, "-n", 10, servers=[one])
+    return {"a list of all, ms": lists["p50_ms"], "p99 of other clients' gets meanwhile, ms": beside["get"]["p99_ms"],
+            "their longest pause, ms": beside["get"]["max_ms"]}
+
+
+def measure(kind: str) -> dict[str, float]:
+    figures: dict[str, float] = {}
+    with Ensemble(kind, 3, SETTINGS) as cluster:
+        filled(cluster.start(), f"{TITLES[kind]}, fill", SPREAD_NODES, "--dirs", 1, *MANY)
+        for load in (gets_during_a_list, random_sets, sets_during_a_fetch):
+            wait_for_rest(cluster.servers)
+            figures.update(load(cluster))
+    return figures
+
+
+def main() -> int:
+    on_signals_exit()
+    ensemble.COMMANDS["reference"] = ensemble.reference_at_full_speed(HEAP)
+    kinds = os.environ.get("KINDS", ",".join(TITLES)).split(",")
+    columns = [measure(kind) for kind in kinds]
+    lines = [measured_today(), "", f"| {SPREAD_NODES:,} znodes | {' | '.join(TITLES[kind] for kind in kinds)} |",
+             "|---|" + "--:|" * len(kinds),
+             *(f"| {row} | {' | '.join(f'{c[row]:,.{0 if c[row] > 100 else 1}f}' for c in columns)} |"
+               for row in columns[0])]
+    print("\n".join(lines))
+    if not {"KINDS", "SPREAD_NODES"} & set(os.environ):
+        write_section("bench-large-beside", lines)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,4 @@
+## make bench-nomad   starts, deployments, failures and idle cost beside Nomad; ROUNDS=3, SIDES=paddock, MODES=secure
+.PHONY: bench-nomad
+bench-nomad: $(PROGRAMS)
+	@$(PROVE) tests/bench/nomad/run.py
