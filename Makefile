@@ -20,7 +20,8 @@ WERROR ?= -Werror
 WARN := -Wall -Wextra $(WERROR) -Wshadow -Wvla -Wpointer-arith -Wstrict-prototypes \
         -Wmissing-prototypes -Wformat=2 -Wundef -Wwrite-strings
 CPPFLAGS += -D_GNU_SOURCE $(if $(MUTANTS),-DPK_MUTANTS)
-CFLAGS_OPT ?= -O2 -g
+# -g1 gives backtraces with lines, and compiles sooner than the -g that a debugger wants.
+CFLAGS_OPT ?= -O2 -g1
 # In a build with -O0, the modules that are named here get -O1.
 OPTIMIZED ?=
 CFLAGS += -std=c17 -fPIC -fno-semantic-interposition $(CFLAGS_OPT) $(WARN) -fno-omit-frame-pointer -fstack-protector-strong -pthread
@@ -98,7 +99,7 @@ $(1)_CFLAGS := $$(call pkg_config,cflags,$$($(1)_PKGS))
 $(1)_CFLAGS += $$($(1)_INCLUDES) $$(if $(strip $(call generated,$(1))),-isystem $(O)/gen)
 $(1)_LINK := $$(call pkg_config,libs,$$($(1)_PKGS)) $$($(1)_LIBS)
 $(O)/inc/$(1)/.made: $($(1)_DIR)/module.mk $(O)/recorded/compiler $(call generated,$(1))
-	@$(BEGIN) "  building $(1)" && rm -rf $$(@D) && mkdir -p $$(@D) && \
+	@$(BEGIN) "  building $(1) ($$$$((1 + $$$$(ls -d $(O)/inc/*/.made 2>/dev/null | grep -cv /$(1)/))) of $(words $(MODULES)))" && rm -rf $$(@D) && mkdir -p $$(@D) && \
 		ln -sfnr $$(foreach d,$$(sort $(1) $$($(1)_DEPS)),$$($$(d)_DIR)) $$(@D)/ && touch $$@
 $(O)/$(1)/%.o: $($(1)_DIR)/%.c $(O)/inc/$(1)/.made
 	@mkdir -p $$(@D) && $(SAY) "  CC   $$<" && $$(CC) $$(CPPFLAGS) $$(CFLAGS) $(if $(filter $(1),$(OPTIMIZED)),-O1) \
