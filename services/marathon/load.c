@@ -6,6 +6,7 @@
 #define TARGET_END      "/monitor/statistics"
 #define FRESH_INTERVALS 3
 #define REPORT_FRESH_MS 15000 /* balancers report every 5 s */
+#define FORGET_EVERY_MS 250   /* thousands of balancers may report each second */
 #define SPAN_LEAST_S    0.2   /* the kernel counts cpu time too coarsely for less */
 
 struct loads {
@@ -14,14 +15,15 @@ struct loads {
 	/* instance's UUID -> {at, since, timestamp, cpuSeconds, cpus, memMiB}. `cpus` is the mean from
 	 * `since` to `at`. `timestamp` is by the agent's clock. */
 	json_t *usage;
-	json_t *reports; /* balancer -> {at, rates} */
+	json_t *reports;   /* balancer -> {at, rates} */
+	int64_t forgot_ms; /* when stale figures were last dropped */
 };
 
 struct loads *loads_new(void)
 {
 	struct loads *l = pk_alloc(sizeof(*l));
 
-	*l = (struct loads){ json_object(), json_object(), json_object(), json_object() };
+	*l = (struct loads){ json_object(), json_object(), json_object(), json_object(), 0 };
 	return l;
 }
 
@@ -136,6 +138,9 @@ void loads_forget_stale(const struct marathon *m, struct loads *l)
 {
 	int64_t oldest_ms = m->now_ms - FRESH_INTERVALS * m->options->autoscale_interval_ms;
 
+	if (llabs(m->now_ms - l->forgot_ms) < FORGET_EVERY_MS)
+		return;
+	l->forgot_ms = m->now_ms;
 	forget_before(l->usage, oldest_ms);
 	forget_before(l->failures, oldest_ms);
 	forget_before(l->reports, m->now_ms - REPORT_FRESH_MS);
