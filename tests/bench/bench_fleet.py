@@ -1,4 +1,4 @@
-"""make bench-fleet: what a control machine pays for simulated workers, at two sizes. SIZES=1000,4000"""
+"""make bench-fleet: what a control machine pays for simulated workers, at two sizes. SIZES=500,2000"""
 import os
 import statistics
 import sys
@@ -46,7 +46,7 @@ def measure(fleet: Fleet) -> dict[str, float]:
 
 def main() -> int:
     on_signals_exit()
-    small, large = map(int, (os.environ.get("SIZES") or "1000,4000").split(","))
+    small, large = map(int, (os.environ.get("SIZES") or "500,2000").split(","))
     columns = []
     with new_fleet() as fleet:
         fleet.deploy()

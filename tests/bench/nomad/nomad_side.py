@@ -55,8 +55,8 @@ class Nomad(Side):
                              "key_file": f"global-{kind}-nomad-key.pem"}
         return config
 
-    def start_agents(self) -> None:
-        for number in (*SERVERS, CLIENT):
+    def start_agents(self, *numbers: int) -> None:
+        for number in numbers:
             if number not in self.agents or self.agents[number].poll() is not None:
                 (self.folder / f"{number}.json").write_text(json.dumps(self.config_of(number)))
                 with open(self.folder / f"{number}.log", "ab") as log:
@@ -64,21 +64,24 @@ class Nomad(Side):
                                                            cwd=self.folder, stdout=log, stderr=log)
 
     def start(self) -> None:
-        self.start_agents()
+        self.start_agents(*SERVERS)
+        self.leader_number()    # A client that finds no leader waits up to half a minute before it asks again.
+        self.start_agents(CLIENT)
         if self.secure:
             answer = wait_for("the first token", lambda: self.call("POST", f"{self.url}/v1/acl/bootstrap"))
             self.login = {"X-Nomad-Token": answer.json()["SecretID"]}
 
     def leader_number(self) -> int:
-        answer = wait_for("a leader", lambda: self.call("GET", f"{self.url}/v1/status/leader"))
-        return int(answer.json().rpartition(":")[2]) - RPC_PORT
+        url = f"{self.url}/v1/status/leader"
+        address = wait_for("a leader", lambda: said.json() if (said := self.call("GET", url)) else None)
+        return int(address.rpartition(":")[2]) - RPC_PORT
 
     def restore(self) -> None:
         def healthy() -> bool:
             answer = self.call("GET", f"{self.url}/v1/operator/autopilot/health")
             return answer is not None and answer.json()["FailureTolerance"] == 1
 
-        self.start_agents()
+        self.start_agents(*SERVERS)
         wait_for("three healthy servers", healthy, 90, 0.2)
         self.url = self.url_of(self.leader_number())
 
