@@ -48,6 +48,7 @@ struct zkc_io {
 	struct net_loop *loop;
 	struct net_tls *tls;
 	const struct trust *trust;
+	bool leaves_silent_server;
 	int64_t tls_warning_ms; /* when a refusal by TLS may be logged again */
 	struct net_timer *timer;
 	struct net_hook *hook;
@@ -165,7 +166,7 @@ static void conn_on_open(void *owner)
 	struct zkc_io *io = conn->io;
 
 	io_enter(io);
-	if (io->trust != NULL)
+	if (io->leaves_silent_server)
 		conn->liveness = net_liveness_new(conn->stream, conn_on_silent, conn);
 	zkc_on_open(io->client, conn->id, net_now_ms(io->loop));
 	io_leave(io);
@@ -510,6 +511,7 @@ struct zkc_io *zkc_io_new(struct net_loop *l, const struct zkc_io_config *cfg, s
 	io->tls = net_tls_ref(cfg->trust != NULL ? trust_client_tls(cfg->trust, TRUST_KIND_STORE)
 						 : cfg->tls);
 	io->trust = cfg->trust;
+	io->leaves_silent_server = cfg->leaves_silent_server || cfg->trust != NULL;
 	io->on_state = cfg->client.on_state;
 	io->owner = cfg->client.owner;
 	io->timer = net_timer_new(l, on_timer, io);

@@ -30,6 +30,7 @@ struct zkc_io_config {
 	/* Instead of tls: the daemon's security directory, borrowed for life, or NULL. Servers must then be
 	 * of the kind store, and port 2181 stands for the cluster's store_tls_port. */
 	struct trust *trust;
+	bool leaves_silent_server; /* as net/liveness.h notices it; always with `trust` */
 	/* The rest of the settings; server_count and chroot come from `servers`, and seed from the
 	 * kernel if it is 0. */
 	struct zkc_config client;

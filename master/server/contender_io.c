@@ -169,7 +169,8 @@ static int stand(struct master_server *s, struct pk_err *err)
 		.servers = s->url.servers,
 		.auth = s->url.auth,
 		.trust = s->trust,
-		.timeout_ms = (int32_t)s->o->zk_session_timeout_ms
+		.timeout_ms = (int32_t)s->o->zk_session_timeout_ms,
+		.leaves_silent_server = s->o->fast_failover
 	};
 
 	new_id(s);

@@ -353,7 +353,8 @@ static int stand(struct leadership *s, struct pk_err *err)
 	const struct store_session_config session = { .servers = s->url.servers,
 						      .auth = s->url.auth,
 						      .trust = s->trust,
-						      .timeout_ms = (int32_t)s->timeout_ms };
+						      .timeout_ms = (int32_t)s->timeout_ms,
+						      .leaves_silent_server = s->fast_failover };
 	struct pk_bytes info = pk_bytes_str(s->info);
 
 	s->unreadable = s->resigning = false;

@@ -25,6 +25,7 @@ struct zkc_io *store_session_dial(struct net_loop *l, const struct store_session
 	const struct zkc_io_config config = {
 		.servers = cfg->servers,
 		.trust = cfg->trust,
+		.leaves_silent_server = cfg->leaves_silent_server,
 		.tls = cfg->tls,
 		.client = { .timeout_ms = cfg->timeout_ms, .on_state = on_state, .owner = owner },
 	};

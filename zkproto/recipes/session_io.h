@@ -16,7 +16,8 @@ struct store_session_config { /* borrows for the session's life */
 	struct trust *trust; /* or NULL */
 	struct net_tls
 		*tls; /* instead of `trust`, for servers that need not be its control machines */
-	int32_t timeout_ms; /* 0: the client's default */
+	int32_t timeout_ms;        /* 0: the client's default */
+	bool leaves_silent_server; /* see zkc_io_config */
 };
 
 struct store_session_owner {
