@@ -49,6 +49,7 @@ static void complain(struct trust_document_store *s, const char *text)
 
 static void finish(struct trust_document_store *s, struct change *c)
 {
+	PK_ASSERT(c != s->changes || c->next != NULL || c->prev == c);
 	DL_DELETE(s->changes, c);
 	s->change_count--;
 	if (c->done != NULL)

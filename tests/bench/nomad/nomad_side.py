@@ -73,7 +73,7 @@ class Nomad(Side):
 
     def leader_number(self) -> int:
         url = f"{self.url}/v1/status/leader"
-        address = wait_for("a leader", lambda: said.json() if (said := self.call("GET", url)) else None)
+        address: str = wait_for("a leader", lambda: said.json() if (said := self.call("GET", url)) else None)
         return int(address.rpartition(":")[2]) - RPC_PORT
 
     def restore(self) -> None:
