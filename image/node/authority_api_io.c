@@ -157,7 +157,7 @@ static bool keeps_workers(struct authority *a)
 
 	if (!trust_document_store_is_current(a->store))
 		return a->store_current_ms != 0 &&
-		       now_ms - a->store_current_ms < node_crowd_ms(a->node);
+		       now_ms - a->store_current_ms < node_extra_pause_ms(a->node);
 	a->store_current_ms = now_ms;
 	return true;
 }

@@ -30,9 +30,10 @@ void certificate_request_fail(struct certificate_request *e)
 	if (e->backoff.most_ms == 0)
 		e->backoff = (struct pk_backoff){
 			.least_ms = RETRY_LEAST_MS,
-			.most_ms = RETRY_MOST_MS + (authority_is_control(e->authority)
-							    ? 0
-							    : node_crowd_ms(e->authority->node))
+			.most_ms = RETRY_MOST_MS +
+				   (authority_is_control(e->authority)
+					    ? 0
+					    : node_extra_pause_ms(e->authority->node))
 		};
 	e->due_ms = net_now_ms(loop_of(e)) + net_backoff_next(&e->backoff);
 	e->control_index++;

@@ -163,7 +163,7 @@ static void on_verdict(struct authority *a, unsigned status, json_t *answer)
 	a->daemon_query.due_ms = net_now_ms(a->node->machine.loop) +
 				 (authority_awaits_verdict(a->node) ? 0 : DAEMON_QUERY_PAUSE_MS);
 	if (!authority_is_control(a))
-		a->daemon_query.due_ms += node_crowd_ms(a->node);
+		a->daemon_query.due_ms += node_extra_pause_ms(a->node);
 	if (status != 200)
 		return;
 	a->daemon_query.control_index++;

@@ -13,8 +13,8 @@
 #define RETRY_LEAST_MS            500
 #define RETRY_MOST_MS             1000
 #define REFRESH_MS                10000
-#define CROWD_MS_PER_100_MACHINES 300
-#define CROWD_MS_MAX              30000
+#define EXTRA_MS_PER_100_MACHINES 300
+#define EXTRA_MS_MAX              30000
 
 bool join_pending(const struct node *n)
 {
@@ -22,12 +22,12 @@ bool join_pending(const struct node *n)
 	       !value_flag(n->state, "joined");
 }
 
-int64_t node_crowd_ms(const struct node *n)
+int64_t node_extra_pause_ms(const struct node *n)
 {
 	int64_t count = MAX(n->machine_count, (int64_t)json_object_size(authority_machines(n)));
 
-	return MIN(count / 100, CROWD_MS_MAX / CROWD_MS_PER_100_MACHINES) *
-	       CROWD_MS_PER_100_MACHINES;
+	return MIN(count / 100, EXTRA_MS_MAX / EXTRA_MS_PER_100_MACHINES) *
+	       EXTRA_MS_PER_100_MACHINES;
 }
 
 static void learn_as_control(struct node *n, json_t *members, const char *key)
@@ -83,9 +83,9 @@ static void on_answer(void *owner, const struct net_http_answer *a, const struct
 	struct node *n = owner;
 
 	if (n->contact_err.code == 0) /* the previous question did not fail */
-		n->contact_backoff = (struct pk_backoff){
-			.least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS + node_crowd_ms(n)
-		};
+		n->contact_backoff = (struct pk_backoff){ .least_ms = RETRY_LEAST_MS,
+							  .most_ms = RETRY_MOST_MS +
+								     node_extra_pause_ms(n) };
 	n->contact_due_ms = net_now_ms(n->machine.loop) + net_backoff_next(&n->contact_backoff);
 	n->contact_err = a != NULL ? PK_ERR_INIT : *err;
 	if (a != NULL)

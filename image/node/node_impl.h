@@ -166,7 +166,7 @@ bool join_pending(const struct node *n);
 void join_tick(struct node *n);
 /* Returns a time that grows with the cluster, and is 0 below 100 machines. A machine may add it to a pause, so that all
  * together make only as many new connections as a slow control machine can take. */
-int64_t node_crowd_ms(const struct node *n);
+int64_t node_extra_pause_ms(const struct node *n);
 void admit_tick(struct node *n);
 void admit_release(struct node *n);
 /* Begins to take the store server `number` out of the ensemble, unless a change is under way. */

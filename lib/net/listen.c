@@ -245,8 +245,8 @@ static void admit_some(void *owner)
 	}
 	if (n->admit == NULL)
 		n->admit = net_timer_new(n->loop, admit_some, n);
-	net_timer_start(n->admit, 1,
-			0); /* with 0, libuv would call again before it reads any socket */
+	/* With 0 ms, libuv would call again before it reads any socket. */
+	net_timer_start(n->admit, 1, 0);
 }
 
 /* Closes the queued connection whose client has most likely given up. Returns false if all are fresh. */
