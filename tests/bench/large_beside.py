@@ -6,7 +6,6 @@ tests/bench/RESULTS.md.
 import os
 import statistics
 import sys
-import time
 
 from bench import HEAP, wait_for_rest
 from lab import ensemble
@@ -37,8 +36,8 @@ def sets_during_a_fetch(cluster: Ensemble) -> dict[str, float]:
     others = [server for server in cluster.servers if server is not victim]
     spread = [*TREE, "--keys", SPREAD_NODES, "-c", 6, "-p", 8]
     loads = {"set": ("set", *spread, "--rate", STEADY_SETS), "get": ("get", *spread, "--rate", STEADY_GETS)}
-    with Beside(cluster, loads, others) as usual:
-        time.sleep(SECONDS)
+    with Beside(cluster, loads, others, SECONDS * 1000) as usual:
+        usual.ended("set")
     with Beside(cluster, loads, others) as fetching:
         took = fetched(cluster, victim, others, SECONDS)
     return {f"p99 of {STEADY_SETS:,} sets a second, ms": usual["set"]["p99_ms"],
