@@ -98,9 +98,11 @@ class Cluster:
         return web.request("POST", self.leader().url + "/api/v1", call, {"Accept": "application/json"})
 
     def wait_for_agents(self) -> None:
-        """Until as many agents are active as run."""
+        """Waits until as many agents are active as run, and each has stored its id and so may be killed."""
         wait_for("the agents to register", lambda: sum(a["active"] for a in self.get("/slaves")["slaves"]) ==
                  sum(a.running for a in self.agents))
+        ours = [a for a in self.agents if a.running and a.command[0] == "paddock-agent"]
+        wait_for("the agents to hear of it", lambda: all("agent.registered" in a.log() for a in ours))
 
     def close(self) -> None:
         def none_left() -> bool:
