@@ -12,7 +12,8 @@
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
 
-#define REVIVE_GAP_MS 50
+#define REVIVE_GAP_MS 50 /* between urgent revives, on average */
+#define REVIVE_BURST  10 /* so many may follow each other at once */
 #define SWEEP_MS      15000
 
 Mesos__Offer__Operation *bid_add(struct bid *b, Mesos__Offer__Operation__Type type)
@@ -218,7 +219,8 @@ static int64_t revive_at(const struct marathon *m)
 {
 	bool urgent = m->offers_stale || m->suppressed || json_object_size(m->stale_roles) > 0;
 
-	return m->revived_at + (urgent ? REVIVE_GAP_MS : m->options->revive_interval_ms);
+	return urgent ? m->revives_until - (int64_t)(REVIVE_BURST - 1) * REVIVE_GAP_MS
+		      : m->revived_at + m->options->revive_interval_ms;
 }
 
 static void revive(struct marathon *m)
@@ -252,6 +254,8 @@ int64_t offers_step(struct marathon *m)
 	if (revive_at(m) <= m->now_ms) {
 		revive(m);
 		m->revived_at = m->now_ms;
+		m->revives_until = (m->revives_until > m->now_ms ? m->revives_until : m->now_ms) +
+				   REVIVE_GAP_MS;
 		m->suppressed = m->offers_stale = false;
 	}
 	return least(revive_at(m), m->tokens_at);
