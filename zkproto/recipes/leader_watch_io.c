@@ -17,6 +17,7 @@
 #define SETTLED_MS       4000
 #define GRACE_MS         (ELECTION_CLOSE_GRACE_MS + 200) /* usually the store removes the node first */
 #define ANSWER_MS        1000
+#define FAST_ANSWER_MS   ELECTION_CLOSE_GRACE_MS /* the store waits as long after the same sign */
 #define SILENT_ANSWER_MS 700
 #define HOST_BYTES       256
 
@@ -100,7 +101,7 @@ static void plan_after(struct leader_watch *w, const struct line *line, const ch
 	if (w->sign_dials > 0 && !line->opened && strstr(reason, "connection refused") != NULL) {
 		w->sign_dials = 0;
 		w->silent = false;
-		plan(w, STEP_CHALLENGE, GRACE_MS);
+		plan(w, STEP_CHALLENGE, w->fast ? 0 : GRACE_MS);
 		return;
 	}
 	if (line->closed_in_order)
@@ -152,6 +153,13 @@ static void dial(struct leader_watch *w)
 
 /* ---- the challenge --------------------------------------------------------------------------- */
 
+static int64_t answer_ms(const struct leader_watch *w)
+{
+	if (w->silent)
+		return SILENT_ANSWER_MS;
+	return w->fast ? FAST_ANSWER_MS : ANSWER_MS;
+}
+
 static void on_challenge(void *owner, enum election_challenge news)
 {
 	struct leader_watch *w = owner;
@@ -168,7 +176,7 @@ static void on_challenge(void *owner, enum election_challenge news)
 	if (w->next != STEP_POSTING && w->next != STEP_DEPOSE)
 		return;
 	if (news == ELECTION_CHALLENGED)
-		plan(w, STEP_DEPOSE, w->silent ? SILENT_ANSWER_MS : ANSWER_MS);
+		plan(w, STEP_DEPOSE, answer_ms(w));
 	else
 		plan(w, STEP_DIAL, DIAL_MOST_MS);
 }

@@ -10,8 +10,9 @@
  * order. A proxy that stops gives both signs, so the standby then challenges the leader through the
  * store (election.h), and removes its node only if it does not answer. No session is ended.
  *
- * With `fast`, the silence of the leader's kernel (net/liveness.h) also leads to a challenge. A busy or
- * stopped process gives no sign at all, and keeps its place for as long as its session.
+ * With `fast`, that challenge comes at once and is shorter, and the silence of the leader's kernel
+ * (net/liveness.h) also leads to one. A busy or stopped process gives no sign at all, and keeps its
+ * place for as long as its session.
  */
 #ifndef PK_RECIPES_LEADER_WATCH_IO_H
 #define PK_RECIPES_LEADER_WATCH_IO_H

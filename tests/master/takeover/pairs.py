@@ -17,9 +17,9 @@ class Pairs(NamedTuple):
 
 
 @contextlib.contextmanager
-def pairs(session_ms: int) -> Iterator[Pairs]:
-    master_flags = {"zk_session_timeout": f"{session_ms}ms"}
-    scheduler_flags = {"zk_session_timeout": session_ms}
+def pairs(session_ms: int, fast: bool = False) -> Iterator[Pairs]:
+    master_flags = {"zk_session_timeout": f"{session_ms}ms", "fast_failover": str(fast).lower()}
+    scheduler_flags = {"zk_session_timeout": session_ms, "fast_failover": str(fast).lower()}
     with Cluster(stores=3, agents=0, master_flags=master_flags,
                  store_settings={"maxSessionTimeout": session_ms}) as cluster:
         marathon = Marathon(cluster, flags=scheduler_flags)

@@ -26,9 +26,8 @@ def wait_until_watching(standby: Daemon) -> None:
     wait_for(f"{standby.name} to watch the leader", lambda: "leader.watched" in standby.log())
 
 
-@scenario
-def leaders_die_with_the_stores_leader() -> None:
-    with pairs(SESSION_MS) as p:
+def check_takeover(fast: bool) -> None:
+    with pairs(SESSION_MS, fast) as p:
         bystander = KazooClient(p.cluster.store.hosts(), timeout=SESSION_MS / 1000)
         bystander.start(READY_SECONDS)
         try:
@@ -45,9 +44,19 @@ def leaders_die_with_the_stores_leader() -> None:
 
 
 @scenario
+def leaders_die_with_the_stores_leader() -> None:
+    check_takeover(fast=False)
+
+
+@scenario
+def fast_failover_after_the_same() -> None:
+    check_takeover(fast=True)
+
+
+@scenario
 def silent_leaders_stay() -> None:
     """This scenario looks for a takeover that must not happen, so a wrong one could also come too late to be seen."""
-    with pairs(SESSION_MS) as p:
+    with pairs(SESSION_MS, fast=True) as p:
         for standby in p.standbys:
             wait_until_watching(standby)
         for leader in p.leaders:
@@ -59,12 +68,11 @@ def silent_leaders_stay() -> None:
         expect("standbys that have taken over", [s.name for s in p.standbys if has_taken_over(s)], [])
 
 
-@scenario
-def leader_behind_a_dead_proxy_stays() -> None:
+def check_leader_behind_a_dead_proxy(fast: bool) -> None:
     with Cluster(masters=0, agents=0) as cluster, socket.create_server(("127.0.0.1", 0)) as proxy:
         leader = cluster.add_master({"advertise_port": proxy.getsockname()[1]})
         cluster.leader()
-        standby = cluster.add_master()
+        standby = cluster.add_master({"fast_failover": str(fast).lower()})
         wait_until_watching(standby)
         accepted = [proxy.accept()[0] for _ in range(2)]    # the watch, and the question for the leader's version
         proxy.close()
@@ -73,6 +81,12 @@ def leader_behind_a_dead_proxy_stays() -> None:
         wait_for("the leader to answer the challenge", lambda: "leader.spared" in standby.log())
         expect("the leader", cluster.leader().name, leader.name)
         expect("the leader has stepped down", "master.step_down" in leader.log(), False)
+
+
+@scenario
+def leader_behind_a_dead_proxy_stays() -> None:
+    check_leader_behind_a_dead_proxy(fast=False)
+    check_leader_behind_a_dead_proxy(fast=True)
 
 
 if __name__ == "__main__":
