@@ -5,6 +5,7 @@
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,6 +37,36 @@ int pk_file_read(const char *path, size_t most, struct pk_buf *out, struct pk_er
 	}
 	pk_ignore(close(fd), "it was only read");
 	return rc;
+}
+
+int pk_file_map(const char *path, size_t most, struct pk_bytes *out, struct pk_err *err)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	void *data = NULL;
+	struct stat st = { 0 };
+	int rc = 0;
+
+	if (fd < 0 || fstat(fd, &st) != 0)
+		rc = pk_err_sys(err, errno, "read %s", path);
+	else if (!S_ISREG(st.st_mode))
+		rc = pk_err_set(err, PK_EINVAL, "%s is not a file", path);
+	else if ((uintmax_t)st.st_size > most)
+		rc = pk_err_set(err, PK_ELIMIT, "%s: more than %zu bytes", path, most);
+	else if (st.st_size > 0)
+		data = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+	if (data == MAP_FAILED)
+		rc = pk_err_sys(err, errno, "map %s", path);
+	*out = rc == 0 ? pk_bytes(data, (size_t)st.st_size) : PK_BYTES_NONE;
+	if (fd >= 0)
+		pk_ignore(close(fd), "it was only read");
+	return rc;
+}
+
+void pk_file_unmap(struct pk_bytes mapped)
+{
+	if (mapped.len > 0)
+		pk_ignore(munmap((void *)(uintptr_t)mapped.data, mapped.len),
+			  "it is a whole mapping");
 }
 
 int pk_dir_sync(const char *path, struct pk_err *err)

@@ -13,6 +13,12 @@
 PK_CHECKED int pk_file_read(const char *path, size_t bytes_max, struct pk_buf *out,
 			    struct pk_err *err);
 
+/* Maps a regular file for reading, with the errors of pk_file_read. The bytes stay valid if the file is
+ * removed or replaced, but reading them ends the process if it was shortened in place. */
+PK_CHECKED int pk_file_map(const char *path, size_t bytes_max, struct pk_bytes *out,
+			   struct pk_err *err);
+void pk_file_unmap(struct pk_bytes mapped); /* Empty bytes are allowed. */
+
 /*
  * Replaces the file, or makes it: a reader finds the old content or the new, never a part. `durable`: after a
  * power cut too, which takes two syncs. Uses PATH.new meanwhile. The code of the errno, with the path.

@@ -18,10 +18,17 @@
 	"<!doctype html><html lang=\"en\"><title>Paddock</title>"                                  \
 	"<p>The pages are not built. Run <code>make pages</code> and restart this server.</p>"
 
+/* Our own files are mapped, so they take no memory until a browser asks for them. A build or an
+ * installation replaces them, whereas somebody else's files may be edited in place and are copied. */
+struct content {
+	struct pk_bytes mapped;
+	struct pk_buf copied;
+};
+
 struct page {
 	char *name;
 	const char *type;
-	struct pk_buf plain, gzipped; /* gzipped is empty when there is no such form */
+	struct content plain, gzipped; /* gzipped is empty when there is no such form */
 };
 
 struct net_pages {
@@ -57,6 +64,27 @@ static const char *media_type(const char *name)
 	return NULL;
 }
 
+static int content_load(struct content *c, const char *path, bool ours, struct pk_err *err)
+{
+	int rc = ours ? pk_file_map(path, FILE_BYTES_MAX, &c->mapped, err)
+		      : pk_file_read(path, FILE_BYTES_MAX, &c->copied, err);
+
+	if (rc != 0)
+		pk_buf_release(&c->copied);
+	return rc;
+}
+
+static struct pk_bytes content_bytes(const struct content *c)
+{
+	return c->mapped.len > 0 ? c->mapped : pk_buf_bytes(&c->copied);
+}
+
+static void content_release(struct content *c)
+{
+	pk_file_unmap(c->mapped);
+	pk_buf_release(&c->copied);
+}
+
 static void pages_add(struct net_pages *p, const char *name, struct page page)
 {
 	page.name = pk_strdup(name);
@@ -81,13 +109,12 @@ static void load_file(struct net_pages *p, const char *dir, const char *name)
 	struct pk_err err = PK_ERR_INIT;
 	struct page page = { 0 };
 
-	if (pk_file_read(path, FILE_BYTES_MAX, &page.plain, &err) == 0) {
-		if (pk_file_read(gzipped, FILE_BYTES_MAX, &page.gzipped, &err) != 0)
-			pk_buf_release(&page.gzipped);
+	if (content_load(&page.plain, path, p->ours, &err) == 0) {
+		pk_ignore(content_load(&page.gzipped, gzipped, p->ours, &err),
+			  "that form is optional");
 		pages_add(p, name, page);
 	} else {
 		LOG_WARN("pages.unreadable", "reason=\"%s\"", err.text);
-		pk_buf_release(&page.plain);
 	}
 	free(path);
 	free(gzipped);
@@ -135,7 +162,7 @@ struct net_pages *net_pages_new(const char *site, const char *dir)
 	if (pages_find(p, INDEX) == NULL) {
 		struct page notice = { 0 };
 
-		pk_buf_add_str(&notice.plain, NOT_BUILT);
+		pk_buf_add_str(&notice.plain.copied, NOT_BUILT);
 		pages_add(p, INDEX, notice);
 	}
 	return p;
@@ -147,8 +174,8 @@ void net_pages_free(struct net_pages *p)
 		return;
 	for (size_t i = 0; i < p->count; i++) {
 		free(p->all[i].name);
-		pk_buf_release(&p->all[i].plain);
-		pk_buf_release(&p->all[i].gzipped);
+		content_release(&p->all[i].plain);
+		content_release(&p->all[i].gzipped);
 	}
 	free(p->all);
 	free(p);
@@ -169,7 +196,8 @@ bool net_pages_serve(const struct net_pages *p, struct net_http_req *r, const ch
 	if (page == NULL)
 		return false;
 	bool hashed = p->ours && strchr(page->name, '-') != NULL;
-	bool gzip = page->gzipped.len > 0 && net_http_header_lists(r, "Accept-Encoding", "gzip");
+	bool gzip = content_bytes(&page->gzipped).len > 0 &&
+		    net_http_header_lists(r, "Accept-Encoding", "gzip");
 
 	add_header(r, "Cache-Control", hashed ? "max-age=31536000, immutable" : "no-cache");
 	add_header(r, "Content-Security-Policy", p->ours ? POLICY : NO_FRAMES);
@@ -177,6 +205,6 @@ bool net_pages_serve(const struct net_pages *p, struct net_http_req *r, const ch
 	add_header(r, "Vary", "Accept-Encoding");
 	if (gzip)
 		add_header(r, "Content-Encoding", "gzip");
-	net_http_reply(r, 200, page->type, pk_buf_bytes(gzip ? &page->gzipped : &page->plain));
+	net_http_reply(r, 200, page->type, content_bytes(gzip ? &page->gzipped : &page->plain));
 	return true;
 }

@@ -1,4 +1,4 @@
-/* base/file.*: directories. */
+/* base/file.*: directories and mapped files. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -57,11 +57,35 @@ static void test_a_relative_directory_is_made_here(void **state)
 	assert_int_equal(system(path), 0);
 }
 
+static void test_a_mapped_file_outlasts_its_replacement(void **state)
+{
+	char path[] = "/tmp/pk-file-XXXXXX";
+	struct pk_err err = PK_ERR_INIT;
+	struct pk_bytes old, refused;
+
+	(void)state;
+	assert_int_equal(close(mkstemp(path)), 0);
+	assert_int_equal(pk_file_map(path, 3, &old, &err), 0);
+	assert_int_equal(old.len, 0);
+	pk_file_unmap(old);
+	assert_int_equal(pk_file_replace(path, pk_bytes_str("old"), 0600, false, &err), 0);
+	assert_int_equal(pk_file_map(path, 3, &old, &err), 0);
+	assert_int_equal(pk_file_replace(path, pk_bytes_str("longer"), 0600, false, &err), 0);
+	assert_int_equal(pk_file_map(path, 3, &refused, &err), PK_ELIMIT);
+	assert_int_equal(unlink(path), 0);
+	assert_int_equal(pk_file_map(path, 3, &refused, &err), PK_ENOENT);
+	assert_int_equal(pk_file_map("/tmp", 3, &refused, &err), PK_EINVAL);
+	assert_int_equal(old.len, 3);
+	assert_memory_equal(old.data, "old", 3);
+	pk_file_unmap(old);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_directory_is_made_with_those_above_it),
 		cmocka_unit_test(test_a_relative_directory_is_made_here),
+		cmocka_unit_test(test_a_mapped_file_outlasts_its_replacement),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
