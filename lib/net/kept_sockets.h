@@ -13,10 +13,14 @@
 void net_kept_sockets_begin(void);
 void net_kept_sockets_end(void);
 
-/* For net/ only. Returns the previous process's socket of that type (SOCK_STREAM or SOCK_DGRAM) and address,
- * owned; or -1. */
-int kept_socket_take(int type, const struct net_addr *at);
-/* For net/ only. Gives systemd a copy of a new socket. */
-void kept_socket_store(int type, int fd);
+/* For net/ only. Listeners call through this table, so only a program that keeps sockets loads libsystemd. */
+struct net_socket_keeper {
+	/* Returns the previous process's socket of that type (SOCK_STREAM or SOCK_DGRAM) and address, owned; or -1. */
+	int (*take)(int type, const struct net_addr *at);
+	/* Gives systemd a copy of a new socket. */
+	void (*store)(int type, int fd);
+};
+/* It is NULL except between the two calls above. */
+extern _Thread_local const struct net_socket_keeper *net_socket_keeper;
 
 #endif

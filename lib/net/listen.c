@@ -303,6 +303,8 @@ static void on_poll(uv_poll_t *uv, int status, int events)
 		admit_some(n);
 }
 
+_Thread_local const struct net_socket_keeper *net_socket_keeper;
+
 /* A bound, listening descriptor (backlog 0: only bound), or minus errno. */
 static int fd_listen(const struct net_addr *addr, bool v6_only, int backlog)
 {
@@ -310,7 +312,7 @@ static int fd_listen(const struct net_addr *addr, bool v6_only, int backlog)
 	struct sockaddr_storage ss;
 	socklen_t len = net_addr_to_sockaddr(addr, &ss);
 
-	fd = kept_socket_take(SOCK_STREAM, addr);
+	fd = net_socket_keeper != NULL ? net_socket_keeper->take(SOCK_STREAM, addr) : -1;
 	if (fd >= 0)
 		return fd;
 	fd = socket(ss.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -321,7 +323,8 @@ static int fd_listen(const struct net_addr *addr, bool v6_only, int backlog)
 	     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof(only)) == 0) &&
 	    bind(fd, (struct sockaddr *)&ss, len) == 0 &&
 	    (backlog == 0 || listen(fd, backlog) == 0)) {
-		kept_socket_store(SOCK_STREAM, fd);
+		if (net_socket_keeper != NULL)
+			net_socket_keeper->store(SOCK_STREAM, fd);
 		return fd;
 	}
 	e = errno;

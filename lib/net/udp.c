@@ -112,7 +112,8 @@ static int bind_with_info(int fd, const struct sockaddr *at, socklen_t len)
 	while (bind(fd, at, len) != 0)
 		if (errno != EADDRINUSE || !pk_startup_retry())
 			return -1;
-	kept_socket_store(SOCK_DGRAM, fd);
+	if (net_socket_keeper != NULL)
+		net_socket_keeper->store(SOCK_DGRAM, fd);
 	return 0;
 }
 
@@ -122,7 +123,8 @@ static struct net_udp *udp_open(struct net_loop *l, const struct net_addr *addr,
 	struct sockaddr_storage storage;
 	const struct sockaddr *at = (struct sockaddr *)&storage;
 	socklen_t len = net_addr_to_sockaddr(addr, &storage);
-	int kept = listens ? kept_socket_take(SOCK_DGRAM, addr) : -1;
+	int kept = listens && net_socket_keeper != NULL ? net_socket_keeper->take(SOCK_DGRAM, addr)
+							: -1;
 	int fd = kept >= 0
 			 ? kept
 			 : socket(storage.ss_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
