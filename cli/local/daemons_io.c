@@ -398,8 +398,8 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 	int rc = settle_late_ports(c, r);
 
 	remote_use_security(r, c);
-	/* These find each other through the store, so none has to wait for another to start. */
-	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k <= DAEMON_MARATHON; k++)
+	/* These keep trying until they reach each other, so none has to wait for another to start. */
+	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k <= DAEMON_LB; k++)
 		rc = kind_start(c, k, r, started);
 	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k < DAEMON_KINDS; k++) {
 		if (k == DAEMON_SCOPE)
