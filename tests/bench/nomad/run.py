@@ -32,7 +32,8 @@ ROWS = {"start": "cold start until a task runs, s", "first byte": "from submitti
         "frozen": "the leader's processes freeze, the same, s",
         "cpu": "idle CPU of all daemons, % of a core", "memory": "idle memory (PSS), MiB"}
 MANY, SERVICES = 100, 7
-SETTLE_SECONDS, IDLE_SECONDS = 5, 10
+IDLE_SECONDS = 10           # the window in which the idle cost is measured
+REST_PERCENT = 12           # of a core, in one second
 ATTEMPT_SECONDS = 0.25      # for one request during a failure
 FIRST_PORT = 20000
 IN_NAMESPACES = "PADDOCK_BENCH_IN_NAMESPACES"
@@ -57,6 +58,18 @@ def running_ns(process: Path) -> int:
 
 def pss_kib(process: Path) -> int:
     return int((process / "smaps_rollup").read_text().partition("\nPss:")[2].split()[0])
+
+
+def cpu_percent(seconds: float) -> float:
+    """Measures the share of a core that all processes use in the next `seconds`."""
+    before = sum_over_processes(running_ns)
+    time.sleep(seconds)
+    return (sum_over_processes(running_ns) - before) / seconds / 1e7
+
+
+def settle(side: Side) -> None:
+    side.restore()
+    wait_for("the daemons to be at rest", lambda: cpu_percent(1) < REST_PERCENT)
 
 
 def remove(side: Side, name: str) -> None:
@@ -99,8 +112,7 @@ def failure(kind: str, leader: Leader) -> Iterator[None]:
 
 
 def failover_seconds(side: Side, kind: str) -> float:
-    side.restore()
-    time.sleep(SETTLE_SECONDS)
+    settle(side)
     leader = side.leader()
     survivors = itertools.cycle(leader.survivors)
     with failure(kind, leader):
@@ -115,11 +127,8 @@ def measure(side: Side) -> dict[str, float]:
     run_instances(side, "first", 1)
     figures = {"start": time.monotonic() - begun}
     remove(side, "first")
-    side.restore()
-    time.sleep(SETTLE_SECONDS)
-    before = sum_over_processes(running_ns)
-    time.sleep(IDLE_SECONDS)
-    figures["cpu"] = (sum_over_processes(running_ns) - before) / IDLE_SECONDS / 1e7
+    settle(side)
+    figures["cpu"] = cpu_percent(IDLE_SECONDS)
     figures["memory"] = sum_over_processes(pss_kib) / 1024
     figures["first byte"] = statistics.median(first_byte_ms(side, FIRST_PORT + n) for n in range(SERVICES))
     begun = time.monotonic()
