@@ -106,9 +106,11 @@ def follow_page(home: Path, nodes: list[str], boot: Callable[[list[Path]], None]
     owner.paddock("backup zk.backup --password-file passphrase", says="znode")
     revoke(owner, servers)
     owner.paddock("consistency --faults", status=2, says="--yes")
-    owner.paddock(f"consistency --faults --yes {load} --out=result", says="(?m)^valid: ")
+    owner.paddock(f"consistency --faults --yes {load} --out=result", says="(?m)^valid: .* by Paddock's promises")
     verdict = json.loads((home / "result/verdict.json").read_text())
     expect("the faults", {fault["name"] for fault in verdict["faults"]}, faults)
     leaders = [name for name, states in verdict["states"].items() if any(s["state"] == "leader" for s in states)]
+    seen = {s["state"] for states in verdict["states"].values() for s in states}
+    expect(f"a server that does not serve in {seen}", bool(seen & {"down", "electing"}), True)
     expect(f"more than one leader in {leaders}", len(leaders) > 1, True)
     owner.wait_healthy()
