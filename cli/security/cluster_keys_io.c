@@ -79,10 +79,11 @@ int secrets_require(struct remote *r, const char *name)
 {
 	if (secrets_has(r, name))
 		return 0;
-	return pk_err_set(
-		&r->err, PK_EINVAL,
-		"%s is not there: give --secrets with the folder of the cluster's first seed",
-		path_of(r, name).text);
+	return pk_err_set(&r->err, PK_EINVAL,
+			  "%s is not there: give --secrets with the folder of the cluster's first "
+			  "seed or, for "
+			  "machines with the package, run this as root on a control machine",
+			  path_of(r, name).text);
 }
 
 int secrets_load(struct remote *r, const char *name, struct pk_buf *out)
