@@ -194,7 +194,8 @@ void report_print(const json_t *report)
 	putchar('\n');
 	table_print(&t, "no other daemon is known");
 	print_builds(report);
-	print_recommended(report);
+	if (!value_flag(report, "lost_majority"))
+		print_recommended(report);
 }
 
 void report_print_problems(const json_t *report)
