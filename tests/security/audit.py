@@ -1,12 +1,15 @@
 """make audit-check: what the audit trail records, how it is copied between gateways, and what verify finds."""
+import contextlib
 import glob
 import json
 import os
 import shutil
+import signal
 import sys
 from pathlib import Path
 from typing import Any
 
+from lab import web
 from lab.basics import free_port, wait_for
 from lab.daemon import Daemon
 from lab.scenarios import expect, run, scenario
@@ -91,10 +94,11 @@ def announce(c: SecureCluster, port: int) -> None:
     c.distribute("cluster.json", json.dumps(cluster))
 
 
-def second_gateway(c: SecureCluster) -> Daemon:
+def second_gateway(c: SecureCluster, announced: bool = True) -> Daemon:
     """Start a gateway with a work directory of its own."""
     port = free_port()
-    announce(c, port)
+    if announced:
+        announce(c, port)
     second = Daemon("gateway.2", c.folder,
                     ["paddock-gateway", f"--master=zk://{c.zk()}/mesos", f"--port={port}", "--pages_port=0",
                      f"--security_dir={c.security_dir('gateway.1')}", f"--work_dir={c.folder}/second"], port)
@@ -169,6 +173,32 @@ def unreadable_settings_remove_nothing() -> None:
         wait_for("the gateway to notice", lambda: "36500" not in c.paddock("audit", "settings"))
         c.run("audit", "verify")  # this waits for a sweep that has begun
         expect("a file within the period", old.exists(), True)
+
+
+@scenario
+def warning_ends_with_the_stores_outage() -> None:
+    """The daemons send their records to another gateway after a failure, so no later write ends the warning."""
+    with SecureCluster() as c, contextlib.ExitStack() as cleanup:
+        second = second_gateway(c, announced=False)
+        cleanup.callback(second.kill)
+        url, admin = f"https://127.0.0.1:{second.port}", os.path.join(c.dir, "security/admin/identity.pem")
+
+        def send() -> web.Answer:
+            body = {"node": "n1", "records": [{"action": "GET"}]}
+            return c.request("POST", url + "/audit/v1/records", body, identity=c.identity("agent.1"))
+
+        def warning() -> Any:
+            return c.request("GET", url + "/paddock/v1/info", identity=admin).json().get("problem")
+
+        wait_for("the second gateway", lambda: "gateway.listening" in second.log() and send().status == 204)
+        store = c.daemons()["server.1"]["pid"]
+        os.kill(store, signal.SIGSTOP)
+        try:
+            expect("a record while the store is stopped", send().status, 503)
+            expect("a warning", "the store" in str(warning()), True)
+        finally:
+            os.kill(store, signal.SIGCONT)
+        wait_for("the warning to end", lambda: warning() is None)
 
 
 sys.exit(run("audit"))

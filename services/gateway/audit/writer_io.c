@@ -185,6 +185,10 @@ bool chain_writer_owns(const struct chain_writer *w, const char *id)
 
 const char *chain_writer_trouble(const struct chain_writer *w)
 {
+	/* The daemons have turned to another gateway, so no later write may come to end the trouble. */
+	if (w->trouble.code == PK_ETIMEDOUT && !net_timer_active(w->pause) &&
+	    documents_are_connected(w->place->documents))
+		return NULL;
 	return w->trouble.code != 0 ? w->trouble.text : NULL;
 }
 
