@@ -1,9 +1,12 @@
 #include "discovery/lb/haproxy_io.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,6 +14,7 @@
 #include "base/file.h"
 #include "base/kernel.h"
 #include "base/mem.h"
+#include "base/process.h"
 #include "base/startup.h"
 #include "discovery/lb/haproxy.h"
 #include "net/proc.h"
@@ -72,20 +76,62 @@ char *haproxy_last_text(const struct haproxy *h)
 	return read_file(h, CONFIG_FILE);
 }
 
-/* Returns a descriptor for the process of the pid file, if it still works in our folder: another
- * process may have reused the pid. */
-static int find_running(const struct haproxy *h)
+static int recorded_pid(const struct haproxy *h)
 {
 	char *text = read_file(h, PID_FILE);
 	int pid = (int)strtol(text, NULL, 10);
+
+	free(text);
+	return pid;
+}
+
+static bool works_in_folder(const struct haproxy *h, int pid)
+{
 	char *cwd = pk_asprintf("/proc/%d/cwd", pid);
 	struct stat its, ours;
 	bool found = pid != getpid() && stat(cwd, &its) == 0 && fstat(h->folder, &ours) == 0 &&
 		     its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
 
 	free(cwd);
-	free(text);
-	return found ? pk_pidfd_open(pid) : -1;
+	return found;
+}
+
+/* Returns a descriptor for the process of the pid file, if it still works in our folder: another
+ * process may have reused the pid. */
+static int find_running(const struct haproxy *h)
+{
+	int pid = recorded_pid(h);
+
+	return works_in_folder(h, pid) ? pk_pidfd_open(pid) : -1;
+}
+
+/* Returns whether the process has the command line of on_written. */
+static bool is_haproxy(int pid)
+{
+	static const char options[] = "\0-D\0-f";
+	char path[32], line[PATH_MAX] = "";
+
+	snprintf(path, sizeof(path), "/proc/%d/cmdline", pid);
+	return pk_proc_file_read(path, line, sizeof(line)) &&
+	       memmem(line, sizeof(line), options, sizeof(options)) != NULL &&
+	       memmem(line, sizeof(line), CONFIG_FILE, sizeof(CONFIG_FILE)) != NULL;
+}
+
+/* A paddock-lb that died during a reload has left two HAProxies that accept connections, and the pid
+ * file names only one. The other would go on routing by its old configuration. */
+static void stop_all_but_recorded(const struct haproxy *h)
+{
+	int recorded = recorded_pid(h);
+	DIR *all = opendir("/proc");
+
+	for (const struct dirent *e; all != NULL && (e = readdir(all)) != NULL;) {
+		int pid = (int)strtol(e->d_name, NULL, 10);
+
+		if (pid > 0 && pid != recorded && works_in_folder(h, pid) && is_haproxy(pid))
+			pk_ignore(kill(pid, SIGUSR1), "it may have ended");
+	}
+	if (all != NULL)
+		pk_ignore(closedir(all), "only read from");
 }
 
 static bool has_ended(int pidfd)
@@ -217,6 +263,8 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 	}
 	retire(h);
 	set_running(h, pidfd);
+	if (h->number == 0)
+		stop_all_but_recorded(h);
 	h->number++;
 	h->out.applied(h->out.owner, NULL);
 }

@@ -136,6 +136,25 @@ def lb_one_app_blocks_no_other() -> None:
 
 
 @scenario
+def lb_killed_during_a_reload() -> None:
+    """The balancer has started a new HAProxy, and dies before it has told the old one to stop."""
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster)
+        site.wait_servers(0)
+        site.lb.kill()
+        with subprocess.Popen(["sleep", "600"], cwd=site.folder, preexec_fn=die_with_parent) as bystander:
+            subprocess.run([need("/usr/sbin/haproxy", "haproxy"), "-D", "-f", "haproxy.cfg", "-p", "haproxy.pid",
+                            "-x", "haproxy.sock"], cwd=site.folder, check=True)
+            site.lb.start()
+            site.lb.wait_ready()
+            try:
+                site.wait_servers(0)
+                expect("another process in the directory has ended", bystander.poll(), None)
+            finally:
+                bystander.kill()
+
+
+@scenario
 def lb_no_request_fails() -> None:
     with Cluster(masters=2, agents=0) as cluster:
         for _ in range(2):
