@@ -49,14 +49,13 @@ def leaders_die_with_the_stores_leader() -> None:
 
 
 @scenario
-def fast_failover_after_the_same() -> None:
+def fast_failover_when_all_leaders_die() -> None:
     check_takeover(fast=True)
 
 
-@scenario
-def silent_leaders_stay() -> None:
-    """This scenario looks for a takeover that must not happen, so a wrong one could also come too late to be seen."""
-    with pairs(SESSION_MS, fast=True) as p:
+def check_silent_leaders(fast: bool) -> None:
+    """This check looks for a takeover that must not happen, so a wrong one could also come too late to be seen."""
+    with pairs(SESSION_MS, fast) as p:
         for standby in p.standbys:
             wait_until_watching(standby)
         for leader in p.leaders:
@@ -66,6 +65,12 @@ def silent_leaders_stay() -> None:
         with contextlib.suppress(NeverHappened):
             wait_for("a takeover", lambda: any(map(has_taken_over, p.standbys)), SILENT_SECONDS)
         expect("standbys that have taken over", [s.name for s in p.standbys if has_taken_over(s)], [])
+
+
+@scenario
+def silent_leaders_stay() -> None:
+    check_silent_leaders(fast=False)
+    check_silent_leaders(fast=True)
 
 
 def check_leader_behind_a_dead_proxy(fast: bool) -> None:
