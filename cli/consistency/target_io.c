@@ -167,7 +167,7 @@ static int look_within(struct test *t, int64_t timeout_ms, struct pk_err *err)
 		struct server_health *s = &all[i];
 
 		s->answers = asks[i].answer.len > 0;
-		s->mode[0] = '\0'; /* or a server that has stopped would keep its last one */
+		s->mode[0] = '\0'; /* A server that does not answer must not keep its last mode. */
 		health_read_srvr(s, pk_buf_str(&asks[i].answer));
 		note_state(t, s);
 		t->is_zookeeper |= s->serving &&

@@ -13,8 +13,9 @@
 PK_CHECKED int pk_file_read(const char *path, size_t bytes_max, struct pk_buf *out,
 			    struct pk_err *err);
 
-/* Maps a regular file for reading, with the errors of pk_file_read. The bytes stay valid if the file is
- * removed or replaced, but reading them ends the process if it was shortened in place. */
+/* Maps a regular file for reading, with the errors of pk_file_read. Release *out with pk_file_unmap.
+ * The bytes stay valid if the file is removed or replaced. If it is shortened in place, reading
+ * them raises SIGBUS. */
 PK_CHECKED int pk_file_map(const char *path, size_t bytes_max, struct pk_bytes *out,
 			   struct pk_err *err);
 void pk_file_unmap(struct pk_bytes mapped); /* Empty bytes are allowed. */

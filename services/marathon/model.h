@@ -305,7 +305,7 @@ struct marathon {
 	bool offers_stale;         /* offers that were declined may suit now */
 	json_t *stale_roles;       /* the same, for a set of roles */
 	int64_t revived_at, sweep_until, tokens_at;
-	int64_t revives_until; /* when the revives so far would end, if each had kept its gap */
+	int64_t revives_until; /* limits the rate of revives; each adds REVIVE_GAP_MS */
 	int tokens;
 	json_t *offering; /* spread.h: agent id -> {place, at, rounds: role -> its last round} */
 	json_t *failures; /* spread.h: agent id -> service id or "*" -> {at, count} */

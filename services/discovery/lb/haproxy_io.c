@@ -105,7 +105,7 @@ static int find_running(const struct haproxy *h)
 	return works_in_folder(h, pid) ? pk_pidfd_open(pid) : -1;
 }
 
-/* Returns whether the process has the command line of on_written. */
+/* Returns whether the process has the command line with which we start HAProxy. */
 static bool is_haproxy(int pid)
 {
 	static const char options[] = "\0-D\0-f";
