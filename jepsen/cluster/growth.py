@@ -21,6 +21,7 @@ WORKER_RETENTION = ("health.hold=5s agent.gc_delay=2mins agent.disk_watch_interv
                     "agent.max_completed_executors_per_framework=10 agent.paddock.outputSize=64KiB "
                     "agent.paddock.outputRetention=1mins")
 CONTROL_RETENTION = ("master.max_completed_tasks_per_framework=20 marathon.zk_max_versions=5 marathon.jobs_history=3 "
+                     "marathon.paddock.eventLogEntries=200 marathon.paddock.deploymentTraces=20 "
                      "store.paddock.snapshotLogBytes=1MiB store.paddock.segmentBytes=1MiB scope.past_size=256KiB "
                      "scope.incident_retention=5mins")
 SMALL: Json = {"cpus": 0.01, "mem": 32, "backoffSeconds": 1, "backoffFactor": 1}

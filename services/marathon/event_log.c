@@ -15,6 +15,7 @@ struct entry {
 
 struct event_log {
 	struct entry *ring;
+	size_t capacity;
 	size_t total; /* of the entries that were ever added */
 	int64_t cursor;
 };
@@ -28,18 +29,18 @@ static void entry_release(struct entry *e)
 
 static size_t entry_count(const struct event_log *log)
 {
-	return log->total < EVENT_LOG_ENTRIES_MAX ? log->total : EVENT_LOG_ENTRIES_MAX;
+	return log->total < log->capacity ? log->total : log->capacity;
 }
 
 static struct entry *entry_at(const struct event_log *log, size_t number)
 {
-	return &log->ring[number % EVENT_LOG_ENTRIES_MAX];
+	return &log->ring[number % log->capacity];
 }
 
 /* Takes the entry's texts. The ring doubles until it has its full size. */
 static void add(struct event_log *log, struct entry e)
 {
-	if (log->total >= EVENT_LOG_ENTRIES_MAX)
+	if (log->total >= log->capacity)
 		entry_release(entry_at(log, log->total));
 	else if ((log->total & (log->total - 1)) == 0)
 		log->ring = pk_realloc(log->ring, (2 * log->total + 1) * sizeof(e));
@@ -146,7 +147,7 @@ static void add_stored(struct event_log *log, const struct deployments *list)
 	const struct deployment *d;
 
 	TAILQ_FOREACH (d, list, next)
-		for (size_t k = 0; k < d->change_count && log->total < EVENT_LOG_ENTRIES_MAX; k++)
+		for (size_t k = 0; k < d->change_count && log->total < log->capacity; k++)
 			add(log, (struct entry){ cursor_of(d->version), "deployment", false,
 						 pk_strdup(d->changes[k].id), NULL,
 						 start_text(d, &d->changes[k]) });
@@ -163,10 +164,11 @@ void event_log_begin(struct marathon *m)
 {
 	struct event_log *log = m->event_log = pk_alloc(sizeof(*log));
 
+	log->capacity = (size_t)m->options->event_log_max;
 	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;) {
 		const json_t *f = s->last_failure;
 
-		if (f != NULL && log->total < EVENT_LOG_ENTRIES_MAX)
+		if (f != NULL && log->total < log->capacity)
 			add(log, (struct entry){ cursor_of(stamp_parse(value_str(f, "timestamp"))),
 						 "task", true, pk_strdup(s->id),
 						 pk_strdup(value_str(f, "taskId")),

@@ -65,7 +65,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->metrics = pk_metrics_new(metric_rows, PK_COUNT(metric_rows));
 	m->measures = measures_new();
 	m->unread = json_object();
-	m->timelines = timelines_new();
+	m->timelines = timelines_new((size_t)options->timelines_max);
 	m->places = json_object();
 	m->volumes = json_object();
 	m->roles = json_object();

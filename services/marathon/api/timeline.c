@@ -74,7 +74,8 @@ static void trim_oldest(struct timelines *all)
 {
 	struct timeline *t = TAILQ_LAST(&all->all, timeline_list);
 
-	while (t != NULL && (all->count > TIMELINES_MAX || all->step_count > TIMELINES_STEPS_MAX)) {
+	while (t != NULL &&
+	       (all->count > all->count_max || all->step_count > TIMELINES_STEPS_MAX)) {
 		struct timeline *newer = TAILQ_PREV(t, timeline_list, next);
 
 		if (t->ended_us != 0)
@@ -106,11 +107,12 @@ struct timeline *timelines_find(const struct timelines *all, int64_t version)
 	return t;
 }
 
-struct timelines *timelines_new(void)
+struct timelines *timelines_new(size_t count_max)
 {
 	struct timelines *all = pk_alloc(sizeof(*all));
 
 	TAILQ_INIT(&all->all);
+	all->count_max = count_max;
 	return all;
 }
 

@@ -2,7 +2,7 @@
  * marathon/api/timeline.h - the steps of recent deployments, which the leader keeps in memory for the waterfall.
  *
  * Timelines are not stored, because they change with every status update. A new leader begins with none.
- * The oldest timelines of ended deployments are forgotten when one of the limits below is passed.
+ * The oldest timelines of ended deployments are forgotten when count_max or one of the limits below is passed.
  */
 #ifndef PK_MARATHON_TIMELINE_H
 #define PK_MARATHON_TIMELINE_H
@@ -15,7 +15,6 @@
 
 #define TIMELINE_STEPS_MAX                                                                         \
 	1000 /* of one deployment; the last place keeps the longest of the rest */
-#define TIMELINES_MAX         500
 #define TIMELINES_STEPS_MAX   50000 /* of all deployments together */
 #define TIMELINES_PER_APP_MAX 10    /* of deployments that change only this app */
 
@@ -44,10 +43,10 @@ struct timeline {
 
 struct timelines {
 	TAILQ_HEAD(timeline_list, timeline) all; /* the newest first */
-	size_t count, step_count;
+	size_t count, count_max, step_count;
 };
 
-struct timelines *timelines_new(void); /* returns owned */
+struct timelines *timelines_new(size_t count_max); /* returns owned */
 void timelines_free(struct timelines *all);
 /* Adds an empty timeline, which takes `apps`. It may free the timelines of ended deployments. */
 struct timeline *timelines_add(struct timelines *all, int64_t version, json_t *apps);

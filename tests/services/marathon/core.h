@@ -138,6 +138,7 @@ static struct core *core_new(void)
 	c->options.hostname = pk_strdup("leader");
 	c->options.mesos_user = pk_strdup("nobody");
 	c->options.versions_max = c->options.deployments_max = 5;
+	c->options.event_log_max = 10;
 	c->probes = json_array();
 	c->posts = json_array();
 	c->followed = json_object();

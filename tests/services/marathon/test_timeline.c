@@ -2,6 +2,8 @@
 
 #include "marathon/api/timeline.h"
 
+#define TIMELINES_MAX 50
+
 static struct timeline *add_ended(struct timelines *all, int64_t version, const char *app)
 {
 	struct timeline *t = timelines_add(all, version, json_pack("{sb}", app, true));
@@ -12,7 +14,7 @@ static struct timeline *add_ended(struct timelines *all, int64_t version, const 
 
 static void test_a_full_timeline_keeps_the_longest_of_the_rest(void **state)
 {
-	struct timelines *all = timelines_new();
+	struct timelines *all = timelines_new(TIMELINES_MAX);
 	struct timeline *t = add_ended(all, 1, "/a");
 
 	(void)state;
@@ -29,7 +31,7 @@ static void test_a_full_timeline_keeps_the_longest_of_the_rest(void **state)
 
 static void test_a_busy_app_pushes_out_only_its_own_timelines(void **state)
 {
-	struct timelines *all = timelines_new();
+	struct timelines *all = timelines_new(TIMELINES_MAX);
 
 	(void)state;
 	add_ended(all, 1, "/quiet");
@@ -42,7 +44,7 @@ static void test_a_busy_app_pushes_out_only_its_own_timelines(void **state)
 
 static void test_the_oldest_timelines_go_but_never_a_running_one(void **state)
 {
-	struct timelines *all = timelines_new();
+	struct timelines *all = timelines_new(TIMELINES_MAX);
 	char app[32];
 
 	(void)state;

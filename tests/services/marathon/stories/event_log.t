@@ -14,3 +14,17 @@ GET /v2/eventlog?limit=-1 -> 400
 # A new leader knows the stored deployments.
 restart 0
 GET /v2/eventlog?id=shop -> 200 {"events": [{"text": "~The deployment of version"}, {"text": "Scaling from 1 to 0 began."}]}
+
+# The log of these stories has room for ten events, so five deployments replace all older ones.
+PUT /v2/apps/shopping {"cmd": "v1"} -> 200
+wait 1
+PUT /v2/apps/shopping {"cmd": "v2"} -> 200
+wait 1
+PUT /v2/apps/shopping {"cmd": "v3"} -> 200
+wait 1
+PUT /v2/apps/shopping {"cmd": "v4"} -> 200
+wait 1
+PUT /v2/apps/shopping {"cmd": "v5"} -> 200
+wait 1
+GET /v2/eventlog?id=shop -> 200 {"events": []}
+GET /v2/eventlog?id=shopping&limit=1 -> 200 {"events": [{"text": "The deployment finished."}]}
