@@ -56,6 +56,11 @@ def test_completion():
     check("bash completes rows", out[2].strip() == "fan-out", out)
 
 
+def none_lags() -> bool:
+    """A follower applies a write a moment after its leader, so a single sample may show a lag."""
+    return all(x["lag"] == 0 for x in status()["servers"])
+
+
 def test_up():
     refused = run("up", "--servers", "1", "--set", "forceSync=no")
     check("a refused configuration is shown and leaves nothing",
@@ -70,7 +75,7 @@ def test_up():
     check("status has a line for each", len(re.findall(r"^\d+ +127", r.stdout.decode(), re.M)) == 3, r.stdout)
     s = status()
     check("one leads", [x["mode"] for x in s["servers"]].count("leader") == 1 and s["health"] == "ok", s)
-    check("none lags", all(x["lag"] == 0 for x in s["servers"]), s)
+    wait_until("none lags", none_lags)
     connect.test_one_tells_of_all(base)
     for row, more in (("get", []), ("multi", []), ("sync-get", []), ("session", []), ("idle", []),
                       ("fan-out", ["-n", "3"]), ("herd", []), ("set", ["--rate", "100"])):
@@ -261,7 +266,8 @@ def test_leader_killed():
     zk("writes go on", "create", "/after", out=b"/after\n")
     expect("up restarts what is down", ["up"], 0, out=R("up and serving"))
     s = status()
-    check("all well again", s["health"] == "ok" and all(x["lag"] == 0 for x in s["servers"]), s)
+    check("all well again", s["health"] == "ok", s)
+    wait_until("none lags again", none_lags)
     zk("the restarted one has what it missed", "sync", "-S", f"127.0.0.1:{leader['port']}")
     zk("and shows it", "stat", "/after", "-S", f"127.0.0.1:{leader['port']}")
 
