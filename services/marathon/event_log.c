@@ -15,8 +15,8 @@ struct entry {
 
 struct event_log {
 	struct entry *ring;
-	size_t capacity;
-	size_t total; /* of the entries that were ever added */
+	size_t capacity; /* in entries */
+	size_t total;    /* of the entries that were ever added */
 	int64_t cursor;
 };
 

@@ -1,8 +1,8 @@
 /*
  * marathon/event_log.h - what has lately happened to apps and pods, in sentences: GET /v2/eventlog.
  *
- * The log is a ring of --paddock.eventLogEntries in the leader's memory. A new leader begins it with the stored
- * deployments and last failures.
+ * The log is a ring in the leader's memory, and --paddock.eventLogEntries sets its size.
+ * A new leader begins it with the stored deployments and last failures.
  * An entry's cursor grows with its time, so a reader can go on from it at the next leader.
  */
 #ifndef PK_MARATHON_EVENT_LOG_H
