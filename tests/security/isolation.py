@@ -78,17 +78,19 @@ def readable(*paths: object) -> str:
 
 @scenario
 def groups_see_nothing_of_each_other() -> None:
-    keeper = with_volume("ledger", "echo 1 | tee note data/note /tmp/note /var/tmp/note /dev/shm/note; exec sleep 987",
-                         "/bank/ledger", create=True)
+    # The argument of sleep identifies the process. Its dot keeps it from matching a part of a random container ID.
+    keeper = with_volume("ledger", "echo 1 | tee note data/note /tmp/note /var/tmp/note /dev/shm/note; "
+                         "exec sleep 987.654", "/bank/ledger", create=True)
     w.tasks.running(keeper)
     sandbox, work = w.tasks.sandbox(keeper), w.tasks.work_dir
     wait_for("the notes", lambda: w.tasks.output(keeper))
     files = [sandbox / "note", sandbox / "stdout", f"{work}/volumes/roles/lab/ledger/note", f"{work}/meta/token.key",
              w.cluster.identity("agent.1"), w.cluster.admin]
     expect("the files exist", len(sh(readable(*files)).split()), len(files))
-    look = (f"{readable(*files, '/tmp/note', '/var/tmp/note', '/dev/shm/note')}; ls {work}; "
-            "cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | grep -ac -e 98[7] -e _TOKE[N]; true")
-    expect("what /shop finds", w.tasks.run(look, "/shop/web").split(), ["slaves", "0"])
+    search = "cat /proc/[0-9]*/cmdline /proc/[0-9]*/environ 2>/dev/null | grep -ao -e '987[.]654' -e '_TOKE[N]'; true"
+    wait_for("the process, as the node sees it", lambda: "987.654" in sh(search))
+    look = f"{readable(*files, '/tmp/note', '/var/tmp/note', '/dev/shm/note')}; ls {work}; {search}"
+    expect("what /shop finds", w.tasks.run(look, "/shop/web").split(), ["slaves"])
     expect("the host's /tmp", os.path.exists("/dev/shm/note"), False)
     ids = [w.tasks.run("id -u; id -G; id -un", path).split() for path in ("/shop/a", "/shop/b/c", "/bank")]
     expect("one group has one user, in no other group", ids[0], [ids[1][0], ids[1][0], "task"])
