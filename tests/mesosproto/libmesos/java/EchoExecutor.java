@@ -22,7 +22,7 @@ public class EchoExecutor implements Executor {
 
     /** Leaves a driver to the collector, which must be able to finalize it. */
     public static void neverStart() throws Exception {
-        GuestTests.awaitCollection(new java.lang.ref.WeakReference<>(new MesosExecutorDriver(new EchoExecutor())));
+        GuestTests.awaitFinalizer(() -> new MesosExecutorDriver(new EchoExecutor()));
     }
 
     private static Status send(ExecutorDriver driver, TaskID task, TaskState state, String message) {

@@ -1,27 +1,45 @@
 import java.io.File;
 import java.io.IOException;
-import java.lang.ref.WeakReference;
+import java.lang.ref.PhantomReference;
+import java.lang.ref.ReferenceQueue;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.apache.mesos.state.State;
 
 /** What the library may do to the JVM that has loaded it. */
 public class GuestTests {
-    @SuppressWarnings("removal")
-    static void collect() {
-        System.gc();
-        System.runFinalization();
+    private static class Finalizable {
+        @Override
+        @SuppressWarnings({"deprecation", "removal"})
+        protected void finalize() {
+            Thread.yield();     // The JVM does not queue an object whose finalizer is empty.
+        }
     }
 
-    static void awaitCollection(WeakReference<?> reference) throws Exception {
-        Lab.waitFor("the collector", () -> {
-            collect();
-            return reference.get() == null;
+    /** Makes an object and waits until its finalizer has run. A weak reference would be cleared before that. */
+    static void awaitFinalizer(Callable<Object> make) throws Exception {
+        ReferenceQueue<Object> collected = new ReferenceQueue<>();
+        PhantomReference<Object> reference = new PhantomReference<>(make.call(), collected);
+        Lab.waitFor("a finalizer", () -> {
+            System.gc();
+            return collected.poll() == reference;
         });
+    }
+
+    /**
+     * Runs the finalizers of all unreachable objects. runFinalization alone misses those that the JVM has not queued yet,
+     * and does not wait for one that the JVM's own thread has begun.
+     */
+    @SuppressWarnings("removal")
+    static void collect() throws Exception {
+        awaitFinalizer(Finalizable::new);
+        System.runFinalization();
+        awaitFinalizer(Finalizable::new);
     }
 
     private static List<String> signalHandling() throws IOException {
@@ -48,7 +66,7 @@ public class GuestTests {
         dropped.roundTrip();
     }
 
-    private static boolean ourThreadsAreGone() throws IOException {
+    private static boolean ourThreadsAreGone() throws Exception {
         collect();
         return Thread.getAllStackTraces().keySet().stream().noneMatch(t -> t.getName().startsWith("mesos-"));
     }
