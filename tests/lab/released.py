@@ -1,4 +1,4 @@
-"""Version 0.1.0 as it was released at 92f947f8, built once from the repository's history."""
+"""The released versions, each built once from the repository's history."""
 import os
 import subprocess
 import sys
@@ -6,15 +6,16 @@ from pathlib import Path
 
 from lab.basics import ROOT
 
-COMMIT = "92f947f8"
+COMMITS = {"0.1.0": "92f947f8", "0.2.0": "4255f3c5"}  # A release adds its row, and removes none.
+FIRST, *_, LAST = COMMITS
 
 
-def build(*targets: str) -> Path:
-    """Returns its build directory, after making the targets there."""
+def build(*targets: str, release: str = FIRST) -> Path:
+    """Returns the release's build directory, after making the targets there."""
     inherited = ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "O", "SAN")
     environment = {name: value for name, value in os.environ.items() if name not in inherited}
     done = subprocess.run([f"{ROOT}/tests/store/upgrade/old", "-O0"], stdout=subprocess.PIPE, text=True,
-                          env={**environment, "RELEASED": COMMIT, "TARGETS": "all"})
+                          env={**environment, "RELEASED": COMMITS[release], "TARGETS": "all"})
     if done.returncode != 0:
         sys.exit(done.returncode)
     directory = Path(done.stdout.strip())
@@ -24,9 +25,14 @@ def build(*targets: str) -> Path:
     return directory
 
 
-def package() -> Path:
-    """Returns its Debian package, or $RELEASED_PACKAGE. Call it before new_site(), because building needs a network."""
-    if given := os.environ.get("RELEASED_PACKAGE"):
+def package(release: str = FIRST) -> Path:
+    """Returns the release's Debian package. $RELEASED_PACKAGE can name that of the first one. Call this function before
+    new_site(), because building needs a network."""
+    if release == FIRST and (given := os.environ.get("RELEASED_PACKAGE")):
         return Path(given)
-    built = next(build().parent.glob("paddock_*.deb"), None)
-    return built or next(build("deb").parent.glob("paddock_*.deb"))
+    built = next(build(release=release).parent.glob("paddock_*.deb"), None)
+    return built or next(build("deb", release=release).parent.glob("paddock_*.deb"))
+
+
+if __name__ == "__main__":
+    print(package(LAST))
