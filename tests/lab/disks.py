@@ -1,13 +1,42 @@
-"""An ext4 file system in a sparse file, which can fill up and lose its power."""
+"""An ext4 file system in a sparse file, which can fill up, hang, be slow and lose its power.
+
+    with new_disk() as disk:        # mounted at disk.place; a test machine has machine.disk
+        with disk.hung(): ...
+        with disk.slow(writes_per_second=10): ...
+"""
+import contextlib
 import fcntl
 import os
 import struct
 import subprocess
+import tempfile
+import threading
+import time
 from pathlib import Path
+from typing import Iterator
+
+from lab.basics import Missing
+from lab.scenarios import Broken
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
 USUAL_RESERVED_BLOCKS = 4096
+HUNG_SECONDS_MIN = 0.5
+PROBE_SYNCS = 4
+
+
+def write_limits(device: str, writes_per_second: int) -> list[tuple[Path, str, str]]:
+    """Returns the cgroup files that limit the writes of this process and its children to the device MAJOR:MINOR, each
+    with the line that sets the limit and the line that lifts it."""
+    own = dict(line.split(":", 2)[1:] for line in Path("/proc/self/cgroup").read_text().splitlines())
+    if "blkio" in own:  # The kernel's threads, which write the journal, are in the top cgroup.
+        return [(Path(f"/sys/fs/cgroup/blkio{path}/blkio.throttle.write_iops_device"), f"{device} {writes_per_second}",
+                 f"{device} 0") for path in {"/", own["blkio"]}]
+    cgroup = Path(f"/sys/fs/cgroup{own.get('', '')}")
+    for file in (directory / "io.max" for directory in (cgroup, *cgroup.parents)):
+        if file.exists():
+            return [(file, f"{device} wiops={writes_per_second}", f"{device} wiops=max")]
+    raise Missing("a slow disk needs the cgroup controller io: run the test under systemd-run -p IOAccounting=yes")
 
 
 class Disk:
@@ -17,6 +46,7 @@ class Disk:
         self.place = place
         self.image = place.with_suffix(".ext4")
         self.filler = place / "filler"
+        self._cures: list[subprocess.Popen[bytes]] = []
 
     def format(self, mib: int) -> None:
         self.place.mkdir(parents=True)
@@ -46,6 +76,7 @@ class Disk:
             os.close(directory)
 
     def unmount(self) -> None:
+        self.heal()
         if os.path.ismount(self.place):
             subprocess.run(["umount", "--lazy", self.place], check=True)
 
@@ -58,10 +89,16 @@ class Disk:
                 except OSError:
                     step //= 8
 
+    def _device(self) -> str:
+        """Returns MAJOR:MINOR. Without the mount, a fault would hit the file system that holds `place`."""
+        if not os.path.ismount(self.place):
+            raise RuntimeError(f"{self.place} is not mounted")
+        device = os.stat(self.place).st_dev
+        return f"{os.major(device)}:{os.minor(device)}"
+
     def _reserve(self, blocks: int) -> None:
         """Sets the number of free blocks that ext4 gives to no file, not even to root's. Mounting resets it."""
-        device = os.stat(self.place).st_dev
-        name = Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}").resolve().name
+        name = Path(f"/sys/dev/block/{self._device()}").resolve().name
         Path(f"/sys/fs/ext4/{name}/reserved_clusters").write_text(str(blocks))
 
     def fill(self, leave_mib: int = 0) -> None:
@@ -77,3 +114,72 @@ class Disk:
     def free(self) -> None:
         self.filler.unlink(missing_ok=True)
         self._reserve(USUAL_RESERVED_BLOCKS)
+
+    def _prepare_cure(self, script: str, *arguments: object) -> None:
+        """The script runs in heal(), or when the test is killed. Nobody could kill a process that waits for a hung
+        disk, and the next user of the loop device would inherit a limit."""
+        self._cures.append(subprocess.Popen(["sh", "-c", f"trap '' HUP INT TERM; read -r _; {script}", "sh",
+                                             *map(str, arguments)],
+                                            cwd=self.place, stdin=subprocess.PIPE, start_new_session=True))
+
+    def heal(self) -> None:
+        """Ends hung() and slow() before the end of their blocks."""
+        while self._cures:
+            cure = self._cures.pop()
+            cure.communicate(b"\n")
+            if cure.returncode != 0:
+                raise Broken(f"the fault of {self.place} has not ended")
+
+    def _check_delay(self, seconds: float) -> None:
+        """Fails unless PROBE_SYNCS synced writes take that long. It does not wait for their end."""
+        def probe() -> None:
+            with contextlib.suppress(OSError), tempfile.TemporaryFile(dir=self.place, buffering=0) as file:
+                for _ in range(PROBE_SYNCS):
+                    file.write(b"probe")
+                    os.fsync(file.fileno())
+
+        begun, writer = time.monotonic(), threading.Thread(target=probe, daemon=True)
+        writer.start()
+        writer.join(seconds)
+        if not writer.is_alive():
+            raise Broken(f"the fault of {self.place} has no effect: writes took {time.monotonic() - begun:.3f} s")
+
+    @contextlib.contextmanager
+    def hung(self) -> Iterator[None]:
+        """Every write waits until the block ends, and its process cannot be killed. Reads go on."""
+        self._device()
+        self._prepare_cure("fsfreeze --unfreeze .")
+        try:
+            subprocess.run(["fsfreeze", "--freeze", self.place], check=True)
+            self._check_delay(HUNG_SECONDS_MIN)
+            yield
+        finally:
+            self.heal()
+
+    @contextlib.contextmanager
+    def slow(self, writes_per_second: int = 10) -> Iterator[None]:
+        """The device accepts only so many requests, like a cloud disk that has used up its credit. Writes to the page
+        cache stay fast. A sync takes two to six requests, and waits for those of all other writers."""
+        self.sync()
+        try:
+            for file, limit, no_limit in write_limits(self._device(), writes_per_second):
+                self._prepare_cure('echo "$1" > "$2"', no_limit, file)
+                file.write_text(limit)
+            self._check_delay((PROBE_SYNCS - 1) / writes_per_second)
+            yield
+        finally:
+            self.heal()
+
+
+@contextlib.contextmanager
+def new_disk(mib: int = 4096) -> Iterator[Disk]:
+    """Yields a mounted disk, for a daemon that runs on no test machine. It needs root."""
+    with tempfile.TemporaryDirectory(prefix="paddock-disk-") as folder:
+        os.chmod(folder, 0o755)
+        disk = Disk(Path(folder, "disk"))
+        disk.format(mib)
+        disk.mount()
+        try:
+            yield disk
+        finally:
+            disk.unmount()

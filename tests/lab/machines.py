@@ -227,6 +227,7 @@ class Machine:
         with contextlib.suppress(ProcessLookupError):
             os.kill(self.init_pid or self.nspawn.pid, signal.SIGKILL)
         self.thaw()
+        self.disk.heal()
         self.nspawn.wait()
         self.disk.cut_power()
         self.nspawn, self.init_pid = None, 0
