@@ -3,6 +3,7 @@
     basics      folders, waiting for a condition, free ports
     scenarios   named scenarios, a line for each
     conda       pinned programs from conda-forge
+    maven       pinned Java programs from Maven's repository
     namespaces  a network of its own for a part of a test
     ensemble    ZooKeeper servers, the reference's or ours
     wire, load  ZooKeeper's protocol byte by byte; the load generator
