@@ -1,0 +1,150 @@
+"""make ci-check: .ci/run in a small repository, with suites that fail in each way that could be overlooked."""
+import contextlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Iterator
+
+from lab.basics import BUILD, ROOT, wait_for
+from lab.scenarios import Broken, expect, run, scenario
+
+MAKEFILE = "print-MODULE_DIRS:\n\t@echo store\nprint-%:\n\t@echo\nabsent:\n\t@exit 77\n"
+PYTHON = "/usr/bin/python3"
+
+
+class Repository:
+    def __init__(self, top: Path) -> None:
+        self.top = top
+        self.env = {"PATH": "/usr/bin:/bin", "HOME": str(top), "O": BUILD}
+        shutil.copytree(Path(ROOT, "tests/lab"), top / "tests/lab")
+        for script in (".ci/run", ".ci/suites", "tests/store/upgrade/old"):
+            (top / script).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(Path(ROOT, script), top / script)
+        self.shell("git init -q")
+        self.commit({"Makefile": MAKEFILE, ".gitignore": "/build\n/.ci/results\n"})
+
+    def shell(self, command: str, status: int = 0, says: str = "") -> str:
+        done = subprocess.run(["bash", "-c", command], cwd=self.top, env=self.env, text=True, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, timeout=300)
+        if done.returncode != status or not re.search(says, done.stdout):
+            raise Broken(f"{command}: status {done.returncode}, want {status} and {says!r}:\n{done.stdout}")
+        return done.stdout
+
+    def commit(self, files: dict[str, str]) -> None:
+        for name, text in files.items():
+            (self.top / name).parent.mkdir(exist_ok=True)
+            (self.top / name).write_text(text)
+        self.shell("git add -A && git -c user.name=test -c user.email=test@example.org commit -qm change")
+
+    def steps(self, tier: str, **commands: str) -> None:
+        """Each step depends on the folder of its own name."""
+        self.commit({".ci/steps": "".join(f"{tier} alone {name} part 9 any {name} {command}\n"
+                                          for name, command in commands.items())})
+
+    def suite(self, *bodies: str) -> None:
+        """Makes the step `suite`, with the scenarios s0, s1 and so on."""
+        head = ("import os, subprocess, sys\nfrom lab import conda, secure\nfrom lab.basics import wait_for\n"
+                "from lab.scenarios import *\n")
+        scenarios = "".join(f"@scenario\ndef s{number}():\n    {body}\n" for number, body in enumerate(bodies))
+        self.commit({"suite.py": f"{head}{scenarios}sys.exit(run('suite'))\n"})
+        self.steps("commit", suite=f"{PYTHON} suite.py")
+
+
+@contextlib.contextmanager
+def repository() -> Iterator[Repository]:
+    with tempfile.TemporaryDirectory(prefix="paddock-ci-") as top:
+        yield Repository(Path(top))
+
+
+@scenario
+def a_sound_suite_passes() -> None:
+    with repository() as r:
+        r.suite("p = subprocess.Popen('false'); watch('p', p); expect_exit(p); p.wait()")
+        r.shell(".ci/run", says="1 scenarios, 0 failed")
+
+
+@scenario
+def a_later_obstacle_erases_no_failure() -> None:
+    with repository() as r:
+        r.suite("expect('one', 1, 2)", "conda.not_run('of a fault')", "sys.exit(0)", "pass")
+        r.shell("ALLOW_NOT_RUN=suite .ci/run", 1, r"ok +s3[\s\S]*4 scenarios, 3 failed")
+
+
+@scenario
+def a_printed_failure_counts_with_any_status() -> None:
+    with repository() as r:
+        r.steps("commit", zero="echo FAIL one", other="echo FAIL two; exit 77")
+        r.shell("ALLOW_NOT_RUN=zero,other .ci/run", 1, "FAILED: zero\nFAILED: other")
+
+
+@scenario
+def a_missing_need_fails_unless_allowed() -> None:
+    with repository() as r:
+        r.steps("commit", history=f"{PYTHON} -m lab.released", make="make -s absent", part="echo NOT RUN: a scenario",
+                conda=f"PATH=/absent {PYTHON} -c 'from lab import conda; conda.package(\"vault\")'")
+        r.shell(".ci/run", 1, "NOT RUN: history\nNOT RUN: make\nNOT RUN: part\nNOT RUN: conda")
+        r.shell("ALLOW_NOT_RUN=history,make,part .ci/run", 1)
+        r.shell("ALLOW_NOT_RUN=history,make,part,conda .ci/run")
+
+
+@scenario
+def a_step_that_needs_root_fails_without() -> None:
+    with repository() as r:
+        r.commit({".ci/steps": "commit alone mounts part 9 root code true\n"})
+        as_nobody = "chown -R nobody . && setpriv --reuid=nobody " if os.geteuid() == 0 else ""
+        r.shell(as_nobody + ".ci/run", 1, "NOT RUN: mounts")
+
+
+@scenario
+def a_step_that_no_lane_takes_fails() -> None:
+    with repository() as r:
+        r.commit({".ci/steps": "commit misspelt lost part 9 any code true\n"})
+        r.shell(".ci/run", 1, "UNFINISHED: lost")
+
+
+@scenario
+def an_unexpected_exit_fails() -> None:
+    with repository() as r:
+        r.suite("p = subprocess.Popen('false'); watch('daemon', p); p.wait()",
+                "with secure.SecureCluster(masters=0) as c: pid = c.daemons()['server.1']['pid']; os.kill(pid, 9); "
+                "wait_for('its end', lambda: c.has_ended(pid))")
+        r.shell(".ci/run", 1, r"FAIL  s0: .*daemon.*status 1[\s\S]*FAIL  s1: .*server.1")
+
+
+@scenario
+def the_long_tier_resumes() -> None:
+    with repository() as r:
+        r.steps("long", store="echo store >>build/ran", agent="echo agent >>build/ran; test -e agent/mended",
+                cli="echo cli >>build/ran; test -e build/go || exec tail -f /dev/null")
+        ran = r.top / "build/ran"
+        with subprocess.Popen([".ci/run", "long"], cwd=r.top, env=r.env, stdout=subprocess.DEVNULL) as first:
+            try:
+                wait_for("the third step", lambda: ran.exists() and "cli" in ran.read_text())
+            finally:
+                first.terminate()
+        expect("the status after the stop", first.returncode, 1)
+        r.shell(".ci/suites lacking", says="^agent cli\n")
+        r.shell("touch build/go; .ci/run long", 1, r"FAILED at \w{8}, and unchanged since: agent")
+        r.shell("mkdir agent; touch agent/mended; .ci/run long", says="not recorded.*: agent")
+        r.shell(".ci/run changed", says="long agent\n")
+        r.commit({})
+        r.shell(".ci/run long")
+        expect("the steps that ran", ran.read_text().split(), ["store", "agent", "cli", "cli", "agent", "agent"])
+        r.shell(".ci/suites lacking", says="^\n")
+        r.commit({"store/tree.c": ""})
+        r.shell(".ci/suites lacking", says="^store\n")
+
+
+@scenario
+def repeat_prints_failure_rates() -> None:
+    with repository() as r:
+        r.suite("pass", "os.mkdir('build/once')")
+        r.shell(".ci/run repeat 2 suite", 1, "suite s0 +0 of 2 failed +0%\nsuite s1 +1 of 2 failed +50%")
+
+
+if __name__ == "__main__":
+    sys.exit(run("ci"))
