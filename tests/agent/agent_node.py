@@ -102,7 +102,7 @@ class Node:
         wait_for("the agent to register", lambda: self.metric("slave/registered"))
 
     def wait_exit(self) -> None:
-        wait_for("the agent to exit", lambda: not self.agent.running)
+        self.agent.wait_exit()
 
 
 @contextlib.contextmanager

@@ -22,6 +22,6 @@ cli-check: $(PROGRAMS)
 RELEASED_CLUSTER = RELEASED=f358160 TARGETS=programs tests/store/upgrade/old -O0
 .PHONY: released-cluster cluster-upgrade-check
 released-cluster:
-	@$(RELEASED_CLUSTER) >/dev/null || [ $$? = 77 ]
+	@$(RELEASED_CLUSTER) >/dev/null
 cluster-upgrade-check: $(PROGRAMS)
 	@old=$$($(RELEASED_CLUSTER)) && OLD=$$old $(PROVE) tests/cli/upgrade.py

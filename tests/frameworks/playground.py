@@ -29,11 +29,7 @@ T = TypeVar("T")
 
 def until(what: str, condition: Callable[[], Optional[T]]) -> T:
     """Wait for a condition as long as a JVM on a busy machine may need. A server that is away counts as false."""
-    def attempt() -> Optional[T]:
-        with contextlib.suppress(*web.FAILURES):
-            return condition()
-        return None
-    return wait_for(what, attempt, SECONDS, 0.25)
+    return wait_for(what, condition, SECONDS, 0.25, tolerated=web.FAILURES)
 
 
 def output(*command: object, stdin: str = "", env: Optional[dict[str, str]] = None) -> str:

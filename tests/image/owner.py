@@ -6,7 +6,7 @@ import signal
 from pathlib import Path
 from typing import Iterator
 
-from lab.basics import NeverHappened, wait_for
+from lab.basics import wait_for
 from lab.migration import Workstation
 from lab.scenarios import Broken
 from secure import PATIENT, step  # it extends sys.path
@@ -31,23 +31,9 @@ class ApplianceOwner(Workstation):
 
     def until(self, words: str, status: int = 0, says: str = "") -> str:
         """Repeats a command while daemons start or elect their leaders."""
-        last = ""
-
-        def succeeded() -> bool:
-            nonlocal last
-            try:
-                last = self.run(f"paddock --timeout=2m {words}", status, says)
-            except Broken as error:
-                last = str(error)
-                return False
-            return True
-
         step(f"paddock {words}")
-        try:
-            wait_for("a command", succeeded, SECONDS, 5)
-        except NeverHappened as error:
-            raise Broken(f"{error}: {last}") from error
-        return last
+        return wait_for("a command", lambda: [self.run(f"paddock --timeout=2m {words}", status, says)], SECONDS, 5,
+                        tolerated=(Broken,))[0]
 
     def flash_and_start(self, node: Machine, seed: Path | str) -> None:
         self.run(f"paddock image flash --yes {node.disk} {self.image.image(node.firmware)} --seed {seed}")

@@ -10,6 +10,7 @@ from typing import Callable, Optional, TypeVar
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(ROOT, os.environ.get("O", "build"))
 READY_SECONDS = 60
+DEADLINE_FACTOR = float(os.environ.get("DEADLINE_FACTOR") or 1)
 PORTS_CLAIMED_MAX = 200     # each takes a descriptor; the oldest belong to scenarios that are over
 
 T = TypeVar("T")
@@ -25,15 +26,22 @@ class NeverHappened(Exception):
     """A condition did not come true in time."""
 
 
-def wait_for(what: str, condition: Callable[[], Optional[T]], seconds: float = READY_SECONDS, step: float = 0.02) -> T:
-    """Return the first true value of condition(); raise NeverHappened, naming `what`, after `seconds`."""
+def wait_for(what: str, condition: Callable[[], Optional[T]], seconds: float = READY_SECONDS, step: float = 0.02,
+             tolerated: tuple[type[BaseException], ...] = ()) -> T:
+    """Return the first true value of condition(), whose `tolerated` errors count as false. After `seconds`, times
+    $DEADLINE_FACTOR, raise NeverHappened with `what` and the last value or error."""
+    seconds *= DEADLINE_FACTOR
     end = time.monotonic() + seconds
     while True:
-        value = condition()
-        if value:
-            return value
+        try:
+            value = condition()
+            if value:
+                return value
+            last = repr(value)
+        except tolerated as error:
+            last = str(error)
         if time.monotonic() > end:
-            raise NeverHappened(f"waited {seconds:g} s in vain: {what}")
+            raise NeverHappened(f"waited {seconds:g} s in vain: {what}; the last result was: {last}")
         time.sleep(step)
 
 

@@ -16,6 +16,7 @@ from lab import web
 from lab.basics import free_port, wait_for
 from lab.daemon import Daemon
 from lab.ensemble import Ensemble
+from lab.scenarios import watch
 
 Flags = Optional[Mapping[str, object]]
 
@@ -43,6 +44,9 @@ class Cluster:
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
             self.store.start()
+            for server in self.store.servers:
+                if store_kind == "ours" and server.process is not None:
+                    watch(f"store{server.number}", server.process)
             for _ in range(masters):
                 self.add_master(master_flags)
             if masters:

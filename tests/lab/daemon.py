@@ -5,7 +5,7 @@ import subprocess
 from typing import Optional
 
 from lab.basics import BUILD, READY_SECONDS, NeverHappened, die_with_parent, wait_for
-from lab.scenarios import watch
+from lab.scenarios import expect_exit, watch
 from lab.web import status_of
 
 
@@ -54,8 +54,17 @@ class Daemon:
     def stop(self) -> int:
         """SIGTERM; returns the exit status."""
         assert self.process is not None
+        if self.running:
+            expect_exit(self.process)
         self.process.send_signal(signal.SIGTERM)
         return self.process.wait(READY_SECONDS)
+
+    def wait_exit(self) -> int:
+        """Waits until the daemon has ended by itself, which then fails no scenario. Returns the exit status."""
+        assert self.process is not None
+        expect_exit(self.process)
+        wait_for(f"{self.name} to end", lambda: not self.running)
+        return self.process.returncode
 
     def log(self) -> str:
         with open(self.log_path, encoding="utf-8", errors="replace") as f:

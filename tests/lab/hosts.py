@@ -32,7 +32,7 @@ from typing import Any, Iterator, Optional
 from lab.basics import BUILD, die_with_parent, need, wait_for
 from lab.daemon import Daemon
 from lab.machines import BRIDGE, OWN_ADDRESS, call, enter_private_network, not_run, remove_cgroup
-from lab.scenarios import Broken
+from lab.scenarios import Broken, watch
 
 __all__ = ["IMAGE", "NOBODY", "OWN_ADDRESS", "Host", "HostDaemon", "Hosts", "new_hosts"]
 
@@ -98,6 +98,7 @@ class HostDaemon(Daemon):
             program = shutil.copy(program, self.host.folder)
         with open(self.log_path, "ab") as log:
             self.process = self.host.spawn([program, *self.command[1:]], self.user, self.env, stdout=log, stderr=log)
+        watch(self.name, self.process)
 
 
 class Host:

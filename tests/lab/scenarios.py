@@ -17,6 +17,8 @@ from lab.basics import Missing, NeverHappened, on_signals_exit
 SCENARIOS: dict[str, Callable[[], None]] = {}
 CRASHES = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL)
 _watched: dict["subprocess.Popen[bytes]", str] = {}
+_may_exit: set["subprocess.Popen[bytes]"] = set()
+FIXTURE_CHECKS: list[Callable[[], None]] = []  # of the fixtures that are open; they run after each scenario
 
 
 class Broken(Exception):
@@ -34,18 +36,29 @@ def expect(what: str, got: object, want: object) -> None:
 
 
 def watch(name: str, process: "subprocess.Popen[bytes]") -> None:
-    """Makes a crash of the process fail the scenario in which it happens."""
+    """Makes the scenario fail in which the process crashes, or exits with another status than 0."""
     _watched[process] = name
 
 
-def check_crashes() -> None:
-    ended = [(_watched.pop(process), -process.returncode) for process in list(_watched) if process.poll() is not None]
-    expect("daemons that crashed", [(name, signal.strsignal(cause)) for name, cause in ended if cause in CRASHES], [])
+def expect_exit(process: "subprocess.Popen[bytes]") -> None:
+    """Lets a watched process exit with any status. A crash still fails."""
+    _may_exit.add(process)
+
+
+def check_exits() -> None:
+    ended = {process: _watched.pop(process) for process in list(_watched) if process.poll() is not None}
+    crashes = [(name, signal.strsignal(-p.returncode)) for p, name in ended.items() if -p.returncode in CRASHES]
+    exits = [(name, f"status {p.returncode}") for p, name in ended.items() if p.returncode > 0 and p not in _may_exit]
+    _may_exit.difference_update(ended)
+    expect("daemons that ended unexpectedly", crashes + exits, [])
+    for check in FIXTURE_CHECKS:
+        check()
 
 
 def run(title: str) -> int:
     """Runs all, or those whose name begins with one of ONLY, REPEAT times. Returns the program's exit status: 1 if one
-    failed, none ran, or a word of ONLY matches no scenario."""
+    failed, none ran, or a word of ONLY matches no scenario. Check what the suite needs before this call: an obstacle
+    inside a scenario is a failure."""
     on_signals_exit()
     only = [x for x in os.environ.get("ONLY", "").split(",") if x]
     unknown = [word for word in only if not any(name.startswith(word) for name in SCENARIOS)]
@@ -60,11 +73,16 @@ def run(title: str) -> int:
         begin = time.monotonic()
         try:
             f()
-            check_crashes()
+            check_exits()
             print(f"ok    {name:<34} {time.monotonic() - begin:.1f} s", flush=True)
         except (Broken, NeverHappened, Missing) as e:
             failed += 1
             print(f"FAIL  {name}: {e}", flush=True)
+        except SystemExit as e:
+            if isinstance(e.code, int) and e.code > 128:  # on_signals_exit
+                raise
+            failed += 1
+            print(f"FAIL  {name}: it tried to end the suite with {e.code}", flush=True)
         except Exception:
             failed += 1
             print(f"FAIL  {name}", flush=True)

@@ -27,7 +27,7 @@ from typing import Any, Optional, Sequence
 
 from lab import web
 from lab.basics import BUILD, port_block, release_port, wait_for
-from lab.scenarios import Broken, expect
+from lab.scenarios import FIXTURE_CHECKS, Broken, expect
 
 COMMAND_SECONDS = 300
 ISSUE = os.path.join(BUILD, "tests/security/issue")
@@ -78,7 +78,8 @@ def tls_context(ca: str, identity: Optional[str] = None) -> ssl.SSLContext:
 
 class SecureCluster:
     """`flags` adds flags to daemons, by name. `options` are more arguments of the first `paddock up`.
-    With `user`, which needs root, that user runs a copy of the programs."""
+    With `user`, which needs root, that user runs a copy of the programs.
+    A daemon that ends otherwise than by `kill` or `paddock down` fails the scenario."""
 
     def __init__(self, servers: int = 1, masters: int = 1, agents: int = 1,
                  flags: Optional[dict[str, list[str]]] = None, options: Sequence[str] = (),
@@ -102,6 +103,7 @@ class SecureCluster:
         self._options = [f"--servers={servers}", f"--base-port={self.base_port}", *options]
         self._options += [f"--masters={masters}", f"--agents={agents}"] if masters else ["--store-only"]
         self._contexts: dict[tuple[str, str], ssl.SSLContext] = {}
+        self.watched: dict[str, int] = {}   # the process ids of the daemons that must stay up
         for name, lines in (flags or {}).items():
             self.set_flags(name, lines)
 
@@ -111,22 +113,34 @@ class SecureCluster:
         except BaseException:
             self.close()
             raise
+        FIXTURE_CHECKS.append(self.check_exits)
         return self
 
     def __exit__(self, failure: Optional[type[BaseException]], *_: object) -> None:
         with contextlib.closing(self):
             for log in sorted(glob.glob(os.path.join(self.dir, "*/log"))) if failure is not None else []:
                 print(f"--- {log}", *(line[:300] for line in read(log).splitlines()[-6:]), sep="\n")
+            if failure is None:
+                self.check_exits()
 
     def close(self) -> None:
+        self.watched.clear()
+        with contextlib.suppress(ValueError):
+            FIXTURE_CHECKS.remove(self.check_exits)
         self.run("down", "--wipe")
         release_port(self.base_port)
         shutil.rmtree(self.folder, ignore_errors=True)
 
     # ---- the command line ----
 
+    def before_command(self, args: Sequence[str]) -> None:
+        if args and args[0] in ("up", "down"):  # both can end daemons
+            self.check_exits()
+            self.watched.clear()
+
     def run(self, *args: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         """Run `paddock` on this cluster. Without a login it is the administrator."""
+        self.before_command(args)
         return subprocess.run([os.path.join(self.programs, "paddock"), *args], env=self.env, input=stdin, text=True,
                               user=self.user, cwd=self.folder if self.user else None,
                               capture_output=True, timeout=COMMAND_SECONDS, check=False)
@@ -143,9 +157,22 @@ class SecureCluster:
         done = self.run("up", "--timeout=120000", *options)
         if done.returncode != 0 or "the store stays up" in done.stderr:
             raise Broken(f"paddock up: status {done.returncode}\n{done.stdout}{done.stderr}")
+        self.watched = {name: daemon["pid"] for name, daemon in self.daemons().items() if daemon.get("pid")}
         return done.stdout
 
     # ---- daemons ----
+
+    def has_ended(self, pid: int) -> bool:
+        with contextlib.suppress(OSError):
+            return read(f"/proc/{pid}/stat").rpartition(")")[2].split()[0] == "Z"
+        return True
+
+    def check_exits(self) -> None:
+        ended = [name for name, pid in self.watched.items() if self.has_ended(pid)]
+        for name in ended:
+            del self.watched[name]
+        if ended:
+            raise Broken("\n".join(f"{name} ended unexpectedly:\n{self.log(name)[-1500:]}" for name in ended))
 
     def daemons(self) -> dict[str, web.Json]:
         """Return the entries of cluster.json by name, with pid and ports."""
@@ -174,13 +201,9 @@ class SecureCluster:
     def kill(self, name: str, number: int = signal.SIGKILL) -> None:
         """Signal the daemon and wait until it is gone. `up` starts it again."""
         pid = self.daemons()[name]["pid"]
+        self.watched.pop(name, None)
         os.kill(pid, number)
-
-        def gone() -> bool:
-            with contextlib.suppress(OSError):
-                return read(f"/proc/{pid}/stat").rpartition(")")[2].split()[0] == "Z"
-            return True
-        wait_for(f"{name} to end", gone)
+        wait_for(f"{name} to end", lambda: self.has_ended(pid))
 
     # ---- certificates ----
 

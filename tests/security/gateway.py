@@ -401,7 +401,8 @@ def leaders_are_followed() -> None:
 
 @scenario
 def leader_that_hangs_is_left() -> None:
-    pid = c.daemons()[leading_master()]["pid"]
+    leader = leading_master()
+    pid = c.daemons()[leader]["pid"]
     with contextlib.closing(web.send("POST", c.url("gateway.1") + "/mesos/api/v1", {"type": "SUBSCRIBE"},
                                      logins["admin"], 120, c.tls())) as connection:
         events = web.records(connection.getresponse())
@@ -412,7 +413,7 @@ def leader_that_hangs_is_left() -> None:
             with contextlib.suppress(http.client.IncompleteRead, ConnectionError):
                 expect("the old stream ends", all(events), True)
         finally:
-            os.kill(pid, signal.SIGKILL)
+            c.kill(leader)
 
 
 @scenario

@@ -46,7 +46,7 @@ vault-check: $(SECURE_LAB)
 renewal-check: $(SECURE_LAB)
 	@ONLY=renewal RENEWAL_SECONDS=$(or $(RENEWAL_SECONDS),180) $(PROVE) tests/security/trust.py
 closing-check: $(SECURE_LAB)
-	@{ old=$$($(RELEASED_CLUSTER)) || [ $$? = 77 ]; } && OLD=$$old $(PROVE) tests/security/closing.py
+	@old=$$($(RELEASED_CLUSTER)) && OLD=$$old $(PROVE) tests/security/closing.py
 
 ## make audit-check   what the audit trail records, its copies, and what paddock audit verify finds
 ## make backup-check   a backup is restored into a new cluster

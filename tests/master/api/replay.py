@@ -247,7 +247,7 @@ def maintenance(r: Replay) -> None:
     r.calls(31)
     r.send("master-*-draining", "master-post-machine-down")
     r.events(32)
-    wait_for("the agent to shut down", lambda: not r.agent.running)
+    r.agent.wait_exit()
     r.send("master-post-machine-up", "master-post-schedule-empty")
 
 

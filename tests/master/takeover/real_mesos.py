@@ -131,7 +131,7 @@ def everything_is_copied_whatever_the_acls_hide() -> None:
             agents[fate].start()
         wait_for("the agents to come back", lambda: sum("reregistered_time" in a and a["active"] != a["deactivated"]
                                                         for a in cluster.get("/slaves")["slaves"]) == 4)
-        wait_for("the gone agent to be shut down", lambda: not agents["gone"].running)
+        agents["gone"].wait_exit()
         offered: set[str] = set()
 
         class Listener(Framework):

@@ -66,20 +66,22 @@ class LocalMap(SecureCluster):
 
     def run(self, *args: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
         assert not stdin
+        self.before_command(args)
         child = self.spawn(*args)
         out, err = child.communicate(timeout=COMMAND_SECONDS)
         return subprocess.CompletedProcess(args, child.returncode, out, err)
 
     def kill(self, name: str, number: int = 9) -> None:
         pid = self.daemons()[name]["pid"]
+        self.watched.pop(name, None)
         self.host.run(f"kill -{number} {pid}")
-        status = self.host.path(f"/proc/{pid}/status")
+        until(f"{name} to end", lambda: self.has_ended(pid))
 
-        def gone() -> bool:
-            with contextlib.suppress(OSError):
-                return "\nState:\tZ" in status.read_text() and "\nThreads:\t1\n" in status.read_text()
-            return True
-        until(f"{name} to end", gone)
+    def has_ended(self, pid: int) -> bool:
+        with contextlib.suppress(OSError):
+            status = self.host.path(f"/proc/{pid}/status").read_text()
+            return "\nState:\tZ" in status and "\nThreads:\t1\n" in status
+        return True
 
     def url(self, name: str, which: str = "port") -> str:
         return f"{'https' if self.secure else 'http'}://127.0.0.1:{self.port(name, which)}"

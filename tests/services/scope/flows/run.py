@@ -12,7 +12,6 @@ from typing import Callable, Iterator
 
 from lab.basics import BUILD, ROOT, NeverHappened, on_signals_exit, wait_for
 from lab.hosts import IMAGE, NOBODY, Hosts, new_hosts
-from lab.machines import not_run
 from lab.scenarios import Broken, expect, run, scenario
 from rig import APP_PORT, PATIENCE_SECONDS, End, Map, Row, named, open_map, serve, start_talking
 from workload import BURST, CASES, DB, WEB, Case, Workload
@@ -152,8 +151,7 @@ def without_root() -> None:
 @scenario
 def with_bpf() -> None:
     with watched() as shown:
-        if "Without BPF" in blind_spots(shown):
-            not_run(blind_spots(shown))
+        expect(f"the kernel refuses the program: {blind_spots(shown)}", "Without BPF" in blind_spots(shown), False)
         workload.play_burst()
         workload.play_others()
         wait_right("the map to equal the workload", lambda: differences(traffic(shown)))
