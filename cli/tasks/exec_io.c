@@ -322,7 +322,7 @@ static bool make_raw(const struct cli_settings *set, struct termios *before)
 	return tcsetattr(STDIN_FILENO, TCSANOW, &raw) == 0;
 }
 
-static int converse(struct session *s)
+static int converse(struct session *s, const struct pk_err *stop)
 {
 	static const int watched[] = { SIGWINCH, SIGINT, SIGTERM, SIGHUP };
 	struct net_signal *signals[PK_COUNT(watched)];
@@ -334,8 +334,11 @@ static int converse(struct session *s)
 	bool raw = make_raw(&s->r->cli->set, &before);
 	net_timer_start(heartbeat, HEARTBEAT_MS, HEARTBEAT_MS);
 	open_output(s);
-	while (!s->done || s->reading)
-		net_loop_turn(s->r->loop, true);
+	while (!s->done || s->reading) {
+		net_loop_turn(s->r->loop, stop->code == 0 || s->done);
+		if (stop->code != 0 && !s->done)
+			finish(s, pk_err_set(&s->r->err, stop->code, "%s", stop->text));
+	}
 	if (raw)
 		pk_ignore(tcsetattr(STDIN_FILENO, TCSADRAIN, &before), "the terminal may be gone");
 	net_timer_free(heartbeat);
@@ -369,6 +372,12 @@ static int collect(struct session *s, const struct peer *agent)
 
 int exec_run(struct remote *r, const json_t *task, const struct exec_opts *opts)
 {
+	return exec_run_until(r, task, opts, &PK_ERR_INIT);
+}
+
+int exec_run_until(struct remote *r, const json_t *task, const struct exec_opts *opts,
+		   const struct pk_err *stop)
+{
 	struct session s = { .r = r, .opts = opts, .records.record_bytes_max = RECORD_BYTES_MAX };
 	struct peer agent;
 	uint64_t id;
@@ -379,7 +388,7 @@ int exec_run(struct remote *r, const json_t *task, const struct exec_opts *opts)
 	s.container_id = json_pack("{s:o, s:O}", "value",
 				   json_sprintf("%s-%016" PRIx64, opts->purpose, id), "parent",
 				   task_container_id(task));
-	int rc = converse(&s);
+	int rc = converse(&s, stop);
 	api_client_close(&s.client);
 	if (rc == 0)
 		rc = collect(&s, &agent);

@@ -16,6 +16,9 @@ struct exec_opts {           /* borrows everything */
 /* Runs the program in a running task, by --tty and --json. Its errors go to our standard error. Returns its exit
  * status as a shell gives it, or a negative code. */
 PK_CHECKED int exec_run(struct remote *r, const json_t *task, const struct exec_opts *opts);
+/* Does the same, but ends the program with the error `stop` as soon as a callback of the loop sets that error. */
+PK_CHECKED int exec_run_until(struct remote *r, const json_t *task, const struct exec_opts *opts,
+			      const struct pk_err *stop);
 #define EXEC_NOT_FOUND 127
 
 #endif

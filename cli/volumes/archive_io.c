@@ -18,6 +18,7 @@
 #define PIECE_BYTES       (256 << 10)
 #define REFUSAL_BYTES_MAX 4096
 #define SILENCE_MS        300000
+#define STALL_MINUTES     30
 #define POLL_MS           200
 
 struct archive_call {
@@ -27,6 +28,7 @@ struct archive_call {
 	struct api_client client;
 	struct net_http_call *call; /* NULL once it has ended */
 	struct pk_buf refusal;
+	struct pk_buf unwritten; /* of an export, whose call pauses meanwhile */
 	int64_t bytes, shown_ms;
 	bool blocked;
 	int rc;
@@ -87,14 +89,7 @@ static void on_bytes(void *owner, struct pk_bytes piece)
 			pk_buf_add_bytes(&x->refusal, piece);
 		return;
 	}
-	for (size_t done = 0; done < piece.len && x->rc == 0;) {
-		ssize_t written = write(x->fd, piece.data + done, piece.len - done);
-
-		if (written >= 0)
-			done += (size_t)written;
-		else if (errno != EINTR)
-			x->rc = pk_err_sys(&x->remote->err, errno, "write the archive");
-	}
+	pk_buf_add_bytes(&x->unwritten, piece);
 	count_bytes(x, piece.len);
 }
 
@@ -164,7 +159,7 @@ static void call_begin(struct archive_call *x, const json_t *volume, bool import
 				    .chunked = import,
 				    .more = import,
 				    .timeout_ms = import ? INT32_MAX : SILENCE_MS,
-				    .silence_ms = SILENCE_MS };
+				    .silence_ms = import ? SILENCE_MS : 0 };
 
 	x->name = doc_text(volume, "name");
 	x->remote->status = 0;
@@ -182,12 +177,74 @@ static int call_end(struct archive_call *x)
 	return x->rc;
 }
 
-int volume_export(struct remote *r, const json_t *volume, int fd)
+static void await_reader(struct archive_call *x)
+{
+	if (x->call != NULL && !x->blocked)
+		net_http_call_pause(x->call);
+	x->blocked = true;
+	pk_ignore(poll(&(struct pollfd){ .fd = x->fd, .events = POLLOUT }, 1, POLL_MS),
+		  "the next write tells");
+	net_loop_turn(x->remote->loop, false);
+}
+
+static void write_received(struct archive_call *x, const struct pk_err *stop)
+{
+	int64_t until_ms = net_now_ms(x->remote->loop) + STALL_MINUTES * 60000LL;
+
+	for (size_t done = 0; done < x->unwritten.len && x->rc == 0 && stop->code == 0;) {
+		ssize_t written = write(x->fd, x->unwritten.data + done, x->unwritten.len - done);
+
+		if (written >= 0)
+			done += (size_t)written;
+		else if (errno != EINTR && errno != EAGAIN)
+			x->rc = pk_err_sys(&x->remote->err, errno, "write the archive");
+		else if (net_now_ms(x->remote->loop) >= until_ms)
+			x->rc = pk_err_set(&x->remote->err, PK_EIO,
+					   "the archive's reader has stalled for %d minutes",
+					   STALL_MINUTES);
+		else
+			await_reader(x);
+	}
+	pk_buf_clear(&x->unwritten);
+	if (x->call != NULL && x->blocked)
+		net_http_call_resume(x->call);
+	x->blocked = false;
+}
+
+static void on_silence(void *owner)
+{
+	struct archive_call *x = owner;
+
+	if (x->rc == 0 && x->unwritten.len == 0)
+		x->rc = pk_err_set(&x->remote->err, PK_EIO,
+				   "the transfer was cut off, because the agent is silent");
+}
+
+/* The call's own limit for silence would also count the pauses for a slow reader. */
+int volume_export_until(struct remote *r, const json_t *volume, int fd, const struct pk_err *stop)
 {
 	struct archive_call x = { .remote = r, .fd = fd };
+	struct net_timer *silence = net_timer_new(r->loop, on_silence, &x);
 
 	call_begin(&x, volume, false, false);
+	net_timer_start(silence, SILENCE_MS, POLL_MS);
+	while (x.rc == 0 && x.call != NULL) {
+		net_loop_turn(r->loop, stop->code == 0);
+		if (x.unwritten.len > 0) {
+			write_received(&x, stop);
+			net_timer_start(silence, SILENCE_MS, POLL_MS);
+		}
+		if (stop->code != 0)
+			x.rc = pk_err_set(&r->err, stop->code, "%s", stop->text);
+	}
+	net_timer_free(silence);
+	pk_buf_release(&x.unwritten);
 	return call_end(&x);
+}
+
+int volume_export(struct remote *r, const json_t *volume, int fd)
+{
+	return volume_export_until(r, volume, fd, &PK_ERR_INIT);
 }
 
 static void upload(struct archive_call *x)
