@@ -288,7 +288,8 @@ static void task_add(struct catalog *c, const Mesos__Task *info)
 	LIST_INSERT_HEAD(&t->agent->tasks, t, on_agent);
 	slim.n_statuses = 0;
 	slim.labels = NULL;
-	slim.container = NULL;
+	if (slim.container != NULL && slim.container->docker == NULL)
+		slim.container = NULL; /* The status tells of every network but Docker's. */
 	message_encode(&slim, &t->info);
 	for (size_t i = 0; i < info->n_statuses; i++)
 		task_take_status(t, info->statuses[i]);

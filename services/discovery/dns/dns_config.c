@@ -139,7 +139,8 @@ static int check_name(const char *key, char **name, struct pk_err *err)
 
 static int check_sources(struct dns_config *c, struct pk_err *err)
 {
-	static const char *const known[IP_SOURCES] = { "netinfo", "docker", "mesos", "host" };
+	static const char *const known[IP_SOURCES] = { "netinfo", "docker", "mesos", "host",
+						       "routable" };
 	struct pk_strs words = pk_strs_split(c->ip_sources, ",");
 	int rc = 0;
 
@@ -149,10 +150,10 @@ static int check_sources(struct dns_config *c, struct pk_err *err)
 		while (source < IP_SOURCES && strcmp(known[source], words.items[i]) != 0)
 			source++;
 		if (source == IP_SOURCES || c->source_count == IP_SOURCES)
-			rc = pk_err_set(
-				err, PK_EINVAL,
-				"ipsources: '%s': name netinfo, docker, mesos or host, each once",
-				words.items[i]);
+			rc = pk_err_set(err, PK_EINVAL,
+					"ipsources: '%s': name netinfo, routable, docker, mesos or "
+					"host, each once",
+					words.items[i]);
 		else
 			c->sources[c->source_count++] = (enum ip_source)source;
 	}

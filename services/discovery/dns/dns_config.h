@@ -10,8 +10,8 @@
 
 #define DNS_CONFIG_BYTES_MAX (1u << 20)
 
-enum ip_source { IP_NETINFO, IP_DOCKER, IP_MESOS, IP_HOST };
-#define IP_SOURCES 4
+enum ip_source { IP_NETINFO, IP_DOCKER, IP_MESOS, IP_HOST, IP_ROUTABLE };
+#define IP_SOURCES 5
 
 struct dns_config {
 #define KEY(field, name, type, ...) PK_OPT_FIELD(type, field)

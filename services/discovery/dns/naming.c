@@ -19,6 +19,7 @@ struct subject {
 	const struct named_task *task;
 	struct name name, framework;
 	struct name instance; /* the label of this task alone */
+	bool hides_bridge;    /* its names lead to its agent in place of its address on a bridge */
 };
 
 PK_PRINTF(1, 2) static struct name name_printf(const char *fmt, ...)
@@ -115,15 +116,35 @@ static void add_labelled_addresses(const struct subject *s, const char *key)
 			add_task_address(s, "", labels->labels[i]->value);
 }
 
-static void add_network_addresses(const struct subject *s)
+/* Every machine gives out the same addresses on the agent's bridge and on Docker's. Apache's agent does not name
+ * the latter in a status. */
+static bool is_bridge(const struct named_task *task, const Mesos__NetworkInfo *network)
+{
+	const Mesos__ContainerInfo *asked = task->info->container;
+
+	if (network->name != NULL)
+		return strcmp(network->name, "mesos-bridge") == 0 ||
+		       strcmp(network->name, "bridge") == 0;
+	return asked != NULL && asked->docker != NULL &&
+	       asked->docker->network == MESOS__CONTAINER_INFO__DOCKER_INFO__NETWORK__BRIDGE;
+}
+
+static void add_network_addresses(struct subject *s, bool with_bridges)
 {
 	const Mesos__ContainerStatus *c = s->task->status != NULL
 						  ? s->task->status->container_status
 						  : NULL;
+	size_t hidden = 0;
 
-	for (size_t i = 0; c != NULL && i < c->n_network_infos; i++)
-		for (size_t k = 0; k < c->network_infos[i]->n_ip_addresses; k++)
-			add_task_address(s, "", c->network_infos[i]->ip_addresses[k]->ip_address);
+	for (size_t i = 0; c != NULL && i < c->n_network_infos; i++) {
+		const Mesos__NetworkInfo *network = c->network_infos[i];
+
+		if (!with_bridges && is_bridge(s->task, network))
+			s->hides_bridge = ++hidden == c->n_network_infos;
+		else
+			for (size_t k = 0; k < network->n_ip_addresses; k++)
+				add_task_address(s, "", network->ip_addresses[k]->ip_address);
+	}
 }
 
 const char *naming_dcos_domain(const char *name)
@@ -171,7 +192,7 @@ static void add_dcos_addresses(const struct subject *s)
 	const Mesos__ContainerStatus *c = s->task->status != NULL
 						  ? s->task->status->container_status
 						  : NULL;
-	bool by_agent = is_reached_by_agent(s->task), has_own = false;
+	bool by_agent = s->hides_bridge || is_reached_by_agent(s->task), has_own = false;
 
 	for (size_t i = 0; c != NULL && i < c->n_network_infos; i++) {
 		for (size_t k = 0; k < c->network_infos[i]->n_ip_addresses; k++) {
@@ -189,7 +210,7 @@ static void add_dcos_addresses(const struct subject *s)
 		add_dcos_address(s, NAMING_AUTO_IP, s->task->agent_ip);
 }
 
-static void add_addresses(const struct subject *s)
+static void add_addresses(struct subject *s)
 {
 	const struct dns_config *cfg = s->naming->cfg;
 	size_t before = s->claims->count;
@@ -197,7 +218,8 @@ static void add_addresses(const struct subject *s)
 	for (size_t i = 0; i < cfg->source_count && s->claims->count == before; i++) {
 		switch (cfg->sources[i]) {
 		case IP_NETINFO:
-			add_network_addresses(s);
+		case IP_ROUTABLE:
+			add_network_addresses(s, cfg->sources[i] == IP_NETINFO);
 			break;
 		case IP_DOCKER:
 			add_labelled_addresses(s, "Docker.NetworkSettings.IPAddress");
@@ -259,17 +281,45 @@ static bool needs_agent_address(const struct subject *s, const Mesos__Port *port
 	return false;
 }
 
+/* Returns the agent's port of the mapping that has `number` on either side, or 0. The task has a container status. */
+static uint32_t mapped_port(const struct named_task *task, uint32_t number)
+{
+	const Mesos__ContainerStatus *got = task->status->container_status;
+	const Mesos__ContainerInfo__DockerInfo *docker = task->info->container != NULL
+								 ? task->info->container->docker
+								 : NULL;
+
+	for (size_t i = 0; i < got->n_network_infos; i++) {
+		for (size_t k = 0; k < got->network_infos[i]->n_port_mappings; k++) {
+			const Mesos__NetworkInfo__PortMapping *m =
+				got->network_infos[i]->port_mappings[k];
+
+			if (m->container_port == number || m->host_port == number)
+				return m->host_port;
+		}
+	}
+	for (size_t k = 0; docker != NULL && k < docker->n_port_mappings; k++)
+		if (docker->port_mappings[k]->container_port == number ||
+		    docker->port_mappings[k]->host_port == number)
+			return docker->port_mappings[k]->host_port;
+	return 0;
+}
+
 static void add_discovery_port(const struct subject *s, const Mesos__Port *port)
 {
 	struct name host = in_framework(s, s->instance.text,
 					needs_agent_address(s, port) ? "slave." : "");
 	struct name protocol = label_of(s->naming, port->protocol),
 		    name = label_of(s->naming, port->name);
+	bool is_inner = s->hides_bridge && !needs_agent_address(s, port);
+	uint16_t number = (uint16_t)(is_inner ? mapped_port(s->task, port->number) : port->number);
+	bool is_reached = !is_inner || number != 0;
 
-	add_service(s, s->name.text, protocol.text, "", host.text, (uint16_t)port->number);
-	if (name.text[0] != '\0')
+	if (is_reached)
+		add_service(s, s->name.text, protocol.text, "", host.text, number);
+	if (is_reached && name.text[0] != '\0')
 		add_service(s, name_printf("%s._%s", name.text, s->name.text).text, protocol.text,
-			    "", host.text, (uint16_t)port->number);
+			    "", host.text, number);
 	for (size_t i = 0; port->labels != NULL && i < port->labels->n_labels; i++) {
 		const Mesos__Label *label = port->labels->labels[i];
 		struct vip vip;

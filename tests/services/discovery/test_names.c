@@ -519,9 +519,48 @@ static void test_the_last_path_label_counts_as_at_the_master(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
+static void test_a_routable_name_leads_to_its_task_from_every_machine(void **state)
+{
+	struct server *s = *state;
+	json_t *docker = task("docker", "docker");
+
+	s->cfg.sources[0] = IP_ROUTABLE;
+	add_task_at(s, "bridged",
+		    "[{\"name\": \"mesos-bridge\", \"ip_addresses\": [{\"ip_address\": "
+		    "\"172.31.252.2\"}]}]");
+	add_task_at(s, "both",
+		    "[{\"name\": \"bridge\", \"ip_addresses\": [{\"ip_address\": \"172.17.0.2\"}]},"
+		    "{\"name\": \"dcos\", \"ip_addresses\": [{\"ip_address\": \"10.208.0.2\"}]}]");
+	assert_string_equal(only_address(s, "bridged.marathon.mesos."), "10.0.0.1");
+	assert_string_equal(only_address(s, "bridged.marathon." NAMING_AUTO_IP), "10.0.0.1");
+	assert_string_equal(only_address(s, "both.marathon.mesos."), "10.208.0.2");
+
+	/* Apache's agent runs a task whose framework announces the container's ports, of which one is mapped. */
+	json_object_set_new(docker, "container",
+			    json_pack("{ss s{ss ss s[{si si}]}}", "type", "DOCKER", "docker",
+				      "image", "x", "network", "BRIDGE", "port_mappings",
+				      "host_port", 31000, "container_port", 80));
+	json_object_set_new(docker, "discovery",
+			    json_pack("{ss ss s{s[{si} {si}]}}", "visibility", "FRAMEWORK", "name",
+				      "docker", "ports", "ports", "number", 80, "number", 22));
+	json_object_set_new(docker, "statuses",
+			    json_pack("[{s{ss} ss s{s[{s[{ss}]}]}}]", "task_id", "value", "docker",
+				      "state", "TASK_RUNNING", "container_status", "network_infos",
+				      "ip_addresses", "ip_address", "172.17.0.3"));
+	tell(s, json_pack("{ss s{so}}", "type", "TASK_ADDED", "task_added", "task", docker));
+	assert_int_equal(records(s, "_docker._tcp.marathon.mesos.", ZONE_SRV), 1);
+	const struct zone_record *service =
+		zone_find(s->naming.zone, "_docker._tcp.marathon.mesos.")[ZONE_SRV].records[0];
+	assert_int_equal(service->port, 31000);
+	assert_string_equal(only_address(s, service->target), "10.0.0.1");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_a_routable_name_leads_to_its_task_from_every_machine, set_up,
+			tear_down),
 		TEST(test_answers_have_their_code_and_sections),
 		TEST(test_questions_that_cannot_be_answered_are_told_why),
 		TEST(test_a_task_gets_the_names_of_its_discovery_info),
