@@ -9,6 +9,7 @@
 #include "cli/machines/node_io.h"
 #include "cli/machines/node_names_io.h"
 #include "cli/security/cluster_keys_impl.h"
+#include "cli/security/password_io.h"
 #include "cli/table.h"
 #include "cli/volumes/loss_io.h"
 #include "seed/local_volumes_io.h"
@@ -159,6 +160,43 @@ int cmd_cluster_token(struct remote *r)
 	pk_buf_release(&address);
 	free(token);
 	return rc;
+}
+
+static void say_revoked(const json_t *machines)
+{
+	cli_say("The token is revoked.%s",
+		json_array_size(machines) > 0 ? ""
+					      : " No machine of the cluster has joined with it.");
+	DOC_EACH (name, machines)
+		cli_say("%s has joined with it, and stays. If it is not yours, run paddock cluster "
+			"remove %s",
+			json_string_value(name.at), json_string_value(name.at));
+}
+
+int cmd_cluster_revoke(struct remote *r)
+{
+	const char *given = r->cli->args.items[0];
+	struct pk_buf text = PK_BUF_INIT;
+	bool is_piped = strcmp(given, "-") == 0;
+	int rc = is_piped ? password_read(given, "Token", false, &text, &r->err) : 0;
+	json_auto_t *wish = json_pack("{s:o}", "token",
+				      value_string(is_piped ? pk_buf_str(&text) : given));
+
+	pk_buf_clear(&text);
+	value_format(wish, &text);
+	struct node_request q = { .method = "POST",
+				  .target = "/v1/tokens/revoke",
+				  .body = pk_buf_bytes(&text) };
+	json_auto_t *answer = rc == 0 ? machine_ask_cluster(r, q) : NULL;
+
+	pk_buf_release(&text);
+	if (answer == NULL)
+		return r->err.code;
+	if (r->cli->set.json)
+		doc_print(answer);
+	else
+		say_revoked(value_at(answer, "machines"));
+	return 0;
 }
 
 /* ---- list ---- */

@@ -310,3 +310,43 @@ int cmd_secret_rm(struct remote *r)
 	pk_buf_release(&names);
 	return rc;
 }
+
+static int change_sharing(struct remote *r, bool shares)
+{
+	const char *given = r->cli->args.items[1],
+		   *slash = *given == '/' || *given == '\0' ? "" : "/";
+	struct pk_buf target = PK_BUF_INIT;
+
+	if (secret_name_check(name_of(r), &r->err) != 0)
+		return r->err.code;
+	pk_buf_add_str(&target, "/secrets/v1/sharing/");
+	pk_percent_encode(name_of(r), PK_PERCENT_UNRESERVED "/", &target);
+	pk_buf_printf(&target, "?path=%s", slash);
+	pk_percent_encode(given, PK_PERCENT_UNRESERVED "/", &target);
+	int rc = remote_gateway(r,
+				&(struct request){ .method = shares ? "PUT" : "DELETE",
+						   .target = pk_buf_str(&target) },
+				NULL);
+
+	pk_buf_release(&target);
+	if (rc == 0 && r->cli->set.json)
+		doc_print_line(json_pack("{ss ss+ sb}", "name", name_of(r), "path", slash, given,
+					 "shared", shares));
+	else if (rc == 0)
+		cli_say("%s is %sshared with %s%s", name_of(r), shares ? "" : "not ", slash, given);
+	if (rc == 0 && !shares)
+		cli_note("running tasks still know the value; paddock secret set %s --restart "
+			 "changes it",
+			 name_of(r));
+	return rc;
+}
+
+int cmd_secret_share(struct remote *r)
+{
+	return change_sharing(r, true);
+}
+
+int cmd_secret_unshare(struct remote *r)
+{
+	return change_sharing(r, false);
+}

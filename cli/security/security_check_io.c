@@ -362,6 +362,12 @@ static void list_remaining(struct check *c)
 				"The task pages of groups without a port in gateway.group_pages "
 				"share one origin, and can call each other with the viewer's "
 				"login. Set gateway.groups_share_pages=false."));
+	if (info != NULL && !value_flag(info, "package_secrets_are_private"))
+		json_array_append_new(
+			c->remaining,
+			json_string("Every app may use the generated password of a package outside "
+				    "any group. Set gateway.private_package_secrets=true, after "
+				    "paddock secret share for each package's clients."));
 	json_array_append_new(
 		c->remaining,
 		json_string("A task on the host's network passes network policies if its machine "

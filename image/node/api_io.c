@@ -208,6 +208,7 @@ static const struct route routes[] = {
 	ROUTE("DELETE", "/v1/clients", READWRITE, ADMIN, 0, store_api_delete_client, "Revokes the client certificates with the name or id ?name=."),
 	ROUTE("POST", "/v1/store/restart", READWRITE, ADMIN, 0, store_api_post_restart, "Restarts this machine's store server."),
 	ROUTE("POST", "/v1/tokens", READWRITE, ADMIN, 0, authority_post_token, "Makes a join token."),
+	ROUTE("POST", "/v1/tokens/revoke", READWRITE, ADMIN, 0, authority_revoke_token, "Revokes a join token, and names the machines that have joined with it."),
 	ROUTE("POST", "/v1/certificates", CLIENT, NODE, 0, authority_post_certificates, "Signs the calling machine's certificates."),
 	ROUTE("GET", "/v1/trust", CLIENT, NODE | ADMIN, 0, authority_get_trust_document, "The trust document; a worker waits for its next view."),
 	ROUTE("GET", "/v1/trust/secrets", CLIENT, CONTROL | ADMIN, 0, authority_get_secrets, "The keys of the authorities, and the cluster keys."),

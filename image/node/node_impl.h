@@ -216,7 +216,7 @@ api_handler_f health_report, admit_members, admit_join, support_collect, journal
 api_handler_f update_upload, update_extend, update_remove_extension;
 api_handler_f remove_list, remove_named, remove_caller;
 api_handler_f authority_get_authorities, authority_post_token, authority_post_enrol;
-api_handler_f authority_get_removed;
+api_handler_f authority_revoke_token, authority_get_removed;
 api_handler_f authority_get_trust_document, authority_get_secrets, authority_post_certificates;
 api_handler_f authority_post_begin, authority_post_step;
 api_handler_f placement_post_public;

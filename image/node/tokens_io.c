@@ -47,6 +47,41 @@ void authority_post_token(struct node *n, struct net_http_req *r)
 	pk_buf_release(&token);
 }
 
+static void on_revoked(struct authority *a, struct net_http_req *r, json_t *change)
+{
+	json_t *names = json_array(), *machine;
+	const char *id;
+
+	json_object_foreach (value_at(a->trust_document, "machines"), id, machine)
+		if (value_is(machine, "token", value_str(change, "token")))
+			json_array_append(names, value_at(machine, "name"));
+	LOG_INFO("node.token_revoked", "id=%s", value_str(change, "token"));
+	api_json(r, json_pack("{s:o}", "machines", names));
+}
+
+/* A mistyped token is refused, since the real one would stay valid. An expired one is accepted, for the list of machines. */
+void authority_revoke_token(struct node *n, struct net_http_req *r)
+{
+	struct authority *a = api_authority(n, r);
+	struct pk_err err = PK_ERR_INIT;
+	struct join_token token;
+
+	if (a == NULL)
+		return;
+	json_auto_t *body = value_parse(net_http_body(r), &err);
+	if (body == NULL ||
+	    join_token_parse(pk_bytes_str(value_str(body, "token")), &token, &err) != 0)
+		api_fail(r, &err);
+	else if (join_token_check(&token, authority_secret(a, TRUST_DOCUMENT_KEYS), 0, &err) != 0)
+		api_say(r, 400,
+			"nothing was revoked: the token is mistyped, of another cluster, or older "
+			"than the cluster key");
+	else
+		pending_start(a, r,
+			      json_pack("{s:s, s:s}", "op", "revoke_token", "token", token.id),
+			      on_revoked);
+}
+
 static int sign_machine(struct authority *a, const json_t *change, struct pk_buf *out,
 			struct pk_err *err)
 {

@@ -336,6 +336,7 @@ int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err)
 		{ "enrol", trust_document_enrol, true },
 		{ "register", trust_document_register, true },
 		{ "remove", trust_document_remove, true },
+		{ "revoke_token", trust_document_revoke_token, false },
 		{ "follow", trust_document_follow, false },
 		{ "step", trust_document_step, true },
 		{ "add_client", trust_document_add_client, false },

@@ -13,7 +13,7 @@
  *      "last_number": N, "administrator": true, "migration": NAME}
  *
  * It holds no secret. A machine is `pending` between the exchange of its token and its first own request.
- * `spent` lists the tokens with which removed machines had joined. `exposed` lists the authorities and keys
+ * `spent` lists revoked tokens, and those with which removed machines had joined. `exposed` lists the authorities and keys
  * in use that somebody outside the cluster may know. Workers get only the view, which lacks the machines.
  * During a migration the machines of its target are marked "incoming". They run a store ensemble of their own.
  */
@@ -49,6 +49,7 @@ json_t *trust_document_view(json_t *doc);
  *     {"op": "register", "id", "name", "address", "role", "number", "replace"}   confirms or updates a machine,
  *                                                     or adds one whose certificate an administrator made
  *     {"op": "remove", "id"}
+ *     {"op": "revoke_token", "token"}                 no further machine joins with the token that has this id
  *     {"op": "follow", "id", "epoch"}                 the machine has carried out that step
  *     {"op": "step", "what": "mode" | "authorities" | "keys", "epoch", "new", "public"}
  *     {"op": "add_client", "id", "name", "expires", "authority", "now"}

@@ -10,6 +10,7 @@
 typedef int trust_document_change_f(json_t *doc, const json_t *change, struct pk_err *err);
 trust_document_change_f trust_document_enrol, trust_document_register, trust_document_remove,
 	trust_document_follow, trust_document_step;
+trust_document_change_f trust_document_revoke_token;
 trust_document_change_f trust_document_add_client, trust_document_revoke_clients;
 
 void trust_document_list_add(json_t *doc, const char *list, const char *text);

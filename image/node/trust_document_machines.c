@@ -182,8 +182,8 @@ int trust_document_enrol(json_t *doc, const json_t *change, struct pk_err *err)
 	if (value_lists(value_at(doc, "spent"), token))
 		return pk_err_set(
 			err, PK_EAUTH,
-			"a removed machine knows this token; paddock cluster token prints "
-			"a new one");
+			"a removed machine knows this token, or it was revoked; paddock cluster "
+			"token prints a new one");
 	if (number == 0 && trust_document_is_control(change))
 		return pk_err_set(err, PK_ELIMIT, "all store numbers are taken");
 	if (trust_document_machine(doc, value_str(change, "id")) != NULL)
@@ -264,6 +264,14 @@ void trust_document_spend_token(json_t *doc, const json_t *machine)
 {
 	if (form_spelled(value_str(machine, "token"), "0123456789abcdef", TRUST_NODE_ID_BYTES))
 		trust_document_list_add(doc, "spent", value_str(machine, "token"));
+}
+
+int trust_document_revoke_token(json_t *doc, const json_t *change, struct pk_err *err)
+{
+	trust_document_spend_token(doc, change);
+	return value_lists(value_at(doc, "spent"), value_str(change, "token"))
+		       ? 0
+		       : pk_err_set(err, PK_EINVAL, "want the id of a token");
 }
 
 int trust_document_remove(json_t *doc, const json_t *change, struct pk_err *err)

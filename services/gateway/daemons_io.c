@@ -124,8 +124,9 @@ void daemons_get_own(void *owner, const struct request *q)
 {
 	const struct gateway *g = owner;
 
-	metadata_answer(q->http, json_pack("{ss sb so* s[{ss ss si}]}", "version", pk_version,
-					   "pages_are_apart",
+	metadata_answer(q->http, json_pack("{ss sb sb so* s[{ss ss si}]}", "version", pk_version,
+					   "package_secrets_are_private",
+					   g->cfg.private_package_secrets, "pages_are_apart",
 					   g->pages_http == NULL || !g->cfg.groups_share_pages,
 					   "problem", value_string(modules_trouble(g)), "ports",
 					   "name", "pages", "protocol", "http", "port",

@@ -101,7 +101,7 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	gateway_mount(g, BACKUP_ROUTE_PREFIX, backup_route_router(m->backup));
 	m->backups = backups_open(g, m->documents);
 	gateway_mount(g, BACKUPS_PREFIX, backups_router(m->backups));
-	m->secrets = secrets_open(g->loop, m->documents);
+	m->secrets = secrets_open(g->loop, m->documents, g->cfg.private_package_secrets);
 	gateway_mount(g, SECRETS_PREFIX, secrets_router(m->secrets));
 	open_packages(g, m);
 	m->znodes = znodes_open(g);

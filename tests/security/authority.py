@@ -112,6 +112,17 @@ def absence() -> None:
         cluster.wait_healthy()
 
 
+def revoke_token(cluster: Cluster, control: Machine) -> None:
+    token = cluster.token("worker")
+    seed = ("image", "seed", "x.conf", "name=stranger", f"join={control.ip}", f"token={token}")
+    cluster.paddock("cluster", "revoke", token[:-8] + "0" * 8, status=1, says="nothing was revoked")
+    cluster.paddock(*seed)
+    (cluster.folder / "x.conf").unlink()
+    cluster.paddock("cluster", "revoke", token, says="paddock cluster remove stranger")
+    cluster.paddock(*seed, status=4, says="it was revoked")
+    cluster.paddock("cluster", "remove", "stranger")
+
+
 def refuse_wrong_tokens(cluster: Cluster, control: Machine) -> None:
     seed = ("image", "seed", "x.conf", "name=x", "address=127.0.77.99", f"join={control.ip}")
     brief, good = cluster.token("worker", 1), cluster.token("worker")
@@ -226,6 +237,7 @@ def joining() -> None:
         control.wait_healthy()
         log_in(cluster, control)
         refuse_wrong_tokens(cluster, control)
+        revoke_token(cluster, control)
 
         token = cluster.token("worker")
         cluster.add().seed(f"join={control.ip}", f"token={token}")     # this join is interrupted

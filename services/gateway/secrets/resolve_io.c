@@ -15,6 +15,7 @@
 #include "base/base64.h"
 #include "net/crypto.h"
 #include "secrets/secret_body.h"
+#include "secrets/sharing.h"
 
 #define ANSWER_DATA_BYTES_MAX (2u << 20)
 #define HOLD_MS               20000
@@ -116,7 +117,8 @@ static int resolve_own(struct pending *c, json_t *item, const char *name, struct
 	    secret_name_check_user(name, value_str(item, "for"), err) != 0)
 		return err->code;
 	const struct document *d = secrets_find(c->all, name, err);
-	if (d == NULL)
+	if (d == NULL || (c->all->strict_sharing &&
+			  sharing_check_user(d->value, name, value_str(item, "for"), err) != 0))
 		return err->code;
 	item_succeed(c, item, d->revision, value_at(d->value, "data"));
 	return 0;

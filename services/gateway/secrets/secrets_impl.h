@@ -53,7 +53,7 @@ struct secrets {
 	uint64_t fingerprint;             /* of all revisions in `table`; 0: to be computed */
 	int64_t certificates_fingerprint; /* likewise, of the secrets for balancers */
 	LIST_HEAD(, pending) calls;
-	bool closing;
+	bool strict_sharing, closing;
 };
 
 /* secrets_io.c */
@@ -73,7 +73,7 @@ const struct document *secrets_find(const struct secrets *s, const char *name, s
 void secrets_audit_read(const struct request *q, const char *name, const char *user, int code);
 
 /* values_io.c */
-route_f secret_get, secret_put, secret_patch, secret_delete;
+route_f secret_get, secret_put, secret_patch, secret_delete, secret_share, secret_unshare;
 bool secret_may(const struct caller *caller, enum right right, const char *name);
 
 /* resolve_io.c */

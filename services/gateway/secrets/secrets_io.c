@@ -171,6 +171,11 @@ static const struct route routes[] = {
 	  .need = NEED_PATH_OPERATOR, .help = "Removes a secret." },
 	{ SECRET, "GET", REALM_READONLY, 0, secret_get, .need = NEED_USER,
 	  .help = "Lists the names of the secrets that the caller may see." },
+	{ SECRETS_PREFIX "/sharing/{id}", "PUT", REALM_READWRITE, ROUTE_LONG_ID, secret_share,
+	  .need = NEED_PATH_OPERATOR,
+	  .help = "Lets the apps and jobs at or below ?path= use a generated secret." },
+	{ SECRETS_PREFIX "/sharing/{id}", "DELETE", REALM_READWRITE, ROUTE_LONG_ID, secret_unshare,
+	  .need = NEED_PATH_OPERATOR, .help = "Ends that for ?path=." },
 	{ SECRETS_PREFIX "/store", "GET", REALM_READONLY, 0, get_stores, .need = NEED_USER,
 	  .help = "Lists the stores of secrets; there is one." },
 	{ SECRETS_PREFIX "/store/default", "GET", REALM_READONLY, 0, get_store, .need = NEED_USER,
@@ -209,12 +214,13 @@ static void on_secrets_changed(void *owner)
 	net_timer_start(s->holding, 0, 0);
 }
 
-struct secrets *secrets_open(struct net_loop *l, struct documents *documents)
+struct secrets *secrets_open(struct net_loop *l, struct documents *documents, bool strict_sharing)
 {
 	struct secrets *s = pk_alloc(sizeof(*s));
 
 	s->loop = l;
 	s->documents = documents;
+	s->strict_sharing = strict_sharing;
 	s->holding = net_timer_new(l, secrets_release_held, s);
 	s->table = documents_table(documents,
 				   &(struct table_config){ .name = "secrets",

@@ -11,8 +11,9 @@
 
 struct secrets;
 
-/* Opens the tables "secrets" and "vault". Returns owned. Borrows `documents` for life. */
-struct secrets *secrets_open(struct net_loop *l, struct documents *documents);
+/* Opens the tables "secrets" and "vault". Returns owned. Borrows `documents` for life.
+ * With `strict_sharing`, the rules of secrets/sharing.h hold. */
+struct secrets *secrets_open(struct net_loop *l, struct documents *documents, bool strict_sharing);
 /* Call it after the port is closed, and before documents_close. NULL is allowed. */
 void secrets_close(struct secrets *s);
 /* Returns the router for SECRETS_PREFIX, to which the caller attaches the logins. */

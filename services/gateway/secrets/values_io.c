@@ -6,6 +6,7 @@
 #include "base/base64.h"
 #include "base/encode.h"
 #include "secrets/secret_body.h"
+#include "secrets/sharing.h"
 
 static const char *name_of(const struct pending *c)
 {
@@ -160,7 +161,9 @@ static void list(struct pending *c)
 			continue;
 		if (d->key[len] != '\0')
 			json_array_append_new(names, json_string(d->key + len + (len > 0)));
-		json_array_append_new(details, json_pack("{ss sO* sO* sO*}", "name", d->key,
+		json_array_append_new(details, json_pack("{ss sO* sO* sO* sO* sO*}", "name", d->key,
+							 "service", value_at(d->value, "service"),
+							 "shared", value_at(d->value, "shared"),
 							 "binary", value_at(d->value, "binary"),
 							 "author", value_at(d->value, "author"),
 							 "updated", value_at(d->value, "updated")));
@@ -246,4 +249,54 @@ void secret_delete(void *owner, const struct request *q)
 		return;
 	c->success = 204;
 	table_delete(c->all->table, name_of(c), REVISION_ANY, pending_written, c);
+}
+
+/* ---- sharing ---- */
+
+static void store_sharing(struct pending *c)
+{
+	struct pk_err err = PK_ERR_INIT;
+	const struct document *d = secrets_find(c->all, name_of(c), &err);
+	json_auto_t *secret = d != NULL ? json_deep_copy(d->value) : NULL;
+
+	c->success = 204;
+	if (d == NULL || sharing_change(secret, name_of(c), value_str(c->state, "path"),
+					value_flag(c->state, "shares"), &err) != 0)
+		fail_about_secret(c, &err);
+	else
+		table_put(c->all->table, name_of(c), secret, d->revision, pending_written, c);
+}
+
+/* An app can print a secret, so only a caller who may read the secret may share it. */
+static void change_sharing(struct secrets *s, const struct request *q, bool shares)
+{
+	struct pending *c = pending_about_secret(s, q);
+	const char *path = net_http_query(q->http, "path");
+	struct pk_err err = PK_ERR_INIT;
+
+	json_object_update_new(c->state,
+			       json_pack("{so sb}", "path", value_string(path != NULL ? path : ""),
+					 "shares", shares));
+	request_audit_note(&c->q, "path", value_str(c->state, "path"));
+	if (!admit(c, RIGHT_SECRET_UPDATE, "secret.update", "change") ||
+	    !admit(c, RIGHT_SECRET_READ, "secret.read", "read"))
+		return;
+	if (shares || s->strict_sharing) {
+		pending_after_sync(c, store_sharing);
+		return;
+	}
+	pk_err_set(&err, PK_EINVAL,
+		   "all apps of its directory may use it, until the gateways have "
+		   "--private_package_secrets");
+	fail_about_secret(c, &err);
+}
+
+void secret_share(void *owner, const struct request *q)
+{
+	change_sharing(owner, q, true);
+}
+
+void secret_unshare(void *owner, const struct request *q)
+{
+	change_sharing(owner, q, false);
 }

@@ -218,9 +218,24 @@ static void test_a_migration_ends_with_the_machines_of_one_side(void **state)
 	OK(by_hand, "{'op':'step','what':'keys','new':'b2'}");
 }
 
+static void test_a_revoked_token_admits_no_further_machine(void **state)
+{
+	json_auto_t *doc = cluster(TRUST_MODE_ENFORCE);
+
+	(void)state;
+	OK(doc, "{'op':'enrol','id':'x','name':'x','role':'worker','token':'ab'}");
+	REFUSED(doc, PK_EINVAL, "{'op':'revoke_token'}");
+	OK(doc, "{'op':'revoke_token','token':'ab'}");
+	OK(doc, "{'op':'revoke_token','token':'ab'}");
+	REFUSED(doc, PK_EAUTH, "{'op':'enrol','id':'y','name':'y','role':'worker','token':'ab'}");
+	OK(doc, "{'op':'enrol','id':'y','name':'y','role':'worker','token':'cd'}");
+	assert_non_null(trust_document_machine(doc, "x"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_revoked_token_admits_no_further_machine),
 		cmocka_unit_test(test_a_step_waits_for_every_machine),
 		cmocka_unit_test(test_a_migration_ends_with_the_machines_of_one_side),
 		cmocka_unit_test(

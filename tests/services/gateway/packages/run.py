@@ -467,6 +467,31 @@ def secure_cluster_acts_with_the_callers_rights() -> None:
 
 
 @scenario
+def generated_secret_belongs_to_its_service() -> None:
+    def wait_refused() -> None:
+        wait_for("the cure", lambda: "paddock secret share redis-password /blog/web" in
+                 c.run("app", "show", "blog/web").stdout, SECONDS, 0.5)
+
+    c = Lab(secure=True)
+    c.set_flags("gateway.1", [f"--leader_wait={SECONDS}s", "--private_package_secrets=true"])
+    with c:
+        c.add_user("bob", "operator:/blog")
+        bob = ("--login", f"bob:{password_of('bob')}")
+        c.package("install", "redis")
+        c.paddock("app", "deploy", "--no-wait", "-", *bob, stdin=json.dumps({
+            "id": "/blog/web", "cmd": "sleep 3600", "cpus": 0.01, "mem": 32, "env": {"P": {"secret": "p"}},
+            "secrets": {"p": {"source": "redis-password"}}}))
+        wait_refused()
+        expect("a team shares it with itself", c.run("secret", "share", "redis-password", "blog", *bob).returncode, 4)
+        c.paddock("secret", "share", "redis-password", "/blog/web")
+        c.await_deployments()
+        c.paddock("secret", "unshare", "redis-password", "blog")
+        c.paddock("app", "scale", "--no-wait", "blog/web", "2")
+        wait_refused()
+        expect("its tasks", len(c.running_tasks("/blog/web")), 1)
+
+
+@scenario
 def secure_cluster_shows_no_private_file() -> None:
     c = cluster(True)
     private = Path(c.folder, "private.json")

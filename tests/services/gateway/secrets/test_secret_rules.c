@@ -5,6 +5,7 @@
 #include "api/value.h"
 #include "base/mem.h"
 #include "secrets/secret_body.h"
+#include "secrets/sharing.h"
 #include "secrets/vault.h"
 
 #define LOGIN "'address': 'https://v:8200', 'token': 'hunter2'"
@@ -216,9 +217,32 @@ static void test_a_lease_comes_from_a_login_or_a_lookup(void **state)
 	assert_int_equal(vault_lease_read(other, &lease, NULL), PK_EPROTO);
 }
 
+static void test_a_generated_secret_belongs_to_its_service_until_it_is_shared(void **state)
+{
+	static const char *const refused[] = { "", "shop", "/", "/blog", "/shop//a", "/shop/\xff" };
+	json_auto_t *chosen = json_of("{'format': 1}"),
+		    *made = json_of("{'format': 1, 'service': '/shop/db'}");
+
+	(void)state;
+	assert_int_equal(sharing_check_user(chosen, "shop/p", "/shop/web", NULL), 0);
+	assert_int_equal(sharing_change(chosen, "shop/p", "/shop/web", false, NULL), PK_EINVAL);
+	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/db", NULL), 0);
+	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/db/member", NULL), 0);
+	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/db2", NULL), PK_EAUTH);
+	for (size_t k = 0; k < PK_COUNT(refused); k++)
+		assert_int_equal(sharing_change(made, "shop/p", refused[k], true, NULL), PK_EINVAL);
+	assert_int_equal(sharing_change(made, "shop/p", "/shop/eu", true, NULL), 0);
+	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/eu/web", NULL), 0);
+	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/europe", NULL), PK_EAUTH);
+	assert_int_equal(sharing_change(made, "shop/p", "/shop/eu/web", false, NULL), PK_EINVAL);
+	assert_int_equal(sharing_change(made, "shop/p", "/shop", false, NULL), 0);
+	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/eu/web", NULL), PK_EAUTH);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_generated_secret_belongs_to_its_service_until_it_is_shared),
 		cmocka_unit_test(test_a_name_is_a_plain_path_outside_vault),
 		cmocka_unit_test(test_a_secret_is_for_the_apps_below_its_directory),
 		cmocka_unit_test(test_a_body_is_text_or_bytes_and_is_never_quoted),
