@@ -1,44 +1,5 @@
 #include "node/changes.h"
 
-/* Keys have dots, so the paths of api/value.h cannot name them. */
-static const char *text_of(const json_t *object, const char *key)
-{
-	const char *text = json_string_value(json_object_get(object, key));
-
-	return text != NULL ? text : "";
-}
-
-static bool agree(const json_t *a, const json_t *b, const char *key)
-{
-	return strcmp(text_of(a, key), text_of(b, key)) == 0;
-}
-
-static void copy_key(json_t *changes, const json_t *seed, const char *key)
-{
-	json_object_set_new(changes, key, json_string(text_of(seed, key)));
-}
-
-/* Adds the value in `to` of each key of `keys` on which `from` and `to` differ. */
-static void add_differences(json_t *changes, const json_t *keys, const json_t *from,
-			    const json_t *to)
-{
-	const char *key;
-	json_t *value;
-
-	json_object_foreach ((json_t *)keys, key, value)
-		if (!agree(from, to, key))
-			copy_key(changes, to, key);
-}
-
-json_t *changes_between(const json_t *before, const json_t *after)
-{
-	json_t *changes = json_object();
-
-	add_differences(changes, after, before, after);
-	add_differences(changes, before, before, after);
-	return changes;
-}
-
 void changes_apply(json_t *seed, const json_t *changes)
 {
 	const char *key;
@@ -87,23 +48,11 @@ json_t *record_new(void)
 	return json_pack("{s:i, s:{}, s:{}}", "format", CHANGES_FORMAT, "trial", "next");
 }
 
-static bool are_changes(const json_t *changes)
-{
-	json_auto_t *scratch = json_object();
-	const char *key;
-	json_t *value;
-
-	json_object_foreach ((json_t *)changes, key, value)
-		if (!json_is_string(value) ||
-		    seed_set(scratch, key, json_string_value(value), SEED_SAVED, &PK_ERR_INIT) != 0)
-			return false;
-	return json_is_object(changes);
-}
-
 bool record_is_valid(const json_t *record)
 {
 	return value_int(record, "format") == CHANGES_FORMAT &&
-	       are_changes(value_at(record, "trial")) && are_changes(value_at(record, "next"));
+	       changes_are_valid(value_at(record, "trial")) &&
+	       changes_are_valid(value_at(record, "next"));
 }
 
 bool record_on_trial(const json_t *record)
@@ -144,7 +93,7 @@ static int read_request(struct change_plan *plan, struct pk_bytes lines, struct 
 	if (value_at(named, "address") != NULL && value_at(plan->wanted, "members") != NULL)
 		json_object_set(named, "members", value_at(plan->wanted, "members"));
 	plan->changes = changes_between(before, plan->wanted);
-	add_differences(plan->changes, named, plan->good, plan->wanted);
+	changes_add_differences(plan->changes, named, plan->good, plan->wanted);
 	return 0;
 }
 

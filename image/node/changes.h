@@ -17,11 +17,10 @@
 #define PK_NODE_CHANGES_H
 
 #include "seed/effect.h"
-#include "seed/seed.h"
+#include "seed/shared.h"
 
 #define CHANGES_FORMAT 1
 
-json_t *changes_between(const json_t *before, const json_t *after);
 void changes_apply(json_t *seed, const json_t *changes);
 enum seed_effect changes_effect(const json_t *changes);
 json_t *changes_keys(const json_t *changes); /* an array, which holds no secret */

@@ -107,7 +107,7 @@ static char *trimmed(struct pk_bytes text)
 }
 
 /* The daemons' flags are not known here, so their names and values are judged. */
-static bool is_secret(const char *key, const char *value)
+bool seed_is_secret(const char *key, const char *value)
 {
 	static const char *const words[] = { "password", "secret", "credential", "docker_config",
 					     "environment" };
@@ -128,7 +128,7 @@ static bool is_verbatim(const char *key, struct pk_bytes value, enum seed_mode m
 	if (row == NULL || row->form == FORM_SHARED || row->form == FORM_CONTENT)
 		return true;
 	value = pk_text_trim(value);
-	return row->form == FORM_TEXT && (mode == SEED_SAVED || is_secret(key, "") ||
+	return row->form == FORM_TEXT && (mode == SEED_SAVED || seed_is_secret(key, "") ||
 					  pk_bytes_starts(value, pk_bytes_str("{")) ||
 					  pk_bytes_starts(value, pk_bytes_str("[")));
 }
@@ -218,7 +218,7 @@ void seed_format(const json_t *seed, bool hide_secrets, struct pk_buf *out)
 	json_object_foreach ((json_t *)seed, key, value) {
 		const char *text = json_string_value(value);
 
-		if (hide_secrets && is_secret(key, text))
+		if (hide_secrets && seed_is_secret(key, text))
 			pk_buf_printf(out, "# %s is set\n", key);
 		else if (strcmp(key, "format") != 0)
 			pk_buf_printf(out, "%s=%s\n", key, text);

@@ -39,6 +39,7 @@ PK_CHECKED int seed_finish(json_t *seed, struct pk_err *err);
 /* Calls seed_read and seed_finish. Returns the seed, owned, or NULL with `err` set. */
 json_t *seed_parse(struct pk_bytes text, enum seed_mode mode, struct pk_err *err);
 void seed_format(const json_t *seed, bool hide_secrets, struct pk_buf *out);
+bool seed_is_secret(const char *key, const char *value); /* and so is never shown */
 
 /* Returns the key's value, else its default, else NULL. */
 const char *seed_text(const json_t *seed, const char *key);
