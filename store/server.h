@@ -185,6 +185,7 @@ struct server_config {
 	int64_t container_never_used_ms;
 	uint32_t container_per_minute;
 	uint32_t path_depth_max;
+	enum tree_exists_rule exists_rule;
 	bool read_only_mode; /* without a leader for leader_grace_ms, serve reads to who asks so */
 	bool local_sessions, local_sessions_upgrade;
 	bool auth_required;       /* sessionRequireClientSASLAuth, enforce.auth.enabled */

@@ -108,8 +108,19 @@ void tree_result_release(struct tree_result *r);
 struct tree_listing;  /* tree/tree_listing.h */
 #define TREE_ELARGE 1 /* no error of the protocol; see tree_read.defers */
 
+/* Says whether `exists` needs the right to read. The order is that of paddock.existsNeedsRead. */
+enum tree_exists_rule {
+	TREE_EXISTS_INHERITED, /* only after tree_inherit_exists_check */
+	TREE_EXISTS_CHECKED,
+	TREE_EXISTS_UNCHECKED,
+};
+/* Records, inside an entry, whether the cluster that the tree comes from checks the ACL for `exists`. */
+void tree_inherit_exists_check(struct tree *t, bool checks);
+bool tree_checks_exists(struct tree *t, enum tree_exists_rule rule);
+
 struct tree_read {
 	int32_t err; /* the reply header's */
+	enum tree_exists_rule exists_rule;
 	bool defers; /* a long list of children that `listing` does not have gives TREE_ELARGE */
 	const struct tree_listing *listing; /* may be NULL */
 	struct pk_buf *out; /* body appended here when err is 0; untouched otherwise */

@@ -1,3 +1,4 @@
+#include "tree/tree_foreign.h"
 #include "tree/tree_impl.h"
 #include "tree/tree_listing.h"
 #include "zkproto/multi.h"
@@ -8,6 +9,8 @@
  * is a node that does not exist ("" is the root, as there). A null path trips Java: Marshalling-
  * Error.
  */
+
+#define EXISTS_RECORD 'e' /* beside the tree: one byte, 1 if the check is inherited */
 
 struct reading {
 	struct tree *t;
@@ -113,6 +116,23 @@ static void want_watch(struct reading *g, const struct zk_path_watch_req *req, i
 	g->r->watch_path = req->path;
 }
 
+bool tree_checks_exists(struct tree *t, enum tree_exists_rule rule)
+{
+	struct pk_bytes stored;
+
+	if (rule != TREE_EXISTS_INHERITED)
+		return rule == TREE_EXISTS_CHECKED;
+	return tree_aside_get(t, EXISTS_RECORD, &stored) && stored.len > 0 && stored.data[0] == 1;
+}
+
+void tree_inherit_exists_check(struct tree *t, bool checks)
+{
+	uint8_t stored = checks;
+
+	if (checks != tree_checks_exists(t, TREE_EXISTS_INHERITED))
+		tree_aside_put(t, EXISTS_RECORD, pk_bytes(&stored, 1));
+}
+
 static int32_t read_exists(struct reading *g, struct pk_bytes body)
 {
 	struct zk_path_watch_req req;
@@ -127,6 +147,9 @@ static int32_t read_exists(struct reading *g, struct pk_bytes body)
 		want_watch(g, &req, TREE_WATCH_EXISTS);
 		return ZK_ENONODE;
 	}
+	if (acl_check(g->t, n.acl, ZK_PERM_READ, &g->who) != 0 &&
+	    tree_checks_exists(g->t, g->r->exists_rule))
+		return ZK_ENOAUTH;
 	put_stat(g, &n);
 	want_watch(g, &req, TREE_WATCH_DATA);
 	return 0;
