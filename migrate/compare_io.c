@@ -30,6 +30,15 @@ static const char *stat_difference(const struct zk_stat *a, const struct zk_stat
 	return NULL;
 }
 
+static const char *acl_difference(const struct mig_node *a, const struct mig_node *b)
+{
+	if (a->forbidden == b->forbidden &&
+	    pk_bytes_eq(pk_buf_bytes(&a->acl), pk_buf_bytes(&b->acl)))
+		return NULL;
+	return a->acl_masked || b->acl_masked ? "ACL differs, as far as the logins may read it"
+					      : "ACL differs";
+}
+
 static const char *difference(struct comparison *c, const struct mig_node *a,
 			      const struct mig_node *b)
 {
@@ -40,14 +49,15 @@ static const char *difference(struct comparison *c, const struct mig_node *a,
 	if (!a->exists || !b->exists)
 		return a->exists ? "only in A" : "only in B";
 	c->unreadable += c->descend && (forbidden || masked);
+	if (a->stat_hidden || b->stat_hidden)
+		return acl_difference(a, b);
 	if (a->stat.data_length != b->stat.data_length ||
 	    (!forbidden && !pk_bytes_eq(mig_node_data(a), mig_node_data(b))))
 		return "data differs";
 	if (!forbidden && a->null_data != b->null_data)
 		return "data is null on one side and empty on the other";
-	if (a->forbidden != b->forbidden ||
-	    !pk_bytes_eq(pk_buf_bytes(&a->acl), pk_buf_bytes(&b->acl)))
-		return masked ? "ACL differs, as far as the logins may read it" : "ACL differs";
+	if (acl_difference(a, b) != NULL)
+		return acl_difference(a, b);
 	if (forbidden && a->stat.num_children != b->stat.num_children)
 		return "the number of children differs";
 	if (mig_node_is_ephemeral(a) != mig_node_is_ephemeral(b))

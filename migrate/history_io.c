@@ -11,6 +11,8 @@ static void on_root(void *owner, const struct zkc_result *result)
 	struct mig_history *h = owner;
 
 	h->asking = false;
+	if (result->err == ZK_ENOAUTH) /* only the zxid can be compared */
+		return;
 	if (result->err != ZK_OK && result->err != ZK_ENONODE) {
 		h->asked_zxid = 0;
 		return;

@@ -35,6 +35,7 @@ static void on_stat(void *owner, const struct zkc_result *r)
 {
 	struct mig_node *node = owner;
 
+	node->stat_hidden = r->err == ZK_ENOAUTH;
 	if (r->err == ZK_OK)
 		node->stat = *r->stat;
 	answered(node, r->err);

@@ -22,7 +22,8 @@ struct mig_node {
 	struct mig_pair *pair;
 	struct pk_buf path; /* on this side */
 	bool exists;
-	bool forbidden; /* the login may not read it: only `stat` is known */
+	bool forbidden;   /* the login may not read it: at most `stat` is known */
+	bool stat_hidden; /* the server refuses `exists` too, and `stat` is zero */
 	bool null_data;
 	bool acl_masked; /* the server hid the digests: the login lacks the ADMIN permission */
 	struct zk_stat stat;

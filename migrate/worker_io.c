@@ -237,7 +237,8 @@ static int create_parents(struct mig_ensemble *target, const char *path, struct 
 			   0, mig_on_reply, &created);
 		zkc_exists(client, parent, ZKC_NO_WATCH, mig_on_reply, &found);
 		int32_t error = mig_reply_wait(target, &created);
-		if (mig_reply_wait(target, &found) != ZK_OK)
+		int32_t answer = mig_reply_wait(target, &found);
+		if (answer != ZK_OK && answer != ZK_ENOAUTH)
 			return pk_err_set(err, PK_EAGAIN,
 					  "%.*s cannot be created on the target: %s",
 					  (int)parent.len, path, zk_error_text(error));

@@ -117,7 +117,7 @@ static int32_t exists(struct zks *z, const char *path)
 	zkc_exists(zks_client(z), pk_bytes_str(path), ZKC_NO_WATCH, zks_answer_take, &a);
 	int32_t err = zks_wait(z, &a);
 	zks_answer_release(&a);
-	return err;
+	return err == ZK_ENOAUTH ? ZK_OK : err;
 }
 
 static int32_t put_limits(struct zks *z, const char *path, const int64_t wishes[LIMIT_COUNT])

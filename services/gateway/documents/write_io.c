@@ -191,12 +191,13 @@ static void repeat_round(struct documents *d)
 static void on_synced(void *owner, const struct zkc_result *r)
 {
 	struct documents *d = owner;
+	bool answered = r->err == ZK_OK || r->err == ZK_ENOAUTH; /* the root may be closed */
 
-	if (r->err == ZK_OK)
+	if (answered)
 		d->sync_answered = d->sync_sent;
 	else
 		repeat_round(d);
-	if (r->err == ZK_OK || r->err == ZK_ECONNECTIONLOSS) /* else the upkeep tries again */
+	if (answered || r->err == ZK_ECONNECTIONLOSS) /* else the upkeep tries again */
 		documents_wake(d);
 }
 
