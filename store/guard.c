@@ -2,8 +2,7 @@
 
 #include "zkproto/multi.h"
 
-/* Every request that names a path begins with it. */
-static struct pk_bytes path_of(struct pk_bytes body)
+struct pk_bytes guard_path_of(struct pk_bytes body)
 {
 	struct zk_rd in = zk_rd(body);
 	struct zk_path_req request = { 0 };
@@ -19,8 +18,9 @@ static bool allows_one(enum trust_kind kind, int32_t opcode, struct pk_bytes bod
 	if (opcode == ZK_OP_CLOSE_SESSION || opcode == ZK_OP_GET_EPHEMERALS)
 		return true;
 	if (opcode == ZK_OP_CHECK || zk_opcode_class(opcode) == ZK_CLASS_READ)
-		return zone_may_read(path_of(body), kind);
-	return zk_opcode_class(opcode) != ZK_CLASS_WRITE || zone_may_write(path_of(body), kind);
+		return zone_may_read(guard_path_of(body), kind);
+	return zk_opcode_class(opcode) != ZK_CLASS_WRITE ||
+	       zone_may_write(guard_path_of(body), kind);
 }
 
 bool guard_allows(enum trust_kind kind, int32_t opcode, struct pk_bytes body)
@@ -41,7 +41,7 @@ static bool grows_only_a_zone(int32_t opcode, struct pk_bytes body)
 {
 	if (opcode == ZK_OP_DELETE || opcode == ZK_OP_CHECK || opcode == ZK_OP_RECONFIG)
 		return true;
-	struct pk_bytes path = path_of(body);
+	struct pk_bytes path = guard_path_of(body);
 
 	return path.len > 1 && zone_of(path) != NULL;
 }
@@ -85,7 +85,7 @@ static void write_zone(const struct zone *z, struct pk_buf *out)
 
 void guard_show_acl(struct pk_bytes request, struct pk_buf *reply, size_t at)
 {
-	struct pk_bytes path = path_of(request);
+	struct pk_bytes path = guard_path_of(request);
 	const struct zone *z = zone_of(path);
 	struct zk_rd in = zk_rd(pk_bytes(reply->data + at, reply->len - at));
 	struct zk_get_acl_resp stored;

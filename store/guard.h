@@ -6,6 +6,8 @@
 
 #include "trust/zones.h"
 
+/* Returns the path of a request, borrowed. Every request that names a path begins with it. */
+struct pk_bytes guard_path_of(struct pk_bytes body);
 /* Returns whether a client of that kind may send this request.
  */
 bool guard_allows(enum trust_kind kind, int32_t opcode, struct pk_bytes body);

@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "store/guard.h"
 #include "store/server_impl.h"
+#include "store/service_znodes.h"
 #include "zkproto/record.h"
 
 #define LONG_REPLY_BYTES   (2u << 20) /* it is not copied */
@@ -694,6 +695,9 @@ static bool request_admit(struct conn *c, struct req *q, struct zk_rd *in)
 		sasl_request(c, q, in);
 		return false;
 	}
+	if (s->cfg.auth_required && !c->authenticated && s->guards_zones)
+		c->authenticated = service_client_is_known(
+			&(struct service_client){ s->tree, c->ids, c->id_count });
 	if (s->cfg.auth_required && !c->authenticated) {
 		reply_error(c, q, 0, ZK_ESESSIONCLOSEDREQUIRESASLAUTH);
 		conn_refuse(c, true, REFUSED_LOGIN_MISSING, "op=%d", q->op);
@@ -852,6 +856,9 @@ static void request(struct conn *c, struct pk_bytes frame)
 	if (!request_admit(c, &q, &in))
 		return;
 	bool allowed = !s->guards_zones || guard_allows(c->kind, q.op, in.in);
+	if (allowed && s->guards_zones && (s->cfg.txn_flags & TXN_SKIP_ACL) == 0)
+		allowed = service_znodes_allow(
+			&(struct service_client){ s->tree, c->ids, c->id_count }, q.op, in.in);
 	if (!(allowed ? take_of(q.op) : take_forbidden)(c, &q, in.in))
 		return;
 	ring_push(c, &q);
