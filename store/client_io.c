@@ -423,6 +423,13 @@ static void owner_pause(void *io, bool paused)
 	}
 }
 
+static bool owner_certificate_id(void *io, char id[TRUST_NODE_ID_BYTES])
+{
+	const char *names = net_stream_peer_names(((struct client *)io)->stream);
+
+	return names != NULL && trust_client_of_names(names, id);
+}
+
 static void owner_widen(void *io, size_t frame_bytes_max)
 {
 	struct client *c = io;
@@ -517,6 +524,7 @@ void clients_server_owner(struct server_owner *out)
 	out->close = owner_close;
 	out->pause = owner_pause;
 	out->widen = owner_widen;
+	out->certificate_id = owner_certificate_id;
 	out->is_local_admin = owner_is_local_admin;
 	out->auth = owner_auth;
 	out->sasl = owner_sasl;

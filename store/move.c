@@ -239,7 +239,8 @@ void move_status(struct server *s, struct pk_buf *out)
 /* ---- which servers know TXN_MOVE ---- */
 
 /* The first release closes a channel at a message type that it does not know, but ignores a touch of
- * a session that cannot exist. So the probe touches session 0, and then 0 or PROBE_ANSWER. */
+ * a session that cannot exist. So the probe touches session 0, and then the ability in question. The answer
+ * is PROBE_ANSWER plus that ability, or plus the last one that the server has. */
 static void probe_send(struct server *s, uint64_t to_id, uint64_t word)
 {
 	uint8_t body[MOVE_PROBE_BYTES] = { 0 };
@@ -250,10 +251,10 @@ static void probe_send(struct server *s, uint64_t to_id, uint64_t word)
 		  "asked again");
 }
 
-static bool is_capable(const struct move *m, uint64_t id)
+static bool is_capable(const struct move *m, uint64_t id, enum move_ability ability)
 {
 	for (size_t i = 0; i < m->capable_count; i++)
-		if (m->capable[i] == id)
+		if (m->capable[i].id == id && m->capable[i].ability >= ability)
 			return true;
 	return false;
 }
@@ -261,14 +262,19 @@ static bool is_capable(const struct move *m, uint64_t id)
 void move_probe_recv(struct server *s, uint64_t from_id, struct pk_bytes probe)
 {
 	struct move *m = s->move;
+	uint64_t word = pk_get_le64(probe.data + 8), named = word & ~PROBE_ANSWER;
+	enum move_ability ability = named < MOVE_ABILITIES ? (enum move_ability)named
+							   : MOVE_ABILITIES - 1;
 
-	if (pk_get_le64(probe.data + 8) != PROBE_ANSWER)
-		probe_send(s, from_id, PROBE_ANSWER);
-	else if (!is_capable(m, from_id) && m->capable_count < PK_COUNT(m->capable))
-		m->capable[m->capable_count++] = from_id;
+	if ((word & PROBE_ANSWER) == 0) {
+		probe_send(s, from_id, PROBE_ANSWER + ability);
+	} else if (!is_capable(m, from_id, ability) && m->capable_count < PK_COUNT(m->capable)) {
+		m->capable[m->capable_count].id = from_id;
+		m->capable[m->capable_count++].ability = ability;
+	}
 }
 
-bool move_probe(struct server *s, uint64_t *silent_id)
+bool move_probe(struct server *s, enum move_ability ability, uint64_t *silent_id)
 {
 	struct raft_member members[RAFT_NODE_MEMBERS_MAX];
 	size_t count = raft_node_members(s->raft, members, PK_COUNT(members));
@@ -276,11 +282,11 @@ bool move_probe(struct server *s, uint64_t *silent_id)
 
 	*silent_id = 0;
 	for (size_t i = 0; i < count; i++) {
-		if (members[i].id == s->cfg.id || is_capable(s->move, members[i].id))
+		if (members[i].id == s->cfg.id || is_capable(s->move, members[i].id, ability))
 			continue;
 		*silent_id = members[i].id;
 		if (due)
-			probe_send(s, members[i].id, 0);
+			probe_send(s, members[i].id, ability);
 	}
 	if (due)
 		s->move->probe_at_ms = s->now_ms + PROBE_EVERY_MS;

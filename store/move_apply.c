@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "tree/tree_restore.h"
 
 /* An operation of our log. */
 struct step {
@@ -422,6 +423,21 @@ static bool is_of_follower(const struct move *m, const struct txn_op *op)
 	return m->rec.stage == ZK_MOVE_OWNER && op->gen == move_tenure(m);
 }
 
+/* Returns NULL, or the reason for a refusal, which may borrow from *err. */
+static const char *apply_restore(const struct step *p, struct pk_err *err)
+{
+	const char *refusal = move_command(p->s, ZK_MOVE_RAISE_EPOCH, p->op->body);
+	const struct txn_op unawaited = { .type = TXN_MOVE };
+	struct zk_rd in = zk_rd(p->op->body);
+
+	if (refusal != NULL)
+		return refusal;
+	pk_ignore(zk_rd_long(&in), "the epoch is raised");
+	int rc = tree_restore(p->s->tree, in.in, apply_begin(p->s, &unawaited), err);
+	apply_end(p->s, p->header, &unawaited);
+	return rc == 0 ? NULL : err->text;
+}
+
 /* Returns why the step had no effect, for a control connection that waits. */
 static const char *apply_step(struct step *p)
 {
@@ -467,7 +483,9 @@ void move_apply(struct server *s, const struct txn_header *header, const struct 
 {
 	struct step p = { .s = s, .header = header, .op = op };
 
-	if (op->type == TXN_MOVE) {
+	if (op->type == TXN_MOVE && op->xid == ZK_MOVE_RESTORE) {
+		finish(&p, apply_restore(&p, &PK_ERR_INIT));
+	} else if (op->type == TXN_MOVE) {
 		s->move_changed = true;
 		finish(&p, apply_step(&p));
 	} else if (op->type == TXN_GUEST) {

@@ -161,7 +161,7 @@ static void load_more(struct control *ctl, struct pk_bytes body)
 
 bool move_needs_room(const struct txn_op *op)
 {
-	return op->xid == MOVE_ITEMS || op->xid == MOVE_TXN;
+	return op->xid == MOVE_ITEMS || op->xid == MOVE_TXN || op->xid == ZK_MOVE_RESTORE;
 }
 
 /* ---- dump ---- */
@@ -233,6 +233,25 @@ static void list_clients(const struct server *s, struct pk_buf *out)
 				      c->session_id, c->timeout_ms);
 }
 
+static void list_logins(const struct server *s, struct pk_buf *out)
+{
+	const struct conn *c;
+
+	TAILQ_FOREACH (c, &s->conns, link) {
+		char id[TRUST_NODE_ID_BYTES];
+
+		if (c->state != CONN_OPEN || c->kind != TRUST_KIND_NONE)
+			continue;
+		bool has_id = s->out.certificate_id != NULL && s->out.certificate_id(c->io, id);
+
+		pk_buf_printf(out, "%s 0x%" PRIx64 " %s", c->ip, c->session_id, has_id ? id : "-");
+		for (size_t i = 0; i < c->id_count; i++)
+			pk_buf_printf(out, "%c%.*s", i == 0 ? ' ' : ',', (int)c->ids[i].scheme.len,
+				      c->ids[i].scheme.data);
+		pk_buf_add_u8(out, '\n');
+	}
+}
+
 static void keep_first_path(void *arg, struct pk_bytes path)
 {
 	struct pk_buf *first = arg;
@@ -262,6 +281,8 @@ static void answer_question(struct control *ctl, struct pk_bytes body)
 
 	if (ctl->op == ZK_MOVE_CLIENTS)
 		list_clients(s, &text);
+	else if (ctl->op == ZK_MOVE_LOGINS)
+		list_logins(s, &text);
 	else if (ctl->op == ZK_MOVE_EPHEMERAL)
 		tree_session_ephemeral_each(s->tree, (uint64_t)zk_rd_long(&in), keep_first_path,
 					    &text);
@@ -296,19 +317,36 @@ static void command(struct control *ctl, struct pk_bytes body)
 static void probe_step(struct control *ctl)
 {
 	struct server *s = ctl->conn->server;
+	bool restores = ctl->op == ZK_MOVE_RESTORE;
 	uint64_t silent_id;
+	bool is_known = move_probe(s, restores ? MOVE_CAN_RESTORE : MOVE_CAN_MIGRATE, &silent_id);
 
-	if (move_probe(s, &silent_id))
+	ctl->may_restore = restores && is_known;
+	if (is_known)
 		submit(ctl, ctl->op, pk_buf_bytes(&ctl->request));
 	else if (s->now_ms < ctl->probe_until_ms)
 		return;
 	else
 		snprintf(ctl->refusal, sizeof(ctl->refusal),
-			 "server %" PRIu64 " is down, or its version cannot migrate: start it, "
+			 "server %" PRIu64 " is down, or its version cannot %s: start it, "
 			 "upgrade it, or remove it",
-			 pk_server_number(silent_id));
+			 pk_server_number(silent_id), restores ? "restore" : "migrate");
 	ctl->probe_until_ms = 0;
 	pk_buf_release(&ctl->request);
+}
+
+static void restore(struct control *ctl, struct pk_bytes body)
+{
+	const struct server *s = ctl->conn->server;
+
+	if (s->move->rec.stage != ZK_MOVE_ALONE)
+		note_refusal(ctl, "this store is part of a migration: end that first");
+	else if (s->write_limited)
+		note_refusal(ctl, MOVE_DISK_FULL);
+	else if (ctl->may_restore)
+		submit(ctl, ctl->op, body);
+	else
+		command(ctl, body);
 }
 
 static bool refuse_if_leaderless(struct control *ctl)
@@ -329,11 +367,13 @@ static void request(struct control *ctl, struct pk_bytes body)
 		command(ctl, body);
 	} else if (ctl->op >= ZK_MOVE_LOAD_SNAPSHOT && ctl->op <= ZK_MOVE_LOAD_END) {
 		load_more(ctl, body);
+	} else if (ctl->op == ZK_MOVE_RESTORE) {
+		restore(ctl, body);
 	} else if (ctl->op == ZK_MOVE_DUMP) {
 		/* The dump holds all that was acknowledged before, whichever server is asked. */
 		if (ctl->dump == NULL && move_serves(ctl->conn->server))
 			control_submit(ctl, &(struct txn_op){ .type = TXN_SYNC });
-	} else if (ctl->op >= ZK_MOVE_SETTINGS && ctl->op <= ZK_MOVE_TRY_FOLLOW) {
+	} else if (ctl->op >= ZK_MOVE_SETTINGS && ctl->op <= ZK_MOVE_LOGINS) {
 		answer_question(ctl, body);
 	} else if (ctl->op != ZK_MOVE_STATUS) {
 		control_refuse(ctl, ZK_MOVE_REFUSED, "this version does not know the request");

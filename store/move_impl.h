@@ -46,6 +46,9 @@ enum move_step {
 	MOVE_UNSEEN = 114,
 };
 
+/* What a server is asked before an operation that earlier releases do not know. The numbers are sent. */
+enum move_ability { MOVE_CAN_MIGRATE, MOVE_CAN_RESTORE, MOVE_ABILITIES };
+
 /* A place in the source's history. The position is a ZooKeeper's zxid, or an index of ours. */
 struct move_point {
 	uint64_t position, zxid, digest;
@@ -86,6 +89,7 @@ struct control {
 	int32_t op;            /* the request under way; 0: none */
 	struct pk_buf request; /* the request's body, kept while move_probe waits */
 	int64_t probe_until_ms;
+	bool may_restore;              /* all servers have said that they know ZK_MOVE_RESTORE */
 	size_t awaited;                /* submitted operations that have no result yet */
 	char refusal[MOVE_TEXT_BYTES]; /* the first refusal among those results, or "" */
 	/* For a load: the record's generation in which it copies, and the snapshot's zxid. */
@@ -109,7 +113,10 @@ struct move {
 	int64_t lag_ms, synced_at_ms;
 	uint64_t pending;
 	LIST_HEAD(, control) controls;
-	uint64_t capable[RAFT_NODE_MEMBERS_MAX]; /* servers that answered the probe */
+	struct {
+		uint64_t id;
+		enum move_ability ability;
+	} capable[MOVE_ABILITIES * RAFT_NODE_MEMBERS_MAX]; /* the answers to the probe */
 	size_t capable_count;
 	int64_t probe_at_ms;
 
@@ -147,9 +154,9 @@ void move_text_set(char to[MOVE_TEXT_BYTES], struct pk_bytes text);
 typedef void move_op_f(void *arg, const struct txn_header *header, const struct txn_op *op,
 		       const struct txn_id *ids);
 bool move_each_op(struct pk_bytes entry, move_op_f *each, void *arg);
-/* Returns whether all members have said that they know TXN_MOVE. Asks those that have not, and
+/* Returns whether all members have said that they have the ability. Asks those that have not, and
  * names one of them in *silent_id. */
-bool move_probe(struct server *s, uint64_t *silent_id);
+bool move_probe(struct server *s, enum move_ability ability, uint64_t *silent_id);
 
 /* ---- move_command.c: inside an entry ---- */
 /* Applies a command. Returns NULL, or the reason for a refusal, which is borrowed until the next

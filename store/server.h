@@ -96,6 +96,8 @@ struct server_owner {
 	void (*close)(void *io, bool flush, const char *reason);
 	void (*pause)(void *io, bool paused);            /* reading from it */
 	void (*widen)(void *io, size_t frame_bytes_max); /* in place of jute.maxbuffer */
+	/* Writes the id of the client's certificate, if that is one of trust/client.h. May be NULL. */
+	bool (*certificate_id)(void *io, char id[TRUST_NODE_ID_BYTES]);
 	/* The client is root or the server's user on this machine, who can read its files anyway.
 	 * Needed only with migrate_local. */
 	bool (*is_local_admin)(void *io);

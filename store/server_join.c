@@ -160,8 +160,10 @@ static bool may_come(const struct server *s, uint64_t zxid)
 
 static void ahead_close(struct conn *c)
 {
-	conn_close(c, false,
-		   "the client has seen a later state than is here: it must try another server");
+	conn_refuse(c, false, REFUSED_AHEAD,
+		    "client_zxid=%#" PRIx64 " server_zxid=%#" PRIx64
+		    " note=\"if all servers refuse it, it remembers another cluster: restart it\"",
+		    c->seen_zxid, last_zxid(c->server));
 }
 
 static void session_ask(struct conn *c);

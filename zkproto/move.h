@@ -20,7 +20,8 @@
  *     between two stores  A: OFFER, then B as above. A follows B from the marker on; HAND_OVER on A
  *                         is the way back. DETACH on the owner ends it
  *     import              LOAD, LOAD_SNAPSHOT ..., LOAD_TXNS ..., LOAD_END
- *     export              DUMP, until the piece is the last
+ *     export, backup      DUMP, until the piece is the last
+ *     restore             RESTORE ...
  */
 #ifndef PK_ZKPROTO_MOVE_H
 #define PK_ZKPROTO_MOVE_H
@@ -67,6 +68,12 @@ enum zk_move_op {
 	/* The server connects to the other store as its follower would. The body is empty while the trial runs,
 	 * so ask again; then it is ZK_MOVE_ACCEPTED, or the reason of the failure. */
 	ZK_MOVE_TRY_FOLLOW = 18,
+	/* int64 zxid as for RAISE_EPOCH, then items of zkproto/restore.h. The store goes on serving. It must be ALONE, and all its
+	 * servers must be up and know the request. */
+	ZK_MOVE_RESTORE = 19,
+	/* Asks one server who is connected. The body has a line for each session that is not a daemon's or an administrator's:
+	 * "ADDRESS SESSION CERTIFICATE SCHEMES". CERTIFICATE is an id of trust/client.h, or "-". SCHEMES has commas. */
+	ZK_MOVE_LOGINS = 20,
 };
 
 enum zk_move_flag {
