@@ -81,19 +81,22 @@ static void write_full_resources(const struct view *v, const struct agent *g, st
 			 "offered_resources_full");
 }
 
+static void write_listed(const struct view *v, const struct agent *g, bool full, struct document *d)
+{
+	pk_json_object(&d->json, NULL);
+	state_write_agent(v, g, d);
+	if (full)
+		write_full_resources(v, g, d);
+	pk_json_end(&d->json);
+	document_flush(d);
+}
+
 void state_write_agent_lists(const struct view *v, const char *id, bool full, struct document *d)
 {
 	pk_json_array(&d->json, "slaves");
-	for (const struct agent *g = v->master->agents; g != NULL; g = g->hh.next) {
-		if (!view_lists_agent(g) || !state_selects(id, g->id))
-			continue;
-		pk_json_object(&d->json, NULL);
-		state_write_agent(v, g, d);
-		if (full)
-			write_full_resources(v, g, d);
-		pk_json_end(&d->json);
-		document_flush(d);
-	}
+	for (const struct agent *g = v->master->agents; g != NULL; g = g->hh.next)
+		if (view_lists_agent(g) && state_selects(id, g->id))
+			write_listed(v, g, full, d);
 	pk_json_end(&d->json);
 	pk_json_array(&d->json, "recovered_slaves");
 	for (const struct agent *g = v->master->agents; g != NULL; g = g->hh.next) {
@@ -107,9 +110,26 @@ void state_write_agent_lists(const struct view *v, const char *id, bool full, st
 	pk_json_end(&d->json);
 }
 
+static bool has_volume(const struct agent *g)
+{
+	for (size_t k = 0; k < g->total.count; k++)
+		if (g->total.all[k].kind->volume != NULL)
+			return true;
+	return false;
+}
+
+/* With ?resources=volumes only the agents that have a persistent volume are listed. */
 void state_write_agents(const struct view *v, const struct state_query *q, struct document *d)
 {
-	state_write_agent_lists(v, q->slave_id, true, d);
+	if (q->resources == NULL || strcmp(q->resources, "volumes") != 0) {
+		state_write_agent_lists(v, q->slave_id, true, d);
+		return;
+	}
+	pk_json_array(&d->json, "slaves");
+	for (const struct agent *g = v->master->agents; g != NULL; g = g->hh.next)
+		if (view_lists_agent(g) && state_selects(q->slave_id, g->id) && has_volume(g))
+			write_listed(v, g, true, d);
+	pk_json_end(&d->json);
 }
 
 /* ---- the registry ---------------------------------------------------------------------------- */
