@@ -14,6 +14,7 @@
 
 #include "agent/agent.h"
 #include "agent/oversubscription.h"
+#include "base/backoff.h"
 #include "base/log.h"
 #include "base/rng.h"
 #include "mesosproto/fields.h"
@@ -126,6 +127,7 @@ struct agent {
 	struct resources total; /* the configured resources, with all operations applied */
 	Checkpoint__Resources *converted;
 	struct ag_retry operations_retry;
+	struct pk_backoff refusals; /* of changes to reservations, since the last success */
 	Mesos__UUID *resource_version;
 	struct ag_slack slack;
 };

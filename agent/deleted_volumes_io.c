@@ -8,16 +8,18 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "agent/volumes/table_io.h"
+#include "agent/volumes/pull_io.h"
 #include "api/value.h"
 #include "base/file.h"
 #include "container/sys.h"
 #include "container/volumes.h"
+#include "framework/volume_rules.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/json.h"
 
 #define DELETED_FORMAT 1
 #define REVIEW_MS      2000
+#define STORE_CLOCK_MS 60000
 
 struct deleted_volumes {
 	struct agent_server *server;
@@ -26,6 +28,9 @@ struct deleted_volumes {
 	json_t *kept; /* records, the oldest first; in memory they also get `bytes` and `device` */
 	json_t *doomed; /* records whose data is to be erased */
 	int64_t last_key;
+	struct volume_clock clock;
+	char *clock_file;
+	int64_t stored_ms; /* the count in that file */
 	struct net_timer *review;
 	struct {                /* the one piece of work on the pool */
 		json_t *record; /* NULL: none */
@@ -158,80 +163,53 @@ static void erase(struct deleted_volumes *d, size_t index)
 
 /* ---- choosing what to erase ---- */
 
-static bool is_on(const json_t *record, const json_t *device)
+static bool is_short(const struct deleted_volumes *d, const char *path)
 {
-	return device == NULL || json_equal(value_at(record, "device"), device);
-}
-
-/* Returns the sum of the record's team, which is its top-level group. */
-static json_t *sum_of(json_t *sums, const json_t *record)
-{
-	struct pk_bytes team = group_path_top(value_text_or(record, "owner", "/"));
-	char *name = pk_strndup((const char *)team.data, team.len);
-	json_t *sum = value_ensure(sums, name, json_integer(0));
-
-	free(name);
-	return sum;
-}
-
-/* Erases the oldest volume of the team that has the most bytes on the device, or for NULL the most volumes. A
- * volume that is being undeleted comes last. */
-static void erase_early(struct deleted_volumes *d, const json_t *device, const char *why)
-{
-	json_auto_t *sums = json_object();
-	json_int_t greatest = -1;
-	size_t index, chosen = 0;
-	json_t *record;
-
-	json_array_foreach (d->kept, index, record) {
-		json_t *sum = sum_of(sums, record);
-
-		if (is_on(record, device))
-			json_integer_set(sum,
-					 json_integer_value(sum) + 1 +
-						 (device != NULL ? value_int(record, "bytes") : 0));
-	}
-	json_array_foreach (d->kept, index, record) {
-		json_int_t use = value_flag(record, "undelete")
-					 ? 0
-					 : json_integer_value(sum_of(sums, record));
-
-		if (is_on(record, device) && use > greatest) {
-			greatest = use;
-			chosen = index;
-		}
-	}
-	record = json_array_get(d->kept, chosen);
-	LOG_WARN("volume.erased_early", "id=\"%s\" owner=\"%s\" why=\"%s\"",
-		 value_str(record, "id"), value_str(record, "owner"), why);
-	erase(d, chosen);
-}
-
-/* Returns the device of a kept volume whose disk is short of blocks or inodes, or NULL. */
-static const json_t *short_device(const struct deleted_volumes *d)
-{
-	const json_t *checked = NULL;
 	struct statvfs disk;
-	json_t *record;
-	size_t index;
 
-	json_array_foreach (d->kept, index, record) {
-		if ((checked != NULL && is_on(record, checked)) ||
-		    statvfs(value_str(record, "disk"), &disk) != 0)
-			continue;
-		checked = value_at(record, "device");
-		if ((double)disk.f_bfree < d->headroom * (double)disk.f_blocks ||
-		    (double)disk.f_ffree < d->headroom * (double)disk.f_files)
-			return checked;
-	}
-	return NULL;
+	return statvfs(path, &disk) == 0 &&
+	       ((double)disk.f_bfree < d->headroom * (double)disk.f_blocks ||
+		(double)disk.f_ffree < d->headroom * (double)disk.f_files);
 }
 
-static int64_t expires_ms(const struct deleted_volumes *d, const json_t *record)
+/* A count that is lost only keeps the data longer, so the file is not synced. */
+static int64_t counted_ms(struct deleted_volumes *d)
 {
-	double ms = value_real(record, "deleted_ms") + (double)d->server->o.keep_volumes_ms;
+	volume_clock_advance(&d->clock, net_now_ms(d->server->loop));
+	if (d->clock.counted_ms >= d->stored_ms + STORE_CLOCK_MS) {
+		char *text = pk_asprintf("%" PRId64 "\n", d->clock.counted_ms);
 
-	return ms > 0 && ms < (double)INT64_MAX ? (int64_t)ms : 0;
+		pk_ignore(pk_file_replace(d->clock_file, pk_bytes_str(text), 0600, false, NULL),
+			  "it is written again soon");
+		d->stored_ms = d->clock.counted_ms;
+		free(text);
+	}
+	return d->clock.counted_ms;
+}
+
+static struct volume_erasure choose_erasure(const struct deleted_volumes *d)
+{
+	struct deleted_volume *all = pk_alloc((json_array_size(d->kept) + 1) * sizeof(*all));
+	json_t *record;
+	size_t k;
+
+	json_array_foreach (d->kept, k, record) {
+		all[k] = (struct deleted_volume){ .team = group_path_top(
+							  value_text_or(record, "owner", "/")),
+						  .device = (uint64_t)value_int(record, "device"),
+						  .bytes = value_int(record, "bytes"),
+						  .is_marked = value_flag(record, "undelete"),
+						  .deleted_ms = value_int(record, "counted_ms"),
+						  .marked_ms = value_int(record, "marked_ms") };
+		all[k].disk_is_short = k > 0 && all[k - 1].device == all[k].device
+					       ? all[k - 1].disk_is_short
+					       : is_short(d, value_str(record, "disk"));
+	}
+	struct volume_erasure chosen = volume_choose_erasure(all, k, d->server->o.keep_volumes_ms,
+							     &d->clock);
+
+	free(all);
+	return chosen;
 }
 
 /* Begins at most one job, so that the disk is measured again before the next volume is erased. */
@@ -241,6 +219,7 @@ static void review(void *owner)
 	json_t *record;
 	size_t index;
 
+	counted_ms(d);
 	if (d->job.record != NULL)
 		return;
 	if (json_array_size(d->doomed) > 0) {
@@ -248,23 +227,25 @@ static void review(void *owner)
 		return;
 	}
 	json_array_foreach (d->kept, index, record) {
-		if (expires_ms(d, record) <= net_wall_ms() && !value_flag(record, "undelete")) {
-			LOG_INFO("volume.expired", "id=\"%s\"", value_str(record, "id"));
-			erase(d, index);
-			return;
-		}
 		if (value_at(record, "bytes") == NULL) {
 			job_begin(d, record, measure_work, measure_done);
 			return;
 		}
 	}
-	const json_t *device = short_device(d);
+	struct volume_erasure chosen = choose_erasure(d);
 
-	if (device != NULL)
-		erase_early(d, device, "less than --gc_disk_headroom of its disk is free");
-	else if (json_array_size(d->kept) > DELETED_VOLUMES_MAX)
-		erase_early(d, NULL, "the agent has too many deleted volumes");
-	else if (json_array_size(d->kept) > 0)
+	record = json_array_get(d->kept, chosen.index);
+	if (chosen.cause == ERASE_EXPIRED)
+		LOG_INFO("volume.expired", "id=\"%s\"", value_str(record, "id"));
+	else if (chosen.cause != ERASE_NOTHING)
+		LOG_WARN("volume.erased_early", "id=\"%s\" owner=\"%s\" why=\"%s\"",
+			 value_str(record, "id"), value_str(record, "owner"),
+			 chosen.cause == ERASE_FOR_SPACE
+				 ? "less than --gc_disk_headroom of its disk is free"
+				 : "the agent has too many deleted volumes");
+	if (chosen.cause != ERASE_NOTHING)
+		erase(d, chosen.index);
+	else if (record != NULL)
 		net_timer_start(d->review, REVIEW_MS, 0);
 }
 
@@ -292,6 +273,27 @@ static void load(struct deleted_volumes *d, const char *name, struct pk_arena *a
 		record_unlink(d, record, suffix + 1);
 }
 
+/* The count has no part in the records of earlier releases, so their time begins now. The same holds for records
+ * that are ahead of the stored count. */
+static void load_clock(struct deleted_volumes *d, struct pk_arena *a)
+{
+	const char *text = sys_read(a, d->clock_file, NULL);
+	int64_t count_ms = text != NULL ? strtoll(text, NULL, 10) : 0;
+	json_t *record;
+	size_t index;
+
+	d->stored_ms = count_ms > 0 && count_ms < INT64_MAX / 4 ? count_ms : 0;
+	d->clock = (struct volume_clock){ d->stored_ms, net_now_ms(d->server->loop) };
+	json_array_foreach (d->kept, index, record) {
+		if (value_at(record, "counted_ms") != NULL &&
+		    (uint64_t)value_int(record, "counted_ms") <= (uint64_t)d->stored_ms)
+			continue;
+		json_object_set_new(record, "counted_ms", json_integer(d->stored_ms));
+		pk_ignore(record_store(d, record, NULL),
+			  "its time then begins again at the next start");
+	}
+}
+
 struct deleted_volumes *deleted_volumes_open(struct agent_server *s, double headroom)
 {
 	struct deleted_volumes *d = pk_alloc(sizeof(*d));
@@ -299,6 +301,8 @@ struct deleted_volumes *deleted_volumes_open(struct agent_server *s, double head
 
 	*d = (struct deleted_volumes){ .server = s,
 				       .dir = pk_asprintf("%s/volumes/deleted", s->work_dir),
+				       .clock_file = pk_asprintf("%s/volumes/deleted.clock",
+								 s->work_dir),
 				       .headroom = headroom,
 				       .kept = json_array(),
 				       .doomed = json_array(),
@@ -307,6 +311,7 @@ struct deleted_volumes *deleted_volumes_open(struct agent_server *s, double head
 
 	for (size_t i = 0; i < names.n_all; i++)
 		load(d, names.all[i], &a);
+	load_clock(d, &a);
 	pk_arena_release(&a);
 	net_timer_start(d->review, 0, 0);
 	return d;
@@ -320,6 +325,7 @@ void deleted_volumes_close(struct deleted_volumes *d)
 	json_decref(d->kept);
 	json_decref(d->doomed);
 	free(d->dir);
+	free(d->clock_file);
 	free(d);
 }
 
@@ -327,9 +333,8 @@ void deleted_volumes_close(struct deleted_volumes *d)
 
 /* Returns owned. `path` is DISK/volumes/roles/ROLE/ID. */
 static json_t *record_new(struct deleted_volumes *d, const Mesos__Resource *volume,
-			  const char *path)
+			  const struct volume *v, const char *path)
 {
-	const struct volume *v = volume_table_find(d->server, path);
 	struct pk_arena a = { 0 };
 	struct pk_buf resource = PK_BUF_INIT;
 	char *volumes = arena_printf(&a, "%s", path);
@@ -350,6 +355,7 @@ static json_t *record_new(struct deleted_volumes *d, const Mesos__Resource *volu
 				   value_string(arena_printf(&a, "%s/deleted/%s", volumes, key)),
 				   "home", value_string(path));
 
+	json_object_set_new(record, "counted_ms", json_integer(counted_ms(d)));
 	if (v != NULL) /* the core's resource has no amount */
 		json_object_set_new(value_at(record, "resource"), "scalar",
 				    json_pack("{sf}", "value", (double)v->size_bytes / (1 << 20)));
@@ -358,14 +364,31 @@ static json_t *record_new(struct deleted_volumes *d, const Mesos__Resource *volu
 	return record;
 }
 
-int deleted_volumes_keep(struct deleted_volumes *d, const Mesos__Resource *volume, const char *path,
-			 struct pk_err *err)
+/* Returns the circumstances of a removal of the volume's data now. `v` may be NULL. */
+static struct volume_removal removal_of(const struct deleted_volumes *d, const struct volume *v)
 {
-	json_auto_t *record = record_new(d, volume, path);
-	bool is_unfinished_copy = volume_table_destroying(d->server, path);
+	return (struct volume_removal){ .keep_ms = d->server->o.keep_volumes_ms,
+					.deleted_count = json_array_size(d->kept),
+					.is_unfinished_copy = v != NULL &&
+							      volume_is_unfinished_copy(v),
+					.is_file_system = v != NULL && volume_is_file_system(v),
+					.disk_is_short = v != NULL && is_short(d, v->path) };
+}
 
-	if (is_unfinished_copy || d->server->o.keep_volumes_ms == 0 || !sys_exists(path))
-		return 0;
+void deleted_volumes_write_promise(const struct deleted_volumes *d, const struct volume *v,
+				   struct pk_json *j)
+{
+	struct volume_removal removal = removal_of(d, v);
+
+	pk_json_object(j, "undelete");
+	pk_json_int(j, "keep_ms", removal.keep_ms);
+	pk_json_int(j, "free_percent", (int64_t)(d->headroom * 100 + 0.5));
+	pk_json_str(j, "obstacle", volume_undelete_obstacle(&removal));
+	pk_json_end(j);
+}
+
+static int keep(struct deleted_volumes *d, json_t *record, const char *path, struct pk_err *err)
+{
 	if (pk_dir_make(d->dir, 0700, err) == 0 &&
 	    pk_dir_make(value_str(record, "disk"), 0700, err) == 0 &&
 	    record_store(d, record, err) == 0 && move(path, value_str(record, "data"), err) == 0) {
@@ -378,6 +401,32 @@ int deleted_volumes_keep(struct deleted_volumes *d, const Mesos__Resource *volum
 		return err->code;
 	LOG_WARN("volume.erased_early", "id=\"%s\" why=\"%s\"", value_str(record, "id"), err->text);
 	return 0;
+}
+
+int deleted_volumes_keep(struct deleted_volumes *d, const Mesos__Resource *volume, const char *path,
+			 struct pk_err *err)
+{
+	const struct volume *v = volume_table_find(d->server, path);
+	json_auto_t *record = record_new(d, volume, v, path);
+	struct volume_removal removal = removal_of(d, v);
+
+	volume_table_destroying(d->server, path);
+	return volume_keeps_data(&removal) && sys_exists(path) ? keep(d, record, path, err) : 0;
+}
+
+int deleted_volumes_keep_replaced(struct deleted_volumes *d, const struct volume *v,
+				  const char *data, struct pk_err *err)
+{
+	struct volume_removal removal = removal_of(d, v);
+
+	removal.is_replacement = true;
+	removal.is_empty = volume_directory_is_empty(data);
+	if (!volume_keeps_data(&removal))
+		return 0;
+	json_auto_t *record = record_new(d, v->resource, v, v->path);
+
+	json_object_set_new(record, "replaced", json_true());
+	return keep(d, record, data, err);
 }
 
 int deleted_volumes_restore(struct deleted_volumes *d, const char *path, struct pk_err *err)
@@ -406,8 +455,8 @@ static bool sees(const struct request *q, const json_t *record)
 
 void deleted_volumes_route_list(void *owner, const struct request *q)
 {
-	static const char *const shown[] = { "key",        "id",    "owner",   "resource",
-					     "deleted_ms", "bytes", "undelete" };
+	static const char *const shown[] = { "key",        "id",    "owner",    "resource",
+					     "deleted_ms", "bytes", "undelete", "replaced" };
 	const struct deleted_volumes *d = ((struct agent_server *)owner)->deleted_volumes;
 	json_auto_t *answer = json_pack("{sI s[]}", "keep_ms",
 					(json_int_t)d->server->o.keep_volumes_ms, "volumes");
@@ -418,7 +467,12 @@ void deleted_volumes_route_list(void *owner, const struct request *q)
 	json_array_foreach (d->kept, index, record) {
 		if (!sees(q, record))
 			continue;
-		json_t *view = json_pack("{sI}", "expires_ms", (json_int_t)expires_ms(d, record));
+		int64_t left_ms = d->server->o.keep_volumes_ms -
+				  (d->clock.counted_ms - value_int(record, "counted_ms"));
+		json_t *view = json_pack("{sI}", "expires_ms",
+					 (json_int_t)(left_ms < INT64_MAX / 2
+							      ? net_wall_ms() + left_ms
+							      : INT64_MAX));
 
 		for (size_t k = 0; k < PK_COUNT(shown); k++)
 			json_object_set(view, shown[k], value_at(record, shown[k]));
@@ -451,6 +505,52 @@ static json_t *find_for_change(const struct deleted_volumes *d, const struct req
 	return NULL;
 }
 
+/* The record then stands for the volume's present data. It is renewed first, so that neither data can expire early. */
+static int exchange(struct deleted_volumes *d, size_t index, struct volume *v, struct pk_err *err)
+{
+	json_t *record = json_array_get(d->kept, index);
+
+	json_object_del(record, "bytes");
+	json_object_update_new(record, json_pack("{sI sI sb sb ss}", "deleted_ms",
+						 (json_int_t)net_wall_ms(), "counted_ms",
+						 (json_int_t)counted_ms(d), "replaced", true,
+						 "undelete", false, "owner", v->owner));
+	if (record_store(d, record, err) != 0)
+		return err->code;
+	if (renameat2(AT_FDCWD, value_str(record, "data"), AT_FDCWD, v->path, RENAME_EXCHANGE) != 0)
+		return pk_err_sys(err, errno, "exchange %s and %s", value_str(record, "data"),
+				  v->path);
+	volume_end_copies(v, "deleted data has replaced that of the volume");
+	v->measure_ms = 0;
+	json_array_append(d->kept, record);
+	json_array_remove(d->kept, index);
+	LOG_INFO("volume.undeleted", "path=\"%s\"", v->path);
+	return pk_dir_sync(value_str(record, "disk"), err);
+}
+
+static void undelete_in_place(struct deleted_volumes *d, const struct request *q, size_t index)
+{
+	struct volume *v = volume_table_find(d->server,
+					     value_str(json_array_get(d->kept, index), "home"));
+	const char *replace = net_http_query(q->http, "replace");
+	struct pk_err err = PK_ERR_INIT;
+
+	if (v == NULL || replace == NULL || strcmp(replace, "true") != 0)
+		request_refuse(q, 409,
+			       "The agent has a volume with this id again: --replace exchanges "
+			       "their data.");
+	else if (!caller_may(q->caller, RIGHT_SERVICE_DELETE, v->owner))
+		request_forbid(q, "deleted_volume", v->owner,
+			       "The volume belongs to another group by now.");
+	else if (volume_is_in_use(v) || !LIST_EMPTY(&v->streams))
+		request_refuse(q, 409,
+			       "A task or a transfer still uses the volume: stop its app first.");
+	else if (exchange(d, index, v, &err) != 0)
+		request_refuse(q, 500, err.text);
+	else
+		answer_text(q->http, 200, "");
+}
+
 void deleted_volumes_route_undelete(void *owner, const struct request *q)
 {
 	struct deleted_volumes *d = ((struct agent_server *)owner)->deleted_volumes;
@@ -462,10 +562,10 @@ void deleted_volumes_route_undelete(void *owner, const struct request *q)
 	if (record == NULL)
 		return;
 	if (marks && sys_exists(value_str(record, "home"))) {
-		request_refuse(q, 409,
-			       "The agent has a volume with this id again: delete that first.");
+		undelete_in_place(d, q, index);
 		return;
 	}
+	value_ensure(record, "marked_ms", json_integer(counted_ms(d)));
 	json_object_set_new(record, "undelete", json_boolean(marks));
 	if (record_store(d, record, &err) == 0) {
 		answer_text(q->http, 200, "");

@@ -6,6 +6,9 @@
 
 #define OUTCOME(name) MESOS__OPERATION_STATE__OPERATION_##name
 
+#define REFUSAL_PAUSE_MS_MIN 500
+#define REFUSAL_PAUSE_MS_MAX 10000 /* updates and kills wait meanwhile */
+
 int ag_total_with(struct agent *a, Mesos__Resource *const *converted, size_t count,
 		  struct resources *total, struct pk_err *err)
 {
@@ -92,14 +95,19 @@ static int commit(struct agent *a, const struct resources *total, Mesos__Operati
 	heap_message_free(a->converted);
 	a->converted = copy;
 	resources_copy(&a->total, total);
+	pk_backoff_reset(&a->refusals);
 	return 0;
 }
 
-/* The master has counted on the change. Registering again shows it the truth. */
+/* The master has counted on the change. Registering again shows it the truth. Our master then repeats the change,
+ * which fails again while the disk is full, so the pauses grow. */
 static void diverged(struct agent *a, const struct pk_err *err)
 {
 	ag_note(a, PK_LOG_ERROR, "resources.refused", "error=\"%s\"", err->text);
 	ag_register_again(a);
+	a->refusals.least_ms = REFUSAL_PAUSE_MS_MIN;
+	a->refusals.most_ms = REFUSAL_PAUSE_MS_MAX;
+	a->register_ms += pk_backoff_next(&a->refusals, &a->rng);
 }
 
 void ag_on_checkpoint_resources(struct agent *a, const struct ag_message *in)

@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "agent/deleted_volumes_io.h"
 #include "agent/volumes/persistent.h"
 #include "base/exposition.h"
 
@@ -82,6 +83,7 @@ void fullness_free(struct fullness *f)
 
 void fullness_route(void *owner, const struct request *q)
 {
+	const char *asked = net_http_query(q->http, "undelete");
 	struct pk_buf body = PK_BUF_INIT;
 	struct pk_json j = { .out = &body };
 
@@ -98,6 +100,8 @@ void fullness_route(void *owner, const struct request *q)
 		pk_json_int(&j, "size_bytes", v->size_bytes);
 		if (v->used_bytes >= 0)
 			pk_json_int(&j, "used_bytes", v->used_bytes);
+		if (asked != NULL && strcmp(asked, v->id) == 0)
+			deleted_volumes_write_promise(v->server->deleted_volumes, v, &j);
 		pk_json_end(&j);
 	}
 	pk_json_end(&j);

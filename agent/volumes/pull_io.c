@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "agent/volumes/stream_io.h"
 #include "api/client_io.h"
@@ -22,6 +23,7 @@ struct volume_pull {
 	struct net_http_call *call;
 	unsigned status; /* of the sender's answer */
 	int64_t heard_ms;
+	bool writes; /* changes have arrived for an original */
 	struct net_http_req *waiter;
 	struct net_timer *timer;
 	int64_t bytes, files;
@@ -40,6 +42,24 @@ static bool has_state(const struct volume *v, const char *name)
 bool volume_is_unfinished_copy(const struct volume *v)
 {
 	return has_state(v, "incoming");
+}
+
+/* Marks the volume as a copy, durably. A late request cannot take the mark "verified" away. */
+static int mark_copy(const struct volume *v, bool verified, struct pk_err *err)
+{
+	struct pk_arena a = { 0 };
+
+	if (!has_state(v, "incoming"))
+		return has_state(v, "verified") ? 0 : volume_mark(v, "incoming", "", err);
+	if (!verified)
+		return 0;
+	const char *incoming = volume_state_file(v, "incoming", &a);
+	int rc = rename(incoming, volume_state_file(v, "verified", &a)) == 0
+			 ? pk_dir_sync(v->state_dir, err)
+			 : pk_err_sys(err, errno, "rename %s", incoming);
+
+	pk_arena_release(&a);
+	return rc;
 }
 
 static void note_progress(struct volume_pull *p)
@@ -128,6 +148,15 @@ static void on_head(void *owner, const struct net_http_answer *a)
 	((struct volume_pull *)owner)->status = a->status;
 }
 
+/* An original stays usable until the first change arrives. */
+static int begin_writing(struct volume_pull *p)
+{
+	if (p->writes || !value_flag(p->order, "back"))
+		return 0;
+	p->writes = true;
+	return volume_mark(p->volume, "incoming", "", &p->err);
+}
+
 static void on_changes(void *owner, struct pk_bytes piece)
 {
 	struct volume_pull *p = owner;
@@ -138,6 +167,8 @@ static void on_changes(void *owner, struct pk_bytes piece)
 
 		interrupt(p, refusal);
 		free(refusal);
+	} else if (begin_writing(p) != 0) {
+		finish(p);
 	} else if (!helper_write(p->helper, piece)) {
 		net_http_call_pause(p->call);
 	}
@@ -190,26 +221,6 @@ static void on_helper_drain(void *owner)
 		net_http_call_resume(p->call);
 }
 
-/* Marks the volume as a copy, durably. A late request cannot take the mark "verified" away. */
-static int mark_copy(const struct volume *v, bool verified, struct pk_err *err)
-{
-	struct pk_arena a = { 0 };
-
-	if (has_state(v, "verified") || (!verified && has_state(v, "incoming")))
-		return 0;
-	const char *incoming = volume_state_file(v, "incoming", &a);
-	int rc = pk_dir_make(v->state_dir, 0700, err);
-
-	if (rc == 0 && !verified)
-		rc = pk_file_replace(incoming, PK_BYTES_NONE, 0600, true, err);
-	else if (rc == 0)
-		rc = rename(incoming, volume_state_file(v, "verified", &a)) == 0
-			     ? pk_dir_sync(v->state_dir, err)
-			     : pk_err_sys(err, errno, "rename %s", incoming);
-	pk_arena_release(&a);
-	return rc;
-}
-
 static void on_helper_end(void *owner, const struct pk_err *err)
 {
 	struct volume_pull *p = owner;
@@ -232,16 +243,22 @@ static int start(struct volume_pull *p, struct pk_arena *a, struct pk_err *err)
 	};
 	struct transfer_job job = { 0 };
 
-	if (volume_is_in_use(v) || volume_is_importing(v) ||
-	    !(has_state(v, "incoming") || has_state(v, "verified") || volume_is_empty(v)))
+	bool back = value_flag(p->order, "back");
+	bool may_overwrite = back ? has_state(v, "sent")
+				  : has_state(v, "incoming") || has_state(v, "verified") ||
+					     volume_directory_is_empty(v->path);
+
+	if (volume_is_in_use(v) || volume_is_importing(v) || !may_overwrite)
 		return pk_err_set(err, PK_EEXIST,
 				  "%s has data of its own, which a copy must not overwrite",
 				  v->path);
 	if (api_client_open(&p->sender, s->loop, value_str(p->order, "address"), &opts, err) != 0 ||
-	    mark_copy(v, false, err) != 0 ||
+	    (!back && mark_copy(v, false, err) != 0) ||
 	    sys_mkdirs(volume_state_file(v, "index", a), 0700, err) != 0 ||
 	    volume_prepare_job(v, false, &job, a, err) != 0)
 		return err->code;
+	if (back)
+		pk_ignore(unlink(job.scratch), "the index that it had as a sender need not exist");
 	p->helper = helper_start(s->loop, value_flag(p->order, "last") ? "receive-last" : "receive",
 				 &job, &ops, p, err);
 	return p->helper != NULL ? 0 : err->code;

@@ -233,7 +233,7 @@ void volume_route_import(void *owner, const struct request *q)
 	if (!LIST_EMPTY(&v->streams)) {
 		request_refuse(q, 409,
 			       "The volume is being exported or moved: try again afterwards.");
-	} else if (!has_flag(q, "replace") && !volume_is_empty(v)) {
+	} else if (!has_flag(q, "replace") && !volume_directory_is_empty(v->path)) {
 		request_refuse(q, 412,
 			       "The volume is not empty. With replace=true its files are deleted.");
 	} else {
@@ -256,6 +256,9 @@ void volume_route_ticket(void *owner, const struct request *q)
 	random_bytes(owner, secret, sizeof(secret));
 	v->ticket.until_ms = net_now_ms(v->server->loop) + TICKET_MS;
 	v->ticket.last = has_flag(q, "last");
+	if (v->ticket.last)
+		pk_ignore(volume_mark(v, "sent", "", &PK_ERR_INIT),
+			  "a volume must be able to leave a full disk, even if it cannot return");
 	pk_json_object(&j, NULL);
 	pk_json_str(&j, "ticket", pk_hex_text(pk_bytes(secret, sizeof(secret)), v->ticket.text));
 	pk_json_int(&j, "used_bytes", MAX(v->used_bytes, 0));

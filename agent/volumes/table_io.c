@@ -1,15 +1,18 @@
 #include "agent/volumes/table_io.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/deleted_volumes_io.h"
 #include "agent/isolation_io.h"
 #include "agent/volumes/fullness_io.h"
 #include "agent/volumes/persistent.h"
 #include "agent/volumes/pull_io.h"
 #include "agent/volumes/stream_io.h"
 #include "base/encode.h"
+#include "base/file.h"
 #include "container/group_ids.h"
 #include "container/sys.h"
 #include "mesosproto/group_path.h"
@@ -50,11 +53,41 @@ static const char *import_path(const struct volume *v, struct pk_arena *a)
 			    role);
 }
 
+int volume_mark(const struct volume *v, const char *name, const char *text, struct pk_err *err)
+{
+	struct pk_arena a = { 0 };
+	int rc = pk_dir_make(v->state_dir, 0700, err);
+
+	if (rc == 0)
+		rc = pk_file_replace(volume_state_file(v, name, &a), pk_bytes_str(text), 0600, true,
+				     err);
+	pk_arena_release(&a);
+	return rc;
+}
+
+static const char *inode_of(const char *path, struct pk_arena *a)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 ? arena_printf(a, "%llu", (unsigned long long)st.st_ino) : "";
+}
+
+/* The inode tells whether the two directories were exchanged, also after a crash. */
 void volume_discard_import(const struct volume *v)
 {
 	struct pk_arena a = { 0 };
+	struct pk_err err = PK_ERR_INIT;
+	const char *path = import_path(v, &a), *mark = volume_state_file(v, "replacing", &a);
+	const char *before = sys_read(&a, mark, NULL);
 
-	discard(v, import_path(v, &a));
+	if (text_set(before) && strcmp(before, inode_of(path, &a)) == 0 &&
+	    deleted_volumes_keep_replaced(v->server->deleted_volumes, v, path, &err) != 0) {
+		LOG_ERROR("volume.not_kept",
+			  "path=\"%s\" error=\"%s\" note=\"the data stays there\"", path, err.text);
+	} else {
+		discard(v, path);
+		pk_ignore(unlink(mark), "only an import makes it");
+	}
 	pk_arena_release(&a);
 }
 
@@ -74,9 +107,19 @@ static void set_owner(struct volume *v, const char *owner)
 	pk_arena_release(&a);
 }
 
-bool volume_is_empty(const struct volume *v)
+bool volume_is_file_system(const struct volume *v)
 {
-	DIR *dir = opendir(v->path);
+	const Mesos__Resource__DiskInfo__Source *source = v->resource->disk->source;
+	struct statx st;
+
+	return (source != NULL && source->mount != NULL) ||
+	       (statx(AT_FDCWD, v->path, 0, 0, &st) == 0 &&
+		(st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
+}
+
+bool volume_directory_is_empty(const char *path)
+{
+	DIR *dir = opendir(path);
 	bool empty = dir != NULL;
 
 	for (const struct dirent *e; empty && (e = readdir(dir)) != NULL;)
@@ -95,6 +138,12 @@ int volume_prepare_job(const struct volume *v, bool import, struct transfer_job 
 
 	job->volume = v->path;
 	job->scratch = import ? import_path(v, a) : volume_state_file(v, "index/files", a);
+	if (import && sys_exists(volume_state_file(v, "replacing", a)))
+		return pk_err_set(err, PK_EIO,
+				  "the data from before the last import could not be kept: see the "
+				  "agent's log");
+	if (import && volume_mark(v, "replacing", inode_of(v->path, a), err) != 0)
+		return err->code;
 	if (!import)
 		pk_ignore(sys_mkdirs(volume_state_file(v, "index", a), 0700, err),
 			  "a sender can do without, and a receiver has made it");
@@ -138,6 +187,7 @@ static void ensure(void *server, const Mesos__Resource *resource, int64_t size_b
 				      .resource = resource,
 				      .id = resource->disk->persistence->id,
 				      .path = pk_strdup(path),
+				      .size_bytes = size_bytes,
 				      .used_bytes = -1 };
 		HASH_ADD_KEYPTR(hh, s->volumes->all, v->path, strlen(path), v);
 		load(v);
@@ -225,6 +275,7 @@ void volume_end_copies(struct volume *v, const char *reason)
 
 	volume_streams_end(v, false, reason);
 	volume_pull_end(v, reason);
+	pk_ignore(unlink(volume_state_file(v, "sent", &a)), "only a move makes it");
 	if (unlink(volume_state_file(v, "incoming", &a)) == 0 ||
 	    unlink(volume_state_file(v, "verified", &a)) == 0)
 		discard(v, volume_state_file(v, "index", &a));
@@ -240,28 +291,31 @@ int volume_table_launching(struct agent_server *s, const struct agent_run *run, 
 		if (volume_is_importing(v))
 			return pk_err_set(err, PK_ESTATE,
 					  "An archive is being imported into the volume %s", v->id);
+		if (volume_is_unfinished_copy(v))
+			return pk_err_set(err, PK_ESTATE,
+					  "The volume %s is the unfinished copy of a move", v->id);
+		if (!sys_exists(v->path))
+			return pk_err_set(
+				err, PK_ESTATE,
+				"The directory of the volume %s is missing: is its disk mounted?",
+				v->id);
 		volume_end_copies(v, "a task has begun to use the volume");
 		set_owner(v, group_path_of(run->executor->labels));
 	}
 	return 0;
 }
 
-bool volume_table_destroying(struct agent_server *s, const char *path)
+void volume_table_destroying(struct agent_server *s, const char *path)
 {
-	struct pk_arena a = { 0 };
 	struct volume *v = NULL;
 
 	if (s->volumes != NULL)
 		HASH_FIND_STR(s->volumes->all, path, v);
 	if (v == NULL)
-		return false;
-	bool unfinished = sys_exists(volume_state_file(v, "incoming", &a));
-
-	discard(v, v->state_dir);
+		return;
 	volume_discard_import(v);
+	discard(v, v->state_dir);
 	volume_free(s->volumes, v, "the volume was destroyed");
-	pk_arena_release(&a);
-	return unfinished;
 }
 
 static bool parameter_is(const struct request *q, const char *name, const char *text, bool absent)

@@ -7,6 +7,8 @@
  *     owner     a link to the group path of the last task that had the volume
  *     incoming  the volume is the unfinished copy of a move
  *     verified  the volume is a finished copy that no task has had yet
+ *     sent      the volume is the original of a move, and no task has had it since the last pass
+ *     replacing the inode of the volume's directory at the start of an import
  *     index/    transfer/index_io.h; removed at each start, because a power cut can outdate it
  */
 #ifndef PK_AGENT_TABLE_IO_H
@@ -46,23 +48,28 @@ struct volume *volume_table_first(struct agent_server *s);
  * then, so volume_table_first would enter the destroyed ones again. */
 struct volume *volume_table_find(struct agent_server *s, const char *path);
 
-/* Ends the copies from and to the volumes of a launch. PK_ESTATE: an import into one of them is under way. */
+/* Ends the copies from and to the volumes of a launch. PK_ESTATE: the data of one of them is not whole. */
 PK_CHECKED int volume_table_launching(struct agent_server *s, const struct agent_run *run,
 				      struct pk_err *err);
-/* Ends the transfers of a volume that is being destroyed. Returns whether it is only an unfinished copy. */
-bool volume_table_destroying(struct agent_server *s, const char *path);
+/* Ends the transfers of a volume that is being destroyed. */
+void volume_table_destroying(struct agent_server *s, const char *path);
 
 /* Returns the volume that the parameters id and role name, if the caller may do that to its owner. Otherwise the
  * request has been answered. */
 struct volume *volume_of_request(const struct request *q, enum acl_action action);
 bool volume_is_in_use(const struct volume *v);
-bool volume_is_empty(const struct volume *v);
+bool volume_directory_is_empty(const char *path);
+/* Returns whether the volume's directory cannot be renamed, like that of a MOUNT disk. */
+bool volume_is_file_system(const struct volume *v);
+/* Writes a file in the volume's directory of state, durably. */
+PK_CHECKED int volume_mark(const struct volume *v, const char *name, const char *text,
+			   struct pk_err *err);
 /* Returns the path of a file in the volume's directory of state, in the arena. */
 const char *volume_state_file(const struct volume *v, const char *name, struct pk_arena *a);
 /* Fills the paths and the first id of a job, which is an import or else a pass. They live in the arena. */
 PK_CHECKED int volume_prepare_job(const struct volume *v, bool import, struct transfer_job *job,
 				  struct pk_arena *a, struct pk_err *err);
-/* Removes what an import has left beside the volume. */
+/* Clears what an import has left beside the volume. The volume's former content becomes a deleted volume. */
 void volume_discard_import(const struct volume *v);
 /* Ends the copies from and to the volume, and lets no later one overwrite it. */
 void volume_end_copies(struct volume *v, const char *reason);
