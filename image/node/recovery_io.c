@@ -4,28 +4,19 @@
 #include "base/mem.h"
 #include "node/authority_impl.h"
 #include "node/etc.h"
+#include "node/recovery.h"
 
 #define CONNECT_MS 5000
-#define STEP_MS    180000
-#define WORKERS_MS 45000 /* a worker may first wait for each lost machine */
-
-enum recovery_step {
-	STEP_ASK,
-	STEP_TOOLS, /* systemctl or paddock-store runs */
-	STEP_REVOKE,
-	STEP_SERVE,
-	STEP_AGENTS,
-	STEP_WORKERS,
-};
 
 struct recovery {
 	struct net_http_req *request;
-	enum recovery_step step;
-	int64_t deadline_ms;
+	struct recovery_state state;
 	json_t *lost; /* [machine]; those of the trust document have an "id" */
 	struct connection *connections;
-	size_t connecting, removed;
-	struct pk_err err, agent_err;
+	size_t connecting;
+	bool program_runs;
+	struct pk_err failure; /* of the present step */
+	struct pk_err agent_err;
 };
 
 /* An attempt to connect to one port of a lost machine. */
@@ -56,31 +47,14 @@ static void finish(struct node *n)
 {
 	struct recovery *x = n->recovery;
 
-	if (x->err.code != 0)
-		api_fail(x->request, &x->err);
+	if (x->state.err.code != 0)
+		api_fail(x->request, &x->state.err);
 	else
 		api_json(x->request,
 			 json_pack("{s:s, s:b, s:O, s:o, s:o}", "name", seed_text(n->seed, "name"),
 				   "secure", authority_secure(n), "lost", x->lost, "unreached",
 				   unreached(n), "agent_problem", value_string(x->agent_err.text)));
 	recovery_release(n);
-}
-
-static void enter(struct node *n, enum recovery_step step)
-{
-	n->recovery->step = step;
-	n->recovery->deadline_ms = net_now_ms(n->machine.loop) +
-				   (step == STEP_WORKERS ? WORKERS_MS : STEP_MS);
-}
-
-static bool is_late(const struct node *n)
-{
-	return net_now_ms(n->machine.loop) >= n->recovery->deadline_ms;
-}
-
-static bool serves_alone(const struct node *n)
-{
-	return n->store_mode != NULL && value_count(n->state, "members") == 1;
 }
 
 /* ---- who is lost ---- */
@@ -113,7 +87,7 @@ static void on_connected(void *owner)
 {
 	struct connection *c = owner;
 
-	pk_err_set(&c->recovery->err, PK_ESTATE,
+	pk_err_set(&c->recovery->failure, PK_ESTATE,
 		   "%s still answers at %s, port %u, so nothing was changed. Repair that machine, "
 		   "which may bring the majority back, or switch it off",
 		   value_str(c->machine, "name"), value_str(c->machine, "address"), c->port);
@@ -148,28 +122,44 @@ static void ask_lost(struct node *n)
 	}
 }
 
-/* ---- the store ---- */
+/* ---- the steps ---- */
 
-static void on_store_started(void *owner, bool ok, const char *output)
+static void on_program_end(void *owner, bool ok, const char *output)
 {
+	const char *reason = strstr(output, "paddock-store: ");
 	struct node *n = owner;
+	struct recovery *x = n->recovery;
 
-	n->systemctl_calls--;
-	if (!ok && n->recovery->err.code == 0)
-		pk_err_set(&n->recovery->err, PK_EIO, "the store does not start: %s", output);
-	if (n->recovery->err.code != 0)
-		finish(n);
-	else
-		enter(n, STEP_SERVE);
+	x->program_runs = false;
+	if (!ok)
+		pk_err_set(&x->failure, PK_ESTATE, "%s", reason != NULL ? reason : output);
+	if (x->state.step == RECOVERY_STOP_STORE)
+		n->store_mode = NULL;
+	if (x->state.step == RECOVERY_START_STORE)
+		n->systemctl_calls--;
+	recovery_tick(n);
 }
 
-/* The store is also started after a failure, which is reported then. */
-static void start_store(struct node *n)
+static void run_program(struct node *n, const char *const *argv)
 {
-	enter(n, STEP_TOOLS);
-	machine_run(&n->machine,
-		    ARGV("systemctl", "start", "--no-block", pk_daemons[DAEMON_STORE].unit), NULL,
-		    on_store_started, n);
+	n->recovery->program_runs = true;
+	machine_run(&n->machine, argv, NULL, on_program_end, n);
+}
+
+static void stop_store(struct node *n)
+{
+	LOG_WARN("node.recovery", "lost=%zu", json_array_size(n->recovery->lost));
+	n->store_waits = false;
+	n->systemctl_calls++; /* nothing else may start the store until start_store has */
+	run_program(n, ARGV("systemctl", "stop", pk_daemons[DAEMON_STORE].unit));
+}
+
+static void make_only_voter(struct node *n)
+{
+	struct machine_path config = machine_path(&n->machine,
+						  etc_store_config(authority_secure(n)));
+
+	run_program(n, ARGV("paddock-store", "recover", config.text, "--yes"));
 }
 
 /* Changes this machine's copy, which later replaces the store's older document. */
@@ -179,112 +169,64 @@ static void revoke_others(struct node *n)
 
 	trust_document_recover(doc, authority_node_id(n));
 	authority_adopt(n->authority, doc);
-	enter(n, STEP_REVOKE);
 }
 
-static void on_store_recovered(void *owner, bool ok, const char *output)
+static void start_store(struct node *n)
 {
-	const char *reason = strstr(output, "paddock-store: ");
-	struct node *n = owner;
-
-	if (!ok)
-		pk_err_set(&n->recovery->err, PK_ESTATE, "%s", reason != NULL ? reason : output);
-	if (ok && authority_secure(n))
-		revoke_others(n);
-	else
-		start_store(n);
+	run_program(n, ARGV("systemctl", "start", "--no-block", pk_daemons[DAEMON_STORE].unit));
 }
 
-static void on_store_stopped(void *owner, bool ok, const char *output)
-{
-	struct node *n = owner;
-	struct machine_path config = machine_path(&n->machine,
-						  etc_store_config(authority_secure(n)));
-
-	n->store_mode = NULL;
-	if (ok)
-		machine_run(&n->machine, ARGV("paddock-store", "recover", config.text, "--yes"),
-			    NULL, on_store_recovered, n);
-	else
-		on_store_recovered(n, false, output);
-}
-
-/* ---- the steps ---- */
-
-static void step_ask(struct node *n)
+static void remove_agent(struct node *n)
 {
 	struct recovery *x = n->recovery;
+	json_t *machine = json_array_get(x->lost, x->state.removed);
 
-	if (x->connecting > 0 || n->systemctl_calls > 0)
-		return;
-	if (n->store_mode != NULL && !serves_alone(n))
-		pk_err_set(&x->err, PK_ESTATE,
-			   "the store has its majority, so nothing was changed; paddock cluster "
-			   "remove takes a dead machine out");
-	if (x->err.code != 0 || net_http_query(x->request, "dry_run") != NULL) {
-		finish(n);
-		return;
-	}
-	LOG_WARN("node.recovery", "lost=%zu", json_array_size(x->lost));
-	n->store_waits = false;
-	n->systemctl_calls++; /* nothing else may start the store until on_store_started */
-	enter(n, STEP_TOOLS);
-	machine_run(&n->machine, ARGV("systemctl", "stop", pk_daemons[DAEMON_STORE].unit), NULL,
-		    on_store_stopped, n);
-}
-
-static void step_revoke(struct node *n)
-{
-	if (is_late(n))
-		pk_err_set(&n->recovery->err, PK_EIO, "the revocation is not on the disk yet: %s",
-			   n->authority->install_err.text);
-	if (is_late(n) || authority_ready(n))
-		start_store(n);
-}
-
-static void step_serve(struct node *n)
-{
-	if (serves_alone(n)) {
-		enter(n, STEP_AGENTS);
-	} else if (is_late(n)) {
-		pk_err_set(&n->recovery->err, PK_EIO, "the recovered store does not serve: %s",
-			   n->problem);
-		finish(n);
-	}
-}
-
-static void step_agents(struct node *n)
-{
-	struct recovery *x = n->recovery;
-	json_t *machine = json_array_get(x->lost, x->removed);
-
-	if (n->removal != NULL)
-		return;
-	x->removed++;
-	if (machine == NULL)
-		enter(n, STEP_WORKERS);
-	else if (value_text(machine, "id") != NULL)
+	if (value_text(machine, "id") != NULL)
 		remove_revoked(n, value_text(machine, "id"), machine, &x->agent_err);
 }
 
-static void step_workers(struct node *n)
+static struct recovery_facts facts_of(const struct node *n)
 {
-	json_auto_t *names = unreached(n);
+	const struct recovery *x = n->recovery;
+	bool revokes = x->state.step == RECOVERY_REVOKE;
+	json_auto_t *lagging = unreached(n);
 
-	if (json_array_size(names) == 0 || is_late(n))
-		finish(n);
+	return (struct recovery_facts){
+		.now_ms = net_now_ms(n->machine.loop),
+		.is_busy = x->connecting > 0 || x->program_runs ||
+			   (x->state.step == RECOVERY_ASK && n->systemctl_calls > 0) ||
+			   (x->state.step >= RECOVERY_SERVE && n->removal != NULL),
+		.failure = x->failure.code != 0 ? x->failure.text : NULL,
+		.store_serves = n->store_mode != NULL,
+		.store_is_alone = value_count(n->state, "members") == 1,
+		.revocation_is_stored = revokes && authority_ready(n),
+		.workers_know = json_array_size(lagging) == 0,
+		.store_problem = n->problem,
+		.revocation_problem = revokes ? n->authority->install_err.text : "",
+	};
 }
 
 void recovery_tick(struct node *n)
 {
-	static void (*const steps[])(struct node * n) = {
-		[STEP_ASK] = step_ask,         [STEP_REVOKE] = step_revoke,
-		[STEP_SERVE] = step_serve,     [STEP_AGENTS] = step_agents,
-		[STEP_WORKERS] = step_workers,
+	static void (*const begin[])(struct node * n) = {
+		[RECOVERY_STOP_STORE] = stop_store,
+		[RECOVERY_MAKE_ONLY_VOTER] = make_only_voter,
+		[RECOVERY_REVOKE] = revoke_others,
+		[RECOVERY_START_STORE] = start_store,
+		[RECOVERY_REMOVE_AGENT] = remove_agent,
+		[RECOVERY_ENDED] = finish,
 	};
+	struct recovery *x = n->recovery;
 
-	if (n->recovery != NULL && n->recovery->step != STEP_TOOLS)
-		steps[n->recovery->step](n);
+	if (x == NULL)
+		return;
+	struct recovery_facts facts = facts_of(n);
+
+	if (!recovery_advance(&x->state, &facts))
+		return;
+	x->failure = PK_ERR_INIT;
+	if (begin[x->state.step] != NULL)
+		begin[x->state.step](n);
 }
 
 static const char *refusal(const struct node *n)
@@ -313,5 +255,9 @@ void recovery_post(struct node *n, struct net_http_req *r)
 	}
 	n->recovery = pk_alloc(sizeof(*n->recovery));
 	*n->recovery = (struct recovery){ .request = r, .lost = json_incref(lost) };
+	n->recovery->state = (struct recovery_state){ .is_dry_run = net_http_query(r, "dry_run") !=
+								    NULL,
+						      .is_secure = authority_secure(n),
+						      .lost_count = json_array_size(lost) };
 	ask_lost(n);
 }
