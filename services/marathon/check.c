@@ -2,6 +2,7 @@
 #include "marathon/autoscale.h"
 #include "marathon/every_machine.h"
 #include "marathon/launch.h"
+#include "marathon/slots.h"
 #include "marathon/volumes.h"
 
 /* S2: every version that is referred to has been written. */
@@ -23,6 +24,11 @@ static void check_instance(struct marathon *m, const struct service *s, const st
 	/* S8 */
 	PK_ASSERT(i->phase != PHASE_IDLE || (i->spec->resident && i->goal != GOAL_REMOVE));
 	PK_ASSERT(!i->abandoned || i->phase == PHASE_IDLE);
+	/* S11 */
+	if (i->spec->resident && i->goal != GOAL_REMOVE && s->active->resident) {
+		PK_ASSERT(i->volume.aside || slots_holder(s, i->volume.slot) == i);
+		PK_ASSERT(i->goal != GOAL_RUN || i->phase == PHASE_IDLE || slots_is_needed(i));
+	}
 	/* S10 */
 	PK_ASSERT(!volumes_are_held(i) || i->spec->expunge_after_ms < 0);
 	/* S9 */

@@ -11,6 +11,7 @@
 #include "marathon/numbers.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
+#include "marathon/slots.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
 
@@ -50,8 +51,7 @@ struct census census_of(const struct marathon *m, const struct service *s)
 		c.old_good += standing == STANDING_OLD && good;
 		c.moving += standing == STANDING_MOVING;
 		c.leaving += standing == STANDING_LEAVING && !MUTANT(scheduler_replaces_too_early);
-		c.reservations += i->spec->resident && i->goal != GOAL_REMOVE && !i->abandoned &&
-				  !numbers_is_surplus(i);
+		c.reservations += slots_is_needed(i) && !i->abandoned;
 	}
 	return c;
 }
@@ -156,7 +156,7 @@ static void launch(struct marathon *m, struct service *s, struct spec *spec, int
 	if (c->moving > 0)
 		count = least(count, bounds_of(s->active).total_max + autoscale_extra(s) -
 					     c->fresh - c->old - c->moving - c->leaving);
-	demand_set(m, s, spec, (int)most(count, 0), s->active->instances - c->reservations);
+	demand_set(m, s, spec, (int)most(count, 0), count > 0 ? slots_vacancies(m, s).count : 0);
 }
 
 /* While a deployment stands still, the previous version replaces the instances that die. */
@@ -333,6 +333,7 @@ static bool act(struct marathon *m, struct service *s)
 		demand_set(m, s, NULL, 0, 0);
 		return false;
 	}
+	slots_review(m, s);
 	numbers_stop_surplus(m, s);
 	move_step(m, s);
 	struct census c = census_of(m, s);

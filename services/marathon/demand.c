@@ -111,7 +111,7 @@ void demand_set(struct marathon *m, struct service *s, struct spec *spec, int co
 		return;
 	if (s->demand == NULL)
 		s->demand = demand_new(m, s, spec);
-	m->offers_stale |= count > s->demand->count;
+	m->offers_stale |= count > s->demand->count || reservable > s->demand->reservable;
 	s->demand->asks = asks;
 	s->demand->count = count;
 	s->demand->reservable = reservable;

@@ -87,6 +87,7 @@ struct instance *instance_new(struct marathon *m, struct service *s, const char 
 void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, json_t *place);
 /* Records that the idle instance's volumes are now offered by the agent `place`. */
 void instance_move(struct marathon *m, struct instance *i, json_t *place);
+/* Frees the instance. Only with GOAL_REMOVE are its volumes released (unknown_volumes.h). */
 void instance_forget(struct marathon *m, struct instance *i);
 /* Stores the instance, plans its next alarm, and marks its service for converging. */
 void instance_changed(struct marathon *m, struct instance *i);
@@ -126,6 +127,8 @@ bool instance_is_held_back(const struct instance *i);
 
 void status_update(struct marathon *m, const Mesos__TaskStatus *status);
 void status_reconcile(struct marathon *m);
+/* Asks about the ended task of an idle instance, because only that answer tells that its agent is gone. */
+void status_ask_about_agent(struct marathon *m, const struct instance *i);
 /* Ends the tasks of a resident instance as if Mesos had reported `state`; may free the instance. */
 void status_end_tasks(struct marathon *m, struct instance *i, Mesos__TaskState state,
 		      const char *message);
@@ -164,8 +167,8 @@ void health_reported(struct marathon *m, struct instance *i, size_t task, bool h
 /* Instances that are to stay are `fresh` or `old`; the others that use resources are `leaving`. */
 struct census {
 	int fresh, fresh_good, old, old_good, leaving;
-	int moving; /* These instances serve until their replacements do: see move.h. */
-	int reservations;
+	int moving;       /* These instances serve until their replacements do: see move.h. */
+	int reservations; /* instances with volumes that are needed, and not lost */
 };
 
 /* The capacity that an update or a move keeps. */
@@ -240,6 +243,7 @@ enum record_kind {
 	RECORD_IMPORT = 'm', /* TAKEOVER_RECORD, which has a format of its own */
 	RECORD_VOLUME = 'x',
 	RECORD_RELOCATION = 'w',
+	RECORD_RELEASE = 'r',
 };
 
 void record_framework(struct marathon *m);
@@ -255,6 +259,7 @@ void record_instance(struct marathon *m, const struct instance *i);
 void record_deployment(struct marathon *m, struct deployment *d);
 void record_volume(struct marathon *m, const json_t *volume);
 void record_relocation(struct marathon *m, const json_t *relocation);
+void record_release(struct marathon *m, const char *uuid, int slot);
 void record_remove(struct marathon *m, enum record_kind kind, const char *key);
 void record_remove_expired(struct marathon *m);
 

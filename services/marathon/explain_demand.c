@@ -9,6 +9,7 @@
 
 #include "marathon/launch.h"
 #include "marathon/quotas.h"
+#include "marathon/slots.h"
 #include "marathon/stuck_volumes.h"
 #include "marathon/volumes.h"
 #include "mesosproto/well_known.h"
@@ -288,7 +289,7 @@ static void add_volumes(const struct demand *d, struct pk_buf *out)
 	const struct instance *i;
 
 	TAILQ_FOREACH (i, &d->service->instances, next)
-		if (i->phase == PHASE_IDLE && !i->abandoned)
+		if (slots_is_awaited(i))
 			value_set_add(hosts, value_text_or(i->place, "name", instance_host(i)));
 	pk_buf_add_str(out, "the persistent volumes");
 	if (json_object_size(hosts) > 0)
@@ -357,7 +358,8 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 			    d->missing_secret == NULL && !lacks_volume;
 	struct telling t = { .d = d, .out = out };
 
-	if (wants_offers && quotas_explain(m, d, out))
+	if ((!d->is_move && slots_explain(m, d->service, out)) ||
+	    (wants_offers && quotas_explain(m, d, out)))
 		return;
 	for (size_t k = 0; k < d->last_count; k++) {
 		t.refused += d->last[k].verdict.refusals != 0;

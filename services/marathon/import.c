@@ -264,27 +264,48 @@ bool import_spares_task(struct marathon *m, const Mesos__TaskStatus *status)
 	return true;
 }
 
+/* Returns owned. An old reservation has the name of its first task, and each of the two needs its own confirmation. */
+static char *reservation_name(const char *holder)
+{
+	return pk_asprintf("reservation:%s", holder);
+}
+
+bool import_releases(const struct marathon *m, const char *holder)
+{
+	char *name = reservation_name(holder);
+	bool confirmed = takeover_is_allowed(&m->takeover, name);
+
+	free(name);
+	return confirmed;
+}
+
+bool import_lists(const struct marathon *m, const char *holder)
+{
+	size_t len = strlen(holder);
+
+	if (len >= STAMP_UUID_LEN &&
+	    takeover_is_allowed(&m->takeover, holder + len - STAMP_UUID_LEN))
+		return false;
+	char *name = reservation_name(holder);
+	bool listed = needs_confirmation(m, name);
+
+	free(name);
+	return listed;
+}
+
 bool import_spares_reservation(struct marathon *m, const char *holder, const Mesos__Offer *offer,
 			       const Mesos__Resource *r)
 {
-	size_t len = strlen(holder);
-	const char *volume = r->disk != NULL && r->disk->persistence != NULL
-				     ? r->disk->persistence->id
-				     : NULL;
-
-	if (!takeover_guards(&m->takeover) ||
-	    (len >= STAMP_UUID_LEN &&
-	     takeover_is_allowed(&m->takeover, holder + len - STAMP_UUID_LEN)))
+	if (!import_lists(m, holder))
 		return false;
-	/* An old reservation has the name of its first task, and each of the two needs its own confirmation. */
-	char *name = pk_asprintf("reservation:%s", holder);
-	bool spared = needs_confirmation(m, name);
-	if (spared && takeover_list(&m->takeover, "reservation", name, offer->agent_id->value,
-				    volume, m->now_ms))
+	char *name = reservation_name(holder);
+
+	if (takeover_list(&m->takeover, "reservation", name, offer->agent_id->value,
+			  reserve_is_volume(r) ? r->disk->persistence->id : NULL, m->now_ms))
 		marathon_note(m, PK_LOG_WARN, "reservation.unknown",
 			      "label=%s action=none cure=\"see paddock import status\"", holder);
 	free(name);
-	return spared;
+	return true;
 }
 
 bool marathon_has_imported(const struct marathon *m)

@@ -59,6 +59,9 @@ void import_resume(struct marathon *m);
 bool import_holds_back(struct marathon *m, const char *path, struct rest_reply *reply);
 /* Returns the UUID of a new instance. After an import it ends with a mark by which we know our own instances. */
 struct stamp import_new_uuid(struct marathon *m);
+/* Return whether the reservation with this label waits for a confirmation, and whether it has got one. */
+bool import_lists(const struct marathon *m, const char *holder);
+bool import_releases(const struct marathon *m, const char *holder);
 /* Both return whether something that belongs to no instance must be left alone, and list it if so. */
 bool import_spares_task(struct marathon *m, const Mesos__TaskStatus *status);
 bool import_spares_reservation(struct marathon *m, const char *holder, const Mesos__Offer *offer,

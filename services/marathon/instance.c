@@ -6,7 +6,9 @@
 #include "marathon/network.h"
 #include "marathon/numbers.h"
 #include "marathon/reserve_update.h"
+#include "marathon/slots.h"
 #include "marathon/trace.h"
+#include "marathon/unknown_volumes.h"
 #include "marathon/volumes.h"
 
 #define VOLUME_SEARCH_MS 10000 /* how often offers are asked for while a volume is unreachable */
@@ -20,6 +22,7 @@ struct instance *instance_new(struct marathon *m, struct service *s, const char 
 	snprintf(i->uuid.text, sizeof(i->uuid.text), "%s", uuid);
 	i->service = s;
 	i->number = NUMBER_NONE;
+	i->volume.slot = VOLUME_NO_SLOT;
 	i->alarm.ring = on_alarm;
 	HASH_ADD(hh, m->instances, uuid.text, STAMP_UUID_LEN, i);
 	TAILQ_INSERT_TAIL(&s->instances, i, next);
@@ -98,6 +101,10 @@ void instance_forget(struct marathon *m, struct instance *i)
 	network_forget_instance(m, i);
 	if (i->spec->resident)
 		offers_sweep(m);
+	if (i->spec->resident && i->goal == GOAL_REMOVE && m->leads) {
+		releases_add(m, i->uuid.text, i->volume.slot);
+		slots_fill_gap(m, i);
+	}
 	m->offers_stale = true;
 	record_remove(m, RECORD_INSTANCE, i->uuid.text);
 	service_touch(m, i->service);
@@ -354,8 +361,8 @@ void instance_plan(struct marathon *m, struct instance *i)
 {
 	int64_t due = least(health_due_at(i), launch_deadline(m, i));
 
-	if (misses_volumes(i) ||
-	    reserve_watch(m, i)) /* all such instances ask at the same moments */
+	if (misses_volumes(i) || reserve_watch(m, i) ||
+	    slots_is_awaited(i)) /* all such instances ask at the same moments */
 		due = least(due, (m->now_ms / VOLUME_SEARCH_MS + 1) * VOLUME_SEARCH_MS);
 	if (i->resize.retry_at != 0)
 		due = least(due, i->resize.retry_at);
@@ -389,6 +396,8 @@ static void on_alarm(void *core, struct alarm *a)
 
 	if (misses_volumes(i) || reserve_watch(m, i))
 		offers_sweep(m);
+	if (slots_is_awaited(i))
+		status_ask_about_agent(m, i);
 	if (i->resize.retry_at != 0 && i->resize.retry_at <= m->now_ms) {
 		i->resize.retry_at = 0;
 		service_touch(m, i->service);

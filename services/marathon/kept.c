@@ -1,6 +1,7 @@
 #include "marathon/kept.h"
 
 #include "marathon/network.h"
+#include "marathon/slots.h"
 
 void kept_read_labels(struct spec *s, const json_t *labels)
 {
@@ -226,27 +227,56 @@ static bool may_take(const struct spec *spec, const struct instance *i)
 	const struct spec *source = i->service->wanted;
 
 	return source != NULL && source->kept && spec->volumes_from != NULL &&
-	       strcmp(spec->volumes_from, source->id) == 0 && has_volumes(i) && !i->abandoned &&
+	       strcmp(spec->volumes_from, source->id) == 0 && has_volumes(i) && !i->volume.aside &&
 	       kept_volumes_suit(i->spec, spec);
 }
 
-int kept_count_coming(struct marathon *m, const struct spec *spec)
+/* Returns the instance of the source that the demand takes next, and sets *slot to its new slot; or returns NULL. */
+static struct instance *next_coming(struct marathon *m, const struct demand *d, int *slot)
 {
-	const struct service *source = spec != NULL && spec->volumes_from != NULL
-					       ? service_find(m, spec->volumes_from)
+	const struct service *source = d->spec->volumes_from != NULL
+					       ? service_find(m, d->spec->volumes_from)
 					       : NULL;
-	int count = 0;
+	struct instance *i, *lowest = NULL;
 
-	for (const struct instance *i = kept_first_holder(source); i != NULL;
-	     i = TAILQ_NEXT(i, next))
-		count += may_take(spec, i);
-	return count;
+	if (source == NULL)
+		return NULL;
+	TAILQ_FOREACH (i, &source->instances, next) {
+		if (!may_take(d->spec, i))
+			continue;
+		*slot = i->volume.slot;
+		if (volume_is_needed(i->volume, d->spec->instances) &&
+		    slots_holder(d->service, *slot) == NULL)
+			return i;
+		if (!i->abandoned && (lowest == NULL || *slot < lowest->volume.slot))
+			lowest = i;
+	}
+	for (*slot = 0; slots_holder(d->service, *slot) != NULL;)
+		++*slot;
+	return lowest != NULL && *slot < d->spec->instances &&
+			       !(d->spec->numbered && lowest->number >= 0)
+		       ? lowest
+		       : NULL;
+}
+
+bool kept_is_coming(struct marathon *m, const struct demand *d)
+{
+	return next_coming(m, d, &(int){ 0 }) != NULL;
+}
+
+bool kept_is_undeleting(const struct instance *i)
+{
+	return value_flag(json_object_iter_value(json_object_iter(value_at(i->origin, "volumes"))),
+			  "deleted");
 }
 
 void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json_t *place,
 		 json_t *volumes)
 {
+	bool abandoned = i->abandoned;
+
 	instance_stage(m, i, spec, place);
+	i->abandoned = abandoned;
 	json_decref(i->origin);
 	i->origin = NULL;
 	i->origin = json_pack("{ss so}", "id", instance_id(i).text, "volumes", volumes);
@@ -258,7 +288,7 @@ void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json
 	instance_changed(m, i);
 }
 
-static void change_owner(struct marathon *m, struct instance *i, struct demand *d)
+static void change_owner(struct marathon *m, struct instance *i, struct demand *d, int slot)
 {
 	json_auto_t *disks = disks_of(i->spec), *place = json_copy(i->place);
 	json_t *volumes = json_object(), *disk;
@@ -275,29 +305,48 @@ static void change_owner(struct marathon *m, struct instance *i, struct demand *
 	TAILQ_REMOVE(&i->service->instances, i, next);
 	i->service = d->service;
 	TAILQ_INSERT_TAIL(&i->service->instances, i, next);
+	slots_give(m, i, slot);
 	kept_assign(m, i, d->spec, place, volumes);
-	d->reservable--;
+	m->offers_stale = true;
 }
 
-void kept_hand_over(struct marathon *m, struct instance *i)
+void kept_hand_over(struct marathon *m)
 {
+	struct instance *i;
 	struct demand *d;
+	int slot;
 
-	if (i->service->wanted == NULL || !i->service->wanted->kept)
-		return;
-	TAILQ_FOREACH (d, &m->queue, next) {
-		if (d->reservable > 0 && may_take(d->spec, i)) {
-			change_owner(m, i, d);
-			return;
-		}
-	}
+	TAILQ_FOREACH (d, &m->queue, next)
+		while ((i = next_coming(m, d, &slot)) != NULL && i->phase == PHASE_IDLE &&
+		       !kept_is_undeleting(i))
+			change_owner(m, i, d, slot);
 }
 
 /* ---- the list ---- */
 
-static const char *state_of(const struct instance *i, const char *name)
+/* Only the volumes of an instance with an origin can have ids that do not end with its UUID. */
+struct instance *kept_find_volume(const struct marathon *m, const char *id)
 {
-	if (value_flag(json_object_get(value_at(i->origin, "volumes"), name), "deleted"))
+	for (struct instance *i = m->instances; i != NULL; i = i->hh.next) {
+		json_auto_t *disks = i->spec->resident && (i->origin != NULL ||
+							   strstr(id, i->uuid.text) != NULL)
+					     ? disks_of(i->spec)
+					     : NULL;
+		const char *name;
+		json_t *disk;
+
+		json_object_foreach (disks, name, disk)
+			if (strcmp(instance_volume_id(i, name).text, id) == 0)
+				return i;
+	}
+	return NULL;
+}
+
+static const char *state_of(const struct instance *i)
+{
+	if (i->abandoned)
+		return i->volume.aside ? "set aside" : "lost";
+	if (kept_is_undeleting(i))
 		return "undeleting";
 	if (i->phase != PHASE_IDLE)
 		return "in use";
@@ -314,13 +363,17 @@ void kept_describe(const struct service *s, json_t *volumes)
 		json_object_foreach (disks, name, disk)
 			json_array_append_new(
 				volumes,
-				json_pack("{so ss ss ss sO* sO* ss ss ss so*}", "id",
+				json_pack("{so ss ss ss sO* sO* ss ss ss so* so*}", "id",
 					  value_string(instance_volume_id(i, name).text), "owner",
 					  s->id, "instance", instance_id(i).text, "path", name,
 					  "size", value_at(disk, "size"), "type",
 					  value_at(disk, "type"), "agentId", instance_agent(i),
 					  "host", value_text_or(i->place, "name", instance_host(i)),
-					  "state", state_of(i, name), "number",
+					  "state", state_of(i), "slot",
+					  volume_is_needed(i->volume, INT32_MAX)
+						  ? json_integer(i->volume.slot)
+						  : NULL,
+					  "number",
 					  i->number >= 0 ? json_integer(i->number) : NULL));
 	}
 }

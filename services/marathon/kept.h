@@ -31,15 +31,19 @@ bool kept_volumes_suit(const struct spec *from, const struct spec *to);
 /* Adds the faults and warnings that concern the persistent volumes of a draft's changes. */
 void kept_check(struct marathon *m, const struct deployment *draft, struct faults *f);
 
-/* Returns how many instances a launch of `spec` can expect from the service that it names as its source. */
-int kept_count_coming(struct marathon *m, const struct spec *spec);
-/* Gives an idle instance, whose volumes are on offer, to a service that waits for them. */
-void kept_hand_over(struct marathon *m, struct instance *i);
+/* Returns whether the demand can expect volumes from the service that it names as its source. */
+bool kept_is_coming(struct marathon *m, const struct demand *d);
+/* Gives the idle instances of kept services to the services that wait for them. Each keeps its slot if it can. */
+void kept_hand_over(struct marathon *m);
+/* Returns the instance that has the volume with this id, or NULL. */
+struct instance *kept_find_volume(const struct marathon *m, const char *id);
+/* Returns whether the instance's volumes have yet to be created again: see reserve_update.h. */
+bool kept_is_undeleting(const struct instance *i);
 /* Makes the instance an idle one of `spec` at `place`. Takes `volumes`: a volume's name -> {persistenceId}. */
 void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json_t *place,
 		 json_t *volumes);
 
-/* Appends {id, owner, instance, path, size, type, agentId, host, state} for each persistent volume of the service. */
+/* Appends {id, owner, instance, path, size, type, agentId, host, state, slot} for each persistent volume of the service. */
 void kept_describe(const struct service *s, json_t *volumes);
 
 #endif

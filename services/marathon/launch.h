@@ -53,6 +53,7 @@ struct demand {
 	struct spec *spec;
 	int count;
 	int reservable; /* for a resident service: how many instances may get a new reservation */
+	bool is_move;   /* it asks for room for a copy of existing volumes, and is in no queue */
 	char *missing_secret; /* why it cannot launch, or NULL: see secrets.h */
 	bool asks;            /* it is in the list of ask.h */
 	/* These three are NULL until demand_prepare, so that a long queue stays small. */
@@ -130,7 +131,11 @@ Mesos__Offer__Operation *bid_add(struct bid *b, Mesos__Offer__Operation__Type ty
 struct verdict match_offer(struct marathon *m, const struct demand *d, struct bid *b,
 			   struct match *out);
 
+/* Takes what the tasks of out->instance need from the reservation of out->volumes. Returns whether it is all there. */
+bool match_reserved(struct marathon *m, const struct demand *d, struct bid *b, struct match *out);
+
 /* reserve.c */
+#define RESERVE_FRAMEWORK_LABEL "marathon_framework_id"
 bool reserve_is_volume(const Mesos__Resource *r);
 /* Returns the instance id in the labels of a reservation that this framework has made, or NULL. */
 const char *reserve_holder(const struct marathon *m, const Mesos__Resource *r);

@@ -21,6 +21,7 @@
 #include "marathon/relocation/relocation.h"
 #include "marathon/resize.h"
 #include "marathon/spread.h"
+#include "marathon/unknown_volumes.h"
 #include "mesosproto/drain.h"
 
 #define ADVANCES_MAX 32 /* rounds of deployment steps in one turn */
@@ -87,6 +88,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	network_init(m);
 	balancers_init(m);
 	rebalance_init(m);
+	unknown_volumes_init(m);
 	marathon_use_role(m, options->role);
 	return m;
 }
@@ -100,6 +102,7 @@ void marathon_free(struct marathon *m)
 	m->leads = false;
 	import_plan_drop(m);
 	relocations_release(m);
+	unknown_volumes_free(m);
 	rebalance_release(m);
 	TAILQ_CONCAT(&m->ended, &m->running, next);
 	TAILQ_FOREACH_SAFE (d, &m->ended, next, next)
@@ -270,6 +273,7 @@ static void on_subscribed(struct marathon *m, const Mesos__Scheduler__Event__Sub
 	resume_instances(m);
 	move_subscribed(m);
 	rebalance_schedule(m);
+	unknown_volumes_search(m);
 	on_reconcile(m, &m->reconcile);
 	event_send(m, first ? "scheduler_registered_event" : "scheduler_reregistered_event",
 		   json_pack("{ss so*}", "frameworkId", m->framework_id, "master",
@@ -288,6 +292,7 @@ void marathon_master_answer(struct marathon *m, const char *target, const json_t
 {
 	if (!requests_take_answer(m->requests, target, answer) &&
 	    !relocations_take_answer(m, target, 0, answer, error) &&
+	    !unknown_volumes_take_answer(m, target, answer) &&
 	    !quotas_take_answer(m, target, answer) && !every_machine_take_answer(m, target, answer))
 		autoscale_take_usage(m, target, answer, error);
 	if (error != NULL)

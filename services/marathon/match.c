@@ -3,6 +3,7 @@
 #include "marathon/kept.h"
 #include "marathon/launch.h"
 #include "marathon/numbers.h"
+#include "marathon/unknown_volumes.h"
 #include "mesosproto/well_known.h"
 
 #define DISK_SOURCE(type) MESOS__RESOURCE__DISK_INFO__SOURCE__TYPE__##type
@@ -45,12 +46,17 @@ static bool wastes_gpus(const struct marathon *m, const struct demand *d, const 
 	return false;
 }
 
+static bool may_create_volumes(struct marathon *m, const struct demand *d)
+{
+	return d->reservable > 0 && !kept_is_coming(m, d) &&
+	       (d->spec->consent == VOLUME_EMPTY_ALWAYS || !unknown_volumes_are_sought(m));
+}
+
 static struct verdict judge_agent(struct marathon *m, const struct demand *d, const struct bid *b)
 {
 	struct verdict v = { .constraint = constraints_refuse(d->constraints, b->place) };
 
-	if ((d->spec->resident && d->reservable <= kept_count_coming(m, d->spec)) ||
-	    !numbers_allow(m, d, NULL))
+	if ((d->spec->resident && !d->is_move && !may_create_volumes(m, d)) || !numbers_allow(m, d))
 		return (struct verdict){ 1u << REFUSAL_RESERVATION, -1 };
 	if (!pool_admits(b->pool, &(struct pool_filter){ .roles = demand_roles_at(d, b) }))
 		v.refusals |= 1u << REFUSAL_ROLE;
@@ -182,12 +188,23 @@ static unsigned take_resources(struct marathon *m, const struct demand *d, struc
 	return refusals;
 }
 
+bool match_reserved(struct marathon *m, const struct demand *d, struct bid *b, struct match *out)
+{
+	bool fits = take_resources(m, d, b, out) == 0;
+
+	if (fits)
+		pool_commit(b->pool);
+	else
+		pool_undo(b->pool);
+	return fits;
+}
+
 struct verdict match_offer(struct marathon *m, const struct demand *d, struct bid *b,
 			   struct match *out)
 {
 	struct verdict v = { .constraint = -1 };
 
-	if (d->spec->resident)
+	if (d->spec->resident && !d->is_move)
 		reserve_find(m, d, b, out);
 	if (out->instance == NULL)
 		v = judge_agent(m, d, b);

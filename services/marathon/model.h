@@ -13,6 +13,7 @@
 #include "framework/alarm.h"
 #include "framework/architecture.h"
 #include "framework/takeover.h"
+#include "framework/volume_rules.h"
 #include "marathon/marathon.h"
 
 enum metric {
@@ -52,6 +53,7 @@ struct spec {
 	char *role;
 	bool kept;          /* it stands in for a deleted service: see kept.h */
 	char *volumes_from; /* the id of the kept service whose volumes it takes, or NULL */
+	enum volume_consent consent;     /* slots.h */
 	struct unfit_architecture unfit; /* not stored */
 	int instances;
 	double cpus, mem; /* of an app; 0 for a pod */
@@ -150,13 +152,14 @@ struct instance {
 	char *ip[2];     /* IPv4 and IPv6, or NULL */
 	int incarnation; /* counts the launches on one reservation */
 	int number;      /* numbers.h */
+	struct volume_name volume; /* slots.h */
 	enum goal goal;
 	enum phase phase;
 	bool ready;     /* has passed its readiness checks, or needs none */
 	bool confirmed; /* an agent has reported on the instance, so its reservation exists */
-	/* The instance's agent was given up. Another instance takes its place, but its volumes are
-	 * kept. */
+	/* The instance's agent was given up, or its volumes were set aside. They are kept. */
 	bool abandoned;
+	bool is_own_launch; /* this leader has made it, so its record cannot be out of date; not stored */
 	bool rebalancing; /* rebalance.h has set moving_at; not stored */
 	int64_t staged_at, started_at, phase_at;
 	int64_t moving_at;   /* when it began waiting to leave its agent (move.h); 0: it stays */
@@ -280,6 +283,7 @@ struct marathon {
 	struct mounted_volume *mounted; /* by name: the external volumes that instances have */
 	json_t *volumes;                /* volumes.h: name -> record */
 	TAILQ_HEAD(, relocation) relocations; /* relocation/relocation.h */
+	struct unowned *unowned;              /* unknown_volumes.h */
 	struct deployments running, ended;
 	struct timelines *timelines;
 	struct event_log *event_log;        /* NULL until this scheduler leads */

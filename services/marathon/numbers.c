@@ -11,7 +11,7 @@ static bool holds_number(const struct marathon *m, const struct instance *i)
 	       (i->spec->resident ? !i->abandoned : !instance_is_inactive(m, i));
 }
 
-/* Returns the number that `i` would get, or NUMBER_NONE. Volumes never change their number. */
+/* Returns the number that `i` would get, or NUMBER_NONE. */
 static int next_number(const struct marathon *m, const struct service *s, const struct instance *i)
 {
 	bool held[DEFINITION_NUMBERED_MAX] = { false };
@@ -27,9 +27,10 @@ static int next_number(const struct marathon *m, const struct service *s, const 
 	return NUMBER_NONE;
 }
 
-bool numbers_allow(const struct marathon *m, const struct demand *d, const struct instance *i)
+bool numbers_allow(const struct marathon *m, const struct demand *d)
 {
-	return !d->spec->numbered || next_number(m, d->service, i) != NUMBER_NONE;
+	return !d->spec->numbered || d->spec->resident ||
+	       next_number(m, d->service, NULL) != NUMBER_NONE;
 }
 
 void numbers_assign(struct marathon *m, struct instance *i)
@@ -38,7 +39,7 @@ void numbers_assign(struct marathon *m, struct instance *i)
 
 	if (!i->spec->numbered)
 		return;
-	i->number = next_number(m, i->service, i);
+	i->number = i->spec->resident ? i->volume.slot : next_number(m, i->service, i);
 	TAILQ_FOREACH_SAFE (other, &i->service->instances, next, next) {
 		if (other == i || other->number != i->number || other->spec->resident)
 			continue;
@@ -50,7 +51,7 @@ void numbers_assign(struct marathon *m, struct instance *i)
 	}
 }
 
-bool numbers_is_surplus(const struct instance *i)
+static bool is_surplus(const struct instance *i)
 {
 	const struct spec *active = i->service->active;
 
@@ -64,6 +65,6 @@ void numbers_stop_surplus(struct marathon *m, struct service *s)
 	if (!s->active->numbered)
 		return;
 	TAILQ_FOREACH (i, &s->instances, next)
-		if (numbers_is_surplus(i) && i->goal == GOAL_RUN && i->phase != PHASE_IDLE)
+		if (is_surplus(i) && i->goal == GOAL_RUN && i->phase != PHASE_IDLE)
 			stop_instance(m, i, false);
 }

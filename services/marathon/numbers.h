@@ -11,14 +11,13 @@
 
 #define NUMBER_NONE (-1)
 
-/* Returns whether the demand needs no number, or has one for the idle instance `i`. NULL is a new instance. */
-bool numbers_allow(const struct marathon *m, const struct demand *d, const struct instance *i);
+/* Returns whether the demand needs no number, or has one for a new instance. Volumes go by slots.h. */
+bool numbers_allow(const struct marathon *m, const struct demand *d);
 /* Gives a number to an instance that numbers_allow has allowed, and that has just been staged. */
 void numbers_assign(struct marathon *m, struct instance *i);
 /* Returns the number that the instance's task has, or NUMBER_NONE. */
 int numbers_of(const struct instance *i);
-/* Returns whether the app has become too small for the instance's number. */
-bool numbers_is_surplus(const struct instance *i);
+/* Stops the instances for whose numbers the app has become too small. */
 void numbers_stop_surplus(struct marathon *m, struct service *s);
 
 #endif

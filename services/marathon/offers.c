@@ -2,11 +2,13 @@
 #include "framework/requests.h"
 #include "marathon/definition/secrets.h"
 #include "marathon/import.h"
+#include "marathon/kept.h"
 #include "marathon/measures.h"
 #include "marathon/numbers.h"
 #include "marathon/rebalance.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
+#include "marathon/slots.h"
 #include "marathon/spread.h"
 #include "marathon/stuck_volumes.h"
 #include "marathon/trace.h"
@@ -38,7 +40,10 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 			    { d->workload, match->ports, m->options->bridge_name, m->o.secret,
 			      m->o.owner, d->spec->id, d->spec->secrets } };
 
-	if (is_new || i->abandoned) {
+	if (is_new && d->spec->resident)
+		slots_give(m, i, slots_vacancies(m, d->service).first);
+	if (is_new) {
+		i->is_own_launch = true;
 		constraints_count(d->constraints, b->place, 1);
 		d->reservable--;
 	}
@@ -179,6 +184,8 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 		reserve_notice(m, &bids[k]);
 		reserve_release_unused(m, &bids[k]);
 	}
+	marathon_settle(m);
+	kept_hand_over(m);
 	marathon_settle(m);
 	reserve_update_offers(m, bids, count);
 	marathon_settle(m);

@@ -143,6 +143,17 @@ void record_relocation(struct marathon *m, const json_t *relocation)
 	put(m, &w, RECORD_RELOCATION, value_text(relocation, "move.id"));
 }
 
+void record_release(struct marathon *m, const char *uuid, int slot)
+{
+	struct writing w;
+	struct pk_json *j = begin(&w);
+
+	pk_json_str(j, "uuid", uuid);
+	pk_json_int(j, "slot", slot);
+	pk_json_int(j, "releasedAt", m->now_ms);
+	put(m, &w, RECORD_RELEASE, uuid);
+}
+
 void record_service(struct marathon *m, const struct service *s)
 {
 	struct writing w;
@@ -204,6 +215,12 @@ void record_instance(struct marathon *m, const struct instance *i)
 	pk_json_int(j, "incarnation", i->incarnation);
 	if (i->number >= 0)
 		pk_json_int(j, "number", i->number);
+	if (i->volume.slot >= 0) {
+		pk_json_int(j, "slot", i->volume.slot);
+		pk_json_int(j, "generation", i->volume.generation);
+	}
+	if (i->volume.aside)
+		pk_json_bool(j, "aside", true);
 	pk_json_int(j, "goal", i->goal);
 	pk_json_bool(j, "ready", i->ready);
 	pk_json_bool(j, "confirmed", i->confirmed);

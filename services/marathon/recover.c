@@ -15,6 +15,7 @@
 #include "marathon/network.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/trouble.h"
+#include "marathon/unknown_volumes.h"
 #include "marathon/volumes.h"
 
 #define CATCH_UP_MAX 2000 /* records in one turn */
@@ -210,6 +211,10 @@ static bool read_instance(struct marathon *m, const json_t *v)
 	i->phase_at = value_int(v, "phaseAt");
 	if (value_at(v, "number") != NULL)
 		i->number = (int)value_int(v, "number");
+	if (value_at(v, "slot") != NULL)
+		i->volume.slot = (int)most((int)value_int(v, "slot"), VOLUME_NO_SLOT);
+	i->volume.generation = least(value_int(v, "generation"), INT64_MAX / 2);
+	i->volume.aside = value_flag(v, "aside");
 	i->moving_at = value_int(v, "movingAt");
 	read_instance_lists(i, v);
 	i->phase = instance_phase(i);
@@ -288,6 +293,7 @@ static const struct reader {
 	{ RECORD_GROUP, AT_ONCE, read_group, drop_group },
 	{ RECORD_VOLUME, AT_ONCE, volumes_read_record, volumes_drop_record },
 	{ RECORD_RELOCATION, AT_ONCE, relocation_read_record, relocation_drop_record },
+	{ RECORD_RELEASE, AT_ONCE, releases_read_record, releases_drop_record },
 	{ RECORD_SERVICE, AFTER_SPECS, read_service, drop_service },
 	{ RECORD_INSTANCE, AFTER_SPECS, read_instance, drop_instance },
 	{ RECORD_DEPLOYMENT, AFTER_SPECS, read_deployment, drop_deployment },

@@ -1,18 +1,15 @@
 /*
  * Reservations and persistent volumes. An instance reserves all that it uses, under its id, in the
- * ACCEPT that first launches it. A reservation that is offered under the id of no instance is released,
- * unless an import spares it.
+ * ACCEPT that first launches it. unknown_volumes.h judges a reservation that is offered under the id of no instance.
  */
 #include "marathon/launch.h"
 
 #include "framework/value_message.h"
 #include "marathon/import.h"
-#include "marathon/kept.h"
-#include "marathon/numbers.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
-
-#define FRAMEWORK_LABEL "marathon_framework_id"
+#include "marathon/slots.h"
+#include "marathon/unknown_volumes.h"
 
 bool reserve_is_volume(const Mesos__Resource *r)
 {
@@ -21,7 +18,7 @@ bool reserve_is_volume(const Mesos__Resource *r)
 
 const char *reserve_holder(const struct marathon *m, const Mesos__Resource *r)
 {
-	const char *framework = pool_label(r, FRAMEWORK_LABEL);
+	const char *framework = pool_label(r, RESERVE_FRAMEWORK_LABEL);
 
 	return framework != NULL && strcmp(framework, m->framework_id) == 0
 		       ? pool_label(r, POOL_HOLDER_LABEL)
@@ -72,7 +69,7 @@ static void create_volumes(const struct launch *l, struct bid *b, struct pool_sh
 Mesos__Resource__ReservationInfo *reserve_info(const struct marathon *m, const struct instance *i,
 					       struct pk_arena *a)
 {
-	json_auto_t *labels = json_pack("{ss ss}", FRAMEWORK_LABEL, m->framework_id,
+	json_auto_t *labels = json_pack("{ss ss}", RESERVE_FRAMEWORK_LABEL, m->framework_id,
 					POOL_HOLDER_LABEL, instance_id(i).text);
 
 	return value_to_message(
@@ -151,18 +148,12 @@ void reserve_notice(struct marathon *m, const struct bid *b)
 		if (i->phase == PHASE_IDLE &&
 		    strcmp(instance_agent(i), b->offer->agent_id->value) != 0)
 			instance_move(m, i, b->place);
-		if (i->phase == PHASE_IDLE)
-			kept_hand_over(m, i);
+		if (i->abandoned && !i->volume.aside) {
+			i->abandoned = false;
+			i->confirmed = true;
+			instance_changed(m, i);
+		}
 	}
-}
-
-/* An abandoned volume may be out of date, so it is used only in place of a new, empty one. */
-static bool may_launch_on(const struct instance *i, const struct demand *d, const struct bid *b)
-{
-	if (i->service != d->service || i->phase != PHASE_IDLE || i->goal == GOAL_REMOVE)
-		return false;
-	return !i->abandoned ||
-	       (d->reservable > 0 && constraints_refuse(d->constraints, b->place) < 0);
 }
 
 void reserve_find(struct marathon *m, const struct demand *d, struct bid *b, struct match *out)
@@ -171,8 +162,8 @@ void reserve_find(struct marathon *m, const struct demand *d, struct bid *b, str
 		const Mesos__Resource *r = b->offer->resources[k];
 		struct instance *i = volume_owner(m, r);
 
-		if (i == NULL || !may_launch_on(i, d, b) || !numbers_allow(m, d, i) ||
-		    relocations_block(m, i, d) || b->changes_reservation ||
+		if (i == NULL || i->service != d->service || !slots_may_start(m, i) ||
+		    relocations_block(m, i) || b->changes_reservation ||
 		    reserve_volume_lack(d->workload, r) > 0)
 			continue;
 		if (out->instance == NULL)
@@ -200,13 +191,15 @@ void reserve_release_unused(struct marathon *m, struct bid *b)
 {
 	struct pool_share volumes = { 0 }, reserved = { 0 };
 
+	unknown_volumes_notice(m, b);
 	for (size_t k = 0; k < b->offer->n_resources; k++) {
 		const Mesos__Resource *r = b->offer->resources[k];
 		const char *holder = reserve_holder(m, r);
 
 		if (holder == NULL || instance_of_holder(m, holder) != NULL ||
 		    relocations_spare(m, holder) ||
-		    import_spares_reservation(m, holder, b->offer, r))
+		    import_spares_reservation(m, holder, b->offer, r) ||
+		    unknown_volumes_judge(m, holder, r) != VOLUME_DESTROY)
 			continue;
 		Mesos__Resource *copy = pool_share_add(&reserved, r, b->arena);
 		if (reserve_is_volume(r)) {

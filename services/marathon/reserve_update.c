@@ -5,6 +5,7 @@
 
 #include "framework/custom_resources.h"
 #include "marathon/kept.h"
+#include "marathon/slots.h"
 
 #define AMOUNT_MIN 0.0005 /* resources count in thousandths */
 #define DISK       (REFUSAL_DISK - REFUSAL_CPUS)
@@ -152,15 +153,9 @@ bool reserve_needs_fallback(const struct service *s)
 	return false;
 }
 
-static bool is_undeleting(const struct instance *i)
-{
-	return value_flag(json_object_iter_value(json_object_iter(value_at(i->origin, "volumes"))),
-			  "deleted");
-}
-
 static bool waits_for_offer(const struct instance *i)
 {
-	return i->spec->resident && (is_undeleting(i) || reserve_awaits_room(i));
+	return i->spec->resident && (kept_is_undeleting(i) || reserve_awaits_room(i));
 }
 
 bool reserve_watch(struct marathon *m, const struct instance *i)
@@ -357,13 +352,12 @@ static void update_instance(struct marathon *m, struct instance *i, struct bid *
 	struct pool_share plain = { 0 };
 
 	gather(&u, &plain);
-	if (is_undeleting(i) && u.volumes.count == 0) {
+	if (kept_is_undeleting(i) && u.volumes.count == 0) {
 		create_again(&u);
-	} else if (is_undeleting(i)) {
+	} else if (kept_is_undeleting(i)) {
 		end_undelete(m, i);
 	} else if (u.volumes.count > 0) {
-		if (i->phase == PHASE_IDLE && d != NULL && (!i->abandoned || d->reservable > 0) &&
-		    kept_volumes_suit(i->spec, d->spec))
+		if (slots_is_awaited(i) && d != NULL && kept_volumes_suit(i->spec, d->spec))
 			update_idle(&u, d->spec);
 	} else if (reserve_awaits_room(i)) {
 		reserve_room(&u, next_version(i));

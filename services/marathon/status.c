@@ -5,10 +5,12 @@
 #include "marathon/launch.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/spread.h"
 #include "marathon/stuck_volumes.h"
 #include "marathon/trace.h"
 #include "marathon/trouble.h"
+#include "marathon/unknown_volumes.h"
 
 #define REASON(name)        MESOS__TASK_STATUS__REASON__REASON_##name
 #define RECONCILE_TASKS_MAX 1000 /* tasks in one call */
@@ -172,10 +174,11 @@ static void enter_phase(struct marathon *m, struct instance *i, enum phase phase
 	    (phase == PHASE_RUNNING || phase == PHASE_UNREACHABLE))
 		i->kill_at = m->now_ms;
 	if (phase == PHASE_UNREACHABLE && i->spec->resident) {
-		marathon_note(m, PK_LOG_WARN, "volume.unreachable",
-			      "instance=%s host=%s note=\"it starts again when an agent offers its "
-			      "volumes; if they are lost, kill its task with wipe=true\"",
-			      instance_id(i).text, instance_host(i));
+		marathon_note(
+			m, PK_LOG_WARN, "volume.unreachable",
+			"instance=%s host=%s note=\"it starts again when an agent offers its "
+			"volumes; if that machine is off for good, run paddock drain --gone\"",
+			instance_id(i).text, instance_host(i));
 		offers_sweep(m);
 	}
 	if (phase == PHASE_IDLE) {
@@ -199,7 +202,7 @@ static bool loses_agent(const struct instance *i, const Mesos__TaskStatus *statu
 	       (status->state == TASK(UNKNOWN) && !i->confirmed);
 }
 
-/* Forgetting an instance destroys its volumes, so it needs a wipe or a launch that never began. */
+/* An instance with volumes is forgotten only after a wipe, or after a launch that never began. */
 static bool keeps_reservation(const struct instance *i)
 {
 	if (MUTANT(scheduler_gone_agent_loses_volume) && i->abandoned)
@@ -231,13 +234,20 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	}
 	if (status->has_healthy && i->tasks[task].state == TASK(RUNNING))
 		health_reported(m, i, task, status->healthy);
-	bool abandons = i->phase == PHASE_IDLE && loses_agent(i, status);
+	bool abandons = i->phase == PHASE_IDLE && !i->abandoned && loses_agent(i, status);
 	if (abandons)
 		i->abandoned = true;
-	if (i->phase == PHASE_IDLE && !keeps_reservation(i))
+	if (i->phase == PHASE_IDLE && !keeps_reservation(i)) {
+		/* Otherwise the record may be older than a task that has written to the volumes. */
+		if (i->spec->resident &&
+		    (i->is_own_launch || state == TASK(ERROR) || state == TASK(DROPPED)))
+			i->goal = GOAL_REMOVE;
+		else if (i->spec->resident && i->goal != GOAL_REMOVE)
+			unknown_volumes_search(m);
 		instance_forget(m, i);
-	else if (progress || abandons)
+	} else if (progress || abandons) {
 		instance_changed(m, i);
+	}
 }
 
 void status_end_tasks(struct marathon *m, struct instance *i, Mesos__TaskState state,
@@ -259,8 +269,11 @@ void status_update(struct marathon *m, const Mesos__TaskStatus *status)
 	size_t task;
 	struct instance *i = instance_of_task(m, status->task_id->value, &task);
 
-	if (i == NULL ||
-	    (calls_state_ended(i->tasks[task].state) && !calls_state_ended(status->state)))
+	if (relocations_take_status(m, i, status))
+		offers_sweep(m);
+	else if (i == NULL ||
+		 (calls_state_ended(i->tasks[task].state) && !calls_state_ended(status->state) &&
+		  status->state != TASK(UNREACHABLE)))
 		update_unknown(m, status);
 	else
 		update_known(m, i, task, status);
@@ -268,6 +281,14 @@ void status_update(struct marathon *m, const Mesos__TaskStatus *status)
 	if (calls_state_ended(status->state))
 		takeover_unlist(&m->takeover, status->task_id->value);
 	calls_acknowledge(&m->calls, status);
+}
+
+void status_ask_about_agent(struct marathon *m, const struct instance *i)
+{
+	struct name id = instance_task_id(i, 0);
+
+	if (m->subscribed)
+		calls_reconcile(&m->calls, &(struct calls_task){ id.text, instance_agent(i) }, 1);
 }
 
 /* Reconciles explicitly the tasks that we know, then implicitly those that we do not know. */
@@ -279,7 +300,8 @@ void status_reconcile(struct marathon *m)
 
 	for (const struct instance *i = m->instances; i != NULL; i = i->hh.next) {
 		for (size_t k = 0; k < i->spec->task_count; k++) {
-			if (calls_state_ended(i->tasks[k].state))
+			if (calls_state_ended(i->tasks[k].state) &&
+			    (i->phase != PHASE_IDLE || i->abandoned))
 				continue;
 			tasks[count++] = (struct calls_task){
 				pk_arena_text(&ids, pk_bytes_str(instance_task_id(i, k).text)),

@@ -7,7 +7,9 @@
 #include "marathon/api/api.h"
 #include "marathon/launch.h"
 #include "marathon/silence.h"
+#include "marathon/slots.h"
 #include "marathon/stuck_volumes.h"
+#include "marathon/unknown_volumes.h"
 
 /* A large service may lose one instance in so many before it counts as failing. */
 #define INSTANCES_FOR_EACH_END 10
@@ -178,6 +180,14 @@ static bool has_stuck_volume(struct hearing *h)
 	return conclude(h, h->s->demand != NULL, "volume stuck", 0);
 }
 
+static bool has_lost_volume(struct hearing *h)
+{
+	if (!slots_explain(h->m, h->s, &h->text))
+		return false;
+	pk_buf_add_u8(&h->text, '.');
+	return conclude(h, true, "volume lost", 0);
+}
+
 static bool is_waiting(struct hearing *h)
 {
 	const struct demand *d = h->s->demand;
@@ -250,8 +260,8 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 					  .name = s->id + 1,
 					  .path = s->id } };
 
-	if (has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) || is_waiting(&h) ||
-	    is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h)) {
+	if (has_lost_volume(&h) || has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) ||
+	    is_waiting(&h) || is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h)) {
 		h.verdict.text = pk_buf_str(&h.text);
 		pk_json_object(j, NULL);
 		trouble_write(j, &h.verdict);
@@ -273,6 +283,7 @@ void api_verdicts(struct api_call *c)
 		if (s->active != NULL)
 			write_verdict(c->j, c->m, s);
 	}
+	unknown_volumes_write_verdicts(c->m, c->caller, c->j);
 	if (caller_may(c->caller, RIGHT_VIEW, "/"))
 		takeover_write_verdict(&c->m->takeover, c->m->framework_id, c->j);
 	pk_json_end(c->j);

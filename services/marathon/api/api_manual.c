@@ -50,6 +50,8 @@ static void add_schemas(json_t *doc)
 	openapi_schema(doc, "Import", schema_describe(import_fields));
 	openapi_schema(doc, "Release", schema_describe(release_fields));
 	openapi_schema(doc, "Undelete", schema_describe(undelete_fields));
+	openapi_schema(doc, "VolumeUse", schema_describe(volume_use_fields));
+	openapi_schema(doc, "StartEmpty", schema_describe(start_empty_fields));
 	openapi_schema(doc, "Error", schema_describe(error));
 }
 

@@ -1,11 +1,15 @@
 /* /v2/volumes/moves: moves of persistent volumes. */
 #include "marathon/api/api.h"
+#include "marathon/kept.h"
 #include "marathon/relocation/relocation.h"
+#include "marathon/unknown_volumes.h"
 
 #define AGENT_NAME_BYTES_MAX 255
 
 const struct schema_field relocation_fields[] = { { "volume", .required = true },
 						  { .name = "to" },
+						  { "startSeconds", .type = SCHEMA_INT,
+						    .least = 1 },
 						  { 0 } };
 
 void api_moves_list(struct api_call *c)
@@ -19,27 +23,11 @@ void api_moves_list(struct api_call *c)
 	rest_answer(c->reply, json_pack("{so}", "moves", moves));
 }
 
-static bool has_volume(const struct instance *i, const char *id)
-{
-	json_auto_t *workload = spec_workload(i->spec);
-	json_t *volume;
-	size_t k;
-
-	json_array_foreach (value_at(workload, "persistent"), k, volume) {
-		if (strcmp(instance_volume_id(i, value_str(volume, "containerPath")).text, id) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* Only the volumes of an instance with an origin can have ids that do not end with its UUID. */
 static const struct instance *owner_of(const struct api_call *c, const char *id)
 {
-	for (const struct instance *i = c->m->instances; i != NULL; i = i->hh.next)
-		if (i->spec->resident && (i->origin != NULL || strstr(id, i->uuid.text) != NULL) &&
-		    access_sees(c->caller, i->service->id) && has_volume(i, id))
-			return i;
-	return NULL;
+	const struct instance *i = kept_find_volume(c->m, id);
+
+	return i != NULL && access_sees(c->caller, i->service->id) ? i : NULL;
 }
 
 /* Returns the move that is taking the volume away, or with `done` that has taken it away; or NULL. */
@@ -67,6 +55,7 @@ static void answer_move(struct api_call *c, const struct relocation *r)
 
 static void begin(struct api_call *c, const struct instance *i, const char *to)
 {
+	const struct relocation *arriving = relocation_find(c->m, i->uuid.text);
 	size_t running = 0;
 
 	RELOCATIONS_EACH_RUNNING(r, c->m)
@@ -75,24 +64,30 @@ static void begin(struct api_call *c, const struct instance *i, const char *to)
 	}
 	if (relocation_obstacle(i) != NULL)
 		rest_error(c->reply, 409, "%s.", relocation_obstacle(i));
+	else if (arriving != NULL && arriving->state == RELOCATION_STARTING &&
+		 relocation_returns(arriving))
+		rest_error(c->reply, 409, "The volume is returning to %s: wait for that.",
+			   value_str(arriving->move, "fromHost"));
 	else if (to != NULL && relocation_names_place(to, i->place))
 		rest_error(c->reply, 409, "The volume is on %s already.", to);
 	else if (running >= RELOCATIONS_RUNNING_MAX)
 		rest_error(c->reply, 429, "%d moves are under way: wait until one has ended.",
 			   RELOCATIONS_RUNNING_MAX);
 	else
-		answer_move(c, relocation_begin(c->m, i, to));
+		answer_move(c, relocation_begin(c->m, i, to, value_int(c->body, "startSeconds")));
 }
 
 void api_move_begin(struct api_call *c)
 {
 	const char *id = value_text(c->body, "volume"), *to = value_text(c->body, "to");
 
-	if (id == NULL || json_object_size(c->body) != 1u + (to != NULL) ||
-	    (to != NULL && strlen(to) > AGENT_NAME_BYTES_MAX)) {
+	int64_t start_s = value_int(c->body, "startSeconds");
+
+	if (id == NULL || json_object_size(c->body) != 1u + (to != NULL) + (start_s > 0) ||
+	    start_s > INT32_MAX || (to != NULL && strlen(to) > AGENT_NAME_BYTES_MAX)) {
 		rest_error(c->reply, 422,
 			   "The body must be {\"volume\": ID}, and may also have \"to\" with an "
-			   "agent's id or name.");
+			   "agent's id or name, and \"startSeconds\" above 0.");
 		return;
 	}
 	const struct instance *i = owner_of(c, id);
@@ -107,6 +102,10 @@ void api_move_begin(struct api_call *c)
 			   value_text_or(r->move, "toHost", "another agent"));
 	else if (i == NULL)
 		rest_error(c->reply, 404, "No app or pod has the persistent volume '%.200s'.", id);
+	else if (unknown_volumes_find(c->m, id) != NULL)
+		rest_error(
+			c->reply, 409,
+			"The record of this volume is out of date: run paddock volume use first.");
 	else if (api_may(c, RIGHT_SERVICE_UPDATE, i->service->id))
 		begin(c, i, to);
 }
@@ -120,12 +119,12 @@ void api_move_cancel(struct api_call *c)
 		rest_error(c->reply, 404, "The parameter id names no move.");
 	} else if (!api_may(c, RIGHT_SERVICE_UPDATE, value_str(r->move, "appId"))) {
 		return;
-	} else if (r->state == RELOCATION_STARTING || r->state == RELOCATION_DONE) {
+	} else if (r->state == RELOCATION_DONE) {
 		rest_error(c->reply, 409, "The app already has the copy on %s: move that back.",
 			   value_str(r->move, "toHost"));
 	} else {
 		if (r->state != RELOCATION_FAILED)
-			relocation_end(c->m, r, "The move was cancelled");
+			relocation_cancel(c->m, r);
 		answer_move(c, r);
 	}
 }

@@ -2,6 +2,7 @@
 #include "marathon/api/api.h"
 
 #include "marathon/balancers.h"
+#include "marathon/slots.h"
 
 /* Returns a bit for each phase that the query's values of `name` ask for. */
 static unsigned phases_of(const struct api_call *c, const char *name)
@@ -126,6 +127,8 @@ static bool kill_instances(struct api_call *c, json_t *victims)
 		gate_note_change(c->request->gate, i->service->id);
 		stop_instance(c->m, i, wipe);
 	}
+	json_object_foreach (scale ? victims : NULL, id, member)
+		slots_retire(c->m, instance_find(c->m, id));
 	if (scale)
 		api_deployed(c);
 	return !scale;

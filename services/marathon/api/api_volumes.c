@@ -2,6 +2,7 @@
 #include "marathon/api/api.h"
 #include "marathon/kept.h"
 #include "marathon/stuck_volumes.h"
+#include "marathon/unknown_volumes.h"
 #include "marathon/volumes.h"
 
 /* Returns owned: the name of a volume -> the ids of the apps that name it. */
@@ -60,7 +61,8 @@ void api_volumes_list(struct api_call *c)
 	json_t *persistent = json_array();
 	for (struct service *s = NULL; (s = api_next(c, "/", s)) != NULL;)
 		kept_describe(s, persistent);
-	rest_answer(c->reply, json_pack("{so so}", "volumes", volumes, "persistent", persistent));
+	rest_answer(c->reply, json_pack("{so so so}", "volumes", volumes, "persistent", persistent,
+					"unknown", unknown_volumes_describe(c->m, c->caller)));
 }
 
 void api_volume_release(struct api_call *c)

@@ -29,7 +29,8 @@
 #define DEFINITION_MEMBERS_MAX                                                                     \
 	20000 /* apps, and groups, in one request: the loop reads them at once */
 
-extern const struct schema_field app_fields[], pod_fields[], group_fields[], undelete_fields[];
+extern const struct schema_field app_fields[], pod_fields[], group_fields[], undelete_fields[],
+	volume_use_fields[], start_empty_fields[];
 
 struct definition_context {
 	const char *id;      /* absolute */

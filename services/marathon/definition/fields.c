@@ -341,6 +341,20 @@ const struct schema_field undelete_fields[] = {
 	{ "agentId", TEXT, REQUIRED },
 	{ "host", TEXT, REQUIRED },
 	{ "volumes", OBJECT(deleted_volume), PARTS },
+	{ "replace", BOOL },
+	{ "slot", INT },
+	{ 0 },
+};
+
+const struct schema_field volume_use_fields[] = {
+	{ "volume", TEXT, REQUIRED },
+	{ "id", TEXT },
+	{ "slot", INT },
+	{ 0 },
+};
+
+const struct schema_field start_empty_fields[] = {
+	{ "id", TEXT, REQUIRED },
 	{ 0 },
 };
 /* clang-format on */

@@ -3,6 +3,7 @@
 #include "marathon/definition/entrances.h"
 #include "marathon/engine.h"
 #include "marathon/kept.h"
+#include "marathon/slots.h"
 #include "marathon/volumes.h"
 
 #define CANARY_SHARE 0.1
@@ -145,6 +146,7 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 	read_tasks(s, w);
 	read_policies(s, w);
 	kept_read_labels(s, value_at(definition, "labels"));
+	s->consent = slots_consent(m, w);
 	s->awaits_end = m->options->strict_singles && s->single && s->exclusive_volumes == NULL &&
 			s->inactive_after_ms <= 0 && !MUTANT(single_instance_replaced);
 	if (s->awaits_end)

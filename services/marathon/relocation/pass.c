@@ -38,10 +38,12 @@ static void ask_master(struct marathon *m, struct relocation *r, const char *age
 static void ask_agent(struct marathon *m, struct relocation *r)
 {
 	struct relocation_pass *p = &r->pass;
-	bool last = r->state == RELOCATION_FINISHING, pulls = p->step == PASS_PULL;
-	json_auto_t *body = pulls ? json_pack("{ss ss sb}", "address",
+	bool back = relocation_returns(r), pulls = p->step == PASS_PULL;
+	bool last = back || r->state == RELOCATION_FINISHING, at_copy = pulls != back;
+	json_auto_t *body = pulls ? json_pack("{ss ss sb sb}", "address",
 					      value_str(p->facts, "source"), "ticket",
-					      value_str(p->facts, "ticket"), "last", last)
+					      value_str(p->facts, "ticket"), "last", last, "back",
+					      back)
 				  : json_object();
 	struct pk_buf target = PK_BUF_INIT;
 
@@ -49,10 +51,10 @@ static void ask_agent(struct marathon *m, struct relocation *r)
 		      pulls  ? "pull?"
 		      : last ? "ticket?last=true&"
 			     : "ticket?");
-	pk_percent_encode(value_str(r->record, pulls ? "role" : "sourceRole"),
+	pk_percent_encode(value_str(r->record, at_copy ? "role" : "sourceRole"),
 			  PK_PERCENT_UNRESERVED, &target);
 	pk_buf_add_str(&target, "&id=");
-	pk_percent_encode(value_str(volume_of(r), pulls ? "to" : "from"), PK_PERCENT_UNRESERVED,
+	pk_percent_encode(value_str(volume_of(r), at_copy ? "to" : "from"), PK_PERCENT_UNRESERVED,
 			  &target);
 	p->awaited = pk_asprintf("%s %" PRId64, value_str(r->move, "id"), ++r->requests);
 	m->o.post(m->o.owner, p->awaited, value_str(p->facts, pulls ? "target" : "source"),
@@ -74,8 +76,10 @@ void relocation_pass_step(struct marathon *m, struct relocation *r, const struct
 		ask_agent(m, r);
 	else if (m->subscribed)
 		ask_master(m, r,
-			   p->step == PASS_FIND_SOURCE ? instance_agent(source)
-						       : value_str(r->move, "toAgentId"));
+			   p->step == PASS_FIND_SOURCE
+				   ? instance_agent(source)
+				   : value_str(r->move, relocation_returns(r) ? "fromAgentId"
+									      : "toAgentId"));
 }
 
 /* ---- answers ---- */
@@ -85,7 +89,8 @@ static void retry(struct marathon *m, struct relocation *r, unsigned status, con
 	struct relocation_pass *p = &r->pass;
 	bool at_source = p->step == PASS_FIND_SOURCE || p->step == PASS_TICKET;
 	char *text = pk_asprintf(
-		"%s: %.400s", value_str(r->move, at_source ? "fromHost" : "toHost"),
+		"%s: %.400s",
+		value_str(r->move, at_source != relocation_returns(r) ? "fromHost" : "toHost"),
 		status == 404 ? "the agent does not have the volume, or is too old to move volumes"
 			      : error);
 
@@ -127,6 +132,7 @@ static void take_progress(struct marathon *m, struct relocation *r, const json_t
 		took_ms = m->now_ms - p->began_at;
 	bool done = value_is(answer, "state", "done");
 
+	r->knows_copy |= !relocation_returns(r) && (done || value_is(answer, "state", "running"));
 	if (done || bytes > p->bytes) {
 		r->trouble_at = 0;
 		relocation_say(r, "");
@@ -141,6 +147,9 @@ static void take_progress(struct marathon *m, struct relocation *r, const json_t
 	} else if (done) {
 		relocation_pass_reset(r);
 		relocation_pass_done(m, r, took_ms);
+	} else if (!value_is(answer, "state", "running") && relocation_returns(r)) {
+		relocation_say(r, value_str(answer, "error"));
+		relocation_commit_return(m, r, false);
 	} else if (!value_is(answer, "state", "running")) {
 		relocation_end(m, r, "The copy to %s has failed: %.500s",
 			       value_str(r->move, "toHost"), value_str(answer, "error"));

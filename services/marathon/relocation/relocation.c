@@ -4,18 +4,21 @@
 #include <stdio.h>
 
 #include "marathon/import.h"
+#include "marathon/kept.h"
+#include "marathon/slots.h"
+#include "marathon/unknown_volumes.h"
 
-#define REVIEW_MS      1000
-#define SHORT_PASS_MS  2000   /* after a pass this short, another would not shorten the last one */
-#define BRIEF_MS       10000  /* trouble may keep the app stopped for so long */
-#define TROUBLE_MS_MAX 600000 /* long enough for a machine to boot */
-#define STOPS_MAX      3      /* of the app, in one move */
+#define REVIEW_MS         1000
+#define SHORT_PASS_MS     2000 /* after a pass this short, another would not shorten the last one */
+#define TROUBLE_MS_MAX    600000 /* long enough for a machine to boot */
+#define RETURN_TROUBLE_MS 60000
+#define STOPS_MAX         3 /* of the app, in one move */
 
 static const char *const state_names[] = { "reserving", "copying", "stopping", "finishing",
 					   "starting",  "done",    "failed" };
 
-static struct instance *instance_at(struct marathon *m, const struct relocation *r,
-				    const char *path)
+struct instance *relocation_instance(struct marathon *m, const struct relocation *r,
+				     const char *path)
 {
 	const char *uuid = value_str(r->record, path);
 
@@ -71,6 +74,8 @@ static struct relocation *relocation_new(struct marathon *m, json_t *record)
 static void release_work(struct marathon *m, struct relocation *r)
 {
 	relocation_pass_reset(r);
+	relocation_trial_stop(m, r);
+	r->trial.awaited_at = 0;
 	demand_release(m, &r->demand);
 	r->demand = (struct demand){ 0 };
 }
@@ -109,6 +114,7 @@ bool relocation_read_record(struct marathon *m, const json_t *record)
 	while (state < PK_COUNT(state_names) && !value_is(v, "move.state", state_names[state]))
 		state++;
 	if (state == PK_COUNT(state_names) || strlen(value_str(v, "move.id")) != STAMP_UUID_LEN ||
+	    strlen(value_str(v, "source")) != STAMP_UUID_LEN ||
 	    (!has_place && state != RELOCATION_RESERVING && state != RELOCATION_FAILED))
 		return false;
 	relocation_drop_record(m, value_str(v, "move.id"));
@@ -161,8 +167,7 @@ void relocation_set_target(struct marathon *m, struct relocation *r, json_t *pla
 
 /* ---- the start and the end ---- */
 
-/* Returns owned: the set of the names of the spec's persistent volumes. */
-static json_t *volume_names(const struct spec *spec)
+json_t *relocation_volume_names(const struct spec *spec)
 {
 	json_auto_t *workload = spec_workload(spec);
 	json_t *names = json_object(), *volume;
@@ -177,6 +182,11 @@ static const char *instance_obstacle(const struct instance *i)
 {
 	if (i == NULL || i->goal == GOAL_REMOVE || i->service->active == NULL)
 		return "The volume is being destroyed";
+	if (i->volume.aside)
+		return "The volume is set aside: paddock volume use gives it to its app, and "
+		       "paddock volume rm destroys it";
+	if (kept_is_undeleting(i))
+		return "The volume is being undeleted";
 	return i->abandoned ? "The volume's agent was given up, so its data may be out of date"
 			    : NULL;
 }
@@ -185,7 +195,8 @@ const char *relocation_obstacle(const struct instance *i)
 {
 	if (instance_obstacle(i) != NULL)
 		return instance_obstacle(i);
-	json_auto_t *has = volume_names(i->spec), *wants = volume_names(i->service->active);
+	json_auto_t *has = relocation_volume_names(i->spec),
+		    *wants = relocation_volume_names(i->service->active);
 
 	return json_equal(has, wants) ? NULL : "The app's present version has other volumes";
 }
@@ -198,11 +209,12 @@ struct instance relocation_draft(const char *id, const struct instance *source)
 	return draft;
 }
 
-struct relocation *relocation_begin(struct marathon *m, const struct instance *i, const char *to)
+struct relocation *relocation_begin(struct marathon *m, const struct instance *i, const char *to,
+				    int64_t start_s)
 {
 	struct instance draft = relocation_draft(import_new_uuid(m).text, i);
 	struct relocation *earlier = relocation_find(m, i->uuid.text);
-	json_auto_t *names = volume_names(i->spec);
+	json_auto_t *names = relocation_volume_names(i->spec);
 	json_t *volumes = json_array(), *member;
 	const char *name;
 
@@ -223,6 +235,11 @@ struct relocation *relocation_begin(struct marathon *m, const struct instance *i
 			     i->spec->role, "role", draft.spec->role, "configuredAt",
 			     (json_int_t)draft.spec->configured_at));
 
+	json_object_set_new(r->record, "sourcePlace", json_copy(i->place));
+	json_object_set_new(
+		move, "startSeconds",
+		json_integer(start_s > 0 ? start_s : relocation_start_seconds(draft.spec)));
+	r->knows_copy = true;
 	relocation_enter(m, r, RELOCATION_RESERVING);
 	return r;
 }
@@ -233,14 +250,38 @@ struct relocation *relocation_begin(struct marathon *m, const struct instance *i
  */
 static void complete_commit(struct marathon *m, struct relocation *r)
 {
-	struct instance *source = instance_at(m, r, "source");
+	struct instance *source = relocation_instance(m, r, "source");
 
-	if (instance_at(m, r, "move.id") == NULL)
+	if (relocation_instance(m, r, "move.id") == NULL)
 		return;
 	if (source != NULL && source->incarnation == value_int(r->record, "incarnation"))
 		instance_forget(m, source);
 	if (r->state != RELOCATION_STARTING)
 		relocation_enter(m, r, RELOCATION_STARTING);
+}
+
+/* Without evidence the reservation stays, as an unknown one. */
+static void release_unused(struct marathon *m, struct relocation *r)
+{
+	const struct instance *copy = relocation_instance(m, r, "move.id");
+
+	value_ensure(r->record, "sourcePlace", json_object()); /* see relocations_released */
+	if (r->state != RELOCATION_STARTING) {
+		if (r->knows_copy)
+			releases_add(m, value_str(r->move, "id"), VOLUME_NO_SLOT);
+	} else if (r->has_seen_copy && relocation_instance(m, r, "source") == NULL) {
+		releases_add(m, value_str(r->record, "source"),
+			     copy != NULL ? copy->volume.slot : VOLUME_NO_SLOT);
+	}
+}
+
+void relocation_cancel(struct marathon *m, struct relocation *r)
+{
+	complete_commit(m, r);
+	if (r->state == RELOCATION_STARTING)
+		relocation_return(m, r, "The move was cancelled");
+	else
+		relocation_end(m, r, "The move was cancelled");
 }
 
 void relocation_end(struct marathon *m, struct relocation *r, const char *fmt, ...)
@@ -252,16 +293,19 @@ void relocation_end(struct marathon *m, struct relocation *r, const char *fmt, .
 	pk_buf_vprintf(&text, fmt, args);
 	va_end(args);
 	complete_commit(m, r);
+	release_unused(m, r);
 	relocation_say(r, pk_buf_str(&text));
 	json_object_set_new(r->move, "endedAt", stamp_value(m->now_ms));
 	relocation_enter(m, r,
-			 r->state == RELOCATION_STARTING ? RELOCATION_DONE : RELOCATION_FAILED);
+			 r->state == RELOCATION_STARTING && !relocation_returns(r)
+				 ? RELOCATION_DONE
+				 : RELOCATION_FAILED);
 	pk_buf_release(&text);
 }
 
 struct instance *relocation_source(struct marathon *m, struct relocation *r)
 {
-	struct instance *i = instance_at(m, r, "source");
+	struct instance *i = relocation_instance(m, r, "source");
 
 	if (instance_obstacle(i) != NULL)
 		relocation_end(m, r, "%s", instance_obstacle(i));
@@ -280,7 +324,8 @@ static void commit(struct marathon *m, struct relocation *r, const struct instan
 	struct instance *i = instance_new(m, source->service, value_str(r->move, "id"));
 	json_auto_t *workload = spec_workload(source->service->active);
 
-	i->number = source->number;
+	r->has_seen_copy = true;
+	slots_give(m, i, source->volume.slot);
 	instance_stage(m, i, source->service->active, value_at(r->record, "place"));
 	for (size_t k = 0; k < i->spec->port_count; k++)
 		i->ports[k] = (uint16_t)value_int(json_array_get(value_at(workload, "ports"), k),
@@ -304,12 +349,15 @@ static bool interrupts(const struct relocation *r, const char *app_id)
 
 static void begin_stop(struct marathon *m, struct relocation *r, const struct instance *source)
 {
+	if (relocation_trial_is_awaited(m, r, source))
+		return;
+	r->trial.awaited_at = 0;
 	RELOCATIONS_EACH_RUNNING(other, m)
 	{
 		if (interrupts(other, source->service->id) && source->phase != PHASE_IDLE) {
 			relocation_say(
 				r, "Another instance of the app has moved, and is not yet healthy");
-			r->pass.ask_at = m->now_ms + BRIEF_MS;
+			r->pass.ask_at = m->now_ms + RELOCATION_BRIEF_MS;
 			return;
 		}
 	}
@@ -324,6 +372,10 @@ static void begin_stop(struct marathon *m, struct relocation *r, const struct in
 /* Passes go on while the app runs for as long as each takes less than half as long as the one before. */
 void relocation_pass_done(struct marathon *m, struct relocation *r, int64_t took_ms)
 {
+	if (relocation_returns(r)) {
+		relocation_commit_return(m, r, true);
+		return;
+	}
 	const struct instance *source = relocation_source(m, r);
 
 	if (source == NULL)
@@ -344,10 +396,12 @@ void relocation_trouble(struct marathon *m, struct relocation *r, bool lasting, 
 	bool holds_app = r->state == RELOCATION_FINISHING;
 
 	relocation_say(r, text);
-	if (for_ms < BRIEF_MS)
+	if (for_ms < (relocation_returns(r) ? RETURN_TROUBLE_MS : RELOCATION_BRIEF_MS))
 		return;
-	if (lasting || for_ms >= TROUBLE_MS_MAX ||
-	    (holds_app && value_int(r->record, "stops") >= STOPS_MAX))
+	if (relocation_returns(r))
+		relocation_commit_return(m, r, false);
+	else if (lasting || for_ms >= TROUBLE_MS_MAX ||
+		 (holds_app && value_int(r->record, "stops") >= STOPS_MAX))
 		relocation_end(m, r, "%s", text);
 	else if (holds_app)
 		relocation_enter(m, r, RELOCATION_COPYING);
@@ -368,16 +422,13 @@ static void await_stop(struct marathon *m, struct relocation *r, struct instance
 		relocation_trouble(m, r, false, "The volume's agent is unreachable");
 }
 
-static void await_start(struct marathon *m, struct relocation *r)
+/* After a long wait, further passes bring the copy up to date again. */
+static void await_trial(struct marathon *m, struct relocation *r, const struct instance *source)
 {
-	const struct instance *i = instance_at(m, r, "move.id");
-
-	if (i != NULL && (i->abandoned || i->phase == PHASE_UNREACHABLE))
-		relocation_say(r, "The new agent was lost before the app became healthy there, so "
-				  "the original is kept");
-	else if (i == NULL || instance_is_good(i) ||
-		 (i->phase == PHASE_IDLE && i->service->demand == NULL && !i->service->dirty))
-		relocation_end(m, r, "%s", "");
+	if (m->now_ms - r->trial.awaited_at <= SHORT_PASS_MS)
+		begin_stop(m, r, source);
+	else if (!relocation_trial_is_awaited(m, r, source))
+		r->trial.awaited_at = r->last_pass_ms = 0;
 }
 
 static void step(struct marathon *m, struct relocation *r)
@@ -386,7 +437,7 @@ static void step(struct marathon *m, struct relocation *r)
 		r->state_at = m->now_ms;
 	complete_commit(m, r);
 	if (r->state == RELOCATION_STARTING) {
-		await_start(m, r);
+		relocation_start_step(m, r);
 		return;
 	}
 	struct instance *source = relocation_source(m, r);
@@ -398,9 +449,12 @@ static void step(struct marathon *m, struct relocation *r)
 	if (r->state == RELOCATION_FINISHING &&
 	    source->incarnation != value_int(r->record, "incarnation"))
 		relocation_enter(m, r, RELOCATION_COPYING); /* as in complete_commit */
+	if (r->trial.awaited_at != 0)
+		await_trial(m, r, source);
 	if (r->state == RELOCATION_STOPPING)
 		await_stop(m, r, source);
-	if (r->state == RELOCATION_COPYING || r->state == RELOCATION_FINISHING)
+	if ((r->state == RELOCATION_COPYING && r->trial.awaited_at == 0) ||
+	    r->state == RELOCATION_FINISHING)
 		relocation_pass_step(m, r, source);
 }
 
@@ -419,27 +473,27 @@ int64_t relocations_step(struct marathon *m)
 
 /* ---- launches and reservations ---- */
 
-/* An app that was scaled down has further idle instances, whose old data must not stand in for a moving volume. */
-bool relocations_block(struct marathon *m, const struct instance *i, const struct demand *d)
+bool relocations_block(const struct marathon *m, const struct instance *i)
 {
-	int promised = 0;
-	bool has_arrived = false;
-
 	RELOCATIONS_EACH_RUNNING(r, m)
 	{
-		const struct instance *own = instance_at(
-			m, r, r->state == RELOCATION_STARTING ? "move.id" : "source");
-
-		if (d == &r->demand || (r->state >= RELOCATION_STOPPING &&
-					value_is(r->record, "source", i->uuid.text)))
+		if ((r->state >= RELOCATION_STOPPING &&
+		     value_is(r->record, "source", i->uuid.text)) ||
+		    (relocation_returns(r) && value_is(r->move, "id", i->uuid.text)))
 			return true;
-		if (interrupts(r, i->service->id) && own != NULL && own->phase == PHASE_IDLE &&
-		    !own->abandoned) {
-			has_arrived |= own == i;
-			promised++;
-		}
 	}
-	return promised > 0 && !has_arrived && d->count <= promised;
+	return false;
+}
+
+bool relocations_released(const struct marathon *m, const char *uuid)
+{
+	const struct relocation *r;
+
+	TAILQ_FOREACH (r, &m->relocations, next)
+		if (r->state >= RELOCATION_DONE && value_at(r->record, "sourcePlace") == NULL &&
+		    value_is(r->record, r->state == RELOCATION_DONE ? "source" : "move.id", uuid))
+			return true;
+	return false;
 }
 
 bool relocations_spare(const struct marathon *m, const char *holder)

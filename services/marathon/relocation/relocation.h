@@ -3,11 +3,14 @@
  *
  *     reserving ─► copying ─► stopping ─► finishing ─► starting ─► done
  *                     ▲                      │
- *                     └─ an agent is lost ───┘          any state before `starting` ─► failed
+ *                     └─ an agent is lost ───┘          any state before `done` ─► failed
  *
  * The copy belongs to a new instance, whose UUID is the move's id. That instance exists only once the last pass is
  * verified, and its record is the commit point: before it the original is the only volume that a task can get, and
- * after it the copy. The reservation without an instance is kept until the move has ended, and then released by S6.
+ * after it the copy. The reservation without an instance is kept until the move has ended, and then released.
+ *
+ * `copying` also tries the target (trial.c). A move that fails in `starting` first returns (start.c). That is a flag
+ * and no state, because earlier releases refuse states that they do not know.
  *
  * Passes are not stored. A new leader repeats the pass of the stored state.
  */
@@ -18,6 +21,8 @@
 
 #define RELOCATIONS_RUNNING_MAX 100
 #define RELOCATIONS_ENDED_MAX   200 /* older ones are forgotten */
+
+#define RELOCATION_BRIEF_MS 10000 /* trouble may keep the app stopped for so long */
 
 /* Stored by name. */
 enum relocation_state {
@@ -43,8 +48,9 @@ struct relocation_pass {
 struct relocation {
 	TAILQ_ENTRY(relocation) next;
 	enum relocation_state state;
-	/* {move, source, sourceRole, role, configuredAt, place, incarnation, wasRunning, stops}. `move` is what the
-	 * API shows, `source` the UUID of the original's instance, and `place` the target once it is chosen. */
+	/* {move, source, sourcePlace, sourceRole, role, configuredAt, place, incarnation, wasRunning, stops, trials,
+	 * tried, cause}. `move` is what the API shows,
+	 * `source` the UUID of the original's instance, and `place` the target once it is chosen. */
 	json_t *record, *move;
 
 	int64_t state_at;   /* when this leader first saw the state; 0: not yet */
@@ -53,6 +59,14 @@ struct relocation {
 	int64_t reserved_at;
 	struct relocation_pass pass;
 	int64_t last_pass_ms, requests;
+	struct {
+		json_t *tasks; /* the set of the ids of those that have yet to end, or NULL */
+		int64_t launched_at;
+		int64_t awaited_at; /* when the copy was ready for the stop; 0: it is not */
+	} trial;
+	/* The record may be from an older state of the store, so a volume is released only on this leader's evidence. */
+	bool knows_copy;    /* before the commit, the copy had no data of its own */
+	bool has_seen_copy; /* after the commit, the copy still exists */
 };
 
 /* ---- for the engine ---- */
@@ -60,8 +74,13 @@ struct relocation {
 /* Advances all moves. Services must be settled before and after. Returns when to call it again. */
 int64_t relocations_step(struct marathon *m);
 void relocations_release(struct marathon *m);
-/* Returns whether a move keeps the demand from launching on the idle instance's volumes. */
-bool relocations_block(struct marathon *m, const struct instance *i, const struct demand *d);
+/* Returns whether a move keeps tasks off the idle instance's volumes. */
+bool relocations_block(const struct marathon *m, const struct instance *i);
+/* Returns whether a scheduler of an earlier release has ended a move, and so given up the reservation with this UUID. */
+bool relocations_released(const struct marathon *m, const char *uuid);
+/* trial.c. Returns whether the update is about the task of a trial. `i` is the task's instance, or NULL. */
+bool relocations_take_status(struct marathon *m, const struct instance *i,
+			     const Mesos__TaskStatus *status);
 /* Returns whether a move still needs the reservation with this label. */
 bool relocations_spare(const struct marathon *m, const char *holder);
 /* target.c. Reserves room for the moves that have none, and notices where their new volumes are offered. */
@@ -79,9 +98,15 @@ extern const struct schema_field relocation_fields[]; /* of a request for a move
 
 /* Returns why the instance's volumes cannot move now, or NULL. */
 const char *relocation_obstacle(const struct instance *i);
-/* Begins a move of an instance that has no obstacle. `to` is an agent's id, name or host, or NULL for any. */
-struct relocation *relocation_begin(struct marathon *m, const struct instance *i, const char *to);
-/* Ends a running move, and with it the reservation that has no instance. It is done if it has been committed. */
+/* Begins a move of an instance that has no obstacle. `to` is an agent's id, name or host, or NULL for any.
+ * The app has `start_s` seconds to become healthy there; 0 is the default. */
+struct relocation *relocation_begin(struct marathon *m, const struct instance *i, const char *to,
+				    int64_t start_s);
+/* Ends a running move, or lets it return if it has been committed. */
+void relocation_cancel(struct marathon *m, struct relocation *r);
+bool relocation_returns(const struct relocation *r);
+/* Ends a running move, and releases the reservation that has no instance. The move is done if it has been committed,
+ * and has not returned. */
 void relocation_end(struct marathon *m, struct relocation *r, const char *fmt, ...) PK_PRINTF(3, 4);
 struct relocation *relocation_find(const struct marathon *m, const char *id);
 bool relocation_names_place(const char *word, const json_t *place);
@@ -103,7 +128,30 @@ void relocation_set_target(struct marathon *m, struct relocation *r, json_t *pla
 void relocation_say(struct relocation *r,
 		    const char *text); /* sets the message that the API shows */
 void relocation_await_room(struct marathon *m, struct relocation *r);
-/* Makes the next request of the pass, if it is due. */
+void relocation_prepare_demand(struct marathon *m, struct relocation *r,
+			       const struct instance *source);
+/* Returns the instance whose UUID the record has at `path`, or NULL. */
+struct instance *relocation_instance(struct marathon *m, const struct relocation *r,
+				     const char *path);
+/* Returns owned: the set of the names of the spec's persistent volumes. */
+json_t *relocation_volume_names(const struct spec *spec);
+
+/* Launches the trial, if it is due, on the offer that has the copy's `volume`. */
+void relocation_trial_offer(struct marathon *m, struct relocation *r, const struct instance *source,
+			    struct bid *b, const Mesos__Resource *volume);
+/* Returns whether the app must not stop yet. It ends a move that has waited too long. */
+bool relocation_trial_is_awaited(struct marathon *m, struct relocation *r,
+				 const struct instance *source);
+void relocation_trial_stop(struct marathon *m, struct relocation *r);
+
+/* Returns how long a task of the spec may take by default to become healthy on the target. */
+int64_t relocation_start_seconds(const struct spec *spec);
+void relocation_start_step(struct marathon *m, struct relocation *r);
+void relocation_return(struct marathon *m, struct relocation *r, const char *cause);
+/* Gives the original an instance again, and ends the move. An original that is not current is set aside. */
+void relocation_commit_return(struct marathon *m, struct relocation *r, bool is_current);
+
+/* Makes the next request of the pass, if it is due. `source` has the data, so in a return it is the copy. */
 void relocation_pass_step(struct marathon *m, struct relocation *r, const struct instance *source);
 void relocation_pass_reset(struct relocation *r);
 /* The outcomes of a pass. After trouble the pass goes on, unless that function changes the state. */

@@ -4,26 +4,35 @@
 #define ROOM_MS   20000 /* for an offer that suits */
 #define REPEAT_MS 5000  /* a RESERVE whose volumes are not offered by then was lost */
 
-static bool offers_new_volumes(const struct marathon *m, const struct relocation *r,
-			       const Mesos__Offer *offer)
+/* Returns one of the move's volumes if the offer has them all, or else NULL. `side` is "from" or "to". */
+static const Mesos__Resource *offered_volume(const struct marathon *m, const struct relocation *r,
+					     const Mesos__Offer *offer, const char *side)
 {
 	const json_t *volumes = value_at(r->move, "volumes");
+	const char *uuid = value_str(r->record, strcmp(side, "to") == 0 ? "move.id" : "source");
+	const Mesos__Resource *last = NULL;
 	size_t found = 0;
 
 	for (size_t k = 0; k < offer->n_resources; k++) {
 		const Mesos__Resource__DiskInfo *disk = offer->resources[k]->disk;
+		const char *holder = reserve_holder(m, offer->resources[k]);
 
 		for (size_t v = 0;
-		     disk != NULL && disk->persistence != NULL && v < json_array_size(volumes); v++)
-			found += value_is(json_array_get(volumes, v), "to",
-					  disk->persistence->id) &&
-				 reserve_holder(m, offer->resources[k]) != NULL;
+		     disk != NULL && disk->persistence != NULL && v < json_array_size(volumes);
+		     v++) {
+			if (value_is(json_array_get(volumes, v), side, disk->persistence->id) &&
+			    holder != NULL && strstr(holder, uuid) != NULL) {
+				last = offer->resources[k];
+				found++;
+			}
+		}
 	}
-	return found == json_array_size(volumes);
+	return found == json_array_size(volumes) ? last : NULL;
 }
 
 /* Constraints are judged as if this move, and the app's other moves, had ended. */
-static void prepare_demand(struct marathon *m, struct relocation *r, const struct instance *source)
+void relocation_prepare_demand(struct marathon *m, struct relocation *r,
+			       const struct instance *source)
 {
 	struct demand *d = &r->demand;
 
@@ -31,7 +40,7 @@ static void prepare_demand(struct marathon *m, struct relocation *r, const struc
 		*d = (struct demand){ .service = source->service,
 				      .spec = spec_ref(source->service->active),
 				      .count = 1,
-				      .reservable = 1,
+				      .is_move = true,
 				      .queued_at = m->now_ms };
 	demand_prepare(m, d);
 	constraints_count(d->constraints, source->place, -1);
@@ -56,7 +65,7 @@ static void try_offer(struct marathon *m, struct relocation *r, const struct ins
 	    (to != NULL && !relocation_names_place(to, b->place)) ||
 	    (r->reserved_at != 0 && m->now_ms < r->reserved_at + REPEAT_MS))
 		return;
-	prepare_demand(m, r, source);
+	relocation_prepare_demand(m, r, source);
 	struct verdict v = match_offer(m, &r->demand, b, &match);
 
 	demand_note(m, &r->demand, b, v);
@@ -69,6 +78,32 @@ static void try_offer(struct marathon *m, struct relocation *r, const struct ins
 	m->offers_stale = true;
 }
 
+static void use_offer(struct marathon *m, struct relocation *r, const struct instance *source,
+		      struct bid *b)
+{
+	const Mesos__Resource *copy = offered_volume(m, r, b->offer, "to");
+
+	if (copy == NULL) {
+		if (r->state == RELOCATION_RESERVING)
+			try_offer(m, r, source, b);
+		return;
+	}
+	if (r->state == RELOCATION_RESERVING ||
+	    !value_is(r->move, "toAgentId", b->offer->agent_id->value)) {
+		relocation_set_target(m, r, b->place);
+		relocation_enter(m, r, RELOCATION_COPYING);
+	}
+	relocation_trial_offer(m, r, source, b, copy);
+}
+
+/* A return needs the original's agent, which may have a new id by now. */
+static void notice_volumes(const struct marathon *m, struct relocation *r, const struct bid *b)
+{
+	r->has_seen_copy |= offered_volume(m, r, b->offer, "to") != NULL;
+	if (offered_volume(m, r, b->offer, "from") != NULL)
+		json_object_set(r->move, "fromAgentId", value_at(b->place, "@id"));
+}
+
 void relocations_use_offers(struct marathon *m, struct bid *bids, size_t count)
 {
 	RELOCATIONS_EACH_RUNNING(r, m)
@@ -77,15 +112,11 @@ void relocations_use_offers(struct marathon *m, struct bid *bids, size_t count)
 							? relocation_source(m, r)
 							: NULL;
 
-		for (struct bid *b = bids; source != NULL && b < bids + count; b++) {
-			if (!offers_new_volumes(m, r, b->offer)) {
-				if (r->state == RELOCATION_RESERVING)
-					try_offer(m, r, source, b);
-			} else if (r->state == RELOCATION_RESERVING ||
-				   !value_is(r->move, "toAgentId", b->offer->agent_id->value)) {
-				relocation_set_target(m, r, b->place);
-				relocation_enter(m, r, RELOCATION_COPYING);
-			}
+		for (struct bid *b = bids; b < bids + count; b++) {
+			if (source != NULL)
+				use_offer(m, r, source, b);
+			else if (r->state == RELOCATION_STARTING)
+				notice_volumes(m, r, b);
 		}
 	}
 }

@@ -13,8 +13,10 @@ struct fixture {
 	struct world w;
 	json_t *data; /* the UUID of an instance -> the writes that its volume holds */
 	int64_t writes;
-	struct pk_buf volume;  /* the id of the volume that was last written */
-	const char *last_pass; /* the state with which last passes end */
+	struct pk_buf volume;    /* the id of the volume that was last written */
+	const char *last_pass;   /* the state with which last passes end */
+	const char *trial_error; /* with which trials fail, or NULL */
+	bool a1_crashes;         /* the app writes there, and then ends */
 	uint64_t seed;
 };
 
@@ -40,6 +42,9 @@ static void write_as_tasks(struct fixture *f)
 
 		if (!world_is_alive(task))
 			continue;
+		if (f->a1_crashes && value_is(task, "info.agent_id.value", "a1") &&
+		    value_is(task, "state", "TASK_RUNNING") && value_flag(task, "acknowledged"))
+			world_set_state(task, "TASK_FAILED");
 		if (value_int(f->data, uuid_at_end(volume)) != f->writes)
 			fail_msg("seed %d: %s runs on outdated data", (int)f->seed, id);
 		json_object_set_new(f->data, uuid_at_end(volume), json_integer(++f->writes));
@@ -85,6 +90,24 @@ static void note_reservation(struct world *w, const json_t *accept)
 	json_object_set_new(w->reserved, world_holder_of(info), info);
 }
 
+/* The world would take a trial for the user of the whole reservation, so trials end here. */
+static void end_trial(struct fixture *f, json_t *accept)
+{
+	json_t *operations = value_at(accept, "operations");
+	size_t last = json_array_size(operations) - 1;
+	const json_t *task = json_array_get(
+		value_at(json_array_get(operations, last), "launch.task_infos"), 0);
+
+	if (!value_is(task, "name", "move-check"))
+		return;
+	assert_null(volume_in(value_at(task, "resources")));
+	world_send(&f->w, json_pack("{ss s{s{sO ss ss*}}}", "type", "UPDATE", "update", "status",
+				    "task_id", value_at(task, "task_id"), "state",
+				    f->trial_error != NULL ? "TASK_FAILED" : "TASK_FINISHED",
+				    "message", f->trial_error));
+	json_array_remove(operations, last);
+}
+
 static void run(struct fixture *f, int seconds, uint32_t crash_ppm)
 {
 	struct world *w = &f->w;
@@ -96,6 +119,8 @@ static void run(struct fixture *f, int seconds, uint32_t crash_ppm)
 
 		world_tick(w);
 		write_as_tasks(f);
+		json_array_foreach (w->calls, k, item)
+			end_trial(f, value_at(item, "accept"));
 		json_array_foreach (posts, k, item) {
 			json_auto_t *answer = answer_of_agent(f, item);
 
@@ -175,7 +200,7 @@ static void a_move_survives_the_schedulers_death_between_any_two_writes(void **s
 		begin(&f, seed);
 		move_to(&f, "a1");
 		run(&f, 10, 100000);
-		run(&f, 10, 0);
+		run(&f, 15, 0);
 		expect_move(&f, "done", "");
 		end(&f, "a1");
 	}
@@ -247,7 +272,7 @@ static void the_target_must_meet_the_constraints(void **state)
 	run(&f, 25, 0);
 	expect_move(&f, "failed", "rack");
 	move_to(&f, "a2");
-	run(&f, 10, 0);
+	run(&f, 15, 0);
 	end(&f, "a2");
 }
 
@@ -270,6 +295,80 @@ static void a_spare_volume_does_not_stand_in_for_the_moving_one(void **state)
 	end(&f, "a1");
 }
 
+static void a_target_that_fails_its_trial_stops_no_task(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	f.trial_error = "no such image";
+	move_to(&f, "a1");
+	run(&f, 10, 0);
+	expect_move(&f, "failed", "no such image");
+	story_expect(&f.w, "tasks -> [{\"task_id\": {\"value\": \"~._app.1\"}}]");
+	f.trial_error = "Failed to execute '/bin/sh': No such file or directory";
+	move_to(&f, "a1");
+	run(&f, 15, 0);
+	end(&f, "a1");
+}
+
+static void an_app_that_keeps_ending_on_the_target_returns_with_its_writes(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	story_expect(&f.w, "PUT /v2/apps/db {\"numbered\": true} -> 200");
+	run(&f, 3, 0);
+	f.a1_crashes = true;
+	move_to(&f, "a1");
+	run(&f, 25, 0);
+	expect_move(&f, "failed", "The volume is back on a0");
+	story_expect(&f.w, "GET /v2/verdicts -> 200 {\"verdicts\": []}");
+	end(&f, "a0");
+}
+
+static void a_move_can_be_cancelled_at_any_step(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	for (int seconds = 0; seconds < 8; seconds++) {
+		begin(&f, 1);
+		move_to(&f, "a1");
+		run(&f, seconds, 0);
+		json_auto_t *list = world_request(&f.w, "GET /v2/volumes/moves");
+		json_auto_t *line = json_sprintf(
+			"DELETE /v2/volumes/moves?id=%s -> 200",
+			value_str(json_array_get(value_at(list, "body.moves"), 0), "id"));
+
+		story_expect(&f.w, json_string_value(line));
+		run(&f, 6, 0);
+		expect_move(&f, "failed", "cancelled");
+		end(&f, "a0");
+	}
+}
+
+static void an_original_that_cannot_be_reached_is_set_aside(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	begin(&f, 1);
+	f.a1_crashes = true;
+	move_to(&f, "a1");
+	run(&f, 8, 0);
+	f.w.lost[0] = true;
+	run(&f, 75, 0);
+	expect_move(&f, "failed", "paddock volume use");
+	f.w.lost[0] = f.a1_crashes = false;
+	run(&f, 10, 0);
+	story_expect(&f.w, "reserved -> 1");
+	story_expect(&f.w, "DELETE /v2/apps/db/tasks?host=a0&wipe=true -> 200");
+	run(&f, 2, 0);
+	end(&f, "a1");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -277,6 +376,10 @@ int main(void)
 		cmocka_unit_test(the_app_runs_on_its_original_while_the_target_is_lost),
 		cmocka_unit_test(a_failed_move_leaves_only_the_original),
 		cmocka_unit_test(a_new_definition_ends_the_move),
+		cmocka_unit_test(a_target_that_fails_its_trial_stops_no_task),
+		cmocka_unit_test(an_app_that_keeps_ending_on_the_target_returns_with_its_writes),
+		cmocka_unit_test(a_move_can_be_cancelled_at_any_step),
+		cmocka_unit_test(an_original_that_cannot_be_reached_is_set_aside),
 		cmocka_unit_test(the_target_must_meet_the_constraints),
 		cmocka_unit_test(a_spare_volume_does_not_stand_in_for_the_moving_one),
 	};

@@ -1,0 +1,269 @@
+#include "marathon/slots.h"
+
+#include "marathon/numbers.h"
+#include "marathon/unknown_volumes.h"
+
+enum volume_consent slots_consent(const struct marathon *m, const json_t *workload)
+{
+	if (!m->options->strict_volumes ||
+	    value_at(workload, "labels." SLOTS_RESTORING_LABEL) != NULL ||
+	    value_is(workload, "residency.taskLostBehavior", "RELAUNCH_AFTER_TIMEOUT"))
+		return VOLUME_EMPTY_ALWAYS;
+	return value_is(workload, "labels." SLOTS_REPLICATED_LABEL, "true")
+		       ? VOLUME_EMPTY_WHILE_A_PEER_RUNS
+		       : VOLUME_EMPTY_NEVER;
+}
+
+/* ---- the service as the rules see it ---- */
+
+static int slot_count(const struct service *s)
+{
+	return s->active != NULL && s->active->resident ? s->active->instances : 0;
+}
+
+static enum volume_use use_of(const struct instance *i)
+{
+	if (i->goal == GOAL_REMOVE)
+		return VOLUME_WIPING;
+	if (i->phase == PHASE_IDLE)
+		return i->abandoned ? VOLUME_LOST : VOLUME_IDLE;
+	if (i->goal == GOAL_STOP)
+		return VOLUME_STOPPING;
+	return i->phase == PHASE_RUNNING ? VOLUME_RUNNING : VOLUME_ATTACHED;
+}
+
+/* An instance of an earlier version without volumes occupies the slot of its number until it has ended. */
+static struct volume_record record_of(const struct marathon *m, const struct instance *i)
+{
+	if (i->spec != NULL && i->spec->resident)
+		return (struct volume_record){ i->volume, use_of(i), i->phase_at, numbers_of(i) };
+	bool has_number = i->spec != NULL && !instance_is_inactive(m, i);
+
+	return (struct volume_record){ .name.slot = has_number ? numbers_of(i) : VOLUME_NO_SLOT,
+				       .use = VOLUME_WIPING };
+}
+
+/* Returns one record for each instance, in their order. The caller frees `records`. */
+static struct volume_owner owner_of(const struct marathon *m, const struct service *s)
+{
+	struct volume_owner o = { .slots = slot_count(s),
+				  .consent = s->active != NULL ? s->active->consent
+							       : VOLUME_EMPTY_NEVER };
+	const struct instance *i;
+	size_t count = 0;
+
+	TAILQ_FOREACH (i, &s->instances, next)
+		count++;
+	o.records = pk_alloc((count + 1) * sizeof(*o.records));
+	TAILQ_FOREACH (i, &s->instances, next)
+		o.records[o.count++] = record_of(m, i);
+	return o;
+}
+
+bool slots_is_needed(const struct instance *i)
+{
+	return i->goal != GOAL_REMOVE && volume_is_needed(i->volume, slot_count(i->service));
+}
+
+bool slots_is_awaited(const struct instance *i)
+{
+	return slots_is_needed(i) && use_of(i) == VOLUME_IDLE;
+}
+
+bool slots_may_start(const struct marathon *m, const struct instance *i)
+{
+	struct volume_owner o = owner_of(m, i->service);
+	struct volume_record own = record_of(m, i);
+	bool may = volume_may_start(&o, &own);
+
+	free(o.records);
+	return may;
+}
+
+struct volume_vacancies slots_vacancies(const struct marathon *m, const struct service *s)
+{
+	if (slot_count(s) == 0)
+		return (struct volume_vacancies){ 0 };
+	struct volume_owner o = owner_of(m, s);
+
+	o.has_unknown = unknown_volumes_for(m, s->active) != NULL;
+	struct volume_vacancies open = volume_vacancies(&o);
+
+	free(o.records);
+	return open;
+}
+
+struct instance *slots_holder(const struct service *s, int slot)
+{
+	struct instance *i, *latest = NULL;
+
+	TAILQ_FOREACH (i, &s->instances, next)
+		if (i->volume.slot == slot && !i->volume.aside && i->goal != GOAL_REMOVE &&
+		    (latest == NULL || i->volume.generation > latest->volume.generation))
+			latest = i;
+	return latest;
+}
+
+bool slots_is_open(const struct service *s, int slot)
+{
+	const struct instance *i = slots_holder(s, slot);
+
+	return i == NULL || i->abandoned;
+}
+
+int slots_first_open(const struct service *s)
+{
+	int slot = 0;
+
+	while (!slots_is_open(s, slot))
+		slot++;
+	return slot;
+}
+
+/* ---- changes ---- */
+
+void slots_give(const struct marathon *m, struct instance *i, int slot)
+{
+	struct volume_owner o = owner_of(m, i->service);
+	const struct spec *active = i->service->active;
+
+	i->volume = volume_claim(&o, slot);
+	i->number = active != NULL && active->numbered ? slot : NUMBER_NONE;
+	free(o.records);
+}
+
+/* The instance that stays is stored first, so a crash between the writes only sets the other one aside. */
+static void exchange(struct marathon *m, struct instance *stays, struct instance *goes)
+{
+	int spare = stays->volume.slot;
+
+	slots_give(m, stays, goes->volume.slot);
+	instance_changed(m, stays);
+	slots_give(m, goes, spare);
+	instance_changed(m, goes);
+}
+
+static bool is_surplus(const struct instance *i, int slots)
+{
+	return i->spec->resident && use_of(i) < VOLUME_STOPPING &&
+	       !volume_is_needed(i->volume, slots);
+}
+
+void slots_retire(struct marathon *m, struct instance *i)
+{
+	const struct spec *wanted = i->service->wanted;
+	struct instance *other;
+
+	if (wanted == NULL || wanted->numbered || !volume_is_needed(i->volume, wanted->instances))
+		return;
+	TAILQ_FOREACH (other, &i->service->instances, next) {
+		if (is_surplus(other, wanted->instances) && !other->volume.aside) {
+			exchange(m, other, i);
+			return;
+		}
+	}
+}
+
+void slots_fill_gap(struct marathon *m, const struct instance *wiped)
+{
+	const struct service *s = wiped->service;
+	struct instance *i, *last = NULL;
+
+	if (s->active == NULL || s->active->numbered || wiped->number >= 0 || !wiped->confirmed ||
+	    !volume_is_needed(wiped->volume, INT32_MAX) ||
+	    slots_holder(s, wiped->volume.slot) != NULL)
+		return;
+	TAILQ_FOREACH (i, &s->instances, next)
+		if (use_of(i) < VOLUME_LOST && !i->volume.aside &&
+		    i->volume.slot > (last != NULL ? last : wiped)->volume.slot)
+			last = i;
+	if (last == NULL)
+		return;
+	slots_give(m, last, wiped->volume.slot);
+	instance_changed(m, last);
+}
+
+/* Returns the instance that stops in place of a surplus one. Only killSelection makes that another one. */
+static struct instance *choose_to_stop(struct marathon *m, struct instance *surplus)
+{
+	const struct spec *active = surplus->service->active;
+	struct instance *i, *oldest = surplus;
+
+	if (!active->oldest_first || active->numbered || surplus->volume.aside ||
+	    !instance_is_good(surplus))
+		return surplus;
+	TAILQ_FOREACH (i, &surplus->service->instances, next)
+		if (slots_is_needed(i) && use_of(i) < VOLUME_STOPPING &&
+		    i->staged_at < oldest->staged_at)
+			oldest = i;
+	if (oldest != surplus)
+		exchange(m, surplus, oldest);
+	return oldest;
+}
+
+static void store_names(struct marathon *m, struct service *s, const struct volume_record *v,
+			bool also_unnamed)
+{
+	for (struct instance *i = TAILQ_FIRST(&s->instances); i != NULL;
+	     i = TAILQ_NEXT(i, next), v++) {
+		bool abandoned = i->abandoned || (v->name.aside && i->phase == PHASE_IDLE);
+
+		if (!i->spec->resident || (i->volume.slot == VOLUME_NO_SLOT && !also_unnamed) ||
+		    (i->volume.slot == v->name.slot && i->volume.aside == v->name.aside &&
+		     i->abandoned == abandoned))
+			continue;
+		if (v->name.aside && !i->volume.aside)
+			marathon_note(m, PK_LOG_INFO, "volume.set_aside", "instance=%s",
+				      instance_id(i).text);
+		i->volume = v->name;
+		i->abandoned = abandoned;
+		record_instance(m, i);
+	}
+}
+
+void slots_review(struct marathon *m, struct service *s)
+{
+	struct instance *i;
+
+	if (!s->active->resident)
+		return;
+	struct volume_owner o = owner_of(m, s);
+
+	volume_settle_names(&o);
+	/* Records without a name come last, so that a new leader repeats a naming that was interrupted. */
+	store_names(m, s, o.records, false);
+	store_names(m, s, o.records, true);
+	free(o.records);
+	TAILQ_FOREACH (i, &s->instances, next) {
+		if (is_surplus(i, o.slots))
+			stop_instance(m, choose_to_stop(m, i), false);
+		else if (slots_is_awaited(i) && i->alarm.order == 0)
+			instance_plan(m, i);
+	}
+}
+
+/* ---- words ---- */
+
+bool slots_explain(const struct marathon *m, const struct service *s, struct pk_buf *out)
+{
+	if (slots_vacancies(m, s).withheld == 0)
+		return false;
+	const struct unknown_volumes *found = unknown_volumes_for(m, s->active);
+	const struct instance *lost = TAILQ_FIRST(&s->instances);
+
+	while (lost != NULL && !(lost->abandoned && slots_is_needed(lost)))
+		lost = TAILQ_NEXT(lost, next);
+	if (lost != NULL)
+		pk_buf_printf(out, "Its volume was lost with %s. ",
+			      value_text_or(lost->place, "name", instance_host(lost)));
+	if (found != NULL)
+		pk_buf_printf(out,
+			      "%s has a volume of this service that the scheduler has no record "
+			      "of. `paddock volume use '%s'` starts on that data. ",
+			      found->host, unknown_volumes_first_id(found));
+	pk_buf_printf(out,
+		      "`paddock backups restore REPOSITORY --only %s` restores a backup, and "
+		      "`paddock volume start-empty %s` starts without the data",
+		      s->id, s->id);
+	return true;
+}

@@ -1,0 +1,70 @@
+/*
+ * marathon/unknown_volumes.h - volumes of this framework that no instance has: rule 3 of framework/volume_rules.h.
+ *
+ * The lack of a record destroys nothing, because the store may have gone back to an older state. Giving up an
+ * instance's volumes therefore writes a record of its own, the release. Volumes with neither record are unknown. They
+ * stay until a person uses or removes them.
+ *
+ * Each leader finds them anew: in offers, and in the master's list, which also covers other roles and drained agents.
+ */
+#ifndef PK_MARATHON_UNKNOWN_VOLUMES_H
+#define PK_MARATHON_UNKNOWN_VOLUMES_H
+
+#include "api/caller.h"
+#include "marathon/launch.h"
+
+#define UNKNOWN_VOLUMES_MAX    10000 /* reservations; more are kept too, but not listed */
+/* Beyond this number, releases are dropped after an hour. Volumes that still exist then become unknown. */
+#define RELEASES_KEPT          1000
+#define UNKNOWN_VOLUMES_TARGET "/slaves?resources=volumes"
+
+/* The volumes of one reservation. */
+struct unknown_volumes {
+	UT_hash_handle hh;
+	struct stamp uuid; /* of the instance that had them */
+	char *owner, *role, *agent_id, *host;
+	json_t *volumes; /* [{id, path, size, type}] */
+	int64_t seen_at;
+};
+
+void unknown_volumes_init(struct marathon *m);
+void unknown_volumes_free(struct marathon *m);
+
+/* Records that the volumes of the instance with this UUID may be destroyed. Call it before the last record that
+ * names them is removed. `slot` may be VOLUME_NO_SLOT. */
+void releases_add(struct marathon *m, const char *uuid, int slot);
+/* Returns the slot that the volume with this id had when it was released, or VOLUME_NO_SLOT. */
+int releases_slot(const struct marathon *m, const char *volume_id);
+/* These two follow the records, for recover.c. */
+bool releases_read_record(struct marathon *m, const json_t *record);
+void releases_drop_record(struct marathon *m, const char *uuid);
+
+/* Lists the unknown volumes of an offer. */
+void unknown_volumes_notice(struct marathon *m, const struct bid *b);
+/* Judges a resource of an offer that has been noticed. `holder` is its reserve_holder. */
+enum volume_verdict unknown_volumes_judge(struct marathon *m, const char *holder,
+					  const Mesos__Resource *r);
+/* Reads the master's list now, and then at growing intervals. Call it after each subscription. */
+void unknown_volumes_search(struct marathon *m);
+/* Returns whether that first reading is under way. */
+bool unknown_volumes_are_sought(const struct marathon *m);
+/* Returns whether the answer was that list. */
+bool unknown_volumes_take_answer(struct marathon *m, const char *target, const json_t *answer);
+
+/* Returns the reservation that has the volume, or NULL. */
+struct unknown_volumes *unknown_volumes_find(const struct marathon *m, const char *volume_id);
+/* Returns a reservation that was made for the spec's service and has its volumes, or NULL. */
+struct unknown_volumes *unknown_volumes_for(const struct marathon *m, const struct spec *spec);
+const char *unknown_volumes_first_id(const struct unknown_volumes *u);
+/* Takes the reservation out of the list, and frees it. */
+void unknown_volumes_unlist(struct marathon *m, struct unknown_volumes *u);
+/* Returns owned: the id of the service that has made a volume. shop_db#data#UUID gives /shop/db. */
+char *unknown_volumes_maker(const char *volume_id);
+
+/* Returns owned: {id, owner, instance, path, size, type, agentId, host, state} for each volume that the caller sees. */
+json_t *unknown_volumes_describe(const struct marathon *m, const struct caller *caller);
+/* Adds a verdict for each such reservation to the open array. */
+void unknown_volumes_write_verdicts(const struct marathon *m, const struct caller *caller,
+				    struct pk_json *j);
+
+#endif
