@@ -86,6 +86,8 @@ void zkc_drop_(struct zkc *c, const char *reason)
 
 	TAILQ_FOREACH (q, &c->sent, link)
 		end_sent |= q->opcode == ZK_OP_CLOSE_SESSION;
+	if (c->conn_state == CONN_HANDSHAKE && c->now_ms >= c->dial_deadline_ms)
+		c->handshake_ms = c->now_ms - c->handshake_since_ms;
 	disconnect(c, reason);
 	if (end_sent) { /* very likely done; the session goes in its time otherwise */
 		zkc_finish_(c, ZKC_CLOSED, reason);
@@ -154,6 +156,12 @@ void zkc_send_connect_(struct zkc *c)
 	out_frame(c, at);
 	c->watch_zxid = c->last_zxid;
 	c->conn_state = CONN_HANDSHAKE;
+	/* A handshake is a write, and on slow disks no server is faster than the last one. */
+	int64_t wait_ms = 2 * c->handshake_ms < c->timeout_ms ? 2 * c->handshake_ms : c->timeout_ms;
+
+	c->handshake_since_ms = c->now_ms;
+	if (c->dial_deadline_ms < c->now_ms + wait_ms)
+		c->dial_deadline_ms = c->now_ms + wait_ms;
 }
 
 static void send_auths(struct zkc *c)
@@ -235,6 +243,7 @@ static void on_connect_reply(struct zkc *c, struct pk_bytes body)
 		zkc_drop_(c, "the server answers with another session");
 		return;
 	}
+	c->handshake_ms = c->now_ms - c->handshake_since_ms;
 	c->conn_read_only = resp.has_read_only && resp.read_only;
 	c->session_id = resp.session_id;
 	c->timeout_ms = resp.timeout_ms;

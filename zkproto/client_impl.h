@@ -121,6 +121,8 @@ struct zkc {
 	int64_t server_preferred; /* found by a probe; -1 */
 	int64_t retry_at_ms;
 	int64_t dial_deadline_ms;
+	int64_t handshake_since_ms;
+	int64_t handshake_ms; /* how long the last handshake took, or was waited for in vain */
 	int64_t sent_ms, received_ms;
 	struct zk_frame in;
 	int32_t xid_next;

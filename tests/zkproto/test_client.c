@@ -620,6 +620,25 @@ static void test_a_server_that_does_not_answer_the_handshake_is_left(void **stat
 	end(s);
 }
 
+static void test_the_next_handshake_gets_more_time_after_one_that_took_too_long(void **state)
+{
+	(void)state;
+	struct sim *s = begin((struct zkc_config){ .server_count = 3 });
+
+	step(s);
+	opened(s);
+	elapse(s, 2000);
+	while (!s->in_handshake)
+		elapse(s, 1);
+	opened(s);
+	pk_buf_clear(&s->log);
+	elapse(s, 3999);
+	wants(s, "");
+	elapse(s, 1);
+	wants(s, "close: the server does not answer\n");
+	end(s);
+}
+
 static void test_expiry_is_final_and_told_to_everybody(void **state)
 {
 	(void)state;
@@ -1340,6 +1359,8 @@ int main(void)
 		cmocka_unit_test(test_servers_take_turns_and_rounds_back_off),
 		cmocka_unit_test(test_the_seed_decides_the_order_of_servers),
 		cmocka_unit_test(test_a_server_that_does_not_answer_the_handshake_is_left),
+		cmocka_unit_test(
+			test_the_next_handshake_gets_more_time_after_one_that_took_too_long),
 		cmocka_unit_test(test_expiry_is_final_and_told_to_everybody),
 		cmocka_unit_test(test_watches_fire_once_and_by_kind),
 		cmocka_unit_test(test_a_watch_that_sees_a_path_in_two_ways_hears_a_deletion_once),
