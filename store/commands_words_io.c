@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "store/metrics.h"
 #include "store/metrics_io.h"
+#include "store/server_disk.h"
 #include "store/session.h"
 
 #define WORD_SESSION "0x%" PRIx64
@@ -156,6 +157,12 @@ static void word_envi(struct to *t)
 	server_room_problem(t->c->cfg.server, &problem);
 	if (problem.len > 0)
 		pk_buf_printf(t->out, "paddock.problem=%s\n", pk_buf_str(&problem));
+	pk_buf_clear(&problem);
+	if (!rlog_is_short(
+		    t->c->cfg.log)) /* writes that wait for room are no sign of a hung disk */
+		server_disk_problem(t->c->cfg.server, &problem);
+	if (problem.len > 0)
+		pk_buf_printf(t->out, "paddock.diskProblem=%s\n", pk_buf_str(&problem));
 	pk_buf_release(&problem);
 }
 

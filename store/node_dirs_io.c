@@ -301,6 +301,8 @@ void node_look_at_room(struct node *n)
 		n->taking = true;
 		net_work_run(n->loop, take_ahead, taken_ahead, n);
 	}
+	if (!n->stopping)
+		disks_renew_quotas(n->disks, n->loop);
 	disks_keep_spare(n->disks, &seen);
 	if (n->room.low || n->room.reserved)
 		disks_ask_again(n->disks, seen.log_short);

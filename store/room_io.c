@@ -12,25 +12,35 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "net/loop.h"
+#include "net/work.h"
 #include "store/disk_gives_io.h"
 #include "store/memory_io.h"
 
 #define MIB          UINT64_C(1048576)
 #define ASK_MOST     (256 * MIB) /* on a disk with more the usual log and commits have room */
 #define ASK_PAUSE_US 5000000
+#define NO_QUOTA_US  1000000 /* between two looks for a quota, while there is none */
 #define AS_IT_SAYS   UINT64_MAX
 
+struct quota {
+	uint64_t most_bytes, used_bytes; /* most_bytes 0: there is none */
+};
+
 struct one_disk {
-	int folder, spare; /* spare: the file, -1 if there is none */
-	uint64_t limit;    /* that our files may have there in all, or AS_IT_SAYS */
+	struct quota quotas[2], next_quotas[2]; /* of our user and group; a thread fills the next */
+	int folder, spare;                      /* spare: the file, -1 if there is none */
+	uint64_t limit; /* that our files may have there in all, or AS_IT_SAYS */
 };
 
 struct disks {
 	struct one_disk state, log; /* the same when one disk holds both */
 	bool one, log_inside;       /* log_inside: its folder is in that of the state, or is it */
-	int64_t asked_us;
+	int64_t asked_us, quotas_due_us;
+	bool reads_quotas, is_closed; /* disks_close leaves its work to the end of a reading */
 };
+
+static void read_all_quotas(void *owner);
+static void take_quotas(struct disks *d);
 
 static int open_folder(const char *path, struct pk_err *err)
 {
@@ -112,11 +122,15 @@ void disks_ask_again(struct disks *d, bool doubt)
 
 int disks_open(struct disks **out, const char *data_dir, const char *log_dir, struct pk_err *err)
 {
-	struct disks d = { .state = { open_folder(data_dir, err), -1, AS_IT_SAYS } };
+	struct disks d = {
+		.state = { .folder = open_folder(data_dir, err), .spare = -1, .limit = AS_IT_SAYS }
+	};
 
 	if (d.state.folder < 0)
 		return err->code;
-	d.log = (struct one_disk){ open_folder(log_dir, err), -1, AS_IT_SAYS };
+	d.log = (struct one_disk){ .folder = open_folder(log_dir, err),
+				   .spare = -1,
+				   .limit = AS_IT_SAYS };
 	if (d.log.folder < 0) {
 		close(d.state.folder);
 		return err->code;
@@ -127,6 +141,8 @@ int disks_open(struct disks **out, const char *data_dir, const char *log_dir, st
 	if (!d.one)
 		d.log.spare = open_spare(d.log.folder);
 	ask_all(&d);
+	read_all_quotas(&d);
+	take_quotas(&d);
 	*out = pk_alloc(sizeof(**out));
 	**out = d;
 	return 0;
@@ -144,19 +160,64 @@ static void cap(struct room_disk *d, uint64_t most, uint64_t used)
 
 /* A limit that was set for our user or group counts as the end of the disk. A kernel that does not
  * say (before 5.14, or forbidden) leaves it to what the disk gives. */
-static void see_quota(int fd, int kind, unsigned id, struct room_disk *d)
+static struct quota read_quota(int fd, int kind, unsigned id)
 {
 #ifdef SYS_quotactl_fd
 	struct dqblk q = { 0 };
 
-	if (syscall(SYS_quotactl_fd, fd, QCMD((unsigned)Q_GETQUOTA, kind), id, &q) != 0 ||
-	    (q.dqb_valid & QIF_BLIMITS) == 0 || q.dqb_bhardlimit == 0)
-		return;
-	/* in blocks of 1 KiB, whatever the disk's are */
-	cap(d, q.dqb_bhardlimit * 1024, q.dqb_curspace);
+	/* The limit is in blocks of 1 KiB, whatever the disk's are. */
+	if (syscall(SYS_quotactl_fd, fd, QCMD((unsigned)Q_GETQUOTA, kind), id, &q) == 0 &&
+	    (q.dqb_valid & QIF_BLIMITS) != 0)
+		return (struct quota){ q.dqb_bhardlimit * 1024, q.dqb_curspace };
 #else
-	(void)fd, (void)kind, (void)id, (void)d;
+	(void)fd, (void)kind, (void)id;
 #endif
+	return (struct quota){ 0 };
+}
+
+static void read_quotas(struct one_disk *one)
+{
+	one->next_quotas[0] = read_quota(one->folder, USRQUOTA, geteuid());
+	one->next_quotas[1] = read_quota(one->folder, GRPQUOTA, getegid());
+}
+
+static void read_all_quotas(void *owner)
+{
+	struct disks *d = owner;
+
+	read_quotas(&d->state);
+	if (!d->one)
+		read_quotas(&d->log);
+}
+
+static void take_quotas(struct disks *d)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < PK_COUNT(d->state.quotas); i++) {
+		d->state.quotas[i] = d->state.next_quotas[i];
+		d->log.quotas[i] = d->log.next_quotas[i];
+		any |= d->state.quotas[i].most_bytes > 0 || d->log.quotas[i].most_bytes > 0;
+	}
+	d->quotas_due_us = any ? 0 : net_now_fresh_us() + NO_QUOTA_US;
+}
+
+static void on_quotas(void *owner)
+{
+	struct disks *d = owner;
+
+	d->reads_quotas = false;
+	take_quotas(d);
+	if (d->is_closed)
+		disks_close(d);
+}
+
+void disks_renew_quotas(struct disks *d, struct net_loop *loop)
+{
+	if (d->reads_quotas || net_now_fresh_us() < d->quotas_due_us)
+		return;
+	d->reads_quotas = true;
+	net_work_run_to_end(loop, read_all_quotas, on_quotas, d);
 }
 
 static struct room_disk see(const struct disks *all, const struct one_disk *one)
@@ -169,8 +230,9 @@ static struct room_disk see(const struct disks *all, const struct one_disk *one)
 		return d;
 	d.size_bytes = (uint64_t)s.f_blocks * s.f_frsize;
 	d.free_bytes = (uint64_t)s.f_bavail * s.f_frsize;
-	see_quota(fd, USRQUOTA, geteuid(), &d);
-	see_quota(fd, GRPQUOTA, getegid(), &d);
+	for (size_t i = 0; i < PK_COUNT(one->quotas); i++)
+		if (one->quotas[i].most_bytes > 0)
+			cap(&d, one->quotas[i].most_bytes, one->quotas[i].used_bytes);
 	if (one->limit != AS_IT_SAYS)
 		cap(&d, one->limit, held(all, one));
 	return d;
@@ -213,6 +275,9 @@ static void close_one(const struct one_disk *one)
 void disks_close(struct disks *d)
 {
 	if (d == NULL)
+		return;
+	d->is_closed = true;
+	if (d->reads_quotas)
 		return;
 	close_one(&d->state);
 	close_one(&d->log);

@@ -5,6 +5,7 @@
 #define PK_STORE_ROOM_IO_H
 
 #include "base/err.h"
+#include "net/loop.h"
 #include "store/room.h"
 
 struct disks;
@@ -16,6 +17,8 @@ PK_CHECKED int disks_open(struct disks **out, const char *data_dir, const char *
 			  struct pk_err *err);
 /* Fills state, log and one_disk. A disk that does not answer has no room. */
 void disks_see(const struct disks *d, struct room_seen *out);
+/* Reads the quotas for the next disks_see. A thread does that, because it waits while the file system is frozen. */
+void disks_renew_quotas(struct disks *d, struct net_loop *loop);
 /* Tests the disks again, every few seconds, for a server that is low on room: those that gave less
  * than they reported, or all with `doubt`. Blocks for a moment. */
 void disks_ask_again(struct disks *d, bool doubt);

@@ -8,6 +8,7 @@
 #include "base/log_fields.h"
 #include "base/mutant.h"
 #include "base/server_id.h"
+#include "store/server_disk.h"
 #include "store/server_impl.h"
 
 #define DIGEST_EVERY_ENTRIES 1024
@@ -329,6 +330,8 @@ void server_turn(struct server *s)
 	if (s->dead || s->tree == NULL || s->raft == NULL)
 		return;
 	count_serving(s);
+	if (s->disk_behind)
+		disk_send_clients_away(s);
 	if (s->ahead_count > 0)
 		join_turn(s);
 	bool crowded = outbox_bytes(s->outbox) > s->cfg.backlog_bytes_max;
@@ -833,10 +836,12 @@ void server_tick(struct server *s)
 	if (s->dead || s->tree == NULL)
 		return;
 	note_stall(s);
+	disk_tick(s);
 	if (s->now_ms >= s->touch_at_ms) {
 		report_touched(s);
 		handover_tell(s);
 		join_silent(s);
+		disk_ping_candidates(s);
 		s->touch_at_ms = s->now_ms + (s->cfg.tick_ms / 2 < 500 ? s->cfg.tick_ms / 2 : 500);
 	}
 	commits_tick(s->commits, s->now_ms);
@@ -978,7 +983,7 @@ void server_set_tree(struct server *s, struct tree *t)
 
 bool server_serving(const struct server *s)
 {
-	if (s->tree == NULL || s->leader_id == 0)
+	if (s->tree == NULL || s->leader_id == 0 || s->disk_behind)
 		return false;
 	/* The leader's first entry of its term is applied here: so is all that was committed
 	 * before. */

@@ -161,6 +161,11 @@ bool commits_under_way(const struct commits *c)
 	return c->job != NULL;
 }
 
+int64_t commits_running_ms(const struct commits *c, int64_t now_ms)
+{
+	return c->job != NULL ? now_ms - c->begun_ms : 0;
+}
+
 bool commits_have_room(const struct commits *c)
 {
 	return !c->no_room;

@@ -48,6 +48,7 @@ bool commits_end(struct commits *c, struct kv *kv, struct kv_job *job, int64_t n
 bool commits_undo(struct commits *c, struct kv *kv, struct kv_job *job, int64_t now_ms);
 
 bool commits_under_way(const struct commits *c);
+int64_t commits_running_ms(const struct commits *c, int64_t now_ms); /* 0: none is under way */
 bool commits_have_room(const struct commits *c);
 const struct tree_meta *commits_durable(const struct commits *c); /* what a restart would find */
 

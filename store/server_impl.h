@@ -155,6 +155,7 @@ struct server {
 	TAILQ_HEAD(, conn) listers;   /* connections that wait for a long list, in their order */
 	struct tree_listing *listing; /* for the first of them; NULL while none waits */
 	size_t frame_touched_bytes; /* how much of `frame` the steps of a listing have written to */
+	bool disk_behind;           /* it does not serve: server_disk.c */
 	bool write_refused;         /* of a leader: server_handover.c */
 	bool write_limited;         /* write_refused, or only the daemons' paths may grow */
 	struct {

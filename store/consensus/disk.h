@@ -3,8 +3,8 @@
  *
  * The real one (disk_io.c) runs requests on one thread of its own and completes them on the loop;
  * the simulator's (tests/store/sim) keeps bytes in memory, remembers what was synced, and loses, tears,
- * delays and corrupts the rest from a seed. Start-up reads and the two tiny metadata writes are
- * synchronous by design (libraft asks for term and vote to be durable when the call returns).
+ * delays and corrupts the rest from a seed. Only the start, and the election of a server that is the
+ * only voter, use the synchronous calls.
  *
  * Requests complete in the order they were submitted. A request that failed has done any part of
  * its work: the owner stops the process (never continues past a failed write or sync), and every

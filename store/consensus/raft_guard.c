@@ -271,6 +271,15 @@ void raft_guard_trim(struct raft_guard *g, struct raft *r, struct raft_message *
 	memmove(a->entries, a->entries + n, a->n_entries * sizeof(*a->entries));
 }
 
+/* A result that G1 holds back still counts as contact. Otherwise a leader whose first write takes
+ * longer than the election timeout would step down for lack of a majority. */
+static void contact_note(struct raft *r, uint64_t id)
+{
+	for (unsigned i = 0; i < r->configuration.n; i++)
+		if (r->configuration.servers[i].id == id)
+			r->leader_state.progress[i].recent_recv = true;
+}
+
 enum raft_guard_verdict raft_guard_recv(struct raft_guard *g, struct raft *r,
 					const struct raft_message *m, bool writing)
 {
@@ -309,8 +318,10 @@ enum raft_guard_verdict raft_guard_recv(struct raft_guard *g, struct raft *r,
 	case RAFT_IO_APPEND_ENTRIES_RESULT:
 		if ((g->on & RAFT_GUARD_COMMIT) && r->state == RAFT_LEADER &&
 		    result->rejected == 0 && result->term == r->current_term &&
-		    !raft_guard_may_commit(g, r))
+		    !raft_guard_may_commit(g, r)) {
+			contact_note(r, m->server_id);
 			return RAFT_GUARD_LATER;
+		}
 		if (g->on & RAFT_GUARD_WAIT)
 			progress_mend(g, r, m);
 		return RAFT_GUARD_PASS;

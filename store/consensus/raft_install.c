@@ -62,7 +62,8 @@ bool raft_install_deliver(struct raft_node *n)
 	/* libraft forgets a manifest that comes while one is being stored, and the leader would
 	 * wait for its timeout. Nor may it replace entries that are being written (G14). */
 	if (!i->held || !i->ready || r->snapshot.pending.term != 0 ||
-	    r->snapshot.put.data != NULL || !TAILQ_EMPTY(&n->rio.writes))
+	    r->snapshot.put.data != NULL || !TAILQ_EMPTY(&n->rio.writes) ||
+	    rio_vote_is_pending(&n->rio))
 		return false;
 	struct raft_message m = i->m;
 	i->held = false;

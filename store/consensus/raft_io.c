@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/mutant.h"
 
 #define RIO_MAGIC 0x52494f31u
 
@@ -35,6 +36,14 @@ struct rio_write {
 struct rio_later {
 	struct raft_message m;
 	char address[RAFT_MSG_ADDRESS_BYTES_MAX + 1];
+};
+
+struct rio_held {
+	TAILQ_ENTRY(rio_held) link;
+	uint64_t peer_id;
+	unsigned type;
+	char *address;
+	struct pk_buf bytes;
 };
 
 static struct rio *rio_of(struct raft_io *raft_io)
@@ -164,6 +173,104 @@ static int io_bootstrap(struct raft_io *raft_io, const struct raft_configuration
 /* ---- term and vote ---- */
 
 /*
+ * The library takes term and vote for durable when it has set them. Waiting for that would stop the
+ * loop for as long as the disk does. So they are written in the background, and Raft's rule is kept
+ * where it matters: no message leaves, and no entry is stored, before they are durable.
+ */
+
+static void held_free(struct rio *io, struct rio_held *h)
+{
+	TAILQ_REMOVE(&io->held, h, link);
+	pk_buf_release(&h->bytes);
+	free(h->address);
+	free(h);
+}
+
+static void held_drop_all(struct rio *io)
+{
+	for (struct rio_held *h = TAILQ_FIRST(&io->held), *next; h != NULL; h = next) {
+		next = TAILQ_NEXT(h, link);
+		held_free(io, h);
+	}
+}
+
+static void held_add(struct rio *io, const struct raft_message *m)
+{
+	struct rio_held *h;
+
+	TAILQ_FOREACH (h, &io->held, link)
+		if (h->peer_id == m->server_id && h->type == m->type)
+			break;
+	if (h == NULL) {
+		h = pk_alloc(sizeof(*h));
+		*h = (struct rio_held){ .peer_id = m->server_id,
+					.type = m->type,
+					.address = pk_strdup(m->server_address) };
+		TAILQ_INSERT_TAIL(&io->held, h, link);
+	}
+	pk_buf_clear(&h->bytes);
+	pk_ignore(raft_msg_encode(&h->bytes, io->id, io->address, m, RIO_ENTRY_BYTES_MAX),
+		  "only a leader sends entries, and its term is durable");
+}
+
+static void held_send_all(struct rio *io)
+{
+	struct rio_held *h;
+
+	TAILQ_FOREACH (h, &io->held, link)
+		pk_ignore(io->send(io->owner, h->peer_id, h->address, pk_buf_bytes(&h->bytes)),
+			  "any message may be lost");
+	held_drop_all(io);
+}
+
+bool rio_vote_is_pending(const struct rio *io)
+{
+	return io->vote_changed || rlog_is_storing_vote(io->log);
+}
+
+static void on_vote_done(void *owner, int rc, const struct pk_err *err)
+{
+	struct rio *io = owner;
+
+	if (rc != 0)
+		rio_fail(io, rc, "store term %llu: %s", io->raft->current_term, err->text);
+	if (io->failed)
+		return;
+	rio_enter(io);
+	rio_leave(io); /* rio_drain sends what was held */
+}
+
+/* Gives term and vote to the log in one write, if the library has changed them. */
+static void vote_store(struct rio *io)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	if (!io->vote_changed || io->failed)
+		return;
+	io->vote_changed = false;
+	int rc = rlog_store_vote(io->log, io->raft->current_term, io->raft->voted_for, on_vote_done,
+				 io, &err);
+	if (rc != 0)
+		on_vote_done(io, rc, &err);
+}
+
+/* G11. The only voter leads without any message, so it waits here for its new term. */
+static void vote_alone(struct rio *io)
+{
+	struct raft *r = io->raft;
+	struct pk_err err = PK_ERR_INIT;
+
+	held_drop_all(io);
+	r->current_term++;
+	r->voted_for = r->id;
+	int rc = rlog_set_term(io->log, r->current_term, &err);
+	if (rc == 0)
+		rc = rlog_set_vote(io->log, r->id, &err);
+	if (rc != 0)
+		on_vote_done(io, rc, &err);
+}
+
+/*
  * The library makes a candidate whose term or vote was not stored a follower again, and then frees
  * the address of its leader: there, in the same place, is whether it may disrupt one.
  */
@@ -174,34 +281,20 @@ static int not_stored(struct rio *io)
 	return RAFT_IOERR;
 }
 
-static int io_set_term(struct raft_io *raft_io, raft_term term)
-{
-	struct rio *io = rio_of(raft_io);
-	struct pk_err err = PK_ERR_INIT;
-
-	if (io->failed)
-		return not_stored(io);
-	int rc = rlog_set_term(io->log, term, &err);
-	if (rc != 0) {
-		rio_fail(io, rc, "store term %llu: %s", term, err.text);
-		return not_stored(io);
-	}
-	return 0;
-}
-
 static int io_set_vote(struct raft_io *raft_io, raft_id id)
 {
 	struct rio *io = rio_of(raft_io);
-	struct pk_err err = PK_ERR_INIT;
 
-	if (io->failed)
-		return not_stored(io);
-	int rc = rlog_set_vote(io->log, id, &err);
-	if (rc != 0) {
-		rio_fail(io, rc, "store vote for %llu: %s", id, err.text);
-		return not_stored(io);
-	}
-	return 0;
+	pk_ignore(id, "vote_store reads it from the library");
+	io->vote_changed = true;
+	return io->failed ? not_stored(io) : 0;
+}
+
+static int io_set_term(struct raft_io *raft_io, raft_term term)
+{
+	pk_ignore(term, "vote_store reads it from the library");
+	held_drop_all(rio_of(raft_io));
+	return io_set_vote(raft_io, 0);
 }
 
 /* ---- sending ---- */
@@ -246,6 +339,8 @@ static int io_send(struct raft_io *raft_io, struct raft_io_send *req,
 	 * before and after a send that fails at once. */
 	if (io->failed || !raft_guard_send(&io->guard, io->raft, &m)) {
 		s->status = RAFT_NOCONNECTION;
+	} else if (rio_vote_is_pending(io) && !MUTANT(vote_sent_before_disk)) {
+		held_add(io, &m);
 	} else {
 		pk_buf_clear(&io->scratch);
 		if (m.type == RAFT_IO_APPEND_ENTRIES)
@@ -312,6 +407,7 @@ static struct rio_write *write_new(struct rio *io)
 {
 	struct rio_write *w = pk_alloc(sizeof(*w));
 
+	vote_store(io);
 	w->io = io;
 	w->term = io->raft->current_term;
 	w->follower = io->raft->state != RAFT_LEADER;
@@ -377,6 +473,7 @@ static int io_truncate(struct raft_io *raft_io, raft_index index)
 {
 	struct rio *io = rio_of(raft_io);
 
+	vote_store(io);
 	if (!io->failed)
 		rlog_truncate(io->log, index);
 	raft_guard_truncate(&io->guard, io->raft, index);
@@ -489,6 +586,7 @@ static void io_close(struct raft_io *raft_io, raft_io_close_cb cb)
 void rio_init(struct rio *io, struct raft *raft)
 {
 	*io = (struct rio){ .magic = RIO_MAGIC, .raft = raft };
+	TAILQ_INIT(&io->held);
 	TAILQ_INIT(&io->sent);
 	TAILQ_INIT(&io->writes);
 	io->io = (struct raft_io){
@@ -517,6 +615,7 @@ void rio_release(struct rio *io)
 {
 	for (size_t i = 0; i < io->later_count; i++)
 		free(io->later[i]);
+	held_drop_all(io);
 	raft_guard_release(&io->guard);
 	pk_buf_release(&io->scratch);
 	io->magic = 0;
@@ -533,15 +632,12 @@ void rio_tick(struct rio *io, int64_t now_ms)
 	if (now_ms > io->now_ms)
 		io->now_ms = now_ms;
 	rio_enter(io);
+	/* The election timer measures the others' silence, and they have not heard us yet. */
+	if (r->state != RAFT_LEADER && rio_vote_is_pending(io))
+		r->election_timer_start = (raft_time)io->now_ms;
 	raft_guard_tick(&io->guard, r, !TAILQ_EMPTY(&io->writes), (uint64_t)io->now_ms);
-	if (raft_guard_elects_itself(&io->guard, r, (uint64_t)io->now_ms) &&
-	    io_set_term(&io->io, r->current_term + 1) == 0) {
-		/* libraft makes a lone voter leader of the term that is: G11 */
-		r->current_term++;
-		r->voted_for = 0;
-		if (io_set_vote(&io->io, r->id) == 0)
-			r->voted_for = r->id;
-	}
+	if (raft_guard_elects_itself(&io->guard, r, (uint64_t)io->now_ms))
+		vote_alone(io);
 	if (!io->failed)
 		io->tick(&io->io);
 	rio_leave(io);
@@ -673,6 +769,9 @@ static int io_snapshot_get(struct raft_io *raft_io, struct raft_io_snapshot_get 
 
 bool rio_drain(struct rio *io)
 {
+	vote_store(io);
+	if (!io->failed && !rio_vote_is_pending(io))
+		held_send_all(io);
 	bool any = !io->failed && heartbeat_again(io);
 	struct rio_sent *s;
 

@@ -23,6 +23,8 @@
 struct rio_sent;  /* a send whose completion the library has not been told */
 struct rio_write; /* an append or a manifest on its way to disk */
 struct rio_later; /* a result that G1 holds back */
+struct rio_held;  /* a message that waits until term and vote are durable */
+TAILQ_HEAD(rio_held_list, rio_held);
 TAILQ_HEAD(rio_sent_list, rio_sent);
 TAILQ_HEAD(rio_write_list, rio_write);
 
@@ -51,7 +53,9 @@ struct rio {
 	bool failed, closing;
 	struct rio_sent_list sent;
 	struct rio_write_list writes;
-	bool installing; /* a leader's manifest is on its way to disk */
+	bool vote_changed;         /* the log has not been given the library's term and vote yet */
+	struct rio_held_list held; /* of the current term: the newest of each peer and type */
+	bool installing;           /* a leader's manifest is on its way to disk */
 	struct rio_later *later[RAFT_MSG_MEMBERS_MAX];
 	size_t later_count;
 	/* A heartbeat whose commit index is ahead of what is stored here: libraft takes only as
@@ -73,6 +77,9 @@ void rio_fail(struct rio *io, int code, const char *fmt, ...) PK_PRINTF(3, 4);
 
 void rio_enter(struct rio *io);
 void rio_leave(struct rio *io); /* may call settled */
+
+/* Returns whether the library's term and vote are not durable yet. Nothing is sent meanwhile. */
+bool rio_vote_is_pending(const struct rio *io);
 
 void rio_tick(struct rio *io, int64_t now_ms);
 /* Takes the message's memory. */

@@ -463,6 +463,7 @@ int raft_node_open(struct raft_node **out, const struct raft_node_config *cfg,
 	n->rio.address = n->address;
 	n->rio.now_ms = now_ms;
 	patience_init(&n->patience, cfg->heartbeat_ms, cfg->election_ms, now_ms);
+	n->pace.election_ms = cfg->election_ms;
 	n->rio.owner = owner->owner;
 	n->rio.send = owner->send;
 	n->rio.fatal = owner->fatal;
@@ -496,6 +497,7 @@ int raft_node_open(struct raft_node **out, const struct raft_node_config *cfg,
 		return pk_err_wrap(err, "raft");
 	}
 	n->opening = false;
+	n->opened_term = n->raft.current_term;
 	n->reported = loaded->has_manifest ? n->raft.last_applied : 0;
 	*out = n;
 	return 0;
@@ -827,6 +829,7 @@ static void node_settle(struct rio *io)
 	while (!n->rio.failed && settle_step(n))
 		;
 	n->settling = false;
+	raft_disk_note(n);
 	bool large = rlog_bytes(n->rio.log) > log_bytes_most(n);
 	raft_set_snapshot_threshold(&n->raft, large ? 1 : UINT32_MAX);
 	if (!n->rio.failed)
@@ -871,11 +874,27 @@ unsigned raft_node_election_ms(const struct raft_node *n)
 	return n->raft.election_timeout;
 }
 
+/* After a failed election libraft raises its term again and again, even if nobody answers. With a
+ * new pre-vote, a term fails only if a majority was there, so only then does the timeout grow. */
+static void pre_vote_again(struct raft *r, int64_t now_ms)
+{
+	if ((raft_time)now_ms - r->election_timer_start <
+	    r->candidate_state.randomized_election_timeout)
+		return;
+	r->candidate_state.in_pre_vote = true;
+	r->candidate_state.disrupt_leader = false;
+}
+
 void raft_node_tick(struct raft_node *n, int64_t now_ms)
 {
 	PK_ASSERT(n->magic == RAFT_NODE_MAGIC);
 	now_ms = patience_advance(&n->patience, now_ms);
+	if (n->leader == 0 && n->term > n->opened_term)
+		patience_leader_unknown(&n->patience, n->term, n->pace.last_write_ms);
 	adopt_election_timeout(n);
+	if (n->raft.state == RAFT_CANDIDATE && !rio_vote_is_pending(&n->rio))
+		pre_vote_again(&n->raft, now_ms);
+	raft_disk_give_way(n, now_ms);
 	if (n->cfg.mute && n->raft.state == RAFT_FOLLOWER)
 		n->raft.election_timer_start = (raft_time)now_ms;
 	if (n->lost.leader != 0 && !n->rio.failed)
@@ -914,7 +933,8 @@ int raft_node_recv(struct raft_node *n, uint64_t from_id, struct pk_bytes data, 
 				  from_id, n->raft.current_term);
 	}
 	n->rio.now_ms = patience_advance(&n->patience, now_ms);
-	if (n->cfg.mute && (m.type == RAFT_IO_REQUEST_VOTE || m.type == RAFT_IO_TIMEOUT_NOW)) {
+	if ((n->cfg.mute && (m.type == RAFT_IO_REQUEST_VOTE || m.type == RAFT_IO_TIMEOUT_NOW)) ||
+	    (n->pace.is_stuck && m.type == RAFT_IO_INSTALL_SNAPSHOT)) {
 		raft_msg_release(&m);
 		return 0;
 	}
@@ -925,7 +945,10 @@ int raft_node_recv(struct raft_node *n, uint64_t from_id, struct pk_bytes data, 
 		rio_leave(&n->rio);
 		return 0;
 	}
-	if (n->hold && m.type == RAFT_IO_APPEND_ENTRIES)
+	if (m.type == RAFT_IO_APPEND_ENTRIES && m.append_entries.term >= n->raft.current_term)
+		n->leader_commit = m.append_entries.leader_commit;
+	/* Entries that a stuck disk does not take would gather in memory without a limit. */
+	if ((n->hold || n->pace.is_stuck) && m.type == RAFT_IO_APPEND_ENTRIES)
 		raft_msg_strip(&m);
 	rio_recv(&n->rio, &m);
 	return 0;

@@ -18,6 +18,7 @@
 #define PK_CONSENSUS_RAFT_NODE_H
 
 #include "base/rng.h"
+#include "consensus/disk_pace.h"
 #include "consensus/rlog.h"
 
 #define RAFT_NODE_INFLIGHT_MAX 2
@@ -125,6 +126,8 @@ void raft_node_tick(struct raft_node *n, int64_t now_ms);
  * election timeout that is in force. */
 int64_t raft_node_stalled_ms(const struct raft_node *n);
 unsigned raft_node_election_ms(const struct raft_node *n);
+/* Returns how the log's disk keeps up, borrowed for the node's life. */
+const struct disk_pace *raft_node_disk(const struct raft_node *n);
 /* Bytes from an authenticated peer. Malformed: PK_EPROTO, nothing changed (close that peer's
  * connection). */
 PK_CHECKED int raft_node_recv(struct raft_node *n, uint64_t from_id, struct pk_bytes data,

@@ -3,6 +3,7 @@
  *
  *     raft_node.c      start and stop, proposals, snapshots, messages in, what the owner is told
  *     raft_change.c    who is a member
+ *     raft_disk.c      a disk that hangs, or is much slower than the others
  *     raft_install.c   a leader's manifest, and the state that must be fetched for it
  *     raft_lost.c      a peer's channel broke: the leader's, or a follower's
  *
@@ -114,6 +115,9 @@ struct raft_node {
 	size_t heard_count;
 	struct lost lost;
 	struct patience patience;
+	uint64_t opened_term; /* the term at the start, which no election of this run began */
+	struct disk_pace pace;
+	uint64_t leader_commit; /* the commit index that a leader last sent */
 	struct pk_buf payload;
 };
 
@@ -132,6 +136,11 @@ void raft_node_send(struct raft_node *n, const struct raft_message *m);
 bool raft_change_is_safe(const struct raft_node *n);
 /* Advances the membership change. Returns true if it did something. */
 bool raft_change_step(struct raft_node *n);
+
+/* ---- raft_disk.c ---- */
+void raft_disk_note(struct raft_node *n); /* brings n->pace up to date */
+/* Call this before a tick. It makes a leader whose disk is stuck step down in that tick. */
+void raft_disk_give_way(struct raft_node *n, int64_t now_ms);
 
 /* ---- raft_install.c ---- */
 /* Returns whether the leader's snapshot goes beyond what our snapshot and log hold. */

@@ -349,6 +349,24 @@ static void launch_manifest(struct rlog *l)
 	launch(l, RLOG_PUT);
 }
 
+/* Writes both copies, one after the other, as rlog_meta_put does. */
+static void launch_vote(struct rlog *l)
+{
+	struct rlog_item *item = STAILQ_FIRST(&l->queue);
+	uint8_t *block = pk_buf_grow(&item->memory, RLOG_HEAD_BYTES);
+
+	PK_ASSERT(item->meta.term >= l->meta.term && l->meta_first == 0);
+	item->meta.put = l->meta.put + 1;
+	rlog_meta_encode(block, &l->who, &item->meta);
+	if (!MUTANT(term_not_stored))
+		add_synced_write(l, "meta-1", 0, block, RLOG_HEAD_BYTES);
+	if (!MUTANT(term_not_stored) && !MUTANT(term_in_one_copy))
+		add_synced_write(l, "meta-2", 0, block, RLOG_HEAD_BYTES);
+	STAILQ_REMOVE_HEAD(&l->queue, link);
+	STAILQ_INSERT_TAIL(&l->flying, item, link);
+	launch(l, RLOG_VOTE);
+}
+
 /* ---- chores: spares prepared ahead, garbage taken away --------------------------------------- */
 
 static uint8_t zeros[RLOG_PIECE_BYTES] __attribute__((aligned(4096)));
@@ -511,8 +529,10 @@ void rlog_step(struct rlog *l)
 		return;
 	}
 	bool chore = chore_due(l);
-	if (item == NULL || needs_spare(l, item) || lacks_room(l, item) ||
-	    (chore && l->chore_turn)) {
+	if (item != NULL && item->kind == RLOG_ITEM_VOTE) {
+		launch_vote(l);
+	} else if (item == NULL || needs_spare(l, item) || lacks_room(l, item) ||
+		   (chore && l->chore_turn)) {
 		if (chore)
 			launch_chore(l);
 		/* else there is nothing to do, or no room to do it: rlog_retry */
@@ -579,6 +599,7 @@ static void on_disk(struct disk_req *req, int rc, const struct pk_err *err)
 	PK_ASSERT(l->magic == RLOG_MAGIC && l->flight != RLOG_IDLE);
 	enum rlog_flight flight = l->flight;
 	l->flight = RLOG_IDLE;
+	l->writes_done += !STAILQ_EMPTY(&l->flying);
 	STAILQ_CONCAT(&done, &l->flying);
 	if (rc == PK_ENOSPC && flight == RLOG_SPARE && l->failed == 0) {
 		l->no_room = true;
@@ -590,6 +611,8 @@ static void on_disk(struct disk_req *req, int rc, const struct pk_err *err)
 	}
 	if (l->failed != 0) {
 		STAILQ_CONCAT(&done, &l->queue);
+	} else if (flight == RLOG_VOTE) {
+		l->meta = STAILQ_FIRST(&done)->meta;
 	} else if (flight == RLOG_PUT) {
 		manifest_stored(l, STAILQ_FIRST(&done));
 	} else if (flight == RLOG_SPARE && l->preparing && l->preparing_bytes == l->segment_bytes) {
@@ -741,10 +764,11 @@ void rlog_rest(struct rlog *l)
 {
 	PK_ASSERT(l->magic == RLOG_MAGIC);
 	uint64_t unread = unread_index(l, l->manifest.index);
-	bool newest = l->flight != RLOG_PUT && STAILQ_EMPTY(&l->queue);
 
-	if (newest && unread > 0 && l->segment_count > 1 &&
-	    l->segments[1].first_index <= unread + 1)
+	/* A log that waits for a slow disk only looks quiet, and a seal would halve its speed. */
+	if (rlog_is_writing(l))
+		return;
+	if (unread > 0 && l->segment_count > 1 && l->segments[1].first_index <= unread + 1)
 		rlog_manifest_put(l, &l->manifest, l->manifest.index, false, NULL, NULL);
 	rlog_seal(l, NULL, NULL);
 }
@@ -758,6 +782,7 @@ int rlog_meta_put(struct rlog *l, struct rlog_meta next, struct pk_err *err)
 {
 	uint8_t block[RLOG_HEAD_BYTES];
 
+	PK_ASSERT(!rlog_is_storing_vote(l));
 	/* A crash between the two leaves one copy newer, or torn, and the other one as it was; both
 	 * answers are right, for nobody has been told yet. */
 	next.put = l->meta.put + 1;
@@ -802,6 +827,44 @@ int rlog_set_vote(struct rlog *l, uint64_t server_id, struct pk_err *err)
 		return pk_err_set(err, l->failed, "%s", l->failure.text);
 	next.voted_for = MUTANT(vote_not_stored) ? 0 : server_id;
 	return rlog_meta_put(l, next, err);
+}
+
+int rlog_store_vote(struct rlog *l, uint64_t term, uint64_t voted_for, rlog_done_f *done,
+		    void *owner, struct pk_err *err)
+{
+	struct rlog_item *item = STAILQ_FIRST(&l->queue);
+
+	PK_ASSERT(l->magic == RLOG_MAGIC);
+	if (l->failed != 0)
+		return pk_err_set(err, l->failed, "%s", l->failure.text);
+	if (item == NULL || item->kind != RLOG_ITEM_VOTE) {
+		item = item_new(l, RLOG_ITEM_VOTE);
+		STAILQ_INSERT_HEAD(&l->queue, item, link);
+	}
+	item->meta = l->meta;
+	item->meta.term = term;
+	item->meta.voted_for = MUTANT(vote_not_stored) ? 0 : voted_for;
+	item->done = done;
+	item->owner = owner;
+	rlog_step(l);
+	return 0;
+}
+
+bool rlog_is_storing_vote(const struct rlog *l)
+{
+	const struct rlog_item *next = STAILQ_FIRST(&l->queue);
+
+	return l->flight == RLOG_VOTE || (next != NULL && next->kind == RLOG_ITEM_VOTE);
+}
+
+bool rlog_is_writing(const struct rlog *l)
+{
+	return !STAILQ_EMPTY(&l->flying) || !STAILQ_EMPTY(&l->queue);
+}
+
+uint64_t rlog_writes_done(const struct rlog *l)
+{
+	return l->writes_done;
 }
 
 bool rlog_is_short(const struct rlog *l)

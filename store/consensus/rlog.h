@@ -87,10 +87,20 @@ void rlog_loaded_release(struct rlog_loaded *loaded);
 
 typedef void rlog_done_f(void *owner, int rc, const struct pk_err *err);
 
-/* Durable when they return: two small synced writes. Any error: the caller stops. */
+/* Durable when they return: two small synced writes. Any error: the caller stops. They block, and
+ * must not be called while rlog_is_storing_vote. */
 PK_CHECKED int rlog_set_term(struct rlog *l, uint64_t term,
 			     struct pk_err *err); /* forgets the vote */
 PK_CHECKED int rlog_set_vote(struct rlog *l, uint64_t server_id, struct pk_err *err);
+/*
+ * Stores term and vote without blocking, ahead of everything that still waits, so no record reaches
+ * the disk before its term. It replaces an earlier call whose write has not begun; `done` then comes
+ * once for both. Returns an error, and never calls `done`, if the log has failed before.
+ */
+PK_CHECKED int rlog_store_vote(struct rlog *l, uint64_t term, uint64_t voted_for, rlog_done_f *done,
+			       void *owner, struct pk_err *err);
+/* Returns whether term and vote may not be durable yet. */
+bool rlog_is_storing_vote(const struct rlog *l);
 
 /* Records with consecutive indexes from the end of the log (count > 0), terms never falling. Data
  * is copied. `done` once all are durable, in order, never inside this call. */
@@ -123,6 +133,10 @@ const struct rlog_manifest *rlog_manifest_get(const struct rlog *l);
  * times that. */
 uint64_t rlog_bytes(const struct rlog *l);
 uint64_t rlog_last_index(const struct rlog *l);
+/* These tell whether records, a manifest or a vote wait for the disk, and how many writes of them
+ * have ended since the log was opened. */
+bool rlog_is_writing(const struct rlog *l);
+uint64_t rlog_writes_done(const struct rlog *l);
 /*
  * The disk has no room for a next segment, and none is ready. What fits into the last one is still
  * written; the rest waits for rlog_retry, or for a manifest that lets older records go: their

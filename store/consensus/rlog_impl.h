@@ -50,7 +50,7 @@ struct rlog_file {
 	uint64_t bytes;
 };
 
-enum rlog_item_kind { RLOG_ITEM_RECORDS, RLOG_ITEM_MANIFEST };
+enum rlog_item_kind { RLOG_ITEM_RECORDS, RLOG_ITEM_MANIFEST, RLOG_ITEM_VOTE };
 
 /* One thing to make durable, in order. */
 struct rlog_item {
@@ -72,10 +72,20 @@ struct rlog_item {
 	struct pk_buf memory;
 	uint64_t keep_count;
 	bool reset;
+
+	struct rlog_meta meta; /* VOTE */
 };
 STAILQ_HEAD(rlog_items, rlog_item);
 
-enum rlog_flight { RLOG_IDLE, RLOG_BATCH, RLOG_PUT, RLOG_SPARE, RLOG_SWEEP, RLOG_REFUSAL };
+enum rlog_flight {
+	RLOG_IDLE,
+	RLOG_BATCH,
+	RLOG_PUT,
+	RLOG_VOTE,
+	RLOG_SPARE,
+	RLOG_SWEEP,
+	RLOG_REFUSAL
+};
 
 struct rlog {
 	uint32_t magic;
@@ -101,7 +111,7 @@ struct rlog {
 	uint64_t offset;       /* where the next batch goes in the last segment */
 	uint64_t batch_number; /* its number */
 	uint64_t last_span;    /* the bytes that the last batch took; 0: none was written yet */
-	uint64_t written_bytes;
+	uint64_t written_bytes, writes_done;
 	uint64_t cut_bytes; /* of them, let go by manifests */
 	struct rlog_mark *marks;
 	size_t mark_first, mark_count, mark_cap; /* marks[mark_first .. mark_count) */

@@ -74,6 +74,13 @@ int rlog_repair(struct rlog_opening *o, uint64_t secret, struct pk_err *err)
 		if (l->manifest_file_bytes[slot] > 0)
 			rc = d->op_now(d->impl, &sync, err);
 	}
+	/* This copy of term and vote must last while the other one is written. */
+	if (rc == 0 && o->any_meta)
+		rc = d->op_now(
+			d->impl,
+			&(struct disk_op){ .kind = DISK_SYNC,
+					   .name = l->meta_first == 0 ? "meta-2" : "meta-1" },
+			err);
 	if (rc != 0)
 		return rc;
 	if (!o->any_meta) {

@@ -12,6 +12,7 @@ struct file {
 };
 
 struct sim_disk {
+	int64_t sync_delay_us;
 	struct disk disk;
 	struct pk_rng rng;
 	uint32_t sector_bytes;
@@ -343,7 +344,7 @@ bool sim_disk_step(struct sim_disk *d)
 	struct disk_req *req = d->first;
 	struct pk_err err = PK_ERR_INIT;
 
-	if (d->dead || req == NULL)
+	if (d->dead || req == NULL || d->sync_delay_us == SIM_DISK_HANGS)
 		return false;
 	if (d->rc == 0 && d->op_at < req->op_count) {
 		d->rc = do_op(d, &req->ops[d->op_at++], &err);
@@ -384,7 +385,14 @@ int64_t sim_disk_cost_us(const struct sim_disk *d)
 		us = 90;
 	else
 		us = 500 + (int64_t)(op->bytes / 1024);
+	if (op->kind != DISK_WRITE && d->sync_delay_us > 0)
+		us += d->sync_delay_us;
 	return us * (d->faults.slowness > 0 ? d->faults.slowness : 1);
+}
+
+void sim_disk_delay_syncs(struct sim_disk *d, int64_t us)
+{
+	d->sync_delay_us = us;
 }
 
 uint64_t sim_disk_ops(const struct sim_disk *d)

@@ -29,6 +29,10 @@ bool sim_disk_step(struct sim_disk *d);
 void sim_disk_run(struct sim_disk *d); /* until nothing is waiting */
 /* How long the next step takes on a disk like ours, in virtual microseconds, times `slowness`. */
 int64_t sim_disk_cost_us(const struct sim_disk *d);
+/* Makes each sync take so much longer. With SIM_DISK_HANGS, sim_disk_step does nothing until the
+ * next call. The delay outlasts a crash, and does not apply to the synchronous calls. */
+void sim_disk_delay_syncs(struct sim_disk *d, int64_t us);
+#define SIM_DISK_HANGS (-1)
 /* Operations begun so far, the synchronous ones too. */
 uint64_t sim_disk_ops(const struct sim_disk *d);
 uint64_t sim_disk_reads(const struct sim_disk *d);

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "store/server_disk.h"
 #include "tests/store/sim/cluster_client.h"
 #include "tests/store/sim/cluster_impl.h"
 
@@ -1640,10 +1641,35 @@ static void test_clients_do_not_stay_over_a_fetched_state(void **state)
 	expect(w, 1, "closed "); /* the event of /w was in none of the entries that came */
 }
 
+static void test_a_follower_whose_disk_hangs_sends_its_clients_away(void **state)
+{
+	struct world *w = *state;
+	int f = follower(w);
+	struct client *reader = join(w, 1, f);
+	struct pk_buf problem = PK_BUF_INIT;
+
+	join(w, 0, sim_leader(w->s));
+	sim_disk_delay_syncs(w->s->servers[f].disk, SIM_DISK_HANGS);
+	write_some(w, 0, 1);
+	sim_run(w->s, 3500);
+	assert_int_equal(client_state(reader), CLIENT_IDLE);
+	client_connect(reader, f);
+	sim_run(w->s, 100);
+	assert_int_equal(client_state(reader), CLIENT_IDLE);
+	server_disk_problem(sim_server(w->s, f), &problem);
+	assert_non_null(strstr(pk_buf_str(&problem), "has a disk that hangs"));
+	pk_buf_release(&problem);
+	sim_disk_delay_syncs(w->s->servers[f].disk, 0);
+	join(w, 1, f);
+	assert_int_equal(stats_of(w, f).sessions_expired, 0);
+}
+
 int main(void)
 {
 #define T(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			test_a_follower_whose_disk_hangs_sends_its_clients_away, setup3, teardown),
 		T(test_replies_come_in_the_order_of_pipelined_requests, setup3),
 		T(test_reads_wait_for_own_writes_only, setup3),
 		T(test_a_sync_is_shared_by_those_who_ask_in_one_turn, setup1),

@@ -61,9 +61,26 @@ static void test_leaders_that_last_or_die_leave_the_timeout_alone(void **state)
 	}
 }
 
+static void test_failed_elections_lengthen_the_timeout_until_one_succeeds(void **state)
+{
+	(void)state;
+	struct patience p;
+
+	patience_init(&p, 50, 500, 1000);
+	patience_leader_known(&p, 1);
+	for (unsigned failed = 0; failed < 4; failed++) {
+		patience_leader_unknown(&p, 2 + failed, 600);
+		patience_connection_broke(&p);
+		assert_int_equal(patience_election_ms(&p), (500u << failed) + 1200);
+	}
+	patience_leader_known(&p, 5);
+	assert_int_equal(patience_election_ms(&p), 500);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_failed_elections_lengthen_the_timeout_until_one_succeeds),
 		cmocka_unit_test(test_the_timers_follow_the_clock_but_skip_a_stall),
 		cmocka_unit_test(test_elections_in_a_row_lengthen_the_timeout_until_a_leader_stays),
 		cmocka_unit_test(test_leaders_that_last_or_die_leave_the_timeout_alone),

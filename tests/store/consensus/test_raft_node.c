@@ -573,9 +573,141 @@ static void test_a_failed_write_ends_the_server(void **state)
 	finish(c);
 }
 
+static void delay_all(struct cluster *c, int64_t us)
+{
+	for (int i = 0; i < c->count; i++)
+		cluster_delay_syncs(c, i, us);
+}
+
+static void test_a_leader_whose_disk_hangs_gives_way(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	write_some(c, 20);
+	cluster_delay_syncs(c, l, SIM_DISK_HANGS);
+	assert_true(cluster_write(c, 5000));
+	assert_true(raft_node_disk(cluster_raft(c, l))->is_behind);
+	cluster_delay_syncs(c, l, 0);
+	assert_true(cluster_settle(c, 1000));
+	assert_false(raft_node_disk(cluster_raft(c, l))->is_behind);
+	finish(c);
+}
+
+static void test_a_leader_whose_disk_hangs_at_its_first_entry_gives_way(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	cluster_crash(c, l);
+	cluster_start(c, l);
+	while (cluster_leader(c) < 0)
+		assert_true(step(c, 60000 * MS));
+	cluster_delay_syncs(c, cluster_leader(c), SIM_DISK_HANGS);
+	assert_true(cluster_write(c, 11000));
+	finish(c);
+}
+
+static void test_a_leader_whose_disk_hangs_at_a_change_of_members_gives_way(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	cluster_delay_syncs(c, l, SIM_DISK_HANGS);
+	assert_int_equal(cluster_change(c, cluster_add(c), RAFT_NODE_VOTER), 0);
+	cluster_run(c, 100);
+	assert_true(cluster_write(c, 11000));
+	finish(c);
+}
+
+static void test_a_leader_stays_if_all_disks_hang_or_are_slow(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	uint64_t term = raft_node_term(cluster_raft(c, l));
+
+	delay_all(c, SIM_DISK_HANGS);
+	assert_false(cluster_write(c, 60000));
+	assert_in_range(disk_pace_hung_ms(raft_node_disk(cluster_raft(c, l))), 59000, 61000);
+	delay_all(c, 0);
+	assert_true(cluster_write(c, 1000));
+	delay_all(c, 1500 * MS);
+	for (int i = 0; i < 100; i++)
+		assert_true(cluster_write(c, 20000));
+	assert_in_range(disk_pace_slow_ms(raft_node_disk(cluster_raft(c, l))), 1400, 2000);
+	assert_int_equal(raft_node_term(cluster_raft(c, l)), term);
+	delay_all(c, 0);
+	assert_true(cluster_write(c, 5000));
+	assert_int_equal(disk_pace_slow_ms(raft_node_disk(cluster_raft(c, l))), 0);
+	finish(c);
+}
+
+static void test_a_dead_leader_is_replaced_on_slow_disks(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	for (int64_t sync_ms = 300; sync_ms <= 7500; sync_ms *= 5) {
+		delay_all(c, sync_ms * MS);
+		cluster_crash(c, l);
+		assert_true(cluster_write(c, 2000 + 30 * sync_ms));
+		delay_all(c, 0);
+		cluster_start(c, l);
+		cluster_run(c, 30000);
+		l = cluster_leader(c);
+		assert_int_equal(raft_node_election_ms(cluster_raft(c, l)), 500);
+	}
+	finish(c);
+}
+
+static void test_a_fast_candidate_learns_to_wait_for_a_slow_voter(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	cluster_link(c, l, (l + 1) % 3, false); /* its log is too short to win */
+	write_some(c, 20);
+	cluster_delay_syncs(c, (l + 1) % 3, 1500 * MS);
+	cluster_crash(c, l);
+	assert_true(cluster_write(c, 40000));
+	finish(c);
+}
+
+static void test_a_follower_whose_disk_hangs_gathers_no_entries(void **state)
+{
+	(void)state;
+	struct cluster *c = group(3);
+	int l = cluster_elect(c, 5000);
+
+	int f = (l + 1) % 3;
+
+	cluster_delay_syncs(c, f, SIM_DISK_HANGS);
+	write_some(c, 700);
+	uint64_t last = raft_node_last_index(cluster_raft(c, f));
+	write_some(c, 200);
+	assert_int_equal(raft_node_last_index(cluster_raft(c, f)), last);
+	cluster_delay_syncs(c, f, 0);
+	assert_true(cluster_settle(c, 1000));
+	finish(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_leader_whose_disk_hangs_gives_way),
+		cmocka_unit_test(test_a_leader_whose_disk_hangs_at_its_first_entry_gives_way),
+		cmocka_unit_test(test_a_leader_whose_disk_hangs_at_a_change_of_members_gives_way),
+		cmocka_unit_test(test_a_leader_stays_if_all_disks_hang_or_are_slow),
+		cmocka_unit_test(test_a_dead_leader_is_replaced_on_slow_disks),
+		cmocka_unit_test(test_a_fast_candidate_learns_to_wait_for_a_slow_voter),
+		cmocka_unit_test(test_a_follower_whose_disk_hangs_gathers_no_entries),
 		cmocka_unit_test(test_three_servers_elect_one_leader),
 		cmocka_unit_test(test_a_lone_server_leads_with_its_first_tick),
 		cmocka_unit_test(test_what_the_leader_takes_is_applied_everywhere),

@@ -6,6 +6,8 @@
  */
 #include "consensus/raft_node.h"
 #include "tests/lib/sim_disk.h"
+#include "tests/store/sim/cluster_history.h"
+#include "tests/store/sim/cluster_impl.h"
 #include "tests/store/sim/cluster_run.h"
 
 static int any_server(struct run *r)
@@ -494,6 +496,29 @@ static bool all_well(struct run *r)
 	return true;
 }
 
+/* Heals everything for a fault that needs a sound cluster. Returns false if the fault is left out. */
+static bool last_fault_begins(struct run *r, const char *name)
+{
+	struct sim *s = r->sim;
+	size_t number = r->faults;
+
+	if (r->plan->calm || number >= FAULTS_MAX)
+		return false;
+	r->faults++;
+	if ((r->plan->some && !r->plan->keep[number]) || sim_violation(s) != NULL)
+		return false;
+	faults_end(r);
+	for (int i = 0; i < 120 && !all_well(r) && sim_violation(s) == NULL; i++) {
+		sim_run(s, 500);
+		operate(r);
+	}
+	if (!all_well(r) || sim_violation(s) != NULL)
+		return false; /* members that change, or a disk that still ails */
+	sim_say(s, "fault %zu: %s", number, name);
+	pk_rng_seed(&r->rng, r->plan->seed << 12 ^ number ^ 0xfa017);
+	return true;
+}
+
 static size_t voters_up(struct run *r, const int *voters, size_t count)
 {
 	size_t up = 0;
@@ -513,22 +538,10 @@ void damage_majority(struct run *r)
 {
 	struct sim *s = r->sim;
 	int voters[SIM_SERVERS_MAX];
-	size_t count = 0, number = r->faults;
+	size_t count = 0;
 
-	if (r->plan->calm || r->plan->seed % 8 != 3 || number >= FAULTS_MAX)
+	if (r->plan->seed % 8 != 3 || !last_fault_begins(r, "a majority is damaged"))
 		return;
-	r->faults++;
-	if ((r->plan->some && !r->plan->keep[number]) || sim_violation(s) != NULL)
-		return;
-	faults_end(r);
-	for (int i = 0; i < 120 && !all_well(r) && sim_violation(s) == NULL; i++) {
-		sim_run(s, 500);
-		operate(r);
-	}
-	if (!all_well(r) || sim_violation(s) != NULL)
-		return; /* members that change, or a disk that still ails */
-	sim_say(s, "fault %zu: a majority is damaged", number);
-	pk_rng_seed(&r->rng, r->plan->seed << 12 ^ number ^ 0xfa017);
 	for (int i = 0; i < (int)sim_servers(s); i++)
 		if (sim_voter(s, i))
 			voters[count++] = i;
@@ -560,4 +573,44 @@ void damage_majority(struct run *r)
 		sim_disk_put_back(s, voters[i]);
 		sim_start(s, voters[i]);
 	}
+}
+
+static void delay_syncs(struct sim *s, int64_t us)
+{
+	for (size_t i = 0; i < sim_servers(s); i++)
+		sim_disk_delay_syncs(s->servers[i].disk, us);
+}
+
+void disks_stall(struct run *r)
+{
+	struct sim *s = r->sim;
+
+	if (r->plan->seed % 4 != 1 || r->members || sim_servers(s) < 3 ||
+	    !last_fault_begins(r, "disks hang or are slow"))
+		return;
+	int old = sim_leader(s);
+	int64_t since_us = sim_now_us(s);
+	bool hangs = chance(&r->rng, 60), resumed = false;
+
+	if (hangs) {
+		sim_disk_delay_syncs(s->servers[old].disk, SIM_DISK_HANGS);
+	} else {
+		delay_syncs(s, (chance(&r->rng, 50) ? 300 : 1500) * SIM_MS);
+		sim_crash(s, old, chance(&r->rng, 50));
+	}
+	for (int ms = 0; ms < 120000 && !resumed && sim_violation(s) == NULL; ms += 500) {
+		bool is_replaced = sim_leader(s) >= 0 && sim_leader(s) != old;
+		uint64_t zxid = model_zxid(sim_model(s));
+
+		sim_run(s, 500);
+		resumed = is_replaced && model_zxid(sim_model(s)) > zxid;
+	}
+	if (!resumed)
+		sim_violate(s, "writes do not resume while %s",
+			    hangs ? "a disk hangs" : "the disks are slow");
+	else if (hangs && server_serving(sim_server(s, old)))
+		sim_violate(s, "server %d serves although its disk hangs", old);
+	delay_syncs(s, 0);
+	if (sim_record(s) != NULL)
+		record_fault(sim_record(s), "disk", since_us, sim_now_us(s));
 }

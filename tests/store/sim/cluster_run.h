@@ -82,7 +82,10 @@ void faults_plan(struct run *r);
 void faults_until(struct run *r, int64_t until_ms); /* or until a violation */
 void faults_end(struct run *r);                     /* everything heals */
 void damage_majority(struct run *r); /* in a share of the seeds; then all is put back */
-void operate(struct run *r);         /* an operator empties who does not start for damage */
+/* In a share of the seeds, the leader's disk hangs, or the leader dies on slow disks. Writes must
+ * then resume while that lasts. */
+void disks_stall(struct run *r);
+void operate(struct run *r); /* an operator empties who does not start for damage */
 
 /* cluster_shrink.c: leave out what a failing run does not need; *plan and *why become its. */
 void plan_shrink(struct plan *plan, size_t faults, char *why);

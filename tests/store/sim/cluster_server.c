@@ -20,6 +20,7 @@
 #define WALL_BASE_MS      1700000000000
 #define DISK_CHECK_MS     1000
 #define DISK_LOW_SEGMENTS 12
+#define LONG_COMMIT_US    20000000 /* a test that asks for longer commits gets at least this */
 #define REVIVE_MS         500
 
 struct touch {
@@ -237,8 +238,9 @@ static void commit_work(struct sim *s, struct event *e)
 static void owner_commit(void *owner, struct kv_job *job)
 {
 	struct sim_server *n = owner;
+	int64_t least_us = n->commit_us > LONG_COMMIT_US ? LONG_COMMIT_US : 500;
 
-	event_add(n->sim, pk_rng_range(&n->sim->rng, 500, 20000 + n->commit_us), commit_work,
+	event_add(n->sim, pk_rng_range(&n->sim->rng, least_us, 20000 + n->commit_us), commit_work,
 		  n->index, job, 0);
 }
 

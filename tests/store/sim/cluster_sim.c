@@ -295,6 +295,7 @@ static const char *run_one(const struct plan *plan, struct totals *t)
 		sim_calm(r->sim);
 	faults_until(r, until);
 	damage_majority(r);
+	disks_stall(r);
 	why = finish(r);
 	if (why == NULL)
 		why = sim_violation(r->sim);

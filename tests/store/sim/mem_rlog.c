@@ -103,6 +103,7 @@ static struct mem_op *op_take(struct rlog *l)
 		if (l->first == NULL)
 			l->last = &l->first;
 		l->ops--;
+		l->ops_done++;
 	}
 	return op;
 }
@@ -223,6 +224,33 @@ int rlog_set_vote(struct rlog *l, uint64_t server_id, struct pk_err *err)
 		return pk_err_set(err, PK_EIO, "the disk is gone");
 	l->store->voted_for = server_id;
 	return 0;
+}
+
+/* Term and vote are durable at once here. The simulators delay them, on the real log. */
+int rlog_store_vote(struct rlog *l, uint64_t term, uint64_t voted_for, rlog_done_f *done,
+		    void *owner, struct pk_err *err)
+{
+	(void)done;
+	(void)owner;
+	int rc = term != l->store->term ? rlog_set_term(l, term, err) : 0;
+
+	return rc == 0 ? rlog_set_vote(l, voted_for, err) : rc;
+}
+
+bool rlog_is_storing_vote(const struct rlog *l)
+{
+	(void)l;
+	return false;
+}
+
+bool rlog_is_writing(const struct rlog *l)
+{
+	return l->ops > 0;
+}
+
+uint64_t rlog_writes_done(const struct rlog *l)
+{
+	return l->ops_done;
 }
 
 void rlog_append(struct rlog *l, const struct rlog_record *records, size_t count, rlog_done_f *done,

@@ -43,7 +43,7 @@ struct mem_op {
 struct rlog {
 	struct mem_store *store;
 	struct mem_op *first, **last;
-	size_t ops;
+	size_t ops, ops_done;
 	uint64_t next_index, bytes;
 	struct rlog_manifest manifest;
 	bool votes_fail; /* no more terms and votes are stored */

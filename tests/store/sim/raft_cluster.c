@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "consensus/raft_io.h"
 #include "consensus/raft_msg.h"
+#include "consensus/rlog_impl.h"
 #include "tests/lib/sim_disk.h"
 #include "tests/store/sim/world.h"
 
@@ -228,6 +229,30 @@ static void commit_seen(struct cluster_node *n)
 	n->change_index = change;
 }
 
+/* R9 */
+static void promise_seen(struct cluster_node *n, const struct raft_message *m, int to)
+{
+	const struct raft_request_vote_result *answer = &m->request_vote_result;
+	const struct rlog_meta *stored = &n->log->meta;
+	uint64_t term = 0, vote = 0;
+
+	if (m->type == RAFT_IO_REQUEST_VOTE && !m->request_vote.pre_vote) {
+		term = m->request_vote.term;
+		vote = n->id;
+	} else if (m->type == RAFT_IO_REQUEST_VOTE_RESULT && answer->vote_granted &&
+		   answer->pre_vote != raft_tribool_true) {
+		term = answer->term;
+		vote = (uint64_t)to + 1;
+	} else if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT) {
+		term = m->append_entries_result.term;
+	}
+	if (term > stored->term || (vote != 0 && vote != stored->voted_for))
+		violate(n->c,
+			"R9: %d sends term %" PRIu64 " and vote %" PRIu64 ", stored are %" PRIu64
+			" and %" PRIu64,
+			n->index, term, vote, stored->term, stored->voted_for);
+}
+
 static void message_seen(struct cluster_node *n, struct pk_bytes data, int to)
 {
 	struct cluster *c = n->c;
@@ -240,6 +265,7 @@ static void message_seen(struct cluster_node *n, struct pk_bytes data, int to)
 			violate(c, "a server sent what cannot be decoded: %s", err.text);
 		return;
 	}
+	promise_seen(n, &m, to);
 	if (m.type == RAFT_IO_APPEND_ENTRIES) {
 		uint64_t prev_term = m.append_entries.prev_log_term;
 		for (unsigned i = 0; i < m.append_entries.n_entries; i++) {
@@ -878,6 +904,24 @@ void cluster_pause(struct cluster *c, int i, int64_t ms)
 void cluster_disk(struct cluster *c, int i, int64_t extra_us)
 {
 	c->nodes[i].disk_extra_us = extra_us;
+}
+
+void cluster_delay_syncs(struct cluster *c, int i, int64_t us)
+{
+	sim_disk_delay_syncs(c->nodes[i].disk, us);
+}
+
+bool cluster_write(struct cluster *c, int64_t ms)
+{
+	/* So many may have been stored already. */
+	uint64_t enough = c->acked + RAFT_NODE_INFLIGHT_MAX + 1;
+
+	for (; ms > 0 && c->acked < enough; ms -= TICK_MS) {
+		if (cluster_leader(c) >= 0)
+			pk_ignore(cluster_propose(c, cluster_leader(c), 1), "it may be busy");
+		cluster_run(c, TICK_MS);
+	}
+	return c->acked >= enough;
 }
 
 void cluster_fail_disk(struct cluster *c, int i)

@@ -9,7 +9,8 @@
  * acknowledged is what was applied at that index, and stays R5 a server applies every index once,
  * in order R6 what a leader commits by counting ends with an entry of its own term R7 a server
  * acknowledges only what it has stored, and what its leader has at that index R8 a leader changes
- * the membership only once it has committed in its term A violation is kept in `violation` (the
+ * the membership only once it has committed in its term. R9 a server asks for a vote, grants one or
+ * acknowledges entries only when that term and vote are on its disk. A violation is kept in `violation` (the
  * first one), and nothing runs on.
  */
 #ifndef PK_TESTS_SIM_RAFT_CLUSTER_H
@@ -73,8 +74,11 @@ void cluster_crash(struct cluster *c, int i); /* killed, or by a power cut, as t
 void cluster_peer_down(struct cluster *c, int i, int of); /* i's channel to it breaks */
 void cluster_start(struct cluster *c, int i);             /* from what its disk holds */
 void cluster_pause(struct cluster *c, int i, int64_t ms);
-void cluster_disk(struct cluster *c, int i, int64_t extra_us); /* at most, for each operation */
-void cluster_fail_disk(struct cluster *c, int i);              /* the next request fails */
+void cluster_disk(struct cluster *c, int i, int64_t extra_us);  /* at most, for each operation */
+void cluster_fail_disk(struct cluster *c, int i);               /* the next request fails */
+void cluster_delay_syncs(struct cluster *c, int i, int64_t us); /* as sim_disk_delay_syncs */
+/* Proposes at whoever leads until a new entry is acknowledged. Returns false when `ms` pass. */
+bool cluster_write(struct cluster *c, int64_t ms);
 void cluster_mend_disk(struct cluster *c, int i);
 /* A server with an empty disk that no membership names yet. */
 int cluster_add(struct cluster *c);

@@ -7,9 +7,9 @@
  *     raft_sim --guard MASK            leave guard clauses out (hexadecimal), to see what they stop
  *
  * A seed decides the group's size, the links, the disks and the faults: servers killed and cut from
- * power, partitions whole and one-way, messages lost, late and doubled, pauses, slow and failing
+ * power, partitions whole and one-way, messages lost, late and doubled, pauses, slow, hung and failing
  * disks, members coming and going. Then everything heals, and the group must elect, accept and
- * agree.
+ * agree. At last some disks hang or are slow, and writes must resume while that lasts.
  */
 #include "tests/store/sim/raft_cluster.c"
 
@@ -17,6 +17,8 @@
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "consensus/raft_node_impl.h"
 
 struct run {
 	struct cluster *c;
@@ -158,6 +160,8 @@ static void fault(struct run *r)
 		say(r, "disk", i);
 		if (chance(r, 10) && cluster_up(c, i))
 			cluster_fail_disk(c, i);
+		else if (chance(r, 25))
+			cluster_delay_syncs(c, i, chance(r, 40) ? SIM_DISK_HANGS : 0);
 		else
 			cluster_disk(c, i, chance(r, 40) ? 0 : pk_rng_range(&r->rng, 100, 900000));
 		return;
@@ -188,6 +192,7 @@ static void heal(struct run *r)
 	cluster_net_set(c, (struct cluster_net){ .delay_most_ms = 3 });
 	for (int i = 0; i < c->count; i++) {
 		cluster_disk(c, i, 0);
+		cluster_delay_syncs(c, i, 0);
 		cluster_mend_disk(c, i);
 		cluster_pause(c, i, 0);
 	}
@@ -195,6 +200,51 @@ static void heal(struct run *r)
 	for (int i = 0; i < c->count; i++)
 		cluster_start(c, i);
 	say(r, "healed", -1);
+}
+
+/* Fills `voters` with the leader and then the other voters. Returns their number, or 0 while the
+ * group has no leader or changes its members. */
+static size_t voters_of(struct cluster *c, int voters[CLUSTER_MOST])
+{
+	struct raft_member members[CLUSTER_MOST];
+	size_t found = 1;
+
+	voters[0] = cluster_leader(c);
+	if (voters[0] < 0 || cluster_raft(c, voters[0])->change.step != CHANGE_NONE)
+		return 0;
+	size_t count = raft_node_members(cluster_raft(c, voters[0]), members, CLUSTER_MOST);
+	for (size_t i = 0; i < count; i++)
+		if (members[i].role == RAFT_NODE_VOTER && (int)members[i].id - 1 != voters[0])
+			voters[found++] = (int)members[i].id - 1;
+	return found;
+}
+
+/* A majority with working disks serves, however slow they are. Returns what failed, or NULL. */
+static const char *writes_resume(struct run *r)
+{
+	struct cluster *c = r->c;
+	int voters[CLUSTER_MOST];
+	size_t count = voters_of(c, voters);
+	int64_t sync_ms = chance(r, 50) ? 0 : pk_rng_range(&r->rng, 100, 2500);
+	bool is_even = chance(r, 50), dies = sync_ms > 0 && chance(r, 70);
+
+	if (count < 3)
+		return NULL;
+	say(r, "milliseconds for a sync:", (int)sync_ms);
+	for (int i = 0; i < c->count; i++)
+		cluster_delay_syncs(c, i,
+				    (is_even ? sync_ms : pk_rng_range(&r->rng, 0, sync_ms)) * MS);
+	for (size_t i = 0; i < (count - 1) / 2; i++) {
+		say(r, dies ? "crash" : "disk hangs", voters[i]);
+		if (dies)
+			cluster_crash(c, voters[i]);
+		else
+			cluster_delay_syncs(c, voters[i], SIM_DISK_HANGS);
+	}
+	if (cluster_write(c, 15000 + 40 * sync_ms))
+		return NULL;
+	return dies ? "no leader takes writes on slow disks"
+		    : "writes do not resume while disks hang";
 }
 
 static const char *run_one(struct run *r, uint64_t seed, uint32_t guard, struct totals *t)
@@ -236,6 +286,8 @@ static const char *run_one(struct run *r, uint64_t seed, uint32_t guard, struct 
 	if (why == NULL && cluster_violation(c) == NULL && !cluster_settle(c, 60000) &&
 	    cluster_violation(c) == NULL)
 		why = "the servers do not agree within 60 s after the faults ended";
+	if (why == NULL && cluster_violation(c) == NULL)
+		why = writes_resume(r);
 	if (cluster_violation(c) != NULL)
 		why = cluster_violation(c);
 	if (why != NULL)
