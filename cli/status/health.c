@@ -74,6 +74,12 @@ void health_read_mntr(struct server_health *s, const char *text)
 		s->latency_avg_ms = strtod(value, NULL);
 }
 
+void health_read_envi(struct server_health *s, const char *text)
+{
+	if (!value_of(text, "paddock.diskProblem=", s->disk_problem, sizeof(s->disk_problem)))
+		s->disk_problem[0] = '\0';
+}
+
 /* Its number, and who the members are: lines as /zookeeper/config has them. */
 void health_read_conf(struct health *h, struct server_health *s, const char *text)
 {
@@ -265,6 +271,25 @@ static void why_ok(struct health *h, const struct tally *t)
 			 t->voters > 0 ? (t->voters - 1) / 2 : 0, caveat);
 }
 
+/* A disk that is slow or hangs explains the rest, so it is named first. */
+static void blame_disk(struct health *h)
+{
+	for (const struct server_health *s = h->servers; s < h->servers + h->count; s++) {
+		if (s->disk_problem[0] == '\0')
+			continue;
+		char *why = pk_asprintf("%s:%u %.*s; %s", s->host, s->port,
+					(int)strcspn(s->disk_problem, ":"), s->disk_problem,
+					h->verdict == HEALTH_OK ? "writes may wait for it"
+								: h->why);
+
+		snprintf(h->why, sizeof(h->why), "%s", why);
+		free(why);
+		if (h->verdict == HEALTH_OK)
+			h->verdict = HEALTH_DEGRADED;
+		return;
+	}
+}
+
 void health_judge(struct health *h)
 {
 	find_leader(h);
@@ -306,6 +331,7 @@ void health_judge(struct health *h)
 		h->verdict = HEALTH_OK;
 		why_ok(h, &t);
 	}
+	blame_disk(h);
 }
 
 int health_parse_servers(struct health *h, const char *text, struct pk_err *err)

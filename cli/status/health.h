@@ -20,7 +20,8 @@ struct server_health {
 	bool serving;  /* and says that it serves */
 	char mode[24]; /* "leader", "follower", "observer", "standalone", "read-only"; "" unknown */
 	char version[96];
-	char error[256]; /* why it does not answer or serve */
+	char error[256];        /* why it does not answer or serve */
+	char disk_problem[192]; /* "has a slow disk: ...", or "" */
 	int64_t zxid;
 	/* -1: it did not say */
 	int64_t lag; /* transactions behind the leader */
@@ -37,7 +38,7 @@ struct server_health {
 
 enum health_verdict {
 	HEALTH_OK,       /* all serve */
-	HEALTH_DEGRADED, /* it serves, but a server is missing or far behind, or a disk is full */
+	HEALTH_DEGRADED, /* it serves, but a server is missing or far behind, or a disk is bad */
 	HEALTH_DOWN,     /* it does not serve */
 };
 
@@ -55,9 +56,10 @@ struct health {
 	char why[256]; /* one sentence */
 };
 
-/* These three parse one server's answers. Pass "" for an answer that did not come. */
+/* These four parse one server's answers. Pass "" for an answer that did not come. */
 void health_read_srvr(struct server_health *s, const char *text);
 void health_read_mntr(struct server_health *s, const char *text);
+void health_read_envi(struct server_health *s, const char *text);
 void health_read_conf(struct health *h, struct server_health *s, const char *text);
 /* Derives the server's number from a session id that it gave out, unless the server has reported
  * its number. Call it after the members are known. */

@@ -7,8 +7,8 @@
 #include "base/mem.h"
 #include "cli/status/peek_io.h"
 
-enum { WORD_SRVR, WORD_MNTR, WORD_CONF, WORDS };
-static const char *const words[WORDS] = { "srvr", "mntr", "conf" };
+enum { WORD_SRVR, WORD_MNTR, WORD_CONF, WORD_ENVI, WORDS };
+static const char *const words[WORDS] = { "srvr", "mntr", "conf", "envi" };
 
 static void read_answers(struct health *h, struct server_health *s, struct ask *a)
 {
@@ -22,6 +22,7 @@ static void read_answers(struct health *h, struct server_health *s, struct ask *
 	else
 		snprintf(s->error, sizeof(s->error), "%s", a[WORD_SRVR].error);
 	health_read_mntr(s, pk_buf_str(&a[WORD_MNTR].answer));
+	health_read_envi(s, pk_buf_str(&a[WORD_ENVI].answer));
 	health_read_conf(h, s, pk_buf_str(&a[WORD_CONF].answer));
 }
 

@@ -42,6 +42,8 @@ void report_store_health(const json_t *report, struct health *h)
 		s->answers = *doc_text(d.at, "srvr") != '\0';
 		health_read_srvr(s, doc_text(d.at, "srvr"));
 		health_read_mntr(s, doc_text(d.at, "mntr"));
+		snprintf(s->disk_problem, sizeof(s->disk_problem), "%s",
+			 doc_text(d.at, "disk_problem"));
 		if (!s->serving && problem != NULL)
 			snprintf(s->error, sizeof(s->error), "%s", problem);
 	}

@@ -55,6 +55,8 @@ static json_t *daemon_list_of(const struct cluster *c, const struct health *stor
 		const struct server_health *s = &store->servers[i];
 		json_t *daemon = daemon_list_daemon(daemon_list, "store", s->host, s->port);
 
+		if (s->disk_problem[0] != '\0')
+			json_object_set_new(daemon, "disk_problem", value_string(s->disk_problem));
 		if (s->serving)
 			continue;
 		json_object_set_new(daemon, "state", json_string("silent"));

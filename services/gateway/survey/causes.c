@@ -60,6 +60,64 @@ static void judge_store(json_t *daemon_list)
 			: "");
 }
 
+static bool starts_with(const char *text, const char *start)
+{
+	return pk_bytes_starts(pk_bytes_str(text), pk_bytes_str(start));
+}
+
+static void blame_disks_for_cluster(json_t *daemon_list)
+{
+	json_t *kept = json_array(), *consequences = json_array(), *problem;
+	size_t i;
+
+	json_array_foreach (value_at(daemon_list, "problems"), i, problem) {
+		const char *text = json_string_value(problem);
+		bool follows = starts_with(text, "No ") || starts_with(text, "The store ") ||
+			       starts_with(text, "The election ");
+
+		json_array_append(follows ? consequences : kept, problem);
+	}
+	json_object_set_new(daemon_list, "problems", kept);
+	json_object_set_new(daemon_list, "disk_consequences", consequences);
+}
+
+static void judge_disks(json_t *daemon_list)
+{
+	json_auto_t *machines = json_object();
+	json_t *daemons = value_at(daemon_list, "daemons"), *daemon;
+	size_t i, servers = 0, good = 0;
+
+	json_array_foreach (daemons, i, daemon) {
+		if (!value_is(daemon, "kind", "store"))
+			continue;
+		servers++;
+		if (value_text(daemon, "disk_problem") == NULL) {
+			good += value_is(daemon, "state", "ok");
+			continue;
+		}
+		if (!value_is(daemon, "state", "ok"))
+			json_array_clear(value_at(daemon, "problems"));
+		json_array_insert(value_at(daemon, "problems"), 0,
+				  value_at(daemon, "disk_problem"));
+		json_object_del(daemon, "caused_by");
+		value_set_add(machines, value_str(daemon, "node"));
+	}
+	if (json_object_size(machines) == 0 || value_flag(daemon_list, "lost_majority"))
+		return;
+	if (good * 2 <= servers)
+		blame_disks_for_cluster(daemon_list);
+	json_array_foreach (daemons, i, daemon) {
+		bool shares_disk = json_object_get(machines, value_str(daemon, "node")) != NULL;
+
+		if (value_is(daemon, "state", "ok") || value_at(daemon, "disk_problem") != NULL ||
+		    value_at(daemon, "caused_by") != NULL || value_flag(daemon, "is_cause") ||
+		    starts_with(value_str(daemon, "diagnosis"), "is stopped"))
+			continue;
+		if (shares_disk || (good * 2 <= servers && !value_is(daemon, "state", "silent")))
+			json_object_set_new(daemon, "caused_by", json_string(CAUSE_DISK));
+	}
+}
+
 void causes_find(json_t *daemon_list)
 {
 	json_auto_t *heard = json_object(), *blamed = json_object();
@@ -91,4 +149,5 @@ void causes_find(json_t *daemon_list)
 			 !value_is(daemon, "state", "silent"))
 			json_object_set_new(daemon, "caused_by", json_string(CAUSE_STORE));
 	}
+	judge_disks(daemon_list);
 }

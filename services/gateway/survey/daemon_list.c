@@ -233,6 +233,8 @@ static void note_line(json_t *daemon, const char *line)
 		set_version(daemon, value);
 	} else if ((value = after(line, "paddock.problem=")) != NULL) {
 		daemon_list_problem(daemon, "%.500s", value);
+	} else if ((value = after(line, "paddock.diskProblem=")) != NULL) {
+		set_text(daemon, "disk_problem", value);
 	} else if ((value = after(line, "paddock.commit=")) != NULL) {
 		set_text(daemon, "commit", value);
 	} else if ((value = after(line, "Mode: ")) != NULL) {

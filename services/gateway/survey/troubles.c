@@ -6,6 +6,9 @@
 #include "survey/causes.h"
 #include "survey/daemon_list.h"
 
+#define WORD_DISK                                                                                  \
+	"bad disk" /* such a trouble comes first, because everything waits for the store */
+
 /* Among troubles of one state, a kind comes first if more depends on it. */
 static const char *const kinds[] = { "cluster", "store",     "daemon", "agent",     "app", "pod",
 				     "link",    "migration", "job",    "framework", "task" };
@@ -201,7 +204,7 @@ static char *daemon_name(const json_t *daemon) /* returns owned */
 /* Returns whether the daemon's problem tells more than the master's verdict on the agent of its machine. */
 static bool explains_others(const json_t *daemon)
 {
-	return value_flag(daemon, "is_cause") ||
+	return value_flag(daemon, "is_cause") || value_text(daemon, "disk_problem") != NULL ||
 	       (value_text(daemon, "diagnosis") != NULL && value_at(daemon, "caused_by") == NULL);
 }
 
@@ -231,6 +234,11 @@ static void add_daemon(struct merger *m, const json_t *daemon, const json_t *sto
 	if (value_flag(daemon, "is_cause")) {
 		json_object_set(m->causes, value_str(daemon, "node"), trouble);
 		json_object_set(m->causes, value_str(daemon, "host"), trouble);
+	} else if (value_text(daemon, "disk_problem") != NULL) {
+		json_object_set_new(trouble, "word", json_string(WORD_DISK));
+		value_ensure(m->causes, CAUSE_DISK, json_incref(trouble));
+		if (!is_well)
+			value_ensure(m->causes, value_str(daemon, "node"), json_incref(trouble));
 	} else if (value_text(daemon, "caused_by") != NULL) {
 		fold(m, value_text(daemon, "caused_by"));
 	} else if (id != NULL) {
@@ -265,6 +273,13 @@ static void add_causes(struct merger *m, const json_t *daemon_list)
 			json_object_set(m->causes, CAUSE_STORE, trouble);
 	}
 	add_daemons(m, daemon_list, true);
+	if (value_at(daemon_list, "disk_consequences") != NULL)
+		json_object_set(m->causes, CAUSE_STORE, json_object_get(m->causes, CAUSE_DISK));
+	json_array_foreach (value_at(daemon_list, "disk_consequences"), i, each) {
+		add(m, true, "cluster", "cluster", value_string(json_string_value(each)),
+		    json_pack("[s]", "daemons"));
+		fold(m, CAUSE_DISK);
+	}
 }
 
 /* ---- the map and migrations ------------------------------------------------------------------ */
@@ -350,9 +365,11 @@ static size_t rank_of(const json_t *trouble)
 {
 	size_t rank = 0;
 
+	if (value_is(trouble, "word", WORD_DISK))
+		return 0;
 	while (rank < PK_COUNT(kinds) && !value_is(trouble, "kind", kinds[rank]))
 		rank++;
-	return rank + (value_is(trouble, "state", "bad") ? 0 : PK_COUNT(kinds) + 1);
+	return 1 + rank + (value_is(trouble, "state", "bad") ? 0 : PK_COUNT(kinds) + 1);
 }
 
 struct ranked {

@@ -162,6 +162,33 @@ static void test_two_dead_machines_are_three_troubles(void **state)
 	assert_int_equal(value_int(json_array_get(troubles, 1), "consequence_count"), 2);
 }
 
+static void test_a_bad_disk_comes_first_and_holds_its_consequences(void **state)
+{
+	json_auto_t *daemon_list = daemon_list_new();
+	json_auto_t *services = parsed(
+		"{'verdicts':[{'kind':'app','id':'/a','name':'a','state':'bad'}]}");
+	const struct trouble_report reports[TROUBLE_SOURCES] = {
+		[TROUBLES_OF_DAEMONS].document = daemon_list,
+		[TROUBLES_OF_MASTER].failure = "no master leads",
+		[TROUBLES_OF_SERVICES].document = services,
+	};
+
+	(void)state;
+	add_store_machine(daemon_list, "h1", "starting");
+	add_store_machine(daemon_list, "h2", "ok");
+	add_store_machine(daemon_list, "h3", "ok");
+	daemon_list_daemon(daemon_list, "master", "h3", 5050);
+	daemon_list_note_word(daemon_list_daemon(daemon_list, "store", "h2", 2181), "envi",
+			      pk_bytes_str("paddock.diskProblem=has a slow disk.\n"));
+	daemon_list_conclude(daemon_list);
+	json_auto_t *list = troubles_merge(reports, NULL);
+	const json_t *first = json_array_get(value_at(list, "troubles"), 0);
+	assert_names(list, "store h2:2181, a");
+	assert_string_equal(value_str(first, "text"), "It has a slow disk.");
+	assert_int_equal(value_int(first, "consequence_count"), 4);
+	assert_int_equal(value_count(daemon_list, "problems"), 1);
+}
+
 static void test_a_link_to_a_failed_service_is_its_consequence(void **state)
 {
 	json_auto_t *services = parsed(
@@ -202,6 +229,7 @@ static void test_an_observer_with_a_wrong_clock_blames_its_own_machine(void **st
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_bad_disk_comes_first_and_holds_its_consequences),
 		cmocka_unit_test(test_the_worst_comes_first_and_each_once),
 		cmocka_unit_test(test_a_silent_scheduler_is_named_and_the_master_stands_in),
 		cmocka_unit_test(test_a_viewer_of_one_group_sees_only_that),
