@@ -174,8 +174,9 @@ int64_t check_fault_end(const struct check *c, int64_t from, int64_t to)
 {
 	int64_t end = from;
 
-	for (uint32_t i = 0; i < c->h->faults.count; i++) {
-		const struct hfault *f = &c->h->faults.at[i];
+	for (uint32_t i = 0, named = c->h->faults.count; i < named + c->outages.count; i++) {
+		const struct hfault *f = i < named ? &c->h->faults.at[i]
+						   : &c->outages.at[i - named];
 		if (f->begin_ns <= to && f->end_ns >= from && f->end_ns > end)
 			end = f->end_ns;
 	}
@@ -538,6 +539,7 @@ void check_run(const struct history *h, const struct check_opts *opts, struct ch
 	c->acl_open = htext_find(&h->texts, pk_bytes_str("31 world:anyone\n"));
 	find_zxids(c);
 	find_floors(c);
+	check_find_outages(c);
 	find_sessions(c);
 	find_identities(c);
 	find_fates(c);
@@ -546,6 +548,7 @@ void check_run(const struct history *h, const struct check_opts *opts, struct ch
 	check_model(c);
 	check_watches(c);
 	check_digests(c);
+	free(c->outages.at);
 	free(c->zxids);
 	free(c->fates);
 	free(c->fate_of_txn);

@@ -67,7 +67,8 @@ struct check_report {
 	uint64_t events, events_judged, events_unjudged; /* watch events */
 	uint64_t sessions, sessions_ended;
 	uint64_t nodes, faults;
-	int64_t span_ns; /* from the first event to the last */
+	uint64_t outages; /* changes of the leader, and pauses in which no write was answered */
+	int64_t span_ns;  /* from the first event to the last */
 };
 
 /* Judge. Never fails: what is wrong is in the report, which the caller releases. */
@@ -77,6 +78,9 @@ void check_report_release(struct check_report *r);
 void check_report_text(const struct check_report *r, struct pk_buf *out);
 /* The same as one JSON object in a line. */
 void check_report_json(const struct check_report *r, struct pk_buf *out);
+/* Reads a rule's counts back from the output of check_report_text. Returns false if it lacks them. */
+bool check_report_read(const char *text, enum check_rule rule, uint64_t *judged,
+		       uint64_t *violations);
 
 const char *check_rule_name(enum check_rule rule);
 const char *check_rule_text(enum check_rule rule);

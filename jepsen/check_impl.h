@@ -136,7 +136,8 @@ struct check {
 	const struct history *h;
 	struct check_opts opts;
 	struct check_report *report;
-	int64_t *zxids;  /* of each operation, as told or derived; 0: none */
+	HIST_VEC(struct hfault) outages; /* found by check_outage.c; they count as faults */
+	int64_t *zxids;                  /* of each operation, as told or derived; 0: none */
 	int64_t *los;    /* of reads, only for ZooKeeper: the session had seen this before */
 	int64_t *floors; /* of writes and syncs: the highest zxid that was told before */
 	/* Of writes of unknown outcome, by the log: the zxid where it was done, FATE_NEVER, or 0 if
@@ -202,6 +203,7 @@ uint32_t check_known(const struct check *c, int64_t zxid);
 int64_t check_least_silence(const struct check *c, const struct csession *s);
 /* The end of the last fault that touches [from, to]; from: none did. */
 int64_t check_fault_end(const struct check *c, int64_t from, int64_t to);
+void check_find_outages(struct check *c); /* needs c->zxids */
 
 void check_order(struct check *c);
 void check_model(struct check *c);

@@ -1,4 +1,5 @@
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/json.h"
 #include "base/mem.h"
@@ -51,7 +52,33 @@ void check_report_release(struct check_report *r)
 	X(sessions, "sessions")                                                                    \
 	X(sessions_ended, "  ended")                                                               \
 	X(nodes, "nodes, ever")                                                                    \
-	X(faults, "faults")
+	X(faults, "faults")                                                                        \
+	X(outages, "outages and new leaders seen")
+
+static void add_untested(const struct check_report *r, struct pk_buf *out)
+{
+	size_t count = 0;
+
+	for (int i = 0; i < CHECK_RULES; i++)
+		if (r->judged[i] == 0 && r->by_rule[i] == 0)
+			pk_buf_printf(out, "%s%s",
+				      count++ == 0 ? "\nRules that judged nothing: " : ", ",
+				      rules[i].name);
+	if (count > 0)
+		pk_buf_add_str(out, "\n");
+}
+
+bool check_report_read(const char *text, enum check_rule rule, uint64_t *judged,
+		       uint64_t *violations)
+{
+	char *start = pk_asprintf("\n%-20s ", check_rule_name(rule));
+	const char *row = strstr(text, start);
+	bool found = row != NULL &&
+		     sscanf(row + strlen(start), "%" SCNu64 " %" SCNu64, judged, violations) == 2;
+
+	free(start);
+	return found;
+}
 
 void check_report_text(const struct check_report *r, struct pk_buf *out)
 {
@@ -69,6 +96,7 @@ void check_report_text(const struct check_report *r, struct pk_buf *out)
 	for (int i = 0; i < CHECK_RULES; i++)
 		pk_buf_printf(out, "%-20s %12" PRIu64 " %12" PRIu64 "\n", rules[i].name,
 			      r->judged[i], r->by_rule[i]);
+	add_untested(r, out);
 	if (r->violations == 0)
 		pk_buf_printf(out, "\nvalid: %" PRIu64 " operations, no violation\n",
 			      r->operations);

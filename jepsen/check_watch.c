@@ -11,6 +11,10 @@
  * After a reconnect one-shot watches are due all that happened since (setWatches looks at the
  * node, so which event tells it is open, and a node that came and went again may be told or not);
  * persistent ones miss what happened meanwhile, as in ZooKeeper.
+ *
+ * In ZooKeeper 3.9 and in the store, the four kinds of watch are independent. ZooKeeper 3.8 and
+ * Paddock 0.2 drop half of a persistent watch with a one-shot watch, and replace one persistent kind
+ * by the other. A history does not say which server it met, so those events are allowed but not due.
  */
 
 struct armed {
@@ -24,7 +28,7 @@ struct armed {
 	bool away;       /* there was a reconnect since */
 	bool maybe;      /* its event may have been told, or may still come */
 	bool lone;       /* the client may have dropped it, the server has it: nothing is due */
-	unsigned halves; /* of one that stays: removeWatches takes them one by one */
+	unsigned halves; /* of a persistent one: those that every server still has */
 	uint32_t next;   /* of its list: the first change not told yet */
 	HIST_VEC(uint32_t) told;    /* of persistent ones: later changes that were told already */
 	HIST_VEC(uint32_t) excused; /* and those that an event came for that may be another's */
@@ -286,6 +290,12 @@ static void disarm_all(struct watching *w, uint32_t session)
 	w->watchers[session].heap.count = 0;
 }
 
+static void doubt(struct watching *w, struct armed *a, unsigned halves)
+{
+	a->halves &= ~halves;
+	schedule(w, a);
+}
+
 static void arm(struct watching *w, uint32_t op_index, const struct hop *op)
 {
 	struct check *c = w->c;
@@ -300,7 +310,7 @@ static void arm(struct watching *w, uint32_t op_index, const struct hop *op)
 		uint32_t other = HIST_WATCH_PERSISTENT + HIST_WATCH_RECURSIVE - op->watch;
 		struct armed *old = find(w, op->session, op->path, other);
 		if (old != NULL)
-			disarm(w, old); /* addWatch changes what there is */
+			doubt(w, old, HALF_BOTH);
 	}
 	a = pk_alloc(sizeof(*a));
 	a->key = (struct armed_key){ op->session, op->path, op->watch };
@@ -452,8 +462,9 @@ static uint32_t kinds_of_type(int32_t type)
 	}
 }
 
-/* A watch that stays is one of data and one of children: it loses them one by one. */
-static void take_off(struct watching *w, uint32_t session, uint32_t path, uint32_t kinds)
+/* A removal that the client's library does alone never touches another kind of watch. */
+static void take_off(struct watching *w, uint32_t session, uint32_t path, uint32_t kinds,
+		     bool at_server)
 {
 	unsigned halves = ((kinds & 1u << HIST_WATCH_DATA) != 0 ? HALF_DATA : 0) |
 			  ((kinds & 1u << HIST_WATCH_CHILD) != 0 ? HALF_CHILD : 0);
@@ -462,13 +473,10 @@ static void take_off(struct watching *w, uint32_t session, uint32_t path, uint32
 		struct armed *a = find(w, session, path, kind);
 		if (a == NULL)
 			continue;
-		bool part = !one_shot(a) && (kinds & 1u << kind) == 0;
-		if (part)
-			a->halves &= ~halves;
-		if (part ? a->halves == 0 : (kinds & 1u << kind) != 0)
+		if ((kinds & 1u << kind) != 0)
 			disarm(w, a);
-		else if (part)
-			schedule(w, a);
+		else if (at_server && !one_shot(a))
+			doubt(w, a, halves);
 	}
 }
 
@@ -481,7 +489,7 @@ static void on_removed(struct watching *w, const struct hwatch *e)
 		kinds = 1u << HIST_WATCH_DATA;
 	else if (e->event == ZK_EVENT_CHILD_WATCH_REMOVED)
 		kinds = 1u << HIST_WATCH_CHILD;
-	take_off(w, e->session, e->path, kinds);
+	take_off(w, e->session, e->path, kinds, false);
 }
 
 static bool judged_process(const struct watching *w, uint32_t process)
@@ -491,7 +499,7 @@ static bool judged_process(const struct watching *w, uint32_t process)
 
 static void removed(struct watching *w, const struct hop *op)
 {
-	take_off(w, op->session, op->path, kinds_of_type(op->mode));
+	take_off(w, op->session, op->path, kinds_of_type(op->mode), op->zxid > 0);
 }
 
 static void on_done(struct watching *w, uint32_t index)
@@ -651,6 +659,22 @@ static void gather(struct watching *w, const struct hwatch *e, struct told *t)
 	}
 }
 
+/* Returns whether the event reports a change to a persistent watch that only some servers keep. */
+static bool fits_doubted(struct watching *w, const struct hwatch *e)
+{
+	uint32_t i;
+	const struct armed *a = find(w, e->session, e->path, HIST_WATCH_PERSISTENT);
+
+	if (a != NULL && !fires(a, e->event) && change_for(w, a, e, &i) != NULL)
+		return true;
+	for (uint32_t at = e->path; at != NONE; at = w->c->nodes[at].parent) {
+		a = find(w, e->session, at, HIST_WATCH_RECURSIVE);
+		if (a != NULL && !fires(a, e->event) && change_for(w, a, e, &i) != NULL)
+			return true;
+	}
+	return false;
+}
+
 static void tell(struct watching *w, const struct hwatch *e, uint32_t process, enum check_rule rule,
 		 const char *what)
 {
@@ -733,7 +757,7 @@ static void judge_event(struct watching *w, const struct hwatch *e, uint32_t pro
 	uint32_t at;
 
 	gather(w, e, &t);
-	bool lenient = n->system || check_foggy(c, n);
+	bool lenient = n->system || check_foggy(c, n) || fits_doubted(w, e);
 	if (t.count == 0) {
 		if (lenient || s->unplaced || c->opts.peer == CHECK_ZOOKEEPER) {
 			c->report->events_unjudged++;
@@ -819,7 +843,8 @@ static void on_state(struct watching *w, const struct hstate *e)
 			s->catching_up = true;
 			for (struct armed *a = s->armed; a != NULL; a = a->of_session) {
 				a->away = true;
-				a->halves = HALF_BOTH; /* who took half of it off says it whole */
+				if (a->halves != 0) /* who took half of it off says it whole */
+					a->halves = HALF_BOTH;
 				if (one_shot(a))
 					continue;
 				a->heap = 0; /* nothing is due until it is caught up */

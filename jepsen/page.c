@@ -1,6 +1,7 @@
 #include "jepsen/page.h"
 
 #include "api/value.h"
+#include "jepsen/check.h"
 
 static const char style[] =
 	"body { font: 14px/1.45 sans-serif; color: #222; max-width: 1240px; margin: 24px auto; "
@@ -10,6 +11,18 @@ static const char style[] =
 	"td, th { text-align: left; padding: 2px 14px 2px 0; vertical-align: top; }\n"
 	"pre { background: #f6f6f4; padding: 10px; overflow-x: auto; font-size: 12px; }\n"
 	"img { width: 100%; border: 1px solid #ddd; }\n";
+
+static const char model[] =
+	"<h2>The consistency model</h2><p>The test checks ZooKeeper's model, <b>ordered sequential "
+	"consistency</b>. Writes are <b>linearizable</b>, and so is a read that follows a sync. "
+	"Other reads are <b>sequentially consistent</b>: they may be stale, but a session sees its "
+	"own writes and never goes back in time. A request without an answer may have happened "
+	"once, or not at all.</p>\n"
+	"<p>Each reply names its place in the order of writes, the zxid, so the checker replays "
+	"that order and needs no search. The verdict covers only the faults and the rules that "
+	"this run exercised. For a second opinion, <code>paddock-check --edn register --path "
+	"/register/0 history-*</code> writes the history for Knossos, and <code>--edn "
+	"rw-register</code> writes it for Elle.</p>\n";
 
 void page_escape(const char *text, struct pk_buf *out)
 {
@@ -61,7 +74,7 @@ static void add_operations(const json_t *verdict, struct pk_buf *out)
 			    "<p><img src='latency.svg' alt='latency'></p>\n");
 }
 
-static void add_faults_and_rules(const json_t *verdict, struct pk_buf *out)
+static void add_faults(const json_t *verdict, struct pk_buf *out)
 {
 	const json_t *row;
 	size_t i;
@@ -77,16 +90,70 @@ static void add_faults_and_rules(const json_t *verdict, struct pk_buf *out)
 		element("td", value_str(row, "name"), out);
 		element("td", value_str(row, "what"), out);
 	}
-	pk_buf_add_str(out, "</table>\n<h2>Rules of the "
-			    "workload</h2><table><tr><th>rule<th>judged<th>broken<th>first");
-	json_array_foreach (value_at(verdict, "numbers.rules"), i, row) {
-		if (value_int(row, "checked") == 0)
-			continue;
-		pk_buf_add_str(out, "<tr>");
-		element("td", value_str(row, "rule"), out);
-		pk_buf_printf(out, "<td>%.0f<td>%.0f", value_real(row, "checked"),
-			      value_real(row, "broken"));
-		element("td", value_str(row, "first"), out);
+	pk_buf_add_str(out, "</table>\n");
+	if (value_count(verdict, "faults") == 0)
+		element("p", "The test caused no fault.", out);
+}
+
+/* Returns owned: the rules of both judges, in the form of paddock-rules. */
+static json_t *all_rules(const json_t *verdict)
+{
+	json_t *all = json_array();
+
+	for (enum check_rule rule = 0; rule < CHECK_RULES; rule++) {
+		uint64_t judged = 0, broken = 0;
+
+		pk_ignore(
+			check_report_read(value_str(verdict, "check.text"), rule, &judged, &broken),
+			"a checker that has failed has judged nothing");
+		json_array_append_new(all,
+				      json_pack("{ss ss sI sI}", "rule", check_rule_name(rule),
+						"promise", check_rule_text(rule), "checked",
+						(json_int_t)judged, "broken", (json_int_t)broken));
+	}
+	json_array_extend(all, value_at(verdict, "numbers.rules"));
+	return all;
+}
+
+static bool is_untested(const json_t *rule)
+{
+	return value_int(rule, "checked") == 0 && value_int(rule, "broken") == 0;
+}
+
+static void add_untested(const json_t *rules, struct pk_buf *out)
+{
+	struct pk_buf names = PK_BUF_INIT;
+	const json_t *rule;
+	size_t i, count = 0;
+
+	json_array_foreach (rules, i, rule)
+		if (is_untested(rule))
+			pk_buf_printf(&names, "%s%s", count++ > 0 ? ", " : ": ",
+				      value_str(rule, "rule"));
+	pk_buf_printf(out, "<p>%zu of the %zu rules judged nothing in this run", count,
+		      json_array_size(rules));
+	page_escape(pk_buf_str(&names), out);
+	pk_buf_add_str(out, ".</p>\n");
+	pk_buf_release(&names);
+}
+
+static void add_rules(const json_t *rules, struct pk_buf *out)
+{
+	const json_t *rule;
+	size_t i;
+
+	pk_buf_add_str(out, "<h2>Rules</h2><table><tr><th>rule<th>promise<th>judged<th>broken<th>");
+	json_array_foreach (rules, i, rule) {
+		pk_buf_add_str(out,
+			       value_int(rule, "broken") > 0 ? "<tr class='invalid'>" : "<tr>");
+		element("td", value_str(rule, "rule"), out);
+		element("td", value_str(rule, "promise"), out);
+		if (is_untested(rule))
+			pk_buf_add_str(out, "<td><b>nothing</b><td>");
+		else
+			pk_buf_printf(out, "<td>%.0f<td>%.0f", value_real(rule, "checked"),
+				      value_real(rule, "broken"));
+		element("td", value_str(rule, "first"), out);
 	}
 	pk_buf_add_str(out, "</table>\n");
 }
@@ -123,6 +190,7 @@ void page_write(const json_t *verdict, struct pk_buf *out)
 {
 	const char *failure = value_flag(verdict, "incomplete") ? "incomplete" : "invalid";
 	const char *word = value_flag(verdict, "valid") ? "valid" : failure;
+	json_auto_t *rules = all_rules(verdict);
 	const json_t *problem;
 	size_t i;
 
@@ -133,12 +201,15 @@ void page_write(const json_t *verdict, struct pk_buf *out)
 	page_escape(value_str(verdict, "title"), out);
 	pk_buf_add_str(out, "</h1>");
 	element("p", value_str(verdict, "when"), out);
+	add_untested(rules, out);
 	if (value_count(verdict, "problems") > 0)
 		pk_buf_add_str(out, "<h2 class='invalid'>What is wrong</h2>");
 	json_array_foreach (value_at(verdict, "problems"), i, problem)
 		element("pre", json_string_value(problem), out);
+	pk_buf_add_str(out, model);
 	add_operations(verdict, out);
-	add_faults_and_rules(verdict, out);
+	add_faults(verdict, out);
+	add_rules(rules, out);
 	element("h2", "The checker", out);
 	element("pre", value_str(verdict, "check.text"), out);
 	add_servers_and_files(verdict, out);

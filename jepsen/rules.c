@@ -21,6 +21,15 @@ static const char *const rule_names[RULES] = {
 	[COUNTER_GAPS] = "counter-gaps",
 };
 
+static const char *const promises[RULES] = {
+	[BANK_TOTAL] = "Every read of all accounts at once shows the same sum of money.",
+	[LOCK_ORDER] = "No holder of a lock writes after a later holder has written.",
+	[ELECTION_ORDER] = "Each epoch has one leader, and no leader works after its successor.",
+	[QUEUE_ONCE] = "An element is taken at most once, and stays until it is taken.",
+	[COUNTER_GAPS] =
+		"Sequence numbers have no gaps, and a counter rises once for each success.",
+};
+
 /* A node's value at the zxid that wrote it, as somebody wrote or saw it. */
 struct fact {
 	int64_t mzxid, value;
@@ -105,7 +114,9 @@ struct rules *rules_new(void)
 	struct rules *r = pk_alloc(sizeof(*r));
 
 	for (int i = 0; i < RULES; i++)
-		r->results[i] = (struct rule_result){ .name = rule_names[i], .first = r->texts[i] };
+		r->results[i] = (struct rule_result){ .name = rule_names[i],
+						      .promise = promises[i],
+						      .first = r->texts[i] };
 	r->counter_value = r->counter_version = -1;
 	return r;
 }

@@ -20,7 +20,8 @@ struct rules; /* owned by who made it */
 
 struct rule_result {
 	const char *name;
-	uint64_t checked; /* facts that were looked at; 0: the rule had nothing to say */
+	const char *promise; /* one sentence */
+	uint64_t checked;    /* facts that were looked at; 0: the rule had nothing to say */
 	uint64_t broken;
 	const char *first; /* the first that was broken, in words; "" if none. Borrowed */
 };

@@ -292,6 +292,7 @@ static bool tally_print(struct tally *t)
 		json_t *one = json_object();
 
 		json_object_set_new(one, "rule", json_string(result.name));
+		json_object_set_new(one, "promise", json_string(result.promise));
 		json_object_set_new(one, "checked", json_integer((json_int_t)result.checked));
 		json_object_set_new(one, "broken", json_integer((json_int_t)result.broken));
 		json_object_set_new(one, "first", json_string(result.first));

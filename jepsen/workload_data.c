@@ -45,11 +45,11 @@ void register_step(struct client *c)
 	uint64_t what = client_below(c, 100), which = client_below(c, REGISTERS);
 
 	path_of(path, "/register", which);
-	if (what < 40) {
+	if (what < 20) {
 		call_get(c, path, false, NULL, 0);
-	} else if (what < 70) {
+	} else if (what < 45) {
 		call_set(c, path, client_value(c, room), ZK_VERSION_ANY, NULL, 0);
-	} else if (what < 85) {
+	} else if (what < 65) {
 		call_get(c, path, false, register_swap, (int64_t)which);
 	} else {
 		call_sync(c, path, NULL, 0);

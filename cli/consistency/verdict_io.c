@@ -103,6 +103,8 @@ static long long answered(const json_t *numbers)
 static void say_result(const struct test *t, const char *word)
 {
 	const json_t *problems = value_at(t->verdict, "problems");
+	const char *untested = strstr(value_str(t->verdict, "check.text"),
+				      "Rules that judged nothing");
 	size_t faults = value_count(t->verdict, "faults");
 
 	for (size_t i = 0; i < json_array_size(problems) && i < PROBLEMS_PRINTED; i++)
@@ -111,6 +113,8 @@ static void say_result(const struct test *t, const char *word)
 		answered(value_at(t->verdict, "numbers.read")),
 		answered(value_at(t->verdict, "numbers.write")), faults, plural(faults),
 		t->is_zookeeper ? "ZooKeeper's" : "Paddock's");
+	if (untested != NULL)
+		cli_say("%.*s", (int)strcspn(untested, "\n"), untested);
 	cli_say("The page with the plots is %s/verdict.html", t->dir);
 }
 

@@ -812,7 +812,7 @@ static void watch_removed_by_the_library(struct story *s, bool wrong)
 	lists(s, 2, "/a", "x\n", Z(2));
 }
 
-/* addWatch on a path that has such a watch changes its mode: it is one, not two. */
+/* A second kind of persistent watch may replace the first. If that stays, it reports only changes. */
 static void watch_changes_its_mode(struct story *s, bool wrong)
 {
 	creates(s, 1, "/a", "", Z(1));
@@ -821,8 +821,11 @@ static void watch_changes_its_mode(struct story *s, bool wrong)
 	creates(s, 1, "/a/x", "", Z(2));
 	told(s, 2, ZK_EVENT_CREATED, "/a/x");
 	if (wrong)
-		told(s, 2, ZK_EVENT_CHILDREN_CHANGED, "/a");
+		told(s, 2, ZK_EVENT_CHILDREN_CHANGED, "/a/x");
 	gets(s, 2, "/a/x", "", Z(2));
+	creates(s, 1, "/a/y", "", Z(3));
+	told(s, 2, ZK_EVENT_CREATED, "/a/y");
+	told(s, 2, ZK_EVENT_CHILDREN_CHANGED, "/a");
 }
 
 static void removes_half(struct story *s, uint32_t p, const char *path, int32_t type, int64_t zxid)
@@ -862,10 +865,23 @@ static void watch_half_still_tells(struct story *s, bool wrong)
 	removes_half(s, 2, "/a", ZK_WATCHER_CHILDREN, Z(1));
 	sets(s, 1, "/a", "1", Z(2));
 	told(s, 2, ZK_EVENT_DATA_CHANGED, "/a");
-	creates(s, 1, "/a/x", "", Z(3));
-	if (wrong)
-		told(s, 2, ZK_EVENT_CHILDREN_CHANGED, "/a");
+	creates(s, 1, wrong ? "/b" : "/a/x", "", Z(3));
+	told(s, 2, ZK_EVENT_CHILDREN_CHANGED, "/a");
 	gets(s, 2, "/a", "1", Z(3));
+}
+
+/* The library removes a one-shot watch without the server, so the persistent one stays whole. */
+static void watch_outlasts_a_local_removal(struct story *s, bool wrong)
+{
+	creates(s, 1, "/a", "0", Z(1));
+	watches(s, 2, ZK_OP_ADD_WATCH, "/a", HIST_WATCH_PERSISTENT, "", Z(1));
+	watches(s, 2, ZK_OP_GET_DATA, "/a", HIST_WATCH_DATA, "0", Z(1));
+	told(s, 2, ZK_EVENT_DATA_WATCH_REMOVED, "/a");
+	removes_half(s, 2, "/a", ZK_WATCHER_DATA, 0);
+	sets(s, 1, "/a", "1", Z(2));
+	if (!wrong)
+		told(s, 2, ZK_EVENT_DATA_CHANGED, "/a");
+	gets(s, 2, "/a", "1", Z(2));
 }
 
 /* Process 2 watches /a, which then only process 1 may read; up to Z(2). */
@@ -1263,6 +1279,32 @@ static void session_late(struct story *s, bool wrong)
 	wait_ms(s, wrong ? 30000 : 10000); /* 4 s and 15 s */
 	creates(s, 1, "/a", "", Z(2));
 	gets(s, 1, "/e", "", Z(2));
+}
+
+/* The history names no fault, but shows an outage. The session's time begins again after it. */
+static void session_late_after(struct story *s, bool wrong, bool has_new_leader)
+{
+	int64_t zxid = Z(2) + (has_new_leader ? Z(0) : 0);
+
+	creates_mode(s, 2, "/e", ZK_CREATE_EPHEMERAL, "/e", Z(1));
+	session(s, 2, HIST_ABANDONED);
+	if (!has_new_leader)
+		lost(s, 3, asks(s, 3, part(ZK_OP_DELETE, "/other")));
+	wait_ms(s, 60000);
+	creates(s, 1, "/a", "", zxid);
+	wait_ms(s, wrong ? 30000 : 10000);
+	creates(s, 1, "/b", "", zxid + 1);
+	gets(s, 1, "/e", "", zxid + 1);
+}
+
+static void session_late_after_an_election(struct story *s, bool wrong)
+{
+	session_late_after(s, wrong, true);
+}
+
+static void session_late_after_a_stall(struct story *s, bool wrong)
+{
+	session_late_after(s, wrong, false);
 }
 
 /* Nobody was told of the end, but for the log. */
@@ -1964,6 +2006,10 @@ static const struct {
 	{ "session_early_asked", CHECK_SESSION_EARLY, session_early_asked },
 	{ "session_early_by_the_log", CHECK_SESSION_EARLY, session_early_by_the_log },
 	{ "session_late_by_the_log", CHECK_SESSION_LATE, session_late_by_the_log },
+	{ "watch_outlasts_a_local_removal", CHECK_WATCH_PERSISTENT,
+	  watch_outlasts_a_local_removal },
+	{ "session_late_after_an_election", CHECK_SESSION_LATE, session_late_after_an_election },
+	{ "session_late_after_a_stall", CHECK_SESSION_LATE, session_late_after_a_stall },
 	{ "session_late", CHECK_SESSION_LATE, session_late },
 	{ "ephemeral_early", CHECK_EPHEMERAL_EARLY, ephemeral_early },
 	{ "ephemeral_stays", CHECK_EPHEMERAL_STAYS, ephemeral_stays },

@@ -10,7 +10,8 @@ from typing import Iterator
 from unittest import mock
 from xml.etree import ElementTree
 
-from lab.basics import BUILD, ROOT, wait_for
+from consistency_runs import command
+from lab.basics import ROOT, wait_for
 from lab.ensemble import Ensemble
 from lab.scenarios import expect, run, scenario
 from store_sessions import session
@@ -25,11 +26,6 @@ def servers(kind: str, count: int) -> Iterator[Ensemble]:
         with session(cluster.hosts()) as zk:
             zk.sync("/")
             expect("the tree afterwards", zk.get_children("/"), ["zookeeper"])
-
-
-def command(cluster: Ensemble, *options: str, chroot: str = "") -> list[str]:
-    return [f"{BUILD}/paddock", "consistency", "--server", cluster.hosts() + chroot, "--timeout=60s",
-            "--out", f"{cluster.folder}/out", *options]
 
 
 def expect_end(words: list[str], status: int, says: str) -> None:
@@ -50,6 +46,9 @@ def the_store_is_valid() -> None:
         for plot in ("timeline.svg", "latency.svg"):
             expect(plot, len(ElementTree.parse(out / plot).findall("{*}path")) > 25, True)
             expect("the page", plot in (out / "verdict.html").read_text(), True)
+        for words in ("ordered sequential consistency", "rules judged nothing in this run: ", "the same sum of money",
+                      "<td>digest</td><td>Servers have equal digests at equal zxids.</td><td><b>nothing"):
+            expect(f"{words!r} on the page", words in (out / "verdict.html").read_text(), True)
         expect_end(command(cluster), 2, "name a new directory")
 
 
