@@ -7,7 +7,7 @@ from typing import Callable, ContextManager, Iterator
 from lab import clocks
 from lab.basics import Missing
 from lab.machines import Machine
-from schedule import Event
+from schedule import SLOW_WRITES_PER_SECOND, Event
 
 LOSS_PERCENT = 20
 TASK_PORTS = "31000-32000"
@@ -31,10 +31,14 @@ def kill(machine: Machine, event: Event) -> Iterator[None]:
     yield
 
 
-@contextlib.contextmanager
-def freeze(machine: Machine, event: Event) -> Iterator[None]:
+def allow_watchdog(machine: Machine, event: Event) -> None:
     if event.seconds >= 15:  # systemd's watchdog may end a daemon that stood still for so long.
         machine.site.expect_exit("paddock-", result="watchdog")
+
+
+@contextlib.contextmanager
+def freeze(machine: Machine, event: Event) -> Iterator[None]:
+    allow_watchdog(machine, event)
     machine.freeze()
     yield
     machine.thaw()
@@ -65,6 +69,15 @@ def disk(machine: Machine, event: Event) -> Iterator[None]:
     machine.disk.fill()
     yield
     machine.disk.free()
+
+
+def hang(machine: Machine, event: Event) -> ContextManager[None]:
+    allow_watchdog(machine, event)
+    return machine.disk.hung()
+
+
+def slow(machine: Machine, event: Event) -> ContextManager[None]:
+    return machine.disk.slow(int(event.detail or SLOW_WRITES_PER_SECOND[0]))
 
 
 @contextlib.contextmanager
@@ -101,4 +114,4 @@ def memory(machine: Machine, event: Event) -> Iterator[None]:
 
 BY_KIND: dict[str, Callable[[Machine, Event], ContextManager[None]]] = {
     "kill": kill, "freeze": freeze, "power": power, "partition": drop_packets, "loss": drop_packets, "disk": disk,
-    "clock": clock, "firewall": firewall, "memory": memory}
+    "hang": hang, "slow": slow, "clock": clock, "firewall": firewall, "memory": memory}

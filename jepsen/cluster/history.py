@@ -54,11 +54,12 @@ class History:
     reports: list[Report] = field(default_factory=list)
     job_runs: list[tuple[float, str]] = field(default_factory=list)
     deployed: dict[str, float] = field(default_factory=dict)  # the apps of acknowledged deployments, with the time
+    healed: float = math.inf  # when the cluster was found whole after the last event
 
     def during(self, begin: float, end: float, kinds: tuple[str, ...] = FAULTS) -> list[Occurrence]:
-        """An action that failed may still take effect, so it counts until the end of the run."""
+        """An action that failed may still take effect, so it counts until the cluster has healed."""
         return [o for o in self.occurrences
-                if o.event.kind in kinds and o.begun <= end and (o.error or o.ended >= begin)]
+                if o.event.kind in kinds and o.begun <= end and (self.healed if o.error else o.ended) >= begin]
 
     def running(self, app: str, begin: float, end: float) -> list[Life]:
         return [life for life in self.lives if life.app == app and life.begun <= begin and life.last_seen >= end]

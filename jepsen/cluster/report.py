@@ -5,7 +5,7 @@ from html import escape
 from pathlib import Path
 from typing import Iterator
 
-from checker import is_excused
+from checker import amounts, unexcused
 from gauges import NOISE, NOT_JUDGED, Gauge, Samples, growth
 from history import History
 from lab.basics import BUILD
@@ -29,8 +29,9 @@ def lanes(h: History) -> Iterator[tuple[str, list[Bar]]]:
         yield f"{o.event.kind} {o.event.detail} {o.event.machine}", [(o.begun, o.ended, colour, str(o.event))]
     yield "", []
     for probe in sorted(h.probes, key=lambda probe: probe.way):
+        wrong = set(unexcused(h, probe))
         yield f"{probe.way} {probe.machine}", [
-            (r.begun, r.ended, GOOD if not r.error else EXCUSED if is_excused(h, probe, r) else BAD, r.error)
+            (r.begun, r.ended, GOOD if not r.error else BAD if r in wrong else EXCUSED, r.error)
             for r in probe.requests]
     yield "paddock status", [(r.begun, r.ended, GOOD if r.is_ok else EXCUSED, r.text) for r in h.reports]
     yield "job", [(at, at + 1, GOOD, task) for at, task in h.job_runs if at >= h.begun]
@@ -76,6 +77,7 @@ def write(h: History, name: str, problems: list[str], directory: Path) -> Path:
     slowest = max((report.ended - report.begun for report in h.reports), default=0)
     return write_page(name, problems, directory, [
         *(f"<span style='color: {colour}'>■</span> {meaning} &nbsp;" for colour, meaning in KEY.items()), draw(h),
+        "<ul>", *(f"<li>{amount}" for amount in amounts(h)), "</ul>",
         f"<p>The slowest <code>paddock status</code> took {slowest:.1f} s.</p>",
         *(f"<h3>{escape(str(o.event))} failed</h3><pre>{escape(o.error)}</pre>" for o in h.occurrences if o.error)])
 

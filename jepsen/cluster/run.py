@@ -1,6 +1,6 @@
 """make jepsen-cluster: the reference cluster under overlapping faults, while people work on it.
 
-SEED=1, or a range such as 1-20, chooses the schedules, and TIME=180 their seconds.
+SEED=1, or a range such as 1-20, chooses the schedules, and TIME=180 their seconds of faults.
 SCHEDULE= gives one as a run prints it.
 """
 import contextlib
@@ -71,6 +71,20 @@ def recover(cluster: ReferenceCluster, people: People) -> None:
     cluster.site.wait("the job to run again", lambda: any(at > begun for at, _ in cluster.job.runs), 1)
 
 
+def stay_quiet(cluster: ReferenceCluster, people: People, h: History) -> None:
+    """Ends the run with a period in which no fault excuses an alarm or a late deployment."""
+    h.healed = time.time()
+    cluster.site.wait("reports of the healed cluster",
+                      lambda: sum(each.begun > h.healed for each in h.reports) >= checker.QUIET_REPORTS_MIN)
+    machine = people.control()
+    event = Event(round(time.time() - h.begun), "deploy", machine.name)
+    h.occurrences.append(Occurrence(event, time.time()))
+    people.deploy(machine, event)
+    app = list(h.deployed)[-1]
+    cluster.site.wait(f"the tasks of {app}",
+                      lambda: len(h.running(app, time.time(), time.time())) >= checker.DEPLOYED_INSTANCES)
+
+
 @contextlib.contextmanager
 def cluster_under_test(journals: Path) -> Iterator[ReferenceCluster]:
     with reference_cluster(prepare=faults.prepare) as cluster:
@@ -88,6 +102,7 @@ def record(events: list[Event], cluster: ReferenceCluster, h: History) -> None:
     with observing(cluster, h, people.control):
         follow(events, cluster, people, h)
         recover(cluster, people)
+        stay_quiet(cluster, people, h)
 
 
 def run_one(name: str, events: list[Event]) -> bool:
@@ -99,7 +114,8 @@ def run_one(name: str, events: list[Event]) -> bool:
     except (Broken, NeverHappened) as error:
         problems.append(str(error))
     h.ended = min(h.ended, time.time())
-    problems += checker.violations(h)
+    problems += checker.violations(h) + checker.shortfalls(h)
+    print(*(f"  {amount}" for amount in checker.amounts(h)), sep="\n")
     page = os.path.relpath(report.write(h, name, problems, directory))
     print(f"{'FAIL' if problems else 'ok':<5} {name}: {page}", *problems, sep="\n", flush=True)
     if problems:

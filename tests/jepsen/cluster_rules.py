@@ -17,10 +17,14 @@ def life(app: str, machine: str, begun: float = 0, ended: float = math.inf) -> L
     return Life(app, f"{app}@{machine}", machine, begun, ended, ended - 1)
 
 
-def broken_rules(events: str, **seen: object) -> list[str]:
+def history(events: str, **seen: object) -> History:
     h = History(0, 300, [Occurrence(event, event.at, event.at + event.seconds) for event in schedule.parse(events)])
     vars(h).update(seen)
-    return [text.split(":")[0] for text in checker.violations(h)]
+    return h
+
+
+def broken_rules(events: str, **seen: object) -> list[str]:
+    return [text.split(":")[0] for text in checker.violations(history(events, **seen))]
 
 
 @scenario
@@ -34,7 +38,57 @@ def a_request_may_fail_only_without_a_reachable_task() -> None:
     expect("on a full disk", judged("90:disk:m1:70", "m4"), ["rule 1"])
     expect("cut off, with a task of its own", judged("50:partition:m1:70:isolated", "m1"), ["rule 1"])
     expect("cut off from all tasks", judged("50:partition:m1:70:isolated", "m2"), [])
-    expect("just after another machine died", judged("95:power:m2:70", "m4"), [])
+    for fault in ("95:power:m2:70", "50:loss:m2:70", "50:memory:m2:70", "95:firewall:m2:0", "50:hang:m2:70",
+                  "50:slow:m2:70:10", "95:partition:m2:70:deaf"):
+        expect(f"{fault}, with the task there", judged(fault, "m2"), [])
+        expect(f"{fault}, with the task elsewhere", judged(fault, "m4"), ["rule 1"])
+
+
+@scenario
+def a_faulty_machine_excuses_only_its_share() -> None:
+    for way, failing, rules in (("lb", 5, []), ("lb", 9, ["rule 1"]), ("dns", 1, ["rule 1"])):
+        requests = [Request(n, "", 100 + n / 2, 100 + n / 2, "503" if n % 10 < failing else "") for n in range(40)]
+        expect(f"{failing} of 10 fail at {way}, with one of two tasks lost",
+               broken_rules("99:power:m2:70", lives=[life("/blog/web", "m2", ended=100), life("/blog/web", "m3")],
+                            probes=[Probe(way, "m1", "/blog/web", requests)]), rules)
+
+
+def made_up_run(seed: int, is_outage: bool) -> History:
+    """In an outage every request fails from the first fault to the last. From the first fault on, no deployment starts
+    a task and the status always raises an alarm."""
+    h = history(" ".join(map(str, schedule.choose(seed, 180))), healed=270, job_runs=[(1, "a.b_1.x")])
+    faults = h.during(h.begun, h.ended)
+    first, last = faults[0].begun if is_outage else math.inf, max(fault.ended for fault in faults)
+    places = itertools.cycle(schedule.MACHINES)
+    h.lives = [life(app, next(places)) for app, count in checker.STEADY.items() for _ in range(count)]
+    h.deployed = {f"/new-{at}": at for at in (*(o.begun for o in h.during(h.begun, h.ended, ("deploy",))), 295)}
+    h.lives += [life(app, machine, at) for app, at in h.deployed.items() if at < first for machine in schedule.MACHINES]
+    requests = [Request(at, "", at, at, "503" if first <= at <= last else "") for at in range(0, 300, 2)]
+    h.probes = [Probe(way, machine, app, requests) for machine in schedule.MACHINES
+                for way, app in (("lb", "/blog/web"), ("dns", "/blog/notes"), ("net", "/blog/notes"))]
+    h.reports = [Report(at, at, at < first and not h.during(at, at), "m1 m2 m3 m4") for at in range(0, 300, 8)]
+    return h
+
+
+@scenario
+def every_seed_rejects_a_total_outage() -> None:
+    for seed in range(1, 21):
+        good = made_up_run(seed, is_outage=False)
+        expect(f"seed {seed} without an outage", checker.violations(good) + checker.shortfalls(good), [])
+        expect(f"the rules that reject an outage in seed {seed}",
+               {text.split(":")[0] for text in checker.violations(made_up_run(seed, is_outage=True))},
+               {"rule 1", "rule 3", "rule 6"})
+
+
+@scenario
+def a_run_that_proves_too_little_fails() -> None:
+    def short_rules(h: History) -> set[int]:
+        return {number for number in checker.RULES if any(f"rule {number} " in text for text in checker.shortfalls(h))}
+
+    expect("when nothing was seen", short_rules(history("")), set(checker.RULES))
+    h = made_up_run(1, is_outage=False)
+    h.occurrences, h.healed = history(" ".join(f"0:loss:{m}:300" for m in schedule.MACHINES)).occurrences, math.inf
+    expect("when faults excuse everything", short_rules(h), {1, 3, 6})
 
 
 @scenario
