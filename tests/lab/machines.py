@@ -4,14 +4,16 @@
         one = site.add()                    # "m1" at 10.0.0.1, booted, with ./paddock_*.deb in /root
         one.install()
         one.run("paddock cluster init")
-        one.power_off(); one.boot(); one.wipe()
+        one.power_off(); one.boot(); one.reboot(); one.wipe()
 
     with new_site() as site:
         one, two, three = site.cluster(3)   # installed and joined; site.password is that of "admin"
 
-A machine is an overlay of this machine's root in systemd-nspawn, with cgroups and an ext4 disk of its own. The test
-itself moves into a mount namespace and a network namespace of its own, where it has the address 10.0.0.254, so nothing
-outside changes or can be reached.
+A machine is an overlay of a small Debian 12 in systemd-nspawn, with cgroups and an ext4 disk of its own. It sees no
+file of this machine. To save time, it already has what the package depends on and recommends, and the packages TOOLS.
+A suite asks for more with need_packages(), and `site.add(debian.minimal())` gives a machine that has none of these.
+The test itself moves into a mount namespace and a network namespace of its own, where it has the address 10.0.0.254,
+so nothing outside changes or can be reached.
 
 A daemon that fails on any machine fails the scenario, unless the scenario has said `site.expect_exit("paddock-lb")`.
 
@@ -34,6 +36,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable, Iterator, NoReturn, Optional, TypeVar
 
+from lab import debian
 from lab.basics import BUILD, ROOT, Missing, NeverHappened, die_with_parent, wait_for
 from lab.disks import Disk
 from lab.scenarios import Broken
@@ -59,6 +62,10 @@ CLONE_NEWNS, CLONE_NEWNET = 0x00020000, 0x40000000
 ASAN_OPTIONS = "ASAN_OPTIONS=detect_leaks=0:quarantine_size_mb=16"
 ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive",
                ASAN_OPTIONS]
+TOOLS = ("haproxy", "bind9-host", "busybox-static", "ca-certificates", "curl", "iproute2", "libnss-systemd", "netbase",
+         "nftables", "openssl", "procps", "python3", "python3-psycopg2", "postgresql", "nginx-light", "redis-server")
+APT_INSTALL = "apt-get install -qy --reinstall --allow-downgrades -o Dpkg::Use-Pty=0"
+_needed_packages = {"libasan8", "libubsan1"} if os.environ.get("SAN") else set[str]()
 
 
 def not_run(reason: str) -> NoReturn:
@@ -86,6 +93,46 @@ def enter_private_network() -> None:
         not_run(f"needs mounts and a bridge: {error}")
 
 
+def built_package() -> Path:
+    found = glob.glob(os.environ.get("PACKAGE", f"{ROOT}/paddock_*.deb"))
+    if not found:
+        raise Missing("there is no package: make deb builds it")
+    return Path(found[0])
+
+
+def dependencies() -> list[str]:
+    """Returns the names of the packages that apt installs with ours."""
+    fields = subprocess.check_output(["dpkg-deb", "--show", "--showformat=${Depends}, ${Recommends}", built_package()],
+                                     text=True)
+    return [relation.split()[0] for relation in fields.split(",")]
+
+
+def need_packages(*names: str) -> None:
+    """Gives every machine of this suite more of Debian's packages. Their services do not start."""
+    if usual_system.cache_info().currsize and not _needed_packages.issuperset(names):
+        raise RuntimeError("call need_packages() at the top of the suite, before its first site")
+    _needed_packages.update(names)
+
+
+@functools.cache
+def usual_system() -> debian.System:
+    return debian.minimal().plus(*dependencies(), *TOOLS).plus(*_needed_packages)
+
+
+@functools.cache
+def check_needs() -> None:
+    """Ends the suite as not run if this machine cannot have test machines. Any later obstacle is a failure."""
+    if os.geteuid() != 0:
+        not_run("needs root")
+    if not shutil.which("systemd-nspawn"):
+        not_run("needs systemd-container")
+    if not os.access("/dev/loop-control", os.W_OK):
+        not_run("needs loop devices")
+    if subprocess.call(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "true"]) != 0:
+        not_run("needs namespaces and mounts")
+    usual_system()
+
+
 def own_cgroups() -> list[Path]:
     """Returns this process's directories in the hierarchies that systemd and the agent use."""
     places = {"": ["/sys/fs/cgroup", "/sys/fs/cgroup/unified"], "name=systemd": ["/sys/fs/cgroup/systemd"],
@@ -102,12 +149,63 @@ def remove_cgroup(top: Path) -> bool:
     return not top.exists()
 
 
-class Machine:
-    def __init__(self, site: "Site", number: int) -> None:
+class Shell:
+    """Runs commands as root on a machine of a site."""
+    command_seconds = 2 * PATIENCE_SECONDS
+
+    def __init__(self, site: "Site", name: str, ip: str) -> None:
         self.site = site
+        self.name = name
+        self.ip = ip
+
+    def command(self, script: str) -> list[str]:
+        raise NotImplementedError
+
+    def attempt(self, script: str) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run(self.command(script), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, errors="replace", timeout=self.command_seconds)
+
+    def succeeds(self, script: str) -> bool:
+        return self.attempt(script).returncode == 0
+
+    def run(self, script: str, status: int = 0, says: str = "") -> str:
+        """Returns both output streams. The script must end with `status`, and print the pattern `says`."""
+        done = self.attempt(script)
+        if done.returncode != status or not re.search(says, done.stdout):
+            raise Broken(f"{self.name}: {script}: status {done.returncode}, want {status} and {says!r}:\n{done.stdout}")
+        return done.stdout
+
+    def wait_says(self, script: str, says: str) -> str:
+        """Repeats a script until it succeeds and prints the pattern."""
+        done = subprocess.CompletedProcess([], 0, "")
+
+        def said() -> "Optional[subprocess.CompletedProcess[str]]":
+            nonlocal done
+            done = self.attempt(script)
+            return done if done.returncode == 0 and re.search(says, done.stdout) else None
+
+        try:
+            return self.site.wait(f"{self.name}: {script} to print {says!r}", said, 1).stdout
+        except NeverHappened as error:
+            raise Broken(f"{error}; at last it ended with {done.returncode}:\n{done.stdout}") from error
+
+    def note_exits(self) -> None:
+        """Remembers how each daemon first failed in this boot, because the lines of its restarts would hide that."""
+        ended = self.attempt("journalctl --no-pager -o cat _PID=1").stdout
+        for unit, result in set(re.findall(r"(?m)^(paddock-\S+)\.service: Failed with result '(.*)'", ended)):
+            self.site.exits.setdefault((self.name, unit, result), self.attempt(
+                f"journalctl --no-pager -o short -u {unit} | grep -m 1 -B 40 'Failed with result .{result}'").stdout)
+
+    def join(self, member: "Shell", role: str = "both") -> str:
+        token = member.run(f"paddock cluster token --role {role} --quiet").strip()
+        return self.run(f"paddock cluster join {member.ip} --token {token}")
+
+
+class Machine(Shell):
+    def __init__(self, site: "Site", number: int, system: debian.System) -> None:
+        super().__init__(site, f"m{number}", f"10.0.0.{number}")
+        self.system = system
         self.number = number
-        self.name = f"m{number}"
-        self.ip = f"10.0.0.{number}"
         self.folder = site.folder / self.name
         self.root = self.folder / "root"  # the machine's files, also while it is off
         self.disk = Disk(self.folder / "disk")
@@ -133,7 +231,8 @@ class Machine:
         upper, work, data = (self.disk.place / part for part in ("upper", "work", "data"))
         for directory in (upper, work, data, self.root):
             directory.mkdir(exist_ok=True)
-        call("mount", "-t", "overlay", "-o", f"lowerdir=/,upperdir={upper},workdir={work}", "overlay", self.root)
+        call("mount", "-t", "overlay", "-o", f"lowerdir={self.system.root},upperdir={upper},workdir={work}", "overlay",
+             self.root)
         (self.root / DATA).mkdir(exist_ok=True)
         call("mount", "--bind", data, self.root / DATA)
 
@@ -142,22 +241,14 @@ class Machine:
         self.disk.unmount()
 
     def make_disk(self) -> None:
-        try:
-            self.disk.format(DISK_MIB)
-            self.mount_disk()
-        except subprocess.CalledProcessError:
-            not_run("needs loop devices and overlay mounts")
-        units = self.root / "etc/systemd/system"
-        traces = ("etc/paddock", "var/log/journal", "root/.config/paddock", "root/.local/share/paddock")
-        for folder in (*units.glob("*.wants"), *(self.root / path for path in traces)):
+        self.disk.format(DISK_MIB)
+        self.mount_disk()
+        for folder in (*self.root.glob("etc/systemd/system/*.wants"), self.root / "var/log/journal"):
             shutil.rmtree(folder, ignore_errors=True)
         self.write("/etc/hostname", f"{self.name}\n")
         self.write("/etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {self.name}\n")
         self.write("/etc/resolv.conf", f"nameserver {OWN_ADDRESS}\n")
-        # The machines have Debian's own TLS settings, as an appliance has, whatever the host has added to them.
-        self.write("/etc/ssl/openssl.cnf", re.sub(r"(?m)^\.include.*", "", self.read("/etc/ssl/openssl.cnf")))
         self.write("/etc/machine-id", f"{os.urandom(16).hex()}\n")
-        (self.root / "var/lib/man-db/auto-update").unlink(missing_ok=True)  # its index takes seconds
         shutil.copy(self.site.package, self.root / "root")
         self.write("/etc/systemd/system.conf.d/lab.conf", f"[Manager]\nDefaultEnvironment={ASAN_OPTIONS}\n")
         self.write("/usr/local/sbin/init", INIT)
@@ -199,7 +290,7 @@ class Machine:
     def find_init(self) -> int:
         assert self.nspawn is not None
         if self.nspawn.poll() is not None:
-            not_run(f"systemd-nspawn ended: {(self.folder / 'console').read_text()[-500:]}")
+            raise Broken(f"systemd-nspawn ended: {(self.folder / 'console').read_text()[-500:]}")
         with contextlib.suppress(OSError):
             for child in Path(f"/proc/{self.nspawn.pid}/task/{self.nspawn.pid}/children").read_text().split():
                 if Path(f"/proc/{child}/comm").read_text() == "systemd\n":
@@ -218,14 +309,14 @@ class Machine:
         not even a reset."""
         if self.nspawn is None:
             return
-        self.note_exits()
-        if self.site.journals:
-            with open(self.site.journals / f"{self.name}.log", "a") as journal:
-                journal.write(self.attempt("journalctl --no-pager --no-hostname -o short-precise").stdout)
+        is_running = self.nspawn.poll() is None
+        if is_running:
+            self.keep_journal()
         call("ip", "link", "delete", self.name)
         call("ip", "netns", "delete", self.name)
         with contextlib.suppress(ProcessLookupError):
-            os.kill(self.init_pid or self.nspawn.pid, signal.SIGKILL)
+            if is_running:
+                os.kill(self.init_pid or self.nspawn.pid, signal.SIGKILL)
         self.thaw()
         self.disk.heal()
         self.nspawn.wait()
@@ -235,6 +326,25 @@ class Machine:
             self.site.wait(f"{cgroup} to empty", functools.partial(remove_cgroup, cgroup), 0.02)
         self.unmount_disk()
         self.mount_disk()
+
+    def shut_down(self) -> None:
+        """Lets the machine's systemd stop all units in their order."""
+        assert self.nspawn is not None
+        self.keep_journal()
+        os.kill(self.init_pid, signal.SIGRTMIN + 4)  # as `systemctl poweroff`, which might not live to report success
+        self.nspawn.wait(PATIENCE_SECONDS)
+        self.disk.sync()
+        self.power_off()
+
+    def reboot(self) -> None:
+        self.shut_down()
+        self.boot()
+
+    def keep_journal(self) -> None:
+        self.note_exits()
+        if self.site.journals:
+            with open(self.site.journals / f"{self.name}.log", "a") as journal:
+                journal.write(self.attempt("journalctl --no-pager --no-hostname -o short-precise").stdout)
 
     def set_frozen(self, frozen: bool) -> None:
         v1 = [cgroup / "freezer.state" for cgroup in self.cgroups if (cgroup / "freezer.state").exists()]
@@ -250,13 +360,6 @@ class Machine:
     def thaw(self) -> None:
         self.set_frozen(False)
 
-    def note_exits(self) -> None:
-        """Remembers how each daemon first failed in this boot, because the lines of its restarts would hide that."""
-        ended = self.attempt("journalctl --no-pager -o cat _PID=1").stdout
-        for unit, result in set(re.findall(r"(?m)^(paddock-\S+)\.service: Failed with result '(.*)'", ended)):
-            self.site.exits.setdefault((self.name, unit, result), self.attempt(
-                f"journalctl --no-pager -o short -u {unit} | grep -m 1 -B 40 'Failed with result .{result}'").stdout)
-
     def wipe(self) -> None:
         """Replaces the machine by a bare one with the same name and address, and boots that."""
         self.power_off()
@@ -269,48 +372,16 @@ class Machine:
         return ["nsenter", f"--target={self.init_pid}", "--mount", "--uts", "--ipc", "--net", "--pid",
                 "env", "-i", "-C", "/root", *ENVIRONMENT, "bash", "-eu", "-o", "pipefail", "-c", script]
 
-    def attempt(self, script: str) -> "subprocess.CompletedProcess[str]":
-        return subprocess.run(self.command(script), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, errors="replace", timeout=2 * PATIENCE_SECONDS)
-
-    def succeeds(self, script: str) -> bool:
-        return self.attempt(script).returncode == 0
-
-    def run(self, script: str, status: int = 0, says: str = "") -> str:
-        """Returns both output streams. The script must end with `status`, and print the pattern `says`."""
-        done = self.attempt(script)
-        if done.returncode != status or not re.search(says, done.stdout):
-            raise Broken(f"{self.name}: {script}: status {done.returncode}, want {status} and {says!r}:\n{done.stdout}")
-        return done.stdout
-
-    def wait_says(self, script: str, says: str) -> str:
-        """Repeats a script until it succeeds and prints the pattern."""
-        done = subprocess.CompletedProcess([], 0, "")
-
-        def said() -> "Optional[subprocess.CompletedProcess[str]]":
-            nonlocal done
-            done = self.attempt(script)
-            return done if done.returncode == 0 and re.search(says, done.stdout) else None
-
-        try:
-            return self.site.wait(f"{self.name}: {script} to print {says!r}", said, 1).stdout
-        except NeverHappened as error:
-            raise Broken(f"{error}; at last it ended with {done.returncode}:\n{done.stdout}") from error
-
     def install(self) -> None:
-        self.run("dpkg -i paddock_*.deb")
+        self.run(f"{APT_INSTALL} ./paddock_*.deb")
         self.disk.sync()
 
     def upgrade(self, package: Path) -> None:
         """Installs the package over the present one, and runs the command that it prints."""
         shutil.copy(package, self.root / "root/next.deb")
-        said = self.run("dpkg -i next.deb")
+        said = self.run(f"{APT_INSTALL} ./next.deb")
         self.disk.sync()
         self.run(printed(said, r"(systemctl restart .*)"))
-
-    def join(self, member: "Machine", role: str = "both") -> str:
-        token = member.run(f"paddock cluster token --role {role} --quiet").strip()
-        return self.run(f"paddock cluster join {member.ip} --token {token}")
 
 
 class Site:
@@ -321,10 +392,7 @@ class Site:
         self.exits: dict[tuple[str, str, str], str] = {}  # by machine, unit and result: the last lines before
         self.expected_exits: set[tuple[str, str]] = set()
         self.journals: Optional[Path] = None  # a directory that gets the journal of each machine
-        found = glob.glob(os.environ.get("PACKAGE", f"{ROOT}/paddock_*.deb"))
-        if not found:
-            raise Missing("there is no package: make deb builds it")
-        self.package = Path(found[0])
+        self.package = built_package()
         if os.environ.get("FRESH"):
             self.package = self.repack("fresh", refresh)
         self.built_package = self.package  # A scenario may give its machines another `package`.
@@ -341,8 +409,8 @@ class Site:
     def wait(self, what: str, condition: Callable[[], Optional[T]], step: float = 0.3) -> T:
         return wait_for(what, condition, PATIENCE_SECONDS, step)
 
-    def add(self) -> Machine:
-        machine = Machine(self, len(self.machines) + 1)
+    def add(self, system: Optional[debian.System] = None) -> Machine:
+        machine = Machine(self, len(self.machines) + 1, system or usual_system())
         self.machines.append(machine)
         machine.make_disk()
         machine.boot()
@@ -382,8 +450,12 @@ class Site:
             print(f"---- {machine.name}: nsenter -t {machine.init_pid} -m -u -i -n -p")
             print(machine.attempt("journalctl --no-pager -o short -n 40 -u 'paddock-*'").stdout, flush=True)
         print(self.unexpected_exits(), flush=True)
+        self.hold("the machines")
+
+    @staticmethod
+    def hold(what: str) -> None:
         if os.environ.get("HOLD"):
-            print(f"holding the machines; end process {os.getpid()} to remove them", flush=True)
+            print(f"holding {what}; end process {os.getpid()} to clean up", flush=True)
             signal.pause()
 
 
@@ -406,8 +478,7 @@ def refresh(tree: Path) -> None:
 
 @contextlib.contextmanager
 def new_site() -> Iterator[Site]:
-    if not shutil.which("systemd-nspawn"):
-        not_run("needs systemd-container")
+    check_needs()
     enter_private_network()
     with tempfile.TemporaryDirectory(prefix="paddock-site-") as folder, contextlib.ExitStack() as cleanup:
         call("mount", "-t", "tmpfs", "tmpfs", folder)
@@ -424,3 +495,7 @@ def new_site() -> Iterator[Site]:
             for machine in site.machines:
                 machine.power_off()
                 machine.remove_disk()
+
+
+if __name__ == "__main__":
+    check_needs()

@@ -8,16 +8,15 @@ import sys
 import threading
 from pathlib import Path
 
-from lab import debian
 from lab import reference_apps as apps
 from lab.basics import ROOT
-from lab.machines import OWN_ADDRESS, Machine, printed
+from lab.machines import OWN_ADDRESS, Machine, printed, usual_system
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import expect, run, scenario
 from lab.web import Json
 
-RESOLVED = debian.archives("systemd-resolved", "libnss-resolve")   # before the private network is entered
-PACKAGES = {"m1": debian.archives("firewalld") + RESOLVED, "m2": debian.archives("ufw") + RESOLVED}
+RESOLVED = ("systemd-resolved", "libnss-resolve")
+PACKAGES = {"m1": usual_system().archives("firewalld", *RESOLVED), "m2": usual_system().archives("ufw", *RESOLVED)}
 FIREWALL = {"m1": "firewalld", "m2": "ufw"}
 START = {"m1": "systemctl start dbus; systemctl enable --now firewalld; firewall-cmd --state",
          "m2": "ufw --force enable"}

@@ -1,5 +1,4 @@
 """Every view of the cluster's health names a fault, names it once, and says nothing about a healthy cluster."""
-import glob
 import json
 import re
 import sys
@@ -8,7 +7,7 @@ from pathlib import Path
 
 from lab import clocks
 from lab.basics import ROOT
-from lab.machines import Machine, new_site
+from lab.machines import Machine, need_packages, new_site
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import Broken, expect, run, scenario
 from lab.web import Json
@@ -77,7 +76,7 @@ def check_inodes(one: Machine, two: Machine) -> None:
 
 
 def check_clock(one: Machine, two: Machine) -> None:
-    library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    library = two.run("ls /usr/lib/*/faketime/libfaketimeMT.so.1").strip()
     for offset, said in (("+510m", "8 h ahead of"), ("-8y", r"\d+ days behind"), ("+1y", r"\d+ days ahead of")):
         two.run(f"mkdir -p $(dirname {FAKETIME}); printf '[Service]\\nEnvironment=LD_PRELOAD={library} "
                 f"FAKETIME={offset} DONT_FAKE_MONOTONIC=1 ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0' "
@@ -160,4 +159,5 @@ def init_names_a_daemon_that_fails() -> None:
 
 
 if __name__ == "__main__":
+    need_packages("libfaketime")
     sys.exit(run("health"))

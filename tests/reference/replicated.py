@@ -12,9 +12,9 @@ from typing import Iterator
 
 from kazoo.exceptions import NoAuthError
 
-from lab import conda, debian
+from lab import conda
 from lab.basics import die_with_parent
-from lab.machines import Machine, printed
+from lab.machines import Machine, need_packages, printed
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import Broken, expect, run, scenario
 from lab.web import Json
@@ -117,14 +117,7 @@ def cut_the_primary(c: ReferenceCluster, orders: Orders) -> None:
 
 @scenario
 def postgres_survives_its_machines() -> None:
-    archives = debian.archives("patroni")
-
-    def install_patroni(machine: Machine) -> None:
-        for archive in archives:
-            shutil.copy(archive, machine.root / "var/tmp")
-        machine.run("for archive in /var/tmp/*.deb; do dpkg-deb --fsys-tarfile $archive | tar -xC / ./usr; done; sync")
-
-    with reference_cluster(prepare=install_patroni) as c, showing_logs(c, ORDERS):
+    with reference_cluster() as c, showing_logs(c, ORDERS):
         worker, spare = c.add("worker"), c.workers[0]
         c.paddock(f"package install postgres-ha --app-id {ORDERS} --set postgres.database=orders "
                   "--set service.volume=512 --set 'postgres.settings=[\"wal_keep_size=16MB\"]' "
@@ -224,4 +217,5 @@ def spark_outlives_the_active_name_node() -> None:
 
 
 if __name__ == "__main__":
+    need_packages("patroni", "python3-kazoo", "default-jre-headless")
     sys.exit(run("reference replicated"))

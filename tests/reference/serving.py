@@ -15,7 +15,7 @@ import dns.query
 
 from lab import released, web
 from lab.basics import ROOT
-from lab.machines import Machine, Site, new_site, printed
+from lab.machines import Machine, Site, need_packages, new_site, printed
 from lab.scenarios import expect, run, scenario
 
 PEER = "/usr/bin/python3 -I -S /usr/local/lib/peer.py"
@@ -252,4 +252,5 @@ def floating_address() -> None:
 
 
 if __name__ == "__main__":
+    need_packages("keepalived")
     sys.exit(run("serving"))

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from lab.basics import BUILD, ROOT, need
-from lab.machines import Machine, Site, new_site, printed
+from lab.machines import Machine, Site, need_packages, new_site, printed
 from lab.reference import ReferenceCluster, reference_cluster, tasks_on
 from lab.scenarios import Broken, expect, run, scenario
 
@@ -133,4 +133,5 @@ def ansible_sets_up_extends_and_upgrades() -> None:
 
 
 if __name__ == "__main__":
+    need_packages("rpm", "python3-apt", "xz-utils", "sudo")  # Ansible needs the last three.
     sys.exit(run("reference systems"))
