@@ -51,6 +51,9 @@ PK_CHECKED int cgroup_weigh_root(struct pk_arena *a, const Ct__Cgroup *root,
 /* Denies all devices but these and the usual ones: null, zero, random, terminals. */
 PK_CHECKED int cgroup_allow_devices(struct pk_arena *a, const Ct__Cgroup *g,
 				    Ct__Device *const *devices, size_t count, struct pk_err *err);
+/* Denies each /dev/nvidiaN that is not among these devices, and no other device. */
+PK_CHECKED int cgroup_hide_gpus(struct pk_arena *a, const Ct__Cgroup *g, Ct__Device *const *devices,
+				size_t count, struct pk_err *err);
 /* Moves the calling process, which must have only one thread, into the cgroup. */
 PK_CHECKED int cgroup_join(struct pk_arena *a, const Ct__Cgroup *g, struct pk_err *err);
 /* Kills processes until the cgroup is empty, and removes it with the cgroups below it. */

@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "container/cdi.h"
 #include "container/sys.h"
 
 #define ANY (-1)
@@ -27,18 +28,20 @@ static const struct rule usual[] = {
 	{ 'c', 1, 9, "rwm" }, { 'c', 5, 0, "rwm" }, { 'c', 5, 2, "rwm" }, { 'c', 136, ANY, "rwm" },
 };
 
-static int allow_v1(struct pk_arena *a, const char *dir, const struct rule *rules, size_t count,
-		    struct pk_err *err)
+/* In both versions, the rules' devices are `allowed` or denied, and all others get the opposite answer. */
+static int filter_v1(struct pk_arena *a, const char *dir, const struct rule *rules, size_t count,
+		     bool allowed, struct pk_err *err)
 {
-	int rc = sys_write(arena_printf(a, "%s/devices.deny", dir), pk_bytes_str("a"), 0, err);
+	const char *deny = arena_printf(a, "%s/devices.deny", dir);
+	const char *list = allowed ? arena_printf(a, "%s/devices.allow", dir) : deny;
+	int rc = allowed ? sys_write(deny, pk_bytes_str("a"), 0, err) : 0;
 
 	for (const struct rule *r = rules; r < rules + count && rc == 0; r++) {
 		const char *minor = r->minor == ANY ? "*" : arena_printf(a, "%d", r->minor);
 		const char *line = arena_printf(a, "%c %d:%s %s", r->type, r->major, minor,
 						r->access);
 
-		rc = sys_write(arena_printf(a, "%s/devices.allow", dir), pk_bytes_str(line), 0,
-			       err);
+		rc = sys_write(list, pk_bytes_str(line), 0, err);
 	}
 	return rc;
 }
@@ -59,7 +62,7 @@ static void emit_verdict(struct pk_buf *program, bool allowed)
 }
 
 /* Emits the BPF code of one rule. Each test that fails jumps past the rule's verdict. */
-static void emit_rule(struct pk_buf *program, const struct rule *r)
+static void emit_rule(struct pk_buf *program, const struct rule *r, bool allowed)
 {
 	const uint8_t load = BPF_LDX | BPF_MEM | BPF_W;
 	int16_t minor_test = r->minor == ANY ? 0 : 2;
@@ -76,18 +79,19 @@ static void emit_rule(struct pk_buf *program, const struct rule *r)
 		emit(program, load, BPF_REG_2, offsetof(struct bpf_cgroup_dev_ctx, minor), 0);
 		emit(program, BPF_JMP | BPF_JNE, BPF_REG_2, 2, r->minor);
 	}
-	emit_verdict(program, true);
+	emit_verdict(program, allowed);
 }
 
-static int allow_v2(const char *dir, const struct rule *rules, size_t count, struct pk_err *err)
+static int filter_v2(const char *dir, const struct rule *rules, size_t count, bool allowed,
+		     struct pk_err *err)
 {
 	struct pk_buf program = PK_BUF_INIT;
 	union bpf_attr attr;
 	int rc = 0;
 
 	for (size_t i = 0; i < count; i++)
-		emit_rule(&program, &rules[i]);
-	emit_verdict(&program, false);
+		emit_rule(&program, &rules[i], allowed);
+	emit_verdict(&program, !allowed);
 
 	memset(&attr, 0, sizeof(attr));
 	attr.prog_type = BPF_PROG_TYPE_CGROUP_DEVICE;
@@ -129,5 +133,36 @@ int cgroup_allow_devices(struct pk_arena *a, const Ct__Cgroup *g, Ct__Device *co
 		rules[i] = (struct rule){ S_ISCHR(st.st_mode) ? 'c' : 'b', (int)major(st.st_rdev),
 					  (int)minor(st.st_rdev), devices[i]->access };
 	}
-	return g->v2 ? allow_v2(dir, rules, total, err) : allow_v1(a, dir, rules, total, err);
+	return g->v2 ? filter_v2(dir, rules, total, true, err)
+		     : filter_v1(a, dir, rules, total, true, err);
+}
+
+static bool is_among(dev_t number, Ct__Device *const *devices, size_t count)
+{
+	struct stat st;
+
+	for (size_t i = 0; i < count; i++)
+		if (stat(devices[i]->source, &st) == 0 && S_ISCHR(st.st_mode) &&
+		    st.st_rdev == number)
+			return true;
+	return false;
+}
+
+int cgroup_hide_gpus(struct pk_arena *a, const Ct__Cgroup *g, Ct__Device *const *devices,
+		     size_t count, struct pk_err *err)
+{
+	const char *dir = cgroup_dir(g, CGROUP_DEVICES);
+	struct rule rules[GPUS_MAX];
+	size_t total = 0;
+	struct stat st;
+
+	for (int gpu = 0; dir != NULL && gpu < GPUS_MAX; gpu++)
+		if (stat(arena_printf(a, "/dev/nvidia%d", gpu), &st) == 0 && S_ISCHR(st.st_mode) &&
+		    !is_among(st.st_rdev, devices, count))
+			rules[total++] = (struct rule){ 'c', (int)major(st.st_rdev),
+							(int)minor(st.st_rdev), "rwm" };
+	if (total == 0)
+		return 0;
+	return g->v2 ? filter_v2(dir, rules, total, false, err)
+		     : filter_v1(a, dir, rules, total, false, err);
 }

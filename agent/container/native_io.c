@@ -165,6 +165,8 @@ static int make_cgroup(struct record *r, struct pk_err *err)
 		return err->code;
 	if (plan->confinement->privileged)
 		return 0;
+	if (plan->hides_only_gpus)
+		return cgroup_hide_gpus(r->a, own_cgroup(r), plan->devices, plan->n_devices, err);
 	return cgroup_allow_devices(r->a, own_cgroup(r), plan->devices, plan->n_devices, err);
 }
 

@@ -43,6 +43,7 @@ struct setup {
 	const char *apparmor; /* the profile of the mesos containerizer; NULL: none */
 	uint64_t gpus;        /* a bit for each GPU */
 	bool found_gpus;      /* by --containerizers=auto, without gpu/nvidia in --isolation */
+	bool hides_only_gpus; /* containers get a device filter although ISOLATE_DEVICES is off */
 	cpu_set_t cpus; /* that containers may use; set only if the agent offers pinned CPUs */
 	struct words gpu_control; /* devices that go with any GPU */
 	/* The flags that are JSON; NULL when not set. */

@@ -330,7 +330,8 @@ static Ct__Cgroup *open_cgroups(const struct probe *p, const char *root, unsigne
 	controllers |= isolators & ISOLATE_CPU ? 1u << CGROUP_CPU | 1u << CGROUP_CPUACCT : 0;
 	controllers |= isolators & ISOLATE_MEMORY ? 1u << CGROUP_MEMORY : 0;
 	controllers |= isolators & ISOLATE_PIDS ? 1u << CGROUP_PIDS : 0;
-	controllers |= isolators & ISOLATE_DEVICES ? 1u << CGROUP_DEVICES : 0;
+	controllers |= isolators & ISOLATE_DEVICES || p->s->hides_only_gpus ? 1u << CGROUP_DEVICES
+									    : 0;
 	controllers |= isolators & ISOLATE_CPUSET ? 1u << CGROUP_CPUSET : 0;
 	return cgroup_open_root(p->a, p->o->cgroups_hierarchy, root, controllers, p->err);
 }
@@ -343,7 +344,7 @@ static int probe_cgroups(struct probe *p)
 	if (p->automatic && p->o->launcher != LAUNCHER_POSIX &&
 	    open_cgroups(p, p->o->cgroups_root, usual) != NULL)
 		s->isolators |= usual;
-	if ((s->isolators & (ISOLATE_CGROUPS | ISOLATE_CPUSET)) == 0 &&
+	if ((s->isolators & (ISOLATE_CGROUPS | ISOLATE_CPUSET)) == 0 && !s->hides_only_gpus &&
 	    p->o->launcher != LAUNCHER_LINUX)
 		return 0;
 	s->cgroup = open_cgroups(p, p->o->cgroups_root, s->isolators);
@@ -438,11 +439,14 @@ static int probe_gpus(struct probe *p)
 	}
 	if (searches) {
 		s->found_gpus = s->gpus != 0 &&
-				open_cgroups(p, p->o->cgroups_root, ISOLATE_DEVICES) != NULL;
+				(!p->o->hide_gpus ||
+				 open_cgroups(p, p->o->cgroups_root, ISOLATE_DEVICES) != NULL);
 		if (s->gpus != 0 && !s->found_gpus)
 			LOG_WARN("gpus.unused", "why=\"%s\"", p->err->text);
 		s->gpus = s->found_gpus ? s->gpus : 0;
-		s->isolators |= s->found_gpus ? ISOLATE_GPUS | ISOLATE_DEVICES : 0;
+		s->isolators |= s->found_gpus ? ISOLATE_GPUS : 0;
+		s->hides_only_gpus = s->found_gpus && p->o->hide_gpus &&
+				     !(s->isolators & ISOLATE_DEVICES);
 		return 0;
 	}
 	if (s->gpus == 0 || (size_t)__builtin_popcountll(s->gpus) < chosen.n_all)

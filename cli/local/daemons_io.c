@@ -181,6 +181,16 @@ static int directory_make(const struct cluster *c, size_t i, const char *directo
 	return rc;
 }
 
+/* Only since version 0.2.0 does the first master of a new cluster get default flags. */
+static bool is_since_0_2(const struct cluster *c)
+{
+	char *path = pk_asprintf("%s/master.1/" DEFAULT_FLAGS, c->dir);
+	bool exists = access(path, F_OK) == 0;
+
+	free(path);
+	return exists;
+}
+
 static int spawn(struct cluster *c, size_t i, const char *program, const char *extra,
 		 struct remote *r)
 {
@@ -195,6 +205,8 @@ static int spawn(struct cluster *c, size_t i, const char *program, const char *e
 		flags_set(&words, pk_asprintf("--security_dir=%s/%s", c->dir, dir));
 		free(dir);
 	}
+	if (s->kind == &daemon_kinds[DAEMON_AGENT] && is_since_0_2(c))
+		flags_set(&words, pk_strdup("--paddock.hideGpus=true"));
 	int rc = flags_add_own(c, i, DEFAULT_FLAGS, &words, &r->err);
 	if (rc == 0)
 		rc = flags_add_own(c, i, "flags", &words, &r->err);

@@ -10,6 +10,7 @@
 #include "node/members.h"
 #include "node/placement.h"
 #include "seed/form.h"
+#include "seed/recommended.h"
 #include "trust/cluster.h"
 
 #define WORDS_KEY     "4lw.commands.whitelist"
@@ -312,6 +313,8 @@ static json_t *agent_flags(const struct etc_input *in, json_t *members)
 	if (mount_disks != NULL)
 		set_text(flags, "paddock.mountDisks", mount_disks);
 	free(mount_disks);
+	if (recommended_since_0_2(in->seed)) /* That version hid them without a setting. */
+		set_text(flags, "paddock.hideGpus", "true");
 	if (seed_flag(in->seed, "public"))
 		set_text(flags, "paddock.public", "true");
 	/* An agent from before `paddock security enable` would lose its tasks by new attributes. */

@@ -2,6 +2,8 @@
 
 #include "base/mem.h"
 
+#define ROWS_OF_0_2 15
+
 static const struct row {
 	const char *key, *value, *service, *benefit;
 } rows[] = {
@@ -46,6 +48,14 @@ int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err)
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(same_everywhere); i++)
 		rc = inherit(seed, from, same_everywhere[i], err);
 	return rc;
+}
+
+bool recommended_since_0_2(const json_t *seed)
+{
+	for (size_t i = 0; i < ROWS_OF_0_2; i++)
+		if (json_object_get(seed, rows[i].key) == NULL)
+			return false;
+	return true;
 }
 
 json_t *recommended_missing(const json_t *seed)

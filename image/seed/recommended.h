@@ -24,6 +24,8 @@ PK_CHECKED int recommended_add(json_t *seed, size_t count, struct pk_err *err);
 /* Copies the table's keys, and those of the overlay that must be the same everywhere, from `from`, which may be NULL.
  * A key that `seed` has already stays. PK_EINVAL. */
 PK_CHECKED int recommended_inherit(json_t *seed, const json_t *from, struct pk_err *err);
+/* Returns whether the seed has every key that version 0.2.0 gave to new clusters. Nothing else marks such a cluster. */
+bool recommended_since_0_2(const json_t *seed);
 /* Returns owned: {"KEY=VALUE": benefit} for each key that the seed lacks although it runs the daemon. */
 json_t *recommended_missing(const json_t *seed);
 

@@ -94,6 +94,8 @@ int plan_devices(struct planner *p)
 		if (text_set(access))
 			plan_add_device(p, d->device->path, d->device->path, access);
 	}
+	p->plan->hides_only_gpus = p->parent != NULL ? p->parent->plan->hides_only_gpus
+						     : p->s->hides_only_gpus;
 	return p->s->isolators & ISOLATE_GPUS ? plan_gpus(p, gpus_milli) : 0;
 }
 

@@ -216,7 +216,11 @@ def gpus() -> None:
     (driver / "nvidia.yaml").write_text(CDI_FILE.replace("DRIVER", str(driver)), "utf-8-sig", newline="\r\n")
     agent.restart()
     expect("the task from before the driver was loaded", inside(agent, earlier, "echo runs")[1], "runs")
+    expect("the GPUs of a definition from 0.1.0", agent.run(OPENS).split(), ["0", "1"])
+    agent.daemon.command.append("--paddock.hideGpus")
+    agent.restart()
     expect("the GPUs of a task that asks for none", agent.run(OPENS), "")
+    contains("another device", agent.run("head -c0 /dev/card1 2>&1; :"), "No such dev")
     parameters = {"mesos": [], "docker": [{"key": "gpus", "value": "all"}]}
     tasks = [scheduler().deploy(app_on(agent, f"/{kind}", gpus=1, container={
         "type": kind.upper(), "docker": {"image": m.image, "parameters": parameters[kind]}}))[0]["id"]

@@ -4,6 +4,7 @@
 #include "node/etc.h"
 #include "node/members.h"
 #include "seed/packaged.h"
+#include "seed/recommended.h"
 
 #define FOUNDER                                                                                    \
 	"name=n2\nnet.eth0.address=fd00::2/64,10.0.0.2/24\nmembers=10.0.0.1, 10.0.0.2\n"           \
@@ -105,6 +106,11 @@ static void test_a_comment_stands_for_recommended_settings(void **state)
 	assert_string_equal(seed_text(later, "master.fast_failover"), "true");
 	assert_string_equal(seed_text(later, "store.enforceQuota"), "false");
 	assert_string_equal(seed_text(later, "gateway.daily_backups"), "1");
+
+	json_auto_t *of_0_2 = founder_with("#recommended=15", SEED_NEW, &PK_ERR_INIT);
+	assert_null(seed_text(of_0_2, "agent.paddock.hideGpus"));
+	assert_true(recommended_since_0_2(of_0_2));
+	assert_false(recommended_since_0_2(earlier));
 }
 
 static void test_later_keys_are_kept_and_secrets_hidden(void **state)
