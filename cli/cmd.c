@@ -84,6 +84,7 @@ void cli_command_defaults(const struct pk_cmd *cmd, struct cli_settings *set)
 	/* Not given: their defaults hold only for a new cluster, or for the logs of servers. */
 	set->count = set->masters = set->agents = 0;
 	set->lines = -1;
+	set->crash_timeout_ms = -1; /* Its default depends on the command and the deployment. */
 }
 
 /* Letters mean different things to different commands; these the same to all. */

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "base/mem.h"
 #include "cli/apps/app_io.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/output_io.h"
@@ -13,6 +14,7 @@
 #define REPEAT_MS              10000
 #define BAR                    "########################"
 #define LAST_LINES             15
+#define CRASH_TIMEOUT_MS       300000
 #define ENDS_MAX               3
 /* A large service may lose one more task for so many instances. */
 #define INSTANCES_FOR_EACH_END 10
@@ -117,7 +119,17 @@ static void note_service_output(struct remote *r, const json_t *service)
 
 enum stability { STABLE, YOUNG, UNREADY, RESTARTING, CRASHING }; /* from the best to the worst */
 
-static enum stability stability_of(const json_t *service, const struct cli_settings *set)
+/* Returns 0 for no limit. A program may exit until its database is up, so by default only the scheduler gives up a
+ * running deployment. */
+static int64_t crash_timeout_ms(const struct cli_settings *set, const json_t *deployment)
+{
+	if (set->crash_timeout_ms >= 0)
+		return set->crash_timeout_ms;
+	return value_is(deployment, "state", "running") ? 0 : CRASH_TIMEOUT_MS;
+}
+
+static enum stability stability_of(const json_t *service, const struct cli_settings *set,
+				   int64_t timeout_ms)
 {
 	int64_t wanted = value_int(service, "wanted");
 	bool is_complete = value_int(service, "ready") >= wanted;
@@ -130,9 +142,9 @@ static enum stability stability_of(const json_t *service, const struct cli_setti
 		return UNREADY;
 	if (value_at(service, "ends") == NULL)
 		return is_young ? YOUNG : STABLE;
-	if (set->crash_timeout_ms > 0 && value_flag(service, "ends.current") &&
+	if (timeout_ms > 0 && value_flag(service, "ends.current") &&
 	    value_int(service, "ends.count") >= ENDS_MAX + wanted / INSTANCES_FOR_EACH_END &&
-	    value_int(service, "ends.spanMs") >= set->crash_timeout_ms)
+	    value_int(service, "ends.spanMs") >= timeout_ms)
 		return CRASHING;
 	return RESTARTING;
 }
@@ -151,7 +163,8 @@ static void judge(struct progress *p, const struct cli_settings *set, const json
 
 	p->stability = STABLE;
 	DOC_EACH (service, value_at(deployment, "stability")) {
-		enum stability stability = stability_of(service.at, set);
+		enum stability stability = stability_of(service.at, set,
+							crash_timeout_ms(set, deployment));
 
 		if (stability > p->stability && (value_flag(service.at, "changed") ||
 						 is_among(doc_text(service.at, "id"), ids))) {
@@ -204,13 +217,25 @@ static void show_deployment(struct progress *p, const json_t *deployment, int64_
 		     (int)value_int(deployment, "progress.old"));
 }
 
-static void show_uptime(struct progress *p, const struct cli_settings *set)
+/* Shows why tasks end, once for each service and cause. */
+static void show_crashes(struct remote *r, struct progress *p)
+{
+	if (p->stability != RESTARTING)
+		return;
+	char *line = pk_asprintf("a task of %s has ended (%.200s)", doc_text(p->worst, "id"),
+				 last_end(p->worst));
+
+	if (is_new_explanation(p, line)) {
+		cli_note("%s; waiting for the next to stay up", line);
+		note_service_output(r, p->worst);
+	}
+	free(line);
+}
+
+static void show_uptime(const struct progress *p, const struct cli_settings *set)
 {
 	const char *id = doc_text(p->worst, "id");
 
-	if (p->stability == RESTARTING && value_set_add(p->said, id))
-		cli_note("a task of %s has ended (%.200s); waiting for the next to stay up", id,
-			 last_end(p->worst));
 	cli_progress("[%s] %s has been up for %" PRId64 " of %" PRId64 " s", BAR, id,
 		     value_int(p->worst, "uptimeMs") / 1000, set->min_uptime_ms / 1000);
 }
@@ -267,6 +292,7 @@ int app_wait(struct remote *r, const struct app_wait *w, json_t **deployment)
 		if ((!runs && !awaits_uptime(&p, set, *deployment)) || p.stability == CRASHING ||
 		    (set->deploy_wait_ms > 0 && now_ms - begin_ms >= set->deploy_wait_ms))
 			break;
+		show_crashes(r, &p);
 		if (runs)
 			show_deployment(&p, *deployment, now_ms);
 		else

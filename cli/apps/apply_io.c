@@ -9,6 +9,8 @@
 #include "base/file.h"
 #include "cli/table.h"
 
+#define CRASH_TIMEOUT_MS 20000 /* without --crash-timeout */
+
 static enum path_kind kind_of(const char *path)
 {
 	struct stat target, link;
@@ -119,6 +121,8 @@ int cmd_apply(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL, "give either --render or --dry-run");
 	c.set.deploy_wait_ms =
 		c.set.apply_wait_ms; /* this command's --wait has a default of its own */
+	if (c.set.crash_timeout_ms < 0)
+		c.set.crash_timeout_ms = CRASH_TIMEOUT_MS;
 	r->cli = &c;
 	int rc = read_release(&c, &a.release, &r->err);
 	if (rc == 0 && c.set.apply_render)

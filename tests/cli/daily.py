@@ -12,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tarfile
+import time
 from pathlib import Path
 from typing import Any
 
@@ -79,6 +80,14 @@ def a_crashing_version_is_not_deployed() -> None:
           out="is deployed", err="replaces a deployment")
     alice("events", "shop/worker", out=r"warning .* failed: .*status 3[\s\S]*is healthy[\s\S]*deployment finished")
     alice("app", "delete", "shop/worker")
+
+
+@scenario
+def an_app_may_exit_until_its_database_is_up() -> None:
+    late = f"[ $(date +%s) -ge {int(time.time()) + 35} ] && touch ready && exec sleep 600; {CRASHES}"
+    alice("app", "deploy", "-", stdin=app("/shop/late", cmd=late, healthChecks=CHECKED), out="is deployed",
+          err=r"\| no queue at 6379")
+    alice("app", "delete", "shop/late")
 
 
 @scenario
