@@ -78,13 +78,18 @@ static int add_setting(json_t *options, const char *setting, struct pk_err *err)
 	return 0;
 }
 
+/* The gateway also decides whether True is a text. */
+static json_t *parse_options(struct pk_bytes text, struct pk_err *err)
+{
+	return yaml_doc_parse_texts(text, (const char *[]){ NULL }, err);
+}
+
 static json_t *read_options(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
-	json_auto_t *options = set->package_options != NULL
-				       ? file_read_with(set->package_options, yaml_doc_parse,
-							&r->err)
-				       : json_object();
+	json_auto_t *options = set->package_options != NULL ? file_read_with(set->package_options,
+									     parse_options, &r->err)
+							    : json_object();
 
 	if (options != NULL && !json_is_object(options))
 		pk_err_set(&r->err, PK_EINVAL,

@@ -55,10 +55,16 @@ static int include_ca(json_t *policy, const char *policy_file, struct pk_err *er
 	return rc == 0 ? 0 : pk_err_wrap(err, "webhook.ca");
 }
 
+static json_t *parse_policy(struct pk_bytes text, struct pk_err *err)
+{
+	return yaml_doc_parse_texts(text, (const char *[]){ "privileged", "extraMemory", NULL },
+				    err);
+}
+
 int cmd_admission_set(struct remote *r)
 {
 	const char *file = r->cli->args.items[0];
-	json_auto_t *policy = file_read_with(file, yaml_doc_parse, &r->err), *answer = NULL;
+	json_auto_t *policy = file_read_with(file, parse_policy, &r->err), *answer = NULL;
 
 	if (policy == NULL || include_ca(policy, file, &r->err) != 0)
 		return PK_ESTATE;

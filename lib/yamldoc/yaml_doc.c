@@ -13,7 +13,9 @@ struct reader {
 	struct pk_buf text, path;
 	size_t values, bytes;
 	json_t *strings; /* the positions of scalars with !!str, which a loaded document does not tell */
-	const struct yaml_marks *marks; /* may be NULL */
+	const struct yaml_marks *marks;  /* may be NULL */
+	const char *const *boolean_keys; /* NULL: True is a boolean under any key */
+	const char *key;                 /* of the value that is being read */
 	struct pk_err *err;
 };
 
@@ -49,12 +51,20 @@ static json_t *read_other_number(const char *text)
 									      : NULL;
 }
 
+static bool may_be_boolean(const struct reader *r)
+{
+	for (const char *const *key = r->boolean_keys; key != NULL && *key != NULL; key++)
+		if (r->key != NULL && strcmp(*key, r->key) == 0)
+			return true;
+	return r->boolean_keys == NULL;
+}
+
 static json_t *read_plain(const struct reader *r, const char *text)
 {
 	if (is_one_of(text, "", "~") || (r->marks != NULL && is_one_of(text, "Null", "NULL")))
 		return json_null();
 	if (is_one_of(text, "True", "TRUE") || is_one_of(text, "False", "FALSE"))
-		return json_boolean(*text == 'T');
+		return may_be_boolean(r) ? json_boolean(*text == 'T') : NULL;
 	json_t *typed = json_loads(text, JSON_DECODE_ANY, NULL);
 	return typed == NULL && r->marks != NULL ? read_other_number(text) : typed;
 }
@@ -95,7 +105,9 @@ static json_t *read_member(struct reader *r, const char *name, int start, int in
 		if (*tag == '!')
 			value_ensure(r->marks->tags, pk_buf_str(&r->path), value_string(tag));
 	}
+	r->key = name;
 	json_t *value = read_node(r, index, depth + 1);
+	r->key = NULL;
 	r->path.len = mark;
 	return value;
 }
@@ -260,10 +272,12 @@ static json_t *load(struct reader *r)
 }
 
 /* JSON is tried first, because libyaml refuses some of it: tabs before a value, and surrogate pairs. */
-json_t *yaml_doc_parse_marked(struct pk_bytes text, const struct yaml_marks *marks,
-			      struct pk_err *err)
+static json_t *parse(struct pk_bytes text, const struct yaml_marks *marks,
+		     const char *const *boolean_keys, struct pk_err *err)
 {
-	struct reader r = { .marks = marks, .strings = json_object() };
+	struct reader r = { .marks = marks,
+			    .boolean_keys = boolean_keys,
+			    .strings = json_object() };
 	json_t *value = NULL;
 
 	if (pk_text_decode(text, &r.text, NULL, err) == 0) {
@@ -282,5 +296,17 @@ json_t *yaml_doc_parse_marked(struct pk_bytes text, const struct yaml_marks *mar
 
 json_t *yaml_doc_parse(struct pk_bytes text, struct pk_err *err)
 {
-	return yaml_doc_parse_marked(text, NULL, err);
+	return parse(text, NULL, NULL, err);
+}
+
+json_t *yaml_doc_parse_texts(struct pk_bytes text, const char *const *boolean_keys,
+			     struct pk_err *err)
+{
+	return parse(text, NULL, boolean_keys, err);
+}
+
+json_t *yaml_doc_parse_marked(struct pk_bytes text, const struct yaml_marks *marks,
+			      struct pk_err *err)
+{
+	return parse(text, marks, NULL, err);
 }

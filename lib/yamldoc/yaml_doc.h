@@ -14,6 +14,9 @@
  * Returns NULL with PK_EINVAL or PK_ELIMIT, and the line,
  * for a malformed text or a key that is given twice. */
 json_t *yaml_doc_parse(struct pk_bytes text, struct pk_err *err);
+/* Like yaml_doc_parse, but True, TRUE, False and FALSE stay texts, except under the keys of a list that NULL ends. */
+json_t *yaml_doc_parse_texts(struct pk_bytes text, const char *const *boolean_keys,
+			     struct pk_err *err);
 
 /* A value's path has this separator before each key or index: "\nports\n0". The root's path is "". */
 #define YAML_DOC_STEP "\n"

@@ -209,6 +209,10 @@ def the_policy_is_set_by_an_admin_and_outlives_a_gateway() -> None:
     expect(refused.stderr, [refused.returncode, "write to the host path /srv/shop/u" in refused.stderr], [4, True])
     refused = c.run("admission", "set", "-", "--login", f"alice:{PASSWORD}", stdin="{}")
     expect("an operator's policy", refused.returncode, 4)
+    c.paddock("admission", "set", "-", stdin="rules: [{users: [True, FALSE], privileged: True}]")
+    rule = json.loads(c.paddock("admission", "show"))["rules"][0]
+    expect("True as a text and as a boolean", (rule["users"], rule["privileged"]), (["True", "FALSE"], True))
+    reset_policy()
     for text, complaint in (("rules:\n- hostpath: [/srv]\n", "hostPaths"), ("rules: [\n", "line 2"), ("", "empty"),
                             ("rules: []\nrules: []\n", "twice"), ("rules:\n- users:\n  privileged: true\n", "no value"),
                             ("webhook: {url: 'https://a.example', ca: none.pem}", "none.pem")):

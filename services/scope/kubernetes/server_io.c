@@ -127,10 +127,12 @@ static int open_in_cluster(struct kube_server *s, struct pk_err *err)
 static int open_kubeconfig(struct kube_server *s, const char *path, const char *context,
 			   struct pk_err *err)
 {
+	static const char *const boolean_keys[] = { "insecure-skip-tls-verify", NULL };
 	struct pk_buf text = PK_BUF_INIT;
 	struct kube_access access;
 	json_auto_t *document = pk_file_read(path, KUBECONFIG_BYTES_MAX, &text, err) == 0
-					? yaml_doc_parse(pk_buf_bytes(&text), err)
+					? yaml_doc_parse_texts(pk_buf_bytes(&text), boolean_keys,
+							       err)
 					: NULL;
 
 	pk_buf_release(&text);

@@ -165,6 +165,32 @@ static json_t *coerce(const json_t *schema, json_t *value)
 		       : json_incref(value);
 }
 
+/* Returns an owned copy in which all values that the schema describes, at any depth, are coerced. */
+static json_t *coerce_within(const json_t *root, const json_t *schema, json_t *value)
+{
+	json_auto_t *own = coerce(schema, value);
+	json_t *copy = json_copy(own), *inner;
+	const char *key;
+	size_t i;
+
+	if (schema == NULL)
+		return copy;
+	json_array_foreach (own, i, inner)
+		json_array_set_new(
+			copy, i,
+			coerce_within(root, json_schema_resolve(root, value_at(schema, "items")),
+				      inner));
+	json_object_foreach (own, key, inner) {
+		const json_t *wanted = property(root, schema, key, strlen(key));
+
+		if (wanted == NULL && value_at(schema, "patternProperties") == NULL)
+			wanted = json_schema_resolve(root,
+						     value_at(schema, "additionalProperties"));
+		json_object_set_new(copy, key, coerce_within(root, wanted, inner));
+	}
+	return copy;
+}
+
 static bool is_used(const struct tidier *t, const char *name)
 {
 	const char *tag;
@@ -228,7 +254,7 @@ static void tidy_member(struct tidier *t, const json_t *parent, const char *key,
 		len = strcspn(key, ".");
 	const json_t *schema = property(t->root, parent, key, len);
 	json_auto_t *own = key[len] == '.' ? json_pack("{sO}", key + len + 1, value)
-					   : coerce(schema, value);
+					   : coerce_within(t->root, schema, value);
 	size_t mark = faults_enter(t->faults, "/%.*s", (int)len, key);
 
 	if (json_is_null(own))

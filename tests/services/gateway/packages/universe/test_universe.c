@@ -179,6 +179,19 @@ static void test_options_are_read_as_people_write_them(void **state)
 	faults_release(&f);
 }
 
+static void test_values_in_lists_get_their_types(void **state)
+{
+	json_auto_t *schema = sample("{'properties': {'rules': {'items': {'properties': "
+				     "{'on': {'type': 'boolean'}, 'name': {'type': 'string'}}}}}}");
+	json_auto_t *given = sample("{'rules': [{'on': 'True', 'name': 'FALSE'}]}");
+	struct faults f = { 0 };
+	json_auto_t *tidy = options_tidy(schema, given, NULL, &f);
+
+	pk_ignore(state, "cmocka's");
+	assert_json(tidy, "{'rules': [{'on': true, 'name': 'FALSE'}]}");
+	faults_release(&f);
+}
+
 static void test_a_whole_number_loses_its_point_and_null_is_named(void **state)
 {
 	json_auto_t *schema = sample(
@@ -304,6 +317,7 @@ int main(void)
 		cmocka_unit_test(test_each_keyword_accepts_and_refuses),
 		cmocka_unit_test(test_schemas_have_limits),
 		cmocka_unit_test(test_options_are_read_as_people_write_them),
+		cmocka_unit_test(test_values_in_lists_get_their_types),
 		cmocka_unit_test(test_a_whole_number_loses_its_point_and_null_is_named),
 		cmocka_unit_test(test_a_template_learns_its_final_id),
 		cmocka_unit_test(test_a_failure_names_the_option_or_the_package),
