@@ -12,6 +12,7 @@
 #include "net/cert.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"
+#include "packages/released.h"
 #include "secrets/generated_io.h"
 
 #define APPS_TARGET    "/v2/apps?partialUpdate=false"
@@ -490,7 +491,8 @@ static void check_stored(struct operation *op)
 	const char *doubt = published != NULL ? "differs from the repository's"
 					      : "is in no repository that can be read";
 	bool rolls_back = value_flag(op->body, "rollback"),
-	     is_same = json_equal(published, d->package);
+	     is_same = json_equal(published, d->package) ||
+		       released_as_one_revision(d->package, published);
 
 	if (is_same || (published != NULL && !rolls_back)) {
 		if (!is_same)

@@ -200,6 +200,34 @@ def update_does_not_trust_labels() -> None:
 
 
 @scenario
+def redis_of_the_first_release_rolls_back() -> None:
+    c = cluster()
+    c.package("install", "redis", "--package-version", "1.0", "--no-wait")
+    labels = c.apps()["/redis"]["labels"]
+    stored = json.loads(base64.b64decode(labels["DCOS_PACKAGE_DEFINITION"]))
+    template = base64.b64decode(stored["marathon"]["v2AppMustacheTemplate"]).decode()
+    before, _, rest = template.partition("case $LIBPROCESS_IP in")
+    lines = 'addresses=127.0.0.1\n[ "$LIBPROCESS_IP" = 127.0.0.1 ] || addresses="$addresses $LIBPROCESS_IP"'
+    of_0_1 = before + json.dumps(lines)[1:-1] + rest.partition("esac")[2]
+    stored["marathon"]["v2AppMustacheTemplate"] = base64.b64encode(of_0_1.encode()).decode()
+    change = {"labels": {**labels, "DCOS_PACKAGE_DEFINITION": base64.b64encode(json.dumps(stored).encode()).decode()}}
+    expect("the edit", c.request("PATCH", c.url("marathon.1") + "/v2/apps/redis?force=true", change).status, 200)
+    c.await_deployments()
+    c.package("update", "redis", "--package-version", "1.1")
+    c.package("rollback", "redis")
+    expect("the version", c.apps()["/redis"]["labels"]["DCOS_PACKAGE_VERSION"], "1.0")
+    c.package("uninstall", "redis", "--volumes")
+
+
+@scenario
+def true_is_a_text_where_an_option_wants_one() -> None:
+    c = cluster()
+    c.package("install", "echo", "--package-version", "1.0", "--options", "-", stdin="service:\n  word: FALSE\n")
+    expect("the option", c.apps()["/echo"]["env"]["WORD"], "FALSE")
+    c.package("uninstall", "echo")
+
+
+@scenario
 def failed_update_is_named_and_undone() -> None:
     c = cluster()
     c.package("install", "broken", "--package-version", "1.0", "--app-id", "broken")

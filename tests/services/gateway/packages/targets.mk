@@ -11,3 +11,5 @@ packages-real: $(PROGRAMS) $(LIBRARIES)
 ## make universe-check   tries the newest revision of every package in UNIVERSE=folder, a clone of mesosphere/universe
 universe-check: $(PROGRAMS)
 	@$(PROVE) tests/services/gateway/packages/whole_universe.py "$(UNIVERSE)"
+
+$(O)/tests/services/gateway/packages/test_released: | $(O)/repository/.built

@@ -1,0 +1,18 @@
+/*
+ * packages/released.h - the bundled revisions that a release has shipped (packages/released.tbl). Pure.
+ */
+#ifndef PK_PACKAGES_RELEASED_H
+#define PK_PACKAGES_RELEASED_H
+
+#include "api/value.h"
+
+struct package_digest {
+	char text
+		[65]; /* SHA-256 of the definition as compact JSON with sorted keys, in hexadecimal */
+};
+
+struct package_digest released_digest(const json_t *package);
+/* Returns whether `earlier` and `present` are contents that releases have shipped for one revision. Either may be NULL. */
+bool released_as_one_revision(const json_t *earlier, const json_t *present);
+
+#endif
