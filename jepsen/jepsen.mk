@@ -5,6 +5,17 @@ $(O)/jepsen-clock.so: jepsen/clock_shim_io.c
 jepsen: $(PROGRAMS) $(O)/jepsen-clock.so
 	@$(PROVE) jepsen/run
 
+## make false-alarms-check   200 short runs of paddock consistency, a tenth with power cuts; RUNS=n
+## make porcupine-check   Porcupine judges the registers' histories under kills and pauses; needs Go
+## make store-faults-check   packaged machines: --hard-faults, a hung disk and a full disk
+.PHONY: false-alarms-check porcupine-check store-faults-check
+store-faults-check: $(PROGRAMS) $(if $(PACKAGE),,deb)
+	@$(PROVE) tests/store/owners/bad_day.py
+false-alarms-check: $(PROGRAMS)
+	@$(PROVE) tests/store/owners/false_alarms.py
+porcupine-check: $(PROGRAMS)
+	@$(PROVE) tests/store/owners/linearizable.py
+
 ## make jepsen-cluster   the reference cluster under faults, after make deb; SEED=1-20, TIME=180, SCHEDULE='10:power:m1:45'
 .PHONY: jepsen-cluster
 jepsen-cluster: $(PROGRAMS) $(O)/jepsen-clock.so

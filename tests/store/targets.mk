@@ -6,6 +6,7 @@
 ## make sim, sim-cluster   Raft groups and clusters in virtual time under faults; SEEDS=300, SEED=64
 ## make jepsen        real servers under real faults; TIME=60, WORKLOAD, NEMESIS, SERVERS, SEED, PAIRS=short
 ## make crash, failover, disks-check   servers killed under load; small and full disks
+## make slow-disks-check   a frozen disk, and syncs of 0.3 s and 1.5 s under a whole cluster
 ## make peers-check, recover-check   keys and certificates between servers; a lost majority
 ## make upgrade-check, process-check, examples-check   the released version; signals and descriptors; examples/
 ## make bench         the store and ZooKeeper in turn, into tests/bench/RESULTS.md; ROWS=get, BENCH_MINUTES=28
@@ -43,6 +44,10 @@ failover: $(PROGRAMS)
 .PHONY: disks-check
 disks-check: $(PROGRAMS)
 	@$(PROVE) tests/store/crash/disks.py
+
+.PHONY: slow-disks-check
+slow-disks-check: $(PROGRAMS)
+	@$(PROVE) tests/store/crash/slow_disks.py
 
 # Appends per second of the Raft log; DIR=/folder on the disk to measure.
 .PHONY: bench-rlog
