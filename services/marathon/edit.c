@@ -93,6 +93,17 @@ static json_t *read_definition(struct edit *e, const char *id, const json_t *in,
 	return definition;
 }
 
+/* The volumes of a pod come back from an undelete as those of a kept app. */
+static bool has_only_volumes(struct marathon *m, const struct spec *spec)
+{
+	const struct instance *i;
+
+	TAILQ_FOREACH (i, &service_find(m, spec->id)->instances, next)
+		if (i->phase != PHASE_IDLE)
+			return false;
+	return spec->kept;
+}
+
 static bool check_id(struct edit *e, const char *id, bool pod)
 {
 	const struct spec *current = service_wanted(e->m, id);
@@ -102,7 +113,8 @@ static bool check_id(struct edit *e, const char *id, bool pod)
 		faults_add(&e->faults, "/id", "is missing: give a name such as \"/web\"");
 	else if (json_is_object(twin))
 		faults_add(&e->faults, "/id", "%s is defined twice in this request", id);
-	else if (current != NULL && current->pod != pod)
+	else if (current != NULL && current->pod != pod &&
+		 !(pod && has_only_volumes(e->m, current)))
 		faults_add(&e->faults, "/id", "%s is %s: delete it first, or choose another id", id,
 			   pod ? "an app" : "a pod");
 	else

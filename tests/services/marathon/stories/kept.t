@@ -75,3 +75,11 @@ wait 3
 restart 1
 wait 3
 GET /v2/volumes -> 200 {"persistent": [{"id": "shop_c#d#1", "owner": "/shop/c", "state": "undeleting"}, {}]}
+
+# The volume may have been a pod's, so a pod can take the place of that kept app, but of no other.
+PUT /v2/pods/shop/pg {"containers": [{"name": "c", "exec": {"command": {"shell": "x"}}, "resources": {"cpus": 1, "mem": 32}}]} -> 422
+PUT /v2/pods/shop/c {"containers": [{"name": "c", "exec": {"command": {"shell": "x"}}, "resources": {"cpus": 1, "mem": 32}}],
+  "volumes": [{"name": "d", "persistent": {"size": 1}}]} -> 200 {"id": "/shop/c"}
+restart 1
+GET /v2/pods/shop/c::status -> 200 {"instances": [{}]}
+GET /v2/tasks -> 200
