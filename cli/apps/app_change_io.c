@@ -366,8 +366,8 @@ int cmd_app_rm(struct remote *r)
 		return rc;
 	if (set->group && apply_remove_jobs(r, id) != 0)
 		return r->err.code;
-	if (!keeps)
-		loss_note_service(r, id);
+	if (!keeps && loss_note_service(r, id) && loss_confirm(r, id) != 0)
+		return r->err.code;
 	return send_watched(
 		r,
 		(struct change){ "DELETE",

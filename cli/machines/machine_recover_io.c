@@ -39,8 +39,9 @@ static void explain(const json_t *plan)
 	cli_say("Changes that had not reached %s are lost, even if they were acknowledged: apps, "
 		"secrets, users and znodes.",
 		doc_text(plan, "name"));
-	cli_say("Volumes on the removed machines are given up. Tasks and volumes on all other "
-		"machines stay.");
+	cli_say("Volumes on the removed machines are given up. All other volumes stay.");
+	cli_say("Tasks that those lost changes had started are stopped, and paddock status then "
+		"names their volumes.");
 	cli_say("If you can start enough of these machines for a majority, do that instead: it "
 		"loses nothing.");
 	fflush(stdout);

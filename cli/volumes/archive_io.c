@@ -13,6 +13,7 @@
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/list_io.h"
+#include "cli/volumes/loss_io.h"
 #include "cli/volumes/volumes.h"
 
 #define PIECE_BYTES       (256 << 10)
@@ -34,6 +35,18 @@ struct archive_call {
 	int rc;
 };
 
+/* An app's id does not stand for volumes without a slot, unless it has no others. */
+static void keep_current(json_t *volumes)
+{
+	bool has_current = false;
+
+	DOC_EACH (each, volumes)
+		has_current |= value_at(each.at, "slot") != NULL;
+	for (size_t k = json_array_size(volumes); has_current && k-- > 0;)
+		if (value_at(json_array_get(volumes, k), "slot") == NULL)
+			json_array_remove(volumes, k);
+}
+
 int volume_find(struct remote *r, const char *word, json_t **volume)
 {
 	json_auto_t *all = NULL, *owned = json_array();
@@ -49,6 +62,7 @@ int volume_find(struct remote *r, const char *word, json_t **volume)
 		    strcmp(owner + (word[0] != '/'), word) == 0)
 			json_array_append(owned, each.at);
 	}
+	keep_current(owned);
 	if (json_array_size(owned) > 1)
 		return pk_err_set(&r->err, PK_ENOENT,
 				  "%s has %zu volumes: name one of paddock volume list, such as %s",
@@ -277,7 +291,7 @@ int volume_import(struct remote *r, const json_t *volume, int fd, bool replace)
 	upload(&x);
 	if (call_end(&x) != 0 && r->status == 412)
 		return pk_err_set(&r->err, PK_EEXIST,
-				  "%s is not empty: --replace deletes its files", x.name);
+				  "%s is not empty: --replace replaces its files", x.name);
 	return x.rc;
 }
 
@@ -351,6 +365,8 @@ int cmd_volume_import(struct remote *r)
 		rc = pk_err_set(&r->err, PK_EEXIST,
 				"%s is in use: stop its app first, with paddock app scale %s 0",
 				doc_text(volume, "name"), value_text_or(volume, "owner", "APP"));
+	if (rc == 0 && r->cli->set.volume_replace && loss_note_replace(r, volume))
+		rc = loss_confirm(r, doc_text(volume, "name"));
 	if (rc == 0)
 		rc = volume_import(r, volume, fd, r->cli->set.volume_replace);
 	if (rc == 0)

@@ -1,9 +1,13 @@
 /* paddock volume list --deleted, undelete and purge. */
 #include "cli/volumes/deleted_io.h"
 
+#include <stdlib.h>
+
 #include "base/mem.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
+#include "cli/volumes/list_io.h"
+#include "cli/volumes/use_io.h"
 #include "cli/volumes/volumes.h"
 #include "net/relay.h"
 
@@ -102,7 +106,7 @@ static int ask_agents(struct remote *r, const char *method, const char *path, co
 		json_auto_t *agent = NULL;
 		struct peer peer;
 
-		pk_buf_printf(&target, "%s?key=", path);
+		pk_buf_printf(&target, "%s%ckey=", path, strchr(path, '?') != NULL ? '&' : '?');
 		net_url_add(&target, doc_text(each.at, "key"));
 		bool failed = agent_by_id(r, doc_text(each.at, "agent_id"), &agent) != 0 ||
 			      agent_address(r, agent, &peer) != 0 ||
@@ -147,7 +151,8 @@ int cmd_volume_purge(struct remote *r)
 
 /* ---- undelete ---- */
 
-static int create_by_scheduler(struct remote *r, const json_t *volumes, const char *app)
+static int create_by_scheduler(struct remote *r, const json_t *volumes, const char *app,
+			       json_t **answer)
 {
 	const json_t *first = json_array_get(volumes, 0);
 	json_auto_t *body = json_pack(
@@ -161,12 +166,9 @@ static int create_by_scheduler(struct remote *r, const json_t *volumes, const ch
 				  doc_text(each.at, "resource.disk.volume.container_path"), "size",
 				  (json_int_t)value_real(each.at, "size_mb"), "root",
 				  value_at(each.at, "resource.disk.source.path.root")));
-	json_auto_t *answer = NULL;
-	int rc = remote_scheduler(
-		r, &(struct request){ .target = "/v2/volumes/undelete", .json = body }, &answer);
-
-	doc_note_faults(answer);
-	return rc;
+	if (r->cli->set.volume_replace)
+		json_object_set_new(body, "replace", json_true());
+	return volume_choose_data(r, "/v2/volumes/undelete", body, answer);
 }
 
 static int operate(struct remote *r, const char *type, const json_t *volume, const char *member,
@@ -223,14 +225,17 @@ static int await_return(struct remote *r, const json_t *volume)
 static int undelete(struct remote *r, const json_t *volumes, const char *app)
 {
 	const json_t *first = json_array_get(volumes, 0);
+	json_auto_t *answer = NULL;
 	int rc = ask_agents(r, "POST", UNDELETE, volumes);
 
 	if (rc == 0)
-		rc = app != NULL ? create_by_scheduler(r, volumes, app)
+		rc = app != NULL ? create_by_scheduler(r, volumes, app, &answer)
 				 : create_by_master(r, first);
 	if (rc == 0) {
 		rc = await_return(r, first);
 		cli_progress_end();
+		if (rc == 0 && app != NULL)
+			volume_note_choice(answer);
 	} else if (app == NULL && r->status == 400) { /* only its own principal may create it */
 		pk_err_wrap(&r->err, "the data returns when its framework creates %s again",
 			    doc_text(first, "id"));
@@ -244,10 +249,71 @@ static int undelete(struct remote *r, const json_t *volumes, const char *app)
 	return rc;
 }
 
+/* A name stands for the destroyed volume, if there is one, and not for the data that imports have replaced in it. */
+static json_t *pick_destroyed(struct remote *r, const json_t *all, const char *word)
+{
+	json_auto_t *destroyed = json_array();
+
+	DOC_EACH (each, all)
+		if (!value_flag(each.at, "replaced"))
+			json_array_append(destroyed, each.at);
+	json_t *found = pick(r, destroyed, word);
+
+	return found != NULL ? found : pick(r, all, word);
+}
+
+static long long distance_ms(const json_t *a, const json_t *b)
+{
+	return llabs(value_int(a, "deleted_ms") - value_int(b, "deleted_ms"));
+}
+
+/* Fills `volumes` with the named one, and for each other volume of its instance the data of the nearest time. */
+static void add_instance(json_t *volumes, const json_t *all, json_t *named)
+{
+	json_auto_t *by_id = json_pack("{sO}", doc_text(named, "id"), named);
+	const char *id;
+	json_t *volume;
+
+	DOC_EACH (each, value_at(named, "instance") != NULL ? all : NULL) {
+		const json_t *rival = json_object_get(by_id, doc_text(each.at, "id"));
+
+		if (value_is(each.at, "instance", doc_text(named, "instance")) &&
+		    value_is(each.at, "agent_id", doc_text(named, "agent_id")) &&
+		    (rival == NULL || distance_ms(each.at, named) < distance_ms(rival, named)))
+			json_object_set(by_id, doc_text(each.at, "id"), each.at);
+	}
+	json_object_foreach (by_id, id, volume)
+		json_array_append(volumes, volume);
+}
+
+/* Exchanges the data with that of the volume which has its id. Returns 1 if there is no such volume. */
+static int undelete_in_place(struct remote *r, json_t *named)
+{
+	json_auto_t *present = NULL, *one = json_pack("[O]", named);
+
+	if (volume_list_all(r, &present) != 0)
+		return r->err.code;
+	const json_t *volume = volumes_pick(present, doc_text(named, "id"),
+					    doc_text(named, "agent_id"), &PK_ERR_INIT);
+
+	if (volume == NULL || value_is(volume, "state", "undeleting"))
+		return 1;
+	if (r->cli->set.volume_app != NULL || r->cli->set.volume_slot >= 0)
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "%s still exists, so its data can only return there: leave out "
+				  "--app and --slot",
+				  doc_text(named, "name"));
+	if (ask_agents(r, "POST", UNDELETE "?replace=true", one) != 0)
+		return r->err.code;
+	cli_note("The data that the volume had is now the deleted volume %s.",
+		 doc_text(named, "key"));
+	return report(r, one, "undeleted");
+}
+
 int cmd_volume_undelete(struct remote *r)
 {
 	json_auto_t *all = json_array(), *volumes = json_array();
-	const json_t *named = gather(r, all) >= 0 ? pick(r, all, r->cli->args.items[0]) : NULL;
+	json_t *named = gather(r, all) >= 0 ? pick_destroyed(r, all, r->cli->args.items[0]) : NULL;
 	const char *instance = value_text(named, "instance"), *app = r->cli->set.volume_app;
 
 	if (named == NULL)
@@ -256,16 +322,10 @@ int cmd_volume_undelete(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL, "--app is for the volumes of apps and pods");
 	if (instance != NULL && app == NULL)
 		app = doc_text(named, "owner");
-	DOC_EACH (each, all) {
-		if (each.at == named ||
-		    (instance != NULL && value_is(each.at, "instance", instance) &&
-		     value_is(each.at, "agent_id", doc_text(named, "agent_id"))))
-			json_array_append(volumes, each.at);
-	}
-	if (undelete(r, volumes, app) != 0)
-		return r->err.code;
-	if (app != NULL)
-		cli_note("The data belongs to %s now. Deploy that app's definition to use it.",
-			 app);
-	return report(r, volumes, "undeleted");
+	int rc = r->cli->set.volume_replace ? undelete_in_place(r, named) : 1;
+
+	if (rc != 1)
+		return rc;
+	add_instance(volumes, all, named);
+	return undelete(r, volumes, app) == 0 ? report(r, volumes, "undeleted") : r->err.code;
 }

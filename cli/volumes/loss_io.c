@@ -1,46 +1,75 @@
 #include "cli/volumes/loss_io.h"
 
+#include <unistd.h>
+
+#include "base/encode.h"
+#include "cli/machines/image_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/volumes.h"
 
-/* Returns how long the volume's agent keeps destroyed volumes, or -1 if it cannot be asked. */
-static int64_t keep_ms_of(struct remote *r, const json_t *volume)
+/* Returns owned: what the volume's agent promises, as {keep_ms, free_percent, obstacle}; or NULL. */
+static json_t *promise_of(struct remote *r, const json_t *volume)
 {
 	json_auto_t *agent = NULL, *answer = NULL;
+	struct pk_buf target = PK_BUF_INIT;
 	struct peer peer;
 
 	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
 	    agent_address(r, agent, &peer) != 0)
-		return -1;
-	if (remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/deleted" },
-		       &answer) != 0)
-		return r->status == 404 ? 0 : -1;
-	return value_int(answer, "keep_ms");
+		return NULL;
+	pk_buf_add_str(&target, "/paddock/volumes/persistent?undelete=");
+	pk_percent_encode(doc_text(volume, "id"), PK_PERCENT_UNRESERVED, &target);
+	pk_ignore(remote_ask(r, &peer, &(struct request){ .target = pk_buf_str(&target) }, &answer),
+		  "nothing is promised then");
+	pk_buf_release(&target);
+	return json_incref(value_at(
+		doc_find(value_at(answer, "volumes"), "id", doc_text(volume, "id")), "undelete"));
 }
 
-void loss_note_volume(struct remote *r, const json_t *volume)
+static bool note(struct remote *r, const json_t *volume, const char *verb, const char *command)
 {
-	const char *name = doc_text(volume, "name"), *node = doc_text(volume, "node");
-	bool is_mount = value_is(volume, "resource.disk.source.type", "MOUNT") ||
-			value_is(volume, "type", "mount");
-	int64_t keep_ms = is_mount ? 0 : keep_ms_of(r, volume);
+	const char *name = doc_text(volume, "name"),
+		   *node = value_text_or(volume, "node", "its machine");
+	json_auto_t *promise = promise_of(r, volume);
+	const char *obstacle = value_text(promise, "obstacle");
 
-	if (keep_ms > 0)
-		cli_note("This destroys %s on %s. paddock volume undelete can bring it back within "
-			 "%s.",
-			 name, node, amount_age((double)keep_ms / 1000).text);
-	else if (keep_ms < 0)
-		cli_note("This destroys %s on %s, perhaps for good: its agent could not be asked.",
-			 name, node);
+	if (promise == NULL)
+		cli_note("This %s %s on %s, perhaps for good: its agent could not be asked, or is "
+			 "too old to tell.",
+			 verb, name, node);
+	else if (obstacle != NULL)
+		cli_note("This %s %s on %s for good, because %s.", verb, name, node, obstacle);
 	else
-		cli_note("This destroys %s on %s for good, because %s.", name, node,
-			 is_mount ? "the data of a MOUNT disk cannot be kept"
-				  : "its agent has no --paddock.keepDeletedVolumes");
+		cli_note("This %s %s on %s. paddock volume %s can bring it back within %s, while "
+			 "%d %% of that disk stays free.",
+			 verb, name, node, command,
+			 amount_age(value_real(promise, "keep_ms") / 1000).text,
+			 (int)value_int(promise, "free_percent"));
+	return obstacle != NULL && value_int(promise, "keep_ms") > 0;
+}
+
+bool loss_note_volume(struct remote *r, const json_t *volume)
+{
+	return note(r, volume, "destroys", "undelete");
+}
+
+bool loss_note_replace(struct remote *r, const json_t *volume)
+{
+	return note(r, volume, "replaces the data of", "undelete --replace");
+}
+
+int loss_confirm(struct remote *r, const char *name)
+{
+	int rc = isatty(STDIN_FILENO) && isatty(STDERR_FILENO) ? image_confirm(r, name) : 0;
+
+	net_loop_turn(r->loop, false); /* the loop's clock stood still while the person typed */
+	return rc;
 }
 
 /* Only the scheduler is asked at first, so that an app without volumes costs one request. */
-void loss_note_service(struct remote *r, const char *id)
+bool loss_note_service(struct remote *r, const char *id)
 {
+	bool is_final = false;
 	json_auto_t *answer = NULL, *all = json_array();
 
 	pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &answer),
@@ -53,8 +82,9 @@ void loss_note_service(struct remote *r, const char *id)
 			continue;
 		pk_ignore(remote_masters_of_scheduler(r),
 			  "the note says that the agent was not asked");
-		loss_note_volume(r, each.at);
+		is_final |= loss_note_volume(r, each.at);
 	}
+	return is_final;
 }
 
 void loss_note_ids(const char *machine, const json_t *ids)

@@ -2,6 +2,7 @@
 #include "cli/volumes/move_io.h"
 
 #include "base/mem.h"
+#include "cli/apps/app_wait_io.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/archive_io.h"
@@ -10,8 +11,9 @@
 #define MOVES      "/v2/volumes/moves"
 #define POLL_MS    200
 #define SILENCE_MS 120000 /* of the schedulers, as during an election or a restart */
-#define START_MS   300000 /* for the app to become healthy on the new agent */
-#define RELEASE_MS 10000  /* for the original to be destroyed */
+#define START_MS                                                                                   \
+	300000 /* beyond the scheduler's deadline for the start, which pauses while the target is away */
+#define RELEASE_MS 10000 /* for the original to be destroyed */
 
 static bool has_ended(const json_t *move)
 {
@@ -32,7 +34,9 @@ static void announce(const json_t *move)
 {
 	const char *app = doc_text(move, "appId"), *to = doc_text(move, "toHost");
 
-	if (value_is(move, "state", "copying"))
+	if (value_flag(move, "returning") && !has_ended(move))
+		cli_note("%s: going back to %s", app, doc_text(move, "fromHost"));
+	else if (value_is(move, "state", "copying"))
 		cli_note("%s: copying from %s to %s", app, doc_text(move, "fromHost"), to);
 	else if (value_is(move, "state", "stopping"))
 		cli_note("%s: stopping", app);
@@ -46,13 +50,14 @@ static void show_progress(const json_t *before, const json_t *move)
 {
 	int64_t total = 0, bytes = value_int(move, "bytes");
 
-	if (!value_is(before, "state", doc_text(move, "state"))) {
+	if (!value_is(before, "state", doc_text(move, "state")) ||
+	    value_flag(before, "returning") != value_flag(move, "returning")) {
 		cli_progress_end();
 		announce(move);
 	}
 	if (!has_ended(move) && *doc_text(move, "message") != 0 &&
 	    !value_is(before, "message", doc_text(move, "message")) &&
-	    !value_is(move, "state", "finishing")) {
+	    !value_is(move, "state", "finishing") && !value_flag(move, "returning")) {
 		cli_progress_end();
 		cli_note("%s: waiting: %s", doc_text(move, "appId"), doc_text(move, "message"));
 	}
@@ -87,8 +92,10 @@ static int follow(struct remote *r, json_t **move)
 		json_decref(*move);
 		*move = json_incref(now);
 		heard_ms = net_now_ms(r->loop);
-		start_ms = value_is(now, "state", "starting") ? start_ms : heard_ms;
-		if (heard_ms > start_ms + START_MS)
+		start_ms = value_is(now, "state", "starting") && !value_flag(now, "returning")
+				   ? start_ms
+				   : heard_ms;
+		if (heard_ms > start_ms + START_MS + value_int(now, "startSeconds") * 1000)
 			return pk_err_set(&r->err, PK_ESTATE,
 					  "the volume has moved to %s, but the app is not healthy "
 					  "there: see paddock app show %s",
@@ -136,7 +143,19 @@ static int request_move(struct remote *r, const char *volume_id, const char *age
 {
 	json_auto_t *body = json_pack("{ss ss*}", "volume", volume_id, "to", agent_id);
 
+	if (r->cli->set.volume_start_ms > 0)
+		json_object_set_new(body, "startSeconds",
+				    json_integer((r->cli->set.volume_start_ms + 999) / 1000));
+
 	return remote_scheduler(r, &(struct request){ .target = MOVES, .json = body }, move);
+}
+
+/* The message ends with a command, which an error's text could cut off. */
+static int report_stranded(struct remote *r, const json_t *move)
+{
+	cli_note("%s", doc_text(move, "message"));
+	return pk_err_set(&r->err, PK_ESTATE, "%s has not returned to %s", doc_text(move, "appId"),
+			  doc_text(move, "fromHost"));
 }
 
 static int await_move(struct remote *r, json_t **move)
@@ -146,6 +165,10 @@ static int await_move(struct remote *r, json_t **move)
 	cli_progress_end();
 	if (rc != 0)
 		return rc;
+	if (value_text(*move, "failedTaskId") != NULL)
+		app_note_last_lines(r, value_text(*move, "failedTaskId"));
+	if (value_flag(*move, "stranded"))
+		return report_stranded(r, *move);
 	if (value_is(*move, "state", "failed"))
 		return pk_err_set(&r->err, PK_ESTATE, "%s was not moved from %s. %s",
 				  doc_text(*move, "appId"), doc_text(*move, "fromHost"),
@@ -230,7 +253,8 @@ static json_t *running_move(const json_t *moves, const char *word)
 			     (app[0] == '/' && strcmp(word, app + 1) == 0);
 
 		DOC_EACH (volume, value_at(move.at, "volumes"))
-			named |= names_volume(word, doc_text(volume.at, "from"));
+			named |= names_volume(word, doc_text(volume.at, "from")) ||
+				 names_volume(word, doc_text(volume.at, "to"));
 		if (!named || has_ended(move.at))
 			continue;
 		if (found != NULL)
@@ -250,9 +274,15 @@ static int cancel(struct remote *r, const json_t *running, json_t **move)
 	int rc = remote_scheduler(r, &(struct request){ .method = "DELETE", .target = target },
 				  move);
 
+	if (rc == 0 && !r->cli->set.no_wait)
+		rc = follow(r, move);
+	cli_progress_end();
+	if (rc == 0 && (value_flag(*move, "stranded") || value_is(*move, "state", "done")))
+		rc = report_stranded(r, *move);
 	if (rc == 0 && !r->cli->set.json)
-		cli_say("cancelled; %s stays on %s", doc_text(running, "appId"),
-			doc_text(running, "fromHost"));
+		cli_say(has_ended(*move) ? "cancelled; %s stays on %s"
+					 : "cancelled; %s is returning to %s",
+			doc_text(running, "appId"), doc_text(running, "fromHost"));
 	free(target);
 	return rc;
 }
@@ -265,6 +295,12 @@ static int move_volume(struct remote *r, const json_t *running, json_t **move)
 	if (remote_masters_of_scheduler(r) != 0 || agent_find(r, set->volume_to, &agent) != 0 ||
 	    (running == NULL && volume_find(r, r->cli->args.items[0], &volume) != 0))
 		return r->err.code;
+	if (value_is(running, "fromAgentId", doc_text(agent, "id")))
+		return cancel(r, running, move);
+	/* Once the app has the copy, that copy is what moves on to a third machine. */
+	bool moves_on = value_is(running, "state", "starting") &&
+			!value_is(running, "toAgentId", doc_text(agent, "id"));
+
 	if (value_is(volume, "agent_id", doc_text(agent, "id"))) {
 		cli_note("%s is on %s already", doc_text(volume, "name"), agent_name(agent));
 		*move = json_pack("{ss ss}", "state", "done", "toHost", agent_name(agent));
@@ -274,8 +310,8 @@ static int move_volume(struct remote *r, const json_t *running, json_t **move)
 		return pk_err_set(&r->err, PK_ESTATE, "%s is %s, and cannot take a volume",
 				  agent_name(agent), agent_state(agent));
 	if (request_move(r,
-			 value_text_or(doc_last(value_at(running, "volumes")), "from",
-				       doc_text(volume, "id")),
+			 value_text_or(doc_last(value_at(running, "volumes")),
+				       moves_on ? "to" : "from", doc_text(volume, "id")),
 			 value_text(agent, "id"), move) != 0)
 		return r->err.code;
 	if (set->no_wait && !set->json)

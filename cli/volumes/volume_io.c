@@ -4,6 +4,7 @@
 
 #include "base/encode.h"
 #include "base/mem.h"
+#include "cli/local/local_io.h"
 #include "cli/table.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/deleted_io.h"
@@ -12,6 +13,9 @@
 #include "cli/volumes/volumes.h"
 
 #define REMOVE_MS 400000 /* a plugin has two minutes for each of three calls, by default */
+
+#define DESTROY_MS 30000 /* for the scheduler to get an offer of a volume that it has given up */
+#define POLL_MS    200
 
 struct survey { /* owns */
 	json_t *volumes, *agents;
@@ -76,6 +80,8 @@ static void ask_scheduler(struct remote *r, struct survey *s, const json_t *fram
 		volumes_add_of_scheduler(external, value_at(answer, "volumes"));
 	volumes_add_owners(s->volumes, value_at(answer, "persistent"),
 			   value_text(info, "frameworkId"));
+	volumes_add_owners(s->volumes, value_at(answer, "unknown"),
+			   value_text(info, "frameworkId"));
 }
 
 static int survey_take(struct remote *r, struct survey *s)
@@ -124,7 +130,9 @@ static void print_volumes(const json_t *volumes)
 		table_text(&t, doc_text(each.at, "name"));
 		table_text(&t, value_text_or(each.at, "driver", doc_text(each.at, "kind")));
 		table_text(&t, value_is(each.at, "state", "in use") ? "in-use"
-								    : doc_text(each.at, "state"));
+			       : value_is(each.at, "state", "set aside")
+				       ? "set-aside"
+				       : doc_text(each.at, "state"));
 		table_text(&t, doc_text(each.at, "owner"));
 		table_text(&t, doc_text(each.at, "node"));
 		table_text(&t, value_at(each.at, "size_mb") != NULL
@@ -221,6 +229,26 @@ static int check_not_stray(struct remote *r, const json_t *volume)
 	return rc;
 }
 
+static int check_not_moving(struct remote *r, const json_t *volume)
+{
+	json_auto_t *answer = NULL;
+
+	pk_ignore(remote_scheduler(r, &(struct request){ .target = "/v2/volumes/moves" }, &answer),
+		  "Marathon has no moves");
+	DOC_EACH (move, value_at(answer, "moves")) {
+		/* The side that has an instance can be wiped, which ends the move. */
+		const char *side = value_is(move.at, "state", "starting") ? "from" : "to";
+
+		if (value_at(move.at, "endedAt") == NULL &&
+		    doc_find(value_at(move.at, "volumes"), side, doc_text(volume, "id")) != NULL)
+			return pk_err_set(&r->err, PK_EEXIST,
+					  "a move still needs %s: wait for it, or run paddock "
+					  "volume move %s --cancel",
+					  doc_text(volume, "name"), doc_text(move.at, "appId"));
+	}
+	return 0;
+}
+
 static int check_persistent(struct remote *r, const struct survey *s, const json_t *volume,
 			    const json_t *chosen)
 {
@@ -246,7 +274,7 @@ static int check_persistent(struct remote *r, const struct survey *s, const json
 					  "instance: name both",
 					  name, doc_text(other.at, "name"));
 	}
-	return check_not_stray(r, volume);
+	return check_not_moving(r, volume) != 0 ? r->err.code : check_not_stray(r, volume);
 }
 
 /* Fills `chosen` with the volumes of the command line, if every one of them can be removed. */
@@ -378,17 +406,72 @@ static int destroy(struct remote *r, const json_t *volume)
 				  NULL);
 }
 
+static int release_unknown(struct remote *r, const json_t *volume)
+{
+	struct pk_buf target = PK_BUF_INIT;
+
+	add_encoded(&target, "/v2/volumes/unknown?id=", doc_text(volume, "id"));
+	int rc = remote_scheduler(
+		r, &(struct request){ .method = "DELETE", .target = pk_buf_str(&target) }, NULL);
+
+	pk_buf_release(&target);
+	return r->status == 404 ? 0 : rc; /* it has gone with another volume of its instance */
+}
+
+/* An agent of Apache Mesos has no list of its own, so the master's counts for it. */
+static bool is_destroyed(struct remote *r, const json_t *volume)
+{
+	json_auto_t *agent = NULL, *answer = NULL, *listed = json_array();
+	struct peer peer;
+
+	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
+	    agent_address(r, agent, &peer) != 0 ||
+	    (remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
+			&answer) != 0 &&
+	     r->status != 404))
+		return false;
+	volumes_add_persistent(listed, agent, NULL);
+	json_array_extend(listed, value_at(answer, "volumes"));
+	return doc_find(listed, "id", doc_text(volume, "id")) == NULL;
+}
+
+/* Returns 1 if the scheduler has given the volume up, but its agent cannot destroy it now. */
+static int remove_through_scheduler(struct remote *r, const struct survey *s, const json_t *volume)
+{
+	const json_t *agent = doc_find(s->agents, "id", doc_text(volume, "agent_id"));
+	bool makes_offers = agent != NULL && strcmp(agent_state(agent), "active") == 0;
+
+	if ((value_is(volume, "state", "unknown") ? release_unknown(r, volume)
+						  : wipe_instance(r, volume)) != 0)
+		return r->err.code;
+	if (!makes_offers && (value_at(volume, "resource") == NULL || destroy(r, volume) != 0))
+		return 1;
+	for (int64_t until_ms = net_now_ms(r->loop) + DESTROY_MS; net_now_ms(r->loop) < until_ms;
+	     local_pause(r->loop, POLL_MS))
+		if (is_destroyed(r, volume))
+			return 0;
+	return !makes_offers
+		       ? 1
+		       : pk_err_set(&r->err, PK_ESTATE,
+				    "%s still has it: see paddock status and paddock volume list",
+				    doc_text(volume, "node"));
+}
+
 static int remove_volume(struct remote *r, const struct survey *s, const json_t *volume,
 			 const json_t *node)
 {
 	const char *name = doc_text(volume, "name");
 	int rc = is_external(volume)    ? remove_external(r, s, volume, node)
-		 : has_instance(volume) ? wipe_instance(r, volume)
+		 : has_instance(volume) ? remove_through_scheduler(r, s, volume)
 					: destroy(r, volume);
 
-	if (rc != 0)
+	if (rc < 0)
 		return pk_err_wrap(&r->err, "%s was not removed", name);
-	if (r->cli->set.json)
+	if (rc > 0)
+		cli_note("%s is given up, but its data stays on %s until that agent takes tasks "
+			 "again",
+			 name, doc_text(volume, "node"));
+	if (rc > 0 || r->cli->set.json)
 		return 0;
 	if (is_external(volume) || has_instance(volume))
 		printf("%s %s\n", r->cli->set.volume_forget ? "forgot" : "removed", name);
@@ -424,8 +507,8 @@ int cmd_volume_rm(struct remote *r)
 	if (rc == 0)
 		rc = choose(r, &s, node, chosen);
 	DOC_EACH (each, rc == 0 ? chosen : NULL) {
-		if (!is_external(each.at))
-			loss_note_volume(r, each.at);
+		if (rc == 0 && !is_external(each.at) && loss_note_volume(r, each.at))
+			rc = loss_confirm(r, doc_text(each.at, "name"));
 	}
 	for (size_t i = 0; rc == 0 && i < json_array_size(chosen); i++)
 		rc = remove_volume(r, &s, json_array_get(chosen, i), node);

@@ -24,8 +24,9 @@
 void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *frameworks);
 /* Adds the list of an agent's /paddock/volumes/persistent. A volume that only this list has gets no `resource`. */
 void volumes_add_usage(json_t *all, const json_t *agent, const json_t *list);
-/* Merges the list `persistent` of the scheduler's /v2/volumes. It has the present owners, the states "kept" and
- * "undeleting", and the volumes that the master does not show, which get no `role` and `resource`. */
+/* Merges the list `persistent` of the scheduler's /v2/volumes. It has the present owners, the slots, the states
+ * "kept", "undeleting", "lost" and "set aside", and the volumes that the master does not show, which get no `role` and
+ * `resource`. The list `unknown` has the same form. */
 void volumes_add_owners(json_t *all, const json_t *list, const char *framework_id);
 /* Adds the list of an agent's /paddock/volumes/deleted, with its members and the state "deleted". */
 void volumes_add_deleted(json_t *all, const json_t *agent, const json_t *list);
