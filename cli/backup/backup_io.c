@@ -1,5 +1,6 @@
-/* paddock backup, and its --verify. */
+/* paddock backups save, which is also spelt paddock backup. */
 #include "cli/backup/restore_io.h"
+#include "cli/cmd_line.h"
 
 static int save(struct remote *r, const char *path, struct pk_bytes passphrase)
 {
@@ -16,8 +17,9 @@ static int save(struct remote *r, const char *path, struct pk_bytes passphrase)
 	return 0;
 }
 
-static int verify(struct remote *r, const char *path)
+int restore_verify_file(struct remote *r)
 {
+	const char *path = r->cli->args.items[0];
 	json_auto_t *state = backup_state_load(r, path);
 
 	return state != NULL ? restore_verify(&(struct restore){ .r = r, .state = state }, path)
@@ -29,8 +31,12 @@ int cmd_backup(struct remote *r)
 	const char *path = r->cli->args.items[0];
 	struct pk_buf passphrase = PK_BUF_INIT;
 
+	if (cli_command_named("backups", path) != NULL)
+		cli_note("Warning: this takes \"%s\" as the name of a file, which holds no "
+			 "volumes. Did you mean paddock backups %s?",
+			 path, path);
 	if (r->cli->set.backup_verify)
-		return verify(r, path);
+		return restore_verify_file(r);
 	int rc = backup_check_target(path, &r->err);
 	if (rc == 0)
 		rc = gateway_find(r);

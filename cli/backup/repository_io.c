@@ -1,107 +1,169 @@
 #include "cli/backup/repository_io.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
+#include "api/stamp.h"
 #include "base/mem.h"
 #include "cli/backup/backup_file_io.h"
+#include "cli/backup/backup_state.h"
 #include "cli/volumes/archive_io.h"
 
-#define STATE_FILE  "/cluster.backup"
-#define VOLUME_FILE "/volume.tar"
-#define RUN_TAG     "run="
-#define FORGET_MAX  1000 /* snapshots in one call; the next backup goes on */
+#define STATE_FILE    "/cluster.backup"
+#define VOLUME_FILE   "/volume.tar"
+#define RUN_TAG       "run="
+#define SAVED_TAG     "saved="
+#define LACKS_TAG     "lacks="
+#define RESERVE_BYTES (8 << 20)
+#define FORGET_MAX    1000 /* snapshots in one call; the next backup goes on */
 
 static struct pk_bytes passphrase_of(const struct restic *x)
 {
 	return pk_bytes_str(doc_text(x->settings, "passphrase"));
 }
 
-/* ---- saving ---- */
-
-/* restic has no exit status for a missing repository, but its init refuses one that exists. */
-int repository_prepare(const struct restic *x)
+/* Returns an owned array that borrows the texts of `words`, and ends with NULL. */
+static const char **args_of(const json_t *words)
 {
-	const char *name = doc_text(x->settings, "repository");
+	const char **args = pk_alloc((json_array_size(words) + 1) * sizeof(*args));
+
+	DOC_EACH (word, words)
+		args[word.index] = json_string_value(word.at);
+	return args;
+}
+
+/* ---- opening ---- */
+
+#define FOR_A_NEW_ONE                                                                              \
+	"To use a new repository there, run paddock backups unschedule, and schedule again"
+
+/* PK_ENOENT: there is no repository. Older versions of restic have no exit status for that. */
+static int read_id(const struct restic *x, json_t **id)
+{
+	struct pk_buf output = PK_BUF_INIT;
+	int rc = restic_run(x, RESTIC_ARGS("cat", "--no-lock", "config"), &output);
+	json_auto_t *config = value_parse(pk_buf_bytes(&output), NULL);
+
+	pk_buf_release(&output);
+	if (rc == 0 && (*id = value_string(value_text(config, "id"))) == NULL)
+		return pk_err_set(&x->r->err, PK_EPROTO, "restic did not name the repository's id");
+	if (rc != 0)
+		return strstr(x->r->err.text, "unable to open config file") != NULL ? PK_ENOENT
+										    : PK_EIO;
+	return 0;
+}
+
+int repository_open(const struct restic *x, bool is_new, json_t **id)
+{
+	const char *name = doc_text(x->settings, "repository"),
+		   *known = value_text(x->settings, "repositoryId");
+	struct pk_err *err = &x->r->err;
 
 	if (*name == '/' && access(name, F_OK) != 0)
-		return pk_err_set(&x->r->err, PK_ENOENT,
+		return pk_err_set(err, PK_ENOENT,
 				  "this machine has no directory %s: make or mount it", name);
-	int rc = restic_run(x, RESTIC_ARGS("unlock"), NULL);
-	if (rc == PK_EIO && strstr(x->r->err.text, "unable to open config file") != NULL)
-		return restic_run(x, RESTIC_ARGS("init"), NULL);
-	return rc;
+	int rc = read_id(x, id);
+
+	if (rc == PK_ENOENT && !is_new)
+		return pk_err_wrap(
+			err, "%s does not have the earlier backups; is it mounted? " FOR_A_NEW_ONE,
+			name);
+	if (rc == PK_ENOENT && (rc = restic_run(x, RESTIC_ARGS("init"), NULL)) == 0)
+		rc = read_id(x, id);
+	if (rc == 0 && known != NULL && strcmp(known, json_string_value(*id)) != 0)
+		return pk_err_set(err, PK_ESTATE,
+				  "%s is not the repository of the earlier backups; is it "
+				  "mounted? " FOR_A_NEW_ONE,
+				  name);
+	return rc == 0 ? restic_run(x, RESTIC_ARGS("unlock"), NULL) : err->code;
 }
 
-/* Returns owned: the id in the summary, which is one of the lines of JSON; or NULL. */
-static json_t *snapshot_id_in(const char *output)
+/* restic uploads nothing that its index lists, also if the file with it is gone. */
+int repository_repair(const struct restic *x, bool *was_damaged)
 {
-	struct pk_strs lines = pk_strs_split(output, "\n");
-	json_t *id = NULL;
+	int rc = restic_run(x, RESTIC_ARGS("check", "--no-lock"), NULL);
 
-	for (size_t i = lines.count; id == NULL && i-- > 0;) {
-		json_auto_t *line = value_parse(pk_bytes_str(lines.items[i]), NULL);
-
-		id = value_string(value_text(line, "snapshot_id"));
-	}
-	pk_strs_release(&lines);
-	return id;
+	*was_damaged = rc == PK_ECORRUPT;
+	return *was_damaged ? restic_run(x, RESTIC_ARGS("rebuild-index"), NULL) : rc;
 }
 
-static int save(const struct restic *x, const json_t *state, const char *tag,
-		restic_stream_f *stream, const void *arg, json_t **snapshot)
+/* ---- saving ---- */
+
+/* Returns the owned arguments that save standard input as `file`. */
+static json_t *saving_words(const json_t *state, const char *file, const char *tags)
 {
-	char *tags = pk_asprintf("%s," RUN_TAG "%s", tag, doc_text(state, "time"));
-	const char *file = strcmp(tag, "volume") == 0 ? VOLUME_FILE : STATE_FILE;
+	return json_pack("[s s s s s s s s s s++]", "backup", "--json", "--force", "--stdin",
+			 "--stdin-filename", file, "--host", doc_text(state, "cluster"), "--tag",
+			 tags, "," RUN_TAG, doc_text(state, "time"));
+}
+
+static int save(const struct restic *x, const json_t *words, restic_stream_f *stream,
+		const void *arg, json_t **snapshot)
+{
+	const char **args = args_of(words);
 	struct pk_buf output = PK_BUF_INIT;
-	int rc = restic_feed(x,
-			     RESTIC_ARGS("backup", "--json", "--force", "--stdin",
-					 "--stdin-filename", file, "--host",
-					 doc_text(state, "cluster"), "--tag", tags),
-			     stream, arg, &output);
+	int rc = restic_feed(x, args, stream, arg, &output);
 
-	if (rc == 0 && (*snapshot = snapshot_id_in(pk_buf_str(&output))) == NULL)
+	if (rc == 0 && (*snapshot = restic_last_member(pk_buf_str(&output), "snapshot_id")) == NULL)
 		rc = pk_err_set(&x->r->err, PK_EPROTO,
 				"restic did not name the snapshot that it has made");
 	pk_buf_release(&output);
-	free(tags);
+	free(args);
 	return rc;
 }
 
-static int write_volume(struct remote *r, const void *volume, int fd)
+static int write_volume(const struct restic *x, const void *volume, int fd)
 {
-	return volume_export(r, volume, fd);
+	return volume_export_until(x->r, volume, fd, &x->stop);
 }
 
 int repository_save_volume(const struct restic *x, const json_t *state, const json_t *volume,
 			   json_t **snapshot)
 {
-	return save(x, state, "volume", write_volume, volume, snapshot);
+	json_auto_t *words = saving_words(state, VOLUME_FILE, "volume");
+
+	return save(x, words, write_volume, volume, snapshot);
 }
 
-static int write_buffer(struct remote *r, const void *buffer, int fd)
+static int write_buffer(const struct restic *x, const void *buffer, int fd)
 {
 	const struct pk_buf *b = buffer;
 
 	for (size_t done = 0; done < b->len;) {
 		ssize_t written = write(fd, b->data + done, b->len - done);
 
-		if (written < 0)
-			return pk_err_sys(&r->err, errno, "write to restic");
-		done += (size_t)written;
+		if (written >= 0)
+			done += (size_t)written;
+		else if (errno != EAGAIN)
+			return pk_err_sys(&x->r->err, errno, "write to restic");
+		else if (restic_await_pipe(x, fd, POLLOUT) != 0)
+			return x->r->err.code;
 	}
 	return 0;
 }
 
-int repository_save_state(const struct restic *x, const json_t *state, bool complete)
+int repository_save_state(const struct restic *x, const json_t *state, const json_t *chosen)
 {
+	json_auto_t *words = saving_words(state, STATE_FILE,
+					  value_count(state, "unsaved") > 0 ? "partial,listed"
+									    : "complete,listed");
 	struct pk_buf file = PK_BUF_INIT;
 	json_auto_t *snapshot = NULL;
-	int rc = backup_seal(state, passphrase_of(x), BACKUP_COST, &file, &x->r->err);
 
+	if (value_at(state, "znodes") != NULL)
+		json_array_append_new(words, json_string("--tag=znodes"));
+	DOC_EACH (each, chosen) {
+		const char *id = json_string_value(each.at);
+		bool is_saved = json_object_get(value_at(state, "volumes"), id) != NULL;
+
+		json_array_append_new(
+			words, json_sprintf("--tag=%s%s", is_saved ? SAVED_TAG : LACKS_TAG, id));
+	}
+	int rc = backup_seal(state, passphrase_of(x), BACKUP_COST, &file, &x->r->err);
 	if (rc == 0)
-		rc = save(x, state, complete ? "complete" : "partial", write_buffer, &file,
-			  &snapshot);
+		rc = save(x, words, write_buffer, &file, &snapshot);
 	pk_buf_release(&file);
 	return rc;
 }
@@ -119,13 +181,21 @@ static int list_snapshots(const struct restic *x, json_t **snapshots)
 	return rc;
 }
 
+/* Returns what follows `prefix` in the tag, or NULL. */
+static const char *value_of(const json_t *tag, const char *prefix)
+{
+	const char *text = json_string_value(tag);
+
+	return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix)
+									  : NULL;
+}
+
 /* Returns the time of the snapshot's backup, or NULL if another program has made the snapshot. */
 static const char *run_of(const json_t *snapshot)
 {
 	DOC_EACH (tag, value_at(snapshot, "tags"))
-		if (json_is_string(tag.at) &&
-		    strncmp(json_string_value(tag.at), RUN_TAG, strlen(RUN_TAG)) == 0)
-			return json_string_value(tag.at) + strlen(RUN_TAG);
+		if (value_of(tag.at, RUN_TAG) != NULL)
+			return value_of(tag.at, RUN_TAG);
 	return NULL;
 }
 
@@ -134,31 +204,71 @@ static bool has_tag(const json_t *snapshot, const char *tag)
 	return run_of(snapshot) != NULL && value_lists(value_at(snapshot, "tags"), tag);
 }
 
-int repository_list(const struct restic *x, json_t **backups)
+static void add_values(const json_t *snapshot, const char *prefix, struct pk_strs *out)
+{
+	DOC_EACH (tag, value_at(snapshot, "tags"))
+		if (value_of(tag.at, prefix) != NULL)
+			pk_strs_add(out, pk_bytes_str(value_of(tag.at, prefix)));
+}
+
+static void fill_catalog(const json_t *snapshots, struct backup_catalog *out)
+{
+	DOC_EACH (each, snapshots) {
+		if (!has_tag(each.at, "complete") && !has_tag(each.at, "partial"))
+			continue;
+		struct backup_entry *b = backup_catalog_add(out, doc_text(each.at, "short_id"),
+							    doc_text(each.at, "hostname"),
+							    stamp_parse(run_of(each.at)));
+
+		b->is_complete = has_tag(each.at, "complete");
+		b->has_znodes = has_tag(each.at, "znodes");
+		b->is_listed = has_tag(each.at, "listed");
+		add_values(each.at, SAVED_TAG, &b->saved);
+		add_values(each.at, LACKS_TAG, &b->lacking);
+	}
+}
+
+int repository_list(const struct restic *x, struct backup_catalog *out)
 {
 	json_auto_t *snapshots = NULL;
 	int rc = list_snapshots(x, &snapshots);
 
-	*backups = json_array();
-	DOC_EACH (each, snapshots)
-		if (has_tag(each.at, "complete") || has_tag(each.at, "partial"))
-			json_array_append_new(*backups,
-					      json_pack("{ss ss ss sb}", "id",
-							doc_text(each.at, "short_id"), "time",
-							run_of(each.at), "cluster",
-							doc_text(each.at, "hostname"), "complete",
-							has_tag(each.at, "complete")));
+	fill_catalog(snapshots, out);
 	return rc;
 }
 
-json_t *repository_load_state(const struct restic *x, const char *id)
+/* The state does not say which services were chosen, so a partial backup lacks all that it has not saved. */
+static void list_services(const json_t *state, struct backup_entry *b)
+{
+	json_auto_t *services = backup_state_services(state);
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (services, id, service) {
+		if (json_object_get(value_at(state, "volumes"), id) != NULL)
+			pk_strs_add(&b->saved, pk_bytes_str(id));
+		else if (!b->is_complete && backup_service_volumes(service) > 0)
+			pk_strs_add(&b->lacking, pk_bytes_str(id));
+	}
+	b->has_znodes = value_at(state, "znodes") != NULL;
+	b->is_listed = true;
+}
+
+json_t *repository_load_state(const struct restic *x, struct backup_entry *backup)
 {
 	struct pk_buf file = PK_BUF_INIT;
 	json_t *state = NULL;
 
-	if (restic_run(x, RESTIC_ARGS("dump", "--no-lock", "--", id, STATE_FILE), &file) == 0)
+	cli_progress("reading the backup of %s", stamp_time(backup->time_ms).text);
+	if (restic_run(x, RESTIC_ARGS("dump", "--no-lock", "--", backup->id, STATE_FILE), &file) ==
+	    0)
 		state = backup_open(pk_buf_bytes(&file), passphrase_of(x), &x->r->err);
+	cli_progress_end();
 	pk_buf_release(&file);
+	if (state == NULL)
+		pk_err_wrap(&x->r->err, "the backup %s", backup->id);
+	else if (!backup->is_listed)
+		list_services(state, backup);
 	return state;
 }
 
@@ -203,47 +313,79 @@ int repository_check(const struct restic *x, const json_t *state)
 
 /* ---- retention ---- */
 
-/* Runs restic with the texts of an array. */
-static int run_words(const struct restic *x, const json_t *words)
+/* restic must write a lock and an index before it deletes anything, so a directory keeps room for those in a file. */
+static void set_reserve(const struct restic *x, bool is_held)
 {
-	const char **args = pk_alloc((json_array_size(words) + 1) * sizeof(*args));
+	if (*doc_text(x->settings, "repository") != '/')
+		return;
+	char *path = pk_asprintf("%s/paddock-reserve", doc_text(x->settings, "repository"));
 
-	DOC_EACH (word, words)
-		args[word.index] = json_string_value(word.at);
-	int rc = restic_run(x, args, NULL);
+	pk_ignore(unlink(path), "it may not exist");
+	int fd = is_held ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+	if (fd >= 0) {
+		pk_ignore(posix_fallocate(fd, 0, RESERVE_BYTES), "a part of it helps too");
+		close(fd);
+	}
+	free(path);
+}
+
+/* Returns an owned set: the times of the backups that stay. */
+static json_t *runs_to_keep(const struct restic *x, const json_t *snapshots, const char *cluster)
+{
+	struct backup_catalog catalog = { 0 };
+	struct backup_keep keep;
+	json_t *runs = json_object();
+
+	for (int period = 0; period < BACKUP_PERIODS; period++)
+		keep.counts[period] = value_int(value_at(x->settings, "keep"),
+						backup_period_names[period]);
+	fill_catalog(snapshots, &catalog);
+	for (size_t i = 0; i < catalog.count; i++)
+		if (!catalog.all[i].is_listed && strcmp(catalog.all[i].cluster, cluster) == 0)
+			json_decref(repository_load_state(x, &catalog.all[i]));
+	backup_catalog_mark_kept(&catalog, cluster, &keep, net_wall_ms());
+	for (size_t i = 0; i < catalog.count; i++)
+		if (catalog.all[i].is_kept)
+			value_set_add(runs, stamp_time(catalog.all[i].time_ms).text);
+	backup_catalog_release(&catalog);
+	return runs;
+}
+
+static int forget(const struct restic *x, const json_t *snapshots, const char *cluster,
+		  const json_t *kept)
+{
+	json_auto_t *words = json_pack("[s]", "forget");
+
+	/* States come first, so that no backup stays listed without its volumes. */
+	for (int of_volumes = 0; of_volumes <= 1; of_volumes++) {
+		DOC_EACH (each, snapshots)
+			if (value_is(each.at, "hostname", cluster) && run_of(each.at) != NULL &&
+			    has_tag(each.at, "volume") == of_volumes &&
+			    json_object_get(kept, run_of(each.at)) == NULL &&
+			    json_array_size(words) <= FORGET_MAX)
+				json_array_append(words, value_at(each.at, "id"));
+	}
+	const char **args = args_of(words);
+	int rc = json_array_size(words) > 1 ? restic_run(x, args, NULL) : 0;
+
 	free(args);
 	return rc;
 }
 
-static int forget_unused(const struct restic *x, const char *cluster)
+int repository_apply_retention(const struct restic *x, const char *cluster, bool may_be_full)
 {
-	json_auto_t *snapshots = NULL, *kept = json_object(), *words = json_pack("[s]", "forget");
+	json_auto_t *snapshots = NULL;
 
-	if (list_snapshots(x, &snapshots) != 0)
+	/* A copy that has met its time limit leaves a lock. */
+	if (restic_run(x, RESTIC_ARGS("unlock"), NULL) != 0 || list_snapshots(x, &snapshots) != 0)
 		return x->r->err.code;
-	DOC_EACH (each, snapshots)
-		if (has_tag(each.at, "complete"))
-			value_set_add(kept, run_of(each.at));
-	DOC_EACH (each, snapshots)
-		if (value_is(each.at, "hostname", cluster) && run_of(each.at) != NULL &&
-		    json_object_get(kept, run_of(each.at)) == NULL &&
-		    json_array_size(words) <= FORGET_MAX)
-			json_array_append(words, value_at(each.at, "id"));
-	return json_array_size(words) > 1 ? run_words(x, words) : 0;
-}
+	json_auto_t *kept = runs_to_keep(x, snapshots, cluster);
 
-int repository_apply_retention(const struct restic *x, const char *cluster, json_t *keep)
-{
-	json_auto_t *words = json_pack("[s s s s s]", "forget", "--host", cluster, "--tag",
-				       "complete");
-	const char *period;
-	json_t *count;
-
-	json_object_foreach (keep, period, count)
-		json_array_append_new(words, json_sprintf("--keep-%s=%d", period,
-							  (int)json_integer_value(count)));
-	int rc = run_words(x, words);
+	set_reserve(x, false);
+	int rc = forget(x, snapshots, cluster, kept);
 	if (rc == 0)
-		rc = forget_unused(x, cluster);
-	return rc == 0 ? restic_run(x, RESTIC_ARGS("prune"), NULL) : rc;
+		rc = restic_run(x, RESTIC_ARGS("prune", may_be_full ? "--max-repack-size=0" : NULL),
+				NULL);
+	set_reserve(x, true);
+	return rc;
 }

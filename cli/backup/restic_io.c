@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -12,9 +13,13 @@
 #include "cli/backup/backup_file_io.h"
 #include "cli/backup/backup_state_io.h"
 #include "cli/backup/s3_credentials.h"
+#include "cli/local/local_io.h"
 #include "net/proc.h"
 
-#define PIPE_BYTES (1 << 20)
+#define PIPE_BYTES   (1 << 20)
+#define KILL_WAIT_MS 3000
+#define WATCH_MS     200
+#define MISSES_MAX   3 /* attempts to read a file that the repository lacks */
 
 extern char **environ;
 
@@ -72,58 +77,49 @@ json_t *restic_settings_read(struct remote *r, bool is_new)
 	return settings;
 }
 
-/* ---- signals ---- */
-
-/* A stream may block in its pipe, where the loop's timers and signals cannot reach it. */
-static volatile sig_atomic_t running_pid, is_interrupted, is_late;
-
-static void on_signal(int signum)
-{
-	if (signum == SIGALRM)
-		is_late = true;
-	else
-		is_interrupted = true;
-	if (running_pid > 0)
-		kill(running_pid, SIGKILL);
-}
-
-void restic_catch_signals(void)
-{
-	static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGALRM };
-
-	for (size_t i = 0; i < PK_COUNT(signals); i++)
-		sigaction(signals[i],
-			  &(struct sigaction){ .sa_handler = on_signal, .sa_flags = SA_RESTART },
-			  NULL);
-}
-
-void restic_limit_time(int64_t ms)
-{
-	alarm((unsigned)((ms + 999) / 1000));
-	is_late = false;
-}
-
-int restic_check_signals(struct remote *r)
-{
-	if (is_interrupted)
-		return pk_err_set(&r->err, PK_ECLOSED, "a signal has interrupted it");
-	return is_late ? pk_err_set(&r->err, PK_ELIMIT, "the copy took longer than --stop-limit")
-		       : 0;
-}
-
 /* ---- one call ---- */
 
 struct call {
 	struct net_proc *proc;
 	int output, errors; /* files in memory */
-	bool ended, succeeded;
+	struct net_timer *watch;
+	bool ended, succeeded, misses_file;
 };
+
+static int check_stop(const struct restic *x)
+{
+	return x->stop.code != 0 ? pk_err_set(&x->r->err, x->stop.code, "%s", x->stop.text) : 0;
+}
+
+int restic_await_pipe(const struct restic *x, int fd, short events)
+{
+	pk_ignore(poll(&(struct pollfd){ .fd = fd, .events = events }, 1, WATCH_MS),
+		  "the next read or write tells");
+	net_loop_turn(x->r->loop, false);
+	return check_stop(x);
+}
+
+/* restic tries a missing file again for minutes. */
+static void watch_for_misses(void *owner)
+{
+	struct call *c = owner;
+	char said[8192] = "";
+	size_t misses = 0;
+
+	pk_ignore(pread(c->errors, said, sizeof(said) - 1, 0), "restic gives up by itself later");
+	for (char *rest = said, *line; (line = strsep(&rest, "\n")) != NULL;)
+		misses += strstr(line, "Load(<data/") != NULL &&
+			  (strstr(line, "no such file") != NULL ||
+			   strstr(line, "does not exist") != NULL);
+	c->misses_file = misses >= MISSES_MAX;
+	if (c->misses_file)
+		pk_ignore(net_proc_kill(c->proc, SIGKILL, NULL), "it may have ended by itself");
+}
 
 static void on_end(void *owner, int64_t exit_status, int term_signal)
 {
 	struct call *c = owner;
 
-	running_pid = 0;
 	c->ended = true;
 	c->succeeded = exit_status == 0 && term_signal == 0;
 }
@@ -171,8 +167,7 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 			    .errors = memfd_create("restic", MFD_CLOEXEC) };
 	if (c->output < 0 || c->errors < 0)
 		return pk_err_sys(err, errno, "memfd_create");
-	if (restic_check_signals(x->r) != 0 ||
-	    check_repository(doc_text(x->settings, "repository"), err) != 0)
+	if (check_stop(x) != 0 || check_repository(doc_text(x->settings, "repository"), err) != 0)
 		return err->code;
 	struct pk_strs words = pk_strs_split("restic --no-cache --quiet", " "),
 		       variables = environment_of(x->settings);
@@ -186,7 +181,10 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 					    .stderr_fd = c->errors };
 
 	c->proc = net_proc_spawn(x->r->loop, &opts, on_end, c, err);
-	running_pid = c->proc != NULL ? net_proc_pid(c->proc) : 0;
+	if (c->proc != NULL) {
+		c->watch = net_timer_new(x->r->loop, watch_for_misses, c);
+		net_timer_start(c->watch, WATCH_MS, WATCH_MS);
+	}
 	free(argv);
 	free(env);
 	pk_strs_release(&words);
@@ -206,6 +204,20 @@ static int read_memory_file(int fd, struct pk_buf *out, struct pk_err *err)
 	return rc;
 }
 
+json_t *restic_last_member(const char *output, const char *name)
+{
+	struct pk_strs lines = pk_strs_split(output, "\n");
+	json_t *member = NULL;
+
+	for (size_t i = lines.count; member == NULL && i-- > 0;) {
+		json_auto_t *line = value_parse(pk_bytes_str(lines.items[i]), NULL);
+
+		member = value_string(value_text(line, name));
+	}
+	pk_strs_release(&lines);
+	return member;
+}
+
 /* restic's own complaint explains more than the broken pipe that follows from it. */
 static int explain_failure(const struct call *c, int rc, struct pk_err *err)
 {
@@ -213,11 +225,20 @@ static int explain_failure(const struct call *c, int rc, struct pk_err *err)
 
 	pk_ignore(read_memory_file(c->errors, &said, NULL),
 		  "the failure is reported without its text");
-	const char *fatal = strstr(pk_buf_str(&said), "Fatal: ");
-	const char *text = fatal != NULL ? fatal + strlen("Fatal: ") : pk_buf_str(&said);
+	json_auto_t *message = restic_last_member(pk_buf_str(&said), "message"); /* since 0.18 */
+	const char *all = message != NULL ? json_string_value(message) : pk_buf_str(&said);
+	const char *fatal = strstr(all, "Fatal: ");
+	const char *text = fatal != NULL ? fatal + strlen("Fatal: ") : all;
 
 	if (strstr(text, "wrong password") != NULL)
 		rc = pk_err_set(err, PK_EAUTH, "the repository has another passphrase");
+	else if (c->misses_file || strstr(text, "repository contains errors") != NULL ||
+		 strstr(text, "not found in repository") != NULL)
+		rc = pk_err_set(err, PK_ECORRUPT, "the repository has lost data");
+	else if (strstr(all, "no space left") != NULL)
+		rc = pk_err_set(err, PK_ENOSPC,
+				"the disk of the repository or of /tmp is full: make room, or "
+				"schedule with a smaller --keep");
 	else if (*text != '\0')
 		rc = pk_err_set(err, PK_EIO, "restic: %.*s", (int)strcspn(text, "\n"), text);
 	else if (rc == 0)
@@ -228,13 +249,21 @@ static int explain_failure(const struct call *c, int rc, struct pk_err *err)
 	return rc;
 }
 
-/* `rc` is the result so far. */
-static int call_end(struct remote *r, struct call *c, int rc, struct pk_buf *out)
+/* `rc` is the result so far. A restic that is stopped is awaited only briefly, because its disk may hang. */
+static int call_end(const struct restic *x, struct call *c, int rc, struct pk_buf *out)
 {
-	while (c->proc != NULL && !c->ended)
+	struct remote *r = x->r;
+
+	while (c->proc != NULL && !c->ended && x->stop.code == 0)
 		net_loop_turn(r->loop, true);
+	if (c->proc != NULL && !c->ended) {
+		pk_ignore(net_proc_kill(c->proc, SIGKILL, NULL), "it may have ended by itself");
+		local_await(r->loop, &c->ended, KILL_WAIT_MS);
+	}
 	if (c->proc != NULL && !c->succeeded)
-		rc = restic_check_signals(r) != 0 ? r->err.code : explain_failure(c, rc, &r->err);
+		rc = check_stop(x) != 0 ? r->err.code : explain_failure(c, rc, &r->err);
+	if (c->watch != NULL)
+		net_timer_free(c->watch);
 	if (rc == 0 && out != NULL)
 		rc = read_memory_file(c->output, out, &r->err);
 	net_proc_free(c->proc);
@@ -250,7 +279,7 @@ int restic_run(const struct restic *x, const char *const *args, struct pk_buf *o
 	struct call c;
 	int rc = call_begin(x, args, 0, 0, &c);
 
-	return call_end(x->r, &c, rc, out);
+	return call_end(x, &c, rc, out);
 }
 
 static int run_piped(const struct restic *x, const char *const *args, bool feeds,
@@ -267,10 +296,11 @@ static int run_piped(const struct restic *x, const char *const *args, bool feeds
 	int rc = call_begin(x, args, feeds ? theirs : 0, feeds ? 0 : theirs, &c);
 
 	close(theirs);
-	if (rc == 0 && (rc = stream(x->r, arg, ours)) != 0)
+	pk_ignore(fcntl(ours, F_SETFL, O_NONBLOCK), "it cannot fail on our own pipe");
+	if (rc == 0 && (rc = stream(x, arg, ours)) != 0)
 		pk_ignore(net_proc_kill(c.proc, SIGKILL, NULL), "it may have ended by itself");
 	close(ours);
-	return call_end(x->r, &c, rc, out);
+	return call_end(x, &c, rc, out);
 }
 
 int restic_feed(const struct restic *x, const char *const *args, restic_stream_f *stream,

@@ -14,17 +14,24 @@ struct restic {
 	struct remote *r; /* borrowed, for its loop and r->err */
 	const json_t
 		*settings; /* borrowed: {repository, passphrase, s3}, as in gateway/backups.h */
+	/* A callback of the loop may set this error. The running call and all later ones then fail with it. */
+	struct pk_err stop;
 };
 
 /* Returns owned settings, from the first argument, --s3-credentials or the environment, and --password-file; or NULL
  * with r->err. A new passphrase is asked for twice. */
 json_t *restic_settings_read(struct remote *r, bool is_new);
 
-/* Runs restic, and appends its output to `out`, which may be NULL. PK_EAUTH: the passphrase is wrong. */
+/* Runs restic, and appends its output to `out`, which may be NULL. PK_EAUTH: the passphrase is wrong.
+ * PK_ECORRUPT: the repository has lost data. */
 PK_CHECKED int restic_run(const struct restic *x, const char *const *args, struct pk_buf *out);
 
-/* Writes to or reads from the borrowed pipe `fd`, up to the end. It leaves a failure in r->err. */
-typedef int restic_stream_f(struct remote *r, const void *arg, int fd);
+/* Returns owned: the text `name` of the last line of JSON that has one; or NULL. */
+json_t *restic_last_member(const char *output, const char *name);
+
+/* Writes to or reads from the borrowed pipe `fd`, up to the end. The pipe does not block, and the loop must
+ * run meanwhile. It leaves a failure in r->err. */
+typedef int restic_stream_f(const struct restic *x, const void *arg, int fd);
 /* Runs restic while `stream` writes its input. If `stream` fails, restic is ended before it sees the end of the input. */
 PK_CHECKED int restic_feed(const struct restic *x, const char *const *args, restic_stream_f *stream,
 			   const void *arg, struct pk_buf *out);
@@ -32,12 +39,7 @@ PK_CHECKED int restic_feed(const struct restic *x, const char *const *args, rest
 PK_CHECKED int restic_drain(const struct restic *x, const char *const *args,
 			    restic_stream_f *stream, const void *arg);
 
-/* After this call, SIGINT, SIGTERM and SIGHUP do not end the process. They make the running call and all later ones
- * fail, so that the caller can start the services that it has stopped. */
-void restic_catch_signals(void);
-/* Makes calls fail in the same way once `ms` have passed. 0 lifts the limit. */
-void restic_limit_time(int64_t ms);
-/* Returns 0, or sets r->err if a signal has come or the time is up. */
-PK_CHECKED int restic_check_signals(struct remote *r);
+/* Waits a moment for POLLIN or POLLOUT on a stream's pipe, and runs the loop. It fails if x->stop is set. */
+PK_CHECKED int restic_await_pipe(const struct restic *x, int fd, short events);
 
 #endif

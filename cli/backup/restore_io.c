@@ -10,6 +10,8 @@
 #include "base/encode.h"
 #include "base/mem.h"
 #include "cli/backup/backup_znodes_io.h"
+#include "cli/table.h"
+#include "universe/render.h"
 
 #define PIECE_BYTES (4u << 20) /* of documents in one request */
 
@@ -76,6 +78,8 @@ static int restore_secrets(struct restore *job)
 	const char *key;
 
 	json_object_foreach (value_at(dump, "tables.secrets"), key, value) {
+		if (restore_plan_keeps_secret(&job->plan, key))
+			continue;
 		json_object_set(piece, key, value);
 		bytes += strlen(key) + json_dumpb(value, NULL, 0, JSON_COMPACT);
 		if (bytes < PIECE_BYTES)
@@ -165,11 +169,11 @@ static int check_cluster(struct restore *job)
 
 	backup_state_describe(job->present, &summary);
 	if (rc == 0 && !replace && backup_state_count(job->present) > 0)
-		rc = pk_err_set(
-			&r->err, PK_ESTATE,
-			"this cluster already has %s. Nothing was changed. To finish an "
-			"interrupted restore, or to replace its apps and users, add --replace",
-			pk_buf_str(&summary));
+		rc = pk_err_set(&r->err, PK_ESTATE,
+				"this cluster already has %s. Nothing was changed. To finish an "
+				"interrupted restore, or to replace its apps and users, add "
+				"--replace. --only restores one app or project",
+				pk_buf_str(&summary));
 	pk_buf_release(&summary);
 	return rc == 0 ? backup_znodes_check(r, job->state, replace) : rc;
 }
@@ -187,22 +191,28 @@ static int take_steps(struct restore *job)
 		      { "users and settings", "documents", restore_users } };
 
 	for (size_t i = 0; i < PK_COUNT(steps); i++) {
-		if (value_at(job->state, steps[i].member) == NULL)
+		if (value_at(job->state, steps[i].member) == NULL ||
+		    (job->only.count > 0 && steps[i].run == restore_users))
 			continue;
 		cli_note("restoring %s", steps[i].name);
 		if (steps[i].run(job) != 0)
-			return pk_err_wrap(&job->r->err,
-					   "%s are not restored; run it again with --replace",
-					   steps[i].name);
+			return pk_err_wrap(&job->r->err, "%s are not restored; run it again%s",
+					   steps[i].name,
+					   job->only.count > 0 ? "" : " with --replace");
 	}
 	return 0;
 }
 
-static int conclude(const struct restore *job)
+static void conclude(const struct restore *job)
 {
+	json_auto_t *rest = json_copy((json_t *)job->state);
 	struct pk_buf summary = PK_BUF_INIT;
 
-	backup_state_describe(job->state, &summary);
+	json_object_del(rest, "volumes");
+	backup_state_describe(rest, &summary);
+	if (job->filled > 0)
+		pk_buf_printf(&summary, ", the volumes of %zu service%s", job->filled,
+			      plural(job->filled));
 	cli_say("Restored %s, and the users, as of %s%s.", pk_buf_str(&summary),
 		doc_text(job->state, "time"),
 		job->refused > 0 ? ", except what is named above" : "");
@@ -214,13 +224,6 @@ static int conclude(const struct restore *job)
 	if (job->repository != NULL)
 		cli_say("A restore does not bring back the schedule of backups: see paddock "
 			"backups status.");
-	if (job->refused == 0)
-		return 0;
-	return pk_err_set(
-		&job->r->err, PK_ESTATE,
-		"%zu did not come back. The same command with --print ID shows a definition, which "
-		"you can correct and deploy",
-		job->refused);
 }
 
 static int print_definition(const struct restore *job, const char *word)
@@ -241,21 +244,86 @@ static int print_definition(const struct restore *job, const char *word)
 	return 0;
 }
 
+static int restore_all(struct restore *job)
+{
+	if (check_cluster(job) != 0 || restore_preview(job) != 0)
+		return job->r->err.code;
+	if (job->r->cli->set.restore_dry_run) {
+		cli_say("Jobs, quotas, users and settings go back to %s.",
+			doc_text(job->state, "time"));
+		return 0;
+	}
+	int rc = take_steps(job);
+	if (rc == 0)
+		conclude(job);
+	return rc;
+}
+
+static int restore_chosen(struct restore *job)
+{
+	const char *lacking = restore_state_lacks(job->state, &job->only);
+	struct remote *r = job->r;
+
+	if (lacking != NULL)
+		return pk_err_set(&r->err, PK_ENOENT, "the backup has no app, pod or job in %s",
+				  lacking);
+	if (backup_state_read(r, &job->present) != 0 || restore_try_services(job) != 0 ||
+	    restore_preview(job) != 0)
+		return r->err.code;
+	if (r->cli->set.restore_dry_run)
+		return 0;
+	if (restore_confirm(r) != 0 || take_steps(job) != 0)
+		return r->err.code;
+	if (job->refused == 0)
+		cli_say("Restored them, with the volumes of %zu service%s. paddock app list shows "
+			"them as they start.",
+			job->filled, plural(job->filled));
+	return 0;
+}
+
 int restore_run(struct restore *job)
 {
+	const json_t *whole = job->state;
+
 	if (job->r->cli->set.restore_print != NULL)
 		return print_definition(job, job->r->cli->set.restore_print);
-	int rc = check_cluster(job);
-	if (rc == 0)
-		rc = take_steps(job);
+	json_auto_t *narrow = job->only.count > 0 ? restore_state_narrow(whole, &job->only) : NULL;
+
+	job->state = narrow != NULL ? narrow : whole;
+	int rc = narrow != NULL ? restore_chosen(job) : restore_all(job);
+	job->state = whole;
 	json_decref(job->present);
-	return rc == 0 ? conclude(job) : rc;
+	restore_plan_release(&job->plan);
+	if (rc == 0 && job->r->cli->set.restore_dry_run)
+		cli_say("This was a dry run, and nothing was changed.");
+	if (rc != 0 || job->refused == 0)
+		return rc;
+	return pk_err_set(
+		&job->r->err, PK_ESTATE,
+		"%zu did not come back. The same command with --print ID shows a definition, which "
+		"you can correct and deploy",
+		job->refused);
+}
+
+struct pk_strs restore_only_ids(const struct cli *c)
+{
+	struct pk_strs ids = PK_STRS_INIT;
+
+	for (size_t i = 0; i < c->set.restore_only.count; i++) {
+		char *id = render_absolute_id("", c->set.restore_only.items[i]);
+
+		pk_strs_add(&ids, pk_bytes_str(id));
+		free(id);
+	}
+	return ids;
 }
 
 int cmd_restore(struct remote *r)
 {
 	json_auto_t *state = backup_state_load(r, r->cli->args.items[0]);
+	struct restore job = { .r = r, .state = state, .only = restore_only_ids(r->cli) };
+	int rc = state != NULL ? restore_run(&job) : r->err.code;
 
-	return state != NULL ? restore_run(&(struct restore){ .r = r, .state = state })
-			     : r->err.code;
+	pk_strs_release(&job.only);
+	return rc;
 }

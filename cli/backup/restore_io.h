@@ -5,6 +5,7 @@
 #define PK_CLI_RESTORE_IO_H
 
 #include "cli/backup/backup_state_io.h"
+#include "cli/backup/restore_plan.h"
 
 #define RESTORE_QUERY "force=true&restore=true&keepVolumes=true"
 
@@ -14,24 +15,39 @@ struct restore {
 	struct remote *r;
 	const json_t *state;             /* of the backup */
 	const struct restic *repository; /* has the data of its volumes; NULL for a file */
-	json_t *present;                 /* owned: the state of the cluster before the restore */
-	size_t refused;                  /* counts what was named to the user and left out */
+	struct pk_strs only;             /* borrowed: the absolute ids of --only */
+	struct restore_plan plan;
+	size_t filled;   /* counts the services that have got their data */
+	json_t *present; /* owned: the state of the cluster before the restore */
+	size_t refused;  /* counts what was named to the user and left out */
 };
 
-/* Does what the options of paddock restore ask for. The caller sets the first three members, and zeroes the rest. */
+/* Does what the options of paddock restore ask for. The caller sets the first four members, and zeroes the rest. */
 PK_CHECKED int restore_run(struct restore *job);
 
 /* Sends each element of the array by `put_one`. A refused one is named and counted, and does not stop the others. */
 typedef int restore_put_f(struct remote *r, const json_t *definition);
 PK_CHECKED int restore_each(struct restore *job, json_t *definitions, restore_put_f *put_one);
 
+/* Returns the owned ids of --only, each with one slash at its start and none at its end. */
+struct pk_strs restore_only_ids(const struct cli *c);
+
+/* restore_preview_io.c: makes job->plan, and prints it. */
+PK_CHECKED int restore_preview(struct restore *job);
+/* Succeeds with --yes, or if the user agrees at the terminal. */
+PK_CHECKED int restore_confirm(struct remote *r);
+
 /* restore_services_io.c */
+/* Fails if the scheduler would refuse one of the services. Changes nothing. */
+PK_CHECKED int restore_try_services(struct restore *job);
 PK_CHECKED int restore_services(struct restore *job);
 /* Says what the backup has, and asks the scheduler whether it would take each service. Changes nothing. */
 PK_CHECKED int restore_verify(struct restore *job, const char *name);
+/* backup_io.c: does that for the file of the first argument. */
+cli_remote_f restore_verify_file;
 
 /* restore_volumes_io.c: both return 1 while the service must wait for its data, 0 when it may be deployed, or a code. */
-PK_CHECKED int restore_volumes_begin(struct restore *job, const json_t *service);
-PK_CHECKED int restore_volumes_fill(struct restore *job, const json_t *service);
+PK_CHECKED int restore_volumes_begin(struct restore *job, json_t *service);
+PK_CHECKED int restore_volumes_fill(struct restore *job, json_t *service);
 
 #endif

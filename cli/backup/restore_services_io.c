@@ -64,7 +64,7 @@ static bool must_stay(const char *group, json_t *services)
 	return false;
 }
 
-static int remove_others(struct restore *job, const json_t *groups, const json_t *services)
+static int remove_others(struct restore *job, const json_t *groups)
 {
 	json_auto_t *present_groups = backup_state_groups(job->present);
 	json_auto_t *present = backup_state_services(job->present);
@@ -72,12 +72,12 @@ static int remove_others(struct restore *job, const json_t *groups, const json_t
 	json_t *each;
 
 	json_object_foreach (present, id, each)
-		if (!backup_service_is_pod(each) && json_object_get(services, id) == NULL &&
+		if (restore_plan_action(&job->plan, id) == RESTORE_REMOVE &&
 		    remove_app(job->r, each) != 0)
 			return pk_err_wrap(&job->r->err, "removing %s", id);
 	json_object_foreach (present_groups, id, each)
-		if (json_object_get(groups, id) == NULL && !must_stay(id, present) &&
-		    delete_from(job->r, "groups", id) != 0)
+		if (restore_covers(&job->only, id) && json_object_get(groups, id) == NULL &&
+		    !must_stay(id, present) && delete_from(job->r, "groups", id) != 0)
 			return pk_err_wrap(&job->r->err, "removing %s", id);
 	return 0;
 }
@@ -130,7 +130,7 @@ static int put_ready(struct restore *job, const json_t *groups, json_t *left, js
 
 /* Takes a step for each waiting service. One whose data cannot be restored is left out, and does not start empty. */
 static void step_waiting(struct restore *job, json_t *left, json_t *waiting,
-			 int (*step)(struct restore *job, const json_t *service))
+			 int (*step)(struct restore *job, json_t *service))
 {
 	json_t *service;
 	const char *id;
@@ -150,11 +150,11 @@ static void step_waiting(struct restore *job, json_t *left, json_t *waiting,
 	}
 }
 
-static int give_up(struct restore *job, const json_t *service)
+static int give_up(struct restore *job, json_t *service)
 {
 	return pk_err_set(&job->r->err, PK_ESTATE,
 			  "it got no machine within --wait; paddock app show %s says why. Then "
-			  "restore again with --replace",
+			  "restore it again with --only",
 			  doc_text(service, "id"));
 }
 
@@ -181,10 +181,14 @@ int restore_services(struct restore *job)
 	json_auto_t *groups = backup_state_groups(job->state), *group_list = list_of(groups);
 	json_auto_t *services = backup_state_services(job->state);
 
+	if (!restore_covers(&job->only, "/"))
+		json_array_remove(group_list, 0);
 	DOC_EACH (id, value_at(job->state, "unfinished"))
-		cli_say("%s was being updated, and comes back in the version before that update.",
-			json_string_value(id.at));
-	int rc = remove_others(job, groups, services);
+		if (json_object_get(services, json_string_value(id.at)) != NULL)
+			cli_say("%s was being updated, and comes back in the version before that "
+				"update.",
+				json_string_value(id.at));
+	int rc = remove_others(job, groups);
 	if (rc == 0)
 		rc = restore_each(job, group_list, put_group);
 	if (rc == 0)
@@ -197,23 +201,32 @@ static int try_service(struct remote *r, const json_t *service)
 	return backup_service_put(r, service, RESTORE_QUERY "&dryRun=true");
 }
 
-/* The encryption proves that no byte has changed. Only a scheduler knows whether today's rules take the services. */
-int restore_verify(struct restore *job, const char *name)
+int restore_try_services(struct restore *job)
 {
 	json_auto_t *services = backup_state_services(job->state), *list = list_of(services);
-	struct pk_buf summary = PK_BUF_INIT;
 
-	backup_state_describe(job->state, &summary);
-	cli_say("%s is whole. It has %s, and the users, as of %s.", name, pk_buf_str(&summary),
-		doc_text(job->state, "time"));
-	pk_buf_release(&summary);
 	if (restore_each(job, list, try_service) != 0)
 		return pk_err_wrap(&job->r->err, "its apps and pods were not checked");
 	if (job->refused > 0)
 		return pk_err_set(&job->r->err, PK_ESTATE,
 				  "a restore would leave out %zu of its %zu apps and pods",
 				  job->refused, json_array_size(list));
-	if (json_array_size(list) > 0)
+	return 0;
+}
+
+/* The encryption proves that no byte has changed. Only a scheduler knows whether today's rules take the services. */
+int restore_verify(struct restore *job, const char *name)
+{
+	json_auto_t *services = backup_state_services(job->state);
+	struct pk_buf summary = PK_BUF_INIT;
+
+	backup_state_describe(job->state, &summary);
+	cli_say("%s is whole. It has %s, and the users, as of %s.", name, pk_buf_str(&summary),
+		doc_text(job->state, "time"));
+	pk_buf_release(&summary);
+	if (restore_try_services(job) != 0)
+		return job->r->err.code;
+	if (json_object_size(services) > 0)
 		cli_say("This cluster's scheduler accepts each of its apps and pods.");
 	return 0;
 }

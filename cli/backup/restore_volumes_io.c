@@ -10,10 +10,8 @@
 #include "cli/backup/repository_io.h"
 #include "cli/backup/restore_io.h"
 #include "cli/backup/service_volumes_io.h"
-#include "cli/tasks/task_io.h"
 #include "cli/volumes/archive_io.h"
 
-#define PLACEHOLDER_LABEL   "PADDOCK_RESTORING"
 #define PLACEHOLDER_COMMAND "exec sleep 1000000"
 
 static const json_t *snapshots_of(const struct restore *job, const json_t *service)
@@ -54,53 +52,48 @@ static json_t *placeholder_of(const json_t *service, size_t instances)
 	return placeholder;
 }
 
-int restore_volumes_begin(struct restore *job, const json_t *service)
+int restore_volumes_begin(struct restore *job, json_t *service)
 {
-	json_auto_t *present = NULL, *instances = NULL;
 	const char *id = doc_text(service, "id");
+	enum restore_action action = restore_plan_action(&job->plan, id);
+	json_auto_t *present = NULL, *instances = NULL;
 	struct remote *r = job->r;
 
-	if (snapshots_of(job, service) == NULL || job->repository == NULL) {
-		if (backup_service_volumes(service) > 0)
-			cli_note("The backup does not have the data of the volumes of %s.", id);
-		return 0;
+	if (action == RESTORE_STOPPED) {
+		backup_service_set_instances(service, 0);
+		job->refused++;
 	}
+	if (action != RESTORE_FILL && action != RESTORE_REPLACE_DATA)
+		return 0;
 	if (service_volumes_list(r, id, &instances) != 0 ||
 	    (json_array_size(instances) > 0 && service_read(r, id, &present) != 0))
 		return r->err.code;
-	if (present != NULL && value_at(present, "labels." PLACEHOLDER_LABEL) == NULL) {
-		cli_say("%s has volumes on this cluster, and keeps their present data.", id);
-		return 0;
-	}
+	if (action == RESTORE_FILL && present != NULL &&
+	    value_at(present, "labels." PLACEHOLDER_LABEL) == NULL)
+		return pk_err_set(&r->err, PK_ESTATE, "somebody has deployed it meanwhile");
+	if (json_array_size(instances) > json_array_size(snapshots_of(job, service)) &&
+	    value_at(service_volume_of(doc_last(instances)), "slot") == NULL)
+		return pk_err_set(&r->err, PK_ESTATE,
+				  "it has more volumes than the backup, and could start on any: "
+				  "upgrade the scheduler, or run paddock volume rm");
 	json_auto_t *placeholder = placeholder_of(service,
 						  json_array_size(snapshots_of(job, service)));
 	return backup_service_put(r, placeholder, RESTORE_QUERY) == 0 ? 1 : r->err.code;
 }
 
 /* The scheduler lists a volume as soon as it has asked for it, so the agent must confirm it. */
-static bool exists_on_agent(struct remote *r, const json_t *volume)
-{
-	json_auto_t *agent = NULL, *list = NULL;
-	struct peer peer;
-
-	return agent_by_id(r, doc_text(volume, "agent_id"), &agent) == 0 &&
-	       agent_address(r, agent, &peer) == 0 &&
-	       remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
-			  &list) == 0 &&
-	       doc_find(value_at(list, "volumes"), "id", doc_text(volume, "id")) != NULL;
-}
-
-static bool all_exist(struct remote *r, const json_t *instances)
+static bool first_exist(struct remote *r, const json_t *instances, size_t count)
 {
 	const char *path;
 	json_t *volume;
 
-	DOC_EACH (instance, instances) {
-		json_object_foreach (instance.at, path, volume)
-			if (!exists_on_agent(r, volume))
+	for (size_t i = 0; i < count; i++) {
+		json_object_foreach (json_array_get(instances, i), path, volume)
+			if (value_int(volume, "slot") > (int64_t)i ||
+			    !service_volume_exists(r, volume))
 				return false;
 	}
-	return true;
+	return json_array_size(instances) >= count;
 }
 
 /* A task that is killed while it is being staged may take its reservation with it. An image without a shell fails. */
@@ -111,9 +104,9 @@ static bool has_run(const json_t *placeholder)
 	       value_int(placeholder, "tasksRunning") == backup_service_instances(placeholder);
 }
 
-static int read_volume(struct remote *r, const void *volume, int fd)
+static int read_volume(const struct restic *x, const void *volume, int fd)
 {
-	return volume_import(r, volume, fd, true);
+	return volume_import(x->r, volume, fd, true);
 }
 
 static int import_all(const struct restore *job, const json_t *snapshots, const json_t *instances)
@@ -137,7 +130,7 @@ static int import_all(const struct restore *job, const json_t *snapshots, const 
 	return 0;
 }
 
-int restore_volumes_fill(struct restore *job, const json_t *service)
+int restore_volumes_fill(struct restore *job, json_t *service)
 {
 	json_auto_t *placeholder = NULL, *instances = NULL, *resting = NULL;
 	const json_t *snapshots = snapshots_of(job, service);
@@ -148,13 +141,14 @@ int restore_volumes_fill(struct restore *job, const json_t *service)
 		return r->err.code;
 	if (value_at(placeholder, "labels." PLACEHOLDER_LABEL) == NULL)
 		return pk_err_set(&r->err, PK_ESTATE, "somebody has deployed it meanwhile");
-	if (json_array_size(instances) < json_array_size(snapshots) || !has_run(placeholder) ||
-	    !all_exist(r, instances))
+	if (!has_run(placeholder) || !first_exist(r, instances, json_array_size(snapshots)))
 		return 1;
 	cli_progress_end();
 	cli_note("restoring the volumes of %s", id);
-	if (service_scale(r, placeholder, 0, true) != 0 || service_volumes_await_rest(r, id) != 0 ||
-	    service_volumes_list(r, id, &resting) != 0)
+	if (service_scale(r, placeholder, 0, true) != 0 ||
+	    service_volumes_await_rest(r, id, &PK_ERR_INIT) != 0 ||
+	    service_volumes_list(r, id, &resting) != 0 || import_all(job, snapshots, resting) != 0)
 		return r->err.code;
-	return import_all(job, snapshots, resting);
+	job->filled++;
+	return 0;
 }

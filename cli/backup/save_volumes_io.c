@@ -3,12 +3,18 @@
  *
  *     its command in each task ──> copy ──> the command of PADDOCK_BACKUP_FINISH
  *
+ * With PADDOCK_BACKUP_ANY_ONE, the first task in which all three succeed gives the copy for every instance.
  * Any other service is stopped. restic stores no piece twice, so the second copy uploads only what has changed:
  *
  *     copy ──> note the instances at the gateway ──> scale to 0 ──> copy ──> scale back
  */
+#include <unistd.h>
+
+#include "cli/backup/restore_plan.h"
+#include "cli/backup/save_plan.h"
 #include "cli/backup/scheduled_run_io.h"
 #include "cli/backup/service_volumes_io.h"
+#include "cli/tasks/exec_io.h"
 
 /* Replaces the content of `saved` by the snapshots of each instance. */
 static int copy_all(struct scheduled_run *run, const json_t *instances, json_t *saved)
@@ -33,59 +39,103 @@ static int copy_all(struct scheduled_run *run, const json_t *instances, json_t *
 
 /* ---- an app that prepares itself ---- */
 
-static int run_label(struct remote *r, const json_t *app, const char *label)
+static int run_in_task(struct scheduled_run *run, const json_t *listed, const char *command)
 {
-	const char *command = value_text(value_at(app, "labels"), label);
-	const struct cli *own = r->cli;
+	const char *words[] = { "sh", "-c", command };
+	const struct exec_opts opts = { "exec", (char **)words, PK_COUNT(words), -1,
+					STDOUT_FILENO };
+	json_auto_t *task = NULL;
+	int status = task_find_running(run->r, doc_text(listed, "id"), &task);
 
-	DOC_EACH (task, command != NULL ? value_at(app, "tasks") : NULL) {
-		const char *words[] = { doc_text(task.at, "id"), "sh", "-c", command };
-		struct cli exec = *own;
-
-		exec.args = (struct pk_strs){ (char **)words, PK_COUNT(words) };
-		r->cli = &exec;
-		int status = cmd_exec(r);
-		r->cli = own;
-		if (status < 0)
-			return pk_err_wrap(&r->err, "%s", label);
-		if (status > 0)
-			return pk_err_set(&r->err, PK_ESTATE,
-					  "the command of %s has ended with status %d", label,
-					  status);
-	}
-	return 0;
+	if (status == 0)
+		status = exec_run_until(run->r, task, &opts, &run->restic.stop);
+	return status > 0
+		       ? pk_err_set(&run->r->err, PK_ESTATE, "it has ended with status %d", status)
+		       : status;
 }
 
-static int copy_prepared(struct scheduled_run *run, const json_t *app, const json_t *instances,
-			 json_t *saved)
+/* Each task gets the command of FINISH_LABEL, also after a failure in another. */
+static int run_label(struct scheduled_run *run, const json_t *app, const json_t *tasks,
+		     const char *label)
+{
+	const char *command = value_text(value_at(app, "labels"), label);
+	bool cleans_up = strcmp(label, FINISH_LABEL) == 0;
+	struct pk_err failure = PK_ERR_INIT;
+
+	scheduled_run_limit_time(run, cleans_up);
+	DOC_EACH (task, command != NULL ? tasks : NULL)
+		if ((failure.code == 0 || cleans_up) && run_in_task(run, task.at, command) != 0)
+			failure = run->r->err;
+	scheduled_run_lift_limit(run);
+	return failure.code != 0 ? pk_err_set(&run->r->err, failure.code, "the command of %s: %s",
+					      label, failure.text)
+				 : 0;
+}
+
+/* Returns an owned array. The scheduler also lists the ended tasks of instances that hold volumes. */
+static json_t *running_tasks(const json_t *app)
+{
+	json_t *tasks = json_array();
+
+	DOC_EACH (task, value_at(app, "tasks"))
+		if (value_is(task.at, "state", "TASK_RUNNING"))
+			json_array_append(tasks, task.at);
+	return tasks;
+}
+
+static int copy_prepared(struct scheduled_run *run, const json_t *app, const json_t *tasks,
+			 const json_t *instances, json_t *saved)
 {
 	struct remote *r = run->r;
 	json_auto_t *later = NULL;
+	int rc = run_label(run, app, tasks, PREPARE_LABEL);
 
-	if (value_count(app, "tasks") != json_array_size(instances))
-		return pk_err_set(
-			&r->err, PK_ESTATE,
-			PREPARE_LABEL
-			" needs an app, not a pod, with a running task for each instance");
-	int rc = run_label(r, app, PREPARE_LABEL);
 	if (rc == 0)
 		rc = copy_all(run, instances, saved);
 	const struct pk_err failure = r->err;
-	int finished = run_label(r, app, FINISH_LABEL);
+	int finished = run_label(run, app, tasks, FINISH_LABEL);
 
 	if (rc != 0)
 		return pk_err_set(&r->err, rc, "%s", failure.text);
 	if (finished != 0 || service_read(r, doc_text(app, "id"), &later) != 0)
 		return r->err.code;
-	DOC_EACH (task, value_at(app, "tasks"))
-		if (doc_find(value_at(later, "tasks"), "id", doc_text(task.at, "id")) == NULL)
+	json_auto_t *still = running_tasks(later);
+	DOC_EACH (task, tasks)
+		if (doc_find(still, "id", doc_text(task.at, "id")) == NULL)
 			return pk_err_set(&r->err, PK_ESTATE, "a task has ended during the copy");
 	return 0;
 }
 
+static json_t *instance_of(const json_t *task, const json_t *instances)
+{
+	DOC_EACH (each, instances)
+		if (doc_find(value_at(task, "localVolumes"), "persistenceId",
+			     doc_text(service_volume_of(each.at), "id")) != NULL)
+			return each.at;
+	return NULL;
+}
+
+static int copy_any_one(struct scheduled_run *run, const json_t *app, const json_t *tasks,
+			const json_t *instances, json_t *saved)
+{
+	int rc = pk_err_set(&run->r->err, PK_ESTATE, "no running task has a volume");
+
+	for (size_t i = 0; rc != 0 && run->cancellation.code == 0 && i < json_array_size(tasks);
+	     i++) {
+		json_auto_t *task = json_pack("[O]", json_array_get(tasks, i));
+		json_auto_t *instance = json_pack("[O]", instance_of(doc_last(task), instances));
+
+		if (instance != NULL)
+			rc = copy_prepared(run, app, task, instance, saved);
+	}
+	while (rc == 0 && (int64_t)json_array_size(saved) < backup_service_instances(app))
+		json_array_append(saved, doc_last(saved));
+	return rc;
+}
+
 /* ---- a service that is stopped ---- */
 
-/* A service that somebody has scaled or removed meanwhile stays as it is. */
+/* A service that somebody has scaled, removed or begun to restore meanwhile stays as it is. */
 static int start_service(struct remote *r, const char *id, int64_t instances)
 {
 	json_auto_t *service = NULL;
@@ -94,7 +144,8 @@ static int start_service(struct remote *r, const char *id, int64_t instances)
 	if (rc != 0)
 		return rc == PK_ENOENT ? 0 : rc;
 	if (backup_service_instances(service) > 0 ||
-	    value_at(service, "labels.PADDOCK_VOLUMES_KEPT") != NULL)
+	    value_at(service, "labels." KEPT_VOLUMES_LABEL) != NULL ||
+	    value_at(service, "labels." PLACEHOLDER_LABEL) != NULL)
 		return 0;
 	cli_note("starting %s again", id);
 	return service_scale(r, service, instances, true);
@@ -120,7 +171,8 @@ static int copy_at_rest(struct scheduled_run *run, const char *id, json_t *saved
 	json_auto_t *before = NULL, *after = NULL, *instances = NULL;
 	struct remote *r = run->r;
 
-	if (service_read(r, id, &before) != 0 || service_volumes_await_rest(r, id) != 0 ||
+	if (service_read(r, id, &before) != 0 ||
+	    service_volumes_await_rest(r, id, &run->restic.stop) != 0 ||
 	    service_volumes_list(r, id, &instances) != 0 || copy_all(run, instances, saved) != 0 ||
 	    service_read(r, id, &after) != 0)
 		return r->err.code;
@@ -143,10 +195,10 @@ static int copy_stopped(struct scheduled_run *run, const json_t *service, json_t
 		if (r->status == 409 || r->status == 412)
 			pk_err_set(&r->err, rc, "it is being deployed, so it was not stopped");
 	}
-	restic_limit_time(value_int(run->restic.settings, "stopLimitMs"));
+	scheduled_run_limit_time(run, false);
 	if (rc == 0)
 		rc = copy_at_rest(run, id, saved);
-	restic_limit_time(0);
+	scheduled_run_lift_limit(run);
 	const struct pk_err failure = r->err;
 
 	if (scheduled_run_start_services(run) != 0)
@@ -157,48 +209,95 @@ static int copy_stopped(struct scheduled_run *run, const json_t *service, json_t
 
 /* ---- all services ---- */
 
+static struct save_facts facts_of(const json_t *service, const json_t *tasks,
+				  const json_t *instances, int64_t lost_slot)
+{
+	int64_t wanted = backup_service_instances(service);
+
+	return (struct save_facts){
+		.wanted = (size_t)wanted,
+		.with_volumes = json_array_size(instances),
+		.running = json_array_size(tasks),
+		.has_lost = lost_slot < (wanted > 0 ? wanted : INT64_MAX),
+		.has_slots = value_at(service_volume_of(doc_last(instances)), "slot") != NULL,
+		.is_placeholder = value_at(service, "labels." PLACEHOLDER_LABEL) != NULL,
+		.prepares = value_at(service, "labels." PREPARE_LABEL) != NULL,
+		.any_one = value_is(service, "labels." ANY_ONE_LABEL, "true"),
+	};
+}
+
 static int save_service(struct scheduled_run *run, const char *id, json_t *saved)
 {
 	json_auto_t *service = NULL, *instances = NULL;
 	struct remote *r = run->r;
+	int64_t lost_slot;
 
 	cli_note("saving the volumes of %s", id);
-	if (service_read(r, id, &service) != 0 || service_volumes_list(r, id, &instances) != 0)
+	if (service_read(r, id, &service) != 0 || service_volumes_list(r, id, &instances) != 0 ||
+	    service_volumes_first_lost(r, id, &lost_slot) != 0)
 		return r->err.code;
-	if (json_array_size(instances) == 0)
+	json_auto_t *tasks = running_tasks(service);
+	const struct save_facts facts = facts_of(service, tasks, instances, lost_slot);
+
+	switch (save_method_of(&facts, &r->err)) {
+	case SAVE_NOTHING:
 		return 0;
-	if (backup_service_instances(service) == 0)
+	case SAVE_AT_REST:
 		return copy_at_rest(run, id, saved);
-	if ((int64_t)json_array_size(instances) > backup_service_instances(service))
-		return pk_err_set(&r->err, PK_ESTATE,
-				  "it has volumes of more instances than it runs, and could start "
-				  "again on an outdated "
-				  "one: remove those with paddock volume rm");
-	if (value_at(service, "labels." PREPARE_LABEL) != NULL)
-		return copy_prepared(run, service, instances, saved);
-	int rc = copy_all(run, instances, saved);
-	return rc == 0 ? copy_stopped(run, service, saved) : rc;
+	case SAVE_STOPPED:
+		return copy_all(run, instances, saved) == 0 ? copy_stopped(run, service, saved)
+							    : r->err.code;
+	case SAVE_PREPARED:
+		return copy_prepared(run, service, tasks, instances, saved);
+	case SAVE_ONE_PREPARED:
+		return copy_any_one(run, service, tasks, instances, saved);
+	case SAVE_REFUSED:
+		break;
+	}
+	return r->err.code;
 }
 
-int scheduled_run_save_volumes(struct scheduled_run *run)
+static void note_failure(struct scheduled_run *run, const char *id, const struct pk_err *why)
 {
-	struct pk_err first = PK_ERR_INIT;
-	json_auto_t *chosen = backup_state_choose_volumes(
-		run->state, value_at(run->restic.settings, "volumes"), &first);
+	cli_note("the volumes of %s are not saved: %s", id, why->text);
+	json_object_set_new(value_ensure(run->state, "unsaved", json_object()), id,
+			    value_string(why->text));
+}
 
-	DOC_EACH (each, chosen) {
+static void save_those(struct scheduled_run *run, bool that_have_failed)
+{
+	DOC_EACH (each, run->chosen) {
 		const char *id = json_string_value(each.at);
+		const json_t *last = json_object_get(value_at(run->status, "services"), id);
 		json_auto_t *saved = json_array();
 
-		if (save_service(run, id, saved) != 0) {
-			pk_err_wrap(&run->r->err, "the volumes of %s are not saved", id);
-			cli_note("%s", run->r->err.text);
-			first = first.code != 0 ? first : run->r->err;
-		} else if (json_array_size(saved) > 0) {
+		if (run->cancellation.code != 0 ||
+		    (value_at(last, "error") != NULL) != that_have_failed)
+			continue;
+		if (save_service(run, id, saved) != 0)
+			note_failure(run, id, &run->r->err);
+		else if (json_array_size(saved) > 0)
 			json_object_set(value_ensure(run->state, "volumes", json_object()), id,
 					saved);
-		}
 	}
-	run->r->err = first;
-	return first.code;
+}
+
+/* A service that has failed before comes last, because it may use up its time limits again. */
+void scheduled_run_save_volumes(struct scheduled_run *run)
+{
+	const json_t *named = value_at(run->restic.settings, "volumes");
+
+	run->chosen = backup_state_choose_volumes(run->state, named, &PK_ERR_INIT);
+	save_those(run, false);
+	save_those(run, true);
+	DOC_EACH (id, named) {
+		struct pk_err absent = PK_ERR_INIT;
+		json_auto_t *one = json_pack("[O]", id.at);
+
+		json_decref(backup_state_choose_volumes(run->state, one, &absent));
+		if (absent.code == 0)
+			continue;
+		note_failure(run, json_string_value(id.at), &absent);
+		json_array_append(run->chosen, id.at);
+	}
 }

@@ -13,7 +13,10 @@
 #define POLL_MS 1000
 #define BEGIN_MINUTES                                                                              \
 	4 /* the timer of a control machine rings every minute, from two minutes after its start */
-#define ELECTION_MS 60000 /* a run waits so long for a new leader */
+#define DEFER_MS                                                                                   \
+	90000 /* so long, a machine without the repository leaves a due run to the others */
+#define CANCEL_MINUTES 6     /* the claim of a dead machine has expired by then */
+#define ELECTION_MS    60000 /* a run waits so long for a new leader */
 
 static int read_status(struct remote *r, json_t **status)
 {
@@ -49,12 +52,27 @@ static void print_schedule(const json_t *status, const json_t *schedule)
 	pk_buf_release(&text);
 }
 
+static void print_services(const json_t *status)
+{
+	const char *id;
+	json_t *each;
+
+	json_object_foreach (value_at(status, "services"), id, each) {
+		if (value_int(each, "goodAt") != 0)
+			cli_say("saved       %s at %s", id,
+				stamp_time(value_int(each, "goodAt")).text);
+		if (value_at(each, "error") != NULL)
+			cli_say("failed      %s: %s", id, doc_text(each, "error"));
+	}
+}
+
 static void print_status(const json_t *status)
 {
 	if (value_at(status, "schedule") != NULL)
 		print_schedule(status, value_at(status, "schedule"));
 	else
 		cli_say("No backup leaves the cluster: paddock backups schedule sets that up.");
+	print_services(status);
 	if (*doc_text(status, "summary") != '\0')
 		cli_say("%s", doc_text(status, "summary"));
 	DOC_EACH (problem, value_at(status, "problems"))
@@ -152,8 +170,10 @@ int cmd_backups_schedule(struct remote *r)
 	print_schedule(status, value_at(status, "schedule"));
 	cli_say("Keep the passphrase outside the cluster: without it, nobody can restore these "
 		"backups.");
-	cli_say("The repository has not been tried yet. paddock backups run makes the first backup "
-		"now.");
+	if (value_at(status, "schedule.repositoryId") == NULL)
+		cli_say("The repository has not been tried yet. paddock backups run makes the "
+			"first backup "
+			"now.");
 	return 0;
 }
 
@@ -168,12 +188,32 @@ int cmd_backups_unschedule(struct remote *r)
 
 /* ---- running ---- */
 
-/* A directory is never made: if it is missing, its disk is not mounted or belongs to another machine. */
-static bool has_repository(const json_t *status)
+struct machine_name {
+	char text[HOST_NAME_MAX + 1];
+};
+
+static struct machine_name own_name(void)
+{
+	struct machine_name name = { "unnamed" };
+
+	pk_ignore(gethostname(name.text, sizeof(name.text)), "the name is only shown");
+	return name;
+}
+
+/*
+ * A directory is never made: if it is missing, its disk is not mounted or belongs to another machine. A machine that
+ * has only the empty mount point takes the run if no other does, so that the status names the cause.
+ */
+static bool may_take_run(const json_t *status)
 {
 	const char *name = doc_text(status, "schedule.repository");
+	bool needs_config = value_at(status, "schedule.repositoryId") != NULL &&
+			    net_wall_ms() < value_int(status, "nextAt") + DEFER_MS;
+	char *path = pk_asprintf("%s%s", name, needs_config ? "/config" : "");
+	bool may = *name != '/' || access(path, F_OK) == 0;
 
-	return *name != '/' || access(name, F_OK) == 0;
+	free(path);
+	return may;
 }
 
 static int run_what_is_due(struct remote *r, const char *machine, const json_t *status)
@@ -186,8 +226,8 @@ static int run_what_is_due(struct remote *r, const char *machine, const json_t *
 		cli_note("%s", r->err.text);
 	/* Any machine can start the services that a dead one has stopped. */
 	if (value_flag(status, "due") &&
-	    (has_repository(status) || value_count(status, "stopped") > 0))
-		rc = scheduled_run_make(r, machine);
+	    (value_count(status, "stopped") > 0 || may_take_run(status)))
+		rc = scheduled_run_make(r, machine, status);
 	if (rc != 0 && rc != PK_EEXIST)
 		return rc;
 	return daily_failed ? CLI_FAILED : CLI_OK;
@@ -226,22 +266,52 @@ static int await_run(struct remote *r, int64_t last_number)
 			  BEGIN_MINUTES);
 }
 
+int cmd_backups_cancel(struct remote *r)
+{
+	int rc = backup_send(r, "POST", BACKUPS_ROUTE "/cancel", NULL, NULL);
+
+	if (rc != 0)
+		return rc == PK_ENOENT
+			       ? pk_err_set(&r->err, rc,
+					    "this gateway cannot cancel backups: upgrade it")
+			       : rc;
+	for (int64_t ms = 0; ms < CANCEL_MINUTES * 60000LL; ms += POLL_MS) {
+		json_auto_t *status = NULL;
+
+		if (read_status(r, &status) != 0)
+			return r->err.code;
+		if (!value_flag(status, "running") || !value_flag(status, "run.cancelled")) {
+			cli_progress_end();
+			if (value_flag(status, "running"))
+				cli_say("That backup has ended, and the next one has begun.");
+			else if (value_count(status, "stopped") == 0 ||
+				 (rc = scheduled_run_clean_up(r, own_name().text)) == 0)
+				cli_say("No backup is running. The schedule stays.");
+			return rc;
+		}
+		cli_progress("waiting for %s to end the backup", doc_text(status, "run.machine"));
+		local_pause(r->loop, POLL_MS);
+	}
+	return pk_err_set(
+		&r->err, PK_ESTATE,
+		"the backup still runs. It may wait for a " FINISH_LABEL
+		". On a machine with version 0.2, run systemctl stop paddock-node-backups");
+}
+
 int cmd_backups_run(struct remote *r)
 {
 	json_auto_t *status = NULL, *request = NULL;
-	char machine[HOST_NAME_MAX + 1] = "unnamed";
 
-	pk_ignore(gethostname(machine, sizeof(machine)), "the name is only shown");
 	if (read_status(r, &status) != 0)
 		return r->err.code;
 	r->timeout_ms = MAX(r->timeout_ms, ELECTION_MS);
 	if (r->cli->set.backup_due)
-		return run_what_is_due(r, machine, status);
+		return run_what_is_due(r, own_name().text, status);
 	if (backup_send(r, "POST", BACKUPS_ROUTE "/request", NULL, &request) != 0)
 		return r->err.code;
 	if (r->cli->set.backup_here ||
 	    r->context.gateways.count == 0) /* a local cluster has no timer */
-		return scheduled_run_make(r, machine);
+		return scheduled_run_make(r, own_name().text, status);
 	int rc = await_run(r, value_int(request, "number"));
 	cli_progress_end();
 	if (rc == 0)

@@ -1,6 +1,47 @@
 #include "cli/backup/scheduled_run_io.h"
 
-#define RENEW_MS 60000 /* a claim lasts five times as long */
+#include <signal.h>
+
+#define RENEW_MS  10000 /* the shortest claim lasts four times as long */
+#define CANCELLED "it was cancelled"
+
+/* ---- ending early ---- */
+
+static void cancel(struct scheduled_run *run, const char *why)
+{
+	if (run->cancellation.code != 0)
+		return;
+	pk_err_set(&run->cancellation, PK_ECLOSED, "%s", why);
+	run->restic.stop = run->cancellation;
+}
+
+static void on_signal(void *owner, int signum)
+{
+	pk_ignore(signum, "all mean the same");
+	cancel(owner, "a signal has interrupted it");
+}
+
+static void on_limit(void *owner)
+{
+	struct scheduled_run *run = owner;
+
+	pk_err_set(&run->restic.stop, PK_ELIMIT, "it took longer than --stop-limit");
+}
+
+void scheduled_run_limit_time(struct scheduled_run *run, bool cleans_up)
+{
+	if (cleans_up)
+		run->restic.stop = PK_ERR_INIT;
+	net_timer_start(run->limit, value_int(run->restic.settings, "stopLimitMs"), 0);
+}
+
+void scheduled_run_lift_limit(struct scheduled_run *run)
+{
+	net_timer_stop(run->limit);
+	run->restic.stop = run->cancellation;
+}
+
+/* ---- reports ---- */
 
 static json_t *report_new(const struct scheduled_run *run)
 {
@@ -15,10 +56,39 @@ int scheduled_run_report(struct scheduled_run *run)
 	return backup_send(run->r, "POST", BACKUPS_ROUTE "/report", report, NULL);
 }
 
+/* Takes `members`. An older gateway lacks the route. */
+static int report_progress(struct scheduled_run *run, json_t *members)
+{
+	json_auto_t *report = report_new(run);
+
+	json_object_update_new(report, members);
+	int rc = backup_send(run->r, "POST", BACKUPS_ROUTE "/progress", report, NULL);
+	return rc == PK_ENOENT ? scheduled_run_report(run) : rc;
+}
+
+static int report_services(struct scheduled_run *run)
+{
+	json_t *saved = json_array(), *snapshots;
+	const char *id;
+
+	json_object_foreach (value_at(run->state, "volumes"), id, snapshots)
+		json_array_append_new(saved, json_string(id));
+	return report_progress(run, json_pack("{so sO*}", "saved", saved, "failed",
+					      value_at(run->state, "unsaved")));
+}
+
 static void on_renewed(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
+	struct scheduled_run *run = owner;
+	json_auto_t *answer = a != NULL ? value_parse(a->body, NULL) : NULL;
+
 	pk_ignore(err, "the next renewal asks another gateway");
-	((struct scheduled_run *)owner)->gateway_failures += a == NULL || a->status >= 500;
+	if (a == NULL || a->status >= 500)
+		run->gateway_failures++;
+	else if (a->status == 409)
+		cancel(run, "another machine has taken over");
+	else if (value_flag(answer, "cancelled"))
+		cancel(run, CANCELLED);
 }
 
 /* The timer rings while other requests are under way, so the renewal has a connection of its own. */
@@ -38,35 +108,86 @@ static void renew(void *owner)
 	const struct net_http_ask ask = { .method = "POST",
 					  .target = BACKUPS_ROUTE "/report",
 					  .body = pk_buf_bytes(&body),
-					  .timeout_ms = RENEW_MS / 2 };
+					  .timeout_ms = RENEW_MS - 1000 };
 	api_client_call(&run->renewals, ask, "application/json", &ops, run);
 	pk_buf_release(&body);
 }
 
-/* Earlier backups are deleted only after a complete one, and only while no other run can be writing. */
+/* ---- the steps ---- */
+
+/* A schedule of version 0.2 knows no id, but it knows whether a backup has succeeded. */
+static int open_repository(struct scheduled_run *run)
+{
+	bool is_new = value_at(run->restic.settings, "repositoryId") == NULL &&
+		      value_int(run->status, "goodAt") == 0;
+	json_auto_t *id = NULL;
+	int rc = repository_open(&run->restic, is_new, &id);
+
+	return rc == 0 ? report_progress(run, json_pack("{sO}", "repositoryId", id)) : rc;
+}
+
+/* The report proves that no other run can be writing. */
+static int delete_earlier(struct scheduled_run *run, bool may_be_full)
+{
+	int rc = scheduled_run_report(run);
+
+	return rc == 0 ? repository_apply_retention(&run->restic, doc_text(run->state, "cluster"),
+						    may_be_full)
+		       : rc;
+}
+
+static int fail_for_unsaved(struct scheduled_run *run)
+{
+	json_t *unsaved = value_at(run->state, "unsaved");
+	void *first = json_object_iter(unsaved);
+
+	return pk_err_set(&run->r->err, PK_EIO,
+			  "the backup is partial, because the volumes of %s%s are not saved: %s",
+			  json_object_iter_key(first),
+			  json_object_size(unsaved) > 1 ? " and others" : "",
+			  json_string_value(json_object_iter_value(first)));
+}
+
+static int conclude(struct scheduled_run *run, bool was_damaged)
+{
+	struct pk_err *err = &run->r->err;
+	int rc = report_services(run) == 0 ? delete_earlier(run, false) : err->code;
+
+	if (rc != 0 && was_damaged)
+		pk_err_set(err, PK_ECORRUPT,
+			   "the new backup is whole, but the repository has lost data of earlier "
+			   "ones, "
+			   "and frees no space while it has them: check its disk, and schedule a "
+			   "new repository");
+	else if (rc != 0)
+		pk_err_wrap(err, "it is saved, but earlier ones were not deleted");
+	else if (was_damaged)
+		cli_note("The repository had lost data. It is whole again, but check its disk.");
+	if (value_count(run->state, "unsaved") == 0)
+		return rc;
+	if (rc != 0)
+		cli_note("%s", err->text);
+	return fail_for_unsaved(run);
+}
+
 static int take_steps(struct scheduled_run *run)
 {
-	const json_t *schedule = run->restic.settings;
 	struct remote *r = run->r;
+	bool was_damaged;
 
-	if (scheduled_run_start_services(run) != 0 || repository_prepare(&run->restic) != 0 ||
-	    backup_state_take(r, value_flag(schedule, "znodes"), &run->state) != 0)
+	if (scheduled_run_start_services(run) != 0 || open_repository(run) != 0 ||
+	    backup_state_take(r, value_flag(run->restic.settings, "znodes"), &run->state) != 0)
 		return r->err.code;
-	bool complete = scheduled_run_save_volumes(run) == 0;
-	const struct pk_err of_volumes = r->err;
-
+	/* The last run may have failed for lack of room. */
+	if (value_at(run->status, "run.error") != NULL && delete_earlier(run, true) != 0)
+		cli_note("no room was freed beforehand: %s", r->err.text);
+	if (repository_repair(&run->restic, &was_damaged) != 0)
+		return r->err.code;
+	scheduled_run_save_volumes(run);
 	if (scheduled_run_report(run) != 0 ||
-	    repository_save_state(&run->restic, run->state, complete) != 0)
+	    repository_save_state(&run->restic, run->state, run->chosen) != 0)
 		return r->err.code;
-	if (!complete) {
-		r->err = of_volumes;
-		return r->err.code;
-	}
-	if (scheduled_run_report(run) != 0 ||
-	    repository_apply_retention(&run->restic, doc_text(run->state, "cluster"),
-				       value_at(schedule, "keep")) != 0)
-		return pk_err_wrap(&r->err, "it is saved, but earlier ones were not deleted");
-	return 0;
+	return conclude(run, was_damaged);
 }
 
 static int report_end(struct scheduled_run *run, int rc)
@@ -88,24 +209,59 @@ static int report_end(struct scheduled_run *run, int rc)
 	return reported;
 }
 
-int scheduled_run_make(struct remote *r, const char *machine)
+static int claim(struct scheduled_run *run, const char *machine)
 {
-	json_auto_t *request = json_pack("{so}", "machine", value_string(machine)), *claim = NULL;
+	json_auto_t *request = json_pack("{so}", "machine", value_string(machine));
+	struct remote *r = run->r;
 
-	if (backup_send(r, "POST", BACKUPS_ROUTE "/claim", request, &claim) != 0)
+	if (backup_send(r, "POST", BACKUPS_ROUTE "/claim", request, &run->claim) != 0) {
+		json_decref(run->claim);
 		return r->status == 409 ? PK_EEXIST : r->err.code;
-	struct scheduled_run run = { .r = r,
-				     .restic = { r, value_at(claim, "schedule") },
-				     .claim = claim,
-				     .stopped = value_ensure(claim, "stopped", json_object()) };
+	}
+	run->restic = (struct restic){ .r = r, .settings = value_at(run->claim, "schedule") };
+	run->stopped = value_ensure(run->claim, "stopped", json_object());
+	return 0;
+}
+
+int scheduled_run_clean_up(struct remote *r, const char *machine)
+{
+	struct scheduled_run run = { .r = r };
+	int rc = claim(&run, machine);
+
+	if (rc != 0)
+		return rc;
+	rc = scheduled_run_start_services(&run);
+	pk_ignore(report_end(&run, rc != 0 ? rc : pk_err_set(&r->err, PK_ECLOSED, CANCELLED)),
+		  "it returns the error that it has got");
+	json_decref(run.claim);
+	return rc;
+}
+
+/* Signals do not end the process, so that it can start the services that it has stopped. */
+int scheduled_run_make(struct remote *r, const char *machine, const json_t *status)
+{
+	static const int watched[] = { SIGINT, SIGTERM, SIGHUP };
+	struct net_signal *signals[PK_COUNT(watched)];
+	struct scheduled_run run = { .r = r, .status = status };
+	int rc = claim(&run, machine);
+
+	if (rc != 0)
+		return rc;
 	struct net_timer *renewal = net_timer_new(r->loop, renew, &run);
 
-	restic_catch_signals();
+	run.limit = net_timer_new(r->loop, on_limit, &run);
+	for (size_t i = 0; i < PK_COUNT(watched); i++)
+		signals[i] = net_signal_on(r->loop, watched[i], on_signal, &run, &r->err);
 	net_timer_start(renewal, RENEW_MS, RENEW_MS);
-	int rc = take_steps(&run);
+	rc = take_steps(&run);
 	net_timer_free(renewal);
+	net_timer_free(run.limit);
 	api_client_close(&run.renewals);
 	rc = report_end(&run, rc);
+	for (size_t i = 0; i < PK_COUNT(watched); i++)
+		net_signal_free(signals[i]);
+	json_decref(run.claim);
+	json_decref(run.chosen);
 	json_decref(run.state);
 	return rc;
 }

@@ -11,11 +11,17 @@
 
 #define PREPARE_LABEL "PADDOCK_BACKUP_PREPARE"
 #define FINISH_LABEL  "PADDOCK_BACKUP_FINISH"
+#define ANY_ONE_LABEL "PADDOCK_BACKUP_ANY_ONE"
 
 struct scheduled_run {
 	struct remote *r;
 	struct restic restic; /* its settings are the schedule */
+	const json_t *status; /* of the gateway, before the claim */
 	json_t *claim;
+	json_t *chosen; /* owned: an array with the ids of the services whose volumes are wanted */
+	struct pk_err
+		cancellation; /* set by a signal, paddock backups cancel, or the loss of the claim */
+	struct net_timer *limit;
 	json_t *stopped; /* id -> instances */
 	json_t *state;   /* owned */
 	struct api_client renewals;
@@ -23,14 +29,21 @@ struct scheduled_run {
 };
 
 /* Claims the run that is due, makes it, and reports it. PK_EEXIST: it is not due, or another machine has it. */
-PK_CHECKED int scheduled_run_make(struct remote *r, const char *machine);
+PK_CHECKED int scheduled_run_make(struct remote *r, const char *machine, const json_t *status);
+/* Starts the services that a dead run has left stopped, and saves nothing. */
+PK_CHECKED int scheduled_run_clean_up(struct remote *r, const char *machine);
+/* Begins a step for which run->restic.stop is set after --stop-limit. A cancellation so far does not end a step that
+ * `cleans_up`. */
+void scheduled_run_limit_time(struct scheduled_run *run, bool cleans_up);
+void scheduled_run_lift_limit(struct scheduled_run *run);
 /* Stores run->stopped at the gateway. It fails if another machine has taken over. */
 PK_CHECKED int scheduled_run_report(struct scheduled_run *run);
 
 /* save_volumes_io.c */
 
-/* Saves the volumes that the schedule chooses, and names them in the state. A failure does not stop the others. */
-PK_CHECKED int scheduled_run_save_volumes(struct scheduled_run *run);
+/* Saves the volumes that the schedule chooses, and names them in the state. A service that fails gets its reason
+ * in the state's "unsaved", and does not stop the others. */
+void scheduled_run_save_volumes(struct scheduled_run *run);
 /* Starts the services of run->stopped. */
 PK_CHECKED int scheduled_run_start_services(struct scheduled_run *run);
 

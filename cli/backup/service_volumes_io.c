@@ -1,12 +1,12 @@
 #include "cli/backup/service_volumes_io.h"
 
 #include "base/mem.h"
-#include "cli/backup/restic_io.h"
 #include "cli/local/local_io.h"
+#include "cli/tasks/task_io.h"
 
 #define STOP_MINUTES 15
 
-/* Numbered instances are listed in order, so that a restore gives each number its own data. */
+/* Instances are listed in order, so that a restore gives each one its own data. */
 static void insert_by_number(json_t *instances, json_t *numbers, json_t *volumes, int64_t number)
 {
 	size_t at = json_array_size(numbers);
@@ -15,6 +15,52 @@ static void insert_by_number(json_t *instances, json_t *numbers, json_t *volumes
 		at--;
 	json_array_insert_new(numbers, at, json_integer(number));
 	json_array_insert(instances, at, volumes);
+}
+
+static bool is_usable(const json_t *volume)
+{
+	return !value_is(volume, "state", "lost") && !value_is(volume, "state", "set aside");
+}
+
+int service_volumes_owners(struct remote *r, struct pk_strs *ids)
+{
+	json_auto_t *answer = NULL;
+	int rc = backup_send(r, "GET", "/marathon/v2/volumes", NULL, &answer);
+
+	DOC_EACH (each, value_at(answer, "persistent"))
+		if (is_usable(each.at))
+			pk_strs_add(ids, pk_bytes_str(doc_text(each.at, "owner")));
+	return rc == PK_ENOENT ? 0 : rc; /* an older scheduler lacks the route */
+}
+
+int service_volumes_first_lost(struct remote *r, const char *id, int64_t *slot)
+{
+	json_auto_t *answer = NULL;
+	int rc = backup_send(r, "GET", "/marathon/v2/volumes", NULL, &answer);
+
+	*slot = INT64_MAX;
+	DOC_EACH (each, value_at(answer, "persistent"))
+		if (value_is(each.at, "owner", id) && value_is(each.at, "state", "lost") &&
+		    value_int(each.at, "slot") < *slot)
+			*slot = value_int(each.at, "slot");
+	return rc;
+}
+
+const json_t *service_volume_of(json_t *instance)
+{
+	return json_object_iter_value(json_object_iter(instance));
+}
+
+bool service_volume_exists(struct remote *r, const json_t *volume)
+{
+	json_auto_t *agent = NULL, *list = NULL;
+	struct peer peer;
+
+	return agent_by_id(r, doc_text(volume, "agent_id"), &agent) == 0 &&
+	       agent_address(r, agent, &peer) == 0 &&
+	       remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
+			  &list) == 0 &&
+	       doc_find(value_at(list, "volumes"), "id", doc_text(volume, "id")) != NULL;
 }
 
 int service_volumes_list(struct remote *r, const char *id, json_t **instances)
@@ -28,18 +74,22 @@ int service_volumes_list(struct remote *r, const char *id, json_t **instances)
 				  "the scheduler does not list its volumes: upgrade it");
 	*instances = json_array();
 	DOC_EACH (each, value_at(answer, "persistent")) {
-		if (!value_is(each.at, "owner", id))
+		if (!value_is(each.at, "owner", id) || !is_usable(each.at))
 			continue;
 		json_t *volumes = value_ensure(by_instance, doc_text(each.at, "instance"),
 					       json_object());
 
 		if (json_object_size(volumes) == 0)
 			insert_by_number(*instances, numbers, volumes,
-					 value_int(each.at, "number"));
+					 value_int(each.at, value_at(each.at, "slot") != NULL
+								    ? "slot"
+								    : "number"));
 		json_object_set_new(volumes, doc_text(each.at, "path"),
-				    json_pack("{ss ss ss ss}", "id", doc_text(each.at, "id"),
+				    json_pack("{ss ss ss ss ss sO*}", "id", doc_text(each.at, "id"),
 					      "name", id, "agent_id", doc_text(each.at, "agentId"),
-					      "state", doc_text(each.at, "state")));
+					      "state", doc_text(each.at, "state"), "node",
+					      doc_text(each.at, "host"), "slot",
+					      value_at(each.at, "slot")));
 	}
 	return 0;
 }
@@ -57,14 +107,16 @@ bool service_volumes_are_used(const json_t *instances)
 	return false;
 }
 
-int service_volumes_await_rest(struct remote *r, const char *id)
+int service_volumes_await_rest(struct remote *r, const char *id, const struct pk_err *stop)
 {
 	int64_t end_ms = net_now_ms(r->loop) + STOP_MINUTES * 60000LL;
 
 	for (; net_now_ms(r->loop) < end_ms; local_pause(r->loop, SERVICE_POLL_MS)) {
 		json_auto_t *instances = NULL;
 
-		if (restic_check_signals(r) != 0 || service_volumes_list(r, id, &instances) != 0)
+		if (stop->code != 0)
+			return pk_err_set(&r->err, stop->code, "%s", stop->text);
+		if (service_volumes_list(r, id, &instances) != 0)
 			return r->err.code;
 		if (!service_volumes_are_used(instances))
 			return 0;

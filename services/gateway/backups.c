@@ -46,6 +46,13 @@ static const struct schema_field report_fields[] = {
 	{ "error", .type = SCHEMA_TEXT },
 	{ 0 },
 };
+static const struct schema_field progress_fields[] = {
+	{ "number", .type = SCHEMA_INT, .required = true },
+	{ "repositoryId", .type = SCHEMA_TEXT },
+	{ "saved", .type = SCHEMA_TEXT, .shape = SCHEMA_LIST },
+	{ "failed", .type = SCHEMA_TEXT, .shape = SCHEMA_MAP },
+	{ 0 },
+};
 /* clang-format on */
 
 /* ---- when a run is due ---- */
@@ -74,7 +81,8 @@ static int64_t next_at(const json_t *d, int64_t now_ms)
 
 	if (value_at(d, "requestedAt") != NULL || value_count(d, "stopped") > 0)
 		return MIN(MAX(value_int(d, "requestedAt"), began), now_ms);
-	if (failure_of(d, now_ms) != NULL && !value_flag(d, "run.hasStopped"))
+	if (failure_of(d, now_ms) != NULL && !value_flag(d, "run.hasStopped") &&
+	    !value_flag(d, "run.cancelled"))
 		return MIN(next, last + BACKUPS_RETRY_MS);
 	return next;
 }
@@ -96,8 +104,12 @@ static const char *set_schedule(json_t *d, json_t *body, int64_t now_ms)
 {
 	if (!value_is(d, "schedule.repository", value_text(body, "repository"))) {
 		if (is_running(d, now_ms))
-			return "a backup to the present repository is running: wait for its end";
+			return "a backup to the present repository is running: wait for its end, "
+			       "or run paddock backups cancel";
 		json_object_del(d, "goodAt");
+		json_object_del(d, "services");
+	} else {
+		json_object_set(body, "repositoryId", value_at(d, "schedule.repositoryId"));
 	}
 	set_time(body, "since", now_ms);
 	json_object_set(d, "schedule", body);
@@ -108,7 +120,9 @@ static const char *unset_schedule(json_t *d, json_t *body, int64_t now_ms)
 {
 	pk_ignore(body, "the request has none");
 	if (is_running(d, now_ms) || value_count(d, "stopped") > 0)
-		return "a backup is running, or has yet to start a service again: wait for its end";
+		return "a backup is running, or has yet to start a service again: wait for its "
+		       "end, or run paddock backups cancel";
+	json_object_del(d, "services");
 	json_object_del(d, "schedule");
 	json_object_del(d, "requestedAt");
 	json_object_del(d, "goodAt");
@@ -143,17 +157,32 @@ static const char *claim_run(json_t *d, json_t *body, int64_t now_ms)
 	return NULL;
 }
 
+#define NOT_CLAIMED "this backup has ended, or another machine has taken over"
+
+static bool has_claim(const json_t *d, const json_t *body)
+{
+	return value_int(d, "run.number") == value_int(body, "number") &&
+	       value_int(d, "run.leaseUntil") != 0;
+}
+
+/* A stopped service stays down until the claim of a dead machine has expired. */
+static int64_t lease_ms(const json_t *d)
+{
+	return value_count(d, "stopped") > 0 && value_flag(d, "run.renewsOften")
+		       ? BACKUPS_STOP_LEASE_MS
+		       : BACKUPS_LEASE_MS;
+}
+
 static const char *report_run(json_t *d, json_t *body, int64_t now_ms)
 {
 	json_t *run = value_at(d, "run");
 	bool ended = value_flag(body, "ended");
 
-	if (value_int(run, "number") != value_int(body, "number") ||
-	    value_int(run, "leaseUntil") == 0)
-		return "this backup has ended, or another machine has taken over";
-	set_time(run, "leaseUntil", ended ? 0 : now_ms + BACKUPS_LEASE_MS);
+	if (!has_claim(d, body))
+		return NOT_CLAIMED;
 	if (value_at(body, "stopped") != NULL)
 		json_object_set(d, "stopped", value_at(body, "stopped"));
+	set_time(run, "leaseUntil", ended ? 0 : now_ms + lease_ms(d));
 	if (value_count(body, "stopped") > 0)
 		json_object_set_new(run, "hasStopped", json_true());
 	if (value_at(body, "error") != NULL) {
@@ -161,7 +190,57 @@ static const char *report_run(json_t *d, json_t *body, int64_t now_ms)
 	} else if (ended) {
 		json_object_del(run, "error");
 		set_time(d, "goodAt", value_int(run, "beganAt"));
+		if (!value_flag(run, "renewsOften")) /* an older machine names no services */
+			json_object_del(d, "services");
 	}
+	return NULL;
+}
+
+static void add_service(json_t *all, const char *id, int64_t good_at, json_t *error)
+{
+	if (json_object_size(all) < BACKUPS_SERVICES_MAX)
+		json_object_set_new(
+			all, id,
+			json_pack("{sI sO*}", "goodAt", (json_int_t)good_at, "error", error));
+}
+
+static void set_services(json_t *d, const json_t *body)
+{
+	json_t *all = json_object(), *each;
+	const char *id;
+	size_t i;
+
+	json_object_foreach (value_at(body, "failed"), id, each)
+		add_service(all, id,
+			    value_int(json_object_get(value_at(d, "services"), id), "goodAt"),
+			    each);
+	json_array_foreach (value_at(body, "saved"), i, each)
+		add_service(all, json_string_value(each), value_int(d, "run.beganAt"), NULL);
+	json_object_set_new(d, "services", all);
+}
+
+static const char *report_progress(json_t *d, json_t *body, int64_t now_ms)
+{
+	if (!has_claim(d, body))
+		return NOT_CLAIMED;
+	json_object_set_new(value_at(d, "run"), "renewsOften", json_true());
+	set_time(value_at(d, "run"), "leaseUntil", now_ms + lease_ms(d));
+	/* A run whose claim has expired may have opened the repository of an earlier schedule. */
+	if (value_at(d, "schedule.repositoryId") == NULL &&
+	    value_int(d, "schedule.since") <= value_int(d, "run.beganAt"))
+		json_object_set(value_at(d, "schedule"), "repositoryId",
+				value_at(body, "repositoryId"));
+	if (value_at(body, "saved") != NULL)
+		set_services(d, body);
+	return NULL;
+}
+
+static const char *cancel_run(json_t *d, json_t *body, int64_t now_ms)
+{
+	pk_ignore(body, "the request has none");
+	json_object_del(d, "requestedAt");
+	if (is_running(d, now_ms))
+		json_object_set_new(value_at(d, "run"), "cancelled", json_true());
 	return NULL;
 }
 
@@ -198,6 +277,8 @@ json_t *backups_change(json_t *document, enum backups_change change, const json_
 		[BACKUPS_CLAIM] = { machine_fields, claim_run },
 		[BACKUPS_REPORT] = { report_fields, report_run },
 		[BACKUPS_DAILY] = { machine_fields, report_daily },
+		[BACKUPS_PROGRESS] = { progress_fields, report_progress },
+		[BACKUPS_CANCEL] = { NULL, cancel_run },
 	};
 	struct faults f = { .strict = true };
 	json_auto_t *checked = changes[change].fields != NULL
@@ -215,8 +296,10 @@ json_t *backups_change(json_t *document, enum backups_change change, const json_
 	faults_release(&f);
 	if (rc != 0)
 		return NULL;
-	return json_pack("{sI sO* sO*}", "number", (json_int_t)value_int(document, "run.number"),
-			 "stopped", value_at(document, "stopped"), "schedule",
+	return json_pack("{sI sO* sO* sO*}", "number",
+			 (json_int_t)value_int(document, "run.number"), "cancelled",
+			 value_at(document, "run.cancelled"), "stopped",
+			 value_at(document, "stopped"), "schedule",
 			 change == BACKUPS_CLAIM ? value_at(document, "schedule") : NULL);
 }
 
@@ -244,11 +327,12 @@ static void judge_schedule(const json_t *d, int64_t now_ms, json_t *problems)
 		json_array_append_new(problems, json_sprintf("The scheduled backup has failed: %s. "
 							     "paddock backups run tries it again.",
 							     failure));
-	else if (is_running(d, now_ms) && took_ms > DAY_MS)
-		json_array_append_new(
-			problems,
-			json_sprintf("The scheduled backup on %s has been running for %s.",
-				     value_str(d, "run.machine"), trouble_span(took_ms).text));
+	else if (is_running(d, now_ms) && took_ms > MIN(DAY_MS, value_int(d, "schedule.everyMs")))
+		json_array_append_new(problems,
+				      json_sprintf("The scheduled backup on %s has been running "
+						   "for %s. paddock backups cancel ends it.",
+						   value_str(d, "run.machine"),
+						   trouble_span(took_ms).text));
 	else if (!is_running(d, now_ms) && late_ms > LATE_MS)
 		json_array_append_new(
 			problems,
@@ -258,8 +342,36 @@ static void judge_schedule(const json_t *d, int64_t now_ms, json_t *problems)
 				     value_str(d, "schedule.repository")));
 	json_object_foreach (is_running(d, now_ms) ? NULL : value_at(d, "stopped"), id, instances)
 		json_array_append_new(
-			problems, json_sprintf("A backup has left %s stopped. It had %d instances.",
+			problems, json_sprintf("A backup has left %s stopped. It had %d instances. "
+					       "A control machine starts it within minutes, and "
+					       "paddock backups cancel does so now.",
 					       id, (int)json_integer_value(instances)));
+}
+
+/* The run's own error has the reason of the first failure. */
+static void describe_services(const json_t *d, int64_t now_ms, struct pk_buf *out)
+{
+	const char *id;
+	json_t *each;
+
+	json_object_foreach (value_at(d, "run.error") != NULL ? value_at(d, "services") : NULL, id,
+			     each) {
+		int64_t good_at = value_int(each, "goodAt");
+
+		if (value_at(each, "error") != NULL && good_at != 0)
+			pk_buf_printf(out, " The volumes of %s were last saved %s ago.", id,
+				      trouble_span(MAX(now_ms - good_at, 0)).text);
+	}
+}
+
+static void describe_stops(const json_t *d, struct pk_buf *out)
+{
+	json_t *instances;
+	const char *id;
+
+	json_object_foreach (value_at(d, "stopped"), id, instances)
+		pk_buf_printf(out, " The backup on %s has stopped %s for its copy.",
+			      value_str(d, "run.machine"), id);
 }
 
 static void judge_daily(const json_t *d, int64_t now_ms, json_t *problems)
@@ -303,6 +415,8 @@ json_t *backups_status(const json_t *document, int daily_kept, int64_t now_ms)
 		set_time(status, "nextAt", next_at(document, now_ms));
 		judge_schedule(document, now_ms, problems);
 		describe_age("scheduled", value_int(document, "goodAt"), now_ms, &summary);
+		describe_services(document, now_ms, &summary);
+		describe_stops(document, &summary);
 	}
 	if (daily_kept > 0) {
 		judge_daily(document, now_ms, problems);

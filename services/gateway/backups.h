@@ -4,10 +4,12 @@
  * The gateway makes no backup. A timer on each control machine runs `paddock backups run --due`, which claims the
  * run, renews its claim, and reports the end. All of that is one document, with times in ms since 1970:
  *
- *     schedule       the body of the last BACKUPS_SET, and `since`
+ *     schedule       the body of the last BACKUPS_SET, `since`, and `repositoryId` once a run has opened the repository
  *     requestedAt    when a person last asked for a run
- *     run            {number, machine, beganAt, leaseUntil, error, hasStopped}; leaseUntil is 0 once it has ended
+ *     run            {number, machine, beganAt, leaseUntil, error, hasStopped, cancelled, renewsOften};
+ *                    leaseUntil is 0 once it has ended
  *     goodAt         when the last run began that ended well
+ *     services       id -> {goodAt, error}: when its volumes were last saved, and why the last attempt has failed
  *     stopped        id -> instances: the services that a run has stopped. If it dies, the next run starts them.
  *     daily          machine -> {at, goodAt, error}: the copies that control machines keep for themselves
  */
@@ -16,17 +18,22 @@
 
 #include "api/value.h"
 
-#define BACKUPS_LEASE_MS     (5 * 60000LL)
-#define BACKUPS_RETRY_MS     3600000LL /* after a failed run that has stopped no service */
-#define BACKUPS_MACHINES_MAX 64
+#define BACKUPS_LEASE_MS      (5 * 60000LL)
+#define BACKUPS_RETRY_MS      3600000LL /* after a failed run that has stopped no service */
+#define BACKUPS_STOP_LEASE_MS 40000LL   /* while a run that renews often has stopped a service */
+#define BACKUPS_SERVICES_MAX  500
+#define BACKUPS_MACHINES_MAX  64
 
 enum backups_change {
 	BACKUPS_SET, /* {repository, passphrase, everyMs, offsetMs, keep, volumes, znodes, stopLimitMs, s3} */
 	BACKUPS_UNSET,
 	BACKUPS_REQUEST,
 	BACKUPS_CLAIM,  /* {machine}; answers {number, schedule, stopped} */
-	BACKUPS_REPORT, /* {number, stopped, ended, error} */
+	BACKUPS_REPORT, /* {number, stopped, ended, error}; answers {cancelled} */
 	BACKUPS_DAILY,  /* {machine, error} */
+	/* {number, repositoryId, saved: [ID], failed: {ID: error}}. The run promises to renew its claim every 10 s. */
+	BACKUPS_PROGRESS,
+	BACKUPS_CANCEL,
 	BACKUPS_CHANGES
 };
 

@@ -104,6 +104,8 @@ static const struct route routes[] = {
 	CHANGE("POST", "/request", BACKUPS_REQUEST, "Makes the scheduled backup due now."),
 	CHANGE("POST", "/claim", BACKUPS_CLAIM, "Begins the backup that is due, and returns the schedule with its secrets."),
 	CHANGE("POST", "/report", BACKUPS_REPORT, "Reports that the claimed backup goes on, or how it has ended."),
+	CHANGE("POST", "/progress", BACKUPS_PROGRESS, "Reports the repository of the claimed backup, or which services it has saved."),
+	CHANGE("POST", "/cancel", BACKUPS_CANCEL, "Asks the running backup to end."),
 	CHANGE("POST", "/daily", BACKUPS_DAILY, "Reports the daily backup of a control machine."),
 };
 /* clang-format on */

@@ -7,7 +7,9 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from lab import released
 from lab.basics import BUILD, need, wait_for
+from lab.disks import new_disk
 from lab.scenarios import expect, run, scenario
 from lab.secure import SecureCluster
 
@@ -107,6 +109,157 @@ def failures_are_told_and_delete_nothing() -> None:
         expect("backups, and restic's snapshots", (states(), len(os.listdir(f"{repository}/snapshots"))), ([True], 2))
         backups(c, "verify", repository)
         fails(c, "another passphrase", "list", repository, "--password-file=-", stdin="wrong")
+
+
+def still(name: str, prepare: str = "true") -> dict[str, Any]:
+    """Returns an app whose files change only when the test writes them."""
+    return {"id": f"/shop/{name}", "cmd": "exec sleep 600", **TASK, "container": VOLUME,
+            "labels": {"PADDOCK_BACKUP_PREPARE": prepare, "PADDOCK_BACKUP_FINISH": "touch finished"}}
+
+
+def inside(c: SecureCluster, name: str, command: str) -> str:
+    return c.paddock("exec", c.running_tasks(f"/shop/{name}")[0]["id"], "--", "sh", "-c", command).strip()
+
+
+def exported(repository: str, name: str) -> bytes:
+    archive = subprocess.check_output([f"{BUILD}/paddock", "backups", "export", repository, f"shop/{name}",
+                                       "--password-file=-"], input=PASSPHRASE.encode(), stderr=subprocess.DEVNULL)
+    return subprocess.check_output(["tar", "-xO"], input=archive).strip()
+
+
+def says(text: str, *parts: str) -> None:
+    expect(f"what is missing in {text}", [part for part in parts if part not in text], [])
+
+
+@scenario
+def one_app_spoils_no_other_backup() -> None:
+    """The last release makes the first two backups."""
+    old = [str(released.build(release="0.2.0") / "paddock"), "backups", "run"]
+    with tempfile.TemporaryDirectory() as repository, SecureCluster(options=["--no-map"]) as c:
+        def write(text: str, hook: str) -> None:
+            inside(c, "bad", f"echo {text} >data/rows; echo '{hook}' >hook; rm -f finished")
+            inside(c, "good", f"echo {text} >data/rows")
+
+        deploy(c, still("bad", ". ./hook"), still("good"))
+        backups(c, "schedule", repository, "--volumes=shop", "--keep=last=1", "--stop-limit=10s")
+        for text, status in (("first", 0), ("second", 1)):
+            write(text, f"exit {status}")
+            expect("the old run", subprocess.run(old, env=c.env, capture_output=True).returncode, status)
+        expect("the data", (exported(repository, "good"), exported(repository, "bad")), (b"second", b"first"))
+
+        write("third", "sleep 600")
+        fails(c, "longer than --stop-limit", "run")
+        says(c.run("backups", "status").stdout, "saved       /shop/good", "failed      /shop/bad")
+        expect("the backups", [each.get("lacks") for each in json.loads(backups(c, "list", repository, "--json"))],
+               [None, ["/shop/bad"]])
+
+        write("fourth", "touch begun; sleep 600")
+        backups(c, "schedule", repository, "--volumes=shop/bad")
+        with subprocess.Popen([f"{BUILD}/paddock", "backups", "run"], env=c.env, stderr=subprocess.PIPE) as command:
+            inside(c, "bad", "until test -e begun; do sleep 0.2; done")
+            c.paddock("backups", "cancel")
+            says(command.communicate()[1].decode(), "it was cancelled")
+        inside(c, "bad", "test -e finished")
+        c.paddock("backups", "unschedule")
+
+        backups(c, "restore", repository, "--only=shop", "--yes")
+        settle(c)
+        expect("the restored data", [inside(c, name, "cat data/rows") for name in ("good", "bad")], ["third", "first"])
+
+
+@scenario
+def one_app_goes_back_with_its_secret() -> None:
+    with tempfile.TemporaryDirectory() as repository, SecureCluster(options=["--no-map"]) as c:
+        def write(text: str) -> None:
+            c.paddock("secret", "set", "shop/key", stdin=text)
+            inside(c, "db", f"echo {text} >data/rows")
+
+        def found() -> list[str]:
+            settle(c)
+            return [inside(c, "db", "cat data/rows"), c.paddock("secret", "get", "shop/key").strip()]
+
+        c.paddock("secret", "set", "shop/key", stdin="none")
+        deploy(c, {**still("db"), "env": {"S": {"secret": "s"}}, "secrets": {"s": {"source": "shop/key"}}},
+               still("other"))
+        backups(c, "schedule", repository, "--volumes=shop/db")
+        for text in ("monday", "tuesday"):
+            write(text)
+            c.paddock("backups", "run")
+        write("today")
+        said = backups(c, "restore", repository, "--replace")
+        says(said, "shop/key has changed since the backup. It keeps today's value")
+        expect(said, "the volumes of 1 service" in said, False)
+        says(backups(c, "restore", repository, "--only=shop/db", "--dry-run"), "in place of today's", "goes back")
+        fails(c, "confirm with --yes", "restore", repository, "--only=shop/db", "--password-file=-")
+        expect("data and secret", found(), ["today", "today"])
+
+        other = c.running_tasks("/shop/other")
+        monday = json.loads(backups(c, "list", repository, "--json"))[0]["time"]
+        says(backups(c, "restore", repository, "--only=shop/db", f"--time={monday}", "-y"), "the volumes of 1 service")
+        expect("data and secret", found(), ["monday", "monday"])
+
+        c.paddock("app", "rm", "shop/db")
+        fails(c, "names no app", "run")
+        backups(c, "restore", repository, "--only=shop/db", "--yes")
+        expect("what a removed app gets", found(), ["tuesday", "tuesday"])
+        expect("the other app", c.running_tasks("/shop/other"), other)
+
+
+@scenario
+def a_dead_run_and_a_dead_machine() -> None:
+    with tempfile.TemporaryDirectory() as repository, SecureCluster(agents=2, options=["--no-map"]) as c:
+        deploy(c, DB)
+        backups(c, "schedule", repository, "--volumes=/")
+        c.paddock("backups", "run")
+        settle(c)
+        with subprocess.Popen([f"{BUILD}/paddock", "backups", "run"], env=c.env, stderr=subprocess.DEVNULL) as command:
+            wait_for("the stop", lambda: not c.running_tasks("/shop/db"), seconds=120, step=0.1)
+            command.kill()
+        wait_for("the status", lambda: "left /shop/db stopped" in c.run("status").stdout, seconds=90, step=3)
+        c.paddock("backups", "cancel")
+        settle(c)
+
+        agent = c.running_tasks("/shop/db")[0]["slaveId"]
+        gone = {"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": agent}}}
+        expect("the call", c.request("POST", c.url("master.1") + "/api/v1", gone, identity=c.admin).status, 200)
+        wait_for("the loss", lambda: agent not in [task["slaveId"] for task in c.running_tasks("/shop/db")], 120, 0.3)
+        backups(c, "restore", repository, "--only=shop/db", "--yes")
+        settle(c)
+        expect("the data", inside(c, "db", "cat data/rows"), "flushed")
+        c.paddock("backups", "run")
+
+
+@scenario
+def a_missing_full_or_damaged_repository() -> None:
+    with new_disk(64) as disk, SecureCluster(options=["--no-map"]) as c:
+        share, away = disk.place / "share", disk.place / "away"
+        fill = "head -c 3000000 /dev/urandom | base64 >data/rows"
+        share.mkdir()
+        deploy(c, still("db"))
+        backups(c, "schedule", str(share), "--volumes=/")
+        for _ in range(3):
+            inside(c, "db", fill)
+            c.paddock("backups", "run")
+
+        share.rename(away)
+        share.mkdir()
+        backups(c, "schedule", str(share), "--volumes=/", "--keep=last=9")
+        fails(c, "is it mounted?", "run")
+        expect("the mount point", os.listdir(share), [])
+        subprocess.run(["restic", "-qr", share, "init"], input=PASSPHRASE.encode(), check=True, capture_output=True)
+        fails(c, "is not the repository of the earlier backups", "run")
+        share.rename(disk.place / "foreign")
+        away.rename(share)
+
+        inside(c, "db", fill)
+        disk.fill()
+        backups(c, "schedule", str(share), "--volumes=/", "--keep=last=1")
+        c.paddock("backups", "run")
+
+        max(share.glob("data/*/*"), key=lambda pack: pack.stat().st_size).unlink()
+        fails(c, "has lost data", "export", str(share), "shop/db", "--password-file=-")
+        c.paddock("backups", "run")
+        expect("the data is the same", exported(str(share), "db").decode() == inside(c, "db", "cat data/rows"), True)
 
 
 sys.exit(run("backup schedule"))

@@ -19,6 +19,7 @@ static const struct schema_field secret_fields[] = {
 static const struct schema_field extra_fields[] = {
 	{ "secrets", .type = SCHEMA_OBJECT, .shape = SCHEMA_LIST, .dflt = "[]",
 	  .items_max = RENDER_SECRETS_MAX, .fields = secret_fields },
+	{ "storeLogin", .type = SCHEMA_BOOL },
 	{ "notes", .type = SCHEMA_TEXT },
 	{ 0 },
 };
@@ -104,6 +105,22 @@ static int resolve_options(const struct render_request *q, const struct mustache
 
 /* ---- the template ---- */
 
+static json_t *login_secret_of(const char *id)
+{
+	return json_sprintf("%s" RENDER_LOGIN_SUFFIX, id + 1);
+}
+
+static void add_login(json_t *extras, const char *id)
+{
+	char *znode = render_znode(id);
+
+	json_object_set_new(extras, "loginSecret", login_secret_of(id));
+	json_array_append_new(value_at(extras, "secrets"),
+			      json_pack("{so ss ss}", "name", login_secret_of(id), "kind",
+					"password", "user", znode + 1));
+	free(znode);
+}
+
 static json_t *view_of(const struct render_request *q, json_t *resolved, const char *id)
 {
 	char *dns_name = join_parts(id, "-", true), *znode = render_znode(id);
@@ -114,8 +131,9 @@ static json_t *view_of(const struct render_request *q, json_t *resolved, const c
 		view, "resource",
 		options_merge(value_at(resolved, "resource"), value_at(q->package, "resource")));
 	json_object_set_new(view, "paddock",
-			    json_pack("{so so so sO* sO*}", "id", value_string(id + 1), "dnsName",
-				      value_string(dns_name), "znode", value_string(znode), "zk",
+			    json_pack("{so so so so sO* sO*}", "id", value_string(id + 1),
+				      "dnsName", value_string(dns_name), "znode",
+				      value_string(znode), "storeLogin", login_secret_of(id), "zk",
 				      value_at(q->cluster, "zk"), "master",
 				      value_at(q->cluster, "master")));
 	free(dns_name);
@@ -179,6 +197,8 @@ static int take_extras(struct rendering *out, struct pk_err *err)
 
 	out->extras = schema_read(extra_fields, written != NULL ? written : none, &f);
 	json_object_del(out->definition, "paddock");
+	if (value_flag(out->extras, "storeLogin"))
+		add_login(out->extras, value_str(out->definition, "id"));
 	const json_t *first = json_array_get(f.details, 0),
 		     *secrets = value_at(out->extras, "secrets");
 	if (first != NULL)

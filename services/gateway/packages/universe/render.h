@@ -1,17 +1,21 @@
 /*
  * universe/render.h - from a package and a user's options to the app or the group that it runs. Pure.
  *
- * The template sees the options, the package's "resource", and "paddock": {"id", "dnsName", "znode", "zk", "master"}.
+ * The template sees the options, the package's "resource", and "paddock": {"id", "dnsName", "znode", "storeLogin",
+ * "zk", "master"}.
  * Its output may have a member "paddock" with what the installer should do beside deploying:
  *
- *     {"secrets": [{"name": "shop/db-password", "kind": "password" or "authority"}], "notes": "..."}
+ *     {"secrets": [{"name": "shop/db-password", "kind": "password" or "authority"}], "notes": "...", "storeLogin": true}
+ *
+ * "storeLogin" adds a secret with a "user" to the extras, and its name as "loginSecret".
  */
 #ifndef PK_UNIVERSE_RENDER_H
 #define PK_UNIVERSE_RENDER_H
 
 #include "api/schema.h"
 
-#define RENDER_SECRETS_MAX 16
+#define RENDER_SECRETS_MAX  16
+#define RENDER_LOGIN_SUFFIX "-store-login" /* follows the service's id in the name of that secret */
 
 struct render_request { /* borrowed; all but the package may be NULL */
 	const json_t *package;

@@ -1,0 +1,123 @@
+/* What a restore checks and says before it changes anything. */
+#include <unistd.h>
+
+#include "cli/backup/restore_io.h"
+#include "cli/backup/service_volumes_io.h"
+#include "cli/security/password_io.h"
+#include "cli/volumes/loss_io.h"
+
+static void say_service(const struct restore *job, const struct service_step *step)
+{
+	const char *earlier = json_string_value(
+		json_object_get(value_at(job->state, "earlier"), step->id));
+	const char *time = earlier != NULL ? earlier : doc_text(job->state, "time");
+	bool says_all = job->only.count > 0 || job->r->cli->set.restore_dry_run;
+
+	switch (step->action) {
+	case RESTORE_DEFINITION:
+		if (says_all)
+			cli_say("%s gets its definition of %s.", step->id, time);
+		break;
+	case RESTORE_EMPTY:
+		cli_note("The backup does not have the data of the volumes of %s.", step->id);
+		break;
+	case RESTORE_STOPPED:
+		cli_say("No backup could save the volumes of %s, so it comes back with 0 "
+			"instances.",
+			step->id);
+		break;
+	case RESTORE_KEEP_DATA:
+		cli_say("%s has volumes on this cluster, and keeps their present data.%s", step->id,
+			json_object_get(value_at(job->state, "volumes"), step->id) != NULL
+				? " --only takes it back."
+				: " The backup has none.");
+		break;
+	case RESTORE_FILL:
+		cli_say("%s gets its definition and its data of %s.", step->id, time);
+		break;
+	case RESTORE_REPLACE_DATA:
+		cli_say("%s stops, and gets its definition and its data of %s in place of today's.",
+			step->id, time);
+		break;
+	case RESTORE_REMOVE:
+		if (says_all)
+			cli_say("%s will be removed, because the backup lacks it. Any volumes are "
+				"kept.",
+				step->id);
+		break;
+	}
+}
+
+/* A service is not stopped for an import that cannot succeed. */
+static int check_machines(struct remote *r, const char *id)
+{
+	json_auto_t *instances = NULL;
+	const char *path;
+	json_t *volume;
+
+	if (service_volumes_list(r, id, &instances) != 0)
+		return r->err.code;
+	DOC_EACH (instance, instances) {
+		json_object_foreach (instance.at, path, volume) {
+			if (!service_volume_exists(r, volume))
+				return pk_err_set(&r->err, PK_ESTATE,
+						  "a volume of %s is on %s, which does not answer. "
+						  "Nothing was changed. "
+						  "If that machine is lost, run paddock cluster "
+						  "remove %s first",
+						  id, doc_text(volume, "node"),
+						  doc_text(volume, "node"));
+			loss_note_replace(r, volume);
+		}
+	}
+	return 0;
+}
+
+static void say_secret(const struct secret_step *step)
+{
+	if (step->kept_for != NULL)
+		cli_say("The secret %s has changed since the backup. It keeps today's value, for "
+			"%s.",
+			step->name, step->kept_for);
+	else
+		cli_say("The secret %s has changed since the backup, and goes back to its earlier "
+			"value.",
+			step->name);
+}
+
+int restore_preview(struct restore *job)
+{
+	struct pk_strs with_data = PK_STRS_INIT;
+	const struct restore_plan *p = &job->plan;
+
+	if (value_at(job->present, "groups") != NULL &&
+	    service_volumes_owners(job->r, &with_data) != 0)
+		return job->r->err.code;
+	job->plan = restore_plan_make(&(struct restore_facts){
+		job->state, job->present, &job->only, &with_data, job->repository != NULL });
+	pk_strs_release(&with_data);
+	for (size_t i = 0; i < p->service_count; i++) {
+		say_service(job, &p->services[i]);
+		if (p->services[i].action == RESTORE_REPLACE_DATA &&
+		    check_machines(job->r, p->services[i].id) != 0)
+			return job->r->err.code;
+	}
+	DOC_EACH (each, job->only.count > 0 ? value_at(job->state, "metronome") : NULL)
+		cli_say("The job %s gets its definition of %s.", doc_text(each.at, "id"),
+			doc_text(job->state, "time"));
+	for (size_t i = 0; i < p->secret_count; i++)
+		say_secret(&p->secrets[i]);
+	return 0;
+}
+
+int restore_confirm(struct remote *r)
+{
+	struct pk_buf line = PK_BUF_INIT;
+	bool agrees = r->cli->set.restore_yes ||
+		      (isatty(STDIN_FILENO) && terminal_ask("Go on? [y/N] ", &line) &&
+		       strspn(pk_buf_str(&line), "yY") > 0);
+
+	pk_buf_release(&line);
+	return agrees ? 0
+		      : pk_err_set(&r->err, PK_ESTATE, "nothing was changed; confirm with --yes");
+}
