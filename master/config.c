@@ -213,6 +213,7 @@ int master_config_read(struct master_config *cfg, const struct master_options *o
 		.reregister_timeout_ms = o->reregister_timeout_ms,
 		.completed_frameworks_max = (size_t)o->completed_frameworks_max,
 		.completed_tasks_max = (size_t)o->completed_tasks_max,
+		.strict_framework_names = o->strict_framework_names,
 		.offer_timeout_ms = o->offer_timeout_ms,
 		.excluded = config_split(o->excluded, ",", a),
 		.roles = config_split(o->roles, ",", a),

@@ -103,21 +103,31 @@ static const char *confine_roles(struct master *m, Mesos__FrameworkInfo *info, c
 	return NULL;
 }
 
-/* Returns the name's last label as DNS has it, but without hyphens. */
-static const char *dns_stem(struct master *m, const char *name)
+/* Returns the name's labels as DNS has them, but without hyphens, and with a dot in front of each. */
+static const char *dns_labels(struct master *m, const char *name)
 {
-	char *stem = pk_arena_alloc(&m->scratch, strlen(name) + 1);
+	char *labels = pk_arena_alloc(&m->scratch, strlen(name) + 2);
 	size_t len = 0;
 
-	for (bool after_dot = false; *name != '\0'; name++) {
-		if (isalnum((unsigned char)*name)) {
-			len = after_dot ? 0 : len;
-			stem[len++] = (char)tolower((unsigned char)*name);
-		}
-		after_dot = *name == '.' || (after_dot && !isalnum((unsigned char)*name));
+	for (bool begins_label = true; *name != '\0'; name++) {
+		begins_label |= *name == '.';
+		if (!isalnum((unsigned char)*name))
+			continue;
+		if (begins_label)
+			labels[len++] = '.';
+		labels[len++] = (char)tolower((unsigned char)*name);
+		begins_label = false;
 	}
-	stem[len] = '\0';
-	return stem;
+	labels[len] = '\0';
+	return labels;
+}
+
+/* Returns the last of those labels. */
+static const char *dns_stem(struct master *m, const char *name)
+{
+	const char *dot = strrchr(dns_labels(m, name), '.');
+
+	return dot != NULL ? dot + 1 : "";
 }
 
 /* Returns whether DNS has the label for the cluster's own machines. */
@@ -160,6 +170,35 @@ static const char *name_fault(struct master *m, const char *name)
 	return NULL;
 }
 
+/* A task's name may have dots, so a framework can make every name below its own. */
+static bool domains_overlap(const char *a, const char *b)
+{
+	size_t len = strlen(a) < strlen(b) ? strlen(a) : strlen(b);
+
+	return len > 0 && strcmp(a + strlen(a) - len, b + strlen(b) - len) == 0;
+}
+
+/* Refuses a name whose domain another top-level group has. The refusal does not name that group's framework. */
+static const char *taken_name_fault(struct master *m, const char *name, const char *path)
+{
+	const char *domain = dns_labels(m, name);
+	struct pk_bytes group = group_path_top(path);
+
+	if (pk_bytes_starts(pk_bytes_str(dns_stem(m, name)), pk_bytes_str("paddockrun")) ||
+	    strcmp(domain, ".mesosexecuteinstance") == 0)
+		return NULL;
+	for (const struct framework *f = m->frameworks; f != NULL; f = f->hh.next)
+		if (!f->removed &&
+		    !pk_bytes_eq(group_path_top(group_path_of(f->info->labels)), group) &&
+		    domains_overlap(dns_labels(m, f->info->name), domain))
+			return scratch_printf(m,
+					      "In DNS, the name '%.100s' belongs to a framework of "
+					      "another group: "
+					      "choose another, such as '%.100s-%.*s'",
+					      name, name, (int)group.len, (const char *)group.data);
+	return NULL;
+}
+
 const char *rights_framework_fault(struct master *m, Mesos__FrameworkInfo *info,
 				   const struct framework *known)
 {
@@ -185,8 +224,11 @@ const char *rights_framework_fault(struct master *m, Mesos__FrameworkInfo *info,
 		info->labels = group_path_added(info->labels, path, &m->scratch);
 	if (caller_may(m->caller, RIGHT_OPERATE, "/"))
 		return NULL;
-	if (known == NULL || strcmp(known->info->name, info->name) != 0)
+	if (known == NULL || strcmp(known->info->name, info->name) != 0) {
 		fault = name_fault(m, info->name);
+		if (fault == NULL && m->cfg.strict_framework_names)
+			fault = taken_name_fault(m, info->name, path);
+	}
 	return fault != NULL ? fault : confine_roles(m, info, path);
 }
 
