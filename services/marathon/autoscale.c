@@ -3,6 +3,10 @@
 #include "marathon/edit.h"
 #include "marathon/load.h"
 
+#define SLOW_UPDATE_MS 30000 /* from then on, the serving version can grow */
+#define TURN_MS                                                                                    \
+	20000 /* for which one of the two versions gets the offers, while both lack instances */
+
 struct autoscaler {
 	LIST_ENTRY(autoscaler) next;
 	struct service *service;
@@ -12,6 +16,7 @@ struct autoscaler {
 	json_t *steps;
 	int grown_from,
 		grown_to; /* the defined size and the needed one, for autoscale_extra; or 0 */
+	int64_t grown_at; /* the serving version's first turn began then */
 	json_t *status;   /* a sentence; NULL if the last round was held */
 };
 
@@ -156,10 +161,40 @@ int autoscale_extra(const struct service *s)
 	return (int)most(least(a->grown_to, a->rule.max) - a->grown_from, 0);
 }
 
-static bool waits_for_person(const struct change *c)
+static bool has_serving_version(const struct change *c)
 {
 	return change_is_current(c) && c->action == ACTION_RESTART && c->fallback != NULL &&
-	       !c->to->resident && (c->awaits_approval || c->deployment->state == DEPLOY_PAUSED);
+	       !c->to->resident;
+}
+
+static bool is_slow_update(const struct marathon *m, const struct change *c)
+{
+	return has_serving_version(c) && m->now_ms - c->deployment->version >= SLOW_UPDATE_MS;
+}
+
+static bool waits_for_person(const struct change *c)
+{
+	return has_serving_version(c) &&
+	       (c->awaits_approval || c->deployment->state == DEPLOY_PAUSED);
+}
+
+void autoscale_recover_growth(const struct marathon *m, struct service *s, int old)
+{
+	struct autoscaler *a = s->autoscaler;
+
+	if (a != NULL && a->grown_to == 0 && is_slow_update(m, s->change) &&
+	    old > most(s->active->instances, s->change->fallback->instances)) {
+		a->grown_from = s->active->instances;
+		a->grown_to = old;
+	}
+}
+
+bool autoscale_is_serving_turn(const struct marathon *m, const struct service *s)
+{
+	int64_t turn_ms = most(TURN_MS, m->options->autoscale_interval_ms);
+
+	return autoscale_extra(s) > 0 && has_serving_version(s->change) &&
+	       (m->now_ms - s->autoscaler->grown_at) / turn_ms % 2 == 0;
 }
 
 /* The deployment locks the definition, so the app only grows, by instances of the version that serves. */
@@ -170,9 +205,11 @@ static void grow_meanwhile(struct marathon *m, struct autoscaler *a, int size, i
 	if (count > size) {
 		a->grown_from = s->wanted->instances;
 		a->grown_to = size = count;
+		a->grown_at = m->now_ms;
 		marathon_note(m, PK_LOG_INFO, "autoscale.grow", "app=%s to=%d", s->id, count);
-		service_touch(m, s);
 	}
+	if (autoscale_extra(s) > 0)
+		service_touch(m, s);
 	set_status(a,
 		   json_sprintf(
 			   "The app has a size of %d. It can only grow while its deployment waits.",
@@ -193,7 +230,7 @@ static void decide(struct marathon *m, struct autoscaler *a)
 	int extra = autoscale_extra(a->service), size = a->service->wanted->instances + extra;
 
 	json_object_clear(a->means);
-	if (why_held(a->service) != NULL) {
+	if (why_held(a->service) != NULL && !(size > 0 && is_slow_update(m, a->service->change))) {
 		a->window = (struct scaling_window){ 0 };
 		set_status(a, NULL);
 		return;

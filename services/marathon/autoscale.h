@@ -32,7 +32,12 @@ void autoscale_recover_steps(struct service *s, const json_t *steps);
 json_t *autoscale_view(const struct service *s);
 
 /* Returns how many instances the service needs beyond those of its active version. It gets them while its deployment waits
- * for a person, and a step writes them into its definition when the deployment has ended. */
+ * for a person or is slow, and a step writes them into its definition when the deployment has ended. */
 int autoscale_extra(const struct service *s);
+/* Lets a new leader learn such growth from the number of instances of the old versions. */
+void autoscale_recover_growth(const struct marathon *m, struct service *s, int old);
+/* Returns whether the serving version may launch those instances now. It takes turns with the update, because a service
+ * launches one version at a time, and either may fit nowhere. */
+bool autoscale_is_serving_turn(const struct marathon *m, const struct service *s);
 
 #endif

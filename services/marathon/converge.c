@@ -252,6 +252,7 @@ static int watch_room(struct marathon *m, const struct service *s)
 
 static bool restart(struct marathon *m, struct service *s, const struct census *c)
 {
+	autoscale_recover_growth(m, s, c->old);
 	struct bounds b = bounds_of(s->active);
 	int extra = autoscale_extra(s), instances = s->active->instances + extra;
 
@@ -268,6 +269,9 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 	/* A new leader does not know yet that the app has grown. */
 	if (gated && s->autoscaler != NULL && c->fresh >= fresh_max)
 		old_min = most(old_min, c->old);
+	/* An app that has grown keeps the instances of the serving version that are still starting. */
+	int64_t serving_min = extra > 0 && c->old_good > 0 ? b.good_min - c->fresh_good : 0;
+	old_min = most(old_min, serving_min);
 	int stuck = watch_room(m, s);
 	stop_some(m, s, STANDING_OLD, c->old,
 		  is_blocked_by_old(m, s)
@@ -275,6 +279,8 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 			  : least(c->old - old_min, c->old - c->old_good - stuck + spare));
 	if ((gated && c->fresh >= fresh_max) || reserve_needs_fallback(s))
 		hold(m, s, c);
+	else if (c->old < serving_min && autoscale_is_serving_turn(m, s))
+		launch(m, s, s->change->fallback, serving_min - c->old, c);
 	else
 		launch(m, s, s->active,
 		       least(fresh_max - c->fresh, b.total_max - c->fresh - c->old - c->leaving),

@@ -276,9 +276,44 @@ static void test_the_requests_of_all_balancers_add_up(void **state)
 	world_release(&s.w);
 }
 
+static void test_the_serving_version_grows_while_an_update_is_stuck(void **state)
+{
+	static const char *const updates[] = {
+		"PUT /v2/apps/web {\"mem\": 1000000} -> 200",
+		"PUT /v2/apps/web {\"cmd\": \"hang\"} -> 200",
+		"PUT /v2/apps/web {\"cmd\": \"sick\", \"healthChecks\": [{\"protocol\": "
+		"\"MESOS_TCP\"}]} -> 200",
+		"PUT /v2/apps/web {\"mem\": 1000000, \"rollout\": {\"strategy\": \"blueGreen\"}} "
+		"-> 200",
+	};
+	struct stage s;
+
+	(void)state;
+	for (size_t k = 0; k < PK_COUNT(updates); k++) {
+		begin(&s, WEB "\"autoscale\": {\"max\": 8, \"cpu\": 0.5}} -> 201", 1);
+		play(&s, 5);
+		story_expect(&s.w, updates[k]);
+		s.cpus = 6;
+		play(&s, 90);
+		for (int second = 0; second < 90; second++) {
+			assert_in_range(running_count(&s.w), 8, 16);
+			if (second == 0)
+				story_expect(&s.w, "restart 0");
+			if (second == 30)
+				story_expect(&s.w, "PUT /v2/apps/web?force=true {\"cmd\": \"two\", "
+						   "\"mem\": 100} -> 200");
+			play(&s, 1);
+		}
+		story_expect(&s.w, "GET /v2/apps/web -> 200 {\"app\": {\"instances\": 8, "
+				   "\"tasksRunning\": 8, \"deployments\": []}}");
+		world_release(&s.w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_the_serving_version_grows_while_an_update_is_stuck),
 		cmocka_unit_test(test_an_app_follows_a_noisy_load_without_swinging),
 		cmocka_unit_test(test_the_measure_with_the_highest_need_decides),
 		cmocka_unit_test(
