@@ -5,6 +5,7 @@
 
 #define CURSORS_PER_MS 1000
 #define LIMIT_DEFAULT  100
+#define FOUND_MAX      20000 /* stored entries that a new leader reads, so that it is not held up */
 
 struct entry {
 	int64_t cursor;
@@ -13,38 +14,85 @@ struct entry {
 	char *id, *task_id, *text; /* owned; task_id may be NULL */
 };
 
+struct logged {
+	TAILQ_ENTRY(logged) in_log;
+	STAILQ_ENTRY(logged) in_share;
+	struct entry entry;
+};
+
+/* The entries of one top-level group, or of all services outside the groups. It is never empty. */
+struct share {
+	UT_hash_handle hh;
+	char *group;
+	STAILQ_HEAD(, logged) entries; /* the oldest first */
+	size_t count;
+};
+
 struct event_log {
-	struct entry *ring;
-	size_t capacity; /* in entries */
-	size_t total;    /* of the entries that were ever added */
+	TAILQ_HEAD(logged_list, logged) entries; /* the oldest first */
+	size_t count, capacity;
+	struct share *shares;
+	struct share *last_trimmed; /* the search for a large share begins here; may be NULL */
 	int64_t cursor;
 };
 
-static void entry_release(struct entry *e)
+static struct share *share_enter(struct event_log *log, const char *id)
 {
-	free(e->id);
-	free(e->task_id);
-	free(e->text);
+	const char *slash = strchr(id + 1, '/');
+	size_t len = slash != NULL ? (size_t)(slash - id) : 1;
+	struct share *share;
+
+	HASH_FIND(hh, log->shares, id, len, share);
+	if (share == NULL) {
+		share = pk_alloc(sizeof(*share));
+		share->group = pk_strndup(id, len);
+		STAILQ_INIT(&share->entries);
+		HASH_ADD_KEYPTR(hh, log->shares, share->group, len, share);
+	}
+	return share;
 }
 
-static size_t entry_count(const struct event_log *log)
+static void drop_oldest(struct event_log *log, struct share *share)
 {
-	return log->total < log->capacity ? log->total : log->capacity;
+	struct logged *oldest = STAILQ_FIRST(&share->entries);
+
+	STAILQ_REMOVE_HEAD(&share->entries, in_share);
+	TAILQ_REMOVE(&log->entries, oldest, in_log);
+	free(oldest->entry.id);
+	free(oldest->entry.task_id);
+	free(oldest->entry.text);
+	free(oldest);
+	log->count--;
+	log->last_trimmed = --share->count > 0 ? share : NULL;
+	if (share->count == 0) {
+		HASH_DEL(log->shares, share);
+		free(share->group);
+		free(share);
+	}
 }
 
-static struct entry *entry_at(const struct event_log *log, size_t number)
+/* Returns a share with more than an equal part of the capacity. A log above its capacity always has one. */
+static struct share *large_share(const struct event_log *log)
 {
-	return &log->ring[number % log->capacity];
+	struct share *share = log->last_trimmed != NULL ? log->last_trimmed : log->shares;
+
+	while (share->count * HASH_COUNT(log->shares) <= log->capacity)
+		share = share->hh.next != NULL ? share->hh.next : log->shares;
+	return share;
 }
 
-/* Takes the entry's texts. The ring doubles until it has its full size. */
+/* Takes the entry's texts. */
 static void add(struct event_log *log, struct entry e)
 {
-	if (log->total >= log->capacity)
-		entry_release(entry_at(log, log->total));
-	else if ((log->total & (log->total - 1)) == 0)
-		log->ring = pk_realloc(log->ring, (2 * log->total + 1) * sizeof(e));
-	*entry_at(log, log->total++) = e;
+	struct share *share = share_enter(log, e.id);
+	struct logged *newest = pk_alloc(sizeof(*newest));
+
+	newest->entry = e;
+	TAILQ_INSERT_TAIL(&log->entries, newest, in_log);
+	STAILQ_INSERT_TAIL(&share->entries, newest, in_share);
+	share->count++;
+	if (++log->count > log->capacity)
+		drop_oldest(log, large_share(log));
 }
 
 static int64_t cursor_of(int64_t time_ms)
@@ -63,9 +111,8 @@ void event_log_free(struct event_log *log)
 {
 	if (log == NULL)
 		return;
-	for (size_t k = 0; k < entry_count(log); k++)
-		entry_release(&log->ring[k]);
-	free(log->ring);
+	while (log->shares != NULL)
+		drop_oldest(log, log->shares);
 	free(log);
 }
 
@@ -142,15 +189,28 @@ void event_log_health(struct marathon *m, const struct instance *i, const char *
 
 /* ---- a new leader ---- */
 
-static void add_stored(struct event_log *log, const struct deployments *list)
+/* The entries that a new leader finds, in no order. */
+struct found {
+	struct entry *entries;
+	size_t count;
+};
+
+static void found_add(struct found *found, struct entry e)
+{
+	if ((found->count & (found->count - 1)) == 0)
+		found->entries = pk_realloc(found->entries, (2 * found->count + 1) * sizeof(e));
+	found->entries[found->count++] = e;
+}
+
+static void add_stored(struct found *found, const struct deployments *list)
 {
 	const struct deployment *d;
 
 	TAILQ_FOREACH (d, list, next)
-		for (size_t k = 0; k < d->change_count && log->total < log->capacity; k++)
-			add(log, (struct entry){ cursor_of(d->version), "deployment", false,
-						 pk_strdup(d->changes[k].id), NULL,
-						 start_text(d, &d->changes[k]) });
+		for (size_t k = 0; k < d->change_count && found->count < FOUND_MAX; k++)
+			found_add(found, (struct entry){ cursor_of(d->version), "deployment", false,
+							 pk_strdup(d->changes[k].id), NULL,
+							 start_text(d, &d->changes[k]) });
 }
 
 static int by_cursor(const void *left, const void *right)
@@ -163,24 +223,30 @@ static int by_cursor(const void *left, const void *right)
 void event_log_begin(struct marathon *m)
 {
 	struct event_log *log = m->event_log = pk_alloc(sizeof(*log));
+	struct found found = { 0 };
 
+	TAILQ_INIT(&log->entries);
 	log->capacity = (size_t)m->options->event_log_max;
 	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;) {
 		const json_t *f = s->last_failure;
 
-		if (f != NULL && log->total < log->capacity)
-			add(log, (struct entry){ cursor_of(stamp_parse(value_str(f, "timestamp"))),
-						 "task", true, pk_strdup(s->id),
-						 pk_strdup(value_str(f, "taskId")),
-						 task_text(value_str(f, "host"), "failed",
-							   value_str(f, "message")) });
+		if (f != NULL && found.count < FOUND_MAX)
+			found_add(&found,
+				  (struct entry){ cursor_of(stamp_parse(value_str(f, "timestamp"))),
+						  "task", true, pk_strdup(s->id),
+						  pk_strdup(value_str(f, "taskId")),
+						  task_text(value_str(f, "host"), "failed",
+							    value_str(f, "message")) });
 	}
-	add_stored(log, &m->running);
-	add_stored(log, &m->ended);
-	if (log->total == 0)
+	add_stored(&found, &m->running);
+	add_stored(&found, &m->ended);
+	if (found.count == 0)
 		return;
-	qsort(log->ring, log->total, sizeof(*log->ring), by_cursor);
-	log->cursor = log->ring[log->total - 1].cursor;
+	qsort(found.entries, found.count, sizeof(*found.entries), by_cursor);
+	log->cursor = found.entries[found.count - 1].cursor;
+	for (size_t k = 0; k < found.count; k++)
+		add(log, found.entries[k]);
+	free(found.entries);
 }
 
 /* ---- the route ---- */
@@ -225,21 +291,24 @@ void api_event_log(struct api_call *c)
 	const struct event_log *log = c->m->event_log;
 	const char *id = rest_param(c->request, "id");
 	int64_t after = 0, limit = LIMIT_DEFAULT;
-	size_t first = log->total;
+	const struct logged *first = NULL;
 
 	if (!read_count(c, "after", &after) || !read_count(c, "limit", &limit))
 		return;
 	free(c->id);
 	c->id = id_resolve("/", id != NULL ? id : "");
-	while (limit > 0 && log->total - first < entry_count(log) &&
-	       entry_at(log, first - 1)->cursor > after)
-		limit -= is_shown(c, entry_at(log, --first));
+	for (const struct logged *at = TAILQ_LAST(&log->entries, logged_list);
+	     at != NULL && limit > 0 && at->entry.cursor > after;
+	     at = TAILQ_PREV(at, logged_list, in_log)) {
+		limit -= is_shown(c, &at->entry);
+		first = at;
+	}
 	pk_json_object(c->j, NULL);
 	pk_json_int(c->j, "cursor", log->cursor);
 	pk_json_array(c->j, "events");
-	for (; first < log->total; first++)
-		if (is_shown(c, entry_at(log, first)))
-			write_entry(c->j, entry_at(log, first));
+	for (; first != NULL; first = TAILQ_NEXT(first, in_log))
+		if (is_shown(c, &first->entry))
+			write_entry(c->j, &first->entry);
 	pk_json_end(c->j);
 	pk_json_end(c->j);
 }

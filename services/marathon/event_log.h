@@ -1,7 +1,8 @@
 /*
  * marathon/event_log.h - what has lately happened to apps and pods, in sentences: GET /v2/eventlog.
  *
- * The log is a ring in the leader's memory, and --paddock.eventLogEntries sets its size.
+ * The log is in the leader's memory, and --paddock.eventLogEntries sets its size. When it is full, only a top-level
+ * group that has more than an equal part of it loses its oldest entry.
  * A new leader begins it with the stored deployments and last failures.
  * An entry's cursor grows with its time, so a reader can go on from it at the next leader.
  */

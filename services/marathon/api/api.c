@@ -281,14 +281,31 @@ static bool may_override(struct api_call *c)
 	return true;
 }
 
+/* Faults and warnings about the source of volumes tell what that source has, so the right to it comes first. */
+static void check_volume_sources(struct edit *e)
+{
+	for (size_t k = 0; k < e->draft->change_count; k++) {
+		const struct spec *from = e->draft->changes[k].from, *to = e->draft->changes[k].to;
+		const char *before = from != NULL && from->volumes_from != NULL ? from->volumes_from
+										: "";
+
+		if (to != NULL && to->volumes_from != NULL &&
+		    strcmp(to->volumes_from, before) != 0 &&
+		    !edit_may(e, RIGHT_SERVICE_DELETE, to->volumes_from))
+			return;
+	}
+}
+
 /* Plans the edit. Returns false, after an answer, if it is forbidden, faulty or not admitted. */
 static bool is_acceptable(struct api_call *c, bool force)
 {
 	struct gate *gate = c->request->gate;
 
+	if (c->edit.forbidden_id == NULL)
+		edit_plan(&c->edit);
+	check_volume_sources(&c->edit);
 	if (c->edit.forbidden_id != NULL)
 		return api_may(c, c->edit.forbidden_rights, c->edit.forbidden_id);
-	edit_plan(&c->edit);
 	if (c->edit.faults.count > 0) {
 		api_faults(c);
 		return false;

@@ -15,7 +15,7 @@ GET /v2/eventlog?limit=-1 -> 400
 restart 0
 GET /v2/eventlog?id=shop -> 200 {"events": [{"text": "~The deployment of version"}, {"text": "Scaling from 1 to 0 began."}]}
 
-# The log of these stories has room for ten events, so five deployments replace all older ones.
+# The log of these stories has room for ten events, and a busy service displaces only those of its own group.
 PUT /v2/apps/shopping {"cmd": "v1"} -> 200
 wait 1
 PUT /v2/apps/shopping {"cmd": "v2"} -> 200
@@ -26,5 +26,12 @@ PUT /v2/apps/shopping {"cmd": "v4"} -> 200
 wait 1
 PUT /v2/apps/shopping {"cmd": "v5"} -> 200
 wait 1
-GET /v2/eventlog?id=shop -> 200 {"events": []}
+GET /v2/eventlog?id=shop -> 200 {"events": [{}, {"text": "Scaling from 1 to 0 began."}]}
+GET /v2/eventlog?id=shopping -> 200 {"events": [{}, {}, {}, {}, {}, {}, {}, {}]}
 GET /v2/eventlog?id=shopping&limit=1 -> 200 {"events": [{"text": "The deployment finished."}]}
+
+# Two busy groups get half of the log each.
+PUT /v2/apps/shop/web {"instances": 9} -> 200
+wait 5
+GET /v2/eventlog?id=shopping -> 200 {"events": [{}, {}, {}, {}, {}]}
+GET /v2/eventlog?id=shop -> 200 {"events": [{}, {}, {}, {}, {"text": "The deployment finished."}]}
