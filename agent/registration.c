@@ -118,6 +118,13 @@ void agent_logged_in(struct agent *a)
 		send_register(a);
 }
 
+/* After a partition, TCP waits for minutes before it tries the old connection again. */
+static void drop_master_link(struct agent *a)
+{
+	if (a->master != NULL && a->out.drop_link != NULL)
+		a->out.drop_link(a->out.owner, a->master);
+}
+
 void ag_register_again(struct agent *a)
 {
 	a->registered = false;
@@ -128,6 +135,7 @@ void ag_register_again(struct agent *a)
 
 void agent_master(struct agent *a, const char *pid)
 {
+	drop_master_link(a);
 	free(a->master);
 	a->master = pid != NULL ? pk_strdup(pid) : NULL;
 	ag_register_again(a);
@@ -201,11 +209,14 @@ void ag_registration_step(struct agent *a)
 {
 	if (a->registered && ag_due(a, a->pinged_ms + a->ping_timeout_ms)) {
 		ag_note(a, PK_LOG_WARN, "agent.no_pings", "master=%s", a->master);
+		drop_master_link(a);
 		ag_register_again(a);
 	}
 	if (a->registered || a->stopping || a->master == NULL || executors_awaited(a) ||
 	    !ag_due(a, a->register_ms))
 		return;
+	if (a->backoff_ms >= backoff_ms_max(a))
+		drop_master_link(a);
 	a->backoff_ms = 2 * a->backoff_ms < backoff_ms_max(a) ? 2 * a->backoff_ms
 							      : backoff_ms_max(a);
 	a->register_ms = a->now_ms + pk_rng_range(&a->rng, a->backoff_ms / 2, a->backoff_ms);

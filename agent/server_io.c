@@ -46,7 +46,7 @@ static void on_drop_link(void *owner, const char *pid)
 {
 	const struct agent_server *s = owner;
 
-	links_drop(s->links, pid);
+	links_drop_address(s->links, pid);
 	if (s->executor_links != NULL)
 		links_drop(s->executor_links, pid);
 }

@@ -35,12 +35,18 @@ struct fix {
 		char key[24];
 		Checkpoint__Record *record;
 	} disk[RECORDS_MAX];
+	unsigned master_links_dropped;
 	bool disk_full, container_lost, isolates;
 	bool disk_stale; /* a write has failed, or a test has changed the records */
 	bool forged;     /* the records hold what no agent writes, so no invariant need hold */
 	const char *container;         /* of the last launch */
 	const Mesos__TaskStatus *sent; /* the last update for the master */
 };
+
+static inline void fix_on_drop_link(void *owner, const char *pid)
+{
+	((struct fix *)owner)->master_links_dropped += strcmp(pid, MASTER) == 0;
+}
 
 static inline void fix_write(struct fix *f, const char *to, const void *message)
 {
@@ -230,6 +236,7 @@ static inline int fix_restart(struct fix *f, const char *resources)
 {
 	const struct agent_owner owner = { .owner = f,
 					   .send = fix_on_send,
+					   .drop_link = fix_on_drop_link,
 					   .isolates = fix_on_isolates,
 					   .event = fix_on_event,
 					   .end_stream = fix_on_end_stream,

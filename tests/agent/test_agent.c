@@ -277,6 +277,17 @@ static void test_a_pause_beyond_the_ping_timeout_ends_no_task(void **state)
 	expect_effects("*" MASTER " ReregisterSlave*");
 }
 
+static void test_a_master_that_is_silent_or_gone_is_dialled_anew(void **state)
+{
+	f = *state;
+	stand_still(10001000);
+	fix_elapse(f, 1000);
+	assert_int_equal(f->master_links_dropped, 1);
+	expect_effects("*" MASTER " ReregisterSlave*");
+	agent_master(f->agent, NULL);
+	assert_int_equal(f->master_links_dropped, 2);
+}
+
 static void test_a_launch_is_not_repeated_to_a_custom_executor(void **state)
 {
 	f = *state;
@@ -532,6 +543,7 @@ int main(void)
 		TEST(test_an_executor_that_does_not_return_is_destroyed),
 		TEST(test_an_executor_may_still_return_after_a_pause_of_the_agent),
 		TEST(test_pauses_do_not_excuse_an_executor_for_ever),
+		TEST(test_a_master_that_is_silent_or_gone_is_dialled_anew),
 		TEST(test_a_pause_beyond_the_ping_timeout_ends_no_task),
 		TEST(test_a_launch_is_not_repeated_to_a_custom_executor),
 		TEST(test_an_interrupted_launch_is_resumed_but_not_after_a_reboot),
