@@ -9,12 +9,19 @@
 
 #define MEMBERS_LEAST 3
 
-/* The run repeats these faults. A machine that cannot be rebooted gets a restart instead. */
+enum fault_id { RESTART, REBOOT, PARTITION, KILL, PAUSE, FAULT_COUNT };
+
+/* The run causes each chosen fault on the leader, then each on a follower, and so on. A machine that cannot be
+ * rebooted gets a restart instead. */
 static const struct fault {
-	const char *victim; /* its role in the store */
-	bool reboots;
-} faults[] = {
-	{ "leader", false }, { "leader", true }, { "follower", false }, { "follower", true }
+	const char *name, *target;
+	int seconds; /* of a hard fault; those of 8 s outlast the shorter sessions */
+} faults[FAULT_COUNT] = {
+	[RESTART] = { "restart", "/v1/store/restart", 0 },
+	[REBOOT] = { "reboot", "/v1/reboot", 0 },
+	[PARTITION] = { "partition", "/v1/store/fault", 8 },
+	[KILL] = { "kill", "/v1/store/fault", 1 },
+	[PAUSE] = { "pause", "/v1/store/fault", 8 },
 };
 
 /* A reboot would undo a version or settings on trial, and put waiting ones into effect. */
@@ -69,15 +76,20 @@ static json_t *await_members(struct test *t, const char *old_boot_id)
 
 static int confirm(struct remote *r, const json_t *members)
 {
+	const struct cli_settings *set = &r->cli->set;
+	const char *hard = set->test_faults ? "restarts, partitions, kills and pauses"
+					    : "partitions, kills and pauses";
 	char line[16];
 
 	cli_note("This test takes these machines out of service again and again, one at a time:");
-	DOC_EACH (m, members)
-		cli_note("    %s (%s): it restarts the store server%s%s", value_str(m.at, "name"),
-			 value_str(m.at, "address"),
-			 may_reboot(m.at) ? " and reboots the node" : "",
-			 may_reboot(m.at) && value_flag(m.at, "agent") ? ", which ends its tasks"
-								       : "");
+	DOC_EACH (m, members) {
+		bool reboots = set->test_faults && may_reboot(m.at);
+
+		cli_note("    %s (%s): it %s the store server%s%s", value_str(m.at, "name"),
+			 value_str(m.at, "address"), set->test_hard_faults ? hard : "restarts",
+			 reboots ? " and reboots the node" : "",
+			 reboots && value_flag(m.at, "agent") ? ", which ends its tasks" : "");
+	}
 	if (r->cli->set.test_yes)
 		return 0;
 	if (!isatty(STDIN_FILENO))
@@ -96,10 +108,10 @@ int test_prepare_faults(struct test *t)
 	json_t *host;
 
 	if (t->is_zookeeper || r->tls == NULL)
-		return pk_err_set(
-			&r->err, PK_EINVAL,
-			"--faults needs a cluster of Paddock's machines, and its key folder: give "
-			"--secrets, or run this as root on a control machine");
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "a test with faults needs a cluster of Paddock's machines, and "
+				  "its key folder: give "
+				  "--secrets, or run this as root on a control machine");
 	json_auto_t *status = node_status(r, t->health->servers[0].host);
 	if (status == NULL)
 		return r->err.code;
@@ -107,18 +119,20 @@ int test_prepare_faults(struct test *t)
 		if (json_is_string(host))
 			pk_strs_add(&t->nodes, pk_bytes_str(json_string_value(host)));
 	if (t->nodes.count < MEMBERS_LEAST)
-		return pk_err_set(&r->err, PK_EINVAL,
-				  "--faults needs at least %d store servers: with %zu, any fault "
-				  "stops the store",
-				  MEMBERS_LEAST, t->nodes.count);
+		return pk_err_set(
+			&r->err, PK_EINVAL,
+			"a test with faults needs at least %d store servers: with %zu, any fault "
+			"stops the store",
+			MEMBERS_LEAST, t->nodes.count);
 	/* A node's own verdict may be some seconds old, so each server is also asked directly. */
 	if (t->health->count < t->nodes.count)
-		return pk_err_set(&r->err, PK_EINVAL,
-				  "--faults needs all %zu store servers: name them with --server",
-				  t->nodes.count);
+		return pk_err_set(
+			&r->err, PK_EINVAL,
+			"a test with faults needs all %zu store servers: name them with --server",
+			t->nodes.count);
 	json_auto_t *members = healthy_members(t, NULL);
 	return members != NULL ? confirm(r, members)
-			       : pk_err_wrap(&r->err, "--faults needs a healthy cluster");
+			       : pk_err_wrap(&r->err, "a test with faults needs a healthy cluster");
 }
 
 static const json_t *choose_victim(const json_t *members, const char *role, size_t turn)
@@ -130,29 +144,53 @@ static const json_t *choose_victim(const json_t *members, const char *role, size
 	return json_array_get(members, (turn + i) % count);
 }
 
+/* Causes the fault, and watches the servers for as long as it lasts. */
+static int cause(struct test *t, const struct fault *f, const char *node)
+{
+	struct remote *r = t->remote;
+	char *body = pk_asprintf("{\"kind\":\"%s\",\"seconds\":%d}", f->name, f->seconds);
+	const struct node_request q = { .method = "POST",
+					.target = f->target,
+					.body = f->seconds > 0 ? pk_bytes_str(body) : PK_BYTES_NONE,
+					.timeout_ms = NODE_TOOLS_MS };
+	int rc = node_ask(r, node, q, NULL);
+	int64_t end_ms = net_now_ms(r->loop) + f->seconds * INT64_C(1000);
+
+	free(body);
+	if (rc != 0 && r->status == 404)
+		return pk_err_wrap(&r->err, "upgrade the machine for this fault");
+	while (rc == 0 && net_now_ms(r->loop) < end_ms) {
+		pk_ignore(test_look(t), "it notes the states for the timeline");
+		node_pause(r);
+	}
+	return rc;
+}
+
 int test_cause_fault(struct test *t)
 {
 	size_t turn = value_count(t->verdict, "faults");
-	const struct fault *f = &faults[turn % PK_COUNT(faults)];
+	size_t first = t->remote->cli->set.test_faults ? RESTART : PARTITION;
+	size_t count = (t->remote->cli->set.test_hard_faults ? FAULT_COUNT : PARTITION) - first;
+	const struct fault *f = &faults[first + turn % count];
 	json_auto_t *before = await_members(t, NULL);
 	struct remote *r = t->remote;
 
 	if (before == NULL)
 		return r->err.code;
-	const json_t *victim = choose_victim(before, f->victim, turn);
-	bool reboots = f->reboots && may_reboot(victim);
-	const struct node_request q = { .method = "POST",
-					.target = reboots ? "/v1/reboot" : "/v1/store/restart",
-					.timeout_ms = NODE_TOOLS_MS };
+	const json_t *victim = choose_victim(before, turn / count % 2 == 0 ? "leader" : "follower",
+					     turn);
+	if (f == &faults[REBOOT] && !may_reboot(victim))
+		f = &faults[RESTART];
+	bool reboots = f == &faults[REBOOT];
 	json_t *record = json_pack(
-		"{s:s, s:o, s:I}", "name", reboots ? "reboot" : "restart", "what",
-		json_sprintf("%s %s, %s", reboots ? "reboot of" : "restart of the store server on",
+		"{s:s, s:o, s:I}", "name", f->name, "what",
+		json_sprintf("%s of %s%s, %s", f->name, reboots ? "" : "the store server on ",
 			     value_str(victim, "name"), value_str(victim, "store")),
 		"begin_ns", (json_int_t)test_now_ns());
 
 	json_array_append_new(value_at(t->verdict, "faults"), record);
 	cli_note("Fault %zu: %s", turn + 1, value_str(record, "what"));
-	json_auto_t *after = node_ask(r, value_str(victim, "address"), q, NULL) == 0
+	json_auto_t *after = cause(t, f, value_str(victim, "address")) == 0
 				     ? await_members(t,
 						     reboots ? value_str(victim, "boot_id") : NULL)
 				     : NULL;

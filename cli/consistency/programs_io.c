@@ -100,7 +100,7 @@ int test_choose_workloads(struct test *t)
 	static const char *const programs[] = { "paddock-workload", "paddock-rules",
 						"paddock-check" };
 	const struct cli_settings *set = &t->remote->cli->set;
-	const char *offered = set->test_faults ? WORKLOADS_UNDER_FAULTS : WORKLOADS;
+	const char *offered = test_has_faults(t) ? WORKLOADS_UNDER_FAULTS : WORKLOADS;
 	struct pk_strs known = pk_strs_split(offered, ",");
 	struct pk_strs named = pk_strs_split(
 		set->test_workloads != NULL ? set->test_workloads : offered, ", ");
@@ -178,7 +178,7 @@ static int run_phase(struct test *t, const char *workload, const char *phase, si
 int test_start_clients(struct test *t)
 {
 	const struct cli_settings *set = &t->remote->cli->set;
-	int64_t most_s = (set->test_ms + (set->test_faults ? 2 * set->test_wait_ms : 0)) / 1000 +
+	int64_t most_s = (set->test_ms + (test_has_faults(t) ? 2 * set->test_wait_ms : 0)) / 1000 +
 			 ORPHAN_S;
 	int rc = 0;
 

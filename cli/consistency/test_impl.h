@@ -42,6 +42,11 @@ static inline int64_t test_now_ns(void)
 	return net_now_fresh_us() * 1000;
 }
 
+static inline bool test_has_faults(const struct test *t)
+{
+	return t->remote->cli->set.test_faults || t->remote->cli->set.test_hard_faults;
+}
+
 /* ---- target_io.c ---- */
 
 /* Finds the servers and the way to reach them, and checks that all of them serve. */

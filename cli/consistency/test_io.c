@@ -44,7 +44,7 @@ static int prepare(struct test *t)
 				  "a run has at most %d operations: lower --time or --rate",
 				  OPERATIONS_MAX);
 	bool failed = test_choose_workloads(t) != 0 || test_find_servers(t) != 0 ||
-		      (set->test_faults && test_prepare_faults(t) != 0) || make_directory(t) != 0;
+		      (test_has_faults(t) && test_prepare_faults(t) != 0) || make_directory(t) != 0;
 	return failed ? t->remote->err.code : 0;
 }
 
@@ -70,7 +70,7 @@ static int work(struct test *t)
 	int64_t end_ms = net_now_ms(r->loop) + r->cli->set.test_ms;
 	int rc = 0;
 
-	while (rc == 0 && r->cli->set.test_faults &&
+	while (rc == 0 && test_has_faults(t) &&
 	       let_work(t, net_now_ms(r->loop) + CALM_MS, end_ms) &&
 	       (net_now_ms(r->loop) < end_ms || value_count(t->verdict, "faults") == 0))
 		rc = test_cause_fault(t);

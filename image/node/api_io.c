@@ -10,6 +10,7 @@
 #include "node/recovery_io.h"
 #include "node/settings_io.h"
 #include "node/store_api_io.h"
+#include "node/store_fault_io.h"
 #include "seed/form.h"
 #include "seed/local_volumes_io.h"
 #include "trust/vitals_io.h"
@@ -206,6 +207,7 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/removed", OPEN, ANYBODY, 0, authority_get_removed, "Says whether the machine with the node id ?id= was removed."),
 	ROUTE("POST", "/v1/clients", READWRITE, ADMIN, 0, store_api_post_client, "Signs the certificate of an application that uses the store."),
 	ROUTE("DELETE", "/v1/clients", READWRITE, ADMIN, 0, store_api_delete_client, "Revokes the client certificates with the name or id ?name=."),
+	ROUTE("POST", "/v1/store/fault", READWRITE, ADMIN, 0, store_fault_post, "Kills, pauses or partitions this machine's store server for some seconds."),
 	ROUTE("POST", "/v1/store/restart", READWRITE, ADMIN, 0, store_api_post_restart, "Restarts this machine's store server."),
 	ROUTE("POST", "/v1/tokens", READWRITE, ADMIN, 0, authority_post_token, "Makes a join token."),
 	ROUTE("POST", "/v1/tokens/revoke", READWRITE, ADMIN, 0, authority_revoke_token, "Revokes a join token, and names the machines that have joined with it."),
