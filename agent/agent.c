@@ -283,6 +283,7 @@ int64_t agent_step(struct agent *a)
 		ag_executors_step(a);
 		ag_drain_step(a);
 		ag_collect(a);
+		ag_halt_step(a);
 		ag_registration_step(a);
 		ag_updates_step(a);
 		ag_operations_step(a);

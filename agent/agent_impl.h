@@ -13,6 +13,7 @@
 #include <uthash.h>
 
 #include "agent/agent.h"
+#include "agent/halt.h"
 #include "agent/oversubscription.h"
 #include "base/backoff.h"
 #include "base/log.h"
@@ -114,6 +115,10 @@ struct agent {
 	Checkpoint__Agent *saved;
 	struct ag_counters counters;
 	bool stopping, finished;
+	struct {
+		enum halt_phase phase;
+		int64_t deadline_ms; /* of that phase */
+	} halt;
 
 	char *master;
 	bool registered, had_master;
@@ -246,8 +251,15 @@ Mesos__TaskState ag_task_told_state(
 void ag_task_amend_end(struct agent *a, struct ag_task *t, const char *sentence);
 Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t);
 void ag_reconcile_tasks(struct agent *a, const Mesos__Internal__ReconcileTasksMessage *m);
+/* If `grace` is NULL, the task's own grace period applies. */
+void ag_task_kill(struct agent *a, struct ag_task *t, Mesos__DurationInfo *grace);
 void ag_drain_tasks(struct agent *a);
 void ag_drain_step(struct agent *a);
+
+/* halt.c */
+/* Tells the master and the frameworks of a halt, if one has begun. A master forgets it at each registration. */
+void ag_halt_announce(struct agent *a);
+void ag_halt_step(struct agent *a);
 
 /* updates.c */
 ag_handler_f ag_on_acknowledgement;

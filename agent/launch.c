@@ -133,6 +133,8 @@ static struct ag_cause refusal(struct agent *a, const struct order *o, const str
 	}
 	if (a->saved->drain != NULL)
 		return dropped(REASON(AGENT_DRAINING), "The agent is draining");
+	if (a->halt.phase != HALT_NONE)
+		return dropped(REASON(AGENT_DRAINING), "The machine is shutting down");
 	if (x != NULL && (o->generated || x->saved->generated))
 		return dropped(REASON(TASK_INVALID),
 			       "A command task and an executor have the same id");

@@ -41,7 +41,8 @@ int main(int argc, char **argv)
 			 "Offers this machine to the master and runs what is launched here. Tasks "
 			 "of frameworks with checkpointing go on when the agent ends, and are "
 			 "found again when it starts. SIGUSR1 ends all tasks and takes the agent "
-			 "out of the cluster. Also installed as mesos-agent and mesos-slave.",
+			 "out of the cluster. SIGUSR2 ends them as at a shutdown, and the agent "
+			 "keeps its id. Also installed as mesos-agent and mesos-slave.",
 		.folder = "/etc/mesos-agent",
 		.habits = &habits,
 		.zk_flag = "master",

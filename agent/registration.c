@@ -175,6 +175,7 @@ void ag_registered(struct agent *a, const Mesos__AgentID *id,
 	a->ping_timeout_ms = connection != NULL && connection->has_total_ping_timeout_seconds
 				     ? field_seconds_ms(connection->total_ping_timeout_seconds)
 				     : PING_TIMEOUT_MS;
+	ag_halt_announce(a);
 	if (a->registered)
 		return;
 	ag_note(a, PK_LOG_INFO, "agent.registered", "id=%s master=%s", id->value, a->master);

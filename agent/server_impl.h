@@ -67,7 +67,7 @@ struct agent_server {
 	struct feeds feeds;
 	struct net_hook *turn;
 	struct net_timer *alarm;
-	struct net_signal *unregister;
+	struct net_signal *unregister, *halt;
 	LIST_HEAD(, launch) launches; /* launches that have no container yet */
 	LIST_HEAD(, waiter) waiters;
 	LIST_HEAD(, search) searches;

@@ -4,6 +4,7 @@
 #include "agent/catalog_io.h"
 #include "agent/deleted_volumes_io.h"
 #include "agent/external_io.h"
+#include "agent/halt.h"
 #include "agent/isolation_io.h"
 #include "agent/machine.h"
 #include "agent/measures_io.h"
@@ -109,6 +110,12 @@ static void on_unregister(void *owner, int signum)
 	agent_shutdown(server_core(owner), true);
 }
 
+static void on_halt(void *owner, int signum)
+{
+	pk_ignore(signum, "it is SIGUSR2");
+	agent_halt(server_core(owner));
+}
+
 /* Destroys the containers that no executor owned, and ends the process when they are gone. */
 static void leave(struct agent_server *s)
 {
@@ -135,7 +142,9 @@ static void on_turn(void *owner)
 	int64_t wait_ms = agent_step(server_core(s)) - net_now_ms(s->loop);
 
 	net_timer_start(s->alarm, wait_ms > 0 ? wait_ms : 1, 0);
-	if (s->finished)
+	if (agent_halt_phase(s->agent) == HALT_STUCK)
+		net_loop_stop(s->loop);
+	else if (s->finished || agent_halt_phase(s->agent) == HALT_DONE)
 		leave(s);
 }
 
@@ -266,7 +275,8 @@ static int recover(struct agent_server *s, struct pk_err *err)
 static int run(struct agent_server *s, struct pk_err *err)
 {
 	s->unregister = net_signal_on(s->loop, SIGUSR1, on_unregister, s, err);
-	if (s->unregister == NULL)
+	s->halt = net_signal_on(s->loop, SIGUSR2, on_halt, s, err);
+	if (s->unregister == NULL || s->halt == NULL)
 		return err->code;
 	s->alarm = net_timer_new(s->loop, on_turn, s);
 	s->turn = net_loop_on_turn(s->loop, on_turn, s);
@@ -291,6 +301,7 @@ static void on_ended(void *owner)
 	struct agent_server *s = owner;
 
 	net_signal_free(s->unregister);
+	net_signal_free(s->halt);
 	net_hook_free(s->turn);
 	net_timer_free(s->alarm);
 	takeover_discard(s);

@@ -120,8 +120,7 @@ static void kill_queued(struct agent *a, struct ag_task *t)
 		ag_executor_stop(a, x);
 }
 
-/* If `grace` is NULL, the task's own grace period applies. */
-static void kill_task(struct agent *a, struct ag_task *t, Mesos__DurationInfo *grace)
+void ag_task_kill(struct agent *a, struct ag_task *t, Mesos__DurationInfo *grace)
 {
 	Mesos__KillPolicy policy = MESOS__KILL_POLICY__INIT;
 
@@ -144,7 +143,7 @@ void ag_on_kill_task(struct agent *a, const struct ag_message *in)
 	struct ag_task *t = ag_task_find(ag_framework_find(a, m->framework_id), m->task_id);
 
 	if (t != NULL && ag_task_live(t))
-		kill_task(a, t, m->kill_policy != NULL ? m->kill_policy->grace_period : NULL);
+		ag_task_kill(a, t, m->kill_policy != NULL ? m->kill_policy->grace_period : NULL);
 }
 
 /* ---- draining -------------------------------------------------------------------------------- */
@@ -155,9 +154,9 @@ static void drain_task(struct agent *a, struct ag_task *t)
 	Mesos__DurationInfo *own = policy != NULL ? policy->grace_period : NULL;
 	Mesos__DurationInfo *most = a->saved->drain->max_grace_period;
 
-	kill_task(a, t,
-		  field_duration_ms(most, AG_NEVER) < field_duration_ms(own, AG_NEVER) ? most
-										       : own);
+	ag_task_kill(a, t,
+		     field_duration_ms(most, AG_NEVER) < field_duration_ms(own, AG_NEVER) ? most
+											  : own);
 }
 
 void ag_drain_tasks(struct agent *a)

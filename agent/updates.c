@@ -87,14 +87,18 @@ static void drop_claimed_addresses(const struct ag_task *t, Mesos__ContainerStat
 static void complete_status(struct agent *a, const struct ag_task *t, Mesos__TaskStatus *s)
 {
 	const Mesos__DrainConfig *drain = a->saved->drain;
+	bool halts = a->halt.phase != HALT_NONE;
 
 	s->agent_id = a->saved->info->id;
 	if (!s->has_timestamp)
 		FIELD_SET(s, timestamp, (double)a->wall_ns / 1e9);
 	ag_mark_eviction(t, s);
-	if (drain != NULL && (s->state == STATE(KILLING) || s->state == STATE(KILLED))) {
+	/* An executor reports its checks until the announced kill arrives. */
+	if (halts && s->state == STATE(RUNNING) && ag_task_state(t) == STATE(KILLING))
+		s->state = STATE(KILLING);
+	if ((drain != NULL || halts) && (s->state == STATE(KILLING) || s->state == STATE(KILLED))) {
 		FIELD_SET(s, reason, REASON(AGENT_DRAINING));
-		if (drain->mark_gone && s->state == STATE(KILLED))
+		if (drain != NULL && drain->mark_gone && s->state == STATE(KILLED))
 			s->state = STATE(GONE_BY_OPERATOR);
 	}
 	if ((s->state == STATE(DROPPED) || s->state == STATE(GONE) ||

@@ -94,6 +94,7 @@ static void join(struct master *m, struct agent *g, struct application *a)
 	agent_set_total(m, g, &a->total);
 	resources_release(&a->total);
 	g->connected = true;
+	g->halting = false;
 	agent_set_state(m, g, AGENT_REGISTERED);
 	agent_heard(m, g);
 	agent_refresh(m, g);

@@ -204,6 +204,8 @@ const char *agent_obstacle(const struct master *m, const struct agent *g)
 		return "the agent is not connected";
 	if (g->deactivated)
 		return "the agent is deactivated or draining";
+	if (g->halting)
+		return "the agent's machine is shutting down";
 	if (m->whitelist != NULL && bsearch(&g->info->hostname, m->whitelist, m->whitelist_count,
 					    sizeof(*m->whitelist), text_compare) == NULL)
 		return "the agent is not on the master's whitelist";

@@ -87,6 +87,20 @@ static void on_unregister(struct master *m, const char *from, void *message)
 	agent_remove(m, g, "the agent unregistered");
 }
 
+/* Mesos sends this message only to agents. Ours send it back when their machine shuts down. */
+static void on_halting(struct master *m, const char *from, void *message)
+{
+	struct agent *g = sender(m, from, NULL);
+
+	pk_ignore(message, "the agent decides how its tasks end");
+	if (g == NULL || g->halting)
+		return;
+	master_notef(m, PK_LOG_INFO, "agent.halt", "id=%s host=%s", g->id, g->info->hostname);
+	g->halting = true;
+	agent_refresh(m, g);
+	agent_rescind(m, g);
+}
+
 static void on_agent_update(struct master *m, const char *from, void *message)
 {
 	const Mesos__Internal__UpdateSlaveMessage *u = message;
@@ -111,6 +125,7 @@ static const struct message_route agent_routes[] = {
 	{ &mesos__internal__register_slave_message__descriptor, agent_on_register },
 	{ &mesos__internal__reregister_slave_message__descriptor, agent_on_reregister },
 	{ &mesos__internal__unregister_slave_message__descriptor, on_unregister },
+	{ &mesos__internal__drain_slave_message__descriptor, on_halting },
 	{ &mesos__internal__update_slave_message__descriptor, on_agent_update },
 	{ &mesos__internal__update_operation_status_message__descriptor, on_operation_update },
 	{ &mesos__internal__exited_executor_message__descriptor, on_executor_exited },

@@ -195,6 +195,7 @@ struct agent {
 	uint64_t capabilities;
 	enum agent_state state;
 	bool connected, deactivated; /* Mesos's "active" is connected and not deactivated */
+	bool halting;                /* it ends its tasks, because its machine shuts down */
 	uint64_t gate;               /* the commit that messages to it wait for */
 	uint64_t total_gate;         /* the commit that its offers wait for */
 	struct alloc_agent *alloc;   /* while it is recovered or registered */

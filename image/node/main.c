@@ -11,6 +11,7 @@
 #include "net/tracer.h"
 #include "node/disks_io.h"
 #include "node/first_seed_io.h"
+#include "node/halt_io.h"
 
 struct options {
 	char *root, *ip;
@@ -46,13 +47,16 @@ static const struct pk_spelling spellings[] = {
 
 static const struct pk_cmd command = {
 	.name = "paddock-node",
-	.args = "configure | serve | fetch | erase | disks store|agent",
+	.args = "configure | serve | fetch | erase | at-shutdown | at-removal | disks store|agent",
 	.about =
 		"Runs on an appliance, and on a machine after paddock cluster init or join. "
 		"configure finds the seed and writes /etc from it. serve joins the cluster, starts "
 		"the roles, judges updates and answers paddock node. fetch, which serve runs, gets "
 		"a first "
-		"seed over the network. erase is the last step of paddock cluster leave. disks "
+		"seed over the network. erase is the last step of paddock cluster leave. "
+		"at-shutdown ends the tasks if the machine is shutting down. at-removal ends them "
+		"and "
+		"removes their network, before the package is removed. disks "
 		"waits until an appliance's disks for that daemon are "
 		"mounted.",
 	.opts = rows,
@@ -143,16 +147,19 @@ static int run(const struct options *o, const char *verb, const char *service)
 	struct machine m = { .root = o->root != NULL ? o->root : "" };
 	struct pk_err err = PK_ERR_INIT;
 	bool serves = strcmp(verb, "serve") == 0, erases = strcmp(verb, "erase") == 0;
+	bool removes = strcmp(verb, "at-removal") == 0;
+	bool halts = service == NULL && (removes || strcmp(verb, "at-shutdown") == 0);
 
-	if (!is_command(verb, service))
+	if (!halts && !is_command(verb, service))
 		return fail(NET_EXIT_USAGE,
-			    "want configure, serve, fetch, erase, disks store or disks agent");
+			    "want configure, serve, fetch, erase, at-shutdown, at-removal, "
+			    "disks store or disks agent");
 	m.packaged = !machine_has(&m, PACKAGED_APPLIANCE_MARK);
 	if (erases && (!m.packaged || !machine_has(&m, PACKAGED_LEFT)))
 		return fail(NET_EXIT_USAGE,
 			    "this machine has not left its cluster; use paddock "
 			    "cluster leave, or paddock node reset for an appliance");
-	if (m.packaged && !erases && !machine_has(&m, PACKAGED_SEED))
+	if (m.packaged && !erases && !halts && !machine_has(&m, PACKAGED_SEED))
 		return fail(NET_EXIT_USAGE,
 			    "this is no appliance (" PACKAGED_APPLIANCE_MARK
 			    " is missing), and neither "
@@ -161,7 +168,8 @@ static int run(const struct options *o, const char *verb, const char *service)
 	pk_log_setup((enum pk_log_level)o->log_level, (enum pk_log_format)o->log_format);
 	int rc = serves                       ? serve(m, o, &err)
 		 : strcmp(verb, "fetch") == 0 ? fetch(m, o, &err)
-		 : service != NULL            ? prepare_disks(m, service, &err)
+		 : halts ? run_once(m, removes ? halt_for_removal : halt_at_shutdown, &err)
+		 : service != NULL ? prepare_disks(m, service, &err)
 				   : run_once(m, erases ? packaged_erase : configure, &err);
 	return rc == 0 ? NET_EXIT_OK : fail(NET_EXIT_START, err.text);
 }

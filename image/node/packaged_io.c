@@ -1,4 +1,6 @@
 /* The users that a machine with the package needs for a cluster, and erasing the cluster from it. */
+#include "node/packaged_io.h"
+
 #include <errno.h>
 #include <stdio.h>
 
@@ -15,7 +17,7 @@ static void on_done(void *owner, bool ok, const char *output)
 		pk_err_set(owner, PK_EIO, "%s", output);
 }
 
-static int run(struct machine *m, const char *const *argv, struct pk_err *err)
+int packaged_run(struct machine *m, const char *const *argv, struct pk_err *err)
 {
 	machine_run(m, argv, NULL, on_done, err);
 	machine_wait(m);
@@ -37,13 +39,13 @@ int packaged_add_users(struct machine *m, struct pk_err *err)
 		if (strcmp(pk_daemons[id].user, "root") != 0)
 			argv[count++] = lines[id];
 	}
-	return run(m, argv, err);
+	return packaged_run(m, argv, err);
 }
 
 static int remove_tree(struct machine *m, const char *path, struct pk_err *err)
 {
-	return run(m, ARGV("rm", "-rf", "--one-file-system", "--", machine_path(m, path).text),
-		   err);
+	return packaged_run(
+		m, ARGV("rm", "-rf", "--one-file-system", "--", machine_path(m, path).text), err);
 }
 
 /* Keeps the directory itself, which may be a disk of its own. */
@@ -51,20 +53,20 @@ static int empty_tree(struct machine *m, const char *path, struct pk_err *err)
 {
 	if (!machine_has(m, path))
 		return 0;
-	return run(m,
-		   ARGV("find", "-H", machine_path(m, path).text, "-xdev", "-mindepth", "1",
-			"-delete"),
-		   err);
+	return packaged_run(m,
+			    ARGV("find", "-H", machine_path(m, path).text, "-xdev", "-mindepth",
+				 "1", "-delete"),
+			    err);
 }
 
 static int stop_daemons(struct machine *m, struct pk_err *err)
 {
-	int rc = run(m, ARGV("systemctl", "disable", "--now", "paddock-node"), err);
+	int rc = packaged_run(m, ARGV("systemctl", "disable", "--now", "paddock-node"), err);
 
 	if (rc == 0 && machine_has(m, FLOATING_CONFIG))
-		rc = run(m, ARGV("systemctl", "stop", FLOATING_UNIT), err);
+		rc = packaged_run(m, ARGV("systemctl", "stop", FLOATING_UNIT), err);
 	for (int id = DAEMON_COUNT - 1; rc == 0 && id >= 0; id--)
-		rc = run(m, ARGV("systemctl", "stop", pk_daemons[id].unit), err);
+		rc = packaged_run(m, ARGV("systemctl", "stop", pk_daemons[id].unit), err);
 	if (rc != 0)
 		return rc;
 	roles_end_tasks(m, on_done, err);
@@ -82,16 +84,16 @@ static int remove_drop_ins(struct machine *m, struct pk_err *err)
 		rc = machine_remove(m, path, err);
 		free(path);
 	}
-	return rc == 0 ? run(m, ARGV("systemctl", "daemon-reload"), err) : rc;
+	return rc == 0 ? packaged_run(m, ARGV("systemctl", "daemon-reload"), err) : rc;
 }
 
 /* It fails on a machine whose kernel never took the rules, and that machine must still be erased. */
-static void remove_network(struct machine *m)
+void packaged_remove_network(struct machine *m)
 {
 	struct pk_err err = PK_ERR_INIT;
 
 	if (machine_has(m, "/run/paddock-net") &&
-	    run(m, ARGV("paddock-net", "--remove"), &err) != 0)
+	    packaged_run(m, ARGV("paddock-net", "--remove"), &err) != 0)
 		LOG_WARN("erase.network_stays_until_reboot", "error=\"%s\"", err.text);
 }
 
@@ -128,7 +130,7 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 	int rc = stop_daemons(m, err);
 
 	if (rc == 0) {
-		remove_network(m);
+		packaged_remove_network(m);
 		rc = remove_drop_ins(m, err);
 	}
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(generated); i++)
@@ -136,10 +138,10 @@ int packaged_erase(struct machine *m, struct pk_err *err)
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(data); i++)
 		rc = empty_tree(m, data[i], err);
 	if (rc == 0)
-		rc = run(m,
-			 ARGV("install", "-d", "-o", "paddock", "-g", "paddock", "-m", "750",
-			      machine_path(m, PACKAGED_HOME).text,
-			      machine_path(m, ETC_STORE_DIR).text),
-			 err);
+		rc = packaged_run(m,
+				  ARGV("install", "-d", "-o", "paddock", "-g", "paddock", "-m",
+				       "750", machine_path(m, PACKAGED_HOME).text,
+				       machine_path(m, ETC_STORE_DIR).text),
+				  err);
 	return rc == 0 ? remove_node_dir(m, err) : rc;
 }

@@ -39,6 +39,7 @@ fi
 
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+	/usr/bin/paddock-node at-removal || exit 1
 	cd /usr/share/doc/paddock/systemd && for unit in *; do
 		systemctl stop "$(echo "$unit" | sed 's/@\./@*./')" || true
 	done

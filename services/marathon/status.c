@@ -264,11 +264,20 @@ void status_end_tasks(struct marathon *m, struct instance *i, Mesos__TaskState s
 		update_known(m, i, k, &status);
 }
 
+/* An agent whose machine shuts down waits for our kill, so that the task can leave the balancers first. */
+static bool announces_shutdown(const Mesos__TaskStatus *status)
+{
+	return status->state == TASK(KILLING) && status->reason == REASON(AGENT_DRAINING) &&
+	       status->source == MESOS__TASK_STATUS__SOURCE__SOURCE_AGENT;
+}
+
 void status_update(struct marathon *m, const Mesos__TaskStatus *status)
 {
 	size_t task;
 	struct instance *i = instance_of_task(m, status->task_id->value, &task);
 
+	if (i != NULL && i->phase == PHASE_RUNNING && announces_shutdown(status))
+		stop_instance(m, i, false);
 	if (relocations_take_status(m, i, status))
 		offers_sweep(m);
 	else if (i == NULL ||

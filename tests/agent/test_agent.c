@@ -439,6 +439,80 @@ static void test_draining_survives_a_restart_and_ends_with_the_last_task(void **
 	expect_effects("*TASK_KILLED*AGENT_DRAINING*'LAUNCH'*");
 }
 
+static void run_with_a_minute_of_grace(void)
+{
+	deliver("{'framework':{'id':{'value':'F'},'user':'u','name':'f','checkpoint':true,"
+		"'capabilities':[{'type':'TASK_KILLING_STATE'}]},'task':{" EXECUTOR ","
+		"'kill_policy':{'grace_period':{'nanoseconds':60000000000}}," TASK("a") "}}");
+	call(UPDATE("a", "RUNNING", "B"));
+	acknowledge(f->sent);
+	pk_buf_clear(&f->effects);
+}
+
+static void test_a_halt_announces_before_it_kills_and_keeps_the_id(void **state)
+{
+	f = *state;
+	run_with_a_minute_of_grace();
+	agent_halt(f->agent);
+	fix_elapse(f, HALT_NOTICE_MS - 1);
+	assert_null(strstr(pk_buf_str(&f->effects), "'KILL'"));
+	expect_effects("*DrainSlaveMessage*TASK_KILLING*SOURCE_AGENT*AGENT_DRAINING*");
+	acknowledge(f->sent);
+	call(UPDATE("a", "RUNNING", "C"));
+	assert_int_equal(f->sent->state, STATE(KILLING));
+	acknowledge(f->sent);
+	fix_master_says(f, KIND(run_task), CUSTOM("b"));
+	fix_master_says(f, KIND(slave_reregistered), REGISTERED);
+	fix_master_says(f, KIND(kill_task), KILL("a"));
+	call(UPDATE("a", "KILLED", "D"));
+	expect_effects("*'b'*shutting down*DrainSlaveMessage*'KILL'*TASK_KILLED*'SHUTDOWN'*");
+	container_exits(0);
+	assert_int_equal(agent_halt_phase(f->agent), HALT_REPORTING);
+	acknowledge(f->sent);
+	assert_int_equal(agent_halt_phase(f->agent), HALT_DONE);
+	assert_null(strstr(pk_buf_str(&f->effects), "finished"));
+	restart_and_register();
+	deliver(CUSTOM("c"));
+}
+
+static void test_a_halt_without_a_master_outlasts_a_deaf_executor(void **state)
+{
+	f = *state;
+	run_with_a_minute_of_grace();
+	agent_master(f->agent, NULL);
+	agent_halt(f->agent);
+	fix_elapse(f, HALT_NOTICE_MS);
+	expect_effects("*'KILL'*");
+	agent_halt(f->agent);
+	fix_elapse(f, 60000);
+	expect_effects("");
+	fix_elapse(f, 60000);
+	expect_effects("*'SHUTDOWN'*destroy*");
+	assert_int_equal(agent_halt_phase(f->agent), HALT_STUCK);
+}
+
+static void test_an_announced_kill_survives_a_restart(void **state)
+{
+	f = *state;
+	run_with_a_minute_of_grace();
+	agent_halt(f->agent);
+	restart_and_register();
+	call(SUBSCRIBE(""));
+	expect_effects("*'KILL'*");
+}
+
+static void test_a_halt_kills_at_once_where_it_cannot_announce(void **state)
+{
+	f = *state;
+	deliver(CUSTOM("a"));
+	call(UPDATE("a", "RUNNING", "B"));
+	agent_halt(f->agent);
+	expect_effects("*DrainSlaveMessage*'KILL'*");
+	container_exits(0);
+	fix_elapse(f, HALT_NOTICE_MS);
+	assert_int_equal(agent_halt_phase(f->agent), HALT_DONE);
+}
+
 static void test_a_second_id_leads_to_registering_again(void **state)
 {
 	f = *state;
@@ -556,6 +630,10 @@ int main(void)
 		TEST(test_a_secure_agent_takes_no_new_v0_executor),
 		TEST(test_an_operation_is_applied_once_and_told_until_acknowledged),
 		TEST(test_draining_survives_a_restart_and_ends_with_the_last_task),
+		TEST(test_a_halt_announces_before_it_kills_and_keeps_the_id),
+		TEST(test_a_halt_without_a_master_outlasts_a_deaf_executor),
+		TEST(test_an_announced_kill_survives_a_restart),
+		TEST(test_a_halt_kills_at_once_where_it_cannot_announce),
 		TEST(test_a_second_id_leads_to_registering_again),
 		TEST(test_silence_and_lost_links_lead_to_registering_again),
 		TEST(test_a_shutdown_waits_for_executors_and_for_nobody_else),

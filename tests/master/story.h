@@ -240,6 +240,7 @@ static inline void process_sends(struct story *s, const char *pid, const char *v
 		KIND(reregister_slave),
 		KIND(unregister_slave),
 		KIND(update_slave),
+		KIND(drain_slave),
 		KIND(status_update),
 		KIND(exited_executor),
 		KIND(executor_to_framework),

@@ -1,6 +1,7 @@
 $(call install_program,paddock-agent,mesos-agent mesos-slave)
 $(call install_own_man,paddock-agent)
 $(call install_unit,paddock-agent.service)
+$(call install_unit,paddock-tasks.service)
 USER_FILES += $(sort $(wildcard examples/etc/mesos-slave/*))
 
 $(call install_program,paddock-executor)
