@@ -6,7 +6,6 @@
 #define DRAIN(name) MESOS__DRAIN_STATE__##name
 #define GRACE_S_MAX 9000000000 /* nanoseconds in 63 bits */
 #define NS_PER_MS   1000000
-#define WAIT_MS_MAX INT32_MAX
 #define ENDING_MS   60000 /* for a framework's own kills, after its longest wait */
 
 static struct agent *known_agent(const struct master *m, const char *id)
@@ -62,13 +61,27 @@ bool drain_is_moving(const struct agent *g)
 	return g->drain.state == DRAIN(DRAINING) && g->drain.wait_ns > 0;
 }
 
-bool drain_waits_for(const struct framework *f)
+static bool has_label(const struct framework *f, const char *key)
 {
 	const Mesos__Labels *labels = f->info != NULL ? f->info->labels : NULL;
 
 	for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
-		if (strcmp(labels->labels[i]->key, DRAIN_MOVES_LABEL) == 0)
+		if (strcmp(labels->labels[i]->key, key) == 0)
 			return true;
+	return false;
+}
+
+bool drain_waits_for(const struct framework *f)
+{
+	return has_label(f, DRAIN_MOVES_LABEL);
+}
+
+/* Returns whether the agent has tasks that end by themselves, and they have time left to do so. */
+static bool keeps_finishing(const struct master *m, const struct agent *g)
+{
+	TAILQ_FOREACH_SAFE (t, &g->tasks, of_agent)
+		if (t->usage.held && has_label(t->framework, DRAIN_FINISHES_LABEL))
+			return m->wall_ns - g->drain.started_ns < g->drain.wait_ns;
 	return false;
 }
 
@@ -111,7 +124,7 @@ static void end_moving(struct master *m, struct agent *g)
 
 void drain_check(struct master *m, struct agent *g)
 {
-	if (drain_is_moving(g) && g->connected && !keeps_moving(m, g))
+	if (drain_is_moving(g) && g->connected && !keeps_moving(m, g) && !keeps_finishing(m, g))
 		end_moving(m, g);
 	if (g->drain.state != DRAIN(DRAINING) || !g->connected || !TAILQ_EMPTY(&g->tasks))
 		return;
@@ -139,7 +152,7 @@ unsigned drain_start(struct master *m, const Mesos__Master__Call__DrainAgent *d,
 	if (grace != NULL &&
 	    (grace->seconds < 0 || grace->seconds > GRACE_S_MAX || grace->nanos < 0))
 		return master_refuse(err, 400, "'max_grace_period' must be from 0 to 9e9 seconds");
-	if (wait_ns < 0 || wait_ns / NS_PER_MS > WAIT_MS_MAX)
+	if (wait_ns < 0 || wait_ns / NS_PER_MS > DRAIN_WAIT_UNLIMITED_MS)
 		return master_refuse(err, 400, "'paddock_wait' must be from 0 to 24 days");
 	bool killing = g->drain.state == DRAIN(DRAINING) && !drain_is_moving(g);
 	g->drain.wait_ns = killing ? 0 : wait_ns;

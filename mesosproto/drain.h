@@ -9,8 +9,19 @@
 #ifndef PK_MESOSPROTO_DRAIN_H
 #define PK_MESOSPROTO_DRAIN_H
 
+#include <stdint.h>
+
 /* The key of a label in FrameworkInfo: the framework moves its tasks when it is given notice. */
 #define DRAIN_MOVES_LABEL "paddock.moves_tasks"
+
+/* A label of such a framework: whoever drains an agent should use DRAIN_WAIT_UNLIMITED_MS, unless told otherwise. */
+#define DRAIN_KEEPS_LABEL "paddock.keeps_tasks"
+/* A label of a framework whose tasks end by themselves. The ordinary drain gives them the wait to do so. */
+#define DRAIN_FINISHES_LABEL "paddock.finishes_tasks"
+
+/* The longest wait, 24 days. Such a drain stops a task only for a replacement that has proved to work. Its caller
+ * follows it with framework/availability.h, and reactivates the agent if it makes no progress. */
+#define DRAIN_WAIT_UNLIMITED_MS INT32_MAX
 
 /* A framework may take this many waits for replacements that have started but are not yet healthy. */
 #define DRAIN_WAITS_MAX 10

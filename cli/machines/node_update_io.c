@@ -8,6 +8,7 @@
 #include "cli/machines/node_io.h"
 #include "cli/machines/rollout.h"
 #include "cli/tasks/drain.h"
+#include "framework/availability.h"
 #include "seed/form.h"
 
 #define MANIFEST_BYTES 4096   /* a bundle's first page: image/bundle.h */
@@ -291,43 +292,92 @@ static int undrain(struct update *u, const char *node, int outcome)
 	return outcome;
 }
 
-/* The node runs paddock drain, whose output names first what will be down, and in the end what found no replacement. */
-static int drain(struct update *u, const char *node, bool waits)
+/* Makes the node run paddock drain, and prints the lines of its output from the words `news` on, unless those are
+ * NULL. *preview becomes the owned document that a dry run prints; a node up to version 0.2.0 has none. */
+static int ask_drain(struct update *u, const char *node, const char *news, json_t **preview)
 {
-	const struct node_request q = { .method = "PUT",
-					.target = waits ? "/v1/drain" : "/v1/drain?dry_run",
-					.timeout_ms = u->remote->cli->set.node_wait_ms };
+	static const char *const wishes[] = { "auto", "keep", "stop" };
+	const struct cli_settings *set = &u->remote->cli->set;
+	char *target = pk_asprintf("/v1/drain?%sunreplaced=%s", preview != NULL ? "dry_run&" : "", wishes[set->unreplaced]);
+	const struct node_request q = { .method = "PUT", .target = target, .timeout_ms = set->node_wait_ms };
 	struct pk_buf output = PK_BUF_INIT;
 	int rc = node_ask(u->remote, node, q, &output);
 	struct pk_strs lines = pk_strs_split(pk_buf_str(&output), "\n");
 
 	for (size_t i = 0; rc == 0 && i < lines.count; i++) {
-		const char *unreplaced = strstr(lines.items[i], DRAIN_UNREPLACED);
-		const char *news = unreplaced != NULL || waits
-					   ? unreplaced
-					   : strstr(lines.items[i], DRAIN_DOWNTIME);
-
-		if (news != NULL)
-			cli_note("%s: %s", node, news);
+		if (lines.items[i][0] == '{' && preview != NULL && *preview == NULL)
+			*preview = json_loads(lines.items[i], 0, NULL);
+		else if (news != NULL && strstr(lines.items[i], news) != NULL)
+			cli_note("%s: %s", node, strstr(lines.items[i], news));
 	}
 	pk_strs_release(&lines);
 	pk_buf_release(&output);
+	free(target);
 	return rc;
+}
+
+static int check_apps(struct update *u, const char *node, const json_t *baseline)
+{
+	struct pk_buf losses = PK_BUF_INIT;
+	json_auto_t *now = NULL;
+	int rc = ask_drain(u, node, NULL, &now);
+
+	if (rc == 0 && value_at(now, "services") == NULL)
+		rc = pk_err_set(&u->remote->err, PK_ESTATE, "no scheduler tells which apps are healthy");
+	else if (availability_losses(baseline, value_at(now, "services"), true, &losses) > 0)
+		rc = pk_err_set(&u->remote->err, PK_ESTATE, "%s", pk_buf_str(&losses));
+	pk_buf_release(&losses);
+	return rc;
+}
+
+/* The next node may have the only other instance of an app, so each app must first be as healthy as it was. */
+static int await_apps(struct update *u, const char *node, const json_t *preview)
+{
+	struct remote *r = u->remote;
+	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.node_wait_ms;
+	json_auto_t *baseline = availability_baseline(value_at(preview, "services"));
+	int rc;
+
+	if (json_object_size(baseline) == 0)
+		return 0;
+	do
+		rc = check_apps(u, node, baseline);
+	while (rc != 0 && node_wait_on(r, deadline_ms));
+	cli_progress_end();
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the update stops after %s", node);
+}
+
+static bool is_out_of_service(const json_t *preview)
+{
+	return value_is(preview, "state", "drained") || value_is(preview, "state", "draining") || value_is(preview, "state", "deactivated");
 }
 
 static int update_in_turn(struct update *u, size_t index)
 {
 	const char *node = u->nodes.items[index];
+	struct pk_err *err = &u->remote->err;
+	json_auto_t *preview = NULL;
 
 	if (check_quorum(u) != 0 || install(u, node) != 0)
-		return u->remote->err.code;
+		return err->code;
 	if (!value_flag(json_array_get(u->statuses, index), "agent"))
 		return reboot_if_safe(u, index);
 	cli_say("%s: draining", node);
 	/* A node of an earlier release ignores dry_run, and does the whole drain at once. */
-	if (drain(u, node, false) != 0 || drain(u, node, true) != 0)
-		return pk_err_wrap(&u->remote->err, "drain");
-	return undrain(u, node, reboot_if_safe(u, index));
+	if (ask_drain(u, node, DRAIN_DOWNTIME, &preview) != 0)
+		return pk_err_wrap(err, "drain");
+	if (preview == NULL && u->remote->cli->set.unreplaced == UNREPLACED_KEEP)
+		return pk_err_set(err, PK_ESTATE, "%s is too old for --unreplaced=keep", node);
+	if (ask_drain(u, node, DRAIN_UNREPLACED, NULL) != 0)
+		return pk_err_wrap(err, "drain");
+	int rc = reboot_if_safe(u, index);
+
+	if (is_out_of_service(preview)) {
+		cli_note("%s was drained before, and stays drained until paddock drain --undo", node);
+		return rc;
+	}
+	rc = undrain(u, node, rc);
+	return rc == 0 ? await_apps(u, node, preview) : rc;
 }
 
 static void report(const struct update *u)

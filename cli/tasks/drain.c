@@ -7,16 +7,38 @@
 /* A task's id is shop_web.instance-UUID.NAME.INCARNATION; the tasks of a pod share the UUID. */
 #define INSTANCE_MARK ".instance-"
 
-/* Returns owned: the set of the ids of frameworks that move their tasks. */
-static json_t *moving_frameworks(const json_t *frameworks)
+static bool has_label(const json_t *framework, const char *label)
+{
+	return doc_find(value_at(framework, "framework_info.labels.labels"), "key", label) != NULL;
+}
+
+const json_t *drain_find_framework(const json_t *frameworks, const char *label)
+{
+	DOC_EACH (f, frameworks)
+		if (has_label(f.at, label))
+			return f.at;
+	return NULL;
+}
+
+/* Returns owned: the set of the ids of the frameworks that have the label. */
+static json_t *frameworks_with(const json_t *frameworks, const char *label)
 {
 	json_t *ids = json_object();
 
 	DOC_EACH (f, frameworks)
-		if (doc_find(value_at(f.at, "framework_info.labels.labels"), "key",
-			     DRAIN_MOVES_LABEL) != NULL)
+		if (has_label(f.at, label))
 			value_set_add(ids, doc_text(f.at, "framework_info.id.value"));
 	return ids;
+}
+
+void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *agent_id, struct pk_buf *out)
+{
+	json_auto_t *finishing = frameworks_with(frameworks, DRAIN_FINISHES_LABEL);
+
+	DOC_EACH (task, tasks)
+		if (value_is(task.at, "slave_id", agent_id) && !task_has_ended(task.at) &&
+		    json_object_get(finishing, doc_text(task.at, "framework_id")) != NULL)
+			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", doc_text(task.at, "name"));
 }
 
 static void count(json_t *service, const char *member)
@@ -26,7 +48,7 @@ static void count(json_t *service, const char *member)
 
 json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *agent_id)
 {
-	json_auto_t *moving = moving_frameworks(frameworks), *seen = json_object();
+	json_auto_t *moving = frameworks_with(frameworks, DRAIN_MOVES_LABEL), *seen = json_object();
 	json_t *census = json_object();
 
 	DOC_EACH (task, tasks) {

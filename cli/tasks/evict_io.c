@@ -5,8 +5,10 @@
 
 #include "cli/local/local_io.h"
 #include "cli/tasks/drain.h"
+#include "cli/tasks/drain_watch_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/move_io.h"
+#include "mesosproto/drain.h"
 
 #define POLL_MS     100
 #define CENSUS_MS   2000 /* between two lists of all tasks */
@@ -128,10 +130,15 @@ static int send_undo(struct remote *r, const json_t *agent, json_t *fields)
 	return rc;
 }
 
-static int send_drain(struct remote *r, const json_t *agent)
+static json_t *agent_fields(const json_t *agent)
+{
+	return json_pack("{s:{s:s}}", "agent_id", "value", doc_text(agent, "id"));
+}
+
+static int send_drain(struct remote *r, const json_t *agent, int64_t wait_ms, bool mark_gone)
 {
 	const struct cli_settings *set = &r->cli->set;
-	json_t *fields = json_pack("{s:{s:s}}", "agent_id", "value", doc_text(agent, "id"));
+	json_t *fields = agent_fields(agent);
 
 	if (set->undo)
 		return send_undo(r, agent, fields);
@@ -141,11 +148,11 @@ static int send_drain(struct remote *r, const json_t *agent)
 		json_object_set_new(
 			fields, "max_grace_period",
 			json_pack("{s:I}", "seconds", (json_int_t)(set->grace_ms + 999) / 1000));
-	if (set->drain_wait_ms > 0)
+	if (wait_ms > 0)
 		json_object_set_new(fields, "paddock_wait",
 				    json_pack("{s:I}", "nanoseconds",
-					      (json_int_t)set->drain_wait_ms * 1000000));
-	json_object_set_new(fields, "mark_gone", json_boolean(set->gone));
+					      (json_int_t)wait_ms * 1000000));
+	json_object_set_new(fields, "mark_gone", json_boolean(mark_gone));
 	return remote_master_call(r, "DRAIN_AGENT", fields, NULL);
 }
 
@@ -279,16 +286,46 @@ static int prepare_volumes(struct remote *r, json_t **agent, struct pk_buf *down
 	return 0;
 }
 
-static int drain(struct remote *r, const json_t *agent, const char *down)
+/* Reactivates the agent, unless it was out of service before. Returns the failure that r->err has now. */
+static int call_off(struct remote *r, const json_t *agent)
+{
+	bool was_active = !value_flag(agent, "deactivated");
+	const struct pk_err cause = r->err;
+	struct pk_buf names = PK_BUF_INIT;
+	const char *state;
+	int rc = was_active ? remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL) : 0;
+
+	/* The master refuses while it ends the other tasks, which it does once the apps have left. */
+	if (rc != 0 && r->status == 400 && await_drained(r, agent, &names, &state) == 0)
+		rc = remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL);
+	cli_progress_end();
+	pk_buf_release(&names);
+	return pk_err_set(&r->err, cause.code, "%s %s: %.340s. --unreplaced=stop drains all the same", agent_name(agent),
+		was_active && rc == 0 ? "is not drained, and takes tasks again" : "takes no tasks until paddock drain --undo", cause.text);
+}
+
+/* With --unreplaced=keep, the drain with a time limit begins only when nothing but apps with volumes is left. */
+static int begin_drain(struct remote *r, const json_t *agent, struct drain_watch *watch)
+{
+	const struct cli_settings *set = &r->cli->set;
+
+	if (watch->keeps && set->no_wait)
+		return send_drain(r, agent, DRAIN_WAIT_UNLIMITED_MS, set->gone);
+	if (watch->keeps && send_drain(r, agent, DRAIN_WAIT_UNLIMITED_MS, false) != 0)
+		return r->err.code;
+	if (watch->keeps && drain_watch_await(watch) != 0)
+		return call_off(r, agent);
+	return send_drain(r, agent, set->drain_wait_ms, set->gone);
+}
+
+static int drain(struct remote *r, const json_t *agent, struct drain_watch *watch, const char *down)
 {
 	const struct cli_settings *set = &r->cli->set;
 	const char *state = "";
 	struct pk_buf names = PK_BUF_INIT;
 	bool is_unreachable = value_flag(agent, "unreachable");
-	json_auto_t *before = !is_unreachable && !set->undo && set->drain_wait_ms > 0
-				      ? take_census(r, agent)
-				      : NULL;
-	int rc = send_drain(r, agent);
+	json_auto_t *before = watch->frameworks != NULL && !watch->keeps ? take_census(r, agent) : NULL;
+	int rc = begin_drain(r, agent, watch);
 
 	if (rc == 0) {
 		announce_moves(r, before);
@@ -296,8 +333,10 @@ static int drain(struct remote *r, const json_t *agent, const char *down)
 	}
 	cli_progress_end();
 	pk_buf_release(&names);
-	if (rc == 0 && !set->no_wait)
+	if (rc == 0 && !set->no_wait) {
 		report_unreplaced(r, agent, before);
+		drain_watch_note_losses(watch);
+	}
 	if (rc == 0 && set->json)
 		doc_print_line(
 			json_pack("{s:s, s:s}", "id", doc_text(agent, "id"), "state", state));
@@ -319,6 +358,7 @@ int cmd_drain(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
 	struct pk_buf down = PK_BUF_INIT;
+	struct drain_watch watch = { 0 };
 	json_t *agent = NULL;
 
 	if (set->undo && (set->gone || set->grace_ms > 0))
@@ -329,16 +369,23 @@ int cmd_drain(struct remote *r)
 	if (set->drain_dry_run && (set->undo || set->move_volumes))
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "--dry-run goes without --undo and --move-volumes");
+	if (set->unreplaced == UNREPLACED_KEEP && (set->undo || set->drain_wait_ms == 0))
+		return pk_err_set(&r->err, PK_EINVAL, "--unreplaced=keep goes without --undo and --wait=0");
 	int rc = find_agent(r, r->cli->args.items[0], &agent);
 	bool is_unreachable = value_flag(agent, "unreachable");
 	if (is_unreachable && (!set->gone || set->move_volumes))
 		rc = refuse_unreachable(r, agent);
 	if (rc == 0 && !set->undo)
 		rc = prepare_volumes(r, &agent, &down);
+	if (rc == 0 && !set->undo && !is_unreachable && set->drain_wait_ms > 0)
+		rc = drain_watch_begin(&watch, r, agent);
+	if (rc == 0 && set->drain_dry_run && set->json)
+		doc_print_line(json_pack("{s:s, s:s, s:O*}", "id", doc_text(agent, "id"), "state", agent_state(agent), "services", watch.services));
 	if (rc == 0 && set->drain_dry_run && down.len == 0)
 		cli_note("no task has a persistent volume on %s", agent_name(agent));
 	if (rc == 0 && !set->drain_dry_run)
-		rc = drain(r, agent, pk_buf_str(&down));
+		rc = drain(r, agent, &watch, pk_buf_str(&down));
+	drain_watch_release(&watch);
 	pk_buf_release(&down);
 	json_decref(agent);
 	return rc;

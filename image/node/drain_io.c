@@ -6,11 +6,21 @@
 #include "node/authority_impl.h"
 #include "node/etc.h"
 
-#define RELAY_MS 180000 /* longer than the drain's own limit */
+#define RELAY_MS (TOOL_TIMEOUT_MS + 60000) /* longer than the drain's own limit */
 
 static void on_drained(void *owner, bool ok, const char *output)
 {
 	api_say(owner, ok ? 200 : 500, output);
+}
+
+/* Returns the option of paddock drain that ?unreplaced= asks for. */
+static const char *unreplaced_option(struct net_http_req *r)
+{
+	const char *wish = net_http_query(r, "unreplaced");
+
+	if (wish == NULL || strcmp(wish, "auto") == 0)
+		return "--unreplaced=auto";
+	return strcmp(wish, "stop") == 0 ? "--unreplaced=stop" : "--unreplaced=keep";
 }
 
 static void run_drain(struct node *n, struct net_http_req *r, const char *host)
@@ -26,8 +36,8 @@ static void run_drain(struct node *n, struct net_http_req *r, const char *host)
 
 	machine_run(&n->machine,
 		    ARGV("paddock", "drain", "--timeout=2m", host,
-			 undo ? "--undo" : "--allow-downtime",
-			 net_http_query(r, "dry_run") != NULL ? "--dry-run" : NULL),
+			 undo ? "--undo" : "--allow-downtime", unreplaced_option(r),
+			 net_http_query(r, "dry_run") != NULL ? "--dry-run" : NULL, "--json"),
 		    ARGV("PATH=/usr/bin", cluster, closed ? NULL : login), on_drained, r);
 	free(url);
 	free(cluster);
@@ -54,7 +64,7 @@ static void relay(struct node *n, struct net_http_req *r)
 		api_say(r, 409, "a drain is under way");
 		return;
 	}
-	char *target = pk_asprintf("/v1/drain/caller?%s%s",
+	char *target = pk_asprintf("/v1/drain/caller?%s&%s%s", unreplaced_option(r) + strlen("--"),
 				   net_http_query(r, "dry_run") != NULL ? "dry_run&" : "",
 				   seed_text(n->seed, "agent.hostname") != NULL ? "by_name" : "");
 

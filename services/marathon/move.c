@@ -8,6 +8,9 @@
 #define REPEAT_MS 10000 /* time for the master to repeat its notices to a new subscription */
 /* Time for the master to replace a rescinded notice, as after --offer_timeout. */
 #define RENEW_MS  500
+#define SERVE_MS 3000 /* for balancers to take up a replacement */
+#define UNCHECKED_MS 10000 /* the same, if no check tells whether the replacement works */
+#define URGENT_MS 30000 /* takes the place of half of an unlimited wait */
 
 /* ---- notices ---- */
 
@@ -134,9 +137,24 @@ static bool is_moving(const struct marathon *m, const struct instance *i)
 	       i->phase != PHASE_ENDING && !instance_is_inactive(m, i);
 }
 
-static bool is_serving(const struct instance *i)
+bool move_is_serving(const struct instance *i)
 {
 	return instance_is_good(i) && !instance_is_held_back(i);
+}
+
+int64_t move_settling_ms(const struct spec *spec)
+{
+	return spec->checks != NULL ? SERVE_MS : UNCHECKED_MS;
+}
+
+bool move_has_settled(const struct marathon *m, const struct instance *i)
+{
+	return move_is_serving(i) && m->now_ms >= i->started_at + move_settling_ms(i->spec);
+}
+
+static bool is_unlimited(const json_t *notice)
+{
+	return value_int(notice, "waitMs") >= DRAIN_WAIT_UNLIMITED_MS;
 }
 
 /* Counts a service's instances for move_step, which keeps the numbers true as it stops some. */
@@ -145,6 +163,7 @@ struct tally {
 	int staying;  /* meant to keep running, whether they serve yet or not */
 	int starting; /* staying, and not yet good */
 	int moving, leaving;
+	bool is_strict; /* a wait is unlimited, so a staying instance is starting until it has settled */
 };
 
 static struct tally tally_of(const struct marathon *m, const struct service *s)
@@ -153,9 +172,13 @@ static struct tally tally_of(const struct marathon *m, const struct service *s)
 	struct tally t = { .staying = c.fresh + c.old, .moving = c.moving, .leaving = c.leaving };
 	const struct instance *i;
 
+	TAILQ_FOREACH (i, &s->instances, next)
+		t.is_strict |= is_moving(m, i) && is_unlimited(notice_of(m, i));
 	TAILQ_FOREACH (i, &s->instances, next) {
-		t.serving += is_serving(i);
-		t.starting += i->moving_at == 0 && i->goal == GOAL_RUN && !is_serving(i) &&
+		bool serves = t.is_strict && i->moving_at == 0 ? move_has_settled(m, i) : move_is_serving(i);
+
+		t.serving += serves;
+		t.starting += i->moving_at == 0 && i->goal == GOAL_RUN && !serves &&
 			      (i->phase == PHASE_STAGING || i->phase == PHASE_RUNNING);
 	}
 	return t;
@@ -166,7 +189,10 @@ static bool is_replaced(const struct instance *i, const struct tally *t)
 {
 	int wanted = i->service->active->instances;
 
-	return is_serving(i) ? t->serving > wanted : t->staying + t->moving > wanted;
+	/* The instance may be sound, although a new leader has yet to check it. */
+	if (t->is_strict && i->phase == PHASE_RUNNING && i->spec->health_count > 0 && health_of(i) == HEALTH_UNKNOWN)
+		return t->serving >= wanted;
+	return move_is_serving(i) ? t->serving > wanted : t->staying + t->moving > wanted;
 }
 
 /* Must the instance go first, because maximumOverCapacity leaves no room for its replacement? */
@@ -175,8 +201,10 @@ static bool is_in_the_way(const struct instance *i, const struct tally *t)
 	const struct spec *spec = i->service->active;
 	struct bounds b = bounds_of(spec);
 
+	if (t->is_strict && t->starting > 0)
+		return false;
 	return !spec->resident && t->staying < spec->instances &&
-	       t->staying + t->moving >= b.total_max && t->serving - is_serving(i) >= b.good_min;
+	       t->staying + t->moving >= b.total_max && t->serving - move_is_serving(i) >= b.good_min;
 }
 
 /* A replacement that has been launched gets more time to become good. */
@@ -196,8 +224,8 @@ bool move_is_urgent(const struct marathon *m, const struct service *s)
 	TAILQ_FOREACH (i, &s->instances, next) {
 		const json_t *notice = is_moving(m, i) ? notice_of(m, i) : NULL;
 
-		if (notice != NULL && is_serving(i) &&
-		    m->now_ms >= i->moving_at + value_int(notice, "waitMs") / 2)
+		if (notice != NULL && move_is_serving(i) &&
+		    m->now_ms >= i->moving_at + (is_unlimited(notice) ? URGENT_MS : value_int(notice, "waitMs") / 2))
 			return true;
 	}
 	return false;
@@ -249,7 +277,7 @@ void move_step(struct marathon *m, struct service *s)
 		} else {
 			continue;
 		}
-		t.serving -= is_serving(i);
+		t.serving -= move_is_serving(i);
 		t.moving--;
 		stop_instance(m, i, false);
 	}

@@ -9,6 +9,8 @@
  *                       ├─ the replacement is good: the instance is stopped
  *                       ├─ no replacement has started within the wait: the instance is stopped
  *                       └─ the notice ends: the instance stays
+ *
+ * With DRAIN_WAIT_UNLIMITED_MS, a replacement counts only when it has settled.
  */
 #ifndef PK_MARATHON_MOVE_H
 #define PK_MARATHON_MOVE_H
@@ -23,5 +25,11 @@ void move_subscribed(struct marathon *m);
 void move_step(struct marathon *m, struct service *s);
 /* Returns whether a moving instance that still serves has used up half of its wait. */
 bool move_is_urgent(const struct marathon *m, const struct service *s);
+/* Returns how long a replacement must run before an instance is given up for it. */
+int64_t move_settling_ms(const struct spec *spec);
+/* Returns whether the instance is good and gets requests. */
+bool move_is_serving(const struct instance *i);
+/* Returns whether the instance serves, and has run for the settling time. */
+bool move_has_settled(const struct marathon *m, const struct instance *i);
 
 #endif

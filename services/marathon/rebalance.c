@@ -1,13 +1,12 @@
 #include "marathon/rebalance.h"
 
 #include "marathon/api/api.h"
+#include "marathon/move.h"
 #include "mesosproto/fields.h"
 
 #define SURVEY_MS    2500 /* more than two of Mesos's allocation intervals */
 #define REVIEW_MS    250
 #define OFFER_MS     30000 /* for the planned agent's offer */
-#define SERVE_MS     3000  /* for balancers to take up a replacement */
-#define UNCHECKED_MS 10000 /* the same, if no check tells when the replacement listens */
 #define SERVICES_MAX 8     /* that move an instance at the same time */
 
 enum stage { STAGE_DONE, STAGE_SURVEYING, STAGE_PLANNING, STAGE_MOVING };
@@ -181,7 +180,7 @@ static const char *watch_move(struct marathon *m, json_t *progress, struct insta
 	int64_t serves_at = json_integer_value(
 		value_ensure(progress, "servesAt", json_integer(m->now_ms)));
 
-	if (m->now_ms >= serves_at + (s->active->checks != NULL ? SERVE_MS : UNCHECKED_MS)) {
+	if (m->now_ms >= serves_at + move_settling_ms(s->active)) {
 		json_object_set_new(progress, "replaced", json_true());
 		stop_instance(m, i, false);
 	}

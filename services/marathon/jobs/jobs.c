@@ -2,6 +2,7 @@
 #include "framework/requests.h"
 #include "jobs/import.h"
 #include "jobs/roles.h"
+#include "mesosproto/drain.h"
 
 #define RECONCILE_MS  600000
 #define CLOCK_STEP_MS 1000
@@ -147,7 +148,11 @@ Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_aren
 
 	framework.revocable = true;
 	value_set_add(roles, all->cfg.role);
-	return calls_framework_info(&framework, all->framework_id, roles, a);
+	Mesos__FrameworkInfo *info = calls_framework_info(&framework, all->framework_id, roles, a);
+
+	info->labels = value_to_message(&mesos__labels__descriptor,
+		json_pack("{s[{ss ss}]}", "labels", "key", DRAIN_FINISHES_LABEL, "value", "true"), a);
+	return info;
 }
 
 void jobs_mesos_event(struct jobs *all, const Mesos__Scheduler__Event *e)

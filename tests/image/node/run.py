@@ -209,6 +209,11 @@ def cluster_update() -> None:
         expect("the bundle arrived whole", (worker.root / "slot/installed").read_bytes() == bundle.read_bytes(), True)
         site.paddock("run", "--master", f"{controls[0].ip}:{site.master_port}", "--", "echo", "ran", says="ran")
 
+        master = f"--master={controls[0].ip}:{site.master_port}"
+        site.paddock("drain", master, worker.ip)
+        site.paddock("cluster", "update", site.bundle("3"), worker.api)
+        site.paddock("agents", master, says="drained")
+
 
 @scenario
 def flash() -> None:

@@ -1,6 +1,7 @@
 /* Spreading over agents, and leaving an agent that is drained or goes into maintenance. */
 #include "tests/mesosproto/framework/story.h"
 
+#include "mesosproto/drain.h"
 #include "tests/services/marathon/core.h"
 
 #define WEB                                                                                        \
@@ -46,10 +47,9 @@ static int tasks_on(const struct world *w, int agent)
 }
 
 /* A drain's inverse offer for a0; with start_ms, that of a maintenance window. */
-static void give_notice(struct world *w, int64_t start_ms)
+static void give_notice_with(struct world *w, int64_t start_ms, json_int_t wait_ms)
 {
-	json_t *wait = start_ms == 0 ? json_pack("{sI}", "nanoseconds", (json_int_t)60000000000)
-				     : NULL;
+	json_t *wait = start_ms == 0 ? json_pack("{sI}", "nanoseconds", wait_ms * 1000000) : NULL;
 	json_t *offer = json_pack("{s{ss} s{ss} s{ss} s{s{sI}} so*}", "id", "value", "notice",
 				  "framework_id", "value", "f", "agent_id", "value", "a0",
 				  "unavailability", "start", "nanoseconds",
@@ -59,6 +59,11 @@ static void give_notice(struct world *w, int64_t start_ms)
 	world_send(w, json_pack("{ss s{s[o]}}", "type", "INVERSE_OFFERS", "inverse_offers",
 				"inverse_offers", offer));
 	world_commit(w, SIZE_MAX);
+}
+
+static void give_notice(struct world *w, int64_t start_ms)
+{
+	give_notice_with(w, start_ms, 60000);
 }
 
 static void withhold_others(struct world *w, bool withheld)
@@ -261,6 +266,44 @@ static void test_services_leave_when_the_maintenance_window_begins(void **state)
 	world_release(&w);
 }
 
+static void crash_new_tasks(struct world *w, const json_t *task)
+{
+	(void)w;
+	if (world_agent_of(value_at(task, "info")) != 0)
+		json_object_set_new(value_at(task, "info.command"), "value", json_string("crash"));
+}
+
+static void test_an_unlimited_drain_gives_nothing_up_for_replacements_that_crash(void **state)
+{
+	static const struct {
+		const char *request;
+		int kept;
+	} cases[] = {
+		{ WEB "\"instances\": 3} -> 201", 3 },
+		{ "POST /v2/apps {\"id\": \"web\", \"cmd\": \"serve\", \"instances\": 3} -> 201", 3 },
+		{ WEB "\"instances\": 3, \"upgradeStrategy\": {\"minimumHealthCapacity\": 0, \"maximumOverCapacity\": 0}} -> 201", 2 },
+	};
+
+	(void)state;
+	for (size_t k = 0; k < PK_COUNT(cases); k++) {
+		struct world w;
+
+		begin_on_first_agent(&w, cases[k].request);
+		w.watch = crash_new_tasks;
+		give_notice_with(&w, 0, DRAIN_WAIT_UNLIMITED_MS);
+		world_wait(&w, 60000);
+		world_crash(&w, 1000);
+		give_notice_with(&w, 0, DRAIN_WAIT_UNLIMITED_MS);
+		world_wait(&w, 60000);
+		assert_int_equal(tasks_on(&w, 0), cases[k].kept);
+		expect(&w, "GET /v2/availability -> 200 {\"services\": {\"/web\": {\"failing\": true, \"reason\": \"~failed on a\"}}}");
+		w.watch = NULL;
+		world_wait(&w, 400000);
+		expect(&w, "GET /v2/availability?agent=a0 -> 200 {\"services\": {\"/web\": {\"settled\": 3, \"moving\": 0}}}");
+		world_release(&w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -272,6 +315,7 @@ int main(void)
 		cmocka_unit_test(test_a_slow_replacement_is_awaited_and_survives_a_fail_over),
 		cmocka_unit_test(
 			test_a_move_during_a_rollout_that_waits_keeps_the_old_version_serving),
+		cmocka_unit_test(test_an_unlimited_drain_gives_nothing_up_for_replacements_that_crash),
 		cmocka_unit_test(test_services_leave_when_the_maintenance_window_begins),
 	};
 

@@ -1,0 +1,125 @@
+#include "cli/tasks/drain_watch_io.h"
+
+#include "cli/local/local_io.h"
+#include "cli/tasks/drain.h"
+#include "cli/tasks/task_io.h"
+#include "framework/availability.h"
+#include "mesosproto/drain.h"
+#include "net/relay.h"
+
+#define POLL_MS 500
+
+static int read_services(struct drain_watch *w)
+{
+	struct pk_buf target = PK_BUF_INIT;
+	json_auto_t *answer = NULL;
+
+	pk_buf_add_str(&target, AVAILABILITY_PATH "?agent=");
+	net_url_add(&target, doc_text(w->agent, "id"));
+	int rc = remote_scheduler(w->r, &(struct request){ .target = pk_buf_str(&target) }, &answer);
+
+	pk_buf_release(&target);
+	json_decref(w->services);
+	w->services = json_incref(value_at(answer, "services"));
+	if (rc == 0 && w->services == NULL)
+		rc = pk_err_set(&w->r->err, PK_EPROTO, "its answer lists no services");
+	return rc == 0 ? 0 : pk_err_wrap(&w->r->err, "the scheduler does not tell which apps are healthy");
+}
+
+int drain_watch_begin(struct drain_watch *w, struct remote *r, const json_t *agent)
+{
+	const struct cli_settings *set = &r->cli->set;
+	json_auto_t *answer = NULL;
+	int rc = remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer);
+
+	*w = (struct drain_watch){ .r = r, .agent = agent, .frameworks = json_incref(value_at(answer, "get_frameworks.frameworks")) };
+	if (rc == PK_ETIMEDOUT)
+		return rc;
+	w->keeps = set->unreplaced == UNREPLACED_KEEP ||
+		   (set->unreplaced == UNREPLACED_AUTO && drain_find_framework(w->frameworks, DRAIN_KEEPS_LABEL) != NULL);
+	const json_t *scheduler = drain_find_framework(w->frameworks, DRAIN_MOVES_LABEL);
+
+	if (scheduler != NULL && (w->keeps || value_flag(scheduler, "connected")) && (rc = read_services(w)) == 0)
+		w->baseline = availability_baseline(w->services);
+	return rc != 0 && w->keeps ? pk_err_wrap(&r->err, "only --unreplaced=stop can drain now") : 0;
+}
+
+void drain_watch_release(struct drain_watch *w)
+{
+	json_decref(w->frameworks);
+	json_decref(w->services);
+	json_decref(w->baseline);
+}
+
+/* This and the next function return PK_EAGAIN with what they wait for. */
+static int check_apps(struct drain_watch *w, json_t *progress)
+{
+	struct remote *r = w->r;
+	struct pk_buf text = PK_BUF_INIT;
+	int rc = 0;
+
+	if (w->baseline != NULL && read_services(w) != 0)
+		return r->err.code;
+	enum availability_verdict verdict = availability_follow(progress, w->baseline, w->services, net_now_ms(r->loop), r->cli->set.drain_wait_ms, &text);
+
+	if (verdict != AVAILABILITY_WHOLE)
+		rc = pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE, "%s", pk_buf_str(&text));
+	pk_buf_release(&text);
+	return rc;
+}
+
+static int check_jobs(struct drain_watch *w, int64_t deadline_ms)
+{
+	struct remote *r = w->r;
+	struct pk_buf names = PK_BUF_INIT;
+	json_auto_t *tasks = NULL;
+	int rc = task_list(r, &tasks);
+
+	drain_name_jobs(w->frameworks, tasks, doc_text(w->agent, "id"), &names);
+	if (names.len > 0)
+		rc = pk_err_set(&r->err, net_now_ms(r->loop) < deadline_ms ? PK_EAGAIN : PK_ESTATE, "these jobs still run: %s", pk_buf_str(&names));
+	pk_buf_release(&names);
+	return rc;
+}
+
+/* An app that has no instance on the agent may fail for reasons of its own. */
+static void forget_other_apps(struct drain_watch *w)
+{
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (w->services, id, service)
+		if (value_int(service, "moving") == 0)
+			json_object_del(w->baseline, id);
+}
+
+int drain_watch_await(struct drain_watch *w)
+{
+	struct remote *r = w->r;
+	int64_t deadline_ms = net_now_ms(r->loop) + DRAIN_WAITS_MAX * r->cli->set.drain_wait_ms;
+	json_auto_t *progress = json_object();
+
+	forget_other_apps(w);
+	for (;; local_pause(r->loop, POLL_MS)) {
+		int rc = check_apps(w, progress);
+
+		if (rc == 0)
+			rc = check_jobs(w, deadline_ms);
+		if (rc != PK_EAGAIN)
+			return rc;
+		cli_progress("%s drains: %.60s", agent_name(w->agent), r->err.text);
+	}
+}
+
+void drain_watch_note_losses(struct drain_watch *w)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	if (w->baseline == NULL)
+		return;
+	if (read_services(w) != 0)
+		cli_note("%s", w->r->err.text);
+	else if (availability_losses(w->baseline, w->services, false, &text) > 0)
+		cli_note("%s", pk_buf_str(&text));
+	pk_buf_release(&text);
+}

@@ -1,0 +1,75 @@
+/* GET /v2/availability; framework/availability.h describes the answer. */
+#include "marathon/api/api.h"
+#include "marathon/launch.h"
+#include "marathon/move.h"
+
+#define RECENT_MS 60000
+
+struct counts {
+	int serving, settled, changing, moving;
+};
+
+static struct counts count(const struct marathon *m, const struct service *s, const char *agent)
+{
+	struct counts n = { 0 };
+	const struct instance *i;
+
+	TAILQ_FOREACH (i, &s->instances, next) {
+		bool is_live = i->phase == PHASE_STAGING || i->phase == PHASE_RUNNING;
+
+		n.serving += move_is_serving(i);
+		n.settled += move_has_settled(m, i);
+		n.changing += (is_live || i->phase == PHASE_ENDING) && !move_has_settled(m, i);
+		n.moving += is_live && (agent != NULL ? strcmp(instance_agent(i), agent) == 0 : i->moving_at != 0);
+	}
+	return n;
+}
+
+static bool has_just_failed(const struct marathon *m, const struct service *s)
+{
+	return s->streak.count > 0 && s->streak.configured_at == s->active->configured_at &&
+	       m->now_ms < most(s->streak.last_at, s->launch_at) + RECENT_MS;
+}
+
+static void write_reason(struct pk_json *j, const struct marathon *m, const struct service *s)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	if (has_just_failed(m, s) && s->streak.finished)
+		pk_buf_add_str(&text, "its last task ended with status 0");
+	else if (has_just_failed(m, s))
+		pk_buf_printf(&text, "its last task failed on %s: %s", value_str(s->last_failure, "host"), value_str(s->last_failure, "message"));
+	else if (s->demand != NULL)
+		demand_explain(m, s->demand, &text);
+	else
+		pk_buf_add_str(&text, "an instance has yet to prove healthy and ready");
+	pk_json_str(j, "reason", pk_buf_str(&text));
+	pk_buf_release(&text);
+}
+
+static void write_service(const struct api_call *c, const struct service *s)
+{
+	struct counts n = count(c->m, s, rest_param(c->request, "agent"));
+
+	pk_json_object(c->j, s->id);
+	pk_json_int(c->j, "instances", s->active->instances);
+	pk_json_int(c->j, "healthy", has_just_failed(c->m, s) ? n.settled : n.serving);
+	pk_json_int(c->j, "settled", n.settled);
+	pk_json_int(c->j, "changing", n.changing);
+	pk_json_int(c->j, s->active->resident ? "bound" : "moving", n.moving);
+	pk_json_bool(c->j, "failing", has_just_failed(c->m, s));
+	if (n.moving > 0 || n.settled < s->active->instances)
+		write_reason(c->j, c->m, s);
+	pk_json_end(c->j);
+}
+
+void api_availability(struct api_call *c)
+{
+	pk_json_object(c->j, NULL);
+	pk_json_object(c->j, "services");
+	for (struct service *s = NULL; (s = service_below(c->m, "/", s)) != NULL;)
+		if (s->wanted != NULL && s->active != NULL && access_sees(c->caller, s->id))
+			write_service(c, s);
+	pk_json_end(c->j);
+	pk_json_end(c->j);
+}
