@@ -1,6 +1,7 @@
 #include "migrate/census.h"
 
 #include "base/url.h"
+#include "mesosproto/drain.h"
 
 #define SCALAR_MAX 1e12
 
@@ -17,6 +18,30 @@ static const char *id_of(const json_t *object, const char *key)
 static bool is(const json_t *object, const char *key, const char *value)
 {
 	return strcmp(value_str(object, key), value) == 0;
+}
+
+static const char *label_of(const json_t *holder, const char *key)
+{
+	const json_t *label;
+	size_t i;
+
+	json_array_foreach (value_at(holder, "labels.labels"), i, label)
+		if (is(label, "key", key))
+			return value_str(label, "value");
+	return NULL;
+}
+
+/* Returns the entry of the task's framework in out->frameworks. */
+static json_t *framework_of(const json_t *task, struct mig_mesos *out)
+{
+	return value_ensure(out->frameworks, id_of(task, "framework_id"), json_object());
+}
+
+static void count_for_framework(const json_t *task, const char *key, struct mig_mesos *out)
+{
+	json_t *framework = framework_of(task, out);
+
+	json_object_set_new(framework, key, json_integer(value_int(framework, key) + 1));
 }
 
 void mig_roster_add(struct mig_roster *roster, const char *host, unsigned port, enum mig_side side)
@@ -103,9 +128,12 @@ static json_t *count_frameworks(const json_t *doc, int64_t since_ms, struct mig_
 		     *ended = json_object_get(doc, "completed_frameworks");
 	json_t *ids = json_object();
 
+	out->frameworks = json_object();
 	for (size_t i = 0; i < json_array_size(live); i++) {
-		const json_t *framework = json_array_get(live, i);
+		const json_t *framework = json_array_get(live, i), *info = value_at(framework, "framework_info");
 
+		json_object_set_new(out->frameworks, id_of(info, "id"), json_pack("{ss sb sb}", "name", value_str(info, "name"),
+			"moves", label_of(info, DRAIN_MOVES_LABEL) != NULL, "finishes", label_of(info, DRAIN_FINISHES_LABEL) != NULL));
 		out->frameworks_active += value_flag(framework, "active");
 		if (!value_flag(framework, "recovered"))
 			json_object_set(ids, value_str(framework, "framework_info.id.value"),
@@ -118,6 +146,20 @@ static json_t *count_frameworks(const json_t *doc, int64_t since_ms, struct mig_
 						 1e6 >=
 					 (double)since_ms;
 	return ids;
+}
+
+/* The command executor has the id of its task. */
+static void note_failure(const json_t *task, double at_s, struct mig_mesos *out)
+{
+	out->failed++;
+	if (at_s < value_real(out->last_failure, "at") || value_flag(framework_of(task, out), "finishes"))
+		return;
+	const char *id = id_of(task, "task_id"), *executor = id_of(task, "executor_id");
+	bool in_pod = *executor != '\0' && strcmp(executor, id) != 0;
+
+	json_decref(out->last_failure);
+	out->last_failure = json_pack("{sf ss ss so}", "at", at_s, "task", id, "agent", id_of(task, "agent_id"), "sandbox",
+		json_sprintf("/frameworks/%s/executors/%s/runs/latest%s%s", id_of(task, "framework_id"), in_pod ? executor : id, in_pod ? "/tasks/" : "", in_pod ? id : ""));
 }
 
 static void count_ended(const json_t *tasks, int64_t since_ms, struct mig_mesos *out)
@@ -133,28 +175,19 @@ static void count_ended(const json_t *tasks, int64_t since_ms, struct mig_mesos 
 			    (double)since_ms ||
 		    strstr(value_str(last, "reason"), "_DRAINING") != NULL)
 			continue;
-		if (is(task, "state", "TASK_FINISHED") || is(task, "state", "TASK_KILLED"))
+		if (is(task, "state", "TASK_FINISHED") || is(task, "state", "TASK_KILLED")) {
 			out->ended++;
-		else
-			out->failed++;
+			count_for_framework(task, "ended", out);
+		} else {
+			note_failure(task, value_real(last, "timestamp"), out);
+		}
 	}
-}
-
-static const char *label_of(const json_t *holder, const char *key)
-{
-	const json_t *label;
-	size_t i;
-
-	json_array_foreach (value_at(holder, "labels.labels"), i, label)
-		if (is(label, "key", key))
-			return value_str(label, "value");
-	return NULL;
 }
 
 /* Returns the URL of a framework that replaces its tasks before a drain, or NULL. */
 static const char *scheduler_of(const json_t *framework)
 {
-	return label_of(framework, "paddock.moves_tasks") != NULL
+	return label_of(framework, DRAIN_MOVES_LABEL) != NULL
 		       ? value_text(framework, "webui_url")
 		       : NULL;
 }
@@ -207,9 +240,14 @@ static void find_what_moves(const json_t *get_state, const json_t *sides, json_t
 
 	out->volumes = json_array();
 	out->killed_frameworks = json_object();
-	json_array_foreach (member(get_state, "get_agents", "agents"), i, item)
+	json_array_foreach (member(get_state, "get_agents", "agents"), i, item) {
+		const char *at = strchr(value_str(item, "pid"), '@');
+
+		if (at != NULL && value_is(out->last_failure, "agent", value_str(item, "agent_info.id.value")))
+			json_object_set_new(out->last_failure, "address", json_string(at + 1));
 		add_volumes(item, json_object_get(sides, value_str(item, "agent_info.id.value")),
 			    frameworks, out->volumes);
+	}
 	json_object_foreach (frameworks, id, item)
 		if (out->scheduler == NULL && scheduler_of(item) != NULL)
 			out->scheduler = pk_strdup(scheduler_of(item));
@@ -217,7 +255,9 @@ static void find_what_moves(const json_t *get_state, const json_t *sides, json_t
 		const json_t *framework = json_object_get(frameworks, id_of(item, "framework_id"));
 		const json_t *side = json_object_get(sides, id_of(item, "agent_id"));
 
-		if (framework != NULL && scheduler_of(framework) == NULL && side != NULL &&
+		if (side != NULL && label_of(framework, DRAIN_FINISHES_LABEL) != NULL)
+			mig_list_addf(&out->side[json_integer_value(side)].jobs, "%s", value_str(item, "name"));
+		else if (framework != NULL && scheduler_of(framework) == NULL && side != NULL &&
 		    json_integer_value(side) == MIG_SOURCE)
 			value_set_add(out->killed_frameworks, value_str(framework, "name"));
 	}
@@ -236,6 +276,8 @@ void mig_census(const json_t *get_state, const struct mig_roster *agents, int64_
 			     *side = json_object_get(sides, id_of(task, "agent_id"));
 
 		out->running += is(task, "state", "TASK_RUNNING");
+		if (is(task, "state", "TASK_RUNNING"))
+			count_for_framework(task, "running", out);
 		out->orphans += json_object_get(frameworks, id_of(task, "framework_id")) == NULL;
 		if (side != NULL) {
 			out->side[json_integer_value(side)].tasks++;
@@ -259,7 +301,12 @@ void mig_mesos_release(struct mig_mesos *mesos)
 	free(mesos->scheduler);
 	json_decref(mesos->volumes);
 	json_decref(mesos->killed_frameworks);
-	for (int side = 0; side < MIG_SIDES; side++)
+	json_decref(mesos->frameworks);
+	json_decref(mesos->last_failure);
+	json_decref(mesos->services);
+	for (int side = 0; side < MIG_SIDES; side++) {
 		pk_strs_release(&mesos->rivals[side]);
+		pk_strs_release(&mesos->side[side].jobs);
+	}
 	*mesos = (struct mig_mesos){ 0 };
 }

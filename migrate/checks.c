@@ -1,5 +1,7 @@
 #include "migrate/checks.h"
 
+#include "framework/availability.h"
+
 #define LATENCY_US_MAX    2000000
 #define BASELINE_FACTOR   2
 #define BASELINE_SLACK_US 50000
@@ -21,8 +23,50 @@ bool mig_store_joined(const struct mig_state *state, enum mig_side side)
 	return joined;
 }
 
+void mig_count_baseline(struct mig_state *state)
+{
+	const struct mig_mesos *mesos = &state->survey.mesos;
+	struct mig_record *r = &state->record;
+	json_t *framework;
+	const char *id;
+
+	if (!mesos->known)
+		return;
+	r->counted_ms = state->survey.wall_ms;
+	r->tasks = mesos->running;
+	r->agents = mesos->agents_connected;
+	r->frameworks = mesos->frameworks_active;
+	if (mesos->services != NULL) {
+		json_decref(r->apps);
+		r->apps = availability_baseline(mesos->services);
+	}
+	json_decref(r->framework_tasks);
+	r->framework_tasks = json_object();
+	json_object_foreach (mesos->frameworks, id, framework)
+		if (!value_flag(framework, "finishes") && !(value_flag(framework, "moves") && mesos->services != NULL))
+			json_object_set_new(r->framework_tasks, id, json_integer(value_int(framework, "running")));
+}
+
+/* Returns the name of a framework that lacks tasks, or NULL. */
+static const char *short_framework(const struct mig_state *state)
+{
+	json_t *before;
+	const char *id;
+
+	json_object_foreach (state->record.framework_tasks, id, before) {
+		const json_t *now = json_object_get(state->survey.mesos.frameworks, id);
+
+		if (value_int(now, "running") + value_int(now, "ended") < json_integer_value(before))
+			return value_text_or(now, "name", id);
+	}
+	return NULL;
+}
+
+/* A phase that version 0.2.0 has begun has only the total. */
 bool mig_tasks_stable(const struct mig_state *state)
 {
+	if (state->record.framework_tasks != NULL)
+		return short_framework(state) == NULL;
 	return state->survey.mesos.running >= state->record.tasks - state->survey.mesos.ended;
 }
 
@@ -255,6 +299,13 @@ static bool sync_ended(const struct mig_state *s, struct pk_buf *out)
 	return ended;
 }
 
+static bool replaced_data_restored(const struct mig_state *s, struct pk_buf *out)
+{
+	if (*s->record.replaced != '\0')
+		pk_buf_printf(out, "the target has yet to get %s back", s->record.replaced);
+	return *s->record.replaced == '\0';
+}
+
 /* ---- trials, and secure clusters ---- */
 
 static bool proven(const struct mig_state *s, enum mig_proof_id id, struct pk_buf *out)
@@ -426,6 +477,8 @@ static bool agents_drained(const struct mig_state *s, enum mig_side side, struct
 
 	pk_buf_printf(out, "%zu of the %s's %zu agents are drained", drained, mig_side_name(side),
 		      all);
+	if (s->survey.mesos.side[side].jobs.count > 0)
+		pk_buf_printf(out, "; the job %s still runs there", s->survey.mesos.side[side].jobs.items[0]);
 	return drained == all;
 }
 
@@ -462,7 +515,28 @@ static bool task_count_stable(const struct mig_state *s, struct pk_buf *out)
 		      "%" PRId64 " tasks run, of %" PRId64 " before; %" PRId64
 		      " have ended in order, %" PRId64 " failed",
 		      m->running, s->record.tasks, m->ended, m->failed);
+	if (short_framework(s) != NULL)
+		pk_buf_printf(out, "; the framework %s lacks tasks", short_framework(s));
 	return mig_tasks_stable(s);
+}
+
+/* A task that has only just started may still fail, so a drain ends only with settled instances. */
+static bool apps_healthy(const struct mig_state *s, struct pk_buf *out)
+{
+	const struct mig_mesos *m = &s->survey.mesos;
+	const struct mig_record *r = &s->record;
+	bool drains = r->phase >= MIG_PHASE_NEW_AGENTS && r->phases[r->phase].status != MIG_COMPLETED;
+
+	if (json_object_size(r->apps) == 0 || m->services_refused || !mig_config_validates(&s->config, "task_count_stable"))
+		return true;
+	if (m->services == NULL) {
+		pk_buf_add_str(out, "the scheduler does not answer, so the health of the apps is not known");
+		return false;
+	}
+	if (availability_losses(r->apps, m->services, drains, out) > 0)
+		return false;
+	pk_buf_printf(out, "none of %zu apps and pods has lost a healthy instance", json_object_size(r->apps));
+	return true;
 }
 
 static bool no_orphaned_tasks(const struct mig_state *s, struct pk_buf *out)
@@ -549,6 +623,7 @@ static const struct check {
 	CHECK(source_agents_active, AGENTS, WAIVABLE, BACK_AT(0, 4)),
 	CHECK(target_agents_drained, AGENTS, WAIVABLE, BACK_AT(0, 3)),
 	CHECK(offers_flowing, MASTERS, WAIVABLE, DONE(2, 5) | BACK_AT(0, 5)),
+	CHECK(apps_healthy, MASTERS, WAIVABLE, DONE(2, 6) | BACK_AT(0, 5)),
 	CHECK(task_count_stable, MASTERS, LISTED, DONE(2, 6) | BACK_AT(0, 5)),
 	CHECK(no_orphaned_tasks, MASTERS, LISTED, DONE(2, 6)),
 	CHECK(all_tasks_migrated, AGENTS, LISTED, DONE(5, 6)),
@@ -556,6 +631,7 @@ static const struct check {
 	CHECK(target_masters_stopped, LEARNER, REQUIRED, MIG_PARTING | BACK_AT(0, 0)),
 	CHECK(sync_ended, ALWAYS, REQUIRED, BACK_AT(0, 0)),
 	CHECK(target_restored, LEARNER, REQUIRED, BACK_AT(0, 0)),
+	CHECK(replaced_data_restored, ALWAYS, REQUIRED, BACK_AT(0, 0)),
 #undef CHECK
 };
 

@@ -28,8 +28,10 @@ json_t *mig_checks(const struct mig_state *state, unsigned occasions);
 /* Returns the first check that has not passed, borrowed, or NULL if all hold. */
 const json_t *mig_checks_failed(const json_t *checks);
 
-/* Returns whether as many tasks run as when the phase began, apart from those that ended
- * normally. */
+/* Notes in the record what runs now. The checks of the next phase compare with that. */
+void mig_count_baseline(struct mig_state *state);
+/* Returns whether each framework runs as many tasks as when the phase began, apart from those that ended
+ * normally. Jobs do not count, and neither do apps that the check apps_healthy judges one by one. */
 bool mig_tasks_stable(const struct mig_state *state);
 /* Returns whether this side's store takes part in this migration. */
 bool mig_store_joined(const struct mig_state *state, enum mig_side side);

@@ -23,6 +23,7 @@ static int answer(struct mig_call *call, json_t *result, mig_render_f *render)
 
 static int answer_state(struct mig_call *call)
 {
+	mig_survey_remaining_clients(&call->run);
 	return answer(call, mig_view_state(&call->run.state), mig_render_state);
 }
 
@@ -251,8 +252,10 @@ static int check_phase(struct mig_call *call, const char *which, bool with_setti
 		return err->code;
 	if (current || next)
 		phase = current ? record->phase : mig_record_next(record);
-	if (with_settings)
+	if (with_settings) {
 		mig_prove(&call->run, phase);
+		mig_survey_remaining_clients(&call->run);
+	}
 	answer(call, mig_view_validation(&call->run.state, phase), mig_render_validation);
 	call->negative = !value_flag(call->result, "healthy");
 	return 0;
@@ -459,6 +462,7 @@ int mig_cmd_import(struct mig_call *call, struct pk_err *err)
 	struct mig_import how = { .folder = call->arguments.items[0],
 				  .log_folder = call->options.log_dir,
 				  .replace = call->options.replace_target,
+				  .save_in = call->options.replace_target ? call->run.home : NULL,
 				  .seed = call->options.seed };
 
 	call->render = mig_render_message;

@@ -3,10 +3,12 @@
 #include <unistd.h>
 
 #include "migrate/alerts_io.h"
+#include "migrate/drain_io.h"
 #include "migrate/files_io.h"
 #include "migrate/inspect_io.h"
 #include "migrate/mesos_io.h"
 #include "migrate/proofs_io.h"
+#include "migrate/replaced_io.h"
 #include "migrate/scheduler_io.h"
 #include "migrate/secure_io.h"
 #include "migrate/sync_mode_io.h"
@@ -57,8 +59,10 @@ void mig_survey(struct mig_run *run)
 	if (record->phase == MIG_PHASE_HAND_OVER && record->handed_over_ms == 0 &&
 	    (record->client_mode || !record->source_is_paddock))
 		mig_survey_clients(run, MIG_SOURCE, &s->source_clients);
-	if (mig_config_has_masters(&run->state.config))
+	if (mig_config_has_masters(&run->state.config)) {
 		mig_mesos_survey(run);
+		mig_scheduler_survey(run);
+	}
 	s->wall_ms = net_wall_ms();
 	s->backup_present = access(record->backup, R_OK) == 0;
 	if (s->mesos.known && strcmp(record->leader, s->mesos.leader) != 0) {
@@ -143,7 +147,7 @@ static int act_forward(struct mig_run *run, struct pk_err *err)
 	case MIG_PHASE_NEW_AGENTS:
 		return mig_mesos_activate(run, MIG_TARGET, err);
 	case MIG_PHASE_DRAIN:
-		return mig_mesos_drain(run, MIG_SOURCE, err);
+		return mig_drain(run, MIG_SOURCE, err);
 	case MIG_PHASE_HAND_OVER:
 		return mig_sync_mode_of(run)->hand_over(run, err);
 	default: /* people start the new masters */
@@ -151,18 +155,31 @@ static int act_forward(struct mig_run *run, struct pk_err *err)
 	}
 }
 
+static int end_sync(struct mig_run *run, struct pk_err *err)
+{
+	const struct mig_state *s = &run->state;
+	const struct mig_store *target = &s->survey.store[MIG_TARGET];
+
+	if (mig_sync_mode_of(run)->end(run, err) != 0)
+		return err->code;
+	if (s->record.target_is_secure)
+		return mig_secure_return(run, err);
+	if (!s->record.client_mode && (mig_store_joined(s, MIG_TARGET) || mig_store_is(target, ZK_MOVE_CLEARING) || (!target->known && !s->record.force)))
+		return 0; /* the checks wait for the target */
+	return mig_replaced_restore(run, err);
+}
+
 static int undo(struct mig_run *run, int64_t phase, struct pk_err *err)
 {
 	switch (phase) {
 	case MIG_PHASE_SYNC:
-		return mig_sync_mode_of(run)->end(run, err) == 0 ? mig_secure_return(run, err)
-								 : err->code;
+		return end_sync(run, err);
 	case MIG_PHASE_NEW_MASTERS:
 		return elect(run, MIG_SOURCE, err);
 	case MIG_PHASE_NEW_AGENTS:
-		return mig_mesos_drain(run, MIG_TARGET, err);
+		return mig_drain(run, MIG_TARGET, err);
 	case MIG_PHASE_DRAIN:
-		return mig_mesos_activate(run, MIG_SOURCE, err);
+		return mig_drain_undo(run, err);
 	case MIG_PHASE_HAND_OVER:
 		return mig_sync_mode_of(run)->hand_back(run, err);
 	default: /* people start the old masters again */

@@ -39,6 +39,7 @@ struct mig_config { /* owns its strings and lists */
 
 	bool manual_approval;
 	int64_t approval_timeout_ms, check_interval_ms, phase_timeout_ms, retention_ms;
+	int64_t replacement_wait_ms;
 	int64_t own_timeout_ms[MIG_CONFIG_PHASES]; /* from phase 1 on; 0: phase_timeout_ms */
 
 	char *slack_webhook, *pagerduty_key, *webhook;

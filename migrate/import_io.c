@@ -7,6 +7,7 @@
 
 #include "migrate/datafile_io.h"
 #include "migrate/inspect_io.h"
+#include "migrate/replaced_io.h"
 #include "zkproto/snapshot.h"
 
 #define PIECE_BYTES (1u << 20)
@@ -177,6 +178,24 @@ static int check_target(struct mig_ensemble *target, bool replace, struct pk_err
 	return 0;
 }
 
+/* The folder is named at once, because the import may fail after it has erased the target. */
+static int save_target(struct mig_ensemble *target, const char *parent, struct pk_err *err)
+{
+	json_auto_t *result = NULL;
+	struct mig_store store;
+	int rc = mig_control_status(target, &store, err);
+
+	if (rc != 0 || !mig_store_has_data(&store))
+		return rc;
+	char *folder = pk_asprintf("%s/replaced-%" PRId64, parent, net_wall_ms());
+
+	rc = mig_export(target, folder, false, &result, err);
+	if (rc == 0)
+		fprintf(stderr, "The target's own data are saved in %s. An import of that folder brings them back.\n", folder);
+	free(folder);
+	return rc == 0 ? 0 : pk_err_wrap(err, "cannot save the target's own data");
+}
+
 static int load(struct loader *l, const struct mig_import *how, struct mig_store *store,
 		struct pk_err *err)
 {
@@ -265,6 +284,8 @@ int mig_import(struct mig_ensemble *target, const struct mig_import *how, json_t
 		rc = check_target(target, how->replace, err);
 	if (rc == 0 && how->prepare != NULL)
 		rc = how->prepare(how->owner, err);
+	if (rc == 0 && how->save_in != NULL)
+		rc = save_target(target, how->save_in, err);
 	l.target = target;
 	l.bytes_expected = l.totals.bytes;
 	if (rc == 0)

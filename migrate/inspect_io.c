@@ -140,6 +140,17 @@ void mig_survey_clients(struct mig_run *run, enum mig_side side, struct mig_clie
 	mig_clients_release(&list);
 }
 
+void mig_survey_remaining_clients(struct mig_run *run)
+{
+	struct mig_state *s = &run->state;
+
+	s->survey.remaining_clients = (struct mig_clients){ 0 };
+	if (s->record.phase == MIG_PHASE_NONE || s->record.sync_stopped || s->survey.health[MIG_SOURCE].serving == 0)
+		return;
+	mig_session_close(&run->side[MIG_SOURCE]);
+	mig_survey_clients(run, MIG_SOURCE, &s->survey.remaining_clients);
+}
+
 /* ---- settings ---- */
 
 int64_t mig_request_bytes_max(struct mig_ensemble *store)

@@ -18,6 +18,8 @@ void mig_check_own_settings(struct mig_ensemble *store, struct mig_mismatches *o
 
 /* Counts and names a side's clients, without the sync process. */
 void mig_survey_clients(struct mig_run *run, enum mig_side side, struct mig_clients *out);
+/* Fills survey.remaining_clients, from phase 1 until the migration has ended. */
+void mig_survey_remaining_clients(struct mig_run *run);
 /* Compares the settings of both sides and, once a learner is in step, what the tree needs.
  * Writes the result into the record. */
 void mig_check_settings(struct mig_run *run);

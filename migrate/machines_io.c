@@ -34,6 +34,23 @@ json_t *mig_controls_ask(struct mig_run *run, enum mig_side side, struct mig_req
 	return answer;
 }
 
+int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request q, json_t **answer, struct pk_err *err)
+{
+	const struct mig_record *record = &run->state.record;
+	enum mig_side side = record->phase > MIG_PHASE_OLD_MASTERS && !record->rolling_back ? MIG_TARGET : MIG_SOURCE;
+	char *path = pk_asprintf("%s%s", prefix, q.path);
+	int status = pk_err_set(err, PK_EAGAIN, "the %s has no gateway", mig_side_name(side));
+	json_t *machine;
+	size_t i;
+
+	q.path = path;
+	json_array_foreach (mig_machines(run, side), i, machine)
+		if (status < 0 && mig_machine_runs(machine, "gateway"))
+			status = mig_gateway_call(run->loop, mig_run_tls(run, side), machine, q, answer, err);
+	free(path);
+	return status;
+}
+
 /* The machine may have either side's identity. */
 static int call_target(struct mig_run *run, const json_t *machine, struct mig_request q,
 		       json_t **report, struct pk_err *err)

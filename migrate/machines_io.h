@@ -19,6 +19,10 @@ json_t *mig_order_body(const struct mig_run *run, json_t *body);
 json_t *mig_controls_ask(struct mig_run *run, enum mig_side side, struct mig_request q,
 			 struct pk_err *err);
 
+/* Asks the gateways of a secure source in turn, or those of the target once it leads. `prefix` leads to the daemon.
+ * Returns as mig_http_post does. */
+PK_CHECKED int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request q, json_t **answer, struct pk_err *err);
+
 enum mig_await {
 	MIG_AWAIT_ANSWER,
 	MIG_AWAIT_STOPPED, /* the daemons that must not run have ended */

@@ -4,14 +4,11 @@
 
 #include "framework/detect_io.h"
 #include "migrate/http_io.h"
-#include "migrate/scheduler_io.h"
 #include "recipes/election.h"
 
 #define CALL_MS       5000
 #define STATE_MS      60000
-#define DRAIN_BATCHES 10
-#define DRAIN_WAIT_NS                                                                              \
-	(INT64_C(60) * 1000000000) /* for a replacement to start, as in `paddock drain` */
+#define NS_PER_MS 1000000
 
 /* Takes `call`; NULL asks for the registry. Returns as mig_http_post does. */
 static int call_master(struct mig_run *run, enum mig_side side, const char *address, json_t *call,
@@ -278,15 +275,10 @@ int mig_mesos_elect(struct mig_run *run, enum mig_side side, struct pk_err *err)
 	return 0;
 }
 
-static int call_agent(struct mig_run *run, const char *type, const char *field, const char *id,
-		      struct pk_err *err)
+/* Takes `arguments`, and adds the agent's id to them. */
+static int call_agent(struct mig_run *run, const char *type, const char *field, const char *id, json_t *arguments, struct pk_err *err)
 {
-	json_t *arguments = json_pack("{s{ss}}", "agent_id", "value", id);
-
-	/* Paddock's scheduler then replaces its tasks before they are killed. */
-	if (strcmp(type, "DRAIN_AGENT") == 0)
-		json_object_set_new(arguments, "paddock_wait",
-				    json_pack("{sI}", "nanoseconds", (json_int_t)DRAIN_WAIT_NS));
+	json_object_set_new(arguments, "agent_id", json_pack("{ss}", "value", id));
 	int rc = call_leader(run, json_pack("{ss so}", "type", type, field, arguments), NULL, err);
 
 	if (rc == 0)
@@ -294,65 +286,33 @@ static int call_agent(struct mig_run *run, const char *type, const char *field, 
 	return rc;
 }
 
-int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *err)
+int mig_agent_set_active(struct mig_run *run, struct mig_agent *agent, bool active, struct pk_err *err)
 {
-	const struct mig_mesos *mesos = &run->state.survey.mesos;
-	int rc = 0;
+	if (agent->deactivated != active)
+		return 0;
+	int rc = call_agent(run, active ? "REACTIVATE_AGENT" : "DEACTIVATE_AGENT", active ? "reactivate_agent" : "deactivate_agent", agent->id, json_object(), err);
 
-	for (size_t i = 0; i < mesos->agent_count && rc == 0; i++) {
-		const struct mig_agent *agent = &mesos->agents[i];
-
-		if (agent->side == side && agent->deactivated && !agent->draining)
-			rc = call_agent(run, "REACTIVATE_AGENT", "reactivate_agent", agent->id,
-					err);
-	}
+	if (rc == 0)
+		*agent = (struct mig_agent){ .id = agent->id, .side = agent->side, .deactivated = !active };
 	return rc;
 }
 
-int mig_mesos_drain(struct mig_run *run, enum mig_side side, struct pk_err *err)
+int mig_agent_drain(struct mig_run *run, const struct mig_agent *agent, int64_t wait_ms, struct pk_err *err)
 {
-	const struct mig_state *state = &run->state;
-	const struct mig_mesos *mesos = &state->survey.mesos;
-	bool patient = mig_config_validates(&state->config, "task_count_stable") &&
-		       !state->record.force;
-	size_t batch = (mesos->side[side].agents + DRAIN_BATCHES - 1) / DRAIN_BATCHES;
-	int rc = 0;
+	return call_agent(run, "DRAIN_AGENT", "drain_agent", agent->id, json_pack("{s{sI}}", "paddock_wait", "nanoseconds", (json_int_t)wait_ms * NS_PER_MS), err);
+}
 
-	/* The machines are revoked later, and the master lists no volume of an agent that is away. */
-	if (mesos->known && state->record.stage == MIG_STAGE_LINKED &&
-	    state->record.daemons_running == MIG_RUNS_ALL && !state->record.force &&
-	    mesos->side[side].agents < state->config.side[side].agents.count)
-		return pk_err_set(
-			err, PK_EAGAIN,
-			"an agent of the %s is away, and may have volumes (--force gives them up)",
-			mig_side_name(side));
-	if (mesos->known && mesos->side[mig_other(side)].agents_offering == 0)
-		return pk_err_set(err, PK_EAGAIN, "no agent of the %s could take the tasks",
-				  mig_side_name(mig_other(side)));
-	for (size_t i = 0; i < mesos->agent_count && rc == 0; i++) {
-		const struct mig_agent *agent = &mesos->agents[i];
+int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *err)
+{
+	const struct mig_mesos *mesos = &run->state.survey.mesos;
 
-		if (agent->side == side && agent->draining)
-			batch = 0;
-		if (agent->side == side && !agent->deactivated)
-			rc = call_agent(run, "DEACTIVATE_AGENT", "deactivate_agent", agent->id,
-					err);
+	for (size_t i = 0; i < mesos->agent_count; i++) {
+		struct mig_agent *agent = &mesos->agents[i];
+
+		if (agent->side == side && mig_agent_set_active(run, agent, true, err) != 0 && !agent->draining)
+			return err->code;
 	}
-	if (rc == 0 && batch > 0)
-		rc = mig_scheduler_move_volumes(run, side, err);
-	if (rc == 0 && batch > 0 && patient && !mig_tasks_stable(state))
-		return pk_err_set(err, PK_EAGAIN,
-				  "task_count_stable: %" PRId64 " tasks run, of %" PRId64
-				  " before the drain",
-				  mesos->running, state->record.tasks);
-	for (size_t i = 0; i < mesos->agent_count && batch > 0 && rc == 0; i++) {
-		if (mesos->agents[i].side == side && !mesos->agents[i].drained) {
-			rc = call_agent(run, "DRAIN_AGENT", "drain_agent", mesos->agents[i].id,
-					err);
-			batch--;
-		}
-	}
-	return rc;
+	return 0;
 }
 
 int mig_mesos_mark_gone(struct mig_run *run, enum mig_side side, struct pk_err *err)
@@ -376,6 +336,6 @@ int mig_mesos_mark_gone(struct mig_run *run, enum mig_side side, struct pk_err *
 			if (rc == 0 &&
 			    mig_access_has_host(&run->access[side], value_str(agent, lists[i][1])))
 				rc = call_agent(run, "MARK_AGENT_GONE", "mark_agent_gone",
-						value_str(agent, lists[i][2]), err);
+						value_str(agent, lists[i][2]), json_object(), err);
 	return rc;
 }

@@ -13,11 +13,12 @@
 void mig_mesos_survey(struct mig_run *run);
 /* Deletes the election nodes that stand before the first master of `side`, the leader's last. */
 PK_CHECKED int mig_mesos_elect(struct mig_run *run, enum mig_side side, struct pk_err *err);
-/* Reactivates the agents of `side` that are deactivated and not draining. */
+/* Reactivates the agents of `side`, which calls their drains off. An agent that is already ending its tasks is left
+ * for a later call. */
 PK_CHECKED int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *err);
-/* Deactivates all agents of `side`, moves their volumes, and drains a tenth of them at a time. Each batch begins when
- * the tasks of the previous batch run again. */
-PK_CHECKED int mig_mesos_drain(struct mig_run *run, enum mig_side side, struct pk_err *err);
+/* These give one order about one agent. `wait_ms` is the wait of mesosproto/drain.h. */
+PK_CHECKED int mig_agent_set_active(struct mig_run *run, struct mig_agent *agent, bool active, struct pk_err *err);
+PK_CHECKED int mig_agent_drain(struct mig_run *run, const struct mig_agent *agent, int64_t wait_ms, struct pk_err *err);
 
 /* Tells the master that the agents of a secure side will not return. */
 PK_CHECKED int mig_mesos_mark_gone(struct mig_run *run, enum mig_side side, struct pk_err *err);

@@ -4,6 +4,7 @@
 #include "migrate/inspect_io.h"
 #include "migrate/preflight_io.h"
 #include "migrate/proofs_io.h"
+#include "migrate/replaced_io.h"
 #include "migrate/secure_io.h"
 #include "migrate/sync_mode_io.h"
 
@@ -19,6 +20,7 @@ static int take_order(struct mig_run *run, const struct mig_order *order, const 
 	if (mig_run_lock(run, true, err) != 0)
 		return err->code;
 	mig_survey(run);
+	json_object_clear(run->drain_progress);
 	int rc = decide(run, order, err);
 	if (rc != 0)
 		mig_copy_cause(err, result + strlen(result), sizeof(result) - strlen(result));
@@ -59,24 +61,12 @@ static int require(struct mig_run *run, unsigned occasions, int64_t phase, struc
 	}
 }
 
-static void count_baseline(struct mig_state *state)
-{
-	const struct mig_mesos *mesos = &state->survey.mesos;
-
-	if (!mesos->known)
-		return;
-	state->record.counted_ms = state->survey.wall_ms;
-	state->record.tasks = mesos->running;
-	state->record.agents = mesos->agents_connected;
-	state->record.frameworks = mesos->frameworks_active;
-}
-
 static void enter(struct mig_state *state, const struct mig_order *order, int64_t phase)
 {
 	struct mig_record *record = &state->record;
 
 	if (phase != record->phase)
-		count_baseline(state);
+		mig_count_baseline(state);
 	record->ordered_ms = net_wall_ms();
 	record->deadline_ms = record->ordered_ms +
 			      (order->timeout_ms != 0
@@ -261,6 +251,8 @@ static int decide_start_again(struct mig_run *run, const struct mig_order *order
 	if (client_mode != run->state.record.client_mode)
 		return mig_fail(err, PK_ESTATE, "Run `zk-migrate rollback --to-phase=0` first.",
 				"the migration has started in another mode");
+	if (client_mode && order->replace_target && mig_replaced_save_subtrees(run, order->force, err) != 0)
+		return err->code;
 	if (run->state.config.side[MIG_SOURCE].quorum.count > 0) {
 		free(run->state.record.quorum);
 		run->state.record.quorum = mig_list_join(
@@ -279,6 +271,10 @@ static int decide_start(struct mig_run *run, const struct mig_order *order, stru
 		return err->code;
 	record->sync_stopped = false;
 	mig_record_set_text(&record->backup, "");
+	mig_record_set_text(&record->replaced, "");
+	record->target_erased = false;
+	if (record->client_mode && record->replace_target && mig_replaced_save_subtrees(run, order->force, err) != 0)
+		return err->code;
 	enter(&run->state, order, MIG_PHASE_SYNC);
 	return mig_run_save_config(run, err);
 }
@@ -393,7 +389,7 @@ static int decide_roll_back(struct mig_run *run, const struct mig_order *order, 
 		return 0;
 	}
 	if (record->phases[record->phase].status == MIG_COMPLETED)
-		count_baseline(&run->state);
+		mig_count_baseline(&run->state);
 	record->rolling_back = true;
 	record->rollback_to = order->phase;
 	record->force = false;

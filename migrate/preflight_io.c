@@ -2,6 +2,7 @@
 
 #include "base/url.h"
 #include "migrate/files_io.h"
+#include "migrate/replaced_io.h"
 #include "migrate/secure_io.h"
 #include "zkproto/path.h"
 #include "zkproto/server_spec.h"
@@ -137,7 +138,7 @@ static int try_root(struct mig_run *run, enum mig_side side, const char *root, s
 			      "%s on the %s: %s", pk_buf_str(&path), mig_side_name(side),
 			      zk_error_text(error));
 	else if (side == MIG_TARGET && filled && !record->replace_target && !record->both_ways)
-		rc = mig_fail(err, PK_ESTATE, MIG_REPLACE_CURE, "the target is not empty at %s",
+		rc = mig_fail(err, PK_ESTATE, mig_replaced_cure(run, MIG_REPLACE_CURE), "the target is not empty at %s",
 			      pk_buf_str(&path));
 	mig_reply_release(&node);
 	mig_reply_release(&children);
@@ -263,8 +264,10 @@ static void add_quorum_port(const struct mig_cluster *source, const struct serve
 	}
 }
 
-static int discover_quorum(struct mig_ensemble *source, struct pk_strs *out, struct pk_err *err)
+/* Reads the source's quorum ports from its /zookeeper/config, and notes whether that has client addresses too. */
+static int discover_quorum(struct mig_run *run, struct pk_strs *out, struct pk_err *err)
 {
+	struct mig_ensemble *source = &run->side[MIG_SOURCE];
 	struct zkc *client = mig_session(source, err);
 	struct mig_reply reply = { 0 };
 	struct server_spec spec;
@@ -274,10 +277,13 @@ static int discover_quorum(struct mig_ensemble *source, struct pk_strs *out, str
 	zkc_get(client, pk_bytes_str("/zookeeper/config"), ZKC_NO_WATCH, mig_on_reply, &reply);
 	mig_reply_wait(source, &reply);
 	struct pk_strs lines = pk_strs_split(pk_buf_str(&reply.data), "\n");
-	for (size_t i = 0; i < lines.count; i++)
-		if (server_spec_parse_line(&spec, pk_bytes_str(lines.items[i]), err) == 0 &&
-		    !spec.observer)
+	for (size_t i = 0; i < lines.count; i++) {
+		if (server_spec_parse_line(&spec, pk_bytes_str(lines.items[i]), err) != 0)
+			continue;
+		run->state.record.config_has_client_addresses |= spec.has_client;
+		if (!spec.observer)
 			add_quorum_port(source->cluster, &spec.addrs[0], out);
+	}
 	pk_strs_release(&lines);
 	mig_reply_release(&reply);
 	if (out->count == 0)
@@ -294,15 +300,18 @@ static int check_source(struct mig_run *run, struct pk_err *err)
 	struct pk_strs found = PK_STRS_INIT;
 	struct mig_store store;
 
-	if (run->state.record.source_is_paddock)
-		return mig_control_status(&run->side[MIG_SOURCE], &store, err);
-	if (run->state.survey.health[MIG_SOURCE].standalone)
+	if (!run->state.record.source_is_paddock && run->state.survey.health[MIG_SOURCE].standalone)
 		return mig_fail(
 			err, PK_ESTATE, OTHER_MODES,
 			"the source is a standalone ZooKeeper, which has no quorum port to follow");
-	int rc = listed->count == 0 ? discover_quorum(&run->side[MIG_SOURCE], &found, err) : 0;
-	free(run->state.record.quorum);
-	run->state.record.quorum = mig_list_join(listed->count > 0 ? listed : &found);
+	int rc = discover_quorum(run, &found, err);
+	if (run->state.record.source_is_paddock) {
+		rc = mig_control_status(&run->side[MIG_SOURCE], &store, err);
+	} else {
+		rc = listed->count > 0 ? 0 : rc;
+		free(run->state.record.quorum);
+		run->state.record.quorum = mig_list_join(listed->count > 0 ? listed : &found);
+	}
 	pk_strs_release(&found);
 	return rc;
 }
@@ -328,11 +337,11 @@ static int check_target(struct mig_run *run, struct pk_err *err)
 	    (record->target_is_secure && mig_store_is(&store, ZK_MOVE_ALONE)))
 		return 0;
 	if (!mig_store_is(&store, ZK_MOVE_ALONE))
-		return mig_fail(err, PK_ESTATE, MIG_REPLACE_CURE,
+		return mig_fail(err, PK_ESTATE, mig_replaced_cure(run, MIG_REPLACE_CURE),
 				"the target is not empty: it takes part in the migration '%s'",
 				store.name);
 	if (!store.status.empty)
-		return mig_fail(err, PK_ESTATE, MIG_REPLACE_CURE,
+		return mig_fail(err, PK_ESTATE, mig_replaced_cure(run, MIG_REPLACE_CURE),
 				"the target is not empty: it holds %" PRId64 " znodes",
 				store.status.nodes);
 	return 0;
@@ -363,8 +372,10 @@ int mig_preflight(struct mig_run *run, struct pk_err *err)
 		rc = check_distinct(run, err);
 	if (rc == 0)
 		rc = check_paths_exist(run, err);
-	if (rc == 0)
+	if (rc == 0) {
+		mig_replaced_judge_sides(run);
 		rc = mig_secure_check(run, err);
+	}
 	if (rc == 0)
 		rc = record->client_mode ? check_client_mode(run, err) : check_source(run, err);
 	if (rc == 0 && !record->client_mode)

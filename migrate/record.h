@@ -59,6 +59,7 @@ struct mig_record {
 #define NUMBER(name) int64_t name;
 #define FLAG(name)   bool name;
 #define TEXT(name)   char *name; /* owned, never NULL */
+#define DOCUMENT(name) json_t *name; /* owned, or NULL */
 #include "migrate/record.tbl"
 };
 

@@ -228,6 +228,7 @@ json_t *mig_audit_read(const struct mig_run *run)
 void mig_run_init(struct mig_run *run, struct net_loop *loop, const char *home, const char *actor)
 {
 	*run = (struct mig_run){ .loop = loop, .home = home, .actor = actor, .lock_fd = -1 };
+	run->drain_progress = json_object();
 	mig_config_init(&run->state.config);
 	mig_record_init(&run->state.record);
 }
@@ -244,6 +245,7 @@ void mig_run_release(struct mig_run *run)
 	mig_config_release(&run->state.config);
 	json_decref(run->masters.sides);
 	json_decref(run->agents.sides);
+	json_decref(run->drain_progress);
 	json_decref(run->saved);
 }
 

@@ -8,6 +8,7 @@
  *     audit.jsonl    one line for everything that was asked or has happened
  *     alerts.json    alerts that a receiver has not taken yet (alerts_io.h)
  *     backup-TIME/   a snapshot, taken in phase 1
+ *     replaced-TIME  what --replace-target has deleted (replaced_io.h)
  *     sync.*, conflicts.json, marks   client mode's worker (worker_io.h)
  */
 #ifndef PK_MIGRATE_RUN_IO_H
@@ -31,7 +32,10 @@ struct mig_run {
 	bool discovered;                   /* this process has asked the clusters for `access` */
 	struct mig_roster masters, agents; /* made when they are first needed */
 	json_t *saved;                     /* the record as it is on disk */
+	json_t *drain_progress; /* for availability_follow */
+	int64_t drains_limited_ms; /* the order for which this process has given the running drains a time limit */
 	int lock_fd;
+	bool source_is_unused; /* the plan has found no client's znode, no task and no volume on it */
 	bool needs_learner; /* the plan was refused for an election, which learner mode could carry */
 };
 

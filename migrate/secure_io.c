@@ -5,6 +5,7 @@
 #include "migrate/mesos_io.h"
 #include "migrate/own_znodes_io.h"
 #include "migrate/proofs_io.h"
+#include "migrate/replaced_io.h"
 #include "net/crypto.h"
 #include "trust/issue_io.h"
 
@@ -243,6 +244,7 @@ int mig_secure_return(struct mig_run *run, struct pk_err *err)
 		return 0;
 	if (enter_stage(run, MIG_STAGE_RETURNING, err) != 0 ||
 	    (state->record.adopts && take_identity_back(run, err) != 0) ||
+	    mig_replaced_restore(run, err) != 0 ||
 	    mig_own_znodes_restore(run, err) != 0 || release_machines(run, err) != 0)
 		return err->code;
 	mig_audit(run, "done", "make the target a cluster of its own again");

@@ -3,6 +3,7 @@
 #include "migrate/machines_io.h"
 #include "migrate/own_znodes_io.h"
 #include "migrate/proofs_io.h"
+#include "migrate/replaced_io.h"
 #include "migrate/secure_io.h"
 
 /* ---- discovery ---- */
@@ -199,7 +200,7 @@ static int check_target_agents(struct mig_run *run, struct pk_err *err)
 		   &own);
 	int rc = own.side[MIG_TARGET].tasks > 0 || json_array_size(own.volumes) > 0
 			 ? mig_fail(err, PK_ESTATE,
-				    "Remove its apps and volumes, or set it up anew.",
+				    mig_replaced_cure(run, "Check that the sides are not swapped. The target must be a new cluster, without apps and volumes."),
 				    "the target is in use: it has %" PRId64
 				    " tasks and %zu volumes",
 				    own.side[MIG_TARGET].tasks, json_array_size(own.volumes))
@@ -214,7 +215,7 @@ static int check_target_tree(struct mig_run *run, struct pk_err *err)
 	int rc = mig_roots_read(&run->side[MIG_TARGET], &roots, err);
 
 	if (rc == 0 && roots.clients.count > 0 && !run->state.record.replace_target)
-		rc = mig_fail(err, PK_ESTATE, MIG_REPLACE_CURE,
+		rc = mig_fail(err, PK_ESTATE, mig_replaced_cure(run, MIG_REPLACE_CURE),
 			      "the target is not empty: a client has made %.200s",
 			      roots.clients.items[0]);
 	mig_roots_release(&roots);

@@ -3,6 +3,8 @@
 #include <stdarg.h>
 
 #define DIGEST_ALGORITHM       "DigestAuthenticationProvider.digestAlg"
+#define REMOVE_HOST "kerberos.removeHostFromPrincipal"
+#define REMOVE_REALM "kerberos.removeRealmFromPrincipal"
 #define JUTE_MAXBUFFER_DEFAULT 0xfffff
 #define PROPOSAL_EXTRA_BYTES   1024 /* a server adds at most this much to a request */
 
@@ -179,6 +181,36 @@ static void need_timeouts(const struct comparison *c)
 		    n->session_min_ms);
 }
 
+static bool is_same(const struct comparison *c, const char *key)
+{
+	return json_equal(json_object_get(c->source, key), json_object_get(c->target, key));
+}
+
+/* A Kerberos login is USER[/HOST]@REALM, less the parts that the two keys remove. */
+static void need_kerberos_names(const struct comparison *c)
+{
+	const struct pk_strs *users = &c->needs->sasl_users;
+	const char *short_name = NULL;
+
+	if (is_same(c, "sasl.kerberos") && is_same(c, REMOVE_HOST) && is_same(c, REMOVE_REALM))
+		return;
+	for (size_t i = 0; i < users->count; i++) {
+		const char *user = users->items[i];
+		bool has_host = strchr(user, '/') != NULL, has_realm = strchr(user, '@') != NULL;
+
+		if (is(c->target, REMOVE_REALM, has_realm ? "true" : "false") || (has_host && is(c->target, REMOVE_HOST, "true"))) {
+			add(c->failures, "the tree has ACLs for sasl:%s, which no Kerberos login on the target matches, so the target "
+			    "needs the source's " REMOVE_HOST " and " REMOVE_REALM, user);
+			return;
+		}
+		if (!has_host)
+			short_name = user;
+	}
+	if (short_name != NULL && is(c->target, REMOVE_HOST, "false"))
+		add(is(c->source, REMOVE_HOST, "true") ? c->failures : c->notes,
+		    "the tree has ACLs for sasl:%s, which a principal with a host matches only with " REMOVE_HOST "=true", short_name);
+}
+
 static void need_sasl(const struct comparison *c)
 {
 	const struct pk_strs *users = &c->needs->sasl_users;
@@ -186,6 +218,8 @@ static void need_sasl(const struct comparison *c)
 	need_feature(c, "authProvider.sasl",
 		     "ACLs for sasl:", users->count > 0 ? users->items[0] : "",
 		     "SASL (a JAAS file as java.security.auth.login.config)");
+	if (is(c->target, "sasl.kerberos", "true"))
+		need_kerberos_names(c);
 	if (!is(c->target, "authProvider.sasl", "true") || !is(c->target, "sasl.kerberos", "false"))
 		return;
 	for (size_t i = 0; i < users->count; i++) {

@@ -75,6 +75,7 @@ struct mig_mesos {
 		size_t masters_up, contenders;
 		size_t agents, agents_offering, agents_drained;
 		int64_t tasks;
+		struct pk_strs jobs; /* the names of the runs of jobs */
 		struct mig_resources total, used;
 	} side[MIG_SIDES];
 	bool leader_published; /* the target's tree names that leader */
@@ -89,6 +90,10 @@ struct mig_mesos {
 	json_t *volumes;
 	char *scheduler; /* the URL of Paddock's scheduler of apps, or NULL */
 	json_t *killed_frameworks; /* a set: those whose tasks on the source a drain kills without a replacement */
+	json_t *frameworks; /* id -> {"name", "running", "ended", "moves", "finishes"}; see mesosproto/drain.h */
+	json_t *last_failure; /* {"task", "agent", "address", "sandbox"} of the newest failed task, or NULL */
+	json_t *services; /* of framework/availability.h; NULL unless the scheduler has told them */
+	bool services_refused; /* the scheduler is too old to tell them, or wants a login */
 	/* Tasks since the phase began. `ended` counts those that finished or that their owner
 	 * killed. */
 	int64_t failed, ended;
@@ -115,6 +120,7 @@ struct mig_survey {
 	struct mig_sync sync;
 	struct mig_mesos mesos;
 	struct mig_clients source_clients; /* only while a hand-over depends on them */
+	struct mig_clients remaining_clients; /* of the source; only for a command that shows them */
 	struct mig_proof proofs[MIG_PROOFS];
 	bool backup_present;
 	bool login_tried;                   /* the source's SASL login was tried on the target */

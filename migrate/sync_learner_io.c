@@ -1,5 +1,6 @@
 #include "migrate/sync_mode_io.h"
 
+#include "migrate/replaced_io.h"
 #include "net/crypto.h"
 
 static const struct mig_store *store_of(const struct mig_run *run, enum mig_side side)
@@ -153,6 +154,15 @@ static int introduce(struct mig_run *run, enum mig_side side, enum zk_move_op op
 	return rc;
 }
 
+/* A rollback restores the saved data only after this, so that it never overwrites a target that has kept its own. */
+static int erase_target(struct mig_run *run, struct pk_err *err)
+{
+	run->state.record.target_erased = true;
+	if (mig_run_save(run, err) != 0)
+		return err->code;
+	return mig_control_flags(&run->side[MIG_TARGET], ZK_MOVE_DETACH, ZK_MOVE_REPLACE, err);
+}
+
 static int start(struct mig_run *run, struct pk_err *err)
 {
 	const struct mig_store *target = store_of(run, MIG_TARGET);
@@ -163,9 +173,10 @@ static int start(struct mig_run *run, struct pk_err *err)
 	if (!target->known || mig_store_is(target, ZK_MOVE_CLEARING))
 		return pk_err_set(err, PK_EAGAIN, "the target is not ready: %s",
 				  target->known ? "it is being cleared" : target->problem);
+	if (mig_replaced_save_tree(run, err) != 0)
+		return err->code;
 	if (run->state.record.replace_target && !mig_store_is(target, ZK_MOVE_ALONE))
-		return mig_control_flags(&run->side[MIG_TARGET], ZK_MOVE_DETACH, ZK_MOVE_REPLACE,
-					 err);
+		return erase_target(run, err);
 	if (run->state.record.source_is_paddock)
 		rc = introduce(run, MIG_SOURCE, ZK_MOVE_OFFER, err);
 	return rc == 0 ? introduce(run, MIG_TARGET, ZK_MOVE_FOLLOW, err) : rc;
@@ -234,8 +245,7 @@ static int end(struct mig_run *run, struct pk_err *err)
 	mig_session_close(&run->side[MIG_TARGET]);
 	if (!mig_store_joined(&run->state, side))
 		return 0;
-	return mig_control_flags(&run->side[side], ZK_MOVE_DETACH,
-				 side == MIG_TARGET ? ZK_MOVE_REPLACE : 0, err);
+	return side == MIG_TARGET ? erase_target(run, err) : mig_control_flags(&run->side[side], ZK_MOVE_DETACH, 0, err);
 }
 
 const struct mig_sync_mode mig_sync_learner = {

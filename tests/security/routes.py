@@ -33,7 +33,8 @@ PASSES = {"public": CALLERS, "user": ("viewer", "other", "admin"), "path-viewer"
 SECRET = "only-for-the-shop"    # stands in every object of /shop
 SMALL = {"cpus": 0.1, "mem": 32}
 # An admin's call of these would end the leadership or the login that the other calls need.
-DISRUPTIVE = {("DELETE", "/v2/leader"), ("GET", "/acs/api/v1/auth/logout"), ("POST", "/acs/api/v1/auth/logout")}
+DISRUPTIVE = {("DELETE", "/v2/leader"), ("POST", "/leader/resign"),
+              ("GET", "/acs/api/v1/auth/logout"), ("POST", "/acs/api/v1/auth/logout")}
 connections: dict[str, http.client.HTTPSConnection] = {}
 
 

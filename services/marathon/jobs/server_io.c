@@ -146,7 +146,21 @@ static void get_local_metrics(void *owner, const struct request *q)
 			    q);
 }
 
+static void abdicate(void *owner, const struct request *q)
+{
+	struct jobs_server *s = owner;
+
+	if (rest_is_dry_run(net_http_query(q->http, "dryRun"))) {
+		rest_say(q->http, 400, REST_NO_DRY_RUN);
+		return;
+	}
+	rest_say(q->http, 200, "Leadership abdicated");
+	leadership_resign(s->leadership);
+}
+
 static const struct route shell_routes[] = {
+	{ "/leader/resign", "POST", REALM_READWRITE, ROUTE_FORWARD, abdicate,
+	  .help = "Make the leader stand for election again.", .need = NEED_ADMIN },
 	{ "/metrics/local", "GET", REALM_READONLY, 0, get_local_metrics,
 	  .help = "Show this scheduler's own metrics for Prometheus.", .need = NEED_VIEWER },
 	{ "/ping", "GET", REALM_OPEN, 0, get_ping, .help = "Answer pong, without a login.",
