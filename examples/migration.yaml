@@ -38,6 +38,7 @@ migration:
     approval_timeout_minutes: 60
     health_check_interval_sec: 10
     phase_timeout_minutes: 60   # or for each phase: {phase_1: 60, phase_5: 720}
+    replacement_wait_sec: 60
     rollback_retention_hours: 72
 
   alerts:

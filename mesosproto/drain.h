@@ -15,7 +15,7 @@
 #define DRAIN_MOVES_LABEL "paddock.moves_tasks"
 
 /* A label of such a framework: whoever drains an agent should use DRAIN_WAIT_UNLIMITED_MS, unless told otherwise. */
-#define DRAIN_KEEPS_LABEL "paddock.keeps_tasks"
+#define DRAIN_KEEPS_LABEL    "paddock.keeps_tasks"
 /* A label of a framework whose tasks end by themselves. The ordinary drain gives them the wait to do so. */
 #define DRAIN_FINISHES_LABEL "paddock.finishes_tasks"
 

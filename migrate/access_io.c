@@ -356,14 +356,38 @@ static int discover(struct mig_access *a, struct net_loop *loop, const struct lo
 	return rc == 0 ? mig_access_load(a, doc, err) : rc;
 }
 
+static void login_release(struct login *l)
+{
+	net_tls_free(l->tls);
+	pk_strs_release(&l->hosts);
+	free(l->folder);
+}
+
+void mig_access_collect(struct net_loop *loop, const struct mig_cluster *cluster, const char *path,
+			json_t *answers)
+{
+	struct pk_err err = PK_ERR_INIT;
+	struct login l = { 0 };
+	json_auto_t *trust = log_in(&l, loop, cluster, &err) == 0
+				     ? ask_controls(loop, &l, "/v1/trust", &err)
+				     : NULL;
+	json_t *machine, *answer;
+	const char *id;
+
+	json_object_foreach (value_at(trust, "machines"), id, machine)
+		if (!value_is(machine, "role", "worker") &&
+		    mig_node_call(loop, l.tls, value_str(machine, "address"),
+				  (struct mig_request){ "GET", path, NULL }, &answer, &err) == 200)
+			json_array_append_new(answers, answer);
+	login_release(&l);
+}
+
 int mig_access_discover(struct mig_access *a, struct net_loop *loop,
 			const struct mig_cluster *cluster, struct pk_err *err)
 {
 	struct login l = { 0 };
 	int rc = log_in(&l, loop, cluster, err) == 0 ? discover(a, loop, &l, err) : err->code;
 
-	net_tls_free(l.tls);
-	pk_strs_release(&l.hosts);
-	free(l.folder);
+	login_release(&l);
 	return rc;
 }

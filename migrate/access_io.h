@@ -17,6 +17,9 @@ struct mig_access { /* zero: the side is no secure cluster of machines */
 /* Logs in, and asks every machine. Changes nothing in the cluster. Release `a` whatever the result. */
 PK_CHECKED int mig_access_discover(struct mig_access *a, struct net_loop *loop,
 				   const struct mig_cluster *cluster, struct pk_err *err);
+/* Logs in, and appends to `answers` what each control machine that can be reached answers to a GET of the path. */
+void mig_access_collect(struct net_loop *loop, const struct mig_cluster *cluster, const char *path,
+			json_t *answers);
 /* Takes a reference to a document that was discovered earlier. NULL is allowed. */
 PK_CHECKED int mig_access_load(struct mig_access *a, json_t *doc, struct pk_err *err);
 void mig_access_release(struct mig_access *a);

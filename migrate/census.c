@@ -130,10 +130,14 @@ static json_t *count_frameworks(const json_t *doc, int64_t since_ms, struct mig_
 
 	out->frameworks = json_object();
 	for (size_t i = 0; i < json_array_size(live); i++) {
-		const json_t *framework = json_array_get(live, i), *info = value_at(framework, "framework_info");
+		const json_t *framework = json_array_get(live, i),
+			     *info = value_at(framework, "framework_info");
 
-		json_object_set_new(out->frameworks, id_of(info, "id"), json_pack("{ss sb sb}", "name", value_str(info, "name"),
-			"moves", label_of(info, DRAIN_MOVES_LABEL) != NULL, "finishes", label_of(info, DRAIN_FINISHES_LABEL) != NULL));
+		json_object_set_new(out->frameworks, id_of(info, "id"),
+				    json_pack("{ss sb sb}", "name", value_str(info, "name"),
+					      "moves", label_of(info, DRAIN_MOVES_LABEL) != NULL,
+					      "finishes",
+					      label_of(info, DRAIN_FINISHES_LABEL) != NULL));
 		out->frameworks_active += value_flag(framework, "active");
 		if (!value_flag(framework, "recovered"))
 			json_object_set(ids, value_str(framework, "framework_info.id.value"),
@@ -152,14 +156,19 @@ static json_t *count_frameworks(const json_t *doc, int64_t since_ms, struct mig_
 static void note_failure(const json_t *task, double at_s, struct mig_mesos *out)
 {
 	out->failed++;
-	if (at_s < value_real(out->last_failure, "at") || value_flag(framework_of(task, out), "finishes"))
+	if (at_s < value_real(out->last_failure, "at") ||
+	    value_flag(framework_of(task, out), "finishes"))
 		return;
 	const char *id = id_of(task, "task_id"), *executor = id_of(task, "executor_id");
 	bool in_pod = *executor != '\0' && strcmp(executor, id) != 0;
 
 	json_decref(out->last_failure);
-	out->last_failure = json_pack("{sf ss ss so}", "at", at_s, "task", id, "agent", id_of(task, "agent_id"), "sandbox",
-		json_sprintf("/frameworks/%s/executors/%s/runs/latest%s%s", id_of(task, "framework_id"), in_pod ? executor : id, in_pod ? "/tasks/" : "", in_pod ? id : ""));
+	out->last_failure = json_pack("{sf ss ss so}", "at", at_s, "task", id, "agent",
+				      id_of(task, "agent_id"), "sandbox",
+				      json_sprintf("/frameworks/%s/executors/%s/runs/latest%s%s",
+						   id_of(task, "framework_id"),
+						   in_pod ? executor : id, in_pod ? "/tasks/" : "",
+						   in_pod ? id : ""));
 }
 
 static void count_ended(const json_t *tasks, int64_t since_ms, struct mig_mesos *out)
@@ -187,9 +196,8 @@ static void count_ended(const json_t *tasks, int64_t since_ms, struct mig_mesos 
 /* Returns the URL of a framework that replaces its tasks before a drain, or NULL. */
 static const char *scheduler_of(const json_t *framework)
 {
-	return label_of(framework, DRAIN_MOVES_LABEL) != NULL
-		       ? value_text(framework, "webui_url")
-		       : NULL;
+	return label_of(framework, DRAIN_MOVES_LABEL) != NULL ? value_text(framework, "webui_url")
+							      : NULL;
 }
 
 /* Marathon's id shop_db#data#UUID belongs to /shop/db. Returns owned. */
@@ -243,7 +251,8 @@ static void find_what_moves(const json_t *get_state, const json_t *sides, json_t
 	json_array_foreach (member(get_state, "get_agents", "agents"), i, item) {
 		const char *at = strchr(value_str(item, "pid"), '@');
 
-		if (at != NULL && value_is(out->last_failure, "agent", value_str(item, "agent_info.id.value")))
+		if (at != NULL &&
+		    value_is(out->last_failure, "agent", value_str(item, "agent_info.id.value")))
 			json_object_set_new(out->last_failure, "address", json_string(at + 1));
 		add_volumes(item, json_object_get(sides, value_str(item, "agent_info.id.value")),
 			    frameworks, out->volumes);
@@ -256,9 +265,10 @@ static void find_what_moves(const json_t *get_state, const json_t *sides, json_t
 		const json_t *side = json_object_get(sides, id_of(item, "agent_id"));
 
 		if (side != NULL && label_of(framework, DRAIN_FINISHES_LABEL) != NULL)
-			mig_list_addf(&out->side[json_integer_value(side)].jobs, "%s", value_str(item, "name"));
+			mig_list_addf(&out->side[json_integer_value(side)].jobs, "%s",
+				      value_str(item, "name"));
 		else if (framework != NULL && scheduler_of(framework) == NULL && side != NULL &&
-		    json_integer_value(side) == MIG_SOURCE)
+			 json_integer_value(side) == MIG_SOURCE)
 			value_set_add(out->killed_frameworks, value_str(framework, "name"));
 	}
 }

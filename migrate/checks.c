@@ -43,8 +43,10 @@ void mig_count_baseline(struct mig_state *state)
 	json_decref(r->framework_tasks);
 	r->framework_tasks = json_object();
 	json_object_foreach (mesos->frameworks, id, framework)
-		if (!value_flag(framework, "finishes") && !(value_flag(framework, "moves") && mesos->services != NULL))
-			json_object_set_new(r->framework_tasks, id, json_integer(value_int(framework, "running")));
+		if (!value_flag(framework, "finishes") &&
+		    !(value_flag(framework, "moves") && mesos->services != NULL))
+			json_object_set_new(r->framework_tasks, id,
+					    json_integer(value_int(framework, "running")));
 }
 
 /* Returns the name of a framework that lacks tasks, or NULL. */
@@ -56,7 +58,8 @@ static const char *short_framework(const struct mig_state *state)
 	json_object_foreach (state->record.framework_tasks, id, before) {
 		const json_t *now = json_object_get(state->survey.mesos.frameworks, id);
 
-		if (value_int(now, "running") + value_int(now, "ended") < json_integer_value(before))
+		if (value_int(now, "running") + value_int(now, "ended") <
+		    json_integer_value(before))
 			return value_text_or(now, "name", id);
 	}
 	return NULL;
@@ -478,7 +481,8 @@ static bool agents_drained(const struct mig_state *s, enum mig_side side, struct
 	pk_buf_printf(out, "%zu of the %s's %zu agents are drained", drained, mig_side_name(side),
 		      all);
 	if (s->survey.mesos.side[side].jobs.count > 0)
-		pk_buf_printf(out, "; the job %s still runs there", s->survey.mesos.side[side].jobs.items[0]);
+		pk_buf_printf(out, "; the job %s still runs there",
+			      s->survey.mesos.side[side].jobs.items[0]);
 	return drained == all;
 }
 
@@ -525,17 +529,22 @@ static bool apps_healthy(const struct mig_state *s, struct pk_buf *out)
 {
 	const struct mig_mesos *m = &s->survey.mesos;
 	const struct mig_record *r = &s->record;
-	bool drains = r->phase >= MIG_PHASE_NEW_AGENTS && r->phases[r->phase].status != MIG_COMPLETED;
+	bool drains = r->phase >= MIG_PHASE_NEW_AGENTS &&
+		      r->phases[r->phase].status != MIG_COMPLETED;
 
-	if (json_object_size(r->apps) == 0 || m->services_refused || !mig_config_validates(&s->config, "task_count_stable"))
+	if (json_object_size(r->apps) == 0 || m->services_refused ||
+	    !mig_config_validates(&s->config, "task_count_stable"))
 		return true;
 	if (m->services == NULL) {
-		pk_buf_add_str(out, "the scheduler does not answer, so the health of the apps is not known");
+		pk_buf_add_str(
+			out,
+			"the scheduler does not answer, so the health of the apps is not known");
 		return false;
 	}
 	if (availability_losses(r->apps, m->services, drains, out) > 0)
 		return false;
-	pk_buf_printf(out, "none of %zu apps and pods has lost a healthy instance", json_object_size(r->apps));
+	pk_buf_printf(out, "none of %zu apps and pods has lost a healthy instance",
+		      json_object_size(r->apps));
 	return true;
 }
 

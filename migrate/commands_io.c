@@ -32,7 +32,7 @@ static int answer_sync(struct mig_call *call)
 	return answer(call, mig_view_sync(&call->run.state), mig_render_sync);
 }
 
-static struct mig_order order_of(const struct mig_options *o, int64_t phase)
+struct mig_order mig_order_of(const struct mig_options *o, int64_t phase)
 {
 	return (struct mig_order){ .phase = phase,
 				   .confirmed = o->confirm,
@@ -47,7 +47,7 @@ static struct mig_order order_of(const struct mig_options *o, int64_t phase)
 static int give_order(struct mig_call *call, mig_order_f *carry_out, int64_t phase,
 		      struct pk_err *err)
 {
-	struct mig_order order = order_of(&call->options, phase);
+	struct mig_order order = mig_order_of(&call->options, phase);
 
 	return mig_call_open(call, err) == 0 ? carry_out(&call->run, &order, err) : err->code;
 }
@@ -99,9 +99,7 @@ static int reconfigure(struct mig_call *call, struct mig_order *order, struct pk
 	return rc;
 }
 
-/* Sets call->run to the stored migration that the flags select, or to a new migration without an
- * id. */
-static int prepare(struct mig_call *call, struct mig_order *order, struct pk_err *err)
+int mig_call_prepare(struct mig_call *call, struct mig_order *order, struct pk_err *err)
 {
 	if (mig_call_configure(call, err) != 0)
 		return err->code;
@@ -155,10 +153,10 @@ static int plan_sync(struct mig_run *run, const struct mig_order *order, struct 
 
 static int start(struct mig_call *call, plan_f *plan, struct pk_err *err)
 {
-	struct mig_order order = order_of(&call->options, -1);
+	struct mig_order order = mig_order_of(&call->options, -1);
 	struct mig_run *run = &call->run;
 
-	int rc = prepare(call, &order, err);
+	int rc = mig_call_prepare(call, &order, err);
 	/* A start that is refused leaves no migration behind. */
 	if (rc == 0 && *run->state.record.id == '\0' && (rc = plan(run, &order, err)) == 0)
 		rc = mig_run_create(run, call->options.id, err);
@@ -169,9 +167,9 @@ static int start(struct mig_call *call, plan_f *plan, struct pk_err *err)
 
 int mig_cmd_plan(struct mig_call *call, struct pk_err *err)
 {
-	struct mig_order order = order_of(&call->options, -1);
+	struct mig_order order = mig_order_of(&call->options, -1);
 
-	if (prepare(call, &order, err) != 0)
+	if (mig_call_prepare(call, &order, err) != 0)
 		return err->code;
 	if (call->run.state.record.phase != MIG_PHASE_NONE) {
 		mig_survey(&call->run);
@@ -385,7 +383,7 @@ int mig_cmd_sync_metrics(struct mig_call *call, struct pk_err *err)
 
 int mig_cmd_sync_config(struct mig_call *call, struct pk_err *err)
 {
-	struct mig_order order = order_of(&call->options, -1);
+	struct mig_order order = mig_order_of(&call->options, -1);
 
 	int rc = mig_call_open(call, err);
 	if (rc == 0)

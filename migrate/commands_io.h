@@ -4,8 +4,8 @@
 #ifndef PK_MIGRATE_COMMANDS_IO_H
 #define PK_MIGRATE_COMMANDS_IO_H
 
+#include "migrate/conduct_io.h"
 #include "migrate/render.h"
-#include "migrate/run_io.h"
 
 struct mig_options {
 #define OPT(groups, field, name, type, ...) PK_OPT_FIELD(type, field)
@@ -30,6 +30,10 @@ struct mig_call {
 #define COMMAND(function, ...) PK_CHECKED int function(struct mig_call *call, struct pk_err *err);
 #include "migrate/commands.tbl"
 
+struct mig_order mig_order_of(const struct mig_options *o, int64_t phase);
+/* Sets call->run to the stored migration that the flags select, or to a new migration without an id. */
+PK_CHECKED int mig_call_prepare(struct mig_call *call, struct mig_order *order, struct pk_err *err);
+
 /* ---- select_io.c ---- */
 
 /* Applies --config and the flags on top of call->run's configuration. */
@@ -39,6 +43,8 @@ PK_CHECKED int mig_call_configure(struct mig_call *call, struct pk_err *err);
 PK_CHECKED int mig_call_open(struct mig_call *call, struct pk_err *err);
 /* Returns the owned id of an unfinished migration that copies the same as call->run, or NULL. */
 char *mig_call_find_twin(const struct mig_call *call);
+/* Does the same, but also finds a migration between its hand-over and its end. */
+char *mig_call_find_unfinished(const struct mig_call *call);
 /* Returns whether both configurations copy the same paths between the same clusters. */
 bool mig_same_copy(const struct mig_config *a, const struct mig_config *b);
 

@@ -164,7 +164,9 @@ static int end_sync(struct mig_run *run, struct pk_err *err)
 		return err->code;
 	if (s->record.target_is_secure)
 		return mig_secure_return(run, err);
-	if (!s->record.client_mode && (mig_store_joined(s, MIG_TARGET) || mig_store_is(target, ZK_MOVE_CLEARING) || (!target->known && !s->record.force)))
+	if (!s->record.client_mode &&
+	    (mig_store_joined(s, MIG_TARGET) || mig_store_is(target, ZK_MOVE_CLEARING) ||
+	     (!target->known && !s->record.force)))
 		return 0; /* the checks wait for the target */
 	return mig_replaced_restore(run, err);
 }

@@ -24,10 +24,13 @@ static int await_apps(struct mig_run *run, const json_t *baseline, struct pk_err
 		return 0;
 	if (json_object_size(baseline) > 0 && mesos->services == NULL && !mesos->services_refused)
 		return pk_err_set(err, PK_EAGAIN, "the scheduler does not answer");
-	enum availability_verdict verdict = availability_follow(run->drain_progress, baseline, mesos->services, mig_now_ms(), run->state.config.replacement_wait_ms, &text);
+	enum availability_verdict verdict = availability_follow(
+		run->drain_progress, baseline, mesos->services, mig_now_ms(),
+		run->state.config.replacement_wait_ms, &text);
 
 	if (verdict != AVAILABILITY_WHOLE)
-		rc = pk_err_set(err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE, "%s", pk_buf_str(&text));
+		rc = pk_err_set(err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE, "%s",
+				pk_buf_str(&text));
 	pk_buf_release(&text);
 	return rc;
 }
@@ -37,11 +40,16 @@ static int check_agents(const struct mig_state *state, enum mig_side side, struc
 	const struct mig_mesos *mesos = &state->survey.mesos;
 
 	/* The machines are revoked later, and the master lists no volume of an agent that is away. */
-	if (state->record.stage == MIG_STAGE_LINKED && state->record.daemons_running == MIG_RUNS_ALL && !state->record.force &&
+	if (state->record.stage == MIG_STAGE_LINKED &&
+	    state->record.daemons_running == MIG_RUNS_ALL && !state->record.force &&
 	    mesos->side[side].agents < state->config.side[side].agents.count)
-		return pk_err_set(err, PK_EAGAIN, "an agent of the %s is away, and may have volumes (--force gives them up)", mig_side_name(side));
+		return pk_err_set(
+			err, PK_EAGAIN,
+			"an agent of the %s is away, and may have volumes (--force gives them up)",
+			mig_side_name(side));
 	if (mesos->side[mig_other(side)].agents_offering == 0)
-		return pk_err_set(err, PK_EAGAIN, "no agent of the %s could take the tasks", mig_side_name(mig_other(side)));
+		return pk_err_set(err, PK_EAGAIN, "no agent of the %s could take the tasks",
+				  mig_side_name(mig_other(side)));
 	return 0;
 }
 
@@ -58,7 +66,8 @@ static int deactivate(struct mig_run *run, enum mig_side side, struct pk_err *er
 	const struct mig_mesos *mesos = &run->state.survey.mesos;
 
 	for (size_t i = 0; i < mesos->agent_count; i++)
-		if (mesos->agents[i].side == side && mig_agent_set_active(run, &mesos->agents[i], false, err) != 0)
+		if (mesos->agents[i].side == side &&
+		    mig_agent_set_active(run, &mesos->agents[i], false, err) != 0)
 			return err->code;
 	return 0;
 }
@@ -69,8 +78,10 @@ static int order_drains(struct mig_run *run, enum mig_side side, struct pk_err *
 	const struct mig_state *state = &run->state;
 	const struct mig_mesos *mesos = &state->survey.mesos;
 	bool again = is_draining(mesos, side);
-	size_t batch = again ? SIZE_MAX : (mesos->side[side].agents + DRAIN_BATCHES - 1) / DRAIN_BATCHES;
-	int64_t wait_ms = is_patient(state) ? DRAIN_WAIT_UNLIMITED_MS : state->config.replacement_wait_ms;
+	size_t batch = again ? SIZE_MAX
+			     : (mesos->side[side].agents + DRAIN_BATCHES - 1) / DRAIN_BATCHES;
+	int64_t wait_ms = is_patient(state) ? DRAIN_WAIT_UNLIMITED_MS
+					    : state->config.replacement_wait_ms;
 
 	if (again && (is_patient(state) || run->drains_limited_ms == state->record.ordered_ms))
 		return 0;
@@ -99,10 +110,14 @@ static int take_step(struct mig_run *run, enum mig_side side, struct pk_err *err
 	    await_apps(run, forward ? state->record.apps : NULL, err) != 0)
 		return err->code;
 	bool has_begun = forward || mesos->side[side].agents_drained > 0;
-	bool has_more = !is_draining(mesos, side) && mesos->side[side].agents_drained < mesos->side[side].agents;
+	bool has_more = !is_draining(mesos, side) &&
+			mesos->side[side].agents_drained < mesos->side[side].agents;
 
 	if (has_begun && has_more && is_patient(state) && !mig_tasks_stable(state))
-		return pk_err_set(err, PK_EAGAIN, "task_count_stable: %" PRId64 " tasks run, of %" PRId64 " before the drain", mesos->running, state->record.tasks);
+		return pk_err_set(err, PK_EAGAIN,
+				  "task_count_stable: %" PRId64 " tasks run, of %" PRId64
+				  " before the drain",
+				  mesos->running, state->record.tasks);
 	return order_drains(run, side, err);
 }
 
@@ -112,7 +127,8 @@ int mig_drain(struct mig_run *run, enum mig_side side, struct pk_err *err)
 
 	if (rc != PK_ESTATE)
 		return rc;
-	if (mig_mesos_activate(run, side, &PK_ERR_INIT) != 0 || is_draining(&run->state.survey.mesos, side))
+	if (mig_mesos_activate(run, side, &PK_ERR_INIT) != 0 ||
+	    is_draining(&run->state.survey.mesos, side))
 		return err->code = PK_EAGAIN;
 	mig_scheduler_show_failure(run);
 	return rc;
@@ -130,5 +146,6 @@ int mig_drain_undo(struct mig_run *run, struct pk_err *err)
 		return err->code;
 	int rc = await_apps(run, record->apps, err);
 
-	return rc == PK_ESTATE ? pk_err_wrap(err, "only --to-phase=3 takes tasks off the target") : rc;
+	return rc == PK_ESTATE ? pk_err_wrap(err, "only --to-phase=3 takes tasks off the target")
+			       : rc;
 }

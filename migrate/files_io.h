@@ -7,7 +7,8 @@
 
 #include "migrate/ensemble_io.h"
 
-#define MIG_REPLACE_CURE "Use an empty target, or add --replace-target to save and replace what it holds."
+#define MIG_REPLACE_CURE                                                                           \
+	"Use an empty target, or add --replace-target to save and replace what it holds."
 
 struct mig_import {
 	/* Runs when the files have been checked, before the target is touched. May be NULL. */
@@ -16,8 +17,9 @@ struct mig_import {
 	const char *folder;
 	const char *log_folder; /* NULL: the logs are in `folder` */
 	bool replace;
-	const char *save_in; /* the folder in which a replaced tree is saved; NULL: it is not saved */
-	bool seed; /* the store serves no clients until it follows the source */
+	const char
+		*save_in; /* the folder in which a replaced tree is saved; NULL: it is not saved */
+	bool seed;        /* the store serves no clients until it follows the source */
 };
 /* Loads the files into the target. It reads and checks all of them before it touches the target. */
 PK_CHECKED int mig_import(struct mig_ensemble *target, const struct mig_import *how,

@@ -30,6 +30,8 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 			   body);
 	else if (x->answer != NULL)
 		*x->answer = json_loadb(body, a->body.len, JSON_ALLOW_NUL | x->json_flags, NULL);
+	if (a->status / 100 == 2 && x->answer != NULL && *x->answer == NULL && a->body.len > 0)
+		*x->answer = json_stringn_nocheck(body, a->body.len);
 }
 
 int mig_http_post(struct net_loop *loop, const struct mig_post *post, json_t **answer,
@@ -60,7 +62,9 @@ int mig_http_post(struct net_loop *loop, const struct mig_post *post, json_t **a
 					: post->url.login;
 	char *authorization = login.len > 0 ? pk_basic_authorization(login) : NULL;
 	opts.authorization = authorization;
-	if (post->body != NULL)
+	if (json_is_string(post->body))
+		pk_buf_add_str(&body, json_string_value(post->body));
+	else if (post->body != NULL)
 		mig_json_dump(post->body, JSON_COMPACT, &body);
 
 	struct net_http_ask ask = { .method = post->method != NULL ? post->method : "POST",
@@ -69,7 +73,8 @@ int mig_http_post(struct net_loop *loop, const struct mig_post *post, json_t **a
 				    .timeout_ms = post->timeout_ms };
 	api_client_open_at(&client, loop, post->url.host, pk_url_port(&post->url), &opts);
 	net_loop_turn(loop, false); /* sets the clock that the timeout counts from */
-	api_client_call(&client, ask, "application/json", &ops, &x);
+	api_client_call(&client, ask,
+			json_is_string(post->body) ? "text/plain" : "application/json", &ops, &x);
 	while (x.status == 0)
 		net_loop_turn(loop, true);
 	api_client_close(&client);

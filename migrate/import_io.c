@@ -191,7 +191,10 @@ static int save_target(struct mig_ensemble *target, const char *parent, struct p
 
 	rc = mig_export(target, folder, false, &result, err);
 	if (rc == 0)
-		fprintf(stderr, "The target's own data are saved in %s. An import of that folder brings them back.\n", folder);
+		fprintf(stderr,
+			"The target's own data are saved in %s. An import of that folder brings "
+			"them back.\n",
+			folder);
 	free(folder);
 	return rc == 0 ? 0 : pk_err_wrap(err, "cannot save the target's own data");
 }

@@ -1,6 +1,7 @@
 #include "migrate/inspect_io.h"
 
 #include "migrate/clients.h"
+#include "migrate/inventory_io.h"
 #include "migrate/scheduler_io.h"
 
 #define CLIENTS_NAMED_MAX 3
@@ -145,7 +146,8 @@ void mig_survey_remaining_clients(struct mig_run *run)
 	struct mig_state *s = &run->state;
 
 	s->survey.remaining_clients = (struct mig_clients){ 0 };
-	if (s->record.phase == MIG_PHASE_NONE || s->record.sync_stopped || s->survey.health[MIG_SOURCE].serving == 0)
+	if (s->record.phase == MIG_PHASE_NONE || s->record.sync_stopped ||
+	    s->survey.health[MIG_SOURCE].serving == 0)
 		return;
 	mig_session_close(&run->side[MIG_SOURCE]);
 	mig_survey_clients(run, MIG_SOURCE, &s->survey.remaining_clients);
@@ -266,6 +268,7 @@ void mig_check_settings(struct mig_run *run)
 	if (!record->client_mode && (sync == MIG_SYNC_LIVE || sync == MIG_SYNC_HANDED_OVER))
 		read_needs(&run->side[MIG_TARGET], &needs, &found);
 	note_interruptions(run);
+	mig_inventory_take(run);
 	if (run->state.survey.health[MIG_TARGET].servers > 0)
 		add_needs_of_clients(run, &needs);
 	compare_servers(json_array_get(sources, 0), targets, &needs, &found);

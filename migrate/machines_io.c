@@ -1,5 +1,7 @@
 #include "migrate/machines_io.h"
 
+#include "seed/shared.h"
+
 #define PATIENCE_MS 30000
 #define RESTART_MS  5000 /* a node that changes its identity may not answer for so long */
 #define POLL_MS     400
@@ -34,10 +36,13 @@ json_t *mig_controls_ask(struct mig_run *run, enum mig_side side, struct mig_req
 	return answer;
 }
 
-int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request q, json_t **answer, struct pk_err *err)
+int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request q, json_t **answer,
+		     struct pk_err *err)
 {
 	const struct mig_record *record = &run->state.record;
-	enum mig_side side = record->phase > MIG_PHASE_OLD_MASTERS && !record->rolling_back ? MIG_TARGET : MIG_SOURCE;
+	enum mig_side side = record->phase > MIG_PHASE_OLD_MASTERS && !record->rolling_back
+				     ? MIG_TARGET
+				     : MIG_SOURCE;
 	char *path = pk_asprintf("%s%s", prefix, q.path);
 	int status = pk_err_set(err, PK_EAGAIN, "the %s has no gateway", mig_side_name(side));
 	json_t *machine;
@@ -46,7 +51,8 @@ int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request
 	q.path = path;
 	json_array_foreach (mig_machines(run, side), i, machine)
 		if (status < 0 && mig_machine_runs(machine, "gateway"))
-			status = mig_gateway_call(run->loop, mig_run_tls(run, side), machine, q, answer, err);
+			status = mig_gateway_call(run->loop, mig_run_tls(run, side), machine, q,
+						  answer, err);
 	free(path);
 	return status;
 }
@@ -64,6 +70,44 @@ static int call_target(struct mig_run *run, const json_t *machine, struct mig_re
 	return status < 0 && other != NULL
 		       ? mig_node_call(run->loop, other, address, q, report, err)
 		       : status;
+}
+
+int mig_machine_call(struct mig_run *run, enum mig_side side, const json_t *machine,
+		     struct mig_request q, json_t **answer, struct pk_err *err)
+{
+	if (side == MIG_TARGET)
+		return call_target(run, machine, q, answer, err);
+	return mig_node_call(run->loop, mig_run_tls(run, side), value_str(machine, "address"), q,
+			     answer, err);
+}
+
+json_t *mig_machine_seed(struct mig_run *run, enum mig_side side, const json_t *machine,
+			 struct pk_err *err)
+{
+	json_auto_t *text = NULL, *seed = json_object();
+
+	if (mig_machine_call(run, side, machine,
+			     (struct mig_request){ "GET", "/v1/settings", NULL }, &text,
+			     err) != 200 ||
+	    seed_read(seed, pk_bytes(json_string_value(text), json_string_length(text)), SEED_SAVED,
+		      err) != 0)
+		return NULL;
+	return json_incref(seed);
+}
+
+int mig_machine_set(struct mig_run *run, enum mig_side side, const json_t *machine, json_t *changes,
+		    bool on_trial, struct pk_err *err)
+{
+	struct pk_buf lines = PK_BUF_INIT;
+
+	changes_format(changes, &lines);
+	json_auto_t *body = json_string_nocheck(pk_buf_str(&lines));
+	const struct mig_request q = { "PATCH",
+				       on_trial ? "/v1/settings?now" : "/v1/settings?now&no_trial",
+				       body };
+
+	pk_buf_release(&lines);
+	return mig_machine_call(run, side, machine, q, NULL, err) == 200 ? 0 : err->code;
 }
 
 /* Returns what the machine still lacks, or NULL. */

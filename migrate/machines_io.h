@@ -19,9 +19,20 @@ json_t *mig_order_body(const struct mig_run *run, json_t *body);
 json_t *mig_controls_ask(struct mig_run *run, enum mig_side side, struct mig_request q,
 			 struct pk_err *err);
 
+/* Calls paddock-node on one machine of a side. Returns as mig_http_post does. */
+PK_CHECKED int mig_machine_call(struct mig_run *run, enum mig_side side, const json_t *machine,
+				struct mig_request q, json_t **answer, struct pk_err *err);
+/* Returns a machine's settings without its secrets, as an owned seed; or NULL with `err` set. */
+json_t *mig_machine_seed(struct mig_run *run, enum mig_side side, const json_t *machine,
+			 struct pk_err *err);
+/* Changes settings of a machine. `changes` maps keys to values, and "" removes a key. */
+PK_CHECKED int mig_machine_set(struct mig_run *run, enum mig_side side, const json_t *machine,
+			       json_t *changes, bool on_trial, struct pk_err *err);
+
 /* Asks the gateways of a secure source in turn, or those of the target once it leads. `prefix` leads to the daemon.
  * Returns as mig_http_post does. */
-PK_CHECKED int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request q, json_t **answer, struct pk_err *err);
+PK_CHECKED int mig_gateways_ask(struct mig_run *run, const char *prefix, struct mig_request q,
+				json_t **answer, struct pk_err *err);
 
 enum mig_await {
 	MIG_AWAIT_ANSWER,

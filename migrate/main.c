@@ -33,6 +33,7 @@ enum group {
 	FOR_MONITOR = 1 << 15,
 	FOR_SERVE = 1 << 16,
 	FOR_SALVAGE = 1 << 17,
+	FOR_RUN = 1 << 18,
 };
 
 static const struct pk_opt flags[] = {
@@ -51,7 +52,7 @@ static const unsigned flag_groups[] = {
 #define KEY(groups, ...) groups,
 #include "migrate/options.tbl"
 /* These commands carry out phases. All others obey only the tracing variables. */
-#define KEY(...) FOR_WAIT | FOR_SALVAGE | FOR_MONITOR | FOR_SERVE,
+#define KEY(...) FOR_WAIT | FOR_RUN | FOR_SALVAGE | FOR_MONITOR | FOR_SERVE,
 #include "base/trace_options.tbl"
 #undef KEY
 };
@@ -81,12 +82,11 @@ static void overview(struct pk_buf *out)
 	pk_buf_printf(
 		out,
 		"\nThe shortest migration:\n"
-		"  %s start --source-zk=old:2181 --target-zk=new:2181\n"
-		"  (point the clients to new:2181)\n"
-		"  %s advance --phase=6 --confirm\n\n"
+		"  %s run --source-zk=old:2181 --target-zk=new:2181\n"
+		"  (point the clients to new:2181 when it says so)\n\n"
 		"`%s COMMAND --help` shows a command's options; all take --json.\n"
 		"Exit status: 0 done; 1 refused, failed or different; 2 wrong use or wrong YAML.\n",
-		self, self, self);
+		self, self);
 }
 
 static bool has_word(int argc, char **argv, const char *word)

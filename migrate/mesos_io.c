@@ -6,8 +6,8 @@
 #include "migrate/http_io.h"
 #include "recipes/election.h"
 
-#define CALL_MS       5000
-#define STATE_MS      60000
+#define CALL_MS   5000
+#define STATE_MS  60000
 #define NS_PER_MS 1000000
 
 /* Takes `call`; NULL asks for the registry. Returns as mig_http_post does. */
@@ -276,7 +276,8 @@ int mig_mesos_elect(struct mig_run *run, enum mig_side side, struct pk_err *err)
 }
 
 /* Takes `arguments`, and adds the agent's id to them. */
-static int call_agent(struct mig_run *run, const char *type, const char *field, const char *id, json_t *arguments, struct pk_err *err)
+static int call_agent(struct mig_run *run, const char *type, const char *field, const char *id,
+		      json_t *arguments, struct pk_err *err)
 {
 	json_object_set_new(arguments, "agent_id", json_pack("{ss}", "value", id));
 	int rc = call_leader(run, json_pack("{ss so}", "type", type, field, arguments), NULL, err);
@@ -286,20 +287,29 @@ static int call_agent(struct mig_run *run, const char *type, const char *field, 
 	return rc;
 }
 
-int mig_agent_set_active(struct mig_run *run, struct mig_agent *agent, bool active, struct pk_err *err)
+int mig_agent_set_active(struct mig_run *run, struct mig_agent *agent, bool active,
+			 struct pk_err *err)
 {
 	if (agent->deactivated != active)
 		return 0;
-	int rc = call_agent(run, active ? "REACTIVATE_AGENT" : "DEACTIVATE_AGENT", active ? "reactivate_agent" : "deactivate_agent", agent->id, json_object(), err);
+	int rc = call_agent(run, active ? "REACTIVATE_AGENT" : "DEACTIVATE_AGENT",
+			    active ? "reactivate_agent" : "deactivate_agent", agent->id,
+			    json_object(), err);
 
 	if (rc == 0)
-		*agent = (struct mig_agent){ .id = agent->id, .side = agent->side, .deactivated = !active };
+		*agent = (struct mig_agent){ .id = agent->id,
+					     .side = agent->side,
+					     .deactivated = !active };
 	return rc;
 }
 
-int mig_agent_drain(struct mig_run *run, const struct mig_agent *agent, int64_t wait_ms, struct pk_err *err)
+int mig_agent_drain(struct mig_run *run, const struct mig_agent *agent, int64_t wait_ms,
+		    struct pk_err *err)
 {
-	return call_agent(run, "DRAIN_AGENT", "drain_agent", agent->id, json_pack("{s{sI}}", "paddock_wait", "nanoseconds", (json_int_t)wait_ms * NS_PER_MS), err);
+	return call_agent(run, "DRAIN_AGENT", "drain_agent", agent->id,
+			  json_pack("{s{sI}}", "paddock_wait", "nanoseconds",
+				    (json_int_t)wait_ms * NS_PER_MS),
+			  err);
 }
 
 int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *err)
@@ -309,7 +319,8 @@ int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *e
 	for (size_t i = 0; i < mesos->agent_count; i++) {
 		struct mig_agent *agent = &mesos->agents[i];
 
-		if (agent->side == side && mig_agent_set_active(run, agent, true, err) != 0 && !agent->draining)
+		if (agent->side == side && mig_agent_set_active(run, agent, true, err) != 0 &&
+		    !agent->draining)
 			return err->code;
 	}
 	return 0;

@@ -17,8 +17,10 @@ PK_CHECKED int mig_mesos_elect(struct mig_run *run, enum mig_side side, struct p
  * for a later call. */
 PK_CHECKED int mig_mesos_activate(struct mig_run *run, enum mig_side side, struct pk_err *err);
 /* These give one order about one agent. `wait_ms` is the wait of mesosproto/drain.h. */
-PK_CHECKED int mig_agent_set_active(struct mig_run *run, struct mig_agent *agent, bool active, struct pk_err *err);
-PK_CHECKED int mig_agent_drain(struct mig_run *run, const struct mig_agent *agent, int64_t wait_ms, struct pk_err *err);
+PK_CHECKED int mig_agent_set_active(struct mig_run *run, struct mig_agent *agent, bool active,
+				    struct pk_err *err);
+PK_CHECKED int mig_agent_drain(struct mig_run *run, const struct mig_agent *agent, int64_t wait_ms,
+			       struct pk_err *err);
 
 /* Tells the master that the agents of a secure side will not return. */
 PK_CHECKED int mig_mesos_mark_gone(struct mig_run *run, enum mig_side side, struct pk_err *err);

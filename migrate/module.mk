@@ -1,4 +1,4 @@
-migrate_DEPS := framework recipes mesosproto zkproto api trust net base
+migrate_DEPS := seed framework recipes mesosproto zkproto api trust net base
 migrate_PKGS := jansson yaml-0.1 lmdb zlib libcurl
 migrate_LIBS := -lsnappy
 migrate_PROGRAMS := zk-migrate=main

@@ -1,6 +1,7 @@
 /* migrate/orders_io.c - a person's orders: checked, written into the record, then carried out. */
 #include "migrate/conduct_io.h"
 
+#include "migrate/floating_io.h"
 #include "migrate/inspect_io.h"
 #include "migrate/preflight_io.h"
 #include "migrate/proofs_io.h"
@@ -182,6 +183,9 @@ static int decide_stop(struct mig_run *run, const struct mig_order *order, struc
 			"phase %" PRId64 " depends on the sync", record->phase);
 	if (!order->force && check_clients_survive_stop(run, err) != 0)
 		return err->code;
+	if (record->handed_over_ms != 0 && !record->rolling_back &&
+	    mig_floating_move(run, err) != 0 && !order->force)
+		return err->code;
 	record->sync_stopped = true;
 	record->paused |= mig_record_busy(record);
 	record->force |= order->force && mig_record_may_finish(record);
@@ -251,7 +255,8 @@ static int decide_start_again(struct mig_run *run, const struct mig_order *order
 	if (client_mode != run->state.record.client_mode)
 		return mig_fail(err, PK_ESTATE, "Run `zk-migrate rollback --to-phase=0` first.",
 				"the migration has started in another mode");
-	if (client_mode && order->replace_target && mig_replaced_save_subtrees(run, order->force, err) != 0)
+	if (client_mode && order->replace_target &&
+	    mig_replaced_save_subtrees(run, order->force, err) != 0)
 		return err->code;
 	if (run->state.config.side[MIG_SOURCE].quorum.count > 0) {
 		free(run->state.record.quorum);
@@ -273,7 +278,8 @@ static int decide_start(struct mig_run *run, const struct mig_order *order, stru
 	mig_record_set_text(&record->backup, "");
 	mig_record_set_text(&record->replaced, "");
 	record->target_erased = false;
-	if (record->client_mode && record->replace_target && mig_replaced_save_subtrees(run, order->force, err) != 0)
+	if (record->client_mode && record->replace_target &&
+	    mig_replaced_save_subtrees(run, order->force, err) != 0)
 		return err->code;
 	enter(&run->state, order, MIG_PHASE_SYNC);
 	return mig_run_save_config(run, err);

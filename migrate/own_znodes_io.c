@@ -58,7 +58,9 @@ int mig_own_znodes_save(struct mig_run *run, struct pk_err *err)
 
 	if (mig_run_has(run, FILE_NAME))
 		return 0;
-	int rc = mig_roots_read(target, &roots, err) == 0 ? mig_subtrees_read(target, &roots.own, znodes, err) : (err->code = PK_EAGAIN);
+	int rc = mig_roots_read(target, &roots, err) == 0
+			 ? mig_subtrees_read(target, &roots.own, znodes, err)
+			 : (err->code = PK_EAGAIN);
 	mig_roots_release(&roots);
 	mig_session_close(target);
 	for (size_t i = 0; i < json_array_size(znodes); i++)
@@ -83,7 +85,9 @@ int mig_own_znodes_restore(struct mig_run *run, struct pk_err *err)
 
 	if (file == NULL)
 		return err->code;
-	int rc = mig_roots_read(target, &roots, err) == 0 ? mig_subtrees_replace(target, &roots.own, value_at(file, "znodes"), err) : (err->code = PK_EAGAIN);
+	int rc = mig_roots_read(target, &roots, err) == 0
+			 ? mig_subtrees_replace(target, &roots.own, value_at(file, "znodes"), err)
+			 : (err->code = PK_EAGAIN);
 	mig_roots_release(&roots);
 	mig_session_close(target);
 	return rc == 0 ? mig_own_znodes_forget(run, err) : rc;

@@ -138,8 +138,8 @@ static int try_root(struct mig_run *run, enum mig_side side, const char *root, s
 			      "%s on the %s: %s", pk_buf_str(&path), mig_side_name(side),
 			      zk_error_text(error));
 	else if (side == MIG_TARGET && filled && !record->replace_target && !record->both_ways)
-		rc = mig_fail(err, PK_ESTATE, mig_replaced_cure(run, MIG_REPLACE_CURE), "the target is not empty at %s",
-			      pk_buf_str(&path));
+		rc = mig_fail(err, PK_ESTATE, mig_replaced_cure(run, MIG_REPLACE_CURE),
+			      "the target is not empty at %s", pk_buf_str(&path));
 	mig_reply_release(&node);
 	mig_reply_release(&children);
 	pk_buf_release(&path);
@@ -358,6 +358,18 @@ static void try_session_timeouts(struct mig_run *run)
 			*longest_ms[side] = mig_session_timeout_max_ms(&run->side[side]);
 }
 
+int mig_preflight_sides(struct mig_run *run, struct pk_err *err)
+{
+	for (enum mig_side side = 0; side < MIG_SIDES; side++)
+		if (mig_ensemble_require_quorum(&run->side[side], &run->state.survey.health[side],
+						err) != 0)
+			return err->code;
+	if (check_distinct(run, err) != 0)
+		return err->code;
+	mig_replaced_judge_sides(run);
+	return 0;
+}
+
 int mig_preflight(struct mig_run *run, struct pk_err *err)
 {
 	const struct mig_health *health = run->state.survey.health;
@@ -366,16 +378,12 @@ int mig_preflight(struct mig_run *run, struct pk_err *err)
 
 	record->source_is_paddock = health[MIG_SOURCE].paddock;
 	record->latency_us = health[MIG_SOURCE].latency_us;
-	for (enum mig_side side = 0; side < MIG_SIDES && rc == 0; side++)
-		rc = mig_ensemble_require_quorum(&run->side[side], &health[side], err);
 	if (rc == 0)
-		rc = check_distinct(run, err);
+		rc = mig_preflight_sides(run, err);
 	if (rc == 0)
 		rc = check_paths_exist(run, err);
-	if (rc == 0) {
-		mig_replaced_judge_sides(run);
+	if (rc == 0)
 		rc = mig_secure_check(run, err);
-	}
 	if (rc == 0)
 		rc = record->client_mode ? check_client_mode(run, err) : check_source(run, err);
 	if (rc == 0 && !record->client_mode)

@@ -9,6 +9,8 @@
 
 /* Sets record.client_mode from configuration and flags alone. PK_EINVAL for a contradiction. */
 PK_CHECKED int mig_choose_mode(struct mig_state *state, struct pk_err *err);
+/* The first part of mig_preflight: the sides are two clusters, and each has a quorum. */
+PK_CHECKED int mig_preflight_sides(struct mig_run *run, struct pk_err *err);
 /* Checks both sides after a survey, and notes in the record how to sync. PK_ESTATE: refused. */
 PK_CHECKED int mig_preflight(struct mig_run *run, struct pk_err *err);
 

@@ -36,9 +36,9 @@ bool mig_id_valid(const char *id)
 static void read_fields(struct mig_record *r, const json_t *doc)
 {
 	*r = (struct mig_record){ 0 };
-#define NUMBER(name) r->name = value_int(doc, #name);
-#define FLAG(name)   r->name = value_flag(doc, #name);
-#define TEXT(name)   r->name = pk_strdup(value_str(doc, #name));
+#define NUMBER(name)   r->name = value_int(doc, #name);
+#define FLAG(name)     r->name = value_flag(doc, #name);
+#define TEXT(name)     r->name = pk_strdup(value_str(doc, #name));
 #define DOCUMENT(name) r->name = json_deep_copy(value_at(doc, #name));
 #include "migrate/record.tbl"
 }
@@ -54,7 +54,7 @@ void mig_record_release(struct mig_record *r)
 		json_decref(r->phases[n].checks);
 #define NUMBER(name)
 #define FLAG(name)
-#define TEXT(name) free(r->name);
+#define TEXT(name)     free(r->name);
 #define DOCUMENT(name) json_decref(r->name);
 #include "migrate/record.tbl"
 	*r = (struct mig_record){ 0 };
@@ -75,7 +75,8 @@ json_t *mig_record_json(const struct mig_record *r)
 #define NUMBER(name) json_object_set_new(doc, #name, json_integer(r->name));
 #define FLAG(name)   json_object_set_new(doc, #name, json_boolean(r->name));
 #define TEXT(name)   json_object_set_new(doc, #name, mig_json_text(r->name));
-#define DOCUMENT(name) json_object_set_new(doc, #name, r->name != NULL ? json_deep_copy(r->name) : json_null());
+#define DOCUMENT(name)                                                                             \
+	json_object_set_new(doc, #name, r->name != NULL ? json_deep_copy(r->name) : json_null());
 #include "migrate/record.tbl"
 	for (const struct mig_phase *p = &r->phases[1]; p <= &r->phases[MIG_PHASE_LAST]; p++)
 		json_array_append_new(

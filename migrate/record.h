@@ -56,9 +56,9 @@ struct mig_phase {
 
 struct mig_record {
 	struct mig_phase phases[MIG_PHASE_LAST + 1]; /* by number; the first is unused */
-#define NUMBER(name) int64_t name;
-#define FLAG(name)   bool name;
-#define TEXT(name)   char *name; /* owned, never NULL */
+#define NUMBER(name)   int64_t name;
+#define FLAG(name)     bool name;
+#define TEXT(name)     char *name;   /* owned, never NULL */
 #define DOCUMENT(name) json_t *name; /* owned, or NULL */
 #include "migrate/record.tbl"
 };

@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/rng.h"
+#include "migrate/record_copy_io.h"
 #include "migrate/trace_io.h"
 
 #define FILE_BYTES_MAX (256u << 20)
@@ -321,8 +322,10 @@ int mig_run_save(struct mig_run *run, struct pk_err *err)
 	json_t *doc = mig_record_json(&run->state.record);
 	int rc = json_equal(doc, run->saved) ? 0 : mig_run_write(run, "state.json", doc, true, err);
 
-	if (rc == 0)
+	if (rc == 0) {
 		mig_trace_changes(run);
+		mig_record_copy_send(run, doc);
+	}
 	json_decref(rc == 0 ? run->saved : doc);
 	if (rc == 0)
 		run->saved = doc;

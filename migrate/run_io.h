@@ -32,9 +32,10 @@ struct mig_run {
 	bool discovered;                   /* this process has asked the clusters for `access` */
 	struct mig_roster masters, agents; /* made when they are first needed */
 	json_t *saved;                     /* the record as it is on disk */
-	json_t *drain_progress; /* for availability_follow */
+	json_t *drain_progress;            /* for availability_follow */
 	int64_t drains_limited_ms; /* the order for which this process has given the running drains a time limit */
 	int lock_fd;
+	bool copy_is_stale;    /* that of record_copy_io.h */
 	bool source_is_unused; /* the plan has found no client's znode, no task and no volume on it */
 	bool needs_learner; /* the plan was refused for an election, which learner mode could carry */
 };

@@ -6,13 +6,14 @@
 #include "migrate/machines_io.h"
 #include "net/relay.h"
 
-#define CALL_MS    30000
-#define TAIL_BYTES 2000
-#define TAIL_LINES 10
+#define CALL_MS     30000
+#define TAIL_BYTES  2000
+#define TAIL_LINES  10
 #define APPS_PREFIX "/marathon"
 
 /* Asks a daemon through a gateway, or else at the `url` that it has told the master, without any of our logins. */
-static int call(struct mig_run *run, const char *prefix, const char *url, struct mig_request q, json_t **answer, struct pk_err *err)
+static int call(struct mig_run *run, const char *prefix, const char *url, struct mig_request q,
+		json_t **answer, struct pk_err *err)
 {
 	const struct mig_cluster anonymous = {
 		.ca_file = run->state.config.side[MIG_SOURCE].ca_file
@@ -31,7 +32,8 @@ static int call(struct mig_run *run, const char *prefix, const char *url, struct
 	return mig_http_post(run->loop, &post, answer, err);
 }
 
-int mig_scheduler_call(struct mig_run *run, const char *url, struct mig_request q, json_t **answer, struct pk_err *err)
+int mig_scheduler_call(struct mig_run *run, const char *url, struct mig_request q, json_t **answer,
+		       struct pk_err *err)
 {
 	return call(run, APPS_PREFIX, url, q, answer, err);
 }
@@ -43,7 +45,9 @@ void mig_scheduler_survey(struct mig_run *run)
 
 	if (mesos->scheduler == NULL)
 		return;
-	int status = mig_scheduler_call(run, mesos->scheduler, (struct mig_request){ "GET", AVAILABILITY_PATH, NULL }, &answer, &PK_ERR_INIT);
+	int status = mig_scheduler_call(run, mesos->scheduler,
+					(struct mig_request){ "GET", AVAILABILITY_PATH, NULL },
+					&answer, &PK_ERR_INIT);
 
 	mesos->services = json_incref(value_at(answer, "services"));
 	mesos->services_refused = status / 100 == 4;
@@ -56,11 +60,11 @@ static void measure(struct mig_run *run, json_t *volume)
 	json_t *item;
 	size_t i;
 
-	pk_ignore(mig_gateways_ask(
-			  run, agent,
-			  (struct mig_request){ "GET", "/paddock/volumes/persistent", NULL },
-			  &answer, &PK_ERR_INIT),
-		  "the reserved size is then shown");
+	pk_ignore(
+		mig_gateways_ask(run, agent,
+				 (struct mig_request){ "GET", "/paddock/volumes/persistent", NULL },
+				 &answer, &PK_ERR_INIT),
+		"the reserved size is then shown");
 	json_array_foreach (value_at(answer, "volumes"), i, item)
 		if (value_is(item, "id", value_str(volume, "id")) &&
 		    value_at(item, "used_bytes") != NULL)
@@ -76,8 +80,9 @@ void mig_scheduler_interruptions(struct mig_run *run, struct pk_strs *out)
 	for (size_t i = 0; i < json_array_size(mesos->volumes); i++)
 		measure(run, json_array_get(mesos->volumes, i));
 	if (mesos->scheduler != NULL &&
-	    mig_scheduler_call(run, mesos->scheduler, (struct mig_request){ "GET", "/v2/apps", NULL }, &answer,
-		 &PK_ERR_INIT) != 200)
+	    mig_scheduler_call(run, mesos->scheduler,
+			       (struct mig_request){ "GET", "/v2/apps", NULL }, &answer,
+			       &PK_ERR_INIT) != 200)
 		mig_list_addf(out, "perhaps further apps, which the scheduler has not listed");
 	mig_interruptions(mesos, value_at(answer, "apps"), out);
 }
@@ -87,17 +92,21 @@ void mig_scheduler_interruptions(struct mig_run *run, struct pk_strs *out)
 static const struct scheduler {
 	const char *name, *prefix, *leader_path;
 	struct mig_request resign;
-} apps = { "scheduler", APPS_PREFIX, "/v2/leader", { "DELETE", "/v2/leader", NULL } },
-  jobs = { "scheduler of jobs", "/service/metronome", "/leader", { "POST", "/leader/resign", NULL } };
+} apps = { "scheduler", APPS_PREFIX, "/v2/leader", { "DELETE", "/v2/leader", NULL } }, jobs = {
+	"scheduler of jobs", "/service/metronome", "/leader", { "POST", "/leader/resign", NULL }
+};
 
-static int elect(struct mig_run *run, const struct scheduler *s, enum mig_side side, struct pk_err *err)
+static int elect(struct mig_run *run, const struct scheduler *s, enum mig_side side,
+		 struct pk_err *err)
 {
 	json_auto_t *answer = NULL;
 	struct pk_url leader;
 
-	if (mig_gateways_ask(run, s->prefix, (struct mig_request){ "GET", s->leader_path, NULL }, &answer, err) != 200)
+	if (mig_gateways_ask(run, s->prefix, (struct mig_request){ "GET", s->leader_path, NULL },
+			     &answer, err) != 200)
 		return pk_err_wrap(err, "no %s leads", s->name);
-	if (!pk_url_parse(value_str(answer, "leader"), &leader) || !mig_access_has_host(&run->access[mig_other(side)], leader.host))
+	if (!pk_url_parse(value_str(answer, "leader"), &leader) ||
+	    !mig_access_has_host(&run->access[mig_other(side)], leader.host))
 		return 0;
 	int status = mig_gateways_ask(run, s->prefix, s->resign, NULL, err);
 
@@ -105,7 +114,8 @@ static int elect(struct mig_run *run, const struct scheduler *s, enum mig_side s
 		return 0; /* the scheduler of jobs of version 0.2.0 leads until its machine is revoked */
 	if (status / 100 == 2)
 		mig_audit(run, "done", "ask the %s at %s to resign", s->name, leader.host);
-	return pk_err_set(err, PK_EAGAIN, "a %s of the %s still leads", s->name, mig_side_name(mig_other(side)));
+	return pk_err_set(err, PK_EAGAIN, "a %s of the %s still leads", s->name,
+			  mig_side_name(mig_other(side)));
 }
 
 static bool has_jobs(const struct mig_mesos *mesos)
@@ -135,7 +145,8 @@ int mig_scheduler_elect(struct mig_run *run, enum mig_side side, struct pk_err *
 /* ---- the output of a failed task ---- */
 
 /* Returns the agent's answer to /files/read, owned; or NULL. The offset -1 asks for the size. */
-static json_t *read_output(struct mig_run *run, const json_t *failure, const char *file, int64_t offset)
+static json_t *read_output(struct mig_run *run, const json_t *failure, const char *file,
+			   int64_t offset)
 {
 	char *prefix = pk_asprintf("/agent/%s", value_str(failure, "agent"));
 	struct pk_buf path = PK_BUF_INIT;
@@ -144,7 +155,10 @@ static json_t *read_output(struct mig_run *run, const json_t *failure, const cha
 	pk_buf_add_str(&path, "/files/read?path=");
 	net_url_add(&path, value_str(failure, "sandbox"));
 	pk_buf_printf(&path, "/%s&offset=%" PRId64 "&length=%d", file, offset, TAIL_BYTES);
-	pk_ignore(call(run, prefix, value_str(failure, "address"), (struct mig_request){ "GET", pk_buf_str(&path), NULL }, &answer, &PK_ERR_INIT), "the phase's error names the cause too");
+	pk_ignore(call(run, prefix, value_str(failure, "address"),
+		       (struct mig_request){ "GET", pk_buf_str(&path), NULL }, &answer,
+		       &PK_ERR_INIT),
+		  "the phase's error names the cause too");
 	pk_buf_release(&path);
 	free(prefix);
 	return answer;
@@ -154,16 +168,20 @@ static void show_output(struct mig_run *run, const json_t *failure, const char *
 {
 	json_auto_t *end = read_output(run, failure, file, -1);
 	int64_t size = value_int(end, "offset");
-	json_auto_t *tail = size > 0 ? read_output(run, failure, file, size > TAIL_BYTES ? size - TAIL_BYTES : 0) : NULL;
+	json_auto_t *tail = size > 0 ? read_output(run, failure, file,
+						   size > TAIL_BYTES ? size - TAIL_BYTES : 0)
+				     : NULL;
 	struct pk_strs lines = pk_strs_split(value_str(tail, "data"), "\n");
 	struct pk_buf text = PK_BUF_INIT;
 
-	for (size_t i = lines.count > TAIL_LINES ? lines.count - TAIL_LINES : 0; i < lines.count; i++) {
+	for (size_t i = lines.count > TAIL_LINES ? lines.count - TAIL_LINES : 0; i < lines.count;
+	     i++) {
 		pk_buf_add_str(&text, "\n    ");
 		pk_utf8_add_line(&text, pk_bytes_str(lines.items[i]));
 	}
 	if (text.len > 0)
-		fprintf(stderr, "\nThe %s of the failed task %s ends with:%s\n", file, value_str(failure, "task"), pk_buf_str(&text));
+		fprintf(stderr, "\nThe %s of the failed task %s ends with:%s\n", file,
+			value_str(failure, "task"), pk_buf_str(&text));
 	pk_buf_release(&text);
 	pk_strs_release(&lines);
 }

@@ -8,7 +8,8 @@
 #include "migrate/run_io.h"
 
 /* Returns as mig_http_post does. `url` is the scheduler's own, for a cluster without gateways. */
-PK_CHECKED int mig_scheduler_call(struct mig_run *run, const char *url, struct mig_request q, json_t **answer, struct pk_err *err);
+PK_CHECKED int mig_scheduler_call(struct mig_run *run, const char *url, struct mig_request q,
+				  json_t **answer, struct pk_err *err);
 /* Adds the apps to survey.mesos. */
 void mig_scheduler_survey(struct mig_run *run);
 /* Prints the last lines of the newest failed task to standard error, if its agent gives them. */

@@ -1,6 +1,7 @@
 #include "migrate/secure_io.h"
 
 #include "base/encode.h"
+#include "migrate/floating_io.h"
 #include "migrate/machines_io.h"
 #include "migrate/mesos_io.h"
 #include "migrate/own_znodes_io.h"
@@ -120,7 +121,8 @@ int mig_secure_prepare(struct mig_run *run, struct pk_err *err)
 		return 0;
 	if (enter_stage(run, MIG_STAGE_PREPARING, err) != 0 ||
 	    mig_machines_run(run, MIG_RUNS_STORE, MIG_AWAIT_STOPPED, err) != 0 ||
-	    mig_own_znodes_save(run, err) != 0 || (record->adopts && adopt(run, err) != 0) ||
+	    mig_own_znodes_save(run, err) != 0 || mig_run_save(run, err) != 0 ||
+	    (record->adopts && adopt(run, err) != 0) ||
 	    enter_stage(run, MIG_STAGE_LINKED, err) != 0)
 		return err->code;
 	run->state.record.ordered_ms =
@@ -146,6 +148,21 @@ int mig_secure_advance(struct mig_run *run, struct pk_err *err)
 	return pk_err_set(err, PK_EAGAIN, "the target's daemons have just started");
 }
 
+/* `sync stop` has moved the address already. A salvage or the end of the way back has not, and cannot be refused. */
+static void take_floating_address(struct mig_run *run)
+{
+	struct mig_record *record = &run->state.record;
+	struct pk_err err = PK_ERR_INIT;
+
+	if (mig_floating_move(run, &err) == 0)
+		return;
+	mig_take_cure(&err);
+	fprintf(stderr, "zk-migrate: %s\n", err.text);
+	mig_audit(run, err.text, "move the floating address");
+	json_decref(record->floating);
+	record->floating = NULL;
+}
+
 static int retire_source(struct mig_run *run, struct pk_err *err)
 {
 	/* The source's gateways have lost their store, so their part of the audit trail is final. */
@@ -155,6 +172,7 @@ static int retire_source(struct mig_run *run, struct pk_err *err)
 	if (mig_machines_run(run, MIG_RUNS_ALL, MIG_AWAIT_ANSWER, err) != 0)
 		return err->code;
 	run->state.record.daemons_ordered = MIG_RUNS_ALL;
+	take_floating_address(run);
 	json_auto_t *trust_document = keep_only(run, MIG_TARGET, false, err);
 	json_auto_t *secrets = trust_document != NULL
 				       ? mig_controls_ask(run, MIG_TARGET, get_secrets, err)
@@ -244,8 +262,8 @@ int mig_secure_return(struct mig_run *run, struct pk_err *err)
 		return 0;
 	if (enter_stage(run, MIG_STAGE_RETURNING, err) != 0 ||
 	    (state->record.adopts && take_identity_back(run, err) != 0) ||
-	    mig_replaced_restore(run, err) != 0 ||
-	    mig_own_znodes_restore(run, err) != 0 || release_machines(run, err) != 0)
+	    mig_replaced_restore(run, err) != 0 || mig_own_znodes_restore(run, err) != 0 ||
+	    release_machines(run, err) != 0)
 		return err->code;
 	mig_audit(run, "done", "make the target a cluster of its own again");
 	return enter_stage(run, MIG_STAGE_NONE, err);

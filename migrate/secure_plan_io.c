@@ -6,6 +6,8 @@
 #include "migrate/replaced_io.h"
 #include "migrate/secure_io.h"
 
+#define KNOWN_CLIENTS_ONLY "store.paddock.knownClientsOnly"
+
 /* ---- discovery ---- */
 
 static bool copies_as_client(const struct mig_state *state)
@@ -169,6 +171,37 @@ static int check_machines(const struct mig_run *run, struct pk_err *err)
 	return 0;
 }
 
+/* Returns 1 if the machine's store takes only known clients, 0 if not, or a negative code. */
+static int is_closed(struct mig_run *run, enum mig_side side, const json_t *machine,
+		     struct pk_err *err)
+{
+	json_auto_t *seed = mig_machine_seed(run, side, machine, err);
+	const char *value = json_string_value(json_object_get(seed, KNOWN_CLIENTS_ONLY));
+
+	return seed != NULL ? value != NULL && strcasecmp(value, "true") == 0 : err->code;
+}
+
+/* The target serves the source's live tree from phase 1. */
+static int check_stays_closed(struct mig_run *run, struct pk_err *err)
+{
+	int closed = run->state.record.force
+			     ? 0
+			     : is_closed(run, MIG_SOURCE, first_control(run, MIG_SOURCE), err);
+	json_t *machine;
+	size_t i;
+
+	json_array_foreach (mig_machines(run, MIG_TARGET), i, machine)
+		if (closed > 0 && mig_machine_runs(machine, "store") &&
+		    (closed = is_closed(run, MIG_TARGET, machine, err)) == 0)
+			return mig_fail(err, PK_ESTATE,
+					"Give the target's machines that setting; `zk-migrate run` "
+					"can copy it.",
+					"%s lacks " KNOWN_CLIENTS_ONLY
+					"=true, and would open the source's tree to every client",
+					value_str(machine, "name"));
+	return closed < 0 ? closed : 0;
+}
+
 static int check_room(const struct mig_state *state, struct mig_resources room, struct pk_err *err)
 {
 	struct mig_resources needed = state->survey.mesos.side[MIG_SOURCE].used;
@@ -199,11 +232,13 @@ static int check_target_agents(struct mig_run *run, struct pk_err *err)
 	mig_census(value_at(answer, "get_state"), &(struct mig_roster){ NULL, MIG_TARGET }, 0,
 		   &own);
 	int rc = own.side[MIG_TARGET].tasks > 0 || json_array_size(own.volumes) > 0
-			 ? mig_fail(err, PK_ESTATE,
-				    mig_replaced_cure(run, "Check that the sides are not swapped. The target must be a new cluster, without apps and volumes."),
-				    "the target is in use: it has %" PRId64
-				    " tasks and %zu volumes",
-				    own.side[MIG_TARGET].tasks, json_array_size(own.volumes))
+			 ? mig_fail(
+				   err, PK_ESTATE,
+				   mig_replaced_cure(
+					   run, "Check that the sides are not swapped. The target "
+						"must be a new cluster, without apps and volumes."),
+				   "the target is in use: it has %" PRId64 " tasks and %zu volumes",
+				   own.side[MIG_TARGET].tasks, json_array_size(own.volumes))
 			 : check_room(&run->state, own.side[MIG_TARGET].total, err);
 	mig_mesos_release(&own);
 	return rc;
@@ -249,7 +284,9 @@ static int check_secure_source(struct mig_run *run, struct pk_err *err)
 	if (mig_config_has_masters(&run->state.config) && !mesos->known)
 		return mig_fail(err, PK_ESTATE, "`paddock status` shows what is wrong.",
 				"the source: %s", mesos->problem);
-	return check_machines(run, err) == 0 ? mig_audit_trail_note(run, err) : err->code;
+	return check_machines(run, err) == 0 && check_stays_closed(run, err) == 0
+		       ? mig_audit_trail_note(run, err)
+		       : err->code;
 }
 
 static int refuse_unnamed(struct mig_ensemble *target, struct pk_err *err)

@@ -2,6 +2,7 @@
 #include "migrate/commands_io.h"
 
 #include "base/file.h"
+#include "migrate/sequence.h"
 
 /* Later commands run in other folders. */
 static void make_absolute(char **path)
@@ -107,14 +108,31 @@ static bool is_twin(const struct mig_state *candidate, const struct mig_call *ca
 	       mig_same_copy(&candidate->config, &call->run.state.config);
 }
 
-char *mig_call_find_twin(const struct mig_call *call)
+static bool is_unfinished(const struct mig_state *candidate, const struct mig_call *call)
+{
+	return candidate->record.phase != MIG_PHASE_NONE &&
+	       !mig_sequence_has_ended(&candidate->record) &&
+	       mig_same_copy(&candidate->config, &call->run.state.config);
+}
+
+static char *find_first(const struct mig_call *call, match_f *match)
 {
 	struct pk_strs ids = PK_STRS_INIT;
 
-	find(call, is_twin, &ids);
+	find(call, match, &ids);
 	char *id = ids.count > 0 ? pk_strdup(ids.items[0]) : NULL;
 	pk_strs_release(&ids);
 	return id;
+}
+
+char *mig_call_find_twin(const struct mig_call *call)
+{
+	return find_first(call, is_twin);
+}
+
+char *mig_call_find_unfinished(const struct mig_call *call)
+{
+	return find_first(call, is_unfinished);
 }
 
 static bool is_live(const struct mig_state *candidate, const struct mig_call *call)

@@ -3,8 +3,8 @@
 #include <stdarg.h>
 
 #define DIGEST_ALGORITHM       "DigestAuthenticationProvider.digestAlg"
-#define REMOVE_HOST "kerberos.removeHostFromPrincipal"
-#define REMOVE_REALM "kerberos.removeRealmFromPrincipal"
+#define REMOVE_HOST            "kerberos.removeHostFromPrincipal"
+#define REMOVE_REALM           "kerberos.removeRealmFromPrincipal"
 #define JUTE_MAXBUFFER_DEFAULT 0xfffff
 #define PROPOSAL_EXTRA_BYTES   1024 /* a server adds at most this much to a request */
 
@@ -198,9 +198,13 @@ static void need_kerberos_names(const struct comparison *c)
 		const char *user = users->items[i];
 		bool has_host = strchr(user, '/') != NULL, has_realm = strchr(user, '@') != NULL;
 
-		if (is(c->target, REMOVE_REALM, has_realm ? "true" : "false") || (has_host && is(c->target, REMOVE_HOST, "true"))) {
-			add(c->failures, "the tree has ACLs for sasl:%s, which no Kerberos login on the target matches, so the target "
-			    "needs the source's " REMOVE_HOST " and " REMOVE_REALM, user);
+		if (is(c->target, REMOVE_REALM, has_realm ? "true" : "false") ||
+		    (has_host && is(c->target, REMOVE_HOST, "true"))) {
+			add(c->failures,
+			    "the tree has ACLs for sasl:%s, which no Kerberos login on the target "
+			    "matches, so the target "
+			    "needs the source's " REMOVE_HOST " and " REMOVE_REALM,
+			    user);
 			return;
 		}
 		if (!has_host)
@@ -208,7 +212,9 @@ static void need_kerberos_names(const struct comparison *c)
 	}
 	if (short_name != NULL && is(c->target, REMOVE_HOST, "false"))
 		add(is(c->source, REMOVE_HOST, "true") ? c->failures : c->notes,
-		    "the tree has ACLs for sasl:%s, which a principal with a host matches only with " REMOVE_HOST "=true", short_name);
+		    "the tree has ACLs for sasl:%s, which a principal with a host matches only "
+		    "with " REMOVE_HOST "=true",
+		    short_name);
 }
 
 static void need_sasl(const struct comparison *c)

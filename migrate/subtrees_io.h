@@ -10,8 +10,10 @@
 #include "migrate/ensemble_io.h"
 
 /* Appends to `znodes`. PK_EAUTH: the login may not read all of them. PK_EAGAIN: the session has failed. */
-PK_CHECKED int mig_subtrees_read(struct mig_ensemble *e, const struct pk_strs *roots, json_t *znodes, struct pk_err *err);
+PK_CHECKED int mig_subtrees_read(struct mig_ensemble *e, const struct pk_strs *roots,
+				 json_t *znodes, struct pk_err *err);
 /* Deletes the subtrees, and creates the znodes. It may be repeated after PK_EAGAIN. */
-PK_CHECKED int mig_subtrees_replace(struct mig_ensemble *e, const struct pk_strs *roots, const json_t *znodes, struct pk_err *err);
+PK_CHECKED int mig_subtrees_replace(struct mig_ensemble *e, const struct pk_strs *roots,
+				    const json_t *znodes, struct pk_err *err);
 
 #endif

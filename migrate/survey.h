@@ -120,7 +120,8 @@ struct mig_survey {
 	struct mig_sync sync;
 	struct mig_mesos mesos;
 	struct mig_clients source_clients; /* only while a hand-over depends on them */
-	struct mig_clients remaining_clients; /* of the source; only for a command that shows them */
+	struct mig_clients
+		remaining_clients; /* of the source; only for a command that shows them */
 	struct mig_proof proofs[MIG_PROOFS];
 	bool backup_present;
 	bool login_tried;                   /* the source's SASL login was tried on the target */

@@ -245,7 +245,8 @@ static int end(struct mig_run *run, struct pk_err *err)
 	mig_session_close(&run->side[MIG_TARGET]);
 	if (!mig_store_joined(&run->state, side))
 		return 0;
-	return side == MIG_TARGET ? erase_target(run, err) : mig_control_flags(&run->side[side], ZK_MOVE_DETACH, 0, err);
+	return side == MIG_TARGET ? erase_target(run, err)
+				  : mig_control_flags(&run->side[side], ZK_MOVE_DETACH, 0, err);
 }
 
 const struct mig_sync_mode mig_sync_learner = {

@@ -202,14 +202,19 @@ static void note_security(json_t *list, const struct mig_record *r)
 static void note_clients(json_t *list, const struct mig_state *s)
 {
 	const struct mig_clients *clients = &s->survey.remaining_clients;
-	char *count = pk_asprintf("%" PRId64 " %s still on the source: ", clients->count, clients->count == 1 ? "client is" : "clients are");
+	char *count = pk_asprintf("%" PRId64 " %s still on the source: ", clients->count,
+				  clients->count == 1 ? "client is" : "clients are");
 
 	if (clients->count > 0)
-		note_text(list, count, clients->names, ". A client moves when it gets a new connect string, or loses its connection after a change of DNS.");
+		note_text(list, count, clients->names,
+			  ". A client moves when it gets a new connect string, or loses its "
+			  "connection after a change of DNS.");
 	free(count);
 	note_if(list, s->record.config_has_client_addresses && !s->record.sync_stopped,
-		"The source's /zookeeper/config has client addresses. Curator uses those in place of its connect string, "
-		"so a change of DNS does not move it: restart such clients with the target's addresses.");
+		"The source's /zookeeper/config has client addresses. Curator uses those in place "
+		"of its connect string, "
+		"so a change of DNS does not move it: restart such clients with the target's "
+		"addresses.");
 }
 
 static json_t *findings(const struct mig_state *s)
@@ -220,9 +225,13 @@ static json_t *findings(const struct mig_state *s)
 	note_security(list, r);
 	note_interruptions(list, r);
 	note_clients(list, s);
-	note_text(list, "The target's own data are saved in ", r->replaced, ". A rollback to phase 0 brings them back.");
+	json_array_extend(list, r->obstacles);
+	json_array_extend(list, r->left_behind);
+	note_text(list, "The target's own data are saved in ", r->replaced,
+		  ". A rollback to phase 0 brings them back.");
 	note_if(list, s->survey.mesos.scheduler != NULL && s->survey.mesos.services == NULL,
-		"The health of the apps is not checked, because the leading scheduler is of an earlier version, wants a login, or does not answer.");
+		"The health of the apps is not checked, because the leading scheduler is of an "
+		"earlier version, wants a login, or does not answer.");
 	note_text(list, "When the migration started, the source had no ", r->missing_paths, ".");
 	note_text(list, "The target's settings fall short: ", r->settings_failures, ".");
 	note_text(list, "Check the target's settings: ", r->settings_notes, ".");

@@ -20,28 +20,48 @@ static bool takes_from(const json_t *move, const json_t *volume)
 static bool cancel(struct mig_run *run, const json_t *volume, const json_t *move)
 {
 	char *path = pk_asprintf(MOVES_PATH "?id=%s", value_str(move, "id"));
-	int status = mig_scheduler_call(run, value_str(volume, "scheduler"), (struct mig_request){ "DELETE", path, NULL }, NULL, &PK_ERR_INIT);
+	int status = mig_scheduler_call(run, value_str(volume, "scheduler"),
+					(struct mig_request){ "DELETE", path, NULL }, NULL,
+					&PK_ERR_INIT);
 
 	if (status / 100 == 2)
-		mig_audit(run, "done", "cancel the move of the volume of %s", value_str(volume, "owner"));
+		mig_audit(run, "done", "cancel the move of the volume of %s",
+			  value_str(volume, "owner"));
 	free(path);
 	return status != 409;
 }
 
-/* Tells a volume whose app was deleted, and which only waits to be destroyed, from one that the scheduler keeps
- * without knowing its owner. */
+static const json_t *entry_of(const json_t *list, const json_t *volume)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach (list, i, entry)
+		if (value_is(entry, "id", value_str(volume, "id")))
+			return entry;
+	return NULL;
+}
+
+bool mig_volume_is_abandoned(const json_t *entry)
+{
+	return value_is(entry, "state", "set aside") || value_is(entry, "state", "lost");
+}
+
+/* Returns whether no app needs the volume: it only waits to be destroyed, or its app has got another one. A volume
+ * whose owner the scheduler does not know may still be needed. */
 static bool is_given_up(struct mig_run *run, const json_t *volume)
 {
 	json_auto_t *answer = NULL;
-	const json_t *unknown;
-	size_t i;
 
-	if (mig_scheduler_call(run, value_str(volume, "scheduler"), (struct mig_request){ "GET", "/v2/volumes", NULL }, &answer, &PK_ERR_INIT) != 200)
+	if (mig_scheduler_call(run, value_str(volume, "scheduler"),
+			       (struct mig_request){ "GET", "/v2/volumes", NULL }, &answer,
+			       &PK_ERR_INIT) != 200)
 		return false;
-	json_array_foreach (value_at(answer, "unknown"), i, unknown)
-		if (value_is(unknown, "id", value_str(volume, "id")))
-			return false;
-	return value_at(answer, "unknown") != NULL;
+	const json_t *entry = entry_of(value_at(answer, "persistent"), volume),
+		     *unknown = value_at(answer, "unknown");
+
+	return entry != NULL ? mig_volume_is_abandoned(entry)
+			     : unknown != NULL && entry_of(unknown, volume) == NULL;
 }
 
 static int refuse(const json_t *volume, const char *reason, struct pk_err *err)
@@ -55,9 +75,10 @@ static int begin_move(struct mig_run *run, const json_t *volume, struct pk_err *
 {
 	json_auto_t *body = json_pack("{sO}", "volume", value_at(volume, "id")), *move = NULL;
 	int status = mig_scheduler_call(run, value_str(volume, "scheduler"),
-			  (struct mig_request){ "POST", MOVES_PATH, body }, &move, err);
+					(struct mig_request){ "POST", MOVES_PATH, body }, &move,
+					err);
 
-	if (status == 404 && is_given_up(run, volume))
+	if ((status == 404 || status == 409) && is_given_up(run, volume))
 		return 0;
 	if (status / 100 == 4 && status != 409)
 		return refuse(volume, err->text, err);
@@ -86,7 +107,8 @@ static int move_volume(struct mig_run *run, const json_t *volume, const json_t *
 
 	json_array_foreach (moves, i, move) {
 		if (takes_from(move, volume) && is_under_way(move))
-			return pk_err_set(err, PK_EAGAIN, "the volume of %s is moving", value_str(volume, "owner"));
+			return pk_err_set(err, PK_EAGAIN, "the volume of %s is moving",
+					  value_str(volume, "owner"));
 		if (takes_from(move, volume) && value_is(move, "state", "done"))
 			return 0;
 		if (takes_from(move, volume) &&
@@ -106,11 +128,14 @@ static int list_moves(struct mig_run *run, json_t **answer, struct pk_err *err)
 
 	if (json_array_size(mesos->volumes) == 0)
 		return 0;
-	if (mesos->frameworks_active + mesos->frameworks_ended < run->state.record.frameworks && !run->state.record.force)
+	if (mesos->frameworks_active + mesos->frameworks_ended < run->state.record.frameworks &&
+	    !run->state.record.force)
 		return pk_err_set(err, PK_EAGAIN, "a framework has yet to reconnect");
 	if (mesos->scheduler == NULL)
 		return 0;
-	int status = mig_scheduler_call(run, mesos->scheduler, (struct mig_request){ "GET", MOVES_PATH, NULL }, answer, err);
+	int status = mig_scheduler_call(run, mesos->scheduler,
+					(struct mig_request){ "GET", MOVES_PATH, NULL }, answer,
+					err);
 
 	return status < 0 || status >= 500 ? pk_err_wrap(err, "the scheduler") : 0;
 }
@@ -154,12 +179,15 @@ int mig_volumes_await(struct mig_run *run, enum mig_side side, struct pk_err *er
 		const json_t *volume = original_of(&run->state.survey.mesos, move);
 		bool returns = value_flag(move, "returning");
 
-		if (volume != NULL && value_int(volume, "side") != side && !returns && !cancel(run, volume, move))
+		if (volume != NULL && value_int(volume, "side") != side && !returns &&
+		    !cancel(run, volume, move))
 			continue; /* the copy moves back like any other volume */
 		if (activate_agent_of(run, volume, err) != 0)
 			return err->code;
-		return pk_err_set(err, PK_EAGAIN, "the volume of %s is moving: %s, %" PRId64 " bytes %s", value_str(move, "appId"),
-			returns ? "going back" : value_str(move, "state"), value_int(move, "bytes"), value_str(move, "message"));
+		return pk_err_set(
+			err, PK_EAGAIN, "the volume of %s is moving: %s, %" PRId64 " bytes %s",
+			value_str(move, "appId"), returns ? "going back" : value_str(move, "state"),
+			value_int(move, "bytes"), value_str(move, "message"));
 	}
 	return 0;
 }
@@ -173,7 +201,9 @@ int mig_volumes_move_next(struct mig_run *run, enum mig_side side, struct pk_err
 	if (list_moves(run, &answer, err) != 0)
 		return err->code;
 	json_array_foreach (run->state.survey.mesos.volumes, i, volume) {
-		int rc = value_int(volume, "side") == side ? move_volume(run, volume, value_at(answer, "moves"), err) : 0;
+		int rc = value_int(volume, "side") == side
+				 ? move_volume(run, volume, value_at(answer, "moves"), err)
+				 : 0;
 
 		if (rc != 0 && (rc != PK_ESTATE || !run->state.record.force))
 			return rc;

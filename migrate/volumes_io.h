@@ -12,5 +12,7 @@ PK_CHECKED int mig_volumes_await(struct mig_run *run, enum mig_side side, struct
 /* Begins the next move from the agents of `side`, which must be deactivated. Returns 0 when no volume is left, and
  * PK_ESTATE if one cannot move. */
 PK_CHECKED int mig_volumes_move_next(struct mig_run *run, enum mig_side side, struct pk_err *err);
+/* Returns whether an entry of "persistent" in GET /v2/volumes is one that its app has left, and that does not move. */
+bool mig_volume_is_abandoned(const json_t *entry);
 
 #endif

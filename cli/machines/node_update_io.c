@@ -298,8 +298,11 @@ static int ask_drain(struct update *u, const char *node, const char *news, json_
 {
 	static const char *const wishes[] = { "auto", "keep", "stop" };
 	const struct cli_settings *set = &u->remote->cli->set;
-	char *target = pk_asprintf("/v1/drain?%sunreplaced=%s", preview != NULL ? "dry_run&" : "", wishes[set->unreplaced]);
-	const struct node_request q = { .method = "PUT", .target = target, .timeout_ms = set->node_wait_ms };
+	char *target = pk_asprintf("/v1/drain?%sunreplaced=%s", preview != NULL ? "dry_run&" : "",
+				   wishes[set->unreplaced]);
+	const struct node_request q = { .method = "PUT",
+					.target = target,
+					.timeout_ms = set->node_wait_ms };
 	struct pk_buf output = PK_BUF_INIT;
 	int rc = node_ask(u->remote, node, q, &output);
 	struct pk_strs lines = pk_strs_split(pk_buf_str(&output), "\n");
@@ -323,7 +326,8 @@ static int check_apps(struct update *u, const char *node, const json_t *baseline
 	int rc = ask_drain(u, node, NULL, &now);
 
 	if (rc == 0 && value_at(now, "services") == NULL)
-		rc = pk_err_set(&u->remote->err, PK_ESTATE, "no scheduler tells which apps are healthy");
+		rc = pk_err_set(&u->remote->err, PK_ESTATE,
+				"no scheduler tells which apps are healthy");
 	else if (availability_losses(baseline, value_at(now, "services"), true, &losses) > 0)
 		rc = pk_err_set(&u->remote->err, PK_ESTATE, "%s", pk_buf_str(&losses));
 	pk_buf_release(&losses);
@@ -349,7 +353,8 @@ static int await_apps(struct update *u, const char *node, const json_t *preview)
 
 static bool is_out_of_service(const json_t *preview)
 {
-	return value_is(preview, "state", "drained") || value_is(preview, "state", "draining") || value_is(preview, "state", "deactivated");
+	return value_is(preview, "state", "drained") || value_is(preview, "state", "draining") ||
+	       value_is(preview, "state", "deactivated");
 }
 
 static int update_in_turn(struct update *u, size_t index)
@@ -373,7 +378,8 @@ static int update_in_turn(struct update *u, size_t index)
 	int rc = reboot_if_safe(u, index);
 
 	if (is_out_of_service(preview)) {
-		cli_note("%s was drained before, and stays drained until paddock drain --undo", node);
+		cli_note("%s was drained before, and stays drained until paddock drain --undo",
+			 node);
 		return rc;
 	}
 	rc = undrain(u, node, rc);

@@ -31,14 +31,16 @@ static json_t *frameworks_with(const json_t *frameworks, const char *label)
 	return ids;
 }
 
-void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *agent_id, struct pk_buf *out)
+void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *agent_id,
+		     struct pk_buf *out)
 {
 	json_auto_t *finishing = frameworks_with(frameworks, DRAIN_FINISHES_LABEL);
 
 	DOC_EACH (task, tasks)
 		if (value_is(task.at, "slave_id", agent_id) && !task_has_ended(task.at) &&
 		    json_object_get(finishing, doc_text(task.at, "framework_id")) != NULL)
-			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", doc_text(task.at, "name"));
+			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "",
+				      doc_text(task.at, "name"));
 }
 
 static void count(json_t *service, const char *member)

@@ -18,7 +18,8 @@ enum drain_unreplaced { UNREPLACED_AUTO, UNREPLACED_KEEP, UNREPLACED_STOP }; /* 
 /* Returns the first framework of GET_FRAMEWORKS that has this label of mesosproto/drain.h, or NULL. */
 const json_t *drain_find_framework(const json_t *frameworks, const char *label);
 /* Appends the names of the runs of jobs on the agent, joined by commas. The arguments are those of drain_census. */
-void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *agent_id, struct pk_buf *out);
+void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *agent_id,
+		     struct pk_buf *out);
 /*
  * Returns owned: service id -> {"all": its live instances, "here": those on the agent}. `frameworks`
  * is the array of GET_FRAMEWORKS, and `tasks` that of /tasks.

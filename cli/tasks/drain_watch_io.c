@@ -16,14 +16,17 @@ static int read_services(struct drain_watch *w)
 
 	pk_buf_add_str(&target, AVAILABILITY_PATH "?agent=");
 	net_url_add(&target, doc_text(w->agent, "id"));
-	int rc = remote_scheduler(w->r, &(struct request){ .target = pk_buf_str(&target) }, &answer);
+	int rc = remote_scheduler(w->r, &(struct request){ .target = pk_buf_str(&target) },
+				  &answer);
 
 	pk_buf_release(&target);
 	json_decref(w->services);
 	w->services = json_incref(value_at(answer, "services"));
 	if (rc == 0 && w->services == NULL)
 		rc = pk_err_set(&w->r->err, PK_EPROTO, "its answer lists no services");
-	return rc == 0 ? 0 : pk_err_wrap(&w->r->err, "the scheduler does not tell which apps are healthy");
+	return rc == 0 ? 0
+		       : pk_err_wrap(&w->r->err,
+				     "the scheduler does not tell which apps are healthy");
 }
 
 int drain_watch_begin(struct drain_watch *w, struct remote *r, const json_t *agent)
@@ -32,16 +35,22 @@ int drain_watch_begin(struct drain_watch *w, struct remote *r, const json_t *age
 	json_auto_t *answer = NULL;
 	int rc = remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer);
 
-	*w = (struct drain_watch){ .r = r, .agent = agent, .frameworks = json_incref(value_at(answer, "get_frameworks.frameworks")) };
+	*w = (struct drain_watch){ .r = r,
+				   .agent = agent,
+				   .frameworks = json_incref(
+					   value_at(answer, "get_frameworks.frameworks")) };
 	if (rc == PK_ETIMEDOUT)
 		return rc;
 	w->keeps = set->unreplaced == UNREPLACED_KEEP ||
-		   (set->unreplaced == UNREPLACED_AUTO && drain_find_framework(w->frameworks, DRAIN_KEEPS_LABEL) != NULL);
+		   (set->unreplaced == UNREPLACED_AUTO &&
+		    drain_find_framework(w->frameworks, DRAIN_KEEPS_LABEL) != NULL);
 	const json_t *scheduler = drain_find_framework(w->frameworks, DRAIN_MOVES_LABEL);
 
-	if (scheduler != NULL && (w->keeps || value_flag(scheduler, "connected")) && (rc = read_services(w)) == 0)
+	if (scheduler != NULL && (w->keeps || value_flag(scheduler, "connected")) &&
+	    (rc = read_services(w)) == 0)
 		w->baseline = availability_baseline(w->services);
-	return rc != 0 && w->keeps ? pk_err_wrap(&r->err, "only --unreplaced=stop can drain now") : 0;
+	return rc != 0 && w->keeps ? pk_err_wrap(&r->err, "only --unreplaced=stop can drain now")
+				   : 0;
 }
 
 void drain_watch_release(struct drain_watch *w)
@@ -60,10 +69,13 @@ static int check_apps(struct drain_watch *w, json_t *progress)
 
 	if (w->baseline != NULL && read_services(w) != 0)
 		return r->err.code;
-	enum availability_verdict verdict = availability_follow(progress, w->baseline, w->services, net_now_ms(r->loop), r->cli->set.drain_wait_ms, &text);
+	enum availability_verdict verdict = availability_follow(progress, w->baseline, w->services,
+								net_now_ms(r->loop),
+								r->cli->set.drain_wait_ms, &text);
 
 	if (verdict != AVAILABILITY_WHOLE)
-		rc = pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE, "%s", pk_buf_str(&text));
+		rc = pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE,
+				"%s", pk_buf_str(&text));
 	pk_buf_release(&text);
 	return rc;
 }
@@ -77,7 +89,8 @@ static int check_jobs(struct drain_watch *w, int64_t deadline_ms)
 
 	drain_name_jobs(w->frameworks, tasks, doc_text(w->agent, "id"), &names);
 	if (names.len > 0)
-		rc = pk_err_set(&r->err, net_now_ms(r->loop) < deadline_ms ? PK_EAGAIN : PK_ESTATE, "these jobs still run: %s", pk_buf_str(&names));
+		rc = pk_err_set(&r->err, net_now_ms(r->loop) < deadline_ms ? PK_EAGAIN : PK_ESTATE,
+				"these jobs still run: %s", pk_buf_str(&names));
 	pk_buf_release(&names);
 	return rc;
 }

@@ -10,9 +10,10 @@
 struct drain_watch {
 	struct remote *r;
 	const json_t *agent; /* borrowed */
-	bool keeps; /* --unreplaced=keep is in effect */
-	json_t *frameworks; /* the array of GET_FRAMEWORKS */
-	json_t *services, *baseline; /* of framework/availability.h; NULL if no scheduler has told them */
+	bool keeps;          /* --unreplaced=keep is in effect */
+	json_t *frameworks;  /* the array of GET_FRAMEWORKS */
+	json_t *services,
+		*baseline; /* of framework/availability.h; NULL if no scheduler has told them */
 };
 
 /* Notes the state before the drain. It fails only if tasks are to be kept and their scheduler cannot be asked.

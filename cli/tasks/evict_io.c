@@ -149,9 +149,9 @@ static int send_drain(struct remote *r, const json_t *agent, int64_t wait_ms, bo
 			fields, "max_grace_period",
 			json_pack("{s:I}", "seconds", (json_int_t)(set->grace_ms + 999) / 1000));
 	if (wait_ms > 0)
-		json_object_set_new(fields, "paddock_wait",
-				    json_pack("{s:I}", "nanoseconds",
-					      (json_int_t)wait_ms * 1000000));
+		json_object_set_new(
+			fields, "paddock_wait",
+			json_pack("{s:I}", "nanoseconds", (json_int_t)wait_ms * 1000000));
 	json_object_set_new(fields, "mark_gone", json_boolean(mark_gone));
 	return remote_master_call(r, "DRAIN_AGENT", fields, NULL);
 }
@@ -293,15 +293,19 @@ static int call_off(struct remote *r, const json_t *agent)
 	const struct pk_err cause = r->err;
 	struct pk_buf names = PK_BUF_INIT;
 	const char *state;
-	int rc = was_active ? remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL) : 0;
+	int rc = was_active ? remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL)
+			    : 0;
 
 	/* The master refuses while it ends the other tasks, which it does once the apps have left. */
 	if (rc != 0 && r->status == 400 && await_drained(r, agent, &names, &state) == 0)
 		rc = remote_master_call(r, "REACTIVATE_AGENT", agent_fields(agent), NULL);
 	cli_progress_end();
 	pk_buf_release(&names);
-	return pk_err_set(&r->err, cause.code, "%s %s: %.340s. --unreplaced=stop drains all the same", agent_name(agent),
-		was_active && rc == 0 ? "is not drained, and takes tasks again" : "takes no tasks until paddock drain --undo", cause.text);
+	return pk_err_set(&r->err, cause.code,
+			  "%s %s: %.340s. --unreplaced=stop drains all the same", agent_name(agent),
+			  was_active && rc == 0 ? "is not drained, and takes tasks again"
+						: "takes no tasks until paddock drain --undo",
+			  cause.text);
 }
 
 /* With --unreplaced=keep, the drain with a time limit begins only when nothing but apps with volumes is left. */
@@ -324,7 +328,8 @@ static int drain(struct remote *r, const json_t *agent, struct drain_watch *watc
 	const char *state = "";
 	struct pk_buf names = PK_BUF_INIT;
 	bool is_unreachable = value_flag(agent, "unreachable");
-	json_auto_t *before = watch->frameworks != NULL && !watch->keeps ? take_census(r, agent) : NULL;
+	json_auto_t *before = watch->frameworks != NULL && !watch->keeps ? take_census(r, agent)
+									 : NULL;
 	int rc = begin_drain(r, agent, watch);
 
 	if (rc == 0) {
@@ -370,7 +375,8 @@ int cmd_drain(struct remote *r)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "--dry-run goes without --undo and --move-volumes");
 	if (set->unreplaced == UNREPLACED_KEEP && (set->undo || set->drain_wait_ms == 0))
-		return pk_err_set(&r->err, PK_EINVAL, "--unreplaced=keep goes without --undo and --wait=0");
+		return pk_err_set(&r->err, PK_EINVAL,
+				  "--unreplaced=keep goes without --undo and --wait=0");
 	int rc = find_agent(r, r->cli->args.items[0], &agent);
 	bool is_unreachable = value_flag(agent, "unreachable");
 	if (is_unreachable && (!set->gone || set->move_volumes))
@@ -380,7 +386,8 @@ int cmd_drain(struct remote *r)
 	if (rc == 0 && !set->undo && !is_unreachable && set->drain_wait_ms > 0)
 		rc = drain_watch_begin(&watch, r, agent);
 	if (rc == 0 && set->drain_dry_run && set->json)
-		doc_print_line(json_pack("{s:s, s:s, s:O*}", "id", doc_text(agent, "id"), "state", agent_state(agent), "services", watch.services));
+		doc_print_line(json_pack("{s:s, s:s, s:O*}", "id", doc_text(agent, "id"), "state",
+					 agent_state(agent), "services", watch.services));
 	if (rc == 0 && set->drain_dry_run && down.len == 0)
 		cli_note("no task has a persistent volume on %s", agent_name(agent));
 	if (rc == 0 && !set->drain_dry_run)

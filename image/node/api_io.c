@@ -221,6 +221,7 @@ static const struct route routes[] = {
 	ROUTE("DELETE", "/v1/migration", READWRITE, ADMIN, 0, migration_delete, "Ends this machine's part in a migration."),
 	ROUTE("PUT, DELETE", "/v1/migration/identity", READWRITE, ADMIN, 0, migration_change_identity, "Takes on the identity of a migration's source, or returns to the machine's own."),
 	ROUTE("PUT, DELETE", "/v1/migration/machines", READWRITE, ADMIN, 0, migration_change_machines, "Adds the machines of a migration's target, or revokes one side."),
+	ROUTE("GET, PUT", "/v1/migration/record", READWRITE, ADMIN, 0, migration_keep_record, "A copy of zk-migrate's state, kept until the migration ends."),
 	ROUTE("POST", "/v1/migration/agent", READWRITE, ADMIN, 0, migration_try_agent, "Calls an agent with the certificate of this machine's master."),
 	ROUTE("POST", "/v1/migration/certificate", READWRITE, GATEWAY, 0, migration_sign_administrator, "Signs an administrator's certificate for zk-migrate."),
 	ROUTE("GET", "/metrics", READONLY, GATEWAY | ADMIN, 0, get_metrics, "Metrics for Prometheus."),

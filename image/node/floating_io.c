@@ -11,12 +11,14 @@
 #include "node/node_impl.h"
 
 #define CHECK_MS 5000 /* between two looks at the links and the unit */
+#define JOIN_MS  2000 /* for keepalived to join the election */
 
 struct floating {
 	struct node *node;
 	struct floating_claim claim;
 	bool is_busy; /* systemctl runs */
 	int64_t due_ms;
+	int64_t started_ms; /* 0 unless keepalived runs */
 	struct pk_err problem;
 };
 
@@ -107,6 +109,8 @@ static void on_started(void *owner, bool ok, const char *output)
 	struct floating *f = owner;
 
 	f->is_busy = false;
+	if (!ok || f->started_ms == 0)
+		f->started_ms = ok ? net_now_ms(f->node->machine.loop) : 0;
 	f->problem = PK_ERR_INIT;
 	if (!ok)
 		pk_err_set(&f->problem, PK_EIO,
@@ -119,6 +123,7 @@ static void on_stopped(void *owner, bool ok, const char *output)
 	struct floating *f = owner;
 
 	f->is_busy = false;
+	f->started_ms = 0;
 	if (ok)
 		pk_ignore(machine_remove(&f->node->machine, FLOATING_CONFIG, &f->problem),
 			  "it is the problem");
@@ -177,6 +182,37 @@ void floating_tick(struct floating *f)
 const char *floating_problem(const struct floating *f)
 {
 	return f->problem.code != 0 ? f->problem.text : NULL;
+}
+
+static bool has_address(const char *text)
+{
+	struct net_addr address;
+	struct prefix wanted;
+	struct ifaddrs *all;
+	bool found = false;
+
+	if (!prefix_parse(&wanted, text) || getifaddrs(&all) != 0)
+		return false;
+	for (const struct ifaddrs *i = all; i != NULL && !found; i = i->ifa_next)
+		found = i->ifa_addr != NULL &&
+			net_addr_from_sockaddr(&address, i->ifa_addr, NULL) == 0 &&
+			wanted.is_v6 == (address.ip_bytes == sizeof(wanted.ip)) &&
+			memcmp(wanted.ip, address.ip, address.ip_bytes) == 0;
+	freeifaddrs(all);
+	return found;
+}
+
+const char *floating_state(const struct floating *f)
+{
+	const char *address = seed_text(f->node->seed, "floating.address");
+
+	if (address == NULL)
+		return "off";
+	if (f->problem.code != 0)
+		return "failed";
+	if (f->started_ms == 0 || net_now_ms(f->node->machine.loop) < f->started_ms + JOIN_MS)
+		return "starting";
+	return has_address(address) ? "holder" : "standby";
 }
 
 /* The previous process's priority holds at first, because an upgrade restarts the gateway at the same time. */

@@ -1,13 +1,20 @@
 #include "node/migration_io.h"
 
+#include <errno.h>
+#include <stdio.h>
+
+#include "api/stamp.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/authority_impl.h"
+#include "node/floating_io.h"
 #include "node/identity_io.h"
+#include "seed/daily_backups.h"
 
 #define BIT(daemon)          (1u << (daemon))
 #define NAME_BYTES_MAX       200
 #define BY_LOGIN             "security.migrate_by_login"
+#define RECORD_FILE          MACHINE_STATE_DIR "/migration-record.json"
 #define ADMINISTRATOR_LIFE_S 600
 
 struct migration {
@@ -161,6 +168,14 @@ void migration_get(struct node *n, struct net_http_req *r)
 			seed_text(n->seed, "master.port"), "marathon",
 			seed_text(n->seed, "marathon.http_port"), "agent",
 			seed_text(n->seed, "agent.port")));
+	json_object_set_new(report, "floating",
+			    json_pack("{s:s, s:o*}", "state", floating_state(n->floating),
+				      "problem", value_string(floating_problem(n->floating))));
+	const char *path = net_http_query(r, "path");
+
+	if (path != NULL && *path == '/' && strlen(n->machine.root) + strlen(path) < PATH_MAX)
+		json_object_set_new(report, "has_path",
+				    json_boolean(machine_has(&n->machine, path)));
 	api_json(r, report);
 }
 
@@ -209,6 +224,30 @@ void migration_put(struct node *n, struct net_http_req *r)
 	answer(n, r, rc, &err);
 }
 
+/* Today's backup may be of the tree that the migration has replaced. Without the file, the timer makes a new one. */
+static int set_daily_backup_aside(const struct machine *m, struct pk_err *err)
+{
+	char *today = pk_asprintf(DAILY_BACKUPS_DIR "/%.10s.backup",
+				  stamp_time(net_wall_ms()).text);
+	int rc = 0;
+
+	if (rename(machine_path(m, today).text,
+		   machine_path(m, DAILY_BACKUPS_DIR "/before-migration.backup").text) != 0 &&
+	    errno != ENOENT)
+		rc = pk_err_sys(err, errno, "rename %s", today);
+	free(today);
+	return rc;
+}
+
+static int leave(struct node *n, struct pk_err *err)
+{
+	if (value_at(n->state, "migration") != NULL &&
+	    set_daily_backup_aside(&n->machine, err) != 0)
+		return err->code;
+	return enter(n, json_null(), err) == 0 ? machine_remove(&n->machine, RECORD_FILE, err)
+					       : err->code;
+}
+
 void migration_delete(struct node *n, struct net_http_req *r)
 {
 	json_auto_t *body = take_order(n, r);
@@ -220,7 +259,35 @@ void migration_delete(struct node *n, struct net_http_req *r)
 			 json_object_get(authority_machines(n), authority_node_id(n)))
 			 ? pk_err_set(&err, PK_EAGAIN, "the trust document still lists both sides")
 			 : identity_commit(n, &err);
-	answer(n, r, rc == 0 ? enter(n, json_null(), &err) : rc, &err);
+	answer(n, r, rc == 0 ? leave(n, &err) : rc, &err);
+}
+
+static void send_record(const struct node *n, struct net_http_req *r)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+
+	if (machine_read(&n->machine, RECORD_FILE, &text, &err) == 0)
+		net_http_reply_buf(r, 200, "application/json", &text);
+	else
+		api_fail(r, &err);
+	pk_buf_release(&text);
+}
+
+void migration_keep_record(struct node *n, struct net_http_req *r)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	if (value_at(n->state, "migration") == NULL)
+		api_say(r, 409, "this machine takes part in no migration");
+	else if (strcmp(net_http_method(r), "PUT") != 0)
+		send_record(n, r);
+	else if (net_http_body(r).len > SEED_BYTES_MAX)
+		api_say(r, 413, "the record is larger than 1 MiB");
+	else if (machine_write(&n->machine, RECORD_FILE, net_http_body(r), READ_ROOT, &err) != 0)
+		api_fail(r, &err);
+	else
+		api_json(r, json_object());
 }
 
 void migration_change_identity(struct node *n, struct net_http_req *r)

@@ -21,5 +21,6 @@ void migration_release(struct node *n); /* only when the loop has ended */
 
 api_handler_f migration_get, migration_put, migration_delete, migration_change_identity;
 api_handler_f migration_change_machines, migration_try_agent, migration_sign_administrator;
+api_handler_f migration_keep_record;
 
 #endif

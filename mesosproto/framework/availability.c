@@ -34,7 +34,8 @@ static int64_t loss_of(const json_t *baseline, const char *id, const json_t *ser
 }
 
 /* Appends a clause on the service, which has that index among those to name. */
-static void describe(size_t index, const char *id, const json_t *service, int64_t loss, struct pk_buf *out)
+static void describe(size_t index, const char *id, const json_t *service, int64_t loss,
+		     struct pk_buf *out)
 {
 	if (index == NAMED_MAX)
 		pk_buf_add_str(out, "; and more");
@@ -42,13 +43,15 @@ static void describe(size_t index, const char *id, const json_t *service, int64_
 		return;
 	pk_buf_printf(out, "%s%s ", index > 0 ? "; " : "", id);
 	if (loss > 0)
-		pk_buf_printf(out, "lacks %" PRId64 " of %" PRId64 " instances", loss, count_of(service, "instances"));
+		pk_buf_printf(out, "lacks %" PRId64 " of %" PRId64 " instances", loss,
+			      count_of(service, "instances"));
 	else
 		pk_buf_add_str(out, "has no healthy replacement");
 	pk_buf_printf(out, " (%s)", value_str(service, "reason"));
 }
 
-size_t availability_losses(const json_t *baseline, json_t *services, bool settled, struct pk_buf *out)
+size_t availability_losses(const json_t *baseline, json_t *services, bool settled,
+			   struct pk_buf *out)
 {
 	size_t count = 0;
 	json_t *service;
@@ -69,7 +72,9 @@ static json_t *note_progress(json_t *progress, const char *id, int64_t open_coun
 	const json_t *last = json_object_get(progress, id);
 
 	if (last == NULL || open_count < value_int(last, "open"))
-	json_object_set_new(progress, id, json_pack("{sI sI}", "open", (json_int_t)open_count, "at", (json_int_t)now_ms));
+		json_object_set_new(progress, id,
+				    json_pack("{sI sI}", "open", (json_int_t)open_count, "at",
+					      (json_int_t)now_ms));
 	return json_object_get(progress, id);
 }
 
@@ -88,8 +93,9 @@ static bool has_stalled(json_t *entry, const json_t *service, int64_t now_ms, in
 	return now_ms - since_ms >= wait_ms;
 }
 
-enum availability_verdict availability_follow(json_t *progress, const json_t *baseline, json_t *services,
-	int64_t now_ms, int64_t wait_ms, struct pk_buf *out)
+enum availability_verdict availability_follow(json_t *progress, const json_t *baseline,
+					      json_t *services, int64_t now_ms, int64_t wait_ms,
+					      struct pk_buf *out)
 {
 	struct pk_buf waiting = PK_BUF_INIT;
 	size_t waiting_count = 0, stalled_count = 0;
@@ -97,11 +103,13 @@ enum availability_verdict availability_follow(json_t *progress, const json_t *ba
 	const char *id;
 
 	json_object_foreach (services, id, service) {
-		int64_t loss = loss_of(baseline, id, service, true), open_count = loss + count_of(service, "moving");
+		int64_t loss = loss_of(baseline, id, service, true),
+			open_count = loss + count_of(service, "moving");
 
 		if (open_count == 0)
 			json_object_del(progress, id);
-		else if (has_stalled(note_progress(progress, id, open_count, now_ms), service, now_ms, wait_ms))
+		else if (has_stalled(note_progress(progress, id, open_count, now_ms), service,
+				     now_ms, wait_ms))
 			describe(stalled_count++, id, service, loss, out);
 		else
 			describe(waiting_count++, id, service, loss, &waiting);
@@ -109,5 +117,7 @@ enum availability_verdict availability_follow(json_t *progress, const json_t *ba
 	if (stalled_count == 0)
 		pk_buf_add_str(out, pk_buf_str(&waiting));
 	pk_buf_release(&waiting);
-	return stalled_count > 0 ? AVAILABILITY_STALLED : waiting_count > 0 ? AVAILABILITY_WAITING : AVAILABILITY_WHOLE;
+	return stalled_count > 0   ? AVAILABILITY_STALLED
+	       : waiting_count > 0 ? AVAILABILITY_WAITING
+				   : AVAILABILITY_WHOLE;
 }

@@ -24,7 +24,8 @@
 json_t *availability_baseline(json_t *services);
 /* Counts the services that have fewer healthy instances than in the baseline, although they still want as many, and
  * appends the first few with their reasons. With `settled`, only settled instances count. */
-size_t availability_losses(const json_t *baseline, json_t *services, bool settled, struct pk_buf *out);
+size_t availability_losses(const json_t *baseline, json_t *services, bool settled,
+			   struct pk_buf *out);
 
 enum availability_verdict { AVAILABILITY_WHOLE, AVAILABILITY_WAITING, AVAILABILITY_STALLED };
 
@@ -33,7 +34,8 @@ enum availability_verdict { AVAILABILITY_WHOLE, AVAILABILITY_WAITING, AVAILABILI
  * fallen for wait_ms, or for DRAIN_WAITS_MAX times as long while an instance is changing. Appends the services that
  * the verdict is about. `progress` is an object that is empty at first, and is kept between the calls.
  */
-enum availability_verdict availability_follow(json_t *progress, const json_t *baseline, json_t *services,
-	int64_t now_ms, int64_t wait_ms, struct pk_buf *out);
+enum availability_verdict availability_follow(json_t *progress, const json_t *baseline,
+					      json_t *services, int64_t now_ms, int64_t wait_ms,
+					      struct pk_buf *out);
 
 #endif

@@ -218,10 +218,13 @@ Mesos__FrameworkInfo *marathon_framework_info(const struct marathon *m, struct p
 {
 	struct calls_framework framework = config_framework(m->options);
 	Mesos__FrameworkInfo *info = calls_framework_info(&framework, m->framework_id, m->roles, a);
+	json_t *labels = json_pack("[{ss ss}]", "key", DRAIN_MOVES_LABEL, "value", "true");
 
-	info->labels = value_to_message(
-		&mesos__labels__descriptor,
-		json_pack("{s[{ss ss}]}", "labels", "key", DRAIN_MOVES_LABEL, "value", "true"), a);
+	if (m->options->strict_drains)
+		json_array_append_new(
+			labels, json_pack("{ss ss}", "key", DRAIN_KEEPS_LABEL, "value", "true"));
+	info->labels = value_to_message(&mesos__labels__descriptor,
+					json_pack("{so}", "labels", labels), a);
 	return info;
 }
 

@@ -3,14 +3,14 @@
 #include "marathon/launch.h"
 #include "mesosproto/drain.h"
 
-#define NS_PER_MS 1000000
-#define REVIEW_MS 500   /* between two checks of the waits, while instances are moving */
-#define REPEAT_MS 10000 /* time for the master to repeat its notices to a new subscription */
+#define NS_PER_MS    1000000
+#define REVIEW_MS    500   /* between two checks of the waits, while instances are moving */
+#define REPEAT_MS    10000 /* time for the master to repeat its notices to a new subscription */
 /* Time for the master to replace a rescinded notice, as after --offer_timeout. */
-#define RENEW_MS  500
-#define SERVE_MS 3000 /* for balancers to take up a replacement */
+#define RENEW_MS     500
+#define SERVE_MS     3000  /* for balancers to take up a replacement */
 #define UNCHECKED_MS 10000 /* the same, if no check tells whether the replacement works */
-#define URGENT_MS 30000 /* takes the place of half of an unlimited wait */
+#define URGENT_MS    30000 /* takes the place of half of an unlimited wait */
 
 /* ---- notices ---- */
 
@@ -175,7 +175,8 @@ static struct tally tally_of(const struct marathon *m, const struct service *s)
 	TAILQ_FOREACH (i, &s->instances, next)
 		t.is_strict |= is_moving(m, i) && is_unlimited(notice_of(m, i));
 	TAILQ_FOREACH (i, &s->instances, next) {
-		bool serves = t.is_strict && i->moving_at == 0 ? move_has_settled(m, i) : move_is_serving(i);
+		bool serves = t.is_strict && i->moving_at == 0 ? move_has_settled(m, i)
+							       : move_is_serving(i);
 
 		t.serving += serves;
 		t.starting += i->moving_at == 0 && i->goal == GOAL_RUN && !serves &&
@@ -190,7 +191,8 @@ static bool is_replaced(const struct instance *i, const struct tally *t)
 	int wanted = i->service->active->instances;
 
 	/* The instance may be sound, although a new leader has yet to check it. */
-	if (t->is_strict && i->phase == PHASE_RUNNING && i->spec->health_count > 0 && health_of(i) == HEALTH_UNKNOWN)
+	if (t->is_strict && i->phase == PHASE_RUNNING && i->spec->health_count > 0 &&
+	    health_of(i) == HEALTH_UNKNOWN)
 		return t->serving >= wanted;
 	return move_is_serving(i) ? t->serving > wanted : t->staying + t->moving > wanted;
 }
@@ -204,7 +206,8 @@ static bool is_in_the_way(const struct instance *i, const struct tally *t)
 	if (t->is_strict && t->starting > 0)
 		return false;
 	return !spec->resident && t->staying < spec->instances &&
-	       t->staying + t->moving >= b.total_max && t->serving - move_is_serving(i) >= b.good_min;
+	       t->staying + t->moving >= b.total_max &&
+	       t->serving - move_is_serving(i) >= b.good_min;
 }
 
 /* A replacement that has been launched gets more time to become good. */
@@ -225,7 +228,9 @@ bool move_is_urgent(const struct marathon *m, const struct service *s)
 		const json_t *notice = is_moving(m, i) ? notice_of(m, i) : NULL;
 
 		if (notice != NULL && move_is_serving(i) &&
-		    m->now_ms >= i->moving_at + (is_unlimited(notice) ? URGENT_MS : value_int(notice, "waitMs") / 2))
+		    m->now_ms >= i->moving_at + (is_unlimited(notice)
+							 ? URGENT_MS
+							 : value_int(notice, "waitMs") / 2))
 			return true;
 	}
 	return false;

@@ -95,9 +95,10 @@ class Desk(contextlib.ExitStack):
         self.write("migration.yaml", json.dumps({"migration": config}))
         return f"--source-zk={a.hosts()} --target-zk={b.hosts()} --config=migration.yaml"
 
-    def begin(self, line: str) -> "subprocess.Popen[str]":
+    def begin(self, line: str, stdin: int = subprocess.DEVNULL) -> "subprocess.Popen[str]":
         process = subprocess.Popen([PROGRAM, *line.split()], cwd=self.folder, env=self.env, text=True,
-                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE, preexec_fn=die_with_parent)
+                                   stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                   preexec_fn=die_with_parent)
         self.callback(process.kill)
         return process
 

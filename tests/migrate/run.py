@@ -4,6 +4,6 @@ import sys
 
 from lab.scenarios import run
 
-for part in "commands keys files client copies settings phases rest alerts mesos runbook".split():
+for part in "commands keys files client copies settings phases rest alerts mesos run runbook".split():
     importlib.import_module(f"try_{part}")
 sys.exit(run("migrate"))

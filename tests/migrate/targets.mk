@@ -7,3 +7,8 @@ migrate-check: programs
 .PHONY: migrate-secure-check
 migrate-secure-check: programs
 	@$(PROVE) tests/migrate/secure.py
+
+## make drains-check  drains of zk-migrate and paddock drain that meet an app which cannot move; ONLY=name
+.PHONY: drains-check
+drains-check: programs
+	@$(PROVE) tests/migrate/drains.py

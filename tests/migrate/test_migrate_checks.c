@@ -81,6 +81,17 @@ static void test_finished_tasks_are_not_missed_but_drained_ones_are(void **state
 	assert_null(mig_alert_text(*state, MIG_ALERT_TASKS));
 }
 
+static void test_the_tasks_of_one_framework_do_not_make_up_for_another(void **state)
+{
+	struct mig_state *s = *state;
+
+	survey_tasks(s, "TASK_FINISHED", 101, "");
+	s->record.framework_tasks = document("{'': 3}");
+	assert_true(mig_tasks_stable(s));
+	json_object_update_new(s->record.framework_tasks, document("{'': 2, 'other': 1}"));
+	assert_false(mig_tasks_stable(s));
+}
+
 static bool meets_baseline(const struct mig_state *s)
 {
 	json_auto_t *checks = mig_checks(s, MIG_DONE(MIG_PHASE_HAND_OVER));
@@ -147,6 +158,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_finished_tasks_are_not_missed_but_drained_ones_are),
+		TEST(test_the_tasks_of_one_framework_do_not_make_up_for_another),
 		TEST(test_a_handshake_that_the_source_lacks_is_no_slowness),
 		TEST(test_only_failures_during_the_phase_alert),
 		TEST(test_lists_and_force_never_waive_a_required_check),

@@ -4,7 +4,9 @@
 #include "migrate/settings.h"
 #include "zkproto/zk.h"
 
-#define KERBEROS(host, realm) "authProvider.sasl=true\nsasl.kerberos=true\nkerberos.removeHostFromPrincipal=" #host "\nkerberos.removeRealmFromPrincipal=" #realm
+#define KERBEROS(host, realm)                                                                      \
+	"authProvider.sasl=true\nsasl.kerberos=true\nkerberos.removeHostFromPrincipal=" #host      \
+	"\nkerberos.removeRealmFromPrincipal=" #realm
 
 /* A tree of one session and one node. Fields that are 0 or NULL have harmless values. */
 struct tree {
@@ -109,12 +111,21 @@ static void test_what_the_tree_needs_is_asked_of_the_target(void **state)
 		  "authProvider.sasl=true\nsasl.kerberos=false\nsasl.users=ann",
 		  "needs that user",
 		  NULL },
-		{ { .scheme = "sasl", .id = "kafka" }, KERBEROS(false, false), "removeHostFromPrincipal and kerberos.removeRealm", NULL },
+		{ { .scheme = "sasl", .id = "kafka" },
+		  KERBEROS(false, false),
+		  "removeHostFromPrincipal and kerberos.removeRealm",
+		  NULL },
 		{ { .scheme = "sasl", .id = "kafka" }, KERBEROS(false, true), NULL, "with a host" },
 		{ { .scheme = "sasl", .id = "kafka" }, KERBEROS(true, true), NULL, NULL },
 		{ { .scheme = "sasl", .id = "kafka/h@R" }, KERBEROS(false, false), NULL, NULL },
-		{ { .scheme = "sasl", .id = "kafka/h@R" }, KERBEROS(true, false), "no Kerberos login", NULL },
-		{ { .scheme = "sasl", .id = "kafka@R" }, KERBEROS(true, true), "no Kerberos login", NULL },
+		{ { .scheme = "sasl", .id = "kafka/h@R" },
+		  KERBEROS(true, false),
+		  "no Kerberos login",
+		  NULL },
+		{ { .scheme = "sasl", .id = "kafka@R" },
+		  KERBEROS(true, true),
+		  "no Kerberos login",
+		  NULL },
 		{ { .scheme = "x509", .id = "CN=ann" },
 		  "authProvider.x509=false",
 		  "secureClientPort",

@@ -20,7 +20,8 @@ static struct counts count(const struct marathon *m, const struct service *s, co
 		n.serving += move_is_serving(i);
 		n.settled += move_has_settled(m, i);
 		n.changing += (is_live || i->phase == PHASE_ENDING) && !move_has_settled(m, i);
-		n.moving += is_live && (agent != NULL ? strcmp(instance_agent(i), agent) == 0 : i->moving_at != 0);
+		n.moving += is_live && (agent != NULL ? strcmp(instance_agent(i), agent) == 0
+						      : i->moving_at != 0);
 	}
 	return n;
 }
@@ -38,7 +39,9 @@ static void write_reason(struct pk_json *j, const struct marathon *m, const stru
 	if (has_just_failed(m, s) && s->streak.finished)
 		pk_buf_add_str(&text, "its last task ended with status 0");
 	else if (has_just_failed(m, s))
-		pk_buf_printf(&text, "its last task failed on %s: %s", value_str(s->last_failure, "host"), value_str(s->last_failure, "message"));
+		pk_buf_printf(&text, "its last task failed on %s: %s",
+			      value_str(s->last_failure, "host"),
+			      value_str(s->last_failure, "message"));
 	else if (s->demand != NULL)
 		demand_explain(m, s->demand, &text);
 	else

@@ -150,8 +150,10 @@ Mesos__FrameworkInfo *jobs_framework_info(const struct jobs *all, struct pk_aren
 	value_set_add(roles, all->cfg.role);
 	Mesos__FrameworkInfo *info = calls_framework_info(&framework, all->framework_id, roles, a);
 
-	info->labels = value_to_message(&mesos__labels__descriptor,
-		json_pack("{s[{ss ss}]}", "labels", "key", DRAIN_FINISHES_LABEL, "value", "true"), a);
+	info->labels = value_to_message(
+		&mesos__labels__descriptor,
+		json_pack("{s[{ss ss}]}", "labels", "key", DRAIN_FINISHES_LABEL, "value", "true"),
+		a);
 	return info;
 }
 

@@ -12,9 +12,10 @@ struct counts {
 /* /big has more than it needs, which must not make up for /web. */
 static json_t *services_with(struct counts web)
 {
-	return json_pack("{s{si si si} s{si si si si si sb ss}}", "/big", "instances", 9, "healthy", 18, "settled", 18,
-		"/web", "instances", web.instances, "healthy", web.healthy, "settled", web.healthy, "changing", web.changing,
-		"moving", web.moving, "failing", web.failing, "reason", "no room");
+	return json_pack("{s{si si si} s{si si si si si sb ss}}", "/big", "instances", 9, "healthy",
+			 18, "settled", 18, "/web", "instances", web.instances, "healthy",
+			 web.healthy, "settled", web.healthy, "changing", web.changing, "moving",
+			 web.moving, "failing", web.failing, "reason", "no room");
 }
 
 static void expect_losses(struct counts before, struct counts now, const char *text)
@@ -43,7 +44,8 @@ static enum availability_verdict follow(json_t *progress, int64_t now_ms, struct
 {
 	json_auto_t *baseline = json_pack("{si}", "/web", 2), *services = services_with(web);
 	struct pk_buf out = PK_BUF_INIT;
-	enum availability_verdict verdict = availability_follow(progress, baseline, services, now_ms, WAIT_MS, &out);
+	enum availability_verdict verdict = availability_follow(progress, baseline, services,
+								now_ms, WAIT_MS, &out);
 
 	assert_int_equal(out.len == 0, verdict == AVAILABILITY_WHOLE);
 	pk_buf_release(&out);

@@ -280,8 +280,11 @@ static void test_an_unlimited_drain_gives_nothing_up_for_replacements_that_crash
 		int kept;
 	} cases[] = {
 		{ WEB "\"instances\": 3} -> 201", 3 },
-		{ "POST /v2/apps {\"id\": \"web\", \"cmd\": \"serve\", \"instances\": 3} -> 201", 3 },
-		{ WEB "\"instances\": 3, \"upgradeStrategy\": {\"minimumHealthCapacity\": 0, \"maximumOverCapacity\": 0}} -> 201", 2 },
+		{ "POST /v2/apps {\"id\": \"web\", \"cmd\": \"serve\", \"instances\": 3} -> 201",
+		  3 },
+		{ WEB "\"instances\": 3, \"upgradeStrategy\": {\"minimumHealthCapacity\": 0, "
+		      "\"maximumOverCapacity\": 0}} -> 201",
+		  2 },
 	};
 
 	(void)state;
@@ -296,10 +299,12 @@ static void test_an_unlimited_drain_gives_nothing_up_for_replacements_that_crash
 		give_notice_with(&w, 0, DRAIN_WAIT_UNLIMITED_MS);
 		world_wait(&w, 60000);
 		assert_int_equal(tasks_on(&w, 0), cases[k].kept);
-		expect(&w, "GET /v2/availability -> 200 {\"services\": {\"/web\": {\"failing\": true, \"reason\": \"~failed on a\"}}}");
+		expect(&w, "GET /v2/availability -> 200 {\"services\": {\"/web\": {\"failing\": "
+			   "true, \"reason\": \"~failed on a\"}}}");
 		w.watch = NULL;
 		world_wait(&w, 400000);
-		expect(&w, "GET /v2/availability?agent=a0 -> 200 {\"services\": {\"/web\": {\"settled\": 3, \"moving\": 0}}}");
+		expect(&w, "GET /v2/availability?agent=a0 -> 200 {\"services\": {\"/web\": "
+			   "{\"settled\": 3, \"moving\": 0}}}");
 		world_release(&w);
 	}
 }
@@ -315,7 +320,8 @@ int main(void)
 		cmocka_unit_test(test_a_slow_replacement_is_awaited_and_survives_a_fail_over),
 		cmocka_unit_test(
 			test_a_move_during_a_rollout_that_waits_keeps_the_old_version_serving),
-		cmocka_unit_test(test_an_unlimited_drain_gives_nothing_up_for_replacements_that_crash),
+		cmocka_unit_test(
+			test_an_unlimited_drain_gives_nothing_up_for_replacements_that_crash),
 		cmocka_unit_test(test_services_leave_when_the_maintenance_window_begins),
 	};
 
