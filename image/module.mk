@@ -13,6 +13,17 @@ IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py $(if $(VARIANT),--variant $(V
 $(O)/image/init: $(O)/image/main_initrd.o
 	@$(SAY) "  LD   $@" && $(CC) -static $(filter --coverage,$(LDFLAGS)) -o $@ $^
 
+## make image-signed  make image and image-sign in one step, with release.key and release.pem, which it makes if they are missing
+.PHONY: image-signed
+image-signed: image $(if $(KEY),,release.pem)
+	@$(MAKE) --no-print-directory image-sign $(if $(KEY),,KEY=release.key CERT=release.pem)
+
+# Neither file is ever made anew, not even by make -B: the nodes and their firmware trust only these.
+release.pem:
+	@if [ ! -e release.key ] && [ ! -e $@ ]; then openssl genrsa -out release.key 2048 && \
+		echo "Made release.key. Keep it secret and do not lose it: your nodes install only updates that it has signed."; fi
+	@[ -e $@ ] || openssl req -x509 -key release.key -days 3650 -subj /CN=release -out $@
+
 .PHONY: image image-staged image-sign image-lock image-outdated
 image-staged: NEED_BPF := 1
 image-staged: all $(O)/image/init

@@ -63,6 +63,11 @@ image-mixed: image-staged
 image-arm64: $(PROGRAMS) $(WEB_PACKAGES)
 	@$(FOR_ARM64) image-staged && ONLY=mixed-architectures $(PROVE) tests/image/arm64.py
 
+## make image-sealing   the appliance's use of a TPM, with swtpm and without a boot
+.PHONY: image-sealing
+image-sealing:
+	@$(PROVE) tests/image/sealing.py
+
 image-encryption: image-staged
 	@ONLY=$(or $(ONLY),tpm$(comma)wireguard) $(PROVE) tests/image/encryption.py
 
