@@ -130,7 +130,7 @@ static void examine_deleted_volumes(struct inventory *v, const struct mig_agent 
 			      value_str(volume, "resource.disk.persistence.id"),
 			      v->run->state.record.phase < MIG_PHASE_DRAIN
 				      ? ", unless you undelete it before phase 5"
-				      : "");
+				      : ", like the original of each moved volume");
 	free(prefix);
 }
 
