@@ -113,11 +113,15 @@ int drain_watch_await(struct drain_watch *w)
 	json_auto_t *progress = json_object();
 
 	forget_other_apps(w);
-	for (;; local_pause(r->loop, POLL_MS)) {
+	for (int64_t heard_ms = net_now_ms(r->loop);; local_pause(r->loop, POLL_MS)) {
 		int rc = check_apps(w, progress);
 
 		if (rc == 0)
 			rc = check_jobs(w, deadline_ms);
+		if (rc == PK_ETIMEDOUT &&
+		    net_now_ms(r->loop) - heard_ms < r->cli->set.drain_wait_ms)
+			continue; /* a drain outlasts an election */
+		heard_ms = net_now_ms(r->loop);
 		if (rc != PK_EAGAIN)
 			return rc;
 		cli_progress("%s drains: %.60s", agent_name(w->agent), r->err.text);
