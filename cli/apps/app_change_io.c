@@ -377,18 +377,37 @@ int cmd_app_rm(struct remote *r)
 		watch_removal, NULL);
 }
 
-/* A stored version without what scaling and restarting change. *definition is owned. */
-static int read_definition(struct remote *r, const char *version, json_t **definition)
+/* Reads the app or pod of the first argument. `rest` follows its id. */
+static int service_get(struct remote *r, bool is_pod, const char *rest, json_t **answer)
+{
+	if (!is_pod)
+		return app_get(r, r->cli->args.items[0], rest, answer);
+	char *target = app_target("pods", r->cli->args.items[0], rest);
+	int rc = remote_scheduler(r, &(struct request){ .target = target }, answer);
+
+	free(target);
+	return rc;
+}
+
+static int read_version(struct remote *r, bool is_pod, const char *version, json_t **definition)
 {
 	struct pk_buf rest = PK_BUF_INIT;
 
-	pk_buf_add_str(&rest, "/versions/");
+	pk_buf_add_str(&rest, is_pod ? "::versions/" : "/versions/");
 	net_url_add(&rest, version);
-	int rc = app_get(r, r->cli->args.items[0], pk_buf_str(&rest), definition);
-	json_object_del(*definition, "instances");
+	int rc = service_get(r, is_pod, pk_buf_str(&rest), definition);
 	json_object_del(*definition, "version");
-	json_object_del(*definition, "versionInfo");
 	pk_buf_release(&rest);
+	return rc;
+}
+
+/* A stored version without what scaling and restarting change. *definition is owned. */
+static int read_definition(struct remote *r, bool is_pod, const char *version, json_t **definition)
+{
+	int rc = read_version(r, is_pod, version, definition);
+
+	json_object_del(*definition, is_pod ? "scaling" : "instances");
+	json_object_del(*definition, "versionInfo");
 	return rc;
 }
 
@@ -408,23 +427,23 @@ static const char *version_before(const json_t *versions, const char *later)
 }
 
 /* The latest definition that differs from that of `version`. *previous is owned. */
-static int read_previous(struct remote *r, const char *version, json_t **previous)
+static int read_previous(struct remote *r, bool is_pod, const char *version, json_t **previous)
 {
 	json_t *list = NULL, *present = NULL;
-	int rc = app_get(r, r->cli->args.items[0], "/versions", &list);
+	int rc = service_get(r, is_pod, is_pod ? "::versions" : "/versions", &list);
 
 	if (rc == 0)
-		rc = read_definition(r, version, &present);
+		rc = read_definition(r, is_pod, version, &present);
 	for (bool same = true; rc == 0 && same; same = json_equal(*previous, present)) {
 		json_decref(*previous);
 		*previous = NULL;
-		version = version_before(value_at(list, "versions"), version);
+		version = version_before(is_pod ? list : value_at(list, "versions"), version);
 		if (version == NULL) {
 			rc = pk_err_set(&r->err, PK_ESTATE, "%s has no earlier definition",
 					r->cli->args.items[0]);
 			break;
 		}
-		rc = read_definition(r, version, previous);
+		rc = read_definition(r, is_pod, version, previous);
 	}
 	json_decref(list);
 	json_decref(present);
@@ -458,7 +477,7 @@ static int go_back(struct remote *r, const json_t *app)
 		return change_app(r, "PUT", "?",
 				  json_pack("{s:o}", "version", value_string(args->items[1])),
 				  "is rolled back");
-	int rc = read_previous(r, doc_text(app, "version"), &previous);
+	int rc = read_previous(r, false, doc_text(app, "version"), &previous);
 	json_object_set(previous, "instances", value_at(app, "instances"));
 	if (rc == 0)
 		rc = change_app(r, "PUT", "?partialUpdate=false&", json_incref(previous),
@@ -510,6 +529,31 @@ static int undo_change(struct remote *r, const char *id)
 	return send_change(r, (struct change){ "DELETE", target, NULL, app, "is rolled back" });
 }
 
+/* Returns PK_ENOENT if the first argument names no pod. */
+static int roll_back_pod(struct remote *r)
+{
+	const struct pk_strs *args = &r->cli->args;
+	json_auto_t *pod = NULL, *deployments = NULL, *earlier = NULL;
+	int rc = service_get(r, true, "", &pod);
+
+	if (rc == PK_ENOENT)
+		return pk_err_set(&r->err, rc,
+				  "there is no app %s, and no such pod: see paddock app list",
+				  args->items[0]);
+	if (rc != 0 || remote_scheduler(r, &(struct request){ .target = "/v2/deployments" },
+					&deployments) != 0)
+		return r->err.code;
+	DOC_EACH (each, deployments)
+		if (args->count == 1 &&
+		    value_lists(value_at(each.at, "affectedPods"), doc_text(pod, "id")))
+			return undo_change(r, doc_text(each.at, "id"));
+	rc = args->count > 1 ? read_version(r, true, args->items[1], &earlier)
+			     : read_previous(r, true, doc_text(pod, "version"), &earlier);
+	if (args->count == 1 && value_at(pod, "labels.PADDOCK_VOLUMES_KEPT") == NULL)
+		json_object_set(earlier, "scaling", value_at(pod, "scaling"));
+	return rc == 0 ? app_deploy(r, earlier, "is rolled back") : rc;
+}
+
 int cmd_app_rollback(struct remote *r)
 {
 	if (r->cli->set.rollback_group)
@@ -522,6 +566,8 @@ int cmd_app_rollback(struct remote *r)
 		rc = undo_change(r, id);
 	else if (rc == 0)
 		rc = go_back(r, value_at(answer, "app"));
+	else if (rc == PK_ENOENT)
+		rc = roll_back_pod(r);
 	json_decref(answer);
 	return rc;
 }

@@ -136,13 +136,22 @@ static bool is_ours(const struct apply *a, const json_t *definition)
 	return value_is(definition, "labels." RELEASE_LABEL, a->release.group);
 }
 
+/* paddock volume undelete makes such an app, which belongs to no project. */
+static bool only_holds_volumes(const json_t *definition)
+{
+	return value_at(definition, "labels.PADDOCK_VOLUMES_KEPT") != NULL &&
+	       value_at(definition, "labels." RELEASE_LABEL) == NULL;
+}
+
 static int check_ownership(struct apply *a, const json_t *changes)
 {
 	const struct cli_settings *set = &a->remote->cli->set;
 	int rc = 0;
 
 	DOC_EACH (change, set->apply_force ? NULL : changes) {
-		if (value_at(change.at, "from") == NULL || is_ours(a, value_at(change.at, "from")))
+		const json_t *from = value_at(change.at, "from");
+
+		if (from == NULL || is_ours(a, from) || only_holds_volumes(from))
 			continue;
 		cli_note("%s was not made by paddock apply: add --force to make it a part of the "
 			 "project",

@@ -329,8 +329,12 @@ static const char *foreign_app(const struct deployment *d, const json_t *existin
 {
 	for (size_t i = 0; i < json_array_size(d->apps); i++) {
 		const char *id = value_str(json_array_get(d->apps, i), "id");
+		const json_t *app = installed_app(existing, id);
+		/* paddock volume undelete makes an app that only holds the volumes. */
+		bool is_undeleted = value_at(app, "labels.PADDOCK_VOLUMES_KEPT") != NULL &&
+				    json_object_size(value_at(app, "labels")) == 1;
 
-		if (installed_app(existing, id) != NULL &&
+		if (app != NULL && !is_undeleted &&
 		    installed_app(value_at(d->service, "apps"), id) == NULL)
 			return id;
 	}
