@@ -183,6 +183,8 @@ static void on_forgive(void *owner)
 
 const char *balancer_trouble(const struct balancer *b)
 {
+	if (haproxy_is_silent(b->haproxy))
+		return "HAProxy does not answer"; /* by these words the floating address moves */
 	return b->trouble.code != 0 ? b->trouble.text : NULL;
 }
 

@@ -13,10 +13,12 @@
 
 #include "base/file.h"
 #include "base/kernel.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/process.h"
 #include "base/startup.h"
 #include "discovery/lb/haproxy.h"
+#include "discovery/lb/watchdog_io.h"
 #include "net/proc.h"
 
 #define CONFIG_FILE      "haproxy.cfg"
@@ -43,6 +45,7 @@ struct haproxy {
 	STAILQ_HEAD(, retiring) retiring;
 	struct net_watch *end; /* of pidfd; NULL if there is none, or it cannot be watched */
 	struct net_timer *watch;
+	struct watchdog *watchdog; /* of the running HAProxy, or NULL */
 	bool hands_over;
 
 	/* These are set while a text is applied. */
@@ -148,10 +151,25 @@ static void on_end(void *owner, unsigned events)
 	net_timer_start(h->watch, WATCH_MS, WATCH_MS);
 }
 
+static void on_hung(void *owner)
+{
+	const struct haproxy *h = owner;
+
+	LOG_WARN("lb.haproxy_hangs", "action=kill");
+	pk_ignore(pk_pidfd_send_signal(h->pidfd, SIGKILL, NULL), "it may have ended");
+}
+
+bool haproxy_is_silent(const struct haproxy *h)
+{
+	return watchdog_is_silent(h->watchdog);
+}
+
 /* Makes `pidfd` that of the running HAProxy; -1: none runs. The former one is not closed. */
 static void set_running(struct haproxy *h, int pidfd)
 {
 	net_watch_free(h->end);
+	watchdog_free(h->watchdog);
+	h->watchdog = pidfd >= 0 ? watchdog_new(h->loop, h->folder, on_hung, h) : NULL;
 	h->pidfd = pidfd;
 	h->end = pidfd >= 0 ? net_watch_new(h->loop, pidfd, on_end, h, NULL) : NULL;
 	net_timer_start(h->watch, WATCH_MS, WATCH_MS);
@@ -393,6 +411,7 @@ void haproxy_close(struct haproxy *h)
 	}
 	while (!STAILQ_EMPTY(&h->retiring))
 		forget_oldest(h);
+	watchdog_free(h->watchdog);
 	net_timer_free(h->watch);
 	close(h->folder);
 	free(h);

@@ -48,5 +48,7 @@ void haproxy_apply(struct haproxy *h, struct pk_bytes text);
 uint64_t haproxy_newest(const struct haproxy *h);
 uint64_t haproxy_oldest(const struct haproxy *h);
 bool haproxy_has_run(const struct haproxy *h); /* started by us, or taken over */
+/* Returns whether HAProxy has stopped answering. If that lasts, it is killed, and `died` follows. */
+bool haproxy_is_silent(const struct haproxy *h);
 
 #endif

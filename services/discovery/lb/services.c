@@ -102,12 +102,53 @@ static bool is_healthy(const json_t *app, const json_t *task, bool was)
 	return passed >= value_count(app, "healthChecks") || was;
 }
 
+/* Returns owned: for each host that has reachable tasks, the id of an agent there. */
+static json_t *agents_by_host(const json_t *apps)
+{
+	json_t *agents = json_object();
+	const json_t *app, *task;
+	size_t a, i;
+
+	json_array_foreach (apps, a, app)
+		json_array_foreach (value_at(app, "tasks"), i, task)
+			if (value_count(task, "ports") > 0 &&
+			    !value_is(task, "state", "TASK_UNREACHABLE"))
+				json_object_set(agents, value_str(task, "host"),
+						value_at(task, "slaveId"));
+	return agents;
+}
+
+/* Returns whether another agent runs tasks at the task's host. That agent gives out its ports anew. */
+static bool has_new_agent(const json_t *agents, const json_t *task)
+{
+	const json_t *agent = json_object_get(agents, value_str(task, "host"));
+
+	return agent != NULL && !json_equal(agent, value_at(task, "slaveId"));
+}
+
+static void keep_unreachable(json_t *fit, const json_t *agents, const json_t *app,
+			     const json_t *before, bool has_others)
+{
+	const json_t *task;
+	size_t i;
+
+	json_array_foreach (value_at(app, "tasks"), i, task)
+		if (value_is(task, "state", "TASK_UNREACHABLE") &&
+		    json_object_get(before, value_str(task, "id")) != NULL &&
+		    (!has_others || value_count(task, "localVolumes") > 0) &&
+		    !service_is_suspended(app) && !has_new_agent(agents, task))
+			value_set_add(fit, value_str(task, "id"));
+}
+
 json_t *services_fit_tasks(const json_t *apps, const json_t *before)
 {
+	json_auto_t *agents = agents_by_host(apps);
 	json_t *fit = json_object(), *app, *item;
 	size_t a, i;
 
 	json_array_foreach (apps, a, app) {
+		size_t earlier = json_object_size(fit);
+
 		json_array_foreach (value_at(app, "tasks"), i, item) {
 			const char *id = value_text_or(item, "id", "");
 
@@ -120,6 +161,7 @@ json_t *services_fit_tasks(const json_t *apps, const json_t *before)
 		json_array_foreach (value_at(app, "readinessCheckResults"), i, item)
 			if (!value_flag(item, "ready"))
 				json_object_del(fit, value_text_or(item, "taskId", ""));
+		keep_unreachable(fit, agents, app, before, json_object_size(fit) > earlier);
 	}
 	return fit;
 }

@@ -4,6 +4,8 @@
  *
  * A task gets traffic while it runs, passes all health checks and is not listed as unready. A task
  * without results, as after the scheduler's fail-over, stays as it was in the list before.
+ * A task whose agent the master cannot reach often still works. It keeps its traffic if it has volumes,
+ * or if its app has no other task to serve.
  * Each task is judged and reached as its own version says (versions.h), so during an update an app has
  * services for each version, the newest first.
  * Apps with the same label HAPROXY_DEPLOYMENT_GROUP are one service under the older one's labels.

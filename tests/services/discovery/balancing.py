@@ -136,6 +136,34 @@ def lb_one_app_blocks_no_other() -> None:
 
 
 @scenario
+def lb_replaces_a_haproxy_that_hangs() -> None:
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster)
+        site.wait_servers(0)
+        with open(f"{site.folder}/haproxy.pid", encoding="ascii") as f:
+            os.kill(int(f.read()), signal.SIGSTOP)
+        wait_for("its health to fail", lambda: web.status_of(f"{site.lb.url}/health") == 503, step=0.3)
+        wait_for("its end", lambda: "lb.haproxy_died" in site.lb.log(), 90, 0.3)
+        site.lb.wait_ready()
+        expect("the new HAProxy's answer", site.get("nobody").status, 503)
+
+
+@scenario
+def lb_keeps_a_task_whose_agent_is_unreachable() -> None:
+    with Cluster(agents=0, master_flags={"agent_ping_timeout": "1secs", "max_agent_ping_timeouts": 3}) as cluster:
+        add_agent(cluster)
+        site = Site(cluster)
+        for name in ("db", "other"):
+            site.deploy({**app(f"/{name}", VHOST=name), "unreachableStrategy": "disabled"})
+        site.wait_servers(2)
+        cluster.agents[0].kill()
+        wait_for("the agent's loss", lambda: not site.marathon.tasks("/db"), step=0.3)
+        site.marathon.begin(app("/other", 0, VHOST="other"))
+        wait_for("the balancer to follow", lambda: site.get("other").status == 503, step=0.3)
+        expect("the unreachable task's answer", site.get("db").status, 200)
+
+
+@scenario
 def lb_killed_during_a_reload() -> None:
     """The balancer has started a new HAProxy, and dies before it has told the old one to stop."""
     with Cluster(agents=0) as cluster:

@@ -467,6 +467,32 @@ static void test_entries_are_what_is_served_and_what_the_caller_may_see(void **s
 	caller_unref(alice);
 }
 
+static bool is_served_after(struct site *s, json_t *task, const char *state)
+{
+	json_object_set_new(task, "state", json_string(state));
+	write_config(s);
+	return json_object_get(s->config.served, value_str(task, "id")) != NULL;
+}
+
+static void test_an_unreachable_task_keeps_its_traffic_while_nothing_can_replace_it(void **state)
+{
+	struct site *s = *state;
+	json_t *app = add_app(s, "/db", "1", 81, ""),
+	       *task = json_array_get(value_at(app, "tasks"), 0);
+
+	assert_false(is_served_after(s, task, "TASK_UNREACHABLE"));
+	assert_true(is_served_after(s, task, "TASK_RUNNING"));
+	assert_true(is_served_after(s, task, "TASK_UNREACHABLE"));
+	json_t *other = add_task(app, "1", 30000);
+	assert_false(is_served_after(s, task, "TASK_UNREACHABLE"));
+
+	json_object_set_new(task, "localVolumes", json_pack("[{}]"));
+	assert_true(is_served_after(s, task, "TASK_RUNNING"));
+	assert_true(is_served_after(s, task, "TASK_UNREACHABLE"));
+	json_object_set_new(other, "slaveId", json_string("a new agent at that host"));
+	assert_false(is_served_after(s, task, "TASK_UNREACHABLE"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -480,6 +506,7 @@ int main(void)
 		TEST(test_two_apps_do_not_share_a_catalogue_name),
 		TEST(test_no_frontend_has_the_name_of_a_backend),
 		TEST(test_labels_become_their_lines),
+		TEST(test_an_unreachable_task_keeps_its_traffic_while_nothing_can_replace_it),
 		TEST(test_wrong_labels_are_named),
 		TEST(test_entries_are_what_is_served_and_what_the_caller_may_see),
 		TEST(test_in_a_secure_cluster_the_backend_itself_asks_for_the_password),
