@@ -74,7 +74,10 @@ int task_find_running(struct remote *r, const char *word, json_t **task)
 	if (rc != 0)
 		return rc;
 	DOC_EACH (each, all) {
-		if (!value_is(each.at, "name", doc_text(first, "name")) ||
+		/* The instances of a numbered app have different names. */
+		bool is_of_app = strstr(doc_text(each.at, "id"), "._app.") != NULL;
+
+		if ((!is_of_app && !value_is(each.at, "name", doc_text(first, "name"))) ||
 		    strcmp(task_service(each.at).text, task_service(first).text) != 0)
 			return pk_err_set(
 				&r->err, PK_ENOENT,
