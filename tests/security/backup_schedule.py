@@ -246,13 +246,14 @@ def a_missing_full_or_damaged_repository() -> None:
         backups(c, "schedule", str(share), "--volumes=/", "--keep=last=9")
         fails(c, "is it mounted?", "run")
         expect("the mount point", os.listdir(share), [])
-        subprocess.run(["restic", "-qr", share, "init"], input=PASSPHRASE.encode(), check=True, capture_output=True)
+        subprocess.check_output(["restic", "-r", share, "init"], env={**c.env, "RESTIC_PASSWORD": PASSPHRASE.strip()})
         fails(c, "is not the repository of the earlier backups", "run")
         share.rename(disk.place / "foreign")
         away.rename(share)
 
         inside(c, "db", fill)
-        disk.fill()
+        disk.fill(leave_mib=1)  # Without that, the disk would stay full whatever is deleted.
+        subprocess.run(["cp", "/dev/zero", disk.place / "rest"], stderr=subprocess.DEVNULL)
         backups(c, "schedule", str(share), "--volumes=/", "--keep=last=1")
         c.paddock("backups", "run")
 
