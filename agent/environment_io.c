@@ -3,6 +3,9 @@
 
 #include "agent/server_impl.h"
 #include "api/units.h"
+#include "net/addr.h"
+#include "recipes/election.h"
+#include "trust/trust_io.h"
 
 struct environment {
 	struct pk_arena *memory;
@@ -56,6 +59,42 @@ static void describe_run(struct environment *e, const struct agent_server *s,
 		set(e, "MESOS_ALLOCATION_ROLE", allocation->role);
 }
 
+/* Like the agent's own client, tasks get the present control machines, with the port of the first server of --master. */
+static void add_servers(const struct agent_server *s, const char *given, struct pk_buf *out)
+{
+	const struct trust_cluster *cluster = trust_cluster(s->trust);
+	char *first = pk_strndup(given, strcspn(given, ",")), host[TRUST_NAME_BYTES];
+	uint16_t port;
+
+	if (cluster != NULL &&
+	    net_host_port_parse(first, TRUST_STORE_PORT, host, sizeof(host), &port, NULL) == 0) {
+		for (size_t i = 0; i < cluster->control_count; i++)
+			pk_buf_printf(out,
+				      strchr(cluster->controls[i], ':') != NULL ? "%s[%s]:%u"
+										: "%s%s:%u",
+				      i > 0 ? "," : "", cluster->controls[i], port);
+	}
+	if (out->len == 0)
+		pk_buf_add_str(out, given);
+	free(first);
+}
+
+/* With these, no definition needs an address that a migration would make wrong. The URL's login stays with the agent. */
+static void describe_store(struct environment *e, const struct agent_server *s)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	struct election_url url;
+
+	if (s->o.master == NULL || election_url_parse(&url, s->o.master, &PK_ERR_INIT) != 0)
+		return;
+	add_servers(s, url.servers, &text);
+	set(e, "PADDOCK_STORE_SERVERS", pk_buf_str(&text));
+	set(e, "PADDOCK_MASTER_URL",
+	    server_keep(e->memory, pk_asprintf("zk://%s%s", pk_buf_str(&text), url.path)));
+	pk_buf_release(&text);
+	election_url_release(&url);
+}
+
 const char *const *environment_make(struct agent_server *s, const struct agent_run *run,
 				    const char *sandbox, enum environment_kind kind,
 				    struct pk_arena *a)
@@ -69,6 +108,7 @@ const char *const *environment_make(struct agent_server *s, const struct agent_r
 	} else {
 		set(&e, "LIBPROCESS_IP", s->o.ip != NULL ? s->o.ip : s->ip);
 		set(&e, "LIBPROCESS_PORT", "0");
+		describe_store(&e, s);
 		for (size_t i = 0; i < s->environment.count; i++)
 			FIELD_ADD(a, &e, items, s->environment.items[i]);
 	}

@@ -1,0 +1,58 @@
+#!/bin/sh
+# Starts a job manager or a task manager. It starts Java directly, so that Flink's jars work without its scripts, and
+# divides the memory as those scripts would. All sizes are in MiB.
+set -eu
+: "${PADDOCK_STORE_SERVERS:?the agent on $HOST does not name the store: upgrade it, and give it --master=zk://}"
+missing() {
+	echo "$1 on $HOST: install it on every agent$2." >&2
+	exit 1
+}
+command -v java >/dev/null || missing "Java is not installed" ""
+ls "$FLINK_HOME"/lib/flink-dist*.jar >/dev/null 2>&1 || missing "Flink is not in $FLINK_HOME" ", or set the option flink.home"
+
+outside_heap=384 framework_heap=128 direct=128 network=64 managed=128
+mem=${MARATHON_APP_RESOURCE_MEM%.*}
+set -- high-availability.type=zookeeper high-availability.zookeeper.quorum="$PADDOCK_STORE_SERVERS" \
+	high-availability.zookeeper.path.root="$ZNODE" high-availability.zookeeper.client.session-timeout=15s \
+	high-availability.storageDir="$STORAGE/ha" execution.checkpointing.dir="$STORAGE/checkpoints" \
+	restart-strategy.type=exponential-delay
+if [ "$DAEMON" = jobmanager ]; then
+	class=org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint
+	heap=$((mem - outside_heap - direct))
+	set -- "$@" jobmanager.rpc.address="$HOST" jobmanager.bind-host="$HOST" rest.address="$HOST" \
+		rest.bind-address="$HOST" rest.port="$PORT_REST" high-availability.jobmanager.port="$PORT_RPC" \
+		blob.server.port="$PORT_BLOB"
+else
+	class=org.apache.flink.runtime.taskexecutor.TaskManagerRunner
+	heap=$((mem - outside_heap - direct - network - managed))
+	slots=${MARATHON_APP_RESOURCE_CPUS%.*}
+	set -- "$@" taskmanager.host="$HOST" taskmanager.bind-host="$HOST" taskmanager.rpc.port="$PORT_RPC" \
+		taskmanager.data.port="$PORT_DATA" taskmanager.cpu.cores="$MARATHON_APP_RESOURCE_CPUS" \
+		taskmanager.numberOfTaskSlots=$((slots > 0 ? slots : 1))
+	for size in framework.heap.size=$framework_heap framework.off-heap.size=$direct task.off-heap.size=0 \
+		task.heap.size=$((heap - framework_heap)) managed.size=$managed network.min=$network network.max=$network \
+		jvm-metaspace.size=$((outside_heap / 2)) jvm-overhead.min=$((outside_heap / 2)) \
+		jvm-overhead.max=$((outside_heap / 2)); do
+		set -- "$@" "taskmanager.memory.${size}m"
+	done
+fi
+
+# The user's settings come last, and win.
+printf '%s\n' "$@" "$FLINK_SETTINGS" | sed '/^$/d; s/ *[=:] */: /' |
+	awk -F ': ' '{ line[$1] = $0 } END { for (key in line) print line[key] }' >flink-conf.yaml
+cat >log4j2.properties <<'END'
+rootLogger.level = INFO
+rootLogger.appenderRef.console.ref = console
+appender.console.type = Console
+appender.console.name = console
+appender.console.layout.type = PatternLayout
+appender.console.layout.pattern = %d %-5p %c{1} %m%n
+END
+mkdir -p tmp
+set --
+for package in java.lang java.io java.net java.nio java.text java.time java.util java.util.concurrent \
+	java.util.concurrent.atomic sun.nio.ch; do
+	set -- "$@" "--add-opens=java.base/$package=ALL-UNNAMED"
+done
+FLINK_PLUGINS_DIR=$FLINK_HOME/plugins exec java -Xmx${heap}m -XX:MaxDirectMemorySize=$((direct + network))m "$@" \
+	-Djava.io.tmpdir="$PWD/tmp" -Dlog4j.configurationFile=log4j2.properties -cp "$FLINK_HOME/lib/*" $class --configDir .
