@@ -1,7 +1,7 @@
 /*
  * Installing and updating. Each first finds its package and options, and then both take the same steps:
  *
- *     check the framework's name -> try the apps as a dry run -> make secrets -> deploy -> drop old apps
+ *     check the framework's name -> try the apps as a dry run -> make secrets and the znode -> deploy -> drop old apps
  */
 #include "packages/steps_io.h"
 
@@ -13,6 +13,7 @@
 #include "packages/installed.h"
 #include "packages/leftovers.h"
 #include "packages/released.h"
+#include "packages/store_login_io.h"
 #include "secrets/generated_io.h"
 
 #define APPS_TARGET    "/v2/apps?partialUpdate=false"
@@ -27,6 +28,7 @@ struct deployment {
 	json_t *earlier; /* the options to which a rollback returns */
 	json_t *before;  /* the side of the difference that an update starts from */
 	json_t *result;  /* the answer, as far as it is known */
+	struct store_login *login;
 	size_t secrets_made, apps_checked;
 };
 
@@ -43,6 +45,7 @@ static void deployment_free(void *work)
 	json_decref(d->earlier);
 	json_decref(d->before);
 	json_decref(d->result);
+	store_login_free(d->login);
 	free(d);
 }
 
@@ -122,6 +125,60 @@ static void on_deployed(struct operation *op)
 	drop_old_apps(op);
 }
 
+static void deploy_apps(struct operation *op)
+{
+	struct deployment *d = op->work;
+	bool force = value_flag(op->body, "force") || value_flag(op->body, "rollback") ||
+		     value_flag(d->service, "kept");
+
+	operation_ask_scheduler(op, "PUT", force ? APPS_TARGET "&force=true" : APPS_TARGET, d->apps,
+				on_deployed);
+}
+
+static void on_login_provided(struct operation *op)
+{
+	struct deployment *d = op->work;
+
+	if (op->result.code == PK_EEXIST || op->result.code == PK_EINVAL) {
+		operation_fail(op, 409, "RequestRefused", "%s", op->result.text);
+	} else if (op->result.code != 0) {
+		operation_fail_store(op, &op->result);
+	} else {
+		if (store_login_is_open(d->login))
+			operation_warn(op,
+				       "the znode of %s stays open to all clients, for its present "
+				       "tasks; the next update of the service closes it",
+				       id_of(d));
+		deploy_apps(op);
+	}
+}
+
+static enum store_login_mode login_mode(const struct deployment *d)
+{
+	const char *login = value_str(d->rendering.extras, "loginSecret"), *alias;
+	json_t *app, *secret;
+	size_t i;
+
+	json_array_foreach (value_at(d->service, "apps"), i, app) {
+		json_object_foreach (value_at(app, "secrets"), alias, secret)
+			if (value_is(secret, "source", login))
+				return STORE_LOGIN_CLOSE;
+	}
+	return d->service != NULL ? STORE_LOGIN_ADOPT : STORE_LOGIN_CHECK;
+}
+
+static void provide_login(struct operation *op)
+{
+	struct deployment *d = op->work;
+
+	if (value_flag(d->rendering.extras, "storeLogin"))
+		d->login = store_login_provide(op->all, id_of(d), login_mode(d),
+					       operation_on_stored,
+					       operation_await_store(op, on_login_provided));
+	else
+		deploy_apps(op);
+}
+
 static int generate(const json_t *wanted, const char *id, struct pk_buf *value, struct pk_err *err)
 {
 	uint8_t random[PASSWORD_BYTES];
@@ -133,6 +190,8 @@ static int generate(const json_t *wanted, const char *id, struct pk_buf *value, 
 			value, err);
 	if (pk_random_secret(random, sizeof(random), err) != 0)
 		return err->code;
+	if (value_text(wanted, "user") != NULL)
+		pk_buf_printf(value, "%s:", value_text(wanted, "user"));
 	pk_buf_add_str(value, pk_hex_text(pk_bytes(random, sizeof(random)), hex));
 	return 0;
 }
@@ -153,14 +212,11 @@ static void make_secrets(struct operation *op)
 	struct deployment *d = op->work;
 	const json_t *wanted = json_array_get(value_at(d->rendering.extras, "secrets"),
 					      d->secrets_made++);
-	bool force = value_flag(op->body, "force") || value_flag(op->body, "rollback") ||
-		     value_flag(d->service, "kept");
 	struct pk_err err = PK_ERR_INIT;
 	struct pk_buf value = PK_BUF_INIT;
 
 	if (wanted == NULL)
-		operation_ask_scheduler(op, "PUT", force ? APPS_TARGET "&force=true" : APPS_TARGET,
-					d->apps, on_deployed);
+		provide_login(op);
 	else if (secrets_has(op->all->cfg.secrets, value_str(wanted, "name")))
 		operation_later(op, 0, make_secrets);
 	else if (generate(wanted, id_of(d), &value, &err) != 0 ||

@@ -29,6 +29,7 @@ struct packages {
 	json_t *cluster; /* for templates, as in universe/render.h */
 	struct catalog *catalog;
 	struct table *uninstalls; /* the records of packages/leftovers.h, by id */
+	struct store_logins *logins;
 	struct router router, service_router;
 	LIST_HEAD(, operation) operations;
 	size_t operation_count;

@@ -3,6 +3,7 @@
 
 #include "api/request_limits_io.h"
 #include "packages/steps_io.h"
+#include "packages/store_login_io.h"
 #include "recipes/election.h"
 
 /* clang-format off */
@@ -92,6 +93,7 @@ struct packages *packages_open(struct net_loop *l, const struct packages_config 
 	p->catalog = catalog_open(l, cfg->documents, cfg->secure, operations_wake, p);
 	p->uninstalls = documents_table(
 		cfg->documents, &(struct table_config){ .name = "uninstalls", .transient = true });
+	p->logins = store_logins_open(p);
 	open_router(p, &p->router,
 		    (struct route_table){ package_routes, PK_COUNT(package_routes) });
 	open_router(p, &p->service_router,
@@ -107,6 +109,7 @@ void packages_close(struct packages *p)
 		next = LIST_NEXT(op, next);
 		operation_free(op);
 	}
+	store_logins_close(p->logins);
 	catalog_close(p->catalog);
 	router_release(&p->router);
 	router_release(&p->service_router);

@@ -12,6 +12,7 @@
 #include "packages/leftovers.h"
 #include "packages/znodes_io.h"
 #include "secrets/generated_io.h"
+#include "trust/service_login.h"
 
 #define POLL_MS 250
 #define WAIT_MS 240000 /* for one service's tasks to end and its reservations to go */
@@ -196,6 +197,23 @@ static void on_znodes_removed(struct operation *op)
 	remove_secrets(op);
 }
 
+static void remove_login(struct operation *op)
+{
+	struct uninstall *u = op->work;
+
+	if (op->result.code != 0) {
+		on_znodes_removed(op);
+		return;
+	}
+	char *znode = render_znode(id_of(u)), *path = pk_asprintf(SERVICE_LOGINS "%s", znode);
+
+	znode_removal_free(u->removal);
+	u->removal = znodes_remove(op->all->loop, op->all->cfg.documents, path, operation_on_stored,
+				   operation_await_store(op, on_znodes_removed));
+	free(znode);
+	free(path);
+}
+
 /* The gateway removes znodes with its own rights. The path therefore comes from the id, never from a label. */
 static void remove_znodes(struct operation *op)
 {
@@ -209,7 +227,7 @@ static void remove_znodes(struct operation *op)
 	char *path = render_znode(id_of(u));
 
 	u->removal = znodes_remove(op->all->loop, op->all->cfg.documents, path, operation_on_stored,
-				   operation_await_store(op, on_znodes_removed));
+				   operation_await_store(op, remove_login));
 	free(path);
 }
 

@@ -19,6 +19,30 @@ json_t *secrets_generated_for(struct secrets *s, const char *service)
 	return names;
 }
 
+json_t *secrets_services_with(struct secrets *s, const char *suffix)
+{
+	json_t *ids = json_array();
+
+	for (const struct document *d = table_first(s->table); d != NULL; d = table_next(d)) {
+		const char *id = strstr(d->key, suffix) != NULL ? value_str(d->value, "service")
+								: "";
+
+		if (*id == '/' && strncmp(d->key, id + 1, strlen(id + 1)) == 0 &&
+		    strcmp(d->key + strlen(id + 1), suffix) == 0)
+			json_array_append_new(ids, json_string(id));
+	}
+	return ids;
+}
+
+bool secrets_read_generated(const struct secrets *s, const char *name, const char *service,
+			    struct pk_buf *value)
+{
+	const struct document *d = table_get(s->table, name);
+
+	return d != NULL && value_is(d->value, "service", service) &&
+	       pk_base64_decode(pk_bytes_str(value_str(d->value, "data")), value, NULL) == 0;
+}
+
 static int admit(const struct request *q, enum right right, const char *name, struct pk_err *err)
 {
 	bool creates = right == RIGHT_SECRET_CREATE, allowed = secret_may(q->caller, right, name);

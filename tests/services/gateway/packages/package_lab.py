@@ -23,7 +23,7 @@ class Lab(SecureCluster):
         self.set_flags("gateway.1", [f"--leader_wait={SECONDS}s"])
 
     def run(self, *args: str, stdin: str = "") -> subprocess.CompletedProcess[str]:
-        patience = [] if args[0] in ("up", "down") or "lint" in args[:2] else [f"--timeout={SECONDS}s"]
+        patience = [] if args[0] in ("up", "down", "exec") or "lint" in args[:2] else [f"--timeout={SECONDS}s"]
         return super().run(*patience, *args, stdin=stdin)
 
     def deploy(self, app: web.Json) -> list[web.Json]:

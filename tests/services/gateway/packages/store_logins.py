@@ -1,0 +1,81 @@
+"""make store-logins-check: a package's own znode and login, in a secure cluster."""
+import contextlib
+import sys
+from pathlib import Path
+from typing import Iterator, Optional
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoAuthError
+
+from lab.basics import wait_for
+from lab.scenarios import expect, run, scenario
+from package_lab import Lab, says, write_package
+
+APP = '"id": "/user", "cmd": "sleep {{seconds}}", "cpus": 0.1, "mem": 32'
+LOGIN = ('"env": {"L": {"secret": "s"}}, "secrets": {"s": {"source": "{{paddock.storeLogin}}"}}, '
+         '"paddock": {"storeLogin": true}')
+
+
+@contextlib.contextmanager
+def client(c: Lab, login: Optional[str] = None) -> Iterator[KazooClient]:
+    zk = KazooClient(c.zk(), auth_data=[("digest", login)] if login else None)
+    zk.start(60)
+    try:
+        yield zk
+    finally:
+        zk.stop()
+        zk.close()
+
+
+def may_write(c: Lab, name: str, login: Optional[str] = None) -> bool:
+    """The znode that it writes has an open ACL of its own."""
+    with client(c, login) as zk, contextlib.suppress(NoAuthError):
+        if login:
+            zk.ensure_path(f"/dcos-service-shop__{name}/config")
+        return bool(zk.set(f"/dcos-service-shop__{name}/config", b"changed"))
+    return False
+
+
+def is_admitted(c: Lab, login: str) -> bool:
+    return c.run("zk", "ls", "/", "--server", c.zk(), "--auth", f"digest:{login}").returncode == 0
+
+
+@scenario
+def a_service_owns_its_znode() -> None:
+    c = Lab(secure=True)
+    with c:
+        repository = Path(c.folder, "repository")
+        for revision, template in enumerate(("{%s}" % APP, "{%s, %s}" % (APP, LOGIN))):
+            write_package(repository, "user", revision, template, {"seconds": {"type": "integer", "default": 600}})
+        c.package("repo", "add", "tests", str(repository))
+        with client(c) as zk:
+            zk.ensure_path("/dcos-service-shop__old/config")
+        says("the refusal", c.refusal("install", "user", "--app-id=shop/old"), "is somebody else's")
+
+        c.package("install", "user", "--app-id=shop/new")
+        login, servers = c.paddock("exec", "/shop/new", "--", "sh", "-c", "echo $L $PADDOCK_STORE_SERVERS").split()
+        expect("the store's servers", servers, c.zk())
+        expect("the service and a stranger may write", (may_write(c, "new", login), may_write(c, "new")), (True, False))
+
+        c.package("install", "user", "--app-id=shop/old", "--package-version=1.0")
+        says("the update", repr(c.run("package", "update", "shop/old", "--package-version=1.1")), "stays open")
+        expect("tasks without the login may write", may_write(c, "old"), True)
+        c.package("update", "shop/old", "--set=seconds=700")
+        expect("a stranger and another service may write", may_write(c, "old") or may_write(c, "old", login), False)
+
+        # A restored cluster has only the secret.
+        for path in ("/paddock/store-logins", "/dcos-service-shop__new"):
+            c.paddock("zk", "rm", "-r", path)
+        c.kill("gateway.1")
+        c.kill("server.1")
+        with open(Path(c.dir, "server.1/zoo.cfg"), "a", encoding="utf-8") as settings:
+            settings.write("paddock.knownClientsOnly=true\n")
+        c.up()
+        wait_for("the login to be known", lambda: is_admitted(c, login), 120, 1)
+        expect("the service may write", may_write(c, "new", login), True)
+        expect("another password is admitted", is_admitted(c, login + "x"), False)
+        c.package("uninstall", "shop/new")
+        expect("the login is admitted after the uninstall", is_admitted(c, login), False)
+
+
+sys.exit(run("store logins"))
