@@ -13,6 +13,7 @@
 #define PORT_ENTRANCE   "the service port "
 #define ID_ENTRANCE     "the deployment group "
 #define ADDRESS_VIP     "the VIP address "
+#define NAMED_VIP       "the VIP "
 #define DNS_ENTRANCE    "the DNS name "
 #define TASK_PORT_MIN   31000 /* an agent's default range */
 #define TASK_PORT_MAX   32000
@@ -57,7 +58,7 @@ static void add_host(json_t *all, const char *framework, const char *written, co
 	char *domain = strcasestr(host, own);
 	if (domain != NULL) {
 		*domain = '\0';
-		add(all, "the VIP ", host, how);
+		add(all, NAMED_VIP, host, how);
 		add_dns_name(all, host, how);
 	}
 	free(own);
@@ -179,7 +180,7 @@ static void add_vips(json_t *all, const char *framework, const json_t *labels)
 			if (*c != '/')
 				pk_buf_add_u8(&name, (uint8_t)*c);
 		bool is_address = strspn(pk_buf_str(&name), "0123456789.") == name.len;
-		add(all, is_address ? ADDRESS_VIP : "the VIP ", pk_buf_str(&name), colon);
+		add(all, is_address ? ADDRESS_VIP : NAMED_VIP, pk_buf_str(&name), colon);
 		add_vip_address(all, framework, text);
 		pk_buf_release(&name);
 	}
@@ -399,6 +400,46 @@ static bool is_in_other_group(struct marathon *m, const struct caller *caller, c
 	return is_others;
 }
 
+/*
+ * Returns whether the VIP is named after the top-level group of `id`: /shop/db and db-shop are, for /shop. A name loses
+ * its slashes, so /shop/pingdb is not if there is a group /shopping.
+ */
+static bool is_own_vip(struct marathon *m, const struct caller *caller, const char *id,
+		       const char *name)
+{
+	size_t len = strlen(name), own = strcspn(id + 1, "/");
+
+	if (len > own && strchr("-.", name[len - own - 1]) != NULL &&
+	    strncmp(name + len - own, id + 1, own) == 0)
+		return !is_in_other_group(m, caller, id, name);
+	bool is_own = strncmp(name, id + 1, own) == 0 && !is_in_other_group(m, caller, id, name);
+
+	for (size_t longer = own + 1; is_own && longer <= len; longer++) {
+		char *group = pk_asprintf("/%.*s", (int)longer, name);
+
+		is_own = service_below(m, group, NULL) == NULL ||
+			 caller_may(caller, RIGHT_SERVICE_CREATE, group);
+		free(group);
+	}
+	return is_own;
+}
+
+static bool check_vip_name(struct marathon *m, const struct caller *caller, const char *id,
+			   const char *entrance, struct rest_reply *reply)
+{
+	const char *name = after_kind(entrance, NAMED_VIP);
+	int own = (int)strcspn(id + 1, "/");
+
+	if (name == NULL || !m->options->strict_vip_names ||
+	    caller_may(caller, RIGHT_SERVICE_CREATE, "/") || is_own_vip(m, caller, id, name))
+		return true;
+	rest_error(reply, 403,
+		   "%s cannot have %.200s, which is not named after its own group alone: "
+		   "write /%.*s/NAME or NAME-%.*s, or ask an admin.",
+		   id, entrance, own, id + 1, own, id + 1);
+	return false;
+}
+
 static bool check_groups(struct marathon *m, const struct caller *caller, const json_t *wanted,
 			 struct rest_reply *reply)
 {
@@ -410,6 +451,8 @@ static bool check_groups(struct marathon *m, const struct caller *caller, const 
 
 		if (name != NULL && is_in_other_group(m, caller, json_string_value(id), name))
 			return refuse_taken(reply, json_string_value(id), entrance);
+		if (!check_vip_name(m, caller, json_string_value(id), entrance, reply))
+			return false;
 	}
 	return true;
 }

@@ -1,0 +1,46 @@
+/* With --strict_vip_names, a VIP's name belongs to a group before any of its apps asks for it. */
+#include "tests/mesosproto/framework/story.h"
+
+#include "tests/services/marathon/core.h"
+
+static void ask(struct world *w, const char *id, const char *vip, int status)
+{
+	char *line = pk_asprintf(
+		"PUT /v2/apps%s?force=true {\"cmd\": \"v%d\", \"instances\": 0, "
+		"\"portDefinitions\": [{\"labels\": {\"VIP_0\": \"%s:5432\"}}]} -> %d",
+		id, status, vip, status);
+
+	story_expect(w, line);
+	free(line);
+}
+
+static void test_a_group_takes_only_its_own_names_and_keeps_those_that_it_had(void **state)
+{
+	static const char *const foreign[] = { "/shop/db", "/ShopDb",   "/s/hop/db",
+					       "/db-shop", "/blogs/db", "/blog/db-blogs" };
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	ask(&w, "/blogs/web", "/web", 201);
+	story_expect(&w, "as bob operator:/blog");
+	ask(&w, "/blog/old", "/cache", 201);
+	((struct core *)w.core)->options.strict_vip_names = true;
+	ask(&w, "/blog/old", "/cache", 200);
+	for (size_t k = 0; k < PK_COUNT(foreign); k++)
+		ask(&w, "/blog/db", foreign[k], 403);
+	ask(&w, "/blog/db", "/blog/db", 201);
+	ask(&w, "/blog/search", "/search-blog", 201);
+	story_expect(&w, "as alice operator:/shop");
+	ask(&w, "/shop/db", "/shop/db", 201);
+	world_release(&w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_group_takes_only_its_own_names_and_keeps_those_that_it_had),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
