@@ -16,3 +16,13 @@ bench-fleet: $(O)/tests/reference/fleet
 reference-scale: $(O)/tests/reference/fleet
 $(O)/tests/reference/fleet: $(wildcard tests/reference/fleet/*)
 	@cd tests/reference/fleet && go build -buildvcs=false -o $(abspath $@)
+
+## make reference-pairs  every workload through every operation, after make deb; WORKLOADS=app,redis OPERATIONS=scale,move
+## make reference-pairs-short pairs-check  a few of those pairs on two machines; the tables and the rule without a cluster
+.PHONY: reference-pairs reference-pairs-short pairs-check
+reference-pairs:
+	@$(PROVE) tests/reference/pairs/run.py
+reference-pairs-short:
+	@$(PROVE) tests/reference/pairs/run.py short
+pairs-check:
+	@$(PROVE) tests/reference/pairs/tables.py

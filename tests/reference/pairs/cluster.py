@@ -1,0 +1,115 @@
+"""The reference cluster's machines, registry and team, with the grid's workloads in place of its own apps."""
+import contextlib
+import json
+import os
+import ssl
+import time
+from pathlib import Path
+from typing import Any, Callable, Iterator, Optional, TypeVar
+
+from lab import reference_apps as apps
+from lab import web
+from lab.machines import PATIENCE_SECONDS, Machine, new_site
+from lab.migration import ADMIN_DIRECTORY
+from lab.reference import Preparation, ReferenceCluster
+from lab.scenarios import Broken
+
+T = TypeVar("T")
+TEAM = "shop"
+REFUSALS = (1, 4)  # exit statuses; 2 is a wrong command line, and 3 a cluster that does not answer
+
+
+class Refused(Broken):
+    """A command has ended by itself with a failure. `said` is its output."""
+
+    def __init__(self, line: str, said: str) -> None:
+        super().__init__(f"{line}:\n{said}")
+        self.said = said
+
+
+@contextlib.contextmanager
+def required() -> Iterator[None]:
+    """Encloses commands that must succeed even in a pair that expects a refusal."""
+    try:
+        yield
+    except Refused as refusal:
+        raise Broken(str(refusal)) from refusal
+
+
+def trace(text: str) -> None:
+    if os.environ.get("VERBOSE"):
+        print(f"{time.strftime('%T')} {text}\n", end="", flush=True)
+
+
+class Cluster(ReferenceCluster):
+    def _deploy(self) -> None:
+        user = apps.TEAMS[TEAM]
+        self.paddock(f"user add {user} --role operator:/{TEAM} --password-file -", stdin=apps.password_of(user))
+
+    def _start_clients(self) -> None:
+        """Starts none, because each workload has its own client."""
+
+    @property
+    def home(self) -> Machine:
+        """Returns the control machine on which commands run."""
+        for machine in self.controls:
+            if machine.init_pid:
+                return machine
+        raise Broken("no control machine runs")
+
+    def do(self, words: str, team: str = TEAM, stdin: str = "") -> str:
+        """Runs a command that the grid judges. A command that hangs or crashes raises Broken, and never Refused."""
+        done = self.home.attempt(f"timeout {2 * PATIENCE_SECONDS - 5} {self.command(words, team, stdin)}")
+        trace(f"paddock {words}: status {done.returncode}\n{done.stdout.rstrip()}".rstrip())
+        if done.returncode in REFUSALS:
+            raise Refused(f"paddock {words}", done.stdout)
+        if done.returncode != 0:
+            raise Broken(f"paddock {words}: status {done.returncode}:\n{done.stdout}")
+        return done.stdout
+
+    def administer(self, words: str) -> str:
+        return self.do(words, team="")
+
+    def listing(self, words: str) -> Any:
+        said = self.home.attempt(self.command(f"{words} --json 2>/dev/null")).stdout
+        if not said:
+            raise Broken(f"paddock {words} has printed nothing")
+        return json.loads(said)
+
+    def scheduler(self, path: str) -> Any:
+        """Reads a route below /v2. It shows the administrator's certificate, which costs less than a password."""
+        machine = self.home
+        keys = machine.root / ADMIN_DIRECTORY.lstrip("/")
+        tls = ssl.create_default_context(cafile=keys / "ca.pem")
+        tls.load_cert_chain(keys / "identity.pem")
+        answer = web.request("GET", f"https://{machine.ip}:9443/marathon/v2{path}", seconds=20, tls=tls)
+        if answer.status != 200:
+            raise Broken(f"GET /v2{path}: {answer.status} {answer.text[:200]}")
+        return answer.json()
+
+    def answer_of(self, question: Callable[[], T]) -> T:
+        """Repeats the question until it raises nothing."""
+        answers: list[T] = []
+        self.eventually(lambda: answers.append(question()))
+        return answers[0]
+
+    def wait_healthy(self) -> None:
+        self.home.wait_says("paddock cluster list | grep -c ' healthy$'", f"^{len(self.machines)}\n")
+        trace("all machines are healthy")
+
+    def destroy(self, machine: Machine) -> None:
+        """Cuts the machine's power for good. The other machines are not told."""
+        self.controls = [other for other in self.controls if other is not machine]
+        self.workers = [other for other in self.workers if other is not machine]
+        machine.power_off()
+        machine.remove_disk()
+
+
+@contextlib.contextmanager
+def new_cluster(controls: int, workers: int, package: Optional[Path], prepare: Preparation) -> Iterator[Cluster]:
+    with new_site() as site, contextlib.ExitStack() as cleanup:
+        site.package = package or site.package
+        cluster = Cluster(site, cleanup, prepare)
+        cluster.set_up(controls, workers)
+        yield cluster
+        site.expect_exit("paddock")  # Each column has judged its own exits.

@@ -1,0 +1,325 @@
+"""The columns of the grid. Each does what the manual says, and checks that its commands have had their effect."""
+import contextlib
+import shutil
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Callable, Iterator
+
+from cluster import Refused, required
+from lab.machines import Machine
+from lab.migration import Workstation, found_cluster
+from lab.scenarios import Broken, expect
+from lab.web import Json
+from rule import Operation, Trial
+from workload import BACKUPS, REPOSITORY, Workload
+from workloads import WORKLOADS
+
+
+# ---- operations on one workload ----
+
+def for_each(step: Callable[[Workload], object]) -> Callable[[Trial], None]:
+    return lambda trial: trial.each(step)
+
+
+@contextlib.contextmanager
+def replacing_tasks(w: Workload) -> Iterator[None]:
+    before = w.tasks()
+    yield
+    w.cluster.eventually(lambda: expect("tasks that were not replaced", before.keys() & w.tasks(), set()))
+
+
+def restart(w: Workload) -> None:
+    with replacing_tasks(w):
+        w.restart()
+
+
+def update(w: Workload) -> None:
+    before = w.definitions()
+    w.release += 1
+    with replacing_tasks(w):
+        w.deploy()
+    expect("the definitions have changed", w.definitions() != before, True)
+
+
+def roll_back(w: Workload) -> None:
+    before = w.definitions()
+    update(w)
+    with replacing_tasks(w):
+        w.roll_back()
+    w.release -= 1
+    expect("the definitions", w.definitions(), before)
+
+
+def scale(w: Workload) -> None:
+    """The restarts give an instance the chance to take the volume of the one that has gone."""
+    count, volumes = len(w.tasks()), {volume["id"] for volume in w.volumes()}
+    with contextlib.nullcontext() if w.is_replicated else w.exclusively():  # A second database is another database.
+        for extra in (1, 0):
+            w.scale(extra)
+            w.cluster.eventually(lambda: expect("the number of tasks", len(w.tasks()), count + extra))
+    for _ in range(1 if w.is_replicated else 3):
+        restart(w)
+        w.check_serves()
+    for added in {volume["id"] for volume in w.volumes()} - volumes:
+        w.cluster.do(f"volume rm '{added}'")
+
+
+def resize(w: Workload) -> None:
+    tasks, sizes = w.tasks(), {app: fields.get("mem", 0) for app, fields in w.definitions().items()}
+    for change, total in ((16, 16), (-16, 0)):
+        w.resize(change)
+        expect("the added memory", {fields["mem"] - sizes[app] for app, fields in w.definitions().items()}, {total})
+    expect("the tasks", w.tasks(), tasks)
+
+
+def hosts(w: Workload, owner: str = "") -> set[str]:
+    return {volume["host"] for volume in w.volumes() if owner in ("", volume["owner"])}
+
+
+def move_volume(w: Workload, volume: Json, target: Machine) -> None:
+    w.cluster.do(f"volume move '{volume['id']}' --to {target.ip}")
+    expect(f"{target.name} has the volume", target.name in hosts(w, volume["owner"]), True)
+    w.cluster.eventually(lambda: expect("the original is listed", volume["id"] in str(w.volumes()), False))
+
+
+def move(w: Workload) -> None:
+    for owner, volume in {volume["owner"]: volume for volume in w.volumes()}.items():
+        move_volume(w, volume, next(machine for machine in w.cluster.machines if machine.name not in hosts(w, owner)))
+
+
+def gather(w: Workload, machines: list[Machine]) -> None:
+    """Moves the volumes to these machines, so that no pair depends on where the scheduler has put them. A machine
+    gets only one volume of a replicated app."""
+    for volume in w.volumes():
+        free = [m for m in machines if not (w.is_replicated and m.name in hosts(w, volume["owner"]))]
+        if free and volume["host"] not in [machine.name for machine in machines]:
+            with required():
+                move_volume(w, volume, free[w.serial % len(free)])
+
+
+def undelete(w: Workload) -> None:
+    def deleted() -> set[str]:
+        return {volume["id"] for volume in w.cluster.listing("volume list --deleted")}
+
+    volumes = [volume["id"] for volume in w.volumes()]
+    w.remove()
+    w.cluster.eventually(lambda: expect("volumes that are not listed as deleted", set(volumes) - deleted(), set()))
+    for volume in volumes:
+        w.cluster.do(f"volume undelete '{volume}'")
+    w.install()
+
+
+# ---- backups ----
+
+def back_up(trial: Trial) -> dict[Workload, set[int]]:
+    """Has a control machine make a scheduled backup. Returns the records that the backup must have."""
+    c, saved = trial.cluster, {w: set(w.acknowledged) for w in trial.remaining()}
+    c.home.run(f"mkdir -p {REPOSITORY}")
+    c.administer(f"backups schedule {BACKUPS} --znodes " + " ".join(f"--volumes {w.group}" for w in saved if hosts(w)))
+    with ThreadPoolExecutor(1) as thread:
+        backup = thread.submit(c.administer, "backups run")
+        while not backup.done():  # The unit's timer would wait for up to two minutes.
+            c.home.run("sleep 1; systemctl start paddock-node-backups.service")
+        backup.result()
+    c.eventually(lambda: c.administer("backups unschedule"))
+    trial.each(Workload.check_serves)
+    return saved
+
+
+def restore_one(trial: Trial) -> None:
+    def restore(w: Workload) -> None:
+        with w.exclusively():
+            later = w.cluster.answer_of(w.write_next)
+            w.restore()
+            if w.volumes():
+                expect("a record from after the backup is gone", later in w.cluster.answer_of(w.lost_records), True)
+            w.acknowledged = saved[w]
+
+    saved = back_up(trial)
+    trial.each(restore)
+
+
+def restore_all(trial: Trial) -> None:
+    """A restore overwrites no volume, so only znodes may go back to the backup."""
+    saved = back_up(trial)
+    trial.cluster.administer(f"backups restore {BACKUPS} --replace")
+    for w in trial.remaining():
+        if not w.volumes():
+            with w.exclusively():
+                w.acknowledged = saved[w]
+
+
+def restore_on_new_machines(trial: Trial) -> None:
+    c, saved = trial.cluster, back_up(trial)
+    old, controls = c.machines, len(c.controls)
+    new = [c.new_machine() for _ in old]
+    shutil.copytree(c.home.root / REPOSITORY[1:], new[0].root / REPOSITORY[1:])
+    with contextlib.ExitStack() as pauses:
+        for w in trial.remaining():
+            pauses.enter_context(w.exclusively())
+            w.acknowledged = saved[w]
+        for machine in old:
+            c.destroy(machine)
+        found_cluster(new, workers=len(new) - controls)
+        c.controls, c.workers = new[:controls], new[controls:]
+    c.administer(f"backups restore {BACKUPS}")
+    trial.each(lambda w: w.trust_new_authority())
+
+
+# ---- machines ----
+
+def reboot(trial: Trial) -> None:
+    for machine in trial.cluster.machines:
+        machine.reboot()
+        trial.cluster.wait_healthy()
+        trial.each(Workload.check_serves)
+
+
+def empty(trial: Trial, machine: Machine) -> None:
+    trial.cluster.administer(f"drain --move-volumes {machine.ip}")
+    trial.each(lambda w: expect(f"its tasks on {machine.name}",
+                                [task for task, (host, _) in w.tasks().items() if host == machine.ip], []))
+
+
+def drain(trial: Trial) -> None:
+    worker = trial.cluster.workers[0]
+    trial.each(lambda w: gather(w, [worker]))
+    empty(trial, worker)
+    trial.cluster.administer(f"drain --undo {worker.ip}")
+
+
+def replace_dead_worker(trial: Trial) -> None:
+    c, worker = trial.cluster, trial.cluster.workers[0]
+    trial.each(lambda w: gather(w, [worker]))
+    only_copies = [w for w in trial.remaining() if hosts(w) == {worker.name}]
+    c.destroy(worker)
+    for w in only_copies:
+        with w.exclusively():
+            w.acknowledged.clear()
+    c.administer(f"cluster remove {worker.name} --yes")
+    c.add("worker")
+
+
+def rotate_keys(trial: Trial) -> None:
+    trial.cluster.administer("security rotate all --drop-clients")
+    trial.each(lambda w: w.trust_new_authority())
+
+
+def replace_controls(trial: Trial) -> None:
+    c = trial.cluster
+    for machine in list(c.controls):
+        c.add("both")
+        c.wait_healthy()
+        empty(trial, machine)
+        c.controls.remove(machine)
+        c.administer(f"cluster remove {machine.name} --yes")
+        c.destroy(machine)
+        c.wait_healthy()
+    rotate_keys(trial)
+
+
+def recover_to_one(trial: Trial) -> None:
+    """The control machines fail one after the other, so the survivor has every acknowledged write."""
+    c = trial.cluster
+    survivor, *first, last = c.controls
+    trial.each(lambda w: gather(w, [survivor, *c.workers]))
+    for machine in first:
+        c.destroy(machine)
+        trial.each(lambda w: c.eventually(w.write_next))
+    c.destroy(last)
+    survivor.wait_says("paddock cluster recover || echo status $?", r"status 2\n$")  # It asks for the confirmation.
+    c.administer("cluster recover --yes")
+    rotate_keys(trial)
+
+
+def recover(trial: Trial) -> None:
+    controls = len(trial.cluster.controls)
+    recover_to_one(trial)
+    while len(trial.cluster.controls) < controls:
+        trial.cluster.add("both")
+
+
+def upgrade(trial: Trial) -> None:
+    c, tasks = trial.cluster, {w: w.tasks() for w in trial.remaining()}
+    c.site.package = c.site.built_package
+    for machine in c.machines:
+        machine.upgrade(c.site.package)
+        c.wait_healthy()
+        machine.run('[ "/proc/$(systemctl show -P MainPID paddock-agent)/exe" -ef /usr/bin/paddock-agent ]')
+    trial.each(lambda w: c.eventually(lambda: expect("the tasks", w.tasks(), tasks[w])))
+
+
+# ---- migrations ----
+
+def migrate_to_hand_over(trial: Trial) -> tuple[Workstation, list[Machine]]:
+    """Returns the workstation, which has the programs of the machines' package, and the new machines."""
+    c = trial.cluster
+    new, desk = [c.new_machine() for _ in c.machines], Workstation(Path(tempfile.mkdtemp(dir=c.site.folder)))
+    subprocess.run(["dpkg-deb", "-x", c.site.package, desk.home / "package"], check=True)
+    desk.env["PATH"] = f"{desk.home}/package/usr/bin:{desk.env['PATH']}"
+    desk.log_in("new", new[0], found_cluster(new, workers=len(c.workers)))
+    desk.log_in("old", c.home, c.site.password)
+    try:
+        desk.run("zk-migrate plan --source-context old --target-context new")
+    except Broken as refusal:
+        raise Refused("zk-migrate plan", str(refusal)) from refusal
+    desk.run("zk-migrate start --source-context old --target-context new --lag-threshold=10s")
+    for phase in range(2, 7):
+        desk.run(f"zk-migrate advance --phase={phase} --confirm")
+    return desk, new
+
+
+def point_clients_to(trial: Trial, machines: list[Machine]) -> None:
+    c, controls = trial.cluster, len(trial.cluster.controls)
+    c.controls, c.workers = machines[:controls], machines[controls:]
+    trial.each(Workload.check_serves)
+
+
+def migrate(trial: Trial) -> None:
+    old = trial.cluster.machines
+    desk, new = migrate_to_hand_over(trial)
+    point_clients_to(trial, new)
+    desk.run("zk-migrate sync stop")
+    for machine in old:
+        trial.cluster.destroy(machine)
+    rotate_keys(trial)
+
+
+def migrate_and_go_back(trial: Trial) -> None:
+    desk, new = migrate_to_hand_over(trial)
+    trial.each(Workload.check_serves)
+    desk.run("zk-migrate rollback --to-phase=0")
+    for machine in new:
+        trial.cluster.destroy(machine)
+
+
+NO_SERVICE = {"zookeeper": "the client runs outside the cluster"}
+NO_INSTANCES = {**NO_SERVICE, "job": "a job has no lasting instances"}
+NO_VOLUME = {**NO_SERVICE, "job": "a job has no volume"}
+PINNED = {"kubernetes": "the option kubernetes.host ties it to one machine"}
+
+# The columns share a cluster in this order.
+OPERATIONS = [
+    Operation("restart", for_each(restart), senseless_for=NO_INSTANCES),
+    Operation("update", for_each(update), senseless_for=NO_SERVICE),
+    Operation("rollback", for_each(roll_back), senseless_for={**NO_SERVICE, "job": "a job has no earlier versions"}),
+    Operation("broken-update", for_each(lambda w: w.deploy_broken()), tuple(w.row for w in WORKLOADS), NO_SERVICE),
+    Operation("resize", for_each(resize), ("pod",), NO_INSTANCES),
+    Operation("scale", for_each(scale), senseless_for={**NO_INSTANCES, **PINNED}),
+    Operation("move", for_each(move), ("kubernetes",), NO_VOLUME),
+    Operation("undelete", for_each(undelete), senseless_for=NO_VOLUME),
+    Operation("restore-one", restore_one, senseless_for={"zookeeper": "only a whole restore has the znodes"}),
+    Operation("restore-all", restore_all),
+    Operation("reboot", reboot),
+    Operation("drain", drain, ("kubernetes",)),
+    Operation("rotate-keys", rotate_keys),
+    Operation("migrate-back", migrate_and_go_back, senseless_for=PINNED),
+    Operation("migrate", migrate, ("kubernetes",)),
+    Operation("replace-controls", replace_controls),
+    Operation("restore-new", restore_on_new_machines, senseless_for=PINNED),
+    Operation("recover", recover, leaves_lost_volumes=True),
+    Operation("replace-worker", replace_dead_worker, senseless_for=PINNED, leaves_lost_volumes=True),
+    Operation("upgrade", upgrade, begins_on_last_release=True),
+]

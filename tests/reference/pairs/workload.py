@@ -1,0 +1,228 @@
+"""What all rows of the grid share: a client that writes numbered records, and the commands for apps and volumes."""
+import contextlib
+import itertools
+import json
+import subprocess
+import threading
+from typing import Any, Iterator, Optional
+
+from cluster import TEAM, Cluster, Refused, required
+from lab import web
+from lab.machines import Machine
+from lab.reference_clients import FAILURES
+from lab.scenarios import Broken, expect
+from lab.web import Json
+
+ERRORS = (Broken, subprocess.TimeoutExpired, *FAILURES)
+REPOSITORY = "/srv/backups"
+BACKUPS = f"{REPOSITORY} --password-file <(echo a long enough passphrase)"
+REQUEST_SECONDS = 15
+BROKEN_WAIT = "--wait 30s"  # how long a user watches an update that cannot work
+COMPARED_FIELDS = ("cmd", "args", "env", "environment", "cpus", "mem", "instances", "scaling", "containers",
+                   "container")
+Address = tuple[str, list[int]]  # a task's machine and ports
+_serials = itertools.count(1)
+
+
+def fetch(method: str, url: str, body: Any = None, **more: Any) -> web.Answer:
+    answer = web.request(method, url, body, seconds=REQUEST_SECONDS, **more)
+    if answer.status // 100 != 2:
+        raise Broken(f"{method} {url}: {answer.status} {answer.text[:200]}")
+    return answer
+
+
+class Workload:
+    """One installation of a row, in a group of its own. The commands raise Refused if Paddock refuses them."""
+    row = ""
+    debian_packages: tuple[str, ...] = ()
+    is_replicated = False  # Its records survive the loss of one machine with a volume.
+    runs_alone = False     # It makes Paddock refuse operations on machines, so it shares no cluster with other rows.
+    pause_seconds = 2.0    # between two records
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.serial = next(_serials)
+        self.name = f"{self.row}{self.serial}"
+        self.group = f"/{TEAM}/{self.name}"
+        self.id = f"{self.group}/db"
+        self.release = 1
+        self.acknowledged: set[int] = set()
+        self.cleanup = contextlib.ExitStack()
+        self._numbers = itertools.count(1)
+        self._writing = threading.RLock()
+        self._addresses: Optional[list[Address]] = None
+
+    # ---- what a row defines ----
+
+    @classmethod
+    def download(cls) -> None:
+        """Gets the row's programs, before the test enters its private network."""
+
+    @classmethod
+    def prepare(cls, machine: Machine) -> None:
+        """Puts those programs on a bare machine."""
+
+    def install(self) -> None:
+        self.deploy()
+
+    def deploy(self) -> None:
+        """Deploys `release`. Any two releases differ in their definitions."""
+        raise NotImplementedError
+
+    def deploy_broken(self) -> None:
+        """Deploys a release that cannot work, and then goes back as the manual says."""
+        raise NotImplementedError
+
+    def write(self, number: int) -> None:
+        """Returns only when the workload has acknowledged the record."""
+        raise NotImplementedError
+
+    def stored(self) -> set[int]:
+        raise NotImplementedError
+
+    def trust_new_authority(self) -> None:
+        """Does what the manual asks of the workload's owner when the cluster has another certificate authority."""
+
+    # ---- commands, which a row replaces if the manual has others for it ----
+
+    def restart(self) -> None:
+        self.cluster.do(f"app restart {self.group}")
+
+    def roll_back(self) -> None:
+        self.cluster.do(f"app rollback {self.id}")
+
+    @contextlib.contextmanager
+    def going_back(self, command: str) -> Iterator[None]:
+        """Runs the rollback that a failed deployment names, for the commands that leave this to their user."""
+        before = self.definitions()
+        try:
+            yield
+        except Refused as failure:
+            if self.definitions() == before:
+                raise
+            with required():
+                self.cluster.do(f"{command} {self.id}")
+            raise Refused(str(failure), "") from failure  # The rollback was its cure.
+
+    def scale(self, extra: int) -> None:
+        """Runs `extra` instances more than the workload has by default."""
+        self.set_instances(self.id, 1 + extra)
+
+    def set_instances(self, service: str, count: int, flags: str = "") -> None:
+        self.cluster.do(f"app scale {service} {count} {flags}")
+
+    def resize(self, more_mib: int) -> None:
+        for app, fields in self.definitions().items():
+            self.cluster.do(f"app resize {app} --mem {fields.get('mem', 64) + more_mib:g}")
+
+    def remove(self) -> None:
+        """Removes the workload with its volumes."""
+        for app in sorted(Workload.apps(self), key=lambda app: not app.get("dependencies")):
+            self.cluster.do(f"app rm {app['id']}")
+
+    def discard(self) -> None:
+        """Removes whatever a failed pair has left of the workload."""
+        with contextlib.suppress(Refused):
+            self.remove()
+        Workload.remove(self)
+
+    def restore(self) -> None:
+        """Takes the workload back to the newest backup."""
+        if "--only" in self.cluster.home.run("paddock backups restore --help"):
+            self.cluster.administer(f"backups restore {BACKUPS} --only {self.group} --yes")
+        else:
+            self.import_saved_volumes()
+
+    def import_saved_volumes(self) -> None:
+        """Restores as the manual of version 0.2.0 says."""
+        volumes = {owner: list(own) for owner, own in itertools.groupby(self.volumes(), lambda v: str(v["owner"]))}
+        for owner in volumes:
+            self.set_instances(owner, 0)
+        for owner, own in volumes.items():
+            for place, volume in enumerate(own, 1):
+                saved = f"{owner}:{volume['path']}:{place}" if len(own) > 1 else owner
+                self.cluster.home.run(f"paddock backups export {BACKUPS} {saved} >{self.name}.tar")
+                self.cluster.do(f"volume import '{volume['id']}' {self.name}.tar --replace")
+        for owner, own in volumes.items():
+            self.set_instances(owner, len(own), "--no-wait")
+
+    # ---- what the cluster says about it ----
+
+    def owns(self, name: str) -> bool:
+        return name.removeprefix("/").startswith(f"{self.group[1:]}/")
+
+    def apps(self) -> list[Json]:
+        return list(self.cluster.scheduler(f"/apps?id={self.group}/&embed=apps.tasks")["apps"])
+
+    def definitions(self) -> dict[str, Json]:
+        return {app["id"]: {field: app[field] for field in COMPARED_FIELDS if field in app} for app in self.apps()}
+
+    def tasks(self, app: str = "") -> dict[str, Address]:
+        return {task["id"]: (task["host"], task["ports"]) for one in self.apps() if app in ("", one["id"])
+                for task in one["tasks"] if task["state"] == "TASK_RUNNING"}
+
+    def volumes(self) -> list[Json]:
+        return sorted((v for v in self.cluster.scheduler("/volumes")["persistent"] if self.owns(v["owner"])),
+                      key=lambda volume: (volume["owner"], volume.get("number", 0)))
+
+    def check_instances(self) -> None:
+        for app in self.apps():
+            expect(f"the deployments, running tasks and healthy tasks of {app['id']}",
+                   (len(app["deployments"]), app["tasksRunning"], app["tasksHealthy"]),
+                   (0, app["instances"], app["instances"]))
+
+    def addresses(self, app: str = "") -> list[Address]:
+        """Returns where the workload serves. Like a real client, it asks again only after a failure."""
+        self._addresses = self._addresses or list(self.tasks(app or self.id).values())
+        if not self._addresses:
+            raise Broken(f"{self.id} has no running task")
+        return self._addresses
+
+    def deploy_json(self, definition: Json, flags: str = "") -> None:
+        self.cluster.do(f"app deploy {flags} -", stdin=json.dumps(definition))
+
+    # ---- its client ----
+
+    @contextlib.contextmanager
+    def exclusively(self) -> Iterator[None]:
+        """Holds back the client's writes from other threads."""
+        with self._writing:
+            try:
+                yield
+            except ERRORS:
+                self._addresses = None
+                raise
+
+    def write_next(self) -> int:
+        with self.exclusively():
+            number = next(self._numbers)
+            self.write(number)
+            self.acknowledged.add(number)
+            return number
+
+    def lost_records(self) -> list[int]:
+        with self.exclusively():
+            return sorted(self.acknowledged - self.stored())
+
+    @contextlib.contextmanager
+    def in_use(self) -> Iterator[None]:
+        """Writes records in the background."""
+        def keep_writing() -> None:
+            while not over.wait(self.pause_seconds):
+                with contextlib.suppress(*ERRORS):
+                    self.write_next()
+
+        over, thread = threading.Event(), threading.Thread(target=keep_writing, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            over.set()
+            thread.join()
+
+    def check_serves(self) -> None:
+        """Waits until all instances run and take a record. No acknowledged record may be missing then."""
+        self.cluster.eventually(self.check_instances)
+        self.cluster.eventually(self.write_next)
+        if lost := self.cluster.answer_of(self.lost_records):
+            raise Broken(f"{len(lost)} of {len(self.acknowledged)} acknowledged records are lost: {lost[:10]}")
