@@ -348,7 +348,10 @@ void zkc_on_frame_(struct zkc *c, struct pk_bytes body)
 		zkc_drop_(c, "a reply without a header");
 		return;
 	}
-	if (header.zxid > 0 && header.xid != ZK_XID_PING && header.zxid > c->last_zxid)
+	/* An event's zxid does not count as seen: more events of that change may follow, and setWatches must
+	 * ask for them if the connection breaks first. */
+	if (header.xid != ZK_XID_NOTIFICATION && header.xid != ZK_XID_PING &&
+	    header.zxid > c->last_zxid)
 		c->last_zxid = header.zxid;
 	if (header.xid == ZK_XID_NOTIFICATION) {
 		on_event(c, &r);

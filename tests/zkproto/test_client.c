@@ -280,7 +280,7 @@ static void reply_created(struct sim *s, int32_t xid, int64_t zxid, const char *
 static void event(struct sim *s, int32_t type, const char *path)
 {
 	struct pk_buf b = PK_BUF_INIT;
-	size_t at = reply_begin(&b, ZK_XID_NOTIFICATION, -1, 0);
+	size_t at = reply_begin(&b, ZK_XID_NOTIFICATION, INT64_MAX, 0);
 
 	zk_watcher_event_encode(&b, &(struct zk_watcher_event){ type, 3, S(path) });
 	zk_frame_end(&b, at);
