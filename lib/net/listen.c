@@ -403,6 +403,12 @@ static int addrs_of(const char *host, uint16_t port, enum net_family family,
 	struct addrinfo *found = NULL;
 	int rc;
 
+	/* getaddrinfo takes an interface's name only behind a link-local address. Java writes "::1%lo". */
+	if (family != NET_V4_ONLY && strchr(host, '%') != NULL &&
+	    net_addr_parse(&addrs[0], host, port, NULL) == 0) {
+		*count = 1;
+		return 0;
+	}
 	hints.ai_family = family == NET_V4_ONLY   ? AF_INET
 			  : family == NET_V6_ONLY ? AF_INET6
 						  : AF_UNSPEC;
