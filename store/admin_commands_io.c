@@ -160,8 +160,7 @@ static void run_configuration(struct run *r)
 	char *log_dir = command_log_dir(r->c);
 	struct pk_json *j = &r->j;
 
-	pk_json_int(j, "client_port",
-		    cfg->client_port_effective != 0 ? cfg->client_port_effective : -1);
+	pk_json_int(j, "client_port", command_client_port(r->c));
 	pk_json_str(j, "data_dir", cfg->data_dir);
 	pk_json_str(j, "data_log_dir", log_dir);
 	pk_json_int(j, "tick_time", cfg->tick_ms);
@@ -640,9 +639,9 @@ static void run_observer_connection_stat_reset(struct run *r)
 /* ---- the table ---- */
 
 static const struct admin_command {
-	const char *names[3]; /* the first is shown */
-	void (*run)(struct run *r);
-	bool always; /* also while there is no leader */
+	const char *names[3];       /* the first is shown */
+	void (*run)(struct run *r); /* NULL: it is only listed here; see admin_transfer_io.h */
+	bool always;                /* also while there is no leader */
 } commands[] = {
 	{ { "configuration", "conf", "config" }, run_configuration, false },
 	{ { "connection_stat_reset", "crst" }, run_connection_stat_reset, false },
@@ -659,9 +658,11 @@ static const struct admin_command {
 	{ { "monitor", "mntr" }, run_monitor, false },
 	{ { "observer_connection_stat_reset", "orst" }, run_observer_connection_stat_reset, false },
 	{ { "observers", "obsr" }, run_observers, false },
+	{ { "restore" }, NULL, false },
 	{ { "ruok" }, run_ruok, false },
 	{ { "server_stats", "srvr" }, run_server_stats, false },
 	{ { "set_trace_mask", "stmk" }, run_set_trace_mask, true },
+	{ { "snapshot" }, NULL, false },
 	{ { "stat_reset", "srst" }, run_stat_reset, false },
 	{ { "stats", "stat" }, run_stats, false },
 	{ { "system_properties", "sysp" }, run_system_properties, true },
@@ -693,7 +694,7 @@ void admin_command(struct commands *c, struct net_http_req *req, const char *nam
 	struct run r = { .c = c, .req = req, .j = { .out = &body, .indent = 2 } };
 
 	pk_json_object(&r.j, NULL);
-	if (cmd == NULL) {
+	if (cmd == NULL || cmd->run == NULL) {
 		pk_json_str(&r.j, "command", name);
 		pk_json_printf(&r.j, "error", "Unknown command: %.200s", name);
 	} else if (!cmd->always && !command_running(c)) {

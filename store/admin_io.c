@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/startup.h"
 #include "store/admin_commands_io.h"
+#include "store/admin_transfer_io.h"
 #include "store/metrics_io.h"
 #include "trust/client_port_io.h"
 #include "trust/vitals_io.h"
@@ -75,22 +76,41 @@ static void not_found(struct net_http_req *req)
 	net_http_reply(req, 404, "text/plain", pk_bytes_str("there is nothing here\n"));
 }
 
-static void on_admin(void *owner, struct net_http_req *req)
+/* Returns the command that the request names, "" for the list of commands, or NULL for another path. */
+static const char *command_of(const struct commands *c, const struct net_http_req *req)
 {
-	struct commands *c = owner;
 	const char *url = c->cfg.cfg->admin_url, *path = net_http_path(req);
 	size_t len = strlen(url);
 
 	while (len > 0 && url[len - 1] == '/')
 		len--;
-	if (refuse_stranger(c, req, ZONE_SUPER) || refuse_method(req))
+	if (strncmp(path, url, len) != 0 || (path[len] != '\0' && path[len] != '/'))
+		return NULL;
+	return path + len + (path[len] == '/');
+}
+
+static bool on_admin_head(void *owner, struct net_http_req *req)
+{
+	struct commands *c = owner;
+	const char *name = command_of(c, req);
+
+	return !refuse_stranger(c, req, ZONE_SUPER) &&
+	       (name == NULL || !transfers_take(c->transfers, req, name));
+}
+
+static void on_admin(void *owner, struct net_http_req *req)
+{
+	struct commands *c = owner;
+	const char *name = command_of(c, req);
+
+	if (refuse_method(req))
 		return;
 	server_now(c->cfg.server, net_now_ms(c->cfg.loop), net_wall_ms());
-	if (strncmp(path, url, len) == 0 && (path[len] == 0 || strcmp(path + len, "/") == 0))
+	if (name != NULL && *name == '\0')
 		reply_index(c, req);
-	else if (strncmp(path, url, len) == 0 && path[len] == '/')
-		admin_command(c, req, path + len + 1);
-	else if (strcmp(path, "/metrics") == 0)
+	else if (name != NULL)
+		admin_command(c, req, name);
+	else if (strcmp(net_http_path(req), "/metrics") == 0)
 		reply_metrics(c, req);
 	else
 		not_found(req);
@@ -158,12 +178,14 @@ int admin_start(struct commands *c, struct pk_err *err)
 		.plain_too = c->cfg.admin_tls != NULL && !cfg->admin_https_only,
 		.fds_kept = ADMIN_FDS_KEPT,
 		.idle_ms = cfg->admin_idle_ms,
+		.head = on_admin_head,
 	};
 
 	if (cfg->admin_enabled) {
 		/* Another program often has this port for good, and a start goes on without it. */
 		bool waiting = pk_startup_set_waiting(false);
 
+		c->transfers = transfers_new(c);
 		c->admin = net_http_listen(c->cfg.loop, &opts, on_admin, c, &admin_err);
 		pk_startup_set_waiting(waiting);
 		if (c->admin == NULL)
@@ -183,4 +205,6 @@ void admin_stop(struct commands *c)
 	net_http_close(c->admin);
 	net_http_close(c->prometheus);
 	c->admin = c->prometheus = NULL;
+	transfers_free(c->transfers);
+	c->transfers = NULL;
 }

@@ -127,7 +127,7 @@ static int check_proofs(const struct store_config *cfg, struct pk_err *err)
 	if (rc == 0)
 		rc = trust != NULL ? tls_for_secure_peers(cfg, trust, &server, &client, err)
 				   : tls_for_peers(cfg, &server, &client, err);
-	if (rc == 0 && cfg->auth_sasl)
+	if (rc == 0 && store_config_has_logins(cfg))
 		rc = sasl_start(&sasl, cfg, err);
 	sasl_free(sasl);
 	net_tls_free(clients);

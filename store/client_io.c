@@ -41,7 +41,8 @@ struct excess {
 
 struct client {
 	struct clients *clients;
-	struct net_stream *stream;
+	struct net_stream *stream; /* NULL for an internal client */
+	struct client_internal internal;
 	struct conn *conn; /* NULL until the stream is open, and for words */
 	struct zk_frame frame;
 	struct address *address;
@@ -63,8 +64,10 @@ struct clients {
 	struct port {
 		struct clients *clients;
 		struct net_listener *listener;
-		bool secure; /* TLS, or both */
-	} ports[LISTENERS_MAX];
+		bool secure;            /* TLS, or both */
+	} ports[LISTENERS_MAX], listed; /* the first and the listed one may have no listener */
+	struct net_listen_opts first_opts;
+	struct pk_err port_problem;
 	size_t port_count;
 	TAILQ_HEAD(client_list, client) all;
 	struct client_list held;
@@ -162,7 +165,7 @@ static bool word_first(struct client *c)
 		c->started = true;
 		return false;
 	}
-	size_t want = word == ZK_WORD_STMK ? 4 + MASK_BYTES : 4;
+	size_t want = word == ZK_WORD_STMK && !cs->cfg.refuses_stmk ? 4 + MASK_BYTES : 4;
 	if (word == ZK_WORD_MORE || !zk_frame_take(&c->frame, want, &taken)) {
 		zk_frame_hold(&c->frame);
 		return true;
@@ -382,6 +385,10 @@ static size_t owner_send(void *io, struct pk_bytes bytes)
 {
 	struct client *c = io;
 
+	if (c->stream == NULL) {
+		c->internal.on_frame(c->internal.owner, bytes);
+		return 0;
+	}
 	if (!net_stream_write(c->stream, bytes))
 		tell_refused(c->clients, REFUSED_SLOW_READER, c->text, "");
 	return net_stream_queued_bytes(c->stream);
@@ -400,7 +407,9 @@ static void owner_close(void *io, bool flush, const char *reason)
 {
 	struct client *c = io;
 
-	if (flush)
+	if (c->stream == NULL)
+		c->internal.on_close(c->internal.owner, reason);
+	else if (flush)
 		net_stream_close_flushed(c->stream, LINGER_MS, "%s", reason);
 	else
 		net_stream_close(c->stream, "%s", reason);
@@ -410,6 +419,8 @@ static void owner_pause(void *io, bool paused)
 {
 	struct client *c = io;
 
+	if (c->stream == NULL)
+		return;
 	c->paused = paused;
 	if (paused) {
 		net_stream_pause(c->stream);
@@ -587,13 +598,66 @@ int clients_listen(struct clients *cs, const char *host, uint16_t port, int back
 		return pk_err_wrap(err, "listen for clients on %s port %u",
 				   host != NULL && *host != 0 ? host : "*", port);
 	*to = (struct port){ .clients = cs, .listener = n, .secure = tls != NULL };
-	cs->port_count++;
+	if (cs->port_count++ == 0)
+		cs->first_opts = opts;
 	return 0;
+}
+
+static uint16_t port_number(const struct port *p)
+{
+	return p->listener != NULL ? net_listener_port(p->listener) : 0;
 }
 
 uint16_t clients_port(const struct clients *cs, size_t i)
 {
-	return i < cs->port_count ? net_listener_port(cs->ports[i].listener) : 0;
+	return i < cs->port_count ? port_number(&cs->ports[i]) : 0;
+}
+
+/* Makes `p` listen on that port with the options of the first one. 0 closes it. */
+static void port_move(struct clients *cs, struct port *p, uint16_t number)
+{
+	struct net_listen_opts opts = cs->first_opts;
+
+	if (port_number(p) == number)
+		return;
+	net_listener_close(p->listener);
+	*p = (struct port){ .clients = cs, .secure = opts.tls != NULL };
+	opts.port = number;
+	if (number != 0)
+		p->listener = net_listen(cs->loop, &opts, on_accept, p, &cs->port_problem);
+	if (p->listener != NULL)
+		LOG_INFO("client.port", "port=%u", number);
+}
+
+void clients_follow_list(struct clients *cs, uint16_t port, bool replaces)
+{
+	bool failed_before = cs->port_problem.code != 0, is_open = port == cs->first_opts.port;
+
+	for (size_t i = 1; i < cs->port_count; i++)
+		is_open |= clients_port(cs, i) == port;
+	cs->port_problem = PK_ERR_INIT;
+	port_move(cs, &cs->listed, is_open ? 0 : port);
+	port_move(cs, &cs->ports[0], replaces && !is_open ? 0 : cs->first_opts.port);
+	if (cs->port_problem.code != 0 && !failed_before)
+		LOG_ERROR("client.port",
+			  "error=\"%s\" note=\"/zookeeper/config sends clients there: free the "
+			  "port, or name another with paddock zk reconfig\"",
+			  cs->port_problem.text);
+}
+
+const char *clients_port_problem(const struct clients *cs)
+{
+	return cs->port_problem.code != 0 ? cs->port_problem.text : NULL;
+}
+
+uint16_t clients_moved_port(const struct clients *cs)
+{
+	return clients_port(cs, 0) == 0 ? port_number(&cs->listed) : 0;
+}
+
+const struct clients_config *clients_config(const struct clients *cs)
+{
+	return &cs->cfg;
 }
 
 void clients_stop_listening(struct clients *cs)
@@ -601,6 +665,7 @@ void clients_stop_listening(struct clients *cs)
 	for (size_t i = 0; i < cs->port_count; i++)
 		net_listener_close(cs->ports[i].listener);
 	cs->port_count = 0;
+	port_move(cs, &cs->listed, 0);
 }
 
 void clients_close_all(struct clients *cs, const char *reason)
@@ -619,7 +684,8 @@ void clients_stats(const struct clients *cs, struct clients_stats *out)
 {
 	*out = cs->stats;
 	for (size_t i = 0; i < cs->port_count; i++)
-		out->refused_limit += net_listener_refused(cs->ports[i].listener);
+		if (cs->ports[i].listener != NULL)
+			out->refused_limit += net_listener_refused(cs->ports[i].listener);
 }
 
 size_t clients_count(const struct clients *cs)
@@ -655,6 +721,27 @@ void clients_free(struct clients *cs)
 		client_free(c);
 	}
 	free(cs);
+}
+
+struct client *client_internal_new(struct clients *cs, const struct net_addr *peer,
+				   const struct client_internal *calls)
+{
+	struct client *c = pk_alloc(sizeof(*c));
+	char ip[NET_ADDR_TEXT_BYTES];
+
+	c->clients = cs;
+	c->internal = *calls;
+	net_addr_text(peer, c->text);
+	c->conn = server_conn_new(
+		cs->server, c,
+		&(struct conn_info){ .ip = net_addr_ip_text(peer, ip), .x509_super = true });
+	return c;
+}
+
+void client_internal_free(struct client *c)
+{
+	server_conn_gone(c->conn);
+	free(c);
 }
 
 const char *client_address(const struct client *c)
@@ -693,5 +780,5 @@ bool client_paused(const struct client *c)
 
 size_t client_queued_bytes(const struct client *c)
 {
-	return net_stream_queued_bytes(c->stream);
+	return c->stream != NULL ? net_stream_queued_bytes(c->stream) : 0;
 }

@@ -44,6 +44,7 @@ struct clients_config {
 	void (*sasl_free)(void *slot);
 	const char *super_digest; /* "super:base64", or NULL */
 	const char *digest_alg;   /* of the digest scheme: "SHA1" */
+	bool refuses_stmk;        /* so its mask is not waited for */
 	bool digest_disabled;
 	void *owner;
 };
@@ -62,6 +63,14 @@ void clients_set_server(struct clients *cs, struct server *s);
 /* Several ports; tls NULL is plain, with sniff both on one. PK_EEXIST: the address is in use. */
 PK_CHECKED int clients_listen(struct clients *cs, const char *host, uint16_t port, int backlog,
 			      struct net_tls *tls, bool sniff, struct pk_err *err);
+/* Also serves `port` (0: no other), as the first port is served; with `replaces`, in place of the first. Open
+ * connections stay. Call it again to retry a port that could not be opened. */
+void clients_follow_list(struct clients *cs, uint16_t port, bool replaces);
+/* Returns why the last clients_follow_list failed, borrowed, or NULL. */
+const char *clients_port_problem(const struct clients *cs);
+/* Returns the port that has replaced the first, or 0. */
+uint16_t clients_moved_port(const struct clients *cs);
+const struct clients_config *clients_config(const struct clients *cs); /* borrowed */
 /* The bound port of the i-th listener. */
 uint16_t clients_port(const struct clients *cs, size_t i);
 /* "user:password" is whom? "user:base64(hash(user:password))" of the scheme digest, and super when
@@ -79,6 +88,18 @@ void clients_stats(const struct clients *cs, struct clients_stats *out);
 size_t clients_count(const struct clients *cs);
 /* Close everything, tell the server, no callback after it. */
 void clients_free(struct clients *cs);
+
+/* A client in this process, without a socket, that is the super user. It may speak only zkproto/move.h, through
+ * server_conn_frame. The callbacks run inside the server, and must not call it. */
+struct client_internal {
+	void (*on_frame)(void *owner, struct pk_bytes frame);
+	void (*on_close)(void *owner, const char *reason);
+	void *owner;
+};
+/* Returns owned; free it before `cs`. */
+struct client *client_internal_new(struct clients *cs, const struct net_addr *peer,
+				   const struct client_internal *calls);
+void client_internal_free(struct client *c);
 
 /* "127.0.0.1:4711" of one; borrows. */
 const char *client_address(const struct client *c);

@@ -20,16 +20,20 @@ static bool word_allowed(const struct commands *c, enum zk_word word)
 	       store_config_word_allowed(c->cfg.cfg, zk_word_name(word));
 }
 
+static bool is_for_monitoring(enum zk_word word)
+{
+	return word == ZK_WORD_MNTR || word == ZK_WORD_CONF;
+}
+
 /* In a secure cluster the other words would show paths, clients and settings, or reset counters. */
 static bool may_ask(const struct commands *c, const struct client *from, enum zk_word word)
 {
-	bool describes = word == ZK_WORD_CONF || word == ZK_WORD_ENVI;
-
-	if (word == ZK_WORD_MNTR && (c->cfg.cfg->public_metrics || client_is_certified(from)))
+	if (is_for_monitoring(word) && (c->cfg.cfg->public_metrics || client_is_certified(from)))
 		return true;
 	return !trust_enforces(c->cfg.trust) || word == ZK_WORD_RUOK || word == ZK_WORD_SRVR ||
 	       word == ZK_WORD_ISRO ||
-	       (client_kind(from) & (ZONE_SUPER | (describes ? TRUST_KIND_GATEWAY : 0))) != 0;
+	       (client_kind(from) &
+		(ZONE_SUPER | (word == ZK_WORD_ENVI ? TRUST_KIND_GATEWAY : 0))) != 0;
 }
 
 void commands_word(struct commands *c, struct client *from, enum zk_word word, struct pk_bytes mask,
@@ -43,7 +47,7 @@ void commands_word(struct commands *c, struct client *from, enum zk_word word, s
 			      name);
 	else if (!may_ask(c, from, word))
 		pk_buf_printf(out, "%s is not executed because it needs TLS with %s.\n", name,
-			      word == ZK_WORD_MNTR
+			      is_for_monitoring(word)
 				      ? "a client certificate, or paddock.publicMetrics=true"
 				      : "an administrator's certificate");
 	else
@@ -71,7 +75,7 @@ static void version_make(struct commands *c)
 	/* Tools read the first three numbers, and some the date: the program file's. */
 	if (stat("/proc/self/exe", &st) == 0 && gmtime_r(&st.st_mtime, &tm) != NULL)
 		pk_ignore(strftime(when, sizeof(when), "%F %R", &tm), "it fits");
-	snprintf(c->version, sizeof(c->version), "3.8.0-paddock-%s, built on %s UTC", pk_version,
+	snprintf(c->version, sizeof(c->version), "3.9.6-paddock-%s, built on %s UTC", pk_version,
 		 when);
 }
 

@@ -59,6 +59,15 @@ static void word_cons(struct to *t)
 	pk_buf_add_str(t->out, "\n");
 }
 
+/* `paddock status` reads these lines from envi, or from srvr where envi is not allowed. */
+static void print_ignored(struct to *t)
+{
+	const struct pk_strs *ignored = &t->c->cfg.cfg->ignored;
+
+	for (size_t i = 0; i < ignored->count; i++)
+		pk_buf_printf(t->out, "paddock.problem=%s\n", ignored->items[i]);
+}
+
 static void word_srvr(struct to *t, bool with_clients)
 {
 	struct command_figures f;
@@ -85,6 +94,8 @@ static void word_srvr(struct to *t, bool with_clients)
 		pk_buf_printf(t->out,
 			      "Proposal sizes last/min/max: %" PRId64 "/%" PRId64 "/%" PRId64 "\n",
 			      f.server.proposal_last, f.server.proposal_min, f.server.proposal_max);
+	if (!store_config_word_allowed(t->c->cfg.cfg, "envi"))
+		print_ignored(t);
 }
 
 /* ---- conf, dirs, envi ---- */
@@ -95,8 +106,7 @@ static void word_conf(struct to *t)
 	struct pk_buf *out = t->out;
 	char *log_dir = command_log_dir(t->c);
 
-	pk_buf_printf(out, "clientPort=%d\nsecureClientPort=%d\n",
-		      cfg->client_port_effective != 0 ? cfg->client_port_effective : -1,
+	pk_buf_printf(out, "clientPort=%d\nsecureClientPort=%d\n", command_client_port(t->c),
 		      cfg->secure_client_port != 0 ? cfg->secure_client_port : -1);
 	pk_buf_printf(out, "dataDir=%s\ndataDirSize=%" PRIu64 "\n", cfg->data_dir,
 		      command_dir_bytes(cfg->data_dir));
@@ -163,6 +173,10 @@ static void word_envi(struct to *t)
 		server_disk_problem(t->c->cfg.server, &problem);
 	if (problem.len > 0)
 		pk_buf_printf(t->out, "paddock.diskProblem=%s\n", pk_buf_str(&problem));
+	if (clients_port_problem(t->c->cfg.clients) != NULL)
+		pk_buf_printf(t->out, "paddock.problem=cannot open its client port: %s.\n",
+			      clients_port_problem(t->c->cfg.clients));
+	print_ignored(t);
 	pk_buf_release(&problem);
 }
 

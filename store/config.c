@@ -264,10 +264,13 @@ int store_config_jaas(struct store_config *c, struct pk_bytes text, struct pk_bu
 			"use //",
 			c->jaas_file != NULL ? c->jaas_file : "JAAS", jaas.hash_line);
 	section = jaas_find(&jaas, c->jaas_section);
-	if (section == NULL)
-		rc = pk_err_set(err, PK_EINVAL, "there is no section named %.80s", c->jaas_section);
-	else
-		rc = jaas_server_of(&server, section, err);
+	if (section == NULL) {
+		pk_settings_note(notes, "warn: the JAAS file has no section named %.80s",
+				 c->jaas_section);
+		jaas_release(&jaas);
+		return 0;
+	}
+	rc = jaas_server_of(&server, section, err);
 	jaas_release(&jaas);
 	if (rc != 0)
 		return rc;
@@ -288,11 +291,31 @@ void store_config_release(struct store_config *c)
 	pk_opt_release(store_options, store_options_count, c);
 	server_set_release(&c->servers);
 	jaas_server_release(&c->sasl);
+	pk_strs_release(&c->ignored);
 	free(c->path);
 	free(c->text);
 	free(c->client_host);
 	free(c->secure_client_host);
 	memset(c, 0, sizeof(*c));
+}
+
+void store_config_ignore(struct store_config *c, const char *key, const char *why,
+			 struct pk_buf *notes)
+{
+	char *sentence = pk_asprintf("ignores %s: %s.", key, why);
+
+	pk_settings_note(notes, "warn: this server %s", sentence);
+	pk_strs_add(&c->ignored, pk_bytes_str(sentence));
+	free(sentence);
+}
+
+int store_config_unenforced(struct store_config *c, const char *key, const char *why,
+			    struct pk_buf *notes, struct pk_err *err)
+{
+	if (!c->has_state)
+		return pk_err_set(err, PK_EINVAL, "%s cannot be enforced: %s", key, why);
+	store_config_ignore(c, key, why, notes);
+	return 0;
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */
@@ -320,4 +343,9 @@ bool store_config_word_allowed(const struct store_config *c, const char *word)
 bool store_config_scheme_enforced(const struct store_config *c, const char *scheme)
 {
 	return c->auth_enforced && store_list_has(c->auth_schemes, scheme);
+}
+
+bool store_config_has_logins(const struct store_config *c)
+{
+	return c->sasl.user_count > 0 || c->sasl.keytab != NULL;
 }

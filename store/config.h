@@ -1,5 +1,5 @@
 /*
- * store/config.h - what one server was told: a zoo.cfg of ZooKeeper 3.8, the environment and flags.
+ * store/config.h - what one server was told: a zoo.cfg of ZooKeeper 3.9, the environment and flags.
  *
  * The fields come from store/options.tbl; the manual is docs/configuration.md, made from it. Order
  * of precedence, last wins: defaults, the file (and its dynamicConfigFile), environment variables
@@ -60,6 +60,7 @@ struct store_config {
 	struct server_set servers; /* from server.N lines, empty for a server alone */
 	int64_t my_id;             /* of the number in dataDir/myid; 0: there is none */
 	bool has_initialize;       /* dataDir/initialize is there */
+	bool has_state;            /* dataDir holds the state of an earlier run */
 	bool auth_sasl;            /* authProvider.N names SASL, or a JAAS section was found */
 	bool auth_x509;            /* likewise, or a TLS client port is open */
 	struct jaas_server sasl;   /* users and key table */
@@ -80,6 +81,7 @@ struct store_config {
 	struct store_tls_files client_tls; /* cert NULL: no TLS, or the security directory's */
 	struct store_tls_files peer_tls;
 	struct store_tls_files admin_tls; /* cert NULL: the admin port has no HTTPS */
+	struct pk_strs ignored; /* a sentence for each setting that the server runs without */
 
 	/* What the checks need to know of how it was said; internal. */
 	bool tick_given, client_auth_given;
@@ -131,6 +133,16 @@ PK_CHECKED int store_config_check(struct store_config *c, struct pk_buf *notes, 
 PK_CHECKED int store_config_load(struct store_config *out, const char *path,
 				 char *const *environment, const struct pk_strs *sets,
 				 struct pk_buf *notes, struct pk_err *err);
+
+/* Records, for the log and the status, that the server runs without the setting `key`. */
+void store_config_ignore(struct store_config *c, const char *key, const char *why,
+			 struct pk_buf *notes);
+/* Handles a restriction that cannot be enforced, and that earlier versions ignored. A server with data goes on
+ * ignoring it, as by store_config_ignore. A new one gets PK_EINVAL. */
+PK_CHECKED int store_config_unenforced(struct store_config *c, const char *key, const char *why,
+				       struct pk_buf *notes, struct pk_err *err);
+/* Returns whether the JAAS file gives any way to log in. */
+bool store_config_has_logins(const struct store_config *c);
 
 /* Is `word` one of a list that commas part? */
 bool store_list_has(const char *list, const char *word);

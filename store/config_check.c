@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "store/kerberos_rules.h"
 #include "tree/tree.h"
 
 #define HEARTBEAT_MS        50 /* DESIGN 2.3; when tickTime is not given */
@@ -221,8 +222,6 @@ static int check_ports(struct store_config *c, struct pk_err *err)
 				  "clientPort and secureClientPort are both %d: for one port that "
 				  "serves both use clientPort with client.portUnification=true",
 				  port);
-	if (port == 0 && c->client_port_unified)
-		return refuse(err, "client.portUnification=true wants a clientPort");
 	c->client_host = pk_strdup(host);
 	c->secure_client_host = pk_strdup(secure);
 	c->client_port_effective = port;
@@ -294,7 +293,24 @@ static int check_store(const char *key, const char *file, int type, struct pk_er
 	return 0;
 }
 
-static int check_client_tls(struct store_config *c, struct pk_err *err)
+static int check_client_hosts(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
+{
+	const char *why = c->security_dir != NULL ? "the certificates of paddock.securityDir are "
+						    "not bound to addresses; remove the line"
+			  : c->ssl_reverse_lookup
+				  ? "names are not looked up; put the clients' addresses into "
+				    "their certificates, and remove ssl.allowReverseDnsLookup"
+				  : NULL;
+
+	c->ssl_client_host_check &= c->ssl_host_check;
+	if (!c->ssl_client_host_check || why == NULL)
+		return 0;
+	c->ssl_client_host_check = false;
+	return store_config_unenforced(c, "ssl.clientHostnameVerification", why, notes, err);
+}
+
+/* Beside a security directory, tls_drop_unusable judges the files. */
+static int check_client_tls(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
 	struct store_tls_files *t = &c->client_tls;
 	bool secure = c->security_dir != NULL; /* it has a certificate and an authority already */
@@ -306,16 +322,16 @@ static int check_client_tls(struct store_config *c, struct pk_err *err)
 	if (!secure && c->ssl_cert == NULL)
 		return refuse(err, "a TLS client port wants a certificate: set "
 				   "ssl.keyStore.location to a PEM or PKCS12 file");
-	if (c->ssl_cert != NULL)
+	if (!secure && c->ssl_cert != NULL)
 		rc = check_store("ssl.keyStore.location", c->ssl_cert, c->ssl_cert_type, err);
-	if (rc == 0 && c->ssl_trust != NULL)
+	if (!secure && rc == 0 && c->ssl_trust != NULL)
 		rc = check_store("ssl.trustStore.location", c->ssl_trust, c->ssl_trust_type, err);
 	if (rc != 0)
 		return rc;
 	if (!secure && c->ssl_trust == NULL && c->ssl_client_auth != CLIENT_AUTH_NONE)
 		return refuse(err, "clients must show certificates, but nothing says who may sign "
 				   "them: set ssl.trustStore.location, or ssl.clientAuth=none");
-	if (c->ssl_crl && c->crl_file == NULL)
+	if (!secure && c->ssl_crl && c->crl_file == NULL)
 		return refuse(err, "ssl.crl=true wants paddock.crlFile, a PEM file of revocation "
 				   "lists");
 	*t = (struct store_tls_files){
@@ -329,7 +345,12 @@ static int check_client_tls(struct store_config *c, struct pk_err *err)
 		.ciphers = c->ssl_ciphers,
 		.crl_file = c->ssl_crl ? c->crl_file : NULL,
 	};
-	return 0;
+	if (c->ssl_crl && c->crl_file == NULL && t->trust != NULL) {
+		store_config_ignore(c, "ssl.trustStore.location",
+				    "ssl.crl=true wants paddock.crlFile", notes);
+		t->trust = NULL;
+	}
+	return check_client_hosts(c, notes, err);
 }
 
 static int check_peer_certs(struct store_config *c, struct pk_err *err)
@@ -381,8 +402,26 @@ static int check_admin_tls(struct store_config *c, struct pk_err *err)
 		.cert = quorum ? c->peer_ssl_cert : c->ssl_cert,
 		.cert_password = quorum ? c->peer_ssl_cert_password : c->ssl_cert_password,
 		.cert_type = quorum ? c->peer_ssl_cert_type : c->ssl_cert_type,
+		.protocols = c->peer_ssl_protocols,
+		.ciphers = c->peer_ssl_ciphers,
 	};
 	return check_store("the admin port's certificate", t->cert, t->cert_type, err);
+}
+
+static int check_admin_clients(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
+{
+	if (!c->admin_enabled || !c->admin_client_auth)
+		return 0;
+	if (!c->admin_https_only || c->peer_ssl_trust == NULL)
+		return store_config_unenforced(
+			c, "admin.needClientAuth",
+			"it needs admin.forceHttps=true and ssl.quorum.trustStore.location", notes,
+			err);
+	c->admin_tls.trust = c->peer_ssl_trust;
+	c->admin_tls.trust_password = c->peer_ssl_trust_password;
+	c->admin_tls.trust_type = c->peer_ssl_trust_type;
+	c->admin_tls.crl_file = c->peer_ssl_crl ? c->crl_file : NULL;
+	return 0;
 }
 
 static bool all_names_are_loopback(const struct store_config *c)
@@ -464,7 +503,7 @@ static int check_known_clients(struct store_config *c, struct pk_err *err)
 {
 	if (!c->known_clients_only)
 		return 0;
-	if (!c->auth_x509 && !c->auth_sasl)
+	if (!c->auth_x509 && !store_config_has_logins(c))
 		return refuse(err, "paddock.knownClientsOnly=true would admit nobody: it needs "
 				   "paddock.securityDir, a TLS client port or SASL");
 	if (!c->auth_enforced) {
@@ -478,17 +517,27 @@ static int check_known_clients(struct store_config *c, struct pk_err *err)
 	return 0;
 }
 
+static int check_sasl(const struct store_config *c, struct pk_buf *notes, struct pk_err *err)
+{
+	struct kerberos_rules *rules = kerberos_rules_new(c->krb_rules, err);
+
+	if (rules == NULL)
+		return PK_EINVAL;
+	kerberos_rules_free(rules);
+	if ((c->auth_sasl || c->sasl_required) && !store_config_has_logins(c))
+		pk_settings_note(notes,
+				 "warn: SASL is asked for, but nobody can log in: name a JAAS file "
+				 "with a section %.80s in java.security.auth.login.config",
+				 c->jaas_section);
+	return 0;
+}
+
 static int check_auth(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
 	static const char *const schemes[] = { "digest", "sasl", "x509", "ip" };
 	size_t known = 0;
 	size_t named = 0;
 
-	if ((c->auth_sasl || c->sasl_required) && c->jaas_file == NULL && c->sasl.user_count == 0 &&
-	    c->sasl.keytab == NULL)
-		return refuse(err,
-			      "SASL is asked for, but its users are not: name the JAAS file in "
-			      "java.security.auth.login.config");
 	if (c->auth_enforced) {
 		for (size_t i = 0; i < PK_COUNT(schemes); i++)
 			known += store_list_has(c->auth_schemes, schemes[i]);
@@ -580,13 +629,17 @@ int store_config_check(struct store_config *c, struct pk_buf *notes, struct pk_e
 	if (rc == 0)
 		rc = check_security_dir(c, notes, err);
 	if (rc == 0)
-		rc = check_client_tls(c, err);
+		rc = check_client_tls(c, notes, err);
 	if (rc == 0 && c->security_dir == NULL)
 		rc = check_admin_tls(c, err);
+	if (rc == 0 && c->security_dir == NULL)
+		rc = check_admin_clients(c, notes, err);
 	if (rc == 0 && c->security_dir == NULL)
 		rc = check_peers(c, notes, err);
 	if (rc == 0)
 		rc = check_known_clients(c, err);
+	if (rc == 0)
+		rc = check_sasl(c, notes, err);
 	if (rc == 0)
 		rc = check_auth(c, notes, err);
 	if (rc == 0)

@@ -6,7 +6,7 @@ static const char intro[] =
 	"<!-- made by `make docs` from store/options.tbl and store/config_doc.c -->\n"
 	"\n"
 	"This page lists every key of the store's configuration file. The other daemons have "
-	"[flags](reference/flags.md) instead. `paddock-store CONFIG` reads a ZooKeeper 3.8 "
+	"[flags](reference/flags.md) instead. `paddock-store CONFIG` reads a ZooKeeper 3.9 "
 	"`zoo.cfg` unchanged, and this command checks a file without starting a server:\n"
 	"\n"
 	"```sh\n"

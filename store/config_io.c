@@ -110,6 +110,9 @@ static int load_data_dir(struct store_config *c, struct pk_err *err)
 	path = pk_asprintf("%s/initialize", c->data_dir);
 	c->has_initialize = stat(path, &st) == 0;
 	free(path);
+	path = pk_asprintf("%s/state-current", c->data_dir);
+	c->has_state = stat(path, &st) == 0;
+	free(path);
 	pk_buf_release(&text);
 	return rc;
 }

@@ -140,6 +140,14 @@ char *command_log_dir(const struct commands *c)
 	return pk_asprintf("%s/log", cfg->log_dir);
 }
 
+int command_client_port(const struct commands *c)
+{
+	int moved = clients_moved_port(c->cfg.clients),
+	    configured = c->cfg.cfg->client_port_effective;
+
+	return moved != 0 ? moved : configured != 0 ? configured : -1;
+}
+
 int64_t command_session_min_ms(const struct commands *c)
 {
 	const struct store_config *cfg = c->cfg.cfg;
@@ -242,6 +250,10 @@ static const char *user_home(void)
 
 void command_environment(const struct commands *c, command_property_f *each, void *arg)
 {
+	static const char *const of_java[] = { "java.version",      "java.vendor",
+					       "java.home",         "java.class.path",
+					       "java.library.path", "java.io.tmpdir",
+					       "java.compiler" };
 	struct utsname un = { 0 };
 	struct sysinfo si = { 0 };
 	struct passwd pw, *found = NULL;
@@ -253,6 +265,8 @@ void command_environment(const struct commands *c, command_property_f *each, voi
 	if (gethostname(host, sizeof(host) - 1) != 0)
 		snprintf(host, sizeof(host), "localhost");
 	each(arg, "host.name", host);
+	for (size_t i = 0; i < PK_COUNT(of_java); i++)
+		each(arg, of_java[i], "<NA>"); /* ZooKeeper's word for a property without a value */
 	if (uname(&un) == 0) {
 		each(arg, "os.name", un.sysname);
 		/* as Java names it, which tools compare */

@@ -37,8 +37,9 @@ struct commands {
 	uint64_t slow_syncs;
 	uint64_t *seen; /* of counters kept elsewhere: what the registry has of them, by metric */
 	int64_t trace_mask;
-	char version[128]; /* "3.8.0-paddock-0.1.0, built on 2026-11-21 12:00 UTC" */
+	char version[128]; /* "3.9.6-paddock-0.1.0, built on 2026-11-21 12:00 UTC" */
 	struct net_http *admin, *prometheus; /* NULL: not open */
+	struct transfers *transfers;         /* admin_transfer_io.h */
 };
 
 /* What srvr, server_stats and mntr have in common. */
@@ -62,7 +63,8 @@ const char *command_zab_state(const struct commands *c);
 
 /* Bytes of all files below a folder. */
 uint64_t command_dir_bytes(const char *path);
-char *command_log_dir(const struct commands *c); /* returns owned */
+char *command_log_dir(const struct commands *c);   /* returns owned */
+int command_client_port(const struct commands *c); /* the one without TLS; -1: none */
 int64_t command_session_min_ms(const struct commands *c);
 int64_t command_session_max_ms(const struct commands *c);
 /* The text of /zookeeper/config, or of what the configuration said. */

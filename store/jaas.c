@@ -372,7 +372,9 @@ int jaas_server_of(struct jaas_server *out, const struct jaas_section *section, 
 	for (size_t i = 0; rc == 0 && i < section->module_count; i++) {
 		const struct jaas_module *m = &section->modules[i];
 
-		if (is_class(m->class_name, "DigestLoginModule"))
+		if (is_class(m->class_name, "DigestLoginModule") ||
+		    is_class(m->class_name, "PlainLoginModule") ||
+		    is_class(m->class_name, "ScramLoginModule"))
 			rc = digest(&s, m);
 		else if (is_class(m->class_name, "Krb5LoginModule"))
 			rc = kerberos(&s, m, err);

@@ -7,6 +7,7 @@
  *             user_bob="secret";
  *     };
  *
+ * Kafka's PlainLoginModule and ScramLoginModule count as DigestLoginModule: only their user_ options matter.
  * Also com.sun.security.auth.module.Krb5LoginModule with keyTab and principal. Comments are those of
  * C and C++; quoted text knows the escapes of java.io.StreamTokenizer: \" \\ \a \b \f \n \r \t \v and
  * octal numbers up to \377. Beyond what Java takes, '#' begins a comment too, and words may hold

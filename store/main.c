@@ -16,6 +16,7 @@
 #include "store/check_io.h"
 #include "store/node_io.h"
 #include "store/recover_io.h"
+#include "store/tls_io.h"
 #include "tree/kv.h"
 
 extern char **environ;
@@ -227,13 +228,16 @@ static int start(const struct options *opts, const char *path, bool recovering)
 		return NODE_EXIT_USAGE;
 	}
 	pk_log_setup((enum pk_log_level)cfg.log_level, (enum pk_log_format)cfg.log_format);
-	if (opts->check && store_check_start(&cfg, &notes, &err) != 0)
+	if (tls_drop_unusable(&cfg, &notes, &err) != 0 ||
+	    (opts->check && store_check_start(&cfg, &notes, &err) != 0))
 		status = NODE_EXIT_USAGE;
 	/* recover speaks for itself. */
 	if (!recovering)
 		pk_settings_log(pk_buf_bytes(&notes));
 	if (status != NODE_EXIT_OK)
 		fprintf(stderr, "paddock-store: %s: %s\n", path, err.text);
+	else if (opts->check && cfg.ignored.count > 0)
+		printf("%s: the server starts, but %s\n", path, cfg.ignored.items[0]);
 	else if (opts->check)
 		printf("%s: the configuration is in order\n", path);
 	else if (recovering)

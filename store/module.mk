@@ -1,3 +1,3 @@
 store_DEPS := consensus tree zkproto trust net base
-store_PKGS := libsasl2 krb5
+store_PKGS := libsasl2 krb5 libpcre2-8
 store_PROGRAMS := paddock-store=main

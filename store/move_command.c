@@ -170,6 +170,7 @@ static const char *follow(struct server *s, const struct zk_move_peer *peer, str
 	if (refusal != NULL)
 		return refusal;
 	begin_anew(m, (enum zk_move_sync_mode)peer->sync_mode, body);
+	tree_inherit_exists_check(s->tree, (peer->flags & ZK_MOVE_EXISTS_NEEDS_READ) != 0);
 	if (seeded) {
 		m->rec.position = position;
 		tree_set_zxid(s->tree, position);

@@ -66,6 +66,8 @@ static void add_logins(const struct store_config *cfg, struct pk_buf *out)
 	add_flag(out, "allowSaslFailedClients", cfg->sasl_failed_ok);
 	add_flag(out, "kerberos.removeHostFromPrincipal", cfg->krb_drop_host);
 	add_flag(out, "kerberos.removeRealmFromPrincipal", cfg->krb_drop_realm);
+	pk_buf_printf(out, "security.auth_to_local=%s\n",
+		      strcmp(cfg->krb_rules, "DEFAULT") != 0 ? cfg->krb_rules : "");
 	add_flag(out, "sasl.kerberos", cfg->sasl.keytab != NULL);
 	pk_buf_add_str(out, "sasl.users=");
 	for (size_t i = 0; i < cfg->sasl.user_count; i++)
@@ -73,9 +75,13 @@ static void add_logins(const struct store_config *cfg, struct pk_buf *out)
 	pk_buf_add_u8(out, '\n');
 }
 
-void move_settings(const struct store_config *cfg, struct pk_buf *out)
+void move_settings(const struct store_config *cfg, bool checks_exists, struct pk_buf *out)
 {
 	add_limits(cfg, out);
 	add_features(cfg, out);
 	add_logins(cfg, out);
+	if (checks_exists)
+		add_flag(out, "paddock.existsNeedsRead", true);
+	else
+		add_option(out, cfg, "paddock.existsNeedsRead");
 }

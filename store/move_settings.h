@@ -7,6 +7,6 @@
 #include "store/config.h"
 
 /* Appends "key=value" lines as zkproto/move.h describes them. They hold no secret. */
-void move_settings(const struct store_config *cfg, struct pk_buf *out);
+void move_settings(const struct store_config *cfg, bool checks_exists, struct pk_buf *out);
 
 #endif

@@ -45,6 +45,9 @@ struct node {
 	int64_t patient_ms, explain_ms, told_ms;
 	uint64_t told; /* a fingerprint of the last such line, which was logged at told_ms */
 	bool explained, told_waiting;
+	bool listed;          /* /zookeeper/config names this server */
+	uint16_t listed_port; /* and this client port for it; 0: none */
+	bool port_moved;      /* a reconfig has replaced the client port of its server line */
 
 	/* These three are set by node_ask: damage was found, and the other servers are asked before
 	 * the data is set aside. Of the parts below, only `peers` and `tick` are open then. */
@@ -66,6 +69,7 @@ struct node {
 	struct source *source;
 	struct sasl *sasl;
 	struct net_tls *client_tls, *admin_tls, *peer_tls_server, *peer_tls_client;
+	uint64_t client_files, admin_files, peer_files; /* by tls_files_stamp, when last read */
 
 	struct net_timer *tick;
 	struct net_async *list_step;
@@ -154,6 +158,8 @@ void node_members_told(void *owner, const struct raft_member *members,
  * nothing; `alone` as for places_kept. */
 void node_places_open(struct node *n, const struct raft_member *members, size_t count, bool alone);
 void node_places_tick(struct node *n);
+/* Opens the client port that /zookeeper/config names for this server, if it is not open yet. */
+void node_open_listed_port(struct node *n);
 /* Call this when a joining server has caught up. */
 void node_places_joined(struct node *n);
 /* Keeps a connection to that server, if an address of it is known. */

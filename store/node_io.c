@@ -274,6 +274,39 @@ static void look_at_room_if_due(struct node *n)
 	node_look_at_room(n);
 }
 
+static void reload_tls(struct net_tls *tls)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	if (tls != NULL && net_tls_reload(tls, &err) != 0)
+		LOG_ERROR("tls.reload", "error=\"%s\" note=\"the certificates in use stay\"",
+			  err.text);
+}
+
+static bool files_changed(const struct store_tls_files *files, uint64_t *stamp)
+{
+	uint64_t before = *stamp;
+
+	*stamp = tls_files_stamp(files);
+	return *stamp != before;
+}
+
+/* A file that is only half written fails to load, and is read again after its next change. */
+static void reload_changed_tls(struct node *n)
+{
+	const struct store_config *cfg = n->cfg;
+
+	if (cfg->ssl_reload && files_changed(&cfg->client_tls, &n->client_files))
+		reload_tls(n->client_tls);
+	if ((cfg->ssl_reload || cfg->peer_ssl_reload) &&
+	    files_changed(&cfg->admin_tls, &n->admin_files))
+		reload_tls(n->admin_tls);
+	if (cfg->peer_ssl_reload && files_changed(&cfg->peer_tls, &n->peer_files)) {
+		reload_tls(n->peer_tls_server);
+		reload_tls(n->peer_tls_client);
+	}
+}
+
 static void on_tick(void *owner)
 {
 	struct node *n = owner;
@@ -292,6 +325,8 @@ static void on_tick(void *owner)
 		rest_when_quiet(n);
 		server_reclaim_room(n->server);
 		rlog_retry(n->log);
+		reload_changed_tls(n);
+		node_open_listed_port(n);
 	}
 	if (n->stopping)
 		stop_step(n);
@@ -340,7 +375,12 @@ static bool migrate_local(const struct store_config *cfg)
 
 static void owner_settings(void *owner, struct pk_buf *out)
 {
-	move_settings(((struct node *)owner)->cfg, out);
+	struct node *n = owner;
+
+	move_settings(n->cfg,
+		      tree_checks_exists(server_tree(n->server),
+					 (enum tree_exists_rule)n->cfg->exists_rule),
+		      out);
 }
 
 static int start_server(struct node *n, struct pk_err *err)
@@ -384,6 +424,7 @@ static int start_server(struct node *n, struct pk_err *err)
 		.container_never_used_ms = cfg->container_unused_max_ms,
 		.container_per_minute = (uint32_t)cfg->container_per_minute,
 		.path_depth_max = (uint32_t)cfg->path_depth_max,
+		.exists_rule = (enum tree_exists_rule)cfg->exists_rule,
 		.auth_required = cfg->auth_enforced || cfg->sasl_required,
 		/* sessionRequireClientSASLAuth wins (AuthenticationHelper.initConfigurations) */
 		.auth_schemes = cfg->sasl_required ? "sasl" : cfg->auth_schemes,
@@ -630,6 +671,7 @@ static int start_clients(struct node *n, struct pk_err *err)
 				     .x509_super = cfg->x509_super_user,
 				     .trust = n->trust,
 				     .word = on_word,
+				     .refuses_stmk = !store_config_word_allowed(cfg, "stmk"),
 				     .sasl = n->sasl != NULL ? on_sasl : NULL,
 				     .sasl_free = sasl_step_free,
 				     .super_digest = cfg->super_digest,
@@ -722,7 +764,7 @@ int node_start(struct node **out, struct net_loop *loop, const struct store_conf
 		rc = start_server(n, err);
 	if (rc == 0)
 		node_started(n, M_STARTUP_SNAP_LOAD_TIME, begun_us);
-	if (rc == 0 && cfg->auth_sasl)
+	if (rc == 0 && store_config_has_logins(cfg))
 		rc = sasl_start(&n->sasl, cfg, err);
 	if (rc == 0)
 		node_list_last_known(n, HEAL_JOINING);
@@ -842,14 +884,10 @@ void node_stop(struct node *n, net_call_f *stopped, void *owner)
 
 void node_reload(struct node *n)
 {
-	struct net_tls *all[] = { n->client_tls, n->admin_tls, n->peer_tls_server,
-				  n->peer_tls_client };
-	struct pk_err err = PK_ERR_INIT;
-
-	for (size_t i = 0; i < PK_COUNT(all); i++)
-		if (all[i] != NULL && net_tls_reload(all[i], &err) != 0)
-			LOG_ERROR("tls.reload",
-				  "error=\"%s\" note=\"the certificates in use stay\"", err.text);
+	reload_tls(n->client_tls);
+	reload_tls(n->admin_tls);
+	reload_tls(n->peer_tls_server);
+	reload_tls(n->peer_tls_client);
 	LOG_INFO("node.reload", "done=1");
 }
 

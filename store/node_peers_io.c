@@ -190,7 +190,8 @@ int node_peers_start(struct node *n, struct pk_err *err)
 				   .tls_client = n->peer_tls_client,
 				   .how = cfg->peer_security,
 				   .check_names = cfg->peer_security == STORE_PEERS_CERT &&
-						  cfg->peer_ssl_host_check,
+						  cfg->peer_ssl_host_check &&
+						  cfg->peer_ssl_dialler_check,
 				   .connect_timeout_ms = cfg->peer_connect_timeout_ms };
 	n->peers = peers_new(n->loop, &pc, &po);
 	if (!cfg->distributed || cfg->peer_security == STORE_PEERS_NONE)

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "store/client_io.h"
 #include "store/members_io.h"
 #include "store/peer_io.h"
 #include "store/places.h"
@@ -28,6 +29,36 @@ static void places_keep(struct node *n)
 	pk_buf_release(&text);
 }
 
+void node_open_listed_port(struct node *n)
+{
+	if (n->clients != NULL && !n->stopping && n->cfg->reconfig_enabled &&
+	    n->cfg->client_port_effective != 0)
+		clients_follow_list(n->clients,
+				    n->listed_port != n->cfg->client_port_effective ? n->listed_port
+										    : 0,
+				    n->port_moved);
+}
+
+/* `mine` is this server's line in /zookeeper/config, or NULL. The key clientPort always holds, because Paddock's
+ * daemons and local tools rely on it. */
+static void own_line_is(struct node *n, const struct server_spec *mine)
+{
+	const struct store_config *cfg = n->cfg;
+
+	if (n->listed && mine == NULL)
+		LOG_WARN("members.removed",
+			 "note=\"this server was removed from the cluster, and stops serving: stop "
+			 "it, or add it again with paddock zk reconfig --add\"");
+	n->listed = mine != NULL;
+	if (mine == NULL)
+		return;
+	bool was_own = n->port_moved || n->listed_port == cfg->client_port_effective;
+	n->listed_port = mine->has_client ? mine->client_port : 0;
+	n->port_moved = was_own && cfg->client_port == 0 && n->trust == NULL &&
+			n->listed_port != 0 && n->listed_port != cfg->client_port_effective;
+	node_open_listed_port(n);
+}
+
 static void list_is(struct node *n, struct pk_bytes text, bool at_start)
 {
 	struct server_set list = SERVER_SET_INIT;
@@ -37,6 +68,8 @@ static void list_is(struct node *n, struct pk_bytes text, bool at_start)
 		LOG_ERROR("node.places", "error=\"/zookeeper/config: %s\"", err.text);
 	else if (places_list(n->places, &list, at_start))
 		places_keep(n);
+	if (list.count > 0)
+		own_line_is(n, server_set_find(&list, (int64_t)node_id(n->cfg)));
 	server_set_release(&list);
 }
 

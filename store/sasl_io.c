@@ -6,10 +6,12 @@
 #include <sasl/sasl.h>
 #include <sasl/saslplug.h>
 #include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "store/kerberos_rules.h"
 #include "zkproto/zk.h"
 
 #define STORE_NAME "paddock" /* of our user database, as libsasl2 knows it */
@@ -18,7 +20,8 @@ struct sasl {
 	const struct store_config *cfg;
 	const char *mechanism;
 	char service[128], host[256];
-	char realm[256]; /* of Kerberos, the system's default */
+	char realm[256];              /* of Kerberos, the system's default */
+	struct kerberos_rules *rules; /* NULL: every principal keeps its first component */
 	sasl_callback_t callbacks[4];
 	size_t slots;
 };
@@ -179,7 +182,12 @@ static int start_kerberos(struct sasl *s, struct pk_err *err)
 	    (cfg->krb5_conf != NULL && setenv("KRB5_CONFIG", cfg->krb5_conf, 1) != 0))
 		return pk_err_sys(err, errno, "set KRB5_KTNAME");
 	int rc = split_principal(s, cfg->sasl.principal, err);
-	return rc == 0 ? default_realm(s, err) : rc;
+	if (rc == 0)
+		rc = default_realm(s, err);
+	if (rc != 0 || cfg->krb_rules[0] == '\0' || strcasecmp(cfg->krb_rules, "DEFAULT") == 0)
+		return rc;
+	s->rules = kerberos_rules_new(cfg->krb_rules, err);
+	return s->rules != NULL ? 0 : PK_EINVAL;
 }
 
 static bool mechanism_there(const char *name)
@@ -264,6 +272,7 @@ void sasl_free(struct sasl *s)
 	PK_ASSERT(s == the_sasl && s->slots == 0);
 	sasl_server_done();
 	the_sasl = NULL;
+	kerberos_rules_free(s->rules);
 	free(s);
 }
 
@@ -315,12 +324,20 @@ static bool result_add(struct server_auth_result *r, const char *scheme, const c
 
 /* user, user@REALM or service/host@REALM, less what the configuration drops
  * (SaslServerCallbackHandler.handleAuthorizeCallback). */
-static bool name_shorten(const struct store_config *cfg, const char *name, char *out, size_t bytes)
+static bool name_shorten(const struct sasl *s, const char *name, char *out, size_t bytes)
 {
+	const struct store_config *cfg = s->cfg;
+	char mapped[KERBEROS_NAME_BYTES];
 	size_t user = strcspn(name, "/@");
 	const char *host = name + user, *realm = strchr(host, '@');
 	size_t host_len = realm != NULL ? (size_t)(realm - host) : strlen(host);
 
+	if (s->rules != NULL) {
+		if (!kerberos_rules_apply(s->rules, name, s->realm, mapped))
+			return (size_t)snprintf(out, bytes, "%s", name) < bytes;
+		name = mapped;
+		user = strlen(mapped);
+	}
 	if (realm == NULL || cfg->krb_drop_realm)
 		realm = "";
 	if (cfg->krb_drop_host)
@@ -350,8 +367,8 @@ static bool succeed(struct exchange *x, struct server_auth_result *result)
 	bool add = cfg->sasl.keytab != NULL && strchr(name, '@') == NULL;
 	int len = snprintf(whole, sizeof(whole), "%s%s%s", (const char *)name, add ? "@" : "",
 			   add ? x->sasl->realm : "");
-	if (len < 0 || (size_t)len >= sizeof(whole) || !name_shorten(cfg, whole, id, sizeof(id)) ||
-	    !result_add(result, "sasl", id) ||
+	if (len < 0 || (size_t)len >= sizeof(whole) ||
+	    !name_shorten(x->sasl, whole, id, sizeof(id)) || !result_add(result, "sasl", id) ||
 	    (super_user(cfg, id) && !result_add(result, "super", "")) ||
 	    (cfg->sasl_reader != NULL && !result_add(result, "sasl", cfg->sasl_reader)))
 		return false;

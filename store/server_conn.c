@@ -156,7 +156,7 @@ void conn_tell(void *owner, int32_t event, struct pk_bytes path, void *arg)
 
 		pk_buf_grow(f, 4);
 		pk_buf_add_be32(f, (uint32_t)ZK_XID_NOTIFICATION);
-		pk_buf_add_be64(f, (uint64_t)-1);
+		pk_buf_add_be64(f, told->missed ? (uint64_t)-1 : last_zxid(c));
 		pk_buf_add_be32(f, 0);
 		zk_watcher_event_encode(f, &e);
 		pk_put_be32(f->data, (uint32_t)(f->len - 4));
@@ -432,7 +432,7 @@ static void answer(struct conn *c, const struct req *q, struct pk_bytes body)
 {
 	struct server *s = c->server;
 	struct pk_buf *f = reply_begin(c);
-	struct tree_read r = { .out = f, .defers = true };
+	struct tree_read r = { .out = f, .defers = true, .exists_rule = s->cfg.exists_rule };
 
 	switch (q->op) {
 	case ZK_OP_PING:
@@ -670,11 +670,10 @@ static void sasl_request(struct conn *c, const struct req *q, struct zk_rd *in)
 			err = 0;
 	}
 	struct pk_buf *f = reply_begin(c);
-	if (err == 0)
-		zk_wr_buffer(f, token_null
-					? PK_BYTES_NONE
-					: pk_bytes(token.data != NULL ? token.data : (uint8_t *)"",
-						   token.len));
+	/* The Java client decodes a token even after an error. */
+	zk_wr_buffer(f, token_null ? PK_BYTES_NONE
+				   : pk_bytes(token.data != NULL ? token.data : (uint8_t *)"",
+					      token.len));
 	reply_end(c, q, 0, err);
 	if (err != 0)
 		conn_refuse(c, true, REFUSED_LOGIN, "scheme=sasl");
@@ -767,6 +766,18 @@ static bool take_log(struct conn *c, struct req *q, const struct txn_op *op)
 	return true;
 }
 
+static bool take_reconfig(struct conn *c, struct req *q, struct txn_op op)
+{
+	struct pk_buf body = PK_BUF_INIT;
+
+	members_normalize(op.body, &body);
+	op.body = pk_buf_bytes(&body);
+	c->deferred = true;
+	bool waits = take_log(c, q, &op);
+	pk_buf_release(&body);
+	return waits;
+}
+
 static bool take_write(struct conn *c, struct req *q, struct pk_bytes body)
 {
 	struct server *s = c->server;
@@ -789,8 +800,7 @@ static bool take_write(struct conn *c, struct req *q, struct pk_bytes body)
 			return take_error(q, err);
 		op.gen = c->gen;
 	}
-	c->deferred = q->op == ZK_OP_RECONFIG;
-	return take_log(c, q, &op);
+	return q->op == ZK_OP_RECONFIG ? take_reconfig(c, q, op) : take_log(c, q, &op);
 }
 
 static bool take_close(struct conn *c, struct req *q, struct pk_bytes body)

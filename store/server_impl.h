@@ -178,6 +178,9 @@ struct server {
 		uint64_t told[RAFT_NODE_MEMBERS_MAX];
 		size_t told_count;
 		int64_t retry_at_ms, give_up_ms;
+		int64_t absent_since_ms; /* the next change needs a server that is down; 0: it does not */
+		int64_t listed_ms;       /* when the list last changed */
+		uint64_t listed_index;
 		int64_t ask_at_ms; /* for another list, by this server itself */
 	} members;
 	struct {
@@ -291,6 +294,7 @@ struct conn *conn_of_session(struct server *s, uint64_t session_id);
 /* One change on its way to those who watch for it. */
 struct event {
 	struct pk_bytes acl; /* borrowed: who may hear of it, as in tree_event; empty: everyone */
+	bool missed;         /* setWatches tells of it, so its zxid is not known */
 	struct pk_buf frame; /* encoded for the first who is told; the caller releases it */
 };
 /* A watch_tell_f: `owner` is the connection, `arg` the struct event. */
@@ -337,6 +341,8 @@ int32_t watch_request(struct conn *c, int32_t op, struct pk_bytes body, struct p
 void watch_from_read(struct conn *c, const struct tree_read *r);
 
 /* server_members.c */
+/* Appends the body of a reconfig request in the form that servers of every version judge alike. */
+void members_normalize(struct pk_bytes body, struct pk_buf *out);
 void members_begin(struct server *s); /* this server leads from now on */
 void members_tick(struct server *s);
 void members_applied(struct server *s);

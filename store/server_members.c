@@ -1,6 +1,7 @@
 /*
  * The leader's part in reconfig: from the members the Raft group has to those that the tree says it
- * should have, one change at a time, adding before removing, itself last.
+ * should have, one change at a time, adding before removing, itself last. A running server that leaves
+ * first loses its vote, and is removed once it has the new list, so that it can answer its clients.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,10 +11,27 @@
 #include "zkproto/record.h"
 #include "zkproto/server_spec.h"
 
-#define RETRY_MS     200
-#define ASK_AGAIN_MS 1000
+#define RETRY_MS      200
+#define ASK_AGAIN_MS  1000
+#define ABSENT_MS     5000 /* a change waits this long for a server that may be starting */
+#define FIRST_VERSION (UINT64_C(1) << 32) /* ZooKeeper's, if reconfig is enabled */
 #define GIVE_UP_MS                                                                                 \
-	60000 /* a server that cannot be reached or does not catch up by then is not taken in */
+	60000 /* a server that does not catch up, or come to its new address, by then is not taken in */
+
+void members_normalize(struct pk_bytes body, struct pk_buf *out)
+{
+	struct zk_rd in = zk_rd(body);
+	struct zk_reconfig_req req;
+	size_t start = out->len;
+
+	pk_buf_add_bytes(out, body);
+	if (zk_reconfig_req_decode(&in, &req) != 0 || req.members.len == 0)
+		return;
+	uint8_t *members = out->data + start + (req.members.data - body.data);
+	for (size_t i = 0; i < req.members.len; i++)
+		if (members[i] == ',')
+			members[i] = '\n';
+}
 
 static void spec_text(const struct server_spec *spec, char *to, size_t bytes)
 {
@@ -32,37 +50,71 @@ static const struct raft_member *member_of(const struct raft_member *all, size_t
 	return NULL;
 }
 
-/* Its part aside: that is the role, and the text that the group has may tell an older one. */
+/* Compares only the addresses that other servers dial. */
+static bool same_peer_addresses(const struct server_spec *a, const struct server_spec *b)
+{
+	bool same = a->addr_count == b->addr_count;
+
+	for (size_t i = 0; same && i < a->addr_count; i++)
+		same = a->addrs[i].peer_port == b->addrs[i].peer_port &&
+		       strcmp(a->addrs[i].host, b->addrs[i].host) == 0;
+	return same;
+}
+
 static bool same_place(const struct raft_member *m, const struct server_spec *spec)
 {
 	struct server_spec there;
 
-	if (server_spec_parse(&there, spec->id, pk_bytes_str(m->address), NULL) != 0)
-		return false;
-	there.observer = spec->observer;
-	return server_spec_eq(&there, spec);
+	return server_spec_parse(&there, spec->id, pk_bytes_str(m->address), NULL) == 0 &&
+	       same_peer_addresses(&there, spec);
 }
 
-/* Somebody other than ourselves who is in the group and not in the list: true with *m filled. */
-static bool stray(struct server *s, const struct server_set *want, struct raft_member *m)
+/* Returns whether the server is connected. An empty list of sessions means nothing to any version. */
+static bool is_present(struct server *s, uint64_t id)
+{
+	return id == s->cfg.id ||
+	       s->out.peer_send(s->out.owner, id, NULL, SERVER_MSG_TOUCH, pk_bytes_str(""));
+}
+
+/* Finds the next change for another server that is in the group and not in `want`. While the list in force,
+ * `now`, names a running server, that server only loses its vote. */
+static bool stray(struct server *s, const struct server_set *want, const struct server_set *now,
+		  struct raft_member *m)
 {
 	struct raft_member have[RAFT_NODE_MEMBERS_MAX];
 	size_t count = raft_node_members(s->raft, have, PK_COUNT(have));
 
-	for (size_t i = 0; i < count; i++)
-		if (have[i].id != s->cfg.id && server_set_find(want, (int64_t)have[i].id) == NULL) {
-			*m = have[i];
-			m->role = -1;
-			return true;
-		}
+	for (size_t i = 0; i < count; i++) {
+		int64_t id = (int64_t)have[i].id;
+
+		if (have[i].id == s->cfg.id || server_set_find(want, id) != NULL)
+			continue;
+		bool stays = server_set_find(now, id) != NULL && is_present(s, have[i].id);
+		if (stays && have[i].role != RAFT_NODE_VOTER)
+			continue;
+		*m = have[i];
+		m->role = stays ? RAFT_NODE_STANDBY : -1;
+		return true;
+	}
 	return false;
+}
+
+/* Returns whether a server that was just taken off the list may not know of that yet. */
+static bool awaits_list(struct server *s, uint64_t id)
+{
+	int64_t waited_ms = s->now_ms - s->members.listed_ms;
+	uint64_t match = 0;
+	bool recent = false;
+
+	return waited_ms < ABSENT_MS && raft_node_progress(s->raft, id, &match, &recent) &&
+	       is_present(s, id) && (match < s->members.listed_index || waited_ms < RETRY_MS);
 }
 
 static bool moves(const struct server_set *asked, const struct server_set *now, int64_t id)
 {
 	const struct server_spec *from = server_set_find(now, id), *to = server_set_find(asked, id);
 
-	return from != NULL && to != NULL && !server_spec_eq(from, to);
+	return from != NULL && to != NULL && !same_peer_addresses(from, to);
 }
 
 /*
@@ -88,14 +140,13 @@ static bool next_change(struct server *s, const struct server_set *want,
 			continue;
 		*m = (struct raft_member){ .id = (uint64_t)spec->id, .role = role };
 		spec_text(spec, m->address, sizeof(m->address));
-		if (there == NULL || there->role != role)
-			return true;
-		if (asked != NULL && moves(asked, now, spec->id) && !same_place(there, spec)) {
+		if (there != NULL && asked != NULL && !same_place(there, spec) &&
+		    (moves(asked, now, spec->id) || server_set_find(now, spec->id) == NULL))
 			m->role = -1;
+		if (there == NULL || there->role != m->role)
 			return true;
-		}
 	}
-	if (stray(s, want, m))
+	if (stray(s, want, now, m))
 		return true;
 	if (mine == NULL || me == NULL || (me->role != RAFT_NODE_VOTER) == mine->observer)
 		return false;
@@ -164,6 +215,7 @@ static void begin_config(struct server *s)
 	if (rc == 0) {
 		if (s->out.correct != NULL)
 			pk_ignore(s->out.correct(s->out.owner, true, &set), "it is written anyhow");
+		set.version = (s->cfg.txn_flags & TXN_RECONFIG_ENABLED) != 0 ? FIRST_VERSION : 0;
 		pk_buf_add_le32(&body, 0);
 		server_set_format(&set, &body);
 		server_submit(s,
@@ -182,7 +234,7 @@ void members_begin(struct server *s)
 	s->members.changing = s->members.finishing = s->members.failed = false;
 	s->members.retry_at_ms = 0;
 	s->members.asked_for = 0;
-	s->members.give_up_ms = 0;
+	s->members.give_up_ms = s->members.absent_since_ms = 0;
 }
 
 void members_list_is(struct server *s)
@@ -199,6 +251,9 @@ void members_list_is(struct server *s)
 /* A TXN_CONFIG was applied. */
 void members_applied(struct server *s)
 {
+	s->members.listed_ms = s->now_ms;
+	s->members.listed_index = tree_meta(s->tree)->index +
+				  1; /* the entry that is being applied */
 	members_begin(s);
 	members_list_is(s);
 }
@@ -311,29 +366,90 @@ static void change(struct server *s, struct raft_member *m)
 	}
 }
 
-/* Towards the list of a request; when that fails, back to the list that was, then the request gets
- * its error. */
+/* Returns a server that is down and without which the change cannot be made, or 0. */
+static uint64_t absent_for(struct server *s, const struct raft_member *m)
+{
+	struct raft_member have[RAFT_NODE_MEMBERS_MAX];
+	size_t count = raft_node_members(s->raft, have, PK_COUNT(have)), voters = 0, present = 0;
+	uint64_t absent = 0;
+
+	if (m->role == RAFT_NODE_VOTER)
+		return is_present(s, m->id) ? 0 : m->id;
+	for (size_t i = 0; i < count; i++) {
+		if (have[i].role != RAFT_NODE_VOTER || have[i].id == m->id)
+			continue;
+		voters++;
+		if (is_present(s, have[i].id))
+			present++;
+		else
+			absent = have[i].id;
+	}
+	return present > voters / 2 ? 0 : absent;
+}
+
+/* Returns true once the change has waited too long for a server that is down. */
+static bool is_blocked(struct server *s, const struct raft_member *m)
+{
+	uint64_t absent = absent_for(s, m);
+
+	if (absent == 0)
+		s->members.absent_since_ms = 0;
+	else if (s->members.absent_since_ms == 0)
+		s->members.absent_since_ms = s->now_ms;
+	if (absent == 0 || s->now_ms - s->members.absent_since_ms < ABSENT_MS)
+		return false;
+	s->members.absent_since_ms = 0;
+	server_note(s, PK_LOG_WARN, "members.absent",
+		    "id=%" PRIu64 " note=\"the change needs this server: start it, and ask again\"",
+		    pk_server_number(absent));
+	return true;
+}
+
+/* Goes back to the list in force, and then gives the request its error. A voter that is down gets its vote back
+ * later, in members_tick. */
+static void step_back(struct server *s, const struct tree_reconfig *r, const struct server_set *now)
+{
+	struct raft_member m;
+
+	if (next_change(s, now, NULL, now, &m) && !(m.role == RAFT_NODE_VOTER && is_blocked(s, &m)))
+		change(s, &m);
+	else
+		finish(s, r, ZK_ENEWCONFIGNOQUORUM);
+}
+
+static void step_towards(struct server *s, const struct tree_reconfig *r,
+			 const struct server_set *now, const struct server_set *want)
+{
+	const struct raft_member leaving = { .id = s->cfg.id, .role = -1 };
+	struct raft_member m;
+
+	/* What this server asked for itself moves nobody: they are there already. */
+	if (next_change(s, want, r->session_id != 0 ? want : NULL, now, &m)) {
+		s->members.failed = !moves(want, now, (int64_t)m.id) && is_blocked(s, &m);
+		if (!s->members.failed)
+			change(s, &m);
+	} else if (server_set_find(want, (int64_t)s->cfg.id) == NULL &&
+		   !quorum_without(s, s->cfg.id)) {
+		/* We leave when the list is made: not yet. */
+		s->members.failed = is_blocked(s, &leaving);
+		s->members.retry_at_ms = s->now_ms + RETRY_MS;
+	} else {
+		finish(s, r, 0);
+	}
+}
+
 static void step_request(struct server *s, const struct tree_reconfig *r,
 			 const struct server_set *now)
 {
 	struct server_set want = SERVER_SET_INIT;
-	struct raft_member m;
 
 	if (s->members.give_up_ms == 0)
 		s->members.give_up_ms = s->now_ms + GIVE_UP_MS;
-	bool back = s->members.failed || s->now_ms > s->members.give_up_ms;
-	if (!back && server_set_parse(&want, r->members, NULL) != 0)
-		back = true; /* it was judged when it was kept: cannot be */
-	if (!back && beyond_us(s, &want))
-		back = s->members.failed = true;
-	/* What this server asked for itself moves nobody: they are there already. */
-	if (next_change(s, back ? now : &want, r->session_id != 0 ? &want : NULL, now, &m))
-		change(s, &m);
-	else if (!back && server_set_find(&want, (int64_t)s->cfg.id) == NULL &&
-		 !quorum_without(s, s->cfg.id)) /* we leave when the list is made: not yet */
-		s->members.retry_at_ms = s->now_ms + RETRY_MS;
+	if (s->members.failed || s->now_ms > s->members.give_up_ms ||
+	    server_set_parse(&want, r->members, NULL) != 0 || beyond_us(s, &want))
+		step_back(s, r, now);
 	else
-		finish(s, r, back ? ZK_ENEWCONFIGNOQUORUM : 0);
+		step_towards(s, r, now, &want);
 	server_set_release(&want);
 }
 
@@ -399,8 +515,9 @@ void members_tick(struct server *s)
 		begin_config(s);
 	} else if (tree_reconfig_pending(s->tree, &r)) {
 		step_request(s, &r, &now);
-	} else if (stray(s, &now, &m)) {
-		change(s, &m); /* a leader that was to leave, and was lost before it had */
+	} else if (stray(s, &now, &now, &m)) {
+		if (!awaits_list(s, m.id))
+			change(s, &m);
 	} else if (server_set_find(&now, (int64_t)s->cfg.id) == NULL) {
 		/* Everybody else is in place and the list is in the log: now the leader itself. */
 		m = (struct raft_member){ .id = s->cfg.id, .role = -1 };
@@ -408,6 +525,8 @@ void members_tick(struct server *s)
 	} else if (s->out.correct != NULL && s->now_ms >= s->members.ask_at_ms &&
 		   s->handover.to == 0 && s->out.correct(s->out.owner, false, &now)) {
 		ask(s, &now);
+	} else if (next_change(s, &now, NULL, &now, &m) && m.role == RAFT_NODE_VOTER) {
+		change(s, &m);
 	}
 	server_set_release(&now);
 	pk_buf_release(&text);

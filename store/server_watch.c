@@ -29,13 +29,22 @@ void watch_from_read(struct conn *c, const struct tree_read *r)
 	}
 }
 
+/* A missed event would tell what `exists` hides. ZooKeeper 3.9.6 drops it too. */
+static bool is_hidden(const struct conn *c, struct pk_bytes path)
+{
+	struct server *s = c->server;
+
+	return (s->cfg.txn_flags & TXN_SKIP_ACL) == 0 &&
+	       tree_checks_exists(s->tree, s->cfg.exists_rule) &&
+	       tree_access(s->tree, path, ZK_PERM_READ, c->ids, c->id_count) == ZK_ENOAUTH;
+}
+
 static void tell_one(struct conn *c, int32_t event, struct pk_bytes path)
 {
-	struct event told = {
-		0
-	}; /* no list of who may hear: the reference asks nobody here either */
+	struct event told = { .missed = true };
 
-	conn_tell(c, event, path, &told);
+	if (!is_hidden(c, path))
+		conn_tell(c, event, path, &told);
 	pk_buf_release(&told.frame);
 }
 

@@ -38,24 +38,127 @@ static const char *private_part(const struct store_tls_files *files)
 	return files->cert_key != NULL ? files->cert_key : files->cert;
 }
 
-/* Builds the context of the keys ssl.* beside a security directory, if any of them is set. */
-static int outside_tls(const struct store_config *cfg, struct net_tls **out, struct pk_err *err)
+uint64_t tls_files_stamp(const struct store_tls_files *f)
 {
-	const struct store_tls_files *files = &cfg->client_tls;
-	struct net_tls_opts opts = tls_opts_of(files);
+	const char *const paths[] = { f->cert, f->cert_key, f->trust, f->crl_file };
+	const uint64_t prime = 0x100000001b3;
+	uint64_t stamp = 0;
+	struct stat st;
 
-	if (files->cert == NULL && files->trust == NULL && files->protocols == NULL &&
-	    files->ciphers == NULL)
-		return 0;
-	char *identity = pk_asprintf("%s/identity.pem", cfg->security_dir);
-	warn_if_open("ssl.keyStore.location", files->cert);
+	for (size_t i = 0; i < PK_COUNT(paths); i++) {
+		if (paths[i] == NULL || stat(paths[i], &st) != 0)
+			continue;
+		const uint64_t facts[] = { st.st_ino, (uint64_t)st.st_size,
+					   (uint64_t)st.st_ctim.tv_sec,
+					   (uint64_t)st.st_ctim.tv_nsec };
+		for (size_t k = 0; k < PK_COUNT(facts); k++)
+			stamp = (stamp ^ facts[k]) * prime;
+	}
+	return stamp;
+}
+
+/* Builds a context that asks for no certificate. Without one of its own, it shows the security directory's. */
+static struct net_tls *context_of(const struct store_config *cfg,
+				  const struct store_tls_files *files, struct pk_err *err)
+{
+	struct net_tls_opts opts = tls_opts_of(files);
+	char *identity = NULL;
+
 	if (files->cert == NULL) {
-		opts.cert_file = identity;
+		opts.cert_file = identity = pk_asprintf("%s/identity.pem", cfg->security_dir);
 		opts.cert_type = NET_STORE_PEM;
 	}
-	opts.client_auth = NET_CLIENT_AUTH_NONE; /* the port's policy asks for certificates */
-	*out = net_tls_new(&opts, err);
+	opts.client_auth = NET_CLIENT_AUTH_NONE;
+	struct net_tls *tls = net_tls_new(&opts, err);
 	free(identity);
+	return tls;
+}
+
+static bool is_usable(const struct store_config *cfg, const struct store_tls_files *files,
+		      struct pk_err *why)
+{
+	struct net_tls *tls = context_of(cfg, files, why);
+	bool usable = tls != NULL;
+
+	net_tls_free(tls);
+	return usable;
+}
+
+static bool names_anything(const struct store_tls_files *f)
+{
+	return f->cert != NULL || f->trust != NULL || f->protocols != NULL || f->ciphers != NULL;
+}
+
+/* The next two functions add the parts of `wanted` to *f one by one, and take back each that fails. */
+static int keep_usable_ciphers(struct store_config *cfg, struct store_tls_files *f,
+			       const struct store_tls_files *wanted, const char *keys,
+			       struct pk_buf *notes, struct pk_err *err)
+{
+	struct pk_err why = PK_ERR_INIT;
+
+	f->protocols = wanted->protocols;
+	f->ciphers = wanted->ciphers;
+	if (is_usable(cfg, f, &why))
+		return 0;
+	f->protocols = f->ciphers = NULL;
+	return store_config_unenforced(cfg, keys, why.text, notes, err);
+}
+
+static bool keep_usable_trust(const struct store_config *cfg, struct store_tls_files *f,
+			      const struct store_tls_files *wanted, struct pk_err *why)
+{
+	f->trust = wanted->trust;
+	f->crl_file = wanted->crl_file;
+	if (is_usable(cfg, f, why))
+		return true;
+	f->trust = f->crl_file = NULL;
+	return false;
+}
+
+int tls_drop_unusable(struct store_config *cfg, struct pk_buf *notes, struct pk_err *err)
+{
+	bool secure = cfg->security_dir != NULL;
+	struct store_tls_files *f = secure ? &cfg->client_tls : &cfg->admin_tls;
+	const struct store_tls_files wanted = *f;
+	struct pk_err why = PK_ERR_INIT;
+
+	if (!names_anything(f) || is_usable(cfg, f, &why))
+		return 0;
+	f->trust = f->crl_file = f->protocols = f->ciphers = NULL;
+	if (secure && f->cert != NULL && !is_usable(cfg, f, &why)) {
+		store_config_ignore(cfg, "ssl.keyStore.location", why.text, notes);
+		f->cert = NULL;
+	}
+	if (!is_usable(cfg, f, &why)) { /* the start reports that the port has no certificate */
+		*f = wanted;
+		return 0;
+	}
+	if (!keep_usable_trust(cfg, f, &wanted, &why)) {
+		if (!secure && !cfg->has_state)
+			return store_config_unenforced(cfg, "admin.needClientAuth", why.text, notes,
+						       err);
+		/* A lost trust store must admit nobody. */
+		cfg->admin_enabled &= secure;
+		store_config_ignore(cfg,
+				    secure ? "ssl.trustStore.location"
+					   : "admin.enableServer, because of admin.needClientAuth",
+				    why.text, notes);
+	}
+	return keep_usable_ciphers(
+		cfg, f, &wanted,
+		secure ? "ssl.enabledProtocols and ssl.ciphersuites"
+		       : "ssl.quorum.enabledProtocols and ssl.quorum.ciphersuites",
+		notes, err);
+}
+
+/* Builds the context of the keys ssl.* beside a security directory, if any of them is set. The port's policy asks
+ * for certificates. */
+static int outside_tls(const struct store_config *cfg, struct net_tls **out, struct pk_err *err)
+{
+	if (!names_anything(&cfg->client_tls))
+		return 0;
+	warn_if_open("ssl.keyStore.location", cfg->client_tls.cert);
+	*out = context_of(cfg, &cfg->client_tls, err);
 	return *out != NULL ? 0 : pk_err_wrap(err, "certificates for clients");
 }
 
@@ -83,6 +186,7 @@ int tls_for_clients(const struct store_config *cfg, struct net_tls **out, struct
 		return 0;
 	warn_if_open("ssl.keyStore.location", private_part(&cfg->client_tls));
 	opts.client_auth = (enum net_client_auth)cfg->ssl_client_auth;
+	opts.check_client_host = cfg->ssl_client_host_check;
 	*out = net_tls_new(&opts, err);
 	return *out != NULL ? 0 : pk_err_wrap(err, "certificates for clients");
 }
@@ -94,7 +198,7 @@ int tls_for_admin(const struct store_config *cfg, struct net_tls **out, struct p
 	*out = NULL;
 	if (cfg->admin_tls.cert == NULL)
 		return 0;
-	opts.client_auth = NET_CLIENT_AUTH_NONE;
+	opts.client_auth = opts.trust_file != NULL ? NET_CLIENT_AUTH_NEED : NET_CLIENT_AUTH_NONE;
 	*out = net_tls_new(&opts, err);
 	return *out != NULL ? 0 : pk_err_wrap(err, "certificate of the admin port");
 }

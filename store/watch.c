@@ -130,12 +130,7 @@ bool watch_add(struct watch_table *t, struct watcher *w, struct pk_bytes path, e
 		w->count++;
 		t->count++;
 	}
-	unsigned modes = x->modes | mode;
-	if (mode == WATCH_PERSISTENT)
-		modes &= ~(unsigned)WATCH_RECURSIVE;
-	else if (mode == WATCH_RECURSIVE)
-		modes &= ~(unsigned)WATCH_PERSISTENT;
-	modes_set(t, x, modes);
+	modes_set(t, x, x->modes | mode);
 	return true;
 }
 
@@ -172,9 +167,9 @@ unsigned watch_modes_of_type(int32_t type)
 
 	switch (type) {
 	case CHILDREN:
-		return WATCH_OF_CHILD;
+		return WATCH_CHILD;
 	case DATA:
-		return WATCH_OF_DATA;
+		return WATCH_DATA;
 	case ANY:
 		return WATCH_OF_DATA | WATCH_OF_CHILD;
 	case PERSISTENT:
@@ -217,19 +212,16 @@ static size_t fire_at(struct watch_table *t, struct pk_bytes at, unsigned modes,
 size_t watch_fire(struct watch_table *t, int32_t event, struct pk_bytes path, watch_tell_f *tell,
 		  void *arg)
 {
-	unsigned here = WATCH_OF_DATA, above = WATCH_RECURSIVE_DATA;
+	unsigned here = WATCH_OF_DATA;
 	size_t told = 0;
 
 	if (t->count == 0)
 		return 0;
 	t->fire_count++;
 	if (event == ZK_EVENT_CHILDREN_CHANGED)
-		return fire_at(t, path, WATCH_CHILD | WATCH_PERSISTENT_CHILD, event, path, tell,
-			       arg);
-	if (event == ZK_EVENT_DELETED) { /* both tables are told */
-		here = WATCH_OF_DATA | WATCH_OF_CHILD;
-		above = WATCH_RECURSIVE;
-	}
+		return fire_at(t, path, WATCH_OF_CHILD, event, path, tell, arg);
+	if (event == ZK_EVENT_DELETED)
+		here |= WATCH_OF_CHILD;
 	told += fire_at(t, path, here, event, path, tell, arg);
 	struct pk_bytes up = path;
 	while (t->recursive_count > 0 && up.len > 1) {
@@ -238,7 +230,7 @@ size_t watch_fire(struct watch_table *t, int32_t event, struct pk_bytes path, wa
 		if (up.len > 1)
 			up.len--; /* the slash itself, unless it is the root */
 		if (!MUTANT(recursive_not_at_root) || up.len > 1)
-			told += fire_at(t, up, above, event, path, tell, arg);
+			told += fire_at(t, up, WATCH_RECURSIVE, event, path, tell, arg);
 	}
 	return told;
 }
@@ -281,8 +273,6 @@ void watch_check(struct watch_table *t)
 		PK_ASSERT(!TAILQ_EMPTY(&p->watches));
 		TAILQ_FOREACH (x, &p->watches, of_path) {
 			PK_ASSERT(x->modes != 0);
-			PK_ASSERT((x->modes & WATCH_PERSISTENT) == 0 ||
-				  (x->modes & WATCH_RECURSIVE) == 0);
 			PK_ASSERT(pair_find(t, x->key.watcher, p) == x);
 			count++;
 			recursive += (x->modes & WATCH_RECURSIVE) != 0;

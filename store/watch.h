@@ -6,12 +6,8 @@
  * ZooKeeper: data and child watches fire once; persistent ones stay; recursive ones stay and hear
  * of created, changed and deleted nodes in the whole subtree, never of child changes.
  *
- * 3.8.0 keeps two tables, one told of nodes and one of children, and a watch that stays sits in
- * both: it has two halves here, since a client can remove one of them (removeWatches of type data
- * or children). Setting one that stays where the same watcher has the other kind replaces it.
- * Source: javap of 3.8.0's WatchManager (triggerWatch, removeWatcher), WatcherModeManager and
- * DataTree (addWatch, deleteNode, removeWatch). Unlike there, a one-shot watch on a path does not
- * cancel one that stays (ZOOKEEPER-4466).
+ * The kinds are independent: adding, removing or firing one leaves the others on that path alone.
+ * Source: Apache ZooKeeper 3.9, WatchManager and DataTree (addWatch, containsWatcher, removeWatch).
  *
  * Memory: WATCH_BYTES a watch, plus WATCH_PATH_BYTES and the path once for each watched path.
  */
@@ -33,19 +29,12 @@ struct watcher {
 };
 
 enum watch_mode {
-	WATCH_DATA = 1,  /* one-shot, by exists and getData */
-	WATCH_CHILD = 2, /* one-shot, by getChildren */
-	WATCH_PERSISTENT_DATA = 4,
-	WATCH_PERSISTENT_CHILD = 8,
-	WATCH_RECURSIVE_DATA = 16,
-	WATCH_RECURSIVE_CHILD = 32, /* hears of deleted nodes alone */
-	/* data and child events of the path */
-	WATCH_PERSISTENT = WATCH_PERSISTENT_DATA | WATCH_PERSISTENT_CHILD,
-	/* data events of the path and everything below */
-	WATCH_RECURSIVE = WATCH_RECURSIVE_DATA | WATCH_RECURSIVE_CHILD,
-	/* all in one of 3.8.0's tables */
-	WATCH_OF_DATA = WATCH_DATA | WATCH_PERSISTENT_DATA | WATCH_RECURSIVE_DATA,
-	WATCH_OF_CHILD = WATCH_CHILD | WATCH_PERSISTENT_CHILD | WATCH_RECURSIVE_CHILD,
+	WATCH_DATA = 1,       /* one-shot, by exists and getData */
+	WATCH_CHILD = 2,      /* one-shot, by getChildren */
+	WATCH_PERSISTENT = 4, /* data and child events of the path */
+	WATCH_RECURSIVE = 8,  /* data events of the path and everything below */
+	WATCH_OF_DATA = WATCH_DATA | WATCH_PERSISTENT | WATCH_RECURSIVE,
+	WATCH_OF_CHILD = WATCH_CHILD | WATCH_PERSISTENT,
 };
 
 extern const size_t WATCH_BYTES, WATCH_PATH_BYTES;

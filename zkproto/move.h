@@ -81,6 +81,8 @@ enum zk_move_flag {
 	ZK_MOVE_FORCE = 1 << 1,
 	/* LOAD_END: stay SEEDED. FOLLOW goes on by DIFF from any load that is still unchanged. */
 	ZK_MOVE_SEED = 1 << 2,
+	/* FOLLOW: the source checks the ACL for `exists`, and so does the store from now on. */
+	ZK_MOVE_EXISTS_NEEDS_READ = 1 << 8,
 };
 
 enum zk_move_sync_mode {

@@ -33,10 +33,18 @@ static int64_t number_of(const char *text, const char *key)
 											       : -1;
 }
 
+static void read_problem(struct server_health *s, const char *text)
+{
+	pk_ignore(value_of(text, "paddock.problem=", s->problem, sizeof(s->problem)),
+		  "most servers have none");
+}
+
 void health_read_srvr(struct server_health *s, const char *text)
 {
 	char value[96];
 
+	s->problem[0] = '\0';
+	read_problem(s, text);
 	if (value_of(text, "Zookeeper version: ", value, sizeof(value))) {
 		value[strcspn(value, ",")] = '\0';
 		snprintf(s->version, sizeof(s->version), "%s", value);
@@ -76,6 +84,7 @@ void health_read_mntr(struct server_health *s, const char *text)
 
 void health_read_envi(struct server_health *s, const char *text)
 {
+	read_problem(s, text);
 	if (!value_of(text, "paddock.diskProblem=", s->disk_problem, sizeof(s->disk_problem)))
 		s->disk_problem[0] = '\0';
 }

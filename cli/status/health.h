@@ -22,6 +22,7 @@ struct server_health {
 	char version[96];
 	char error[256];        /* why it does not answer or serve */
 	char disk_problem[192]; /* "has a slow disk: ...", or "" */
+	char problem[400];      /* such as a setting that it ignores, or "" */
 	int64_t zxid;
 	/* -1: it did not say */
 	int64_t lag; /* transactions behind the leader */

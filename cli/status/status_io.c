@@ -80,6 +80,8 @@ static void status_json(const struct health *h, const struct cluster *c, json_t 
 							   : json_null());
 		json_object_set_new(o, "error",
 				    s->error[0] != '\0' ? json_string(s->error) : json_null());
+		if (s->problem[0] != '\0')
+			json_object_set_new(o, "problem", json_string(s->problem));
 		json_array_append_new(list, o);
 	}
 	json_t *root = json_pack("{s:s, s:s, s:o, s:o}", "health", verdict_names[h->verdict],
@@ -149,6 +151,8 @@ static void status_table(const struct cli *cli, const struct health *h, const st
 		putchar('\n');
 		if (!s->serving && s->error[0] != '\0')
 			printf("    %s%s%s\n", cli_colour(cli, CLI_DIM), s->error, plain);
+		if (s->problem[0] != '\0')
+			printf("    %s%s%s\n", cli_colour(cli, CLI_YELLOW), s->problem, plain);
 		by_address = by_address || s->by_address == 1;
 	}
 	if (by_address)

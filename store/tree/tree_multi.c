@@ -53,12 +53,12 @@ static int32_t check_form(struct pk_bytes body, uint32_t *count)
 /* The mode decides what it is, whatever the operation was called; a TTL that the mode does not ask
  * for is forgotten, one that is missing is a ClassCastException there. */
 static int32_t run_create(struct tree *t, struct write *w, struct zk_create_ttl_req *req,
-			  bool has_ttl)
+			  int32_t asked)
 {
 	bool ttl_mode = req->flags == ZK_CREATE_TTL || req->flags == ZK_CREATE_TTL_SEQUENTIAL;
-	int32_t type = ZK_OP_CREATE;
+	int32_t type = asked == ZK_OP_CREATE2 ? ZK_OP_CREATE2 : ZK_OP_CREATE;
 
-	if (ttl_mode && !has_ttl)
+	if (ttl_mode && asked != ZK_OP_CREATE_TTL)
 		return ZK_EMARSHALLING;
 	if (ttl_mode)
 		type = ZK_OP_CREATE_TTL;
@@ -80,9 +80,9 @@ static int32_t run_op(struct tree *t, struct write *w, struct zk_multi_op *op)
 	case ZK_OP_CREATE_CONTAINER:
 		return run_create(
 			t, w, &(struct zk_create_ttl_req){ c->path, c->data, c->acl, c->flags, -1 },
-			false);
+			op->type);
 	case ZK_OP_CREATE_TTL:
-		return run_create(t, w, &op->u.create_ttl, true);
+		return run_create(t, w, &op->u.create_ttl, op->type);
 	case ZK_OP_DELETE:
 		err = session_check(t, w->op);
 		return err != 0 ? err : write_delete(t, w, &op->u.delete);

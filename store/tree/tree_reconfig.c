@@ -211,7 +211,7 @@ int32_t apply_config(struct tree *t, struct write *w)
 		node_change_begin(t, &n);
 		n.version = -1; /* as ZooKeeper leaves it */
 		n.mtime = t->time_ms;
-		/* The first list is of version 0, and so is its node
+		/* The node of the first list has the zxid 0
 		 * (ZKDatabase.initConfigInZKDatabase). */
 		n.mzxid = first ? 0 : (int64_t)t->now.meta.zxid;
 		node_set_data(t, &n, path,

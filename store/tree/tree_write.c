@@ -135,8 +135,7 @@ static struct pk_bytes create_path(struct tree *t, const struct zk_create_ttl_re
 static void create_reply(struct write *w, int32_t type, struct pk_bytes path, const struct node *n)
 {
 	struct pk_buf *b = &w->r->body;
-	bool with_stat = type == ZK_OP_CREATE_CONTAINER || type == ZK_OP_CREATE_TTL ||
-			 (type == ZK_OP_CREATE2 && !w->in_multi);
+	bool with_stat = type != ZK_OP_CREATE;
 
 	if (w->in_multi)
 		zk_multi_result_header(b, with_stat ? ZK_OP_CREATE2 : ZK_OP_CREATE);

@@ -3,6 +3,7 @@
  * is one whole line. What was taken is checked as a server would before it starts.
  */
 #include "store/config.h"
+#include "store/kerberos_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -22,6 +23,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		rc = store_config_check(&c, &notes, &err);
 	PK_ASSERT(rc == 0 ? err.text[0] == '\0' : err.code == rc && err.text[0] != '\0');
 	if (rc == 0) {
+		struct kerberos_rules *rules = kerberos_rules_new(c.krb_rules, NULL);
+		char name[KERBEROS_NAME_BYTES];
+
+		if (kerberos_rules_apply(rules, "broker/host@REALM", "REALM", name))
+			PK_ASSERT(strchr(name, '@') == NULL);
+		kerberos_rules_free(rules);
 		PK_ASSERT(c.data_dir != NULL && c.election_ms >= 2 * c.heartbeat_ms);
 		PK_ASSERT(c.client_port_effective != 0 || c.secure_client_port != 0);
 		for (size_t i = 0; c.distributed && c.peer_security == STORE_PEERS_LOOPBACK &&

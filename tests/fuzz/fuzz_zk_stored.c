@@ -2,7 +2,7 @@
  * tests/fuzz/fuzz_zk_stored.c - the input as a snapshot body and as a transaction. A snapshot's
  * items encode to the bytes they came from; a transaction's encoding is a fixed point.
  */
-#include "zkproto/snapshot.h"
+#include "zkproto/snapshot_file.h"
 #include "zkproto/transaction.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -19,6 +19,27 @@ static void try_snapshot(struct pk_bytes input)
 	PK_ASSERT(out.len == reader.offset);
 	PK_ASSERT(pk_bytes_starts(input, pk_buf_bytes(&out)));
 	pk_buf_release(&out);
+}
+
+/* The input is tried as a whole file, and as the body of a sealed one that arrives in two pieces. */
+static void try_file(struct pk_bytes input)
+{
+	struct zk_snapshot_check check = { 0 };
+	struct pk_buf file = PK_BUF_INIT;
+	uint32_t adler;
+
+	pk_ignore(zk_snapshot_check_end(&(struct zk_snapshot_check){ 0 }, input, NULL),
+		  "either result is fine");
+	zk_snapshot_file_begin(&adler, &file);
+	zk_snapshot_file_add(&adler, input, &file);
+	if (zk_snapshot_check_more(&check, pk_buf_bytes(&file), NULL) == 0) {
+		bool is_body = check.body_ended && check.checked_bytes == file.len;
+
+		zk_snapshot_file_end(&adler, 1, 2, &file);
+		PK_ASSERT(zk_snapshot_check_end(&check, pk_buf_bytes(&file), NULL) == 0 ||
+			  !is_body);
+	}
+	pk_buf_release(&file);
 }
 
 static void try_transaction(struct pk_bytes input)
@@ -42,6 +63,7 @@ static void try_transaction(struct pk_bytes input)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	try_snapshot(pk_bytes(data, size));
+	try_file(pk_bytes(data, size));
 	try_transaction(pk_bytes(data, size));
 	return 0;
 }

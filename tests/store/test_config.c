@@ -372,8 +372,10 @@ static void test_super_users_and_providers_gather(void **state)
 	assert_int_equal(f->c.super_users.count, 2);
 	assert_true(f->c.auth_sasl && f->c.auth_x509);
 	bad(f, ALONE "authProvider.1=com.example.Mine\n", "Java classes cannot be loaded");
-	bad(f, ALONE "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n",
-	    "java.security.auth.login.config");
+	good(f,
+	     ALONE "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider\n");
+	assert_non_null(strstr(pk_buf_str(&f->notes), "nobody can log in"));
+	bad(f, ALONE "security.auth_to_local=RULE:x\n", "RULE:x");
 }
 
 static void test_four_letter_words_go_by_the_list(void **state)
@@ -772,13 +774,14 @@ static void test_a_broken_jaas_file_is_refused_with_its_line(void **state)
 		assert_int_equal(jaas(f, broken[i]), PK_EINVAL);
 		assert_non_null(strstr(f->err.text, "line 2"));
 	}
-	assert_int_equal(jaas(f, "Client { a.DigestLoginModule required user_a=b; };"), PK_EINVAL);
-	assert_string_equal(f->err.text, "there is no section named Server");
+	assert_int_equal(jaas(f, "Client { a.DigestLoginModule required user_a=b; };"), 0);
 	assert_int_equal(jaas(f, "Server { a.Other required; };"), PK_EINVAL);
 	assert_non_null(strstr(f->err.text, "a.Other is not known"));
 	assert_int_equal(jaas(f, "Server { a.Krb5LoginModule required keyTab=x; };"), PK_EINVAL);
 	assert_int_equal(jaas(f, "Server { a.DigestLoginModule required; };"), PK_EINVAL);
 	assert_false(f->c.auth_sasl);
+	assert_int_equal(jaas(f, "Server { a.PlainLoginModule required user_kafka=k; };"), 0);
+	assert_string_equal(f->c.sasl.users[0].name, "kafka");
 }
 
 /* ---- files, environment, flags --------------------------------------------------------------- */

@@ -1333,6 +1333,20 @@ static void test_a_vote_reaches_a_candidate_that_the_voters_log_does_not_name(vo
 	assert_int_equal(sim_leader(w->s), 3);
 }
 
+static void test_a_follower_answers_the_request_that_removes_it(void **state)
+{
+	struct world *w = *state;
+	int gone = follower(w);
+	char id[16];
+
+	join(w, 0, gone);
+	snprintf(id, sizeof(id), "%d", gone + 1);
+	leave(w, id);
+	sim_run(w->s, 600);
+	expect(w, 0, "reconfig:0 ");
+	assert_int_equal(members(w), 2);
+}
+
 static int setup_one_and_a_spare(void **state)
 {
 	return setup_spare(state, 2);
@@ -1704,6 +1718,7 @@ int main(void)
 		T(test_a_write_under_way_keeps_the_session_of_the_leaders_client, setup3),
 		T(test_nothing_behind_its_end_makes_a_local_session_global, setup_local),
 		T(test_a_leader_lost_before_it_has_left_is_removed_by_the_next, setup_members),
+		T(test_a_follower_answers_the_request_that_removes_it, setup_members),
 		T(test_who_returns_hears_a_leader_that_its_log_does_not_name, setup_members),
 		T(test_a_vote_reaches_a_candidate_that_the_voters_log_does_not_name, setup_members),
 		T(test_no_vote_is_given_to_one_that_may_not_use_it_yet, setup_one_and_a_spare),

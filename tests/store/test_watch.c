@@ -137,7 +137,7 @@ static void test_remove_takes_only_what_was_named(void **state)
 	assert_int_equal(watch_remove(f->t, &f->b.w, pk_bytes_str("/x"), WATCH_DATA), 0);
 }
 
-static void test_a_second_watch_that_stays_replaces_the_first(void **state)
+static void test_persistent_and_recursive_watches_share_a_path(void **state)
 {
 	struct fixture *f = *state;
 
@@ -145,12 +145,11 @@ static void test_a_second_watch_that_stays_replaces_the_first(void **state)
 	add(f, &f->a, "/x", WATCH_PERSISTENT);
 	fire(f, ZK_EVENT_CREATED, "/x/y");
 	fire(f, ZK_EVENT_CHILDREN_CHANGED, "/x");
-	assert_string_equal(f->a.heard, "4/x ");
+	assert_string_equal(f->a.heard, "1/x/y 4/x ");
 	add(f, &f->a, "/x", WATCH_RECURSIVE);
 	fire(f, ZK_EVENT_CREATED, "/x/z");
 	fire(f, ZK_EVENT_CHILDREN_CHANGED, "/x");
-	assert_string_equal(f->a.heard, "4/x 1/x/z ");
-	assert_int_equal(watch_modes(f->t, &f->a.w, pk_bytes_str("/x")), WATCH_RECURSIVE);
+	assert_string_equal(f->a.heard, "1/x/y 4/x 1/x/z 4/x ");
 }
 
 static unsigned remove_type(struct fixture *f, const char *path, int32_t type)
@@ -158,41 +157,26 @@ static unsigned remove_type(struct fixture *f, const char *path, int32_t type)
 	return watch_remove(f->t, &f->a.w, pk_bytes_str(path), watch_modes_of_type(type));
 }
 
-static void test_removing_by_type_children_leaves_the_data_half(void **state)
+static void test_each_type_removes_only_its_own_kind(void **state)
 {
+	static const struct {
+		int32_t type;
+		enum watch_mode mode;
+	} kinds[] = { { 1, WATCH_CHILD },
+		      { 2, WATCH_DATA },
+		      { 4, WATCH_PERSISTENT },
+		      { 5, WATCH_RECURSIVE } };
 	struct fixture *f = *state;
 
-	add(f, &f->a, "/x", WATCH_PERSISTENT);
-	assert_int_not_equal(remove_type(f, "/x", 1), 0);
-	assert_int_equal(remove_type(f, "/x", 1), 0);
-	fire(f, ZK_EVENT_CHILDREN_CHANGED, "/x");
-	fire(f, ZK_EVENT_DATA_CHANGED, "/x");
-	fire(f, ZK_EVENT_DELETED, "/x");
-	assert_string_equal(f->a.heard, "3/x 2/x ");
-	assert_int_not_equal(remove_type(f, "/x", 2), 0);
-	assert_int_equal(watch_count(f->t), 0);
-}
-
-static void test_removing_by_type_data_leaves_the_child_half(void **state)
-{
-	struct fixture *f = *state;
-
-	add(f, &f->a, "/x", WATCH_PERSISTENT);
-	add(f, &f->a, "/r", WATCH_RECURSIVE);
-	assert_int_not_equal(remove_type(f, "/x", 2), 0);
-	assert_int_not_equal(remove_type(f, "/r", 2), 0);
-	fire(f, ZK_EVENT_CREATED, "/x");
-	fire(f, ZK_EVENT_CHILDREN_CHANGED, "/x");
-	fire(f, ZK_EVENT_DELETED, "/x");
-	/* of a recursive one only the ends of nodes are left */
-	fire(f, ZK_EVENT_CREATED, "/r/a");
-	fire(f, ZK_EVENT_DATA_CHANGED, "/r");
-	fire(f, ZK_EVENT_CHILDREN_CHANGED, "/r");
-	fire(f, ZK_EVENT_DELETED, "/r/a");
-	assert_string_equal(f->a.heard, "4/x 2/x 2/r/a ");
-	assert_int_not_equal(remove_type(f, "/x", 3), 0);
-	assert_int_not_equal(remove_type(f, "/r", 3), 0);
-	assert_int_equal(watch_count(f->t), 0);
+	for (size_t i = 0; i < PK_COUNT(kinds); i++) {
+		for (size_t k = 0; k < PK_COUNT(kinds); k++)
+			add(f, &f->a, "/x", kinds[k].mode);
+		assert_int_equal(remove_type(f, "/x", kinds[i].type), kinds[i].mode);
+		assert_int_equal(remove_type(f, "/x", kinds[i].type), 0);
+		assert_int_equal(remove_type(f, "/x", ZK_WATCHER_ANY) ^ kinds[i].mode,
+				 WATCH_OF_DATA | WATCH_OF_CHILD);
+		assert_int_equal(watch_count(f->t), 0);
+	}
 }
 
 static void test_types_of_newer_clients_name_what_stays(void **state)
@@ -241,12 +225,10 @@ int main(void)
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_remove_takes_only_what_was_named, set_up,
 						tear_down),
-		cmocka_unit_test_setup_teardown(test_a_second_watch_that_stays_replaces_the_first,
+		cmocka_unit_test_setup_teardown(test_persistent_and_recursive_watches_share_a_path,
 						set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_removing_by_type_children_leaves_the_data_half,
-						set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_removing_by_type_data_leaves_the_child_half,
-						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_each_type_removes_only_its_own_kind, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(test_types_of_newer_clients_name_what_stays, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(test_full_table_refuses_a_new_watch, set_up,

@@ -35,7 +35,7 @@ class Broken(Exception):
 
 
 def scenario(on_reference):
-    """Marks one; on_reference: ZooKeeper 3.8.0 can show it, too."""
+    """Marks one; on_reference: ZooKeeper can show it, too."""
     def add(f):
         SCENARIOS.append((f.__name__.replace("_", "-"), on_reference, f))
         return f
@@ -360,7 +360,9 @@ def sasl_kerberos():
     """The Java client logs in with a ticket: its whole principal is its name, or what the options leave of it."""
     for settings, name in (({}, f"alice/laptop@{REALM}"),
                            ({"kerberos.removeHostFromPrincipal": "true", "kerberos.removeRealmFromPrincipal": "true"},
-                            "alice")):
+                            "alice"),
+                           ({"security.auth_to_local": "RULE:[2:$1](alice)s/.*/kafka/ DEFAULT",
+                             "kerberos.removeHostFromPrincipal": "true"}, f"kafka@{REALM}")):
         with Ensemble(KIND, 1, {**settings, "superUser": name}) as cluster:
             server = cluster.servers[0]
             folder = os.path.join(cluster.folder, "kdc")

@@ -244,10 +244,9 @@ static void quota(struct load *l)
 	}
 }
 
-/* Of both kinds on one path the newer takes the older's place, which the checker does not know. */
 static void add_watch(struct load *l, const char *path)
 {
-	bool recursive = l->run->halves ? chance(&l->rng, 50) : strlen(path) % 2 == 0;
+	bool recursive = l->run->mixed_watches ? chance(&l->rng, 50) : strlen(path) % 2 == 0;
 
 	client_add_watch(l->client, path, recursive);
 }
@@ -262,7 +261,7 @@ static void watch(struct load *l)
 		client_check_watches(
 			c, chance(&l->rng, 50) ? ZK_OP_REMOVE_WATCHES : ZK_OP_CHECK_WATCHES,
 			any_path(l),
-			l->run->halves ? (int32_t)(1 + below(&l->rng, 3)) : ZK_WATCHER_ANY);
+			l->run->mixed_watches ? (int32_t)(1 + below(&l->rng, 5)) : ZK_WATCHER_ANY);
 }
 
 static void ask(struct load *l)

@@ -342,7 +342,7 @@ static void create_reply(const struct node *n, int32_t type, bool in_multi, stru
 {
 	const struct model_node *v = &n->versions[n->version_count - 1];
 	bool with_stat = v->kind == MODEL_CONTAINER || v->kind == MODEL_TTL ||
-			 (type == ZK_OP_CREATE2 && !in_multi);
+			 type == ZK_OP_CREATE2;
 
 	if (in_multi)
 		zk_multi_result_header(reply, with_stat ? ZK_OP_CREATE2 : ZK_OP_CREATE);
@@ -623,7 +623,7 @@ static int32_t config(struct model *m, const struct txn_op *op, struct pk_buf *r
 		} else {
 			struct listed l;
 			listed_parse(&l, pk_bytes(op->body.data + 4, op->body.len - 4));
-			l.version = first ? 0 : m->zxid;
+			l.version = first ? l.version : m->zxid;
 			listed_format(&l, &v->data);
 		}
 		v->stat.version = -1;

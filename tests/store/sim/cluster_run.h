@@ -47,8 +47,8 @@ struct run {
 	size_t load_count;
 	uint32_t crash, cut, pause, disk, net, wipe, wall, client, damage; /* weights */
 	int64_t fault_every_ms;
-	bool members; /* they change */
-	bool halves;  /* removeWatches takes halves of watches that stay */
+	bool members;       /* they change */
+	bool mixed_watches; /* all kinds of watch share paths, and are removed by type */
 	int64_t container_check_ms, wall_slack_ms;
 	size_t faults; /* told so far, left out or not */
 };

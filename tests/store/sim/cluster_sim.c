@@ -234,7 +234,7 @@ static struct sim_options options(struct run *r)
 	if (r->plan->servers != 0)
 		o.servers = r->plan->servers;
 	r->members = chance(rng, 50);
-	r->halves = chance(rng, 40);
+	r->mixed_watches = chance(rng, 40);
 	o.spares = r->members ? below(rng, 4) : 0;
 	o.servers += o.spares;
 	if (o.servers - o.spares >= 3 && chance(rng, 20)) {

@@ -8,14 +8,11 @@
 
 #define WHY_BYTES 300
 
-enum { HALF_DATA = 1, HALF_CHILD = 2 };
-
 struct watched_path {
 	char *path;
 	enum watched kind;
-	int fired_by;    /* place in the group of events being looked at; -1: none */
-	bool spent;      /* it fired for what this client may not hear of: it is with us alone */
-	unsigned halves; /* of one that stays: removeWatches takes them one by one */
+	int fired_by; /* place in the group of events being looked at; -1: none */
+	bool spent;   /* it fired for what this client may not hear of: it is with us alone */
 };
 
 struct told {
@@ -81,53 +78,49 @@ void watches_set(struct watches *w, const char *path, enum watched kind)
 {
 	bool data = kind == WATCHED_DATA || kind == WATCHED_EXIST;
 
-	bool stays = kind == WATCHED_PERSISTENT || kind == WATCHED_RECURSIVE;
-
 	for (size_t i = 0; i < w->count; i++) {
 		struct watched_path *p = &w->all[i];
 		bool same = p->kind == kind ||
-			    (data && (p->kind == WATCHED_DATA || p->kind == WATCHED_EXIST)) ||
-			    (stays &&
-			     (p->kind == WATCHED_PERSISTENT || p->kind == WATCHED_RECURSIVE));
+			    (data && (p->kind == WATCHED_DATA || p->kind == WATCHED_EXIST));
 		if (same && strcmp(p->path, path) == 0) {
 			p->kind = kind;
 			p->spent = false;
-			p->halves = HALF_DATA | HALF_CHILD;
 			return;
 		}
 	}
 	w->all = pk_realloc(w->all, (w->count + 1) * sizeof(*w->all));
 	w->all[w->count++] = (struct watched_path){ .path = pk_strdup(path),
 						    .kind = kind,
-						    .fired_by = -1,
-						    .halves = HALF_DATA | HALF_CHILD };
+						    .fired_by = -1 };
+}
+
+static bool is_of_type(const struct watched_path *p, int32_t type)
+{
+	static const int32_t types[] = { [WATCHED_CHILD] = 1,
+					 [WATCHED_DATA] = 2,
+					 [WATCHED_EXIST] = 2,
+					 [WATCHED_PERSISTENT] = 4,
+					 [WATCHED_RECURSIVE] = 5 };
+
+	return type == ZK_WATCHER_ANY || type == types[p->kind];
 }
 
 bool watches_has(struct watches *w, const char *path, int32_t type, bool take)
 {
-	unsigned halves = type == 1 ? HALF_CHILD : type == 2 ? HALF_DATA : HALF_CHILD | HALF_DATA;
 	bool found = false;
 
 	for (size_t i = w->count; i-- > 0;) {
-		struct watched_path *p = &w->all[i];
-		bool stays = p->kind == WATCHED_PERSISTENT || p->kind == WATCHED_RECURSIVE;
-		unsigned has = stays                      ? p->halves
-			       : p->kind == WATCHED_CHILD ? HALF_CHILD
-							  : HALF_DATA;
-		if ((has & halves) == 0 || p->spent || strcmp(p->path, path) != 0)
+		const struct watched_path *p = &w->all[i];
+		if (!is_of_type(p, type) || p->spent || strcmp(p->path, path) != 0)
 			continue;
 		found = true;
-		p->halves &= ~halves;
-		if (!take)
-			p->halves |= has & halves;
-		else if (!stays || p->halves == 0)
+		if (take)
 			drop_at(w, i);
 	}
 	/* With it the library forgets those of which it does not know that they are spent. */
 	for (size_t i = w->count; found && take && i-- > 0;) {
 		const struct watched_path *p = &w->all[i];
-		unsigned has = p->kind == WATCHED_CHILD ? HALF_CHILD : HALF_DATA;
-		if (p->spent && (has & halves) != 0 && strcmp(p->path, path) == 0)
+		if (p->spent && is_of_type(p, type) && strcmp(p->path, path) == 0)
 			drop_at(w, i);
 	}
 	return found;
@@ -152,9 +145,6 @@ static bool concerns(const struct watched_path *p, const struct model_event *e)
 {
 	bool here = strcmp(p->path, e->path) == 0;
 	size_t len = strlen(p->path);
-	bool half = e->type == ZK_EVENT_DELETED            ? p->halves != 0
-		    : e->type == ZK_EVENT_CHILDREN_CHANGED ? (p->halves & HALF_CHILD) != 0
-							   : (p->halves & HALF_DATA) != 0;
 
 	switch (p->kind) {
 	case WATCHED_DATA:
@@ -164,9 +154,9 @@ static bool concerns(const struct watched_path *p, const struct model_event *e)
 		return here &&
 		       (e->type == ZK_EVENT_CHILDREN_CHANGED || e->type == ZK_EVENT_DELETED);
 	case WATCHED_PERSISTENT:
-		return here && half;
+		return here;
 	case WATCHED_RECURSIVE:
-		return half && e->type != ZK_EVENT_CHILDREN_CHANGED &&
+		return e->type != ZK_EVENT_CHILDREN_CHANGED &&
 		       (here ||
 			(strncmp(p->path, e->path, len) == 0 && (e->path[len] == '/' || len == 1)));
 	}
@@ -380,7 +370,7 @@ bool watches_set_again(struct watches *w, uint64_t zxid, char *why)
 
 	w->again = false;
 	for (size_t i = 0; i < w->count; i++)
-		w->all[i].spent = false, w->all[i].halves = HALF_DATA | HALF_CHILD;
+		w->all[i].spent = false;
 	for (size_t k = 0; k < PK_COUNT(order) && ok; k++) {
 		for (size_t i = 0; i < w->count && ok;) {
 			int32_t type = w->all[i].kind == order[k] ? at_once(w, &w->all[i], zxid)

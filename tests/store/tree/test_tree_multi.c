@@ -18,7 +18,7 @@ static void test_all_operations_share_one_zxid_and_answer_in_order(void **state)
 	multi_delete(f, "/a/b", 0);
 	assert_int_equal(multi_go(f), 0);
 	assert_string_equal(results(f),
-			    "create:/a create:/a/b check set:v1 create:/a/s0000000001 delete");
+			    "create:/a create2:/a/b check set:v1 create:/a/s0000000001 delete");
 	assert_string_equal(events(f), "created /a, children /, created /a/b, children /a, "
 				       "changed /a, created /a/s0000000001, children /a, "
 				       "deleted /a/b, children /a");

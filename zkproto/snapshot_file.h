@@ -1,0 +1,36 @@
+/*
+ * zkproto/snapshot_file.h - what surrounds the body of a snapshot (zkproto/snapshot.h) in a file.
+ *
+ *     header, body, seal;  since 3.6: zxid, digest version, digest, seal;  since 3.9: last zxid, seal
+ *
+ * A seal is the Adler-32 of all bytes before it as a long, and the string "/".
+ * Source: Apache ZooKeeper 3.9, FileSnap, SnapStream.
+ */
+#ifndef PK_ZKPROTO_SNAPSHOT_FILE_H
+#define PK_ZKPROTO_SNAPSHOT_FILE_H
+
+#include "zkproto/snapshot.h"
+
+#define ZK_SNAPSHOT_HEADER_BYTES 16
+
+/* ---- writing: each function appends to `out`, and keeps *adler up to date ---- */
+void zk_snapshot_file_begin(uint32_t *adler, struct pk_buf *out);
+void zk_snapshot_file_add(uint32_t *adler, struct pk_bytes body, struct pk_buf *out);
+void zk_snapshot_file_end(uint32_t *adler, int64_t zxid, int64_t digest, struct pk_buf *out);
+
+/* ---- checking a file that arrives in memory piece by piece ---- */
+struct zk_snapshot_check {    /* all zero at first */
+	size_t checked_bytes; /* once the body has ended, the offset of that end */
+	size_t item_bytes_max;
+	int64_t zxid; /* the highest that the file names */
+	bool body_ended;
+	uint32_t adler;
+	struct zk_snapshot_reader reader;
+};
+/* `file` is all that has arrived so far. Both return 0 or PK_ECORRUPT. */
+PK_CHECKED int zk_snapshot_check_more(struct zk_snapshot_check *c, struct pk_bytes file,
+				      struct pk_err *err);
+PK_CHECKED int zk_snapshot_check_end(struct zk_snapshot_check *c, struct pk_bytes file,
+				     struct pk_err *err);
+
+#endif
