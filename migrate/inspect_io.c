@@ -219,6 +219,39 @@ static json_t *settings_of(struct mig_run *run, enum mig_side side)
 	return servers;
 }
 
+static bool has_exists_rule(const json_t *settings, const char *rule)
+{
+	const char *value = json_string_value(json_object_get(settings, MIG_EXISTS_KEY));
+
+	return value != NULL && strcmp(value, rule) == 0;
+}
+
+bool mig_source_checks_exists(struct mig_run *run)
+{
+	const struct mig_health *source = &run->state.survey.health[MIG_SOURCE];
+
+	if (!source->paddock)
+		return mig_zookeeper_checks_exists(source->version);
+	json_auto_t *servers = settings_of(run, MIG_SOURCE);
+	return has_exists_rule(json_array_get(servers, 0), "true");
+}
+
+/* Adds what the servers do not tell: ZooKeeper's rule follows from its version, and a learner inherits it. */
+static void infer_exists_rules(struct mig_run *run, json_t *sources, json_t *targets)
+{
+	json_t *target;
+	size_t i;
+
+	if (!mig_source_checks_exists(run))
+		return;
+	json_object_set_new(json_array_get(sources, 0), MIG_EXISTS_KEY, json_string("true"));
+	if (run->state.record.client_mode || mig_store_joined(&run->state, MIG_TARGET))
+		return;
+	json_array_foreach (targets, i, target)
+		if (has_exists_rule(target, "auto"))
+			json_object_set_new(target, MIG_EXISTS_KEY, json_string("true"));
+}
+
 static void add_needs_of_clients(struct mig_run *run, struct mig_needs *needs)
 {
 	const struct mig_health *health = run->state.survey.health;
@@ -271,6 +304,7 @@ void mig_check_settings(struct mig_run *run)
 	mig_inventory_take(run);
 	if (run->state.survey.health[MIG_TARGET].servers > 0)
 		add_needs_of_clients(run, &needs);
+	infer_exists_rules(run, sources, targets);
 	compare_servers(json_array_get(sources, 0), targets, &needs, &found);
 	set_clauses(&record->settings_failures, &found.failures);
 	set_clauses(&record->settings_notes, &found.notes);

@@ -342,6 +342,7 @@ static const struct difference {
 	{ "localSessionsUpgradingEnabled", IF_DIFFERENT },
 	{ "4lw.commands.whitelist", IF_FEWER },
 	{ "skipACL", IF_DIFFERENT },
+	{ MIG_EXISTS_KEY, IF_OFF },
 	{ "DigestAuthenticationProvider.enabled", IF_OFF },
 	{ "DigestAuthenticationProvider.superDigest", IF_OFF },
 	{ "authProvider.sasl", IF_OFF },
@@ -408,6 +409,13 @@ void mig_settings_compare(const json_t *source, const json_t *target, const stru
 			add(c.notes, "%s is '%.80s' on the source and '%.80s' on the target",
 			    d->key, theirs, ours);
 	}
+}
+
+/* Source: ZOOKEEPER-2590. */
+bool mig_zookeeper_checks_exists(const char *version)
+{
+	return strverscmp(version, "3.9.2") >= 0 ||
+	       (strverscmp(version, "3.8.4") >= 0 && strverscmp(version, "3.9") < 0);
 }
 
 void mig_mismatches_release(struct mig_mismatches *m)

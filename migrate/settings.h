@@ -21,6 +21,10 @@ json_t *mig_settings_parse(const char *text);
 /* Returns false if the key is not known, or is no number. */
 bool mig_settings_number(const json_t *settings, const char *key, int64_t *out);
 
+#define MIG_EXISTS_KEY "paddock.existsNeedsRead"
+/* Returns whether a ZooKeeper of that version, such as "3.9.2", checks the ACL for `exists`. */
+bool mig_zookeeper_checks_exists(const char *version);
+
 /* Adds the clauses that *out does not have yet. Either settings may be NULL. */
 void mig_settings_compare(const json_t *source, const json_t *target, const struct mig_needs *needs,
 			  struct mig_mismatches *out);

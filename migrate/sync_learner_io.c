@@ -1,5 +1,6 @@
 #include "migrate/sync_mode_io.h"
 
+#include "migrate/inspect_io.h"
 #include "migrate/replaced_io.h"
 #include "net/crypto.h"
 
@@ -146,6 +147,8 @@ static int introduce(struct mig_run *run, enum mig_side side, enum zk_move_op op
 	};
 	if (run->access[mig_other(side)].doc != NULL)
 		describe_secure_peer(run, &peer, &addresses);
+	if (op == ZK_MOVE_FOLLOW && mig_source_checks_exists(run))
+		peer.flags |= ZK_MOVE_EXISTS_NEEDS_READ;
 	zk_move_peer_encode(&arguments, &peer);
 	int rc = mig_control(&run->side[side], op, pk_buf_bytes(&arguments), NULL, err);
 	pk_buf_release(&arguments);

@@ -56,6 +56,7 @@ def files_both_ways() -> None:
         desk.refused(f"start {desk.between(a, b)}", "standalone", "import", "client mode")
         expect_words(desk.do(load)["snapshot"], ".snappy")
         desk.do(equal)
+        expect("closed znodes", desk.do(f"compare {a.hosts()} {b.hosts()}")["unreadable"], 1)
         desk.refused(load, "not empty")
 
         load += " --replace-target"

@@ -11,7 +11,7 @@ from typing import Iterator, Optional
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
-from kazoo.security import make_digest_acl_credential
+from kazoo.security import make_digest_acl, make_digest_acl_credential
 
 from desk import LENIENT, PATIENT, Desk, expect_words, statuses, value
 from gate import BEGIN, FENCE, ORDER, RELEASED, Gate, Message
@@ -55,9 +55,16 @@ def phases_from_zookeeper() -> None:
         desk.refused(f"start {desk.between(a, b, config)}", "import --seed")
         desk.do(f"import data --target-zk={b.hosts()} --seed --config=migration.yaml")
         client.create("/later", b"2")
+        client.create("/closed", b"3", [make_digest_acl("bob", "pw", all=True)])
         desk.do(f"start {desk.between(a, b, config)}")
         desk.do("start --source-quorum=" + ",".join(f"127.0.0.1:{server.peer_port}" for server in a.servers))
         desk.do(f"compare {a.hosts()} {b.hosts()} --stats=all")
+        stranger = desk.client(b)
+        asked = stranger.exists_async("/closed")
+        asked.wait(60)
+        expect("exists on the target", type(asked.exception).__name__, "NoAuthError")
+        stranger.stop()
+        client.delete("/closed")
 
         expect_words(desk.text("validate --phase=next", 1), "FAIL  logins_accepted")
         b.stop()
