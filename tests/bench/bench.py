@@ -25,7 +25,7 @@ import time
 from lab.basics import BUILD, ROOT, NeverHappened, on_signals_exit, wait_for
 from lab.ensemble import Ensemble
 from lab.load import BENCH, MIB, bench, bench_finish, bench_start, disk_bytes, empty, rss_bytes, start_timed, words
-from lab import ensemble
+from lab import ensemble, maven
 import report
 from rows import ROWS
 
@@ -353,6 +353,7 @@ def main():
         print(f"FAILED {e}", file=sys.stderr)
         status = 1
     setup = {"window_ms": WINDOW_MS, "warm_ms": WARM_MS, "rounds": ROUNDS, "heap": HEAP, "settings": SETTINGS,
+             "zookeeper": maven.ZOOKEEPER_VERSION,
              "generator": generator, "minutes": MINUTES, "idle_ms": IDLE_MS, "kills": KILLS}
     report.write(results, ROWS, ROUNDS, setup, results.folder, ROOT, force=bool(os.environ.get("WRITE")))
     return status

@@ -15,7 +15,7 @@ from lab.ensemble import Ensemble
 from lab.load import bench
 from large import MANY, SMALL_GETS, SPREAD_NODES, STEADY_GETS, STEADY_SETS, Beside, fetched, filled
 
-TITLES = {"ours": "Paddock", "reference": "ZooKeeper 3.8"}
+TITLES = {"ours": "Paddock", "reference": "ZooKeeper 3.9"}
 SETTINGS = {"tickTime": 2000, "initLimit": 100, "snapCount": 100000, "preAllocSize": 65536}
 TREE = ["--filled", "--dirs", 1]    # The znodes are the children of one.
 SECONDS = 15    # long enough for several commits or snapshots

@@ -246,7 +246,7 @@ def latency_plot(results, rows):
     at, parts = axis(max(0.001, min(every, default=0.1)), max(every, default=10), " ms", bottom, width)
     parts.append(text(16, 24, "Latency, from p50 (dot) to p99 (bar)", size=15, weight="bold"))
     parts.append(text(16, 42, "ours", colour=OURS, size=12, weight="bold"))
-    parts.append(text(52, 42, "ZooKeeper 3.8", colour=THEIRS, size=12, weight="bold"))
+    parts.append(text(52, 42, "ZooKeeper", colour=THEIRS, size=12, weight="bold"))
     for i, row in enumerate(rows):
         parts.append(text(LEFT - 10, TOP + STEP * i + 13, row.label, "end"))
         for kind, colour, dy in (("ours", OURS, 5), ("reference", THEIRS, 14)):
@@ -267,8 +267,8 @@ def page_part(results, rows, rounds, setup, root):
     days = sorted({datetime.datetime.fromtimestamp(t, datetime.timezone.utc).strftime("%Y-%m-%d")
                    for t in (dates[0], dates[-1])})
     out = [BEGIN, "",
-           f"Measured {' to '.join(days)} at {commit(root)}. {cpu_model_free_machine()}. Reference: ZooKeeper 3.8 of "
-           f"Debian 12, heap {setup['heap']}.", "", noise_text(results, have), ""]
+           f"Measured {' to '.join(days)} at {commit(root)}. {cpu_model_free_machine()}. Reference: ZooKeeper "
+           f"{setup.get('zookeeper', '3.8 of Debian 12')}, heap {setup['heap']}.", "", noise_text(results, have), ""]
     if not complete:
         out += ["Not all rows were measured in all rounds: "
                 + ", ".join(f"{r.name} {len(results.of(r))}/{rounds}" for r in rows

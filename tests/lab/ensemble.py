@@ -6,6 +6,7 @@
         cluster.kill(cluster.leader())
 
 Both kinds read the same zoo.cfg; only the command line differs, so a scenario cannot tell them apart.
+The reference is ZooKeeper 3.9. The kind "reference-3.8" is Debian's.
 Nothing here sleeps for a fixed time: it waits for a condition, and says which one when it never comes.
 Servers die with this process, however it ends (PR_SET_PDEATHSIG), and Ensemble.close() ends them by pid.
 """
@@ -19,6 +20,7 @@ import sys
 import tempfile
 from typing import Callable
 
+from lab import maven
 from lab.basics import BUILD, READY_SECONDS, Missing, NeverHappened, die_with_parent, free_port, need, wait_for
 
 JAVA_LIB = "/usr/share/java"
@@ -49,17 +51,24 @@ def mode_of(srvr):
     return None
 
 
-def reference_command(config_path):
-    """ZooKeeper as Debian ships it, with a small heap and a compiler that is quick to start."""
+def debian_command(config_path: str) -> list[str]:
     jars = [need(f"{JAVA_LIB}/zookeeper.jar", "zookeeper"), need(f"{JAVA_LIB}/slf4j-simple.jar", "libslf4j-java")]
     jars += [f"{JAVA_LIB}/netty-{n}.jar" for n in ("handler", "codec", "buffer", "common", "transport")]    # for TLS
+    command: list[str] = reference_command(config_path, ":".join(jars))
+    return command
+
+
+def reference_command(config_path, class_path=None):
+    """ZooKeeper with a small heap and a compiler that is quick to start."""
     with open(config_path) as f:        # these it takes from Java alone; ours reads them in zoo.cfg
         properties = ["-D" + line.strip() for line in f
                       if line.startswith(("znode.", "java.security.", "readonlymode."))]
     return ["/usr/bin/java", *properties, "-Xms64m", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
             "-XX:-UsePerfData", "-Xshare:auto", "-Djava.net.preferIPv4Stack=true",
             "-Dorg.slf4j.simpleLogger.defaultLogLevel=info", "-Dorg.slf4j.simpleLogger.showDateTime=true",
-            "-cp", ":".join(jars), "org.apache.zookeeper.server.quorum.QuorumPeerMain", config_path]
+            "-Dzookeeper.fips-mode=false",      # which would forbid DIGEST-MD5
+            "-cp", class_path or maven.class_path(*maven.ZOOKEEPER),
+            "org.apache.zookeeper.server.quorum.QuorumPeerMain", config_path]
 
 
 def reference_at_full_speed(heap: str) -> Callable[[str], list[str]]:
@@ -77,7 +86,7 @@ def our_command(config_path):
     return [program, config_path]
 
 
-COMMANDS = {"reference": reference_command, "ours": our_command}
+COMMANDS = {"reference": reference_command, "reference-3.8": debian_command, "ours": our_command}
 
 
 class Server:

@@ -63,3 +63,7 @@ def class_path(*artifacts: str) -> str:
                 not_run(f"mvn cannot fetch {' '.join(artifacts)}:\n{done.stdout.strip()}")
             (project / "partial").rename(complete)
     return complete.read_text()
+
+
+if __name__ == "__main__":
+    class_path(*ZOOKEEPER)

@@ -103,7 +103,7 @@ def command(server, name):
 # ---- shapes -------------------------------------------------------------------------------------
 def shape(line):
     """A line without what changes: numbers, times, addresses, paths of nodes, our version."""
-    line = re.sub(r"3\.8\.0-.*, built on \S+ \S+ UTC", "VERSION", line)
+    line = re.sub(r"3\.9\.6-.*, built on \S+ \S+ UTC", "VERSION", line)
     line = re.sub(r"\w{3} \w{3} \d\d \d\d:\d\d:\d\d \w+ \d{4}", "DATE", line)
     line = re.sub(r"/?127\.0\.0\.1:\d+", "ADDRESS", line)
     line = re.sub(r"\[[0-9a-f]+\]\(queued", "[OPS](queued", line)
@@ -246,9 +246,10 @@ def compare_commands(label, reference, ours):
         check(label, name, command(reference, name), command(ours, name))
     for path in ("/commands", "/commands/"):
         check(label, f"GET {path}", get(reference, path)[2].rstrip(), get(ours, path)[2].rstrip())
-    for method, path in (("GET", "/"), ("GET", "/nothing"), ("POST", "/commands/ruok"), ("PUT", "/commands/ruok"),
+    for method, path in (("GET", "/"), ("GET", "/nothing"), ("GET", "/commands/snapshot"), ("PUT", "/commands/ruok"),
                          ("HEAD", "/commands/ruok"), ("TRACE", "/commands/ruok")):
         check(label, f"{method} {path}, status", get(reference, path, method)[0], get(ours, path, method)[0])
+    check(label, "POST, which makes the reference fail with 500", 405, get(ours, "/commands/ruok", "POST")[0])
 
 
 def prometheus_names(server):
@@ -262,7 +263,7 @@ def prometheus_names(server):
 
 
 def compare_prometheus(leader):
-    """Debian's package lacks the Prometheus provider: its names are those in the table, taken from the source."""
+    """The reference runs without its Prometheus provider: its names are those in the table, taken from the source."""
     kinds, samples = prometheus_names(leader)
     with open(os.path.join(HERE, "..", "zookeeper_metrics.tbl")) as f:
         rows = re.findall(r'^ZK_METRIC\("(\w+)", (\w+)\)', f.read(), re.M)
@@ -278,18 +279,6 @@ def compare_prometheus(leader):
 
 
 # ---- clusters -----------------------------------------------------------------------------------
-def reference_command(config_path):
-    """As in lab/ensemble.py, with the one jar that the admin server lacks in Debian's package."""
-    command = plain_reference(config_path)
-    at = command.index("-cp") + 1
-    command[at] += ":" + basics.need(f"{ensemble.JAVA_LIB}/servlet-api.jar", "libservlet-api-java")
-    return command
-
-
-plain_reference = ensemble.COMMANDS["reference"]
-ensemble.COMMANDS["reference"] = reference_command
-
-
 def make(kind, count, settings=None):
     made = ensemble.Ensemble(kind, count, {"admin.enableServer": "true", **(settings or {})})
     for server in made.servers:

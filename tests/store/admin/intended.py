@@ -1,4 +1,4 @@
-"""Every difference of our commands and metrics from ZooKeeper 3.8.0 that we mean, with its reason.
+"""Every difference of our commands and metrics from ZooKeeper 3.9 that we mean, with its reason.
 
 Each row: (where, pattern of the key, reason). `where` is a word, an admin command or "prometheus"; the pattern is
 matched against a key or a line's shape that only one of the two servers has.
@@ -7,11 +7,11 @@ A row that explains nothing any more is an error.
 """
 
 MISSING = [  # the reference has it, we do not
-    ("envi environment", r"java\..*", "there is no Java runtime"),
     ("system_properties", r"(?!zookeeper\.).*", "there is no Java runtime: the settings in use are shown instead"),
     ("system_properties", r"zookeeper\.(server\.\d+|DigestAuthenticationProvider.*)",
      "server lines are in voting_view; a key that is not set is not shown"),
-    ("system_properties", r"zookeeper\.(snapCount|preAllocSize)", "taken without effect: docs/configuration.md"),
+    ("system_properties", r"zookeeper\.(snapCount|preAllocSize|fips-mode)",
+     "taken without effect: docs/configuration.md"),
     ("mntr monitor", r"(avg|min|max|cnt|sum|p50|p95|p99|p999)_\d+_learner_handler_qp_(size|time_ms)",
      "the queue to another server is one of bytes: N_paddock_peer_queue_bytes"),
 ]

@@ -48,7 +48,7 @@ curl -s localhost:7000/metrics | grep paddock_serving
 | admin server, JSON | `http://HOST:8081/commands/monitor` with the package's `store.cfg`, and port 8080 by default; `/commands` lists all; `/metrics` is for Prometheus | `admin.enableServer`, `admin.serverAddress`, `admin.serverPort`, `admin.commandURL` |
 | four-letter words | a client port: `echo mntr \\| nc HOST 2181` | `4lw.commands.whitelist` (default: `srvr` alone; the package's `store.cfg` adds `ruok`, `mntr` and `isro`) |
 
-Metrics, four-letter words and commands have the same names as in ZooKeeper 3.8.0, so dashboards and scripts keep
+Metrics, four-letter words and commands have the same names as in ZooKeeper 3.9.6, so dashboards and scripts keep
 working. Neither HTTP port has authentication, so the package binds both to 127.0.0.1. If the admin port is in use, the
 server starts without it. If the Prometheus port is in use, the server does not start.
 
@@ -66,7 +66,7 @@ server starts without it. If the Prometheus port is in use, the server does not 
 - If a command would list more than 100,000 sessions, watches or connections, it gives only their number. `wchc`
   and `wchp` list at most 1,000,000 watches, while `wchs` counts all.
 - `per_namespace` metrics count single operations, not the parts of a multi.
-- The version reads `3.8.0-paddock-VERSION, built on DATE UTC`.
+- The version reads `3.9.6-paddock-VERSION, built on DATE UTC`.
 """  # noqa: E501 (rows of Markdown)
 
 TYPES = {"COUNTER": "counter", "GAUGE": "gauge", "GAUGE_REAL": "gauge", "SUMMARY": "summary",
@@ -107,7 +107,7 @@ def page():
     table(out, ("metric", "type", "meaning here"),
           [(f"`{n}`", k, h) for n, k, h in all_rows if not n.startswith("paddock_") and not h.startswith("Always")])
     out.append("## What differs from ZooKeeper's answers\n")
-    out.append("`make admin-check` compares every word, command and metric with ZooKeeper 3.8.0. These differences are "
+    out.append("`make admin-check` compares every word, command and metric with ZooKeeper 3.9.6. These differences are "
                "intended:\n")
     said = {"MISSING": "not here", "EXTRA": "only here", "CHANGED": "another value"}
     table(out, ("where", "key", "difference", "why"),

@@ -207,7 +207,7 @@ def main():
     began = time.monotonic()
     for count in counts:
         sides, children = [], []
-        for label, kind in (("reference", "reference"), ("ours" if target == "ours" else "again", target)):
+        for label, kind in (("reference", "reference-3.8"), ("ours" if target == "ours" else "again", target)):
             folder = os.path.join(OUT, f"{label}-{count}")
             shutil.rmtree(folder, ignore_errors=True)
             os.makedirs(folder)

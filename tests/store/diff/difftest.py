@@ -36,6 +36,7 @@ SETTINGS = {
     # containers and TTL nodes are only made here, not swept: sweeping takes its own time
     "znode.container.checkIntervalMs": 3600000,
     "enforceQuota": "true",
+    "paddock.existsNeedsRead": "true",
     # what is damaged on purpose must not cost a second per request
     "request_throttler.shutdownTimeout": 1000,
 }
@@ -226,7 +227,7 @@ class Side:
                     session.pokes -= 1
                     continue
                 if xid == wire.XID_EVENT:
-                    items.append(wire.decode_event(payload) + ((zxid, err),))
+                    items.append(wire.decode_event(payload) + ((self.relative(zxid), err),))
                     continue
                 if waiting[done][0] not in (xid, None):
                     later = [n for n in range(done, len(waiting)) if waiting[n][0] == xid]

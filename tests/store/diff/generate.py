@@ -20,7 +20,6 @@ from lab import wire
 
 NAMES = ["a", "b", "c", "d"]
 SESSIONS = 6
-PERSISTENT = (4, 5)     # sessions that set persistent watches, and they alone: see intended.NOT_SENT
 
 ODD_PATHS = [
     "", "x", "x/y", "/", "//", "//a", "/a//b", "/a/", "/a/.", "/a/..", "/./a", "/../a", "/a/./b", "/a/../b", "/.",
@@ -58,6 +57,24 @@ BAD_ACLS = [
     [(-1, "world", "anyone")], [(32, "world", "anyone")], [(31, "super", "x")], [(31, "x509", "CN=a")],
     [(31, "sasl", "user")], [(31, "sasl", "")], [(31, "auth", None)], [(31, "digest", ":")], [(31, "digest", "a:")],
 ]
+
+
+def is_readable_write(code: int, body: bytes) -> bool:
+    """Returns False for a single write that cannot be decoded."""
+    r = wire.Reader(body)
+
+    def acls() -> None:
+        r.vector(r.acl)
+    create = [r.text, r.buffer, acls, r.int32]
+    fields = {wire.CREATE: create, wire.CREATE2: create, wire.CREATE_CONTAINER: create,
+              wire.CREATE_TTL: [*create, r.int64], wire.DELETE: [r.text, r.int32],
+              wire.SET_DATA: [r.text, r.buffer, r.int32], wire.SET_ACL: [r.text, acls, r.int32]}
+    try:
+        for field in fields.get(code, []):
+            field()
+    except wire.Malformed:
+        return False
+    return True
 
 
 class Generator:
@@ -124,6 +141,9 @@ class Generator:
             flags = r.choice((5, 5, 5, 6, 6, 0, 4)) if r.random() < 0.2 else r.choice((5, 6))
         elif r.random() < 0.02:
             flags = r.choice((4, 5, 6, 7, -1, 64))
+        if self.whole and code != wire.CREATE_TTL:      # intended.NOT_SENT: multi-mode
+            flags = 4 if code == wire.CREATE_CONTAINER else flags % 5
+            acl = acl or []                             # and spoiled-write: it cannot decode a null list there
         if flags in (2, 3, 6) and isinstance(path, str) and len(path) > 1 and not path.endswith("/"):
             path = path[:path.rindex("/") + 1] + r.choice(("s", "s", "s", ""))
         body = wire.create_body(path, data, acl, flags)
@@ -159,7 +179,7 @@ class Generator:
         r = self.r
         code = code or r.choice((wire.EXISTS, wire.EXISTS, wire.GET_DATA, wire.GET_DATA, wire.GET_DATA,
                                  wire.GET_CHILDREN, wire.GET_CHILDREN2, wire.GET_CHILDREN2))
-        path, watch = self.path(), r.random() < 0.25 and self.session not in PERSISTENT
+        path, watch = self.path(), r.random() < 0.25
         return code, wire.text(path) + wire.boolean(watch), f"{wire.NAMES[code]} {path!r}{' watch' if watch else ''}"
 
     def one_path(self, code):
@@ -185,13 +205,11 @@ class Generator:
                 "multiread[" + "; ".join(w for _, _, w in ops) + "]")
 
     def add_watch(self):
-        if self.session not in PERSISTENT:
-            return self.read()
         path, mode = self.path(), self.r.choice((0, 1, 1)) if self.r.random() < 0.95 else self.r.choice((2, -1))
         return wire.ADD_WATCH, wire.text(path) + wire.int32(mode), f"addwatch {path!r} mode={mode}"
 
     def remove_watches(self):
-        path, kind = self.path(), self.r.choice((1, 2, 3, 3)) if self.r.random() < 0.95 else self.r.choice((0, 6, 9))
+        path, kind = self.path(), self.r.randint(1, 5) if self.r.random() < 0.95 else self.r.choice((0, 6, 9))
         code = wire.REMOVE_WATCHES if self.r.random() < 0.8 else wire.CHECK_WATCHES
         return code, wire.text(path) + wire.int32(kind), f"{wire.NAMES[code]} {path!r} type={kind}"
 
@@ -272,6 +290,8 @@ class Generator:
             how = f"4 bytes changed at {at}"
         else:
             how = "as it was"
+        if not is_readable_write(code, bytes(body)):     # intended.NOT_SENT: spoiled-write
+            return self.spoiled(whole)
         return code, bytes(body), f"SPOILED ({how}) {words}"
 
     # ---- batches ----
@@ -311,9 +331,6 @@ class Generator:
         code = r.choice((wire.SET_WATCHES, wire.SET_WATCHES2))
         lists = [[self.path() for _ in range(r.randrange(0, 4))] for _ in range(3 if code == wire.SET_WATCHES else 5)]
         lists = [[p for p in each if p is not None] for each in lists]
-        for n in range(len(lists)):     # the first three are one-shot, the last two persistent
-            if (n >= 3) != (self.session in PERSISTENT):
-                lists[n] = []
         return ("watches", code, r.choice((0, 0, 3, 30, 300)), lists)
 
     def special(self, session):

@@ -1,4 +1,4 @@
-"""Every difference from ZooKeeper 3.8.0 that we mean: its name, the reason, and what recognises it.
+"""Every difference from ZooKeeper 3.9 that we mean: its name, the reason, and what recognises it.
 
 RULES look at one answer: (op, reference's items, our items, word) -> True when this rule explains the difference.
 NOT_SENT lists what the tester never sends to the reference, because it would harm it or undo the comparison;
@@ -46,15 +46,7 @@ def beyond_bmp(op, reference, ours):
     return reference != ours and joined(reference) == ours
 
 
-def check_others(op, reference, ours):
-    return op[0] == "req" and op[1] == wire.CHECK_WATCHES and len(reference) == len(ours) == 1 and (
-        reference[0][:3] == ours[0][:3] and reference[0][3] in (0, -5) and ours[0][3] == -121)
-
-
 RULES = {
-    "check-others": ("The reference's checkWatches finds a watch when any session watches the path, and fails on a "
-                     "path without a slash while there is a recursive watch; ours asks for the session's own.",
-                     check_others),
     "beyond-bmp": ("A path with a character beyond the BMP cannot exist, but comes back in events and answers of sync. "
                    "The reference writes it as two surrogates, which is no UTF-8; ours as it was sent.", beyond_bmp),
     "sasl-null-token": ("A SASL request with a null token makes the reference close the connection (a null pointer "
@@ -71,12 +63,11 @@ NOT_SENT = {
                   "again. Ours answers.",
     "spoiled-reconfig": "A reconfig that cannot be decoded, sent to a follower, is never answered by the reference, "
                         "nor is anything behind it on that connection. Ours answers -5.",
+    "spoiled-write": "A single write that cannot be decoded gets -5 from both, but uses up a zxid only in ours.",
+    "multi-mode": "A create in a multi whose mode is unknown or contradicts its opcode: the reference cannot decode "
+                  "the multi, or follows the opcode. Ours follows the mode, as every replica since the first has.",
     "multi-null-path": "A multi with a null path, sent to a follower, is never answered by the reference either. Ours "
                        "answers -5.",
-    "persistent-cancelled": "In the reference a one-shot watch that fires takes the same session's persistent watch on "
-                            "that path with it (ZOOKEEPER-4466). Ours keeps it. No session sets both kinds here.",
-    "watch-types": "Types 4 and 5 of removeWatches and checkWatches (a persistent watch, a recursive one) came with "
-                   "3.9; the reference answers -5. Ours knows them.",
     "delete-container": "deleteContainer is internal; the reference lets any client delete any node "
                         "with it. Ours refuses.",
 }
@@ -107,6 +98,14 @@ def spoiled_reconfig(send):
     return None if answer[0] in (-5, -6, -123) else f"error {answer[0]} for a reconfig cut short"
 
 
+def spoiled_write(send):
+    body = wire.create_body("/probe-cut", b"data", wire.WORLD, 0)
+    cut = [(code, body[:length]) for code in (wire.CREATE, wire.CREATE_TTL) for length in range(len(body))]
+    cut += [(code, wire.text("/")) for code in (wire.DELETE, wire.SET_DATA, wire.SET_ACL)]
+    answers = {send(code, part) for code, part in cut}
+    return None if answers == {(-5, b"")} else f"{answers} for writes cut short"
+
+
 def multi_null_path(send):
     answer = send(wire.MULTI, wire.multi([(wire.DELETE, wire.text(None) + wire.int32(-1))]))
     if answer is None:
@@ -114,21 +113,8 @@ def multi_null_path(send):
     return None if answer[0] != -4 else "connection loss as an answer"
 
 
-def watch_types(send):
-    for mode, kind in ((0, 4), (1, 5)):
-        path = wire.text(f"/probe-watch-{kind}")
-        send(wire.ADD_WATCH, path + wire.int32(mode))
-        answers = [send(code, path + wire.int32(k)) for code, k in (
-            (wire.CHECK_WATCHES, kind), (wire.CHECK_WATCHES, 9 - kind), (wire.REMOVE_WATCHES, 9 - kind),
-            (wire.REMOVE_WATCHES, kind), (wire.REMOVE_WATCHES, 3))]
-        errors = [a and a[0] for a in answers]
-        if errors != [0, -121, -121, 0, -121]:
-            return f"errors {errors} for type {kind}"
-    return None
-
-
-PROBES = {"watch-types": watch_types, "bare-check": bare_check, "delete-container": delete_container,
-          "spoiled-reconfig": spoiled_reconfig,
+PROBES = {"bare-check": bare_check, "delete-container": delete_container,
+          "spoiled-reconfig": spoiled_reconfig, "spoiled-write": spoiled_write,
           "multi-null-path": multi_null_path}
 
 

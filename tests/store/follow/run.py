@@ -3,7 +3,7 @@
 
     TXNS=1000000 KILLS=2   transactions from ZooKeeper, and leader kills on each side meanwhile
     ROUNDS=200             hand-overs between two stores, each with a kill -9
-    ZOOKEEPER=CLASSPATH    another version in place of Debian's
+    ZOOKEEPER=CLASSPATH    another version in place of 3.9
 """
 import os
 import random
@@ -27,18 +27,11 @@ TXNS, KILLS, ROUNDS = (int(os.environ.get(k, v)) for k, v in (("TXNS", 2500), ("
 PATIENT = {"maxSessionTimeout": 300000}
 # A ZooKeeper that keeps up on a busy machine: no change of thread for each commit, and patience with its followers.
 UNDER_LOAD = {**PATIENT, "commitProcessor.numWorkerThreads": 0, "commitProcessor.maxCommitBatchSize": 1000,
-              "globalOutstandingLimit": 20000, "syncLimit": 120, "initLimit": 600}
+              "globalOutstandingLimit": 20000, "syncLimit": 120, "initLimit": 600,
+              # A follower dials its new leader only five times. If all fail, that leader waits alone for initLimit.
+              "leaderConnectDelayDuringRetryMs": 2000}
 KEY = bytes(range(16))
-
-
-def zookeeper_command(config: str) -> list[str]:
-    command: list[str] = reference_command(config)
-    at = command.index("-cp") + 1
-    command[at] = os.environ.get("ZOOKEEPER", command[at])
-    return command
-
-
-COMMANDS["reference"] = zookeeper_command
+COMMANDS["reference"] = lambda config: reference_command(config, os.environ.get("ZOOKEEPER"))
 
 
 def expect_refusal(words: str, attempt: Callable[[], object]) -> None:
@@ -131,6 +124,7 @@ def zookeeper_to_store() -> None:
 
 @scenario
 def zookeeper_secured_and_seeded() -> None:
+    """The source is ZooKeeper 3.8 here."""
     with tempfile.TemporaryDirectory() as folder:
         pem, jaas = os.path.join(folder, "all.pem"), os.path.join(folder, "jaas.conf")
         subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=quorum", "-addext",
@@ -142,7 +136,7 @@ def zookeeper_secured_and_seeded() -> None:
         settings = {"sslQuorum": "true", "ssl.quorum.keyStore.location": pem, "ssl.quorum.trustStore.location": pem,
                     "java.security.auth.login.config": jaas, "quorum.auth.enableSasl": "true",
                     "quorum.auth.learnerRequireSasl": "true", "quorum.auth.serverRequireSasl": "true"}
-        with Ensemble("reference", 2, settings) as a, Ensemble("ours", 1) as b:
+        with Ensemble("reference-3.8", 2, settings) as a, Ensemble("ours", 1) as b:
             fill(a.start(), 100)
             ask(b.start(), control.FOLLOW, control.peer(a, KEY, sasl=("peer", "wrong"), pem=pem))
             until(b, "a word about the login", lambda s: "SASL" in s.problem)
@@ -156,6 +150,8 @@ def zookeeper_secured_and_seeded() -> None:
             ask(b, control.FOLLOW, source)
             expect("snapshots behind a seed", linked(b).snapshots, 0)
             expect_equal(a, b)
+            hand_over(b, control.FORCE)
+            retried("a write after the hand-over", b, lambda s: s.run([create("/moved")]))
 
 
 def hand_over_with_a_kill(rng: random.Random, owner: Ensemble, to: Ensemble) -> None:

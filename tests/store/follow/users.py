@@ -33,7 +33,7 @@ class Session:
         self.wire = wire.Connection(server.client_port, 30)
         self.wire.send(wire.frame(wire.connect_request(self.timeout_ms, self.id, self.password)))
         reply = self.wire.receive()
-        if len(reply) == 16 and server.cluster.kind == "reference":
+        if len(reply) == 16 and server.cluster.kind != "ours":
             raise wire.Closed("ZooKeeper sends a bare error for a session that expired while it was being created")
         self.id, self.password = wire.decode_connect(reply)[2:4]
 

@@ -104,9 +104,21 @@ def a_company_has_clients_but_no_daemons() -> None:
 
 
 @scenario
+def missing_files_of_a_company_admit_nobody() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        shop = Company(Path(folder)).issue("shop", "/CN=shop", "DNS:shop")
+        with store(f"ssl.trustStore.location={folder}/none.pem", f"ssl.keyStore.location={folder}/none.bcfks") as c:
+            expect("the answers", [word(c.zk(), "ruok", c.ca, one) for one in (shop, c.admin)], ["", "imok"])
+            said = c.run("status").stdout
+            expect(said, "ignores ssl.keyStore.location" in said, True)
+            expect("the second problem", "ignores ssl.trustStore" in word(c.zk(), "envi", c.ca, c.admin), True)
+
+
+@scenario
 def metrics_can_be_public() -> None:
     with store("paddock.publicMetrics=true") as c:
         expect("mntr", "zk_znode_count" in word(c.zk(), "mntr", c.ca), True)
+        expect("conf, which Solr asks for", "clientPort=" in word(c.zk(), "conf", c.ca), True)
         expect("cons", "is not executed" in word(c.zk(), "cons", c.ca), True)
         expect("the metrics port", c.request("GET", c.url("server.1", "metrics_port") + "/metrics").status, 200)
 

@@ -1,0 +1,196 @@
+"""make store-admin-check: what an owner does to a store by hand: snapshots, certificates, and changes of members."""
+import contextlib
+import http.client
+import os
+import shutil
+import socket
+import ssl
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any, Iterator, Optional
+
+from kazoo.exceptions import NewConfigNoQuorumError, NoAuthError
+from kazoo.security import make_acl, make_digest_acl, make_digest_acl_credential
+
+from company import Company
+from lab import released
+from lab.basics import BUILD, free_port, wait_for
+from lab.ensemble import COMMANDS, Ensemble, four_letters, our_command
+from lab.scenarios import expect, run, scenario
+from lab.secure import tls_context
+from store_sessions import refused, session, word
+
+SUPER = "digest super:secret"
+ADMIN = {"admin.enableServer": "true", "admin.serverAddress": "127.0.0.1",
+         "DigestAuthenticationProvider.superDigest": make_digest_acl_credential("super", "secret")}
+RESTORE = {"admin.restore.enabled": "true"}
+
+
+def configure(server: Any, settings: dict[str, Any]) -> None:
+    with open(f"{server.folder}/zoo.cfg", "a", encoding="utf-8") as config:
+        config.writelines(f"{key}={value}\n" for key, value in settings.items())
+
+
+@contextlib.contextmanager
+def stores(settings: dict[str, Any], count: int = 1, kind: str = "ours") -> Iterator[Any]:
+    with Ensemble(kind, count, {**ADMIN, "maxSessionTimeout": 60000, **settings}) as cluster:
+        for server in cluster.servers:
+            server.admin_port = free_port()
+            configure(server, {"admin.serverPort": server.admin_port})
+        yield cluster
+
+
+def admin(server: Any, command: str, login: str = SUPER, body: Optional[bytes] = None,
+          tls: Optional[ssl.SSLContext] = None) -> tuple[int, bytes]:
+    address = f"127.0.0.1:{server.admin_port}"
+    with contextlib.closing(http.client.HTTPSConnection(address, timeout=120, context=tls) if tls
+                            else http.client.HTTPConnection(address, timeout=120)) as connection:
+        connection.request("GET" if body is None else "POST", f"/commands/{command}", body,
+                           {"Authorization": login} if login else {})
+        reply = connection.getresponse()
+        return reply.status, reply.read()
+
+
+def contents(server: Any) -> dict[str, Any]:
+    with session(server.host) as zk:
+        paths = ["/app", *(f"/app/{name}" for name in zk.get_children("/app"))]
+        return {path: (hash(zk.get(path)[0]), zk.get_acls(path)) for path in paths}
+
+
+def fill(server: Any, size: int) -> None:
+    with session(server.host) as zk:
+        for _ in range(12):
+            last = zk.create("/app/n-", os.urandom(size), sequence=True, makepath=True)
+        zk.delete(last)
+        zk.create("/app/read-only", acl=[make_acl("world", "anyone", read=True)])
+
+
+@scenario
+def snapshot_needs_an_administrator() -> None:
+    for by_acl, status in ("false", 403), ("true", 200):
+        with stores({"paddock.adminByRootAcl": by_acl}) as cluster:
+            server = cluster.start().servers[0]
+            with session(server.host) as zk:
+                zk.set_acls("/", [make_digest_acl("root", "pw", all=True), make_acl("world", "anyone", read=True)])
+            for login, want in ("", 401), ("x509", 401), ("ip", 403), ("digest super:x", 403), (SUPER, 200):
+                expect(f"a snapshot for {login!r}", admin(server, "snapshot", login)[0], want)
+            expect("the root's owner", admin(server, "snap?streaming=false", "digest root:pw")[0], status)
+            expect("a restore by default", admin(server, "restore", body=admin(server, "snapshot")[1])[0], 503)
+
+
+@scenario
+def snapshot_is_restored_on_all_servers() -> None:
+    with stores(RESTORE, 3) as cluster:
+        server = cluster.start().followers()[0]
+        fill(server, 600000)
+        before, saved = contents(server), admin(server, "snapshot")[1]
+        with socket.create_connection(("127.0.0.1", server.admin_port)) as impatient:
+            impatient.sendall(f"GET /commands/snap HTTP/1.1\r\nHost: x\r\nAuthorization: {SUPER}\r\n\r\n".encode())
+        wait_for("the abandoned snapshot's end", lambda: "snapshot_error_count\t1" in server.four_letters("mntr"))
+        with session(server.host) as zk:
+            zk.create("/app/later")
+            for bad in b"", b"{}" * 20, saved[:100000], saved[:-1], saved.replace(b"read-only", b"read-onlx"):
+                expect("a damaged file", admin(server, "restore", body=bad)[0], 400)
+            zk.get("/app/later")
+            seen = zk.last_zxid
+        expect("the restore", admin(server, "restore", body=saved)[0], 200)
+        expect("another at once", admin(server, "restore", body=b"")[0], 429)
+        expect("the trees", [contents(one) == before for one in cluster.servers], [True] * 3)
+        with session(server.host) as zk:
+            expect("the next number", zk.create("/app/n-", sequence=True), "/app/n-0000000013")
+            expect("a later epoch", zk.last_zxid >> 32 > seen >> 32, True)
+
+
+@scenario
+def snapshots_move_between_zookeeper_and_the_store() -> None:
+    with stores(RESTORE) as ours, stores(RESTORE, kind="reference") as theirs:
+        pair = ours.start().servers[0], theirs.start().servers[0]
+        fill(pair[0], 10)
+        for source, target in pair, pair[::-1]:
+            with session(source.host) as zk:
+                zk.create("/app/n-", sequence=True)
+            expect("the restore", admin(target, "restore", body=admin(source, "snapshot")[1])[0], 200)
+            expect("the tree", contents(target), contents(source))
+
+
+@scenario
+def exists_needs_the_right_to_read_if_the_owner_says_so() -> None:
+    with stores({}) as cluster:
+        server = cluster.start().servers[0]
+        with session(server.host) as zk:
+            expect("the old answer", zk.exists(zk.create("/closed", acl=[make_acl("world", "anyone")])).version, 0)
+        server.stop()
+        configure(server, {"paddock.existsNeedsRead": "true"})
+        with session(cluster.start().hosts()) as zk:
+            expect("a missing child", zk.exists("/closed/none"), None)
+            with refused("exists", NoAuthError):
+                zk.exists("/closed")
+
+
+@scenario
+def certificates_are_demanded_and_reloaded() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        company, port = Company(Path(folder)), free_port()
+        own, near, far = (company.issue(name, f"/CN={name}", f"IP:127.0.0.{n}")
+                          for name, n in (("own", 1), ("near", 1), ("far", 2)))
+        switches = "admin.forceHttps", "admin.needClientAuth", "client.certReload", "ssl.clientHostnameVerification"
+        with stores({"secureClientPort": port, "ssl.keyStore.location": own, "ssl.trustStore.location": company.ca,
+                     "ssl.quorum.trustStore.location": company.ca, "X509AuthenticationProvider.superUser": "CN=near",
+                     **dict.fromkeys(switches, "true")}) as cluster:
+            server, address = cluster.start().servers[0], f"127.0.0.1:{port}"
+            with refused("the admin port without a certificate", OSError):
+                admin(server, "configuration", tls=tls_context(company.ca, None))
+            for client, status, answer in (near, 200, "imok"), (far, 403, ""):
+                expect(client, admin(server, "snapshot", "x509", tls=tls_context(company.ca, client))[0], status)
+                expect(client, word(address, "ruok", company.ca, client), answer)
+            Path(own).write_text("half written")
+            wait_for("the complaint", lambda: "tls.reload" in server.log_tail())
+            expect("the old certificate", word(address, "ruok", company.ca, near), "imok")
+            shutil.move(company.issue("new", "/CN=new", "DNS:new.example"), own)
+            wait_for("the new certificate", lambda: word(address, "ruok", company.ca, near, "new.example"), step=0.2)
+
+
+@scenario
+def restriction_that_cannot_hold_stops_only_a_new_store() -> None:
+    COMMANDS["released"] = lambda config: [f"{released.build(release=released.LAST)}/paddock-store", config]
+    with stores({"admin.needClientAuth": "true", "4lw.commands.whitelist": "srvr"}, kind="released") as cluster:
+        server = cluster.servers[0]
+        done = subprocess.run(our_command(f"{server.folder}/zoo.cfg"), capture_output=True, text=True, timeout=60)
+        expect(done.stderr, (done.returncode, "admin.needClientAuth cannot be enforced" in done.stderr), (2, True))
+        cluster.start().stop()
+        cluster.kind = "ours"
+        said = subprocess.run([f"{BUILD}/paddock", "status", "--server", cluster.start().hosts()], text=True,
+                              capture_output=True).stdout
+        expect(said, "ignores admin.needClientAuth" in said, True)
+
+
+def line(server: Any, client_port: int = 0) -> str:
+    return (f"server.{server.number}=127.0.0.1:{server.peer_port}:{server.election_port}:participant;"
+            f"127.0.0.1:{client_port or server.client_port}")
+
+
+@scenario
+def reconfig_is_answered_and_carried_out() -> None:
+    with stores({"reconfigEnabled": "true", "skipACL": "yes"}, 3) as cluster:
+        server, port = cluster.start().followers()[0], free_port()
+        with session(server.host) as zk:
+            wait_for("the first list", lambda: zk.get("/zookeeper/config")[0])
+            zk.reconfig(None, None, ",".join(map(line, cluster.servers)), from_config=1 << 32)
+            with refused("a voter that does not run", NewConfigNoQuorumError):
+                zk.reconfig(f"server.4=127.0.0.1:{free_port()}:{free_port()}", None, None)
+            with socket.create_server(("127.0.0.1", port)):
+                zk.reconfig(line(server, port), None, None)
+                wait_for("the problem", lambda: "cannot open its client port" in server.four_letters("envi"))
+            wait_for("the new port", lambda: four_letters("127.0.0.1", port, "ruok", 60))
+        server.stop()
+        cluster.start()
+        with session(f"127.0.0.1:{port}") as zk:
+            expect("the members", zk.reconfig(None, str(server.number), None)[0].count(b"server."), 2)
+        wait_for("the removed server's word", lambda: "members.removed" in server.log_tail())
+        wait_for("the end of its service", lambda: server.mode() is None)
+
+
+if __name__ == "__main__":
+    sys.exit(run("store-admin"))

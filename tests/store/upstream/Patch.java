@@ -1,0 +1,63 @@
+package paddock;
+
+import java.util.HashSet;
+import java.util.Set;
+import javassist.ClassPool;
+import javassist.CtClass;
+import javassist.CtMethod;
+import javassist.NotFoundException;
+import org.apache.zookeeper.TestableZooKeeper;
+import org.apache.zookeeper.ZooDefs;
+import org.apache.zookeeper.ZooKeeper;
+import org.apache.zookeeper.proto.CheckWatchesRequest;
+import org.apache.zookeeper.proto.RequestHeader;
+
+/** Writes changed copies of the classes by which ZooKeeper's tests start servers or look inside them. */
+public final class Patch {
+    private static final Set<CtClass> CHANGED = new HashSet<>();
+
+    private static CtClass type(String name) throws NotFoundException {
+        CtClass type = ClassPool.getDefault().get("org.apache.zookeeper." + name);
+        CHANGED.add(type);
+        return type;
+    }
+
+    private static CtMethod method(String type, String name) throws NotFoundException {
+        return type(type).getDeclaredMethod(name);
+    }
+
+    public static boolean hasWatch(ZooKeeper client, String path, int type) throws InterruptedException {
+        RequestHeader header = new RequestHeader(0, ZooDefs.OpCode.checkWatches);
+        CheckWatchesRequest request = new CheckWatchesRequest(path, type);
+        return ((TestableZooKeeper) client).submitRequest(header, request, null, null).getErr() == 0;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        type("server.ServerCnxnFactory").getDeclaredMethod("createFactory", new CtClass[0])
+            .setBody("return new paddock.Factory();");
+        String peer = "server.quorum.QuorumPeer";
+        method(peer, "start").setBody("{ paddock.Members.start($0, cnxnFactory, secureCnxnFactory); super.start(); }");
+        method(peer, "shutdown").setBody("{ running = false; paddock.Members.stop($0); }");
+        method(peer, "run").setBody("paddock.Members.follow($0);");
+        method(peer, "getPeerState").setBody("return paddock.Members.state($0);");
+        for (CtMethod wait : type("test.ClientBase").getDeclaredMethods("waitForServerUp")) {
+            wait.insertAfter("paddock.Members.refresh();");
+        }
+        for (CtMethod use : type("test.ReconfigTest").getDeclaredMethods("testNormalOperation")) {
+            use.insertAfter("paddock.Members.refresh();");
+        }
+        for (CtMethod jmx : type("test.JMXEnv").getDeclaredMethods()) {
+            jmx.setBody(jmx.getReturnType().getName().equals("java.util.Set") ? "return new java.util.HashSet();" : null);
+        }
+        method("test.ZooKeeperQuotaTest", "validateQuotaExceededMetrics").setBody(null);
+        method("server.admin.SnapshotAndRestoreCommandTest", "validateSnapshotMetrics").setBody(null);
+        method("server.admin.SnapshotAndRestoreCommandTest", "validateRestoreMetrics").setBody(null);
+        method("server.admin.JettyAdminServer", "start").setBody("paddock.Factory.startAdminServer();");
+        method("server.admin.JettyAdminServer", "shutdown").setBody(null);
+        method("RemoveWatchesTest", "isServerSessionWatcher")
+            .setBody("return paddock.Patch.hasWatch(zk1.getSessionId() == $1 ? zk1 : zk2, $2, $3.getIntValue());");
+        for (CtClass type : CHANGED) {
+            type.writeFile(arguments[0]);
+        }
+    }
+}
