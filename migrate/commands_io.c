@@ -474,8 +474,12 @@ int mig_cmd_import(struct mig_call *call, struct pk_err *err)
 
 int mig_cmd_export(struct mig_call *call, struct pk_err *err)
 {
+	call->render = mig_render_message;
+	if (mig_call_configure(call, err) != 0)
+		return err->code;
+	if (mig_cluster_has_context(&call->run.state.config.side[MIG_SOURCE]))
+		return mig_secure_export(&call->run, call->arguments.items[0], &call->result, err);
 	struct mig_ensemble *source = open_side(call, MIG_SOURCE, err);
-
 	return source != NULL
 		       ? mig_export(source, call->arguments.items[0], false, &call->result, err)
 		       : err->code;

@@ -3,97 +3,35 @@
 
 #include <stdio.h>
 
-#include "zkproto/frame.h"
+#include "zkproto/move_client_io.h"
 
 #define REPLY_MS  10000
 #define PIECE_MS  300000 /* the first piece of a load waits until the old tree is gone */
 #define FINISH_MS 1000
 
-struct mig_control {
-	struct net_stream *stream; /* NULL once it is closed */
-	struct zk_frame frames;
-	struct pk_buf reply;
-	bool settled; /* a reply has come, or none will */
-	char reason[MIG_TEXT_BYTES];
-};
-
-static void on_bytes(void *owner, struct pk_bytes in)
-{
-	struct mig_control *c = owner;
-	struct pk_err err = PK_ERR_INIT;
-	struct pk_bytes body;
-	int rc;
-
-	zk_frame_feed(&c->frames, in);
-	while ((rc = zk_frame_next(&c->frames, &body, &err)) == 1) {
-		if (!c->settled)
-			pk_buf_add_bytes(&c->reply, body);
-		c->settled = true;
-	}
-	if (rc < 0)
-		net_stream_close(c->stream, "%s", err.text);
-}
-
-static void on_close(void *owner, const char *reason)
-{
-	struct mig_control *c = owner;
-
-	c->stream = NULL;
-	c->settled = true;
-	snprintf(c->reason, sizeof(c->reason), "%s", reason);
-}
-
 void mig_control_close(struct mig_ensemble *e)
 {
-	struct mig_control *c = e->control;
-
-	if (c == NULL)
-		return;
-	if (c->stream != NULL)
-		net_stream_close(c->stream, "done");
-	while (c->stream != NULL)
-		net_loop_turn(e->loop, true);
-	zk_frame_release(&c->frames);
-	pk_buf_release(&c->reply);
-	free(c);
+	zk_move_client_close(e->control, 0);
 	e->control = NULL;
 }
 
 void mig_control_finish(struct mig_ensemble *e)
 {
-	struct mig_control *c = e->control;
-
-	if (c != NULL && c->stream != NULL)
-		net_stream_close_flushed(c->stream, FINISH_MS, "done");
-	while (c != NULL && c->stream != NULL)
-		net_loop_turn(e->loop, true);
-	mig_control_close(e);
+	zk_move_client_close(e->control, FINISH_MS);
+	e->control = NULL;
 }
 
-/* Sends a frame of `head` and `rest`, and waits for the reply. */
-static int exchange(struct mig_ensemble *e, struct pk_bytes head, struct pk_bytes rest,
-		    int64_t timeout_ms, struct pk_bytes *body, struct pk_err *err)
+static int report_silence(const struct mig_ensemble *e, const struct pk_err *why,
+			  struct pk_err *err)
 {
-	struct mig_control *c = e->control;
-	struct zk_move_reply reply;
-	uint8_t length[4];
-
-	pk_buf_clear(&c->reply);
-	if (c->stream != NULL) {
-		c->settled = false;
-		pk_put_be32(length, (uint32_t)(head.len + rest.len));
-		net_stream_write(c->stream, pk_bytes(length, sizeof(length)));
-		net_stream_write(c->stream, head);
-		net_stream_write(c->stream, rest);
-		mig_wait(e->loop, &c->settled, timeout_ms);
-	}
-	struct zk_rd r = zk_rd(pk_buf_bytes(&c->reply));
-	if (zk_move_reply_decode(&r, &reply) != 0)
-		return mig_fail(
-			err, PK_EAGAIN,
+	return mig_fail(err, PK_EAGAIN,
 			"It must be a running Paddock store of this version or a later one.",
-			"the %s (%s) does not answer: %s", e->name, e->servers,
-			c->stream == NULL ? c->reason : "timed out");
+			"the %s (%s) does not answer: %s", e->name, e->servers, why->text);
+}
+
+static int take_reply(const struct mig_ensemble *e, struct zk_move_reply reply,
+		      struct pk_bytes *body, struct pk_err *err)
+{
 	if (reply.outcome == ZK_MOVE_DENIED)
 		return mig_fail(err, PK_EAUTH,
 				"Give the super user's login as `auth`, or list this machine in "
@@ -110,19 +48,29 @@ static int exchange(struct mig_ensemble *e, struct pk_bytes head, struct pk_byte
 	return 0;
 }
 
+static int exchange(struct mig_ensemble *e, enum zk_move_op op, struct pk_bytes arguments,
+		    int64_t timeout_ms, struct pk_bytes *body, struct pk_err *err)
+{
+	struct pk_err why = PK_ERR_INIT;
+	struct zk_move_reply reply;
+
+	if (zk_move_client_ask(e->control, op, arguments, timeout_ms, &reply, &why) != 0)
+		return report_silence(e, &why, err);
+	return take_reply(e, reply, body, err);
+}
+
 static int greet(struct mig_ensemble *e, struct pk_err *err)
 {
-	static const struct net_stream_ops ops = { .on_bytes = on_bytes, .on_close = on_close };
-	struct pk_buf hello = PK_BUF_INIT;
+	const char *login = e->cluster->digest != NULL ? e->cluster->digest : "";
+	struct zk_move_reply reply;
+	struct pk_err why = PK_ERR_INIT;
+	struct pk_url url;
+	const struct net_connect_opts opts = mig_ensemble_address(e, e->preferred, &url);
 
-	e->control = pk_alloc(sizeof(*e->control));
-	zk_frame_init(&e->control->frames, ZK_MOVE_FRAME_BYTES_MAX);
-	e->control->stream = mig_ensemble_dial(e, e->preferred, &ops, e->control);
-	zk_move_hello_encode(&hello,
-			     pk_bytes_str(e->cluster->digest != NULL ? e->cluster->digest : ""));
-	int rc = exchange(e, pk_buf_bytes(&hello), PK_BYTES_NONE, MIG_CONNECT_MS, NULL, err);
-	pk_buf_release(&hello);
-	return rc;
+	e->control = zk_move_client_open(e->loop, &opts);
+	if (zk_move_client_hello(e->control, login, MIG_CONNECT_MS, &reply, &why) != 0)
+		return report_silence(e, &why, err);
+	return take_reply(e, reply, NULL, err);
 }
 
 int mig_control(struct mig_ensemble *e, enum zk_move_op op, struct pk_bytes arguments,
@@ -132,14 +80,12 @@ int mig_control(struct mig_ensemble *e, enum zk_move_op op, struct pk_bytes argu
 		     op == ZK_MOVE_LOAD_END || op == ZK_MOVE_DUMP;
 	size_t count = e->cluster->zookeeper.count,
 	       tries = piece ? 1 : count + (e->control != NULL);
-	uint8_t head[4];
 	int rc = PK_EAGAIN;
 
-	pk_put_be32(head, op);
 	while (rc == PK_EAGAIN && tries-- > 0) {
 		rc = e->control == NULL ? greet(e, err) : 0;
 		if (rc == 0)
-			rc = exchange(e, pk_bytes(head, sizeof(head)), arguments,
+			rc = exchange(e, op, arguments,
 				      piece || op == ZK_MOVE_LOAD ? PIECE_MS : REPLY_MS, body, err);
 		if (rc == PK_EAGAIN || rc == PK_EAUTH) {
 			mig_control_close(e);
@@ -153,15 +99,13 @@ int mig_control_at(struct mig_ensemble *e, size_t server, enum zk_move_op op, st
 		   struct pk_err *err)
 {
 	size_t preferred = e->preferred;
-	uint8_t head[4];
 
-	pk_put_be32(head, op);
 	mig_control_finish(e);
 	e->preferred = server;
 	int rc = greet(e, err);
 	e->preferred = preferred;
 	if (rc == 0)
-		rc = exchange(e, pk_bytes(head, sizeof(head)), PK_BYTES_NONE, REPLY_MS, body, err);
+		rc = exchange(e, op, PK_BYTES_NONE, REPLY_MS, body, err);
 	if (rc != 0)
 		mig_control_close(e);
 	return rc;

@@ -47,21 +47,26 @@ void mig_ensemble_close(struct mig_ensemble *e)
 	*e = (struct mig_ensemble){ 0 };
 }
 
+struct net_connect_opts mig_ensemble_address(const struct mig_ensemble *e, size_t server,
+					     struct pk_url *url)
+{
+	bool valid = pk_url_parse(e->cluster->zookeeper.items[server], url);
+
+	PK_ASSERT(valid); /* the configuration has checked the address */
+	return (struct net_connect_opts){ .host = url->host,
+					  .port = url->port != 0 ? url->port : ZKC_IO_PORT_DEFAULT,
+					  .timeout_ms = MIG_CONNECT_MS,
+					  .tls = e->tls };
+}
+
 struct net_stream *mig_ensemble_dial(struct mig_ensemble *e, size_t server,
 				     const struct net_stream_ops *ops, void *owner)
 {
 	struct pk_url url;
-	bool valid = pk_url_parse(e->cluster->zookeeper.items[server], &url);
+	const struct net_connect_opts opts = mig_ensemble_address(e, server, &url);
 
-	PK_ASSERT(valid);              /* the configuration has checked the address */
 	net_loop_turn(e->loop, false); /* sets the clock that the timeout counts from */
-	return net_connect(
-		e->loop,
-		&(struct net_connect_opts){ .host = url.host,
-					    .port = url.port != 0 ? url.port : ZKC_IO_PORT_DEFAULT,
-					    .timeout_ms = MIG_CONNECT_MS,
-					    .tls = e->tls },
-		ops, owner);
+	return net_connect(e->loop, &opts, ops, owner);
 }
 
 /* ---- four-letter words; `srvr` is the only one that ZooKeeper always allows ---- */

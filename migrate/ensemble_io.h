@@ -5,6 +5,7 @@
 #ifndef PK_MIGRATE_ENSEMBLE_IO_H
 #define PK_MIGRATE_ENSEMBLE_IO_H
 
+#include "base/url.h"
 #include "migrate/config.h"
 #include "migrate/survey.h"
 #include "migrate/wait_io.h"
@@ -24,7 +25,7 @@ struct mig_ensemble {
 	struct zkc_io *session;
 	struct zkc_sasl_digest *sasl;
 	bool session_changed;
-	struct mig_control *control;
+	struct zk_move_client *control;
 };
 
 /* Sets up the ensemble, but does not connect yet. Close the ensemble whatever the result. An
@@ -35,6 +36,9 @@ PK_CHECKED int mig_ensemble_open(struct mig_ensemble *e, struct net_loop *loop,
 void mig_ensemble_close(struct mig_ensemble *e);
 /* Returns an owned client context made from the cluster's TLS files, or NULL with `err` set. */
 struct net_tls *mig_cluster_tls(const struct mig_cluster *cluster, struct pk_err *err);
+/* Returns how to reach the server with that index. The result borrows from *url. */
+struct net_connect_opts mig_ensemble_address(const struct mig_ensemble *e, size_t server,
+					     struct pk_url *url);
 /* Connects to the server with that index, within MIG_CONNECT_MS. The result is that of
  * net_connect. */
 struct net_stream *mig_ensemble_dial(struct mig_ensemble *e, size_t server,

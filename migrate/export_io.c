@@ -6,6 +6,9 @@
 
 #include "base/file.h"
 #include "migrate/datafile_io.h"
+#include "migrate/secure_io.h"
+#include "trust/zones.h"
+#include "zkproto/path.h"
 #include "zkproto/snapshot.h"
 
 #define INSTALL_NOTE                                                                               \
@@ -20,6 +23,8 @@ struct exporter {
 	struct mig_snapshot_file file;
 	int64_t zxid;
 	bool has_ttl;
+	bool omits_daemons;
+	struct zk_snapshot_reader reader; /* of the dump from which they are left out */
 
 	/* For an export node by node. The ACLs come first in a snapshot, so the nodes wait in a
 	 * file. */
@@ -29,14 +34,36 @@ struct exporter {
 	int64_t unreadable;
 };
 
+static bool is_of_daemons(const struct zk_snapshot_item *item)
+{
+	return item->kind == ZK_SNAPSHOT_NODE && !zk_path_is_root(item->node.path) &&
+	       !mig_path_is_reserved(item->node.path) && zone_of(item->node.path) != NULL;
+}
+
+static int save_without_daemons(struct exporter *x, struct pk_bytes rest, struct pk_err *err)
+{
+	while (rest.len > 0 && x->reader.next != ZK_SNAPSHOT_END) {
+		const struct pk_bytes before = rest;
+		struct zk_snapshot_item item;
+
+		if (zk_snapshot_next(&x->reader, &rest, &item, err) != 1)
+			return pk_err_set(err, PK_EPROTO,
+					  "the source sent a malformed piece of its tree");
+		if (!is_of_daemons(&item))
+			mig_snapshot_add(&x->file, pk_bytes(before.data, before.len - rest.len));
+	}
+	return 0;
+}
+
 static int save_piece(void *owner, const struct zk_move_piece *piece, struct pk_err *err)
 {
 	struct exporter *x = owner;
 
-	(void)err;
-	mig_snapshot_add(&x->file, piece->bytes);
 	x->zxid = piece->zxid;
 	x->has_ttl = piece->has_ttl;
+	if (x->omits_daemons)
+		return save_without_daemons(x, piece->bytes, err);
+	mig_snapshot_add(&x->file, piece->bytes);
 	return 0;
 }
 
@@ -199,10 +226,10 @@ static int finish(struct exporter *x, bool exact, json_t **result, struct pk_err
 	return rc;
 }
 
-int mig_export(struct mig_ensemble *source, const char *folder, bool partial, json_t **result,
-	       struct pk_err *err)
+static int export_tree(struct exporter x, const char *folder, bool partial, json_t **result,
+		       struct pk_err *err)
 {
-	struct exporter x = { .source = source };
+	struct mig_ensemble *source = x.source;
 	struct mig_health health;
 	struct mig_store store;
 
@@ -227,4 +254,28 @@ int mig_export(struct mig_ensemble *source, const char *folder, bool partial, js
 	mig_snapshot_close(&x.file);
 	free(x.folder);
 	return rc;
+}
+
+int mig_export(struct mig_ensemble *source, const char *folder, bool partial, json_t **result,
+	       struct pk_err *err)
+{
+	return export_tree((struct exporter){ .source = source }, folder, partial, result, err);
+}
+
+int mig_secure_export(struct mig_run *run, const char *folder, json_t **result, struct pk_err *err)
+{
+	const struct exporter x = { .source = &run->side[MIG_SOURCE], .omits_daemons = true };
+
+	if (mig_access_discover(&run->access[MIG_SOURCE], run->loop,
+				&run->state.config.side[MIG_SOURCE], err) != 0)
+		return err->code;
+	mig_secure_list_daemons(run);
+	if (mig_ensemble_open(x.source, run->loop, &run->state.config, MIG_SOURCE, err) != 0)
+		return err->code;
+	mig_run_follow_identity(run);
+	if (export_tree(x, folder, false, result, err) != 0)
+		return err->code;
+	json_array_append_new(value_at(*result, "notes"),
+			      json_string("The paths of Paddock's own daemons are left out."));
+	return 0;
 }

@@ -30,6 +30,11 @@ PK_CHECKED int mig_import(struct mig_ensemble *target, const struct mig_import *
  * with `partial`, left out and counted. */
 PK_CHECKED int mig_export(struct mig_ensemble *source, const char *folder, bool partial,
 			  json_t **result, struct pk_err *err);
+/* Does the same for a secure source, which the run's configuration names by a context or a key folder. It leaves out the
+ * paths of the cluster's daemons, which only a secure store protects. */
+struct mig_run;
+PK_CHECKED int mig_secure_export(struct mig_run *run, const char *folder, json_t **result,
+				 struct pk_err *err);
 
 /* Lists the files PREFIX.ZXID of a folder, by rising zxid. Release the list even after a
  * failure. */
