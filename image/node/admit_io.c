@@ -6,7 +6,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "node/node_impl.h"
+#include "node/cluster_settings_io.h"
 #include "zkproto/client_io.h"
 
 #define SESSION_MS  30000
@@ -105,11 +105,15 @@ void admit_members(struct node *n, struct net_http_req *r)
 	if (refuse_without_quorum(n, r))
 		return;
 	placement_note_worker(n, r);
-	api_json(r, json_pack("{s:I, s:O, s:b, s:s, s:O*}", "machine_count",
-			      (json_int_t)json_object_size(authority_machines(n)), "members",
-			      value_at(n->state, "members"), "secure", authority_secure(n), "you",
-			      net_addr_ip_text(net_http_peer(r), ip), "public",
-			      value_at(n->state, "public")));
+	const char *serial = net_http_query(r, "settings");
+	api_json(r,
+		 json_pack("{s:o*, s:I, s:O, s:b, s:s, s:O*}", "cluster",
+			   serial != NULL ? cluster_settings_offer(n, r, strtoll(serial, NULL, 10))
+					  : NULL,
+			   "machine_count", (json_int_t)json_object_size(authority_machines(n)),
+			   "members", value_at(n->state, "members"), "secure", authority_secure(n),
+			   "you", net_addr_ip_text(net_http_peer(r), ip), "public",
+			   value_at(n->state, "public")));
 }
 
 static int take_step(struct node *n, const struct trust_claim *claim, bool started,
@@ -167,7 +171,8 @@ void admit_join(struct node *n, struct net_http_req *r)
 	    take_step(n, &claim, value_flag(body, "started"), &err) != 0)
 		api_fail(r, &err);
 	else
-		api_json(r, json_pack("{s:O, s:s*}", "members", value_at(n->state, "members"),
-				      "key", key));
+		api_json(r, json_pack("{s:o*, s:O, s:s*}", "cluster",
+				      cluster_settings_offer(n, r, value_int(body, "settings")),
+				      "members", value_at(n->state, "members"), "key", key));
 	json_decref(body);
 }

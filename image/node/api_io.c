@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "node/backups_io.h"
+#include "node/cluster_settings_io.h"
 #include "node/etc.h"
 #include "node/migration_io.h"
 #include "node/node_impl.h"
@@ -180,6 +181,9 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/status", READONLY, ADMIN, 0, get_status, "The node's roles, health and slots."),
 	ROUTE("GET", "/v1/settings", READONLY, ADMIN, 0, settings_get, "The settings, without secrets."),
 	ROUTE("PATCH", "/v1/settings", READWRITE, ADMIN, 0, settings_patch, "Changes settings for the next boot, or with ?now restarts daemons; ?no_trial."),
+	ROUTE("POST", "/v1/settings/apply", READWRITE, ADMIN, 0, settings_apply, "Puts the settings of the next boot into effect: reboots an appliance, or restarts paddock-node."),
+	ROUTE("GET", "/v1/cluster/settings", READONLY, ADMIN, 0, cluster_settings_get, "The cluster's settings and this machine's, with secrets."),
+	ROUTE("PUT", "/v1/cluster/settings", READWRITE, ADMIN, 0, cluster_settings_put, "Records the cluster's settings, for machines that are away or join later."),
 	ROUTE("GET", "/v1/logs", READONLY, ADMIN, 0, journal_get_text, "The end of the journal; ?lines=&unit=."),
 	ROUTE("GET", "/v1/journal", READONLY, GATEWAY | ADMIN, 0, journal_get_json, "The journal as JSON lines; ?lines=&unit=&after=&match=."),
 	ROUTE("GET", "/v1/support", READONLY, GATEWAY | ADMIN, 0, support_collect, "Logs and state, for a report."),
@@ -216,6 +220,7 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/trust/secrets", CLIENT, CONTROL | ADMIN, 0, authority_get_secrets, "The keys of the authorities, and the cluster keys."),
 	ROUTE("POST", "/v1/trust/begin", READWRITE, ADMIN, 0, authority_post_begin, "Gives a control node of an open cluster its certificates."),
 	ROUTE("POST", "/v1/trust/steps", READWRITE, ADMIN, 0, authority_post_step, "Takes one step in closing the cluster or replacing a key."),
+	ROUTE("POST", "/v1/trust/erased", READWRITE, ADMIN, 0, authority_post_erased, "Notes that the disks of all removed control machines are erased."),
 	ROUTE("GET", "/v1/migration", READONLY, ADMIN, 0, migration_get, "What zk-migrate needs to know of this machine."),
 	ROUTE("PUT", "/v1/migration", READWRITE, ADMIN, 0, migration_put, "Says which daemons run in this phase of a migration."),
 	ROUTE("DELETE", "/v1/migration", READWRITE, ADMIN, 0, migration_delete, "Ends this machine's part in a migration."),

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "node/address_io.h"
+#include "node/cluster_settings_io.h"
 #include "node/daemon_probe_io.h"
 #include "node/floating_io.h"
 #include "node/node_impl.h"
@@ -61,7 +62,8 @@ void health_report(struct node *n, struct net_http_req *r)
 					  value_string(daemon_probe_problem(h->probes[id]))));
 	}
 	/* Without a quorum the gateway cannot read the machines from the store. */
-	api_json(r, json_pack("{s:O*, s:s, s:s, s:s, s:o, s:o, s:o, s:o}", "machines",
+	api_json(r, json_pack("{s:o, s:O*, s:s, s:s, s:s, s:o, s:o, s:o, s:o}", "settings",
+			      cluster_settings_report(n), "machines",
 			      n->store_mode == NULL ? authority_machines(n) : NULL, "name",
 			      seed_text(n->seed, "name"), "version", pk_version, "commit",
 			      pk_commit, "problem", value_string(n->problem), "machine_problem",

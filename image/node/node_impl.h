@@ -66,6 +66,8 @@ struct node {
 	bool is_asking;
 	int64_t machine_count; /* of a secure cluster, as a control node last told this worker */
 	size_t contact_index;
+	unsigned
+		stranded_answers; /* in a row, that have shown this founder's members to be out of date */
 	int64_t contact_due_ms;
 	struct pk_backoff contact_backoff;
 	struct pk_err contact_err;
@@ -218,7 +220,7 @@ api_handler_f remove_list, remove_named, remove_caller;
 api_handler_f authority_get_authorities, authority_post_token, authority_post_enrol;
 api_handler_f authority_revoke_token, authority_get_removed;
 api_handler_f authority_get_trust_document, authority_get_secrets, authority_post_certificates;
-api_handler_f authority_post_begin, authority_post_step;
+api_handler_f authority_post_begin, authority_post_step, authority_post_erased;
 api_handler_f placement_post_public;
 api_handler_f drain_own, drain_caller;
 void drain_release(struct node *n);

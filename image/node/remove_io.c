@@ -27,7 +27,7 @@ struct removal {
 	struct pk_err *problem;
 	enum removal_step step;
 	int64_t deadline_ms;
-	char *id;
+	char *id; /* "": a founder that has never booted, which only the store lists */
 	json_t *machine;
 	char number[24];      /* of its store server; "": it has none */
 	struct pk_strs hosts; /* the members that remain */
@@ -229,7 +229,10 @@ static void step_store(struct node *n)
 
 	if (json_object_get(value_at(n->state, "members"), x->number) == NULL) {
 		x->step = STEP_REVOKE;
-		authority_revoke(n, x->id, finish, n);
+		if (*x->id != '\0')
+			authority_revoke(n, x->id, finish, n);
+		else
+			finish(n, NULL);
 	} else if (net_now_ms(n->machine.loop) < x->deadline_ms) {
 		admit_remove(n, x->number);
 	} else {
@@ -297,10 +300,8 @@ static bool leads_store_of_two(const struct node *n, const json_t *machine)
 	       members_number(members, value_str(machine, "address")) != NULL;
 }
 
-static void remove_id(struct node *n, struct net_http_req *r, const char *id)
+static void remove_id(struct node *n, struct net_http_req *r, const char *id, json_t *machine)
 {
-	json_t *machine = json_object_get(authority_machines(n), id);
-
 	if (machine == NULL)
 		api_say(r, 404, "the cluster has no such machine; paddock cluster list shows them");
 	else if (strcmp(id, authority_node_id(n)) == 0)
@@ -327,9 +328,17 @@ void remove_named(struct node *n, struct net_http_req *r)
 	if (refused_without_trust_document(n, r))
 		return;
 	json_object_foreach (authority_machines(n), id, machine)
-		if (name != NULL && value_is(machine, "name", name))
+		if (name != NULL &&
+		    (value_is(machine, "name", name) || value_is(machine, "address", name)))
 			found = id;
-	remove_id(n, r, found);
+	bool is_absent_founder = *found == '\0' && name != NULL &&
+				 !value_is(n->seed, "address", name) &&
+				 members_number(value_at(n->state, "members"), name) != NULL;
+	json_auto_t *record = is_absent_founder
+				      ? json_pack("{ss ss ss sb}", "name", name, "address", name,
+						  "role", "control", "never_booted", true)
+				      : json_incref(json_object_get(authority_machines(n), found));
+	remove_id(n, r, found, record);
 }
 
 void remove_caller(struct node *n, struct net_http_req *r)
@@ -337,7 +346,8 @@ void remove_caller(struct node *n, struct net_http_req *r)
 	struct trust_peer caller = authority_caller(n, r);
 
 	if (!refused_without_trust_document(n, r))
-		remove_id(n, r, caller.node_id);
+		remove_id(n, r, caller.node_id,
+			  json_object_get(authority_machines(n), caller.node_id));
 }
 
 void remove_list(struct node *n, struct net_http_req *r)

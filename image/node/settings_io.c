@@ -325,13 +325,16 @@ static int check_links(const struct node *n, const struct change_plan *plan, str
 	return seed_site_check(plan->wanted, err);
 }
 
-static int make_plan(const struct node *n, struct net_http_req *r, struct change_plan *plan,
+static struct change_request request_of(struct net_http_req *r)
+{
+	return (struct change_request){ .lines = net_http_body(r),
+					.now = net_http_query(r, "now") != NULL,
+					.tried = net_http_query(r, "no_trial") == NULL };
+}
+
+static int make_plan(const struct node *n, struct change_request request, struct change_plan *plan,
 		     struct pk_err *err)
 {
-	const struct change_request request = { .lines = net_http_body(r),
-						.now = net_http_query(r, "now") != NULL,
-						.tried = net_http_query(r, "no_trial") == NULL };
-
 	if (change_plan_make(n->settings->good, n->settings->record, &request, plan, err) != 0 ||
 	    (authority_secure(n) && seed_refuse_passwords(plan->wanted, err) != 0) ||
 	    (authority_secure(n) && seed_store_check_keys(plan->changes, err) != 0) ||
@@ -375,7 +378,8 @@ static void on_flags_checked(void *owner, const char *warnings, const struct pk_
 
 	if (refusal != NULL)
 		api_fail(s->request, refusal);
-	else if (make_plan(n, s->request, &plan, &err) != 0 || carry_out(n, &plan, &err) != 0)
+	else if (make_plan(n, request_of(s->request), &plan, &err) != 0 ||
+		 carry_out(n, &plan, &err) != 0)
 		api_fail(s->request, &err);
 	else
 		reply_with_settings(s, s->request, warnings);
@@ -393,13 +397,64 @@ void settings_patch(struct node *n, struct net_http_req *r)
 
 	if (s->request != NULL) {
 		api_say(r, 409, "another change of the settings is being checked; try again");
-	} else if (make_plan(n, r, &plan, &err) != 0) {
+	} else if (make_plan(n, request_of(r), &plan, &err) != 0) {
 		api_fail(r, &err);
 	} else {
 		s->request = r;
 		s->check = flag_check_start(n->machine.loop, plan.changes, on_flags_checked, n);
 	}
 	change_plan_release(&plan);
+}
+
+void settings_apply(struct node *n, struct net_http_req *r)
+{
+	api_say(r, 200, n->machine.packaged ? "paddock-node restarts" : "the node reboots");
+	configure_again(n);
+}
+
+/* ---- the cluster's settings ---- */
+
+json_t *settings_wanted(const struct node *n)
+{
+	return record_wanted(n->settings->record, n->settings->good);
+}
+
+int settings_change(struct node *n, const json_t *changes, struct pk_err *err)
+{
+	struct pk_buf lines = PK_BUF_INIT;
+	struct change_plan plan = { 0 };
+
+	if (json_object_size(changes) == 0)
+		return 0;
+	changes_format(changes, &lines);
+	int rc = make_plan(n,
+			   (struct change_request){
+				   .lines = pk_buf_bytes(&lines), .now = true, .tried = true },
+			   &plan, err);
+	if (rc == 0)
+		rc = carry_out(n, &plan, err);
+	change_plan_release(&plan);
+	pk_buf_release(&lines);
+	return rc;
+}
+
+int settings_inherit(struct node *n, const json_t *changes, struct pk_err *err)
+{
+	/* The keys that suit a machine with the package are those that leave the operating system alone. */
+	json_auto_t *live = shared_for(changes, true, true),
+		    *at_boot = changes_missing(live, changes);
+	json_auto_t *good = json_deep_copy(n->settings->good), *keys = changes_keys(changes);
+
+	if (json_object_size(changes) == 0)
+		return 0;
+	changes_apply(good, live);
+	if (seed_finish(good, err) != 0 || config_save(&n->machine, good, err) != 0)
+		return err->code;
+	replace(&n->settings->good, good);
+	char *list = joined(keys);
+	LOG_INFO("node.settings", "state=inherited keys=%s", list);
+	free(list);
+	return apply_live(n, live, err) == 0 ? settings_change(n, at_boot, err) : err->code;
 }
 
 void settings_release(struct node *n)

@@ -22,7 +22,13 @@ void settings_note_administrator(struct node *n); /* call it for each request of
 void settings_note_stop(struct node *n);          /* an orderly stop does not fail a trial */
 /* Returns the member "settings" of the node's status, owned. */
 json_t *settings_status(const struct node *n);
-api_handler_f settings_get, settings_patch;
+/* Returns the seed as it will be if all changes are kept, owned. */
+json_t *settings_wanted(const struct node *n);
+/* Makes the changes as a request does, with a trial. */
+PK_CHECKED int settings_change(struct node *n, const json_t *changes, struct pk_err *err);
+/* Saves the changes without a trial, before the daemons' first start. Keys of the operating system wait for the next boot. */
+PK_CHECKED int settings_inherit(struct node *n, const json_t *changes, struct pk_err *err);
+api_handler_f settings_get, settings_patch, settings_apply;
 void settings_release(struct node *n);
 
 #endif

@@ -145,3 +145,11 @@ void authority_post_step(struct node *n, struct net_http_req *r)
 	else
 		pending_start(a, r, json_incref(change), on_stepped);
 }
+
+void authority_post_erased(struct node *n, struct net_http_req *r)
+{
+	struct authority *a = api_authority(n, r);
+
+	if (a != NULL)
+		pending_start(a, r, json_pack("{s:s}", "op", "erased"), on_stepped);
+}

@@ -33,6 +33,10 @@ static void on_listed(struct authority *a, struct net_http_req *r, json_t *chang
 /* Returns the change of the trust document together with the certificate, owned; or NULL. */
 static json_t *sign_client(const struct authority *a, const json_t *body, struct pk_err *err)
 {
+	/* During a rotation the new authority signs, so that the certificate outlasts the old one. */
+	const char *signer = value_text_or(
+		a->trust_document, "authorities.next",
+		trust_document_current(a->trust_document, TRUST_DOCUMENT_AUTHORITIES));
 	char id[TRUST_NODE_ID_BYTES];
 	const struct trust_cert_request request = { .client = value_str(body, "name"),
 						    .node_id = id,
@@ -44,18 +48,14 @@ static json_t *sign_client(const struct authority *a, const json_t *body, struct
 	trust_node_id_make(id);
 	if (request.life_s < 1)
 		pk_err_set(err, PK_EINVAL, "life_s: a certificate lives for at least a second");
-	else if (trust_document_phase(a->trust_document, TRUST_DOCUMENT_AUTHORITIES) ==
-		 TRUST_DOCUMENT_ADDED)
-		pk_err_set(err, PK_ESTATE,
-			   "the authority is being replaced; run paddock security rotate ca again");
-	else if (trust_sign(pk_bytes_str(authority_secret(a, TRUST_DOCUMENT_AUTHORITIES)), &request,
+	else if (value_text(a->secrets, signer) == NULL)
+		pk_err_set(err, PK_EAGAIN, "this control machine has yet to get the new authority");
+	else if (trust_sign(pk_bytes_str(value_text(a->secrets, signer)), &request,
 			    pk_bytes_str(value_str(body, "request")), &certificate, err) == 0)
-		change = json_pack(
-			"{s:s, s:s, s:s, s:I, s:I, s:s, s:s}", "op", "add_client", "id", id, "name",
-			request.client, "now", (json_int_t)request.now_s, "expires",
-			(json_int_t)request.now_s + request.life_s, "authority",
-			trust_document_current(a->trust_document, TRUST_DOCUMENT_AUTHORITIES),
-			"certificate", pk_buf_str(&certificate));
+		change = json_pack("{s:s, s:s, s:s, s:I, s:I, s:s, s:s}", "op", "add_client", "id",
+				   id, "name", request.client, "now", (json_int_t)request.now_s,
+				   "expires", (json_int_t)request.now_s + request.life_s,
+				   "authority", signer, "certificate", pk_buf_str(&certificate));
 	pk_buf_release(&certificate);
 	return change;
 }

@@ -218,14 +218,27 @@ static void count_up(json_t *doc, const char *counter)
 	json_object_set_new(doc, counter, json_integer(value_int(doc, counter) + 1));
 }
 
+static bool has_signed_clients(json_t *doc, const char *authority)
+{
+	const char *id;
+	json_t *client;
+
+	json_object_foreach (value_at(doc, "clients"), id, client)
+		if (value_is(client, "authority", authority))
+			return true;
+	return false;
+}
+
 void trust_document_expose(json_t *doc)
 {
 	for (size_t i = 0; i < PK_COUNT(rings); i++) {
 		json_t *ring = value_at(doc, rings[i]), *item;
 		const char *id;
 
-		json_object_del(value_at(ring, "all"), value_str(ring, "next"));
-		json_object_del(ring, "next");
+		if (!has_signed_clients(doc, value_str(ring, "next"))) {
+			json_object_del(value_at(ring, "all"), value_str(ring, "next"));
+			json_object_del(ring, "next");
+		}
 		json_object_foreach (value_at(ring, "all"), id, item)
 			trust_document_list_add(doc, "exposed", id);
 	}
@@ -326,6 +339,16 @@ static int note_administrator(json_t *doc, const json_t *change, struct pk_err *
 	return 0;
 }
 
+static int note_erased(json_t *doc, const json_t *change, struct pk_err *err)
+{
+	(void)change;
+	if (trust_document_mode(doc) != TRUST_MODE_ENFORCE)
+		return pk_err_set(err, PK_ESTATE,
+				  "paddock security enable has yet to finish; run it again");
+	json_array_clear(value_at(doc, "exposed"));
+	return 0;
+}
+
 int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err)
 {
 	static const struct {
@@ -342,6 +365,7 @@ int trust_document_apply(json_t *doc, const json_t *change, struct pk_err *err)
 		{ "add_client", trust_document_add_client, false },
 		{ "revoke_clients", trust_document_revoke_clients, true },
 		{ "administrator", note_administrator, false },
+		{ "erased", note_erased, false },
 		{ "begin_migration", trust_document_begin_migration, true },
 		{ "end_migration", trust_document_end_migration, true },
 	};

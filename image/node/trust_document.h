@@ -8,7 +8,7 @@
  *      "authorities": {"all": {FINGERPRINT: CERTIFICATE}, "current": FINGERPRINT, "next": FINGERPRINT},
  *      "keys": {"all": {KEY_ID: ""}, "current": KEY_ID, "next": KEY_ID},
  *      "machines": {NODE_ID: {"name", "address", "role", "number", "token", "pending", "epoch"}},
- *      "clients": {ID: {"name", "expires", "authority"}},   optional: the certificates of trust/client.h
+ *      "clients": {ID: {"name", "issued", "expires", "authority"}},   optional: the certificates of trust/client.h
  *      "revoked": [NODE_ID], "spent": [TOKEN_ID], "exposed": [FINGERPRINT or KEY_ID],
  *      "last_number": N, "administrator": true, "migration": NAME}
  *
@@ -55,6 +55,7 @@ json_t *trust_document_view(json_t *doc);
  *     {"op": "add_client", "id", "name", "expires", "authority", "now"}
  *     {"op": "revoke_clients", "clients": {ID: ANY}}
  *     {"op": "administrator"}                         the first user exists
+ *     {"op": "erased"}                                no removed machine has the keys any more
  *     {"op": "begin_migration", "migration", "machines": {ID: {"name", "address", "role", "number"}}}
  *     {"op": "end_migration", "migration", "keep": "source" | "target", "erased"}   revokes the other side;
  *                                                     `erased` says that its machines have deleted the keys

@@ -20,9 +20,10 @@ int trust_document_add_client(json_t *doc, const json_t *change, struct pk_err *
 		if (value_int(client, "expires") > value_int(change, "now") - EXPIRED_LISTED_S)
 			json_object_set(clients, other, client);
 	json_object_set_new(clients, id,
-			    json_pack("{s:s, s:I, s:s}", "name", value_str(change, "name"),
-				      "expires", (json_int_t)value_int(change, "expires"),
-				      "authority", value_str(change, "authority")));
+			    json_pack("{s:s, s:I, s:I, s:s}", "name", value_str(change, "name"),
+				      "issued", (json_int_t)value_int(change, "now"), "expires",
+				      (json_int_t)value_int(change, "expires"), "authority",
+				      value_str(change, "authority")));
 	if (json_object_size(clients) > TRUST_DOCUMENT_CLIENTS_MAX)
 		return pk_err_set(err, PK_ELIMIT,
 				  "a cluster has at most %d client certificates; paddock client "

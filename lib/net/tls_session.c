@@ -166,7 +166,9 @@ static int on_verify(int verified, X509_STORE_CTX *store)
 		return 1;
 	free(s->refusal);
 	s->refusal = pk_strdup(err.text);
-	X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+	/* This chooses the alert that the peer gets. A judge says PK_ESTATE for a revoked certificate. */
+	X509_STORE_CTX_set_error(store, rc == PK_ESTATE ? X509_V_ERR_CERT_REVOKED
+							: X509_V_ERR_CERT_REJECTED);
 	return 0;
 }
 

@@ -79,7 +79,7 @@ static int judge_client(const struct context *c, const char *id, struct pk_err *
 	if (!c->serves_clients)
 		return pk_err_set(err, PK_EAUTH, "it is good only for the store's clients");
 	if (trust_is_revoked(c->trust, id))
-		return pk_err_set(err, PK_EAUTH, "the client certificate %s was revoked", id);
+		return pk_err_set(err, PK_ESTATE, "the client certificate %s was revoked", id);
 	return 0;
 }
 

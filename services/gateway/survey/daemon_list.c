@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "mesosproto/libprocess.h"
 #include "survey/causes.h"
+#include "survey/differences.h"
 #include "zkproto/server_spec.h"
 
 #define HOST_BYTES_MAX    255
@@ -192,7 +193,8 @@ void daemon_list_add_machines(json_t *daemon_list, const json_t *trust)
 	if (value_count(trust, "exposed") > 0)
 		daemon_list_problem(daemon_list,
 				    "A removed control machine knows a key that is in use: run "
-				    "paddock security rotate all.");
+				    "paddock security rotate all. If its disk is erased, paddock "
+				    "security erased is enough.");
 }
 
 /* ---- what each says -------------------------------------------------------------------------- */
@@ -297,6 +299,8 @@ static void note_machine(json_t *daemon_list, json_t *node, const json_t *report
 		daemon_list_add_machines(daemon_list, report);
 	if (value_is(node, "node", ""))
 		set_text(node, "node", value_str(report, "name"));
+	if (json_is_array(value_at(report, "settings.differs")))
+		json_object_set(node, "settings", value_at(report, "settings"));
 	if (json_is_object(value_at(report, "recommended")))
 		json_object_set(node, "recommended", value_at(report, "recommended"));
 	json_array_foreach (value_at(report, "daemons"), i, other) {
@@ -509,6 +513,7 @@ void daemon_list_conclude(json_t *daemon_list)
 	json_object_set_new(daemon_list, "daemons", sorted);
 	json_object_del(daemon_list, "index");
 	json_object_del(daemon_list, "lists_agents");
+	differences_find(sorted);
 	causes_find(daemon_list);
 	json_object_set_new(daemon_list, "cluster_problems",
 			    json_copy(value_at(daemon_list, "problems")));

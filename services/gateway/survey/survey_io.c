@@ -11,6 +11,7 @@
 #include "recipes/election.h"
 #include "recipes/leadership_io.h"
 #include "recipes/mirror.h"
+#include "survey/client_expiry.h"
 #include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
 #include "trust/document_znode_io.h"
@@ -298,6 +299,7 @@ static void on_trust_document(void *owner, const struct zkc_result *r)
 
 	pk_buf_release(&text);
 	daemon_list_add_machines(s->daemon_list, document);
+	client_expiry_judge(s->daemon_list, document, net_wall_ms() / 1000);
 	read_done(s);
 }
 

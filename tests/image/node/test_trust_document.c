@@ -232,10 +232,25 @@ static void test_a_revoked_token_admits_no_further_machine(void **state)
 	assert_non_null(trust_document_machine(doc, "x"));
 }
 
+static void test_a_removal_keeps_a_new_authority_that_clients_already_use(void **state)
+{
+	json_auto_t *doc = cluster(TRUST_MODE_ENFORCE);
+
+	(void)state;
+	OK(doc, "{'op':'step','what':'authorities','new':'a2','public':'B'}");
+	OK(doc, "{'op':'add_client','id':'k1','name':'shop','expires':9,'authority':'a2','now':1}");
+	OK(doc, "{'op':'remove','id':'c2'}");
+	assert_true(value_is(doc, "authorities.next", "a2"));
+	assert_true(value_lists(value_at(doc, "exposed"), "a2"));
+	OK(doc, "{'op':'erased'}");
+	assert_int_equal(value_count(doc, "exposed"), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_revoked_token_admits_no_further_machine),
+		cmocka_unit_test(test_a_removal_keeps_a_new_authority_that_clients_already_use),
 		cmocka_unit_test(test_a_step_waits_for_every_machine),
 		cmocka_unit_test(test_a_migration_ends_with_the_machines_of_one_side),
 		cmocka_unit_test(
