@@ -152,9 +152,24 @@ json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, stru
 	return chosen;
 }
 
+struct backup_controls backup_controls_of(const json_t *list, const char *kind)
+{
+	struct backup_controls controls = { 0 };
+
+	DOC_EACH (daemon, value_at(list, "daemons")) {
+		bool is_control = value_is(daemon.at, "kind", "node") &&
+				  !value_flag(daemon.at, "is_worker");
+
+		controls.count += is_control;
+		controls.silent += is_control && value_text(daemon.at, "machine_problem") == NULL;
+		controls.daemons += value_is(daemon.at, "kind", kind);
+	}
+	return controls;
+}
+
 bool backup_state_is_of_store(const json_t *state)
 {
-	return value_at(state, "weights") == NULL;
+	return value_at(state, "weights") == NULL || value_flag(state, "has_store_machines");
 }
 
 /* ---- counting ---- */
@@ -186,7 +201,7 @@ size_t backup_state_count(const json_t *state)
 	return sum;
 }
 
-void backup_state_describe(const json_t *state, struct pk_buf *out)
+void backup_state_describe_counts(const json_t *state, struct pk_buf *out)
 {
 	size_t counts[PK_COUNT(nouns)];
 
@@ -194,9 +209,19 @@ void backup_state_describe(const json_t *state, struct pk_buf *out)
 	for (size_t i = 0; i < PK_COUNT(nouns); i++)
 		pk_buf_printf(out, "%s%zu %s%s", i > 0 ? ", " : "", counts[i], nouns[i],
 			      plural(counts[i]));
+}
+
+void backup_state_describe(const json_t *state, struct pk_buf *out)
+{
 	size_t znodes = (size_t)value_int(state, "znodes.count");
-	if (value_at(state, "znodes") != NULL)
-		pk_buf_printf(out, ", %zu znode%s", znodes, plural(znodes));
+
+	backup_state_describe_counts(state, out);
+	if (value_at(state, "znodes") == NULL)
+		pk_buf_add_str(out, ", none of the clients' znodes");
+	else
+		pk_buf_printf(out, ", %zu znode%s%s", znodes, plural(znodes),
+			      value_at(state, "znodes.export") != NULL ? " (only data and ACLs)"
+								       : "");
 	size_t services = value_count(state, "volumes");
 	if (services > 0)
 		pk_buf_printf(out, ", the volumes of %zu service%s", services, plural(services));

@@ -8,7 +8,8 @@
  *     metronome, chronos             jobs
  *     releases                       optional: [{id, release}], the record of each project of paddock apply
  *     unfinished                     ids of the services that are saved as they were before a running update
- *     znodes                         optional: {count, tops: paths below /, export}, with the text of paddock zk export
+ *     znodes                         optional: see cli/backup/znodes.h
+ *     has_store_machines             optional: a control machine runs no master
  *     volumes                        only in a repository: service id -> [{volume's path: restic's snapshot}],
  *                                    with one element for each instance
  *
@@ -29,7 +30,14 @@ bool backup_depends_on(const json_t *groups, const json_t *service, json_t *ids)
 /* Returns an owned array: the ids of the services with volumes that lie within one of `ids`. It also sets `err` if
  * one of `ids`, other than "/", has no such service. */
 json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, struct pk_err *err);
-/* Returns whether the cluster is only a store. */
+struct backup_controls {
+	size_t count,
+		silent; /* control machines, and those of them that have not reported their daemons */
+	size_t daemons; /* of one kind, whether they run or only should */
+};
+/* Counts in the answer to GET /paddock/v1/daemons, which may be NULL. */
+struct backup_controls backup_controls_of(const json_t *list, const char *kind);
+/* Returns whether the cluster, or one of its control machines, is only a store. */
 bool backup_state_is_of_store(const json_t *state);
 
 /* Returns whether `id` is `group`, or lies below it. */
@@ -42,7 +50,9 @@ void backup_service_set_instances(json_t *service, int64_t instances);
 
 /* Returns how many services, jobs, secrets and quotas the state has. */
 size_t backup_state_count(const json_t *state);
-/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", and the znodes and volumes if the state has them. */
+/* Appends only the numbers of those. */
+void backup_state_describe_counts(const json_t *state, struct pk_buf *out);
+/* Appends "3 apps, 1 pod, 2 jobs, 4 secrets, 1 quota", the znodes or their absence, and any volumes. */
 void backup_state_describe(const json_t *state, struct pk_buf *out);
 
 #endif

@@ -42,19 +42,23 @@ static int read_priorities(struct remote *r, json_t *state)
 }
 
 /*
- * Returns whether the cluster has never run the daemon that is elected at this znode. A daemon that is only down must
- * fail the backup. The paths are known only where paddock-node has set the daemons up.
+ * Returns whether the cluster has no daemon of this kind. A daemon that is only down must fail the backup. A silent control
+ * machine may have one, unless none was ever elected at the znode `election`.
  */
-static bool never_ran(struct remote *r, const char *election)
+static bool lacks_daemon(struct remote *r, const json_t *list, const char *kind,
+			 const char *election)
 {
+	const struct backup_controls controls = backup_controls_of(list, kind);
+
+	if (controls.count == 0 || controls.daemons > 0)
+		return false;
 	char *target = pk_asprintf("/paddock/v1/znode?limit=1&path=%s", election);
-	json_auto_t *list = NULL;
-	bool is_missing = backup_send(r, "GET", target, NULL, NULL) == PK_ENOENT &&
-			  strstr(pk_buf_str(&r->body), "no such znode") != NULL;
+	bool lacks = controls.silent == 0 ||
+		     (backup_send(r, "GET", target, NULL, NULL) == PK_ENOENT &&
+		      strstr(pk_buf_str(&r->body), "no such znode") != NULL);
 
 	free(target);
-	return is_missing && backup_send(r, "GET", "/paddock/v1/daemons", NULL, &list) == 0 &&
-	       value_count(list, "machines") > 0;
+	return lacks;
 }
 
 static int read_master(struct remote *r, json_t *state)
@@ -90,6 +94,8 @@ static int read_scheduler(struct remote *r, json_t *state)
 
 int backup_state_read(struct remote *r, json_t **state)
 {
+	json_auto_t *list = NULL;
+
 	*state = json_pack("{s:s}", "time", stamp_time(net_wall_ms()).text);
 	int rc = read_part(
 		r, *state, "documents",
@@ -98,9 +104,15 @@ int backup_state_read(struct remote *r, json_t **state)
 	if (rc == 0)
 		rc = read_part(r, *state, "cluster", (struct request){ .target = "/metadata" },
 			       "CLUSTER_ID");
-	if (rc == 0 && !never_ran(r, "/mesos"))
+	if (rc == 0)
+		pk_ignore(backup_send(r, "GET", "/paddock/v1/daemons", NULL, &list),
+			  "without the list, all daemons are asked");
+	const struct backup_controls controls = backup_controls_of(list, "master");
+	if (controls.daemons < controls.count - controls.silent)
+		json_object_set_new(*state, "has_store_machines", json_true());
+	if (rc == 0 && !lacks_daemon(r, list, "master", "/mesos"))
 		rc = read_master(r, *state);
-	if (rc == 0 && !never_ran(r, "/marathon/services/candidates"))
+	if (rc == 0 && !lacks_daemon(r, list, "scheduler", "/marathon/services/candidates"))
 		rc = read_scheduler(r, *state);
 	cli_progress_end();
 	return rc;
@@ -214,6 +226,8 @@ int backup_state_take(struct remote *r, bool znodes, json_t **state)
 	remove_versions(services);
 	if (rc == 0 && (znodes || backup_state_is_of_store(*state)))
 		rc = backup_znodes_read(r, *state);
+	else if (rc == 0)
+		backup_znodes_note_omission(r);
 	return rc;
 }
 

@@ -1,19 +1,27 @@
 /*
- * cli/backup/backup_znodes_io.h - the znodes of the store's other clients in a backup: all outside trust/zones.h.
- *
- * The gateway names the store's servers, but may not read past an ACL. So these functions connect to the servers
- * themselves, with the administrator's certificate in a secure cluster, and else with --auth.
+ * cli/backup/backup_znodes_io.h - saves and restores the znodes of the store's other clients (cli/backup/znodes.h).
  */
 #ifndef PK_CLI_BACKUP_ZNODES_IO_H
 #define PK_CLI_BACKUP_ZNODES_IO_H
 
 #include "cli/remote_io.h"
 
-/* Sets the member `znodes` of the state. */
+#define ZNODES_EXPORT_LACKS                                                                        \
+	"sequence counters, versions, times, quotas, and the types container and TTL"
+
+/* Sets the member `znodes` of the state. It warns if the store gives only an export. */
 PK_CHECKED int backup_znodes_read(struct remote *r, json_t *state);
-/* Returns 0 if the store can be reached and, without `replace`, has none of the state's znodes. */
+/* Warns if the store has znodes of clients, for a backup that leaves them out. */
+void backup_znodes_note_omission(struct remote *r);
+
+/* ---- restore_znodes_io.c: these follow --path, --prune and --advance-counters ---- */
+
+/* Returns 0 if the store would take the state's znodes and, without `replace`, has none of them. With --dry-run it prints
+ * what would change. */
 PK_CHECKED int backup_znodes_check(struct remote *r, const json_t *state, bool replace);
-/* Creates or overwrites the state's znodes. All others stay. */
+/* Raises the store's epoch, and creates or overwrites the state's znodes. */
 PK_CHECKED int backup_znodes_write(struct remote *r, const json_t *state);
+/* Does all of paddock restore --path. */
+PK_CHECKED int backup_znodes_restore_path(struct remote *r, const json_t *state);
 
 #endif

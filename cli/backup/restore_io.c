@@ -167,7 +167,7 @@ static int check_cluster(struct restore *job)
 	bool replace = r->cli->set.replace_state;
 	int rc = backup_state_read(r, &job->present);
 
-	backup_state_describe(job->present, &summary);
+	backup_state_describe_counts(job->present, &summary);
 	if (rc == 0 && !replace && backup_state_count(job->present) > 0)
 		rc = pk_err_set(&r->err, PK_ESTATE,
 				"this cluster already has %s. Nothing was changed. To finish an "
@@ -284,9 +284,17 @@ static int restore_chosen(struct restore *job)
 int restore_run(struct restore *job)
 {
 	const json_t *whole = job->state;
+	const struct cli *c = job->r->cli;
 
 	if (job->r->cli->set.restore_print != NULL)
 		return print_definition(job, job->r->cli->set.restore_print);
+	if (job->only.count > 0 &&
+	    (c->set.restore_path != NULL || c->set.restore_prune || c->set.restore_advance > 0))
+		return pk_err_set(&job->r->err, PK_EINVAL,
+				  "--only restores no znodes: leave out --path, --prune and "
+				  "--advance-counters");
+	if (c->set.restore_path != NULL)
+		return backup_znodes_restore_path(job->r, job->state);
 	json_auto_t *narrow = job->only.count > 0 ? restore_state_narrow(whole, &job->only) : NULL;
 
 	job->state = narrow != NULL ? narrow : whole;

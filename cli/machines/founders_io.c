@@ -20,14 +20,27 @@ static int set_own(struct remote *r, json_t *seed, const char *key, char *value)
 	return rc;
 }
 
+/* Returns owned: the next of n1, n2 and so on that no machine at another address has in this user's clusters. A migration
+ * needs different names on its two sides. */
+static char *next_name(const char *address, size_t *number)
+{
+	for (;; ++*number) {
+		char *name = pk_asprintf("n%zu", *number);
+
+		if (!secrets_name_is_taken(name, pk_bytes(address, strcspn(address, "/"))))
+			return name;
+		free(name);
+	}
+}
+
 /* Reads [NAME@]ADDRESS[/PREFIX] into a seed. */
-static int place_node(struct remote *r, const char *word, size_t number, json_t *seed)
+static int place_node(struct remote *r, const char *word, size_t *number, json_t *seed)
 {
 	const char *at = strchr(word, '@'), *address = at != NULL ? at + 1 : word;
 	char *key = pk_asprintf("net.%s.address", r->cli->set.founder_link);
 	int rc = set_own(r, seed, "name",
 			 at != NULL ? pk_strndup(word, (size_t)(at - word))
-				    : pk_asprintf("n%zu", number));
+				    : next_name(address, number));
 
 	if (rc == 0)
 		rc = set_own(r, seed, "address", pk_strndup(address, strcspn(address, "/")));
@@ -39,7 +52,7 @@ static int place_node(struct remote *r, const char *word, size_t number, json_t 
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "%s", word);
 }
 
-static int gather_common(struct remote *r, struct pk_strs *nodes, json_t *common)
+int founders_read_arguments(struct remote *r, struct pk_strs *nodes, json_t *common)
 {
 	const struct cli *given = r->cli;
 	struct cli only_keys = *given;
@@ -52,7 +65,14 @@ static int gather_common(struct remote *r, struct pk_strs *nodes, json_t *common
 	int rc = image_gather(r, 0, common);
 	r->cli = given;
 	pk_strs_release(&only_keys.args);
-	if (rc == 0 && given->set.founders_store_only &&
+	return rc;
+}
+
+static int gather_common(struct remote *r, struct pk_strs *nodes, json_t *common)
+{
+	int rc = founders_read_arguments(r, nodes, common);
+
+	if (rc == 0 && r->cli->set.founders_store_only &&
 	    (rc = set_own(r, common, "role", pk_strdup("control"))) == 0)
 		rc = set_own(r, common, "services", pk_strdup("store"));
 	if (rc == 0 && nodes->count == 0 && json_object_size(common) > 0)
@@ -98,9 +118,9 @@ json_t *founders_plan(struct remote *r)
 	struct pk_strs nodes = PK_STRS_INIT;
 	int rc = gather_common(r, &nodes, common);
 
-	for (size_t i = 0; rc == 0 && i < nodes.count; i++) {
+	for (size_t i = 0, number = 1; rc == 0 && i < nodes.count; i++, number++) {
 		json_array_append_new(seeds, json_deep_copy(common));
-		rc = place_node(r, nodes.items[i], i + 1, json_array_get(seeds, i));
+		rc = place_node(r, nodes.items[i], &number, json_array_get(seeds, i));
 	}
 	for (size_t i = 0; rc == 0 && i < nodes.count; i++)
 		rc = check_seed(r, seeds, json_array_get(seeds, i));

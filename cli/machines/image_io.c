@@ -259,20 +259,22 @@ static int add_credentials(struct remote *r, json_t *seed)
 	return 0;
 }
 
-int cmd_image_seed(struct remote *r)
+int image_check_seed_path(struct remote *r, const char *path)
 {
-	const char *path = r->cli->args.items[0];
-	struct pk_buf content = PK_BUF_INIT;
 	struct stat old;
 
 	if (strchr(basename(path), '=') != NULL ||
 	    (lstat(path, &old) == 0 && !S_ISREG(old.st_mode)))
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "%s: the first argument is a plain file to write", path);
-	json_t *seed = json_object();
-	int rc = image_gather(r, 1, seed);
-	if (rc == 0)
-		rc = seed_site_check(seed, &r->err);
+	return 0;
+}
+
+int image_write_seed(struct remote *r, const char *path, json_t *seed)
+{
+	struct pk_buf content = PK_BUF_INIT;
+	int rc = seed_site_check(seed, &r->err);
+
 	if (rc == 0)
 		rc = add_credentials(r, seed);
 	seed_format(seed, false, &content);
@@ -288,6 +290,15 @@ int cmd_image_seed(struct remote *r)
 			seed_text(seed, "name"),
 			updatable ? "" : " Without --update-key the node takes no update.");
 	pk_buf_release(&content);
-	json_decref(seed);
 	return rc;
+}
+
+int cmd_image_seed(struct remote *r)
+{
+	const char *path = r->cli->args.items[0];
+	json_auto_t *seed = json_object();
+
+	if (image_check_seed_path(r, path) != 0 || image_gather(r, 1, seed) != 0)
+		return r->err.code;
+	return image_write_seed(r, path, seed);
 }

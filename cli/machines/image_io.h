@@ -23,6 +23,10 @@ PK_CHECKED int image_check_flags(struct remote *r, const json_t *seed);
 /* Sets the keys of --from, of the arguments from `first` on, and of --update-key and --ssh-key. The daemons
  * then judge their flags. */
 PK_CHECKED int image_gather(struct remote *r, size_t first, json_t *seed);
+/* Refuses a path that is a setting, a disk or a folder. */
+PK_CHECKED int image_check_seed_path(struct remote *r, const char *path);
+/* Checks the seed, adds its credentials, and writes it in the form that the path's ending asks for. */
+PK_CHECKED int image_write_seed(struct remote *r, const char *path, json_t *seed);
 /* Writes a .raw or .raw.zst image to the empty file `fd`, and checks that it is whole. */
 PK_CHECKED int image_unpack(struct remote *r, const char *path, int fd);
 bool image_boots_by_bios(int fd); /* false: the disk is for UEFI */

@@ -332,12 +332,19 @@ static int say_removed(const json_t *answer)
 {
 	const char *problem = value_str(answer, "agent_problem");
 
+	if (value_flag(answer, "machine.never_booted")) {
+		cli_say("%s has never booted, and is no longer a member. Delete its seed, which "
+			"holds the cluster's keys.",
+			value_str(answer, "machine.name"));
+		machine_say_quorum((size_t)value_int(answer, "controls"));
+		return CLI_OK;
+	}
 	cli_say("%s is removed from the cluster, and its certificates are revoked.",
 		value_str(answer, "machine.name"));
 	if (!value_is(answer, "machine.role", "worker")) {
 		machine_say_quorum((size_t)value_int(answer, "controls"));
-		cli_say("It knew the cluster's keys. Unless its disk is erased, replace them with "
-			"paddock security rotate.");
+		cli_say("It knew the cluster's keys. Replace them with paddock security rotate, or "
+			"erase its disk and run paddock security erased.");
 	}
 	if (*problem == '\0')
 		return CLI_OK;
@@ -355,6 +362,11 @@ static json_t *find_machine(struct remote *r, const json_t *answer, const char *
 	json_object_foreach (value_at(answer, "machines"), id, machine)
 		if (value_is(machine, "name", word) || value_is(machine, "address", word))
 			return machine;
+	/* Only the store lists a founder that has never booted. */
+	json_object_foreach (value_at(answer, "members"), id, machine)
+		if (value_is(value_at(answer, "members"), id, word))
+			return value_ensure(value_at(answer, "machines"), id,
+					    json_pack("{ss ss}", "name", word, "address", word));
 	pk_err_set(&r->err, PK_ENOENT,
 		   "the cluster has no machine %s; paddock cluster list shows them", word);
 	return NULL;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cli/local/clients_io.h"
 #include "cli/machines/machine_io.h"
+#include "cli/security/client_state.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "cli/table.h"
 #include "seed/trust_io.h"
@@ -169,13 +170,12 @@ int cmd_client_add(struct remote *r)
 
 static const char *state_of(const json_t *doc, const json_t *client)
 {
-	const char *signer = value_str(client, "authority");
+	static const char *const names[] = { [CLIENT_VALID] = "valid",
+					     [CLIENT_OLD_AUTHORITY] = "old-authority",
+					     [CLIENT_EXPIRED] = "expired",
+					     [CLIENT_AUTHORITY_REPLACED] = "authority-replaced" };
 
-	if (json_object_get(value_at(doc, "authorities.all"), signer) == NULL)
-		return "authority-replaced";
-	if (value_int(client, "expires") <= net_wall_ms() / 1000)
-		return "expired";
-	return value_is(doc, "authorities.current", signer) ? "valid" : "old-authority";
+	return names[client_state(doc, client, net_wall_ms() / 1000)];
 }
 
 int cmd_client_list(struct remote *r)

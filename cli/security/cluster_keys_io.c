@@ -15,6 +15,7 @@
 #include "net/cert.h"
 #include "seed/seed.h"
 #include "seed/trust_io.h"
+#include "trust/issue_io.h"
 
 #define NODES_FORMAT   1
 #define TOKEN_LIFE_S   (INT64_C(30) * 24 * 3600)
@@ -24,24 +25,33 @@ static bool is_about_nodes(const struct cli *c)
 {
 	return c->command != NULL && (seed_suffix(c->command, "paddock node ") != NULL ||
 				      seed_suffix(c->command, "paddock client ") != NULL ||
+				      seed_suffix(c->command, "paddock security ") != NULL ||
 				      seed_suffix(c->command, "paddock cluster ") != NULL);
 }
 
-/* Returns the folder whose admin.pem the current context uses, or NULL. */
-static const char *context_folder(void)
+/* Returns the folder whose admin.pem the context uses, or "". NULL names the current context. */
+static struct secrets_path folder_of_context(const char *name)
 {
-	static char folder[PATH_MAX];
+	struct secrets_path folder = { "" };
 	struct context c;
 
-	if (*folder == '\0' &&
-	    context_load(&c, cli_variable("PADDOCK_CONTEXT"), &PK_ERR_INIT) == 0) {
-		if (c.identity_file != NULL && strcmp(basename(c.identity_file), "admin.pem") == 0)
-			snprintf(folder, sizeof(folder), "%.*s",
-				 (int)(basename(c.identity_file) - c.identity_file),
-				 c.identity_file);
-		context_release(&c);
-	}
-	return *folder != '\0' ? folder : NULL;
+	if (context_load(&c, name, &PK_ERR_INIT) != 0)
+		return folder;
+	if (c.identity_file != NULL && strcmp(basename(c.identity_file), "admin.pem") == 0)
+		snprintf(folder.text, sizeof(folder.text), "%.*s",
+			 (int)(basename(c.identity_file) - c.identity_file), c.identity_file);
+	context_release(&c);
+	return folder;
+}
+
+/* Returns the folder of the context in use, or NULL. */
+static const char *context_folder(void)
+{
+	static struct secrets_path folder;
+
+	if (*folder.text == '\0')
+		folder = folder_of_context(cli_variable("PADDOCK_CONTEXT"));
+	return *folder.text != '\0' ? folder.text : NULL;
 }
 
 const char *secrets_folder(const struct remote *r)
@@ -51,6 +61,9 @@ const char *secrets_folder(const struct remote *r)
 
 	if (named != NULL)
 		return named;
+	if (is_about_nodes(r->cli) && cli_variable("PADDOCK_CONTEXT") != NULL &&
+	    context_folder() != NULL)
+		return context_folder();
 	if (!is_about_nodes(r->cli) || access(DEFAULT_FOLDER, F_OK) == 0 ||
 	    access(CONTEXT_MACHINE_DIR, R_OK) == 0 || context_folder() == NULL)
 		return DEFAULT_FOLDER;
@@ -108,6 +121,34 @@ static const char *machine_dir(const struct remote *r)
 	return dir;
 }
 
+/* Both clusters may have a node of the name that the command is about to reset. */
+static int check_unambiguous(struct remote *r)
+{
+	struct pk_buf admin = PK_BUF_INIT, ca = PK_BUF_INIT;
+	struct pk_err unused = PK_ERR_INIT;
+	struct context c;
+	int rc = 0;
+
+	if (r->cli->set.secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL ||
+	    !is_about_nodes(r->cli) || strcmp(secrets_folder(r), DEFAULT_FOLDER) != 0 ||
+	    !secrets_has(r, SECRETS_CLUSTER_ID) ||
+	    context_load(&c, cli_variable("PADDOCK_CONTEXT"), &unused) != 0)
+		return 0;
+	if (!c.by_host_name && c.ca_file != NULL &&
+	    pk_file_read(c.ca_file, SEED_BYTES_MAX, &ca, &unused) == 0 &&
+	    secrets_load(r, "admin.pem", &admin) == 0 &&
+	    !trust_cert_is_signed_by(pk_buf_bytes(&admin), pk_buf_bytes(&ca)))
+		rc = pk_err_set(&r->err, PK_EINVAL,
+				"./" DEFAULT_FOLDER
+				" belongs to another cluster than the context %s; name the one "
+				"that you mean with --secrets FOLDER",
+				c.name);
+	context_release(&c);
+	pk_buf_release(&admin);
+	pk_buf_release(&ca);
+	return rc;
+}
+
 int secrets_login(struct remote *r)
 {
 	const char *dir = machine_dir(r);
@@ -117,7 +158,7 @@ int secrets_login(struct remote *r)
 
 	net_tls_free(r->tls);
 	r->tls = NULL;
-	if (dir != NULL || secrets_require(r, "admin.pem") == 0)
+	if (dir != NULL || (secrets_require(r, "admin.pem") == 0 && check_unambiguous(r) == 0))
 		r->tls = net_tls_new(
 			&(struct net_tls_opts){ .cert_file = admin.text, .trust_file = ca.text },
 			&r->err);
@@ -174,6 +215,27 @@ json_t *secrets_index(struct remote *r)
 	json_decref(doc);
 	pk_err_set(&r->err, PK_ECORRUPT, "%s is damaged, or of a later format", path.text);
 	return NULL;
+}
+
+bool secrets_name_is_taken(const char *name, struct pk_bytes address)
+{
+	struct pk_strs contexts = context_names();
+	bool is_taken = false;
+
+	for (size_t i = 0; !is_taken && i < contexts.count; i++) {
+		const struct secrets_path folder = folder_of_context(contexts.items[i]);
+		json_auto_t *index = *folder.text != '\0'
+					     ? json_load_file(
+						       secrets_path(folder.text, "nodes.json").text,
+						       0, NULL)
+					     : NULL;
+		const char *other = json_string_value(
+			json_object_get(value_at(index, "names"), name));
+
+		is_taken = other != NULL && !pk_bytes_is(address, other);
+	}
+	pk_strs_release(&contexts);
+	return is_taken;
 }
 
 static int write_nodes(struct remote *r, const json_t *doc)
@@ -258,7 +320,7 @@ static void record_name(json_t *doc, const json_t *seed)
 	json_object_foreach_safe (names, next, name, address) {
 		bool is_same = json_equal(address, value_at(seed, "address"));
 
-		if (is_same)
+		if (is_same && !json_equal(address, value_at(seed, "replace")))
 			cli_note("Warning: the seed of %s has the address %s too. Run only one of "
 				 "the "
 				 "two nodes.",

@@ -38,6 +38,7 @@ struct checked_port {
 
 struct check {
 	bool is_incomplete; /* a port that other machines may reach was not checked */
+	bool has_open_port;
 	struct remote *remote;
 	json_t *daemon_list;
 	json_t *routes; /* by the gateway's prefix: the paths of an OpenAPI document */
@@ -346,6 +347,24 @@ static void judge_checked_port(struct check *c, struct checked_port *d)
 		     "it left questions unanswered, as a port does that requires a certificate.");
 }
 
+static void judge_settings(struct check *c, const json_t *node)
+{
+	const struct checked_port d = { .daemon = node,
+					.kind = "node",
+					.name = doc_text(node, "node"),
+					.host = doc_text(node, "host"),
+					.port = daemon_list_main_port(node) };
+
+	if (value_count(node, "settings.differs") > 0)
+		add_finding(c, &d, "differs from the cluster's settings",
+			    json_incref(value_at(node, "settings.differs")),
+			    "paddock cluster settings shows the values, and with KEY=VALUE sets "
+			    "one on all machines");
+	else if (value_at(node, "settings") == NULL && value_is(node, "state", "ok"))
+		note(c, &d,
+		     "its settings cannot be compared until it and the gateways run this version.");
+}
+
 /* Lists what no login closes between teams. These are no findings, and do not change the exit status. */
 static void list_remaining(struct check *c)
 {
@@ -416,7 +435,7 @@ static int report(const struct check *c)
 			cli_say("between teams: %s", json_string_value(text.at));
 		cli_say("%zu finding%s on %zu port%s. %s", count, plural(count), asked,
 			plural(asked),
-			count > 0          ? CLOSE_ALL
+			c->has_open_port   ? CLOSE_ALL
 			: c->is_incomplete ? "The check is incomplete."
 					   : "--public lists what answers by design.");
 	}
@@ -452,6 +471,10 @@ static int check_cluster(struct check *c)
 	ask_checked_ports(c);
 	for (size_t i = 0; i < c->checked_port_count; i++)
 		judge_checked_port(c, &c->checked_ports[i]);
+	c->has_open_port = json_array_size(c->findings) > 0;
+	DOC_EACH (daemon, value_at(c->daemon_list, "daemons"))
+		if (value_is(daemon.at, "kind", "node"))
+			judge_settings(c, daemon.at);
 	list_remaining(c);
 	return report(c);
 }

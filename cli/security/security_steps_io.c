@@ -4,8 +4,10 @@
  * followed the last one, and this user's own files have too.
  */
 #include "base/mem.h"
-#include "cli/machines/node_io.h"
+#include "cli/machines/machine_io.h"
+#include "cli/security/client_state.h"
 #include "cli/security/cluster_keys_impl.h"
+#include "cli/table.h"
 #include "seed/trust_io.h"
 
 #define STEP_MS 30000 /* a control machine gives up on its store after 20 s */
@@ -17,6 +19,7 @@ struct steps {
 	json_t *trust_document; /* as last seen */
 	int64_t followed;       /* the epoch that this user's files are up to date with */
 	json_t *workers;        /* a set of the names that `enable` waits for */
+	bool may_drop_clients;
 };
 
 static void steps_release(struct steps *s)
@@ -172,15 +175,42 @@ static bool is_exposed(const struct steps *s, const struct ring *ring)
 			   value_str(value_at(s->trust_document, ring->member), "current"));
 }
 
+/* Old and new client certificates both work until the servers show certificates of the new authority. */
+static int check_clients(struct steps *s)
+{
+	bool may_drop = s->may_drop_clients;
+	size_t count = 0;
+	const char *id;
+	json_t *client;
+
+	s->may_drop_clients =
+		false; /* a further round would end the certificates that were just handed out */
+	json_object_foreach (value_at(s->trust_document, "clients"), id, client)
+		count += client_state(s->trust_document, client, net_wall_ms() / 1000) ==
+			 CLIENT_OLD_AUTHORITY;
+	if (count == 0 || may_drop)
+		return 0;
+	cli_say("Client certificates of the old and the new authority both work now. To finish:");
+	cli_say("  1. Give each application of paddock client list the files of paddock client add "
+		"NAME --out DIR.");
+	cli_say("  2. Run paddock client check, which lists who would still be shut out.");
+	cli_say("  3. Run this command again with --drop-clients.");
+	return pk_err_set(&s->remote->err, PK_ESTATE,
+			  "the rotation waits for %zu client certificate%s of the old authority",
+			  count, plural(count));
+}
+
 /* If a control machine is removed meanwhile, the new secret is exposed too, and is replaced in turn. */
 static int replace(struct steps *s, const struct ring *ring)
 {
-	int rc;
+	do {
+		size_t progress = progress_of(s, ring);
 
-	do
-		rc = step(s, ring->member, ring->steps[progress_of(s, ring)]);
-	while (rc == 0 && (progress_of(s, ring) != 0 || is_exposed(s, ring)));
-	return rc;
+		if ((ring == &rings[0] && progress == 1 && check_clients(s) != 0) ||
+		    step(s, ring->member, ring->steps[progress]) != 0)
+			return s->remote->err.code;
+	} while (progress_of(s, ring) != 0 || is_exposed(s, ring));
+	return 0;
 }
 
 static int find_nodes(struct steps *s, size_t first)
@@ -196,17 +226,6 @@ static int find_nodes(struct steps *s, size_t first)
 		       ? 0
 		       : pk_err_set(&r->err, PK_EINVAL,
 				    "name a control node: the folder of --secrets lists none");
-}
-
-static bool has_clients(const json_t *doc)
-{
-	const char *id;
-	json_t *client;
-
-	json_object_foreach (value_at(doc, "clients"), id, client)
-		if (value_is(client, "authority", value_str(doc, "authorities.current")))
-			return true;
-	return false;
 }
 
 static int rotate(struct steps *s, const char *word)
@@ -225,12 +244,7 @@ static int rotate(struct steps *s, const char *word)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "a migration is under way; end it with zk-migrate sync stop, or "
 				  "with zk-migrate rollback --to-phase=0");
-	if (ca && !r->cli->set.drop_clients && progress_of(s, &rings[0]) == 0 &&
-	    has_clients(s->trust_document))
-		return pk_err_set(
-			&r->err, PK_ESTATE,
-			"a new authority shuts out the applications of paddock client list until "
-			"each has a new certificate; confirm with --drop-clients");
+	s->may_drop_clients = r->cli->set.drop_clients;
 	int rc = await(s, check_followed);
 	for (size_t i = 0; rc == 0 && i < PK_COUNT(rings); i++)
 		if (all || strcmp(word, rings[i].word) == 0)
@@ -259,6 +273,19 @@ int cmd_security_rotate(struct remote *r)
 
 	steps_release(&s);
 	return rc;
+}
+
+int cmd_security_erased(struct remote *r)
+{
+	json_auto_t *answer = machine_ask_cluster(
+		r, (struct node_request){
+			   .method = "POST", .target = "/v1/trust/erased", .timeout_ms = STEP_MS });
+
+	if (answer == NULL)
+		return r->err.code;
+	cli_say("The cluster no longer asks for new keys because of the machines that were removed "
+		"so far.");
+	return 0;
 }
 
 /* ---- enable ---- */

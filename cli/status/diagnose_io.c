@@ -19,13 +19,25 @@ static bool has(const char *text, const char *part)
 /* Text that no certificate of ours, or no trust in theirs, explains; NULL otherwise. */
 static const char *certificate_fault(const struct cli *c, const char *error)
 {
+	if (has(error, "alert certificate revoked"))
+		return "our certificate is revoked: get a new one, as with paddock client add";
+	if (has(error, "alert certificate expired"))
+		return "our certificate has expired: get a new one, as with paddock client add";
+	if (has(error, "alert unknown ca"))
+		return "it does not trust who signed our certificate: that is another cluster's "
+		       "authority, or one that paddock security rotate has replaced";
+	if (has(error, "certificate has expired") || has(error, "not yet valid"))
+		return "its certificate is not valid at this time: compare the clocks of both "
+		       "machines";
 	if (has(error, "certificate required") || (has(error, " alert ") && c->set.cert == NULL))
 		return "it wants to see our certificate: give --cert FILE (and --key)";
 	if (has(error, " alert "))
-		return "it does not take our certificate: is it signed by whom the servers trust?";
+		return "it does not take our certificate: its log has the cause, under "
+		       "client.refused";
 	if (has(error, "issuer certificate") || has(error, "self-signed") ||
 	    has(error, "self signed"))
-		return "we do not know who signed its certificate: give --ca FILE";
+		return "we do not know who signed its certificate: give --ca FILE, as it is since "
+		       "the last paddock security rotate";
 	if (has(error, "mismatch"))
 		return "its certificate is for another name: connect to the name in it";
 	return NULL;
@@ -35,12 +47,14 @@ static const char *mistake_of(const struct cli *c, struct pair *p)
 {
 	if (p->as_told.answer.len > 0)
 		return NULL;
-	if (!c->set.tls)
+	if (p->as_told.tls == NULL)
 		return p->other.connected || has(p->other.error, " alert ")
 			       ? (c->has_zk_tls ? "that port speaks TLS: add --zk-tls"
 						: "that port speaks TLS: add --tls")
 			       : NULL;
-	if (p->other.answer.len > 0)
+	/* A port may serve both ways, and one with TLS answers plain text with an alert. */
+	if (p->other.answer.len > 0 && p->other.answer.data[0] >= ' ' && !p->as_told.connected &&
+	    certificate_fault(c, p->as_told.error) == NULL)
 		return c->has_zk_tls ? "that port does not speak TLS: leave --zk-tls out, or give "
 				       "the secure port"
 				     : "that port does not speak TLS: leave --tls out, or give the "

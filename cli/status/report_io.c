@@ -167,8 +167,7 @@ static void print_recommended(const json_t *report)
 	json_object_foreach (offers, setting, value) {
 		cli_say("  %s", doc_text(value, "benefit"));
 		if (value_count(value, "others") > 0)
-			cli_say("    paddock node settings %s %s   # and on %zu more",
-				doc_text(value, "node"), setting, value_count(value, "others"));
+			cli_say("    paddock cluster settings %s", setting);
 		else
 			cli_say("    paddock node settings %s %s", doc_text(value, "node"),
 				setting);

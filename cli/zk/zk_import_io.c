@@ -16,14 +16,13 @@
 #include "net/loop.h"
 #include "zkproto/path.h"
 
-#define FORMAT          1
-#define READ_BYTES      (1u << 20)
-#define LINE_BYTES_MAX  (64u << 20)
-#define ACL_ENTRIES_MAX 4096
-#define FLYING_MAX      1000
-#define FLYING_BYTES    (8u << 20)
-#define TELL_MS         200 /* between two looks at how far it is */
-#define IDLE_MS         20  /* how long pings may wait for standard input */
+#define FORMAT         1
+#define READ_BYTES     (1u << 20)
+#define LINE_BYTES_MAX (64u << 20)
+#define FLYING_MAX     1000
+#define FLYING_BYTES   (8u << 20)
+#define TELL_MS        200 /* between two looks at how far it is */
+#define IDLE_MS        20  /* how long pings may wait for standard input */
 
 struct load {
 	const struct cli *c;
@@ -125,30 +124,6 @@ static void put_send(struct put *p)
 
 /* ---- one line ---- */
 
-static int read_acl(const json_t *list, struct pk_buf *items, struct zk_acls *out,
-		    struct pk_err *err)
-{
-	size_t count = json_array_size(list);
-
-	if (count < 1 || count > ACL_ENTRIES_MAX)
-		return pk_err_set(err, PK_EINVAL, "\"acl\" has %zu entries", count);
-	*out = (struct zk_acls){ .count = 0 };
-	for (size_t i = 0; i < count; i++) {
-		const char *text = json_string_value(json_array_get(list, i));
-		struct zk_acl acl;
-		int rc = text == NULL
-				 ? pk_err_set(err, PK_EINVAL, "\"acl\" has an entry that is none")
-				 : acl_parse_entry(pk_bytes_str(text), &acl, err);
-
-		if (rc != 0)
-			return rc;
-		zk_acl_encode(items, &acl);
-		out->count++;
-	}
-	out->raw = pk_buf_bytes(items);
-	return 0;
-}
-
 static int read_node(struct load *l, const json_t *o, struct pk_err *err)
 {
 	const char *path = json_string_value(json_object_get(o, "path"));
@@ -161,7 +136,7 @@ static int read_node(struct load *l, const json_t *o, struct pk_err *err)
 	p->path = pk_strdup(path);
 	int rc = node_data_from_json(o, &p->data, err);
 	if (rc == 0)
-		rc = read_acl(json_object_get(o, "acl"), &p->items, &p->acl, err);
+		rc = node_acl_from_json(json_object_get(o, "acl"), &p->items, &p->acl, err);
 	l->flying++;
 	l->flying_bytes += p->data.len;
 	if (rc != 0) {

@@ -13,6 +13,7 @@
 #include "cli/place_io.h"
 #include "cli/status/diagnose_io.h"
 #include "cli/tls_io.h"
+#include "cli/zk/zk_context_io.h"
 #include "zkproto/path.h"
 #include "zkproto/sasl_digest_io.h"
 
@@ -151,6 +152,8 @@ static int choose_servers(struct zks *z)
 
 	if (rc == 0)
 		rc = place_reach(&p, z->loop, &err);
+	if (rc == 0 && p.kind == PLACE_LAST_HOPE)
+		rc = zk_context_prefer(c, z->loop, &p.servers, &z->tls, &err);
 	if (rc == 0)
 		z->servers = pk_strdup(p.servers);
 	if (rc == 0 && p.kind == PLACE_CLUSTER && !c->set.tls)
@@ -158,8 +161,10 @@ static int choose_servers(struct zks *z)
 	place_release(&p);
 	if (rc == 0)
 		return CLI_OK;
-	return cli_fail(c, rc == PK_ENOENT || rc == PK_ESTATE ? CLI_NO_ANSWER : CLI_FAILED, "%s",
-			err.text);
+	return cli_fail(c,
+			rc == PK_ENOENT || rc == PK_ESTATE || rc == PK_ETIMEDOUT ? CLI_NO_ANSWER
+										 : CLI_FAILED,
+			"%s", err.text);
 }
 
 static int add_auths(struct zks *z)
@@ -383,6 +388,16 @@ const struct cli *zks_cli(const struct zks *z)
 	return z->cli;
 }
 
+struct net_loop *zks_loop(const struct zks *z)
+{
+	return z->loop;
+}
+
+struct net_tls *zks_tls(const struct zks *z)
+{
+	return z->tls;
+}
+
 const char *zks_servers(const struct zks *z)
 {
 	return z->servers;
@@ -453,7 +468,11 @@ int zks_refused(struct zks *z, const char *path, int32_t err)
 		status = CLI_NO_ANSWER;
 	return cli_fail(z->cli, status, "%s: %s (%s)%s", path, zk_error_text(err),
 			zk_error_name(err),
-			err == ZK_ESYSTEM ? "; its disk may be full: see paddock status" : "");
+			err == ZK_ESYSTEM ? "; its disk may be full: see paddock status"
+			: err == ZK_ESESSIONCLOSEDREQUIRESASLAUTH
+				? "; this store admits only known clients: give --tls with --cert, "
+				  "or --sasl"
+				: "");
 }
 
 int zks_begin(const struct cli *c, const char *text, struct zks **z, char **path)

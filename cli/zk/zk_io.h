@@ -46,6 +46,8 @@ struct zkc_watch zks_watch(struct zks *z, size_t i);
 struct zkc_watch zks_told(struct zks *z);
 struct zkc *zks_client(struct zks *z);
 const struct cli *zks_cli(const struct zks *z);
+struct net_loop *zks_loop(const struct zks *z);
+struct net_tls *zks_tls(const struct zks *z); /* NULL: plain */
 const char *zks_servers(const struct zks *z);
 /* "host:port" of the server that we are, or were, connected to. */
 const char *zks_server(const struct zks *z);

@@ -8,6 +8,8 @@
 #include "base/utf8.h"
 #include "zkproto/zk.h"
 
+#define ACL_ENTRIES_MAX 4096
+
 static const char perm_letters[] = "cdrwa";
 static const int32_t perm_bits[] = { ZK_PERM_CREATE, ZK_PERM_DELETE, ZK_PERM_READ, ZK_PERM_WRITE,
 				     ZK_PERM_ADMIN };
@@ -112,6 +114,30 @@ int node_data_from_json(const json_t *object, struct pk_buf *out, struct pk_err 
 		return pk_base64_decode(pk_bytes(json_string_value(b64), json_string_length(b64)),
 					out, err);
 	return pk_err_set(err, PK_EINVAL, "neither \"data\" nor \"data_base64\"");
+}
+
+int node_acl_from_json(const json_t *list, struct pk_buf *items, struct zk_acls *out,
+		       struct pk_err *err)
+{
+	size_t count = json_array_size(list);
+
+	if (count < 1 || count > ACL_ENTRIES_MAX)
+		return pk_err_set(err, PK_EINVAL, "\"acl\" has %zu entries", count);
+	*out = (struct zk_acls){ .count = 0 };
+	for (size_t i = 0; i < count; i++) {
+		const char *text = json_string_value(json_array_get(list, i));
+		struct zk_acl acl;
+		int rc = text == NULL
+				 ? pk_err_set(err, PK_EINVAL, "\"acl\" has an entry that is none")
+				 : acl_parse_entry(pk_bytes_str(text), &acl, err);
+
+		if (rc != 0)
+			return rc;
+		zk_acl_encode(items, &acl);
+		out->count++;
+	}
+	out->raw = pk_buf_bytes(items);
+	return 0;
 }
 
 void acl_perms_text(int32_t perms, struct pk_buf *out)

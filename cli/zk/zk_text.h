@@ -24,6 +24,9 @@ void node_stat_json(struct pk_json *j, const struct zk_stat *stat);
 /* "data" when it is text (UTF-8 without zero bytes), else "data_base64". */
 void node_data_json(struct pk_json *j, struct pk_bytes data);
 PK_CHECKED int node_data_from_json(const json_t *object, struct pk_buf *out, struct pk_err *err);
+/* Reads the "acl" of an export's line. *out borrows from `items`. PK_EINVAL. */
+PK_CHECKED int node_acl_from_json(const json_t *list, struct pk_buf *items, struct zk_acls *out,
+				  struct pk_err *err);
 
 /* "world:anyone:cdrwa" */
 void acl_text(const struct zk_acl *acl, struct pk_buf *out);

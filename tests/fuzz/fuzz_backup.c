@@ -1,11 +1,13 @@
 /*
  * tests/fuzz/fuzz_backup.c - the input as the file of a backup, and as a change to a true one. Only the
- * true file may open. The input is also read as a file of keys for S3.
+ * true file may open. The input is also read as a file of keys for S3, and as each form of saved znodes.
  */
 #include <string.h>
 
+#include "base/base64.h"
 #include "cli/backup/backup_file_io.h"
 #include "cli/backup/s3_credentials.h"
+#include "cli/backup/znode_plan.h"
 
 #define COST_AT strlen("paddock backup 1\n")
 
@@ -24,6 +26,43 @@ static bool opens(struct pk_buf *file)
 	return state != NULL;
 }
 
+/* Takes `member`. Whatever can be loaded must give requests that a store can read. */
+static void plan_restore(json_t *member, const struct znodes *present)
+{
+	const struct znode_wish wish = { .path = "/", .prunes = true, .advance = 1 };
+	struct pk_buf request = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+	struct znode_plan plan = { 0 };
+	struct znodes saved = { 0 };
+	struct zk_restore_item item;
+
+	if (znodes_load(&saved, member, &err) == 0 &&
+	    znode_plan_make(&plan, &saved, present, &wish, &err) == 0) {
+		PK_ASSERT(znode_plan_zxid(&saved, INT64_MAX) >= saved.zxid);
+		PK_ASSERT(znode_plan_encode(&plan, 0, &request) <= plan.count);
+	}
+	for (struct pk_bytes rest = pk_buf_bytes(&request); rest.len > 0;)
+		PK_ASSERT(zk_restore_next(&rest, &item, &err) == 1);
+	pk_buf_release(&request);
+	znode_plan_release(&plan);
+	znodes_release(&saved);
+	json_decref(member);
+}
+
+static void read_as_znodes(struct pk_bytes input)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	struct znodes present = { 0 };
+
+	if (znodes_add_dump(&present, input, &PK_ERR_INIT) != 0)
+		znodes_release(&present);
+	pk_base64_encode(input, &text);
+	plan_restore(json_pack("{ss}", "items", pk_buf_str(&text)), &present);
+	plan_restore(json_pack("{ss%}", "export", input.data, input.len), &present);
+	znodes_release(&present);
+	pk_buf_release(&text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct pk_buf file = PK_BUF_INIT;
@@ -32,6 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	json_auto_t *keys = s3_credentials_parse(pk_bytes(data, size), &PK_ERR_INIT);
 
 	PK_ASSERT(keys == NULL || *value_str(keys, "AWS_SECRET_ACCESS_KEY") != '\0');
+	read_as_znodes(pk_bytes(data, size));
 	pk_buf_add(&file, data, size);
 	PK_ASSERT(!opens(&file));
 	pk_buf_clear(&file);

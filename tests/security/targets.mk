@@ -91,3 +91,8 @@ authority-check-all: $(PROGRAMS)
 .PHONY: backup-schedule-check
 backup-schedule-check: programs
 	@$(PROVE) tests/security/backup_schedule.py
+
+## make cluster-settings-check   one set of settings, seeds of further nodes, and overlapping client certificates
+.PHONY: cluster-settings-check
+cluster-settings-check: $(PROGRAMS)
+	@$(PROVE) tests/security/one_cluster.py

@@ -1,9 +1,12 @@
 ## make store-clients-check   a secure store's connections, known clients, and a company's certificates
 ## make consistency-check   paddock consistency against the store, a store with a planted defect, and ZooKeeper
 ## make store-machines-check   packaged machines: a client fills the store; three machines in place of ZooKeeper
-.PHONY: store-clients-check consistency-check store-machines-check
+## make store-backup-check   znodes come back from a backup exactly, also one path, and from the last release's backups
+.PHONY: store-backup-check store-clients-check consistency-check store-machines-check
 store-clients-check: $(PROGRAMS)
 	@$(PROVE) tests/store/owners/client_port.py
+store-backup-check: $(PROGRAMS)
+	@$(PROVE) tests/store/owners/exact_backup.py
 consistency-check: $(PROGRAMS) $(MODULES:%=$(O)/lib%.a)
 	@$(MAKE) --no-print-directory MUTANTS=1 O=build/mutants UNMUTATED=$(O) build/mutants/paddock-store
 	@$(PROVE) tests/store/owners/consistency.py

@@ -1,0 +1,188 @@
+"""make cluster-settings-check: settings, seeds and client certificates of a cluster of stores."""
+import json
+import shutil
+import subprocess
+import sys
+
+from authority_lab import Cluster, Machine, new_cluster
+from lab.basics import BUILD, ROOT
+from lab.scenarios import expect, run, scenario
+
+sys.path.append(f"{ROOT}/tests/store/owners")
+from store_sessions import session  # noqa: E402
+
+STORE = ("role=control", "services=store", "store.paddock.electionTimeoutMs=3000")  # no elections on a busy host
+CLOSED = "store.paddock.knownClientsOnly=true"
+SAVED = "var/lib/paddock/node/node.conf"
+
+
+def owner(cluster: Cluster, line: str, says: str = "", status: int = 0) -> str:
+    return str(cluster.paddock(*line.split(), says=says, status=status))
+
+
+def wait_says(cluster: Cluster, line: str, says: str) -> None:
+    cluster.wait(f"paddock {line} to say {says}", lambda: says in cluster.paddock(*line.split(), status=None), 0.5)
+
+
+def found_store(cluster: Cluster, count: int, *keys: str) -> list[Machine]:
+    machines = cluster.found(count, *STORE, *keys)
+    cluster.wait_healthy()
+    cluster.wait("all to be listed", lambda: len(cluster.roster()["machines"]) == count, 0.2)
+    return machines
+
+
+def expect_closed(cluster: Cluster, machine: Machine) -> None:
+    owner(cluster, f"zk ls / --server {machine.ip}", "admits only known clients", 4)
+
+
+def differences(cluster: Cluster) -> dict[str, list[str]]:
+    report, _ = json.JSONDecoder().raw_decode(cluster.paddock("security", "check", "--json", status=None))
+    return {finding["node"]: finding["examples"] for finding in report["findings"] if "differs" in finding["finding"]}
+
+
+def back_up(cluster: Cluster, says: str) -> None:
+    (cluster.folder / "passphrase").write_text("a long passphrase")
+    owner(cluster, "backup zk.backup --password-file passphrase", says)
+
+
+def boot_with(machine: Machine, seed: str) -> None:
+    shutil.rmtree(machine.root / "var", ignore_errors=True)
+    machine.write("efi/seed/node.conf", (machine.site.folder / seed).read_bytes())
+    machine.boot()
+    machine.wait_healthy()
+
+
+@scenario
+def new_members_inherit() -> None:
+    with new_cluster() as cluster:
+        first, = found_store(cluster, 1, CLOSED, "store.enforceQuota=false", "store.ssl.keyStore.password=hidden")
+        owner(cluster, "zk create /kafka", "Using the store of the context")
+        for keys in (["role=control"], [f"token={cluster.token('control')}"]):
+            member = cluster.join(*keys)
+            member.wait_healthy()
+            expect_closed(cluster, member)
+            expect("a master", "paddock-master" in member.read("requests"), False)
+        expect("the differences", differences(cluster), {})
+        expect("a secret in the list", "hidden" in owner(cluster, "cluster settings", f"{CLOSED} +machine +all"), False)
+
+        odd = cluster.join("role=control", "number=4", "services=store,master", "store.paddock.knownClientsOnly=false")
+        odd.wait_healthy()
+        cluster.wait("the finding", lambda: {name: sorted(keys) for name, keys in differences(cluster).items()}
+                     == {"n4": ["services", "store.paddock.knownClientsOnly"]}, 1)
+        owner(cluster, "cluster seed n9.conf 127.0.77.9", "differ in", 1)
+        back_up(cluster, "1 znode")
+        owner(cluster, f"cluster settings {CLOSED} services=store", "new machines inherit")
+        expect("the machines that have rebooted", cluster.reboots, [odd])
+        expect_closed(cluster, odd)
+        cluster.wait("the master's session to end", lambda: "json.info" not in owner(cluster, "zk ls /mesos"), 1)
+        back_up(cluster, "1 znode")
+
+        owner(cluster, "cluster settings store.ssl.keyStore.password=hidden-too dns.ttl=7")
+        worker = cluster.join("role=worker", "services=store")
+        worker.wait_healthy()
+        held = worker.read(SAVED) + worker.read("var/lib/paddock/node/state.json")
+        expect("a worker's settings", ("dns.ttl=7" in held, "hidden" in held), (True, False))
+
+        subprocess.run([f"{BUILD}/zk-migrate", "export", "--source-secrets=secrets", "data"], cwd=cluster.folder,
+                       env=cluster.env, check=True, stdout=subprocess.DEVNULL)
+        snapshot = next(cluster.folder.glob("data/version-2/snapshot.*")).read_bytes()
+        expect("the paths of an export", (b"/kafka" in snapshot, b"/paddock" in snapshot), (True, False))
+
+
+@scenario
+def settings_reach_every_machine() -> None:
+    with new_cluster() as cluster:
+        first, second, third = found_store(cluster, 3)
+        owner(cluster, "cluster settings net.eth0.mtu=9000", "describes one machine", 2)
+        owner(cluster, "cluster settings store.tickTim=5", "did you mean", 2)
+        last = next(machine for machine in cluster.machines if machine.status()["store"] == "leader")
+        owner(cluster, f"node settings {last.name} health.deadline=9m")
+        owner(cluster, "cluster settings health.hold=570s", r"(?s)in effect.*All machines have their former", 1)
+        owner(cluster, "cluster settings", "health.hold=1s +machine +all")
+
+        third.power_off()
+        first.wait_healthy()
+        wait_says(cluster, "cluster settings store.maxClientCnxns=99", "n3 is not healthy")
+        owner(cluster, f"cluster settings {CLOSED} --force", "(?s)n3: does not answer.*not yet in effect on 1 machine")
+        expect_closed(cluster, first)
+        third.boot()
+        cluster.wait("the machine that was away", lambda: CLOSED in third.read(SAVED))
+        expect_closed(cluster, third)
+
+        owner(cluster, "cluster seed heir.conf --replace n3", "still answers", 1)
+        owner(cluster, f"cluster seed heir.conf {third.ip}", "n3 has that address", 1)
+        third.power_off()
+        wait_says(cluster, "cluster seed heir.conf --replace n3", "seed of n4")
+        boot_with(third, "heir.conf")
+        expect("the members", third.status()["members"], {"1": first.ip, "2": second.ip, "4": third.ip})
+        expect_closed(cluster, third)
+        wait_says(cluster, "status --json", "paddock security erased")
+        owner(cluster, "security erased")
+        expect("the exposed keys", cluster.roster()["exposed"], [])
+
+        second.power_off()
+        boot_with(second, "n2.conf")
+        cluster.wait("the founder with its first seed", lambda: CLOSED in second.read(SAVED))
+        further = cluster.add()
+        owner(cluster, f"cluster seed further.conf {further.ip}", "seed of n5")
+        boot_with(further, "further.conf")
+        cluster.wait_healthy()
+        owner(cluster, "cluster settings store.paddock.knownClientsOnly=")
+        owner(cluster, f"zk ls / --server {further.ip}", "zookeeper")
+
+
+@scenario
+def client_certificates_overlap() -> None:
+    with new_cluster() as cluster:
+        first, = found_store(cluster, 1)
+        server, at = f"{first.ip}:2281", cluster.folder
+
+        def use(name: str, ca: str = "") -> str:
+            return f"zk ls / --server {first.ip}:2181 --tls --ca {ca or name}/ca.pem --cert {name}/client.pem"
+
+        for line in ("shop", "idle", "brief --days 1"):
+            owner(cluster, f"client add {line}")
+        wait_says(cluster, "status --json", "The certificate of the client brief expires")
+        owner(cluster, "client revoke brief")
+        wait_says(cluster, use("brief"), "our certificate is revoked")
+        with session(f"{first.ip}:2181"):
+            owner(cluster, "client check", f"0x[0-9a-f]+ +{CLOSED}", 1)
+
+        with session(server, f"{at}/shop/ca.pem", f"{at}/shop/client.pem"):
+            owner(cluster, "client check", "No client")
+            owner(cluster, "security rotate all", "waits for 2 client certificates", 1)
+            owner(cluster, "client add shop --out renewed")
+            for name in ("shop", "renewed"):
+                owner(cluster, use(name), "zookeeper")
+            owner(cluster, "client check", r"shop .* 0x.*--drop-clients\nidle .*--drop-clients", 1)
+        with session(server, f"{at}/renewed/ca.pem", f"{at}/renewed/client.pem") as zk:
+            changes: list[str] = []
+            zk.add_listener(changes.append)
+            owner(cluster, "security rotate all --drop-clients", "Replaced")
+            zk.create("/after")
+            expect("the renewed client's interruptions", changes, [])
+        owner(cluster, use("renewed"), "after")
+        owner(cluster, use("shop", "renewed"), "security rotate has replaced", 3)
+        owner(cluster, use("shop"), "--ca FILE, as it is since the last paddock security rotate", 3)
+
+
+@scenario
+def absent_founder_and_second_cluster() -> None:
+    with new_cluster() as cluster:
+        first, second, absent = (cluster.add() for _ in range(3))
+        for machine in (first, second):
+            machine.provision(f"members={first.ip},{second.ip},{absent.ip}", *STORE)
+        cluster.wait_healthy()
+        owner(cluster, f"cluster remove {absent.ip}", "never booted")
+        expect("the members", first.status()["members"], {"1": first.ip, "2": second.ip})
+
+        del cluster.env["PADDOCK_SECRETS"]
+        owner(cluster, "cluster create paddock-secrets 127.0.77.8", "seeds/n3.conf")
+        subprocess.run([f"{BUILD}/paddock", "context", "secrets"], env=cluster.env, check=True, capture_output=True)
+        owner(cluster, "node status n1", "belongs to another cluster than the context secrets", 2)
+        cluster.env["PADDOCK_CONTEXT"] = "secrets"
+        wait_says(cluster, "node status n1", "healthy")
+
+
+if __name__ == "__main__":
+    sys.exit(run("cluster-settings"))
