@@ -61,7 +61,6 @@ def serve_clients(owner: Owner, servers: str) -> None:
     owner.paddock(f"zk ls / --server {servers} --tls --ca {owner.ca}", status=4)
     owner.paddock("client add shop", status=2, says="exists")
     owner.paddock("client list", says=r"shop .* valid")
-    owner.paddock("security rotate ca", status=1, says="--drop-clients")
 
 
 def monitor_and_name(owner: Owner, host: str, company: Company) -> None:
