@@ -239,6 +239,8 @@ static void use_known(struct api_call *c, struct instance *i, const json_t *requ
 		answer_slot(c, s, slot);
 		slots_give(c->m, i, slot);
 		i->abandoned = false;
+		i->confirmed =
+			true; /* also if its agent was lost before the first task had reported */
 		instance_changed(c->m, i);
 		offers_sweep(c->m);
 	}

@@ -5,6 +5,9 @@
  */
 #include "tests/lib/test.h"
 
+#include <signal.h>
+#include <unistd.h>
+
 #include "tests/services/marathon/volume_world.h"
 
 #define SLOTS    3
@@ -24,6 +27,14 @@ static struct {
 	long launches, destroyed, erased, moves, returns, recoveries, uses, empty_starts, undeletes,
 		crashes;
 } counts;
+
+static char replay[32];
+
+static void on_broken_invariant(int number)
+{
+	pk_ignore(write(STDERR_FILENO, replay, strlen(replay)), "the program ends anyway");
+	_exit(128 + number);
+}
 
 static void require(const struct world *w, bool holds, const char *what)
 {
@@ -457,6 +468,7 @@ static void run_seed(struct marathon_options *options, int seed, bool verbose)
 	};
 	pk_rng_seed(&w->rng, (uint64_t)seed);
 	s->seed = seed;
+	snprintf(replay, sizeof(replay), "SEED=%d\n", seed);
 	s->numbered = seed % 2 == 0;
 	s->instances = 1 + dice(s, 2);
 	world_elect(w);
@@ -493,6 +505,8 @@ static void every_instance_sees_its_own_data(void **state)
 	struct marathon_options o = { 0 };
 
 	(void)state;
+	setlinebuf(stdout);
+	signal(SIGABRT, on_broken_invariant);
 	pk_opt_defaults(marathon_settings.opts, marathon_settings.opts_count, &o);
 	o.hostname = pk_strdup("leader");
 	o.mesos_user = pk_strdup("nobody");

@@ -167,6 +167,17 @@ static void records_without_slots_keep_the_volume_that_was_used_last(void **stat
 	     "tasks -> [" ON("a1") "]");
 }
 
+static void a_chosen_volume_stays_although_its_first_task_never_reported(void **state)
+{
+	(void)state;
+	PLAY("only 2", "PUT /v2/apps/new {'cmd': 'hang', " VOLUME "} -> 201", "wait 1");
+	w.lost[2] = true;
+	PLAY("gone 2", "POST /v2/volumes/start-empty {'id': 'new'} -> 200",
+	     "GET /v2/volumes -> 200 {'persistent': [{}, {}, {'id': '=N'}]}",
+	     "POST /v2/volumes/use {'volume': '$N'} -> 200", "wait 15",
+	     "GET /v2/volumes -> 200 {'persistent': [{}, {}, {'id': '$N'}]}");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -175,6 +186,7 @@ int main(void)
 		TEST(an_instance_waits_for_its_own_volume_until_a_person_chooses_another),
 		TEST(a_kill_with_scale_chooses_the_volume_that_rests),
 		TEST(oldest_first_chooses_it_too),
+		TEST(a_chosen_volume_stays_although_its_first_task_never_reported),
 		TEST(the_replacement_of_a_wiped_volume_is_scaled_away_first),
 		TEST(a_new_id_takes_the_volume_that_was_in_use),
 		TEST(a_lost_volume_waits_for_a_person_each_time),

@@ -14,6 +14,7 @@
 
 #define AGENTS      3
 #define VOLUMES     64
+#define OTHERS_MAX  16 /* a scheduler with an old state may repeat a RESERVE */
 #define EFFECTS_MAX 512
 #define DATA_MAX    2048
 #define KEEP_MS     (7 * 86400000LL)
@@ -35,7 +36,7 @@ struct agent {
 struct volume {
 	struct agent *agent;
 	const char *holder, *id;
-	Mesos__Resource *disk, *others[4];
+	Mesos__Resource *disk, *others[OTHERS_MAX];
 	size_t other_count;
 	enum { ABSENT, PRESENT, DELETED } state;
 	int data;
@@ -311,7 +312,8 @@ static struct volume *reservation_of(struct world *w, struct agent *a, const Mes
 
 static void create(struct world *w, struct volume *v, Mesos__Resource *disk)
 {
-	PK_ASSERT(v->state == ABSENT);
+	if (v->state == PRESENT) /* the master refuses an id that is in use */
+		return;
 	v->state = PRESENT;
 	v->disk = disk;
 	v->id = disk->disk->persistence->id;
@@ -428,7 +430,8 @@ static Mesos__Offer *offer_of(struct world *w, struct agent *a)
 
 	(o->id = NEW(w, offer_id))->value = o->hostname = a->host;
 	(o->agent_id = NEW(w, agent_id))->value = a->id;
-	o->resources = pk_arena_alloc(&w->arena, (w->volume_count + 1) * 5 * sizeof(*o->resources));
+	o->resources = pk_arena_alloc(&w->arena, (w->volume_count + 1) * (OTHERS_MAX + 1) *
+							 sizeof(*o->resources));
 	for (size_t k = 0; k < PK_COUNT(names); k++) {
 		Mesos__Resource *r = o->resources[o->n_resources++] = NEW(w, resource);
 
