@@ -3,6 +3,7 @@ import json
 import signal
 from pathlib import Path
 
+from agent.container.images import Registry, layer, logins
 from agent.container.machine import contains
 from agent.volumes import trees
 from agent.volumes.archives import directories, stateful
@@ -104,3 +105,29 @@ def drain_with_volumes() -> None:
         run("volume move db --to north", 0, "moved /db to north")
         volume_id = marathon.tasks("/db")[0]["localVolumes"][0]["persistenceId"]
         await_diary(next(Path(cluster.folder).glob(f"**/volumes/roles/*/{volume_id}")), 3)
+
+
+@scenario
+def target_needs_the_image_but_no_shell() -> None:
+    with Cluster(agents=0) as cluster:
+        registry = Registry(cluster.folder)
+        cluster.daemons.append(registry.daemon)
+        image = registry.push("bare", layer({"bin": None, "bin/.wh.sh": b""}), Cmd=["/bin/sleep", "3600"])
+        flags = {"isolation": "filesystem/linux,docker/runtime", "image_providers": "docker"}
+        with_login = {**flags, "docker_config": logins(registry.host)}
+        cluster.add_agent(with_login)
+        marathon = Marathon(cluster)
+        task, = marathon.deploy({"id": "/db", "cpus": 0.1, "mem": 64, "container": {
+            "type": "MESOS", "docker": {"image": image},
+            "volumes": [{"containerPath": "data", "mountPath": "/www", "persistent": {"size": 16}}]}})
+        cluster.add_agent({**flags, "attributes": "name:without-login"})
+        cluster.add_agent({**with_login, "attributes": "name:south"})
+        cluster.wait_for_agents()
+
+        def move(to: str) -> str:
+            done = paddock(cluster.zk, "volume", "move", "db", "--to", to, f"--marathon={marathon.url}")
+            return done.stdout + done.stderr
+
+        contains("the first move", move("without-login"), "was not stopped", "bare")
+        expect("the task", [one["id"] for one in marathon.tasks("/db")], [task["id"]])
+        contains("the second move", move("south"), "moved /db to south")
