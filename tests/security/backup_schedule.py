@@ -220,6 +220,7 @@ def a_dead_run_and_a_dead_machine() -> None:
         settle(c)
 
         agent = c.running_tasks("/shop/db")[0]["slaveId"]
+        c.watched.pop(c.get(c.url("marathon.1") + "/v2/volumes")["persistent"][0]["host"])  # A gone agent ends.
         gone = {"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": agent}}}
         expect("the call", c.request("POST", c.url("master.1") + "/api/v1", gone, identity=c.admin).status, 200)
         wait_for("the loss", lambda: agent not in [task["slaveId"] for task in c.running_tasks("/shop/db")], 120, 0.3)
