@@ -4,6 +4,12 @@
 packages-check: $(PROGRAMS)
 	@$(PROVE) tests/services/gateway/packages/run.py
 
+## make store-logins-check   a package's own znode and login in the store
+## make postgres-ha-check   postgres-ha with Patroni 3 and 4: an update, backups, a hung disk and lost members; it needs root
+.PHONY: store-logins-check postgres-ha-check
+store-logins-check postgres-ha-check: %-check: $(PROGRAMS)
+	@$(PROVE) tests/services/gateway/packages/$(subst -,_,$*).py
+
 ## make packages-real   installs the other packages of our repository with their real programs, and postgres from an image; ONLY=redis,flink
 packages-real: $(PROGRAMS) $(LIBRARIES)
 	@$(PROVE) tests/services/gateway/packages/real.py
