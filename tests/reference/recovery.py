@@ -1,4 +1,5 @@
 """A cluster that loses its majority, and machines that get another address, keep their data."""
+import json
 import sys
 
 from lab.machines import Machine, new_site, printed
@@ -42,6 +43,33 @@ def lost_majority() -> None:
         expect("the database's task", cluster.tasks(DATABASE), database)
         cluster.paddock("security rotate all")
         cluster.add("both")
+
+
+@scenario
+def volume_that_the_survivor_does_not_know() -> None:
+    """The survivor's store is set back by hand, which needs one machine less than a partition."""
+    with new_site() as site:
+        one, two = site.add(), site.add()
+        one.install()
+        two.install()
+        one.run("paddock cluster init")
+        two.join(one, "control")
+        one.wait_says("paddock status", "^ok")
+        store, unit = "/var/lib/paddock/store", "paddock-store@store"
+        one.run(f"systemctl kill -s STOP {unit}; cp -a {store} /root/old; systemctl kill -s CONT {unit}")
+        one.write("/root/db.json", json.dumps({
+            "id": DATABASE, "cmd": "echo start >> data/rows; exec sleep 3600", "cpus": 0.1, "mem": 32,
+            "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "persistent": {"size": 16}}]}}))
+        one.run("paddock app deploy /root/db.json")
+        two.power_off()
+        one.run(f"systemctl stop paddock-node {unit} && find {store} -mindepth 1 -delete && "
+                f"cp -a /root/old/. {store} && systemctl start paddock-node")
+        one.wait_says("! paddock cluster recover", "confirm with --yes")
+        one.run("paddock cluster recover --yes")
+        one.run(printed(one.wait_says("paddock status --json || true", "unknown volume"),
+                        r"(paddock volume use '[^']+')"))
+        one.run("paddock app deploy /root/db.json")
+        one.wait_says("wc -l /var/lib/paddock/agent/volumes/roles/*/*/rows", "^2 ")
 
 
 @scenario
