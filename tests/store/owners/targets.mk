@@ -12,3 +12,11 @@ consistency-check: $(PROGRAMS) $(MODULES:%=$(O)/lib%.a)
 	@$(PROVE) tests/store/owners/consistency.py
 store-machines-check: $(PROGRAMS) $(if $(PACKAGE),,deb)
 	@$(PROVE) tests/store/owners/store_machines.py
+
+## make store-admin-check   snapshot and restore, reloaded certificates, and changes of members
+## make upstream-check   ZooKeeper's and Curator's own tests against the store; ONLY=ACLTest, TARGET=reference
+.PHONY: store-admin-check upstream-check
+store-admin-check: $(PROGRAMS)
+	@$(PROVE) tests/store/owners/administration.py
+upstream-check: $(O)/paddock-store
+	@$(PROVE) tests/store/upstream/run.py
