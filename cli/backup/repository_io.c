@@ -313,6 +313,17 @@ int repository_check(const struct restic *x, const json_t *state)
 
 /* ---- retention ---- */
 
+/* A journaling file system hands out the blocks of deleted files only after its next commit. */
+static void commit_deletions(const char *directory)
+{
+	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	pk_ignore(syncfs(fd), "the next write tells whether there is room");
+	close(fd);
+}
+
 /* restic must write a lock and an index before it deletes anything, so a directory keeps room for those in a file. */
 static void set_reserve(const struct restic *x, bool is_held)
 {
@@ -321,6 +332,7 @@ static void set_reserve(const struct restic *x, bool is_held)
 	char *path = pk_asprintf("%s/paddock-reserve", doc_text(x->settings, "repository"));
 
 	pk_ignore(unlink(path), "it may not exist");
+	commit_deletions(doc_text(x->settings, "repository"));
 	int fd = is_held ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
 	if (fd >= 0) {
 		pk_ignore(posix_fallocate(fd, 0, RESERVE_BYTES), "a part of it helps too");
