@@ -241,7 +241,8 @@ static const char *writes_resume(struct run *r)
 		else
 			cluster_delay_syncs(c, voters[i], SIM_DISK_HANGS);
 	}
-	if (cluster_write(c, 15000 + 40 * sync_ms))
+	/* A split vote costs about ten syncs, and is likely where every working voter is needed. */
+	if (cluster_write(c, 15000 + 200 * sync_ms))
 		return NULL;
 	return dies ? "no leader takes writes on slow disks"
 		    : "writes do not resume while disks hang";
