@@ -61,7 +61,7 @@ struct agent_owner {
 	void (*finished)(void *owner);
 
 	/* The remaining callbacks may be NULL. */
-	void (*drop_link)(void *owner, const char *pid); /* a v0 executor has ended */
+	void (*drop_link)(void *owner, const char *pid); /* the next message dials again */
 	int (*resize)(void *owner, const struct agent_run *run, struct pk_err *err);
 	void (*completed)(void *owner, const struct agent_run *run); /* its sandbox is garbage */
 	/* Adds addresses and process id to a status that names its container. */

@@ -7,6 +7,7 @@
 
 #include "api/prefix.h"
 #include "base/mem.h"
+#include "node/daemon_probe_io.h"
 #include "node/floating.h"
 #include "node/node_impl.h"
 
@@ -53,6 +54,9 @@ static int write_priority(struct floating *f, struct pk_err *err)
 		open_ports |= FLOATING_BALANCER;
 	if (is_open(n, DAEMON_GATEWAY, "gateway.port", "9443"))
 		open_ports |= FLOATING_GATEWAY;
+	/* A process that hangs keeps its port. HAProxy serves on while only paddock-lb is silent. */
+	if (strstr(health_problem_of(n, DAEMON_LB), "HAProxy does not answer") != NULL)
+		open_ports &= ~(unsigned)FLOATING_BALANCER;
 	json_t *text = json_sprintf(
 		"%u\n", floating_priority(&f->claim, open_ports, net_now_ms(n->machine.loop)));
 

@@ -46,6 +46,11 @@ const char *health_verdict_since(const struct health *h, int64_t since_ms)
 	return h->judged_ms > since_ms ? h->verdict : "starting";
 }
 
+const char *health_problem_of(const struct node *n, enum daemon_id id)
+{
+	return n->health != NULL ? daemon_probe_problem(n->health->probes[id]) : "";
+}
+
 void health_report(struct node *n, struct net_http_req *r)
 {
 	const struct health *h = n->health;

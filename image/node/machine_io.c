@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <utlist.h>
 
@@ -72,6 +73,19 @@ int machine_make_dir(const struct machine *m, const char *path, const char *grou
 	return give_to_group(m, path, group, err);
 }
 
+static bool is_in_place(const char *file, struct pk_bytes content, enum machine_readers readers)
+{
+	struct pk_buf old = PK_BUF_INIT;
+	struct stat st;
+	bool same = lstat(file, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == geteuid() &&
+		    (st.st_mode & 07777) == (mode_t)readers &&
+		    pk_file_read(file, content.len + 1, &old, NULL) == 0 &&
+		    pk_bytes_eq(pk_buf_bytes(&old), content);
+
+	pk_buf_release(&old);
+	return same;
+}
+
 int machine_write(const struct machine *m, const char *path, struct pk_bytes content,
 		  enum machine_readers readers, struct pk_err *err)
 {
@@ -81,6 +95,11 @@ int machine_write(const struct machine *m, const char *path, struct pk_bytes con
 	if (rc == 0)
 		rc = pk_file_replace(file.text, content, readers,
 				     seed_suffix(path, "/var/") != NULL, err);
+	/* Each start writes the same files again, and must also succeed on a full disk. */
+	if (rc == PK_ENOSPC && is_in_place(file.text, content, readers)) {
+		*err = PK_ERR_INIT;
+		rc = 0;
+	}
 	return rc == 0 && readers == READ_DAEMONS ? give_to_group(m, path, DAEMON_GROUP, err) : rc;
 }
 
