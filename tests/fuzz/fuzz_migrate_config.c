@@ -3,6 +3,7 @@
  * zk-migrate reads: a request, a record, a master's state. Also as a server's answer about its
  * settings, its clients or its tree.
  */
+#include "framework/availability.h"
 #include "migrate/census.h"
 #include "migrate/clients.h"
 #include "migrate/routes.h"
@@ -53,6 +54,17 @@ static void try_document(const json_t *doc)
 	mig_mesos_release(&mesos);
 }
 
+static void try_availability(json_t *services)
+{
+	json_auto_t *baseline = availability_baseline(services), *progress = json_object();
+	struct pk_buf text = PK_BUF_INIT;
+
+	PK_ASSERT(availability_losses(baseline, services, false, &text) == 0);
+	PK_ASSERT(availability_follow(progress, baseline, services, 0, 1, &text) !=
+		  AVAILABILITY_STALLED);
+	pk_buf_release(&text);
+}
+
 /* The first half stands for the source's settings, and the second for the target's. */
 static void try_answers(struct pk_bytes input)
 {
@@ -85,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	try_request(pk_bytes(data, size));
 	try_answers(pk_bytes(data, size));
 	try_document(doc);
+	try_availability(doc);
 	json_decref(doc);
 	return 0;
 }

@@ -156,6 +156,26 @@ def stores_by_key_folders() -> None:
 
 
 @scenario
+def swapped_sides_lose_nothing() -> None:
+    with new_site() as site:
+        empty, used, desk = site.add(), site.add(), Workstation(site.folder)
+        desk.log_in("empty", empty, found_cluster([empty], f"{STORE_BY_LOGIN} store.paddock.knownClientsOnly=true"))
+        desk.log_in("used", used, found_cluster([used], STORE_BY_LOGIN))
+        used.run("printf kept | paddock secret set own")
+        with client_of(used.ip) as client:
+            client.create("/shop")
+            stat = client.set("/shop", b"production")
+        start = "zk-migrate start --source-context empty --target-context used --lag-threshold=10s"
+        desk.run(start, 1, "would open the source's tree")
+        desk.run(f"{start} --force", 1, "look swapped")
+        desk.run(f"{start} --force --replace-target", says="own data are saved in")
+        desk.run_with_kills("zk-migrate rollback --to-phase=0")
+        with client_of(used.ip) as client:
+            expect("the znode", client.get("/shop"), (b"production", stat))
+        used.wait_says("paddock secret get own", "kept")
+
+
+@scenario
 def salvage_of_either_side() -> None:
     with new_site() as site:
         old, lost, new, desk = site.add(), site.add(), site.add(), Workstation(site.folder)
