@@ -13,10 +13,10 @@ PLACEHOLDER = re.compile(r"(.*=)?[A-Z_]{2,}\W*")
 
 @functools.cache
 def commands() -> dict[str, int]:
-    """Returns each command of the manual, with the number of arguments that it needs."""
-    usages = re.findall(r"(?m)^    paddock ([a-z -]+) \[options\](.*)",
-                        Path(ROOT, "docs/reference/commands.md").read_text())
-    return {name: len(re.split(r"\[| \| ", rest)[0].split()) for name, rest in usages}
+    """Returns each command, with the number of arguments that it needs."""
+    rows = re.findall(r'(?m)^[A-Z]+\("([a-z -]+)",\s+\w+,\s+"[^"]*",\s+(\d+),',
+                      Path(ROOT, "cli/commands.tbl").read_text())
+    return {name: int(least) for name, least in rows}
 
 
 def cures_in(message: str) -> list[str]:
