@@ -207,7 +207,8 @@ static void write_guard(const struct site *site, struct pk_buf *out)
 			      "chain host_tasks { type filter hook output priority filter; %s ip "
 			      "daddr vmap @guarded; }\n",
 			      of_task);
-	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_VIP " counter drop\n"
+	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_VIP " counter drop\n" WENT_TO_WHOLE
+			    " counter drop\n"
 			    "ct status dnat accept\n"
 			    "counter drop\n"
 			    "}\n"

@@ -62,6 +62,11 @@ def a_policy_holds_on_one_node_and_across_nodes(c: VipCluster, web_task: web.Jso
     for node in c.nodes:
         expect("a node by the VIP", len(answerers(node.host.run(f"{PEER} get {c.wait_backends('db', 3)} 80")
                                                   .splitlines()) & {task["id"] for task in tasks}), 3)
+    whole, = (vip["address"] for vip in web.request("GET", f"{c.nodes[0].net.url}/v1/vips").json()["vips"]
+              if not vip.get("port"))
+    for target in (f"{whole}:8080", c.wait_backends("db", 3)):
+        expect(f"an allowed app by {target}", len(answerers(c.inside(web_task, f"get {target} 80"))), 3)
+        expect(f"a blocked app by {target}", set(c.inside(third, f"get {target} 6", 0.3)), {"failed: timed out"})
     expect_end(c.check("/third", "/db:8080", *SHORT), "policy", '"only-web" of /db blocks /third')
     expect_end(c.check("/db", "/third:1"), "port", "Nothing listens")   # answers to a guarded task pass
 
@@ -160,7 +165,8 @@ def rules() -> None:
     need("/usr/sbin/nft", "nftables")
     with vip_cluster(2) as c:
         _, web_task, third, _ = c.deploy(
-            server("/db", "/db:5432", "192.168.77.1:80", instances=3, constraints=[["node", "GROUP_BY", "2"]]),
+            server("/db", "/db:5432", "192.168.77.1:80", instances=3, constraints=[["node", "GROUP_BY", "2"]],
+                   networks=[{"mode": "container", "name": "dcos", "aliases": []}]),
             client("/shop/web", "n2"), client("/third", "n2"), host_app("/plain", "/plain:80", "n1"))
         vips_spread_by_tcp_and_udp(c, web_task)
         a_policy_holds_on_one_node_and_across_nodes(c, web_task, third)
