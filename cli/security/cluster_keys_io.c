@@ -10,6 +10,7 @@
 #include "api/context_io.h"
 #include "base/base64.h"
 #include "base/file.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "cli/security/cluster_keys_impl.h"
 #include "net/cert.h"
@@ -224,15 +225,13 @@ bool secrets_name_is_taken(const char *name, struct pk_bytes address)
 
 	for (size_t i = 0; !is_taken && i < contexts.count; i++) {
 		const struct secrets_path folder = folder_of_context(contexts.items[i]);
-		json_auto_t *index = *folder.text != '\0'
-					     ? json_load_file(
-						       secrets_path(folder.text, "nodes.json").text,
-						       0, NULL)
-					     : NULL;
+		char *path = pk_asprintf("%s/nodes.json", folder.text);
+		json_auto_t *index = *folder.text != '\0' ? json_load_file(path, 0, NULL) : NULL;
 		const char *other = json_string_value(
 			json_object_get(value_at(index, "names"), name));
 
 		is_taken = other != NULL && !pk_bytes_is(address, other);
+		free(path);
 	}
 	pk_strs_release(&contexts);
 	return is_taken;
