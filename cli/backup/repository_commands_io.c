@@ -138,6 +138,7 @@ static int borrow_all(struct reading *x, const struct pk_strs *only)
 {
 	json_auto_t *services = backup_state_services(x->state);
 
+	PK_ASSERT(x->chosen != NULL);
 	for (size_t i = 0; i < x->chosen->lacking.count; i++) {
 		const char *id = x->chosen->lacking.items[i];
 

@@ -171,6 +171,8 @@ int test_cause_fault(struct test *t)
 	size_t turn = value_count(t->verdict, "faults");
 	size_t first = t->remote->cli->set.test_faults ? RESTART : PARTITION;
 	size_t count = (t->remote->cli->set.test_hard_faults ? FAULT_COUNT : PARTITION) - first;
+
+	PK_ASSERT(count > 0);
 	const struct fault *f = &faults[first + turn % count];
 	json_auto_t *before = await_members(t, NULL);
 	struct remote *r = t->remote;

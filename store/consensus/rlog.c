@@ -358,10 +358,11 @@ static void launch_vote(struct rlog *l)
 	PK_ASSERT(item->meta.term >= l->meta.term && l->meta_first == 0);
 	item->meta.put = l->meta.put + 1;
 	rlog_meta_encode(block, &l->who, &item->meta);
-	if (!MUTANT(term_not_stored))
+	if (!MUTANT(term_not_stored)) {
 		add_synced_write(l, "meta-1", 0, block, RLOG_HEAD_BYTES);
-	if (!MUTANT(term_not_stored) && !MUTANT(term_in_one_copy))
-		add_synced_write(l, "meta-2", 0, block, RLOG_HEAD_BYTES);
+		if (!MUTANT(term_in_one_copy))
+			add_synced_write(l, "meta-2", 0, block, RLOG_HEAD_BYTES);
+	}
 	STAILQ_REMOVE_HEAD(&l->queue, link);
 	STAILQ_INSERT_TAIL(&l->flying, item, link);
 	launch(l, RLOG_VOTE);

@@ -12,7 +12,7 @@
 #include "net/cert.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"
-#include "packages/released.h"
+#include "packages/released_io.h"
 #include "packages/store_login_io.h"
 #include "secrets/generated_io.h"
 

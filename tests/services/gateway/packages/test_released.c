@@ -2,7 +2,7 @@
 #include "tests/lib/test.h"
 
 #include "base/mem.h"
-#include "packages/released.h"
+#include "packages/released_io.h"
 #include "universe/folder_io.h"
 
 static int note_digest(void *digests, const char *where, const json_t *package,

@@ -1,8 +1,8 @@
 /*
- * packages/released.h - the bundled revisions that a release has shipped (packages/released.tbl). Pure.
+ * packages/released_io.h - the bundled revisions that a release has shipped (packages/released.tbl).
  */
-#ifndef PK_PACKAGES_RELEASED_H
-#define PK_PACKAGES_RELEASED_H
+#ifndef PK_PACKAGES_RELEASED_IO_H
+#define PK_PACKAGES_RELEASED_IO_H
 
 #include "api/value.h"
 

@@ -1,4 +1,4 @@
-#include "packages/released.h"
+#include "packages/released_io.h"
 
 #include "base/encode.h"
 #include "net/crypto.h"
