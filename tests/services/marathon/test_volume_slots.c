@@ -32,6 +32,7 @@ static void play(const char *const *lines)
 	}
 }
 
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): a long step is several literals */
 /* /db has the volume $A on a0, and the volume $B on a1. */
 static int begin(void **state)
 {
@@ -179,6 +180,7 @@ static void a_chosen_volume_stays_although_its_first_task_never_reported(void **
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 int main(void)
 {
