@@ -11,7 +11,7 @@
 
 #include "migrate/record.h"
 
-/* What only this process knows. All false at first. */
+/* Only this process knows these facts. All are false at first. */
 struct mig_sequence {
 	bool failed;       /* an action has failed, or was refused */
 	bool went_back;    /* a rollback was carried out, with any result */

@@ -46,7 +46,7 @@ enum move_step {
 	MOVE_UNSEEN = 114,
 };
 
-/* What a server is asked before an operation that earlier releases do not know. The numbers are sent. */
+/* The questions to a server before an operation that earlier releases do not know. The numbers are sent. */
 enum move_ability { MOVE_CAN_MIGRATE, MOVE_CAN_RESTORE, MOVE_ABILITIES };
 
 /* A place in the source's history. The position is a ZooKeeper's zxid, or an index of ours. */

@@ -1,4 +1,4 @@
-/* What a server does for its clients while its disk is slow or hangs, and what it tells people. */
+/* Handles the clients of a server whose disk is slow or hangs, and reports that disk. */
 #include "store/server_disk.h"
 
 #include <inttypes.h>

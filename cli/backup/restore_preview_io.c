@@ -1,4 +1,4 @@
-/* What a restore checks and says before it changes anything. */
+/* Checks a restore and prints its preview, before anything is changed. */
 #include <unistd.h>
 
 #include "cli/backup/restore_io.h"

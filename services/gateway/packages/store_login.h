@@ -6,7 +6,7 @@
 
 #include "zkproto/wire.h"
 
-/* What becomes of a znode that exists. One without the service's login in its ACL is foreign, unless it is adopted. */
+/* The treatment of an existing znode. A znode without the service's login in its ACL is foreign, unless it is adopted. */
 enum store_login_mode {
 	STORE_LOGIN_CHECK,
 	STORE_LOGIN_ADOPT, /* tasks of a version without the login use it, and keep their rights */
