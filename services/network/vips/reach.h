@@ -3,6 +3,7 @@
  *
  *     TCP   a client gets no answer ─► a probe connects ─► it fails: left out, and probed until it succeeds
  *     UDP   the address is pinged every second ─► it has answered before, and misses three: left out until it answers
+ *     all   behind a service's own address: as for TCP, but the probes are pings
  *
  * A working task therefore sees no connection of ours. The only backend of a VIP is never probed.
  */

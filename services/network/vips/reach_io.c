@@ -68,12 +68,12 @@ static void begin_connection(struct prober *p, struct endpoint at)
 	};
 
 	if (c.fd < 0) /* that is no fault of the backend */
-		reach_result(p->reach, at.port != 0 ? at : endpoint_whole(at), true);
+		reach_result(p->reach, at, true);
 	else if (advance(p, &c))
 		p->connections[p->connection_count++] = c;
 }
 
-/* ---- pings, whose sequence number is the backend's port ---- */
+/* ---- pings, whose sequence number is the backend's port, or 0 for all ports ---- */
 
 static void on_icmp(void *owner, unsigned events)
 {
@@ -90,7 +90,7 @@ static void on_icmp(void *owner, unsigned events)
 					     IPPROTO_UDP };
 
 		if (packet.icmp.type == ICMP_ECHOREPLY && packet.icmp.un.echo.id == PING_ID)
-			reach_result(p->reach, at, true);
+			reach_result(p->reach, at.port != 0 ? at : endpoint_whole(at), true);
 	}
 }
 

@@ -50,6 +50,21 @@ def vips_spread_by_tcp_and_udp(c: VipCluster, web_task: web.Json) -> None:
            answerers(c.nodes[1].host.run(f"{PEER} get {target} 80").splitlines()), {task["id"] for task in tasks})
 
 
+def an_unreachable_task_returns_to_its_service(c: VipCluster, web_task: web.Json) -> None:
+    """A service's own address has no port, so its tasks are probed by pings."""
+    node, service = c.overlay.node_of(web_task), c.service_address()
+    far = next(task for task in c.marathon.tasks("/db") if task["host"] != web_task["host"])
+
+    def is_left_out() -> bool:
+        c.inside(web_task, f"get {service}:8080 6", 0.3)
+        return len(c.vip(node, service)["backends"]) == 2
+    node.host.run("nft 'table ip cut { chain leaving { type filter hook postrouting priority 0; "
+                  f"ip daddr {address_of(far)} drop; }}; }}'")
+    until("the task to be left out", is_left_out)
+    node.host.run("nft delete table ip cut")
+    until("the task to answer again", lambda: far["id"] in answerers(c.inside(web_task, f"get {service}:8080 20")))
+
+
 def a_policy_holds_on_one_node_and_across_nodes(c: VipCluster, web_task: web.Json, third: web.Json) -> None:
     tasks = c.marathon.tasks("/db")
     change_policy(c, ONLY_WEB)
@@ -62,9 +77,7 @@ def a_policy_holds_on_one_node_and_across_nodes(c: VipCluster, web_task: web.Jso
     for node in c.nodes:
         expect("a node by the VIP", len(answerers(node.host.run(f"{PEER} get {c.wait_backends('db', 3)} 80")
                                                   .splitlines()) & {task["id"] for task in tasks}), 3)
-    whole, = (vip["address"] for vip in web.request("GET", f"{c.nodes[0].net.url}/v1/vips").json()["vips"]
-              if not vip.get("port"))
-    for target in (f"{whole}:8080", c.wait_backends("db", 3)):
+    for target in (f"{c.service_address()}:8080", c.wait_backends("db", 3)):
         expect(f"an allowed app by {target}", len(answerers(c.inside(web_task, f"get {target} 80"))), 3)
         expect(f"a blocked app by {target}", set(c.inside(third, f"get {target} 6", 0.3)), {"failed: timed out"})
     expect_end(c.check("/third", "/db:8080", *SHORT), "policy", '"only-web" of /db blocks /third')
@@ -169,6 +182,7 @@ def rules() -> None:
                    networks=[{"mode": "container", "name": "dcos", "aliases": []}]),
             client("/shop/web", "n2"), client("/third", "n2"), host_app("/plain", "/plain:80", "n1"))
         vips_spread_by_tcp_and_udp(c, web_task)
+        an_unreachable_task_returns_to_its_service(c, web_task)
         a_policy_holds_on_one_node_and_across_nodes(c, web_task, third)
         ipv6_is_no_way_around_a_policy(c, third)
         a_check_names_each_end(c)

@@ -63,6 +63,12 @@ class VipCluster:
         listed = answer.json()["vips"] if answer.status == 200 else []
         return next((v for v in listed if v["name"] == f"{name}.{DOMAIN}" or v["address"] == name), {})
 
+    def service_address(self) -> str:
+        """Returns the address of the only service that has its own, for all ports."""
+        listed = web.request("GET", f"{self.nodes[0].net.url}/v1/vips").json()["vips"]
+        address, = (vip["address"] for vip in listed if not vip.get("port"))
+        return str(address)
+
     def wait_backends(self, name: str, count: int) -> str:
         """Waits until the VIP has so many backends on every node, and returns its ADDRESS:PORT."""
         for node in self.nodes:
