@@ -7,6 +7,7 @@
 #include "cli/apps/apply_io.h"
 #include "cli/apps/apply_jobs_io.h"
 #include "cli/local/up_network_io.h"
+#include "framework/release_undo.h"
 
 struct shipment {
 	struct apply *plan;
@@ -16,10 +17,15 @@ struct shipment {
 	bool has_migrated;
 };
 
-static bool is_held(const struct shipment *s)
+static enum release_deployment deployment_state(const struct shipment *s)
 {
-	return value_is(s->deployment, "state", "paused") ||
-	       value_is(s->deployment, "state", "awaitingApproval");
+	if (value_is(s->deployment, "state", "running"))
+		return RELEASE_DEPLOYMENT_RUNNING;
+	if (value_is(s->deployment, "state", "paused") ||
+	    value_is(s->deployment, "state", "awaitingApproval"))
+		return RELEASE_DEPLOYMENT_HELD;
+	return value_is(s->deployment, "state", "failed") ? RELEASE_DEPLOYMENT_FAILED
+							  : RELEASE_DEPLOYMENT_NONE;
 }
 
 static int await(struct shipment *s, const char *deployment, const json_t *ids)
@@ -27,7 +33,7 @@ static int await(struct shipment *s, const char *deployment, const json_t *ids)
 	int rc = app_wait(s->remote, &(struct app_wait){ .deployment = deployment, .ids = ids },
 			  &s->deployment);
 
-	if (rc == 0 && is_held(s))
+	if (rc == 0 && deployment_state(s) == RELEASE_DEPLOYMENT_HELD)
 		return pk_err_set(&s->remote->err, PK_ESTATE,
 				  "the release waits for paddock app approve or resume; run this "
 				  "command again afterwards");
@@ -179,7 +185,16 @@ static int go_forward(struct shipment *s)
 		       : 0;
 }
 
-/* ---- going back ---- */
+/* ---- going back, as framework/release_undo.h decides ---- */
+
+static struct release_progress progress_of(const struct shipment *s)
+{
+	return (struct release_progress){ .deployment = deployment_state(s),
+					  .deployed_count = json_object_size(s->deployed),
+					  .changes_something = apply_changes_something(s->plan),
+					  .changes_jobs = json_array_size(s->plan->job_changes) > 0,
+					  .timed_out = s->remote->err.code == PK_ETIMEDOUT };
+}
 
 /* The rollback of a running deployment keeps the instances that still serve. */
 static int roll_back_running(struct shipment *s)
@@ -214,35 +229,52 @@ static json_t *inverse_request(const struct shipment *s)
 	json_object_set(request, "returnsTo", value_at(s->plan->before, "version"));
 	DOC_EACH (change, value_at(s->plan->preview, "changes")) {
 		json_t *from = value_at(change.at, "from");
+		const char *id = doc_text(change.at, "id");
+		const char *list = value_at(from, "containers") != NULL ? "pods" : "apps";
+		enum release_inverse inverse = release_inverse_of((struct release_change){
+			.existed_before = from != NULL,
+			.is_deployed = json_object_get(s->deployed, id) != NULL });
 
-		if (json_object_get(s->deployed, doc_text(change.at, "id")) == NULL)
-			continue;
-		if (from == NULL)
+		if (inverse == RELEASE_REMOVE)
 			json_array_append(value_at(request, "remove"), value_at(change.at, "id"));
-		else
-			json_array_append(value_at(request, value_at(from, "containers") != NULL
-								    ? "pods"
-								    : "apps"),
-					  from);
+		else if (inverse == RELEASE_REDEFINE)
+			json_array_append(value_at(request, list), from);
 	}
 	return request;
 }
 
+static int deploy_inverse(struct shipment *s)
+{
+	json_auto_t *request = inverse_request(s);
+
+	return deploy(s, request, true);
+}
+
+static int undo(struct shipment *s, enum release_undo_step step)
+{
+	switch (step) {
+	case RELEASE_UNDO_SECRETS:
+		return write_secrets(s->plan, s->plan->secrets_before);
+	case RELEASE_UNDO_RUNNING:
+		return roll_back_running(s);
+	case RELEASE_UNDO_DEPLOYED:
+		return deploy_inverse(s);
+	case RELEASE_UNDO_JOBS:
+		return apply_set_jobs(s->remote, s->plan->release.group, s->plan->jobs_before);
+	case RELEASE_UNDO_ENDED:
+		break;
+	}
+	return 0;
+}
+
 static int go_back(struct shipment *s)
 {
-	struct apply *a = s->plan;
-	int rc = write_secrets(a, a->secrets_before);
+	enum release_undo_step step = RELEASE_UNDO_SECRETS;
+	int rc = 0;
 
-	if (rc == 0 && value_is(s->deployment, "state", "running"))
-		rc = roll_back_running(s);
-	if (rc == 0 && json_object_size(s->deployed) > 0) {
-		json_auto_t *request = inverse_request(s);
-
-		rc = deploy(s, request, true);
-	}
-	return rc == 0 && json_array_size(a->job_changes) > 0
-		       ? apply_set_jobs(s->remote, a->release.group, a->jobs_before)
-		       : rc;
+	while (step != RELEASE_UNDO_ENDED && (rc = undo(s, step)) == 0)
+		step = release_undo_next(step, progress_of(s));
+	return rc;
 }
 
 static int handle_failure(struct shipment *s)
@@ -250,14 +282,16 @@ static int handle_failure(struct shipment *s)
 	struct pk_err *err = &s->remote->err;
 	const char *group = s->plan->release.group;
 
-	if (err->code == PK_ETIMEDOUT)
+	switch (release_judge_failure(progress_of(s))) {
+	case RELEASE_MAY_GO_ON:
 		return pk_err_wrap(err, "the release may go on, so run this command again");
-	if (is_held(s) ||
-	    (!apply_changes_something(s->plan) && !value_is(s->deployment, "state", "running")))
+	case RELEASE_STAYS:
 		return err->code;
-	/* The scheduler has rolled it back, or somebody's later change has replaced it. */
-	if (value_is(s->deployment, "state", "failed"))
+	case RELEASE_IS_REPLACED:
 		return pk_err_wrap(err, "paddock app history %s shows what runs now", group);
+	case RELEASE_GOES_BACK:
+		break;
+	}
 	int code = err->code;
 	cli_note("%s", err->text);
 	cli_note("going back");
