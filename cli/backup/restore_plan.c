@@ -157,24 +157,32 @@ void restore_state_borrow(json_t *state, const json_t *earlier, const char *id)
 
 /* ---- the plan ---- */
 
+enum restore_action restore_action_of(struct restore_service s)
+{
+	bool may_replace = s.is_named || MUTANT(restore_overwrites_unnamed_service);
+
+	if (!s.has_volumes)
+		return RESTORE_DEFINITION;
+	if (s.has_data)
+		return s.is_saved && may_replace ? RESTORE_REPLACE_DATA : RESTORE_KEEP_DATA;
+	if (s.is_saved)
+		return RESTORE_FILL;
+	return s.save_failed ? RESTORE_STOPPED : RESTORE_EMPTY;
+}
+
 static enum restore_action action_for(const struct restore_facts *f, const json_t *service,
 				      const json_t *present)
 {
 	const char *id = doc_text(service, "id");
-	bool is_saved = f->has_repository &&
-			json_object_get(value_at(f->backup, "volumes"), id) != NULL;
-	bool has_data = pk_strs_has(f->with_data, id) &&
-			value_at(present, "labels." PLACEHOLDER_LABEL) == NULL;
-	bool is_named = f->only->count > 0 || MUTANT(restore_overwrites_unnamed_service);
 
-	if (backup_service_volumes(service) == 0)
-		return RESTORE_DEFINITION;
-	if (has_data)
-		return is_saved && is_named ? RESTORE_REPLACE_DATA : RESTORE_KEEP_DATA;
-	if (is_saved)
-		return RESTORE_FILL;
-	return json_object_get(value_at(f->backup, "unsaved"), id) != NULL ? RESTORE_STOPPED
-									   : RESTORE_EMPTY;
+	return restore_action_of((struct restore_service){
+		.has_volumes = backup_service_volumes(service) > 0,
+		.is_saved = f->has_repository &&
+			    json_object_get(value_at(f->backup, "volumes"), id) != NULL,
+		.save_failed = json_object_get(value_at(f->backup, "unsaved"), id) != NULL,
+		.has_data = pk_strs_has(f->with_data, id) &&
+			    value_at(present, "labels." PLACEHOLDER_LABEL) == NULL,
+		.is_named = f->only->count > 0 });
 }
 
 static void add_service(struct restore_plan *p, const char *id, enum restore_action action)

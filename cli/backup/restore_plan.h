@@ -34,6 +34,16 @@ enum restore_action {
 	RESTORE_REMOVE, /* the backup lacks the app */
 };
 
+struct restore_service { /* one service of the backup */
+	bool has_volumes;
+	bool is_saved;    /* the repository has the data of its volumes */
+	bool save_failed; /* its volumes were chosen, but could not be saved */
+	bool has_data;    /* on the cluster; the empty volumes of a placeholder do not count */
+	bool is_named;    /* by --only */
+};
+
+enum restore_action restore_action_of(struct restore_service s);
+
 struct service_step {
 	char *id;
 	enum restore_action action;

@@ -204,6 +204,24 @@ static void a_project_goes_back_and_its_neighbours_stay(void **state)
 	restore_plan_release(&plan);
 }
 
+static void present_data_gives_way_only_to_saved_data_that_was_asked_for(void **state)
+{
+	struct restore_service s = { .has_volumes = true, .is_named = true };
+
+	(void)state;
+	assert_int_equal(restore_action_of(s), RESTORE_EMPTY);
+	s.save_failed = true;
+	assert_int_equal(restore_action_of(s), RESTORE_STOPPED);
+	s.has_data = true;
+	assert_int_equal(restore_action_of(s), RESTORE_KEEP_DATA);
+	s.is_saved = true; /* by an earlier backup */
+	assert_int_equal(restore_action_of(s), RESTORE_REPLACE_DATA);
+	s.is_named = false;
+	assert_int_equal(restore_action_of(s), RESTORE_KEEP_DATA);
+	s.has_data = false;
+	assert_int_equal(restore_action_of(s), RESTORE_FILL);
+}
+
 static void earlier_data_comes_with_its_definition(void **state)
 {
 	json_auto_t *backup = state_at("yesterday"), *earlier = state_at("last week");
@@ -229,6 +247,7 @@ int main(void)
 		cmocka_unit_test(only_a_services_own_data_is_saved),
 		cmocka_unit_test(a_database_that_keeps_its_data_keeps_its_password),
 		cmocka_unit_test(a_project_goes_back_and_its_neighbours_stay),
+		cmocka_unit_test(present_data_gives_way_only_to_saved_data_that_was_asked_for),
 		cmocka_unit_test(earlier_data_comes_with_its_definition),
 	};
 
