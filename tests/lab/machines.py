@@ -376,12 +376,16 @@ class Machine(Shell):
         self.run(f"{APT_INSTALL} ./paddock_*.deb")
         self.disk.sync()
 
-    def upgrade(self, package: Path) -> None:
-        """Installs the package over the present one, and runs the command that it prints."""
+    def install_over(self, package: Path) -> str:
+        """Installs the package over the present one, which restarts nothing. Returns the package's message."""
         shutil.copy(package, self.root / "root/next.deb")
         said = self.run(f"{APT_INSTALL} ./next.deb")
         self.disk.sync()
-        self.run(printed(said, r"(systemctl restart .*)"))
+        return said
+
+    def upgrade(self, package: Path) -> None:
+        """Installs the package over the present one, and restarts all daemons by the command that it prints."""
+        self.run(printed(self.install_over(package), r"(systemctl restart .*)"))
 
 
 class Site:

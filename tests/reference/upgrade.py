@@ -1,11 +1,18 @@
-"""The reference cluster of the last release is upgraded one machine at a time, as the manual says."""
+"""The reference cluster of 0.1.0 is upgraded in the order that the package prints, which keeps the secret files."""
+import re
 import sys
 from pathlib import Path
 
 from lab import released
 from lab.basics import ROOT
-from lab.reference import reference_cluster
+from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import expect, run, scenario
+
+FIRST_STEP = "systemctl try-restart paddock-agent"
+
+
+def wait_healthy(cluster: ReferenceCluster) -> None:
+    cluster.controls[0].wait_says("paddock cluster list | grep -c ' healthy$'", f"^{len(cluster.machines)}\n")
 
 
 @scenario
@@ -13,13 +20,22 @@ def upgrade_from_the_last_release() -> None:
     version = Path(ROOT, "VERSION").read_text().strip()
     with reference_cluster(package=released.package()) as cluster:
         tasks = cluster.tasks()
+        steps = [re.findall(r"(?m)^ +(systemctl .*\S)", machine.install_over(cluster.site.built_package))
+                 for machine in cluster.machines]
+        expect("the first step of each machine", {first for first, _ in steps}, {FIRST_STEP})
+        expect("the manual has that step", FIRST_STEP in Path(ROOT, "docs/operations/upgrades.md").read_text(), True)
         for machine in cluster.machines:
-            machine.upgrade(cluster.site.built_package)
+            machine.run(FIRST_STEP)
+        wait_healthy(cluster)
+        cluster.check_secret_files()
+        for machine, (_, restart_all) in zip(cluster.machines, steps):
+            machine.run(restart_all)
             machine.wait_says("paddock --version", version)
-            cluster.controls[0].wait_says("paddock cluster list | grep -c ' healthy$'", f"^{len(cluster.machines)}\n")
+            wait_healthy(cluster)
+            cluster.eventually(cluster.check_tasks)
+            cluster.check_secret_files()
             if machine is cluster.machines[0]:
                 machine.wait_says("paddock status", f"(?is)upgrad.*{version}")
-        cluster.eventually(cluster.check_secret_files)  # The old agents exchange them at each change of the leader.
         cluster.check()
         expect("the tasks and their processes", cluster.tasks(), tasks)
         expect("the store's client has its session", cluster.store.has_its_session(), True)
