@@ -1,5 +1,6 @@
 /* Registration and re-registration of agents: who is let in, and with which resources. */
 #include "master/master_impl.h"
+#include "master/missed_changes.h"
 
 /* The fields that the registration and the re-registration message have in common. */
 struct application {
@@ -142,35 +143,6 @@ void agent_on_register(struct master *m, const char *from, void *message)
 	agent_send(m, g, answer);
 }
 
-static bool lacks_volume(const struct agent *g, Mesos__Resource *const *all, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		bool lacks = all[i]->disk != NULL && all[i]->disk->persistence != NULL;
-
-		for (size_t k = 0; lacks && k < g->total.count; k++)
-			lacks = g->total.all[k].kind->volume == NULL ||
-				strcmp(g->total.all[k].kind->volume,
-				       all[i]->disk->persistence->id) != 0;
-		if (lacks)
-			return true;
-	}
-	return false;
-}
-
-/* A volume in use cannot have been destroyed. If our record lacks one, the store has gone back to an older state. */
-static bool is_outdated(const struct agent *g, const Mesos__Internal__ReregisterSlaveMessage *r)
-{
-	for (size_t i = 0; i < r->n_tasks; i++)
-		if (!state_is_terminal(r->tasks[i]->state) &&
-		    lacks_volume(g, r->tasks[i]->resources, r->tasks[i]->n_resources))
-			return true;
-	for (size_t i = 0; i < r->n_executor_infos; i++)
-		if (lacks_volume(g, r->executor_infos[i]->resources,
-				 r->executor_infos[i]->n_resources))
-			return true;
-	return false;
-}
-
 /*
  * Chooses whose reservations and volumes count. Normally the agent's do, since an Apache Mesos
  * master may have changed them. The master's count while the agent may have missed a change.
@@ -179,8 +151,10 @@ static void settle_checkpoint(struct master *m, struct agent *g, struct applicat
 {
 	struct resources kept = { 0 }, ours = { 0 };
 
+	g->unconfirmed = missed_changes_explain(g, &a->total);
 	if (!g->unconfirmed)
 		return;
+	missed_changes_note(g, &a->total);
 	resources_checkpointed(&g->total, &kept);
 	g->unconfirmed = agent_read_total(m, a->info, NULL, 0, &ours, NULL) == 0 &&
 			 resources_restore(&ours, m->kinds, &kept, NULL) == 0;
@@ -227,7 +201,6 @@ void agent_on_reregister(struct master *m, const char *from, void *message)
 	if (g == NULL)
 		g = agent_add(m, r->slave->id->value);
 	g->reregistered_s = master_wall_s(m);
-	g->unconfirmed = g->unconfirmed && !is_outdated(g, r);
 	settle_checkpoint(m, g, &a);
 	agent_rescind(m, g);
 	agent_let_go_all(m, g);

@@ -50,6 +50,7 @@ void agent_drop(struct master *m, struct agent *g)
 	HASH_DEL(m->agents, g);
 	resources_release(&g->total);
 	resources_release(&g->estimate);
+	pk_buf_release(&g->earlier_totals);
 	pk_arena_release(&g->memory);
 	free(g->id);
 	free(g);

@@ -194,15 +194,16 @@ struct agent {
 	Mesos__AgentInfo *info;
 	uint64_t capabilities;
 	enum agent_state state;
-	bool connected, deactivated; /* Mesos's "active" is connected and not deactivated */
-	bool halting;                /* it ends its tasks, because its machine shuts down */
-	uint64_t gate;               /* the commit that messages to it wait for */
-	uint64_t total_gate;         /* the commit that its offers wait for */
-	struct alloc_agent *alloc;   /* while it is recovered or registered */
-	struct resources total;      /* with reservations, volumes and revocable resources */
-	struct resources estimate;   /* the revocable resources that it announced last */
-	bool unconfirmed;            /* it may have missed a change of reservations or volumes */
-	bool confirming;             /* the next pong proves that it has missed none */
+	bool connected, deactivated;  /* Mesos's "active" is connected and not deactivated */
+	bool halting;                 /* it ends its tasks, because its machine shuts down */
+	uint64_t gate;                /* the commit that messages to it wait for */
+	uint64_t total_gate;          /* the commit that its offers wait for */
+	struct alloc_agent *alloc;    /* while it is recovered or registered */
+	struct resources total;       /* with reservations, volumes and revocable resources */
+	struct resources estimate;    /* the revocable resources that it announced last */
+	bool unconfirmed;             /* it may have missed a change of reservations or volumes */
+	bool confirming;              /* the next pong proves that it has missed none */
+	struct pk_buf earlier_totals; /* missed_changes.h */
 	struct tasks tasks;
 	struct executors executors;
 	size_t executor_count;

@@ -5,6 +5,7 @@
  * its whole set, as often as needed. Every version of the agent understands that message.
  */
 #include "master/master_impl.h"
+#include "master/missed_changes.h"
 #include "master/rights.h"
 
 struct change {
@@ -152,12 +153,12 @@ static void apply(struct master *m, const struct change *c)
 	TAILQ_FOREACH_SAFE (o, &g->offers, of_agent)
 		if (is_in_the_way(c, o))
 			offer_rescind(m, o);
+	missed_changes_note(g, &g->total);
 	resources_copy(&total, &g->total);
 	resources_subtract(&total, &c->is.consumed);
 	resources_add(&total, &c->is.made);
 	agent_set_total(m, g, &total);
 	resources_release(&total);
-	g->unconfirmed = true;
 	agent_save(m, g);
 	outbox_hold(m, &g->total_gate);
 	agent_send_checkpoint(m, g);

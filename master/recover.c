@@ -212,6 +212,9 @@ static const char *recover_agent(struct master *m, const void *record)
 	resources_release(&total);
 	g->capabilities = r->capabilities;
 	g->unconfirmed = r->unconfirmed;
+	pk_buf_clear(&g->earlier_totals);
+	pk_buf_add_bytes(&g->earlier_totals,
+			 pk_bytes(r->earlier_totals.data, r->earlier_totals.len));
 	g->registered_s = r->registered_time;
 	g->reregistered_s = r->reregistered_time;
 	g->removed_ns = r->removed_ns;

@@ -52,6 +52,8 @@ void agent_save(struct master *m, const struct agent *g)
 			      &r->n_checkpointed);
 	resources_release(&checkpointed);
 	r->unconfirmed = g->unconfirmed;
+	r->has_earlier_totals = g->unconfirmed && g->earlier_totals.len > 0;
+	r->earlier_totals = (ProtobufCBinaryData){ g->earlier_totals.len, g->earlier_totals.data };
 	r->registered_time = g->registered_s;
 	r->reregistered_time = g->reregistered_s;
 	r->gone = g->state == AGENT_GONE;

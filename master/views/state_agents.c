@@ -118,7 +118,8 @@ static bool has_volume(const struct agent *g)
 	return false;
 }
 
-/* With ?resources=volumes only the agents that have a persistent volume are listed. */
+/* With ?resources=volumes only the agents that have a persistent volume are listed. Those that have yet to
+ * register with this master are counted. */
 void state_write_agents(const struct view *v, const struct state_query *q, struct document *d)
 {
 	if (q->resources == NULL || strcmp(q->resources, "volumes") != 0) {
@@ -130,6 +131,8 @@ void state_write_agents(const struct view *v, const struct state_query *q, struc
 		if (view_lists_agent(g) && state_selects(q->slave_id, g->id) && has_volume(g))
 			write_listed(v, g, true, d);
 	pk_json_end(&d->json);
+	pk_json_int(&d->json, "recovered_count",
+		    (int64_t)v->master->counts.agents[AGENT_RECOVERED]);
 }
 
 /* ---- the registry ---------------------------------------------------------------------------- */
