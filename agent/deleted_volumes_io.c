@@ -1,7 +1,6 @@
 #include "agent/deleted_volumes_io.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -16,6 +15,7 @@
 #include "framework/volume_rules.h"
 #include "mesosproto/group_path.h"
 #include "mesosproto/json.h"
+#include "transfer/exchange_io.h"
 
 #define DELETED_FORMAT 1
 #define REVIEW_MS      2000
@@ -266,7 +266,14 @@ static void load(struct deleted_volumes *d, const char *name, struct pk_arena *a
 			 file);
 		return;
 	}
+	struct pk_err err = PK_ERR_INIT;
+
 	d->last_key = strtoll(key, NULL, 10);
+	if (exchange_finish(value_str(record, "data"), value_str(record, "home"), &err) != 0) {
+		LOG_ERROR("volume.not_undeleted",
+			  "error=\"%s\" note=\"the next start tries again\"", err.text);
+		return;
+	}
 	/* Without the directory above it, the data's disk may only be unmounted. */
 	if (!record_list(strcmp(suffix, ".json") == 0 ? d->kept : d->doomed, record) &&
 	    sys_exists(value_str(record, "disk")))
@@ -515,11 +522,9 @@ static int exchange(struct deleted_volumes *d, size_t index, struct volume *v, s
 						 (json_int_t)net_wall_ms(), "counted_ms",
 						 (json_int_t)counted_ms(d), "replaced", true,
 						 "undelete", false, "owner", v->owner));
-	if (record_store(d, record, err) != 0)
+	if (record_store(d, record, err) != 0 ||
+	    exchange_directories(value_str(record, "data"), v->path, err) != 0)
 		return err->code;
-	if (renameat2(AT_FDCWD, value_str(record, "data"), AT_FDCWD, v->path, RENAME_EXCHANGE) != 0)
-		return pk_err_sys(err, errno, "exchange %s and %s", value_str(record, "data"),
-				  v->path);
 	volume_end_copies(v, "deleted data has replaced that of the volume");
 	v->measure_ms = 0;
 	json_array_append(d->kept, record);

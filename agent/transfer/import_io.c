@@ -6,6 +6,7 @@
 
 #include "container/sys.h"
 #include "download/unpack.h"
+#include "transfer/exchange_io.h"
 #include "transfer/writer_io.h"
 
 #define READ_BYTES (256 << 10)
@@ -110,10 +111,10 @@ int transfer_import(const struct transfer_job *job, struct pk_err *err)
 	int top = open(job->volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int rc = top >= 0 ? unpack(job, err) : pk_err_sys(err, errno, "open %s", job->volume);
 
-	if (rc == 0 &&
-	    (walk_is_within(job->scratch, job->volume) ||
-	     renameat2(AT_FDCWD, job->scratch, AT_FDCWD, job->volume, RENAME_EXCHANGE) != 0))
-		rc = replace_entries(job, &a, err);
+	if (rc == 0)
+		rc = walk_is_within(job->scratch, job->volume)
+			     ? replace_entries(job, &a, err)
+			     : exchange_directories(job->scratch, job->volume, err);
 	if (rc == 0 && syncfs(top) != 0)
 		rc = pk_err_sys(err, errno, "write the volume to its disk");
 	pk_arena_release(&a);

@@ -16,6 +16,7 @@
 #include "container/group_ids.h"
 #include "container/sys.h"
 #include "mesosproto/group_path.h"
+#include "transfer/exchange_io.h"
 
 struct volume_table {
 	struct volume *all;
@@ -40,17 +41,24 @@ static void discard(const struct volume *v, const char *path)
 	free(directory);
 }
 
-/* The import for DISK/volumes/roles/ROLE/ID is unpacked in DISK/volumes/imports/ROLE/ID. */
+/* Returns "/ROLE/ID" within the volume's path DISK/volumes/roles/ROLE/ID. */
+static const char *below_roles(const struct volume *v)
+{
+	return memrchr(v->path, '/', strlen(v->path) - strlen(v->id) - 1);
+}
+
+/* Returns "DISK/volumes/", in the arena. */
+static const char *above_roles(const struct volume *v, struct pk_arena *a)
+{
+	return arena_printf(a, "%.*s", (int)(below_roles(v) - strlen("roles") - v->path), v->path);
+}
+
+/* An import is unpacked in DISK/volumes/imports/ROLE/ID, if the volume can be exchanged with that directory. */
 static const char *import_path(const struct volume *v, struct pk_arena *a)
 {
-	const Mesos__Resource__DiskInfo__Source *source = v->resource->disk->source;
-
-	if (source != NULL && source->mount != NULL)
-		return arena_printf(a, "%s/.paddock-import", v->path);
-	const char *role = memrchr(v->path, '/', strlen(v->path) - strlen(v->id) - 1);
-
-	return arena_printf(a, "%.*simports%s", (int)(role - strlen("roles") - v->path), v->path,
-			    role);
+	return volume_is_file_system(v)
+		       ? arena_printf(a, "%s/.paddock-import", v->path)
+		       : arena_printf(a, "%simports%s", above_roles(v, a), below_roles(v));
 }
 
 int volume_mark(const struct volume *v, const char *name, const char *text, struct pk_err *err)
@@ -80,8 +88,10 @@ void volume_discard_import(const struct volume *v)
 	const char *path = import_path(v, &a), *mark = volume_state_file(v, "replacing", &a);
 	const char *before = sys_read(&a, mark, NULL);
 
-	if (text_set(before) && strcmp(before, inode_of(path, &a)) == 0 &&
-	    deleted_volumes_keep_replaced(v->server->deleted_volumes, v, path, &err) != 0) {
+	if (text_set(before) && !volume_is_file_system(v) &&
+	    (exchange_finish(path, v->path, &err) != 0 ||
+	     (strcmp(before, inode_of(path, &a)) == 0 &&
+	      deleted_volumes_keep_replaced(v->server->deleted_volumes, v, path, &err) != 0))) {
 		LOG_ERROR("volume.not_kept",
 			  "path=\"%s\" error=\"%s\" note=\"the data stays there\"", path, err.text);
 	} else {
@@ -110,11 +120,15 @@ static void set_owner(struct volume *v, const char *owner)
 bool volume_is_file_system(const struct volume *v)
 {
 	const Mesos__Resource__DiskInfo__Source *source = v->resource->disk->source;
-	struct statx st;
+	struct statx own, above;
+	struct pk_arena a = { 0 };
+	bool is = (source != NULL && source->mount != NULL) ||
+		  (statx(AT_FDCWD, v->path, 0, STATX_MNT_ID, &own) == 0 &&
+		   statx(AT_FDCWD, above_roles(v, &a), 0, STATX_MNT_ID, &above) == 0 &&
+		   own.stx_mnt_id != above.stx_mnt_id);
 
-	return (source != NULL && source->mount != NULL) ||
-	       (statx(AT_FDCWD, v->path, 0, 0, &st) == 0 &&
-		(st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
+	pk_arena_release(&a);
+	return is;
 }
 
 bool volume_directory_is_empty(const char *path)

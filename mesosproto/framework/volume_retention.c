@@ -15,7 +15,8 @@ void volume_clock_advance(struct volume_clock *c, int64_t reading_ms)
 static const char *keeping_obstacle(const struct volume_removal *r)
 {
 	if (r->is_file_system)
-		return "the data of a MOUNT disk cannot be kept";
+		return "the data of a MOUNT disk, or of a directory that is mounted separately, "
+		       "cannot be kept";
 	if (r->keep_ms == 0)
 		return "its agent has no --paddock.keepDeletedVolumes";
 	return r->is_unfinished_copy ? "it is the unfinished copy of a move" : NULL;
