@@ -106,17 +106,6 @@ static bool may_have_task(const struct volume_record *v)
 	return v->use != VOLUME_IDLE && v->use != VOLUME_LOST;
 }
 
-bool volume_may_start(const struct volume_owner *o, const struct volume_record *v)
-{
-	EACH_RECORD(other, o)
-	{
-		if (other->name.slot == v->name.slot && may_have_task(other))
-			return false;
-	}
-	return v->use == VOLUME_IDLE &&
-	       (volume_is_needed(v->name, o->slots) || MUTANT(volume_of_any_slot));
-}
-
 static bool has_consent(const struct volume_owner *o)
 {
 	EACH_RECORD(v, o)
@@ -126,6 +115,24 @@ static bool has_consent(const struct volume_owner *o)
 			return true;
 	}
 	return o->consent == VOLUME_EMPTY_ALWAYS || MUTANT(volume_lost_starts_empty);
+}
+
+bool volume_is_in_doubt(const struct volume_owner *o, const struct volume_record *v)
+{
+	return o->has_unknown && !v->is_current && v->use == VOLUME_IDLE &&
+	       volume_is_needed(v->name, o->slots) && !has_consent(o) &&
+	       !MUTANT(volume_replaced_original_starts);
+}
+
+bool volume_may_start(const struct volume_owner *o, const struct volume_record *v)
+{
+	EACH_RECORD(other, o)
+	{
+		if (other->name.slot == v->name.slot && may_have_task(other))
+			return false;
+	}
+	return v->use == VOLUME_IDLE && !volume_is_in_doubt(o, v) &&
+	       (volume_is_needed(v->name, o->slots) || MUTANT(volume_of_any_slot));
 }
 
 static int by_value(const void *a, const void *b)

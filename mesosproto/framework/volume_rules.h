@@ -45,6 +45,7 @@ struct volume_record {
 	enum volume_use use;
 	int64_t since_ms; /* when that use began */
 	int number; /* by which a member of a replicated service knows itself, or VOLUME_NO_SLOT */
+	bool is_current; /* a running task or a person has shown that no other volume has replaced it */
 };
 
 /* When a lost volume may be replaced by an empty one without a person's word. */
@@ -65,6 +66,9 @@ void volume_settle_names(struct volume_owner *o);
 struct volume_name volume_claim(const struct volume_owner *o, int slot);
 /* Returns whether a volume of that name is among those that an owner with so many slots uses. */
 bool volume_is_needed(struct volume_name name, int slots);
+/* Returns whether an idle volume waits for a person. Its record may be older than a move or a restore that has replaced
+ * it by the unknown volume. */
+bool volume_is_in_doubt(const struct volume_owner *o, const struct volume_record *v);
 /* Returns whether a task may start on one of the owner's volumes. */
 bool volume_may_start(const struct volume_owner *o, const struct volume_record *v);
 

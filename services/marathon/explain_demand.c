@@ -358,7 +358,7 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 			    d->missing_secret == NULL && !lacks_volume;
 	struct telling t = { .d = d, .out = out };
 
-	if ((!d->is_move && slots_explain(m, d->service, out)) ||
+	if ((!d->is_move && slots_explain(m, d->service, out) != NULL) ||
 	    (wants_offers && quotas_explain(m, d, out)))
 		return;
 	for (size_t k = 0; k < d->last_count; k++) {

@@ -160,6 +160,7 @@ struct instance {
 	/* The instance's agent was given up, or its volumes were set aside. They are kept. */
 	bool abandoned;
 	bool is_own_launch; /* this leader has made it, so its record cannot be out of date; not stored */
+	bool is_current;  /* as in struct volume_record; not stored */
 	bool rebalancing; /* rebalance.h has set moving_at; not stored */
 	int64_t staged_at, started_at, phase_at;
 	int64_t moving_at;   /* when it began waiting to leave its agent (move.h); 0: it stays */

@@ -1,6 +1,7 @@
 #include "marathon/slots.h"
 
 #include "marathon/numbers.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/unknown_volumes.h"
 
 enum volume_consent slots_consent(const struct marathon *m, const json_t *workload)
@@ -36,7 +37,8 @@ static enum volume_use use_of(const struct instance *i)
 static struct volume_record record_of(const struct marathon *m, const struct instance *i)
 {
 	if (i->spec != NULL && i->spec->resident)
-		return (struct volume_record){ i->volume, use_of(i), i->phase_at, numbers_of(i) };
+		return (struct volume_record){ i->volume, use_of(i), i->phase_at, numbers_of(i),
+					       i->is_current || i->is_own_launch };
 	bool has_number = i->spec != NULL && !instance_is_inactive(m, i);
 
 	return (struct volume_record){ .name.slot = has_number ? numbers_of(i) : VOLUME_NO_SLOT,
@@ -60,6 +62,11 @@ static struct volume_owner owner_of(const struct marathon *m, const struct servi
 	return o;
 }
 
+static bool has_unknown(const struct marathon *m, const struct service *s)
+{
+	return s->active != NULL && unknown_volumes_for(m, s->active) != NULL;
+}
+
 bool slots_is_needed(const struct instance *i)
 {
 	return i->goal != GOAL_REMOVE && volume_is_needed(i->volume, slot_count(i->service));
@@ -74,10 +81,27 @@ bool slots_may_start(const struct marathon *m, const struct instance *i)
 {
 	struct volume_owner o = owner_of(m, i->service);
 	struct volume_record own = record_of(m, i);
+
+	o.has_unknown = unknown_volumes_are_sought(m) || relocations_doubt(m, i) ||
+			has_unknown(m, i->service);
 	bool may = volume_may_start(&o, &own);
 
 	free(o.records);
 	return may;
+}
+
+bool slots_is_in_doubt(const struct marathon *m, const struct instance *i)
+{
+	if (!slots_is_awaited(i) || !has_unknown(m, i->service))
+		return false;
+	struct volume_owner o = owner_of(m, i->service);
+	struct volume_record own = record_of(m, i);
+
+	o.has_unknown = true;
+	bool is = volume_is_in_doubt(&o, &own);
+
+	free(o.records);
+	return is;
 }
 
 struct volume_vacancies slots_vacancies(const struct marathon *m, const struct service *s)
@@ -86,7 +110,7 @@ struct volume_vacancies slots_vacancies(const struct marathon *m, const struct s
 		return (struct volume_vacancies){ 0 };
 	struct volume_owner o = owner_of(m, s);
 
-	o.has_unknown = unknown_volumes_for(m, s->active) != NULL;
+	o.has_unknown = has_unknown(m, s);
 	struct volume_vacancies open = volume_vacancies(&o);
 
 	free(o.records);
@@ -244,18 +268,20 @@ void slots_review(struct marathon *m, struct service *s)
 
 /* ---- words ---- */
 
-bool slots_explain(const struct marathon *m, const struct service *s, struct pk_buf *out)
+static const char *machine_of(const struct instance *i)
 {
-	if (slots_vacancies(m, s).withheld == 0)
-		return false;
+	return value_text_or(i->place, "name", instance_host(i));
+}
+
+static void explain_loss(const struct marathon *m, const struct service *s, struct pk_buf *out)
+{
 	const struct unknown_volumes *found = unknown_volumes_for(m, s->active);
 	const struct instance *lost = TAILQ_FIRST(&s->instances);
 
 	while (lost != NULL && !(lost->abandoned && slots_is_needed(lost)))
 		lost = TAILQ_NEXT(lost, next);
 	if (lost != NULL)
-		pk_buf_printf(out, "Its volume was lost with %s. ",
-			      value_text_or(lost->place, "name", instance_host(lost)));
+		pk_buf_printf(out, "Its volume was lost with %s. ", machine_of(lost));
 	if (found != NULL)
 		pk_buf_printf(out,
 			      "%s has a volume of this service that the scheduler has no record "
@@ -265,5 +291,53 @@ bool slots_explain(const struct marathon *m, const struct service *s, struct pk_
 		      "`paddock backups restore REPOSITORY --only %s` restores a backup, and "
 		      "`paddock volume start-empty %s` starts without the data",
 		      s->id, s->id);
-	return true;
+}
+
+static void explain_doubt(const struct marathon *m, const struct instance *i, struct pk_buf *out)
+{
+	const struct unknown_volumes *found = unknown_volumes_for(m, i->service->active);
+	const char *path = value_str(json_array_get(found->volumes, 0), "path");
+
+	pk_buf_printf(
+		out,
+		"%s has a volume of this service that may be newer than the recorded one on %s. "
+		"`paddock volume use '%s'` starts on that data, and `paddock volume use '%s'` on "
+		"the recorded volume",
+		found->host, machine_of(i), unknown_volumes_first_id(found),
+		instance_volume_id(i, path).text);
+}
+
+/* Returns whether another volume has taken the instance's slot, and waits for the end of its unreachable task. */
+static bool holds_up_successor(const struct instance *i)
+{
+	const struct instance *successor = i->volume.aside && i->phase == PHASE_UNREACHABLE
+						   ? slots_holder(i->service, i->volume.slot)
+						   : NULL;
+
+	return successor != NULL && slots_is_awaited(successor);
+}
+
+const char *slots_explain(const struct marathon *m, const struct service *s, struct pk_buf *out)
+{
+	const struct instance *i;
+
+	if (slots_vacancies(m, s).withheld > 0) {
+		explain_loss(m, s, out);
+		return "volume lost";
+	}
+	TAILQ_FOREACH (i, &s->instances, next) {
+		if (slots_is_in_doubt(m, i)) {
+			explain_doubt(m, i, out);
+			return "volume in doubt";
+		}
+		if (holds_up_successor(i)) {
+			pk_buf_printf(
+				out,
+				"Its former task may still run on %s, which is unreachable. If "
+				"that machine is off for good, run `paddock drain --gone %s`",
+				machine_of(i), machine_of(i));
+			return "waiting";
+		}
+	}
+	return NULL;
 }

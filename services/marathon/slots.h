@@ -23,6 +23,8 @@ bool slots_is_needed(const struct instance *i);
 /* Returns whether the instance is needed, and waits for an offer of its volumes. */
 bool slots_is_awaited(const struct instance *i);
 bool slots_may_start(const struct marathon *m, const struct instance *i);
+/* Returns whether the instance waits until a person chooses between its volume and an unknown one. */
+bool slots_is_in_doubt(const struct marathon *m, const struct instance *i);
 struct volume_vacancies slots_vacancies(const struct marathon *m, const struct service *s);
 /* Returns the instance that has the slot, or NULL. */
 struct instance *slots_holder(const struct service *s, int slot);
@@ -40,7 +42,8 @@ void slots_retire(struct marathon *m, struct instance *i);
  * replacement is then the first to be scaled away. */
 void slots_fill_gap(struct marathon *m, const struct instance *wiped);
 
-/* If a slot waits for a person, appends the cause and the cures, without the last full stop, and returns true. */
-bool slots_explain(const struct marathon *m, const struct service *s, struct pk_buf *out);
+/* If a slot waits for a person, appends the cause and the cures, without the last full stop, and returns the word of
+ * its verdict. Otherwise it returns NULL. */
+const char *slots_explain(const struct marathon *m, const struct service *s, struct pk_buf *out);
 
 #endif

@@ -216,6 +216,7 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	Mesos__TaskState state = status->state;
 	bool progress = is_progress(i->tasks[task].state, state);
 
+	i->is_current |= state == TASK(RUNNING);
 	read_addresses(i, status->container_status);
 	network_take_status(m, i, status->container_status);
 	read_check(&i->tasks[task], status->check_status);

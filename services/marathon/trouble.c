@@ -180,12 +180,14 @@ static bool has_stuck_volume(struct hearing *h)
 	return conclude(h, h->s->demand != NULL, "volume stuck", 0);
 }
 
-static bool has_lost_volume(struct hearing *h)
+static bool awaits_volume(struct hearing *h)
 {
-	if (!slots_explain(h->m, h->s, &h->text))
+	const char *word = slots_explain(h->m, h->s, &h->text);
+
+	if (word == NULL)
 		return false;
 	pk_buf_add_u8(&h->text, '.');
-	return conclude(h, true, "volume lost", 0);
+	return conclude(h, true, word, 0);
 }
 
 static bool is_waiting(struct hearing *h)
@@ -260,7 +262,7 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 					  .name = s->id + 1,
 					  .path = s->id } };
 
-	if (has_lost_volume(&h) || has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) ||
+	if (awaits_volume(&h) || has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) ||
 	    is_waiting(&h) || is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h)) {
 		h.verdict.text = pk_buf_str(&h.text);
 		pk_json_object(j, NULL);

@@ -11,6 +11,7 @@
 #define RELEASE_MS_MIN   3600000
 #define SEARCH_MS_MIN    2000
 #define SEARCH_LISTED_MS 30000 /* the longest pause while volumes are listed */
+#define AGENTS_RETURN_MS 15000 /* for so long, a search waits for the agents of a new master */
 #define VERDICTS_MAX     20
 
 struct release {
@@ -24,7 +25,7 @@ struct unowned {
 	struct release *releases;
 	struct unknown_volumes *unknown;
 	struct alarm search;
-	int64_t asked_at, pause_ms;
+	int64_t began_at, asked_at, pause_ms;
 	bool is_sought;
 };
 
@@ -126,6 +127,7 @@ static void touch_owner(struct marathon *m, const struct unknown_volumes *u)
 void unknown_volumes_unlist(struct marathon *m, struct unknown_volumes *u)
 {
 	touch_owner(m, u);
+	m->offers_stale = true;
 	HASH_DEL(m->unowned->unknown, u);
 	free(u->owner);
 	free(u->role);
@@ -270,6 +272,7 @@ bool unknown_volumes_are_sought(const struct marathon *m)
 void unknown_volumes_search(struct marathon *m)
 {
 	m->unowned->is_sought = m->o.read != NULL;
+	m->unowned->began_at = m->now_ms;
 	m->unowned->pause_ms = 0;
 	alarm_set(&m->alarms, &m->unowned->search, m->now_ms);
 }
@@ -287,8 +290,11 @@ bool unknown_volumes_take_answer(struct marathon *m, const char *target, const j
 	json_auto_t *present = json_object();
 	size_t before = HASH_COUNT(m->unowned->unknown);
 
-	m->offers_stale |= m->unowned->is_sought && m->options->strict_volumes;
-	m->unowned->is_sought = false;
+	if (value_int(answer, "recovered_count") == 0 ||
+	    m->now_ms >= m->unowned->began_at + AGENTS_RETURN_MS) {
+		m->offers_stale |= m->unowned->is_sought && m->options->strict_volumes;
+		m->unowned->is_sought = false;
+	}
 	json_array_foreach (agents, k, agent) {
 		if (value_count(agent, "reserved_resources_full") > 0)
 			value_set_add(present, value_str(agent, "id"));

@@ -46,7 +46,7 @@ enum volume_verdict unknown_volumes_judge(struct marathon *m, const char *holder
 					  const Mesos__Resource *r);
 /* Reads the master's list now, and then at growing intervals. Call it after each subscription. */
 void unknown_volumes_search(struct marathon *m);
-/* Returns whether that first reading is under way. */
+/* Returns whether that first reading is under way, or still lacks agents that are about to register. */
 bool unknown_volumes_are_sought(const struct marathon *m);
 /* Returns whether the answer was that list. */
 bool unknown_volumes_take_answer(struct marathon *m, const char *target, const json_t *answer);

@@ -188,6 +188,7 @@ static bool give_volumes(struct api_call *c, const json_t *request, const char *
 	struct instance *i = instance_new(c->m, s, uuid != NULL ? uuid : fresh.text);
 
 	slots_give(c->m, i, slot);
+	i->is_current = true;
 	assign(c->m, i, request, uuid == NULL);
 	return true;
 }
@@ -213,6 +214,14 @@ static json_t *request_for(const struct unknown_volumes *u)
 			 u->agent_id, "host", u->host, "volumes", u->volumes);
 }
 
+/* Returns whether the request only says that a volume in doubt is the right one for its slot. */
+static bool is_confirmation(const struct marathon *m, const struct instance *i,
+			    const json_t *request)
+{
+	return slots_is_in_doubt(m, i) &&
+	       (value_at(request, "slot") == NULL || value_int(request, "slot") == i->volume.slot);
+}
+
 static void use_known(struct api_call *c, struct instance *i, const json_t *request)
 {
 	struct service *s = i->service;
@@ -227,7 +236,8 @@ static void use_known(struct api_call *c, struct instance *i, const json_t *requ
 	} else if (s->wanted == NULL || i->goal == GOAL_REMOVE ||
 		   relocations_spare(c->m, i->uuid.text)) {
 		rest_error(c->reply, 409, "The volume is being moved or destroyed.");
-	} else if (i->phase != PHASE_IDLE || slots_is_needed(i)) {
+	} else if (i->phase != PHASE_IDLE ||
+		   (slots_is_needed(i) && !is_confirmation(c->m, i, request))) {
 		rest_error(c->reply, 409, "An instance of %s has this volume already.", s->id);
 	} else {
 		int slot = choose_slot(c, s, request, i->volume.slot);
@@ -239,6 +249,7 @@ static void use_known(struct api_call *c, struct instance *i, const json_t *requ
 		answer_slot(c, s, slot);
 		slots_give(c->m, i, slot);
 		i->abandoned = false;
+		i->is_current = true;
 		i->confirmed =
 			true; /* also if its agent was lost before the first task had reported */
 		instance_changed(c->m, i);

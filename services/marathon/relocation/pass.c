@@ -132,7 +132,11 @@ static void take_progress(struct marathon *m, struct relocation *r, const json_t
 		took_ms = m->now_ms - p->began_at;
 	bool done = value_is(answer, "state", "done");
 
-	r->knows_copy |= !relocation_returns(r) && (done || value_is(answer, "state", "running"));
+	if (!r->knows_copy && !relocation_returns(r) &&
+	    (done || value_is(answer, "state", "running"))) {
+		r->knows_copy = true;
+		m->offers_stale = true; /* see relocations_doubt */
+	}
 	if (done || bytes > p->bytes) {
 		r->trouble_at = 0;
 		relocation_say(r, "");

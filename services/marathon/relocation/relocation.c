@@ -269,6 +269,8 @@ static void release_unused(struct marathon *m, struct relocation *r)
 	if (r->state != RELOCATION_STARTING) {
 		if (r->knows_copy)
 			releases_add(m, value_str(r->move, "id"), VOLUME_NO_SLOT);
+		else
+			unknown_volumes_search(m);
 	} else if (r->has_seen_copy && relocation_instance(m, r, "source") == NULL) {
 		releases_add(m, value_str(r->record, "source"),
 			     copy != NULL ? copy->volume.slot : VOLUME_NO_SLOT);
@@ -325,6 +327,7 @@ static void commit(struct marathon *m, struct relocation *r, const struct instan
 	json_auto_t *workload = spec_workload(source->service->active);
 
 	r->has_seen_copy = true;
+	i->is_current = source->is_current || source->is_own_launch;
 	slots_give(m, i, source->volume.slot);
 	instance_stage(m, i, source->service->active, value_at(r->record, "place"));
 	for (size_t k = 0; k < i->spec->port_count; k++)
@@ -398,6 +401,8 @@ void relocation_trouble(struct marathon *m, struct relocation *r, bool lasting, 
 	relocation_say(r, text);
 	if (for_ms < (relocation_returns(r) ? RETURN_TROUBLE_MS : RELOCATION_BRIEF_MS))
 		return;
+	m->offers_stale |= !r->is_stalled;
+	r->is_stalled = true;
 	if (relocation_returns(r))
 		relocation_commit_return(m, r, false);
 	else if (lasting || for_ms >= TROUBLE_MS_MAX ||
@@ -480,6 +485,16 @@ bool relocations_block(const struct marathon *m, const struct instance *i)
 		if ((r->state >= RELOCATION_STOPPING &&
 		     value_is(r->record, "source", i->uuid.text)) ||
 		    (relocation_returns(r) && value_is(r->move, "id", i->uuid.text)))
+			return true;
+	}
+	return false;
+}
+
+bool relocations_doubt(const struct marathon *m, const struct instance *i)
+{
+	RELOCATIONS_EACH_RUNNING(r, m)
+	{
+		if (!r->knows_copy && !r->is_stalled && value_is(r->record, "source", i->uuid.text))
 			return true;
 	}
 	return false;

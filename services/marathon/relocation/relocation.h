@@ -65,7 +65,8 @@ struct relocation {
 		int64_t awaited_at; /* when the copy was ready for the stop; 0: it is not */
 	} trial;
 	/* The record may be from an older state of the store, so a volume is released only on this leader's evidence. */
-	bool knows_copy;    /* before the commit, the copy had no data of its own */
+	bool knows_copy; /* before the commit, the copy had no data of its own */
+	bool is_stalled; /* an agent has not answered for RELOCATION_BRIEF_MS, so the app need not wait for that evidence */
 	bool has_seen_copy; /* after the commit, the copy still exists */
 };
 
@@ -76,6 +77,9 @@ int64_t relocations_step(struct marathon *m);
 void relocations_release(struct marathon *m);
 /* Returns whether a move keeps tasks off the idle instance's volumes. */
 bool relocations_block(const struct marathon *m, const struct instance *i);
+/* Returns whether the instance has a move of an earlier leader, whose target has yet to show that no task has written to
+ * the copy. */
+bool relocations_doubt(const struct marathon *m, const struct instance *i);
 /* Returns whether a scheduler of an earlier release has ended a move, and so given up the reservation with this UUID. */
 bool relocations_released(const struct marathon *m, const char *uuid);
 /* trial.c. Returns whether the update is about the task of a trial. `i` is the task's instance, or NULL. */

@@ -86,6 +86,7 @@ void relocation_commit_return(struct marathon *m, struct relocation *r, bool is_
 	json_object_update_missing(place, value_at(r->record, "sourcePlace"));
 	slots_give(m, i, copy->volume.slot);
 	i->volume.aside = !is_current || copy->volume.aside;
+	i->is_current = copy->is_current;
 	i->incarnation = (int)value_int(r->record, "incarnation");
 	kept_assign(m, i, copy->spec, place, original_volumes(r, copy));
 	finish_return(m, r, i);

@@ -1,8 +1,10 @@
 """make volume-rules-check: a database gets its own data, and a move that fails goes back."""
+import contextlib
 import json
+import subprocess
 import sys
 from pathlib import Path
-from typing import Any
+from typing import Any, Iterator
 
 from kazoo.client import KazooClient
 
@@ -16,6 +18,9 @@ from lab.daemon import Daemon
 from lab.marathon import Marathon
 from lab.scenarios import expect, run, scenario
 from lab.web import Json, status_of
+
+HEALTHY_ON_NORTH = {"protocol": "COMMAND", "command": {"value": "pwd | grep -q /agent1/"}, "intervalSeconds": 1,
+                    "delaySeconds": 0}
 
 
 def database(app_id: str = "/db", then: str = "true", **fields: Any) -> Json:
@@ -118,27 +123,50 @@ def znodes(client: KazooClient, path: str) -> dict[str, bytes]:
     return found
 
 
+@contextlib.contextmanager
+def forgotten_afterwards(c: Site) -> Iterator[None]:
+    """Takes the scheduler's records back to their state before the block."""
+    client, scheduler = KazooClient(c.store.hosts()), c.marathon.leader()
+    client.start()
+    old = znodes(client, "/marathon")
+    yield
+    scheduler.stop()
+    client.delete("/marathon", recursive=True)
+    for path, data in old.items():
+        client.create(path, data)
+    client.stop()
+    scheduler.start()
+    scheduler.wait_ready("/ping")
+
+
+@scenario
+def original_of_a_forgotten_move() -> None:
+    with Site(strict=True) as c:
+        # The app is never healthy on the target, so the move keeps its original.
+        c.marathon.deploy(database(healthChecks=[HEALTHY_ON_NORTH]))
+        c.add_machine("south")
+        with forgotten_afterwards(c):
+            c.do("volume move db --to south --no-wait")
+            wait_for("the app to write on the target", lambda: len(c.rows()) == 2, WAIT_SECONDS, 0.3)
+            rows = c.rows()
+        c.await_verdict("may be newer than the recorded one on north")
+        c.do(f"volume use {c.await_volume(state='unknown')['name']}")
+        wait_for("the third row", lambda: c.rows()[:-1] == rows, WAIT_SECONDS, 0.3)
+        original, = Path(c.folder).glob("agent1/volumes/roles/*/*/rows")
+        expect("the rows of the original", original.read_text().split(), rows[:1])
+
+
 @scenario
 def older_state() -> None:
     with Site() as c:
         c.marathon.deploy(database())
         first, = c.rows()
         c.add_machine("south")
-        client, scheduler = KazooClient(c.store.hosts()), c.marathon.leader()
-        client.start()
-        old = znodes(client, "/marathon")
-        c.do("volume move db --to south")
-        c.marathon.deploy(database("/new", role="other"))
-        c.marathon.deploy(database("/junk", role="third"))
-        rows = c.rows("/new")
-        scheduler.stop()
-        client.delete("/marathon", recursive=True)
-        for path, data in old.items():
-            client.create(path, data)
-        client.stop()
-        scheduler.start()
-        scheduler.wait_ready("/ping")
-
+        with forgotten_afterwards(c):
+            c.do("volume move db --to south")
+            c.marathon.deploy(database("/new", role="other"))
+            c.marathon.deploy(database("/junk", role="third"))
+            rows = c.rows("/new")
         c.await_verdict("paddock volume use")
         names = {app: c.await_volume(owner=app, state="unknown")["name"] for app in ("/db", "/new", "/junk")}
         c.do(f"volume use {names['/db']}", "set aside")
@@ -173,6 +201,58 @@ def replaced_data_returns() -> None:
         c.do(f"volume undelete {kept['name']} --replace", "set aside")
         c.await_volume(state="set aside")
         expect("the first row", c.rows()[0], rows[0])
+
+
+@contextlib.contextmanager
+def mounted(directory: Path, *command: str) -> Iterator[None]:
+    directory.mkdir(exist_ok=True)
+    subprocess.run([*command, directory], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", directory], check=True)
+
+
+@scenario
+def import_without_an_atomic_exchange() -> None:
+    """Like NFS, bindfs refuses RENAME_EXCHANGE."""
+    def files() -> list[list[str]]:
+        return [[path.name for path in volumes.glob(pattern)] for pattern in ("roles/*/*/*", "deleted/*/*")]
+
+    with Site() as c, mounted(volumes := Path(c.folder, "agent1/volumes"), "bindfs", str(volumes)):
+        c.marathon.deploy(database())
+        c.rows()
+        c.scale(0)
+        Path(c.folder, "db.tar").write_bytes(archive({"name": "imported"}))
+        c.do(f"volume import db {c.folder}/db.tar --replace", "can bring it back")
+        expect("the files after the import", files(), [["imported"], ["rows"]])
+        key = c.await_volume("--deleted")["key"]
+        c.do(f"volume undelete {key} --replace")
+        expect("the files after the undelete", files(), [["rows"], ["imported"]])
+
+        kept, (home,) = volumes / "deleted" / key, volumes.glob("roles/*/*")
+        for count in (1, 2):
+            before = files()
+            c.north.stop()
+            for source, target in [(kept, Path(f"{kept}\tnew")), (home, kept)][:count]:
+                source.rename(target)
+            c.north.start()
+            c.north.wait_ready()
+            expect(f"the files after a crash behind rename {count}", files(), before[::-1])
+
+
+@scenario
+def import_into_a_mounted_directory() -> None:
+    with Site() as c:
+        c.marathon.deploy(database())
+        c.rows()
+        c.scale(0)
+        home, = Path(c.folder).glob("agent1/volumes/roles/*/*")
+        for name, directory in (("own", home), ("role", home.parent)):
+            Path(c.folder, "db.tar").write_bytes(archive({"name": name}))
+            with mounted(directory, "mount", "--bind", str(directory)):
+                c.do(f"volume import db {c.folder}/db.tar --replace", "mounted separately")
+            expect("the files", [path.name for path in home.iterdir()], [name])
 
 
 @scenario
@@ -225,11 +305,9 @@ def move_that_fails_goes_back() -> None:
 @scenario
 def move_is_checked_and_reversed() -> None:
     with Site() as c:
-        check = {"protocol": "COMMAND", "command": {"value": "pwd | grep -q /agent1/"}, "intervalSeconds": 1,
-                 "delaySeconds": 0}
         needed = Path(c.folder, "needed")
         needed.mkdir()
-        app = database(healthChecks=[check])
+        app = database(healthChecks=[HEALTHY_ON_NORTH])
         app["container"]["volumes"].append({"containerPath": "needed", "hostPath": str(needed), "mode": "RW"})
         restart(c.north, "--isolation=filesystem/linux")
         c.marathon.deploy(app)

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "marathon/slots.h"
 #include "tests/services/marathon/volume_world.h"
 
 #define SLOTS    3
@@ -25,7 +26,7 @@ struct sim {
 
 static struct {
 	long launches, destroyed, erased, moves, returns, recoveries, uses, empty_starts, undeletes,
-		crashes;
+		doubts, crashes;
 } counts;
 
 static char replay[32];
@@ -77,6 +78,10 @@ static void judge_launch(struct world *w, struct volume *v, const Mesos__TaskInf
 		require(w, v->data != 0 || other->state != PRESENT || !other->is_unrecorded,
 			"rule 3: an instance starts empty although a disk has its data");
 	}
+	require(w,
+		v->successor == NULL || !v->successor->is_unrecorded ||
+			v->successor->state != PRESENT,
+		"rule 3: an instance starts on the original of a move, although the copy is newer");
 	volume_write(w, v);
 	s->expected[slot] = v->data;
 	counts.launches++;
@@ -230,6 +235,7 @@ static void choose(struct sim *s, struct volume *v, int slot)
 	s->w.parents[++s->w.last_data] = v->data;
 	s->expected[slot] = v->data = s->w.last_data;
 	v->is_unrecorded = false;
+	v->successor = NULL;
 }
 
 static void use(struct sim *s)
@@ -366,6 +372,17 @@ static void resolve_first_launches(struct sim *s)
 	await_command(s, 0);
 }
 
+static const struct volume *successor_of(struct world *w, const struct volume *original)
+{
+	EACH_VOLUME(v, w)
+	{
+		if (original->was_sent && original->data != 0 && v->state == PRESENT &&
+		    v->data != original->data && descends(w, v->data, original->data))
+			return v;
+	}
+	return NULL;
+}
+
 /* The commands since the old state are lost. Each slot must see the present data of the volume that it had then. */
 static void recover(struct sim *s)
 {
@@ -401,6 +418,7 @@ static void recover(struct sim *s)
 	{
 		v->is_unrecorded = v->state == PRESENT && v->agent->state == UP &&
 				   strstr(records, strchr(v->holder, '-') + 1) == NULL;
+		v->successor = successor_of(w, v);
 	}
 	free(records);
 	counts.recoveries++;
@@ -423,6 +441,22 @@ static bool all_data_is_served(struct sim *s)
 	return true;
 }
 
+/* A person prefers the recorded volumes to the unknown ones. */
+static void end_doubts(struct sim *s)
+{
+	EACH_VOLUME(v, &s->w)
+	{
+		const struct instance *i = v->state == PRESENT
+						   ? instance_of_holder(s->w.m, v->holder)
+						   : NULL;
+
+		if (i == NULL || !slots_is_in_doubt(s->w.m, i))
+			continue;
+		v->successor = NULL;
+		counts.doubts += post(s, "/v2/volumes/use", json_pack("{ss}", "volume", v->id));
+	}
+}
+
 static void calm_down(struct sim *s)
 {
 	json_t *item;
@@ -438,6 +472,7 @@ static void calm_down(struct sim *s)
 	for (int tick = 0; tick < 3 || !all_data_is_served(s); tick++) {
 		require(&s->w, tick < 60, "rule 1: an instance does not return to its data");
 		world_tick(&s->w, 3000);
+		end_doubts(s);
 	}
 	json_auto_t *list = get(s, "/v2/volumes/moves");
 
@@ -517,10 +552,10 @@ static void every_instance_sees_its_own_data(void **state)
 	pk_opt_release(marathon_settings.opts, marathon_settings.opts_count, &o);
 	print_message("%d seeds: %ld launches, %ld destroyed and %ld erased volumes judged; %ld "
 		      "moves, %ld returns, %ld recoveries, %ld uses, %ld empty starts, %ld "
-		      "undeletes, %ld crashes\n",
+		      "undeletes, %ld doubts, %ld crashes\n",
 		      count, counts.launches, counts.destroyed, counts.erased, counts.moves,
 		      counts.returns, counts.recoveries, counts.uses, counts.empty_starts,
-		      counts.undeletes, counts.crashes);
+		      counts.undeletes, counts.doubts, counts.crashes);
 	assert_true(count < 100 || (counts.erased > 0 && counts.moves > 0 && counts.returns > 0 &&
 				    counts.recoveries > 0 && counts.uses > 0 &&
 				    counts.empty_starts > 0 && counts.undeletes > 0));

@@ -146,6 +146,46 @@ static void volumes_that_an_old_state_lacks_are_kept_and_named(void **state)
 	     "'unknown': []}");
 }
 
+/* In the store's old state $A has its slot. A new volume $N on a2 has replaced it since. */
+static void go_back_before_a_replacement(void)
+{
+	json_t *old = json_copy(w.store);
+
+	PLAY("only 2", "PUT /v2/apps/db {'instances': 3} -> 200", "wait 3",
+	     "DELETE /v2/apps/db/tasks?host=a0&scale=true -> 200", "wait 3");
+	json_decref(w.store);
+	w.store = old;
+	PLAY("restart 1", "wait 5", "only 012", "wait 5", "tasks -> [" ON("a1") "]",
+	     "GET /v2/volumes -> 200 {'unknown': [{'id': '=N'}]}",
+	     "GET /v2/verdicts -> 200 {'verdicts': [{'word': 'volume in doubt'}, {}]}");
+}
+
+static void a_volume_that_may_have_been_replaced_waits_for_a_person(void **state)
+{
+	(void)state;
+	go_back_before_a_replacement();
+	PLAY("evict", "wait 5", "tasks -> [" ON("a1") "]",
+	     "POST /v2/volumes/use {'volume': '$A', 'slot': 1} -> 409",
+	     "POST /v2/volumes/use {'volume': '$A'} -> 200 {'setAside': null}", "wait 3",
+	     "restart 1", "wait 3", "evict", "wait 5", "tasks -> [{}, {}]");
+}
+
+static void removing_the_unknown_volume_ends_the_doubt(void **state)
+{
+	(void)state;
+	go_back_before_a_replacement();
+	PLAY("DELETE /v2/volumes/unknown?id=$N -> 204", "wait 3", "tasks -> [{}, " ON("a0") "]");
+}
+
+static void a_chosen_volume_names_the_unreachable_task_that_it_waits_for(void **state)
+{
+	(void)state;
+	PLAY("PUT /v2/apps/db {'instances': 1} -> 200", "wait 2", "lose 0",
+	     "POST /v2/volumes/use {'volume': '$B'} -> 200", "wait 3",
+	     "GET /v2/verdicts -> 200 {'verdicts': [{'text': '~former task may still run on a0'}]}",
+	     "gone 0", "wait 3", "tasks -> [" ON("a1") "]");
+}
+
 static void records_without_slots_keep_the_volume_that_was_used_last(void **state)
 {
 	const char *name;
@@ -194,6 +234,9 @@ int main(void)
 		TEST(a_lost_volume_waits_for_a_person_each_time),
 		TEST(a_replicated_member_starts_empty_only_while_another_runs),
 		TEST(volumes_that_an_old_state_lacks_are_kept_and_named),
+		TEST(a_volume_that_may_have_been_replaced_waits_for_a_person),
+		TEST(removing_the_unknown_volume_ends_the_doubt),
+		TEST(a_chosen_volume_names_the_unreachable_task_that_it_waits_for),
 		TEST(records_without_slots_keep_the_volume_that_was_used_last),
 	};
 

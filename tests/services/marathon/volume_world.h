@@ -48,6 +48,8 @@ struct volume {
 	bool is_trial, is_killed, is_told;
 
 	bool is_doomed, is_promised, is_unrecorded; /* the judge's notes */
+	const struct volume
+		*successor; /* the judge's too: it has this volume's data, and later writes */
 };
 
 struct effect {
@@ -388,6 +390,8 @@ static void obey(struct world *w, const Mesos__Scheduler__Call *c)
 		report_all(w);
 	if (c->kill != NULL && (v = volume_of_task(w, c->kill->task_id->value)) != NULL)
 		v->is_killed |= v->agent->state == UP;
+	else if (c->kill != NULL) /* the master answers as for a reconciliation */
+		reconcile(w, c->kill->task_id->value, c->kill->agent_id->value);
 	if (c->acknowledge != NULL &&
 	    (v = volume_of_task(w, c->acknowledge->task_id->value)) != NULL)
 		v->is_told = true;
