@@ -1,11 +1,13 @@
 /* The programs that a consistency test runs: its clients and its judges. */
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/program_path.h"
 #include "cli/consistency/test_impl.h"
+#include "cli/machines/node_io.h"
 
 #define OUTPUT_BYTES_MAX (64u << 20)
 #define SESSIONS         3   /* of each workload */
@@ -14,6 +16,7 @@
 #define SESSION_MS_MIN   4000
 #define SESSION_MS_MAX   30000
 #define SETUP_S          60
+#define START_MS_MAX     30000
 #define ORPHAN_S                                                                                   \
 	60 /* clients that this command did not stop end so long after its last fault could */
 
@@ -175,6 +178,18 @@ static int run_phase(struct test *t, const char *workload, const char *phase, si
 	return rc != 0 ? rc : finish(t, &p, 0, NULL);
 }
 
+/* Waits for the first report of each client. Before that, a client does no work, and SIGTERM may kill it. */
+static void await_first_reports(struct test *t)
+{
+	int64_t until_ms = net_now_ms(t->remote->loop) + START_MS_MAX;
+	struct stat st;
+
+	for (size_t i = 0; i < t->workloads.count; i++)
+		while (stat(t->clients[i].log, &st) == 0 && st.st_size == 0 &&
+		       test_clients_run(t) && net_now_ms(t->remote->loop) < until_ms)
+			node_pause(t->remote);
+}
+
 int test_start_clients(struct test *t)
 {
 	const struct cli_settings *set = &t->remote->cli->set;
@@ -187,6 +202,8 @@ int test_start_clients(struct test *t)
 	for (size_t i = 0; rc == 0 && i < t->workloads.count; i++)
 		rc = start_client(t, &t->clients[i], t->workloads.items[i], "run", 1 + i * SESSIONS,
 				  most_s);
+	if (rc == 0)
+		await_first_reports(t);
 	return rc;
 }
 

@@ -1,15 +1,20 @@
 """make false-alarms-check: many short runs of paddock consistency on a sound store must all be valid.
 
 RUNS=200 sets their number. In every CUT_EVERY=10th run all servers lose their power, which the command is not told.
-The results of a failed run are kept in build/false-alarms.
+J=4 stores share the runs. The results of a failed run are kept in build/false-alarms.
 """
+import collections
+import json
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Iterator
 
 from consistency_runs import command, wait_progress
 from lab.basics import BUILD
@@ -19,6 +24,10 @@ from lab.scenarios import expect, run, scenario
 
 RUNS, CUT_EVERY = int(os.environ.get("RUNS", 200)), int(os.environ.get("CUT_EVERY", 10))
 OUTAGES_SECONDS = (25, 1, 6)  # longer than a session may be late, shorter than its timeout, and about as long
+STORES = int(os.environ.get("J", 4))
+# A run takes the same number of steps in each of these times. Fast runs have races, and in slow ones sessions expire.
+STEPS, RUN_SECONDS = 1500, (3, 5, 3, 10, 5, 3, 30)
+NEVER_JUDGED = ["digest"]  # The command compares the servers' trees, and asks for no digests.
 
 
 def cut_power(store: Ensemble, disk: Disk, seconds: float) -> None:
@@ -33,33 +42,53 @@ def cut_power(store: Ensemble, disk: Disk, seconds: float) -> None:
     store.start()
 
 
-def is_valid(store: Ensemble, disk: Disk, number: int) -> bool:
+def run_once(store: Ensemble, disk: Disk, number: int) -> list[str] | None:
+    """Returns the rules that judged nothing, or None if the run was not valid."""
     out = Path(store.folder, "out")
     outage = OUTAGES_SECONDS[number // CUT_EVERY % len(OUTAGES_SECONDS)] if number % CUT_EVERY == 0 else 0
-    with subprocess.Popen(command(store, f"--time={outage + 12 if outage else 3}s"), stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True) as test:
+    seconds = 20 if outage else RUN_SECONDS[number % len(RUN_SECONDS)]
+    with subprocess.Popen(command(store, f"--time={outage + seconds}s", f"--rate={STEPS // seconds}"),
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as test:
         if outage:
-            wait_progress(out / "history-25-watches.log", random.Random(number).randint(20, 100))
+            wait_progress(out / "history-25-watches.log", random.Random(number).randint(10, 50))
             cut_power(store, disk, outage)
         said = test.communicate(timeout=600)[0]
+    title = f"run {number}" + (f", with a power cut of {outage} s" if outage else "")
     if test.returncode != 0:
-        kept = shutil.copytree(out, Path(BUILD, "false-alarms", f"{os.getpid()}-{number}"))
-        print(f"run {number}, with an outage of {outage} s, is kept in {kept}:\n{said}", flush=True)
+        kept = shutil.move(out, Path(BUILD, "false-alarms", f"{os.getpid()}-{number}"))
+        print(f"{title}, is kept in {kept}:\n{said}", flush=True)
+        return None
+    report = json.loads((out / "verdict.json").read_text())["check"]["text"]
     shutil.rmtree(out)
-    return test.returncode == 0
+    print(f"{title}: {re.findall('valid: .*', report)[0]}", flush=True)
+    return re.findall(r"^([a-z-]+) +0 +0$", report, re.MULTILINE)
 
 
-@scenario
-def a_sound_store_raises_no_alarm() -> None:
+def run_on_one_store(numbers: Iterator[int]) -> dict[int, list[str] | None]:
     with new_disk() as disk, Ensemble("ours", 3) as store:
         for server in store.servers:
             data = Path(server.folder, "data")
             data.symlink_to(shutil.move(data, disk.place / str(server.number)))
         disk.sync()
         store.start()
-        failed = [number for number in range(RUNS) if not is_valid(store, disk, number)]
+        return {number: run_once(store, disk, number) for number in numbers}
+
+
+@scenario
+def a_sound_store_raises_no_alarm() -> None:
+    numbers = list(range(RUNS))
+    with ThreadPoolExecutor(STORES) as pool:
+        try:
+            results = collections.ChainMap(*pool.map(run_on_one_store, [iter(numbers)] * STORES))
+        finally:
+            numbers.clear()  # After an interrupt, each store ends with its current run.
+    failed = sorted(number for number, rules in results.items() if rules is None)
+    idle = collections.Counter(rule for rules in results.values() for rule in rules or ())
     print(f"{RUNS - len(failed)} of {RUNS} runs were valid; {len(range(0, RUNS, CUT_EVERY))} had a power cut")
+    print("Runs in which a rule judged nothing:", ", ".join(f"{rule} {runs}" for rule, runs in idle.most_common()))
     expect("the runs that were not valid", failed, [])
+    if "RUNS" not in os.environ:
+        expect("the rules that judged nothing in any run", [rule for rule in idle if idle[rule] == RUNS], NEVER_JUDGED)
 
 
 if __name__ == "__main__":
