@@ -136,6 +136,16 @@ static uint64_t last_zxid(const struct conn *c)
 	return tree_meta(c->server->tree)->zxid;
 }
 
+/* Daemons of 0.2.0 take an event's zxid as seen. If their connection then broke, setWatches would not ask for the
+ * other events of that change. So events on the daemons' paths name no zxid. */
+static uint64_t event_zxid(const struct conn *c, struct pk_bytes path, const struct event *told)
+{
+	const struct zone *zone = zone_of(path);
+	bool is_of_daemons = zone != NULL && (zone->writers | zone->readers) != 0;
+
+	return told->missed || is_of_daemons ? (uint64_t)-1 : last_zxid(c);
+}
+
 void conn_tell(void *owner, int32_t event, struct pk_bytes path, void *arg)
 {
 	struct conn *c = owner;
@@ -156,7 +166,7 @@ void conn_tell(void *owner, int32_t event, struct pk_bytes path, void *arg)
 
 		pk_buf_grow(f, 4);
 		pk_buf_add_be32(f, (uint32_t)ZK_XID_NOTIFICATION);
-		pk_buf_add_be64(f, told->missed ? (uint64_t)-1 : last_zxid(c));
+		pk_buf_add_be64(f, event_zxid(c, path, told));
 		pk_buf_add_be32(f, 0);
 		zk_watcher_event_encode(f, &e);
 		pk_put_be32(f->data, (uint32_t)(f->len - 4));
