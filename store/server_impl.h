@@ -345,6 +345,8 @@ void watch_from_read(struct conn *c, const struct tree_read *r);
 void members_normalize(struct pk_bytes body, struct pk_buf *out);
 void members_begin(struct server *s); /* this server leads from now on */
 void members_tick(struct server *s);
+/* Returns whether this server is connected to its leader or, as the leader, to a majority. */
+bool members_reach_majority(struct server *s);
 void members_applied(struct server *s);
 void members_list_is(struct server *s); /* /zookeeper/config may say something else now */
 void members_told(struct server *s, uint64_t from_id, uint64_t nonce); /* it may use its vote */

@@ -74,11 +74,18 @@ bool password_eq(const uint8_t a[16], const uint8_t b[16])
 	return differs == 0;
 }
 
+/* A client that accepts read-only mode must not be told that it can write just before that mode begins. */
+static bool awaits_read_only(struct conn *c)
+{
+	return c->read_only_ok && c->server->cfg.read_only_mode &&
+	       !members_reach_majority(c->server);
+}
+
 static void begin_local(struct conn *c)
 {
 	struct server *s = c->server;
 
-	if (!s->read_only && !server_serving(s)) {
+	if (!s->read_only && (!server_serving(s) || awaits_read_only(c))) {
 		conn_close(c, false, "no leader");
 		return;
 	}

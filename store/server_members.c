@@ -387,6 +387,13 @@ static uint64_t absent_for(struct server *s, const struct raft_member *m)
 	return present > voters / 2 ? 0 : absent;
 }
 
+bool members_reach_majority(struct server *s)
+{
+	const struct raft_member nobody = { .role = -1 };
+
+	return s->leading ? absent_for(s, &nobody) == 0 : is_present(s, s->leader_id);
+}
+
 /* Returns true once the change has waited too long for a server that is down. */
 static bool is_blocked(struct server *s, const struct raft_member *m)
 {
