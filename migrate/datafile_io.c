@@ -5,19 +5,15 @@
 #include <unistd.h>
 #include <zlib.h>
 
-#include "zkproto/snapshot.h"
+#include "zkproto/snapshot_file.h"
 #include "zkproto/transaction.h"
 
 #define HEADER_BYTES           16
-#define SEAL_BYTES             13
-#define DIGEST_BYTES           20 /* zxid, version, digest */
 #define RECORD_HEAD_BYTES      12
 #define RECORD_BYTES_MAX       (40u << 20)
 #define CHUNK_BYTES            (256u << 10)
 #define SNAPPY_MAGIC           "\x82SNAPPY"
 #define SNAPPY_BLOCK_BYTES_MAX (16u << 20)
-
-static const uint8_t snapshot_header[HEADER_BYTES] = "ZKSN\0\0\0\2\xff\xff\xff\xff\xff\xff\xff\xff";
 
 /* ---- a file's bytes, decompressed ---- */
 
@@ -161,13 +157,23 @@ static int read_body(struct input *in, struct mig_sink sink, struct mig_file_tot
 	return 0;
 }
 
-static int read_seal(struct input *in, struct pk_err *err)
+static bool take_sealed(struct input *in, size_t bytes)
 {
-	struct zk_rd r = zk_rd(peek(in, SEAL_BYTES));
+	if (!zk_snapshot_is_sealed(in->adler, peek(in, bytes + ZK_SNAPSHOT_SEAL_BYTES), bytes))
+		return false;
+	consume(in, bytes + ZK_SNAPSHOT_SEAL_BYTES);
+	return true;
+}
 
-	if (zk_rd_long(&r) != in->adler || !pk_bytes_is(zk_rd_ustring(&r), "/"))
+/* Like ZooKeeper, it accepts a file that ends inside an optional section. */
+static int read_seals(struct input *in, struct mig_file_totals *totals, struct pk_err *err)
+{
+	const size_t digest_bytes = ZK_SNAPSHOT_DIGEST_BYTES + ZK_SNAPSHOT_SEAL_BYTES;
+
+	if (!take_sealed(in, 0) || (peek(in, digest_bytes).len >= digest_bytes &&
+				    !take_sealed(in, ZK_SNAPSHOT_DIGEST_BYTES)))
 		return damaged(in, "the checksum there does not match the bytes before it", err);
-	consume(in, SEAL_BYTES);
+	totals->is_of_3_9 = take_sealed(in, ZK_SNAPSHOT_ZXID_BYTES);
 	return 0;
 }
 
@@ -182,43 +188,38 @@ int mig_snapshot_read(const char *path, struct mig_sink sink, struct mig_file_to
 	rc = take_header(&in, "ZKSN") ? read_body(&in, sink, totals, err)
 				      : damaged(&in, "it does not begin as a snapshot does", err);
 	if (rc == 0)
-		rc = read_seal(&in, err);
-	if (rc == 0 && peek(&in, DIGEST_BYTES + SEAL_BYTES).len >= DIGEST_BYTES + SEAL_BYTES) {
-		consume(&in, DIGEST_BYTES);
-		rc = read_seal(&in, err);
-	}
+		rc = read_seals(&in, totals, err);
 	input_close(&in);
 	return rc;
 }
 
+static void write_out(struct mig_snapshot_file *f)
+{
+	fwrite(f->unwritten.data, 1, f->unwritten.len, f->stream);
+	pk_buf_clear(&f->unwritten);
+}
+
 int mig_snapshot_begin(struct mig_snapshot_file *f, const char *folder, struct pk_err *err)
 {
-	*f = (struct mig_snapshot_file){ .draft = pk_asprintf("%s/.unfinished", folder),
-					 .adler = 1 };
+	*f = (struct mig_snapshot_file){ .draft = pk_asprintf("%s/.unfinished", folder) };
 	f->stream = fopen(f->draft, "we");
 	if (f->stream == NULL)
 		return pk_err_sys(err, errno, "write to %s", folder);
-	mig_snapshot_add(f, pk_bytes(snapshot_header, sizeof(snapshot_header)));
+	zk_snapshot_file_begin(&f->adler, &f->unwritten);
 	return 0;
 }
 
 void mig_snapshot_add(struct mig_snapshot_file *f, struct pk_bytes body)
 {
-	if (body.len == 0)
-		return;
-	f->adler = (uint32_t)adler32_z(f->adler, body.data, body.len);
-	fwrite(body.data, 1, body.len, f->stream);
+	zk_snapshot_file_add(&f->adler, body, &f->unwritten);
+	write_out(f);
 }
 
 int mig_snapshot_finish(struct mig_snapshot_file *f, const char *path,
 			struct mig_file_totals *totals, struct pk_err *err)
 {
-	struct pk_buf seal = PK_BUF_INIT;
-
-	zk_wr_long(&seal, f->adler);
-	zk_wr_ustring(&seal, pk_bytes_str("/"));
-	mig_snapshot_add(f, pk_buf_bytes(&seal));
-	pk_buf_release(&seal);
+	zk_snapshot_file_seal(&f->adler, &f->unwritten);
+	write_out(f);
 	if (fflush(f->stream) != 0 || ferror(f->stream) || fsync(fileno(f->stream)) != 0)
 		return pk_err_sys(err, errno, "write %s", path);
 	int rc = mig_snapshot_read(f->draft, (struct mig_sink){ 0 }, totals, err);
@@ -233,6 +234,7 @@ void mig_snapshot_close(struct mig_snapshot_file *f)
 		fclose(f->stream);
 		pk_ignore(unlink(f->draft), "a finished one has another name by now");
 	}
+	pk_buf_release(&f->unwritten);
 	free(f->draft);
 }
 

@@ -2,9 +2,7 @@
  * migrate/datafile_io.h - reads the files of a ZooKeeper's version-2 folder, in bounded memory.
  *
  *     header    int magic ("ZKSN" or "ZKLG"), int version 2, long database id
- *     snapshot  header, body (zkproto/snapshot.h), seal; since 3.6 a digest and another seal.
- *               A seal is the Adler-32 of all bytes before it as a long, and the string "/".
- *               The whole may be gzip, or snappy-java's stream of blocks
+ *     snapshot  as in zkproto/snapshot_file.h; the whole may be gzip, or snappy-java's stream of blocks
  *     log       header; records: long Adler-32, buffer (zkproto/transaction.h), byte 'B'; zeros
  *
  * Damage is PK_ECORRUPT, with the file and the offset.
@@ -27,6 +25,7 @@ struct mig_file_totals {
 	int64_t zxid;        /* the last zxid read so far */
 	int64_t logged_zxid; /* the last zxid in a log, even if the snapshot has it */
 	int64_t torn_at;     /* the offset of the last log's incomplete record; 0: it has none */
+	bool is_of_3_9; /* the snapshot ends with the last zxid, as those of earlier versions do not */
 };
 
 /* Reads a snapshot, and passes its body to the sink item by item. */
@@ -42,6 +41,7 @@ struct mig_snapshot_file {
 	FILE *stream;
 	char *draft;
 	uint32_t adler;
+	struct pk_buf unwritten;
 };
 /* Creates the draft in `folder`, and writes the header. */
 PK_CHECKED int mig_snapshot_begin(struct mig_snapshot_file *f, const char *folder,

@@ -6,6 +6,7 @@
 
 #include "base/file.h"
 #include "migrate/datafile_io.h"
+#include "migrate/inspect_io.h"
 #include "migrate/secure_io.h"
 #include "trust/zones.h"
 #include "zkproto/path.h"
@@ -197,6 +198,15 @@ static int prepare_folder(struct exporter *x, const char *folder, struct pk_err 
 	return rc;
 }
 
+static int mark_exists_check(const struct exporter *x, struct pk_err *err)
+{
+	char *path = pk_asprintf("%s/" MIG_EXISTS_MARK, x->folder);
+	int rc = pk_file_replace(path, pk_bytes_str(""), 0644, true, err);
+
+	free(path);
+	return rc;
+}
+
 static int finish(struct exporter *x, bool exact, json_t **result, struct pk_err *err)
 {
 	char *path = pk_asprintf("%s/snapshot.%" PRIx64, x->folder, (uint64_t)x->zxid);
@@ -249,6 +259,8 @@ static int export_tree(struct exporter x, const char *folder, bool partial, json
 			      "own files.",
 			      "the login may not read %" PRId64 " znodes or their ACLs",
 			      x.unreadable);
+	if (rc == 0 && mig_checks_exists(source, &health))
+		rc = mark_exists_check(&x, err);
 	if (rc == 0)
 		rc = finish(&x, exact, result, err);
 	mig_snapshot_close(&x.file);

@@ -10,6 +10,9 @@
 #define MIG_REPLACE_CURE                                                                           \
 	"Use an empty target, or add --replace-target to save and replace what it holds."
 
+/* An export leaves an empty file of this name beside its snapshot if the source checks the ACL for `exists`. */
+#define MIG_EXISTS_MARK "exists-needs-read"
+
 struct mig_import {
 	/* Runs when the files have been checked, before the target is touched. May be NULL. */
 	int (*prepare)(void *owner, struct pk_err *err);

@@ -199,12 +199,26 @@ static int save_target(struct mig_ensemble *target, const char *parent, struct p
 	return rc == 0 ? 0 : pk_err_wrap(err, "cannot save the target's own data");
 }
 
+/* ZooKeeper's files name no version. Those of 3.9 can be recognized, but those of 3.8.4 are like those of 3.6. */
+static bool source_checks_exists(const struct loader *l)
+{
+	if (l->snapshot == NULL)
+		return false;
+	char *mark = pk_asprintf("%.*s" MIG_EXISTS_MARK, (int)(basename(l->snapshot) - l->snapshot),
+				 l->snapshot);
+	bool checks = l->totals.is_of_3_9 || access(mark, F_OK) == 0;
+
+	free(mark);
+	return checks;
+}
+
 static int load(struct loader *l, const struct mig_import *how, struct mig_store *store,
 		struct pk_err *err)
 {
 	uint8_t arguments[12];
 
-	pk_put_be32(arguments, how->replace ? ZK_MOVE_REPLACE : 0);
+	pk_put_be32(arguments, (how->replace ? ZK_MOVE_REPLACE : 0) |
+				       (source_checks_exists(l) ? ZK_MOVE_EXISTS_NEEDS_READ : 0));
 	pk_put_be64(arguments + 4, (uint64_t)snapshot_zxid(l));
 	int rc = mig_control(l->target, ZK_MOVE_LOAD, pk_bytes(arguments, sizeof(arguments)), NULL,
 			     err);
@@ -238,11 +252,22 @@ static void note_settings(struct mig_ensemble *target, json_t *notes)
 	mig_mismatches_release(&found);
 }
 
+static const char *describe_exists_rule(const struct loader *l)
+{
+	if (mig_checks_exists(l->target, &(struct mig_health){ .paddock = true }))
+		return "On the target, exists needs the right to read, as since ZooKeeper 3.8.4 "
+		       "and "
+		       "3.9.2. " MIG_EXISTS_KEY "=false gives the older answer.";
+	return "On the target, exists needs no right. If the source checked it, as ZooKeeper does "
+	       "since 3.8.4 and 3.9.2, set " MIG_EXISTS_KEY "=true.";
+}
+
 static json_t *describe(const struct loader *l, const struct mig_store *store)
 {
 	json_t *notes = json_array();
 
 	note_settings(l->target, notes);
+	json_array_append_new(notes, json_string(describe_exists_rule(l)));
 	if (l->totals.torn_at != 0)
 		json_array_append_new(
 			notes, json_sprintf("The last log has a torn tail at byte offset %" PRId64

@@ -226,14 +226,16 @@ static bool has_exists_rule(const json_t *settings, const char *rule)
 	return value != NULL && strcmp(value, rule) == 0;
 }
 
-bool mig_source_checks_exists(struct mig_run *run)
+bool mig_checks_exists(struct mig_ensemble *e, const struct mig_health *health)
 {
-	const struct mig_health *source = &run->state.survey.health[MIG_SOURCE];
+	if (!health->paddock)
+		return mig_zookeeper_checks_exists(health->version);
+	json_auto_t *servers = ask_settings(e, true);
+	bool checks = false;
 
-	if (!source->paddock)
-		return mig_zookeeper_checks_exists(source->version);
-	json_auto_t *servers = settings_of(run, MIG_SOURCE);
-	return has_exists_rule(json_array_get(servers, 0), "true");
+	for (size_t i = 0; i < json_array_size(servers); i++)
+		checks |= has_exists_rule(json_array_get(servers, i), "true");
+	return checks;
 }
 
 /* Adds what the servers do not tell: ZooKeeper's rule follows from its version, and a learner inherits it. */
@@ -242,7 +244,7 @@ static void infer_exists_rules(struct mig_run *run, json_t *sources, json_t *tar
 	json_t *target;
 	size_t i;
 
-	if (!mig_source_checks_exists(run))
+	if (!mig_checks_exists(&run->side[MIG_SOURCE], &run->state.survey.health[MIG_SOURCE]))
 		return;
 	json_object_set_new(json_array_get(sources, 0), MIG_EXISTS_KEY, json_string("true"));
 	if (run->state.record.client_mode || mig_store_joined(&run->state, MIG_TARGET))

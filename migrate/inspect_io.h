@@ -23,7 +23,7 @@ void mig_survey_remaining_clients(struct mig_run *run);
 /* Compares the settings of both sides and, once a learner is in step, what the tree needs.
  * Writes the result into the record. */
 void mig_check_settings(struct mig_run *run);
-/* Returns whether the source checks the ACL for `exists`. Call it after a survey. */
-bool mig_source_checks_exists(struct mig_run *run);
+/* Returns whether the cluster checks the ACL for `exists`. `health` is the result of its last probe. */
+bool mig_checks_exists(struct mig_ensemble *e, const struct mig_health *health);
 
 #endif

@@ -147,7 +147,8 @@ static int introduce(struct mig_run *run, enum mig_side side, enum zk_move_op op
 	};
 	if (run->access[mig_other(side)].doc != NULL)
 		describe_secure_peer(run, &peer, &addresses);
-	if (op == ZK_MOVE_FOLLOW && mig_source_checks_exists(run))
+	if (op == ZK_MOVE_FOLLOW &&
+	    mig_checks_exists(&run->side[MIG_SOURCE], &run->state.survey.health[MIG_SOURCE]))
 		peer.flags |= ZK_MOVE_EXISTS_NEEDS_READ;
 	zk_move_peer_encode(&arguments, &peer);
 	int rc = mig_control(&run->side[side], op, pk_buf_bytes(&arguments), NULL, err);

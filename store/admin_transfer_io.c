@@ -211,15 +211,18 @@ static void snapshot_begin(struct transfer *x)
 /* The restored tree gets an epoch above both its own and the present one, so that every client can connect. */
 static void load_begin(struct transfer *x, const struct zk_move_status *status)
 {
+	struct server *server = x->all->commands->cfg.server;
+	bool checks_exists = tree_checks_exists(server_tree(server), TREE_EXISTS_INHERITED);
 	struct pk_buf bytes = PK_BUF_INIT;
 
-	server_room_problem(x->all->commands->cfg.server, &bytes);
+	server_room_problem(server, &bytes);
 	if (bytes.len > 0) {
 		fail(x, 507, "this server's disk is nearly full");
 	} else if (status->sync_mode != ZK_MOVE_NO_SYNC && status->sync_mode != ZK_MOVE_FILES) {
 		fail(x, 409, "this store is part of a migration: end that first");
 	} else {
-		zk_wr_int(&bytes, ZK_MOVE_REPLACE);
+		zk_wr_int(&bytes,
+			  ZK_MOVE_REPLACE | (checks_exists ? ZK_MOVE_EXISTS_NEEDS_READ : 0));
 		zk_wr_long(&bytes, x->check.zxid > status->zxid ? x->check.zxid : status->zxid);
 		x->passed_bytes = ZK_SNAPSHOT_HEADER_BYTES;
 		ask(x, ZK_MOVE_LOAD, pk_buf_bytes(&bytes));

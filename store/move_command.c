@@ -219,6 +219,7 @@ static const char *load(struct server *s, int32_t flags)
 	if (refusal != NULL)
 		return refusal;
 	begin_anew(s->move, ZK_MOVE_FILES, PK_BYTES_NONE);
+	tree_inherit_exists_check(s->tree, (flags & ZK_MOVE_EXISTS_NEEDS_READ) != 0);
 	move_recopy(s);
 	local_end_all(s);
 	return NULL;

@@ -3,8 +3,6 @@
 #include <zlib.h>
 
 #define MAGIC_BYTES    8 /* with the version; the database id that follows means nothing */
-#define SEAL_BYTES     13
-#define DIGEST_BYTES   20
 #define DIGEST_VERSION 2
 
 static const uint8_t header[ZK_SNAPSHOT_HEADER_BYTES] =
@@ -30,35 +28,47 @@ void zk_snapshot_file_begin(uint32_t *adler, struct pk_buf *out)
 	zk_snapshot_file_add(adler, pk_bytes(header, sizeof(header)), out);
 }
 
-static void make_seal(uint32_t adler, uint8_t seal[SEAL_BYTES])
+static void make_seal(uint32_t adler, uint8_t seal[ZK_SNAPSHOT_SEAL_BYTES])
 {
 	pk_put_be64(seal, adler);
 	pk_put_be32(seal + 8, 1);
 	seal[12] = '/';
 }
 
-static void add_sealed(uint32_t *adler, struct pk_bytes section, struct pk_buf *out)
+void zk_snapshot_file_seal(uint32_t *adler, struct pk_buf *out)
 {
-	uint8_t seal[SEAL_BYTES];
+	uint8_t seal[ZK_SNAPSHOT_SEAL_BYTES];
 
-	zk_snapshot_file_add(adler, section, out);
 	make_seal(*adler, seal);
 	zk_snapshot_file_add(adler, pk_bytes(seal, sizeof(seal)), out);
 }
 
 void zk_snapshot_file_end(uint32_t *adler, int64_t zxid, int64_t digest, struct pk_buf *out)
 {
-	uint8_t section[DIGEST_BYTES];
+	uint8_t section[ZK_SNAPSHOT_DIGEST_BYTES];
 
 	pk_put_be64(section, (uint64_t)zxid);
 	pk_put_be32(section + 8, DIGEST_VERSION);
 	pk_put_be64(section + 12, (uint64_t)digest);
-	add_sealed(adler, PK_BYTES_NONE, out);
-	add_sealed(adler, pk_bytes(section, sizeof(section)), out);
-	add_sealed(adler, pk_bytes(section, sizeof(zxid)), out);
+	zk_snapshot_file_seal(adler, out);
+	zk_snapshot_file_add(adler, pk_bytes(section, sizeof(section)), out);
+	zk_snapshot_file_seal(adler, out);
+	zk_snapshot_file_add(adler, pk_bytes(section, ZK_SNAPSHOT_ZXID_BYTES), out);
+	zk_snapshot_file_seal(adler, out);
 }
 
 /* ---- checking ---- */
+
+bool zk_snapshot_is_sealed(uint32_t adler, struct pk_bytes rest, size_t bytes)
+{
+	uint8_t seal[ZK_SNAPSHOT_SEAL_BYTES];
+
+	if (rest.len < bytes + sizeof(seal))
+		return false;
+	sum(&adler, rest.data, bytes);
+	make_seal(adler, seal);
+	return memcmp(rest.data + bytes, seal, sizeof(seal)) == 0;
+}
 
 static void note_zxid(struct zk_snapshot_check *c, int64_t zxid)
 {
@@ -106,18 +116,11 @@ int zk_snapshot_check_more(struct zk_snapshot_check *c, struct pk_bytes file, st
 /* Takes a section of that length off *rest if its seal is right. A section that is not empty begins with a zxid. */
 static bool take_sealed(struct zk_snapshot_check *c, struct pk_bytes *rest, size_t bytes)
 {
-	uint32_t adler = c->adler;
-	uint8_t seal[SEAL_BYTES];
-
-	if (rest->len < bytes + SEAL_BYTES)
-		return false;
-	sum(&adler, rest->data, bytes);
-	make_seal(adler, seal);
-	if (memcmp(rest->data + bytes, seal, SEAL_BYTES) != 0)
+	if (!zk_snapshot_is_sealed(c->adler, *rest, bytes))
 		return false;
 	if (bytes > 0)
 		note_zxid(c, (int64_t)pk_get_be64(rest->data));
-	bytes += SEAL_BYTES;
+	bytes += ZK_SNAPSHOT_SEAL_BYTES;
 	sum(&c->adler, rest->data, bytes);
 	*rest = pk_bytes(rest->data + bytes, rest->len - bytes);
 	return true;
@@ -134,8 +137,8 @@ int zk_snapshot_check_end(struct zk_snapshot_check *c, struct pk_bytes file, str
 	struct pk_bytes rest = pk_bytes(file.data + c->checked_bytes, file.len - c->checked_bytes);
 	bool sealed = take_sealed(c, &rest, 0);
 
-	pk_ignore(take_sealed(c, &rest, DIGEST_BYTES), "the digest is optional");
-	pk_ignore(take_sealed(c, &rest, sizeof(int64_t)), "so is the last zxid");
+	pk_ignore(take_sealed(c, &rest, ZK_SNAPSHOT_DIGEST_BYTES), "the digest is optional");
+	pk_ignore(take_sealed(c, &rest, ZK_SNAPSHOT_ZXID_BYTES), "so is the last zxid");
 	return sealed && rest.len == 0
 		       ? 0
 		       : pk_err_set(err, PK_ECORRUPT, "its checksum does not match");

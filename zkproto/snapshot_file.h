@@ -12,11 +12,19 @@
 #include "zkproto/snapshot.h"
 
 #define ZK_SNAPSHOT_HEADER_BYTES 16
+#define ZK_SNAPSHOT_DIGEST_BYTES 20
+#define ZK_SNAPSHOT_ZXID_BYTES   8
+#define ZK_SNAPSHOT_SEAL_BYTES   13
 
 /* ---- writing: each function appends to `out`, and keeps *adler up to date ---- */
 void zk_snapshot_file_begin(uint32_t *adler, struct pk_buf *out);
 void zk_snapshot_file_add(uint32_t *adler, struct pk_bytes body, struct pk_buf *out);
+/* A file ends with a seal alone, which every version reads, or with all sections of 3.9. */
+void zk_snapshot_file_seal(uint32_t *adler, struct pk_buf *out);
 void zk_snapshot_file_end(uint32_t *adler, int64_t zxid, int64_t digest, struct pk_buf *out);
+
+/* Returns whether `rest` begins with so many bytes and their seal. `adler` is the sum of all before `rest`. */
+bool zk_snapshot_is_sealed(uint32_t adler, struct pk_bytes rest, size_t bytes);
 
 /* ---- checking a file that arrives in memory piece by piece ---- */
 struct zk_snapshot_check {    /* all zero at first */
