@@ -292,6 +292,8 @@ void store_config_release(struct store_config *c)
 	server_set_release(&c->servers);
 	jaas_server_release(&c->sasl);
 	pk_strs_release(&c->ignored);
+	pk_buf_release(&c->waived);
+	free(c->waived_before);
 	free(c->path);
 	free(c->text);
 	free(c->client_host);
@@ -309,13 +311,35 @@ void store_config_ignore(struct store_config *c, const char *key, const char *wh
 	free(sentence);
 }
 
-int store_config_unenforced(struct store_config *c, const char *key, const char *why,
-			    struct pk_buf *notes, struct pk_err *err)
+static bool was_waived(const struct store_config *c, const char *key)
 {
-	if (!c->has_state)
-		return pk_err_set(err, PK_EINVAL, "%s cannot be enforced: %s", key, why);
-	store_config_ignore(c, key, why, notes);
-	return 0;
+	if (c->waived_before == NULL)
+		return c->has_state;
+	struct pk_strs keys = pk_strs_split(c->waived_before, "\n");
+	bool listed = pk_strs_has(&keys, key);
+
+	pk_strs_release(&keys);
+	return listed;
+}
+
+bool store_config_waives(struct store_config *c, const char *key, const char *obstacle,
+			 struct pk_buf *notes)
+{
+	if (c->enforce_all || !was_waived(c, key))
+		return false;
+	pk_buf_printf(&c->waived, "%s\n", key);
+	store_config_ignore(c, key,
+			    obstacle != NULL
+				    ? obstacle
+				    : "it did so before its upgrade; check that your clients "
+				      "comply, then set paddock.enforceAllSettings=true",
+			    notes);
+	return true;
+}
+
+int store_config_unenforced(const char *key, const char *obstacle, struct pk_err *err)
+{
+	return pk_err_set(err, PK_EINVAL, "%s cannot be enforced: %s", key, obstacle);
 }
 
 /* ---- questions ------------------------------------------------------------------------------- */

@@ -53,6 +53,8 @@ struct store_tls_files { /* borrows from the config */
 	const char *crl_file; /* NULL: not checked */
 };
 
+#define STORE_WAIVED_FILE "waived" /* in dataDir: a line for each key of store_config_waives */
+
 struct store_config {
 #define KEY(field, name, type, dflt, least, most, unit, group, help) PK_OPT_FIELD(type, field)
 #include "store/options.tbl"
@@ -61,6 +63,7 @@ struct store_config {
 	int64_t my_id;             /* of the number in dataDir/myid; 0: there is none */
 	bool has_initialize;       /* dataDir/initialize is there */
 	bool has_state;            /* dataDir holds the state of an earlier run */
+	char *waived_before;       /* the text of dataDir/waived; NULL: there is no such file */
 	bool auth_sasl;            /* authProvider.N names SASL, or a JAAS section was found */
 	bool auth_x509;            /* likewise, or a TLS client port is open */
 	struct jaas_server sasl;   /* users and key table */
@@ -82,6 +85,7 @@ struct store_config {
 	struct store_tls_files peer_tls;
 	struct store_tls_files admin_tls; /* cert NULL: the admin port has no HTTPS */
 	struct pk_strs ignored; /* a sentence for each setting that the server runs without */
+	struct pk_buf waived;   /* the text that dataDir/waived must get */
 
 	/* What the checks need to know of how it was said; internal. */
 	bool tick_given, client_auth_given;
@@ -137,10 +141,12 @@ PK_CHECKED int store_config_load(struct store_config *out, const char *path,
 /* Records, for the log and the status, that the server runs without the setting `key`. */
 void store_config_ignore(struct store_config *c, const char *key, const char *why,
 			 struct pk_buf *notes);
-/* Handles a restriction that cannot be enforced, and that earlier versions ignored. A server with data goes on
- * ignoring it, as by store_config_ignore. A new one gets PK_EINVAL. */
-PK_CHECKED int store_config_unenforced(struct store_config *c, const char *key, const char *why,
-				       struct pk_buf *notes, struct pk_err *err);
+/* Returns whether the server goes on ignoring a restriction that its file already had under 0.2.0, which did not
+ * enforce it. If so, it records that. `obstacle` says why the restriction could not be enforced, or is NULL. */
+bool store_config_waives(struct store_config *c, const char *key, const char *obstacle,
+			 struct pk_buf *notes);
+/* Returns PK_EINVAL, for a restriction that stops the start. */
+PK_CHECKED int store_config_unenforced(const char *key, const char *obstacle, struct pk_err *err);
 /* Returns whether the JAAS file gives any way to log in. */
 bool store_config_has_logins(const struct store_config *c);
 

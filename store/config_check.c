@@ -295,6 +295,7 @@ static int check_store(const char *key, const char *file, int type, struct pk_er
 
 static int check_client_hosts(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
+	static const char key[] = "ssl.clientHostnameVerification";
 	const char *why = c->security_dir != NULL ? "the certificates of paddock.securityDir are "
 						    "not bound to addresses; remove the line"
 			  : c->ssl_reverse_lookup
@@ -303,10 +304,9 @@ static int check_client_hosts(struct store_config *c, struct pk_buf *notes, stru
 				  : NULL;
 
 	c->ssl_client_host_check &= c->ssl_host_check;
-	if (!c->ssl_client_host_check || why == NULL)
-		return 0;
-	c->ssl_client_host_check = false;
-	return store_config_unenforced(c, "ssl.clientHostnameVerification", why, notes, err);
+	if (c->ssl_client_host_check && store_config_waives(c, key, why, notes))
+		c->ssl_client_host_check = false;
+	return c->ssl_client_host_check && why != NULL ? store_config_unenforced(key, why, err) : 0;
 }
 
 /* Beside a security directory, tls_drop_unusable judges the files. */
@@ -386,7 +386,7 @@ static int check_peer_certs(struct store_config *c, struct pk_err *err)
 }
 
 /* ZooKeeper's admin server shows the certificate that is meant for the other servers. */
-static int check_admin_tls(struct store_config *c, struct pk_err *err)
+static int check_admin_tls(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
 	bool quorum = c->peer_ssl_cert != NULL;
 	struct store_tls_files *t = &c->admin_tls;
@@ -402,21 +402,28 @@ static int check_admin_tls(struct store_config *c, struct pk_err *err)
 		.cert = quorum ? c->peer_ssl_cert : c->ssl_cert,
 		.cert_password = quorum ? c->peer_ssl_cert_password : c->ssl_cert_password,
 		.cert_type = quorum ? c->peer_ssl_cert_type : c->ssl_cert_type,
-		.protocols = c->peer_ssl_protocols,
-		.ciphers = c->peer_ssl_ciphers,
 	};
+	if (c->peer_ssl_protocols != NULL &&
+	    !store_config_waives(c, "ssl.quorum.enabledProtocols on the admin port", NULL, notes))
+		t->protocols = c->peer_ssl_protocols;
+	if (c->peer_ssl_ciphers != NULL &&
+	    !store_config_waives(c, "ssl.quorum.ciphersuites on the admin port", NULL, notes))
+		t->ciphers = c->peer_ssl_ciphers;
 	return check_store("the admin port's certificate", t->cert, t->cert_type, err);
 }
 
 static int check_admin_clients(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
-	if (!c->admin_enabled || !c->admin_client_auth)
+	static const char key[] = "admin.needClientAuth";
+	const char *why =
+		c->admin_https_only && c->peer_ssl_trust != NULL
+			? NULL
+			: "it needs admin.forceHttps=true and ssl.quorum.trustStore.location";
+
+	if (!c->admin_enabled || !c->admin_client_auth || store_config_waives(c, key, why, notes))
 		return 0;
-	if (!c->admin_https_only || c->peer_ssl_trust == NULL)
-		return store_config_unenforced(
-			c, "admin.needClientAuth",
-			"it needs admin.forceHttps=true and ssl.quorum.trustStore.location", notes,
-			err);
+	if (why != NULL)
+		return store_config_unenforced(key, why, err);
 	c->admin_tls.trust = c->peer_ssl_trust;
 	c->admin_tls.trust_password = c->peer_ssl_trust_password;
 	c->admin_tls.trust_type = c->peer_ssl_trust_type;
@@ -631,7 +638,7 @@ int store_config_check(struct store_config *c, struct pk_buf *notes, struct pk_e
 	if (rc == 0)
 		rc = check_client_tls(c, notes, err);
 	if (rc == 0 && c->security_dir == NULL)
-		rc = check_admin_tls(c, err);
+		rc = check_admin_tls(c, notes, err);
 	if (rc == 0 && c->security_dir == NULL)
 		rc = check_admin_clients(c, notes, err);
 	if (rc == 0 && c->security_dir == NULL)

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "net/lookup.h"
 
+#define WAIVED_BYTES_MAX   4096
 #define MYID_BYTES_MAX     4096
 #define PASSWORD_BYTES_MAX 4096
 
@@ -117,6 +118,24 @@ static int load_data_dir(struct store_config *c, struct pk_err *err)
 	return rc;
 }
 
+static int load_waived(struct store_config *c, struct pk_err *err)
+{
+	if (c->data_dir == NULL)
+		return 0;
+	char *path = pk_asprintf("%s/" STORE_WAIVED_FILE, c->data_dir);
+	struct pk_buf text = PK_BUF_INIT;
+	struct stat st;
+	int rc = 0;
+
+	if (stat(path, &st) == 0) {
+		rc = st.st_size > 0 ? pk_file_read(path, WAIVED_BYTES_MAX, &text, err) : 0;
+		c->waived_before = pk_strdup(pk_buf_str(&text));
+	}
+	pk_buf_release(&text);
+	free(path);
+	return rc;
+}
+
 static int load_jaas(struct store_config *c, struct pk_buf *notes, struct pk_err *err)
 {
 	struct pk_buf text = PK_BUF_INIT;
@@ -187,6 +206,8 @@ int store_config_load(struct store_config *out, const char *path, char *const *e
 		rc = load_overrides(&c, environment, sets, notes, err);
 	if (rc == 0)
 		rc = load_data_dir(&c, err);
+	if (rc == 0)
+		rc = load_waived(&c, err);
 	if (rc == 0)
 		rc = load_jaas(&c, notes, err);
 	if (rc == 0)

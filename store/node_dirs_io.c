@@ -147,6 +147,25 @@ static int follow_log(const struct store_config *cfg, const char *log_dir, struc
 	return rc;
 }
 
+/* A state without this file counts as one of 0.2.0, so a new server must write it first. Any other server also
+ * starts on a full disk, and writes it at a later start. */
+static int record_waived(const struct store_config *cfg, struct pk_err *err)
+{
+	struct pk_bytes keys = pk_buf_bytes(&cfg->waived);
+
+	if (cfg->waived_before != NULL && pk_bytes_is(keys, cfg->waived_before))
+		return 0;
+	char *path = pk_asprintf("%s/" STORE_WAIVED_FILE, cfg->data_dir);
+	int rc = pk_file_replace(path, keys, 0644, true, err);
+
+	free(path);
+	if (rc == 0 || !cfg->has_state)
+		return rc;
+	LOG_WARN("config.waived", "error=\"%s\"", err->text);
+	*err = PK_ERR_INIT;
+	return 0;
+}
+
 int node_dirs_open(struct node *n, char **log_dir, struct pk_err *err)
 {
 	const struct store_config *cfg = n->cfg;
@@ -176,6 +195,8 @@ int node_dirs_open(struct node *n, char **log_dir, struct pk_err *err)
 		disks_see(n->disks, &seen);
 		disks_keep_spare(n->disks, &seen);
 	}
+	if (rc == 0)
+		rc = record_waived(cfg, err);
 	if (rc == 0)
 		rc = state_dir_open(&n->states, cfg->data_dir, &kv_cfg, err);
 	if (rc == 0)

@@ -91,17 +91,21 @@ static bool names_anything(const struct store_tls_files *f)
 
 /* The next two functions add the parts of `wanted` to *f one by one, and take back each that fails. */
 static int keep_usable_ciphers(struct store_config *cfg, struct store_tls_files *f,
-			       const struct store_tls_files *wanted, const char *keys,
-			       struct pk_buf *notes, struct pk_err *err)
+			       const struct store_tls_files *wanted, struct pk_buf *notes,
+			       struct pk_err *err)
 {
+	static const char keys[] = "ssl.enabledProtocols and ssl.ciphersuites";
 	struct pk_err why = PK_ERR_INIT;
 
 	f->protocols = wanted->protocols;
 	f->ciphers = wanted->ciphers;
 	if (is_usable(cfg, f, &why))
 		return 0;
+	if (!cfg->has_state)
+		return store_config_unenforced(keys, why.text, err);
 	f->protocols = f->ciphers = NULL;
-	return store_config_unenforced(cfg, keys, why.text, notes, err);
+	store_config_ignore(cfg, keys, why.text, notes);
+	return 0;
 }
 
 static bool keep_usable_trust(const struct store_config *cfg, struct store_tls_files *f,
@@ -117,15 +121,14 @@ static bool keep_usable_trust(const struct store_config *cfg, struct store_tls_f
 
 int tls_drop_unusable(struct store_config *cfg, struct pk_buf *notes, struct pk_err *err)
 {
-	bool secure = cfg->security_dir != NULL;
-	struct store_tls_files *f = secure ? &cfg->client_tls : &cfg->admin_tls;
+	struct store_tls_files *f = &cfg->client_tls;
 	const struct store_tls_files wanted = *f;
 	struct pk_err why = PK_ERR_INIT;
 
-	if (!names_anything(f) || is_usable(cfg, f, &why))
+	if (cfg->security_dir == NULL || !names_anything(f) || is_usable(cfg, f, &why))
 		return 0;
 	f->trust = f->crl_file = f->protocols = f->ciphers = NULL;
-	if (secure && f->cert != NULL && !is_usable(cfg, f, &why)) {
+	if (f->cert != NULL && !is_usable(cfg, f, &why)) {
 		store_config_ignore(cfg, "ssl.keyStore.location", why.text, notes);
 		f->cert = NULL;
 	}
@@ -133,22 +136,9 @@ int tls_drop_unusable(struct store_config *cfg, struct pk_buf *notes, struct pk_
 		*f = wanted;
 		return 0;
 	}
-	if (!keep_usable_trust(cfg, f, &wanted, &why)) {
-		if (!secure && !cfg->has_state)
-			return store_config_unenforced(cfg, "admin.needClientAuth", why.text, notes,
-						       err);
-		/* A lost trust store must admit nobody. */
-		cfg->admin_enabled &= secure;
-		store_config_ignore(cfg,
-				    secure ? "ssl.trustStore.location"
-					   : "admin.enableServer, because of admin.needClientAuth",
-				    why.text, notes);
-	}
-	return keep_usable_ciphers(
-		cfg, f, &wanted,
-		secure ? "ssl.enabledProtocols and ssl.ciphersuites"
-		       : "ssl.quorum.enabledProtocols and ssl.quorum.ciphersuites",
-		notes, err);
+	if (!keep_usable_trust(cfg, f, &wanted, &why))
+		store_config_ignore(cfg, "ssl.trustStore.location", why.text, notes);
+	return keep_usable_ciphers(cfg, f, &wanted, notes, err);
 }
 
 /* Builds the context of the keys ssl.* beside a security directory, if any of them is set. The port's policy asks

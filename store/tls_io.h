@@ -12,7 +12,7 @@
 struct net_tls_opts tls_opts_of(const struct store_tls_files *f); /* of a server; borrows from f */
 
 /* Takes the settings that earlier versions did not read, and whose files or values are unusable, out of `cfg`, and
- * lists them in cfg->ignored. Fails as store_config_unenforced does. */
+ * lists them in cfg->ignored. Unusable ciphers give a new server PK_EINVAL. */
 PK_CHECKED int tls_drop_unusable(struct store_config *cfg, struct pk_buf *notes,
 				 struct pk_err *err);
 /* Returns a number that changes when one of the files is written or replaced. */

@@ -33,10 +33,21 @@ static int64_t number_of(const char *text, const char *key)
 											       : -1;
 }
 
+/* Keeps the first problem whole, and the others without their causes. */
 static void read_problem(struct server_health *s, const char *text)
 {
-	pk_ignore(value_of(text, "paddock.problem=", s->problem, sizeof(s->problem)),
-		  "most servers have none");
+	static const char label[] = "paddock.problem=";
+
+	if (!value_of(text, label, s->problem, sizeof(s->problem)))
+		return;
+	for (const char *at = strstr(text, label);
+	     at != NULL && (at = strstr(at + 1, label)) != NULL;) {
+		const char *next = at + strlen(label);
+		size_t len = strlen(s->problem);
+
+		snprintf(s->problem + len, sizeof(s->problem) - len, " It also %.*s.",
+			 (int)strcspn(next, ":\n"), next);
+	}
 }
 
 void health_read_srvr(struct server_health *s, const char *text)

@@ -15,7 +15,7 @@ from kazoo.exceptions import NewConfigNoQuorumError, NoAuthError
 from kazoo.security import make_acl, make_digest_acl, make_digest_acl_credential
 
 from company import Company
-from lab import released
+from lab import released, wire
 from lab.basics import BUILD, free_port, wait_for
 from lab.ensemble import COMMANDS, Ensemble, four_letters, our_command
 from lab.scenarios import expect, run, scenario
@@ -26,6 +26,7 @@ SUPER = "digest super:secret"
 ADMIN = {"admin.enableServer": "true", "admin.serverAddress": "127.0.0.1",
          "DigestAuthenticationProvider.superDigest": make_digest_acl_credential("super", "secret")}
 RESTORE = {"admin.restore.enabled": "true"}
+COMMANDS["released"] = lambda config: [f"{released.build(release=released.LAST)}/paddock-store", config]
 
 
 def configure(server: Any, settings: dict[str, Any]) -> None:
@@ -129,6 +130,36 @@ def exists_needs_the_right_to_read_if_the_owner_says_so() -> None:
                 zk.exists("/closed")
 
 
+def checks_exists(cluster: Any) -> bool:
+    with session(cluster.hosts()) as zk:
+        try:
+            return not zk.exists("/closed").czxid
+        except NoAuthError:
+            return True
+
+
+def migrate(cluster: Any, side: str, *words: str) -> str:
+    return subprocess.check_output([f"{BUILD}/zk-migrate", *words, f"--state-dir={cluster.folder}/move",
+                                    f"--{side}-zk={cluster.hosts()}", f"--{side}-auth=super:secret"], text=True)
+
+
+@scenario
+def import_brings_the_rule_for_exists() -> None:
+    with stores(RESTORE) as ours, Ensemble("reference", 1) as theirs:
+        for cluster in ours, theirs:
+            with session(cluster.start().hosts()) as zk:
+                zk.create("/closed", acl=[make_acl("world", "anyone")])
+        theirs.stop()
+        for folder, checks, saved in ((f"{theirs.servers[0].folder}/data", True, "open"),
+                                      (f"{ours.folder}/open", False, "strict"),
+                                      (f"{ours.folder}/strict", True, "last")):
+            migrate(ours, "source", "export", f"{ours.folder}/{saved}")
+            said = migrate(ours, "target", "import", folder, "--replace-target")
+            expect(said, (checks_exists(ours), "needs the right to read" in said), (checks, checks))
+        expect("a restore", admin(ours.servers[0], "restore", body=admin(ours.servers[0], "snapshot")[1])[0], 200)
+        expect("the rule after it", checks_exists(ours), True)
+
+
 @scenario
 def certificates_are_demanded_and_reloaded() -> None:
     with tempfile.TemporaryDirectory() as folder:
@@ -152,18 +183,70 @@ def certificates_are_demanded_and_reloaded() -> None:
             wait_for("the new certificate", lambda: word(address, "ruok", company.ca, near, "new.example"), step=0.2)
 
 
+def expect_no_start(server: Any) -> None:
+    done = subprocess.run(our_command(f"{server.folder}/zoo.cfg"), capture_output=True, text=True, timeout=60)
+    expect(done.stderr, (done.returncode, "admin.needClientAuth cannot be enforced" in done.stderr), (2, True))
+
+
+def status_of(cluster: Any) -> str:
+    return subprocess.run([f"{BUILD}/paddock", "status", "--server", cluster.hosts()], text=True,
+                          capture_output=True).stdout
+
+
 @scenario
 def restriction_that_cannot_hold_stops_only_a_new_store() -> None:
-    COMMANDS["released"] = lambda config: [f"{released.build(release=released.LAST)}/paddock-store", config]
     with stores({"admin.needClientAuth": "true", "4lw.commands.whitelist": "srvr"}, kind="released") as cluster:
-        server = cluster.servers[0]
-        done = subprocess.run(our_command(f"{server.folder}/zoo.cfg"), capture_output=True, text=True, timeout=60)
-        expect(done.stderr, (done.returncode, "admin.needClientAuth cannot be enforced" in done.stderr), (2, True))
+        expect_no_start(cluster.servers[0])
         cluster.start().stop()
         cluster.kind = "ours"
-        said = subprocess.run([f"{BUILD}/paddock", "status", "--server", cluster.start().hosts()], text=True,
-                              capture_output=True).stdout
+        said = status_of(cluster.start())
         expect(said, "ignores admin.needClientAuth" in said, True)
+    with stores({}) as cluster:
+        cluster.start().stop()
+        configure(cluster.servers[0], {"admin.needClientAuth": "true"})
+        expect_no_start(cluster.servers[0])
+
+
+@scenario
+def upgrade_shuts_no_client_out() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        company, port = Company(Path(folder)), free_port()
+        own, far = company.issue("own", "/CN=own", "IP:127.0.0.1"), company.issue("far", "/CN=far", "IP:127.0.0.2")
+        late = {"admin.needClientAuth": "true", "ssl.clientHostnameVerification": "true",
+                "ssl.quorum.enabledProtocols": "TLSv1.3"}
+        old_client = tls_context(company.ca, None)
+        old_client.maximum_version = ssl.TLSVersion.TLSv1_2
+        with stores({"secureClientPort": port, "ssl.keyStore.location": own, "ssl.trustStore.location": company.ca,
+                     "ssl.quorum.trustStore.location": company.ca, "admin.forceHttps": "true", **late},
+                    kind="released") as cluster:
+            server, address = cluster.servers[0], f"127.0.0.1:{port}"
+            for kind in "released", "ours", "ours":
+                cluster.kind = kind
+                said = status_of(cluster.start())
+                expect("the admin port", admin(server, "ruok", tls=old_client)[0], 200)
+                expect("a certificate for another address", word(address, "ruok", company.ca, far), "imok")
+                expect(said, [key for key in late if f"ignores {key}" in said], list(late) if kind == "ours" else [])
+                cluster.stop()
+            for value in "true", "false":
+                configure(server, {"paddock.enforceAllSettings": value})
+                said = status_of(cluster.start())
+                with refused("the admin port without a certificate", OSError):
+                    admin(server, "ruok", tls=tls_context(company.ca, None))
+                expect(said, ("ignores" in said, word(address, "ruok", company.ca, far)), (False, ""))
+                cluster.stop()
+
+
+@scenario
+def events_name_their_zxid_except_on_the_daemons_paths() -> None:
+    with stores({}) as cluster, session(cluster.start().hosts()) as zk, \
+            contextlib.closing(wire.Connection(cluster.servers[0].client_port, 60)) as watcher:
+        watcher.send(wire.frame(wire.connect_request(60000, 0, bytes(16))))
+        watcher.receive()
+        for xid, path in enumerate(("/app", "/mesos", "/paddock-net"), 1):
+            watcher.send(wire.frame(wire.request(xid, wire.EXISTS, wire.text(path) + wire.boolean(True))))
+            watcher.receive()
+            zxid = zk.exists(zk.create(path)).czxid
+            expect(path, wire.header(watcher.receive())[:2], (wire.XID_EVENT, zxid if path == "/app" else -1))
 
 
 def line(server: Any, client_port: int = 0) -> str:
