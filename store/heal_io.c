@@ -24,6 +24,8 @@
 #define RECORD_BYTES_MAX 4096
 #define SAME_SECOND_MAX  100
 #define TREE_DEPTH_FDS   8
+/* Releases up to 0.2.0 mark a sound log with these words when they meet a restore in it. */
+#define MARK_OF_RESTORE  "packed entry: format 2, want 1"
 
 /* ---- small things, durable ---- */
 
@@ -120,16 +122,18 @@ int heal_marked(const struct heal_dirs *d, struct pk_err *err)
 	struct pk_err why = PK_ERR_INIT;
 	int rc = pk_file_read(path, RECORD_BYTES_MAX, &text, &why);
 
-	free(path);
 	for (size_t i = 0; i < text.len; i++)
 		if (iscntrl(text.data[i]))
 			text.data[i] = ' ';
 	if (rc == PK_ENOENT)
 		rc = 0;
+	else if (rc == 0 && strstr(pk_buf_str(&text), MARK_OF_RESTORE) != NULL)
+		pk_ignore(unlink(path), "the next start passes over it too");
 	else
 		rc = pk_err_set(err, PK_ECORRUPT, "found while it ran: %.400s",
 				rc == 0 ? pk_buf_str(&text) : why.text);
 	pk_buf_release(&text);
+	free(path);
 	return rc;
 }
 

@@ -430,6 +430,8 @@ static const char *apply_restore(const struct step *p, struct pk_err *err)
 	const struct txn_op unawaited = { .type = TXN_MOVE };
 	struct zk_rd in = zk_rd(p->op->body);
 
+	commits_want(
+		p->s->commits); /* Version 0.2.0 can open the state, but cannot replay this entry. */
 	if (refusal != NULL)
 		return refusal;
 	pk_ignore(zk_rd_long(&in), "the epoch is raised");

@@ -314,6 +314,15 @@ static void command(struct control *ctl, struct pk_bytes body)
 	s->move->probe_at_ms = 0;
 }
 
+/* A restore without a zxid and items only asks whether the store would take one. It stays out of the log, where it would stop
+ * a server of version 0.2.0. */
+static void submit_probed(struct control *ctl, struct pk_bytes body)
+{
+	if (ctl->op != ZK_MOVE_RESTORE || body.len != sizeof(int64_t) ||
+	    pk_get_le64(body.data) != 0)
+		submit(ctl, ctl->op, body);
+}
+
 static void probe_step(struct control *ctl)
 {
 	struct server *s = ctl->conn->server;
@@ -323,7 +332,7 @@ static void probe_step(struct control *ctl)
 
 	ctl->may_restore = restores && is_known;
 	if (is_known)
-		submit(ctl, ctl->op, pk_buf_bytes(&ctl->request));
+		submit_probed(ctl, pk_buf_bytes(&ctl->request));
 	else if (s->now_ms < ctl->probe_until_ms)
 		return;
 	else
@@ -344,7 +353,7 @@ static void restore(struct control *ctl, struct pk_bytes body)
 	else if (s->write_limited)
 		note_refusal(ctl, MOVE_DISK_FULL);
 	else if (ctl->may_restore)
-		submit(ctl, ctl->op, body);
+		submit_probed(ctl, body);
 	else
 		command(ctl, body);
 }

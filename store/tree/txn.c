@@ -4,15 +4,19 @@
 
 #include "base/crc.h"
 #include "base/mem.h"
+#include "zkproto/move.h"
 
 #define MAGIC        0x4e585450u /* "PTXN" */
-#define FORMAT       1u
 #define HEADER_BYTES 72u
 #define CRC_AT       12u
 #define ID_BYTES_MIN 6u  /* two lengths */
 #define OP_BYTES_MIN 46u /* an op without identities and body */
 
 static_assert(HEADER_BYTES % 8 == 0, "entries are whole words");
+
+/* The formats have one layout. An entry has the lowest format whose readers can apply all its operations, because a server
+ * stops at an unknown format, but would skip an unknown operation and then serve another tree than its peers. */
+enum { FORMAT_FIRST = 1, FORMAT_RESTORE = 2 };
 
 /* An identity that is in the entry already. The key follows: le32 scheme length, scheme, id. */
 struct pack_id {
@@ -31,6 +35,7 @@ struct txn_pack {
 	struct pack_id *last; /* interned last; NULL: none */
 	uint32_t id_count;
 	uint32_t op_count;
+	bool has_restore;
 };
 
 struct txn_pack *txn_pack_new(void)
@@ -52,6 +57,7 @@ void txn_pack_clear(struct txn_pack *p)
 	pk_buf_clear(&p->entry);
 	p->id_count = 0;
 	p->op_count = 0;
+	p->has_restore = false;
 }
 
 void txn_pack_free(struct txn_pack *p)
@@ -162,6 +168,8 @@ bool txn_pack_add(struct txn_pack *p, const struct txn_op *op, const struct txn_
 		pk_buf_add_le16(&p->ops, index[i]);
 	pk_buf_add_bytes(&p->ops, op->body);
 	p->op_count++;
+	if (op->type == TXN_MOVE && op->xid == ZK_MOVE_RESTORE)
+		p->has_restore = true;
 	return true;
 }
 
@@ -181,7 +189,7 @@ struct pk_bytes txn_pack_finish(struct txn_pack *p, const struct txn_header *h)
 	PK_ASSERT(bytes <= TXN_ENTRY_BYTES_MAX);
 	pk_buf_clear(e);
 	pk_buf_add_le32(e, MAGIC);
-	pk_buf_add_le32(e, FORMAT);
+	pk_buf_add_le32(e, p->has_restore ? FORMAT_RESTORE : FORMAT_FIRST);
 	pk_buf_add_le32(e, h->flags);
 	pk_buf_add_le32(e, 0); /* the checksum */
 	pk_buf_add_le64(e, h->cluster_id);
@@ -243,9 +251,9 @@ int txn_entry_open(struct txn_entry *e, struct pk_bytes in, struct pk_err *err)
 	uint32_t format = pk_rd_le32(r);
 	if (magic != MAGIC)
 		return pk_err_set(err, PK_ECORRUPT, "packed entry: magic %08x", magic);
-	if (format != FORMAT)
-		return pk_err_set(err, PK_ECORRUPT, "packed entry: format %u, want %u", format,
-				  FORMAT);
+	if (format < FORMAT_FIRST || format > FORMAT_RESTORE)
+		return pk_err_set(err, PK_ECORRUPT, "packed entry: format %u, want at most %d",
+				  format, FORMAT_RESTORE);
 	e->header.flags = pk_rd_le32(r);
 	uint32_t crc = pk_rd_le32(r);
 	e->header.cluster_id = pk_rd_le64(r);

@@ -1,11 +1,14 @@
 """make store-backup-check: the clients' znodes come back from a backup exactly, on new and on running stores."""
 import contextlib
 import re
+import shutil
+import signal
 import socket
 import struct
 import subprocess
 import sys
 import tempfile
+from pathlib import Path
 from typing import Any, Iterator
 
 from kazoo.security import make_digest_acl
@@ -139,6 +142,22 @@ def one_path_of_a_running_store() -> None:
         paddock(c, f"{restore} /shop --replace", "/shop/config is ephemeral", 1)
 
 
+@contextlib.contextmanager
+def released_server(c: SecureCluster) -> Iterator["subprocess.Popen[bytes]"]:
+    """Runs version 0.2.0 in place of the stopped server 3."""
+    with open(f"{c.dir}/server.3/log", "ab") as log, subprocess.Popen(
+            [released.build(release="0.2.0") / "paddock-store", "server.3/zoo.cfg"], cwd=c.dir, stderr=log) as server:
+        try:
+            yield server
+        finally:
+            server.kill()
+
+
+def tree_of_server_3(c: SecureCluster) -> dict[str, Any]:
+    with session(c.zk().split(",")[2], c.ca, c.admin) as zk:
+        return tree(zk, "/shop")
+
+
 @scenario
 def last_release_and_its_backups() -> None:
     old = released.build(release="0.2.0")
@@ -156,15 +175,42 @@ def last_release_and_its_backups() -> None:
         paddock(c, f"restore {export.name} --path /shop/emptied --advance-counters 1000", "1 with counters to raise")
         expect("the next number of the emptied znode", next_number(zk, "/shop/emptied"), 1000)
 
+        tree_of_server_3(c)  # It has applied the restores, which the old version cannot do.
+        c.kill("server.3", signal.SIGTERM)
+        with released_server(c), session(c.zk().split(",")[2], c.ca, c.admin):
+            wait_for("the cluster", lambda: c.run("backup", exact.name, "--znodes", "--password-file=-",
+                                                  stdin=PASSPHRASE).returncode == 0, step=1)
+            paddock(c, f"restore {exact.name} --path /shop", "upgrade it", 1)
+
+
+@scenario
+def last_release_never_skips_a_restore() -> None:
+    with tempfile.NamedTemporaryFile() as file, cluster(3) as (c, zk):
+        data = Path(c.dir, "server.3/data")
+        fill_queue(zk, "/shop/queue", 3, 0)
+        saved = tree(zk, "/shop")
+        paddock(c, f"backup {file.name} --znodes")
+        paddock(c, f"restore {file.name} --path /shop --dry-run")
         c.kill("server.3")
-        with subprocess.Popen([old / "paddock-store", "server.3/zoo.cfg"], cwd=c.dir) as server:
-            try:
-                with session(c.zk().split(",")[2], c.ca, c.admin):
-                    wait_for("the cluster", lambda: c.run("backup", exact.name, "--znodes", "--password-file=-",
-                                                          stdin=PASSPHRASE).returncode == 0, step=1)
-                    paddock(c, f"restore {exact.name} --path /shop", "upgrade it", 1)
-            finally:
-                server.kill()
+        with released_server(c):
+            expect("the tree after a dry run and a downgrade", tree_of_server_3(c), saved)
+        c.up()
+        c.paddock("zk", "deleteall", "/shop")
+        paddock(c, f"restore {file.name} --path /shop")
+        expect("the restored tree", tree_of_server_3(c), saved)
+        c.kill("server.3", signal.SIGTERM)
+        with released_server(c):
+            expect("the tree after a restore and a downgrade", tree_of_server_3(c), saved)
+
+        for directory in (data / "log", *data.glob("state-[0-9]*")):
+            shutil.rmtree(directory)
+        (data / "state-current").unlink()
+        with released_server(c) as server:
+            wait_for("the server to stop at the restore in the leader's log", server.poll)
+        expect("the cause in its log", "packed entry: format 2" in c.log("server.3"), True)
+        c.up()
+        expect("the tree after the upgrade", tree_of_server_3(c), saved)
+        expect("signs of damage", list(data.glob("damage*")), [])
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include "base/crc.h"
 #include "base/mem.h"
 #include "tree/txn.h"
+#include "zkproto/move.h"
 
 static const struct txn_id alice[] = {
 	{ { (const uint8_t *)"ip", 2 }, { (const uint8_t *)"10.0.0.1", 8 } },
@@ -252,6 +253,33 @@ static void test_an_identity_out_of_range_is_corrupt(void **state)
 	pk_buf_release(&b);
 }
 
+static void test_only_a_restore_raises_the_format(void **state)
+{
+	static const struct {
+		int32_t type, xid;
+		uint32_t format;
+	} cases[] = { { TXN_MOVE, ZK_MOVE_RESTORE, 2 },
+		      { TXN_MOVE, ZK_MOVE_LOAD, 1 },
+		      { TXN_SYNC, ZK_MOVE_RESTORE, 1 } };
+	struct txn_pack *p = txn_pack_new();
+	size_t ops;
+
+	(void)state;
+	for (size_t i = 0; i < PK_COUNT(cases); i++) {
+		const struct txn_op op = { .type = cases[i].type, .xid = cases[i].xid },
+				    next = make(1, "");
+
+		txn_pack_clear(p);
+		assert_true(txn_pack_add(p, &op, NULL, 0) && txn_pack_add(p, &next, NULL, 0));
+		struct pk_bytes entry = txn_pack_finish(p, &header);
+
+		assert_int_equal(pk_get_le32(entry.data + 4), cases[i].format);
+		assert_int_equal(walk(entry, &ops), 0);
+		assert_int_equal(ops, 2);
+	}
+	txn_pack_free(p);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -265,6 +293,7 @@ int main(void)
 		cmocka_unit_test(test_a_cut_entry_is_corrupt),
 		cmocka_unit_test(test_lying_counts_are_corrupt),
 		cmocka_unit_test(test_an_identity_out_of_range_is_corrupt),
+		cmocka_unit_test(test_only_a_restore_raises_the_format),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
