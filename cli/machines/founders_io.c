@@ -20,27 +20,14 @@ static int set_own(struct remote *r, json_t *seed, const char *key, char *value)
 	return rc;
 }
 
-/* Returns owned: the next of n1, n2 and so on that no machine at another address has in this user's clusters. A migration
- * needs different names on its two sides. */
-static char *next_name(const char *address, size_t *number)
-{
-	for (;; ++*number) {
-		char *name = pk_asprintf("n%zu", *number);
-
-		if (!secrets_name_is_taken(name, pk_bytes(address, strcspn(address, "/"))))
-			return name;
-		free(name);
-	}
-}
-
 /* Reads [NAME@]ADDRESS[/PREFIX] into a seed. */
-static int place_node(struct remote *r, const char *word, size_t *number, json_t *seed)
+static int place_node(struct remote *r, const char *word, size_t number, json_t *seed)
 {
 	const char *at = strchr(word, '@'), *address = at != NULL ? at + 1 : word;
 	char *key = pk_asprintf("net.%s.address", r->cli->set.founder_link);
 	int rc = set_own(r, seed, "name",
 			 at != NULL ? pk_strndup(word, (size_t)(at - word))
-				    : next_name(address, number));
+				    : pk_asprintf("n%zu", number));
 
 	if (rc == 0)
 		rc = set_own(r, seed, "address", pk_strndup(address, strcspn(address, "/")));
@@ -118,9 +105,9 @@ json_t *founders_plan(struct remote *r)
 	struct pk_strs nodes = PK_STRS_INIT;
 	int rc = gather_common(r, &nodes, common);
 
-	for (size_t i = 0, number = 1; rc == 0 && i < nodes.count; i++, number++) {
+	for (size_t i = 0; rc == 0 && i < nodes.count; i++) {
 		json_array_append_new(seeds, json_deep_copy(common));
-		rc = place_node(r, nodes.items[i], &number, json_array_get(seeds, i));
+		rc = place_node(r, nodes.items[i], i + 1, json_array_get(seeds, i));
 	}
 	for (size_t i = 0; rc == 0 && i < nodes.count; i++)
 		rc = check_seed(r, seeds, json_array_get(seeds, i));
@@ -146,6 +133,25 @@ static int write_seed(struct remote *r, json_t *seed, bool *updatable)
 	return rc;
 }
 
+/* A migration needs different names on its two sides, and a node that has booted gets another name only by a reset. */
+static void warn_of_taken_names(const json_t *seeds)
+{
+	DOC_EACH (seed, seeds) {
+		const char *name = seed_text(seed.at, "name");
+		char *context = secrets_context_with_node(name, seed_text(seed.at, "address"));
+
+		if (context == NULL)
+			continue;
+		cli_note("Warning: the cluster of the context %s has a node %s too, so zk-migrate "
+			 "cannot move it to this one. "
+			 "For such a move, write no disk yet: run this command again with a new "
+			 "folder, and put a new name before each address, as NAME@ADDRESS.",
+			 context, name);
+		free(context);
+		return;
+	}
+}
+
 int founders_write(struct remote *r, json_t *seeds)
 {
 	int rc = pk_dir_make(secrets_path(secrets_folder(r), "seeds").text, 0700, &r->err);
@@ -164,6 +170,7 @@ int founders_write(struct remote *r, json_t *seeds)
 	free(tls);
 	machine_say_quorum(json_array_size(seeds));
 	secrets_save_context(r, seed_text(json_array_get(seeds, 0), "gateway.port"));
+	warn_of_taken_names(seeds);
 	if (!updatable)
 		cli_note("Warning: without --update-key the nodes take no update.");
 	return 0;

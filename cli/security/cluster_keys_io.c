@@ -62,9 +62,6 @@ const char *secrets_folder(const struct remote *r)
 
 	if (named != NULL)
 		return named;
-	if (is_about_nodes(r->cli) && cli_variable("PADDOCK_CONTEXT") != NULL &&
-	    context_folder() != NULL)
-		return context_folder();
 	if (!is_about_nodes(r->cli) || access(DEFAULT_FOLDER, F_OK) == 0 ||
 	    access(CONTEXT_MACHINE_DIR, R_OK) == 0 || context_folder() == NULL)
 		return DEFAULT_FOLDER;
@@ -123,31 +120,29 @@ static const char *machine_dir(const struct remote *r)
 }
 
 /* Both clusters may have a node of the name that the command is about to reset. */
-static int check_unambiguous(struct remote *r)
+static void warn_of_other_context(struct remote *r)
 {
+	static bool
+		is_checked; /* A rotation logs in again, while its folder is ahead of the context. */
 	struct pk_buf admin = PK_BUF_INIT, ca = PK_BUF_INIT;
 	struct pk_err unused = PK_ERR_INIT;
 	struct context c;
-	int rc = 0;
 
-	if (r->cli->set.secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL ||
+	if (is_checked || r->cli->set.secrets != NULL || cli_variable("PADDOCK_SECRETS") != NULL ||
 	    !is_about_nodes(r->cli) || strcmp(secrets_folder(r), DEFAULT_FOLDER) != 0 ||
-	    !secrets_has(r, SECRETS_CLUSTER_ID) ||
 	    context_load(&c, cli_variable("PADDOCK_CONTEXT"), &unused) != 0)
-		return 0;
+		return;
+	is_checked = true;
 	if (!c.by_host_name && c.ca_file != NULL &&
 	    pk_file_read(c.ca_file, SEED_BYTES_MAX, &ca, &unused) == 0 &&
 	    secrets_load(r, "admin.pem", &admin) == 0 &&
 	    !trust_cert_is_signed_by(pk_buf_bytes(&admin), pk_buf_bytes(&ca)))
-		rc = pk_err_set(&r->err, PK_EINVAL,
-				"./" DEFAULT_FOLDER
-				" belongs to another cluster than the context %s; name the one "
-				"that you mean with --secrets FOLDER",
-				c.name);
+		cli_note("Warning: this command acts on the cluster of ./" DEFAULT_FOLDER
+			 ", not on that of the context %s. For that cluster, add --secrets %s",
+			 c.name, context_folder() != NULL ? context_folder() : "FOLDER");
 	context_release(&c);
 	pk_buf_release(&admin);
 	pk_buf_release(&ca);
-	return rc;
 }
 
 int secrets_login(struct remote *r)
@@ -159,10 +154,12 @@ int secrets_login(struct remote *r)
 
 	net_tls_free(r->tls);
 	r->tls = NULL;
-	if (dir != NULL || (secrets_require(r, "admin.pem") == 0 && check_unambiguous(r) == 0))
+	if (dir != NULL || secrets_require(r, "admin.pem") == 0)
 		r->tls = net_tls_new(
 			&(struct net_tls_opts){ .cert_file = admin.text, .trust_file = ca.text },
 			&r->err);
+	if (dir == NULL && r->tls != NULL)
+		warn_of_other_context(r);
 	return r->tls != NULL ? 0 : r->err.code;
 }
 
@@ -218,23 +215,24 @@ json_t *secrets_index(struct remote *r)
 	return NULL;
 }
 
-bool secrets_name_is_taken(const char *name, struct pk_bytes address)
+char *secrets_context_with_node(const char *name, const char *address)
 {
 	struct pk_strs contexts = context_names();
-	bool is_taken = false;
+	char *found = NULL;
 
-	for (size_t i = 0; !is_taken && i < contexts.count; i++) {
+	for (size_t i = 0; found == NULL && i < contexts.count; i++) {
 		const struct secrets_path folder = folder_of_context(contexts.items[i]);
 		char *path = pk_asprintf("%s/nodes.json", folder.text);
 		json_auto_t *index = *folder.text != '\0' ? json_load_file(path, 0, NULL) : NULL;
 		const char *other = json_string_value(
 			json_object_get(value_at(index, "names"), name));
 
-		is_taken = other != NULL && !pk_bytes_is(address, other);
+		if (other != NULL && strcmp(other, address) != 0)
+			found = pk_strdup(contexts.items[i]);
 		free(path);
 	}
 	pk_strs_release(&contexts);
-	return is_taken;
+	return found;
 }
 
 static int write_nodes(struct remote *r, const json_t *doc)

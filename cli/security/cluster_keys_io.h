@@ -11,8 +11,8 @@
  *     retired-FINGERPRINT/    ca.pem and admin.pem of a replaced authority, for nodes that missed that
  *
  * Where no folder is named or found, root on a control machine uses that machine's administrator.
- * For other users, `paddock node` and `paddock cluster` use the folder of the current context. They refuse to
- * choose between that context and a ./paddock-secrets of another secure cluster.
+ * For other users, `paddock node` and `paddock cluster` use the folder of the current context. They warn if
+ * they find a ./paddock-secrets of another cluster, which comes first.
  */
 #ifndef PK_CLI_CLUSTER_KEYS_IO_H
 #define PK_CLI_CLUSTER_KEYS_IO_H
@@ -28,8 +28,8 @@ PK_CHECKED int secrets_enrol(struct remote *r, json_t *seed);
 PK_CHECKED int secrets_nodes(struct remote *r, bool only_control, struct pk_strs *addresses);
 /* Returns nodes.json, owned; or NULL if it cannot be read. */
 json_t *secrets_index(struct remote *r);
-/* Returns whether the key folder of one of this user's contexts has a node of that name at another address. */
-bool secrets_name_is_taken(const char *name, struct pk_bytes address);
+/* Returns, owned, the name of a context whose key folder has a node of that name at another address; or NULL. */
+char *secrets_context_with_node(const char *name, const char *address);
 /* Records where the API of each address is reached from this machine. */
 PK_CHECKED int secrets_set_forwards(struct remote *r, json_t *forwards);
 /* Saves a context for the folder of a secure cluster, with the addresses of its control nodes. A failure is

@@ -177,11 +177,16 @@ def absent_founder_and_second_cluster() -> None:
         expect("the members", first.status()["members"], {"1": first.ip, "2": second.ip})
 
         del cluster.env["PADDOCK_SECRETS"]
-        owner(cluster, "cluster create paddock-secrets 127.0.77.8", "seeds/n3.conf")
-        subprocess.run([f"{BUILD}/paddock", "context", "secrets"], env=cluster.env, check=True, capture_output=True)
-        owner(cluster, "node status n1", "belongs to another cluster than the context secrets", 2)
-        cluster.env["PADDOCK_CONTEXT"] = "secrets"
+        owner(cluster, "cluster create second 127.0.77.8", "context secrets has a node n1 too")
+        expect("its seeds", [seed.name for seed in cluster.folder.glob("second/seeds/*")], ["n1.conf"])
+        expect("a warning of other names", "zk-migrate" in owner(cluster, "cluster create third b1@127.0.77.9"), False)
+        (cluster.folder / "paddock-secrets").symlink_to("secrets")
         wait_says(cluster, "node status n1", "healthy")
+        owner(cluster, "node reset n1", r"(?s)not on that of the context third.*--secrets \S+/third.*--yes", 2)
+        cluster.env["PADDOCK_CONTEXT"] = "second"
+        owner(cluster, "node settings n1", f"address={first.ip}")
+        cluster.env["PADDOCK_CONTEXT"] = "secrets"
+        expect("a warning of the same cluster", "Warning" in owner(cluster, "node settings n1"), False)
 
 
 if __name__ == "__main__":
