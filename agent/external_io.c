@@ -1,43 +1,12 @@
 #include "agent/external_io.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <sys/mman.h>
 
+#include "agent/program_request_io.h"
 #include "api/value.h"
 #include "container/external.h"
 #include "container/plugin.h"
 #include "container/sys.h"
-#include "net/proc.h"
-
-#define REQUESTS_MAX 16
-
-struct external_request {
-	LIST_ENTRY(external_request) link;
-	struct request request;
-	struct pk_arena memory;
-	struct net_proc *process;
-	int output; /* a file in memory with the process's stdout and stderr */
-};
-
-static void request_free(struct external_request *x)
-{
-	LIST_REMOVE(x, link);
-	net_proc_free(x->process);
-	sys_close(x->output);
-	pk_arena_release(&x->memory);
-	free(x);
-}
-
-void external_requests_release(struct agent_server *s)
-{
-	struct external_request *x = LIST_FIRST(&s->external_requests);
-
-	for (struct external_request *next; x != NULL; x = next) {
-		next = LIST_NEXT(x, link);
-		request_free(x);
-	}
-}
 
 static void answer_list(const struct request *q, const char *text)
 {
@@ -56,61 +25,29 @@ static void answer_list(const struct request *q, const char *text)
 	answer_json(q->http, &body);
 }
 
-static void on_exit_of(void *owner, int64_t status, int signum)
+static void answer_exit(const struct request *q, int exit_status, const char *output)
 {
-	struct external_request *x = owner;
-	const struct request *q = &x->request;
-	const char *text = sys_read(&x->memory, sys_fd_path(&x->memory, x->output), NULL);
-
-	if (text == NULL || signum != 0)
-		request_refuse(q, 500, HELPER_PROGRAM " has ended without an answer");
-	else if (status != 0)
-		request_refuse(q, status == EXTERNAL_IN_USE_STATUS ? 409 : 502, text);
+	if (exit_status != 0)
+		request_refuse(q, exit_status == EXTERNAL_IN_USE_STATUS ? 409 : 502, output);
 	else if (strcmp(q->method, "GET") == 0)
-		answer_list(q, text);
+		answer_list(q, output);
 	else
 		answer_text(q->http, 200, "");
-	request_free(x);
 }
 
 /* Runs paddock-container with the verb, the folder of the records, and the other arguments. */
 static void start(struct agent_server *s, const struct request *q, const char *const *args)
 {
-	struct external_request *x;
-	struct pk_err err = PK_ERR_INIT;
+	struct pk_arena a = { 0 };
 	struct words argv = { 0 };
-	size_t count = 0;
 
-	LIST_FOREACH (x, &s->external_requests, link)
-		count++;
-	if (count >= REQUESTS_MAX) {
-		request_refuse(q, 503, "Too many requests about volumes are under way: try again.");
-		return;
-	}
-	x = pk_alloc(sizeof(*x));
-	x->request = *q;
-	x->output = memfd_create("volumes", MFD_CLOEXEC);
-	LIST_INSERT_HEAD(&s->external_requests, x, link);
-	ARENA_ADD(&x->memory, &argv, all, sys_program(&x->memory, HELPER_PROGRAM, NULL));
-	ARENA_ADD(&x->memory, &argv, all, *args++);
-	ARENA_ADD(&x->memory, &argv, all,
-		  arena_printf(&x->memory, "%s/" EXTERNAL_DIR, s->work_dir));
+	ARENA_ADD(&a, &argv, all, HELPER_PROGRAM);
+	ARENA_ADD(&a, &argv, all, *args++);
+	ARENA_ADD(&a, &argv, all, arena_printf(&a, "%s/" EXTERNAL_DIR, s->work_dir));
 	for (; *args != NULL; args++)
-		ARENA_ADD(&x->memory, &argv, all, *args);
-	struct net_proc_opts opts = {
-		.argv = argv.all, .stdout_fd = x->output, .stderr_fd = x->output, .detached = true
-	};
-
-	if (x->output < 0)
-		pk_err_sys(&err, errno, "make a file in memory");
-	else if (argv.all[0] == NULL)
-		pk_err_set(&err, PK_EIO, HELPER_PROGRAM " is not installed beside the agent");
-	else
-		x->process = net_proc_spawn(s->loop, &opts, on_exit_of, x, &err);
-	if (x->process != NULL)
-		return;
-	request_refuse(q, 500, err.text);
-	request_free(x);
+		ARENA_ADD(&a, &argv, all, *args);
+	program_request_start(s, q, argv.all, pk_bytes_str(""), answer_exit);
+	pk_arena_release(&a);
 }
 
 void external_route_list(void *owner, const struct request *q)

@@ -9,7 +9,5 @@
 #include "agent/server_impl.h"
 
 route_f external_route_list, external_route_remove;
-/* Forgets the requests that are under way. Their processes run on. */
-void external_requests_release(struct agent_server *s);
 
 #endif

@@ -5,6 +5,7 @@
 #include "agent/deleted_volumes_io.h"
 #include "agent/exposition.h"
 #include "agent/external_io.h"
+#include "agent/image_route_io.h"
 #include "agent/measures_io.h"
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
@@ -192,6 +193,8 @@ const struct route agent_routes[] = {
 	  .help = "The last hour of CPU and memory use of all containers together; ?container_id= picks one.", .need = NEED_PATH_VIEWER },
 	{ "/paddock/input", "GET", REALM_READWRITE, 0, attach_input_socket,
 	  .help = "ATTACH_CONTAINER_INPUT as a WebSocket, with one ProcessIO in JSON a message: ?container_id=PARENT.CHILD.", .need = NEED_PATH_OPERATOR },
+	{ "/paddock/images", "GET", REALM_READWRITE, 0, image_route_inspect,
+	  .help = "The digest, volumes and health check of an image that the caller may run in a group: ?name=&path=.", .need = NEED_PATH_OPERATOR },
 	{ "/paddock/volumes", "GET", REALM_READONLY, 0, external_route_list,
 	  .help = "The external volumes that this agent has mounted, each with its last user.", .need = NEED_PATH_VIEWER },
 	{ "/paddock/volumes", "DELETE", REALM_READWRITE, 0, external_route_remove,

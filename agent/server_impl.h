@@ -71,7 +71,7 @@ struct agent_server {
 	LIST_HEAD(, launch) launches; /* launches that have no container yet */
 	LIST_HEAD(, waiter) waiters;
 	LIST_HEAD(, search) searches;
-	LIST_HEAD(, external_request) external_requests;
+	LIST_HEAD(, program_request) program_requests;
 	LIST_HEAD(, attachment) attachments;
 	bool refused;  /* the agent cannot join this master: the process fails, and tasks go on */
 	bool finished; /* the process ends with the last container */

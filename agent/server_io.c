@@ -3,12 +3,12 @@
 
 #include "agent/catalog_io.h"
 #include "agent/deleted_volumes_io.h"
-#include "agent/external_io.h"
 #include "agent/halt.h"
 #include "agent/isolation_io.h"
 #include "agent/machine.h"
 #include "agent/measures_io.h"
 #include "agent/oversubscription_io.h"
+#include "agent/program_request_io.h"
 #include "agent/sampler_io.h"
 #include "agent/search_io.h"
 #include "agent/senders_io.h"
@@ -313,7 +313,7 @@ static void on_ended(void *owner)
 	feeds_release(&s->feeds);
 	waiters_release(s);
 	searches_release(s);
-	external_requests_release(s);
+	program_requests_release(s);
 	catalog_keeper_free(s->catalog_keeper);
 	launches_release(s);
 	oversubscription_close(s);

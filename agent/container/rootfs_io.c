@@ -25,6 +25,7 @@
 #include "container/sys.h"
 #include "container/volume_copy.h"
 #include "container/volumes.h"
+#include "mesosproto/container_labels.h"
 
 #define LINKS_MAX 40 /* in one path, as in Linux */
 #define TTY_GROUP 5
@@ -639,11 +640,28 @@ static void mount_volumes(struct builder *b, const Ct__Image *image)
 	}
 }
 
+static void protect_mounts(struct builder *b)
+{
+	struct words labels = plan_parameter_values(b->a, b->plan, "label");
+	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
+
+	for (size_t i = 0; i < labels.n_all; i++) {
+		const char *target = text_after(labels.all[i], CONTAINER_LABEL_READ_ONLY);
+		int fd = target != NULL ? open_target(b, target, 0) : -1;
+
+		if (fd >= 0)
+			check(b, pk_mount_setattr(fd, "", AT_EMPTY_PATH, &read_only), "Protect",
+			      target);
+		sys_close(fd);
+	}
+}
+
 static void change_root(struct builder *b, const Ct__Image *image)
 {
 	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
 
 	make_work_dir(b, image);
+	protect_mounts(b);
 	if (b->rc != 0)
 		return;
 	if (chdir(b->root) != 0 || syscall(SYS_pivot_root, ".", ".") != 0 ||

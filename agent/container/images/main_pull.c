@@ -12,10 +12,12 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "base/file.h"
 #include "base/json.h"
 #include "base/version.h"
 #include "container/images/certs.h"
 #include "container/images/image_cache.h"
+#include "container/images/inspect.h"
 #include "container/images/layer.h"
 #include "container/images/login.h"
 #include "container/images/reference.h"
@@ -30,10 +32,10 @@
 #define LAYERS_MAX         499        /* overlay stacks 500 */
 #define MANIFESTS_MAX      16         /* the most that are read when indexes are nested */
 
-static const char usage[] =
-	"Usage: paddock-pull FOLDER\n\n"
-	"Pulls the image of a container. A part of paddock-agent, which starts it;\n"
-	"see docs/guides/containers.md.\n";
+static const char usage[] = "Usage: paddock-pull FOLDER | --inspect\n\n"
+			    "Pulls the image of a container, or describes one. A part of "
+			    "paddock-agent, which starts it;\n"
+			    "see docs/guides/containers.md.\n";
 
 struct puller {
 	const struct record *r;
@@ -42,7 +44,8 @@ struct puller {
 	const char *tmp;           /* a folder of our own */
 	struct registry *registry; /* NULL: skopeo has put everything into tmp/checked */
 	int manifests_read;
-	struct words offered; /* the platforms in its indexes that do not suit */
+	const char *document, *digest; /* the last document as text, and the digest of the first */
+	struct words offered;          /* the platforms in its indexes that do not suit */
 	struct pk_err *err;
 };
 
@@ -112,6 +115,7 @@ static void *fetch_document(struct puller *p, const char *kind, const char *name
 	void *document = text != NULL ? message_from_json(form, pk_bytes_str(text), p->a, p->err)
 				      : NULL;
 
+	p->document = text;
 	if (document == NULL)
 		pk_err_wrap(p->err, "%s/%s", kind, name);
 	return document;
@@ -148,6 +152,8 @@ static int find_manifest(struct puller *p, const char *name, const Ct__Manifest 
 
 	if (m == NULL)
 		return p->err->code;
+	if (p->manifests_read == 1)
+		p->digest = digest_of_bytes(p->a, "sha256:", pk_bytes_str(p->document));
 	if (m->n_manifests == 0)
 		*found = m;
 	for (int rank = PLATFORM_RANK_MAX; rank >= 0; rank--) {
@@ -405,6 +411,69 @@ static int provide(const struct record *r, struct pk_err *err)
 	return rc;
 }
 
+/* A policy of signatures can name tags, so an image under such a policy keeps its tag. */
+static const char *pinned_name(const struct puller *p)
+{
+	const Ct__Pull *pull = p->r->plan->pull;
+
+	if (p->reference.by_digest)
+		return pull->name;
+	return text_set(pull->policy) ? NULL : arena_printf(p->a, "%s@%s", pull->name, p->digest);
+}
+
+static json_t *inspect_at(struct puller *p, const char *url, bool is_mirror)
+{
+	p->registry = registry_open(p->r, url, is_mirror, p->reference.path, p->err);
+	const Ct__Manifest *m = p->registry != NULL ? fetch_manifest(p) : NULL;
+	bool has_file = m != NULL && fetch_document(p, "blobs", m->config->digest,
+						    &ct__image_file__descriptor) != NULL;
+	json_auto_t *file = has_file ? value_parse(pk_bytes_str(p->document), p->err) : NULL;
+
+	registry_close(p->registry);
+	if (file != NULL)
+		return inspect_describe(file, pinned_name(p));
+	pk_err_wrap(p->err, "registry %s", reference_host(p->a, url));
+	return NULL;
+}
+
+static Ct__Pull *read_input(struct pk_arena *a, struct pk_err *err)
+{
+	struct pk_buf input = PK_BUF_INIT;
+	int rc = pk_file_read("/dev/stdin", DOCUMENT_BYTES_MAX, &input, err);
+	Ct__Pull *pull = rc == 0 ? message_decode(&ct__pull__descriptor, pk_buf_bytes(&input), a,
+						  err)
+				 : NULL;
+
+	pk_buf_release(&input);
+	return pull;
+}
+
+static int inspect(struct pk_arena *a, struct pk_err *err)
+{
+	const struct record r = { .a = a, .plan = ARENA_NEW(a, ct__plan) };
+	const Ct__Pull *pull = r.plan->pull = read_input(a, err);
+	struct puller p = { .r = &r, .a = a, .err = err };
+	json_auto_t *facts = NULL;
+
+	alarm(INSPECT_SECONDS);
+	pk_ignore(freopen("/dev/null", "w", stderr) != NULL,
+		  "the progress is only for a task's log");
+	if (pull == NULL ||
+	    reference_parse(&p.reference, a, pull->name, pull->registry, err) != 0 ||
+	    image_cache_open(&r, err) < 0) /* the lock ends with the program */
+		return err->code;
+	p.tmp = r.plan->sandbox = image_cache_path(&r, "tmp",
+						   arena_printf(a, "inspect-%d", getpid()));
+	if (sys_mkdirs(p.tmp, 0700, err) != 0)
+		return err->code;
+	for (size_t i = 0; i < pull->n_mirrors && p.reference.by_default && facts == NULL; i++)
+		facts = inspect_at(&p, pull->mirrors[i], true);
+	if (facts == NULL)
+		facts = inspect_at(&p, p.reference.registry, false);
+	sys_remove(p.tmp);
+	return facts != NULL ? json_dumpf(facts, stdout, JSON_COMPACT) : err->code;
+}
+
 int main(int argc, char **argv)
 {
 	struct pk_err err = PK_ERR_INIT;
@@ -413,7 +482,9 @@ int main(int argc, char **argv)
 
 	if (argc == 2 && strcmp(argv[1], "--version") == 0)
 		return printf(PULL_PROGRAM " %s\n", pk_version_shown()) < 0;
-	if (argc != 2 || argv[1][0] != '/') {
+	bool inspects = argc == 2 && strcmp(argv[1], INSPECT_OPTION) == 0;
+
+	if (!inspects && (argc != 2 || argv[1][0] != '/')) {
 		bool asked = argc == 2 && strcmp(argv[1], "--help") == 0;
 
 		fputs(usage, asked ? stdout : stderr);
@@ -421,7 +492,8 @@ int main(int argc, char **argv)
 	}
 	setlocale(LC_CTYPE, "C.UTF-8"); /* for the names in archives */
 	signal(SIGPIPE, SIG_IGN);
-	bool failed = record_load(&r, &a, argv[1], &err) != 0 || provide(&r, &err) != 0;
+	bool failed = inspects ? inspect(&a, &err) != 0
+			       : record_load(&r, &a, argv[1], &err) != 0 || provide(&r, &err) != 0;
 
 	if (failed)
 		puts(err.text);

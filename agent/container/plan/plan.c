@@ -4,6 +4,7 @@
 #include <linux/sched.h>
 
 #include "container/images/reference.h"
+#include "mesosproto/container_labels.h"
 
 const char *plan_name(struct pk_arena *a, const Mesos__ContainerID *id, struct pk_err *err)
 {
@@ -33,6 +34,18 @@ static bool is_docker_type(const struct planner *p)
 	return p->info->type == MESOS__CONTAINER_INFO__TYPE__DOCKER;
 }
 
+static bool avoids_engine(const struct planner *p)
+{
+	for (size_t i = 0; i < p->info->docker->n_parameters; i++) {
+		const Mesos__Parameter *one = p->info->docker->parameters[i];
+
+		if (strcmp(one->key, "label") == 0 &&
+		    strcmp(one->value, CONTAINER_LABEL_NATIVE) == 0)
+			return p->s->mesos && p->s->images;
+	}
+	return false;
+}
+
 static int plan_containerizer(struct planner *p)
 {
 	if (is_docker_type(p) && p->info->docker == NULL)
@@ -40,7 +53,7 @@ static int plan_containerizer(struct planner *p)
 	if (p->parent != NULL && text_set(p->parent->plan->docker_socket))
 		return PLAN_REFUSE(
 			p, "A Docker container can have no nested containers, only sessions");
-	p->engine = is_docker_type(p) && p->s->docker && p->parent == NULL;
+	p->engine = is_docker_type(p) && p->s->docker && p->parent == NULL && !avoids_engine(p);
 	if (!p->engine && !p->s->mesos)
 		return PLAN_REFUSE(p, "This agent runs only Docker containers: add mesos to its "
 				      "--containerizers");
