@@ -20,8 +20,12 @@ static void add_privilege(json_t *needs, const char *what)
 	add(needs, "privileged", what);
 }
 
+/* The machine's time zone is no secret, and many Compose files mount it. */
 static void add_host_path(json_t *needs, const char *path, bool read_only)
 {
+	if (read_only &&
+	    (strcmp(path, "/etc/localtime") == 0 || strcmp(path, "/etc/timezone") == 0))
+		return;
 	add(needs, read_only ? "readOnlyHostPaths" : "hostPaths", path);
 }
 
