@@ -7,6 +7,7 @@
  *
  * The last --zk_max_versions ended ones are kept: they say why, and are the history of groups.
  */
+#include "marathon/edit.h"
 #include "marathon/engine.h"
 #include "marathon/event_log.h"
 #include "marathon/kept.h"
@@ -206,24 +207,6 @@ static void finish_step(struct marathon *m, struct deployment *d)
 	event_deployment(m, "deployment_info", d);
 }
 
-static void trim_history(struct marathon *m)
-{
-	size_t count = deploy_count(&m->ended);
-	struct deployment *d, *next;
-
-	TAILQ_FOREACH_SAFE (d, &m->ended, next, next) {
-		if (count-- <= (size_t)m->options->versions_max)
-			break;
-		if (d->version > m->history_from) {
-			m->history_from = d->version;
-			record_framework(m);
-		}
-		record_remove(m, RECORD_DEPLOYMENT, d->id.text);
-		TAILQ_REMOVE(&m->ended, d, next);
-		deploy_free(m, d);
-	}
-}
-
 bool deploy_advance(struct marathon *m)
 {
 	struct deployment *d, *next;
@@ -236,7 +219,7 @@ bool deploy_advance(struct marathon *m)
 			advanced = true;
 		}
 	}
-	trim_history(m);
+	history_trim(m);
 	return advanced;
 }
 

@@ -367,7 +367,7 @@ void edit_plan(struct edit *e)
 	check_app_count(e);
 	check_external_volumes(e);
 	published_check(e->m, e->draft, &e->faults);
-	kept_check(e->m, e->draft, &e->faults);
+	kept_check(e->m, e->draft, e->undoes_release, &e->faults);
 	volumes_check_count(e->m, e->draft, &e->faults);
 	plan_make(e->m, e->draft, &e->faults);
 }

@@ -18,6 +18,7 @@ struct edit {
 	bool strict;       /* a stored version excuses no fault */
 	bool in_place;     /* running tasks get the new cpus and mem: see resize.h */
 	bool keep_volumes; /* a service that has persistent volumes is kept, not deleted: see kept.h */
+	bool undoes_release; /* that has just failed */
 	struct faults faults;
 	const struct caller *caller; /* NULL may do everything */
 	/* The first id that the caller may not change, owned. The edit must then be refused, and its
@@ -47,12 +48,17 @@ bool edit_count(struct edit *e, size_t *count, const char *what);
 void edit_group(struct edit *e, const char *id, const json_t *in);
 void edit_group_remove(struct edit *e, const char *id);
 
-/* history.c; both return owned. */
+/* history.c */
+#define HISTORY_OF_PROJECT_MAX                                                                     \
+	20 /* deployments that a group with a release keeps, whatever others deploy */
+/* Forgets the ended deployments that are neither among the newest of all, nor among the newest of a project. */
+void history_trim(struct marathon *m);
+/* The next two return owned. */
 json_t *history_versions(struct marathon *m, const char *group); /* the newest first */
 /* Returns {"services": {id: version}, "groups": {id: settings}} for the group and everything below
  * it at that version, or NULL if the version is not known. */
 json_t *history_at(struct marathon *m, const char *group, int64_t version);
-/* Returns the newest deployment before that version, ended or not; or NULL. */
-const struct deployment *history_newest_before(struct marathon *m, int64_t version);
+/* Returns the newest deployment before that version, ended or not, that touches the id or something below it; or NULL. */
+const struct deployment *history_newest_before(struct marathon *m, const char *id, int64_t version);
 
 #endif

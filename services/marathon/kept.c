@@ -199,7 +199,7 @@ static void check_source(struct marathon *m, const struct deployment *draft, con
 		check_volumes(holder->spec, to, f);
 }
 
-void kept_check(struct marathon *m, const struct deployment *draft, struct faults *f)
+void kept_check(struct marathon *m, const struct deployment *draft, bool undoes, struct faults *f)
 {
 	for (size_t k = 0; k < draft->change_count; k++) {
 		const struct spec *to = draft->changes[k].to;
@@ -207,13 +207,15 @@ void kept_check(struct marathon *m, const struct deployment *draft, struct fault
 		if (to == NULL || to == draft->changes[k].from)
 			continue;
 		const struct instance *holder = kept_first_holder(service_find(m, to->id));
+		const struct spec *from = draft->changes[k].from;
+		bool needs_none = !to->resident && (undoes || (from != NULL && !from->resident));
 
 		if (to->kept && to->instances > 0)
 			faults_add(f, "/instances",
 				   "%s was removed, and only its volumes are kept: deploy its "
 				   "definition again, without the label " KEPT_LABEL,
 				   to->id);
-		if (holder != NULL && !to->kept)
+		if (holder != NULL && !to->kept && !needs_none)
 			check_volumes(holder->spec, to, f);
 		if (to->volumes_from != NULL && !draft->restore)
 			check_source(m, draft, to, f);

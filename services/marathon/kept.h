@@ -28,8 +28,9 @@ void kept_add_removal(struct marathon *m, struct deployment *draft, struct spec 
 bool kept_stands_for(const struct spec *from, const struct spec *to);
 /* Returns whether a task of `to` can use the volumes that were made for `from`. Their sizes may differ. */
 bool kept_volumes_suit(const struct spec *from, const struct spec *to);
-/* Adds the faults and warnings that concern the persistent volumes of a draft's changes. */
-void kept_check(struct marathon *m, const struct deployment *draft, struct faults *f);
+/* Adds the faults and warnings that concern the persistent volumes of a draft's changes. A draft that `undoes` a
+ * failed release may return a service to having no volumes; those that it has stay unused. */
+void kept_check(struct marathon *m, const struct deployment *draft, bool undoes, struct faults *f);
 
 /* Returns whether the demand can expect volumes from the service that it names as its source. */
 bool kept_is_coming(struct marathon *m, const struct demand *d);

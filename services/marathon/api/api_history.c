@@ -16,7 +16,7 @@ static bool changes_settings(const struct deployment *d, const char *id)
 
 static const struct deployment *next_older(const struct api_call *c, int64_t version)
 {
-	for (const struct deployment *d; (d = history_newest_before(c->m, version)) != NULL;
+	for (const struct deployment *d; (d = history_newest_before(c->m, c->id, version)) != NULL;
 	     version = d->version) {
 		for (size_t k = 0; k < d->change_count; k++)
 			if (concerns(&d->changes[k], c->id))
@@ -151,7 +151,10 @@ void api_history(struct api_call *c)
 	if (asked == NULL)
 		write_previous(c);
 	pk_json_array(c->j, "history");
-	for (const struct deployment *d = next_older(c, INT64_MAX); d != NULL;
+	size_t room = (size_t)c->m->options->versions_max + deploy_count(&c->m->running) +
+		      HISTORY_OF_PROJECT_MAX;
+
+	for (const struct deployment *d = next_older(c, INT64_MAX); d != NULL && room-- > 0;
 	     d = next_older(c, d->version))
 		if (asked == NULL || stamp_parse(asked) == d->version)
 			write_entry(c, d, asked != NULL);

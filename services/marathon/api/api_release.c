@@ -117,6 +117,7 @@ void api_release_put(struct api_call *c)
 		return;
 	}
 	c->edit.draft->returns_to = stamp_parse(value_str(body, "returnsTo"));
+	c->edit.undoes_release = c->edit.draft->returns_to != 0;
 	if (value_at(body, "returnsTo") != NULL && c->edit.draft->returns_to == 0)
 		faults_add(f, "/returnsTo", "must be a version of the group");
 	weigh_apps(value_at(body, "apps"), f);

@@ -5,6 +5,7 @@
 /* clang-format off */
 TABLE(record,
 	{ "jobs", ANY, LIST, DEFAULT([]) },
+	{ "images", ANY, MAP }, /* by name: the digest and volumes that the client has found */
 	{ "machine", TEXT },
 	{ "partial", BOOL });
 

@@ -293,5 +293,12 @@ bool definition_same_config(const json_t *a, const json_t *b)
 	json_object_del(second, "autoscale");
 	json_object_del(first, "networkPolicy");
 	json_object_del(second, "networkPolicy");
+	if (value_at(a, "rollout.returnAfterSeconds") != NULL) {
+		json_t *rollout = json_copy(value_at(a, "rollout"));
+
+		json_object_set(rollout, "returnAfterSeconds",
+				value_at(b, "rollout.returnAfterSeconds"));
+		json_object_set_new(first, "rollout", rollout);
+	}
 	return json_equal(first, second);
 }
