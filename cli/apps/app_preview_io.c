@@ -3,8 +3,10 @@
 #include <stdio.h>
 
 #include "api/difference.h"
+#include "base/mem.h"
 #include "cli/apps/package_io.h"
 #include "cli/table.h"
+#include "report/mask.h"
 
 #define LINES_SHOWN_MAX 20
 
@@ -64,12 +66,35 @@ static json_t *comparable(const json_t *definition)
 	return copy;
 }
 
+/* Masks secrets in a field that is or holds variables. */
+static void mask_field(const char *path, json_t *value)
+{
+	const char *variable = strstr(path, "env."), *key;
+	struct pk_buf masked = PK_BUF_INIT;
+	json_t *member;
+
+	json_object_foreach (value, key, member) {
+		char *inner = pk_asprintf("%s.%s", path, key);
+
+		mask_field(inner, member);
+		free(inner);
+	}
+	if (variable == NULL || *path == '/' || !json_is_string(value))
+		return;
+	mask_variable(NULL, pk_bytes_str(variable + strlen("env.")),
+		      pk_bytes_str(json_string_value(value)), &masked);
+	json_string_set_nocheck(value, pk_buf_str(&masked));
+	pk_buf_release(&masked);
+}
+
 void app_show_difference(const struct cli *c, const json_t *from, const json_t *to)
 {
 	json_auto_t *before = comparable(from), *after = comparable(to),
 		    *fields = difference_of(before, after);
 
 	DOC_EACH (field, fields) {
+		mask_field(doc_text(field.at, "path"), value_at(field.at, "before"));
+		mask_field(doc_text(field.at, "path"), value_at(field.at, "after"));
 		const char *path = doc_text(field.at, "path"), *old = doc_text(field.at, "before"),
 			   *new = doc_text(field.at, "after");
 		size_t shown = 0;

@@ -128,6 +128,15 @@ static int64_t crash_timeout_ms(const struct cli_settings *set, const json_t *de
 	return value_is(deployment, "state", "running") ? 0 : CRASH_TIMEOUT_MS;
 }
 
+/* Returns whether an unchanged service has crashed repeatedly, and has not yet stayed up for longer than it did then. */
+static bool may_crash_again(const json_t *service)
+{
+	int64_t pauses = value_int(service, "ends.count") - 1;
+
+	return !value_flag(service, "changed") && pauses > 0 &&
+	       value_int(service, "uptimeMs") <= value_int(service, "ends.spanMs") / pauses;
+}
+
 static enum stability stability_of(const json_t *service, const struct cli_settings *set,
 				   int64_t timeout_ms)
 {
@@ -137,7 +146,7 @@ static enum stability stability_of(const json_t *service, const struct cli_setti
 			value_int(service, "uptimeMs") < set->min_uptime_ms;
 
 	if (is_complete && !is_young)
-		return STABLE;
+		return may_crash_again(service) ? YOUNG : STABLE;
 	if (value_at(service, "ends") == NULL && value_at(service, "unreadyTaskId") != NULL)
 		return UNREADY;
 	if (value_at(service, "ends") == NULL)

@@ -51,8 +51,27 @@ static json_t *read_environment(void)
 	return variables;
 }
 
-static int read_release(const struct cli *c, struct release *out, struct pk_err *err)
+/* Prints the notes and problems. Returns an error if there is a problem. */
+static int report(const struct project *project, struct pk_err *err)
 {
+	size_t problems = json_object_size(project->problems);
+	const char *sentence;
+	json_t *ignored;
+
+	json_object_foreach (project->notes, sentence, ignored)
+		cli_note("note: %s", sentence);
+	json_object_foreach (project->problems, sentence, ignored)
+		cli_note("%s", sentence);
+	return problems == 0 ? 0
+			     : pk_err_set(err, PK_ESTATE,
+					  "the files have %zu problem%s, so nothing was changed",
+					  problems, plural(problems));
+}
+
+static int read_release(struct apply *a)
+{
+	const struct cli *c = a->remote->cli;
+	struct pk_err *err = &a->remote->err;
 	static const struct project_disk disk = { kind_of, pk_file_read, list_directory };
 	char *directory = get_current_dir_name();
 
@@ -61,29 +80,26 @@ static int read_release(const struct cli *c, struct release *out, struct pk_err 
 	json_auto_t *environment = read_environment();
 	struct project_options options = { .disk = &disk,
 					   .working_directory = directory,
-					   .paths = c->args,
+					   .paths = c->args.count > 0 ? c->args
+								      : c->set.apply_files,
 					   .env_files = c->set.apply_env_files,
 					   .profiles = c->set.apply_profiles,
 					   .environment = environment,
 					   .name = c->set.apply_project,
 					   .free_ports = c->set.apply_free_ports };
 	struct project project;
-	const char *sentence;
-	json_t *ignored;
 
 	project_init(&project, &options);
-	release_read(out, &project);
-	json_object_foreach (project.notes, sentence, ignored)
-		cli_note("note: %s", sentence);
-	json_object_foreach (project.problems, sentence, ignored)
-		cli_note("%s", sentence);
-	size_t problems = json_object_size(project.problems);
+	release_read(&a->release, &project);
+	int rc = project_has_problems(&project) || c->set.apply_render ? 0 : apply_read_before(a);
+
+	if (rc == 0 && !project_has_problems(&project))
+		rc = apply_complete(a, &project);
+	if (report(&project, err) != 0)
+		rc = err->code;
 	project_release(&project);
 	free(directory);
-	return problems == 0 ? 0
-			     : pk_err_set(err, PK_ESTATE,
-					  "the files have %zu problem%s, so nothing was changed",
-					  problems, plural(problems));
+	return rc;
 }
 
 static void render(const struct release *release)
@@ -119,19 +135,25 @@ int cmd_apply(struct remote *r)
 
 	if (c.set.apply_render && c.set.apply_dry_run)
 		return pk_err_set(&r->err, PK_EINVAL, "give either --render or --dry-run");
+	if (c.args.count > 0 && c.set.apply_files.count > 0)
+		return pk_err_set(&r->err, PK_EINVAL, "put -f before each file, or before none");
 	c.set.deploy_wait_ms =
 		c.set.apply_wait_ms; /* this command's --wait has a default of its own */
 	if (c.set.crash_timeout_ms < 0)
 		c.set.crash_timeout_ms = CRASH_TIMEOUT_MS;
 	r->cli = &c;
-	int rc = read_release(&c, &a.release, &r->err);
+	int rc = read_release(&a);
 	if (rc == 0 && c.set.apply_render)
 		render(&a.release);
 	else if (rc == 0)
 		rc = plan_and_ship(&a);
+	if (rc == PK_EAUTH && r->status == 403 && c.set.apply_project == NULL)
+		cli_note("the project is %s; --project TEAM/NAME puts it into your team's group",
+			 a.release.group);
 	r->cli = given;
 	release_release(&a.release);
 	json_decref(a.before);
+	json_decref(a.images);
 	json_decref(a.request);
 	json_decref(a.preview);
 	json_decref(a.jobs_before);

@@ -1,7 +1,7 @@
 /*
  * cli/apps/apply_io.h - the stages of `paddock apply`.
  *
- *     release_read ──> apply_plan ──> apply_show_plan ──> apply_ship ──> apply_show_addresses
+ *     release_read ──> apply_read_before ──> apply_complete ──> apply_plan ──> apply_show_plan ──> apply_ship ──> apply_show_addresses
  */
 #ifndef PK_CLI_APPLY_IO_H
 #define PK_CLI_APPLY_IO_H
@@ -13,6 +13,7 @@ struct apply { /* owns its JSON */
 	struct remote *remote;
 	struct release release;
 	json_t *before;      /* GET /v2/releases/GROUP, or NULL for a new group */
+	json_t *images;      /* as in struct edition_input; NULL if the release records none */
 	json_t *request;     /* the body of PUT /v2/releases/GROUP for the whole release */
 	json_t *preview;     /* the answer to its dry run */
 	json_t *jobs_before; /* NULL if no job is concerned */
@@ -20,7 +21,12 @@ struct apply { /* owns its JSON */
 	json_t *secrets_before; /* the name of each secret that changes -> its value in base64, or null */
 };
 
-/* apply_plan_io.c. Fills the members after `release`, and changes nothing in the cluster. */
+/* apply_images_io.c. Completes a Compose release as cli/compose/edition.h says, and fills `images`. */
+PK_CHECKED int apply_complete(struct apply *a, struct project *p);
+
+/* apply_plan_io.c */
+PK_CHECKED int apply_read_before(struct apply *a);
+/* Fills the members after `images`, and changes nothing in the cluster. */
 PK_CHECKED int apply_plan(struct apply *a);
 bool apply_changes_something(const struct apply *a);
 /* Sends a request for the group's release; q.target is the query. *answer is owned. */

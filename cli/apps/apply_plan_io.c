@@ -231,7 +231,7 @@ static int plan_secret(struct apply *a, const char *name, const char *wanted)
 
 /* ---- the whole ---- */
 
-static int read_before(struct apply *a)
+int apply_read_before(struct apply *a)
 {
 	int rc = app_scheduler_has(a->remote, "releases");
 
@@ -269,7 +269,7 @@ int apply_plan(struct apply *a)
 
 	a->job_changes = json_array();
 	a->secrets_before = json_object();
-	if (read_before(a) != 0 || choose_machine(a) != 0)
+	if (choose_machine(a) != 0)
 		return a->remote->err.code;
 	a->request = release_render(&a->release, NULL);
 	int refused = plan_jobs(a, jobs);
@@ -277,8 +277,9 @@ int apply_plan(struct apply *a)
 		return refused;
 	json_object_del(a->request, "jobs");
 	json_object_update_new(a->request,
-			       json_pack("{so s{sO sO*}}", "remove", ids_to_remove(a), "release",
-					 "jobs", jobs, "machine", a->release.machine));
+			       json_pack("{so s{sO sO* sO*}}", "remove", ids_to_remove(a),
+					 "release", "jobs", jobs, "images", a->images, "machine",
+					 a->release.machine));
 	int rc = apply_ask(a,
 			   (struct request){ .method = "PUT",
 					     .target = "?dryRun=true&definitions=true",

@@ -121,7 +121,8 @@ static int deploy_needs(struct shipment *s, const char *path)
 
 		json_object_del(request, "jobs");
 		json_object_set_new(request, "release",
-				    json_pack("{sb sO* sO*}", "partial", true, "jobs",
+				    json_pack("{sb sO* sO* sO*}", "partial", true, "images",
+					      value_at(a->before, "release.images"), "jobs",
 					      value_at(a->before, "release.jobs"), "machine",
 					      a->release.machine));
 		cli_note("deploying what %s needs", path);

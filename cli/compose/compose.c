@@ -116,7 +116,25 @@ static json_t *extended(struct source *s, const json_t *file, const char *name, 
 	return base;
 }
 
-static void merge_file(struct source *s, json_t *model)
+/* Gives each variable of `environment` that has no value the project's value. */
+static void inherit_variables(const struct project *p, json_t *services)
+{
+	const char *ignored, *name;
+	json_t *service, *value;
+
+	json_object_foreach (services, ignored, service) {
+		json_t *environment = value_at(service, "environment");
+
+		json_object_foreach (environment, name, value)
+			if (json_is_null(value))
+				json_object_set(environment, name,
+						json_object_get(p->variables, name));
+	}
+}
+
+static void add_inclusions(struct project *p, const json_t *file, json_t *model, json_t *seen);
+
+static void merge_file(struct source *s, json_t *model, json_t *included)
 {
 	json_auto_t *file = read_file(s);
 	json_t *services = value_at(file, "services"), *service;
@@ -130,8 +148,90 @@ static void merge_file(struct source *s, json_t *model)
 	json_object_foreach (services, name, service)
 		if (value_at(service, "extends") != NULL)
 			json_object_set_new(services, name, extended(s, file, name, 0));
+	add_inclusions(s->project, file, model, included);
+	json_object_del(file, "include");
 	remove_tagged(s, "", model);
 	keys_merge(compose_file_keys, model, file);
+}
+
+/* ---- include ---- */
+
+/* Returns the owned variables of an included project: its own env files, below those of the including project. */
+static json_t *included_variables(struct project *p, const json_t *inclusion, const char *directory)
+{
+	char *usual = project_path(directory, ".env");
+	json_t *variables = json_object();
+
+	if (value_count(inclusion, "env_file") == 0 && project_has_file(p, usual))
+		variables_read_file(p, keys_place(inclusion, "path"), usual, false, variables);
+	DOC_EACH (path, value_at(inclusion, "env_file"))
+		variables_read_file(p, keys_place(inclusion, "env_file"),
+				    json_string_value(path.at), false, variables);
+	json_object_update(variables, p->variables);
+	project_count_value(p, variables);
+	free(usual);
+	return variables;
+}
+
+/* Merges the files of one entry of `include` into the model. `seen` is the set of all files that were included. */
+static void read_inclusion(struct project *p, const json_t *inclusion, json_t *model, json_t *seen)
+{
+	const char *first = json_string_value(json_array_get(value_at(inclusion, "path"), 0));
+	const char *place = keys_place(inclusion, "path"),
+		   *given = value_text(inclusion, "project_directory");
+	json_t *outer_variables = p->variables;
+
+	if (first == NULL) {
+		project_problem(p, place, "name the file to include under path");
+		return;
+	}
+	char *directory = given != NULL ? pk_strdup(given) : project_path(first, "..");
+	json_auto_t *variables = included_variables(p, inclusion, directory);
+
+	p->variables = variables;
+	DOC_EACH (path, value_at(inclusion, "path")) {
+		struct source file;
+
+		if (json_object_size(seen) == COMPOSE_INCLUDES_MAX) {
+			project_problem(p, "include", "a project may include %d files: divide it",
+					COMPOSE_INCLUDES_MAX);
+			break;
+		}
+		if (!value_set_add(seen, json_string_value(path.at))) {
+			project_note(p, place, "%s is included already, and is read only once",
+				     project_relative(p, json_string_value(path.at)));
+			continue;
+		}
+		source_init(&file, p, place, json_string_value(path.at));
+		free(file.directory);
+		file.directory = pk_strdup(directory);
+		merge_file(&file, model, seen);
+		source_release(&file);
+	}
+	inherit_variables(p, value_at(model, "services"));
+	p->variables = outer_variables;
+	free(directory);
+}
+
+/* Adds what the file includes to the model. The file's own keys are then merged over that, as a later file's are. */
+static void add_inclusions(struct project *p, const json_t *file, json_t *model, json_t *seen)
+{
+	DOC_EACH (inclusion, value_at(file, "include")) {
+		json_auto_t *part = json_object();
+		const char *name;
+		json_t *service;
+
+		read_inclusion(p, inclusion.at, part, seen);
+		json_object_foreach (value_at(part, "services"), name, service) {
+			const json_t *twin = json_object_get(value_at(model, "services"), name);
+
+			if (twin != NULL)
+				project_problem(p, keys_place(service, KEYS_PLACES),
+						"this service is also defined at %s: rename one",
+						keys_place(twin, KEYS_PLACES));
+		}
+		keys_merge(compose_file_keys, model, part);
+	}
 }
 
 /* ---- the merged files ---- */
@@ -183,12 +283,6 @@ static void fold_files(struct project *p, json_t *service, const char *files_key
 
 static void settle_environment(struct project *p, json_t *service)
 {
-	json_t *environment = value_at(service, "environment"), *value;
-	const char *name;
-
-	json_object_foreach (environment, name, value)
-		if (json_is_null(value))
-			json_object_set(environment, name, json_object_get(p->variables, name));
 	fold_files(p, service, "env_file", "environment");
 	project_count_value(p, value_at(service, "environment"));
 }
@@ -273,15 +367,17 @@ json_t *compose_read(struct project *p, struct source *files, size_t count)
 {
 	static const char *const kinds[] = { "networks", "volumes", "secrets", "configs" };
 	json_t *model = json_object(), *name = name_project(p, files, count), *service;
+	json_auto_t *included = json_object();
 	const char *ignored;
 
 	json_object_set(p->variables, "COMPOSE_PROJECT_NAME", name);
 	for (size_t i = 0; i < count; i++)
-		merge_file(&files[i], model);
+		merge_file(&files[i], model, included);
 	json_object_set_new(model, "name", name);
 	value_ensure(value_ensure(model, "networks", json_object()), "default", json_object());
 	json_t *services = value_at(model, "services");
 	apply_profiles(p, services);
+	inherit_variables(p, services);
 	json_object_foreach (services, ignored, service) {
 		settle_environment(p, service);
 		fold_files(p, service, "label_file", "labels");

@@ -6,10 +6,11 @@
 
 #include "cli/compose/source.h"
 
-#define COMPOSE_EXTENDS_MAX 16 /* services in a chain of `extends` */
+#define COMPOSE_EXTENDS_MAX  16  /* services in a chain of `extends` */
+#define COMPOSE_INCLUDES_MAX 200 /* files that `include` reads */
 
 /*
- * Returns the owned long form (keys.h) of the files, each merged over those before it. Variables, `extends`, env files
+ * Returns the owned long form (keys.h) of the files, each merged over those before it. Variables, `extends`, `include`, env files
  * and profiles are applied. The result has a `name`, and its `depends_on` name only services that it has.
  */
 json_t *compose_read(struct project *p, struct source *files, size_t count);

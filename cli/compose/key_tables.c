@@ -37,6 +37,8 @@ TABLE(service_extension,
 	{ "port", IS(INTEGER) },
 	{ "https", IS(BOOL) },
 	{ "acme", IS(BOOL) },
+	{ "allow", IS(TEXT), LIST },
+	{ "keep_unnamed_volumes", IS(BOOL) },
 	{ "schedule", IS(TEXT) },
 	{ "timezone", IS(TEXT) },
 	{ "autoscale", OBJECT(autoscale) },
@@ -260,6 +262,7 @@ TABLE(volume,
 	{ "external", IS(BOOL), .refusal = "the cluster does not have Docker's volumes: remove the key, and bring the data with paddock volume import" },
 	{ "labels", NO_LABELS },
 	{ "x-paddock", OBJECT(volume_extension) });
+TABLE(inclusion, { "path", IS(PATH), LIST }, { "project_directory", IS(PATH) }, { "env_file", IS(PATH), LIST });
 TABLE(content, /* of a secret or a config */
 	{ "file", IS(PATH) },
 	{ "environment", IS(TEXT) },
@@ -280,7 +283,7 @@ const struct compose_key compose_file_keys[] = {
 	{ "secrets", OBJECT(content), NAMED },
 	{ "configs", OBJECT(content), NAMED },
 	{ "x-paddock", OBJECT(file_extension) },
-	{ "include", .refusal = "files are not included: name all of them, as in paddock apply a.yaml b.yaml" },
+	{ "include", OBJECT(inclusion), LIST, .short_for = "path" },
 	{ "models", NO_MODELS },
 	{ 0 },
 };

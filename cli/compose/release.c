@@ -124,6 +124,7 @@ void release_release(struct release *r)
 {
 	free(r->group);
 	json_decref(r->members);
+	json_decref(r->model);
 	json_decref(r->secrets);
 	json_decref(r->machine);
 }
@@ -227,9 +228,9 @@ static void translate(struct release *r, struct project *p, const struct pk_strs
 		is_compose |= !was_searched &&
 			      json_object_get(files[i].document, "services") != NULL;
 	}
-	json_auto_t *model = is_compose ? compose_read(p, files, paths->count) : NULL;
+	r->model = is_compose ? compose_read(p, files, paths->count) : NULL;
 	if (is_compose)
-		release_from_compose(r, p, model);
+		release_from_compose(r, p, r->model);
 	else
 		release_from_definitions(r, p, files, paths->count);
 	for (size_t i = 0; i < paths->count; i++)

@@ -15,11 +15,13 @@ struct release {     /* owns its members */
 	 *     kind        "apps", "pods" or "jobs"
 	 *     definition  as the scheduler takes it
 	 *     place       where it was written
+	 *     service     its name in `model`
 	 *     needs       the paths of the members that must be deployed first
 	 *     once        true for a job that runs once for each release
 	 *     pinned      true if it mounts a path of the machine, and names no machine itself
 	 */
 	json_t *members;
+	json_t *model;   /* the long form of the Compose files; NULL for other definitions */
 	json_t *secrets; /* name -> the value in base64, or null for a secret that must exist */
 	json_t *machine; /* the host name for the pinned members, or NULL */
 };

@@ -39,6 +39,10 @@ static void add_image(struct compose_service *s)
 	json_object_set(docker, "privileged", value_at(s->keys, "privileged"));
 	if (strcmp(policy, "always") == 0)
 		json_object_set_new(docker, "forcePullImage", json_true());
+	else if (strcmp(policy, "never") == 0)
+		SERVICE_NOTE(s, s->keys, "pull_policy",
+			     "the image is not inspected, so give each of its VOLUMEs a named "
+			     "volume; a machine that lacks it still pulls it");
 	else if (strcmp(policy, "missing") != 0 && strcmp(policy, "if_not_present") != 0)
 		SERVICE_NOTE(s, s->keys, "pull_policy",
 			     "this policy has no effect: a machine pulls the image if it does not "
@@ -95,6 +99,8 @@ static void add_options(struct compose_service *s)
 								   ? json_string_value(member)
 								   : ""));
 	}
+	if (json_is_false(value_at(s->keys, "init")))
+		service_add_parameter(s, "init", json_string("false"));
 	json_object_foreach (value_at(s->keys, "ulimits"), name, member)
 		service_add_parameter(s, "ulimit",
 				      json_sprintf("%s=%lld:%lld", name,
@@ -258,6 +264,7 @@ static void translate_service(struct translation *t, const char *name, const jso
 				     s.is_job ? "jobs" : "apps",
 				     json_string_value(json_object_get(t->paths, name)),
 				     s.is_job ? job_of_app(&s) : json_incref(app));
+	json_object_set_new(member, "service", json_string(name));
 	json_object_set(member, "once", json_object_get(t->jobs, name));
 	json_object_set_new(member, "pinned", json_boolean(s.is_pinned));
 	add_dependencies(&s, member);

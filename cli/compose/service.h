@@ -8,6 +8,8 @@
 #include "cli/compose/keys.h"
 #include "cli/compose/release.h"
 
+#define SERVICE_VOLUME_MIB 1024 /* of a volume without a size */
+
 struct translation {
 	struct project *project;
 	struct release *release;
@@ -40,6 +42,7 @@ json_int_t service_mebibytes(const json_t *bytes); /* rounded up */
 /* service_network.c */
 void service_assign_aliases(struct translation *t);
 void service_add_network(struct compose_service *s);
+bool service_network_is_external(const json_t *network);
 /* Returns the TCP port in the container at which the service is expected to listen, or 0. */
 int service_main_port(const struct compose_service *s);
 
@@ -48,5 +51,7 @@ void service_add_mounts(struct compose_service *s);
 
 /* service_scheduling.c: resources, instances, placement and checks. It is called last. */
 void service_add_scheduling(struct compose_service *s);
+/* Returns the owned health check for the long form of a `healthcheck` that has a test. */
+json_t *service_command_check(const json_t *check);
 
 #endif

@@ -4,8 +4,6 @@
 #include "cli/compose/bundle.h"
 #include "cli/compose/service.h"
 
-#define VOLUME_MIB 1024
-
 static void add_volume(struct compose_service *s, json_t *volume)
 {
 	json_array_append_new(value_at(s->app, "container.volumes"), volume);
@@ -65,7 +63,8 @@ static void add_persistent(struct compose_service *s, const json_t *mount, const
 		add_volume(s,
 			   json_pack("{ss ss* s{sI}}", "containerPath", name, "mountPath",
 				     copies ? value_str(mount, "target") : NULL, "persistent",
-				     "size", size != NULL ? service_mebibytes(size) : VOLUME_MIB));
+				     "size",
+				     size != NULL ? service_mebibytes(size) : SERVICE_VOLUME_MIB));
 	if (!copies)
 		mount_path(s, mount,
 			   json_sprintf("%s%s%s", name, *subpath != '\0' ? "/" : "", subpath));
@@ -239,9 +238,6 @@ static void add_mount(struct compose_service *s, const json_t *mount)
 	} else if (*source != '\0') {
 		add_named(s, mount);
 	} else {
-		SERVICE_NOTE(s, mount, "target",
-			     "a volume without a name is deleted with its instance: name it to "
-			     "keep the data");
 		service_add_parameter(s, "volume", json_string(value_str(mount, "target")));
 	}
 }

@@ -71,6 +71,12 @@ static bool shares_network(const json_t *a, const json_t *b)
 	return false;
 }
 
+bool service_network_is_external(const json_t *network)
+{
+	return value_at(network, "external") != NULL &&
+	       !json_is_false(value_at(network, "external"));
+}
+
 /* Returns whether one of the service's networks is open to other projects. */
 static bool check_networks(struct compose_service *s)
 {
@@ -82,8 +88,7 @@ static bool check_networks(struct compose_service *s)
 		const json_t *network = json_object_get(value_at(s->all->model, "networks"), name);
 		const char *driver = value_text_or(network, "driver", "bridge");
 
-		is_external |= value_at(network, "external") != NULL &&
-			       !json_is_false(value_at(network, "external"));
+		is_external |= service_network_is_external(network);
 		if (strcmp(driver, "bridge") != 0 && strcmp(driver, "overlay") != 0)
 			SERVICE_PROBLEM(s, network, "driver",
 					"the cluster has only its overlay network: remove the "
@@ -148,11 +153,18 @@ static int published_number(struct compose_service *s, const json_t *port)
 
 	if (number == 0 || (!is_web && !pk_port_is_usual(number)))
 		return number;
-	if (!s->all->project->options->free_ports)
-		SERVICE_PROBLEM(s, port, "published",
-				"the port %d belongs to the cluster: %schoose another port, or add "
-				"--free-ports to publish on a free one",
-				number, is_web ? "replace it by x-paddock: {host: NAME}, " : "");
+	if (s->all->project->options->free_ports)
+		SERVICE_NOTE(
+			s, port, "published",
+			"the port %d belongs to the cluster, so %s gets a free port and keeps it%s",
+			number, s->name,
+			is_web ? "; x-paddock: {host: NAME} serves a host name on this port" : "");
+	else
+		SERVICE_PROBLEM(
+			s, port, "published",
+			"the port %d belongs to the cluster: %schoose another port, or leave out "
+			"--no-free-ports",
+			number, is_web ? "replace it by x-paddock: {host: NAME}, " : "");
 	return 0;
 }
 

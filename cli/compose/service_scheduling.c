@@ -136,7 +136,7 @@ static void add_instances(struct compose_service *s)
 }
 
 /* Docker counts failures only after the start period, and makes its first check after one interval. */
-static json_t *command_check(const json_t *check)
+json_t *service_command_check(const json_t *check)
 {
 	json_auto_t *words = json_copy(value_at(check, "test"));
 	bool is_shell = strcmp(json_string_value(json_array_get(words, 0)), "CMD-SHELL") == 0;
@@ -162,12 +162,9 @@ static void add_check(struct compose_service *s)
 
 	if (value_flag(check, "disable") || (kind != NULL && strcmp(kind, "NONE") == 0))
 		return;
-	if (kind == NULL && check != NULL)
-		SERVICE_NOTE(s, s->keys, "healthcheck",
-			     "this key has no effect without test, because the image's HEALTHCHECK "
-			     "is not run");
 	if (kind != NULL)
-		json_object_set_new(s->app, "healthChecks", json_pack("[o]", command_check(check)));
+		json_object_set_new(s->app, "healthChecks",
+				    json_pack("[o]", service_command_check(check)));
 	else if (port != 0)
 		json_object_set_new(s->app, "healthChecks",
 				    json_pack("[{ss si si si si}]", "protocol", "MESOS_TCP", "port",

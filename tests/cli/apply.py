@@ -1,15 +1,11 @@
 """make apply-check: paddock apply on a local cluster. tests/reference/shop.py ships examples/shop."""
-import contextlib
 import json
-import os
-import shlex
 import sys
 from pathlib import Path
-from typing import Iterator
 
-from agent.container.images import Registry, logins
-from agent.container.machine import CGROUP_VARIABLE, contains, in_namespaces
-from docs.home import Home, temporary_home
+from agent.container.machine import contains, in_namespaces
+from apply_home import ask, home_with_registry, new_home
+from docs.home import Home
 from docs.pages import shell_blocks
 from lab import images
 from lab.scenarios import expect, run, scenario
@@ -18,21 +14,10 @@ from lab.web import Json
 SMALL: Json = {"cpus": 0.05, "mem": 32}
 
 
-@contextlib.contextmanager
-def new_home() -> Iterator[Home]:
-    with temporary_home() as home:
-        home.env["MESOS_CGROUPS_ROOT"] = os.environ[CGROUP_VARIABLE]
-        yield home
-
-
 def apply(home: Home, project: Json, flags: str = "", status: int = 0) -> str:
     Path(home.folder, "project.json").write_text(json.dumps(project, indent=1))
     return home.run(f"s=0; paddock apply --timeout 60s --crash-timeout 2s project.json {flags} 2>&1 || s=$?; "
                     f"[ $s = {status} ]")
-
-
-def ask(home: Home, address: str) -> Json:
-    return dict(json.loads(home.run(f"curl -fsS 127.0.0.1:{shlex.quote(address)}")))
 
 
 def commands(home: Home) -> dict[str, str]:
@@ -91,15 +76,6 @@ def own_definitions() -> None:
         expect("the jobs of a removed project", json.loads(home.run("paddock job list --json")), [])
 
 
-@contextlib.contextmanager
-def home_with_registry() -> Iterator[tuple[Home, Registry]]:
-    with new_home() as home, contextlib.ExitStack() as cleanup:
-        registry = Registry(home.folder)
-        cleanup.callback(registry.daemon.stop)
-        home.env["MESOS_DOCKER_CONFIG"] = logins(registry.host)
-        yield home, registry
-
-
 @scenario
 def first_application() -> None:
     with home_with_registry() as (home, registry):
@@ -128,8 +104,8 @@ def keys_reach_the_container() -> None:
         file = {"name": "keys", "services": {"My_App": service}, "volumes": {"v": {"x-paddock": {"size": "9m"}}},
                 "secrets": {"s": {"environment": "VALUE"}}, "configs": {"c": {"content": "config\n"}}}
         home.env["VALUE"] = "secret\n"
-        contains("a port of the cluster", apply(home, file, status=1), "--free-ports")
-        address = apply(home, file, "--free-ports").split(" -> 80/tcp")[0].split()[-1]
+        contains("a port of the cluster", apply(home, file, "--no-free-ports", 1), "belongs to the cluster")
+        address = apply(home, file).split(" -> 80/tcp")[0].split()[-1]
         expect("what the container sees", home.run(f"curl -fsS --retry 5 {address}").split(),
                ["1000", "box", "/tmp", "999", "text", "secret", "config", "1", "/machine/passwd", "read-only"])
         contains("the same file", apply(home, file, "--free-ports"), "nothing changes")

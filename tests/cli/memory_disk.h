@@ -2,9 +2,10 @@
 #ifndef PK_TESTS_MEMORY_DISK_H
 #define PK_TESTS_MEMORY_DISK_H
 
-#include "cli/compose/release.h"
+#include "cli/compose/edition.h"
 
-static json_t *memory_files; /* an absolute path -> its bytes */
+static json_t *memory_files;                /* an absolute path -> its bytes */
+static struct edition_input memory_cluster; /* with an edition, it completes each release */
 
 static int memory_list(const char *path, struct pk_strs *names, struct pk_err *err)
 {
@@ -54,6 +55,9 @@ static json_t *memory_read_release(json_t *files)
 	memory_files = files;
 	project_init(&project, &options);
 	release_read(&release, &project);
+	if (memory_cluster.edition != EDITION_NONE && release.model != NULL &&
+	    !project_has_problems(&project))
+		edition_complete(&release, &project, &memory_cluster);
 	json_t *result = json_pack("{sO sO sO sO}", "members", release.members, "secrets",
 				   release.secrets, "problems", project.problems, "notes",
 				   project.notes);

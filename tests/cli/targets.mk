@@ -8,6 +8,11 @@ cli-cluster-check: $(PROGRAMS)
 apply-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/apply.py
 
+## make compose-check   the data, images and network of a Compose project, and a project of the last release; needs root
+.PHONY: compose-check
+compose-check: $(PROGRAMS)
+	@$(PROVE) tests/cli/compose_behaviour.py
+
 ## make cli-daily-check   a team's operator deploys, and uses events, cp and port-forward, on a secure cluster
 .PHONY: cli-daily-check
 cli-daily-check: $(PROGRAMS)

@@ -174,6 +174,87 @@ static void test_a_migration_comes_between_its_database_and_its_service(void **s
 	}
 }
 
+static void test_an_included_file_has_its_own_directory_and_variables(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    depends_on: [db]\n    user: ${OWN:-none}\ninclude: [part/db.yaml]\n",
+		"part/db.yaml",
+		"{include: [db.yaml], services: {db: {image: a, environment: [OWN, SET], volumes: "
+		"['./c:/c']}}}",
+		"part/.env", "OWN=1\nSET=lost", "part/c", "text");
+	expect("/shop/db.definition.env", "{OWN: '1', SET: yes}");
+	expect("/shop/db.definition.files", "[{path: /c, content: text}]");
+	expect("/shop/web.definition.container.docker.parameters",
+	       "[{key: image-user, value: none}]");
+	expect_message("notes", "read only once");
+	COMPOSE("include: [a.yaml, {path: [b.yaml]}, gone.yaml, {}]", "a.yaml", WEB, "b.yaml", WEB);
+	expect_message("problems",
+		       "b.yaml:2: services.web: this service is also defined at a.yaml:2");
+	expect_message("problems", "gone.yaml");
+	expect_message("problems", "name the file to include");
+}
+
+/* Reads a file for a cluster that has these apps, and whose image nginx has a VOLUME and a HEALTHCHECK. */
+static void read_for_cluster(const char *file, const char *apps)
+{
+	json_auto_t *before = json_pack("{so}", "members",
+					yaml_doc_parse(pk_bytes_str(apps), NULL));
+	json_auto_t *images = yaml_doc_parse(
+		pk_bytes_str("nginx: {pinned: nginx@1, volumes: [/state/], workingDir: /www, "
+			     "healthcheck: {test: [CMD, ok]}}"),
+		NULL);
+
+	memory_cluster = (struct edition_input){ EDITION_2, before, images, 600000 };
+	COMPOSE(file);
+	memory_cluster = (struct edition_input){ 0 };
+}
+
+#define HOLDS(volume)                                                                              \
+	"[{id: /shop/web, labels: {PADDOCK_PROJECT: /shop}, container: {volumes: [{persistent: "   \
+	"{size: 9}, " volume "}]}}]"
+
+static void test_a_volume_without_a_name_keeps_its_data(void **state)
+{
+	const char *volumes = "/shop/web.definition.container.volumes";
+
+	(void)state;
+	read_for_cluster(WEB "    volumes: [/State]", "[]");
+	expect(volumes,
+	       "[{containerPath: unnamed-state, mountPath: /state, persistent: {size: 1024}}, "
+	       "{containerPath: unnamed-state-2, mountPath: /State, persistent: {size: 1024}}]");
+	read_for_cluster(WEB "    tmpfs: /state:size=1m", "[]");
+	expect(volumes, "[]");
+	read_for_cluster(WEB "    x-paddock: {keep_unnamed_volumes: false}",
+			 HOLDS("containerPath: unnamed-state, mountPath: /state"));
+	expect(volumes, "[{containerPath: unnamed-state, persistent: {size: 9}}]");
+	read_for_cluster(WEB "    volumes: [v:/state, v:/again]\nvolumes: {v: }",
+			 HOLDS("containerPath: unnamed-state, mountPath: /state"));
+	expect(volumes, "[{containerPath: unnamed-state, mountPath: /state, persistent: {size: "
+			"1024}}, {containerPath: /again, hostPath: unnamed-state, mode: RW}]");
+	read_for_cluster(WEB "    volumes: [v:/v]\nvolumes: {v: }", HOLDS("containerPath: v"));
+	expect_message("problems", "/state needs a new volume");
+	read_for_cluster(WEB "  db: {image: a, volumes: [v:/v]}\nvolumes: {v: }",
+			 HOLDS("containerPath: v"));
+	expect_message("problems", "/shop/web has the data of the volume v");
+}
+
+static void test_a_new_project_is_private_and_waits_for_the_check_of_an_image(void **state)
+{
+	(void)state;
+	read_for_cluster(WEB "  api: {image: a, x-paddock: {allow: /blog}, depends_on: {web: "
+			     "{condition: service_healthy}}}",
+			 "[]");
+	expect("/shop/web.definition.container.docker.image", "nginx@1");
+	expect("/shop/web.definition.healthChecks",
+	       "[{protocol: COMMAND, command: {argv: [ok]}, intervalSeconds: 30, timeoutSeconds: "
+	       "30, gracePeriodSeconds: 30, maxConsecutiveFailures: 0, delaySeconds: 0}]");
+	expect("/shop/web.definition.networkPolicy", "{from: [/shop]}");
+	expect("/shop/api.definition.networkPolicy", "{from: [/shop, /blog]}");
+	read_for_cluster(WEB "  m: {image: a, deploy: {mode: replicated-job}}", "[]");
+	expect("/shop/web.definition.healthChecks", "null");
+	expect_message("notes", "other projects can reach");
+}
+
 static void test_expansions_have_limits(void **state)
 {
 	struct pk_buf text = PK_BUF_INIT;
@@ -210,6 +291,9 @@ int main(void)
 		cmocka_unit_test(test_mounts_become_files_volumes_or_host_paths),
 		cmocka_unit_test(test_names_ports_and_networks_keep_their_meaning),
 		cmocka_unit_test(test_a_migration_comes_between_its_database_and_its_service),
+		cmocka_unit_test(test_an_included_file_has_its_own_directory_and_variables),
+		cmocka_unit_test(test_a_volume_without_a_name_keeps_its_data),
+		cmocka_unit_test(test_a_new_project_is_private_and_waits_for_the_check_of_an_image),
 		cmocka_unit_test(test_expansions_have_limits),
 	};
 	int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,246 @@
+#include "cli/compose/edition.h"
+
+#include <sys/param.h>
+
+#include "cli/compose/service.h"
+#include "mesosproto/container_labels.h"
+
+#define HOSTNAME_BYTES_MAX 63
+/* The scheduler goes back later than the command would, because the command also restores secrets and jobs. */
+#define RETURN_MARGIN_S    60
+#define RETURN_LEAST_S     660
+#define RETURN_NEVER_S     (INT64_C(365) * 86400)
+
+static enum edition newest_edition(const json_t *definitions, const char *group, enum edition found)
+{
+	DOC_EACH (each, definitions)
+		if (value_is(each.at, "labels." RELEASE_LABEL, group) && found != EDITION_2)
+			found = value_at(each.at, "labels." EDITION_LABEL) != NULL ? EDITION_2
+										   : EDITION_1;
+	return found;
+}
+
+enum edition edition_of(const json_t *before)
+{
+	const char *group = value_str(before, "id");
+
+	return newest_edition(value_at(before, "release.jobs"), group,
+			      newest_edition(value_at(before, "members"), group, EDITION_NONE));
+}
+
+/* ---- the container ---- */
+
+/* Takes the value. */
+static void add_parameter(const struct edition_service *s, const char *key, json_t *value)
+{
+	json_array_append_new(value_at(s->docker, "parameters"),
+			      json_pack("{ss so}", "key", key, "value", value));
+}
+
+static void add_default(const struct edition_service *s, const char *key, const char *value)
+{
+	if (doc_find(value_at(s->docker, "parameters"), "key", key) == NULL)
+		add_parameter(s, key, json_string(value));
+}
+
+/* An image that is never pulled may be one that Docker has built on the machine. */
+static bool needs_engine(const json_t *keys)
+{
+	const char *name;
+	json_t *ignored;
+
+	json_object_foreach (value_at(keys, "sysctls"), name, ignored)
+		if (strstr(name, "net.") != name)
+			return true;
+	return value_count(keys, "group_add") > 0 || value_is(keys, "pull_policy", "never");
+}
+
+static void complete_container(const struct edition_service *s)
+{
+	bool is_pinned = json_object_set(s->docker, "image", value_at(s->image, "pinned")) == 0;
+
+	if (is_pinned)
+		json_object_del(s->docker, "forcePullImage");
+	else if (value_flag(s->docker, "forcePullImage"))
+		project_note(s->project, keys_place(s->keys, "pull_policy"),
+			     "the image cannot be named by its digest, so a new one under this tag "
+			     "runs only after paddock app restart");
+	add_default(s, "init", "false");
+	if (value_is(s->image, "workingDir", ""))
+		add_default(s, "workdir", "/");
+	if (!needs_engine(s->keys))
+		add_parameter(s, "label", json_string(CONTAINER_LABEL_NATIVE));
+	DOC_EACH (file, value_at(s->definition, s->is_job ? "run.files" : "files"))
+		if (value_flag(file.at, "directory"))
+			add_parameter(s, "label",
+				      json_sprintf(CONTAINER_LABEL_READ_ONLY "%s",
+						   value_str(file.at, "path")));
+}
+
+/* Programs name their data after the host. Replicas without data tell each other apart by it. */
+static void name_host(const struct edition_service *s)
+{
+	const char *name = strrchr(value_str(s->definition, "id"), '/') + 1;
+	bool is_replicated = value_int(s->definition, "instances") > 1 ||
+			     value_at(s->definition, "autoscale") != NULL ||
+			     value_flag(s->definition, "everyMachine");
+
+	if (!value_is(s->keys, "network_mode", "host") && strlen(name) <= HOSTNAME_BYTES_MAX &&
+	    (!is_replicated || edition_has_volumes(s->definition)))
+		add_default(s, "hostname", name);
+}
+
+/* ---- checks and updates ---- */
+
+static bool is_awaited_healthy(const struct edition_service *s, const char *name)
+{
+	const char *ignored;
+	json_t *other;
+
+	json_object_foreach (value_at(s->release->model, "services"), ignored, other)
+		if (value_is(json_object_get(value_at(other, "depends_on"), name), "condition",
+			     "service_healthy"))
+			return true;
+	return false;
+}
+
+/* Docker sends traffic to an unhealthy container, so the image's check counts only where the file relies on it. */
+static void add_image_check(const struct edition_service *s, const char *name)
+{
+	json_t *own = value_at(s->keys, "healthcheck");
+	json_auto_t *check = json_copy(value_at(s->image, "healthcheck"));
+
+	if (value_count(own, "test") > 0 || value_flag(own, "disable") ||
+	    (own == NULL && !is_awaited_healthy(s, name)))
+		return;
+	if (!json_is_string(json_array_get(value_at(check, "test"), 0))) {
+		project_note(s->project, keys_place(s->keys, "healthcheck"),
+			     "no command checks the health of %s, because %s: add healthcheck.test",
+			     name,
+			     s->image != NULL ? "its image has no HEALTHCHECK"
+					      : "the image's HEALTHCHECK is not read");
+		return;
+	}
+	json_object_update(check, own);
+	json_object_set_new(s->definition, "healthChecks",
+			    json_pack("[o]", service_command_check(check)));
+}
+
+/* The time never shrinks, so that a shorter --wait changes no definition. */
+static void add_rollout(const struct edition_service *s)
+{
+	json_int_t seconds = s->in->wait_ms > 0 ? s->in->wait_ms / 1000 + RETURN_MARGIN_S
+						: RETURN_NEVER_S;
+	json_int_t least = MAX(RETURN_LEAST_S, value_int(s->earlier, "rollout.returnAfterSeconds"));
+
+	json_object_set_new(s->definition, "rollout",
+			    json_pack("{sI}", "returnAfterSeconds", MAX(seconds, least)));
+}
+
+/* ---- the network ---- */
+
+static bool has_external_network(const struct edition_service *s)
+{
+	const char *name;
+	json_t *ignored;
+
+	json_object_foreach (value_at(s->keys, "networks"), name, ignored)
+		if (service_network_is_external(
+			    json_object_get(value_at(s->release->model, "networks"), name)))
+			return true;
+	return false;
+}
+
+static void complete_policy(const struct edition_service *s, bool has_jobs)
+{
+	json_t *allowed = value_at(s->keys, "x-paddock.allow");
+	bool needs_policy = s->in->edition >= EDITION_2 &&
+			    value_at(s->definition, "networks") != NULL &&
+			    value_at(s->definition, "networkPolicy") == NULL &&
+			    !has_external_network(s);
+
+	if (value_lists(allowed, "/")) {
+		json_object_del(s->definition, "networkPolicy");
+		return;
+	}
+	if (needs_policy && has_jobs)
+		project_note(
+			s->project, "",
+			"other projects can reach the unpublished ports of %s, because it has a "
+			"job, which a network policy cannot admit",
+			s->release->group);
+	else if (needs_policy)
+		json_object_set_new(s->definition, "networkPolicy",
+				    json_pack("{s[s]}", "from", s->release->group));
+	if (allowed != NULL &&
+	    json_array_extend(value_at(s->definition, "networkPolicy.from"), allowed) != 0)
+		project_note(s->project, keys_place(s->keys, "x-paddock"),
+			     "allow has no effect, because no network policy guards this service");
+}
+
+/* ---- the release ---- */
+
+static void complete(const struct edition_service *s, const char *name, bool has_jobs)
+{
+	edition_add_unnamed_volumes(s);
+	complete_policy(s, has_jobs);
+	if (!s->is_job)
+		add_image_check(s, name);
+	if (s->in->edition < EDITION_2)
+		return;
+	json_object_set_new(value_at(s->definition, "labels"), EDITION_LABEL, json_string("2"));
+	complete_container(s);
+	if (s->is_job)
+		return;
+	name_host(s);
+	add_rollout(s);
+	DOC_EACH (check,
+		  value_at(s->definition, "healthChecks")) /* Docker only marks a container */
+		json_object_set_new(check.at, "maxConsecutiveFailures", json_integer(0));
+}
+
+/* `apps` has the cluster's apps of the group by their ids. */
+static const json_t *earlier_app(const json_t *apps, const char *group, const json_t *definition)
+{
+	const json_t *own = json_object_get(apps, value_str(definition, "id"));
+	const char *source = value_text(definition, "labels.PADDOCK_VOLUMES_FROM");
+
+	if (source == NULL || edition_has_volumes(own))
+		return own;
+	char *id = project_path(group, source);
+	const json_t *other = json_object_get(apps, id);
+
+	free(id);
+	return other != NULL ? other : own;
+}
+
+void edition_complete(struct release *r, struct project *p, const struct edition_input *in)
+{
+	json_auto_t *earlier = doc_index(value_at(in->before, "members"), "id");
+	struct edition_service *all = pk_alloc((json_object_size(r->members) + 1) * sizeof(*all)),
+			       *s = all;
+	bool has_jobs = false;
+	const char *path;
+	json_t *member;
+
+	json_object_foreach (r->members, path, member) {
+		*s = (struct edition_service){
+			.project = p,
+			.release = r,
+			.in = in,
+			.keys = json_object_get(value_at(r->model, "services"),
+						value_str(member, "service")),
+			.earlier = earlier_app(earlier, r->group, value_at(member, "definition")),
+			.definition = value_at(member, "definition"),
+			.is_job = value_is(member, "kind", "jobs")
+		};
+		s->image = json_object_get(in->images, value_str(s->keys, "image"));
+		s->docker = value_at(s->definition, s->is_job ? "run.docker" : "container.docker");
+		has_jobs |= s->is_job;
+		edition_check_volume_owners(s++);
+	}
+	s = all;
+	json_object_foreach (r->members, path, member)
+		complete(s++, value_str(member, "service"), has_jobs);
+	free(all);
+}

@@ -1,0 +1,50 @@
+/*
+ * cli/compose/edition.h - completes a Compose release with what only the cluster knows: the images, and the services
+ * that run now.
+ *
+ * A project keeps its edition, because a later one changes its containerizer, network and volumes.
+ *
+ *     1   the files alone decide, as in Paddock 0.2.0
+ *     2   Docker's defaults, images by digest, unnamed volumes that last, and a private network
+ */
+#ifndef PK_CLI_EDITION_H
+#define PK_CLI_EDITION_H
+
+#include "cli/compose/release.h"
+
+#define EDITION_LABEL "PADDOCK_PROJECT_EDITION"
+
+enum edition { EDITION_NONE, EDITION_1, EDITION_2 };
+
+struct edition_input { /* borrows its JSON */
+	enum edition edition;
+	const json_t *before; /* GET /v2/releases/GROUP, or NULL */
+	const json_t *images; /* a name -> the answer of an agent's /paddock/images */
+	int64_t wait_ms;      /* how long the command waits for a deployment; 0: for ever */
+};
+
+/* Returns the edition of the project that runs, or EDITION_NONE for a new one. */
+enum edition edition_of(const json_t *before);
+/* Changes the definitions of a release without problems, and adds problems and notes to the project. */
+void edition_complete(struct release *r, struct project *p, const struct edition_input *in);
+
+/* ---- between edition.c and edition_volumes.c ---- */
+
+struct edition_service {
+	struct project *project;
+	const struct release *release;
+	const struct edition_input *in;
+	const json_t *keys;  /* as in the Compose file */
+	const json_t *image; /* NULL if it is not known */
+	const json_t
+		*earlier; /* the cluster's app that it replaces or takes volumes from, or NULL */
+	json_t *definition, *docker;
+	bool is_job;
+};
+
+/* Refuses a release in which a service would get an empty volume, while another holds the data of that name. */
+void edition_check_volume_owners(const struct edition_service *s);
+void edition_add_unnamed_volumes(const struct edition_service *s);
+bool edition_has_volumes(const json_t *app);
+
+#endif
