@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { agentOf } from "../src/master/model";
-import { planMoves } from "../src/master/moves";
+import { planMoves, waitMs } from "../src/master/moves";
 import { RecordReader } from "../src/master/records";
 import { size } from "../src/ui/format";
 import { taskName } from "../src/ui/names";
@@ -74,6 +74,12 @@ test("records are joined across pieces, and other streams are refused", () => {
     ["größe", "ab"],
   );
   assert.throws(() => reader.add(Buffer.from("<html>\n")), /not RecordIO/);
+});
+
+test("a drain has no time limit where the scheduler asks for that", () => {
+  const info = { name: "marathon", user: "u", labels: { labels: [{ key: "paddock.keeps_tasks" }] } };
+  const strict = (typed: string) => waitMs(typed, [{ id: "F", word: "active", tasks: 5, held: {}, info }]);
+  assert.deepEqual([waitMs("", []), strict(""), strict("0"), strict("5")], [60_000, 2 ** 31 - 1, 0, 5000]);
 });
 
 test("a drain names the services that cannot move", () => {

@@ -12,14 +12,13 @@ import { type Column, Table } from "../ui/Table";
 import { Capacity, resourceColumns } from "./Capacity";
 import { PlanMaintenance } from "./Maintenance";
 import type { Agent } from "./model";
-import { planMoves } from "./moves";
+import { defaultWait, planMoves, waitMs } from "./moves";
 import { RealUse } from "./RealUse";
 import { agentsSentence, NO_AGENTS } from "./sentences";
 import { operator, outlineUrl, QUICK_MS, readAgents, readFrameworks, summary, useAgents } from "./store";
 import { releaseDetached, TaskTable } from "./Tasks";
 import type { TaskPage } from "./wire";
 
-const WAIT_S = 60;
 const TASKS_MAX = 2000; // the most that the master gives at once
 const RARELY_MS = 30_000;
 
@@ -69,16 +68,19 @@ function Moves({ agent }: { agent: Agent }) {
   const moves = others && data ? planMoves(data[0], others, data[1]) : [];
   const free = moves.filter((move) => !move.obstacle).map((move) => move.service);
   const stuck = moves.filter((move) => move.obstacle).map((move) => `${move.service} (${move.obstacle ?? ""})`);
-  if (moves.length === 0) return null;
+  if (!data || moves.length === 0) return null;
+  const wait = defaultWait(data[1]);
+  const fate = wait ? "fall below their capacity after the wait" : "keep running here, unless you limit the wait";
+  const label = `Seconds to wait for a replacement that cannot start${wait ? "" : " (empty: no limit)"}`;
   return (
     <>
       {free.length > 0 && (
         <p>Replacements start first for {free.join(", ")}, where their constraints allow another agent.</p>
       )}
       {stuck.length > 0 && (
-        <Note state="warn">These fall below their capacity after the wait: {stuck.join(", ")}.</Note>
+        <Note state="warn">These {fate}: {stuck.join(", ")}.</Note>
       )}
-      <Field kind="number" name="wait" initial={WAIT_S} label="Seconds to wait for a replacement that cannot start" />
+      <Field optional kind="number" name="wait" initial={wait ?? ""} label={label} />
     </>
   );
 }
@@ -87,16 +89,15 @@ function Drain({ agent }: { agent: Agent }) {
   const agent_id = { value: agent.id };
 
   async function drain(grace: string, wait: string) {
-    const own = await readOwnTasks(agent);
+    const [own, frameworks] = await Promise.all([readOwnTasks(agent), readFrameworks()]);
     await operator("DRAIN_AGENT", {
       agent_id,
       max_grace_period: grace ? { seconds: Math.ceil(Number(grace)) } : undefined,
-      paddock_wait: { nanoseconds: Math.ceil(wait ? Number(wait) : WAIT_S) * 1e9 },
+      paddock_wait: { nanoseconds: waitMs(wait, frameworks) * 1e6 },
     });
     await releaseDetached(own);
   }
 
-  if (agent.word === "draining") return null;
   if (agent.status[0] === "plan")
     return <Act key="undo" main label="Take tasks again" run={() => operator("REACTIVATE_AGENT", { agent_id })} />;
   return (

@@ -4,6 +4,10 @@ import type { Framework, Task } from "./wire";
 
 /** Frameworks with this label start replacements before a drain ends their tasks. */
 const MOVES_LABEL = "paddock.moves_tasks";
+/** With this label they ask that a drain ends no task without a replacement, unless a person says so. */
+const KEEPS_LABEL = "paddock.keeps_tasks";
+const WAIT_S = 60;
+const WAIT_UNLIMITED_MS = 2 ** 31 - 1;
 const NEEDS = ["cpus", "mem", "disk", "gpus"];
 
 export interface Move {
@@ -12,7 +16,19 @@ export interface Move {
   obstacle?: string;
 }
 
-const movesTasks = (framework: Framework) => framework.info.labels?.labels?.some(({ key }) => key === MOVES_LABEL);
+const hasLabel = (framework: Framework, label: string) =>
+  framework.info.labels?.labels?.some(({ key }) => key === label);
+const movesTasks = (framework: Framework) => hasLabel(framework, MOVES_LABEL);
+
+/** The seconds after which a drain kills a task that has no replacement; undefined if it never does. */
+export const defaultWait = (frameworks: Framework[]) =>
+  frameworks.some((framework) => hasLabel(framework, KEEPS_LABEL)) ? undefined : WAIT_S;
+
+/** The wait of a drain, from the seconds that a person has typed, if any. */
+export function waitMs(typed: string, frameworks: Framework[]) {
+  const seconds = typed ? Math.ceil(Number(typed)) : defaultWait(frameworks);
+  return seconds === undefined ? WAIT_UNLIMITED_MS : seconds * 1000;
+}
 
 /** The live tasks of services, by instance: the tasks of a pod move together. */
 function instancesOf(tasks: Task[], frameworks: Framework[]) {
