@@ -169,12 +169,38 @@ static int join_election(struct mig_run *run, struct pk_err *err)
 	return err->code;
 }
 
+static bool is_in_state(struct mig_run *run, const json_t *source_machine, const char *state)
+{
+	json_auto_t *report = NULL;
+
+	return mig_machine_call(run, MIG_SOURCE, source_machine, (struct mig_request){ "GET", "/v1/migration", NULL }, &report, &PK_ERR_INIT) == 200 && value_is(report, "floating.state", state);
+}
+
+/* The holder leaves last, so that the address moves only once. */
+static int leave_election(struct mig_run *run, struct pk_err *err)
+{
+	json_auto_t *ordered = json_array();
+	json_t *machine;
+	size_t i;
+
+	json_array_foreach (mig_machines(run, MIG_SOURCE), i, machine)
+		if (has_address(run, MIG_SOURCE, machine))
+			json_array_insert(ordered, is_in_state(run, machine, "holder") ? json_array_size(ordered) : 0, machine);
+	json_array_foreach (ordered, i, machine) {
+		int64_t end_ms = mig_now_ms() + PATIENCE_MS;
+
+		if (set_address(run, MIG_SOURCE, machine, NULL, err) != 0)
+			return err->code;
+		while (is_in_state(run, machine, "leaving") && mig_now_ms() < end_ms)
+			mig_sleep(run->loop, POLL_MS);
+	}
+	return 0;
+}
+
 int mig_floating_move(struct mig_run *run, struct pk_err *err)
 {
 	struct mig_record *record = &run->state.record;
 	struct pk_strs notes = PK_STRS_INIT;
-	json_t *machine;
-	size_t i;
 
 	if (record->floating != NULL)
 		find_address(run, &notes);
@@ -182,12 +208,8 @@ int mig_floating_move(struct mig_run *run, struct pk_err *err)
 	if (record->floating == NULL)
 		return 0;
 	const char *address = value_str(record->floating, "address");
-	int rc = join_election(run, err);
 
-	json_array_foreach (mig_machines(run, MIG_SOURCE), i, machine)
-		if (rc == 0 && has_address(run, MIG_SOURCE, machine))
-			rc = set_address(run, MIG_SOURCE, machine, NULL, err);
-	if (rc != 0 || await_election(run, value_at(record->floating, "machines"), true, err) != 0)
+	if (join_election(run, err) != 0 || leave_election(run, err) != 0 || await_election(run, value_at(record->floating, "machines"), true, err) != 0)
 		return mig_fail(err, PK_ESTATE,
 				"Remove the cause, or give the address up with `paddock node "
 				"settings MACHINE " ADDRESS "=` on the source.",

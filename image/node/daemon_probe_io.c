@@ -31,7 +31,7 @@ struct daemon_probe {
 	struct net_http_client *client;
 	struct net_stream *stream; /* to the store */
 	int64_t connected_ms;
-	bool is_reused;
+	bool is_reused, timed_out;
 
 	const char *word; /* NULL unless the store's answer is awaited */
 	struct pk_buf answer;
@@ -311,12 +311,13 @@ static void on_http_done(void *owner, const struct net_http_answer *a, const str
 {
 	struct daemon_probe *p = owner;
 
+	p->timed_out = err != NULL && err->code == PK_ETIMEDOUT;
 	if (err == NULL) {
 		take_answer(p, a);
 		return;
 	}
 	/* The daemon may have closed the old connection, or moved to another port. */
-	bool tries_again = p->is_reused && err->code != PK_ETIMEDOUT;
+	bool tries_again = p->is_reused && !p->timed_out;
 	disconnect(p);
 	if (tries_again)
 		ask_path(p);
@@ -379,6 +380,11 @@ void daemon_probe_start(struct daemon_probe *p)
 const char *daemon_probe_problem(const struct daemon_probe *p)
 {
 	return p->problem;
+}
+
+bool daemon_probe_timed_out(const struct daemon_probe *p)
+{
+	return p->timed_out;
 }
 
 struct daemon_probe *daemon_probe_new(struct node *n, enum daemon_id id, net_call_f *done,

@@ -21,7 +21,10 @@ void daemon_probe_free(struct daemon_probe *p);
 void daemon_probe_start(struct daemon_probe *p);
 /* Returns the last result as a sentence without its subject, "does not answer"; or "" if the daemon is healthy. */
 const char *daemon_probe_problem(const struct daemon_probe *p);
-/* Returns the same for the probe that health_io.c keeps for that daemon. */
+/* Returns whether the last request for the daemon's health path has timed out. */
+bool daemon_probe_timed_out(const struct daemon_probe *p);
+/* These return the same for the probe that health_io.c keeps for that daemon. */
 const char *health_problem_of(const struct node *n, enum daemon_id id);
+bool health_timed_out(const struct node *n, enum daemon_id id);
 
 #endif

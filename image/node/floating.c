@@ -5,6 +5,15 @@
 #define BALANCER_GRACE_MS 2000
 #define GATEWAY_GRACE_MS  10000
 
+static struct prefix address_of(const json_t *seed)
+{
+	struct prefix address;
+	bool checked = prefix_parse(&address, seed_text(seed, "floating.address"));
+
+	PK_ASSERT(checked);
+	return address;
+}
+
 /* Two clusters in one network have different addresses, and so mostly different numbers. */
 static unsigned router_id(const json_t *seed, const struct prefix *address)
 {
@@ -18,10 +27,8 @@ static unsigned router_id(const json_t *seed, const struct prefix *address)
 /* The address gets its full length, so that the machine's own connections never start from it. */
 void floating_config(const json_t *seed, const char *link, const char *root, struct pk_buf *out)
 {
-	struct prefix address;
-	bool checked = prefix_parse(&address, seed_text(seed, "floating.address"));
+	struct prefix address = address_of(seed);
 
-	PK_ASSERT(checked);
 	pk_buf_printf(out,
 		      "# paddock-node writes this file from the machine's settings.\n"
 		      "global_defs {\n"
@@ -41,6 +48,20 @@ void floating_config(const json_t *seed, const char *link, const char *root, str
 		      "}\n",
 		      seed_text(seed, "name"), root, link, router_id(seed, &address),
 		      prefix_format(&address, true).text);
+}
+
+void floating_leaving_script(const json_t *seed, const char *link, struct pk_buf *out)
+{
+	struct prefix address = address_of(seed);
+
+	pk_buf_printf(out,
+		      "table inet paddock-floating {\n"
+		      "\tchain leaving {\n"
+		      "\t\ttype filter hook prerouting priority raw\n"
+		      "\t\tiifname \"%s\" %s daddr %s tcp flags & (syn | ack) == syn drop\n"
+		      "\t}\n"
+		      "}\n",
+		      link, address.is_v6 ? "ip6" : "ip", prefix_format(&address, true).text);
 }
 
 unsigned floating_priority(struct floating_claim *c, unsigned open_ports, int64_t now_ms)

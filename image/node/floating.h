@@ -12,6 +12,7 @@
 #define FLOATING_UNIT     "paddock-floating"
 #define FLOATING_CONFIG   "/run/paddock-node/floating/keepalived.conf"
 #define FLOATING_PRIORITY "/run/paddock-node/floating/priority"
+#define FLOATING_LEAVING  "/run/paddock-node/floating/leaving.nft"
 
 /* What each open port adds to the priority. The users' services count for more than the gateway. */
 enum { FLOATING_GATEWAY = 64, FLOATING_BALANCER = 128 };
@@ -22,6 +23,9 @@ struct floating_claim {
 
 /* Appends the configuration for a seed with floating.address. `link` is the interface in that address's network. */
 void floating_config(const json_t *seed, const char *link, const char *root, struct pk_buf *out);
+/* Appends a script for `nft -f`, which the unit loads shortly before it stops keepalived. It drops the first packet of
+ * new connections, so their clients repeat it to the next holder, while the requests that have begun can end. */
+void floating_leaving_script(const json_t *seed, const char *link, struct pk_buf *out);
 /* Takes the set of ports that are open now, and returns the priority. A port that has closed still counts for as long
  * as a restart takes. */
 unsigned floating_priority(struct floating_claim *c, unsigned open_ports, int64_t now_ms);

@@ -57,6 +57,8 @@ static int write_priority(struct floating *f, struct pk_err *err)
 	/* A process that hangs keeps its port. HAProxy serves on while only paddock-lb is silent. */
 	if (strstr(health_problem_of(n, DAEMON_LB), "HAProxy does not answer") != NULL)
 		open_ports &= ~(unsigned)FLOATING_BALANCER;
+	if (health_timed_out(n, DAEMON_GATEWAY))
+		open_ports &= ~(unsigned)FLOATING_GATEWAY;
 	json_t *text = json_sprintf(
 		"%u\n", floating_priority(&f->claim, open_ports, net_now_ms(n->machine.loop)));
 
@@ -141,6 +143,17 @@ static void tell_unit(struct floating *f, const char *verb, tool_done_f *done)
 	machine_run(&f->node->machine, ARGV("systemctl", verb, FLOATING_UNIT), NULL, done, f);
 }
 
+static int write_leaving_script(const struct node *n, const char *link, struct pk_err *err)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	floating_leaving_script(n->seed, link, &text);
+	int rc = machine_write_all(&n->machine, json_pack("{s:s}", FLOATING_LEAVING, pk_buf_str(&text)), READ_ALL, err);
+
+	pk_buf_release(&text);
+	return rc;
+}
+
 static void keep_running(struct floating *f, const char *address)
 {
 	const struct machine *m = &f->node->machine;
@@ -151,7 +164,7 @@ static void keep_running(struct floating *f, const char *address)
 		pk_err_set(&f->problem, PK_ENOENT, "keepalived is missing: apt install keepalived");
 		return;
 	}
-	if (find_link(address, link, &f->problem) != 0)
+	if (find_link(address, link, &f->problem) != 0 || write_leaving_script(f->node, link, &f->problem) < 0)
 		return;
 	floating_config(f->node->seed, link, m->root, &text);
 	int changed = machine_write_all(m, json_pack("{s:s}", FLOATING_CONFIG, pk_buf_str(&text)),
@@ -211,7 +224,7 @@ const char *floating_state(const struct floating *f)
 	const char *address = seed_text(f->node->seed, "floating.address");
 
 	if (address == NULL)
-		return "off";
+		return machine_has(&f->node->machine, FLOATING_CONFIG) ? "leaving" : "off";
 	if (f->problem.code != 0)
 		return "failed";
 	if (f->started_ms == 0 || net_now_ms(f->node->machine.loop) < f->started_ms + JOIN_MS)

@@ -51,6 +51,11 @@ const char *health_problem_of(const struct node *n, enum daemon_id id)
 	return n->health != NULL ? daemon_probe_problem(n->health->probes[id]) : "";
 }
 
+bool health_timed_out(const struct node *n, enum daemon_id id)
+{
+	return n->health != NULL && daemon_probe_timed_out(n->health->probes[id]);
+}
+
 void health_report(struct node *n, struct net_http_req *r)
 {
 	const struct health *h = n->health;

@@ -248,8 +248,13 @@ def floating_address() -> None:
         first.boot()
         wait_holder(first)
         first.wait_says("paddock cluster list", "")
-        first.run(f"paddock node settings {first.ip} floating.address=")
-        wait_holder(second)
+        first.run("systemctl kill --signal=STOP paddock-gateway")
+        first.wait_says("cat /run/paddock-node/floating/priority", "^128\n")  # the balancer alone
+        first.run("systemctl kill --signal=CONT paddock-gateway")
+        first.wait_says("paddock cluster list", "")
+        with never_fails(site, "requests", lambda: has_page(FLOATING)):
+            first.run(f"paddock node settings {first.ip} floating.address=")
+            wait_holder(second)
         second.run("paddock cluster leave --yes")
         expect("holders after the last has left", holders(), [])
 

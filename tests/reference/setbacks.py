@@ -75,9 +75,7 @@ class Move:
             cluster.site.wait("the floating address", lambda: visitor.has_succeeded(ended))
         finally:
             visitor.stop()
-        # A connection that is open while the address changes machines cannot survive, and the visitor has only one.
-        print(f"      {len(visitor.failed())} of {len(visitor.requests)} requests to the floating address failed")
-        expect("further failed requests", visitor.failed()[1:], [])
+        expect("failed requests to the floating address", visitor.failed(), [])
 
 
 @scenario
