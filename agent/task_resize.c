@@ -45,6 +45,16 @@ static void apply(struct agent *a, const struct ag_task *t, struct pk_err *err)
 			t->saved->info->task_id->value);
 }
 
+static void set_limits(const Mesos__TaskInfo *task, const struct resize_message *r)
+{
+	for (size_t i = 0; i < task->n_limits; i++) {
+		const Mesos__TaskInfo__LimitsEntry *e = task->limits[i];
+
+		if (e->key != NULL && e->value != NULL)
+			e->value->value = resize_limit(r, e->key, e->value->value);
+	}
+}
+
 static void take_step(struct agent *a, const struct ag_executor *x, const struct resize_message *r,
 		      struct pk_err *err)
 {
@@ -57,6 +67,8 @@ static void take_step(struct agent *a, const struct ag_executor *x, const struct
 	}
 	double *cpus = amount_of(t->saved->info, "cpus"), *mem = amount_of(t->saved->info, "mem");
 	double mib = (double)r->milli[RESIZE_MEM] / 1000;
+	double limit_mib = agent_task_limit(t->saved->info, "mem");
+	double new_limit_mib = resize_limit(r, "mem", limit_mib);
 
 	if (cpus == NULL || mem == NULL) {
 		pk_err_set(
@@ -65,10 +77,13 @@ static void take_step(struct agent *a, const struct ag_executor *x, const struct
 	} else if (r->step == RESIZE_ORDER) {
 		*cpus = (double)r->milli[RESIZE_CPUS] / 1000;
 		*mem = mib;
+		set_limits(t->saved->info, r);
 		apply(a, t, err);
 	} else if (r->step != RESIZE_CHECK) {
 		pk_err_set(err, PK_ESTATE, "the master cannot resize tasks: upgrade it");
-	} else if (mib < *mem && agent_task_limit(t->saved->info, "mem") == 0) {
+	} else if (new_limit_mib < limit_mib) {
+		check_memory(a, x, new_limit_mib, err);
+	} else if (mib < *mem && limit_mib == 0) {
 		check_memory(a, x, mib, err);
 	}
 }

@@ -62,7 +62,7 @@ static bool has_room(const struct agent *g, const struct resources *gain)
 }
 
 static void apply(struct master *m, struct task *t, const struct resources *sized,
-		  const struct resources *gain)
+		  const struct resources *gain, const struct resize_message *ask)
 {
 	const struct role *top = quota_role_of(m, t->usage.role->name);
 	Mesos__Task *info = message_copy(
@@ -83,6 +83,12 @@ static void apply(struct master *m, struct task *t, const struct resources *size
 	}
 	resources_to_messages(sized, t->usage.role->name, &m->scratch, &info->resources,
 			      &info->n_resources);
+	for (size_t i = 0; i < info->n_limits; i++) {
+		const Mesos__Task__LimitsEntry *e = info->limits[i];
+
+		if (e->key != NULL && e->value != NULL)
+			e->value->value = resize_limit(ask, e->key, e->value->value);
+	}
 	blob_encode(&t->info, info);
 	task_save(m, t);
 	outbox_hold(m, &t->agent->gate);
@@ -107,8 +113,8 @@ static const char *resize(struct master *m, struct task *t, const struct resize_
 				? gain_fault(m, quota_role_of(m, t->usage.role->name), &gain)
 				: scratch_printf(m, "its agent has no room for %s more",
 						 scratch_resources(m, &gain));
-	if (fault == NULL && !resources_equal(&sized, &t->usage.resources))
-		apply(m, t, &sized, &gain);
+	if (fault == NULL && (resize_has_limits(ask) || !resources_equal(&sized, &t->usage.resources)))
+		apply(m, t, &sized, &gain, ask);
 	resources_release(&sized);
 	resources_release(&gain);
 	return fault;

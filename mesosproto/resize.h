@@ -23,9 +23,14 @@ struct resize_message { /* borrows */
 	enum resize_step step;
 	uint64_t tag;                /* chosen by the framework, and repeated in the answer */
 	int64_t milli[RESIZE_NAMES]; /* the new amounts, above 0 */
+	/* The new values of the task's limits, where 0 keeps one. Version 0.2.0 cannot read a message that has any. */
+	int64_t limit_milli[RESIZE_NAMES];
 	struct pk_bytes task_id, error;
 };
 
+/* Returns the new value of the task's limit `name`, which is `old` now. */
+double resize_limit(const struct resize_message *m, const char *name, double old);
+bool resize_has_limits(const struct resize_message *m);
 /* Returns false unless the data is such a message, whole and valid. */
 bool resize_message_read(struct pk_bytes data, struct resize_message *out);
 void resize_message_write(const struct resize_message *m, struct pk_buf *out); /* appends */

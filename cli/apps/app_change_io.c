@@ -293,6 +293,29 @@ int cmd_app_scale(struct remote *r)
 	return app_for_each(r, scale_one);
 }
 
+/* Adds the app's limits to `size`. A limit follows its request if it has equalled it, or would lie below it. */
+static int add_limits(struct remote *r, json_t *size)
+{
+	json_auto_t *answer = NULL;
+	const char *name;
+	json_t *amount;
+	int rc = app_scheduler_has(r, "resize_limits");
+
+	if (rc <= 0 || (rc = app_get(r, r->cli->args.items[0], "", &answer)) != 0)
+		return rc;
+	json_t *app = value_at(answer, "app"), *limits = value_at(app, "resourceLimits");
+
+	json_object_foreach (size, name, amount) {
+		double limit = value_real(limits, name);
+
+		if (limit > 0 && (limit == value_real(app, name) || limit < json_number_value(amount)))
+			json_object_set(limits, name, amount);
+	}
+	if (json_object_size(limits) > 0)
+		json_object_set(size, "resourceLimits", limits);
+	return 0;
+}
+
 static int resize_one(struct remote *r)
 {
 	const struct cli_settings *set = &r->cli->set;
@@ -309,6 +332,8 @@ static int resize_one(struct remote *r)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "this scheduler cannot resize running tasks: upgrade it, "
 				  "or deploy the new size with a restart");
+	if (rc > 0)
+		rc = add_limits(r, size);
 	return rc < 0 ? rc
 		      : change_app(r, "PUT", "?inPlace=true&", json_incref(size), "is resized");
 }

@@ -11,12 +11,36 @@
 #define AMOUNT_MIN      0.001
 #define AMOUNT_MAX      1e9
 
+/* Returns 0 unless the definition has a limit that is a number. */
+static int64_t limit_milli(const json_t *definition, size_t k)
+{
+	double limit = value_real(value_at(definition, "resourceLimits"), resize_names[k]);
+
+	return limit <= AMOUNT_MAX ? llround(limit * 1000) : 0;
+}
+
+/* A limit changes only with its request, so that resize_differs() need not compare limits. */
+static void take_limits(json_t *resized, const json_t *definition)
+{
+	json_t *limits = json_copy(value_at(resized, "resourceLimits"));
+
+	for (size_t k = 0; k < RESIZE_NAMES; k++) {
+		const char *name = resize_names[k];
+
+		if (limit_milli(resized, k) > 0 && limit_milli(definition, k) > 0 &&
+		    value_real(resized, name) != value_real(definition, name))
+			json_object_set(limits, name, value_at(value_at(definition, "resourceLimits"), name));
+	}
+	json_object_set_new(resized, "resourceLimits", limits);
+}
+
 bool resize_check(const struct spec *from, const json_t *definition, struct faults *f)
 {
 	json_auto_t *resized = from != NULL && !from->pod && !from->custom_executor
 				       ? spec_definition(from)
 				       : NULL;
 
+	take_limits(resized, definition);
 	for (size_t k = 0; resized != NULL && k < RESIZE_NAMES; k++) {
 		double was = value_real(resized, resize_names[k]),
 		       is = value_real(definition, resize_names[k]);
@@ -51,9 +75,10 @@ bool resize_is_due(const struct instance *i)
 	       (i->resize.asked || resize_differs(i->spec, to));
 }
 
-static void send_step(struct marathon *m, struct instance *i, enum resize_step step)
+static void send_step(struct marathon *m, struct instance *i, enum resize_step step, bool with_limits)
 {
 	const struct spec *to = i->service->active;
+	json_auto_t *definition = with_limits ? spec_definition(to) : NULL;
 	struct name task = instance_task_id(i, 0);
 	struct resize_message r = { .step = step,
 				    .tag = (uint64_t)to->version,
@@ -61,9 +86,28 @@ static void send_step(struct marathon *m, struct instance *i, enum resize_step s
 				    .task_id = pk_bytes_str(task.text) };
 	struct pk_buf data = PK_BUF_INIT;
 
+	for (size_t k = 0; k < RESIZE_NAMES; k++)
+		r.limit_milli[k] = limit_milli(definition, k);
 	resize_message_write(&r, &data);
 	calls_message(&m->calls, instance_agent(i), task.text, pk_buf_bytes(&data));
 	pk_buf_release(&data);
+}
+
+/* An agent of version 0.2.0 answers only the form without limits. After an ASK, the task may have the limits of a
+ * version that was given up since. */
+static void send_checks(struct marathon *m, struct instance *i)
+{
+	json_auto_t *from = spec_definition(i->spec), *to = spec_definition(i->service->active);
+	bool has_limits = false, changes_limits = false;
+
+	for (size_t k = 0; k < RESIZE_NAMES; k++) {
+		has_limits |= limit_milli(to, k) > 0;
+		changes_limits |= limit_milli(to, k) != limit_milli(from, k);
+	}
+	if (changes_limits || (has_limits && i->resize.asked))
+		send_step(m, i, RESIZE_CHECK, true);
+	if (!changes_limits)
+		send_step(m, i, RESIZE_CHECK, false);
 }
 
 bool resize_step(struct marathon *m, struct service *s)
@@ -80,7 +124,7 @@ bool resize_step(struct marathon *m, struct service *s)
 		/* After an ASK the task may hold the reserved room already, which is then never offered. */
 		if (i->phase == PHASE_RUNNING && m->subscribed &&
 		    (i->resize.asked || !reserve_awaits_room(i)))
-			send_step(m, i, RESIZE_CHECK);
+			send_checks(m, i);
 		i->resize.retry_at = m->now_ms + RETRY_MS;
 		instance_plan(m, i);
 	}
@@ -97,7 +141,7 @@ static void take_answer(struct marathon *m, struct instance *i, const struct res
 			i->resize.asked = true;
 			record_instance(m, i);
 		}
-		send_step(m, i, RESIZE_ASK);
+		send_step(m, i, RESIZE_ASK, resize_has_limits(r));
 	} else if (r->step == RESIZE_DONE) {
 		pk_buf_release(&i->resize.error);
 		i->resize = (struct instance_resize){ 0 };

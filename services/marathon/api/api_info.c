@@ -17,9 +17,9 @@ static void write_address(struct pk_json *j, const char *name, const char *url)
 
 static void write_config(struct pk_json *j, const struct marathon *m)
 {
-	json_auto_t *features = json_pack("[ssssssss]", "vips", "task_killing", "external_volumes",
+	json_auto_t *features = json_pack("[sssssssss]", "vips", "task_killing", "external_volumes",
 					  "secrets", "gpu_resources", "keep_volumes",
-					  "resize_in_place", "releases");
+					  "resize_in_place", "releases", "resize_limits");
 	const struct marathon_options *o = m->options;
 
 	pk_json_object(j, "marathon_config");

@@ -150,6 +150,12 @@ def resize_in_place() -> None:
         await_limit(tasks[1], 300)
         expect("the tasks", (c.task("/db"), c.task("/web")), tasks)
 
+        c.do("app deploy -", plain("/limited", mem=64, resourceLimits={"cpus": "unlimited", "mem": 96}))
+        limited = c.task("/limited")
+        for mem, limit_mib in ((80, 96), (128, 128), (72, 72)):
+            c.do(f"app resize limited --mem {mem}")
+            await_limit(limited, limit_mib)
+
 
 @scenario
 def deleted_volume_returns() -> None:
