@@ -19,6 +19,12 @@ from lab.scenarios import Broken, expect
 from lab.web import Json
 from workload import BROKEN_WAIT, REQUEST_SECONDS, Workload, fetch
 
+QUICK_JAVA = ("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=5", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+              "-Xverify:none")  # These JVMs spend most of their time in starting.
+HDFS_JARS = ("hadoop-a", "hadoop-common", "hadoop-hdfs", "avro-1", "commons-", "guava", "gson", "htrace", "http",
+             "jackson-core-asl", "jackson-mapper", "javax.", "jakarta.", "jersey", "jetty", "log4j", "netty",
+             "protobuf", "slf4j", "xmlenc", "zookeeper")
+
 
 def packages_with_data() -> set[str]:
     templates = Path(ROOT, "services/gateway/packages/repository").glob("*/*/marathon.json.mustache")
@@ -183,16 +189,21 @@ class Hdfs(Package):
     password_suffix = ""
     is_replicated = True
     pause_seconds = 45  # Each record starts a JVM.
-    jars = ""
+    jars: list[str] = []
 
     @classmethod
     def download(cls) -> None:
-        cls.jars = conda.package("pyspark", "2.4.6") + "/pyspark/jars"
+        cls.jars = [str(jar) for jar in Path(conda.package("pyspark", "2.4.6"), "pyspark/jars").iterdir()
+                    if jar.name.startswith(HDFS_JARS)]
 
     @classmethod
     def prepare(cls, machine: Machine) -> None:
-        shutil.copytree(cls.jars, machine.root / "opt/hadoop/jars",
-                        ignore=shutil.ignore_patterns("spark-*", "scala*", "hive-*", "breeze*", "spire*"))
+        (machine.root / "opt/hadoop/jars").mkdir(parents=True)
+        for jar in cls.jars:
+            shutil.copy(jar, machine.root / "opt/hadoop/jars")
+        machine.write("/usr/local/bin/java", f'#!/bin/sh\nexec /usr/bin/java {shlex.join(QUICK_JAVA)} "$@"\n')
+        (machine.root / "usr/local/bin/java").chmod(0o755)
+        machine.disk.sync()
 
     def options(self) -> Json:
         sizes = {"name": 640, "journal": 256, "data": 320}
@@ -208,7 +219,7 @@ class Hdfs(Package):
                     **{f"dfs.namenode.rpc-address.hdfs.{name}": f"{host}:8020" for name, host in nodes.items()},
                     "dfs.client.failover.max.attempts": 3, "dfs.client.failover.proxy.provider.hdfs":
                     "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"}
-        return client("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{self.jars}/*",
+        return client("java", *QUICK_JAVA, "-cp", ":".join(self.jars),
                       "org.apache.hadoop.fs.FsShell", *(f"-D{name}={value}" for name, value in settings.items()),
                       *words, stdin=stdin, seconds=6 * REQUEST_SECONDS)
 

@@ -1,5 +1,6 @@
 """The reference cluster's machines, registry and team, with the grid's workloads in place of its own apps."""
 import contextlib
+import itertools
 import json
 import os
 import ssl
@@ -12,6 +13,7 @@ from lab import web
 from lab.machines import PATIENCE_SECONDS, Machine, new_site
 from lab.migration import ADMIN_DIRECTORY
 from lab.reference import Preparation, ReferenceCluster
+from lab.reference_clients import FAILURES
 from lab.scenarios import Broken
 
 T = TypeVar("T")
@@ -36,6 +38,11 @@ def required() -> Iterator[None]:
         raise Broken(str(refusal)) from refusal
 
 
+def pauses(first_seconds: float) -> Iterator[float]:
+    """Yields pauses that grow to six times the first, so that a long wait takes little CPU from the cluster."""
+    return (first_seconds * min(1 + count / 2, 6) for count in itertools.count())
+
+
 def trace(text: str) -> None:
     if os.environ.get("VERBOSE"):
         print(f"{time.strftime('%T')} {text}\n", end="", flush=True)
@@ -48,6 +55,9 @@ class Cluster(ReferenceCluster):
 
     def _start_clients(self) -> None:
         """Starts none, because each workload has its own client."""
+
+    def certificate_with_key(self) -> str:
+        return self.certificate.read_text() + self._key.read_text()
 
     @property
     def home(self) -> Machine:
@@ -87,6 +97,17 @@ class Cluster(ReferenceCluster):
             raise Broken(f"GET /v2{path}: {answer.status} {answer.text[:200]}")
         return answer.json()
 
+    def eventually(self, check: Callable[[], object]) -> None:
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        for pause in pauses(1):
+            try:
+                check()
+                return
+            except (Broken, *FAILURES) as error:
+                if time.monotonic() > deadline:
+                    raise Broken(f"after {PATIENCE_SECONDS} s: {error}") from error
+            time.sleep(pause)
+
     def answer_of(self, question: Callable[[], T]) -> T:
         """Repeats the question until it raises nothing."""
         answers: list[T] = []
@@ -94,7 +115,8 @@ class Cluster(ReferenceCluster):
         return answers[0]
 
     def wait_healthy(self) -> None:
-        self.home.wait_says("paddock cluster list | grep -c ' healthy$'", f"^{len(self.machines)}\n")
+        self.eventually(lambda: self.home.run("paddock cluster list | grep -c ' healthy$'",
+                                              says=f"^{len(self.machines)}\n"))
         trace("all machines are healthy")
 
     def destroy(self, machine: Machine) -> None:

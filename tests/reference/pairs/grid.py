@@ -116,6 +116,8 @@ class Grid:
         for row in self.rows:
             row.download()
             machines.need_packages(*row.debian_packages)
+        for operation in self.columns:
+            machines.need_packages(*operation.debian_packages)
         upgrades = any(operation.begins_on_last_release for operation in self.columns)
         self._last_release = released.package(released.LAST) if upgrades else None
         try:

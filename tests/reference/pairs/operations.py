@@ -1,20 +1,27 @@
 """The columns of the grid. Each does what the manual says, and checks that its commands have had their effect."""
 import contextlib
+import re
 import shutil
 import subprocess
 import tempfile
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Callable, Iterator
 
-from cluster import Refused, required
-from lab.machines import Machine
+from cluster import Cluster, Refused, required
+from lab.basics import wait_for
+from lab.machines import PATIENCE_SECONDS, Machine
 from lab.migration import Workstation, found_cluster
 from lab.scenarios import Broken, expect
 from lab.web import Json
 from rule import Operation, Trial
+from visitor import visited_site
 from workload import BACKUPS, REPOSITORY, Workload
 from workloads import WORKLOADS
+
+SIDES = "--source-context old --target-context new"
+PHASE_SECONDS = 3 * PATIENCE_SECONDS  # One phase moves all volumes, one after the other.
+MIGRATION_SECONDS = 2 * PHASE_SECONDS
 
 
 # ---- operations on one workload ----
@@ -120,8 +127,8 @@ def back_up(trial: Trial) -> dict[Workload, set[int]]:
     c.administer(f"backups schedule {BACKUPS} --znodes " + " ".join(f"--volumes {w.group}" for w in saved if hosts(w)))
     with ThreadPoolExecutor(1) as thread:
         backup = thread.submit(c.administer, "backups run")
-        while not backup.done():  # The unit's timer would wait for up to two minutes.
-            c.home.run("sleep 1; systemctl start paddock-node-backups.service")
+        while wait([backup], timeout=2).not_done:  # The unit's timer would wait for up to two minutes.
+            c.home.run("systemctl start paddock-node-backups.service")
         backup.result()
     c.eventually(lambda: c.administer("backups unschedule"))
     trial.each(Workload.check_serves)
@@ -253,42 +260,68 @@ def upgrade(trial: Trial) -> None:
 
 # ---- migrations ----
 
-def migrate_to_hand_over(trial: Trial) -> tuple[Workstation, list[Machine]]:
-    """Returns the workstation, which has the programs of the machines' package, and the new machines."""
-    c = trial.cluster
-    new, desk = [c.new_machine() for _ in c.machines], Workstation(Path(tempfile.mkdtemp(dir=c.site.folder)))
+def plan_migration(c: Cluster) -> tuple[Workstation, list[Machine]]:
+    """Returns a workstation, which has the programs of the machines' package, and the machines of a new cluster."""
+    new = [c.new_machine() for _ in c.machines]
+    desk = Workstation(Path(tempfile.mkdtemp(dir=c.site.folder)), MIGRATION_SECONDS)
     subprocess.run(["dpkg-deb", "-x", c.site.package, desk.home / "package"], check=True)
     desk.env["PATH"] = f"{desk.home}/package/usr/bin:{desk.env['PATH']}"
     desk.log_in("new", new[0], found_cluster(new, workers=len(c.workers)))
     desk.log_in("old", c.home, c.site.password)
     try:
-        desk.run("zk-migrate plan --source-context old --target-context new")
+        desk.run(f"zk-migrate plan {SIDES}")
     except Broken as refusal:
+        for machine in new:
+            c.destroy(machine)
         raise Refused("zk-migrate plan", str(refusal)) from refusal
-    desk.run("zk-migrate start --source-context old --target-context new --lag-threshold=10s")
-    for phase in range(2, 7):
-        desk.run(f"zk-migrate advance --phase={phase} --confirm")
     return desk, new
 
 
-def point_clients_to(trial: Trial, machines: list[Machine]) -> None:
-    c, controls = trial.cluster, len(trial.cluster.controls)
-    c.controls, c.workers = machines[:controls], machines[controls:]
-    trial.each(Workload.check_serves)
+def advance_to_hand_over(desk: Workstation) -> None:
+    desk.run(f"zk-migrate start {SIDES} --lag-threshold=10s")
+    for phase in range(2, 7):
+        desk.run(f"zk-migrate advance --phase={phase} --confirm --timeout {PHASE_SECONDS}s")
 
 
-def migrate(trial: Trial) -> None:
-    old = trial.cluster.machines
-    desk, new = migrate_to_hand_over(trial)
-    point_clients_to(trial, new)
-    desk.run("zk-migrate sync stop")
+def point_clients_to(c: Cluster, machines: list[Machine]) -> None:
+    c.controls, c.workers = machines[:len(c.controls)], machines[len(c.controls):]
+
+
+def switch_off(trial: Trial, old: list[Machine]) -> None:
     for machine in old:
         trial.cluster.destroy(machine)
     rotate_keys(trial)
 
 
+def migrate_by_one_command(trial: Trial, desk: Workstation, new: list[Machine]) -> None:
+    c, old = trial.cluster, trial.cluster.machines
+    with visited_site(c), ThreadPoolExecutor(1) as thread:
+        move = thread.submit(desk.run, f"zk-migrate run {SIDES} --settings=copy --confirm "
+                                       f"--replacement-wait {PATIENCE_SECONDS}s")
+        wait_for("the drain", lambda: move.done() or desk.record().get("phase", 0) >= 5, MIGRATION_SECONDS, 2)
+        point_clients_to(c, new)
+        if refusal := move.exception():
+            point_clients_to(c, old)
+            raise Refused("zk-migrate run", str(refusal))
+        switch_off(trial, old)
+
+
+def migrate(trial: Trial) -> None:
+    c, old = trial.cluster, trial.cluster.machines
+    desk, new = plan_migration(c)
+    if re.search(r"(?m)^ +run ", desk.run("zk-migrate --help")):
+        migrate_by_one_command(trial, desk, new)
+    else:  # version 0.2.0
+        advance_to_hand_over(desk)
+        point_clients_to(c, new)
+        trial.each(Workload.check_serves)
+        desk.run("zk-migrate sync stop")
+        switch_off(trial, old)
+
+
 def migrate_and_go_back(trial: Trial) -> None:
-    desk, new = migrate_to_hand_over(trial)
+    desk, new = plan_migration(trial.cluster)
+    advance_to_hand_over(desk)
     trial.each(Workload.check_serves)
     desk.run("zk-migrate rollback --to-phase=0")
     for machine in new:
@@ -316,7 +349,7 @@ OPERATIONS = [
     Operation("drain", drain, ("kubernetes",)),
     Operation("rotate-keys", rotate_keys),
     Operation("migrate-back", migrate_and_go_back, senseless_for=PINNED),
-    Operation("migrate", migrate, ("kubernetes",)),
+    Operation("migrate", migrate, ("kubernetes",), debian_packages=("keepalived",)),
     Operation("replace-controls", replace_controls),
     Operation("restore-new", restore_on_new_machines, senseless_for=PINNED),
     Operation("recover", recover, leaves_lost_volumes=True),

@@ -29,6 +29,7 @@ class Operation:
     senseless_for: dict[str, str] = field(default_factory=dict)  # rows, each with the reason
     leaves_lost_volumes: bool = False  # The next column gets new installations of the workloads that had them.
     begins_on_last_release: bool = False
+    debian_packages: tuple[str, ...] = ()
 
 
 class Trial:

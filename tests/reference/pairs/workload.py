@@ -6,7 +6,7 @@ import subprocess
 import threading
 from typing import Any, Iterator, Optional
 
-from cluster import TEAM, Cluster, Refused, required
+from cluster import TEAM, Cluster, Refused, pauses, required
 from lab import web
 from lab.machines import Machine
 from lab.reference_clients import FAILURES
@@ -206,9 +206,11 @@ class Workload:
 
     @contextlib.contextmanager
     def in_use(self) -> Iterator[None]:
-        """Writes records in the background."""
+        """Writes records in the background, and less often in an operation that takes long."""
         def keep_writing() -> None:
-            while not over.wait(self.pause_seconds):
+            for pause in pauses(self.pause_seconds):
+                if over.wait(pause):
+                    return
                 with contextlib.suppress(*ERRORS):
                     self.write_next()
 
