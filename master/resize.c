@@ -113,7 +113,8 @@ static const char *resize(struct master *m, struct task *t, const struct resize_
 				? gain_fault(m, quota_role_of(m, t->usage.role->name), &gain)
 				: scratch_printf(m, "its agent has no room for %s more",
 						 scratch_resources(m, &gain));
-	if (fault == NULL && (resize_has_limits(ask) || !resources_equal(&sized, &t->usage.resources)))
+	if (fault == NULL &&
+	    (resize_has_limits(ask) || !resources_equal(&sized, &t->usage.resources)))
 		apply(m, t, &sized, &gain, ask);
 	resources_release(&sized);
 	resources_release(&gain);

@@ -4,7 +4,7 @@
 #include "mesosproto/secret_files.h"
 
 #define RESIZE_MAGIC "\xffpaddock resize 1\n"
-#define MILLI_MAX ((uint64_t)RESOURCE_SCALAR_MAX * 1000)
+#define MILLI_MAX    ((uint64_t)RESOURCE_SCALAR_MAX * 1000)
 
 const char *const resize_names[RESIZE_NAMES] = { "cpus", "mem" };
 
@@ -53,7 +53,8 @@ bool resize_message_read(struct pk_bytes data, struct resize_message *out)
 			return false;
 		out->milli[k] = (int64_t)milli;
 	}
-	return secret_message_next(&head, &out->error) && (head.rest.in.len == 0 || read_limits(&head, out));
+	return secret_message_next(&head, &out->error) &&
+	       (head.rest.in.len == 0 || read_limits(&head, out));
 }
 
 void resize_message_write(const struct resize_message *m, struct pk_buf *out)

@@ -173,7 +173,10 @@ static bool is_in_state(struct mig_run *run, const json_t *source_machine, const
 {
 	json_auto_t *report = NULL;
 
-	return mig_machine_call(run, MIG_SOURCE, source_machine, (struct mig_request){ "GET", "/v1/migration", NULL }, &report, &PK_ERR_INIT) == 200 && value_is(report, "floating.state", state);
+	return mig_machine_call(run, MIG_SOURCE, source_machine,
+				(struct mig_request){ "GET", "/v1/migration", NULL }, &report,
+				&PK_ERR_INIT) == 200 &&
+	       value_is(report, "floating.state", state);
 }
 
 /* The holder leaves last, so that the address moves only once. */
@@ -185,7 +188,10 @@ static int leave_election(struct mig_run *run, struct pk_err *err)
 
 	json_array_foreach (mig_machines(run, MIG_SOURCE), i, machine)
 		if (has_address(run, MIG_SOURCE, machine))
-			json_array_insert(ordered, is_in_state(run, machine, "holder") ? json_array_size(ordered) : 0, machine);
+			json_array_insert(
+				ordered,
+				is_in_state(run, machine, "holder") ? json_array_size(ordered) : 0,
+				machine);
 	json_array_foreach (ordered, i, machine) {
 		int64_t end_ms = mig_now_ms() + PATIENCE_MS;
 
@@ -209,7 +215,8 @@ int mig_floating_move(struct mig_run *run, struct pk_err *err)
 		return 0;
 	const char *address = value_str(record->floating, "address");
 
-	if (join_election(run, err) != 0 || leave_election(run, err) != 0 || await_election(run, value_at(record->floating, "machines"), true, err) != 0)
+	if (join_election(run, err) != 0 || leave_election(run, err) != 0 ||
+	    await_election(run, value_at(record->floating, "machines"), true, err) != 0)
 		return mig_fail(err, PK_ESTATE,
 				"Remove the cause, or give the address up with `paddock node "
 				"settings MACHINE " ADDRESS "=` on the source.",

@@ -308,7 +308,8 @@ static int add_limits(struct remote *r, json_t *size)
 	json_object_foreach (size, name, amount) {
 		double limit = value_real(limits, name);
 
-		if (limit > 0 && (limit == value_real(app, name) || limit < json_number_value(amount)))
+		if (limit > 0 &&
+		    (limit == value_real(app, name) || limit < json_number_value(amount)))
 			json_object_set(limits, name, amount);
 	}
 	if (json_object_size(limits) > 0)

@@ -148,7 +148,9 @@ static int write_leaving_script(const struct node *n, const char *link, struct p
 	struct pk_buf text = PK_BUF_INIT;
 
 	floating_leaving_script(n->seed, link, &text);
-	int rc = machine_write_all(&n->machine, json_pack("{s:s}", FLOATING_LEAVING, pk_buf_str(&text)), READ_ALL, err);
+	int rc = machine_write_all(&n->machine,
+				   json_pack("{s:s}", FLOATING_LEAVING, pk_buf_str(&text)),
+				   READ_ALL, err);
 
 	pk_buf_release(&text);
 	return rc;
@@ -164,7 +166,8 @@ static void keep_running(struct floating *f, const char *address)
 		pk_err_set(&f->problem, PK_ENOENT, "keepalived is missing: apt install keepalived");
 		return;
 	}
-	if (find_link(address, link, &f->problem) != 0 || write_leaving_script(f->node, link, &f->problem) < 0)
+	if (find_link(address, link, &f->problem) != 0 ||
+	    write_leaving_script(f->node, link, &f->problem) < 0)
 		return;
 	floating_config(f->node->seed, link, m->root, &text);
 	int changed = machine_write_all(m, json_pack("{s:s}", FLOATING_CONFIG, pk_buf_str(&text)),

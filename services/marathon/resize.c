@@ -29,7 +29,8 @@ static void take_limits(json_t *resized, const json_t *definition)
 
 		if (limit_milli(resized, k) > 0 && limit_milli(definition, k) > 0 &&
 		    value_real(resized, name) != value_real(definition, name))
-			json_object_set(limits, name, value_at(value_at(definition, "resourceLimits"), name));
+			json_object_set(limits, name,
+					value_at(value_at(definition, "resourceLimits"), name));
 	}
 	json_object_set_new(resized, "resourceLimits", limits);
 }
@@ -75,7 +76,8 @@ bool resize_is_due(const struct instance *i)
 	       (i->resize.asked || resize_differs(i->spec, to));
 }
 
-static void send_step(struct marathon *m, struct instance *i, enum resize_step step, bool with_limits)
+static void send_step(struct marathon *m, struct instance *i, enum resize_step step,
+		      bool with_limits)
 {
 	const struct spec *to = i->service->active;
 	json_auto_t *definition = with_limits ? spec_definition(to) : NULL;
