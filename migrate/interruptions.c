@@ -43,6 +43,20 @@ static bool is_tied_to_machines(const json_t *app)
 	return false;
 }
 
+const char *mig_required_host(const json_t *app)
+{
+	const char *field, *test, *host;
+	json_t *constraint;
+	size_t i;
+
+	json_array_foreach (value_at(app, "constraints"), i, constraint)
+		if (json_unpack(constraint, "[sss]", &field, &test, &host) == 0 &&
+		    strcmp(field + (*field == '@'), "hostname") == 0 &&
+		    (strcmp(test, "IS") == 0 || strcmp(test, "CLUSTER") == 0))
+			return host;
+	return NULL;
+}
+
 static const char *reason_of(const json_t *app)
 {
 	if (value_int(app, "instances") == 0)

@@ -8,5 +8,7 @@
 
 /* Appends a clause for each such app, volume and framework. `apps` is the scheduler's list, or NULL. */
 void mig_interruptions(const struct mig_mesos *mesos, const json_t *apps, struct pk_strs *out);
+/* Returns the only host name that the app's constraints admit, borrowed; or NULL. */
+const char *mig_required_host(const json_t *app);
 
 #endif

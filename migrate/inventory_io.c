@@ -1,6 +1,7 @@
 #include "migrate/inventory_io.h"
 
 #include "migrate/floating_io.h"
+#include "migrate/interruptions.h"
 #include "migrate/machine_settings_io.h"
 #include "migrate/machines_io.h"
 #include "migrate/volumes_io.h"
@@ -67,10 +68,8 @@ static void collect_paths(const json_t *definitions, const char *volumes_at, con
 						    json_string(value_str(definition, "id")));
 }
 
-static void examine_host_paths(struct inventory *v)
+static void examine_host_paths(struct inventory *v, const json_t *apps, const json_t *pods)
 {
-	json_auto_t *apps = ask(v, "/marathon", "/v2/apps", "apps"),
-		    *pods = ask(v, "/marathon", "/v2/pods", "pods");
 	json_auto_t *jobs = ask(v, "/service/metronome", "/v1/jobs", "jobs"),
 		    *users = json_object();
 	size_t count = 0;
@@ -97,6 +96,24 @@ static void examine_host_paths(struct inventory *v)
 	if (count > HOST_PATHS_MAX)
 		mig_list_addf(&v->notes, "%zu more host paths do not move, and were not examined.",
 			      count - HOST_PATHS_MAX);
+}
+
+/* ---- constraints ---- */
+
+static void examine_constraints(struct inventory *v, const json_t *apps)
+{
+	const json_t *app;
+	size_t i;
+
+	json_array_foreach (apps, i, app) {
+		const char *host = mig_required_host(app);
+
+		if (host != NULL && value_int(app, "instances") > 0 &&
+		    mig_access_has_host(&v->run->access[MIG_SOURCE], host))
+			mig_list_addf(&v->obstacles,
+				      "A constraint ties %s to %s, a machine of the source: change the constraint, or remove the app.",
+				      value_str(app, "id"), host);
+	}
 }
 
 /* ---- volumes and backups ---- */
@@ -168,7 +185,11 @@ void mig_inventory_take(struct mig_run *run)
 	if (!record->adopts || record->stage == MIG_STAGE_FINISHED)
 		return;
 	if (mesos->scheduler != NULL) {
-		examine_host_paths(&v);
+		json_auto_t *apps = ask(&v, "/marathon", "/v2/apps", "apps"),
+		    *pods = ask(&v, "/marathon", "/v2/pods", "pods");
+
+		examine_host_paths(&v, apps, pods);
+		examine_constraints(&v, value_at(apps, "apps"));
 		examine_unused_volumes(&v);
 	}
 	for (size_t i = 0; i < mesos->agent_count; i++)
