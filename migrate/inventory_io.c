@@ -111,7 +111,8 @@ static void examine_constraints(struct inventory *v, const json_t *apps)
 		if (host != NULL && value_int(app, "instances") > 0 &&
 		    mig_access_has_host(&v->run->access[MIG_SOURCE], host))
 			mig_list_addf(&v->obstacles,
-				      "A constraint ties %s to %s, a machine of the source: change the constraint, or remove the app.",
+				      "A constraint ties %s to %s, a machine of the source: change "
+				      "the constraint, or remove the app.",
 				      value_str(app, "id"), host);
 	}
 }
@@ -186,7 +187,7 @@ void mig_inventory_take(struct mig_run *run)
 		return;
 	if (mesos->scheduler != NULL) {
 		json_auto_t *apps = ask(&v, "/marathon", "/v2/apps", "apps"),
-		    *pods = ask(&v, "/marathon", "/v2/pods", "pods");
+			    *pods = ask(&v, "/marathon", "/v2/pods", "pods");
 
 		examine_host_paths(&v, apps, pods);
 		examine_constraints(&v, value_at(apps, "apps"));
