@@ -78,7 +78,9 @@ function Moves({ agent }: { agent: Agent }) {
         <p>Replacements start first for {free.join(", ")}, where their constraints allow another agent.</p>
       )}
       {stuck.length > 0 && (
-        <Note state="warn">These {fate}: {stuck.join(", ")}.</Note>
+        <Note state="warn">
+          These {fate}: {stuck.join(", ")}.
+        </Note>
       )}
       <Field optional kind="number" name="wait" initial={wait ?? ""} label={label} />
     </>
