@@ -128,6 +128,16 @@ static void judge_expired(struct check *c, const struct hstate *e)
 		judge_early(c, e->session, c->h->procs.at[e->process]->id, e->time_ns);
 }
 
+static void judge_state(struct check *c, const struct hstate *e)
+{
+	if (e->state == HIST_EXPIRED)
+		judge_expired(c, e);
+	if (e->out_of_order)
+		check_bad(c, CHECK_FIFO, c->h->procs.at[e->process]->id, e->time_ns, 0,
+			  "a reply came before that to an earlier request, so the client dropped "
+			  "its connection");
+}
+
 /* A session that was ended exactly there takes no part in anything later. */
 static void judge_ended(struct check *c)
 {
@@ -180,9 +190,8 @@ void check_order(struct check *c)
 		const struct hist_item *item = &h->items.at[i];
 		if (item->type == ITEM_DONE)
 			judge_done(&o, item->index);
-		else if (item->type == ITEM_SESSION &&
-			 h->states.at[item->index].state == HIST_EXPIRED)
-			judge_expired(c, &h->states.at[item->index]);
+		else if (item->type == ITEM_SESSION)
+			judge_state(c, &h->states.at[item->index]);
 	}
 	judge_unique(c);
 	judge_ended(c);

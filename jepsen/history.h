@@ -121,7 +121,9 @@ enum hist_client_flag {
  * or the server serves reads only and has no leader), so writes asked for on its earlier
  * connections may still happen after what is answered here.
  */
-#define HIST_NO_BARRIER (1u << 3)
+#define HIST_NO_BARRIER   (1u << 3)
+/* With HIST_SESSION: the library dropped the connection, because a reply came out of order. */
+#define HIST_OUT_OF_ORDER (1u << 4)
 
 /* The watch that an operation leaves if it succeeds: exists leaves one on NoNode, too. */
 enum hist_watch {

@@ -73,7 +73,8 @@ struct hstate {
 	uint32_t session, process;
 	uint8_t state; /* enum hist_state */
 	uint8_t server;
-	bool no_barrier; /* HIST_NO_BARRIER */
+	bool no_barrier;   /* HIST_NO_BARRIER */
+	bool out_of_order; /* HIST_OUT_OF_ORDER */
 	int32_t timeout_ms;
 };
 

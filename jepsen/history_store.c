@@ -510,6 +510,8 @@ static int add_kind(struct history *h, struct hproc *p, const struct hist_event 
 							  .state = (uint8_t)e->state,
 							  .server = server_of(e->server),
 							  .no_barrier = p->no_barrier,
+							  .out_of_order = (e->flags &
+									   HIST_OUT_OF_ORDER) != 0,
 							  .timeout_ms = e->timeout_ms };
 		return 0;
 	case HIST_FAULT_BEGIN:

@@ -20,6 +20,7 @@
 #include "jepsen/dump_io.h"
 #include "jepsen/workload.h"
 #include "net/loop.h"
+#include "zkproto/client_audit.h"
 #include "zkproto/client_io.h"
 
 #define TICK_MS   5
@@ -227,12 +228,14 @@ struct zkc_watch client_watch(struct client *c)
 static void tell_state(struct place *p, enum hist_state state, int32_t timeout_ms)
 {
 	struct client *c = &p->client;
+	bool out_of_order = state == HIST_DISCONNECTED && zkc_saw_reply_out_of_order(c->zk);
 
 	run_record(c->run, c,
 		   &(struct hist_event){ .kind = HIST_SESSION,
 					 .session = c->session,
 					 .server = client_server(c),
 					 .state = state,
+					 .flags = out_of_order ? HIST_OUT_OF_ORDER : 0,
 					 .timeout_ms = timeout_ms });
 }
 

@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "zkproto/client_audit.h"
 #include "zkproto/client_impl.h"
 #include "zkproto/zk.h"
 
@@ -186,6 +187,7 @@ static void connection_up(struct zkc *c)
 	c->conn_state = CONN_UP;
 	c->attempts = 0;
 	c->connects++;
+	c->saw_reply_out_of_order = false;
 	send_auths(c);
 	zkc_watches_encode(&c->watches, c->watch_zxid, ZKC_SET_WATCHES_BYTES_MAX, &c->out,
 			   &c->set_watches_awaited);
@@ -317,6 +319,7 @@ static void on_reply(struct zkc *c, const struct zk_reply_header *header, struct
 	struct zk_stat stat;
 
 	if (q == NULL || q->xid != header->xid) { /* Z6 is the server's duty, too */
+		c->saw_reply_out_of_order = true;
 		zkc_drop_(c, "a reply that is out of order");
 		return;
 	}
@@ -333,6 +336,11 @@ static void on_reply(struct zkc *c, const struct zk_reply_header *header, struct
 		zkc_finish_(c, ZKC_CLOSED, "session closed");
 	else if (!sound)
 		zkc_drop_(c, "a reply makes no sense");
+}
+
+bool zkc_saw_reply_out_of_order(const struct zkc *c)
+{
+	return c->saw_reply_out_of_order;
 }
 
 void zkc_on_frame_(struct zkc *c, struct pk_bytes body)

@@ -110,6 +110,7 @@ struct zkc {
 	int64_t watch_zxid; /* last_zxid when this connection began */
 	bool seen_read_write;
 	uint64_t connects;
+	bool saw_reply_out_of_order; /* on the last connection */
 	bool end_confirmed;
 
 	/* connection */

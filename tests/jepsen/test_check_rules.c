@@ -330,6 +330,13 @@ static void fifo(struct story *s, bool wrong)
 	}
 }
 
+static void fifo_seen_by_the_library(struct story *s, bool wrong)
+{
+	creates(s, 1, "/a", "", Z(1));
+	gets(s, 1, "/a", "", Z(1));
+	session_with(s, 1, HIST_DISCONNECTED, wrong ? HIST_OUT_OF_ORDER : 0);
+}
+
 /* What was lost with a connection does not happen after the session went on elsewhere. */
 static void fifo_late(struct story *s, bool wrong)
 {
@@ -1906,6 +1913,7 @@ static const struct {
 	{ "write_result", CHECK_WRITE_RESULT, write_result },
 	{ "fifo", CHECK_FIFO, fifo },
 	{ "set_before_an_acl", CHECK_READ_STATE, set_before_an_acl },
+	{ "fifo_seen_by_the_library", CHECK_FIFO, fifo_seen_by_the_library },
 	{ "fifo_late", CHECK_FIFO, fifo_late },
 	{ "multi_atomic", CHECK_MULTI_ATOMIC, multi_atomic },
 	{ "multi_atomic_lost", CHECK_MULTI_ATOMIC, multi_atomic_lost },

@@ -66,9 +66,10 @@ def an_interrupted_run_is_incomplete() -> None:
 
 @scenario
 def a_planted_defect_is_found() -> None:
-    planted = {"PADDOCK_STORE": f"{ROOT}/build/mutants/paddock-store", "PK_MUTANT": "event_after_reply"}
-    with mock.patch.dict(os.environ, planted), servers("ours", 1) as cluster:
-        expect_end(command(cluster, "--time=4s", "--workload=watches"), 1, "VIOLATION watch-")
+    for defect, workload, rule in ("event_after_reply", "watches", "watch-"), ("read_overtakes_write", "set", "fifo"):
+        planted = {"PADDOCK_STORE": f"{ROOT}/build/mutants/paddock-store", "PK_MUTANT": defect}
+        with mock.patch.dict(os.environ, planted), servers("ours", 1) as cluster:
+            expect_end(command(cluster, "--time=4s", f"--workload={workload}"), 1, f"VIOLATION {rule}")
 
 
 @scenario
