@@ -432,7 +432,9 @@ static void step_towards(struct server *s, const struct tree_reconfig *r,
 
 	/* What this server asked for itself moves nobody: they are there already. */
 	if (next_change(s, want, r->session_id != 0 ? want : NULL, now, &m)) {
-		s->members.failed = !moves(want, now, (int64_t)m.id) && is_blocked(s, &m);
+		bool awaits_restart = m.role == RAFT_NODE_VOTER && moves(want, now, (int64_t)m.id);
+
+		s->members.failed = !awaits_restart && is_blocked(s, &m);
 		if (!s->members.failed)
 			change(s, &m);
 	} else if (server_set_find(want, (int64_t)s->cfg.id) == NULL &&

@@ -275,5 +275,19 @@ def reconfig_is_answered_and_carried_out() -> None:
         wait_for("the end of its service", lambda: server.mode() is None)
 
 
+@scenario
+def move_that_would_cost_the_majority_is_refused_soon() -> None:
+    with stores({"reconfigEnabled": "true"}, 3) as cluster:
+        down, moving = cluster.start().followers()
+        with session(cluster.leader().host) as zk:
+            zk.add_auth("digest", "super:secret")
+            before: bytes = wait_for("the first list", lambda: zk.get("/zookeeper/config")[0])
+            down.stop()
+            with refused("the move", NewConfigNoQuorumError):
+                zk.reconfig(line(moving).replace(f":{moving.peer_port}:", f":{free_port()}:"), None, None)
+            expect("the cause", f"members.absent id={down.number}" in cluster.leader().log_tail(), True)
+            expect("the list", zk.get("/zookeeper/config")[0], before)
+
+
 if __name__ == "__main__":
     sys.exit(run("store-admin"))
