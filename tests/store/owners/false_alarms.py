@@ -1,7 +1,8 @@
 """make false-alarms-check: many short runs of paddock consistency on a sound store must all be valid.
 
 RUNS=200 sets their number. In every CUT_EVERY=10th run all servers lose their power, which the command is not told.
-J=4 stores share the runs. The results of a failed run are kept in build/false-alarms.
+In as many other runs the clients are paused until their sessions expire. J=4 stores share the runs.
+The results of a failed run are kept in build/false-alarms.
 """
 import collections
 import json
@@ -9,6 +10,7 @@ import os
 import random
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -24,6 +26,7 @@ from lab.scenarios import expect, run, scenario
 
 RUNS, CUT_EVERY = int(os.environ.get("RUNS", 200)), int(os.environ.get("CUT_EVERY", 10))
 OUTAGES_SECONDS = (25, 1, 6)  # longer than a session may be late, shorter than its timeout, and about as long
+PAUSE_SECONDS = 7  # longer than the sessions' timeout
 STORES = int(os.environ.get("J", 4))
 # A run takes the same number of steps in each of these times. Fast runs have races, and in slow ones sessions expire.
 STEPS, RUN_SECONDS = 1500, (3, 5, 3, 10, 5, 3, 30)
@@ -42,18 +45,31 @@ def cut_power(store: Ensemble, disk: Disk, seconds: float) -> None:
     store.start()
 
 
+def pause_clients(command_pid: int) -> None:
+    clients = Path(f"/proc/{command_pid}/task/{command_pid}/children").read_text().split()
+    for pid in clients:
+        os.kill(int(pid), signal.SIGSTOP)
+    time.sleep(PAUSE_SECONDS)  # the length of the fault
+    for pid in clients:
+        os.kill(int(pid), signal.SIGCONT)
+
+
 def run_once(store: Ensemble, disk: Disk, number: int) -> list[str] | None:
     """Returns the rules that judged nothing, or None if the run was not valid."""
     out = Path(store.folder, "out")
     outage = OUTAGES_SECONDS[number // CUT_EVERY % len(OUTAGES_SECONDS)] if number % CUT_EVERY == 0 else 0
-    seconds = 20 if outage else RUN_SECONDS[number % len(RUN_SECONDS)]
+    pauses = not outage and number % CUT_EVERY == CUT_EVERY // 2
+    seconds = 20 if outage or pauses else RUN_SECONDS[number % len(RUN_SECONDS)]
     with subprocess.Popen(command(store, f"--time={outage + seconds}s", f"--rate={STEPS // seconds}"),
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as test:
-        if outage:
+        if outage or pauses:
             wait_progress(out / "history-25-watches.log", random.Random(number).randint(10, 50))
+        if outage:
             cut_power(store, disk, outage)
+        elif pauses:
+            pause_clients(test.pid)
         said = test.communicate(timeout=600)[0]
-    title = f"run {number}" + (f", with a power cut of {outage} s" if outage else "")
+    title = f"run {number}" + (f", with a power cut of {outage} s" if outage else ", paused" if pauses else "")
     if test.returncode != 0:
         kept = shutil.move(out, Path(BUILD, "false-alarms", f"{os.getpid()}-{number}"))
         print(f"{title}, is kept in {kept}:\n{said}", flush=True)
