@@ -3,6 +3,7 @@ import compileall
 import contextlib
 import json
 import shutil
+import socket
 import sys
 import tempfile
 import time
@@ -12,11 +13,13 @@ from typing import Any, Iterator, Optional
 from urllib.parse import urlsplit
 
 import psycopg2
+from kazoo.client import KazooClient
+from kazoo.exceptions import NoAuthError
 
 from lab import debian
 from lab.basics import need, wait_for
 from lab.disks import Disk, new_disk
-from lab.scenarios import expect, run, scenario
+from lab.scenarios import Broken, expect, run, scenario
 from package_lab import Lab, says
 
 need("/usr/bin/restic", "restic")
@@ -124,6 +127,19 @@ def go_back(c: Orders, repository: str) -> None:
     expect("rows, and their different values", c.sql("SELECT ARRAY[count(*), count(DISTINCT n)] FROM rows"), [1000, 1])
 
 
+def check_strangers_stay_out(c: Orders) -> None:
+    settings = json.loads(next(file for disk in c.disks for file in disk.place.rglob("patroni.yml")).read_text())
+    host, port = settings["zookeeper"]["hosts"][0].split(":")
+    with socket.create_connection((host, int(port)), 60) as relay:
+        expect("the answer of Patroni's relay to another program", relay.recv(1), b"")
+    stranger = KazooClient(c.zk())
+    stranger.start(SECONDS)
+    with contextlib.ExitStack() as stack, contextlib.suppress(NoAuthError):
+        stack.callback(stranger.stop)
+        stranger.get("/dcos-service-shop__orders/patroni/leader")
+        raise Broken("a client without a login reads Patroni's lock")
+
+
 FILL = "CREATE TABLE rows AS SELECT 0 AS n FROM generate_series(1, 1000)"
 
 
@@ -137,6 +153,7 @@ def the_first_revision_is_updated_and_goes_back_to_a_backup() -> None:
         c.wait_whole()
         expect("the new setting", c.sql("SHOW max_connections"), "150")
         expect("the store's address is in the app", c.zk() in json.dumps(c.apps()), False)
+        check_strangers_stay_out(c)
         back_up_during_writes(c, repository)
         c.sql("INSERT INTO rows SELECT generate_series(1, 100000)")
         go_back(c, repository)

@@ -15,6 +15,7 @@ import re
 import signal
 import socket
 import socketserver
+import struct
 import subprocess
 import sys
 import threading
@@ -41,6 +42,7 @@ HOST = socket.gethostbyname(ENV["HOST"])
 NAME = f"member{ENV['PADDOCK_INSTANCE']}"
 NAMES = {f"member{number}" for number in range(int(ENV["MEMBERS"]))}
 REPLICATOR = {"username": "replicator", "password": ENV["MEMBER_PASSWORD"]}
+SCOPE = "patroni"  # Patroni keeps its state below this child of the service's znode.
 ACCEPT = f"paddock exec {ENV['MARATHON_APP_ID']} -- ./postgres-ha accept"
 
 LOOP_SECONDS = 4  # of Patroni
@@ -56,18 +58,6 @@ FIXED_SETTINGS = {"data_directory", "synchronous_standby_names", "unix_socket_di
 LEAST_SETTINGS = {"max_connections": 25, "max_wal_senders": 3, "max_prepared_transactions": 0, "wal_keep_size": 16,
                   "max_locks_per_transaction": 32, "max_replication_slots": 4, "max_worker_processes": 2}
 WORD_SETTINGS = {"wal_level": "hot_standby|replica|logical", "track_commit_timestamp": "on|off|true|false|yes|no|1|0"}
-
-# Patroni has no setting for a digest ACL, and 3.0 has none for the login, so both go to kazoo's constructor.
-LAUNCHER = """
-import json, os, runpy
-from kazoo.client import KazooClient
-from kazoo.security import ACL, Id
-logins, acl = json.loads(os.environ.pop("STORE_ACCESS"))
-access = {"auth_data": [("digest", login) for login in logins], "default_acl": [ACL(p, Id(*who)) for p, who in acl]}
-construct = KazooClient.__init__
-KazooClient.__init__ = lambda *words, **named: construct(*words, **{**named, **access})
-runpy.run_module("patroni", run_name="__main__")
-"""
 
 Json = dict[str, Any]
 log = logging.getLogger("member")
@@ -119,8 +109,7 @@ SHARED_SETTINGS = {
     "postgresql": {"use_pg_rewind": True, "remove_data_directory_on_rewind_failure": True,
                    "parameters": user_settings()}}
 OWN_SETTINGS: Json = {
-    "namespace": ENV["ZNODE"], "scope": "patroni", "name": NAME,
-    "zookeeper": {"hosts": ENV["PADDOCK_STORE_SERVERS"]}, "watchdog": {"mode": "off"},
+    "namespace": ENV["ZNODE"], "scope": SCOPE, "name": NAME, "watchdog": {"mode": "off"},
     "log": {"loggers": {"__main__": "WARNING"}},  # It would say "no action" in each loop.
     "restapi": {"listen": f"{ADDRESS}:{ENV['PORT_PATRONI']}", "connect_address": f"{HOST}:{ENV['PORT_PATRONI']}",
                 "authentication": REPLICATOR},
@@ -150,6 +139,8 @@ def ask_patroni(method: str, path: str, body: Optional[Json] = None) -> Json:
     with urllib3.HTTPConnectionPool(ADDRESS, int(ENV["PORT_PATRONI"]), retries=False) as api:
         answer = api.urlopen(method, path, json.dumps(body) if body else None, timeout=60 if body else 5,
                              headers=urllib3.make_headers(basic_auth=":".join(REPLICATOR.values())))
+    if (method, path, answer.status) == ("GET", "/config", 502):  # No member has stored one yet.
+        return {}
     if answer.status // 100 != 2 and path != "/patroni":
         raise Refusal(f"Patroni answers {method} {path} with {answer.status}: {answer.data[:200].decode()}")
     return {} if method != "GET" else dict(json.loads(answer.data))
@@ -252,6 +243,70 @@ class Proxy:
         log.info("The primary is %s", leader["name"] if leader else "missing")
 
 
+# ---- Patroni's way to the store ----
+
+def sized(data: bytes) -> bytes:
+    return struct.pack("!i", len(data)) + data
+
+
+def read_frame(source: socket.socket) -> bytes:
+    def read(count: int) -> bytes:
+        data = b""
+        while len(data) < count:
+            if not (piece := source.recv(count - len(data))):
+                raise ConnectionResetError()
+            data += piece
+        return data
+    return read(int.from_bytes(read(4), "big"))
+
+
+def pass_on(source: socket.socket, target: socket.socket) -> None:
+    """The end of one direction also ends the other."""
+    with contextlib.suppress(OSError):
+        while data := source.recv(1 << 16):
+            target.sendall(data)
+    with contextlib.suppress(OSError):
+        target.shutdown(socket.SHUT_RDWR)
+
+
+class StoreRelay(socketserver.ThreadingTCPServer):
+    """Patroni 3.0 has no setting for a login. This port leads to one server of the store, and adds the login."""
+
+    AUTH_HEADER = struct.pack("!iii", -4, 100, 0)  # ZooKeeper's xid, opcode and type of addAuth
+    daemon_threads = True
+
+    def __init__(self, server: tuple[str, int], logins: list[str]) -> None:
+        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
+        self.store_server, self.logins = server, logins
+        threading.Thread(target=self.serve_forever, args=(None,), daemon=True).start()
+
+    def is_own_child(self, client: tuple[str, int]) -> bool:
+        """Every task of the machine can reach the port."""
+        for child in psutil.Process().children():
+            with contextlib.suppress(psutil.Error):
+                connections = getattr(child, "net_connections", None) or child.connections  # before psutil 6
+                if any((each.laddr, each.raddr) == (client, self.server_address) for each in connections("tcp4")):
+                    return True
+        return False
+
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        if not self.is_own_child(client_address):
+            return
+        with contextlib.suppress(OSError), socket.create_connection(self.store_server, LOOP_SECONDS / 2) as store:
+            for end in (request, store):
+                end.settimeout(STORE_SECONDS)
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            store.sendall(sized(read_frame(request)))
+            greeting = read_frame(store)
+            has_expired = greeting[4:8] == bytes(4)  # the session's timeout
+            for login in [] if has_expired else self.logins:
+                store.sendall(sized(self.AUTH_HEADER + sized(b"digest") + sized(login.encode())))
+                read_frame(store)  # After a refusal the store closes the connection.
+            request.sendall(sized(greeting))
+            in_background(lambda: pass_on(request, store))
+            pass_on(store, request)
+
+
 # ---- the members' copies ----
 
 @dataclasses.dataclass(frozen=True, order=True)
@@ -265,7 +320,7 @@ class Copy:
 
 
 class Store:
-    """The gateway makes the service's znode. All below it get the same ACL."""
+    """The gateway makes the service's znode. Its ACL guards all below it."""
 
     def __init__(self) -> None:
         self.root, self.logins = ENV["ZNODE"], [ENV["STORE_LOGIN"]]
@@ -300,30 +355,37 @@ class Store:
         except NoNodeError:
             return ""
 
-    def publish(self, copy: Copy) -> None:
-        path, text = f"{self.root}/copies/{NAME}", json.dumps(dataclasses.asdict(copy))
-        if not self.zk.exists(path):
-            self.zk.create(path, text.encode(), ephemeral=True, makepath=True)
-        elif self.read(f"copies/{NAME}") != text:
+    def write(self, key: str, value: Json, ephemeral: bool = False) -> None:
+        path, text = f"{self.root}/{key}", json.dumps(value)
+        if not (present := self.read(key)):
+            self.zk.create(path, text.encode(), ephemeral=ephemeral, makepath=True)
+        elif present != text:
             self.zk.set(path, text.encode())
+
+    def publish(self, copy: Copy) -> None:
+        self.write(f"copies/{NAME}", dataclasses.asdict(copy), ephemeral=True)
 
     def copies(self) -> list[Copy]:
         texts = [self.read(f"copies/{name}") for name in self.zk.get_children(f"{self.root}/copies")]
         return sorted(Copy(**json.loads(text)) for text in texts if text)
 
-    def synchronous_names(self) -> set[str]:
-        """Returns the members that had every commit."""
-        return set(re.findall(r"member\d+", self.read("patroni/sync")))
+    def database(self) -> Json:
+        """Returns the system_id and the members that the last primary has recorded, or nothing."""
+        return dict(json.loads(self.read("database") or "{}"))
 
     def forget_database(self) -> None:
-        """Does what patronictl remove does, but in one step, which fails while a member runs."""
+        """Empties Patroni's scope as patronictl remove does, but in one step, and only while no member runs."""
         def remove(path: str) -> None:
-            for child in self.zk.get_children(path) if not path.endswith("/members") else []:
+            children, stat = self.zk.get_children(path, include_data=True)
+            if stat.ephemeralOwner:
+                raise Refusal("a member with the former database still runs")
+            for child in children:
                 remove(f"{path}/{child}")
             transaction.delete(path)
 
         transaction = self.zk.transaction()
-        remove(f"{self.root}/patroni")
+        for child in {SCOPE, "database"} & set(self.zk.get_children(self.root)):
+            remove(f"{self.root}/{child}")
         transaction.commit()
 
 
@@ -389,6 +451,9 @@ class Member:
         self.postmaster: Optional[psutil.Process] = None
         self.leader: Optional[Json] = None
         self.has_accounts = self.has_settings = self.is_replaceable = False
+        self.began_empty = not system_id()
+        relays = [StoreRelay(server, self.store.logins) for server in self.store.zk.hosts]
+        OWN_SETTINGS["zookeeper"] = {"hosts": [f"127.0.0.1:{relay.server_address[1]}" for relay in relays]}
         self.restart_at = self.served_at = 0.0
         self.written_at = time.monotonic()
         self.recovery, self.election = Stopwatch(), Stopwatch()
@@ -399,21 +464,22 @@ class Member:
         """Patroni would make an empty database before a slower member shows its data, and ends at a foreign one."""
         own = system_id()
         self.store.publish(Copy(system_id=own))
-        copies, known = self.store.copies(), self.store.read("patroni/initialize")
+        copies, known = self.store.copies(), self.store.database().get("system_id")
         all_agree = NAMES <= {copy.name for copy in copies} and {copy.system_id for copy in copies} == {own}
-        if not own and not known and not all_agree:
-            raise Refusal("it has no data, and waits for the other members")
+        if not own and not all_agree:
+            if not self.store.zk.exists(f"{self.store.root}/{SCOPE}"):
+                raise Refusal("it has no data, and waits for the other members")
+            OWN_SETTINGS.pop("bootstrap", None)  # Patroni can then only copy a primary.
         if own and known and own != known:
             if all_agree and NAME == min(NAMES):
                 self.store.forget_database()
             raise Refusal("it has another database than the service had, and waits until all members have that one")
-        self.patroni = subprocess.Popen([sys.executable, "-c", LAUNCHER, write_settings()], env={
-            **os.environ, "STORE_ACCESS": json.dumps([self.store.logins, self.store.acl])})
+        self.patroni = subprocess.Popen([sys.executable, "-m", "patroni", write_settings()])
 
     def apply_settings(self, state: Json) -> None:
         """The member that starts last has the newest options."""
-        if not self.has_settings and self.store.read("patroni/config"):
-            if ask_patroni("GET", "/config") != SHARED_SETTINGS:
+        if not self.has_settings and (present := ask_patroni("GET", "/config")):
+            if present != SHARED_SETTINGS:
                 ask_patroni("PUT", "/config", SHARED_SETTINGS)
                 self.restart_at = time.monotonic() + 3 * LOOP_SECONDS
             self.has_settings = True
@@ -427,10 +493,10 @@ class Member:
         position = max(wal.get("received_location") or 0, wal.get("replayed_location") or 0)
         self.store.publish(Copy(state.get("timeline") or 0, position, NAME, system_id(),
                                 wal.get("replayed_timestamp") or ""))
-        copies = self.store.copies()
-        if self.election.seconds(copies) < STALLED_SECONDS or not self.store.read("patroni/initialize"):
+        copies, database = self.store.copies(), self.store.database()
+        if self.election.seconds(copies) < STALLED_SECONDS or self.began_empty and not database:
             raise Refusal("there is no primary yet")
-        missing = (NAMES | self.store.synchronous_names()) - {copy.name for copy in copies if copy.position}
+        missing = NAMES.union(database.get("members", [])) - {copy.name for copy in copies if copy.position}
         if missing:
             raise Refusal(f"there is no primary, and no copy runs on {' and '.join(sorted(missing))}. "
                           f"If that data is lost, run: {ACCEPT}")
@@ -450,12 +516,14 @@ class Member:
             self.recovery = Stopwatch()
             ask_patroni("POST", "/reinitialize", {"force": True})
 
-    def lead(self, state: Json) -> None:
+    def lead(self, state: Json, members: list[Json]) -> None:
         self.backup.resume()
         self.is_replaceable = any(each["sync_state"] == "sync" for each in state.get("replication", []))
         if state["state"] != "running" or state["role"] not in ("master", "primary"):
             raise Refusal("it is becoming the primary")
+        self.store.write("database", {"system_id": system_id(), "members": sorted(each["name"] for each in members)})
         if not self.has_accounts:
+            self.store.take_over(self.store.root)  # for a store of 0.2.0, which checks only each znode's own ACL
             make_accounts()
             self.has_accounts = True
 
@@ -483,7 +551,10 @@ class Member:
             return self.elect(state)
         self.election = Stopwatch()
         self.store.publish(Copy(system_id=system_id()))
-        (self.lead if self.leader["name"] == NAME else self.follow)(state)
+        if self.leader["name"] == NAME:
+            self.lead(state, members)
+        else:
+            self.follow(state)
         if self.restart_at:
             raise Refusal("it takes new settings")
 
@@ -512,9 +583,9 @@ class Member:
             raise Refusal(f"{self.leader['name']} is the primary, so there is nothing to accept.")
         if not (best := copies[-1]).position:
             raise Refusal("No running member has data. paddock backups restore --only brings a backup back.")
-        known = json.loads(self.store.read("patroni/status") or "{}").get("optime", 0)
+        lags = {each["name"]: each.get("lag") for each in ask_patroni("GET", "/cluster")["members"]}
         text = (f"{best.name} has the newest copy. Its last commit is of {best.last_commit or 'an unknown time'}.\n"
-                f"Any later commit will be lost. The store knows of {max(known - best.position, 0)} bytes of later "
+                f"Any later commit will be lost. The store knows of {lags.get(best.name, 0)} bytes of later "
                 "WAL, and there may be more.\nA missing member that returns gives up its later commits.\n")
         text += "".join(f"{copy.name} has data that may be newer, but does not run yet. Read its log first.\n"
                         for copy in copies if copy.system_id and not copy.position)
