@@ -176,7 +176,8 @@ static bool is_short(const struct deleted_volumes *d, const char *path)
 static int64_t counted_ms(struct deleted_volumes *d)
 {
 	volume_clock_advance(&d->clock, net_now_ms(d->server->loop));
-	if (d->clock.counted_ms >= d->stored_ms + STORE_CLOCK_MS) {
+	if (d->server->o.keep_volumes_ms > 0 &&
+	    d->clock.counted_ms >= d->stored_ms + STORE_CLOCK_MS) {
 		char *text = pk_asprintf("%" PRId64 "\n", d->clock.counted_ms);
 
 		pk_ignore(pk_file_replace(d->clock_file, pk_bytes_str(text), 0600, false, NULL),
