@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { sumOf } from "../src/marathon/history";
 import { causeOf, headline, statusOfVerdict, workText } from "../src/marathon/words";
 import { type Daemon, membersOf, storeSentence } from "../src/store/members";
-import { isOrphan, type Resource, volumeName, volumesOf } from "../src/volumes/model";
+import { isOrphan, type Resource, statusOf, volumeName, volumesOf, withRecords } from "../src/volumes/model";
 
 const UUID = "3f2a91c0-0000-4000-8000-000000000000";
 
@@ -68,6 +68,23 @@ test("a volume is an orphan if no registered framework can get it", () => {
       ["by-role", undefined, false],
       ["left", undefined, true],
     ],
+  );
+});
+
+test("the scheduler's records give volumes their states, and add those of absent agents", () => {
+  const data = ["unknown", "set aside", "kept"].map((id) => volume(id, "now"));
+  const listed = volumesOf([{ id: "a", hostname: "h", reserved_resources_full: { data } }], []);
+  const records = ["unknown", "set aside", "kept", "lost", "in use"].map((state) => ({
+    id: state,
+    state,
+    owner: "/db",
+    instance: UUID,
+    agentId: "b",
+    host: "gone",
+  }));
+  assert.deepEqual(
+    withRecords(listed, records, "now").map((each) => `${statusOf(each).join(" ")} on ${each.agent.hostname}`),
+    ["warn unknown on h", "off set aside on h", "plan kept on h", "bad lost on gone", "warn away on gone"],
   );
 });
 

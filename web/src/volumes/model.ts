@@ -1,4 +1,5 @@
 /** Finds the persistent volumes in the master's lists, and the owner of each. */
+import type { State, Status } from "../ui/state";
 
 interface Reservation {
   role: string;
@@ -28,13 +29,26 @@ export interface Volume {
   role: string;
   /** MiB */
   size: number;
-  /** The master wants this back, unchanged, to destroy the volume. */
-  resource: Resource;
+  /** The master wants this back, unchanged, to destroy the volume. It has none for an agent that is away. */
+  resource?: Resource;
   inUse: boolean;
+  /** The scheduler's word for it, such as "lost" or "set aside". */
+  state?: string;
   /** The frameworks that can get the volume. An orphan has none. */
   frameworks: Framework["framework_info"][];
   /** The service and the instance that it belongs to, if a Marathon has made it and is still registered. */
   service?: { id: string; instance: string; frameworkId: string };
+}
+
+/** A persistent or unknown volume in the scheduler's list. */
+export interface Recorded {
+  id: string;
+  owner: string;
+  instance: string;
+  state: string;
+  agentId: string;
+  host: string;
+  size?: number;
 }
 
 const labelOf = ({ reservations = [] }: Resource, name: string) =>
@@ -73,7 +87,34 @@ export const volumesOf = (agents: Agent[], frameworks: Framework[]): Volume[] =>
     ),
   );
 
-export const isOrphan = (volume: Volume) => !volume.inUse && volume.frameworks.length === 0;
+/** Only the scheduler knows a volume's state, its present service, and the volumes of agents that are away. */
+export function withRecords(volumes: Volume[], records: Recorded[], frameworkId: string): Volume[] {
+  const listed = new Set(volumes.map(({ id }) => id));
+  const byId = new Map(records.map((record) => [record.id, record]));
+  const absent = [...byId.values()]
+    .filter(({ id }) => !listed.has(id))
+    .map(({ id, agentId, host, size = 0 }): Volume => {
+      return { id, agent: { id: agentId, hostname: host }, role: "", size, inUse: false, frameworks: [] };
+    });
+  return [...volumes, ...absent].map((volume) => {
+    const record = byId.get(volume.id);
+    if (!record) return volume;
+    return { ...volume, state: record.state, service: { id: record.owner, instance: record.instance, frameworkId } };
+  });
+}
+
+export const isOrphan = (volume: Volume) => !volume.inUse && !volume.service && volume.frameworks.length === 0;
+
+const STATES: Record<string, State> = { lost: "bad", unknown: "warn", undeleting: "move", "set aside": "off" };
+
+export function statusOf(volume: Volume): Status {
+  const { state = "", resource, inUse } = volume;
+  const own = STATES[state];
+  if (own) return [own, state];
+  if (!resource) return ["warn", "away"];
+  if (inUse) return ["ok", "in use"];
+  return isOrphan(volume) ? ["warn", "orphan"] : ["plan", state === "kept" ? state : "unused"];
+}
 
 /** Returns "shop/db data 3f2a91c0" for Marathon's "shop_db#data#3f2a91c0-...", and any other id as it is. */
 export function volumeName({ id }: Volume): string {

@@ -13,20 +13,25 @@ import { getIfThere, Outdated, Unread } from "../ui/reading";
 import { may } from "../ui/rights";
 import { link } from "../ui/route";
 import type { Section } from "../ui/section";
-import type { Status } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
 import { type ExternalVolume, ExternalVolumes } from "./External";
-import { type Agent, type Framework, isOrphan, type Volume, volumeName, volumesOf } from "./model";
+import {
+  type Agent,
+  type Framework,
+  isOrphan,
+  type Recorded,
+  statusOf,
+  type Volume,
+  volumeName,
+  volumesOf,
+  withRecords,
+} from "./model";
 
 const POLL_MS = 3000;
 
-/** A volume's id names the service that made it. Only the scheduler knows whether another has taken it since. */
-async function correctOwners(volumes: Volume[]) {
-  const list = await getIfThere<{ persistent?: { id: string; owner: string; instance: string }[] }>(
-    apiUrl("marathon", "v2/volumes"),
-  );
-  const owners = new Map(list?.persistent?.map(({ id, owner, instance }) => [id, { id: owner, instance }]));
-  for (const { id, service } of volumes) if (service) Object.assign(service, owners.get(id));
+async function readRecords(): Promise<Recorded[]> {
+  const list = await getIfThere<{ persistent?: Recorded[]; unknown?: Recorded[] }>(apiUrl("marathon", "v2/volumes"));
+  return [...(list?.persistent ?? []), ...(list?.unknown ?? [])];
 }
 
 /** `scheduler` is the framework id of the cluster's own scheduler of services, if that answers. */
@@ -37,18 +42,14 @@ async function read(): Promise<{ volumes: Volume[]; scheduler?: string }> {
       type: "GET_FRAMEWORKS",
     }),
   ]);
-  const volumes = volumesOf(slaves, get_frameworks.frameworks ?? []).sort(
+  const listed = volumesOf(slaves, get_frameworks.frameworks ?? []);
+  const info = await get<{ frameworkId?: string }>(apiUrl("marathon", "v2/info")).catch(() => undefined);
+  const scheduler = info?.frameworkId;
+  const volumes = (scheduler ? withRecords(listed, await readRecords(), scheduler) : listed).sort(
     (a, b) => Number(isOrphan(b)) - Number(isOrphan(a)) || byName(volumeName(a), volumeName(b)),
   );
-  const info = volumes.some(({ service }) => service)
-    ? await get<{ frameworkId?: string }>(apiUrl("marathon", "v2/info")).catch(() => undefined)
-    : undefined;
-  if (info) await correctOwners(volumes);
-  return { volumes, scheduler: info?.frameworkId };
+  return { volumes, scheduler };
 }
-
-const statusOf = (volume: Volume): Status =>
-  volume.inUse ? ["ok", "in use"] : isOrphan(volume) ? ["warn", "orphan"] : ["plan", "unused"];
 
 /** The scheduler must forget the instance, because it would otherwise wait for the volume for ever. */
 async function wipe(volumeId: string, { id, instance }: NonNullable<Volume["service"]>) {
@@ -69,18 +70,18 @@ const destroy = ({ agent, resource }: Volume) =>
     new URLSearchParams({ slaveId: agent.id, volumes: JSON.stringify([resource]) }),
   );
 
+function remove(volume: Volume) {
+  if (volume.state === "unknown")
+    return send("DELETE", apiUrl("marathon", `v2/volumes/unknown?id=${encodeURIComponent(volume.id)}`));
+  return volume.service ? wipe(volume.id, volume.service) : destroy(volume);
+}
+
 function Delete({ volume, scheduler }: { volume: Volume; scheduler?: string }) {
   const { service, frameworks, agent, role } = volume;
   const allowed = service ? service.frameworkId === scheduler && may("service_update", service.id) : may("administer");
-  if (volume.inUse || !allowed) return null;
+  if (volume.inUse || !volume.resource || !allowed) return null;
   return (
-    <Act
-      danger
-      label="Delete"
-      confirm="Delete the volume"
-      typed={volumeName(volume)}
-      run={() => (service ? wipe(volume.id, service) : destroy(volume))}
-    >
+    <Act danger label="Delete" confirm="Delete the volume" typed={volumeName(volume)} run={() => remove(volume)}>
       <p>
         All files of this volume of {size(volume.size)} on {agentName(agent.id, agent.hostname)} are deleted.{" "}
         {service
@@ -138,11 +139,15 @@ function Volumes() {
       ? `${count(volumes.length, "volume takes", "volumes take")} ${total}.${lonely}`
       : "There is no persistent volume.";
   const outside = external.length > 0 ? ` ${count(external.length, "volume is", "volumes are")} external.` : "";
+  const inState = (word: string) => volumes.filter(({ state }) => state === word).length;
+  const troubled = ["lost", "unknown"]
+    .filter((word) => inState(word) > 0)
+    .map((word) => ` ${count(inState(word), "is", "are")} ${word}.`);
   return (
     <>
       <Head
-        say={persistent + outside}
-        more="A volume that is in use cannot be deleted. Persistent ones of an unreachable agent are not listed."
+        say={persistent + troubled.join("") + outside}
+        more="A volume cannot be deleted here while it is in use, or while its agent is away."
       />
       <Outdated error={error} />
       <Table
@@ -153,6 +158,18 @@ function Volumes() {
         chips={{ Orphans: "state:orphan", Unused: "-state:in" }}
         empty="A service gets one when its container has a volume with a persistent size."
       />
+      {inState("lost") > 0 && (
+        <Note state="bad">
+          The machine of a lost volume was given up. <code>paddock backups restore REPOSITORY --only APP</code> restores
+          a backup, and <code>paddock volume start-empty APP</code> starts without the data.
+        </Note>
+      )}
+      {inState("unknown") + inState("set aside") > 0 && (
+        <Note state="warn">
+          No task gets a volume that is unknown or set aside. <code>paddock volume use NAME</code> starts its service on
+          that data.
+        </Note>
+      )}
       {externalError && <Note state="warn">The external volumes cannot be read now. {externalError}</Note>}
       {external.length > 0 && (
         <>
