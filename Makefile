@@ -233,7 +233,9 @@ fuzz: fuzz-build
 PART_TESTS := $(filter $(O)/tests/$(PART)/%,$(TESTS))
 CHECKED := $(if $(T),$(filter $(addprefix %/,$(T)),$(TESTS)),$(if $(MOD),$($(MOD)_TESTS),$(if $(PART),$(PART_TESTS),$(TESTS))))
 check-programs: $(CHECKED) $(if $(T)$(MOD)$(SAN),$(O)/paddock-store,$(PROGRAMS))
-check: check-programs
+# The samples need all daemons, which a narrow or a sanitized run does not build.
+SAMPLES := $(if $(T)$(MOD)$(PART)$(SAN),,samples-check)
+check: check-programs $(SAMPLES)
 	@O=$(O) tests/run-units $(CHECKED)
 
 include tests/parts.mk

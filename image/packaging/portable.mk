@@ -34,4 +34,4 @@ FOR_ARM64 = image/builder/for-arm64 make -s --no-print-directory -j$$(nproc) PAD
 arm64: $(WEB_PACKAGES)
 	@$(FOR_ARM64) rpm && $(FOR_ARM64) deb && $(FOR_ARM64) image
 arm64-check:
-	@TEST_SECONDS=$${TEST_SECONDS:-1800} $(FOR_ARM64) check J=$$(nproc) T='$(T)'
+	@TEST_SECONDS=$${TEST_SECONDS:-1800} $(FOR_ARM64) check J=$$(nproc) T='$(T)' SAMPLES=

@@ -1,0 +1,1 @@
+"""Samples of the data that each release has stored. See README.md."""
