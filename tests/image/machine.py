@@ -10,6 +10,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 from pathlib import Path
 from typing import Any, Callable, Optional, TypeVar
 
@@ -18,7 +19,9 @@ from lab.basics import die_with_parent, free_port, need, wait_for
 from lab.scenarios import Broken, expect
 from releases import FOLDER, Release, command, key
 
-SECONDS = 600   # for any one step: emulation on a busy host is slow
+# The clocks of all machines and of their owner run this many times slower, so that a busy host causes no time-outs.
+SLOWDOWN = int(os.environ.get("SLOWDOWN", 1))
+SECONDS = 600 * SLOWDOWN   # for any one step: emulation on a busy host is slow
 DISK_BYTES = 4 << 30
 SSH, STORE, MASTER, AGENT, MARATHON, NODE, TASK = PORTS = (22, 2181, 5050, 5051, 8080, 7443, 31000)
 OUTSIDE = "10.0.2.100"  # where a machine finds Machine.servers
@@ -59,6 +62,9 @@ class Machine:
         self.card = "virtio-net-pci,romfile="   # eth1
         self.dhcp_options = ""  # more options of QEMU's user network behind eth1, each after a comma
         self.arguments = ""     # for the kernel of a direct boot
+        # The clock then follows the instructions, so a busy host causes no time-outs inside. It falls behind the
+        # clocks of the test and of other machines, which a secure cluster notices.
+        self.counts_instructions = False
         self.devices: list[str] = []
         self.servers: dict[int, str] = {}   # by port of OUTSIDE, a test's server as HOST:PORT
         self.process: Optional[subprocess.Popen[bytes]] = None
@@ -90,7 +96,10 @@ class Machine:
         if self.firmware == "direct":
             source = self.release.file(".bundle")
             (self.folder / "initrd").write_bytes(bundle.read(source, "initrd"))
-            linux = unpacked_kernel(bundle.read(source, "linux"))
+            if "-tpmdev" in self.devices:   # With an ELF kernel, QEMU 7.2 would load the initrd over the ACPI tables.
+                (linux := self.folder / "linux").write_bytes(bundle.read(source, "linux"))
+            else:
+                linux = unpacked_kernel(bundle.read(source, "linux"))
             arguments = bundle.read(source, "args.cfg").decode().split("'")[1]
             return ["-kernel", str(linux), "-initrd", "initrd", "-append", f"{arguments} {self.arguments}"]
         if self.firmware == "arm64":
@@ -118,13 +127,14 @@ class Machine:
         with (self.folder / "console").open("wb") as console:
             self.process = subprocess.Popen([
                 *self._emulator(), "-m", "768", "-nodefaults", "-display", "none", "-serial", self.serial,
+                *(["-icount", "shift=0,sleep=on", "-rtc", "clock=vm"] if self.counts_instructions else []),
                 "-monitor", "unix:monitor,server=on,wait=off",
                 "-drive", f"if=none,id=disk,{drive}",
                 *(word for device in self.controller[:-1] for word in ("-device", device)),
                 "-device", f"{self.controller[-1]},drive=disk,bootindex=1",
                 *self._firmware_options(), *self._network_options(), *self.devices,
             ], cwd=self.folder, bufsize=0, stdin=subprocess.PIPE, stdout=console, stderr=console,
-                preexec_fn=die_with_parent)
+                env={**os.environ, **self.rack.clock()}, preexec_fn=die_with_parent)
 
     def power_off(self) -> None:
         if self.process:
@@ -202,6 +212,7 @@ class Rack:
         self.folder = Path(tempfile.mkdtemp(prefix="paddock-rack-"))
         self.machines: list[Machine] = []
         self.stations: list[Callable[[bytes], Optional[bytes]]] = []   # each sees every frame, and may answer it
+        self._begun = time.monotonic()
         self._switch = socket.socket(type=socket.SOCK_DGRAM)
         self._switch.bind(("127.0.0.1", 0))
         self.port = self._switch.getsockname()[1]
@@ -211,6 +222,14 @@ class Rack:
     def add(self, release: Release, firmware: str = "direct") -> Machine:
         self.machines.append(Machine(self, release, firmware))
         return self.machines[-1]
+
+    def clock(self) -> dict[str, str]:
+        """Returns the variables that give the rack's time to a program that starts now."""
+        if SLOWDOWN == 1:
+            return {}
+        behind = (time.monotonic() - self._begun) * (1 - 1 / SLOWDOWN)
+        return {"LD_PRELOAD": need("/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1", "faketime"),
+                "FAKETIME": f"-{behind:.3f} x{1 / SLOWDOWN}", "FAKETIME_DONT_FAKE_MONOTONIC": "0", "NO_FAKE_STAT": "1"}
 
     def _forward(self) -> None:
         while frame := self._switch.recv(65536):

@@ -3,6 +3,7 @@ import contextlib
 import os
 import re
 import signal
+import subprocess
 from pathlib import Path
 from typing import Iterator
 
@@ -12,7 +13,7 @@ from lab.scenarios import Broken
 from secure import PATIENT, step  # it extends sys.path
 
 from guide import SETTINGS
-from machine import SECONDS, Machine, Rack
+from machine import SECONDS, SLOWDOWN, Machine, Rack
 from releases import Release
 from tap import own_network, plugged_into
 
@@ -25,6 +26,10 @@ class ApplianceOwner(Workstation):
         self.rack, self.image = rack, image
         (self.home / "emulator.conf").write_text("\n".join(EMULATOR_SETTINGS))
 
+    def begin(self, line: str) -> "subprocess.Popen[str]":
+        self.env |= self.rack.clock()
+        return super().begin(line)
+
     def paddock(self, words: str, status: int = 0, says: str = "") -> str:
         step(f"paddock {words}")
         return self.run(f"paddock --timeout=2m {words}", status, says)
@@ -32,8 +37,8 @@ class ApplianceOwner(Workstation):
     def until(self, words: str, status: int = 0, says: str = "") -> str:
         """Repeats a command while daemons start or elect their leaders."""
         step(f"paddock {words}")
-        return wait_for("a command", lambda: [self.run(f"paddock --timeout=2m {words}", status, says)], SECONDS, 5,
-                        tolerated=(Broken,))[0]
+        return wait_for("a command", lambda: [self.run(f"paddock --timeout=2m {words}", status, says)], SECONDS,
+                        5 * SLOWDOWN, tolerated=(Broken,))[0]
 
     def flash_and_start(self, node: Machine, seed: Path | str) -> None:
         self.run(f"paddock image flash --yes {node.disk} {self.image.image(node.firmware)} --seed {seed}")

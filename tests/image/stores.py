@@ -1,5 +1,6 @@
 """Three booted appliances in place of ZooKeeper, by docs/start/three-stores.md: make image-stores."""
 import json
+import re
 import sys
 from pathlib import Path
 from typing import Any, ContextManager
@@ -116,6 +117,57 @@ def three_stores() -> None:
         for node in nodes:
             node.power_off()
         restore(owner)
+
+
+def expect_ensemble(owner: ApplianceOwner, members: dict[int, Machine]) -> None:
+    """The last of the members is new. It must vote, and have the data and the settings of the others."""
+    *_, newcomer = members.values()
+    expect("the machines", sorted(owner.listed_machines(KEYS)), [f"n{number}" for number in members])
+    with session_at(owner, newcomer) as zk:
+        expect("the znode", zk.get("/kept")[0], b"from the start")
+        voters = re.findall(r"server\.(\d+)=([\d.]+):\S*participant", zk.get("/zookeeper/config")[0].decode())
+        expect("the voters", dict(voters), {str(number): node.ip for number, node in members.items()})
+    owner.paddock(f"zk ls / --server {newcomer.ip}", status=4)
+    owner.paddock(f"node settings {newcomer.ip}", says=r"update\.key\.")
+
+
+@scenario
+def replace_and_add() -> None:
+    image = release("1.0")
+    with appliance_owner(image) as owner:
+        first, second, third = founders = [owner.rack.add(image) for _ in range(3)]
+        owner.paddock(f"cluster create {KEYS} --store-only --update-key {key().with_suffix('.pem')} "
+                      f"{first.ip}/24 {second.ip}/24 {third.ip}/24 --from emulator.conf "
+                      "store.paddock.knownClientsOnly=true")
+        for node in founders:
+            owner.flash_and_start(node, f"{KEYS}/seeds/n{node.number}.conf")
+        wait_healthy(*founders)
+        owner.until("status")
+        owner.paddock(f"client add {CLIENT}")
+        with session_at(owner, first) as zk:
+            zk.create("/kept", b"from the start")
+
+        third.power_off()
+        owner.until("status", 1, "n3")
+        owner.paddock("cluster seed n4.conf --replace n3", says="seed of n4")
+        third.flash(image.image(third.firmware))    # a new disk
+        owner.flash_and_start(third, "n4.conf")
+        wait_healthy(third)
+        owner.until("status", 1, "paddock security erased")
+        owner.paddock("security erased")
+        expect_ensemble(owner, {1: first, 2: second, 4: third})
+
+        fourth = owner.rack.add(image)
+        owner.paddock(f"cluster seed n5.conf {fourth.ip}", says="seed of n5")
+        owner.flash_and_start(fourth, "n5.conf")
+        wait_healthy(fourth)
+        owner.until("status")
+        expect_ensemble(owner, {1: first, 2: second, 4: third, 5: fourth})
+
+        first.power_off()   # A majority now needs both new nodes.
+        owner.until("status", 1, "n1")
+        with session_at(owner, fourth) as zk:
+            zk.create("/kept/without-the-first")
 
 
 if __name__ == "__main__":
