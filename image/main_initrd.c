@@ -5,6 +5,9 @@
  * its content. The slot that holds it has a verity superblock behind BLOCKS blocks whose UUID is the
  * first half of HASH. Any failure ends PID 1: the kernel panics and restarts, and a try is used up.
  *
+ * An accepted version has no tries to use up. So each boot reads the whole root first, and if a
+ * block is damaged it gives the slot up for the other one, or stops.
+ *
  * With the argument paddock_installer=1 the root is a file, in the initrd (network boot) or on an ISO
  * image, and the installer runs in place of the node. No disk is written here.
  *
@@ -25,30 +28,38 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/reboot.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/file.h"
+#include "image/loader.h"
+#include "image/payload.h"
 
-#define BLOCK_BYTES    4096
-#define SECTOR_BYTES   512
-#define HASH_DIGITS    64
-#define UUID_OFFSET    16
-#define UUID_BYTES     16
-#define DISK_WAIT_S    60
-#define DISK_POLL_MS   100
-#define SETTLE_POLLS   15 /* drivers find their disks side by side, and some need a second longer */
-#define WATCHDOG_S     600 /* until systemd takes over; includes a check of the data partition */
-#define DEVICE_BYTES   64
-#define VERITY_DEVICE  "/dev/dm-0"
-#define LOOP_DEVICE    "/dev/loop0"
-#define NODE_INIT      "/usr/lib/paddock/prepare"
-#define INSTALLER_INIT "/usr/lib/paddock/install"
-#define MEDIUM         "/medium" /* the installer's files; builder/installer.py lists them */
-#define READING_S      5 /* a last message stays this long before the panic scrolls it away */
-#define LINE_BYTES     512
+#define BLOCK_BYTES      4096
+#define SECTOR_BYTES     512
+#define HASH_DIGITS      64
+#define UUID_OFFSET      16
+#define UUID_BYTES       16
+#define DISK_WAIT_S      60
+#define DISK_POLL_MS     100
+#define SETTLE_POLLS     15 /* drivers find their disks side by side, and some need a second longer */
+#define WATCHDOG_S       600 /* until systemd takes over; includes a check of the data partition */
+#define DEVICE_BYTES     64
+#define VERITY_DEVICE    "/dev/dm-0"
+#define LOOP_DEVICE      "/dev/loop0"
+#define NODE_INIT        "/usr/lib/paddock/prepare"
+#define INSTALLER_INIT   "/usr/lib/paddock/install"
+#define MEDIUM           "/medium" /* the installer's files; builder/installer.py lists them */
+#define READING_S        5 /* a last message stays this long before the panic scrolls it away */
+#define LINE_BYTES       512
+#define CHUNK_BYTES      (1 << 20)
+#define READ_TRIES       3  /* a disk that fails for a moment is not damaged */
+#define REPEAT_S         60 /* for a person who connects to the console of a stopped machine */
+#define KERNEL_BYTES_MAX ((size_t)128 << 20)
 
 /* Partition numbers, as in root/usr/lib/paddock/partitions. */
 enum { ESP = '1', SLOT_A = '3', SLOT_B = '4', DATA = '5' };
@@ -59,6 +70,7 @@ struct root {
 	char partition[DEVICE_BYTES]; /* "/dev/nvme0n1p3" */
 	char disk[DEVICE_BYTES];      /* "/dev/nvme0n1" */
 	int polls;                    /* since the disk was found */
+	bool overdue; /* no slot has the superblock after DISK_WAIT_S, so it may be damaged */
 };
 
 /* Writes an error to the kernel's log, which every console shows. */
@@ -230,6 +242,48 @@ static bool holds_root(const char *path, const struct root *root)
 	return memcmp(digits, root->hash, sizeof(digits) - 1) == 0;
 }
 
+static int slot_of(const struct root *root)
+{
+	return root->partition[strlen(root->partition) - 1] == SLOT_B;
+}
+
+static void name_partition(const struct root *root, char number, char device[DEVICE_BYTES])
+{
+	memcpy(device, root->partition, DEVICE_BYTES);
+	device[strlen(device) - 1] = number;
+}
+
+static bool mount_esp(const struct root *root, unsigned long flags)
+{
+	char device[DEVICE_BYTES];
+
+	name_partition(root, ESP, device);
+	pk_ignore(mkdir("/efi", 0755), "mount reports a missing directory");
+	return mount(device, "/efi", "vfat", flags | MS_SILENT, NULL) == 0;
+}
+
+/* Returns whether the slot's kernel on the boot partition has this root in its arguments. */
+static bool kernel_names_root(const struct root *slot)
+{
+	static const char *const files[] = { "args.cfg", "kernel.efi" };
+	bool found = false;
+
+	if (!mount_esp(slot, MS_RDONLY))
+		return false;
+	for (size_t i = 0; i < PK_COUNT(files) && !found; i++) {
+		struct pk_buf content = PK_BUF_INIT;
+		char path[LINE_BYTES];
+
+		snprintf(path, sizeof(path), PAYLOAD_FILE, SLOT_LETTER(slot_of(slot)), files[i]);
+		found = pk_file_read(path, KERNEL_BYTES_MAX, &content, &PK_ERR_INIT) == 0 &&
+			content.len > 0 &&
+			memmem(content.data, content.len, slot->hash, HASH_DIGITS) != NULL;
+		pk_buf_release(&content);
+	}
+	must(umount("/efi"), "/efi");
+	return found;
+}
+
 /* A disk of a storage network may appear once for each path to it. */
 static bool is_same_disk(const char *one, const char *other)
 {
@@ -266,7 +320,8 @@ static bool find_slot(struct root *root)
 
 		snprintf(slot.partition, sizeof(slot.partition), "/dev/%s", basename(folder));
 		snprintf(slot.disk, sizeof(slot.disk), "/dev/%s", basename(dirname(folder)));
-		if (!holds_root(slot.partition, root))
+		if (!holds_root(slot.partition, root) &&
+		    !(root->overdue && kernel_names_root(&slot)))
 			continue;
 		if (root->disk[0] == '\0')
 			*root = slot;
@@ -274,7 +329,7 @@ static bool find_slot(struct root *root)
 			refuse_two_disks(root->disk, slot.disk);
 	}
 	globfree(&slots);
-	return root->disk[0] != '\0' && ++root->polls >= SETTLE_POLLS;
+	return root->disk[0] != '\0' && (++root->polls >= SETTLE_POLLS || root->overdue);
 }
 
 /* Leaves the installer's files at MEDIUM, and sets root->disk if they come from a device. */
@@ -305,10 +360,11 @@ static void wait_for_root(bool (*find)(struct root *root), struct root *root)
 
 	clock_gettime(CLOCK_MONOTONIC, &begin);
 	for (load_disk_drivers(); !find(root); load_disk_drivers()) {
-		clock_gettime(CLOCK_MONOTONIC, &now);
-		if (root->polls == 0 && now.tv_sec - begin.tv_sec >= DISK_WAIT_S)
+		if (root->overdue)
 			die(root->hash,
 			    "no disk holds this root; the metal image has more drivers");
+		clock_gettime(CLOCK_MONOTONIC, &now);
+		root->overdue = root->polls == 0 && now.tv_sec - begin.tv_sec >= DISK_WAIT_S;
 		usleep(DISK_POLL_MS * 1000);
 	}
 }
@@ -328,33 +384,31 @@ static void link_partition(const struct root *root, char number, const char *lin
 {
 	char device[DEVICE_BYTES];
 
-	memcpy(device, root->partition, sizeof(device));
-	device[strlen(device) - 1] = number;
+	name_partition(root, number, device);
 	must(symlink(device, link), link);
 }
 
 /* Labels would be ambiguous beside a second Paddock disk; these names are those of the booted one. */
 static void link_devices(const struct root *root)
 {
-	bool slot_a = root->partition[strlen(root->partition) - 1] == SLOT_A;
-
 	must(mkdir("/dev/paddock", 0755), "/dev/paddock");
 	must(symlink(root->disk, "/dev/paddock/disk"), "link disk");
 	must(symlink(VERITY_DEVICE, "/dev/paddock/root"), "link root");
-	must(symlink(slot_a ? "a" : "b", "/dev/paddock/running"), "link running slot");
+	must(symlink(slot_of(root) == 0 ? "a" : "b", "/dev/paddock/running"), "link running slot");
 	link_partition(root, ESP, "/dev/paddock/esp");
 	link_partition(root, SLOT_A, "/dev/paddock/a");
 	link_partition(root, SLOT_B, "/dev/paddock/b");
 	link_partition(root, DATA, "/dev/paddock/data");
 }
 
-static void open_verity(const struct root *root)
+/* Makes VERITY_DEVICE, or gives it other options. Without any, reading a damaged block fails. */
+static void open_verity(const struct root *root, const char *options)
 {
 	/* DM_DEV_SUSPEND without DM_SUSPEND_FLAG resumes. */
 	static const unsigned long steps[] = { DM_DEV_CREATE, DM_TABLE_LOAD, DM_DEV_SUSPEND };
 	int control = must(open("/dev/mapper/control", O_RDWR), "/dev/mapper/control");
 
-	for (size_t i = 0; i < PK_COUNT(steps); i++) {
+	for (size_t i = access(VERITY_DEVICE, F_OK) == 0 ? 1 : 0; i < PK_COUNT(steps); i++) {
 		struct {
 			struct dm_ioctl head;
 			struct dm_target_spec target;
@@ -370,13 +424,77 @@ static void open_verity(const struct root *root)
 				    .target_type = "verity" },
 		};
 
-		snprintf(call.table, sizeof(call.table),
-			 "1 %s %s %d %d %lu %lu sha256 %s - 1 restart_on_corruption",
+		snprintf(call.table, sizeof(call.table), "1 %s %s %d %d %lu %lu sha256 %s - %s",
 			 root->partition, root->partition, BLOCK_BYTES, BLOCK_BYTES, root->blocks,
-			 root->blocks + 1, root->hash);
+			 root->blocks + 1, root->hash, options);
 		must(ioctl(control, steps[i], &call), "set up dm-verity");
 	}
 	close(control);
+}
+
+static bool is_intact(const struct root *root)
+{
+	static _Alignas(BLOCK_BYTES) uint8_t chunk[CHUNK_BYTES];
+	int failures = 0;
+
+	open_verity(root, "");
+	int fd = must(open(VERITY_DEVICE, O_RDONLY | O_DIRECT), VERITY_DEVICE);
+
+	while (failures < READ_TRIES) {
+		ssize_t got = read(fd, chunk, sizeof(chunk));
+
+		if (got == 0)
+			break;
+		failures = got < 0 ? failures + 1 : 0;
+		if (got < 0)
+			sleep(1);
+	}
+	close(fd);
+	return failures < READ_TRIES;
+}
+
+/* Leaves the slot as a failed trial does, which every version in the other slot understands. */
+static int give_up_slot(const struct root *root, struct pk_err *err)
+{
+	struct loader loader;
+	int slot = slot_of(root);
+
+	if (!mount_esp(root, 0))
+		return pk_err_sys(err, errno, "the boot partition cannot be mounted");
+	int rc = loader_read(&loader, err);
+
+	if (rc == 0 && loader.entries[!slot].tries != TRIES_GOOD)
+		rc = pk_err_set(err, PK_ESTATE, "the other slot has no good version");
+	if (rc == 0)
+		rc = loader_set(&loader, slot, TRIES_SPENT, err);
+	pk_ignore(umount("/efi"), "loader_set has synced the change");
+	return rc;
+}
+
+static _Noreturn void leave_damaged_root(const struct root *root)
+{
+	struct pk_err err = PK_ERR_INIT;
+	char letter = SLOT_LETTER(slot_of(root));
+
+	if (give_up_slot(root, &err) == 0) {
+		complain("the system in slot %c is damaged; restarting with the other slot",
+			 letter);
+		sleep(READING_S);
+		must(reboot(RB_AUTOBOOT), "restart");
+	}
+	/* Some watchdogs cannot be switched off. */
+	int watchdog = open("/dev/watchdog0", O_WRONLY);
+
+	for (;;) {
+		complain("stopped: the system in slot %c is damaged, and %s", letter, err.text);
+		complain("to keep the data, copy partition 3 of this version's image to %s; or "
+			 "else replace the node",
+			 root->partition);
+		for (int second = 0; second < REPEAT_S; second++) {
+			pk_ignore(ioctl(watchdog, WDIOC_KEEPALIVE, 0), "a restart ends here again");
+			sleep(1);
+		}
+	}
 }
 
 static void switch_root(bool installer)
@@ -417,9 +535,11 @@ int main(void)
 	} else {
 		arm_watchdog();
 		wait_for_root(find_slot, &root);
+		if (!is_intact(&root))
+			leave_damaged_root(&root);
 		link_devices(&root);
 	}
-	open_verity(&root);
+	open_verity(&root, "1 restart_on_corruption");
 	switch_root(installer);
 	execl(next, next, (char *)NULL);
 	die(next, strerror(errno));

@@ -10,7 +10,7 @@ IMAGE_BUILDER = $(PYTHON) -B image/builder/main.py $(if $(VARIANT),--variant $(V
 	$(if $(IMAGE_VERSION),--version '$(IMAGE_VERSION)') $(if $(EXTENSION),--extension '$(EXTENSION)')
 
 # Alone in the initrd, so static.
-$(O)/image/init: $(O)/image/main_initrd.o
+$(O)/image/init: $(O)/image/main_initrd.o $(O)/image/loader_io.o $(O)/libbase.a
 	@$(SAY) "  LD   $@" && $(CC) -static $(filter --coverage,$(LDFLAGS)) -o $@ $^
 
 ## make image-signed  make image and image-sign in one step, with release.key and release.pem, which it makes if they are missing

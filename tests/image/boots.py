@@ -8,6 +8,7 @@ import releases
 from lab.scenarios import expect, scenario
 from machine import DISK_BYTES, Machine, Rack
 from releases import SHELL_ONLY, command, release
+from slots import install_from_outside
 
 OVMF_TEST_KEY = "/usr/share/ovmf/PkKek-1-snakeoil"     # its password is in ovmf's README.Debian
 
@@ -46,15 +47,45 @@ def boot_bios() -> None:
     update_and_return("bios")
 
 
+def leave_damaged_version(rack: Rack, firmware: str) -> Machine:
+    machine = rack.add(release("1.0", SHELL_ONLY), firmware)
+    command("sh", "-c", f"/usr/sbin/sfdisk -q --no-reread --no-tell-kernel -w never -W never {machine.disk} "
+                        "<image/root/usr/lib/paddock/partitions")
+    install_from_outside(machine.disk, release("1.1", SHELL_ONLY).update, accepted=True)
+    disk.put(machine.disk, disk.extent("root-b")[0] + (8 << 20), b"damage")
+    machine.power_on()
+    expect("the accepted version", machine.see("slot b is damaged; restarting|stopped|paddock: version")[0],
+           "slot b is damaged; restarting")
+    expect("the boot after that", machine.booted(), "1.0 in slot a: good")
+    return machine
+
+
 @scenario
-def damaged_root() -> None:
+def damaged_root_uefi() -> None:
     with Rack() as rack:
-        machine = rack.add(release("1.0", SHELL_ONLY))
-        machine.power_on()
-        machine.shell("systemctl start paddock-scrub")
-        disk.put(machine.disk, disk.extent("root-a")[0] + (8 << 20), b"damage")
+        leave_damaged_version(rack, "uefi")
+
+
+@scenario
+def damaged_root_bios() -> None:
+    """Afterwards the only good slot is erased, with the superblock by which the initrd finds it."""
+    with Rack() as rack:
+        machine = leave_damaged_version(rack, "bios")
+        expect("bad versions", machine.slots()["bad"], ["1.1"])
+        machine.shell("echo kept >/var/note && sync && systemctl start paddock-scrub")
+        start, size = disk.extent("root-a")
+        disk.put(machine.disk, start, bytes(size))
         machine.type("systemctl start paddock-scrub; echo served $?")
         expect("reading it", machine.see(r"served \d|dm-verity device corrupted")[0], "dm-verity device corrupted")
+        for _ in range(2):
+            expect("the console", machine.see("stopped: [^\n]*\n|panic|paddock: version")[0],
+                   "stopped: the system in slot a is damaged, and the other slot has no good version\n")
+        machine.power_off()
+        command("dd", f"if={machine.release.image('bios')}", f"of={machine.disk}", "bs=1M", "skip=128", "count=256",
+                "seek=128", "conv=notrunc")
+        machine.firmware = "direct"
+        machine.power_on()
+        expect("data after the manual's repair", machine.shell("cat /var/note"), "kept")
 
 
 @scenario

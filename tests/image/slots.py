@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import uuid
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any, ContextManager, Iterator
 
 import bundle
 import disk
@@ -39,8 +39,7 @@ class Folder:
 
 
 @contextlib.contextmanager
-def flashed(ending: str) -> Iterator[Folder]:
-    image = release("1.0", SHELL_ONLY).file(ending)
+def folder_of(image: Path) -> Iterator[Folder]:
     with tempfile.TemporaryDirectory() as name:
         path = Path(name)
         for folder in ("dev/paddock", "efi", "etc/paddock/update-keys", "var/lib/paddock"):
@@ -52,6 +51,21 @@ def flashed(ending: str) -> Iterator[Folder]:
         node = Folder(path)
         node.boot("a")
         yield node
+
+
+def flashed(ending: str) -> ContextManager[Folder]:
+    return folder_of(release("1.0", SHELL_ONLY).file(ending))
+
+
+def install_from_outside(image: Path, update: Path, accepted: bool) -> None:
+    """Fills slot b of a machine that is off. The emulator would need minutes for that."""
+    with folder_of(image) as node:
+        node.run("install", update)
+        if accepted:
+            node.boot("b")
+            node.run("bless")
+        command("mcopy", "-so", "-i", f"{image}@@{disk.extent('esp')[0]}", *(node.path / "efi").iterdir(), "::")
+        disk.put(image, disk.extent("root-b")[0], (node.path / "dev/paddock/b").read_bytes())
 
 
 @scenario
