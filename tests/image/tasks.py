@@ -11,7 +11,7 @@ from lab import web
 from lab.basics import ROOT
 from lab.scenarios import Broken, expect, scenario
 from machine import AGENT, MARATHON, OUTSIDE, TASK, Machine, Rack
-from releases import Release, shipped
+from releases import Release, release, shipped
 
 DOWNLOAD_MB_MAX, ROOT_MB_MAX = 80, 160    # Of the root, restic takes 19 MB, and keepalived with its libraries 13.
 IMAGE = f"{OUTSIDE}/nginx"
@@ -151,3 +151,19 @@ def tasks_and_containers() -> None:
         run_pod(machine)
         restart_agent(machine)
         machine.press_power_button()
+
+
+@scenario
+def shutdown_gives_grace() -> None:
+    """The task needs longer to end than the default grace period, and then uses the disk and the network."""
+    script = ("trap 'sleep 20; echo saved >last && sync last && ping -c1 -W60 10.0.2.2 && "
+              "echo task: ended in order >/dev/ttyS0; exit' TERM; echo task: ready >/dev/ttyS0; sleep 36000 & wait")
+    with Rack() as rack:
+        operator, machine = Operator(rack), rack.add(release("1.0"))
+        machine.counts_instructions = True
+        operator.healthy(operator.start_single(machine))
+        app_call(machine, "PUT", "slow", {"cmd": script, "cpus": 1, "mem": 32, "user": "root",
+                                          "taskKillGracePeriodSeconds": 300})
+        machine.see("task: ready")
+        machine.press_power_button()
+        expect("the task's last line", "task: ended in order" in machine.console(), True)
