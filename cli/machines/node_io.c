@@ -8,6 +8,7 @@
 #include "cli/machines/image_io.h"
 #include "cli/machines/node_names_io.h"
 #include "cli/machines/node_settings_io.h"
+#include "cli/machines/recovery_key_io.h"
 #include "cli/security/cluster_keys_io.h"
 #include "cli/table.h"
 #include "cli/volumes/loss_io.h"
@@ -166,6 +167,19 @@ static void add_row(struct table *t, const json_t *status)
 			   value_flag(status, "healthy") ? "healthy" : doc_text(status, "problem"));
 }
 
+/* The other slot stays empty from the failure of its version until the next update. */
+static void note_fallback(const json_t *status)
+{
+	size_t count = value_count(status, "slot.bad");
+	const char *last = json_string_value(
+		json_array_get(value_at(status, "slot.bad"), count - 1));
+
+	if (last != NULL && value_at(status, "slot.other") == NULL)
+		cli_note("%s went back to %s, because %s failed or was damaged. paddock node "
+			 "update --force installs it again.",
+			 doc_text(status, "name"), doc_text(status, "slot.version"), last);
+}
+
 static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 {
 	struct table t = table_new("name address role store version state health");
@@ -182,6 +196,7 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 					   doc_text(status, "address")) != 0)
 			cli_note("Warning: the key folder keeps the old address of %s: %s",
 				 doc_text(status, "name"), r->err.text);
+		recovery_key_save(r, nodes->items[i], status);
 		healthy += value_flag(status, "healthy");
 		if (status == NULL)
 			status = json_pack("{s:o, s:b, s:o}", "address",
@@ -197,8 +212,10 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 		cli_print(&text, false);
 	pk_buf_release(&text);
 	fflush(stdout);
-	for (size_t i = 0; !r->cli->set.json && i < json_array_size(statuses); i++)
+	for (size_t i = 0; !r->cli->set.json && i < json_array_size(statuses); i++) {
 		node_settings_note(json_array_get(statuses, i));
+		note_fallback(json_array_get(statuses, i));
+	}
 	if (answered == 0)
 		return r->err.code;
 	return healthy == nodes->count ? CLI_OK : CLI_FAILED;

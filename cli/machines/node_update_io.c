@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "cli/machines/node_io.h"
+#include "cli/machines/recovery_key_io.h"
 #include "cli/machines/rollout.h"
 #include "cli/tasks/drain.h"
 #include "framework/availability.h"
@@ -111,6 +112,8 @@ static int judge(struct update *u, const char *node, const char *old_boot_id)
 		rc = pk_err_set(err, PK_EAGAIN, "%s has %s on trial; %s", node, u->version,
 				value_flag(status, "healthy") ? "healthy"
 							      : doc_text(status, "problem"));
+	else
+		recovery_key_save(u->remote, node, status);
 	json_decref(status);
 	return rc;
 }

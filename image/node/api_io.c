@@ -16,6 +16,7 @@
 #include "seed/local_volumes_io.h"
 #include "trust/vitals_io.h"
 
+#define RECOVERY_KEY    "/var/lib/paddock/recovery.key" /* the appliance's `prepare` writes it */
 #define STALL_MS        120000
 #define CONNECTIONS_MAX 32768 /* each worker of a secure cluster keeps up to three open */
 
@@ -70,6 +71,8 @@ static void get_status(struct node *n, struct net_http_req *r)
 	json_t *status = api_status(n);
 
 	json_object_set_new(status, "commit", json_string(pk_commit));
+	json_object_set_new(status, "has_recovery_key",
+			    json_boolean(machine_has(&n->machine, RECOVERY_KEY)));
 	json_object_set_new(status, "verdict",
 			    value_string(value_flag(status, "healthy")
 						 ? health_verdict(n->health)
@@ -81,6 +84,18 @@ static void get_status(struct node *n, struct net_http_req *r)
 			  "gateway_port", seed_text(n->seed, "gateway.port"), "old_workers",
 			  authority_old_workers(n)));
 	api_json(r, status);
+}
+
+static void get_recovery_key(struct node *n, struct net_http_req *r)
+{
+	struct pk_buf key = PK_BUF_INIT;
+	struct pk_err err = PK_ERR_INIT;
+
+	if (machine_read(&n->machine, RECOVERY_KEY, &key, &err) == 0)
+		api_say(r, 200, pk_buf_str(&key));
+	else
+		api_fail(r, &err);
+	pk_buf_release(&key);
 }
 
 static void post_reboot(struct node *n, struct net_http_req *r)
@@ -189,6 +204,7 @@ static const struct route routes[] = {
 	ROUTE("GET", "/v1/support", READONLY, GATEWAY | ADMIN, 0, support_collect, "Logs and state, for a report."),
 	ROUTE("GET", "/v1/backups", READONLY, ADMIN, 0, backups_get_list, "The days of this machine's daily backups, and their passphrase."),
 	ROUTE("GET", "/v1/backups/file", READONLY, ADMIN, 0, backups_get_piece, "A piece of a daily backup; ?day=&offset=."),
+	ROUTE("GET", "/v1/recovery-key", READONLY, ADMIN, 0, get_recovery_key, "The key that opens the data partition without the TPM."),
 	ROUTE("POST", "/v1/update", READWRITE, ADMIN, ROUTE_STREAMED, update_upload, "Installs an update."),
 	ROUTE("POST", "/v1/extensions", READWRITE, ADMIN, ROUTE_STREAMED, update_extend, "Installs an extension."),
 	ROUTE("DELETE", "/v1/extensions", READWRITE, ADMIN, 0, update_remove_extension, "Removes an extension."),

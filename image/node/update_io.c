@@ -9,6 +9,7 @@
 #include "seed/form.h"
 
 #define BUNDLE           MACHINE_STATE_DIR "/update.bundle"
+#define RESEAL_MARK      "/run/paddock-reseal" /* the disk has a key that version 0.2.0 sealed */
 #define BUNDLE_BYTES_MAX (UINT64_C(1) << 30)
 
 /* A request that changes slots or extensions; one at a time. */
@@ -43,6 +44,16 @@ static void run_slot(struct node *n, const char *verb, tool_done_f *done)
 	machine_run(&n->machine, ARGV("paddock-slot", verb), NULL, done, n);
 }
 
+static void on_resealed(void *owner, bool ok, const char *output)
+{
+	if (ok)
+		LOG_INFO("node.resealed",
+			 "note=\"the TPM gives the disk's key only during a boot\"");
+	else
+		LOG_WARN("node.reseal_failed", "output=\"%s\"", output);
+	run_slot(owner, "status", on_status);
+}
+
 static void on_blessed(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
@@ -51,7 +62,10 @@ static void on_blessed(void *owner, bool ok, const char *output)
 		LOG_INFO("node.blessed", "version=%s", value_text_or(n->slot, "version", ""));
 	else
 		LOG_ERROR("node.bless_failed", "output=\"%s\"", output);
-	run_slot(n, "status", on_status);
+	if (ok && machine_has(&n->machine, RESEAL_MARK))
+		machine_run(&n->machine, ARGV("paddock-reseal"), NULL, on_resealed, n);
+	else
+		run_slot(n, "status", on_status);
 }
 
 /* Reboots even if the mark failed: the boot loader counts the tries. */

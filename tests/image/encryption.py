@@ -1,24 +1,30 @@
 """make image-encryption: disk keys in a TPM, encrypted further disks, and the overlay on the kernel's WireGuard."""
 import contextlib
+import json
 import os
 import subprocess
 import sys
 from pathlib import Path
 from typing import Iterator
 
+from lab import released
 from lab.basics import ROOT, die_with_parent, need, wait_for
 from lab.scenarios import expect, run, scenario
 
 sys.path.append(f"{ROOT}/image/builder")
 from boots import begins_with_luks  # noqa: E402
+from disk import extent, put  # noqa: E402
 from guide import SETTINGS, Operator  # noqa: E402
 from machine import Machine, Rack  # noqa: E402
-from releases import command, release  # noqa: E402
+from releases import SHELL_ONLY, Release, command, release, with_default_version  # noqa: E402
 from secure import PATIENT, administrator  # noqa: E402
 from sites import DISKS, add_disk  # noqa: E402
+from slots import install_from_outside  # noqa: E402
 from tap import own_network  # noqa: E402
 
 MARKER = "a-text-that-nobody-else-may-read"
+DATA_OFFSET = sum(extent("root-b"))
+LUKS_HEADER_BYTES = 16 << 20
 
 
 @contextlib.contextmanager
@@ -86,6 +92,101 @@ def tpm_opens_all_disks() -> None:
             machine.type("reboot")
             machine.booted()
         expect("it is encrypted after a reset without the seed volume", begins_with_luks(machine.disk), True)
+
+
+def copy_header(machine: Machine, name: str) -> Path:
+    with machine.disk.open("rb") as file:
+        (machine.folder / name).write_bytes(os.pread(file.fileno(), LUKS_HEADER_BYTES, DATA_OFFSET))
+    return machine.folder / name
+
+
+def sealed_pcrs(machine: Machine) -> list[list[int]]:
+    header = command("/usr/sbin/cryptsetup", "luksDump", "--dump-json-metadata", copy_header(machine, "header"))
+    return sorted(token["tpm2-pcrs"] for token in json.loads(header)["tokens"].values())
+
+
+@contextlib.contextmanager
+def running_version(machine: Machine, version: Release, state: str, arguments: str = SHELL_ONLY) -> Iterator[None]:
+    machine.release, machine.arguments = version, arguments
+    with running_with_tpm(machine, "first"):
+        expect("the boot", machine.see(r"paddock: (cannot start|version [^\n]*\n)")[1].strip(),
+               f"version {version.version} in slot {state}")
+        yield
+
+
+def update_after_a_rollback(operator: Operator, machine: Machine, old: Release, new: Release) -> None:
+    with running_version(machine, old, "a: good"):
+        machine.shell(f"echo {MARKER} >/var/note; sync")
+        expect("the seal of the release", sealed_pcrs(machine), [[7]])
+    copy_header(machine, "released")
+    install_from_outside(machine.disk, new.update, accepted=False)
+    with running_version(machine, new, "b: trial"):
+        expect("the seals during the trial", sealed_pcrs(machine), [[7], [7, 15]])
+    with running_version(machine, old, "a: good"):
+        expect("the seals after the rollback", sealed_pcrs(machine), [[7], [7, 15]])
+    with running_version(machine, new, "b: trial", arguments=""):
+        machine.see("node.blessed")
+        done = operator.node("update", machine, str(new.update), "--timeout=2m")
+        expect(f"the update's end ({done.stderr})", (done.returncode, "its recovery key" in done.stderr), (0, True))
+        expect("the seal of the accepted version", sealed_pcrs(machine), [[7, 15]])
+
+
+def substitute_data_partition(machine: Machine) -> None:
+    """Root on a plain partition asks the TPM for the key. The release's header shows that the question is right."""
+    original = machine.disk.rename(machine.folder / "original")
+    machine.flash(original)
+    machine.devices = []
+    machine.attach(copy_header(machine, "current"), "current")
+    machine.attach(machine.folder / "released", "released")
+    put(machine.disk, DATA_OFFSET, bytes(LUKS_HEADER_BYTES))
+    command("/usr/sbin/mke2fs", "-qF", "-text4", "-b4096", f"-Eoffset={DATA_OFFSET},nodiscard", machine.disk, "1G")
+    with running_version(machine, machine.release, "b: good"):
+        opened = machine.shell("for d in vdb vdc; do ! cryptsetup open --test-passphrase --token-only /dev/$d "
+                               "</dev/null >/dev/null 2>&1 || cat /sys/block/$d/serial; done")
+        expect("the headers that the TPM opens", opened, "released")
+    original.rename(machine.disk)
+    machine.devices = []
+
+
+@scenario
+def tpm_of_release_0_2() -> None:
+    """The disk has no data.key, so the release has left its only key in the TPM."""
+    old, new = with_default_version(released.build("image-staged", release="0.2.0")), release("1.0")
+    with Rack() as rack:
+        operator, machine = Operator(rack), rack.add(old)
+        seed = operator.seed_single(machine, ".img", "services=store")
+        (rack.folder / "data.tpm").touch()
+        command("mcopy", "-i", seed, rack.folder / "data.tpm", "::")
+        machine.attach(seed, "seed")
+        update_after_a_rollback(operator, machine, old, new)
+        substitute_data_partition(machine)
+        for version, state in (old, "a: good"), (new, "b: good"):
+            with running_version(machine, version, state):
+                expect("the seal that has opened the disk", sealed_pcrs(machine), [[7, 15]])
+
+        command("mcopy", "-i", seed, rack.folder / "secrets/recovery-node1.1.key", "::data.key")
+        machine.attach(seed, "seed")
+        with running_with_tpm(machine, "second"):
+            machine.see("the TPM has no key for this boot.*keeping a key of the data partition in the TPM")
+            expect("the note, by the recovery key", machine.shell("cat /var/note"), MARKER)
+
+
+@scenario
+def tpm_alone_gets_a_recovery_key() -> None:
+    with Rack() as rack:
+        machine = rack.add(release("1.0", SHELL_ONLY))
+        (rack.folder / "data.tpm").touch()
+        command("/usr/sbin/mkfs.fat", "-C", "-nSEED", machine.seed, 1024)
+        command("mcopy", "-i", machine.seed, rack.folder / "data.tpm", "::")
+        machine.attach(machine.seed, "seed")
+        with running_with_tpm(machine, "first"):
+            shown = machine.see(r"this recovery key[^\n]*: (\w+)\n")[1]
+            kept = machine.shell("cd /var/lib/paddock; stat -c %a recovery.key; cat recovery.key")
+            expect("the mode and the text of the kept key", kept.split(), ["600", shown])
+        expect("the seal", sealed_pcrs(machine), [[7, 15]])
+        (rack.folder / "data.key").write_text(shown)
+        command("/usr/sbin/cryptsetup", "open", "--test-passphrase", "--key-file", rack.folder / "data.key",
+                copy_header(machine, "header"))
 
 
 @scenario

@@ -61,7 +61,7 @@ def closed_tpm_gives_no_key_until_the_next_boot() -> None:
             shell(f"{FORMAT}; seal data key; close_tpm; ! {OPEN}")
         with boot(folder) as shell:
             shell(OPEN)
-            expect("the token to renew", shell("token_of data 7"), "")
+            shell("! sealed_to data 7")
 
 
 @scenario
@@ -71,11 +71,21 @@ def key_of_the_last_release_is_sealed_anew() -> None:
             shell(f"{FORMAT}; systemd-cryptenroll --unlock-key-file=key --tpm2-device=$TPM --tpm2-pcrs=7 data")
             shell(f"close_tpm; {OPEN}")
         with boot(folder) as shell:
-            expect("the token to renew", shell("token_of data 7"), "0")
-            shell(f"seal_anew data scratch; close_tpm; ! {OPEN}")
+            expect("the old token and its key slot", shell("sealed_to data 7"), "0:1")
+            shell(f"add_new_seal data scratch; close_tpm; {OPEN}")
+        with boot(folder) as shell:
+            shell(f"add_new_seal data scratch; close_tpm; remove_old_seal data; remove_old_seal data; ! {OPEN}")
         with boot(folder) as shell:
             shell(f"{OPEN}; cryptsetup open --test-passphrase --key-file key data")
             expect("the key slots", shell("cryptsetup luksDump data").count(": luks2"), 2)
+
+
+@scenario
+def foreign_cipher_is_noticed() -> None:
+    with tempfile.TemporaryDirectory() as folder, boot(folder) as shell:
+        shell(f"{FORMAT}; has_own_cipher data")
+        shell(f"{FORMAT} --cipher aes-cbc-plain")
+        shell("! has_own_cipher data")
 
 
 sys.exit(run("sealing"))

@@ -112,6 +112,13 @@ def waiting_and_api() -> None:
         site.paddock("node", "extend", node.api, "--remove", "tool")
         site.paddock("node", "extend", node.api, "--remove", "tool", status=1, says="No such file")
 
+        for recovery_key in b"first", b"first", b"after a reset":
+            node.write("var/lib/paddock/recovery.key", recovery_key)
+            site.paddock("node", "status", node.api)
+        expect("the saved recovery keys", {file.name: (file.read_bytes(), file.stat().st_mode & 0o777)
+                                           for file in site.folder.glob("secrets/recovery-*")},
+               {"recovery-n1.1.key": (b"first", 0o600), "recovery-n1.2.key": (b"after a reset", 0o600)})
+
         site.paddock("image", "seed", "x.conf", "--secrets=other", "name=x", f"address={node.ip}", f"members={node.ip}")
         shutil.copy(site.folder / "secrets/ca.pem", site.folder / "other")
         site.paddock("node", "reboot", node.api, "--secrets=other", status=3)
@@ -199,6 +206,7 @@ def cluster_update() -> None:
         site.paddock("node", "settings", worker.api, "health.deadline=2s")
         site.paddock("cluster", "update", site.bundle("broken"), *nodes, status=1, says="went back to 1")
         expect("reboots for a bad version", site.reboots, [worker, worker])
+        site.paddock("node", "status", worker.api, status=None, says="because broken failed or was damaged")
 
         site.reboots.clear()
         site.paddock("node", "settings", worker.api, "health.deadline=")
