@@ -41,9 +41,9 @@ image-move: image-staged
 image-from-zookeeper: image-staged
 	@ONLY=from $(PROVE) tests/image/moves.py
 
-## make image-stores   three appliances in place of ZooKeeper: clients, faults, update, recovery and restore
+## make image-stores   three appliances in place of ZooKeeper: clients, faults, update, new nodes, recovery and restore
 image-stores: image-staged
-	@ONLY=three-stores $(PROVE) tests/image/stores.py
+	@ONLY=$(or $(ONLY),three-stores$(comma)replace) $(PROVE) tests/image/stores.py
 
 STAGE_RELEASED = old=$$($(RELEASED_CLUSTER)) && env -u MAKEFLAGS -u O make -s -C $$old/.. CFLAGS_OPT=-O0 WERROR= image-staged
 
