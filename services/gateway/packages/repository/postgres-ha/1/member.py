@@ -172,6 +172,8 @@ def make_accounts() -> None:
         with contextlib.suppress(psycopg2.errors.DuplicateObject):
             cursor.execute(sql.SQL("CREATE ROLE {} SUPERUSER LOGIN").format(user))
         cursor.execute(sql.SQL("ALTER ROLE {} PASSWORD %s").format(user), (ENV["DB_PASSWORD"],))
+        # Undeleted or imported data has the password of an earlier installation.
+        cursor.execute("ALTER ROLE replicator PASSWORD %s", (REPLICATOR["password"],))
         with contextlib.suppress(psycopg2.errors.DuplicateDatabase):
             cursor.execute(sql.SQL("CREATE DATABASE {} OWNER {}").format(database, user))
 
