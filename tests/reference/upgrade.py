@@ -37,7 +37,7 @@ def upgrade_from_the_last_release() -> None:
             if machine is cluster.machines[0]:
                 machine.wait_says("paddock status", f"(?is)upgrad.*{version}")
         cluster.check()
-        expect("the tasks and their processes", cluster.tasks(), tasks)
+        expect("tasks or processes that have ended or are new", set(cluster.tasks()) ^ set(tasks), set())
         expect("the store's client has its session", cluster.store.has_its_session(), True)
         expect("the old version is still listed", "0.1.0" in cluster.paddock("status"), False)
 
