@@ -384,6 +384,20 @@ static int forget(const struct restic *x, const json_t *snapshots, const char *c
 	return rc;
 }
 
+/* One chunk that a later backup shares keeps a whole pack, and rewriting packs needs room. So the unused packs go first,
+ * and also those that a failed rewrite has left. */
+static int prune_full(const struct restic *x)
+{
+	const char *const *only_delete = RESTIC_ARGS("prune", "--max-repack-size=0");
+
+	if (restic_run(x, only_delete, NULL) != 0)
+		return x->r->err.code;
+	if (*doc_text(x->settings, "repository") == '/')
+		commit_deletions(doc_text(x->settings, "repository"));
+	return restic_run(x, RESTIC_ARGS("prune"), NULL) == 0 ? 0
+							      : restic_run(x, only_delete, NULL);
+}
+
 int repository_apply_retention(const struct restic *x, const char *cluster, bool may_be_full)
 {
 	json_auto_t *snapshots = NULL;
@@ -396,8 +410,7 @@ int repository_apply_retention(const struct restic *x, const char *cluster, bool
 	set_reserve(x, false);
 	int rc = forget(x, snapshots, cluster, kept);
 	if (rc == 0)
-		rc = restic_run(x, RESTIC_ARGS("prune", may_be_full ? "--max-repack-size=0" : NULL),
-				NULL);
+		rc = may_be_full ? prune_full(x) : restic_run(x, RESTIC_ARGS("prune"), NULL);
 	set_reserve(x, true);
 	return rc;
 }

@@ -25,7 +25,7 @@ PK_CHECKED int repository_save_volume(const struct restic *x, const json_t *stat
 PK_CHECKED int repository_save_state(const struct restic *x, const json_t *state,
 				     const json_t *chosen);
 /* Deletes the cluster's backups that the settings' "keep" does not name. No other run may be writing. If the
- * repository `may_be_full`, it frees only what needs no copying. */
+ * repository `may_be_full`, it first frees what needs no copying. */
 PK_CHECKED int repository_apply_retention(const struct restic *x, const char *cluster,
 					  bool may_be_full);
 

@@ -140,6 +140,7 @@ def one_app_spoils_no_other_backup() -> None:
             inside(c, "bad", f"echo {text} >data/rows; echo '{hook}' >hook; rm -f finished")
             inside(c, "good", f"echo {text} >data/rows")
 
+        says(c.run("backup", "--verify", "run").stderr, "Did you mean paddock backups run?")
         deploy(c, still("bad", ". ./hook"), still("good"))
         backups(c, "schedule", repository, "--volumes=shop", "--keep=last=1", "--stop-limit=10s")
         for text, status in (("first", 0), ("second", 1)):
@@ -234,12 +235,13 @@ def a_dead_run_and_a_dead_machine() -> None:
 def a_missing_full_or_damaged_repository() -> None:
     with new_disk(64) as disk, SecureCluster(options=["--no-map"]) as c:
         share, away = disk.place / "share", disk.place / "away"
-        fill = "head -c 3000000 /dev/urandom | base64 >data/rows"
+        # All backups share the zeros, so only a rewrite frees the first pack. The fourth backup needs that room.
+        fill = "(head -c {}000000 /dev/urandom | base64; head -c 1100000 /dev/zero) >data/rows"
         share.mkdir()
         deploy(c, still("db"))
         backups(c, "schedule", str(share), "--volumes=/")
         for _ in range(3):
-            inside(c, "db", fill)
+            inside(c, "db", fill.format(3))
             c.paddock("backups", "run")
 
         share.rename(away)
@@ -252,7 +254,7 @@ def a_missing_full_or_damaged_repository() -> None:
         share.rename(disk.place / "foreign")
         away.rename(share)
 
-        inside(c, "db", fill)
+        inside(c, "db", fill.format(4))
         disk.fill(leave_mib=1)  # Without that, the disk would stay full whatever is deleted.
         subprocess.run(["cp", "/dev/zero", disk.place / "rest"], stderr=subprocess.DEVNULL)
         backups(c, "schedule", str(share), "--volumes=/", "--keep=last=1")
