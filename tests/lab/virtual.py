@@ -97,6 +97,11 @@ class Server(Shell):
         return [*self.ssh(), shlex.join(["exec", "env", *ENVIRONMENT, "PATH=/usr/local/bin:/usr/sbin:/usr/bin",
                                          "bash", "--norc", "-eu", "-o", "pipefail", "-c", script])]
 
+    def wait_says(self, script: str, says: str) -> str:
+        """The pauses are the server's, because frequent attempts would take most of its processor."""
+        return wait_for(f"{script} to print {says!r}", lambda: [self.run(f"sleep 2; {script}", says=says)],
+                        self.command_seconds, tolerated=(Broken,))[0]
+
     def boot(self) -> None:
         """With two threads that translate, QEMU 7.2 can freeze at an instruction that the kernel has just patched."""
         def has_booted() -> bool:

@@ -178,6 +178,27 @@ def unreachable_tasks_are_left_out() -> None:
         worker.wait_says(f"curl -fsS -w '\n' -H Host:web '{worker.ip}/[1-4]' | grep ^web | sort -u | wc -l", "^2")
 
 
+def check_agent_dials_anew(control: Machine, worker: Machine) -> None:
+    """On its old connection the agent would wait for TCP's next attempt, long after the network is back."""
+    links = "ss -Htnp state established dport = :5050 | awk '/paddock-agent/ { print $3 }'"
+    before = set(worker.wait_says(links, ":").split())
+    control.run(f"iptables -I INPUT -s {worker.ip} -j DROP; iptables -I OUTPUT -d {worker.ip} -j DROP")
+    try:
+        worker.wait_says("journalctl -b -o cat -u paddock-agent", "agent.no_pings")
+        expect("the agent's old connections to the master", before & set(worker.run(links).split()), set())
+    finally:
+        control.run(f"iptables -D INPUT -s {worker.ip} -j DROP; iptables -D OUTPUT -d {worker.ip} -j DROP")
+    worker.wait_says(links, ":")
+
+
+@scenario
+def agent_returns_after_a_partition() -> None:
+    with new_site() as site:
+        control, worker = set_up(site)
+        check_agent_dials_anew(control, worker)
+        deploy(control, [worker])
+
+
 @scenario
 def connections_to_a_dead_machine_end() -> None:
     with new_site() as site:
