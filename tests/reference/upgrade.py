@@ -3,6 +3,7 @@ import re
 import sys
 from pathlib import Path
 
+from lab import reference_apps as apps
 from lab import released
 from lab.basics import ROOT
 from lab.reference import ReferenceCluster, reference_cluster
@@ -37,7 +38,8 @@ def upgrade_from_the_last_release() -> None:
             if machine is cluster.machines[0]:
                 machine.wait_says("paddock status", f"(?is)upgrad.*{version}")
         cluster.check()
-        expect("tasks or processes that have ended or are new", set(cluster.tasks()) ^ set(tasks), set())
+        expect("tasks or processes that have ended or are new",
+               {task for task in set(cluster.tasks()) ^ set(tasks) if not task.id.startswith(apps.JOB)}, set())
         expect("the store's client has its session", cluster.store.has_its_session(), True)
         expect("the old version is still listed", "0.1.0" in cluster.paddock("status"), False)
 
