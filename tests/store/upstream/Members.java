@@ -46,6 +46,10 @@ public final class Members {
         LockSupport.unpark(peer);
     }
 
+    static void stopAll() {
+        RUNNING.keySet().forEach(Members::stop);
+    }
+
     public static void follow(QuorumPeer peer) {
         while (RUNNING.containsKey(peer)) {
             state(peer);

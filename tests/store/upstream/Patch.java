@@ -16,10 +16,14 @@ import org.apache.zookeeper.proto.RequestHeader;
 public final class Patch {
     private static final Set<CtClass> CHANGED = new HashSet<>();
 
-    private static CtClass type(String name) throws NotFoundException {
-        CtClass type = ClassPool.getDefault().get("org.apache.zookeeper." + name);
+    static CtClass change(String name) throws NotFoundException {
+        CtClass type = ClassPool.getDefault().get(name);
         CHANGED.add(type);
         return type;
+    }
+
+    private static CtClass type(String name) throws NotFoundException {
+        return change("org.apache.zookeeper." + name);
     }
 
     private static CtMethod method(String type, String name) throws NotFoundException {
@@ -52,10 +56,12 @@ public final class Patch {
         method("test.ZooKeeperQuotaTest", "validateQuotaExceededMetrics").setBody(null);
         method("server.admin.SnapshotAndRestoreCommandTest", "validateSnapshotMetrics").setBody(null);
         method("server.admin.SnapshotAndRestoreCommandTest", "validateRestoreMetrics").setBody(null);
+        method("server.admin.CommandAuthTest", "resetRootACL").setBody(null); // A restore has ended that session.
         method("server.admin.JettyAdminServer", "start").setBody("paddock.Factory.startAdminServer();");
         method("server.admin.JettyAdminServer", "shutdown").setBody(null);
         method("RemoveWatchesTest", "isServerSessionWatcher")
             .setBody("return paddock.Patch.hasWatch(zk1.getSessionId() == $1 ? zk1 : zk2, $2, $3.getIntValue());");
+        Races.mend();
         for (CtClass type : CHANGED) {
             type.writeFile(arguments[0]);
         }

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Matcher;
@@ -25,16 +26,46 @@ public final class Server {
     private static final Pattern KEPT_BACK = Pattern.compile(
         "zookeeper\\.(ssl\\.quorum\\.clientAuth|server\\.\\d+|forceSync)=.*|.*InvalidAuthProvider");
     private static final Pattern MODE = Pattern.compile("Mode: (\\S+)");
+    private static final List<Server> ALL = new CopyOnWriteArrayList<>();
 
     public final Properties settings = new Properties();
     public InetAddress host = InetAddress.getLoopbackAddress();
     public int port;
     private final Path folder;
+    private Path disk;
     private Process process;
 
     public Server(File dataDir) {
         folder = dataDir.toPath().resolve("server");
         set("dataDir", folder);
+        ALL.add(this);
+    }
+
+    private static void call(String... words) throws IOException {
+        if (new ProcessBuilder(words).inheritIO().start().onExit().join().exitValue() != 0) {
+            throw new IOException(String.join(" ", words) + " failed");
+        }
+    }
+
+    /** A store reserves a share of its disk, so each gets a small one. The folder is a link, which tests can delete. */
+    private void makeFolder() throws IOException {
+        if (!Files.exists(folder)) {
+            disk = Files.createTempDirectory("disk");
+            call("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", disk.toString());
+            Files.createDirectories(folder.getParent());
+            Files.createSymbolicLink(folder, disk);
+        }
+    }
+
+    /** Stops the servers that the tests have left running, and frees all disks. */
+    static void removeAll() throws IOException {
+        for (Server server : ALL) {
+            server.stop();
+            if (server.disk != null) {
+                call("umount", "--lazy", server.disk.toString());
+            }
+        }
+        ALL.clear();
     }
 
     public void set(String key, Object value) {
@@ -66,7 +97,9 @@ public final class Server {
     private static List<String> command(Properties file) {
         List<String> words = new ArrayList<>();
         if (System.getProperty("paddock.control") != null) {
-            words.addAll(List.of("java", "-XX:TieredStopAtLevel=1", "-cp", System.getProperty("paddock.control")));
+            words.addAll(List.of("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions",
+                                 "-XX:-BytecodeVerificationRemote", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+                                 "-cp", System.getProperty("paddock.control")));
             systemProperties().forEach((key, value) -> words.add("-D" + key + "=" + value));
             words.add("org.apache.zookeeper.server.quorum.QuorumPeerMain");
         } else {
@@ -89,12 +122,13 @@ public final class Server {
         file.putAll(settings);
         words.add(folder.resolve("zoo.cfg").toString());
         try {
-            Files.createDirectories(folder);
+            makeFolder();
             Files.writeString(folder.resolve("myid"), id + "\n");
             try (Writer out = Files.newBufferedWriter(folder.resolve("zoo.cfg"))) {
                 file.store(out, null);
             }
-            process = new ProcessBuilder(words).inheritIO().start();
+            process = new ProcessBuilder(words).redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.appendTo(Runner.file(".log").toFile())).start();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
