@@ -2,31 +2,23 @@ package paddock;
 
 import java.util.Arrays;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import javassist.CannotCompileException;
 import javassist.CtMethod;
 import javassist.NotFoundException;
-import javassist.expr.ExprEditor;
-import javassist.expr.MethodCall;
+import org.apache.curator.framework.CuratorFramework;
 
 /** Fixes the order of steps in those tests of Curator that leave it to the speed of threads. No assertion changes. */
 public final class Races {
     private static final String FRAMEWORK = "org.apache.curator.framework.";
     public static Object postponed;
 
-    /** Replaces each call in the method whose name is a key. */
     private static CtMethod replaceCalls(String type, String name, Map<String, String> replacements)
         throws CannotCompileException, NotFoundException {
         CtMethod method = Patch.change(FRAMEWORK + type).getDeclaredMethod(name);
-        method.instrument(new ExprEditor() {
-            @Override
-            public void edit(MethodCall call) throws CannotCompileException {
-                if (replacements.containsKey(call.getMethodName())) {
-                    call.replace(replacements.get(call.getMethodName()));
-                }
-            }
-        });
+        method.instrument(Patch.replacing(replacements));
         return method;
     }
 
@@ -34,6 +26,15 @@ public final class Races {
         while (Thread.getAllStackTraces().values().stream().map(Arrays::toString)
                    .noneMatch(stack -> stack.matches(".*CountDownLatch.await.*LeaderLatch.reset.*"))) {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
+        }
+    }
+
+    /** Waits until the client has handled its events, and then the replies to the requests that they caused. */
+    public static void awaitCallbacks(CuratorFramework client) throws Exception {
+        for (int round = 0; round < 2; round++) {
+            CountDownLatch answered = new CountDownLatch(1);
+            client.checkExists().inBackground((same, event) -> answered.countDown()).forPath("/");
+            answered.await();
         }
     }
 
@@ -45,6 +46,9 @@ public final class Races {
                      Map.of("release", "{}", "incrementAndGet", "{ $_ = $proceed(); val$acquiredSemaphore.release(); }"));
         // All items must be in the queue before the first is due.
         replaceCalls("recipes.queue.TestDistributedDelayQueue", "testSimple", Map.of("nextInt", "$_ = 5000 + $proceed($$);"));
+        // The queue's cache must have dropped an item before the consumer reads that cache again.
+        Patch.change(FRAMEWORK + "recipes.queue.TestDistributedQueue$4").getDeclaredMethod("processWithLockSafety")
+            .insertAfter("paddock.Races.awaitCallbacks(val$client);");
         // The second latch must have begun its reset before the first one gives up the leadership.
         replaceCalls("recipes.leader.TestLeaderLatch", "testResettingOfLeadershipAfterConcurrentLeadershipChange",
                      Map.of("reset", "paddock.Races.postponed = $0;",

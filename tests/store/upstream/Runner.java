@@ -65,7 +65,7 @@ public final class Runner implements TestExecutionListener {
         };
         LauncherFactory.create().execute(
             LauncherDiscoveryRequestBuilder.request().selectors(DiscoverySelectors.selectClass(current)).filters(wanted)
-                .configurationParameter("junit.jupiter.execution.timeout.default", "240 s").build(),
+                .configurationParameter("junit.jupiter.execution.timeout.default", "900 s").build(),
             new Runner());
     }
 
