@@ -219,7 +219,9 @@ class Hdfs(Package):
                     **{f"dfs.namenode.rpc-address.hdfs.{name}": f"{host}:8020" for name, host in nodes.items()},
                     "dfs.client.failover.max.attempts": 3, "dfs.client.failover.proxy.provider.hdfs":
                     "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"}
-        return client("java", *QUICK_JAVA, "-cp", ":".join(self.jars),
+        folder = self.cluster.site.folder
+        (folder / "core-site.xml").write_text("<configuration/>")  # The shell does not start without this file.
+        return client("java", *QUICK_JAVA, "-cp", ":".join([str(folder), *self.jars]),
                       "org.apache.hadoop.fs.FsShell", *(f"-D{name}={value}" for name, value in settings.items()),
                       *words, stdin=stdin, seconds=6 * REQUEST_SECONDS)
 
