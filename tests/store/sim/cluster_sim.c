@@ -21,6 +21,7 @@
 #include <math.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -342,7 +343,8 @@ static struct job job_start(const struct plan *plan)
 	if (pid < 0)
 		exit(2);
 	if (pid == 0) {
-		alarm(300);
+		/* This limits CPU time, because a run at a low priority can wait for minutes. */
+		setitimer(ITIMER_PROF, &(struct itimerval){ .it_value.tv_sec = 300 }, NULL);
 		if (plan->some && !plan->verbose)
 			pk_ignore(freopen("/dev/null", "w", stderr) != NULL, "it only talks");
 		const char *failed = run_one(plan, &got.t);
