@@ -110,7 +110,8 @@ def check_documents(host: Host) -> None:
 def record_balancer(host: Host) -> None:
     labels = {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "shop.example.com", "HAPROXY_0_ACME": "true"}
     host.ask("POST", "marathon/v2/apps", {**services.WAITING, "labels": labels, "portDefinitions": [{"port": 0}]})
-    saved = "cluster/lb.1/work/secrets.json"
+    work_dir = "cluster/lb.1/work"
+    saved = f"{work_dir}/secrets.json"
     host.wait("the balancer's order", lambda: ORDER in host.read(saved))
     host.write("lb/secrets.json", host.read(saved))
     daemons = json.loads(host.read("cluster/cluster.json"))["daemons"]

@@ -3,7 +3,7 @@
  *
  * The output has no variable and no command, because those can hold secrets:
  *
- *     pinned        the name with the digest that it stands for now; absent if it must not be used
+ *     pinned        the name with its present digest; absent if it must not be used
  *     volumes       the paths of VOLUME
  *     workingDir    WORKDIR, or ""
  *     healthcheck   HEALTHCHECK with Compose's keys, and times in milliseconds; absent if there is none
