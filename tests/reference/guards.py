@@ -1,16 +1,17 @@
-"""What keeps teams apart on a machine with the package's units and a new cluster's settings."""
+"""make reference-guards: the promises of SECURITY.md. It also runs the scenarios in promises/."""
+import importlib
 import json
 import re
 import sys
+from pathlib import Path
 
 from lab import reference_apps as apps
 from lab.machines import Machine
-from lab.reference import ReferenceCluster, reference_cluster
+from lab.reference import ReferenceCluster
 from lab.scenarios import expect, run, scenario
-from lab.web import Json
+from promises import CLEANUP, SMALL, deployed, shared_cluster
 
 LIMITS = ["CapBnd", "Seccomp_filters"]
-SMALL: Json = {"cpus": 0.01, "mem": 32}
 GUARDED = {"id": "/shop/guarded", "cmd": "echo hi >index.html; exec busybox httpd -f -p 8000", **SMALL,
            "networks": [{"mode": "container", "name": "dcos"}], "networkPolicy": {"from": []},
            "container": {"type": "MESOS", "portMappings": [{"containerPort": 8000}]},
@@ -59,20 +60,25 @@ def check_large_bodies_at_the_node(machine: Machine) -> None:
 
 @scenario
 def teams_stay_apart() -> None:
-    with reference_cluster(1, 0) as cluster:
-        machine = cluster.controls[0]
-        check_units(cluster, machine)
-        cluster.deploy(GUARDED)
-        cluster.deploy({"id": "/blog/outside", "cmd": "exec sleep 6000", **SMALL})
+    cluster = shared_cluster()
+    machine = cluster.controls[0]
+    here = {"constraints": [["hostname", "IS", machine.ip]]}
+    check_units(cluster, machine)
+    with deployed({**GUARDED, **here}, {"id": "/blog/outside", "cmd": "exec sleep 6000", **here}):
         check_policy(cluster, machine)
         check_pages(cluster, machine)
-        check_large_bodies_at_the_node(machine)
-        greedy = {"id": "/blog/greedy", "cmd": "true", "role": "blog", "resourceLimits": {"mem": "unlimited"}}
-        cluster.paddock("app deploy -", "blog", json.dumps(greedy), status=4, says="extraMemory")
-        cluster.paddock(f"node settings {machine.name} probe.host_shell=true --no-trial")
-        machine.wait_says("nsenter -m -t $(systemctl show -P MainPID paddock-probe) touch /etc && echo free", "free")
-        expect("the limits of a probe with a shell", restrictions_of(machine, "probe"), [])
+    check_large_bodies_at_the_node(machine)
+    greedy = {"id": "/blog/greedy", "cmd": "true", "role": "blog", "resourceLimits": {"mem": "unlimited"}}
+    cluster.paddock("app deploy -", "blog", json.dumps(greedy), status=4, says="extraMemory")
+    cluster.paddock(f"node settings {machine.name} probe.host_shell=true --no-trial")
+    machine.wait_says("nsenter -m -t $(systemctl show -P MainPID paddock-probe) touch /etc && echo free", "free")
+    expect("the limits of a probe with a shell", restrictions_of(machine, "probe"), [])
+    cluster.paddock(f"node settings {machine.name} probe.host_shell= --no-trial")
 
 
 if __name__ == "__main__":
-    sys.exit(run("guards"))
+    for file in sorted(Path(__file__).parent.glob("promises/[a-z]*.py")):
+        importlib.import_module(f"promises.{file.stem}")
+    with CLEANUP:
+        status = run("guards")
+    sys.exit(status)
