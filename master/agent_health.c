@@ -128,7 +128,9 @@ static void forget_old(struct master *m, enum agent_state state)
 			all[count++] = g;
 	qsort(all, count, sizeof(*all), by_removal);
 	for (size_t i = 0; i < count; i++) {
-		int64_t age_ms = m->wall_ns / 1000000 - all[i]->removed_ns / 1000000;
+		int64_t age_ms = all[i]->removed_ms != 0
+					 ? m->now_ms - all[i]->removed_ms
+					 : m->wall_ns / 1000000 - all[i]->removed_ns / 1000000;
 		bool too_many = m->cfg.registry_agents_max > 0 &&
 				count - i > m->cfg.registry_agents_max;
 		bool too_old = m->cfg.registry_agent_age_ms_max > 0 &&

@@ -334,6 +334,7 @@ static void lose(struct master *m, struct agent *g, enum agent_state state, stru
 	master_notef(m, PK_LOG_WARN, "agent.lost", "id=%s host=%s why=\"%s\"", g->id,
 		     g->info->hostname, v.message);
 	g->removed_ns = m->wall_ns;
+	g->removed_ms = m->now_ms;
 	agent_set_state(m, g, state);
 	TAILQ_FOREACH_SAFE (t, &g->tasks, of_agent)
 		lose_task(m, t, v);

@@ -81,7 +81,7 @@ static bool keeps_finishing(const struct master *m, const struct agent *g)
 {
 	TAILQ_FOREACH_SAFE (t, &g->tasks, of_agent)
 		if (t->usage.held && has_label(t->framework, DRAIN_FINISHES_LABEL))
-			return m->wall_ns - g->drain.started_ns < g->drain.wait_ns;
+			return m->now_ms - g->drain.begun_ms < g->drain.wait_ns / NS_PER_MS;
 	return false;
 }
 
@@ -99,8 +99,7 @@ static bool keeps_moving(struct master *m, struct agent *g)
 			g->drain.attended_ms = m->now_ms;
 	}
 	return awaited && m->now_ms - g->drain.attended_ms < wait_ms &&
-	       (m->wall_ns - g->drain.started_ns) / NS_PER_MS <
-		       DRAIN_WAITS_MAX * wait_ms + ENDING_MS;
+	       m->now_ms - g->drain.begun_ms < DRAIN_WAITS_MAX * wait_ms + ENDING_MS;
 }
 
 void drain_send(struct master *m, const struct agent *g)
@@ -124,6 +123,9 @@ static void end_moving(struct master *m, struct agent *g)
 
 void drain_check(struct master *m, struct agent *g)
 {
+	/* A new leader counts the wait anew, because a wrong wall clock must not end tasks. */
+	if (drain_is_moving(g) && g->drain.begun_ms == 0)
+		g->drain.begun_ms = m->now_ms;
 	if (drain_is_moving(g) && g->connected && !keeps_moving(m, g) && !keeps_finishing(m, g))
 		end_moving(m, g);
 	if (g->drain.state != DRAIN(DRAINING) || !g->connected || !TAILQ_EMPTY(&g->tasks))
@@ -156,7 +158,7 @@ unsigned drain_start(struct master *m, const Mesos__Master__Call__DrainAgent *d,
 		return master_refuse(err, 400, "'paddock_wait' must be from 0 to 24 days");
 	bool killing = g->drain.state == DRAIN(DRAINING) && !drain_is_moving(g);
 	g->drain.wait_ns = killing ? 0 : wait_ns;
-	g->drain.attended_ms = 0;
+	g->drain.begun_ms = g->drain.attended_ms = 0;
 	if (wait_ns > 0)
 		m->allocate_ms = m->now_ms; /* the inverse offers go out now */
 	g->drain.state = DRAIN(DRAINING);

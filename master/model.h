@@ -216,12 +216,14 @@ struct agent {
 	bool overdue;                        /* waits for its turn to become unreachable */
 	double registered_s, reregistered_s; /* since 1970; 0: never */
 	int64_t removed_ns;                  /* when it became unreachable or gone */
+	int64_t removed_ms; /* the same on the monotonic clock; 0: under an earlier leader */
 	struct {
 		Mesos__DrainState state; /* UNKNOWN: not draining */
 		int64_t grace_ns;        /* -1: each task's own grace period */
 		int64_t started_ns;
 		bool mark_gone;
 		int64_t wait_ns; /* not 0: frameworks still move their tasks (mesosproto/drain.h) */
+		int64_t begun_ms;    /* monotonic: when this leader began to count the wait, or 0 */
 		int64_t attended_ms; /* when one of those frameworks was last connected */
 	} drain;
 	uint64_t visit;

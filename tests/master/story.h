@@ -12,6 +12,7 @@
  *   a1 sleeps                         it answers no pings until it sends something
  *   let NAME TEXT, deny ACTION, set FLAG VALUE (for the next master), elapse MS, watch, status
  *   freeze MS                         time passes, but the master takes no step
+ *   clock MS                          the wall clock is this far ahead from now on
  *   as NAME ROLE PATH                 the caller from now on: a viewer, operator or admin of the path
  *   as paddock:KIND                   a daemon as the caller
  *   admit JSON                        the admission policy
@@ -56,7 +57,7 @@ struct story {
 	struct pk_buf *said;
 	struct caller *caller; /* NULL: security is off */
 	json_t *admission;
-	int64_t now_ms;
+	int64_t now_ms, clock_error_ms;
 	int masters;
 	bool stalled;
 };
@@ -153,7 +154,7 @@ static inline void story_failover(struct story *s)
 	snprintf(id, sizeof(id), "m%d", ++s->masters);
 	cfg.id = id;
 	s->m = master_new(&cfg, &o);
-	master_now(s->m, s->now_ms, s->now_ms * 1000000);
+	master_now(s->m, s->now_ms, (s->now_ms + s->clock_error_ms) * 1000000);
 	table_hand_over(&s->table, s->m);
 }
 
@@ -180,7 +181,7 @@ static inline void story_elapse(struct story *s, int64_t ms)
 			s->actors[i].pinged = false;
 		}
 		s->now_ms = next_ms < end_ms ? next_ms : end_ms;
-		master_now(s->m, s->now_ms, s->now_ms * 1000000);
+		master_now(s->m, s->now_ms, (s->now_ms + s->clock_error_ms) * 1000000);
 	}
 	master_check(s->m);
 	standby_follow(&s->standbys[0], &s->table, 1);
@@ -190,7 +191,7 @@ static inline void story_elapse(struct story *s, int64_t ms)
 static inline void story_freeze(struct story *s, int64_t ms)
 {
 	s->now_ms += ms;
-	master_now(s->m, s->now_ms, s->now_ms * 1000000);
+	master_now(s->m, s->now_ms, (s->now_ms + s->clock_error_ms) * 1000000);
 }
 
 static inline void *parse_call(struct story *s, const ProtobufCMessageDescriptor *kind,
@@ -513,6 +514,8 @@ static inline void story_command(struct story *s, char *rest)
 		story_elapse(s, duration_ms(rest));
 	else if (strcmp(word, "freeze") == 0)
 		story_freeze(s, duration_ms(rest));
+	else if (strcmp(word, "clock") == 0)
+		s->clock_error_ms = duration_ms(rest);
 	else if (strcmp(word, "stall") == 0 || strcmp(word, "resume") == 0)
 		s->stalled = *word == 's';
 	else if (strcmp(word, "watch") == 0)

@@ -17,6 +17,8 @@ o1 REACTIVATE_AGENT {agent_id: $agent}
 	f1 <- RESCIND_INVERSE_OFFER m1-O1
 o1 $drain
 	f1 <- INVERSE_OFFERS m1-O2 m1-S0 +nanoseconds +nanoseconds
+# Nor does a wrong clock of the next master end the wait.
+clock 2000000000
 failover
 f1 $mover
 	f1 <- SUBSCRIBED
