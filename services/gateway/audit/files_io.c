@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -140,4 +141,11 @@ struct pk_strs chain_file_ids(const char *dir)
 	if (d != NULL)
 		closedir(d);
 	return ids;
+}
+
+int64_t chain_files_free_bytes(const char *dir)
+{
+	struct statvfs disk;
+
+	return statvfs(dir, &disk) == 0 ? (int64_t)(disk.f_bavail * disk.f_frsize) : 0;
 }

@@ -20,5 +20,7 @@ PK_CHECKED int chain_file_write(const char *dir, const char *id, int64_t offset,
 				struct pk_bytes lines, struct pk_err *err);
 void chain_file_remove(const char *dir, const char *id);
 struct pk_strs chain_file_ids(const char *dir);
+/* Returns the free space of the directory's file system, or 0 if that is unknown. */
+int64_t chain_files_free_bytes(const char *dir);
 
 #endif

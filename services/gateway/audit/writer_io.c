@@ -1,13 +1,19 @@
 #include "audit/writer_io.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "api/answer_io.h"
 #include "api/caller.h"
 #include "audit/files_io.h"
+#include "audit/shares.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "trust/trust_io.h"
+
+#define CONTROL_DAEMONS     "master, scheduler, gateway, control, scope, admin"
+#define LINE_OVERHEAD_BYTES 90    /* a line's number and hash */
+#define EXCESS_WARNING_MS   60000 /* after the last refusal; a sender tries again each second */
 
 /* The records of one write, and the requests that brought them. */
 struct group {
@@ -18,6 +24,7 @@ struct group {
 	struct chain_writer *writer; /* NULL: it has been freed */
 	char *dir;                   /* owned */
 	struct chain_head head;      /* after the write */
+	int64_t free_bytes;          /* likewise */
 	struct pk_err failure;
 };
 
@@ -28,6 +35,10 @@ struct chain_writer {
 	bool is_on_thread; /* `writing` */
 	struct net_timer *pause;
 	struct pk_err trouble;
+
+	struct audit_shares shares;
+	struct pk_err excess; /* names the last worker that had used up its share */
+	int64_t excess_until_ms;
 };
 
 static void group_free(struct group *g)
@@ -89,6 +100,7 @@ static void write_lines(void *group)
 	pk_ignore(chain_file_write(g->dir, g->head.id, offset, pk_buf_bytes(&lines), &g->failure),
 		  "on_lines_written reads g->failure");
 	pk_buf_release(&lines);
+	g->free_bytes = chain_files_free_bytes(g->dir);
 }
 
 static void on_lines_written(void *group)
@@ -101,6 +113,7 @@ static void on_lines_written(void *group)
 		return;
 	}
 	w->is_on_thread = false;
+	w->shares.free_bytes = g->free_bytes;
 	if (g->failure.code == 0) {
 		put_head(w, &g->head, on_head_written);
 		return;
@@ -155,12 +168,41 @@ static const char *why_not_now(const struct chain_writer *w)
 	return NULL;
 }
 
+static size_t stored_bytes(const struct record_batch *b)
+{
+	return b->lines.len + b->count * LINE_OVERHEAD_BYTES;
+}
+
+static void refuse_excess(struct chain_writer *w, const struct request *q, const char *node_id)
+{
+	int64_t now_ms = net_now_ms(w->place->loop);
+	char ip[NET_ADDR_TEXT_BYTES];
+
+	pk_err_set(&w->excess, PK_ELIMIT,
+		   "the machine %s (id %s) has used up its %" PRId64
+		   " KiB of audit records a day, and must wait; "
+		   "paddock audit shows what it sends",
+		   net_addr_ip_text(q->peer, ip), node_id,
+		   audit_shares_daily_bytes(&w->shares) >> 10);
+	if (now_ms >= w->excess_until_ms)
+		LOG_WARN("audit.excess", "reason=\"%s\"", w->excess.text);
+	w->excess_until_ms = now_ms + EXCESS_WARNING_MS;
+	answer_text(q->http, 503, w->excess.text);
+}
+
 void chain_writer_receive(struct chain_writer *w, const struct request *q)
 {
 	const struct record_sender sender = { q->caller->daemon, q->caller->node_id,
 					      net_wall_ms() };
+	const char *node_id = sender.node_id != NULL ? sender.node_id : "none";
+	bool is_worker = !caller_is_daemon(q->caller, CONTROL_DAEMONS);
+	int64_t now_ms = net_now_ms(w->place->loop);
 	struct pk_err err = PK_ERR_INIT;
 
+	if (is_worker && !audit_shares_allow(&w->shares, node_id, now_ms)) {
+		refuse_excess(w, q, node_id);
+		return;
+	}
 	if (why_not_now(w) != NULL) {
 		answer_text(q->http, 503, why_not_now(w));
 		return;
@@ -170,7 +212,13 @@ void chain_writer_receive(struct chain_writer *w, const struct request *q)
 		w->waiting->writer = w;
 		w->waiting->dir = pk_strdup(w->place->dir);
 	}
-	if (record_batch_add(&w->waiting->batch, net_http_body(q->http), &sender, &err) == 0)
+	size_t before = stored_bytes(&w->waiting->batch);
+	int rc = record_batch_add(&w->waiting->batch, net_http_body(q->http), &sender, &err);
+
+	if (is_worker)
+		audit_shares_charge(&w->shares, node_id,
+				    (int64_t)(stored_bytes(&w->waiting->batch) - before), now_ms);
+	if (rc == 0)
 		w->waiting->requests[w->waiting->request_count++] = q->http;
 	else
 		answer_text(q->http, 400, err.text);
@@ -185,6 +233,8 @@ bool chain_writer_owns(const struct chain_writer *w, const char *id)
 
 const char *chain_writer_trouble(const struct chain_writer *w)
 {
+	if (w->trouble.code == 0 && net_now_ms(w->place->loop) < w->excess_until_ms)
+		return w->excess.text;
 	/* The daemons have turned to another gateway, so no later write may come to end the trouble. */
 	if (w->trouble.code == PK_ETIMEDOUT && !net_timer_active(w->pause) &&
 	    documents_are_connected(w->place->documents))
@@ -197,6 +247,7 @@ struct chain_writer *chain_writer_new(const struct trail_place *place)
 	struct chain_writer *w = pk_alloc(sizeof(*w));
 
 	w->place = place;
+	w->shares.free_bytes = chain_files_free_bytes(place->dir);
 	w->pause = net_timer_new(place->loop, step, w);
 	return w;
 }
@@ -205,6 +256,7 @@ void chain_writer_free(struct chain_writer *w)
 {
 	documents_forget(w->place->documents, w);
 	net_timer_free(w->pause);
+	audit_shares_release(&w->shares);
 	group_free(w->waiting);
 	if (w->is_on_thread)
 		w->writing->writer = NULL;

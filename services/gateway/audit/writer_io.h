@@ -36,7 +36,7 @@ void chain_writer_free(struct chain_writer *w);
 void chain_writer_receive(struct chain_writer *w, const struct request *q);
 /* Returns whether this process is still adding to that chain. */
 bool chain_writer_owns(const struct chain_writer *w, const char *id);
-/* Returns why the last write failed, or NULL. A time-out counts only until the store is back. */
+/* Returns why the last write failed, or which worker exceeds its share, or NULL. A time-out counts only until the store is back. */
 const char *chain_writer_trouble(const struct chain_writer *w);
 
 #endif
