@@ -13,6 +13,7 @@
 #include "net/local_user.h"
 #include "net/tls_policy.h"
 #include "store/refusals.h"
+#include "store/server_reconnect.h"
 #include "trust/client.h"
 #include "trust/zones.h"
 
@@ -283,6 +284,8 @@ static void on_close(void *owner, const char *reason)
 		free(detail);
 	}
 	c->clients->stats.handshakes_failed += c->conn == NULL;
+	if (c->conn != NULL && net_stream_other_authority(c->stream) != 0)
+		server_conn_will_return(c->conn);
 	client_free(c);
 }
 

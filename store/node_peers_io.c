@@ -10,6 +10,7 @@
 #include "store/members_io.h"
 #include "store/peer_io.h"
 #include "store/places.h"
+#include "store/server_reconnect.h"
 #include "store/tls_io.h"
 
 #define TELL_AGAIN_MS 600000
@@ -123,15 +124,17 @@ static void on_welcomed(void *owner, uint64_t peer_id, const struct bootstrap_an
 		node_probe_step(n);
 }
 
-static void on_peer_down(void *owner, uint64_t peer_id, const char *reason)
+static void on_peer_down(void *owner, uint64_t peer_id, bool is_expected)
 {
 	struct node *n = owner;
 
-	pk_ignore(reason, "logged where it happened");
 	if (n->stopping || n->server == NULL)
 		return;
 	node_now(n);
-	server_peer_down(n->server, peer_id);
+	if (is_expected)
+		server_peer_will_return(n->server, peer_id);
+	else
+		server_peer_down(n->server, peer_id);
 }
 
 /*

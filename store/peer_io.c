@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "net/tls_policy.h"
 #include "store/peer_refusal.h"
 
 #define HELLO_WAIT_MS     5000
@@ -13,6 +14,7 @@
 #define LOOKUP_WAIT_MS    30000 /* for the names of the other servers */
 #define RETRY_LEAST_MS    50
 #define RETRY_MOST_MS     1000
+#define RENEW_PAUSE_MS    500 /* between two connections that are made again with a new certificate */
 #define ACCEPTED_MAX      (2 * PEERS_MAX)
 
 /* Our outgoing connection to one peer. */
@@ -60,6 +62,7 @@ struct peers {
 	struct refusals refusals;
 	struct peer_trust *trust; /* NULL: addresses do not count */
 	struct pk_buf scratch;
+	int64_t renew_ms; /* when renew_next may run again */
 	bool closing;
 };
 
@@ -195,6 +198,7 @@ static void on_dialler_close(void *owner, const char *reason)
 {
 	struct peer *p = owner;
 	bool was_up = p->welcome;
+	bool is_expected = was_up && net_stream_other_authority(p->stream) != 0;
 
 	p->stream = NULL;
 	p->welcome = p->has_about = false;
@@ -206,7 +210,7 @@ static void on_dialler_close(void *owner, const char *reason)
 	net_timer_start(p->retry, p->retry_ms, 0);
 	p->retry_ms = p->retry_ms * 2 < RETRY_MOST_MS ? p->retry_ms * 2 : RETRY_MOST_MS;
 	if (was_up)
-		p->peers->owner.down(p->peers->owner.owner, p->id, reason);
+		p->peers->owner.down(p->peers->owner.owner, p->id, is_expected);
 }
 
 static const struct net_stream_ops dialler_ops = { .on_open = on_dialled,
@@ -650,6 +654,28 @@ int peers_listen(struct peers *ps, const char *host, uint16_t port, bool reachab
 
 /* ---- life ---- */
 
+static bool renew(struct net_stream *s)
+{
+	if (!(net_stream_other_authority(s) & NET_TLS_OWN) || net_stream_is_closing(s))
+		return false;
+	net_stream_close(s, "this server has a certificate of a new authority");
+	return true;
+}
+
+/* Ends one connection that has our certificate of the old authority. Else all would end together at its removal. */
+static void renew_next(struct peers *ps)
+{
+	struct peer *p;
+	struct inlet *in;
+
+	LIST_FOREACH (p, &ps->all, link)
+		if (p->welcome && renew(p->stream))
+			return;
+	LIST_FOREACH (in, &ps->inlets, link)
+		if (in->from != 0 && renew(in->stream))
+			return;
+}
+
 void peers_tick(struct peers *ps)
 {
 	int64_t now = net_now_ms(ps->loop);
@@ -674,6 +700,10 @@ void peers_tick(struct peers *ps)
 		if (in->from == 0 &&
 		    now - in->since_ms > (in->admitted ? HELLO_WAIT_MS : LOOKUP_WAIT_MS))
 			net_stream_close(in->stream, "no greeting");
+	}
+	if (now >= ps->renew_ms) {
+		ps->renew_ms = now + RENEW_PAUSE_MS;
+		renew_next(ps);
 	}
 }
 

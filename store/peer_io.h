@@ -48,7 +48,8 @@ struct peers_owner {
 	 * of it comes from, or goes to, a peer of PEER_VERSION alone. */
 	void (*about)(void *owner, uint64_t peer_id, struct peer_about *about);
 	void (*told)(void *owner, uint64_t peer_id, const struct peer_about *about);
-	void (*down)(void *owner, uint64_t peer_id, const char *reason);
+	/* `is_expected`: the connection had a certificate of an authority that is being replaced. */
+	void (*down)(void *owner, uint64_t peer_id, bool is_expected);
 	/* Not NULL: only who comes from one of these hosts is heard (store/peer_trust_io.h). */
 	void (*hosts)(void *owner, trust_host_f *each, void *arg);
 };

@@ -10,6 +10,7 @@
 #include "base/server_id.h"
 #include "store/server_disk.h"
 #include "store/server_impl.h"
+#include "store/server_reconnect.h"
 
 #define DIGEST_EVERY_ENTRIES 1024
 #define JOIN_ASK_MS          500
@@ -723,6 +724,16 @@ void server_peer_down(struct server *s, uint64_t peer_id)
 		pending_fail_sent(s);
 	if (s->raft != NULL)
 		raft_node_peer_down(s->raft, peer_id);
+	state_peer_down(s, peer_id);
+}
+
+void server_peer_will_return(struct server *s, uint64_t peer_id)
+{
+	if (s->dead || s->leading || peer_id != s->leader_id) {
+		server_peer_down(s, peer_id);
+		return;
+	}
+	pending_fail_sent(s);
 	state_peer_down(s, peer_id);
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "store/server_impl.h"
+#include "store/server_reconnect.h"
 #include "zkproto/wire.h"
 
 #define DIGITS_MAX 9
@@ -33,6 +34,11 @@ void grace_ask(struct conn *c, struct pk_bytes exists_body)
 		grace_ms = grace_ms * 10 + (path.data[i] - '0');
 	}
 	c->grace_ms = grace_ms < c->timeout_ms ? grace_ms : 0;
+}
+
+void server_conn_will_return(struct conn *c)
+{
+	c->grace_ms = 0;
 }
 
 void grace_begin(struct conn *c)

@@ -58,6 +58,7 @@ bool tls_peer_has_name(struct tls_session *s, const char *name);
 X509 *tls_unnamed_peer(const struct tls_session *s, const struct net_addr *address);
 /* Asks the policy of the session's context about the peer. 0 also without a policy or a certificate. */
 PK_CHECKED int tls_judge_peer(struct tls_session *s, struct pk_err *err);
+unsigned tls_other_authority(const struct tls_session *s); /* see net_stream_other_authority */
 bool tls_used_psk(const struct tls_session *s);
 void tls_accept_psk(SSL *ssl, struct net_tls *psk); /* as well as certificates; borrows psk */
 const char *tls_peer_names(const struct tls_session *s);

@@ -68,6 +68,11 @@ void net_tls_review(struct net_tls *t)
 	}
 }
 
+unsigned net_stream_other_authority(const struct net_stream *s)
+{
+	return s->tls != NULL ? tls_other_authority(s->tls) : 0;
+}
+
 const char *net_stream_peer_names(const struct net_stream *s)
 {
 	return s->tls != NULL ? tls_peer_names(s->tls) : NULL;

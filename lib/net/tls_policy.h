@@ -58,6 +58,13 @@ bool net_tls_has_policy(const struct net_tls *t); /* NULL is allowed */
 /* Closes the open streams whose peer the judge now refuses, or whose authority the base has dropped. */
 void net_tls_review(struct net_tls *t);
 
+enum net_tls_end { NET_TLS_OWN = 1, NET_TLS_PEER = 2 };
+/*
+ * Returns the set of the stream's ends whose certificate has another authority than the context's present one. The
+ * authority is then being replaced, and the stream will be closed although both ends live. It may be called in on_close.
+ */
+unsigned net_stream_other_authority(const struct net_stream *s);
+
 /* Returns the names that the judge accepted, borrowed from the stream; NULL if no judge saw any. */
 const char *net_stream_peer_names(const struct net_stream *s);
 

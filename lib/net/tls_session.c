@@ -186,6 +186,21 @@ int tls_judge_peer(struct tls_session *s, struct pk_err *err)
 	return rc;
 }
 
+static bool issuers_differ(const X509 *a, const X509 *b)
+{
+	return a != NULL && b != NULL && X509_issuer_name_cmp(a, b) != 0;
+}
+
+unsigned tls_other_authority(const struct tls_session *s)
+{
+	if (s->tls->base == NULL || s->outsider || tls_used_psk(s))
+		return 0;
+	const X509 *present = SSL_CTX_get0_certificate(s->tls->base->ctx);
+
+	return (issuers_differ(present, SSL_get_certificate(s->ssl)) ? NET_TLS_OWN : 0) |
+	       (issuers_differ(present, SSL_get0_peer_certificate(s->ssl)) ? NET_TLS_PEER : 0);
+}
+
 bool tls_used_psk(const struct tls_session *s)
 {
 	return SSL_session_reused(s->ssl) == 1;

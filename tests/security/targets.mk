@@ -8,6 +8,11 @@ $(O)/tests/security/issue: tests/security/issue.c $(call archives,trust)
 trust-check: $(SECURE_LAB)
 	@$(PROVE) tests/security/trust.py
 
+## make new-authority-check   replacing the certificate authority changes no leader
+.PHONY: new-authority-check
+new-authority-check: $(SECURE_LAB)
+	@$(PROVE) tests/security/new_authority.py
+
 ## make packaged-check   bare machines under systemd with the package: init, join, losses, removal, restore; ONLY=page
 .PHONY: packaged-check
 packaged-check: $(if $(PACKAGE),,deb)

@@ -1,0 +1,54 @@
+"""make new-authority-check: replacing the certificate authority changes no leader."""
+import re
+import sys
+
+from lab.basics import wait_for
+from lab.scenarios import expect, run, scenario
+from lab.secure import SecureCluster, issue, new_authority, read, replace
+
+KINDS = {"server": "store", "marathon": "scheduler"}
+ELECTIONS = "/mesos", "/marathon/services/candidates", "/marathon/jobs/candidates"
+ROUNDS = 3
+
+
+def leaders(c: SecureCluster) -> list[str]:
+    """A new leader of the store begins an epoch, and a candidate that loses its session gets a new number."""
+    wait_for("a write", lambda: c.run("zk", "set", "/epoch", "x").returncode == 0, step=0.2)
+    zxid = re.findall(r"(?i)mzxid\W+0x(\w+)", c.paddock("zk", "stat", "/epoch"))[0]
+    return [f"epoch {int(zxid, 16) >> 32}",
+            *(name for path in ELECTIONS for name in sorted(re.findall(r"\S+_\d{10}", c.paddock("zk", "ls", path))))]
+
+
+def give(c: SecureCluster, file: str, contents: dict[str, str]) -> None:
+    """Replaces one file of these daemons, and waits until each has read it."""
+    counts = {name: c.log(name).count(f"file={file}") for name in contents}
+    for name, content in contents.items():
+        replace(f"{c.security_dir(name)}/{file}", content)
+    wait_for(f"all to read {file}", lambda: all(c.log(name).count(f"file={file}") > counts[name] for name in counts))
+
+
+def certificate(c: SecureCluster, name: str) -> str:
+    kind = name.partition(".")[0]
+    return issue(c.authority, KINDS.get(kind, kind), name.replace(".", ""))
+
+
+@scenario
+def leaders_stay() -> None:
+    with SecureCluster(servers=3, masters=2) as c:
+        daemons, old = list(c.daemons()), read(c.ca)
+        c.paddock("zk", "create", "/epoch", "x")
+        before = leaders(c)
+        for k in range(ROUNDS):
+            new = new_authority(c.authority)
+            replace(c.ca, old + new)
+            give(c, "ca.pem", dict.fromkeys(daemons, old + new))
+            give(c, "identity.pem", {name: certificate(c, name) for name in daemons})
+            replace(c.admin, issue(c.authority, "admin", "admin"))
+            give(c, "ca.pem", dict.fromkeys(daemons, new))
+            c.deploy({"id": f"/after-{k}", "cmd": "sleep 600", "cpus": 0.01, "mem": 32})
+            expect("the leaders", leaders(c), before)
+            old = new
+
+
+if __name__ == "__main__":
+    sys.exit(run("new-authority"))
