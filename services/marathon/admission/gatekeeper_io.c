@@ -3,6 +3,7 @@
 #include <bsd/sys/queue.h>
 
 #include "admission/gate.h"
+#include "admission/request_size.h"
 #include "admission/webhook_io.h"
 #include "api/request_audit_io.h"
 #include "base/log.h"
@@ -20,7 +21,10 @@ struct gatekeeper {
 	void *owner;
 	struct webhook *webhook;
 	LIST_HEAD(, passage) passages;
-	size_t count;
+	size_t count; /* of the passages that have begun */
+	bool limits_teams;
+	json_t *spent_us; /* in this turn, by user */
+	struct net_hook *turn;
 };
 
 /* One request on its way through the gate. */
@@ -31,6 +35,7 @@ struct passage {
 	json_t *service;   /* the policy's `webhook` at the last question */
 	json_t *workloads; /* of the last question; they are approved when the request is repeated */
 	char *warning;     /* the service failed, and the policy lets that pass */
+	bool has_begun;    /* the core has seen the request */
 	int questions;
 	int64_t waited_ms;
 	struct net_timer *timer;
@@ -39,7 +44,7 @@ struct passage {
 static void passage_free(struct passage *p)
 {
 	LIST_REMOVE(p, next);
-	p->keeper->count--;
+	p->keeper->count -= p->has_begun;
 	net_timer_free(p->timer);
 	json_decref(p->service);
 	json_decref(p->workloads);
@@ -91,6 +96,54 @@ static void ask_core(void *passage, const struct rest_request *request, struct r
 }
 
 static void wait_or_ask(struct passage *p);
+static void repeat(void *passage);
+
+static void repeat_after(struct passage *p, int64_t ms)
+{
+	if (p->timer == NULL)
+		p->timer = net_timer_new(p->keeper->loop, repeat, p);
+	net_timer_start(p->timer, ms, 0);
+}
+
+static void serve(struct passage *p)
+{
+	struct gatekeeper *k = p->keeper;
+	struct pk_err err = PK_ERR_INIT;
+	bool is_first = !p->has_begun;
+
+	k->count += is_first;
+	p->has_begun = true;
+	if (is_first && k->limits_teams && p->q.caller->kind == CALLER_USER &&
+	    !caller_may(p->q.caller, RIGHT_OPERATE, "/") &&
+	    request_size_check(net_http_body(p->q.http), &err) != 0)
+		refuse(p, 413, err.text);
+	else if ((is_first ? rest_serve : rest_repeat)(k->leadership, &p->q, ask_core, p))
+		passage_free(p);
+	else
+		wait_or_ask(p);
+}
+
+static void serve_within_share(struct passage *p)
+{
+	if (p->q.caller->kind != CALLER_USER) {
+		serve(p);
+		return;
+	}
+	json_t *spent = value_ensure(p->keeper->spent_us, p->q.caller->name, json_integer(0));
+	int64_t begun_us = net_now_fresh_us();
+
+	if (json_integer_value(spent) >= GATEKEEPER_TURN_US) {
+		repeat_after(p, 0);
+		return;
+	}
+	serve(p);
+	json_integer_set(spent, json_integer_value(spent) + net_now_fresh_us() - begun_us);
+}
+
+static void on_turn(void *keeper)
+{
+	json_object_clear(((struct gatekeeper *)keeper)->spent_us);
+}
 
 static void repeat(void *passage)
 {
@@ -104,10 +157,8 @@ static void repeat(void *passage)
 		refuse(p, 403, "The caller's rights have changed meanwhile. Nothing was changed.");
 	else if (!leadership_is_held(k->leadership))
 		refuse(p, 503, "The leader changed. Nothing was changed: repeat the request.");
-	else if (rest_repeat(k->leadership, &p->q, ask_core, p))
-		passage_free(p);
 	else
-		wait_or_ask(p);
+		serve_within_share(p);
 }
 
 static void on_verdict(void *passage, enum admission_verdict verdict, const char *why)
@@ -160,9 +211,7 @@ static void wait_or_ask(struct passage *p)
 		       "The scheduler has not received the admission policy: check that a gateway "
 		       "runs.");
 	} else {
-		if (p->timer == NULL)
-			p->timer = net_timer_new(p->keeper->loop, repeat, p);
-		net_timer_start(p->timer, POLICY_POLL_MS, 0);
+		repeat_after(p, POLICY_POLL_MS);
 	}
 }
 
@@ -175,15 +224,12 @@ void gatekeeper_serve(struct gatekeeper *k, const struct request *q)
 	struct passage *p = pk_alloc(sizeof(*p));
 	*p = (struct passage){ .keeper = k, .q = *q };
 	LIST_INSERT_HEAD(&k->passages, p, next);
-	k->count++;
-	if (rest_serve(k->leadership, q, ask_core, p))
-		passage_free(p);
-	else
-		wait_or_ask(p);
+	serve_within_share(p);
 }
 
 struct gatekeeper *gatekeeper_new(struct net_loop *l, struct auth *auth,
-				  struct leadership *leadership, rest_f *handler, void *owner)
+				  struct leadership *leadership, bool limits_teams, rest_f *handler,
+				  void *owner)
 {
 	struct gatekeeper *k = pk_alloc(sizeof(*k));
 
@@ -192,7 +238,10 @@ struct gatekeeper *gatekeeper_new(struct net_loop *l, struct auth *auth,
 				  .leadership = leadership,
 				  .handler = handler,
 				  .owner = owner,
-				  .webhook = webhook_new(l) };
+				  .webhook = webhook_new(l),
+				  .limits_teams = limits_teams,
+				  .spent_us = json_object(),
+				  .turn = net_loop_on_turn(l, on_turn, k) };
 	return k;
 }
 
@@ -205,5 +254,7 @@ void gatekeeper_free(struct gatekeeper *k)
 	webhook_free(k->webhook);
 	LIST_FOREACH_SAFE(p, &k->passages, next, next)
 	refuse(p, 503, "The scheduler is stopping. Nothing was changed: repeat the request.");
+	net_hook_free(k->turn);
+	json_decref(k->spent_us);
 	free(k);
 }

@@ -204,7 +204,8 @@ static void open_router(struct jobs_server *s)
 	};
 	jobs_each_route(add_route, s);
 	router_init(&s->router);
-	s->gatekeeper = gatekeeper_new(s->loop, s->cfg.auth, s->leadership, on_request, s);
+	s->gatekeeper = gatekeeper_new(s->loop, s->cfg.auth, s->leadership, s->cfg.strict_requests,
+				       on_request, s);
 }
 
 /* ---- the leadership ---- */

@@ -21,6 +21,7 @@ struct jobs_server_config { /* its pointers are borrowed for life */
 	struct net_tls *leader_tls;           /* as in struct leader_source */
 	struct access access;
 	struct auth *auth; /* NULL without security */
+	bool strict_requests;
 	task_secret_f *secret;
 	void *owner; /* passed to `secret` */
 };

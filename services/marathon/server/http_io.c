@@ -244,7 +244,8 @@ void http_open_router(struct server *s)
 	};
 	router_init(&s->router);
 	auth_attach(s->auth, &s->router);
-	s->gatekeeper = gatekeeper_new(s->loop, s->auth, s->leadership, on_core_request, s);
+	s->gatekeeper = gatekeeper_new(s->loop, s->auth, s->leadership, o->strict_requests,
+				       on_core_request, s);
 }
 
 void http_request(void *server, struct net_http_req *r)

@@ -209,6 +209,7 @@ static int open_jobs(struct server *s, struct pk_err *err)
 		.leader_tls = s->leader_tls,
 		.access = s->router.access,
 		.auth = s->auth,
+		.strict_requests = o->strict_requests,
 		.secret = leader_secret,
 		.owner = s,
 	};

@@ -1,0 +1,57 @@
+"""Neither a worker nor a team can use up what the control machines need."""
+import json
+import re
+
+from lab import reference_apps as apps
+from lab.machines import Machine
+from lab.reference import ReferenceCluster
+from lab.scenarios import expect, scenario
+from lab.web import Json
+from promises import shared_cluster
+
+AUDIT_SHARE_BYTES = 32 << 20
+ELECTIONS = "/mesos", "/marathon/services/candidates", "/marathon/jobs/candidates"
+
+
+def candidates(cluster: ReferenceCluster) -> list[str]:
+    """A candidate that loses its session gets a new number."""
+    return sorted(name for path in ELECTIONS for name in re.findall(r"\S+_\d{10}", cluster.paddock(f"zk ls {path}")))
+
+
+def send(machine: Machine, curl_flags: str, body: Json, times: int = 1) -> list[str]:
+    """Returns the status of each request. The flags end with the URL."""
+    machine.write("/root/body.json", json.dumps(body))
+    return machine.run(f"curl -sk -m 120 -o /dev/null -w '%{{http_code}} ' -H 'Content-Type: application/json' "
+                       f"--data-binary @/root/body.json {curl_flags}'#[1-{times}]'").split()
+
+
+@scenario
+def a_worker_cannot_fill_the_audit_trail() -> None:
+    cluster = shared_cluster()
+    control, worker = cluster.controls[0], cluster.workers[0]
+    flags = f"--cert /var/lib/paddock/security/agent/identity.pem https://{control.ip}:9443/audit/v1/records"
+    batch = {"node": "x" * 2000, "records": [{"action": "GET"}] * 500}
+    statuses = send(worker, flags, batch, AUDIT_SHARE_BYTES // 1_000_000 + 2)
+    expect("the first and the last batch", (statuses[0], statuses[-1]), ("204", "503"))
+    cluster.eventually(lambda: cluster.paddock("status", status=1, says=f"the machine {worker.ip} .*has used up"))
+    expect("another machine's record", send(control, flags, {"records": [{"action": "GET"}]}), ["204"])
+    control.run("systemctl restart paddock-gateway")    # gives the worker its share back
+    cluster.eventually(cluster.check_status)
+
+
+@scenario
+def a_team_cannot_depose_the_scheduler() -> None:
+    cluster = shared_cluster()
+    control, user, before = cluster.controls[0], apps.TEAMS["blog"], candidates(cluster)
+    flags = f"-u {user}:{apps.password_of(user)} -X PUT https://{control.ip}:9443/marathon/v2/groups/blog/many"
+
+    def group(count: int, variables: int = 0) -> Json:
+        return {"apps": [{"id": f"a{k}", "cmd": "true", "instances": 0, "portDefinitions": [],
+                          "env": {f"V{n}": "" for n in range(variables)}} for k in range(count)]}
+
+    for what, body in ("apps", group(5000)), ("variables", group(20, 9000)):
+        expect(f"a request with many {what}", send(control, f"{flags}?dryRun=true", body), ["413"])
+    expect("forty requests at once",
+           send(control, f"--parallel --parallel-immediate --no-progress-meter {flags}?dryRun=true", group(300), 40),
+           ["200"] * 40)
+    expect("the candidates", candidates(cluster), before)
