@@ -20,6 +20,12 @@
 #define SECRET_ANSWER_MAGIC "\xffpaddock secret answer 1\n"
 #define SECRET_ANSWER_EXACT "exact"
 
+/*
+ * In the container path of a secret volume, this text before the file's name asks for atomic updates. The agent then
+ * mounts the directory, and renames new contents into it. An older agent reads the same path as an ordinary one.
+ */
+#define SECRET_ATOMIC_SEPARATOR "/./././"
+
 struct secret_message { /* borrows from the data */
 	uint64_t tag;   /* chosen by the framework, and repeated in the answer */
 	struct pk_bytes task_id;

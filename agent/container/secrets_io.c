@@ -1,9 +1,10 @@
 /*
  * New contents for a running container's secret files. A file is mounted into the container by its inode, so it is
- * overwritten and not replaced.
+ * overwritten and not replaced. An atomic secret lies in a mounted directory, and is replaced.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,6 +13,7 @@
 #include "container/record.h"
 #include "container/rootfs.h"
 #include "container/sys.h"
+#include "mesosproto/secret_files.h"
 
 static bool has_content(const char *path, struct pk_bytes content)
 {
@@ -48,6 +50,33 @@ static int write_secret(const char *path, struct pk_bytes content, struct pk_err
 	return rc;
 }
 
+/* The new file is made in the directory, and so gets its SELinux label. No secret has a name of dots alone. */
+static int replace_secret(struct pk_arena *a, const char *dir, const char *name,
+			  struct pk_bytes content, struct pk_err *err)
+{
+	const char *path = arena_printf(a, "%s/%s", dir, name),
+		   *next = arena_printf(a, "%s/...", dir);
+
+	if (has_content(path, content))
+		return 0;
+	pk_ignore(unlink(next), "it exists only after a failure");
+	if (sys_write(next, content, 0444, err) != 0)
+		return err->code;
+	return rename(next, path) == 0 ? 0 : pk_err_sys(err, errno, "replace it");
+}
+
+/* Returns the name of the mount's file that `target` means, or NULL. */
+static const char *atomic_file(const Ct__Mount *m, const char *target)
+{
+	const char *rest = text_after(target, m->target);
+	const char *name = rest != NULL ? text_after(rest, SECRET_ATOMIC_SEPARATOR) : NULL;
+
+	for (size_t i = 0; name != NULL && i < m->n_files; i++)
+		if (strcmp(m->files[i]->target, name) == 0)
+			return name;
+	return NULL;
+}
+
 int container_write_secret(struct container *c, const char *target, struct pk_bytes content,
 			   struct pk_err *err)
 {
@@ -58,11 +87,16 @@ int container_write_secret(struct container *c, const char *target, struct pk_by
 	/* A file has the index that its mount had at the launch. Only rootfs_build sorts the mounts. */
 	if (plan != NULL && plan->own_namespaces != 0 && !text_set(plan->docker_socket))
 		rootfs_sort_mounts(plan);
-	for (size_t i = 0; plan != NULL && i < plan->n_mounts && rc >= 0; i++)
-		if (plan->mounts[i]->kind == CT__MOUNT__KIND__SECRET &&
-		    strcmp(plan->mounts[i]->target, target) == 0)
-			rc = write_secret(arena_printf(&a, "%s/secrets/%zu", c->dir, i), content,
-					  err);
+	for (size_t i = 0; plan != NULL && i < plan->n_mounts && rc >= 0; i++) {
+		const Ct__Mount *m = plan->mounts[i];
+		const char *source = arena_printf(&a, "%s/secrets/%zu", c->dir, i),
+			   *name = atomic_file(m, target);
+
+		if (name != NULL)
+			rc = replace_secret(&a, source, name, content, err);
+		else if (m->kind == CT__MOUNT__KIND__SECRET && strcmp(m->target, target) == 0)
+			rc = write_secret(source, content, err);
+	}
 	pk_arena_release(&a);
 	if (rc > 0)
 		rc = pk_err_set(err, PK_ENOENT, "the container has no such file");

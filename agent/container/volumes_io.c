@@ -119,6 +119,22 @@ int volume_open_bind(const struct record *r, const Ct__Mount *m, struct pk_err *
 	return sys_open_in("/", m->source, m->create ? S_IFDIR : 0, err);
 }
 
+static int write_secret(const struct record *r, const Ct__Mount *m, const char *path,
+			struct pk_err *err)
+{
+	if (m->n_files == 0)
+		return sys_write(path, pk_bytes(m->secret.data, m->secret.len),
+				 m->executable ? 0555 : 0444, err);
+	int rc = sys_mkdirs(path, 0755, err);
+
+	if (rc == 0 && chmod(path, 0755) != 0)
+		rc = pk_err_sys(err, errno, "set the mode of %s", path);
+	for (size_t i = 0; i < m->n_files && rc == 0; i++)
+		rc = write_secret(r, m->files[i],
+				  arena_printf(r->a, "%s/%s", path, m->files[i]->target), err);
+	return rc;
+}
+
 int volume_open_source(const struct record *r, size_t index, struct pk_err *err)
 {
 	const Ct__Mount *m = r->plan->mounts[index];
@@ -127,8 +143,7 @@ int volume_open_source(const struct record *r, size_t index, struct pk_err *err)
 	if (m->kind == CT__MOUNT__KIND__SECRET) {
 		path = arena_printf(r->a, "%s/secrets/%zu", r->dir, index);
 		if (sys_mkdirs(record_path(r, "secrets"), 0700, err) != 0 ||
-		    sys_write(path, pk_bytes(m->secret.data, m->secret.len),
-			      m->executable ? 0555 : 0444, err) != 0)
+		    write_secret(r, m, path, err) != 0)
 			return err->code;
 	}
 	int fd = m->kind == CT__MOUNT__KIND__SECRET ? sys_open_in("/", path, 0, err)

@@ -2,6 +2,7 @@
 #include "framework/task.h"
 
 #include "framework/group_names.h"
+#include "framework/secret_volume.h"
 #include "framework/task_files.h"
 
 #define DVDI_PREFIX "dvdi/"
@@ -51,8 +52,8 @@ static json_t *volumes_of(const struct task_context *c, const json_t *container)
 	json_array_foreach (volumes, k, volume) {
 		if (value_at(volume, "persistent") == NULL)
 			json_array_append_new(
-				all, json_pack("{sO sO sO* so*}", "mode", value_at(volume, "mode"),
-					       "container_path", value_at(volume, "containerPath"),
+				all, json_pack("{sO so sO* so*}", "mode", value_at(volume, "mode"),
+					       "container_path", secret_volume_target(volume),
 					       "host_path", value_at(volume, "hostPath"), "source",
 					       volume_source(c, volume)));
 		else if (value_at(volume, "mountPath") != NULL)

@@ -6,6 +6,7 @@
 #include "base/rng.h"
 #include "base/utf8.h"
 #include "framework/alarm.h"
+#include "framework/secret_volume.h"
 #include "mesosproto/secret_files.h"
 
 #define UPDATE_OVERHEAD_BYTES 2048 /* makes the turn's budget limit the number of updates too */
@@ -34,9 +35,12 @@ void task_secret_uses(const json_t *workload, const json_t *task, size_t index, 
 	json_object_foreach (env, name, item)
 		add_use(uses, source_of(workload, value_text(item, "secret")), index, "variable",
 			name);
-	json_array_foreach (volumes, k, item)
+	json_array_foreach (volumes, k, item) {
+		json_auto_t *target = secret_volume_target(item);
+
 		add_use(uses, source_of(workload, value_text(item, "secret")), index, "file",
-			value_text(item, "containerPath"));
+			json_string_value(target));
+	}
 	add_use(uses, source_of(workload, value_text(task, "container.docker.pullConfig.secret")),
 		index, "image", NULL);
 }

@@ -205,6 +205,39 @@ def files_change_in_place() -> None:
 
 
 @scenario
+def atomic_files_are_replaced_whole() -> None:
+    c = site()
+    c.set("atomic/a", "the first value")
+    c.set("atomic/b", "another")
+    secrets = {name: {"source": f"atomic/{name}"} for name in "ab"}
+    volumes = [{"containerPath": f"keys/{name}", "secret": name, "atomic": True} for name in "ab"]
+    command = "cat keys/a keys/b >/dev/null && ! touch keys/c && exec sleep 3600"
+    c.start_app("/atomic/app", cmd=command, secrets=secrets, container={"type": "MESOS", "volumes": volumes})
+    c.send("POST", "/v1/jobs", {"id": "atomic.job", "run": {**c.sleeper("atomic.job"), "cmd": command, "disk": 0,
+                                                            "secrets": secrets, "volumes": volumes}})
+    c.send("POST", "/v1/jobs/atomic.job/runs", {})
+    c.send("POST", "/v2/pods", {
+        "id": "/atomic/pod", "secrets": secrets,
+        "volumes": [{"name": name, "secret": name, "atomic": True} for name in "ab"],
+        "containers": [{"name": "main", "resources": SIZE, "exec": {"command": {"shell": command}},
+                        "environment": {"PROOF": c.proof("/atomic/pod")},
+                        "volumeMounts": [{"name": name, "mountPath": f"keys/{name}"} for name in "ab"]}]})
+    directories = [c.wait_process(name) / "cwd/keys" for name in ("/atomic/app", "/atomic/pod", "atomic.job")]
+    with contextlib.ExitStack() as files:
+        readers = [files.enter_context(open(directory / "a", "rb", buffering=0)) for directory in directories]
+        c.set("atomic/a", "new")
+        for directory, reader in zip(directories, readers):
+            wait_for("the new value", lambda: (directory / "a").read_text() == "new", SECONDS, 0.1)
+            expect("a file that was open", reader.read(), b"the first value")
+            expect("the directory", {path.name: path.read_text() for path in directory.iterdir()},
+                   {"a": "new", "b": "another"})
+    for path in "key", "/key", "./key", "keys/":
+        app = {"id": "/atomic/wrong", "cmd": "true", "secrets": secrets,
+               "container": {"type": "MESOS", "volumes": [{**volumes[0], "containerPath": path}]}}
+        contains(path, c.call("POST", "/marathon/v2/apps", app).text, "needs a directory of its own")
+
+
+@scenario
 def restart_loses_no_request() -> None:
     c = site()
     echo = Path(ROOT, "tests/services/discovery/echo.py").read_text()

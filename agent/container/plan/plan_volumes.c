@@ -5,6 +5,7 @@
 
 #include "container/external.h"
 #include "container/plugin.h"
+#include "mesosproto/secret_files.h"
 
 static bool climbs(struct planner *p, const char *path)
 {
@@ -154,6 +155,35 @@ static int from_host(struct planner *p, Ct__Mount *m, const char *path)
 	return plan_host_source(p, m, path);
 }
 
+/* Moves the plan's last mount, an atomic secret, into the mount of its directory. */
+static int move_to_secret_directory(struct planner *p, Ct__Mount *file, const char *separator)
+{
+	const char *path = pk_arena_text(
+		p->a, pk_bytes(file->target, (size_t)(separator - file->target)));
+	const char *name = separator + strlen(SECRET_ATOMIC_SEPARATOR);
+	Ct__Mount *directory = NULL;
+
+	if (path[strspn(path, "/.")] == '\0' || name[strspn(name, ".")] == '\0' ||
+	    strchr(name, '/') != NULL)
+		return PLAN_REFUSE(p, "The atomic secret at '%s' needs a directory and a file name",
+				   file->target);
+	p->plan->n_mounts--;
+	for (size_t i = 0; i < p->plan->n_mounts; i++)
+		if (p->plan->mounts[i]->n_files > 0 &&
+		    strcmp(p->plan->mounts[i]->target, path) == 0)
+			directory = p->plan->mounts[i];
+	if (directory == NULL) {
+		directory = ARENA_NEW(p->a, ct__mount);
+		directory->kind = CT__MOUNT__KIND__SECRET;
+		directory->target = path;
+		directory->read_only = true;
+		p->plan->mounts[p->plan->n_mounts++] = directory;
+	}
+	file->target = name;
+	ARENA_ADD(p->a, directory, files, file);
+	return 0;
+}
+
 static int from_source(struct planner *p, Ct__Mount *m, const Mesos__Volume__Source *s)
 {
 	if (s->host_path != NULL) {
@@ -189,7 +219,9 @@ static int from_source(struct planner *p, Ct__Mount *m, const Mesos__Volume__Sou
 	m->kind = CT__MOUNT__KIND__SECRET;
 	m->secret = *secret;
 	m->read_only = true;
-	return 0;
+	const char *separator = strstr(m->target, SECRET_ATOMIC_SEPARATOR);
+
+	return separator != NULL ? move_to_secret_directory(p, m, separator) : 0;
 }
 
 int plan_add_volume(struct planner *p, const Mesos__Volume *volume)
@@ -227,6 +259,20 @@ static void add_persistent(struct planner *p, const Ct__Volume *v)
 	ARENA_ADD(p->a, p->plan, mounts, m);
 }
 
+static int check_secret_directory(struct planner *p, const Ct__Mount *directory)
+{
+	for (size_t i = 0; directory->n_files > 0 && i < p->plan->n_mounts; i++) {
+		const Ct__Mount *m = p->plan->mounts[i];
+
+		if (m != directory && below(m->target, directory->target) != NULL)
+			return PLAN_REFUSE(p,
+					   "The directory '%s' can hold only atomic secrets, so "
+					   "move the volume at '%s'",
+					   directory->target, m->target);
+	}
+	return 0;
+}
+
 int plan_volumes(struct planner *p)
 {
 	int rc = 0;
@@ -235,5 +281,7 @@ int plan_volumes(struct planner *p)
 		add_persistent(p, p->limits->volumes[i]);
 	for (size_t i = 0; i < p->info->n_volumes && rc == 0; i++)
 		rc = plan_add_volume(p, p->info->volumes[i]);
+	for (size_t i = 0; i < p->plan->n_mounts && rc == 0; i++)
+		rc = check_secret_directory(p, p->plan->mounts[i]);
 	return rc;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "framework/custom_resources.h"
+#include "framework/secret_volume.h"
 #include "framework/task_files.h"
 #include "marathon/definition/id.h"
 #include "marathon/definition/rules.h"
@@ -293,6 +294,7 @@ static void check_volume(json_t *volume, void *arg, struct faults *f)
 	check_mount_path(volume, r, f);
 	rules_persistent(volume, f);
 	task_check_secret(value_text(volume, "secret"), "/secret", r->app, f);
+	secret_volume_check(volume, path, "/atomic", f);
 	r->resident |= persistent;
 	if (value_text(volume, "external.name") != NULL && !value_flag(volume, "external.shared") &&
 	    !value_set_add(r->external_names, value_text(volume, "external.name")))

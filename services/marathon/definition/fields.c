@@ -98,7 +98,8 @@ TABLE(volume,
 	{ "mode", ONE_OF("RO|RW"), DEFAULT("RW") },
 	{ "persistent", OBJECT(persistent) },
 	{ "external", OBJECT(external) },
-	{ "secret", TEXT });
+	{ "secret", TEXT },
+	{ "atomic", BOOL });
 TABLE(container,
 	{ "type", ONE_OF("MESOS|DOCKER") },
 	{ "docker", OBJECT(docker) },
@@ -280,6 +281,7 @@ TABLE(pod_volume,
 	{ "name", TEXT, REQUIRED },
 	{ "host", TEXT },
 	{ "secret", TEXT },
+	{ "atomic", BOOL },
 	{ "persistent", OBJECT(persistent) });
 TABLE(scaling, { "kind", ONE_OF("fixed"), DEFAULT("fixed") }, INSTANCES, { "maxInstances", IGNORED });
 TABLE(backoff,

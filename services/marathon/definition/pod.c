@@ -1,4 +1,5 @@
 /* Reading a pod: the rules that span fields. */
+#include "framework/secret_volume.h"
 #include "marathon/definition/rules.h"
 
 struct reading {
@@ -13,7 +14,7 @@ static void check_volume(json_t *volume, void *arg, struct faults *f)
 	struct reading *r = arg;
 
 	rules_name(volume, r->volumes, f);
-	if (json_object_size(volume) > 2)
+	if (json_object_size(volume) - (value_at(volume, "atomic") != NULL) > 2)
 		faults_add(f, "", "may have only one of host, persistent and secret");
 	rules_persistent(volume, f);
 	task_check_secret(value_text(volume, "secret"), "/secret", r->pod, f);
@@ -24,9 +25,15 @@ static void check_mount(json_t *mount, void *arg, struct faults *f)
 {
 	const struct reading *r = arg;
 	const char *name = value_text(mount, "name");
+	json_t *volume;
+	size_t k;
 
 	if (name != NULL && json_object_get(r->volumes, name) == NULL)
 		faults_add(f, "/name", "the pod has no volume '%.70s': add it to volumes", name);
+	json_array_foreach (value_at(r->pod, "volumes"), k, volume)
+		if (name != NULL && value_is(volume, "name", name))
+			secret_volume_check(volume, value_text(mount, "mountPath"), "/mountPath",
+					    f);
 }
 
 static void check_endpoint(json_t *endpoint, void *arg, struct faults *f)

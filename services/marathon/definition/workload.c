@@ -114,10 +114,11 @@ static json_t *mounted_volumes(const json_t *pod, const json_t *container)
 
 		json_array_append_new(
 			all,
-			json_pack("{sO* ss sO* sO* sO*}", "containerPath",
+			json_pack("{sO* ss sO* sO* sO* sO*}", "containerPath",
 				  value_at(mount, "mountPath"), "mode",
 				  value_flag(mount, "readOnly") ? "RO" : "RW", "hostPath", host,
-				  "secret", secret, "parentPath",
+				  "secret", secret, "atomic", value_at(volume, "atomic"),
+				  "parentPath",
 				  host == NULL && secret == NULL ? value_at(mount, "name") : NULL));
 	}
 	return all;

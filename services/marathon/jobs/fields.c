@@ -15,6 +15,7 @@ TABLE(volume,
 	{ "hostPath", TEXT },
 	{ "mode", ONE_OF("RO|RW"), DEFAULT("RW") },
 	{ "secret", TEXT },
+	{ "atomic", BOOL },
 	{ "external", REFUSED("use hostPath") });
 
 /* ---- Metronome ---- */

@@ -1,5 +1,6 @@
 /* The tables of jobs, and the dependencies between them. */
 #include "base/opt.h"
+#include "framework/secret_volume.h"
 #include "jobs/engine.h"
 
 struct job *job_find(const struct jobs *all, enum dialect dialect, const char *id)
@@ -213,6 +214,7 @@ void job_check_container(const json_t *task, struct faults *f)
 			faults_add(f, "/volumes", "volume %zu must have either hostPath or secret",
 				   k);
 		task_check_secret(value_text(item, "secret"), "/volumes", task, f);
+		secret_volume_check(item, value_text(item, "containerPath"), "/volumes", f);
 	}
 	json_array_foreach (value_at(task, "networks"), k, item) {
 		if (value_is(item, "mode", "container") && value_at(item, "name") == NULL)
