@@ -48,7 +48,7 @@ def freeze(machine: Machine, event: Event) -> Iterator[None]:
 def power(machine: Machine, event: Event) -> Iterator[None]:
     machine.power_off()
     yield
-    machine.start()
+    machine.boot()
 
 
 @contextlib.contextmanager
