@@ -8,14 +8,13 @@ from lab.secure import SecureCluster, issue, new_authority, read, replace
 
 KINDS = {"server": "store", "marathon": "scheduler"}
 ELECTIONS = "/mesos", "/marathon/services/candidates", "/marathon/jobs/candidates"
+APP = {"cmd": "sleep 600", "cpus": 0.01, "mem": 32}
 ROUNDS = 3
 
 
 def leaders(c: SecureCluster) -> list[str]:
-    """A new leader of the store begins an epoch, and a candidate that loses its session gets a new number."""
-    wait_for("a write", lambda: c.run("zk", "set", "/epoch", "x").returncode == 0, step=0.2)
-    zxid = re.findall(r"(?i)mzxid\W+0x(\w+)", c.paddock("zk", "stat", "/epoch"))[0]
-    return [f"epoch {int(zxid, 16) >> 32}",
+    """A new leader of the store begins a term, and a candidate that loses its session gets a new number."""
+    return [re.findall(r"raft.role .*(term=\d+)", c.log("server.1"))[-1],
             *(name for path in ELECTIONS for name in sorted(re.findall(r"\S+_\d{10}", c.paddock("zk", "ls", path))))]
 
 
@@ -36,7 +35,7 @@ def certificate(c: SecureCluster, name: str) -> str:
 def leaders_stay() -> None:
     with SecureCluster(servers=3, masters=2) as c:
         daemons, old = list(c.daemons()), read(c.ca)
-        c.paddock("zk", "create", "/epoch", "x")
+        c.deploy({**APP, "id": "/before"})
         before = leaders(c)
         for k in range(ROUNDS):
             new = new_authority(c.authority)
@@ -45,7 +44,7 @@ def leaders_stay() -> None:
             give(c, "identity.pem", {name: certificate(c, name) for name in daemons})
             replace(c.admin, issue(c.authority, "admin", "admin"))
             give(c, "ca.pem", dict.fromkeys(daemons, new))
-            c.deploy({"id": f"/after-{k}", "cmd": "sleep 600", "cpus": 0.01, "mem": 32})
+            c.deploy({**APP, "id": f"/after-{k}"})
             expect("the leaders", leaders(c), before)
             old = new
 

@@ -233,7 +233,7 @@ def atomic_files_are_replaced_whole() -> None:
                    {"a": "new", "b": "another"})
     for path in "key", "/key", "./key", "keys/":
         app = {"id": "/atomic/wrong", "cmd": "true", "secrets": secrets,
-               "container": {"type": "MESOS", "volumes": [{**volumes[0], "containerPath": path}]}}
+               "container": {"type": "MESOS", "volumes": [{"containerPath": path, "secret": "a", "atomic": True}]}}
         contains(path, c.call("POST", "/marathon/v2/apps", app).text, "needs a directory of its own")
 
 
