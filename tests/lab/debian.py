@@ -21,7 +21,7 @@ from lab.basics import BUILD
 from lab.conda import not_run
 
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
-DEBIAN_12, DEBIAN_13 = "bookworm", "trixie"
+DEBIAN_11, DEBIAN_12, DEBIAN_13 = "bullseye", "bookworm", "trixie"
 MINIMAL = ("systemd", "systemd-sysv", "dbus")  # beside apt and the essential packages
 # These files are in place before a system gets further packages.
 PRESETS = {
@@ -142,13 +142,18 @@ def unpack(root: str, *names: str) -> dict[str, str]:
     return {"LD_LIBRARY_PATH": ":".join(sorted({str(library.parent) for library in Path(root).rglob("lib*.so*")}))}
 
 
-def from_debian_13(name: str) -> Path:
-    """Returns the folder into which Debian 13's package is unpacked, without its dependencies."""
+def from_release(release: str, *names: str) -> Path:
+    """Returns the folder into which that release's packages are unpacked, without their dependencies."""
     def fetch(folder: Path) -> None:
-        obtain(f"{name} of Debian 13", *apt(DEBIAN_13), "download", name, directory=folder)
-        subprocess.run(["dpkg-deb", "-x", *folder.glob("*.deb"), folder / "root"], check=True)
+        obtain(f"{' '.join(names)} of {release}", *apt(release), "download", *names, directory=folder)
+        for archive in folder.glob("*.deb"):
+            subprocess.run(["dpkg-deb", "-x", archive, folder / "root"], check=True)
 
-    return cached(name, DEBIAN_13, fetch) / "root"
+    return cached("+".join(names), release, fetch) / "root"
+
+
+def from_debian_13(name: str) -> Path:
+    return from_release(DEBIAN_13, name)
 
 
 def source(release: str) -> str:

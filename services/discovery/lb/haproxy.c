@@ -2,28 +2,34 @@
 #include "discovery/lb/haproxy.h"
 
 #include "base/mem.h"
+#include "base/outside.h"
 #include "discovery/lb/entries.h"
 #include "discovery/lb/haproxy_impl.h"
 
 #define HELD_MARK "# held by "
 
+static void write_global_limits(const struct writer *w)
+{
+	unsigned version = w->in->cfg->haproxy_version;
+
+	if (version != 0 && version < PK_OUTSIDE_VERSION(2, 6)) {
+		writer_line(w, "maxconn 50000");
+		writer_line(w, "no strict-limits");
+		return;
+	}
+	writer_line(w, "fd-hard-limit 110000");
+	/* Each start would load all of the system's authorities, for a client that only a template can use. */
+	if (version != 0 && json_object_size(w->in->templates) == 0)
+		writer_line(w, "httpclient.ssl.verify none");
+}
+
 static void write_head(const struct writer *w)
 {
 	static const char *const defaults[] = {
 		"option redispatch 1", /* each retry goes to another server */
-		"retries 5",
-		"option http-server-close",
-		"option idle-close-on-response", /* a reload closes no connection under a request */
-		"option srvtcpka", /* an idle connection to a dead machine ends after a minute */
-		"srvtcpka-idle 20s",
-		"srvtcpka-intvl 10s",
-		"srvtcpka-cnt 4",
-		"timeout connect 3s",
-		"timeout queue 30s",
-		"timeout client 30s",
-		"timeout server 30s",
-		"timeout http-request 15s",
-		"timeout http-keep-alive 1s",
+		"retries 5",           "option http-server-close", "option srvtcpka",
+		"timeout connect 3s",  "timeout queue 30s",        "timeout client 30s",
+		"timeout server 30s",  "timeout http-request 15s", "timeout http-keep-alive 1s",
 		"timeout tunnel 1h",
 	};
 	const struct lb_config *cfg = w->in->cfg;
@@ -34,7 +40,7 @@ static void write_head(const struct writer *w)
 		       " mode 600 level admin expose-fd listeners");
 	writer_line(w,
 		    "noreuseport"); /* a port that another balancer has is an error, not shared */
-	writer_line(w, "fd-hard-limit 110000");
+	write_global_limits(w);
 	writer_line(w, "hard-stop-after 1h");
 	writer_line(w, "ssl-default-bind-options ssl-min-ver TLSv1.2");
 	if (cfg->uid != 0)
@@ -42,6 +48,11 @@ static void write_head(const struct writer *w)
 	writer_section(w, "defaults", "");
 	for (size_t i = 0; i < PK_COUNT(defaults); i++)
 		writer_line(w, "%s", defaults[i]);
+	if (pk_outside_has(OUTSIDE_HAS_IDLE_CLOSE, cfg->haproxy_version))
+		writer_line(w, "option idle-close-on-response");
+	/* An idle connection to a dead machine ends after a minute. */
+	if (pk_outside_has(OUTSIDE_HAS_KEEPALIVE_TIMES, cfg->haproxy_version))
+		writer_line(w, "srvtcpka-idle 20s\n  srvtcpka-intvl 10s\n  srvtcpka-cnt 4");
 	if (cfg->access_log != NULL)
 		writer_line(w, "log %s local0\n  option httplog", cfg->access_log);
 	writer_template(w, NULL, "HEAD");

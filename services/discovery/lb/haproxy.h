@@ -44,7 +44,8 @@ void haproxy_config_release(struct haproxy_config *c);
 json_t *haproxy_config_held(const char *text);
 /* Returns the part of a line, counted from 1; NULL if the line is no app's. Borrowed. */
 const char *haproxy_config_part(const struct haproxy_config *c, size_t line);
-/* Returns the number of an app's line that holds the last 'word' that the alert quotes, or 0. */
+/* Returns the number of an app's line that holds the last 'word' that the alert quotes, or that of the frontend
+ * which could not start, or 0. */
 size_t haproxy_config_find(const struct haproxy_config *c, const char *alert);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/crc.h"
 #include "base/mem.h"
+#include "base/outside.h"
 #include "base/text.h"
 #include "discovery/lb/haproxy_impl.h"
 
@@ -107,12 +108,18 @@ static void set_check_placeholders(const struct proxy *p)
 	proxy_set(p, "healthCheckFalls", "%d", check_number(p, "maxConsecutiveFailures", 0) + 1);
 }
 
-/* Returns the host that the app's own check names: the agent asks at loopback, and the scheduler at the task's address. */
-static const char *check_host(const struct proxy *p)
+/* Names the host as the app's own check does: the agent asks at loopback, and the scheduler at the task's address. */
+static void write_check_request(const struct writer *w, const struct proxy *p)
 {
-	if (strncmp(proxy_get(p, "healthCheckProtocol"), "MESOS", strlen("MESOS")) == 0)
-		return "127.0.0.1";
-	return strchr(p->service->instances[0].ip, ':') != NULL ? "[%[bc_dst]]" : "%[bc_dst]";
+	bool knows_server = pk_outside_has(OUTSIDE_HAS_CHECK_ADDRESS, w->in->cfg->haproxy_version);
+	bool is_local = strncmp(proxy_get(p, "healthCheckProtocol"), "MESOS", strlen("MESOS")) == 0;
+	const char *ip = is_local ? "127.0.0.1" : p->service->instances[0].ip;
+	bool is_v6 = strchr(ip, ':') != NULL;
+
+	writer_line(w, "http-check send meth GET uri %s ver HTTP/1.1 hdr Host %s%s%s%s",
+		    proxy_get(p, "healthCheckPath"), is_v6 ? "[" : "",
+		    knows_server && !is_local ? "%[bc_dst]" : ip, is_v6 ? "]" : "",
+		    knows_server ? ":%[bc_dst_port]" : "");
 }
 
 /* Without `linger`, a check ends its connection with a reset, which many servers log as an error. */
@@ -127,10 +134,7 @@ static void write_check(const struct writer *w, const struct proxy *p)
 	} else if (!writer_template(w, p, "BACKEND_HTTP_HEALTHCHECK_OPTIONS")) {
 		writer_line(w, "option httpchk GET %s", proxy_get(p, "healthCheckPath"));
 		writer_line(w, "http-check connect default linger");
-		writer_line(
-			w,
-			"http-check send meth GET uri %s ver HTTP/1.1 hdr Host %s:%%[bc_dst_port]",
-			proxy_get(p, "healthCheckPath"), check_host(p));
+		write_check_request(w, p);
 		writer_line(w, "timeout check %ss", proxy_get(p, "healthCheckTimeoutSeconds"));
 	}
 }

@@ -144,11 +144,11 @@ static void write_route(const struct writer *w, const struct claim *c, const cha
 			     ? pk_asprintf(" { path_beg %s%s }", c->any_case ? "-i " : "", c->path)
 			     : pk_strdup("");
 
-	writer_line(
-		w,
-		"http-request set-var(txn.app,ifnotset) str(%s) if { hdr(host)%s -i%s -- %s }%s%s",
-		p->name, strchr(c->name, ':') != NULL ? "" : ",field(1,:)",
-		is_wildcard(c) ? " -m end" : "", c->name + is_wildcard(c), path, share);
+	writer_line(w,
+		    "http-request set-var(txn.app) str(%s) if !{ var(txn.app) -m found } "
+		    "{ hdr(host)%s -i%s -- %s }%s%s",
+		    p->name, strchr(c->name, ':') != NULL ? "" : ",field(1,:)",
+		    is_wildcard(c) ? " -m end" : "", c->name + is_wildcard(c), path, share);
 	free(path);
 }
 

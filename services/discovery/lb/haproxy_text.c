@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdarg.h>
 
+#include "base/mem.h"
 #include "discovery/lb/haproxy_impl.h"
 
 void writer_begin(const struct writer *w, const char *part)
@@ -36,11 +37,27 @@ static size_t line_of_word(const struct haproxy_config *c, struct pk_bytes word)
 	return 0;
 }
 
+/* Before version 2.6, an alert about a taken port names only its frontend. */
+static size_t line_of_frontend(const struct haproxy_config *c, const char *name)
+{
+	char *heading = pk_asprintf("frontend %.*s\n", (int)strcspn(name, ":"), name);
+	const uint8_t *at = memmem(c->text.data, c->text.len, heading, strlen(heading));
+	size_t line = at != NULL;
+
+	for (const uint8_t *before = c->text.data; at != NULL && before < at; before++)
+		line += *before == '\n';
+	free(heading);
+	return line;
+}
+
 size_t haproxy_config_find(const struct haproxy_config *c, const char *alert)
 {
+	static const char starting[] = "Starting frontend ";
 	const char *first, *last;
 	size_t found = 0;
 
+	if (strncmp(alert, starting, strlen(starting)) == 0)
+		return line_of_frontend(c, alert + strlen(starting));
 	for (; (first = strchr(alert, '\'')) != NULL && (last = strchr(++first, '\'')) != NULL;
 	     alert = last + 1) {
 		size_t line = line_of_word(c, pk_bytes(first, (size_t)(last - first)));

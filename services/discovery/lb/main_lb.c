@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/outside.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "base/version.h"
@@ -565,6 +566,21 @@ static void on_restart(void *owner, int signum)
 	on_stop(owner);
 }
 
+/* A HAProxy that is upgraded later also takes the configuration for this one. */
+static void ask_haproxy_version(struct lb_config *cfg)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	cfg->haproxy_version = pk_outside_ask(OUTSIDE_HAPROXY, cfg->haproxy);
+	pk_outside_warnings(OUTSIDE_HAPROXY, cfg->haproxy_version, &text);
+	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
+
+	for (size_t i = 0; i < lines.count; i++)
+		LOG_WARN("lb.haproxy_version", "note=\"%s\"", lines.items[i]);
+	pk_strs_release(&lines);
+	pk_buf_release(&text);
+}
+
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 {
 	struct lb *lb = owner;
@@ -575,6 +591,8 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 		return err->code;
 	if (lb->trust != NULL)
 		follow_security(lb);
+	if (lb->cfg.balance)
+		ask_haproxy_version(&lb->cfg);
 	lb->loop = loop;
 	lb->templates = json_object();
 	certificate_files_read(&lb->certificates, lb->cfg.certs);

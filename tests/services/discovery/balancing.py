@@ -36,6 +36,7 @@ def add_agent(cluster: Cluster) -> None:
 
 class Site:
     """Schedulers, and a balancer in front of their apps."""
+    haproxy: dict[str, object] = {}  # the flag that names another program than the installed one
 
     def __init__(self, cluster: Cluster, schedulers: int = 1, **flags: object) -> None:
         self.marathon = Marathon(cluster, schedulers, {"drain_timeout": 600000})    # only a report ends the wait
@@ -44,7 +45,7 @@ class Site:
         self.lb = cluster.add("lb", "paddock-lb", port, {
             "marathon": ",".join(s.url for s in self.marathon.schedulers), "group": "external", "work-dir": self.folder,
             "bind": "127.0.0.1", "http-port": self.http, "https-port": self.https, "appid-port": self.appid,
-            "port": port, **flags})
+            "port": port, **self.haproxy, **flags})
         self.lb.wait_ready()
 
     def deploy(self, *apps: web.Json) -> None:
@@ -122,7 +123,7 @@ def lb_one_app_blocks_no_other() -> None:
             app("/good", VHOST="good", VHSOT="typo"), app("/lines", VHOST="a\nlisten more"),
             app("/word", BALANCE="fairest"), app("/busy", VHOST="busy", PORT=str(taken.getsockname()[1])),
             app("/glue", FRONTEND_BACKEND_GLUE="  use_backend nowhere"))
-        for word in ("HAPROXY_0_VHSOT", "/lines port 0", "/word port 0", "already in use", "nowhere"):
+        for word in ("HAPROXY_0_VHSOT", "/lines port 0", "/word port 0", "cannot bind socket", "nowhere"):
             wait_for(f"a problem with {word}", lambda: word in site.page("/problems"))
         for host in ("good", "busy"):
             wait_for(f"{host} to be served", lambda: site.get(host).status == 200)

@@ -12,3 +12,8 @@ certificates-check: $(PROGRAMS)
 .PHONY: discovery-servers
 discovery-servers: $(PROGRAMS)
 	@$(PROVE) tests/services/discovery/servers.py
+
+## make oldest-haproxy-check   the balancer with the HAProxy of Debian 11; ONLY=lb-labels
+.PHONY: oldest-haproxy-check
+oldest-haproxy-check: $(PROGRAMS)
+	@$(PROVE) tests/services/discovery/oldest.py

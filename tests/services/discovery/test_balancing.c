@@ -181,8 +181,11 @@ static void test_versions_with_other_labels_divide_the_clients(void **state)
 	assert_true(has(s, "backend web_80_v2", "replace-path"));
 	assert_false(has(s, "backend web_80", "replace-path"));
 	assert_true(has(s, HOSTS,
-			"str(web_80_v2) if { hdr(host),field(1,:) -i -- web } { rand(3) lt 2 }"));
-	assert_true(has(s, HOSTS, "str(web_80) if { hdr(host),field(1,:) -i -- new }\n"));
+			"str(web_80_v2) if !{ var(txn.app) -m found } "
+			"{ hdr(host),field(1,:) -i -- web } { rand(3) lt 2 }"));
+	assert_true(has(s, HOSTS,
+			"str(web_80) if !{ var(txn.app) -m found } "
+			"{ hdr(host),field(1,:) -i -- new }\n"));
 	assert_true(has(s, "frontend web_80_in", "use_backend web_80_v2 if { rand(3) lt 2 }"));
 	assert_true(has(s, "frontend marathon_http_appid_in", "use_backend web_80_v2"));
 }
