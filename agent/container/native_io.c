@@ -8,14 +8,18 @@
 
 #include <errno.h>
 #include <sched.h>
+#include <stdio.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
 #include "container/cgroup.h"
 #include "container/confine.h"
 #include "container/group_ids.h"
+#include "container/host_paths.h"
 #include "container/images/image_cache.h"
+#include "container/labels.h"
 #include "container/network/network.h"
+#include "container/network/resolver.h"
 #include "container/pids.h"
 #include "container/plan/plan.h"
 #include "container/rootfs.h"
@@ -190,6 +194,16 @@ static void hand_over(const struct record *r, const Ct__Image *image)
 		volumes_hand_over(r, &id);
 }
 
+/* Few programs need this resolver, so the container also starts without it. */
+static void start_resolver(struct record *r)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	if (r->plan->net->n_networks > 0 && labels_have(r->plan, CONTAINER_LABEL_COMPOSE) &&
+	    resolver_start(r, &err) != 0)
+		dprintf(STDERR_FILENO, "%s\n", err.text);
+}
+
 static int native_prepare(struct record *r, struct pk_err *err)
 {
 	const Ct__Image *image = NULL;
@@ -200,6 +214,8 @@ static int native_prepare(struct record *r, struct pk_err *err)
 		r->state->place->upper_dir = record_path(r, ROOTFS_UPPER);
 	if (r->plan->cgroup != NULL && make_cgroup(r, err) != 0)
 		return err->code;
+	if (host_paths_prepare(r, err) != 0)
+		return err->code;
 	if (r->plan->own_namespaces == 0
 		    ? volumes_link_mounts(r, err) != 0
 		    : network_write_names(r, NULL, err) != 0 || start_init(r, image, err) != 0)
@@ -207,6 +223,7 @@ static int native_prepare(struct record *r, struct pk_err *err)
 	hand_over(r, image);
 	if (r->plan->net->n_networks > 0 && network_attach(r, err) != 0)
 		return err->code;
+	start_resolver(r);
 	return network_set_sysctls(r, err);
 }
 

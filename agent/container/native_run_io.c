@@ -17,6 +17,7 @@
 #include "container/apparmor.h"
 #include "container/cgroup.h"
 #include "container/confine.h"
+#include "container/labels.h"
 #include "container/pids.h"
 #include "container/plan/plan.h"
 #include "container/rootfs.h"
@@ -165,19 +166,21 @@ static int prepare_entry(struct entry *e, struct pk_err *err)
 /*
  * Returns the command's status. During a grace period it also waits for the rest of the command's
  * process group: a shell dies of SIGTERM at once, while the server that it started still saves.
+ * Docker signals only the command, which then stops its workers in its own order.
  */
 static int wait_for_exit(struct runner *rn, pid_t pid)
 {
+	bool alone = runner_is_main(rn) && labels_have(rn->target->plan, CONTAINER_LABEL_COMPOSE);
 	bool exited = false;
 	int status = 0, other;
 
-	while (!exited || (rn->in_grace && kill(-pid, 0) == 0)) {
+	while (!exited || (!alone && rn->in_grace && kill(-pid, 0) == 0)) {
 		struct pollfd fds[] = { { .fd = rn->signals, .events = POLLIN },
 					{ .fd = rn->channel, .events = POLLIN } };
 
 		poll(fds, PK_COUNT(fds), exited ? GROUP_POLL_MS : -1);
 		for (int signum; (signum = runner_next_signal(rn)) != 0;)
-			kill(-pid, signum);
+			kill(alone ? pid : -pid, signum);
 		for (pid_t ended; (ended = waitpid(-1, &other, WNOHANG)) > 0;) {
 			status = ended == pid ? other : status;
 			exited |= ended == pid;

@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "container/cgroup.h"
+#include "container/labels.h"
 #include "container/pids.h"
 #include "container/sys.h"
 
@@ -192,8 +193,11 @@ Ct__End *end_out_of_memory(const struct record *r)
 		message = arena_printf(
 			r->a,
 			"Memory limit exceeded: the kernel killed a process (OOM) at "
-			"the container's limit of %" PRId64 "MB",
-			limit >> 20);
+			"the container's limit of %" PRId64 "MB%s",
+			limit >> 20,
+			labels_have(r->plan, CONTAINER_LABEL_COMPOSE)
+				? "; raise mem_limit in the Compose file"
+				: "");
 	Ct__End *end = end_new(r->a, CT__END__CAUSE__MEMORY, message);
 
 	end->used_bytes = limit;

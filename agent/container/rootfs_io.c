@@ -18,6 +18,7 @@
 #include "container/cgroup.h"
 #include "container/group_ids.h"
 #include "container/images/image_cache.h"
+#include "container/labels.h"
 #include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/plan/plan.h"
@@ -25,7 +26,6 @@
 #include "container/sys.h"
 #include "container/volume_copy.h"
 #include "container/volumes.h"
-#include "mesosproto/container_labels.h"
 
 #define LINKS_MAX 40 /* in one path, as in Linux */
 #define TTY_GROUP 5
@@ -91,6 +91,38 @@ static void mount_new(struct builder *b, const char *type, const char *target, u
 		options = arena_printf(b->a, "%s%s", options, selinux_mount_option(b->a, b->plan));
 	check(b, mount(type, sys_fd_path(b->a, fd), type, flags, options), "Mount", target);
 	close(fd);
+}
+
+/* Gives a file that the agent has made to the same ids in a Compose service's user namespace. */
+static void map_owner(struct builder *b, int fd, const char *target)
+{
+	uint32_t first = b->plan->first_id;
+	struct stat st;
+
+	if (b->plan->user_namespace && labels_have(b->plan, CONTAINER_LABEL_COMPOSE) &&
+	    fstat(fd, &st) == 0 && st.st_uid < GROUP_IDS_EACH && st.st_gid < GROUP_IDS_EACH)
+		check(b, fchownat(fd, "", first + st.st_uid, first + st.st_gid, AT_EMPTY_PATH),
+		      "Hand over", target);
+}
+
+/* Returns the owner among a tmpfs's options, as an id of the machine. `name` is "uid=" or "gid=". */
+static const char *tmpfs_owner(const struct builder *b, const char *options, const char *name)
+{
+	const char *given = strstr(options, name);
+	unsigned long id = given != NULL ? strtoul(given + strlen(name), NULL, 10) : 0;
+
+	if (!b->plan->user_namespace || !labels_have(b->plan, CONTAINER_LABEL_COMPOSE) ||
+	    id >= GROUP_IDS_EACH)
+		return "";
+	return arena_printf(b->a, ",%s%lu", name, b->plan->first_id + id);
+}
+
+static void mount_own_tmpfs(struct builder *b, const char *target, unsigned long flags,
+			    const char *options)
+{
+	mount_new(b, "tmpfs", target, flags,
+		  arena_printf(b->a, "%s%s%s", options, tmpfs_owner(b, options, "uid="),
+			       tmpfs_owner(b, options, "gid=")));
 }
 
 static int clone_tree(int dir, const char *path)
@@ -225,7 +257,7 @@ static void mount_dev(struct builder *b)
 		bind_path(b, "/dev", "/dev", false);
 		return;
 	}
-	mount_new(b, "tmpfs", "/dev", MS_NOSUID | MS_NODEV, "mode=755,size=64m");
+	mount_own_tmpfs(b, "/dev", MS_NOSUID | MS_NODEV, "mode=755,size=64m");
 	mount_new(b, "devpts", "/dev/pts", MS_NOSUID | MS_NOEXEC,
 		  arena_printf(b->a, "newinstance,ptmxmode=666,mode=620,gid=%u",
 			       (b->plan->user_namespace ? b->plan->first_id : 0) + TTY_GROUP));
@@ -391,8 +423,8 @@ static int clone_shm_of(struct builder *b, struct rootfs_parent parent)
 static void mount_shm(struct builder *b, struct rootfs_parent parent)
 {
 	if (b->plan->own_namespaces & CLONE_NEWIPC)
-		mount_new(b, "tmpfs", "/dev/shm", INERT,
-			  arena_printf(b->a, "mode=1777,size=%" PRId64, b->plan->shm_bytes));
+		mount_own_tmpfs(b, "/dev/shm", INERT,
+				arena_printf(b->a, "mode=1777,size=%" PRId64, b->plan->shm_bytes));
 	else if (b->plan->parent_namespaces & CLONE_NEWIPC)
 		attach(b, clone_shm_of(b, parent), "/dev/shm", false);
 	else if (b->image)
@@ -411,9 +443,11 @@ static void mount_names(struct builder *b)
 	for (const char *const *file = SYS_ARGV("hosts", "hostname", "resolv.conf");
 	     dir != NULL && *file != NULL; file++) {
 		const char *target = arena_printf(b->a, "/etc/%s", *file);
+		int tree = clone_tree(AT_FDCWD, arena_printf(b->a, "%s/%s", dir, *file));
 
-		bind_path(b, arena_printf(b->a, "%s/%s", dir, *file), target,
-			  b->plan->confinement->read_only_root);
+		if (tree >= 0 && strcmp(dir, b->r->dir) == 0)
+			map_owner(b, tree, target);
+		attach(b, tree, target, b->plan->confinement->read_only_root);
 	}
 }
 
@@ -443,7 +477,7 @@ static void mount_tmpfs(struct builder *b, const Ct__Mount *m)
 		if (k == PK_COUNT(switches))
 			pk_buf_printf(&rest, "%s,", options.all[i]);
 	}
-	mount_new(b, "tmpfs", m->target, flags, pk_buf_str(&rest));
+	mount_own_tmpfs(b, m->target, flags, pk_buf_str(&rest));
 	pk_buf_release(&rest);
 }
 
@@ -615,6 +649,21 @@ static void hide_host(struct builder *b)
 
 /* ---- all together ---- */
 
+static void mount_source(struct builder *b, const Ct__Mount *m, int source)
+{
+	bool is_writable_copy = m->kind == CT__MOUNT__KIND__SECRET &&
+				labels_have(b->plan,
+					    arena_printf(b->a, CONTAINER_LABEL_WRITABLE "%s",
+							 m->target));
+
+	if (is_writable_copy) {
+		map_owner(b, source, m->target);
+		check(b, chmod(sys_fd_path(b->a, source), m->executable ? 0755 : 0644), "Hand over",
+		      m->target);
+	}
+	attach(b, clone_tree(source, ""), m->target, m->read_only && !is_writable_copy);
+}
+
 static void mount_volumes(struct builder *b, const Ct__Image *image)
 {
 	int *sources = pk_arena_alloc(b->a, (b->plan->n_mounts + 1) * sizeof(*sources));
@@ -635,19 +684,19 @@ static void mount_volumes(struct builder *b, const Ct__Image *image)
 		int source = open_early ? sources[i] : open_source(b, i);
 
 		if (source >= 0)
-			attach(b, clone_tree(source, ""), m->target, m->read_only);
+			mount_source(b, m, source);
 		sys_close(source);
 	}
 }
 
 static void protect_mounts(struct builder *b)
 {
-	struct words labels = plan_parameter_values(b->a, b->plan, "label");
+	struct words targets = labels_after(b->a, b->plan, CONTAINER_LABEL_READ_ONLY);
 	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
 
-	for (size_t i = 0; i < labels.n_all; i++) {
-		const char *target = text_after(labels.all[i], CONTAINER_LABEL_READ_ONLY);
-		int fd = target != NULL ? open_target(b, target, 0) : -1;
+	for (size_t i = 0; i < targets.n_all; i++) {
+		const char *target = targets.all[i];
+		int fd = open_target(b, target, 0);
 
 		if (fd >= 0)
 			check(b, pk_mount_setattr(fd, "", AT_EMPTY_PATH, &read_only), "Protect",

@@ -30,6 +30,7 @@ struct setup {
 	const struct container_options *o;
 	const char *work_dir, *dir; /* dir holds the containers' folders */
 	bool mesos, docker;         /* which containerizers are enabled */
+	bool docker_came_later;     /* --containerizers=auto found no Engine at first */
 	bool namespaces;            /* the agent may create namespaces */
 	bool kernel_is_old;         /* it may not, because the kernel is older than Linux 5.12 */
 	bool user_namespaces;       /* images can run in a user namespace */

@@ -474,6 +474,23 @@ static int probe_cpus(struct probe *p)
 	return 0;
 }
 
+/*
+ * Returns whether the agent had an Engine at first. The answer is recorded once, as a link, so that a start at which
+ * the Engine is down changes nothing. Paddock 0.2.0 has left only the features of its last start.
+ */
+static bool had_docker(const struct probe *p, bool is_installed)
+{
+	const char *link = arena_printf(p->a, "%s/../first", p->s->dir);
+	const char *last = sys_read(p->a, arena_printf(p->a, "%s/../features", p->s->dir), NULL);
+	bool had = text_set(last) ? strstr(last, "docker (") != NULL : is_installed;
+	char name[sizeof("docker")] = "";
+
+	if (readlink(link, name, sizeof(name) - 1) > 0)
+		return strcmp(name, "docker") == 0;
+	pk_ignore(symlink(had ? "docker" : "mesos", link), "the features stand in for it");
+	return had;
+}
+
 /* An unreachable Engine does not stop the agent, since its containers may well be running. */
 static int probe_docker(struct probe *p)
 {
@@ -482,12 +499,19 @@ static int probe_docker(struct probe *p)
 
 	if (!p->s->docker && !p->automatic)
 		return 0;
+	bool is_late = !p->s->docker && !had_docker(p, sys_exists(engine.socket));
+
 	if (engine_live_restore(&engine, &live_restore, p->err) != 0) {
 		if (p->s->docker || access(engine.socket, F_OK) == 0)
 			LOG_WARN("docker.unreachable", "why=\"%s\"", p->err->text);
 		return 0;
 	}
 	p->s->docker = true;
+	p->s->docker_came_later = is_late;
+	if (is_late)
+		LOG_INFO("docker.came_later",
+			 "note=\"projects and containers with a user namespace stay out of the "
+			 "Engine, unless --containerizers is auto,docker\"");
 	if (!live_restore)
 		LOG_WARN("docker.no_live_restore",
 			 "why=\"a restart of the Docker Engine ends its tasks: set live-restore in "

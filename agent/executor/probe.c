@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <sys/param.h>
 
+#include "mesosproto/container_labels.h"
 #include "mesosproto/fields.h"
 
 #define TYPE(name)            MESOS__CHECK_INFO__TYPE__##name
@@ -89,6 +90,27 @@ struct probe_spec probe_of_health(const Mesos__HealthCheck *health)
 	if (protocol == MESOS__NETWORK_INFO__PROTOCOL__IPv6)
 		s.host = "::1";
 	return s;
+}
+
+struct probe_spec probe_of_task(const Mesos__TaskInfo *task)
+{
+	const char *wait = container_label_after(task->container, CONTAINER_LABEL_PORTS_WAIT);
+	struct probe_spec s = probe_of_health(task->health_check);
+
+	s.ports = container_label_after(task->container, CONTAINER_LABEL_PORTS);
+	if (wait != NULL)
+		s.ports_wait_ms = field_seconds_ms((double)strtoul(wait, NULL, 10));
+	return s;
+}
+
+bool probe_lists_port(const struct probe_spec *spec, unsigned long port)
+{
+	for (const char *at = spec->ports; *at != '\0'; at += strcspn(at, ",")) {
+		at += *at == ',';
+		if (strtoul(at, NULL, 10) == port)
+			return true;
+	}
+	return false;
 }
 
 void probe_target(const struct probe_spec *spec, struct pk_buf *out)

@@ -18,11 +18,16 @@ struct probe_spec {                  /* borrows from the TaskInfo */
 	const char *host, *path;
 	uint16_t port;
 	bool https;
+	const char *ports;     /* if set, a listener at one of these replaces the TCP connection */
+	int64_t ports_wait_ms; /* if not 0, no listener is needed after this time */
 	int64_t delay_ms, interval_ms, timeout_ms;
 };
 
 struct probe_spec probe_of_check(const Mesos__CheckInfo *check);     /* NULL is allowed */
 struct probe_spec probe_of_health(const Mesos__HealthCheck *health); /* NULL is allowed */
+/* Returns the health check, with the ports of the labels in mesosproto/container_labels.h. */
+struct probe_spec probe_of_task(const Mesos__TaskInfo *task);
+bool probe_lists_port(const struct probe_spec *spec, unsigned long port);
 /* Appends the path as the target of a request. */
 void probe_target(const struct probe_spec *spec, struct pk_buf *out);
 /* Points the spec at a redirect's Location; its new path is in the arena. Returns false, and

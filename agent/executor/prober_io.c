@@ -1,6 +1,8 @@
 #include "executor/prober_io.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +24,7 @@ struct prober {
 	struct net_timer *next, *end;
 	struct net_tls *tls;
 	struct net_pulse *pulse;
+	int64_t began_ms;
 	unsigned repeats; /* of the current check, because the executor stood still */
 
 	/* The attempt under way. */
@@ -158,6 +161,35 @@ static void on_connected(void *owner, unsigned events)
 	conclude(p, getpeername(p->socket, (struct sockaddr *)&peer, &len) == 0);
 }
 
+/* A row of the table is "NUMBER: ADDRESS:PORT ADDRESS:PORT STATE ...". The listening sockets come first. */
+static bool has_listener(const struct prober *p, const char *table)
+{
+	FILE *f = fopen(table, "re");
+	char row[256], port[5], state[3];
+	bool found = false;
+
+	if (f == NULL)
+		return false;
+	while (!found && fgets(row, sizeof(row), f) != NULL) {
+		if (sscanf(row, "%*[^:]:%*[^:]:%4s %*s %2s", port, state) != 2)
+			continue;
+		if (strtoul(state, NULL, 16) != TCP_LISTEN)
+			break;
+		found = probe_lists_port(&p->spec, strtoul(port, NULL, 16));
+	}
+	fclose(f);
+	return found;
+}
+
+static void try_ports(struct prober *p)
+{
+	int64_t wait_ms = p->spec.ports_wait_ms;
+
+	conclude(p, (wait_ms > 0 && net_now_ms(p->loop) - p->began_ms >= wait_ms) ||
+			    has_listener(p, "/proc/thread-self/net/tcp") ||
+			    has_listener(p, "/proc/thread-self/net/tcp6"));
+}
+
 static void try_tcp(struct prober *p)
 {
 	struct sockaddr_storage to;
@@ -192,7 +224,10 @@ static void on_next(void *owner)
 	} else if (container_net_enter(p->dir, &host_network, &err) != 0) {
 		conclude(p, PROBE_NO_RESULT);
 	} else {
-		(p->spec.type == MESOS__CHECK_INFO__TYPE__HTTP ? try_http : try_tcp)(p);
+		if (p->spec.type == MESOS__CHECK_INFO__TYPE__HTTP)
+			try_http(p);
+		else
+			(p->spec.ports != NULL ? try_ports : try_tcp)(p);
 		container_net_leave(host_network);
 	}
 }
@@ -207,6 +242,7 @@ struct prober *prober_new(struct net_loop *loop, const char *container_dir, stru
 			      .dir = container_dir,
 			      .spec = spec,
 			      .target = spec,
+			      .began_ms = net_now_ms(loop),
 			      .report = result,
 			      .owner = owner,
 			      .socket = -1 };

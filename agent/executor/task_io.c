@@ -219,8 +219,8 @@ static void on_started(void *owner)
 	}
 	t->checker = prober_new(loop, t->container_dir, probe_of_check(t->info->check), on_check,
 				t);
-	t->health_checker = prober_new(loop, t->container_dir,
-				       probe_of_health(t->info->health_check), on_health_check, t);
+	t->health_checker = prober_new(loop, t->container_dir, probe_of_task(t->info),
+				       on_health_check, t);
 	if (t->info->max_completion_time != NULL)
 		net_timer_start(t->overtime, field_duration_ms(t->info->max_completion_time, 0), 0);
 }

@@ -1,10 +1,11 @@
 /* One text as a ContainerInfo for each containerizer, an image's name, a challenge, logins,
- * an env-file, and the Engine's archive of a file. */
+ * an env-file, a DNS message, and the Engine's archive of a file. */
 #include <stdlib.h>
 
 #include "container/docker/engine_file.h"
 #include "container/images/login.h"
 #include "container/images/reference.h"
+#include "container/network/resolver.h"
 #include "download/unpack.h"
 #include "tests/agent/container/fixture.h"
 
@@ -49,6 +50,17 @@ static void plan_one(struct pk_arena *a, const Mesos__ContainerInfo *info, bool 
 	pk_opt_release(option_rows, PK_COUNT(option_rows), &options);
 }
 
+static void answer_with_itself(struct pk_bytes message)
+{
+	struct resolver_question question;
+	struct pk_buf answer = PK_BUF_INIT;
+
+	if (resolver_read_question(message, &question) &&
+	    resolver_write_answer(&question, message, &answer))
+		PK_ASSERT(answer.len >= question.head.len && answer.len <= message.len + 1);
+	pk_buf_release(&answer);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct pk_arena a = { 0 };
@@ -60,6 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct reference first, again;
 	struct login login;
 
+	answer_with_itself(pk_bytes(data, size));
 	if (info != NULL) {
 		plan_one(&a, info, false);
 		plan_one(&a, info, true);

@@ -5,6 +5,7 @@
  *
  *     pinned        the name with its present digest; absent if it must not be used
  *     volumes       the paths of VOLUME
+ *     ports         those of EXPOSE, such as "80/tcp"
  *     workingDir    WORKDIR, or ""
  *     healthcheck   HEALTHCHECK with Compose's keys, and times in milliseconds; absent if there is none
  */

@@ -33,14 +33,21 @@ static json_t *describe_check(const json_t *check)
 			 (json_int_t)(value_int(check, "StartPeriod") / NS_PER_MS));
 }
 
+static json_t *keys_of(json_t *object)
+{
+	json_t *keys = json_array(), *ignored;
+	const char *key;
+
+	json_object_foreach (object, key, ignored)
+		json_array_append_new(keys, json_string(key));
+	return keys;
+}
+
 json_t *inspect_describe(const json_t *file, const char *pinned)
 {
-	json_t *volumes = json_array(), *ignored;
-	const char *path;
-
-	json_object_foreach (value_at(file, "config.Volumes"), path, ignored)
-		json_array_append_new(volumes, json_string(path));
-	return json_pack("{ss* so ss so*}", "pinned", pinned, "volumes", volumes, "workingDir",
+	return json_pack("{ss* so so ss so*}", "pinned", pinned, "volumes",
+			 keys_of(value_at(file, "config.Volumes")), "ports",
+			 keys_of(value_at(file, "config.ExposedPorts")), "workingDir",
 			 value_str(file, "config.WorkingDir"), "healthcheck",
 			 describe_check(value_at(file, "config.Healthcheck")));
 }

@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "container/labels.h"
 #include "container/network/host_names.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
@@ -28,6 +29,16 @@ static bool on_host_network(const struct record *r)
 	return !((r->plan->own_namespaces | r->plan->parent_namespaces) & CLONE_NEWNET);
 }
 
+static void format_own_names(const struct record *r, const char *address, struct pk_buf *out)
+{
+	struct words names = labels_after(r->a, r->plan, CONTAINER_LABEL_OWN_NAME);
+
+	pk_buf_printf(out, "%s\t%s\n", address, r->plan->net->hostname);
+	for (size_t i = 0; i < names.n_all; i++)
+		if (strcmp(names.all[i], r->plan->net->hostname) != 0)
+			pk_buf_printf(out, "%s\t%s\n", address, names.all[i]);
+}
+
 static void format_hosts(const struct record *r, struct pk_buf *out)
 {
 	const Ct__Networking *net = r->plan->net;
@@ -46,9 +57,7 @@ static void format_hosts(const struct record *r, struct pk_buf *out)
 	}
 	for (size_t i = 0; i < place->n_networks; i++) {
 		for (size_t k = 0; k < place->networks[i]->n_ip_addresses; k++)
-			pk_buf_printf(out, "%s\t%s\n",
-				      place->networks[i]->ip_addresses[k]->ip_address,
-				      net->hostname);
+			format_own_names(r, place->networks[i]->ip_addresses[k]->ip_address, out);
 	}
 	if (place->n_networks == 0 && text_set(net->hostname))
 		pk_buf_printf(out, "127.0.1.1\t%s\n", net->hostname);

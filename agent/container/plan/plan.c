@@ -34,16 +34,33 @@ static bool is_docker_type(const struct planner *p)
 	return p->info->type == MESOS__CONTAINER_INFO__TYPE__DOCKER;
 }
 
+/* The scheduler passes an app's labels as variables. A job is known by its search domain. */
+static bool belongs_to_project(const struct planner *p)
+{
+	const Mesos__CommandInfo *command = p->spec->command;
+	const Mesos__Environment *env = command != NULL ? command->environment : NULL;
+
+	for (size_t i = 0; env != NULL && i < env->n_variables; i++)
+		if (strcmp(env->variables[i]->name, "MARATHON_APP_LABEL_PADDOCK_PROJECT") == 0)
+			return true;
+	for (size_t i = 0; i < p->info->docker->n_parameters; i++)
+		if (strcmp(p->info->docker->parameters[i]->key, "dns-search") == 0 &&
+		    strstr(p->info->docker->parameters[i]->value, ".paddock.internal") != NULL)
+			return true;
+	return false;
+}
+
+/* An Engine that was installed later changes no project, and takes no container out of its user namespace. */
 static bool avoids_engine(const struct planner *p)
 {
-	for (size_t i = 0; i < p->info->docker->n_parameters; i++) {
-		const Mesos__Parameter *one = p->info->docker->parameters[i];
-
-		if (strcmp(one->key, "label") == 0 &&
-		    strcmp(one->value, CONTAINER_LABEL_NATIVE) == 0)
-			return p->s->mesos && p->s->images;
-	}
-	return false;
+	if (!p->s->mesos || !p->s->images ||
+	    container_label_after(p->info, CONTAINER_LABEL_ENGINE) != NULL)
+		return false;
+	if (container_label_after(p->info, CONTAINER_LABEL_NATIVE) != NULL)
+		return true;
+	return p->s->docker_came_later &&
+	       (belongs_to_project(p) ||
+		(p->s->user_namespaces && p->spec->group.isolated && p->spec->unprivileged));
 }
 
 static int plan_containerizer(struct planner *p)
@@ -290,8 +307,9 @@ static Ct__Plan *plan_begin(const struct planner *p)
 	return plan;
 }
 
-Ct__Plan *plan_make(struct pk_arena *a, const struct setup *s, const struct container_spec *spec,
-		    const struct record *parent, uint64_t free_gpus, struct pk_err *err)
+static Ct__Plan *take_steps(struct pk_arena *a, const struct setup *s,
+			    const struct container_spec *spec, const struct record *parent,
+			    uint64_t free_gpus, struct pk_err *err)
 {
 	static int (*const steps[])(struct planner *) = {
 		plan_containerizer, plan_image,       plan_group,        plan_process,
@@ -325,4 +343,17 @@ Ct__Plan *plan_make(struct pk_arena *a, const struct setup *s, const struct cont
 			return NULL;
 	}
 	return p.plan;
+}
+
+Ct__Plan *plan_make(struct pk_arena *a, const struct setup *s, const struct container_spec *spec,
+		    const struct record *parent, uint64_t free_gpus, struct pk_err *err)
+{
+	Ct__Plan *plan = take_steps(a, s, spec, parent, free_gpus, err);
+
+	if (plan != NULL || !s->docker_came_later)
+		return plan;
+	struct setup with_engine = *s; /* the container may ask for something that only it can do */
+
+	with_engine.docker_came_later = false;
+	return take_steps(a, &with_engine, spec, parent, free_gpus, err);
 }
