@@ -9,6 +9,7 @@
 #include "marathon/launch.h"
 #include "marathon/move.h"
 #include "marathon/numbers.h"
+#include "marathon/probation.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
 #include "marathon/slots.h"
@@ -334,6 +335,7 @@ static bool act(struct marathon *m, struct service *s)
 {
 	if (s->active == NULL)
 		return stop_all(m, s);
+	probation_review_end(s);
 	every_machine_resize(m, s);
 	if (every_machine_waits(m, s)) {
 		demand_set(m, s, NULL, 0, 0);
@@ -353,6 +355,8 @@ static bool act(struct marathon *m, struct service *s)
 	stop_outdated_inactive(m, s);
 	if (s->change->action == ACTION_RESTART && yields_to_move(m, s, &c))
 		return false;
+	if (probation_lasts(m, s->change))
+		c.fresh_good = 0;
 	bool done = s->change->action == ACTION_RESTART ? restart(m, s, &c) : scale(m, s, &c);
 	return (s->change->deployment->automatic || resize_step(m, s)) && done;
 }

@@ -3,7 +3,7 @@
  *
  *     draft ──> RUNNING <──> PAUSED
  *                  ├──the last step is done──> SUCCEEDED
- *                  └──cancelled, superseded, or past returnAfterSeconds──> FAILED
+ *                  └──cancelled, superseded, crashing, or past returnAfterSeconds──> FAILED
  *
  * The last --zk_max_versions ended ones are kept: they say why, and are the history of groups.
  */
@@ -13,6 +13,7 @@
 #include "marathon/kept.h"
 #include "marathon/measures.h"
 #include "marathon/network.h"
+#include "marathon/probation.h"
 #include "marathon/restore.h"
 #include "marathon/trace.h"
 
@@ -118,9 +119,14 @@ static int64_t deadline_of(const struct marathon *m, const struct change *c)
 	return healthy ? m->now_ms + APPROVAL_REVIEW_MS : deadline;
 }
 
+static bool is_on_probation(const struct deployment *d)
+{
+	return d->state == DEPLOY_RUNNING && (d->min_uptime_ms > 0 || d->crash_timeout_ms > 0);
+}
+
 static void plan_deadline(struct marathon *m, struct deployment *d)
 {
-	int64_t due = ALARM_NEVER;
+	int64_t due = is_on_probation(d) ? m->now_ms + PROBATION_REVIEW_MS : ALARM_NEVER;
 
 	for (size_t k = 0; k < d->change_count; k++)
 		due = least(due, deadline_of(m, &d->changes[k]));
@@ -383,11 +389,16 @@ static void go_back(struct marathon *m, const struct change *late)
 	struct pk_buf reason = PK_BUF_INIT;
 	struct faults f = { 0 };
 
-	pk_buf_printf(&reason,
-		      "Version %s was rolled back because it was not healthy within %d seconds "
-		      "(returnAfterSeconds): ",
-		      stamp_time(late->to->version).text,
-		      (int)(late->to->rollout.return_after_ms / 1000));
+	if (probation_has_failed(late))
+		pk_buf_printf(&reason, "Version %s was rolled back because its tasks kept ending: ",
+			      stamp_time(late->to->version).text);
+	else
+		pk_buf_printf(
+			&reason,
+			"Version %s was rolled back because it was not healthy within %d seconds "
+			"(returnAfterSeconds): ",
+			stamp_time(late->to->version).text,
+			(int)(late->to->rollout.return_after_ms / 1000));
 	explain_change(m, late, &reason);
 	pk_buf_add_u8(&reason, '.');
 	pk_counter_add(m->metrics, METRIC_RETURNS, 1);
@@ -405,11 +416,17 @@ static void on_deadline(void *core, struct alarm *a)
 	struct marathon *m = core;
 	struct deployment *d = PK_CONTAINER(a, struct deployment, alarm);
 
-	for (size_t k = 0; k < d->change_count; k++) {
-		if (deadline_of(m, &d->changes[k]) <= m->now_ms) {
-			go_back(m, &d->changes[k]);
+	if (is_on_probation(d) && probation_excuses(m, d))
+		d->excused_at = m->now_ms;
+	for (const struct change *c = d->changes; c < d->changes + d->change_count; c++) {
+		bool is_judged = is_on_probation(d) && change_is_current(c);
+
+		if (deadline_of(m, c) <= m->now_ms || (is_judged && probation_has_failed(c))) {
+			go_back(m, c);
 			return;
 		}
+		if (is_judged)
+			service_touch(m, c->service);
 	}
 	plan_deadline(m, d);
 }

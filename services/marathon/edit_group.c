@@ -1,6 +1,7 @@
 /* A group in a request: its members, scaleBy, or a return to a version. */
 #include "marathon/definition/rules.h"
 #include "marathon/edit.h"
+#include "marathon/probation.h"
 
 /* Sets a group's settings in the draft. NULL removes the group. */
 static void set_group(struct edit *e, const char *id, json_t *settings)
@@ -54,7 +55,7 @@ static void return_to(struct edit *e, const char *id, const char *version)
 	json_object_foreach (value_at(past, "services"), member, value) {
 		const struct spec *spec = spec_find(e->m, member, json_integer_value(value));
 
-		edit_set(e, spec, spec->instances);
+		edit_set(e, spec, probation_defined_instances(spec));
 	}
 	json_object_foreach (value_at(past, "groups"), member, value)
 		set_group(e, member, value);

@@ -1,5 +1,6 @@
 /* Why a deployment waits, in words. */
 #include "marathon/launch.h"
+#include "marathon/probation.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
 #include "marathon/restore.h"
@@ -13,6 +14,11 @@ static void explain_checks(const struct instance *i, struct pk_buf *out)
 
 		if (state->passing)
 			continue;
+		if (value_is(check, "protocol", "MESOS_TCP") && value_int(check, "port") != 0) {
+			pk_buf_printf(out, "; a task on %s does not listen at port %d",
+				      instance_host(i), (int)value_int(check, "port"));
+			return;
+		}
 		pk_buf_printf(out, "; a task on %s has not passed its %s %s check",
 			      instance_host(i), value_text(check, "protocol"),
 			      k < i->spec->health_count ? "health" : "readiness");
@@ -49,6 +55,11 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 
 	if (resize_explain(c, out))
 		return;
+	if (census.fresh_good > 0 && probation_lasts(m, c)) {
+		pk_buf_printf(out, "%s must stay up for %g s", c->id,
+			      (double)c->deployment->min_uptime_ms / 1000);
+		return;
+	}
 	if (c->to == NULL || (census.fresh_good >= c->to->instances && !c->awaits_approval)) {
 		int count = census.old + census.leaving;
 		const struct instance *i;

@@ -35,6 +35,7 @@ struct spec {
 	/* Values that the engine needs often. */
 	bool pod, resident, oldest_first;
 	bool custom_executor;
+	bool may_end;       /* probation.h, which then keeps `instances` up to date */
 	bool numbered;      /* numbers.h */
 	bool every_machine; /* every_machine.h, which keeps `instances` and the next two up to date */
 	json_t *machines;   /* set: the ids of the agents that meet the constraints */
@@ -255,8 +256,10 @@ struct deployment {
 	bool automatic; /* a step of autoscale.h, which waits for no instance; not stored */
 	char *reason;   /* why the deployment failed, or why it rolls back */
 	char *author; /* a user's name, or an address without security; NULL: the scheduler itself */
-	int64_t returns_to;    /* the version of a group to which it returns, or 0 */
-	struct pk_trace trace; /* the context of its first span */
+	int64_t returns_to; /* the version of a group to which it returns, or 0 */
+	int64_t min_uptime_ms, crash_timeout_ms; /* probation.h; 0: not judged */
+	int64_t excused_at;                      /* when probation_excuses last held; not stored */
+	struct pk_trace trace;                   /* the context of its first span */
 	struct alarm alarm;
 };
 TAILQ_HEAD(deployments, deployment);

@@ -283,6 +283,10 @@ void record_deployment(struct marathon *m, struct deployment *d)
 		pk_json_bool(j, "restore", true);
 	pk_json_str(j, "reason", d->reason);
 	pk_json_str(j, "author", d->author);
+	if (d->min_uptime_ms != 0 || d->crash_timeout_ms != 0) {
+		pk_json_int(j, "minUptimeMs", d->min_uptime_ms);
+		pk_json_int(j, "crashTimeoutMs", d->crash_timeout_ms);
+	}
 	if (d->returns_to != 0)
 		pk_json_int(j, "returnsTo", d->returns_to);
 	pk_json_str(j, "traceparent",

@@ -270,6 +270,8 @@ static bool read_deployment(struct marathon *m, const json_t *v)
 	d->restore = value_flag(v, "restore");
 	d->reason = copy_text(v, "reason");
 	d->author = copy_text(v, "author");
+	d->min_uptime_ms = most(least(value_int(v, "minUptimeMs"), INT32_MAX), 0);
+	d->crash_timeout_ms = most(least(value_int(v, "crashTimeoutMs"), INT32_MAX), 0);
 	d->returns_to = value_int(v, "returnsTo");
 	d->trace = pk_traceparent_parse(value_text(v, "traceparent"));
 	json_object_update(d->groups, value_at(v, "groups"));

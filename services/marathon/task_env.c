@@ -76,7 +76,8 @@ json_t *task_environment(const struct launch *l, size_t index)
 	json_t *env = json_pack("{ss}", "MESOS_TASK_ID", instance_task_id(l->instance, index).text);
 
 	task_variables_add_identity(env, spec->id, spec->version, spec->pod, task);
-	if (spec->names == NULL) /* images take HOST and PORT for their own settings */
+	/* Images take HOST and PORT for their own settings. */
+	if (spec->names == NULL && value_at(task, "labels.PADDOCK_PROJECT_EDITION") == NULL)
 		add_location(env, l);
 	if (spec->numbered)
 		json_object_update_new(

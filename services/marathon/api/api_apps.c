@@ -1,6 +1,7 @@
 /* /v2/apps */
 #include "marathon/api/api.h"
 #include "marathon/api/selector.h"
+#include "marathon/probation.h"
 #include "marathon/weigh.h"
 
 #define EMBED_IN_LIST (EMBED_COUNTS | EMBED_DEPLOYMENTS)
@@ -136,7 +137,7 @@ static bool update_app(struct api_call *c, const char *id, const json_t *update)
 		const struct spec *old = find_version(c, id, value_text(update, "version"));
 
 		if (old != NULL)
-			edit_set(&c->edit, old, old->instances);
+			edit_set(&c->edit, old, probation_defined_instances(old));
 		return old != NULL;
 	}
 	check_no_return(c, id, update);
@@ -192,7 +193,7 @@ void api_app_delete(struct api_call *c)
 void api_app_restart(struct api_call *c)
 {
 	c->edit.restart = true;
-	edit_set(&c->edit, c->service->wanted, c->service->wanted->instances);
+	edit_set(&c->edit, c->service->wanted, probation_defined_instances(c->service->wanted));
 	if (api_commit(c, false))
 		api_deployed(c);
 }

@@ -26,6 +26,11 @@ void api_release_show(struct api_call *c)
 		if (s->wanted != NULL)
 			view_spec(c->j, NULL, s->wanted);
 	pk_json_end(c->j);
+	pk_json_array(c->j, "ended");
+	for (struct service *s = NULL; (s = api_next(c, c->id, s)) != NULL;)
+		if (s->wanted != NULL && s->wanted->may_end && s->wanted->instances == 0)
+			pk_json_str(c->j, NULL, s->id);
+	pk_json_end(c->j);
 	pk_json_end(c->j);
 }
 
@@ -120,6 +125,8 @@ void api_release_put(struct api_call *c)
 	c->edit.undoes_release = c->edit.draft->returns_to != 0;
 	if (value_at(body, "returnsTo") != NULL && c->edit.draft->returns_to == 0)
 		faults_add(f, "/returnsTo", "must be a version of the group");
+	c->edit.draft->min_uptime_ms = value_int(body, "minUptimeMs");
+	c->edit.draft->crash_timeout_ms = value_int(body, "crashTimeoutMs");
 	weigh_apps(value_at(body, "apps"), f);
 	read_members(c, body, "apps");
 	read_members(c, body, "pods");

@@ -15,6 +15,8 @@ const struct schema_field release_fields[] = {
 	{ "pods", ANY, LIST },
 	{ "remove", TEXT, LIST },
 	{ "returnsTo", TEXT }, /* for the history: the version of the group that this request restores */
+	{ "minUptimeMs", INT, .most = INT32_MAX }, /* these two: marathon/probation.h */
+	{ "crashTimeoutMs", INT, .most = INT32_MAX },
 	{ "release", OBJECT(record), DEFAULT({}) },
 	{ 0 },
 };

@@ -3,7 +3,7 @@
 
 #include "marathon/numbers.h"
 
-/* The stored definition of an app for every machine does not have its present size. */
+/* The stored definition of an app for every machine, or of one that has ended, lacks its present size. */
 static void write_with_size(struct pk_json *j, const struct spec *s)
 {
 	json_auto_t *definition = spec_definition(s);
@@ -308,7 +308,7 @@ void view_app(struct pk_json *j, const char *name, const struct marathon *m,
 {
 	const struct instance *i;
 
-	open_spec(j, name, s->wanted, s->wanted->every_machine);
+	open_spec(j, name, s->wanted, s->wanted->every_machine || s->wanted->may_end);
 	if (embed & EMBED_COUNTS)
 		write_counts(j, s);
 	if (embed & EMBED_DEPLOYMENTS)

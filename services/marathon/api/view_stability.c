@@ -14,7 +14,8 @@ static void write_ends(struct pk_json *j, const struct marathon *m, const struct
 {
 	pk_json_object(j, "ends");
 	pk_json_int(j, "count", s->streak.count);
-	pk_json_int(j, "spanMs", s->streak.last_at - s->streak.first_at);
+	pk_json_int(j, "spanMs",
+		    most(s->streak.last_at - most(s->streak.first_at, d->excused_at), 0));
 	pk_json_bool(j, "current", s->streak.last_at >= d->version || s->launch_at > m->now_ms);
 	if (!s->streak.finished && s->last_failure != NULL)
 		value_write(j, "lastFailure", s->last_failure);

@@ -70,6 +70,8 @@ static void read_policies(struct spec *s, const json_t *w)
 		s->rebalance = REBALANCE_AUTO;
 	if (value_is(w, "labels.PADDOCK_REBALANCE", "never"))
 		s->rebalance = REBALANCE_NEVER;
+	s->may_end = value_is(w, "labels.PADDOCK_MAY_END", "true") && s->instances == 1 &&
+		     !s->pod && !s->every_machine && s->autoscale == NULL;
 	s->oldest_first = value_is(w, "killSelection", "OLDEST_FIRST");
 	s->health_min = value_real(w, "upgradeStrategy.minimumHealthCapacity");
 	/* A stored definition may ask for more than the rules allow today. */
