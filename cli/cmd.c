@@ -85,6 +85,8 @@ void cli_command_defaults(const struct pk_cmd *cmd, struct cli_settings *set)
 	set->count = set->masters = set->agents = 0;
 	set->lines = -1;
 	set->crash_timeout_ms = -1; /* Its default depends on the command and the deployment. */
+	if (strcmp(cmd->name, "paddock apply") == 0)
+		set->min_uptime_ms = -1; /* Its default depends on the project. */
 }
 
 /* Letters mean different things to different commands; these the same to all. */

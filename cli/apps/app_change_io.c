@@ -163,7 +163,8 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch,
 	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
 		note_removals(r, id);
 	if (rc == 0)
-		rc = follow(r, &(struct app_wait){ id, defined, watch, id }, c.subject, c.done);
+		rc = follow(r, &(struct app_wait){ id, defined, NULL, watch, id }, c.subject,
+			    c.done);
 	free(id);
 	free(c.target);
 	json_decref(c.body);

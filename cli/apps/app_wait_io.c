@@ -15,6 +15,7 @@
 #define BAR                    "########################"
 #define LAST_LINES             15
 #define CRASH_TIMEOUT_MS       300000
+#define STARTED_MS             15000 /* that a service in `started` gets to become healthy */
 #define ENDS_MAX               3
 /* A large service may lose one more task for so many instances. */
 #define INSTANCES_FOR_EACH_END 10
@@ -259,6 +260,22 @@ static bool awaits_uptime(const struct progress *p, const struct cli_settings *s
 	       (p->stability != UNREADY || value_int(p->worst, "uptimeMs") < set->min_uptime_ms);
 }
 
+static bool awaits_only_started(const struct app_wait *w, const json_t *deployment)
+{
+	bool awaits = false;
+
+	DOC_EACH (service, value_at(deployment, "stability")) {
+		if (!value_flag(service.at, "changed") ||
+		    value_int(service.at, "ready") >= value_int(service.at, "wanted"))
+			continue;
+		if (!value_lists(w->started, doc_text(service.at, "id")) ||
+		    value_int(service.at, "uptimeMs") < STARTED_MS)
+			return false;
+		awaits = true;
+	}
+	return awaits;
+}
+
 static int conclude(struct remote *r, const struct progress *p, const json_t *deployment)
 {
 	const char *why = doc_text(deployment, "explanation");
@@ -301,6 +318,10 @@ int app_wait(struct remote *r, const struct app_wait *w, json_t **deployment)
 		if ((!runs && !awaits_uptime(&p, set, *deployment)) || p.stability == CRASHING ||
 		    (set->deploy_wait_ms > 0 && now_ms - begin_ms >= set->deploy_wait_ms))
 			break;
+		if (runs && awaits_only_started(w, *deployment)) {
+			rc = APP_WATCH_DONE;
+			break;
+		}
 		show_crashes(r, &p);
 		if (runs)
 			show_deployment(&p, *deployment, now_ms);

@@ -16,6 +16,9 @@ struct app_wait { /* borrows everything */
 	/* An array of the ids of apps, pods or groups, or NULL. They must not be crashing either, even if the
 	 * deployment does not change them, as when a broken file is sent again. */
 	const json_t *ids;
+	/* An array of ids, or NULL. If only these stay unhealthy for some seconds, the wait ends with 0, although the
+	 * deployment is still "running". */
+	const json_t *started;
 	app_watch_f *watch; /* may be NULL; it replaces the check for crashes */
 	void *owner;
 };

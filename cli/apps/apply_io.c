@@ -9,7 +9,9 @@
 #include "base/file.h"
 #include "cli/table.h"
 
-#define CRASH_TIMEOUT_MS 20000 /* without --crash-timeout */
+#define CRASH_TIMEOUT_MS    20000 /* without --crash-timeout */
+#define MIN_UPTIME_MS       5000  /* without --min-uptime */
+#define EDITION_2_UPTIME_MS 10000
 
 static enum path_kind kind_of(const char *path)
 {
@@ -143,6 +145,8 @@ int cmd_apply(struct remote *r)
 		c.set.crash_timeout_ms = CRASH_TIMEOUT_MS;
 	r->cli = &c;
 	int rc = read_release(&a);
+	if (c.set.min_uptime_ms < 0)
+		c.set.min_uptime_ms = a.images != NULL ? EDITION_2_UPTIME_MS : MIN_UPTIME_MS;
 	if (rc == 0 && c.set.apply_render)
 		render(&a.release);
 	else if (rc == 0)

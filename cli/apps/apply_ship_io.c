@@ -12,9 +12,10 @@
 struct shipment {
 	struct apply *plan;
 	struct remote *remote;
-	json_t *deployed;   /* the set of ids whose deployment has succeeded */
-	json_t *deployment; /* the last one, as the scheduler has described it */
-	bool has_migrated;
+	json_t *deployed;      /* the set of ids whose deployment has succeeded */
+	json_t *deployment;    /* the last one, as the scheduler has described it */
+	const json_t *started; /* as in struct app_wait, while a job's needs are deployed */
+	bool has_migrated, goes_back;
 };
 
 static enum release_deployment deployment_state(const struct shipment *s)
@@ -30,8 +31,10 @@ static enum release_deployment deployment_state(const struct shipment *s)
 
 static int await(struct shipment *s, const char *deployment, const json_t *ids)
 {
-	int rc = app_wait(s->remote, &(struct app_wait){ .deployment = deployment, .ids = ids },
-			  &s->deployment);
+	int rc = app_wait(
+		s->remote,
+		&(struct app_wait){ .deployment = deployment, .ids = ids, .started = s->started },
+		&s->deployment);
 
 	if (rc == 0 && deployment_state(s) == RELEASE_DEPLOYMENT_HELD)
 		return pk_err_set(&s->remote->err, PK_ESTATE,
@@ -52,14 +55,27 @@ static json_t *ids_of(const json_t *request)
 	return ids;
 }
 
+/* Returns owned. With these times the scheduler keeps the old instances, and goes back without this command. */
+static json_t *with_probation(const struct shipment *s, const json_t *request)
+{
+	const struct cli_settings *set = &s->remote->cli->set;
+	json_t *body = json_copy((json_t *)request);
+
+	if (s->plan->images != NULL && !s->goes_back)
+		json_object_update_new(
+			body, json_pack("{sI sI}", "minUptimeMs", (json_int_t)set->min_uptime_ms,
+					"crashTimeoutMs", (json_int_t)set->crash_timeout_ms));
+	return body;
+}
+
 /* Sends a release or a part of one, and waits until it has stayed up. */
 static int deploy(struct shipment *s, const json_t *request, bool force)
 {
-	json_auto_t *ids = ids_of(request), *answer = NULL;
+	json_auto_t *ids = ids_of(request), *body = with_probation(s, request), *answer = NULL;
 	int rc = apply_ask(s->plan,
 			   (struct request){ .method = "PUT",
 					     .target = force ? "?force=true" : "",
-					     .json = request },
+					     .json = body },
 			   &answer);
 
 	if (!force && s->remote->status == 409) {
@@ -132,6 +148,22 @@ static int deploy_needs(struct shipment *s, const char *path)
 	return await_earlier(s, needs);
 }
 
+/* Waits for the services whose health has needed the job that has just run. */
+static int await_started(struct shipment *s)
+{
+	s->started = NULL;
+	if (deployment_state(s) != RELEASE_DEPLOYMENT_RUNNING)
+		return 0;
+	json_auto_t *running = json_incref(s->deployment);
+	int rc = await(s, doc_text(running, "id"), NULL);
+
+	DOC_EACH (id, value_is(s->deployment, "state", "succeeded")
+			      ? value_at(running, "affectedApps")
+			      : NULL)
+		value_set_add(s->deployed, json_string_value(id.at));
+	return rc;
+}
+
 static int run_once_jobs(struct shipment *s)
 {
 	const char *path;
@@ -140,6 +172,7 @@ static int run_once_jobs(struct shipment *s)
 	json_object_foreach (s->plan->release.members, path, member) {
 		if (!value_flag(member, "once"))
 			continue;
+		s->started = value_at(member, "started");
 		if (deploy_needs(s, path) != 0 ||
 		    apply_put_job(s->remote, value_at(member, "definition")) != 0)
 			return s->remote->err.code;
@@ -147,6 +180,8 @@ static int run_once_jobs(struct shipment *s)
 		if (apply_run_job(s->remote, doc_text(member, "definition.id")) != 0)
 			return s->remote->err.code;
 		s->has_migrated = true;
+		if (await_started(s) != 0)
+			return s->remote->err.code;
 	}
 	return 0;
 }
@@ -273,6 +308,8 @@ static int go_back(struct shipment *s)
 	enum release_undo_step step = RELEASE_UNDO_SECRETS;
 	int rc = 0;
 
+	s->goes_back = true;
+	s->started = NULL;
 	while (step != RELEASE_UNDO_ENDED && (rc = undo(s, step)) == 0)
 		step = release_undo_next(step, progress_of(s));
 	return rc;

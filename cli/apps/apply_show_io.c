@@ -232,6 +232,11 @@ void apply_show_addresses(struct apply *a)
 	if (apply_ask(a, (struct request){ .target = "" }, &now) != 0)
 		cli_note("warning: its addresses are not known: %s", r->err.text);
 	DOC_EACH (app, value_at(now, "members")) {
+		if (value_lists(value_at(now, "ended"), doc_text(app.at, "id"))) {
+			cli_say("  %s  has ended with status 0; paddock app restart runs it again",
+				doc_text(app.at, "id"));
+			continue;
+		}
 		if (json_object_get(a->release.members, doc_text(app.at, "id")) == NULL)
 			continue;
 		await_balancer(r, app.at, end_ms, &balancer);

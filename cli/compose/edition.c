@@ -37,13 +37,17 @@ static void add_parameter(const struct edition_service *s, const char *key, json
 			      json_pack("{ss so}", "key", key, "value", value));
 }
 
+void edition_add_label(const struct edition_service *s, json_t *label)
+{
+	add_parameter(s, "label", label);
+}
+
 static void add_default(const struct edition_service *s, const char *key, const char *value)
 {
 	if (doc_find(value_at(s->docker, "parameters"), "key", key) == NULL)
 		add_parameter(s, key, json_string(value));
 }
 
-/* An image that is never pulled may be one that Docker has built on the machine. */
 static bool needs_engine(const json_t *keys)
 {
 	const char *name;
@@ -52,7 +56,35 @@ static bool needs_engine(const json_t *keys)
 	json_object_foreach (value_at(keys, "sysctls"), name, ignored)
 		if (strstr(name, "net.") != name)
 			return true;
-	return value_count(keys, "group_add") > 0 || value_is(keys, "pull_policy", "never");
+	return value_count(keys, "group_add") > 0 || value_flag(keys, "x-paddock.engine");
+}
+
+static bool is_writable_copy(const struct edition_service *s, const char *path)
+{
+	const json_t *nearest = NULL;
+
+	DOC_EACH (mount, value_at(s->keys, "volumes")) {
+		const char *target = value_str(mount.at, "target");
+		size_t len = strlen(target);
+
+		if (strncmp(path, target, len) == 0 && strcspn(path + len, "/") == 0 &&
+		    len > strlen(value_str(nearest, "target")))
+			nearest = mount.at;
+	}
+	return value_flag(s->keys, "x-paddock.writable_copies") &&
+	       !value_flag(nearest, "read_only");
+}
+
+static void protect_copies(const struct edition_service *s)
+{
+	DOC_EACH (file, value_at(s->definition, s->is_job ? "run.files" : "files")) {
+		const char *path = value_str(file.at, "path");
+
+		if (value_flag(file.at, "directory") && !is_writable_copy(s, path))
+			edition_add_label(s, json_sprintf(CONTAINER_LABEL_READ_ONLY "%s", path));
+		else if (!value_flag(file.at, "directory") && is_writable_copy(s, path))
+			edition_add_label(s, json_sprintf(CONTAINER_LABEL_WRITABLE "%s", path));
+	}
 }
 
 static void complete_container(const struct edition_service *s)
@@ -68,63 +100,50 @@ static void complete_container(const struct edition_service *s)
 	add_default(s, "init", "false");
 	if (value_is(s->image, "workingDir", ""))
 		add_default(s, "workdir", "/");
-	if (!needs_engine(s->keys))
-		add_parameter(s, "label", json_string(CONTAINER_LABEL_NATIVE));
-	DOC_EACH (file, value_at(s->definition, s->is_job ? "run.files" : "files"))
-		if (value_flag(file.at, "directory"))
-			add_parameter(s, "label",
-				      json_sprintf(CONTAINER_LABEL_READ_ONLY "%s",
-						   value_str(file.at, "path")));
+	edition_add_label(s, json_string(needs_engine(s->keys) ? CONTAINER_LABEL_ENGINE
+							       : CONTAINER_LABEL_NATIVE));
+	edition_add_label(s, json_string(CONTAINER_LABEL_COMPOSE));
+	protect_copies(s);
+}
+
+bool edition_is_replicated(const json_t *app)
+{
+	return value_int(app, "instances") > 1 || value_at(app, "autoscale") != NULL ||
+	       value_flag(app, "everyMachine");
 }
 
 /* Programs name their data after the host. Replicas without data tell each other apart by it. */
 static void name_host(const struct edition_service *s)
 {
 	const char *name = strrchr(value_str(s->definition, "id"), '/') + 1;
-	bool is_replicated = value_int(s->definition, "instances") > 1 ||
-			     value_at(s->definition, "autoscale") != NULL ||
-			     value_flag(s->definition, "everyMachine");
+	bool is_replicated = edition_is_replicated(s->definition);
+	const json_t *network = json_array_get(value_at(s->definition, "networks"), 0);
 
 	if (!value_is(s->keys, "network_mode", "host") && strlen(name) <= HOSTNAME_BYTES_MAX &&
 	    (!is_replicated || edition_has_volumes(s->definition)))
 		add_default(s, "hostname", name);
+	if (is_replicated || network == NULL)
+		return;
+	/* A program can listen at these names, which it could not at the service's virtual address. */
+	edition_add_label(s, json_sprintf(CONTAINER_LABEL_OWN_NAME "%s", name));
+	DOC_EACH (alias, value_at(network, "aliases"))
+		edition_add_label(s, json_sprintf(CONTAINER_LABEL_OWN_NAME "%s",
+						  json_string_value(alias.at)));
+}
+
+/* A port that Docker publishes waits for an answer as long as the client does. The host names have the last mapping. */
+static void allow_slow_answers(const struct edition_service *s)
+{
+	if (value_count(s->keys, "x-paddock.host") == 0)
+		return;
+	char *key = pk_asprintf("HAPROXY_%zu_TIMEOUT",
+				value_count(s->definition, "container.portMappings") - 1);
+
+	value_ensure(value_at(s->definition, "labels"), key, json_string("1h"));
+	free(key);
 }
 
 /* ---- checks and updates ---- */
-
-static bool is_awaited_healthy(const struct edition_service *s, const char *name)
-{
-	const char *ignored;
-	json_t *other;
-
-	json_object_foreach (value_at(s->release->model, "services"), ignored, other)
-		if (value_is(json_object_get(value_at(other, "depends_on"), name), "condition",
-			     "service_healthy"))
-			return true;
-	return false;
-}
-
-/* Docker sends traffic to an unhealthy container, so the image's check counts only where the file relies on it. */
-static void add_image_check(const struct edition_service *s, const char *name)
-{
-	json_t *own = value_at(s->keys, "healthcheck");
-	json_auto_t *check = json_copy(value_at(s->image, "healthcheck"));
-
-	if (value_count(own, "test") > 0 || value_flag(own, "disable") ||
-	    (own == NULL && !is_awaited_healthy(s, name)))
-		return;
-	if (!json_is_string(json_array_get(value_at(check, "test"), 0))) {
-		project_note(s->project, keys_place(s->keys, "healthcheck"),
-			     "no command checks the health of %s, because %s: add healthcheck.test",
-			     name,
-			     s->image != NULL ? "its image has no HEALTHCHECK"
-					      : "the image's HEALTHCHECK is not read");
-		return;
-	}
-	json_object_update(check, own);
-	json_object_set_new(s->definition, "healthChecks",
-			    json_pack("[o]", service_command_check(check)));
-}
 
 /* The time never shrinks, so that a shorter --wait changes no definition. */
 static void add_rollout(const struct edition_service *s)
@@ -185,18 +204,22 @@ static void complete(const struct edition_service *s, const char *name, bool has
 	edition_add_unnamed_volumes(s);
 	complete_policy(s, has_jobs);
 	if (!s->is_job)
-		add_image_check(s, name);
+		edition_complete_start(s, name);
+	if (s->in->edition < EDITION_2 && s->in->before != NULL &&
+	    (value_flag(s->keys, "x-paddock.engine") ||
+	     value_flag(s->keys, "x-paddock.writable_copies")))
+		project_problem(s->project, keys_place(s->keys, "x-paddock"),
+				"engine and writable_copies need paddock apply --upgrade");
 	if (s->in->edition < EDITION_2)
 		return;
 	json_object_set_new(value_at(s->definition, "labels"), EDITION_LABEL, json_string("2"));
 	complete_container(s);
+	edition_loosen_dependencies(s);
 	if (s->is_job)
 		return;
 	name_host(s);
 	add_rollout(s);
-	DOC_EACH (check,
-		  value_at(s->definition, "healthChecks")) /* Docker only marks a container */
-		json_object_set_new(check.at, "maxConsecutiveFailures", json_integer(0));
+	allow_slow_answers(s);
 }
 
 /* `apps` has the cluster's apps of the group by their ids. */
@@ -228,6 +251,7 @@ void edition_complete(struct release *r, struct project *p, const struct edition
 			.project = p,
 			.release = r,
 			.in = in,
+			.member = member,
 			.keys = json_object_get(value_at(r->model, "services"),
 						value_str(member, "service")),
 			.earlier = earlier_app(earlier, r->group, value_at(member, "definition")),

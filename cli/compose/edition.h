@@ -12,7 +12,8 @@
 
 #include "cli/compose/release.h"
 
-#define EDITION_LABEL "PADDOCK_PROJECT_EDITION"
+#define EDITION_LABEL         "PADDOCK_PROJECT_EDITION"
+#define EDITION_MAY_END_LABEL "PADDOCK_MAY_END"
 
 enum edition { EDITION_NONE, EDITION_1, EDITION_2 };
 
@@ -28,7 +29,7 @@ enum edition edition_of(const json_t *before);
 /* Changes the definitions of a release without problems, and adds problems and notes to the project. */
 void edition_complete(struct release *r, struct project *p, const struct edition_input *in);
 
-/* ---- between edition.c and edition_volumes.c ---- */
+/* ---- between edition.c and its parts ---- */
 
 struct edition_service {
 	struct project *project;
@@ -38,9 +39,16 @@ struct edition_service {
 	const json_t *image; /* NULL if it is not known */
 	const json_t
 		*earlier; /* the cluster's app that it replaces or takes volumes from, or NULL */
-	json_t *definition, *docker;
+	json_t *member, *definition, *docker;
 	bool is_job;
 };
+
+void edition_add_label(const struct edition_service *s, json_t *label); /* takes it */
+bool edition_is_replicated(const json_t *app);
+/* Completes an app's health check, and says whether it may end. */
+void edition_complete_start(const struct edition_service *s, const char *name);
+/* The members that this one needs must be complete. */
+void edition_loosen_dependencies(const struct edition_service *s);
 
 /* Refuses a release in which a service would get an empty volume, while another holds the data of that name. */
 void edition_check_volume_owners(const struct edition_service *s);

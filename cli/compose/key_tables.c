@@ -20,6 +20,7 @@
 #define NO_SWAP      .note = "swap is a setting of the machine"
 #define NO_LABELS    .note = "only services have labels"
 #define READABLE     .note = "the service's user can read the file, and cannot change it"
+#define OWN_RESTARTS .note = "a service that fails is always started again, after a growing pause"
 #define OWN_UPDATES  .note = "an update replaces instances as new ones become healthy, and goes back if it fails"
 
 /* ---- x-paddock ---- */
@@ -39,6 +40,8 @@ TABLE(service_extension,
 	{ "acme", IS(BOOL) },
 	{ "allow", IS(TEXT), LIST },
 	{ "keep_unnamed_volumes", IS(BOOL) },
+	{ "writable_copies", IS(BOOL) },
+	{ "engine", IS(BOOL) },
 	{ "schedule", IS(TEXT) },
 	{ "timezone", IS(TEXT) },
 	{ "autoscale", OBJECT(autoscale) },
@@ -95,7 +98,7 @@ TABLE(healthcheck,
 	{ "timeout", IS(DURATION) },
 	{ "retries", IS(INTEGER) },
 	{ "start_period", IS(DURATION) },
-	{ "start_interval", IS(DURATION), .note = "an instance that starts is always checked often" },
+	{ "start_interval", IS(DURATION), .note = "the cluster decides how often an instance that starts is checked" },
 	{ "disable", IS(BOOL) });
 TABLE(attachment,
 	{ "aliases", IS(TEXT), LIST },
@@ -127,9 +130,9 @@ TABLE(update,
 	{ "max_failure_ratio", OWN_UPDATES });
 TABLE(restart_policy,
 	{ "condition", IS(TEXT) },
-	{ "delay", IS(DURATION) },
-	{ "max_attempts", IS(INTEGER) },
-	{ "window", IS(DURATION) });
+	{ "delay", IS(DURATION), OWN_RESTARTS },
+	{ "max_attempts", IS(INTEGER), OWN_RESTARTS },
+	{ "window", IS(DURATION), OWN_RESTARTS });
 TABLE(deploy,
 	{ "replicas", IS(INTEGER) },
 	{ "mode", ONE_OF("replicated, global, replicated-job") },
@@ -138,7 +141,7 @@ TABLE(deploy,
 	{ "placement", OBJECT(placement) },
 	{ "update_config", OBJECT(update) },
 	{ "rollback_config", OWN_UPDATES },
-	{ "restart_policy", OBJECT(restart_policy), .note = "a service is started again whenever it ends" },
+	{ "restart_policy", OBJECT(restart_policy) },
 	{ "endpoint_mode", .note = "a service's name always has one address" });
 
 const struct compose_key compose_service_keys[] = {

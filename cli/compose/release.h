@@ -17,6 +17,7 @@ struct release {     /* owns its members */
 	 *     place       where it was written
 	 *     service     its name in `model`
 	 *     needs       the paths of the members that must be deployed first
+	 *     started     those of them that need not become healthy first
 	 *     once        true for a job that runs once for each release
 	 *     pinned      true if it mounts a path of the machine, and names no machine itself
 	 */

@@ -42,7 +42,8 @@ static void add_image(struct compose_service *s)
 	else if (strcmp(policy, "never") == 0)
 		SERVICE_NOTE(s, s->keys, "pull_policy",
 			     "the image is not inspected, so give each of its VOLUMEs a named "
-			     "volume; a machine that lacks it still pulls it");
+			     "volume; a machine that lacks it still pulls it, and an image in a "
+			     "Docker Engine needs x-paddock: {engine: true}");
 	else if (strcmp(policy, "missing") != 0 && strcmp(policy, "if_not_present") != 0)
 		SERVICE_NOTE(s, s->keys, "pull_policy",
 			     "this policy has no effect: a machine pulls the image if it does not "
@@ -141,6 +142,7 @@ static void judge_job(struct compose_service *s)
 					      "tty",
 					      "scale",
 					      "deploy.replicas",
+					      "deploy.restart_policy",
 					      "deploy.update_config",
 					      "deploy.placement.max_replicas_per_node" };
 
@@ -198,14 +200,10 @@ static void judge_restart(struct compose_service *s)
 	bool is_always = value_is(s->keys, "restart", "always") ||
 			 value_is(s->keys, "restart", "unless-stopped");
 
-	if (policy != NULL && !is_always && !s->is_job)
-		SERVICE_NOTE(s, s->keys, "restart",
-			     "a service is started again whenever it ends; for work that runs "
-			     "once, write deploy: {mode: replicated-job}");
-	else if (is_always && s->is_job)
+	if (is_always && s->is_job)
 		SERVICE_NOTE(s, s->keys, "restart", "%s runs as a job, so it is not started again",
 			     s->name);
-	else if (policy != NULL && strchr(policy, ':') != NULL)
+	else if (s->is_job && policy != NULL && strchr(policy, ':') != NULL)
 		SERVICE_NOTE(s, s->keys, "restart",
 			     "a job's attempts are not counted: it is repeated until it succeeds "
 			     "or is stopped");

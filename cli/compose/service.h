@@ -53,5 +53,6 @@ void service_add_mounts(struct compose_service *s);
 void service_add_scheduling(struct compose_service *s);
 /* Returns the owned health check for the long form of a `healthcheck` that has a test. */
 json_t *service_command_check(const json_t *check);
+json_t *service_port_check(int port); /* returns owned */
 
 #endif

@@ -213,10 +213,11 @@ static void add_project_path(struct compose_service *s, const json_t *mount)
 		return;
 	}
 	bundle_add(p, keys_place(mount, "source"), path, value_str(mount, "target"), files_of(s));
-	if (!value_flag(mount, "read_only"))
+	if (!value_flag(mount, "read_only") && !value_flag(s->keys, "x-paddock.writable_copies"))
 		SERVICE_NOTE(s, mount, "source",
 			     "%s is copied into the release, and is read-only there; use a named "
-			     "volume if the service writes to it",
+			     "volume if the service writes to it, or x-paddock: {writable_copies: "
+			     "true} for a chown or changes that need not last",
 			     shown);
 }
 

@@ -153,6 +153,13 @@ json_t *service_command_check(const json_t *check)
 			 retries, "delaySeconds", 0);
 }
 
+json_t *service_port_check(int port)
+{
+	return json_pack("{ss si si si si}", "protocol", "MESOS_TCP", "port", port,
+			 "intervalSeconds", PORT_CHECK_S, "maxConsecutiveFailures", 0,
+			 "delaySeconds", 0);
+}
+
 /* Without any check, a new instance would get requests before it listens. The check of a port kills nothing. */
 static void add_check(struct compose_service *s)
 {
@@ -167,9 +174,7 @@ static void add_check(struct compose_service *s)
 				    json_pack("[o]", service_command_check(check)));
 	else if (port != 0)
 		json_object_set_new(s->app, "healthChecks",
-				    json_pack("[{ss si si si si}]", "protocol", "MESOS_TCP", "port",
-					      port, "intervalSeconds", PORT_CHECK_S,
-					      "maxConsecutiveFailures", 0, "delaySeconds", 0));
+				    json_pack("[o]", service_port_check(port)));
 }
 
 void service_add_scheduling(struct compose_service *s)

@@ -247,7 +247,7 @@ static void test_a_new_project_is_private_and_waits_for_the_check_of_an_image(vo
 	expect("/shop/web.definition.container.docker.image", "nginx@1");
 	expect("/shop/web.definition.healthChecks",
 	       "[{protocol: COMMAND, command: {argv: [ok]}, intervalSeconds: 30, timeoutSeconds: "
-	       "30, gracePeriodSeconds: 30, maxConsecutiveFailures: 0, delaySeconds: 0}]");
+	       "30, gracePeriodSeconds: 30, maxConsecutiveFailures: 0, delaySeconds: 30}]");
 	expect("/shop/web.definition.networkPolicy", "{from: [/shop]}");
 	expect("/shop/api.definition.networkPolicy", "{from: [/shop, /blog]}");
 	read_for_cluster(WEB "  m: {image: a, deploy: {mode: replicated-job}}", "[]");
