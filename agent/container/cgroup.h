@@ -39,6 +39,8 @@ PK_CHECKED int cgroup_create(struct pk_arena *a, const Ct__Cgroup *g, int64_t pi
 			     struct pk_err *err);
 PK_CHECKED int cgroup_limit(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l,
 			    struct pk_err *err);
+/* Returns whether the kernel can limit the cgroup's swap. If it cannot, cgroup_limit sets the other limits. */
+bool cgroup_counts_swap(struct pk_arena *a, const Ct__Cgroup *g);
 
 struct cgroup_sums { /* of the agent's outermost containers that are not revocable */
 	int64_t cpu_shares, mem_request_bytes; /* below the agent's cgroup */

@@ -257,6 +257,22 @@ int cgroup_create(struct pk_arena *a, const Ct__Cgroup *g, int64_t pids_max, str
 	return rc;
 }
 
+/*
+ * Runtimes such as the JVM look for limits only in their process's own cgroup, so the leaf repeats them. If only the
+ * leaf has no limit, its supervisor is of version 0.2.0 or older, and would never raise one there.
+ */
+static int put_limit(struct pk_arena *a, const Ct__Cgroup *g, const char *dir, const char *file,
+		     int64_t value, struct pk_err *err)
+{
+	const char *leaf = arena_printf(a, "%s" LEAF, dir);
+	bool repeats = g->leaf && (text_after(get(a, dir, file), "max") != NULL ||
+				   get_number(a, leaf, file) > 0);
+
+	if (repeats && put(a, leaf, file, amount(a, g, value), err) != 0)
+		return err->code;
+	return put(a, dir, file, amount(a, g, value), err);
+}
+
 static int limit_cpu(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l,
 		     struct pk_err *err)
 {
@@ -272,8 +288,7 @@ static int limit_cpu(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *
 		amount(a, g, g->v2 ? weight : l->cpu_shares), err) != 0)
 		return err->code;
 	/* CPU_PERIOD_US is the kernel's default. */
-	int rc = put(a, dir, g->v2 ? "cpu.max" : "cpu.cfs_quota_us", amount(a, g, l->cpu_quota_us),
-		     err);
+	int rc = put_limit(a, g, dir, g->v2 ? "cpu.max" : "cpu.cfs_quota_us", l->cpu_quota_us, err);
 
 	return rc == PK_ENOENT && l->cpu_quota_us == 0 ? 0 : rc;
 }
@@ -309,6 +324,32 @@ static int limit_cpuset(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limit
 		     : limit_cpuset_v1(a, dir, l->cpuset, err);
 }
 
+bool cgroup_counts_swap(struct pk_arena *a, const Ct__Cgroup *g)
+{
+	const char *dir = cgroup_dir(g, CGROUP_MEMORY);
+
+	return dir != NULL && sys_exists(arena_printf(a, "%s/memory.%s", dir,
+						      g->v2 ? "swap.max" : "memsw.limit_in_bytes"));
+}
+
+/* Returns the bytes of a memory.stat that no file backs. The kernel lists shared memory and tmpfs among the files. */
+static uint64_t resident_bytes(const Ct__Cgroup *g, const char *stat)
+{
+	return keyed(stat, g->v2 ? "anon" : "total_rss") +
+	       keyed(stat, g->v2 ? "shmem" : "total_shmem");
+}
+
+/* Returns the bytes that only a kill would free. They include locked files and the kernel's own memory. */
+static uint64_t unreclaimable_bytes_v2(struct pk_arena *a, const Ct__Cgroup *g)
+{
+	const char *dir = g->dirs[CGROUP_MEMORY], *stat = get(a, dir, "memory.stat");
+	uint64_t all = get_number(a, dir, "memory.current"), resident = resident_bytes(g, stat);
+	uint64_t caches = keyed(stat, "active_file") + keyed(stat, "inactive_file") +
+			  keyed(stat, "slab_reclaimable");
+
+	return all > caches + resident ? all - caches : resident;
+}
+
 static int limit_memory_v1(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l,
 			   struct pk_err *err)
 {
@@ -322,7 +363,7 @@ static int limit_memory_v1(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Li
 			  "repeated below");
 	if (rc == 0)
 		rc = put(a, dir, "memory.limit_in_bytes", limit, err);
-	if (rc == 0 && l->limit_swap)
+	if (rc == 0 && l->limit_swap && cgroup_counts_swap(a, g))
 		rc = put(a, dir, "memory.memsw.limit_in_bytes", limit, err);
 	return rc;
 }
@@ -333,13 +374,13 @@ static int limit_memory_v2(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Li
 	const char *dir = g->dirs[CGROUP_MEMORY];
 	int rc = put(a, dir, "memory.low", arena_printf(a, "%" PRId64, l->mem_request_bytes), err);
 
-	if (rc == 0 && l->limit_swap)
+	if (rc == 0 && l->limit_swap && cgroup_counts_swap(a, g))
 		rc = put(a, dir, "memory.swap.max", "0", err);
 	/* v1 refuses a limit below what is in use; v2 would kill. */
 	if (rc == 0 && l->mem_limit_bytes > 0 &&
-	    keyed(get(a, dir, "memory.stat"), "anon") > (uint64_t)l->mem_limit_bytes)
+	    unreclaimable_bytes_v2(a, g) > (uint64_t)l->mem_limit_bytes)
 		rc = pk_err_set(err, PK_EAGAIN, "more memory is in use than the new limit");
-	return rc != 0 ? rc : put(a, dir, "memory.max", amount(a, g, l->mem_limit_bytes), err);
+	return rc != 0 ? rc : put_limit(a, g, dir, "memory.max", l->mem_limit_bytes, err);
 }
 
 int cgroup_limit(struct pk_arena *a, const Ct__Cgroup *g, const Ct__Limits *l, struct pk_err *err)
@@ -495,6 +536,7 @@ bool cgroup_within_limit(struct pk_arena *a, const Ct__Cgroup *g)
 		return text_set(events) && keyed(events, "oom") == 0;
 	}
 	return strcmp(get(a, dir, "memory.failcnt"), "0\n") == 0 &&
+	       get_number(a, dir, "memory.memsw.failcnt") == 0 &&
 	       get_number(a, dir, "memory.max_usage_in_bytes") <
 		       get_number(a, dir, "memory.limit_in_bytes");
 }
@@ -502,11 +544,16 @@ bool cgroup_within_limit(struct pk_arena *a, const Ct__Cgroup *g)
 static void usage_cpu(struct pk_arena *a, const Ct__Cgroup *g, Mesos__ResourceStatistics *s)
 {
 	const char *stat = get(a, g->dirs[CGROUP_CPU], "cpu.stat");
+	const char *leaf = g->leaf ? get(a, home(a, g, CGROUP_CPU), "cpu.stat") : "";
+	/* Either of the two equal quotas can be the one that throttles. */
+	const char *quota = keyed(leaf, "throttled_usec") > keyed(stat, "throttled_usec") ? leaf
+											  : stat;
 
 	STATISTIC_SET(s, cpus_nr_periods, keyed(stat, "nr_periods"));
-	STATISTIC_SET(s, cpus_nr_throttled, keyed(stat, "nr_throttled"));
+	STATISTIC_SET(s, cpus_nr_throttled,
+		      MAX(keyed(stat, "nr_throttled"), keyed(leaf, "nr_throttled")));
 	if (g->v2) {
-		STATISTIC_SET(s, cpus_throttled_time_secs, keyed(stat, "throttled_usec") / 1e6);
+		STATISTIC_SET(s, cpus_throttled_time_secs, keyed(quota, "throttled_usec") / 1e6);
 		STATISTIC_SET(s, cpus_user_time_secs, keyed(stat, "user_usec") / 1e6);
 		STATISTIC_SET(s, cpus_system_time_secs, keyed(stat, "system_usec") / 1e6);
 		return;
@@ -528,7 +575,7 @@ static void usage_memory(struct pk_arena *a, const Ct__Cgroup *g, Mesos__Resourc
 		      get_number(a, dir, v2 ? "memory.current" : "memory.usage_in_bytes"));
 	STATISTIC_SET(s, mem_anon_bytes, keyed(stat, v2 ? "anon" : "total_rss"));
 	STATISTIC_SET(s, mem_file_bytes, keyed(stat, v2 ? "file" : "total_cache"));
-	STATISTIC_SET(s, mem_rss_bytes, s->mem_anon_bytes);
+	STATISTIC_SET(s, mem_rss_bytes, resident_bytes(g, stat));
 	STATISTIC_SET(s, mem_cache_bytes, s->mem_file_bytes);
 	STATISTIC_SET(s, mem_mapped_file_bytes,
 		      keyed(stat, v2 ? "file_mapped" : "total_mapped_file"));

@@ -184,6 +184,8 @@ Ct__End *end_out_of_memory(const struct record *r)
 		return end_out_of_memory(&parent);
 	PK_ASSERT(r->limits != NULL);
 	int64_t limit = r->limits->mem_limit_bytes;
+	bool has_executor = r->plan->pull == NULL && r->plan->monitor != NULL &&
+			    !text_set(r->plan->parent_dir);
 	const char *message = "The kernel killed a process: the machine is out of memory (OOM)";
 
 	if (r->plan->yield != NULL && cgroup_within_limit(r->a, record_place(r)->cgroup))
@@ -197,7 +199,8 @@ Ct__End *end_out_of_memory(const struct record *r)
 			limit >> 20,
 			labels_have(r->plan, CONTAINER_LABEL_COMPOSE)
 				? "; raise mem_limit in the Compose file"
-				: "");
+			: has_executor ? ", which includes its executor's share"
+				       : "");
 	Ct__End *end = end_new(r->a, CT__END__CAUSE__MEMORY, message);
 
 	end->used_bytes = limit;

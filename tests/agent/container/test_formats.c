@@ -287,6 +287,31 @@ static void test_limits_and_counters_in_the_words_of_cgroups_v2(void **state)
 	assert_string_equal(sh("paste -d, cpu.weight memory.low"), "300,70000");
 }
 
+static void test_v2_counts_shared_memory_and_repeats_limits_in_the_leaf(void **state)
+{
+	Mesos__ResourceStatistics s = MESOS__RESOURCE_STATISTICS__INIT;
+	Ct__Limits limits = { .mem_limit_bytes = 9000, .limit_swap = true };
+	Ct__Cgroup g = { .v2 = true, .leaf = true };
+
+	(void)state;
+	for (int c = 0; c < CGROUP_CONTROLLERS; c++)
+		ARENA_ADD(&arena, &g, dirs, folder);
+	sh("mkdir main.leaf; echo max | tee memory.low memory.max >main.leaf/memory.max;"
+	   "printf 'anon 1000\nshmem 4000\nactive_file 2000\n' >memory.stat; echo 8000 "
+	   ">memory.current");
+	assert_int_equal(cgroup_limit(&arena, &g, &limits, &err), 0);
+	cgroup_usage(&arena, &g, &s);
+	assert_int_equal(s.mem_rss_bytes, 5000);
+	limits.mem_limit_bytes = 5500;
+	assert_int_equal(cgroup_limit(&arena, &g, &limits, &err), PK_EAGAIN);
+	limits.mem_limit_bytes = 6000;
+	assert_int_equal(cgroup_limit(&arena, &g, &limits, &err), 0);
+	assert_string_equal(sh("paste -d, memory.max main.leaf/memory.max"), "6000,6000");
+	sh("echo max >main.leaf/memory.max"); /* as version 0.2.0 leaves it */
+	assert_int_equal(cgroup_limit(&arena, &g, &limits, &err), 0);
+	assert_string_equal(sh("cat main.leaf/memory.max"), "max");
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
 
 int main(void)
@@ -305,6 +330,7 @@ int main(void)
 		TEST(test_removal_takes_deep_and_locked_folders_and_follows_no_link),
 		TEST(test_records_of_format_1_open_and_later_ones_do_not),
 		TEST(test_limits_and_counters_in_the_words_of_cgroups_v2),
+		TEST(test_v2_counts_shared_memory_and_repeats_limits_in_the_leaf),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
