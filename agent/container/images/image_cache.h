@@ -5,6 +5,7 @@
  *   images/KEY      a record: the layers and the configuration that a name stood for; its time of
  *                   change is that of its last use
  *   leases/KEY      a link to the folder of a container, whose file `image` says what it uses
+ *   manifests/DIGEST  a manifest of a forced pull, as it came; kept for two days after its last use
  *   partial/DIGEST  the beginning of a layer, which the next pull continues; kept for an hour
  *   tmp/            other downloads, layers while they are unpacked, and locks
  *   trash/          on its way out

@@ -17,6 +17,7 @@
 #include "net/crypto.h"
 
 #define SPARE_BYTES         (UINT64_C(2) << 30) /* a disk is nearly full below this and below a tenth */
+#define MANIFEST_SECONDS    (2L * 24 * 3600)
 #define LOOSE_LAYER_SECONDS 3600 /* how long a failed pull's layers wait for the next pull */
 
 static const char *algorithm_of(const char *digest)
@@ -59,7 +60,7 @@ const char *image_cache_path(const struct record *r, const char *folder, const c
 int image_cache_open(const struct record *r, struct pk_err *err)
 {
 	for (const char *const *folder =
-		     SYS_ARGV("layers", "images", "leases", "partial", "tmp", "trash");
+		     SYS_ARGV("layers", "images", "leases", "manifests", "partial", "tmp", "trash");
 	     *folder != NULL; folder++) {
 		if (sys_mkdirs(image_cache_path(r, ".", *folder), 0700, err) != 0)
 			return err->code;
@@ -271,6 +272,18 @@ static bool sweep_partial(struct collector *c)
 	return kept;
 }
 
+static void sweep_manifests(struct collector *c)
+{
+	struct words names = list(c, "manifests");
+
+	for (size_t i = 0; i < names.n_all; i++) {
+		const char *path = path_in(c, "manifests", names.all[i]);
+
+		if (c->prunes || changed_at(path) < (double)(time(NULL) - MANIFEST_SECONDS))
+			unlink(path);
+	}
+}
+
 /* An interrupted pull keeps its finished layers even in a full cache, or it might never end. */
 static void sweep(struct collector *c)
 {
@@ -302,6 +315,7 @@ static int collect(struct collector *c, int how, struct pk_err *err)
 	if (rc == 0) {
 		mark_recent(c);
 		sweep(c);
+		sweep_manifests(c);
 	}
 	sys_close(lock); /* launches need not wait for the slow part */
 

@@ -4,6 +4,7 @@
  * standard output.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <locale.h>
 #include <stdio.h>
@@ -77,6 +78,27 @@ static const char *checked_by_skopeo(struct puller *p, const char *kind, const c
 			    strcmp(kind, "blobs") == 0 ? strchr(name, ':') + 1 : "manifest.json");
 }
 
+/* Docker Hub limits the GETs of manifests and not their HEADs, so a forced pull downloads only one that has changed. */
+static const char *fetch_manifest_if_new(struct puller *p, const char *name, const char *file)
+{
+	const char *digest = registry_manifest_digest(p->registry, name);
+
+	if (digest != NULL && (!reference_is_digest(name) || strcmp(name, digest) == 0)) {
+		const char *kept = image_cache_path(p->r, "manifests", digest);
+		const char *found = digest_of_file(p->a, digest, kept, &PK_ERR_INIT);
+
+		if (found != NULL && strcmp(found, digest) == 0 &&
+		    utimensat(AT_FDCWD, kept, NULL, 0) == 0)
+			return kept;
+	}
+	if (download(p, "manifests", name, DOCUMENT_BYTES_MAX, file) != 0 ||
+	    (digest = digest_of_file(p->a, name, file, p->err)) == NULL)
+		return NULL;
+	const char *place = image_cache_path(p->r, "manifests", digest);
+
+	return rename(file, place) == 0 ? place : file;
+}
+
 /* Returns the file of a manifest or a configuration. */
 static const char *fetch(struct puller *p, const char *kind, const char *name)
 {
@@ -85,6 +107,8 @@ static const char *fetch(struct puller *p, const char *kind, const char *name)
 	if (p->registry == NULL)
 		return checked_by_skopeo(p, kind, name);
 	unlink(file);
+	if (p->r->plan->pull->force && strcmp(kind, "manifests") == 0)
+		return fetch_manifest_if_new(p, name, file);
 	return download(p, kind, name, DOCUMENT_BYTES_MAX, file) == 0 ? file : NULL;
 }
 

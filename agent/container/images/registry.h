@@ -29,5 +29,7 @@ void registry_close(struct registry *g); /* NULL is allowed */
  */
 PK_CHECKED int registry_fetch(struct registry *g, const char *what, int64_t bytes_max,
 			      const char *file, struct pk_err *err);
+/* Asks once by HEAD, and returns the digest of a manifest, or NULL if the registry does not tell it. */
+const char *registry_manifest_digest(struct registry *g, const char *name);
 
 #endif

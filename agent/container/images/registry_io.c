@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/version.h"
@@ -16,6 +17,7 @@
 
 #define REDIRECTS_MAX   10L
 #define REPLY_BYTES_MAX (1 << 20) /* of a token or an error */
+#define LOGIN_SOURCES   "(pullConfig, a fetched .dockercfg, or --docker_config)"
 
 struct registry {
 	struct pk_arena *a;
@@ -39,6 +41,7 @@ struct transfer {
 	int fd;           /* -1: all goes to `reply` */
 	const char *form; /* the body of a POST, or NULL */
 	int64_t bytes, bytes_max;
+	bool is_head;
 	bool begun;  /* the body of this attempt has begun */
 	int failure; /* the errno of a failed local write */
 	long status;
@@ -152,6 +155,7 @@ static CURLcode perform(struct transfer *t, const char *url, bool with_login)
 	curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR,
 			 strcmp(g->scheme, "https") == 0 ? "https" : "http,https");
 	curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, t->form == NULL ? 1L : 0L);
+	curl_easy_setopt(c, CURLOPT_NOBODY, t->is_head ? 1L : 0L);
 	curl_easy_setopt(c, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
 	curl_easy_setopt(c, CURLOPT_USERAGENT, PK_VERSIONED("paddock/", ""));
 	curl_easy_setopt(c, CURLOPT_HTTPHEADER, g->accept);
@@ -194,6 +198,14 @@ static const Ct__RegistryReply *reply_of(struct transfer *t)
 	return reply != NULL ? reply : ARENA_NEW(t->g->a, ct__registry_reply);
 }
 
+static bool may_need_proxy(const struct registry *g, CURLcode code)
+{
+	return (code == CURLE_COULDNT_RESOLVE_HOST || code == CURLE_COULDNT_CONNECT ||
+		code == CURLE_OPERATION_TIMEDOUT) &&
+	       !g->has_answered && !reference_is_loopback(g->host) &&
+	       getenv("https_proxy") == NULL && getenv("HTTPS_PROXY") == NULL;
+}
+
 static int judge_connection(const struct registry *g, CURLcode code, struct pk_err *err)
 {
 	const char *why = text_set(g->error) ? g->error : curl_easy_strerror(code);
@@ -213,6 +225,10 @@ static int judge_connection(const struct registry *g, CURLcode code, struct pk_e
 				  "it speaks plain HTTP, not HTTPS: give it a certificate, or set "
 				  "--docker_registry=http://%s",
 				  g->host);
+	if (may_need_proxy(g, code))
+		return pk_err_set(err, PK_EAGAIN,
+				  "%s; behind a proxy, the machine needs the setting proxy=URL",
+				  why);
 	return pk_err_set(err, code == CURLE_UNSUPPORTED_PROTOCOL ? PK_EPROTO : PK_EAGAIN, "%s",
 			  why);
 }
@@ -229,8 +245,7 @@ static int judge_refusal(const struct login *login, struct pk_err *err)
 	if (login->passed_over != NULL)
 		return pk_err_set(err, PK_EAUTH, "401 unauthorized: %s", login->passed_over);
 	return pk_err_set(err, PK_EAUTH,
-			  "401 unauthorized: no such image, or it needs a login "
-			  "(pullConfig, a fetched .dockercfg, or --docker_config)");
+			  "401 unauthorized: no such image, or it needs a login " LOGIN_SOURCES);
 }
 
 /* Returns PK_EAGAIN for a failure that is worth another attempt. */
@@ -256,8 +271,11 @@ static int judge(struct transfer *t, CURLcode code, struct pk_err *err)
 	const Ct__RegistryReply *reply = reply_of(t);
 	bool passing = t->status >= 500 || t->status == 408 || t->status == 429;
 
-	return pk_err_set(err, passing ? PK_EAGAIN : PK_EIO, "status %ld %.200s", t->status,
-			  reply->n_errors > 0 ? reply->errors[0]->message : "");
+	return pk_err_set(err, passing ? PK_EAGAIN : PK_EIO, "status %ld %.200s%s", t->status,
+			  reply->n_errors > 0 ? reply->errors[0]->message : "",
+			  t->status == 403
+				  ? "; the image may need a login that can read it " LOGIN_SOURCES
+				  : "");
 }
 
 static int fetch_token(struct registry *g, const char *challenge, struct pk_err *err)
@@ -404,4 +422,17 @@ int registry_fetch(struct registry *g, const char *what, int64_t bytes_max, cons
 	close(t.fd);
 	pk_buf_release(&t.reply);
 	return rc;
+}
+
+const char *registry_manifest_digest(struct registry *g, const char *name)
+{
+	struct transfer t = { .g = g, .fd = -1, .is_head = true };
+	struct curl_header *field;
+	bool told = attempt(&t, arena_printf(g->a, "manifests/%s", name), &PK_ERR_INIT) == 0 &&
+		    curl_easy_header(g->curl, "Docker-Content-Digest", 0, CURLH_HEADER,
+				     LAST_RESPONSE, &field) == CURLHE_OK;
+
+	pk_buf_release(&t.reply);
+	return told && reference_is_digest(field->value) ? arena_printf(g->a, "%s", field->value)
+							 : NULL;
 }

@@ -131,8 +131,8 @@ def self_signed(folder: Path, address: str) -> ssl.SSLContext:
 class Front:
     """Passes requests on to the registry for a token, as public registries do.
 
-    faults[digest] says what happens to the next requests for that blob: break, stall, damage, busy, or pause, which
-    sends the second half once `go_on` is set. Its API also answers below the path /mirror.
+    faults[digest] says what happens to the next requests for that blob: break, stall, damage, busy, deny, or pause,
+    which sends the second half once `go_on` is set. Its API also answers below the path /mirror.
     """
 
     def __init__(self, registry: Registry, tls: Optional[ssl.SSLContext] = None) -> None:
@@ -185,7 +185,8 @@ class Front:
             real = web.request("GET", self.registry.daemon.url + request.path.removeprefix("/mirror"), None,
                                {**dict(request.headers), "Authorization": f"Basic {AUTH}",
                                 "Accept": ",".join(request.headers.get_all("Accept", []))})
-            status, headers, body = 503 if fault == "busy" else real.status, dict(real.headers), real.body
+            status, headers, body = real.status, dict(real.headers), real.body
+            status = {"busy": 503, "deny": 403}.get(fault, status)
         request.send_response_only(status)
         for key, value in {**headers, "Content-Length": str(len(body))}.items():
             request.send_header(key, value)

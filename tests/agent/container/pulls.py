@@ -43,6 +43,28 @@ def logins_and_forced_pulls() -> None:
 
 
 @scenario
+def forced_pulls_download_only_new_manifests() -> None:
+    def downloads(version: str) -> int:
+        expect("the version", m.agent.run("cat /version", info("mesos", image, force=True)), version)
+        return m.registry.daemon.log().count('"GET /v2/often/manifests/')
+
+    m = shared()
+    image = m.registry.push("often", layer({"version": b"1"}))
+    expect("an index and a manifest, once", [downloads("1"), downloads("1")], [2, 2])
+    m.registry.push("often", layer({"version": b"2"}))
+    expect("after a push", downloads("2"), 4)
+    for kept in Path(m.agent.work_dir, "images/manifests").iterdir():
+        kept.write_text("")
+    expect("after a power cut has emptied the copies", [downloads("2"), downloads("2")], [6, 6])
+
+    front = Front(m.registry)  # It does not know HEAD.
+    front.login, front.faults["latest"] = None, ["deny"]
+    container = info("mesos", f"{front.host}/often", force=True)
+    m.agent.fails(m.agent.start(":", container), "403", "may need a login")
+    m.agent.run(":", container)
+
+
+@scenario
 def tokens_and_credential_helpers() -> None:
     m = shared()
     by_token, by_helper, by_store, hanging = (Front(m.registry) for _ in range(4))
