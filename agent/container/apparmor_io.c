@@ -1,5 +1,7 @@
 #include "container/apparmor.h"
 
+#include <stdio.h>
+
 #include "container/sys.h"
 
 /*
@@ -47,6 +49,19 @@ int apparmor_load_builtin(struct pk_arena *a, struct pk_err *err)
 	};
 
 	return sys_run(a, &call, err);
+}
+
+int apparmor_restore(struct pk_arena *a, const char *profile, struct pk_err *err)
+{
+	if (!text_set(profile) || strcmp(profile, APPARMOR_BUILTIN) != 0 ||
+	    apparmor_may_have(a, profile))
+		return 0;
+	if (apparmor_load_builtin(a, err) != 0)
+		return pk_err_wrap(err, "Load the AppArmor profile " APPARMOR_BUILTIN " again");
+	fputs("The AppArmor profile " APPARMOR_BUILTIN " was unloaded, and is loaded again. Tasks "
+	      "that were running on this machine lack it until they restart.\n",
+	      stderr);
+	return 0;
 }
 
 int apparmor_enter_on_exec(struct pk_arena *a, const char *profile, struct pk_err *err)

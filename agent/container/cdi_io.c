@@ -20,6 +20,8 @@ static const char *dir_of(struct pk_arena *a, const char *path)
 static void add_other_names(struct cdi_edits *to, struct pk_arena *a, const Ct__Mount *m,
 			    const struct stat *library, struct listing *last)
 {
+	/* The image's ld.so.cache lacks the library, but every loader also searches one of the last two. */
+	static const char *const searched[] = { CDI_LIBRARY_DIR, "/usr/lib", "/usr/lib64" };
 	const char *name = basename(m->source), *dir = dir_of(a, m->source);
 	size_t stem_len = (size_t)(strstr(name, ".so") - name) + strlen(".so");
 	bool is_32_bit = strstr(dir, "i386") != NULL || strstr(dir, "lib32") != NULL;
@@ -36,9 +38,9 @@ static void add_other_names(struct cdi_edits *to, struct pk_arena *a, const Ct__
 			continue;
 		cdi_add_mount(to, a, m->source,
 			      arena_printf(a, "%s/%s", dir_of(a, m->target), other));
-		if (!is_32_bit)
+		for (size_t k = 0; k < PK_COUNT(searched) && !is_32_bit; k++)
 			cdi_add_mount(to, a, m->source,
-				      arena_printf(a, CDI_LIBRARY_DIR "/%s", other));
+				      arena_printf(a, "%s/%s", searched[k], other));
 	}
 }
 

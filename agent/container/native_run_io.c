@@ -9,11 +9,13 @@
 #include <poll.h>
 #include <sched.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "container/apparmor.h"
 #include "container/cgroup.h"
 #include "container/confine.h"
@@ -26,7 +28,9 @@
 #include "container/volumes.h"
 #include "container/yield.h"
 
-#define GROUP_POLL_MS 20 /* no event tells that a process group is empty */
+#define GROUP_POLL_MS  20 /* no event tells that a process group is empty */
+#define OOM_SCORE_FILE "/proc/self/oom_score_adj"
+#define TERMINAL       "/dev/terminal"
 
 struct entry {
 	const struct runner *rn;
@@ -41,16 +45,50 @@ struct entry {
 	struct identity id;
 };
 
+/* The agent's unit protects it from the kernel's OOM killer, and a task must not inherit that. */
+static int drop_oom_protection(struct pk_arena *a, struct pk_err *err)
+{
+	const char *score = sys_read(a, OOM_SCORE_FILE, NULL);
+
+	return score != NULL && score[0] == '-'
+		       ? sys_write(OOM_SCORE_FILE, pk_bytes_str("0"), 0, err)
+		       : 0;
+}
+
+/* Returns a detached mount of the command's terminal if the container's /dev/pts lacks that terminal, or else -1. */
+static int clone_terminal(const struct entry *e)
+{
+	if (e->image == NULL || e->plan->confinement->privileged || !isatty(0))
+		return -1;
+	return pk_open_tree(0, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
+}
+
+/* Gives the terminal a name for ttyname(3), which only this command sees. The terminal also works without one. */
+static void name_terminal(int tree)
+{
+	if ((mknod(TERMINAL, S_IFREG, 0) != 0 && errno != EEXIST) || unshare(CLONE_NEWNS) != 0)
+		return;
+	if (pk_move_mount(tree, "", AT_FDCWD, TERMINAL, MOVE_MOUNT_F_EMPTY_PATH) != 0)
+		return;
+	int named = open(TERMINAL, O_RDWR | O_NOCTTY | O_NOFOLLOW | O_CLOEXEC);
+
+	for (int fd = 0; fd < 3 && isatty(named); fd++)
+		if (isatty(fd))
+			dup2(named, fd);
+	sys_close(named);
+}
+
 /* Enters the container. Steps that need the host's files come before setns. */
 static int step_inside(struct entry *e, struct syscall_filter **filter, struct pk_err *err)
 {
 	const Ct__Confinement *c = e->plan->confinement;
 	const Ct__Cgroup *cgroup = e->plan->cgroup;
+	int terminal = clone_terminal(e);
 
 	sys_new_session();
 	if (syscall_filter_new(filter, e->a, c, err) != 0 || cgroup_join(e->a, cgroup, err) != 0)
 		return err->code;
-	if (yield_enter(e->a, e->plan, err) != 0)
+	if (drop_oom_protection(e->a, err) != 0 || yield_enter(e->a, e->plan, err) != 0)
 		return err->code;
 	if (text_set(c->apparmor) && apparmor_enter_on_exec(e->a, c->apparmor, err) != 0)
 		return err->code;
@@ -64,6 +102,8 @@ static int step_inside(struct entry *e, struct syscall_filter **filter, struct p
 		return pk_err_sys(err, errno, "Enter the container");
 	if (e->becomes_init && rootfs_renew_proc(e->rn->target, err) != 0)
 		return err->code;
+	if (terminal >= 0)
+		name_terminal(terminal);
 	if (e->image != NULL && cgroup != NULL && cgroup->v2 && unshare(CLONE_NEWCGROUP) != 0)
 		return pk_err_sys(err, errno, "Make a cgroup namespace");
 	return 0;
@@ -141,7 +181,8 @@ static int prepare_entry(struct entry *e, struct pk_err *err)
 			return err->code;
 		e->image = image->config;
 	}
-	if (env_files_apply(r, err) != 0)
+	if (env_files_apply(r, err) != 0 ||
+	    apparmor_restore(e->a, e->plan->confinement->apparmor, err) != 0)
 		return err->code;
 	e->command = plan_resolve(e->a, e->plan, e->rn->command, e->image, err);
 	if (e->command == NULL ||

@@ -19,6 +19,7 @@
 #include "container/group_ids.h"
 #include "container/images/image_cache.h"
 #include "container/labels.h"
+#include "container/mounts.h"
 #include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/plan/plan.h"
@@ -134,20 +135,18 @@ static int clone_tree(int dir, const char *path)
 /* Mounts `tree`, a result of clone_tree, at `target`. */
 static void attach(struct builder *b, int tree, const char *target, bool read_only)
 {
-	struct mount_attr attr = { .attr_set = read_only ? MOUNT_ATTR_RDONLY : 0 };
 	struct stat st = { 0 };
 
 	check(b, tree < 0 ? tree : fstat(tree, &st), "Open the source of", target);
 	int fd = open_target(b, target, S_ISDIR(st.st_mode) ? S_IFDIR : S_IFREG);
 
-	if (fd >= 0) {
-		check(b, pk_mount_setattr(tree, "", AT_EMPTY_PATH | AT_RECURSIVE, &attr), "Protect",
-		      target);
+	if (fd >= 0)
 		check(b,
 		      pk_move_mount(tree, "", fd, "",
 				    MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH),
 		      "Mount", target);
-	}
+	if (b->rc == 0 && read_only)
+		check(b, mounts_make_read_only(tree, true), "Protect", target);
 	sys_close(fd);
 	sys_close(tree);
 }
@@ -647,6 +646,57 @@ static void hide_host(struct builder *b)
 	attach(b, sandbox, plan->sandbox, false);
 }
 
+/* ---- a work directory in root's home ---- */
+
+/* Returns the highest directory above `path` that only root can enter, or NULL. The bits of the group cover ACLs. */
+static const char *closed_above(struct pk_arena *a, const char *path)
+{
+	struct stat st;
+
+	for (const char *end = path; *end != '\0' && (end = strchr(end + 1, '/')) != NULL;) {
+		const char *dir = arena_printf(a, "%.*s", (int)(end - path), path);
+
+		if (lstat(dir, &st) == 0 && st.st_uid == 0 &&
+		    (st.st_mode & (S_IXGRP | S_IXOTH)) == 0)
+			return dir;
+	}
+	return NULL;
+}
+
+/* The agent's work directory is the deepest one that holds both the sandbox and the container's records. */
+static const char *agent_work_dir(const struct builder *b)
+{
+	const char *sandbox = b->plan->sandbox;
+	int len = 0;
+
+	for (int i = 0; sandbox[i] != '\0' && sandbox[i] == b->r->dir[i]; i++)
+		len = sandbox[i] == '/' ? i : len;
+	return arena_printf(b->a, "%.*s", len, sandbox);
+}
+
+/* Lets a command that is not root open $MESOS_SANDBOX. It sees nothing else of the closed directory. */
+static void open_way_to_sandbox(struct builder *b)
+{
+	const char *work_dir = agent_work_dir(b), *closed = closed_above(b->a, work_dir);
+	struct identity id;
+
+	if (b->rc != 0 || closed == NULL || !identity_is_planned(b->plan) ||
+	    identity_of_plan(&id, b->a, b->plan, &PK_ERR_INIT) != 0 || id.uid == 0)
+		return;
+	int tree = clone_tree(AT_FDCWD, work_dir);
+	int kept = text_set(b->plan->kept) ? clone_tree(AT_FDCWD, b->plan->kept) : -1;
+	mode_t mask = umask(022);
+
+	mount_new(b, "tmpfs", closed, INERT, "mode=755,size=4k");
+	make_mount_point(b, work_dir, S_IFDIR);
+	if (kept >= 0) {
+		make_mount_point(b, b->plan->kept, S_IFREG);
+		attach(b, kept, b->plan->kept, true);
+	}
+	umask(mask);
+	attach(b, tree, work_dir, false);
+}
+
 /* ---- all together ---- */
 
 static void mount_source(struct builder *b, const Ct__Mount *m, int source)
@@ -689,26 +739,27 @@ static void mount_volumes(struct builder *b, const Ct__Image *image)
 	}
 }
 
+static void protect(struct builder *b, const char *target)
+{
+	int fd = open_target(b, target, 0);
+
+	if (fd >= 0)
+		check(b, mounts_make_read_only(fd, false), "Protect", target);
+	sys_close(fd);
+}
+
 static void protect_mounts(struct builder *b)
 {
 	struct words targets = labels_after(b->a, b->plan, CONTAINER_LABEL_READ_ONLY);
-	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
 
-	for (size_t i = 0; i < targets.n_all; i++) {
-		const char *target = targets.all[i];
-		int fd = open_target(b, target, 0);
-
-		if (fd >= 0)
-			check(b, pk_mount_setattr(fd, "", AT_EMPTY_PATH, &read_only), "Protect",
-			      target);
-		sys_close(fd);
-	}
+	for (size_t i = 0; i < targets.n_all; i++)
+		protect(b, targets.all[i]);
+	if (b->plan->confinement->read_only_root)
+		protect(b, "/");
 }
 
 static void change_root(struct builder *b, const Ct__Image *image)
 {
-	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
-
 	make_work_dir(b, image);
 	protect_mounts(b);
 	if (b->rc != 0)
@@ -716,8 +767,6 @@ static void change_root(struct builder *b, const Ct__Image *image)
 	if (chdir(b->root) != 0 || syscall(SYS_pivot_root, ".", ".") != 0 ||
 	    umount2(".", MNT_DETACH) != 0 || chdir("/") != 0)
 		check(b, -1, "Change the root to", b->root);
-	else if (b->plan->confinement->read_only_root)
-		check(b, pk_mount_setattr(AT_FDCWD, "/", 0, &read_only), "Protect", "/");
 }
 
 int rootfs_build(const struct record *r, const Ct__Image *image, struct rootfs_parent parent,
@@ -742,6 +791,8 @@ int rootfs_build(const struct record *r, const Ct__Image *image, struct rootfs_p
 	mount_volumes(&b, image);
 	if (image != NULL)
 		change_root(&b, image);
+	else
+		open_way_to_sandbox(&b);
 	return b.rc;
 }
 

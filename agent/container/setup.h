@@ -32,9 +32,10 @@ struct setup {
 	bool mesos, docker;         /* which containerizers are enabled */
 	bool docker_came_later;     /* --containerizers=auto found no Engine at first */
 	bool namespaces;            /* the agent may create namespaces */
-	bool kernel_is_old;         /* it may not, because the kernel is older than Linux 5.12 */
+	bool kernel_is_old;         /* it may not, because the kernel is older than Linux 5.8 */
 	bool user_namespaces;       /* images can run in a user namespace */
-	bool images;                /* the mesos containerizer can run images */
+	bool copies_for_users; /* such an image is copied, because an overlay cannot map its owners */
+	bool images;           /* the mesos containerizer can run images */
 	unsigned isolators;
 	Ct__Cgroup *cgroup;      /* NULL: none are used */
 	Ct__Cgroup *idle_cgroup; /* the parent of containers with revocable cpus, or NULL */

@@ -27,6 +27,8 @@
 #include "mesosproto/json.h"
 #include "mesosproto/well_known.h"
 
+#define GPU_DRIVER_MS 30000
+
 struct probe {
 	struct setup *s;
 	struct pk_arena *a;
@@ -212,8 +214,7 @@ static int read_network_flags(struct probe *p)
 static bool try_namespaces(const char *dir)
 {
 	return chdir(dir) == 0 && unshare(CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWIPC) == 0 &&
-	       pk_mount_setattr(AT_FDCWD, "/", AT_RECURSIVE,
-				&(struct mount_attr){ .propagation = MS_PRIVATE }) == 0;
+	       mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
 }
 
 static bool try_overlay(const char *dir)
@@ -266,7 +267,8 @@ static int probe_kernel(struct probe *p)
 
 	if (pk_kernel_require(PK_KERNEL_PIDFD_OPEN, "The agent needs", p->err) != 0)
 		return p->err->code;
-	p->s->kernel_is_old = pk_kernel_require(PK_KERNEL_MOUNT_SETATTR,
+	/* That call came with the first version whose setns takes a pidfd. */
+	p->s->kernel_is_old = pk_kernel_require(PK_KERNEL_FACCESSAT2,
 						"Images, networks and private mounts need",
 						&lack) != 0;
 	if (p->s->kernel_is_old)
@@ -284,7 +286,7 @@ static int probe_namespaces(struct probe *p)
 	s->namespaces = failure == 0 || (failure == ENOSPC && geteuid() == 0);
 	if (!s->namespaces && (s->images || (s->isolators & needy) != 0))
 		return pk_err_sys(p->err, failure,
-				  "--%s needs namespaces, which take root and Linux 5.12 or later",
+				  "--%s needs namespaces, which take root and Linux 5.8 or later",
 				  s->images ? "image_providers" : "isolation");
 	if (p->automatic) {
 		s->isolators |= ISOLATE_DISK | (s->namespaces ? ISOLATE_FILESYSTEM : 0);
@@ -315,7 +317,18 @@ static int probe_user_namespaces(struct probe *p)
 		return 0;
 	int failure = try_in_child(p, s->pull->copy ? try_user_namespace : try_mapped_overlay);
 
+	if (failure != 0 && failure != ENOSPC && !s->pull->copy && p->o->backend == BACKEND_AUTO) {
+		failure = try_in_child(p, try_user_namespace);
+		s->copies_for_users = true;
+	}
 	s->user_namespaces = failure == 0 || failure == ENOSPC;
+	if (!s->user_namespaces)
+		LOG_WARN("user_namespaces.unused",
+			 "why=\"%s\" note=\"in a secure cluster, images run without their root\"",
+			 strerror(failure));
+	else if (s->copies_for_users)
+		LOG_INFO("user_namespaces.copies",
+			 "why=\"an overlay cannot map owners here, as before Linux 5.19\"");
 	if (s->user_namespaces || !required)
 		return 0;
 	return pk_err_sys(p->err, failure,
@@ -349,6 +362,15 @@ static int probe_cgroups(struct probe *p)
 		return 0;
 	s->cgroup = open_cgroups(p, p->o->cgroups_root, s->isolators);
 	return s->cgroup != NULL ? 0 : p->err->code;
+}
+
+static int probe_swap(struct probe *p)
+{
+	if (p->o->cgroups_swap && (p->s->isolators & ISOLATE_MEMORY) &&
+	    !cgroup_counts_swap(p->a, p->s->cgroup) && sys_exists("/proc/swaps"))
+		LOG_WARN("swap.unlimited", "why=\"this kernel does not count the swap of cgroups: "
+					   "boot it with swapaccount=1, or use no swap\"");
+	return 0;
 }
 
 static int probe_confinement(struct probe *p)
@@ -413,6 +435,39 @@ static int probe_quota(struct probe *p)
 						     : pk_err_wrap(p->err, "--isolation=disk/xfs");
 }
 
+/* Returns a GPU that the CDI file lists and /dev lacks, or -1. */
+static int missing_gpu(struct pk_arena *a, const struct cdi *cdi)
+{
+	for (int gpu = 0; cdi != NULL && gpu < GPUS_MAX; gpu++)
+		if (cdi->gpu[gpu].n_devices > 0 &&
+		    !sys_exists(arena_printf(a, "/dev/nvidia%d", gpu)))
+			return gpu;
+	return -1;
+}
+
+/* After a boot, the device files appear only when a program first uses the driver. */
+static void make_gpu_devices(const struct probe *p)
+{
+	struct sys_call call = { .argv = SYS_ARGV("nvidia-smi", "-L"),
+				 .timeout_ms = GPU_DRIVER_MS };
+	struct pk_err err = PK_ERR_INIT;
+	struct pk_arena a = { 0 };
+	const struct cdi *cdi;
+
+	pk_ignore(cdi_load(&cdi, &a, p->o->cdi_dirs, &err), "each launch with a GPU reports it");
+	if (missing_gpu(&a, cdi) >= 0) {
+		const char *why = sys_run(&a, &call, &err) != 0 ? err.text
+								: "nvidia-smi has not made it";
+
+		if (missing_gpu(&a, cdi) >= 0)
+			LOG_WARN("gpus.missing",
+				 "device=/dev/nvidia%d why=\"%s\" note=\"the CDI file lists it: "
+				 "load the driver, and restart the agent\"",
+				 missing_gpu(&a, cdi), why);
+	}
+	pk_arena_release(&a);
+}
+
 static int probe_gpus(struct probe *p)
 {
 	static const char *const control[] = { "/dev/nvidiactl", "/dev/nvidia-uvm",
@@ -424,6 +479,7 @@ static int probe_gpus(struct probe *p)
 
 	if (searches && (!p->automatic || !s->namespaces || p->o->launcher == LAUNCHER_POSIX))
 		return 0;
+	make_gpu_devices(p);
 	for (size_t i = 0; i < PK_COUNT(control); i++) {
 		if (sys_exists(control[i]))
 			ARENA_ADD(p->a, &s->gpu_control, all, control[i]);
@@ -556,7 +612,7 @@ static const char *describe_mesos(const struct probe *p)
 
 	if (!s->namespaces)
 		return arena_printf(p->a, "mesos (%s; images and networks need %s)", cgroups,
-				    s->kernel_is_old ? "Linux 5.12" : "root");
+				    s->kernel_is_old ? "Linux 5.8" : "root");
 	return arena_printf(
 		p->a, "mesos (%s, %s, %s%s, %s)", cgroups, images,
 		s->apparmor != NULL ? "AppArmor " : "no AppArmor",
@@ -584,23 +640,11 @@ int setup_open(struct setup *s, struct pk_arena *a, const struct container_optio
 	       const char *work_dir, struct pk_err *err)
 {
 	static int (*const steps[])(struct probe *) = {
-		read_containerizers,
-		read_host_paths,
-		read_json_flags,
-		read_pull_flags,
-		read_network_flags,
-		probe_kernel,
-		probe_namespaces,
-		probe_user_namespaces,
-		probe_confinement,
-		probe_apparmor,
-		probe_quota,
-		probe_gpus,
-		probe_cpus,
-		probe_cgroups,
-		probe_docker,
-		probe_idle_cgroup,
-		announce,
+		read_containerizers, read_host_paths, read_json_flags,  read_pull_flags,
+		read_network_flags,  probe_kernel,    probe_namespaces, probe_user_namespaces,
+		probe_confinement,   probe_apparmor,  probe_quota,      probe_gpus,
+		probe_cpus,          probe_cgroups,   probe_swap,       probe_docker,
+		probe_idle_cgroup,   announce,
 	};
 	struct probe p = { .s = s, .a = a, .o = o, .err = err };
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/kernel.h"
+#include "container/mounts.h"
 
 #define LINKS_MAX 40 /* in one path, as in Linux */
 #define DEPTH_MAX 256
@@ -133,18 +134,6 @@ int sys_resolve_without_links(const char *path)
 	return fd;
 }
 
-/* Returns the id of the descriptor's mount, or 0. A device number would not tell a bind mount from its source. */
-static long mount_of(int fd)
-{
-	struct pk_arena a = { 0 };
-	const char *text = sys_read(&a, arena_printf(&a, "/proc/self/fdinfo/%d", fd), NULL);
-	const char *line = text != NULL ? strstr(text, "mnt_id:") : NULL;
-	long id = line != NULL ? strtol(line + strlen("mnt_id:"), NULL, 10) : 0;
-
-	pk_arena_release(&a);
-	return id;
-}
-
 int sys_open_same_mount(int above, const char *name)
 {
 	const int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
@@ -152,10 +141,10 @@ int sys_open_same_mount(int above, const char *name)
 
 	if (try_openat2(above, name, flags, RESOLVE_NO_XDEV, &fd))
 		return fd;
-	long mount = mount_of(above);
+	long mount = mounts_id(above);
 
 	fd = openat(above, name, flags);
-	if (fd < 0 || (mount != 0 && mount_of(fd) == mount))
+	if (fd < 0 || (mount != 0 && mounts_id(fd) == mount))
 		return fd;
 	close(fd);
 	errno = EXDEV;

@@ -97,7 +97,7 @@ int pk_kernel_require(enum pk_kernel_call call, const char *needed_by, struct pk
 	} calls[] = {
 		[PK_KERNEL_PIDFD_OPEN] = { SYS_pidfd_open, "pidfd_open", "5.3" },
 		[PK_KERNEL_OPENAT2] = { SYS_openat2, "openat2", "5.6" },
-		[PK_KERNEL_MOUNT_SETATTR] = { SYS_mount_setattr, "mount_setattr", "5.12" },
+		[PK_KERNEL_FACCESSAT2] = { SYS_faccessat2, "faccessat2", "5.8" },
 	};
 	struct utsname system = { 0 };
 

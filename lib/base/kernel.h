@@ -26,7 +26,7 @@ int pk_epoll_wait_ns(int epoll, struct epoll_event *events, int count, uint64_t 
 /* Closes the descriptors from `first` to `last`, on any kernel. It may be called between fork and exec. */
 void pk_close_range(unsigned first, unsigned last);
 
-enum pk_kernel_call { PK_KERNEL_PIDFD_OPEN, PK_KERNEL_OPENAT2, PK_KERNEL_MOUNT_SETATTR };
+enum pk_kernel_call { PK_KERNEL_PIDFD_OPEN, PK_KERNEL_OPENAT2, PK_KERNEL_FACCESSAT2 };
 
 /* Returns 0 if the kernel has the call. Otherwise it returns PK_ENOENT, with a sentence that begins with
  * `needed_by`, as in "Images need", and names the call and the first version that has it. */

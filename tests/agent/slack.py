@@ -21,7 +21,7 @@ COMPETING = {**AGENT, "revocable_cpu_low_priority": "false"}
 IDLE_SERVICE = {"id": "/idle", "cmd": "sleep 600", "cpus": 2, "mem": 400}
 # Prints the task's scheduling policy and its oom_score_adj.
 SHOW_CLASS = "echo $(cut -d' ' -f41 /proc/self/stat) $(cat /proc/self/oom_score_adj)"
-ORDINARY = f"{os.SCHED_OTHER} {Path('/proc/self/oom_score_adj').read_text().strip()}"
+ORDINARY = f"{os.SCHED_OTHER} {max(0, int(Path('/proc/self/oom_score_adj').read_text()))}"
 YIELDING = f"{os.SCHED_IDLE} 1000"
 
 

@@ -16,8 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/kernel.h"
 #include "container/docker/engine.h"
+#include "container/mounts.h"
 #include "container/sys.h"
 #include "container/volume_copy.h"
 #include "container/volumes.h"
@@ -216,14 +216,16 @@ int docker_resolve_sources(const struct record *r, struct pk_err *err)
 	return 0;
 }
 
-/* Lays a read-only copy over a pinned source. Before Linux 5.12 only its top mount is read-only. */
+/* Lays a read-only copy over a pinned source. */
 static bool cover(const char *path)
 {
-	struct mount_attr read_only = { .attr_set = MOUNT_ATTR_RDONLY };
+	int fd = mount(path, path, NULL, MS_BIND | MS_REC, NULL) == 0
+			 ? open(path, O_PATH | O_CLOEXEC)
+			 : -1;
+	bool covered = fd >= 0 && mounts_make_read_only(fd, true) == 0;
 
-	return mount(path, path, NULL, MS_BIND | MS_REC, NULL) == 0 &&
-	       (pk_mount_setattr(AT_FDCWD, path, AT_RECURSIVE, &read_only) == 0 ||
-		mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) == 0);
+	sys_close(fd);
+	return covered;
 }
 
 /* To answer a question about a container's files, the Engine mounts its volumes, and makes the mount

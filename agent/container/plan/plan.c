@@ -104,7 +104,7 @@ static int plan_image(struct planner *p)
 	}
 	if (!p->engine && !p->s->images && p->s->kernel_is_old)
 		return PLAN_REFUSE(p,
-				   "This agent cannot run the image '%s': it needs Linux 5.12 or "
+				   "This agent cannot run the image '%s': it needs Linux 5.8 or "
 				   "later, or the Docker Engine",
 				   pull->name);
 	if (!p->engine && !p->s->images)

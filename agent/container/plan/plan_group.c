@@ -26,6 +26,7 @@ static void plan_user_namespace(struct planner *p)
 	else if (p->info->docker != NULL && p->info->docker->privileged)
 		why = "it is privileged";
 	p->plan->user_namespace = why == NULL;
+	p->plan->pull->copy |= why == NULL && p->s->copies_for_users;
 	if (why != NULL && p->s->o->user_namespaces == USER_NAMESPACES_ON)
 		ARENA_ADD(p->a, p->plan, notices,
 			  arena_printf(p->a, "This container gets no user namespace: %s", why));

@@ -312,7 +312,7 @@ int plan_networks(struct planner *p)
 		return 0;
 	if (!p->engine && !p->s->namespaces)
 		return PLAN_REFUSE(p, "The network '%s' needs %s", net->networks[0]->name,
-				   p->s->kernel_is_old ? "Linux 5.12 or later"
+				   p->s->kernel_is_old ? "Linux 5.8 or later"
 						       : "an agent that runs as root");
 	p->plan->own_namespaces |= CLONE_NEWNET;
 	if (!text_set(net->hostname))

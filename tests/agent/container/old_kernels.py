@@ -10,12 +10,12 @@ import subprocess
 import sys
 from pathlib import Path
 
-from agent.container.machine import KINDS, Agent, contains, in_namespaces, info, open_machine
+from agent.container.machine import KINDS, Agent, Machine, contains, in_namespaces, info, open_machine, sh
 from lab.basics import BUILD, wait_for
 from lab.scenarios import expect, run, scenario
 
 # Since Linux 5.1, a new system call has the same number on all architectures.
-LAST_CALL = {"5.14": 447, "5.4": 435, "5.2": 433}
+LAST_CALL = {"5.14": 447, "5.10": 440, "5.4": 435, "5.2": 433}
 PR_SET_SECCOMP, SECCOMP_MODE_FILTER = 22, 2
 LOAD_NUMBER, JUMP_IF_ABOVE, RETURN = 0x20, 0x25, 0x06
 RET_ERRNO, RET_ALLOW = 0x00050000, 0x7fff0000
@@ -51,6 +51,20 @@ def demo_on_5_4() -> None:
     expect(said, status, 0)
 
 
+def check_images_without_mount_setattr(m: Machine) -> None:
+    agent = Agent(m, containerizers="auto", isolation=None, image_providers=None, paddock_userNamespaces="on")
+    expect("root in a user namespace", agent.run("touch /www/new && id -u; awk '{print $2 != 0}' /proc/self/uid_map",
+                                                 info("mesos", m.image, ("bridge",))).split(), ["0", "1"])
+    data = f"{m.folder}/data"
+    sh(f"mkdir -p '{data}/a b'; cd {data}; mount -t tmpfs hidden 'a b'; mount -t tmpfs -o noexec top 'a b'")
+    try:
+        said = agent.run("touch /x /data/x '/data/a b/x' 2>&1; grep ^top /proc/mounts",
+                         info("mesos", m.image, parameters=("read-only=true", f"volume={data}:/data:ro")))
+    finally:
+        sh(f"cd {data}; umount 'a b'; umount 'a b'")
+    expect(said, (said.count("Read-only file system"), "ro,noexec" in said), (3, True))
+
+
 @scenario
 def tasks_on_5_14_and_5_4() -> None:
     with open_machine() as m:
@@ -59,11 +73,14 @@ def tasks_on_5_14_and_5_4() -> None:
         for kind in KINDS:
             expect("an image on a bridge", agent.run("cat /www/index.html", info(kind, m.image, ("bridge",))), "hello")
 
+        become("5.10")
+        check_images_without_mount_setattr(m)
+
         become("5.4")
         agent = Agent(m, containerizers="auto", isolation=None, image_providers=None, gc_delay="3secs")
-        contains("the log", agent.daemon.log(), "kernel.too_old", "Linux 5.12 or later", "mount_setattr")
+        contains("the log", agent.daemon.log(), "kernel.too_old", "Linux 5.8 or later")
         expect("a command's descriptors", agent.run("exec ls /proc/self/fd").split(), ["0", "1", "2", "3"])
-        agent.fails(agent.start(":", info("mesos", m.image)), "it needs Linux 5.12")
+        agent.fails(agent.start(":", info("mesos", m.image)), "it needs Linux 5.8")
         expect("an image under the Engine", agent.run("cat /www/index.html", info("docker", m.image)), "hello")
 
         kept = Path(m.folder, "kept")

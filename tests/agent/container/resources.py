@@ -208,13 +208,16 @@ def gpus() -> None:
     agent = Agent(m, **flags)
     earlier = agent.start("exec sleep 600")
     agent.running(earlier)
-    sh("cd /dev; mknod -m 666 nvidia0 c 195 0; mknod -m 666 nvidia1 c 195 1; mknod nvidiactl c 195 255; "
-       "mknod card1 c 226 1")
+    sh("cd /dev; mknod -m 666 nvidia0 c 195 0; mknod nvidiactl c 195 255; mknod card1 c 226 1")
     driver.mkdir()
     (driver / "libcuda.so.550.54").write_text("driver\n")
     (driver / "libcuda.so.1").symlink_to("libcuda.so.550.54")
     (driver / "nvidia.yaml").write_text(CDI_FILE.replace("DRIVER", str(driver)), "utf-8-sig", newline="\r\n")
     agent.restart()
+    contains("the log", agent.daemon.log(), "gpus.missing", "/dev/nvidia1")
+    (driver / "nvidia-smi").write_text("#!/bin/sh\nmknod -m 666 /dev/nvidia1 c 195 1\n")
+    (driver / "nvidia-smi").chmod(0o755)
+    agent.restart(PATH=f"{driver}:{os.environ['PATH']}")
     expect("the task from before the driver was loaded", inside(agent, earlier, "echo runs")[1], "runs")
     expect("the GPUs of a definition from 0.1.0", agent.run(OPENS).split(), ["0", "1"])
     agent.daemon.command.append("--paddock.hideGpus")
@@ -226,11 +229,12 @@ def gpus() -> None:
         "type": kind.upper(), "docker": {"image": m.image, "parameters": parameters[kind]}}))[0]["id"]
         for kind in KINDS]
     agent.restart()
-    libraries = "cat /usr/lib64/libcuda.so /usr/lib64/libcuda.so.1 /usr/local/nvidia/lib64/libcuda.so.1"
+    libraries = "cat /usr/lib64/libcuda.so /usr/lib64/libcuda.so.1 /usr/local/nvidia/lib64/libcuda.so.1 " \
+                "/usr/lib/libcuda.so.1"
     for number, name in enumerate(tasks):
         expect(f"the GPUs of {name}", inside(agent, name, OPENS)[1], str(number))
         expect("the driver's files", inside(agent, name, f"ls /dev/nvidiactl; {libraries}")[1].split(),
-               ["/dev/nvidiactl", "driver", "driver", "driver"])
+               ["/dev/nvidiactl", *["driver"] * 4])
         expect("the further device of GPU 0", inside(agent, name, "test -c /dev/dri/card1")[0], number)
     remove("/mesos")
     (driver / "libcuda.so.550.54").unlink()

@@ -40,7 +40,7 @@ def at_a_terminal(agent: Agent, name: str) -> None:
     read_until(ours, b"31 177\r\nhello")
     os.write(ours, b"\x03")
     read_until(ours, b"# ")
-    os.write(ours, b"exit 4\n")
+    os.write(ours, b'test -c "$(tty)" && exit 4; exit 5\n')
     expect("the shell's status", shell.wait(60), 4)
     os.close(ours)
     os.close(theirs)
