@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "agent/agent_impl.h"
+#include "agent/volumes/sharing.h"
 #include "base/log_fields.h"
 
 #define DECODED_BYTES_MAX (256u << 20)
@@ -281,6 +282,7 @@ int64_t agent_step(struct agent *a)
 	while (a->due_ms <= a->now_ms) {
 		a->due_ms = a->now_ms + IDLE_MS;
 		ag_executors_step(a);
+		sharing_step(a);
 		ag_drain_step(a);
 		ag_collect(a);
 		ag_halt_step(a);

@@ -46,6 +46,7 @@ struct ag_task {
 	uint64_t serial;
 	Checkpoint__Task *saved;
 	struct ag_retry retry;
+	bool awaits_users; /* its kill is held back: see volumes/sharing.h */
 };
 
 /* The reason given for tasks that the agent ends, and not their executor. */

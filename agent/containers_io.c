@@ -10,6 +10,7 @@
 #include "agent/measures_io.h"
 #include "agent/server_impl.h"
 #include "agent/trace_io.h"
+#include "agent/volumes/sharing.h"
 #include "agent/volumes/table_io.h"
 #include "base/file.h"
 #include "container/group_ids.h"
@@ -155,6 +156,15 @@ struct container_resources containers_resources(const struct agent_run *run)
 					     agent_task_limit(run->task, "mem") };
 }
 
+static struct container_resources with_shared_volumes(struct agent_server *s,
+						      const struct agent_run *run)
+{
+	struct container_resources r = containers_resources(run);
+
+	sharing_adjust(s->agent, run, &r.all, &r.count);
+	return r;
+}
+
 static void on_launch(void *owner, const struct agent_run *run)
 {
 	struct agent_server *s = owner;
@@ -169,7 +179,7 @@ static void on_launch(void *owner, const struct agent_run *run)
 				.command = run->task != NULL ? run->task->command
 							     : run->executor->command,
 				.info = run->executor->container,
-				.resources = containers_resources(run),
+				.resources = with_shared_volumes(s, run),
 				.run = run,
 				.user = agent_user(run->framework, run->executor, NULL),
 				.sandbox = sandbox });
@@ -195,7 +205,7 @@ static int on_resize(void *owner, const struct agent_run *run, struct pk_err *er
 {
 	struct container *c = container_find(((struct agent_server *)owner)->containers,
 					     run->container_id);
-	struct container_resources resources = containers_resources(run);
+	struct container_resources resources = with_shared_volumes(owner, run);
 
 	return c != NULL ? container_update(c, &resources, err) : 0;
 }

@@ -1,6 +1,7 @@
 /* The executors' messages to the agent: v1 calls, and the messages of a v0 driver. */
 #include "agent/agent_impl.h"
 
+#include "agent/volumes/sharing.h"
 #include "base/mutant.h"
 
 #define CALL(name) MESOS__EXECUTOR__CALL__TYPE__##name
@@ -94,7 +95,7 @@ static void catch_up(struct agent *a, struct ag_executor *x, Mesos__TaskInfo *co
 	ag_deliver(a, x);
 	TAILQ_FOREACH (t, &x->tasks, link)
 		if (t->saved->kill != NULL && ag_task_live(t))
-			ag_send_kill(a, t);
+			sharing_send_kill(a, t);
 	if (ag_executor_builtin(x) && ag_executor_idle(x))
 		ag_executor_stop(a, x);
 }

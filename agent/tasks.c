@@ -1,5 +1,6 @@
 /* Tasks: their state, and killing, draining and reconciling them. */
 #include "agent/agent_impl.h"
+#include "agent/volumes/sharing.h"
 #include "mesosproto/secrets.h"
 
 struct ag_task *ag_task_find(const struct ag_framework *f, const Mesos__TaskID *id)
@@ -134,7 +135,7 @@ void ag_task_kill(struct agent *a, struct ag_task *t, Mesos__DurationInfo *grace
 		t->saved->kill = heap_message(&policy);
 		ag_save_task(a, t);
 	}
-	ag_send_kill(a, t);
+	sharing_send_kill(a, t);
 }
 
 void ag_on_kill_task(struct agent *a, const struct ag_message *in)

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "mesosproto/group_path.h"
+#include "mesosproto/shared_volumes.h"
 
 static void add(json_t *needs, const char *kind, const char *text)
 {
@@ -147,6 +148,8 @@ static bool is_harmless_parameter(const char *key, const char *value)
 		"copy-from-image",
 		"executable-file",
 		"image-user",
+		SHARED_VOLUME_PARAMETER, /* the agent checks these two against the group path */
+		OWNER_VOLUME_PARAMETER,
 	};
 
 	for (size_t k = 0; k < PK_COUNT(keys); k++)

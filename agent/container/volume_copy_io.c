@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -133,6 +134,13 @@ static bool move_up(struct pk_arena *a, int volume)
 	return done && unlinkat(volume, COMPLETE_DIR, AT_REMOVEDIR) == 0;
 }
 
+static bool is_unfilled(struct pk_arena *a, const char *path)
+{
+	return volume_has_no_files(a, path) ||
+	       sys_exists(arena_printf(a, "%s/" PARTIAL_DIR, path)) ||
+	       sys_exists(arena_printf(a, "%s/" COMPLETE_DIR, path));
+}
+
 int volume_copy_from_image(const struct record *r, const Ct__Mount *m, const char *root,
 			   struct pk_err *err)
 {
@@ -140,9 +148,12 @@ int volume_copy_from_image(const struct record *r, const Ct__Mount *m, const cha
 			  m->copy_bytes_max };
 	int image = sys_open_in(root, m->target, 0, &PK_ERR_INIT), rc = 0;
 
-	sys_remove(arena_printf(r->a, "%s/" PARTIAL_DIR, m->within));
 	int volume = open(m->within, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
+	/* Containers that share a new volume start together. Their programs may lock one that has files. */
+	if (volume >= 0 && is_unfilled(r->a, m->within))
+		pk_ignore(flock(volume, LOCK_EX), "some file systems have no locks");
+	sys_remove(arena_printf(r->a, "%s/" PARTIAL_DIR, m->within));
 	if (volume < 0 || (volume_has_no_files(r->a, m->within) && !copy_into(&c, image, volume)) ||
 	    !move_up(r->a, volume))
 		rc = pk_err_sys(err, errno, "Copy the image's %s into its volume%s", m->target,

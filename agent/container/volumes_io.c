@@ -10,6 +10,8 @@
 #include "base/mutant.h"
 #include "container/group_ids.h"
 #include "container/sys.h"
+#include "container/volume_copy.h"
+#include "mesosproto/shared_volumes.h"
 
 /* Makes `path` in the sandbox a link to `target`; NULL removes the link. */
 static int set_link(struct pk_arena *a, const char *sandbox, const char *path, const char *target,
@@ -265,6 +267,17 @@ static bool has_image_owner(const Ct__Plan *plan, const char *volume)
 	return false;
 }
 
+/* Returns whether the volume is shared, and another container has written to it or chosen its owner. */
+static bool has_earlier_user(const struct record *r, const Ct__Volume *v)
+{
+	struct stat st;
+
+	return text_after(v->container_path, SHARED_VOLUMES_DIR) != NULL &&
+	       stat(v->host_path, &st) == 0 &&
+	       ((st.st_uid != 0 && st.st_uid != r->plan->first_id) ||
+		!volume_has_no_files(r->a, v->host_path));
+}
+
 void volumes_hand_over(const struct record *r, const struct identity *id)
 {
 	if (id->uid == 0 || geteuid() != 0)
@@ -277,6 +290,7 @@ void volumes_hand_over(const struct record *r, const struct identity *id)
 	}
 	for (size_t i = 0; i < r->limits->n_volumes && !r->plan->holds_tasks; i++) {
 		if (!r->limits->volumes[i]->read_only &&
+		    !has_earlier_user(r, r->limits->volumes[i]) &&
 		    !has_image_owner(r->plan, r->limits->volumes[i]->host_path))
 			pk_ignore(chown(r->limits->volumes[i]->host_path, id->uid, id->gid),
 				  "the task will tell what it cannot use");

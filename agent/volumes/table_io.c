@@ -10,11 +10,13 @@
 #include "agent/volumes/fullness_io.h"
 #include "agent/volumes/persistent.h"
 #include "agent/volumes/pull_io.h"
+#include "agent/volumes/sharing.h"
 #include "agent/volumes/stream_io.h"
 #include "base/encode.h"
 #include "base/file.h"
 #include "container/group_ids.h"
 #include "container/sys.h"
+#include "framework/volume_rules.h"
 #include "mesosproto/group_path.h"
 #include "transfer/exchange_io.h"
 
@@ -280,7 +282,17 @@ void volume_table_close(struct agent_server *s)
 
 bool volume_is_in_use(const struct volume *v)
 {
-	return persistent_user(v->server->agent, v->resource) != NULL;
+	return persistent_user(v->server->agent, v->resource) != NULL ||
+	       sharing_has_user(v->server->agent, v->id);
+}
+
+static bool volume_was_sent(const struct volume *v)
+{
+	struct pk_arena a = { 0 };
+	bool was = sys_exists(volume_state_file(v, "sent", &a));
+
+	pk_arena_release(&a);
+	return was;
 }
 
 void volume_end_copies(struct volume *v, const char *reason)
@@ -296,12 +308,40 @@ void volume_end_copies(struct volume *v, const char *reason)
 	pk_arena_release(&a);
 }
 
+static bool is_unconfirmed(const Mesos__Labels *labels)
+{
+	for (size_t i = 0; labels != NULL && i < labels->n_labels; i++)
+		if (strcmp(labels->labels[i]->key, VOLUME_UNCONFIRMED_LABEL) == 0)
+			return true;
+	return false;
+}
+
+static int check_launch(const struct volume *v, const struct agent_run *run, bool is_user,
+			struct pk_err *err)
+{
+	if (!sharing_permits(run, v->id, v->owner))
+		return pk_err_set(err, PK_EAUTH, "The volume %s belongs to another group", v->id);
+	if ((is_user || is_unconfirmed(run->executor->labels)) && volume_was_sent(v))
+		return pk_err_set(err, PK_ESTATE,
+				  "A volume " VOLUME_SUPERSEDED_WORDS
+				  ", and its app has not run on it since: %s",
+				  v->id);
+	return 0;
+}
+
 int volume_table_launching(struct agent_server *s, const struct agent_run *run, struct pk_err *err)
 {
-	for (struct volume *v = run != NULL ? volume_table_first(s) : NULL; v != NULL;
-	     v = v->hh.next) {
-		if (!persistent_is_among(v->resource, run->resources, run->n_resources))
+	if (run == NULL)
+		return 0;
+	if (sharing_check(s->agent, run, err) != 0)
+		return err->code;
+	for (struct volume *v = volume_table_first(s); v != NULL; v = v->hh.next) {
+		bool is_user = sharing_names(run->executor->container, v->id);
+
+		if (!is_user && !persistent_is_among(v->resource, run->resources, run->n_resources))
 			continue;
+		if (check_launch(v, run, is_user, err) != 0)
+			return err->code;
 		if (volume_is_importing(v))
 			return pk_err_set(err, PK_ESTATE,
 					  "An archive is being imported into the volume %s", v->id);
@@ -313,8 +353,11 @@ int volume_table_launching(struct agent_server *s, const struct agent_run *run, 
 				err, PK_ESTATE,
 				"The directory of the volume %s is missing: is its disk mounted?",
 				v->id);
+		if (is_user && persistent_user(s->agent, v->resource) != NULL)
+			continue; /* a pass may run beside tasks */
 		volume_end_copies(v, "a task has begun to use the volume");
-		set_owner(v, group_path_of(run->executor->labels));
+		if (!is_user)
+			set_owner(v, group_path_of(run->executor->labels));
 	}
 	return 0;
 }

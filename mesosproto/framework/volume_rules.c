@@ -119,7 +119,7 @@ static bool has_consent(const struct volume_owner *o)
 
 bool volume_is_in_doubt(const struct volume_owner *o, const struct volume_record *v)
 {
-	return o->has_unknown && !v->is_current && v->use == VOLUME_IDLE &&
+	return (o->has_unknown || v->is_superseded) && !v->is_current && v->use == VOLUME_IDLE &&
 	       volume_is_needed(v->name, o->slots) && !has_consent(o) &&
 	       !MUTANT(volume_replaced_original_starts);
 }

@@ -46,7 +46,13 @@ struct volume_record {
 	int64_t since_ms; /* when that use began */
 	int number; /* by which a member of a replicated service knows itself, or VOLUME_NO_SLOT */
 	bool is_current; /* a running task or a person has shown that no other volume has replaced it */
+	bool is_superseded; /* its agent has said that a move has sent its data away */
 };
+
+/* An agent refuses a task with this label on the original of a move, and has these words in its message. It knows of
+ * the move even if the store has gone back, and the copy's machine is away. */
+#define VOLUME_UNCONFIRMED_LABEL "paddock.volume_unconfirmed"
+#define VOLUME_SUPERSEDED_WORDS  "is the original of a move"
 
 /* When a lost volume may be replaced by an empty one without a person's word. */
 enum volume_consent { VOLUME_EMPTY_NEVER, VOLUME_EMPTY_WHILE_A_PEER_RUNS, VOLUME_EMPTY_ALWAYS };
@@ -67,7 +73,7 @@ struct volume_name volume_claim(const struct volume_owner *o, int slot);
 /* Returns whether a volume of that name is among those that an owner with so many slots uses. */
 bool volume_is_needed(struct volume_name name, int slots);
 /* Returns whether an idle volume waits for a person. Its record may be older than a move or a restore that has replaced
- * it by the unknown volume. */
+ * it. */
 bool volume_is_in_doubt(const struct volume_owner *o, const struct volume_record *v);
 /* Returns whether a task may start on one of the owner's volumes. */
 bool volume_may_start(const struct volume_owner *o, const struct volume_record *v);

@@ -4,6 +4,7 @@
  * and plan_docker.c has the parameters that only the Engine knows.
  */
 #include "container/plan/plan_impl.h"
+#include "mesosproto/shared_volumes.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -318,6 +319,15 @@ static int set_name(struct planner *p, const char *value)
 	return 0;
 }
 
+/* The agent has put the volume among the container's resources, if the container may have it. */
+static int check_shared_volume(struct planner *p, const char *value)
+{
+	for (size_t i = 0; i < p->limits->n_volumes; i++)
+		if (strcmp(p->limits->volumes[i]->id, value) == 0)
+			return 0;
+	return PLAN_REFUSE(p, "want the id of a persistent volume of this agent");
+}
+
 static int set_rm(struct planner *p, const char *value)
 {
 	plan_pass_over(p, "rm",
@@ -393,12 +403,14 @@ static const struct {
 	{ "name", set_name },
 	{ "net", plan_set_network },
 	{ "network", plan_set_network },
+	{ OWNER_VOLUME_PARAMETER, check_shared_volume },
 	{ "pids-limit", set_pids_limit },
 	{ "publish", plan_set_publish },
 	{ "read-only", set_read_only },
 	{ "restart", set_restart },
 	{ "rm", set_rm },
 	{ "security-opt", set_security },
+	{ SHARED_VOLUME_PARAMETER, check_shared_volume },
 	{ "shm-size", set_shm_size },
 	{ "stop-signal", set_stop_signal },
 	{ "stop-timeout", set_stop_timeout },
