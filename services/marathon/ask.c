@@ -11,6 +11,8 @@
  * has its reservation. */
 static int missing_count(const struct demand *d)
 {
+	if (d->spec->sharing.uses != NULL) /* room on another agent would not help */
+		return 0;
 	return d->spec->resident ? (int)least(d->count, d->reservable) : d->count;
 }
 

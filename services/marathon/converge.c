@@ -10,10 +10,12 @@
 #include "marathon/move.h"
 #include "marathon/numbers.h"
 #include "marathon/probation.h"
+#include "marathon/providers.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
 #include "marathon/slots.h"
 #include "marathon/trace.h"
+#include "marathon/volume_sets.h"
 #include "marathon/volumes.h"
 
 #define ROUNDING 1e-9 /* 0.07 * 100 is a little more than 7 in binary */
@@ -363,6 +365,8 @@ static bool act(struct marathon *m, struct service *s)
 
 void converge(struct marathon *m, struct service *s)
 {
+	volume_sets_review(m, s);
+	providers_review(m, s);
 	if (!act(m, s))
 		return;
 	if (change_is_current(s->change)) {

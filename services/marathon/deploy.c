@@ -16,6 +16,7 @@
 #include "marathon/probation.h"
 #include "marathon/restore.h"
 #include "marathon/trace.h"
+#include "marathon/volume_sets.h"
 
 /* Past the deadline, a batch that awaits approval is checked for health this often. */
 #define APPROVAL_REVIEW_MS 1000
@@ -367,7 +368,8 @@ struct deployment *deploy_roll_back(struct marathon *m, struct deployment *d, co
 										      : c->from;
 
 		if (to == NULL && c->to != NULL)
-			kept_add_removal(m, back, c->to, how & ROLLBACK_KEEPS_VOLUMES);
+			kept_add_removal(m, back, c->to,
+					 (how & ROLLBACK_KEEPS_VOLUMES) || c->to->set.can_change);
 		else
 			deploy_add(back, c->id, c->to, to);
 	}
@@ -375,6 +377,7 @@ struct deployment *deploy_roll_back(struct marathon *m, struct deployment *d, co
 		json_object_set_new(back->groups, id,
 				    json_pack("{sO* sO*}", "from", value_at(change, "to"), "to",
 					      value_at(change, "from")));
+	volume_sets_complete(m, back, f);
 	plan_make(m, back, f);
 	if (f->count > 0) {
 		deploy_free(m, back);

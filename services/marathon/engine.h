@@ -40,6 +40,8 @@ void specs_trim(struct marathon *m, const char *id, int count);
 void specs_retain(struct marathon *m);         /* unlists the specs that belong to no service */
 json_t *spec_definition(const struct spec *s); /* returns owned */
 json_t *spec_workload(const struct spec *s);   /* returns owned */
+/* Returns whether its own or shared persistent volumes tie the instances to their agents. */
+bool spec_is_bound(const struct spec *s);
 const char *spec_task_name(const struct spec *s, size_t task);
 json_t *spec_health_check(const struct spec *s,
 			  size_t index); /* returns owned: as the API shows it */
@@ -52,6 +54,8 @@ struct service *service_ensure(struct marathon *m, const char *id);
 /* Returns the service that follows `after` below the group, at any depth. If `after` is NULL,
  * returns the first. */
 struct service *service_below(struct marathon *m, const char *group, struct service *after);
+/* Works like service_below for the group that holds `id`, and leaves `id` out. */
+struct service *service_beside(struct marathon *m, const char *id, struct service *after);
 struct service *service_after(struct marathon *m, const char *id);     /* `id` need not exist */
 const struct spec *service_wanted(struct marathon *m, const char *id); /* may return NULL */
 /* Sets the version that the API shows, and stores the service. NULL means that it is deleted. */

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "marathon/launch.h"
+#include "marathon/providers.h"
 #include "marathon/quotas.h"
 #include "marathon/slots.h"
 #include "marathon/stuck_volumes.h"
@@ -359,7 +360,7 @@ void demand_explain(const struct marathon *m, const struct demand *d, struct pk_
 	struct telling t = { .d = d, .out = out };
 
 	if ((!d->is_move && slots_explain(m, d->service, out) != NULL) ||
-	    (wants_offers && quotas_explain(m, d, out)))
+	    providers_explain(m, d, out) || (wants_offers && quotas_explain(m, d, out)))
 		return;
 	for (size_t k = 0; k < d->last_count; k++) {
 		t.refused += d->last[k].verdict.refusals != 0;

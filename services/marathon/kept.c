@@ -2,6 +2,7 @@
 
 #include "marathon/network.h"
 #include "marathon/slots.h"
+#include "marathon/volume_sets.h"
 
 void kept_read_labels(struct spec *s, const json_t *labels)
 {
@@ -109,8 +110,7 @@ bool kept_stands_for(const struct spec *from, const struct spec *to)
 
 /* ---- checks of a new version ---- */
 
-/* Returns owned: a volume's name -> its member `persistent`. */
-static json_t *disks_of(const struct spec *spec)
+json_t *kept_disks(const struct spec *spec)
 {
 	json_auto_t *workload = spec_workload(spec);
 	json_t *disks = json_object(), *volume;
@@ -122,11 +122,24 @@ static json_t *disks_of(const struct spec *spec)
 	return disks;
 }
 
-bool kept_volumes_suit(const struct spec *from, const struct spec *to)
+json_t *kept_made_disks(const struct instance *i)
 {
+	json_t *disks = kept_disks(i->spec), *volume;
+	const char *name;
+
+	json_object_foreach (value_at(i->origin, "volumes"), name, volume)
+		if (value_flag(volume, "added"))
+			json_object_del(disks, name);
+	return disks;
+}
+
+bool kept_volumes_suit(const struct instance *i, const struct spec *to)
+{
+	const struct spec *from = i->spec;
+
 	if (from == to)
 		return true;
-	json_auto_t *made = disks_of(from), *wanted = disks_of(to);
+	json_auto_t *made = kept_made_disks(i), *wanted = kept_disks(to);
 	const char *name;
 	json_t *disk;
 
@@ -134,17 +147,23 @@ bool kept_volumes_suit(const struct spec *from, const struct spec *to)
 		if (!value_is(json_object_get(wanted, name), "type", value_str(disk, "type")))
 			return false;
 	}
-	return json_object_size(made) == json_object_size(wanted) &&
-	       strcmp(from->role, to->role) == 0;
+	json_object_foreach (wanted, name, disk) {
+		if (json_object_get(made, name) == NULL &&
+		    !((from->set.can_change || to->set.can_change) &&
+		      value_is(disk, "type", "root")))
+			return false;
+	}
+	return strcmp(from->role, to->role) == 0;
 }
 
-static void check_volumes(const struct spec *from, const struct spec *to, struct faults *f)
+static void check_volumes(const struct instance *holder, const struct spec *to, struct faults *f)
 {
-	json_auto_t *made = disks_of(from), *wanted = disks_of(to);
+	const struct spec *from = holder->spec;
+	json_auto_t *made = kept_made_disks(holder), *wanted = kept_disks(to);
 	const char *name;
 	json_t *disk;
 
-	if (!kept_volumes_suit(from, to)) {
+	if (!kept_volumes_suit(holder, to)) {
 		faults_add(f, "",
 			   "%s has reservations, so the role '%s' and the names and types of its "
 			   "persistent volumes must stay: paddock volume export and import copy "
@@ -196,11 +215,12 @@ static void check_source(struct marathon *m, const struct deployment *draft, con
 		faults_add(f, path, "%s still uses its volumes: run paddock app rm --keep-volumes",
 			   to->volumes_from);
 	else
-		check_volumes(holder->spec, to, f);
+		check_volumes(holder, to, f);
 }
 
-void kept_check(struct marathon *m, const struct deployment *draft, bool undoes, struct faults *f)
+void kept_check(struct marathon *m, struct deployment *draft, bool undoes, struct faults *f)
 {
+	volume_sets_complete(m, draft, f);
 	for (size_t k = 0; k < draft->change_count; k++) {
 		const struct spec *to = draft->changes[k].to;
 
@@ -208,7 +228,11 @@ void kept_check(struct marathon *m, const struct deployment *draft, bool undoes,
 			continue;
 		const struct instance *holder = kept_first_holder(service_find(m, to->id));
 		const struct spec *from = draft->changes[k].from;
-		bool needs_none = !to->resident && (undoes || (from != NULL && !from->resident));
+		bool needs_none = !to->resident &&
+				  (undoes || (from != NULL && !from->resident) ||
+				   (holder != NULL &&
+				    (holder->spec->set.can_change ||
+				     volume_sets_pass_on(m, draft, holder->spec))));
 
 		if (to->kept && to->instances > 0)
 			faults_add(f, "/instances",
@@ -216,7 +240,7 @@ void kept_check(struct marathon *m, const struct deployment *draft, bool undoes,
 				   "definition again, without the label " KEPT_LABEL,
 				   to->id);
 		if (holder != NULL && !to->kept && !needs_none)
-			check_volumes(holder->spec, to, f);
+			check_volumes(holder, to, f);
 		if (to->volumes_from != NULL && !draft->restore)
 			check_source(m, draft, to, f);
 	}
@@ -228,17 +252,26 @@ static bool may_take(const struct spec *spec, const struct instance *i)
 {
 	const struct spec *source = i->service->wanted;
 
+	if (volume_sets_cover(spec, i))
+		return true;
 	return source != NULL && source->kept && spec->volumes_from != NULL &&
 	       strcmp(spec->volumes_from, source->id) == 0 && has_volumes(i) && !i->volume.aside &&
-	       kept_volumes_suit(i->spec, spec);
+	       kept_volumes_suit(i, spec);
+}
+
+static const struct service *source_of(struct marathon *m, const struct spec *spec)
+{
+	const struct instance *of_set = volume_sets_source(m, spec);
+
+	if (of_set != NULL)
+		return volume_sets_successor(m, spec) == NULL ? of_set->service : NULL;
+	return spec->volumes_from != NULL ? service_find(m, spec->volumes_from) : NULL;
 }
 
 /* Returns the instance of the source that the demand takes next, and sets *slot to its new slot; or returns NULL. */
 static struct instance *next_coming(struct marathon *m, const struct demand *d, int *slot)
 {
-	const struct service *source = d->spec->volumes_from != NULL
-					       ? service_find(m, d->spec->volumes_from)
-					       : NULL;
+	const struct service *source = source_of(m, d->spec);
 	struct instance *i, *lowest = NULL;
 
 	if (source == NULL)
@@ -275,12 +308,19 @@ bool kept_is_undeleting(const struct instance *i)
 void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json_t *place,
 		 json_t *volumes)
 {
+	json_auto_t *disks = kept_disks(spec);
 	bool abandoned = i->abandoned;
+	const char *name;
+	json_t *disk;
 
 	instance_stage(m, i, spec, place);
 	i->abandoned = abandoned;
 	json_decref(i->origin);
 	i->origin = NULL;
+	json_object_foreach (disks, name, disk)
+		value_ensure(volumes, name,
+			     json_pack("{ss sb}", "persistenceId", instance_volume_id(i, name).text,
+				       "added", true));
 	i->origin = json_pack("{ss so}", "id", instance_id(i).text, "volumes", volumes);
 	for (size_t k = 0; k < spec->task_count; k++)
 		i->tasks[k].state = TASK(KILLED);
@@ -292,7 +332,7 @@ void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json
 
 static void change_owner(struct marathon *m, struct instance *i, struct demand *d, int slot)
 {
-	json_auto_t *disks = disks_of(i->spec), *place = json_copy(i->place);
+	json_auto_t *disks = kept_made_disks(i), *place = json_copy(i->place);
 	json_t *volumes = json_object(), *disk;
 	const char *name;
 
@@ -332,7 +372,7 @@ struct instance *kept_find_volume(const struct marathon *m, const char *id)
 	for (struct instance *i = m->instances; i != NULL; i = i->hh.next) {
 		json_auto_t *disks = i->spec->resident && (i->origin != NULL ||
 							   strstr(id, i->uuid.text) != NULL)
-					     ? disks_of(i->spec)
+					     ? kept_disks(i->spec)
 					     : NULL;
 		const char *name;
 		json_t *disk;
@@ -358,7 +398,7 @@ static const char *state_of(const struct instance *i)
 void kept_describe(const struct service *s, json_t *volumes)
 {
 	for (const struct instance *i = kept_first_holder(s); i != NULL; i = TAILQ_NEXT(i, next)) {
-		json_auto_t *disks = has_volumes(i) ? disks_of(i->spec) : NULL;
+		json_auto_t *disks = has_volumes(i) ? kept_made_disks(i) : NULL;
 		const char *name;
 		json_t *disk;
 

@@ -26,11 +26,15 @@ const struct instance *kept_first_holder(const struct service *s);
 void kept_add_removal(struct marathon *m, struct deployment *draft, struct spec *from, bool keep);
 /* Returns whether `to` is exactly what kept_add_removal makes of `from`. */
 bool kept_stands_for(const struct spec *from, const struct spec *to);
-/* Returns whether a task of `to` can use the volumes that were made for `from`. Their sizes may differ. */
-bool kept_volumes_suit(const struct spec *from, const struct spec *to);
+/* These return owned: a volume's name -> its member `persistent`. The second leaves out those that are yet to be added. */
+json_t *kept_disks(const struct spec *spec);
+json_t *kept_made_disks(const struct instance *i);
+/* Returns whether a task of `to` can use the instance's volumes. Their sizes may differ, and a
+ * project's app may have more. */
+bool kept_volumes_suit(const struct instance *i, const struct spec *to);
 /* Adds the faults and warnings that concern the persistent volumes of a draft's changes. A draft that `undoes` a
  * failed release may return a service to having no volumes; those that it has stay unused. */
-void kept_check(struct marathon *m, const struct deployment *draft, bool undoes, struct faults *f);
+void kept_check(struct marathon *m, struct deployment *draft, bool undoes, struct faults *f);
 
 /* Returns whether the demand can expect volumes from the service that it names as its source. */
 bool kept_is_coming(struct marathon *m, const struct demand *d);
@@ -40,7 +44,8 @@ void kept_hand_over(struct marathon *m);
 struct instance *kept_find_volume(const struct marathon *m, const char *id);
 /* Returns whether the instance's volumes have yet to be created again: see reserve_update.h. */
 bool kept_is_undeleting(const struct instance *i);
-/* Makes the instance an idle one of `spec` at `place`. Takes `volumes`: a volume's name -> {persistenceId}. */
+/* Makes the instance an idle one of `spec` at `place`. Takes `volumes`: a volume's name -> {persistenceId}.
+ * The spec's other volumes are marked as `added`. */
 void kept_assign(struct marathon *m, struct instance *i, struct spec *spec, json_t *place,
 		 json_t *volumes);
 

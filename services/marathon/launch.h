@@ -147,6 +147,8 @@ Mesos__Resource__ReservationInfo *reserve_info(const struct marathon *m, const s
 /* Add a RESERVE, which marks the share's resources with `info`, or an UNRESERVE. An empty share adds nothing. */
 void reserve_add(struct bid *b, struct pool_share *share, Mesos__Resource__ReservationInfo *info);
 void reserve_release(struct bid *b, const struct pool_share *share);
+/* Adds the CREATE that turns reserved disks into the workload's persistent volumes, in their order. */
+void reserve_create_volumes(const struct launch *l, struct bid *b, struct pool_share *volumes);
 void reserve_create(const struct launch *l, struct bid *b, struct match *match);
 /* Takes the offer of an unreachable instance's volumes as proof that its tasks have ended. */
 void reserve_notice(struct marathon *m, const struct bid *b);

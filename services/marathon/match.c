@@ -3,6 +3,7 @@
 #include "marathon/kept.h"
 #include "marathon/launch.h"
 #include "marathon/numbers.h"
+#include "marathon/providers.h"
 #include "marathon/unknown_volumes.h"
 #include "mesosproto/well_known.h"
 
@@ -68,6 +69,8 @@ static struct verdict judge_agent(struct marathon *m, const struct demand *d, co
 		v.refusals |= 1u << REFUSAL_ARCHITECTURE;
 	if (wastes_gpus(m, d, b->offer))
 		v.refusals |= 1u << REFUSAL_SCARCE;
+	if (v.refusals == 0)
+		v.refusals = providers_judge_offer(m, d, b);
 	return v;
 }
 

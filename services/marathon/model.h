@@ -52,8 +52,20 @@ struct spec {
 	json_t *autoscale;         /* that member of the definition, or NULL */
 	enum { REBALANCE_ON_REQUEST, REBALANCE_AUTO, REBALANCE_NEVER } rebalance;
 	char *role;
-	bool kept;          /* it stands in for a deleted service: see kept.h */
-	char *volumes_from; /* the id of the kept service whose volumes it takes, or NULL */
+	bool kept;               /* it stands in for a deleted service: see kept.h */
+	char *volumes_from;      /* the id of the kept service whose volumes it takes, or NULL */
+	struct {                 /* volume_sets.h */
+		char *id;        /* "/shop:db", or NULL without persistent volumes */
+		bool of_project; /* the version takes the set from the group's other apps */
+		bool is_named;   /* by a label */
+		bool can_change; /* volumes can be added */
+	} set;
+	struct { /* providers.h; each value may be NULL */
+		bool is_provider;
+		json_t *provides; /* the set of the names of the volumes that users can get */
+		json_t *link;     /* the value of VOLUME_LINK_LABEL */
+		json_t *uses;     /* of shared_volumes_of */
+	} sharing;
 	enum volume_consent consent;     /* slots.h */
 	struct unfit_architecture unfit; /* not stored */
 	int instances;
@@ -161,8 +173,9 @@ struct instance {
 	/* The instance's agent was given up, or its volumes were set aside. They are kept. */
 	bool abandoned;
 	bool is_own_launch; /* this leader has made it, so its record cannot be out of date; not stored */
-	bool is_current;  /* as in struct volume_record; not stored */
-	bool rebalancing; /* rebalance.h has set moving_at; not stored */
+	bool is_current;    /* as in struct volume_record; not stored */
+	bool is_superseded; /* as in struct volume_record; not stored */
+	bool rebalancing;   /* rebalance.h has set moving_at; not stored */
 	int64_t staged_at, started_at, phase_at;
 	int64_t moving_at;   /* when it began waiting to leave its agent (move.h); 0: it stays */
 	int64_t kill_at;     /* the next KILL; 0: none is planned */

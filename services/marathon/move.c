@@ -205,7 +205,7 @@ static bool is_in_the_way(const struct instance *i, const struct tally *t)
 
 	if (t->is_strict && t->starting > 0)
 		return false;
-	return !spec->resident && t->staying < spec->instances &&
+	return !spec_is_bound(spec) && t->staying < spec->instances &&
 	       t->staying + t->moving >= b.total_max &&
 	       t->serving - move_is_serving(i) >= b.good_min;
 }
@@ -214,7 +214,7 @@ static bool is_in_the_way(const struct instance *i, const struct tally *t)
 static bool has_waited(const struct marathon *m, const struct instance *i, const struct tally *t,
 		       int64_t wait_ms)
 {
-	bool under_way = !i->spec->resident && t->starting + t->leaving > 0;
+	bool under_way = !spec_is_bound(i->spec) && t->starting + t->leaving > 0;
 
 	return m->now_ms >= i->moving_at + wait_ms * (under_way ? DRAIN_WAITS_MAX : 1) &&
 	       m->now_ms >= m->moves.subscribed_at + least(wait_ms, REPEAT_MS);
@@ -240,7 +240,7 @@ static void note_unreplaced(struct marathon *m, const struct instance *i)
 {
 	struct pk_buf why = PK_BUF_INIT;
 
-	if (i->spec->resident)
+	if (spec_is_bound(i->spec))
 		pk_buf_add_str(&why, "its persistent volume is on this agent");
 	else if (i->service->demand != NULL)
 		demand_explain(m, i->service->demand, &why);

@@ -5,6 +5,7 @@
 #include "marathon/kept.h"
 #include "marathon/measures.h"
 #include "marathon/numbers.h"
+#include "marathon/providers.h"
 #include "marathon/rebalance.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/reserve_update.h"
@@ -12,6 +13,7 @@
 #include "marathon/spread.h"
 #include "marathon/stuck_volumes.h"
 #include "marathon/trace.h"
+#include "marathon/volume_sets.h"
 #include "marathon/volumes.h"
 
 #define REVIVE_GAP_MS 50 /* between urgent revives, on average */
@@ -73,7 +75,8 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 static bool is_due(const struct marathon *m, const struct demand *d)
 {
 	return d->count > 0 && d->service->launch_at <= m->now_ms && m->tokens > 0 &&
-	       d->missing_secret == NULL && volumes_holder(m, d->spec, NULL) == NULL;
+	       d->missing_secret == NULL && volumes_holder(m, d->spec, NULL) == NULL &&
+	       providers_admit(m, d->spec, NULL) && volume_sets_successor(m, d->spec) == NULL;
 }
 
 const char *offer_role(const Mesos__Offer *offer)
@@ -94,6 +97,7 @@ static bool is_open(const struct marathon *m, const struct demand *d, const stru
 	return !b->refused && b->launches < m->options->instances_per_offer &&
 	       bid_is_for(b, d->spec->role) &&
 	       stuck_volumes_find(m, d->spec, b->offer->agent_id->value) == NULL &&
+	       providers_admit(m, d->spec, b->offer->agent_id->value) &&
 	       rebalance_admits(m, d->service, b->offer->agent_id->value);
 }
 

@@ -19,7 +19,7 @@ const char *rebalance_obstacle(const struct marathon *m, const struct service *s
 		return "a deployment is changing it";
 	if (spec->rebalance == REBALANCE_NEVER)
 		return "its label PADDOCK_REBALANCE is never";
-	if (spec->resident)
+	if (spec_is_bound(spec))
 		return "its persistent volumes tie it to its agents";
 	if (converge_total_max(spec) <= spec->instances)
 		return "its maximumOverCapacity leaves no room for a replacement";

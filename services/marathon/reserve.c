@@ -40,7 +40,7 @@ static void reserve_share(struct pool_share *share, Mesos__Resource__Reservation
 	}
 }
 
-static void create_volumes(const struct launch *l, struct bid *b, struct pool_share *volumes)
+void reserve_create_volumes(const struct launch *l, struct bid *b, struct pool_share *volumes)
 {
 	Mesos__Offer__Operation__Create *create = message_new(
 		&mesos__offer__operation__create__descriptor, b->arena);
@@ -117,7 +117,7 @@ void reserve_create(const struct launch *l, struct bid *b, struct match *match)
 	reserve_share(&match->executor, info, &all, b->arena);
 	reserve_share(&match->volumes, info, &all, b->arena);
 	reserve_add(b, &all, info);
-	create_volumes(l, b, &match->volumes);
+	reserve_create_volumes(l, b, &match->volumes);
 }
 
 struct instance *reserve_owner(struct marathon *m, const Mesos__Resource *r)
@@ -164,7 +164,8 @@ void reserve_find(struct marathon *m, const struct demand *d, struct bid *b, str
 
 		if (i == NULL || i->service != d->service || !slots_may_start(m, i) ||
 		    relocations_block(m, i) || b->changes_reservation ||
-		    reserve_volume_lack(d->workload, r) > 0)
+		    reserve_volume_lack(d->workload, r) > 0 ||
+		    (d->spec->set.of_project && !reserve_volume_is_wanted(d->workload, r)))
 			continue;
 		if (out->instance == NULL)
 			out->instance = i;

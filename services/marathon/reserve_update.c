@@ -65,6 +65,16 @@ double reserve_volume_lack(const json_t *workload, const Mesos__Resource *volume
 	return lack >= AMOUNT_MIN ? lack : 0;
 }
 
+static const char *name_of(const Mesos__Resource *volume)
+{
+	return volume->disk->volume != NULL ? volume->disk->volume->container_path : "";
+}
+
+bool reserve_volume_is_wanted(const json_t *workload, const Mesos__Resource *volume)
+{
+	return volume_size(workload, name_of(volume)) > 0;
+}
+
 static void need_all(const json_t *workload, struct need_more *n)
 {
 	json_t *port, *amount;
@@ -228,6 +238,52 @@ static void relabel(struct update *u)
 	reserve_add(u->bid, &again, u->info);
 }
 
+static bool is_on_disk(const void *root, const Mesos__Resource *disk)
+{
+	const Mesos__Resource__DiskInfo__Source *source = disk->disk != NULL ? disk->disk->source
+									     : NULL;
+
+	if (source == NULL || root == NULL)
+		return source == NULL && root == NULL;
+	return source->path != NULL && source->path->root != NULL &&
+	       strcmp(source->path->root, root) == 0;
+}
+
+/* Returns owned: the workload's volumes that the instance has never had. It notes the ids of those that were added. */
+static json_t *volumes_to_add(const struct update *u, const json_t *workload)
+{
+	json_auto_t *made = kept_made_disks(u->instance);
+	json_t *missing = json_array(), *volume;
+	size_t k;
+
+	for (k = 0; k < u->volumes.count; k++)
+		if (value_set_add(made, name_of(u->volumes.all[k])))
+			json_object_set_new(value_at(u->instance->origin, "volumes"),
+					    name_of(u->volumes.all[k]),
+					    json_pack("{ss}", "persistenceId",
+						      u->volumes.all[k]->disk->persistence->id));
+	json_array_foreach (value_at(workload, "persistent"), k, volume)
+		if (json_object_get(made, value_str(volume, "containerPath")) == NULL)
+			json_array_append(missing, volume);
+	return missing;
+}
+
+/* The offer shows that their disk is reserved. */
+static void add_volumes(const struct update *u, json_t *volumes)
+{
+	json_auto_t *part = json_pack("{sO}", "persistent", volumes);
+	struct pool_share disks = { 0 };
+
+	pool_undo(u->bid->pool);
+	for (size_t k = 0; k < json_array_size(volumes); k++)
+		if (!pool_take_disk(u->bid->pool, &u->held,
+				    value_real(json_array_get(volumes, k), "persistent.size"),
+				    is_on_disk, NULL, &disks))
+			return;
+	reserve_create_volumes(&(struct launch){ u->m, u->instance, { .workload = part } }, u->bid,
+			       &disks);
+}
+
 static void update_idle(struct update *u, const struct spec *to)
 {
 	json_auto_t *workload = spec_workload(to);
@@ -239,7 +295,11 @@ static void update_idle(struct update *u, const struct spec *to)
 		relabel(u);
 		return;
 	}
+	json_auto_t *added = volumes_to_add(u, workload);
+
 	need_all(workload, &need);
+	for (size_t k = 0; k < json_array_size(added); k++)
+		need.scalars[DISK] += value_real(json_array_get(added, k), "persistent.size");
 	for (size_t k = 0; k < u->volumes.count; k++)
 		need.scalars[DISK] += reserve_volume_lack(workload, u->volumes.all[k]);
 	if (!take_need(u, &need, &more)) {
@@ -248,6 +308,8 @@ static void update_idle(struct update *u, const struct spec *to)
 		service_touch(u->m, i->service);
 		return;
 	}
+	if (more.count == 0 && json_array_size(added) > 0)
+		add_volumes(u, added);
 	reserve_add(u->bid, &more, u->info);
 	for (size_t k = 0; k < u->volumes.count; k++)
 		if (reserve_volume_lack(workload, u->volumes.all[k]) > 0)
@@ -279,21 +341,10 @@ static bool all_tasks_run(const struct instance *i)
 	return true;
 }
 
-static bool is_on_disk(const void *root, const Mesos__Resource *disk)
-{
-	const Mesos__Resource__DiskInfo__Source *source = disk->disk != NULL ? disk->disk->source
-									     : NULL;
-
-	if (source == NULL || root == NULL)
-		return source == NULL && root == NULL;
-	return source->path != NULL && source->path->root != NULL &&
-	       strcmp(source->path->root, root) == 0;
-}
-
 static void create_again(struct update *u)
 {
 	const struct instance *i = u->instance;
-	json_auto_t *workload = spec_workload(i->spec);
+	json_auto_t *workload = spec_workload(i->spec), *part = json_pack("{s[]}", "persistent");
 	struct match match = { .tasks = pk_arena_alloc(
 				       u->bid->arena, i->spec->task_count * sizeof(*match.tasks)) };
 	json_t *volume;
@@ -303,11 +354,14 @@ static void create_again(struct update *u)
 		const json_t *was = json_object_get(value_at(i->origin, "volumes"),
 						    value_str(volume, "containerPath"));
 
+		if (value_flag(was, "added"))
+			continue;
+		json_array_append(value_at(part, "persistent"), volume);
 		if (!pool_take_disk(u->bid->pool, &u->unreserved, value_real(was, "size"),
 				    is_on_disk, value_text(was, "root"), &match.volumes))
 			return;
 	}
-	reserve_create(&(struct launch){ u->m, i, { .workload = workload } }, u->bid, &match);
+	reserve_create(&(struct launch){ u->m, i, { .workload = part } }, u->bid, &match);
 }
 
 static void end_undelete(struct marathon *m, struct instance *i)
@@ -357,7 +411,7 @@ static void update_instance(struct marathon *m, struct instance *i, struct bid *
 	} else if (kept_is_undeleting(i)) {
 		end_undelete(m, i);
 	} else if (u.volumes.count > 0) {
-		if (slots_is_awaited(i) && d != NULL && kept_volumes_suit(i->spec, d->spec))
+		if (slots_is_awaited(i) && d != NULL && kept_volumes_suit(i, d->spec))
 			update_idle(&u, d->spec);
 	} else if (reserve_awaits_room(i)) {
 		reserve_room(&u, next_version(i));

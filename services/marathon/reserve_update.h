@@ -2,7 +2,7 @@
  * marathon/reserve_update.h - changes to the reservation of an instance with persistent volumes.
  *
  *     old task runs: RESERVE what the new version needs more ──offered──> the old task may stop
- *     idle:          RESERVE what is still missing, GROW_VOLUME ──next offer──> launch
+ *     idle:          RESERVE what is still missing, GROW_VOLUME, CREATE ──next offer──> launch
  *     new task runs: UNRESERVE what it does not use
  *
  * Each step follows from the offer and the instance alone, so nothing is stored, and a lost ACCEPT is repeated.
@@ -24,6 +24,8 @@ bool reserve_needs_fallback(const struct service *s);
 bool reserve_watch(struct marathon *m, const struct instance *i);
 /* Returns by how many MiB an offered volume is smaller than the workload wants it, or 0. */
 double reserve_volume_lack(const json_t *workload, const Mesos__Resource *volume);
+/* Returns whether the workload has the offered volume. One that a cancelled update has added stays unused. */
+bool reserve_volume_is_wanted(const json_t *workload, const Mesos__Resource *volume);
 /* Adds the operations of the picture above to the bids. Call it before instances are matched. */
 void reserve_update_offers(struct marathon *m, struct bid *bids, size_t count);
 /* Appends why the service waits, if one of its instances has no room. */

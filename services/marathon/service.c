@@ -49,6 +49,17 @@ struct service *service_below(struct marathon *m, const char *group, struct serv
 	return s != NULL && id_is_below(s->id, group) ? s : NULL;
 }
 
+struct service *service_beside(struct marathon *m, const char *id, struct service *after)
+{
+	char *group = id_parent(id);
+
+	do
+		after = service_below(m, group, after);
+	while (after != NULL && strcmp(after->id, id) == 0);
+	free(group);
+	return after;
+}
+
 static void on_delay_over(void *core, struct alarm *a)
 {
 	struct marathon *m = core;

@@ -1,8 +1,10 @@
 #include "marathon/slots.h"
 
+#include "marathon/kept.h"
 #include "marathon/numbers.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/unknown_volumes.h"
+#include "marathon/volume_sets.h"
 
 enum volume_consent slots_consent(const struct marathon *m, const json_t *workload)
 {
@@ -37,8 +39,12 @@ static enum volume_use use_of(const struct instance *i)
 static struct volume_record record_of(const struct marathon *m, const struct instance *i)
 {
 	if (i->spec != NULL && i->spec->resident)
-		return (struct volume_record){ i->volume, use_of(i), i->phase_at, numbers_of(i),
-					       i->is_current || i->is_own_launch };
+		return (struct volume_record){ i->volume,
+					       use_of(i),
+					       i->phase_at,
+					       numbers_of(i),
+					       i->is_current || i->is_own_launch,
+					       i->is_superseded && !relocations_confirm(m, i) };
 	bool has_number = i->spec != NULL && !instance_is_inactive(m, i);
 
 	return (struct volume_record){ .name.slot = has_number ? numbers_of(i) : VOLUME_NO_SLOT,
@@ -92,12 +98,27 @@ bool slots_may_start(const struct marathon *m, const struct instance *i)
 
 bool slots_is_in_doubt(const struct marathon *m, const struct instance *i)
 {
-	if (!slots_is_awaited(i) || !has_unknown(m, i->service))
+	if (!slots_is_awaited(i) || !(i->is_superseded || has_unknown(m, i->service)))
 		return false;
 	struct volume_owner o = owner_of(m, i->service);
 	struct volume_record own = record_of(m, i);
 
-	o.has_unknown = true;
+	o.has_unknown = has_unknown(m, i->service);
+	bool is = volume_is_in_doubt(&o, &own);
+
+	free(o.records);
+	return is;
+}
+
+bool slots_is_unconfirmed(const struct marathon *m, const struct instance *i)
+{
+	if (!i->spec->resident)
+		return false;
+	struct volume_owner o = owner_of(m, i->service);
+	struct volume_record own = record_of(m, i);
+
+	own.use = VOLUME_IDLE;
+	own.is_superseded = !relocations_confirm(m, i);
 	bool is = volume_is_in_doubt(&o, &own);
 
 	free(o.records);
@@ -296,7 +317,17 @@ static void explain_loss(const struct marathon *m, const struct service *s, stru
 static void explain_doubt(const struct marathon *m, const struct instance *i, struct pk_buf *out)
 {
 	const struct unknown_volumes *found = unknown_volumes_for(m, i->service->active);
-	const char *path = value_str(json_array_get(found->volumes, 0), "path");
+	json_auto_t *disks = kept_made_disks(i);
+	const char *path = json_object_iter_key(json_object_iter(disks));
+
+	if (found == NULL) {
+		pk_buf_printf(out,
+			      "A move has copied its volume from %s to a machine that is away, and "
+			      "that may have newer data. Bring that machine back, or start on the "
+			      "original with `paddock volume use '%s'`",
+			      machine_of(i), instance_volume_id(i, path).text);
+		return;
+	}
 
 	pk_buf_printf(
 		out,
@@ -319,8 +350,18 @@ static bool holds_up_successor(const struct instance *i)
 
 const char *slots_explain(const struct marathon *m, const struct service *s, struct pk_buf *out)
 {
+	const struct service *successor = s->demand != NULL && s->change == NULL
+						  ? volume_sets_successor(m, s->demand->spec)
+						  : NULL;
 	const struct instance *i;
 
+	if (successor != NULL) {
+		pk_buf_printf(out,
+			      "Its volumes have passed to %s: run `paddock apply` again, or remove "
+			      "one of the two apps with --keep-volumes",
+			      successor->id);
+		return "waiting";
+	}
 	if (slots_vacancies(m, s).withheld > 0) {
 		explain_loss(m, s, out);
 		return "volume lost";

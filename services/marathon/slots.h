@@ -23,8 +23,10 @@ bool slots_is_needed(const struct instance *i);
 /* Returns whether the instance is needed, and waits for an offer of its volumes. */
 bool slots_is_awaited(const struct instance *i);
 bool slots_may_start(const struct marathon *m, const struct instance *i);
-/* Returns whether the instance waits until a person chooses between its volume and an unknown one. */
+/* Returns whether the instance waits until a person chooses between its volume and one that may be newer. */
 bool slots_is_in_doubt(const struct marathon *m, const struct instance *i);
+/* Returns whether a launch of the instance needs VOLUME_UNCONFIRMED_LABEL. */
+bool slots_is_unconfirmed(const struct marathon *m, const struct instance *i);
 struct volume_vacancies slots_vacancies(const struct marathon *m, const struct service *s);
 /* Returns the instance that has the slot, or NULL. */
 struct instance *slots_holder(const struct service *s, int slot);

@@ -183,7 +183,8 @@ bool spread_waits(struct marathon *m, struct demand *d, int64_t rank)
 	void *next;
 
 	/* An offer to a demand that asks may be the place that an eviction has made for it. */
-	if (d->spread_over || (d->spec->resident && d->reservable <= 0) || d->asks)
+	if (d->spread_over || d->spec->sharing.uses != NULL ||
+	    (d->spec->resident && d->reservable <= 0) || d->asks)
 		return false;
 	json_object_foreach_safe (m->offering, next, agent, entry) {
 		if (is_in_round(m, entry, d->spec->role) ||

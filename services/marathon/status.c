@@ -225,6 +225,8 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 		if (calls_state_ended(state))
 			stuck_volumes_note_end(m, i, status);
 		i->confirmed |= proves_launch(state);
+		i->is_superseded |= calls_state_ended(state) && status->message != NULL &&
+				    strstr(status->message, VOLUME_SUPERSEDED_WORDS) != NULL;
 		i->tasks[task].state = state;
 		i->tasks[task].changed_at = m->now_ms;
 		event_status(m, i, task, status->message != NULL ? status->message : "");

@@ -2,6 +2,8 @@
 #include "marathon/launch.h"
 
 #include "framework/value_message.h"
+#include "marathon/providers.h"
+#include "marathon/slots.h"
 #include "marathon/trace.h"
 
 /* ---- checks that the executor runs, inside the task's network ---- */
@@ -125,10 +127,15 @@ static json_t *discovery_of(const struct launch *l, size_t task)
 	return discovery;
 }
 
-static void add_path(const struct launch *l, json_t *info)
+static void add_own_labels(const struct launch *l, json_t *info)
 {
 	if (l->m->options->security_dir != NULL)
 		task_set_path(info, l->instance->service->id);
+	if (slots_is_unconfirmed(l->m, l->instance))
+		json_array_append_new(
+			value_at(value_ensure(info, "labels", json_pack("{s[]}", "labels")),
+				 "labels"),
+			json_pack("{ss ss}", "key", VOLUME_UNCONFIRMED_LABEL, "value", "true"));
 }
 
 static Mesos__TaskInfo *task_info(const struct launch *l, struct bid *b, size_t index,
@@ -146,7 +153,7 @@ static Mesos__TaskInfo *task_info(const struct launch *l, struct bid *b, size_t 
 	json_object_set_new(v, "health_check", health_check_of(l, task));
 	json_object_set_new(v, "check", check_of(l, value_at(task, "check")));
 	json_object_set_new(v, "discovery", discovery);
-	add_path(l, v);
+	add_own_labels(l, v);
 	Mesos__TaskInfo *info = value_to_message(&mesos__task_info__descriptor, v, b->arena);
 	info->resources = share->all;
 	info->n_resources = share->count;
@@ -160,7 +167,7 @@ static Mesos__ExecutorInfo *executor_info(const struct launch *l, struct bid *b,
 	json_object_update_new(v, json_pack("{s{ss} s{ss}}", "executor_id", "value",
 					    instance_executor_id(l->instance).text, "framework_id",
 					    "value", l->m->framework_id));
-	add_path(l, v);
+	add_own_labels(l, v);
 	Mesos__ExecutorInfo *info = value_to_message(&mesos__executor_info__descriptor, v,
 						     b->arena);
 	info->resources = share->all;
@@ -236,6 +243,9 @@ void task_launch(const struct launch *l, struct bid *b, struct match *match)
 			       match->volumes.all[k], b->arena);
 	for (size_t k = 0; k < spec->task_count; k++) {
 		tasks[k] = task_info(l, b, k, &match->tasks[k]);
+		shared_volumes_resolve(
+			&(struct shared_volume_user){ providers_find_volume, l->m, spec->id },
+			tasks[k], b->arena);
 		trace_task(l->instance, tasks[k], b->arena);
 	}
 	if (spec->pod)

@@ -5,6 +5,7 @@
 #include "api/trouble.h"
 #include "marathon/api/access.h"
 #include "marathon/import.h"
+#include "marathon/kept.h"
 #include "marathon/relocation/relocation.h"
 #include "mesosproto/json.h"
 
@@ -355,11 +356,32 @@ static bool has_volumes_of(const struct unknown_volumes *u, const struct spec *s
 	return k == json_array_size(u->volumes);
 }
 
+/* The id of a project's volume names the app that has made it, which may have passed it on since. */
+static bool may_be_of_set(const struct marathon *m, const struct unknown_volumes *u,
+			  const struct spec *spec)
+{
+	const struct spec *maker = service_wanted((struct marathon *)m, u->owner);
+	char *group = id_parent(spec->id);
+	bool may = strcmp(u->owner, spec->id) == 0 ||
+		   (id_is_child(u->owner, group) &&
+		    (maker == NULL || !maker->resident || maker->kept));
+	json_auto_t *disks = may ? kept_disks(spec) : NULL;
+
+	free(group);
+	for (size_t k = 0; k < json_array_size(u->volumes); k++)
+		if (json_object_get(disks, value_str(json_array_get(u->volumes, k), "path")) !=
+		    NULL)
+			return true;
+	return false;
+}
+
 struct unknown_volumes *unknown_volumes_for(const struct marathon *m, const struct spec *spec)
 {
 	for (struct unknown_volumes *u = m->unowned->unknown; u != NULL; u = u->hh.next)
-		if (strcmp(u->owner, spec->id) == 0 && strcmp(u->role, spec->role) == 0 &&
-		    has_volumes_of(u, spec))
+		if (strcmp(u->role, spec->role) == 0 &&
+		    (spec->set.can_change
+			     ? may_be_of_set(m, u, spec)
+			     : strcmp(u->owner, spec->id) == 0 && has_volumes_of(u, spec)))
 			return u;
 	return NULL;
 }

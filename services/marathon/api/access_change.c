@@ -96,6 +96,18 @@ static bool check_groups(struct marathon *m, const struct caller *caller,
 	return true;
 }
 
+/* These labels reach the volumes of the group's other apps. */
+static bool check_volume_set(const struct caller *caller, const struct spec *to,
+			     struct rest_reply *reply)
+{
+	char *group = id_parent(to->id);
+	bool may = (!to->set.is_named && to->sharing.link == NULL) ||
+		   gate_may(caller, RIGHT_SERVICE_DELETE, group, reply);
+
+	free(group);
+	return may;
+}
+
 static bool check_operator(struct marathon *m, const struct caller *caller, const struct spec *from,
 			   const struct spec *to, struct rest_reply *reply)
 {
@@ -107,7 +119,8 @@ static bool check_operator(struct marathon *m, const struct caller *caller, cons
 	if (to->volumes_from != NULL &&
 	    !gate_may(caller, RIGHT_SERVICE_DELETE, to->volumes_from, reply))
 		return false;
-	return check_role(m, from, to, reply) && volumes_are_free(m, caller, from, to, reply) &&
+	return check_role(m, from, to, reply) && check_volume_set(caller, to, reply) &&
+	       volumes_are_free(m, caller, from, to, reply) &&
 	       check_dependencies(caller, from != NULL ? from->dependencies : NULL,
 				  to->dependencies, reply);
 }

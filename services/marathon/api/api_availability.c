@@ -59,7 +59,7 @@ static void write_service(const struct api_call *c, const struct service *s)
 	pk_json_int(c->j, "healthy", has_just_failed(c->m, s) ? n.settled : n.serving);
 	pk_json_int(c->j, "settled", n.settled);
 	pk_json_int(c->j, "changing", n.changing);
-	pk_json_int(c->j, s->active->resident ? "bound" : "moving", n.moving);
+	pk_json_int(c->j, spec_is_bound(s->active) ? "bound" : "moving", n.moving);
 	pk_json_bool(c->j, "failing", has_just_failed(c->m, s));
 	if (n.moving > 0 || n.settled < s->active->instances)
 		write_reason(c->j, c->m, s);

@@ -71,7 +71,7 @@ static bool suits(struct api_call *c, const struct service *s, const json_t *app
 	}
 	struct spec *spec = spec_new(c->m, definition,
 				     &(struct spec){ .version = c->edit.draft->version });
-	bool fits = kept_volumes_suit(spec, s->wanted);
+	bool fits = kept_volumes_suit(&(struct instance){ .spec = spec }, s->wanted);
 
 	spec_unref(c->m, spec);
 	if (!fits)
@@ -261,6 +261,10 @@ static void use_known(struct api_call *c, struct instance *i, const json_t *requ
 static void use_unknown(struct api_call *c, struct unknown_volumes *u, struct instance *twin,
 			json_t *request)
 {
+	for (struct service *s = NULL; (s = service_beside(c->m, u->owner, s)) != NULL;)
+		if (s->wanted != NULL &&
+		    unknown_volumes_for(c->m, s->wanted) == u) /* a renamed app waits for it */
+			value_ensure(request, "id", json_string(s->id));
 	json_object_update_missing_new(request, request_for(u));
 	if (twin != NULL && !twin->volume.aside)
 		value_ensure(request, "slot", json_integer(twin->volume.slot));

@@ -3,7 +3,9 @@
 #include "marathon/definition/entrances.h"
 #include "marathon/engine.h"
 #include "marathon/kept.h"
+#include "marathon/providers.h"
 #include "marathon/slots.h"
+#include "marathon/volume_sets.h"
 #include "marathon/volumes.h"
 
 #define CANARY_SHARE 0.1
@@ -148,6 +150,8 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 	read_tasks(s, w);
 	read_policies(s, w);
 	kept_read_labels(s, value_at(definition, "labels"));
+	volume_sets_read_spec(s, definition);
+	providers_read_spec(s, definition);
 	s->consent = slots_consent(m, w);
 	s->awaits_end = m->options->strict_singles && s->single && s->exclusive_volumes == NULL &&
 			s->inactive_after_ms <= 0 && !MUTANT(single_instance_replaced);
@@ -186,6 +190,10 @@ void spec_unref(struct marathon *m, struct spec *s)
 	free(s->service_ports);
 	free(s->role);
 	free(s->volumes_from);
+	free(s->set.id);
+	json_decref(s->sharing.provides);
+	json_decref(s->sharing.link);
+	json_decref(s->sharing.uses);
 	free(s->text);
 	free(s->id);
 	free(s);
@@ -261,6 +269,11 @@ json_t *spec_workload(const struct spec *s)
 	json_auto_t *definition = spec_definition(s);
 
 	return workload_of(definition);
+}
+
+bool spec_is_bound(const struct spec *s)
+{
+	return s->resident || s->sharing.uses != NULL;
 }
 
 const char *spec_task_name(const struct spec *s, size_t task)

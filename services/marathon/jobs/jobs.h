@@ -14,6 +14,7 @@
 #include "base/arena.h"
 #include "base/span.h"
 #include "framework/calls.h"
+#include "framework/project_volumes.h"
 #include "framework/task.h"
 #include "jobs/schedule.h"
 
@@ -27,6 +28,9 @@ struct jobs_config { /* its strings are borrowed for life */
 	int64_t retry_ms;    /* the longest pause before a Chronos job is retried */
 	bool labels_paths;   /* tasks get TASK_PATH_LABEL */
 	bool awaits_ends;    /* an attempt that is only unreachable is not retried */
+	/* Tells where a shared volume is. Without it, a job that uses one waits. */
+	shared_volume_find_f *find_volume;
+	void *find_owner;
 };
 
 struct jobs_owner { /* arguments are borrowed for the call */

@@ -102,6 +102,26 @@ static Mesos__TaskInfo *task_info(const struct jobs *all, const struct run *r, s
 	return value_to_message(&mesos__task_info__descriptor, info, &o->arena);
 }
 
+static struct shared_volume_user as_volume_user(const struct jobs *all, const struct job *j)
+{
+	return (struct shared_volume_user){ all->cfg.find_volume, all->cfg.find_owner, j->path };
+}
+
+static bool has_volumes(const struct jobs *all, struct run *r, const Mesos__Offer *offer)
+{
+	json_auto_t *uses = shared_volumes_of(value_at(r->job->plan, "task"));
+	const struct shared_volume_user user = as_volume_user(all, r->job);
+	const char *missing = shared_volumes_missing(&user, uses, NULL);
+
+	if (missing != NULL) {
+		free(r->message);
+		r->message = pk_asprintf(
+			"It waits for the shared volume %s, which no running task provides.",
+			missing);
+	}
+	return shared_volumes_missing(&user, uses, offer->agent_id->value) == NULL;
+}
+
 /* Returns the run's task, or NULL if the offer does not suit or an earlier run must end first. */
 static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offered *o)
 {
@@ -113,7 +133,7 @@ static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offer
 		return NULL;
 	if (!value_flag(r->job->plan, "concurrent") && r != TAILQ_FIRST(&r->job->active))
 		return NULL;
-	if (!run_has_secrets(all, r))
+	if (!run_has_secrets(all, r) || !has_volumes(all, r, o->offer))
 		return NULL;
 	const char *lack = architecture_refuses(&r->job->unfit, all->architectures, o->place,
 						all->now_ms)
@@ -131,6 +151,9 @@ static Mesos__TaskInfo *try_launch(struct jobs *all, struct run *r, struct offer
 	}
 	begin_attempt(all, r, o->offer);
 	Mesos__TaskInfo *info = task_info(all, r, o);
+	const struct shared_volume_user user = as_volume_user(all, r->job);
+
+	shared_volumes_resolve(&user, info, &o->arena);
 	run_note_secret_files(all, r);
 	run_trace_task(all, r, info, &o->arena);
 	info->resources = share.all;

@@ -195,6 +195,8 @@ const char *relocation_obstacle(const struct instance *i)
 {
 	if (instance_obstacle(i) != NULL)
 		return instance_obstacle(i);
+	if (i->is_superseded && !i->is_current)
+		return "An earlier move may have replaced the volume: see paddock status";
 	json_auto_t *has = relocation_volume_names(i->spec),
 		    *wants = relocation_volume_names(i->service->active);
 
@@ -203,7 +205,9 @@ const char *relocation_obstacle(const struct instance *i)
 
 struct instance relocation_draft(const char *id, const struct instance *source)
 {
-	struct instance draft = { .service = source->service, .spec = source->service->active };
+	struct instance draft = { .service = source->service,
+				  .spec = source->service->active,
+				  .is_own_launch = true };
 
 	snprintf(draft.uuid.text, sizeof(draft.uuid.text), "%s", id);
 	return draft;
@@ -355,6 +359,11 @@ static void begin_stop(struct marathon *m, struct relocation *r, const struct in
 	if (relocation_trial_is_awaited(m, r, source))
 		return;
 	r->trial.awaited_at = 0;
+	r->may_stop = true;
+	if (relocation_linked_lag(m, r)) {
+		r->pass.ask_at = m->now_ms + SHORT_PASS_MS;
+		return;
+	}
 	RELOCATIONS_EACH_RUNNING(other, m)
 	{
 		if (interrupts(other, source->service->id) && source->phase != PHASE_IDLE) {
@@ -441,6 +450,9 @@ static void step(struct marathon *m, struct relocation *r)
 	if (r->state_at == 0 || !m->subscribed)
 		r->state_at = m->now_ms;
 	complete_commit(m, r);
+	relocation_linked_step(m, r);
+	if (r->state >= RELOCATION_DONE)
+		return;
 	if (r->state == RELOCATION_STARTING) {
 		relocation_start_step(m, r);
 		return;
@@ -497,6 +509,18 @@ bool relocations_doubt(const struct marathon *m, const struct instance *i)
 		if (!r->knows_copy && !r->is_stalled && value_is(r->record, "source", i->uuid.text))
 			return true;
 	}
+	return false;
+}
+
+bool relocations_confirm(const struct marathon *m, const struct instance *i)
+{
+	const struct relocation *r;
+
+	TAILQ_FOREACH (r, &m->relocations, next)
+		if (value_is(r->record, "source", i->uuid.text) &&
+		    value_at(r->record, "incarnation") != NULL &&
+		    (r->knows_copy || (relocation_returns(r) && r->state_at != 0)))
+			return true;
 	return false;
 }
 

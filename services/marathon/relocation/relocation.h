@@ -49,7 +49,7 @@ struct relocation {
 	TAILQ_ENTRY(relocation) next;
 	enum relocation_state state;
 	/* {move, source, sourcePlace, sourceRole, role, configuredAt, place, incarnation, wasRunning, stops, trials,
-	 * tried, cause}. `move` is what the API shows,
+	 * tried, cause, first}. `move` is what the API shows,
 	 * `source` the UUID of the original's instance, and `place` the target once it is chosen. */
 	json_t *record, *move;
 
@@ -59,6 +59,7 @@ struct relocation {
 	int64_t reserved_at;
 	struct relocation_pass pass;
 	int64_t last_pass_ms, requests;
+	bool may_stop; /* only linked moves hold up the stop */
 	struct {
 		json_t *tasks; /* the set of the ids of those that have yet to end, or NULL */
 		int64_t launched_at;
@@ -80,6 +81,8 @@ bool relocations_block(const struct marathon *m, const struct instance *i);
 /* Returns whether the instance has a move of an earlier leader, whose target has yet to show that no task has written to
  * the copy. */
 bool relocations_doubt(const struct marathon *m, const struct instance *i);
+/* Returns whether this leader knows that the last pass from the instance has led to no newer copy. */
+bool relocations_confirm(const struct marathon *m, const struct instance *i);
 /* Returns whether a scheduler of an earlier release has ended a move, and so given up the reservation with this UUID. */
 bool relocations_released(const struct marathon *m, const char *uuid);
 /* trial.c. Returns whether the update is about the task of a trial. `i` is the task's instance, or NULL. */
@@ -147,6 +150,11 @@ void relocation_trial_offer(struct marathon *m, struct relocation *r, const stru
 bool relocation_trial_is_awaited(struct marathon *m, struct relocation *r,
 				 const struct instance *source);
 void relocation_trial_stop(struct marathon *m, struct relocation *r);
+
+/* linked.c. The first begins or follows the moves that belong with this one, and may end it. The second returns whether
+ * one of them holds up its next state. */
+void relocation_linked_step(struct marathon *m, struct relocation *r);
+bool relocation_linked_lag(const struct marathon *m, const struct relocation *r);
 
 /* Returns how long a task of the spec may take by default to become healthy on the target. */
 int64_t relocation_start_seconds(const struct spec *spec);

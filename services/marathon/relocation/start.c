@@ -6,6 +6,7 @@
  */
 #include "api/trouble.h"
 #include "marathon/kept.h"
+#include "marathon/providers.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/slots.h"
 
@@ -117,6 +118,43 @@ int64_t relocation_start_seconds(const struct spec *spec)
 	return START_S + grace_s;
 }
 
+static bool is_steady(const struct marathon *m, const struct instance *i)
+{
+	return instance_is_good(i) &&
+	       (i->spec->health_count > 0 || m->now_ms >= i->started_at + STEADY_MS);
+}
+
+/* Returns a service that shares the copy's volumes, and has yet to prove itself on them; or NULL. */
+static const struct service *late_user(struct marathon *m, const struct instance *copy)
+{
+	const struct instance *i;
+
+	if (!copy->spec->sharing.is_provider || !instance_is_good(copy))
+		return NULL;
+	for (struct service *s = NULL; (s = providers_next_user(m, copy->service, s)) != NULL;) {
+		int lacking = s->wanted->instances;
+
+		TAILQ_FOREACH (i, &s->instances, next)
+			lacking -= is_steady(m, i);
+		if (lacking > 0)
+			return s;
+	}
+	return NULL;
+}
+
+static void give_up_user(struct marathon *m, struct relocation *r, const struct service *user)
+{
+	struct pk_buf cause = PK_BUF_INIT;
+
+	pk_buf_printf(&cause, "%s, which shares the volumes, did not become healthy on %s in %s",
+		      user->id, value_str(r->move, "toHost"),
+		      trouble_span(m->now_ms - r->state_at).text);
+	if (value_is(user->last_failure, "slaveId", value_str(r->move, "toAgentId")))
+		json_object_set(r->move, "failedTaskId", value_at(user->last_failure, "taskId"));
+	relocation_return(m, r, pk_buf_str(&cause));
+	pk_buf_release(&cause);
+}
+
 static void give_up_start(struct marathon *m, struct relocation *r, const struct instance *copy)
 {
 	const json_t *failure = copy->service->last_failure;
@@ -140,14 +178,14 @@ static bool has_arrived(const struct marathon *m, const struct instance *copy)
 {
 	if (!slots_is_needed(copy))
 		return copy->phase == PHASE_IDLE;
-	return instance_is_good(copy) &&
-	       (copy->spec->health_count > 0 || m->now_ms >= copy->started_at + STEADY_MS);
+	return is_steady(m, copy);
 }
 
 static void await_start(struct marathon *m, struct relocation *r, const struct instance *copy)
 {
 	int64_t limit_s = least(value_int(r->move, "startSeconds"), INT32_MAX);
 	bool keeps_ending = copy->phase == PHASE_IDLE && copy->incarnation > FAILURES_MAX;
+	const struct service *user = late_user(m, copy);
 
 	if (copy->abandoned) {
 		relocation_return(m, r,
@@ -156,11 +194,16 @@ static void await_start(struct marathon *m, struct relocation *r, const struct i
 		r->state_at = m->now_ms;
 		relocation_say(r, "The new agent was lost before the app became healthy there, so "
 				  "the original is kept");
-	} else if (r->has_seen_copy && has_arrived(m, copy)) {
+	} else if (relocation_linked_lag(m, r)) {
+		r->state_at = m->now_ms;
+	} else if (r->has_seen_copy && user == NULL && has_arrived(m, copy)) {
 		relocation_end(m, r, "%s", "");
 	} else if (m->now_ms - r->state_at >= least(keeps_ending ? RELOCATION_BRIEF_MS : INT64_MAX,
 						    (limit_s > 0 ? limit_s : START_S) * 1000)) {
-		give_up_start(m, r, copy);
+		if (user != NULL)
+			give_up_user(m, r, user);
+		else
+			give_up_start(m, r, copy);
 	}
 }
 

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/version.h"
+#include "marathon/providers.h"
 #include "net/pages.h"
 #include "net/relay.h"
 
@@ -195,6 +196,13 @@ static int open_jobs_port(struct server *s, struct pk_err *err)
 	return s->jobs_http != NULL ? 0 : pk_err_wrap(err, "--jobs_port");
 }
 
+static json_t *find_shared_volume(void *server, const char *path, const char *use)
+{
+	const struct server *s = server;
+
+	return s->core != NULL ? providers_find_volume(s->core, path, use) : NULL;
+}
+
 static int open_jobs(struct server *s, struct pk_err *err)
 {
 	const struct marathon_options *o = &s->options;
@@ -214,6 +222,8 @@ static int open_jobs(struct server *s, struct pk_err *err)
 		.owner = s,
 	};
 	cfg.core.labels_paths = o->security_dir != NULL;
+	cfg.core.find_volume = find_shared_volume;
+	cfg.core.find_owner = s;
 	cfg.core.framework.name = o->jobs_name;
 	cfg.core.framework.webui_url = NULL;
 	s->jobs = jobs_server_new(s->loop, &cfg, err);

@@ -60,6 +60,8 @@ static int number_of(const Mesos__TaskInfo *task)
 	return -1;
 }
 
+static const struct volume *successor_of(struct world *w, const struct volume *original);
+
 static void judge_launch(struct world *w, struct volume *v, const Mesos__TaskInfo *task)
 {
 	struct sim *s = (struct sim *)w;
@@ -78,9 +80,7 @@ static void judge_launch(struct world *w, struct volume *v, const Mesos__TaskInf
 		require(w, v->data != 0 || other->state != PRESENT || !other->is_unrecorded,
 			"rule 3: an instance starts empty although a disk has its data");
 	}
-	require(w,
-		v->successor == NULL || !v->successor->is_unrecorded ||
-			v->successor->state != PRESENT,
+	require(w, v->successor == NULL || v->successor != successor_of(w, v),
 		"rule 3: an instance starts on the original of a move, although the copy is newer");
 	volume_write(w, v);
 	s->expected[slot] = v->data;

@@ -45,7 +45,7 @@ struct volume {
 
 	const char *task; /* NULL: none, or its end is acknowledged */
 	Mesos__TaskState task_state;
-	bool is_trial, is_killed, is_told;
+	bool is_trial, is_killed, is_told, is_refused;
 
 	bool is_doomed, is_promised, is_unrecorded; /* the judge's notes */
 	const struct volume
@@ -258,6 +258,11 @@ static void report(struct world *w, const char *task, const char *agent_id, Meso
 	(s->task_id = NEW(w, task_id))->value = task;
 	(s->agent_id = NEW(w, agent_id))->value = agent_id;
 	s->state = state;
+	EACH_VOLUME(v, w)
+	{
+		if (v->is_refused && v->task == task)
+			s->message = VOLUME_SUPERSEDED_WORDS;
+	}
 	s->has_uuid = reliably;
 	s->uuid = (ProtobufCBinaryData){ 1, (uint8_t *)"u" };
 	e->type = EVENT(UPDATE);
@@ -336,7 +341,11 @@ static void launch(struct world *w, struct volume *v, const Mesos__TaskInfo *tas
 	v->task = task->task_id->value;
 	v->is_trial = !reserve_is_volume(task->resources[task->n_resources - 1]);
 	v->is_killed = v->is_told = false;
-	if (v->is_trial) {
+	v->is_refused = v->was_sent && task->labels != NULL &&
+			strcmp(task->labels->labels[0]->key, VOLUME_UNCONFIRMED_LABEL) == 0;
+	if (v->is_refused) {
+		v->task_state = TASK(FAILED);
+	} else if (v->is_trial) {
 		v->task_state = v->agent->defect == LACKS_IMAGE ? TASK(FAILED) : TASK(FINISHED);
 	} else {
 		v->task_state = TASK(RUNNING);
