@@ -21,4 +21,11 @@ json_t *job_runs(const json_t *job);
 PK_CHECKED int job_find_run(struct remote *r, const char *word, json_t **run);
 bool run_has_ended(const json_t *run);
 
+struct job_watch {
+	bool until_active;   /* the wait ends as soon as the task runs */
+	bool is_interrupted; /* a callback of the loop sets it, which ends the wait with PK_ECLOSED */
+};
+/* Shows the run's output until it ends, and keeps *run current. */
+PK_CHECKED int job_follow_run(struct remote *r, json_t **run, const struct job_watch *watch);
+
 #endif

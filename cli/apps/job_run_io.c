@@ -119,12 +119,15 @@ static int refresh(struct remote *r, json_t **run)
 }
 
 /* Shows the output until the run ends. A sandbox that cannot be read yet is tried again. */
-static int follow(struct attempt *a, struct remote *r, json_t **run)
+static int follow(struct attempt *a, struct remote *r, json_t **run, const struct job_watch *watch)
 {
 	int64_t explain_ms = net_now_ms(r->loop) + STALLED_MS;
 	int rc = 0;
 
-	while (rc == 0 && !run_has_ended(*run)) {
+	while (rc == 0 && !run_has_ended(*run) &&
+	       !(watch->until_active && value_is(*run, "status", "ACTIVE"))) {
+		if (watch->is_interrupted)
+			return pk_err_set(&r->err, PK_ECLOSED, "interrupted");
 		if (task_id_of(*run) != NULL && attempt_show(a, r, *run) == PK_ECLOSED)
 			return PK_ECLOSED;
 		if (task_id_of(*run) == NULL && net_now_ms(r->loop) >= explain_ms) {
@@ -140,6 +143,18 @@ static int follow(struct attempt *a, struct remote *r, json_t **run)
 	return rc;
 }
 
+int job_follow_run(struct remote *r, json_t **run, const struct job_watch *watch)
+{
+	struct attempt attempt = { 0 };
+	int rc = follow(&attempt, r, run, watch);
+
+	if (rc == 0 && run_has_ended(*run) && show_rest(&attempt, r, *run) != 0)
+		cli_note("the output cannot be shown: %s", r->err.text);
+	if (attempt.is_open)
+		output_release(&attempt.output, r);
+	return rc;
+}
+
 int cmd_job_logs(struct remote *r)
 {
 	const struct pk_strs *args = &r->cli->args;
@@ -148,7 +163,7 @@ int cmd_job_logs(struct remote *r)
 	int rc = job_find_run(r, args->count > 1 ? args->items[1] : NULL, &run);
 
 	if (rc == 0 && r->cli->set.follow)
-		rc = follow(&attempt, r, &run);
+		rc = follow(&attempt, r, &run, &(struct job_watch){ 0 });
 	if (rc == 0)
 		rc = run_has_ended(run) ? show_rest(&attempt, r, run)
 					: attempt_show(&attempt, r, run);
@@ -187,7 +202,6 @@ static int start_with_parameters(struct remote *r, json_t **run)
 int cmd_job_run(struct remote *r)
 {
 	const char *job = r->cli->args.items[0];
-	struct attempt attempt = { 0 };
 	json_auto_t *run = NULL;
 	int rc = r->cli->args.count > 1 ? start_with_parameters(r, &run)
 					: job_ask(r, "POST", "/runs", &run);
@@ -202,11 +216,7 @@ int cmd_job_run(struct remote *r)
 		return 0;
 	}
 	cli_note("run %s of %s has begun", doc_text(run, "id"), job);
-	rc = follow(&attempt, r, &run);
-	if (rc == 0 && show_rest(&attempt, r, run) != 0)
-		cli_note("the output cannot be shown: %s", r->err.text);
-	if (attempt.is_open)
-		output_release(&attempt.output, r);
+	rc = job_follow_run(r, &run, &(struct job_watch){ 0 });
 	if (rc == 0 && r->cli->set.json)
 		doc_print_line(json_incref(run));
 	if (rc == 0 && !value_is(run, "status", "SUCCESS"))
