@@ -144,6 +144,12 @@ int apply_complete(struct apply *a, struct project *p)
 
 	if (edition < 0)
 		return edition;
+	json_auto_t *volumes = NULL;
+
+	if (!set->apply_render &&
+	    remote_scheduler(a->remote, &(struct request){ .target = "/v2/volumes" }, &volumes) !=
+		    0)
+		return a->remote->err.code;
 	if (set->apply_render)
 		project_note(p, "",
 			     "on a cluster, a new project also gets Docker's defaults and its "
@@ -151,6 +157,7 @@ int apply_complete(struct apply *a, struct project *p)
 	if (!project_has_problems(p))
 		edition_complete(&a->release, p,
 				 &(struct edition_input){ edition, a->before, a->images,
-							  set->apply_wait_ms });
+							  set->apply_wait_ms,
+							  value_at(volumes, "persistent") });
 	return 0;
 }

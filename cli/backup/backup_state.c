@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/table.h"
+#include "framework/project_volumes.h"
 
 #define CHAIN_MAX 4000 /* deeper than any chain of dependencies that the scheduler accepts */
 
@@ -127,6 +128,33 @@ json_t *backup_state_services(const json_t *state)
 	return o.ordered;
 }
 
+/* Returns whether a service within the group uses a volume of the provider. */
+static bool is_used_within(json_t *services, const char *provider, const char *group)
+{
+	const char *id, *use;
+	json_t *service, *app;
+
+	json_object_foreach (services, id, service) {
+		json_auto_t *uses = backup_id_is_within(id, group) ? shared_volumes_of(service)
+								   : NULL;
+
+		json_object_foreach (uses, use, app)
+			if (strcmp(json_string_value(app), provider) == 0)
+				return true;
+	}
+	return false;
+}
+
+static bool has_volumes_for(json_t *services, const json_t *service, const char *group)
+{
+	const char *id = doc_text(service, "id");
+
+	return backup_service_volumes(service) > 0 &&
+	       (backup_id_is_within(id, group) ||
+		(value_at(service, "labels." SHARED_VOLUMES_LABEL) != NULL &&
+		 is_used_within(services, id, group)));
+}
+
 json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, struct pk_err *err)
 {
 	json_auto_t *services = backup_state_services(state);
@@ -138,7 +166,7 @@ json_t *backup_state_choose_volumes(const json_t *state, const json_t *ids, stru
 		bool found = strcmp(group, "/") == 0;
 
 		json_object_foreach (services, id, service) {
-			if (!backup_id_is_within(id, group) || backup_service_volumes(service) == 0)
+			if (!has_volumes_for(services, service, group))
 				continue;
 			found = true;
 			if (!value_lists(chosen, id))

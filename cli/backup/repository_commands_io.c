@@ -134,6 +134,27 @@ static int borrow(struct reading *x, const char *id)
 	return 0;
 }
 
+/* The data of a service may lie in volumes that another app holds for it. */
+static void add_providers(const json_t *state, struct pk_strs *only)
+{
+	json_auto_t *named = json_array();
+
+	for (size_t i = 0; i < only->count; i++)
+		json_array_append_new(named, json_string(only->items[i]));
+	json_auto_t *holders = backup_state_choose_volumes(state, named, &PK_ERR_INIT);
+
+	DOC_EACH (each, holders) {
+		const char *id = json_string_value(each.at);
+
+		if (restore_covers(only, id))
+			continue;
+		cli_note("%s holds the data, so the restore concerns all services that share its "
+			 "volumes.",
+			 id);
+		pk_strs_add(only, pk_bytes_str(id));
+	}
+}
+
 static int borrow_all(struct reading *x, const struct pk_strs *only)
 {
 	json_auto_t *services = backup_state_services(x->state);
@@ -173,6 +194,8 @@ static int restore(struct reading *x)
 	while (rc == 0 && restore_state_lacks(x->state, &job.only) != NULL &&
 	       next_to_try(x, NULL) != NULL)
 		rc = load(x, next_to_try(x, NULL));
+	if (rc == 0)
+		add_providers(x->state, &job.only);
 	job.state = x->state;
 	if (rc == 0 && (rc = borrow_all(x, &job.only)) == 0)
 		rc = restore_run(&job);

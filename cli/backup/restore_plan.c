@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/mutant.h"
 #include "cli/security/secret_users.h"
+#include "framework/project_volumes.h"
 #include "universe/render.h"
 
 #define SECRETS "documents.tables.secrets"
@@ -170,6 +171,28 @@ enum restore_action restore_action_of(struct restore_service s)
 	return s.save_failed ? RESTORE_STOPPED : RESTORE_EMPTY;
 }
 
+static bool has_same_set(const json_t *a, const json_t *b)
+{
+	const char *project = value_text(a, "labels.PADDOCK_PROJECT");
+
+	return project != NULL && value_is(b, "labels.PADDOCK_PROJECT", project) &&
+	       strcmp(volume_set_of(a), volume_set_of(b)) == 0;
+}
+
+/* The volumes of a project's app may have passed to another app since the backup. */
+static bool has_data(const struct restore_facts *f, const json_t *service, const json_t *present)
+{
+	for (size_t i = 0; i < f->with_data->count; i++) {
+		const json_t *holder = json_object_get(present, f->with_data->items[i]);
+
+		if ((value_is(service, "id", f->with_data->items[i]) ||
+		     has_same_set(service, holder)) &&
+		    value_at(holder, "labels." PLACEHOLDER_LABEL) == NULL)
+			return true;
+	}
+	return false;
+}
+
 static enum restore_action action_for(const struct restore_facts *f, const json_t *service,
 				      const json_t *present)
 {
@@ -180,8 +203,7 @@ static enum restore_action action_for(const struct restore_facts *f, const json_
 		.is_saved = f->has_repository &&
 			    json_object_get(value_at(f->backup, "volumes"), id) != NULL,
 		.save_failed = json_object_get(value_at(f->backup, "unsaved"), id) != NULL,
-		.has_data = pk_strs_has(f->with_data, id) &&
-			    value_at(present, "labels." PLACEHOLDER_LABEL) == NULL,
+		.has_data = has_data(f, service, present),
 		.is_named = f->only->count > 0 });
 }
 
@@ -231,7 +253,7 @@ struct restore_plan restore_plan_make(const struct restore_facts *f)
 	const char *id;
 
 	json_object_foreach (services, id, service)
-		add_service(&p, id, action_for(f, service, json_object_get(present, id)));
+		add_service(&p, id, action_for(f, service, present));
 	json_object_foreach (value_at(f->backup, "groups") != NULL ? present : NULL, id, service)
 		if (restore_covers(f->only, id) && !backup_service_is_pod(service) &&
 		    json_object_get(services, id) == NULL)

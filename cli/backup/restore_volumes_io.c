@@ -11,6 +11,7 @@
 #include "cli/backup/restore_io.h"
 #include "cli/backup/service_volumes_io.h"
 #include "cli/volumes/archive_io.h"
+#include "framework/project_volumes.h"
 
 #define PLACEHOLDER_COMMAND "exec sleep 1000000"
 
@@ -35,12 +36,24 @@ static void remove_behaviour(json_t *holder)
 			json_array_remove(parameters, i);
 }
 
+/* A project's placeholder takes the volumes that the service would take, and makes new ones where it would. */
+static json_t *placeholder_labels(const json_t *service)
+{
+	bool has_set = value_at(service, "labels.PADDOCK_PROJECT") != NULL &&
+		       value_at(service, "labels." KEPT_VOLUMES_LABEL) == NULL;
+
+	return json_pack("{ss ss* sO* sO*}", PLACEHOLDER_LABEL, "true", VOLUME_SET_LABEL,
+			 has_set ? volume_set_of(service) : NULL, SHARED_VOLUMES_LABEL,
+			 value_at(service, "labels." SHARED_VOLUMES_LABEL), VOLUME_LINK_LABEL,
+			 value_at(service, "labels." VOLUME_LINK_LABEL));
+}
+
 static json_t *placeholder_of(const json_t *service, size_t instances)
 {
 	json_t *placeholder = json_deep_copy(service);
 
 	remove_behaviour(placeholder);
-	json_object_set_new(placeholder, "labels", json_pack("{ss}", PLACEHOLDER_LABEL, "true"));
+	json_object_set_new(placeholder, "labels", placeholder_labels(service));
 	backup_service_set_instances(placeholder, (int64_t)instances);
 	if (!backup_service_is_pod(service))
 		json_object_set_new(placeholder, "cmd", json_string(PLACEHOLDER_COMMAND));

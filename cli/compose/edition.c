@@ -120,7 +120,7 @@ static void name_host(const struct edition_service *s)
 	const json_t *network = json_array_get(value_at(s->definition, "networks"), 0);
 
 	if (!value_is(s->keys, "network_mode", "host") && strlen(name) <= HOSTNAME_BYTES_MAX &&
-	    (!is_replicated || edition_has_volumes(s->definition)))
+	    (!edition_is_replicated(s->definition) || edition_has_volumes(s->definition)))
 		add_default(s, "hostname", name);
 	if (is_replicated || network == NULL)
 		return;
@@ -201,7 +201,6 @@ static void complete_policy(const struct edition_service *s, bool has_jobs)
 
 static void complete(const struct edition_service *s, const char *name, bool has_jobs)
 {
-	edition_add_unnamed_volumes(s);
 	complete_policy(s, has_jobs);
 	if (!s->is_job)
 		edition_complete_start(s, name);
@@ -261,10 +260,14 @@ void edition_complete(struct release *r, struct project *p, const struct edition
 		s->image = json_object_get(in->images, value_str(s->keys, "image"));
 		s->docker = value_at(s->definition, s->is_job ? "run.docker" : "container.docker");
 		has_jobs |= s->is_job;
-		edition_check_volume_owners(s++);
+		s++;
 	}
+	json_t *members = edition_add_volumes(all, (size_t)(s - all));
+
 	s = all;
 	json_object_foreach (r->members, path, member)
 		complete(s++, value_str(member, "service"), has_jobs);
+	json_object_update_new(members, r->members);
+	r->members = members;
 	free(all);
 }

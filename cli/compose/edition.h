@@ -5,7 +5,7 @@
  * A project keeps its edition, because a later one changes its containerizer, network and volumes.
  *
  *     1   the files alone decide, as in Paddock 0.2.0
- *     2   Docker's defaults, images by digest, unnamed volumes that last, and a private network
+ *     2   Docker's defaults, images by digest, volumes that belong to the project, and a private network
  */
 #ifndef PK_CLI_EDITION_H
 #define PK_CLI_EDITION_H
@@ -19,9 +19,10 @@ enum edition { EDITION_NONE, EDITION_1, EDITION_2 };
 
 struct edition_input { /* borrows its JSON */
 	enum edition edition;
-	const json_t *before; /* GET /v2/releases/GROUP, or NULL */
-	const json_t *images; /* a name -> the answer of an agent's /paddock/images */
-	int64_t wait_ms;      /* how long the command waits for a deployment; 0: for ever */
+	const json_t *before;  /* GET /v2/releases/GROUP, or NULL */
+	const json_t *images;  /* a name -> the answer of an agent's /paddock/images */
+	int64_t wait_ms;       /* how long the command waits for a deployment; 0: for ever */
+	const json_t *volumes; /* `persistent` of GET /v2/volumes; NULL without a cluster */
 };
 
 /* Returns the edition of the project that runs, or EDITION_NONE for a new one. */
@@ -50,9 +51,11 @@ void edition_complete_start(const struct edition_service *s, const char *name);
 /* The members that this one needs must be complete. */
 void edition_loosen_dependencies(const struct edition_service *s);
 
-/* Refuses a release in which a service would get an empty volume, while another holds the data of that name. */
-void edition_check_volume_owners(const struct edition_service *s);
-void edition_add_unnamed_volumes(const struct edition_service *s);
+/* Gives the services their volumes. Returns owned: the members that must come before them in the release. */
+json_t *edition_add_volumes(const struct edition_service *all, size_t count);
+/* These two concern an unnamed volume: the first notes that it does not last, and the second removes its parameter. */
+void edition_note_temporary(const struct edition_service *s, const char *path);
+void edition_remove_temporary(const struct edition_service *s, const char *path);
 bool edition_has_volumes(const json_t *app);
 
 #endif

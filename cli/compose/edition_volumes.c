@@ -1,11 +1,6 @@
-/* The volumes that a Compose file does not name, and those that the cluster has from earlier releases. */
-#include "cli/compose/edition.h"
-
+/* Gathers the mounts for volume_plan.h, and checks the volumes of edition 1, in which each belongs to one service. */
 #include "cli/compose/service.h"
-
-#define UNNAMED_PREFIX "unnamed-"
-#define NAME_BYTES_MAX 50 /* of the part that comes from the path */
-#define KEEPS          "keep_unnamed_volumes"
+#include "cli/compose/volume_plan.h"
 
 static json_t *volumes_of(const json_t *app)
 {
@@ -19,12 +14,6 @@ static json_t *find_persistent(const json_t *app, const char *name)
 	return value_at(volume, "persistent") != NULL ? volume : NULL;
 }
 
-static bool is_unnamed(const json_t *volume)
-{
-	return strncmp(value_str(volume, "containerPath"), UNNAMED_PREFIX,
-		       strlen(UNNAMED_PREFIX)) == 0;
-}
-
 bool edition_has_volumes(const json_t *app)
 {
 	DOC_EACH (volume, volumes_of(app))
@@ -33,46 +22,57 @@ bool edition_has_volumes(const json_t *app)
 	return false;
 }
 
-/* Returns the id of an app whose volume the release would leave unused, although `volume` stands for it; or NULL. */
-static const char *former_owner(const struct edition_service *s, const json_t *volume)
-{
-	const char *name = value_str(volume, "containerPath"),
-		   *path = value_text(volume, "mountPath");
+/* ---- edition 1 ---- */
 
+/* Returns the id of an app whose volume of this name the release would leave unused, or NULL. */
+static const char *former_owner(const struct edition_service *s, const char *name)
+{
 	DOC_EACH (app, value_at(s->in->before, "members")) {
 		const char *id = value_str(app.at, "id");
 		const json_t *next = value_at(json_object_get(s->release->members, id),
 					      "definition");
-		bool is_removed = next == NULL &&
-				  value_at(app.at, "labels.PADDOCK_VOLUMES_KEPT") == NULL;
 
-		if (!value_is(app.at, "labels." RELEASE_LABEL, s->release->group))
-			continue;
-		if (find_persistent(app.at, name) != NULL && find_persistent(next, name) == NULL)
-			return id;
-		if (is_removed && path != NULL &&
-		    is_unnamed(doc_find(volumes_of(app.at), "mountPath", path)))
+		if (value_is(app.at, "labels." RELEASE_LABEL, s->release->group) &&
+		    find_persistent(app.at, name) != NULL && find_persistent(next, name) == NULL)
 			return id;
 	}
 	return NULL;
 }
 
-void edition_check_volume_owners(const struct edition_service *s)
+static const struct planned_mount *first_shared(const struct volume_plan *plan)
 {
-	DOC_EACH (mount, edition_has_volumes(s->earlier) ? NULL : value_at(s->keys, "volumes")) {
-		const char *name = value_str(mount.at, "source");
-		const json_t *volume = find_persistent(s->definition, name);
-		const char *owner = volume != NULL ? former_owner(s, volume) : NULL;
+	PLAN_EACH (m, plan, mounts)
+		PLAN_EACH (other, plan, mounts)
+			if (m->is_shared || m->service->is_job ||
+			    (other->service < m->service && volume_plan_same_source(m, other)))
+				return m;
+	return NULL;
+}
+
+static void check_unshared(const struct volume_plan *plan)
+{
+	const struct planned_mount *shared = first_shared(plan);
+
+	if (shared != NULL)
+		project_problem(plan->project, shared->place,
+				"in a project that runs as Paddock 0.2.0 made it, a volume belongs "
+				"to one service, and a job has none: add --upgrade");
+	PLAN_EACH (m, plan, mounts) {
+		const struct edition_service *s = m->service;
+		const char *owner = m->kind == MOUNT_NAMED && !edition_has_volumes(s->earlier)
+					    ? former_owner(s, m->name)
+					    : NULL;
 
 		if (owner != NULL)
-			project_problem(
-				s->project, keys_place(mount.at, "source"),
-				"%s has the data of the volume %s, so this service would start "
-				"empty. "
-				"Keep the service's old name, or take the data over with labels: "
-				"{PADDOCK_VOLUMES_FROM: %s}. To start empty, remove that service "
-				"first, and rename the volume",
-				owner, name, owner);
+			project_problem(s->project, m->place,
+					"%s has the data of the volume %s, so this service would "
+					"start empty: add --upgrade, which takes the data over, or "
+					"labels: {PADDOCK_VOLUMES_FROM: %s}",
+					owner, m->name, owner);
+		if (edition_is_replicated(s->definition))
+			project_note(s->project, m->place,
+				     "each instance gets a volume of its own, whereas in Compose "
+				     "they share one");
 	}
 }
 
@@ -112,8 +112,7 @@ static json_t *unnamed_paths(const struct edition_service *s)
 	return paths;
 }
 
-/* Removes the parameter that would make a temporary volume at the path. */
-static void remove_temporary(const struct edition_service *s, const char *path)
+void edition_remove_temporary(const struct edition_service *s, const char *path)
 {
 	json_t *parameters = value_at(s->docker, "parameters");
 
@@ -127,100 +126,137 @@ static void remove_temporary(const struct edition_service *s, const char *path)
 	}
 }
 
-/* Returns owned. A path keeps the volume that it had, also if that one was named. */
-static char *name_for(const struct edition_service *s, const char *path)
+void edition_note_temporary(const struct edition_service *s, const char *path)
 {
-	const char *held = value_text(doc_find(volumes_of(s->earlier), "mountPath", path),
-				      "containerPath");
-
-	if (held != NULL && find_persistent(s->definition, held) == NULL)
-		return pk_strdup(held);
-	char *id = release_id_of(path),
-	     *name = pk_asprintf(UNNAMED_PREFIX "%.*s", NAME_BYTES_MAX, id);
-
-	for (int twin = 2; find_persistent(s->definition, name) != NULL; twin++) {
-		free(name);
-		name = pk_asprintf(UNNAMED_PREFIX "%.*s-%d", NAME_BYTES_MAX, id, twin);
-	}
-	free(id);
-	return name;
-}
-
-static void add_unnamed(const struct edition_service *s, const char *path)
-{
-	char *name = name_for(s, path);
-	const json_t *held = find_persistent(s->earlier, name);
-	json_int_t size = held != NULL ? value_int(held, "persistent.size") : SERVICE_VOLUME_MIB;
-	const char *place = keys_place(s->keys, "image");
-
-	if (held == NULL && edition_has_volumes(s->earlier))
-		project_problem(
-			s->project, place,
-			"%s needs a new volume, and a service that has volumes cannot get "
-			"another. If its data need not last, add tmpfs: [%s]. Otherwise copy "
-			"the data to a new service with paddock volume export and import",
-			path, path);
-	else if (held == NULL)
-		project_note(
-			s->project, place,
-			"%s keeps its data in the volume %s, so an update stops the old instance "
-			"first; x-paddock: {" KEEPS ": false} turns that off",
-			path, name);
-	remove_temporary(s, path);
-	json_array_append_new(volumes_of(s->definition),
-			      json_pack("{ss ss s{sI}}", "containerPath", name, "mountPath", path,
-					"persistent", "size", size));
-	free(name);
-}
-
-/* A service cannot lose a volume. A named one at the path of an unnamed one goes on with its data. */
-static void keep_held(const struct edition_service *s, const json_t *held)
-{
-	const char *name = value_str(held, "containerPath"), *path = value_text(held, "mountPath");
-	json_t *next = path != NULL ? doc_find(volumes_of(s->definition), "mountPath", path) : NULL;
-	const char *next_name = value_str(next, "containerPath");
-
-	if (next != NULL && is_unnamed(held) && find_persistent(s->earlier, next_name) == NULL) {
-		size_t len = strlen(next_name);
-
-		DOC_EACH (other, volumes_of(s->definition)) {
-			const char *source = value_str(other.at, "hostPath");
-
-			if (strcspn(source, "/") == len && strncmp(source, next_name, len) == 0)
-				json_object_set_new(other.at, "hostPath",
-						    json_sprintf("%s%s", name, source + len));
-		}
-		json_object_set_new(next, "containerPath", json_string(name));
-		return;
-	}
 	project_note(s->project, keys_place(s->keys, "volumes"),
-		     "the volume %s is no longer mounted, and keeps its data", name);
-	json_array_append_new(volumes_of(s->definition),
-			      json_pack("{ss sO}", "containerPath", name, "persistent",
-					value_at(held, "persistent")));
+		     "the volume at %s has no name, and is deleted with its instance: name it to "
+		     "keep the data",
+		     path);
 }
 
-void edition_add_unnamed_volumes(const struct edition_service *s)
+/* ---- the plan ---- */
+
+static void add_mount(struct volume_plan *plan, struct planned_mount m)
 {
-	bool is_wanted = !json_is_false(value_at(s->keys, "x-paddock." KEEPS));
-	bool can_keep = s->in->edition >= EDITION_2 && !s->is_job &&
-			!value_flag(s->definition, "everyMachine");
+	if (plan->mounts_count < PROJECT_MOUNTS_MAX)
+		plan->mounts[plan->mounts_count++] = m;
+	else
+		project_problem(plan->project, "",
+				"a project may have %d mounts of volumes: divide it",
+				PROJECT_MOUNTS_MAX);
+}
+
+/* Edition 1 copies an empty directory into the release, although another service writes to it. */
+static void remove_copy(const struct edition_service *s, const char *target)
+{
+	json_t *files = value_at(s->definition, s->is_job ? "run.files" : "files");
+
+	for (size_t i = json_array_size(files); i-- > 0;) {
+		const char *path = value_str(json_array_get(files, i), "path");
+
+		if (strstr(path, target) == path &&
+		    (path[strlen(target)] == '\0' ||
+		     strstr(path + strlen(target), "/.") == path + strlen(target)))
+			json_array_remove(files, i);
+	}
+}
+
+static void add_written(struct volume_plan *plan, const struct edition_service *s)
+{
+	DOC_EACH (each, value_at(s->member, "mounts")) {
+		const json_t *mount = value_at(each.at, "mount");
+		const char *subpath = value_str(mount, "volume.subpath");
+
+		if (value_flag(each.at, "copied") && s->in->edition < EDITION_2)
+			continue;
+		if (value_flag(each.at, "copied"))
+			remove_copy(s, value_str(mount, "target"));
+
+		add_mount(plan,
+			  (struct planned_mount){
+				  .service = s,
+				  .kind = value_is(mount, "type", "bind") ? MOUNT_DIRECTORY
+									  : MOUNT_NAMED,
+				  .source = value_str(each.at, "source"),
+				  .name = value_str(each.at, "name"),
+				  .target = value_str(mount, "target"),
+				  .subpath = subpath,
+				  .place = keys_place(mount, "source"),
+				  .size_mib = value_int(each.at, "size"),
+				  .is_read_only = value_flag(mount, "read_only"),
+				  .copies = !value_flag(mount, "volume.nocopy") && *subpath == '\0',
+				  .is_shared = value_flag(each.at, "shared") });
+	}
+}
+
+static void add_unnamed(struct volume_plan *plan, const struct edition_service *s)
+{
+	bool is_wanted = !s->is_job &&
+			 !json_is_false(value_at(s->keys, "x-paddock.keep_unnamed_volumes"));
 	json_auto_t *paths = is_wanted ? unnamed_paths(s) : NULL;
 	const char *path;
 	json_t *ignored;
 
 	json_object_foreach (paths, path, ignored) {
-		if (can_keep)
-			add_unnamed(s, path);
-		else if (!s->is_job)
-			project_note(
-				s->project, keys_place(s->keys, "volumes"),
-				"the volume at %s has no name, and is deleted with its instance: "
-				"name it to keep the data",
+		if (s->in->edition < EDITION_2)
+			edition_note_temporary(s, path);
+		else if (value_flag(s->definition, "everyMachine"))
+			project_problem(
+				s->project, keys_place(s->keys, "deploy"),
+				"a global service cannot keep the data at %s: mount an absolute "
+				"path there, or add x-paddock: {keep_unnamed_volumes: false}",
 				path);
+		else
+			add_mount(plan,
+				  (struct planned_mount){
+					  .service = s,
+					  .kind = MOUNT_UNNAMED,
+					  .name = volume_plan_name(plan, UNNAMED_PREFIX, path),
+					  .target = pk_arena_text(&plan->arena, pk_bytes_str(path)),
+					  .subpath = "",
+					  .place = keys_place(s->keys, "image"),
+					  .copies = true });
 	}
-	DOC_EACH (held, can_keep ? volumes_of(s->earlier) : NULL)
-		if (value_at(held.at, "persistent") != NULL &&
-		    find_persistent(s->definition, value_str(held.at, "containerPath")) == NULL)
-			keep_held(s, held.at);
+}
+
+static void remove_entries(const struct edition_service *s)
+{
+	json_t *volumes = value_at(s->definition, s->is_job ? "run.volumes" : "container.volumes");
+
+	for (size_t i = json_array_size(volumes); i-- > 0;) {
+		const json_t *volume = json_array_get(volumes, i);
+
+		if (value_at(volume, "persistent") != NULL ||
+		    *value_text_or(volume, "hostPath", "/") != '/')
+			json_array_remove(volumes, i);
+	}
+}
+
+json_t *edition_add_volumes(const struct edition_service *all, size_t count)
+{
+	if (count == 0)
+		return json_object();
+	struct volume_plan plan = { .project = all->project,
+				    .release = all->release,
+				    .in = all->in,
+				    .services = all,
+				    .services_count = count };
+	struct release providers = { .group = all->release->group, .members = json_object() };
+
+	plan.mounts = pk_arena_alloc(&plan.arena, PROJECT_MOUNTS_MAX * sizeof(*plan.mounts));
+	PLAN_EACH (s, &plan, services) {
+		add_written(&plan, s);
+		add_unnamed(&plan, s);
+	}
+	if (plan.in->edition >= EDITION_2 ||
+	    (plan.in->volumes == NULL && first_shared(&plan) != NULL)) {
+		PLAN_EACH (s, &plan, services)
+			remove_entries(s);
+		volume_plan_match(&plan);
+		volume_plan_lay_out(&plan, &providers);
+	} else {
+		check_unshared(&plan);
+	}
+	pk_arena_release(&plan.arena);
+	return providers.members;
 }

@@ -48,7 +48,7 @@ TABLE(service_extension,
 	{ "gpus", IS(INTEGER) },
 	{ "pinned_cpus", IS(INTEGER) },
 	{ "network_bandwidth", IS(REAL) });
-TABLE(volume_extension, { "size", IS(BYTES) });
+TABLE(volume_extension, { "size", IS(BYTES) }, { "shared", IS(BOOL) });
 TABLE(file_extension, { "machine", IS(TEXT) });
 
 /* ---- the parts of a service ---- */

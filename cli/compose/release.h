@@ -16,6 +16,7 @@ struct release {     /* owns its members */
 	 *     definition  as the scheduler takes it
 	 *     place       where it was written
 	 *     service     its name in `model`
+	 *     mounts      [{mount, source, name, size, shared, copied}] for its named volumes and directories of data
 	 *     needs       the paths of the members that must be deployed first
 	 *     started     those of them that need not become healthy first
 	 *     once        true for a job that runs once for each release

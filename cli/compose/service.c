@@ -243,6 +243,7 @@ static void translate_service(struct translation *t, const char *name, const jso
 				     .name = name,
 				     .keys = keys,
 				     .app = app,
+				     .mounts = json_array(),
 				     .is_job = json_object_get(t->jobs, name) != NULL };
 
 	add_image(&s);
@@ -262,6 +263,7 @@ static void translate_service(struct translation *t, const char *name, const jso
 				     s.is_job ? "jobs" : "apps",
 				     json_string_value(json_object_get(t->paths, name)),
 				     s.is_job ? job_of_app(&s) : json_incref(app));
+	json_object_set_new(member, "mounts", s.mounts);
 	json_object_set_new(member, "service", json_string(name));
 	json_object_set(member, "once", json_object_get(t->jobs, name));
 	json_object_set_new(member, "pinned", json_boolean(s.is_pinned));
@@ -270,9 +272,8 @@ static void translate_service(struct translation *t, const char *name, const jso
 
 void release_from_compose(struct release *r, struct project *p, const json_t *model)
 {
-	json_auto_t *paths = json_object(), *jobs = json_object(), *aliases = json_object(),
-		    *volume_users = json_object();
-	struct translation t = { p, r, model, paths, jobs, aliases, volume_users };
+	json_auto_t *paths = json_object(), *jobs = json_object(), *aliases = json_object();
+	struct translation t = { p, r, model, paths, jobs, aliases };
 	const char *name, *machine = value_str(model, "x-paddock.machine");
 	json_t *service;
 

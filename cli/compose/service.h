@@ -16,8 +16,7 @@ struct translation {
 	const json_t *model;
 	json_t *paths; /* each service's name -> "/shop/web" */
 	json_t *jobs; /* the name of each service that becomes a job -> whether it runs once for each release */
-	json_t *aliases;      /* each service's name -> an array of its further host names */
-	json_t *volume_users; /* the source of each persistent volume -> the service that has it */
+	json_t *aliases; /* each service's name -> an array of its further host names */
 };
 
 struct compose_service {
@@ -25,6 +24,7 @@ struct compose_service {
 	const char *name;
 	const json_t *keys;
 	json_t *app;
+	json_t *mounts; /* as in struct release */
 	bool is_job;
 	bool is_pinned;   /* as in struct release */
 	bool stops_first; /* two versions of it must not run side by side */

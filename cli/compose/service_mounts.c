@@ -28,35 +28,27 @@ static void mount_path(struct compose_service *s, const json_t *mount, json_t *p
 
 /* ---- volumes ---- */
 
-static bool may_have_volume(struct compose_service *s, const json_t *mount)
+/* Returns owned. A directory has a slash, which a volume's name cannot have. */
+static json_t *source_of(const struct compose_service *s, const json_t *mount)
 {
-	const char *user = json_string_value(value_ensure(
-		s->all->volume_users, value_str(mount, "source"), json_string(s->name)));
+	const char *source = value_str(mount, "source");
 
-	if (s->is_job)
-		SERVICE_PROBLEM(s, mount, "source",
-				"%s runs as a job, which cannot have a volume: mount an absolute "
-				"path of the machine instead",
-				s->name);
-	else if (strcmp(user, s->name) != 0)
-		SERVICE_PROBLEM(s, mount, "source",
-				"a volume belongs to one service, and %s has this one: mount one "
-				"absolute path in both, which holds them on one machine",
-				user);
-	return !s->is_job && strcmp(user, s->name) == 0;
+	return value_is(mount, "type", "bind")
+		       ? json_sprintf("./%s", project_relative(s->all->project, source))
+		       : json_string(source);
 }
 
+/* Edition 2 replaces these entries, as volume_plan.h says. `volume` is the declaration, or NULL. */
 static void add_persistent(struct compose_service *s, const json_t *mount, const char *name,
-			   const json_t *size)
+			   const json_t *volume)
 {
+	const json_t *size = value_at(volume, "x-paddock.size");
 	const char *subpath = value_str(mount, "volume.subpath");
 	bool is_new = doc_find(value_at(s->app, "container.volumes"), "containerPath", name) ==
 		      NULL;
 	bool copies = is_new && !value_flag(mount, "volume.nocopy") &&
 		      !value_flag(mount, "read_only") && *subpath == '\0';
 
-	if (!may_have_volume(s, mount))
-		return;
 	if (value_at(mount, "x-paddock.size") != NULL)
 		size = value_at(mount, "x-paddock.size");
 	if (is_new)
@@ -68,11 +60,13 @@ static void add_persistent(struct compose_service *s, const json_t *mount, const
 	if (!copies)
 		mount_path(s, mount,
 			   json_sprintf("%s%s%s", name, *subpath != '\0' ? "/" : "", subpath));
-	if (value_int(s->keys, "scale") > 1 || value_int(s->keys, "deploy.replicas") > 1 ||
-	    value_at(s->keys, "x-paddock.autoscale") != NULL)
-		SERVICE_NOTE(s, mount, "source",
-			     "each instance gets a volume of its own, whereas in Compose they "
-			     "share one");
+	json_array_append_new(s->mounts,
+			      json_pack("{sO so ss sI sb}", "mount", mount, "source",
+					source_of(s, mount), "name", name, "size",
+					size != NULL ? service_mebibytes(size) : SERVICE_VOLUME_MIB,
+					"shared",
+					value_flag(volume, "x-paddock.shared") ||
+						value_flag(mount, "x-paddock.shared")));
 }
 
 static void add_plugin_volume(struct compose_service *s, const json_t *mount, const json_t *volume)
@@ -113,9 +107,10 @@ static void add_named(struct compose_service *s, const json_t *mount)
 				"the local driver has no options here: mount an absolute path, or "
 				"name a volume plugin as the driver");
 	if (value_at(volume, "name") != NULL)
-		SERVICE_NOTE(s, volume, "name",
-			     "this key has no effect: a volume is named after its service");
-	add_persistent(s, mount, name, value_at(volume, "x-paddock.size"));
+		SERVICE_NOTE(
+			s, volume, "name",
+			"this key has no effect: a volume is known by its key, within its project");
+	add_persistent(s, mount, name, volume);
 }
 
 static void add_tmpfs(struct compose_service *s, const json_t *mount)
@@ -195,12 +190,30 @@ static bool holds_data(const struct project *p, const json_t *mount)
 	       strcmp(strrchr(target, '/'), "/data") == 0;
 }
 
+/* A directory that one service fills with data is the same volume for the services that only read it. */
+static bool is_data_of_any(const struct translation *t, const char *path)
+{
+	const char *name;
+	json_t *service;
+
+	json_object_foreach (value_at(t->model, "services"), name, service)
+		DOC_EACH (mount, value_at(service, "volumes"))
+			if (value_is(mount.at, "source", path) &&
+			    *value_str(mount.at, "target") == '/' &&
+			    holds_data(t->project, mount.at))
+				return true;
+	return false;
+}
+
 static void add_project_path(struct compose_service *s, const json_t *mount)
 {
 	struct project *p = s->all->project;
 	const char *path = value_str(mount, "source"), *shown = project_relative(p, path);
 
-	if (holds_data(p, mount)) {
+	bool is_data = holds_data(p, mount);
+	bool reads_data = !is_data && !has_visible_files(p, path) && is_data_of_any(s->all, path);
+
+	if (is_data || (reads_data && p->options->disk->kind(path) == PATH_MISSING)) {
 		/* The target names the volume, because it is the same in every copy of the project. */
 		char *name = release_id_of(value_str(mount, "target"));
 
@@ -212,6 +225,10 @@ static void add_project_path(struct compose_service *s, const json_t *mount)
 		free(name);
 		return;
 	}
+	if (reads_data)
+		json_array_append_new(s->mounts, json_pack("{sO so ss sb}", "mount", mount,
+							   "source", source_of(s, mount), "name",
+							   "data", "copied", true));
 	bundle_add(p, keys_place(mount, "source"), path, value_str(mount, "target"), files_of(s));
 	if (!value_flag(mount, "read_only") && !value_flag(s->keys, "x-paddock.writable_copies"))
 		SERVICE_NOTE(s, mount, "source",

@@ -47,7 +47,7 @@ static void keep_current(json_t *volumes)
 			json_array_remove(volumes, k);
 }
 
-int volume_find(struct remote *r, const char *word, json_t **volume)
+static int find(struct remote *r, const char *word, bool takes_any, json_t **volume)
 {
 	json_auto_t *all = NULL, *owned = json_array();
 
@@ -63,6 +63,10 @@ int volume_find(struct remote *r, const char *word, json_t **volume)
 			json_array_append(owned, each.at);
 	}
 	keep_current(owned);
+	while (takes_any && json_array_size(owned) > 1 &&
+	       json_equal(value_at(json_array_get(owned, 0), "instance"),
+			  value_at(doc_last(owned), "instance")))
+		json_array_remove(owned, 0);
 	if (json_array_size(owned) > 1)
 		return pk_err_set(&r->err, PK_ENOENT,
 				  "%s has %zu volumes: name one of paddock volume list, such as %s",
@@ -76,6 +80,16 @@ int volume_find(struct remote *r, const char *word, json_t **volume)
 				  word);
 	*volume = json_incref(found);
 	return 0;
+}
+
+int volume_find(struct remote *r, const char *word, json_t **volume)
+{
+	return find(r, word, false, volume);
+}
+
+int volume_find_of_instance(struct remote *r, const char *word, json_t **volume)
+{
+	return find(r, word, true, volume);
 }
 
 /* ---- one streamed call ---- */

@@ -10,6 +10,8 @@
 
 /* Finds a persistent volume by its id, its name, or the id of an app that has only one. *volume is owned. */
 PK_CHECKED int volume_find(struct remote *r, const char *word, json_t **volume);
+/* Also takes an app whose one instance has several volumes, and gives any of them. */
+PK_CHECKED int volume_find_of_instance(struct remote *r, const char *word, json_t **volume);
 /* Writes the archive. After a failure a part of it may have been written. */
 PK_CHECKED int volume_export(struct remote *r, const json_t *volume, int fd);
 /* Does the same, but ends with the error `stop` as soon as a callback of the loop sets that error. If `fd` does not

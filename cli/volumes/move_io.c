@@ -2,11 +2,13 @@
 #include "cli/volumes/move_io.h"
 
 #include "base/mem.h"
+#include "cli/apps/app_io.h"
 #include "cli/apps/app_wait_io.h"
 #include "cli/local/local_io.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/archive_io.h"
 #include "cli/volumes/volumes.h"
+#include "framework/project_volumes.h"
 
 #define MOVES      "/v2/volumes/moves"
 #define POLL_MS    200
@@ -287,13 +289,30 @@ static int cancel(struct remote *r, const json_t *running, json_t **move)
 	return rc;
 }
 
-static int move_volume(struct remote *r, const json_t *running, json_t **move)
+/* Returns owned: the provider of the app that the word names, or else the word. */
+static char *holder_for(struct remote *r, const char *word)
+{
+	char *target = app_target("apps", word, "");
+	json_auto_t *answer = NULL;
+
+	if (strchr(word, '#') == NULL)
+		pk_ignore(remote_scheduler(r, &(struct request){ .target = target }, &answer),
+			  "the word need not name an app");
+	json_auto_t *uses = shared_volumes_of(value_at(answer, "app"));
+
+	free(target);
+	return pk_strdup(uses != NULL
+				 ? json_string_value(json_object_iter_value(json_object_iter(uses)))
+				 : word);
+}
+
+static int move_volume(struct remote *r, const char *word, const json_t *running, json_t **move)
 {
 	const struct cli_settings *set = &r->cli->set;
 	json_auto_t *volume = NULL, *agent = NULL;
 
 	if (remote_masters_of_scheduler(r) != 0 || agent_find(r, set->volume_to, &agent) != 0 ||
-	    (running == NULL && volume_find(r, r->cli->args.items[0], &volume) != 0))
+	    (running == NULL && volume_find_of_instance(r, word, &volume) != 0))
 		return r->err.code;
 	if (value_is(running, "fromAgentId", doc_text(agent, "id")))
 		return cancel(r, running, move);
@@ -330,10 +349,12 @@ int cmd_volume_move(struct remote *r)
 			"give either --to MACHINE, with a name of paddock agents, or --cancel");
 	if (list_moves(r, &answer) != 0)
 		return r->err.code;
-	const json_t *running = running_move(value_at(answer, "moves"), r->cli->args.items[0]);
+	char *word = holder_for(r, r->cli->args.items[0]);
+	const json_t *running = running_move(value_at(answer, "moves"), word);
 	int rc = r->cli->set.volume_cancel ? cancel(r, running, &move)
-					   : move_volume(r, running, &move);
+					   : move_volume(r, word, running, &move);
 
+	free(word);
 	if (rc == 0 && r->cli->set.json)
 		doc_print(move);
 	return rc;

@@ -66,9 +66,8 @@ def data_lasts() -> None:
 
         named = {**db, "volumes": ["rows:/state"]}
         contains("the same file", c.apply("shop", db=named), "nothing changes")
-        contains("a renamed service", c.apply("shop", status=1, store=named), "would start empty")
-        c.apply("shop", store={**named, "labels": {"PADDOCK_VOLUMES_FROM": "/shop/db"}})
-        expect("the data after the printed cure", c.inside("/shop/store", "cat /state/db"), "kept")
+        c.apply("shop", store=named)
+        expect("the data of a renamed service", c.inside("/shop/store", "cat /state/db"), "kept")
 
 
 @scenario

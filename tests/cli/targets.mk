@@ -13,6 +13,11 @@ apply-check: $(PROGRAMS)
 compose-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/compose_behaviour.py
 
+## make compose-volumes-check   a project's volumes through edits and moves, and one-off commands; needs root
+.PHONY: compose-volumes-check
+compose-volumes-check: $(PROGRAMS)
+	@$(PROVE) tests/cli/compose_volumes.py
+
 ## make cli-daily-check   a team's operator deploys, and uses events, cp and port-forward, on a secure cluster
 .PHONY: cli-daily-check
 cli-daily-check: $(PROGRAMS)

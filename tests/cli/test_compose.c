@@ -137,8 +137,6 @@ static void test_mounts_become_files_volumes_or_host_paths(void **state)
 	expect("/shop/web.pinned", "true");
 	expect("/shop/web.definition.upgradeStrategy.maximumOverCapacity", "0");
 	expect_message("notes", "db becomes the volume var-lib-db, without the files");
-	COMPOSE(WEB "    volumes: [v:/v]\n  api: {image: a, volumes: [v:/v]}\nvolumes: {v: }\n");
-	expect_message("problems", "a volume belongs to one service");
 }
 
 static void test_names_ports_and_networks_keep_their_meaning(void **state)
@@ -204,7 +202,7 @@ static void read_for_cluster(const char *file, const char *apps)
 			     "healthcheck: {test: [CMD, ok]}}"),
 		NULL);
 
-	memory_cluster = (struct edition_input){ EDITION_2, before, images, 600000 };
+	memory_cluster = (struct edition_input){ EDITION_2, before, images, 600000, NULL };
 	COMPOSE(file);
 	memory_cluster = (struct edition_input){ 0 };
 }
@@ -232,10 +230,9 @@ static void test_a_volume_without_a_name_keeps_its_data(void **state)
 	expect(volumes, "[{containerPath: unnamed-state, mountPath: /state, persistent: {size: "
 			"1024}}, {containerPath: /again, hostPath: unnamed-state, mode: RW}]");
 	read_for_cluster(WEB "    volumes: [v:/v]\nvolumes: {v: }", HOLDS("containerPath: v"));
-	expect_message("problems", "/state needs a new volume");
-	read_for_cluster(WEB "  db: {image: a, volumes: [v:/v]}\nvolumes: {v: }",
-			 HOLDS("containerPath: v"));
-	expect_message("problems", "/shop/web has the data of the volume v");
+	expect(volumes,
+	       "[{containerPath: v, mountPath: /v, persistent: {size: 1024}}, {containerPath: "
+	       "unnamed-state, mountPath: /state, persistent: {size: 1024}}]");
 }
 
 static void test_a_new_project_is_private_and_waits_for_the_check_of_an_image(void **state)

@@ -1,0 +1,285 @@
+/* Finds the volumes that a project has, and the mounts of its new release that stand for them. */
+#include "cli/compose/volume_plan.h"
+
+#define NAME_BYTES_MAX 50 /* without the prefix */
+
+const char *volume_plan_name(struct volume_plan *plan, const char *prefix, const char *text)
+{
+	char *id = release_id_of(text), *name = pk_asprintf("%s%.*s", prefix, NAME_BYTES_MAX, id);
+	size_t len = strlen(name);
+	const char *kept = pk_arena_text(&plan->arena,
+					 pk_bytes(name, len - (len > 0 && name[len - 1] == '-')));
+
+	free(id);
+	free(name);
+	return kept;
+}
+
+static const char *shared_unnamed(struct volume_plan *plan, const struct planned_mount *m)
+{
+	char *prefix = pk_asprintf(
+		"%s-",
+		volume_plan_name(plan, UNNAMED_PREFIX, value_str(m->service->member, "service")));
+	const char *name = volume_plan_name(plan, prefix, m->target);
+
+	free(prefix);
+	return name;
+}
+
+const char *volume_plan_shared_name(struct volume_plan *plan, const struct planned_mount *m)
+{
+	if (m->kind == MOUNT_NAMED)
+		return m->name;
+	return m->kind == MOUNT_DIRECTORY ? volume_plan_name(plan, "dir-", m->source)
+					  : shared_unnamed(plan, m);
+}
+
+struct planned_set *volume_plan_find_set(const struct volume_plan *plan, const char *name)
+{
+	PLAN_EACH (set, plan, sets)
+		if (strcmp(set->name, name) == 0)
+			return set;
+	return NULL;
+}
+
+struct planned_volume *volume_plan_find(const struct volume_plan *plan,
+					const struct planned_set *set, const char *name)
+{
+	PLAN_EACH (v, plan, volumes)
+		if (v->set == set && strcmp(v->name, name) == 0)
+			return v;
+	return NULL;
+}
+
+bool volume_plan_same_source(const struct planned_mount *a, const struct planned_mount *b)
+{
+	return a == b ||
+	       (a->source != NULL && b->source != NULL && strcmp(a->source, b->source) == 0);
+}
+
+void volume_plan_give(struct volume_plan *plan, struct planned_mount *m, struct planned_volume *v)
+{
+	json_int_t size_mib = 0;
+
+	PLAN_EACH (other, plan, mounts) {
+		if (!volume_plan_same_source(m, other))
+			continue;
+		other->volume = v;
+		size_mib = other->size_mib > size_mib ? other->size_mib : size_mib;
+	}
+	v->is_taken = true;
+	if (size_mib > 0)
+		v->size_mib = size_mib;
+	if (m->source != NULL)
+		v->source = strcmp(m->source, v->name) != 0 ? m->source : NULL;
+}
+
+/* ---- the cluster's volumes ---- */
+
+static bool is_kept(const json_t *app)
+{
+	return value_at(app, "labels.PADDOCK_VOLUMES_KEPT") != NULL;
+}
+
+/* An undelete makes a kept app without the project's label. */
+static bool is_of_project(const struct volume_plan *plan, const json_t *app)
+{
+	const char *id = value_str(app, "id"), *last = strrchr(id, '/');
+
+	return last != NULL &&
+	       pk_bytes_is(pk_bytes(id, (size_t)(last - id)), plan->release->group) &&
+	       (is_kept(app) || value_is(app, "labels." RELEASE_LABEL, plan->release->group) ||
+		json_object_get(plan->release->members, id) != NULL);
+}
+
+static struct planned_set *add_present(struct volume_plan *plan, const json_t *app,
+				       const char *name, json_int_t size_mib)
+{
+	struct planned_set *set = volume_plan_find_set(plan, volume_set_of(app));
+	char *label = pk_asprintf(VOLUME_SOURCE_LABEL "%s", name);
+
+	if (set == NULL) {
+		set = &plan->sets[plan->sets_count++];
+		*set = (struct planned_set){ .name = volume_set_of(app), .app = app };
+	}
+	if (volume_plan_find(plan, set, name) == NULL)
+		plan->volumes[plan->volumes_count++] = (struct planned_volume){
+			.name = name,
+			.source = json_string_value(
+				json_object_get(value_at(app, "labels"), label)),
+			.set = set,
+			.size_mib = size_mib
+		};
+	free(label);
+	return set;
+}
+
+static void add_listed(struct volume_plan *plan, const json_t *apps, bool of_first_slot)
+{
+	DOC_EACH (each, plan->in->volumes) {
+		const json_t *app = json_object_get(apps, value_str(each.at, "owner"));
+
+		if (!is_of_project(plan, app) || value_at(each.at, "slot") == NULL ||
+		    (value_int(each.at, "slot") == 0) != of_first_slot)
+			continue;
+		struct planned_set *set = add_present(plan, app, value_str(each.at, "path"),
+						      value_int(each.at, "size"));
+
+		if (!of_first_slot)
+			set->has_copies = true;
+		else if (!value_is(each.at, "state", "lost"))
+			set->host = value_str(each.at, "host");
+	}
+}
+
+/* The definition counts for an app that has no recorded volumes, because it may wait for unknown ones. */
+static void read_cluster(struct volume_plan *plan)
+{
+	const json_t *members = value_at(plan->in->before, "members");
+	json_auto_t *apps = doc_index(members, "id");
+	size_t room = plan->mounts_count + json_array_size(plan->in->volumes) + 1;
+
+	DOC_EACH (app, members)
+		room += value_count(app.at, "container.volumes");
+	plan->sets = pk_arena_alloc(&plan->arena, room * sizeof(*plan->sets));
+	plan->volumes = pk_arena_alloc(&plan->arena, room * sizeof(*plan->volumes));
+	add_listed(plan, apps, true);
+	add_listed(plan, apps, false);
+	DOC_EACH (app, members) {
+		if (!is_of_project(plan, app.at) || is_kept(app.at) ||
+		    volume_plan_find_set(plan, volume_set_of(app.at)) != NULL)
+			continue;
+		DOC_EACH (volume, value_at(app.at, "container.volumes"))
+			if (value_at(volume.at, "persistent") != NULL)
+				add_present(plan, app.at, value_str(volume.at, "containerPath"),
+					    value_int(volume.at, "persistent.size"));
+	}
+}
+
+/* ---- the evidence that a volume has a mount's data ---- */
+
+struct search {
+	struct volume_plan *plan;
+	const struct planned_mount *mount;
+	const char *shared_name, *unnamed, *shared_unnamed;
+};
+
+static bool is_called(const struct planned_volume *v, const char *name)
+{
+	return v->source == NULL && strcmp(v->name, name) == 0;
+}
+
+static bool is_own(const struct search *s, const struct planned_volume *v)
+{
+	return v->set->app == s->mount->service->earlier;
+}
+
+static bool has_label(const struct search *s, const struct planned_volume *v)
+{
+	return v->source != NULL && s->mount->source != NULL &&
+	       strcmp(v->source, s->mount->source) == 0;
+}
+
+static bool has_own_name(const struct search *s, const struct planned_volume *v)
+{
+	return s->mount->kind != MOUNT_UNNAMED && is_own(s, v) && is_called(v, s->mount->name);
+}
+
+static bool has_name(const struct search *s, const struct planned_volume *v)
+{
+	return s->mount->kind != MOUNT_UNNAMED && is_called(v, s->shared_name);
+}
+
+static bool was_mounted_there(const struct search *s, const struct planned_volume *v)
+{
+	const json_t *earlier = s->mount->service->earlier,
+		     *volumes = value_at(earlier, "container.volumes");
+	const char *path = value_str(doc_find(volumes, "containerPath", s->mount->target),
+				     "hostPath");
+
+	if (is_own(s, v))
+		return strcmp(path, v->name) == 0 ||
+		       value_is(doc_find(volumes, "mountPath", s->mount->target), "containerPath",
+				v->name);
+	if (strstr(path, SHARED_VOLUMES_DIR) != path ||
+	    strcmp(path + strlen(SHARED_VOLUMES_DIR), v->name) != 0)
+		return false;
+	json_auto_t *uses = shared_volumes_of(earlier),
+		    *use = json_sprintf("%s:%s", value_str(v->set->app, "id"), v->name);
+
+	return json_object_get(uses, json_string_value(use)) != NULL;
+}
+
+static bool has_name_in_file(const struct planned_volume *v)
+{
+	return v->source != NULL ? strchr(v->source, '/') == NULL
+				 : strstr(v->name, UNNAMED_PREFIX) != v->name;
+}
+
+/* As in Compose, a new name in place of another name means a new volume. */
+static bool has_path(const struct search *s, const struct planned_volume *v)
+{
+	return !(s->mount->kind == MOUNT_NAMED && has_name_in_file(v)) && was_mounted_there(s, v);
+}
+
+/* A renamed service has no earlier mounts, and an undeleted app has no labels. */
+static bool has_name_of_path(const struct search *s, const struct planned_volume *v)
+{
+	if (is_called(v, s->shared_unnamed))
+		return true;
+	if (!is_called(v, s->mount->name) && !is_called(v, s->unnamed))
+		return false;
+	PLAN_EACH (other, s->plan, mounts)
+		if (other->service == s->mount->service && other->volume != NULL &&
+		    other->volume->set == v->set)
+			return true;
+	return is_own(s, v) ||
+	       strcmp(v->set->name,
+		      volume_plan_name(s->plan, PROVIDER_PREFIX,
+				       value_str(s->mount->service->member, "service"))) == 0;
+}
+
+typedef bool evidence_f(const struct search *s, const struct planned_volume *v);
+
+/* A project of edition 1 can have one name twice. The volume of an app that still runs is then the current one. */
+static void match(struct volume_plan *plan, const struct search *s, struct planned_mount *m,
+		  evidence_f *evidence)
+{
+	struct planned_volume *found = NULL;
+
+	PLAN_EACH (v, plan, volumes)
+		if (!v->is_taken && (found == NULL || is_kept(found->set->app)) && evidence(s, v))
+			found = v;
+	if (found != NULL)
+		volume_plan_give(plan, m, found);
+}
+
+static void note_replaced(const struct search *s)
+{
+	PLAN_EACH (v, s->plan, volumes)
+		if (was_mounted_there(s, v))
+			project_note(s->plan->project, s->mount->place,
+				     "%s gets a new, empty volume; the volume %s keeps the data",
+				     s->mount->target, v->source != NULL ? v->source : v->name);
+}
+
+void volume_plan_match(struct volume_plan *plan)
+{
+	static evidence_f *const strongest_first[] = { has_label, has_own_name, has_name, has_path,
+						       has_name_of_path };
+	struct search *all = pk_arena_alloc(&plan->arena, (plan->mounts_count + 1) * sizeof(*all));
+
+	read_cluster(plan);
+	PLAN_EACH (m, plan, mounts)
+		all[m - plan->mounts] = (struct search){
+			plan, m, volume_plan_shared_name(plan, m),
+			volume_plan_name(plan, UNNAMED_PREFIX, m->target), shared_unnamed(plan, m)
+		};
+	for (size_t k = 0; k < PK_COUNT(strongest_first); k++)
+		PLAN_EACH (m, plan, mounts)
+			if (m->volume == NULL)
+				match(plan, &all[m - plan->mounts], m, strongest_first[k]);
+	PLAN_EACH (m, plan, mounts)
+		if (m->volume == NULL)
+			note_replaced(&all[m - plan->mounts]);
+}
