@@ -218,7 +218,10 @@ static void on_open(void *owner)
 
 	info.x509_super = subject != NULL && cs->cfg.x509_super != NULL &&
 			  strcmp(subject, cs->cfg.x509_super) == 0;
-	info.kind = client_kind(c);
+	const struct trust_peer peer = trust_peer_of_stream(cs->cfg.trust, c->stream);
+
+	info.kind = peer.kind;
+	info.node_id = peer.node_id;
 	info.x509_super |= (info.kind & ZONE_SUPER) != 0;
 	c->conn = server_conn_new(cs->server, c, &info);
 	cs->stats.handshaking--;

@@ -617,12 +617,19 @@ static int32_t on_sasl(void *owner, void **slot, struct pk_bytes token, struct p
 	return sasl_step(n->sasl, slot, token, out, out_null, result);
 }
 
+static bool is_removed(void *owner, const char *node_id)
+{
+	return trust_is_revoked(((struct node *)owner)->trust, node_id);
+}
+
 static void follow_mode(void *owner, unsigned changes)
 {
 	struct node *n = owner;
 
 	pk_ignore(changes, "asking is cheap");
 	server_guard_zones(n->server, trust_enforces(n->trust));
+	if (n->cfg->strict_leases)
+		server_guard_leases(n->server, is_removed);
 }
 
 /* Daemons look for a server that has the usual client port at the cluster's store_tls_port. */

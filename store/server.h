@@ -225,11 +225,14 @@ void server_list_step(struct server *s);
 /* ---- clients ---- */
 /* Sets whether the requests that arrive from now on are held to trust/zones.h. */
 void server_guard_zones(struct server *s, bool on);
+/* Applies store/lease_guard.h wherever the zones hold. `is_removed` gets the server's owner. */
+void server_guard_leases(struct server *s, bool (*is_removed)(void *owner, const char *node_id));
 struct conn_info {
 	const char *ip;           /* canonical text, for the ip scheme */
 	const char *x509_subject; /* NULL or RFC 2253: becomes the identity x509:subject */
 	bool x509_super;
 	enum trust_kind kind; /* by a certificate of the security directory's authority */
+	const char *node_id; /* of that certificate, or NULL */
 	bool secure;
 	bool client_is_admin; /* not used by clients: for tests */
 };

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "store/guard.h"
+#include "store/lease_guard.h"
 #include "store/server_impl.h"
 #include "store/service_znodes.h"
 #include "zkproto/record.h"
@@ -858,6 +859,25 @@ static take_f *take_of(int32_t op)
 	return op == ZK_OP_CLOSE_SESSION ? take_close : of_class[zk_opcode_class(op)];
 }
 
+static bool leases_allow(const struct conn *c, int32_t opcode, struct pk_bytes body)
+{
+	struct server *s = c->server;
+	const struct lease_writer writer = { s->tree, c->node_id, s->is_removed, s->out.owner };
+	size_t under_way = 0;
+	struct conn *other;
+
+	if (c->kind != TRUST_KIND_NET || s->is_removed == NULL || opcode == ZK_OP_CLOSE_SESSION ||
+	    zk_opcode_class(opcode) != ZK_CLASS_WRITE)
+		return true;
+	TAILQ_FOREACH (other, &s->conns, link) {
+		if (other->kind != c->kind || strcmp(other->node_id, c->node_id) != 0)
+			continue;
+		for (uint32_t i = 0; i < other->ring_count; i++)
+			under_way += ring_at(other, i)->kind == REQ_WRITE;
+	}
+	return under_way < LEASE_GUARD_WRITES_MAX && lease_guard_allows(&writer, opcode, body);
+}
+
 static void request(struct conn *c, struct pk_bytes frame)
 {
 	struct server *s = c->server;
@@ -875,7 +895,7 @@ static void request(struct conn *c, struct pk_bytes frame)
 	conn_touch(c);
 	if (!request_admit(c, &q, &in))
 		return;
-	bool allowed = !s->guards_zones || guard_allows(c->kind, q.op, in.in);
+	bool allowed = !s->guards_zones || (guard_allows(c->kind, q.op, in.in) && leases_allow(c, q.op, in.in));
 	if (allowed && s->guards_zones && (s->cfg.txn_flags & TXN_SKIP_ACL) == 0)
 		allowed = service_znodes_allow(
 			&(struct service_client){ s->tree, c->ids, c->id_count }, q.op, in.in);
@@ -1014,6 +1034,11 @@ void server_guard_zones(struct server *s, bool on)
 	s->guards_zones = on;
 }
 
+void server_guard_leases(struct server *s, bool (*is_removed)(void *owner, const char *node_id))
+{
+	s->is_removed = is_removed;
+}
+
 struct conn *server_conn_new(struct server *s, void *io, const struct conn_info *info)
 {
 	struct conn *c = pk_alloc(sizeof(*c));
@@ -1024,6 +1049,8 @@ struct conn *server_conn_new(struct server *s, void *io, const struct conn_info 
 	c->since_ms = s->now_ms;
 	c->secure = info->secure;
 	c->kind = info->kind;
+	if (info->node_id != NULL)
+		snprintf(c->node_id, sizeof(c->node_id), "%s", info->node_id);
 	if (info->secure && info->x509_subject == NULL) {
 		bool local = strncmp(info->ip, "127.", 4) == 0 || strcmp(info->ip, "::1") == 0;
 

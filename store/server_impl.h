@@ -75,6 +75,7 @@ struct conn {
 	bool ending;       /* a local session is asked to end: nothing behind that counts */
 	bool write_lost;   /* one of its writes went to a leader that is gone */
 	enum trust_kind kind;
+	char node_id[TRUST_NODE_ID_BYTES];
 	bool secure;
 	bool authenticated; /* by a scheme that auth_required counts */
 	uint32_t refs;      /* pending operations that point here */
@@ -216,6 +217,7 @@ struct server {
 	int64_t unserving_since_ms, led_since_ms;
 	bool dead; /* fatal was called */
 	bool guards_zones;
+	bool (*is_removed)(void *owner, const char *node_id); /* NULL: leases are not guarded */
 };
 
 /* server.c */

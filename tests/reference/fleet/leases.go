@@ -115,7 +115,7 @@ func (m *machine) leaseRequest() []byte {
 	binary.BigEndian.PutUint32(first[:], uint32(numberAt(overlay.Addr().AsSlice(), 0)+m.number*size))
 	subnet := netip.PrefixFrom(netip.AddrFrom4(first), subnetBits)
 	lease, _ := json.Marshal(object{"subnet": subnet, "range": overlay, "port": 4789, "node": m.name,
-		"node_id": "", "address": m.address, "mtu": 1450})
+		"node_id": m.nodeID(), "address": m.address, "mtu": 1450})
 	return frame(1, opCreate, leasesPath+"/"+subnet.Addr().String(), string(lease), 1, 31, "world", "anyone", 0)
 }
 

@@ -18,6 +18,7 @@ import (
 	mathrand "math/rand"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -161,6 +162,20 @@ func (m *machine) keep(kind, certificate string) {
 		log.Fatalf("%s got no certificate of the kind %s", m.name, kind)
 	}
 	m.certificates.Store(kind, &tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: m.key})
+}
+
+func (m *machine) nodeID() string {
+	kept, _ := m.certificates.Load("node")
+	certificate, err := x509.ParseCertificate(kept.(*tls.Certificate).Certificate[0])
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, name := range certificate.DNSNames {
+		if id, rest, _ := strings.Cut(name, "."); rest == "id.paddock" {
+			return id
+		}
+	}
+	return ""
 }
 
 func (m *machine) enrol() {
