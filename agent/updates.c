@@ -58,10 +58,10 @@ void ag_update_append(Checkpoint__Task *saved, const Mesos__TaskStatus *s)
 	FIELD_PUSH(saved, updates, heap_message(s));
 }
 
-static bool is_on_overlay(const Mesos__ContainerInfo *info)
+static bool has_overlay(Mesos__NetworkInfo *const *networks, size_t count)
 {
-	for (size_t i = 0; info != NULL && i < info->n_network_infos; i++) {
-		const char *name = info->network_infos[i]->name;
+	for (size_t i = 0; i < count; i++) {
+		const char *name = networks[i]->name;
 
 		if (name != NULL && strcmp(name, OVERLAY_NETWORK) == 0)
 			return true;
@@ -69,16 +69,20 @@ static bool is_on_overlay(const Mesos__ContainerInfo *info)
 	return false;
 }
 
-/* Network policies trust the addresses on the overlay, so an executor may name neither an address nor
+/* Network policies trust the addresses on the overlay, so an executor may name neither such an address nor
  * another executor's container. */
 static void drop_claimed_addresses(const struct ag_task *t, Mesos__ContainerStatus *status)
 {
+	const Mesos__ContainerInfo *info = t->executor->saved->info->container;
 	const Mesos__ContainerID *root = status->container_id;
 
 	while (root != NULL && root->parent != NULL)
 		root = root->parent;
 	if (root != NULL && strcmp(root->value, t->executor->saved->container_id->value) != 0)
 		status->container_id = NULL;
+	if (!has_overlay(status->network_infos, status->n_network_infos) &&
+	    (info == NULL || !has_overlay(info->network_infos, info->n_network_infos)))
+		return;
 	status->network_infos = NULL;
 	status->n_network_infos = 0;
 }
@@ -113,8 +117,7 @@ static void complete_status(struct agent *a, const struct ag_task *t, Mesos__Tas
 				      ? message_copy(s->container_status, &a->scratch)
 				      : message_new(&mesos__container_status__descriptor,
 						    &a->scratch);
-	if (is_on_overlay(t->executor->saved->info->container))
-		drop_claimed_addresses(t, s->container_status);
+	drop_claimed_addresses(t, s->container_status);
 	if (s->container_status->container_id == NULL)
 		s->container_status->container_id = t->executor->saved->container_id;
 	if (a->out.describe != NULL)

@@ -59,6 +59,8 @@ void definition_write(const struct lease *self, struct pk_buf *out)
 	pk_json_str(&j, "bridge", OVERLAY_BRIDGE);
 	pk_json_int(&j, "mtu", self->mtu);
 	pk_json_bool(&j, "hairpinMode", true); /* a task may reach itself through its VIP */
+	if (self->strict_addresses)
+		pk_json_bool(&j, "checkSources", true);
 	write_ipam(&j, self->subnet, lower);
 	write_docker_network(&j, self, upper);
 	pk_json_end(&j);

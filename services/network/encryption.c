@@ -4,7 +4,7 @@ bool encryption_is_wanted(const struct leases *leases, const struct lease *self)
 {
 	bool any_on = self->encryption == ENCRYPTION_ON,
 	     any_off = self->encryption == ENCRYPTION_OFF;
-	bool any_key = false;
+	bool any_key = self->strict_encryption && lease_has_key(self);
 
 	for (size_t i = 0; i < leases->count; i++) {
 		const struct lease *l = &leases->all[i];
@@ -12,7 +12,7 @@ bool encryption_is_wanted(const struct leases *leases, const struct lease *self)
 			      0; /* it may be outdated */
 
 		any_on |= !is_own && l->encryption == ENCRYPTION_ON;
-		any_off |= !is_own && l->encryption == ENCRYPTION_OFF;
+		any_off |= !is_own && !self->strict_encryption && l->encryption == ENCRYPTION_OFF;
 		any_key |= lease_has_key(l);
 	}
 	return any_on || (any_key && !any_off);
@@ -21,6 +21,13 @@ bool encryption_is_wanted(const struct leases *leases, const struct lease *self)
 bool encryption_joins(const struct lease *a, const struct lease *b)
 {
 	return lease_has_key(a) && lease_has_key(b);
+}
+
+bool encryption_allows_plain(const struct lease *self, const struct lease *peer)
+{
+	if (self->strict_encryption)
+		return !lease_has_key(self) && self->encryption != ENCRYPTION_ON;
+	return !encryption_joins(self, peer);
 }
 
 int encryption_check(const struct leases *leases, const struct lease *self, struct pk_err *err)
@@ -38,9 +45,10 @@ int encryption_check(const struct leases *leases, const struct lease *self, stru
 		return 0;
 	return pk_err_set(
 		err, PK_EAGAIN,
-		"the traffic to %.64s%s is not encrypted, because it has no WireGuard key: its "
+		"the traffic to %.64s%s is %s, because it has no WireGuard key: its "
 		"paddock-net is stopped or too old, or says why",
-		first->node, count > 1 ? " and to further nodes" : "");
+		first->node, count > 1 ? " and to further nodes" : "",
+self->strict_encryption ? "blocked" : "not encrypted");
 }
 
 void encryption_write_config(const struct leases *leases, const struct lease *self,

@@ -12,9 +12,12 @@
 #define WIREGUARD_EXTRA_BYTES 10 /* its headers are so much longer than VXLAN's */
 
 /* Returns whether the nodes shall have keys. "true" on any node wins over "false". If no node says either, the
- * overlay stays as it is, so it does not lose its encryption with the node that asked for it. */
+ * overlay stays as it is, so it does not lose its encryption with the node that asked for it. A node with
+ * --strict_encryption follows no other node's "false". */
 bool encryption_is_wanted(const struct leases *leases, const struct lease *self);
 bool encryption_joins(const struct lease *a, const struct lease *b);
+/* Returns whether this node exchanges VXLAN with the peer. */
+bool encryption_allows_plain(const struct lease *self, const struct lease *peer);
 /* Returns PK_EAGAIN, and names a node, if this node's traffic to some others is not encrypted although it shall be. */
 PK_CHECKED int encryption_check(const struct leases *leases, const struct lease *self,
 				struct pk_err *err);

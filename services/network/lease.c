@@ -39,8 +39,10 @@ static int read_encryption(struct lease *l, const json_t *v, struct pk_err *err)
 		l->encryption = value_flag(v, "encryption") ? ENCRYPTION_ON : ENCRYPTION_OFF;
 	if (key[0] == '\0')
 		return 0;
+	/* wg(8) refuses its whole configuration for a key whose two spare bits are set. */
 	bool is_key = pk_base64_decode(pk_bytes_str(key), &raw, err) == 0 &&
-		      raw.len == X25519_KEY_BYTES;
+		      raw.len == X25519_KEY_BYTES && strlen(key) == sizeof(l->key) - 1 &&
+ strchr("AEIMQUYcgkosw048", key[sizeof(l->key) - 3]) != NULL;
 
 	pk_buf_release(&raw);
 	if (!is_key || port < 1 || port > UINT16_MAX)
@@ -171,6 +173,8 @@ void leases_release(struct leases *leases)
  * identifies a node whose address has changed. After a reboot there is no bridge, and a node id takes its place. */
 static bool is_own(const struct lease *l, const struct lease *self, struct occupancy bridge)
 {
+	if (self->is_known_by_id && *l->node_id != '\0')
+		return strcmp(l->node_id, self->node_id) == 0;
 	return strcmp(l->address.text, self->address.text) == 0 ||
 	       ((subnet_equals(l->subnet, bridge.subnet) || *self->node_id != '\0') &&
 		strcmp(l->node, self->node) == 0 && strcmp(l->node_id, self->node_id) == 0);

@@ -16,9 +16,9 @@
 #include "api/value.h"
 #include "network/subnet.h"
 #include "trust/kind.h"
+#include "trust/leases.h"
 #include "trust/x25519_io.h"
 
-#define LEASES_PATH      "/paddock-net/subnets"
 #define LEASES_MAX       16384 /* subnets in a range */
 #define LEASE_NODE_BYTES 254
 #define LEASE_BITS_MIN   16
@@ -42,6 +42,10 @@ struct lease {
 	enum encryption_wish encryption;
 	char key[X25519_TEXT_BYTES]; /* its public key for WireGuard, or "" */
 	uint16_t key_port;           /* where it receives WireGuard; it counts only with a key */
+
+	/* These are not stored, and are set only in a node's own lease. */
+	bool strict_encryption, strict_addresses; /* as its flags */
+	bool is_known_by_id; /* the store refuses it the lease of an earlier node with its address */
 };
 
 static inline bool lease_has_key(const struct lease *l)

@@ -136,13 +136,13 @@ static void on_overlay_changed(void *owner)
 	LOG_INFO("overlay.view", "subnet=%s mtu=%u nodes=%zu", subnet_text(view->self.subnet).text,
 		 view->self.mtu, view->leases.count);
 	for (size_t k = 0; k < view->leases.count; k++)
-		if (!encryption_joins(&view->leases.all[k], &view->self))
+		if (encryption_allows_plain(&view->self, &view->leases.all[k]))
 			pk_strs_add(&peers, pk_bytes_str(view->leases.all[k].address.text));
 	vips_set_tunnel(n->vips,
 			&(struct tunnel){ range_of(view->self.range), view->self.subnet.first + 1,
 					  OVERLAY_BRIDGE, OVERLAY_VXLAN, OVERLAY_WIREGUARD,
 					  view->self.port, OVERLAY_VNI, &peers,
-					  lease_has_key(&view->self) ? view->self.key_port : 0 });
+					  lease_has_key(&view->self) ? view->self.key_port : 0, n->o.strict_addresses });
 	vips_set_address(n->vips, address_parse(view->self.address.text));
 	pk_strs_release(&peers);
 }
@@ -193,6 +193,8 @@ static int open_vips(struct node *n, struct pk_err *err)
 		.vip_network = o->vip_network,
 		.site.address = address_parse(self.address.text),
 		.site.strict_policies = o->strict_policies,
+		.site.strict_addresses = o->strict_addresses,
+		.site.bridge = OVERLAY_BRIDGE,
 		.work_dir = o->work_dir,
 		.runtime_dir = o->runtime_dir,
 		.drain_timeout_ms = o->vip_drain_ms,

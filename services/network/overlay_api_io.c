@@ -37,7 +37,8 @@ void overlay_answer_status(const struct overlay *v, const struct request *q)
 		pk_json_object(&j, NULL);
 		lease_write(&leases->all[i], &j);
 		pk_json_bool(&j, "routed",
-			     view != NULL && lease_agrees(&leases->all[i], &view->self));
+			     view != NULL && lease_agrees(&leases->all[i], &view->self) &&
+(encryption_joins(&view->self, &leases->all[i]) || encryption_allows_plain(&view->self, &leases->all[i])));
 		pk_json_bool(&j, "encrypted",
 			     view != NULL && encryption_joins(&leases->all[i], &view->self));
 		pk_json_end(&j);
@@ -50,7 +51,7 @@ void overlay_answer_status(const struct overlay *v, const struct request *q)
 static void on_removed(void *request, const struct pk_err *err)
 {
 	if (err != NULL)
-		answer_printf(request, 503, "%s\n", err->text);
+		answer_printf(request, err->code == PK_EAUTH ? 403 : 503, "%s\n", err->text);
 	else
 		answer_text(request, 200, "The node's subnet is free.\n");
 }

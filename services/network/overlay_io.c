@@ -121,6 +121,7 @@ static void on_written(void *owner, const struct pk_err *err)
 		v->collisions++;
 	else
 		v->write_failure = *err;
+	v->wanted.is_known_by_id |= v->write_failure.code == PK_EAUTH && v->trust != NULL;
 	if (v->write_failure.code == 0) /* otherwise the next repair tries again */
 		request_pass(v);
 }

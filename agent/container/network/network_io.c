@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/crc.h"
+#include "container/network/overlay.h"
 #include "container/pids.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
@@ -445,7 +446,8 @@ static int attach_one(struct record *r, size_t index, const Ct__Dns **dns, struc
 	    (duties.bridge && nat_prepare_bridge(r->a, r->plan->net->bridge_subnet, err) != 0))
 		return err->code;
 	ARENA_ADD(r->a, r->state, attachments, at);
-	if (record_save_state(r, err) != 0 || (result = cni_add(r, at, err)) == NULL)
+	if (record_save_state(r, err) != 0 || (result = cni_add(r, at, err)) == NULL ||
+ overlay_check_sources(at, err) != 0)
 		return err->code;
 	struct words addresses = addresses_of(r->a, result);
 

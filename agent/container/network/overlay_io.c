@@ -4,6 +4,8 @@
 #include <sys/file.h>
 
 #include "api/value.h"
+#include "container/network/source_filter.h"
+#include "container/plan/plan.h"
 #include "container/sys.h"
 
 #define DEFINITION_DIR   "/run/paddock-net/networks"
@@ -59,6 +61,24 @@ json_t *overlay_cni_config(struct pk_arena *a, struct pk_err *err)
 
 	json_object_del(definition, "dockerNetwork");
 	return definition;
+}
+
+int overlay_check_sources(const Ct__Attachment *at, struct pk_err *err)
+{
+	json_auto_t *config = json_loads(at->plugins[0], 0, NULL), *result = json_loads(at->result, 0, NULL);
+	json_t *links = value_at(result, "interfaces"), *link;
+	const char *outer = "", *mac = "";
+	size_t i;
+
+	if (!value_flag(config, "checkSources"))
+		return 0;
+	json_array_foreach (links, i, link) {
+		if (value_at(link, "sandbox") != NULL)
+			mac = value_str(link, "mac");
+		else if (!value_is(link, "name", value_str(config, "bridge")))
+			outer = value_str(link, "name");
+	}
+	return source_filter_attach(outer, mac, value_str(json_array_get(value_at(result, "ips"), 0), "address"), err);
 }
 
 /* ---- the docker containerizer ---- */
@@ -167,11 +187,26 @@ static int prepare_network(const struct engine *e, struct pk_err *err)
 	return rc;
 }
 
+/* The Engine makes a container's link when it starts the program, which is too late for a filter. Without raw sockets
+ * the program cannot choose its source. A container that was granted capabilities keeps them. */
+static void forbid_raw_sockets(const struct record *r)
+{
+	json_auto_t *definition = parse_definition(r->a, &PK_ERR_INIT);
+	Ct__Confinement *c = r->plan->confinement;
+
+	if (value_flag(definition, "checkSources") && !c->privileged && !c->ambient_caps &&
+	    plan_parameter_values(r->a, r->plan, "cap-add").n_all == 0)
+		c->effective_caps &= ~plan_capability("NET_RAW");
+}
+
 int overlay_prepare_engine(const struct record *r, const struct engine *e, struct pk_err *err)
 {
-	if (!joins(r, OVERLAY_NETWORK) || prepare_network(e, err) == 0)
+	if (!joins(r, OVERLAY_NETWORK))
 		return 0;
-	return pk_err_wrap(err, "Network '" OVERLAY_NETWORK "'");
+	if (prepare_network(e, err) != 0)
+		return pk_err_wrap(err, "Network '" OVERLAY_NETWORK "'");
+	forbid_raw_sockets(r);
+	return 0;
 }
 
 /* The Engine has no option for this, and does not tell the container's port, so all ports are set. */

@@ -134,6 +134,7 @@ static void put_service(struct directory *d, const json_t *v, const struct direc
 	s->claims = claims_read(d, v);
 	s->names = json_incref(value_at(v, "names"));
 	s->policy = json_incref(value_at(v, "policy"));
+	s->is_other = value_flag(v, "other");
 	s->number = known != NULL ? known->number : ++d->numbers;
 	remove_service(d, id);
 	HASH_ADD_KEYPTR(hh, d->services, s->id, strlen(s->id), s);
@@ -164,6 +165,7 @@ static void put_instance(struct directory *d, const json_t *v, const struct dire
 	i->serving = value_is(v, "state", "serving") ||
 		     (value_is(v, "state", "unchecked") && (known == NULL || known->serving));
 	i->leaving = value_is(v, "state", "leaving");
+	i->is_other = value_flag(v, "other");
 	i->claims = claims_read(d, v);
 	remove_instance(d, id);
 	HASH_ADD_KEYPTR(hh, d->instances, i->id, strlen(i->id), i);
@@ -194,6 +196,32 @@ static void apply_lists(struct directory *d, const json_t *update, const struct 
 	d->sequence = value_int(update, "sequence");
 }
 
+static void move_other_services(struct directory *from, struct directory *to)
+{
+	struct directory_service *s, *next;
+
+	HASH_ITER (hh, from->services, s, next) {
+		if (!s->is_other)
+			continue;
+		HASH_DEL(from->services, s);
+		HASH_ADD_KEYPTR(hh, to->services, s->id, strlen(s->id), s);
+	}
+}
+
+/* Moves the records of jobs and of other frameworks into an empty directory. */
+static void move_others(struct directory *from, struct directory *to)
+{
+	struct directory_instance *i, *next;
+
+	move_other_services(from, to);
+	HASH_ITER (hh, from->instances, i, next) {
+		if (!i->is_other)
+			continue;
+		HASH_DEL(from->instances, i);
+		HASH_ADD_KEYPTR(hh, to->instances, i->id, strlen(i->id), i);
+	}
+}
+
 bool directory_apply(struct directory *d, const json_t *update, bool whole)
 {
 	if (value_int(update, "sequence") <= 0)
@@ -203,9 +231,16 @@ bool directory_apply(struct directory *d, const json_t *update, bool whole)
 
 		d->services = NULL;
 		d->instances = NULL;
+		if (value_flag(update, "lacksOthers"))
+			move_others(&before, d);
 		apply_lists(d, update, &before);
 		directory_release(&before);
 	} else if (value_int(update, "sequence") > d->sequence) {
+		struct directory replaced = { 0 };
+
+		if (value_flag(update, "listsOthers"))
+			move_others(d, &replaced);
+		directory_release(&replaced);
 		apply_lists(d, update, d);
 	}
 	return true;
@@ -246,6 +281,8 @@ static void instance_write(const struct directory_instance *i, struct pk_json *j
 	pk_json_str(j, "host", i->host);
 	pk_json_str(j, "hostAddress", address_text(i->host_address).text);
 	pk_json_str(j, "address", address_text(i->address).text);
+	if (i->is_other)
+		pk_json_bool(j, "other", true);
 	claims_write(&i->claims, j);
 	pk_json_end(j);
 }
@@ -264,6 +301,8 @@ void directory_write(const struct directory *d, struct pk_json *j, const char *n
 			value_write(j, "names", s->names);
 		if (s->policy != NULL)
 			value_write(j, "policy", s->policy);
+		if (s->is_other)
+			pk_json_bool(j, "other", true);
 		claims_write(&s->claims, j);
 		pk_json_end(j);
 	}

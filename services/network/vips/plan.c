@@ -1,6 +1,7 @@
 #include "vips/plan.h"
 
 #include <stdarg.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/mutant.h"
@@ -24,6 +25,9 @@ struct making {
 	const struct site *site;
 	struct plan *p;
 	struct pk_buf asks, elements, leaving; /* arrays of structs */
+	size_t share; /* the most entries that one top-level group gets */
+	json_t *taken; /* by top-level group: the number of its entries */
+	size_t taken_by_all;
 };
 
 static const char *keep(struct plan *p, const char *text)
@@ -65,12 +69,52 @@ int element_compare(const void *a, const void *b)
 
 static void add_element(struct making *m, struct element e)
 {
-	pk_buf_add(&m->elements, &e, sizeof(e));
+	if (m->taken_by_all <= PLAN_ELEMENTS_MAX) /* otherwise this attempt only counts */
+		pk_buf_add(&m->elements, &e, sizeof(e));
 }
 
-static bool has_room(const struct making *m, size_t count)
+/* ---- shares ---- */
+
+/* Returns the counter of the service's top-level group, borrowed. */
+static json_t *account_of(const struct making *m, const char *id)
 {
-	return m->elements.len / sizeof(struct element) + count <= PLAN_ELEMENTS_MAX;
+	size_t len = *id != '\0' ? 1 + strcspn(id + 1, "/") : 0;
+
+	if (json_object_getn(m->taken, id, len) == NULL)
+		json_object_setn_new_nocheck(m->taken, id, len, json_integer(0));
+	return json_object_getn(m->taken, id, len);
+}
+
+/* Counts entries for a group. Returns false if they exceed its share. */
+static bool take_room(struct making *m, json_t *account, size_t count)
+{
+	size_t total = (size_t)json_integer_value(account) + count;
+
+	if (total > m->share)
+		return false;
+	json_integer_set(account, (json_int_t)total);
+	m->taken_by_all += count;
+	return true;
+}
+
+/* Returns the largest share with which all groups fit, given what each has asked for. */
+static size_t fair_share(json_t *asked)
+{
+	size_t low = 0, high = PLAN_ELEMENTS_MAX;
+
+	while (low < high) {
+		size_t share = (low + high + 1) / 2, total = 0;
+		const char *group;
+		json_t *count;
+
+		json_object_foreach (asked, group, count)
+			total += MIN(share, (size_t)json_integer_value(count));
+		if (total <= PLAN_ELEMENTS_MAX)
+			low = share;
+		else
+			high = share - 1;
+	}
+	return low;
 }
 
 /* ---- VIPs ---- */
@@ -280,10 +324,10 @@ static void add_vip(struct making *m, const struct ask *asks, size_t count)
 	qsort(v.backends, v.backend_count, sizeof(*v.backends), endpoint_compare);
 	if (m->d->unreachable != NULL && !MUTANT(vip_keeps_unreachable))
 		leave_out_unreachable(&v, m->d->unreachable);
-	if (!has_room(m, 2 * v.backend_count + 2)) {
-		add_problem(p, "/",
-			    "Some VIPs are left out, because a node holds at most %d entries.",
-			    PLAN_ELEMENTS_MAX);
+	if (!take_room(m, account_of(m, v.service), 2 * v.backend_count + 2)) {
+		add_problem(p, v.service,
+			    "Some VIPs of %s are left out, because its group has used its share of a node's %d entries.",
+			    v.service, PLAN_ELEMENTS_MAX);
 		return;
 	}
 	add_vip_elements(m, &v);
@@ -372,6 +416,7 @@ static bool add_members(struct making *m, struct pk_buf *members, const struct d
 {
 	struct member *all = (void *)members->data;
 	size_t count = members->len / sizeof(*all), low = 0, high = count;
+	json_t *account = account_of(m, s->id);
 	bool has_all = true;
 
 	while (low < high) {
@@ -392,7 +437,7 @@ static bool add_members(struct making *m, struct pk_buf *members, const struct d
 			add_element(m, (struct element){ ELEMENT_GUARDED,
 							 { all[k].address },
 							 { s->number } });
-		if (has_room(m, 1))
+		if (take_room(m, account, 1))
 			add_element(m, (struct element){ ELEMENT_SOURCE,
 							 { s->number, all[k].address },
 							 { 0 } });
@@ -425,10 +470,17 @@ static void add_policies(struct making *m)
 		if (!has_all)
 			add_problem(m->p, s->id,
 				    "The network policy of %s blocks some tasks that it should "
-				    "allow, because a node holds at most %d entries.",
+				    "allow, because its group has used its share of a node's %d entries.",
 				    s->id, PLAN_ELEMENTS_MAX);
 	}
 	pk_buf_release(&members);
+}
+
+static void add_announced(struct making *m)
+{
+	for (const struct directory_instance *i = m->d->instances; i != NULL; i = i->hh.next)
+		if (i->mode == NETWORK_MODE_CONTAINER && address_is_in(i->address, m->site->overlay))
+			add_element(m, (struct element){ ELEMENT_ANNOUNCED, { i->address }, { 0 } });
 }
 
 /* ---- the plan ---- */
@@ -446,9 +498,11 @@ static void take_elements(struct making *m)
 	m->p->element_count = count;
 }
 
-struct plan *plan_new(const struct directory *d, const struct site *site)
+/* Returns an owned plan. If the groups take too much with *share, it returns NULL and sets a share that fits. */
+static struct plan *try_share(const struct directory *d, const struct site *site, size_t *share)
 {
-	struct making m = { .d = d, .site = site, .p = pk_alloc(sizeof(*m.p)) };
+	json_auto_t *taken = json_object();
+	struct making m = { .d = d, .site = site, .p = pk_alloc(sizeof(*m.p)), .share = *share, .taken = taken };
 
 	m.p->sequence = d->sequence;
 	m.p->names = json_array();
@@ -457,12 +511,28 @@ struct plan *plan_new(const struct directory *d, const struct site *site)
 	add_vips(&m);
 	if (site->overlay.size > 0)
 		add_policies(&m);
+	if (site->strict_addresses)
+		add_announced(&m);
 	take_elements(&m);
 	sort(&m.leaving, sizeof(struct plan_backend), endpoint_compare);
 	m.p->leaving = (void *)m.leaving.data;
 	m.p->leaving_count = m.leaving.len / sizeof(struct plan_backend);
 	pk_buf_release(&m.asks);
-	return m.p;
+	if (m.taken_by_all <= PLAN_ELEMENTS_MAX)
+		return m.p;
+	*share = fair_share(taken);
+	plan_free(m.p);
+	return NULL;
+}
+
+struct plan *plan_new(const struct directory *d, const struct site *site)
+{
+	size_t share = PLAN_ELEMENTS_MAX;
+	struct plan *p = NULL;
+
+	while (p == NULL)
+		p = try_share(d, site, &share);
+	return p;
 }
 
 void plan_free(struct plan *p)

@@ -9,7 +9,7 @@
 #include "vips/directory.h"
 
 #define PLAN_BACKENDS_MAX 4096   /* of one VIP; a power of two */
-#define PLAN_ELEMENTS_MAX 300000 /* in all sets of a node */
+#define PLAN_ELEMENTS_MAX 300000 /* for the VIPs and the policies' sources on a node; see V7 */
 
 /* The Unix ids that an agent gives to the tasks of groups, as in container/group_ids.h. */
 #define SITE_TASK_ID_FIRST 0x70000000u
@@ -21,6 +21,8 @@ struct site {
 	uint32_t subnet_size;       /* of each node's part of the overlay */
 	uint32_t address;           /* the node's own, as its agent has it; 0: not known */
 	bool strict_policies; /* a task with the node's network and a group's id does not count as the node */
+	bool strict_addresses; /* an address is closed until the directory has its task */
+	const char *bridge; /* the link of this node's containers; static */
 };
 
 /* The sets of script.h. An element may refer only to things of an earlier kind. */
@@ -28,6 +30,7 @@ enum element_kind {
 	ELEMENT_POLICY,  /* key: a policy's number. It stands for a chain and a set */
 	ELEMENT_SOURCE,  /* key: a policy's number, and an address that it allows */
 	ELEMENT_GUARDED, /* key: an address; value: its policy's number */
+	ELEMENT_ANNOUNCED, /* key: the address of a task on the overlay */
 	ELEMENT_HAIRPIN, /* key: the address of a backend on the overlay */
 	/* The next three are the three that follow them, for VIPs with PROTOCOL_ALL. */
 	ELEMENT_WHOLE_BACKEND,

@@ -8,11 +8,15 @@
 #define VIP_TYPE      "ipv4_addr . inet_proto . inet_service"
 #define VIP_KEY       "ip daddr . meta l4proto . th dport"
 #define TCP_OR_UDP    "meta l4proto { tcp, udp } "
-#define WENT_TO_VIP   TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst @known"
+#define WENT_TO TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst "
+#define WENT_TO_VIP WENT_TO "@known"
+#define WENT_TO_PUBLISHED WENT_TO "@published"
 #define WENT_TO_WHOLE "ct original ip daddr @whole_known"
 #define TRANSLATE     VIP_KEY " vmap @vips; ip daddr vmap @whole_vips; }\n"
 /* The balancer serves the VIPs whose addresses are local to the node. */
 #define LEAVE_LOCAL   "fib daddr type local " VIP_KEY " != @published accept"
+#define WRONG_WAY "fib saddr . iif oif missing"
+#define TUNNEL_MARK "0x10000000"
 #define DRAWS         10
 #define RECENT_SET                                                                                 \
 	" { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1s; size 65535; }\n"
@@ -61,6 +65,28 @@ static void write_peers(const struct tunnel *t, int family, struct pk_buf *out)
 			pk_buf_printf(out, "add element " OVERLAY " peers%d { %s }\n",
 				      family == AF_INET ? 4 : 6, t->peers->items[k]);
 	}
+}
+
+/*
+ * An address of the overlay must come from the link that leads to it. The agent checks the addresses within the bridge.
+ * A task with the host's network could also write a tunnel's packet itself. A true one keeps the task's id too, so it
+ * is marked on its way into the tunnel. `ours` matches the tunnel's packets.
+ */
+static void write_source_checks(const struct tunnel *t, const char *ours, struct pk_buf *out)
+{
+	pk_buf_printf(out,
+		      "insert rule " OVERLAY " prerouting ip saddr %s " WRONG_WAY " counter drop\n"
+		      "insert rule " OVERLAY " tunnel_in meta iifkind \"bridge\" " WRONG_WAY " counter drop\n",
+		      range_text(t->range).text);
+	pk_buf_printf(out,
+		      "table " OVERLAY " {\nchain host_tasks {\n"
+		      "type filter hook postrouting priority filter;\n"
+		      "meta skuid %u-%u goto host_task\n"
+		      "}\nchain host_task {\n"
+		      "oifname \"%s\" meta mark set meta mark | " TUNNEL_MARK " accept\n"
+		      "%s meta mark & " TUNNEL_MARK " == 0 counter drop\n"
+		      "}\n}\n",
+		      SITE_TASK_ID_FIRST, SITE_TASK_ID_LAST, t->vxlan, ours);
 }
 
 void script_overlay(const struct tunnel *t, struct pk_buf *out)
@@ -113,6 +139,8 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 			      "add rule " OVERLAY " output udp sport %u udp dport %u notrack\n",
 			      t->wireguard_port, t->wireguard_port, t->bridge, t->wireguard_port,
 			      t->wireguard_port);
+	if (t->checks_sources)
+		write_source_checks(t, ours, out);
 	write_peers(t, AF_INET, out);
 	write_peers(t, AF_INET6, out);
 }
@@ -158,14 +186,16 @@ static void write_picks(bool whole, struct pk_buf *out)
 
 /*
  * The answers of a backend must come back through this node. Between two containers of the overlay they do so
- * by themselves, and the backend sees its client's address. All other connections are masqueraded.
+ * by themselves, and the backend sees its client's address. All other connections are masqueraded. So are those to a
+ * published port, which the backend's node could not tell from those that its policy forbids.
  */
 static void write_translation(const struct site *site, struct pk_buf *out)
 {
 	pk_buf_add_str(out, "chain prerouting { type nat hook prerouting priority -110; " TRANSLATE
 			    "chain output { type nat hook output priority -110; " TRANSLATE
 			    "chain postrouting {\n"
-			    "type nat hook postrouting priority 90;\n");
+			    "type nat hook postrouting priority 90;\n"
+"oif != lo ct status dnat " WENT_TO_PUBLISHED " masquerade\n");
 	if (site->overlay.size > 0)
 		pk_buf_printf(out,
 			      "ip saddr %s ip daddr %s ip saddr . ip daddr != @hairpins accept\n",
@@ -192,6 +222,34 @@ static void write_handshakes(struct pk_buf *out)
 }
 
 /*
+ * A task that the directory does not have yet is guarded as if its policy listed nobody. Its own node judges the packets
+ * of other containers of the overlay. All others arrive there with a node's address, so their first node judges them.
+ */
+static void write_unannounced(const struct site *site, const char *of_task, struct pk_buf *out)
+{
+	struct range_text range = range_text(site->overlay);
+
+	pk_buf_printf(out,
+		      "set announced { type ipv4_addr; }\n"
+		      "chain unannounced {\n"
+		      "ct state established accept\n"
+		      "ip daddr @announced accept\n"
+		      "ip daddr %s ip daddr & %s == 0.0.0.0 accept\n"
+		      "goto unlisted\n"
+		      "}\n"
+		      "chain new_tasks {\n"
+		      "type filter hook forward priority filter;\n"
+		      "oifname \"%s\" goto unannounced\n"
+		      "ip saddr != %s ip daddr %s goto unannounced\n"
+		      "}\n",
+		      range.text, address_text(site->subnet_size - 2).text, site->bridge, range.text, range.text);
+	if (site->strict_policies)
+		pk_buf_printf(out,
+			      "chain host_to_new_tasks { type filter hook output priority filter; ip daddr %s %s goto unannounced; }\n",
+			      range.text, of_task);
+}
+
+/*
  * Every packet of a connection is judged, so a new policy also cuts connections that exist. The first two
  * addresses of each subnet belong to its node. A host port or a published port is open to everybody. Packets are dropped and not
  * rejected, because TCP then tries again, which hides the moment until a new task's address is known here.
@@ -207,7 +265,7 @@ static void write_guard(const struct site *site, struct pk_buf *out)
 			      "chain host_tasks { type filter hook output priority filter; %s ip "
 			      "daddr vmap @guarded; }\n",
 			      of_task);
-	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_VIP " counter drop\n" WENT_TO_WHOLE
+	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_PUBLISHED " accept\n" WENT_TO_VIP " counter drop\n" WENT_TO_WHOLE
 			    " counter drop\n"
 			    "ct status dnat accept\n"
 			    "counter drop\n"
@@ -224,6 +282,8 @@ static void write_guard(const struct site *site, struct pk_buf *out)
 		      "chain forward { type filter hook forward priority filter; ip daddr vmap "
 		      "@guarded; }\n",
 		      range_text(site->overlay).text, address_text(site->subnet_size - 2).text);
+	if (site->strict_addresses)
+		write_unannounced(site, of_task, out);
 }
 
 /* ---- elements ---- */
@@ -291,6 +351,7 @@ static void batch_add(struct batch *b, const struct element *e)
 	static const char *const sets[] = {
 		[ELEMENT_SOURCE] = "sources_",
 		[ELEMENT_GUARDED] = "guarded",
+		[ELEMENT_ANNOUNCED] = "announced",
 		[ELEMENT_HAIRPIN] = "hairpins",
 		[ELEMENT_BACKEND] = "backends",
 		[ELEMENT_KNOWN] = "known",

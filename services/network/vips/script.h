@@ -27,6 +27,7 @@ struct tunnel {
 	const struct pk_strs
 		*peers;          /* the IPv4 or IPv6 addresses of the nodes that may send VXLAN */
 	uint16_t wireguard_port; /* 0 while this node does not encrypt */
+	bool checks_sources;
 };
 
 /* Both append a script that replaces the whole table. */

@@ -11,7 +11,7 @@
 
 #define DB_VIP "10.1.2.3:5432"
 
-static const struct site site = { { 0x0ad00000, 1 << 20 }, 512, 0x0a000001, false };
+static const struct site site = { { 0x0ad00000, 1 << 20 }, 512, .address = 0x0a000001 };
 static const struct endpoint db_tcp = { 0x0a010203, 5432, IPPROTO_TCP };
 static const struct endpoint db_udp = { 0x0a010203, 5432, IPPROTO_UDP };
 
@@ -237,6 +237,46 @@ static void test_a_task_that_a_policy_lists_many_times_takes_one_entry(void **st
 	service(n, "/db", NULL, 0, "/web");
 	assert_int_equal(json_object_size(n->plan->problems), 0);
 	assert_holds(pk_buf_str(&n->script), "sources_2 {\n10.208.0.2,");
+}
+
+static void test_a_group_that_needs_too_many_entries_takes_none_from_the_others(void **state)
+{
+	struct node *n = *state;
+	json_auto_t *many = json_pack("{si s[] s[]}", "sequence", 1, "services", "instances");
+	const char *sentence;
+	json_t *id;
+
+	for (uint32_t k = 0; k < 560; k++) {
+		json_auto_t *app = json_sprintf("/blog/%u", k);
+
+		json_array_append_new(value_at(many, "services"), json_pack("{sO s{s[s]}}", "id", app, "policy", "from", "/blog"));
+		json_array_append_new(value_at(many, "instances"),
+				      json_pack("{sO sO ss ss}", "id", app, "service", app, "mode", "container", "address",
+						address_text(site.overlay.first + 1026 + k).text));
+	}
+	assert_true(directory_apply(&n->d, many, true));
+	instance(n, "10.208.0.2", "/shop/web", "serving", NULL);
+	service(n, "/shop/db", DB_VIP, 1, "/shop/web");
+	assert_holds(pk_buf_str(&n->script), "sources_561 {\n10.208.0.2\n}");
+	assert_non_null(plan_vip(n->plan, db_tcp));
+	assert_in_range(n->plan->element_count, PLAN_ELEMENTS_MAX, PLAN_ELEMENTS_MAX + 2 * 561);
+	assert_true(json_object_size(n->plan->problems) > 0);
+	json_object_foreach (n->plan->problems, sentence, id)
+		assert_holds(sentence, "of /blog/");
+}
+
+static void test_a_run_stays_until_a_new_scheduler_has_heard_the_master(void **state)
+{
+	struct node *n = *state;
+	json_auto_t *early = json_pack("{si sb}", "sequence", 9, "lacksOthers", true);
+	json_auto_t *later = json_pack("{si sb}", "sequence", 10, "listsOthers", true);
+
+	instance(n, "10.208.0.2", "/web", "serving", NULL);
+	update(n, "instances", json_pack("{ss sb}", "id", "run", "other", true));
+	assert_true(directory_apply(&n->d, early, true));
+	assert_non_null(directory_instance(&n->d, "run"));
+	assert_true(directory_apply(&n->d, later, false));
+	assert_null(n->d.instances);
 }
 
 static void test_an_update_that_the_whole_state_includes_is_skipped(void **state)
@@ -476,6 +516,8 @@ int main(void)
 		ON_A_NODE(test_the_app_that_asked_first_keeps_a_vip),
 		ON_A_NODE(test_a_policy_lists_a_group_but_not_its_namesakes),
 		ON_A_NODE(test_a_task_that_a_policy_lists_many_times_takes_one_entry),
+		ON_A_NODE(test_a_group_that_needs_too_many_entries_takes_none_from_the_others),
+		ON_A_NODE(test_a_run_stays_until_a_new_scheduler_has_heard_the_master),
 		ON_A_NODE(test_an_update_that_the_whole_state_includes_is_skipped),
 		ON_A_NODE(test_an_instance_is_busy_until_its_connections_end_or_the_time_is_up),
 		ON_A_NODE(test_a_udp_flow_leaves_a_backend_that_has_left),
