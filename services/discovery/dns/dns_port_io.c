@@ -10,18 +10,27 @@
 #define CONNS_MAX        2000
 #define IDLE_MS          30000
 #define QUEUED_BYTES_MAX (1u << 20)
+/* One address gets at most three quarters of the connections, and of the open questions, that the others leave. */
+#define HELD_PER_FREE 3
 
 /* One TCP connection, or the sender of one datagram. */
 struct client {
 	LIST_ENTRY(client) link;
 	struct dns_port *port;
-	bool udp;
+	bool udp, has_place; /* among the connections */
 	struct net_udp_path path;
 	struct net_stream *stream; /* NULL once it is closed */
 	struct net_timer *idle;
 	struct pk_buf received;
 	struct dns_trace trace;
+	char ip[NET_ADDR_TEXT_BYTES]; /* set when the client first takes a place */
 	size_t holders; /* the connection, and each query that is unanswered */
+};
+
+/* The places of one table, and who has them. */
+struct places {
+	json_int_t unused;
+	json_t *by_address;
 };
 
 struct dns_port {
@@ -31,7 +40,31 @@ struct dns_port {
 	struct net_listener *tcp;
 	LIST_HEAD(, client) clients;
 	struct pk_buf out;
+	struct places connections, questions;
 };
+
+static bool places_take(struct places *p, struct client *c)
+{
+	net_addr_ip_text(c->udp ? &c->path.peer : net_stream_peer(c->stream), c->ip);
+	json_int_t held = json_integer_value(json_object_get(p->by_address, c->ip));
+
+	if (held >= HELD_PER_FREE * p->unused)
+		return false;
+	json_object_set_new(p->by_address, c->ip, json_integer(held + 1));
+	p->unused--;
+	return true;
+}
+
+static void places_give_back(struct places *p, const struct client *c)
+{
+	json_t *held = json_object_get(p->by_address, c->ip);
+
+	if (json_integer_value(held) > 1)
+		json_integer_set(held, json_integer_value(held) - 1);
+	else
+		json_object_del(p->by_address, c->ip);
+	p->unused++;
+}
 
 static struct client *client_new(struct dns_port *p)
 {
@@ -67,8 +100,11 @@ static void client_reply(struct client *c, struct pk_bytes reply, bool forwarded
 
 static void on_forwarded(void *owner, struct pk_bytes reply)
 {
-	client_reply(owner, reply, true);
-	client_let_go(owner);
+	struct client *c = owner;
+
+	places_give_back(&c->port->questions, c);
+	client_reply(c, reply, true);
+	client_let_go(c);
 }
 
 static bool is_stranger(const struct client *c)
@@ -97,9 +133,9 @@ static void client_query(struct client *c, struct pk_bytes query)
 		break;
 	case DNS_FOREIGN:
 		pk_counter_add(p->server->metrics, DNS_METRIC_FOREIGN, 1);
-		if (is_stranger(c)) {
+		if (is_stranger(c) || !places_take(&p->questions, c)) {
 			pk_buf_clear(&p->out);
-			dns_fail(query, DNS_REFUSED, &p->out);
+			dns_fail(query, is_stranger(c) ? DNS_REFUSED : DNS_SERVFAIL, &p->out);
 			client_reply(c, pk_buf_bytes(&p->out), false);
 			break;
 		}
@@ -140,6 +176,8 @@ static void on_close(void *owner, const char *reason)
 	struct client *c = owner;
 
 	(void)reason;
+	if (c->has_place)
+		places_give_back(&c->port->connections, c);
 	c->stream = NULL;
 	net_timer_stop(c->idle);
 	client_let_go(c);
@@ -159,6 +197,9 @@ static void on_accept(void *owner, struct net_stream *stream)
 	c->idle = net_timer_new(c->port->server->loop, on_idle, c);
 	net_timer_start(c->idle, IDLE_MS, 0);
 	net_stream_bind(stream, &ops, c);
+	c->has_place = places_take(&c->port->connections, c);
+	if (!c->has_place)
+		net_stream_close(stream, "its address has too many connections");
 }
 
 struct dns_port *dns_port_open(struct dns_server *s, const struct net_addr *at, struct pk_err *err)
@@ -170,6 +211,8 @@ struct dns_port *dns_port_open(struct dns_server *s, const struct net_addr *at, 
 	struct dns_port *p = pk_alloc(sizeof(*p));
 
 	p->server = s;
+	p->connections = (struct places){ CONNS_MAX, json_object() };
+	p->questions = (struct places){ DNS_FORWARDS_MAX, json_object() };
 	p->forwarder = dns_forwarder_new(s->loop, &s->cfg, &s->own_ips, err);
 	if (p->forwarder != NULL)
 		p->udp = net_udp_listen(s->loop, at, on_datagram, p, err);
@@ -194,6 +237,8 @@ void dns_port_close(struct dns_port *p)
 		next = LIST_NEXT(c, link);
 		client_let_go(c);
 	}
+	json_decref(p->connections.by_address);
+	json_decref(p->questions.by_address);
 	pk_buf_release(&p->out);
 	free(p);
 }
