@@ -108,7 +108,7 @@ static bool merge_node(struct graph *g, struct source *s, const struct map_node 
 		return true;
 	}
 	/* A merge only adds, so all of the new node must fit. */
-	if (!graph_has_room(g, map_node_bytes(n)) || (p = piece_ensure(g, s, n)) == NULL)
+	if (!graph_has_room(g, s->probe, map_node_bytes(n)) || (p = piece_ensure(g, s, n)) == NULL)
 		return false;
 	merge_controls(g, p, n);
 	for (enum fact_list list = 0; list < FACT_LISTS; list++) {

@@ -7,6 +7,7 @@
 #define SILENT_MS 15000
 #define FORGET_MS (24 * 3600 * 1000)
 #define BYTES_MAX ((size_t)1 << 30)
+#define PROBE_SHARES 64 /* in a graph that is half full, a machine's probe grows only to this part of it */
 
 struct graph *graph_new(const struct graph_limits *limits, int64_t now_ms)
 {
@@ -53,9 +54,17 @@ uint64_t graph_shape_changed(struct graph *g)
 	return g->totals.shape_revision = ++g->totals.revision;
 }
 
-bool graph_has_room(struct graph *g, size_t bytes)
+/* `from` is NULL for a module of the app. */
+static bool fits(const struct graph *g, const struct probe *from, size_t bytes)
 {
-	bool has_room = g->totals.bytes + bytes <= g->limits.bytes_max;
+	bool is_large = from != NULL && from->machine != NULL && from->bytes + bytes > g->limits.bytes_max / PROBE_SHARES;
+
+	return g->totals.bytes + bytes <= g->limits.bytes_max / (is_large ? 2 : 1);
+}
+
+bool graph_has_room(struct graph *g, const struct probe *from, size_t bytes)
+{
+	bool has_room = fits(g, from, bytes);
 
 	g->totals.refused += !has_room;
 	return has_room;
@@ -132,7 +141,7 @@ struct piece *piece_ensure(struct graph *g, struct source *s, const struct map_n
 		g->totals.refused++;
 		return NULL;
 	}
-	if (bytes > held && !graph_has_room(g, bytes - held))
+	if (bytes > held && !graph_has_room(g, s->probe, bytes - held))
 		return NULL;
 	if (p != NULL)
 		return p;
@@ -150,10 +159,19 @@ struct piece *piece_ensure(struct graph *g, struct source *s, const struct map_n
 	return p;
 }
 
+static void piece_set_bytes(struct graph *g, struct piece *p, size_t bytes)
+{
+	struct probe *from = p->source->probe;
+
+	if (from != NULL)
+		from->bytes = from->bytes - p->bytes + bytes;
+	g->totals.bytes = g->totals.bytes - p->bytes + bytes;
+	p->bytes = bytes;
+}
+
 void piece_changed(struct graph *g, struct piece *p)
 {
-	g->totals.bytes -= p->bytes;
-	g->totals.bytes += p->bytes = piece_bytes(&p->node);
+	piece_set_bytes(g, p, piece_bytes(&p->node));
 	p->node.facts_changed = false;
 	entry_refresh(g, p->entry);
 }
@@ -163,7 +181,7 @@ void piece_remove(struct graph *g, struct piece *p)
 	LL_DELETE(p->entry->pieces, p);
 	HASH_DEL(p->source->pieces, p);
 	entry_refresh(g, p->entry);
-	g->totals.bytes -= p->bytes;
+	piece_set_bytes(g, p, 0);
 	map_node_release(&p->node);
 	free(p);
 }
@@ -185,7 +203,7 @@ static bool record(struct graph *g, struct piece *p, const char *name, double va
 
 void piece_record(struct graph *g, struct piece *p, const char *metric, double value, double max)
 {
-	bool is_allowed = g->totals.bytes < g->limits.bytes_max ||
+	bool is_allowed = fits(g, p->source->probe, 1) ||
 			  map_node_metric(&p->node, metric) != NULL;
 
 	if (is_allowed && isfinite(value) && isfinite(max) && record(g, p, metric, value, max))

@@ -146,7 +146,7 @@ void graph_set_links(struct graph *g, const char *name, const struct map_link *l
 		return;
 	size_t bytes = bytes_of(name, links, count), held = old != NULL ? old->bytes : 0;
 
-	if (count > 0 && (bytes <= held || graph_has_room(g, bytes - held)))
+	if (count > 0 && (bytes <= held || graph_has_room(g, NULL, bytes - held)))
 		fresh = set_new(name, links, count, bytes);
 	if (old != NULL)
 		set_free(g, old);

@@ -1,11 +1,19 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "graph/graph_impl.h"
+#include "graph/owners.h"
 #include "report/wire.h"
 
 #define PROBE_TEXT_BYTES_MAX 255  /* of an id, a host name or a version */
 #define CLOCK_TOLERANCE_MS   5000 /* a smaller difference may be the network's delay */
 #define TIME_MS_MAX          ((int64_t)1 << 48)
+
+static int check_id(const char *id, struct pk_err *err)
+{
+	if (*id != '\0' && strlen(id) <= PROBE_TEXT_BYTES_MAX)
+		return 0;
+	return pk_err_set(err, PK_EINVAL, "a probe's id must be 1 to %d bytes long", PROBE_TEXT_BYTES_MAX);
+}
 
 static struct probe *probe_find(const struct graph *g, const char *id)
 {
@@ -52,6 +60,7 @@ void probe_free(struct graph *g, struct probe *p)
 	free((char *)p->about.hostname);
 	free((char *)p->about.version);
 	free((char *)p->about.host_id);
+	free(p->machine);
 	free(p);
 }
 
@@ -145,13 +154,49 @@ void graph_sweep(struct graph *g)
 		endpoints_join(g);
 }
 
+/* Returns whether the machine may have one more probe. It forgets one that is away to make room. */
+static bool make_room_for_machine(struct graph *g, const char *machine)
+{
+	struct probe *away = NULL;
+	size_t count = 0;
+
+	for (struct probe *p = g->probes; p != NULL; p = p->hh.next) {
+		if (p->machine == NULL || strcmp(p->machine, machine) != 0)
+			continue;
+		count++;
+		if (away == NULL && is_away(p) && !p->about.is_connected)
+			away = p;
+	}
+	if (count < GRAPH_PROBES_OF_MACHINE_MAX)
+		return true;
+	if (away == NULL)
+		return false;
+	probe_free(g, away);
+	return true;
+}
+
+int graph_claim_probe(struct graph *g, const char *id, const char *machine, struct pk_err *err)
+{
+	struct probe *p = probe_find(g, id);
+
+	if (machine == NULL || (p != NULL && p->machine != NULL && strcmp(p->machine, machine) == 0))
+		return 0;
+	if (p != NULL)
+		return pk_err_set(err, PK_EAUTH, "the probe's id belongs to another machine");
+	if (check_id(id, err) != 0)
+		return PK_EINVAL;
+	if (!make_room_for_machine(g, machine) || (p = probe_ensure(g, id)) == NULL)
+		return pk_err_set(err, PK_ELIMIT, "a machine may have %d probes, and the app %d", GRAPH_PROBES_OF_MACHINE_MAX, GRAPH_PROBES_MAX);
+	p->machine = pk_strdup(machine);
+	return 0;
+}
+
 /* ---- Paddock's own probes -------------------------------------------------------------------- */
 
 int graph_connect(struct graph *g, const Wire__Hello *hello, struct pk_err *err)
 {
-	if (*hello->id == '\0' || strlen(hello->id) > PROBE_TEXT_BYTES_MAX)
-		return pk_err_set(err, PK_EINVAL, "a probe's id must be 1 to %d bytes long",
-				  PROBE_TEXT_BYTES_MAX);
+	if (check_id(hello->id, err) != 0)
+		return PK_EINVAL;
 	struct probe *p = probe_ensure(g, hello->id);
 
 	if (p == NULL)

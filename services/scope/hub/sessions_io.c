@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "graph/owners.h"
 #include "hub/hub_io.h"
 #include "net/websocket.h"
 #include "report/wire.h"
@@ -22,6 +23,7 @@ struct session {
 	struct sessions *sessions;
 	struct net_websocket *socket;
 	char *probe_id; /* NULL until the hello */
+	char *machine; /* the node id in a machine's certificate, or NULL */
 	char peer[NET_ADDR_TEXT_BYTES];
 	int64_t heard_ms;
 	struct session *prev, *next;
@@ -45,6 +47,7 @@ static void on_close(void *session, const char *reason)
 		tell_parts(s->sessions->hub, s->probe_id, false);
 	}
 	DL_DELETE(s->sessions->all, s);
+	free(s->machine);
 	free(s->probe_id);
 	free(s);
 }
@@ -86,6 +89,8 @@ static int greet(struct session *s, const Wire__Hello *hello, struct pk_err *err
 {
 	struct hub *h = s->sessions->hub;
 
+	if (graph_claim_probe(h->graph, hello->id, s->machine, err) != 0)
+		return err->code;
 	end_former_session(s->sessions, hello->id);
 	if (graph_connect(h->graph, hello, err) != 0)
 		return err->code;
@@ -152,6 +157,8 @@ static void get_socket(void *sessions, const struct request *q)
 		free(s);
 		return;
 	}
+	if (caller_is_daemon(q->caller, HUB_PROBE_DAEMONS) && q->caller->node_id != NULL)
+		s->machine = pk_strdup(q->caller->node_id);
 	net_websocket_set_limit(s->socket, WIRE_MESSAGE_BYTES_MAX);
 	DL_APPEND(all->all, s);
 }

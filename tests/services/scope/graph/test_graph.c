@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "base/rng.h"
-#include "graph/graph.h"
+#include "graph/owners.h"
 #include "report/decode.h"
 #include "report/wire.h"
 
@@ -304,6 +304,37 @@ static void any_changes_arrive_and_survive_a_snapshot(void **state)
 	pk_buf_release(&snapshot);
 }
 
+static void a_machine_has_its_own_probes_and_a_share_of_the_graph(void **state)
+{
+	struct world *w = *state;
+	char id[40];
+
+	graph_free(w->graph);
+	w->graph = graph_new(&(struct graph_limits){ .bytes_max = 1 << 20 }, START_MS);
+	for (int k = 0; k < GRAPH_PROBES_OF_MACHINE_MAX; k++) {
+		snprintf(id, sizeof(id), "%d", k);
+		assert_int_equal(graph_claim_probe(w->graph, id, "one", NULL), 0);
+		connect_probe(w, id);
+	}
+	assert_int_equal(graph_claim_probe(w->graph, "0", "two", NULL), PK_EAUTH);
+	assert_int_equal(graph_claim_probe(w->graph, "new", "one", NULL), PK_ELIMIT);
+	graph_disconnect(w->graph, "1");
+	assert_int_equal(graph_claim_probe(w->graph, "new", "one", NULL), 0);
+
+	struct report *large = report_new();
+	for (int k = 0; k < 10000; k++) {
+		snprintf(id, sizeof(id), "%d;<container>", k);
+		report_node(large, TOPOLOGY_CONTAINER, id);
+	}
+	send_as(w, "0", "", large, true);
+	report_free(large);
+	assert_null(graph_find(w->graph, id));
+	assert_int_equal(graph_claim_probe(w->graph, "p", "two", NULL), 0);
+	connect_probe(w, "p");
+	send_as(w, "p", "", w->report, true);
+	assert_non_null(graph_find(w->graph, HOST));
+}
+
 int main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -315,6 +346,7 @@ int main(void)
 		TEST(an_annotation_shows_only_with_its_node),
 		TEST(a_report_of_scope_counts_for_fifteen_seconds),
 		TEST(old_samples_are_thinned_to_one_in_fifteen_seconds),
+		TEST(a_machine_has_its_own_probes_and_a_share_of_the_graph),
 		TEST(any_changes_arrive_and_survive_a_snapshot),
 	};
 
