@@ -195,6 +195,25 @@ bool admission_allows_unasked(const json_t *policy, const struct caller *caller,
 	return false;
 }
 
+enum port_grant admission_port_grant(const json_t *policy, const struct caller *caller, const char *path, long port)
+{
+	json_auto_t *rules = rules_for(policy, caller, path);
+	enum port_grant grant = PORT_GRANT_NONE;
+	long first, last;
+
+	for (size_t k = 0; k < json_array_size(rules); k++) {
+		const json_t *list = value_at(json_array_get(rules, k), "ports");
+
+		for (size_t i = 0; grant != PORT_GRANT_NAMED && i < json_array_size(list); i++) {
+			const char *entry = json_string_value(json_array_get(list, i));
+
+			if (entry != NULL && admission_read_ports(entry, &first, &last) && first <= port && port <= last)
+				grant = first == last ? PORT_GRANT_NAMED : PORT_GRANT_IN_RANGE;
+		}
+	}
+	return grant;
+}
+
 const char *admission_host_directory(const json_t *policy, const char *host_path)
 {
 	const json_t *rules = value_at(policy, "rules");

@@ -47,6 +47,13 @@ bool admission_allows(const json_t *policy, const struct caller *caller, const c
 bool admission_allows_unasked(const json_t *policy, const struct caller *caller, const char *path,
 			      const json_t *needs, struct pk_err *why);
 
+enum port_grant { PORT_GRANT_NONE, PORT_GRANT_IN_RANGE, PORT_GRANT_NAMED };
+
+/* Returns how the rules grant the caller a service port at a group path. */
+enum port_grant admission_port_grant(const json_t *policy, const struct caller *caller, const char *path, long port);
+/* Reads an entry of a rule's `ports`: PORT or FIRST-LAST. Returns false if it is neither. */
+bool admission_read_ports(const char *entry, long *first, long *last);
+
 /* Returns the longest directory of any rule that contains the host path, borrowed from the policy,
  * or NULL. A task may have written symbolic links there, so the agent must not follow one out of it. */
 const char *admission_host_directory(const json_t *policy, const char *host_path);

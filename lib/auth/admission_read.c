@@ -4,6 +4,7 @@
 #include "base/url.h"
 
 #define REASON_BYTES_MAX 400
+#define PORT_MIN 1024
 #define NAMES(name)                                                                                \
 	{                                                                                          \
 		name, .type = SCHEMA_TEXT, .shape = SCHEMA_LIST, .items_max = ADMISSION_ITEMS_MAX  \
@@ -21,6 +22,7 @@ static const struct schema_field rule_fields[] = {
 	NAMES("readOnlyHostPaths"),
 	NAMES("volumes"),
 	NAMES("registries"),
+	NAMES("ports"),
 	{ 0 },
 };
 
@@ -93,6 +95,39 @@ static const char *doubt_registry(const char *registry)
 	return NULL;
 }
 
+bool admission_read_ports(const char *entry, long *first, long *last)
+{
+	char *end;
+
+	*first = *last = strtol(entry, &end, 10);
+	if (*end == '-')
+		*last = strtol(end + 1, &end, 10);
+	return *end == '\0' && *first >= PORT_MIN && *first <= *last && *last <= UINT16_MAX;
+}
+
+static const char *doubt_ports(const char *entry)
+{
+	long first, last;
+
+	return admission_read_ports(entry, &first, &last) ? NULL : "must be PORT or FIRST-LAST, from 1024 to 65535";
+}
+
+/* Returns an owned copy of a policy in which each single port is a text, as a range is. */
+static json_t *with_ports_as_texts(const json_t *written)
+{
+	json_t *copy = json_deep_copy(written), *rules = value_at(copy, "rules"), *port;
+	size_t i;
+
+	for (size_t k = 0; k < json_array_size(rules); k++) {
+		json_t *ports = value_at(json_array_get(rules, k), "ports");
+
+		json_array_foreach (ports, i, port)
+			if (json_is_integer(port))
+				json_array_set_new(ports, i, json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(port)));
+	}
+	return copy;
+}
+
 /* Checks each entry of a list, and removes a slash at the end of a path or a registry. */
 static void check_list(const json_t *holder, const char *name, doubt_f *doubt, struct faults *f)
 {
@@ -124,6 +159,7 @@ static void check_rule(const json_t *rule, struct faults *f)
 		{ "paths", doubt_path, false },     { "runAs", doubt_pattern, true },
 		{ "hostPaths", doubt_path, true },  { "readOnlyHostPaths", doubt_path, true },
 		{ "volumes", doubt_pattern, true }, { "registries", doubt_registry, true },
+		{ "ports", doubt_ports, true },
 	};
 	bool grants = value_flag(rule, "privileged") || value_flag(rule, "extraMemory");
 
@@ -139,7 +175,7 @@ static void check_rule(const json_t *rule, struct faults *f)
 	if (!grants)
 		faults_add(f, "",
 			   "grants nothing, and a rule cannot forbid: add privileged, runAs, "
-			   "hostPaths, readOnlyHostPaths, extraMemory, volumes or registries");
+			   "hostPaths, readOnlyHostPaths, extraMemory, ports, volumes or registries");
 }
 
 /* A YAML key without a value is null, which must not turn a rule for some into a rule for all. */
@@ -174,8 +210,10 @@ static void check_webhook(const json_t *webhook, struct faults *f)
 
 json_t *admission_read(const json_t *in, struct faults *f)
 {
+	json_auto_t *uniform = with_ports_as_texts(in);
+
 	f->strict = true;
-	json_t *policy = schema_read(policy_fields, in, f), *rules = value_at(policy, "rules"),
+	json_t *policy = schema_read(policy_fields, uniform, f), *rules = value_at(policy, "rules"),
 	       *rule;
 	size_t k;
 

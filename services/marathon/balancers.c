@@ -1,5 +1,7 @@
 #include "marathon/balancers.h"
 
+#include "marathon/followers.h"
+
 #define WORD_BITS 64
 #define WORDS_MAX (MARATHON_BALANCERS_MAX / WORD_BITS)
 
@@ -47,9 +49,13 @@ static struct balancer *find(const struct marathon *m, const char *name)
 	return b;
 }
 
-const struct balancer *balancer_find(const struct marathon *m, const char *name)
+const struct balancer *balancer_find(const struct marathon *m, const struct caller *caller, const char *given)
 {
-	return find(m, name);
+	char *name = follower_name(caller, given);
+	const struct balancer *b = find(m, name);
+
+	free(name);
+	return b;
 }
 
 /* ---- the wait before a kill ---- */
@@ -135,8 +141,19 @@ static void leave(struct marathon *m, struct balancer *b)
 	record_followers(m);
 }
 
+static bool machine_has_room(const struct marathon *m, const char *name)
+{
+	size_t count = 0;
+
+	for (const struct balancer *b = balancers_first(m); b != NULL; b = b->hh.next)
+		count += followers_share_machine(name, b->name);
+	return count < FOLLOWERS_OF_MACHINE_MAX;
+}
+
 bool marathon_balancer_attach(struct marathon *m, const char *name)
 {
+	if (find(m, name) == NULL && !machine_has_room(m, name))
+		return false;
 	struct balancer *b = ensure(m, name);
 
 	if (b == NULL)

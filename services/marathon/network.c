@@ -2,9 +2,12 @@
 
 #include "marathon/api/api.h"
 #include "marathon/api/network_view.h"
+#include "marathon/followers.h"
+#include "marathon/other_tasks.h"
 
 /* Each millisecond of the last leader's term could have had this many updates without reaching our sequence. */
 #define UPDATES_PER_MS  1000
+#define AGENTS_RETURN_MS 30000 /* the time for agents to tell a new master their tasks */
 #define NAME_BYTES_MAX  100
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -32,6 +35,9 @@ struct network_feed {
 	size_t lowest_count; /* of the nodes that had that sequence then, and have not left it */
 	bool must_review;    /* a wait may have ended */
 	struct alarm overdue;
+	struct other_tasks others;
+	bool has_all_others;
+	struct alarm agents_returned;
 };
 
 /* ---- updates ---- */
@@ -144,6 +150,15 @@ static void add_service(struct marathon *m, struct service *s)
 		add_instance(m, i);
 }
 
+/* Takes `update`. */
+static void publish(struct marathon *m, json_t *update)
+{
+	json_object_update_new(update,
+			       json_pack("{sI so}", "sequence", (json_int_t)++m->network->sequence,
+					 "framework", value_string(m->options->framework_name)));
+	event_send(m, MARATHON_NETWORK, update);
+}
+
 static void send_update(struct marathon *m)
 {
 	struct network_feed *f = m->network;
@@ -153,25 +168,59 @@ static void send_update(struct marathon *m)
 		s->network.touched = false;
 		add_service(m, s);
 	}
-	if (f->update == NULL)
-		return;
-	json_object_update_new(f->update,
-			       json_pack("{sI so}", "sequence", (json_int_t)++f->sequence,
-					 "framework", value_string(m->options->framework_name)));
-	event_send(m, MARATHON_NETWORK, f->update);
+	if (f->update != NULL)
+		publish(m, f->update);
 	f->update = NULL;
+}
+
+static void on_agents_returned(void *core, struct alarm *a)
+{
+	struct marathon *m = core;
+	json_t *update = json_pack("{sb}", "listsOthers", true);
+
+	pk_ignore(a, "there is only one");
+	other_tasks_sweep(&m->network->others, update);
+	other_tasks_list(&m->network->others, update);
+	m->network->has_all_others = true;
+	publish(m, update);
+}
+
+void network_take_master_event(struct marathon *m, const Mesos__Master__Event *e)
+{
+	json_auto_t *update = json_object();
+
+	other_tasks_take(&m->network->others, e, m->framework_id, update);
+	if (json_object_size(update) > 0)
+		publish(m, json_incref(update));
+	if (e->subscribed == NULL || e->subscribed->get_state == NULL)
+		return;
+	const Mesos__Master__Response__GetAgents *agents = e->subscribed->get_state->get_agents;
+	bool awaits_agents = agents != NULL && agents->n_recovered_agents > 0;
+
+	alarm_set(&m->alarms, &m->network->agents_returned,
+		  m->now_ms + (awaits_agents ? AGENTS_RETURN_MS : 0));
+}
+
+static void write_items(struct pk_json *j, const json_t *items)
+{
+	for (size_t k = 0; k < json_array_size(items); k++)
+		value_write(j, NULL, json_array_get(items, k));
 }
 
 void api_network(struct api_call *c)
 {
 	struct marathon *m = c->m;
+	json_auto_t *others = json_object();
 	const struct instance *i;
 
 	send_update(m);
+	other_tasks_list(&m->network->others, others);
 	pk_json_object(c->j, NULL);
 	pk_json_int(c->j, "sequence", m->network->sequence);
 	pk_json_str(c->j, "framework", m->options->framework_name);
+	pk_json_bool(c->j, "lacksOthers", !m->network->has_all_others);
 	pk_json_array(c->j, "services");
+	write_items(c->j, value_at(others, "services"));
 	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;) {
 		json_auto_t *view = network_view_service(m, s);
 
@@ -180,6 +229,7 @@ void api_network(struct api_call *c)
 	}
 	pk_json_end(c->j);
 	pk_json_array(c->j, "instances");
+	write_items(c->j, value_at(others, "instances"));
 	for (i = m->instances; i != NULL; i = i->hh.next) {
 		json_auto_t *view = i->network.state != NETWORK_ABSENT
 					    ? network_view_instance(m, i, address_of(m, i))
@@ -297,8 +347,19 @@ static void expect(struct marathon *m, struct network_node *n)
 		alarm_set(&m->alarms, overdue, n->expected_until);
 }
 
+static bool machine_has_room(const struct network_feed *f, const char *name)
+{
+	size_t count = 0;
+
+	for (const struct network_node *n = f->nodes; n != NULL; n = n->hh.next)
+		count += followers_share_machine(name, n->name);
+	return count < FOLLOWERS_OF_MACHINE_MAX;
+}
+
 bool marathon_node_attach(struct marathon *m, const char *name)
 {
+	if (node_find(m->network, name) == NULL && !machine_has_room(m->network, name))
+		return false;
 	struct network_node *n = node_ensure(m, name);
 
 	if (n != NULL) {
@@ -346,8 +407,10 @@ void network_expect_nodes(struct marathon *m, const json_t *names)
 void api_network_report(struct api_call *c)
 {
 	struct network_feed *f = c->m->network;
-	struct network_node *n = node_find(f, c->part);
+	char *name = follower_name(c->caller, c->part);
+	struct network_node *n = node_find(f, name);
 
+	free(name);
 	if (n == NULL) {
 		rest_error(
 			c->reply, 404,
@@ -454,6 +517,7 @@ void network_init(struct marathon *m)
 	m->network->addresses = json_object();
 	m->network->busy = json_object();
 	m->network->overdue.ring = on_overdue;
+	m->network->agents_returned.ring = on_agents_returned;
 	TAILQ_INIT(&m->network->touched);
 }
 
@@ -470,6 +534,7 @@ void network_lead(struct marathon *m)
 void network_release(struct marathon *m)
 {
 	nodes_free(m->network);
+	other_tasks_release(&m->network->others);
 	json_decref(m->network->update);
 	json_decref(m->network->waiting);
 	json_decref(m->network->addresses);

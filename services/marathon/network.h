@@ -16,6 +16,9 @@
  * The names are those of framework/group_names.h. A VIP with the protocol "all" is the service's fixed address, and
  * its label is the service's id. A VIP with `nodePort` is that port of each node's own address.
  *
+ * The records of marathon/other_tasks.h have `other`. A whole state with `lacksOthers` may lack some of them, so a
+ * reader keeps those that it has. An update with `listsOthers` then replaces them all.
+ *
  * `since` is the version from which the service has asked for that VIP without a break.
  *
  * An instance with a VIP is killed only when each node has reported the update that took the instance out, and
@@ -26,6 +29,7 @@
 #define PK_MARATHON_NETWORK_H
 
 #include "marathon/engine.h"
+#include "mesosproto/master.pb-c.h"
 
 void network_init(struct marathon *m);
 void network_release(struct marathon *m);
@@ -37,6 +41,8 @@ void network_touch(struct marathon *m, struct service *s);
 /* Notes the address in a task's status, which may be NULL. */
 void network_take_status(struct marathon *m, struct instance *i,
 			 const Mesos__ContainerStatus *status);
+/* Takes an event of the master's operator API, for the tasks of jobs and of other frameworks. */
+void network_take_master_event(struct marathon *m, const Mesos__Master__Event *e);
 /* Call these two just before the instance or the service is freed. */
 void network_forget_instance(struct marathon *m, struct instance *i);
 void network_forget_service(struct marathon *m, struct service *s);

@@ -14,6 +14,7 @@ def operator_runs_an_application() -> None:
             line = cluster.command(words, "shop", stdin)
             return cluster.machines[0].run(line.replace("--timeout 120s", "") if words.startswith("exec") else line)
 
+        cluster.paddock("admission set -", stdin="rules: [{paths: [/shop], ports: [3000-3001]}]")
         images.push(cluster.registry, "nginx", "python", "postgres", "redis")
         check_application(paddock, REGISTRY, cluster.machines[0].ip, [machine.ip for machine in cluster.machines])
 

@@ -156,7 +156,7 @@ bool access_admit(struct marathon *m, struct gate *gate, const struct deployment
 		if (!gate_admit(gate, &w, reply))
 			return false;
 		if (!is_admin && (!check_operator(m, gate->caller, from, to, reply) ||
-				  !entrances_ask(m, gate->caller, from, to, wanted, reply)))
+				  !entrances_ask(m, gate, from, to, wanted, reply)))
 			return false;
 	}
 	return is_admin || (check_groups(m, gate->caller, d, backwards, reply) &&

@@ -1,6 +1,7 @@
 /* The state of autoscaling, and the balancers' reports for it. */
 #include "marathon/api/api.h"
 #include "marathon/autoscale.h"
+#include "marathon/balancers.h"
 
 #define RATE_MAX 1e9
 
@@ -39,11 +40,12 @@ static bool are_rates(json_t *rates)
 void api_balancer_requests(struct api_call *c)
 {
 	json_t *rates = value_at(c->body, "requestsPerSecond");
+	const struct balancer *balancer = api_balancer(c);
 
-	if (api_balancer(c) == NULL)
+	if (balancer == NULL)
 		return;
 	if (are_rates(rates)) {
-		autoscale_take_requests(c->m, c->part, rates);
+		autoscale_take_requests(c->m, balancer->name, rates);
 		return;
 	}
 	faults_add(&c->edit.faults, "/requestsPerSecond",

@@ -204,7 +204,7 @@ void api_tasks_kill(struct api_call *c)
 
 const struct balancer *api_balancer(struct api_call *c)
 {
-	const struct balancer *balancer = balancer_find(c->m, c->part);
+	const struct balancer *balancer = balancer_find(c->m, c->caller, c->part);
 
 	if (balancer == NULL)
 		rest_error(c->reply, 404,

@@ -169,7 +169,7 @@ void api_traces(struct api_call *c)
 /* A report may come from a balancer that has just lost its event stream, which is no error. */
 void api_serving(struct api_call *c)
 {
-	const struct balancer *balancer = balancer_find(c->m, c->part);
+	const struct balancer *balancer = balancer_find(c->m, c->caller, c->part);
 	const json_t *ids = api_ids(c, "taskIds");
 	size_t k, task;
 	json_t *id;

@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <strings.h>
 
+#include "auth/admission.h"
 #include "base/daemons.h"
 #include "framework/vip.h"
 #include "marathon/engine.h"
@@ -303,6 +304,39 @@ static bool is_reserved_port(const struct marathon_options *o, long port)
 	       (port >= TASK_PORT_MIN && port <= TASK_PORT_MAX);
 }
 
+/* Returns why the port needs a grant that the caller lacks, or NULL. Such a port may be that of any program of a machine. */
+static const char *why_ungranted(const struct marathon_options *o, const struct gate *gate, const char *id, long port)
+{
+	static const struct {
+		long port;
+		const char *why;
+	} of_packages[] = {
+#define PACKAGE_PORT(number, package) { number, "is reserved for the package " package },
+#include "marathon/definition/package_ports.tbl"
+	};
+
+	if (!o->strict_ports || (port >= o->port_min && port <= o->port_max))
+		return NULL;
+	enum port_grant grant = admission_port_grant(gate->policy, gate->caller, id, port);
+
+	for (size_t k = 0; grant != PORT_GRANT_NAMED && k < PK_COUNT(of_packages); k++)
+		if (of_packages[k].port == port)
+			return of_packages[k].why;
+	return grant == PORT_GRANT_NONE ? "needs an admin's grant" : NULL;
+}
+
+const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id, long port)
+{
+	const struct spec *present = service_wanted(m, id);
+
+	for (size_t k = 0; present != NULL && k < present->port_count; k++)
+		if (present->service_ports[k] == port)
+			return NULL;
+	if (caller_may(gate->caller, RIGHT_ADMINISTER, "/"))
+		return NULL;
+	return is_reserved_port(m->options, port) ? "is only for admins" : why_ungranted(m->options, gate, id, port);
+}
+
 static const char *after_kind(const char *entrance, const char *kind)
 {
 	return strncmp(entrance, kind, strlen(kind)) == 0 ? entrance + strlen(kind) : NULL;
@@ -358,9 +392,22 @@ static bool check_holder(const struct caller *caller, const struct spec *holder,
 	return true;
 }
 
-bool entrances_ask(const struct marathon *m, const struct caller *caller, const struct spec *from,
+static bool check_port_grant(const struct marathon_options *o, const struct gate *gate, const char *id, const char *entrance, struct rest_reply *reply)
+{
+	const char *port = after_kind(entrance, PORT_ENTRANCE);
+	const char *why = port != NULL ? why_ungranted(o, gate, id, strtol(port, NULL, 10)) : NULL;
+
+	if (why != NULL)
+		rest_error(reply, 403,
+			   "%s cannot have %s, which %s. Use 0 or a port from %d to %d, or ask an admin for \"ports: [%s]\" in `paddock admission set`.",
+			   id, entrance, why, o->port_min, o->port_max, port);
+	return why == NULL;
+}
+
+bool entrances_ask(const struct marathon *m, const struct gate *gate, const struct spec *from,
 		   const struct spec *to, json_t *wanted, struct rest_reply *reply)
 {
+	const struct caller *caller = gate->caller;
 	const char *entrance;
 	json_t *how;
 
@@ -376,6 +423,8 @@ bool entrances_ask(const struct marathon *m, const struct caller *caller, const 
 				   entrance, cure);
 			return false;
 		}
+		if (!check_port_grant(m->options, gate, to->id, entrance, reply))
+			return false;
 		json_object_set_new_nocheck(wanted, entrance, json_string(to->id));
 	}
 	return true;

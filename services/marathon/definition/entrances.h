@@ -9,7 +9,7 @@
 #ifndef PK_MARATHON_ENTRANCES_H
 #define PK_MARATHON_ENTRANCES_H
 
-#include "api/caller.h"
+#include "admission/gate.h"
 #include "marathon/model.h"
 
 /* Returns owned: entrance -> the exact way in which the workload asks for it. */
@@ -22,11 +22,15 @@ void entrances_count_ports(const json_t *entrances, uint32_t *uses, int delta);
  * top-level group, and the caller may change both. */
 bool entrances_may_share(const struct caller *caller, const char *id, const char *holder);
 
+/* Returns why the gate's caller may not give the app a service port even if it is free, as in "needs the grant", or NULL.
+ * The text is static. An app keeps the ports that it has. */
+const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id, long port);
+
 /* The next two judge a caller who is not an admin. If they return false, they have replied 403. */
 
 /* Checks the labels and entrances that `to` has and `from` (may be NULL) has not, and adds those
  * entrances to `wanted`: entrance -> id. */
-bool entrances_ask(const struct marathon *m, const struct caller *caller, const struct spec *from,
+bool entrances_ask(const struct marathon *m, const struct gate *gate, const struct spec *from,
 		   const struct spec *to, json_t *wanted, struct rest_reply *reply);
 /* Returns whether no app of another group holds an entrance of `wanted`. */
 bool entrances_are_free(struct marathon *m, const struct caller *caller, const json_t *wanted,

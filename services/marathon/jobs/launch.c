@@ -7,6 +7,7 @@
 #include "framework/value_message.h"
 #include "jobs/roles.h"
 #include "jobs/trace.h"
+#include "mesosproto/overlay_labels.h"
 
 #define REFUSE_MS       2000 /* while runs wait; an agent's free resources may grow */
 #define OFFER_TASKS_MAX 100
@@ -99,6 +100,10 @@ static Mesos__TaskInfo *task_info(const struct jobs *all, const struct run *r, s
 				    json_pack("{sI}", "nanoseconds", limit_ms * 1000000));
 	if (all->cfg.labels_paths)
 		task_set_path(info, r->job->path);
+	else if (strcmp(task_network_mode(task), "container") == 0)
+		json_array_append_new(
+			value_ensure(value_ensure(info, "labels", json_object()), "labels", json_array()),
+			json_pack("{ss ss}", "key", OVERLAY_LABEL_JOB_PATH, "value", r->job->path));
 	return value_to_message(&mesos__task_info__descriptor, info, &o->arena);
 }
 

@@ -1,8 +1,11 @@
 /* The core, wired to the store, and while this scheduler leads to the master and the prober. */
+#include "api/login_io.h"
 #include "api/program_io.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "framework/events_io.h"
 #include "framework/leading_io.h"
+#include "marathon/network.h"
 #include "marathon/server/agent_posts_io.h"
 #include "marathon/server/server_io.h"
 #include "net/tracer.h"
@@ -97,6 +100,48 @@ static void on_probed(void *owner, const char *task_id, size_t index,
 
 	if (leadership_is_held(s->leadership))
 		marathon_probed(leader_core(s), task_id, index, result);
+}
+
+static void on_master_event(void *owner, const Mesos__Master__Event *e)
+{
+	struct server *s = owner;
+
+	s->misses_master_events = false;
+	if (leadership_is_held(s->leadership))
+		network_take_master_event(leader_core(s), e);
+}
+
+static void on_master_events_lost(void *owner, const char *reason)
+{
+	struct server *s = owner;
+
+	if (!s->misses_master_events)
+		LOG_WARN("network.no_master",
+			 "reason=\"%s\" note=\"network policies learn of no new run of a job\"", reason);
+	s->misses_master_events = true;
+}
+
+void leader_follow_master(struct server *s)
+{
+	const struct marathon_options *o = &s->options;
+	const struct master_events_owner owner = { s, on_master_event, on_master_events_lost, NULL,
+						   on_master_events_lost };
+	struct pk_err err = PK_ERR_INIT;
+
+	if (s->master_events != NULL)
+		return;
+	if (s->master_login == NULL && o->secret != NULL)
+		s->master_login = login_header(&(struct credential){ o->principal, o->secret, NULL });
+	struct master_events_config cfg = { .masters = detector_config_of(o->master),
+					    .client = { .tls_context = s->mesos_tls.client,
+							.authorization = s->master_login,
+							.login_hint = "--credential" },
+					    .https = s->mesos_tls.client != NULL };
+
+	cfg.masters.trust = s->trust;
+	s->master_events = master_events_new(s->loop, &cfg, &owner, &err);
+	if (s->master_events == NULL)
+		on_master_events_lost(s, err.text);
 }
 
 bool leader_review_secrets(void *server)
@@ -224,10 +269,14 @@ static void on_leadership_lost(void *owner)
 
 	stream_end_all(s);
 	agent_posts_cancel(s);
+	master_events_free(s->master_events);
+	free(s->master_login);
 	master_reader_free(s->reader);
 	scheduler_driver_free(s->driver);
 	prober_free(s->prober);
 	marathon_free(s->core);
+	s->master_events = NULL;
+	s->master_login = NULL;
 	s->reader = NULL;
 	s->driver = NULL;
 	s->prober = NULL;

@@ -61,6 +61,9 @@ struct server {                          /* set the options, and zero the rest *
 	int64_t watched_version; /* of the newest deployment whose storing is timed */
 	struct scheduler_driver *driver;
 	struct master_reader *reader;
+	struct master_events *master_events; /* NULL until a node of the network has come */
+	char *master_login; /* the header's value for those events, or NULL */
+	bool misses_master_events;
 	struct prober *prober;
 	LIST_HEAD(, agent_post) agent_posts;
 	LIST_HEAD(, subscriber) subscribers;
@@ -72,6 +75,8 @@ task_secret_f leader_secret;
 bool leader_review_secrets(void *server);
 struct leadership_owner leader_leadership_owner(struct server *s);
 struct marathon *leader_core(struct server *s); /* returns the core, with its clock set */
+/* Begins to follow the tasks of jobs and of other frameworks, unless that has begun. */
+void leader_follow_master(struct server *s);
 
 /* Sets up the router. Call it once the leadership and the logins exist. */
 void http_open_router(struct server *s);

@@ -3,6 +3,7 @@
 #include "api/stamp.h"
 #include "base/mem.h"
 #include "marathon/api/access.h"
+#include "marathon/followers.h"
 #include "marathon/server/server_io.h"
 
 #define SUBSCRIBER_PLACES 4096 /* of the port's connections */
@@ -169,12 +170,11 @@ static void on_close(void *owner, const char *reason)
 	subscriber_free(sub);
 }
 
-void stream_subscribe(struct server *s, const struct request *q)
+static void subscribe(struct server *s, const struct request *q, const char *balancer, const char *node)
 {
 	static const struct net_http_stream_ops ops = { .on_close = on_close };
 	struct net_http_req *r = q->http;
 	json_auto_t *query = rest_query(r);
-	const char *balancer = net_http_query(r, "balancer"), *node = net_http_query(r, "node");
 
 	if (!request_take_stream(q, SUBSCRIBER_PLACES))
 		return;
@@ -197,6 +197,8 @@ void stream_subscribe(struct server *s, const struct request *q)
 		rest_say(r, 403, "Too many balancers are connected, or the name is not UTF-8.");
 		return;
 	}
+	if (node != NULL)
+		leader_follow_master(s);
 	struct subscriber *sub = pk_alloc(sizeof(*sub));
 	*sub = (struct subscriber){ .server = s,
 				    .request = r,
@@ -209,6 +211,16 @@ void stream_subscribe(struct server *s, const struct request *q)
 	LIST_INSERT_HEAD(&s->subscribers, sub, next);
 	net_http_begin(r, 200, "text/event-stream", &ops, sub);
 	announce(sub, STREAM_EVENTS "attached");
+}
+
+void stream_subscribe(struct server *s, const struct request *q)
+{
+	char *balancer = follower_name(q->caller, net_http_query(q->http, "balancer"));
+	char *node = follower_name(q->caller, net_http_query(q->http, "node"));
+
+	subscribe(s, q, balancer, node);
+	free(balancer);
+	free(node);
 }
 
 void stream_keep_alive(void *server)

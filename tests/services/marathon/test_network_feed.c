@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 
+#include "framework/value_message.h"
+#include "marathon/network.h"
 #include "tests/services/marathon/core.h"
 
 #define WITH_VIP                                                                                   \
@@ -189,9 +191,53 @@ static void test_a_vip_keeps_its_age_through_new_versions(void **state)
 	world_release(&w);
 }
 
+/* `text` is an event of the master, in JSON with single quotes. */
+static void tell(struct world *w, const char *text)
+{
+	char *json = pk_strdup(text);
+	struct pk_arena a = { 0 };
+
+	for (char *c = json; (c = strchr(c, '\'')) != NULL;)
+		*c = '"';
+	network_take_master_event(core_of(w), value_to_message(&mesos__master__event__descriptor,
+							       json_loads(json, 0, NULL), &a));
+	world_wait(w, 1000);
+	pk_arena_release(&a);
+	free(json);
+}
+
+#define RUN_BECOMES(state, more) \
+	"{'task_updated': {'framework_id': {'value': 'f'}, 'state': '" state "', 'status': {'task_id': {'value': 't'}, 'state': '" state "'" more "}}}"
+
+static void test_a_run_is_in_the_feed_while_a_master_may_know_it(void **state)
+{
+	static const char listed[] =
+		"GET /v2/network -> 200 {\"services\": [{\"id\": \"/shop/m/@t@f\", \"policy\": {\"from\": [\"/a\", \"/b\"]}}], "
+		"\"instances\": [{\"service\": \"/shop/m/@t@f\", \"address\": \"10.208.0.9\"}]}";
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	tell(&w, "{'task_added': {'task': {'name': 'm', 'task_id': {'value': 't'}, 'framework_id': {'value': 'f'}, "
+		 "'agent_id': {'value': 'a'}, 'state': 'TASK_STAGING', 'labels': {'labels': [{'key': 'paddock.path', 'value': '/shop/m'}]}, "
+		 "'container': {'type': 'MESOS', 'network_infos': [{'name': 'dcos', 'labels': {'labels': [{'key': 'PADDOCK_ALLOW_FROM', 'value': '/a,/b'}]}}]}}}}");
+	story_expect(&w, "GET /v2/network -> 200 {\"lacksOthers\": true, \"instances\": []}");
+	tell(&w, RUN_BECOMES("TASK_RUNNING", ", 'container_status': {'network_infos': [{'name': 'dcos', 'ip_addresses': [{'ip_address': '10.208.0.9'}]}]}"));
+	story_expect(&w, listed);
+	tell(&w, RUN_BECOMES("TASK_UNREACHABLE", ""));
+	story_expect(&w, "GET /v2/network -> 200 {\"instances\": []}");
+	tell(&w, RUN_BECOMES("TASK_RUNNING", ""));
+	tell(&w, "{'subscribed': {'get_state': {'get_agents': {'recovered_agents': [{'hostname': 'a'}]}}}}");
+	story_expect(&w, listed);
+	world_wait(&w, 30000);
+	story_expect(&w, "GET /v2/network -> 200 {\"lacksOthers\": false, \"instances\": []}");
+	world_release(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_run_is_in_the_feed_while_a_master_may_know_it),
 		cmocka_unit_test(test_a_kill_waits_until_every_node_has_let_go),
 		cmocka_unit_test(test_a_kill_waits_for_the_last_of_two_busy_nodes),
 		cmocka_unit_test(test_a_new_leader_waits_for_the_nodes_of_the_last),
