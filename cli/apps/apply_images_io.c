@@ -1,6 +1,7 @@
 /* Chooses the edition of a Compose project, and asks agents about its images. */
 #include "base/encode.h"
 #include "cli/apps/apply_io.h"
+#include "cli/apps/apply_ports_io.h"
 #include "cli/compose/edition.h"
 #include "cli/compose/keys.h"
 #include "cli/tasks/task_io.h"
@@ -154,6 +155,8 @@ int apply_complete(struct apply *a, struct project *p)
 		project_note(p, "",
 			     "on a cluster, a new project also gets Docker's defaults and its "
 			     "images' volumes; --dry-run --json shows them");
+	else if (apply_settle_ports(a, p) != 0)
+		return a->remote->err.code;
 	if (!project_has_problems(p))
 		edition_complete(&a->release, p,
 				 &(struct edition_input){ edition, a->before, a->images,

@@ -4,6 +4,7 @@
 
 #include "cli/compose/service.h"
 #include "mesosproto/container_labels.h"
+#include "mesosproto/overlay_labels.h"
 
 #define HOSTNAME_BYTES_MAX 63
 /* The scheduler goes back later than the command would, because the command also restores secrets and jobs. */
@@ -170,38 +171,74 @@ static bool has_external_network(const struct edition_service *s)
 	return false;
 }
 
-static void complete_policy(const struct edition_service *s, bool has_jobs)
+/* Returns the owned paths of the members that share a network with the service, or NULL if that excludes none. */
+static json_t *neighbours_of(const struct edition_service *s)
+{
+	json_auto_t *paths = json_array();
+	bool excludes = false;
+	const char *path;
+	json_t *member;
+
+	json_object_foreach (s->release->members, path, member) {
+		const json_t *keys = json_object_get(value_at(s->release->model, "services"),
+						     value_str(member, "service"));
+
+		if (service_shares_network(s->keys, keys))
+			json_array_append_new(paths, json_string(path));
+		else
+			excludes |= value_count(keys, "networks") > 0;
+	}
+	return excludes && json_array_size(paths) > 0 ? json_incref(paths) : NULL;
+}
+
+/* A job has its policy in a label of its network. */
+static void move_policy_to_label(const struct edition_service *s)
+{
+	struct pk_buf list = PK_BUF_INIT;
+
+	DOC_EACH (source, value_at(s->definition, "networkPolicy.from")) {
+		char *path = project_path(s->release->group, json_string_value(source.at));
+
+		pk_buf_printf(&list, "%s%s", source.index > 0 ? "," : "", path);
+		free(path);
+	}
+	if (json_object_del(s->definition, "networkPolicy") == 0)
+		json_object_set_new(json_array_get(value_at(s->definition, "run.networks"), 0), "labels",
+				    json_pack("{ss}", OVERLAY_LABEL_ALLOW_FROM, pk_buf_str(&list)));
+	pk_buf_release(&list);
+}
+
+static void complete_policy(const struct edition_service *s)
 {
 	json_t *allowed = value_at(s->keys, "x-paddock.allow");
-	bool needs_policy = s->in->edition >= EDITION_2 &&
-			    value_at(s->definition, "networks") != NULL &&
-			    value_at(s->definition, "networkPolicy") == NULL &&
-			    !has_external_network(s);
+	json_auto_t *neighbours = neighbours_of(s), *all = json_pack("[s]", s->release->group);
+	bool is_private = value_at(s->definition, s->is_job ? "run.networks" : "networks") != NULL &&
+			  !has_external_network(s);
 
 	if (value_lists(allowed, "/")) {
 		json_object_del(s->definition, "networkPolicy");
 		return;
 	}
-	if (needs_policy && has_jobs)
-		project_note(
-			s->project, "",
-			"other projects can reach the unpublished ports of %s, because it has a "
-			"job, which a network policy cannot admit",
-			s->release->group);
-	else if (needs_policy)
+	if (is_private && s->in->edition >= EDITION_2)
 		json_object_set_new(s->definition, "networkPolicy",
-				    json_pack("{s[s]}", "from", s->release->group));
+				    json_pack("{sO}", "from", neighbours != NULL ? neighbours : all));
+	else if (is_private && neighbours != NULL && value_at(s->definition, "networkPolicy") == NULL)
+		project_note(s->project, keys_place(s->keys, "networks"),
+			     "services of other networks can reach this one too, because only a project "
+			     "with Docker's defaults admits jobs by a network policy");
 	if (allowed != NULL &&
 	    json_array_extend(value_at(s->definition, "networkPolicy.from"), allowed) != 0)
 		project_note(s->project, keys_place(s->keys, "x-paddock"),
 			     "allow has no effect, because no network policy guards this service");
+	if (s->is_job)
+		move_policy_to_label(s);
 }
 
 /* ---- the release ---- */
 
-static void complete(const struct edition_service *s, const char *name, bool has_jobs)
+static void complete(const struct edition_service *s, const char *name)
 {
-	complete_policy(s, has_jobs);
+	complete_policy(s);
 	if (!s->is_job)
 		edition_complete_start(s, name);
 	if (s->in->edition < EDITION_2 && s->in->before != NULL &&
@@ -241,7 +278,6 @@ void edition_complete(struct release *r, struct project *p, const struct edition
 	json_auto_t *earlier = doc_index(value_at(in->before, "members"), "id");
 	struct edition_service *all = pk_alloc((json_object_size(r->members) + 1) * sizeof(*all)),
 			       *s = all;
-	bool has_jobs = false;
 	const char *path;
 	json_t *member;
 
@@ -259,14 +295,13 @@ void edition_complete(struct release *r, struct project *p, const struct edition
 		};
 		s->image = json_object_get(in->images, value_str(s->keys, "image"));
 		s->docker = value_at(s->definition, s->is_job ? "run.docker" : "container.docker");
-		has_jobs |= s->is_job;
 		s++;
 	}
 	json_t *members = edition_add_volumes(all, (size_t)(s - all));
 
 	s = all;
 	json_object_foreach (r->members, path, member)
-		complete(s++, value_str(member, "service"), has_jobs);
+		complete(s++, value_str(member, "service"));
 	json_object_update_new(members, r->members);
 	r->members = members;
 	free(all);

@@ -43,6 +43,8 @@ json_int_t service_mebibytes(const json_t *bytes); /* rounded up */
 void service_assign_aliases(struct translation *t);
 void service_add_network(struct compose_service *s);
 bool service_network_is_external(const json_t *network);
+/* Returns whether the keys of two services name a common network. */
+bool service_shares_network(const json_t *a, const json_t *b);
 /* Returns the TCP port in the container at which the service is expected to listen, or 0. */
 int service_main_port(const struct compose_service *s);
 

@@ -60,7 +60,7 @@ void service_assign_aliases(struct translation *t)
 
 /* ---- networks ---- */
 
-static bool shares_network(const json_t *a, const json_t *b)
+bool service_shares_network(const json_t *a, const json_t *b)
 {
 	const char *name;
 	json_t *ignored;
@@ -97,7 +97,7 @@ static bool check_networks(struct compose_service *s)
 	return is_external;
 }
 
-/* Keeps out the services that share no network with this one. */
+/* Keeps out the services that share no network with this one. cli/compose/edition.c adds the policies that concern jobs. */
 static void add_policy(struct compose_service *s, bool is_external)
 {
 	json_auto_t *from = json_array();
@@ -106,19 +106,19 @@ static void add_policy(struct compose_service *s, bool is_external)
 	json_t *other;
 
 	json_object_foreach (value_at(s->all->model, "services"), name, other) {
-		bool shares = shares_network(s->keys, other);
+		bool shares = service_shares_network(s->keys, other);
 
 		excludes |= !shares && value_count(other, "networks") > 0;
 		has_job |= shares && json_object_get(s->all->jobs, name) != NULL;
 		if (shares && other != s->keys)
 			json_array_append(from, json_object_get(s->all->paths, name));
 	}
-	if (excludes && (has_job || is_external))
+	if (excludes && is_external)
 		SERVICE_NOTE(s, s->keys, "networks",
 			     "services of other networks can reach %s too, because a network "
-			     "policy cannot admit %s",
-			     s->name, has_job ? "a job" : "an external network");
-	else if (excludes)
+			     "policy cannot admit an external network",
+			     s->name);
+	else if (excludes && !has_job)
 		json_object_set_new(s->app, "networkPolicy", json_pack("{sO}", "from", from));
 }
 

@@ -249,7 +249,12 @@ static void test_a_new_project_is_private_and_waits_for_the_check_of_an_image(vo
 	expect("/shop/api.definition.networkPolicy", "{from: [/shop, /blog]}");
 	read_for_cluster(WEB "  m: {image: a, deploy: {mode: replicated-job}}", "[]");
 	expect("/shop/web.definition.healthChecks", "null");
-	expect_message("notes", "other projects can reach");
+	expect("/shop/web.definition.networkPolicy", "{from: [/shop]}");
+	expect("/shop/m.definition.run.networks",
+	       "[{mode: container, name: dcos, aliases: [], labels: {PADDOCK_ALLOW_FROM: /shop}}]");
+	read_for_cluster(WEB "  m: {image: a, networks: [back], deploy: {mode: replicated-job}}\n"
+			     "  db: {image: a, networks: [back]}\nnetworks: {back: {}}", "[]");
+	expect("/shop/db.definition.networkPolicy", "{from: [/shop/m, /shop/db]}");
 }
 
 static void test_expansions_have_limits(void **state)
