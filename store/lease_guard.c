@@ -12,7 +12,8 @@
 
 static bool contains(struct pk_bytes data, const char *text)
 {
-	return *text != '\0' && data.len > 0 && memmem(data.data, data.len, text, strlen(text)) != NULL;
+	return *text != '\0' && data.len > 0 &&
+	       memmem(data.data, data.len, text, strlen(text)) != NULL;
 }
 
 static json_t *parse(struct pk_bytes data)
@@ -97,7 +98,8 @@ static bool fits_among_others(const struct lease_writer *w, struct pk_bytes path
 /* A lease has no escapes, so that a search of its text finds its members. */
 static bool may_hold(const struct lease_writer *w, struct pk_bytes path, struct pk_bytes data)
 {
-	json_auto_t *lease = data.len <= LEASE_BYTES_MAX && !contains(data, "\\") ? parse(data) : NULL;
+	json_auto_t *lease = data.len <= LEASE_BYTES_MAX && !contains(data, "\\") ? parse(data)
+										  : NULL;
 
 	return lease != NULL && strcmp(member(lease, "node_id"), w->node_id) == 0 &&
 	       fits_among_others(w, path, member(lease, "key"));
@@ -118,7 +120,8 @@ static bool may_create(const struct lease_writer *w, const struct zk_create_req 
 	bool is_readable = false;
 
 	for (struct zk_acl entry; zk_acls_next(&left, &entry);)
-		is_readable |= (entry.perms & ZK_PERM_READ) != 0 && pk_bytes_is(entry.scheme, "world");
+		is_readable |= (entry.perms & ZK_PERM_READ) != 0 &&
+			       pk_bytes_is(entry.scheme, "world");
 	if (c->flags != ZK_CREATE_PERSISTENT || !is_readable)
 		return false;
 	if (is_lease(c->path))

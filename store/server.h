@@ -232,7 +232,7 @@ struct conn_info {
 	const char *x509_subject; /* NULL or RFC 2253: becomes the identity x509:subject */
 	bool x509_super;
 	enum trust_kind kind; /* by a certificate of the security directory's authority */
-	const char *node_id; /* of that certificate, or NULL */
+	const char *node_id;  /* of that certificate, or NULL */
 	bool secure;
 	bool client_is_admin; /* not used by clients: for tests */
 };

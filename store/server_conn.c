@@ -895,7 +895,8 @@ static void request(struct conn *c, struct pk_bytes frame)
 	conn_touch(c);
 	if (!request_admit(c, &q, &in))
 		return;
-	bool allowed = !s->guards_zones || (guard_allows(c->kind, q.op, in.in) && leases_allow(c, q.op, in.in));
+	bool allowed = !s->guards_zones ||
+		       (guard_allows(c->kind, q.op, in.in) && leases_allow(c, q.op, in.in));
 	if (allowed && s->guards_zones && (s->cfg.txn_flags & TXN_SKIP_ACL) == 0)
 		allowed = service_znodes_allow(
 			&(struct service_client){ s->tree, c->ids, c->id_count }, q.op, in.in);

@@ -31,13 +31,17 @@ static void settle(struct apply *a, struct project *p, const char *service, json
 
 	if (why == NULL)
 		return;
-	const char *place = keys_place(json_object_get(value_at(a->release.model, "services"), service), "ports");
+	const char *place = keys_place(
+		json_object_get(value_at(a->release.model, "services"), service), "ports");
 
 	json_object_set_new(mapping, "servicePort", json_integer(0));
 	if (p->options->free_ports)
-		project_note(p, place, "the port %d %s, so %s gets a free port and keeps it", port, why, service);
+		project_note(p, place, "the port %d %s, so %s gets a free port and keeps it", port,
+			     why, service);
 	else
-		project_problem(p, place, "the port %d %s: choose another port, or leave out --no-free-ports", port, why);
+		project_problem(p, place,
+				"the port %d %s: choose another port, or leave out --no-free-ports",
+				port, why);
 }
 
 int apply_settle_ports(struct apply *a, struct project *p)
@@ -52,7 +56,8 @@ int apply_settle_ports(struct apply *a, struct project *p)
 		if (ask(a->remote, id, mappings, &answer) != 0)
 			return a->remote->err.code;
 		DOC_EACH (mapping, mappings)
-			settle(a, p, value_str(member, "service"), mapping.at, value_at(answer, "refused"));
+			settle(a, p, value_str(member, "service"), mapping.at,
+			       value_at(answer, "refused"));
 	}
 	return 0;
 }

@@ -203,7 +203,8 @@ static void move_policy_to_label(const struct edition_service *s)
 		free(path);
 	}
 	if (json_object_del(s->definition, "networkPolicy") == 0)
-		json_object_set_new(json_array_get(value_at(s->definition, "run.networks"), 0), "labels",
+		json_object_set_new(json_array_get(value_at(s->definition, "run.networks"), 0),
+				    "labels",
 				    json_pack("{ss}", OVERLAY_LABEL_ALLOW_FROM, pk_buf_str(&list)));
 	pk_buf_release(&list);
 }
@@ -212,7 +213,8 @@ static void complete_policy(const struct edition_service *s)
 {
 	json_t *allowed = value_at(s->keys, "x-paddock.allow");
 	json_auto_t *neighbours = neighbours_of(s), *all = json_pack("[s]", s->release->group);
-	bool is_private = value_at(s->definition, s->is_job ? "run.networks" : "networks") != NULL &&
+	bool is_private = value_at(s->definition, s->is_job ? "run.networks" : "networks") !=
+				  NULL &&
 			  !has_external_network(s);
 
 	if (value_lists(allowed, "/")) {
@@ -220,12 +222,15 @@ static void complete_policy(const struct edition_service *s)
 		return;
 	}
 	if (is_private && s->in->edition >= EDITION_2)
-		json_object_set_new(s->definition, "networkPolicy",
-				    json_pack("{sO}", "from", neighbours != NULL ? neighbours : all));
-	else if (is_private && neighbours != NULL && value_at(s->definition, "networkPolicy") == NULL)
-		project_note(s->project, keys_place(s->keys, "networks"),
-			     "services of other networks can reach this one too, because only a project "
-			     "with Docker's defaults admits jobs by a network policy");
+		json_object_set_new(
+			s->definition, "networkPolicy",
+			json_pack("{sO}", "from", neighbours != NULL ? neighbours : all));
+	else if (is_private && neighbours != NULL &&
+		 value_at(s->definition, "networkPolicy") == NULL)
+		project_note(
+			s->project, keys_place(s->keys, "networks"),
+			"services of other networks can reach this one too, because only a project "
+			"with Docker's defaults admits jobs by a network policy");
 	if (allowed != NULL &&
 	    json_array_extend(value_at(s->definition, "networkPolicy.from"), allowed) != 0)
 		project_note(s->project, keys_place(s->keys, "x-paddock"),

@@ -195,7 +195,8 @@ bool admission_allows_unasked(const json_t *policy, const struct caller *caller,
 	return false;
 }
 
-enum port_grant admission_port_grant(const json_t *policy, const struct caller *caller, const char *path, long port)
+enum port_grant admission_port_grant(const json_t *policy, const struct caller *caller,
+				     const char *path, long port)
 {
 	json_auto_t *rules = rules_for(policy, caller, path);
 	enum port_grant grant = PORT_GRANT_NONE;
@@ -207,7 +208,8 @@ enum port_grant admission_port_grant(const json_t *policy, const struct caller *
 		for (size_t i = 0; grant != PORT_GRANT_NAMED && i < json_array_size(list); i++) {
 			const char *entry = json_string_value(json_array_get(list, i));
 
-			if (entry != NULL && admission_read_ports(entry, &first, &last) && first <= port && port <= last)
+			if (entry != NULL && admission_read_ports(entry, &first, &last) &&
+			    first <= port && port <= last)
 				grant = first == last ? PORT_GRANT_NAMED : PORT_GRANT_IN_RANGE;
 		}
 	}

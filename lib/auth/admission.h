@@ -50,7 +50,8 @@ bool admission_allows_unasked(const json_t *policy, const struct caller *caller,
 enum port_grant { PORT_GRANT_NONE, PORT_GRANT_IN_RANGE, PORT_GRANT_NAMED };
 
 /* Returns how the rules grant the caller a service port at a group path. */
-enum port_grant admission_port_grant(const json_t *policy, const struct caller *caller, const char *path, long port);
+enum port_grant admission_port_grant(const json_t *policy, const struct caller *caller,
+				     const char *path, long port);
 /* Reads an entry of a rule's `ports`: PORT or FIRST-LAST. Returns false if it is neither. */
 bool admission_read_ports(const char *entry, long *first, long *last);
 

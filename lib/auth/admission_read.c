@@ -4,7 +4,7 @@
 #include "base/url.h"
 
 #define REASON_BYTES_MAX 400
-#define PORT_MIN 1024
+#define PORT_MIN         1024
 #define NAMES(name)                                                                                \
 	{                                                                                          \
 		name, .type = SCHEMA_TEXT, .shape = SCHEMA_LIST, .items_max = ADMISSION_ITEMS_MAX  \
@@ -109,7 +109,9 @@ static const char *doubt_ports(const char *entry)
 {
 	long first, last;
 
-	return admission_read_ports(entry, &first, &last) ? NULL : "must be PORT or FIRST-LAST, from 1024 to 65535";
+	return admission_read_ports(entry, &first, &last)
+		       ? NULL
+		       : "must be PORT or FIRST-LAST, from 1024 to 65535";
 }
 
 /* Returns an owned copy of a policy in which each single port is a text, as a range is. */
@@ -123,7 +125,9 @@ static json_t *with_ports_as_texts(const json_t *written)
 
 		json_array_foreach (ports, i, port)
 			if (json_is_integer(port))
-				json_array_set_new(ports, i, json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(port)));
+				json_array_set_new(ports, i,
+						   json_sprintf("%" JSON_INTEGER_FORMAT,
+								json_integer_value(port)));
 	}
 	return copy;
 }
@@ -173,9 +177,10 @@ static void check_rule(const json_t *rule, struct faults *f)
 				   lists[k].name);
 	}
 	if (!grants)
-		faults_add(f, "",
-			   "grants nothing, and a rule cannot forbid: add privileged, runAs, "
-			   "hostPaths, readOnlyHostPaths, extraMemory, ports, volumes or registries");
+		faults_add(
+			f, "",
+			"grants nothing, and a rule cannot forbid: add privileged, runAs, "
+			"hostPaths, readOnlyHostPaths, extraMemory, ports, volumes or registries");
 }
 
 /* A YAML key without a value is null, which must not turn a rule for some into a rule for all. */

@@ -49,7 +49,8 @@ static struct balancer *find(const struct marathon *m, const char *name)
 	return b;
 }
 
-const struct balancer *balancer_find(const struct marathon *m, const struct caller *caller, const char *given)
+const struct balancer *balancer_find(const struct marathon *m, const struct caller *caller,
+				     const char *given)
 {
 	char *name = follower_name(caller, given);
 	const struct balancer *b = find(m, name);

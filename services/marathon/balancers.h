@@ -21,7 +21,8 @@ void balancers_release(struct marathon *m); /* after all instances were freed */
 const struct balancer *balancers_first(const struct marathon *m); /* NULL: there is none */
 size_t balancers_count(const struct marathon *m);
 /* Returns the caller's balancer that calls itself `given`, or NULL. */
-const struct balancer *balancer_find(const struct marathon *m, const struct caller *caller, const char *given);
+const struct balancer *balancer_find(const struct marathon *m, const struct caller *caller,
+				     const char *given);
 /* Returns a bit for each connected balancer whose number is below 64. A deployment's trace shows only these. */
 uint64_t balancers_traced(const struct marathon *m);
 /* Expects the balancers that the last leader knew to attach again within the drain timeout. */

@@ -6,10 +6,10 @@
 #include "marathon/other_tasks.h"
 
 /* Each millisecond of the last leader's term could have had this many updates without reaching our sequence. */
-#define UPDATES_PER_MS  1000
+#define UPDATES_PER_MS   1000
 #define AGENTS_RETURN_MS 30000 /* the time for agents to tell a new master their tasks */
-#define NAME_BYTES_MAX  100
-#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+#define NAME_BYTES_MAX   100
+#define NAME_CHARACTERS  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 struct network_node {
 	UT_hash_handle hh;

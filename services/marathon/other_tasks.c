@@ -15,8 +15,8 @@ struct other_task {
 	UT_hash_handle hh;
 	char *id; /* TASK@FRAMEWORK */
 	char *framework_id, *service;
-	json_t *policy;        /* or NULL */
-	char *address;         /* on the overlay, or NULL */
+	json_t *policy; /* or NULL */
+	char *address;  /* on the overlay, or NULL */
 	bool is_in_feed;
 	uint64_t subscription; /* the last that has named the task */
 };
@@ -42,8 +42,9 @@ static const Mesos__NetworkInfo *overlay_among(Mesos__NetworkInfo *const *networ
 static const char *address_in(const Mesos__TaskStatus *status)
 {
 	const Mesos__ContainerStatus *c = status->container_status;
-	const Mesos__NetworkInfo *n =
-		c != NULL ? overlay_among(c->network_infos, c->n_network_infos) : NULL;
+	const Mesos__NetworkInfo *n = c != NULL
+					      ? overlay_among(c->network_infos, c->n_network_infos)
+					      : NULL;
 
 	return n != NULL && n->n_ip_addresses > 0 ? n->ip_addresses[0]->ip_address : NULL;
 }
@@ -51,8 +52,9 @@ static const char *address_in(const Mesos__TaskStatus *status)
 /* Returns the owned policy, or NULL if the task has none. */
 static json_t *policy_of(const Mesos__ContainerInfo *c)
 {
-	const Mesos__NetworkInfo *n =
-		c != NULL ? overlay_among(c->network_infos, c->n_network_infos) : NULL;
+	const Mesos__NetworkInfo *n = c != NULL
+					      ? overlay_among(c->network_infos, c->n_network_infos)
+					      : NULL;
 	const char *list = n != NULL ? label_of(n->labels, OVERLAY_LABEL_ALLOW_FROM) : NULL;
 
 	if (list == NULL)

@@ -86,7 +86,8 @@ int network_options_lease(struct lease *out, const struct network_options *o, co
 			   .mtu = (unsigned)o->overlay_mtu,
 			   .encryption = (enum encryption_wish)o->overlay_encryption,
 			   .key_port = (uint16_t)o->overlay_encryption_port,
-.strict_encryption = o->strict_encryption, .strict_addresses = o->strict_addresses };
+			   .strict_encryption = o->strict_encryption,
+			   .strict_addresses = o->strict_addresses };
 
 	if (read_range(&l, o, err) != 0 ||
 	    (o->node_ip != NULL && read_address(&l, o->node_ip, err) != 0))

@@ -43,12 +43,11 @@ int encryption_check(const struct leases *leases, const struct lease *self, stru
 	}
 	if (first == NULL)
 		return 0;
-	return pk_err_set(
-		err, PK_EAGAIN,
-		"the traffic to %.64s%s is %s, because it has no WireGuard key: its "
-		"paddock-net is stopped or too old, or says why",
-		first->node, count > 1 ? " and to further nodes" : "",
-self->strict_encryption ? "blocked" : "not encrypted");
+	return pk_err_set(err, PK_EAGAIN,
+			  "the traffic to %.64s%s is %s, because it has no WireGuard key: its "
+			  "paddock-net is stopped or too old, or says why",
+			  first->node, count > 1 ? " and to further nodes" : "",
+			  self->strict_encryption ? "blocked" : "not encrypted");
 }
 
 void encryption_write_config(const struct leases *leases, const struct lease *self,

@@ -42,7 +42,7 @@ static int read_encryption(struct lease *l, const json_t *v, struct pk_err *err)
 	/* wg(8) refuses its whole configuration for a key whose two spare bits are set. */
 	bool is_key = pk_base64_decode(pk_bytes_str(key), &raw, err) == 0 &&
 		      raw.len == X25519_KEY_BYTES && strlen(key) == sizeof(l->key) - 1 &&
- strchr("AEIMQUYcgkosw048", key[sizeof(l->key) - 3]) != NULL;
+		      strchr("AEIMQUYcgkosw048", key[sizeof(l->key) - 3]) != NULL;
 
 	pk_buf_release(&raw);
 	if (!is_key || port < 1 || port > UINT16_MAX)

@@ -142,7 +142,8 @@ static void on_overlay_changed(void *owner)
 			&(struct tunnel){ range_of(view->self.range), view->self.subnet.first + 1,
 					  OVERLAY_BRIDGE, OVERLAY_VXLAN, OVERLAY_WIREGUARD,
 					  view->self.port, OVERLAY_VNI, &peers,
-					  lease_has_key(&view->self) ? view->self.key_port : 0, n->o.strict_addresses });
+					  lease_has_key(&view->self) ? view->self.key_port : 0,
+					  n->o.strict_addresses });
 	vips_set_address(n->vips, address_parse(view->self.address.text));
 	pk_strs_release(&peers);
 }

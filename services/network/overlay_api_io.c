@@ -38,7 +38,8 @@ void overlay_answer_status(const struct overlay *v, const struct request *q)
 		lease_write(&leases->all[i], &j);
 		pk_json_bool(&j, "routed",
 			     view != NULL && lease_agrees(&leases->all[i], &view->self) &&
-(encryption_joins(&view->self, &leases->all[i]) || encryption_allows_plain(&view->self, &leases->all[i])));
+				     (encryption_joins(&view->self, &leases->all[i]) ||
+				      encryption_allows_plain(&view->self, &leases->all[i])));
 		pk_json_bool(&j, "encrypted",
 			     view != NULL && encryption_joins(&leases->all[i], &view->self));
 		pk_json_end(&j);

@@ -253,7 +253,8 @@ static void test_a_new_project_is_private_and_waits_for_the_check_of_an_image(vo
 	expect("/shop/m.definition.run.networks",
 	       "[{mode: container, name: dcos, aliases: [], labels: {PADDOCK_ALLOW_FROM: /shop}}]");
 	read_for_cluster(WEB "  m: {image: a, networks: [back], deploy: {mode: replicated-job}}\n"
-			     "  db: {image: a, networks: [back]}\nnetworks: {back: {}}", "[]");
+			     "  db: {image: a, networks: [back]}\nnetworks: {back: {}}",
+			 "[]");
 	expect("/shop/db.definition.networkPolicy", "{from: [/shop/m, /shop/db]}");
 }
 

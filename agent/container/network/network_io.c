@@ -447,7 +447,7 @@ static int attach_one(struct record *r, size_t index, const Ct__Dns **dns, struc
 		return err->code;
 	ARENA_ADD(r->a, r->state, attachments, at);
 	if (record_save_state(r, err) != 0 || (result = cni_add(r, at, err)) == NULL ||
- overlay_check_sources(at, err) != 0)
+	    overlay_check_sources(at, err) != 0)
 		return err->code;
 	struct words addresses = addresses_of(r->a, result);
 

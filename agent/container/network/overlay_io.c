@@ -65,7 +65,8 @@ json_t *overlay_cni_config(struct pk_arena *a, struct pk_err *err)
 
 int overlay_check_sources(const Ct__Attachment *at, struct pk_err *err)
 {
-	json_auto_t *config = json_loads(at->plugins[0], 0, NULL), *result = json_loads(at->result, 0, NULL);
+	json_auto_t *config = json_loads(at->plugins[0], 0, NULL),
+		    *result = json_loads(at->result, 0, NULL);
 	json_t *links = value_at(result, "interfaces"), *link;
 	const char *outer = "", *mac = "";
 	size_t i;
@@ -78,7 +79,8 @@ int overlay_check_sources(const Ct__Attachment *at, struct pk_err *err)
 		else if (!value_is(link, "name", value_str(config, "bridge")))
 			outer = value_str(link, "name");
 	}
-	return source_filter_attach(outer, mac, value_str(json_array_get(value_at(result, "ips"), 0), "address"), err);
+	return source_filter_attach(
+		outer, mac, value_str(json_array_get(value_at(result, "ips"), 0), "address"), err);
 }
 
 /* ---- the docker containerizer ---- */

@@ -11,16 +11,17 @@
 
 #include "container/sys.h"
 
-#define INGRESS        TC_H_MAKE(TC_H_INGRESS, 0)
+#define INGRESS         TC_H_MAKE(TC_H_INGRESS, 0)
 /* These are offsets in an Ethernet frame. */
-#define AT_SOURCE_MAC  6
-#define AT_TYPE        12
-#define AT_IP_SOURCE   26
-#define AT_ARP_SENDER  28
+#define AT_SOURCE_MAC   6
+#define AT_TYPE         12
+#define AT_IP_SOURCE    26
+#define AT_ARP_SENDER   28
 #define FRAME_BYTES_MIN 34
 
 #define LOAD(size, at) BPF_STMT(BPF_LD | (size) | BPF_ABS, (uint32_t)(at))
-#define DROP_UNLESS(test, value) BPF_JUMP(BPF_JMP | (test), value, 1, 0), BPF_STMT(BPF_RET, TC_ACT_SHOT)
+#define DROP_UNLESS(test, value)                                                                   \
+	BPF_JUMP(BPF_JMP | (test), value, 1, 0), BPF_STMT(BPF_RET, TC_ACT_SHOT)
 
 static void add_attribute(struct pk_buf *out, uint16_t type, const void *data, size_t len)
 {
@@ -93,17 +94,23 @@ static int create(uint16_t type, struct tcmsg place, const char *kind, struct pk
 int source_filter_attach(const char *link, const char *mac, const char *address, struct pk_err *err)
 {
 	int index = (int)if_nametoindex(link);
-	const struct tcmsg queue = { .tcm_ifindex = index, .tcm_handle = INGRESS, .tcm_parent = TC_H_INGRESS };
-	const struct tcmsg filter = { .tcm_ifindex = index, .tcm_parent = INGRESS, .tcm_info = htons(ETH_P_ALL) };
+	const struct tcmsg queue = { .tcm_ifindex = index,
+				     .tcm_handle = INGRESS,
+				     .tcm_parent = TC_H_INGRESS };
+	const struct tcmsg filter = { .tcm_ifindex = index,
+				      .tcm_parent = INGRESS,
+				      .tcm_info = htons(ETH_P_ALL) };
 	struct pk_buf program = PK_BUF_INIT;
 	char ip_text[INET_ADDRSTRLEN];
 	struct ether_addr own_mac;
 	struct in_addr own_ip;
 
 	snprintf(ip_text, sizeof(ip_text), "%.*s", (int)strcspn(address, "/"), address);
-	if (index == 0 || ether_aton_r(mac, &own_mac) == NULL || inet_pton(AF_INET, ip_text, &own_ip) != 1)
+	if (index == 0 || ether_aton_r(mac, &own_mac) == NULL ||
+	    inet_pton(AF_INET, ip_text, &own_ip) != 1)
 		return pk_err_set(err, PK_EPROTO,
-				  "the CNI plugin has not named the container's link and addresses: update containernetworking-plugins");
+				  "the CNI plugin has not named the container's link and "
+				  "addresses: update containernetworking-plugins");
 	write_program(own_mac.ether_addr_octet, ntohl(own_ip.s_addr), &program);
 	int error = create(RTM_NEWQDISC, queue, "ingress", PK_BYTES_NONE);
 
@@ -113,5 +120,7 @@ int source_filter_attach(const char *link, const char *mac, const char *address,
 	if (error == 0)
 		return 0;
 	return pk_err_sys(err, error,
-			  "network.strict_addresses needs the kernel modules sch_ingress and cls_bpf: filter the link %s", link);
+			  "network.strict_addresses needs the kernel modules sch_ingress and "
+			  "cls_bpf: filter the link %s",
+			  link);
 }

@@ -11,7 +11,7 @@
 #define IDLE_MS          30000
 #define QUEUED_BYTES_MAX (1u << 20)
 /* One address gets at most three quarters of the connections, and of the open questions, that the others leave. */
-#define HELD_PER_FREE 3
+#define HELD_PER_FREE    3
 
 /* One TCP connection, or the sender of one datagram. */
 struct client {
@@ -24,7 +24,7 @@ struct client {
 	struct pk_buf received;
 	struct dns_trace trace;
 	char ip[NET_ADDR_TEXT_BYTES]; /* set when the client first takes a place */
-	size_t holders; /* the connection, and each query that is unanswered */
+	size_t holders;               /* the connection, and each query that is unanswered */
 };
 
 /* The places of one table, and who has them. */

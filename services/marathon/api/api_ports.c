@@ -25,7 +25,8 @@ void api_ports(struct api_call *c)
 			rest_error(c->reply, 400, "port must be a number from 1 to 65535.");
 			return;
 		}
-		const char *why = gate != NULL ? entrances_refuse_port(c->m, gate, c->id, port) : NULL;
+		const char *why = gate != NULL ? entrances_refuse_port(c->m, gate, c->id, port)
+					       : NULL;
 
 		if (why != NULL)
 			json_object_set_new(value_at(answer, "refused"), number, json_string(why));

@@ -305,7 +305,8 @@ static bool is_reserved_port(const struct marathon_options *o, long port)
 }
 
 /* Returns why the port needs a grant that the caller lacks, or NULL. Such a port may be that of any program of a machine. */
-static const char *why_ungranted(const struct marathon_options *o, const struct gate *gate, const char *id, long port)
+static const char *why_ungranted(const struct marathon_options *o, const struct gate *gate,
+				 const char *id, long port)
 {
 	static const struct {
 		long port;
@@ -325,7 +326,8 @@ static const char *why_ungranted(const struct marathon_options *o, const struct 
 	return grant == PORT_GRANT_NONE ? "needs an admin's grant" : NULL;
 }
 
-const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id, long port)
+const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id,
+				  long port)
 {
 	const struct spec *present = service_wanted(m, id);
 
@@ -334,7 +336,8 @@ const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, c
 			return NULL;
 	if (caller_may(gate->caller, RIGHT_ADMINISTER, "/"))
 		return NULL;
-	return is_reserved_port(m->options, port) ? "is only for admins" : why_ungranted(m->options, gate, id, port);
+	return is_reserved_port(m->options, port) ? "is only for admins"
+						  : why_ungranted(m->options, gate, id, port);
 }
 
 static const char *after_kind(const char *entrance, const char *kind)
@@ -392,14 +395,16 @@ static bool check_holder(const struct caller *caller, const struct spec *holder,
 	return true;
 }
 
-static bool check_port_grant(const struct marathon_options *o, const struct gate *gate, const char *id, const char *entrance, struct rest_reply *reply)
+static bool check_port_grant(const struct marathon_options *o, const struct gate *gate,
+			     const char *id, const char *entrance, struct rest_reply *reply)
 {
 	const char *port = after_kind(entrance, PORT_ENTRANCE);
 	const char *why = port != NULL ? why_ungranted(o, gate, id, strtol(port, NULL, 10)) : NULL;
 
 	if (why != NULL)
 		rest_error(reply, 403,
-			   "%s cannot have %s, which %s. Use 0 or a port from %d to %d, or ask an admin for \"ports: [%s]\" in `paddock admission set`.",
+			   "%s cannot have %s, which %s. Use 0 or a port from %d to %d, or ask an "
+			   "admin for \"ports: [%s]\" in `paddock admission set`.",
 			   id, entrance, why, o->port_min, o->port_max, port);
 	return why == NULL;
 }

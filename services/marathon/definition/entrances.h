@@ -24,7 +24,8 @@ bool entrances_may_share(const struct caller *caller, const char *id, const char
 
 /* Returns why the gate's caller may not give the app a service port even if it is free, as in "needs the grant", or NULL.
  * The text is static. An app keeps the ports that it has. */
-const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id, long port);
+const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id,
+				  long port);
 
 /* The next two judge a caller who is not an admin. If they return false, they have replied 403. */
 

@@ -102,7 +102,8 @@ static Mesos__TaskInfo *task_info(const struct jobs *all, const struct run *r, s
 		task_set_path(info, r->job->path);
 	else if (strcmp(task_network_mode(task), "container") == 0)
 		json_array_append_new(
-			value_ensure(value_ensure(info, "labels", json_object()), "labels", json_array()),
+			value_ensure(value_ensure(info, "labels", json_object()), "labels",
+				     json_array()),
 			json_pack("{ss ss}", "key", OVERLAY_LABEL_JOB_PATH, "value", r->job->path));
 	return value_to_message(&mesos__task_info__descriptor, info, &o->arena);
 }

@@ -117,7 +117,8 @@ static void on_master_events_lost(void *owner, const char *reason)
 
 	if (!s->misses_master_events)
 		LOG_WARN("network.no_master",
-			 "reason=\"%s\" note=\"network policies learn of no new run of a job\"", reason);
+			 "reason=\"%s\" note=\"network policies learn of no new run of a job\"",
+			 reason);
 	s->misses_master_events = true;
 }
 
@@ -131,7 +132,8 @@ void leader_follow_master(struct server *s)
 	if (s->master_events != NULL)
 		return;
 	if (s->master_login == NULL && o->secret != NULL)
-		s->master_login = login_header(&(struct credential){ o->principal, o->secret, NULL });
+		s->master_login = login_header(
+			&(struct credential){ o->principal, o->secret, NULL });
 	struct master_events_config cfg = { .masters = detector_config_of(o->master),
 					    .client = { .tls_context = s->mesos_tls.client,
 							.authorization = s->master_login,

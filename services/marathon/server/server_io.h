@@ -62,7 +62,7 @@ struct server {                          /* set the options, and zero the rest *
 	struct scheduler_driver *driver;
 	struct master_reader *reader;
 	struct master_events *master_events; /* NULL until a node of the network has come */
-	char *master_login; /* the header's value for those events, or NULL */
+	char *master_login;                  /* the header's value for those events, or NULL */
 	bool misses_master_events;
 	struct prober *prober;
 	LIST_HEAD(, agent_post) agent_posts;

@@ -170,7 +170,8 @@ static void on_close(void *owner, const char *reason)
 	subscriber_free(sub);
 }
 
-static void subscribe(struct server *s, const struct request *q, const char *balancer, const char *node)
+static void subscribe(struct server *s, const struct request *q, const char *balancer,
+		      const char *node)
 {
 	static const struct net_http_stream_ops ops = { .on_close = on_close };
 	struct net_http_req *r = q->http;

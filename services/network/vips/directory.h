@@ -37,7 +37,7 @@ struct directory_service {
 	json_t *names;   /* of its fixed address, or NULL */
 	json_t *policy;  /* {name, from}, or NULL */
 	uint32_t number; /* names the policy's chain; it stays the same while the service exists */
-	bool is_other; /* it stands for a task of a job or of another framework */
+	bool is_other;   /* it stands for a task of a job or of another framework */
 };
 
 enum network_mode { NETWORK_MODE_HOST, NETWORK_MODE_BRIDGE, NETWORK_MODE_CONTAINER };

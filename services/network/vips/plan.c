@@ -25,8 +25,8 @@ struct making {
 	const struct site *site;
 	struct plan *p;
 	struct pk_buf asks, elements, leaving; /* arrays of structs */
-	size_t share; /* the most entries that one top-level group gets */
-	json_t *taken; /* by top-level group: the number of its entries */
+	size_t share;                          /* the most entries that one top-level group gets */
+	json_t *taken;                         /* by top-level group: the number of its entries */
 	size_t taken_by_all;
 };
 
@@ -326,7 +326,8 @@ static void add_vip(struct making *m, const struct ask *asks, size_t count)
 		leave_out_unreachable(&v, m->d->unreachable);
 	if (!take_room(m, account_of(m, v.service), 2 * v.backend_count + 2)) {
 		add_problem(p, v.service,
-			    "Some VIPs of %s are left out, because its group has used its share of a node's %d entries.",
+			    "Some VIPs of %s are left out, because its group has used its share of "
+			    "a node's %d entries.",
 			    v.service, PLAN_ELEMENTS_MAX);
 		return;
 	}
@@ -470,7 +471,8 @@ static void add_policies(struct making *m)
 		if (!has_all)
 			add_problem(m->p, s->id,
 				    "The network policy of %s blocks some tasks that it should "
-				    "allow, because its group has used its share of a node's %d entries.",
+				    "allow, because its group has used its share of a node's %d "
+				    "entries.",
 				    s->id, PLAN_ELEMENTS_MAX);
 	}
 	pk_buf_release(&members);
@@ -479,8 +481,10 @@ static void add_policies(struct making *m)
 static void add_announced(struct making *m)
 {
 	for (const struct directory_instance *i = m->d->instances; i != NULL; i = i->hh.next)
-		if (i->mode == NETWORK_MODE_CONTAINER && address_is_in(i->address, m->site->overlay))
-			add_element(m, (struct element){ ELEMENT_ANNOUNCED, { i->address }, { 0 } });
+		if (i->mode == NETWORK_MODE_CONTAINER &&
+		    address_is_in(i->address, m->site->overlay))
+			add_element(m,
+				    (struct element){ ELEMENT_ANNOUNCED, { i->address }, { 0 } });
 }
 
 /* ---- the plan ---- */
@@ -502,7 +506,9 @@ static void take_elements(struct making *m)
 static struct plan *try_share(const struct directory *d, const struct site *site, size_t *share)
 {
 	json_auto_t *taken = json_object();
-	struct making m = { .d = d, .site = site, .p = pk_alloc(sizeof(*m.p)), .share = *share, .taken = taken };
+	struct making m = {
+		.d = d, .site = site, .p = pk_alloc(sizeof(*m.p)), .share = *share, .taken = taken
+	};
 
 	m.p->sequence = d->sequence;
 	m.p->names = json_array();

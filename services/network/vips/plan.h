@@ -22,16 +22,16 @@ struct site {
 	uint32_t address;           /* the node's own, as its agent has it; 0: not known */
 	bool strict_policies; /* a task with the node's network and a group's id does not count as the node */
 	bool strict_addresses; /* an address is closed until the directory has its task */
-	const char *bridge; /* the link of this node's containers; static */
+	const char *bridge;    /* the link of this node's containers; static */
 };
 
 /* The sets of script.h. An element may refer only to things of an earlier kind. */
 enum element_kind {
-	ELEMENT_POLICY,  /* key: a policy's number. It stands for a chain and a set */
-	ELEMENT_SOURCE,  /* key: a policy's number, and an address that it allows */
-	ELEMENT_GUARDED, /* key: an address; value: its policy's number */
+	ELEMENT_POLICY,    /* key: a policy's number. It stands for a chain and a set */
+	ELEMENT_SOURCE,    /* key: a policy's number, and an address that it allows */
+	ELEMENT_GUARDED,   /* key: an address; value: its policy's number */
 	ELEMENT_ANNOUNCED, /* key: the address of a task on the overlay */
-	ELEMENT_HAIRPIN, /* key: the address of a backend on the overlay */
+	ELEMENT_HAIRPIN,   /* key: the address of a backend on the overlay */
 	/* The next three are the three that follow them, for VIPs with PROTOCOL_ALL. */
 	ELEMENT_WHOLE_BACKEND,
 	ELEMENT_WHOLE_KNOWN,

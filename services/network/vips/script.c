@@ -3,21 +3,21 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-#define SERVICES      "ip " SCRIPT_SERVICES_TABLE
-#define OVERLAY       "inet " SCRIPT_OVERLAY_TABLE
-#define VIP_TYPE      "ipv4_addr . inet_proto . inet_service"
-#define VIP_KEY       "ip daddr . meta l4proto . th dport"
-#define TCP_OR_UDP    "meta l4proto { tcp, udp } "
-#define WENT_TO TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst "
-#define WENT_TO_VIP WENT_TO "@known"
+#define SERVICES          "ip " SCRIPT_SERVICES_TABLE
+#define OVERLAY           "inet " SCRIPT_OVERLAY_TABLE
+#define VIP_TYPE          "ipv4_addr . inet_proto . inet_service"
+#define VIP_KEY           "ip daddr . meta l4proto . th dport"
+#define TCP_OR_UDP        "meta l4proto { tcp, udp } "
+#define WENT_TO           TCP_OR_UDP "ct original ip daddr . meta l4proto . ct original proto-dst "
+#define WENT_TO_VIP       WENT_TO "@known"
 #define WENT_TO_PUBLISHED WENT_TO "@published"
-#define WENT_TO_WHOLE "ct original ip daddr @whole_known"
-#define TRANSLATE     VIP_KEY " vmap @vips; ip daddr vmap @whole_vips; }\n"
+#define WENT_TO_WHOLE     "ct original ip daddr @whole_known"
+#define TRANSLATE         VIP_KEY " vmap @vips; ip daddr vmap @whole_vips; }\n"
 /* The balancer serves the VIPs whose addresses are local to the node. */
-#define LEAVE_LOCAL   "fib daddr type local " VIP_KEY " != @published accept"
-#define WRONG_WAY "fib saddr . iif oif missing"
-#define TUNNEL_MARK "0x10000000"
-#define DRAWS         10
+#define LEAVE_LOCAL       "fib daddr type local " VIP_KEY " != @published accept"
+#define WRONG_WAY         "fib saddr . iif oif missing"
+#define TUNNEL_MARK       "0x10000000"
+#define DRAWS             10
 #define RECENT_SET                                                                                 \
 	" { type ipv4_addr . inet_service; flags dynamic, timeout; timeout 1s; size 65535; }\n"
 #define ITS_BACKEND " { ct reply ip saddr . ct reply proto-src }\n"
@@ -76,7 +76,8 @@ static void write_source_checks(const struct tunnel *t, const char *ours, struct
 {
 	pk_buf_printf(out,
 		      "insert rule " OVERLAY " prerouting ip saddr %s " WRONG_WAY " counter drop\n"
-		      "insert rule " OVERLAY " tunnel_in meta iifkind \"bridge\" " WRONG_WAY " counter drop\n",
+		      "insert rule " OVERLAY " tunnel_in meta iifkind \"bridge\" " WRONG_WAY
+		      " counter drop\n",
 		      range_text(t->range).text);
 	pk_buf_printf(out,
 		      "table " OVERLAY " {\nchain host_tasks {\n"
@@ -195,7 +196,7 @@ static void write_translation(const struct site *site, struct pk_buf *out)
 			    "chain output { type nat hook output priority -110; " TRANSLATE
 			    "chain postrouting {\n"
 			    "type nat hook postrouting priority 90;\n"
-"oif != lo ct status dnat " WENT_TO_PUBLISHED " masquerade\n");
+			    "oif != lo ct status dnat " WENT_TO_PUBLISHED " masquerade\n");
 	if (site->overlay.size > 0)
 		pk_buf_printf(out,
 			      "ip saddr %s ip daddr %s ip saddr . ip daddr != @hairpins accept\n",
@@ -242,10 +243,12 @@ static void write_unannounced(const struct site *site, const char *of_task, stru
 		      "oifname \"%s\" goto unannounced\n"
 		      "ip saddr != %s ip daddr %s goto unannounced\n"
 		      "}\n",
-		      range.text, address_text(site->subnet_size - 2).text, site->bridge, range.text, range.text);
+		      range.text, address_text(site->subnet_size - 2).text, site->bridge,
+		      range.text, range.text);
 	if (site->strict_policies)
 		pk_buf_printf(out,
-			      "chain host_to_new_tasks { type filter hook output priority filter; ip daddr %s %s goto unannounced; }\n",
+			      "chain host_to_new_tasks { type filter hook output priority filter; "
+			      "ip daddr %s %s goto unannounced; }\n",
 			      range.text, of_task);
 }
 
@@ -265,8 +268,8 @@ static void write_guard(const struct site *site, struct pk_buf *out)
 			      "chain host_tasks { type filter hook output priority filter; %s ip "
 			      "daddr vmap @guarded; }\n",
 			      of_task);
-	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_PUBLISHED " accept\n" WENT_TO_VIP " counter drop\n" WENT_TO_WHOLE
-			    " counter drop\n"
+	pk_buf_add_str(out, "chain stranger {\n" WENT_TO_PUBLISHED " accept\n" WENT_TO_VIP
+			    " counter drop\n" WENT_TO_WHOLE " counter drop\n"
 			    "ct status dnat accept\n"
 			    "counter drop\n"
 			    "}\n"

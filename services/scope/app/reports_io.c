@@ -64,12 +64,15 @@ static void discard(void *posting)
 static void merge(struct hub *h, struct posting *p)
 {
 	const char *probe_id = net_http_header(p->q.http, "X-Scope-Probe-ID");
-	const char *machine = caller_is_daemon(p->q.caller, HUB_PROBE_DAEMONS) ? p->q.caller->node_id : NULL;
+	const char *machine = caller_is_daemon(p->q.caller, HUB_PROBE_DAEMONS)
+				      ? p->q.caller->node_id
+				      : NULL;
 
 	if (machine != NULL && (probe_id == NULL || *probe_id == '\0'))
 		probe_id = machine;
 	hub_advance(h);
-	if (p->report != NULL && graph_claim_probe(h->graph, probe_id, machine, &p->err) == 0 && graph_merge_report(h->graph, probe_id, p->report, &p->err) == 0)
+	if (p->report != NULL && graph_claim_probe(h->graph, probe_id, machine, &p->err) == 0 &&
+	    graph_merge_report(h->graph, probe_id, p->report, &p->err) == 0)
 		answer_text(p->q.http, 200, "");
 	else
 		request_refuse(&p->q, p->err.code == PK_ELIMIT ? 413 : 400, p->err.text);

@@ -7,7 +7,8 @@
 #define SILENT_MS 15000
 #define FORGET_MS (24 * 3600 * 1000)
 #define BYTES_MAX ((size_t)1 << 30)
-#define PROBE_SHARES 64 /* in a graph that is half full, a machine's probe grows only to this part of it */
+#define PROBE_SHARES                                                                               \
+	64 /* in a graph that is half full, a machine's probe grows only to this part of it */
 
 struct graph *graph_new(const struct graph_limits *limits, int64_t now_ms)
 {
@@ -57,7 +58,8 @@ uint64_t graph_shape_changed(struct graph *g)
 /* `from` is NULL for a module of the app. */
 static bool fits(const struct graph *g, const struct probe *from, size_t bytes)
 {
-	bool is_large = from != NULL && from->machine != NULL && from->bytes + bytes > g->limits.bytes_max / PROBE_SHARES;
+	bool is_large = from != NULL && from->machine != NULL &&
+			from->bytes + bytes > g->limits.bytes_max / PROBE_SHARES;
 
 	return g->totals.bytes + bytes <= g->limits.bytes_max / (is_large ? 2 : 1);
 }
@@ -203,8 +205,7 @@ static bool record(struct graph *g, struct piece *p, const char *name, double va
 
 void piece_record(struct graph *g, struct piece *p, const char *metric, double value, double max)
 {
-	bool is_allowed = fits(g, p->source->probe, 1) ||
-			  map_node_metric(&p->node, metric) != NULL;
+	bool is_allowed = fits(g, p->source->probe, 1) || map_node_metric(&p->node, metric) != NULL;
 
 	if (is_allowed && isfinite(value) && isfinite(max) && record(g, p, metric, value, max))
 		piece_changed(g, p);

@@ -46,7 +46,7 @@ struct probe {
 	struct graph_probe about; /* first; it owns its texts */
 	struct source *sources;
 	char *machine; /* see graph/owners.h; may be NULL */
-	size_t bytes; /* of its pieces */
+	size_t bytes;  /* of its pieces */
 	UT_hash_handle hh;
 };
 
@@ -78,8 +78,9 @@ struct piece *piece_store(struct graph *g, struct source *s, const struct map_no
 void piece_record(struct graph *g, struct piece *p, const char *metric, double value, double max);
 void piece_changed(struct graph *g, struct piece *p); /* its facts, or the list of its metrics */
 void piece_remove(struct graph *g, struct piece *p);
-bool graph_has_room(struct graph *g, const struct probe *from, size_t bytes); /* counts a refusal if not */
-uint64_t graph_shape_changed(struct graph *g);      /* returns the new revision */
+bool graph_has_room(struct graph *g, const struct probe *from,
+		    size_t bytes);             /* counts a refusal if not */
+uint64_t graph_shape_changed(struct graph *g); /* returns the new revision */
 
 /* merge.c */
 void entry_merge(struct entry *e);

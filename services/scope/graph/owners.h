@@ -10,6 +10,7 @@
 
 /* Gives a probe's id to the machine with that node id; call it before the probe's hello or report. It does nothing if
  * `machine` is NULL. PK_EAUTH: the id is another's. PK_ELIMIT: too many probes. PK_EINVAL: a bad id. */
-PK_CHECKED int graph_claim_probe(struct graph *g, const char *id, const char *machine, struct pk_err *err);
+PK_CHECKED int graph_claim_probe(struct graph *g, const char *id, const char *machine,
+				 struct pk_err *err);
 
 #endif

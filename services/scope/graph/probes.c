@@ -12,7 +12,8 @@ static int check_id(const char *id, struct pk_err *err)
 {
 	if (*id != '\0' && strlen(id) <= PROBE_TEXT_BYTES_MAX)
 		return 0;
-	return pk_err_set(err, PK_EINVAL, "a probe's id must be 1 to %d bytes long", PROBE_TEXT_BYTES_MAX);
+	return pk_err_set(err, PK_EINVAL, "a probe's id must be 1 to %d bytes long",
+			  PROBE_TEXT_BYTES_MAX);
 }
 
 static struct probe *probe_find(const struct graph *g, const char *id)
@@ -179,14 +180,16 @@ int graph_claim_probe(struct graph *g, const char *id, const char *machine, stru
 {
 	struct probe *p = probe_find(g, id);
 
-	if (machine == NULL || (p != NULL && p->machine != NULL && strcmp(p->machine, machine) == 0))
+	if (machine == NULL ||
+	    (p != NULL && p->machine != NULL && strcmp(p->machine, machine) == 0))
 		return 0;
 	if (p != NULL)
 		return pk_err_set(err, PK_EAUTH, "the probe's id belongs to another machine");
 	if (check_id(id, err) != 0)
 		return PK_EINVAL;
 	if (!make_room_for_machine(g, machine) || (p = probe_ensure(g, id)) == NULL)
-		return pk_err_set(err, PK_ELIMIT, "a machine may have %d probes, and the app %d", GRAPH_PROBES_OF_MACHINE_MAX, GRAPH_PROBES_MAX);
+		return pk_err_set(err, PK_ELIMIT, "a machine may have %d probes, and the app %d",
+				  GRAPH_PROBES_OF_MACHINE_MAX, GRAPH_PROBES_MAX);
 	p->machine = pk_strdup(machine);
 	return 0;
 }

@@ -23,7 +23,7 @@ struct session {
 	struct sessions *sessions;
 	struct net_websocket *socket;
 	char *probe_id; /* NULL until the hello */
-	char *machine; /* the node id in a machine's certificate, or NULL */
+	char *machine;  /* the node id in a machine's certificate, or NULL */
 	char peer[NET_ADDR_TEXT_BYTES];
 	int64_t heard_ms;
 	struct session *prev, *next;

@@ -206,28 +206,36 @@ static void tell(struct world *w, const char *text)
 	free(json);
 }
 
-#define RUN_BECOMES(state, more) \
-	"{'task_updated': {'framework_id': {'value': 'f'}, 'state': '" state "', 'status': {'task_id': {'value': 't'}, 'state': '" state "'" more "}}}"
+#define RUN_BECOMES(state, more)                                                                   \
+	"{'task_updated': {'framework_id': {'value': 'jobs'}, 'state': '" state                    \
+	"', 'status': {'task_id': {'value': 't'}, 'state': '" state "'" more "}}}"
 
 static void test_a_run_is_in_the_feed_while_a_master_may_know_it(void **state)
 {
 	static const char listed[] =
-		"GET /v2/network -> 200 {\"services\": [{\"id\": \"/shop/m/@t@f\", \"policy\": {\"from\": [\"/a\", \"/b\"]}}], "
-		"\"instances\": [{\"service\": \"/shop/m/@t@f\", \"address\": \"10.208.0.9\"}]}";
+		"GET /v2/network -> 200 {\"services\": [{\"id\": \"/shop/m/@t@jobs\", \"policy\": "
+		"{\"from\": [\"/a\", \"/b\"]}}], "
+		"\"instances\": [{\"service\": \"/shop/m/@t@jobs\", \"address\": \"10.208.0.9\"}]}";
 	struct world w;
 
 	(void)state;
 	world_init(&w, 1);
-	tell(&w, "{'task_added': {'task': {'name': 'm', 'task_id': {'value': 't'}, 'framework_id': {'value': 'f'}, "
-		 "'agent_id': {'value': 'a'}, 'state': 'TASK_STAGING', 'labels': {'labels': [{'key': 'paddock.path', 'value': '/shop/m'}]}, "
-		 "'container': {'type': 'MESOS', 'network_infos': [{'name': 'dcos', 'labels': {'labels': [{'key': 'PADDOCK_ALLOW_FROM', 'value': '/a,/b'}]}}]}}}}");
+	tell(&w, "{'task_added': {'task': {'name': 'm', 'task_id': {'value': 't'}, 'framework_id': "
+		 "{'value': 'jobs'}, "
+		 "'agent_id': {'value': 'a'}, 'state': 'TASK_STAGING', 'labels': {'labels': "
+		 "[{'key': 'paddock.path', 'value': '/shop/m'}]}, "
+		 "'container': {'type': 'MESOS', 'network_infos': [{'name': 'dcos', 'labels': "
+		 "{'labels': [{'key': 'PADDOCK_ALLOW_FROM', 'value': '/a,/b'}]}}]}}}}");
 	story_expect(&w, "GET /v2/network -> 200 {\"lacksOthers\": true, \"instances\": []}");
-	tell(&w, RUN_BECOMES("TASK_RUNNING", ", 'container_status': {'network_infos': [{'name': 'dcos', 'ip_addresses': [{'ip_address': '10.208.0.9'}]}]}"));
+	tell(&w, RUN_BECOMES("TASK_RUNNING",
+			     ", 'container_status': {'network_infos': [{'name': 'dcos', "
+			     "'ip_addresses': [{'ip_address': '10.208.0.9'}]}]}"));
 	story_expect(&w, listed);
 	tell(&w, RUN_BECOMES("TASK_UNREACHABLE", ""));
 	story_expect(&w, "GET /v2/network -> 200 {\"instances\": []}");
 	tell(&w, RUN_BECOMES("TASK_RUNNING", ""));
-	tell(&w, "{'subscribed': {'get_state': {'get_agents': {'recovered_agents': [{'hostname': 'a'}]}}}}");
+	tell(&w, "{'subscribed': {'get_state': {'get_agents': {'recovered_agents': [{'hostname': "
+		 "'a'}]}}}}");
 	story_expect(&w, listed);
 	world_wait(&w, 30000);
 	story_expect(&w, "GET /v2/network -> 200 {\"lacksOthers\": false, \"instances\": []}");

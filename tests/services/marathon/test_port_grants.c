@@ -6,7 +6,8 @@
 static void ask(struct world *w, const char *id, int port, const char *answer)
 {
 	char *line = pk_asprintf("PUT /v2/apps%s?force=true {\"cmd\": \"v%.3s\", \"instances\": 0, "
-				 "\"portDefinitions\": [{\"port\": %d}]} -> %s", id, answer, port, answer);
+				 "\"portDefinitions\": [{\"port\": %d}]} -> %s",
+				 id, answer, port, answer);
 
 	story_expect(w, line);
 	free(line);
@@ -24,8 +25,10 @@ static void test_a_team_gets_granted_ports_and_keeps_those_that_it_had(void **st
 	ask(&w, "/blog/old", 2222, "200");
 	ask(&w, "/blog/a", 9100, "403 {\"message\": \"~ports: [9100]\"}");
 	ask(&w, "/blog/a", 12000, "201");
-	story_expect(&w, "PUT /v2/apps/blog/b {\"cmd\": \"x\", \"labels\": {\"HAPROXY_0_PORT\": \"9100\"}} -> 403");
-	story_expect(&w, "policy {\"rules\": [{\"paths\": [\"/blog\"], \"ports\": [\"5000\", \"4000-9999\"]}, "
+	story_expect(&w, "PUT /v2/apps/blog/b {\"cmd\": \"x\", \"labels\": {\"HAPROXY_0_PORT\": "
+			 "\"9100\"}} -> 403");
+	story_expect(&w, "policy {\"rules\": [{\"paths\": [\"/blog\"], \"ports\": [\"5000\", "
+			 "\"4000-9999\"]}, "
 			 "{\"paths\": [\"/shop\"], \"ports\": [\"3000\"]}]}");
 	ask(&w, "/blog/b", 9100, "201");
 	ask(&w, "/blog/c", 3000, "403");

@@ -249,9 +249,12 @@ static void test_a_group_that_needs_too_many_entries_takes_none_from_the_others(
 	for (uint32_t k = 0; k < 560; k++) {
 		json_auto_t *app = json_sprintf("/blog/%u", k);
 
-		json_array_append_new(value_at(many, "services"), json_pack("{sO s{s[s]}}", "id", app, "policy", "from", "/blog"));
+		json_array_append_new(
+			value_at(many, "services"),
+			json_pack("{sO s{s[s]}}", "id", app, "policy", "from", "/blog"));
 		json_array_append_new(value_at(many, "instances"),
-				      json_pack("{sO sO ss ss}", "id", app, "service", app, "mode", "container", "address",
+				      json_pack("{sO sO ss ss}", "id", app, "service", app, "mode",
+						"container", "address",
 						address_text(site.overlay.first + 1026 + k).text));
 	}
 	assert_true(directory_apply(&n->d, many, true));
