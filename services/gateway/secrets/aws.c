@@ -139,6 +139,10 @@ int aws_refusal(unsigned status, const json_t *body, struct pk_err *err)
 	pk_utf8_add_line(&line, pk_utf8_cut(pk_bytes_str(said), QUOTE_BYTES_MAX));
 	if (has_type(body, "ResourceNotFoundException"))
 		rc = pk_err_set(err, PK_ENOENT, "AWS has no such secret in this region");
+	else if (has_type(body, "AccessDeniedException") && strstr(said, "Access to KMS") != NULL)
+		rc = pk_err_set(err, PK_EAUTH,
+				"AWS denies access: the key's policy needs kms:Decrypt for the KMS "
+				"key of this secret");
 	else if (has_type(body, "AccessDeniedException"))
 		rc = pk_err_set(err, PK_EAUTH,
 				"AWS denies access: the key's policy needs "

@@ -4,6 +4,7 @@
 #include "api/secret_name.h"
 #include "api/value.h"
 #include "base/mem.h"
+#include "secrets/aws.h"
 #include "secrets/secret_body.h"
 #include "secrets/sharing.h"
 #include "secrets/vault.h"
@@ -239,9 +240,21 @@ static void test_a_generated_secret_belongs_to_its_service_until_it_is_shared(vo
 	assert_int_equal(sharing_check_user(made, "shop/p", "/shop/eu/web", NULL), PK_EAUTH);
 }
 
+static void test_a_refusal_by_kms_names_its_permission(void **state)
+{
+	json_auto_t *body = json_pack("{ss ss}", "__type", "AccessDeniedException", "Message",
+				      "Access to KMS is not allowed");
+	struct pk_err refusal = PK_ERR_INIT;
+
+	(void)state;
+	assert_int_equal(aws_refusal(400, body, &refusal), PK_EAUTH);
+	assert_non_null(strstr(refusal.text, "kms:Decrypt"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_refusal_by_kms_names_its_permission),
 		cmocka_unit_test(test_a_generated_secret_belongs_to_its_service_until_it_is_shared),
 		cmocka_unit_test(test_a_name_is_a_plain_path_outside_vault),
 		cmocka_unit_test(test_a_secret_is_for_the_apps_below_its_directory),
