@@ -8,6 +8,7 @@
 #include "cli/local/cluster_meet_io.h"
 #include "cli/local/daemons_io.h"
 #include "cli/local/local_io.h"
+#include "cli/local/up_network_io.h"
 #include "cli/table.h"
 
 /* Data that somebody works with are not deleted. */
@@ -67,8 +68,10 @@ static int stop_cluster(const struct cli *cli, struct cluster *c, struct pk_err 
 		       LOCAL_KILL_AFTER_MS / 1000);
 	if (rc == 0 && cli->set.wipe) {
 		rc = check_unused(c, err);
-		if (rc == 0)
+		if (rc == 0) {
+			up_network_remove(c);
 			rc = cluster_wipe(c, err);
+		}
 		if (rc == 0)
 			printf("deleted %s\n", c->dir);
 	} else if (rc == 0) {

@@ -1,17 +1,24 @@
 #include "cli/local/up_network_io.h"
 
+#include <fcntl.h>
 #include <ifaddrs.h>
+#include <spawn.h>
+#include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/program_path.h"
 #include "cli/local/cluster_home_io.h"
 #include "cli/local/local_io.h"
 #include "net/addr.h"
+#include "seed/packaged.h"
 
-#define BRIDGE   "paddock-br"
-#define DNS_ID   2
-#define START_MS 60000
+#define BRIDGE    "paddock-br"
+#define LOCK_FILE "/run/paddock-net/lock" /* a running paddock-net holds it */
+#define DNS_ID    2
+#define START_MS  60000
 
 bool up_network_is_dns(const struct cluster_server *s)
 {
@@ -111,4 +118,32 @@ int up_network_ensure(struct remote *r)
 	remote_release(&own);
 	cluster_release(&c);
 	return rc;
+}
+
+static bool remove_from_kernel(void)
+{
+	const char *argv[] = { "paddock-net", "--remove", "--log_level=warn", NULL };
+	char *program = NULL;
+	int status = -1;
+	pid_t pid;
+
+	if (pk_program_find(argv[0], &program, &PK_ERR_INIT) == 0 &&
+	    posix_spawn(&pid, program, NULL, NULL, (char *const *)argv, environ) == 0)
+		waitpid(pid, &status, 0);
+	free(program);
+	return status == 0;
+}
+
+void up_network_remove(const struct cluster *c)
+{
+	if (daemons_count(c, DAEMON_NETWORK) == 0 || access(PACKAGED_SEED, F_OK) == 0)
+		return;
+	int lock = open(LOCK_FILE, O_RDWR | O_CLOEXEC);
+
+	if (lock < 0) /* No overlay has run since the boot. */
+		return;
+	if (flock(lock, LOCK_EX | LOCK_NB) == 0 && !remove_from_kernel())
+		cli_note("warning: the overlay's links and rules stay until paddock-net --remove "
+			 "succeeds");
+	close(lock);
 }

@@ -16,6 +16,9 @@ PK_CHECKED int up_network_start(struct cluster *c, struct remote *r, bool add, i
 				size_t *started);
 /* Adds the network to the local cluster, if that is the cluster whose scheduler last answered `r`. */
 PK_CHECKED int up_network_ensure(struct remote *r);
+/* Removes the links and rules of a stopped cluster's network, unless another cluster has taken them over. It reports a
+ * failure itself. */
+void up_network_remove(const struct cluster *c);
 
 /* Returns whether the daemon is the name server of the containers. */
 bool up_network_is_dns(const struct cluster_server *s);
