@@ -7,8 +7,10 @@
 #include "seed/seed.h"
 
 /* The units of the agent, the load balancer and the Docker Engine read this file. */
-#define ETC_PROXY       "/etc/paddock/proxy.env"
-#define ETC_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
+#define ETC_PROXY          "/etc/paddock/proxy.env"
+/* A machine with the package has it here, because an ETC_PROXY there is its administrator's own. */
+#define ETC_PACKAGED_PROXY "/etc/paddock/node/proxy.env"
+#define ETC_AUTHORITIES    "/etc/ssl/certs/ca-certificates.crt"
 
 /* Returns owned: the files of systemd-networkd, as an object of path and content. */
 json_t *etc_links(const json_t *seed);

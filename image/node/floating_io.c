@@ -7,6 +7,7 @@
 
 #include "api/prefix.h"
 #include "base/mem.h"
+#include "base/outside.h"
 #include "node/daemon_probe_io.h"
 #include "node/floating.h"
 #include "node/node_impl.h"
@@ -163,7 +164,8 @@ static void keep_running(struct floating *f, const char *address)
 	char link[IF_NAMESIZE] = "";
 
 	if (!machine_has(m, "/usr/sbin/keepalived")) {
-		pk_err_set(&f->problem, PK_ENOENT, "keepalived is missing: apt install keepalived");
+		pk_err_set(&f->problem, PK_ENOENT, "keepalived is missing: %s install keepalived",
+			   pk_outside_installer());
 		return;
 	}
 	if (find_link(address, link, &f->problem) != 0 ||

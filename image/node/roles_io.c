@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "node/changes.h"
 #include "node/etc.h"
+#include "node/etc_site.h"
 #include "node/migration_io.h"
 #include "node/node_impl.h"
 #include "node/placement.h"
@@ -91,6 +92,24 @@ static struct etc_input input_of(const struct node *n, struct trust_text *digest
 	};
 }
 
+/* An appliance writes its file at the boot, before the Docker Engine starts. Returns a negative code on failure. */
+static int write_packaged_proxy(struct node *n, struct pk_err *err)
+{
+	const struct machine *m = &n->machine;
+	struct pk_buf text = PK_BUF_INIT;
+	int changed = 0;
+
+	etc_proxy(n->seed, &text);
+	if (text.len > 0 || machine_has(m, ETC_PACKAGED_PROXY))
+		changed = machine_write_all(
+			m, json_pack("{s:s}", ETC_PACKAGED_PROXY, pk_buf_str(&text)), READ_ROOT,
+			err);
+	if (changed > 0)
+		n->stale_daemons |= running_set(n) & (1u << DAEMON_AGENT | 1u << DAEMON_LB);
+	pk_buf_release(&text);
+	return changed;
+}
+
 /* Sets *changed to the daemons with a drop-in whose files have changed. */
 static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 {
@@ -114,6 +133,8 @@ static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 		rc = etc_has_drop_in(&in, id) ? write_daemon(n, &in, id, err) : 0;
 		*changed |= (unsigned)(rc > 0) << id;
 	}
+	if (rc >= 0 && in.packaged)
+		rc = write_packaged_proxy(n, err);
 	if (rc >= 0 && in.secure)
 		rc = machine_remove(&n->machine, ETC_PEER_KEY, err);
 	if (rc >= 0 && node_runs(n, DAEMON_STORE))

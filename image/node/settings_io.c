@@ -438,11 +438,21 @@ int settings_change(struct node *n, const json_t *changes, struct pk_err *err)
 	return rc;
 }
 
+/* Returns owned: the changes that leave the operating system alone. An appliance's proxy is also its Docker Engine's. */
+static json_t *without_boot(const struct node *n, const json_t *changes)
+{
+	json_t *live = shared_for(changes, true, true);
+
+	if (!n->machine.packaged) {
+		json_object_del(live, "proxy");
+		json_object_del(live, "proxy.except");
+	}
+	return live;
+}
+
 int settings_inherit(struct node *n, const json_t *changes, struct pk_err *err)
 {
-	/* The keys that suit a machine with the package are those that leave the operating system alone. */
-	json_auto_t *live = shared_for(changes, true, true),
-		    *at_boot = changes_missing(live, changes);
+	json_auto_t *live = without_boot(n, changes), *at_boot = changes_missing(live, changes);
 	json_auto_t *good = json_deep_copy(n->settings->good), *keys = changes_keys(changes);
 
 	if (json_object_size(changes) == 0)

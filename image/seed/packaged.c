@@ -5,8 +5,8 @@
 int packaged_check(const json_t *seed, struct pk_err *err)
 {
 	static const char *const patterns[] = { "net.*",     "ntp",       "update.key.*", "shell",
-						"ssh.key.*", "journal.*", "proxy*",       "ca.*",
-						"ports.*",   "disk.*",    "sysctl.*" };
+						"ssh.key.*", "journal.*", "ca.*",         "ports.*",
+						"disk.*",    "sysctl.*" };
 	const char *key;
 	json_t *value;
 
