@@ -4,6 +4,7 @@
 #include "cli/apps/apply_io.h"
 #include "cli/gateway_io.h"
 #include "cli/local/local_io.h"
+#include "cli/machines/machine_io.h"
 #include "framework/fit.h"
 
 #define BALANCER_WAIT_MS 10000
@@ -243,4 +244,5 @@ void apply_show_addresses(struct apply *a)
 		show_ports(app.at, r->schedulers.current.host, value_at(balancer, "entries"));
 		app_note_balancer_problems(r, app.at);
 	}
+	machine_note_own_ports();
 }

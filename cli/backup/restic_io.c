@@ -9,6 +9,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/outside.h"
 #include "base/text.h"
 #include "cli/backup/backup_file_io.h"
 #include "cli/backup/backup_state_io.h"
@@ -191,7 +192,8 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 	pk_strs_release(&variables);
 	if (c->proc == NULL && err->code == PK_ENOENT)
 		return pk_err_set(err, PK_ENOENT,
-				  "this machine lacks the program restic: run apt install restic");
+				  "this machine lacks the program restic: run %s install restic",
+				  pk_outside_installer());
 	return c->proc != NULL ? 0 : err->code;
 }
 

@@ -14,6 +14,7 @@
 
 #include "base/daemons.h"
 #include "base/mem.h"
+#include "base/outside.h"
 #include "cli/machines/machine_io.h"
 #include "seed/store_tls_io.h"
 
@@ -280,6 +281,13 @@ static size_t check_port(const struct pk_port *p, const json_t *seed)
 	}
 	if (!is_taken(p, seed))
 		return 0;
+	if (p->key != NULL && strcmp(p->key, "network.overlay_port") == 0 &&
+	    if_nametoindex("paddock-vx") != 0) {
+		cli_note("- Port %d/udp is taken by the overlay of an earlier cluster. Stop that "
+			 "cluster, as with paddock down, and run paddock-net --remove.",
+			 number);
+		return 1;
+	}
 	cli_note("- Port %d/%s is taken, and %s needs it. ss -lntup 'sport = %d' shows by "
 		 "what.",
 		 number, socket_type(p) == SOCK_STREAM ? "tcp" : "udp",
@@ -322,9 +330,25 @@ static size_t check_hand_written(void)
 	return found;
 }
 
-static const char *package_manager(void)
+/* ---- other programs ---- */
+
+static void warn_of_versions(const json_t *seed)
 {
-	return exists("/usr/bin/dnf") ? "dnf" : "apt";
+	struct pk_buf text = PK_BUF_INIT;
+
+	for (enum pk_outside program = 0; program < OUTSIDE_COUNT; program++) {
+		const char *path = program == OUTSIDE_HAPROXY ? seed_text(seed, "lb.haproxy")
+							      : NULL;
+
+		if (program != OUTSIDE_HAPROXY || seed_runs(seed, "lb"))
+			pk_outside_warnings(program, pk_outside_ask(program, path), &text);
+	}
+	struct pk_strs lines = pk_strs_split(pk_buf_str(&text), "\n");
+
+	for (size_t i = 0; i < lines.count; i++)
+		cli_note("warning: %s", lines.items[i]);
+	pk_strs_release(&lines);
+	pk_buf_release(&text);
 }
 
 int machine_check(struct remote *r, const json_t *seed)
@@ -337,17 +361,18 @@ int machine_check(struct remote *r, const json_t *seed)
 	    !find_path("{/usr/local,/usr,}/{sbin,bin}/haproxy", NULL)) {
 		cli_note("- The balancer needs HAProxy: %s install haproxy. run.lb=false leaves "
 			 "the balancer out.",
-			 package_manager());
+			 pk_outside_installer());
 		found++;
 	}
 	if (seed_text(seed, "floating.address") != NULL &&
 	    !find_path("/usr/sbin/keepalived", NULL)) {
 		cli_note("- The floating address needs keepalived: %s install keepalived.",
-			 package_manager());
+			 pk_outside_installer());
 		found++;
 	}
 	if (found > 0)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "this machine is not ready, so nothing was changed");
+	warn_of_versions(seed);
 	return 0;
 }

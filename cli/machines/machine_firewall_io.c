@@ -36,13 +36,29 @@ static bool ufw_is_active(void)
 }
 
 static const struct firewall {
-	const char *name, *our_file;
+	const char *name, *our_file, *opens_port;
 	bool (*is_active)(void);
 	void (*script)(const json_t *seed, const struct pk_strs *networks, struct pk_buf *out);
 } firewalls[] = {
-	{ "firewalld", FIREWALLD_POLICY, firewalld_is_active, firewall_script_firewalld },
-	{ "ufw", UFW_PROFILES, ufw_is_active, firewall_script_ufw },
+	{ "firewalld", FIREWALLD_POLICY,
+	  "firewall-cmd --permanent --add-port=3000/tcp && firewall-cmd --reload",
+	  firewalld_is_active, firewall_script_firewalld },
+	{ "ufw", UFW_PROFILES, "ufw allow 3000/tcp", ufw_is_active, firewall_script_ufw },
 };
+
+static void note_own_ports(const struct firewall *f)
+{
+	cli_note("%s keeps a port that an application chooses closed to other machines. Open one "
+		 "with: %s",
+		 f->name, f->opens_port);
+}
+
+void machine_note_own_ports(void)
+{
+	for (const struct firewall *f = firewalls; f < firewalls + PK_COUNT(firewalls); f++)
+		if (f->is_active())
+			note_own_ports(f);
+}
 
 void machine_note_network(void)
 {
@@ -51,12 +67,14 @@ void machine_note_network(void)
 			continue;
 		if (has_entry(f->our_file)) {
 			cli_note("%s is active, and has Paddock's rules.", f->name);
+			note_own_ports(f);
 			continue;
 		}
 		cli_note("%s is active without Paddock's rules, so it cuts off other machines and "
 			 "containers. Run this with the network of your machines:",
 			 f->name);
 		cli_note("  sudo paddock cluster firewall 10.0.0.0/24 | sudo sh");
+		note_own_ports(f);
 	}
 	if (has_entry(RUNNING("systemd-resolved")))
 		cli_note("systemd-resolved is active, and stays as it is. Tasks resolve the "

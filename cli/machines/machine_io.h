@@ -28,6 +28,8 @@ PK_CHECKED int machine_check(struct remote *r, const json_t *seed);
 
 /* Names an active firewalld, ufw or systemd-resolved, with what the administrator must do about it. */
 void machine_note_network(void);
+/* Says how to open an application's own port, if this machine has an active firewalld or ufw. */
+void machine_note_own_ports(void);
 
 /* ---- machine_setup_io.c ---- */
 

@@ -6,7 +6,8 @@ Summary: Cluster manager compatible with ZooKeeper, Mesos and Marathon
 License: none has been chosen; the libraries have those in /usr/share/doc/paddock/libraries
 AutoReqProv: no
 Requires: glibc >= 2.34, systemd, tzdata
-Recommends: haproxy, containernetworking-plugins, iptables, iproute-tc
+Recommends: containernetworking-plugins, haproxy, iproute-tc, iptables, restic
+Suggests: dehydrated, keepalived, nftables, skopeo, wireguard-tools
 
 %global __os_install_post %{nil}
 %global _build_id_links none
@@ -42,6 +43,7 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
 	/usr/bin/paddock-node at-removal || exit 1
 	cd /usr/share/doc/paddock/systemd && for unit in *; do
 		systemctl stop "$(echo "$unit" | sed 's/@\./@*./')" || true
+		systemctl --quiet --no-reload disable "$unit" || true
 	done
 fi
 

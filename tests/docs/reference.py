@@ -4,6 +4,7 @@ import secrets
 from collections import Counter
 from pathlib import Path
 
+import outside
 from lab import web
 from lab.basics import ROOT, free_port, wait_for
 from lab.daemon import Daemon
@@ -128,8 +129,16 @@ def routes_page() -> str:
                 *(part for name, table in tables.items() for part in (f"## {name}", table)))
 
 
+def versions_page() -> str:
+    return page("Tested versions", "This page lists the other programs that a machine uses, with the versions that "
+                "tests have run.\n`paddock cluster init` and `join` warn of other versions, and go on. The oldest "
+                "systemd has only loaded the units.\nOlder kernels were imitated by a filter that refuses the newer "
+                "system calls.", *outside.tables())
+
+
 PAGES = {"docs/reference/commands.md": commands_page, "docs/reference/flags.md": flags_page,
-         "docs/reference/routes.md": routes_page}
+         "docs/reference/routes.md": routes_page, "docs/reference/versions.md": versions_page,
+         "debian/control": outside.debian_control, "image/packaging/paddock.spec": outside.rpm_spec}
 
 if __name__ == "__main__":
     for name, generate in PAGES.items():
