@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "api/request_limits_io.h"
 #include "container/sys.h"
 #include "net/proc.h"
 
@@ -85,6 +86,8 @@ void program_request_start(struct agent_server *s, const struct request *q, cons
 	struct program_request *x;
 	size_t count = 0;
 
+	if (!request_take_share(q, "such requests", PROGRAM_REQUESTS_MAX))
+		return;
 	LIST_FOREACH (x, &s->program_requests, link)
 		count += x->answer == answer;
 	if (count >= PROGRAM_REQUESTS_MAX) {

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "api/request_limits_io.h"
 #include "api/stamp.h"
 #include "output/catalog_io.h"
 #include "output/files_io.h"
@@ -178,6 +179,8 @@ static void on_tasks_found(void *owner)
 
 void search_tasks(void *owner, const struct request *q)
 {
+	if (!request_take_share(q, "searches", SEARCHES_MAX))
+		return;
 	struct search *h = search_new(owner, q);
 
 	h->app = parameter(h, "app");
@@ -273,6 +276,8 @@ static void on_page_read(void *owner)
 
 void search_lines(void *owner, const struct request *q)
 {
+	if (!request_take_share(q, "searches", SEARCHES_MAX))
+		return;
 	struct search *h = search_new(owner, q);
 	const char *from = parameter(h, "from");
 

@@ -2,6 +2,7 @@
 
 #include <utlist.h>
 
+#include "api/share.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/node_impl.h"
@@ -302,6 +303,18 @@ bool trust_document_store_is_current(const struct trust_document_store *s)
 	return s != NULL && s->doc != NULL && s->readable && store_session_is_connected(s->session);
 }
 
+/* Returns whether the machine that the change is about has room in the queue. */
+static bool has_room(const struct trust_document_store *s, const json_t *change)
+{
+	size_t own = 0;
+
+	if (share_allows(TRUST_DOCUMENT_CHANGES_MAX, s->change_count + 1, 0))
+		return true;
+	for (const struct change *c = s->changes; c != NULL; c = c->next)
+		own += value_is(c->json, "id", value_str(change, "id"));
+	return share_allows(TRUST_DOCUMENT_CHANGES_MAX, own + 1, s->change_count - own);
+}
+
 void trust_document_store_change(struct trust_document_store *s, json_t *change,
 				 authority_done_f *done, void *owner)
 {
@@ -309,8 +322,9 @@ void trust_document_store_change(struct trust_document_store *s, json_t *change,
 
 	*c = (struct change){ .json = change, .done = done, .owner = owner };
 	/* A change beyond the limit ends at the next tick, unless the store has taken it by then. */
-	if (s->change_count++ < TRUST_DOCUMENT_CHANGES_MAX)
+	if (has_room(s, change))
 		c->deadline_ms = net_now_ms(s->loop) + TRUST_DOCUMENT_CHANGE_MS;
+	s->change_count++;
 	DL_APPEND(s->changes, c);
 	net_timer_start(s->soon, 0, 0);
 }

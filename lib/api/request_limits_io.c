@@ -3,6 +3,7 @@
 #include <uthash.h>
 
 #include "api/router_impl.h"
+#include "api/share.h"
 #include "base/mem.h"
 #include "net/http_body.h"
 
@@ -12,6 +13,7 @@ struct user_share {
 	UT_hash_handle hh;
 	struct authenticator *authenticator;
 	size_t requests;
+	bool is_user;
 	char name[];
 };
 
@@ -77,28 +79,39 @@ static bool check_room(const struct request *q, const char *what, size_t places,
 	return false;
 }
 
+/* Returns the user, or the machine of a daemon that workers run; NULL for a caller without a share. */
+static const char *holder_of(const struct caller *c)
+{
+	if (c != NULL && c->kind == CALLER_USER)
+		return c->name;
+	return c != NULL && caller_is_daemon(c, "agent, dns, lb, net, node") ? c->node_id : NULL;
+}
+
 bool exchange_take_share(struct exchange *x)
 {
 	struct authenticator *a = x->q.router->access.authenticator;
-	const struct caller *user = x->q.caller;
+	const char *holder = holder_of(x->q.caller);
 	struct user_share *share;
 
-	if (!x->is_listed || user == NULL || user->kind != CALLER_USER)
+	if (!x->is_listed || holder == NULL)
 		return true;
-	size_t len = strlen(user->name);
+	bool is_user = x->q.caller->kind == CALLER_USER;
+	size_t len = strlen(holder) +
+		     !is_user; /* The NUL tells a machine from a user of that name. */
 
-	HASH_FIND(hh, a->shares, user->name, len, share);
+	HASH_FIND(hh, a->shares, holder, len, share);
 	if (!check_room(&x->q, "requests", net_http_conns_max(x->q.http),
-			share != NULL ? share->requests : 0, a->user_requests))
+			share != NULL ? share->requests : 0, is_user ? a->user_requests : 0))
 		return false;
 	if (share == NULL) {
 		share = pk_alloc(sizeof(*share) + len);
 		share->authenticator = a;
-		memcpy(share->name, user->name, len);
+		share->is_user = is_user;
+		memcpy(share->name, holder, len);
 		HASH_ADD_KEYPTR(hh, a->shares, share->name, len, share);
 	}
 	share->requests++;
-	a->user_requests++;
+	a->user_requests += is_user;
 	x->share = share;
 	return true;
 }
@@ -110,7 +123,7 @@ void exchange_leave_share(struct exchange *x)
 	if (share == NULL)
 		return;
 	x->share = NULL;
-	share->authenticator->user_requests--;
+	share->authenticator->user_requests -= share->is_user;
 	if (--share->requests > 0)
 		return;
 	HASH_DEL(share->authenticator->shares, share);
@@ -135,4 +148,33 @@ bool request_take_stream(const struct request *q, size_t places)
 		return false;
 	q->exchange->is_user_stream = true;
 	return true;
+}
+
+bool request_take_share(const struct request *q, const char *pool, size_t places)
+{
+	const struct user_share *share = q->exchange->share;
+	const struct exchange *x;
+	size_t own = 1, others = 0;
+
+	if (share == NULL || q->exchange->pool != NULL)
+		return true;
+	/* Thousands of machines each have a few requests open, which must not cost a search. */
+	if (share->requests > places / SHARES / SHARES) {
+		LIST_FOREACH (x, &share->authenticator->exchanges, link) {
+			bool is_in_pool = x->pool != NULL && strcmp(x->pool, pool) == 0;
+
+			own += is_in_pool && x->share == share;
+			others += is_in_pool && x->share != share;
+		}
+	}
+	if (share_allows(places, own, others)) {
+		q->exchange->pool = pool;
+		return true;
+	}
+	char *text = pk_asprintf("Too many %s are under way, %zu of them yours. Try again.", pool,
+				 own - 1);
+
+	request_refuse(q, 503, text);
+	free(text);
+	return false;
 }

@@ -6,6 +6,7 @@
  *
  * In a secure cluster, a user gets a quarter of a pool's places and all users three quarters; the rest is left to daemons.
  * The router applies that to the connections of each port, and so to every kind of stream, download and terminal.
+ * The daemons of one worker get a quarter of a port's connections too.
  */
 #ifndef PK_API_REQUEST_LIMITS_IO_H
 #define PK_API_REQUEST_LIMITS_IO_H
@@ -27,5 +28,8 @@ size_t streams_of_one_user(size_t places);
 bool streams_have_room(size_t places, size_t own, size_t all);
 /* Counts the request as one of its router's streams until it ends. Returns false after it has answered 503. */
 bool request_take_stream(const struct request *q, size_t places);
+/* Counts the request in a pool until it ends, by the rule of api/share.h for each user and each machine. `pool` is a
+ * static plural, such as "searches". Returns false after it has answered 503. */
+bool request_take_share(const struct request *q, const char *pool, size_t places);
 
 #endif

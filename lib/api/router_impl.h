@@ -24,6 +24,7 @@ struct exchange {
 	bool awaits_body;    /* its body is large, and stays unread until the checks have passed */
 	bool has_own_audit;  /* a copy of its route's flag, because the route may be freed first */
 	bool is_user_stream; /* see request_take_stream */
+	const char *pool;    /* see request_take_share; or NULL */
 	struct net_span span;
 	char span_method[16]; /* a copy, because the span may end after the request */
 

@@ -3,6 +3,7 @@
 #include <bsd/sys/queue.h>
 #include <stdio.h>
 
+#include "api/request_limits_io.h"
 #include "api/value.h"
 #include "base/encode.h"
 #include "base/mem.h"
@@ -363,6 +364,8 @@ void troubles_get(void *owner, const struct request *q)
 		request_refuse(q, 400, "The parameter fresh must be true or false.\n");
 		return;
 	}
+	if (!request_take_share(q, "requests for this list", TROUBLES_WAITING_MAX))
+		return;
 	if (g->troubles->reader_count == TROUBLES_WAITING_MAX) {
 		request_refuse(q, 503, "Too many requests wait for this list. Try again.\n");
 		return;

@@ -1,5 +1,6 @@
 #include "marathon/measures.h"
 
+#include "api/share.h"
 #include "base/exposition.h"
 
 struct measures {
@@ -65,11 +66,21 @@ static void add_service(const struct service *s, struct pk_buf samples[FAMILIES]
 static void expose_services(struct marathon *m, struct pk_buf *out)
 {
 	struct pk_buf samples[FAMILIES] = { 0 };
-	int64_t count = 0;
+	json_auto_t *wanted = json_object(), *seen = json_object();
+	int64_t exposed = 0, omitted = 0;
 
 	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;)
-		if (s->wanted != NULL && count++ < EXPOSED_SERVICES_MAX)
+		share_count(wanted, s->id, s->wanted != NULL);
+	size_t level = share_level(wanted, EXPOSED_SERVICES_MAX);
+
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;) {
+		if (s->wanted == NULL)
+			continue;
+		if (share_count(seen, s->id, 1) <= level && exposed++ < EXPOSED_SERVICES_MAX)
 			add_service(s, samples);
+		else
+			omitted++;
+	}
 	for (int k = 0; k < FAMILIES; k++) {
 		pk_expose_family(out, &families[k]);
 		pk_buf_add_bytes(out, pk_buf_bytes(&samples[k]));
@@ -78,7 +89,7 @@ static void expose_services(struct marathon *m, struct pk_buf *out)
 	pk_expose_gauge(out, "marathon_apps_total", "Apps that are defined.", (double)m->app_count);
 	pk_expose_gauge(out, "marathon_apps_omitted",
 			"Apps and pods that have no series because there are too many.",
-			(double)most(count - EXPOSED_SERVICES_MAX, 0));
+			(double)omitted);
 }
 
 static bool waits_for_a_person(const struct deployment *d)

@@ -7,7 +7,7 @@
 
 #include "marathon/launch.h"
 
-#define EXPOSED_SERVICES_MAX 10000 /* services with later ids have no series of their own */
+#define EXPOSED_SERVICES_MAX 10000 /* beyond it, the largest groups lose series */
 
 struct measures *measures_new(void); /* returns owned; free() frees it */
 

@@ -1,6 +1,7 @@
 #include "marathon/volumes.h"
 
 #include "admission/gate.h"
+#include "api/share.h"
 #include "marathon/definition/entrances.h"
 
 json_t *volumes_of_definition(const json_t *definition)
@@ -293,6 +294,36 @@ void volumes_check_count(const struct marathon *m, const struct deployment *d, s
 			   "at most %d external volumes are allowed: remove orphans with paddock "
 			   "volume rm",
 			   VOLUMES_MAX);
+}
+
+bool volumes_fit_shares(const struct marathon *m, const struct deployment *d,
+			struct rest_reply *reply)
+{
+	json_auto_t *added = json_object(), *tally = json_object();
+	size_t count = json_object_size(m->volumes);
+	const char *name;
+	json_t *each;
+
+	for (const struct change *c = d->changes; c < d->changes + d->change_count; c++)
+		json_object_foreach (c->to != NULL ? c->to->external_volumes : NULL, name, each)
+			if (json_object_get(m->volumes, name) == NULL)
+				json_object_set_new(added, name, json_string(c->id));
+	if (share_allows(VOLUMES_MAX, count + json_object_size(added), 0))
+		return true;
+	json_object_foreach (m->volumes, name, each)
+		share_count(tally, value_str(each, "owner"), 1);
+	json_object_foreach (added, name, each) {
+		size_t own = share_count(tally, json_string_value(each), 1);
+
+		if (share_allows(VOLUMES_MAX, own, ++count - own))
+			continue;
+		rest_error(reply, 403,
+			   "The group of %s has a share of %zu external volumes: remove orphans "
+			   "with paddock volume rm.",
+			   json_string_value(each), own - 1);
+		return false;
+	}
+	return true;
 }
 
 /* Returns owned: the names of all volumes that a launch would mount, also by Docker's parameters. */

@@ -48,6 +48,9 @@ void volumes_launched(struct marathon *m, const struct instance *i);
 /* Adds a fault if the new versions of the deployment would lead to more than VOLUMES_MAX records, or
  * have a new volume whose name is too long for one. */
 void volumes_check_count(const struct marathon *m, const struct deployment *d, struct faults *f);
+/* Returns false, after a refusal, if a team would have more than its share of VOLUMES_MAX. */
+bool volumes_fit_shares(const struct marathon *m, const struct deployment *d,
+			struct rest_reply *reply);
 /* Returns whether a caller who is not an admin may give `to` the volumes that `from` (may be NULL) has not.
  * If not, it has replied 403. */
 bool volumes_are_free(const struct marathon *m, const struct caller *caller,

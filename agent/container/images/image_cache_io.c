@@ -77,9 +77,14 @@ const char *image_cache_key(const struct record *r, struct pk_err *err)
 	if (policy == NULL ||
 	    reference_parse(&reference, r->a, pull->name, pull->registry, err) != 0)
 		return NULL;
-	return digest_of_bytes(
-		r->a, "",
-		pk_bytes_str(arena_printf(r->a, "%s %d %s", reference.full, pull->copy, policy)));
+	/* An image that a team has pulled with its own login is not for the other teams. */
+	const char *team = r->plan->isolated && text_set(pull->logins)
+				   ? arena_printf(r->a, "%u ", r->plan->first_id)
+				   : "";
+
+	return digest_of_bytes(r->a, "",
+			       pk_bytes_str(arena_printf(r->a, "%s%s %d %s", team, reference.full,
+							 pull->copy, policy)));
 }
 
 const Ct__Image *image_cache_find(const struct record *r, const char *key)

@@ -4,6 +4,8 @@
  * While an app is updated, versions with different labels have backends of their own. An entrance
  * that several versions ask for divides its clients by the weights of their tasks.
  */
+#include "api/certificate_secrets.h"
+#include "api/share.h"
 #include "base/mem.h"
 #include "discovery/lb/acme.h"
 #include "discovery/lb/haproxy_impl.h"
@@ -287,13 +289,32 @@ static void write_hosts(const struct writer *w, const struct claims *claims, boo
 }
 
 /* A host needs no task for its certificate, so that the certificate is there when the app is. */
+static bool wants_acme(const struct claim *c)
+{
+	return c->kind == CLAIM_HOST && c->rival == NULL && proxy_flag(c->owner, "ACME");
+}
+
+/* Returns how many names of one team get certificates. Each name takes two secrets. */
+static size_t acme_share(const struct claims *claims)
+{
+	json_auto_t *tally = json_object(), *names = json_object();
+
+	for (const struct claim *c = claims->all; c != NULL && c < claims->all + claims->count; c++)
+		if (wants_acme(c) && value_set_add(names, c->name))
+			share_count(tally, value_str(c->service->listed, "id"), 1);
+	return share_level(tally, CERTIFICATES_MAX / 2);
+}
+
 static void collect_acme_hosts(const struct writer *w, const struct claims *claims)
 {
+	json_auto_t *tally = json_object();
+	size_t share = acme_share(claims);
+
 	for (size_t i = 0; i < claims->count; i++) {
 		const struct claim *c = &claims->all[i];
 		const struct proxy *p = c->owner;
 
-		if (c->kind != CLAIM_HOST || c->rival != NULL || !proxy_flag(p, "ACME"))
+		if (!wants_acme(c) || json_object_get(w->out->acme_hosts, c->name) != NULL)
 			continue;
 		if (w->in->cfg->acme_directory == NULL)
 			writer_problem(w, "%s: label ACME is ignored: set --acme_directory",
@@ -303,6 +324,10 @@ static void collect_acme_hosts(const struct writer *w, const struct claims *clai
 				       "%s gets no certificate for %s: want a DNS name with a dot, "
 				       "and without a port",
 				       p->part, c->name);
+		else if (share_count(tally, value_str(c->service->listed, "id"), 1) > share)
+			writer_problem(
+				w, "%s gets no further certificates: its group has a share of %zu",
+				p->part, share);
 		else
 			value_set_add(w->out->acme_hosts, c->name);
 	}

@@ -108,6 +108,9 @@ typedef void documents_done_f(void *owner, const struct pk_err *result);
 /* Creates or replaces a document. Copies `key` and `value`. `done` may be NULL. */
 void table_put(struct table *t, const char *key, const json_t *value, int64_t revision,
 	       documents_done_f *done, void *owner);
+/* Does the same for a key that is a path. In a secure cluster, its team has only a share of the table: api/share.h. */
+void table_put_shared(struct table *t, const char *key, const json_t *value, int64_t revision,
+		      documents_done_f *done, void *owner);
 void table_delete(struct table *t, const char *key, int64_t revision, documents_done_f *done,
 		  void *owner);
 /* Calls `done` when all tables are loaded, and have every write that any gateway had confirmed

@@ -11,9 +11,11 @@
 
 #include "documents/documents_impl.h"
 
+#include "api/share.h"
 #include "api/value.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "trust/trust_io.h"
 
 #define SENT_BYTES_PER_TURN (1u << 20)
 
@@ -27,6 +29,7 @@ struct operation {
 	int64_t deadline_ms;
 	uint64_t sync; /* the round of sync that it waits for; 0: none so far */
 	bool sent;
+	bool has_share; /* see table_put_shared */
 	bool uncertain; /* a reply was lost */
 	bool decided;
 	struct pk_err result;
@@ -120,6 +123,32 @@ static int check_room(const struct table *t, const struct entry *e, size_t bytes
 	return 0;
 }
 
+static int check_share(const struct operation *op, const struct entry *e, size_t bytes,
+		       struct pk_err *err)
+{
+	const struct table *t = op->table;
+	size_t own_count = 0, own_bytes = 0, count = HASH_COUNT(t->entries),
+	       before = e != NULL ? e->stored_bytes : 0;
+
+	if (!op->has_share || bytes <= before ||
+	    (share_allows(TABLE_DOCUMENTS_MAX, count + 1, 0) &&
+	     share_allows(TABLE_BYTES_MAX, t->stored_bytes + bytes, 0)))
+		return 0;
+	for (const struct entry *other = t->entries; other != NULL; other = other->hh.next) {
+		if (share_same_team(other->key, op->key)) {
+			own_count++;
+			own_bytes += other->stored_bytes;
+		}
+	}
+	if ((e != NULL || share_allows(TABLE_DOCUMENTS_MAX, own_count + 1, count - own_count)) &&
+	    share_allows(TABLE_BYTES_MAX, own_bytes + bytes - before, t->stored_bytes - own_bytes))
+		return 0;
+	return pk_err_set(err, PK_ELIMIT,
+			  "its group has used up its share of the table %s, with %zu entries and "
+			  "%zu MiB: remove some",
+			  t->cfg.name, own_count, own_bytes >> 20);
+}
+
 static void send_multi(struct operation *op, const struct entry *e, int64_t origin,
 		       struct pk_bytes stored)
 {
@@ -153,7 +182,8 @@ static size_t send_write(struct operation *op, const struct entry *e)
 
 	if (op->value == NULL ||
 	    (table_encode(op->table, op->key, &plain, &stored, &op->result) == 0 &&
-	     check_room(op->table, e, stored.len, &op->result) == 0))
+	     check_room(op->table, e, stored.len, &op->result) == 0 &&
+	     check_share(op, e, stored.len, &op->result) == 0))
 		send_multi(op, e, plain.origin, pk_buf_bytes(&stored));
 	size_t len = stored.len;
 	pk_buf_release(&stored);
@@ -310,6 +340,16 @@ void table_put(struct table *t, const char *key, const json_t *value, int64_t re
 {
 	PK_ASSERT(value != NULL);
 	write_new(t, key, revision, done, owner)->value = json_deep_copy(value);
+}
+
+void table_put_shared(struct table *t, const char *key, const json_t *value, int64_t revision,
+		      documents_done_f *done, void *owner)
+{
+	struct operation *op = write_new(t, key, revision, done, owner);
+
+	PK_ASSERT(value != NULL);
+	op->value = json_deep_copy(value);
+	op->has_share = trust_enforces(t->all->trust) && share_team(key).len > 0;
 }
 
 void table_delete(struct table *t, const char *key, int64_t revision, documents_done_f *done,

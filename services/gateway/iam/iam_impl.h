@@ -16,6 +16,8 @@
 #include "iam/iam_io.h"
 #include "trust/trust_io.h"
 
+#define VISITS_MAX 512 /* that wait for the store; logins need them too */
+
 #define IAM_BODY_BYTES_MAX (512u << 10)
 
 struct iam {

@@ -5,6 +5,7 @@
  */
 #include "iam/iam_impl.h"
 
+#include "api/request_limits_io.h"
 #include "base/mem.h"
 #include "iam/keys_io.h"
 
@@ -176,6 +177,8 @@ static void advance(struct management *m)
 
 void serve_call(void *iam, const struct request *q)
 {
+	if (!request_take_share(q, "requests about users", VISITS_MAX))
+		return;
 	struct management *m = pk_alloc(sizeof(*m));
 	const char *force = net_http_query(q->http, "force"), *variable = q->route->path;
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/answer_io.h"
+#include "api/request_limits_io.h"
 #include "auth/token_io.h"
 #include "base/mem.h"
 #include "iam/html.h"
@@ -323,6 +324,8 @@ void serve_logout(void *iam, const struct request *q)
 {
 	struct logout l = { .iam = iam, .q = q };
 
+	if (!request_take_share(q, "requests about users", VISITS_MAX))
+		return;
 	if (net_http_header_lists(q->http, "Sec-Fetch-Site", "cross-site"))
 		request_refuse(q, 403, "A page of another site cannot log you out.");
 	else if (find_session(&l))

@@ -7,7 +7,6 @@
 #include "trust/keyring_io.h"
 
 #define DIRECTORY_KEY "directory"
-#define VISITS_MAX    512
 #define CONFLICTS_MAX 50
 #define REVIEW_MS     500
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "api/answer_io.h"
+#include "api/request_limits_io.h"
 #include "api/status.h"
 #include "universe/options.h"
 
@@ -288,6 +289,8 @@ void operation_begin(void *owner, const struct request *q)
 {
 	struct packages *p = owner;
 
+	if (!request_take_share(q, "requests for packages", OPERATIONS_MAX))
+		return;
 	if (p->operation_count == OPERATIONS_MAX) {
 		request_refuse(q, 503, "Too many requests for packages are under way. Try again.");
 		return;

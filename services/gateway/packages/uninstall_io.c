@@ -125,8 +125,8 @@ static void close_record(struct operation *op)
 	if (!u->is_unfinished)
 		json_object_set_new(u->record, "state", json_string("kept"));
 	if (u->keeps_volumes || u->is_unfinished)
-		table_put(op->all->uninstalls, id_of(u), u->record, REVISION_ANY,
-			  operation_on_stored, owner);
+		table_put_shared(op->all->uninstalls, id_of(u), u->record, REVISION_ANY,
+				 operation_on_stored, owner);
 	else
 		table_delete(op->all->uninstalls, id_of(u), REVISION_ANY, operation_on_stored,
 			     owner);
@@ -515,8 +515,8 @@ static void save_record(struct operation *op)
 									: "no registered framework",
 			       value_str(u->record, "framework.id"), named);
 	else
-		table_put(op->all->uninstalls, id_of(u), u->record, REVISION_ANY,
-			  operation_on_stored, operation_await_store(op, on_record_saved));
+		table_put_shared(op->all->uninstalls, id_of(u), u->record, REVISION_ANY,
+				 operation_on_stored, operation_await_store(op, on_record_saved));
 }
 
 /* A framework is the service's if it loses its scheduler while this request stops the apps, or if the caller says so. */

@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "api/share.h"
 #include "api/value.h"
 #include "base/crc.h"
 #include "base/mem.h"
@@ -187,11 +188,19 @@ struct task_target {
 	int64_t port; /* 0: the label names no host port */
 };
 
-static void add_task(json_t *table, const struct task_target *t)
+struct task_table {
+	json_t *targets, *tally;
+	size_t share; /* of each team */
+};
+
+static void add_task(const struct task_table *table, const struct task_target *t)
 {
 	bool has_port = t->port > 0 && t->port <= UINT16_MAX;
 
-	bool is_surplus = json_object_size(table) >= TARGETS_TASKS_MAX;
+	bool is_surplus = share_count(table->tally, value_str(t->definition, "id"), 1) >
+				  table->share ||
+			  (table->share == 1 &&
+			   json_object_size(table->targets) >= TARGETS_TASKS_MAX);
 
 	if (!consists_of(t->id, LETTERS DIGITS "-._") ||
 	    !consists_of(t->host, LETTERS DIGITS "-._:"))
@@ -213,7 +222,7 @@ static void add_task(json_t *table, const struct task_target *t)
 	if (is_surplus)
 		set_problem(target, "This task and others of its app are not scraped, because too "
 				    "many tasks have the label " TARGETS_LABEL ".");
-	json_object_set_new(table, key, target);
+	json_object_set_new(table->targets, key, target);
 	free(key);
 }
 
@@ -235,7 +244,7 @@ static size_t host_port_index(const json_t *app, const char *label)
 	return SIZE_MAX;
 }
 
-static void add_app(json_t *table, const json_t *app, const char *label)
+static void add_app(const struct task_table *table, const json_t *app, const char *label)
 {
 	size_t i, index = host_port_index(app, label);
 	const json_t *task;
@@ -250,19 +259,34 @@ static void add_app(json_t *table, const json_t *app, const char *label)
 	}
 }
 
+/* `id` and `tasks` are the paths of those members in each of the apps or pods. */
+static size_t share_of_teams(const json_t *list, const char *id, const char *tasks)
+{
+	json_auto_t *tally = json_object();
+	const json_t *each;
+	size_t i;
+
+	json_array_foreach (list, i, each)
+		share_count(tally, value_str(each, id), value_count(each, tasks));
+	return share_level(tally, TARGETS_TASKS_MAX);
+}
+
 json_t *targets_of_apps(const json_t *answer)
 {
-	json_t *table = json_object();
+	json_auto_t *tally = json_object();
+	const struct task_table table = { json_object(), tally,
+					  share_of_teams(value_at(answer, "apps"), "id", "tasks") };
 	const json_t *app;
 	size_t i;
 
 	json_array_foreach (value_at(answer, "apps"), i, app)
 		if (value_text(app, "labels." TARGETS_LABEL) != NULL)
-			add_app(table, app, value_text(app, "labels." TARGETS_LABEL));
-	return table;
+			add_app(&table, app, value_text(app, "labels." TARGETS_LABEL));
+	return table.targets;
 }
 
-static void add_pod_instance(json_t *table, const json_t *pod, const json_t *instance)
+static void add_pod_instance(const struct task_table *table, const json_t *pod,
+			     const json_t *instance)
 {
 	const json_t *containers = value_at(instance, "containers"), *container, *endpoint;
 	const json_t *chosen = json_array_get(containers, 0);
@@ -285,7 +309,9 @@ static void add_pod_instance(json_t *table, const json_t *pod, const json_t *ins
 
 json_t *targets_of_pods(const json_t *answer)
 {
-	json_t *table = json_object();
+	json_auto_t *tally = json_object();
+	const struct task_table table = { json_object(), tally,
+					  share_of_teams(answer, "spec.id", "instances") };
 	const json_t *status, *instance;
 	size_t i, k;
 
@@ -293,9 +319,9 @@ json_t *targets_of_pods(const json_t *answer)
 		if (value_text(status, "spec.labels." TARGETS_LABEL) == NULL)
 			continue;
 		json_array_foreach (value_at(status, "instances"), k, instance)
-			add_pod_instance(table, value_at(status, "spec"), instance);
+			add_pod_instance(&table, value_at(status, "spec"), instance);
 	}
-	return table;
+	return table.targets;
 }
 
 /* ---- the answer ------------------------------------------------------------------------------ */

@@ -213,3 +213,16 @@ void gate_note_change(struct gate *g, const char *id)
 	if (g != NULL && g->changed != NULL)
 		value_set_add(g->changed, id);
 }
+
+bool gate_allows_count(const struct gate *g, const char *path, size_t count,
+		       struct rest_reply *reply)
+{
+	if (!g->limits_teams || count <= TEAM_DEFINITIONS_MAX ||
+	    caller_may(g->caller, RIGHT_OPERATE, "/"))
+		return true;
+	rest_error(reply, 403,
+		   "The group of %s has its share of %d such definitions: remove some, or have an "
+		   "operator of the cluster add it.",
+		   path, TEAM_DEFINITIONS_MAX);
+	return false;
+}

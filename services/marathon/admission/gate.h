@@ -13,12 +13,15 @@
 #include "api/caller.h"
 #include "api/rest.h"
 
-struct gate { /* the shell zeroes it, and sets the first five members, which are borrowed */
+#define TEAM_DEFINITIONS_MAX 5000 /* apps and pods of one top-level group, and as many jobs */
+
+struct gate { /* the shell zeroes it, and sets the first six members, which are borrowed */
 	const struct caller *caller;
 	const json_t *policy;   /* as in auth/admission.h */
 	bool policy_is_unknown; /* no gateway has been heard since the start */
 	const json_t *approved; /* the workloads that the outside service has allowed, or NULL */
 	json_t *changed;        /* a set that gets the ids for the audit record, or NULL */
+	bool limits_teams;      /* --strict_requests */
 	json_t *workloads;      /* owned: what the outside service must allow, or NULL */
 };
 
@@ -32,6 +35,9 @@ struct gate_workload {          /* all borrowed */
  * tell whether the path exists. */
 bool gate_may(const struct caller *caller, unsigned rights, const char *path,
 	      struct rest_reply *reply);
+/* Returns whether the caller may bring the team of `path` to `count` definitions. If not, it replies 403. */
+bool gate_allows_count(const struct gate *g, const char *path, size_t count,
+		       struct rest_reply *reply);
 /* Returns owned: the needs of a workload, as in auth/admission.h. */
 json_t *gate_needs(const json_t *workload);
 /* Judges a definition by its labels, its secrets and the policy. It replies 403 or 422 to refuse. */

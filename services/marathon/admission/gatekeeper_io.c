@@ -6,6 +6,7 @@
 #include "admission/request_size.h"
 #include "admission/webhook_io.h"
 #include "api/request_audit_io.h"
+#include "api/request_limits_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -76,6 +77,7 @@ static void ask_core(void *passage, const struct rest_request *request, struct r
 	json_auto_t *changed = json_object();
 	struct gate gate = { .caller = request->caller,
 			     .changed = changed,
+			     .limits_teams = k->limits_teams,
 			     .policy = policy,
 			     .policy_is_unknown = !auth_has_policy(k->auth),
 			     .approved = json_equal(service, p->service) ? p->workloads : NULL };
@@ -199,7 +201,9 @@ static void ask_service(struct passage *p)
 
 static void wait_or_ask(struct passage *p)
 {
-	if (p->keeper->count > GATEKEEPER_WAITING_MAX) {
+	if (!request_take_share(&p->q, "requests for admission", GATEKEEPER_WAITING_MAX)) {
+		passage_free(p);
+	} else if (p->keeper->count > GATEKEEPER_WAITING_MAX) {
 		refuse(p, 503, "Too many requests wait for admission. Repeat this one later.");
 	} else if (p->workloads != NULL && ++p->questions > QUESTIONS_MAX) {
 		refuse(p, 409,

@@ -1,4 +1,5 @@
 /* Checks what a caller may put into a definition, beyond the right to change its id. */
+#include "api/share.h"
 #include "marathon/api/access.h"
 #include "marathon/definition/entrances.h"
 #include "marathon/kept.h"
@@ -136,6 +137,25 @@ static bool is_new_definition(const struct spec *from, const struct spec *to)
 	return !definition_same_config(before, after) && !MUTANT(scheduler_update_not_admitted);
 }
 
+static bool teams_have_room(struct marathon *m, const struct gate *gate, const struct deployment *d,
+			    struct rest_reply *reply)
+{
+	json_auto_t *tally = NULL;
+
+	for (const struct change *c = d->changes; c < d->changes + d->change_count; c++) {
+		if (c->to == NULL || service_wanted(m, c->id) != NULL)
+			continue;
+		if (tally == NULL) {
+			tally = json_object();
+			for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;)
+				share_count(tally, s->id, s->wanted != NULL);
+		}
+		if (!gate_allows_count(gate, c->id, share_count(tally, c->id, 1), reply))
+			return false;
+	}
+	return volumes_fit_shares(m, d, reply);
+}
+
 bool access_admit(struct marathon *m, struct gate *gate, const struct deployment *d, bool backwards,
 		  struct rest_reply *reply)
 {
@@ -160,5 +180,6 @@ bool access_admit(struct marathon *m, struct gate *gate, const struct deployment
 			return false;
 	}
 	return is_admin || (check_groups(m, gate->caller, d, backwards, reply) &&
+			    (backwards || teams_have_room(m, gate, d, reply)) &&
 			    entrances_are_free(m, gate->caller, wanted, reply));
 }

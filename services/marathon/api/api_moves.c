@@ -1,4 +1,5 @@
 /* /v2/volumes/moves: moves of persistent volumes. */
+#include "api/share.h"
 #include "marathon/api/api.h"
 #include "marathon/kept.h"
 #include "marathon/relocation/relocation.h"
@@ -56,11 +57,12 @@ static void answer_move(struct api_call *c, const struct relocation *r)
 static void begin(struct api_call *c, const struct instance *i, const char *to)
 {
 	const struct relocation *arriving = relocation_find(c->m, i->uuid.text);
-	size_t running = 0;
+	size_t running = 0, own = 0;
 
 	RELOCATIONS_EACH_RUNNING(r, c->m)
 	{
 		running++;
+		own += share_same_team(value_str(r->move, "appId"), i->service->id);
 	}
 	if (relocation_obstacle(i) != NULL)
 		rest_error(c->reply, 409, "%s.", relocation_obstacle(i));
@@ -73,6 +75,12 @@ static void begin(struct api_call *c, const struct instance *i, const char *to)
 	else if (running >= RELOCATIONS_RUNNING_MAX)
 		rest_error(c->reply, 429, "%d moves are under way: wait until one has ended.",
 			   RELOCATIONS_RUNNING_MAX);
+	else if (!caller_may(c->caller, RIGHT_ADMINISTER, "/") &&
+		 !share_allows(RELOCATIONS_RUNNING_MAX, own + 1, running - own))
+		rest_error(c->reply, 429,
+			   "%zu moves of this group are under way, which is its share: wait until "
+			   "one has ended.",
+			   own);
 	else
 		answer_move(c, relocation_begin(c->m, i, to, value_int(c->body, "startSeconds")));
 }

@@ -1,5 +1,6 @@
 #include "marathon/api/timeline.h"
 
+#include "api/share.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 
@@ -70,17 +71,39 @@ static void trim_app(struct timelines *all, const json_t *apps)
 			timeline_free(all, t);
 }
 
+static const char *first_app(const struct timeline *t)
+{
+	return json_object_size(t->apps) > 0 ? json_object_iter_key(json_object_iter(t->apps)) : "";
+}
+
+/* Returns the oldest timeline that has ended, of the team that has most of them or of their steps; or NULL. */
+static struct timeline *choose_surplus(struct timelines *all, bool by_steps)
+{
+	json_auto_t *tally = json_object();
+	struct timeline *t, *chosen = NULL;
+	size_t greatest = 0;
+
+	TAILQ_FOREACH (t, &all->all, next) {
+		if (t->ended_us == 0)
+			continue;
+		size_t sum = share_count(tally, first_app(t), by_steps ? t->step_count : 1);
+
+		if (sum >= greatest) {
+			greatest = sum;
+			chosen = t;
+		}
+	}
+	return chosen;
+}
+
 static void trim_oldest(struct timelines *all)
 {
-	struct timeline *t = TAILQ_LAST(&all->all, timeline_list);
+	while (all->count > all->count_max || all->step_count > TIMELINES_STEPS_MAX) {
+		struct timeline *t = choose_surplus(all, all->count <= all->count_max);
 
-	while (t != NULL &&
-	       (all->count > all->count_max || all->step_count > TIMELINES_STEPS_MAX)) {
-		struct timeline *newer = TAILQ_PREV(t, timeline_list, next);
-
-		if (t->ended_us != 0)
-			timeline_free(all, t);
-		t = newer;
+		if (t == NULL)
+			return;
+		timeline_free(all, t);
 	}
 }
 

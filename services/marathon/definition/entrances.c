@@ -240,6 +240,7 @@ static bool is_plain_label(const char *name, const char *value)
 	static const char *const names[] = {
 		"ACME",
 		"AUTH",
+		"BACKEND_CA",
 		"BACKEND_HEALTHCHECK_PORT_INDEX",
 		"BACKEND_NETWORK_ALLOWED_ACL",
 		"BACKEND_WEIGHT",

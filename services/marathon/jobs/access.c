@@ -1,6 +1,8 @@
 /* Decides which jobs a caller may see and change. The job shop.backup has the group path /shop/backup. */
 #include "jobs/api.h"
 
+#include "api/share.h"
+
 bool job_call_sees(const struct job_call *c, const struct job *j)
 {
 	return j != NULL && caller_may(c->request->caller, RIGHT_JOB_READ, j->path);
@@ -56,12 +58,28 @@ static bool admit(struct job_call *c, const char *id, const json_t *plan)
 	return admitted && gate_pass(c->request->gate, c->reply);
 }
 
+static bool team_has_room(struct job_call *c, const char *id)
+{
+	char *path = job_path(id);
+	size_t count = 1;
+
+	for (size_t k = 0; k < DIALECTS; k++)
+		for (const struct job *j = c->all->by_id[k]; j != NULL; j = j->hh.next)
+			count += share_same_team(j->path, path);
+	bool has_room = gate_allows_count(c->request->gate, path, count, c->reply);
+
+	free(path);
+	return has_room;
+}
+
 bool job_call_may_plan(struct job_call *c, enum dialect dialect, const char *id, const json_t *plan)
 {
 	const struct job *j = job_find(c->all, dialect, id);
 
 	if (c->request->gate == NULL)
 		return true;
+	if (j == NULL && !team_has_room(c, id))
+		return false;
 	json_auto_t *before = j != NULL ? what_runs(j->plan) : NULL, *after = what_runs(plan);
 	return json_equal(before, after) || admit(c, id, plan);
 }
