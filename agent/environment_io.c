@@ -95,6 +95,17 @@ static void describe_store(struct environment *e, const struct agent_server *s)
 	election_url_release(&url);
 }
 
+/* The executor's store relay reads this directory, from another working directory. */
+static void name_security_dir(struct environment *e, const struct agent_server *s)
+{
+	const char *dir = trust_dir(s->trust);
+	char *absolute = dir != NULL && *dir != '/' ? realpath(dir, NULL) : NULL;
+
+	if (dir != NULL)
+		set(e, "PADDOCK_AGENT_SECURITY_DIR", absolute != NULL ? absolute : dir);
+	free(absolute);
+}
+
 const char *const *environment_make(struct agent_server *s, const struct agent_run *run,
 				    const char *sandbox, enum environment_kind kind,
 				    struct pk_arena *a)
@@ -102,13 +113,14 @@ const char *const *environment_make(struct agent_server *s, const struct agent_r
 	struct environment e = { .memory = a };
 	bool logins = s->o.login_executors || s->o.login_readwrite || s->trust != NULL;
 
+	describe_store(&e, s);
 	if (kind == ENVIRONMENT_BUILTIN) {
+		name_security_dir(&e, s);
 		inherit(&e, "LIBPROCESS_SSL_");
 		inherit(&e, "PATH=");
 	} else {
 		set(&e, "LIBPROCESS_IP", s->o.ip != NULL ? s->o.ip : s->ip);
 		set(&e, "LIBPROCESS_PORT", "0");
-		describe_store(&e, s);
 		for (size_t i = 0; i < s->environment.count; i++)
 			FIELD_ADD(a, &e, items, s->environment.items[i]);
 	}

@@ -8,6 +8,7 @@
 #include "base/opt.h"
 #include "base/server_id.h"
 #include "store/move_intake.h"
+#include "store/service_znodes.h"
 #include "zkproto/frame.h"
 
 #define PROBE_MS   5000
@@ -248,6 +249,9 @@ static void list_logins(const struct server *s, struct pk_buf *out)
 		for (size_t i = 0; i < c->id_count; i++)
 			pk_buf_printf(out, "%c%.*s", i == 0 ? ' ' : ',', (int)c->ids[i].scheme.len,
 				      c->ids[i].scheme.data);
+		if (s->guards_zones && service_client_is_known(&(struct service_client){
+					       s->tree, c->ids, c->id_count }))
+			pk_buf_add_str(out, ",service");
 		pk_buf_add_u8(out, '\n');
 	}
 }

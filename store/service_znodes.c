@@ -50,9 +50,11 @@ static bool allows_one(const struct service_client *c, struct pk_bytes body)
 {
 	struct pk_bytes top = up_to(guard_path_of(body), '/');
 
-	return !pk_bytes_starts(top, pk_bytes_str(SERVICE_ZNODE_PREFIX)) ||
-	       tree_access(c->tree, top, ZK_PERM_WRITE, c->ids, c->id_count) != ZK_ENOAUTH ||
-	       !is_registered(c->tree, pk_bytes(top.data + 1, top.len - 1), NULL);
+	if (!pk_bytes_starts(top, pk_bytes_str(SERVICE_ZNODE_PREFIX)))
+		return true;
+	if (!is_registered(c->tree, pk_bytes(top.data + 1, top.len - 1), NULL))
+		return !service_client_is_known(c);
+	return tree_access(c->tree, top, ZK_PERM_WRITE, c->ids, c->id_count) != ZK_ENOAUTH;
 }
 
 bool service_znodes_allow(const struct service_client *c, int32_t opcode, struct pk_bytes body)

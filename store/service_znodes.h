@@ -17,7 +17,8 @@ struct service_client { /* borrowed */
 /* Returns whether the client has a registered login, and so is a known client. */
 bool service_client_is_known(const struct service_client *c);
 /* Returns false if the request names a path within a registered service's znode, whose ACL does not let the client
- * write. So that ACL also guards what a program creates below it without one. */
+ * write. So that ACL also guards what a program creates below it without one. A service also cannot use the znode
+ * of a service that has no login or does not exist yet. */
 bool service_znodes_allow(const struct service_client *c, int32_t opcode, struct pk_bytes body);
 
 #endif

@@ -18,6 +18,7 @@ struct container_process_opts {
 	 * check or an exec. It gets the container's user, and its environment on top of the
 	 * container's. */
 	const Mesos__CommandInfo *command;
+	const char *variable; /* "NAME=value" for the command's environment, or NULL */
 	/* Standard input, output and error; 0 means /dev/null. The caller closes its copies. A
 	 * terminal as input becomes the controlling terminal. */
 	int stdio[3];

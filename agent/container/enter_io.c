@@ -77,13 +77,16 @@ static void on_channel(void *owner, unsigned events)
 	pk_arena_release(&a);
 }
 
-static int send_request(int channel, const Mesos__CommandInfo *info, struct pk_arena *a,
+static int send_request(int channel, const struct container_process_opts *opts, struct pk_arena *a,
 			struct pk_err *err)
 {
+	const Mesos__CommandInfo *info = opts->command;
 	Ct__Command command = CT__COMMAND__INIT;
 	struct pk_buf request = PK_BUF_INIT;
 	int rc = info != NULL ? plan_command(a, info, &command, err) : 0;
 
+	if (opts->variable != NULL)
+		ARENA_ADD(a, &command, env, opts->variable);
 	pk_buf_add_u8(&request, info != NULL ? RUN_COMMAND : RUN_OWN);
 	message_encode(&command, &request);
 	if (rc == 0 && request.len > RUN_COMMAND_BYTES_MAX)
@@ -153,7 +156,7 @@ struct container_process *container_process_start(struct net_loop *loop, const c
 	p->opts = *opts;
 	p->channel = pair[0];
 	p->watch = net_watch_new(loop, p->channel, on_channel, p, err);
-	if (p->watch == NULL || send_request(p->channel, opts->command, &a, err) != 0 ||
+	if (p->watch == NULL || send_request(p->channel, opts, &a, err) != 0 ||
 	    (pair[1] >= 0 &&
 	     helper_spawn(loop, SYS_ARGV("run", dir), opts->stdio, pair[1], err) != 0)) {
 		container_process_free(p);

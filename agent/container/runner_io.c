@@ -68,6 +68,21 @@ int runner_next_signal(struct runner *rn)
 	return signum == SIGTERM && rn->stop_signal != 0 ? rn->stop_signal : signum;
 }
 
+/* Returns the container's command with the request's variables, which plan_resolve adds to those of the plan. */
+static Ct__Command *own_command(const struct record *r, struct pk_bytes request, struct pk_err *err)
+{
+	if (request.len == 0)
+		return r->plan->command;
+	Ct__Command *command = message_decode(&ct__command__descriptor, request, r->a, err);
+
+	if (command != NULL) {
+		command->program = r->plan->command->program;
+		command->argv = r->plan->command->argv;
+		command->n_argv = r->plan->command->n_argv;
+	}
+	return command;
+}
+
 static int read_request(struct runner *rn, struct record *r, struct pk_err *err)
 {
 	uint8_t *request = pk_realloc(NULL, RUN_COMMAND_BYTES_MAX);
@@ -84,7 +99,7 @@ static int read_request(struct runner *rn, struct record *r, struct pk_err *err)
 		rn->own = r;
 		r->run->runner = pid_identify(r->a, getpid());
 		if (record_write(r->dir, "run", r->run, err) == 0)
-			rn->command = r->plan->command;
+			rn->command = own_command(r, pk_bytes(request + 1, (size_t)n - 1), err);
 	}
 	free(request);
 	return rn->command != NULL ? 0 : err->code;

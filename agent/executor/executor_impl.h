@@ -54,6 +54,7 @@ struct task {
 
 	struct switchboard *switchboard;
 	struct container_process *process;
+	struct store_relay *store_relay; /* or NULL */
 	bool running;
 	int64_t running_since_ms;
 	struct prober *checker, *health_checker;

@@ -5,6 +5,7 @@
 
 #include "container/plan/plan.h"
 #include "executor/executor_impl.h"
+#include "executor/store_relay_io.h"
 
 #define STATE(name)  MESOS__TASK_STATE__TASK_##name
 #define REASON(name) MESOS__TASK_STATUS__REASON__REASON_##name
@@ -255,7 +256,9 @@ void task_start(struct task *t)
 
 	t->phase = TASK_STARTED;
 	t->switchboard = open_switchboard(t, &err);
-	if (t->switchboard != NULL) {
+	if (t->switchboard != NULL &&
+	    store_relay_open(&t->store_relay, t->executor->loop, t->container_dir, &err) == 0) {
+		opts.variable = store_relay_variable(t->store_relay);
 		switchboard_stdio(t->switchboard, opts.stdio);
 		t->process = container_process_start(t->executor->loop, t->container_dir, &opts,
 						     &err);
@@ -291,6 +294,7 @@ void task_free(struct task *t)
 	PK_ASSERT(t->phase == TASK_ENDING);
 	TAILQ_REMOVE(&t->executor->tasks, t, link);
 	switchboard_close(t->switchboard);
+	store_relay_close(t->store_relay);
 	net_timer_free(t->grace);
 	net_timer_free(t->overtime);
 	net_timer_free(t->ending);

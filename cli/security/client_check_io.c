@@ -15,7 +15,8 @@ static void judge_session(const json_t *trust, const char *login, json_t *rows)
 	struct pk_strs words = pk_strs_split(login, " ,");
 	const char *id = words.count > SCHEMES ? words.items[CERTIFICATE] : NULL;
 	const json_t *client = json_object_get(value_at(trust, "clients"), id);
-	bool is_known = pk_strs_has(&words, "x509") || pk_strs_has(&words, "sasl");
+	bool is_known = pk_strs_has(&words, "x509") || pk_strs_has(&words, "sasl") ||
+			pk_strs_has(&words, "service");
 
 	if (id != NULL &&
 	    (!is_known || (client != NULL && client_has_old_authority(trust, client))))
