@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/package_io.h"
 #include "cli/table.h"
@@ -67,9 +68,18 @@ static int follow(struct remote *r, const json_t *answer, const char *done, cons
 {
 	json_auto_t *failed = json_object();
 	struct watch w = { value_at(answer, "appIds"), failed, advice };
+	int rc = app_follow(r, doc_text(answer, "marathonDeploymentId"), doc_text(answer, "appId"),
+			    done, watch_apps, &w);
 
-	return app_follow(r, doc_text(answer, "marathonDeploymentId"), doc_text(answer, "appId"),
-			  done, watch_apps, &w);
+	DOC_EACH (id, r->cli->set.no_wait ? NULL : w.ids) {
+		json_auto_t *shown = NULL;
+
+		if (rc == 0 && json_is_string(id.at) &&
+		    app_get(r, json_string_value(id.at), "", &shown) == 0 &&
+		    value_at(shown, "app.labels.HAPROXY_GROUP") != NULL)
+			rc = app_check_balancer_ports(r, value_at(shown, "app"));
+	}
+	return rc;
 }
 
 /* ---- installing ---- */

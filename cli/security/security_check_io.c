@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "cli/gateway_io.h"
 #include "cli/local/local_io.h"
+#include "cli/security/security_remaining.h"
 #include "cli/security/security_store_io.h"
 #include "cli/table.h"
 #include "recipes/election.h"
@@ -368,33 +369,18 @@ static void judge_settings(struct check *c, const json_t *node)
 /* Lists what no login closes between teams. These are no findings, and do not change the exit status. */
 static void list_remaining(struct check *c)
 {
-	json_auto_t *info = NULL;
+	json_auto_t *info = NULL, *packages = NULL, *nothing = json_object();
+	struct remote *r = c->remote;
 
-	if (c->remote->cli->set.master != NULL)
+	if (r->cli->set.master != NULL)
 		return;
-	if (remote_gateway(c->remote, &(struct request){ .target = "/paddock/v1/info" }, &info) ==
-		    0 &&
-	    !value_flag(info, "pages_are_apart"))
-		json_array_append_new(
-			c->remaining,
-			json_string(
-				"The task pages of groups without a port in gateway.group_pages "
-				"share one origin, and can call each other with the viewer's "
-				"login. Set gateway.groups_share_pages=false."));
-	if (info != NULL && !value_flag(info, "package_secrets_are_private"))
-		json_array_append_new(
-			c->remaining,
-			json_string("Every app may use the generated password of a package outside "
-				    "any group. Set gateway.private_package_secrets=true, after "
-				    "paddock secret share for each package's clients."));
-	json_array_append_new(
-		c->remaining,
-		json_string("A task on the host's network passes network policies if its machine "
-			    "lacks network.strict_policies=true, if it runs as a named user, or if "
-			    "it forges the overlay's packets."));
-	json_array_append_new(c->remaining,
-			      json_string("Every task reaches host ports and the balancer's ports, "
-					  "so give services logins of their own."));
+	if (remote_gateway(r, &(struct request){ .target = "/paddock/v1/info" }, &info) != 0 ||
+	    remote_gateway(r, &(struct request){ .target = "/package/list", .json = nothing },
+			   &packages) != 0)
+		json_array_append_new(c->notes,
+				      json_sprintf("the installed packages: %s", r->err.text));
+	security_list_remaining(&(struct remaining_facts){ c->daemon_list, info, packages },
+				c->remaining);
 }
 
 static void print_finding(const json_t *f)

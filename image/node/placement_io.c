@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/node_impl.h"
+#include "trust/balancers_io.h"
 
 #define ROUND_PAUSE_MS 10000
 #define PUBLIC_LIFE_MS 600000 /* longer than a reboot or an update */
@@ -89,6 +90,9 @@ void placement_post_public(struct node *n, struct net_http_req *r)
 		api_say(r, 409, "this node is no control node");
 	else if (!may_speak_for(n, r, name))
 		api_say(r, 403, "the machine's certificate is for another name");
+	else if (value_text(body, "address") != NULL &&
+		 !balancers_include(seed_text(n->seed, "gateway.balancers"), authority_trust(n), r))
+		api_say(r, 403, "gateway.balancers does not name this machine");
 	else if (!set_public(n->placement, name, value_text(body, "address")))
 		api_fail(r, &(struct pk_err){ PK_EINVAL, "want a name and an address, and at most "
 							 "64 public nodes" });
@@ -121,7 +125,8 @@ static void on_announced(void *owner, const struct net_http_answer *a, const str
 		  "the next round tries again, and the health probes name a dead control node");
 	p->round_failed |= a == NULL;
 	if (a != NULL && a->status != 200)
-		LOG_WARN("node.public_refused", "status=%u", a->status);
+		LOG_WARN("node.public_refused", "status=%u reason=\"%.*s\"", a->status,
+			 (int)a->body.len, a->body.len > 0 ? (const char *)a->body.data : "");
 	net_http_client_free(p->client);
 	p->client = NULL;
 }

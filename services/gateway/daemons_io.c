@@ -8,6 +8,7 @@
 #include "gateway/modules_io.h"
 #include "gateway/scraping_io.h"
 #include "system/system_io.h"
+#include "trust/balancers_io.h"
 #include "zkproto/server_spec.h"
 
 struct daemons {
@@ -124,7 +125,9 @@ void daemons_get_own(void *owner, const struct request *q)
 {
 	const struct gateway *g = owner;
 
-	metadata_answer(q->http, json_pack("{ss sb sb so* s[{ss ss si}]}", "version", pk_version,
+	metadata_answer(q->http, json_pack("{ss sb sb sb so* s[{ss ss si}]}", "version", pk_version,
+					   "balancers_are_chosen",
+					   !balancers_are_all(g->cfg.chosen_balancers),
 					   "package_secrets_are_private",
 					   g->cfg.private_package_secrets, "pages_are_apart",
 					   g->pages_http == NULL || !g->cfg.groups_share_pages,

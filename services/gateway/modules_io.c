@@ -101,7 +101,9 @@ int modules_open(struct gateway *g, struct pk_err *err)
 	gateway_mount(g, BACKUP_ROUTE_PREFIX, backup_route_router(m->backup));
 	m->backups = backups_open(g, m->documents);
 	gateway_mount(g, BACKUPS_PREFIX, backups_router(m->backups));
-	m->secrets = secrets_open(g->loop, m->documents, g->cfg.private_package_secrets);
+	m->secrets = secrets_open(g->loop, m->documents,
+				  &(struct secrets_rules){ g->trust, g->cfg.chosen_balancers,
+							   g->cfg.private_package_secrets });
 	gateway_mount(g, SECRETS_PREFIX, secrets_router(m->secrets));
 	open_packages(g, m);
 	m->znodes = znodes_open(g);
@@ -153,7 +155,14 @@ void modules_close(struct gateway *g)
 	g->modules = NULL;
 }
 
+struct secrets *modules_secrets(const struct gateway *g)
+{
+	return g->modules->secrets;
+}
+
 const char *modules_trouble(const struct gateway *g)
 {
-	return g->modules->trail != NULL ? trail_trouble(g->modules->trail) : NULL;
+	const char *trouble = g->modules->trail != NULL ? trail_trouble(g->modules->trail) : NULL;
+
+	return trouble != NULL ? trouble : secrets_trouble(g->modules->secrets);
 }

@@ -9,6 +9,7 @@
 #include "gateway/browser_io.h"
 #include "gateway/forward_io.h"
 #include "gateway/lookup_io.h"
+#include "gateway/registries_io.h"
 #include "gateway/scraping_io.h"
 #include "gateway/service_names.h"
 #include "survey/daemon_list.h"
@@ -22,6 +23,7 @@ struct prefixes {
 	struct leaders *leaders;
 	struct lookups *lookups;
 	struct forwarder *forwarder;
+	struct registries *registries;
 	unsigned turn; /* spreads requests over the tasks of a service */
 };
 
@@ -404,6 +406,7 @@ int prefixes_open(struct gateway *g, struct pk_err *err)
 	asking.clients[LEADER_MASTER] = gateway_client_opts(g, TRUST_KIND_MASTER);
 	asking.clients[LEADER_SERVICES] = gateway_client_opts(g, TRUST_KIND_SCHEDULER);
 	s->lookups = lookups_new(g->loop, &asking);
+	s->registries = registries_new(g, s->lookups, s->forwarder);
 	g->scraping = scraping_new(g, s->lookups, s->forwarder);
 	return 0;
 }
@@ -417,6 +420,7 @@ void prefixes_close(struct gateway *g)
 	scraping_free(g->scraping);
 	g->scraping = NULL;
 	forwarder_free(s->forwarder);
+	registries_free(s->registries);
 	lookups_free(s->lookups);
 	leaders_free(s->leaders);
 	free(s);

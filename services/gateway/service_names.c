@@ -112,6 +112,23 @@ json_t *service_names_of_apps(const json_t *answer)
 	return names;
 }
 
+json_t *service_names_of_registries(const json_t *answer)
+{
+	json_t *names = json_object();
+	const json_t *app;
+	size_t i;
+
+	json_array_foreach (value_at(answer, "apps"), i, app) {
+		const char *id = value_str(app, "id"),
+			   *index = value_text(app, "labels." REGISTRY_PORT_LABEL);
+
+		if (*id == '/' && index != NULL)
+			json_object_set_new(names, id + 1,
+					    service_of_app(app, strtoul(index, NULL, 10)));
+	}
+	return names;
+}
+
 /* ---- frameworks ------------------------------------------------------------------------------ */
 
 static json_t *service_of_url(const char *text)

@@ -16,11 +16,15 @@
 
 #include "base/bytes.h"
 
+#define REGISTRY_PORT_LABEL "PADDOCK_REGISTRY_PORT_INDEX"
+
 /*
  * Returns the owned table for the answer of /v2/apps?embed=apps.tasks. An app whose id is the name wins
  * over others that claim it, and only that app may have a name with slashes.
  */
 json_t *service_names_of_apps(const json_t *answer);
+/* Does the same for the apps with REGISTRY_PORT_LABEL, whose names are their ids. */
+json_t *service_names_of_registries(const json_t *answer);
 /* Returns the owned table for the answer of GET_FRAMEWORKS. Their path is "/". */
 json_t *service_names_of_frameworks(const json_t *answer);
 /* Returns the service whose name is the longest start of `path` ("shop/web/index.html"), and sets

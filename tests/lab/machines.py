@@ -17,7 +17,7 @@ so nothing outside changes or can be reached.
 
 A daemon that fails on any machine fails the scenario, unless the scenario has said `site.expect_exit("paddock-lb")`.
 
-The package is $PACKAGE, or ./paddock_*.deb. FRESH=1 puts the programs and units of this checkout into a copy of it.
+The package is $PACKAGE, or ./paddock_*.deb. FRESH=1 puts this checkout's programs, units and packages into a copy.
 HOLD=1 keeps the machines of a failed test until the process is ended, and prints how to enter them.
 PATIENCE=SECONDS shortens each wait.
 """
@@ -65,6 +65,8 @@ ENVIRONMENT = ["PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LC_ALL=C.UTF
 TOOLS = ("haproxy", "bind9-host", "busybox-static", "ca-certificates", "curl", "iproute2", "libnss-systemd", "netbase",
          "nftables", "openssl", "procps", "python3", "python3-psycopg2", "postgresql", "nginx-light", "redis-server")
 APT_INSTALL = "apt-get install -qy --reinstall --allow-downgrades -o Dpkg::Use-Pty=0"
+# The lab's clients use the balancers of workers too. Releases up to 0.2.0 have no such choice.
+INIT_CLUSTER = "paddock cluster init $(paddock-gateway --help | sed -n 's/^ *--balancers.*/gateway.balancers=all/p')"
 _needed_packages = {"libasan8", "libubsan1"} if os.environ.get("SAN") else set[str]()
 
 
@@ -430,7 +432,7 @@ class Site:
         """Installs the package on bare machines, and makes one cluster of them."""
         for machine in machines:
             machine.install()
-        self.password = printed(machines[0].run("paddock cluster init"), r"password +(\S+)")
+        self.password = printed(machines[0].run(INIT_CLUSTER), r"password +(\S+)")
         for machine in machines[1:]:
             machine.join(machines[0])
 
@@ -475,6 +477,7 @@ def refresh(tree: Path) -> None:
     for program in (*Path(BUILD).glob("paddock*"), Path(BUILD, "zk-migrate")):
         if program.is_file() and os.access(program, os.X_OK):
             shutil.copy(program, tree / "usr/bin")
+    shutil.copytree(Path(BUILD, "repository"), tree / "usr/share/paddock/repository", dirs_exist_ok=True)
     for unit in Path(ROOT, "image/packaging/systemd").glob("paddock-*"):
         text = unit.read_text().replace("@BINDIR@", "/usr/bin").replace("@SYSCONFDIR@", "/etc")
         (tree / "lib/systemd/system" / unit.name).write_text(text)

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Callable
 
 from lab.basics import BUILD, ROOT, die_with_parent, wait_for
-from lab.machines import PATIENCE_SECONDS, Machine, printed
+from lab.machines import INIT_CLUSTER, PATIENCE_SECONDS, Machine, printed
 from lab.scenarios import Broken
 from lab.web import Json
 
@@ -24,7 +24,7 @@ def found_cluster(machines: list[Machine], settings: str = "", workers: int = 0)
     """Makes a new cluster of bare machines, of which the last ones are workers. Returns the first password."""
     for machine in machines:
         machine.install()
-    password = printed(machines[0].run(f"paddock cluster init {settings}"), r"password +(\S+)")
+    password = printed(machines[0].run(f"{INIT_CLUSTER} {settings}"), r"password +(\S+)")
     for index, machine in enumerate(machines[1:], 1):
         machine.join(machines[0], "both" if index < len(machines) - workers else "worker")
     return password

@@ -6,7 +6,8 @@
         ...                                         # the scenario ends its faults; then check() runs by itself
         cluster.expect_no_failed_request()
 
-It is made from the package by `cluster init` and `join`, with default settings. reference_apps.py says what runs, and
+It is made from the package by `cluster init` and `join`, with default settings and with all balancers chosen.
+reference_apps.py says what runs, and
 reference_clients.py who uses it. Commands and clients go to those of `controls` and `workers` that are switched on, so
 a scenario that adds, removes or replaces machines changes these two lists.
 """

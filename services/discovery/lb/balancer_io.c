@@ -105,7 +105,7 @@ void balancer_update(struct balancer *b, bool force)
 	b->applying = true;
 	b->forced = b->force;
 	b->force = b->blamed = false;
-	haproxy_apply(b->haproxy, pk_buf_bytes(&b->next.text));
+	haproxy_apply(b->haproxy, pk_buf_bytes(&b->next.text), b->next.files);
 }
 
 static void on_refused(void *owner, size_t line, const char *reason)

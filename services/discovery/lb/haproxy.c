@@ -210,6 +210,7 @@ void haproxy_config_init(struct haproxy_config *c, const struct haproxy_input *i
 				      .metered = json_object(),
 				      .served = json_object(),
 				      .acme_hosts = json_object(),
+				      .files = json_object(),
 				      .parts = json_array() };
 	for (size_t i = 0; i < in->services->count; i++)
 		if (proxy_init(&proxies[count], &in->services->all[i], &w))
@@ -248,6 +249,7 @@ void haproxy_config_release(struct haproxy_config *c)
 	pk_buf_release(&c->text);
 	json_decref(c->problems);
 	json_decref(c->parts);
+	json_decref(c->files);
 	json_decref(c->metered);
 	json_decref(c->served);
 	json_decref(c->acme_hosts);

@@ -34,6 +34,7 @@ struct haproxy_config {
 	json_t *served;     /* the set of the ids of the tasks that have a server line */
 	json_t *acme_hosts; /* the set of the hosts that want a certificate from the ACME server */
 	json_t *entries;    /* the addresses that it serves: see entries.h */
+	json_t *files;      /* name -> content, for the files beside the text that it refers to */
 	size_t backend_count;
 	json_t *parts; /* private: [first byte, part or null], in order */
 };

@@ -9,7 +9,8 @@
 #include "discovery/lb/haproxy_impl.h"
 
 #define HSTS_SECONDS     15768000 /* half a year, as marathon-lb */
-#define RATE_CLIENTS_MAX 100000   /* a full table forgets its oldest clients */
+#define PEM_LINE_BYTES   64
+#define RATE_CLIENTS_MAX 100000 /* a full table forgets its oldest clients */
 /* A task leaves after three failed connections, and is then checked every second until it is back. */
 #define WATCH_CONNECTIONS                                                                          \
 	" observe layer4 error-limit 3 on-error mark-down fastinter 1s downinter 1s"
@@ -248,6 +249,9 @@ static void set_server_options(const struct writer *w, struct backend *b, const 
 	if (w->in->cfg->send_timeout_ms > 0) /* HAProxy 2.6 ignores this in default-server */
 		proxy_set(p, "otherOptions", "%s tcp-ut %" PRId64, proxy_get(p, "otherOptions"),
 			  w->in->cfg->send_timeout_ms);
+	if (proxy_label(p, "BACKEND_CA") != NULL)
+		proxy_set(p, "otherOptions", "%s ssl verify required ca-file '%s'",
+			  proxy_get(p, "otherOptions"), proxy_get(b->proxy, "authorityFile"));
 	proxy_set(p, "cookieOptions", "%s", "");
 	proxy_set(p, "healthCheckOptions", "%s", "");
 	if (proxy_flag(p, "STICKY"))
@@ -345,6 +349,27 @@ static void write_rate_limit(const struct writer *w, const struct proxy *p)
 		    p->http ? "deny deny_status 429" : "reject", rate, p->rate_limit);
 }
 
+/* The checksum makes a new authority change the text, and so causes a reload. */
+static void write_authority(const struct writer *w, const struct proxy *p, const char *base64)
+{
+	char *name = pk_asprintf("backend-ca-%zu.pem", json_object_size(w->out->files));
+	char *path = lb_config_haproxy_path(w->in->cfg, name);
+	struct pk_buf lines = PK_BUF_INIT;
+	size_t len = strlen(base64);
+
+	for (size_t at = 0; at < len; at += PEM_LINE_BYTES)
+		pk_buf_printf(&lines, "%.*s\n", PEM_LINE_BYTES, base64 + at);
+	json_object_set_new(
+		w->out->files, name,
+		json_sprintf("-----BEGIN CERTIFICATE-----\n%s-----END CERTIFICATE-----\n",
+			     pk_buf_str(&lines)));
+	proxy_set(p, "authorityFile", "%s", path);
+	writer_line(w, "# %s has the checksum %08" PRIx32, name, pk_crc32c(0, base64, len));
+	pk_buf_release(&lines);
+	free(path);
+	free(name);
+}
+
 void write_backend(const struct writer *w, const struct proxy *p)
 {
 	writer_begin(w, p->part);
@@ -366,5 +391,7 @@ void write_backend(const struct writer *w, const struct proxy *p)
 		writer_line(w, "cookie mesosphere_server_id insert indirect nocache");
 	if (p->check != NULL)
 		write_check(w, p);
+	if (proxy_label(p, "BACKEND_CA") != NULL)
+		write_authority(w, p, proxy_label(p, "BACKEND_CA"));
 	write_servers(w, p);
 }

@@ -50,6 +50,7 @@ struct haproxy {
 
 	/* These are set while a text is applied. */
 	struct pk_bytes text;
+	json_t *files;
 	struct pk_err failure;
 	struct net_proc *starting;
 };
@@ -287,6 +288,21 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 	h->out.applied(h->out.owner, NULL);
 }
 
+static void write_files(const struct haproxy *h)
+{
+	const char *name;
+	json_t *content;
+
+	json_object_foreach (h->files, name, content) {
+		char *path = lb_config_path(h->cfg, name);
+
+		if (pk_file_replace(path, pk_bytes_str(json_string_value(content)), 0600, false,
+				    &PK_ERR_INIT) != 0)
+			remove_file(h, name); /* HAProxy then refuses only the app that needs it. */
+		free(path);
+	}
+}
+
 /* Runs on a thread of the pool. The file may hold hashes of passwords. */
 static void write_config(void *owner)
 {
@@ -298,6 +314,7 @@ static void write_config(void *owner)
 	if (h->cfg->runtime_dir != NULL)
 		pk_ignore(pk_file_replace(on_disk, h->text, 0600, false, &PK_ERR_INIT),
 			  "HAProxy does not read this copy");
+	write_files(h);
 	remove_file(h, OUTPUT_FILE);
 	free(on_disk);
 	free(path);
@@ -337,10 +354,11 @@ static void on_written(void *owner)
 		h->out.applied(h->out.owner, h->failure.text);
 }
 
-void haproxy_apply(struct haproxy *h, struct pk_bytes text)
+void haproxy_apply(struct haproxy *h, struct pk_bytes text, json_t *files)
 {
 	PK_ASSERT(h->starting == NULL);
 	h->text = text;
+	h->files = files;
 	h->failure = PK_ERR_INIT;
 	net_work_run(h->loop, write_config, on_written, h);
 }

@@ -10,6 +10,8 @@
 #ifndef PK_DISCOVERY_HAPROXY_IO_H
 #define PK_DISCOVERY_HAPROXY_IO_H
 
+#include <jansson.h>
+
 #include "discovery/lb/lb_config.h"
 #include "net/loop.h"
 
@@ -38,9 +40,9 @@ void haproxy_close(struct haproxy *h);
 /* Returns owned: the configuration that was last written to the folder, or "". It blocks. */
 char *haproxy_last_text(const struct haproxy *h);
 
-/* Applies a configuration, and borrows the text until `applied`. Only one text may be applied at a
+/* Applies a configuration, and borrows its text and its files until `applied`. Only one text may be applied at a
  * time. */
-void haproxy_apply(struct haproxy *h, struct pk_bytes text);
+void haproxy_apply(struct haproxy *h, struct pk_bytes text, json_t *files);
 
 /* Return the number of the configuration in force, and of the oldest that may still have
  * connections. Numbers start at 1. A process that has been retiring for longer than --drain_timeout

@@ -23,6 +23,7 @@ static const struct label_rule {
 } label_rules[] = {
 	{ "ACME", LABEL_TEXT, "" },
 	{ "AUTH", LABEL_TEXT, " -._@:$/=" },
+	{ "BACKEND_CA", LABEL_TEXT, "+/=" },
 	{ "BACKEND_HEALTHCHECK_PORT_INDEX", LABEL_NUMBER, "" },
 	{ "BACKEND_NETWORK_ALLOWED_ACL", LABEL_TEXT, " ./:" },
 	{ "BACKEND_WEIGHT", LABEL_NUMBER, "-" },

@@ -383,10 +383,25 @@ static void add_port(json_t *ports, const char *name, const char *protocol, int 
 						       protocol, "port", number, "host", host));
 }
 
+/* Returns the sentence about a port that another program holds, or NULL. */
+static const char *taken_port(const struct lb *lb)
+{
+	const struct haproxy_config *config = lb->balancer != NULL ? balancer_config(lb->balancer)
+								   : NULL;
+	const char *problem;
+	json_t *unused;
+
+	json_object_foreach (config != NULL ? config->problems : NULL, problem, unused)
+		if (strstr(problem, "cannot bind socket (Address already in use)") != NULL)
+			return problem;
+	return NULL;
+}
+
 static void get_info(void *owner, const struct request *q)
 {
 	const struct lb_config *cfg = &((const struct lb *)owner)->cfg;
-	json_auto_t *info = json_pack("{ss s[]}", "version", pk_version, "ports");
+	json_auto_t *info = json_pack("{ss ss* s[]}", "version", pk_version, "problem",
+				      taken_port(owner), "ports");
 	json_t *ports = value_at(info, "ports");
 	struct pk_buf body = PK_BUF_INIT;
 

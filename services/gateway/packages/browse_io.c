@@ -308,16 +308,19 @@ static json_t *describe_apps(const json_t *service)
 	return apps;
 }
 
-static json_t *describe_installed(const json_t *service)
+static json_t *describe_installed(const struct operation *op, const json_t *service)
 {
 	json_t *package = installed_package(installed_first_app(service));
 
 	json_object_del(package, "config");
 	json_object_del(package, "marathon");
-	return json_pack("{ss s{so sO*} so ss}", "appId", value_str(service, "id"),
+	return json_pack("{ss s{so sO*} so ss sO*}", "appId", value_str(service, "id"),
 			 "packageInformation", "packageDefinition", package, "resourceDefinition",
 			 value_at(package, "resource"), "apps", describe_apps(service), "source",
-			 value_str(service, "source"));
+			 value_str(service, "source"), "znodeIsOpen",
+			 json_object_get(op->all->open_znodes, value_str(service, "id")) != NULL
+				 ? json_true()
+				 : NULL);
 }
 
 static json_t *describe_uninstalled(const struct operation *op)
@@ -344,7 +347,8 @@ static void list_installed(struct operation *op)
 
 	browse_keep_version(op, selected);
 	for (size_t i = 0; i < json_array_size(selected); i++)
-		json_array_append_new(packages, describe_installed(json_array_get(selected, i)));
+		json_array_append_new(packages,
+				      describe_installed(op, json_array_get(selected, i)));
 	operation_reply(op, json_pack("{so so}", "packages", packages, "uninstalled",
 				      describe_uninstalled(op)));
 }

@@ -10,11 +10,13 @@
 #include "base/rng.h"
 #include "framework/fit.h"
 #include "net/cert.h"
+#include "packages/certificate_io.h"
 #include "packages/installed.h"
 #include "packages/leftovers.h"
 #include "packages/released_io.h"
 #include "packages/store_login_io.h"
 #include "secrets/generated_io.h"
+#include "universe/options.h"
 
 #define APPS_TARGET    "/v2/apps?partialUpdate=false"
 #define PASSWORD_BYTES 16
@@ -125,14 +127,57 @@ static void on_deployed(struct operation *op)
 	drop_old_apps(op);
 }
 
+static void set_labels(json_t *apps, const json_t *names, const char *value)
+{
+	json_t *app, *name;
+	size_t i, k;
+
+	json_array_foreach (apps, i, app)
+		json_array_foreach (names, k, name)
+			json_object_set_new(value_at(app, "labels"), json_string_value(name),
+					    value_string(value));
+}
+
+/* Puts the authorities of generated certificates into labels. Returns the name of a secret that has none, or NULL. */
+static const char *label_authorities(struct operation *op)
+{
+	struct deployment *d = op->work;
+	const char *lacking = NULL;
+	json_t *wanted;
+	size_t i;
+
+	json_array_foreach (value_at(d->rendering.extras, "secrets"), i, wanted) {
+		struct pk_buf pem = PK_BUF_INIT, authority = PK_BUF_INIT;
+		const char *name = value_str(wanted, "name");
+
+		if (value_count(wanted, "labels") == 0)
+			continue;
+		if (secrets_read_generated(op->all->cfg.secrets, name, id_of(d), &pem) &&
+		    certificate_add_authority(pk_buf_str(&pem), &authority))
+			set_labels(d->apps, value_at(wanted, "labels"), pk_buf_str(&authority));
+		else
+			lacking = name;
+		pk_buf_release(&pem);
+		pk_buf_release(&authority);
+	}
+	return lacking;
+}
+
 static void deploy_apps(struct operation *op)
 {
 	struct deployment *d = op->work;
 	bool force = value_flag(op->body, "force") || value_flag(op->body, "rollback") ||
 		     value_flag(d->service, "kept");
+	const char *lacking = label_authorities(op);
 
-	operation_ask_scheduler(op, "PUT", force ? APPS_TARGET "&force=true" : APPS_TARGET, d->apps,
-				on_deployed);
+	if (lacking != NULL)
+		operation_fail(
+			op, 409, "RequestRefused",
+			"the secret %s is not the certificate that was generated for %s: remove it",
+			lacking, id_of(d));
+	else
+		operation_ask_scheduler(op, "PUT", force ? APPS_TARGET "&force=true" : APPS_TARGET,
+					d->apps, on_deployed);
 }
 
 static void on_login_provided(struct operation *op)
@@ -147,7 +192,7 @@ static void on_login_provided(struct operation *op)
 		if (store_login_is_open(d->login))
 			operation_warn(op,
 				       "the znode of %s stays open to all clients, for its present "
-				       "tasks; the next update of the service closes it",
+				       "tasks; run paddock package update once more to close it",
 				       id_of(d));
 		deploy_apps(op);
 	}
@@ -184,6 +229,8 @@ static int generate(const json_t *wanted, const char *id, struct pk_buf *value, 
 	uint8_t random[PASSWORD_BYTES];
 	char hex[2 * PASSWORD_BYTES + 1];
 
+	if (value_is(wanted, "kind", "certificate"))
+		return certificate_generate(value, err);
 	if (value_is(wanted, "kind", "authority"))
 		return net_cert_make(
 			&(struct net_cert_request){ .common_name = strrchr(id, '/') + 1 }, value,
@@ -269,10 +316,16 @@ static json_t *side_of(const json_t *package, const json_t *options)
 }
 
 /* The apps on both sides come from the scheduler, because a label can say anything about them. */
-static void add_difference(struct deployment *d, const json_t *changes)
+static void add_difference(struct operation *op, const json_t *changes)
 {
+	struct deployment *d = op->work;
 	json_t *after = side_of(d->package, d->rendering.resolved);
 
+	if (json_object_get(op->all->open_znodes, id_of(d)) != NULL &&
+	    login_mode(d) == STORE_LOGIN_CLOSE) {
+		json_object_set_new(d->before, "znode", json_string("open to all clients"));
+		json_object_set_new(after, "znode", json_string("closed"));
+	}
 	installed_compare(d->service, d->apps, changes, d->before, after);
 	json_object_update_new(
 		d->result, json_pack("{so sO so sO sO sO}", "difference",
@@ -296,7 +349,7 @@ static void on_tried(struct operation *op)
 	if (!operation_succeeded(op))
 		return;
 	if (is_update(d))
-		add_difference(d, value_at(op->answer, "changes"));
+		add_difference(op, value_at(op->answer, "changes"));
 	if (!value_flag(op->body, "dryRun")) {
 		operation_after_sync(op, make_secrets);
 	} else if (d->service == NULL) {
@@ -342,6 +395,7 @@ static void check_and_deploy(struct operation *op)
 
 	installed_stamp(d->apps, id_of(d), d->package, d->rendering.given,
 			json_string_value(d->source));
+	pk_ignore(label_authorities(op), "a new certificate is generated after the dry run");
 	if (framework != NULL && !value_is(d->service, "frameworkName", framework))
 		operation_ask_master_for(op, "GET_FRAMEWORKS", on_frameworks);
 	else
@@ -504,9 +558,13 @@ static void update_with(struct operation *op, const json_t *earlier, const json_
 static void update_with_request(struct operation *op)
 {
 	struct deployment *d = op->work;
-	json_auto_t *earlier = value_flag(op->body, "replace")
-				       ? NULL
-				       : installed_options(installed_first_app(d->service));
+	json_auto_t *installed = installed_package(installed_first_app(d->service));
+	json_auto_t *kept = options_kept(value_at(installed, "config"),
+					 value_at(d->package, "config"));
+	json_auto_t *given = value_flag(op->body, "replace")
+				     ? NULL
+				     : installed_options(installed_first_app(d->service));
+	json_auto_t *earlier = options_merge(kept, given);
 
 	update_with(op, earlier, value_at(op->body, "options"));
 }

@@ -29,6 +29,7 @@ struct packages {
 	json_t *cluster; /* for templates, as in universe/render.h */
 	struct catalog *catalog;
 	struct table *uninstalls; /* the records of packages/leftovers.h, by id */
+	json_t *open_znodes; /* a set: the services with a login whose znodes anybody may still write */
 	struct store_logins *logins;
 	struct router router, service_router;
 	LIST_HEAD(, operation) operations;

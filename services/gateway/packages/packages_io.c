@@ -93,6 +93,7 @@ struct packages *packages_open(struct net_loop *l, const struct packages_config 
 	p->catalog = catalog_open(l, cfg->documents, cfg->secure, operations_wake, p);
 	p->uninstalls = documents_table(
 		cfg->documents, &(struct table_config){ .name = "uninstalls", .transient = true });
+	p->open_znodes = json_object();
 	p->logins = store_logins_open(p);
 	open_router(p, &p->router,
 		    (struct route_table){ package_routes, PK_COUNT(package_routes) });
@@ -110,6 +111,7 @@ void packages_close(struct packages *p)
 		operation_free(op);
 	}
 	store_logins_close(p->logins);
+	json_decref(p->open_znodes);
 	catalog_close(p->catalog);
 	router_release(&p->router);
 	router_release(&p->service_router);

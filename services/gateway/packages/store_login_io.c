@@ -5,9 +5,7 @@
  */
 #include "packages/store_login_io.h"
 
-#include "base/base64.h"
 #include "base/log.h"
-#include "net/crypto.h"
 #include "packages/znodes_io.h"
 #include "recipes/acl.h"
 #include "secrets/generated_io.h"
@@ -23,7 +21,7 @@
 struct store_login {
 	const struct packages *packages;
 	enum store_login_mode mode;
-	char *znode, *record;
+	char *id, *znode, *record;
 	struct pk_buf digest;
 	int reads;
 	bool is_registered, is_open;
@@ -109,6 +107,10 @@ static void on_acl(void *owner, const struct zkc_result *r)
 	enum store_login_verdict verdict = store_login_judge(&facts, &memory, &wanted);
 
 	l->is_open = facts.is_secure && r->err == ZK_OK && acl_is_open(r->acl);
+	if (l->is_open)
+		value_set_add(l->packages->open_znodes, l->id);
+	else
+		json_object_del(l->packages->open_znodes, l->id);
 	if (r->err == ZK_ENONODE)
 		zkc_create(client_of(l), path, PK_BYTES_NONE, wanted, ZK_CREATE_PERSISTENT, 0,
 			   on_written, l);
@@ -123,27 +125,25 @@ static void on_acl(void *owner, const struct zkc_result *r)
 	pk_buf_release(&memory);
 }
 
-/* ZooKeeper's id of a digest login is the user, a colon, and the SHA-1 of the whole login in base64. */
 static bool read_login(struct store_login *l, const char *id)
 {
-	char *name = pk_asprintf("%s" RENDER_LOGIN_SUFFIX, id + 1);
+	char *name = pk_asprintf("%s" RENDER_LOGIN_SUFFIX, id + 1),
+	     *user = pk_asprintf("%s:", l->znode + 1);
 	struct pk_buf login = PK_BUF_INIT;
-	uint8_t hash[NET_DIGEST_BYTES_MAX];
-	int len = -1;
+	int rc;
 
-	pk_buf_printf(&l->digest, "%s:", l->znode + 1);
 	if (secrets_read_generated(l->packages->cfg.secrets, name, id, &login) &&
-	    pk_bytes_starts(pk_buf_bytes(&login), pk_buf_bytes(&l->digest)))
-		len = net_digest("SHA1", pk_buf_bytes(&login), hash, &l->result);
+	    pk_bytes_starts(pk_buf_bytes(&login), pk_bytes_str(user)))
+		rc = service_login_id(pk_buf_str(&login), &l->digest, &l->result);
 	else
-		pk_err_set(&l->result, PK_EINVAL,
-			   "the secret %s is not the login that was generated for %s: remove it",
-			   name, id);
-	if (len > 0)
-		pk_base64_encode(pk_bytes(hash, (size_t)len), &l->digest);
+		rc = pk_err_set(
+			&l->result, PK_EINVAL,
+			"the secret %s is not the login that was generated for %s: remove it", name,
+			id);
 	pk_buf_release(&login);
 	free(name);
-	return len > 0;
+	free(user);
+	return rc == 0;
 }
 
 struct store_login *store_login_provide(const struct packages *p, const char *id,
@@ -154,6 +154,7 @@ struct store_login *store_login_provide(const struct packages *p, const char *id
 
 	*l = (struct store_login){ .packages = p,
 				   .mode = mode,
+				   .id = pk_strdup(id),
 				   .znode = render_znode(id),
 				   .timer = net_timer_new(p->loop, deliver, l),
 				   .done = done,
@@ -181,6 +182,7 @@ void store_login_free(struct store_login *l)
 		zkc_forget(client_of(l), l);
 	net_timer_free(l->timer);
 	pk_buf_release(&l->digest);
+	free(l->id);
 	free(l->znode);
 	free(l->record);
 	free(l);

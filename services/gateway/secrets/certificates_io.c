@@ -4,9 +4,12 @@
 #include "api/certificate_secrets.h"
 #include "base/base64.h"
 #include "base/encode.h"
+#include "trust/balancers_io.h"
 
-#define DATA_BYTES_MAX   ((CERTIFICATE_BYTES_MAX + 2) / 3 * 4)
-#define FINGERPRINT_MASK ((UINT64_C(1) << 53) - 1)
+#define DATA_BYTES_MAX      ((CERTIFICATE_BYTES_MAX + 2) / 3 * 4)
+#define FINGERPRINT_MASK    ((UINT64_C(1) << 53) - 1)
+#define NO_KEYS_FINGERPRINT 1     /* as for an empty directory */
+#define TROUBLE_MS          15000 /* Balancers ask every few seconds. */
 
 /* Returns the secret's name without the directory, or NULL if a balancer does not get the secret. */
 static const char *short_name(const struct document *d)
@@ -19,21 +22,29 @@ static const char *short_name(const struct document *d)
 		       : NULL;
 }
 
-static json_t *list_certificates(struct secrets *s)
+static void add_certificates(struct secrets *s, bool of_acme, json_t *all)
 {
-	json_t *all = json_object();
-
 	for (const struct document *d = table_first(s->table);
 	     d != NULL && json_object_size(all) < CERTIFICATES_MAX; d = table_next(d)) {
 		json_t *data = short_name(d) != NULL ? value_at(d->value, "data") : NULL;
 
-		if (data != NULL)
+		if (data != NULL && of_acme == pk_bytes_starts(pk_bytes_str(short_name(d)),
+							       pk_bytes_str(CERTIFICATES_ACME)))
 			json_object_set_new(
 				all, short_name(d),
 				json_pack("{sO* sI}", "data",
 					  json_string_length(data) <= DATA_BYTES_MAX ? data : NULL,
 					  "revision", (json_int_t)d->revision));
 	}
+}
+
+/* Teams cause the secrets of ACME, so those must not displace the owner's. */
+static json_t *list_certificates(struct secrets *s)
+{
+	json_t *all = json_object();
+
+	add_certificates(s, false, all);
+	add_certificates(s, true, all);
 	return all;
 }
 
@@ -63,9 +74,46 @@ static void reply_certificates(struct pending *c)
 				"secrets", secrets));
 }
 
+static bool is_chosen(const struct secrets *s, const struct request *q)
+{
+	return !caller_is_daemon(q->caller, "lb") ||
+	       balancers_include(s->rules.balancers, s->rules.trust, q->http);
+}
+
+static void note_unchosen(struct secrets *s, const struct request *q)
+{
+	char ip[NET_ADDR_TEXT_BYTES];
+
+	if (strcmp(s->rules.balancers, BALANCERS_UNDECIDED) != 0 ||
+	    net_http_stream(q->http) == NULL)
+		return;
+	net_addr_ip_text(q->peer, ip);
+	pk_err_set(
+		&s->unchosen, PK_EAUTH,
+		"the balancer of %s serves no HTTPS, because no worker is chosen to get the keys: "
+		"run paddock cluster settings gateway.balancers=control,%s (or only control, or "
+		"all)",
+		ip, ip);
+	s->unchosen_until_ms = net_now_ms(s->loop) + TROUBLE_MS;
+}
+
+const char *secrets_trouble(const struct secrets *s)
+{
+	return net_now_ms(s->loop) < s->unchosen_until_ms ? s->unchosen.text : NULL;
+}
+
+/* An empty list makes a balancer that is no longer chosen delete its copies. */
 void secrets_get_certificates(void *owner, const struct request *q)
 {
-	pending_after_poll(pending_new(owner, q), fingerprint(owner), reply_certificates);
+	struct pending *c = pending_new(owner, q);
+
+	if (is_chosen(owner, q)) {
+		pending_after_poll(c, fingerprint(owner), reply_certificates);
+		return;
+	}
+	if (fingerprint(owner) != NO_KEYS_FINGERPRINT)
+		note_unchosen(owner, q);
+	pending_reply(c, 200, json_pack("{si s{}}", "fingerprint", NO_KEYS_FINGERPRINT, "secrets"));
 }
 
 static int check_write(const json_t *body, const char *name, struct pk_err *err)
@@ -92,15 +140,20 @@ void secrets_put_certificate(void *owner, const struct request *q)
 	char *name = pk_asprintf(CERTIFICATES_DIRECTORY "%s", value_str(body, "name"));
 	char now[PK_TIME_TEXT_BYTES];
 
-	if (check_write(body, name, &err) == 0) {
+	if (!is_chosen(owner, q)) {
+		note_unchosen(owner, q);
+		request_forbid(q, "secret.update", name,
+			       "gateway.balancers does not name this machine");
+		pending_free(c);
+	} else if (check_write(body, name, &err) == 0) {
 		pk_time_text(net_wall_ms(), now);
 		json_auto_t *secret = json_pack("{si sO sb so* ss ss}", "format", SECRET_FORMAT,
 						"data", value_at(body, "data"), "binary", false,
 						"author", value_string(q->principal), "created",
 						now, "updated", now);
 		c->success = 204;
-		table_put(c->all->table, name, secret, value_int(body, "revision"), pending_written,
-			  c);
+		table_put_shared(c->all->table, name, secret, value_int(body, "revision"),
+				 pending_written, c);
 	} else {
 		pending_fail(c, &err);
 	}

@@ -71,7 +71,7 @@ int secrets_add_generated(struct secrets *s, const struct request *q, const char
 					pk_buf_str(&data), "binary", false, "created", now,
 					"updated", now, "author", value_string(q->principal),
 					"service", service);
-	table_put(s->table, name, secret, REVISION_NONE, done, owner);
+	table_put_shared(s->table, name, secret, REVISION_NONE, done, owner);
 	pk_buf_release(&data);
 	return 0;
 }

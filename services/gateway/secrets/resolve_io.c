@@ -117,7 +117,7 @@ static int resolve_own(struct pending *c, json_t *item, const char *name, struct
 	    secret_name_check_user(name, value_str(item, "for"), err) != 0)
 		return err->code;
 	const struct document *d = secrets_find(c->all, name, err);
-	if (d == NULL || (c->all->strict_sharing &&
+	if (d == NULL || (c->all->rules.strict_sharing &&
 			  sharing_check_user(d->value, name, value_str(item, "for"), err) != 0))
 		return err->code;
 	item_succeed(c, item, d->revision, value_at(d->value, "data"));

@@ -53,7 +53,10 @@ struct secrets {
 	uint64_t fingerprint;             /* of all revisions in `table`; 0: to be computed */
 	int64_t certificates_fingerprint; /* likewise, of the secrets for balancers */
 	LIST_HEAD(, pending) calls;
-	bool strict_sharing, closing;
+	struct secrets_rules rules;
+	struct pk_err unchosen; /* see secrets_trouble */
+	int64_t unchosen_until_ms;
+	bool closing;
 };
 
 /* secrets_io.c */

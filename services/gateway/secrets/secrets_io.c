@@ -2,6 +2,7 @@
 #include "secrets/secrets_impl.h"
 
 #include "api/certificate_secrets.h"
+#include "api/request_limits_io.h"
 #include "api/status.h"
 
 struct pending *pending_new(struct secrets *s, const struct request *q)
@@ -158,24 +159,24 @@ static void get_store(void *owner, const struct request *q)
 #define SECRET SECRETS_PREFIX "/secret/default"
 
 static const struct route routes[] = {
-	{ SECRET "/{id}", "GET", REALM_READONLY, ROUTE_LONG_ID, secret_get,
+	{ SECRET "/{id}", "GET", REALM_READONLY, ROUTE_LONG_ID | ROUTE_ADMIT, secret_get,
 	  .need = NEED_PATH_VIEWER,
 	  .help = "Returns a secret's value to an operator, or with ?list=true the names below a "
 		  "path." },
-	{ SECRET "/{id}", "PUT", REALM_READWRITE, ROUTE_LONG_ID, secret_put,
+	{ SECRET "/{id}", "PUT", REALM_READWRITE, ROUTE_LONG_ID | ROUTE_ADMIT, secret_put,
 	  .need = NEED_PATH_OPERATOR,
 	  .help = "Creates a secret from {\"value\": TEXT} or from application/octet-stream." },
-	{ SECRET "/{id}", "PATCH", REALM_READWRITE, ROUTE_LONG_ID, secret_patch,
+	{ SECRET "/{id}", "PATCH", REALM_READWRITE, ROUTE_LONG_ID | ROUTE_ADMIT, secret_patch,
 	  .need = NEED_PATH_OPERATOR, .help = "Changes a secret." },
-	{ SECRET "/{id}", "DELETE", REALM_READWRITE, ROUTE_LONG_ID, secret_delete,
+	{ SECRET "/{id}", "DELETE", REALM_READWRITE, ROUTE_LONG_ID | ROUTE_ADMIT, secret_delete,
 	  .need = NEED_PATH_OPERATOR, .help = "Removes a secret." },
-	{ SECRET, "GET", REALM_READONLY, 0, secret_get, .need = NEED_USER,
+	{ SECRET, "GET", REALM_READONLY, ROUTE_ADMIT, secret_get, .need = NEED_USER,
 	  .help = "Lists the names of the secrets that the caller may see." },
-	{ SECRETS_PREFIX "/sharing/{id}", "PUT", REALM_READWRITE, ROUTE_LONG_ID, secret_share,
-	  .need = NEED_PATH_OPERATOR,
+	{ SECRETS_PREFIX "/sharing/{id}", "PUT", REALM_READWRITE, ROUTE_LONG_ID | ROUTE_ADMIT,
+	  secret_share, .need = NEED_PATH_OPERATOR,
 	  .help = "Lets the apps and jobs at or below ?path= use a generated secret." },
-	{ SECRETS_PREFIX "/sharing/{id}", "DELETE", REALM_READWRITE, ROUTE_LONG_ID, secret_unshare,
-	  .need = NEED_PATH_OPERATOR, .help = "Ends that for ?path=." },
+	{ SECRETS_PREFIX "/sharing/{id}", "DELETE", REALM_READWRITE, ROUTE_LONG_ID | ROUTE_ADMIT,
+	  secret_unshare, .need = NEED_PATH_OPERATOR, .help = "Ends that for ?path=." },
 	{ SECRETS_PREFIX "/store", "GET", REALM_READONLY, 0, get_stores, .need = NEED_USER,
 	  .help = "Lists the stores of secrets; there is one." },
 	{ SECRETS_PREFIX "/store/default", "GET", REALM_READONLY, 0, get_store, .need = NEED_USER,
@@ -198,12 +199,20 @@ static const struct route routes[] = {
 	  .help = "Gives the scheduler the secrets of apps and jobs." },
 	{ SECRETS_PREFIX "/changes", "GET", REALM_CLIENT, 0, secrets_changes, .need = NEED_DAEMON,
 	  .daemons = "scheduler", .help = "Answers the scheduler when a secret has changed." },
-	{ CERTIFICATES_ROUTE, "GET", REALM_CLIENT, 0, secrets_get_certificates, .need = NEED_DAEMON,
-	  .daemons = "lb", .help = "Gives a balancer the secrets below certificates/." },
-	{ CERTIFICATES_ROUTE, "PUT", REALM_READWRITE, 0, secrets_put_certificate,
+	{ CERTIFICATES_ROUTE, "GET", REALM_CLIENT, ROUTE_ADMIT, secrets_get_certificates,
+	  .need = NEED_DAEMON, .daemons = "lb",
+	  .help = "Gives a balancer the secrets below certificates/." },
+	{ CERTIFICATES_ROUTE, "PUT", REALM_READWRITE, ROUTE_ADMIT, secrets_put_certificate,
 	  .need = NEED_DAEMON, .daemons = "lb",
 	  .help = "Saves a balancer's secret below certificates/acme/." },
 };
+
+/* The scheduler's requests wait in the same queue for the store, and every start of a task needs them. */
+static bool admit(void *owner, const struct request *q)
+{
+	pk_ignore(owner, "the router counts the requests");
+	return request_take_share(q, "requests for secrets", DOCUMENTS_WAITING_MAX / 2);
+}
 
 static void on_secrets_changed(void *owner)
 {
@@ -214,13 +223,14 @@ static void on_secrets_changed(void *owner)
 	net_timer_start(s->holding, 0, 0);
 }
 
-struct secrets *secrets_open(struct net_loop *l, struct documents *documents, bool strict_sharing)
+struct secrets *secrets_open(struct net_loop *l, struct documents *documents,
+			     const struct secrets_rules *rules)
 {
 	struct secrets *s = pk_alloc(sizeof(*s));
 
 	s->loop = l;
 	s->documents = documents;
-	s->strict_sharing = strict_sharing;
+	s->rules = *rules;
 	s->holding = net_timer_new(l, secrets_release_held, s);
 	s->table = documents_table(documents,
 				   &(struct table_config){ .name = "secrets",
@@ -248,6 +258,7 @@ struct secrets *secrets_open(struct net_loop *l, struct documents *documents, bo
 		.owner = s,
 		.title = "Paddock secrets (DC/OS API)",
 		.routes = { .tables[0] = { routes, PK_COUNT(routes) } },
+		.admit = admit,
 		.refuse = refuse
 	};
 	router_init(&s->router);

@@ -215,7 +215,7 @@ void secret_put(void *owner, const struct request *q)
 	json_t *secret = value_at(c->state, "new");
 	json_object_set(secret, "created", value_at(secret, "updated"));
 	c->success = 201;
-	table_put(c->all->table, name_of(c), secret, REVISION_NONE, pending_written, c);
+	table_put_shared(c->all->table, name_of(c), secret, REVISION_NONE, pending_written, c);
 }
 
 static void replace(struct pending *c)
@@ -230,7 +230,7 @@ static void replace(struct pending *c)
 	json_auto_t *secret = json_copy(d->value);
 	json_object_update(secret, value_at(c->state, "new"));
 	c->success = 204;
-	table_put(c->all->table, name_of(c), secret, d->revision, pending_written, c);
+	table_put_shared(c->all->table, name_of(c), secret, d->revision, pending_written, c);
 }
 
 void secret_patch(void *owner, const struct request *q)
@@ -264,7 +264,8 @@ static void store_sharing(struct pending *c)
 					value_flag(c->state, "shares"), &err) != 0)
 		fail_about_secret(c, &err);
 	else
-		table_put(c->all->table, name_of(c), secret, d->revision, pending_written, c);
+		table_put_shared(c->all->table, name_of(c), secret, d->revision, pending_written,
+				 c);
 }
 
 /* An app can print a secret, so only a caller who may read the secret may share it. */
@@ -281,7 +282,7 @@ static void change_sharing(struct secrets *s, const struct request *q, bool shar
 	if (!admit(c, RIGHT_SECRET_UPDATE, "secret.update", "change") ||
 	    !admit(c, RIGHT_SECRET_READ, "secret.read", "read"))
 		return;
-	if (shares || s->strict_sharing) {
+	if (shares || s->rules.strict_sharing) {
 		pending_after_sync(c, store_sharing);
 		return;
 	}

@@ -21,6 +21,7 @@ from workload import BROKEN_WAIT, REQUEST_SECONDS, Workload, fetch
 
 QUICK_JAVA = ("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=5", "-XX:+UseSerialGC", "-XX:-UsePerfData",
               "-Xverify:none")  # These JVMs spend most of their time in starting.
+UNVERIFIED = ssl._create_unverified_context()
 HDFS_JARS = ("hadoop-a", "hadoop-common", "hadoop-hdfs", "avro-1", "commons-", "guava", "gson", "htrace", "http",
              "jackson-core-asl", "jackson-mapper", "javax.", "jakarta.", "jersey", "jetty", "log4j", "netty",
              "protobuf", "slf4j", "xmlenc", "zookeeper")
@@ -130,15 +131,22 @@ class Registry(Package):
     def options(self) -> Json:
         return {**super().options(), "registry.pullPort": 11000 + self.serial, "registry.pushPort": 12000 + self.serial}
 
+    def url(self, port_index: int = 0) -> str:
+        """Version 1.1 has a third port, and TLS."""
+        host, ports = self.addresses()[0]
+        return f"{'https' if len(ports) > 2 else 'http'}://{host}:{ports[port_index]}"
+
     def write(self, number: int) -> None:
         login = {"Authorization": "Basic " + base64.b64encode(f"push:{self.password}".encode()).decode()}
         blob = b"%d" % number
-        upload = fetch("POST", f"{self.url(1)}/v2{self.id}/blobs/uploads/", b"", headers=login).headers["Location"]
-        fetch("PUT", f"{self.url(1)}{upload}&digest={digest(blob)}", blob, headers=login)
+        upload = fetch("POST", f"{self.url(1)}/v2{self.id}/blobs/uploads/", b"", headers=login,
+                       tls=UNVERIFIED).headers["Location"]
+        fetch("PUT", f"{self.url(1)}{upload}&digest={digest(blob)}", blob, headers=login, tls=UNVERIFIED)
 
     def stored(self) -> set[int]:
         return {number for number in self.acknowledged if str(number) == web.request(
-            "GET", f"{self.url()}/v2{self.id}/blobs/{digest(b'%d' % number)}", seconds=REQUEST_SECONDS).text}
+            "GET", f"{self.url()}/v2{self.id}/blobs/{digest(b'%d' % number)}", seconds=REQUEST_SECONDS,
+            tls=UNVERIFIED).text}
 
 
 class Prometheus(Package):

@@ -294,3 +294,23 @@ json_t *options_tidy(const json_t *schema, const json_t *given, const json_t *us
 	json_decref(t.all);
 	return out;
 }
+
+json_t *options_kept(const json_t *earlier_schema, const json_t *schema)
+{
+	json_auto_t *all = options_list(schema), *by_name = json_object();
+	struct faults unused = { 0 };
+	const char *name;
+	json_t *option;
+
+	json_object_foreach (all, name, option) {
+		json_t *earlier = value_at(options_find(earlier_schema, name), "default");
+
+		if (value_flag(option, "keptOnUpdate") && earlier != NULL &&
+		    !json_equal(earlier, value_at(option, "default")))
+			json_object_set(by_name, name, earlier);
+	}
+	json_t *kept = options_tidy(schema, by_name, all, &unused);
+
+	faults_release(&unused);
+	return kept;
+}

@@ -12,7 +12,9 @@
 
 static const struct schema_field secret_fields[] = {
 	{ "name", .type = SCHEMA_TEXT, .required = true },
-	{ "kind", .type = SCHEMA_TEXT, .dflt = "\"password\"", .words = "password|authority" },
+	{ "kind", .type = SCHEMA_TEXT, .dflt = "\"password\"",
+	  .words = "password|authority|certificate" },
+	{ "labels", .type = SCHEMA_TEXT, .shape = SCHEMA_LIST },
 	{ 0 },
 };
 

@@ -7,6 +7,7 @@
  *
  *     {"secrets": [{"name": "shop/db-password", "kind": "password" or "authority"}], "notes": "...", "storeLogin": true}
  *
+ * The kind may also be "certificate", with "labels": the names of the apps' labels that get its authority.
  * "storeLogin" adds a secret with a "user" to the extras, and its name as "loginSecret".
  */
 #ifndef PK_UNIVERSE_RENDER_H

@@ -39,6 +39,13 @@ class Lab(SecureCluster):
     def up(self, *options: str) -> str:
         return super().up(*(option for option in options if self.secure or option != "--secure"))
 
+    def close_store(self) -> None:
+        """Restarts the store so that it admits only known clients."""
+        self.kill("server.1")
+        with open(Path(self.dir, "server.1/zoo.cfg"), "a", encoding="utf-8") as settings:
+            settings.write("paddock.knownClientsOnly=true\n")
+        self.up()
+
     def url(self, name: str, which: str = "port") -> str:
         return f"{'https' if self.secure else 'http'}://127.0.0.1:{self.port(name, which)}"
 

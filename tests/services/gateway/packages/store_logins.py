@@ -11,8 +11,9 @@ from lab.basics import wait_for
 from lab.scenarios import expect, run, scenario
 from package_lab import Lab, says, write_package
 
-APP = '"id": "/user", "cmd": "sleep {{seconds}}", "cpus": 0.1, "mem": 32'
-LOGIN = ('"env": {"L": {"secret": "s"}}, "secrets": {"s": {"source": "{{paddock.storeLogin}}"}}, '
+APP = '"id": "/user", "cmd": "echo $PADDOCK_STORE_RELAY >relay; sleep {{seconds}}", "cpus": 0.1, "mem": 32'
+LOGIN = ('"env": {"L": {"secret": "s"}, "PADDOCK_STORE_LOGIN": {"secret": "s"}}, '
+         '"secrets": {"s": {"source": "{{paddock.storeLogin}}"}}, '
          '"paddock": {"storeLogin": true}')
 
 
@@ -40,6 +41,17 @@ def is_admitted(c: Lab, login: str) -> bool:
     return c.run("zk", "ls", "/", "--server", c.zk(), "--auth", f"digest:{login}").returncode == 0
 
 
+def use_relay(c: Lab, task: str = "/shop/new") -> bool:
+    """The task writes 300 kB through the relay of /shop/new, with neither TLS nor a login of its own."""
+    relay = c.paddock("exec", "/shop/new", "--", "cat", "relay").strip()
+    return c.run("exec", task, "--", "/usr/bin/python3", "-c", f"""if True:
+        from kazoo.client import KazooClient
+        zk, path, data = KazooClient("{relay}"), "/dcos-service-shop__new", bytes(300000)
+        zk.start(5)
+        assert all(write.get() for write in [zk.set_async(path, data) for _ in range(10)]) and zk.get(path)[0] == data
+        """).returncode == 0
+
+
 @scenario
 def a_service_owns_its_znode() -> None:
     c = Lab(secure=True)
@@ -56,23 +68,30 @@ def a_service_owns_its_znode() -> None:
         login, servers = c.paddock("exec", "/shop/new", "--", "sh", "-c", "echo $L $PADDOCK_STORE_SERVERS").split()
         expect("the store's servers", servers, c.zk())
         expect("the service and a stranger may write", (may_write(c, "new", login), may_write(c, "new")), (True, False))
+        wait_for("a write through the relay", lambda: use_relay(c), 120)
+        c.deploy({"id": "/blog/beside", "cmd": "sleep 600", "cpus": 0.1, "mem": 32})
+        expect("another team uses the relay", use_relay(c, "/blog/beside"), False)
+        with client(c, login) as zk, contextlib.suppress(NoAuthError):
+            expect("a znode that a service has taken from another", zk.create("/dcos-service-blog__db"), None)
 
         c.package("install", "user", "--app-id=shop/old", "--package-version=1.0")
         says("the update", repr(c.run("package", "update", "shop/old", "--package-version=1.1")), "stays open")
         expect("tasks without the login may write", may_write(c, "old"), True)
-        c.package("update", "shop/old", "--set=seconds=700")
+        says("the check", c.run("security", "check").stdout, "Run paddock package update /shop/old")
+        c.package("update", "shop/old")
         expect("a stranger and another service may write", may_write(c, "old") or may_write(c, "old", login), False)
 
         # A restored cluster has only the secret.
+        c.kill("gateway.1")
         for path in ("/paddock/store-logins", "/dcos-service-shop__new"):
             c.paddock("zk", "rm", "-r", path)
-        c.kill("gateway.1")
-        c.kill("server.1")
-        with open(Path(c.dir, "server.1/zoo.cfg"), "a", encoding="utf-8") as settings:
-            settings.write("paddock.knownClientsOnly=true\n")
-        c.up()
+        c.close_store()
         wait_for("the login to be known", lambda: is_admitted(c, login), 120, 1)
         expect("the service may write", may_write(c, "new", login), True)
+        wait_for("the relay to work in a closed store", lambda: use_relay(c), 120)
+        c.paddock("zk", "setAcl", "/dcos-service-shop__new", "world:anyone:cdrwa")
+        expect("the relay leads to a foreign znode", use_relay(c), False)
+        says("the task's log", repr(c.run("app", "logs", "/shop/new")), "is not this service")
         expect("another password is admitted", is_admitted(c, login + "x"), False)
         c.package("uninstall", "shop/new")
         expect("the login is admitted after the uninstall", is_admitted(c, login), False)
