@@ -27,11 +27,12 @@ static const struct pk_opt option_rows[] = {
 
 static const struct pk_cmd command_line = {
 	.name = "paddock-slot",
-	.args = "status | install BUNDLE | bless | reject | settle | reset | "
+	.args = "status | install BUNDLE | bless | reject | started | settle | reset | "
 		"extend BUNDLE | remove NAME | locate NAME",
 	.about = "Manages the two root slots of an appliance. status prints them as JSON; install "
 		 "writes a signed bundle to the other slot; bless keeps the version on trial, and "
-		 "reject gives it up; settle records a failed version, at each boot; reset makes "
+		 "reject gives it up; at each boot, started tells the boot loader that the kernel "
+		 "works, and settle records a failed version; reset makes "
 		 "the next boot erase the data partition. extend and remove change the extensions "
 		 "of the next boot; locate checks the signature of one, and prints the offset, "
 		 "blocks and hash of its file system. None of them reboots.",
@@ -163,6 +164,7 @@ static const struct verb {
 	{ "install", A_FILE, true, install, NULL },
 	{ "bless", NOTHING, true, NULL, slots_bless },
 	{ "reject", NOTHING, true, NULL, slots_reject },
+	{ "started", NOTHING, true, NULL, slots_started },
 	{ "settle", NOTHING, true, NULL, slots_settle },
 	{ "reset", NOTHING, true, NULL, slots_reset },
 	{ "extend", A_FILE, true, extend, NULL },

@@ -5,8 +5,8 @@
  * its content. The slot that holds it has a verity superblock behind BLOCKS blocks whose UUID is the
  * first half of HASH. Any failure ends PID 1: the kernel panics and restarts, and a try is used up.
  *
- * An accepted version has no tries to use up. So each boot reads the whole root first, and if a
- * block is damaged it gives the slot up for the other one, or stops.
+ * The loader forgets the boots of an accepted version once the root has started. So each boot reads
+ * the whole root first, and if a block is damaged it gives the slot up for the other one, or stops.
  *
  * With the argument paddock_installer=1 the root is a file, in the initrd (network boot) or on an ISO
  * image, and the installer runs in place of the node. No disk is written here.
@@ -36,6 +36,7 @@
 
 #include "base/check.h"
 #include "base/file.h"
+#include "base/mem.h"
 #include "image/loader.h"
 #include "image/payload.h"
 
@@ -96,6 +97,22 @@ static _Noreturn void die(const char *what, const char *why)
 	complain("%s: %s", what, why);
 	sleep(READING_S);
 	exit(1);
+}
+
+/* Keeps the machine from restarting, for a fault that only a person can mend. */
+static _Noreturn void stop(const char *cause, const char *cure)
+{
+	/* Some watchdogs cannot be switched off. */
+	int watchdog = open("/dev/watchdog0", O_WRONLY);
+
+	for (;;) {
+		complain("stopped: %s", cause);
+		complain("%s", cure);
+		for (int second = 0; second < REPEAT_S; second++) {
+			pk_ignore(ioctl(watchdog, WDIOC_KEEPALIVE, 0), "a restart ends here again");
+			sleep(1);
+		}
+	}
 }
 
 static int must(int result, const char *what)
@@ -304,7 +321,7 @@ static _Noreturn void refuse_two_disks(const char *one, const char *other)
 	char both[LINE_BYTES];
 
 	snprintf(both, sizeof(both), "%s and %s hold the same version of Paddock", one, other);
-	die(both, "detach or erase the disk that this machine should not use");
+	stop(both, "detach or erase the disk that this machine should not use, and restart it");
 }
 
 /* Returns true once a disk has held the root for SETTLE_POLLS calls, in which no other such disk has appeared. */
@@ -482,19 +499,10 @@ static _Noreturn void leave_damaged_root(const struct root *root)
 		sleep(READING_S);
 		must(reboot(RB_AUTOBOOT), "restart");
 	}
-	/* Some watchdogs cannot be switched off. */
-	int watchdog = open("/dev/watchdog0", O_WRONLY);
-
-	for (;;) {
-		complain("stopped: the system in slot %c is damaged, and %s", letter, err.text);
-		complain("to keep the data, copy partition 3 of this version's image to %s; or "
+	stop(pk_asprintf("the system in slot %c is damaged, and %s", letter, err.text),
+	     pk_asprintf("to keep the data, copy partition 3 of this version's image to %s; or "
 			 "else replace the node",
-			 root->partition);
-		for (int second = 0; second < REPEAT_S; second++) {
-			pk_ignore(ioctl(watchdog, WDIOC_KEEPALIVE, 0), "a restart ends here again");
-			sleep(1);
-		}
-	}
+			 root->partition));
 }
 
 static void switch_root(bool installer)

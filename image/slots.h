@@ -38,6 +38,8 @@ PK_CHECKED int slots_bless(struct slots *s, struct pk_err *err);
 /* Marks the running version as bad, so that the next boot uses the other slot. PK_ESTATE: the
  * running slot is good, or the other slot is not. */
 PK_CHECKED int slots_reject(struct slots *s, struct pk_err *err);
+/* Tells the loader that the running slot's kernel and initrd work. It needs no data partition. */
+PK_CHECKED int slots_started(struct slots *s, struct pk_err *err);
 /* If the other slot is rejected, remembers its version as bad and marks the slot as empty. */
 PK_CHECKED int slots_settle(struct slots *s, struct pk_err *err);
 /* Makes the next boot format the data partition. */

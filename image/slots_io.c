@@ -163,7 +163,17 @@ int slots_bless(struct slots *s, struct pk_err *err)
 {
 	int rc = set_bad(s, s->manifests[s->running].version, false, err);
 
-	return rc != 0 ? rc : loader_set(&s->loader, s->running, TRIES_GOOD, err);
+	if (rc == 0)
+		rc = loader_set(&s->loader, s->running, TRIES_GOOD, err);
+	if (rc == 0)
+		pk_ignore(slots_started(s, NULL),
+			  "the next boot repeats it, and reports a failure");
+	return rc;
+}
+
+int slots_started(struct slots *s, struct pk_err *err)
+{
+	return loader_renew(&s->loader, s->running, err);
 }
 
 int slots_reject(struct slots *s, struct pk_err *err)

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from common import VERSION, run, write
+from common import SOURCE, VERSION, run, write
 from kernel import sections_of
 from rootfs import Verity
 
@@ -31,7 +31,7 @@ def create(path: Path, version: str, variant: str, root: bytes, unified: Path) -
     sections = {name: (len(root) + offset, length) for name, (offset, length) in sections_of(unified).items()}
     start, length = sections[".cmdline"]
     payload = root + kernel
-    script = b"set arguments='%s'\n" % payload[start:start + length]
+    script = b"set arguments='%s'\n" % payload[start:start + length] + (SOURCE / "args.cfg").read_bytes()
     spans = {"root": (0, len(root)), "kernel.efi": (len(root), len(kernel)), "linux": sections[".linux"],
              "initrd": sections[".initrd"], "args.cfg": (len(payload), len(script))}
     assemble(path, {"version": version, "variant": variant, "paddock": VERSION}, payload + script, spans)
@@ -46,6 +46,10 @@ def read(path: Path, name: str) -> bytes:
         part = json.loads(manifest)["parts"][name]
         file.seek(part["offset"])
         return file.read(part["bytes"])
+
+
+def arguments(path: Path) -> str:
+    return read(path, "args.cfg").decode().split("'")[1]
 
 
 def sign(path: Path, key: Path, work: Path) -> None:

@@ -53,10 +53,14 @@ def create(disk: Path, source: Path, parts: tuple[str, ...], loader: dict[str, b
 
 
 def create_uefi(disk: Path, source: Path, systemd_boot: Path, work: Path) -> None:
+    """Writes the entries of a good slot, as image/loader.h describes them."""
+    entry = "title Paddock, slot a\nefi /paddock/a/kernel.efi\n"
+    last_entry = f"{entry}options {bundle.arguments(source)} paddock_last_boot=1 panic=0\n"
     create(disk, source, ("kernel.efi",), {
         EFI_PROGRAM: systemd_boot.read_bytes(),
         "loader/loader.conf": b"timeout 0\neditor no\nauto-entries no\nauto-firmware no\n",
-        "loader/entries/1a.conf": b"title Paddock, slot a\nefi /paddock/a/kernel.efi\n",
+        "loader/entries/1a+3.conf": entry.encode(),
+        "loader/entries/0.1a.conf": last_entry.encode(),
     }, work)
 
 

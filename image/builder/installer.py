@@ -39,7 +39,7 @@ boot
 
 
 def arguments_of(source: Path) -> str:
-    return bundle.read(source, "args.cfg").decode().split("'")[1] + " " + ARGUMENT
+    return bundle.arguments(source) + " " + ARGUMENT
 
 
 def whole_mib(content: bytes) -> bytes:

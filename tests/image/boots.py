@@ -1,5 +1,6 @@
 """One machine: boot loaders, slots, dm-verity, the data partition, Secure Boot, the watchdog."""
 import os
+import re
 from pathlib import Path
 
 import bundle
@@ -11,6 +12,7 @@ from releases import SHELL_ONLY, command, release
 from slots import install_from_outside
 
 OVMF_TEST_KEY = "/usr/share/ovmf/PkKek-1-snakeoil"     # its password is in ovmf's README.Debian
+CURSOR_MOVE = re.compile(r"\x1b\[[\d;]*H")
 
 
 def install(machine: Machine, name: str) -> None:
@@ -47,11 +49,16 @@ def boot_bios() -> None:
     update_and_return("bios")
 
 
-def leave_damaged_version(rack: Rack, firmware: str) -> Machine:
+def with_two_good_slots(rack: Rack, firmware: str) -> Machine:
     machine = rack.add(release("1.0", SHELL_ONLY), firmware)
     command("sh", "-c", f"/usr/sbin/sfdisk -q --no-reread --no-tell-kernel -w never -W never {machine.disk} "
                         "<image/root/usr/lib/paddock/partitions")
     install_from_outside(machine.disk, release("1.1", SHELL_ONLY).update, accepted=True)
+    return machine
+
+
+def leave_damaged_version(rack: Rack, firmware: str) -> Machine:
+    machine = with_two_good_slots(rack, firmware)
     disk.put(machine.disk, disk.extent("root-b")[0] + (8 << 20), b"damage")
     machine.power_on()
     expect("the accepted version", machine.see("slot b is damaged; restarting|stopped|paddock: version")[0],
@@ -86,6 +93,78 @@ def damaged_root_bios() -> None:
         machine.firmware = "direct"
         machine.power_on()
         expect("data after the manual's repair", machine.shell("cat /var/note"), "kept")
+
+
+def write_boot_file(machine: Machine, slot: str, version: str, part: str, damaged: bool) -> None:
+    """Writes the slot's file that has this part of the bundle. The damage erases the part's first kilobyte."""
+    source, name = release(version, SHELL_ONLY).file(".bundle"), part if machine.firmware == "bios" else "kernel.efi"
+    content, head = bundle.read(source, name), bundle.read(source, part)[:1024]
+    (machine.folder / name).write_bytes(content.replace(head, bytes(len(head))) if damaged else content)
+    command("mcopy", "-o", "-i", f"{machine.disk}@@{disk.extent('esp')[0]}", machine.folder / name, f"::paddock/{slot}")
+
+
+def stop_and_repair(machine: Machine, boots: int) -> None:
+    """Damages the only good slot. The kernel prints the end of a panic only if it does not reboot."""
+    write_boot_file(machine, "a", "1.0", "initrd", damaged=True)
+    machine.power_on()
+    for end in [*["Rebooting in"] * boots, "end Kernel panic"]:
+        expect("the boot's end", machine.see("Initramfs unpacking failed.*?(Rebooting in|end Kernel panic)")[1], end)
+    machine.power_off()
+    write_boot_file(machine, "a", "1.0", "initrd", damaged=False)
+    machine.power_on()
+
+
+@scenario
+def damaged_initrd_bios() -> None:
+    with Rack() as rack:
+        machine = with_two_good_slots(rack, "bios")
+        write_boot_file(machine, "b", "1.1", "initrd", damaged=True)
+        machine.power_on()
+        for _ in range(3):
+            machine.see("Initramfs unpacking failed")
+        expect("the fourth boot", machine.see("Initramfs unpacking failed|formatting")[0], "formatting")
+        expect("its version", machine.booted(), "1.0 in slot a: good")
+        expect("bad versions", machine.slots()["bad"], ["1.1"])
+        machine.shell("echo kept >/var/note; sync")
+        machine.power_off()
+        stop_and_repair(machine, 3)
+        expect("after the manual's repair", machine.shell("cat /var/note /proc/sys/kernel/panic"), "kept\n3")
+
+
+@scenario
+def damaged_initrd_uefi() -> None:
+    """Two boots count as failed already, because the emulator needs long for each."""
+    with Rack() as rack:
+        machine = rack.add(release("1.0", SHELL_ONLY), "uefi")
+        command("mren", "-i", f"{machine.disk}@@{disk.extent('esp')[0]}", "::loader/entries/1a+3.conf", "1a+1-2.conf")
+        stop_and_repair(machine, 1)
+        expect("after the repair", machine.shell("ls /efi/loader/entries; cat /proc/sys/kernel/panic").split(),
+               ["0.1a.conf", "1a+3.conf", "3"])
+
+
+@scenario
+def damaged_kernel_bios() -> None:
+    with Rack() as rack:
+        machine = with_two_good_slots(rack, "bios")
+        machine.devices += ["-machine", "graphics=off"]  # The BIOS then copies the screen to the serial port.
+        for slot, version in (("a", "1.0"), ("b", "1.1")):
+            write_boot_file(machine, slot, version, "linux", damaged=True)
+        machine.power_on()
+        machine.wait("the message", lambda: re.search("Paddock has stopped: the kernel in slot . is damaged",
+                                                      CURSOR_MOVE.sub("", machine.console())))
+
+
+@scenario
+def damaged_kernel_uefi() -> None:
+    """The loader returns to the firmware, which waits. Each reset then counts as a boot."""
+    with Rack() as rack:
+        machine = with_two_good_slots(rack, "uefi")
+        write_boot_file(machine, "b", "1.1", "linux", damaged=True)
+        machine.power_on()
+        for _ in range(3):
+            machine.see("Failed to execute Paddock, slot b")
+            machine.monitor("system_reset")
+        expect("the fourth boot", machine.booted(), "1.0 in slot a: good")
 
 
 @scenario

@@ -10,6 +10,7 @@ from typing import Any, ContextManager, Iterator
 
 import bundle
 import disk
+from lab import released
 from lab.basics import BUILD
 from lab.scenarios import expect, scenario
 from releases import SHELL_ONLY, command, key, release
@@ -21,10 +22,22 @@ class Folder:
         self.path = path
         self.tool = [f"{BUILD}/paddock-slot", f"--root={path}"]
 
-    def boot(self, slot: str) -> None:
+    def select(self, slot: str) -> None:
         (self.path / "dev/paddock/running").unlink(missing_ok=True)
         (self.path / "dev/paddock/running").symlink_to(slot)
+
+    def boot(self, slot: str) -> None:
+        self.select(slot)
+        self.run("started")
         self.run("settle")
+
+    def entries(self) -> list[str]:
+        return sorted(file.stem for file in (self.path / "efi/loader/entries").iterdir())
+
+    def use_up_boots(self, name: str) -> None:
+        """Renames an entry as systemd-boot does."""
+        entries = self.path / "efi/loader/entries"
+        (entries / f"{name}+3.conf").rename(entries / f"{name}+0-3.conf")
 
     def run(self, *words: object) -> Any:
         """Returns the status afterwards."""
@@ -42,14 +55,15 @@ class Folder:
 def folder_of(image: Path) -> Iterator[Folder]:
     with tempfile.TemporaryDirectory() as name:
         path = Path(name)
-        for folder in ("dev/paddock", "efi", "etc/paddock/update-keys", "var/lib/paddock"):
+        for folder in ("dev/paddock", "efi", "etc/paddock/update-keys", "proc", "var/lib/paddock"):
             (path / folder).mkdir(parents=True)
         for slot in "ab":
             (path / "dev/paddock" / slot).touch()
         command("mcopy", "-s", "-i", f"{image}@@{disk.extent('esp')[0]}", "::*", path / "efi")
         shutil.copy(key().with_suffix(".pem"), path / "etc/paddock/update-keys")
+        (path / "proc/cmdline").write_text("quiet\n")
         node = Folder(path)
-        node.boot("a")
+        node.select("a")
         yield node
 
 
@@ -62,8 +76,11 @@ def install_from_outside(image: Path, update: Path, accepted: bool) -> None:
     with folder_of(image) as node:
         node.run("install", update)
         if accepted:
+            (node.path / "proc/cmdline").write_text(bundle.arguments(update))
             node.boot("b")
             node.run("bless")
+        if (node.path / "efi/loader").exists():
+            command("mdel", "-i", f"{image}@@{disk.extent('esp')[0]}", "::loader/entries/*")
         command("mcopy", "-so", "-i", f"{image}@@{disk.extent('esp')[0]}", *(node.path / "efi").iterdir(), "::")
         disk.put(image, disk.extent("root-b")[0], (node.path / "dev/paddock/b").read_bytes())
 
@@ -88,6 +105,45 @@ def slot_states() -> None:
                                                   "other": {"version": "1.0", "slot": "a", "state": "good"}, "bad": [],
                                                   "extensions": {}, "parts": digests})
             node.refuses("running already", "install", update)
+
+
+@scenario
+def slot_boot_counts() -> None:
+    update, counted = release("1.1", SHELL_ONLY).update, ["0.1a", "0.2b", "1a+3", "2b+3"]
+    with flashed(".raw") as node:
+        node.run("install", update)
+        node.boot("b")
+        expect("a trial keeps its tries", node.entries(), ["0.1a", "1a+3", "2b+2"])
+        node.run("bless")
+        for name in ("1a", "2b"):
+            node.use_up_boots(name)
+        node.boot("b")
+        expect("after a last boot that worked", node.entries(), counted)
+        (node.path / "efi/loader/entries/2b+3.conf").unlink()
+        node.boot("a")
+        expect("after a power cut has taken an entry", node.entries(), counted)
+        node.use_up_boots("2b")
+        node.boot("a")
+        expect("after three failed boots", (node.entries(), node.run("status")["bad"]), (["0.1a", "1a+3"], ["1.1"]))
+
+
+@scenario
+def slot_shared_with_last_release() -> None:
+    update = release("1.1", SHELL_ONLY).update
+    with flashed(".raw") as node:
+        old, entries = Folder(node.path), node.path / "efi/loader/entries"
+        old.tool[0] = f"{released.build(release=released.LAST)}/paddock-slot"
+        (entries / "0.1a.conf").unlink()
+        (entries / "1a+3.conf").rename(entries / "1a.conf")
+        old.run("install", update)
+        node.boot("b")
+        node.run("bless")
+        expect("only the new version counts its boots", node.entries(), ["0.2b", "1a", "2b+3"])
+        node.use_up_boots("2b")
+        old.select("a")
+        expect("the new slot, as the old version reads it", old.run("settle")["other"]["state"], "good")
+        old.run("install", update)
+        expect("after the old version has written that slot again", node.entries(), ["1a", "2b+2"])
 
 
 @scenario
