@@ -43,17 +43,33 @@ static bool is_tied_to_machines(const json_t *app)
 	return false;
 }
 
-const char *mig_required_host(const json_t *app)
+static const char *host_of(json_t *constraint)
 {
 	const char *field, *test, *host;
+	const char *field_key = value_at(constraint, "attribute") != NULL ? "attribute"
+									  : "fieldName";
+
+	if (json_unpack(constraint, "[sss]", &field, &test, &host) != 0 &&
+	    json_unpack(constraint, "{ss ss ss}", field_key, &field, "operator", &test, "value",
+			&host) != 0)
+		return NULL;
+	bool is_exact = strcmp(test, "IS") == 0 || strcmp(test, "EQ") == 0 ||
+			strcmp(test, "CLUSTER") == 0;
+
+	return is_exact && strcmp(field + (*field == '@'), "hostname") == 0 ? host : NULL;
+}
+
+const char *mig_required_host(const json_t *definition)
+{
+	static const char *const lists[] = { "constraints", "scheduling.placement.constraints",
+					     "run.placement.constraints" };
 	json_t *constraint;
 	size_t i;
 
-	json_array_foreach (value_at(app, "constraints"), i, constraint)
-		if (json_unpack(constraint, "[sss]", &field, &test, &host) == 0 &&
-		    strcmp(field + (*field == '@'), "hostname") == 0 &&
-		    (strcmp(test, "IS") == 0 || strcmp(test, "CLUSTER") == 0))
-			return host;
+	for (size_t k = 0; k < PK_COUNT(lists); k++)
+		json_array_foreach (value_at(definition, lists[k]), i, constraint)
+			if (host_of(constraint) != NULL)
+				return host_of(constraint);
 	return NULL;
 }
 

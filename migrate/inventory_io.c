@@ -68,10 +68,10 @@ static void collect_paths(const json_t *definitions, const char *volumes_at, con
 						    json_string(value_str(definition, "id")));
 }
 
-static void examine_host_paths(struct inventory *v, const json_t *apps, const json_t *pods)
+static void examine_host_paths(struct inventory *v, const json_t *apps, const json_t *pods,
+			       const json_t *jobs)
 {
-	json_auto_t *jobs = ask(v, "/service/metronome", "/v1/jobs", "jobs"),
-		    *users = json_object();
+	json_auto_t *users = json_object();
 	size_t count = 0;
 	const char *path;
 	json_t *user;
@@ -98,22 +98,66 @@ static void examine_host_paths(struct inventory *v, const json_t *apps, const js
 			      count - HOST_PATHS_MAX);
 }
 
-/* ---- constraints ---- */
+/* ---- definitions that name a machine ---- */
 
-static void examine_constraints(struct inventory *v, const json_t *apps)
+static bool is_of_package(const json_t *definition)
 {
-	const json_t *app;
+	return value_at(definition, "labels.DCOS_PACKAGE_NAME") != NULL;
+}
+
+static void examine_constraints(struct inventory *v, const json_t *definition)
+{
+	const char *host = mig_required_host(definition);
+	bool may_run = value_int(definition, "instances") > 0 ||
+		       value_int(definition, "scaling.instances") > 0 ||
+		       value_at(definition, "run") != NULL;
+
+	if (host != NULL && may_run && mig_access_has_host(&v->run->access[MIG_SOURCE], host))
+		mig_list_addf(
+			&v->obstacles, "A constraint ties %s to %s, a machine of the source: %s.",
+			value_str(definition, "id"), host,
+			is_of_package(definition)
+				? "update its package, and clear the option that names the machine"
+				: "remove the constraint");
+}
+
+/* Returns whether the text has a machine of the source as the host of an address or a URL. */
+static bool names_source(const struct inventory *v, const char *text)
+{
+	struct pk_strs words = pk_strs_split(text, " ,;:/@=");
+	bool found = false;
+
+	for (size_t i = 0; i < words.count; i++)
+		found |= mig_access_has_host(&v->run->access[MIG_SOURCE], words.items[i]);
+	pk_strs_release(&words);
+	return found;
+}
+
+/* The note leaves out the value, which may hold a password. */
+static void examine_variables(struct inventory *v, const json_t *definition, json_t *variables)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (variables, name, value)
+		if (names_source(v, json_string_value(value)))
+			mig_list_addf(&v->notes,
+				      "The variable %s of %s names a machine of the source: %s "
+				      "before the end.",
+				      name, value_str(definition, "id"),
+				      is_of_package(definition) ? "update its package"
+								: "change it");
+}
+
+static void examine_definitions(struct inventory *v, const json_t *definitions,
+				const char *variables_at)
+{
+	const json_t *definition;
 	size_t i;
 
-	json_array_foreach (apps, i, app) {
-		const char *host = mig_required_host(app);
-
-		if (host != NULL && value_int(app, "instances") > 0 &&
-		    mig_access_has_host(&v->run->access[MIG_SOURCE], host))
-			mig_list_addf(&v->obstacles,
-				      "A constraint ties %s to %s, a machine of the source: change "
-				      "the constraint, or remove the app.",
-				      value_str(app, "id"), host);
+	json_array_foreach (definitions, i, definition) {
+		examine_constraints(v, definition);
+		examine_variables(v, definition, value_at(definition, variables_at));
 	}
 }
 
@@ -187,10 +231,13 @@ void mig_inventory_take(struct mig_run *run)
 		return;
 	if (mesos->scheduler != NULL) {
 		json_auto_t *apps = ask(&v, "/marathon", "/v2/apps", "apps"),
-			    *pods = ask(&v, "/marathon", "/v2/pods", "pods");
+			    *pods = ask(&v, "/marathon", "/v2/pods", "pods"),
+			    *jobs = ask(&v, "/service/metronome", "/v1/jobs", "jobs");
 
-		examine_host_paths(&v, apps, pods);
-		examine_constraints(&v, value_at(apps, "apps"));
+		examine_host_paths(&v, apps, pods, jobs);
+		examine_definitions(&v, value_at(apps, "apps"), "env");
+		examine_definitions(&v, pods, "environment");
+		examine_definitions(&v, jobs, "run.env");
 		examine_unused_volumes(&v);
 	}
 	for (size_t i = 0; i < mesos->agent_count; i++)

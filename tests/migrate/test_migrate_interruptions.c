@@ -78,11 +78,31 @@ static void test_a_volume_that_cannot_move_stops_the_drain(void **state)
 	mig_record_release(&s.record);
 }
 
+static void test_apps_pods_and_jobs_can_require_a_host(void **state)
+{
+	json_auto_t *app = json_pack("{s[[ss][sss]]}", "constraints", "rack", "UNIQUE", "hostname",
+				     "CLUSTER", "a");
+	json_auto_t *pod = json_pack("{s{s{s[{ss ss ss}]}}}", "scheduling", "placement",
+				     "constraints", "fieldName", "@hostname", "operator", "IS",
+				     "value", "b");
+	json_auto_t *job = json_pack("{s{s{s[{ss ss ss}]}}}", "run", "placement", "constraints",
+				     "attribute", "hostname", "operator", "EQ", "value", "c");
+	json_auto_t *elsewhere = json_pack("{s[[sss][sss]]}", "constraints", "hostname", "UNLIKE",
+					   "a", "rack", "IS", "a");
+
+	(void)state;
+	assert_string_equal(mig_required_host(app), "a");
+	assert_string_equal(mig_required_host(pod), "b");
+	assert_string_equal(mig_required_host(job), "c");
+	assert_null(mig_required_host(elsewhere));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_that_stops_is_named_and_nothing_else),
 		cmocka_unit_test(test_a_volume_that_cannot_move_stops_the_drain),
+		cmocka_unit_test(test_apps_pods_and_jobs_can_require_a_host),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

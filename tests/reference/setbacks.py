@@ -57,6 +57,12 @@ class Move:
         new.run(f"mkdir /srv/files; paddock node settings {new.ip}", says=SETTING)
         self.expect_setback(RUN, "not ready.* backup directory /srv/backups")
         new.run("mkdir /srv/backups")
+        self.old.write("/root/job.json", json.dumps({"id": "tied", "run": {
+            "cmd": "true", "cpus": 0.1, "mem": 32, "disk": 0, "env": {"STORE": f"zk://{self.old.ip}:2181/a"},
+            "placement": {"constraints": [{"attribute": "hostname", "operator": "IS", "value": self.old.ip}]}}}))
+        self.old.run("paddock job add /root/job.json")
+        self.expect_setback(RUN, "(?s)variable STORE of tied names a machine.*not ready. A constraint ties tied")
+        self.old.run("paddock job rm tied")
 
     def finish_from_another_computer(self) -> None:
         cluster, desk = self.cluster, self.desk
