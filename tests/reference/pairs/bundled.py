@@ -1,6 +1,5 @@
 """The rows of the bundled packages that keep data. Each row has its package's name."""
 import base64
-import contextlib
 import http.server
 import json
 import shlex
@@ -253,18 +252,26 @@ class Kubernetes(Package):
     def download(cls) -> None:
         cls.programs = Path(conda.package("kubernetes-server"), "bin")
 
+    @classmethod
+    def prepare(cls, machine: Machine) -> None:
+        shutil.copytree(cls.programs, machine.root / "opt/kubernetes/bin", ignore=shutil.ignore_patterns("*aggregator"))
+        machine.disk.sync()
+
     def options(self) -> Json:
-        return {"kubernetes.host": self.host.ip, "kubernetes.etcd_port": 6479 + self.release}
+        return {"kubernetes.host": self.host, "kubernetes.etcd_port": 6479 + self.release}
 
     def install(self) -> None:
-        self.host = self.cluster.workers[0]
-        with contextlib.suppress(FileExistsError):
-            shutil.copytree(self.programs, self.host.root / "opt/kubernetes/bin")
+        self.host = self.cluster.workers[0].ip
         super().install()
         self.tls = ssl.create_default_context(cadata=self.secret("/authority").partition("-----BEGIN PRIVATE")[0])
 
+    def untie(self) -> None:
+        self.host = ""
+        self.deploy()
+
     def ask(self, method: str, body: object = None) -> Json:
-        return dict(fetch(method, f"https://{self.host.ip}:6443/api/v1/namespaces/default/configmaps", body,
+        host, _ = self.addresses(f"{self.id}/apiserver")[0]
+        return dict(fetch(method, f"https://{host}:6443/api/v1/namespaces/default/configmaps", body,
                           headers={"Authorization": f"Bearer {self.password}"}, tls=self.tls).json())
 
     def write(self, number: int) -> None:

@@ -122,10 +122,10 @@ class Grid:
         self._last_release = released.package(released.LAST) if upgrades else None
         try:
             with self._cleanup:
-                self._run_rows([row for row in self.rows if not row.runs_alone])
-                for row in self.rows:
-                    if row.runs_alone:
-                        self._run_rows([row])
+                alone = [row for row in self.rows if row.runs_alone and not all(o.unties for o in self.columns)]
+                self._run_rows([row for row in self.rows if row not in alone])
+                for row in alone:
+                    self._run_rows([row])
         finally:
             print(self.text(), flush=True)
         return self.count(OK, REFUSED) > 0 and self.count(FAILED, NOT_RUN) == 0

@@ -295,6 +295,9 @@ def switch_off(trial: Trial, old: list[Machine]) -> None:
 
 def migrate_by_one_command(trial: Trial, desk: Workstation, new: list[Machine]) -> None:
     c, old = trial.cluster, trial.cluster.machines
+    if any(w.row in PINNED for w in trial.remaining()):
+        desk.run(f"zk-migrate run {SIDES} --settings=copy", 1, "not ready. A constraint ties .* clear the option")
+    trial.each(lambda w: w.untie())
     with visited_site(c), ThreadPoolExecutor(1) as thread:
         move = thread.submit(desk.run, f"zk-migrate run {SIDES} --settings=copy --confirm "
                                        f"--replacement-wait {PATIENCE_SECONDS}s")
@@ -349,7 +352,7 @@ OPERATIONS = [
     Operation("drain", drain, ("kubernetes",)),
     Operation("rotate-keys", rotate_keys),
     Operation("migrate-back", migrate_and_go_back, senseless_for=PINNED),
-    Operation("migrate", migrate, ("kubernetes",), debian_packages=("keepalived",)),
+    Operation("migrate", migrate, unties=True, debian_packages=("keepalived",)),
     Operation("replace-controls", replace_controls),
     Operation("restore-new", restore_on_new_machines, senseless_for=PINNED),
     Operation("recover", recover, leaves_lost_volumes=True),

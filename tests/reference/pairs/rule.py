@@ -28,6 +28,7 @@ class Operation:
     refused_for: tuple[str, ...] = ()  # It must succeed for all other rows.
     senseless_for: dict[str, str] = field(default_factory=dict)  # rows, each with the reason
     leaves_lost_volumes: bool = False  # The next column gets new installations of the workloads that had them.
+    unties: bool = False  # It frees the workloads that are tied to a machine, so they need no cluster of their own.
     begins_on_last_release: bool = False
     debian_packages: tuple[str, ...] = ()
 

@@ -83,6 +83,9 @@ class Workload:
     def trust_new_authority(self) -> None:
         """Does what the manual asks of the workload's owner when the cluster has another certificate authority."""
 
+    def untie(self) -> None:
+        """Does what the manual asks before a migration, if the workload is tied to a machine."""
+
     # ---- commands, which a row replaces if the manual has others for it ----
 
     def restart(self) -> None:
