@@ -6,10 +6,11 @@
 #include "base/mem.h"
 #include "cause/blame.h"
 
-#define MENDED_MS     2000  /* the least time without failures after a success */
-#define MENDED_MAX_MS 60000 /* and the most, however rare the failures were */
-#define QUIET_MS      15000 /* the least if nothing has succeeded: the caller has stopped trying */
-#define GAPS_QUIET    3     /* a caller that tries seldom gets this many of its own pauses */
+#define MENDED_MS     2000   /* the least time without failures after a success */
+#define MENDED_MAX_MS 60000  /* and the most, however rare the failures were */
+#define QUIET_MS      15000  /* the least if nothing has succeeded: the caller has stopped trying */
+#define GAPS_QUIET    3      /* a caller that tries seldom gets this many of its own pauses */
+#define STARTING_MS   300000 /* the default grace period of a health check */
 #define SUSPECT_MS    HISTORY_BEFORE_MS
 #define BLAME_OPEN_MS 60000 /* news of a change may come after the failures that it caused */
 #define PARTIAL_MS    5000 /* the old instances of a service may serve for a moment after the break */
@@ -239,9 +240,20 @@ static int64_t end_of(const struct history *h, const json_t *incident, const cha
 	return MAX(since_ms, last_ms);
 }
 
+/* A health check dials its own service, and is refused until that has started. */
+static bool may_be_starting(const json_t *suspect)
+{
+	return value_is(suspect, "from.view", "services") &&
+	       value_is(suspect, "failure", "refused") && value_at(suspect, "via") == NULL &&
+	       json_equal(value_at(suspect, "from.id"), value_at(suspect, "to.id")) &&
+	       value_int(suspect, "last") - value_int(suspect, "since") < STARTING_MS;
+}
+
 /* A refusal may be a race with a start, so it must happen twice. An unanswered connect has taken seconds already. */
 static bool is_confirmed(const json_t *suspect)
 {
+	if (may_be_starting(suspect))
+		return false;
 	return value_int(suspect, "rounds") >= 2 || value_is(suspect, "failure", "timeout");
 }
 

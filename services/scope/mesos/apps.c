@@ -97,13 +97,13 @@ static const char *fact(const struct map_node *n, const char *key)
 	return value != NULL ? value : "";
 }
 
-/* Returns the tag of an image, or "" if it has none. The tag is borrowed from `image`. */
-static const char *tag_of(const char *image)
+/* Returns the owned tag of an image, which is "" if it has none. A digest may follow the tag. */
+static char *tag_of(const char *image)
 {
-	const char *colon = strrchr(image, ':');
+	const char *colon = memrchr(image, ':', strcspn(image, "@"));
+	const char *tag = colon != NULL && strchr(colon, '/') == NULL ? colon + 1 : "";
 
-	return colon != NULL && strchr(colon, '/') == NULL && strchr(image, '@') == NULL ? colon + 1
-											 : "";
+	return pk_strndup(tag, strcspn(tag, "@"));
 }
 
 static int64_t time_of(const char *version, int64_t now_ms)
@@ -126,14 +126,17 @@ static void tell_version(const struct map_node *before, const struct map_node *n
 			 struct history *h)
 {
 	struct change c = change_of(n, "version", time_of(fact(n, KEY_VERSION), now_ms));
+	char *old_tag = tag_of(fact(before, KEY_IMAGE)), *new_tag = tag_of(fact(n, KEY_IMAGE));
 
-	c.from = tag_of(fact(before, KEY_IMAGE));
-	c.to = tag_of(fact(n, KEY_IMAGE));
+	c.from = old_tag;
+	c.to = new_tag;
 	if (*c.from == '\0' || *c.to == '\0' || strcmp(c.from, c.to) == 0) {
 		c.from = fact(before, KEY_VERSION);
 		c.to = fact(n, KEY_VERSION);
 	}
 	history_add_change(h, &c);
+	free(old_tag);
+	free(new_tag);
 }
 
 static void tell_difference(const struct map_node *before, const struct map_node *n,

@@ -223,6 +223,18 @@ static void write_node_figures(const struct view_node *n, struct pk_json *out)
 	}
 }
 
+/* Returns the group of an app's project, or NULL. The label counts only if it names a group above the app. */
+static const char *project_of(const struct view_node *n)
+{
+	const char *group = map_node_get(n->node, "marathon_label_PADDOCK_PROJECT");
+
+	if (group == NULL || *group != '/' || n->label.len < strlen(group))
+		return NULL;
+	struct pk_bytes name = pk_bytes_str(group + 1);
+
+	return pk_bytes_starts(n->label, name) && n->label.data[name.len] == '/' ? group : NULL;
+}
+
 static void write_node(const struct view *v, const struct view_node *n, const char *id,
 		       bool with_figures, struct pk_json *out)
 {
@@ -241,6 +253,7 @@ static void write_node(const struct view *v, const struct view_node *n, const ch
 	write_word(out, "image", container != NULL ? describe_image(v->graph, container) : NULL);
 	write_text(out, "service", view_node_service(v, n));
 	write_word(out, "namespace", describe_namespace(container != NULL ? container : n->node));
+	write_word(out, "project", project_of(n));
 	if (n->is_pseudo)
 		pk_json_bool(out, "pseudo", true);
 	stamp_write(out, "silent_since", n->silent_since_ms);

@@ -94,6 +94,29 @@ static void break_by_a_new_version(struct story *s)
 	"Refused since 02:43, when payments went to version 18: it listens on port 9443 now, and " \
 	"checkout still calls 8443."
 
+static void check_itself(struct story *s, int seconds, bool fails)
+{
+	for (int i = 0; i < seconds; i++, s->now_ms += 1000) {
+		history_see(&s->h,
+			    &(struct sighting){ payments, payments, "a;<host>", "tcp", 80,
+						.failed = fails, .succeeded = !fails,
+						.failure = "refused" },
+			    s->now_ms);
+		history_tick(&s->h, s->now_ms, listens, s);
+	}
+}
+
+static void test_the_checks_of_a_starting_service_are_no_incident(void **state)
+{
+	for (int start = 0; start < 3; start++) {
+		check_itself(*state, 200, true);
+		check_itself(*state, 10, false);
+	}
+	assert_int_equal(value_count(ask(*state, 0), "recent"), 0);
+	check_itself(*state, 302, true);
+	assert_int_equal(value_count(ask(*state, 0), "incidents"), 1);
+}
+
 static void test_a_moved_port_is_told_with_its_deployment(void **state)
 {
 	break_by_a_new_version(*state);
@@ -307,6 +330,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		STORY(test_a_moved_port_is_told_with_its_deployment),
+		STORY(test_the_checks_of_a_starting_service_are_no_incident),
 		STORY(test_one_refusal_before_a_success_is_no_incident),
 		STORY(test_without_a_change_none_is_claimed),
 		STORY(test_the_nearer_stop_explains_more_than_an_old_version),

@@ -161,7 +161,7 @@ static void test_each_difference_between_lists_is_one_change(void **state)
 	struct world *w = *state;
 
 	list(w, WEB("1", "17", "2026-01-31T02:00:00Z"));
-	list(w, WEB("1", "18", "2026-01-31T02:42:57Z"));
+	list(w, WEB("1", "18@sha256:ab", "2026-01-31T02:42:57Z"));
 	list(w, WEB("3", "18", "2026-01-31T02:42:58Z"));
 	list(w, "[]");
 	for (size_t i = 0; i < json_array_size(w->history.changes); i++) {
