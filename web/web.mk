@@ -52,3 +52,8 @@ web/node_modules/.%.mjs: web/test/%.ts $(wildcard web/test/*.ts) $(WEB_BUILT) $(
 .PHONY: site-walk
 site-walk: web/node_modules/.walk.mjs $(PROGRAMS)
 	@cd web && BUILD="$(abspath $(O))" node --enable-source-maps --test-reporter=spec $(CURDIR)/$<
+
+## make site-projects the project's page, the overview and the map with three Compose projects; needs root; SHOTS=folder
+.PHONY: site-projects
+site-projects: web/node_modules/.projects.mjs $(PROGRAMS)
+	@$(PROVE) tests/cli/project_pages.py $<

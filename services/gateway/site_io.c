@@ -59,14 +59,16 @@ void site_get_reader(void *owner, const struct request *q)
 {
 	const struct gateway *g = owner;
 	const struct caller *c = q->caller;
-	json_t *grants = json_array();
+	json_t *grants = json_array(), *balancers = json_array();
 
+	for (size_t i = 0; i < g->cfg.lb_count; i++)
+		json_array_append_new(balancers, value_string(g->cfg.balancers[i].host));
 	if (c == NULL)
 		json_array_append_new(grants, grant_json("/", RIGHTS_ADMIN));
 	for (size_t i = 0; c != NULL && i < c->grant_count; i++)
 		json_array_append_new(grants, grant_json(c->grants[i].path, c->grants[i].rights));
-	metadata_answer(q->http,
-			json_pack("{sb sb so? so}", "secure", g->trust != NULL, "migrations",
-				  g->migrations != NULL, "name",
-				  value_string(c != NULL ? c->name : NULL), "grants", grants));
+	metadata_answer(q->http, json_pack("{sb sb so? so so}", "secure", g->trust != NULL,
+					   "migrations", g->migrations != NULL, "name",
+					   value_string(c != NULL ? c->name : NULL), "grants",
+					   grants, "balancers", balancers));
 }

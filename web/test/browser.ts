@@ -63,6 +63,7 @@ export class Tab {
     for (const { name: look, colorScheme, viewport } of looks) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize(viewport);
+      await page.locator("[aria-busy=true]").waitFor({ state: "detached" }); // a new width can start the map's layout
       const { violations } = await page.evaluate<axe.AxeResults>(
         "axe.run({ resultTypes: ['violations'], preload: false })",
       );

@@ -32,7 +32,7 @@ describe("the master's pages", () => {
 
   it("move from a standby to the leader, and keep the place", async () => {
     await tab.page.goto(`${(await cluster.daemon("master", "standby")).url}/#/agents`, { waitUntil: "commit" });
-    await tab.says("2 of 2 agents answer.");
+    await tab.says("2 of 2 machines are connected.");
     assert.equal(tab.page.url(), `${(await cluster.daemon("master", "leading")).url}/#/agents`);
     await tab.inspect("agents");
   });

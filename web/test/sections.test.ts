@@ -504,7 +504,7 @@ describe("the sections of a secure cluster's site", () => {
       assert.deepEqual(await buttons(), []);
     }
     await tab.shows("Only an operator of its group may read the value.");
-    assert.doesNotMatch(await tab.page.getByRole("navigation").innerText(), /Users|Audit|Store|Volumes/);
+    assert.doesNotMatch(await tab.page.getByRole("navigation").innerText(), /Users|Audit|Store/);
     assert.equal((await site.call("GET", "/paddock/v1/znode?path=/")).status, 403);
     await inspect("secret-viewer");
   });

@@ -44,7 +44,7 @@ describe("the gateway's site", () => {
 
   it("is the first address that paddock up prints, and finds a new cluster well", async () => {
     assert.equal(site, (await cluster.daemon("gateway")).url);
-    await tab.says("The agent answers. Nothing needs a look.");
+    await tab.says("The machine is connected. Nothing needs a look.");
   });
 
   it("names six troubled apps, as paddock status does with exit status 0", async () => {

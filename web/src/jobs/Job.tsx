@@ -155,7 +155,7 @@ const About = ({ job, details: { task, description } }: { job: Job; details: Job
       of={{
         Command: task.command && <code>{task.command}</code>,
         Image: task.image,
-        "Each may use": `${count(task.cpus, "core")}, ${size(task.mem)}`,
+        "Each run reserves": `${count(task.cpus, "core")}, ${size(task.mem)}`,
         Runs: job.when,
         "Next run": job.nextMs && <Time ms={job.nextMs} />,
       }}

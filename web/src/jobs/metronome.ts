@@ -1,5 +1,6 @@
 /** Jobs of Metronome's API. */
 import type { Start } from "../ui/Change";
+import { differences } from "../ui/diff";
 import { ENVIRONMENT, LABELS, resource, SECRETS } from "../ui/fields";
 import { get, send } from "../ui/http";
 import { apiUrl } from "../ui/place";
@@ -20,7 +21,12 @@ interface Stored {
   labels?: Record<string, string>;
   dependencies?: { id: string }[];
   schedules: { cron: string; timezone: string; enabled: boolean; nextRunAt?: string | null }[];
-  run: Task & { cmd?: string; args?: string[]; docker?: { image: string }; ucr?: { image: { id: string } } };
+  run: Task & {
+    cmd?: string;
+    args?: string[];
+    docker?: Pick<Job, "parameters"> & { image: string };
+    ucr?: { image: { id: string } };
+  };
   activeRuns: { id: string; status: string; createdAt: string; message?: string; tasks: { id: string }[] }[];
   historySummary?: { lastSuccessAt: string | null; lastFailureAt: string | null };
   history?: Partial<Record<"successfulFinishedRuns" | "failedFinishedRuns" | "missedRuns", FinishedRun[]>>;
@@ -30,7 +36,7 @@ export type Definition = Record<string, unknown>;
 
 const jobUrl = (id: string, rest = "") => apiUrl("jobs", `v1/jobs/${encodeURIComponent(id)}${rest}`);
 
-function jobOf({ id, schedules, dependencies = [], activeRuns, historySummary }: Stored): Job {
+function jobOf({ id, labels, run, schedules, dependencies = [], activeRuns, historySummary }: Stored): Job {
   const success = timeOf(historySummary?.lastSuccessAt) ?? 0;
   const failure = timeOf(historySummary?.lastFailureAt) ?? 0;
   const due = schedules.flatMap(({ enabled, nextRunAt }) => (enabled && timeOf(nextRunAt)) || []);
@@ -38,6 +44,8 @@ function jobOf({ id, schedules, dependencies = [], activeRuns, historySummary }:
   return {
     id,
     chronos: false,
+    project: labels?.PADDOCK_PROJECT,
+    parameters: run.docker?.parameters,
     when: whenText(
       schedules.map(({ cron, timezone }) => `${cron} ${timezone}`),
       dependencies.map((parent) => parent.id),
@@ -101,6 +109,29 @@ export async function readDefinition(id: string): Promise<Start<Definition>> {
 export const createJob = (job: Definition) => send<{ id: string }>("POST", apiUrl("jobs", "v0/scheduled-jobs"), job);
 export const replaceJob = (id: string, job: Definition, version = "") =>
   send("PUT", apiUrl("jobs", `v0/scheduled-jobs/${encodeURIComponent(id)}?ifVersion=${version}`), job);
+
+export type ProjectJob = Definition & { id: string };
+
+/** Defines a release's jobs, which has parents first, and removes the project's other jobs. */
+export async function setProjectJobs(project: string, wanted: ProjectJob[]): Promise<void> {
+  const prefix = `${project.slice(1).replaceAll("/", ".")}.`;
+  const present = (await get<Stored[]>(apiUrl("jobs", "v1/jobs"))).filter(({ id }) => id.startsWith(prefix));
+  for (const job of wanted) {
+    const stored = present.some(({ id }) => id === job.id) ? await readDefinition(job.id) : undefined;
+    if (!stored) await createJob(job);
+    else if (differences(stored.before, job).length > 0) await replaceJob(job.id, job, stored.version);
+  }
+  const stale = new Set(
+    present.filter(({ id, labels }) => labels?.PADDOCK_PROJECT === project && !wanted.some((job) => job.id === id)),
+  );
+  // The scheduler refuses to remove a job before those that depend on it.
+  async function remove(job: Stored) {
+    stale.delete(job);
+    for (const child of stale) if (child.dependencies?.some(({ id }) => id === job.id)) await remove(child);
+    await metronome.remove(job.id);
+  }
+  for (const job of stale) await remove(job);
+}
 
 const SCHEDULE: Schema = {
   title: "Schedule",

@@ -1,4 +1,5 @@
 /** Jobs and runs in one form, whichever of the two APIs has made them. */
+import type { Parameter } from "../marathon/wire";
 import type { Status } from "../ui/state";
 import type { Verdict } from "../ui/verdicts";
 
@@ -26,6 +27,8 @@ export interface Job {
   last?: "succeeded" | "failed";
   lastMs?: number;
   nextMs?: number;
+  project?: string;
+  parameters?: Parameter[];
 }
 
 export interface Task {

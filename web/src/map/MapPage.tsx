@@ -10,8 +10,9 @@ import { ComparePanel } from "./ComparePanel";
 import { LinkPanel } from "./LinkPanel";
 import { ManyPanel } from "./ManyPanel";
 import "./map.css";
+import { isBroken } from "./model";
 import { NodePanel } from "./NodePanel";
-import { appTrouble, linksBeside } from "./platform";
+import { appTrouble, drawnLinks } from "./platform";
 import { address, folded, incidents, mayAct, picked, refusal, type Shown, shown } from "./store";
 import { SummaryPanel } from "./SummaryPanel";
 import { Toolbar } from "./Toolbar";
@@ -36,8 +37,8 @@ function sentenceOf(data?: Shown): [string, string] {
 
   const { one, many } = viewOf(data.view);
   const nodes = data.nodes.filter((node) => !node.pseudo && !folded.value.has(node.id)).length;
-  const failing = data.links.filter((link) => link.failed).length;
-  const contents = `${count(nodes, `${one} has`, `${many} have`)} ${count(linksBeside(folded.value, data.links).length, "link")}.`;
+  const failing = data.links.filter(isBroken).length;
+  const contents = `${count(nodes, `${one} has`, `${many} have`)} ${count(drawnLinks(folded.value, data.links), "link")}.`;
   const verdict =
     failing > 0
       ? `${count(failing, "link has", "links have")} failed connects.`

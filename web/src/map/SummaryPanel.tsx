@@ -1,6 +1,7 @@
 /** The panel while nothing is chosen: what is broken, what changed before it, and what the map cannot see. */
 import { clock, count } from "../ui/format";
 import { get } from "../ui/http";
+import { projectHref, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
 import { Facts, Note } from "../ui/parts";
@@ -50,6 +51,7 @@ export function SummaryPanel({ data }: { data?: Shown }) {
   const query = { view: "hosts", q: BLIND_HOSTS, compact: "true", timestamp: timestamp(at) };
   const blind = usePolled(`blind ${at}`, () => get<MapMessage>(api("map", query)), 30_000).data?.nodes ?? [];
   const plugins = about.value?.plugins?.filter(({ status }) => status !== "ok") ?? [];
+  const projects = [...new Set(data?.nodes.flatMap(({ project }) => project ?? []))].sort();
   const silent = data?.probes.silent ?? 0;
   return (
     <Panel title={worst ? "What broke" : "About this map"} state={worst && "bad"}>
@@ -90,6 +92,17 @@ export function SummaryPanel({ data }: { data?: Shown }) {
       ) : null}
       <IncidentRows title="Also broken" rows={others} />
       <IncidentRows title="Resolved within the hour" rows={incidents.value?.recent ?? []} />
+      {projects.length > 0 && (
+        <Part title="Projects">
+          <ul class="results">
+            {projects.map((id) => (
+              <li key={id}>
+                <To href={projectHref(id)}>{id.slice(1)}</To>
+              </li>
+            ))}
+          </ul>
+        </Part>
+      )}
       <div class="part wide">
         <h3>Keys on the map</h3>
         <Facts of={{ ...KEYS, Space: mayAct.value && "Select many. Shift and a click does too" }} />

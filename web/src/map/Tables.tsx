@@ -7,6 +7,7 @@ import { linkId, METRICS, statusOf, trafficOf, verdictOf } from "./model";
 import { type Differences, statesOf } from "./picture";
 import { pairId } from "./places";
 import { linksBeside, PLATFORM } from "./platform";
+import { cardName } from "./scene";
 import { folded, href, mayAct, pick, picked } from "./store";
 import { roundTrip } from "./units";
 import type { WireLink, WireNode } from "./wire";
@@ -17,6 +18,10 @@ const figureColumn = (metric: keyof typeof METRICS): Column<WireNode> => ({
   cell: (node) => node[metric] !== undefined && METRICS[metric].print(node[metric]),
   wide: metric !== "cpu",
 });
+
+/** A narrow column cuts a name at its end, so a service stands before its project. */
+const shortLabel = (node: WireNode) =>
+  node.project ? `${cardName(node)} in ${node.project.slice(1)}` : node.label || node.id;
 
 function NodeName({ node }: { node: WireNode }) {
   return (
@@ -29,7 +34,9 @@ function NodeName({ node }: { node: WireNode }) {
           onChange={() => pick([node])}
         />
       )}
-      <a href={href({ node: node.id })}>{node.label || node.id}</a>
+      <a href={href({ node: node.id })} title={node.label}>
+        {shortLabel(node)}
+      </a>
     </>
   );
 }
@@ -45,7 +52,10 @@ export function Tables({
 }) {
   const hidden = folded.value;
   const byId = useMemo(() => new Map(nodes.map((node) => [node.id, node])), [nodes]);
-  const label = (id: string) => byId.get(id)?.label ?? id;
+  const label = (id: string) => {
+    const node = byId.get(id);
+    return node ? shortLabel(node) : id;
+  };
   const stateOf = useMemo(() => statesOf(links), [links]);
   const nodeRows = useMemo(
     () => nodes.filter(({ id }) => !hidden.has(id)).sort((a, b) => byName(a.label, b.label)),

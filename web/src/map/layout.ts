@@ -10,11 +10,13 @@ const DAGRE_EDGES_MAX = 300;
 /** The stage is about this much wider than it is high. */
 const ASPECT = 1.6;
 const STRETCH_MAX = 1.6;
+/** From the last row of one project to the first row of the next. It leaves room for a frame's title. */
+const PROJECT_STEP = ROW_STEP + 32;
 
 /** Returns the number of rows in which `cards` cards fill the shape of the stage. */
 const rowsFor = (cards: number) => Math.max(4, Math.ceil(Math.sqrt((cards * COLUMN_STEP) / ROW_STEP / ASPECT)));
 
-function exactLayers(ids: string[], edges: Sketch["edges"]): Arrangement {
+function exactLayers(ids: string[], edges: Sketch["edges"], stretchMax: number): Arrangement {
   // Dagre keeps nodes as the keys of plain objects, so it gets numbers and not users' names.
   const numbers = new Map(ids.map((id, i) => [id, String(i)]));
   const key = (id: string) => numbers.get(id) ?? "";
@@ -39,7 +41,7 @@ function exactLayers(ids: string[], edges: Sketch["edges"]): Arrangement {
   // A wide and low map would leave most of the stage empty, so its rows move apart.
   const points = [...places.values(), ...[...routes.values()].flat()];
   const { left, top, right, bottom } = bounds(points.map((point) => boxAround(point, 0)));
-  const stretch = Math.max(1, Math.min(STRETCH_MAX, (right - left) / ASPECT / (bottom - top || 1)));
+  const stretch = Math.max(1, Math.min(stretchMax, (right - left) / ASPECT / (bottom - top || 1)));
   for (const point of points) point.y *= stretch;
   return { places, routes };
 }
@@ -76,17 +78,17 @@ function simpleLayers(ids: string[], edges: Sketch["edges"]): Arrangement {
 }
 
 /** Callers stand left. Nodes without a link stand in rows below. */
-function flow({ nodes, edges }: Sketch): Arrangement {
+function flow({ nodes, edges }: Sketch, framed = false): Arrangement {
   const ends = new Set(edges.flat());
   const linked = nodes.map(({ id }) => id).filter((id) => ends.has(id));
   const loose = nodes.filter(({ id }) => !ends.has(id));
   const exact = linked.length > 0 && linked.length <= DAGRE_NODES_MAX && edges.length <= DAGRE_EDGES_MAX;
-  const arrangement = exact ? exactLayers(linked, edges) : simpleLayers(linked, edges);
+  const arrangement = exact ? exactLayers(linked, edges, framed ? 1 : STRETCH_MAX) : simpleLayers(linked, edges);
 
   const taken = [...arrangement.places.values(), ...[...arrangement.routes.values()].flat()];
   const { left, right, bottom } = bounds(taken.map((place) => boxAround(place, 0)));
   const columns = Math.max(
-    3,
+    framed ? 2 : 3,
     Math.round((right - left) / COLUMN_STEP) + 1,
     Math.ceil(loose.length / rowsFor(loose.length)),
   );
@@ -97,6 +99,44 @@ function flow({ nodes, edges }: Sketch): Arrangement {
     }),
   );
   return arrangement;
+}
+
+/** Lays out each project by itself, and stacks them in columns. The nodes of no project stand left of them. */
+function flowByProject({ nodes, edges }: Sketch): Arrangement {
+  const projects = [...new Set(nodes.flatMap(({ project }) => project ?? []))].sort();
+  if (projects.length === 0) return flow({ nodes, edges });
+  const whole: Arrangement = { places: new Map(), routes: new Map() };
+
+  function blockOf(project?: string) {
+    const own = nodes.filter((node) => node.project === project);
+    const ids = new Set(own.map(({ id }) => id));
+    const { places, routes } = flow(
+      { nodes: own, edges: edges.filter((ends) => ends.every((id) => ids.has(id))) },
+      true,
+    );
+    const points = [...places.values(), ...[...routes.values()].flat()];
+    const { left, top, right, bottom } = bounds(points.map((point) => boxAround(point, 0)));
+    const put = (x: number, y: number) => {
+      const moved = (point: Point) => ({ x: point.x - left + x, y: point.y - top + y });
+      places.forEach((place, id) => whole.places.set(id, moved(place)));
+      routes.forEach((route, id) => whole.routes.set(id, route.map(moved)));
+    };
+    return { width: right - left + COLUMN_STEP, height: bottom - top + PROJECT_STEP, put };
+  }
+
+  const blocks = projects.map(blockOf);
+  const area = blocks.reduce((sum, { width, height }) => sum + width * height, 0);
+  const heightMax = Math.max(5 * PROJECT_STEP, Math.sqrt(area));
+  let [x, y, right, bottom] = [0, 0, 0, 0];
+  for (const { width, height, put } of blocks) {
+    if (y > 0 && y + height / 2 > heightMax) [x, y] = [right, 0];
+    put(x, y);
+    y += height;
+    [right, bottom] = [Math.max(right, x + width), Math.max(bottom, y)];
+  }
+  const rest = blockOf();
+  rest.put(-rest.width, (bottom - rest.height) / 2);
+  return whole;
 }
 
 function force({ nodes, edges }: Sketch): Arrangement {
@@ -126,4 +166,4 @@ function force({ nodes, edges }: Sketch): Arrangement {
   return { places: new Map(bodies.map(({ id, x, y }) => [id, { x, y }])), routes: new Map() };
 }
 
-export const arrange = (layout: Layout, sketch: Sketch) => (layout === "flow" ? flow(sketch) : force(sketch));
+export const arrange = (layout: Layout, sketch: Sketch) => (layout === "flow" ? flowByProject(sketch) : force(sketch));

@@ -22,6 +22,9 @@ export const shortId = (id: string) => id.replace(/^([0-9a-f]{12})[0-9a-f]{52};<
 
 export const linkId = ({ from, to, protocol, port }: LinkKey) => `${from}\n${to}\n${protocol}\n${port}`;
 
+/** Health checks dial their own app, and fail until it has started. The app's own state tells their result. */
+export const isBroken = ({ from, to, failed = 0 }: WireLink) => failed > 0 && !(from === to && to.endsWith(";<app>"));
+
 const STATE_WORDS = { ok: "working", move: "changing", warn: "needs a look", bad: "failed", off: "stopped" };
 
 export function statusOf({ state, status, silent_since }: WireNode): Status {

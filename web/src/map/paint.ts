@@ -3,10 +3,11 @@ import { SHAPES } from "../ui/Mark";
 import type { State } from "../ui/state";
 import { colourOf } from "../ui/tokens";
 import { type Camera, sight, type Size, toScreen } from "./camera";
+import { LINE_HEIGHT, linesOf } from "./cards";
 import { along, type Box, boxAround, contains, overlap, type Point } from "./geometry";
 import type { Item } from "./picture";
 import { CARD } from "./places";
-import { type Line, middleOf, type Scene, type Shape } from "./scene";
+import { cardName, FRAME, type Line, middleOf, type Scene, type Shape } from "./scene";
 
 const TOKENS = [
   ...(["paper", "sheet", "line", "edge", "ink", "ink-2", "ink-3", "focus"] as const),
@@ -82,6 +83,7 @@ export class Painter {
     const shapes = this.scene.shapes.filter(({ box }) => overlap(box, this.seen));
     const weight = (line: Line) => (line.edge.state === "ok" ? 0 : 2) + Number(this.isNear(line));
     const lines = [...this.lines].sort((a, b) => weight(a) - weight(b) || a.edge.bytes - b.edge.bytes);
+    for (const [project, box] of this.scene.frames) if (overlap(box, this.seen)) this.frame(pen, project, box);
     for (const line of lines) this.line(pen, line);
     for (const shape of shapes) this[this.scene.layout === "flow" ? "card" : "disc"](pen, shape);
     if (!this.words) for (const shape of shapes) this.beacon(pen, shape);
@@ -127,6 +129,19 @@ export class Painter {
   private isNear = ({ edge }: Line) => [edge.id, edge.from, edge.to].includes(this.emphasis.chosen);
   private stateOf = (item: Item) => (this.emphasis.lost ? "off" : item.state);
   private shade = (load: number) => this.palette[`load-${(1 + Math.min(3, Math.floor(load * 4))) as 1 | 2 | 3 | 4}`];
+
+  private frame(pen: CanvasRenderingContext2D, project: string, { left, top, right, bottom }: Box): void {
+    const { palette } = this;
+    pen.beginPath();
+    pen.roundRect(left, top, right - left, bottom - top, 14);
+    Object.assign(pen, { fillStyle: palette.paper, strokeStyle: palette.line, lineWidth: 1.5 / this.camera.zoom });
+    pen.fill();
+    pen.stroke();
+    if (!this.words) return;
+    const style = { font: `600 ${13 * this.enlarge}px`, colour: palette["ink-2"] };
+    const at = { x: left + FRAME.margin, y: top + FRAME.title };
+    this.text(pen, project.slice(1), at, right - left - 2 * FRAME.margin, style);
+  }
 
   private line(pen: CanvasRenderingContext2D, line: Line): void {
     const { edge, points } = line;
@@ -177,18 +192,18 @@ export class Painter {
     pen.globalAlpha = 1;
   }
 
-  private card(pen: CanvasRenderingContext2D, { item, box: { left, top, right } }: Shape): void {
+  private card(pen: CanvasRenderingContext2D, { item, box: { left, top, right, bottom } }: Shape): void {
     const { palette } = this;
     const state = this.stateOf(item);
     const fill = this.words ? palette.sheet : this.shade(item.load);
     for (const behind of item.group ? [4, 0] : [0]) {
       pen.beginPath();
-      pen.roundRect(left + behind, top - behind, CARD.width, CARD.height, 8);
+      pen.roundRect(left + behind, top - behind, right - left, bottom - top, 8);
       this.body(pen, item, fill);
     }
     if (!this.words) return;
 
-    const inner = CARD.width - 20;
+    const inner = right - left - 20;
     const marked = this.emphasis.picked.has(item.id) ? "done" : state === "ok" ? undefined : state;
     const corner = item.count > 1 ? item.count.toLocaleString("en-US") : "";
     if (marked) this.mark(pen, marked, { x: right - 17, y: top + 18 });
@@ -197,18 +212,22 @@ export class Painter {
     const name = item.outside
       ? { font: `500 ${12 * this.enlarge}px`, colour: palette["ink-2"] }
       : { font: `600 ${13 * this.enlarge}px`, colour: palette.ink };
-    this.text(pen, item.label, { x: left + 10, y: top + 23 }, room, name);
+    linesOf(cardName(item)).forEach((line, i) =>
+      this.text(pen, line, { x: left + 10, y: top + 23 + i * LINE_HEIGHT }, i === 0 ? room : inner, name),
+    );
 
-    if (item.note) return this.text(pen, item.note, { x: left + 10, y: top + 42 }, inner, { font: "12px" });
+    if (item.note) return this.text(pen, item.note, { x: left + 10, y: bottom - 12 }, inner, { font: "12px" });
     const step = Math.min(9.5, (inner + 1.5) / item.loads.length);
     item.loads.forEach((load, i) => {
       pen.fillStyle = this.emphasis.lost ? palette.line : this.shade(load);
       pen.beginPath();
-      pen.roundRect(left + 10 + i * step, top + 33, step - 1.5, 11, 1.5);
+      pen.roundRect(left + 10 + i * step, bottom - 21, step - 1.5, 11, 1.5);
       pen.fill();
     });
     if (item.loads.length <= 4)
-      this.text(pen, item.figure, { x: right - 10, y: top + 43 }, inner - item.loads.length * step, { align: "right" });
+      this.text(pen, item.figure, { x: right - 10, y: bottom - 11 }, inner - item.loads.length * step, {
+        align: "right",
+      });
   }
 
   private disc(pen: CanvasRenderingContext2D, { item, at, radius }: Shape): void {

@@ -2,7 +2,7 @@
 import { byName, clock, count } from "../ui/format";
 import type { State } from "../ui/state";
 import type { Part } from "./groups";
-import { type Metric, METRICS, shortId, statusOf, trafficOf, verdictOf } from "./model";
+import { isBroken, type Metric, METRICS, shortId, statusOf, trafficOf, verdictOf } from "./model";
 import { pairId } from "./places";
 import type { Comparison, WireLink, WireNode } from "./wire";
 
@@ -19,6 +19,7 @@ export interface Item {
   label: string;
   /** The group out of which it has come. */
   origin?: string;
+  project?: string;
   group: boolean;
   outside: boolean;
   state: State;
@@ -92,7 +93,7 @@ export function overlay(nodes: WireNode[], links: WireLink[], comparison: Compar
 
 /** Returns a node's state. A node that works is marked if its calls fail, or if all calls to it do. */
 export function statesOf(links: WireLink[]): (node: WireNode) => State {
-  const failing = links.filter((link) => link.failed && !link.silent_since);
+  const failing = links.filter((link) => isBroken(link) && !link.silent_since);
   const callers = new Set(failing.map(({ from }) => from));
   const callees = new Set(failing.map(({ to }) => to));
   const reached = new Set(failing.length > 0 ? links.filter((link) => !link.failed).map(({ to }) => to) : []);
@@ -187,6 +188,7 @@ export function pictureOf(
       ...(differences.has(id) && common.state === "ok" && { state: "move" }),
       // A process is named by its first argument, and a whole path does not fit on a card.
       label: ["process", "name"].includes(node.kind) ? label.replace(/^\S*\/(?=\S)/, "") : label,
+      project: node.project,
       group: false,
       outside: node.pseudo ?? false,
       count: node.members ?? 0,

@@ -1,5 +1,5 @@
 /** Where nodes stand. A node keeps its place for as long as it is shown, and a new node gets a free one. */
-import { bounds, boxAround, centre, distance, type Point } from "./geometry";
+import { bounds, type Box, boxAround, centre, contains, distance, type Point } from "./geometry";
 
 export type Layout = "flow" | "force";
 
@@ -17,7 +17,7 @@ const CELL = 256;
 /** As much of a map as a layout needs. An edge joins two different nodes of the sketch. */
 export interface Sketch {
   /** `origin` is the group out of which the node has come. */
-  nodes: { id: string; radius: number; origin?: string }[];
+  nodes: { id: string; radius: number; origin?: string; project?: string }[];
   edges: [from: string, to: string][];
 }
 
@@ -29,11 +29,25 @@ export interface Arrangement {
 
 export const pairId = (from: string, to: string) => `${from}\n${to}`;
 
+/** Returns the box around the places of each project's nodes. */
+export function projectBoxes(nodes: { id: string; project?: string }[], boxOf: (id: string) => Box | undefined) {
+  const boxes = new Map<string, Box>();
+  for (const { id, project } of nodes) {
+    const box = project ? boxOf(id) : undefined;
+    if (project && box) boxes.set(project, bounds([box, boxes.get(project) ?? box]));
+  }
+  return boxes;
+}
+
 /** The occupied places, in a grid that finds a place's neighbours quickly. */
 class Ground {
   private readonly cells = new Map<string, (Point & { radius: number })[]>();
 
-  constructor(private readonly layout: Layout) {}
+  /** No place within one of the `frames` is free. */
+  constructor(
+    private readonly layout: Layout,
+    private readonly frames: Box[],
+  ) {}
 
   private cellsOf(place: Point, radius: number): string[] {
     const { left, top, right, bottom } = boxAround(place, this.layout === "flow" ? COLUMN_STEP : 2 * radius);
@@ -49,6 +63,7 @@ class Ground {
   }
 
   isFree(place: Point, radius: number): boolean {
+    if (this.frames.some((frame) => contains(frame, place))) return false;
     const collides = (other: Point & { radius: number }) =>
       this.layout === "flow"
         ? Math.abs(other.x - place.x) < CARD.width + 8 && Math.abs(other.y - place.y) < CARD.height + 8
@@ -73,6 +88,8 @@ export class Places {
   /** The places of the nodes in the latest sketch. */
   shown = new Map<string, Point>();
   routes = new Map<string, Point[]>();
+  /** Places are computed for cards of the size CARD. The scene stretches them for this size, which only grows. */
+  card = CARD;
   private readonly former = new Map<string, Point>();
 
   constructor(
@@ -84,6 +101,8 @@ export class Places {
 
   /** Tells whether so little of the sketch has a place that a new layout is better than placing one node at a time. */
   isStrange({ nodes }: Sketch): boolean {
+    // A frame that grew to hold a new node could cover others.
+    if (this.layout === "flow" && nodes.some(({ id, project }) => project && !this.shown.has(id))) return true;
     const knows = (id = "") => this.shown.has(id) || this.former.has(id);
     const known = nodes.filter(({ id, origin }) => knows(id) || knows(origin)).length;
     return nodes.length > 0 && (known === 0 || (nodes.length - known > 20 && known < nodes.length / 4));
@@ -106,7 +125,11 @@ export class Places {
   }
 
   private placeNew({ nodes, edges }: Sketch): void {
-    const ground = new Ground(this.layout);
+    const frames = projectBoxes(this.layout === "flow" ? nodes : [], (id) => {
+      const place = this.shown.get(id);
+      return place && boxAround(place, 1.5 * COLUMN_STEP, 2.5 * ROW_STEP);
+    });
+    const ground = new Ground(this.layout, [...frames.values()]);
     const fresh = new Map<string, { callers: string[]; callees: string[] }>();
     for (const { id, radius } of nodes) {
       const place = this.shown.get(id);

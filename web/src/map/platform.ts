@@ -1,5 +1,6 @@
 /** Tells a cluster's services from the platform below them, which the first view folds into one group. */
 import { byName, count } from "../ui/format";
+import { pairId } from "./places";
 import type { WireLink, WireNode } from "./wire";
 
 export const PLATFORM = "platform";
@@ -20,6 +21,13 @@ export function platformOf(nodes: WireNode[], links: WireLink[]): Set<string> {
 /** Leaves out the working links into the platform: every task has those, to its agent and to DNS. */
 export const linksBeside = (platform: Set<string>, links: WireLink[]) =>
   platform.size === 0 ? links : links.filter(({ to, failed }) => failed || !platform.has(to));
+
+/** Counts links as the drawing shows them: one for each caller and callee, with the folded platform as one node. */
+export function drawnLinks(platform: Set<string>, links: WireLink[]): number {
+  const drawnAs = (id: string) => (platform.has(id) ? PLATFORM : id);
+  const pairs = linksBeside(platform, links).map(({ from, to }) => [drawnAs(from), drawnAs(to)] as const);
+  return new Set(pairs.filter(([from, to]) => from !== to).map((ends) => pairId(...ends))).size;
+}
 
 /** Returns a sentence about the apps that lack instances or are unhealthy, or "". A deployment counts if nothing runs. */
 export function appTrouble(nodes: WireNode[]): string {

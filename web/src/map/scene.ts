@@ -1,4 +1,6 @@
 /** Gives each item and edge of a picture its shape, and finds what lies at a point. */
+import type { Size } from "./camera";
+import { cardFor } from "./cards";
 import {
   along,
   between,
@@ -13,9 +15,10 @@ import {
   type Point,
 } from "./geometry";
 import type { Edge, Item, Picture } from "./picture";
-import { CARD, COLUMN_STEP, type Layout, NODE_ROOM, type Places, type Sketch } from "./places";
+import { CARD, COLUMN_STEP, type Layout, NODE_ROOM, type Places, projectBoxes, ROW_STEP, type Sketch } from "./places";
 
 const LINK_GAP = 2;
+export const FRAME = { margin: 12, title: 22 };
 const DISC_RADIUS = { idle: 11, full: 20 };
 
 export interface Shape {
@@ -38,6 +41,8 @@ export interface Scene {
   layout: Layout;
   shapes: Shape[];
   lines: Line[];
+  /** The frame of each project, by its group. Only the flow layout has frames. */
+  frames: Map<string, Box>;
   box: Box;
 }
 
@@ -45,15 +50,19 @@ export interface Scene {
 const roomOf = (item: Item) => (item.group ? NODE_ROOM * Math.sqrt(Math.min(item.count, 25) * 0.5 + 0.5) : NODE_ROOM);
 
 export const sketchOf = ({ items, edges }: Picture): Sketch => ({
-  nodes: items.map((item) => ({ id: item.id, radius: roomOf(item), origin: item.origin })),
+  nodes: items.map((item) => ({ id: item.id, radius: roomOf(item), origin: item.origin, project: item.project })),
   // The order does not depend on the traffic, so two readers of the same map get the same layout.
   edges: [...edges].sort((a, b) => (a.id < b.id ? -1 : 1)).map(({ from, to }) => [from, to]),
 });
 
-function shapeOf(item: Item, at: Point, layout: Layout): Shape {
+/** A card in a frame does not repeat the name of its project. */
+export const cardName = ({ label, project }: Pick<Item, "label" | "project">) =>
+  project ? label.slice(project.length) : label;
+
+function shapeOf(item: Item, at: Point, layout: Layout, card: Size): Shape {
   const { idle, full } = DISC_RADIUS;
   const radius = item.group ? roomOf(item) * 0.6 : idle + (full - idle) * Math.sqrt(item.load);
-  const box = layout === "flow" ? boxAround(at, CARD.width, CARD.height) : boxAround(at, 2 * radius);
+  const box = layout === "flow" ? boxAround(at, card.width, card.height) : boxAround(at, 2 * radius);
   return { item, at, box, radius };
 }
 
@@ -84,8 +93,9 @@ function spreadEnds(spans: Span[], end: "from" | "to"): void {
 }
 
 function flowPoints({ from, to, passes, offsets }: Span): Point[] {
-  const direction = Math.sign(Math.round((to.at.x - from.at.x) / CARD.width));
-  const side = (at: Point, sign: number, down = 0) => ({ x: at.x + (sign * CARD.width) / 2, y: at.y + down });
+  const width = from.box.right - from.box.left;
+  const direction = Math.sign(Math.round((to.at.x - from.at.x) / width));
+  const side = (at: Point, sign: number, down = 0) => ({ x: at.x + (sign * width) / 2, y: at.y + down });
   if (direction === 0) {
     const [start, end] = [side(from.at, 1, offsets.from), side(to.at, 1, offsets.to)];
     const x = Math.max(start.x, end.x) + (COLUMN_STEP - CARD.width) * (start.y < end.y ? 0.5 : 0.8);
@@ -117,26 +127,36 @@ function forcePoints({ from, to }: Span): Point[] {
 /** Leaves out the items that have no place. */
 export function sceneOf({ items, edges }: Picture, places: Places): Scene {
   const { layout } = places;
+  const card = layout === "flow" ? (places.card = cardFor(items.map(cardName), places.card)) : CARD;
+  const stretched = ({ x, y }: Point) => ({
+    x: x * (1 + (card.width - CARD.width) / COLUMN_STEP),
+    y: y * (1 + (card.height - CARD.height) / ROW_STEP),
+  });
   const shapes = new Map<string, Shape>();
   for (const item of items) {
     const at = places.shown.get(item.id);
-    if (at) shapes.set(item.id, shapeOf(item, at, layout));
+    if (at) shapes.set(item.id, shapeOf(item, stretched(at), layout, card));
   }
   const spans = edges.flatMap((edge): Span[] => {
     const [from, to] = [shapes.get(edge.from), shapes.get(edge.to)];
-    const passes = places.routes.get(edge.id) ?? [];
+    const passes = places.routes.get(edge.id)?.map(stretched) ?? [];
     return from && to ? [{ edge, from, to, passes, offsets: { from: 0, to: 0 } }] : [];
   });
   if (layout === "flow") for (const end of ["from", "to"] as const) spreadEnds(spans, end);
   const lines = spans.map((span): Line => {
     const points = layout === "flow" ? flowPoints(span) : forcePoints(span);
     const box = bounds([span.from.at, span.to.at, ...span.passes].map((point) => boxAround(point, 0)));
-    box.right += layout === "flow" && box.right - box.left < CARD.width ? COLUMN_STEP * 0.6 : 0;
+    box.right += layout === "flow" && box.right - box.left < CARD.width ? card.width / 2 + COLUMN_STEP * 0.3 : 0;
     return { edge: span.edge, points, box, arrow: layout === "force" || span.to.at.x < span.from.at.x + CARD.width };
   });
   const room = ({ item, at, box }: Shape) => (layout === "flow" ? box : boxAround(at, 2.4 * roomOf(item)));
-  const box = bounds([...[...shapes.values()].map(room), ...lines.map((line) => line.box)]);
-  return { layout, shapes: [...shapes.values()], lines, box };
+  const frames = projectBoxes(layout === "flow" ? items : [], (id) => {
+    const at = shapes.get(id)?.at;
+    const { margin, title } = FRAME;
+    return at && boxAround({ x: at.x, y: at.y - title / 2 }, card.width + 2 * margin, card.height + 2 * margin + title);
+  });
+  const box = bounds([...frames.values(), ...[...shapes.values()].map(room), ...lines.map((line) => line.box)]);
+  return { layout, shapes: [...shapes.values()], lines, frames, box };
 }
 
 export const middleOf = ({ points }: Line): Point =>

@@ -21,6 +21,8 @@ export interface WireNode {
   image?: string;
   service?: string;
   namespace?: string;
+  /** The group of the project that an app belongs to, such as "/shop". */
+  project?: string;
   members?: number;
   cpu?: number;
   memory?: number;

@@ -1,5 +1,5 @@
 /** The addresses at which an app answers. The name that other tasks use comes first. */
-import { addressOf, isLoopback, KINDS, readEntries } from "../names/entries";
+import { addressOf, balancerHost, type Entry, isLoopback, isOutOfReach, KINDS, readEntries } from "../names/entries";
 import { get } from "../ui/http";
 import { usePolled } from "../ui/live";
 import { Pane } from "../ui/parts";
@@ -12,11 +12,14 @@ import type { App } from "./wire";
 const POLL_MS = 5000;
 const NAMES_SHOWN = 3;
 const INSIDE = "Inside the cluster";
+/** A browser has no use for the usual ports of SSH, mail, DNS, databases and message brokers. */
+const NOT_WEB = [22, 25, 53, 465, 587, 993, 1433, 1883, 2181, 3306, 5432, 5672, 6379, 9092, 11211, 27017];
 
 interface Address {
   kind: string;
   text: string;
   href?: string;
+  remark?: string;
 }
 
 const portsOf = (app: App) => [...(app.portDefinitions ?? []), ...(app.container?.portMappings ?? [])];
@@ -41,12 +44,34 @@ async function dnsNames(app: App): Promise<Address[]> {
   return confirmed.flat();
 }
 
-async function balanced(app: App): Promise<Address[]> {
-  const { entries } = await readEntries();
-  return entries
-    .filter((entry) => entry.app === app.id && !isLoopback(entry))
-    .map((entry) => ({ kind: KINDS[entry.kind], text: addressOf(entry) }));
+function atBalancer(app: App, entry: Entry): Address[] {
+  const address = { kind: KINDS[entry.kind], text: addressOf(entry) };
+  if (entry.kind === "vip") return isLoopback(entry) ? [] : [address];
+  const remark = entry.servers === 0 ? "no instance is ready" : undefined;
+  if (entry.kind === "host")
+    return [{ ...address, remark, href: address.text.includes("*") ? undefined : address.text }];
+
+  const index = portsOf(app).findIndex(({ port, servicePort }) => (servicePort ?? port) === entry.port);
+  const label = (name: string) => app.labels?.[`HAPROXY_${index}_${name}`];
+  const inner = portsOf(app)[index]?.containerPort || entry.port;
+  if (label("VHOST") && label("BIND_ADDR") === "127.0.0.1") return []; // This port exists only for its host name.
+  if (isOutOfReach(entry)) return [{ ...address, remark: "only on a balancer's own machine" }];
+  const scheme = inner % 1000 === 443 || label("SSL_CERT") ? "https" : "http";
+  return [
+    {
+      ...address,
+      remark: remark ?? (inner === entry.port ? undefined : `to port ${inner}`),
+      href: NOT_WEB.includes(inner) ? undefined : `${scheme}://${address.text}/`,
+    },
+  ];
 }
+
+/** The kernel serves these ports, so the balancer does not list them. */
+const udpPorts = (app: App): Address[] =>
+  portsOf(app).flatMap(({ publish, protocol = "", servicePort }, index) => {
+    const host = app.labels?.[`HAPROXY_${index}_BIND_ADDR`] ?? balancerHost();
+    return publish && protocol.includes("udp") ? { kind: KINDS.port, text: `${host}:${servicePort}/udp` } : [];
+  });
 
 function published(app: App): Address[] {
   const { DCOS_SERVICE_NAME: name, DCOS_SERVICE_PORT_INDEX: index } = app.labels ?? {};
@@ -55,20 +80,39 @@ function published(app: App): Address[] {
   return [{ kind: "Through the gateway", text: `/${path}`, href: apiUrl("gateway", path) }];
 }
 
+export const outsideAddresses = (app: App, entries: Entry[]): Address[] => [
+  ...entries.filter((entry) => entry.app === app.id).flatMap((entry) => atBalancer(app, entry)),
+  ...udpPorts(app),
+  ...published(app),
+];
+
+export const AddressText = ({ text, href, remark }: Address) => (
+  <dd>
+    <code>
+      {href ? (
+        <a href={href} rel="noreferrer">
+          {text}
+        </a>
+      ) : (
+        text
+      )}
+    </code>
+    {remark && <span class="dim"> {remark}</span>}
+  </dd>
+);
+
 function Confirmed({ app }: { app: App }) {
   const names = usePolled(app.version, () => dnsNames(app), POLL_MS);
-  const entries = usePolled(app.version, () => balanced(app), POLL_MS);
-  const addresses = [...(names.data ?? []), ...(entries.data ?? []), ...published(app)];
+  const entries = usePolled(app.version, readEntries, POLL_MS);
+  const addresses = [...(names.data ?? []), ...outsideAddresses(app, entries.data?.entries ?? [])];
   return (
     <Pane title="Addresses">
       {addresses.length > 0 && (
         <dl class="settings across">
-          {addresses.map(({ kind, text, href }) => (
+          {addresses.map((address) => (
             <div>
-              <dt class="dim">{kind}</dt>
-              <dd>
-                <code>{href ? <a href={href}>{text}</a> : text}</code>
-              </dd>
+              <dt class="dim">{address.kind}</dt>
+              <AddressText {...address} />
             </div>
           ))}
         </dl>

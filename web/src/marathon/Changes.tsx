@@ -9,7 +9,8 @@ import { Note, Pane } from "../ui/parts";
 import { may } from "../ui/rights";
 import { link } from "../ui/route";
 import { APP, INSTANCES, POD, settingsOf } from "./definition";
-import { api, deploymentOf, readAll, shortName } from "./store";
+import { moment, useReleases } from "./releases";
+import { api, deploymentOf, readAll, shortName, verdicts } from "./store";
 import type { Definition } from "./wire";
 
 const VERSIONS_SHOWN = 6;
@@ -41,9 +42,9 @@ async function readStored({ kind, id }: Subject): Promise<Start<Definition>> {
   return { before: settingsOf(stored), version: stored.version };
 }
 
-const Scale = ({ subject }: { subject: Subject }) => (
+const Scale = ({ subject, main }: { subject: Subject; main: boolean }) => (
   <Change<Definition>
-    main
+    main={main}
     label="Scale"
     confirm={`Scale ${shortName(subject.id)}`}
     schema={{ required: ["instances"], properties: { instances: INSTANCES } }}
@@ -59,10 +60,12 @@ export function Changes({ subject }: { subject: Subject }) {
   const name = shortName(id);
   const running = count(subject.running, "instance");
   const updates = may("service_update", id);
+  const isBroken = /^(failing|unhealthy|stalled)$/.test(verdicts.value.get(id)?.word ?? "");
   const remove = () => change(subject, "DELETE", {}).then(() => (location.hash = link("services")));
   return (
     <>
-      {updates && kind === "apps" && <Scale subject={subject} />}
+      {updates && isBroken && <RollBack subject={subject} />}
+      {updates && kind === "apps" && <Scale subject={subject} main={!isBroken} />}
       {updates && (
         <Change<Definition>
           label="Edit"
@@ -95,9 +98,11 @@ interface Version {
   settings: Definition;
 }
 
+const versionsUrl = ({ kind, id }: Subject) => `${api(kind, id)}${kind === "apps" ? "/" : "::"}versions`;
+
 /** Reads one version more than is shown, so that the oldest one shown has a predecessor. */
-async function readVersions({ kind, id }: Subject): Promise<Version[]> {
-  const url = `${api(kind, id)}${kind === "apps" ? "/" : "::"}versions`;
+async function readVersions(subject: Subject): Promise<Version[]> {
+  const url = versionsUrl(subject);
   const listed = await get<string[] | { versions: string[] }>(url);
   const newest = (Array.isArray(listed) ? listed : listed.versions).sort().reverse();
   return Promise.all(
@@ -115,31 +120,31 @@ function summary({ settings }: Version, older?: Version): string {
   return names.length === 0 ? "restart" : `${names.slice(0, NAMES_SHOWN).join(", ")}${more}`;
 }
 
-/** Two versions often share a minute, so the time has seconds. */
-const moment = (version: string) =>
-  new Date(version).toLocaleString("en-GB", {
-    day: "numeric",
-    month: "short",
-    hour: "2-digit",
-    minute: "2-digit",
-    second: "2-digit",
-  });
-
-const Return = ({ subject, to }: { subject: Subject; to: Version }) => (
+const Return = ({ subject, to, main }: { subject: Subject; to: string; main?: boolean }) => (
   <Change<Definition>
-    label="Return"
+    main={main}
+    label={main ? "Roll back" : "Return"}
     confirm="Return to this version"
-    start={async () => ({ ...(await readStored(subject)), after: to.settings })}
+    start={async () => ({
+      ...(await readStored(subject)),
+      after: settingsOf(await get<object>(`${versionsUrl(subject)}/${to}`)),
+    })}
     run={(definition, start) =>
       subject.kind === "apps"
-        ? change(subject, "PUT", { ifVersion: start.version ?? "" }, { version: to.version })
+        ? change(subject, "PUT", { ifVersion: start.version ?? "" }, { version: to })
         : replace(subject, definition, start)
     }
   >
-    <p>The definition of {moment(to.version)} is deployed again.</p>
+    <p>The definition of {moment(to)} is deployed again.</p>
     <Replaces id={subject.id} />
   </Change>
 );
+
+/** Offers the last version that was deployed with success before the present settings, if there is one. */
+function RollBack({ subject }: { subject: Subject }) {
+  const previous = useReleases(subject.id).data?.previous;
+  return previous ? <Return key={previous} main subject={subject} to={previous} /> : null;
+}
 
 export function Versions({ subject }: { subject: Subject }) {
   const { data: versions = [] } = usePolled(subject.version, () => readVersions(subject), 60_000);
@@ -154,7 +159,7 @@ export function Versions({ subject }: { subject: Subject }) {
           <div class="end">
             {each.version === subject.version
               ? "current"
-              : may("service_update", subject.id) && <Return subject={subject} to={each} />}
+              : may("service_update", subject.id) && <Return subject={subject} to={each.version} />}
           </div>
         </div>
       ))}

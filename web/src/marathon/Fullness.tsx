@@ -34,10 +34,15 @@ const read = (agentId: string) =>
 
 const shareOf = ({ usage }: Row) => (usage?.used_bytes ?? 0) / (usage?.size_bytes ?? 1);
 
-function statusOf(row: Row): Status {
-  if (row.usage?.used_bytes === undefined) return ["plan", "not measured"];
-  const share = shareOf(row);
-  return [share >= NEARLY_FULL ? "warn" : "ok", `${percent(share)} of ${size(row.usage.size_bytes / MIB)}`];
+export function fullnessOf(usage?: Usage): Status {
+  if (usage?.used_bytes === undefined) return ["plan", "not measured"];
+  const share = usage.used_bytes / usage.size_bytes;
+  return [share >= NEARLY_FULL ? "warn" : "ok", `${percent(share)} of ${size(usage.size_bytes / MIB)}`];
+}
+
+export function useUsages(agentIds: string[]): Usage[] {
+  const agents = inSite ? [...new Set(agentIds)] : [];
+  return usePolled(agents.join(), async () => (await Promise.all(agents.map(read))).flat(), POLL_MS).data ?? [];
 }
 
 const COLUMNS: Column<Row>[] = [
@@ -47,14 +52,13 @@ const COLUMNS: Column<Row>[] = [
     value: ({ task }) => task.host,
     cell: ({ task }) => <HostLink id={task.slaveId} host={task.host} />,
   },
-  { title: "Used", value: shareOf, cell: (row) => <Marked status={statusOf(row)} /> },
+  { title: "Used", value: shareOf, cell: (row) => <Marked status={fullnessOf(row.usage)} /> },
 ];
 
 export function Fullness({ tasks }: { tasks: Instance[] }) {
   const volumes = tasks.flatMap((task) => (task.localVolumes ?? []).map(({ persistenceId: id }) => ({ id, task })));
-  const agents = inSite ? [...new Set(volumes.map(({ task }) => task.slaveId))] : [];
-  const { data = [] } = usePolled(agents.join(), async () => (await Promise.all(agents.map(read))).flat(), POLL_MS);
-  if (agents.length === 0) return null;
+  const data = useUsages(volumes.map(({ task }) => task.slaveId));
+  if (!inSite || volumes.length === 0) return null;
   const rows: Row[] = volumes.map((volume) => ({ ...volume, usage: data.find(({ id }) => id === volume.id) }));
   return <Table brief title="Volumes" rows={rows} rowKey={({ id }) => id} columns={COLUMNS} empty="" />;
 }

@@ -3,10 +3,12 @@ import { Change } from "../ui/Change";
 import { Difference } from "../ui/Difference";
 import { byName, count, number, size } from "../ui/format";
 import { get, send } from "../ui/http";
+import { projectHref } from "../ui/links";
 import { Head } from "../ui/parts";
 import { may } from "../ui/rights";
 import { link } from "../ui/route";
 import type { Schema } from "../ui/schema";
+import { hasPage } from "../ui/section";
 import { type Column, Table } from "../ui/Table";
 import { api, apps, shortName, working } from "./store";
 import type { App, Pod } from "./wire";
@@ -87,13 +89,17 @@ function Scale({ group }: { group: Group }) {
   ) : null;
 }
 
+/** A project has a page of its own, and any other group leads to its services. */
+const hrefOf = ({ name, members }: Group) =>
+  hasPage(projectHref(name)) && members.some(({ labels }) => labels?.PADDOCK_PROJECT === `/${name}`)
+    ? projectHref(name)
+    : `${link("services")}?${new URLSearchParams({ services: `service:${name}/` })}`;
+
 const COLUMNS: Column<Group>[] = [
   {
     title: "Group",
     value: ({ name }) => name,
-    cell: ({ name }) => (
-      <a href={`${link("services")}?${new URLSearchParams({ services: `service:${name}/` })}`}>{name}</a>
-    ),
+    cell: (group) => <a href={hrefOf(group)}>{group.name}</a>,
   },
   { title: "Services", wide: true, value: ({ members }) => members.length },
   {

@@ -1,10 +1,11 @@
 /** One app: its instances with their health, use and output, its addresses and its settings. */
+import type { ComponentChildren as Children } from "preact";
 import { useMemo, useRef } from "preact/hooks";
 import { UseCharts } from "../master/RealUse";
 import type { History } from "../master/wire";
 import { agentName } from "../ui/agents";
 import { clock, count, size, words } from "../ui/format";
-import { HostLink, taskHref, To } from "../ui/links";
+import { HostLink, projectHref, taskHref, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { agentUrl, Output } from "../ui/Output";
@@ -40,7 +41,7 @@ import {
 import { useRealUse } from "./use";
 import { Waterfall } from "./Waterfall";
 import type { App, Instance } from "./wire";
-import { causeOf, headline } from "./words";
+import { causeOf, checkText, headline, imageName, limitsText } from "./words";
 
 const DETAILS = "embed=app.tasks&embed=app.counts&embed=app.deployments&embed=app.lastTaskFailure";
 
@@ -101,12 +102,14 @@ function RealUse({ app, use }: { app: App; use: Map<string, History> }) {
   if (!first) return null;
   return (
     <Pane title="Usage" aside={`${count(use.size, "instance")}, since ${clock(first[0] * 1000)}`}>
-      <UseCharts history={history} limits={{ cpus: app.cpus * use.size, mem: app.mem * use.size }} />
+      <UseCharts reserved history={history} limits={{ cpus: app.cpus * use.size, mem: app.mem * use.size }} />
     </Pane>
   );
 }
 
 function About({ app }: { app: App }) {
+  const project = app.labels?.PADDOCK_PROJECT;
+  const image = app.container?.docker?.image;
   const command = app.cmd ?? app.args?.join(" ");
   const ports = [
     ...(app.portDefinitions ?? []).map(({ port }) => port),
@@ -116,11 +119,13 @@ function About({ app }: { app: App }) {
     <Pane title="Settings">
       <Facts
         of={{
+          Project: project && <To href={projectHref(project)}>{shortName(project)}</To>,
           Command: command && <code>{command}</code>,
-          Image: app.container?.docker?.image,
-          "Each may use": `${count(app.cpus, "core")}, ${size(app.mem)}`,
+          Image: image && <span title={image}>{imageName(image)}</span>,
+          "Each reserves": `${count(app.cpus, "core")}, ${size(app.mem)}`,
+          "Each may use": limitsText(app.resourceLimits),
           "Service ports": ports.join(", "),
-          Checks: app.healthChecks?.map(({ protocol, path = "" }) => `${protocol} ${path}`).join(", "),
+          "Healthy if": app.healthChecks?.map(checkText).join(", and "),
           Constraints: app.constraints?.map((parts) => parts.join(" ")).join(", "),
         }}
       />
@@ -143,7 +148,7 @@ function LastFailure({ app }: { app: App }) {
  * Shows the output of the instance in the address. Without one, a failing app shows a failed task, and any other app
  * its first instance. The failed task stays the same for one version, so that the next crash does not take it away.
  */
-function InstanceOutput({ app, failing }: { app: App; failing: boolean }) {
+export function InstanceOutput({ app, failing, children }: { app: App; failing: boolean; children?: Children }) {
   const { query } = route.value;
   const kept = useRef(app.lastTaskFailure);
   if (!failing || !kept.current?.slaveId || kept.current.version !== app.lastTaskFailure?.version)
@@ -163,7 +168,9 @@ function InstanceOutput({ app, failing }: { app: App; failing: boolean }) {
       sandbox={sandboxOf(info.value?.frameworkId ?? "", task)}
       ended={!isListed}
       failed={task === kept.current?.taskId || (!isListed && failing)}
-    />
+    >
+      {children}
+    </Output>
   );
 }
 
@@ -227,10 +234,10 @@ function Missing({ id }: { id: string }) {
   );
 }
 
+export const readApp = async (id: string) => (await getIfThere<{ app: App }>(`${api("apps", id)}?${DETAILS}`))?.app;
+
 function AppPage({ id }: { id: string }) {
-  const { data, error } = usePolled(id, async () => ({
-    app: (await getIfThere<{ app: App }>(`${api("apps", id)}?${DETAILS}`))?.app,
-  }));
+  const { data, error } = usePolled(id, async () => ({ app: await readApp(id) }));
   if (!data) return <Unread what={shortName(id)} error={error} />;
   return data.app ? <AppDetails app={data.app} error={error} /> : <Missing id={id} />;
 }

@@ -55,7 +55,11 @@ const APP_COLUMNS: Column<App>[] = [
   {
     title: "Service",
     value: (app) => shortName(app.id),
-    cell: (app) => <a href={appLink(app.id)}>{shortName(app.id)}</a>,
+    cell: (app) => (
+      <a href={appLink(app.id)} title={shortName(app.id)}>
+        {shortName(app.id)}
+      </a>
+    ),
   },
   {
     title: "State",
@@ -96,7 +100,7 @@ const needOf = (id: string, [state]: Status): Need => ({
 });
 
 function sentence(states: Status[]): string {
-  const asAsked = states.filter(([state]) => state === "ok" || state === "plan").length;
+  const asAsked = states.filter(([state]) => ["ok", "plan", "done"].includes(state)).length;
   const troubled = states.filter(isTrouble).length;
   const look = troubled > 0 ? ` ${count(troubled, "needs", "need")} a look.` : "";
   if (states.length === 0) return "There is no service yet.";
@@ -138,7 +142,7 @@ export function Services() {
         rows={apps.value}
         rowKey={(app) => app.id}
         columns={APP_COLUMNS}
-        chips={{ "Not as asked": "-state:running -state:suspended" }}
+        chips={{ "Not as asked": "-state:running -state:suspended -state:finished" }}
         empty={
           <>
             Start one with New service, or with <code>paddock apply compose.yaml</code>

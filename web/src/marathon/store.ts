@@ -29,6 +29,11 @@ export const shortName = (id: string) => id.replace(/^\//, "");
 export const instanceName = (taskId: string) => /([0-9a-f]{8})-[0-9a-f]{4}-/.exec(taskId)?.[1] ?? taskId;
 export const working = (app: App) => (app.healthChecks?.length ? app.tasksHealthy : app.tasksRunning);
 
+export const onlyHoldsVolumes = (labels: App["labels"] = {}) =>
+  "PADDOCK_VOLUMES_SHARED" in labels || "PADDOCK_VOLUMES_KEPT" in labels;
+/** A set-up service of a Compose file has no instance once it has ended with status 0. */
+const hasFinished = ({ labels, instances }: App) => instances === 0 && labels?.PADDOCK_MAY_END === "true";
+
 export const podWorking = (pod: Pod) => pod.instances?.filter(({ status }) => status === "STABLE").length ?? 0;
 export const podWanted = (pod: Pod) => pod.spec.scaling?.instances ?? 1;
 export const subjectsOf = ({ affectedApps, affectedPods = [] }: Deployment) => [...affectedApps, ...affectedPods];
@@ -44,8 +49,10 @@ function statusOf(id: string, working: number, wanted: number, unhealthy: boolea
   return wanted === 0 ? ["plan", "suspended"] : ["ok", "running"];
 }
 
-export const appStatus = (app: App) =>
-  statusOf(app.id, working(app), app.instances, app.tasksUnhealthy > 0, app.deployments.length > 0);
+export const appStatus = (app: App): Status =>
+  hasFinished(app)
+    ? ["done", "finished"]
+    : statusOf(app.id, working(app), app.instances, app.tasksUnhealthy > 0, app.deployments.length > 0);
 export const podStatus = (pod: Pod) =>
   statusOf(pod.id, podWorking(pod), podWanted(pod), false, deploymentOf(pod.id) !== undefined);
 

@@ -15,7 +15,22 @@ export interface Instance {
 export interface Port {
   port?: number;
   servicePort?: number;
+  containerPort?: number;
+  protocol?: string;
+  publish?: boolean;
   labels?: Record<string, string>;
+}
+
+export interface Parameter {
+  key: string;
+  value: string;
+}
+
+export interface HealthCheck {
+  protocol: string;
+  path?: string;
+  port?: number;
+  command?: { value?: string; argv?: string[] };
 }
 
 /** An app or a pod as it is stored. */
@@ -28,15 +43,16 @@ export interface App {
   instances: number;
   cpus: number;
   mem: number;
+  resourceLimits?: Partial<Record<"cpus" | "mem", number | "unlimited">>;
   version: string;
-  container?: { docker?: { image: string }; portMappings?: Port[] };
+  container?: { docker?: { image: string; parameters?: Parameter[] }; portMappings?: Port[] };
   portDefinitions?: Port[];
   dnsNames?: string[];
   labels?: Record<string, string>;
   env?: Record<string, string | { secret: string }>;
   secrets?: Record<string, { source: string }>;
   constraints?: string[][];
-  healthChecks?: { protocol: string; path?: string }[];
+  healthChecks?: HealthCheck[];
   tasksStaged: number;
   tasksRunning: number;
   tasksHealthy: number;
@@ -58,7 +74,12 @@ export interface Pod {
   id: string;
   instances?: PodInstance[];
   terminationHistory?: { message: string; containers: { containerId: string }[] }[];
-  spec: { version: string; containers: { name: string }[]; scaling?: { instances: number } };
+  spec: {
+    version: string;
+    labels?: Record<string, string>;
+    containers: { name: string }[];
+    scaling?: { instances: number };
+  };
 }
 
 export interface Deployment {

@@ -1,7 +1,8 @@
 /** How the pages word the state of a service. */
-import { count, number } from "../ui/format";
+import { count, number, size } from "../ui/format";
 import type { Status } from "../ui/state";
 import type { Verdict } from "../ui/verdicts";
+import type { App, HealthCheck } from "./wire";
 
 const FAILING = /^Failing: ([^.]+)\. ?/;
 
@@ -29,6 +30,25 @@ export const workCell = (working: number, wanted: number) =>
 
 /** Returns a service's headline. A failing service may have a task at this moment, which is not worth telling. */
 export function headline(name: string, [, word]: Status, working: number, wanted: number): string {
+  if (word === "finished") return `${name} has finished its work.`;
   if (word.startsWith("failing")) return `${name} is ${word}.`;
   return `${name} ${word.startsWith("awaits") ? word : `is ${word}`}: ${workText(working, wanted)}.`;
 }
+
+/** Shortens a digest to the twelve digits that Docker shows. */
+export const imageName = (image: string) => image.replace(/@sha256:([0-9a-f]{12})[0-9a-f]+$/, " ($1)");
+
+export function checkText({ protocol, path = "/", port, command }: HealthCheck): string {
+  if (protocol === "COMMAND") return `the command ${command?.value ?? command?.argv?.join(" ")} succeeds`;
+  const where = port ? `port ${port}` : "its port";
+  return protocol.endsWith("TCP") ? `${where} accepts connections` : `${where} answers a request for ${path}`;
+}
+
+/** Returns "" if the definition has no limits, because the agent's isolation then decides. */
+export const limitsText = ({ cpus, mem }: App["resourceLimits"] = {}) =>
+  [
+    cpus && (cpus === "unlimited" ? "all idle cores" : count(cpus, "core")),
+    mem && (mem === "unlimited" ? "all free memory" : size(mem)),
+  ]
+    .filter(Boolean)
+    .join(", ");

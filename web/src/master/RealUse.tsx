@@ -11,7 +11,7 @@ import type { History, Scalars } from "./wire";
 const READ_EVERY_MS = 2000;
 const GAP_STEPS = 3; // so many steps without a point break the line
 
-export const UseCharts = ({ history, limits }: { history: History; limits: Scalars }) =>
+export const UseCharts = ({ history, limits, reserved }: { history: History; limits: Scalars; reserved?: boolean }) =>
   (["cpus", "mem"] as const).map((name) => {
     const points = history.points.map(([time, cpus, mem]) => ({ ms: time * 1000, value: { cpus, mem }[name] }));
     const [last, limit] = [points.at(-1)?.value ?? 0, limits[name] ?? 0];
@@ -21,6 +21,7 @@ export const UseCharts = ({ history, limits }: { history: History; limits: Scala
           {RESOURCES[name]}
           <span class="end">
             <b>{amount(name, last)}</b> of {amount(name, limit)}
+            {name === "cpus" && reserved && " reserved"}
           </span>
         </p>
         <Spark

@@ -16,8 +16,8 @@ export const NO_TASKS = (
 
 export function agentsSentence({ total, answering }: Counts["agents"]): string {
   if (total === 0) return "No agent is registered.";
-  if (total === 1) return answering ? "The agent answers." : "The agent does not answer.";
-  return `${number(answering)} of ${number(total)} agents ${answering === 1 ? "answers" : "answer"}.`;
+  if (total === 1) return answering ? "The machine is connected." : "The machine is not connected.";
+  return `${number(answering)} of ${number(total)} machines ${answering === 1 ? "is" : "are"} connected.`;
 }
 
 export function tasksSentence({ running, changing, unreachable }: Counts["tasks"]): string {

@@ -1,19 +1,22 @@
-/** The overview's answer to "what runs": the first services, with those in trouble first. */
-import { working } from "../marathon/store";
+/** The overview's answer to "what runs": the first services by project, with those in trouble first. */
+import { Fragment } from "preact";
+import { onlyHoldsVolumes, working } from "../marathon/store";
 import type { App } from "../marathon/wire";
 import { workCell } from "../marathon/words";
+import { nameWithin } from "../projects/model";
 import { byName, count } from "../ui/format";
 import { get } from "../ui/http";
-import { ServiceLink, To } from "../ui/links";
+import { projectHref, serviceHref, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Mark } from "../ui/Mark";
+import { serviceName } from "../ui/names";
 import { Pane } from "../ui/parts";
 import { apiUrl } from "../ui/place";
 import { link } from "../ui/route";
 import { type State, urgency } from "../ui/state";
 import type { Trouble } from "./wire";
 
-const SERVICES_SHOWN = 12;
+const SERVICES_SHOWN = 24;
 const POLL_MS = 3000;
 
 export function Running({ troubles }: { troubles: Trouble[] }) {
@@ -24,18 +27,35 @@ export function Running({ troubles }: { troubles: Trouble[] }) {
   const stateOf = (app: App): State =>
     judged.get(`services${app.id}`) ?? (app.instances === 0 ? "plan" : working(app) < app.instances ? "move" : "ok");
   const rank = (app: App) => urgency([stateOf(app), ""]);
-  const first = [...data.apps].sort((a, b) => rank(b) - rank(a) || byName(a.id, b.id)).slice(0, SERVICES_SHOWN);
+  const projectOf = ({ id, labels: { PADDOCK_PROJECT: project = "" } = {} }: App) =>
+    id.startsWith(`${project}/`) ? project : "";
+  const first = data.apps
+    .filter((app) => !projectOf(app) || !onlyHoldsVolumes(app.labels) || judged.has(`services${app.id}`))
+    .sort((a, b) => rank(b) - rank(a) || byName(a.id, b.id))
+    .slice(0, SERVICES_SHOWN);
+  const projects = [...new Set(first.map(projectOf))];
   return (
     <Pane title="Services" aside={<To href={link("services")}>{count(data.apps.length, "app")}</To>}>
-      <ul class="tiles">
-        {first.map((app) => (
-          <li key={app.id} class="row">
-            <Mark state={stateOf(app)} />
-            <ServiceLink id={app.id} />
-            <span class="end dim">{workCell(working(app), app.instances)}</span>
-          </li>
-        ))}
-      </ul>
+      {projects.map((project) => (
+        <Fragment key={project}>
+          {(project || projects.length > 1) && (
+            <h3 class="tiles-title">
+              {project ? <To href={projectHref(project)}>{serviceName(project)}</To> : "In no project"}
+            </h3>
+          )}
+          <ul class="tiles">
+            {first
+              .filter((app) => projectOf(app) === project)
+              .map((app) => (
+                <li key={app.id}>
+                  <Mark state={stateOf(app)} />
+                  <To href={serviceHref(app.id)}>{nameWithin(project, app.id)}</To>
+                  <span class="dim">{workCell(working(app), app.instances)}</span>
+                </li>
+              ))}
+          </ul>
+        </Fragment>
+      ))}
     </Pane>
   );
 }

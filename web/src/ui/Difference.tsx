@@ -1,5 +1,5 @@
 /** Shows which settings a change adds, removes and replaces. */
-import { differences, nameOf } from "./diff";
+import { differences, type Edit, isSecret, nameOf } from "./diff";
 import "./form.css";
 import { count } from "./format";
 
@@ -9,17 +9,20 @@ const EDITS_SHOWN = 200;
 const shown = (value: unknown) =>
   typeof value === "string" && !/^(|true|false|null|[-\d.]+)$|^\s|\s$/.test(value) ? value : JSON.stringify(value);
 
-/** `label` tells two differences in one dialog apart for a screen reader. */
+/** `label` tells two differences in one dialog apart for a screen reader. `masked` hides secret variables. */
 export function Difference({
   before,
   after,
   label = "Difference",
+  masked = false,
 }: {
   before: unknown;
   after: unknown;
   label?: string;
+  masked?: boolean;
 }) {
   const edits = differences(before, after);
+  const text = (edit: Edit, side: "before" | "after") => (masked && isSecret(edit) ? "(hidden)" : shown(edit[side]));
   if (edits.length === 0) return <p>No setting changes.</p>;
   return (
     <section class="difference" aria-label={label}>
@@ -29,8 +32,8 @@ export function Difference({
           <li>
             <b>{nameOf(edit) || "value"}</b>
             <div>
-              {edit.before !== undefined && <del class="bad">− {shown(edit.before)}</del>}
-              {edit.after !== undefined && <ins class="ok">+ {shown(edit.after)}</ins>}
+              {edit.before !== undefined && <del class="bad">− {text(edit, "before")}</del>}
+              {edit.after !== undefined && <ins class="ok">+ {text(edit, "after")}</ins>}
             </div>
           </li>
         ))}

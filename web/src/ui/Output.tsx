@@ -1,5 +1,6 @@
 /** A task's output. It follows the end, and stands still while the reader has scrolled up. */
 import Anser from "anser";
+import type { ComponentChildren as Children } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { count } from "./format";
 import { get, Refusal } from "./http";
@@ -134,6 +135,8 @@ interface OutputProps {
   failed?: boolean;
   /** The pane opens on both streams in any case. */
   both?: boolean;
+  /** They stand above the pane's own tools. */
+  children?: Children;
 }
 
 export function Output(props: OutputProps) {
@@ -155,6 +158,7 @@ export function Output(props: OutputProps) {
 
   return (
     <Pane flush title={title} aside={!error && <Marked status={status} />}>
+      {props.children}
       <div class="tools row">
         <input
           type="search"

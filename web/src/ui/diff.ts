@@ -39,3 +39,11 @@ export function rebase(base: unknown, mine: unknown, theirs: unknown): unknown {
     theirs,
   );
 }
+
+const SECRET_NAME = /pass|secret|token|credential|private|salt|key|auth|(^|_)(pwd?|dsn)(_|$)/i;
+const SECRET_VALUE = /:\/\/[^/\s]*:.*@|(password|secret|token)=|PRIVATE KEY/i;
+
+/** Returns whether the edit concerns a variable whose name or value looks like a secret. */
+export const isSecret = ({ keys, before, after }: Edit) =>
+  /^env(ironment)?$/.test(String(keys.at(-2))) &&
+  (SECRET_NAME.test(String(keys.at(-1))) || [before, after].some((value) => SECRET_VALUE.test(String(value))));

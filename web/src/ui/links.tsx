@@ -6,6 +6,7 @@ import { link } from "./route";
 import { hasPage } from "./section";
 
 export const serviceHref = (id: string) => link("services", ...id.split("/").filter(Boolean));
+export const projectHref = (id: string) => link("projects", ...id.split("/").filter(Boolean));
 export const jobHref = (id: string) => link("jobs", id);
 export const agentHref = (id: string) => link("agents", id);
 /** The framework is needed only if two frameworks use the same id. */

@@ -16,6 +16,8 @@ export interface Me {
   name: string | null;
   /** Whether the gateway has the flag --migrate. */
   migrations: boolean;
+  /** The hosts of the balancers that the gateway asks. */
+  balancers?: string[];
   grants: { path: string; rights: Right[] }[];
 }
 

@@ -32,6 +32,8 @@ export interface Volume {
   /** The master wants this back, unchanged, to destroy the volume. It has none for an agent that is away. */
   resource?: Resource;
   inUse: boolean;
+  /** The reader may not see the master's resources, so only the scheduler's word is known. */
+  recordOnly?: boolean;
   /** The scheduler's word for it, such as "lost" or "set aside". */
   state?: string;
   /** The frameworks that can get the volume. An orphan has none. */
@@ -45,6 +47,7 @@ export interface Recorded {
   id: string;
   owner: string;
   instance: string;
+  path?: string;
   state: string;
   agentId: string;
   host: string;
@@ -107,10 +110,19 @@ export const isOrphan = (volume: Volume) => !volume.inUse && !volume.service && 
 
 const STATES: Record<string, State> = { lost: "bad", unknown: "warn", undeleting: "move", "set aside": "off" };
 
+export const statusOfRecord = (state: string): Status => [STATES[state] ?? (state === "in use" ? "ok" : "plan"), state];
+
+/** Returns the volumes of a reader who has a role only for some groups. */
+export const fromRecords = (records: Recorded[], frameworkId: string): Volume[] =>
+  withRecords([], records, frameworkId).map((volume) => ({
+    ...volume,
+    recordOnly: true,
+    inUse: volume.state === "in use",
+  }));
+
 export function statusOf(volume: Volume): Status {
   const { state = "", resource, inUse } = volume;
-  const own = STATES[state];
-  if (own) return [own, state];
+  if (STATES[state] || volume.recordOnly) return statusOfRecord(state);
   if (!resource) return ["warn", "away"];
   if (inUse) return ["ok", "in use"];
   return isOrphan(volume) ? ["warn", "orphan"] : ["plan", state === "kept" ? state : "unused"];

@@ -18,6 +18,7 @@ import { type ExternalVolume, ExternalVolumes } from "./External";
 import {
   type Agent,
   type Framework,
+  fromRecords,
   isOrphan,
   type Recorded,
   statusOf,
@@ -36,6 +37,10 @@ async function readRecords(): Promise<Recorded[]> {
 
 /** `scheduler` is the framework id of the cluster's own scheduler of services, if that answers. */
 async function read(): Promise<{ volumes: Volume[]; scheduler?: string }> {
+  if (!may("view")) {
+    const { frameworkId = "" } = await get<{ frameworkId?: string }>(apiUrl("marathon", "v2/info"));
+    return { volumes: fromRecords(await readRecords(), frameworkId), scheduler: frameworkId };
+  }
   const [{ slaves }, { get_frameworks }] = await Promise.all([
     get<{ slaves: Agent[] }>(apiUrl("master", "slaves")),
     send<{ get_frameworks: { frameworks?: Framework[] } }>("POST", apiUrl("master", "api/v1"), {
@@ -79,7 +84,8 @@ function remove(volume: Volume) {
 function Delete({ volume, scheduler }: { volume: Volume; scheduler?: string }) {
   const { service, frameworks, agent, role } = volume;
   const allowed = service ? service.frameworkId === scheduler && may("service_update", service.id) : may("administer");
-  if (volume.inUse || !volume.resource || !allowed) return null;
+  const isPresent = volume.recordOnly ? volume.state === "kept" : volume.resource;
+  if (volume.inUse || !isPresent || !allowed) return null;
   return (
     <Act danger label="Delete" confirm="Delete the volume" typed={volumeName(volume)} run={() => remove(volume)}>
       <p>
@@ -147,14 +153,18 @@ function Volumes() {
     <>
       <Head
         say={persistent + troubled.join("") + outside}
-        more="A volume cannot be deleted here while it is in use, or while its agent is away."
+        more={
+          may("view")
+            ? "A volume cannot be deleted here while it is in use, or while its agent is away."
+            : "These are the volumes of your groups. Only those of removed services can be deleted here."
+        }
       />
       <Outdated error={error} />
       <Table
         title="Volumes"
         rows={volumes}
         rowKey={({ agent, role, id }) => `${agent.id} ${role} ${id}`}
-        columns={columnsOf(scheduler)}
+        columns={columnsOf(scheduler).filter(({ title }) => title !== "Role" || may("view"))}
         chips={{ Orphans: "state:orphan", Unused: "-state:in" }}
         empty="A service gets one when its container has a volume with a persistent size."
       />

@@ -1,0 +1,19 @@
+"""make site-projects: runs a script of web/test in namespaces of its own, with an image in a registry."""
+import os
+import subprocess
+import sys
+
+from agent.container.machine import in_namespaces
+from apply_home import home_with_registry
+from lab.basics import BUILD
+
+
+def main() -> int:
+    with home_with_registry() as (home, registry):
+        env = {**os.environ, **home.env, "PATH": os.environ["PATH"], "BUILD": str(BUILD),
+               "IMAGE": registry.push("shop/app", Env=["PATH=/bin"])}
+        return subprocess.call(["node", "--enable-source-maps", "--test-reporter=spec", sys.argv[1]], env=env)
+
+
+if __name__ == "__main__":
+    sys.exit(in_namespaces(main))
