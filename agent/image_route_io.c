@@ -35,7 +35,7 @@ static void answer(const struct request *q, int exit_status, const char *output)
 	struct pk_arena a = { 0 };
 
 	if (facts == NULL) {
-		request_refuse(q, 422, output);
+		request_refuse(q, exit_status == INSPECT_UNREACHED_STATUS ? 424 : 422, output);
 		return;
 	}
 	if (!may_run(q, parameter(q, "path", &a), value_str(facts, "pinned"), &PK_ERR_INIT))

@@ -9,6 +9,7 @@
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_group_io.h"
 #include "cli/apps/app_search_io.h"
+#include "cli/apps/folder_io.h"
 #include "cli/tasks/output_io.h"
 #include "net/relay.h"
 
@@ -352,11 +353,24 @@ static int find_instances(struct remote *r, const json_t *seen, json_t *tasks)
 	return rc;
 }
 
-int cmd_app_logs(struct remote *r)
+static int show_logs(struct remote *r)
 {
 	if (r->cli->set.output_since != NULL || r->cli->set.output_text != NULL)
 		return app_search(r);
 	int rc = remote_masters_of_scheduler(r);
 
 	return rc == 0 ? output_show(r, find_instances, true) : rc;
+}
+
+int cmd_app_logs(struct remote *r)
+{
+	char **first = &r->cli->args.items[0], *given = *first, *app = folder_find_app(r, given);
+
+	if (app != NULL && app_check_exists(r, given) != 0)
+		*first = app;
+	int rc = show_logs(r);
+
+	*first = given;
+	free(app);
+	return rc;
 }

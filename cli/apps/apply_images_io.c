@@ -4,6 +4,7 @@
 #include "cli/apps/apply_ports_io.h"
 #include "cli/compose/edition.h"
 #include "cli/compose/keys.h"
+#include "cli/compose/unchecked.h"
 #include "cli/tasks/task_io.h"
 
 #define AGENTS_ASKED_MAX 3 /* for one image; machines can differ in their logins and processors */
@@ -28,10 +29,10 @@ static int ask_agent(struct apply *a, const json_t *agent, const char *image, js
 }
 
 /* Adds the image to a->images. Returns PK_ENOENT if no agent can inspect images, PK_EAUTH if the user
- * may not run it, and PK_ESTATE if none has read this one. */
+ * may not run it, PK_EAGAIN if none has reached its registry, and PK_ESTATE if none has read this one. */
 static int inspect(struct apply *a, const json_t *agents, const char *image, struct pk_err *why)
 {
-	size_t asked = 0, failed = 0;
+	size_t asked = 0, failed = 0, unreached = 0;
 
 	pk_err_set(why, PK_ESTATE, "you can see no active agent");
 	DOC_EACH (agent, agents) {
@@ -45,10 +46,13 @@ static int inspect(struct apply *a, const json_t *agents, const char *image, str
 		if (a->remote->status == 403)
 			return PK_EAUTH;
 		asked++;
+		unreached += a->remote->status == 424;
 		if (a->remote->status != 404 && a->remote->status != 501 && failed++ == 0)
 			pk_err_set(why, PK_ESTATE, "%s: %s", doc_text(agent.at, "hostname"),
 				   a->remote->err.text);
 	}
+	if (unreached > 0 && unreached == failed)
+		return PK_EAGAIN;
 	return asked > 0 && failed == 0 ? PK_ENOENT : PK_ESTATE;
 }
 
@@ -56,7 +60,7 @@ static int inspect(struct apply *a, const json_t *agents, const char *image, str
 static int gather_images(struct apply *a, struct project *p)
 {
 	const json_t *known = value_at(a->before, "release.images");
-	json_auto_t *agents = NULL, *asked = json_object();
+	json_auto_t *agents = NULL;
 	const char *ignored;
 	json_t *service;
 	int rc = 0;
@@ -73,14 +77,22 @@ static int gather_images(struct apply *a, struct project *p)
 		if (value_is(service, "pull_policy", "never") ||
 		    (json_object_get(known, image) != NULL &&
 		     !value_is(service, "pull_policy", "always")) ||
-		    !value_set_add(asked, image))
+		    !value_set_add(a->asked, image))
 			continue;
 		cli_progress("inspecting %s", image);
 		rc = inspect(a, agents, image, &why);
 		cli_progress_end();
 		if (rc == PK_ENOENT || rc == PK_EAUTH)
 			return rc;
-		if (rc != 0)
+		if (rc == 0)
+			value_set_add(a->asked,
+				      value_str(json_object_get(a->images, image), "pinned"));
+		else if (rc == PK_EAGAIN && a->remote->cli->set.apply_dry_run)
+			unchecked_add(a->unchecked,
+				      "the image %s exists, and which volumes it has. The release "
+				      "is refused until an agent reaches its registry (%s)",
+				      image, why.text);
+		else
 			project_problem(p, keys_place(service, "image"),
 					"%s cannot be read: %s. If the machines have the image "
 					"already, add pull_policy: never",
@@ -128,6 +140,7 @@ static int choose_edition(struct apply *a, struct project *p)
 		p, "",
 		"the cluster is too old to inspect images, or only a Docker Engine pulls them. "
 		"They are not checked, and a restart deletes the data in their VOLUMEs");
+	json_object_clear(a->asked);
 	json_decref(a->images);
 	a->images = NULL;
 	return EDITION_1;

@@ -53,6 +53,25 @@ static json_t *read_environment(void)
 	return variables;
 }
 
+static const struct project_disk disk = { kind_of, pk_file_read, list_directory };
+
+void apply_read_folder(struct release *out)
+{
+	json_auto_t *environment = read_environment();
+	char *directory = get_current_dir_name();
+	struct project_options options = { .disk = &disk,
+					   .working_directory = directory,
+					   .environment = environment };
+	struct project project;
+
+	if (directory == NULL)
+		return;
+	project_init(&project, &options);
+	release_read(out, &project);
+	project_release(&project);
+	free(directory);
+}
+
 /* Prints the notes and problems. Returns an error if there is a problem. */
 static int report(const struct project *project, struct pk_err *err)
 {
@@ -74,7 +93,6 @@ static int read_release(struct apply *a)
 {
 	const struct cli *c = a->remote->cli;
 	struct pk_err *err = &a->remote->err;
-	static const struct project_disk disk = { kind_of, pk_file_read, list_directory };
 	char *directory = get_current_dir_name();
 
 	if (directory == NULL)
@@ -144,6 +162,8 @@ int cmd_apply(struct remote *r)
 	if (c.set.crash_timeout_ms < 0)
 		c.set.crash_timeout_ms = CRASH_TIMEOUT_MS;
 	r->cli = &c;
+	a.asked = json_object();
+	a.unchecked = json_object();
 	int rc = read_release(&a);
 	if (c.set.min_uptime_ms < 0)
 		c.set.min_uptime_ms = a.images != NULL ? EDITION_2_UPTIME_MS : MIN_UPTIME_MS;
@@ -151,13 +171,16 @@ int cmd_apply(struct remote *r)
 		render(&a.release);
 	else if (rc == 0)
 		rc = plan_and_ship(&a);
-	if (rc == PK_EAUTH && r->status == 403 && c.set.apply_project == NULL)
+	if (rc == PK_EAUTH && r->status == 403 && c.set.apply_project == NULL &&
+	    strstr(r->err.text, "admin") == NULL)
 		cli_note("the project is %s; --project TEAM/NAME puts it into your team's group",
 			 a.release.group);
 	r->cli = given;
 	release_release(&a.release);
 	json_decref(a.before);
 	json_decref(a.images);
+	json_decref(a.asked);
+	json_decref(a.unchecked);
 	json_decref(a.request);
 	json_decref(a.preview);
 	json_decref(a.jobs_before);

@@ -19,7 +19,12 @@ struct apply { /* owns its JSON */
 	json_t *jobs_before; /* NULL if no job is concerned */
 	json_t *job_changes; /* [{id, from, to}], like the preview's changes */
 	json_t *secrets_before; /* the name of each secret that changes -> its value in base64, or null */
+	json_t *asked; /* the set of the images that a registry was asked for, by tag and by digest */
+	json_t *unchecked; /* the set of cli/compose/unchecked.h */
 };
+
+/* apply_io.c. Reads the working directory's project, and reports no problem. `out` is zero; release it in any case. */
+void apply_read_folder(struct release *out);
 
 /* apply_images_io.c. Completes a Compose release as cli/compose/edition.h says, and fills `images`. */
 PK_CHECKED int apply_complete(struct apply *a, struct project *p);

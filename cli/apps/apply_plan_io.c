@@ -5,6 +5,9 @@
 #include "cli/apps/app_io.h"
 #include "cli/apps/apply_io.h"
 #include "cli/apps/apply_jobs_io.h"
+#include "cli/compose/compose.h"
+#include "cli/compose/denial.h"
+#include "cli/compose/unchecked.h"
 #include "cli/gateway_io.h"
 
 int apply_ask(struct apply *a, struct request q, json_t **answer)
@@ -131,6 +134,52 @@ static void note_faults(const struct apply *a, const json_t *refusal)
 	}
 }
 
+/* Adds the line and a cure to the last error, if that is a denial. Returns its code. */
+static int explain_denial(struct apply *a)
+{
+	struct pk_err *err = &a->remote->err;
+	struct denial d = denial_locate(&a->release, a->remote->status == 403 ? err->text : "");
+
+	if (d.place != NULL)
+		cli_note("%s: you may not deploy this%s%s", d.place,
+			 d.cure != NULL ? ": ask an admin, or " : "", d.cure != NULL ? d.cure : "");
+	return err->code;
+}
+
+/* An earlier cluster would publish such a port on every machine. */
+static int check_bound_ports(struct apply *a)
+{
+	DOC_EACH (app, a->images == NULL && a->release.model != NULL ? value_at(a->request, "apps")
+								     : NULL)
+		DOC_EACH (port, value_at(app.at, "container.portMappings"))
+			if (value_at(port.at, "labels." RELEASE_BOUND_UDP_LABEL) != NULL)
+				return pk_err_set(&a->remote->err, PK_ESTATE,
+						  "%s has a UDP port on one address: add "
+						  "--upgrade, or remove the address",
+						  doc_text(app.at, "id"));
+	return 0;
+}
+
+/* Two directories of one name may hold unrelated projects, or two copies of one project. */
+static int check_directory(struct apply *a)
+{
+	const json_t *earlier = value_at(a->before, "release.directory");
+	const char *removed = json_string_value(json_array_get(value_at(a->request, "remove"), 0));
+
+	DOC_EACH (change, a->job_changes)
+		if (removed == NULL && value_at(change.at, "to") == NULL)
+			removed = doc_text(change.at, "id");
+	if (removed == NULL || !value_flag(a->release.model, COMPOSE_UNNAMED) ||
+	    !json_is_string(earlier) || json_equal(earlier, a->release.directory))
+		return 0;
+	cli_note("%s was applied from %s, and these files would remove %s", a->release.group,
+		 json_string_value(earlier), removed);
+	return pk_err_set(&a->remote->err, PK_ESTATE,
+			  "nothing was changed: give this project another name with --project, or "
+			  "add --project %s if it is the same",
+			  a->release.group + 1);
+}
+
 static bool is_ours(const struct apply *a, const json_t *definition)
 {
 	return value_is(definition, "labels." RELEASE_LABEL, a->release.group);
@@ -194,7 +243,7 @@ static int plan_jobs(struct apply *a, json_t *jobs)
 		else if (a->remote->status == 422)
 			refused++;
 		else
-			return a->remote->err.code;
+			return explain_denial(a);
 		DOC_EACH (fault, value_at(answer, "details"))
 			note_fault(member, doc_text(fault.at, "path"), fault.at);
 	}
@@ -217,6 +266,8 @@ static int plan_secret(struct apply *a, const char *name, const char *wanted)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "the secret %s does not exist: run paddock secret set %s", name,
 				  name);
+	if (wanted == NULL && (rc != 0 || secret_name_is_external(name)))
+		unchecked_add(a->unchecked, "the secret %s exists", name);
 	if (wanted == NULL)
 		return 0;
 	if (rc != 0 && rc != PK_ENOENT)
@@ -261,6 +312,16 @@ static json_t *ids_to_remove(const struct apply *a)
 	return ids;
 }
 
+/* The same files in another directory are no new release. A scheduler that records images also records this. */
+static void record_directory(struct apply *a)
+{
+	json_t *record = value_at(a->request, "release");
+
+	json_object_set(record, "directory", value_at(a->before, "release.directory"));
+	if (a->images != NULL && apply_changes_something(a))
+		json_object_set(record, "directory", a->release.directory);
+}
+
 int apply_plan(struct apply *a)
 {
 	json_auto_t *jobs = json_array();
@@ -280,11 +341,15 @@ int apply_plan(struct apply *a)
 			       json_pack("{so s{sO sO* sO*}}", "remove", ids_to_remove(a),
 					 "release", "jobs", jobs, "images", a->images, "machine",
 					 a->release.machine));
+	if (check_directory(a) != 0 || check_bound_ports(a) != 0)
+		return a->remote->err.code;
 	int rc = apply_ask(a,
 			   (struct request){ .method = "PUT",
 					     .target = "?dryRun=true&definitions=true",
 					     .json = a->request },
 			   &a->preview);
+	if (a->remote->status == 403)
+		return explain_denial(a);
 	note_faults(a, a->preview);
 	if (refused > 0 || a->remote->status == 422)
 		return pk_err_set(&a->remote->err, PK_ESTATE,
@@ -296,6 +361,11 @@ int apply_plan(struct apply *a)
 	json_object_foreach (a->release.secrets, name, value)
 		if (plan_secret(a, name, json_string_value(value)) != 0)
 			return a->remote->err.code;
+	record_directory(a);
+	DOC_EACH (change, value_at(a->preview, "changes"))
+		unchecked_add_definition(a->unchecked, value_at(change.at, "to"), a->asked);
+	DOC_EACH (change, a->job_changes)
+		unchecked_add_definition(a->unchecked, value_at(change.at, "to"), a->asked);
 	return 0;
 }
 

@@ -103,8 +103,21 @@ static void print_json(const struct apply *a, json_t *verdict)
 	json_auto_t *plan = json_pack("{ss sb sO so sO*}", "id", a->release.group, "changed",
 				      apply_changes_something(a), "jobs", a->job_changes, "secrets",
 				      secrets, "room", verdict);
+	json_object_foreach (a->unchecked, name, ignored)
+		json_array_append_new(value_ensure(plan, "unchecked", json_array()),
+				      json_string(name));
 	json_object_update(plan, a->preview);
 	doc_print(plan);
+}
+
+static void show_unchecked(const struct apply *a)
+{
+	const char *clause;
+	json_t *ignored;
+
+	json_object_foreach (a->remote->cli->set.apply_dry_run ? a->unchecked : NULL, clause,
+			     ignored)
+		cli_say("not checked: %s", clause);
 }
 
 void apply_show_plan(struct apply *a)
@@ -114,10 +127,12 @@ void apply_show_plan(struct apply *a)
 	const char *name;
 	json_t *before;
 
-	if (c->set.json)
+	if (c->set.json) {
 		print_json(a, verdict);
-	else if (verdict == NULL)
+	} else if (verdict == NULL) {
 		cli_say("nothing changes in %s", a->release.group);
+		show_unchecked(a);
+	}
 	if (c->set.json || verdict == NULL)
 		return;
 	json_object_foreach (a->secrets_before, name, before)
@@ -136,6 +151,7 @@ void apply_show_plan(struct apply *a)
 			value_flag(verdict, "fits") ? "the release fits"
 						    : "it is not known whether the release fits",
 			doc_text(verdict, "reason"));
+	show_unchecked(a);
 }
 
 /* ---- the addresses ---- */

@@ -340,7 +340,8 @@ static void keep_used(struct project *p, json_t *model, const char *kind)
 	json_object_set_new(model, kind, used);
 }
 
-static json_t *name_project(struct project *p, const struct source *files, size_t count)
+static json_t *name_project(struct project *p, const struct source *files, size_t count,
+			    json_t *model)
 {
 	const char *name = value_str(p->variables, "COMPOSE_PROJECT_NAME");
 	json_auto_t *written = NULL;
@@ -352,6 +353,8 @@ static json_t *name_project(struct project *p, const struct source *files, size_
 		written = keys_text(value_at(files[--count].document, "name"));
 	json_auto_t *filled = variables_expand(
 		p, "name", written != NULL ? json_string_value(written) : "", NULL);
+	json_object_set_new(model, COMPOSE_UNNAMED,
+			    json_boolean(*name == '\0' && json_string_length(filled) == 0));
 	if (*name == '\0')
 		name = json_string_length(filled) > 0 ? json_string_value(filled)
 						      : strrchr(p->directory, '/');
@@ -366,7 +369,7 @@ static json_t *name_project(struct project *p, const struct source *files, size_
 json_t *compose_read(struct project *p, struct source *files, size_t count)
 {
 	static const char *const kinds[] = { "networks", "volumes", "secrets", "configs" };
-	json_t *model = json_object(), *name = name_project(p, files, count), *service;
+	json_t *model = json_object(), *name = name_project(p, files, count, model), *service;
 	json_auto_t *included = json_object();
 	const char *ignored;
 

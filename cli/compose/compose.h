@@ -8,6 +8,8 @@
 
 #define COMPOSE_EXTENDS_MAX  16  /* services in a chain of `extends` */
 #define COMPOSE_INCLUDES_MAX 200 /* files that `include` reads */
+#define COMPOSE_UNNAMED                                                                            \
+	"@unnamed" /* true in the long form if only its directory names the project */
 
 /*
  * Returns the owned long form (keys.h) of the files, each merged over those before it. Variables, `extends`, `include`, env files

@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "cli/compose/capabilities.h"
 #include "cli/compose/service.h"
 #include "mesosproto/container_labels.h"
 #include "mesosproto/overlay_labels.h"
@@ -98,6 +99,9 @@ static void complete_container(const struct edition_service *s)
 		project_note(s->project, keys_place(s->keys, "pull_policy"),
 			     "the image cannot be named by its digest, so a new one under this tag "
 			     "runs only after paddock app restart");
+	/* With cap-add a container has no user namespace, so its data has other owners. */
+	if (doc_find(value_at(s->earlier, "container.docker.parameters"), "key", "cap-add") == NULL)
+		capabilities_only_drop(s->docker);
 	add_default(s, "init", "false");
 	if (value_is(s->image, "workingDir", ""))
 		add_default(s, "workdir", "/");
@@ -123,7 +127,7 @@ static void name_host(const struct edition_service *s)
 	if (!value_is(s->keys, "network_mode", "host") && strlen(name) <= HOSTNAME_BYTES_MAX &&
 	    (!edition_is_replicated(s->definition) || edition_has_volumes(s->definition)))
 		add_default(s, "hostname", name);
-	if (is_replicated || network == NULL)
+	if ((is_replicated && !edition_has_volumes(s->definition)) || network == NULL)
 		return;
 	/* A program can listen at these names, which it could not at the service's virtual address. */
 	edition_add_label(s, json_sprintf(CONTAINER_LABEL_OWN_NAME "%s", name));

@@ -3,6 +3,8 @@
 #include <ctype.h>
 
 #include "cli/compose/compose.h"
+#include "cli/compose/fixed_addresses.h"
+#include "cli/compose/mount_forms.h"
 #include "cli/compose/variables.h"
 
 /* ---- members ---- */
@@ -127,6 +129,7 @@ void release_release(struct release *r)
 	json_decref(r->model);
 	json_decref(r->secrets);
 	json_decref(r->machine);
+	json_decref(r->directory);
 }
 
 /* ---- their order ---- */
@@ -229,10 +232,13 @@ static void translate(struct release *r, struct project *p, const struct pk_strs
 			      json_object_get(files[i].document, "services") != NULL;
 	}
 	r->model = is_compose ? compose_read(p, files, paths->count) : NULL;
-	if (is_compose)
+	if (is_compose) {
+		mount_forms_simplify(p, r->model);
 		release_from_compose(r, p, r->model);
-	else
+		fixed_addresses_judge(r, p);
+	} else {
 		release_from_definitions(r, p, files, paths->count);
+	}
 	for (size_t i = 0; i < paths->count; i++)
 		source_release(&files[i]);
 	free(files);
@@ -243,6 +249,7 @@ void release_read(struct release *out, struct project *p)
 	struct pk_strs paths = PK_STRS_INIT;
 
 	*out = (struct release){ .members = json_object(), .secrets = json_object() };
+	out->directory = value_string(p->directory);
 	variables_load(p);
 	add_paths(p->options->working_directory, &p->options->paths, &paths);
 	bool searches = paths.count == 0 ||

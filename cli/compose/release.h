@@ -7,6 +7,8 @@
 #include "cli/compose/source.h"
 
 #define RELEASE_LABEL "PADDOCK_PROJECT" /* on all that a release makes; its value is the group */
+#define RELEASE_BOUND_UDP_LABEL                                                                    \
+	"PADDOCK_BIND_UDP" /* on a port whose BIND_ADDR also holds for UDP */
 
 struct release {     /* owns its members */
 	char *group; /* "/shop" */
@@ -23,9 +25,10 @@ struct release {     /* owns its members */
 	 *     pinned      true if it mounts a path of the machine, and names no machine itself
 	 */
 	json_t *members;
-	json_t *model;   /* the long form of the Compose files; NULL for other definitions */
-	json_t *secrets; /* name -> the value in base64, or null for a secret that must exist */
-	json_t *machine; /* the host name for the pinned members, or NULL */
+	json_t *model;     /* the long form of the Compose files; NULL for other definitions */
+	json_t *secrets;   /* name -> the value in base64, or null for a secret that must exist */
+	json_t *machine;   /* the host name for the pinned members, or NULL */
+	json_t *directory; /* the absolute path of the project's files */
 };
 
 /* Reads the project's files. The result is complete only if the project has no problems. Release it in any case. */

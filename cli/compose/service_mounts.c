@@ -103,9 +103,10 @@ static void add_named(struct compose_service *s, const json_t *mount)
 		return;
 	}
 	if (value_count(volume, "driver_opts") > 0)
-		SERVICE_PROBLEM(s, volume, "driver_opts",
-				"the local driver has no options here: mount an absolute path, or "
-				"name a volume plugin as the driver");
+		SERVICE_PROBLEM(
+			s, volume, "driver_opts",
+			"the local driver has only tmpfs and bind here: mount an absolute path, or "
+			"name a volume plugin as the driver");
 	if (value_at(volume, "name") != NULL)
 		SERVICE_NOTE(
 			s, volume, "name",

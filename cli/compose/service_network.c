@@ -168,19 +168,36 @@ static int published_number(struct compose_service *s, const json_t *port)
 	return 0;
 }
 
+/* The kernel serves UDP. It translates only IPv4 here, and no packet from loopback. */
+static bool can_bind_udp(struct compose_service *s, const json_t *port)
+{
+	const char *address = value_str(port, "host_ip");
+	bool is_loopback = strstr(address, "127.") == address || strcmp(address, "::1") == 0;
+
+	if (is_loopback)
+		SERVICE_NOTE(s, port, "host_ip",
+			     "UDP is not published on loopback, so only services reach this port; "
+			     "without the address, everybody does");
+	else if (strchr(address, ':') != NULL)
+		SERVICE_PROBLEM(s, port, "host_ip",
+				"UDP is published only for IPv4: remove the address");
+	return !is_loopback && strchr(address, ':') == NULL;
+}
+
 /* `seen` maps "PUBLISHED:TARGET" to its mapping, because one mapping serves both protocols. */
 static void publish(struct compose_service *s, const json_t *port, json_t *mappings, json_t *seen)
 {
 	const char *address = value_str(port, "host_ip"), *protocol = value_str(port, "protocol");
 	bool is_bound = *address != '\0' && strcmp(address, "0.0.0.0") != 0 &&
 			strcmp(address, "::") != 0;
+	bool is_bound_udp = is_bound && strcmp(protocol, "udp") == 0;
+
+	if (is_bound_udp && !can_bind_udp(s, port))
+		return;
 	char *key = pk_asprintf("%s:%s:%d", is_bound ? address : "", value_str(port, "published"),
 				(int)value_int(port, "target"));
 	json_t *mapping = json_object_get(seen, key);
 
-	if (is_bound && strcmp(protocol, "udp") == 0)
-		SERVICE_PROBLEM(s, port, "host_ip",
-				"a UDP port is published on all addresses: remove the address");
 	if (value_is(port, "mode", "host"))
 		SERVICE_NOTE(s, port, "mode",
 			     "this key has no effect: a port is published on all machines");
@@ -195,6 +212,9 @@ static void publish(struct compose_service *s, const json_t *port, json_t *mappi
 	} else if (!value_is(mapping, "protocol", protocol)) {
 		json_object_set_new(mapping, "protocol", json_string("udp,tcp"));
 	}
+	if (is_bound_udp)
+		json_object_set_new(mapping, "labels",
+				    json_pack("{ss}", RELEASE_BOUND_UDP_LABEL, "true"));
 	free(key);
 }
 

@@ -1,5 +1,6 @@
 #include "cli/tasks/task_io.h"
 
+#include "cli/apps/folder_io.h"
 #include "net/relay.h"
 
 static void add_parameter(struct pk_buf *out, const char *before, const char *value)
@@ -62,7 +63,14 @@ int task_find_all(struct remote *r, const char *word, json_t *chosen)
 	json_auto_t *tasks = NULL;
 	int rc = list_candidates(r, word, &tasks);
 
-	return rc == 0 ? task_pick_all(tasks, word, chosen, &r->err) : rc;
+	if (rc != 0 || (rc = task_pick_all(tasks, word, chosen, &r->err)) == 0)
+		return rc;
+	char *app = folder_find_app(r, word);
+
+	if (app != NULL)
+		rc = task_pick_all(tasks, app, chosen, &r->err);
+	free(app);
+	return rc;
 }
 
 int task_find_running(struct remote *r, const char *word, json_t **task)

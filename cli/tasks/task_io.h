@@ -20,7 +20,7 @@ json_t *agent_list_unreachable(struct remote *r);
 /* These find a task or an agent as task_pick and agent_pick of cli/tasks/state.h do. */
 PK_CHECKED int task_find(struct remote *r, const char *word, json_t **task);
 PK_CHECKED int agent_find(struct remote *r, const char *word, json_t **agent);
-/* Appends to `chosen` as task_pick_all does. */
+/* Appends to `chosen` as task_pick_all does. A word that means nothing else may be a service of cli/apps/folder_io.h. */
 PK_CHECKED int task_find_all(struct remote *r, const char *word, json_t *chosen);
 /* Finds a running task to enter. Of an app's instances it takes the oldest, and says so. It refuses to choose among
  * different apps, or among the containers of a pod. */

@@ -18,6 +18,11 @@ compose-check: $(PROGRAMS)
 compose-volumes-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/compose_volumes.py
 
+## make compose-operator-check   the files that a team's operator may apply, and what a dry run tells; needs root
+.PHONY: compose-operator-check
+compose-operator-check: $(PROGRAMS)
+	@$(PROVE) tests/cli/compose_operator.py
+
 ## make cli-daily-check   a team's operator deploys, and uses events, cp and port-forward, on a secure cluster
 .PHONY: cli-daily-check
 cli-daily-check: $(PROGRAMS)

@@ -122,6 +122,46 @@ static void test_all_problems_are_listed_with_their_lines(void **state)
 	expect_message("problems", "no-break spaces");
 }
 
+static void test_the_local_driver_and_missing_directories_become_plain_mounts(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    volumes: [t:/t, b:/b, './none:/n:ro']\nvolumes:\n"
+		    "  t: {driver_opts: {type: tmpfs, device: tmpfs, o: size=1m}}\n"
+		    "  b: {driver_opts: {type: none, device: /srv/b, o: 'bind,ro'}}\n");
+	expect("/shop/web.definition.container.docker.parameters",
+	       "[{key: tmpfs, value: '/t:exec,size=1m'}, {key: tmpfs, value: '/n:ro'}]");
+	expect("/shop/web.definition.container.volumes",
+	       "[{containerPath: /b, hostPath: /srv/b, mode: RO}]");
+	COMPOSE(WEB "    volumes: [t:/a, t:/b]\nvolumes: {t: {driver_opts: {type: tmpfs}}}\n");
+	expect_message("notes", "its data is on the disk");
+	COMPOSE(WEB "    volumes: [n:/n, ./d:/d, './d/sub:/s:ro']\nvolumes: {n: {driver_opts: "
+		    "{type: nfs}}}\n");
+	expect_message("problems", "only tmpfs and bind");
+	expect_message("problems", "d/sub");
+}
+
+static void test_a_fixed_address_is_refused_only_if_something_names_it(void **state)
+{
+	static const char file[] = WEB
+		"    networks: {default: {ipv4_address: 10.5.0.4}}\n    volumes: [./a.conf:/a]\n";
+
+	(void)state;
+	COMPOSE(file, "a.conf", "10.5.0.40 110.5.0.4");
+	assert_int_equal(value_count(result, "problems"), 0);
+	expect_message("notes", "ipv4_address: this key has no effect");
+	COMPOSE(file, "a.conf", "server 10.5.0.4:80");
+	expect_message("problems", "web names 10.5.0.4");
+}
+
+static void test_udp_on_loopback_is_not_opened_to_everybody(void **state)
+{
+	(void)state;
+	COMPOSE(WEB "    ports: ['127.0.0.1:5140:5140/udp', '127.0.0.1:5140:5140']\n");
+	expect("/shop/web.definition.container.portMappings",
+	       "[{containerPort: 5140, servicePort: 5140, protocol: tcp, publish: true}]");
+	expect_message("notes", "UDP is not published on loopback");
+}
+
 static void test_mounts_become_files_volumes_or_host_paths(void **state)
 {
 	(void)state;
@@ -291,6 +331,9 @@ int main(void)
 		cmocka_unit_test(test_files_saved_on_windows_read_like_clean_ones),
 		cmocka_unit_test(test_anchors_extends_overrides_and_profiles_merge),
 		cmocka_unit_test(test_all_problems_are_listed_with_their_lines),
+		cmocka_unit_test(test_the_local_driver_and_missing_directories_become_plain_mounts),
+		cmocka_unit_test(test_a_fixed_address_is_refused_only_if_something_names_it),
+		cmocka_unit_test(test_udp_on_loopback_is_not_opened_to_everybody),
 		cmocka_unit_test(test_mounts_become_files_volumes_or_host_paths),
 		cmocka_unit_test(test_names_ports_and_networks_keep_their_meaning),
 		cmocka_unit_test(test_a_migration_comes_between_its_database_and_its_service),

@@ -15,8 +15,9 @@
 #include "api/value.h"
 #include "container/container.h"
 
-#define INSPECT_OPTION  "--inspect"
-#define INSPECT_SECONDS 45 /* then SIGALRM ends the program */
+#define INSPECT_OPTION           "--inspect"
+#define INSPECT_UNREACHED_STATUS 3 /* the exit status if the registry has said neither yes nor no */
+#define INSPECT_SECONDS          45 /* then SIGALRM ends the program */
 
 /* Appends the input, which holds the agent's logins. Returns false if the agent pulls no images. */
 bool inspect_write_input(const struct containerizer *z, const char *name, struct pk_buf *out);

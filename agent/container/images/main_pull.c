@@ -522,5 +522,5 @@ int main(int argc, char **argv)
 	if (failed)
 		puts(err.text);
 	pk_arena_release(&a);
-	return failed;
+	return inspects && failed && err.code == PK_EAGAIN ? INSPECT_UNREACHED_STATUS : failed;
 }

@@ -48,13 +48,27 @@ static void add_port_vip(json_t *vips, json_t *vip, const json_t *port, size_t i
 	json_array_append_new(vips, vip);
 }
 
-static json_t *read_vips(const struct spec *spec, const struct spec *before, const json_t *ports)
+/* Returns owned: "PORT", or "ADDRESS:PORT" for one address. Admission lets only an admin choose a BIND_ADDR. */
+static json_t *published_label(const json_t *workload, const json_t *port, size_t index,
+			       unsigned number)
+{
+	char *key = pk_asprintf("labels.HAPROXY_%zu_BIND_ADDR", index);
+	const char *address = value_text(workload, key);
+
+	free(key);
+	return address != NULL && strstr(address, "127.") != address &&
+			       value_is(port, "labels.PADDOCK_BIND_UDP", "true")
+		       ? json_sprintf("%s:%u", address, number)
+		       : json_sprintf("%u", number);
+}
+
+static json_t *read_vips(const struct spec *spec, const struct spec *before, const json_t *workload)
 {
 	json_t *vips = json_array(), *port, *label;
 	const char *key;
 	size_t k;
 
-	json_array_foreach (ports, k, port) {
+	json_array_foreach (value_at(workload, "ports"), k, port) {
 		json_t *labels = value_at(port, "labels");
 
 		json_object_foreach (labels, key, label)
@@ -65,7 +79,8 @@ static json_t *read_vips(const struct spec *spec, const struct spec *before, con
 					     port, k);
 		if (value_flag(port, "publish") &&
 		    strstr(value_str(port, "protocol"), "udp") != NULL) {
-			json_auto_t *number = json_sprintf("%u", spec->service_ports[k]);
+			json_auto_t *number = published_label(workload, port, k,
+							      spec->service_ports[k]);
 			json_t *vip = vip_new(spec, before, number, "udp");
 
 			json_object_set(vip, "nodePort", value_at(port, "servicePort"));
@@ -87,7 +102,7 @@ static void read_spec(struct spec *spec, const struct spec *before)
 	spec->network = json_pack("{ss ss sO* so}", "mode", task_network_mode(w), "owner",
 				  value_text_or(w, "labels.HAPROXY_DEPLOYMENT_GROUP", spec->id),
 				  "policy", value_at(w, "networkPolicy"), "vips",
-				  read_vips(spec, before, value_at(w, "ports")));
+				  read_vips(spec, before, w));
 }
 
 /* Returns the spec's {mode, owner, policy, vips}. Older versions are read first, because `since` is inherited. */

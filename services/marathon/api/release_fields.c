@@ -7,6 +7,7 @@ TABLE(record,
 	{ "jobs", ANY, LIST, DEFAULT([]) },
 	{ "images", ANY, MAP }, /* by name: the digest and volumes that the client has found */
 	{ "machine", TEXT },
+	{ "directory", TEXT }, /* of the files, on the client's machine */
 	{ "partial", BOOL });
 
 const struct schema_field release_fields[] = {

@@ -152,7 +152,7 @@ static void add_asks(struct making *m, const struct directory_service *s,
 		const struct vip_claim *c = &claims->all[k];
 		struct ask ask = { c->vip, c, s, i };
 
-		if (c->node_port != 0)
+		if (c->node_port != 0 && c->vip.port == 0) /* its label names no address */
 			ask.vip = (struct endpoint){ public_address(m->site), c->node_port,
 						     c->vip.protocol };
 		if (ask.vip.port != 0 || ask.vip.protocol == PROTOCOL_ALL)
