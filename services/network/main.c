@@ -143,7 +143,8 @@ static void on_overlay_changed(void *owner)
 					  OVERLAY_BRIDGE, OVERLAY_VXLAN, OVERLAY_WIREGUARD,
 					  view->self.port, OVERLAY_VNI, &peers,
 					  lease_has_key(&view->self) ? view->self.key_port : 0,
-					  n->o.strict_addresses });
+					  n->o.strict_addresses,
+					  address_parse(view->self.address.text) });
 	vips_set_address(n->vips, address_parse(view->self.address.text));
 	pk_strs_release(&peers);
 }

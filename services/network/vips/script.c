@@ -124,6 +124,12 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 		      "oifname { \"%s\", \"%s\" } ip saddr != %s snat ip to %s\n"
 		      "}\n}\n",
 		      t->vxlan, t->wireguard, range.text, address_text(t->gateway).text);
+	/* The backend's node could not tell a container's use of a published port from one that its policy forbids. */
+	pk_buf_printf(out,
+		      "add rule " OVERLAY " tunnel_out oifname { \"%s\", \"%s\" } meta l4proto udp "
+					  "ct original ip daddr %s snat ip to %s\n",
+		      t->vxlan, t->wireguard, address_text(t->address).text,
+		      address_text(t->gateway).text);
 	/* The kernel gives each container a link-local IPv6 address, by which its neighbours on the bridge would
 	 * get past its policy. */
 	pk_buf_printf(out,
@@ -187,16 +193,14 @@ static void write_picks(bool whole, struct pk_buf *out)
 
 /*
  * The answers of a backend must come back through this node. Between two containers of the overlay they do so
- * by themselves, and the backend sees its client's address. All other connections are masqueraded. So are those to a
- * published port, which the backend's node could not tell from those that its policy forbids.
+ * by themselves, and the backend sees its client's address. All other connections are masqueraded.
  */
 static void write_translation(const struct site *site, struct pk_buf *out)
 {
 	pk_buf_add_str(out, "chain prerouting { type nat hook prerouting priority -110; " TRANSLATE
 			    "chain output { type nat hook output priority -110; " TRANSLATE
 			    "chain postrouting {\n"
-			    "type nat hook postrouting priority 90;\n"
-			    "oif != lo ct status dnat " WENT_TO_PUBLISHED " masquerade\n");
+			    "type nat hook postrouting priority 90;\n");
 	if (site->overlay.size > 0)
 		pk_buf_printf(out,
 			      "ip saddr %s ip daddr %s ip saddr . ip daddr != @hairpins accept\n",

@@ -28,6 +28,7 @@ struct tunnel {
 		*peers;          /* the IPv4 or IPv6 addresses of the nodes that may send VXLAN */
 	uint16_t wireguard_port; /* 0 while this node does not encrypt */
 	bool checks_sources;
+	uint32_t address; /* at which the node publishes ports */
 };
 
 /* Both append a script that replaces the whole table. */
