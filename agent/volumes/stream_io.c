@@ -262,6 +262,7 @@ void volume_route_ticket(void *owner, const struct request *q)
 	pk_json_object(&j, NULL);
 	pk_json_str(&j, "ticket", pk_hex_text(pk_bytes(secret, sizeof(secret)), v->ticket.text));
 	pk_json_int(&j, "used_bytes", MAX(v->used_bytes, 0));
+	pk_json_bool(&j, "sent", volume_was_sent(v));
 	pk_json_end(&j);
 	answer_json(q->http, &body);
 }

@@ -286,7 +286,7 @@ bool volume_is_in_use(const struct volume *v)
 	       sharing_has_user(v->server->agent, v->id);
 }
 
-static bool volume_was_sent(const struct volume *v)
+bool volume_was_sent(const struct volume *v)
 {
 	struct pk_arena a = { 0 };
 	bool was = sys_exists(volume_state_file(v, "sent", &a));

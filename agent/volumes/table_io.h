@@ -58,6 +58,7 @@ void volume_table_destroying(struct agent_server *s, const char *path);
  * request has been answered. */
 struct volume *volume_of_request(const struct request *q, enum acl_action action);
 bool volume_is_in_use(const struct volume *v);
+bool volume_was_sent(const struct volume *v); /* it has the file `sent` */
 bool volume_directory_is_empty(const char *path);
 /* Returns whether the volume's directory cannot be renamed, like that of a MOUNT disk. */
 bool volume_is_file_system(const struct volume *v);
