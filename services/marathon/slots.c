@@ -117,6 +117,7 @@ bool slots_is_unconfirmed(const struct marathon *m, const struct instance *i)
 	struct volume_owner o = owner_of(m, i->service);
 	struct volume_record own = record_of(m, i);
 
+	o.slots = INT32_MAX; /* the volume of a stopped app counts too */
 	own.use = VOLUME_IDLE;
 	own.is_superseded = !relocations_confirm(m, i);
 	bool is = volume_is_in_doubt(&o, &own);

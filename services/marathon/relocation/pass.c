@@ -6,6 +6,7 @@
 
 #include "base/encode.h"
 #include "marathon/relocation/relocation.h"
+#include "marathon/slots.h"
 
 #define RETRY_MS_MIN 50 /* the container of a task that has just ended is gone soon */
 #define RETRY_MS_MAX 3000
@@ -116,8 +117,17 @@ static void take_address(struct marathon *m, struct relocation *r, const json_t 
 	r->pass.step++;
 }
 
-static void take_ticket(struct relocation *r, const json_t *answer)
+/* Before its own last pass, a move can meet the original of a move that the store no longer knows. */
+static void take_ticket(struct marathon *m, struct relocation *r, const json_t *answer)
 {
+	struct instance *source = relocation_instance(m, r, "source");
+
+	if (value_flag(answer, "sent") && value_at(r->record, "incarnation") == NULL &&
+	    source != NULL && slots_is_unconfirmed(m, source)) {
+		source->is_superseded = true;
+		relocation_end(m, r, "%s", relocation_obstacle(source));
+		return;
+	}
 	json_object_set_new(r->pass.facts, "ticket", value_string(value_str(answer, "ticket")));
 	json_object_set_new(volume_of(r), "usedBytes",
 			    json_integer(value_int(answer, "used_bytes")));
@@ -176,7 +186,7 @@ bool relocations_take_answer(struct marathon *m, const char *key, unsigned statu
 	else if (r->pass.step == PASS_PULL)
 		take_progress(m, r, answer);
 	else if (r->pass.step == PASS_TICKET)
-		take_ticket(r, answer);
+		take_ticket(m, r, answer);
 	else
 		take_address(m, r, answer);
 	return true;

@@ -196,7 +196,8 @@ const char *relocation_obstacle(const struct instance *i)
 	if (instance_obstacle(i) != NULL)
 		return instance_obstacle(i);
 	if (i->is_superseded && !i->is_current)
-		return "An earlier move may have replaced the volume: see paddock status";
+		return "An earlier move may have replaced the volume: start its app, and see "
+		       "paddock status";
 	json_auto_t *has = relocation_volume_names(i->spec),
 		    *wants = relocation_volume_names(i->service->active);
 

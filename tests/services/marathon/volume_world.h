@@ -227,7 +227,8 @@ static json_t *transfer(struct volume *v, const struct effect *e)
 		if (v->is_unfinished || (e->last && volume_is_used(v)))
 			return NULL;
 		v->was_sent |= e->last;
-		return json_pack("{so}", "ticket", json_sprintf("%d", v->data));
+		return json_pack("{so sb}", "ticket", json_sprintf("%d", v->data), "sent",
+				 v->was_sent);
 	}
 	if (volume_is_used(v) || !(e->back ? v->was_sent : v->is_copy || v->data == 0))
 		return json_pack("{ss ss}", "state", "failed", "error", "it has data of its own");
