@@ -20,11 +20,11 @@ case $LIBPROCESS_IP in
 127.0.0.1) address=127.0.0.1 ;;
 *) address= ;;
 esac
-identity='certificate: identity.pem, key: identity.pem'
+files='certificate: identity.pem, key: identity.pem'
 cat >pull.yml <<END
 version: 0.1
 log: {level: warn, accesslog: {disabled: true}}
-http: {addr: "$address:$PORT0", tls: {$identity}}
+http: {addr: "$address:$PORT0", tls: {$files}}
 storage:
   filesystem: {rootdirectory: data/images}
   maintenance: {readonly: {enabled: true}, uploadpurging: {enabled: false}}
@@ -32,14 +32,14 @@ END
 cat >push.yml <<END
 version: 0.1
 log: {level: warn}
-http: {addr: "$address:$PORT1", tls: {$identity}, relativeurls: true}
+http: {addr: "$address:$PORT1", tls: {$files}, relativeurls: true}
 storage: {filesystem: {rootdirectory: data/images}, delete: {enabled: true}}
 auth: {htpasswd: {realm: registry, path: htpasswd}}
 END
 cat >gateway.yml <<END
 version: 0.1
 log: {level: warn}
-http: {addr: "$address:$PORT2", tls: {$identity, clientcas: [identity.pem]}, prefix: /gateway/}
+http: {addr: "$address:$PORT2", tls: {$files, clientcas: [identity.pem]}, prefix: /gateway/}
 storage: {filesystem: {rootdirectory: data/images}, delete: {enabled: true}}
 END
 export OTEL_TRACES_EXPORTER=none # Version 3 would send traces to localhost.
