@@ -6,8 +6,12 @@
 #include "cli/apps/app_wait_io.h"
 #include "cli/apps/apply_io.h"
 #include "cli/apps/apply_jobs_io.h"
+#include "cli/local/local_io.h"
 #include "cli/local/up_network_io.h"
 #include "framework/release_undo.h"
+
+#define LOCK_TRIES    600
+#define LOCK_PAUSE_MS 100
 
 struct shipment {
 	struct apply *plan;
@@ -356,9 +360,19 @@ static bool needs_overlay(const struct release *release)
 	return false;
 }
 
+/* Another paddock apply holds the lock of a local cluster for a moment. */
+static int ensure_overlay(struct remote *r)
+{
+	int rc;
+
+	for (int tries = 1; (rc = up_network_ensure(r)) == PK_EAGAIN && tries < LOCK_TRIES; tries++)
+		local_pause(r->loop, LOCK_PAUSE_MS);
+	return rc;
+}
+
 int apply_ship(struct apply *a)
 {
-	if (needs_overlay(&a->release) && up_network_ensure(a->remote) != 0)
+	if (needs_overlay(&a->release) && ensure_overlay(a->remote) != 0)
 		return a->remote->err.code;
 	struct shipment s = { .plan = a, .remote = a->remote, .deployed = json_object() };
 	int rc = go_forward(&s) == 0 ? 0 : handle_failure(&s);

@@ -137,7 +137,7 @@ static void add_restart_policy(const struct edition_service *s)
 
 	if (!may_end(s))
 		return;
-	if (can_end)
+	if (s->in->edition >= EDITION_2) /* also for replicas, so that scaling restarts none */
 		json_object_set_new(value_at(s->definition, "labels"), EDITION_MAY_END_LABEL,
 				    json_string("true"));
 	if (value_at(s->keys, key) != NULL && !(can_end && value_is(s->keys, key, "on-failure")))
