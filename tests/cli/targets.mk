@@ -23,6 +23,16 @@ compose-volumes-check: $(PROGRAMS)
 compose-operator-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/compose_operator.py
 
+## make compose-setbacks   Compose projects with failing releases, closed paths and a later Docker Engine; needs root
+.PHONY: compose-setbacks
+compose-setbacks: $(PROGRAMS)
+	@$(PROVE) tests/cli/compose_setbacks.py
+
+## make compose-diff   the same projects under Docker with Compose and under Paddock; needs root; ONLY=data FACTS=1
+.PHONY: compose-diff
+compose-diff: $(PROGRAMS)
+	@$(PROVE) tests/cli/compose_diff/run.py
+
 ## make cli-daily-check   a team's operator deploys, and uses events, cp and port-forward, on a secure cluster
 .PHONY: cli-daily-check
 cli-daily-check: $(PROGRAMS)

@@ -35,6 +35,14 @@ if [ ! -s "$PGDATA/PG_VERSION" ]; then
   echo "host all all all scram-sha-256" >> "$PGDATA/pg_hba.conf"
   echo "listen_addresses = '*'" >> "$PGDATA/postgresql.conf"
   [ "${POSTGRES_DB:=$POSTGRES_USER}" = postgres ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single postgres
+  for script in /docker-entrypoint-initdb.d/*.sql; do
+    [ -e "$script" ] || break
+    postgres -c listen_addresses= &
+    until pg_isready -q; do kill -0 $!; sleep 0.2; done
+    psql -v ON_ERROR_STOP=1 -U "$POSTGRES_USER" -f "$script" "$POSTGRES_DB"
+    kill -INT $!
+    wait $!
+  done
 fi
 """
 
@@ -82,7 +90,8 @@ def _nginx() -> Image:
              "/etc/nginx/conf.d/default.conf": "server { listen 80; root /usr/share/nginx/html; }\n"}
     return (layer(["/usr/sbin/nginx", "/etc/nginx/mime.types"], "nginx", texts,
                   ["/var/lib/nginx", "/var/log/nginx", "/run"]),
-            {"Env": [PATH], "Cmd": ["nginx", "-g", "daemon off;"], "StopSignal": "SIGQUIT"})
+            {"Env": [PATH], "Cmd": ["nginx", "-g", "daemon off;"], "StopSignal": "SIGQUIT",
+             "ExposedPorts": {"80/tcp": {}}})
 
 
 def _python() -> Image:
@@ -104,7 +113,7 @@ def _postgres() -> Image:
                   "postgres", _entry_point("postgres", "postgres", data, START_POSTGRES),
                   [data, "/var/run/postgresql"]),
             {"Env": [f"{PATH}:{home}/bin", f"PGDATA={data}"], "Entrypoint": ["/entrypoint"], "Cmd": ["postgres"],
-             "Volumes": {data: {}}, "StopSignal": "SIGINT"})
+             "Volumes": {data: {}}, "StopSignal": "SIGINT", "ExposedPorts": {"5432/tcp": {}}})
 
 
 def _redis() -> Image:
@@ -112,7 +121,7 @@ def _redis() -> Image:
     return (layer(["/usr/bin/redis-server", "/usr/bin/redis-cli", "/usr/bin/setpriv"], "redis",
                   _entry_point("redis", "redis-server", "/data", unprotected), ["/data"]),
             {"Env": [PATH], "Entrypoint": ["/entrypoint"], "Cmd": ["redis-server"], "WorkingDir": "/data",
-             "Volumes": {"/data": {}}})
+             "Volumes": {"/data": {}}, "ExposedPorts": {"6379/tcp": {}}})
 
 
 def push(registry: Registry, *names: str) -> None:
