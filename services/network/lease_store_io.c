@@ -34,9 +34,10 @@ static void finish_write(struct lease_store *s, int32_t code)
 
 	s->done = NULL;
 	if (code == ZK_ENOAUTH && s->is_secure)
-		pk_err_set(&err, PK_EAUTH,
-			   "the store lets a node write only its own lease: free another node's "
-			   "subnet with paddock node remove, or delete its znode in " LEASES_PATH);
+		pk_err_set(
+			&err, PK_EAUTH,
+			"the store lets a node write only its own lease: free another node's "
+			"subnet with paddock cluster remove, or delete its znode in " LEASES_PATH);
 	else if (code == ZK_ENOAUTH)
 		pk_err_set(&err, PK_EAUTH,
 			   "the store refuses a write to " LEASES_PATH

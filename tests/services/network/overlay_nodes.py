@@ -190,6 +190,7 @@ def security() -> None:
         one, two, stranger = (c.new_node() for _ in range(3))
         with open(c.store.command[1], "a", encoding="utf-8") as config:
             config.write(f"paddock.securityDir={directory('store', 'n1', one.host.ip)}\nsecureClientPort=2281\n")
+            config.write("paddock.strictLeases=true\n")
         for node in (one, two):
             node.net.command.append(f"--security_dir={directory('net', node.host.name, node.host.ip)}")
         callers: dict[str, ssl.SSLContext] = {"nobody": secure.tls_context(f"{hosts.folder}/net-n1/ca.pem")}
@@ -210,7 +211,10 @@ def security() -> None:
         until("health without a login", lambda: call("nobody", "GET", "/health").status == 200)
 
         two.net.kill()
-        secure.replace(f"{hosts.folder}/net-n1/revoked", "n2\n")
+        until("the refusal to free a member's subnet",
+              lambda: call("admin", "DELETE", "/v1/overlay/nodes/n2").status == 403)
+        for kind in ("net", "store"):
+            secure.replace(f"{hosts.folder}/{kind}-n1/revoked", "n2\n")
         until("the removed node's subnet to be given back",
               lambda: [n["node"] for n in call("admin", "GET", "/v1/overlay").json()["nodes"]] == ["n1"])
         until("its route to go", lambda: "paddock-vx" not in one.host.run("ip route"))

@@ -286,6 +286,39 @@ def other_kinds() -> None:
 
 
 @scenario
+def strict_addresses() -> None:
+    """A run passes a policy in a cluster without security, also under a new scheduler and master."""
+    with vip_cluster(1, engines=1, jobs_port=4400) as c:
+        node, policy = c.nodes[0], {"from": ["/shop/report"]}
+        node.net.kill()
+        node.net.command.append("--strict_addresses=true")
+        node.net.start()
+        until("the setting", lambda: "checkSources" in node.host.run("cat /run/paddock-net/networks/dcos.conf"))
+        db, docker = c.deploy(server("/db", networkPolicy=policy),
+                              overlay_app("/docker", "exec sleep 600", docker=True))
+        capabilities = node.host.run(f"grep CapBnd /proc/{node.pid_at(address_of(docker))}/status").split()[1]
+        expect("CHOWN and NET_RAW under the Engine", int(capabilities, 16) & (1 | 1 << 13), 1)
+
+        jobs, answers = f"http://{node.host.ip}:4400/v1/jobs", node.host.folder / "answers"
+        answers.touch()
+        job = {"cmd": f"exec {PEER} requests {address_of(db)}:8080 >>{answers}", "cpus": 0.1, "mem": 64, "disk": 0,
+               "networks": [{"mode": "container", "name": "dcos"}]}
+        expect("the job", web.request("POST", jobs, {"id": "shop.report", "run": job}).status, 201)
+        expect("its run", web.request("POST", f"{jobs}/shop.report/runs").status, 201)
+        until("an answer to the run", lambda: db["id"] in answers.read_text())
+        for daemon in c.overlay.scheduler, c.overlay.master:
+            daemon.kill()
+            daemon.start()
+        feed = f"{c.overlay.marathon_url}/v2/network"
+        until("the whole feed",
+              lambda: web.status_of(feed) == 200 and not web.request("GET", feed).json()["lacksOthers"])
+        goal = answers.read_text().count("\n") + 20
+        until("more answers", lambda: answers.read_text().count("\n") > goal)
+        expect("the answers", answerers(answers.read_text().split("\n")[:-1]), {db["id"]})
+        expect("another app", c.inside(docker, f"get {address_of(db)}:8080", 0.3), ["failed: timed out"])
+
+
+@scenario
 def balancer() -> None:
     """Where the VIPs' range is local, HAProxy serves them as before, beside a node that uses the kernel."""
     need("/usr/sbin/haproxy", "haproxy")

@@ -131,12 +131,12 @@ class Series:
 
 
 @contextlib.contextmanager
-def vip_cluster(hosts: int, engines: int = 0) -> Iterator[VipCluster]:
+def vip_cluster(hosts: int, engines: int = 0, jobs_port: int = 0) -> Iterator[VipCluster]:
     """No timeout ends a drain here, so a task that is killed has been let go by every node."""
     if not os.path.exists("/proc/sys/net/bridge"):
         not_run("needs the kernel module br_netfilter")
     resolvers = {"mesos": [{"network_mode": "CNI", "dns": {"nameservers": ["10.0.0.2", "10.0.0.1"]}}]}
     with new_cluster(hosts, engines, agent_flags={"default_container_dns": json.dumps(resolvers)},
                      net_flags={"marathon": "http://10.0.0.1:8080", "vip_drain_timeout": "10mins"},
-                     marathon_flags={"drain_timeout": 600000}) as cluster:
+                     marathon_flags={"drain_timeout": 600000, "jobs_port": jobs_port}) as cluster:
         yield VipCluster(cluster)
