@@ -233,6 +233,11 @@ static void use_known(struct api_call *c, struct instance *i, const json_t *requ
 			   "The volume belongs to %s. Another app takes it by the "
 			   "label " KEPT_SOURCE_LABEL ".",
 			   s->id);
+	} else if (s->wanted != NULL && i->is_superseded && is_confirmation(c->m, i, request)) {
+		i->is_current = true; /* also while its move waits for the copy's machine */
+		offers_sweep(c->m);
+		rest_answer(c->reply, json_pack("{ss si sb}", "id", s->id, "slot", i->volume.slot,
+						"needed", true));
 	} else if (s->wanted == NULL || i->goal == GOAL_REMOVE ||
 		   relocations_spare(c->m, i->uuid.text)) {
 		rest_error(c->reply, 409, "The volume is being moved or destroyed.");
