@@ -5,6 +5,7 @@
 #include "cli/compose/release.h"
 #include "framework/group_names.h"
 #include "mesosproto/container_labels.h"
+#include "mesosproto/overlay_labels.h"
 #include "mesosproto/shared_volumes.h"
 
 /* A job has no limits beside what it reserves. */
@@ -212,7 +213,7 @@ json_t *one_off_job(const struct one_off *o, struct pk_err *err)
 	if (value_at(o->model, "networkPolicy") != NULL)
 		json_object_set_new(
 			value_at(json_array_get(value_at(run, "networks"), 0), "labels"),
-			"PADDOCK_ALLOW_FROM", json_string(o->path));
+			OVERLAY_LABEL_ALLOW_FROM, json_string(o->path));
 	return json_pack("{so ss+ sO}", "id", release_job_id(json_string_value(path)),
 			 "description", "A command of paddock app run ", o->path, "run", run);
 }
