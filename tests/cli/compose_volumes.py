@@ -1,4 +1,4 @@
-"""make compose-volumes-check: a project's volumes through edits and moves, and one-off commands, on two agents."""
+"""make compose-volumes-check: a project's volumes through edits, moves and backups, and one-off commands."""
 import contextlib
 import json
 import sys
@@ -53,9 +53,9 @@ class Shop:
 
 
 @contextlib.contextmanager
-def shop(agents: int = 2) -> Iterator[Shop]:
+def shop(agents: int = 2, flags: str = "") -> Iterator[Shop]:
     with home_with_registry() as (home, registry):
-        home.run(f"paddock up --network --servers 1 --masters 1 --agents {agents} --timeout 120s")
+        home.run(f"paddock up --network --servers 1 --masters 1 --agents {agents} --timeout 120s {flags}")
         yield Shop(home, registry)
 
 
@@ -115,6 +115,22 @@ def joined_sets_move_together() -> None:
         contains("a user that does not start", c.move("/shop/db", "rows", "--start-timeout 20s", 1), "not become")
         wait_for("both sets to return", lambda: len(set(c.volumes("agentId").values())) == 1)
         c.shows("web", "cat /m/file", "picture")
+
+
+@scenario
+def shared_volumes_are_saved_and_restored() -> None:
+    with shop(1, "--secure") as c:
+        repository = f"{c.home.folder}/backups --password-file <(echo a long enough passphrase)"
+        c.release(web=c.mounting("media:/m", "rows:/r"),
+                  worker=c.mounting("media:/m", command=["sh", "-c", LAST_WORDS]))
+        c.paddock("app run /shop/web -- sh -c 'echo saved > /r/row; chown 33 /r /r/row'")
+        c.home.run("mkdir backups")
+        c.paddock(f"backups schedule {repository} --volumes /shop/web")
+        c.paddock("backups run --here")
+        c.paddock("app run /shop/web -- sh -c 'echo later > /r/row'")
+        c.paddock(f"backups restore {repository} --only /shop/web --yes")
+        contains("the restored data", c.paddock("app run /shop/web -- sh -c 'echo $(cat /r/row /m/ends; "
+                                                "stat -c %u /r /r/row)'"), "saved ended 33 33")
 
 
 @scenario

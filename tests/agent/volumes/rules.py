@@ -157,6 +157,24 @@ def original_of_a_forgotten_move() -> None:
 
 
 @scenario
+def original_while_the_copy_is_away() -> None:
+    with Site(strict=True) as c:
+        c.marathon.deploy(database(healthChecks=[HEALTHY_ON_NORTH]))
+        original = c.await_volume()["name"]
+        south = c.add_machine("south")
+        with forgotten_afterwards(c):
+            c.do("volume move db --to south --no-wait")
+            wait_for("the app to write on the target", lambda: len(c.rows()) == 2, WAIT_SECONDS, 0.3)
+            c.do("drain --wait=0 --allow-downtime south")
+            agent_id = c.await_volume(node="south")["agent_id"]
+            south.stop()
+            c.operator({"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": agent_id}}})
+        c.await_verdict("to a machine that is away")
+        c.do(f"volume use {original}")
+        expect("the rows of the original", len(c.rows()), 2)
+
+
+@scenario
 def older_state() -> None:
     with Site() as c:
         c.marathon.deploy(database())
