@@ -25,7 +25,7 @@ export class Cluster {
   /** Runs `paddock` with that standard input, and fails unless its exit status is 0. */
   async paddockWith(input: string, ...words: string[]): Promise<string> {
     const env = { ...process.env, MESOS_DOCKER_SOCKET: this.engine ?? join(this.folder, "no-engine") };
-    const patience = ["status", "down"].includes(words[0] ?? "") ? [] : ["--timeout=120s"];
+    const patience = ["status", "down", "exec"].includes(words[0] ?? "") ? [] : ["--timeout=120s"];
     const run = promisify(execFile)(program("paddock"), ["--dir", this.folder, ...patience, ...words], { env });
     run.child.stdin?.on("error", () => undefined).end(input);
     return (await run).stdout;

@@ -25,7 +25,7 @@ const service = (script: string, keys = {}) => ({
 });
 const server = (keys = {}) => service("echo ready for connections; httpd -f -h /www", { expose: [80], ...keys });
 const calls = (host: string) =>
-  `while sleep 1; do wget -qO /dev/null -T 2 ${host} && echo "$$(date +%T) GET /orders 200"; done`;
+  `while sleep 1; do timeout 2 wget -qO /dev/null ${host} && echo "$$(date +%T) GET /orders 200"; done`;
 const job = (schedule: string) => service("true", { restart: "no", "x-paddock": { schedule } });
 
 const shop = (password: string, jobs: object) => ({
@@ -42,6 +42,7 @@ const shop = (password: string, jobs: object) => ({
 
 describe("the pages of projects", () => {
   const cluster = new Cluster();
+  let incidents = "";
   let tab: Tab;
   let site: SecureSite;
 
@@ -85,7 +86,7 @@ describe("the pages of projects", () => {
     chmodSync(cluster.folder, 0o755);
     tab = await Tab.open();
     site = await SecureSite.open(cluster, tab, "--network", "--agents", "1");
-    await tab.follow("Log out");
+    await tab.page.goto("about:blank");
     await cluster.paddockWith(`${PASSWORD}\n`, "user", "add", "team", "--role=operator:/team", "--password-file=-");
     await apply("team/blog", {
       nginx: service(calls("wordpress"), { depends_on: ["wordpress"] }),
@@ -94,6 +95,7 @@ describe("the pages of projects", () => {
     await apply("team/metrics", { "grafana-dashboard": service("sleep 5; httpd -f -h /www", { ports: ["3000:80"] }) });
     await apply(SHOP, shop("first-word", { report: job("@yearly") }));
     await apply(SHOP, shop("second-word", { cleanup: job("@monthly") }));
+    incidents = JSON.stringify(await site.ask("GET", "/scope/api/incidents"));
     await site.logIn("team", PASSWORD);
   });
   after(() => Promise.all([tab.close(), cluster.down()]));
@@ -118,19 +120,19 @@ describe("the pages of projects", () => {
     await dialog().getByText("DB_PASSWORD").waitFor();
     assert.doesNotMatch(await dialog().innerText(), /-word/);
     await tab.press("Close");
-    await inspectAll("healthy", /6 services have \d links. None is broken/);
+    await inspectAll("healthy", /7 services have [3-9] links. None is broken/);
   });
 
   it("show an operator the team's volumes, and a service's limits and check in words", async () => {
-    await tab.follow("All volumes");
+    await tab.follow("Volumes");
     await tab.says(/2 volumes take 2.GiB/);
     await site.go(`services/${SHOP}/${DB}`);
     await pane("Settings").getByText("all idle cores").waitFor();
     await pane("Settings").getByText("port 80 accepts connections").waitFor();
   });
 
-  it("count no start-up check as a fault", async () => {
-    assert.doesNotMatch((await site.call("GET", "/scope/api/incidents")).text, /"to":[^}]*grafana/);
+  it("count no start-up check as a fault", () => {
+    assert.doesNotMatch(incidents, /"from":[^}]*grafana/);
   });
 
   it("open on a failure, and roll the project back", async () => {
