@@ -136,10 +136,34 @@ has_name_node() {
 	done
 }
 
+# jmx_says HOST:PORT QUERY PATTERN
+jmx_says() {
+	curl -fs -m 20 --noproxy '*' --connect-timeout 5 "http://$1/jmx?$2" | grep -q "$3"
+}
+
+has_active_name_node() {
+	for number in 0 1; do
+		jmx_says "name-$number.$domain:$NAME_HTTP_PORT" get=Hadoop:service=NameNode,name=NameNodeStatus::State '"active"' && return
+	done
+}
+
+# A JournalNode that has restarted takes no edits until the next segment begins. If it were ready before that, a rolling
+# restart would stop the second one, and the active NameNode would end for lack of a quorum.
+join_quorum() {
+	until jmx_says "$HOST:$PORT_HTTP" "qry=Hadoop:service=JournalNode,name=RpcActivityForPort$JOURNAL_PORT" RpcActivity; do
+		sleep 2
+	done
+	while has_active_name_node && ! (hadoop 32 tools.DFSAdmin -Ddfs.client.failover.max.attempts=2 -rollEdits); do
+		echo "This JournalNode is not ready until the active NameNode begins a new segment, which safe mode prevents." >&2
+		sleep 10
+	done
+	touch joined
+}
+
 # The first format reaches all JournalNodes before a NameNode runs. A later replacement has missed it, so it takes
 # the identity from a NameNode, and gets the edits from the next segment on.
 start_journal() {
-	echo "[ -e data/hdfs/current/VERSION ] && curl -fs --noproxy '*' -o /dev/null http://$HOST:$PORT_HTTP/static/core-site.xml" >ready.sh
+	echo "[ -e joined ] && [ -e data/hdfs/current/VERSION ] && curl -fs --noproxy '*' -o /dev/null http://$HOST:$PORT_HTTP/static/core-site.xml" >ready.sh
 	if [ ! -e "$volume/hdfs/current/VERSION" ] && has_name_node; then
 		mkdir -p "$volume/hdfs/current/paxos"
 		echo storageType=JOURNAL_NODE | cat identity - >"$volume/hdfs/VERSION.new"
@@ -150,7 +174,10 @@ start_journal() {
 	server=$!
 	(
 		until has_name_node && [ ! -e "$volume/hdfs/current/VERSION" ]; do
-			[ ! -e "$volume/hdfs/current/VERSION" ] || exec sleep infinity
+			if [ -e "$volume/hdfs/current/VERSION" ]; then
+				join_quorum
+				exec sleep infinity
+			fi
 			sleep 3
 		done
 	) &
