@@ -22,6 +22,11 @@ def install(workload: Workload) -> None:
     workload.check_serves()
 
 
+def has_lost_volume(workload: Workload) -> bool:
+    living = {machine.name for machine in workload.cluster.machines}
+    return any(volume["host"] not in living for volume in workload.cluster.answer_of(workload.volumes))
+
+
 class Grid:
     def __init__(self, rows: Rows, columns: list[Operation], controls: int = 3, workers: int = 1) -> None:
         self.rows, self.columns, self.shape = rows, columns, (controls, workers)
@@ -72,7 +77,8 @@ class Grid:
 
     def _clear_up(self, trial: Trial, operation: Operation) -> None:
         """Removes what the column has damaged, so that one fault fails one pair."""
-        damaged = [w for w in trial.workloads if w in trial.errors or operation.leaves_lost_volumes and w.is_replicated]
+        damaged = [w for w in trial.workloads
+                   if w in trial.errors or operation.leaves_lost_volumes and has_lost_volume(w)]
         removal = Trial(trial.cluster, [self._installed.pop(w.row) for w in damaged])
         if not trial.common_error:
             removal.each(Workload.discard)
