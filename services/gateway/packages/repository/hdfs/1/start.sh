@@ -184,9 +184,38 @@ start_journal() {
 	supervise $server $!
 }
 
+has_address() {
+	getent ahostsv4 "name-$1.$domain" >/dev/null
+}
+
+has_missed_name_node() {
+	[ -s resolver.log ] || return 1
+	for number in 0 1; do
+		grep -q "unresolved for ID name$number" resolver.log && has_address $number && return
+	done
+}
+
+# A DataNode never looks up a name again that had no address at its start, as that of a stopped NameNode. It is
+# therefore restarted when such a name gets an address.
 start_data() {
 	ready_when service=DataNode,name=DataNodeInfo::NamenodeAddresses '"NamenodeAddresses" : ".*BP-'
-	hadoop $((mem / 2)) server.datanode.DataNode
+	until has_address 0 || has_address 1; do
+		echo "This DataNode waits for a NameNode." >&2
+		sleep 3
+	done
+	while :; do
+		rm -f resolver.log
+		hadoop $((mem / 2)) server.datanode.DataNode &
+		server=$!
+		trap 'kill $server 2>/dev/null || true; wait; exit' TERM INT
+		until has_missed_name_node; do
+			kill -0 $server 2>/dev/null || exit 1
+			sleep 2
+		done
+		echo "This DataNode restarts, because another NameNode has got an address." >&2
+		kill $server
+		wait $server || true
+	done
 }
 
 # Hadoop's web server needs its folders on the class path. The JournalNodes serve the clients' settings from one of them.
@@ -200,5 +229,10 @@ log4j.logger.org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit=WARN
 log4j.appender.console=org.apache.log4j.ConsoleAppender
 log4j.appender.console.layout=org.apache.log4j.PatternLayout
 log4j.appender.console.layout.ConversionPattern=%d %-5p %c{1} %m%n
+log4j.logger.org.apache.hadoop.hdfs.DFSUtil=WARN,resolver
+log4j.logger.org.apache.hadoop.hdfs.DFSUtilClient=WARN,resolver
+log4j.appender.resolver=org.apache.log4j.RollingFileAppender
+log4j.appender.resolver.File=resolver.log
+log4j.appender.resolver.layout=org.apache.log4j.SimpleLayout
 END
 "start_$DAEMON"
