@@ -21,7 +21,7 @@ struct gatekeeper {
 	rest_f *handler;
 	void *owner;
 	struct webhook *webhook;
-	LIST_HEAD(, passage) passages;
+	TAILQ_HEAD(, passage) passages;
 	size_t count; /* of the passages that have begun */
 	bool limits_teams;
 	json_t *spent_us; /* in this turn, by user */
@@ -30,13 +30,14 @@ struct gatekeeper {
 
 /* One request on its way through the gate. */
 struct passage {
-	LIST_ENTRY(passage) next;
+	TAILQ_ENTRY(passage) next;
 	struct gatekeeper *keeper;
 	struct request q;
 	json_t *service;   /* the policy's `webhook` at the last question */
 	json_t *workloads; /* of the last question; they are approved when the request is repeated */
 	char *warning;     /* the service failed, and the policy lets that pass */
 	bool has_begun;    /* the core has seen the request */
+	bool awaits_turn;  /* its user has spent the share of this turn */
 	int questions;
 	int64_t waited_ms;
 	struct net_timer *timer;
@@ -44,7 +45,7 @@ struct passage {
 
 static void passage_free(struct passage *p)
 {
-	LIST_REMOVE(p, next);
+	TAILQ_REMOVE(&p->keeper->passages, p, next);
 	p->keeper->count -= p->has_begun;
 	net_timer_free(p->timer);
 	json_decref(p->service);
@@ -135,16 +136,25 @@ static void serve_within_share(struct passage *p)
 	int64_t begun_us = net_now_fresh_us();
 
 	if (json_integer_value(spent) >= GATEKEEPER_TURN_US) {
-		repeat_after(p, 0);
+		p->awaits_turn = true;
 		return;
 	}
 	serve(p);
 	json_integer_set(spent, json_integer_value(spent) + net_now_fresh_us() - begun_us);
 }
 
+/* The timers start only here, because libuv 1.44 ends no turn while a timer keeps starting itself with 0 ms. */
 static void on_turn(void *keeper)
 {
-	json_object_clear(((struct gatekeeper *)keeper)->spent_us);
+	struct gatekeeper *k = keeper;
+	struct passage *p;
+
+	json_object_clear(k->spent_us);
+	TAILQ_FOREACH (p, &k->passages, next) {
+		if (p->awaits_turn)
+			repeat_after(p, 0);
+		p->awaits_turn = false;
+	}
 }
 
 static void repeat(void *passage)
@@ -227,7 +237,7 @@ void gatekeeper_serve(struct gatekeeper *k, const struct request *q)
 	}
 	struct passage *p = pk_alloc(sizeof(*p));
 	*p = (struct passage){ .keeper = k, .q = *q };
-	LIST_INSERT_HEAD(&k->passages, p, next);
+	TAILQ_INSERT_TAIL(&k->passages, p, next);
 	serve_within_share(p);
 }
 
@@ -246,6 +256,7 @@ struct gatekeeper *gatekeeper_new(struct net_loop *l, struct auth *auth,
 				  .limits_teams = limits_teams,
 				  .spent_us = json_object(),
 				  .turn = net_loop_on_turn(l, on_turn, k) };
+	TAILQ_INIT(&k->passages);
 	return k;
 }
 
@@ -256,8 +267,9 @@ void gatekeeper_free(struct gatekeeper *k)
 	if (k == NULL)
 		return;
 	webhook_free(k->webhook);
-	LIST_FOREACH_SAFE(p, &k->passages, next, next)
-	refuse(p, 503, "The scheduler is stopping. Nothing was changed: repeat the request.");
+	TAILQ_FOREACH_SAFE (p, &k->passages, next, next)
+		refuse(p, 503,
+		       "The scheduler is stopping. Nothing was changed: repeat the request.");
 	net_hook_free(k->turn);
 	json_decref(k->spent_us);
 	free(k);
