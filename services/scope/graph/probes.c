@@ -178,10 +178,11 @@ static bool make_room_for_machine(struct graph *g, const char *machine)
 
 int graph_claim_probe(struct graph *g, const char *id, const char *machine, struct pk_err *err)
 {
+	if (machine == NULL)
+		return 0;
 	struct probe *p = probe_find(g, id);
 
-	if (machine == NULL ||
-	    (p != NULL && p->machine != NULL && strcmp(p->machine, machine) == 0))
+	if (p != NULL && p->machine != NULL && strcmp(p->machine, machine) == 0)
 		return 0;
 	if (p != NULL)
 		return pk_err_set(err, PK_EAUTH, "the probe's id belongs to another machine");
