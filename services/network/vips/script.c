@@ -127,7 +127,7 @@ void script_overlay(const struct tunnel *t, struct pk_buf *out)
 	/* The backend's node could not tell a container's use of a published port from one that its policy forbids. */
 	pk_buf_printf(out,
 		      "add rule " OVERLAY " tunnel_out oifname { \"%s\", \"%s\" } meta l4proto udp "
-					  "ct original ip daddr %s snat ip to %s\n",
+		      "ct original ip daddr %s snat ip to %s\n",
 		      t->vxlan, t->wireguard, address_text(t->address).text,
 		      address_text(t->gateway).text);
 	/* The kernel gives each container a link-local IPv6 address, by which its neighbours on the bridge would
