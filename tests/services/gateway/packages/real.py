@@ -127,6 +127,29 @@ def registry_takes_a_push_and_serves_a_task() -> None:
              "hello")
 
 
+@scenario
+def registry_names_a_taken_port() -> None:
+    c = cluster()
+    with socket.create_server(("127.0.0.1", free_port())) as other:
+        port = other.getsockname()[1]
+        says("the install", c.refusal("install", "registry", f"--set=registry.pullPort={port}",
+                                      f"--set=registry.pushPort={free_port()}"), "cannot open a port", str(port))
+        says("the status", c.run("status").stdout, "cannot bind", str(port))
+    c.package("update", "registry", f"--set=registry.pullPort={free_port()}")
+    c.package("uninstall", "registry", "--volumes")
+
+
+@scenario
+def registry_runs_in_an_image_without_perl() -> None:
+    image = registry().push("distribution", layer_of(["/usr/bin/docker-registry"], []), Env=["PATH=/usr/bin:/bin"])
+    source, pull = registry().push("hello", Env=["PATH=/bin"]), free_port()
+    with installed("registry", service={"image": image}, registry={"pullPort": pull, "pushPort": free_port()}) as c:
+        output("skopeo", "--insecure-policy", "copy", "--src-tls-verify=false", "--dest-tls-verify=false",
+               f"--src-creds={images.USER}:{images.PASSWORD}", f"docker://{source}",
+               f"docker://127.0.0.1:{c.port('gateway.1')}/registry/registry")
+        says("a task", c.paddock("run", "--image", f"127.0.0.1:{pull}/registry", "cat /www/index.html"), "hello")
+
+
 def layer_of(programs: list[str], folders: list[str]) -> bytes:
     """Return a layer with programs of this machine, their libraries, and some folders."""
     libraries = subprocess.run(["ldd", *programs], capture_output=True, text=True, check=False).stdout
@@ -200,21 +223,26 @@ def prometheus_scrapes_the_cluster() -> None:
         wait_for("three kinds of targets", lambda: len(jobs()) > 2 and jobs() > {"prometheus", "extra"}, SECONDS, 1)
 
 
+def run_spark_job(c: Lab, service: str, home: str, job: str) -> None:
+    output(f"{home}/bin/spark-submit", "--master", f"mesos://127.0.0.1:{c.task_port(service)}", "--deploy-mode",
+           "cluster", "--conf", "spark.master.rest.enabled=true", "--conf", "spark.cores.max=1", "--driver-cores",
+           "1", "--conf", "spark.mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1", job, SPARK_HOME=home,
+           SPARK_LOCAL_IP="127.0.0.1")
+
+    def driver() -> list[web.Json]:
+        return [t for t in c.get(c.url("master.1") + "/tasks")["tasks"]
+                if t["name"].startswith("Driver") and t["state"] in ("TASK_FINISHED", "TASK_FAILED", "TASK_ERROR")]
+    done = c.run("logs", wait_for("the driver to end", driver, 600, 2)[0]["id"])
+    says("the result", done.stdout + done.stderr, "pi is about 3.14")
+
+
 @scenario
 def spark_runs_a_job() -> None:
     home = conda.package("pyspark") + "/pyspark"
     with installed("spark", spark={"home": home, "library": f"{BUILD}/libmesos.so"}) as c:
-        output(f"{home}/bin/spark-submit", "--master", f"mesos://127.0.0.1:{c.task_port('/spark')}", "--deploy-mode",
-               "cluster", "--conf", "spark.master.rest.enabled=true", "--conf", "spark.cores.max=1", "--driver-cores",
-               "1", "--conf", "spark.mesos.driverEnv.SPARK_LOCAL_IP=127.0.0.1",
-               f"{ROOT}/examples/frameworks/spark_job.py", SPARK_HOME=home, SPARK_LOCAL_IP="127.0.0.1")
-
-        def driver() -> list[web.Json]:
-            return [t for t in c.get(c.url("master.1") + "/tasks")["tasks"]
-                    if t["name"].startswith("Driver") and t["state"] in ("TASK_FINISHED", "TASK_FAILED")]
-        done = c.run("logs", wait_for("the driver to end", driver, 600, 2)[0]["id"])
-        says("the result", done.stdout + done.stderr, "pi is about 3.14")
-        expect("the dispatcher's own", sorted(c.remains("spark"))[-2:], ["dcos-service-spark", "spark"])
+        run_spark_job(c, "/spark", home, f"{ROOT}/examples/frameworks/spark_job.py")
+        expect("the dispatcher's own", sorted(c.remains("spark"))[-3:],
+               ["dcos-service-spark", "spark", "spark-store-login"])
 
 
 @scenario

@@ -2,7 +2,7 @@
 # Starts a job manager or a task manager. It starts Java directly, so that Flink's jars work without its scripts, and
 # divides the memory as those scripts would. All sizes are in MiB.
 set -eu
-: "${PADDOCK_STORE_SERVERS:?the agent on $HOST does not name the store: upgrade it, and give it --master=zk://}"
+: "${PADDOCK_STORE_RELAY:?the agent on $HOST has no relay to the store: upgrade it}"
 missing() {
 	echo "$1 on $HOST: install it on every agent$2." >&2
 	exit 1
@@ -12,7 +12,9 @@ ls "$FLINK_HOME"/lib/flink-dist*.jar >/dev/null 2>&1 || missing "Flink is not in
 
 outside_heap=384 framework_heap=128 direct=128 network=64 managed=128
 mem=${MARATHON_APP_RESOURCE_MEM%.*}
-set -- high-availability.type=zookeeper high-availability.zookeeper.quorum="$PADDOCK_STORE_SERVERS" \
+# The ensemble tracker would replace the relay by the store's own addresses.
+set -- high-availability.type=zookeeper high-availability.zookeeper.quorum="$PADDOCK_STORE_RELAY" \
+	high-availability.zookeeper.client.ensemble-tracker=false \
 	high-availability.zookeeper.path.root="$ZNODE" high-availability.zookeeper.client.session-timeout=15s \
 	high-availability.storageDir="$STORAGE/ha" execution.checkpointing.dir="$STORAGE/checkpoints" \
 	restart-strategy.type=exponential-delay

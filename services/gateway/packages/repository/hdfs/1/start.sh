@@ -2,7 +2,7 @@
 # Starts a JournalNode, a DataNode, or a NameNode with its failover controller, on the volume "data". It starts Java
 # directly, so that Hadoop's jars work without its scripts. Nothing here formats storage that holds data.
 set -eu
-: "${PADDOCK_STORE_SERVERS:?the agent on $HOST does not name the store: upgrade it, and give it --master=zk://}"
+[ "$DAEMON" != name ] || : "${PADDOCK_STORE_RELAY:?the agent on $HOST has no relay to the store: upgrade it}"
 cd "$MESOS_SANDBOX"
 missing() {
 	echo "$1 on $HOST: install it on every agent$2." >&2
@@ -52,7 +52,7 @@ dfs.ha.automatic-failover.enabled=true
 dfs.ha.fencing.methods=shell(true)
 dfs.ha.log-roll.period=60
 dfs.ha.zkfc.port=$FAILOVER_PORT
-ha.zookeeper.quorum=$PADDOCK_STORE_SERVERS
+ha.zookeeper.quorum=${PADDOCK_STORE_RELAY:-}
 ha.zookeeper.parent-znode=$ZNODE
 ha.zookeeper.session-timeout.ms=15000
 dfs.journalnode.edits.dir=$volume

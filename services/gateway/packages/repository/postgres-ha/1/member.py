@@ -15,7 +15,6 @@ import re
 import signal
 import socket
 import socketserver
-import struct
 import subprocess
 import sys
 import threading
@@ -29,12 +28,12 @@ import psutil
 import psycopg2
 import urllib3
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError, NoNodeError
-from kazoo.security import make_digest_acl_credential
+from kazoo.exceptions import NoNodeError
 from psycopg2 import sql
 
 ENV = dict(os.environ)
-for hidden in ("DB_PASSWORD", "MEMBER_PASSWORD", "MEMBER_PROGRAM", "STORE_LOGIN"):
+for hidden in ("DB_PASSWORD", "MEMBER_PASSWORD", "MEMBER_PROGRAM", "PADDOCK_STORE_LOGIN",
+               "PADDOCK_STORE_PASSWORD_replicator"):
     del os.environ[hidden]
 VOLUME = Path(f"/proc/{os.getpid()}/fd/9")  # Patroni closes the descriptors of its children, so they use this one.
 ADDRESS = ENV["LIBPROCESS_IP"]
@@ -245,70 +244,6 @@ class Proxy:
         log.info("The primary is %s", leader["name"] if leader else "missing")
 
 
-# ---- Patroni's way to the store ----
-
-def sized(data: bytes) -> bytes:
-    return struct.pack("!i", len(data)) + data
-
-
-def read_frame(source: socket.socket) -> bytes:
-    def read(count: int) -> bytes:
-        data = b""
-        while len(data) < count:
-            if not (piece := source.recv(count - len(data))):
-                raise ConnectionResetError()
-            data += piece
-        return data
-    return read(int.from_bytes(read(4), "big"))
-
-
-def pass_on(source: socket.socket, target: socket.socket) -> None:
-    """The end of one direction also ends the other."""
-    with contextlib.suppress(OSError):
-        while data := source.recv(1 << 16):
-            target.sendall(data)
-    with contextlib.suppress(OSError):
-        target.shutdown(socket.SHUT_RDWR)
-
-
-class StoreRelay(socketserver.ThreadingTCPServer):
-    """Patroni 3.0 has no setting for a login. This port leads to one server of the store, and adds the login."""
-
-    AUTH_HEADER = struct.pack("!iii", -4, 100, 0)  # ZooKeeper's xid, opcode and type of addAuth
-    daemon_threads = True
-
-    def __init__(self, server: tuple[str, int], logins: list[str]) -> None:
-        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler)
-        self.store_server, self.logins = server, logins
-        threading.Thread(target=self.serve_forever, args=(None,), daemon=True).start()
-
-    def is_own_child(self, client: tuple[str, int]) -> bool:
-        """Every task of the machine can reach the port."""
-        for child in psutil.Process().children():
-            with contextlib.suppress(psutil.Error):
-                connections = getattr(child, "net_connections", None) or child.connections  # before psutil 6
-                if any((each.laddr, each.raddr) == (client, self.server_address) for each in connections("tcp4")):
-                    return True
-        return False
-
-    def finish_request(self, request: Any, client_address: Any) -> None:
-        if not self.is_own_child(client_address):
-            return
-        with contextlib.suppress(OSError), socket.create_connection(self.store_server, LOOP_SECONDS / 2) as store:
-            for end in (request, store):
-                end.settimeout(STORE_SECONDS)
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            store.sendall(sized(read_frame(request)))
-            greeting = read_frame(store)
-            has_expired = greeting[4:8] == bytes(4)  # the session's timeout
-            for login in [] if has_expired else self.logins:
-                store.sendall(sized(self.AUTH_HEADER + sized(b"digest") + sized(login.encode())))
-                read_frame(store)  # After a refusal the store closes the connection.
-            request.sendall(sized(greeting))
-            in_background(lambda: pass_on(request, store))
-            pass_on(store, request)
-
-
 # ---- the members' copies ----
 
 @dataclasses.dataclass(frozen=True, order=True)
@@ -325,27 +260,16 @@ class Store:
     """The gateway makes the service's znode. Its ACL guards all below it."""
 
     def __init__(self) -> None:
-        self.root, self.logins = ENV["ZNODE"], [ENV["STORE_LOGIN"]]
-        self.zk = KazooClient(ENV["PADDOCK_STORE_SERVERS"], auth_data=[("digest", self.logins[0])],
-                              connection_retry={"max_tries": -1, "max_delay": 2})
+        self.root = ENV["ZNODE"]
+        self.zk = KazooClient(ENV["PADDOCK_STORE_RELAY"], connection_retry={"max_tries": -1, "max_delay": 2})
         self.zk.start(STORE_SECONDS)
-        self.acl = []
-        with contextlib.suppress(NoNodeError, NoAuthError):
-            self.acl = self.zk.get_acls(self.root)[0]
-        if not any(entry.id.id == make_digest_acl_credential(*self.logins[0].split(":", 1)) for entry in self.acl):
-            sys.exit(f"The znode {self.root} is missing, or is not this service's. The gateway's log says why.")
-        self.zk.default_acl = self.acl
+        self.acl = self.zk.default_acl = self.zk.get_acls(self.root)[0]
         self.take_over(self.root)
 
     def take_over(self, path: str) -> None:
-        """Members of version 1.0 give their znodes only to the replicator, whose login is needed while they run."""
+        """Members of version 1.0 give their znodes only to the replicator, so the relay adds that login too."""
         with contextlib.suppress(NoNodeError):
-            try:
-                acl, stat = self.zk.get_acls(path)
-            except NoAuthError:
-                self.logins.append(":".join(REPLICATOR.values()))
-                self.zk.add_auth("digest", self.logins[-1])
-                acl, stat = self.zk.get_acls(path)
+            acl, stat = self.zk.get_acls(path)
             if acl != self.acl and not stat.ephemeralOwner:
                 self.zk.set_acls(path, self.acl)
             for child in self.zk.get_children(path):
@@ -454,8 +378,7 @@ class Member:
         self.leader: Optional[Json] = None
         self.has_accounts = self.has_settings = self.is_replaceable = False
         self.began_empty = not system_id()
-        relays = [StoreRelay(server, self.store.logins) for server in self.store.zk.hosts]
-        OWN_SETTINGS["zookeeper"] = {"hosts": [f"127.0.0.1:{relay.server_address[1]}" for relay in relays]}
+        OWN_SETTINGS["zookeeper"] = {"hosts": ENV["PADDOCK_STORE_RELAY"].split(",")}
         self.restart_at = self.served_at = 0.0
         self.written_at = time.monotonic()
         self.recovery, self.election = Stopwatch(), Stopwatch()
@@ -632,7 +555,7 @@ class Member:
                 self.abort()
                 return f"The disk has taken no write for {DISK_SECONDS} s, so the other members take over."
             time.sleep(1)
-        return f"The store at {ENV['PADDOCK_STORE_SERVERS']} has not answered for {STORE_SECONDS} s."
+        return f"The store has not answered for {STORE_SECONDS} s."
 
     def abort(self) -> None:
         self.proxy.process.terminate()

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Starts member.py as the owner of the volume "data", which it gets as descriptor 9.
 set -eu
-: "${PADDOCK_STORE_SERVERS:?the agent on $HOST does not name the store: upgrade it, and give it --master=zk://}"
+: "${PADDOCK_STORE_RELAY:?the agent on $HOST has no relay to the store: upgrade it}"
 cd "$MESOS_SANDBOX"
 
 # Debian keeps each major version in its own folder. Existing data needs the version that has made it.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Starts Spark's dispatcher, which keeps its queue below the service's znode.
 set -eu
-: "${PADDOCK_STORE_SERVERS:?the agent on $HOST does not name the store: upgrade it, and give it --master=zk://}"
+: "${PADDOCK_STORE_RELAY:?the agent on $HOST has no relay to the store: upgrade it}"
 missing() {
 	echo "$1 on $HOST: install it on every agent$2." >&2
 	exit 1
@@ -28,4 +28,4 @@ $SPARK_SETTINGS
 END
 SPARK_LOCAL_IP=$HOST exec "$SPARK_HOME/bin/spark-class" org.apache.spark.deploy.mesos.MesosClusterDispatcher \
 	--host "$HOST" --port "$PORT_SUBMIT" --webui-port "$PORT_UI" --name "$FRAMEWORK_NAME" --master "mesos://$PADDOCK_MASTER_URL" \
-	--zk "$PADDOCK_STORE_SERVERS" --properties-file dispatcher.properties
+	--zk "$PADDOCK_STORE_RELAY" --properties-file dispatcher.properties
