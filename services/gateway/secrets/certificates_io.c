@@ -102,7 +102,7 @@ const char *secrets_trouble(const struct secrets *s)
 	return net_now_ms(s->loop) < s->unchosen_until_ms ? s->unchosen.text : NULL;
 }
 
-/* An empty list makes a balancer that is no longer chosen delete its copies. */
+/* An empty list makes a balancer that is no longer chosen stop serving HTTPS, and empty its saved copy. */
 void secrets_get_certificates(void *owner, const struct request *q)
 {
 	struct pending *c = pending_new(owner, q);
