@@ -38,7 +38,7 @@ def push(cluster: ReferenceCluster, team: str, name: str) -> str:
     return subprocess.run([SKOPEO, "--insecure-policy", "copy", "--src-tls-verify=false", login,
                            f"--src-creds={images.USER}:{images.PASSWORD}", f"--dest-cert-dir={folder}",
                            f"docker://{source}", f"docker://{gateway.ip}:9443/registry/{name}"],
-                          env={}, capture_output=True, text=True, timeout=300).stderr
+                          env=dict[str, str](), capture_output=True, text=True, timeout=300).stderr
 
 
 def wait_pulled(cluster: ReferenceCluster, image: str, says: str) -> None:

@@ -145,7 +145,7 @@ def a_team_cannot_run_anothers_private_image() -> None:
 
     cluster.registry.push("private", Env=["PATH=/bin"])
     with private_registry(control) as host:
-        own = {**app("shop", f"{host}/private"), "secrets": {"login": {"source": "shop/pull"}}}
+        own: Json = {**app("shop", f"{host}/private"), "secrets": {"login": {"source": "shop/pull"}}}
         own["container"]["docker"]["pullConfig"] = {"secret": "login"}
         cluster.paddock("secret set shop/pull", "shop", images.logins(host))
         with deployed(own):
