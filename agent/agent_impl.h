@@ -243,12 +243,12 @@ struct ag_task *ag_task_add(struct ag_framework *f, struct ag_executor *x, uint6
 			    const Checkpoint__Task *saved);
 Mesos__TaskState ag_task_state(const struct ag_task *t);
 bool ag_task_live(const struct ag_task *t);
-/* Returns whether the task has ended, but its container has not yet let go of its external volumes. The master
- * must not learn of that end, or a scheduler would give the volumes to another task. */
-bool ag_task_is_unmounting(const struct ag_task *t);
+/* Returns whether the task has ended, but its container still has its external volumes, GPUs or pinned CPUs. The master
+ * must not learn of that end, or a scheduler would give them to another task. */
+bool ag_task_is_releasing(const struct ag_task *t);
 Mesos__TaskState ag_task_told_state(
 	const struct ag_task *t); /* the state that the master may know */
-/* Adds a sentence to the terminal update of a task that is unmounting. */
+/* Adds a sentence to the terminal update of a task that is releasing. */
 void ag_task_amend_end(struct agent *a, struct ag_task *t, const char *sentence);
 Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t);
 void ag_reconcile_tasks(struct agent *a, const Mesos__Internal__ReconcileTasksMessage *m);

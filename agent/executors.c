@@ -354,7 +354,7 @@ void agent_exited(struct agent *a, const char *container_id, const struct agent_
 	a->counters.launch_errors += cause.reason == REASON(CONTAINER_LAUNCH_FAILED);
 	ag_executor_disconnect(a, x);
 	TAILQ_FOREACH (t, &x->tasks, link) {
-		if (detail != NULL && ag_task_is_unmounting(t))
+		if (detail != NULL && ag_task_is_releasing(t))
 			ag_task_amend_end(a, t, detail);
 		if (!MUTANT(agent_exit_ends_no_task))
 			ag_task_end(a, t, &cause);

@@ -23,7 +23,7 @@ static void check_task(const struct agent *a, const struct ag_task *t)
 	PK_ASSERT(saved->n_updates == 0 ||
 		  saved->updates[saved->n_updates - 1]->state == ag_task_state(t));
 
-	if (a->registered && !removed && saved->n_updates > 0) /* A4 */
+	if (a->registered && !removed && saved->n_updates > ag_task_is_releasing(t)) /* A4, A7 */
 		PK_ASSERT(t->retry.due_ms > a->now_ms && t->retry.due_ms >= a->due_ms);
 
 	PK_ASSERT(ag_task_live(t) || (saved->n_updates > 0 && !removed)); /* A5 */

@@ -2,6 +2,7 @@
 #include "agent/agent_impl.h"
 #include "agent/volumes/sharing.h"
 #include "mesosproto/secrets.h"
+#include "mesosproto/well_known.h"
 
 struct ag_task *ag_task_find(const struct ag_framework *f, const Mesos__TaskID *id)
 {
@@ -40,16 +41,9 @@ bool ag_task_live(const struct ag_task *t)
 	return !field_state_terminal(ag_task_state(t));
 }
 
-bool ag_task_is_unmounting(const struct ag_task *t)
+static bool has_external_volume(const Mesos__ContainerInfo *info)
 {
-	const Mesos__ContainerInfo *info = t->saved->info->container;
-	const struct ag_executor *x = t->executor;
-
-	/* Only the command executor's container ends with its task. */
-	if (info == NULL || x == NULL || !x->saved->generated || x->saved->exited ||
-	    ag_task_live(t))
-		return false;
-	for (size_t i = 0; i < info->n_volumes; i++) {
+	for (size_t i = 0; info != NULL && i < info->n_volumes; i++) {
 		const Mesos__Volume__Source *source = info->volumes[i]->source;
 
 		if (source != NULL && source->docker_volume != NULL)
@@ -58,9 +52,30 @@ bool ag_task_is_unmounting(const struct ag_task *t)
 	return false;
 }
 
+static bool has_own_processors(const Mesos__TaskInfo *info)
+{
+	for (size_t i = 0; i < info->n_resources; i++) {
+		const char *name = info->resources[i]->name;
+
+		if (strcmp(name, "gpus") == 0 || strcmp(name, RESOURCE_PINNED_CPUS) == 0)
+			return true;
+	}
+	return false;
+}
+
+bool ag_task_is_releasing(const struct ag_task *t)
+{
+	const struct ag_executor *x = t->executor;
+
+	/* Only the command executor's container ends with its task. */
+	if (x == NULL || !x->saved->generated || x->saved->exited || ag_task_live(t))
+		return false;
+	return has_external_volume(t->saved->info->container) || has_own_processors(t->saved->info);
+}
+
 Mesos__TaskState ag_task_told_state(const struct ag_task *t)
 {
-	size_t count = t->saved->n_statuses - ag_task_is_unmounting(t);
+	size_t count = t->saved->n_statuses - ag_task_is_releasing(t);
 
 	return count > 0 ? t->saved->statuses[count - 1]->state : STATE(STAGING);
 }
@@ -81,7 +96,7 @@ Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t)
 	m->resources = info->resources;
 	m->n_resources = info->n_resources;
 	m->statuses = saved->statuses;
-	m->n_statuses = saved->n_statuses - ag_task_is_unmounting(t);
+	m->n_statuses = saved->n_statuses - ag_task_is_releasing(t);
 	m->labels = info->labels;
 	m->discovery = info->discovery;
 	m->container = info->container;
@@ -95,7 +110,7 @@ Mesos__Task *ag_task_message(struct agent *a, const struct ag_task *t)
 		m->limits[i]->value = info->limits[i]->value;
 	}
 	if (m->n_statuses > 0) {
-		const Mesos__TaskStatus *sent = saved->n_updates > ag_task_is_unmounting(t)
+		const Mesos__TaskStatus *sent = saved->n_updates > ag_task_is_releasing(t)
 							? saved->updates[0]
 							: saved->statuses[m->n_statuses - 1];
 

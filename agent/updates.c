@@ -16,7 +16,7 @@ static void send_first(struct agent *a, struct ag_task *t)
 	Mesos__Internal__StatusUpdate u = MESOS__INTERNAL__STATUS_UPDATE__INIT;
 
 	if (!a->registered || t->saved->n_updates == 0 || t->framework->saved->removed ||
-	    (t->saved->n_updates == 1 && ag_task_is_unmounting(t)))
+	    (t->saved->n_updates == 1 && ag_task_is_releasing(t)))
 		return;
 	u.status = t->saved->updates[0];
 	u.framework_id = t->saved->framework_id;

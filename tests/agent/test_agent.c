@@ -148,6 +148,27 @@ static void test_a_flood_of_updates_is_bounded_and_keeps_the_last(void **state)
 	assert_int_equal(count, 256);
 }
 
+static void test_the_end_of_a_task_is_told_when_its_gpus_and_cpus_are_free(void **state)
+{
+	static const char *const names[] = { "gpus", "pinned_cpus" };
+
+	f = *state;
+	for (size_t i = 0; i < PK_COUNT(names); i++) {
+		char *order = pk_asprintf(
+			"{" FRAMEWORK ",'task':{" TASK("E") ",'command':{'value':'true'},%s%s%s}}",
+			"'resources':[{'name':'", names[i],
+			"','type':'SCALAR','scalar':{'value':1}}]");
+
+		deliver(order);
+		free(order);
+		call(UPDATE("E", "FINISHED", "B"));
+		assert_null(strstr(pk_buf_str(&f->effects), MASTER));
+		container_exits(0);
+		expect_effects("*" MASTER "*'state':'TASK_FINISHED'*");
+		acknowledge(f->sent);
+	}
+}
+
 static void test_repeated_and_foreign_orders_start_nothing(void **state)
 {
 	f = *state;
@@ -608,6 +629,7 @@ int main(void)
 		TEST(test_updates_go_one_at_a_time_and_are_repeated),
 		TEST(test_an_executor_on_the_overlay_cannot_claim_an_address),
 		TEST(test_a_flood_of_updates_is_bounded_and_keeps_the_last),
+		TEST(test_the_end_of_a_task_is_told_when_its_gpus_and_cpus_are_free),
 		TEST(test_repeated_and_foreign_orders_start_nothing),
 		TEST(test_an_id_can_be_used_again_at_once),
 		TEST(test_the_registration_timeout_counts_from_the_start),
