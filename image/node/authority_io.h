@@ -13,7 +13,9 @@
 #include "trust/trust_io.h"
 #include "zkproto/client_io.h"
 
-#define AUTHORITY_DIR "/var/lib/paddock/security" /* holds a directory for each kind */
+#define AUTHORITY_DIR     "/var/lib/paddock/security" /* holds a directory for each kind */
+/* The manual sends people to this file. It has the seed's authority until the trust document is installed. */
+#define AUTHORITY_CA_FILE "/etc/paddock/node/ca.pem"
 
 struct node;
 struct trust_claim;

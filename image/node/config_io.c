@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "node/authority_io.h"
 #include "node/etc.h"
 #include "node/etc_site.h"
 #include "node/first_seed_io.h"
@@ -16,7 +17,6 @@
 /* The journal starts before `configure`, so the boot takes its settings from this file. */
 #define JOURNAL_CONF PACKAGED_NODE_DIR "/journald.conf"
 #define ACTIVE_SEED  "/etc/paddock/node/" SEED_FILE
-#define CA_FILE      "/etc/paddock/node/ca.pem"
 #define IDENTITY     "/etc/paddock/node/identity.pem"
 
 static json_t *read_seed(const struct machine *m, const char *path, struct pk_err *err)
@@ -75,7 +75,8 @@ int config_activate(const struct machine *m, const json_t *seed, struct pk_err *
 
 struct net_tls *config_tls(const struct machine *m, bool server, struct pk_err *err)
 {
-	struct machine_path identity = machine_path(m, IDENTITY), ca = machine_path(m, CA_FILE);
+	struct machine_path identity = machine_path(m, IDENTITY),
+			    ca = machine_path(m, AUTHORITY_CA_FILE);
 
 	return net_tls_new(&(struct net_tls_opts){ .server = server,
 						   .cert_file = identity.text,
@@ -88,7 +89,7 @@ static int write_tls(const struct machine *m, const json_t *seed, struct pk_err 
 	struct pk_buf pem = PK_BUF_INIT;
 
 	seed_content(seed, "tls.ca", &pem);
-	if (write_private(m, CA_FILE, &pem, err) != 0)
+	if (write_private(m, AUTHORITY_CA_FILE, &pem, err) != 0)
 		return err->code;
 	seed_content(seed, "tls.identity", &pem);
 	if (write_private(m, IDENTITY, &pem, err) != 0)

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "node/authority_impl.h"
 #include "node/daemons.h"
+#include "trust/issue_io.h"
 #include "trust/keyring_io.h"
 
 #define RETRY_MS 2000
@@ -25,7 +26,7 @@ struct install {
 	struct authority *authority;
 	struct directory directories[TRUST_KIND_COUNT];
 	size_t count;
-	char *trust_document_path;
+	char *trust_document_path, *ca_path;
 	struct pk_buf trust_document, authorities, revoked;
 	struct trust_cluster cluster;
 	struct keyring *keyring;
@@ -103,6 +104,19 @@ static int write_directory(struct install *job, const struct directory *d, struc
 	return trust_dir_write(d->path, &files, err);
 }
 
+static int write_ca_file(const struct install *job, struct pk_err *err)
+{
+	struct pk_buf old = PK_BUF_INIT, pem = PK_BUF_INIT;
+	int rc = trust_certificates_of(pk_buf_bytes(&job->authorities), &pem, err);
+
+	if (rc == 0 && (pk_file_read(job->ca_path, SEED_BYTES_MAX, &old, &PK_ERR_INIT) != 0 ||
+			!pk_bytes_eq(pk_buf_bytes(&old), pk_buf_bytes(&pem))))
+		rc = pk_file_replace(job->ca_path, pk_buf_bytes(&pem), READ_ROOT, false, err);
+	pk_buf_release(&old);
+	pk_buf_release(&pem);
+	return rc;
+}
+
 /* A failure does not stop the rest: each daemon that can be told of a removed machine is told. */
 static void write_all(void *owner)
 {
@@ -114,6 +128,8 @@ static void write_all(void *owner)
 	for (size_t i = 0; i < job->count; i++)
 		pk_ignore(write_directory(job, &job->directories[i], &job->err),
 			  "on_installed reports job->err");
+	if (job->count > 0)
+		pk_ignore(write_ca_file(job, &job->err), "on_installed reports job->err");
 }
 
 /* ---- on the loop ---- */
@@ -125,6 +141,7 @@ static void install_free(struct install *job)
 		free(job->directories[i].identity);
 	}
 	free(job->trust_document_path);
+	free(job->ca_path);
 	pk_buf_release(&job->trust_document);
 	pk_buf_release(&job->authorities);
 	pk_buf_release(&job->revoked);
@@ -246,6 +263,7 @@ void directories_tick(struct authority *a)
 	job->authority = a;
 	job->trust_document_path = pk_strdup(
 		machine_path(&a->node->machine, TRUST_DOCUMENT_FILE).text);
+	job->ca_path = pk_strdup(machine_path(&a->node->machine, AUTHORITY_CA_FILE).text);
 	value_format(a->trust_document, &job->trust_document);
 	json_object_foreach (trust_document_all(view, TRUST_DOCUMENT_AUTHORITIES), id, item)
 		pk_buf_add_str(&job->authorities, json_string_value(item));

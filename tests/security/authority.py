@@ -304,6 +304,9 @@ def rotation() -> None:
             expect(f"old secrets of {machine.name}", (len(held), held & known), (2, set()))
             expect("old keys of its gateway", [k for k in known if k in (directory(machine, "gateway") / "keys.json")
                                                .read_text()], [])
+        for machine in (first, worker):
+            expect(f"the manual's file of the authority on {machine.name}", machine.read("etc/paddock/node/ca.pem"),
+                   (directory(machine, "node") / "ca.pem").read_text())
         for url in (f"{api(first)}/status", f"{api(worker)}/status", apps, f"https://{worker.ip}:5051/state"):
             expect(f"the old authority's administrator at {url}", status_as(old / "admin.pem", url), 0)
         cluster.paddock("node", "status", first.ip, f"--secrets={old}", status=3, says="security rotate")
