@@ -139,9 +139,8 @@ def applied(services: Json) -> Iterator[str]:
     try:
         yield cluster.paddock("apply cart --project /shop/cart", "shop")
     finally:
-        cluster.api("/marathon/v2/groups/shop/cart?force=true", "-X DELETE")
-        for name in services:
-            cluster.controls[0].attempt(f"paddock job rm --force shop.cart.{name}")
+        # A failed release has left nothing to remove.
+        cluster.controls[0].attempt(cluster.command("app rm --group /shop/cart", "shop"))
 
 
 SERVE = "mkdir -p /tmp/w; echo private >/tmp/w/index.html; exec httpd -f -p 8000 -h /tmp/w"

@@ -53,9 +53,10 @@ def a_team_cannot_replace_anothers_images() -> None:
         task = cluster.api("/marathon/v2/apps/registry/tasks")["tasks"][0]
         for port in task["ports"]:
             control.run(f"curl -s -m 20 http://{task['host']}:{port}/v2/ || true", says="to an HTTPS server")
+        # The third port wants a client certificate. Its refusal reaches curl while that sends (55) or receives (56).
         for port, path in zip(task["ports"], ("", "", "/gateway")):
             control.run(f"! curl -fsSk -m 20 -X POST https://{task['host']}:{port}{path}/v2/shop/web/blobs/uploads/",
-                        says="405|401|certificate|reset")
+                        says=r"\(5[56]\)" if path else "error: 40[15]")
         expect("the owner's push", push(cluster, "shop", "shop/web:1"), "")
         expect("another team's own push", push(cluster, "blog", "blog/web:1"), "")
         for team, name in ("blog", "shop/web:1"), ("blog", "web:1"), ("blog", "blogs/web:1"), ("", "shop/web:1"):
