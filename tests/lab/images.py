@@ -73,7 +73,8 @@ def layer(patterns: Iterable[str], user: str, texts: dict[str, str], owned: Iter
     return gzip.compress(out.getvalue(), 0, mtime=0)
 
 
-def _entry_point(user: str, program: str, data: str, preparation: str = "") -> dict[str, str]:
+def entry_point(user: str, program: str, data: str, preparation: str = "") -> dict[str, str]:
+    """Returns the file /entrypoint, which gives the data to the user, and runs the preparation and the program so."""
     return {"/entrypoint": f"""#!/bin/sh -e
 case $1 in {program}) ;; -*) set -- {program} "$@" ;; *) exec "$@" ;; esac
 if [ "$(id -u)" = 0 ]; then
@@ -110,7 +111,7 @@ def _postgres() -> Image:
     return (layer([*(f"{home}/bin/{name}" for name in ("postgres", "initdb", "psql", "pg_isready", "pg_dump")),
                    f"{home}/lib/plpgsql.so", f"{home}/lib/dict_snowball.so", f"{share}/*", f"{share}/t*/*",
                    f"{share}/extension/plpgsql*", "/usr/share/zoneinfo/UTC", "/usr/bin/setpriv", "/usr/bin/locale"],
-                  "postgres", _entry_point("postgres", "postgres", data, START_POSTGRES),
+                  "postgres", entry_point("postgres", "postgres", data, START_POSTGRES),
                   [data, "/var/run/postgresql"]),
             {"Env": [f"{PATH}:{home}/bin", f"PGDATA={data}"], "Entrypoint": ["/entrypoint"], "Cmd": ["postgres"],
              "Volumes": {data: {}}, "StopSignal": "SIGINT", "ExposedPorts": {"5432/tcp": {}}})
@@ -119,7 +120,7 @@ def _postgres() -> Image:
 def _redis() -> Image:
     unprotected = '[ "$1" != redis-server ] || set -- "$@" --protected-mode no'
     return (layer(["/usr/bin/redis-server", "/usr/bin/redis-cli", "/usr/bin/setpriv"], "redis",
-                  _entry_point("redis", "redis-server", "/data", unprotected), ["/data"]),
+                  entry_point("redis", "redis-server", "/data", unprotected), ["/data"]),
             {"Env": [PATH], "Entrypoint": ["/entrypoint"], "Cmd": ["redis-server"], "WorkingDir": "/data",
              "Volumes": {"/data": {}}, "ExposedPorts": {"6379/tcp": {}}})
 

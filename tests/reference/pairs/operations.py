@@ -357,5 +357,6 @@ OPERATIONS = [
     Operation("restore-new", restore_on_new_machines, senseless_for=PINNED),
     Operation("recover", recover, leaves_lost_volumes=True),
     Operation("replace-worker", replace_dead_worker, senseless_for=PINNED, leaves_lost_volumes=True),
-    Operation("upgrade", upgrade, begins_on_last_release=True),
+    Operation("upgrade", upgrade, senseless_for={"shared": "version 0.2.0 refuses a shared volume"},
+              begins_on_last_release=True),
 ]

@@ -18,6 +18,7 @@ REPOSITORY = "/srv/backups"
 BACKUPS = f"{REPOSITORY} --password-file <(echo a long enough passphrase)"
 REQUEST_SECONDS = 15
 BROKEN_WAIT = "--wait 30s"  # how long a user watches an update that cannot work
+CRASH = "echo this release is broken; exit 1"
 COMPARED_FIELDS = ("cmd", "args", "env", "environment", "cpus", "mem", "instances", "scaling", "containers",
                    "container")
 Address = tuple[str, list[int]]  # a task's machine and ports

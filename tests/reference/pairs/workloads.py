@@ -11,21 +11,22 @@ from kazoo.security import make_acl
 import bundled
 from cluster import TEAM
 from lab import reference_apps as apps
-from lab.reference import REGISTRY
 from lab.reference_clients import JobReceiver
 from lab.scenarios import Broken, expect
 from lab.web import Json
-from workload import BACKUPS, BROKEN_WAIT, ERRORS, REQUEST_SECONDS, Address, Workload, fetch
+from projects import Project, RabbitMq, WordPress, shell
+from workload import BACKUPS, BROKEN_WAIT, CRASH, ERRORS, REQUEST_SECONDS, Address, Workload, fetch
 
 SIZE = {"cpus": 0.02, "mem": 32}
 # The script's name has a secret and the instance's number, so only the right instance with the right secret answers.
 SERVER = """mkdir -p www/cgi-bin && echo up >www/index.html && script=www/cgi-bin/$TOKEN$PADDOCK_INSTANCE &&
 printf '#!/bin/sh -e\\n%s\\n' "$HANDLER" >$script && chmod +x $script &&
 DATA=$PWD/data exec busybox httpd -f -h www -p """
-KEEP_RECORD = """[ -z "$QUERY_STRING" ] || echo | busybox dd of="$DATA/$QUERY_STRING" conv=fsync 2>/dev/null
-printf 'Content-Type: text/plain\\r\\n\\r\\n'; ls "$DATA"; echo end"""
-ASK_DATABASE = """printf 'Content-Type: text/plain\\r\\n\\r\\n'; wget -qO- "db:8080/cgi-bin/$TOKEN?$QUERY_STRING" """
-CRASH = "echo this release is broken; exit 1"
+WRITE_RECORD = """[ -z "$QUERY_STRING" ] || echo | busybox dd of="$DATA/$QUERY_STRING" conv=fsync 2>/dev/null"""
+HEADER = "printf 'Content-Type: text/plain\\r\\n\\r\\n'"
+KEEP_RECORD = f'{WRITE_RECORD}\n{HEADER}; ls "$DATA"; echo end'
+ASK_DATABASE = f'{HEADER}; wget -qO- "db:8080/cgi-bin/$TOKEN?$QUERY_STRING"'
+ASK_WORKER = f'{WRITE_RECORD}\n{HEADER}; wget -qO- "worker:8080/cgi-bin/$TOKEN"'
 
 
 def records_at(url: str) -> set[int]:
@@ -131,49 +132,42 @@ class Pod(App):
         expect(f"the status of {self.id}", self.status()["status"], "STABLE")
 
 
-class Project(Workload):
-    """A Compose project, whose published service reaches the one with the volume by its name."""
+class NamedServices(Project):
+    """Its published service reaches the one with the volume by its name."""
     row = "compose"
+    volume_sizes = {"data": "32m"}
 
-    @property
-    def port(self) -> int:
-        return 10100 + self.serial
+    def server(self, handler: str, **keys: Any) -> Json:
+        line = f"cd / && export TOKEN=$(cat /run/secrets/token) && {SERVER}8080"
+        return self.service("busybox", {"HANDLER": handler.replace("$", "$$")}, command=shell(line), secrets=["token"],
+                            mem_limit="32m", stop_grace_period="1s", **keys)
 
-    def apply(self, command: str = "", replicas: int = 1, flags: str = "") -> None:
-        def service(handler: str, line: str = "") -> Json:
-            line = line or f"cd / && export TOKEN=$(cat /run/secrets/token) && {SERVER}8080"
-            return {"image": f"{REGISTRY}/busybox", "command": ["sh", "-c", line.replace("$", "$$")],
-                    "environment": {"HANDLER": handler.replace("$", "$$"), "RELEASE": str(self.release)},
-                    "secrets": ["token"], "mem_limit": "32m", "stop_grace_period": "1s"}
-
-        self.cluster.home.write(f"/root/{self.name}/token", self.name)
-        self.cluster.home.write(f"/root/{self.name}/compose.yaml", json.dumps({
-            "services": {"web": {**service(ASK_DATABASE), "ports": [f"{self.port}:8080"], "depends_on": ["db"]},
-                         "db": {**service(KEEP_RECORD, command), "expose": [8080], "volumes": ["data:/data"],
-                                "deploy": {"replicas": replicas}}},
-            "volumes": {"data": {"x-paddock": {"size": "32m"}}}, "secrets": {"token": {"file": "./token"}}}))
-        self.cluster.do(f"apply {self.name} --project {self.group[1:]} {flags}")
-
-    def deploy(self) -> None:
-        self.apply()
-
-    def deploy_broken(self) -> None:
-        self.apply(CRASH, flags=BROKEN_WAIT)
-
-    def roll_back(self) -> None:
-        self.cluster.do(f"app rollback --group {self.group}")
-
-    def scale(self, extra: int) -> None:
-        self.apply(replicas=1 + extra)
+    def services(self) -> dict[str, Json]:
+        return {"web": self.server(ASK_DATABASE, ports=[f"{self.port}:8080"], depends_on=["db"]),
+                "db": self.server(KEEP_RECORD, expose=[8080], volumes=["data:/data"])}
 
     def ask(self, query: str) -> set[int]:
         return records_at(f"http://{self.cluster.home.ip}:{self.port}/cgi-bin/{self.name}{query}")
 
     def write(self, number: int) -> None:
-        self.ask(f"?{number}")
+        expect(f"the record {number} is listed", number in self.ask(f"?{number}"), True)
 
     def stored(self) -> set[int]:
         return self.ask("")
+
+
+class SharedVolume(NamedServices):
+    """A web service writes each record into a volume, from which a worker lists it."""
+    row = "shared"
+    main_service = "worker"
+
+    def services(self) -> dict[str, Json]:
+        return {"web": self.server(ASK_WORKER, ports=[f"{self.port}:8080"], volumes=["data:/data"]),
+                "worker": self.server(KEEP_RECORD, expose=[8080], volumes=["data:/data"])}
+
+    def apps(self) -> list[Json]:
+        """Leaves out the app that only holds the volume, which has no health check and outlasts an update."""
+        return [app for app in super().apps() if "/volumes-" not in app["id"]]
 
 
 class Job(WithSecret):
@@ -288,5 +282,5 @@ class Queue(Workload):
 
 
 WORKLOADS: list[type[Workload]] = [
-    App, NumberedApp, Pod, Job, Project, Queue, bundled.Postgres, bundled.ReplicatedPostgres, bundled.Redis,
-    bundled.Registry, bundled.Prometheus, bundled.Hdfs, bundled.Kubernetes]
+    App, NumberedApp, Pod, Job, NamedServices, SharedVolume, WordPress, RabbitMq, Queue, bundled.Postgres,
+    bundled.ReplicatedPostgres, bundled.Redis, bundled.Registry, bundled.Prometheus, bundled.Hdfs, bundled.Kubernetes]
