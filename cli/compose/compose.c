@@ -246,6 +246,9 @@ static void apply_profiles(struct project *p, json_t *services)
 	json_t *service;
 	void *next;
 
+	/* Compose splits an empty COMPOSE_PROFILES into one empty name, which files use for a default. */
+	if (usual.count == 0)
+		pk_strs_add(&usual, pk_bytes_str(""));
 	json_object_foreach_safe (services, next, name, service) {
 		bool is_active = value_count(service, "profiles") == 0 || pk_strs_has(active, "*");
 

@@ -298,6 +298,20 @@ static void test_a_new_project_is_private_and_waits_for_the_check_of_an_image(vo
 	expect("/shop/db.definition.networkPolicy", "{from: [/shop/m, /shop/db]}");
 }
 
+static void test_the_empty_profile_is_active_while_no_other_is(void **state)
+{
+	(void)state;
+	const char *file =
+		"services: {a: {image: a, profiles: ['', x]}, b: {image: b, profiles: [y]}}";
+
+	COMPOSE(file);
+	expect("/shop/a.service", "a");
+	expect("/shop/b", "null");
+	COMPOSE(file, ".env", "COMPOSE_PROFILES=y\n");
+	expect("/shop/a", "null");
+	expect("/shop/b.service", "b");
+}
+
 static void test_expansions_have_limits(void **state)
 {
 	struct pk_buf text = PK_BUF_INIT;
@@ -340,6 +354,7 @@ int main(void)
 		cmocka_unit_test(test_an_included_file_has_its_own_directory_and_variables),
 		cmocka_unit_test(test_a_volume_without_a_name_keeps_its_data),
 		cmocka_unit_test(test_a_new_project_is_private_and_waits_for_the_check_of_an_image),
+		cmocka_unit_test(test_the_empty_profile_is_active_while_no_other_is),
 		cmocka_unit_test(test_expansions_have_limits),
 	};
 	int failed = cmocka_run_group_tests(tests, NULL, NULL);
