@@ -4,6 +4,7 @@
 
 #include "cli/compose/capabilities.h"
 #include "cli/compose/service.h"
+#include "cli/compose/standard_devices.h"
 #include "mesosproto/container_labels.h"
 #include "mesosproto/overlay_labels.h"
 
@@ -304,6 +305,8 @@ void edition_complete(struct release *r, struct project *p, const struct edition
 		};
 		s->image = json_object_get(in->images, value_str(s->keys, "image"));
 		s->docker = value_at(s->definition, s->is_job ? "run.docker" : "container.docker");
+		if (in->edition >= EDITION_2)
+			standard_devices_remove(s);
 		s++;
 	}
 	json_t *members = edition_add_volumes(all, (size_t)(s - all));

@@ -23,6 +23,7 @@ struct release {     /* owns its members */
 	 *     started     those of them that need not become healthy first
 	 *     once        true for a job that runs once for each release
 	 *     pinned      true if it mounts a path of the machine, and names no machine itself
+	 *     host_uses   how many paths of the machine it mounts, plus one for the machine's network
 	 */
 	json_t *members;
 	json_t *model;     /* the long form of the Compose files; NULL for other definitions */

@@ -267,6 +267,7 @@ static void translate_service(struct translation *t, const char *name, const jso
 	json_object_set_new(member, "service", json_string(name));
 	json_object_set(member, "once", json_object_get(t->jobs, name));
 	json_object_set_new(member, "pinned", json_boolean(s.is_pinned));
+	json_object_set_new(member, "host_uses", json_integer(s.host_uses));
 	add_dependencies(&s, member);
 }
 

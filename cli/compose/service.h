@@ -25,6 +25,7 @@ struct compose_service {
 	const json_t *keys;
 	json_t *app;
 	json_t *mounts; /* as in struct release */
+	int host_uses;  /* as in struct release */
 	bool is_job;
 	bool is_pinned;   /* as in struct release */
 	bool stops_first; /* two versions of it must not run side by side */

@@ -155,6 +155,7 @@ static void add_host_path(struct compose_service *s, const json_t *mount)
 	if (strcmp(path, "/etc/localtime") == 0 || strcmp(path, "/etc/timezone") == 0)
 		return;
 	s->is_pinned = true;
+	s->host_uses++;
 	s->stops_first |= !value_flag(mount, "read_only");
 }
 

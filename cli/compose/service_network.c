@@ -284,6 +284,7 @@ void service_add_network(struct compose_service *s)
 		SERVICE_PROBLEM(s, s->keys, "network_mode",
 				"a service cannot join another's network: call that service by its "
 				"name, or define both as one pod");
+	s->host_uses += strcmp(mode, "host") == 0;
 	if (value_count(s->keys, "ports") > 0)
 		SERVICE_NOTE(s, s->keys, "ports",
 			     "this key has no effect with network_mode, as in Compose");

@@ -312,6 +312,31 @@ static void test_the_empty_profile_is_active_while_no_other_is(void **state)
 	expect("/shop/b.service", "b");
 }
 
+static void test_a_device_that_every_container_has_is_not_mounted(void **state)
+{
+	(void)state;
+	const char *file = WEB
+		"    volumes: ['/dev/urandom:/dev/random:ro']\n"
+		"  db: {image: db, volumes: [/dev/zero:/dev/zero, /dev/null:/etc/motd]}\n"
+		"  lan: {image: lan, network_mode: host, volumes: [/dev/zero:/dev/zero]}\n";
+
+	memory_cluster = (struct edition_input){ .edition = EDITION_2 };
+	COMPOSE(file);
+	expect("/shop/web.definition.container.volumes", "[]");
+	expect("/shop/web.pinned", "false");
+	expect_message("notes", ":4: services.web.volumes.0: this mount has no effect");
+	expect("/shop/db.definition.container.volumes",
+	       "[{containerPath: /etc/motd, hostPath: /dev/null, mode: RW}]");
+	expect("/shop/db.pinned", "true");
+	expect("/shop/lan.pinned", "true");
+	memory_cluster.edition = EDITION_1;
+	COMPOSE(file);
+	expect("/shop/web.definition.container.volumes",
+	       "[{containerPath: /dev/random, hostPath: /dev/urandom, mode: RO}]");
+	expect("/shop/web.pinned", "true");
+	memory_cluster.edition = EDITION_NONE;
+}
+
 static void test_expansions_have_limits(void **state)
 {
 	struct pk_buf text = PK_BUF_INIT;
@@ -355,6 +380,7 @@ int main(void)
 		cmocka_unit_test(test_a_volume_without_a_name_keeps_its_data),
 		cmocka_unit_test(test_a_new_project_is_private_and_waits_for_the_check_of_an_image),
 		cmocka_unit_test(test_the_empty_profile_is_active_while_no_other_is),
+		cmocka_unit_test(test_a_device_that_every_container_has_is_not_mounted),
 		cmocka_unit_test(test_expansions_have_limits),
 	};
 	int failed = cmocka_run_group_tests(tests, NULL, NULL);
