@@ -219,7 +219,7 @@ static void add_project_path(struct compose_service *s, const json_t *mount)
 		/* The target names the volume, because it is the same in every copy of the project. */
 		char *name = release_id_of(value_str(mount, "target"));
 
-		SERVICE_NOTE(s, mount, "source", "%s becomes the volume %s%s", shown, name,
+		SERVICE_NOTE(s, mount, "source", "%s becomes a volume%s", shown,
 			     has_visible_files(p, path) ? ", without the files that it has here; "
 							  "paddock volume import copies them"
 							: "");

@@ -176,7 +176,7 @@ static void test_mounts_become_files_volumes_or_host_paths(void **state)
 	       "hostPath: /srv, mode: RW}]");
 	expect("/shop/web.pinned", "true");
 	expect("/shop/web.definition.upgradeStrategy.maximumOverCapacity", "0");
-	expect_message("notes", "db becomes the volume var-lib-db, without the files");
+	expect_message("notes", "db becomes a volume, without the files");
 }
 
 static void test_names_ports_and_networks_keep_their_meaning(void **state)
