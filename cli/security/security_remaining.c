@@ -25,6 +25,7 @@ static const char *const guarding_keys[] = {
 	"agent.paddock.outputSize=",
 	"agent.paddock.pidsMax=",
 	"dns.ipsources=",
+	"gateway.audit_user_shares=",
 	"gateway.strict_memory=",
 	"lb.strict_vips=",
 	"marathon.strict_ports=",

@@ -1,7 +1,11 @@
 #include "api/request_limits_io.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <uthash.h>
 
+#include "api/answer_io.h"
+#include "api/audit_pause_io.h"
 #include "api/router_impl.h"
 #include "api/share.h"
 #include "base/mem.h"
@@ -114,6 +118,27 @@ bool exchange_take_share(struct exchange *x)
 	a->user_requests += is_user;
 	x->share = share;
 	return true;
+}
+
+bool exchange_check_audit_share(struct exchange *x)
+{
+	const struct caller *c = x->q.caller;
+	int64_t pause_ms = c != NULL && c->kind == CALLER_USER ? audit_pause_left_ms(c->name) : 0;
+	char seconds[24];
+
+	if (pause_ms == 0 || caller_may(c, RIGHT_ADMINISTER, "/"))
+		return true;
+	snprintf(seconds, sizeof(seconds), "%" PRId64, (pause_ms + 999) / 1000);
+	char *text = pk_asprintf(
+		"The changes and refused requests of %s have used up the user's daily share of the "
+		"audit trail. Try again in %s s. An admin sees them with paddock audit --user.",
+		c->name, seconds);
+
+	x->audited = true;
+	answer_field(x->q.http, "Retry-After", seconds);
+	request_refuse(&x->q, 429, text);
+	free(text);
+	return false;
 }
 
 void exchange_leave_share(struct exchange *x)

@@ -50,6 +50,8 @@ void exchange_resume(struct exchange *x);
 void exchange_gather(struct exchange *x);
 /* Counts the request in its user's share of the port's connections. Returns false after it has answered 503. */
 bool exchange_take_share(struct exchange *x);
+/* Returns false after it has answered 429 to a user whom api/audit_pause_io.h lists. */
+bool exchange_check_audit_share(struct exchange *x);
 void exchange_leave_share(struct exchange *x);
 
 /* router_trace_io.c */

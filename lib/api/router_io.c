@@ -240,7 +240,8 @@ static bool check_head(struct exchange *x)
 	const struct router *t = x->q.router;
 	const struct access *a = &t->access;
 
-	x->checked = check_path(x) && (t->method_last || check_method(x)) && check_caller(x) &&
+	x->checked = exchange_check_audit_share(x) && check_path(x) &&
+		     (t->method_last || check_method(x)) && check_caller(x) &&
 		     (a->permit == NULL || a->permit(a->owner, &x->q)) && exchange_take_share(x);
 	return x->checked;
 }

@@ -5,6 +5,7 @@
 
 #include "api/answer_io.h"
 #include "api/audit_io.h"
+#include "api/audit_pause_io.h"
 #include "api/client_io.h"
 #include "api/program_io.h"
 #include "api/value.h"
@@ -176,6 +177,16 @@ static void try_another_gateway(struct audit_sender *s, const char *reason)
 	net_timer_start(s->next, net_backoff_next(&s->backoff), 0);
 }
 
+static void pause_users(const struct net_http_answer *a)
+{
+	const char *field = net_http_answer_header(a, AUDIT_PAUSES_FIELD), *user;
+	json_auto_t *pauses = field != NULL ? value_parse(pk_bytes_str(field), NULL) : NULL;
+	json_t *wait_ms;
+
+	json_object_foreach (pauses, user, wait_ms)
+		audit_pause_user(user, json_integer_value(wait_ms));
+}
+
 static void on_answer(void *sender, const struct net_http_answer *a, const struct pk_err *err)
 {
 	struct audit_sender *s = sender;
@@ -188,6 +199,7 @@ static void on_answer(void *sender, const struct net_http_answer *a, const struc
 		try_another_gateway(s, why.text);
 		return;
 	}
+	pause_users(a);
 	s->confirmed += sent;
 	if (s->confirmed == s->waiting.len) {
 		pk_buf_release(&s->waiting);

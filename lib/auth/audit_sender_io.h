@@ -15,6 +15,10 @@
 	(32u << 20)              /* beyond it records are only logged, and one says how many */
 #define AUDIT_ADDRESSES_MAX 1000 /* in a minute; the rest is counted as "others" */
 
+/* A gateway's answer names the users whose share is used up: {"USER": MILLISECONDS UNTIL IT RETURNS}. */
+#define AUDIT_PAUSES_FIELD     "Paddock-Audit-Pauses"
+#define AUDIT_PAUSED_USERS_MAX 16 /* in one answer */
+
 #define AUDIT_LOGIN_FAILED                                                                         \
 	"LOGIN_FAILED" /* an action, whose detail is the name of an existing user */
 

@@ -42,6 +42,7 @@ static int open_trail(struct gateway *g, struct modules *m, struct pk_err *err)
 	const struct trail_config config = { .trust = g->trust,
 					     .documents = m->documents,
 					     .work_dir = g->cfg.work_dir,
+					     .limits_users = g->cfg.audit_user_shares,
 					     .on_settings = share_audit_settings,
 					     .owner = m };
 

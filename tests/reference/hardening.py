@@ -12,8 +12,8 @@ from promises.packages import SKOPEO, push, wait_pulled
 
 SCENARIOS.clear()   # Those of the import belong to guards.py.
 SETTING = r"\b[a-z]+\.[\w.]+=[\w,-]*\w"
-EXPECTED = {"dns.ipsources", "gateway.balancers", "gateway.private_package_secrets", "lb.strict_vips",
-            "marathon.strict_ports", "marathon.strict_vip_names", "master.strict_framework_names",
+EXPECTED = {"dns.ipsources", "gateway.audit_user_shares", "gateway.balancers", "gateway.private_package_secrets",
+            "lb.strict_vips", "marathon.strict_ports", "marathon.strict_vip_names", "master.strict_framework_names",
             "network.strict_addresses", "network.strict_encryption", "store.paddock.strictLeases"}
 
 

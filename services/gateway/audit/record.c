@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "api/audit_io.h"
 #include "api/stamp.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -17,12 +18,27 @@ static void add_text(json_t *record, const char *name, const char *text)
 	json_object_set_new(record, name, json_stringn((const char *)cut.data, cut.len));
 }
 
+/* Reading is recorded only because an admin has asked for it, so it is not the user's choice. */
+static void count_for_user(json_t *bytes_by_user, const json_t *record, size_t bytes)
+{
+	const char *who = value_str(record, "who");
+
+	if (*who == '\0' || strncmp(who, "paddock:", strlen("paddock:")) == 0 ||
+	    (value_is(record, "action", "GET") &&
+	     !audit_is_refusal((unsigned)value_int(record, "status"))))
+		return;
+	json_object_set_new(bytes_by_user, who,
+			    json_integer(json_integer_value(json_object_get(bytes_by_user, who)) +
+					 (json_int_t)bytes));
+}
+
 static void add_record(struct record_batch *b, const json_t *sent, const char *node,
 		       const struct record_sender *sender)
 {
 	static const char *const texts[] = { "who", "from", "action", "object", "id" };
 	int64_t time_ms = MAX(1, MIN(value_int(sent, "time"), sender->now_ms));
 	json_auto_t *record = json_pack("{s:s}", "time", stamp_time(time_ms).text);
+	size_t before = b->lines.len;
 
 	for (size_t i = 0; i < PK_COUNT(texts); i++)
 		add_text(record, texts[i], value_str(sent, texts[i]));
@@ -34,6 +50,9 @@ static void add_record(struct record_batch *b, const json_t *sent, const char *n
 	add_text(record, "node_id", sender->node_id != NULL ? sender->node_id : "");
 	value_format(record, &b->lines);
 	pk_buf_add_str(&b->lines, "\n");
+	if (b->bytes_by_user != NULL)
+		count_for_user(b->bytes_by_user, record,
+			       b->lines.len - before + RECORD_CHAIN_BYTES);
 	b->from_ms = b->count > 0 ? MIN(b->from_ms, time_ms) : time_ms;
 	b->until_ms = MAX(b->until_ms, time_ms);
 	b->count++;

@@ -13,6 +13,7 @@
 
 #define RECORD_TEXT_BYTES_MAX 2048 /* of each member; the rest is cut off */
 #define RECORD_BATCH_MAX      4096
+#define RECORD_CHAIN_BYTES    90 /* that a chain adds to a record: its number and its hash */
 #define QUERY_LIMIT_DEFAULT   100
 #define QUERY_LIMIT_MAX       100000
 
@@ -26,6 +27,7 @@ struct record_batch {        /* zero is empty */
 	struct pk_buf lines; /* one stored record on each line */
 	size_t count;
 	int64_t from_ms, until_ms; /* of the earliest and the latest record */
+	json_t *bytes_by_user; /* borrowed, or NULL; sums the added records of changes and refusals */
 };
 
 /* Adds the records of a body {"node": NAME, "records": [...]}. PK_EINVAL: nothing was added. */

@@ -367,7 +367,8 @@ struct trail *trail_open(struct net_loop *l, const struct trail_config *cfg, str
 
 	t->cfg = *cfg;
 	t->dir = pk_asprintf("%s/audit", cfg->work_dir);
-	t->place = (struct trail_place){ l, cfg->trust, cfg->documents, NULL, t->dir };
+	t->place = (struct trail_place){ l,    cfg->trust, cfg->documents,
+					 NULL, t->dir,     cfg->limits_users };
 	t->router = (struct router){ .loop = l,
 				     .body_bytes_max = REQUEST_MODEST_BYTES_MAX,
 				     .owner = t,

@@ -19,6 +19,7 @@ struct trail_config {        /* all borrowed for life */
 	struct trust *trust; /* NULL: the cluster is not secure, and every route answers 501 */
 	struct documents *documents;
 	const char *work_dir; /* the chains are in its directory "audit", which is made */
+	bool limits_users;    /* --audit_user_shares */
 	/* Called with the settings, which daemons must learn: {"every_call": BOOL}. They are borrowed. */
 	void (*on_settings)(void *owner, const json_t *settings);
 	void *owner;

@@ -7,13 +7,13 @@
 #include "api/caller.h"
 #include "audit/files_io.h"
 #include "audit/shares.h"
+#include "auth/audit_sender_io.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "trust/trust_io.h"
 
-#define CONTROL_DAEMONS     "master, scheduler, gateway, control, scope, admin"
-#define LINE_OVERHEAD_BYTES 90    /* a line's number and hash */
-#define EXCESS_WARNING_MS   60000 /* after the last refusal; a sender tries again each second */
+#define CONTROL_DAEMONS   "master, scheduler, gateway, control, scope, admin"
+#define EXCESS_WARNING_MS 60000 /* after the last refusal; a sender tries again each second */
 
 /* The records of one write, and the requests that brought them. */
 struct group {
@@ -36,7 +36,7 @@ struct chain_writer {
 	struct net_timer *pause;
 	struct pk_err trouble;
 
-	struct audit_shares shares;
+	struct audit_shares shares, user_shares;
 	struct pk_err excess; /* names the last worker that had used up its share */
 	int64_t excess_until_ms;
 };
@@ -113,7 +113,7 @@ static void on_lines_written(void *group)
 		return;
 	}
 	w->is_on_thread = false;
-	w->shares.free_bytes = g->free_bytes;
+	w->shares.free_bytes = w->user_shares.free_bytes = g->free_bytes;
 	if (g->failure.code == 0) {
 		put_head(w, &g->head, on_head_written);
 		return;
@@ -170,7 +170,7 @@ static const char *why_not_now(const struct chain_writer *w)
 
 static size_t stored_bytes(const struct record_batch *b)
 {
-	return b->lines.len + b->count * LINE_OVERHEAD_BYTES;
+	return b->lines.len + b->count * RECORD_CHAIN_BYTES;
 }
 
 static void refuse_excess(struct chain_writer *w, const struct request *q, const char *node_id)
@@ -188,6 +188,29 @@ static void refuse_excess(struct chain_writer *w, const struct request *q, const
 		LOG_WARN("audit.excess", "reason=\"%s\"", w->excess.text);
 	w->excess_until_ms = now_ms + EXCESS_WARNING_MS;
 	answer_text(q->http, 503, w->excess.text);
+}
+
+/* No record is refused for a user's share, or the user could hide a change. The sender learns whom to pause. */
+static void charge_users(struct chain_writer *w, json_t *bytes_by_user, struct net_http_req *http)
+{
+	int64_t now_ms = net_now_ms(w->place->loop);
+	json_auto_t *pauses = json_object();
+	struct pk_buf text = PK_BUF_INIT;
+	const char *user;
+	json_t *bytes;
+
+	json_object_foreach (bytes_by_user, user, bytes) {
+		audit_shares_charge(&w->user_shares, user, json_integer_value(bytes), now_ms);
+		int64_t wait_ms = audit_shares_wait_ms(&w->user_shares, user, now_ms);
+
+		if (wait_ms > 0 && json_object_size(pauses) < AUDIT_PAUSED_USERS_MAX)
+			json_object_set_new(pauses, user, json_integer(wait_ms));
+	}
+	if (json_object_size(pauses) == 0)
+		return;
+	value_format(pauses, &text);
+	answer_field(http, AUDIT_PAUSES_FIELD, pk_buf_str(&text));
+	pk_buf_release(&text);
 }
 
 void chain_writer_receive(struct chain_writer *w, const struct request *q)
@@ -213,8 +236,14 @@ void chain_writer_receive(struct chain_writer *w, const struct request *q)
 		w->waiting->dir = pk_strdup(w->place->dir);
 	}
 	size_t before = stored_bytes(&w->waiting->batch);
+	/* A worker could name any user, so its records count only for itself. */
+	json_auto_t *bytes_by_user = w->place->limits_users && !is_worker ? json_object() : NULL;
+
+	w->waiting->batch.bytes_by_user = bytes_by_user;
 	int rc = record_batch_add(&w->waiting->batch, net_http_body(q->http), &sender, &err);
 
+	w->waiting->batch.bytes_by_user = NULL;
+	charge_users(w, bytes_by_user, q->http);
 	if (is_worker)
 		audit_shares_charge(&w->shares, node_id,
 				    (int64_t)(stored_bytes(&w->waiting->batch) - before), now_ms);
@@ -247,7 +276,7 @@ struct chain_writer *chain_writer_new(const struct trail_place *place)
 	struct chain_writer *w = pk_alloc(sizeof(*w));
 
 	w->place = place;
-	w->shares.free_bytes = chain_files_free_bytes(place->dir);
+	w->shares.free_bytes = w->user_shares.free_bytes = chain_files_free_bytes(place->dir);
 	w->pause = net_timer_new(place->loop, step, w);
 	return w;
 }
@@ -257,6 +286,7 @@ void chain_writer_free(struct chain_writer *w)
 	documents_forget(w->place->documents, w);
 	net_timer_free(w->pause);
 	audit_shares_release(&w->shares);
+	audit_shares_release(&w->user_shares);
 	group_free(w->waiting);
 	if (w->is_on_thread)
 		w->writing->writer = NULL;

@@ -26,6 +26,7 @@ struct trail_place {
 	struct documents *documents;
 	struct table *heads;
 	const char *dir;
+	bool limits_users; /* --audit_user_shares */
 };
 
 struct chain_writer;

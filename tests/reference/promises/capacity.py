@@ -40,6 +40,31 @@ def a_worker_cannot_fill_the_audit_trail() -> None:
 
 
 @scenario
+def a_team_cannot_fill_the_audit_trail() -> None:
+    cluster = shared_cluster()
+    control, password = cluster.controls[0], "a long password"
+    cluster.paddock("user add busy --role operator:/busy --password-file -", stdin=password)
+    other = apps.TEAMS["blog"]
+    logins = {"busy": password, "admin": cluster.site.password, other: apps.password_of(other)}
+
+    def statuses(user: str, path: str, times: int = 1) -> set[str]:
+        return set(send(control, f"-u '{user}:{logins[user]}' -X PUT https://{control.ip}:9443/secrets/v1/secret/"
+                                 f"default/{path}", {"value": "word"}, times))
+
+    cluster.eventually(lambda: expect("its own secret", statuses("busy", "busy/word"), {"201"}))
+    seen, long_path = set[str](), "shop/" + "x" * 2000
+    for _ in range(2 * AUDIT_SHARE_BYTES // (500 * len(long_path))):
+        if "429" not in seen:
+            seen |= statuses("busy", long_path, 500)
+    expect("the flood is paused", "429" in seen, True)
+    expect("the others' secrets", [statuses(user, f"blog/of-{user}") for user in logins if user != "busy"],
+           [{"201"}] * 2)
+    for name in "busy/word", *(f"blog/of-{user}" for user in logins if user != "busy"):
+        cluster.paddock(f"secret rm {name}")
+    cluster.paddock("user rm busy")
+
+
+@scenario
 def a_team_cannot_depose_the_scheduler() -> None:
     cluster = shared_cluster()
     control, user, before = cluster.controls[0], apps.TEAMS["blog"], candidates(cluster)

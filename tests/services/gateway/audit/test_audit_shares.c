@@ -1,6 +1,7 @@
 /* audit/shares.h: a worker cannot fill the disk, nor use up the share of another. */
 #include "tests/lib/test.h"
 
+#include "audit/record.h"
 #include "audit/shares.h"
 
 #define HOUR_MS  3600000
@@ -18,6 +19,10 @@ static void a_share_is_the_workers_own_and_comes_back(void **state)
 	assert_true(audit_shares_allow(&s, "b", 0));
 	assert_false(audit_shares_allow(&s, "a", 11LL * HOUR_MS));
 	assert_true(audit_shares_allow(&s, "a", 12LL * HOUR_MS));
+	int64_t wait_ms = audit_shares_wait_ms(&s, "a", 0);
+
+	assert_false(audit_shares_allow(&s, "a", wait_ms - 1));
+	assert_true(audit_shares_allow(&s, "a", wait_ms));
 	audit_shares_release(&s);
 }
 
@@ -37,10 +42,33 @@ static void a_year_of_sending_leaves_room_on_a_small_disk(void **state)
 	audit_shares_release(&s);
 }
 
+static void a_user_is_charged_for_changes_and_refusals_alone(void **state)
+{
+	json_auto_t *bytes = json_object();
+	struct record_batch b = { .bytes_by_user = bytes };
+	const char *body = "{\"records\": ["
+			   "{\"who\": \"writer\", \"action\": \"PUT\", \"status\": 200},"
+			   "{\"who\": \"refused\", \"action\": \"GET\", \"status\": 403},"
+			   "{\"who\": \"reader\", \"action\": \"GET\", \"status\": 200},"
+			   "{\"who\": \"paddock:agent\", \"action\": \"PUT\", \"status\": 200},"
+			   "{\"action\": \"NO_LOGIN\", \"status\": 401}]}";
+
+	(void)state;
+	assert_int_equal(record_batch_add(&b, pk_bytes_str(body),
+					  &(struct record_sender){ "master", "n1", 1 },
+					  &PK_ERR_INIT),
+			 0);
+	assert_int_equal(json_object_size(bytes), 2);
+	assert_in_range(value_int(bytes, "writer"), RECORD_CHAIN_BYTES + 1, b.lines.len);
+	assert_in_range(value_int(bytes, "refused"), RECORD_CHAIN_BYTES + 1, b.lines.len);
+	pk_buf_release(&b.lines);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_share_is_the_workers_own_and_comes_back),
+		cmocka_unit_test(a_user_is_charged_for_changes_and_refusals_alone),
 		cmocka_unit_test(a_year_of_sending_leaves_room_on_a_small_disk),
 	};
 
