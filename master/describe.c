@@ -113,7 +113,7 @@ Mesos__Operation *operation_describe(const struct operation *op, struct pk_arena
 
 /* ---- offers ---------------------------------------------------------------------------------- */
 
-Mesos__Offer *offer_describe(const struct offer *o, struct pk_arena *a)
+Mesos__Offer *offer_describe(const struct offer *o, const char *role, struct pk_arena *a)
 {
 	Mesos__Offer *out = MAKE(a, offer);
 	const struct agent *g = o->agent;
@@ -127,7 +127,7 @@ Mesos__Offer *offer_describe(const struct offer *o, struct pk_arena *a)
 	out->attributes = g->info->attributes;
 	out->n_attributes = g->info->n_attributes;
 	out->unavailability = g->machine != NULL ? g->machine->unavailability : NULL;
-	resources_to_messages(&o->resources, o->role->name, a, &out->resources, &out->n_resources);
+	resources_to_messages(&o->resources, role, a, &out->resources, &out->n_resources);
 	if (!CAN(o->framework, RESERVATION_REFINEMENT))
 		resources_add_old_form(out->resources, out->n_resources, a, false);
 	out->allocation_info = out->resources[0]->allocation_info;
@@ -331,7 +331,7 @@ Mesos__Master__Response__GetFrameworks__Framework *framework_describe(const stru
 	out->offer_constraints = f->constraints != NULL ? constraints_message(f->constraints)
 							: MAKE(a, scheduler__offer_constraints);
 	TAILQ_FOREACH_SAFE (o, &f->offers, of_framework)
-		list_add(&list, offer_describe(o, a));
+		list_add(&list, offer_describe(o, o->role->name, a));
 	out->offers = list_finish(&list, a, &out->n_offers);
 	TAILQ_FOREACH_SAFE (o, &f->inverse_offers, of_framework)
 		if (o->id[0] != 0)

@@ -345,7 +345,8 @@ struct role *role_find(const struct master *m, const char *name);
 Mesos__Task *task_describe(const struct task *t, struct pk_arena *a);
 Mesos__ExecutorInfo *executor_describe(const struct executor *x, struct pk_arena *a);
 Mesos__Operation *operation_describe(const struct operation *op, struct pk_arena *a);
-Mesos__Offer *offer_describe(const struct offer *o, struct pk_arena *a);
+/* `role` goes into allocation_info; NULL leaves that out. */
+Mesos__Offer *offer_describe(const struct offer *o, const char *role, struct pk_arena *a);
 Mesos__InverseOffer *inverse_offer_describe(const struct inverse_offer *o, struct pk_arena *a);
 bool drain_is_moving(const struct agent *g); /* it drains, but nothing is killed yet */
 Mesos__DrainInfo *drain_describe(const struct agent *g, struct pk_arena *a); /* or NULL */

@@ -139,6 +139,15 @@ const char *offer_obstacle(const struct master *m, const struct framework_role *
 
 /* ---- to the framework and back --------------------------------------------------------------- */
 
+/* Returns the offer's role by the name that its framework uses. A framework without MULTI_ROLE is told none, as in
+ * Mesos, because it may compare whole resources with the ones that it wants. */
+static const char *role_told(const struct offer *o)
+{
+	if (!CAN(o->framework, MULTI_ROLE))
+		return NULL;
+	return o->role->name;
+}
+
 static void tell_framework(struct master *m, struct framework *f)
 {
 	struct offer *first = NULL;
@@ -156,7 +165,8 @@ static void tell_framework(struct master *m, struct framework *f)
 	e->offers->offers = pk_arena_alloc(&m->scratch, count * sizeof(void *));
 	for (struct offer *o = first; o != NULL; o = TAILQ_NEXT(o, of_framework)) {
 		o->told = true;
-		e->offers->offers[e->offers->n_offers++] = offer_describe(o, &m->scratch);
+		e->offers->offers[e->offers->n_offers++] = offer_describe(o, role_told(o),
+									  &m->scratch);
 		if (o->agent->total_gate >
 		    f->gate) /* the offer shows a new agent id or reservation */
 			f->gate = o->agent->total_gate;

@@ -3,7 +3,7 @@ a1 $register(cpus:2)
 	a1 <- SlaveRegistered m1-S0
 f1 SUBSCRIBE {framework_info: {user: u, name: n, id: $fw, checkpoint: true, role: r, labels: {labels: [{key: paddock.finishes_tasks}]}}}
 	f1 <- SUBSCRIBED
-	f1 <- OFFERS m1-O0 m1-S0 <cpus:2> r
+	f1 <- OFFERS m1-O0 m1-S0 <cpus:2>
 f1 $launch($task(t|<cpus:2>))
 	a1 <- RunTask @0.0.0.0:0 t m1-S0 <cpus:2>
 o1 DRAIN_AGENT {agent_id: $agent, paddock_wait: {nanoseconds: 5000000000}}

@@ -4,12 +4,12 @@ a1 $register(cpus:1)
 	a1 <- SlaveRegistered m1-S0
 d2 RegisterFramework {framework: {user: u, name: n}}
 	d2 <- FrameworkRegistered
-	d2 <- ResourceOffers m1-O0 m1-S0 <cpus:1> *
+	d2 <- ResourceOffers m1-O0 m1-S0 <cpus:1>
 d2 RegisterFramework {framework: {user: u, name: n}}
 	d2 <- FrameworkRegistered
 d2 Call {type: DECLINE, framework_id: $fw, decline: {offer_ids: [#m1-O0]}}
 d2 ReviveOffers {framework_id: $fw}
-	d2 <- ResourceOffers m1-O1 m1-S0 <cpus:1> *
+	d2 <- ResourceOffers m1-O1 m1-S0 <cpus:1>
 d2 LaunchTasks {framework_id: $fw, offer_ids: [#m1-O1], filters: {}, tasks: [$task(t|<cpus:1>)]}
 	a1 <- RunTask d2@10.0.0.2:5051 t m1-S0 <cpus:1>
 a1 $update(t|RUNNING|A)
@@ -30,6 +30,6 @@ a1 cut
 a1 $register(cpus:1)
 	d3 <- LostSlave m1-S0
 	a1 <- SlaveRegistered m1-S1
-	d3 <- ResourceOffers m1-O2 m1-S1 <cpus:1> *
+	d3 <- ResourceOffers m1-O2 m1-S1 <cpus:1>
 d3 DeactivateFramework {framework_id: $fw}
 	d3 <- RescindResourceOffer m1-O2

@@ -5,4 +5,4 @@ a1 $register(cpus:1;mem:64)
 	a1 <- SlaveRegistered m1-S0
 a2 $register(cpus:2;mem:64)
 	a2 <- SlaveRegistered m1-S1
-	f1 <- OFFERS m1-O0 m1-S1 <cpus:2; mem:64> a
+	f1 <- OFFERS m1-O0 m1-S1 <cpus:2; mem:64>

@@ -16,4 +16,4 @@ o1 RESERVE_RESOURCES {agent_id: $agent, source: [$refined], resources: [$reserve
 	400 Invalid RESERVE operation on agent m1-S0 at a1@10.0.0.1:5051 (h): 'source' and 'resources' may differ in dynamic reservations alone
 o1 RESERVE_RESOURCES {agent_id: $agent, source: [$refined], resources: [$reserved(cpus|1)]}
 	a1 <- CheckpointResources <cpus(reservations: [(DYNAMIC,r)]):1>
-	f2 <- OFFERS m1-O2 m1-S0 <cpus(reservations: [(DYNAMIC,r)]):1> r/sub
+	f2 <- OFFERS m1-O2 m1-S0 <cpus(reservations: [(DYNAMIC,r)]):1>

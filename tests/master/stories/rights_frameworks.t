@@ -22,7 +22,7 @@ a1 $register(cpus:1)
 	a1 <- SlaveRegistered m1-S0
 f1 $in(a|*)
 	f1 <- SUBSCRIBED
-	f1 <- OFFERS m1-O0 m1-S0 <cpus:1> shop
+	f1 <- OFFERS m1-O0 m1-S0 <cpus:1>
 # An operator of two groups must choose one, and cannot move the framework later.
 as alice operator /shop operator /bank
 f2 $in(b|*)

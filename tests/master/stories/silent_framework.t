@@ -10,7 +10,7 @@ f2 SUBSCRIBE {framework_info: {user: u, name: b, role: b}}
 	f2 <- SUBSCRIBED
 elapse 3000
 	f1 <- RESCIND m2-O0
-	f2 <- OFFERS m2-O1 m2-S0 <cpus:1> b
+	f2 <- OFFERS m2-O1 m2-S0 <cpus:1>
 f2 DECLINE {offer_ids: [$offer], filters: {refuse_seconds: 1000}}
 elapse 2000
 elapse 2000
