@@ -62,6 +62,11 @@ struct framework_role *framework_role(struct master *m, struct framework *f, con
 	return r;
 }
 
+const char *framework_role_meant(const struct framework *f, const char *name)
+{
+	return f->star_role != NULL && strcmp(name, "*") == 0 ? f->star_role->name : name;
+}
+
 static struct alloc_minimum minimum_of(struct master *m,
 				       const Mesos__OfferFilters__ResourceQuantities *set)
 {
@@ -125,12 +130,13 @@ void framework_suppress(struct master *m, struct framework *f, struct role_list 
 	struct role_list own = framework_info_roles(f->info);
 
 	for (size_t i = 0; i < roles.count; i++)
-		if (!texts_contain(own.all, own.count, roles.all[i]))
+		if (!texts_contain(own.all, own.count, framework_role_meant(f, roles.all[i])))
 			return; /* Mesos drops the whole call */
 	if (roles.count == 0)
 		roles = own;
 	for (size_t i = 0; i < roles.count; i++) {
-		struct framework_role *r = framework_role(m, f, roles.all[i]);
+		struct framework_role *r = framework_role(m, f,
+							  framework_role_meant(f, roles.all[i]));
 
 		r->suppressed = suppress;
 		if (!suppress)

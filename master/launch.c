@@ -28,9 +28,13 @@ static Mesos__Resource **allocated(struct master *m, const struct launch *l,
 
 	to->role = l->from->role->name;
 	for (size_t i = 0; i < count; i++) {
+		const char *named = all[i]->allocation_info != NULL ? all[i]->allocation_info->role
+								    : NULL;
+
 		out[i] = all[i];
-		if (all[i]->allocation_info != NULL && all[i]->allocation_info->role != NULL)
-			continue;
+		if (named != NULL &&
+		    strcmp(framework_role_meant(l->from->framework, named), to->role) != 0)
+			continue; /* accept_read refuses it */
 		out[i] = NEW(m, resource);
 		*out[i] = *all[i];
 		out[i]->allocation_info = to;

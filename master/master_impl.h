@@ -143,6 +143,8 @@ struct framework *framework_new(struct master *m, const char *id, const Mesos__F
 void framework_set_info(struct master *m, struct framework *f, const Mesos__FrameworkInfo *info,
 			struct role_list suppressed);
 struct framework_role *framework_role(struct master *m, struct framework *f, const char *name);
+/* Returns the role that the framework means by `name`: its group's role for "*", or else `name`. */
+const char *framework_role_meant(const struct framework *f, const char *name);
 void framework_suppress(struct master *m, struct framework *f, struct role_list roles,
 			bool suppress);
 void framework_activate(struct master *m, struct framework *f, bool active);

@@ -159,6 +159,8 @@ struct framework {
 	double registered_s, reregistered_s, unregistered_s; /* since 1970; 0: never */
 	struct framework_role **roles;
 	size_t role_count;
+	/* The group's role if the framework has asked for it as "*", else NULL. Each subscription sets it, so it is not stored. */
+	const struct framework_role *star_role;
 	struct task *tasks; /* running, unreachable, or ended and not acknowledged */
 	struct tasks completed;
 	size_t completed_count;

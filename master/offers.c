@@ -145,7 +145,7 @@ static const char *role_told(const struct offer *o)
 {
 	if (!CAN(o->framework, MULTI_ROLE))
 		return NULL;
-	return o->role->name;
+	return o->role == o->framework->star_role ? "*" : o->role->name;
 }
 
 static void tell_framework(struct master *m, struct framework *f)

@@ -13,6 +13,7 @@ struct proposal {
 	Mesos__FrameworkInfo *info; /* a copy */
 	struct role_list suppressed;
 	const Mesos__Scheduler__OfferConstraints *offer_constraints;
+	const char *star_role;           /* the role that it gets in place of "*", or NULL */
 	struct constraints *constraints; /* made by proposal_fault, taken by proposal_apply */
 	bool forbidden;                  /* the fault is one of authorisation */
 };
@@ -54,10 +55,56 @@ static const char *roles_fault(struct master *m, struct proposal *p)
 	return NULL;
 }
 
+static const char *role_meant(const struct proposal *p, const char *name)
+{
+	return name != NULL && strcmp(name, "*") == 0 ? p->star_role : name;
+}
+
+/* Puts p->star_role in the place of "*" in suppressed roles, offer filters and offer constraints. */
+static void rename_star(struct master *m, struct proposal *p)
+{
+	const char **suppressed = pk_arena_alloc(&m->scratch,
+						 p->suppressed.count * sizeof(*suppressed));
+
+	for (size_t i = 0; i < p->suppressed.count; i++)
+		suppressed[i] = role_meant(p, p->suppressed.all[i]);
+	p->suppressed.all = suppressed;
+	p->info = message_copy(p->info, &m->scratch);
+	for (size_t i = 0; i < p->info->n_offer_filters; i++)
+		p->info->offer_filters[i]->key = role_meant(p, p->info->offer_filters[i]->key);
+	if (p->offer_constraints == NULL)
+		return;
+	Mesos__Scheduler__OfferConstraints *c = message_copy(p->offer_constraints, &m->scratch);
+
+	for (size_t i = 0; i < c->n_role_constraints; i++)
+		c->role_constraints[i]->key = role_meant(p, c->role_constraints[i]->key);
+	p->offer_constraints = c;
+}
+
+/* Finds out whether rights_framework_fault has replaced "*" among the roles that were `asked` for. */
+static const char *star_fault(struct master *m, struct proposal *p, struct role_list asked)
+{
+	struct role_list given = framework_info_roles(p->info);
+
+	for (size_t i = 0; i < asked.count; i++)
+		if (strcmp(asked.all[i], given.all[i]) != 0)
+			p->star_role = given.all[i];
+	if (p->star_role == NULL)
+		return NULL;
+	if (texts_contain(asked.all, asked.count, p->star_role))
+		return scratch_printf(m,
+				      "The role '*' stands for the group's role '%.100s': name "
+				      "only one of the two",
+				      p->star_role);
+	rename_star(m, p);
+	return framework_info_fault(m, p->info);
+}
+
 /* Returns why the proposal is refused, or NULL. `known` is the framework with that id, or NULL. */
 static const char *proposal_fault(struct master *m, struct proposal *p,
 				  const struct framework *known)
 {
+	const Mesos__FrameworkInfo asked = *p->info;
 	const char *fault = framework_info_fault(m, p->info);
 
 	if (fault != NULL)
@@ -68,8 +115,8 @@ static const char *proposal_fault(struct master *m, struct proposal *p,
 			? RIGHTS_NOT_YOUR_FRAMEWORK
 			: rights_framework_fault(m, p->info, known);
 	p->forbidden = fault != NULL;
-	if (fault == NULL && m->caller != NULL) /* its roles may have changed */
-		fault = framework_info_fault(m, p->info);
+	if (fault == NULL)
+		fault = star_fault(m, p, framework_info_roles(&asked));
 	if (fault != NULL)
 		return fault;
 	if (known != NULL && !rights_may_adopt(m, known) &&
@@ -82,11 +129,21 @@ static const char *proposal_fault(struct master *m, struct proposal *p,
 	return fault != NULL ? fault : constraints_new(m, p->offer_constraints, &p->constraints);
 }
 
+/* To the framework, a role with another name is another role, so the offers of that role end. */
+static void set_star_role(struct master *m, struct framework *f, const struct framework_role *role)
+{
+	TAILQ_FOREACH_SAFE (o, &f->offers, of_framework)
+		if ((o->role == f->star_role) != (o->role == role))
+			offer_rescind(m, o);
+	f->star_role = role;
+}
+
 static void proposal_apply(struct master *m, struct framework *f, const struct proposal *p)
 {
 	constraints_free(f->constraints);
 	f->constraints = p->constraints;
 	framework_set_info(m, f, p->info, p->suppressed);
+	set_star_role(m, f, p->star_role != NULL ? framework_role(m, f, p->star_role) : NULL);
 	framework_save(m, f);
 	framework_tell_agents(m, f);
 }

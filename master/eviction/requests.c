@@ -75,9 +75,11 @@ static const char *read_role(struct resource_request *r, const Mesos__Request *f
 
 		if (to == NULL || to->role == NULL)
 			continue;
-		if (name != NULL && strcmp(name, to->role) != 0)
+		const char *meant = framework_role_meant(f, to->role);
+
+		if (name != NULL && strcmp(name, meant) != 0)
 			return "its resources name several roles in allocation_info";
-		name = to->role;
+		name = meant;
 	}
 	if (name == NULL && own.count != 1)
 		return "the framework does not have exactly one role, so the resources must name "
