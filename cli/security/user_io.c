@@ -186,6 +186,8 @@ static void say_user(const json_t *user)
 	say_line("description", &text, NULL);
 	cli_say("%-12s %s%s%s", "login", login_of(user),
 		value_flag(user, "is_remote") ? " at " : "", doc_text(user, "provider_id"));
+	if (value_flag(user, "tokens_without_exp"))
+		cli_say("%-12s may lack the claim exp", "its tokens");
 	doc_join(value_at(user, "groups"), &text);
 	say_line("groups", &text, NULL);
 	user_add_roles(value_at(user, "roles"), &text);
@@ -284,6 +286,8 @@ int cmd_user_add(struct remote *r)
 
 	if (set->user_roles.count > 0)
 		json_object_set_new(body, "roles", user_words(&set->user_roles, 0));
+	if (set->tokens_without_exp)
+		json_object_set_new(body, "tokens_without_exp", json_true());
 	user_set_text(body, "description", set->description);
 	int rc = choose_login(r, body, &made);
 	if (rc == 0)
@@ -370,7 +374,7 @@ int cmd_user_passwd(struct remote *r)
 				: "has a new password, and its earlier logins have ended");
 }
 
-static int change_rights(struct remote *r, const char *roles_member, const char *groups_member)
+static int change_rights(struct remote *r, bool grants)
 {
 	const struct cli *c = r->cli;
 	json_auto_t *roles = user_words(&c->args, 1), *more = user_words(&c->set.user_roles, 0);
@@ -378,9 +382,12 @@ static int change_rights(struct remote *r, const char *roles_member, const char 
 
 	json_array_extend(roles, more);
 	if (json_array_size(roles) > 0)
-		json_object_set(body, roles_member, roles);
+		json_object_set(body, grants ? "add_roles" : "remove_roles", roles);
 	if (c->set.user_groups.count > 0)
-		json_object_set_new(body, groups_member, user_words(&c->set.user_groups, 0));
+		json_object_set_new(body, grants ? "add_groups" : "remove_groups",
+				    user_words(&c->set.user_groups, 0));
+	if (c->set.tokens_without_exp)
+		json_object_set_new(body, "tokens_without_exp", json_boolean(grants));
 	if (json_object_size(body) == 0)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "name a role such as operator:/shop, or give --group GROUP");
@@ -394,10 +401,10 @@ static int change_rights(struct remote *r, const char *roles_member, const char 
 
 int cmd_user_grant(struct remote *r)
 {
-	return change_rights(r, "add_roles", "add_groups");
+	return change_rights(r, true);
 }
 
 int cmd_user_revoke(struct remote *r)
 {
-	return change_rights(r, "remove_roles", "remove_groups");
+	return change_rights(r, false);
 }

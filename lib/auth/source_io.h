@@ -23,6 +23,7 @@ struct auth;
 struct password_verdict {
 	unsigned status; /* 200, 401, 429 or 503 */
 	int retry_after_s;
+	const char *reason; /* with 401: a static sentence about a rightly signed token, or NULL */
 	int64_t stamp, revision; /* with 200: as in struct auth_identity */
 };
 typedef void password_done_f(void *owner, const struct password_verdict *verdict);

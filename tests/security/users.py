@@ -287,6 +287,38 @@ def service_accounts() -> None:
 
 
 @scenario
+def tokens_without_exp_need_an_exception() -> None:
+    c = shared()
+    private, public = key_pair("first")
+
+    def log_in(status: int, user: str, key: str = private, **claims: Any) -> Any:
+        """Failures count for their address, so these logins have one of their own."""
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", c.port("gateway.1"), timeout=60,
+                                                            context=c.tls(), source_address=("127.0.0.4", 0))) as link:
+            link.request("POST", "/acs/api/v1/auth/login",
+                         json.dumps({"uid": user, "token": sign(key, {"uid": user, **claims})}))
+            response = link.getresponse()
+            expect(f"the login of {user} with {claims}", response.status, status)
+            return json.loads(response.read())
+    c.paddock("user", "add", "strict", "--public-key", public, "--role", "viewer")
+    c.paddock("user", "add", "lenient", "--public-key", public, "--role", "viewer", "--tokens-without-exp")
+    expect("the answer's reason", "lacks the claim exp" in log_in(401, "strict")["description"], True)
+    wait_for("the reason in the log", lambda: re.search('user="strict".*lacks the claim exp', c.log("gateway.1")))
+    session = bearing(log_in(200, "lenient")["token"])
+    expect("an expired token", "has expired" in log_in(401, "lenient", exp=1)["description"], True)
+    expect("another key", log_in(401, "lenient", key_pair("second")[0])["description"],
+           "The user name or the password is wrong.")
+    expect("the exception", "may lack the claim exp" in c.paddock("user", "grant", "strict", "--tokens-without-exp"),
+           True)
+    log_in(200, "strict")
+    c.paddock("user", "revoke", "lenient", "--tokens-without-exp")
+    expect_ended(c, "a login without exp", session)
+    log_in(401, "lenient")
+    for user in "strict", "lenient":
+        c.paddock("user", "rm", user)
+
+
+@scenario
 def login_with_a_key() -> None:
     c = shared()
     login = ("login", c.url("gateway.1"), "--ca", c.ca, "--name", "robot")

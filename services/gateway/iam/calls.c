@@ -135,7 +135,9 @@ bool call_read_body(struct iam_call *c, const struct body_member *members)
 			m++;
 		if (m->name == NULL)
 			return refuse_member(c, key, members);
-		if (!json_is_null(v) && !fits(m, v))
+		if (m->type == BODY_FLAG && !json_is_null(v) && !json_is_boolean(v))
+			return call_refuse(c, 400, ERR_INVALID, "'%s' must be true or false.", key);
+		if (m->type != BODY_FLAG && !json_is_null(v) && !fits(m, v))
 			return call_refuse(c, 400, ERR_INVALID,
 					   "'%s' must be %s of at most %zu bytes.", key,
 					   forms[m->type], m->bytes_max);

@@ -11,8 +11,8 @@
 
 struct body_member {
 	const char *name;
-	enum { BODY_TEXT, BODY_LIST, BODY_MAP } type; /* a list or a map holds strings */
-	size_t bytes_max;                             /* of each string */
+	enum { BODY_TEXT, BODY_LIST, BODY_MAP, BODY_FLAG } type; /* a list or a map holds strings */
+	size_t bytes_max;                                        /* of each string */
 };
 #define DESCRIPTION_MEMBER                                                                         \
 	{                                                                                          \

@@ -31,7 +31,7 @@ struct attempt {
 	void *owner;
 
 	char *stored; /* the hash or the public key; after the work of `hashed`, the new hash */
-	bool is_known, matches;
+	bool is_known, matches, may_omit_exp;
 	struct password_verdict verdict;
 };
 
@@ -84,12 +84,33 @@ static bool is_slowed(struct attempt *a)
 
 /* ---- on the worker thread -------------------------------------------------------------------- */
 
-static bool token_matches(const struct attempt *a)
+static const char *claims_fault(const struct attempt *a, const json_t *claims)
+{
+	const json_t *exp = json_object_get(claims, "exp");
+
+	if (!value_is(claims, "uid", a->user))
+		return "The token's claim uid must be the name of the service account.";
+	if (exp == NULL)
+		return a->may_omit_exp
+			       ? NULL
+			       : "The token is rightly signed, but lacks the claim exp. Add it, or "
+				 "ask an admin for paddock user grant NAME --tokens-without-exp.";
+	if (!json_is_number(exp))
+		return "The token's claim exp must be a number of seconds since 1970.";
+	return json_number_value(exp) * 1000 > (double)net_wall_ms()
+		       ? NULL
+		       : "The token has expired. Sign a new one, and check the clock.";
+}
+
+/* Only a token with the account's signature gets a reason, so a refusal tells strangers nothing. */
+static bool token_matches(struct attempt *a)
 {
 	json_auto_t *claims = token_verify(pk_bytes_str(a->secret), a->stored);
 
-	return value_is(claims, "uid", a->user) &&
-	       json_number_value(value_at(claims, "exp")) * 1000 > (double)net_wall_ms();
+	if (claims == NULL || !a->is_known)
+		return false;
+	a->verdict.reason = claims_fault(a, claims);
+	return a->verdict.reason == NULL;
 }
 
 static void work(void *owner)
@@ -122,8 +143,10 @@ static void on_worked(void *owner)
 		finish(a, OUTCOME_ACCEPTED);
 	} else {
 		/* An unknown name may be a password that was typed into the wrong field. */
-		LOG_WARN("login.refused", "user=\"%s\" from=\"%s\"", a->is_known ? a->user : "",
-			 a->address);
+		LOG_WARN("login.refused", "user=\"%s\" from=\"%s\" why=\"%s\"",
+			 a->is_known ? a->user : "", a->address,
+			 a->verdict.reason != NULL ? a->verdict.reason
+						   : "wrong name, password or key");
 		if (a->is_known)
 			audit_write(NULL, &a->peer, AUDIT_LOGIN_FAILED, 401, a->user);
 		throttle_failed(&c->throttle, a->user, a->address, now_ms);
@@ -138,6 +161,7 @@ static void look_up(struct attempt *a, const json_t *directory)
 	const char *stored = value_text(user, a->is_token ? "public_key" : "password_hash");
 
 	a->is_known = stored != NULL;
+	a->may_omit_exp = value_flag(user, "tokens_without_exp");
 	if (stored == NULL && a->is_token)
 		stored = value_str(directory, "key.public");
 	a->stored = stored != NULL ? pk_strdup(stored) : NULL;

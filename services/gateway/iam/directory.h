@@ -6,7 +6,8 @@
  *
  *     HOLDER  {"description", "roles": ["operator:/shop"], "permissions": {RID: [ACTION]}}
  *     USER    HOLDER with "stamp", "groups": [GID], "ended": {SESSION: EXPIRY_S}, and one kind of login:
- *             "password_hash"; "public_key"; or "provider_id" with "subject" and "provider_groups"
+ *             "password_hash"; "public_key", perhaps with "tokens_without_exp": true;
+ *             or "provider_id" with "subject" and "provider_groups"
  *
  * Empty members are left out. One document makes every change atomic, also across gateways. A revision is a time
  * in milliseconds, or one more than the last, so that no stamp is used twice even after a restore.

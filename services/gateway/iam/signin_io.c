@@ -69,7 +69,8 @@ const char *signin_explain(const struct request *q, const struct password_verdic
 	char seconds[16];
 
 	if (verdict->status == 401)
-		return "The user name or the password is wrong.";
+		return verdict->reason != NULL ? verdict->reason
+					       : "The user name or the password is wrong.";
 	if (verdict->status != 429)
 		return "The login cannot be checked now: too many are waiting, or the store is "
 		       "away.";

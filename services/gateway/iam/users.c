@@ -14,15 +14,16 @@ json_t *user_show(const json_t *directory, const char *name)
 	const char *provider = value_text(user, "provider_id");
 	json_t *roles = value_at(user, "roles");
 
-	return json_pack("{ss ss so sb sb ss ss ss* ss* so so}", "uid", name, "description",
-			 value_str(user, "description"), "url", call_url("users", name),
-			 "is_remote", provider != NULL, "is_service",
-			 value_at(user, "public_key") != NULL, "provider_type",
-			 provider != NULL ? "oidc" : "internal", "provider_id",
-			 provider != NULL ? provider : "", "public_key",
-			 value_text(user, "public_key"), "subject", value_text(user, "subject"),
-			 "roles", roles != NULL ? json_deep_copy(roles) : json_array(), "groups",
-			 directory_groups_of(directory, user));
+	return json_pack(
+		"{ss ss so sb sb ss ss ss* sO* ss* so so}", "uid", name, "description",
+		value_str(user, "description"), "url", call_url("users", name), "is_remote",
+		provider != NULL, "is_service", value_at(user, "public_key") != NULL,
+		"provider_type", provider != NULL ? "oidc" : "internal", "provider_id",
+		provider != NULL ? provider : "", "public_key", value_text(user, "public_key"),
+		"tokens_without_exp", value_at(user, "tokens_without_exp"), "subject",
+		value_text(user, "subject"), "roles",
+		roles != NULL ? json_deep_copy(roles) : json_array(), "groups",
+		directory_groups_of(directory, user));
 }
 
 /* Lists the users of the query's type; with `group`, only its members, in the form of memberships. */
@@ -205,6 +206,23 @@ static bool bind_subject(struct iam_call *c, json_t *user)
 	return true;
 }
 
+/* Taking the exception back also ends the logins that such tokens have gained. */
+static bool change_exp_rule(struct iam_call *c, json_t *user)
+{
+	const json_t *allowed = value_at(c->body, "tokens_without_exp");
+
+	if (json_is_false(allowed) && json_object_del(user, "tokens_without_exp") == 0)
+		directory_end_logins(c->directory, user);
+	if (!json_is_true(allowed))
+		return true;
+	if (value_at(user, "public_key") == NULL)
+		return call_refuse(c, 400, ERR_INVALID,
+				   "'%s' is not a service account, so it signs no tokens.",
+				   c->names[0]);
+	json_object_set_new(user, "tokens_without_exp", json_true());
+	return true;
+}
+
 static bool change_groups(struct iam_call *c, json_t *user, const char *member)
 {
 	bool removes = strcmp(member, "remove_groups") == 0;
@@ -249,6 +267,7 @@ void users_put(struct iam_call *c)
 		DESCRIPTION_MEMBER,
 		{ "password", BODY_TEXT, LOGIN_PASSWORD_BYTES_MAX },
 		{ "public_key", BODY_TEXT, KEY_BYTES_MAX },
+		{ "tokens_without_exp", BODY_FLAG, 0 },
 		{ "provider_id", BODY_TEXT, USER_NAME_BYTES },
 		{ "provider_type", BODY_TEXT, USER_NAME_BYTES },
 		{ "subject", BODY_TEXT, SUBJECT_BYTES_MAX },
@@ -266,9 +285,11 @@ void users_put(struct iam_call *c)
 		return;
 	if (is_first && strcmp(c->names[0], "admin") == 0 && value_at(c->body, "roles") == NULL)
 		member_set_add(user, "roles", "admin:/");
-	if (has(c, "password")     ? set_password(c, user)
-	    : has(c, "public_key") ? set_public_key(c, user)
-				   : set_provider(c, user))
+	bool has_login = has(c, "password")     ? set_password(c, user)
+			 : has(c, "public_key") ? set_public_key(c, user)
+						: set_provider(c, user);
+
+	if (has_login && change_exp_rule(c, user))
 		bind_subject(c, user);
 }
 
@@ -307,6 +328,7 @@ void users_patch(struct iam_call *c)
 		{ "password", BODY_TEXT, LOGIN_PASSWORD_BYTES_MAX },
 		{ "current_password", BODY_TEXT, LOGIN_PASSWORD_BYTES_MAX },
 		{ "public_key", BODY_TEXT, KEY_BYTES_MAX },
+		{ "tokens_without_exp", BODY_FLAG, 0 },
 		{ "subject", BODY_TEXT, SUBJECT_BYTES_MAX },
 		{ "add_roles", BODY_LIST, ROLE_BYTES },
 		{ "remove_roles", BODY_LIST, ROLE_BYTES },
@@ -319,9 +341,9 @@ void users_patch(struct iam_call *c)
 		return;
 	json_t *user = call_find(c, "users", c->names[0]);
 
-	if (user != NULL && change_login(c, user) && bind_subject(c, user) &&
-	    call_change_roles(c, user) && change_groups(c, user, "remove_groups") &&
-	    change_groups(c, user, "add_groups"))
+	if (user != NULL && change_login(c, user) && change_exp_rule(c, user) &&
+	    bind_subject(c, user) && call_change_roles(c, user) &&
+	    change_groups(c, user, "remove_groups") && change_groups(c, user, "add_groups"))
 		call_copy(c, user, "description");
 }
 

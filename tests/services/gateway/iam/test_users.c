@@ -192,6 +192,23 @@ static void test_a_service_account_does_not_count_as_the_last_admin(void **state
 	EXPECT(409, "ann", "DELETE", "/acls/dcos:superuser", NULL);
 }
 
+static void test_only_an_admin_of_the_cluster_allows_tokens_without_exp(void **state)
+{
+	(void)state;
+	EXPECT(201, "admin", "PUT", "/users/ci",
+	       "{'public_key': 'a key', 'roles': ['admin:/shop']}");
+	EXPECT(403, "ci", "PATCH", "/users/ci", "{'tokens_without_exp': true}");
+	EXPECT(400, "admin", "PATCH", "/users/ci", "{'tokens_without_exp': 'yes'}");
+	EXPECT(400, "admin", "PATCH", "/users/ann", "{'tokens_without_exp': true}");
+	int64_t before = stamp_of("ci");
+
+	EXPECT(204, "admin", "PATCH", "/users/ci", "{'tokens_without_exp': false}");
+	EXPECT(204, "admin", "PATCH", "/users/ci", "{'tokens_without_exp': true}");
+	assert_true(stamp_of("ci") == before);
+	EXPECT(204, "admin", "PATCH", "/users/ci", "{'tokens_without_exp': false}");
+	assert_true(stamp_of("ci") > before);
+}
+
 static void test_a_permission_string_grants_its_action_alone(void **state)
 {
 	(void)state;
@@ -263,6 +280,9 @@ int main(void)
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(
 			test_a_service_account_does_not_count_as_the_last_admin, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(
+			test_only_an_admin_of_the_cluster_allows_tokens_without_exp, set_up,
+			tear_down),
 		cmocka_unit_test_setup_teardown(test_a_permission_string_grants_its_action_alone,
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_neither_answers_nor_the_policy_hold_a_secret,
