@@ -1,6 +1,7 @@
 #include "cli/local/daemons_io.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/file.h"
@@ -181,6 +182,31 @@ static int directory_make(const struct cluster *c, size_t i, const char *directo
 	return rc;
 }
 
+bool daemons_share_folders(const struct cluster *c)
+{
+	return geteuid() == 0 && !cluster_is_secure(c);
+}
+
+static void change_mode(const char *path, mode_t add, mode_t remove)
+{
+	struct stat st;
+
+	if (stat(path, &st) == 0)
+		pk_ignore(chmod(path, (st.st_mode & ALLPERMS & ~remove) | add),
+			  "paddock up names a closed folder");
+}
+
+/* Lets other users pass through to their tasks' sandboxes, without listing the folders. The agent's flags may hold secrets. */
+static void open_way_to_sandboxes(const struct cluster *c, size_t i, const char *directory)
+{
+	char *flags = cluster_server_path(c, i, "flags");
+
+	change_mode(flags, 0, S_IRWXO);
+	change_mode(directory, S_IXOTH, 0);
+	change_mode(c->dir, S_IXOTH, 0);
+	free(flags);
+}
+
 /* Only since version 0.2.0 does the first master of a new cluster get default flags. */
 static bool is_since_0_2(const struct cluster *c)
 {
@@ -234,6 +260,8 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 
 	if (rc == 0)
 		rc = directory_make(c, i, folder, &r->err);
+	if (rc == 0 && s->kind == &daemon_kinds[DAEMON_AGENT] && daemons_share_folders(c))
+		open_way_to_sandboxes(c, i, folder);
 	if (rc == 0)
 		rc = ports_settle(c, s, &r->err);
 	if (rc == 0)

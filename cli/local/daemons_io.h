@@ -25,6 +25,8 @@ PK_CHECKED int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_m
 PK_CHECKED int daemons_up_kind(struct cluster *c, enum daemon_id id, struct remote *r,
 			       int64_t timeout_ms, size_t *started);
 void daemons_stop_kind(struct cluster *c, enum daemon_id kind);
+/* Returns whether tasks may run as other users, and reach their sandboxes through the cluster's folder. */
+bool daemons_share_folders(const struct cluster *c);
 /* Lets an agent that is down end its containers and forget its identity, as far as it can. */
 void daemon_reset_agent(struct cluster *c, size_t i, struct remote *r);
 

@@ -3,7 +3,9 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
+#include "base/mem.h"
 #include "base/program_path.h"
 #include "cli/local/cluster_copy_io.h"
 #include "cli/local/cluster_home_io.h"
@@ -173,6 +175,28 @@ static void say_site(const struct cli *cli, const struct cluster *c)
 			       c->servers[i].ports[DAEMON_HTTP_PORT], cli_colour(cli, CLI_PLAIN));
 }
 
+/* Names the first folder on the way to the sandboxes that other users cannot enter. */
+static void say_closed_folder(const struct cluster *c)
+{
+	char *path = realpath(c->dir, NULL);
+	size_t closed_len = 0;
+	struct stat st;
+
+	if (path == NULL)
+		return;
+	char *above = pk_strdup(path);
+
+	for (char *slash; (slash = strrchr(above, '/')) != NULL; *slash = '\0')
+		if (stat(above, &st) == 0 && !(st.st_mode & S_IXOTH))
+			closed_len = strlen(above);
+	if (closed_len > 0)
+		printf("sandboxes   other users cannot enter %.*s, so only root's tasks can use "
+		       "$MESOS_SANDBOX; another --dir avoids that\n",
+		       (int)closed_len, path);
+	free(above);
+	free(path);
+}
+
 static void say_ready(const struct cli *cli, const struct cluster *c, bool with_daemons,
 		      bool was_up, double seconds, const char *password)
 {
@@ -190,6 +214,8 @@ static void say_ready(const struct cli *cli, const struct cluster *c, bool with_
 	printf("connect to  %s%s%s\n", bold, pk_buf_str(&servers), plain);
 	if (with_daemons)
 		say_daemons(c);
+	if (with_daemons && daemons_share_folders(c))
+		say_closed_folder(c);
 	if (cluster_is_secure(c))
 		printf("security    TLS and logins are on; the certificate authority is "
 		       "%s/security/admin/ca.pem\n",

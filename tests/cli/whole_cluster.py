@@ -69,6 +69,22 @@ def run_is_like_a_local_command() -> None:
 
 
 @scenario
+def run_as_another_user_reaches_its_sandbox() -> None:
+    if os.geteuid() != 0:   # only root's agents switch users
+        return
+    paddock = shared()
+    os.chmod(paddock.root, 0o700)
+    paddock("up", out=f"other users cannot enter {paddock.root}, so")
+    os.chmod(paddock.root, 0o711)
+    expect("a closed folder is named", paddock.root.encode() + b", so" in paddock("up").stdout, False)
+    paddock("run", "--user", "nobody", 'echo hi >f; cat "$MESOS_SANDBOX/f"', out="^hi$")
+    expect("what the user can read, beside the list of ports and processes", subprocess.run(
+        ["find", paddock.folder, *glob.glob(f"{paddock.folder}/*"), "-maxdepth", "0", "-readable",
+         "!", "-name", "cluster.json"],
+        user="nobody", group="nogroup", extra_groups=[], cwd="/", capture_output=True, check=True).stdout, b"")
+
+
+@scenario
 def run_outlives_its_master_but_not_an_interrupt() -> None:
     paddock = shared()
     child = paddock.start("run", f"echo one; until [ -e {paddock.root}/go ]; do sleep 0.1; done; echo two; sleep 600")
