@@ -83,6 +83,15 @@ static bool is_own_name(const char *id, const char *name)
 	return id[0] == '/' && strcmp(id + 1, name) == 0;
 }
 
+/* Returns whether the name is the id of the app, or of a group that holds the app. */
+static bool is_own_path(const char *id, const char *name)
+{
+	size_t len = strlen(name);
+
+	return id[0] == '/' && strncmp(id + 1, name, len) == 0 &&
+	       (id[1 + len] == '/' || id[1 + len] == '\0');
+}
+
 static void add_app(json_t *names, const json_t *app)
 {
 	const char *name = value_str(app, "labels.DCOS_SERVICE_NAME"), *id = value_str(app, "id");
@@ -90,7 +99,7 @@ static void add_app(json_t *names, const json_t *app)
 
 	name += name[0] == '/';
 	if (*name == '\0' || *index == '\0' || index[strspn(index, "0123456789")] != '\0' ||
-	    (strchr(name, '/') != NULL && !is_own_name(id, name)))
+	    (strchr(name, '/') != NULL && !is_own_path(id, name)))
 		return;
 	json_t *first = json_object_get(names, name);
 	if (first == NULL || is_own_name(id, name)) {

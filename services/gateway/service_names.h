@@ -20,7 +20,7 @@
 
 /*
  * Returns the owned table for the answer of /v2/apps?embed=apps.tasks. An app whose id is the name wins
- * over others that claim it, and only that app may have a name with slashes.
+ * over others that claim it. A name with slashes must be the id of the app, or of a group that holds it.
  */
 json_t *service_names_of_apps(const json_t *answer);
 /* Does the same for the apps with REGISTRY_PORT_LABEL, whose names are their ids. */

@@ -187,7 +187,7 @@ static void add_vips(json_t *all, const char *framework, const json_t *labels)
 	}
 }
 
-/* The gateway serves the app at /service/NAME/. It ignores a name with a slash unless that is the app's own id. */
+/* The gateway serves the app at /service/NAME/. It ignores a name with a slash unless that is the id of the app or of one of its groups. */
 static void add_service_name(json_t *all, const json_t *labels)
 {
 	const char *name = value_str(labels, "DCOS_SERVICE_NAME");

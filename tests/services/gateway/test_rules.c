@@ -103,6 +103,20 @@ static void a_name_leads_to_healthy_tasks_of_its_rightful_app(void **state)
 	assert_null(service_names_find(names, "webs", &bytes));
 }
 
+static void an_app_may_have_the_name_of_its_group(void **state)
+{
+	json_auto_t *answer = json_pack(
+		"{s[ooo]}", "apps", app("/shop/flink/jobmanager", "shop/flink"),
+		app("/shop/flinkier/web", "shop/flink"), app("/bank/shop/flink/web", "shop/flink"));
+	json_auto_t *names = service_names_of_apps(answer);
+	size_t bytes;
+
+	pk_ignore(state, "no fixture");
+	const json_t *flink = service_names_find(names, "shop/flink/overview", &bytes);
+	assert_string_equal(value_str(flink, "path"), "/shop/flink/jobmanager");
+	assert_int_equal(value_count(flink, "servers"), 1);
+}
+
 static void a_task_on_the_overlay_needs_no_host_port(void **state)
 {
 	json_auto_t *answer = json_pack(
@@ -126,6 +140,7 @@ int main(void)
 		cmocka_unit_test(a_prefix_ends_with_its_segment),
 		cmocka_unit_test(redirects_stay_below_the_prefix_unless_they_lead_elsewhere),
 		cmocka_unit_test(a_name_leads_to_healthy_tasks_of_its_rightful_app),
+		cmocka_unit_test(an_app_may_have_the_name_of_its_group),
 		cmocka_unit_test(a_task_on_the_overlay_needs_no_host_port),
 	};
 
