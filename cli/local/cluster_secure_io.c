@@ -70,11 +70,14 @@ static enum trust_kind kind_of(const struct cluster_server *s)
 static int issue(const struct cluster *c, enum trust_kind kind, struct pk_buf *authority,
 		 struct pk_buf *identity, struct pk_err *err)
 {
-	static const char *const hosts[] = { "127.0.0.1", "localhost" };
+	/* Only the gateway gets the last name, for its --login_port. */
+	static const char *const hosts[] = { "127.0.0.1", "localhost", "master.mesos" };
 	char id[TRUST_NODE_ID_BYTES];
-	const struct trust_cert_request request = {
-		.kind = kind, .node_id = id, .hosts = hosts, .host_count = PK_COUNT(hosts)
-	};
+	const struct trust_cert_request request = { .kind = kind,
+						    .node_id = id,
+						    .hosts = hosts,
+						    .host_count = PK_COUNT(hosts) -
+								  (kind != TRUST_KIND_GATEWAY) };
 	int rc = cluster_secure_read(c, "authority.pem", authority, err);
 
 	trust_node_id_make(id);

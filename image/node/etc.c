@@ -569,6 +569,13 @@ static bool has_host_shell(const json_t *seed)
 	return value != NULL && form_number(FORM_FLAG, value) == 1;
 }
 
+bool etc_has_login_port(const json_t *seed)
+{
+	const char *port = seed_text(seed, "gateway.login_port");
+
+	return port != NULL && strcmp(port, "0") != 0;
+}
+
 json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 {
 	const struct pk_daemon *d = &pk_daemons[id];
@@ -590,6 +597,9 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 				      "ProtectHome=read-only\nPrivateDevices=yes\n"
 				      "SystemCallFilter=@system-service bpf\n"
 				      "SystemCallErrorNumber=EPERM\n");
+	if (id == DAEMON_GATEWAY && etc_has_login_port(in->seed))
+		pk_buf_add_str(&text, "CapabilityBoundingSet=CAP_NET_BIND_"
+				      "SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n");
 	pk_buf_printf(&text, "LoadCredential=\nSetCredential=\nExecStart=\nExecStart=%s ",
 		      d->program);
 	if (id == DAEMON_STORE)

@@ -38,6 +38,8 @@ bool etc_has_drop_in(const struct etc_input *in, enum daemon_id id);
 /* Returns the files of one daemon with a drop-in, which etc_roles leaves out. They hold secrets. */
 json_t *etc_daemon(const struct etc_input *in, enum daemon_id id);
 json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id);
+/* Returns whether the seed has gateway.login_port, which serves the logins at https://master.mesos. */
+bool etc_has_login_port(const json_t *seed);
 /* Appends the settings of an appliance's journal, or nothing if the seed has none. */
 void etc_journal(const json_t *seed, struct pk_buf *out);
 char *etc_zk_url(const json_t *seed, json_t *members, const char *path);

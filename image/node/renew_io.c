@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "node/authority_impl.h"
+#include "node/etc.h"
 #include "seed/store_tls_io.h"
 
 #define PAUSE_MS    2000 /* between two renewals, should this machine's clock be wrong */
@@ -116,7 +117,7 @@ static void add_own_ips(struct pk_strs *hosts, const char *name)
 	freeaddrinfo(found);
 }
 
-/* Returns owned: tls.names, the floating address and gateway.hostname, as one string. */
+/* Returns owned: tls.names, the floating address, gateway.hostname and the name of the login port, as one string. */
 static json_t *extra_names(const struct authority *a)
 {
 	const char *names = seed_text(a->node->seed, "tls.names");
@@ -124,9 +125,10 @@ static json_t *extra_names(const struct authority *a)
 	const char *gateway = seed_text(a->node->seed, "gateway.hostname");
 	bool has_gateway = gateway != NULL && seed_name_is_certifiable(gateway);
 
-	return json_sprintf("%s%s%s%s%s", names != NULL ? names : "", floating != NULL ? "," : "",
+	return json_sprintf("%s%s%s%s%s%s", names != NULL ? names : "", floating != NULL ? "," : "",
 			    floating != NULL ? floating : "", has_gateway ? "," : "",
-			    has_gateway ? gateway : "");
+			    has_gateway ? gateway : "",
+			    etc_has_login_port(a->node->seed) ? ",master.mesos" : "");
 }
 
 static bool has_new_names(const struct authority *a)

@@ -72,6 +72,8 @@ int gateway_config_settle(struct gateway_config *c, struct pk_err *err)
 {
 	if (c->tls_key != NULL && c->tls_cert == NULL)
 		return pk_err_set(err, PK_EINVAL, "--tls_key needs --tls_cert");
+	if (c->login_port != 0 && c->security_dir == NULL)
+		return pk_err_set(err, PK_EINVAL, "--login_port needs --security_dir");
 	if (c->pages_port == c->port && c->port != GATEWAY_PAGES_PORT)
 		return pk_err_set(err, PK_EINVAL,
 				  "--pages_port must differ from --port; 0 turns it off");

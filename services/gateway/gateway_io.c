@@ -2,6 +2,7 @@
 
 #include "api/answer_io.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "gateway/browser_io.h"
 #include "gateway/daemons_io.h"
 #include "gateway/migrations_io.h"
@@ -12,6 +13,8 @@
 #include "net/lookup.h"
 #include "net/pages.h"
 #include "net/tls_policy.h"
+
+#define LOGIN_PATH "/acs/api/v1/auth/login"
 
 void gateway_mount(struct gateway *g, const char *prefix, struct router *router)
 {
@@ -76,6 +79,18 @@ static bool on_pages_head(void *owner, struct net_http_req *r)
 	return false;
 }
 
+static bool on_login_head(void *owner, struct net_http_req *r)
+{
+	struct gateway *g = owner;
+
+	if (strcmp(net_http_path(r), LOGIN_PATH) == 0 && strcmp(net_http_method(r), "POST") == 0)
+		return on_head(g, r);
+	answer_printf(r, 404,
+		      "This port serves only POST " LOGIN_PATH ". All else is at port %d.\n",
+		      g->cfg.port);
+	return false;
+}
+
 static void on_request(void *owner, struct net_http_req *r)
 {
 	router_request(router_of(owner, r), r);
@@ -136,6 +151,19 @@ static int open_origins(struct gateway *g, struct pk_err *err)
 	return 0;
 }
 
+/* A balancer may hold port 443. The cluster needs its gateway more than this port, so a failure is only logged. */
+static void open_login_port(struct gateway *g)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	g->login_http = open_port(g, g->cfg.login_port, on_login_head, &err);
+	if (g->login_http == NULL)
+		LOG_ERROR("gateway.no_login_port",
+			  "error=\"%s\" note=\"free the port of --login_port, and restart the "
+			  "gateway\"",
+			  err.text);
+}
+
 static int open_ports(struct gateway *g, struct pk_err *err)
 {
 	g->is_local = net_name_is_loopback(g->cfg.ip);
@@ -153,6 +181,8 @@ static int open_ports(struct gateway *g, struct pk_err *err)
 	}
 	if (open_origins(g, err) != 0)
 		return err->code;
+	if (g->cfg.login_port != 0)
+		open_login_port(g);
 	if (g->trust == NULL && !g->is_local)
 		LOG_WARN("listen.open",
 			 "address=%s:%d note=\"there is no login: whoever reaches this port "
@@ -168,6 +198,7 @@ static void on_ended(void *owner)
 
 	net_http_close(g->http);
 	net_http_close(g->pages_http);
+	net_http_close(g->login_http);
 	for (size_t i = 0; i < g->origins.count; i++)
 		net_http_close(g->origin_ports[i]);
 	troubles_close(g);
@@ -184,6 +215,19 @@ static void on_ended(void *owner)
 	listen_tls_release(&g->mesos_tls);
 }
 
+/* Lets clients of --login_port use the name master.mesos. Without --allowed_hosts, only a loopback address refuses
+ * that name, and elsewhere a list would shut out all other names. */
+static void allow_login_host(struct gateway_config *c)
+{
+	char *given = c->allowed_hosts;
+
+	if (c->login_port == 0 || (given == NULL && !net_name_is_loopback(c->ip)))
+		return;
+	c->allowed_hosts = pk_asprintf("master.mesos%s%s", given != NULL ? "," : "",
+				       given != NULL ? given : "");
+	free(given);
+}
+
 static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 {
 	struct gateway *g = owner;
@@ -192,6 +236,7 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 	if (gateway_config_settle(&g->cfg, err) == 0 && open_certificates(g, err) == 0) {
 		g->auth = auth_open(loop, g->trust);
 		g->site = net_pages_new("site", NULL);
+		allow_login_host(&g->cfg);
 		gateway_routes_init(g);
 		if (modules_open(g, err) == 0 && prefixes_open(g, err) == 0 &&
 		    migrations_open(g, err) == 0 && open_ports(g, err) == 0)

@@ -31,6 +31,7 @@ struct gateway {
 	bool is_local;                 /* it listens only on loopback */
 	struct net_http *http;
 	struct net_http *pages_http; /* may be NULL */
+	struct net_http *login_http; /* may be NULL */
 	struct origins origins;      /* of --group_pages */
 	struct net_http *origin_ports[ORIGINS_MAX];
 	struct router router;

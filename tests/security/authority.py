@@ -404,5 +404,18 @@ def a_worker_names_only_itself() -> None:
         expect("the worker", cluster.wait("a worker to be named", named, 0.2), worker.ip)
 
 
+@scenario
+def one_setting_serves_logins_at_master_mesos() -> None:
+    with new_cluster() as cluster:
+        control, = cluster.found(1, "role=control")
+        cluster.wait_healthy()
+        cluster.paddock("node", "settings", control.ip, "gateway.login_port=443", says="has kept the new settings")
+        login = {"uid": "admin", "password": (cluster.secrets / "admin.password").read_text()}
+        command = ["curl", "-sf", "--noproxy", "*", "--cacert", str(directory(control, "gateway") / "ca.pem"),
+                   "--resolve", f"master.mesos:443:{control.ip}", "-H", "Content-Type: application/json",
+                   "-d", json.dumps(login), "https://master.mesos/acs/api/v1/auth/login"]
+        cluster.wait("a login", lambda: b'"token"' in subprocess.run(command, capture_output=True).stdout, 0.5)
+
+
 if __name__ == "__main__":
     sys.exit(run("authority"))

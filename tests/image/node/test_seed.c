@@ -219,10 +219,27 @@ static void test_a_secure_cluster_notices_a_dead_agent_within_30_s(void **state)
 			1, 29);
 }
 
+static void test_only_a_gateway_with_a_login_port_may_bind_low_ports(void **state)
+{
+	json_auto_t *seed = json_pack("{s:s, s:s}", "security", "true", "role", "control");
+	const struct etc_input in = { .seed = seed, .root = "", .secure = true };
+	const char *path = "/run/systemd/system/paddock-gateway.service.d/paddock-node.conf";
+	json_auto_t *without = etc_drop_in(&in, DAEMON_GATEWAY);
+
+	(void)state;
+	json_object_set_new(seed, "gateway.login_port", json_string("443"));
+	json_auto_t *with = etc_drop_in(&in, DAEMON_GATEWAY);
+
+	assert_null(strstr(file(without, path), "Capabilit"));
+	assert_non_null(strstr(file(with, path), "CapabilityBoundingSet=CAP_NET_BIND_SERVICE\n"));
+	assert_non_null(strstr(file(with, path), "AmbientCapabilities=CAP_NET_BIND_SERVICE\n"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_typed_lines_are_taken_as_meant),
+		cmocka_unit_test(test_only_a_gateway_with_a_login_port_may_bind_low_ports),
 		cmocka_unit_test(test_a_founder_takes_the_address_that_members_lists),
 		cmocka_unit_test(test_a_packaged_machine_may_set_the_length_of_trials),
 		cmocka_unit_test(test_refusals_name_the_cause),
