@@ -2,6 +2,7 @@
 """make mesos-permissions-check: what users and daemons may see and do at a secure master and agent."""
 import contextlib
 import json
+import signal
 import socket
 import subprocess
 import sys
@@ -9,8 +10,9 @@ import time
 import urllib.parse
 from typing import Any
 
+import jenkins
 from lab import web
-from lab.basics import BUILD, wait_for
+from lab.basics import BUILD, free_port, wait_for
 from lab.framework import scalars
 from lab.scenarios import expect, run, scenario
 from lab.secure import SecureCluster, basic, password_of
@@ -35,6 +37,7 @@ class World:
     everywhere: Client  # an operator of the cluster
     tasks: Tasks        # the administrator's framework
     agent_id: str
+    login_port: int
     names: dict[str, str]
     containers: dict[str, Json]
 
@@ -287,11 +290,37 @@ def acls_add_limits_and_old_logins_are_refused() -> None:
         contains(flag, done.stderr, f"{flag} cannot be used with --security_dir")
 
 
+@scenario
+def jenkins_with_the_default_role_outlives_its_master() -> None:
+    c = w.cluster
+    login = jenkins.log_in(c, w.login_port, "jenkins", "operator:/ci")
+    expect("other routes of the login port", [jenkins.at_login_host(c, w.login_port, "GET", path)[0] for path in
+                                              ("/health", "/acs/api/v1/auth/login")], [404, 404])
+    quota = {"role": "ci", "limits": {"cpus": {"value": 3 * jenkins.AGENT_CPUS}}}
+    expect("the quota", w.admin.call(w.admin.master, "UPDATE_QUOTA", quota_configs=[quota]).status, 200)
+    with (jenkins.agent_jar() as jar,
+          contextlib.closing(jenkins.Plugin(Client(c, login=login), "jenkins")) as plugin):
+        plugin.start_agent("before", jar)
+        c.kill("master.1", signal.SIGTERM)
+        c.up()
+        wait_for("a subscription at the next master", lambda: plugin.subscriptions > 1, PATIENCE_SECONDS)
+        plugin.start_agent("after", jar)
+        expect("the offers, within the group's quota", plugin.offered_cpus, [1500, 1000])
+        listed = w.admin.get(f"{w.admin.master}/tasks?framework_id={plugin.id}").json()["tasks"]
+        expect("the tasks", sorted((t["id"], t["role"], t["state"]) for t in listed),
+               [("after", "ci", "TASK_RUNNING"), ("before", "ci", "TASK_RUNNING")])
+        for name in "before", "after":
+            plugin.kill(name)
+            contains(name, plugin.end(name), "TASK_KILLED")
+        expect("refusals", plugin.refused, [])
+
+
 def main() -> int:
     registry_login = json.dumps({"auths": {"registry.example": {"username": "u", "password": HIDDEN}}})
     flags = {"agent.1": [AGENT_RESOURCES, "--containerizers=mesos", f"--docker_config={registry_login}"],
              "master.1": [f"--acls={json.dumps(ACLS)}"]}
-    w.cluster = SecureCluster()
+    w.cluster, w.login_port = SecureCluster(), free_port()
+    w.cluster.set_flags("gateway.1", [f"--login_port={w.login_port}"])
     for name, lines in flags.items():
         w.cluster.set_flags(name, [*lines, f"--external_log_file={w.cluster.dir}/{name}/log"])
     with w.cluster:
