@@ -6,6 +6,11 @@ $(O)/marathon-clients/package-lock.json: $(wildcard tests/services/marathon/pack
 marathon-check: programs $(O)/marathon-clients/package-lock.json
 	@$(PROVE) tests/services/marathon/run.py
 
+.PHONY: marathon-java-check
+## make marathon-java-check   the Java marathon-client from Maven's repository, through the gateway of a secure cluster
+marathon-java-check: programs
+	@$(PROVE) tests/services/marathon/java_client.py
+
 .PHONY: application-check
 ## make application-check   config files, names, published ports and volumes with real images under paddock up; needs root
 application-check: programs
