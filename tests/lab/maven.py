@@ -17,6 +17,8 @@ from lab.basics import BUILD
 from lab.conda import not_run
 
 PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
+_ALONE = "!"
+_NO_DEPENDENCIES = "<exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>"
 ZOOKEEPER_VERSION = "3.9.6"
 # The server with its admin port, and the command line. ZooKeeper's POM leaves these libraries to its user.
 ZOOKEEPER = (
@@ -31,8 +33,9 @@ ZOOKEEPER = (
 
 
 def _dependency(artifact: str) -> str:
-    fields = zip(("groupId", "artifactId", "version", "classifier"), artifact.split(":"))
-    return "<dependency>" + "".join(f"<{tag}>{value}</{tag}>" for tag, value in fields) + "</dependency>"
+    fields = zip(("groupId", "artifactId", "version", "classifier"), artifact.removesuffix(_ALONE).split(":"))
+    return ("<dependency>" + "".join(f"<{tag}>{value}</{tag}>" for tag, value in fields) +
+            (_NO_DEPENDENCIES if artifact.endswith(_ALONE) else "") + "</dependency>")
 
 
 def class_path(*artifacts: str) -> str:
@@ -63,6 +66,11 @@ def class_path(*artifacts: str) -> str:
                 not_run(f"mvn cannot fetch {' '.join(artifacts)}:\n{done.stdout.strip()}")
             (project / "partial").rename(complete)
     return complete.read_text()
+
+
+def artifact(name: str) -> str:
+    """Return the path of one jar, without fetching its dependencies."""
+    return class_path(name + _ALONE)
 
 
 if __name__ == "__main__":
