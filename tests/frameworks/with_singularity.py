@@ -49,8 +49,8 @@ class Singularity:
     def deploy(self, request: str, name: str, command: str) -> None:
         self.send("POST", "/deploys", {"deploy": {"requestId": request, "id": name, "command": command,
                                                   "resources": {"cpus": 0.1, "memoryMb": 32, "numPorts": 0}}})
-        result = until(f"the result of {name}",
-                       lambda: self.get(f"/history/request/{request}/deploy/{name}").get("deployResult"))
+        result: web.Json = until(f"the result of {name}",
+                                 lambda: self.get(f"/history/request/{request}/deploy/{name}").get("deployResult"))
         expect(f"the deploy {name}: {result}", result["deployState"], "SUCCEEDED")
 
     def tasks(self, prefix: str, state: str) -> set[str]:
