@@ -4,6 +4,6 @@ import sys
 
 from lab.scenarios import run
 
-for module in ("with_spark", "with_flink", "with_kubernetes", "with_singularity", "together"):
+for module in ("with_spark", "with_flink", "with_old_flink", "with_kubernetes", "with_singularity", "together"):
     importlib.import_module(module)
 sys.exit(run("frameworks"))
