@@ -598,8 +598,8 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 				      "SystemCallFilter=@system-service bpf\n"
 				      "SystemCallErrorNumber=EPERM\n");
 	if (id == DAEMON_GATEWAY && etc_has_login_port(in->seed))
-		pk_buf_add_str(&text, "CapabilityBoundingSet=CAP_NET_BIND_"
-				      "SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n");
+		pk_buf_add_str(&text, "CapabilityBoundingSet=CAP_NET_BIND_SERVICE\n"
+				      "AmbientCapabilities=CAP_NET_BIND_SERVICE\n");
 	pk_buf_printf(&text, "LoadCredential=\nSetCredential=\nExecStart=\nExecStart=%s ",
 		      d->program);
 	if (id == DAEMON_STORE)
