@@ -99,6 +99,8 @@ class Registry:
         layers, system = [self.base, *more], {"os": "linux", "architecture": architecture}
         file: Json = {**system, "config": config,
                       "rootfs": {"type": "layers", "diff_ids": [digest(gzip.decompress(one)) for one in layers]}}
+        if "Volumes" in config:  # Compose 1.29 keeps an image's volumes only if this member of built images names them.
+            file["container_config"] = {"Volumes": config["Volumes"]}
         plain = self._manifest(name, "plain", "distribution.manifest.v2+json",
                                config=self._blob(name, json.dumps(file).encode(), "container.image.v1+json"),
                                layers=[self._blob(name, one, "image.rootfs.diff.tar.gzip") for one in layers])

@@ -153,7 +153,9 @@ def names(side: Side) -> None:
 
 @project
 def own_name(side: Side) -> None:
-    side.up(key_value=service("until serve key_value:80; do sleep 1; done", stop_grace_period="1s",
+    """BusyBox's httpd takes only addresses, so wget resolves the name."""
+    address = r"$(timeout 4 wget key_value:9 2>&1 | sed -n 's/^Connecting to .*(\(.*\):9)/\1/p')"
+    side.up(key_value=service(f"until serve {address}:80; do sleep 1; done", stop_grace_period="1s",
                               hostname="box", expose=[80]), app=service())
     side.see("app", {"a server that binds its name": "get key_value"})
 
