@@ -142,5 +142,8 @@ class RabbitMq(Product):
 
     def stored(self) -> set[int]:
         """The messages return to the queue, because none is acknowledged."""
+        numbers = set[int]()
         with self.channel() as channel:
-            return {int(body) for body in iter(lambda: channel.basic_get("records")[2], None)}
+            while body := channel.basic_get("records")[2]:
+                numbers.add(int(body))
+        return numbers

@@ -173,7 +173,7 @@ class Workload:
         for app in self.apps():
             expect(f"the deployments, running tasks and healthy tasks of {app['id']}",
                    (len(app["deployments"]), app["tasksRunning"], app["tasksHealthy"]),
-                   (0, app["instances"], app["instances"]))
+                   (0, app["instances"], app["instances"] if app.get("healthChecks") else 0))
 
     def addresses(self, app: str = "") -> list[Address]:
         """Returns where the workload serves. Like a real client, it asks again only after a failure."""

@@ -166,7 +166,7 @@ class SharedVolume(NamedServices):
                 "worker": self.server(KEEP_RECORD, expose=[8080], volumes=["data:/data"])}
 
     def apps(self) -> list[Json]:
-        """Leaves out the app that only holds the volume, which has no health check and outlasts an update."""
+        """Leaves out the app that only holds the volume, because an update does not replace its task."""
         return [app for app in super().apps() if "/volumes-" not in app["id"]]
 
 
