@@ -1,16 +1,11 @@
 #include "mesosproto/group_path.h"
 
 #include "mesosproto/fields.h"
+#include "mesosproto/labels.h"
 
 const char *group_path_label(const Mesos__Labels *labels)
 {
-	for (size_t i = labels != NULL ? labels->n_labels : 0; i-- > 0;) {
-		const Mesos__Label *label = labels->labels[i];
-
-		if (strcmp(label->key, GROUP_PATH_LABEL) == 0)
-			return label->value != NULL ? label->value : "";
-	}
-	return NULL;
+	return labels_value(labels, GROUP_PATH_LABEL);
 }
 
 const char *group_path_of(const Mesos__Labels *labels)

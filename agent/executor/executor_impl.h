@@ -60,6 +60,7 @@ struct task {
 	struct prober *checker, *health_checker;
 	int check_result;
 	struct health health;
+	struct removal *removal; /* removal_io.h; or NULL */
 
 	enum kill_cause killed;
 	int64_t killed_ms, grace_ms;

@@ -3,6 +3,8 @@
  */
 #include "executor/executor_impl.h"
 
+#include "executor/removal_io.h"
+
 #define SHUTDOWN_GRACE_MS 5000
 
 static struct task *task_find(const struct executor *x, const Mesos__TaskID *id)
@@ -107,6 +109,8 @@ static void on_event(void *owner, const Mesos__Executor__Event *e)
 		launch_group(x, e->launch_group->task_group);
 	} else if (e->kill != NULL) {
 		kill_task(x, e->kill);
+	} else if (e->message != NULL && !TAILQ_EMPTY(&x->tasks)) {
+		removal_take_message(TAILQ_FIRST(&x->tasks), field_bytes(e->message->data));
 	} else if (e->type == MESOS__EXECUTOR__EVENT__TYPE__SHUTDOWN) {
 		shut_down(x);
 	}

@@ -5,7 +5,10 @@
 
 #include "container/plan/plan.h"
 #include "executor/executor_impl.h"
+#include "executor/removal_io.h"
 #include "executor/store_relay_io.h"
+#include "framework/member_commands.h"
+#include "mesosproto/labels.h"
 
 #define STATE(name)  MESOS__TASK_STATE__TASK_##name
 #define REASON(name) MESOS__TASK_STATUS__REASON__REASON_##name
@@ -56,6 +59,10 @@ static void on_check(void *owner, int result)
 		t->check_result = result;
 		report_running(t, REASON(TASK_CHECK_STATUS_UPDATED));
 	}
+	if (result == 0 && labels_value(t->info->labels, MEMBER_READINESS_LABEL) != NULL) {
+		prober_free(t->checker);
+		t->checker = NULL;
+	}
 }
 
 static void on_health_check(void *owner, int result)
@@ -96,6 +103,7 @@ static void end_with(struct task *t, const Mesos__TaskStatus *last)
 	t->phase = TASK_ENDING;
 	t->last = heap_message(last);
 	stop_watching(t);
+	removal_release(t);
 	nested_cancel(t);
 	net_timer_stop(t->grace);
 	container_process_free(t->process);

@@ -363,6 +363,24 @@ int cmd_app_restart(struct remote *r)
 	return app_for_each(r, restart_one);
 }
 
+int cmd_app_proceed(struct remote *r)
+{
+	const char *id = r->cli->args.items[0];
+	char *target = app_target("apps", id, "::proceed");
+	json_auto_t *answer = NULL;
+	int rc = remote_scheduler(r, &(struct request){ .method = "POST", .target = target },
+				  &answer);
+
+	free(target);
+	if (rc == 0 && r->cli->set.json)
+		doc_print(answer);
+	else if (rc == 0 && value_int(answer, "number") >= 0)
+		cli_say("member %d of %s waits no longer", (int)value_int(answer, "number"), id);
+	else if (rc == 0)
+		cli_say("the next instance of %s waits no longer", id);
+	return rc;
+}
+
 /* Stops are a deployment's first step. Any later step belongs to the deployments that the removal has replaced. */
 static int watch_removal(struct remote *r, void *id)
 {

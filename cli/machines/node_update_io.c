@@ -360,6 +360,16 @@ static bool is_out_of_service(const json_t *preview)
 	       value_is(preview, "state", "deactivated");
 }
 
+static void note_held_members(const char *node, const json_t *preview)
+{
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (value_at(preview, "services"), id, service)
+		if (value_text(service, "held") != NULL)
+			cli_note("%s: in %s, %s", node, id, value_text(service, "held"));
+}
+
 static int update_in_turn(struct update *u, size_t index)
 {
 	const char *node = u->nodes.items[index];
@@ -376,6 +386,7 @@ static int update_in_turn(struct update *u, size_t index)
 		return pk_err_wrap(err, "drain");
 	if (preview == NULL && u->remote->cli->set.unreplaced == UNREPLACED_KEEP)
 		return pk_err_set(err, PK_ESTATE, "%s is too old for --unreplaced=keep", node);
+	note_held_members(node, preview);
 	if (ask_drain(u, node, DRAIN_UNREPLACED, NULL) != 0)
 		return pk_err_wrap(err, "drain");
 	int rc = reboot_if_safe(u, index);

@@ -60,6 +60,37 @@ void drain_watch_release(struct drain_watch *w)
 	json_decref(w->baseline);
 }
 
+/* Returns owned: the services that have a member with a stop budget on the agent. */
+static json_t *services_with_members(const struct drain_watch *w)
+{
+	json_t *found = json_object(), *service;
+	const char *id;
+
+	json_object_foreach (w->services, id, service)
+		if (value_int(service, "members") > 0)
+			json_object_set(found, id, service);
+	return found;
+}
+
+bool drain_watch_is_patient(const struct drain_watch *w)
+{
+	json_auto_t *members = services_with_members(w);
+
+	return w->keeps ||
+	       (w->r->cli->set.unreplaced != UNREPLACED_STOP && json_object_size(members) > 0);
+}
+
+void drain_watch_note_held(const struct drain_watch *w)
+{
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (w->services, id, service)
+		if (value_text(service, "held") != NULL)
+			cli_note("in %s, %s%s", id, value_text(service, "held"),
+				 drain_watch_is_patient(w) ? "" : ", as the end of --wait does");
+}
+
 /* This and the next function return PK_EAGAIN with what they wait for. */
 static int check_apps(struct drain_watch *w, json_t *progress)
 {
@@ -69,9 +100,10 @@ static int check_apps(struct drain_watch *w, json_t *progress)
 
 	if (w->baseline != NULL && read_services(w) != 0)
 		return r->err.code;
-	enum availability_verdict verdict = availability_follow(progress, w->baseline, w->services,
-								net_now_ms(r->loop),
-								r->cli->set.drain_wait_ms, &text);
+	json_auto_t *awaited = w->keeps ? json_incref(w->services) : services_with_members(w);
+	enum availability_verdict verdict = availability_follow(
+		progress, w->keeps ? w->baseline : NULL, awaited, net_now_ms(r->loop),
+		r->cli->set.drain_wait_ms, &text);
 
 	if (verdict != AVAILABILITY_WHOLE)
 		rc = pk_err_set(&r->err, verdict == AVAILABILITY_WAITING ? PK_EAGAIN : PK_ESTATE,
@@ -112,11 +144,12 @@ int drain_watch_await(struct drain_watch *w)
 	int64_t deadline_ms = net_now_ms(r->loop) + DRAIN_WAITS_MAX * r->cli->set.drain_wait_ms;
 	json_auto_t *progress = json_object();
 
-	forget_other_apps(w);
+	if (w->keeps)
+		forget_other_apps(w);
 	for (int64_t heard_ms = net_now_ms(r->loop);; local_pause(r->loop, POLL_MS)) {
 		int rc = check_apps(w, progress);
 
-		if (rc == 0)
+		if (rc == 0 && w->keeps)
 			rc = check_jobs(w, deadline_ms);
 		if (rc == PK_ETIMEDOUT &&
 		    net_now_ms(r->loop) - heard_ms < r->cli->set.drain_wait_ms)
@@ -124,7 +157,7 @@ int drain_watch_await(struct drain_watch *w)
 		heard_ms = net_now_ms(r->loop);
 		if (rc != PK_EAGAIN)
 			return rc;
-		cli_progress("%s drains: %.60s", agent_name(w->agent), r->err.text);
+		cli_progress("%s drains: %.100s", agent_name(w->agent), r->err.text);
 	}
 }
 

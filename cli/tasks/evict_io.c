@@ -308,16 +308,17 @@ static int call_off(struct remote *r, const json_t *agent)
 			  cause.text);
 }
 
-/* With --unreplaced=keep, the drain with a time limit begins only when nothing but apps with volumes is left. */
+/* The drain with a time limit begins only when drain_watch_await has ended. */
 static int begin_drain(struct remote *r, const json_t *agent, struct drain_watch *watch)
 {
 	const struct cli_settings *set = &r->cli->set;
+	bool is_patient = watch->r != NULL && drain_watch_is_patient(watch);
 
-	if (watch->keeps && set->no_wait)
+	if (is_patient && set->no_wait)
 		return send_drain(r, agent, DRAIN_WAIT_UNLIMITED_MS, set->gone);
-	if (watch->keeps && send_drain(r, agent, DRAIN_WAIT_UNLIMITED_MS, false) != 0)
+	if (is_patient && send_drain(r, agent, DRAIN_WAIT_UNLIMITED_MS, false) != 0)
 		return r->err.code;
-	if (watch->keeps && drain_watch_await(watch) != 0)
+	if (is_patient && drain_watch_await(watch) != 0)
 		return call_off(r, agent);
 	return send_drain(r, agent, set->drain_wait_ms, set->gone);
 }
@@ -385,6 +386,8 @@ int cmd_drain(struct remote *r)
 		rc = prepare_volumes(r, &agent, &down);
 	if (rc == 0 && !set->undo && !is_unreachable && set->drain_wait_ms > 0)
 		rc = drain_watch_begin(&watch, r, agent);
+	if (rc == 0)
+		drain_watch_note_held(&watch);
 	if (rc == 0 && set->drain_dry_run && set->json)
 		doc_print_line(json_pack("{s:s, s:s, s:O*}", "id", doc_text(agent, "id"), "state",
 					 agent_state(agent), "services", watch.services));

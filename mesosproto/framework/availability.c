@@ -41,7 +41,16 @@ static void describe(size_t index, const char *id, const json_t *service, int64_
 		pk_buf_add_str(out, "; and more");
 	if (index >= NAMED_MAX)
 		return;
+	if (value_text(service, "held") != NULL) {
+		pk_buf_printf(out, "%sin %s, %s", index > 0 ? "; " : "", id,
+			      value_text(service, "held"));
+		return;
+	}
 	pk_buf_printf(out, "%s%s ", index > 0 ? "; " : "", id);
+	if (loss == 0 && count_of(service, "members") > 0) {
+		pk_buf_add_str(out, "has a member that is stopping");
+		return;
+	}
 	if (loss > 0)
 		pk_buf_printf(out, "lacks %" PRId64 " of %" PRId64 " instances", loss,
 			      count_of(service, "instances"));
@@ -104,7 +113,8 @@ enum availability_verdict availability_follow(json_t *progress, const json_t *ba
 
 	json_object_foreach (services, id, service) {
 		int64_t loss = loss_of(baseline, id, service, true),
-			open_count = loss + count_of(service, "moving");
+			open_count = loss +
+				     MAX(count_of(service, "moving"), count_of(service, "members"));
 
 		if (open_count == 0)
 			json_object_del(progress, id);

@@ -10,8 +10,9 @@
  *     changing    starting, settling or stopping
  *     moving      still on a draining agent, or on the agent that ?agent=ID names
  *     bound       the same, for a service with persistent volumes, which a drain cannot replace
+ *     members     those of `moving` or `bound` that stop only while the app's other members are ready
  *
- * `reason` says what a service that lacks an instance waits for. `failing` is true just after a failure.
+ * `held` says for which member such a stop waits. `reason` says what a service that lacks an instance waits for. `failing` is true just after a failure.
  */
 #ifndef PK_FRAMEWORK_AVAILABILITY_H
 #define PK_FRAMEWORK_AVAILABILITY_H
@@ -30,7 +31,7 @@ size_t availability_losses(const json_t *baseline, json_t *services, bool settle
 enum availability_verdict { AVAILABILITY_WHOLE, AVAILABILITY_WAITING, AVAILABILITY_STALLED };
 
 /*
- * Follows a drain. A service waits while it has moving instances or losses. It has stalled if their number has not
+ * Follows a drain. A service waits while it has moving instances, such members or losses. It has stalled if their number has not
  * fallen for wait_ms, or for DRAIN_WAITS_MAX times as long while an instance is changing. Appends the services that
  * the verdict is about. `progress` is an object that is empty at first, and is kept between the calls.
  */

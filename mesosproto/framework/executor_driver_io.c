@@ -136,16 +136,26 @@ static void on_call_failed(void *owner, const struct call_failure *failure)
 	d->custom->call_failed(d->out.owner, failure->reason);
 }
 
+static void on_message_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
+{
+	pk_ignore(owner, "a built-in executor only answers, and the scheduler asks again");
+	pk_ignore(a, "as above");
+	pk_ignore(err, "as above");
+}
+
 void executor_driver_message(struct executor_driver *d, struct pk_bytes data)
 {
+	static const struct net_http_call_ops ops = { .on_done = on_message_done };
 	Mesos__Executor__Call call = call_of(d, MESOS__EXECUTOR__CALL__TYPE__MESSAGE);
 	Mesos__Executor__Call__Message message = MESOS__EXECUTOR__CALL__MESSAGE__INIT;
 
 	message.data = field_binary(data);
 	call.message = &message;
-	if (d->subscribed)
+	if (d->subscribed && d->custom == NULL)
+		post(d, (struct post){ EXECUTOR_API, NULL, &call }, &ops, d);
+	else if (d->subscribed)
 		queue_call(d, &call);
-	else
+	else if (d->custom != NULL)
 		d->custom->call_failed(d->out.owner, "the executor is not subscribed");
 }
 

@@ -44,7 +44,7 @@ void executor_driver_update(struct executor_driver *d, const Mesos__TaskStatus *
 /* Returns whether all updates are acknowledged, or the driver has given up on the agent. */
 bool executor_driver_settled(const struct executor_driver *d);
 
-/* Sends a message to the scheduler, at most once. Only a custom executor's driver can do this. */
+/* Sends a message to the scheduler, at most once. */
 void executor_driver_message(struct executor_driver *d, struct pk_bytes data);
 /* Returns about how much memory unacknowledged updates and unanswered messages take; 0 means that there
  * are none, or that the driver has given up on the agent. */

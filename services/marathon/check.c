@@ -2,6 +2,7 @@
 #include "marathon/autoscale.h"
 #include "marathon/every_machine.h"
 #include "marathon/launch.h"
+#include "marathon/numbers.h"
 #include "marathon/slots.h"
 #include "marathon/volumes.h"
 
@@ -51,9 +52,10 @@ static void check_demand(const struct marathon *m, const struct service *s)
 	if (!change_is_current(s->change))
 		PK_ASSERT(total >= s->active->instances);
 	else if (s->change->action == ACTION_RESTART && queued > 0)
-		PK_ASSERT(total <= converge_total_max(s->active) + autoscale_extra(s));
+		PK_ASSERT(total <=
+			  converge_total_max(s->active) + autoscale_extra(s) + numbers_surplus(s));
 	if (queued > 0 && s->demand->spec->resident)
-		PK_ASSERT(s->demand->reservable + c.reservations <= s->active->instances);
+		PK_ASSERT(s->demand->reservable + c.reservations <= numbers_size(s));
 }
 
 /* Returns the number of the service's instances. */

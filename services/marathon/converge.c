@@ -5,14 +5,17 @@
  * new leader continues an update by running the same function on the stored instances.
  */
 #include "marathon/autoscale.h"
+#include "marathon/budget.h"
 #include "marathon/every_machine.h"
 #include "marathon/launch.h"
 #include "marathon/move.h"
 #include "marathon/numbers.h"
+#include "marathon/predecessors.h"
 #include "marathon/probation.h"
 #include "marathon/providers.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
+#include "marathon/shrink.h"
 #include "marathon/slots.h"
 #include "marathon/trace.h"
 #include "marathon/volume_sets.h"
@@ -63,7 +66,7 @@ struct census census_of(const struct marathon *m, const struct service *s)
 
 struct candidate {
 	struct instance *instance;
-	/* Instances are stopped by least worth, then by greatest crowd, then by age. */
+	/* Instances are stopped by least worth, then by greatest crowd, then by age. A number stands for its age. */
 	int64_t worth, crowd, age;
 };
 
@@ -83,12 +86,15 @@ static int candidate_cmp(const void *first, const void *second)
 static struct candidate candidate_of(struct instance *i)
 {
 	int64_t born_at = i->started_at != 0 ? i->started_at : i->staged_at;
+	bool numbered = i->spec->numbered;
 
 	return (struct candidate){
 		.instance = i,
 		.worth = (i->phase != PHASE_UNREACHABLE) + (i->phase == PHASE_RUNNING) +
-			 instance_is_good(i),
-		.age = i->service->active->oldest_first ? born_at : -born_at,
+			 instance_is_good(i) + (numbered && budget_is_up(i)),
+		.age = i->service->active->oldest_first ? born_at
+		       : numbered                       ? -i->number
+							: -born_at,
 	};
 }
 
@@ -123,8 +129,13 @@ static void stop_some(struct marathon *m, struct service *s, enum standing stand
 	qsort(all, found, sizeof(*all), candidate_cmp);
 	rank_crowds(s, all, found);
 	qsort(all, found, sizeof(*all), candidate_cmp);
-	for (int64_t k = 0; k < least(count, (int64_t)found); k++)
+	for (int64_t k = 0; k < least(count, (int64_t)found); k++) {
+		if (standing == STANDING_OLD && !budget_claim(m, all[k].instance, STOP_TO_UPDATE)) {
+			s->members.held = all[k].instance->uuid;
+			break;
+		}
 		stop_instance(m, all[k].instance, false);
+	}
 	free(all);
 }
 
@@ -153,12 +164,18 @@ static void forget_replaced(struct marathon *m, struct service *s, const struct 
 
 /* ---- the three actions ---- */
 
+/* Returns how many instances the service has for now beyond those of its version. */
+static int extra_of(const struct service *s)
+{
+	return autoscale_extra(s) + numbers_surplus(s);
+}
+
 static void launch(struct marathon *m, struct service *s, struct spec *spec, int64_t count,
 		   const struct census *c)
 {
 	if (c->moving > 0)
-		count = least(count, bounds_of(s->active).total_max + autoscale_extra(s) -
-					     c->fresh - c->old - c->moving - c->leaving);
+		count = least(count, bounds_of(s->active).total_max + extra_of(s) - c->fresh -
+					     c->old - c->moving - c->leaving);
 	demand_set(m, s, spec, (int)most(count, 0), count > 0 ? slots_vacancies(m, s).count : 0);
 }
 
@@ -173,6 +190,8 @@ static void hold(struct marathon *m, struct service *s, const struct census *c)
 	int extra = fallback != NULL ? autoscale_extra(s) : 0;
 	int64_t idle = c->moving + extra == 0 ? 0 : green ? c->fresh : c->fresh - c->fresh_good;
 
+	if (fallback != NULL)
+		wanted += least(numbers_surplus(s), fallback->instances - wanted);
 	launch(m, s, fallback, wanted + extra + idle - c->fresh - c->old - c->leaving, c);
 }
 
@@ -257,10 +276,10 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 {
 	autoscale_recover_growth(m, s, c->old);
 	struct bounds b = bounds_of(s->active);
-	int extra = autoscale_extra(s), instances = s->active->instances + extra;
+	int extra = autoscale_extra(s), instances = s->active->instances + extra_of(s);
 
-	b.good_min += extra;
-	b.total_max += extra;
+	b.good_min += extra_of(s);
+	b.total_max += extra_of(s);
 	review_gate(m, s->change, c);
 	bool gated = change_is_gated(s->change);
 	int64_t fresh_max = gated ? first_batch(s->active) : instances;
@@ -276,6 +295,9 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 	int64_t serving_min = extra > 0 && c->old_good > 0 ? b.good_min - c->fresh_good : 0;
 	old_min = most(old_min, serving_min);
 	int stuck = watch_room(m, s);
+	/* The budget takes the place of the count, except while a probation hides the good instances. */
+	if (s->active->numbered && (c->fresh == 0 || !probation_lasts(m, s->change)))
+		spare = c->old;
 	stop_some(m, s, STANDING_OLD, c->old,
 		  is_blocked_by_old(m, s)
 			  ? c->old
@@ -289,7 +311,7 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 		       least(fresh_max - c->fresh, b.total_max - c->fresh - c->old - c->leaving),
 		       c);
 	return !gated && c->fresh == instances && c->fresh_good == instances &&
-	       c->old + c->moving + c->leaving == 0;
+	       c->old + c->moving + c->leaving + numbers_surplus(s) == 0;
 }
 
 /* An update that has no good instance yet may never get one. When a move cannot wait for the update
@@ -310,7 +332,7 @@ static bool yields_to_move(struct marathon *m, struct service *s, const struct c
 static bool scale(struct marathon *m, struct service *s, const struct census *c)
 {
 	const struct spec *before = s->change != NULL ? s->change->fallback : NULL;
-	int instances = s->active->instances + autoscale_extra(s);
+	int instances = s->active->instances + extra_of(s);
 	bool shrinks = before != NULL && before->instances > instances;
 
 	stop_some(m, s, STANDING_FRESH, c->fresh, c->fresh - instances);
@@ -319,7 +341,8 @@ static bool scale(struct marathon *m, struct service *s, const struct census *c)
 	       c);
 	if (s->change != NULL && s->change->deployment->automatic)
 		return true;
-	return c->fresh <= instances && c->leaving == 0 && (shrinks || c->fresh_good == instances);
+	return c->fresh <= instances && c->leaving + numbers_surplus(s) == 0 &&
+	       (shrinks || c->fresh_good == instances);
 }
 
 static bool stop_all(struct marathon *m, struct service *s)
@@ -343,6 +366,9 @@ static bool act(struct marathon *m, struct service *s)
 		demand_set(m, s, NULL, 0, 0);
 		return false;
 	}
+	s->members.held = (struct stamp){ "" };
+	shrink_step(m, s);
+	predecessors_review(m, s);
 	slots_review(m, s);
 	numbers_stop_surplus(m, s);
 	move_step(m, s);

@@ -2,6 +2,7 @@
 #include "framework/requests.h"
 #include "marathon/api/view.h"
 #include "marathon/definition/secrets.h"
+#include "marathon/fixed_ports.h"
 #include "mesosproto/well_known.h"
 
 static const struct {
@@ -81,6 +82,7 @@ void demand_release(struct marathon *m, struct demand *d)
 	free(d->missing_secret);
 	constraints_free(d->constraints);
 	json_decref(d->crowds);
+	json_decref(d->port_uses);
 	json_decref(d->roles);
 	json_decref(d->public_roles);
 	json_decref(d->workload);
@@ -134,6 +136,7 @@ void demand_prepare(const struct marathon *m, struct demand *d)
 		}
 		d->constraints = constraints_new(value_at(d->workload, "constraints"), NULL);
 	}
+	fixed_ports_prepare(m, d);
 	if (value_count(d->workload, "constraints") == 0)
 		return;
 	constraints_reset(d->constraints);

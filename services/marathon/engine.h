@@ -164,6 +164,8 @@ void health_begin(struct marathon *m, struct instance *i, bool recovered);
 void health_resume(struct marathon *m, struct instance *i);
 int64_t health_due_at(const struct instance *i);
 void health_run_due(struct marathon *m, struct instance *i);
+/* Takes the result of the task's `check`, which may be its readiness command. */
+void health_checked(struct marathon *m, struct instance *i);
 void health_reported(struct marathon *m, struct instance *i, size_t task, bool healthy);
 
 /* ---- converge.c ---- */
@@ -234,8 +236,9 @@ void explain_deployment(const struct marathon *m, const struct deployment *d, st
 /* ---- record.c: nothing is written unless the core leads ---- */
 
 #define RECORD_FORMAT          1
-/* A version with newer fields has this format, so that no older scheduler leads and launches it without them. */
+/* A version with newer fields has a later format, so that no older scheduler leads and launches it without them. */
 #define RECORD_FORMAT_EXTENDED 2
+#define RECORD_FORMAT_MEMBERS  3
 
 enum record_kind {
 	RECORD_FRAMEWORK = 'f',

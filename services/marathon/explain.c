@@ -1,9 +1,12 @@
 /* Why a deployment waits, in words. */
+#include "marathon/budget.h"
 #include "marathon/launch.h"
+#include "marathon/numbers.h"
 #include "marathon/probation.h"
 #include "marathon/reserve_update.h"
 #include "marathon/resize.h"
 #include "marathon/restore.h"
+#include "marathon/shrink.h"
 #include "marathon/volumes.h"
 
 static void explain_checks(const struct instance *i, struct pk_buf *out)
@@ -48,6 +51,18 @@ static void explain_laggard(const struct change *c, struct pk_buf *out)
 	}
 }
 
+static void explain_budget(const struct marathon *m, const struct service *s, struct pk_buf *out)
+{
+	const struct instance *i;
+
+	TAILQ_FOREACH (i, &s->instances, next) {
+		if (strcmp(i->uuid.text, s->members.held.text) != 0)
+			continue;
+		pk_buf_add_str(out, "; ");
+		budget_explain(m, i, STOP_TO_UPDATE, out);
+	}
+}
+
 void explain_change(const struct marathon *m, const struct change *c, struct pk_buf *out)
 {
 	const struct service *s = c->service;
@@ -55,6 +70,11 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 
 	if (resize_explain(c, out))
 		return;
+	if (numbers_surplus(s) > 0) {
+		pk_buf_printf(out, "in %s, ", c->id);
+		shrink_explain(m, s, out);
+		return;
+	}
 	if (census.fresh_good > 0 && probation_lasts(m, c)) {
 		pk_buf_printf(out, "%s must stay up for %g s", c->id,
 			      (double)c->deployment->min_uptime_ms / 1000);
@@ -77,6 +97,9 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 		pk_buf_add_str(out, " and waits for approval");
 		return;
 	}
+	if (census.old_good > 0)
+		pk_buf_printf(out, " in the new version, and %d in the old", census.old_good);
+	explain_budget(m, s, out);
 	explain_laggard(c, out);
 	if (stamp_parse(value_text_or(s->last_failure, "version", "")) >= c->to->configured_at)
 		pk_buf_printf(out, "; the last failure was %s (%.300s)",

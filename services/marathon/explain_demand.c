@@ -102,9 +102,10 @@ static void add_ports_needed(const struct demand *d, struct pk_buf *out)
 	json_t *port;
 
 	json_array_foreach (value_at(d->workload, "ports"), k, port) {
-		json_auto_t *number = json_sprintf("%d", (int)value_int(port, "hostPort"));
+		int wanted = (int)most(value_int(port, "hostPort"), value_int(port, "fixedPort"));
+		json_auto_t *number = json_sprintf("%d", wanted);
 
-		if (value_int(port, "hostPort") != 0)
+		if (wanted != 0)
 			value_set_add(fixed, json_string_value(number));
 		else if (value_at(port, "hostPort") != NULL)
 			any++;
@@ -217,7 +218,7 @@ static void tell_shortages(struct telling *t)
 		tell_none_has(t, BIT(r));
 		if (amount_needed(t->d, r) >= 0)
 			tell_best(t, r);
-		else if (r == REFUSAL_PORTS)
+		else if (r == REFUSAL_PORTS && t->d->spec->fixed_ports == NULL)
 			tell_port_range(t, best);
 	}
 	if (everywhere != 0)

@@ -65,6 +65,18 @@ static int64_t survival_at(const struct instance *i)
 	return i->started_at + least(SURVIVAL_MS, i->spec->rollout.return_after_ms / 4);
 }
 
+/* Marathon checks readiness only during a deployment. */
+static bool is_checked_at_each_start(const struct instance *i)
+{
+	const struct spec *active = i->service->active;
+
+	for (size_t k = i->spec->health_count; k < json_array_size(i->spec->checks); k++)
+		if (app_check_runs_on_agent(check_of(i, k)) ||
+		    (active != NULL && active->has_budget))
+			return true;
+	return false;
+}
+
 void health_begin(struct marathon *m, struct instance *i, bool recovered)
 {
 	size_t count = json_array_size(i->spec->checks);
@@ -72,11 +84,12 @@ void health_begin(struct marathon *m, struct instance *i, bool recovered)
 			(count == 0 && i->spec->rollout.return_after_ms > 0);
 
 	if (!recovered)
-		i->ready = !on_trial || i->service->change == NULL;
+		i->ready = !on_trial ||
+			   (i->service->change == NULL && !is_checked_at_each_start(i));
 	for (size_t k = 0; k < count; k++) {
 		int64_t wait_ms = pause_ms(m, i, k);
 
-		if (is_readiness(i, k) ? i->ready : app_check_runs_on_agent(check_of(i, k)))
+		if ((is_readiness(i, k) && i->ready) || app_check_runs_on_agent(check_of(i, k)))
 			continue;
 		i->checks[k].due_at = m->now_ms + (recovered ? pk_rng_range(&m->rng, 0, wait_ms)
 							     : least(wait_ms, FIRST_CHECK_MS));
@@ -255,6 +268,16 @@ static void health_probed(struct marathon *m, struct instance *i, size_t index,
 		kill_unhealthy(m, i, failure);
 }
 
+static void review_readiness(struct marathon *m, struct instance *i)
+{
+	for (size_t k = i->spec->health_count; k < json_array_size(i->spec->checks); k++)
+		if (!i->checks[k].passing)
+			return;
+	i->ready = true;
+	event_instance(m, i); /* balancers look again */
+	instance_changed(m, i);
+}
+
 static void readiness_probed(struct marathon *m, struct instance *i, size_t index,
 			     const struct marathon_probe_result *result)
 {
@@ -270,12 +293,24 @@ static void readiness_probed(struct marathon *m, struct instance *i, size_t inde
 			    json_pack("{si so* so*}", "status", (int)result->status, "contentType",
 				      value_string(result->content_type), "body",
 				      value_string(result->body)));
-	for (k = i->spec->health_count; k < json_array_size(i->spec->checks); k++)
-		if (!i->checks[k].passing)
-			return;
-	i->ready = true;
-	event_instance(m, i); /* balancers look again */
-	instance_changed(m, i);
+	review_readiness(m, i);
+}
+
+void health_checked(struct marathon *m, struct instance *i)
+{
+	const json_t *status = value_at(i->tasks[0].check_result, "command.exitCode");
+
+	for (size_t k = i->spec->health_count; k < json_array_size(i->spec->checks); k++) {
+		if (i->ready || !is_checked(i) || status == NULL ||
+		    !app_check_runs_on_agent(check_of(i, k)))
+			continue;
+		i->checks[k].passing |= json_integer_value(status) == 0;
+		set_details(&i->checks[k], i->checks[k].passing
+						   ? NULL
+						   : json_sprintf("it exited with status %d",
+								  (int)json_integer_value(status)));
+		review_readiness(m, i);
+	}
 }
 
 void marathon_probed(struct marathon *m, const char *task_id, size_t index,

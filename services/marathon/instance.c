@@ -5,6 +5,7 @@
 #include "marathon/launch.h"
 #include "marathon/network.h"
 #include "marathon/numbers.h"
+#include "marathon/predecessors.h"
 #include "marathon/reserve_update.h"
 #include "marathon/slots.h"
 #include "marathon/trace.h"
@@ -65,6 +66,10 @@ static void release_incarnation(struct marathon *m, struct instance *i)
 	release_place(m, i);
 	pk_buf_release(&i->resize.error);
 	i->resize = (struct instance_resize){ 0 };
+	free(i->member.error);
+	i->member.error = NULL;
+	i->member.removal = REMOVAL_NONE;
+	i->member.resume_at = 0;
 	free(i->tasks);
 	free(i->checks);
 	free(i->ports);
@@ -97,6 +102,7 @@ void instance_stage(struct marathon *m, struct instance *i, struct spec *spec, j
 
 void instance_forget(struct marathon *m, struct instance *i)
 {
+	predecessor_remember(m, i);
 	trace_forget(m, i);
 	network_forget_instance(m, i);
 	if (i->spec->resident)
@@ -113,6 +119,7 @@ void instance_forget(struct marathon *m, struct instance *i)
 	HASH_DEL(m->instances, i);
 	release_incarnation(m, i);
 	json_decref(i->origin);
+	free(i->member.replaced);
 	free(i);
 }
 
@@ -366,6 +373,8 @@ void instance_plan(struct marathon *m, struct instance *i)
 		due = least(due, (m->now_ms / VOLUME_SEARCH_MS + 1) * VOLUME_SEARCH_MS);
 	if (i->resize.retry_at != 0)
 		due = least(due, i->resize.retry_at);
+	if (i->member.resume_at != 0)
+		due = least(due, i->member.resume_at);
 	if (!instance_is_overdue(m, i))
 		due = least(due, unreachable_deadline(i, instance_is_inactive(m, i)
 								 ? i->spec->expunge_after_ms
@@ -375,6 +384,7 @@ void instance_plan(struct marathon *m, struct instance *i)
 
 void instance_changed(struct marathon *m, struct instance *i)
 {
+	i->member.is_untried &= !instance_is_good(i);
 	if (!(MUTANT(scheduler_launch_not_recorded) && i->phase == PHASE_STAGING))
 		record_instance(m, i);
 	trace_instance(m, i);
@@ -400,6 +410,10 @@ static void on_alarm(void *core, struct alarm *a)
 		status_ask_about_agent(m, i);
 	if (i->resize.retry_at != 0 && i->resize.retry_at <= m->now_ms) {
 		i->resize.retry_at = 0;
+		service_touch(m, i->service);
+	}
+	if (i->member.resume_at != 0 && i->member.resume_at <= m->now_ms) {
+		i->member.resume_at = 0;
 		service_touch(m, i->service);
 	}
 	if (i->kill_at != 0 && i->kill_at <= m->now_ms) {

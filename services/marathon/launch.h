@@ -59,6 +59,7 @@ struct demand {
 	/* These three are NULL until demand_prepare, so that a long queue stays small. */
 	json_t *workload, *roles;
 	struct constraints *constraints;
+	json_t *port_uses;    /* fixed_ports.h; NULL without fixed ports */
 	json_t *public_roles; /* in place of `roles` on a public agent; NULL: they do not differ */
 
 	json_t *crowds; /* spread.h: the numbers of instances by agent and by zone */

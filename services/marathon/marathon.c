@@ -20,6 +20,7 @@
 #include "marathon/rebalance.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/resize.h"
+#include "marathon/shrink.h"
 #include "marathon/spread.h"
 #include "marathon/unknown_volumes.h"
 #include "mesosproto/drain.h"
@@ -339,7 +340,7 @@ static void on_message(struct marathon *m, const Mesos__Scheduler__Event__Messag
 {
 	struct pk_buf data = PK_BUF_INIT;
 
-	if (secrets_take_message(m, e) || resize_take_message(m, e))
+	if (secrets_take_message(m, e) || resize_take_message(m, e) || shrink_take_message(m, e))
 		return;
 	pk_base64_encode(pk_bytes(e->data.data, e->data.len), &data);
 	event_send(m, "framework_message_event",

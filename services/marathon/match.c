@@ -1,5 +1,6 @@
 /* Does an offer suit one more instance, and with which resources? */
 #include "framework/custom_resources.h"
+#include "marathon/fixed_ports.h"
 #include "marathon/kept.h"
 #include "marathon/launch.h"
 #include "marathon/numbers.h"
@@ -110,6 +111,8 @@ static bool take_ports(struct marathon *m, const struct demand *d, struct bid *b
 		uint16_t wanted = (uint16_t)value_int(port, "hostPort");
 		struct pool_share *share = &out->tasks[value_int(port, "task")];
 
+		if (fixed)
+			out->ports[k] = fixed_port(d->spec, k);
 		if (value_at(port, "hostPort") == NULL || (wanted != 0) != fixed)
 			continue;
 		/* An instance with volumes keeps the random ports of its last launch. */
@@ -213,6 +216,8 @@ struct verdict match_offer(struct marathon *m, const struct demand *d, struct bi
 		v = judge_agent(m, d, b);
 	else if (in_maintenance(m, b->offer->unavailability))
 		v.refusals = 1u << REFUSAL_MAINTENANCE;
+	if (v.refusals == 0 && !fixed_ports_are_free(d, b->place, out->instance != NULL))
+		v.refusals = 1u << REFUSAL_PORTS;
 	if (v.refusals == 0)
 		v.refusals = take_resources(m, d, b, out);
 	if (v.refusals == 0)

@@ -35,12 +35,16 @@ struct spec {
 	/* Values that the engine needs often. */
 	bool pod, resident, oldest_first;
 	bool custom_executor;
-	bool may_end;       /* probation.h, which then keeps `instances` up to date */
-	bool numbered;      /* numbers.h */
+	bool may_end;          /* probation.h, which then keeps `instances` up to date */
+	bool numbered;         /* numbers.h */
+	bool has_budget;       /* its drains and volume moves follow budget.h */
+	bool has_own_address;  /* its tasks are on a container network that is no bridge */
+	char *before_removal;  /* shrink.h; or NULL */
+	uint16_t *fixed_ports; /* fixed_ports.h: port_count of them, 0 for the others; or NULL */
 	bool every_machine; /* every_machine.h, which keeps `instances` and the next two up to date */
 	json_t *machines;   /* set: the ids of the agents that meet the constraints */
 	int64_t machines_changes;
-	bool extended;             /* see definition_is_extended */
+	int format;                /* of its record: RECORD_FORMAT or a later one */
 	json_t *names;             /* of group_names, or NULL */
 	json_t *secrets;           /* of task_secret_uses, or NULL */
 	bool single;               /* two instances must never run at once */
@@ -153,6 +157,22 @@ struct instance_resize {
 	struct pk_buf error; /* the last refusal */
 };
 
+/* Stored by number. */
+enum removal_state { REMOVAL_NONE, REMOVAL_RUNNING, REMOVAL_DONE };
+
+/* What an instance of a numbered app has beside its number: see predecessors.h and shrink.h. */
+struct instance_member {
+	char *replaced;             /* the address of the number's former holder, or NULL */
+	bool is_untried;            /* no task of this instance has been good yet */
+	enum removal_state removal; /* of the beforeRemoval command */
+	int64_t attempt;
+	/* These are not stored. */
+	int64_t resume_at; /* 0: the next request may be sent */
+	int64_t silent_since;
+	bool is_answered;
+	char *error; /* how the last attempt failed, or NULL */
+};
+
 struct instance {
 	UT_hash_handle hh;
 	TAILQ_ENTRY(instance) next;
@@ -184,6 +204,7 @@ struct instance {
 	/* The version for which offers have shown enough room, or too little: see reserve_update.h. */
 	int64_t room_for, no_room_for;
 	struct instance_resize resize;
+	struct instance_member member;
 	struct instance_trace trace;
 	struct instance_network network;
 	struct task *tasks;         /* spec->task_count */
@@ -218,10 +239,19 @@ struct service {
 	struct alarm alarm;
 	json_t *last_failure;
 	struct streak streak;
+	struct {
+		int size;       /* numbers_size, where that is above the active version's size */
+		json_t *former; /* predecessors.h: number -> {address, machine}; or NULL */
+		/* These are not stored. */
+		struct stamp held; /* the instance whose update waits for the budget, or "" */
+		bool has_override; /* set while a person's request is served */
+		int overridden;    /* the number for which that was used */
+	} members;
 	struct { /* network.h */
 		TAILQ_ENTRY(service) next;
 		bool touched;
 		int64_t version; /* the last that the feed has told; 0: none */
+		json_t *names;   /* the last predecessors_machines that it has told, or NULL */
 	} network;
 };
 
@@ -341,7 +371,7 @@ struct marathon {
 	} silence;
 
 	struct {
-		json_t *notices; /* agent id -> {offer, startAt, endAt, waitMs} */
+		json_t *notices; /* agent id -> {offer, isDrain, startAt, endAt, waitMs} */
 		int64_t subscribed_at, complete_at;
 		struct alarm review;
 	} moves;

@@ -1,5 +1,6 @@
 #include "marathon/move.h"
 
+#include "marathon/budget.h"
 #include "marathon/launch.h"
 #include "mesosproto/drain.h"
 
@@ -93,9 +94,10 @@ static void take_notice(struct marathon *m, const Mesos__InverseOffer *offer)
 		start_at -= (int64_t)m->options->draining_seconds * 1000;
 	}
 	json_object_set_new(m->moves.notices, offer->agent_id->value,
-			    json_pack("{so sI sI sI}", "offer", value_string(offer->id->value),
-				      "startAt", (json_int_t)start_at, "endAt", (json_int_t)end_at,
-				      "waitMs", (json_int_t)wait_ms));
+			    json_pack("{so sb sI sI sI}", "offer", value_string(offer->id->value),
+				      "isDrain", offer->paddock_wait != NULL, "startAt",
+				      (json_int_t)start_at, "endAt", (json_int_t)end_at, "waitMs",
+				      (json_int_t)wait_ms));
 	plan_review(m, 0);
 }
 
@@ -261,6 +263,27 @@ static void note_progress(struct marathon *m, struct service *s)
 			i->moving_at = m->now_ms;
 }
 
+/*
+ * A drain stops a member as soon as the budget allows it. Maintenance first has its usual wait if the member cannot start
+ * elsewhere. Whoever sets a time limit for a drain has chosen to stop the member at its end.
+ */
+static bool member_may_go(struct marathon *m, struct instance *i, const struct tally *t,
+			  const json_t *notice)
+{
+	bool is_drain = value_flag(notice, "isDrain"),
+	     is_late = has_waited(m, i, t, value_int(notice, "waitMs"));
+
+	if (!is_drain && !is_late && spec_is_bound(i->spec))
+		return false;
+	if (budget_claim(m, i, STOP_TO_DRAIN))
+		return true;
+	if (!is_drain || !is_late)
+		return false;
+	marathon_note(m, PK_LOG_WARN, "member.budget_exceeded", "service=%s member=%d host=%s",
+		      i->service->id, i->number, instance_host(i));
+	return true;
+}
+
 void move_step(struct marathon *m, struct service *s)
 {
 	if (json_object_size(m->moves.notices) == 0 || !m->subscribed)
@@ -272,9 +295,9 @@ void move_step(struct marathon *m, struct service *s)
 	TAILQ_FOREACH (i, &s->instances, next) {
 		const json_t *notice = is_moving(m, i) ? notice_of(m, i) : NULL;
 
-		if (notice == NULL)
+		if (notice == NULL || (budget_holds_drains(s) && !member_may_go(m, i, &t, notice)))
 			continue;
-		if (is_replaced(i, &t) || is_in_the_way(i, &t)) {
+		if (budget_holds_drains(s) || is_replaced(i, &t) || is_in_the_way(i, &t)) {
 			progress = true;
 			t.leaving++;
 		} else if (has_waited(m, i, &t, value_int(notice, "waitMs"))) {

@@ -10,7 +10,7 @@
  *                       ├─ no replacement has started within the wait: the instance is stopped
  *                       └─ the notice ends: the instance stays
  *
- * With DRAIN_WAIT_UNLIMITED_MS, a replacement counts only when it has settled.
+ * With DRAIN_WAIT_UNLIMITED_MS, a replacement counts only when it has settled. Members with `stopBudget` go by budget.h.
  */
 #ifndef PK_MARATHON_MOVE_H
 #define PK_MARATHON_MOVE_H

@@ -4,6 +4,7 @@
 #include "marathon/api/network_view.h"
 #include "marathon/followers.h"
 #include "marathon/other_tasks.h"
+#include "marathon/predecessors.h"
 
 /* Each millisecond of the last leader's term could have had this many updates without reaching our sequence. */
 #define UPDATES_PER_MS   1000
@@ -106,12 +107,31 @@ void network_forget_instance(struct marathon *m, struct instance *i)
 	json_object_del(m->network->addresses, instance_id(i).text);
 }
 
+/* Tells where the names of members without an address lead now. Takes `names`, which may be NULL. */
+static void tell_names(struct marathon *m, struct service *s, json_t *names)
+{
+	const char *number;
+	json_t *address;
+
+	json_object_foreach (s->network.names, number, address)
+		if (json_object_get(names, number) == NULL)
+			json_array_append_new(update_list(m, "goneInstances"),
+					      network_view_name_id(s, number));
+	json_object_foreach (names, number, address)
+		if (!json_equal(address, json_object_get(s->network.names, number)))
+			json_array_append_new(update_list(m, "instances"),
+					      network_view_name(s, number, address));
+	json_decref(s->network.names);
+	s->network.names = names;
+}
+
 void network_forget_service(struct marathon *m, struct service *s)
 {
 	json_t *deleted = s->network.version != 0 ? update_list(m, "deletedServices") : NULL;
 
 	if (deleted != NULL)
 		json_array_append_new(deleted, json_string(s->id));
+	tell_names(m, s, NULL);
 	if (s->network.touched)
 		TAILQ_REMOVE(&m->network->touched, s, network.next);
 }
@@ -148,6 +168,8 @@ static void add_service(struct marathon *m, struct service *s)
 		json_array_append_new(services, network_view_service(m, s));
 	TAILQ_FOREACH (i, &s->instances, next)
 		add_instance(m, i);
+	tell_names(m, s,
+		   s->active != NULL && s->active->numbered ? predecessors_machines(s) : NULL);
 }
 
 /* Takes `update`. */
@@ -207,6 +229,18 @@ static void write_items(struct pk_json *j, const json_t *items)
 		value_write(j, NULL, json_array_get(items, k));
 }
 
+static void write_names(struct pk_json *j, const struct service *s)
+{
+	const char *number;
+	json_t *address;
+
+	json_object_foreach (s->network.names, number, address) {
+		json_auto_t *view = network_view_name(s, number, address);
+
+		value_write(j, NULL, view);
+	}
+}
+
 void api_network(struct api_call *c)
 {
 	struct marathon *m = c->m;
@@ -238,6 +272,8 @@ void api_network(struct api_call *c)
 		if (view != NULL)
 			value_write(c->j, NULL, view);
 	}
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;)
+		write_names(c->j, s);
 	pk_json_end(c->j);
 	pk_json_end(c->j);
 }

@@ -16,6 +16,8 @@
  * The names are those of framework/group_names.h. A VIP with the protocol "all" is the service's fixed address, and
  * its label is the service's id. A VIP with `nodePort` is that port of each node's own address.
  *
+ * A member of a numbered app whose task has no address is an instance without a service, so that no policy counts it.
+ *
  * The records of marathon/other_tasks.h have `other`. A whole state with `lacksOthers` may lack some of them, so a
  * reader keeps those that it has. An update with `listsOthers` then replaces them all.
  *

@@ -1,5 +1,7 @@
 #include "marathon/numbers.h"
 
+#include "marathon/predecessors.h"
+
 int numbers_of(const struct instance *i)
 {
 	return i->spec->numbered ? i->number : NUMBER_NONE;
@@ -11,6 +13,30 @@ static bool holds_number(const struct marathon *m, const struct instance *i)
 	       (i->spec->resident ? !i->abandoned : !instance_is_inactive(m, i));
 }
 
+int numbers_surplus(const struct service *s)
+{
+	return s->active != NULL && s->active->numbered
+		       ? (int)most(s->members.size - s->active->instances, 0)
+		       : 0;
+}
+
+int numbers_size(const struct service *s)
+{
+	return s->active != NULL ? s->active->instances + numbers_surplus(s) : 0;
+}
+
+struct instance *numbers_holder(const struct marathon *m, const struct service *s, int number)
+{
+	struct instance *i;
+
+	TAILQ_FOREACH (i, &s->instances, next)
+		if (i->number == number &&
+		    (i->spec->resident ? !i->volume.aside && i->goal != GOAL_REMOVE
+				       : !instance_is_inactive(m, i)))
+			return i;
+	return NULL;
+}
+
 /* Returns the number that `i` would get, or NUMBER_NONE. */
 static int next_number(const struct marathon *m, const struct service *s, const struct instance *i)
 {
@@ -20,8 +46,7 @@ static int next_number(const struct marathon *m, const struct service *s, const 
 	TAILQ_FOREACH (other, &s->instances, next)
 		if (other != i && holds_number(m, other))
 			held[other->number] = true;
-	for (int number = 0; number < least(s->active->instances, DEFINITION_NUMBERED_MAX);
-	     number++)
+	for (int number = 0; number < least(numbers_size(s), DEFINITION_NUMBERED_MAX); number++)
 		if (!held[number] && (i == NULL || i->number == NUMBER_NONE || i->number == number))
 			return number;
 	return NUMBER_NONE;
@@ -40,6 +65,8 @@ void numbers_assign(struct marathon *m, struct instance *i)
 	if (!i->spec->numbered)
 		return;
 	i->number = i->spec->resident ? i->volume.slot : next_number(m, i->service, i);
+	if (i->incarnation == 1)
+		predecessor_assign(i);
 	TAILQ_FOREACH_SAFE (other, &i->service->instances, next, next) {
 		if (other == i || other->number != i->number || other->spec->resident)
 			continue;
@@ -55,7 +82,7 @@ static bool is_surplus(const struct instance *i)
 {
 	const struct spec *active = i->service->active;
 
-	return active != NULL && active->numbered && i->number >= active->instances;
+	return active != NULL && active->numbered && i->number >= numbers_size(i->service);
 }
 
 void numbers_stop_surplus(struct marathon *m, struct service *s)

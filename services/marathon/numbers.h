@@ -17,6 +17,12 @@ bool numbers_allow(const struct marathon *m, const struct demand *d);
 void numbers_assign(struct marathon *m, struct instance *i);
 /* Returns the number that the instance's task has, or NUMBER_NONE. */
 int numbers_of(const struct instance *i);
+/* Returns how many numbers are in use. While the app shrinks (shrink.h), they are more than its version asks for, by
+ * numbers_surplus. For an app that is not numbered, these are its instances and 0. */
+int numbers_size(const struct service *s);
+int numbers_surplus(const struct service *s);
+/* Returns the instance that has the number, or NULL. Its volumes may be lost. */
+struct instance *numbers_holder(const struct marathon *m, const struct service *s, int number);
 /* Stops the instances for whose numbers the app has become too small. */
 void numbers_stop_surplus(struct marathon *m, struct service *s);
 

@@ -1,6 +1,7 @@
 /* Asking for offers, and sharing them out. No offer is kept: each is answered at once. */
 #include "framework/requests.h"
 #include "marathon/definition/secrets.h"
+#include "marathon/fixed_ports.h"
 #include "marathon/import.h"
 #include "marathon/kept.h"
 #include "marathon/measures.h"
@@ -62,6 +63,7 @@ static void launch_instance(struct marathon *m, struct demand *d, struct bid *b,
 	event_instance(m, i);
 	pk_counter_add(m->metrics, METRIC_LAUNCHES, 1);
 	spread_count(d->crowds, b->place, 1);
+	fixed_ports_take(d, b->place);
 	b->launches++;
 	d->count--;
 	if (d->asks) {

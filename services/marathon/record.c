@@ -8,6 +8,7 @@
 #include "marathon/autoscale.h"
 #include "marathon/balancers.h"
 #include "marathon/network.h"
+#include "marathon/numbers.h"
 #include "marathon/trouble.h"
 
 #define DELAY_MS_PER_100_FOLLOWERS 10
@@ -100,7 +101,7 @@ void record_spec(struct marathon *m, struct spec *s)
 
 	if (s == NULL || s->stored)
 		return;
-	struct pk_json *j = begin_format(&w, s->extended ? RECORD_FORMAT_EXTENDED : RECORD_FORMAT);
+	struct pk_json *j = begin_format(&w, s->format);
 	char *key = spec_key(s);
 	pk_json_int(j, "version", s->version);
 	pk_json_int(j, "configuredAt", s->configured_at);
@@ -165,6 +166,10 @@ void record_service(struct marathon *m, const struct service *s)
 	write_version(j, "active", s->active);
 	value_write(j, "lastFailure", s->last_failure);
 	trouble_record_streak(j, s);
+	if (numbers_surplus(s) > 0)
+		pk_json_int(j, "size", numbers_size(s));
+	if (json_object_size(s->members.former) > 0)
+		value_write(j, "formerMembers", s->members.former);
 	if (autoscale_steps(s) != NULL)
 		value_write(j, "autoscaleSteps", autoscale_steps(s));
 	put(m, &w, RECORD_SERVICE, s->id);
@@ -201,6 +206,18 @@ static void write_instance_lists(struct pk_json *j, const struct instance *i)
 	pk_json_end(j);
 }
 
+static void write_member(struct pk_json *j, const struct instance_member *member)
+{
+	if (member->replaced != NULL)
+		pk_json_str(j, "replaced", member->replaced);
+	if (member->is_untried)
+		pk_json_bool(j, "untried", true);
+	if (member->removal != REMOVAL_NONE)
+		pk_json_int(j, "removal", member->removal);
+	if (member->attempt != 0)
+		pk_json_int(j, "removalAttempt", member->attempt);
+}
+
 void record_instance(struct marathon *m, const struct instance *i)
 {
 	struct writing w;
@@ -235,6 +252,7 @@ void record_instance(struct marathon *m, const struct instance *i)
 		pk_json_int(j, "movingAt", i->moving_at);
 	if (i->origin != NULL)
 		value_write(j, "origin", i->origin);
+	write_member(j, &i->member);
 	write_instance_lists(j, i);
 	put(m, &w, RECORD_INSTANCE, i->uuid.text);
 }

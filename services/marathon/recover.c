@@ -113,6 +113,8 @@ static void drop_service(struct marathon *m, const char *id)
 	service_want(m, s, NULL);
 	spec_assign(m, &s->active, NULL);
 	s->created_at = 0;
+	s->members.size = 0;
+	json_object_clear(s->members.former);
 	free_if_unrecorded(m, s);
 }
 
@@ -161,6 +163,11 @@ static bool read_service(struct marathon *m, const json_t *v)
 	json_decref(s->last_failure);
 	s->last_failure = json_incref(value_at(v, "lastFailure"));
 	trouble_recover_streak(s, v);
+	s->members.size = (int)least(most(value_int(v, "size"), 0), DEFINITION_NUMBERED_MAX);
+	json_decref(s->members.former);
+	s->members.former = json_is_object(value_at(v, "formerMembers"))
+				    ? json_copy(value_at(v, "formerMembers"))
+				    : NULL;
 	service_want(m, s, wanted);
 	spec_assign(m, &s->active, active);
 	autoscale_recover_steps(s, value_at(v, "autoscaleSteps"));
@@ -184,6 +191,14 @@ static void read_instance_lists(struct instance *i, const json_t *v)
 		state->failures = (int)value_int(health, "failures");
 		state->passing = state->first_success_at != 0 && state->failures == 0;
 	}
+}
+
+static void read_member(struct instance_member *member, const json_t *v)
+{
+	member->replaced = copy_text(v, "replaced");
+	member->is_untried = value_flag(v, "untried");
+	member->removal = (enum removal_state)least(most(value_int(v, "removal"), 0), REMOVAL_DONE);
+	member->attempt = least(value_int(v, "removalAttempt"), INT64_MAX / 2);
 }
 
 static bool read_instance(struct marathon *m, const json_t *v)
@@ -216,6 +231,7 @@ static bool read_instance(struct marathon *m, const json_t *v)
 	i->volume.generation = least(value_int(v, "generation"), INT64_MAX / 2);
 	i->volume.aside = value_flag(v, "aside");
 	i->moving_at = value_int(v, "movingAt");
+	read_member(&i->member, v);
 	read_instance_lists(i, v);
 	i->phase = instance_phase(i);
 	marathon_use_role(m, spec->role);
@@ -316,7 +332,7 @@ static int read_record(struct marathon *m, struct pk_bytes name, struct pk_bytes
 	const struct reader *reader = reader_of(name);
 
 	if (value_int(v, "format") >
-	    (pk_bytes_is(name, TAKEOVER_RECORD) ? TAKEOVER_FORMAT : RECORD_FORMAT_EXTENDED))
+	    (pk_bytes_is(name, TAKEOVER_RECORD) ? TAKEOVER_FORMAT : RECORD_FORMAT_MEMBERS))
 		return pk_err_set(
 			err, PK_EFOREIGN,
 			"record %.*s was written by a newer version: upgrade this scheduler",

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "framework/custom_resources.h"
+#include "marathon/fixed_ports.h"
 #include "marathon/kept.h"
 #include "marathon/slots.h"
 
@@ -117,7 +118,8 @@ static bool need_beyond(const struct instance *i, const struct spec *to, struct 
 		any |= n->scalars[k] >= AMOUNT_MIN;
 	}
 	for (k = 0; k < i->spec->port_count; k++)
-		n->random_count -= i->ports[k] != 0 && !has_port(i->ports, k, i->ports[k]) &&
+		n->random_count -= i->ports[k] != fixed_port(i->spec, k) && i->ports[k] != 0 &&
+				   !has_port(i->ports, k, i->ports[k]) &&
 				   !has_port(n->fixed_ports, n->fixed_count, i->ports[k]);
 	for (k = n->fixed_count; k-- > 0;)
 		if (has_port(i->ports, i->spec->port_count, n->fixed_ports[k]))

@@ -3,6 +3,7 @@
 #include "marathon/definition/entrances.h"
 #include "marathon/launch.h"
 #include "marathon/network.h"
+#include "marathon/shrink.h"
 #include "marathon/volumes.h"
 
 static int service_cmp(const struct service *a, const struct service *b)
@@ -131,6 +132,7 @@ void service_activate(struct marathon *m, struct service *s)
 		service_reset_delay(m, s);
 		event_checks(m, s->active, s->wanted);
 	}
+	shrink_begin(s, s->wanted);
 	spec_assign(m, &s->active, s->wanted);
 	record_service(m, s);
 }
@@ -178,6 +180,7 @@ void service_free(struct marathon *m, struct service *s)
 		specs_trim(m, s->id, 0);
 	RB_REMOVE(service_tree, &m->services, s);
 	json_decref(s->last_failure);
+	json_decref(s->members.former);
 	free(s->id);
 	free(s);
 }

@@ -21,7 +21,7 @@ enum volume_consent slots_consent(const struct marathon *m, const json_t *worklo
 
 static int slot_count(const struct service *s)
 {
-	return s->active != NULL && s->active->resident ? s->active->instances : 0;
+	return s->active != NULL && s->active->resident ? numbers_size(s) : 0;
 }
 
 static enum volume_use use_of(const struct instance *i)

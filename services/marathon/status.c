@@ -237,6 +237,7 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	}
 	if (status->has_healthy && i->tasks[task].state == TASK(RUNNING))
 		health_reported(m, i, task, status->healthy);
+	health_checked(m, i);
 	bool abandons = i->phase == PHASE_IDLE && !i->abandoned && loses_agent(i, status);
 	if (abandons)
 		i->abandoned = true;

@@ -69,6 +69,17 @@ static void add_location(json_t *env, const struct launch *l)
 		task_variable_set(env, prefix != NULL ? prefix : "", name, json_incref(value));
 }
 
+static void add_member(json_t *env, const struct instance *i)
+{
+	json_object_update_new(
+		env,
+		json_pack("{so so ss ss* sO*}", "PADDOCK_INSTANCE", json_sprintf("%d", i->number),
+			  "PADDOCK_INSTANCE_NAME", group_instance_name(i->spec->id, i->number),
+			  "PADDOCK_REPLACEMENT", i->member.replaced != NULL ? "true" : "false",
+			  "PADDOCK_REPLACED_ADDRESS", i->member.replaced, "PADDOCK_ZONE",
+			  value_at(i->place, "@zone")));
+}
+
 json_t *task_environment(const struct launch *l, size_t index)
 {
 	const json_t *task = json_array_get(value_at(l->context.workload, "tasks"), index);
@@ -80,11 +91,7 @@ json_t *task_environment(const struct launch *l, size_t index)
 	if (spec->names == NULL && value_at(task, "labels.PADDOCK_PROJECT_EDITION") == NULL)
 		add_location(env, l);
 	if (spec->numbered)
-		json_object_update_new(
-			env,
-			json_pack("{so so}", "PADDOCK_INSTANCE",
-				  json_sprintf("%d", l->instance->number), "PADDOCK_INSTANCE_NAME",
-				  group_instance_name(spec->id, l->instance->number)));
+		add_member(env, l->instance);
 	json_object_update(env, value_at(task, "env"));
 	return env;
 }

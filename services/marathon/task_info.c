@@ -1,6 +1,7 @@
 /* The LAUNCH of an app's task, and the LAUNCH_GROUP of a pod's. */
 #include "marathon/launch.h"
 
+#include "framework/member_commands.h"
 #include "framework/value_message.h"
 #include "marathon/providers.h"
 #include "marathon/slots.h"
@@ -87,6 +88,24 @@ static json_t *check_of(const struct launch *l, const json_t *check)
 			     : NULL;
 }
 
+/* Returns owned: the readiness command as a check, or NULL. */
+static json_t *readiness_of(const json_t *task)
+{
+	json_t *check;
+	size_t k;
+
+	json_array_foreach (value_at(task, "readinessChecks"), k, check) {
+		if (!app_check_runs_on_agent(check))
+			continue;
+		json_auto_t *prompt = json_copy(check);
+
+		json_object_set_new(prompt, "delaySeconds", json_integer(1));
+		return check_message(prompt, "COMMAND", "command",
+				     json_pack("{so}", "command", check_command(check)));
+	}
+	return NULL;
+}
+
 /* ---- the task ---- */
 
 static void add_discovery_port(json_t *all, const struct launch *l, const json_t *port,
@@ -127,15 +146,27 @@ static json_t *discovery_of(const struct launch *l, size_t task)
 	return discovery;
 }
 
+static void add_label(json_t *info, const char *key, const char *value)
+{
+	json_array_append_new(
+		value_at(value_ensure(info, "labels", json_pack("{s[]}", "labels")), "labels"),
+		json_pack("{ss ss}", "key", key, "value", value));
+}
+
 static void add_own_labels(const struct launch *l, json_t *info)
 {
 	if (l->m->options->security_dir != NULL)
 		task_set_path(info, l->instance->service->id);
 	if (slots_is_unconfirmed(l->m, l->instance))
-		json_array_append_new(
-			value_at(value_ensure(info, "labels", json_pack("{s[]}", "labels")),
-				 "labels"),
-			json_pack("{ss ss}", "key", VOLUME_UNCONFIRMED_LABEL, "value", "true"));
+		add_label(info, VOLUME_UNCONFIRMED_LABEL, "true");
+}
+
+static void add_member_commands(const json_t *task, json_t *info)
+{
+	if (json_object_set_new(info, "check", readiness_of(task)) == 0)
+		add_label(info, MEMBER_READINESS_LABEL, "true");
+	if (value_text(task, "beforeRemoval") != NULL)
+		add_label(info, MEMBER_REMOVAL_LABEL, value_text(task, "beforeRemoval"));
 }
 
 static Mesos__TaskInfo *task_info(const struct launch *l, struct bid *b, size_t index,
@@ -154,6 +185,7 @@ static Mesos__TaskInfo *task_info(const struct launch *l, struct bid *b, size_t 
 	json_object_set_new(v, "check", check_of(l, value_at(task, "check")));
 	json_object_set_new(v, "discovery", discovery);
 	add_own_labels(l, v);
+	add_member_commands(task, v);
 	Mesos__TaskInfo *info = value_to_message(&mesos__task_info__descriptor, v, b->arena);
 	info->resources = share->all;
 	info->n_resources = share->count;

@@ -8,6 +8,7 @@
 
 #include "container/labels.h"
 #include "container/network/host_names.h"
+#include "container/network/overlay.h"
 #include "container/plan/plan.h"
 #include "container/sys.h"
 
@@ -29,10 +30,26 @@ static bool on_host_network(const struct record *r)
 	return !((r->plan->own_namespaces | r->plan->parent_namespaces) & CLONE_NEWNET);
 }
 
-static void format_own_names(const struct record *r, const char *address, struct pk_buf *out)
+/* A member of a numbered app gets a new address at each start, and must not wait until DNS knows it. */
+static const char *member_name(const struct record *r, const Mesos__NetworkInfo *network)
+{
+	const Ct__Command *command = r->plan->command;
+	const char *name = NULL;
+
+	if (command == NULL || network->name == NULL || strcmp(network->name, OVERLAY_NETWORK) != 0)
+		return NULL;
+	for (size_t i = command->n_env; name == NULL && i-- > 0;)
+		name = text_after(command->env[i], "PADDOCK_INSTANCE_NAME=");
+	return text_set(name) && strpbrk(name, " \t\r\n#") == NULL ? name : NULL;
+}
+
+static void format_own_names(const struct record *r, const Mesos__NetworkInfo *network,
+			     const char *address, struct pk_buf *out)
 {
 	struct words names = labels_after(r->a, r->plan, CONTAINER_LABEL_OWN_NAME);
 
+	if (member_name(r, network) != NULL)
+		ARENA_ADD(r->a, &names, all, member_name(r, network));
 	pk_buf_printf(out, "%s\t%s\n", address, r->plan->net->hostname);
 	for (size_t i = 0; i < names.n_all; i++)
 		if (strcmp(names.all[i], r->plan->net->hostname) != 0)
@@ -57,7 +74,8 @@ static void format_hosts(const struct record *r, struct pk_buf *out)
 	}
 	for (size_t i = 0; i < place->n_networks; i++) {
 		for (size_t k = 0; k < place->networks[i]->n_ip_addresses; k++)
-			format_own_names(r, place->networks[i]->ip_addresses[k]->ip_address, out);
+			format_own_names(r, place->networks[i],
+					 place->networks[i]->ip_addresses[k]->ip_address, out);
 	}
 	if (place->n_networks == 0 && text_set(net->hostname))
 		pk_buf_printf(out, "127.0.1.1\t%s\n", net->hostname);

@@ -1,7 +1,9 @@
 /* /v2/apps */
 #include "marathon/api/api.h"
 #include "marathon/api/selector.h"
+#include "marathon/numbers.h"
 #include "marathon/probation.h"
+#include "marathon/relocation/relocation.h"
 #include "marathon/weigh.h"
 
 #define EMBED_IN_LIST (EMBED_COUNTS | EMBED_DEPLOYMENTS)
@@ -188,6 +190,25 @@ void api_app_delete(struct api_call *c)
 	edit_remove(&c->edit, c->id);
 	if (api_commit(c, true))
 		api_deployed(c);
+}
+
+void api_app_proceed(struct api_call *c)
+{
+	struct service *s = c->service;
+
+	s->members.has_override = true;
+	service_touch(c->m, s);
+	marathon_settle(c->m);
+	bool is_used = !s->members.has_override;
+	int number = is_used ? s->members.overridden : relocations_override_budget(c->m, s);
+
+	s->members.has_override = false;
+	if (!is_used && number == NUMBER_NONE) {
+		rest_error(c->reply, 409, "No member of %s waits to be stopped.", s->id);
+		return;
+	}
+	gate_note_change(c->request->gate, s->id);
+	rest_answer(c->reply, json_pack("{si}", "number", number));
 }
 
 void api_app_restart(struct api_call *c)

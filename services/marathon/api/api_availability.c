@@ -1,5 +1,6 @@
 /* GET /v2/availability; framework/availability.h describes the answer. */
 #include "marathon/api/api.h"
+#include "marathon/budget.h"
 #include "marathon/launch.h"
 #include "marathon/move.h"
 
@@ -7,6 +8,7 @@
 
 struct counts {
 	int serving, settled, changing, moving;
+	const struct instance *held; /* a moving member that the budget keeps running, or NULL */
 };
 
 static struct counts count(const struct marathon *m, const struct service *s, const char *agent)
@@ -20,8 +22,12 @@ static struct counts count(const struct marathon *m, const struct service *s, co
 		n.serving += move_is_serving(i);
 		n.settled += move_has_settled(m, i);
 		n.changing += (is_live || i->phase == PHASE_ENDING) && !move_has_settled(m, i);
-		n.moving += is_live && (agent != NULL ? strcmp(instance_agent(i), agent) == 0
-						      : i->moving_at != 0);
+		bool moves = is_live && (agent != NULL ? strcmp(instance_agent(i), agent) == 0
+						       : i->moving_at != 0);
+
+		n.moving += moves;
+		if (moves && !budget_allows(m, i, STOP_TO_DRAIN))
+			n.held = i;
 	}
 	return n;
 }
@@ -50,6 +56,18 @@ static void write_reason(struct pk_json *j, const struct marathon *m, const stru
 	pk_buf_release(&text);
 }
 
+static void write_budget(const struct api_call *c, const struct service *s, const struct counts *n)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	pk_json_int(c->j, "members", budget_holds_drains(s) ? n->moving : 0);
+	if (n->held == NULL)
+		return;
+	budget_explain(c->m, n->held, STOP_TO_DRAIN, &text);
+	pk_json_str(c->j, "held", pk_buf_str(&text));
+	pk_buf_release(&text);
+}
+
 static void write_service(const struct api_call *c, const struct service *s)
 {
 	struct counts n = count(c->m, s, rest_param(c->request, "agent"));
@@ -61,6 +79,8 @@ static void write_service(const struct api_call *c, const struct service *s)
 	pk_json_int(c->j, "changing", n.changing);
 	pk_json_int(c->j, spec_is_bound(s->active) ? "bound" : "moving", n.moving);
 	pk_json_bool(c->j, "failing", has_just_failed(c->m, s));
+	if (s->active->numbered)
+		write_budget(c, s, &n);
 	if (n.moving > 0 || n.settled < s->active->instances)
 		write_reason(c->j, c->m, s);
 	pk_json_end(c->j);

@@ -165,3 +165,15 @@ json_t *network_view_instance(struct marathon *m, const struct instance *i, cons
 			 value_at(network, "mode"), "host", instance_host(i), "hostAddress",
 			 value_at(i->place, "@ip"), "address", value_string(address), "vips", vips);
 }
+
+json_t *network_view_name_id(const struct service *s, const char *number)
+{
+	return json_sprintf("%s#%s", s->id, number);
+}
+
+json_t *network_view_name(const struct service *s, const char *number, json_t *address)
+{
+	return json_pack("{so so ss ss sO sO}", "id", network_view_name_id(s, number), "name",
+			 group_instance_name(s->id, (int)strtol(number, NULL, 10)), "state",
+			 "unfit", "mode", "host", "host", address, "hostAddress", address);
+}

@@ -13,5 +13,8 @@ bool network_has_vips(struct marathon *m, struct spec *spec);
 /* Both return owned. A deleted service without instances gives NULL. `address` may be NULL. */
 json_t *network_view_service(struct marathon *m, const struct service *s);
 json_t *network_view_instance(struct marathon *m, const struct instance *i, const char *address);
+/* Return owned: the id and the record of the instance that only leads a member's name to that address. */
+json_t *network_view_name_id(const struct service *s, const char *number);
+json_t *network_view_name(const struct service *s, const char *number, json_t *address);
 
 #endif

@@ -175,7 +175,7 @@ static void write_readiness(struct pk_json *j, const struct instance *i, const c
 	pk_json_str(j, "name", name);
 	pk_json_str(j, "taskId", instance_task_id(i, 0).text);
 	pk_json_bool(j, "ready", ready);
-	if (response != NULL)
+	if (json_is_object(response))
 		value_write(j, "lastResponse", response);
 	pk_json_end(j);
 }

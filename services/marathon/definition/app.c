@@ -14,7 +14,7 @@ struct reading {
 	json_t *seen;                   /* port names and numbers */
 	json_t *paths, *external_names; /* of volumes */
 	const json_t *ports;
-	int agent_checks;
+	int agent_checks, readiness_commands;
 	bool resident;
 };
 
@@ -210,6 +210,9 @@ static void check_port(json_t *port, void *arg, struct faults *f)
 	rules_port_number(port, "/port", r->seen, f);
 	rules_port_number(port, "/hostPort", r->seen, f);
 	rules_port_number(port, "/servicePort", r->seen, f);
+	rules_port_number(port, "/fixedPort", r->seen, f);
+	if (value_at(port, "fixedPort") != NULL && value_flag(r->app, "requirePorts"))
+		faults_add(f, "/fixedPort", "cannot be combined with requirePorts");
 	rules_port_networks(port, r->app, f);
 }
 
@@ -224,6 +227,10 @@ static void map_port_definitions(json_t *app, json_t *mappings, struct faults *f
 			json_array_append_new(mappings, json_pack("{si si ss s{}}", "containerPort",
 								  0, "servicePort", 0, "protocol",
 								  "tcp", "labels"));
+		if (value_at(port, "fixedPort") != NULL)
+			faults_add(f, "/portDefinitions",
+				   "fixedPort needs the host's network: use containerPort in "
+				   "container.portMappings");
 		int number = (int)value_int(port, "port");
 		if (number != 0 && number != value_int(json_array_get(mappings, i), "servicePort"))
 			faults_warn(f, "/portDefinitions",
@@ -374,6 +381,15 @@ bool app_check_runs_on_agent(const json_t *health_check)
 	       strncmp(protocol, "MESOS_", strlen("MESOS_")) == 0;
 }
 
+static void check_probe_command(const json_t *check, struct faults *f)
+{
+	if (value_at(check, "command") == NULL)
+		faults_add(f, "/command", "is missing: add {\"value\": \"...\"}");
+	else if ((*value_str(check, "command.value") != 0) ==
+		 (value_count(check, "command.argv") > 0))
+		faults_add(f, "/command/value", "give exactly one of value and argv");
+}
+
 static void check_health(json_t *check, void *arg, struct faults *f)
 {
 	struct reading *r = arg;
@@ -382,11 +398,7 @@ static void check_health(json_t *check, void *arg, struct faults *f)
 		faults_add(f, "/protocol",
 			   "a task can have only one COMMAND or MESOS_* health check");
 	if (value_is(check, "protocol", "COMMAND")) {
-		if (value_at(check, "command") == NULL)
-			faults_add(f, "/command", "is missing: add {\"value\": \"...\"}");
-		else if ((*value_str(check, "command.value") != 0) ==
-			 (value_count(check, "command.argv") > 0))
-			faults_add(f, "/command/value", "give exactly one of value and argv");
+		check_probe_command(check, f);
 		return;
 	}
 	if (strstr(value_text(check, "protocol"), "HTTP") != NULL)
@@ -396,11 +408,39 @@ static void check_health(json_t *check, void *arg, struct faults *f)
 	check_probe_target(check, r, f);
 }
 
+static bool has_custom_executor(const json_t *app)
+{
+	return *value_str(app, "executor") != 0 && !value_is(app, "executor", "//cmd");
+}
+
+/* The command is the task's Mesos check. The members for HTTP have only been filled in as defaults. */
+static void check_readiness_command(json_t *check, struct reading *r, struct faults *f)
+{
+	static const char *const of_http[] = { "path", "portName", "httpStatusCodesForReady",
+					       "preserveLastResponse" };
+
+	for (size_t k = 0; k < PK_COUNT(of_http); k++)
+		json_object_del(check, of_http[k]);
+	check_probe_command(check, f);
+	if (++r->readiness_commands > 1 || value_at(r->app, "check") != NULL)
+		faults_add(f, "/protocol",
+			   "a task can have only one COMMAND readiness check, and then no check");
+	if (has_custom_executor(r->app))
+		faults_add(f, "/protocol", "cannot be COMMAND with a custom executor");
+}
+
 static void check_readiness(json_t *check, void *arg, struct faults *f)
 {
-	const struct reading *r = arg;
+	struct reading *r = arg;
 	const char *name = value_text(check, "portName");
 
+	if (value_is(check, "protocol", "COMMAND")) {
+		check_readiness_command(check, r, f);
+		return;
+	}
+	if (value_at(check, "command") != NULL)
+		faults_warn(f, "/command", "is ignored without \"protocol\": \"COMMAND\"");
+	json_object_del(check, "command");
 	if (workload_port_index(r->ports, name) < 0)
 		faults_add(f, "/portName", "the app has no port named '%.70s'", name);
 	if (value_count(check, "httpStatusCodesForReady") == 0)
@@ -508,6 +548,19 @@ static void read_places(const struct reading *r, struct faults *f)
 			   field);
 }
 
+static void check_member_fields(json_t *app, struct faults *f)
+{
+	drop_empty(app, "beforeRemoval");
+	if (value_flag(app, "stopBudget") && !value_flag(app, "numbered"))
+		faults_add(f, "/stopBudget", "needs \"numbered\": true");
+	if (value_at(app, "beforeRemoval") == NULL)
+		return;
+	if (!value_flag(app, "numbered"))
+		faults_add(f, "/beforeRemoval", "needs \"numbered\": true");
+	if (has_custom_executor(app))
+		faults_add(f, "/beforeRemoval", "cannot be combined with a custom executor");
+}
+
 static void read_replacement(const struct reading *r, struct faults *f)
 {
 	json_t *app = r->app;
@@ -516,6 +569,7 @@ static void read_replacement(const struct reading *r, struct faults *f)
 	if (single)
 		check_single(app, f);
 	read_places(r, f);
+	check_member_fields(app, f);
 	if (r->resident)
 		value_ensure(app, "residency",
 			     json_pack("{si ss}", "relaunchEscalationTimeoutSeconds", 3600,

@@ -8,7 +8,7 @@
  * fields of an app, and
  *
  *     tasks        one for an app, one for each container of a pod; the fields of an app, and `name`
- *     ports        [{task, name, protocol, labels, hostPort, containerPort, networkNames}]
+ *     ports        [{task, name, protocol, labels, hostPort, fixedPort, containerPort, networkNames}]
  *     persistent   [{containerPath, persistent}]
  *     pod          true for a pod
  *
@@ -52,9 +52,11 @@ json_t *workload_of(const json_t *definition);
 bool definition_is_pod(const json_t *definition);
 /* Returns whether it has a field that a scheduler of record format 1 would ignore. */
 bool definition_is_extended(const json_t *definition);
+/* Returns the same for format 2. */
+bool definition_has_member_fields(const json_t *definition);
 void definition_set_instances(json_t *definition, int64_t count);
-/* Returns whether the definitions differ at most in the number of instances, in autoscale and in
- * networkPolicy, so that tasks need no restart. */
+/* Returns whether the definitions differ at most in the number of instances, in autoscale,
+ * networkPolicy, stopBudget and the label with a package's options, so that tasks need no restart. */
 bool definition_same_config(const json_t *a, const json_t *b);
 /* Returns whether two instances must never run at once, because of the app's label or an external
  * volume. */

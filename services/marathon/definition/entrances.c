@@ -16,8 +16,6 @@
 #define ADDRESS_VIP     "the VIP address "
 #define NAMED_VIP       "the VIP "
 #define DNS_ENTRANCE    "the DNS name "
-#define TASK_PORT_MIN   31000 /* an agent's default range */
-#define TASK_PORT_MAX   32000
 #define HELD_PER_FREE                                                                              \
 	3 /* a group may take three quarters of the service ports that the others leave */
 
@@ -302,7 +300,7 @@ static bool is_reserved_port(const struct marathon_options *o, long port)
 	if (port >= o->port_min && port <= o->port_max)
 		return false;
 	return port < 1024 || pk_port_is_usual(port) ||
-	       (port >= TASK_PORT_MIN && port <= TASK_PORT_MAX);
+	       (port >= ENTRANCES_TASK_PORT_MIN && port <= ENTRANCES_TASK_PORT_MAX);
 }
 
 /* Returns why the port needs a grant that the caller lacks, or NULL. Such a port may be that of any program of a machine. */

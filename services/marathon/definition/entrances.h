@@ -12,6 +12,9 @@
 #include "admission/gate.h"
 #include "marathon/model.h"
 
+#define ENTRANCES_TASK_PORT_MIN 31000 /* an agent's default range */
+#define ENTRANCES_TASK_PORT_MAX 32000
+
 /* Returns owned: entrance -> the exact way in which the workload asks for it. */
 json_t *entrances_of(const struct marathon_options *o, const json_t *workload);
 

@@ -63,6 +63,7 @@ TABLE(exec, { "command", OBJECT(command), REQUIRED }, { "overrideEntrypoint", BO
 
 TABLE(port_definition,
 	{ "port", PORT, DEFAULT(0) },
+	{ "fixedPort", PORT, .least = 1024 },
 	{ "name", TEXT },
 	{ "protocol", PROTOCOL },
 	{ "labels", TEXT, MAP });
@@ -126,7 +127,8 @@ TABLE(check,
 	CHECK_TIMES);
 TABLE(readiness_check,
 	{ "name", TEXT, DEFAULT("readinessCheck") },
-	{ "protocol", SCHEME },
+	{ "protocol", ONE_OF("HTTP|HTTPS|COMMAND"), DEFAULT("HTTP") },
+	{ "command", OBJECT(health_command) },
 	{ "path", TEXT, DEFAULT("/") },
 	{ "portName", TEXT, DEFAULT("http-api") },
 	{ "intervalSeconds", INT, DEFAULT(30), .least = 1 },
@@ -175,6 +177,8 @@ const struct schema_field app_fields[] = {
 	INSTANCES,
 	{ "everyMachine", BOOL },
 	{ "numbered", BOOL },
+	{ "stopBudget", BOOL },
+	{ "beforeRemoval", TEXT },
 	RESOURCES,
 	{ "resourceLimits", OBJECT(limits) },
 	{ "customResources", REAL, MAP },

@@ -6,7 +6,7 @@
 
 #include "marathon/engine.h"
 
-/* Adds a fault for each port that the draft newly publishes and that the cluster or another app has, and for
+/* Adds a fault for each port that the draft newly publishes or fixes and that the cluster or another app has, and for
  * each new fixed address that another service has. */
 void published_check(struct marathon *m, const struct deployment *draft, struct faults *f);
 

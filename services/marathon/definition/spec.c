@@ -108,6 +108,35 @@ static void read_rollout(struct spec *s, const json_t *rollout)
 		s->rollout.strategy = STRATEGY_BLUE_GREEN;
 }
 
+static void read_members(const struct marathon *m, struct spec *s, const json_t *w)
+{
+	const char *command = value_text(w, "beforeRemoval");
+
+	s->has_budget = s->numbered &&
+			(value_at(w, "stopBudget") != NULL ? value_flag(w, "stopBudget")
+							   : m->options->stop_budget);
+	s->before_removal = command != NULL ? pk_strdup(command) : NULL;
+}
+
+static void read_fixed_ports(struct spec *s, const json_t *ports)
+{
+	for (size_t k = 0; k < s->port_count; k++) {
+		int64_t number = value_int(json_array_get(ports, k), "fixedPort");
+
+		if (number != 0 && s->fixed_ports == NULL)
+			s->fixed_ports = pk_alloc(s->port_count * sizeof(*s->fixed_ports));
+		if (number != 0)
+			s->fixed_ports[k] = (uint16_t)number;
+	}
+}
+
+static int format_of(const json_t *definition)
+{
+	if (definition_has_member_fields(definition))
+		return RECORD_FORMAT_MEMBERS;
+	return definition_is_extended(definition) ? RECORD_FORMAT_EXTENDED : RECORD_FORMAT;
+}
+
 struct spec *spec_new(struct marathon *m, const json_t *definition, const struct spec *times)
 {
 	json_auto_t *w = workload_of(definition);
@@ -127,7 +156,8 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		.pod = value_flag(w, "pod"),
 		.numbered = value_flag(w, "numbered"),
 		.every_machine = value_flag(w, "everyMachine"),
-		.extended = definition_is_extended(definition),
+		.format = format_of(definition),
+		.has_own_address = strcmp(task_network_mode(w), "container") == 0,
 		.names = group_names(value_text(w, "id"), w),
 		.resident = value_count(w, "persistent") > 0,
 		.single = app_is_single(definition) && !value_flag(w, "pod"),
@@ -149,6 +179,8 @@ struct spec *spec_new(struct marathon *m, const json_t *definition, const struct
 		s->service_ports[i] = (uint16_t)value_int(json_array_get(service_ports, i), member);
 	read_tasks(s, w);
 	read_policies(s, w);
+	read_members(m, s, w);
+	read_fixed_ports(s, value_at(w, "ports"));
 	kept_read_labels(s, value_at(definition, "labels"));
 	volume_sets_read_spec(s, definition);
 	providers_read_spec(s, definition);
@@ -188,6 +220,8 @@ void spec_unref(struct marathon *m, struct spec *s)
 	json_decref(s->secrets);
 	json_decref(s->checks);
 	free(s->service_ports);
+	free(s->fixed_ports);
+	free(s->before_removal);
 	free(s->role);
 	free(s->volumes_from);
 	free(s->set.id);

@@ -57,10 +57,11 @@ static json_t *of_app(json_t *app)
 	json_array_foreach (definitions, i, port) {
 		json_t *copy = json_copy(port);
 
-		json_object_set_new(copy, "hostPort",
-				    json_integer(value_flag(app, "requirePorts")
-							 ? value_int(port, "port")
-							 : 0));
+		if (value_at(port, "fixedPort") == NULL)
+			json_object_set_new(copy, "hostPort",
+					    json_integer(value_flag(app, "requirePorts")
+								 ? value_int(port, "port")
+								 : 0));
 		json_array_append_new(ports, copy);
 	}
 	if (value_flag(app, "everyMachine")) {
@@ -272,6 +273,21 @@ bool definition_is_extended(const json_t *definition)
 	       value_flag(definition, "numbered") || value_flag(definition, "everyMachine");
 }
 
+bool definition_has_member_fields(const json_t *definition)
+{
+	json_t *item;
+	size_t i;
+
+	json_array_foreach (value_at(definition, "portDefinitions"), i, item)
+		if (value_at(item, "fixedPort") != NULL)
+			return true;
+	json_array_foreach (value_at(definition, "readinessChecks"), i, item)
+		if (app_check_runs_on_agent(item))
+			return true;
+	return value_at(definition, "stopBudget") != NULL ||
+	       value_at(definition, "beforeRemoval") != NULL;
+}
+
 void definition_set_instances(json_t *definition, int64_t count)
 {
 	if (definition_is_pod(definition))
@@ -284,16 +300,24 @@ void definition_set_instances(json_t *definition, int64_t count)
 			json_integer(value_flag(definition, "everyMachine") ? count > 0 : count));
 }
 
+/* Returns owned. An option of a package that concerns the tasks also changes another field. */
+static json_t *config_of(const json_t *definition)
+{
+	json_t *config = json_copy((json_t *)definition);
+
+	definition_set_instances(config, 0);
+	json_object_del(config, "autoscale");
+	json_object_del(config, "networkPolicy");
+	json_object_del(config, "stopBudget");
+	json_object_set_new(config, "labels", json_copy(value_at(config, "labels")));
+	json_object_del(value_at(config, "labels"), "DCOS_PACKAGE_OPTIONS");
+	return config;
+}
+
 bool definition_same_config(const json_t *a, const json_t *b)
 {
-	json_auto_t *first = json_copy((json_t *)a), *second = json_copy((json_t *)b);
+	json_auto_t *first = config_of(a), *second = config_of(b);
 
-	definition_set_instances(first, 0);
-	definition_set_instances(second, 0);
-	json_object_del(first, "autoscale");
-	json_object_del(second, "autoscale");
-	json_object_del(first, "networkPolicy");
-	json_object_del(second, "networkPolicy");
 	if (value_at(a, "rollout.returnAfterSeconds") != NULL) {
 		json_t *rollout = json_copy(value_at(a, "rollout"));
 

@@ -3,8 +3,11 @@
 
 #include <stdio.h>
 
+#include "marathon/budget.h"
 #include "marathon/import.h"
 #include "marathon/kept.h"
+#include "marathon/numbers.h"
+#include "marathon/predecessors.h"
 #include "marathon/slots.h"
 #include "marathon/unknown_volumes.h"
 
@@ -334,6 +337,7 @@ static void commit(struct marathon *m, struct relocation *r, const struct instan
 	r->has_seen_copy = true;
 	i->is_current = source->is_current || source->is_own_launch;
 	slots_give(m, i, source->volume.slot);
+	predecessor_pass_on(source, i);
 	instance_stage(m, i, source->service->active, value_at(r->record, "place"));
 	for (size_t k = 0; k < i->spec->port_count; k++)
 		i->ports[k] = (uint16_t)value_int(json_array_get(value_at(workload, "ports"), k),
@@ -355,11 +359,45 @@ static bool interrupts(const struct relocation *r, const char *app_id)
 	       value_is(r->move, "appId", app_id);
 }
 
+/* Returns whether the budget refuses the stop. Further passes then keep the copy up to date. */
+static bool awaits_budget(struct marathon *m, struct relocation *r, const struct instance *source)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	r->awaits_budget = !r->overrides_budget && !budget_allows(m, source, STOP_TO_MOVE);
+	if (!r->awaits_budget)
+		return false;
+	pk_buf_printf(&text, "In %s, ", source->service->id);
+	budget_explain(m, source, STOP_TO_MOVE, &text);
+	relocation_say(r, pk_buf_str(&text));
+	pk_buf_release(&text);
+	r->pass.ask_at = m->now_ms + RELOCATION_BRIEF_MS;
+	return true;
+}
+
+int relocations_override_budget(struct marathon *m, const struct service *s)
+{
+	RELOCATIONS_EACH_RUNNING(r, m)
+	{
+		const struct instance *source = relocation_instance(m, r, "source");
+
+		if (!r->awaits_budget || source == NULL || source->service != s)
+			continue;
+		r->awaits_budget = false;
+		r->overrides_budget = true;
+		r->pass.ask_at = m->now_ms;
+		return source->number;
+	}
+	return NUMBER_NONE;
+}
+
 static void begin_stop(struct marathon *m, struct relocation *r, const struct instance *source)
 {
 	if (relocation_trial_is_awaited(m, r, source))
 		return;
 	r->trial.awaited_at = 0;
+	if (awaits_budget(m, r, source))
+		return;
 	r->may_stop = true;
 	if (relocation_linked_lag(m, r)) {
 		r->pass.ask_at = m->now_ms + SHORT_PASS_MS;
@@ -367,7 +405,8 @@ static void begin_stop(struct marathon *m, struct relocation *r, const struct in
 	}
 	RELOCATIONS_EACH_RUNNING(other, m)
 	{
-		if (interrupts(other, source->service->id) && source->phase != PHASE_IDLE) {
+		if (interrupts(other, source->service->id) && source->phase != PHASE_IDLE &&
+		    !r->overrides_budget) {
 			relocation_say(
 				r, "Another instance of the app has moved, and is not yet healthy");
 			r->pass.ask_at = m->now_ms + RELOCATION_BRIEF_MS;
@@ -430,6 +469,12 @@ static void await_stop(struct marathon *m, struct relocation *r, struct instance
 		r->trouble_at = 0;
 		json_object_set_new(r->record, "incarnation", json_integer(source->incarnation));
 		relocation_enter(m, r, RELOCATION_FINISHING);
+		return;
+	}
+	if (awaits_budget(m, r, source)) { /* another stop has come first */
+		json_object_set_new(r->record, "stops",
+				    json_integer(value_int(r->record, "stops") - 1));
+		relocation_enter(m, r, RELOCATION_COPYING);
 		return;
 	}
 	stop_instance(m, source, false);

@@ -59,7 +59,8 @@ struct relocation {
 	int64_t reserved_at;
 	struct relocation_pass pass;
 	int64_t last_pass_ms, requests;
-	bool may_stop; /* only linked moves hold up the stop */
+	bool awaits_budget, overrides_budget; /* see budget.h */
+	bool may_stop;                        /* only linked moves hold up the stop */
 	struct {
 		json_t *tasks; /* the set of the ids of those that have yet to end, or NULL */
 		int64_t launched_at;
@@ -111,6 +112,8 @@ struct relocation *relocation_begin(struct marathon *m, const struct instance *i
 				    int64_t start_s);
 /* Ends a running move, or lets it return if it has been committed. */
 void relocation_cancel(struct marathon *m, struct relocation *r);
+/* Lets a move of the service that waits for the budget go on. Returns the number of its member, or NUMBER_NONE. */
+int relocations_override_budget(struct marathon *m, const struct service *s);
 bool relocation_returns(const struct relocation *r);
 /* Ends a running move, and releases the reservation that has no instance. The move is done if it has been committed,
  * and has not returned. */

@@ -6,6 +6,7 @@
  */
 #include "api/trouble.h"
 #include "marathon/kept.h"
+#include "marathon/predecessors.h"
 #include "marathon/providers.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/slots.h"
@@ -86,6 +87,7 @@ void relocation_commit_return(struct marathon *m, struct relocation *r, bool is_
 
 	json_object_update_missing(place, value_at(r->record, "sourcePlace"));
 	slots_give(m, i, copy->volume.slot);
+	predecessor_pass_on(copy, i);
 	i->volume.aside = !is_current || copy->volume.aside;
 	i->is_current = copy->is_current;
 	i->incarnation = (int)value_int(r->record, "incarnation");

@@ -12,7 +12,8 @@
 
 static void remove_behaviour(json_t *task)
 {
-	static const char *const members[] = { "args", "healthChecks", "check", "labels", "tty" };
+	static const char *const members[] = { "args",   "healthChecks", "check", "readinessChecks",
+					       "labels", "tty" };
 	json_t *volumes = value_at(task, "container.volumes"),
 	       *parameters = value_at(task, "container.docker.parameters");
 

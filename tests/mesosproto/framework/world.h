@@ -2,17 +2,19 @@
  * tests/mesosproto/framework/world.h - a store and a Mesos in virtual time, around the core of a scheduler.
  *
  * Four agents a0..a3 with 8 cpus each, in the racks r0, r1, r0, r1. A task's command says what it does:
- * "crash" fails and "finish" ends once they run, "sick" is never healthy, "hang" never starts. As with
- * the real shell, calls wait for the writes of their step; a crash loses any suffix of both.
+ * "crash" fails and "finish" ends once they run, "sick" is never healthy, "hang" never starts, and
+ * "unready" fails its check. A command before removal succeeds, unless it holds "fail" or "hang". As with the real shell, calls wait for the writes of their step; a crash loses any suffix of both.
  */
 #ifndef PK_TESTS_FRAMEWORK_WORLD_H
 #define PK_TESTS_FRAMEWORK_WORLD_H
 
 #include "api/rest.h"
+#include "base/base64.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "framework/calls.h"
+#include "framework/member_commands.h"
 #include "framework/task_secrets.h"
 #include "framework/value_message.h"
 #include "mesosproto/json.h"
@@ -27,7 +29,7 @@ struct world {
 	struct pk_rng rng;
 	uint32_t slow_ppm; /* the chance that a task stands still in a tick */
 	json_t *store, *writes, *calls;
-	json_t *tasks;    /* id -> {info, state, healthy, killed, acknowledged} */
+	json_t *tasks;    /* id -> {info, state, healthy, check, removal, killed, acknowledged} */
 	json_t *reserved; /* holder -> the TaskInfo that last used the reservation */
 	json_t *events, *notes;
 	json_t *requests;            /* the list of the last REQUEST */
@@ -139,6 +141,10 @@ static inline void world_report(struct world *w, const char *id, bool to_be_ackn
 				   value_at(task, "healthy"), "uuid",
 				   to_be_acknowledged ? "AAAA" : NULL);
 
+	if (value_at(task, "check") != NULL)
+		json_object_set_new(status, "check_status",
+				    json_pack("{ss s{sO}}", "type", "COMMAND", "command",
+					      "exit_code", value_at(task, "check")));
 	if (value_flag(task, "evicted") && !world_is_alive(task))
 		json_object_set_new(status, "reason", json_string("REASON_CONTAINER_PREEMPTED"));
 	world_send(w, json_pack("{ss s{so}}", "type", "UPDATE", "update", "status", status));
@@ -224,6 +230,52 @@ static inline void world_kill(struct world *w, const char *id)
 		w->watch(w, task);
 }
 
+static inline const char *world_label(const json_t *task, const char *key)
+{
+	json_t *label;
+	size_t k;
+
+	json_array_foreach (value_at(task, "info.labels.labels"), k, label)
+		if (value_is(label, "key", key))
+			return value_text(label, "value");
+	return NULL;
+}
+
+/* The executor starts the command at one request, and has its result at the next. */
+static inline void world_take_message(struct world *w, const json_t *message)
+{
+	json_t *task = json_object_get(w->tasks, value_str(message, "executor_id.value"));
+	const char *command = world_label(task, MEMBER_REMOVAL_LABEL);
+	struct pk_buf data = PK_BUF_INIT, answer = PK_BUF_INIT;
+	struct removal_request request;
+
+	if (command == NULL || world_is_lost(w, task) || !world_is_alive(task))
+		return;
+	bool is_valid = pk_base64_decode(pk_bytes_str(value_str(message, "data")), &data, NULL) ==
+				0 &&
+			removal_request_read(pk_buf_bytes(&data), &request);
+	struct removal_report report = { .status = strstr(command, "fail") != NULL };
+
+	PK_ASSERT(is_valid);
+	report.attempt = request.attempt;
+	if (value_at(task, "removal") != NULL && strstr(command, "hang") == NULL) {
+		report.state = COMMAND_ENDED;
+		json_object_set_new(task, "removal",
+				    json_string(report.status ? "failed" : "done"));
+	} else if (request.may_start || value_at(task, "removal") != NULL) {
+		report.state = COMMAND_RUNNING;
+		json_object_set_new(task, "removal", json_string("running"));
+	}
+	pk_buf_clear(&data);
+	removal_report_write(&report, &data);
+	pk_base64_encode(pk_buf_bytes(&data), &answer);
+	world_send(w, json_pack("{ss s{sO sO ss}}", "type", "MESSAGE", "message", "agent_id",
+				value_at(message, "agent_id"), "executor_id",
+				value_at(message, "executor_id"), "data", pk_buf_str(&answer)));
+	pk_buf_release(&data);
+	pk_buf_release(&answer);
+}
+
 static inline void world_obey(struct world *w, const json_t *call)
 {
 	json_t *item;
@@ -237,6 +289,8 @@ static inline void world_obey(struct world *w, const json_t *call)
 	}
 	if (value_is(call, "type", "KILL"))
 		world_kill(w, value_text(call, "kill.task_id.value"));
+	if (value_is(call, "type", "MESSAGE"))
+		world_take_message(w, value_at(call, "message"));
 	if (value_is(call, "type", "RECONCILE") && value_at(call, "reconcile.tasks") == NULL)
 		world_report_all(w);
 	json_object_set_new(
@@ -300,6 +354,11 @@ static inline void world_advance(json_t *task)
 	} else if (value_at(task, "info.health_check") != NULL &&
 		   value_at(task, "healthy") == NULL) {
 		json_object_set_new(task, "healthy", json_boolean(strstr(command, "sick") == NULL));
+		world_set_state(task, "TASK_RUNNING");
+	} else if (world_label(task, MEMBER_READINESS_LABEL) != NULL &&
+		   value_at(task, "check") == NULL) {
+		json_object_set_new(task, "check",
+				    json_integer(strstr(command, "unready") != NULL));
 		world_set_state(task, "TASK_RUNNING");
 	}
 }

@@ -117,7 +117,7 @@ static void test_damaged_and_newer_records_are_refused(void **state)
 
 	(void)state;
 	world_init(&w, 1);
-	assert_int_equal(marathon_recover(core_of(&w), name, pk_bytes_str("{\"format\": 3}"), NULL),
+	assert_int_equal(marathon_recover(core_of(&w), name, pk_bytes_str("{\"format\":4}"), NULL),
 			 PK_EFOREIGN);
 	assert_int_equal(marathon_recover(core_of(&w), name, pk_bytes_str("{\"format\": 1}"), NULL),
 			 PK_ECORRUPT);
