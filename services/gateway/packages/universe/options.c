@@ -298,12 +298,16 @@ json_t *options_tidy(const json_t *schema, const json_t *given, const json_t *us
 json_t *options_kept(const json_t *earlier_schema, const json_t *schema)
 {
 	json_auto_t *all = options_list(schema), *by_name = json_object();
+	json_auto_t *empty = json_string("");
 	struct faults unused = { 0 };
 	const char *name;
 	json_t *option;
 
 	json_object_foreach (all, name, option) {
-		json_t *earlier = value_at(options_find(earlier_schema, name), "default");
+		const json_t *before = options_find(earlier_schema, name);
+		json_t *earlier = before == NULL && json_is_string(value_at(option, "default"))
+					  ? empty
+					  : value_at(before, "default");
 
 		if (value_flag(option, "keptOnUpdate") && earlier != NULL &&
 		    !json_equal(earlier, value_at(option, "default")))

@@ -24,7 +24,7 @@ json_t *options_tidy(const json_t *schema, const json_t *given, const json_t *us
 		     struct faults *f);
 
 /* Returns owned: the defaults of `earlier_schema` that differ from those of `schema`, for the options that `schema`
- * marks with "keptOnUpdate". */
+ * marks with "keptOnUpdate". A text that the earlier schema lacks was empty. */
 json_t *options_kept(const json_t *earlier_schema, const json_t *schema);
 
 /* Returns the schema of the option with a dotted name, borrowed; NULL if there is none. */
