@@ -47,7 +47,7 @@ fi
 """
 
 
-def _installed(patterns: Iterable[str]) -> list[str]:
+def installed_files(patterns: Iterable[str]) -> list[str]:
     """Returns the files that match, with the libraries that they need."""
     files = {path for pattern in patterns for path in glob.glob(pattern, recursive=True) if os.path.isfile(path)}
     programs = [path for path in files if path.endswith(".so") or "bin/" in path]
@@ -55,19 +55,20 @@ def _installed(patterns: Iterable[str]) -> list[str]:
     return sorted(files | set(re.findall(r"(/\S+) \(0x", needed)))
 
 
-def layer(patterns: Iterable[str], user: str, texts: dict[str, str], owned: Iterable[str] = ()) -> bytes:
+def layer(patterns: Iterable[str], user: str, texts: dict[str, str], owned: Iterable[str] = (),
+          uid: int = SERVICE_ID) -> bytes:
     """Returns a layer with installed files, a user, further files, and paths that belong to that user."""
     out, owned = io.BytesIO(), list(owned)
-    texts = {"/etc/passwd": f"root:x:0:0::/root:/bin/sh\n{user}:x:{SERVICE_ID}:{SERVICE_ID}::/tmp:/bin/sh\n"
+    texts = {"/etc/passwd": f"root:x:0:0::/root:/bin/sh\n{user}:x:{uid}:{uid}::/tmp:/bin/sh\n"
                             "nobody:x:65534:65534::/:/bin/false\n",
-             "/etc/group": f"root:x:0:\n{user}:x:{SERVICE_ID}:\nnogroup:x:65534:\n", **texts}
+             "/etc/group": f"root:x:0:\n{user}:x:{uid}:\nnogroup:x:65534:\n", **texts}
     with tarfile.open(fileobj=out, mode="w", dereference=True, format=tarfile.GNU_FORMAT) as tar:
-        for path in _installed(patterns) if patterns else []:
+        for path in installed_files(patterns) if patterns else []:
             tar.add(path)
         for path in sorted({*texts, *owned}):
             entry, content = tarfile.TarInfo(path[1:]), texts.get(path, "").encode()
             entry.type = tarfile.REGTYPE if path in texts else tarfile.DIRTYPE
-            entry.uid = entry.gid = SERVICE_ID if path in owned else 0
+            entry.uid = entry.gid = uid if path in owned else 0
             entry.mode, entry.size = 0o755, len(content)
             tar.addfile(entry, io.BytesIO(content))
     return gzip.compress(out.getvalue(), 0, mtime=0)
