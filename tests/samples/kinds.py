@@ -20,6 +20,7 @@ KINDS = [
     Kind("migration", "f358160", store.record_migration, store.check_migration),
     Kind("sync", "f358160", store.record_sync, store.check_sync),
     Kind("services", "f358160", services.record_services, services.check_services),
+    Kind("members", "unreleased", services.record_members, services.check_members),
     Kind("single-master", "f358160", services.record_single_master, services.check_single_master),
     Kind("import", "92f947f8", services.record_import, services.check_import),
     Kind("transfer", "4255f3c5", services.record_transfer, services.check_transfer),

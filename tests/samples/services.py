@@ -23,6 +23,8 @@ DATABASE: Json = {
     "labels": {"HAPROXY_GROUP": "external"}, "portDefinitions": [{"port": 32601, "labels": {"VIP_0": "11.0.0.1:5432"}}],
     "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]}}
 WAITING: Json = {"id": "/blog/web", "cmd": "true", "constraints": [["rack", "LIKE", "none"]], **SMALL}
+MEMBERS = {**SMALL, "id": "/members", "cmd": "exec sleep 600", "numbered": True, "stopBudget": True,
+           "beforeRemoval": "false", "readinessChecks": [{"protocol": "COMMAND", "command": {"value": "true"}}]}
 POD = {"id": "/pod", "scaling": {"kind": "fixed", "instances": 0},
        "containers": [{"name": "main", "resources": SMALL, "exec": {"command": {"shell": "true"}}}]}
 CHRONOS_JOB = {"name": "nightly", "command": "true", "schedule": "R/2099-01-01T00:00:00Z/P1D"}
@@ -216,6 +218,30 @@ def check_services(host: Host) -> None:
     check_roles(host)
     host.shows("master/state", {"recovered_slaves": [{"id": task["slaveId"]}],
                                 "frameworks": [{"id": framework, "name": "marathon"}]})
+
+
+def record_members(host: Host) -> list[str]:
+    """Keeps a numbered app in the middle of a shrinking."""
+    host.start_store()
+    host.start_mesos("master", f"--zk={ZK}/mesos")
+    start_agent(host)
+    host.start_scheduler()
+    host.shows("marathon/v2/apps", {"apps": []})
+    host.ask("POST", "marathon/v2/apps", {**MEMBERS, "instances": 2})
+    host.shows("marathon/v2/apps/members", {"app": {"tasksRunning": 2, "deployments": []}})
+    host.ask("PUT", "marathon/v2/apps/members", {"instances": 1})
+    host.kill("marathon", "master", "agent")
+    host.write("znodes.jsonl", host.zk("export", "/marathon"))
+    return ["znodes.jsonl"]
+
+
+def check_members(host: Host) -> None:
+    start_on_znodes(host)
+    host.start_scheduler()
+    tasks = [{"number": number, "state": "TASK_RUNNING"} for number in (0, 1)]
+    app = host.shows("marathon/v2/apps/members", {"app": {**MEMBERS, "instances": 1, "tasks": tasks}})["app"]
+    deployment = host.shows(f"marathon/v2/deployments/{app['deployments'][0]['id']}", {})
+    expect("whether member 1 waits for its command", "member 1 waits for its" in deployment["explanation"], True)
 
 
 def record_single_master(host: Host) -> list[str]:

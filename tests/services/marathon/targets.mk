@@ -25,3 +25,12 @@ bench-marathon: programs $(O)/tests/master/swarm/swarm
 ## make autoscale-check   apps of a secure cluster follow a real load, by cpu and by requests
 autoscale-check: programs
 	@$(PROVE) tests/services/marathon/autoscaling.py
+
+.PHONY: sim-members members-check
+## make sim-members   the budget for planned stops under random operations and faults; SEEDS=1000, or SEED=7 for one history
+sim-members: $(O)/tests/services/marathon/test_member_sim
+	@$<
+
+## make members-check   a numbered app with real daemons: updates, shrinking, drains, moves and replacements; needs root
+members-check: programs
+	@$(PROVE) tests/services/marathon/members.py

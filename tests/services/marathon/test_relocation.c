@@ -2,6 +2,7 @@
 #include "tests/mesosproto/framework/story.h"
 
 #include "tests/services/marathon/core.h"
+#include "tests/services/marathon/volume_moves.h"
 
 #define SEEDS 30
 #define APP                                                                                        \
@@ -23,12 +24,6 @@ struct fixture {
 static const char *uuid_at_end(const char *text)
 {
 	return text + strlen(text) - 36;
-}
-
-static const char *volume_in(const json_t *resources)
-{
-	return value_text(json_array_get(resources, json_array_size(resources) - 1),
-			  "disk.persistence.id");
 }
 
 /* Every task must find all earlier writes. */
@@ -70,44 +65,6 @@ static json_t *answer_of_agent(struct fixture *f, const json_t *post)
 	return json_pack("{ss ss}", "state", state, "error", "as planned");
 }
 
-/* The world itself knows a reservation only from a task that has used it. */
-static void note_reservation(struct world *w, const json_t *accept)
-{
-	const json_t *operations = value_at(accept, "operations");
-	size_t count = json_array_size(operations);
-	json_t *volumes = value_at(json_array_get(operations, count - 1), "create.volumes");
-
-	if (volumes == NULL)
-		return;
-	json_t *all = json_copy(
-		value_at(json_array_get(operations, count - 2), "reserve.resources"));
-
-	json_array_set(all, json_array_size(all) - 1, json_array_get(volumes, 0));
-	json_t *info = json_pack("{sO so}", "agent_id",
-				 json_array_get(value_at(accept, "offer_ids"), 0), "resources",
-				 all);
-
-	json_object_set_new(w->reserved, world_holder_of(info), info);
-}
-
-/* The world would take a trial for the user of the whole reservation, so trials end here. */
-static void end_trial(struct fixture *f, json_t *accept)
-{
-	json_t *operations = value_at(accept, "operations");
-	size_t last = json_array_size(operations) - 1;
-	const json_t *task = json_array_get(
-		value_at(json_array_get(operations, last), "launch.task_infos"), 0);
-
-	if (!value_is(task, "name", "move-check"))
-		return;
-	assert_null(volume_in(value_at(task, "resources")));
-	world_send(&f->w, json_pack("{ss s{s{sO ss ss*}}}", "type", "UPDATE", "update", "status",
-				    "task_id", value_at(task, "task_id"), "state",
-				    f->trial_error != NULL ? "TASK_FAILED" : "TASK_FINISHED",
-				    "message", f->trial_error));
-	json_array_remove(operations, last);
-}
-
 static void run(struct fixture *f, int seconds, uint32_t crash_ppm)
 {
 	struct world *w = &f->w;
@@ -120,7 +77,7 @@ static void run(struct fixture *f, int seconds, uint32_t crash_ppm)
 		world_tick(w);
 		write_as_tasks(f);
 		json_array_foreach (w->calls, k, item)
-			end_trial(f, value_at(item, "accept"));
+			end_trial(w, value_at(item, "accept"), f->trial_error);
 		json_array_foreach (posts, k, item) {
 			json_auto_t *answer = answer_of_agent(f, item);
 
@@ -142,14 +99,9 @@ static void begin(struct fixture *f, uint64_t seed)
 {
 	*f = (struct fixture){ .data = json_object(), .last_pass = "done", .seed = seed };
 	world_init(&f->w, seed);
-	for (int agent = 0; agent < WORLD_AGENTS; agent++) {
-		json_auto_t *target = json_sprintf("/slaves?slave_id=a%d", agent);
-
-		json_object_set_new(f->w.documents, json_string_value(target),
-				    json_pack("{s[{so}]}", "slaves", "pid",
-					      json_sprintf("slave(1)@a%d:5051", agent)));
-		f->w.withheld[agent] = agent > 0;
-	}
+	list_agents(&f->w);
+	for (int agent = 1; agent < WORLD_AGENTS; agent++)
+		f->w.withheld[agent] = true;
 	story_expect(&f->w, APP);
 	run(f, 2, 0);
 	memset(f->w.withheld, 0, sizeof(f->w.withheld));

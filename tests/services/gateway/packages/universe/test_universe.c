@@ -179,6 +179,20 @@ static void test_options_are_read_as_people_write_them(void **state)
 	faults_release(&f);
 }
 
+static void test_an_update_keeps_marked_options_also_if_they_are_new(void **state)
+{
+	json_auto_t *earlier = sample(
+		"{'properties': {'port': {'type': 'integer', 'default': 1}}}");
+	json_auto_t *later = sample(
+		"{'properties': {'port': {'type': 'integer', 'default': 2, 'keptOnUpdate': true}, "
+		"'image': {'type': 'string', 'default': 'db:17', 'keptOnUpdate': true}, "
+		"'word': {'type': 'string', 'default': 'new'}}}");
+	json_auto_t *kept = options_kept(earlier, later);
+
+	pk_ignore(state, "cmocka's");
+	assert_json(kept, "{'port': 1, 'image': ''}");
+}
+
 static void test_values_in_lists_get_their_types(void **state)
 {
 	json_auto_t *schema = sample("{'properties': {'rules': {'items': {'properties': "
@@ -317,6 +331,7 @@ int main(void)
 		cmocka_unit_test(test_each_keyword_accepts_and_refuses),
 		cmocka_unit_test(test_schemas_have_limits),
 		cmocka_unit_test(test_options_are_read_as_people_write_them),
+		cmocka_unit_test(test_an_update_keeps_marked_options_also_if_they_are_new),
 		cmocka_unit_test(test_values_in_lists_get_their_types),
 		cmocka_unit_test(test_a_whole_number_loses_its_point_and_null_is_named),
 		cmocka_unit_test(test_a_template_learns_its_final_id),

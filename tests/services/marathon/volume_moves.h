@@ -1,0 +1,63 @@
+/*
+ * tests/services/marathon/volume_moves.h - what the world of world.h lacks for moves of volumes.
+ */
+#ifndef PK_TESTS_MARATHON_VOLUME_MOVES_H
+#define PK_TESTS_MARATHON_VOLUME_MOVES_H
+
+#include "tests/mesosproto/framework/story.h"
+
+static const char *volume_in(const json_t *resources)
+{
+	return value_text(json_array_get(resources, json_array_size(resources) - 1),
+			  "disk.persistence.id");
+}
+
+/* The world itself knows a reservation only from a task that has used it. */
+static void note_reservation(struct world *w, const json_t *accept)
+{
+	const json_t *operations = value_at(accept, "operations");
+	size_t count = json_array_size(operations);
+	json_t *volumes = value_at(json_array_get(operations, count - 1), "create.volumes");
+
+	if (volumes == NULL)
+		return;
+	json_t *all = json_copy(
+		value_at(json_array_get(operations, count - 2), "reserve.resources"));
+
+	json_array_set(all, json_array_size(all) - 1, json_array_get(volumes, 0));
+	json_t *info = json_pack("{sO so}", "agent_id",
+				 json_array_get(value_at(accept, "offer_ids"), 0), "resources",
+				 all);
+
+	json_object_set_new(w->reserved, world_holder_of(info), info);
+}
+
+/* The world would take a trial for the user of the whole reservation, so trials end here. `error` may be NULL. */
+static void end_trial(struct world *w, json_t *accept, const char *error)
+{
+	json_t *operations = value_at(accept, "operations");
+	size_t last = json_array_size(operations) - 1;
+	const json_t *task = json_array_get(
+		value_at(json_array_get(operations, last), "launch.task_infos"), 0);
+
+	if (!value_is(task, "name", "move-check"))
+		return;
+	assert_null(volume_in(value_at(task, "resources")));
+	world_send(w, json_pack("{ss s{s{sO ss ss*}}}", "type", "UPDATE", "update", "status",
+				"task_id", value_at(task, "task_id"), "state",
+				error != NULL ? "TASK_FAILED" : "TASK_FINISHED", "message", error));
+	json_array_remove(operations, last);
+}
+
+static void list_agents(struct world *w)
+{
+	for (int agent = 0; agent < WORLD_AGENTS; agent++) {
+		json_auto_t *target = json_sprintf("/slaves?slave_id=a%d", agent);
+
+		json_object_set_new(w->documents, json_string_value(target),
+				    json_pack("{s[{so}]}", "slaves", "pid",
+					      json_sprintf("slave(1)@a%d:5051", agent)));
+	}
+}
+
+#endif
