@@ -6,6 +6,8 @@
 #include "marathon/api/access.h"
 #include "marathon/api/api.h"
 #include "marathon/launch.h"
+#include "marathon/numbers.h"
+#include "marathon/shrink.h"
 #include "marathon/silence.h"
 #include "marathon/slots.h"
 #include "marathon/stuck_volumes.h"
@@ -252,6 +254,34 @@ static bool is_held_up(struct hearing *h)
 	return conclude(h, false, "stalled", d->step_at);
 }
 
+/* A deployment has its own verdict, but readiness also counts after a restart. */
+static bool is_unready(struct hearing *h)
+{
+	const struct instance *i;
+
+	TAILQ_FOREACH (i, &h->s->instances, next) {
+		if (h->s->change != NULL || i->ready || i->goal != GOAL_RUN ||
+		    i->phase != PHASE_RUNNING || h->m->now_ms - i->started_at < TROUBLE_UNREADY_MS)
+			continue;
+		pk_buf_printf(&h->text,
+			      "An instance on %s has not passed its readiness check in %s.",
+			      instance_host(i), trouble_span(h->m->now_ms - i->started_at).text);
+		return conclude(h, h->census.fresh_good == 0, "not ready", i->started_at);
+	}
+	return false;
+}
+
+/* Autoscaling and a cancelled deployment leave the surplus members behind. One that only stops is no trouble. */
+static bool has_surplus_members(struct hearing *h)
+{
+	if (h->s->change != NULL || numbers_surplus(h->s) == 0 || h->census.leaving > 0)
+		return false;
+	pk_buf_printf(&h->text, "It still has %d members: ", numbers_size(h->s));
+	shrink_explain(h->m, h->s, &h->text);
+	pk_buf_add_u8(&h->text, '.');
+	return conclude(h, false, "waiting", h->s->active->scaled_at);
+}
+
 static void write_verdict(struct pk_json *j, const struct marathon *m, const struct service *s)
 {
 	struct hearing h = { .m = m,
@@ -263,7 +293,8 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 					  .path = s->id } };
 
 	if (awaits_volume(&h) || has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) ||
-	    is_waiting(&h) || is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h)) {
+	    is_waiting(&h) || is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h) ||
+	    is_unready(&h) || has_surplus_members(&h)) {
 		h.verdict.text = pk_buf_str(&h.text);
 		pk_json_object(j, NULL);
 		trouble_write(j, &h.verdict);

@@ -12,6 +12,7 @@
 #define TROUBLE_CALM_MS    300000 /* or twice the mean time between the ends, if that is longer */
 #define TROUBLE_STREAK_MS  900000 /* so long after the backoff, an end begins a new streak */
 #define TROUBLE_WAITING_MS 3000   /* an instance without an offer for so long waits */
+#define TROUBLE_UNREADY_MS 60000  /* a task that runs for so long should be ready */
 #define TROUBLE_STALLED_MS 300000 /* a step of a deployment that takes longer has stalled */
 
 /* Counts the end of a task that nobody has asked for. The caller stores the service. */

@@ -45,10 +45,20 @@ restart 1
 wait 30
 GET /v2/deployments/$S -> 200 {"explanation": "~the removal of member 3 waits for its beforeRemoval command, which last exited with status 1"}
 tasks -> [{}, {}, {}, {}]
+DELETE /v2/deployments/$S?force=true -> 202
+wait 1
+GET /v2/verdicts -> 200 {"verdicts": [{"text": "~It still has 4 members: the removal of member 3 waits"}]}
 POST /v2/apps/g/db::proceed -> 200 {"number": 3}
 wait 5
 GET /v2/deployments -> 200 []
 tasks -> [{}, {}, {}]
+
+# A member that is not ready is reported, also without a deployment.
+PUT /v2/apps/g/db {"cmd": "unready"} -> 200 {"deploymentId": "=V"}
+wait 5
+DELETE /v2/deployments/$V?force=true -> 202
+wait 60
+GET /v2/verdicts -> 200 {"verdicts": [{"text": "~has not passed its readiness check in"}]}
 
 # Scaling to 0 runs no command.
 PUT /v2/apps/g/db {"instances": 0} -> 200
