@@ -127,7 +127,8 @@ static void stop_some(struct marathon *m, struct service *s, enum standing stand
 			all[found++] = candidate_of(i);
 	PK_ASSERT(found <= (size_t)total && count <= total);
 	qsort(all, found, sizeof(*all), candidate_cmp);
-	rank_crowds(s, all, found);
+	if (!s->active->numbered)
+		rank_crowds(s, all, found);
 	qsort(all, found, sizeof(*all), candidate_cmp);
 	for (int64_t k = 0; k < least(count, (int64_t)found); k++) {
 		if (standing == STANDING_OLD && !budget_claim(m, all[k].instance, STOP_TO_UPDATE)) {
