@@ -16,6 +16,8 @@
 #define GROUP_NAMES_DOMAIN "paddock.internal"
 #define GROUP_NAMES_FILE   "/run/paddock-net/names.json"
 #define GROUP_ALIASES_MAX  32
+/* The task of a numbered instance has its number in this label, which the master keeps after the task has ended. */
+#define GROUP_NUMBER_LABEL "paddock.number"
 
 /* Returns the aliases of the workload's first network. If they are NULL, it has and searches no names. */
 const json_t *group_aliases(const json_t *workload);

@@ -1,6 +1,7 @@
 /* The LAUNCH of an app's task, and the LAUNCH_GROUP of a pod's. */
 #include "marathon/launch.h"
 
+#include "framework/group_names.h"
 #include "framework/member_commands.h"
 #include "framework/value_message.h"
 #include "marathon/providers.h"
@@ -161,6 +162,14 @@ static void add_own_labels(const struct launch *l, json_t *info)
 		add_label(info, VOLUME_UNCONFIRMED_LABEL, "true");
 }
 
+static void add_number(const struct instance *i, json_t *info)
+{
+	json_auto_t *number = i->spec->numbered ? json_sprintf("%d", i->number) : NULL;
+
+	if (number != NULL)
+		add_label(info, GROUP_NUMBER_LABEL, json_string_value(number));
+}
+
 static void add_member_commands(const json_t *task, json_t *info)
 {
 	if (json_object_set_new(info, "check", readiness_of(task)) == 0)
@@ -185,6 +194,7 @@ static Mesos__TaskInfo *task_info(const struct launch *l, struct bid *b, size_t 
 	json_object_set_new(v, "check", check_of(l, value_at(task, "check")));
 	json_object_set_new(v, "discovery", discovery);
 	add_own_labels(l, v);
+	add_number(l->instance, v);
 	add_member_commands(task, v);
 	Mesos__TaskInfo *info = value_to_message(&mesos__task_info__descriptor, v, b->arena);
 	info->resources = share->all;

@@ -3,6 +3,7 @@ PUT /v2/apps/n {"cmd": "serve", "numbered": true, "upgradeStrategy": {"maximumOv
 # A replacement gets the number and the name of the instance that it replaces.
 PUT /v2/apps/g/n {"cmd": "serve", "cpus": 0.1, "numbered": true, "instances": 3} -> 201
 wait 3
+tasks -> [{"labels": {"labels": [{"key": "paddock.number", "value": "0"}]}}, {}, {}]
 GET /v2/apps/g/n -> 200 {"app": {"tasks": [{"number": 0}, {"number": 1, "id": "=T"}, {"number": 2}]}}
 DELETE /v2/apps/g/n/tasks/$T -> 200
 wait 5
