@@ -126,6 +126,8 @@ static int write_dir(const struct cluster *c, const char *name, enum trust_kind 
 
 int cluster_secure_found(const struct cluster *c, struct pk_err *err)
 {
+	if (cluster_is_secure(c)) /* an earlier attempt has failed after this step */
+		return 0;
 	/* The client ports serve TLS themselves: 2281 is the first server's port for its peers. */
 	struct trust_cluster settings = { .store_tls_port = TRUST_STORE_PORT };
 	struct pk_buf authority = PK_BUF_INIT, key = PK_BUF_INIT;
