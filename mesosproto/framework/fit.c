@@ -42,7 +42,7 @@ static const json_t *mappings_of(const json_t *app)
 	return mappings != NULL ? mappings : value_at(app, "container.docker.portMappings");
 }
 
-/* Returns an owned array with a number for each port that an instance takes on its agent; 0 is any port. */
+/* Returns an owned array with a number for each port that an instance takes from its agent's offer; 0 is any port. */
 static json_t *host_ports_of(const json_t *app)
 {
 	const json_t *mappings = mappings_of(app), *definitions = value_at(app, "portDefinitions");
@@ -55,8 +55,9 @@ static json_t *host_ports_of(const json_t *app)
 	json_array_foreach (mappings == NULL ? listed : NULL, i, port) {
 		double number = number_at(port, "port", json_number_value(port));
 
-		json_array_append_new(ports,
-				      json_real(value_flag(app, "requirePorts") ? number : 0));
+		if (value_at(port, "fixedPort") == NULL)
+			json_array_append_new(
+				ports, json_real(value_flag(app, "requirePorts") ? number : 0));
 	}
 	return ports;
 }
@@ -145,9 +146,10 @@ struct search {
 	const json_t *app, *ports;
 	struct constraints *constraints;
 	double needs[KINDS];
+	json_t *bound; /* owned: the set of "HOST:PORT" for the fixed ports of the placed instances */
 };
 
-/* Returns the first fixed port of the app that the agent cannot give, or 0. */
+/* Returns the first required port of the app that the agent cannot give, or 0. */
 static double lacking_port(const struct search *s, const struct room *r, bool has_instance)
 {
 	for (size_t i = 0; i < json_array_size(s->ports); i++) {
@@ -159,6 +161,42 @@ static double lacking_port(const struct search *s, const struct room *r, bool ha
 	return 0;
 }
 
+/* Returns owned. Several agents may run on one machine. */
+static json_t *bound_key(const struct room *r, double port)
+{
+	return json_sprintf("%s:%g", value_str(r->place, "@hostname"), port);
+}
+
+/* Returns the first fixedPort of the app that a placed instance has on the agent's machine, or 0. */
+static double bound_port(const struct search *s, const struct room *r)
+{
+	json_t *definition;
+	size_t i;
+
+	json_array_foreach (value_at(s->app, "portDefinitions"), i, definition) {
+		double port = number_at(definition, "fixedPort", 0);
+		json_auto_t *key = port != 0 ? bound_key(r, port) : NULL;
+
+		if (key != NULL && json_object_get(s->bound, json_string_value(key)) != NULL)
+			return port;
+	}
+	return 0;
+}
+
+static void bind_ports(struct search *s, const struct room *r)
+{
+	json_t *definition;
+	size_t i;
+
+	json_array_foreach (value_at(s->app, "portDefinitions"), i, definition) {
+		double port = number_at(definition, "fixedPort", 0);
+		json_auto_t *key = port != 0 ? bound_key(r, port) : NULL;
+
+		if (key != NULL)
+			value_set_add(s->bound, json_string_value(key));
+	}
+}
+
 static bool place_one(struct search *s, struct room *r, bool has_instance)
 {
 	s->tries++;
@@ -166,11 +204,12 @@ static bool place_one(struct search *s, struct room *r, bool has_instance)
 		if (s->needs[k] > r->free[k] - r->taken[k] + SLACK)
 			return false;
 	if (constraints_refuse(s->constraints, r->place) >= 0 ||
-	    lacking_port(s, r, has_instance) != 0)
+	    lacking_port(s, r, has_instance) != 0 || bound_port(s, r) != 0)
 		return false;
 	for (int k = 0; k < KINDS; k++)
 		r->taken[k] += s->needs[k];
 	constraints_count(s->constraints, r->place, 1);
+	bind_ports(s, r);
 	return true;
 }
 
@@ -195,8 +234,8 @@ static double place_all(struct search *s, double wanted)
 
 static void explain(const struct search *s, struct pk_buf *out)
 {
-	size_t allowed = 0, with_ports = 0;
-	double most[KINDS] = { 0 }, port = 0;
+	size_t allowed = 0, with_ports = 0, unbound = 0;
+	double most[KINDS] = { 0 }, port = 0, fixed = 0;
 
 	for (const struct room *r = s->rooms; r < s->rooms + s->room_count; r++) {
 		if (constraints_refuse(s->constraints, r->place) >= 0)
@@ -204,6 +243,8 @@ static void explain(const struct search *s, struct pk_buf *out)
 		allowed++;
 		port = lacking_port(s, r, false);
 		with_ports += port == 0;
+		fixed = bound_port(s, r);
+		unbound += fixed == 0;
 		for (int k = 0; k < KINDS; k++)
 			if (r->free[k] - r->taken[k] > most[k])
 				most[k] = r->free[k] - r->taken[k];
@@ -213,6 +254,9 @@ static void explain(const struct search *s, struct pk_buf *out)
 						       : "its constraints allow no further agent");
 		return;
 	}
+	if (unbound == 0)
+		pk_buf_printf(out, "each instance needs a machine of its own for the fixed port %g",
+			      fixed);
 	for (int k = 0; k < KINDS; k++)
 		if (s->needs[k] > most[k] + SLACK)
 			pk_buf_printf(
@@ -262,7 +306,8 @@ static json_t *place_app(struct search *s, const json_t *app)
 
 json_t *fit_judge(const json_t *apps, const json_t *agents)
 {
-	struct search s = { .rooms = pk_alloc((json_array_size(agents) + 1) * sizeof(*s.rooms)) };
+	struct search s = { .rooms = pk_alloc((json_array_size(agents) + 1) * sizeof(*s.rooms)),
+			    .bound = json_object() };
 	json_t *verdict = NULL, *agent;
 	size_t i;
 
@@ -275,6 +320,7 @@ json_t *fit_judge(const json_t *apps, const json_t *agents)
 	for (i = 0; i < s.room_count; i++)
 		json_decref(s.rooms[i].place);
 	free(s.rooms);
+	json_decref(s.bound);
 	return verdict != NULL ? verdict
 			       : json_pack("{sb ss}", "fits", true, "reason",
 					   "the agents have room for every instance");

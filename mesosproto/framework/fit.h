@@ -2,7 +2,7 @@
  * framework/fit.h - whether apps would find room on the agents now. Pure.
  *
  * The answer is an estimate. It counts cpus, memory, disk, gpus, ports and constraints, but neither quotas nor the
- * tasks that a framework would launch later.
+ * tasks that a framework would launch later. It does not see the fixed ports of apps that run already.
  */
 #ifndef PK_FRAMEWORK_FIT_H
 #define PK_FRAMEWORK_FIT_H

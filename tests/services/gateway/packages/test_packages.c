@@ -69,6 +69,21 @@ static void test_fit_counts_what_is_free(void **state)
 		  "constraints" },
 		{ "[{'id': '/a', 'requirePorts': true, 'portDefinitions': [{'port': 90}]}]",
 		  "the port 90" },
+		{ "[{'id': '/a', 'instances': 2, 'portDefinitions': [{'fixedPort': 9092}]}]",
+		  "have room for every" },
+		{ "[{'id': '/a', 'instances': 3, 'cpus': 0.1, 'portDefinitions': [{'fixedPort': "
+		  "9092}]}]",
+		  "2 of 3 instances: each instance needs a machine of its own for the fixed port "
+		  "9092" },
+		{ "[{'id': '/a', 'instances': 2, 'cpus': 0.1, 'portDefinitions': [{'fixedPort': "
+		  "9092}]}, "
+		  "{'id': '/b', 'cpus': 0.1, 'portDefinitions': [{'fixedPort': '9092'}]}]",
+		  "/b has room for 0 of 1" },
+		{ "[{'id': '/a', 'instances': 2, 'cpus': 0.1, 'portDefinitions': [{'fixedPort': "
+		  "9092}]}, "
+		  "{'id': '/b', 'instances': 2, 'cpus': 0.1, 'ports': [0, 0, 0, 0, 0, 0, 0, 0, 0, "
+		  "0]}]",
+		  "have room for every" },
 		{ "[{'id': '/a', 'container': {'volumes': [{'persistent': {'size': 5}}]}}]",
 		  "5 MiB of disk" },
 	};
