@@ -199,7 +199,8 @@ static enum search find_service(struct prefixes *s, const struct attempt *a, boo
 				struct found_service *found, const char **trouble)
 {
 	static const struct question questions[] = {
-		{ LEADER_SERVICES, "/v2/apps?label=DCOS_SERVICE_NAME&embed=apps.tasks", NULL,
+		{ LEADER_SERVICES,
+		  "/v2/apps?label=DCOS_SERVICE_NAME&embed=apps.tasks&embed=apps.readiness", NULL,
 		  service_names_of_apps },
 		{ LEADER_MASTER, "/api/v1", "{\"type\":\"GET_FRAMEWORKS\"}",
 		  service_names_of_frameworks },

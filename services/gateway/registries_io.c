@@ -96,7 +96,7 @@ static enum located locate(void *gateway, const struct attempt *a, struct destin
 {
 	static const struct question question = { LEADER_SERVICES,
 						  "/v2/apps?label=" REGISTRY_PORT_LABEL
-						  "&embed=apps.tasks",
+						  "&embed=apps.tasks&embed=apps.readiness",
 						  NULL, service_names_of_registries };
 	struct registries *r = a->q->router->owner;
 	const json_t *names = lookups_get(r->lookups, &question, a->since_ms, a->failures == 0,

@@ -61,21 +61,37 @@ static void add_task(json_t *servers, const json_t *app, const json_t *task, siz
 			   value_int(mapping, "containerPort"));
 }
 
+/* Returns an owned set of task ids. */
+static json_t *unready_tasks(const json_t *app)
+{
+	json_t *ids = json_object();
+	const json_t *result;
+	size_t i;
+
+	json_array_foreach (value_at(app, "readinessCheckResults"), i, result)
+		if (!value_flag(result, "ready"))
+			value_set_add(ids, value_str(result, "taskId"));
+	return ids;
+}
+
+/* While no task is ready, the others serve, because a framework's scheduler shows its progress through the gateway. */
 static json_t *service_of_app(const json_t *app, size_t port_index)
 {
-	json_t *servers = json_array();
+	json_auto_t *unready = unready_tasks(app), *ready = json_array(), *others = json_array();
 	const json_t *task;
 	size_t i;
 
 	json_array_foreach (value_at(app, "tasks"), i, task)
 		if (is_fit_to_serve(app, task))
-			add_task(servers, app, task, port_index);
-	return json_pack("{ss sb sb so}", "path", value_str(app, "id"), "https",
+			add_task(json_object_get(unready, value_str(task, "id")) == NULL ? ready
+											 : others,
+				 app, task, port_index);
+	return json_pack("{ss sb sb sO}", "path", value_str(app, "id"), "https",
 			 strcasecmp(value_str(app, "labels.DCOS_SERVICE_SCHEME"), "https") == 0,
 			 "keeps_prefix",
 			 strcasecmp(value_str(app, "labels.DCOS_SERVICE_REWRITE_REQUEST_URLS"),
 				    "false") == 0,
-			 "servers", servers);
+			 "servers", json_array_size(ready) > 0 ? ready : others);
 }
 
 static bool is_own_name(const char *id, const char *name)

@@ -19,7 +19,7 @@
 #define REGISTRY_PORT_LABEL "PADDOCK_REGISTRY_PORT_INDEX"
 
 /*
- * Returns the owned table for the answer of /v2/apps?embed=apps.tasks. An app whose id is the name wins
+ * Returns the owned table for the answer of /v2/apps with tasks and readiness. An app whose id is the name wins
  * over others that claim it. A name with slashes must be the id of the app, or of a group that holds it.
  */
 json_t *service_names_of_apps(const json_t *answer);

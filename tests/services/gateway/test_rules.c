@@ -103,6 +103,26 @@ static void a_name_leads_to_healthy_tasks_of_its_rightful_app(void **state)
 	assert_null(service_names_find(names, "webs", &bytes));
 }
 
+static void an_unready_task_serves_only_while_none_is_ready(void **state)
+{
+	json_t *web = app("/web", "web"), *first = task("h1", true);
+	json_auto_t *answer = json_pack("{s[o]}", "apps", web);
+
+	pk_ignore(state, "no fixture");
+	json_object_set_new(first, "id", json_string("first"));
+	json_object_update_new(web, json_pack("{s[oo] s[{ss sb}]}", "tasks", first,
+					      task("h2", true), "readinessCheckResults", "taskId",
+					      "first", "ready", false));
+	json_auto_t *beside = service_names_of_apps(answer);
+	assert_int_equal(value_count(beside, "web.servers"), 1);
+	assert_string_equal(value_str(json_array_get(value_at(beside, "web.servers"), 0), "host"),
+			    "h2");
+	json_array_remove(value_at(web, "tasks"), 1);
+	json_auto_t *alone = service_names_of_apps(answer);
+	assert_string_equal(value_str(json_array_get(value_at(alone, "web.servers"), 0), "host"),
+			    "h1");
+}
+
 static void an_app_may_have_the_name_of_its_group(void **state)
 {
 	json_auto_t *answer = json_pack(
@@ -140,6 +160,7 @@ int main(void)
 		cmocka_unit_test(a_prefix_ends_with_its_segment),
 		cmocka_unit_test(redirects_stay_below_the_prefix_unless_they_lead_elsewhere),
 		cmocka_unit_test(a_name_leads_to_healthy_tasks_of_its_rightful_app),
+		cmocka_unit_test(an_unready_task_serves_only_while_none_is_ready),
 		cmocka_unit_test(an_app_may_have_the_name_of_its_group),
 		cmocka_unit_test(a_task_on_the_overlay_needs_no_host_port),
 	};
