@@ -24,7 +24,7 @@ static void remove_behaviour(json_t *holder)
 {
 	static const char *const members[] = {
 		"args",         "healthChecks", "healthCheck", "readinessChecks", "check",
-		"dependencies", "fetch",        "artifacts",   "autoscale"
+		"dependencies", "fetch",        "artifacts",   "autoscale",       "beforeRemoval"
 	};
 
 	for (size_t i = 0; i < PK_COUNT(members); i++)
