@@ -41,5 +41,7 @@ PUT /v2/apps/batch/tasks/one {"args": ["a"], "instances": 0} -> 201
 POST /v2/apps/shop/web -> 405
 GET /v2/eventSubscriptions -> 404
 GET /openapi.json -> 200 {"paths": {"/v2/apps/{id}": {"put": {"responses": {"422": {}}}}},
-  "components": {"schemas": {"App": {"properties": {"mem": {"default": 128}}}}}}
+  "components": {"schemas": {"App": {"properties": {"mem": {"default": 128}, "stopBudget": {"type": "boolean"},
+    "beforeRemoval": {"type": "string"}, "portDefinitions": {"items": {"properties": {"fixedPort": {"type": "integer"}}}},
+    "readinessChecks": {"items": {"properties": {"protocol": {"enum": ["HTTP", "HTTPS", "COMMAND"]}, "command": {}}}}}}}}}
 GET /metrics -> 200 {"gauges": {"marathon.apps.active.gauge": {"value": 2}}}
