@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "cli/gateway_io.h"
+#include "cli/tasks/members.h"
 #include "cli/tasks/task_io.h"
 
 #define TIMEOUT_MS 2000
@@ -69,6 +70,8 @@ static int print_names(struct remote *r)
 	DOC_EACH (each, s->list != NULL ? value_at(answer, s->list) : answer) {
 		struct service_name service = task_service(each.at);
 
+		if (member_number(each.at) != MEMBER_NONE)
+			print_name(seen, member_label(each.at).text, false);
 		if (service.text[0] != '\0')
 			print_name(seen, service.text, true);
 		else if (s->member == NULL)

@@ -12,6 +12,7 @@
 #include "cli/apps/app_preview_io.h"
 #include "cli/apps/apply_jobs_io.h"
 #include "cli/files_io.h"
+#include "cli/machines/machine_io.h"
 #include "cli/tasks/scalars.h"
 #include "cli/volumes/loss_io.h"
 #include "net/relay.h"
@@ -162,6 +163,8 @@ static int send_watched(struct remote *r, struct change c, app_watch_f *watch,
 			c.subject);
 	if (rc == 0 && strcmp(kind_of(c.body), "groups") == 0)
 		note_removals(r, id);
+	if (rc == 0)
+		machine_note_fixed_ports(c.body);
 	if (rc == 0)
 		rc = follow(r, &(struct app_wait){ id, defined, NULL, watch, id }, c.subject,
 			    c.done);

@@ -8,8 +8,10 @@
 #include "base/mem.h"
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_group_io.h"
+#include "cli/apps/app_members_io.h"
 #include "cli/apps/app_search_io.h"
 #include "cli/apps/folder_io.h"
+#include "cli/tasks/members.h"
 #include "cli/tasks/output_io.h"
 #include "net/relay.h"
 
@@ -116,34 +118,6 @@ int cmd_app_list(struct remote *r)
 	}
 	json_decref(answer);
 	return rc;
-}
-
-static const char *instance_health(const json_t *task)
-{
-	DOC_EACH (result, value_at(task, "healthCheckResults")) {
-		if (!value_flag(result.at, "alive"))
-			return "unhealthy";
-	}
-	return value_count(task, "healthCheckResults") > 0 ? "healthy" : "";
-}
-
-static void print_instances(const json_t *tasks)
-{
-	struct table t = table_new("instance state health version address");
-
-	DOC_EACH (task, tasks) {
-		struct pk_buf address = PK_BUF_INIT;
-
-		pk_buf_printf(&address, "%s%s", doc_text(task.at, "host"),
-			      value_count(task.at, "ports") > 0 ? ":" : "");
-		doc_join(value_at(task.at, "ports"), &address);
-		table_text(&t, doc_text(task.at, "id"));
-		table_text(&t, task_state_word(doc_text(task.at, "state")).text);
-		table_text(&t, instance_health(task.at));
-		table_text(&t, doc_text(task.at, "version"));
-		table_take(&t, &address);
-	}
-	table_print(&t, "no instances");
 }
 
 static void print_autoscaling(struct remote *r, const char *id)
@@ -271,8 +245,9 @@ static void print_app(struct remote *r, const json_t *app)
 	add_app(&t, app);
 	table_print(&t, "");
 	putchar('\n');
-	print_instances(value_at(app, "tasks"));
+	app_print_instances(r, app);
 	print_addresses(app);
+	app_print_member_fields(app);
 	if (value_at(app, "autoscale") != NULL)
 		print_autoscaling(r, doc_text(app, "id"));
 	print_waiting(r, app);
@@ -330,6 +305,8 @@ static int add_instances(struct remote *r, const json_t *app, const json_t *seen
 		if (rc == 0 && json_object_get(seen, doc_text(instance.at, "id")) == NULL)
 			rc = add_task(r, doc_text(instance.at, "id"), tasks);
 	}
+	if (value_flag(app, "numbered"))
+		members_add_numbers(tasks, value_at(app, "tasks"));
 	return rc;
 }
 
@@ -347,6 +324,9 @@ static int find_instances(struct remote *r, const json_t *seen, json_t *tasks)
 	DOC_EACH (app, members)
 		if (rc == 0)
 			rc = add_instances(r, app.at, listed, tasks);
+	DOC_EACH (app, members)
+		if (value_flag(app.at, "numbered"))
+			members_add_numbers(all, value_at(app.at, "tasks"));
 	DOC_EACH (task, all) /* also those of pods */
 		if (task_is_within(task.at, id) && !task_has_ended(task.at))
 			json_array_append(tasks, task.at);

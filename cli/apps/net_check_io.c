@@ -1,5 +1,6 @@
 /* paddock net check and paddock net vips, which ask the paddock-net of a node. */
 #include "base/mem.h"
+#include "cli/tasks/members_io.h"
 #include "cli/tasks/task_io.h"
 
 #define NET_PORT        5054
@@ -35,7 +36,13 @@ static int ask_node(struct remote *r, const json_t *agent, const struct request 
 	return rc;
 }
 
-/* Finds a running task of the app or pod `word`, or else the task that `word` names. */
+static int refuse_source(struct remote *r, const char *word)
+{
+	return pk_err_set(&r->err, PK_ENOENT,
+			  "%s has no running task to connect from: see paddock tasks", word);
+}
+
+/* Finds a running task of the app or pod `word`, or else the task or the member that `word` names. */
 static int find_source(struct remote *r, const char *word, json_t **task)
 {
 	char *prefix = pk_asprintf("%s.instance-", word + (word[0] == '/'));
@@ -51,13 +58,14 @@ static int find_source(struct remote *r, const char *word, json_t **task)
 	free(prefix);
 	if (rc != 0 || *task != NULL)
 		return rc;
-	if (word[0] != '/' && (*task = json_incref(task_pick(tasks, word, &r->err))) == NULL)
+	if (word[0] != '/')
+		*task = json_incref(task_pick(tasks, word, &r->err));
+	else
+		refuse_source(r, word);
+	if (*task == NULL &&
+	    (*task = json_incref(member_find(r, tasks, word, MEMBER_LIVE))) == NULL)
 		return r->err.code;
-	if (!value_is(*task, "state", "TASK_RUNNING"))
-		return pk_err_set(&r->err, PK_ENOENT,
-				  "%s has no running task to connect from: see paddock tasks",
-				  word);
-	return 0;
+	return value_is(*task, "state", "TASK_RUNNING") ? 0 : refuse_source(r, word);
 }
 
 static void print_verdict(const json_t *verdict, const json_t *task, const json_t *agent)

@@ -7,6 +7,7 @@
 #include "cli/apps/app_balancer_io.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/package_io.h"
+#include "cli/machines/machine_io.h"
 #include "cli/table.h"
 
 #define FAILURES_MAX 2 /* a first start may fail for a port that is still in use */
@@ -64,10 +65,26 @@ static int watch_apps(struct remote *r, void *owner)
 	return rc;
 }
 
+/* The note comes before the wait, because members that cannot reach each other never become ready. */
+static void note_firewall(struct remote *r, const json_t *ids)
+{
+	json_auto_t *apps = json_array();
+
+	DOC_EACH (id, machine_has_firewall() ? ids : NULL) {
+		json_auto_t *shown = NULL;
+
+		if (json_is_string(id.at) && app_get(r, json_string_value(id.at), "", &shown) == 0)
+			json_array_append(apps, value_at(shown, "app"));
+	}
+	machine_note_fixed_ports(apps);
+}
+
 static int follow(struct remote *r, const json_t *answer, const char *done, const char *advice)
 {
 	json_auto_t *failed = json_object();
 	struct watch w = { value_at(answer, "appIds"), failed, advice };
+
+	note_firewall(r, w.ids);
 	int rc = app_follow(r, doc_text(answer, "marathonDeploymentId"), doc_text(answer, "appId"),
 			    done, watch_apps, &w);
 

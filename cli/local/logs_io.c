@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "cli/local/daemon_kinds_io.h"
 #include "cli/place_io.h"
+#include "cli/tasks/members_io.h"
 #include "cli/tasks/output_io.h"
 
 #define READ_BYTES    65536
@@ -169,7 +170,9 @@ static int find_named(struct remote *r, const json_t *seen, json_t *tasks)
 
 	pk_ignore(seen, "asked only once");
 	for (size_t i = 0; rc == 0 && i < r->cli->args.count; i++)
-		rc = task_find_all(r, r->cli->args.items[i], tasks);
+		rc = task_find_output(r, r->cli->args.items[i], tasks);
+	if (rc == 0 && json_array_size(tasks) > 1 && !r->cli->set.json) /* lines get a label */
+		members_ask_numbers(r, tasks);
 	return rc;
 }
 

@@ -129,3 +129,34 @@ void firewall_script_ufw(const json_t *seed, const struct pk_strs *networks, str
 				networks->items[i]);
 	}
 }
+
+static void add_fixed_port(const json_t *definition, json_t *ports)
+{
+	static const char *const protocols[] = { "tcp", "udp" };
+	const json_t *port = value_at(definition, "fixedPort");
+	long number = json_is_string(port) ? strtol(json_string_value(port), NULL, 10)
+					   : (long)json_number_value(port);
+
+	for (size_t i = 0; number > 0 && i < PK_COUNT(protocols); i++) {
+		json_auto_t *name = json_sprintf("%ld/%s", number, protocols[i]);
+
+		if (strstr(value_text_or(definition, "protocol", "tcp"), protocols[i]) != NULL)
+			value_set_add(ports, json_string_value(name));
+	}
+}
+
+void firewall_add_fixed_ports(const json_t *definition, json_t *ports)
+{
+	json_auto_t *pending = json_pack("[O*]", definition);
+
+	for (size_t next = 0; next < json_array_size(pending); next++) {
+		json_t *each = json_array_get(pending, next), *port;
+		size_t i;
+
+		json_array_extend(pending, each);
+		json_array_extend(pending, value_at(each, "apps"));
+		json_array_extend(pending, value_at(each, "groups"));
+		json_array_foreach (value_at(each, "portDefinitions"), i, port)
+			add_fixed_port(port, ports);
+	}
+}

@@ -17,4 +17,7 @@ void firewall_script_firewalld(const json_t *seed, const struct pk_strs *network
 			       struct pk_buf *out);
 void firewall_script_ufw(const json_t *seed, const struct pk_strs *networks, struct pk_buf *out);
 
+/* Adds "9092/tcp" to the set `ports` for each fixed port of an app, of a group's apps, or of a list of these. */
+void firewall_add_fixed_ports(const json_t *definition, json_t *ports);
+
 #endif

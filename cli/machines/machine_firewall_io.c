@@ -36,21 +36,21 @@ static bool ufw_is_active(void)
 }
 
 static const struct firewall {
-	const char *name, *our_file, *opens_port;
+	const char *name, *our_file;
+	const char *before_port, *after_port; /* the command that opens a port */
 	bool (*is_active)(void);
 	void (*script)(const json_t *seed, const struct pk_strs *networks, struct pk_buf *out);
 } firewalls[] = {
-	{ "firewalld", FIREWALLD_POLICY,
-	  "firewall-cmd --permanent --add-port=3000/tcp && firewall-cmd --reload",
-	  firewalld_is_active, firewall_script_firewalld },
-	{ "ufw", UFW_PROFILES, "ufw allow 3000/tcp", ufw_is_active, firewall_script_ufw },
+	{ "firewalld", FIREWALLD_POLICY, "firewall-cmd --permanent --add-port=",
+	  " && firewall-cmd --reload", firewalld_is_active, firewall_script_firewalld },
+	{ "ufw", UFW_PROFILES, "ufw allow ", "", ufw_is_active, firewall_script_ufw },
 };
 
 static void note_own_ports(const struct firewall *f)
 {
 	cli_note("%s keeps a port that an application chooses closed to other machines. Open one "
-		 "with: %s",
-		 f->name, f->opens_port);
+		 "with: %s3000/tcp%s",
+		 f->name, f->before_port, f->after_port);
 }
 
 void machine_note_own_ports(void)
@@ -58,6 +58,32 @@ void machine_note_own_ports(void)
 	for (const struct firewall *f = firewalls; f < firewalls + PK_COUNT(firewalls); f++)
 		if (f->is_active())
 			note_own_ports(f);
+}
+
+bool machine_has_firewall(void)
+{
+	for (const struct firewall *f = firewalls; f < firewalls + PK_COUNT(firewalls); f++)
+		if (f->is_active())
+			return true;
+	return false;
+}
+
+void machine_note_fixed_ports(const json_t *definition)
+{
+	json_auto_t *ports = json_object();
+	const char *port;
+	json_t *value;
+
+	firewall_add_fixed_ports(definition, ports);
+	for (const struct firewall *f = firewalls; f < firewalls + PK_COUNT(firewalls); f++) {
+		if (json_object_size(ports) == 0 || !f->is_active())
+			continue;
+		cli_note("%s keeps fixed ports closed to other machines, also to other members. "
+			 "Unless they are open already, run this on each agent:",
+			 f->name);
+		json_object_foreach (ports, port, value)
+			cli_note("  %s%s%s", f->before_port, port, f->after_port);
+	}
 }
 
 void machine_note_network(void)

@@ -30,6 +30,9 @@ PK_CHECKED int machine_check(struct remote *r, const json_t *seed);
 void machine_note_network(void);
 /* Says how to open an application's own port, if this machine has an active firewalld or ufw. */
 void machine_note_own_ports(void);
+bool machine_has_firewall(void);
+/* Says the same for the fixed ports of an app, a group or a list, if there are any. */
+void machine_note_fixed_ports(const json_t *definition);
 
 /* ---- machine_setup_io.c ---- */
 

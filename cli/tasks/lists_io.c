@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cli/apps/app_io.h"
+#include "cli/tasks/members_io.h"
 #include "cli/tasks/task_io.h"
 
 #define NAME_SHOWN_MAX 32
@@ -70,14 +71,11 @@ struct listing {
 	const char *if_empty;
 };
 
-static int show(struct remote *r, const struct listing *l)
+static int print_list(struct remote *r, const struct listing *l, const json_t *list)
 {
 	struct names names = { 0 };
-	json_t *list = NULL;
-	int rc = l->load(r, &list);
+	int rc = l->wants_names && !r->cli->set.json ? names_load(r, &names) : 0;
 
-	if (rc == 0 && l->wants_names && !r->cli->set.json)
-		rc = names_load(r, &names);
 	if (rc == 0 && r->cli->set.json) {
 		doc_print(list);
 	} else if (rc == 0) {
@@ -89,8 +87,15 @@ static int show(struct remote *r, const struct listing *l)
 	}
 	json_decref(names.agents);
 	json_decref(names.frameworks);
-	json_decref(list);
 	return rc;
+}
+
+static int show(struct remote *r, const struct listing *l)
+{
+	json_auto_t *list = NULL;
+	int rc = l->load(r, &list);
+
+	return rc == 0 ? print_list(r, l, list) : rc;
 }
 
 /* ---- tasks ---- */
@@ -98,18 +103,21 @@ static int show(struct remote *r, const struct listing *l)
 static int load_tasks(struct remote *r, json_t **list)
 {
 	const char *part = r->cli->args.count > 0 ? r->cli->args.items[0] : "";
-	json_t *all = NULL;
+	json_auto_t *all = NULL, *matches = json_array();
 	int rc = task_list(r, &all);
 
-	*list = json_array();
 	DOC_EACH (task, all) {
-		if ((r->cli->set.all || !task_has_ended(task.at)) &&
-		    (task_is_within(task.at, part) ||
-		     strstr(doc_text(task.at, "id"), part) != NULL ||
-		     strstr(doc_text(task.at, "name"), part) != NULL))
-			json_array_append(*list, task.at);
+		if (task_is_within(task.at, part) ||
+		    strstr(doc_text(task.at, "id"), part) != NULL ||
+		    strstr(doc_text(task.at, "name"), part) != NULL)
+			json_array_append(matches, task.at);
 	}
-	json_decref(all);
+	if (rc == 0 && json_array_size(matches) == 0)
+		member_list(r, all, part, matches);
+	*list = json_array();
+	DOC_EACH (task, matches)
+		if (r->cli->set.all || !task_has_ended(task.at))
+			json_array_append(*list, task.at);
 	return rc;
 }
 
@@ -126,6 +134,12 @@ static void add_task(struct table *t, const json_t *task, const struct names *n)
 	table_text(t, task_started_s(task) > 0 ? age.text : "");
 	add_names(t, n, task);
 	add_resources(t, value_at(task, "resources"), NULL);
+}
+
+static void add_numbered_task(struct table *t, const json_t *task, const struct names *n)
+{
+	add_task(t, task, n);
+	member_add_cell(t, member_number(task));
 }
 
 /* The master knows a task only once it has a place; those that wait are in their scheduler. */
@@ -147,17 +161,28 @@ static void print_waiting(struct remote *r)
 	json_decref(answer);
 }
 
+#define TASK_HEADINGS "id name state age framework agent cpus mem disk"
+
 int cmd_tasks(struct remote *r)
 {
-	static const struct listing listing = {
-		.load = load_tasks,
-		.headings = "id name state age framework agent cpus mem disk",
-		.add_row = add_task,
+	json_auto_t *list = NULL;
+	bool has_members = false;
+	int rc = load_tasks(r, &list);
+
+	if (rc != 0)
+		return rc;
+	if (!r->cli->set.json)
+		members_ask_numbers(r, list);
+	DOC_EACH (task, list)
+		has_members = has_members || member_number(task.at) != MEMBER_NONE;
+	const struct listing listing = {
+		.headings = has_members ? TASK_HEADINGS " number" : TASK_HEADINGS,
+		.add_row = has_members ? add_numbered_task : add_task,
 		.wants_names = true,
 		.if_empty = "no tasks; paddock run starts one, --all shows those that have ended",
 	};
-	int rc = show(r, &listing);
 
+	rc = print_list(r, &listing, list);
 	if (rc == 0 && !r->cli->set.json)
 		print_waiting(r);
 	return rc;

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/mem.h"
 #include "cli/local/local_io.h"
+#include "cli/tasks/members.h"
 
 #define READ_BYTES     65536 /* the most that a Mesos agent gives at once */
 #define LINE_BYTES_MAX (1u << 20)
@@ -238,7 +239,7 @@ static int viewer_add(struct viewer *v, json_t *task, bool labelled, int lines)
 	struct shown *s = &v->all[v->count++];
 
 	s->task = json_incref(task);
-	s->label = pk_strdup(task_label(task).text);
+	s->label = pk_strdup(member_label(task).text);
 	s->ended = task_has_ended(task);
 	int rc = output_open(&s->output, v->r, task);
 	if (rc != 0) {

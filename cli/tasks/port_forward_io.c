@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cli/tasks/exec_io.h"
+#include "cli/tasks/members.h"
 #include "mesosproto/port_session.h"
 
 #define CONNECTIONS_MAX 64 /* further ones wait to be accepted */
@@ -159,7 +160,7 @@ int cmd_port_forward(const struct cli *c)
 
 	if (listener >= 0) {
 		cli_say("127.0.0.1:%u leads to port %u of %s until Ctrl-C", f.local_port,
-			port_of(&f), task_label(f.task).text);
+			port_of(&f), member_label(f.task).text);
 		status = accept_connections(&f, listener);
 		close(listener);
 	} else if (status == CLI_OK) {

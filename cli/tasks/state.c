@@ -213,6 +213,14 @@ int task_pick_all(const json_t *tasks, const char *word, json_t *chosen, struct 
 	return json_array_append(chosen, task_pick(tasks, word, err)) == 0 ? 0 : PK_ENOENT;
 }
 
+bool task_word_has_match(const json_t *tasks, const char *word)
+{
+	DOC_EACH (task, tasks)
+		if (task_rank(task.at, word) > 0 || task_is_within(task.at, word))
+			return true;
+	return false;
+}
+
 /* ---- agents ---- */
 
 const char *agent_name(const json_t *agent)

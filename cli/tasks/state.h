@@ -51,6 +51,8 @@ json_t *task_pick(const json_t *tasks, const char *word, struct pk_err *err);
  * id or name comes before a group's. Returns PK_ENOENT if there is none. */
 PK_CHECKED int task_pick_all(const json_t *tasks, const char *word, json_t *chosen,
 			     struct pk_err *err);
+/* Returns whether task_pick or task_pick_all sees any task in the word, even one that has ended. */
+bool task_word_has_match(const json_t *tasks, const char *word);
 /* Returns the agent with that id, end of id ("S3"), name, host name or HOST:PORT. */
 json_t *agent_pick(const json_t *agents, const char *word, struct pk_err *err);
 

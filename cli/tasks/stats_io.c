@@ -23,7 +23,7 @@ static int choose_tasks(struct remote *r, json_t *chosen)
 			json_array_append(chosen, task.at);
 	}
 	for (size_t i = 0; rc == 0 && i < r->cli->args.count; i++) {
-		rc = task_pick_all(all, r->cli->args.items[i], chosen, &r->err);
+		rc = task_find_among(r, all, r->cli->args.items[i], chosen);
 		if (rc == 0 && task_has_ended(doc_last(chosen)))
 			rc = pk_err_set(&r->err, PK_ESTATE, "%s has ended",
 					doc_text(doc_last(chosen), "id"));

@@ -1,6 +1,7 @@
 #include "cli/tasks/task_io.h"
 
 #include "cli/apps/folder_io.h"
+#include "cli/tasks/members_io.h"
 #include "net/relay.h"
 
 static void add_parameter(struct pk_buf *out, const char *before, const char *value)
@@ -58,19 +59,41 @@ static int list_candidates(struct remote *r, const char *word, json_t **tasks)
 	return task_list(r, tasks);
 }
 
+static int find_among(struct remote *r, json_t *tasks, const char *word, enum member_need need,
+		      json_t *chosen)
+{
+	if (task_pick_all(tasks, word, chosen, &r->err) == 0)
+		return 0;
+	char *app = folder_find_app(r, word);
+
+	if (app == NULL)
+		return json_array_append(chosen, member_find(r, tasks, word, need)) == 0
+			       ? 0
+			       : r->err.code;
+	int rc = task_pick_all(tasks, app, chosen, &r->err);
+	free(app);
+	return rc;
+}
+
+int task_find_among(struct remote *r, json_t *tasks, const char *word, json_t *chosen)
+{
+	return find_among(r, tasks, word, MEMBER_LIVE, chosen);
+}
+
 int task_find_all(struct remote *r, const char *word, json_t *chosen)
 {
 	json_auto_t *tasks = NULL;
 	int rc = list_candidates(r, word, &tasks);
 
-	if (rc != 0 || (rc = task_pick_all(tasks, word, chosen, &r->err)) == 0)
-		return rc;
-	char *app = folder_find_app(r, word);
+	return rc == 0 ? find_among(r, tasks, word, MEMBER_LIVE, chosen) : rc;
+}
 
-	if (app != NULL)
-		rc = task_pick_all(tasks, app, chosen, &r->err);
-	free(app);
-	return rc;
+int task_find_output(struct remote *r, const char *word, json_t *chosen)
+{
+	json_auto_t *tasks = NULL;
+	int rc = list_candidates(r, word, &tasks);
+
+	return rc == 0 ? find_among(r, tasks, word, MEMBER_OUTPUT, chosen) : rc;
 }
 
 int task_find_running(struct remote *r, const char *word, json_t **task)
@@ -101,7 +124,7 @@ int task_find_running(struct remote *r, const char *word, json_t **task)
 				  doc_text(first, "id"),
 				  task_state_word(doc_text(first, "state")).text);
 	if (json_array_size(all) > 1)
-		cli_note("using %s, one of %zu instances", task_label(oldest).text,
+		cli_note("using %s, one of %zu instances", member_label(oldest).text,
 			 json_array_size(all));
 	*task = json_incref(oldest);
 	return 0;

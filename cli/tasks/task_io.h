@@ -20,8 +20,13 @@ json_t *agent_list_unreachable(struct remote *r);
 /* These find a task or an agent as task_pick and agent_pick of cli/tasks/state.h do. */
 PK_CHECKED int task_find(struct remote *r, const char *word, json_t **task);
 PK_CHECKED int agent_find(struct remote *r, const char *word, json_t **agent);
-/* Appends to `chosen` as task_pick_all does. A word that means nothing else may be a service of cli/apps/folder_io.h. */
+/* Appends to `chosen` as task_pick_all does. A word that means nothing else may be a service of cli/apps/folder_io.h,
+ * or a member with a live task (cli/tasks/members_io.h). */
 PK_CHECKED int task_find_all(struct remote *r, const char *word, json_t *chosen);
+/* Does the same in `tasks`, the result of task_list. */
+PK_CHECKED int task_find_among(struct remote *r, json_t *tasks, const char *word, json_t *chosen);
+/* Works like task_find_all, but takes the last task of a member that is not running. */
+PK_CHECKED int task_find_output(struct remote *r, const char *word, json_t *chosen);
 /* Finds a running task to enter. Of an app's instances it takes the oldest, and says so. It refuses to choose among
  * different apps, or among the containers of a pod. */
 PK_CHECKED int task_find_running(struct remote *r, const char *word, json_t **task);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cli/local/local_io.h"
 #include "cli/table.h"
+#include "cli/tasks/members.h"
 #include "cli/tasks/task_io.h"
 #include "cli/volumes/deleted_io.h"
 #include "cli/volumes/list_io.h"
@@ -122,9 +123,20 @@ int volume_list_all(struct remote *r, json_t **all)
 	return rc;
 }
 
+#define HEADINGS "name kind state owner node size used"
+
+static bool has_numbers(const json_t *volumes)
+{
+	DOC_EACH (each, volumes)
+		if (value_at(each.at, "number") != NULL)
+			return true;
+	return false;
+}
+
 static void print_volumes(const json_t *volumes)
 {
-	struct table t = table_new("name kind state owner node size used");
+	bool with_numbers = has_numbers(volumes);
+	struct table t = table_new(with_numbers ? HEADINGS " number" : HEADINGS);
 
 	DOC_EACH (each, volumes) {
 		table_text(&t, doc_text(each.at, "name"));
@@ -145,6 +157,8 @@ static void print_volumes(const json_t *volumes)
 				 100 * value_real(each.at, "used_mb") /
 					 value_real(each.at, "size_mb"));
 		table_text(&t, used);
+		if (with_numbers)
+			member_add_cell(&t, member_number(each.at));
 	}
 	table_print(&t, "there is no volume");
 	DOC_EACH (each, volumes)

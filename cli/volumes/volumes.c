@@ -161,6 +161,7 @@ void volumes_add_owners(json_t *all, const json_t *list, const char *framework_i
 		set_text(volume, "owner", value_text(each.at, "owner"));
 		set_text(volume, "instance", value_text(each.at, "instance"));
 		json_object_set(volume, "slot", value_at(each.at, "slot"));
+		json_object_set(volume, "number", value_at(each.at, "number"));
 		if (!value_is(volume, "state", "in use"))
 			set_text(volume, "state", value_text(each.at, "state"));
 	}

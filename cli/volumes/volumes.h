@@ -10,6 +10,7 @@
  *     node, agent_id  where the volume is, or was last mounted
  *     size_mb         absent if it is not known
  *     used_mb         of a persistent volume; absent until its agent has measured it
+ *     number          of the member that has the volume, in a numbered app
  *
  * A persistent volume also has `role` and `resource`, and if a Marathon has made it, `framework_id` and
  * `instance`. An external volume also has `driver`; `agents`, the ids of those that remember it; and `recorded`,

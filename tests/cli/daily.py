@@ -9,6 +9,7 @@ import select
 import shlex
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tarfile
@@ -16,9 +17,10 @@ import time
 from pathlib import Path
 from typing import Any
 
+from lab import released, web
 from lab.basics import free_port, wait_for
 from lab.scenarios import expect, run, scenario
-from local import COMMAND_SECONDS, Done, Local, read_until
+from local import BUILD, COMMAND_SECONDS, Done, Local, matches, read_until
 
 PASSWORD = "a long password"
 PATIENT = "--timeout=100s"
@@ -26,6 +28,8 @@ AT_ONCE = "--min-uptime=0"
 SERVES = "touch ready; echo up; exec sleep 600"
 CRASHES = "echo no queue at $((6000 + 379)) >&2; exit 3"
 CHECKED = [{"protocol": "COMMAND", "command": {"value": "test -e ready"}}]
+MEMBER = "echo I am $PADDOCK_INSTANCE; exec sleep 600"
+VOLUME = {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 5}}]}
 ECHO_SERVER = """
 import os, socketserver
 class Echo(socketserver.BaseRequestHandler):
@@ -41,21 +45,29 @@ def app(name: str, **fields: Any) -> bytes:
     return json.dumps({"id": name, "cmd": SERVES, "cpus": 0.01, "mem": 64, **fields}).encode()
 
 
+def make_cluster(paddock: Local) -> None:
+    os.chmod(paddock.root, 0o755)
+    paddock.make("--secure", "--servers=1", "--masters=1", "--no-map", PATIENT)
+    paddock("user", "add", PATIENT, "alice", "--role=operator:/shop", "--password-file=-", stdin=PASSWORD.encode())
+
+
 @functools.cache
 def admin() -> Local:
     paddock = Local()
     atexit.register(paddock.close)
-    os.chmod(paddock.root, 0o755)
-    paddock.make("--secure", "--servers=1", "--masters=1", "--no-map", PATIENT)
-    paddock("user", "add", PATIENT, "alice", "--role=operator:/shop", "--password-file=-", stdin=PASSWORD.encode())
+    make_cluster(paddock)
     paddock("app", "deploy", AT_ONCE, "-", stdin=app("/bank/web"))
     return paddock
 
 
+def login_at(paddock: Local) -> list[str]:
+    return [f"--gateway=https://127.0.0.1:{paddock.daemon('gateway')['port']}", f"--login=alice:{PASSWORD}",
+            f"--ca={paddock.folder}/security/admin/ca.pem"]
+
+
 @functools.cache
 def login() -> list[str]:
-    return [f"--gateway=https://127.0.0.1:{admin().daemon('gateway')['port']}", f"--login=alice:{PASSWORD}",
-            f"--ca={admin().folder}/security/admin/ca.pem"]
+    return login_at(admin())
 
 
 def alice(*words: str, **how: Any) -> Done:
@@ -66,6 +78,50 @@ def expect_audited(text: str) -> None:
     wait_for(f"an audit record with {text}", lambda: any(
         text in line and "alice" in line for line in admin()("audit", "-jn1000").stdout.decode().splitlines()),
         COMMAND_SECONDS, 0.5)
+
+
+@scenario
+def a_secure_cluster_starts_on_other_ports_after_a_refusal() -> None:
+    with Local() as paddock, socket.create_server(("127.0.0.1", free_port())) as other:
+        flags = ("--secure", "--store-only", "--servers=1")
+        paddock("up", *flags, f"--base-port={other.getsockname()[1]}", status=1, err="give another --base-port")
+        paddock.make(*flags)
+
+
+def stop_scheduler(paddock: Local) -> None:
+    pid = paddock.daemon("marathon")["pid"]
+    ended = os.pidfd_open(pid)
+    os.kill(pid, signal.SIGTERM)
+    select.select([ended], [], [], COMMAND_SECONDS)
+    os.close(ended)
+
+
+@scenario
+def members_of_an_earlier_scheduler_are_found() -> None:
+    with Local() as paddock:
+        paddock.program = f"{released.build(release='0.2.0')}/paddock"
+        make_cluster(paddock)
+        operator = functools.partial(paddock, *login_at(paddock))
+        for name, fields in (("db", {"container": VOLUME}), ("cache", {})):
+            operator("app", "deploy", PATIENT, "--min-uptime=1s", "-",
+                     stdin=app(f"/shop/{name}", cmd=MEMBER, numbered=True, instances=2, **fields))
+        operator("app", "scale", PATIENT, "shop/db", "1")
+        paddock.program = f"{BUILD}/paddock"
+
+        def check() -> None:
+            operator("exec", "cache-1.shop", "cat", "stdout", out="^I am 1$")
+            operator("logs", "db-1.shop", out="^I am 1$", err="is not running")
+            operator("logs", "shop/cache", out="^shop/cache-1  I am 1$")
+            operator("tasks", "shop/cache", out=r" cache\.shop .* 1$")
+            operator("volume", "list", out=" unused +/shop/db .* 1$")
+        check()
+        stop_scheduler(paddock)
+        paddock("exec", "cache-1.shop", "true", status=3, err="the scheduler cannot be asked")
+        paddock("up", PATIENT)
+        check()
+        operator("app", "scale", PATIENT, "shop/db", "2")
+        stop_scheduler(paddock)
+        paddock("exec", "db-1.shop", "cat", "stdout", out="^I am 1$")
 
 
 @scenario
@@ -204,6 +260,126 @@ def port_forward_outlives_a_restart() -> None:
     alice("app", "rm", "shop/echo")
 
 
+def last_column(*words: str, row: str) -> list[str]:
+    return [line.split()[-1] for line in alice(*words).stdout.decode().splitlines() if row in line]
+
+
+def await_output(member: str, text: str) -> None:
+    wait_for(f"{text!r} from {member}", lambda: text.encode() in admin().start(
+        *login(), "logs", member).communicate()[0], COMMAND_SECONDS, 0.2)
+
+
+@scenario
+def members_are_named_by_number() -> None:
+    alice("app", "deploy", AT_ONCE, "-", stdin=app(
+        "/shop/db", cmd=MEMBER, numbered=True, instances=3, container=VOLUME, stopBudget=True, beforeRemoval="true"))
+    alice("app", "deploy", AT_ONCE, "-", stdin=app("/shop/plain"))
+    for name in ("db-1.shop", "shop/db-1", "/shop/db-1", "db-1.shop.paddock.internal"):
+        await_output(name, "I am 1")
+        alice("exec", name, "cat", "stdout", out="^I am 1$")
+    alice("cp", "db-2.shop:stdout", admin().root)
+    expect("the copy", "I am 2" in Path(admin().root, "stdout").read_text(), True)
+    alice("logs", "shop/db", out="^shop/db-2  I am 2$")
+    alice("app", "logs", "shop/db", out="^shop/db-2  I am 2$")
+    [task] = json.loads(alice("tasks", "--json", "db-0.shop").stdout)
+    expect("the measured task", [row["id"] for row in json.loads(alice("stats", "--json", "db-0.shop").stdout)],
+           [task["id"]])
+    alice("kill", "db-0.shop", out=f"^{task['id']} killed")
+    wait_for("the next task", lambda: b" running " in alice("tasks", "db-0.shop").stdout, COMMAND_SECONDS, 0.2)
+    expect("both tasks", last_column("tasks", "--all", "shop/db-0", row="db.shop"), ["0", "0"])
+    expect("tasks", sorted(last_column("tasks", row="db.shop")), ["0", "1", "2"])
+    expect("instances", last_column("app", "show", "shop/db", row="._app."), ["0", "1", "2"])
+    expect("volumes", sorted(last_column("volume", "list", row="/shop/db ")), ["0", "1", "2"])
+    alice("app", "show", "shop/db", out=r"^members: db-0.shop.paddock.internal to db-2.shop.paddock.internal\n"
+          r"before removal: true\nstop budget: drains and moves wait")
+    alice("app", "show", "shop/plain", out="^instance +state +health +version +address$")
+    alice("tasks", "shop/plain", out=" mem +disk$")
+    admin()("completion", "names", "exec", out="^shop/db-2$")
+
+    alice("exec", "db-3.shop", "true", status=1, err="db-3.shop has no task: the highest number of /shop/db is 2")
+    alice("net", "check", "/shop/db-3", "127.0.0.1:1", status=1, err="the highest number of /shop/db is 2")
+    alice("exec", "plain-0.shop", "true", status=1, err="the instances of /shop/plain have no numbers")
+    alice("exec", "absent-0.shop", "true", status=1, err="there is no task absent-0.shop")
+    admin()("app", "deploy", AT_ONCE, "-", stdin=app("/bank/db", numbered=True))
+    alice("exec", "db-0.bank", "true", status=1, err="there is no task db-0.bank")
+    admin()("app", "rm", "bank/db")
+
+    alice("app", "deploy", AT_ONCE, "-", stdin=app("/shop/db-1", cmd="echo an app; exec sleep 600", instances=0))
+    alice("kill", "shop/db-1", status=1, err="/shop/db-1 has no task; .* write db-1.shop.paddock.internal")
+    alice("app", "scale", "shop/db-1", "1")
+    await_output("db-1.shop", "an app")
+    alice("exec", "shop/db-1", "cat", "stdout", out="^an app$")
+    alice("exec", "db-1.shop.paddock.internal", "cat", "stdout", out="^I am 1$")
+    for name in ("db-1", "plain", "db"):
+        alice("app", "rm", f"shop/{name}")
+
+
+@scenario
+def members_without_a_task_have_output_and_a_cause() -> None:
+    crashes = app("/shop/ring", cmd=f"[ $PADDOCK_INSTANCE = 1 ] && echo disk is full && exit 3; {MEMBER}",
+                  numbered=True, instances=2, backoffSeconds=3000)
+    alice("app", "deploy", "--no-wait", "-", stdin=crashes)
+    await_output("ring-0.shop", "I am 0")
+    wait_for("the crash", lambda: b" failed " in alice("tasks", "--all", "ring-1.shop").stdout, COMMAND_SECONDS, 0.2)
+    alice("logs", "ring-1.shop", out="^disk is full$", err=r"its last task has ended \(failed\)")
+    alice("exec", "ring-1.shop", "true", status=1, err=r"has ended \(failed\), and it waits for a launch. /shop/ring: ")
+    alice("app", "show", "shop/ring", out=r" running .* 0\n- +waiting .* 1$")
+    alice("app", "scale", "--force", "shop/ring", "0")
+    alice("logs", "shop/ring-0", out="^I am 0$", err=r"has ended \(killed\)")
+    alice("stats", "shop/ring-0", status=1, err="/shop/ring is scaled to 0")
+    alice("app", "rm", "shop/ring")
+    alice("logs", "shop/ring-1", out="^disk is full$")
+    alice("kill", "shop/ring-1", status=1, err="the app /shop/ring has been removed")
+
+    alice("app", "deploy", "--no-wait", "-", stdin=app("/shop/huge", numbered=True, cpus=5000))
+    wait_for("the reason", lambda: b"5000 free cores" in admin().start(*login(), "logs", "huge-0.shop").communicate()[1],
+             COMMAND_SECONDS, 0.2)
+    alice("app", "rm", "shop/huge")
+
+
+def free_fixed_port() -> int:
+    """Returns a port outside the ranges of the cluster, of services and of tasks."""
+    with socket.create_server(("127.0.0.1", 0)) as s:
+        return int(s.getsockname()[1])
+
+
+def balanced(name: str) -> int:
+    """Returns how many servers the balancer has for the app."""
+    tls = ssl.create_default_context(cafile=f"{admin().folder}/security/admin/ca.pem")
+    tls.load_cert_chain(f"{admin().folder}/security/admin/identity.pem")
+    answer = web.request("GET", f"https://127.0.0.1:{admin().daemon('gateway')['port']}/balancer/v1/entries", tls=tls)
+    return sum(entry["servers"] for entry in answer.json()["entries"] if entry["app"] == name)
+
+
+@scenario
+def members_serve_on_a_fixed_port_once_they_are_ready() -> None:
+    fixed, local = free_fixed_port(), free_port()
+    server = "exec /usr/bin/python3 -Sc " + shlex.quote(ECHO_SERVER)
+    admin()("app", "deploy", "--no-wait", "-", stdin=app(
+        "/shop/log", cmd=server, numbered=True, portDefinitions=[{"fixedPort": fixed}],
+        labels={"HAPROXY_GROUP": "external"}, healthChecks=[{"protocol": "TCP", "intervalSeconds": 1}],
+        readinessChecks=[{"protocol": "COMMAND", "command": {"value": "test -e ready"}, "intervalSeconds": 1}]))
+
+    def await_state(health: str, servers: int) -> None:
+        wait_for(f"a member that is {health}", lambda: matches(
+            alice("app", "show", "shop/log").stdout, rf" 1/1 +1 [\s\S]*_app\S+ +running +{health} "), COMMAND_SECONDS, 0.2)
+        wait_for(f"{servers} servers at the balancer", lambda: balanced("/shop/log") == servers, COMMAND_SECONDS, 0.2)
+    await_state("unready", 0)
+    alice("exec", "log-0.shop", "touch", "ready")
+    await_state("healthy", 1)
+    alice("app", "show", "shop/log", out=f"^fixed port: {fixed}/tcp .*\nreadiness command: test -e ready$")
+    forward = admin().start(*login(), "port-forward", "log-0.shop", f"{local}:")
+    read_until(forward.stdout, f"leads to port {fixed} of shop/log-0 ")
+    expect("the member's answer", echoed(local, b"first"), b"firstend")
+    alice("kill", "log-0.shop")
+    await_state("unready", 0)
+    expect("the next task's answer", echoed(local, b"again"), b"againend")
+    alice("exec", "log-0.shop", "touch", "ready")
+    await_state("healthy", 1)
+    forward.terminate()
+    alice("app", "rm", "shop/log")
+
+
 @scenario
 def events_are_followed_across_schedulers() -> None:
     alice("app", "deploy", AT_ONCE, "-", stdin=app("/shop/idle", instances=0))
@@ -213,10 +389,7 @@ def events_are_followed_across_schedulers() -> None:
     expect("the other team's events", b"bank" in alice("events", "-n", "1000").stdout, False)
     alice("events", "bank", status=1, err="there is no app")
     expect_audited("READ_EVENTS")
-    pid = admin().daemon("marathon")["pid"]
-    ended = os.pidfd_open(pid)
-    os.kill(pid, signal.SIGTERM)
-    select.select([ended], [], [], COMMAND_SECONDS)
+    stop_scheduler(admin())
     admin()("up", PATIENT)
     alice("events", "shop/idle", out="deployment of version .* began")
     alice("app", "scale", "shop/idle", "1")

@@ -33,7 +33,7 @@ compose-setbacks: $(PROGRAMS)
 compose-diff: $(PROGRAMS)
 	@$(PROVE) tests/cli/compose_diff/run.py
 
-## make cli-daily-check   a team's operator deploys, and uses events, cp and port-forward, on a secure cluster
+## make cli-daily-check   a team's operator deploys, and uses events, cp, port-forward and members' names, on a secure cluster
 .PHONY: cli-daily-check
 cli-daily-check: $(PROGRAMS)
 	@$(PROVE) tests/cli/daily.py

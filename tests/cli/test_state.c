@@ -5,6 +5,8 @@
 
 #include <cmocka.h>
 
+#include "cli/machines/firewall.h"
+#include "cli/tasks/members.h"
 #include "cli/tasks/scalars.h"
 #include "cli/tasks/state.h"
 
@@ -38,6 +40,125 @@ static void test_a_word_means_one_task(void **state)
 	assert_null(task_pick(tasks, "wehbook", &err));
 	assert_non_null(strstr(err.text, "did you mean webhook?"));
 	json_decref(tasks);
+}
+
+static void test_a_member_has_three_names(void **state)
+{
+	static const struct {
+		const char *word, *app;
+		int number;
+	} members[] = {
+		{ "db-1.shop", "/shop/db", 1 },
+		{ "shop/db-1", "/shop/db", 1 },
+		{ "/shop/db-10", "/shop/db", 10 },
+		{ "db-0.shop.paddock.internal", "/shop/db", 0 },
+		{ "db-0.paddock.internal.", "/db", 0 },
+		{ "db-2", "/db", 2 },
+		{ "pg-15-2.eu-1.shop", "/shop/eu-1/pg-15", 2 },
+		{ "my_db-3.shop", "/shop/my.db", 3 },
+		{ "my.db-3", "/my.db", 3 },
+	};
+	static const char *const others[] = {
+		"",
+		"-1",
+		"/-1",
+		"shop/-1",
+		"db",
+		"db-",
+		"db-01",
+		"db-1x",
+		"db-1.",
+		".db-1.shop",
+		"db-1..shop",
+		"db.shop-1.paddock.internal",
+		"shop/../db-1",
+		"shop/*-1",
+		"db-12345678901",
+		".paddock.internal",
+		"shop/db-1.paddock.internal",
+	};
+	struct member m;
+
+	pk_ignore(state, "none");
+	for (size_t i = 0; i < PK_COUNT(members); i++) {
+		assert_true(member_parse(members[i].word, &m));
+		assert_string_equal(m.app.text, members[i].app);
+		assert_int_equal(m.number, members[i].number);
+	}
+	for (size_t i = 0; i < PK_COUNT(others); i++)
+		if (member_parse(others[i], &m))
+			fail_msg("%s names a member", others[i]);
+}
+
+#define DB_TASK(digit, launch)                                                                     \
+	"shop_db.instance-" #digit "0000000-0000-0000-0000-000000000000._app." #launch
+
+static void add_label(json_t *tasks, const char *key, const char *value)
+{
+	json_array_append_new(value_ensure(doc_last(tasks), "labels", json_array()),
+			      json_pack("{ss ss}", "key", key, "value", value));
+}
+
+static const char *picked(const json_t *tasks, const char *word, bool wants_output)
+{
+	struct member m;
+
+	assert_true(member_parse(word, &m));
+	return doc_text(member_pick(tasks, &m, wants_output), "id");
+}
+
+static void test_the_scheduler_numbers_tasks_without_a_label(void **state)
+{
+	json_auto_t *tasks = json_array();
+	json_auto_t *listed = json_pack("[{ss si} {ss si}]", "id", DB_TASK(1, 3), "number", 0, "id",
+					DB_TASK(2, 1), "number", 1);
+
+	pk_ignore(state, "none");
+	add_task(tasks, DB_TASK(1, 2), "db.shop", "TASK_FAILED", 2);
+	add_task(tasks, DB_TASK(1, 1), "db.shop", "TASK_FAILED", 1);
+	add_task(tasks, DB_TASK(1, 3), "db.shop", "TASK_STAGING", 0);
+	add_task(tasks, DB_TASK(2, 1), "db.shop", "TASK_RUNNING", 1);
+	assert_string_equal(picked(tasks, "db-1.shop", false), "");
+	members_add_numbers(tasks, listed);
+	assert_string_equal(picked(tasks, "db-1.shop", false), DB_TASK(2, 1));
+	assert_string_equal(picked(tasks, "db-0.shop", false), DB_TASK(1, 3));
+	assert_string_equal(picked(tasks, "db-0.shop", true), DB_TASK(1, 2));
+	assert_string_equal(picked(tasks, "db-1.bank", false), "");
+	assert_string_equal(member_label(doc_last(tasks)).text, "shop/db-1");
+}
+
+static void test_a_label_does_not_outweigh_the_scheduler_or_the_path(void **state)
+{
+	json_auto_t *tasks = json_array(), *listed = json_pack("[{ss}]", "id", DB_TASK(2, 1));
+
+	pk_ignore(state, "none");
+	add_task(tasks, DB_TASK(1, 1), "db.shop", "TASK_FAILED", 2);
+	add_label(tasks, "paddock.number", "1");
+	add_label(tasks, "paddock.path", "/shop/db");
+	add_task(tasks, DB_TASK(2, 1), "db.shop", "TASK_UNREACHABLE", 1);
+	add_label(tasks, "paddock.number", "1");
+	add_task(tasks, DB_TASK(3, 1), "db.shop", "TASK_RUNNING", 3);
+	add_label(tasks, "paddock.number", "1");
+	add_label(tasks, "paddock.path", "/bank/db");
+	assert_string_equal(picked(tasks, "db-1.shop", true), DB_TASK(2, 1));
+	members_add_numbers(tasks, listed);
+	assert_string_equal(picked(tasks, "db-1.shop", true), DB_TASK(1, 1));
+}
+
+static void test_a_firewall_must_open_the_fixed_ports_of_a_whole_group(void **state)
+{
+	json_auto_t *group = json_pack("{s[{s[{si} {si}]}] s[{s[{s[{ss ss}]}]}]}", "apps",
+				       "portDefinitions", "port", 80, "fixedPort", 9092, "groups",
+				       "apps", "portDefinitions", "fixedPort", "7001", "protocol",
+				       "udp,tcp");
+	json_auto_t *want = json_pack("{sb sb sb}", "9092/tcp", true, "7001/tcp", true, "7001/udp",
+				      true);
+	json_auto_t *ports = json_object();
+
+	pk_ignore(state, "none");
+	firewall_add_fixed_ports(NULL, ports);
+	firewall_add_fixed_ports(group, ports);
+	assert_true(json_equal(ports, want));
 }
 
 /* An agent with 4 cpus and `more` (taken), and a task of dev/ci that wants 3. */
@@ -108,6 +229,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_word_means_one_task),
+		cmocka_unit_test(test_a_member_has_three_names),
+		cmocka_unit_test(test_the_scheduler_numbers_tasks_without_a_label),
+		cmocka_unit_test(test_a_label_does_not_outweigh_the_scheduler_or_the_path),
+		cmocka_unit_test(test_a_firewall_must_open_the_fixed_ports_of_a_whole_group),
 		cmocka_unit_test(test_a_wait_names_what_the_agent_lacks),
 		cmocka_unit_test(test_amounts_are_read_as_people_type_them),
 		cmocka_unit_test(test_a_table_aligns_letters_and_defuses_escapes),
