@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { after, before, describe, it } from "node:test";
+import { settingsOf } from "../src/marathon/definition";
 import { Tab } from "./browser";
 import { Cluster } from "./cluster";
 import { SecureSite } from "./secure";
@@ -180,6 +181,78 @@ describe("the sections of a secure cluster's site", () => {
     const targets = await Promise.all(links.map((each) => each.getAttribute("href")));
     assert.match(targets.join(" "), /^#\/tasks\/shop_db\S+ #\/agents\/\S+$/);
     await inspect("service-running");
+  });
+
+  it("show members by number, and keep their fields through an edit", async () => {
+    const fields = {
+      numbered: true,
+      stopBudget: true,
+      beforeRemoval: "sh leave.sh",
+      readinessChecks: [{ protocol: "COMMAND", command: { value: "test -e ready" }, intervalSeconds: 1 }],
+    };
+    const stored = async (id: string) =>
+      (await site.ask<{ app: Record<string, unknown> }>("GET", `/marathon/v2/apps/ring/${id}`)).app;
+    const makeReady = (member: string) =>
+      eventually(member, async () => (await cluster.outcome("exec", member, "touch", "ready")).code === 0);
+    const cells = (column: number) => pane("Instances").locator(`td:nth-child(${column})`).allInnerTexts();
+    await site.ask("POST", "/marathon/v2/apps", {
+      ...SMALL,
+      ...fields,
+      id: "/ring/db",
+      instances: 3,
+    });
+    for (const number of [0, 1, 2]) await makeReady(`db-${number}.ring`);
+    await site.go("services/ring/db");
+    await tab.says("ring/db is running: 3 of 3");
+    await pane("Settings").getByText("the command test -e ready succeeds").waitFor();
+    await pane("Settings").getByText("drains and moves wait for the other members").waitFor();
+    await pane("Settings").getByText("sh leave.sh").waitFor();
+
+    // The scheduler lists a replacement last.
+    await cluster.paddock("kill", "db-0.ring");
+    await row("not ready").waitFor();
+    await eventually("the order", async () => (await cells(1)).join() === "0,1,2");
+    assert.deepEqual(
+      (await cells(3)).map((text) => text.trim()),
+      ["not ready", "running", "running"],
+    );
+    await inspect("members");
+
+    await pane("Instances").getByRole("row").nth(2).getByRole("link").first().click();
+    await tab.says("ring/db-1 is running.");
+    await tab.page.route("**/outline/task?*", async (route) => {
+      const json = (await (await route.fetch()).json()) as { task: { raw: { labels?: object } } };
+      delete json.task.raw.labels; // An earlier scheduler gave a task no label with its number.
+      await route.fulfill({ json });
+    });
+    await tab.page.reload();
+    await tab.says("ring/db-1 is running.");
+    assert.match(await pane("What it is").innerText(), /Number\s+1\b/);
+    await tab.page.unrouteAll({ behavior: "wait" });
+    await site.ask("DELETE", "/marathon/v2/apps/ring/db?force=true");
+
+    const portDefinitions = [{ name: "peers", fixedPort: 9092 }];
+    await site.ask("POST", "/marathon/v2/apps", {
+      ...SMALL,
+      ...fields,
+      id: "/ring/log",
+      portDefinitions,
+    });
+    await makeReady("log-0.ring");
+    const before = await stored("log");
+    await site.go("services/ring/log");
+    await tab.says("ring/log is running");
+    assert.match(await pane("Settings").innerText(), /Fixed ports\s+9092/);
+    await pane("Instances").getByRole("link").first().click();
+    await pane("What it is").getByText("9092", { exact: true }).waitFor();
+    await site.go("services/ring/log");
+    await tab.press("Edit…");
+    await type("Before removal", "sh hand-over.sh");
+    await tab.press("See the difference");
+    await differs("beforeRemoval");
+    await confirm("Deploy ring/log");
+    assert.deepEqual(settingsOf(await stored("log")), { ...settingsOf(before), beforeRemoval: "sh hand-over.sh" });
+    await site.ask("DELETE", "/marathon/v2/groups/ring?force=true");
   });
 
   it("list names and what the balancer serves", async () => {

@@ -8,6 +8,7 @@ import { clock, count, size, words } from "../ui/format";
 import { HostLink, projectHref, taskHref, To } from "../ui/links";
 import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
+import { memberName } from "../ui/names";
 import { agentUrl, Output } from "../ui/Output";
 import { Age, Columns, Facts, Head, Pane, Time } from "../ui/parts";
 import { getIfThere, Outdated, Unread } from "../ui/reading";
@@ -41,16 +42,26 @@ import {
 import { useRealUse } from "./use";
 import { Waterfall } from "./Waterfall";
 import type { App, Instance } from "./wire";
-import { causeOf, checkText, headline, imageName, limitsText } from "./words";
+import { budgetText, causeOf, checkText, headline, imageName, limitsText } from "./words";
 
-const DETAILS = "embed=app.tasks&embed=app.counts&embed=app.deployments&embed=app.lastTaskFailure";
+const DETAILS = "embed=app.tasks&embed=app.counts&embed=app.deployments&embed=app.lastTaskFailure&embed=app.readiness";
+const NUMBERED_MAX = 1000;
 
-function instanceStatus({ state, healthCheckResults: results = [] }: Instance): Status {
+const numberOf = ({ number }: Instance) => number ?? NUMBERED_MAX;
+const instancesOf = ({ tasks = [] }: App) => [...tasks].sort((a, b) => numberOf(a) - numberOf(b));
+
+/** Only such an app's readiness can count outside a deployment, whose own pane shows the waits. */
+const awaitsReadiness = ({ numbered, readinessChecks = [] }: App) =>
+  readinessChecks.some(({ protocol }) => numbered || protocol === "COMMAND");
+
+function instanceStatus(app: App, { id, state, healthCheckResults: results = [] }: Instance): Status {
   if (state === "TASK_UNREACHABLE") return ["off", words(state)];
   if (/FINISHED|KILLED/.test(state)) return ["plan", "stopped"];
   if (/FAILED|ERROR|LOST|GONE|DROPPED/.test(state)) return ["bad", words(state)];
   if (state !== "TASK_RUNNING") return ["move", words(state)];
   if (results.some(({ alive }) => !alive)) return ["warn", "unhealthy"];
+  if (awaitsReadiness(app) && app.readinessCheckResults?.some(({ taskId, ready }) => taskId === id && !ready))
+    return ["move", "not ready"];
   return ["ok", results.length > 0 ? "healthy" : "running"];
 }
 
@@ -61,7 +72,10 @@ const outputLink = (app: App, task: string, agent: string) =>
 const instanceLink = (app: App, { id, slaveId }: Instance) =>
   hasPage(taskHref(id)) ? taskHref(id) : outputLink(app, id, slaveId);
 
+const NUMBER: Column<Instance> = { title: "Number", width: 18, value: numberOf, cell: ({ number }) => number };
+
 const columnsOf = (app: App, use: Map<string, History>): Column<Instance>[] => [
+  ...(app.numbered ? [NUMBER] : []),
   {
     title: "Instance",
     value: ({ id }) => id,
@@ -73,11 +87,12 @@ const columnsOf = (app: App, use: Map<string, History>): Column<Instance>[] => [
   },
   {
     title: "State",
-    value: (instance) => instanceStatus(instance)[1],
-    cell: (instance) => <Marked status={instanceStatus(instance)} />,
+    value: (instance) => instanceStatus(app, instance)[1],
+    cell: (instance) => <Marked status={instanceStatus(app, instance)} />,
   },
   {
     title: "Agent",
+    wide: app.numbered,
     value: ({ slaveId, host }) => agentName(slaveId, host),
     cell: ({ slaveId, host }) => <HostLink id={slaveId} host={host} />,
   },
@@ -125,7 +140,11 @@ function About({ app }: { app: App }) {
           "Each reserves": `${count(app.cpus, "core")}, ${size(app.mem)}`,
           "Each may use": limitsText(app.resourceLimits),
           "Service ports": ports.join(", "),
+          "Fixed ports": app.portDefinitions?.flatMap(({ fixedPort }) => fixedPort ?? []).join(", "),
           "Healthy if": app.healthChecks?.map(checkText).join(", and "),
+          "Ready if": app.readinessChecks?.map(checkText).join(", and "),
+          "Stop budget": budgetText(app.stopBudget),
+          "Before removal": app.beforeRemoval && <code>{app.beforeRemoval}</code>,
           Constraints: app.constraints?.map((parts) => parts.join(" ")).join(", "),
         }}
       />
@@ -153,21 +172,21 @@ export function InstanceOutput({ app, failing, children }: { app: App; failing: 
   const kept = useRef(app.lastTaskFailure);
   if (!failing || !kept.current?.slaveId || kept.current.version !== app.lastTaskFailure?.version)
     kept.current = app.lastTaskFailure;
-  const first = app.tasks?.[0];
+  const [first] = instancesOf(app);
   const failure = failing || !first ? kept.current : undefined;
   const task = query.get("task") ?? failure?.taskId ?? first?.id;
   const agent = query.get("agent") ?? (failure ? failure.slaveId : first?.slaveId);
   if (!task || !agent || !may("sandbox_read", app.id)) return null;
-  const isListed = app.tasks?.some(({ id }) => id === task) ?? false;
+  const listed = app.tasks?.find(({ id }) => id === task);
   return (
     <Output
       key={task}
       both
-      title={`Output of ${instanceName(task)}`}
+      title={`Output of ${listed?.number === undefined ? instanceName(task) : memberName(app.id, listed.number)}`}
       agent={agentUrl("../", agent)}
       sandbox={sandboxOf(info.value?.frameworkId ?? "", task)}
-      ended={!isListed}
-      failed={task === kept.current?.taskId || (!isListed && failing)}
+      ended={!listed}
+      failed={task === kept.current?.taskId || (!listed && failing)}
     >
       {children}
     </Output>
@@ -207,7 +226,7 @@ function AppDetails({ app, error }: { app: App; error?: string }) {
         <Table
           brief
           title="Instances"
-          rows={app.tasks ?? []}
+          rows={instancesOf(app)}
           rowKey={({ id }) => id}
           columns={columnsOf(app, use)}
           empty="None is running."

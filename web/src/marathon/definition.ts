@@ -25,12 +25,30 @@ const HEALTH_CHECK: Schema = {
   },
 };
 
+const READINESS_CHECK: Schema = {
+  title: "Readiness check",
+  default: { protocol: "COMMAND", intervalSeconds: 5 },
+  properties: {
+    protocol: { title: "Protocol", enum: ["COMMAND", "HTTP", "HTTPS"] },
+    command: { title: "For COMMAND", properties: { value: { type: "string", title: "Shell line" } } },
+    path: { type: "string", title: "Path" },
+    portName: { type: "string", title: "Name of the port" },
+    intervalSeconds: { type: "integer", title: "Seconds between checks", minimum: 1 },
+  },
+};
+
 const PORT: Schema = {
   title: "Port",
   default: { port: 0 },
   properties: {
     name: { type: "string", title: "Name of the port" },
     port: { type: "integer", title: "Service port", description: "With 0 the scheduler chooses one.", minimum: 0 },
+    fixedPort: {
+      type: "integer",
+      title: "Fixed port",
+      description: "Each task binds it on its machine.",
+      minimum: 1024,
+    },
   },
 };
 
@@ -63,6 +81,18 @@ export const APP: Schema = {
     },
     portDefinitions: { type: "array", title: "Ports", items: PORT },
     healthChecks: { type: "array", title: "Health checks", items: HEALTH_CHECK },
+    readinessChecks: { type: "array", title: "Readiness checks", items: READINESS_CHECK },
+    numbered: { type: "boolean", title: "Give each instance a number" },
+    stopBudget: {
+      title: "Stop budget",
+      description: "With true, drains and moves wait for the other members.",
+      enum: [true, false],
+    },
+    beforeRemoval: {
+      type: "string",
+      title: "Before removal",
+      description: "This shell line must succeed before a member is scaled away.",
+    },
     labels: LABELS,
     rollout: {
       title: "Updates",

@@ -4,6 +4,8 @@ export interface Instance {
   id: string;
   slaveId: string;
   host: string;
+  /** Only a member of a numbered app has one. */
+  number?: number;
   ports?: number[];
   state: string;
   version: string;
@@ -14,6 +16,7 @@ export interface Instance {
 
 export interface Port {
   port?: number;
+  fixedPort?: number;
   servicePort?: number;
   containerPort?: number;
   protocol?: string;
@@ -30,6 +33,7 @@ export interface HealthCheck {
   protocol: string;
   path?: string;
   port?: number;
+  portName?: string;
   command?: { value?: string; argv?: string[] };
 }
 
@@ -53,6 +57,11 @@ export interface App {
   secrets?: Record<string, { source: string }>;
   constraints?: string[][];
   healthChecks?: HealthCheck[];
+  readinessChecks?: HealthCheck[];
+  readinessCheckResults?: { taskId: string; ready: boolean }[];
+  numbered?: boolean;
+  stopBudget?: boolean;
+  beforeRemoval?: string;
   tasksStaged: number;
   tasksRunning: number;
   tasksHealthy: number;

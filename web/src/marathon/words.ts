@@ -38,11 +38,15 @@ export function headline(name: string, [, word]: Status, working: number, wanted
 /** Shortens a digest to the twelve digits that Docker shows. */
 export const imageName = (image: string) => image.replace(/@sha256:([0-9a-f]{12})[0-9a-f]+$/, " ($1)");
 
-export function checkText({ protocol, path = "/", port, command }: HealthCheck): string {
+export function checkText({ protocol, path = "/", port, portName, command }: HealthCheck): string {
   if (protocol === "COMMAND") return `the command ${command?.value ?? command?.argv?.join(" ")} succeeds`;
-  const where = port ? `port ${port}` : "its port";
+  const where = port ? `port ${port}` : portName ? `the port ${portName}` : "its port";
   return protocol.endsWith("TCP") ? `${where} accepts connections` : `${where} answers a request for ${path}`;
 }
+
+/** Returns "" if the definition leaves the choice to the scheduler's default. */
+export const budgetText = (stopBudget?: boolean) =>
+  stopBudget === undefined ? "" : `drains and moves ${stopBudget ? "wait" : "do not wait"} for the other members`;
 
 /** Returns "" if the definition has no limits, because the agent's isolation then decides. */
 export const limitsText = ({ cpus, mem }: App["resourceLimits"] = {}) =>

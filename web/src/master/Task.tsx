@@ -5,7 +5,7 @@ import { count, size, words } from "../ui/format";
 import { get, send } from "../ui/http";
 import { AgentLink, OwnerLink, To } from "../ui/links";
 import { usePolled } from "../ui/live";
-import { ownerOf, taskName } from "../ui/names";
+import { memberName, ownerOf, taskName } from "../ui/names";
 import { agentUrl, Output } from "../ui/Output";
 import { Columns, Facts, Head, Loading, Note, Pane, Timeline } from "../ui/parts";
 import { inSite } from "../ui/place";
@@ -14,6 +14,7 @@ import { link, route, setParameter } from "../ui/route";
 import { sandboxOf } from "../ui/tail";
 import { Terminal } from "../ui/Terminal";
 import { Files } from "./Files";
+import { useMemberNumber } from "./member";
 import { containerOf, stepStatus } from "./model";
 import { RealUse } from "./RealUse";
 import { shellIn } from "./shell";
@@ -23,9 +24,20 @@ import type { WholeTask } from "./wire";
 
 const isRunning = ({ word }: WholeTask) => word === "running" || word === "unhealthy";
 
-function About({ task }: { task: WholeTask }) {
+/** Returns the ports from the task's offer, and a service's fixed ports, which are on the host but in no offer. */
+function portsOf({ id, raw: { resources = [], discovery } }: WholeTask): string[] {
+  const offered = resources.flatMap(({ name, ranges }) => (name === "ports" && ranges?.range) || []);
+  const fixed = ((ownerOf(id)?.kind === "service" && discovery?.ports?.ports) || [])
+    .filter(({ labels }) => !labels?.labels?.some(({ key }) => key === "network-scope"))
+    .filter(({ number }) => !offered.some(({ begin, end }) => begin <= number && number <= end));
+  return [
+    ...offered.map(({ begin, end }) => (begin === end ? `${begin}` : `${begin}-${end}`)),
+    ...new Set(fixed.map(({ number }) => `${number}`)),
+  ];
+}
+
+function About({ task, number }: { task: WholeTask; number?: number }) {
   const { container, resources = [], statuses = [] } = task.raw;
-  const ports = resources.flatMap(({ name, ranges }) => (name === "ports" && ranges?.range) || []);
   const owner = ownerOf(task.id);
   const events = statuses.map((status) => {
     const [state, word] = stepStatus(status);
@@ -48,12 +60,13 @@ function About({ task }: { task: WholeTask }) {
         <Facts
           of={{
             [owner?.kind === "job" ? "Job" : "Service"]: owner && <OwnerLink taskId={task.id} />,
+            Number: number,
             Agent: <AgentLink id={task.agentId} name={task.agent} />,
             Framework: <To href={link("frameworks", task.frameworkId)}>{task.framework}</To>,
             Role: task.role,
             "May use": `${count(task.resources.cpus ?? 0, "core")}, ${size(task.resources.mem ?? 0)}`,
             Revocable: resources.flatMap(({ name, revocable }) => (revocable ? [name] : [])).join(", "),
-            Ports: ports.map(({ begin, end }) => (begin === end ? begin : `${begin}-${end}`)).join(", "),
+            Ports: portsOf(task).join(", "),
             Image: container?.docker?.image ?? container?.mesos?.image?.docker?.name,
             Id: <code>{task.id}</code>,
           }}
@@ -114,11 +127,13 @@ function Inside({ task }: { task: WholeTask }) {
 export function TaskPage({ ids }: { ids: string[] }) {
   const url = outlineUrl("task", { task_id: ids.at(-1), framework_id: ids.at(-2) });
   const { data, error } = usePolled(url, () => get<{ task: WholeTask | null }>(url), QUICK_MS);
+  const number = useMemberNumber(data?.task);
   if (!data) return error ? <Note state="bad">The task cannot be read: {error}</Note> : <Loading />;
   const { task } = data;
   if (!task)
     return <Head say="The master does not know this task." more="It keeps only the latest of those that have ended." />;
-  const name = taskName(task.id, task.name || task.id);
+  const name =
+    number === undefined ? taskName(task.id, task.name || task.id) : memberName(ownerOf(task.id)?.id ?? "", number);
   const kill = async () => {
     const form = new URLSearchParams({ frameworkId: task.frameworkId, taskId: task.id });
     await send("POST", masterUrl("paddock/kill"), form);
@@ -133,7 +148,7 @@ export function TaskPage({ ids }: { ids: string[] }) {
           </Act>
         )}
       </Head>
-      <Columns side={<About task={task} />}>
+      <Columns side={<About task={task} number={number} />}>
         <Inside task={task} />
       </Columns>
     </>

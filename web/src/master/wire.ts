@@ -10,6 +10,9 @@ export interface ContainerId extends Id {
 interface Nanoseconds {
   nanoseconds: number;
 }
+interface Labels {
+  labels?: { key: string; value?: string }[];
+}
 export type Scalars = Partial<Record<string, number>>;
 
 export interface Capacity {
@@ -103,6 +106,8 @@ export interface TaskDetails {
   executor_id?: Id;
   resources?: { name: string; ranges?: { range?: { begin: number; end: number }[] }; revocable?: object }[];
   statuses?: TaskStatus[];
+  labels?: Labels;
+  discovery?: { ports?: { ports?: { number: number; labels?: Labels }[] } };
   container?: { docker?: { image: string }; mesos?: { image?: { docker?: { name: string } } } };
 }
 

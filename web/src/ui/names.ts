@@ -27,6 +27,9 @@ export function ownerOf(taskId: string): Owner | undefined {
 
 export const serviceName = (id: string) => id.replace(/^\//, "");
 
+/** Returns "shop/db-1", which the commands accept too. */
+export const memberName = (appId: string, number: number) => `${serviceName(appId)}-${number}`;
+
 /** Returns "mail/outbox 3f2a91c0" for an instance of a service, and otherwise the name that the framework gave. */
 export function taskName(taskId: string, given = taskId): string {
   const owner = ownerOf(taskId);
