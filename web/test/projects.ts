@@ -59,6 +59,8 @@ describe("the pages of projects", () => {
   async function inspectAll(state: string, mapSentence: RegExp) {
     await site.go("overview");
     await pane("Services").getByRole("link", { name: SHOP }).waitFor();
+    assert.equal(await pane("Services").getByRole("listitem").count(), 6);
+    await pane("Services").getByRole("link", { name: "6 apps" }).waitFor();
     await pane("Last hour").getByRole("listitem").first().waitFor();
     await tab.inspect(`overview-${state}`, ALL_LOOKS);
     await site.go("map");

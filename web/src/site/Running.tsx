@@ -29,13 +29,14 @@ export function Running({ troubles }: { troubles: Trouble[] }) {
   const rank = (app: App) => urgency([stateOf(app), ""]);
   const projectOf = ({ id, labels: { PADDOCK_PROJECT: project = "" } = {} }: App) =>
     id.startsWith(`${project}/`) ? project : "";
-  const first = data.apps
-    .filter((app) => !projectOf(app) || !onlyHoldsVolumes(app.labels) || judged.has(`services${app.id}`))
-    .sort((a, b) => rank(b) - rank(a) || byName(a.id, b.id))
-    .slice(0, SERVICES_SHOWN);
+  const all = data.apps.filter(
+    (app) => !projectOf(app) || !onlyHoldsVolumes(app.labels) || judged.has(`services${app.id}`),
+  );
+  const first = all.sort((a, b) => rank(b) - rank(a) || byName(a.id, b.id)).slice(0, SERVICES_SHOWN);
+  const shown = `${first.length < all.length ? `${first.length} of ` : ""}${count(all.length, "app")}`;
   const projects = [...new Set(first.map(projectOf))];
   return (
-    <Pane title="Services" aside={<To href={link("services")}>{count(data.apps.length, "app")}</To>}>
+    <Pane title="Services" aside={<To href={link("services")}>{shown}</To>}>
       {projects.map((project) => (
         <Fragment key={project}>
           {(project || projects.length > 1) && (
