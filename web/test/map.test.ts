@@ -122,6 +122,23 @@ describe("the page of the map", () => {
     await tab.says(/^2 containers have/);
   });
 
+  it("cuts no name in its tables on a narrow screen", async () => {
+    const long = "orders-and-inventory-postgresql-database";
+    const worker = { name: "invoice-rendering-and-delivery-worker-eu", ip: "10.9.1.1", calls: ["10.9.1.2"] };
+    await app.report("host-long", [worker, { name: long, ip: "10.9.1.2" }]);
+    const wide = tab.page.viewportSize();
+    await tab.page.setViewportSize({ width: 400, height: 800 });
+    await app.open(tab, "viewer", "view=containers&layout=table");
+    await tab.page.getByRole("region", { name: "Links" }).getByRole("cell", { name: long }).waitFor();
+    const cut = await tab.page
+      .getByRole("cell")
+      .evaluateAll((cells) =>
+        cells.filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.textContent),
+      );
+    assert.deepEqual(cut, []);
+    if (wide) await tab.page.setViewportSize(wide);
+  });
+
   it("marks the data of a silent probe as old", async () => {
     await deserted.report("host-b", CONTAINERS);
     await deserted.open(tab, "viewer", "view=containers&layout=table");

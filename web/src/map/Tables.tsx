@@ -115,13 +115,16 @@ export function Tables({
   ];
 
   const linkTable = (
-    <Table
-      title="Links"
-      rows={linkRows}
-      rowKey={linkId}
-      columns={linkColumns}
-      empty="No link was seen in the last 15 s."
-    />
+    <div class="link-table">
+      <Table
+        wraps
+        title="Links"
+        rows={linkRows}
+        rowKey={linkId}
+        columns={linkColumns}
+        empty="No link was seen in the last 15 s."
+      />
+    </div>
   );
 
   // The first view begins with the services, and the others with the links.
@@ -129,6 +132,7 @@ export function Tables({
     <div class="tables">
       {hidden.size === 0 && linkTable}
       <Table
+        wraps
         title="Nodes"
         rows={nodeRows}
         rowKey={(node) => node.id}

@@ -25,6 +25,8 @@ interface TableProps<Row> {
   columns: Column<Row>[];
   /** The table has a filter only when it is long. */
   brief?: boolean;
+  /** Up to PAGE_ROWS rows, a narrow screen wraps long cells instead of cutting them. */
+  wraps?: boolean;
   /** The usual filters by their labels. */
   chips?: Record<string, string>;
   /** What will be here, and how to start it. */
@@ -95,7 +97,17 @@ function useHeldRows<Row>(fresh: Row[], rowKey: (row: Row) => string, held: bool
   }, [fresh, held, view]);
 }
 
-export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empty, paged, brief }: TableProps<Row>) {
+export function Table<Row>({
+  title,
+  rows: all,
+  rowKey,
+  columns,
+  chips = {},
+  empty,
+  paged,
+  brief,
+  wraps,
+}: TableProps<Row>) {
   const name = title.toLowerCase();
   const { query, order, offset } = tableView(title);
   const scroller = useRef<HTMLDivElement>(null);
@@ -110,7 +122,8 @@ export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empt
   const view = paged?.view ?? `${query} ${order}`;
   const { total, matched } = paged ?? { total: all.length, matched: fresh.length };
   const { rows, gone, waiting } = useHeldRows(fresh, rowKey, pointed || top > 0, `${view} ${releases}`);
-  const inSight = Math.ceil(innerHeight / rowHeight) + SPARE_ROWS;
+  const mayWrap = wraps && rows.length <= PAGE_ROWS; // Rows of different heights must all be in the document.
+  const inSight = mayWrap ? PAGE_ROWS : Math.ceil(innerHeight / rowHeight) + SPARE_ROWS;
   const first = Math.max(0, Math.min(Math.floor(top / rowHeight) - SPARE_ROWS, rows.length - inSight));
 
   const choose = (parameter: string, value: string) => {
@@ -155,7 +168,7 @@ export function Table<Row>({ title, rows: all, rowKey, columns, chips = {}, empt
         onPointerMove={() => setPointed(true)}
         onPointerLeave={() => setPointed(false)}
       >
-        <table aria-rowcount={rows.length + 1}>
+        <table class={mayWrap ? "wraps" : undefined} aria-rowcount={rows.length + 1}>
           <thead>
             <tr>
               {columns.map((column) => (
