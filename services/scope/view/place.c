@@ -158,9 +158,9 @@ static struct view_node *outside_node(struct view *v, const char *address, bool 
 
 struct view_node *place_others(struct view *v, bool is_client)
 {
-	struct view_node *n = pseudo_node(v,
-					  "pseudo:others:", pk_bytes_str(is_client ? "in" : "out"),
-					  "address", "Outside your groups");
+	struct view_node *n = pseudo_node(
+		v, "pseudo:others:", pk_bytes_str(is_client ? "in" : "out"), "address",
+		is_client ? "Callers outside your groups" : "Servers outside your groups");
 
 	n->is_outside = true;
 	return n;

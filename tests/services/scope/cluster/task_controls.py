@@ -161,6 +161,8 @@ def check_map_of_a_team(c: LocalMap, login: Headers) -> None:
     expect("the links to the outside", {("/shop/api;<app>", "pseudo:others:out", 7002),
                                         ("pseudo:others:in", "/shop/api;<app>", 7001)} -
            {(link["from"], link["to"], link["port"]) for link in services["links"]}, set())
+    expect("the names of the outside", {node["label"] for node in services["nodes"] if "pseudo:others" in node["id"]},
+           {"Callers outside your groups", "Servers outside your groups"})
     for view in services["counts"]:
         nodes = seen(f"/api/map?view={view}&pseudo=show&system=all")["nodes"]
         for node in {node["label"]: node for node in nodes}.values():   # each call leaves another process
