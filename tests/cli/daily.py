@@ -322,7 +322,8 @@ def members_without_a_task_have_output_and_a_cause() -> None:
     await_output("ring-0.shop", "I am 0")
     wait_for("the crash", lambda: b" failed " in alice("tasks", "--all", "ring-1.shop").stdout, COMMAND_SECONDS, 0.2)
     alice("logs", "ring-1.shop", out="^disk is full$", err=r"its last task has ended \(failed\)")
-    alice("exec", "ring-1.shop", "true", status=1, err=r"has ended \(failed\), and it waits for a launch. /shop/ring: ")
+    alice("exec", "ring-1.shop", "true", status=1,
+          err=r"has ended \(failed\), and it waits for a launch. /shop/ring: ")
     alice("app", "show", "shop/ring", out=r" running .* 0\n- +waiting .* 1$")
     alice("app", "scale", "--force", "shop/ring", "0")
     alice("logs", "shop/ring-0", out="^I am 0$", err=r"has ended \(killed\)")
@@ -332,7 +333,7 @@ def members_without_a_task_have_output_and_a_cause() -> None:
     alice("kill", "shop/ring-1", status=1, err="the app /shop/ring has been removed")
 
     alice("app", "deploy", "--no-wait", "-", stdin=app("/shop/huge", numbered=True, cpus=5000))
-    wait_for("the reason", lambda: b"5000 free cores" in admin().start(*login(), "logs", "huge-0.shop").communicate()[1],
+    wait_for("the cause", lambda: b"5000 free cores" in admin().start(*login(), "logs", "huge-0.shop").communicate()[1],
              COMMAND_SECONDS, 0.2)
     alice("app", "rm", "shop/huge")
 
@@ -362,7 +363,8 @@ def members_serve_on_a_fixed_port_once_they_are_ready() -> None:
 
     def await_state(health: str, servers: int) -> None:
         wait_for(f"a member that is {health}", lambda: matches(
-            alice("app", "show", "shop/log").stdout, rf" 1/1 +1 [\s\S]*_app\S+ +running +{health} "), COMMAND_SECONDS, 0.2)
+            alice("app", "show", "shop/log").stdout, rf" 1/1 +1 [\s\S]*_app\S+ +running +{health} "),
+            COMMAND_SECONDS, 0.2)
         wait_for(f"{servers} servers at the balancer", lambda: balanced("/shop/log") == servers, COMMAND_SECONDS, 0.2)
     await_state("unready", 0)
     alice("exec", "log-0.shop", "touch", "ready")
