@@ -249,6 +249,17 @@ static bool has_outdated_instances(const struct service *s)
 	return false;
 }
 
+/* Returns whether the definition undoes a numbered app's unfinished update, so that the members it has not reached can
+ * stay. A package's rollback is such a definition. */
+static bool undoes_update(const struct service *s, const json_t *definition)
+{
+	const struct spec *serving = s->change != NULL ? s->change->fallback : NULL;
+	json_auto_t *served = serving != NULL && serving->numbered ? spec_definition(serving)
+								   : NULL;
+
+	return served != NULL && definition_same_config(served, definition);
+}
+
 static void add_change(struct edit *e, const char *id, const json_t *definition)
 {
 	const struct service *s = service_find(e->m, id);
@@ -270,6 +281,8 @@ static void add_change(struct edit *e, const char *id, const json_t *definition)
 	bool resizes = e->in_place && resize_check(from, definition, &e->faults);
 	if (before != NULL && (resizes || definition_same_config(before, definition)))
 		times.configured_at = from->configured_at;
+	else if (before != NULL && undoes_update(s, definition))
+		times.configured_at = s->change->fallback->configured_at;
 	struct spec *to = spec_new(e->m, definition, &times);
 	deploy_add(e->draft, id, from, to);
 	spec_unref(e->m, to);

@@ -36,6 +36,14 @@ wait 10
 GET /v2/deployments -> 200 []
 tasks -> [{"task_id": {"value": "$A"}}, {"task_id": {"value": "$B"}}, {}, {}]
 
+# So does the earlier definition, as a package's rollback sends it.
+PUT /v2/apps/g/db {"cmd": "unready"} -> 200
+wait 10
+PUT /v2/apps/g/db?force=true {"cmd": "serve"} -> 200
+wait 10
+GET /v2/deployments -> 200 []
+tasks -> [{"task_id": {"value": "$A"}}, {"task_id": {"value": "$B"}}, {}, {}]
+
 # A command that fails keeps the member, also under a new leader, until a person overrides it.
 PUT /v2/apps/g/db {"beforeRemoval": "fail"} -> 200
 wait 30
