@@ -559,12 +559,10 @@ static void update_with_request(struct operation *op)
 {
 	struct deployment *d = op->work;
 	json_auto_t *installed = installed_package(installed_first_app(d->service));
-	json_auto_t *kept = options_kept(value_at(installed, "config"),
+	json_auto_t *given = installed_options(installed_first_app(d->service));
+	json_auto_t *kept = options_kept(value_at(installed, "config"), given,
 					 value_at(d->package, "config"));
-	json_auto_t *given = value_flag(op->body, "replace")
-				     ? NULL
-				     : installed_options(installed_first_app(d->service));
-	json_auto_t *earlier = options_merge(kept, given);
+	json_auto_t *earlier = options_merge(kept, value_flag(op->body, "replace") ? NULL : given);
 
 	update_with(op, earlier, value_at(op->body, "options"));
 }

@@ -262,17 +262,21 @@ static void check_array(struct checker *c, const json_t *schema, const json_t *a
 	}
 }
 
-static void check_present(struct checker *c, const json_t *names, const json_t *object,
-			  const char *because_of, struct faults *f)
+static void check_present(struct checker *c, const json_t *schema, const json_t *names,
+			  const json_t *object, const char *because_of, struct faults *f)
 {
 	for (size_t i = 0; i < json_array_size(names) && spend(c, 1); i++) {
 		const char *name = json_string_value(json_array_get(names, i));
 
 		if (name == NULL || json_object_get(object, name) != NULL)
 			continue;
+		const char *description = value_str(
+			json_object_get(json_object_get(schema, "properties"), name), "description");
 		size_t mark = faults_enter(f, "/%s", name);
 		if (because_of != NULL)
 			faults_add(f, "", "is missing, and %.100s needs it", because_of);
+		else if (*description != '\0')
+			faults_add(f, "", "is missing: set it. %s", description);
 		else
 			faults_add(f, "", "is missing: set it");
 		faults_leave(f, mark);
@@ -311,7 +315,7 @@ static void check_object(struct checker *c, const json_t *schema, const json_t *
 
 	check_size(schema, "minProperties", "maxProperties", json_object_size(object), "members",
 		   f);
-	check_present(c, json_object_get(schema, "required"), object, NULL, f);
+	check_present(c, schema, json_object_get(schema, "required"), object, NULL, f);
 	json_object_foreach ((json_t *)object, name, value) {
 		const json_t *needs = json_object_get(json_object_get(schema, "dependencies"),
 						      name);
@@ -319,7 +323,7 @@ static void check_object(struct checker *c, const json_t *schema, const json_t *
 		if (!spend(c, 1))
 			return;
 		check_member(c, schema, name, value, f);
-		check_present(c, needs, object, name, f);
+		check_present(c, schema, needs, object, name, f);
 		check(c, needs, object, f);
 	}
 }

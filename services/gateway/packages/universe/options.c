@@ -295,22 +295,32 @@ json_t *options_tidy(const json_t *schema, const json_t *given, const json_t *us
 	return out;
 }
 
-json_t *options_kept(const json_t *earlier_schema, const json_t *schema)
+/* Returns owned: the value that describes a service whose package did not have the option yet; or NULL. */
+static json_t *value_before_option(const json_t *option)
+{
+	if (value_is(option, "type", "string"))
+		return json_string("");
+	return value_is(option, "type", "boolean") ? json_false() : NULL;
+}
+
+json_t *options_kept(const json_t *earlier_schema, const json_t *earlier_options,
+		     const json_t *schema)
 {
 	json_auto_t *all = options_list(schema), *by_name = json_object();
-	json_auto_t *empty = json_string("");
 	struct faults unused = { 0 };
 	const char *name;
 	json_t *option;
 
 	json_object_foreach (all, name, option) {
 		const json_t *before = options_find(earlier_schema, name);
-		json_t *earlier = before == NULL && json_is_string(value_at(option, "default"))
-					  ? empty
-					  : value_at(before, "default");
+		json_auto_t *usual = before != NULL ? json_incref(value_at(before, "default"))
+						    : value_before_option(option);
+		json_t *given = value_at(earlier_options, name);
+		json_t *earlier = given != NULL ? given : usual;
+		bool is_kept = value_flag(option, "keptOnUpdate") ||
+			       value_flag(before, "keptOnUpdate");
 
-		if (value_flag(option, "keptOnUpdate") && earlier != NULL &&
-		    !json_equal(earlier, value_at(option, "default")))
+		if (is_kept && earlier != NULL && !json_equal(earlier, value_at(option, "default")))
 			json_object_set(by_name, name, earlier);
 	}
 	json_t *kept = options_tidy(schema, by_name, all, &unused);

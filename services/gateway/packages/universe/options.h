@@ -23,9 +23,10 @@ json_t *options_merge(const json_t *base, const json_t *over);
 json_t *options_tidy(const json_t *schema, const json_t *given, const json_t *used,
 		     struct faults *f);
 
-/* Returns owned: the defaults of `earlier_schema` that differ from those of `schema`, for the options that `schema`
- * marks with "keptOnUpdate". A text that the earlier schema lacks was empty. */
-json_t *options_kept(const json_t *earlier_schema, const json_t *schema);
+/* Returns owned: the earlier values that differ from the defaults of `schema`, for the options that either schema marks
+ * with "keptOnUpdate". A text that the earlier schema lacks was empty, and such a boolean was false. */
+json_t *options_kept(const json_t *earlier_schema, const json_t *earlier_options,
+		     const json_t *schema);
 
 /* Returns the schema of the option with a dotted name, borrowed; NULL if there is none. */
 const json_t *options_find(const json_t *schema, const char *name);
