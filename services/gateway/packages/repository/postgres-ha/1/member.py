@@ -6,6 +6,7 @@ A commit returns when a second member has it on disk, and Patroni promotes only 
 nobody, each member describes its copy in the store. If no copy is missing, as after a restore, the newest one becomes
 the primary. Otherwise a person must accept the loss.
 """
+import collections
 import contextlib
 import dataclasses
 import json
@@ -39,7 +40,7 @@ VOLUME = Path(f"/proc/{os.getpid()}/fd/9")  # Patroni closes the descriptors of 
 ADDRESS = ENV["LIBPROCESS_IP"]
 HOST = socket.gethostbyname(ENV["HOST"])
 NAME = f"member{ENV['PADDOCK_INSTANCE']}"
-NAMES = {f"member{number}" for number in range(int(ENV["MEMBERS"]))}
+LEAST_MEMBERS = 3  # The real number is no variable, because a change of it would restart every member.
 REPLICATOR = {"username": "replicator", "password": ENV["MEMBER_PASSWORD"]}
 SCOPE = "patroni"  # Patroni keeps its state below this child of the service's znode.
 ACCEPT = f"paddock exec {ENV['MARATHON_APP_ID']} -- ./postgres-ha accept"
@@ -49,6 +50,7 @@ STALLED_SECONDS = 15  # of a recovery, or of an election
 DISK_SECONDS = 20  # for one write
 STORE_SECONDS = 120  # without a connection; a new task then gets the store's present addresses
 CATCH_UP_SECONDS = 600  # before a backup
+LAG_STEPS = 5  # A standby has caught up when it has replayed what the primary had this many steps ago.
 PAUSE_SECONDS = 12 * 3600  # for a backup, whose machine may have died
 
 # The package or Patroni decides these, and PostgreSQL would never see another value.
@@ -256,6 +258,12 @@ class Copy:
     last_commit: str = ""
 
 
+def expected_members(copies: list[Copy]) -> set[str]:
+    """Returns the members that must exist beside those that have described a copy. Their numbers have no gaps."""
+    count = max([LEAST_MEMBERS, *(int(copy.name.removeprefix("member")) + 1 for copy in copies)])
+    return {f"member{number}" for number in range(count)}
+
+
 class Store:
     """The gateway makes the service's znode. Its ACL guards all below it."""
 
@@ -376,7 +384,8 @@ class Member:
         self.patroni: Optional[subprocess.Popen[bytes]] = None
         self.postmaster: Optional[psutil.Process] = None
         self.leader: Optional[Json] = None
-        self.has_accounts = self.has_settings = self.is_replaceable = False
+        self.has_accounts = self.has_settings = self.is_replaceable = self.has_caught_up = False
+        self.primary_positions: collections.deque[str] = collections.deque(maxlen=LAG_STEPS)
         self.began_empty = not system_id()
         OWN_SETTINGS["zookeeper"] = {"hosts": ENV["PADDOCK_STORE_RELAY"].split(",")}
         self.restart_at = self.served_at = 0.0
@@ -390,13 +399,13 @@ class Member:
         own = system_id()
         self.store.publish(Copy(system_id=own))
         copies, known = self.store.copies(), self.store.database().get("system_id")
-        all_agree = NAMES <= {copy.name for copy in copies} and {copy.system_id for copy in copies} == {own}
+        all_agree = expected_members(copies) == {copy.name for copy in copies if copy.system_id == own}
         if not own and not all_agree:
             if not self.store.zk.exists(f"{self.store.root}/{SCOPE}"):
                 raise Refusal("it has no data, and waits for the other members")
             OWN_SETTINGS.pop("bootstrap", None)  # Patroni can then only copy a primary.
         if own and known and own != known:
-            if all_agree and NAME == min(NAMES):
+            if all_agree and NAME == "member0":
                 self.store.forget_database()
             raise Refusal("it has another database than the service had, and waits until all members have that one")
         self.patroni = subprocess.Popen([sys.executable, "-m", "patroni", write_settings()])
@@ -421,7 +430,8 @@ class Member:
         copies, database = self.store.copies(), self.store.database()
         if self.election.seconds(copies) < STALLED_SECONDS or self.began_empty and not database:
             raise Refusal("there is no primary yet")
-        missing = NAMES.union(database.get("members", [])) - {copy.name for copy in copies if copy.position}
+        running = {copy.name for copy in copies if copy.position}
+        missing = expected_members(copies).union(database.get("members", [])) - running
         if missing:
             raise Refusal(f"there is no primary, and no copy runs on {' and '.join(sorted(missing))}. "
                           f"If that data is lost, run: {ACCEPT}")
@@ -451,13 +461,24 @@ class Member:
             self.store.take_over(self.store.root)  # for a store of 0.2.0, which checks only each znode's own ACL
             make_accounts()
             self.has_accounts = True
+        self.has_caught_up = True
 
-    def follow(self, state: Json) -> None:
+    def note_progress(self, members: list[Json]) -> None:
+        """The primary may be stopped next, so Patroni must also have chosen a standby that it can promote."""
+        self.primary_positions.append(select("pg_current_wal_flush_lsn()", self.leader))
+        if any(each["role"] == "sync_standby" for each in members):
+            self.has_caught_up = select(f"pg_last_wal_replay_lsn() >= '{self.primary_positions[0]}'")
+
+    def follow(self, state: Json, members: list[Json]) -> None:
         self.has_accounts, self.is_replaceable = False, True
         if state["state"] == "running" and select("count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'"):
             self.recovery = Stopwatch()
             self.backup.limit()
+            if not self.has_caught_up:
+                self.note_progress(members)
             return
+        self.has_caught_up = False
+        self.primary_positions.clear()
         self.backup.resume()  # Only the replay connects to a new primary.
         self.copy_again_if_left_behind()
         raise Refusal(f"it does not receive the primary's changes, and its state is \"{state['state']}\"")
@@ -479,7 +500,7 @@ class Member:
         if self.leader["name"] == NAME:
             self.lead(state, members)
         else:
-            self.follow(state)
+            self.follow(state, members)
         if self.restart_at:
             raise Refusal("it takes new settings")
 
@@ -577,7 +598,8 @@ def serve(member: Member) -> None:
         timeout = 5
 
         def do_GET(self) -> None:
-            self.send_response_only(200 if member.is_serving() else 503)
+            is_good = member.is_serving() and (self.path != "/caught-up" or member.has_caught_up)
+            self.send_response_only(200 if is_good else 503)
             self.send_header("Content-Length", "0")
             self.end_headers()
 

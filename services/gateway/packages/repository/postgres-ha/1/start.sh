@@ -5,13 +5,20 @@ set -eu
 cd "$MESOS_SANDBOX"
 
 # Debian keeps each major version in its own folder. Existing data needs the version that has made it.
-version=$(cat data/member/pg/PG_VERSION 2>/dev/null || echo '*')
-for folder in $(find /usr/lib/postgresql -maxdepth 2 -path "/usr/lib/postgresql/$version/bin" 2>/dev/null | sort -V); do
+version=$(cat data/member/pg/PG_VERSION 2>/dev/null || true)
+for folder in $(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V) "/usr/lib/postgresql/$version/bin"; do
 	PATH=$folder:$PATH
 done
 PATH=$PATH:/usr/sbin
 if ! { command -v initdb && command -v haproxy && /usr/bin/python3 -c 'import kazoo, patroni'; } >/dev/null 2>&1; then
-	echo "A program is missing on $HOST: run 'apt install postgresql patroni python3-kazoo haproxy' there." >&2
+	echo "PostgreSQL, Patroni, kazoo or HAProxy is missing on $HOST: set the option service.image to an image from the" \
+		"package's Dockerfile, or run 'apt install postgresql patroni python3-kazoo haproxy' there." >&2
+	exit 1
+fi
+present=$(postgres --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/')
+if [ "${version:-$present}" != "$present" ]; then
+	echo "The volume has data of PostgreSQL $version, but this task has PostgreSQL $present. The data is unchanged." \
+		"Set the option service.image to an image with version $version, or leave it empty if $HOST has that version." >&2
 	exit 1
 fi
 
@@ -34,6 +41,8 @@ mkdir -p data/member
 chmod 700 data/member
 if [ "$(id -u)" = 0 ]; then
 	user=$(id -u postgres 2>/dev/null || echo 65534) group=$(id -g postgres 2>/dev/null || echo 65534)
+	# By the owner of the top directory, the agent sees that a later task without an image must be given the files.
+	chown "$user:$group" data/.
 	chown -R "$user:$group" data/member
 	as_owner="setpriv --reuid=$user --regid=$group --clear-groups"
 fi
