@@ -1,8 +1,8 @@
 /*
  * universe/render.h - from a package and a user's options to the app or the group that it runs. Pure.
  *
- * The template sees the options, the package's "resource", and "paddock": {"id", "dnsName", "znode", "storeLogin",
- * "zk", "master"}.
+ * The template sees the options, the package's "resource", and "paddock": {"id", "group", "dnsName", "znode",
+ * "storeLogin", "zk", "master"}.
  * Its output may have a member "paddock" with what the installer should do beside deploying:
  *
  *     {"secrets": [{"name": "shop/db-password", "kind": "password" or "authority"}], "notes": "...", "storeLogin": true}

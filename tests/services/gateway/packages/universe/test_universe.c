@@ -241,11 +241,11 @@ static void test_a_template_learns_its_final_id(void **state)
 {
 	json_auto_t *app = render(
 		"{'id': '{{service.name}}', 'a': '{{paddock.dnsName}} {{paddock.znode}} "
-		"{{resource.image}}', 'paddock': {'notes': 'x'}}",
+		"{{paddock.group}} {{resource.image}}', 'paddock': {'notes': 'x'}}",
 		"{'resource': {'image': 'theirs'}, 'paddock': {'znode': '/'}}", "shop//db/", 0);
 
 	pk_ignore(state, "cmocka's");
-	assert_json(app, "{'id': '/shop/db', 'a': 'db-shop /dcos-service-shop__db ours'}");
+	assert_json(app, "{'id': '/shop/db', 'a': 'db-shop /dcos-service-shop__db shop ours'}");
 }
 
 static void test_a_failure_names_the_option_or_the_package(void **state)
