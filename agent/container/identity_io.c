@@ -251,7 +251,8 @@ const char *identity_read(const Ct__User *user, struct pk_arena *a, const char *
 
 int identity_assume(const struct identity *id, struct pk_err *err)
 {
-	if (geteuid() != 0 && geteuid() == id->uid)
+	/* A user namespace shows the host's root, whom it does not map, as the user 65534. */
+	if (id->namespace_of <= 0 && geteuid() != 0 && geteuid() == id->uid)
 		return 0;
 	if (setgroups((size_t)id->group_count, id->groups) != 0 || setgid(id->gid) != 0 ||
 	    setuid(id->uid) != 0)

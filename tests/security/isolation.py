@@ -136,6 +136,9 @@ def images_have_a_root_of_their_own() -> None:
            [first, first, first + 33])
     as_web = info("mesos", w.registry.push("as-web", User="web"))
     expect("the image's user", w.tasks.run("id -u; touch $MESOS_SANDBOX/x", "/shop", container=as_web), "33")
+    as_nobody = info("mesos", w.registry.push("as-nobody", User="65534:65534"))
+    expect("an image's user with the id of unmapped users",
+           w.tasks.run("touch $MESOS_SANDBOX/x && id -u", "/shop", container=as_nobody), "65534")
     expect("the Docker Engine", w.tasks.run("id -u; touch $MESOS_SANDBOX/x", "/shop",
                                             container=info("docker", w.image)), str(first))
     expect("root, by name", w.tasks.run("cat /proc/self/uid_map", "/shop", user="root",
