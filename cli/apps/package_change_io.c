@@ -30,8 +30,30 @@ static int confirm(struct remote *r, const char *question)
 struct watch {
 	const json_t *ids; /* of the service's apps */
 	json_t *failed;    /* a set of task ids */
-	const char *advice;
+	const char *service, *advice;
 };
+
+/* The agent has then tried several times. Only a pull that was too slow goes on with the next task. */
+static bool is_pull_failure(const char *message)
+{
+	return strstr(message, "Failed to pull image") != NULL &&
+	       strstr(message, "--docker_pull_timeout") == NULL;
+}
+
+static int refuse_image(struct remote *r, const struct watch *w, const json_t *app)
+{
+	cli_progress_end();
+	cli_note("Let the agents reach that registry, or give them a mirror or a login: "
+		 "agent.paddock.registryMirrors, agent.docker_config.");
+	if (value_is(app, "labels.DCOS_PACKAGE_SOURCE", "builtin:paddock"))
+		cli_note("Or run paddock package update %s --force --set service.image=IMAGE with "
+			 "an image "
+			 "that they reach. An empty IMAGE runs the agents' own programs.",
+			 w->service);
+	return pk_err_set(&r->err, PK_ESTATE,
+			  "%s has no image: %.300s. The scheduler keeps trying; %s",
+			  doc_text(app, "id"), doc_text(app, "lastTaskFailure.message"), w->advice);
+}
 
 static int watch_app(struct remote *r, struct watch *w, const char *id)
 {
@@ -42,6 +64,8 @@ static int watch_app(struct remote *r, struct watch *w, const char *id)
 	const json_t *failure = value_at(answer, "app.lastTaskFailure");
 	if (!value_is(failure, "version", doc_text(answer, "app.version")))
 		return 0;
+	if (is_pull_failure(doc_text(failure, "message")))
+		return refuse_image(r, w, value_at(answer, "app"));
 	json_auto_t *when = json_sprintf("%s %s", doc_text(failure, "taskId"),
 					 doc_text(failure, "timestamp"));
 	value_set_add(w->failed, json_string_value(when));
@@ -82,7 +106,7 @@ static void note_firewall(struct remote *r, const json_t *ids)
 static int follow(struct remote *r, const json_t *answer, const char *done, const char *advice)
 {
 	json_auto_t *failed = json_object();
-	struct watch w = { value_at(answer, "appIds"), failed, advice };
+	struct watch w = { value_at(answer, "appIds"), failed, doc_text(answer, "appId"), advice };
 
 	note_firewall(r, w.ids);
 	int rc = app_follow(r, doc_text(answer, "marathonDeploymentId"), doc_text(answer, "appId"),
@@ -133,7 +157,7 @@ int cmd_package_install(struct remote *r)
 	char *done = pk_asprintf("runs %s %s", doc_text(answer, "packageName"),
 				 doc_text(answer, "packageVersion"));
 	rc = follow(r, answer, done,
-		    "paddock package update changes options, and uninstall removes it");
+		    "paddock package update --force changes options, and uninstall removes it");
 	if (rc == 0 && !r->cli->set.json)
 		package_say_lines(doc_text(answer, "postInstallNotes"));
 	free(done);

@@ -33,6 +33,11 @@ image-tour: image-staged
 image-update: image-staged
 	@ONLY=default-update $(PROVE) tests/image/ways.py
 
+## make image-postgres   postgres-ha keeps its rows on three appliances while the workers are updated; SLOWDOWN=6 on a busy machine
+.PHONY: image-postgres
+image-postgres: image-staged
+	@ONLY=postgres-ha $(PROVE) tests/image/database.py
+
 ## make image-move     a secure appliance in use moves to another one by zk-migrate
 image-move: image-staged
 	@ONLY=between $(PROVE) tests/image/moves.py

@@ -84,20 +84,25 @@ def prepare() -> debian.System:
     return debian.minimal().plus(*PACKAGES)
 
 
-def _inside(*words: str, stdin: str = "", check: bool = True) -> bytes:
-    return subprocess.run(["chroot", prepare().root, *words], input=stdin.encode(), capture_output=True,
+def _inside(system: debian.System, *words: str, stdin: str = "", check: bool = True) -> bytes:
+    return subprocess.run(["chroot", system.root, *words], input=stdin.encode(), capture_output=True,
                           check=check).stdout
 
 
-def _packaged(*patterns: str) -> bytes:
+def layer_from(system: debian.System, *patterns: str, left_out: re.Pattern[str] = FOR_BROWSERS) -> bytes:
     """Returns a layer with the files at and below the patterns, and with the libraries that they need."""
-    found = _inside("sh", "-c", f"find -L {' '.join(patterns)} /usr/bin/setpriv -type f").decode().splitlines()
-    files = {path for path in found if not FOR_BROWSERS.fullmatch(path)}
+    found = _inside(system, "sh", "-c", f"find -L {' '.join(patterns)} -type f").decode().splitlines()
+    files = {path for path in found if not left_out.fullmatch(path)}
     programs = [path for path in files if path.endswith(".so") or "bin/" in path]
-    files.update(re.findall(r"(/\S+) \(0x", _inside("ldd", *programs, check=False).decode()))  # Some are scripts.
-    archive = _inside("tar", "-ch", "--hard-dereference", "--owner=0", "--group=0", "--files-from=-",
+    needed = _inside(system, "ldd", *programs, check=False).decode()  # Some are scripts.
+    files.update(re.findall(r"(/\S+) \(0x", needed))
+    archive = _inside(system, "tar", "-ch", "--hard-dereference", "--owner=0", "--group=0", "--files-from=-",
                       stdin="\n".join(sorted(files)))
     return gzip.compress(archive, 0, mtime=0)
+
+
+def _packaged(*patterns: str) -> bytes:
+    return layer_from(prepare(), *patterns, "/usr/bin/setpriv")
 
 
 def _wordpress() -> Image:
@@ -126,7 +131,7 @@ def _mariadb() -> Image:
 
 def _rabbitmq() -> Image:
     data = "/var/lib/rabbitmq"
-    home = _inside("sh", "-c", "echo /usr/lib/rabbitmq/lib/*").decode().strip()
+    home = _inside(prepare(), "sh", "-c", "echo /usr/lib/rabbitmq/lib/*").decode().strip()
     return ([_packaged("/usr/lib/erlang", "/usr/bin/erl", home),
              layer([], "rabbitmq", entry_point("rabbitmq", "rabbitmq-server", data), [data, "/var/log/rabbitmq"])],
             {"Env": [f"{PATH}:{home}/sbin", f"HOME={data}", "RABBITMQ_LOGS=-", "LANG=C.UTF-8"],

@@ -154,7 +154,7 @@ class ReferenceCluster:
         self._cleanup.callback(self.job.stop)
         self.paddock(f"job add {apps.JOB} 'busybox wget -qO- {self.job.url}/$MESOS_TASK_ID' --cron '* * * * *' "
                      "--cpus 0.05 --mem 32", "shop")
-        self.paddock(f"package install nginx --app-id {apps.PACKAGE}", "blog")
+        self.paddock(f"package install nginx --app-id {apps.PACKAGE} {apps.OWN_PROGRAMS}", "blog")
 
     def _start_clients(self) -> None:
         def balancers() -> list[str]:

@@ -6,6 +6,7 @@ from lab.web import Json
 
 TEAMS = {"shop": "alice", "blog": "bob"}  # each group's operator
 DATABASE, NOTES, PACKAGE, JOB = "/shop/db", "/blog/notes", "/blog/pages", "shop.tick"
+OWN_PROGRAMS = "--set=service.image="  # A bundled package then needs no public image.
 DATABASE_PORT = 15432  # on every balancer
 NOTES_VIP = "blognotes.marathon.l4lb.thisdcos.directory"
 SECRET_FILES = ("tls", "api", "mail")  # not in alphabetical order, so that a stored definition orders them differently

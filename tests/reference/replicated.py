@@ -16,6 +16,7 @@ from lab import conda
 from lab.basics import die_with_parent
 from lab.machines import Machine, need_packages, printed
 from lab.reference import ReferenceCluster, reference_cluster
+from lab.reference_apps import OWN_PROGRAMS
 from lab.scenarios import Broken, expect, run, scenario
 from lab.web import Json
 
@@ -120,7 +121,7 @@ def postgres_survives_its_machines() -> None:
     with reference_cluster() as c, showing_logs(c, ORDERS):
         worker, spare = c.add("worker"), c.workers[0]
         c.paddock(f"package install postgres-ha --app-id {ORDERS} --set postgres.database=orders "
-                  "--set service.volume=512 --set 'postgres.settings=[\"wal_keep_size=16MB\"]' "
+                  f"{OWN_PROGRAMS} --set service.volume=512 --set 'postgres.settings=[\"wal_keep_size=16MB\"]' "
                   + only_on(*c.controls[1:], worker), "shop")
         orders = Orders(c)
         orders.wait_replicated()
@@ -141,7 +142,7 @@ def postgres_survives_its_machines() -> None:
 
         c.paddock(f"package uninstall {ORDERS} --yes", "shop", says="kept")
         c.paddock(f"package install postgres-ha --app-id {ORDERS} --set postgres.database=orders "
-                  "--set service.volume=512", "shop")
+                  f"{OWN_PROGRAMS} --set service.volume=512", "shop")
         orders.check()
         orders.home.run("pkill -f '^python3 writer.py'")
         orders.writer.wait()

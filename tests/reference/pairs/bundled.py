@@ -49,7 +49,7 @@ class Package(Workload):
     password_suffix = "-password"  # follows the service's id in the name of a generated secret
 
     def options(self) -> Json:
-        return {"service.cpus": 0.1, "service.mem": 320 + self.release, "service.volume": 256}
+        return {"service.image": "", "service.cpus": 0.1, "service.mem": 320 + self.release, "service.volume": 256}
 
     def secret(self, suffix: str) -> str:
         return self.cluster.paddock(f"secret get {self.id[1:]}{suffix}").strip()
@@ -128,7 +128,8 @@ class Registry(Package):
     pause_seconds = 8
 
     def options(self) -> Json:
-        return {**super().options(), "registry.pullPort": 11000 + self.serial, "registry.pushPort": 12000 + self.serial}
+        return {**super().options(), "registry.pullPort": 11000 + self.serial, "registry.pushPort": 12000 + self.serial,
+                "registry.privateInGroup": False}
 
     def url(self, port_index: int = 0) -> str:
         """Version 1.1 has a third port, and TLS."""
@@ -172,7 +173,7 @@ class Prometheus(Package):
     def options(self) -> Json:
         self._exporter = self._exporter or self.start_exporter()
         job = {"job_name": "records", "scrape_interval": "2s", "static_configs": [{"targets": [self._exporter]}]}
-        return {**super().options(), "prometheus.scrape_configs": [job]}
+        return {**super().options(), "service.network": "", "prometheus.scrape_configs": [job]}
 
     def write(self, number: int) -> None:
         self._gauge = number
@@ -258,7 +259,7 @@ class Kubernetes(Package):
         machine.disk.sync()
 
     def options(self) -> Json:
-        return {"kubernetes.host": self.host, "kubernetes.etcd_port": 6479 + self.release}
+        return {"service.image": "", "kubernetes.host": self.host, "kubernetes.etcd_port": 6479 + self.release}
 
     def install(self) -> None:
         self.host = self.cluster.workers[0].ip

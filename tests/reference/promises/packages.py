@@ -22,7 +22,7 @@ SKOPEO = need("/usr/bin/skopeo", "skopeo")
 def installed(name: str, service: str, team: str = "") -> Iterator[str]:
     """Yields the notes of the install."""
     try:
-        yield shared_cluster().paddock(f"package install {name} --app-id {service}", team)
+        yield shared_cluster().paddock(f"package install {name} --app-id {service} {apps.OWN_PROGRAMS}", team)
     finally:
         shared_cluster().paddock(f"package uninstall {service} --volumes --yes", team)
 
@@ -88,8 +88,8 @@ def a_stranger_cannot_configure_a_package() -> None:
     control, znode = cluster.controls[0], "/dcos-service-shop__orders"
     stranger = f"setpriv --reuid=65534 --clear-groups --regid=65534 env HOME=/ paddock zk --server {control.ip}:2181"
     control.run(f"{stranger} create {znode}")
-    cluster.paddock("package install postgres-ha --app-id shop/orders --no-wait", "shop", status=1,
-                    says="somebody else's")
+    cluster.paddock(f"package install postgres-ha --app-id shop/orders --no-wait {apps.OWN_PROGRAMS}", "shop",
+                    status=1, says="somebody else's")
     cluster.paddock(f"zk rm -r {znode}")
     with installed("postgres-ha", "/shop/orders", "shop"):
         control.run(f"{stranger} set {znode}/patroni/config {{}}", 4)

@@ -271,7 +271,8 @@ static void check_present(struct checker *c, const json_t *schema, const json_t 
 		if (name == NULL || json_object_get(object, name) != NULL)
 			continue;
 		const char *description = value_str(
-			json_object_get(json_object_get(schema, "properties"), name), "description");
+			json_object_get(json_object_get(schema, "properties"), name),
+			"description");
 		size_t mark = faults_enter(f, "/%s", name);
 		if (because_of != NULL)
 			faults_add(f, "", "is missing, and %.100s needs it", because_of);

@@ -19,6 +19,7 @@ from kazoo.exceptions import NoAuthError
 from lab import debian
 from lab.basics import need, wait_for
 from lab.disks import Disk, new_disk
+from lab.reference_apps import OWN_PROGRAMS
 from lab.scenarios import Broken, expect, run, scenario
 from package_lab import Lab, says
 
@@ -46,7 +47,8 @@ class Orders(Lab):
             (work / "volumes").symlink_to(disk.place)
 
     def install(self, *options: str) -> None:
-        self.package("install", "postgres-ha", "--app-id", APP, "--set=service.constraints=[]", "--no-wait", *options)
+        self.package("install", "postgres-ha", "--app-id", APP, "--set=service.constraints=[]", OWN_PROGRAMS,
+                     "--no-wait", *options)
         self.password = self.paddock("secret", "get", "shop/orders-password").strip()
         self.wait_whole()
 

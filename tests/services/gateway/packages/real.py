@@ -16,8 +16,9 @@ from pathlib import Path
 from typing import Any, Iterator
 
 from agent.container import images
-from lab import conda, web
+from lab import conda, package_images, web
 from lab.basics import BUILD, ROOT, free_port, need, wait_for
+from lab.reference_apps import OWN_PROGRAMS
 from lab.scenarios import expect, run, scenario
 from lab.secure import password_of
 from package_lab import SECONDS, Lab, says
@@ -38,6 +39,7 @@ def cluster() -> Lab:
     c = Lab()
     with open(f"{c.dir}/agent.1/flags", "a", encoding="utf-8") as flags:
         print(f"\n--docker_config={images.logins(registry().host)}", file=flags)
+        print(f"--docker_registry=http://{registry().host}", file=flags)
     STACK.enter_context(c)
     return c
 
@@ -46,6 +48,7 @@ def cluster() -> Lab:
 def installed(name: str, **options: Any) -> Iterator[Lab]:
     """Install the package, and check afterwards that its uninstall leaves nothing."""
     c = cluster()
+    options["service"] = {"image": "", **options.get("service", {})}
     try:
         c.package("install", name, "--options", "-", stdin=json.dumps(options))
         yield c
@@ -80,7 +83,7 @@ def redis_keeps_its_keys() -> None:
     need("/usr/bin/redis-server", "redis-server")
     password = "a \"password\" with $igns \\"
     cluster().paddock("secret", "set", "chosen-password", stdin=password)
-    cluster().package("install", "redis", "--app-id", "chosen")
+    cluster().package("install", "redis", "--app-id", "chosen", OWN_PROGRAMS)
     expect("a chosen password", output("redis-cli", "-p", str(cluster().task_port("/chosen")), "ping",
                                        REDISCLI_AUTH=password), "PONG\n")
     cluster().package("uninstall", "chosen", "--volumes")
@@ -132,7 +135,7 @@ def registry_names_a_taken_port() -> None:
     c = cluster()
     with socket.create_server(("127.0.0.1", free_port())) as other:
         port = other.getsockname()[1]
-        says("the install", c.refusal("install", "registry", f"--set=registry.pullPort={port}",
+        says("the install", c.refusal("install", "registry", OWN_PROGRAMS, f"--set=registry.pullPort={port}",
                                       f"--set=registry.pushPort={free_port()}"), "cannot open a port", str(port))
         says("the status", c.run("status").stdout, "cannot bind", str(port))
     c.package("update", "registry", f"--set=registry.pullPort={free_port()}")
@@ -195,6 +198,51 @@ def postgres_of_the_first_version_changes() -> None:
 
 
 @scenario
+def postgres_keeps_the_version_of_its_data() -> None:
+    """This machine has PostgreSQL 15, and the default image has 17."""
+    c = cluster()
+
+    def ask(statement: str) -> str:
+        return output("psql", "-Atq", "-h", "127.0.0.1", "-p", str(c.task_port("/postgres")), "-U", "postgres", "-c",
+                      statement, PGPASSWORD=c.paddock("secret", "get", "postgres-password"))
+    row = "SELECT n, current_setting('server_version_num')::int / 10000 FROM t"
+    c.package("install", "postgres", "--package-version=1.1")
+    ask("CREATE TABLE t AS SELECT 7 AS n")
+    says("the update", c.package("update", "postgres"), '+ version: "1.2"')
+    expect("after the update", ask(row), "7|15\n")
+    says("--replace", c.package("update", "postgres", "--replace", "--options", "-", stdin="{}"), "is up to date")
+    c.package("uninstall", "postgres")
+
+    cure = "update /postgres --force --set service.image="
+    says("an image that no registry has", c.refusal("install", "postgres"), "Failed to pull", f"paddock package {cure}")
+    c.package("uninstall", "postgres")
+    package_images.push(registry(), "postgres")
+    before = {file: os.stat(file).st_ctime_ns for file in c.volume_files()}
+    says("another version", c.refusal("install", "postgres"), "data of PostgreSQL 15, but this task has PostgreSQL 17",
+         "service.image to postgres:15")
+    expect("the files", {file: os.stat(file).st_ctime_ns for file in c.volume_files()}, before)
+    c.package(*cure.split())
+    expect("after the cure", ask(row), "7|15\n")
+    c.package("uninstall", "postgres", "--volumes")
+
+
+@scenario
+def update_of_a_released_version_takes_no_image() -> None:
+    c = cluster()
+    released = {"nginx": "1.1", "redis": "1.1", "prometheus": "1.1", "registry": "1.0", "postgres-ha": "1.0",
+                "kubernetes": "1.0"}
+    for name, version in released.items():
+        nowhere = "kubernetes.host=nowhere" if name == "kubernetes" else 'service.constraints=[["rack", "IS", "none"]]'
+        c.package("install", name, f"--package-version={version}", "--set", nowhere, "--no-wait")
+        c.package("update", name, "--force", "--no-wait")
+        for app in (app for app_id, app in c.apps().items() if app_id.split("/")[1] == name):
+            expect(f"whether {app['id']} is updated, its image, and its network",
+                   (app["labels"]["DCOS_PACKAGE_VERSION"] != version, (app.get("container") or {}).get("docker"),
+                    app["networks"][0]["mode"]), (True, None, "host"))
+        c.package("uninstall", name, "--volumes")
+
+
+@scenario
 def prometheus_logs_in() -> None:
     need("/usr/bin/prometheus", "prometheus")
     c = Lab(secure=True)
@@ -203,6 +251,7 @@ def prometheus_logs_in() -> None:
         c.paddock("secret", "set", "ops/prometheus-password", stdin=password_of("watcher"))
         c.paddock("secret", "set", "ops/prometheus-authority", stdin=Path(c.ca).read_text())
         c.package("install", "prometheus", "--app-id=ops/prometheus", "--set=prometheus.user=watcher",
+                  OWN_PROGRAMS, "--set=service.network=",
                   "--set=prometheus.interval=1s", f"--set=prometheus.discovery={c.url('gateway.1')}/paddock/v1/targets")
         url = f"http://127.0.0.1:{c.task_port('/ops/prometheus')}"
         wait_for("a metric of the master", lambda: web.request(
@@ -215,8 +264,8 @@ def prometheus_scrapes_the_cluster() -> None:
     need("/usr/bin/prometheus", "prometheus")
     gateway = cluster().url("gateway.1")
     job = {"job_name": "extra", "static_configs": [{"targets": [gateway.partition("//")[2]]}]}
-    with installed("prometheus", prometheus={"interval": "1s", "discovery": gateway + "/paddock/v1/targets",
-                                             "scrape_configs": [job]}) as c:
+    with installed("prometheus", service={"network": ""}, prometheus={
+            "interval": "1s", "discovery": gateway + "/paddock/v1/targets", "scrape_configs": [job]}) as c:
         def jobs() -> set[str]:
             found = c.get(gateway + "/service/prometheus/api/v1/query?query=up==1")["data"]["result"]
             return {each["metric"]["job"] for each in found}
@@ -268,8 +317,8 @@ def kubernetes_keeps_its_objects() -> None:
                     Path(conda.program("kubelet", "kubernetes-node"))]:
         (programs / program.name).symlink_to(program)
     port, has_node = free_port(), os.getuid() == 0 and shutil.which("containerd") is not None
-    with installed("kubernetes", kubernetes={"bin": str(programs), "port": port, "etcd_port": free_port()},
-                   node={"enabled": has_node}) as c:
+    with installed("kubernetes", node={"enabled": has_node},
+                   kubernetes={"host": "127.0.0.1", "bin": str(programs), "port": port, "etcd_port": free_port()}) as c:
         authority = Path(c.folder, "ca.pem")
         authority.write_text(c.paddock("secret", "get", "kubernetes/authority").partition("-----BEGIN PRIVATE")[0])
         login = (kubectl, "--server", f"https://127.0.0.1:{port}", "--certificate-authority", str(authority),
@@ -281,5 +330,6 @@ def kubernetes_keeps_its_objects() -> None:
 
 
 if __name__ == "__main__":
+    package_images.prepare("postgres")
     with STACK:
         sys.exit(run("real packages"))

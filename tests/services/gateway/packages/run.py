@@ -14,6 +14,7 @@ from typing import Any
 
 from lab import web
 from lab.basics import BUILD, free_port, need, wait_for
+from lab.reference_apps import OWN_PROGRAMS
 from lab.scenarios import expect, run, scenario
 from lab.secure import password_of
 from package_lab import SECONDS, Lab, says, write_package
@@ -457,7 +458,8 @@ def sql(c: Lab, name: str, statement: str) -> str:
 def postgres_keeps_its_rows() -> None:
     need(shutil.which("psql") or "psql", "postgresql")
     c = cluster()
-    says("the notes", c.package("install", "postgres"), "/postgres runs postgres", "the secret postgres-password")
+    says("the notes", c.package("install", "postgres", OWN_PROGRAMS), "/postgres runs postgres",
+         "the secret postgres-password")
     sql(c, "postgres", "CREATE TABLE t AS SELECT 42 AS n")
     c.package("update", "postgres", "--set", 'postgres.settings=["work_mem=8MB"]')
     first = c.running_tasks("/postgres")[0]["id"]
@@ -467,7 +469,7 @@ def postgres_keeps_its_rows() -> None:
     expect("after an update and a kill", sql(c, "postgres", "SELECT n, current_setting('work_mem') FROM t"), "42|8MB")
     c.package("uninstall", "postgres")
     says("the list", c.package("list"), "uninstalled, volumes kept")
-    c.package("install", "postgres")
+    c.package("install", "postgres", OWN_PROGRAMS)
     expect("after a new install", sql(c, "postgres", "SELECT n FROM t"), "42")
     c.package("uninstall", "postgres", "--volumes")
     expect("what is left", c.remains("postgres"), [])
@@ -486,7 +488,7 @@ def secure_cluster_acts_with_the_callers_rights() -> None:
     c.refusal("repo", "add", "mine", c.folder, *olga, status=4)
     c.refusal("install", "echo", *olga, status=4)
     says("admission", c.refusal("install", "rooted", "--app-id", "shop/root", *olga, status=4), "admission policy")
-    c.package("install", "postgres", "--app-id", "shop/db", *olga)
+    c.package("install", "postgres", "--app-id", "shop/db", OWN_PROGRAMS, *olga)
     expect("what a viewer of another group sees", c.post("/package/list", {}, viewer).json()["packages"], [])
     expect("the secret's author", json.loads(c.paddock("secret", "list", "--json"))[0]["author"], "olga")
     c.package("uninstall", "shop/db", "--volumes", *olga)
@@ -505,7 +507,7 @@ def generated_secret_belongs_to_its_service() -> None:
     with c:
         c.add_user("bob", "operator:/blog")
         bob = ("--login", f"bob:{password_of('bob')}")
-        c.package("install", "redis")
+        c.package("install", "redis", OWN_PROGRAMS)
         c.paddock("app", "deploy", "--no-wait", "-", *bob, stdin=json.dumps({
             "id": "/blog/web", "cmd": "sleep 3600", "cpus": 0.01, "mem": 32, "env": {"P": {"secret": "p"}},
             "secrets": {"p": {"source": "redis-password"}}}))

@@ -14,6 +14,11 @@ store-logins-check postgres-ha-check: %-check: $(PROGRAMS)
 packages-real: $(PROGRAMS) $(LIBRARIES)
 	@$(PROVE) tests/services/gateway/packages/real.py
 
+## make packages-images   a team installs postgres, redis and five more from images, and another team is refused; after make deb
+.PHONY: packages-images
+packages-images: $(PROGRAMS)
+	@$(PROVE) tests/services/gateway/packages/from_images.py
+
 ## make universe-check   tries the newest revision of every package in UNIVERSE=folder, a clone of mesosphere/universe
 universe-check: $(PROGRAMS)
 	@$(PROVE) tests/services/gateway/packages/whole_universe.py "$(UNIVERSE)"

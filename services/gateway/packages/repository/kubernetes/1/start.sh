@@ -3,6 +3,7 @@
 # for a year. etcd has an authority of its own, because it lets in every holder of a certificate.
 set -eu
 umask 077
+cd "$MESOS_SANDBOX"
 PATH=$KUBERNETES_BIN:$PATH
 
 need() {
@@ -45,7 +46,7 @@ need openssl "run 'apt install openssl' there"
 case $DAEMON in
 etcd) need etcd "run 'apt install etcd-server' there" ;;
 kubelet) need kubelet "set the option kubernetes.bin" && need containerd "run 'apt install containerd' there" ;;
-*) need "kube-$DAEMON" "set the option kubernetes.bin" ;;
+*) need "kube-$DAEMON" "set the option service.image or kubernetes.bin" ;;
 esac
 [ -z "${AUTHORITY:-}" ] || printf %s "$AUTHORITY" | openssl x509 >ca.pem
 [ -z "${STORAGE_AUTHORITY:-}" ] || printf %s "$STORAGE_AUTHORITY" | openssl x509 >etcd-ca.pem

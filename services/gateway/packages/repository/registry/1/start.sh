@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts three servers with TLS on the volume "data". One only reads, and needs no login. One serves the gateway, which
+# Starts three servers with TLS on the volume "data". One only reads, for the agents. One serves the gateway, which
 # lets a team push below its own name. One serves the registry's own administrators, who may change every image.
 set -eu
 cd "$MESOS_SANDBOX"
@@ -14,6 +14,7 @@ if [ -z "$PUSH_USERS" ] && command -v perl >/dev/null; then
 fi
 [ -n "$PUSH_USERS" ] || echo "Without perl there is no user push: push through the gateway, or set registry.users." >&2
 printf '%s\n' "$PUSH_USERS" >htpasswd
+printf '%s\n' "$PUSH_USERS" "$PULL_USERS" >pull.htpasswd
 (umask 077 && printf %s "$IDENTITY" >identity.pem)
 unset PUSH_PASSWORD PUSH_USERS IDENTITY
 case $LIBPROCESS_IP in
@@ -29,6 +30,11 @@ storage:
   filesystem: {rootdirectory: data/images}
   maintenance: {readonly: {enabled: true}, uploadpurging: {enabled: false}}
 END
+case $PRIVATE_IN_GROUP:$MARATHON_APP_ID in
+true:/*/*) wants_login=yes ;;
+*) wants_login=$PULL_USERS ;;
+esac
+[ -z "$wants_login" ] || echo 'auth: {htpasswd: {realm: registry, path: pull.htpasswd}}' >>pull.yml
 cat >push.yml <<END
 version: 0.1
 log: {level: warn}

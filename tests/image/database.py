@@ -1,0 +1,151 @@
+"""make image-postgres: postgres-ha, from its image, keeps its rows while paddock cluster update reboots workers."""
+import contextlib
+import json
+import re
+import sys
+import threading
+from pathlib import Path
+from typing import Any, Iterator, Optional
+
+import psycopg2
+
+from agent.container.images import Registry, logins
+from lab import package_images, web
+from lab.scenarios import expect, run, scenario
+from lab.secure import basic
+from owner import ApplianceOwner, appliance_owner, step, wait_healthy  # it extends sys.path
+
+from machine import OUTSIDE, SECONDS, SLOWDOWN, Machine
+from releases import key, release
+
+APP, KEYS, FIRST_ROWS = "/shop/orders", "paddock-secrets", 1000
+REGISTRY_PORT = 5000
+WRITE_SECONDS = 5 * SLOWDOWN
+
+
+def boot(owner: ApplianceOwner, nodes: list[Machine], registry: Registry) -> None:
+    """The first node also controls the cluster. Daemons that the database does not need stay off."""
+    source = f"{OUTSIDE}:{REGISTRY_PORT}"
+    (owner.home / "logins").write_text(logins(source))
+    owner.paddock(f"cluster create {KEYS}")
+    for node in nodes:
+        role = f"role=both members={node.ip}" if node is nodes[0] else f"role=worker join={nodes[0].ip}"
+        owner.run(f"paddock image seed {node.name}.conf --secrets {KEYS} --update-key {key().with_suffix('.pem')} "
+                  f"--from emulator.conf name={node.name} net.eth0.address={node.ip}/24 {role} shell=true "
+                  f"run.dns=false run.lb=false run.network=false agent.docker_registry=http://{source} "
+                  "file.logins=@logins agent.docker_config=/etc/paddock/files/logins")
+        node.servers[REGISTRY_PORT] = registry.host
+        owner.flash_and_start(node, f"{node.name}.conf")
+    wait_healthy(*nodes)
+    for node in nodes:
+        node.shell("! command -v java && ! command -v postgres && [ ! -e /usr/lib/postgresql ]")
+
+
+class Database:
+    def __init__(self, owner: ApplianceOwner) -> None:
+        self.owner = owner
+        self.password = owner.until(f"secret get {APP[1:]}-password").strip()
+        self.addresses: list[tuple[str, int]] = []
+        self.acknowledged = set(range(FIRST_ROWS))
+
+    def find_members(self) -> list[Any]:
+        tasks = json.loads(self.owner.run(f"paddock --timeout=2m app show {APP} --json"))["tasks"]
+        self.addresses = [(task["host"], task["ports"][0]) for task in tasks]
+        return list(tasks)
+
+    def ask(self, statement: str) -> Optional[list[Any]]:
+        """Tries each member, as the VIP would. Returns None if no primary has answered."""
+        for host, port in self.addresses:
+            with contextlib.suppress(psycopg2.OperationalError), contextlib.closing(psycopg2.connect(
+                    host=host, port=port, user="postgres", password=self.password, connect_timeout=10 * SLOWDOWN,
+                    tcp_user_timeout=20000 * SLOWDOWN, keepalives_idle=10 * SLOWDOWN)) as connection:
+                connection.autocommit = True
+                cursor = connection.cursor()
+                cursor.execute(statement)
+                return list(cursor.fetchone()) if cursor.description else [None]
+        return None
+
+    def insist(self, statement: str) -> Any:
+        return self.owner.rack.machines[0].wait(statement, lambda: self.ask(statement), WRITE_SECONDS)[0]
+
+    @contextlib.contextmanager
+    def taking_writes(self) -> Iterator[None]:
+        def write() -> None:
+            number = max(self.acknowledged)
+            while not ended.wait(WRITE_SECONDS):
+                number += 1
+                if self.ask(f"INSERT INTO rows VALUES ({number})"):
+                    self.acknowledged.add(number)
+
+        ended, writer = threading.Event(), threading.Thread(target=write)
+        writer.start()
+        try:
+            yield
+        finally:
+            ended.set()
+            writer.join()
+
+
+def install(owner: ApplianceOwner, image: str) -> Database:
+    owner.until("agents", says=r"(?s)(?=.*10\.77\.0\.1)(?=.*10\.77\.0\.2)(?=.*10\.77\.0\.3)")
+    step(owner.run(f"paddock --timeout=20m package install postgres-ha --app-id {APP} --set service.image={image} "
+                   "--set service.mem=320 --set service.volume=512"))
+    database = Database(owner)
+    expect("the members' machines", len({task["host"] for task in database.find_members()}), 3)
+    database.insist(f"CREATE TABLE IF NOT EXISTS rows AS SELECT generate_series(0, {FIRST_ROWS - 1}) AS number")
+    return database
+
+
+def move_primary(owner: ApplianceOwner, database: Database, workers: list[Machine]) -> None:
+    """Makes sure that the update stops the primary. The synchronous standby, which takes over, is then on a worker."""
+    def is_on_worker() -> bool:
+        return database.insist("SELECT host(inet_server_addr())") in [worker.ip for worker in workers]
+
+    if not is_on_worker():
+        control, = (task for task in database.find_members() if task["host"] == owner.rack.machines[0].ip)
+        password = owner.until(f"secret get {APP[1:]}-members").strip()
+        patroni = f"http://{control['host']}:{control['ports'][2]}"
+        name = web.request("GET", f"{patroni}/patroni", seconds=SECONDS).json()["patroni"]["name"]
+        step(web.request("POST", f"{patroni}/switchover", {"leader": name}, basic("replicator", password), SECONDS).text)
+    workers[0].wait("the primary", is_on_worker, WRITE_SECONDS)
+
+
+def update(owner: ApplianceOwner, database: Database, workers: list[Machine], bundle: Path) -> None:
+    with database.taking_writes():
+        step(owner.paddock(f"cluster update {bundle} {' '.join(worker.ip for worker in workers)}",
+                           says="2 of 2 nodes run 1.1"))
+
+
+def check(database: Database, workers: list[Machine], before: set[str]) -> None:
+    for node in workers:
+        expect(f"the boots of {node.name}", re.findall(r"paddock: version (\S+)", node.console()), ["1.0", "1.1"])
+    expect("the machines whose tasks are new", {task["host"] for task in database.find_members()
+                                                if task["id"] not in before}, {worker.ip for worker in workers})
+    expect("the standbys", database.insist("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"), 2)
+    stored = set(database.insist("SELECT array_agg(number) FROM rows"))
+    expect("acknowledged rows that are lost", database.acknowledged - stored, set())
+    during = len(database.acknowledged) - FIRST_ROWS
+    expect("writes were acknowledged during the update", during > 0, True)
+    step(f"all {FIRST_ROWS} earlier rows are there, and all {during} that were acknowledged during the update")
+
+
+@scenario
+def postgres_ha_keeps_its_rows() -> None:
+    image, bundle = release("1.0"), release("1.1").update
+    with appliance_owner(image) as owner:
+        registry = Registry(str(owner.rack.folder))
+        try:
+            control, *workers = (owner.rack.add(image, firmware) for firmware in ("direct", "bios", "bios"))
+            boot(owner, [control, *workers], registry)
+            database = install(owner, package_images.push(registry, "postgres-ha"))
+            move_primary(owner, database, workers)
+            before = {task["id"] for task in database.find_members()}
+            update(owner, database, workers, bundle)
+            check(database, workers, before)
+        finally:
+            registry.daemon.kill()
+
+
+if __name__ == "__main__":
+    package_images.prepare("postgres-ha")
+    sys.exit(run("image"))
