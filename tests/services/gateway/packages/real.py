@@ -164,14 +164,37 @@ def layer_of(programs: list[str], folders: list[str]) -> bytes:
     return out.getvalue()
 
 
-@scenario
-def postgres_runs_in_an_image() -> None:
-    tools = "cat chmod chown find id mkdir mv od rm sed setpriv sort sync tee tr".split()
+def image_of_own_postgres() -> str:
+    tools = "cat chmod chown id mkdir mv od rm sed setpriv sort sync tee tr".split()
     server = [path for name in ("initdb", "postgres", "pg_isready") for path in glob.glob(f"{POSTGRES}/*/bin/{name}")]
-    image = registry().push("database", layer_of(
+    return registry().push("database", layer_of(
         ["/bin/sh", *(f"/usr/bin/{tool}" for tool in tools), *server],
         [*glob.glob(f"{POSTGRES}/*/lib"), "/usr/share/postgresql", "/usr/share/zoneinfo", "/usr/lib/locale/C.utf8",
          "/etc/passwd", "/etc/group"]), Env=["PATH=/usr/bin:/bin"])
+
+
+@scenario
+def postgres_moves_into_an_image_and_back() -> None:
+    """In a secure cluster, the files have another owner in an image than without one."""
+    c = Lab(secure=True)
+    with open(f"{c.dir}/agent.1/flags", "a", encoding="utf-8") as flags:
+        print(f"\n--docker_config={images.logins(registry().host)}", file=flags)
+
+    def ask(statement: str) -> str:
+        return output("psql", "-Atq", "-h", "127.0.0.1", "-p", str(c.task_port("/shop/db")), "-U", "postgres", "-c",
+                      statement, PGPASSWORD=c.paddock("secret", "get", "shop/db-password"))
+    with c:
+        c.package("install", "postgres", "--app-id=shop/db", OWN_PROGRAMS)
+        ask("CREATE TABLE t AS SELECT 1")
+        c.package("update", "shop/db", f"--set=service.image={image_of_own_postgres()}")
+        ask("INSERT INTO t VALUES (2)")
+        c.package("rollback", "shop/db")
+        expect("the rows", ask("TABLE t"), "1\n2\n")
+
+
+@scenario
+def postgres_runs_in_an_image() -> None:
+    image = image_of_own_postgres()
     with installed("postgres", service={"image": image}, postgres={"user": "ada", "database": "shop"}) as c:
         expect("the answer", output("psql", "-Atq", "-h", "127.0.0.1", "-p", str(c.task_port("/postgres")), "-U", "ada",
                                     "-c", "SELECT current_database(), pg_stat_file('/usr/bin/psql', true)", "shop",

@@ -179,18 +179,22 @@ static void test_options_are_read_as_people_write_them(void **state)
 	faults_release(&f);
 }
 
-static void test_an_update_keeps_marked_options_also_if_they_are_new(void **state)
+static void test_an_update_keeps_marked_options(void **state)
 {
-	json_auto_t *earlier = sample(
-		"{'properties': {'port': {'type': 'integer', 'default': 1}}}");
-	json_auto_t *later = sample(
-		"{'properties': {'port': {'type': 'integer', 'default': 2, 'keptOnUpdate': true}, "
-		"'image': {'type': 'string', 'default': 'db:17', 'keptOnUpdate': true}, "
-		"'word': {'type': 'string', 'default': 'new'}}}");
-	json_auto_t *kept = options_kept(earlier, later);
+	json_auto_t *before = sample(
+		"{'properties': {'port': {'default': 1}, 'size': {'default': 1}, 'host': "
+		"{'default': 'a'}, 'zone': {'default': 'a', 'keptOnUpdate': true}}}");
+	json_auto_t *after = sample(
+		"{'properties': {'port': {'default': 2, 'keptOnUpdate': true}, 'size': {'default': "
+		"2}, "
+		"'host': {'default': 'a', 'keptOnUpdate': true}, 'zone': {'default': 'b'}, "
+		"'image': {'type': 'string', 'keptOnUpdate': true}, "
+		"'closed': {'type': 'boolean', 'default': true, 'keptOnUpdate': true}}}");
+	json_auto_t *given = sample("{'host': 'mine', 'size': 3}");
+	json_auto_t *kept = options_kept(before, given, after);
 
 	pk_ignore(state, "cmocka's");
-	assert_json(kept, "{'port': 1, 'image': ''}");
+	assert_json(kept, "{'port': 1, 'host': 'mine', 'zone': 'a', 'image': '', 'closed': false}");
 }
 
 static void test_values_in_lists_get_their_types(void **state)
@@ -331,7 +335,7 @@ int main(void)
 		cmocka_unit_test(test_each_keyword_accepts_and_refuses),
 		cmocka_unit_test(test_schemas_have_limits),
 		cmocka_unit_test(test_options_are_read_as_people_write_them),
-		cmocka_unit_test(test_an_update_keeps_marked_options_also_if_they_are_new),
+		cmocka_unit_test(test_an_update_keeps_marked_options),
 		cmocka_unit_test(test_values_in_lists_get_their_types),
 		cmocka_unit_test(test_a_whole_number_loses_its_point_and_null_is_named),
 		cmocka_unit_test(test_a_template_learns_its_final_id),
