@@ -106,7 +106,8 @@ def move_primary(owner: ApplianceOwner, database: Database, workers: list[Machin
         password = owner.until(f"secret get {APP[1:]}-members").strip()
         patroni = f"http://{control['host']}:{control['ports'][2]}"
         name = web.request("GET", f"{patroni}/patroni", seconds=SECONDS).json()["patroni"]["name"]
-        step(web.request("POST", f"{patroni}/switchover", {"leader": name}, basic("replicator", password), SECONDS).text)
+        answer = web.request("POST", f"{patroni}/switchover", {"leader": name}, basic("replicator", password), SECONDS)
+        expect(f"the switchover ({answer.text})", answer.status, 200)
     workers[0].wait("the primary", is_on_worker, WRITE_SECONDS)
 
 

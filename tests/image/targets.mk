@@ -33,7 +33,7 @@ image-tour: image-staged
 image-update: image-staged
 	@ONLY=default-update $(PROVE) tests/image/ways.py
 
-## make image-postgres   postgres-ha keeps its rows on three appliances while the workers are updated; SLOWDOWN=6 on a busy machine
+## make image-postgres   postgres-ha keeps its rows on three appliances while the workers are updated; give it SLOWDOWN=4 and both cores
 .PHONY: image-postgres
 image-postgres: image-staged
 	@ONLY=postgres-ha $(PROVE) tests/image/database.py

@@ -64,8 +64,9 @@ def installed(package: str, *options: str) -> Iterator[Cluster]:
                   says=f"service.image is missing.*/{package}/1/Dockerfile")
         options += (f"service.image={image}",)
     try:
-        c.paddock(f"package install {package} --app-id shop/{package} "
-                  + " ".join(f"--set {shlex.quote(option)}" for option in options), says="(?s)(?=.*From a task).*From outside")
+        flags = " ".join(f"--set {shlex.quote(option)}" for option in options)
+        c.paddock(f"package install {package} --app-id shop/{package} {flags}",
+                  says="(?s)(?=.*From a task).*From outside")
         yield c
     except Exception:
         print(c.machine.attempt(f"paddock app list; paddock logs shop/{package} --lines 25").stdout, flush=True)

@@ -601,7 +601,8 @@ def serve(member: Member) -> None:
             is_good = member.is_serving() and (self.path != "/caught-up" or member.has_caught_up)
             self.send_response_only(200 if is_good else 503)
             self.send_header("Content-Length", "0")
-            self.end_headers()
+            with contextlib.suppress(ConnectionError):  # On a busy machine, the scheduler may have stopped waiting.
+                self.end_headers()
 
     class Command(socketserver.StreamRequestHandler):
         """The answer is an exit status of one digit, and a text."""

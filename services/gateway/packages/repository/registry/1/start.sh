@@ -14,7 +14,7 @@ if [ -z "$PUSH_USERS" ] && command -v perl >/dev/null; then
 fi
 [ -n "$PUSH_USERS" ] || echo "Without perl there is no user push: push through the gateway, or set registry.users." >&2
 printf '%s\n' "$PUSH_USERS" >htpasswd
-printf '%s\n' "$PUSH_USERS" "$PULL_USERS" >pull.htpasswd
+printf '%s\n' "$PUSH_USERS" "${PULL_USERS:=}" >pull.htpasswd
 (umask 077 && printf %s "$IDENTITY" >identity.pem)
 unset PUSH_PASSWORD PUSH_USERS IDENTITY
 case $LIBPROCESS_IP in
