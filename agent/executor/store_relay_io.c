@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "base/mem.h"
+#include "container/enter.h"
 #include "container/group_ids.h"
 #include "container/record.h"
 #include "executor/store_handshake.h"
@@ -15,7 +16,7 @@
 #include "zkproto/frame.h"
 
 #define PORTS           3 /* Each leads to another server, so a client changes servers by its own rules. */
-#define PORT_CONNS_MAX  16
+#define PORT_CONNS_MAX  64
 #define FRAME_BYTES_MAX (8u << 20)
 #define DIAL_MS         3000
 #define LINGER_MS       2000
@@ -289,9 +290,15 @@ static struct pk_strs logins_of(const Ct__Command *command)
 	return logins;
 }
 
+static bool has_own_network(const Ct__Plan *plan)
+{
+	return ((plan->own_namespaces | plan->parent_namespaces) & CLONE_NEWNET) != 0;
+}
+
+/* No other task reaches the loopback of a container's own network, so every user may connect there. */
 static int find_users(struct store_relay *r, const Ct__Plan *plan, struct pk_err *err)
 {
-	if (!plan->isolated)
+	if (!plan->isolated || has_own_network(plan))
 		return 0;
 	if (plan->as_group || plan->user_namespace) {
 		r->first_user = plan->first_id;
@@ -307,34 +314,52 @@ static int find_users(struct store_relay *r, const Ct__Plan *plan, struct pk_err
 	return 0;
 }
 
-static int start(struct store_relay *r, const Ct__Plan *plan, struct pk_err *err)
+/*
+ * Listens in the thread's network. A container that shares its network with no other gets ZooKeeper's usual port on
+ * several addresses, because some programs take only one port for all servers, or pass it on to their other tasks.
+ */
+static int open_ports(struct store_relay *r, const Ct__Plan *plan, struct pk_err *err)
 {
-	const struct net_listen_opts loopback = { .host = "127.0.0.1",
-						  .conns_max = PORT_CONNS_MAX };
+	bool is_alone = (plan->own_namespaces & CLONE_NEWNET) != 0;
+
+	for (size_t i = 0; i < PORTS; i++) {
+		char host[sizeof("127.0.0.255")];
+		const struct net_listen_opts loopback = { .host = host,
+							  .port = is_alone ? TRUST_STORE_PORT : 0,
+							  .conns_max = PORT_CONNS_MAX };
+		struct port *p = &r->ports[i];
+
+		snprintf(host, sizeof(host), "127.0.0.%zu", is_alone ? i + 1 : 1);
+		*p = (struct port){ r, net_listen(r->loop, &loopback, on_accept, p, err), i };
+		if (p->listener == NULL)
+			return err->code;
+		pk_buf_printf(&r->variable, "%s%s:%u", i == 0 ? "PADDOCK_STORE_RELAY=" : ",", host,
+			      net_listener_port(p->listener));
+	}
+	return 0;
+}
+
+static int start(struct store_relay *r, const char *container_dir, const Ct__Plan *plan,
+		 struct pk_err *err)
+{
+	int host_network;
 
 	if (strchr(r->logins.items[0], ':') == NULL)
 		return pk_err_set(err, PK_EINVAL, "its value must be USER:PASSWORD");
-	if (((plan->own_namespaces | plan->parent_namespaces) & CLONE_NEWNET) != 0 ||
-	    text_set(plan->docker_socket))
-		return pk_err_set(err, PK_EINVAL,
-				  "the task needs the host's network and the mesos containerizer");
+	if (text_set(plan->docker_socket))
+		return pk_err_set(err, PK_EINVAL, "the task needs the mesos containerizer");
 	r->servers = pk_strs_split(getenv("PADDOCK_STORE_SERVERS"), ",");
 	if (r->servers.count == 0)
 		return pk_err_set(err, PK_EINVAL, "the agent needs --master=zk://");
 	if (find_users(r, plan, err) != 0 ||
 	    trust_open(&r->trust, NULL, getenv("PADDOCK_AGENT_SECURITY_DIR"), TRUST_KIND_AGENT,
-		       err) != 0)
+		       err) != 0 ||
+	    container_net_enter(container_dir, &host_network, err) != 0)
 		return err->code;
-	for (size_t i = 0; i < PORTS; i++) {
-		struct port *p = &r->ports[i];
+	int rc = open_ports(r, plan, err);
 
-		*p = (struct port){ r, net_listen(r->loop, &loopback, on_accept, p, err), i };
-		if (p->listener == NULL)
-			return err->code;
-		pk_buf_printf(&r->variable, "%s%s:%u", i == 0 ? "PADDOCK_STORE_RELAY=" : ",",
-			      loopback.host, net_listener_port(p->listener));
-	}
-	return 0;
+	container_net_leave(host_network);
+	return rc;
 }
 
 int store_relay_open(struct store_relay **out, struct net_loop *loop, const char *container_dir,
@@ -350,7 +375,7 @@ int store_relay_open(struct store_relay **out, struct net_loop *loop, const char
 	if (plan != NULL && logins.count > 0) {
 		*out = pk_alloc(sizeof(**out));
 		**out = (struct store_relay){ .loop = loop, .logins = logins };
-		if (start(*out, plan, err) != 0)
+		if (start(*out, container_dir, plan, err) != 0)
 			rc = pk_err_wrap(err, "PADDOCK_STORE_LOGIN");
 	}
 	pk_arena_release(&memory);

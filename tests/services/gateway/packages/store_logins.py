@@ -97,4 +97,19 @@ def a_service_owns_its_znode() -> None:
         expect("the login is admitted after the uninstall", is_admitted(c, login), False)
 
 
+@scenario
+def the_relay_serves_a_task_with_its_own_network() -> None:
+    c = Lab(secure=True)
+    with c:
+        repository = Path(c.folder, "repository")
+        bridged = '"networks": [{"mode": "container/bridge"}], "container": {"type": "MESOS"}'
+        write_package(repository, "user", 0, "{%s, %s, %s}" % (APP, LOGIN, bridged),
+                      {"seconds": {"type": "integer", "default": 600}})
+        c.package("repo", "add", "tests", str(repository))
+        c.package("install", "user", "--app-id=shop/new")
+        wait_for("a write through the relay", lambda: use_relay(c), 120)
+        expect("the relay's addresses", c.paddock("exec", "/shop/new", "--", "cat", "relay").strip(),
+               "127.0.0.1:2181,127.0.0.2:2181,127.0.0.3:2181")
+
+
 sys.exit(run("store logins"))
