@@ -13,11 +13,17 @@ from rule import Operation, Trial, judge
 from workload import Workload
 from workloads import WORKLOADS
 
+# The volumes of these packages hold no records that a client could write and read.
+WITHOUT_ROW = {
+    "storm": "copies of submitted jars, which count only while the store lists them; see make reference-analytics",
+}
+
 
 @scenario
 def each_package_with_data_has_a_row() -> None:
     expect("the rows of packages", sorted(w.row for w in WORKLOADS if issubclass(w, Package)),
-           sorted(packages_with_data()))
+           sorted(packages_with_data() - WITHOUT_ROW.keys()))
+    expect("reasons for packages without data", WITHOUT_ROW.keys() - packages_with_data(), set())
 
 
 @scenario
