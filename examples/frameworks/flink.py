@@ -85,8 +85,9 @@ def daemon(options: argparse.Namespace, main_class: str, heap_mb: int, settings:
 
 def job_manager(options: argparse.Namespace) -> dict[str, Any]:
     task_settings = {
-        **{key: "$HOST" for key in ("jobmanager.rpc.address", "jobmanager.bind-host", "rest.address",
-                                    "rest.bind-address")},
+        **{key: "$HOST" for key in ("jobmanager.rpc.address", "rest.address", "rest.bind-address")},
+        # A job manager sends a job's files to itself at localhost.
+        "jobmanager.bind-host": "$(case $HOST in (127.*) echo $HOST ;; (*) echo 0.0.0.0 ;; esac)",
         "rest.port": "$PORT_REST",
         "high-availability.jobmanager.port": "$PORT_RPC",
         "blob.server.port": "$PORT_BLOB",
