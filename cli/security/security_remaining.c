@@ -43,7 +43,7 @@ static const char *const guarding_keys[] = {
 #define OPEN_ZNODE "any client of the store can change its znodes"
 
 static const struct {
-	const char *name, *version; /* NULL: every version */
+	const char *name, *version; /* NULL: every version, unless network policies guard it */
 	const char *fault;
 } package_faults[] = {
 	{ "registry", "1.0",
@@ -77,6 +77,17 @@ static void list_settings(const json_t *daemon_list, json_t *sentences)
 								setting, json_string_value(each)));
 }
 
+static bool has_network_policies(const json_t *service)
+{
+	json_t *app;
+	size_t i;
+
+	json_array_foreach (value_at(service, "apps"), i, app)
+		if (!value_flag(app, "hasNetworkPolicy"))
+			return false;
+	return value_count(service, "apps") > 0;
+}
+
 static void list_service(const json_t *service, json_t *sentences)
 {
 	const json_t *package = value_at(service, "packageInformation.packageDefinition");
@@ -91,10 +102,10 @@ static void list_service(const json_t *service, json_t *sentences)
 
 		if (!value_is(package, "name", package_faults[i].name))
 			continue;
-		if (version == NULL)
+		if (version == NULL && !has_network_policies(service))
 			json_array_append_new(sentences,
 					      json_sprintf("%s has no logins: %s.", id, fault));
-		else if (value_is(package, "version", version))
+		else if (version != NULL && value_is(package, "version", version))
 			json_array_append_new(
 				sentences,
 				json_sprintf(

@@ -298,12 +298,13 @@ static json_t *describe_apps(const json_t *service)
 
 	json_array_foreach (value_at(service, "apps"), i, app)
 		json_array_append_new(
-			apps, json_pack("{sO* sO* sO* sO* sb sb sb}", "id", value_at(app, "id"),
+			apps, json_pack("{sO* sO* sO* sO* sb sb sb sb}", "id", value_at(app, "id"),
 					"instances", value_at(app, "instances"), "tasksRunning",
 					value_at(app, "tasksRunning"), "tasksHealthy",
 					value_at(app, "tasksHealthy"), "hasHealthChecks",
 					value_count(app, "healthChecks") > 0, "hasVolumes",
-					installed_has_volumes(app), "deploying",
+					installed_has_volumes(app), "hasNetworkPolicy",
+					json_is_object(value_at(app, "networkPolicy")), "deploying",
 					value_count(app, "deployments") > 0));
 	return apps;
 }
