@@ -1,5 +1,6 @@
 """make reference-analytics: a team runs Storm, Flink and Spark from images, and another team cannot use them."""
 import contextlib
+import json
 import re
 import shlex
 import socketserver
@@ -12,16 +13,45 @@ from typing import Iterator
 from kazoo.exceptions import NoAuthError
 
 from agent.container import images
-from lab import java_images, maven
+from lab import conda, java_images, maven
 from lab.images import layer
-from lab.machines import OWN_ADDRESS, printed
-from lab.reference import REGISTRY, ReferenceCluster, Task, reference_cluster
-from lab.reference_apps import TEAMS, password_of
+from lab.machines import OWN_ADDRESS, Machine, new_site, printed
+from lab.reference import REGISTRY, ReferenceCluster, Task
+from lab.reference_apps import TEAMS, password_of, web
+from lab.reference_clients import StoreClient
 from lab.scenarios import Broken, expect, run, scenario
 
 JOBS = Path(__file__).parent / "jobs"
 STORM = "org.apache.storm:storm-server:2.8.2"
 OWN, OTHER = "/shop/client", "/blog/client"  # tasks on the overlay, with the service's image
+
+
+class BareCluster(ReferenceCluster):
+    """Has neither Java nor PostgreSQL on its machines. Of the teams' usual apps it therefore runs only /blog/web."""
+
+    def prepare(self, machine: Machine) -> None:
+        super().prepare(machine)
+        machine.run("rm -rf /usr/lib/postgresql")
+        machine.run("find /usr /opt -xtype f -executable '(' -name java -o -name postgres ')'", says=r"\A\Z")
+
+    def _deploy(self) -> None:
+        for team, user in TEAMS.items():
+            self.paddock(f"user add {user} --role operator:/{team} --password-file -", stdin=password_of(user))
+        self.deploy(web("blog", 1))
+
+    def _start_clients(self) -> None:
+        self.store = StoreClient(lambda: [machine.ip for machine in self.controls])
+        self._cleanup.callback(self.store.zk.stop)
+
+
+@contextlib.contextmanager
+def bare_cluster(controls: int) -> Iterator[ReferenceCluster]:
+    with new_site() as site, contextlib.ExitStack() as cleanup:
+        c = BareCluster(site, cleanup)
+        c.set_up(controls, workers=1)
+        yield c
+        c.eventually(c.check_tasks)
+        c.eventually(c.check_status)
 
 
 def build_jar(c: ReferenceCluster, name: str, class_path: str) -> Path:
@@ -49,13 +79,11 @@ def copy_into(c: ReferenceCluster, file: Path, *apps: str) -> None:
 
 
 @contextlib.contextmanager
-def installed(c: ReferenceCluster, package: str, flags: str = "") -> Iterator[str]:
+def installed(c: ReferenceCluster, package: str) -> Iterator[str]:
     """Lets the operator of /shop install the package from the image of its name, and yields what that prints."""
-    for machine in c.machines:
-        machine.run("! command -v java && ! test -e /usr/lib/jvm")
     try:
         notes = c.paddock(f"--timeout 10m package install {package} --app-id shop/{package} "
-                          f"--set service.image={REGISTRY}/{package} {flags}", "shop")
+                          f"--set service.image={REGISTRY}/{package}", "shop")
         for app in (OWN, OTHER):
             c.deploy({"id": app, "cmd": "exec sleep 86400", "cpus": 0.05, "mem": 1024,
                       "networks": [{"mode": "container", "name": "dcos"}],
@@ -65,7 +93,7 @@ def installed(c: ReferenceCluster, package: str, flags: str = "") -> Iterator[st
         print(c.running()[0].attempt(f"paddock status; paddock logs shop/{package} --lines 40").stdout, flush=True)
         raise
     for app in (OWN, OTHER):
-        c.paddock(f"app rm {app} --yes")
+        c.paddock(f"app rm {app}")
     c.paddock(f"package uninstall shop/{package} --volumes --yes", "shop")
     expect("the service's znode", c.store.zk.exists(f"/dcos-service-shop__{package}"), None)
 
@@ -91,6 +119,7 @@ def expect_closed(c: ReferenceCluster, package: str, known_ports: set[int]) -> N
            [inside(c, app, probe + "wait").count("open\n") for app in (OWN, OTHER, "/blog/web")],
            [len(addresses), 0, 0])
     as_team(c, "blog", f"exec {tasks[0].app} -- true", status=1, says="there is no task")
+    expect("the security check names it", f"/shop/{package} " in c.paddock("security check"), False)
     znode = f"/dcos-service-shop__{package}"
     child = ask_store(c, package, f"ls {znode}").split()[0]
     with contextlib.suppress(NoAuthError):
@@ -193,13 +222,110 @@ def try_storm(c: ReferenceCluster, notes: str, receiver: Receiver) -> None:
 
 @scenario
 def storm_outlives_a_worker_and_its_leader() -> None:
-    with reference_cluster() as c, Receiver() as receiver:
+    with bare_cluster(controls=3) as c, Receiver() as receiver:
         push_storm(c)
-        with installed(c, "storm", "--set supervisor.cpus=0.5") as notes:
+        with installed(c, "storm") as notes:
             try_storm(c, notes, receiver)
+
+
+# ---- Flink ----
+
+JOB_MANAGER, TASK_MANAGER = "/shop/flink/jobmanager", "/shop/flink/taskmanager"
+
+
+def flink_jars() -> str:
+    lib = Path(conda.package("apache-flink-libraries"), "pyflink/lib")
+    return ":".join(str(jar) for pattern in ("flink-dist-*", "log4j-*") for jar in lib.glob(pattern))
+
+
+def push_flink(c: ReferenceCluster) -> None:
+    c.registry.push("flink", java_images.runtime(), java_images.jars("/opt/flink/lib", flink_jars()),
+                    layer([], "flink", {"/opt/flink/conf/config.yaml": "parallelism.default: 1\n"}, uid=9999),
+                    Env=java_images.ENVIRONMENT, WorkingDir="/opt/flink")
+
+
+def at_gateway(c: ReferenceCluster, team: str, path: str, flags: str = "") -> tuple[int, str]:
+    """Returns the status and the body that the team's operator gets for a path below /service/shop/."""
+    home, user = c.running()[0], TEAMS[team]
+    answer = home.run(f"curl -sSk -m 60 -u {user}:{password_of(user)} -w '%{{http_code}}' {flags} "
+                      f"https://{home.ip}:9443/service/shop/{path}")
+    return int(answer[-3:]), answer[:-3]
+
+
+def try_flink(c: ReferenceCluster, notes: str, receiver: Receiver) -> None:
+    copy_into(c, build_jar(c, "RunningSum", flink_jars()), OWN)
+    words = printed(notes, r"flink (run -m \S+)")
+    inside(c, OWN, "FLINK_CONF_DIR=/opt/flink/conf java --add-opens=java.base/java.util=ALL-UNNAMED "
+           f"-cp '/opt/flink/lib/*' org.apache.flink.client.cli.CliFrontend {words} -d /tmp/RunningSum.jar "
+           f"{receiver.address}", says="Job has been submitted")
+    receiver.expect_progress(c)
+    expect_closed(c, "flink", {8081, 6123, 6124, 6122, 6121})
+    expect("the statuses of each team's question and upload at the gateway",
+           [at_gateway(c, team, f"flink/{path}", flags)[0] for team in TEAMS
+            for path, flags in (("jobs", ""), ("jars/upload", "-F jarfile=@RunningSum.jar"))], [200, 200, 403, 403])
+
+    job = json.loads(at_gateway(c, "shop", "flink/jobs")[1])["jobs"][0]["id"]
+    c.site.wait("checkpoints", lambda: json.loads(
+        at_gateway(c, "shop", f"flink/jobs/{job}/checkpoints")[1])["counts"]["completed"] > 2, 2)
+    kill_java(c.tasks(TASK_MANAGER)[0], "TaskManagerRunner")
+    kill_java(c.tasks(JOB_MANAGER)[0], "ClusterEntrypoint")
+    receiver.expect_progress(c)
+    expect("times that the job began", receiver.numbers.count(0), 1)
+
+
+# ---- Spark ----
+
+MASTER = "/shop/spark/master"
+UNUSED_JARS = ("arrow", "breeze", "datanucleus", "derby", "hive", "kubernetes", "mesos", "orc", "parquet", "rocksdb",
+               "scala-compiler", "spark-catalyst", "spark-hive", "spark-kubernetes", "spark-mesos", "spark-mllib",
+               "spark-sql", "spark-yarn", "spire")
+SUMS = re.escape(", ".join(f"{r}={sum(range(r, 3000, 3))}" for r in range(3)))
+
+
+def spark_jars() -> str:
+    return ":".join(str(jar) for jar in Path(conda.package("pyspark"), "pyspark/jars").iterdir()
+                    if not jar.name.startswith(UNUSED_JARS))
+
+
+def push_spark(c: ReferenceCluster) -> None:
+    scripts = {f"/opt/spark/bin/{name}": Path(conda.package("pyspark"), "pyspark/bin", name).read_text()
+               for name in ("spark-class", "spark-submit", "load-spark-env.sh")}
+    c.registry.push("spark", java_images.runtime(), java_images.jars("/opt/spark/jars", spark_jars()),
+                    images.layer({"usr/bin/env": "/bin/busybox"}),
+                    layer([], "spark", scripts, ["/opt/spark/work-dir"], uid=185), User="spark",
+                    Env=[*java_images.ENVIRONMENT, "SPARK_HOME=/opt/spark"], WorkingDir="/opt/spark/work-dir")
+
+
+def try_spark(c: ReferenceCluster, notes: str) -> None:
+    jar = build_jar(c, "Remainders", spark_jars())
+    copy_into(c, jar, MASTER, OWN)
+    as_team(c, "shop", printed(notes, r"paddock (exec .*)JOB") + jar.name, says=SUMS)
+    expect_closed(c, "spark", {7077, 7078, 8080, 8081})
+    expect("the statuses of each team at the gateway", [at_gateway(c, team, "spark/json/")[0] for team in TEAMS],
+           [200, 403])
+
+    first, = c.tasks(MASTER)
+    kill_java(first, "deploy.master.Master")
+    c.site.wait("a new master that has the workers", lambda: first not in c.tasks(MASTER) and re.search(
+        r'(?s)"aliveworkers" : 2.*"status" : "ALIVE"', at_gateway(c, "shop", "spark/json/")[1]), 2)
+    inside(c, OWN, f"/opt/spark/bin/{printed(notes, r'(spark-submit --master .*)JOB')} --total-executor-cores 1 "
+           f"/tmp/{jar.name}", says=SUMS)
+
+
+@scenario
+def flink_and_spark_outlive_their_leaders() -> None:
+    with bare_cluster(controls=1) as c, Receiver() as receiver:
+        push_flink(c)
+        with installed(c, "flink") as notes:
+            try_flink(c, notes, receiver)
+        push_spark(c)
+        with installed(c, "spark") as notes:
+            try_spark(c, notes)
 
 
 if __name__ == "__main__":
     java_images.runtime()
     maven.class_path(STORM)
+    flink_jars()
+    spark_jars()
     sys.exit(run("reference analytics"))

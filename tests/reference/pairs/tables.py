@@ -15,6 +15,7 @@ from workloads import WORKLOADS
 
 # The volumes of these packages hold no records that a client could write and read.
 WITHOUT_ROW = {
+    "flink": "jars and checkpoints, which count only while the store lists them; see make reference-analytics",
     "storm": "copies of submitted jars, which count only while the store lists them; see make reference-analytics",
 }
 

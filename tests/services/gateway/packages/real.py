@@ -311,7 +311,7 @@ def run_spark_job(c: Lab, service: str, home: str, job: str) -> None:
 @scenario
 def spark_runs_a_job() -> None:
     home = conda.package("pyspark") + "/pyspark"
-    with installed("spark", spark={"home": home, "library": f"{BUILD}/libmesos.so"}) as c:
+    with installed("spark", spark={"standalone": False, "home": home, "library": f"{BUILD}/libmesos.so"}) as c:
         run_spark_job(c, "/spark", home, f"{ROOT}/examples/frameworks/spark_job.py")
         expect("the dispatcher's own", sorted(c.remains("spark"))[-3:],
                ["dcos-service-spark", "spark", "spark-store-login"])
@@ -320,15 +320,30 @@ def spark_runs_a_job() -> None:
 @scenario
 def flink_forms_a_cluster() -> None:
     home = conda.package("apache-flink-libraries") + "/pyflink"
-    says("a missing option", cluster().refusal("install", "flink"), "flink.storage is missing")
     options = {"home": home, "storage": f"file://{cluster().folder}/flink", "settings": ["parallelism.default=3"]}
-    with installed("flink", flink=options, jobmanager={"instances": 1}) as c:
+    with installed("flink", service={"image": "", "network": ""}, flink=options, jobmanager={"instances": 1}) as c:
         def read(path: str) -> Any:
             answer = c.request("GET", c.url("gateway.1") + "/service/flink/" + path)
             return answer.json() if answer.status == 200 else {}
         wait_for("a slot", lambda: read("overview").get("slots-total") == 1, SECONDS, 2)
         expect("a setting", {"key": "parallelism.default", "value": "3"} in read("jobmanager/config"), True)
         expect("its znode", "dcos-service-flink" in c.remains("flink"), True)
+
+
+@scenario
+def flink_and_spark_of_the_first_version_keep_their_form() -> None:
+    c = cluster()
+    for name, options in {"flink": ["flink.storage=file:///none", "flink.home=/none"],
+                          "spark": ["spark.home=/none"]}.items():
+        def form() -> dict[str, Any]:
+            return {app_id: (app["instances"], app["mem"], app["networks"], len(app["portDefinitions"]),
+                             [(app.get("container") or {}).get(key) or None for key in ("docker", "volumes")])
+                    for app_id, app in c.apps().items() if app_id.startswith(f"/{name}")}
+        c.package("install", name, "--package-version=1.0", "--no-wait", *(f"--set={option}" for option in options))
+        before = form()
+        says("the update", c.package("update", name, "--force", "--no-wait"), '"1.1"')
+        expect(f"the apps of {name}", form(), before)
+        c.package("uninstall", name)
 
 
 @scenario

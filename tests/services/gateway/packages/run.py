@@ -431,7 +431,8 @@ def lint_names_mistakes() -> None:
 @scenario
 def missing_program_is_named() -> None:
     c = cluster()
-    says("the failure", c.refusal("install", "spark", "--set", "spark.home=/nowhere"), "install it on every agent")
+    says("the failure", c.refusal("install", "spark", "--set=spark.standalone=false", "--set=spark.home=/nowhere"),
+         "install it on every agent")
     c.package("uninstall", "spark")
 
 
