@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any, Iterator
 
 from agent.container import images
-from lab import conda, package_images, web
-from lab.basics import BUILD, ROOT, free_port, need, wait_for
+from lab import conda, maven, package_images, web
+from lab.basics import BUILD, ROOT, die_with_parent, free_port, need, wait_for
 from lab.reference_apps import OWN_PROGRAMS
 from lab.scenarios import expect, run, scenario
 from lab.secure import password_of
@@ -328,6 +328,53 @@ def flink_forms_a_cluster() -> None:
         wait_for("a slot", lambda: read("overview").get("slots-total") == 1, SECONDS, 2)
         expect("a setting", {"key": "parallelism.default", "value": "3"} in read("jobmanager/config"), True)
         expect("its znode", "dcos-service-flink" in c.remains("flink"), True)
+
+
+@contextlib.contextmanager
+def s3_bucket(name: str, key: str, secret: str) -> Iterator[str]:
+    """Yields the URL of an S3 server that has the bucket."""
+    ports = {f"{part}.port{kind}": free_port() for part in ("master", "volume", "filer", "s3")
+             for kind in ("", ".grpc")}
+    with tempfile.TemporaryDirectory() as folder, subprocess.Popen(
+            [conda.program("weed", "seaweedfs"), "server", "-s3", f"-dir={folder}", "-ip=127.0.0.1",
+             "-s3.port.iceberg=0", "-master.volumeSizeLimitMB=64", "-volume.max=30", "-volume.minFreeSpace=0",
+             "-master.telemetry=false", *(f"-{flag}={port}" for flag, port in ports.items())],
+            env={**os.environ, "AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret}, cwd=folder,
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent) as server:
+        try:
+            url = f"http://127.0.0.1:{ports['s3.port']}"
+            wait_for("the bucket", lambda: subprocess.call(
+                ["curl", "-fso", os.devnull, "--noproxy", "*", "-X", "PUT", "--aws-sigv4", "aws:amz:us-east-1:s3", "-u",
+                 f"{key}:{secret}", f"{url}/{name}"]) == 0, SECONDS, 1)
+            yield url
+        finally:
+            server.kill()
+
+
+@scenario
+def flink_keeps_checkpoints_in_s3() -> None:
+    c, flink = cluster(), Path(conda.package("apache-flink-libraries"), "pyflink")
+    home, jar = Path(c.folder, "flink-home"), f"{c.folder}/sums.jar"
+    (home / "opt").mkdir(parents=True)
+    shutil.copy(maven.artifact("org.apache.flink:flink-s3-fs-hadoop:1.20.1"), home / "opt")
+    for name in ("lib", "plugins"):
+        (home / name).symlink_to(flink / name)
+    output("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{home}/lib/*", "-d", f"{home}/classes",
+           f"{ROOT}/tests/frameworks/Sums.java")
+    output("jar", "--create", "--file", jar, "--main-class", "Sums", "-C", f"{home}/classes", ".")
+    c.paddock("secret", "set", "s3-keys", stdin="s3.access-key: test\ns3.secret-key: only-for-this-test\n")
+    with s3_bucket("jobs", "test", "only-for-this-test") as server, installed(
+            "flink", service={"image": "", "network": ""}, jobmanager={"instances": 1},
+            flink={"home": str(home), "storage": "s3://jobs/flink", "secret": "s3-keys",
+                   "settings": [f"s3.endpoint={server}", "s3.path.style.access=true"]}):
+        url = c.url("gateway.1") + "/service/flink"
+        wait_for("a slot", lambda: '"slots-total":1' in c.request("GET", f"{url}/overview").text, SECONDS, 2)
+        upload = json.loads(output("curl", "-fsS", "--noproxy", "*", "-F", f"jarfile=@{jar}", f"{url}/jars/upload"))
+        job = c.call(f"/service/flink/jars/{Path(upload['filename']).name}/run", {"programArgsList": [str(home)]})
+        wait_for("a checkpoint in S3", lambda: '"external_path":"s3://jobs/flink/checkpoints/' in c.request(
+            "GET", f"{url}/jobs/{job['jobid']}/checkpoints").text, SECONDS, 2)
+        expect("the API shows the key", "only-for-this" in c.request("GET", f"{url}/jobmanager/config").text, False)
+    c.paddock("secret", "rm", "s3-keys")
 
 
 @scenario

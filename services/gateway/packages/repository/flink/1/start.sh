@@ -32,7 +32,7 @@ s3:*)
 	if ! ls "$plugins"/*/flink-s3-fs-*.jar >/dev/null 2>&1; then
 		mkdir -p plugins/s3
 		[ ! -d "$plugins" ] || cp -rs "$plugins"/. plugins
-		ln -s "$FLINK_HOME"/opt/flink-s3-fs-presto-*.jar plugins/s3
+		ln -s "$FLINK_HOME"/opt/flink-s3-fs-hadoop-*.jar plugins/s3
 		plugins=$PWD/plugins
 	fi
 	;;
