@@ -46,3 +46,22 @@ void forward_rules_plan(const char *listing, struct pk_buf *out)
 	if (missing > 0)
 		pk_buf_add_str(out, "COMMIT\n");
 }
+
+void forward_rules_plan_removal(const char *listing, struct pk_buf *out)
+{
+	static const char *const chains[] = { "FORWARD", ENGINE_CHAIN };
+	size_t found = 0;
+
+	for (size_t c = 0; c < PK_COUNT(chains); c++) {
+		for (size_t i = 0; i < PK_COUNT(rules); i++) {
+			char *line = pk_asprintf("-A %s %s\n", chains[c], rules[i]);
+
+			for (size_t left = count_lines(listing, line); left > 0; left--)
+				pk_buf_printf(out, "%s-D %s %s\n", found++ == 0 ? "*filter\n" : "",
+					      chains[c], rules[i]);
+			free(line);
+		}
+	}
+	if (found > 0)
+		pk_buf_add_str(out, "COMMIT\n");
+}

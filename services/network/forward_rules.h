@@ -15,5 +15,7 @@
  * rules go to the end of DOCKER-USER, so they follow the administrator's and precede the Engine's.
  */
 void forward_rules_plan(const char *listing, struct pk_buf *out);
+/* Takes the same listing, and appends the input that deletes those rules from both chains, if it has any. */
+void forward_rules_plan_removal(const char *listing, struct pk_buf *out);
 
 #endif

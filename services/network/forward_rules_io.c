@@ -20,13 +20,18 @@ struct forward_rules {
 	int output;             /* a memory file with the child's output, or -1 */
 	struct engine_rules engine;
 	bool is_failing;
+	bool removes; /* this check deletes the rules */
 };
 
 static const char *const restore_argv[] = { "iptables-restore", "--wait", "--noflush", NULL };
 
 static void report_failure(struct forward_rules *p, struct pk_bytes reason)
 {
-	if (!p->is_failing)
+	if (p->removes)
+		LOG_WARN("overlay.iptables",
+			 "error=\"%.*s\" note=\"any rules with the comment paddock-net stay\"",
+			 (int)reason.len, (const char *)reason.data);
+	else if (!p->is_failing)
 		LOG_ERROR("overlay.iptables",
 			  "error=\"%.*s\" note=\"the chain FORWARD may drop the "
 			  "overlay's packets\"",
@@ -87,9 +92,10 @@ static bool finish_child(struct forward_rules *p, int64_t status, int signal_num
 
 static void on_restored(void *owner, int64_t status, int signal_number)
 {
+	struct forward_rules *p = owner;
 	struct pk_buf output = PK_BUF_INIT;
 
-	if (finish_child(owner, status, signal_number, &output))
+	if (finish_child(p, status, signal_number, &output) && !p->removes)
 		LOG_INFO("overlay.iptables",
 			 "note=\"added the rules that let the overlay pass FORWARD\"");
 	pk_buf_release(&output);
@@ -102,7 +108,8 @@ static void on_listed(void *owner, int64_t status, int signal_number)
 	struct pk_err err = PK_ERR_INIT;
 
 	if (finish_child(p, status, signal_number, &listing)) {
-		forward_rules_plan(pk_buf_str(&listing), &rules);
+		(p->removes ? forward_rules_plan_removal : forward_rules_plan)(pk_buf_str(&listing),
+									       &rules);
 		if (rules.len == 0)
 			p->is_failing = false;
 		else if (start_child(p, restore_argv, pk_buf_bytes(&rules), on_restored, &err) != 0)
@@ -174,4 +181,21 @@ void forward_rules_free(struct forward_rules *p)
 	engine_rules_release(&p->engine);
 	forget_child(p);
 	free(p);
+}
+
+int forward_rules_remove(struct pk_err *err)
+{
+	struct net_loop *loop = net_loop_new(err);
+
+	if (loop == NULL)
+		return err->code;
+	struct forward_rules *p = forward_rules_new(loop);
+
+	p->removes = true;
+	check_forward(p);
+	while (p->child != NULL)
+		net_loop_turn(loop, true);
+	forward_rules_free(p);
+	net_loop_free(loop);
+	return 0;
 }

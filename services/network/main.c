@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/version.h"
 #include "network/encryption.h"
+#include "network/forward_rules_io.h"
 #include "network/kernel_io.h"
 #include "network/overlay_api_io.h"
 #include "recipes/election.h"
@@ -229,7 +230,7 @@ static int remove_from_kernel(struct pk_err *err)
 {
 	struct pk_buf script = PK_BUF_INIT;
 
-	if (kernel_remove(err) != 0)
+	if (kernel_remove(err) != 0 || forward_rules_remove(err) != 0)
 		return err->code;
 	script_removal(&script);
 	return nftables_run_now(&script, err);

@@ -232,6 +232,25 @@ static void test_forward_rules_follow_the_administrators_and_are_added_only_if_n
 	pk_buf_release(&rules);
 }
 
+static void test_only_our_forward_rules_are_removed(void **state)
+{
+	struct pk_buf rules = PK_BUF_INIT;
+
+	(void)state;
+	forward_rules_plan_removal("-P FORWARD DROP\n-A FORWARD -i paddock-+ -j ACCEPT\n", &rules);
+	assert_int_equal(rules.len, 0);
+	forward_rules_plan_removal(
+		"-A FORWARD -i paddock-+ -m comment --comment paddock-net -j ACCEPT\n"
+		"-A DOCKER-USER -i eth1 -j DROP\n"
+		"-A DOCKER-USER -i paddock-+ -m comment --comment paddock-net -j ACCEPT\n",
+		&rules);
+	assert_string_equal(
+		pk_buf_str(&rules),
+		"*filter\n-D FORWARD -i paddock-+ -m comment --comment paddock-net -j ACCEPT\n"
+		"-D DOCKER-USER -i paddock-+ -m comment --comment paddock-net -j ACCEPT\nCOMMIT\n");
+	pk_buf_release(&rules);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -247,6 +266,7 @@ int main(void)
 		cmocka_unit_test(test_a_foreign_link_with_our_name_is_left_alone),
 		cmocka_unit_test(
 			test_forward_rules_follow_the_administrators_and_are_added_only_if_needed),
+		cmocka_unit_test(test_only_our_forward_rules_are_removed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
