@@ -16,11 +16,13 @@
 #include <mntent.h>
 #include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/klog.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
 
+#include "api/value.h"
 #include "container/cgroup.h"
 #include "container/docker/engine.h"
 #include "container/network/network.h"
@@ -37,6 +39,8 @@
 /* When many containers start at once, each start takes as long as all of them together. */
 #define START_WAIT_MS    (10 * 60000)
 #define STATUS_WAIT_MS   60000 /* for an Engine that is away when the command ends */
+#define KLOG_READ_ALL    3     /* Source: syslog(2). */
+#define KLOG_TAIL_BYTES  (256 << 10)
 
 struct session {
 	struct runner *rn;
@@ -44,6 +48,7 @@ struct session {
 	struct pk_arena scratch;
 	struct engine engine;
 	const char *exec; /* its id; NULL for the container's own command */
+	const char *id;   /* the container's; NULL for an exec */
 	const Ct__Process *process;
 	bool tty, reading; /* reading: our input is passed on */
 	int stream;
@@ -161,6 +166,7 @@ static int start_container(struct session *s, struct pk_err *err)
 
 	json_unpack(inspected, "{s{ss}}", "Config", "StopSignal", &stop_signal);
 	s->rn->stop_signal = plan_signal(stop_signal);
+	s->id = arena_printf(r->a, "%s", value_str(inspected, "Id"));
 	r->run->place = place_of(r, inspected, c.pid);
 	json_decref(inspected);
 	s->process = r->run->place->init;
@@ -343,15 +349,37 @@ static Ct__End *end_without_status(const struct session *s, const char *why)
 	return end_with(s, SIGKILL, why);
 }
 
+/*
+ * Returns whether the kernel has lately logged an OOM kill in the container's cgroup, whose name has the id. With
+ * cgroups v2 the Engine misses such a kill if systemd has removed the empty cgroup first.
+ */
+static bool kernel_logged_oom(const struct session *s)
+{
+	char *log = pk_arena_alloc(s->r.a, KLOG_TAIL_BYTES + 1), *line;
+	int len = text_set(s->id) ? klogctl(KLOG_READ_ALL, log, KLOG_TAIL_BYTES) : 0;
+
+	log[len > 0 ? len : 0] = '\0';
+	while ((line = strsep(&log, "\n")) != NULL) {
+		const char *cgroup = strstr(line, ",task_memcg=");
+
+		if (cgroup != NULL && strstr(line, "oom-kill:") != NULL &&
+		    strstr(cgroup, s->id) != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* The Engine reports death by a signal as the exit code 128 plus the signal's number. */
 static Ct__End *end_of(const struct session *s, const struct condition *c)
 {
 	bool signalled = c->exit_code == 128 + SIGKILL ||
 			 (s->last_signal != 0 && c->exit_code == 128 + s->last_signal);
 	int status = signalled ? c->exit_code - 128 : W_EXITCODE(c->exit_code & 0xff, 0);
+	bool out_of_memory = c->out_of_memory || (status == SIGKILL && s->last_signal != SIGKILL &&
+						  kernel_logged_oom(s));
 	struct record now;
 
-	if (!c->out_of_memory || record_load(&now, s->rn->target->a, s->r.dir, &PK_ERR_INIT) != 0)
+	if (!out_of_memory || record_load(&now, s->rn->target->a, s->r.dir, &PK_ERR_INIT) != 0)
 		return end_with(s, status, "");
 	Ct__End *end = end_out_of_memory(&now);
 
