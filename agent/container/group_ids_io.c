@@ -64,7 +64,10 @@ static int hold_namespace(void *arg, int ready, struct pk_err *err)
 	char byte;
 
 	if (unshare(CLONE_NEWUSER) != 0)
-		return pk_err_sys(err, errno, "Make a user namespace");
+		return errno == ENOSPC ? pk_err_set(err, PK_ELIMIT,
+						    "The kernel allows no further user namespace: "
+						    "raise the sysctl user.max_user_namespaces")
+				       : pk_err_sys(err, errno, "Make a user namespace");
 	sys_keep_only(parent_is_done); /* closes `ready` too */
 	pk_ignore(ready, "as above");
 	_exit(read(parent_is_done, &byte, 1) != 0);
