@@ -582,8 +582,12 @@ json_t *etc_drop_in(const struct etc_input *in, enum daemon_id id)
 	struct pk_buf text = PK_BUF_INIT;
 	json_t *files = json_object();
 
-	pk_buf_add_str(&text,
-		       "# paddock-node writes this file from the machine's settings.\n[Service]\n");
+	pk_buf_add_str(&text, "# paddock-node writes this file from the machine's settings.\n");
+	/* No target wants these units, so `systemctl isolate multi-user.target` would stop them for good. */
+	if (in->packaged)
+		pk_buf_add_str(&text, "[Unit]\nIgnoreOnIsolate=yes\n"
+				      "Conflicts=rescue.target emergency.target\n");
+	pk_buf_add_str(&text, "[Service]\n");
 	/* The group paddock reads the files that the seed brings. */
 	if (strcmp(d->user, "root") != 0)
 		pk_buf_printf(&text, "User=%s\nGroup=%s\nSupplementaryGroups=paddock\n", d->user,
