@@ -25,6 +25,7 @@ struct containerizer {
 	struct net_timer *review;  /* for changes that no FIFO reports */
 	struct net_timer *repair;  /* of firewall rules, name servers and the root cgroup */
 	uint64_t names_version;    /* of the host's files, at the last repair */
+	unsigned overlay_index;    /* of the overlay's bridge, at the last repair */
 	struct cgroup_sums sums;   /* as the root cgroup has them */
 	cpu_set_t shared_cpus; /* as the limits of the containers without pinned CPUs have them */
 	struct usage_processes processes; /* one reading serves all containers of a request */

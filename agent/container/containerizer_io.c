@@ -11,6 +11,7 @@
 #include "container/cdi.h"
 #include "container/cgroup.h"
 #include "container/group_ids.h"
+#include "container/network/bridge.h"
 #include "container/network/host_names.h"
 #include "container/network/network.h"
 #include "container/runtime.h"
@@ -283,9 +284,15 @@ static void on_repair(void *owner)
 	repair_names(z);
 	while (c != NULL && (!c->needs_rules || !c->launched || c->ended))
 		c = c->hh.next;
-	if (c != NULL && helper_spawn(z->loop, SYS_ARGV("repair-rules", z->setup.dir), only_stderr,
-				      0, &err) != 0)
+	unsigned overlay_index = z->all != NULL && z->setup.namespaces ? bridge_overlay_index() : 0;
+
+	if (c == NULL && (overlay_index == 0 || overlay_index == z->overlay_index))
+		return;
+	if (helper_spawn(z->loop, SYS_ARGV("repair-rules", z->setup.dir), only_stderr, 0, &err) !=
+	    0)
 		LOG_WARN("container.rules_not_checked", "why=\"%s\"", err.text);
+	else
+		z->overlay_index = overlay_index;
 }
 
 /* ---- start and end of the agent ---- */

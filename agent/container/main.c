@@ -28,8 +28,9 @@ static const char usage[] =
 	"  watch FOLDER                     watch a container of Apache Mesos's, remove it\n"
 	"  run FOLDER                       run one command in a container\n"
 	"  sweep CONTAINERS SOCKET          remove the agent's orphans from Docker\n"
-	"  repair-rules CONTAINERS          restore their rules after a firewall reload\n"
+	"  repair-rules CONTAINERS          restore their firewall rules and links\n"
 	"  repair-names CONTAINERS          mount their resolv.conf again\n"
+	"  remove-bridge                    delete the unused bridge paddock0 and its rules\n"
 	"  prune STORE REGISTRY [IMAGE...]  remove all unused images but these\n"
 	"  volumes FOLDER                   list the agent's external volumes as JSON\n"
 	"  forget-volume FOLDER DRIVER NAME drop an external volume from that list\n"
@@ -96,6 +97,8 @@ static int dispatch(struct pk_arena *a, int argc, char **argv, struct pk_err *er
 		return network_repair_rules(a, argv[2], err);
 	if (argc == 3 && strcmp(argv[1], "repair-names") == 0)
 		return host_names_repair(a, argv[2], err);
+	if (argc == 2 && strcmp(argv[1], "remove-bridge") == 0)
+		return network_remove_bridge(a, err);
 	if (argc >= 4 && strcmp(argv[1], "prune") == 0)
 		return prune(a, argv[2], argv[3], argv + 4, err);
 	if (argc == 3 && strcmp(argv[1], "volumes") == 0)

@@ -88,13 +88,18 @@ static int remove_drop_ins(struct machine *m, struct pk_err *err)
 }
 
 /* It fails on a machine whose kernel never took the rules, and that machine must still be erased. */
-void packaged_remove_network(struct machine *m)
+static void remove_if_used(struct machine *m, const char *run_dir, const char *const *argv)
 {
 	struct pk_err err = PK_ERR_INIT;
 
-	if (machine_has(m, "/run/paddock-net") &&
-	    packaged_run(m, ARGV("paddock-net", "--remove"), &err) != 0)
+	if (machine_has(m, run_dir) && packaged_run(m, argv, &err) != 0)
 		LOG_WARN("erase.network_stays_until_reboot", "error=\"%s\"", err.text);
+}
+
+void packaged_remove_network(struct machine *m)
+{
+	remove_if_used(m, "/run/paddock-net", ARGV("paddock-net", "--remove"));
+	remove_if_used(m, "/run/paddock-networks", ARGV("paddock-container", "remove-bridge"));
 }
 
 /* Renames the directory first, so that no part of it outlives the seed. */

@@ -19,8 +19,11 @@ PK_CHECKED int network_attach(struct record *r, struct pk_err *err);
 void network_detach(struct record *r);
 /* Returns whether network_attach may add rules of iptables for this plan. */
 bool network_needs_rules(const Ct__Plan *plan);
-/* Adds the rules again that a reload of the firewall has taken from the running containers in `dir`. */
+/* Adds the rules again that a reload of the firewall has taken from the running containers in `dir`, and
+ * repairs their links. */
 PK_CHECKED int network_repair_rules(struct pk_arena *a, const char *dir, struct pk_err *err);
+/* Deletes the built-in bridge and its rules. Fails with PK_ESTATE while a container of any agent is attached. */
+PK_CHECKED int network_remove_bridge(struct pk_arena *a, struct pk_err *err);
 
 /* Prepares the caller's new network namespace: loopback, and the settings that the Engine makes. */
 PK_CHECKED int network_prepare_namespace(const struct record *r, struct pk_err *err);

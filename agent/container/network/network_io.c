@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/crc.h"
+#include "container/network/bridge.h"
 #include "container/network/overlay.h"
 #include "container/pids.h"
 #include "container/plan/plan.h"
@@ -171,6 +172,41 @@ static int nat_prepare_bridge(struct pk_arena *a, const char *subnet, struct pk_
 	return rc;
 }
 
+/* Returns whether the line of `iptables -S` is a rule that nat_prepare_bridge of any release has added. */
+static bool is_bridge_rule(const char *line)
+{
+	static const char *const forward[] = { "-A " FROM_BRIDGE INSERTED " -j ACCEPT",
+					       "-A " TO_BRIDGE INSERTED " -j ACCEPT",
+					       "-A " FROM_BRIDGE " -j ACCEPT",
+					       "-A " TO_BRIDGE " -j ACCEPT" };
+	const char *subnet = text_after(line, "-A POSTROUTING -s ");
+
+	for (size_t i = 0; i < PK_COUNT(forward); i++)
+		if (strcmp(line, forward[i]) == 0)
+			return true;
+	return subnet != NULL &&
+	       strcmp(subnet + strcspn(subnet, " "), " ! -o " BRIDGE_DEVICE " -j MASQUERADE") == 0;
+}
+
+static int remove_bridge_rules(struct pk_arena *a, const char *table, struct pk_err *err)
+{
+	struct sys_call list = { .argv = SYS_ARGV("iptables", "--wait", "-t", table, "-S") };
+	int rc = sys_run(a, &list, err);
+	struct words lines = arena_split(a, list.output, "\n");
+
+	for (size_t i = 0; i < lines.n_all && rc == 0; i++)
+		if (is_bridge_rule(lines.all[i]))
+			rc = iptables(a, table, "-D", lines.all[i] + strlen("-A "), err);
+	return rc;
+}
+
+int network_remove_bridge(struct pk_arena *a, struct pk_err *err)
+{
+	if (bridge_delete(a, err) != 0 || remove_bridge_rules(a, "filter", err) != 0)
+		return err->code;
+	return remove_bridge_rules(a, "nat", err);
+}
+
 /* Plans the NAT rules of the published ports. `address` includes its subnet's prefix length.
  * Senders in that subnet go through the proxy, since the answers to them would not pass the NAT. */
 static void nat_plan(struct pk_arena *a, Ct__Attachment *at, const Mesos__NetworkInfo *network,
@@ -326,14 +362,27 @@ static int repair_if_changed(struct pk_arena *a, struct words dirs, int checked,
 	return 0;
 }
 
+static void repair_links(const struct record *r)
+{
+	struct pk_err err = PK_ERR_INIT;
+
+	for (size_t i = 0; i < r->state->n_attachments; i++)
+		if (bridge_repair(r->a, r->state->attachments[i], &err) != 0)
+			dprintf(STDERR_FILENO, "The network of %s stays broken: %s\n", r->name,
+				err.text);
+}
+
 int network_repair_rules(struct pk_arena *a, const char *dir, struct pk_err *err)
 {
 	struct words names = sys_list(a, dir), running = { 0 };
 	struct record r;
 
-	for (size_t i = 0; i < names.n_all; i++)
-		if (load_running(&r, a, arena_printf(a, "%s/%s", dir, names.all[i])))
-			ARENA_ADD(a, &running, all, r.dir);
+	for (size_t i = 0; i < names.n_all; i++) {
+		if (!load_running(&r, a, arena_printf(a, "%s/%s", dir, names.all[i])))
+			continue;
+		repair_links(&r);
+		ARENA_ADD(a, &running, all, r.dir);
+	}
 	if (running.n_all == 0)
 		return 0;
 	if (sys_mkdirs(NETWORK_RUN_DIR, 0700, err) != 0)

@@ -120,3 +120,17 @@ def rules_return_after_a_firewall_reload() -> None:
     m.agent.stop(name)
     m.wait_idle()
     expect("the rules after the task's end", len(rules()), 3)
+
+
+@scenario
+def bridge_and_forwarding_return() -> None:
+    m, port = shared(), free_port()
+    name = m.agent.start(SERVER, info("mesos", m.image, ("bridge",), ({"host_port": port, "container_port": 80},)))
+    m.agent.running(name)
+    fetch = f"ip netns exec outside timeout 2 busybox wget -qO- http://{HOST_ADDRESS}:{port}/ 2>&1 || true"
+    for damage in ("ip link set paddock0 down; sysctl net.ipv4.ip_forward=0", "ip link delete paddock0"):
+        sh(damage)
+        wait_for(f"the page after {damage}", lambda: sh(fetch) == "hello", step=1)
+    expect("a later container", m.agent.run(f"wget -qO- http://{HOST_ADDRESS}:{port}/",
+                                            info("mesos", m.image, ("bridge",))), "hello")
+    m.agent.stop(name)
