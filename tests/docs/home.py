@@ -18,6 +18,13 @@ SCRIPT_SECONDS = 300
 PATIENT = 'paddock() { command paddock --timeout 60s "$@"; }\n'
 
 
+def checked(block: str) -> str:
+    """Returns a script in which a comment "# prints: TEXT" must come true, and only a command marked "# degraded"
+    ends with status 1."""
+    script = re.sub(r"^(.*?) +# degraded.*", r"status=0; \1 || status=$?; [ $status = 1 ]", block, flags=re.M)
+    return re.sub(r"^(.*?) +# prints: (.*)", r"out=$(\1); [[ $out = *'\2'* ]]", script, flags=re.M)
+
+
 class Home:
     def __init__(self, folder: str) -> None:
         self.folder = folder
@@ -35,10 +42,7 @@ class Home:
         return done.stdout
 
     def follow(self, block: str) -> None:
-        """A comment "# prints: TEXT" must come true, and only a command marked "# degraded" ends with status 1."""
-        script = re.sub(r"^(.*?) +# degraded.*", r"status=0; \1 || status=$?; [ $status = 1 ]", block, flags=re.M)
-        script = re.sub(r"^(.*?) +# prints: (.*)", r"out=$(\1); [[ $out = *'\2'* ]]", script, flags=re.M)
-        self.run(PATIENT + script)
+        self.run(PATIENT + checked(block))
 
     def daemons(self) -> dict[str, Any]:
         """Returns one running daemon of each kind."""

@@ -32,7 +32,8 @@ PRESETS = {
 }
 INSTALL = """mount -t proc proc "$1/proc"; mount --bind -o ro "$2" "$1/mnt"
 exec env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive chroot "$1" sh -c \\
-    'apt-get install -qy --no-install-recommends -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-unsafe-io /mnt/*.deb'
+    'apt-get install -qy --no-install-recommends --allow-downgrades -o Dpkg::Use-Pty=0 \\
+        -o Dpkg::Options::=--force-unsafe-io /mnt/*.deb'
 """
 
 
@@ -89,11 +90,24 @@ class System:
 
     def plus(self, *names: str) -> "System":
         """Returns a copy of the system in which the packages are installed."""
+        if not names:
+            return self
+        return self._install(names, (self, sorted(set(names)), PRESETS), lambda folder: self.download(folder, *names))
+
+    def downgraded(self, release: str, *names: str) -> "System":
+        """Returns a copy of the system with these packages of an older release. Name their libraries too."""
+        def download(folder: Path) -> None:
+            folder.mkdir()
+            obtain(f"{' '.join(names)} of {release}", *apt(release), "download", *names, directory=folder)
+
+        return self._install(names, (self, release, names), download)
+
+    def _install(self, names: tuple[str, ...], inputs: object, download: Callable[[Path], None]) -> "System":
         def install(folder: Path) -> None:
             print(f"Installing {len(names)} packages for test machines. This happens once.", file=sys.stderr)
             folder.chmod(0o700)  # The system has setuid programs that nobody updates.
             root, downloads = folder / "root", folder / "archives"
-            self.download(downloads, *names)
+            download(downloads)
             subprocess.run(["cp", "-a", self.root, root], check=True)
             for path, text in PRESETS.items():
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
@@ -104,9 +118,7 @@ class System:
                        "sh", "-ec", INSTALL, "sh", root, downloads)
             shutil.rmtree(downloads)
 
-        if not names:
-            return self
-        return System(self.release, cached(self.release, (self, sorted(set(names)), PRESETS), install) / "root")
+        return System(self.release, cached(self.release, inputs, install) / "root")
 
 
 HOST = System(DEBIAN_12, Path("/"))

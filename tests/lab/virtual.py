@@ -28,10 +28,15 @@ NAME, ADDRESS = "server", "10.0.0.200"
 SLOWDOWN = 4  # of every wait, because the processor is emulated
 NICENESS = -6  # gives the server the same share of a busy host as a test machine has
 PACKAGES = ("linux-image-amd64", "initramfs-tools", "zstd", "udev", "libpam-systemd", "apparmor", "sudo",
-            "openssh-server", "docker.io")
+            "openssh-server", "docker.io", "needrestart", "default-jre-headless")
+PACKAGES_OF_SUITES = ("docker-registry", "gcc", "libc6-dev", "libselinux1-dev", "gpg", "gpg-agent", "skopeo")
 PACKAGES_OF_13 = ("docker-cli", "haproxy", "containernetworking-plugins", "iptables", "nftables", "iproute2", "procps",
-                  "curl", "busybox-static")
-KERNEL_ARGUMENTS = "root=/dev/vda rw rootflags=prjquota console=ttyS0 quiet net.ifnames=0 norandmaps mitigations=off"
+                  "curl", "busybox-static", "bind9-host", "ca-certificates", "netbase", "openssl", "python3")
+PACKAGES_OF_11 = ("?reverse-depends(?exact-name(linux-image-amd64))", "haproxy", "libssl1.1", "liblua5.3-0", "systemd",
+                  "systemd-sysv", "libsystemd0", "libpam-systemd", "libnss-systemd", "udev", "libudev1")
+# The second processor makes the emulation slower, so it stays offline until a test needs it.
+KERNEL_ARGUMENTS = ("root=/dev/vda rw rootflags=prjquota console=ttyS0 quiet net.ifnames=0 norandmaps mitigations=off "
+                    "maxcpus=1")
 MAKE_DISK = f"""
 ssh-keygen -q -t ed25519 -N '' -f key
 mkfs.ext4 -q -d "$1" disk.ext4 16G
@@ -47,7 +52,7 @@ printf '[Match]\\nName=eth0\\n[Network]\\nAddress={ADDRESS}/24\\nGateway={OWN_AD
     > root/etc/systemd/network/eth0.network
 rm -r root/etc/systemd/system/multi-user.target.wants root/etc/systemd/system/timers.target.wants
 systemctl --quiet --root=root enable ssh systemd-networkd remote-fs.target
-cp root/boot/vmlinuz-* kernel && cp root/boot/initrd.img-* initrd
+cp $(ls -v root/boot/vmlinuz-* | head -1) kernel && cp $(ls -v root/boot/initrd.img-* | head -1) initrd
 umount root
 tune2fs -O project -Q prjquota disk.ext4
 """
@@ -59,7 +64,8 @@ class ServerDisk(NamedTuple):
 
 
 def server_disk(release: str) -> ServerDisk:
-    """Debian 12 also has all that a test machine has."""
+    """Debian 12 also has all that a test machine has. Debian 11's C library is too old for the programs, so its disk is
+    Debian 12 with the kernel, systemd and HAProxy of Debian 11."""
     def make(folder: Path) -> None:
         folder.chmod(0o700)
         subprocess.run(["unshare", "--mount", "sh", "-ec", MAKE_DISK, "sh", system.root], cwd=folder, umask=0o022,
@@ -67,11 +73,21 @@ def server_disk(release: str) -> ServerDisk:
 
     if not all(map(shutil.which, ("qemu-system-x86_64", "qemu-img", "ssh"))):
         not_run("needs qemu-system-x86, qemu-utils and openssh-client")
-    if release == debian.DEBIAN_12:
-        system = usual_system().plus(*PACKAGES)
+    if release == debian.DEBIAN_13:
+        system = debian.minimal(release).plus(*PACKAGES, *PACKAGES_OF_SUITES, *PACKAGES_OF_13)
     else:
-        system = debian.minimal(release).plus(*PACKAGES, *PACKAGES_OF_13)
+        system = usual_system().plus(*PACKAGES, *PACKAGES_OF_SUITES)
+    if release == debian.DEBIAN_11:
+        system = system.downgraded(release, *PACKAGES_OF_11)
     return ServerDisk(release, debian.cached(f"{release}-server", (system, MAKE_DISK), make))
+
+
+def chosen_disks(**releases: str) -> dict[str, ServerDisk]:
+    """Takes the release by the beginning of a scenario's name. A disk takes minutes to build, so only the scenarios
+    that $ONLY chooses get one."""
+    only = os.environ.get("ONLY", "").replace("-", "_").split(",")
+    return {release: server_disk(release) for name, release in releases.items()
+            if any(name.startswith(word) or word.startswith(name) for word in only)}
 
 
 class Server(Shell):
@@ -80,6 +96,7 @@ class Server(Shell):
     def __init__(self, site: Site, disk: ServerDisk) -> None:
         super().__init__(site, NAME, ADDRESS)
         self.disk = disk
+        self.prefix = "/usr/local" if disk.release == debian.DEBIAN_13 else "/usr"  # of the installed files
         self.console = site.folder / "server.console"
         self.changes = site.folder / "server.qcow2"
         self.qemu: Optional[subprocess.Popen[bytes]] = None
@@ -111,7 +128,7 @@ class Server(Shell):
 
         self.qemu = qemu = subprocess.Popen(
             ["nice", f"-n{NICENESS}", "qemu-system-x86_64", "-nodefaults", "-display", "none", "-no-reboot",
-             "-m", "3072", "-accel", "tcg,thread=single", "-icount", "shift=0,sleep=on", "-rtc", "clock=vm",
+             "-m", "3072", "-smp", "2", "-accel", "tcg,thread=single", "-icount", "shift=0,sleep=on", "-rtc", "clock=vm",
              "-kernel", self.disk.folder / "kernel", "-initrd", self.disk.folder / "initrd",
              "-append", KERNEL_ARGUMENTS, "-drive", f"file={self.changes},if=virtio", "-device", "virtio-rng-pci",
              "-nic", f"tap,ifname={NAME},script=no,downscript=no,model=virtio-net-pci",
@@ -146,8 +163,8 @@ class Server(Shell):
         subprocess.run(self.command(script), input=data, timeout=self.command_seconds, check=True)
 
     def install(self) -> None:
-        """Installs the package on Debian 12, and the archive on Debian 13. The host decompresses them."""
-        if self.disk.release == debian.DEBIAN_12:
+        """Installs the archive on Debian 13, and the package elsewhere. The host decompresses them."""
+        if self.disk.release != debian.DEBIAN_13:
             self.feed("cat > paddock.deb", self.site.repack("server", lambda tree: None).read_bytes())
             self.run(f"{APT_INSTALL} ./paddock.deb")
             return

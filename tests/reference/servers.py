@@ -1,17 +1,13 @@
 """make reference-servers: the package on a Debian 12 server and the archive on a Debian 13 server, under QEMU."""
-import os
 import sys
 
 from lab import debian
 from lab.graceful import SAVER, check_clean_shutdowns, check_saved, deploy, deploy_database
 from lab.machines import new_site
 from lab.scenarios import expect, run, scenario
-from lab.virtual import Server, new_server, server_disk
+from lab.virtual import Server, chosen_disks, new_server
 
-# A disk takes minutes to build, so only the chosen scenarios get one.
-DISKS = {name: server_disk(release)
-         for name, release in (("debian-12", debian.DEBIAN_12), ("debian-13", debian.DEBIAN_13))
-         if name.startswith(tuple(os.environ.get("ONLY", "").split(",")))}
+DISKS = chosen_disks(debian_12=debian.DEBIAN_12, debian_13=debian.DEBIAN_13)
 
 
 def set_up(server: Server, kernel: str) -> None:
@@ -29,7 +25,7 @@ def check_docker(server: Server) -> None:
 
 @scenario
 def debian_12() -> None:
-    with new_site() as site, new_server(site, DISKS["debian-12"]) as server:
+    with new_site() as site, new_server(site, DISKS[debian.DEBIAN_12]) as server:
         set_up(server, r"6\.1")
         deploy_database(server)
         server.reboot()
@@ -46,7 +42,7 @@ def debian_12() -> None:
 
 @scenario
 def debian_13() -> None:
-    with new_site() as site, new_server(site, DISKS["debian-13"]) as server:
+    with new_site() as site, new_server(site, DISKS[debian.DEBIAN_13]) as server:
         set_up(server, r"6\.12")
         server.run("systemctl stop paddock-agent")
         server.reboot()

@@ -30,6 +30,7 @@ HOST_ADDRESS, OUTSIDE_ADDRESS = "198.51.100.1", "198.51.100.2"
 ISOLATION = "cgroups/all,disk/du,filesystem/linux,docker/runtime,linux/capabilities"
 CGROUP_VARIABLE = "PADDOCK_TEST_CGROUP"
 CGROUPS_V2 = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
+HAS_SWAP = os.path.exists("/proc/swaps") and Path("/proc/swaps").read_text().count("\n") > 1
 
 
 def sh(line: str) -> str:
@@ -71,7 +72,8 @@ def in_namespaces(main: Callable[[], int]) -> int:
         return subprocess.call(["unshare", "--net", "--pid", "--mount-proc", "--kill-child", "bash", "-c",
                                 '"$@"; exit $?',
                                 "init", sys.executable, *sys.argv],
-                               env={k: v for k, v in os.environ.items() if not k.lower().endswith("_proxy")})
+                               env={k: v for k, v in os.environ.items()    # A login's directory lies in /run.
+                                    if not k.lower().endswith("_proxy") and k != "XDG_RUNTIME_DIR"})
     finally:
         wait_for("the cgroups to be empty", remove_cgroups)
 
@@ -97,10 +99,12 @@ class Engine:
     def __init__(self, folder: str) -> None:
         self.socket, self.config = "/run/engine.sock", Path(folder, "daemon.json")
         self.settings = {"hosts": [f"unix://{self.socket}"], "data-root": f"{folder}/engine", "shutdown-timeout": 1,
-                         "deprecated-key-path": f"{folder}/key.json", "exec-opts": ["native.cgroupdriver=cgroupfs"],
+                         "exec-opts": ["native.cgroupdriver=cgroupfs"],
                          "cgroup-parent": f"{'/' if CGROUPS_V2 else ''}{os.environ[CGROUP_VARIABLE]}/docker"}
-        self.daemon = Daemon("engine", folder,
-                             [need("/usr/sbin/dockerd", "docker.io"), f"--config-file={self.config}"], 0)
+        program = need("/usr/sbin/dockerd", "docker.io")
+        if "version 20." in sh(f"{program} --version"):  # Later versions have no key, and refuse the setting.
+            self.settings["deprecated-key-path"] = f"{folder}/key.json"
+        self.daemon = Daemon("engine", folder, [program, f"--config-file={self.config}"], 0)
         self.client = ["/usr/bin/docker", "--config", f"{folder}/client", "-H", f"unix://{self.socket}"]
 
     def start(self) -> None:
@@ -129,7 +133,7 @@ class Agent:
         self.framework = machine.framework
         self.daemon = machine.cluster.add_agent({
             "resources": f"cpus:{CPUS};mem:32768;disk:4096", "containerizers": "docker,mesos",
-            "image_providers": "docker",
+            "image_providers": "docker", "cgroups_limit_swap": "true" if HAS_SWAP else None,
             "isolation": ISOLATION, "cgroups_root": f"./{os.environ[CGROUP_VARIABLE]}", "cgroups_enable_cfs": "true",
             "docker_socket": machine.engine.socket, "docker_registry": machine.registry.daemon.url,
             "docker_config": logins(machine.registry.host), "network_cni_config_dir": machine.cni,
