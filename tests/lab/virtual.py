@@ -128,8 +128,8 @@ class Server(Shell):
 
         self.qemu = qemu = subprocess.Popen(
             ["nice", f"-n{NICENESS}", "qemu-system-x86_64", "-nodefaults", "-display", "none", "-no-reboot",
-             "-m", "3072", "-smp", "2", "-accel", "tcg,thread=single", "-icount", "shift=0,sleep=on", "-rtc", "clock=vm",
-             "-kernel", self.disk.folder / "kernel", "-initrd", self.disk.folder / "initrd",
+             "-m", "3072", "-smp", "2", "-accel", "tcg,thread=single", "-icount", "shift=0,sleep=on",
+             "-rtc", "clock=vm", "-kernel", self.disk.folder / "kernel", "-initrd", self.disk.folder / "initrd",
              "-append", KERNEL_ARGUMENTS, "-drive", f"file={self.changes},if=virtio", "-device", "virtio-rng-pci",
              "-nic", f"tap,ifname={NAME},script=no,downscript=no,model=virtio-net-pci",
              "-serial", f"file:{self.console}", "-monitor", "stdio"],

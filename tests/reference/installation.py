@@ -1,6 +1,5 @@
 """make reference-installation: from the Start pages to the removal, on servers under QEMU with Docker and swap."""
 import contextlib
-import json
 import re
 import shlex
 import sys
@@ -84,6 +83,7 @@ def application_in_the_secure_cluster(server: Server) -> None:
     follow(server, [re.sub(r"(?m)^paddock (up|down) .*\n", "", block)
                     for block in shell_blocks("docs/start/first-application.md")])
     server.run("cat /proc/$(pgrep -o nginx)/uid_map", says=r"^ +0 +\d{10} +65536\n$")
+    server.run("ss -Hlntp 'sport = 3000'", says='"haproxy"')
     deploy(server, BRIDGED)
     check_serves(server)
 

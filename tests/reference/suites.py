@@ -22,7 +22,8 @@ SUITE_SECONDS = 3 * 3600
 
 
 def copy_tests(server: Server) -> None:
-    server.feed(f"mkdir -p {CHECKOUT}; tar -C {CHECKOUT} -x", subprocess.check_output(["tar", "-C", ROOT, "-c", *FILES]))
+    server.feed(f"mkdir -p {CHECKOUT}; tar -C {CHECKOUT} -x",
+                subprocess.check_output(["tar", "-C", ROOT, "-c", *FILES]))
 
 
 def passes(server: Server, choice: str) -> bool:
