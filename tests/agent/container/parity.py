@@ -82,7 +82,7 @@ def parameters(kind: str) -> Table:
     return probe({"`read-only`": "touch /x || echo refused", "`ulimit`": "ulimit -Sn; ulimit -Hn",
                   "`tmpfs`, `shm-size` in KiB": "df /scratch /dev/shm | awk 'NR>1 {print $2}'",
                   "`cap-drop`, `cap-add`, `no-new-privileges`": "grep -E 'CapEff|NoNew' /proc/self/status | cut -f2",
-                  "`hostname`, `dns`, `add-host`": "hostname; grep nameserver /etc/resolv.conf; grep db$ /etc/hosts"},
+                  "`hostname`, `dns`, `add-host`": "hostname; grep ^nameserver /etc/resolv.conf; grep db$ /etc/hosts"},
                  info(kind, shared().image, ("bridge",), parameters=given))
 
 
