@@ -131,9 +131,10 @@ def routes_page() -> str:
 
 def versions_page() -> str:
     return page("Tested versions", "This page lists the other programs that a machine uses, with the versions that "
-                "tests have run.\n`paddock cluster init` and `join` warn of other versions, and go on. The oldest "
-                "systemd has only loaded the units.\nOlder kernels were imitated by a filter that refuses the newer "
-                "system calls.", *outside.tables())
+                "tests have run.\n`paddock cluster init` and `join` warn of other versions, and go on.\n\n"
+                "The oldest Linux, systemd and HAProxy are those of Debian 11. They ran one secure machine with the "
+                "first application, on Debian 12's\nlibraries under QEMU. Older kernels were imitated by a filter that "
+                "refuses the newer system calls.", *outside.tables())
 
 
 PAGES = {"docs/reference/commands.md": commands_page, "docs/reference/flags.md": flags_page,
