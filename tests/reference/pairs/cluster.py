@@ -3,6 +3,7 @@ import contextlib
 import itertools
 import json
 import os
+import socket
 import ssl
 import time
 from pathlib import Path
@@ -18,6 +19,7 @@ from lab.scenarios import Broken
 
 T = TypeVar("T")
 TEAM = "shop"
+CONNECT_SECONDS = 3
 REFUSALS = (1, 4)  # exit statuses; 2 is a wrong command line, and 3 a cluster that does not answer
 
 
@@ -46,6 +48,13 @@ def pauses(first_seconds: float) -> Iterator[float]:
 def trace(text: str) -> None:
     if os.environ.get("VERBOSE"):
         print(f"{time.strftime('%T')} {text}\n", end="", flush=True)
+
+
+def remove_java_and_postgres(machine: Machine) -> None:
+    """Prepares a machine for a row that must get its programs from an image."""
+    machine.run("rm -rf /usr/lib/jvm /usr/lib/postgresql")
+    machine.run("find /usr /opt -xtype f -executable '(' -name java -o -name postgres ')'", says=r"\A\Z")
+    machine.disk.sync()
 
 
 class Cluster(ReferenceCluster):
@@ -118,6 +127,15 @@ class Cluster(ReferenceCluster):
         self.eventually(lambda: self.home.run("paddock cluster list | grep -c ' healthy$'",
                                               says=f"^{len(self.machines)}\n"))
         trace("all machines are healthy")
+
+    def listening_on(self, port: int) -> list[str]:
+        """Returns the machines that accept a connection, also those of a migration's other cluster."""
+        def accepts(machine: Machine) -> bool:
+            with contextlib.suppress(OSError), socket.create_connection((machine.ip, port), CONNECT_SECONDS):
+                return True
+            return False
+
+        return [machine.name for machine in self.site.machines if machine.init_pid and accepts(machine)]
 
     def destroy(self, machine: Machine) -> None:
         """Cuts the machine's power for good. The other machines are not told."""

@@ -128,7 +128,8 @@ class Grid:
         self._last_release = released.package(released.LAST) if upgrades else None
         try:
             with self._cleanup:
-                alone = [row for row in self.rows if row.runs_alone and not all(o.unties for o in self.columns)]
+                unties = all(operation.unties for operation in self.columns)
+                alone = [row for row in self.rows if row.is_heavy or row.runs_alone and not unties]
                 self._run_rows([row for row in self.rows if row not in alone])
                 for row in alone:
                     self._run_rows([row])

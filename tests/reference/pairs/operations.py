@@ -1,12 +1,13 @@
 """The columns of the grid. Each does what the manual says, and checks that its commands have had their effect."""
 import contextlib
+import itertools
 import re
 import shutil
 import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
-from typing import Callable, Iterator
+from typing import Callable, Iterator, Sequence
 
 from cluster import Cluster, Refused, required
 from lab.basics import wait_for
@@ -21,6 +22,7 @@ from workloads import WORKLOADS
 
 SIDES = "--source-context old --target-context new"
 PHASE_SECONDS = 3 * PATIENCE_SECONDS  # One phase moves all volumes, one after the other.
+CALL_OFF_SECONDS = 60  # A member must be able to stop in this time.
 MIGRATION_SECONDS = 2 * PHASE_SECONDS
 
 
@@ -60,12 +62,16 @@ def roll_back(w: Workload) -> None:
 
 
 def scale(w: Workload) -> None:
-    """The restarts give an instance the chance to take the volume of the one that has gone."""
-    count, volumes = len(w.tasks()), {volume["id"] for volume in w.volumes()}
+    """Grows and shrinks. The restarts give an instance the chance to take the volume of the one that has gone."""
+    before, volumes = w.tasks(), {volume["id"] for volume in w.volumes()}
     with contextlib.nullcontext() if w.is_replicated else w.exclusively():  # A second database is another database.
         for extra in (1, 0):
             w.scale(extra)
-            w.cluster.eventually(lambda: expect("the number of tasks", len(w.tasks()), count + extra))
+            w.cluster.eventually(lambda: expect("the number of tasks", len(w.tasks()), len(before) + extra))
+            if w.is_replicated:
+                w.check_serves()
+            if w.quorums:
+                expect("members that the change of size has restarted", before.keys() - w.tasks(), set())
     for _ in range(1 if w.is_replicated else 3):
         restart(w)
         w.check_serves()
@@ -197,6 +203,92 @@ def drain(trial: Trial) -> None:
     trial.cluster.administer(f"drain --undo {worker.ip}")
 
 
+def check_takes_writes(w: Workload) -> None:
+    """A workload with a quorum goes on without one of its members."""
+    if w.quorums:
+        w.cluster.eventually(w.write_next)
+
+
+def member_numbers(w: Workload) -> dict[str, dict[str, int]]:
+    """Returns the apps that have several numbered members with volumes, each with its members' numbers by machine."""
+    volumes = [volume for volume in w.volumes() if volume["state"] not in ("lost", "set aside")]
+    return {app["id"]: own for app in w.apps() if app.get("numbered") and app["instances"] > 1
+            if (own := {v["host"]: v["number"] for v in volumes
+                        if v["owner"] == app["id"] and v.get("number", app["instances"]) < app["instances"]})}
+
+
+def apps_on_both(w: Workload, pair: Sequence[Machine]) -> list[str]:
+    return [app for app, numbers in member_numbers(w).items() if all(machine.name in numbers for machine in pair)]
+
+
+def spread_over(w: Workload, pair: Sequence[Machine]) -> None:
+    """Moves volumes until one of the workload's numbered apps has a member on each of the two machines."""
+    if not member_numbers(w) or apps_on_both(w, pair):
+        return
+    app = min(member_numbers(w))
+    for machine, other in itertools.permutations(pair):
+        if machine.name not in hosts(w, app):
+            own = [volume for volume in w.volumes() if volume["owner"] == app]
+            with required():
+                move_volume(w, min(own, key=lambda volume: volume["host"] == other.name), machine)
+    w.check_serves()
+
+
+def drain_with_downtime(c: Cluster, machine: Machine, wait_seconds: int) -> str:
+    return c.administer(f"drain --allow-downtime --wait {wait_seconds}s {machine.ip}")
+
+
+def drain_at_once(trial: Trial, pair: Sequence[Machine], has_members: bool) -> list[Machine]:
+    """Returns the machines that are drained. Both drains are called off if each has stopped a member of another app."""
+    with ThreadPoolExecutor(len(pair)) as threads:
+        drains = {machine: threads.submit(drain_with_downtime, trial.cluster, machine, CALL_OFF_SECONDS)
+                  for machine in pair}
+    refusals = [error for one in drains.values() if (error := one.exception())]
+    expect("a drain was called off", bool(refusals), has_members)
+    for refusal in refusals:
+        if not (isinstance(refusal, Refused) and re.search(r"takes tasks again: .*waits for member \d", refusal.said)):
+            raise Broken(f"the drain was not called off for a member: {refusal}")
+    return [machine for machine, one in drains.items() if not one.exception()]
+
+
+def drain_in_turn(trial: Trial, first: Machine, second: Machine) -> None:
+    """With `first` drained, the drain of `second` names the stopped members, and goes on when those are back."""
+    def check_held() -> None:
+        services = c.scheduler("/availability")["services"]
+        expect("apps that do not hold the drain", [app for app in awaited if "held" not in services[app]], [])
+
+    c = trial.cluster
+    awaited = {app: member_numbers(w)[app][first.name] for w in trial.remaining()
+               for app in apps_on_both(w, (first, second))}
+    with ThreadPoolExecutor(1) as thread:
+        waiting = thread.submit(drain_with_downtime, c, second, PATIENCE_SECONDS)
+        c.eventually(check_held)
+        trial.each(check_takes_writes)
+        c.administer(f"drain --undo {first.ip}")
+    named = re.findall(r"in (\S+), the drain of member \d+ waits for member (\d+)", waiting.result())
+    expect("the members that the drain has named", {app: int(n) for app, n in named if app in awaited}, awaited)
+
+
+def two_drains(trial: Trial) -> None:
+    """The volumes stay, so each drain stops the members on its machine until it is undone."""
+    c = trial.cluster
+    pair = max(itertools.combinations(c.machines, 2),
+               key=lambda two: sum(len(apps_on_both(w, two)) for w in trial.remaining()))
+    trial.each(lambda w: spread_over(w, pair))
+    has_members = any(member_numbers(w) for w in trial.remaining())
+    drained = drain_at_once(trial, pair, has_members)
+    if has_members:
+        first, second = sorted(pair, key=lambda machine: machine not in drained)
+        if not drained:
+            drain_with_downtime(c, first, PATIENCE_SECONDS)
+        drain_in_turn(trial, first, second)
+        drained = [second]
+    trial.each(lambda w: expect("its tasks on drained machines", [
+        task for task, (host, _) in w.tasks().items() if host in [machine.ip for machine in drained]], []))
+    for machine in drained:
+        c.administer(f"drain --undo {machine.ip}")
+
+
 def replace_dead_worker(trial: Trial) -> None:
     c, worker = trial.cluster, trial.cluster.workers[0]
     trial.each(lambda w: gather(w, [worker]))
@@ -205,6 +297,7 @@ def replace_dead_worker(trial: Trial) -> None:
     for w in only_copies:
         with w.exclusively():
             w.acknowledged.clear()
+    trial.each(check_takes_writes)
     c.administer(f"cluster remove {worker.name} --yes")
     c.add("worker")
 
@@ -345,17 +438,19 @@ OPERATIONS = [
     Operation("resize", for_each(resize), ("pod",), NO_INSTANCES),
     Operation("scale", for_each(scale), senseless_for={**NO_INSTANCES, **PINNED}),
     Operation("move", for_each(move), ("kubernetes",), NO_VOLUME),
-    Operation("undelete", for_each(undelete), senseless_for=NO_VOLUME),
-    Operation("restore-one", restore_one, senseless_for={"zookeeper": "only a whole restore has the znodes"}),
+    Operation("undelete", for_each(undelete), senseless_for=NO_VOLUME, stops_majority=True),
+    Operation("restore-one", restore_one, senseless_for={"zookeeper": "only a whole restore has the znodes"},
+              stops_majority=True),
     Operation("restore-all", restore_all),
     Operation("reboot", reboot),
     Operation("drain", drain, ("kubernetes",)),
+    Operation("two-drains", two_drains, senseless_for=PINNED),
     Operation("rotate-keys", rotate_keys),
     Operation("migrate-back", migrate_and_go_back, senseless_for=PINNED),
     Operation("migrate", migrate, unties=True, debian_packages=("keepalived",)),
     Operation("replace-controls", replace_controls),
-    Operation("restore-new", restore_on_new_machines, senseless_for=PINNED),
-    Operation("recover", recover, leaves_lost_volumes=True),
+    Operation("restore-new", restore_on_new_machines, senseless_for=PINNED, stops_majority=True),
+    Operation("recover", recover, leaves_lost_volumes=True, stops_majority=True),
     Operation("replace-worker", replace_dead_worker, senseless_for=PINNED, leaves_lost_volumes=True),
     Operation("upgrade", upgrade, senseless_for={"shared": "version 0.2.0 refuses a shared volume"},
               begins_on_last_release=True),

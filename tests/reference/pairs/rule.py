@@ -5,11 +5,13 @@
 3. Afterwards all instances run, the workload takes a new record, and it has every record that it has acknowledged.
    An operation that restores a backup or destroys an only copy takes those records out of `acknowledged`.
 4. The status is true: it has no complaint about a workload that serves, and the daemons that it lists run.
+5. A workload with `quorums` has its majority at every moment, unless the operation has to stop most of its members.
 """
 import contextlib
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from typing import Callable, Optional
+from typing import Callable, Iterator, Optional
 
 from cluster import Cluster, Refused, required, trace
 from cures import cures_in
@@ -19,6 +21,7 @@ from lab.web import Json
 from workload import ERRORS, Workload
 
 FAULTS = (NeverHappened, LookupError, ValueError, *ERRORS)  # An answer may lack a member, or be no JSON.
+WATCH_SECONDS = 0.5  # between two counts of the members; each needs longer than that to start
 
 
 @dataclass(frozen=True)
@@ -29,6 +32,7 @@ class Operation:
     senseless_for: dict[str, str] = field(default_factory=dict)  # rows, each with the reason
     leaves_lost_volumes: bool = False  # The next column gets new installations of the workloads that had them.
     unties: bool = False  # It frees the workloads that are tied to a machine, so they need no cluster of their own.
+    stops_majority: bool = False
     begins_on_last_release: bool = False
     debian_packages: tuple[str, ...] = ()
 
@@ -91,8 +95,41 @@ def follow_status(workload: Workload) -> None:
         raise Broken(f"{error}; the status says {said or 'nothing about it'}") from error
 
 
+@contextlib.contextmanager
+def keeping_majority(trial: Trial, workload: Workload) -> Iterator[None]:
+    """Fails the workload's pair at the end if it has lacked its majority at any time."""
+    def watch() -> None:
+        is_last = False
+        while not is_last and not losses:
+            is_last = over.wait(WATCH_SECONDS)
+            try:
+                workload.check_majority()
+            except FAULTS as error:
+                trace(f"{workload.name} has lost its majority: {error}")
+                losses.append(error)
+
+    losses: list[Exception] = []
+    over, thread = threading.Event(), threading.Thread(target=watch, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        over.set()
+        thread.join()
+    for loss in losses:
+        trial.errors[workload] = Broken(f"a majority was down: {loss}\n{trial.errors.get(workload, '')}")
+
+
 def judge(trial: Trial, operation: Operation) -> None:
     """Runs the operation. Afterwards `trial.errors` has the workloads whose pairs have failed."""
+    with contextlib.ExitStack() as watches:
+        for workload in trial.remaining():
+            if workload.quorums and not operation.stops_majority:
+                watches.enter_context(keeping_majority(trial, workload))
+        run_and_check(trial, operation)
+
+
+def run_and_check(trial: Trial, operation: Operation) -> None:
     def state_of(workload: Workload) -> object:
         return cluster.answer_of(lambda: (workload.definitions(), {v["id"]: v["host"] for v in workload.volumes()}))
 

@@ -1,9 +1,12 @@
 """make reference-pairs: every workload (workloads.py) through every operation (operations.py), judged by rule.py.
 
 WORKLOADS=app,postgres chooses rows, and OPERATIONS=scale,move columns. WORKLOADS=-hdfs leaves a row out.
+The word "heavy" stands for the rows that need a cluster of their own. CONTROLS=1 makes three of the four machines
+workers, which saves CPU, but does not suit the columns that replace control machines.
 VERBOSE=1 shows the commands. With the argument "short", two machines take a few pairs after an upgrade.
 """
 import os
+import re
 import sys
 from typing import TypeVar
 
@@ -15,11 +18,14 @@ from workloads import WORKLOADS
 
 T = TypeVar("T")
 ROWS = {workload.row: workload for workload in WORKLOADS}
+HEAVY = [workload.row for workload in WORKLOADS if workload.is_heavy]
+MACHINES = 4
 COLUMNS = {operation.column: operation for operation in OPERATIONS}
 
 
 def chosen(variable: str, table: dict[str, T]) -> list[T]:
-    words = [word for word in os.environ.get(variable, "").split(",") if word]
+    text = re.sub(r"(-?)\bheavy\b", lambda word: ",".join(word[1] + row for row in HEAVY), os.environ.get(variable, ""))
+    words = [word for word in text.split(",") if word]
     if unknown := [word for word in words if word.removeprefix("-") not in table]:
         sys.exit(f"{variable} has no {' or '.join(unknown)}. It has: {', '.join(table)}")
     return [table[name] for name in [word for word in words if word in table] or table if f"-{name}" not in words]
@@ -30,7 +36,12 @@ def short_grid() -> Grid:
     return Grid([ROWS["compose"], ROWS["zookeeper"]], [*columns, Operation("recover", recover_to_one)], 2, 0)
 
 
+def chosen_grid() -> Grid:
+    controls = int(os.environ.get("CONTROLS", 3))
+    return Grid(chosen("WORKLOADS", ROWS), chosen("OPERATIONS", COLUMNS), controls, MACHINES - controls)
+
+
 if __name__ == "__main__":
     on_signals_exit()
-    grid = short_grid() if sys.argv[1:] == ["short"] else Grid(chosen("WORKLOADS", ROWS), chosen("OPERATIONS", COLUMNS))
+    grid = short_grid() if sys.argv[1:] == ["short"] else chosen_grid()
     sys.exit(not grid.run())

@@ -1,5 +1,6 @@
 """make pairs-check: the grid's tables are complete, and its rule can fail. This needs no cluster."""
 import sys
+import threading
 from typing import Callable
 from unittest import mock
 
@@ -51,12 +52,14 @@ def cures_are_found() -> None:
 
 class InMemory(Workload):
     row = "memory"
+    quorums = {9092: 2}
 
     def __init__(self) -> None:
         self.records: set[int] = set()
         self.troubles: list[Json] = []
         self.stand_in = mock.Mock(eventually=lambda check: check(), answer_of=lambda question: question(),
                                   scheduler=lambda path: {"apps": [], "persistent": []},
+                                  listening_on=mock.Mock(return_value=["m1", "m2"]),
                                   listing=lambda words: {"troubles": self.troubles})
         self.stand_in.administer.side_effect = Refused("the cure", "")
         super().__init__(self.stand_in)
@@ -80,12 +83,25 @@ def holds(*steps: Callable[[InMemory], object], must_be_refused: bool = False) -
     return not trial.errors
 
 
+def lose_majority_briefly(w: InMemory) -> None:
+    counted = threading.Event()
+
+    def count_once(port: int) -> list[str]:
+        w.stand_in.listening_on.side_effect = None
+        counted.set()
+        return ["m1"]
+
+    w.stand_in.listening_on.side_effect = count_once
+    counted.wait(10)
+
+
 @scenario
 def rule_rejects_each_fault() -> None:
     refuse, crash = mock.Mock(side_effect=Refused("a command", "no")), mock.Mock(side_effect=Broken("status 139"))
     expect("a success and a refusal that the table expects", [holds(), holds(refuse, must_be_refused=True)], [True] * 2)
     verdicts = {
         "a lost record": holds(lambda w: w.records.clear()),
+        "a majority that was down": holds(lose_majority_briefly),
         "no service": holds(lambda w: setattr(w, "write", crash)),
         "a false complaint": holds(lambda w: w.troubles.append({"kind": "app", "name": w.id[1:], "text": "Down."})),
         "a daemon that is down": holds(lambda w: setattr(w.stand_in, "check_status", crash)),

@@ -38,6 +38,8 @@ class Workload:
     debian_packages: tuple[str, ...] = ()
     is_replicated = False  # Its records survive the loss of one machine with a volume.
     runs_alone = False     # It makes Paddock refuse operations on machines, so it shares no cluster with other rows.
+    is_heavy = False       # It needs most of a small machine, so it always gets a cluster of its own.
+    quorums: dict[int, int] = {}  # fixed ports of its members, each with the number that must listen at all times
     pause_seconds = 2.0    # between two records
 
     def __init__(self, cluster: Cluster) -> None:
@@ -80,6 +82,12 @@ class Workload:
 
     def stored(self) -> set[int]:
         raise NotImplementedError
+
+    def check_majority(self) -> None:
+        """Raises Broken if too few members are up at this moment. It asks the machines, and not the scheduler."""
+        for port, needed in self.quorums.items():
+            if len(listening := self.cluster.listening_on(port)) < needed:
+                raise Broken(f"port {port} needs {needed} members, but only these listen: {listening}")
 
     def trust_new_authority(self) -> None:
         """Does what the manual asks of the workload's owner when the cluster has another certificate authority."""
