@@ -1,6 +1,7 @@
 #include "store/service_znodes.h"
 
 #include "store/guard.h"
+#include "tree/tree_foreign.h"
 #include "trust/service_login.h"
 #include "zkproto/multi.h"
 
@@ -50,6 +51,8 @@ static bool allows_one(const struct service_client *c, struct pk_bytes body)
 {
 	struct pk_bytes top = up_to(guard_path_of(body), '/');
 
+	if (pk_bytes_is(guard_path_of(body), TREE_CONFIG_PATH))
+		return !service_client_is_known(c);
 	if (!pk_bytes_starts(top, pk_bytes_str(SERVICE_ZNODE_PREFIX)))
 		return true;
 	if (!is_registered(c->tree, pk_bytes(top.data + 1, top.len - 1), NULL))
