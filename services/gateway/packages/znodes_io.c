@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/opt.h"
 #include "zkproto/client.h"
+#include "zkproto/zk.h"
 
 struct znode_removal {
 	struct documents *documents;
@@ -11,6 +12,7 @@ struct znode_removal {
 	struct net_timer *timer; /* a session that ends drops its callbacks */
 	struct pk_strs stack;    /* the paths to remove; the last one is being worked on */
 	size_t requests;
+	char *fenced; /* the znode whose ACL has last refused a request */
 };
 
 static const char *top(const struct znode_removal *r)
@@ -46,10 +48,60 @@ static void delete_top(struct znode_removal *r);
 
 static void fail(struct znode_removal *r, int32_t code)
 {
+	char *why = pk_asprintf("an ACL does not let the gateway remove it: have an admin run "
+				"paddock zk rm -r %.300s",
+				r->stack.items[0]);
+
 	if (code == ZK_ENOAUTH)
-		finish(r, PK_EAUTH, "its ACL does not let the gateway remove it");
+		finish(r, PK_EAUTH, why);
 	else
 		finish(r, PK_EIO, zk_error_name(code));
+	free(why);
+}
+
+static void on_acl_set(void *owner, const struct zkc_result *result)
+{
+	if (result->err == ZK_OK || result->err == ZK_ENONODE || result->err == ZK_EBADVERSION)
+		delete_top(owner);
+	else
+		fail(owner, result->err);
+}
+
+/* Gives all rights to those who may change the ACL, which admits nobody who could not have done the same. */
+static void on_acl(void *owner, const struct zkc_result *result)
+{
+	struct znode_removal *r = owner;
+	struct zk_acls rest = result->acl;
+	struct pk_buf items = PK_BUF_INIT;
+	bool is_changed = false;
+
+	if (result->err != ZK_OK) {
+		on_acl_set(r, result);
+		return;
+	}
+	for (struct zk_acl entry; zk_acls_next(&rest, &entry);) {
+		if ((entry.perms & ZK_PERM_ADMIN) != 0 && entry.perms != ZK_PERM_ALL) {
+			entry.perms = ZK_PERM_ALL;
+			is_changed = true;
+		}
+		zk_acl_encode(&items, &entry);
+	}
+	if (is_changed)
+		zkc_set_acl(
+			documents_client(r->documents), pk_bytes_str(r->fenced),
+			(struct zk_acls){ .count = result->acl.count, .raw = pk_buf_bytes(&items) },
+			result->stat->aversion, on_acl_set, r);
+	else
+		fail(r, ZK_ENOAUTH);
+	pk_buf_release(&items);
+}
+
+/* A leader such as YARN's fences a znode: it keeps some rights for itself, but lets its successor change the ACL. */
+static void lift_fence(struct znode_removal *r, const char *path, size_t path_bytes)
+{
+	free(r->fenced);
+	r->fenced = pk_asprintf("%.*s", (int)path_bytes, path);
+	zkc_get_acl(documents_client(r->documents), pk_bytes_str(r->fenced), on_acl, r);
 }
 
 static void on_children(void *owner, const struct zkc_result *result)
@@ -59,6 +111,10 @@ static void on_children(void *owner, const struct zkc_result *result)
 	struct zk_strings names = result->names;
 	struct pk_bytes name;
 
+	if (result->err == ZK_ENOAUTH) {
+		lift_fence(r, top(r), strlen(top(r)));
+		return;
+	}
 	if (result->err != ZK_OK && result->err != ZK_ENONODE) {
 		fail(r, result->err);
 		return;
@@ -80,6 +136,8 @@ static void on_deleted(void *owner, const struct zkc_result *result)
 	if (result->err == ZK_ENOTEMPTY) {
 		zkc_children(documents_client(r->documents), pk_bytes_str(top(r)), ZKC_NO_WATCH,
 			     on_children, r);
+	} else if (result->err == ZK_ENOAUTH && r->stack.count > 1) {
+		lift_fence(r, top(r), (size_t)(strrchr(top(r), '/') - top(r)));
 	} else if (result->err != ZK_OK && result->err != ZK_ENONODE) {
 		fail(r, result->err);
 	} else if (r->stack.count == 1) {
@@ -122,5 +180,6 @@ void znode_removal_free(struct znode_removal *r)
 	forget(r);
 	net_timer_free(r->timer);
 	pk_strs_release(&r->stack);
+	free(r->fenced);
 	free(r);
 }

@@ -1,5 +1,7 @@
 /*
  * packages/znodes_io.h - removes a znode with all that lies below it, through the gateway's session.
+ *
+ * Where an ACL within that tree refuses the gateway but lets it change the ACL, it does so.
  */
 #ifndef PK_PACKAGES_ZNODES_IO_H
 #define PK_PACKAGES_ZNODES_IO_H

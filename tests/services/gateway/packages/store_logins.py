@@ -6,6 +6,7 @@ from typing import Iterator, Optional
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import NoAuthError
+from kazoo.security import make_acl, make_digest_acl
 
 from lab.basics import wait_for
 from lab.scenarios import expect, run, scenario
@@ -110,6 +111,36 @@ def the_relay_serves_a_task_with_its_own_network() -> None:
         wait_for("a write through the relay", lambda: use_relay(c), 120)
         expect("the relay's addresses", c.paddock("exec", "/shop/new", "--", "cat", "relay").strip(),
                "127.0.0.1:2181,127.0.0.2:2181,127.0.0.3:2181")
+
+
+@scenario
+def an_uninstall_removes_fenced_znodes() -> None:
+    """The first ACL is the one with which YARN's active resource manager fences its state."""
+    leader = make_digest_acl("leader", "password", create=True, delete=True)
+    fences = {"state": [make_acl("world", "anyone", read=True, write=True, admin=True), leader],
+              "unlisted": [make_acl("world", "anyone", admin=True), leader]}
+    c = Lab(secure=True)
+    with c:
+        repository = Path(c.folder, "repository")
+        write_package(repository, "user", 0, "{%s, %s}" % (APP, LOGIN), {"seconds": {"type": "integer", "default": 600}})
+        c.package("repo", "add", "tests", str(repository))
+        for name, acls in ("fenced", fences), ("closed", {"state": [leader]}):
+            c.package("install", "user", f"--app-id=shop/{name}")
+            with client(c, c.paddock("exec", f"/shop/{name}", "--", "sh", "-c", "echo $L").strip()) as zk:
+                for child, acl in acls.items():
+                    zk.ensure_path(f"/dcos-service-shop__{name}/{child}/applications/1")
+                    zk.set_acls(f"/dcos-service-shop__{name}/{child}", acl)
+                with contextlib.suppress(NoAuthError):
+                    expect("the addresses that would lead Curator past the relay", zk.get("/zookeeper/config"), None)
+        with client(c) as zk:
+            expect("other clients may read them", zk.get("/zookeeper/config")[1].numChildren, 0)
+
+        c.package("uninstall", "shop/fenced")
+        cure = "paddock zk rm -r /dcos-service-shop__closed"
+        says("an uninstall that cannot change the ACL", repr(c.run("package", "uninstall", "shop/closed")), cure)
+        c.paddock(*cure.split()[1:])
+        c.package("uninstall", "shop/closed")
+        expect("the services' znodes are left", "dcos-service" in c.paddock("zk", "ls", "/"), False)
 
 
 sys.exit(run("store logins"))
