@@ -48,8 +48,9 @@ static void format_own_names(const struct record *r, const Mesos__NetworkInfo *n
 {
 	struct words names = labels_after(r->a, r->plan, CONTAINER_LABEL_OWN_NAME);
 
+	/* The first line gives the canonical name, which programs such as Hadoop tell their peers. */
 	if (member_name(r, network) != NULL)
-		ARENA_ADD(r->a, &names, all, member_name(r, network));
+		pk_buf_printf(out, "%s\t%s\n", address, member_name(r, network));
 	pk_buf_printf(out, "%s\t%s\n", address, r->plan->net->hostname);
 	for (size_t i = 0; i < names.n_all; i++)
 		if (strcmp(names.all[i], r->plan->net->hostname) != 0)
