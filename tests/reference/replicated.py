@@ -12,7 +12,7 @@ from typing import Iterator
 
 from kazoo.exceptions import NoAuthError
 
-from lab import conda
+from lab import conda, hadoop
 from lab.basics import die_with_parent
 from lab.machines import Machine, need_packages, printed
 from lab.reference import ReferenceCluster, reference_cluster
@@ -169,15 +169,31 @@ def wait_printed(machine: Machine, text: str) -> None:
         raise Broken(f"Spark has not printed {text!r}:\n{said[-6000:]}")
 
 
+def refuse_hadoop_3(c: ReferenceCluster, apps: dict[str, int]) -> None:
+    """The official image's version ends on each kind of volume, and names the way back."""
+    hadoop.push(c.registry)
+    c.paddock(f"package update {HDFS} --yes --set service.image={hadoop.IMAGE} --no-wait", "shop")
+    for app in apps:
+        said = c.controls[0].wait_says(f"paddock logs {app} --lines 3", "has data of Hadoop 2")
+    c.paddock("--timeout 10m " + printed(said, r"Run paddock (package rollback \S+)\. ") + " --yes", "shop")
+    for app, count in apps.items():
+        wait_whole(c, app, count)
+
+
 @scenario
 def spark_outlives_the_active_name_node() -> None:
     prepare = functools.partial(install_hadoop, conda.package("pyspark", "2.4.6"), conda.package("pyspark"))
     apps = {f"{HDFS}/journal": 3, f"{HDFS}/name": 2, f"{HDFS}/data": 3}
     with reference_cluster(controls=1, workers=1, prepare=prepare) as c, showing_logs(c, *apps):
         home, worker = c.controls[0], c.add("worker")
-        c.paddock(f"--timeout 10m package install hdfs --app-id {HDFS} --set data.volume=1024 --set name.mem=640 "
-                  "--set journal.mem=256 --set data.mem=320 --set name.cpus=0.1 --set journal.cpus=0.1 "
-                  "--set data.cpus=0.1", "shop")
+        c.paddock(f"--timeout 10m package install hdfs --package-version 1.0 --app-id {HDFS} --set data.volume=1024 "
+                  "--set name.mem=640 --set journal.mem=256 --set data.mem=320 --set name.cpus=0.1 "
+                  "--set journal.cpus=0.1 --set data.cpus=0.1", "shop")
+        c.paddock(f"--timeout 10m package update {HDFS} --yes", "shop", says="1[.]1")
+        for app in apps:
+            fields = c.api(f"/marathon/v2/apps{app}")["app"]
+            expect(f"the image and the network of {app} after the update",
+                   (fields["container"].get("docker"), fields["networks"]), (None, [{"mode": "host"}]))
         site = address_of(home, "hdfs-shop")
         home.run(f"mkdir -m 755 /opt/conf && cd /opt/conf && curl -fsS -O {site}/static/core-site.xml "
                  f"-O {site}/static/hdfs-site.xml")
@@ -210,13 +226,15 @@ def spark_outlives_the_active_name_node() -> None:
         replace(c, worker)
         for app, count in apps.items():
             wait_whole(c, app, count)
-        port, = next(task["ports"] for task in instances(c, f"{HDFS}/journal") if task["host"] == spare.ip)
+        port, _ = next(task["ports"] for task in instances(c, f"{HDFS}/journal") if task["host"] == spare.ip)
         home.wait_says(f"curl -fs '{spare.ip}:{port}/jmx?qry=Hadoop:service=JournalNode,name=Journal-hdfs'",
                        '"LastWrittenTxId" : [1-9]')
+        refuse_hadoop_3(c, apps)
         home.run(f"{submit} read 2>&1", says=r"the sum is 499999500000\b")
         c.paddock(f"package uninstall {HDFS} --volumes --yes", "shop")
 
 
 if __name__ == "__main__":
     need_packages("patroni", "python3-kazoo", "default-jre-headless")
+    hadoop.download()
     sys.exit(run("reference replicated"))

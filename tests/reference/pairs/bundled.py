@@ -18,12 +18,7 @@ from lab.scenarios import Broken, expect
 from lab.web import Json
 from workload import BROKEN_WAIT, REQUEST_SECONDS, Workload, fetch
 
-QUICK_JAVA = ("-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=5", "-XX:+UseSerialGC", "-XX:-UsePerfData",
-              "-Xverify:none")  # These JVMs spend most of their time in starting.
 UNVERIFIED = ssl._create_unverified_context()
-HDFS_JARS = ("hadoop-a", "hadoop-common", "hadoop-hdfs", "avro-1", "commons-", "guava", "gson", "htrace", "http",
-             "jackson-core-asl", "jackson-mapper", "javax.", "jakarta.", "jersey", "jetty", "log4j", "netty",
-             "protobuf", "slf4j", "xmlenc", "zookeeper")
 
 
 def packages_with_data() -> set[str]:
@@ -187,57 +182,6 @@ class Prometheus(Package):
     def stored(self) -> set[int]:
         series = fetch("GET", f"{self.url()}/api/v1/query?query=record[1d]").json()["data"]["result"]
         return {int(value) for one in series for _, value in one["values"]}
-
-
-class Hdfs(Package):
-    """A record is a file."""
-    row = "hdfs"
-    debian_packages = ("default-jre-headless",)
-    broken_options = {"hdfs.jars": "/opt/missing"}
-    password_suffix = ""
-    is_replicated = True
-    pause_seconds = 45  # Each record starts a JVM.
-    jars: list[str] = []
-
-    @classmethod
-    def download(cls) -> None:
-        cls.jars = [str(jar) for jar in Path(conda.package("pyspark", "2.4.6"), "pyspark/jars").iterdir()
-                    if jar.name.startswith(HDFS_JARS)]
-
-    @classmethod
-    def prepare(cls, machine: Machine) -> None:
-        (machine.root / "opt/hadoop/jars").mkdir(parents=True)
-        for jar in cls.jars:
-            shutil.copy(jar, machine.root / "opt/hadoop/jars")
-        machine.write("/usr/local/bin/java", f'#!/bin/sh\nexec /usr/bin/java {shlex.join(QUICK_JAVA)} "$@"\n')
-        (machine.root / "usr/local/bin/java").chmod(0o755)
-        machine.disk.sync()
-
-    def options(self) -> Json:
-        sizes = {"name": 640, "journal": 256, "data": 320}
-        return {"data.volume": 1024, **{f"{daemon}.cpus": 0.1 for daemon in sizes},
-                **{f"{daemon}.mem": mib + self.release for daemon, mib in sizes.items()}}
-
-    def scale(self, extra: int) -> None:
-        self.change({"data.instances": 3 + extra})
-
-    def shell(self, *words: str, stdin: str = "") -> str:
-        nodes = {f"n{index}": host for index, (host, _) in enumerate(self.addresses(f"{self.id}/name"))}
-        settings = {"fs.defaultFS": "hdfs://hdfs", "dfs.nameservices": "hdfs", "dfs.ha.namenodes.hdfs": ",".join(nodes),
-                    **{f"dfs.namenode.rpc-address.hdfs.{name}": f"{host}:8020" for name, host in nodes.items()},
-                    "dfs.client.failover.max.attempts": 3, "dfs.client.failover.proxy.provider.hdfs":
-                    "org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider"}
-        folder = self.cluster.site.folder
-        (folder / "core-site.xml").write_text("<configuration/>")  # The shell does not start without this file.
-        return client("java", *QUICK_JAVA, "-cp", ":".join([str(folder), *self.jars]),
-                      "org.apache.hadoop.fs.FsShell", *(f"-D{name}={value}" for name, value in settings.items()),
-                      *words, stdin=stdin, seconds=6 * REQUEST_SECONDS)
-
-    def write(self, number: int) -> None:
-        self.shell("-put", "-", f"/{number}.record", stdin=f"{number}\n")
-
-    def stored(self) -> set[int]:
-        return set(map(int, self.shell("-cat", "/*.record").split()))
 
 
 class Kubernetes(Package):

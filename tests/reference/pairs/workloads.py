@@ -10,6 +10,7 @@ from kazoo.security import make_acl
 
 import bundled
 from cluster import TEAM
+from hdfs import Hdfs
 from lab import reference_apps as apps
 from lab.reference_clients import JobReceiver
 from lab.scenarios import Broken, expect
@@ -283,4 +284,4 @@ class Queue(Workload):
 
 WORKLOADS: list[type[Workload]] = [
     App, NumberedApp, Pod, Job, NamedServices, SharedVolume, WordPress, RabbitMq, Queue, bundled.Postgres,
-    bundled.ReplicatedPostgres, bundled.Redis, bundled.Registry, bundled.Prometheus, bundled.Hdfs, bundled.Kubernetes]
+    bundled.ReplicatedPostgres, bundled.Redis, bundled.Registry, bundled.Prometheus, Hdfs, bundled.Kubernetes]

@@ -21,7 +21,7 @@ from package_lab import SECONDS, Lab, says, write_package
 
 STACK = contextlib.ExitStack()
 OURS = ["flink", "hdfs", "kubernetes", "nginx", "postgres", "postgres-ha", "prometheus", "redis", "registry", "spark",
-        "storm"]
+        "storm", "yarn"]
 SERVICE = {"type": "object", "properties": {
     "name": {"type": "string", "default": "echo", "description": "The id."},
     "cpus": {"type": "number", "default": 0.01, "minimum": 0.01, "description": "The cpus."},

@@ -1,20 +1,35 @@
 #!/bin/sh
 # Starts a JournalNode, a DataNode, or a NameNode with its failover controller, on the volume "data". It starts Java
-# directly, so that Hadoop's jars work without its scripts. Nothing here formats storage that holds data.
+# directly, so that Hadoop's jars work without its scripts. Nothing here formats or converts storage that holds data.
+# The file "ready" appears when the next member may be stopped.
 set -eu
 [ "$DAEMON" != name ] || : "${PADDOCK_STORE_RELAY:?the agent on $HOST has no relay to the store: upgrade it}"
 cd "$MESOS_SANDBOX"
-missing() {
-	echo "$1 on $HOST: install it on every agent$2." >&2
+fail() {
+	echo "$*" >&2
 	exit 1
 }
-command -v java >/dev/null || missing "Java is not installed" ""
-command -v curl >/dev/null || missing "curl is not installed" ""
-ls "$JARS"/hadoop-hdfs*.jar >/dev/null 2>&1 || missing "Hadoop is not in $JARS" ", or set the option hdfs.jars"
+for program in java curl getent; do
+	command -v $program >/dev/null || fail "$program is not installed on $HOST: install it on every agent, or set the option service.image."
+done
+for folder in "$JARS" "$JARS/jars" "$JARS/share/hadoop/hdfs" ""; do
+	[ -n "$folder" ] || fail "Hadoop is not in $JARS on $HOST: set the option hdfs.jars or service.image."
+	! ls "$folder"/hadoop-hdfs-[0-9]*.jar >/dev/null 2>&1 || break
+done
+class_path="$PWD/conf:$folder/*"
+[ "$folder" != "$JARS/share/hadoop/hdfs" ] || class_path="$class_path:$folder/lib/*:$folder/../common/*:$folder/../common/lib/*"
 
-domain=${PADDOCK_INSTANCE_NAME#*.} volume=$PWD/data
+# Hadoop 3 would convert a DataNode's blocks at once, and Hadoop 2 could then no longer read them.
+if ls "$folder"/hadoop-hdfs-2.*.jar >/dev/null 2>&1; then
+	CAPACITY_MIB= # This version also subtracts the reserve from the free space.
+elif grep -qsE '^layoutVersion=-(5[0-6]|6[0-3])$' data/name/current/VERSION data/hdfs/current/VERSION data/blocks/current/VERSION; then
+	fail "This volume has data of Hadoop 2, which is left unchanged. Run paddock package rollback ${MARATHON_APP_ID%/*}. To use Hadoop 3, install a second service and copy the files."
+fi
+
+domain=${PADDOCK_INSTANCE_NAME#*.} volume=$PWD/data self=$HOST
+[ -z "$OVERLAY" ] || self=$(getent ahostsv4 "$PADDOCK_INSTANCE_NAME" | sed 's/ .*//; q')
 mem=${MARATHON_APP_RESOURCE_MEM%.*}
-PORT_HTTP=${PORT_HTTP:-$NAME_HTTP_PORT} # A NameNode has only fixed ports.
+flags="-XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError -Dsun.net.inetaddr.ttl=5 -Dsun.net.inetaddr.negative.ttl=1 -Djava.net.preferIPv4Stack=true"
 export HADOOP_USER_NAME=hdfs
 
 # Writes the lines NAME=VALUE of its input as a configuration file. A later line wins.
@@ -38,7 +53,15 @@ ipc.client.connect.timeout=5000
 END
 }
 
-# The JournalNodes accept one writer only, so the former active NameNode needs no other fencing.
+# A DataNode can only be told how much of its file system to leave alone. By default it would also keep 1 GiB of the rest.
+reserved_bytes() {
+	reserved=0
+	[ -z "${CAPACITY_MIB:-}" ] || reserved=$(($(stat -f -c '(%b - %f + %a) * %S' data) - CAPACITY_MIB * 1048576 * 95 / 100))
+	echo $((reserved > 0 ? reserved : 0))
+}
+
+# The JournalNodes accept one writer only, so the former active NameNode needs no other fencing. The service's znode is
+# the controllers' root, because they open the ACL of every znode on their path. Only Hadoop 2 can turn WebHDFS off.
 for_servers() {
 	cat <<END
 dfs.namenode.http-address.hdfs.name0=name-0.$domain:$NAME_HTTP_PORT
@@ -48,21 +71,24 @@ dfs.namenode.datanode.registration.ip-hostname-check=false
 dfs.namenode.avoid.read.stale.datanode=true
 dfs.namenode.avoid.write.stale.datanode=true
 dfs.namenode.safemode.extension=5000
+dfs.hosts.exclude=$PWD/excluded
 dfs.ha.automatic-failover.enabled=true
 dfs.ha.fencing.methods=shell(true)
 dfs.ha.log-roll.period=60
 dfs.ha.zkfc.port=$FAILOVER_PORT
-ha.zookeeper.quorum=${PADDOCK_STORE_RELAY:-}
-ha.zookeeper.parent-znode=$ZNODE
+ha.zookeeper.quorum=${PADDOCK_STORE_RELAY:-}${ZNODE:-}
+ha.zookeeper.parent-znode=/
 ha.zookeeper.session-timeout.ms=15000
 dfs.journalnode.edits.dir=$volume
-dfs.journalnode.rpc-address=$HOST:$JOURNAL_PORT
-dfs.journalnode.http-address=$HOST:$PORT_HTTP
+dfs.journalnode.rpc-address=$self:$JOURNAL_PORT
+dfs.journalnode.http-address=$self:$PORT_HTTP
 dfs.datanode.data.dir=$volume/blocks
-dfs.datanode.hostname=$HOST
-dfs.datanode.ipc.address=$HOST:${PORT_RPC:-0}
-dfs.datanode.http.address=$HOST:$PORT_HTTP
-dfs.datanode.address=$HOST:${PORT_BLOCKS:-0}
+dfs.datanode.du.reserved=$(reserved_bytes)
+${CAPACITY_MIB:+dfs.datanode.round-robin-volume-choosing-policy.additional-available-space=0}
+dfs.datanode.hostname=$self
+dfs.datanode.ipc.address=$self:${PORT_RPC:-0}
+dfs.datanode.http.address=$self:$PORT_HTTP
+dfs.datanode.address=$self:${PORT_BLOCKS:-0}
 dfs.datanode.synconclose=true
 dfs.permissions.enabled=false
 dfs.webhdfs.enabled=false
@@ -72,167 +98,211 @@ hadoop.tmp.dir=$PWD/tmp
 END
 }
 
-# hadoop HEAP_MIB CLASS WORDS...
-hadoop() {
+# run HEAP_MIB CLASS WORDS...
+run() {
 	heap=$1 class=org.apache.hadoop.hdfs.$2
 	shift 2
-	exec java -Xmx"$heap"m -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError -Dsun.net.inetaddr.ttl=5 -Djava.io.tmpdir="$PWD/tmp" \
-		-Djava.net.preferIPv4Stack=true -cp "$PWD/conf:$JARS/*" "$class" "$@"
+	# shellcheck disable=SC2086 # a list of words
+	exec java -Xmx"$heap"m $flags -Djava.io.tmpdir="$PWD/tmp" -cp "$class_path" "$class" "$@"
+}
+
+get() {
+	curl -fs -m 20 --connect-timeout 5 --noproxy '*' "$@"
+}
+
+# jmx HOST:PORT ATTRIBUTE asks a NameNode.
+jmx() {
+	get "http://$1/jmx?get=Hadoop:service=NameNode,name=NameNode$2"
+}
+
+# Hadoop answers a request for a page on an RPC port with status 404.
+listens() {
+	get "http://$1/" || [ $? = 22 ]
+}
+
+# Hadoop never looks up a name again that had no address at its start. A member's name has one from its first task on.
+await_names() {
+	for member; do
+		until getent ahostsv4 "$member.$domain" >/dev/null; do
+			echo "This server waits for the first start of $member." >&2
+			sleep 5
+		done
+	done
+}
+
+# Writes the file system's identity to the file "identity", if a NameNode runs.
+has_name_node() {
+	get -o identity "http://name-0.$domain:$NAME_HTTP_PORT/static/VERSION" ||
+		get -o identity "http://name-1.$domain:$NAME_HTTP_PORT/static/VERSION"
 }
 
 name_node() {
 	folder=$1
 	shift
-	hadoop $((mem / 2 - 64)) server.namenode.NameNode -Ddfs.namenode.name.dir="$volume/$folder" \
+	run $((mem / 2 - 64)) server.namenode.NameNode -Ddfs.namenode.name.dir="$volume/$folder" \
 		-Ddfs.ha.namenode.id="name$PADDOCK_INSTANCE" "$@"
 }
 
 controller() {
-	hadoop 48 tools.DFSZKFailoverController -Ddfs.ha.namenode.id="name$PADDOCK_INSTANCE" "$@"
+	run 48 tools.DFSZKFailoverController -Ddfs.ha.namenode.id="name$PADDOCK_INSTANCE" "$@"
 }
 
-# Ends the task when one of the two processes ends, so that neither runs without the other.
-supervise() {
-	trap 'kill $1 $2 2>/dev/null; wait; exit' TERM INT
-	while kill -0 "$1" && kill -0 "$2"; do
-		sleep 1
-	done 2>/dev/null
-	kill "$1" "$2" 2>/dev/null || true
-	wait
-	exit 1
-}
-
-ready_when() {
-	echo "curl -fsS --noproxy '*' 'http://$HOST:$PORT_HTTP/jmx?get=Hadoop:$1' | grep -q '$2'" >ready.sh
+# The controller's status 3 means that its znode is missing. The format refuses if the other NameNode was faster.
+elect() {
+	trap '' TERM
+	(controller) || [ $? = 3 ] || exit
+	(controller -formatZK -nonInteractive) || true
+	controller
 }
 
 # A new NameNode copies the other one. The first one formats instead, which Hadoop refuses if a journal exists.
-# The folder gets its name only when it is complete.
+fill_name() {
+	if has_name_node; then
+		(name_node new -bootstrapStandby -nonInteractive)
+	else
+		[ "$PADDOCK_INSTANCE" = 0 ] && listens "journal-0.$domain:$JOURNAL_PORT" && listens "journal-1.$domain:$JOURNAL_PORT" &&
+			listens "journal-2.$domain:$JOURNAL_PORT" && (name_node new -format -nonInteractive)
+	fi
+}
+
+# Writes a URL for each live DataNode to the file "urls". The query is the address that excludes that DataNode.
+list_data_nodes() {
+	jmx "$self:$PORT_HTTP" Info::LiveNodes >nodes &&
+		tr -d '\134' <nodes | tr '}' '\n' | sed -n 's|.*"infoAddr":"\([^"]*\)".*"xferaddr":"\([^"]*\)".*|http://\1/static/leaving?\2|p' >urls
+}
+
+# Excludes the DataNodes that serve the file "leaving". One that has ended stays excluded until it counts as dead, or
+# else its blocks would count again.
+watch_name() {
+	until jmx "$self:$PORT_HTTP" Info::Safemode | grep -q '"Safemode" : ""' && listens "$self:$FAILOVER_PORT" &&
+		list_data_nodes && [ "$(wc -l <urls)" -ge 2 ]; do
+		sleep 5
+	done
+	touch ready
+	applied=
+	while sleep 15; do
+		list_data_nodes || continue
+		leaving=$(xargs -r curl -fs -m 3 --noproxy '*' -w '%{http_code} %{url_effective}\n' <urls | while IFS=' ?' read -r status _ node; do
+			if [ "$status" = 200 ] || { [ "$status" != 404 ] && grep -qxF "$node" excluded; }; then echo "$node"; fi
+		done | sort)
+		[ "$leaving" != "$applied" ] || continue
+		echo "$leaving" >excluded
+		! ./hadoop dfsadmin -fs "hdfs://$self:$NAME_PORT" -refreshNodes || applied=$leaving
+	done
+}
+
+# The folder "name" appears only when it is complete. The task ends with either of its two processes. The controller
+# outlives the NameNode for a moment, so that it hands over before its session has expired.
 start_name() {
-	ready_when service=NameNode,name=NameNodeInfo::Safemode '"Safemode" : ""'
+	await_names journal-0 journal-1 journal-2
 	while [ ! -d "$volume/name" ]; do
 		rm -rf "$volume/new"
-		if { has_name_node && (name_node new -bootstrapStandby -nonInteractive); } ||
-			{ [ "$PADDOCK_INSTANCE" = 0 ] && ! has_name_node && (name_node new -format -nonInteractive); }; then
-			sync -f "$volume/new"
+		if fill_name; then
+			sync -f "$volume/new" || sync
 			mv "$volume/new" "$volume/name"
 		else
 			echo "This NameNode has no data yet. It waits for the JournalNodes or the other NameNode." >&2
-			sleep 3
+			sleep 5
 		fi
 	done
 	grep -E '^(namespaceID|clusterID|cTime|layoutVersion)=' "$volume/name/current/VERSION" >conf/webapps/static/VERSION
-	(controller -formatZK -nonInteractive) || true # It refuses if the znode exists.
 	name_node name &
 	server=$!
-	controller &
-	supervise $server $!
-}
-
-# Writes the file system's identity to the file "identity", if a NameNode runs.
-has_name_node() {
-	for number in 0 1; do
-		curl -fs -m 5 --noproxy '*' -o identity "http://name-$number.$domain:$NAME_HTTP_PORT/static/VERSION" && return
-	done
-}
-
-# jmx_says HOST:PORT QUERY PATTERN
-jmx_says() {
-	curl -fs -m 20 --noproxy '*' --connect-timeout 5 "http://$1/jmx?$2" | grep -q "$3"
-}
-
-has_active_name_node() {
-	for number in 0 1; do
-		jmx_says "name-$number.$domain:$NAME_HTTP_PORT" get=Hadoop:service=NameNode,name=NameNodeStatus::State '"active"' && return
-	done
-}
-
-# A JournalNode that has restarted takes no edits until the next segment begins. If it were ready before that, a rolling
-# restart would stop the second one, and the active NameNode would end for lack of a quorum.
-join_quorum() {
-	until jmx_says "$HOST:$PORT_HTTP" "qry=Hadoop:service=JournalNode,name=RpcActivityForPort$JOURNAL_PORT" RpcActivity; do
+	elect &
+	elector=$!
+	watch_name &
+	set +e
+	trap 'kill $server' TERM INT
+	while kill -0 $server && kill -0 $elector; do
 		sleep 2
+	done 2>/dev/null
+	kill $server 2>/dev/null
+	wait $server
+	sleep 3
+	exit 1
+}
+
+has_new_segment() {
+	[ -n "$(find "$volume/hdfs/current" -name 'edits_inprogress_*' -newer conf/hdfs-site.xml)" ]
+}
+
+takes_writes() {
+	jmx "$1.$domain:$NAME_HTTP_PORT" Status::State | grep -q '"active"' &&
+		jmx "$1.$domain:$NAME_HTTP_PORT" Info::Safemode | grep -q '"Safemode" : ""'
+}
+
+# A JournalNode that has started takes no edits until the next segment begins. If it were ready before that, a rolling
+# restart would stop the second one, and the active NameNode would end for lack of a quorum.
+watch_journal() {
+	until [ -e "$volume/hdfs/current/VERSION" ]; do
+		! has_name_node || [ -e "$volume/hdfs/current/VERSION" ] || kill $$ # It has missed the format.
+		sleep 5
 	done
-	while has_active_name_node && ! (hadoop 32 tools.DFSAdmin -Ddfs.client.failover.max.attempts=2 -rollEdits); do
-		echo "This JournalNode is not ready until the active NameNode begins a new segment, which safe mode prevents." >&2
-		sleep 10
+	echo "This JournalNode is ready when the active NameNode begins a new segment, which safe mode prevents." >&2
+	until has_new_segment; do
+		sleep 5
+		if listens "$self:$JOURNAL_PORT" && { takes_writes name-0 || takes_writes name-1; } && ! has_new_segment; then
+			./hadoop dfsadmin -Ddfs.client.failover.max.attempts=2 -rollEdits || true
+			has_new_segment || sleep 10
+		fi
 	done
-	touch joined
+	touch ready
 }
 
 # The first format reaches all JournalNodes before a NameNode runs. A later replacement has missed it, so it takes
 # the identity from a NameNode, and gets the edits from the next segment on.
 start_journal() {
-	echo "[ -e joined ] && [ -e data/hdfs/current/VERSION ] && curl -fs --noproxy '*' -o /dev/null http://$HOST:$PORT_HTTP/static/core-site.xml" >ready.sh
 	if [ ! -e "$volume/hdfs/current/VERSION" ] && has_name_node; then
 		mkdir -p "$volume/hdfs/current/paxos"
 		echo storageType=JOURNAL_NODE | cat identity - >"$volume/hdfs/VERSION.new"
-		sync -f "$volume/hdfs"
+		sync -f "$volume/hdfs" || sync
 		mv "$volume/hdfs/VERSION.new" "$volume/hdfs/current/VERSION"
 	fi
-	hadoop $((mem / 2)) qjournal.server.JournalNode &
-	server=$!
-	(
-		until has_name_node && [ ! -e "$volume/hdfs/current/VERSION" ]; do
-			if [ -e "$volume/hdfs/current/VERSION" ]; then
-				join_quorum
-				exec sleep infinity
-			fi
-			sleep 3
-		done
-	) &
-	supervise $server $!
+	watch_journal &
+	run $((mem / 2)) qjournal.server.JournalNode
 }
 
-has_address() {
-	getent ahostsv4 "name-$1.$domain" >/dev/null
-}
-
-has_missed_name_node() {
-	[ -s resolver.log ] || return 1
-	for number in 0 1; do
-		grep -q "unresolved for ID name$number" resolver.log && has_address $number && return
-	done
-}
-
-# A DataNode never looks up a name again that had no address at its start, as that of a stopped NameNode. It is
-# therefore restarted when such a name gets an address.
 start_data() {
-	ready_when service=DataNode,name=DataNodeInfo::NamenodeAddresses '"NamenodeAddresses" : ".*BP-'
-	until has_address 0 || has_address 1; do
-		echo "This DataNode waits for a NameNode." >&2
-		sleep 3
-	done
-	while :; do
-		rm -f resolver.log
-		hadoop $((mem / 2)) server.datanode.DataNode &
-		server=$!
-		trap 'kill $server 2>/dev/null || true; wait; exit' TERM INT
-		until has_missed_name_node; do
-			kill -0 $server 2>/dev/null || exit 1
-			sleep 2
+	echo "$self:$PORT_BLOCKS" >address
+	(
+		until get "http://$self:$PORT_HTTP/jmx?qry=Hadoop:service=DataNode,name=DataNodeActivity-*" | grep -q '"BlockReportsNumOps" : [1-9]'; do
+			sleep 5
 		done
-		echo "This DataNode restarts, because another NameNode has got an address." >&2
-		kill $server
-		wait $server || true
-	done
+		touch ready
+	) &
+	run $((mem / 2)) server.datanode.DataNode
 }
 
-# Hadoop's web server needs its folders on the class path. The JournalNodes serve the clients' settings from one of them.
+# Hadoop's web server needs its folders on the class path. The clients' settings are served from one of them.
 mkdir -p tmp conf/webapps/hdfs conf/webapps/journal conf/webapps/datanode conf/webapps/static
+touch excluded
 echo fs.defaultFS=hdfs://hdfs | as_xml | tee conf/core-site.xml >conf/webapps/static/core-site.xml
 for_clients | as_xml >conf/webapps/static/hdfs-site.xml
 { for_clients && for_servers && printf %s "$HDFS_SETTINGS"; } | as_xml >conf/hdfs-site.xml
 cat >conf/log4j.properties <<'END'
-log4j.rootLogger=INFO,console
+level=INFO
+log4j.rootLogger=${level},console
 log4j.logger.org.apache.hadoop.hdfs.server.namenode.FSNamesystem.audit=WARN
+log4j.logger.org.apache.hadoop.util.NativeCodeLoader=ERROR
+log4j.logger.http.requests=WARN
 log4j.appender.console=org.apache.log4j.ConsoleAppender
+log4j.appender.console.Target=System.err
 log4j.appender.console.layout=org.apache.log4j.PatternLayout
 log4j.appender.console.layout.ConversionPattern=%d %-5p %c{1} %m%n
-log4j.logger.org.apache.hadoop.hdfs.DFSUtil=WARN,resolver
-log4j.logger.org.apache.hadoop.hdfs.DFSUtilClient=WARN,resolver
-log4j.appender.resolver=org.apache.log4j.RollingFileAppender
-log4j.appender.resolver.File=resolver.log
-log4j.appender.resolver.layout=org.apache.log4j.SimpleLayout
 END
+echo "$class_path" >class-path
+cat >hadoop <<END
+#!/bin/sh
+case \${1:-} in
+fs) class=fs.FsShell ;;
+fsck) class=hdfs.tools.DFSck ;;
+dfsadmin) class=hdfs.tools.DFSAdmin ;;
+haadmin) class=hdfs.tools.DFSHAAdmin ;;
+*) echo "usage: hadoop fs|fsck|dfsadmin|haadmin ARGUMENTS" >&2 && exit 2 ;;
+esac
+shift
+HADOOP_USER_NAME=hdfs exec java -Xmx64m -XX:TieredStopAtLevel=1 $flags -Dlevel=WARN -cp "\$(cat '$PWD/class-path')" org.apache.hadoop.\$class "\$@"
+END
+chmod +x hadoop
+await_names name-0 name-1
 "start_$DAEMON"
