@@ -124,5 +124,6 @@ class Hdfs(Package):
                         "-H", "Content-Type: application/octet-stream"))
 
     def stored(self) -> set[int]:
-        paths = [f"/webhdfs/v1/{name}?op=OPEN&user.name=hdfs" for name in self.names() if int(name) in self.acknowledged]
+        paths = [f"/webhdfs/v1/{name}?op=OPEN&user.name=hdfs" for name in self.names()
+                 if int(name) in self.acknowledged]
         return set(map(int, self.ask(*paths).split())) if paths else set()

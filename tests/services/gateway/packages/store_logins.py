@@ -122,7 +122,8 @@ def an_uninstall_removes_fenced_znodes() -> None:
     c = Lab(secure=True)
     with c:
         repository = Path(c.folder, "repository")
-        write_package(repository, "user", 0, "{%s, %s}" % (APP, LOGIN), {"seconds": {"type": "integer", "default": 600}})
+        write_package(repository, "user", 0, "{%s, %s}" % (APP, LOGIN),
+                      {"seconds": {"type": "integer", "default": 600}})
         c.package("repo", "add", "tests", str(repository))
         for name, acls in ("fenced", fences), ("closed", {"state": [leader]}):
             c.package("install", "user", f"--app-id=shop/{name}")
