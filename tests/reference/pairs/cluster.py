@@ -86,6 +86,11 @@ class Cluster(ReferenceCluster):
             raise Broken(f"paddock {words}: status {done.returncode}:\n{done.stdout}")
         return done.stdout
 
+    def execute(self, task: str, words: str, team: str = TEAM, status: int = 0) -> str:
+        """Runs a command in the task. `paddock exec` has no time limit of its own."""
+        user = apps.TEAMS[team]
+        return self.home.run(f"paddock --login {user}:{apps.password_of(user)} exec {task} -- {words}", status)
+
     def administer(self, words: str) -> str:
         return self.do(words, team="")
 

@@ -72,7 +72,8 @@ def scale(w: Workload) -> None:
                 w.check_serves()
             if w.quorums:
                 expect("members that the change of size has restarted", before.keys() - w.tasks(), set())
-    for _ in range(1 if w.is_replicated else 3):
+    is_left = any(volume["id"] not in volumes and volume["state"] != "set aside" for volume in w.volumes())
+    for _ in range(int(is_left) if w.is_replicated else 3):
         restart(w)
         w.check_serves()
     for added in {volume["id"] for volume in w.volumes()} - volumes:
@@ -441,7 +442,7 @@ OPERATIONS = [
     Operation("undelete", for_each(undelete), senseless_for=NO_VOLUME, stops_majority=True),
     Operation("restore-one", restore_one, senseless_for={"zookeeper": "only a whole restore has the znodes"},
               stops_majority=True),
-    Operation("restore-all", restore_all),
+    Operation("restore-all", restore_all, stops_majority=True),
     Operation("reboot", reboot),
     Operation("drain", drain, ("kubernetes",)),
     Operation("two-drains", two_drains, senseless_for=PINNED),

@@ -21,7 +21,7 @@ from lab.web import Json
 from workload import ERRORS, Workload
 
 FAULTS = (NeverHappened, LookupError, ValueError, *ERRORS)  # An answer may lack a member, or be no JSON.
-WATCH_SECONDS = 0.5  # between two counts of the members; each needs longer than that to start
+WATCH_SECONDS = 2  # between two counts of the members; each needs longer than that to start
 
 
 @dataclass(frozen=True)
