@@ -226,7 +226,7 @@ def spark_outlives_the_active_name_node() -> None:
         replace(c, worker)
         for app, count in apps.items():
             wait_whole(c, app, count)
-        port, _ = next(task["ports"] for task in instances(c, f"{HDFS}/journal") if task["host"] == spare.ip)
+        port, = next(task["ports"] for task in instances(c, f"{HDFS}/journal") if task["host"] == spare.ip)
         home.wait_says(f"curl -fs '{spare.ip}:{port}/jmx?qry=Hadoop:service=JournalNode,name=Journal-hdfs'",
                        '"LastWrittenTxId" : [1-9]')
         refuse_hadoop_3(c, apps)

@@ -85,7 +85,7 @@ class Hdfs(Package):
                 raise Broken(f"port {port} needs {needed} members, but only these listen: {listening}")
 
     def curl(self, *words: str) -> str:
-        return self.cluster.home.run(f"curl -sS --fail-with-body --fail-early -L -m {2 * REQUEST_SECONDS} "
+        return self.cluster.home.run(f"curl -sS --fail-with-body --fail-early -L -m {4 * REQUEST_SECONDS} "
                                      f"--connect-timeout 5 {shlex.join(words)}")
 
     def ask(self, *paths: str, flags: tuple[str, ...] = ()) -> str:

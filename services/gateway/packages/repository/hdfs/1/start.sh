@@ -28,7 +28,7 @@ fi
 
 domain=${PADDOCK_INSTANCE_NAME#*.} volume=$PWD/data self=$HOST
 [ -z "$OVERLAY" ] || self=$(getent ahostsv4 "$PADDOCK_INSTANCE_NAME" | sed 's/ .*//; q')
-mem=${MARATHON_APP_RESOURCE_MEM%.*}
+PORT_HTTP=${PORT_HTTP:-$NAME_HTTP_PORT} mem=${MARATHON_APP_RESOURCE_MEM%.*}
 flags="-XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError -Dsun.net.inetaddr.ttl=5 -Dsun.net.inetaddr.negative.ttl=1 -Djava.net.preferIPv4Stack=true"
 export HADOOP_USER_NAME=hdfs
 
@@ -48,6 +48,7 @@ dfs.namenode.rpc-address.hdfs.name0=name-0.$domain:$NAME_PORT
 dfs.namenode.rpc-address.hdfs.name1=name-1.$domain:$NAME_PORT
 dfs.client.failover.proxy.provider.hdfs=org.apache.hadoop.hdfs.server.namenode.ha.ConfiguredFailoverProxyProvider
 dfs.client.block.write.replace-datanode-on-failure.best-effort=true
+dfs.client.socket-timeout=30000
 ipc.client.rpc-timeout.ms=20000
 ipc.client.connect.timeout=5000
 END
@@ -62,6 +63,7 @@ reserved_bytes() {
 
 # The JournalNodes accept one writer only, so the former active NameNode needs no other fencing. The service's znode is
 # the controllers' root, because they open the ACL of every znode on their path. Only Hadoop 2 can turn WebHDFS off.
+# With three DataNodes, each new block waits for a silent one until that counts as dead, which is here after 150 s.
 for_servers() {
 	cat <<END
 dfs.namenode.http-address.hdfs.name0=name-0.$domain:$NAME_HTTP_PORT
@@ -70,6 +72,7 @@ dfs.namenode.shared.edits.dir=qjournal://journal-0.$domain:$JOURNAL_PORT;journal
 dfs.namenode.datanode.registration.ip-hostname-check=false
 dfs.namenode.avoid.read.stale.datanode=true
 dfs.namenode.avoid.write.stale.datanode=true
+dfs.namenode.heartbeat.recheck-interval=60000
 dfs.namenode.safemode.extension=5000
 dfs.hosts.exclude=$PWD/excluded
 dfs.ha.automatic-failover.enabled=true

@@ -32,7 +32,8 @@ get() {
 }
 
 # A member's address changes at each start, so tokens must name hosts. Without the timeouts, a call to a machine that
-# has lost power would never end. The history server's address expands to nothing, so clients ask the resource manager.
+# has lost power would never end. There is no history server: its address is empty for clients, which then ask the
+# resource manager, but a job's master needs some host in it.
 settings() {
 	cat <<END
 fs.defaultFS=hdfs://hdfs
@@ -69,7 +70,7 @@ yarn.application.classpath=\$HADOOP_CONF_DIR,$class_path
 mapreduce.application.classpath=\$HADOOP_CONF_DIR,$class_path
 mapreduce.framework.name=yarn
 mapreduce.am.max-attempts=4
-mapreduce.jobhistory.address=\${env.NO_HISTORY_SERVER:-}
+mapreduce.jobhistory.address=\${env.NM_HOST:-}
 $YARN_SETTINGS
 END
 }
