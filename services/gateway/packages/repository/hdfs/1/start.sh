@@ -209,7 +209,8 @@ start_name() {
 		fi
 	done
 	grep -E '^(namespaceID|clusterID|cTime|layoutVersion)=' "$volume/name/current/VERSION" >conf/webapps/static/VERSION
-	name_node name &
+	# WebHDFS needs this on Java 17. Java 8 ignores the variable.
+	(export JDK_JAVA_OPTIONS="${JDK_JAVA_OPTIONS:-} --add-opens=java.base/java.lang=ALL-UNNAMED" && name_node name) &
 	server=$!
 	elect &
 	elector=$!
