@@ -20,6 +20,7 @@ NOT_RUN = 77
 VERSIONS = {
     "apache-flink-libraries": "1.20.1",
     "consul": "1.7.3",
+    "kafka-python": "2.3.0",
     "kubernetes-client": "1.34.3",
     "kubernetes-helm": "4.2.0",
     "kubernetes-node": "1.34.3",

@@ -9,6 +9,7 @@ from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
 import bundled
+import quorum_rows
 from cluster import TEAM
 from hdfs import Hdfs
 from lab import reference_apps as apps
@@ -284,4 +285,5 @@ class Queue(Workload):
 
 WORKLOADS: list[type[Workload]] = [
     App, NumberedApp, Pod, Job, NamedServices, SharedVolume, WordPress, RabbitMq, Queue, bundled.Postgres,
-    bundled.ReplicatedPostgres, bundled.Redis, bundled.Registry, bundled.Prometheus, Hdfs, bundled.Kubernetes]
+    bundled.ReplicatedPostgres, bundled.Redis, bundled.Registry, bundled.Prometheus, Hdfs, bundled.Kubernetes,
+    quorum_rows.Kafka]
