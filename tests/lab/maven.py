@@ -38,12 +38,16 @@ def _dependency(artifact: str) -> str:
             (_NO_DEPENDENCIES if artifact.endswith(_ALONE) else "") + "</dependency>")
 
 
+def _cache() -> Path:
+    return Path(os.environ.get("PADDOCK_TEST_TOOLS") or Path(BUILD, "tools"), "maven").absolute()
+
+
 def class_path(*artifacts: str) -> str:
     """Return the class path of the artifacts, each GROUP:NAME:VERSION[:CLASSIFIER], in their order.
 
     Logback is left out, because it prints every debug line by default. List the logger that you want.
     """
-    cache = Path(os.environ.get("PADDOCK_TEST_TOOLS") or Path(BUILD, "tools"), "maven").absolute()
+    cache = _cache()
     project = cache / hashlib.sha256(" ".join((str(cache), *artifacts)).encode()).hexdigest()[:16]
     complete = project / "class-path"
     if complete.exists():
@@ -66,6 +70,12 @@ def class_path(*artifacts: str) -> str:
                 not_run(f"mvn cannot fetch {' '.join(artifacts)}:\n{done.stdout.strip()}")
             (project / "partial").rename(complete)
     return complete.read_text()
+
+
+def logback(version: str) -> str:
+    """Return the class path of a Logback that class_path() has fetched as a dependency, but left out."""
+    return ":".join(f"{_cache()}/repository/ch/qos/logback/{name}/{version}/{name}-{version}.jar"
+                    for name in ("logback-classic", "logback-core"))
 
 
 def artifact(name: str) -> str:

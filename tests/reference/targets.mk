@@ -19,7 +19,10 @@ $(O)/tests/reference/fleet: $(wildcard tests/reference/fleet/*)
 
 ## make reference-pairs  every workload through every operation, after make deb; WORKLOADS=app,redis OPERATIONS=scale,move
 ## make reference-pairs-short pairs-check  a few of those pairs on two machines; the tables and the rule without a cluster
-.PHONY: reference-pairs reference-pairs-short pairs-check
+## make reference-members  the logins of kafka and cassandra, and a first member that is alone
+.PHONY: reference-pairs reference-pairs-short pairs-check reference-members
+reference-members:
+	@$(PROVE) tests/reference/pairs/members.py
 reference-pairs:
 	@$(PROVE) tests/reference/pairs/run.py
 reference-pairs-short:

@@ -4,6 +4,7 @@ import functools
 import importlib
 import json
 import logging
+import re
 import sys
 from typing import Any, Iterator
 
@@ -136,7 +137,8 @@ class Kafka(QuorumPackage):
         logging.getLogger("kafka").setLevel(logging.CRITICAL + 1)
 
     def push_image(self) -> None:
-        self.cluster.registry.push(self.row, java_images.runtime(), java_images.jars("/opt/kafka/libs", self.class_path),
+        self.cluster.registry.push(self.row, java_images.runtime(),
+                                   java_images.jars("/opt/kafka/libs", self.class_path),
                                    images.layer([], "appuser", {}, uid=1000), Env=ENVIRONMENT, User="appuser")
 
     def options(self) -> Json:
@@ -153,11 +155,12 @@ class Kafka(QuorumPackage):
     @contextlib.contextmanager
     def connect(self, password: str) -> Iterator[Any]:
         producer = self.open("KafkaProducer", password, acks="all", request_timeout_ms=10000,
-                             max_block_ms=1000 * REQUEST_SECONDS).thing
+                             delivery_timeout_ms=20000, max_block_ms=1000 * REQUEST_SECONDS).thing
         try:
             yield producer
         finally:
-            producer.close(timeout=0)
+            with contextlib.suppress(*self.client_errors):  # A message that is still under way is not acknowledged.
+                producer.close(timeout=REQUEST_SECONDS)
 
     def create_topic(self, name: str, **placement: object) -> None:
         with self.client(), self.open("KafkaAdminClient", self.password) as admin:
@@ -180,11 +183,10 @@ class Kafka(QuorumPackage):
             expect("partitions with a replica that is not in sync",
                    [one for topic in admin.describe_topics() for one in topic["partitions"]
                     if set(one["replicas"]) != set(one["isr"])], [])
-        numbers = list(range(self.members))
         rows = [line.split() for line in self.tool("./kafka metadata-quorum describe --replication").splitlines()]
-        expect("the voters that follow the log", sorted(int(row[0]) for row in rows
-                                                        if row[-1] in ("Leader", "Follower") and row[2] != "-1"), numbers)
-        expect("the number of voters", sum(row[-1] in ("Leader", "Follower") for row in rows), self.members)
+        expect("the voters, and whether each has fetched the log",
+               sorted((int(row[0]), row[2] != "-1") for row in rows if row[-1] in ("Leader", "Follower")),
+               [(number, True) for number in range(self.members)])
 
     def write(self, number: int) -> None:
         with self.client() as producer:
@@ -202,3 +204,81 @@ class Kafka(QuorumPackage):
                     raise Broken("the consumer gets no further record")
                 numbers.update(int(message.value) for batch in batches.values() for message in batch)
         return numbers
+
+
+class Cassandra(QuorumPackage):
+    """A record is a row, which is written and read with the consistency QUORUM."""
+    row = "cassandra"
+    quorums = {9042: 2}
+    broken_options = {"cassandra.settings": ["concurrent_writes: many"]}
+    mem_mib = 1024
+    library: Any = None
+    table = "shop.records"
+
+    @classmethod
+    def download(cls) -> None:
+        jars = maven.class_path(f"org.apache.cassandra:cassandra-all:{cls.official_version()}")
+        cls.class_path = f"{jars}:{maven.logback('1.5.18')}"
+        for module in ("auth", "cluster"):
+            importlib.import_module(f"cassandra.{module}")
+        cls.library = sys.modules["cassandra"]
+        cls.client_errors = (cls.library.DriverException, cls.library.cluster.NoHostAvailable,
+                             cls.library.protocol.ErrorMessage, cls.library.connection.ConnectionException)
+        logging.getLogger("cassandra").setLevel(logging.CRITICAL + 1)
+
+    def push_image(self) -> None:
+        self.cluster.registry.push(self.row, java_images.runtime(),
+                                   java_images.jars("/opt/cassandra/lib", self.class_path),
+                                   images.layer([], "cassandra", {}), Env=ENVIRONMENT)
+
+    def options(self) -> Json:
+        """The flags shorten the waits of a new member, and the settings suit a busy machine."""
+        waits = "-Dcassandra.ring_delay_ms=15000 -Dcassandra.broadcast_interval_ms=15000"
+        return {**super().options(), "cassandra.jvm": f"{LASTING_JAVA} {waits}",
+                "cassandra.settings": ["write_request_timeout: 10s", "read_request_timeout: 10s",
+                                       "phi_convict_threshold: 12"]}
+
+    @contextlib.contextmanager
+    def connect(self, password: str) -> Iterator[Any]:
+        driver = self.library
+        profile = driver.cluster.ExecutionProfile(
+            driver.policies.RoundRobinPolicy(), consistency_level=driver.ConsistencyLevel.QUORUM,
+            request_timeout=WRITE_SECONDS)
+        with driver.cluster.Cluster(
+                self.machine_addresses(), protocol_version=4, schema_metadata_enabled=False,
+                auth_provider=driver.auth.PlainTextAuthProvider("cassandra", password) if password else None,
+                execution_profiles={driver.cluster.EXEC_PROFILE_DEFAULT: profile}, connect_timeout=REQUEST_SECONDS,
+                control_connection_timeout=REQUEST_SECONDS) as ring:
+            yield ring.connect()
+
+    def create_table(self, keyspace: str, copies: int) -> None:
+        with self.client() as session:
+            session.execute(f"CREATE KEYSPACE IF NOT EXISTS {keyspace} WITH replication = "
+                            f"{{'class': 'NetworkTopologyStrategy', 'datacenter1': {copies}}}")
+            session.execute(f"CREATE TABLE IF NOT EXISTS {keyspace}.records (number int PRIMARY KEY)")
+
+    def create_schema(self) -> None:
+        self.create_table("shop", MEMBERS)
+
+    def use_new_member(self) -> None:
+        """About a quarter of these rows have their only copy on the new member."""
+        self.cluster.eventually(functools.partial(self.create_table, "single", 1))
+        with self.exclusively():
+            self.table = "single.records"
+            for _ in range(50):
+                self.cluster.eventually(self.write_next)
+            self.table = Cassandra.table
+
+    def check_members(self) -> None:
+        expect("the ring", sorted(re.findall(r"(?m)^([UD][NJLM]) +(\S+)", self.tool("./cassandra nodetool status"))),
+               sorted(("UN", host) for host, _ in self.tasks().values()))
+
+    def write(self, number: int) -> None:
+        with self.client() as session:
+            session.execute(f"INSERT INTO {self.table} (number) VALUES ({number})")
+
+    def stored(self) -> set[int]:
+        with self.client() as session:
+            tables = session.execute("SELECT keyspace_name, table_name FROM system_schema.tables")
+            return {number for keyspace, table in tables if table == "records"
+                    for number, in session.execute(f"SELECT number FROM {keyspace}.records")}

@@ -286,4 +286,4 @@ class Queue(Workload):
 WORKLOADS: list[type[Workload]] = [
     App, NumberedApp, Pod, Job, NamedServices, SharedVolume, WordPress, RabbitMq, Queue, bundled.Postgres,
     bundled.ReplicatedPostgres, bundled.Redis, bundled.Registry, bundled.Prometheus, Hdfs, bundled.Kubernetes,
-    quorum_rows.Kafka]
+    quorum_rows.Kafka, quorum_rows.Cassandra]

@@ -20,8 +20,8 @@ from lab.secure import password_of
 from package_lab import SECONDS, Lab, says, write_package
 
 STACK = contextlib.ExitStack()
-OURS = ["flink", "hdfs", "kafka", "kubernetes", "nginx", "postgres", "postgres-ha", "prometheus", "redis",
-        "registry", "spark", "storm", "yarn"]
+OURS = ["cassandra", "flink", "hdfs", "kafka", "kubernetes", "nginx", "postgres", "postgres-ha", "prometheus",
+        "redis", "registry", "spark", "storm", "yarn"]
 SERVICE = {"type": "object", "properties": {
     "name": {"type": "string", "default": "echo", "description": "The id."},
     "cpus": {"type": "number", "default": 0.01, "minimum": 0.01, "description": "The cpus."},
