@@ -89,7 +89,7 @@ def parameters_of_definitions() -> None:
     by_both("env env refused 1024", "ls /a; ls /b; touch /a/x || touch /b/x || echo refused; "
             "df /t | awk 'NR>1 {print $2}'", m.image, f"volume={top}:/a:ro,z",
             f"mount=type=bind,src={top},dst=/b,readonly", "mount=type=tmpfs,target=/t,tmpfs-size=1m")
-    by_both("77 same 0", "cat /proc/sys/net/core/somaxconn; grep -c search /etc/resolv.conf >/tmp/n; "
+    by_both("77 same 0", "cat /proc/sys/net/core/somaxconn; grep -c ^search /etc/resolv.conf >/tmp/n; "
             "grep -q \"^$(ip route | awk '/default/ {print $3}').*gate\" /etc/hosts && echo same; cat /tmp/n",
             m.image, "net=bridge", "sysctl=net.core.somaxconn=77", "sysctl=net.ipv4.conf.eth0.arp_ignore=1",
             "add-host=gate:host-gateway", "dns-search=.")
