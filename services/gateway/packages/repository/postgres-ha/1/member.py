@@ -47,6 +47,7 @@ ACCEPT = f"paddock exec {ENV['MARATHON_APP_ID']} -- ./postgres-ha accept"
 
 LOOP_SECONDS = 4  # of Patroni
 STALLED_SECONDS = 15  # of a recovery, or of an election
+RESTART_SECONDS = 60  # for new settings
 DISK_SECONDS = 20  # for one write
 STORE_SECONDS = 120  # without a connection; a new task then gets the store's present addresses
 CATCH_UP_SECONDS = 600  # before a backup
@@ -411,15 +412,16 @@ class Member:
         self.patroni = subprocess.Popen([sys.executable, "-m", "patroni", write_settings()])
 
     def apply_settings(self, state: Json) -> None:
-        """The member that starts last has the newest options."""
+        """The member that starts last has the newest options. It then restarts PostgreSQL in any case, because Patroni
+        notes no pending restart for a change that arrives during a start."""
         if not self.has_settings and (present := ask_patroni("GET", "/config")):
             if present != SHARED_SETTINGS:
                 ask_patroni("PUT", "/config", SHARED_SETTINGS)
                 self.restart_at = time.monotonic() + 3 * LOOP_SECONDS
             self.has_settings = True
-        if self.restart_at and time.monotonic() > self.restart_at:
-            if state.get("pending_restart") and state["state"] == "running":
-                ask_patroni("POST", "/restart", {"restart_pending": True})
+        if self.restart_at and time.monotonic() > self.restart_at and state["state"] != "starting":
+            if state["state"] == "running":
+                ask_patroni("POST", "/restart", {"timeout": RESTART_SECONDS})
             self.restart_at = 0
 
     def elect(self, state: Json) -> None:
