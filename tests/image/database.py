@@ -98,17 +98,17 @@ def install(owner: ApplianceOwner, image: str) -> Database:
 
 def move_primary(owner: ApplianceOwner, database: Database, workers: list[Machine]) -> None:
     """Makes sure that the update stops the primary. The synchronous standby, which takes over, is then on a worker."""
-    def is_on_worker() -> bool:
-        return database.insist("SELECT host(inet_server_addr())") in [worker.ip for worker in workers]
+    control, = (task for task in database.find_members() if task["host"] == owner.rack.machines[0].ip)
+    patroni = f"http://{control['host']}:{control['ports'][2]}"
+    login = basic("replicator", owner.until(f"secret get {APP[1:]}-members").strip())
 
-    if not is_on_worker():
-        control, = (task for task in database.find_members() if task["host"] == owner.rack.machines[0].ip)
-        password = owner.until(f"secret get {APP[1:]}-members").strip()
-        patroni = f"http://{control['host']}:{control['ports'][2]}"
+    def has_moved() -> bool:
+        if database.insist("SELECT host(inet_server_addr())") in [worker.ip for worker in workers]:
+            return True
         name = web.request("GET", f"{patroni}/patroni", seconds=SECONDS).json()["patroni"]["name"]
-        answer = web.request("POST", f"{patroni}/switchover", {"leader": name}, basic("replicator", password), SECONDS)
-        expect(f"the switchover ({answer.text})", answer.status, 200)
-    workers[0].wait("the primary", is_on_worker, WRITE_SECONDS)
+        step(web.request("POST", f"{patroni}/switchover", {"leader": name}, login, SECONDS).text)
+        return False
+    workers[0].wait("the primary", has_moved, WRITE_SECONDS)
 
 
 def update(owner: ApplianceOwner, database: Database, workers: list[Machine], bundle: Path) -> None:
