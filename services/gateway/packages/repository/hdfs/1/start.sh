@@ -159,9 +159,10 @@ elect() {
 }
 
 # A new NameNode copies the other one. The first one formats instead, which Hadoop refuses if a journal exists.
+# The check of the shared edits would fail on the unfinished segment that each restart leaves on a JournalNode.
 fill_name() {
 	if has_name_node; then
-		(name_node new -bootstrapStandby -nonInteractive)
+		(name_node new -bootstrapStandby -nonInteractive -skipSharedEditsCheck)
 	else
 		[ "$PADDOCK_INSTANCE" = 0 ] && listens "journal-0.$domain:$JOURNAL_PORT" && listens "journal-1.$domain:$JOURNAL_PORT" &&
 			listens "journal-2.$domain:$JOURNAL_PORT" && (name_node new -format -nonInteractive)
