@@ -107,8 +107,8 @@ def keep_other_teams_out(c: Cluster) -> None:
             expect(f"{app} listens on several ports", len(own) > 1, True)
             ports += own
     script = "".join(f"(nc -w 5 {port} -e /bin/true 2>/dev/null && echo {port}) & " for port in ports) + "wait"
-    for app, networks, reached in (("/shop/visitor", OVERLAY, ports), ("/blog/visitor", OVERLAY, []),
-                                   ("/blog/beside", [{"mode": "host"}], [])):
+    for app, networks in ("/shop/visitor", OVERLAY), ("/blog/visitor", OVERLAY), ("/blog/beside", [{"mode": "host"}]):
+        reached = ports if app.startswith("/shop/") else []
         c.deploy({"id": app, "cmd": "sleep 3600", "cpus": 0.01, "mem": 64, "networks": networks,
                   "container": {"type": "MESOS", "docker": {"image": f"{REGISTRY}/busybox"}}})
         c.eventually(lambda: expect(f"the ports that {app} reaches", sorted(c.execute(
