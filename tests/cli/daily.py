@@ -102,7 +102,8 @@ def members_of_an_earlier_scheduler_are_found() -> None:
         paddock.program = f"{released.build(release='0.2.0')}/paddock"
         make_cluster(paddock)
         operator = functools.partial(paddock, *login_at(paddock))
-        for name, fields in (("db", {"container": VOLUME}), ("cache", {})):
+        apps: dict[str, dict[str, object]] = {"db": {"container": VOLUME}, "cache": {}}
+        for name, fields in apps.items():
             operator("app", "deploy", PATIENT, "--min-uptime=1s", "-",
                      stdin=app(f"/shop/{name}", cmd=MEMBER, numbered=True, instances=2, **fields))
         operator("app", "scale", PATIENT, "shop/db", "1")

@@ -23,9 +23,6 @@ YARN = ("yarn-server-resourcemanager", "yarn-server-nodemanager", "yarn-server-t
         "mapreduce-client-app", "mapreduce-client-jobclient", "mapreduce-client-shuffle", "mapreduce-examples")
 FOLDERS = {"hadoop-common": "common", "hadoop-hdfs": "hdfs", "hadoop-mapreduce": "mapreduce",
            "hadoop-yarn-server-timelineservice": "yarn/timelineservice", "hadoop-yarn": "yarn"}
-# These JVMs spend most of their time in starting.
-QUICK_JAVA = ("-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:+UseSerialGC -XX:-UsePerfData "
-              "-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote")
 SMALL_HDFS: Json = {"data.volume": 1024, "name.mem": 768, "journal.mem": 384, "data.mem": 512,
                     "name.cpus": 0.1, "journal.cpus": 0.1, "data.cpus": 0.1}
 
@@ -51,7 +48,8 @@ def download() -> tuple[bytes, ...]:
 def push(registry: Registry) -> None:
     variables = [variable for variable in java_images.ENVIRONMENT if not variable.startswith("JAVA_TOOL_OPTIONS")]
     registry.push("hadoop", *download(), User="hadoop", WorkingDir="/opt/hadoop",
-                  Env=[*variables, "HADOOP_CONF_DIR=/opt/hadoop/etc/hadoop", f"JAVA_TOOL_OPTIONS={QUICK_JAVA}"])
+                  Env=[*variables, "HADOOP_CONF_DIR=/opt/hadoop/etc/hadoop",
+                       f"JAVA_TOOL_OPTIONS={java_images.QUICK_JAVA}"])
 
 
 def listeners(process: Path) -> list[tuple[str, int]]:

@@ -23,6 +23,9 @@ JAVA_HOME = "/opt/java/openjdk"
 # The last variable is not in the official images. It halves the processor time of a start.
 ENVIRONMENT = [f"{PATH}:{JAVA_HOME}/bin", f"JAVA_HOME={JAVA_HOME}", "LANG=C.UTF-8",
                "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xshare:auto"]
+# The tests' JVMs spend most of their time in starting.
+QUICK_JAVA = ("-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=5 -XX:+UseSerialGC -XX:-UsePerfData "
+              "-XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote")
 MODULES = ("java.se", *(f"jdk.{name}" for name in (
     "unsupported", "management", "management.agent", "attach", "crypto.ec", "security.auth", "naming.rmi",
     "naming.dns", "net", "zipfs", "httpserver")))

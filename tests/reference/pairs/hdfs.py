@@ -43,7 +43,7 @@ class Hdfs(Package):
                     "/opt/hadoop/jars", ":".join(hadoop.jars_of(*hadoop.HDFS))))) as tar:
                 tar.extractall(machine.root)
             machine.write("/usr/local/bin/java",
-                          f'#!/bin/sh\nexec {java_images.JAVA_HOME}/bin/java {hadoop.QUICK_JAVA} "$@"\n')
+                          f'#!/bin/sh\nexec {java_images.JAVA_HOME}/bin/java {java_images.QUICK_JAVA} "$@"\n')
             (machine.root / "usr/local/bin/java").chmod(0o755)
             machine.disk.sync()
 

@@ -8,7 +8,7 @@ import re
 import sys
 from typing import Any, Iterator
 
-from bundled import QUICK_JAVA, Package
+from bundled import Package
 from cluster import Cluster, remove_java_and_postgres
 from lab import conda, images, java_images, maven
 from lab.basics import ROOT
@@ -20,7 +20,7 @@ from workload import REQUEST_SECONDS
 
 MEMBERS = 3
 ENVIRONMENT = [*(line for line in java_images.ENVIRONMENT if not line.startswith("JAVA_TOOL_OPTIONS=")),
-               f"JAVA_TOOL_OPTIONS={' '.join(QUICK_JAVA)}"]
+               f"JAVA_TOOL_OPTIONS={java_images.QUICK_JAVA}"]
 LASTING_JAVA = "-XX:CompileThresholdScaling=1"  # A server runs long enough to gain from the compiler.
 WRITE_SECONDS = 2 * REQUEST_SECONDS
 
