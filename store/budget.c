@@ -10,6 +10,7 @@
  */
 #define COMMIT_USUAL_MOST (100 * MIB)
 #define COMMIT_MOST       (200 * MIB)
+#define COMMIT_DISK_MOST  (512 * MIB)
 #define WAITING_MOST      (400 * MIB)
 
 /* What the configuration says, or a share within bounds. */
@@ -57,6 +58,9 @@ struct budget budget_of(const struct store_config *cfg, uint64_t memory_bytes,
 		b.fetch_log_bytes = 8 * b.snapshot_log_bytes;
 	if (b.commit_pages_bytes > COMMIT_MOST)
 		b.commit_pages_bytes = COMMIT_MOST;
+	b.commit_disk_bytes = state_disk_bytes / 32;
+	if (b.commit_disk_bytes > COMMIT_DISK_MOST)
+		b.commit_disk_bytes = COMMIT_DISK_MOST;
 	b.waiting_bytes = 4 * b.commit_pages_bytes;
 	if (b.waiting_bytes > WAITING_MOST)
 		b.waiting_bytes = WAITING_MOST;

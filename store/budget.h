@@ -17,6 +17,9 @@
  * On small disks the first and the third take less: a thirty-second of the state's disk (1 MiB at
  * least), an eighth of the log's (4 MiB at least).
  *
+ * A commit that changes more pages than the first allows takes several transactions. It may change a
+ * thirty-second of the state's disk, and 512 MiB at most.
+ *
  * In all 1/2, or 11/16 while a member is behind. The kernel's copies of the files' pages take what
  * is left, and must have some of it, or each look at the tree waits for the disk.
  */
@@ -26,8 +29,8 @@
 #include "store/config.h"
 
 struct budget {
-	uint64_t commit_pages_bytes, waiting_bytes, snapshot_log_bytes, fetch_log_bytes,
-		backlog_bytes, reply_queues_bytes;
+	uint64_t commit_pages_bytes, commit_disk_bytes, waiting_bytes, snapshot_log_bytes,
+		fetch_log_bytes, backlog_bytes, reply_queues_bytes;
 };
 
 struct budget budget_of(const struct store_config *cfg, uint64_t memory_bytes,

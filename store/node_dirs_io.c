@@ -201,6 +201,9 @@ int node_dirs_open(struct node *n, char **log_dir, struct pk_err *err)
 		rc = state_dir_open(&n->states, cfg->data_dir, &kv_cfg, err);
 	if (rc == 0)
 		rc = state_dir_kv(n->states, &n->kv, err);
+	if (rc == 0 && kv_commit_unfinished(n->kv))
+		LOG_INFO("state.journal", "dir=%s note=\"an interrupted commit is finished now\"",
+			 cfg->data_dir);
 	return rc;
 }
 
@@ -311,6 +314,7 @@ void node_look_at_room(struct node *n)
 	}
 	if (n->room.reserved != was_reserved)
 		server_reserve_room(n->server, n->room.reserved);
+	server_confine_commits(n->server, n->room.scarce);
 	server_measure_growth(n->server, n->room.scarce);
 	struct pk_metrics *m = server_metrics(n->server);
 	pk_gauge_set(m, M_PADDOCK_ROOM_BYTES, (double)n->room.left_bytes);

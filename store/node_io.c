@@ -401,6 +401,7 @@ static int start_server(struct node *n, struct pk_err *err)
 		.commit_overlay_bytes = (uint64_t)cfg->overlay_bytes,
 		.commit_log_bytes = n->budget.snapshot_log_bytes / 4,
 		.commit_pages_bytes = n->budget.commit_pages_bytes,
+		.commit_disk_bytes = n->budget.commit_disk_bytes,
 		.waiting_bytes_max = n->budget.waiting_bytes,
 		.backlog_bytes_max = n->budget.backlog_bytes,
 		.txn_flags = txn_flags(cfg),

@@ -159,9 +159,9 @@ struct server_config {
 	uint64_t cluster_id;
 	int32_t tick_ms, session_min_ms, session_max_ms;
 	int64_t leader_grace_ms; /* how long clients are kept while no leader is known */
-	/* When LMDB gets the next transaction: memory of what waits for it, log that a restart
-	 * would replay, memory that it would take itself. */
-	uint64_t commit_overlay_bytes, commit_log_bytes, commit_pages_bytes;
+	/* When LMDB gets the next commit: memory of what waits for it, log that a restart would
+	 * replay, memory that it would take itself, pages that it would write. */
+	uint64_t commit_overlay_bytes, commit_log_bytes, commit_pages_bytes, commit_disk_bytes;
 	/* Memory of what waits, of the commit under way and of the one to come, above which nothing
 	 * more is taken until the first has ended: a leader proposes nothing, a follower leaves
 	 * entries with the leader. */
@@ -277,6 +277,8 @@ void server_refuse_writes(struct server *s, bool refuse);
 void server_reserve_room(struct server *s, bool reserve);
 /* Asks for a commit if room is lacking and the tree has changed: deleted nodes give room back only then. */
 void server_reclaim_room(struct server *s);
+/* Keeps commits small while disk space is scarce. */
+void server_confine_commits(struct server *s, bool confined);
 /* Starts or ends counting which path grows. The count costs time for each write. */
 void server_measure_growth(struct server *s, bool on);
 /* If this server lacks room, appends sentences on one line that say so and name the growing path. */

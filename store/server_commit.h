@@ -1,5 +1,5 @@
 /*
- * store/server_commit.h - when LMDB gets the next transaction, and when we must wait for it.
+ * store/server_commit.h - when LMDB gets the next commit, and when we must wait for it.
  *
  *   applied ─► due? ─► begin ─► (written off the loop) ─► end: durable
  *                 ▲                                        └► no room: undone, tried again later
@@ -33,6 +33,8 @@ void commits_tick(struct commits *c, int64_t now_ms);
 /* Saves disk space: at most pages_bytes of pages gather, and each change is committed at once. 0
  * restores the configured behaviour. */
 void commits_spare(struct commits *c, uint64_t pages_bytes);
+/* While disk space is scarce, a commit is due when it changes commit_pages_bytes. */
+void commits_confine(struct commits *c, bool confined);
 
 bool commits_are_due(const struct commits *c, const struct kv *kv, int64_t now_ms);
 /* Returns true if no commit is under way and the waiting changes use all the memory that they

@@ -264,3 +264,8 @@ void server_spare_room(struct server *s, uint64_t pages_bytes)
 {
 	commits_spare(s->commits, pages_bytes);
 }
+
+void server_confine_commits(struct server *s, bool confined)
+{
+	commits_confine(s->commits, confined);
+}

@@ -3,10 +3,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "tree/kv_impl.h"
-
-#define CACHE_LINE_BYTES 64
-#define PREFETCH_BYTES   320 /* of a record that is about to be written: its key and a small value */
-#define PREFETCH_AHEAD   6   /* records */
+#include "tree/kv_journal.h"
 
 /* ---- open and close --------------------------------------------------------------------------*/
 
@@ -22,6 +19,14 @@ static int renew(struct kv *kv)
 	kv_env_renewed(&kv->e);
 	kv->gap.known = false;
 	return rc != 0 ? rc : mdb_cursor_renew(kv->reader, kv->finder);
+}
+
+static void job_free(struct kv *kv)
+{
+	if (kv->job != NULL)
+		kv_job_forget_plan(kv->job);
+	free(kv->job);
+	kv->job = NULL;
 }
 
 int kv_open(struct kv **out, const struct kv_config *cfg, struct pk_err *err)
@@ -48,6 +53,11 @@ int kv_open(struct kv **out, const struct kv_config *cfg, struct pk_err *err)
 		return rc;
 	}
 	kv->active = kv_overlay_new();
+	if (kv_journal_load(&kv->e, kv->finder, kv->active, kv->seed, err) != 0) {
+		kv_close(kv);
+		return pk_err_wrap(err, "open the state");
+	}
+	kv->unfinished = kv_overlay_count(kv->active) > 0;
 	*out = kv;
 	return 0;
 }
@@ -63,7 +73,7 @@ void kv_close(struct kv *kv)
 	kv_overlay_free(kv->active);
 	kv_overlay_free(kv->frozen);
 	free(kv->cur_spare);
-	free(kv->job);
+	job_free(kv);
 	free(kv);
 }
 
@@ -71,7 +81,7 @@ void kv_close(struct kv *kv)
 
 static void assert_key(struct pk_bytes key)
 {
-	PK_ASSERT(key.len > 0 && key.len <= KV_KEY_BYTES_MAX);
+	PK_ASSERT(key.len > 0 && key.len <= KV_KEY_BYTES_MAX && !kv_journal_owns(key));
 }
 
 /* New names often fall between the same two keys of LMDB: sequential nodes do, and so do all
@@ -225,7 +235,8 @@ int kv_cur_next(struct kv_cur *cur, struct pk_bytes *key, struct pk_bytes *val)
 			}
 			cur->mdb_shown = order <= 0;
 		}
-		if (least.len == 0 || cur->ended || !pk_bytes_starts(least, prefix)) {
+		if (least.len == 0 || cur->ended || !pk_bytes_starts(least, prefix) ||
+		    kv_journal_owns(least)) {
 			cur->mdb_shown = false;
 			cur->ended = true;
 			return 0;
@@ -292,13 +303,23 @@ static uint64_t least(uint64_t a, uint64_t b)
  * Each record may be on another leaf, below another branch, as long as there are as many. What is
  * new fills pages of its own, at least half.
  */
-uint64_t kv_commit_bytes(const struct kv *kv)
+uint64_t kv_commit_memory_bytes(const struct kv *kv, uint64_t step_bytes)
 {
 	MDB_stat s = stat_of(kv);
 	uint64_t count = kv_overlay_count(kv->active);
 	uint64_t touched = least(count, s.ms_leaf_pages) + least(count, s.ms_branch_pages);
 
-	return touched * kv->e.page_bytes + 2 * kv_overlay_payload(kv->active);
+	return least(touched * kv->e.page_bytes, step_bytes) + 2 * kv_overlay_payload(kv->active);
+}
+
+uint64_t kv_commit_bytes(const struct kv *kv)
+{
+	return kv_commit_memory_bytes(kv, UINT64_MAX);
+}
+
+bool kv_commit_unfinished(const struct kv *kv)
+{
+	return kv->unfinished;
 }
 
 /*
@@ -306,6 +327,7 @@ uint64_t kv_commit_bytes(const struct kv *kv)
  * fit for reuse. A leaf that is touched is copied, and may be split once however full it was;
  * beyond that, new pages are at least a quarter full. The branches above them: no more than copies
  * of all, and one new for every two new leaves. Then the list of freed pages, eight bytes each.
+ * A journal fills its pages at least half.
  */
 static uint64_t growth_of_commit(const struct kv *kv)
 {
@@ -315,7 +337,7 @@ static uint64_t growth_of_commit(const struct kv *kv)
 	uint64_t filled = 4 * (kv_overlay_payload(kv->active) + (16 + KV_SUM_BYTES) * count) /
 				  kv->e.page_bytes +
 			  1;
-	uint64_t leaves = 2 * touched + filled;
+	uint64_t leaves = 2 * touched + filled + filled / 2;
 	uint64_t branches = 2 * s.ms_branch_pages + leaves / 2;
 	uint64_t freed = (leaves + branches + s.ms_overflow_pages) / 256 + 64;
 
@@ -363,108 +385,6 @@ void kv_grow(struct kv *kv, uint64_t growth)
 		kv_env_stop(rc, "renew the reader", &kv->e);
 }
 
-/*
- * New names come in rising order, and LMDB, which splits a full page in its middle unless the new
- * key is the page's last, would leave the pages behind them half full. Hence two walks: of each
- * `round` keys the first walk takes `first`, from the last key down, so that every split is in the
- * middle; the second brings the others to pages that have room for just these.
- */
-struct fill {
-	size_t round, first;
-};
-
-static struct fill fill_of(const struct kv_env *e, const struct kv_overlay *o)
-{
-	enum { PAGE_HEAD = 16, ENTRY_BYTES = 8 + 2 + 1 + KV_SUM_BYTES, FEW = 20, MANY = 10 };
-	size_t each = (size_t)(kv_overlay_payload(o) / kv_overlay_count(o)) + ENTRY_BYTES;
-	size_t fit = (e->page_bytes - PAGE_HEAD) / each;
-
-	if (fit < 2) /* such values have pages of their own */
-		return (struct fill){ 1, 1 };
-	/* mdb_page_split: of few keys one more than half stays below the new page, if they fit */
-	size_t below = (fit + 1) / 2 + (fit < FEW);
-	if (below > fit)
-		below = fit;
-	/* a tenth stays free where that is a whole key: not all are of one size */
-	return (struct fill){ fit - fit / MANY, fit + 1 - below };
-}
-
-static int write_rec(MDB_cursor *cur, const struct kv_rec *r)
-{
-	struct pk_bytes key = pk_bytes(r->key, r->key_len);
-	MDB_val k = kv_mdb(key);
-
-	if (!r->gone)
-		return kv_env_put(cur, key, pk_bytes(r->val, r->val_len), 0);
-	int rc = mdb_cursor_get(cur, &k, NULL, MDB_SET);
-	if (rc == 0)
-		return mdb_cursor_del(cur, 0);
-	return rc == MDB_NOTFOUND ? 0 : rc; /* put and deleted since the last commit */
-}
-
-/* The records were made in another order and by another thread, so each would miss the cache.
- * Without forced inlining, gcc drops the function as having no effect. */
-__attribute__((always_inline)) static inline void prefetch_rec(const struct kv_rec *r)
-{
-	for (size_t at = 0; at < PREFETCH_BYTES; at += CACHE_LINE_BYTES)
-		__builtin_prefetch((const void *)((uintptr_t)r + at));
-}
-
-static int write_overlay(struct kv_env *e, const struct kv_overlay *o, MDB_txn *txn)
-{
-	size_t count = kv_overlay_count(o), n = 0;
-	const struct kv_rec *r;
-	struct fill fill = fill_of(e, o);
-	MDB_cursor *cur;
-
-	int rc = mdb_cursor_open(txn, e->dbi, &cur);
-	if (rc != 0)
-		return rc;
-	/* Both walks in key order: neighbours share their pages. */
-	const struct kv_rec **recs = pk_alloc(count * sizeof(*recs));
-	struct kv_overlay_pos pos = kv_overlay_seek(o, PK_BYTES_NONE);
-	for (; (r = kv_overlay_at(pos)) != NULL; kv_overlay_step(&pos))
-		recs[n++] = r;
-	PK_ASSERT(n == count);
-	for (size_t i = count; rc == 0 && i-- > 0;) {
-		if (i >= PREFETCH_AHEAD && (i - PREFETCH_AHEAD) % fill.round < fill.first)
-			prefetch_rec(recs[i - PREFETCH_AHEAD]);
-		if (i % fill.round < fill.first)
-			rc = write_rec(cur, recs[i]);
-	}
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (i + PREFETCH_AHEAD < count && (i + PREFETCH_AHEAD) % fill.round >= fill.first)
-			prefetch_rec(recs[i + PREFETCH_AHEAD]);
-		if (i % fill.round >= fill.first)
-			rc = write_rec(cur, recs[i]);
-	}
-	free(recs);
-	mdb_cursor_close(cur);
-	return rc;
-}
-
-int kv_commit_run(struct kv_job *job, struct pk_err *err)
-{
-	struct kv_env *e = &job->kv->e;
-	MDB_txn *txn;
-
-	PK_ASSERT(!job->written);
-	int rc = mdb_txn_begin(e->env, NULL, 0, &txn);
-	if (rc != 0)
-		return kv_env_err(err, rc, "begin a commit", e);
-	kv_env_in_pages(true);
-	rc = write_overlay(e, job->kv->frozen, txn);
-	if (rc != 0)
-		mdb_txn_abort(txn);
-	else
-		rc = mdb_txn_commit(txn);
-	kv_env_in_pages(false);
-	if (rc != 0)
-		return kv_env_err(err, rc, "commit", e);
-	job->written = true;
-	return 0;
-}
-
 void kv_commit_end(struct kv *kv, struct kv_job *job)
 {
 	PK_ASSERT(job != NULL && kv->job == job && job->written);
@@ -476,8 +396,8 @@ void kv_commit_end(struct kv *kv, struct kv_job *job)
 	/* Only now: the reader sees what the frozen overlay said. */
 	kv_overlay_free(kv->frozen);
 	kv->frozen = NULL;
-	kv->job = NULL;
-	free(job);
+	kv->unfinished = false;
+	job_free(kv);
 }
 
 void kv_commit_undo(struct kv *kv, struct kv_job *job)
@@ -499,8 +419,25 @@ void kv_commit_undo(struct kv *kv, struct kv_job *job)
 	kv_overlay_free(kv->active);
 	kv->active = kv->frozen;
 	kv->frozen = NULL;
-	kv->job = NULL;
-	free(job);
+	job_free(kv);
+	/* A divided commit may have written some transactions, whose freed pages the next one needs. */
+	mdb_txn_reset(kv->reader);
+	int rc = renew(kv);
+	if (rc != 0)
+		kv_env_stop(rc, "renew the reader", &kv->e);
+	kv->unfinished = kv_journal_exists(&kv->e, kv->finder);
+}
+
+static void check_journal(struct kv *kv)
+{
+	struct kv_journal_pos pos;
+
+	PK_ASSERT(kv->unfinished == kv_journal_exists(&kv->e, kv->finder)); /* K9 */
+	for (kv_journal_seek(&kv->e, kv->finder, PK_BYTES_NONE, &pos); !pos.ended;
+	     kv_journal_next(&kv->e, kv->finder, &pos))
+		PK_ASSERT(kv_overlay_find(kv->frozen != NULL ? kv->frozen : kv->active,
+					  kv_overlay_hash(kv->seed, pos.key),
+					  pos.key) != NULL); /* K9 */
 }
 
 void kv_check(struct kv *kv)
@@ -516,6 +453,7 @@ void kv_check(struct kv *kv)
 	PK_ASSERT(rc == 0);
 	PK_ASSERT(kv->job != NULL || mdb_txn_id(kv->reader) == info.me_last_txnid); /* K6 */
 	PK_ASSERT(info.me_mapsize == kv->e.map_bytes);                              /* K7 */
+	check_journal(kv);
 
 	struct kv_cur *cur = kv_cur_open(kv, PK_BYTES_NONE, PK_BYTES_NONE);
 	uint8_t last[KV_KEY_BYTES_MAX];

@@ -4,8 +4,8 @@
  * A view is three layers: the active overlay (what was applied since the last freeze), the frozen
  * overlay (what the applier is writing now, if anything) and LMDB as of its last finished commit.
  * Puts and deletes go to the active overlay and are seen at once; a deleted key is a tombstone
- * there. A commit takes the active overlay as one LMDB transaction, fully synced: what is durable
- * is always the state at a freeze, whole.
+ * there. A commit writes the active overlay, fully synced: what is durable is always the state at
+ * a freeze, whole. That also holds between the transactions of a divided commit.
  *
  *     loop:    kv_put ... kv_put, kv_commit_begin -> job
  *     anywhere:                   kv_commit_run(job)       (one at a time; blocks on the disk)
@@ -15,9 +15,9 @@
  * (pk_damage_stop; kv_lmdb.h says what is looked at). A whole page of the past is not noticed.
  *
  * All functions but kv_commit_run belong to one thread, the owner's. The only module that knows
- * LMDB. Keys are 1 to KV_KEY_BYTES_MAX bytes, ordered as memcmp; values
- * up to KV_VAL_BYTES_MAX. A crash is simulated by kv_close:
- * nothing but finished commits outlives it.
+ * LMDB. Keys are 1 to KV_KEY_BYTES_MAX bytes, ordered as memcmp, and do not begin with
+ * KV_KEY_RESERVED; values up to KV_VAL_BYTES_MAX. A crash is simulated by kv_close: nothing but
+ * commits whose first transaction has finished outlives it.
  */
 #ifndef PK_TREE_KV_H
 #define PK_TREE_KV_H
@@ -26,6 +26,7 @@
 #include "base/err.h"
 
 #define KV_KEY_BYTES_MAX 511
+#define KV_KEY_RESERVED  0xff
 #define KV_VAL_BYTES_MAX (1u << 30)
 
 struct kv;
@@ -64,19 +65,31 @@ void kv_cur_close(struct kv_cur *cur);
 uint64_t kv_overlay_bytes(
 	const struct kv *kv); /* memory of both overlays, for deciding when to commit */
 uint64_t kv_disk_bytes(const struct kv *kv); /* pages in use in LMDB, in bytes */
-/* Bytes of pages that a commit of the active overlay would change, at most: LMDB has them all in
- * memory until it writes them, and keeps that memory for later commits until it is closed. Near to
- * that when keys are spread, far below it when they are neighbours. */
+/* Bytes of pages that a commit of the active overlay would change, at most. Near to that when keys
+ * are spread, far below it when they are neighbours. */
 uint64_t kv_commit_bytes(const struct kv *kv);
+/* Returns the most of those bytes that one transaction changes if the commit is divided. LMDB has
+ * them in memory until it writes them, and keeps that memory until it is closed. */
+uint64_t kv_commit_memory_bytes(const struct kv *kv, uint64_t step_bytes);
+/* Returns true if a divided commit was interrupted. The next commit finishes it. */
+bool kv_commit_unfinished(const struct kv *kv);
 
 /* Freeze the active overlay. NULL when a job is not ended yet, when there is nothing to write, or
  * when the map is too small for it and an export is open (kv_commit_held: close it, or wait). No
  * cursor may be open. */
 struct kv_job *kv_commit_begin(struct kv *kv);
 bool kv_commit_held(const struct kv *kv); /* the last kv_commit_begin waits for an export */
-/* Write it: one transaction, synced. Any thread, blocks. An error leaves the durable state as it
- * was: after PK_ENOSPC kv_commit_undo, after any other the owner stops the process. */
+/* Lets a job that has not run yet take several transactions, each of which changes about step_bytes
+ * of pages. This has an effect only if the commit changes `marker_key`. Until the last transaction,
+ * the file holds a text under that key, so that a version without divided commits refuses it. */
+void kv_commit_divide(struct kv_job *job, uint64_t step_bytes, struct pk_bytes marker_key);
+/* Write it, synced. Any thread, blocks. After an error the durable state is the old one or the
+ * job's: after PK_ENOSPC kv_commit_undo, after any other the owner stops the process. */
 PK_CHECKED int kv_commit_run(struct kv_job *job, struct pk_err *err);
+/* Does one transaction of kv_commit_run. Returns 1 if more follow, 0 after the last, or an error. */
+PK_CHECKED int kv_commit_step(struct kv_job *job, struct pk_err *err);
+/* Returns about how many bytes a job that has succeeded wrote to the disk. */
+uint64_t kv_commit_written_bytes(const struct kv_job *job);
 /* After a run that returned 0: the frozen overlay is LMDB now. Takes job. */
 void kv_commit_end(struct kv *kv, struct kv_job *job);
 /* After a run that found no room: what it would have written, and what came since, wait for the next
@@ -85,7 +98,7 @@ void kv_commit_end(struct kv *kv, struct kv_job *job);
 void kv_commit_undo(struct kv *kv, struct kv_job *job);
 
 /*
- * Export: LMDB's last finished commit as a stream of chunks, in key order, while commits go on (the
+ * Export: the last durable commit as a stream of chunks, in key order, while commits go on (the
  * snapshot it reads stays alive until closed, which keeps old pages from reuse: do not dawdle).
  * A chunk is records {le16 key bytes, le32 value bytes, key, value}; whole records only.
  */

@@ -1,45 +1,90 @@
 #include "base/mem.h"
 #include "base/mutant.h"
 #include "tree/kv_impl.h"
+#include "tree/kv_journal.h"
 
 enum { RECORD_HEAD_BYTES = 2 + 4 };
 
+/* An export merges two sorted sources: the table, and the journal of a divided commit on top. */
 struct kv_export {
 	struct kv *kv;
 	MDB_txn *txn;
-	MDB_cursor *cur;
+	MDB_cursor *cur, *journal_cur; /* the second is NULL without a journal */
+	struct {
+		bool ended;
+		struct pk_bytes key, val;
+	} table;
+	struct kv_journal_pos journal;
 	struct pk_bytes key, val; /* the record that goes out next, unless ended */
-	uint64_t count;           /* of records that went out, with that one */
+	uint64_t count;           /* of the records of both sources that were passed */
 	bool ended;
 };
 
 /* At the end: as many as LMDB counts. A page whose head hides some of its records shows here. */
 static void assert_all(const struct kv_export *ex)
 {
+	uint64_t count = ex->count + (ex->journal_cur != NULL);
 	MDB_stat stat;
 	int rc = mdb_stat(ex->txn, ex->kv->e.dbi, &stat);
 
 	PK_ASSERT(rc == 0);
-	if (ex->count == stat.ms_entries)
+	if (count == stat.ms_entries)
 		return;
 	char *text = pk_asprintf("%s/data.mdb: %llu records, and it should hold %llu",
-				 ex->kv->e.dir, (unsigned long long)ex->count,
+				 ex->kv->e.dir, (unsigned long long)count,
 				 (unsigned long long)stat.ms_entries);
 	pk_damage_stop(__FILE__, __LINE__, text);
 }
 
-static void step(struct kv_export *ex, bool more)
+/* Moves both sources past ex->key. */
+static void pass(struct kv_export *ex)
 {
-	ex->ended = !more;
-	if (more)
+	struct kv_env *e = &ex->kv->e;
+
+	if (!ex->table.ended && pk_bytes_eq(ex->table.key, ex->key)) {
+		ex->table.ended = !kv_env_next(e, ex->cur, &ex->table.key, &ex->table.val) ||
+				  kv_journal_owns(ex->table.key);
 		ex->count++;
-	else
-		assert_all(ex);
+	}
+	if (!ex->journal.ended && pk_bytes_eq(ex->journal.key, ex->key)) {
+		kv_journal_next(e, ex->journal_cur, &ex->journal);
+		ex->count++;
+	}
+}
+
+/* Makes the least key that the journal does not delete the export's record. */
+static void choose(struct kv_export *ex)
+{
+	ex->ended = false;
+	while (!ex->journal.ended &&
+	       (ex->table.ended || pk_bytes_cmp(ex->journal.key, ex->table.key) <= 0)) {
+		ex->key = ex->journal.key;
+		ex->val = ex->journal.val;
+		if (!ex->journal.gone)
+			return;
+		pass(ex);
+	}
+	ex->ended = ex->table.ended;
+	ex->key = ex->table.key;
+	ex->val = ex->table.val;
+}
+
+static void seek(struct kv_export *ex, struct pk_bytes from)
+{
+	struct kv_env *e = &ex->kv->e;
+
+	ex->table.ended = !kv_env_seek(e, ex->cur, from, &ex->table.key, &ex->table.val) ||
+			  kv_journal_owns(ex->table.key);
+	ex->journal.ended = true;
+	if (ex->journal_cur != NULL && !MUTANT(export_ignores_journal))
+		kv_journal_seek(e, ex->journal_cur, from, &ex->journal);
+	choose(ex);
 }
 
 static void next(struct kv_export *ex)
 {
-	step(ex, kv_env_next(&ex->kv->e, ex->cur, &ex->key, &ex->val));
+	pass(ex);
+	choose(ex);
 }
 
 /*
@@ -66,10 +111,12 @@ struct kv_export *kv_export_open(struct kv *kv)
 	int rc = mdb_txn_begin(kv->e.env, NULL, MDB_RDONLY, &ex->txn);
 	if (rc == 0)
 		rc = mdb_cursor_open(ex->txn, kv->e.dbi, &ex->cur);
+	if (rc == 0 && kv_journal_exists(&kv->e, ex->cur))
+		rc = mdb_cursor_open(ex->txn, kv->e.dbi, &ex->journal_cur);
 	if (rc != 0)
 		kv_env_stop(rc, "begin an export", &kv->e);
 	kv->exports++;
-	step(ex, kv_env_seek(&kv->e, ex->cur, PK_BYTES_NONE, &ex->key, &ex->val));
+	seek(ex, PK_BYTES_NONE);
 	return ex;
 }
 
@@ -92,12 +139,20 @@ int kv_export_next(struct kv_export *ex, size_t bytes_max, struct pk_buf *out)
 		pk_buf_add_bytes(out, ex->val);
 		next(ex);
 	}
+	assert_all(ex);
 	return 0;
 }
 
 bool kv_export_get(struct kv_export *ex, struct pk_bytes key, struct pk_bytes *val)
 {
 	ex->ended = true; /* the cursor leaves ex->key */
+	if (ex->journal_cur != NULL) {
+		kv_journal_seek(&ex->kv->e, ex->journal_cur, key, &ex->journal);
+		if (!ex->journal.ended && pk_bytes_eq(ex->journal.key, key)) {
+			*val = ex->journal.val;
+			return !ex->journal.gone;
+		}
+	}
 	return kv_env_find(&ex->kv->e, ex->cur, key, val, NULL);
 }
 
@@ -105,9 +160,9 @@ bool kv_export_after(struct kv_export *ex, struct pk_bytes after, struct pk_byte
 		     struct pk_bytes *val)
 {
 	if (ex->ended || !pk_bytes_eq(ex->key, after))
-		ex->ended = !kv_env_seek(&ex->kv->e, ex->cur, after, &ex->key, &ex->val);
+		seek(ex, after);
 	if (!ex->ended && pk_bytes_eq(ex->key, after))
-		ex->ended = !kv_env_next(&ex->kv->e, ex->cur, &ex->key, &ex->val);
+		next(ex);
 	*key = ex->key;
 	*val = ex->val;
 	return !ex->ended;
@@ -120,6 +175,8 @@ void kv_export_close(struct kv_export *ex)
 	PK_ASSERT(ex->kv->exports > 0);
 	ex->kv->exports--;
 	mdb_cursor_close(ex->cur);
+	if (ex->journal_cur != NULL)
+		mdb_cursor_close(ex->journal_cur);
 	mdb_txn_abort(ex->txn);
 	free(ex);
 }

@@ -113,6 +113,9 @@ static int add_chunk(struct kv_import *im, struct pk_bytes chunk, struct pk_err 
 			return pk_err_set(err, PK_EPROTO,
 					  "chunk: the record at %zu has a key of %u bytes", at,
 					  key_len);
+		if (key.data[0] == KV_KEY_RESERVED)
+			return pk_err_set(err, PK_EPROTO,
+					  "chunk: the record at %zu has a reserved key", at);
 		if (val_len > KV_VAL_BYTES_MAX)
 			return pk_err_set(err, PK_EPROTO,
 					  "chunk: the record at %zu has a value of %u bytes", at,

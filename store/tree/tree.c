@@ -77,7 +77,7 @@ void tree_flush(struct tree *t)
 	tree_meta_encode(&meta, &t->record);
 	pk_buf_add_le64(&t->record, t->now.node_next);
 	pk_buf_add_le32(&t->record, t->now.acl_next);
-	kv_put(t->kv, pk_bytes("M", 1), pk_buf_bytes(&t->record));
+	kv_put(t->kv, pk_bytes_str(TREE_META_KEY), pk_buf_bytes(&t->record));
 }
 
 static int load(struct tree *t, struct pk_bytes record, struct pk_err *err)
@@ -144,7 +144,7 @@ int tree_open(struct tree **out, struct kv *kv, const struct tree_config *cfg, s
 	t->kv = kv;
 	t->dirs = pk_alloc(DIR_SLOTS * sizeof(*t->dirs));
 	t->path_depth_max = cfg->path_depth_max > 0 ? cfg->path_depth_max : UINT32_MAX;
-	if (kv_get(kv, pk_bytes("M", 1), &record) == 1) {
+	if (kv_get(kv, pk_bytes_str(TREE_META_KEY), &record) == 1) {
 		int rc = load(t, record, err);
 		if (rc != 0) {
 			tree_close(t);

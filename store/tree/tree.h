@@ -99,7 +99,8 @@ void tree_apply(struct tree *t, const struct txn_op *op, const struct txn_id *id
 void tree_entry_end(struct tree *t);
 /* An index that carries no command (barrier, membership change): only meta.index and term move. */
 void tree_skip_index(struct tree *t, uint64_t index, uint64_t term);
-/* Put the meta record into kv; call before kv_commit_begin. */
+/* Put the meta record into kv, under this key; call before kv_commit_begin. */
+#define TREE_META_KEY "M"
 void tree_flush(struct tree *t);
 void tree_result_release(struct tree_result *r);
 

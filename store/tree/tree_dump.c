@@ -228,7 +228,7 @@ struct tree_dump *tree_dump_open(struct kv *kv, enum tree_dump_form form)
 	struct tree_dump *d = pk_alloc(sizeof(*d));
 	d->export = export;
 	d->form = form;
-	struct pk_bytes meta = record_at(d, pk_bytes("M", 1));
+	struct pk_bytes meta = record_at(d, pk_bytes_str(TREE_META_KEY));
 	PK_ASSERT(meta.len >= META_BYTES);
 	int rc = tree_meta_decode(&d->progress.meta, pk_bytes(meta.data, META_BYTES), NULL);
 	PK_ASSERT(rc == 0);

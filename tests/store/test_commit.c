@@ -1,5 +1,6 @@
 #include "tests/lib/test.h"
 
+#include "base/mem.h"
 #include "store/server_commit.h"
 #include "tests/lib/tree_fix.h"
 
@@ -8,7 +9,7 @@ static struct server_config config(void)
 {
 	return (struct server_config){ .tick_ms = 2000,
 				       .commit_overlay_bytes = UINT64_MAX,
-				       .commit_log_bytes = 8000,
+				       .commit_log_bytes = 80000,
 				       .commit_pages_bytes = UINT64_MAX,
 				       .waiting_bytes_max = UINT64_MAX };
 }
@@ -33,15 +34,78 @@ static void test_cheap_commits_come_early_and_dear_ones_when_due(void **state)
 	struct commits *c = commits_new(&cfg, tree_meta(f->t));
 
 	assert_false(commits_are_due(c, f->kv, 0));
-	commits_applied(c, 1000, 0); /* an eighth */
+	commits_applied(c, 10000, 0); /* an eighth */
 	assert_true(commits_are_due(c, f->kv, 0));
 	commit(f, c, 0, 100);
 	assert_int_equal(create(f, "/a", "", 0), 0);
-	commits_applied(c, 1000, 100);
+	commits_applied(c, 10000, 100);
 	assert_false(commits_are_due(c, f->kv, 999)); /* it took 100 ms: nine times that */
 	assert_true(commits_are_due(c, f->kv, 1000));
-	commits_applied(c, 7000, 100);
+	commits_applied(c, 70000, 100);
 	assert_true(commits_are_due(c, f->kv, 100));
+	commits_free(c);
+}
+
+enum { NODES = 4000, NODES_ON_A_LEAF = 20 };
+
+static void create_nodes(struct fix *f, int stride, const char *suffix)
+{
+	for (int i = 0; i < NODES; i += stride) {
+		char *path = pk_asprintf("/n%04d%s", i, suffix);
+
+		assert_int_equal(create(f, path, "", 0), 0);
+		free(path);
+	}
+}
+
+static void test_changes_on_many_pages_gather_until_they_are_worth_their_writes(void **state)
+{
+	struct fix *f = *state;
+	struct server_config cfg = config();
+	struct commits *c = commits_new(&cfg, tree_meta(f->t));
+
+	cfg.commit_log_bytes = 1 << 20;
+	create_nodes(f, 1, "");
+	commit(f, c, 0, 0);
+	create_nodes(f, 1, "a");
+	create_nodes(f, 1, "b");
+	create_nodes(f, 1, "c");
+	commit(f, c, 0, 0); /* writes more than 1.5 MiB */
+	create_nodes(f, NODES_ON_A_LEAF, "d");
+	commits_applied(c, 300000, 0);
+	commits_tick(c, 2999);
+	assert_false(commits_are_due(c, f->kv, 2999));
+	commits_tick(c, 3000); /* a long pause */
+	assert_true(commits_are_due(c, f->kv, 3000));
+	commits_free(c);
+}
+
+static void test_a_commit_may_outgrow_its_memory_unless_disk_space_is_scarce(void **state)
+{
+	struct fix *f = *state;
+	struct server_config cfg = config();
+	struct commits *c = commits_new(&cfg, tree_meta(f->t));
+	struct commits_wait w;
+
+	create_nodes(f, 1, "");
+	commit(f, c, 0, 0);
+	create_nodes(f, NODES_ON_A_LEAF, "a");
+	cfg.commit_pages_bytes = kv_commit_bytes(f->kv) / 2;
+	cfg.commit_disk_bytes = UINT64_MAX;
+	assert_false(commits_are_due(c, f->kv, 0));
+	commits_confine(c, true);
+	assert_true(commits_are_due(c, f->kv, 0));
+	commits_confine(c, false);
+
+	struct kv_job *job = commits_begin(c, f->kv, f->t, 0);
+	assert_int_equal(kv_commit_step(job, NULL), 1);
+	commits_applied(c, cfg.commit_log_bytes - 1, 0);
+	assert_false(commits_wait(c, f->kv, 0, &w));
+	commits_applied(c, 1, 0); /* a restart would replay too much */
+	assert_true(commits_wait(c, f->kv, 0, &w));
+	assert_int_equal(kv_commit_run(job, NULL), 0);
+	commits_end(c, f->kv, job, 0);
+	assert_false(commits_wait(c, f->kv, 0, &w));
 	commits_free(c);
 }
 
@@ -116,6 +180,8 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, fix_setup, fix_teardown)
 	const struct CMUnitTest tests[] = {
 		T(test_cheap_commits_come_early_and_dear_ones_when_due),
+		T(test_changes_on_many_pages_gather_until_they_are_worth_their_writes),
+		T(test_a_commit_may_outgrow_its_memory_unless_disk_space_is_scarce),
 		T(test_what_was_applied_is_durable_once_its_commit_has_ended),
 		T(test_without_room_it_is_undone_and_tried_again_later),
 		T(test_a_wait_ends_with_its_commit_and_forgives_what_is_beyond_a_tick),

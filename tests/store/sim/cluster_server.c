@@ -228,11 +228,13 @@ static void commit_work(struct sim *s, struct event *e)
 
 	if (!server_alive(n, e->life))
 		return;
-	if (kv_commit_run(e->p, &err) != 0) {
+	int more = kv_commit_step(e->p, &err);
+	if (more < 0)
 		sim_violate(s, "server %d cannot commit: %s", n->index, err.text);
-		return;
-	}
-	event_add(s, pk_rng_range(&s->rng, 0, 2000), commit_told, n->index, e->p, 0);
+	else if (more > 0)
+		event_add(s, pk_rng_range(&s->rng, 0, 50000), commit_work, n->index, e->p, 0);
+	else
+		event_add(s, pk_rng_range(&s->rng, 0, 2000), commit_told, n->index, e->p, 0);
 }
 
 static void owner_commit(void *owner, struct kv_job *job)
@@ -889,6 +891,7 @@ void sim_start(struct sim *s, int i)
 				     .commit_overlay_bytes = s->o.commit_overlay_bytes,
 				     .commit_log_bytes = s->o.commit_log_bytes,
 				     .commit_pages_bytes = s->o.commit_pages_bytes,
+				     .commit_disk_bytes = s->o.commit_disk_bytes,
 				     .waiting_bytes_max = s->o.waiting_bytes_max,
 				     .backlog_bytes_max = s->o.backlog_bytes_max,
 				     .txn_flags = TXN_EXTENDED_TYPES | s->o.txn_flags,

@@ -209,14 +209,16 @@ static struct sim_options options(struct run *r)
 	static const size_t sizes[] = { 3, 3, 3, 3, 5, 1 };
 	struct pk_rng *rng = &r->rng;
 	bool small = chance(rng, 60); /* logs so small that states are fetched all the time */
-	bool scarce = r->plan->seed % 7 == 2; /* memory: commits are waited for */
+	bool scarce = r->plan->seed % 7 == 2;  /* memory: commits are waited for */
+	bool divided = r->plan->seed % 7 == 4; /* most commits take several transactions */
 	struct sim_options o = {
 		.seed = r->plan->seed,
 		.servers = sizes[below(rng, PK_COUNT(sizes))],
 		.tick_ms = (int32_t)pk_rng_range(rng, 200, 2000),
 		.commit_overlay_bytes = 1u << pk_rng_range(rng, 12, small ? 15 : 22),
 		.commit_log_bytes = 1u << pk_rng_range(rng, 12, small ? 15 : 22),
-		.commit_pages_bytes = scarce ? 1u << 15 : 1u << 26,
+		.commit_pages_bytes = scarce ? 1u << 15 : 1u << (divided ? 15 : 26),
+		.commit_disk_bytes = divided ? 1u << 26 : 0,
 		.waiting_bytes_max = scarce ? 1u << (r->plan->seed % 2 == 0 ? 16 : 17) : 1u << 30,
 		.backlog_bytes_max = 64u << 20,
 		.snapshot_log_bytes = 1u << pk_rng_range(rng, 13, small ? 16 : 20),

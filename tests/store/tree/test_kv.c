@@ -175,6 +175,7 @@ static void test_keys_of_511_bytes_and_keys_of_any_byte_keep_their_order(void **
 	struct pk_bytes key, val;
 
 	memset(big, 0xff, sizeof(big));
+	big[0] = KV_KEY_RESERVED - 1;
 	for (int layer = 0; layer < 3; layer++) {
 		/* each layer takes keys of every third length */
 		for (size_t len = 1 + (size_t)layer; len <= sizeof(big); len += 3)
@@ -200,6 +201,7 @@ static void test_keys_of_511_bytes_and_keys_of_any_byte_keep_their_order(void **
 	/* a start or a prefix longer than any key */
 	uint8_t longer[KV_KEY_BYTES_MAX + 9];
 	memset(longer, 0xff, sizeof(longer));
+	longer[0] = big[0];
 	cur = kv_cur_open(f->kv, PK_BYTES_NONE, pk_bytes(longer, sizeof(longer)));
 	assert_int_equal(kv_cur_next(cur, &key, &val), 0);
 	kv_cur_close(cur);

@@ -1,6 +1,6 @@
 /*
  * The whole of kv against a sorted array that is searched from end to end: one seeded sequence of
- * puts, deletes, walks, freezes, commits, exports and crashes. A failure prints its seed; give it
+ * puts, deletes, walks, freezes, commits (whole, divided and undone), exports and crashes. A failure prints its seed; give it
  * back in KV_SEED.
  */
 #include "tests/lib/test.h"
@@ -21,6 +21,7 @@ struct run {
 	struct model now, frozen, durable;
 	struct kv_job *job;
 	bool job_ran;
+	uint32_t steps, interruptions; /* of divided commits */
 	struct kv_export *export;
 	struct model exported; /* what it must give */
 	uint32_t export_at;
@@ -112,11 +113,19 @@ static void end_job(struct run *r)
 
 	if (r->job == NULL)
 		return;
+	if (!r->job_ran && pk_rng_chance(&r->rng, 50000)) {
+		kv_commit_undo(r->f->kv, r->job);
+		r->job = NULL;
+		return;
+	}
 	if (!r->job_ran) {
-		if (kv_commit_run(r->job, &err) != 0)
+		int more = kv_commit_step(r->job, &err);
+
+		if (more < 0)
 			fail_msg("%s", err.text);
 		r->durable = r->frozen;
-		r->job_ran = true;
+		r->job_ran = more == 0;
+		r->steps += (uint32_t)more;
 		return; /* and the end comes another time */
 	}
 	kv_commit_end(r->f->kv, r->job);
@@ -153,6 +162,48 @@ static void export_some(struct run *r)
 	pk_buf_release(&out);
 }
 
+/* Asks a new export for key n, and for the keys after it. */
+static void look_at_export(struct run *r, uint32_t n)
+{
+	struct kv_export *ex = kv_export_open(r->f->kv);
+	uint8_t kb[128];
+	struct pk_bytes key = pk_bytes(kb, key_of(n, kb)), val;
+	uint32_t at = 0;
+
+	assert_int_equal(kv_export_get(ex, key, &val), r->durable.val[n] != 0);
+	if (r->durable.val[n] != 0)
+		check_record(&r->durable, n, key, val);
+	while (key_order[at] != n)
+		at++;
+	for (at++; at < KEYS; at++) {
+		if (r->durable.val[key_order[at]] == 0)
+			continue;
+		assert_true(kv_export_after(ex, key, &key, &val));
+		check_record(&r->durable, key_order[at], key, val);
+	}
+	assert_false(kv_export_after(ex, key, &key, &val));
+	kv_export_close(ex);
+}
+
+/* Key n is the marker of most commits. */
+static void begin_job(struct run *r, uint32_t n)
+{
+	uint8_t kb[128], vb[VAL_MAX];
+	struct pk_bytes key = pk_bytes(kb, key_of(n, kb));
+
+	if (pk_rng_chance(&r->rng, 800000)) {
+		r->now.val[n] = ++r->next_val;
+		kv_put(r->f->kv, key, val_of(r->next_val, vb));
+	}
+	struct kv_job *job = kv_commit_begin(r->f->kv);
+	if (job == NULL)
+		return;
+	kv_commit_divide(job, (uint64_t)pk_rng_range(&r->rng, 20000, 150000), key);
+	r->job = job;
+	r->job_ran = false;
+	r->frozen = r->now;
+}
+
 static void crash(struct run *r)
 {
 	kv_export_close(r->export);
@@ -161,6 +212,7 @@ static void crash(struct run *r)
 	fix_open(r->f);
 	r->job = NULL;
 	r->now = r->durable;
+	r->interruptions += kv_commit_unfinished(r->f->kv);
 }
 
 static void step(struct run *r)
@@ -182,18 +234,15 @@ static void step(struct run *r)
 			check_record(&r->now, n, key, val);
 	} else if (what < 974) {
 		check_walk(r);
+	} else if (what < 975) {
+		look_at_export(r, n);
 	} else if (what < 980) {
 		export_some(r);
 	} else if (what < 985) {
-		struct kv_job *job = kv_commit_begin(r->f->kv);
-		if (job != NULL) {
-			r->job = job;
-			r->job_ran = false;
-			r->frozen = r->now;
-		}
+		begin_job(r, n);
 	} else if (what < 999) {
 		end_job(r);
-	} else if (pk_rng_chance(&r->rng, 100000)) {
+	} else if (pk_rng_chance(&r->rng, 300000)) {
 		crash(r);
 	} else {
 		kv_check(r->f->kv);
@@ -217,6 +266,7 @@ static void test_any_sequence_of_calls_equals_a_sorted_array(void **state)
 	crash(r);
 	check_walk(r);
 	kv_check(r->f->kv);
+	assert_true(r->steps > 100 && r->interruptions > 0);
 	free(r);
 }
 

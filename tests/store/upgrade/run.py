@@ -6,12 +6,15 @@
               acknowledged write and no session is lost; then one of them goes back to the released version
     migrate   a migration is refused until the last server is of this version
     logins    so are more than 64 identities on a connection; then a thousand count, also while a server is down
+    journal   a server is killed during a divided commit; the released version never serves that state, and this one
+              opens it whole
 
-ONLY=data runs one. Both versions write the same formats, so a server may go back: that is what `rolling` ends with.
+ONLY=data runs one. After a normal stop both versions have the same formats, so a server may go back.
 OLD=FOLDER names a build of the released version; without it tests/store/upgrade/old makes one.
 """
 import logging
 import os
+import shutil
 import subprocess
 import sys
 import threading
@@ -25,6 +28,7 @@ from kazoo.security import make_digest_acl
 from lab import control, wire
 from lab.basics import BUILD, on_signals_exit, wait_for
 from lab.ensemble import COMMANDS, Ensemble, Server
+from lab.load import bench, bench_start
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SESSION_S = 40.0
@@ -279,6 +283,62 @@ def check_logins(old: str) -> str:
         return "64 identities, then 1000"
 
 
+def kill_during_a_divided_commit(cluster: Ensemble, server: Server, spread: list[object]) -> None:
+    """Kills the server under load until its state has a journal, which a start of a copy shows."""
+    data = os.path.join(server.folder, "data")
+
+    def journals() -> int:
+        with open(server.log_path, encoding="utf-8") as log:
+            return log.read().count("state.journal")
+
+    def has_journal() -> bool:
+        load = bench_start(cluster, "set", *spread, "-t", "1h", "--reconnect")
+        try:
+            for _ in range(3):  # transactions
+                written = os.stat(state).st_mtime_ns
+                wait_for("a commit", lambda before=written: os.stat(state).st_mtime_ns != before, 60, 0.005)
+            server.kill()
+        finally:
+            load.kill()
+            load.communicate()
+        shutil.copytree(data, f"{data}.killed")
+        before = journals()
+        cluster.restart(server)
+        if journals() == before:
+            shutil.rmtree(f"{data}.killed")
+        return journals() > before
+
+    state = os.path.join(data, "state-1", "data.mdb")
+    if not any(has_journal() for _ in range(50)):
+        raise Failed("no kill has hit a divided commit")
+
+
+def check_journal(old: str, count: int) -> str:
+    nodes = 20_000
+    spread: list[object] = ["--filled", "--keys", nodes, "-c", 8, "-p", 16]
+    settings = {**SETTINGS, "paddock.commitPagesBytes": "1MiB"}
+    with Ensemble("mixed", count, settings) as cluster:
+        server = cluster.servers[0]
+        for each in cluster.servers:
+            use(each, BUILD)
+        bench(cluster.start(), "fill", "-n", nodes, "-c", 8, "-p", 16)
+        kill_during_a_divided_commit(cluster, server, spread)
+        server.kill()
+        shutil.rmtree(os.path.join(server.folder, "data"))
+        os.rename(os.path.join(server.folder, "data.killed"), os.path.join(server.folder, "data"))
+        use(server, old)
+        server.start()
+        if count == 1:
+            wait_for("the released version to refuse the state", lambda: not server.running, 30)
+            use(server, BUILD)
+            server.start()
+        cluster.wait_ready()
+        if count > 1 and not any(name.startswith("damaged-") for name in os.listdir(f"{server.folder}/data")):
+            raise Failed("the released version serves a half-written state")
+        bench(cluster, "verify", "-n", nodes, "-c", 8, "-p", 16, servers=[server])
+        return "refused, then opened by this version" if count == 1 else "fetched anew by the released version"
+
+
 def main() -> int:
     on_signals_exit()
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)       # what it loses here it shall lose
@@ -292,9 +352,11 @@ def main() -> int:
     checks = {"data": [("one server", lambda: check_data(old, 1)), ("three servers", lambda: check_data(old, 3))],
               "rolling": [("one after the other", lambda: check_rolling(old))],
               "migrate": [("with an old server", lambda: check_migrate(old))],
-              "logins": [("with an old server", lambda: check_logins(old))]}
+              "logins": [("with an old server", lambda: check_logins(old))],
+              "journal": [("one server", lambda: check_journal(old, 1)),
+                          ("three servers", lambda: check_journal(old, 3))]}
     passed = failed = 0
-    for kind in os.environ.get("ONLY", "data,rolling,migrate,logins").split(","):
+    for kind in os.environ.get("ONLY", "data,rolling,migrate,logins,journal").split(","):
         for name, check in checks[kind]:
             begun = time.monotonic()
             try:
