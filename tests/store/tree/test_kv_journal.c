@@ -132,7 +132,7 @@ static void test_a_journal_that_lacks_a_change_is_corrupt(void **state)
 	struct table t = table_open(f);
 	assert_int_equal(mdb_del(t.txn, t.dbi, &key, NULL), 0);
 	table_close(&t);
-	assert_int_equal(kv_open(&f->kv, &f->cfg, &(struct pk_err)PK_ERR_INIT), PK_ECORRUPT);
+	assert_int_equal(kv_open(&f->kv, &f->cfg, &PK_ERR_INIT), PK_ECORRUPT);
 }
 
 static void test_a_journal_of_a_later_version_is_refused_but_is_no_damage(void **state)
@@ -145,7 +145,7 @@ static void test_a_journal_of_a_later_version_is_refused_but_is_no_damage(void *
 	pk_put_le32(header + 4, pk_crc32c(pk_crc32c(1, name, 1), header, 4));
 	assert_int_equal(mdb_put(t.txn, t.dbi, &key, &val, 0), 0);
 	table_close(&t);
-	assert_int_equal(kv_open(&f->kv, &f->cfg, &(struct pk_err)PK_ERR_INIT), PK_ESTATE);
+	assert_int_equal(kv_open(&f->kv, &f->cfg, &PK_ERR_INIT), PK_ESTATE);
 }
 
 static void test_lmdb_holds_only_the_pages_of_one_step(void **state)
@@ -224,7 +224,7 @@ static void test_a_commit_larger_than_the_free_disk_space_gets_through(void **st
 	do {
 		struct kv_job *job = begin_divided(f);
 
-		rc = kv_commit_run(job, &(struct pk_err)PK_ERR_INIT);
+		rc = kv_commit_run(job, &PK_ERR_INIT);
 		if (rc == 0)
 			kv_commit_end(f->kv, job);
 		else
