@@ -93,37 +93,53 @@ int kv_journal_set_count(MDB_cursor *cur, uint64_t count)
 
 /* ---- reading ---- */
 
-/* Turns the table's record, which *pos holds, into the change that it stands for. */
-static void decode(const struct kv_env *e, bool found, struct kv_journal_pos *pos)
+/* Turns the table's record, which *pos holds, into the change that it stands for. Returns false if
+ * it is none. */
+static bool decode(bool found, struct kv_journal_pos *pos)
 {
 	pos->ended = !found;
 	if (!found)
-		return;
+		return true;
 	if (!kv_journal_owns(pos->key) || pos->key.len < 2 || pos->val.len == 0 ||
 	    pos->key.data[1] == KV_KEY_RESERVED || pos->val.data[0] > CHANGE_PUTS)
-		kv_env_stop(MDB_CORRUPTED, "read the journal", e);
+		return false;
 	pos->gone = pos->val.data[0] == CHANGE_DELETES;
 	pos->key = pk_bytes(pos->key.data + 1, pos->key.len - 1);
 	pos->val = pk_bytes(pos->val.data + 1, pos->val.len - 1);
+	return true;
 }
 
-void kv_journal_next(struct kv_env *e, MDB_cursor *cur, struct kv_journal_pos *pos)
+static bool read_next(struct kv_env *e, MDB_cursor *cur, struct kv_journal_pos *pos)
 {
 	PK_ASSERT(!pos->ended);
 	pos->key = pk_bytes(pos->key.data - 1, pos->key.len + 1);
-	decode(e, kv_env_next(e, cur, &pos->key, &pos->val), pos);
+	return decode(kv_env_next(e, cur, &pos->key, &pos->val), pos);
 }
 
-void kv_journal_seek(struct kv_env *e, MDB_cursor *cur, struct pk_bytes from,
-		     struct kv_journal_pos *pos)
+static bool read_from(struct kv_env *e, MDB_cursor *cur, struct pk_bytes from,
+		      struct kv_journal_pos *pos)
 {
 	static const uint8_t least_key[] = { 0 };
 	uint8_t key[KV_KEY_BYTES_MAX];
 	struct pk_bytes start = prefixed(from.len > 0 ? from : pk_bytes(least_key, 1), key);
 
-	decode(e, kv_env_seek(e, cur, start, &pos->key, &pos->val), pos);
-	if (!pos->ended && pk_bytes_cmp(pos->key, from) < 0) /* `from` was cut */
-		kv_journal_next(e, cur, pos);
+	if (!decode(kv_env_seek(e, cur, start, &pos->key, &pos->val), pos))
+		return false;
+	/* `from` may have been cut. */
+	return pos->ended || pk_bytes_cmp(pos->key, from) >= 0 || read_next(e, cur, pos);
+}
+
+void kv_journal_next(struct kv_env *e, MDB_cursor *cur, struct kv_journal_pos *pos)
+{
+	if (!read_next(e, cur, pos))
+		kv_env_stop(MDB_CORRUPTED, "read the journal", e);
+}
+
+void kv_journal_seek(struct kv_env *e, MDB_cursor *cur, struct pk_bytes from,
+		     struct kv_journal_pos *pos)
+{
+	if (!read_from(e, cur, from, pos))
+		kv_env_stop(MDB_CORRUPTED, "read the journal", e);
 }
 
 static bool find_header(struct kv_env *e, MDB_cursor *cur, struct pk_bytes *header)
@@ -138,13 +154,13 @@ bool kv_journal_exists(struct kv_env *e, MDB_cursor *cur)
 	return find_header(e, cur, &header);
 }
 
-int kv_journal_load(struct kv_env *e, MDB_cursor *cur, struct kv_overlay *to, uint64_t seed,
-		    struct pk_err *err)
+/* Sets *count to the number of changes that the journal must have, which is 0 without one. */
+static int read_header(struct kv_env *e, MDB_cursor *cur, uint64_t *count, struct pk_err *err)
 {
 	struct pk_rd header = { 0 };
-	struct kv_journal_pos pos;
 
-	if (!find_header(e, cur, &header.in) || MUTANT(journal_ignored))
+	*count = 0;
+	if (!find_header(e, cur, &header.in))
 		return 0;
 	uint32_t format = pk_rd_le32(&header);
 	if (!header.bad && format != FORMAT)
@@ -152,9 +168,24 @@ int kv_journal_load(struct kv_env *e, MDB_cursor *cur, struct kv_overlay *to, ui
 				  "%s/data.mdb has a journal of format %" PRIu32
 				  ": start the newer version that wrote it",
 				  e->dir, format);
-	uint64_t count = pk_rd_le64(&header);
-	for (kv_journal_seek(e, cur, PK_BYTES_NONE, &pos); !pos.ended;
-	     kv_journal_next(e, cur, &pos)) {
+	*count = pk_rd_le64(&header);
+	if (header.bad || *count == 0)
+		return pk_err_set(err, PK_ECORRUPT, "%s/data.mdb: the journal's header is invalid",
+				  e->dir);
+	return 0;
+}
+
+int kv_journal_load(struct kv_env *e, MDB_cursor *cur, struct kv_overlay *to, uint64_t seed,
+		    struct pk_err *err)
+{
+	struct kv_journal_pos pos;
+	uint64_t count;
+
+	int rc = read_header(e, cur, &count, err);
+	if (rc != 0 || MUTANT(journal_ignored))
+		return rc;
+	bool valid = read_from(e, cur, PK_BYTES_NONE, &pos);
+	for (; valid && !pos.ended; valid = read_next(e, cur, &pos)) {
 		uint64_t hash = kv_overlay_hash(seed, pos.key);
 
 		if (pos.gone)
@@ -162,10 +193,10 @@ int kv_journal_load(struct kv_env *e, MDB_cursor *cur, struct kv_overlay *to, ui
 		else
 			kv_overlay_put(to, hash, pos.key, pos.val);
 	}
-	if (header.bad || kv_overlay_count(to) != count)
+	if (!valid || kv_overlay_count(to) != count)
 		return pk_err_set(
 			err, PK_ECORRUPT,
-			"%s/data.mdb: the journal has %zu changes, and should have %" PRIu64,
+			"%s/data.mdb: the journal has %zu valid changes, and should have %" PRIu64,
 			e->dir, kv_overlay_count(to), count);
 	return 0;
 }

@@ -46,7 +46,7 @@ void kv_journal_next(struct kv_env *e, MDB_cursor *cur, struct kv_journal_pos *p
 bool kv_journal_exists(struct kv_env *e, MDB_cursor *cur);
 
 /* Puts the journal's changes, if there are any, into an empty overlay. Returns PK_ECORRUPT if some
- * are missing, and PK_ESTATE for a format of a later version. */
+ * are missing or invalid, and PK_ESTATE for a format of a later version. */
 PK_CHECKED int kv_journal_load(struct kv_env *e, MDB_cursor *cur, struct kv_overlay *to,
 			       uint64_t seed, struct pk_err *err);
 

@@ -5,25 +5,9 @@
  */
 #include "tree/kv.h"
 
-#include <stdio.h>
-#include <unistd.h>
-
-#include "base/mem.h"
+#include "tests/fuzz/kv_folder.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void remove_all(const char *dir)
-{
-	static const char *const names[] = { "data.mdb", "lock.mdb", "lock" };
-
-	for (size_t i = 0; i < PK_COUNT(names); i++) {
-		char *path = pk_asprintf("%s/%s", dir, names[i]);
-
-		pk_ignore(unlink(path), "left over at worst");
-		free(path);
-	}
-	pk_ignore(rmdir(dir), "left over at worst");
-}
 
 static void expect_export(const struct kv_config *cfg, struct pk_bytes want)
 {
@@ -45,15 +29,12 @@ static void expect_export(const struct kv_config *cfg, struct pk_bytes want)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	const char *tmp = getenv("TMPDIR");
-	char *dir = pk_asprintf("%s/fuzz_kv.XXXXXX", tmp != NULL ? tmp : "/tmp");
 	struct pk_err err = PK_ERR_INIT;
 	struct kv_import *im;
 
-	if (size < 2 || mkdtemp(dir) == NULL) {
-		free(dir);
+	if (size < 2)
 		return 0;
-	}
+	char *dir = kv_folder_create();
 	struct kv_config cfg = {
 		.dir = dir, .map_bytes = 1 << 20, .map_bytes_most = 64 << 20, .sync = false
 	};
@@ -74,7 +55,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		PK_ASSERT(rc == PK_EPROTO && err.code == rc && err.text[0] != '\0');
 		kv_import_drop(im);
 	}
-	remove_all(dir);
-	free(dir);
+	kv_folder_remove(dir);
 	return 0;
 }
