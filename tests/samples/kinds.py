@@ -16,6 +16,7 @@ KINDS = [
     Kind("store", "78b585c", store.record_store, store.check_store),
     Kind("ensemble", "78b585c", store.record_ensemble, store.check_ensemble),
     Kind("restore", "unreleased", store.record_restore, store.check_restore),
+    Kind("journal", "unreleased", store.record_journal, store.check_journal),
     Kind("history", "78b585c", store.record_history, store.check_history),
     Kind("migration", "f358160", store.record_migration, store.check_migration),
     Kind("sync", "f358160", store.record_sync, store.check_sync),

@@ -1,13 +1,15 @@
 """The store's files, the histories of its consistency test, and the files of zk-migrate."""
 import json
 import shutil
+import signal
 
 from lab.scenarios import expect
-from samples.host import ADDRESS, PORTS, Host, expect_part
+from samples.host import ADDRESS, PORTS, SECONDS, Host, expect_part
 from samples.keys import derived
 from samples.services import AGENT_FLAGS
 
 DATA = "cluster/server.1/data"
+SPREAD = [f"/shop/{number:03}" for number in range(90)]  # Their records fill about thirty pages.
 SIDES = (f"--source-zk={ADDRESS['store']}", f"--target-zk={ADDRESS['target']}")
 
 
@@ -74,6 +76,36 @@ def check_restore(host: Host) -> None:
     host.start_store(data=DATA)
     host.zk("get", "/shop", says="saved")
     expect_part("the stat", json.loads(host.zk("stat", "/shop", "--json")), {"version": 1})
+
+
+def record_journal(host: Host) -> list[str]:
+    """strace kills the server in its last commit, when only some of the changes have left the journal."""
+    host.start_store()
+    host.zk("mkdir", "/shop")
+    for path in SPREAD:
+        host.zk("create", path, "old" * 300)
+    host.stop("store")
+    host.start_store("paddock.commitPagesBytes=64KiB")
+    for path in SPREAD[::3]:
+        host.zk("set", path, "new")
+    host.zk("rm", SPREAD[-1])
+    server = host.daemons["store"]
+    assert server.process is not None
+    host.start("strace", "/usr/bin/strace", "-f", "-p", server.process.pid, "-P", host.dir / "store/state-1/data.mdb",
+               "--trace=fdatasync", "--inject=fdatasync:signal=KILL:when=3")
+    host.wait("strace", lambda: "attached" in host.daemons["strace"].log_tail())
+    server.signal(signal.SIGTERM)
+    expect("the server's end", server.process.wait(SECONDS), -signal.SIGKILL)
+    host.kill("store", "strace")
+    return ["store"]
+
+
+def check_journal(host: Host) -> None:
+    host.start_store()
+    znodes = [json.loads(line) for line in host.zk("export", "/shop").splitlines()]
+    expect("the znodes", {znode["path"]: znode["data"] for znode in znodes if znode.get("path") in SPREAD},
+           {path: "old" * 300 if number % 3 else "new" for number, path in enumerate(SPREAD[:-1])})
+    expect("a journal was found", "state.journal" in host.read("store.log"), True)
 
 
 def start_ensemble(host: Host) -> None:
