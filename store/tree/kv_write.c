@@ -167,9 +167,11 @@ void kv_job_forget_plan(struct kv_job *job)
 {
 	free(job->recs);
 	free(job->begins_leaf);
-	*job = (struct kv_job){ .kv = job->kv,
-				.step_bytes = job->step_bytes,
-				.marker = job->marker };
+	job->recs = NULL;
+	job->begins_leaf = NULL;
+	job->count = 0;
+	job->done = 0;
+	job->divided = false;
 }
 
 /* ---- transactions ---- */

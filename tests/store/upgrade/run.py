@@ -291,12 +291,15 @@ def kill_during_a_divided_commit(cluster: Ensemble, server: Server, spread: list
         with open(server.log_path, encoding="utf-8") as log:
             return log.read().count("state.journal")
 
+    def wait_for_a_write() -> None:
+        before = os.stat(state).st_mtime_ns
+        wait_for("a commit", lambda: os.stat(state).st_mtime_ns != before, 60, 0.005)
+
     def has_journal() -> bool:
         load = bench_start(cluster, "set", *spread, "-t", "1h", "--reconnect")
         try:
             for _ in range(3):  # transactions
-                written = os.stat(state).st_mtime_ns
-                wait_for("a commit", lambda before=written: os.stat(state).st_mtime_ns != before, 60, 0.005)
+                wait_for_a_write()
             server.kill()
         finally:
             load.kill()
@@ -316,7 +319,7 @@ def kill_during_a_divided_commit(cluster: Ensemble, server: Server, spread: list
 def check_journal(old: str, count: int) -> str:
     nodes = 20_000
     spread: list[object] = ["--filled", "--keys", nodes, "-c", 8, "-p", 16]
-    settings = {**SETTINGS, "paddock.commitPagesBytes": "1MiB"}
+    settings: dict[str, object] = {**SETTINGS, "paddock.commitPagesBytes": "1MiB"}
     with Ensemble("mixed", count, settings) as cluster:
         server = cluster.servers[0]
         for each in cluster.servers:
