@@ -1,6 +1,8 @@
 /* paddock volume move, and the moves of paddock drain. */
 #include "cli/volumes/move_io.h"
 
+#include <inttypes.h>
+
 #include "base/mem.h"
 #include "cli/apps/app_io.h"
 #include "cli/apps/app_wait_io.h"
@@ -205,7 +207,8 @@ int volumes_move_off(struct remote *r, const json_t *agent)
 }
 
 /* Only the agent knows the present owner of a volume that another app has taken over. */
-void volumes_name_users(struct remote *r, const json_t *agent, struct pk_buf *out)
+void volumes_name_users(struct remote *r, const json_t *agent, const json_t *census,
+			struct pk_buf *out)
 {
 	json_auto_t *volumes = volumes_on(agent), *seen = json_object(), *list = NULL,
 		    *queue = NULL;
@@ -229,8 +232,15 @@ void volumes_name_users(struct remote *r, const json_t *agent, struct pk_buf *ou
 		bool waits = doc_find(value_at(queue, "queue"), "app.id", owner) != NULL ||
 			     doc_find(value_at(queue, "queue"), "pod.id", owner) != NULL;
 
-		if ((waits || value_is(each.at, "state", "in use")) && value_set_add(seen, owner))
-			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", owner);
+		if (!(waits || value_is(each.at, "state", "in use")) || !value_set_add(seen, owner))
+			continue;
+		const json_t *counts = json_object_get(census, owner);
+		int64_t elsewhere = value_int(counts, "all") - value_int(counts, "here");
+
+		pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", owner);
+		if (elsewhere > 0)
+			pk_buf_printf(out, " (only in part: %" PRId64 " %s elsewhere)", elsewhere,
+				      elsewhere == 1 ? "instance runs" : "instances run");
 	}
 }
 

@@ -159,7 +159,7 @@ def drained_and_removed_member_is_replaced() -> None:
         db = Members(cluster, "ab", 2)
         agent = db.agent_of(1)
         db.wait_settled(2)
-        db.paddock(f"drain --allow-downtime {agent}", 0, "is drained")
+        db.paddock(f"drain --allow-downtime {agent}", 0, "is drained", "/db (only in part: 1 instance runs elsewhere)")
         cluster.operator({"type": "MARK_AGENT_GONE", "mark_agent_gone": {"agent_id": {"value": agent}}})
         db.add_agent("c")
         db.wait_settled(2)
