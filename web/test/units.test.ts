@@ -1,6 +1,8 @@
 /** The logic that needs no browser. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { App } from "../src/marathon/wire";
+import { working } from "../src/marathon/working";
 import { agentOf } from "../src/master/model";
 import { planMoves, waitMs } from "../src/master/moves";
 import { RecordReader } from "../src/master/records";
@@ -80,6 +82,7 @@ test("a drain has no time limit where the scheduler asks for that", () => {
   const info = { name: "marathon", user: "u", labels: { labels: [{ key: "paddock.keeps_tasks" }] } };
   const strict = (typed: string) => waitMs(typed, [{ id: "F", word: "active", tasks: 5, held: {}, info }]);
   assert.deepEqual([waitMs("", []), strict(""), strict("0"), strict("5")], [60_000, 2 ** 31 - 1, 0, 5000]);
+  assert.deepEqual([waitMs("", [], ["/db"]), waitMs("5", [], ["/db"])], [2 ** 31 - 1, 5000]);
 });
 
 test("a drain names the services that cannot move", () => {
@@ -97,4 +100,13 @@ test("a drain names the services that cannot move", () => {
     { service: "pod", obstacle: "no other agent has room" },
     { service: "db", obstacle: "its persistent volume is on this agent" },
   ]);
+});
+
+test("a member that is not ready does not count as working", () => {
+  const results = [
+    { taskId: "a", ready: true },
+    { taskId: "b", ready: false },
+  ];
+  const app = { tasksRunning: 3, readinessChecks: [{ protocol: "HTTP" }], readinessCheckResults: results } as App;
+  assert.deepEqual([working({ ...app, numbered: true }), working(app)], [2, 3]);
 });

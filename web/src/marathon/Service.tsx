@@ -43,6 +43,7 @@ import { useRealUse } from "./use";
 import { Waterfall } from "./Waterfall";
 import type { App, Instance } from "./wire";
 import { budgetText, causeOf, checkText, headline, imageName, limitsText } from "./words";
+import { unreadyTasks } from "./working";
 
 const DETAILS = "embed=app.tasks&embed=app.counts&embed=app.deployments&embed=app.lastTaskFailure&embed=app.readiness";
 const NUMBERED_MAX = 1000;
@@ -50,18 +51,13 @@ const NUMBERED_MAX = 1000;
 const numberOf = ({ number }: Instance) => number ?? NUMBERED_MAX;
 const instancesOf = ({ tasks = [] }: App) => [...tasks].sort((a, b) => numberOf(a) - numberOf(b));
 
-/** Only such an app's readiness can count outside a deployment, whose own pane shows the waits. */
-const awaitsReadiness = ({ numbered, readinessChecks = [] }: App) =>
-  readinessChecks.some(({ protocol }) => numbered || protocol === "COMMAND");
-
 function instanceStatus(app: App, { id, state, healthCheckResults: results = [] }: Instance): Status {
   if (state === "TASK_UNREACHABLE") return ["off", words(state)];
   if (/FINISHED|KILLED/.test(state)) return ["plan", "stopped"];
   if (/FAILED|ERROR|LOST|GONE|DROPPED/.test(state)) return ["bad", words(state)];
   if (state !== "TASK_RUNNING") return ["move", words(state)];
   if (results.some(({ alive }) => !alive)) return ["warn", "unhealthy"];
-  if (awaitsReadiness(app) && app.readinessCheckResults?.some(({ taskId, ready }) => taskId === id && !ready))
-    return ["move", "not ready"];
+  if (unreadyTasks(app).includes(id)) return ["move", "not ready"];
   return ["ok", results.length > 0 ? "healthy" : "running"];
 }
 

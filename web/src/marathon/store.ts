@@ -9,6 +9,7 @@ import { type Status, urgency } from "../ui/state";
 import { readVerdicts, type Verdict } from "../ui/verdicts";
 import type { App, Deployment, Info, Pod, Waiting } from "./wire";
 import { statusOfVerdict } from "./words";
+import { working } from "./working";
 
 const ENDED_KEPT = 20;
 
@@ -27,7 +28,7 @@ export const appLink = (id: string) => link("services", ...id.split("/").filter(
 export const shortName = (id: string) => id.replace(/^\//, "");
 /** The beginning of the UUID in a task's id tells a service's instances apart. */
 export const instanceName = (taskId: string) => /([0-9a-f]{8})-[0-9a-f]{4}-/.exec(taskId)?.[1] ?? taskId;
-export const working = (app: App) => (app.healthChecks?.length ? app.tasksHealthy : app.tasksRunning);
+export { working };
 
 export const onlyHoldsVolumes = (labels: App["labels"] = {}) =>
   "PADDOCK_VOLUMES_SHARED" in labels || "PADDOCK_VOLUMES_KEPT" in labels;
@@ -76,7 +77,7 @@ async function outcomes(current: Deployment[]): Promise<Deployment[]> {
 export async function readAll(): Promise<void> {
   const [about, appList, podList, current, waiting, judged] = await Promise.all([
     get<Info>(api("info")),
-    get<{ apps: App[] }>(`${api("apps")}?embed=apps.counts&embed=apps.deployments`),
+    get<{ apps: App[] }>(`${api("apps")}?embed=apps.counts&embed=apps.deployments&embed=apps.readiness`),
     get<Pod[]>(`${api("pods")}/::status`),
     get<Deployment[]>(`${api("deployments")}?embed=deployments.status`),
     get<{ queue: Waiting[] }>(api("queue")),

@@ -6,6 +6,7 @@ import { usePolled } from "../ui/live";
 import { Marked } from "../ui/Mark";
 import { agentUrl } from "../ui/Output";
 import { Columns, Facts, Head, Loading, Note, Pane, Time } from "../ui/parts";
+import { apiUrl, inSite } from "../ui/place";
 import { may } from "../ui/rights";
 import { isTrouble } from "../ui/state";
 import { type Column, Table } from "../ui/Table";
@@ -61,15 +62,27 @@ export function Agents() {
 const readOwnTasks = async ({ id }: Agent) =>
   (await get<TaskPage>(outlineUrl("tasks", { agent_id: id, limit: TASKS_MAX }))).tasks.filter(({ ended }) => !ended);
 
+/** Returns the services that have a member with a stop budget on the agent. */
+async function readBudgeted({ id }: Agent): Promise<string[]> {
+  type Availability = { services: Record<string, { members?: number }> };
+  const url = `${apiUrl("marathon", "v2")}/availability?${new URLSearchParams({ agent: id })}`;
+  if (!inSite) return [];
+  // A cluster need not have a scheduler.
+  const { services } = await get<Availability>(url).catch((): Availability => ({ services: {} }));
+  return Object.keys(services).filter((service) => services[service]?.members);
+}
+
+const readDrain = (agent: Agent) => Promise.all([readOwnTasks(agent), readFrameworks(), readBudgeted(agent)]);
+
 /** Names the services that move, and those that would fall below their capacity. */
 function Moves({ agent }: { agent: Agent }) {
   const others = useAgents()?.filter(({ id }) => id !== agent.id);
-  const { data } = usePolled(agent.id, () => Promise.all([readOwnTasks(agent), readFrameworks()]));
+  const { data } = usePolled(agent.id, () => readDrain(agent));
   const moves = others && data ? planMoves(data[0], others, data[1]) : [];
   const free = moves.filter((move) => !move.obstacle).map((move) => move.service);
   const stuck = moves.filter((move) => move.obstacle).map((move) => `${move.service} (${move.obstacle ?? ""})`);
   if (!data || moves.length === 0) return null;
-  const wait = defaultWait(data[1]);
+  const wait = defaultWait(data[1], data[2]);
   const fate = wait ? "fall below their capacity after the wait" : "keep running here, unless you limit the wait";
   const label = `Seconds to wait for a replacement that cannot start${wait ? "" : " (empty: no limit)"}`;
   return (
@@ -82,6 +95,9 @@ function Moves({ agent }: { agent: Agent }) {
           These {fate}: {stuck.join(", ")}.
         </Note>
       )}
+      {data[2].length > 0 && (
+        <p>A member of {data[2].join(", ")} stops only while the others are ready, unless you limit the wait.</p>
+      )}
       <Field optional kind="number" name="wait" initial={wait ?? ""} label={label} />
     </>
   );
@@ -91,11 +107,11 @@ function Drain({ agent }: { agent: Agent }) {
   const agent_id = { value: agent.id };
 
   async function drain(grace: string, wait: string) {
-    const [own, frameworks] = await Promise.all([readOwnTasks(agent), readFrameworks()]);
+    const [own, frameworks, budgeted] = await readDrain(agent);
     await operator("DRAIN_AGENT", {
       agent_id,
       max_grace_period: grace ? { seconds: Math.ceil(Number(grace)) } : undefined,
-      paddock_wait: { nanoseconds: waitMs(wait, frameworks) * 1e6 },
+      paddock_wait: { nanoseconds: waitMs(wait, frameworks, budgeted) * 1e6 },
     });
     await releaseDetached(own);
   }

@@ -20,13 +20,16 @@ const hasLabel = (framework: Framework, label: string) =>
   framework.info.labels?.labels?.some(({ key }) => key === label);
 const movesTasks = (framework: Framework) => hasLabel(framework, MOVES_LABEL);
 
-/** The seconds after which a drain kills a task that has no replacement; undefined if it never does. */
-export const defaultWait = (frameworks: Framework[]) =>
-  frameworks.some((framework) => hasLabel(framework, KEEPS_LABEL)) ? undefined : WAIT_S;
+/**
+ * The seconds after which a drain kills a task that has no replacement; undefined if it never does. `budgeted` are the
+ * services with a member on the agent that stops only while the other members are ready.
+ */
+export const defaultWait = (frameworks: Framework[], budgeted: string[] = []) =>
+  budgeted.length > 0 || frameworks.some((framework) => hasLabel(framework, KEEPS_LABEL)) ? undefined : WAIT_S;
 
 /** The wait of a drain, from the seconds that a person has typed, if any. */
-export function waitMs(typed: string, frameworks: Framework[]) {
-  const seconds = typed ? Math.ceil(Number(typed)) : defaultWait(frameworks);
+export function waitMs(typed: string, frameworks: Framework[], budgeted: string[] = []) {
+  const seconds = typed ? Math.ceil(Number(typed)) : defaultWait(frameworks, budgeted);
   return seconds === undefined ? WAIT_UNLIMITED_MS : seconds * 1000;
 }
 
