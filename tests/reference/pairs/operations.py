@@ -1,6 +1,7 @@
 """The columns of the grid. Each does what the manual says, and checks that its commands have had their effect."""
 import contextlib
 import itertools
+import json
 import re
 import shutil
 import subprocess
@@ -127,16 +128,20 @@ def undelete(w: Workload) -> None:
 
 # ---- backups ----
 
-def back_up(trial: Trial) -> dict[Workload, set[int]]:
-    """Has a control machine make a scheduled backup. Returns the records that the backup must have."""
-    c, saved = trial.cluster, {w: set(w.acknowledged) for w in trial.remaining()}
-    c.home.run(f"mkdir -p {REPOSITORY}")
-    c.administer(f"backups schedule {BACKUPS} --znodes " + " ".join(f"--volumes {w.group}" for w in saved if hosts(w)))
+def run_scheduled_backup(c: Cluster) -> None:
     with ThreadPoolExecutor(1) as thread:
         backup = thread.submit(c.administer, "backups run")
         while wait([backup], timeout=2).not_done:  # The unit's timer would wait for up to two minutes.
             c.home.run("systemctl start paddock-node-backups.service")
         backup.result()
+
+
+def back_up(trial: Trial) -> dict[Workload, set[int]]:
+    """Has a control machine make a scheduled backup. Returns the records that the backup must have."""
+    c, saved = trial.cluster, {w: set(w.acknowledged) for w in trial.remaining()}
+    c.home.run(f"mkdir -p {REPOSITORY}")
+    c.administer(f"backups schedule {BACKUPS} --znodes " + " ".join(f"--volumes {w.group}" for w in saved if hosts(w)))
+    run_scheduled_backup(c)
     c.eventually(lambda: c.administer("backups unschedule"))
     trial.each(Workload.check_serves)
     return saved
@@ -342,13 +347,30 @@ def recover(trial: Trial) -> None:
         trial.cluster.add("both")
 
 
+@contextlib.contextmanager
+def scheduled_backups(c: Cluster) -> Iterator[None]:
+    """Requires that one schedule makes a backup before and after the block. It has no volumes, so it stops no task."""
+    directory = f"{REPOSITORY}-lasting"
+    repository = BACKUPS.replace(REPOSITORY, directory)
+    c.home.run(f"mkdir -p {directory}")
+    c.administer(f"backups schedule {repository} --znodes")
+    run_scheduled_backup(c)
+    yield
+    run_scheduled_backup(c)
+    backups = json.loads(c.home.run(f"paddock backups list {repository} --json"))
+    expect("there are backups from before and after", sum(each["complete"] for each in backups) >= 2, True)
+    c.home.run(f"paddock backups verify {repository}")
+    c.eventually(lambda: c.administer("backups unschedule"))
+
+
 def upgrade(trial: Trial) -> None:
     c, tasks = trial.cluster, {w: w.tasks() for w in trial.remaining()}
     c.site.package = c.site.built_package
-    for machine in c.machines:
-        machine.upgrade(c.site.package)
-        c.wait_healthy()
-        machine.run('[ "/proc/$(systemctl show -P MainPID paddock-agent)/exe" -ef /usr/bin/paddock-agent ]')
+    with scheduled_backups(c):
+        for machine in c.machines:
+            machine.upgrade(c.site.package)
+            c.wait_healthy()
+            machine.run('[ "/proc/$(systemctl show -P MainPID paddock-agent)/exe" -ef /usr/bin/paddock-agent ]')
     trial.each(lambda w: c.eventually(lambda: expect("the tasks", w.tasks(), tasks[w])))
 
 
