@@ -1,6 +1,7 @@
 #include "marathon/edit.h"
 
 #include "marathon/definition/audit.h"
+#include "marathon/definition/entrances.h"
 #include "marathon/definition/published.h"
 #include "marathon/kept.h"
 #include "marathon/resize.h"
@@ -379,6 +380,7 @@ void edit_plan(struct edit *e)
 	json_object_clear(e->definitions);
 	check_app_count(e);
 	check_external_volumes(e);
+	entrances_warn_of_rivals(e->m, e->draft, e->caller, &e->faults);
 	published_check(e->m, e->draft, &e->faults);
 	kept_check(e->m, e->draft, e->undoes_release, &e->faults);
 	volumes_check_count(e->m, e->draft, &e->faults);

@@ -15,6 +15,8 @@
 #define ID_ENTRANCE     "the deployment group "
 #define ADDRESS_VIP     "the VIP address "
 #define NAMED_VIP       "the VIP "
+#define VIP_AT          "a VIP whose address is "
+#define SERVICE_NAME    "the service name "
 #define DNS_ENTRANCE    "the DNS name "
 #define HELD_PER_FREE                                                                              \
 	3 /* a group may take three quarters of the service ports that the others leave */
@@ -156,7 +158,7 @@ static void add_vip_address(json_t *all, const char *framework, const char *labe
 	    vip_parse(&vip, label, domain, network)) {
 		char *at = pk_asprintf("%s:%u", vip.ip, vip.port);
 
-		add(all, "a VIP whose address is ", at, vip.name);
+		add(all, VIP_AT, at, vip.name);
 		free(at);
 	}
 	free(domain);
@@ -193,7 +195,7 @@ static void add_service_name(json_t *all, const json_t *labels)
 	name += *name == '/';
 	if (*name != '\0' && strchr(name, '/') == NULL &&
 	    value_at(labels, "DCOS_SERVICE_PORT_INDEX") != NULL)
-		add(all, "the service name ", name, name);
+		add(all, SERVICE_NAME, name, name);
 }
 
 json_t *entrances_of(const struct marathon_options *o, const json_t *workload)
@@ -586,4 +588,77 @@ bool entrances_are_free(struct marathon *m, const struct caller *caller, const j
 			return false;
 	}
 	return check_groups(m, caller, wanted, reply) && check_port_share(m, wanted, reply);
+}
+
+/* ---- two apps that may both ask for it ---- */
+
+/* The apps of one HAPROXY_DEPLOYMENT_GROUP serve a VIP together. */
+static bool are_in_one_deployment_group(const struct spec *a, const struct spec *b)
+{
+	const char *entrance;
+	json_t *how;
+
+	json_object_foreach (a->entrances, entrance, how)
+		if (after_kind(entrance, ID_ENTRANCE) != NULL &&
+		    json_object_get(b->entrances, entrance) != NULL)
+			return true;
+	return false;
+}
+
+static void warn_of_rival(const struct spec *asker, const struct spec *rival, const char *entrance,
+			  const struct caller *caller, struct faults *f)
+{
+	bool is_vip = after_kind(entrance, VIP_AT) != NULL;
+
+	if (asker == rival || (is_vip && are_in_one_deployment_group(asker, rival)))
+		return;
+	faults_warn(f, "/labels", "%.100s and %.100s both have %.100s: %s", asker->id,
+		    caller_may(caller, RIGHT_SERVICE_READ, rival->id) ? rival->id : "another app",
+		    entrance,
+		    is_vip ? "only one gets it, and a new leader may choose the other"
+			   : "the gateway serves neither by it, unless it is the id of one");
+}
+
+/* `asked` maps an entrance to the index of the change that asks for it. */
+static void find_rivals(const struct spec *rival, const struct deployment *draft,
+			const json_t *asked, const struct caller *caller, struct faults *f)
+{
+	const char *entrance;
+	json_t *how;
+
+	json_object_foreach (rival != NULL ? rival->entrances : NULL, entrance, how) {
+		const json_t *index = json_object_get(asked, entrance);
+
+		if (index != NULL)
+			warn_of_rival(draft->changes[json_integer_value(index)].to, rival, entrance,
+				      caller, f);
+	}
+}
+
+void entrances_warn_of_rivals(struct marathon *m, const struct deployment *draft,
+			      const struct caller *caller, struct faults *f)
+{
+	json_auto_t *asked = json_object(), *changed = json_object();
+	const char *entrance;
+	json_t *how;
+
+	for (size_t k = 0; k < draft->change_count; k++) {
+		const struct change *c = &draft->changes[k];
+
+		value_set_add(changed, c->id);
+		json_object_foreach (c->to != NULL ? c->to->entrances : NULL, entrance, how)
+			if ((after_kind(entrance, VIP_AT) != NULL ||
+			     after_kind(entrance, SERVICE_NAME) != NULL) &&
+			    (c->from == NULL ||
+			     json_object_get(c->from->entrances, entrance) == NULL))
+				json_object_set_new_nocheck(asked, entrance,
+							    json_integer((json_int_t)k));
+	}
+	if (json_object_size(asked) == 0)
+		return;
+	for (size_t k = 0; k < draft->change_count; k++)
+		find_rivals(draft->changes[k].to, draft, asked, caller, f);
+	for (struct service *s = NULL; (s = service_below(m, "/", s)) != NULL;)
+		if (json_object_get(changed, s->id) == NULL)
+			find_rivals(s->wanted, draft, asked, caller, f);
 }

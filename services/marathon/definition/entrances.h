@@ -10,7 +10,7 @@
 #define PK_MARATHON_ENTRANCES_H
 
 #include "admission/gate.h"
-#include "marathon/model.h"
+#include "marathon/engine.h"
 
 #define ENTRANCES_TASK_PORT_MIN 31000 /* an agent's default range */
 #define ENTRANCES_TASK_PORT_MAX 32000
@@ -29,6 +29,10 @@ bool entrances_may_share(const struct caller *caller, const char *id, const char
  * The text is static. An app keeps the ports that it has. */
 const char *entrances_refuse_port(struct marathon *m, const struct gate *gate, const char *id,
 				  long port);
+
+/* Warns of each VIP and service name that the draft newly gives to a second app. Only a secure cluster knows them. */
+void entrances_warn_of_rivals(struct marathon *m, const struct deployment *draft,
+			      const struct caller *caller, struct faults *f);
 
 /* The next two judge a caller who is not an admin. If they return false, they have replied 403. */
 

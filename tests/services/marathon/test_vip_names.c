@@ -36,10 +36,38 @@ static void test_a_group_takes_only_its_own_names_and_keeps_those_that_it_had(vo
 	world_release(&w);
 }
 
+static bool is_warned(struct world *w, const char *id, const char *labels)
+{
+	char *line = pk_asprintf(
+		"PUT /v2/apps/%s {\"cmd\": \"x\", \"instances\": 0, \"labels\": {%s}, "
+		"\"portDefinitions\": [{\"labels\": {\"VIP_0\": \"/web:80\"}}]} -> 201",
+		id, labels);
+
+	story_expect(w, line);
+	free(line);
+	return json_is_string(w->fields) &&
+	       strstr(json_string_value(w->fields), "both have") != NULL;
+}
+
+static void test_the_apps_of_one_deployment_group_share_a_vip_without_a_warning(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	story_expect(&w, "as root admin:/");
+	assert_false(is_warned(&w, "blue", "\"HAPROXY_DEPLOYMENT_GROUP\": \"web\""));
+	assert_false(is_warned(&w, "green", "\"HAPROXY_DEPLOYMENT_GROUP\": \"web\""));
+	assert_true(is_warned(&w, "other", ""));
+	world_release(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_group_takes_only_its_own_names_and_keeps_those_that_it_had),
+		cmocka_unit_test(
+			test_the_apps_of_one_deployment_group_share_a_vip_without_a_warning),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
