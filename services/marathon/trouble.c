@@ -282,6 +282,17 @@ static bool has_surplus_members(struct hearing *h)
 	return conclude(h, false, "waiting", h->s->active->scaled_at);
 }
 
+/* Without checkpointing, the master reports a task as ended as soon as its agent disconnects. */
+static bool has_unguarded_volume(struct hearing *h)
+{
+	if (h->m->options->checkpoint || h->s->active->exclusive_volumes == NULL ||
+	    h->s->active->instances == 0)
+		return false;
+	pk_buf_add_str(&h->text, "The scheduler runs without --checkpoint, so two tasks can write "
+				 "to the external volume at once if an agent is cut off.");
+	return conclude(h, false, "at risk", h->s->active->configured_at);
+}
+
 static void write_verdict(struct pk_json *j, const struct marathon *m, const struct service *s)
 {
 	struct hearing h = { .m = m,
@@ -294,7 +305,7 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 
 	if (awaits_volume(&h) || has_stuck_volume(&h) || is_failing(&h) || is_unhealthy(&h) ||
 	    is_waiting(&h) || is_unreachable(&h) || is_unchecked(&h) || is_held_up(&h) ||
-	    is_unready(&h) || has_surplus_members(&h)) {
+	    is_unready(&h) || has_surplus_members(&h) || has_unguarded_volume(&h)) {
 		h.verdict.text = pk_buf_str(&h.text);
 		pk_json_object(j, NULL);
 		trouble_write(j, &h.verdict);

@@ -235,10 +235,29 @@ static void test_label_selectors(void **state)
 	}
 }
 
+static void test_an_external_volume_without_checkpointing_is_a_trouble(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_init(&w, 1);
+	story_expect(&w, "POST /v2/apps {\"id\": \"web\", \"cmd\": \"x\"} -> 201");
+	story_expect(&w,
+		     "POST /v2/apps {\"id\": \"db\", \"cmd\": \"x\", \"container\": {\"volumes\": "
+		     "[{\"containerPath\": \"d\", \"external\": {\"name\": \"v\"}}]}} -> 201");
+	story_expect(&w, "wait 2");
+	story_expect(&w, "GET /v2/verdicts -> 200 {\"verdicts\": []}");
+	((struct core *)w.core)->options.checkpoint = false;
+	story_expect(&w, "GET /v2/verdicts -> 200 {\"verdicts\": [{\"id\": \"/db\", \"state\": "
+			 "\"warn\", \"text\": \"~two tasks can write\"}]}");
+	world_release(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_stories),
+		cmocka_unit_test(test_an_external_volume_without_checkpointing_is_a_trouble),
 		cmocka_unit_test(test_volumes_of_a_release_without_their_records_get_an_owner),
 		cmocka_unit_test(test_a_kill_waits_for_every_balancer_also_under_a_new_leader),
 		cmocka_unit_test(test_a_kill_waits_for_the_last_of_hundreds_of_balancers),
