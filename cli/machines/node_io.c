@@ -9,6 +9,7 @@
 #include "cli/machines/node_names_io.h"
 #include "cli/machines/node_settings_io.h"
 #include "cli/machines/recovery_key_io.h"
+#include "cli/machines/rollout.h"
 #include "cli/security/cluster_keys_io.h"
 #include "cli/table.h"
 #include "cli/volumes/loss_io.h"
@@ -257,8 +258,35 @@ static void note_volumes(struct remote *r, const char *node)
 	pk_buf_release(&text);
 }
 
+/* A reset leaves the machine among the store's members, where it counts as a failed one. */
+static void note_store(struct remote *r, const char *node)
+{
+	json_auto_t *status = node_status(r, node), *others = json_array();
+	const char *number;
+	json_t *member;
+
+	if (value_at(status, "store") == NULL)
+		return;
+	json_object_foreach (value_at(status, "members"), number, member)
+		if (json_is_string(member) &&
+		    !value_is(status, "address", json_string_value(member)))
+			json_array_append_new(others, node_status(r, json_string_value(member)));
+	if (value_count(status, "members") <= 1)
+		cli_note("%s is the only control machine, so the reset erases the cluster's state.",
+			 node);
+	else if (!rollout_keeps_quorum(others, status))
+		cli_note("Without %s, too few control machines are known to be healthy for a "
+			 "majority. The store would stop, and need paddock cluster recover.",
+			 node);
+	else
+		cli_note("%s counts as a failed control machine until it joins again, or is "
+			 "replaced or removed.",
+			 node);
+}
+
 int cmd_node_reset(struct remote *r)
 {
+	note_store(r, r->cli->args.items[0]);
 	note_volumes(r, r->cli->args.items[0]);
 	if (image_confirm(r, r->cli->args.items[0]) != 0)
 		return r->err.code;

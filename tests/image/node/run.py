@@ -141,7 +141,7 @@ def waiting_and_api() -> None:
         site.paddock("cluster", "update", site.bundle("2"), node.api, status=1, says="IMAGE_VERSION")
         expect("time", node.read("etc/systemd/timesyncd.conf.d/seed.conf"), "[Time]\nNTP=time.example\n")
 
-        site.paddock("node", "reset", node.api, status=2, says="--yes")
+        site.paddock("node", "reset", node.api, status=2, says="(?s)the only control machine.*--yes")
         site.paddock("node", "reset", node.api, "--yes")
         node.wait_logged(r"path=/v1/reset[\s\S]*Code: ")
 
@@ -167,7 +167,9 @@ def replace() -> None:
     with new_site() as site:
         first, second, dead = found_cluster(site, "services=store")
         site.paddock("zk", "create", "/kept", "before", "--server", f"{dead.ip}:{site.store_port}")
+        site.paddock("node", "reset", first.api, status=2, says="counts as a failed control machine")
         dead.power_off()
+        site.paddock("node", "reset", first.api, status=2, says="The store would stop")
         heir = site.add()
         keys = ("role=control", "services=store", f"join={first.ip}", f"replace={dead.ip}")
         token = re.findall(r"token=.*", heir.seed(*keys).read_text())[0]
