@@ -3,10 +3,13 @@
  * so both go on from wherever an earlier run stopped. A step is asked for only when all machines have
  * followed the last one, and this user's own files have too.
  */
+#include <unistd.h>
+
 #include "base/mem.h"
 #include "cli/machines/machine_io.h"
 #include "cli/security/client_state.h"
 #include "cli/security/cluster_keys_impl.h"
+#include "cli/security/password_io.h"
 #include "cli/table.h"
 #include "seed/trust_io.h"
 
@@ -377,18 +380,34 @@ static int begin_on(struct steps *s, const char *node)
 	return answer != NULL ? await(s, check_nodes) : r->err.code;
 }
 
-static void note_absent(struct steps *s)
+/* Asks only at a terminal. The next step cannot be undone, but a later run goes on from this one. */
+static int confirm_absent(struct steps *s)
 {
 	struct pk_strs seeded = PK_STRS_INIT;
+	struct pk_buf line = PK_BUF_INIT;
+	size_t absent = 0;
 
 	pk_ignore(secrets_nodes(s->remote, false, &seeded), "this only adds a note");
-	for (size_t i = 0; i < seeded.count; i++)
-		if (!lists_machine(s, "address", seeded.items[i]))
-			cli_note("%s has a seed, but is not running. To join later, it needs a "
-				 "reset "
-				 "and a new seed.",
-				 seeded.items[i]);
+	for (size_t i = 0; i < seeded.count; i++) {
+		if (lists_machine(s, "address", seeded.items[i]))
+			continue;
+		cli_note("%s has a seed, but is not running. To join later, it needs a new seed "
+			 "and a reset, which erases its volumes.",
+			 seeded.items[i]);
+		absent++;
+	}
+	bool agrees = absent == 0 || !isatty(STDIN_FILENO) ||
+		      (terminal_ask("Go on without these machines? [y/N] ", &line) &&
+		       strspn(pk_buf_str(&line), "yY") > 0);
+
+	net_loop_turn(s->remote->loop,
+		      false); /* the loop's clock stood still while the person typed */
 	pk_strs_release(&seeded);
+	pk_buf_release(&line);
+	return agrees ? 0
+		      : pk_err_set(
+				&s->remote->err, PK_ESTATE,
+				"not confirmed: start these machines, and run the command again");
 }
 
 static int check_administrator(struct steps *s)
@@ -411,10 +430,9 @@ static int close_ports(struct steps *s)
 		rc = begin_on(s, s->nodes.items[i]);
 	if (rc == 0)
 		rc = await(s, check_enrolled);
-	if (rc == 0 && value_is(s->trust_document, "mode", "accept")) {
-		note_absent(s);
+	if (rc == 0 && value_is(s->trust_document, "mode", "accept") &&
+	    (rc = confirm_absent(s)) == 0)
 		rc = step(s, "mode", "all daemons connect to each other with TLS");
-	}
 	if (rc == 0 && value_is(s->trust_document, "mode", "prefer") &&
 	    (rc = await(s, check_enrolled)) == 0)
 		rc = step(s, "mode", "all daemons require certificates and logins");
@@ -441,7 +459,7 @@ int cmd_security_enable(struct remote *r)
 			secrets_path(secrets_folder(r), SECRETS_PASSWORD).text);
 	}
 	if (rc == 0)
-		cli_say("The cluster is closed: %zu machines require certificates and logins.",
+		cli_say("The cluster is secure: %zu machines require certificates and logins.",
 			value_count(s.trust_document, "machines"));
 	steps_release(&s);
 	return rc;

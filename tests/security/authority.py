@@ -328,7 +328,7 @@ def enable() -> None:
         controls = cluster.found(3, "role=both")
         worker = cluster.add()
         cluster.paddock("image", "seed", "x.conf", "name=x", "role=worker", f"join={controls[0].ip}",
-                        says="Warning: this cluster is open")
+                        "address=127.0.77.99", says="Warning: this cluster is open")
         worker.provision("role=worker", f"join={controls[0].ip}")
         cluster.wait_healthy()
         tasks = cluster.run_app(f"http://{controls[0].ip}:8080/v2/apps", "sleeper", 4)
@@ -338,9 +338,12 @@ def enable() -> None:
 
         cluster.paddock("security", "enable", controls[0].ip, status=2, says="name all 3 control nodes")
         cluster.interrupt("security", "enable", when=lambda: cluster.saved_roster(controls[1]))
+        expect("the question about the machine that is off",
+               ("Go on without these machines?" in cluster.decline("security", "enable"), cluster.roster()["mode"]),
+               (True, "accept"))
         cluster.interrupt("security", "enable", when=lambda: cluster.saved_roster(worker).get("mode") == "prefer")
         expect("the machines before plain connections end", len(cluster.roster()["machines"]), 4)
-        cluster.paddock("security", "enable", says="closed: 4 machines")
+        cluster.paddock("security", "enable", says="secure: 4 machines")
 
         apps = gateway(controls[0]) + APPS
         expect("the tasks", (cluster.tasks(apps, "sleeper", 4), cluster.sleepers()), (tasks, sleepers))
@@ -350,7 +353,7 @@ def enable() -> None:
             expect(f"no login at {url}", status_as(None, f"https://{url}"), 401)
         expect("the old worker's certificate", status_as(old_worker, f"{api(controls[0])}/members"), 0)
         expect("the old administrator's", status_as(old_admin, f"{api(worker)}/status"), 0)
-        cluster.paddock("security", "enable", says="closed: 4 machines")
+        cluster.paddock("security", "enable", says="secure: 4 machines")
         cluster.run_app(apps, "later", 4)
         cluster.paddock("node", "reboot", controls[2].ip)
         cluster.wait("the reboot", lambda: cluster.reboots)

@@ -152,6 +152,19 @@ class Cluster(Site):
             finally:
                 child.kill()
 
+    def decline(self, *words: str) -> str:
+        """Runs paddock at a terminal, answers its question with no, and returns its standard error."""
+        keyboard, terminal = os.openpty()
+        os.write(keyboard, b"n\n")
+        with subprocess.Popen([f"{BUILD}/paddock", *words, "--timeout=60s"], cwd=self.folder, env=self.env, text=True,
+                              stdin=terminal, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                              preexec_fn=die_with_parent) as child:
+            self.wait(f"paddock {words}", lambda: child.poll() is not None)
+            said = child.communicate()[1]
+        os.close(keyboard)
+        os.close(terminal)
+        return said
+
     def saved_roster(self, machine: Machine) -> Any:
         with contextlib.suppress(FileNotFoundError):
             return json.loads(machine.read("var/lib/paddock/node/trust.json"))
