@@ -67,4 +67,12 @@ def secure_cluster() -> None:
         with Filter("--name=script", env={**cluster.env, "PADDOCK_LOGIN": ":".join(alice)}) as script:
             script.send(launch_of(script.offer(), "task", "true"))
             script.update("task", "TASK_FINISHED")
+        for timeout, warns in (0, True), (60, False):
+            with Filter(f"--gateway={cluster.url('gateway.1')}", f"--ca={cluster.ca}",
+                        env={**cluster.env, "PADDOCK_LOGIN": ":".join(alice)}) as script:
+                script.call("SUBSCRIBE", framework_info={"name": "far", "failover_timeout": timeout})
+                script.next("SUBSCRIBED")
+                script.call("TEARDOWN")
+                script.process.wait(READY_SECONDS)
+                expect(f"the warning at failover_timeout {timeout}", b"will kill" in script.process.communicate()[1], warns)
         expect("the status of a wrong login", cluster.run("framework", "--login=alice:wrong").returncode, 4)
