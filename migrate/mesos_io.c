@@ -51,31 +51,31 @@ static json_t *call_of(const char *type)
 /* ---- the survey ---- */
 
 /* A daemon may call itself by the name that the configuration has, or by one of its addresses. */
-static void enrol(struct mig_roster *roster, const struct pk_strs *addresses, enum mig_side side)
+static void enrol(struct mig_side_map *map, const struct pk_strs *addresses, enum mig_side side)
 {
 	struct addrinfo *found;
 	struct pk_url url;
 	char ip[NI_MAXHOST];
 
 	for (size_t i = 0; i < addresses->count && pk_url_parse(addresses->items[i], &url); i++) {
-		mig_roster_add(roster, url.host, url.port, side);
+		mig_side_map_add(map, url.host, url.port, side);
 		if (getaddrinfo(url.host, NULL, &(struct addrinfo){ .ai_socktype = SOCK_STREAM },
 				&found) != 0)
 			continue;
 		for (const struct addrinfo *a = found; a != NULL; a = a->ai_next)
 			if (getnameinfo(a->ai_addr, a->ai_addrlen, ip, sizeof(ip), NULL, 0,
 					NI_NUMERICHOST) == 0)
-				mig_roster_add(roster, ip, url.port, side);
+				mig_side_map_add(map, ip, url.port, side);
 		freeaddrinfo(found);
 	}
-	if (addresses->count == 0 && roster->unlisted < 0)
-		roster->unlisted = (int)side;
+	if (addresses->count == 0 && map->unlisted < 0)
+		map->unlisted = (int)side;
 }
 
-static void make_rosters(struct mig_run *run)
+static void make_side_maps(struct mig_run *run)
 {
-	run->masters = (struct mig_roster){ json_object(), -1 };
-	run->agents = (struct mig_roster){ json_object(), -1 };
+	run->masters = (struct mig_side_map){ json_object(), -1 };
+	run->agents = (struct mig_side_map){ json_object(), -1 };
 	for (enum mig_side side = 0; side < MIG_SIDES; side++) {
 		enrol(&run->masters, &run->state.config.side[side].masters, side);
 		enrol(&run->agents, &run->state.config.side[side].agents, side);
@@ -170,7 +170,7 @@ static void add_contender(struct mig_run *run, struct mig_ensemble *e, const cha
 	zkc_get(zkc_io_client(e->session), pk_bytes_str(node), ZKC_NO_WATCH, mig_on_reply, &reply);
 	if (mig_reply_wait(e, &reply) == ZK_OK &&
 	    master_location_read(&master, pk_buf_bytes(&reply.data), NULL) == 0)
-		side = mig_roster_find(&run->masters, master.hostname, master.pid);
+		side = mig_side_map_find(&run->masters, master.hostname, master.pid);
 	if (side >= 0) {
 		enum mig_side other = mig_other((enum mig_side)side);
 
@@ -228,7 +228,7 @@ void mig_mesos_survey(struct mig_run *run)
 
 	mig_mesos_release(mesos);
 	if (run->masters.sides == NULL)
-		make_rosters(run);
+		make_side_maps(run);
 	int rc = find_leader(run, &err);
 	if (rc == 0 && record->phase >= MIG_PHASE_NEW_MASTERS)
 		rc = read_election(run, &err);
@@ -239,9 +239,9 @@ void mig_mesos_survey(struct mig_run *run)
 				mesos->leader);
 	mesos->known = rc == 0;
 	if (rc == 0)
-		mig_census(json_object_get(answer, "get_state"), &run->agents,
-			   record->counted_ms != 0 ? record->counted_ms : record->created_ms,
-			   mesos);
+		mig_mesos_count(json_object_get(answer, "get_state"), &run->agents,
+				record->counted_ms != 0 ? record->counted_ms : record->created_ms,
+				mesos);
 	else
 		mig_copy_cause(&err, mesos->problem, sizeof(mesos->problem));
 	json_decref(answer);

@@ -15,9 +15,9 @@
 #define PK_MIGRATE_RUN_IO_H
 
 #include "migrate/access_io.h"
-#include "migrate/census.h"
 #include "migrate/checks.h"
 #include "migrate/ensemble_io.h"
+#include "migrate/mesos_counts.h"
 #include "net/proc.h"
 
 #define MIG_SELF "/proc/self/exe"
@@ -29,10 +29,10 @@ struct mig_run {
 	const char *actor; /* for the audit log; borrowed */
 	struct mig_ensemble side[MIG_SIDES];
 	struct mig_access access[MIG_SIDES];
-	bool discovered;                   /* this process has asked the clusters for `access` */
-	struct mig_roster masters, agents; /* made when they are first needed */
-	json_t *saved;                     /* the record as it is on disk */
-	json_t *drain_progress;            /* for availability_follow */
+	bool discovered;                     /* this process has asked the clusters for `access` */
+	struct mig_side_map masters, agents; /* made when they are first needed */
+	json_t *saved;                       /* the record as it is on disk */
+	json_t *drain_progress;              /* for availability_follow */
 	int64_t drains_limited_ms; /* the order for which this process has given the running drains a time limit */
 	int lock_fd;
 	bool copy_is_stale;    /* that of record_copy_io.h */

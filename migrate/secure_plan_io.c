@@ -102,7 +102,7 @@ void mig_secure_list_daemons(struct mig_run *run)
 
 	for (enum mig_side side = 0; side < MIG_SIDES; side++)
 		list_daemons(run, side, as_client);
-	/* The survey borrows from the lists, and the rosters were made from them. */
+	/* The survey borrows from the lists, and the side maps were made from them. */
 	mig_mesos_release(&run->state.survey.mesos);
 	json_decref(run->masters.sides);
 	json_decref(run->agents.sides);
@@ -229,8 +229,8 @@ static int check_target_agents(struct mig_run *run, struct pk_err *err)
 			     (struct mig_request){ "POST", "/mesos/api/v1", call }, &answer,
 			     err) != 200)
 		return pk_err_wrap(err, "the target's master");
-	mig_census(value_at(answer, "get_state"), &(struct mig_roster){ NULL, MIG_TARGET }, 0,
-		   &own);
+	mig_mesos_count(value_at(answer, "get_state"), &(struct mig_side_map){ NULL, MIG_TARGET },
+			0, &own);
 	int rc = own.side[MIG_TARGET].tasks > 0 || json_array_size(own.volumes) > 0
 			 ? mig_fail(
 				   err, PK_ESTATE,

@@ -146,26 +146,26 @@ void move_stage_changed(struct server *s)
 
 /* ---- status ---- */
 
-struct census {
+struct session_list {
 	uint64_t count;
 	struct pk_buf *ids;
 };
 
 static void count_source_session(void *arg, const struct tree_session *session)
 {
-	struct census *census = arg;
+	struct session_list *list = arg;
 
-	if (session->owner == 0 && census->count++ < ZK_MOVE_SESSIONS_LISTED)
-		pk_buf_add_be64(census->ids, session->id);
+	if (session->owner == 0 && list->count++ < ZK_MOVE_SESSIONS_LISTED)
+		pk_buf_add_be64(list->ids, session->id);
 }
 
 uint64_t move_source_sessions(struct server *s, struct pk_buf *ids)
 {
-	struct census census = { .ids = ids };
+	struct session_list list = { .ids = ids };
 
 	if (s->tree_foreign)
-		tree_session_each(s->tree, count_source_session, &census);
-	return census.count;
+		tree_session_each(s->tree, count_source_session, &list);
+	return list.count;
 }
 
 bool move_is_seeded(struct server *s)

@@ -12,8 +12,8 @@
 #define REVIEW_MS      500 /* a leader that hangs closes no connection */
 #define ANSWER_MS      60000
 
-struct passage {
-	LIST_ENTRY(passage) next;
+struct forwarded_request {
+	LIST_ENTRY(forwarded_request) next;
 	struct proxy *proxy;
 	const struct request *routed;
 	struct net_http_req *request;
@@ -32,10 +32,10 @@ struct proxy {
 	struct net_loop *loop;
 	struct leader_source leader;
 	char *via;
-	LIST_HEAD(, passage) passages;
+	LIST_HEAD(, forwarded_request) forwarded;
 };
 
-static void hang_up(struct passage *p)
+static void hang_up(struct forwarded_request *p)
 {
 	net_http_client_free(p->client);
 	free(p->leader);
@@ -43,8 +43,8 @@ static void hang_up(struct passage *p)
 	p->leader = NULL;
 }
 
-/* Frees the passage, and returns its request, which the caller then owns. */
-static struct net_http_req *passage_free(struct passage *p)
+/* Frees the entry, and returns its request, which the caller then owns. */
+static struct net_http_req *forwarded_request_free(struct forwarded_request *p)
 {
 	struct net_http_req *r = p->request;
 
@@ -55,26 +55,26 @@ static struct net_http_req *passage_free(struct passage *p)
 	return r;
 }
 
-static void give_up(struct passage *p, const char *reason)
+static void give_up(struct forwarded_request *p, const char *reason)
 {
-	const struct passage was = *p;
+	const struct forwarded_request was = *p;
 
-	passage_free(p);
+	forwarded_request_free(p);
 	was.ops->give_up(was.owner, reason);
 }
 
-static void serve_here(struct passage *p)
+static void serve_here(struct forwarded_request *p)
 {
-	const struct passage was = *p;
+	const struct forwarded_request was = *p;
 
-	passage_free(p);
+	forwarded_request_free(p);
 	was.ops->serve(was.owner);
 }
 
-static void break_off(struct passage *p)
+static void break_off(struct forwarded_request *p)
 {
 	if (p->answering)
-		net_http_abort(passage_free(p), "the leader has gone");
+		net_http_abort(forwarded_request_free(p), "the leader has gone");
 	else
 		give_up(p, "The leader did not answer. Check whether the request took effect "
 			   "before you repeat it.");
@@ -82,13 +82,13 @@ static void break_off(struct passage *p)
 
 static void on_client_drain(void *owner)
 {
-	net_http_call_resume(((struct passage *)owner)->call);
+	net_http_call_resume(((struct forwarded_request *)owner)->call);
 }
 
 static void on_client_close(void *owner, const char *reason)
 {
 	pk_ignore(reason, "nobody is left to tell");
-	passage_free(owner);
+	forwarded_request_free(owner);
 }
 
 static void on_head(void *owner, const struct net_http_answer *a)
@@ -106,7 +106,7 @@ static void on_head(void *owner, const struct net_http_answer *a)
 					      "Warning",
 					      "X-Content-Type-Options",
 					      "X-Marathon-Leader" };
-	struct passage *p = owner;
+	struct forwarded_request *p = owner;
 
 	for (size_t k = 0; k < PK_COUNT(passed); k++) {
 		const char *value = net_http_answer_header(a, passed[k]);
@@ -123,7 +123,7 @@ static void on_head(void *owner, const struct net_http_answer *a)
 
 static void on_bytes(void *owner, struct pk_bytes piece)
 {
-	struct passage *p = owner;
+	struct forwarded_request *p = owner;
 
 	if (!net_http_write(p->request, piece))
 		net_http_call_pause(p->call);
@@ -131,10 +131,10 @@ static void on_bytes(void *owner, struct pk_bytes piece)
 
 static void on_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
-	struct passage *p = owner;
+	struct forwarded_request *p = owner;
 
 	if (a != NULL) {
-		net_http_end(passage_free(p));
+		net_http_end(forwarded_request_free(p));
 	} else if (!p->answering &&
 		   (err->code == PK_EIO || strcmp(net_http_method(p->request), "GET") == 0)) {
 		hang_up(p);
@@ -144,7 +144,7 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 	}
 }
 
-static bool pass_on(struct passage *p, const char *leader)
+static bool pass_on(struct forwarded_request *p, const char *leader)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_done,
 						      .on_head = on_head,
@@ -195,7 +195,7 @@ static bool pass_on(struct passage *p, const char *leader)
 
 static void step(void *owner)
 {
-	struct passage *p = owner;
+	struct forwarded_request *p = owner;
 	const struct leader_source *source = &p->proxy->leader;
 	const char *leader = source->address(source->owner);
 
@@ -221,17 +221,18 @@ static void step(void *owner)
 void proxy_request(struct proxy *proxy, const struct request *q, const struct proxy_ops *ops,
 		   void *owner)
 {
-	struct passage *p = pk_alloc(sizeof(*p));
+	struct forwarded_request *p = pk_alloc(sizeof(*p));
 
-	*p = (struct passage){ .proxy = proxy,
-			       .routed = q,
-			       .request = q->http,
-			       .backoff = { .least_ms = RETRY_LEAST_MS, .most_ms = RETRY_MOST_MS },
-			       .ops = ops,
-			       .owner = owner,
-			       .give_up_ms = net_now_ms(proxy->loop) + PROXY_WAIT_MS,
-			       .timer = net_timer_new(proxy->loop, step, p) };
-	LIST_INSERT_HEAD(&proxy->passages, p, next);
+	*p = (struct forwarded_request){ .proxy = proxy,
+					 .routed = q,
+					 .request = q->http,
+					 .backoff = { .least_ms = RETRY_LEAST_MS,
+						      .most_ms = RETRY_MOST_MS },
+					 .ops = ops,
+					 .owner = owner,
+					 .give_up_ms = net_now_ms(proxy->loop) + PROXY_WAIT_MS,
+					 .timer = net_timer_new(proxy->loop, step, p) };
+	LIST_INSERT_HEAD(&proxy->forwarded, p, next);
 	step(p);
 }
 
@@ -247,11 +248,11 @@ struct proxy *proxy_new(struct net_loop *l, const struct leader_source *leader)
 
 void proxy_free(struct proxy *proxy)
 {
-	struct passage *p, *next;
+	struct forwarded_request *p, *next;
 
 	if (proxy == NULL)
 		return;
-	LIST_FOREACH_SAFE(p, &proxy->passages, next, next)
+	LIST_FOREACH_SAFE(p, &proxy->forwarded, next, next)
 	break_off(p);
 	free(proxy->via);
 	free(proxy);

@@ -35,7 +35,7 @@ static bool has_failed_too_often(const struct marathon *m, const struct demand *
 
 	return k->configured_at == d->spec->configured_at &&
 	       m->now_ms < k->last_at + pauses * FAILING_PAUSE_MS &&
-	       census_of(m, d->service).fresh_good == 0;
+	       count_instances(m, d->service).fresh_good == 0;
 }
 
 /* Returns false when the list is full. A demand that has begun to ask goes on while its instances are

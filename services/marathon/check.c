@@ -47,7 +47,7 @@ static void check_demand(const struct marathon *m, const struct service *s)
 		PK_ASSERT(queued == 0);
 		return;
 	}
-	struct census c = census_of(m, s);
+	struct instance_counts c = count_instances(m, s);
 	int total = c.fresh + c.old + c.moving + c.leaving + queued;
 	if (!change_is_current(s->change))
 		PK_ASSERT(total >= s->active->instances);

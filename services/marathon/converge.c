@@ -42,9 +42,9 @@ static enum standing standing_of(const struct marathon *m, const struct instance
 	return STANDING_FRESH;
 }
 
-struct census census_of(const struct marathon *m, const struct service *s)
+struct instance_counts count_instances(const struct marathon *m, const struct service *s)
 {
-	struct census c = { 0 };
+	struct instance_counts c = { 0 };
 	const struct instance *i;
 
 	TAILQ_FOREACH (i, &s->instances, next) {
@@ -153,7 +153,7 @@ static void stop_outdated_inactive(struct marathon *m, struct service *s)
 }
 
 /* A forgotten task is killed when it returns, so overdue instances are kept while the service lacks good ones. */
-static void forget_replaced(struct marathon *m, struct service *s, const struct census *c)
+static void forget_replaced(struct marathon *m, struct service *s, const struct instance_counts *c)
 {
 	int lacking = s->active->instances - c->fresh_good - c->old_good - c->moving;
 	struct instance *i, *next;
@@ -172,7 +172,7 @@ static int extra_of(const struct service *s)
 }
 
 static void launch(struct marathon *m, struct service *s, struct spec *spec, int64_t count,
-		   const struct census *c)
+		   const struct instance_counts *c)
 {
 	if (c->moving > 0)
 		count = least(count, bounds_of(s->active).total_max + extra_of(s) - c->fresh -
@@ -181,7 +181,7 @@ static void launch(struct marathon *m, struct service *s, struct spec *spec, int
 }
 
 /* While a deployment stands still, the previous version replaces the instances that die. */
-static void hold(struct marathon *m, struct service *s, const struct census *c)
+static void hold(struct marathon *m, struct service *s, const struct instance_counts *c)
 {
 	struct spec *fallback = s->change->fallback;
 	int64_t wanted = fallback != NULL ? least(fallback->instances, s->active->instances) : 0;
@@ -232,7 +232,7 @@ static int64_t first_batch(const struct spec *spec)
 	return least(spec->instances, 1);
 }
 
-static void review_gate(struct marathon *m, struct change *change, const struct census *c)
+static void review_gate(struct marathon *m, struct change *change, const struct instance_counts *c)
 {
 	bool proven = change_is_gated(change) && c->fresh_good >= first_batch(change->to);
 
@@ -273,7 +273,7 @@ static int watch_room(struct marathon *m, const struct service *s)
 	return count;
 }
 
-static bool restart(struct marathon *m, struct service *s, const struct census *c)
+static bool restart(struct marathon *m, struct service *s, const struct instance_counts *c)
 {
 	autoscale_recover_growth(m, s, c->old);
 	struct bounds b = bounds_of(s->active);
@@ -317,7 +317,7 @@ static bool restart(struct marathon *m, struct service *s, const struct census *
 
 /* An update that has no good instance yet may never get one. When a move cannot wait for the update
  * any longer, the update gives its room to the previous version, and goes on after the move. */
-static bool yields_to_move(struct marathon *m, struct service *s, const struct census *c)
+static bool yields_to_move(struct marathon *m, struct service *s, const struct instance_counts *c)
 {
 	const struct spec *fallback = s->change->fallback;
 
@@ -325,12 +325,12 @@ static bool yields_to_move(struct marathon *m, struct service *s, const struct c
 	    fallback->configured_at == s->active->configured_at || !move_is_urgent(m, s))
 		return false;
 	stop_some(m, s, STANDING_FRESH, c->fresh, c->fresh);
-	struct census now = census_of(m, s);
+	struct instance_counts now = count_instances(m, s);
 	hold(m, s, &now);
 	return true;
 }
 
-static bool scale(struct marathon *m, struct service *s, const struct census *c)
+static bool scale(struct marathon *m, struct service *s, const struct instance_counts *c)
 {
 	const struct spec *before = s->change != NULL ? s->change->fallback : NULL;
 	int instances = s->active->instances + extra_of(s);
@@ -373,7 +373,7 @@ static bool act(struct marathon *m, struct service *s)
 	slots_review(m, s);
 	numbers_stop_surplus(m, s);
 	move_step(m, s);
-	struct census c = census_of(m, s);
+	struct instance_counts c = count_instances(m, s);
 	forget_replaced(m, s, &c);
 	if (!change_is_current(s->change))
 		return scale(m, s, &c);

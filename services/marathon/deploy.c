@@ -116,7 +116,7 @@ static int64_t deadline_of(const struct marathon *m, const struct change *c)
 		return deadline;
 	/* A healthy version is not to blame for a slow person, or for old tasks that are slow to end. */
 	bool healthy = c->awaits_approval ||
-		       census_of(m, c->service).fresh_good >= c->to->instances;
+		       count_instances(m, c->service).fresh_good >= c->to->instances;
 	return healthy ? m->now_ms + APPROVAL_REVIEW_MS : deadline;
 }
 

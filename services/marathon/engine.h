@@ -171,7 +171,7 @@ void health_reported(struct marathon *m, struct instance *i, size_t task, bool h
 /* ---- converge.c ---- */
 
 /* Instances that are to stay are `fresh` or `old`; the others that use resources are `leaving`. */
-struct census {
+struct instance_counts {
 	int fresh, fresh_good, old, old_good, leaving;
 	int moving;       /* These instances serve until their replacements do: see move.h. */
 	int reservations; /* instances with volumes that are needed, and not lost */
@@ -186,7 +186,7 @@ struct bounds bounds_of(const struct spec *spec);
 int64_t share_up(int count, double share); /* returns count * share, rounded up */
 /* Returns how many instances may use resources at once during an update to `spec`. */
 int64_t converge_total_max(const struct spec *spec);
-struct census census_of(const struct marathon *m, const struct service *s);
+struct instance_counts count_instances(const struct marathon *m, const struct service *s);
 void converge(struct marathon *m, struct service *s); /* may free the service */
 
 /* ---- plan.c, deploy.c, explain.c ---- */

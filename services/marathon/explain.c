@@ -66,7 +66,7 @@ static void explain_budget(const struct marathon *m, const struct service *s, st
 void explain_change(const struct marathon *m, const struct change *c, struct pk_buf *out)
 {
 	const struct service *s = c->service;
-	struct census census = census_of(m, s);
+	struct instance_counts counts = count_instances(m, s);
 
 	if (resize_explain(c, out))
 		return;
@@ -75,13 +75,13 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 		shrink_explain(m, s, out);
 		return;
 	}
-	if (census.fresh_good > 0 && probation_lasts(m, c)) {
+	if (counts.fresh_good > 0 && probation_lasts(m, c)) {
 		pk_buf_printf(out, "%s must stay up for %g s", c->id,
 			      (double)c->deployment->min_uptime_ms / 1000);
 		return;
 	}
-	if (c->to == NULL || (census.fresh_good >= c->to->instances && !c->awaits_approval)) {
-		int count = census.old + census.leaving;
+	if (c->to == NULL || (counts.fresh_good >= c->to->instances && !c->awaits_approval)) {
+		int count = counts.old + counts.leaving;
 		const struct instance *i;
 
 		TAILQ_FOREACH (i, &s->instances, next)
@@ -91,14 +91,14 @@ void explain_change(const struct marathon *m, const struct change *c, struct pk_
 		volumes_explain_stop(s, out);
 		return;
 	}
-	pk_buf_printf(out, "%s has %d of %d instances healthy and ready", c->id, census.fresh_good,
+	pk_buf_printf(out, "%s has %d of %d instances healthy and ready", c->id, counts.fresh_good,
 		      c->to->instances);
 	if (c->awaits_approval) {
 		pk_buf_add_str(out, " and waits for approval");
 		return;
 	}
-	if (census.old_good > 0)
-		pk_buf_printf(out, " in the new version, and %d in the old", census.old_good);
+	if (counts.old_good > 0)
+		pk_buf_printf(out, " in the new version, and %d in the old", counts.old_good);
 	explain_budget(m, s, out);
 	explain_laggard(c, out);
 	if (stamp_parse(value_text_or(s->last_failure, "version", "")) >= c->to->configured_at)

@@ -170,7 +170,7 @@ struct tally {
 
 static struct tally tally_of(const struct marathon *m, const struct service *s)
 {
-	struct census c = census_of(m, s);
+	struct instance_counts c = count_instances(m, s);
 	struct tally t = { .staying = c.fresh + c.old, .moving = c.moving, .leaving = c.leaving };
 	const struct instance *i;
 

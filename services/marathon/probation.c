@@ -32,7 +32,7 @@ bool probation_excuses(const struct marathon *m, const struct deployment *d)
 	for (const struct change *other = d->changes; other < d->changes + d->change_count; other++)
 		if (change_is_current(other) && other->to != NULL &&
 		    ends_of(other->service, other->to) == 0 &&
-		    census_of(m, other->service).fresh_good < other->to->instances)
+		    count_instances(m, other->service).fresh_good < other->to->instances)
 			return true;
 	return false;
 }

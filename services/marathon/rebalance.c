@@ -163,7 +163,7 @@ static const char *watch_move(struct marathon *m, json_t *progress, struct insta
 
 	if (s->change != NULL)
 		return "a deployment is changing it";
-	struct census c = census_of(m, s);
+	struct instance_counts c = count_instances(m, s);
 
 	if (c.fresh_good < s->active->instances - 1 ||
 	    stamp_parse(value_text_or(s->last_failure, "timestamp", "")) > began_at)

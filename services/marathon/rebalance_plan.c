@@ -23,7 +23,7 @@ const char *rebalance_obstacle(const struct marathon *m, const struct service *s
 		return "its persistent volumes tie it to its agents";
 	if (converge_total_max(spec) <= spec->instances)
 		return "its maximumOverCapacity leaves no room for a replacement";
-	struct census c = census_of(m, s);
+	struct instance_counts c = count_instances(m, s);
 
 	if (c.fresh_good != spec->instances || c.fresh != spec->instances || c.moving > 0)
 		return "not all of its instances are healthy and in place";

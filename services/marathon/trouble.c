@@ -78,7 +78,7 @@ void trouble_recover_streak(struct service *s, const json_t *record)
 struct hearing {
 	const struct marathon *m;
 	const struct service *s;
-	struct census census;
+	struct instance_counts counts;
 	struct trouble verdict;
 	struct pk_buf text;
 };
@@ -95,13 +95,13 @@ static bool is_failing(struct hearing *h)
 {
 	const struct streak *k = &h->s->streak;
 	const struct spec *spec = h->s->active;
-	bool is_complete = h->census.fresh_good >= spec->instances;
+	bool is_complete = h->counts.fresh_good >= spec->instances;
 	bool is_recent = h->m->now_ms - k->last_at < calm_ms(k);
 	bool is_often = k->count >= 2 + spec->instances / INSTANCES_FOR_EACH_END;
 	bool backs_off = h->s->launch_at > h->m->now_ms;
 
 	if (k->count == 0 || k->configured_at != spec->configured_at || spec->instances == 0 ||
-	    !(is_recent || (backs_off && !is_complete)) || !(is_often || h->census.fresh_good == 0))
+	    !(is_recent || (backs_off && !is_complete)) || !(is_often || h->counts.fresh_good == 0))
 		return false;
 	if (k->count == 1)
 		pk_buf_printf(&h->text, "Failing: once, %s ago.",
@@ -148,7 +148,7 @@ static bool is_unhealthy(struct hearing *h)
 	pk_buf_printf(&h->text, "%d %s health check.", count,
 		      count == 1 ? "instance fails its" : "instances fail their");
 	trouble_quote("The check says: ", json_string_value(example->details), &h->text);
-	return conclude(h, h->census.fresh_good + h->census.old_good == 0, "unhealthy", since_ms);
+	return conclude(h, h->counts.fresh_good + h->counts.old_good == 0, "unhealthy", since_ms);
 }
 
 static bool is_unchecked(struct hearing *h)
@@ -211,7 +211,7 @@ static bool is_unreachable(struct hearing *h)
 {
 	const struct instance *i;
 
-	if (h->census.fresh_good + h->census.old_good >= h->s->active->instances)
+	if (h->counts.fresh_good + h->counts.old_good >= h->s->active->instances)
 		return false;
 	TAILQ_FOREACH (i, &h->s->instances, next) {
 		if ((i->goal != GOAL_RUN && !i->spec->awaits_end) ||
@@ -242,7 +242,7 @@ static bool is_held_up(struct hearing *h)
 	if (c->awaits_approval) {
 		pk_buf_printf(&h->text,
 			      "The new version runs on %d of %d instances, and waits for approval.",
-			      h->census.fresh_good, h->s->active->instances);
+			      h->counts.fresh_good, h->s->active->instances);
 		return conclude(h, false, "awaits approval", d->step_at);
 	}
 	if (!change_is_current(c) || h->m->now_ms - d->step_at < TROUBLE_STALLED_MS)
@@ -266,7 +266,7 @@ static bool is_unready(struct hearing *h)
 		pk_buf_printf(&h->text,
 			      "An instance on %s has not passed its readiness check in %s.",
 			      instance_host(i), trouble_span(h->m->now_ms - i->started_at).text);
-		return conclude(h, h->census.fresh_good == 0, "not ready", i->started_at);
+		return conclude(h, h->counts.fresh_good == 0, "not ready", i->started_at);
 	}
 	return false;
 }
@@ -274,7 +274,7 @@ static bool is_unready(struct hearing *h)
 /* Autoscaling and a cancelled deployment leave the surplus members behind. One that only stops is no trouble. */
 static bool has_surplus_members(struct hearing *h)
 {
-	if (h->s->change != NULL || numbers_surplus(h->s) == 0 || h->census.leaving > 0)
+	if (h->s->change != NULL || numbers_surplus(h->s) == 0 || h->counts.leaving > 0)
 		return false;
 	pk_buf_printf(&h->text, "It still has %d members: ", numbers_size(h->s));
 	shrink_explain(h->m, h->s, &h->text);
@@ -297,7 +297,7 @@ static void write_verdict(struct pk_json *j, const struct marathon *m, const str
 {
 	struct hearing h = { .m = m,
 			     .s = s,
-			     .census = census_of(m, s),
+			     .counts = count_instances(m, s),
 			     .verdict = { .kind = s->active->pod ? "pod" : "app",
 					  .id = s->id,
 					  .name = s->id + 1,

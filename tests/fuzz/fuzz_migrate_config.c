@@ -4,8 +4,8 @@
  * settings, its clients or its tree.
  */
 #include "framework/availability.h"
-#include "migrate/census.h"
 #include "migrate/clients.h"
+#include "migrate/mesos_counts.h"
 #include "migrate/routes.h"
 #include "migrate/settings.h"
 
@@ -41,7 +41,7 @@ static void try_request(struct pk_bytes input)
 
 static void try_document(const json_t *doc)
 {
-	struct mig_roster roster = { NULL, MIG_SOURCE };
+	struct mig_side_map map = { NULL, MIG_SOURCE };
 	struct pk_err err = PK_ERR_INIT;
 	struct mig_mesos mesos = { 0 };
 	struct mig_record record;
@@ -50,7 +50,7 @@ static void try_document(const json_t *doc)
 	if (mig_record_read(&record, doc, &err) == 0)
 		PK_ASSERT(mig_record_effective(&record) <= mig_record_next(&record));
 	mig_record_release(&record);
-	mig_census(doc, &roster, 0, &mesos);
+	mig_mesos_count(doc, &map, 0, &mesos);
 	mig_mesos_release(&mesos);
 }
 

@@ -1,7 +1,7 @@
 #include "tests/lib/test.h"
 
 #include "migrate/alerts.h"
-#include "migrate/census.h"
+#include "migrate/mesos_counts.h"
 
 /* A state.json of format 1. Every later version must read it. */
 static const char stored[] =
@@ -54,8 +54,8 @@ static void survey_tasks(struct mig_state *s, const char *end, int at_s, const c
 	json_t *doc = document(text);
 
 	mig_mesos_release(&s->survey.mesos);
-	mig_census(doc, &(struct mig_roster){ .unlisted = -1 }, s->record.counted_ms,
-		   &s->survey.mesos);
+	mig_mesos_count(doc, &(struct mig_side_map){ .unlisted = -1 }, s->record.counted_ms,
+			&s->survey.mesos);
 	json_decref(doc);
 	free(text);
 }

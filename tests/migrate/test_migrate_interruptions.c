@@ -1,8 +1,8 @@
 #include "tests/lib/test.h"
 
-#include "migrate/census.h"
 #include "migrate/checks.h"
 #include "migrate/interruptions.h"
+#include "migrate/mesos_counts.h"
 
 #define VOLUME(id, maker)                                                                          \
 	"{'name':'disk','scalar':{'value':64},'disk':{'persistence':{'id':'" id                    \
@@ -34,7 +34,7 @@ static void survey(struct mig_mesos *mesos)
 		"{'agent_id':{'value':'a'},'framework_id':{'value':'ours'}},"
 		"{'agent_id':{'value':'a'},'framework_id':{'value':'theirs'}}]}}");
 
-	mig_census(cluster, &(struct mig_roster){ NULL, MIG_SOURCE }, 0, mesos);
+	mig_mesos_count(cluster, &(struct mig_side_map){ NULL, MIG_SOURCE }, 0, mesos);
 	mesos->known = true;
 }
 

@@ -91,7 +91,7 @@ def absence() -> None:
         first, second = cluster.found(2, "role=control", "services=store,master", "security.lifetime=10s")
         worker = cluster.join("role=worker")
         cluster.wait_healthy()
-        cluster.wait("all to be listed", lambda: len(cluster.saved_roster(first)["machines"]) == 3)
+        cluster.wait("all to be listed", lambda: len(cluster.saved_trust(first)["machines"]) == 3)
         for machine in cluster.machines:
             machine.power_off()
         old = [keep(cluster, identity_of(machine, kind), kind)
@@ -126,7 +126,7 @@ def revoke_token(cluster: Cluster, control: Machine) -> None:
 def refuse_wrong_tokens(cluster: Cluster, control: Machine) -> None:
     seed = ("image", "seed", "x.conf", "name=x", "address=127.0.77.99", f"join={control.ip}")
     brief, good = cluster.token("worker", 1), cluster.token("worker")
-    before = cluster.roster()["machines"].keys()
+    before = cluster.trust()["machines"].keys()
     fields = good.split(".")
     for words, status, says in (
             ([f"token={good}", "role=control"], 4, "for the role worker"),
@@ -139,7 +139,7 @@ def refuse_wrong_tokens(cluster: Cluster, control: Machine) -> None:
     clock = ("date", "+%s")
     cluster.wait("the token's end", lambda: int(subprocess.check_output(clock)) > int(brief.split(".")[2]), 0.2)
     cluster.paddock(*seed, f"token={brief}", status=4, says="expired")
-    expect("machines after wrong tokens", cluster.roster()["machines"].keys(), before)
+    expect("machines after wrong tokens", cluster.trust()["machines"].keys(), before)
     expect("a seed", (cluster.folder / "x.conf").exists(), False)
 
 
@@ -250,7 +250,7 @@ def joining() -> None:
         worker.write(state, json.dumps({**json.loads(worker.read(state)), "members": {}}).encode())
         worker.boot()
         worker.wait_healthy()
-        expect("the machines", sorted(m["name"] for m in cluster.roster()["machines"].values()), ["n1", "n2"])
+        expect("the machines", sorted(m["name"] for m in cluster.trust()["machines"].values()), ["n1", "n2"])
         limit_worker(cluster, control, worker)
         scrape_relayed(cluster, control)
         cluster.wait("the saved context to work", lambda: worker.name in cluster.paddock("agents", status=None), 0.5)
@@ -268,7 +268,7 @@ def joining() -> None:
 
 
 def progress(cluster: Cluster, ring: str) -> int:
-    state = cluster.saved_roster(cluster.machines[0])[ring]
+    state = cluster.saved_trust(cluster.machines[0])[ring]
     return 1 if "next" in state else 2 if len(state["all"]) > 1 else 0
 
 
@@ -295,8 +295,8 @@ def rotation() -> None:
         cluster.paddock("security", "rotate", "ca", says=r"3/3[\s\S]*still knows the cluster key")
         cluster.paddock("security", "rotate", "key", f"--secrets={directory(second, 'admin')}", says="Replaced")
 
-        roster = cluster.roster()
-        expect("what is left", (roster["exposed"], len(roster["authorities"]["all"]), len(roster["keys"]["all"])),
+        trust = cluster.trust()
+        expect("what is left", (trust["exposed"], len(trust["authorities"]["all"]), len(trust["keys"]["all"])),
                ([], 1, 1))
         known = json.loads(third.read("var/lib/paddock/node/secrets.json"))["secrets"].keys()
         for machine in (first, second):
@@ -337,12 +337,12 @@ def enable() -> None:
         old_admin = keep(cluster, cluster.secrets / "admin.pem", "admin.pem")
 
         cluster.paddock("security", "enable", controls[0].ip, status=2, says="name all 3 control nodes")
-        cluster.interrupt("security", "enable", when=lambda: cluster.saved_roster(controls[1]))
+        cluster.interrupt("security", "enable", when=lambda: cluster.saved_trust(controls[1]))
         expect("the question about the machine that is off",
-               ("Go on without these machines?" in cluster.decline("security", "enable"), cluster.roster()["mode"]),
+               ("Go on without these machines?" in cluster.decline("security", "enable"), cluster.trust()["mode"]),
                (True, "accept"))
-        cluster.interrupt("security", "enable", when=lambda: cluster.saved_roster(worker).get("mode") == "prefer")
-        expect("the machines before plain connections end", len(cluster.roster()["machines"]), 4)
+        cluster.interrupt("security", "enable", when=lambda: cluster.saved_trust(worker).get("mode") == "prefer")
+        expect("the machines before plain connections end", len(cluster.trust()["machines"]), 4)
         cluster.paddock("security", "enable", says="secure: 4 machines")
 
         apps = gateway(controls[0]) + APPS
@@ -378,13 +378,13 @@ def replacement() -> None:
     with new_cluster() as cluster:
         first, second, dead = cluster.found(3, "role=control")
         cluster.wait_healthy()
-        cluster.wait("all to be listed", lambda: len(cluster.roster()["machines"]) == 3)
+        cluster.wait("all to be listed", lambda: len(cluster.trust()["machines"]) == 3)
         old = keep(cluster, identity_of(dead, "node"), "dead.pem")
         dead.power_off()
         fourth = cluster.join("role=control", f"replace={dead.ip}")
         fourth.wait_logged("node.joined")
         cluster.wait_healthy()
-        expect("the machines", sorted(m["name"] for m in cluster.roster()["machines"].values()), ["n1", "n2", "n4"])
+        expect("the machines", sorted(m["name"] for m in cluster.trust()["machines"].values()), ["n1", "n2", "n4"])
         expect("the replaced node's certificate", status_as(old, f"{api(first)}/members") in (0, 403), True)
         second.power_off()  # a quorum is left only if the fourth votes and the dead one is out
         log_in(cluster, fourth)

@@ -108,7 +108,7 @@ class Cluster(Site):
         answer: web.Answer = self.wait(f"{method} {url}", answered, 0.2)
         return answer
 
-    def roster(self) -> Any:
+    def trust(self) -> Any:
         return self.until("GET", f"https://{self.machines[0].ip}:7443/v1/trust").json()
 
     def token(self, role: str, seconds: int = 3600) -> str:
@@ -165,7 +165,7 @@ class Cluster(Site):
         os.close(terminal)
         return said
 
-    def saved_roster(self, machine: Machine) -> Any:
+    def saved_trust(self, machine: Machine) -> Any:
         with contextlib.suppress(FileNotFoundError):
             return json.loads(machine.read("var/lib/paddock/node/trust.json"))
         return {}

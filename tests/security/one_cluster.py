@@ -27,7 +27,7 @@ def wait_says(cluster: Cluster, line: str, says: str) -> None:
 def found_store(cluster: Cluster, count: int, *keys: str) -> list[Machine]:
     machines = cluster.found(count, *STORE, *keys)
     cluster.wait_healthy()
-    cluster.wait("all to be listed", lambda: len(cluster.roster()["machines"]) == count, 0.2)
+    cluster.wait("all to be listed", lambda: len(cluster.trust()["machines"]) == count, 0.2)
     return machines
 
 
@@ -118,7 +118,7 @@ def settings_reach_every_machine() -> None:
         expect_closed(cluster, third)
         wait_says(cluster, "status --json", "paddock security erased")
         owner(cluster, "security erased")
-        expect("the exposed keys", cluster.roster()["exposed"], [])
+        expect("the exposed keys", cluster.trust()["exposed"], [])
 
         second.power_off()
         boot_with(second, "n2.conf")

@@ -21,16 +21,16 @@ struct gatekeeper {
 	rest_f *handler;
 	void *owner;
 	struct webhook *webhook;
-	TAILQ_HEAD(, passage) passages;
-	size_t count; /* of the passages that have begun */
+	TAILQ_HEAD(, pending_request) pending;
+	size_t count; /* of the requests that have begun */
 	bool limits_teams;
 	json_t *spent_us; /* in this turn, by user */
 	struct net_hook *turn;
 };
 
 /* One request on its way through the gate. */
-struct passage {
-	TAILQ_ENTRY(passage) next;
+struct pending_request {
+	TAILQ_ENTRY(pending_request) next;
 	struct gatekeeper *keeper;
 	struct request q;
 	json_t *service;   /* the policy's `webhook` at the last question */
@@ -43,9 +43,9 @@ struct passage {
 	struct net_timer *timer;
 };
 
-static void passage_free(struct passage *p)
+static void pending_request_free(struct pending_request *p)
 {
-	TAILQ_REMOVE(&p->keeper->passages, p, next);
+	TAILQ_REMOVE(&p->keeper->pending, p, next);
 	p->keeper->count -= p->has_begun;
 	net_timer_free(p->timer);
 	json_decref(p->service);
@@ -54,10 +54,10 @@ static void passage_free(struct passage *p)
 	free(p);
 }
 
-static void refuse(struct passage *p, unsigned status, const char *text)
+static void refuse(struct pending_request *p, unsigned status, const char *text)
 {
 	rest_say(p->q.http, status, text);
-	passage_free(p);
+	pending_request_free(p);
 }
 
 static void audit_changes(const struct request *q, json_t *changed)
@@ -69,9 +69,9 @@ static void audit_changes(const struct request *q, json_t *changed)
 		request_audit_changed(q, id);
 }
 
-static void ask_core(void *passage, const struct rest_request *request, struct rest_reply *reply)
+static void ask_core(void *owner, const struct rest_request *request, struct rest_reply *reply)
 {
-	struct passage *p = passage;
+	struct pending_request *p = owner;
 	struct gatekeeper *k = p->keeper;
 	const json_t *policy = auth_admission(k->auth);
 	json_t *service = value_at(policy, "webhook");
@@ -98,17 +98,17 @@ static void ask_core(void *passage, const struct rest_request *request, struct r
 	p->workloads = gate.workloads;
 }
 
-static void wait_or_ask(struct passage *p);
-static void repeat(void *passage);
+static void wait_or_ask(struct pending_request *p);
+static void repeat(void *owner);
 
-static void repeat_after(struct passage *p, int64_t ms)
+static void repeat_after(struct pending_request *p, int64_t ms)
 {
 	if (p->timer == NULL)
 		p->timer = net_timer_new(p->keeper->loop, repeat, p);
 	net_timer_start(p->timer, ms, 0);
 }
 
-static void serve(struct passage *p)
+static void serve(struct pending_request *p)
 {
 	struct gatekeeper *k = p->keeper;
 	struct pk_err err = PK_ERR_INIT;
@@ -121,12 +121,12 @@ static void serve(struct passage *p)
 	    request_size_check(net_http_body(p->q.http), &err) != 0)
 		refuse(p, 413, err.text);
 	else if ((is_first ? rest_serve : rest_repeat)(k->leadership, &p->q, ask_core, p))
-		passage_free(p);
+		pending_request_free(p);
 	else
 		wait_or_ask(p);
 }
 
-static void serve_within_share(struct passage *p)
+static void serve_within_share(struct pending_request *p)
 {
 	if (p->q.caller->kind != CALLER_USER) {
 		serve(p);
@@ -147,19 +147,19 @@ static void serve_within_share(struct passage *p)
 static void on_turn(void *keeper)
 {
 	struct gatekeeper *k = keeper;
-	struct passage *p;
+	struct pending_request *p;
 
 	json_object_clear(k->spent_us);
-	TAILQ_FOREACH (p, &k->passages, next) {
+	TAILQ_FOREACH (p, &k->pending, next) {
 		if (p->awaits_turn)
 			repeat_after(p, 0);
 		p->awaits_turn = false;
 	}
 }
 
-static void repeat(void *passage)
+static void repeat(void *owner)
 {
-	struct passage *p = passage;
+	struct pending_request *p = owner;
 	struct gatekeeper *k = p->keeper;
 	const struct caller *now = auth_find(k->auth, p->q.caller->name);
 	bool keeps_rights = p->q.caller->kind != CALLER_USER || caller_covers(now, p->q.caller);
@@ -173,9 +173,9 @@ static void repeat(void *passage)
 		serve_within_share(p);
 }
 
-static void on_verdict(void *passage, enum admission_verdict verdict, const char *why)
+static void on_verdict(void *owner, enum admission_verdict verdict, const char *why)
 {
-	struct passage *p = passage;
+	struct pending_request *p = owner;
 	char *text = pk_asprintf(verdict == ADMISSION_REFUSED
 					 ? "The admission service refused it: %s"
 					 : "The admission service could not be asked: %s",
@@ -196,7 +196,7 @@ static void on_verdict(void *passage, enum admission_verdict verdict, const char
 	free(text);
 }
 
-static void ask_service(struct passage *p)
+static void ask_service(struct pending_request *p)
 {
 	const struct caller *caller = p->q.caller;
 	json_t *groups = json_array();
@@ -209,10 +209,10 @@ static void ask_service(struct passage *p)
 	webhook_ask(p->keeper->webhook, p->service, question, on_verdict, p);
 }
 
-static void wait_or_ask(struct passage *p)
+static void wait_or_ask(struct pending_request *p)
 {
 	if (!request_take_share(&p->q, "requests for admission", GATEKEEPER_WAITING_MAX)) {
-		passage_free(p);
+		pending_request_free(p);
 	} else if (p->keeper->count > GATEKEEPER_WAITING_MAX) {
 		refuse(p, 503, "Too many requests wait for admission. Repeat this one later.");
 	} else if (p->workloads != NULL && ++p->questions > QUESTIONS_MAX) {
@@ -235,9 +235,9 @@ void gatekeeper_serve(struct gatekeeper *k, const struct request *q)
 		pk_ignore(rest_serve(k->leadership, q, k->handler, k->owner), "only a gate defers");
 		return;
 	}
-	struct passage *p = pk_alloc(sizeof(*p));
-	*p = (struct passage){ .keeper = k, .q = *q };
-	TAILQ_INSERT_TAIL(&k->passages, p, next);
+	struct pending_request *p = pk_alloc(sizeof(*p));
+	*p = (struct pending_request){ .keeper = k, .q = *q };
+	TAILQ_INSERT_TAIL(&k->pending, p, next);
 	serve_within_share(p);
 }
 
@@ -256,18 +256,18 @@ struct gatekeeper *gatekeeper_new(struct net_loop *l, struct auth *auth,
 				  .limits_teams = limits_teams,
 				  .spent_us = json_object(),
 				  .turn = net_loop_on_turn(l, on_turn, k) };
-	TAILQ_INIT(&k->passages);
+	TAILQ_INIT(&k->pending);
 	return k;
 }
 
 void gatekeeper_free(struct gatekeeper *k)
 {
-	struct passage *p, *next;
+	struct pending_request *p, *next;
 
 	if (k == NULL)
 		return;
 	webhook_free(k->webhook);
-	TAILQ_FOREACH_SAFE (p, &k->passages, next, next)
+	TAILQ_FOREACH_SAFE (p, &k->pending, next, next)
 		refuse(p, 503,
 		       "The scheduler is stopping. Nothing was changed: repeat the request.");
 	net_hook_free(k->turn);

@@ -92,15 +92,16 @@ static void write_progress(struct pk_json *j, const struct marathon *m, const st
 	int64_t ready = 0, wanted = 0, old = 0;
 
 	for (const struct change *c = d->changes; c < d->changes + d->change_count; c++) {
-		struct census census = change_is_current(c) ? census_of(m, c->service)
-							    : (struct census){ 0 };
+		struct instance_counts counts = change_is_current(c)
+							? count_instances(m, c->service)
+							: (struct instance_counts){ 0 };
 		int instances = c->to != NULL ? c->to->instances : 0;
 
 		wanted += instances;
 		ready += c->done || d->state == DEPLOY_SUCCEEDED
 				 ? instances
-				 : least(census.fresh_good, instances);
-		old += census.old + census.leaving;
+				 : least(counts.fresh_good, instances);
+		old += counts.old + counts.leaving;
 	}
 	pk_json_object(j, "progress");
 	pk_json_int(j, "ready", ready);

@@ -149,7 +149,7 @@ static json_t *termination_history(const json_t *failure)
 void view_pod_status(struct pk_json *j, const struct marathon *m, const struct service *s)
 {
 	json_auto_t *history = termination_history(s->last_failure);
-	struct census c = census_of(m, s);
+	struct instance_counts c = count_instances(m, s);
 	bool stable = c.fresh_good == s->wanted->instances && c.fresh + c.old == c.fresh_good;
 	int64_t since = s->wanted->version;
 	const struct instance *i;

@@ -23,7 +23,7 @@ Row = list[Any]
 
 class Relay(http.server.ThreadingHTTPServer):
     def __init__(self, cluster: SecureCluster) -> None:
-        super().__init__(("127.0.0.1", 0), Passage)
+        super().__init__(("127.0.0.1", 0), Forwarder)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(cluster.certificate("gateway"))
         self.socket = context.wrap_socket(self.socket, server_side=True)
@@ -41,7 +41,7 @@ class Relay(http.server.ThreadingHTTPServer):
         expect("requests that CI does not replay", {tuple(json.loads(line)[:2]) for line in lines} - known, set())
 
 
-class Passage(http.server.BaseHTTPRequestHandler):
+class Forwarder(http.server.BaseHTTPRequestHandler):
     server: Relay
 
     def pass_on(self) -> None:

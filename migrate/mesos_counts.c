@@ -1,4 +1,4 @@
-#include "migrate/census.h"
+#include "migrate/mesos_counts.h"
 
 #include "base/url.h"
 #include "mesosproto/drain.h"
@@ -44,30 +44,30 @@ static void count_for_framework(const json_t *task, const char *key, struct mig_
 	json_object_set_new(framework, key, json_integer(value_int(framework, key) + 1));
 }
 
-void mig_roster_add(struct mig_roster *roster, const char *host, unsigned port, enum mig_side side)
+void mig_side_map_add(struct mig_side_map *map, const char *host, unsigned port, enum mig_side side)
 {
 	char *key = pk_asprintf("%s:%u", host, port);
 
-	json_object_set_new(roster->sides, key, json_integer(side));
+	json_object_set_new(map->sides, key, json_integer(side));
 	free(key);
 }
 
-int mig_roster_find(const struct mig_roster *roster, const char *hostname, const char *pid)
+int mig_side_map_find(const struct mig_side_map *map, const char *hostname, const char *pid)
 {
 	const char *at = strchr(pid, '@');
 	const json_t *side = NULL;
 	struct pk_url url;
 
 	if (at == NULL || !pk_url_parse(at + 1, &url))
-		return roster->unlisted;
+		return map->unlisted;
 	for (int i = 0; i < 4 && side == NULL; i++) {
 		char *key = pk_asprintf("%s:%d", i % 2 == 0 ? hostname : url.host,
 					i < 2 ? url.port : 0);
 
-		side = json_object_get(roster->sides, key);
+		side = json_object_get(map->sides, key);
 		free(key);
 	}
-	return side != NULL ? (int)json_integer_value(side) : roster->unlisted;
+	return side != NULL ? (int)json_integer_value(side) : map->unlisted;
 }
 
 static void add_resources(struct mig_resources *sum, const json_t *resources)
@@ -86,7 +86,7 @@ static void add_resources(struct mig_resources *sum, const json_t *resources)
 }
 
 /* Returns the agents' sides by their ids, owned. */
-static json_t *count_agents(const json_t *agents, const struct mig_roster *roster,
+static json_t *count_agents(const json_t *agents, const struct mig_side_map *map,
 			    struct mig_mesos *out)
 {
 	json_t *sides = json_object();
@@ -96,8 +96,8 @@ static json_t *count_agents(const json_t *agents, const struct mig_roster *roste
 		const json_t *doc = json_array_get(agents, i),
 			     *info = json_object_get(doc, "agent_info");
 		const json_t *drain = json_object_get(doc, "drain_info");
-		int side = mig_roster_find(roster, value_str(info, "hostname"),
-					   value_str(doc, "pid"));
+		int side = mig_side_map_find(map, value_str(info, "hostname"),
+					     value_str(doc, "pid"));
 
 		out->agents_connected += value_flag(doc, "active") ||
 					 value_flag(doc, "deactivated");
@@ -273,8 +273,8 @@ static void find_what_moves(const json_t *get_state, const json_t *sides, json_t
 	}
 }
 
-void mig_census(const json_t *get_state, const struct mig_roster *agents, int64_t since_ms,
-		struct mig_mesos *out)
+void mig_mesos_count(const json_t *get_state, const struct mig_side_map *agents, int64_t since_ms,
+		     struct mig_mesos *out)
 {
 	json_t *sides = count_agents(member(get_state, "get_agents", "agents"), agents, out);
 	json_t *frameworks = count_frameworks(json_object_get(get_state, "get_frameworks"),
