@@ -1,4 +1,7 @@
-/* Signs a request to AWS Secrets Manager, by Signature Version 4. */
+/*
+ * Signs a request to AWS Secrets Manager, by Signature Version 4. libcurl signs only the requests that it sends itself,
+ * and the gateway sends this one from its event loop with net's HTTP client, so it cannot use libcurl as the fetcher does.
+ */
 #include "secrets/aws.h"
 
 #include "api/stamp.h"
