@@ -25,9 +25,9 @@
 static int find_folders(struct agent_server *s, struct pk_err *err)
 {
 	if (s->o.work_dir == NULL)
-		return pk_err_set(
-			err, PK_EINVAL,
-			"--work_dir: it is required: name a folder for sandboxes and checkpoints");
+		return pk_err_set(err, PK_EINVAL,
+				  "--work_dir: it is required: name a directory for sandboxes and "
+				  "checkpoints");
 	if (pk_dir_make(s->o.work_dir, 0755, err) != 0)
 		return pk_err_wrap(err, "--work_dir");
 	char *real = realpath(s->o.work_dir, NULL);
@@ -214,7 +214,7 @@ static int check_mounted(struct agent_server *s, const Mesos__Resource *r, struc
 	if ((st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
 		return pk_err_set(
 			err, PK_EINVAL,
-			"nothing is mounted on %s: mount the disk, or give a plain folder "
+			"nothing is mounted on %s: mount the disk, or give a plain directory "
 			"the type PATH",
 			root);
 	return 0;

@@ -115,7 +115,7 @@ static struct ag_cause refusal(struct agent *a, const struct order *o, const str
 		    !agent_id_valid(o->executor->executor_id->value))
 			return (struct ag_cause){ STATE(ERROR), REASON(TASK_INVALID),
 						  "The ids of framework, executor and task must be "
-						  "usable as folder names",
+						  "usable as directory names",
 						  NULL };
 		if (!may_run_as(a, o, agent_user(o->framework, o->executor, t->command)))
 			return (struct ag_cause){

@@ -150,7 +150,7 @@ static bool id_matches(struct reader *r, const char *path, const char *id, const
 {
 	if (strcmp(id, folder) == 0 && agent_id_valid(id))
 		return true;
-	damaged(r, path, "its id is not the name of its folder");
+	damaged(r, path, "its id is not the name of its directory");
 	return false;
 }
 

@@ -60,7 +60,7 @@ static int change_volumes(struct agent *a, const struct resources *some,
 			continue;
 		if (!agent_id_valid(kind->volume))
 			return pk_err_set(err, PK_EINVAL,
-					  "the id of a volume must be usable as a folder name");
+					  "the id of a volume must be usable as a directory name");
 		if (a->out.volume(a->out.owner, kind->spec, make, err) != 0)
 			return err->code;
 	}

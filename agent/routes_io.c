@@ -222,7 +222,7 @@ const struct route agent_routes[] = {
 	{ "/containerizer/debug", "GET", REALM_READONLY, ROUTE_ACL, on_pending,
 	  .help = "Launches that wait for the fetcher.", .need = NEED_VIEWER },
 	{ "/files/browse", "GET", REALM_READONLY, 0, on_files,
-	  .help = "The entries of a folder in a sandbox: ?path=.", .need = NEED_PATH_OPERATOR },
+	  .help = "The entries of a directory in a sandbox: ?path=.", .need = NEED_PATH_OPERATOR },
 	{ "/files/read", "GET", REALM_READONLY, 0, on_files,
 	  .help = "Up to 64 KiB of a file: ?path=&offset=&length=; offset -1 gives its size.", .need = NEED_PATH_OPERATOR },
 	{ "/files/download", "GET", REALM_READONLY, 0, on_files,

@@ -307,7 +307,7 @@ static void survey_volumes(struct mesos_takeover *t)
 		else if (has_volume(t, now, r) && !sys_exists(folder))
 			findings_add(
 				&t->found, FINDING_NOTE,
-				"the folder %s of the volume %s is missing, so tasks cannot use "
+				"the directory %s of the volume %s is missing, so tasks cannot use "
 				"the volume until it is back",
 				folder, r->disk->persistence->id);
 	}
@@ -468,7 +468,7 @@ static void survey_return(struct mesos_takeover *t)
 			findings_add(
 				&t->found, FINDING_BACK,
 				"Mesos would not start without a sandbox that has been removed: "
-				"make the folder %s",
+				"make the directory %s",
 				sandbox);
 	}
 }

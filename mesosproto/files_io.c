@@ -48,7 +48,7 @@ static int open_place(struct net_http_req *r, const struct files_place *place, s
 	}
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", found);
 	if (!is_within(link, &place->roots)) {
-		answer_text(r, 400, "The path is inaccessible: it leads out of its folder.\n");
+		answer_text(r, 400, "The path is inaccessible: it leads out of its directory.\n");
 	} else if (fstat(found, st) != 0 || !(S_ISREG(st->st_mode) || S_ISDIR(st->st_mode))) {
 		answer_text(r, 400, "The path is neither a regular file nor a directory.\n");
 	} else {

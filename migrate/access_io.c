@@ -233,9 +233,9 @@ static int use_token(struct login *l, struct net_loop *loop, const struct contex
 	} else {
 		mig_fail(
 			err, PK_ESTATE,
-			status == 401 || status == 403
-				? "Run `paddock login` as an administrator, or name the key folder."
-			: status == 404 ? UPDATE_CURE
+			status == 401 || status == 403 ? "Run `paddock login` as an administrator, "
+							 "or name the key directory."
+			: status == 404                ? UPDATE_CURE
 					: "It must be a running cluster of appliances, or one that "
 					  "`paddock cluster init` made.",
 			"%s", err->text);
@@ -270,7 +270,7 @@ static int log_in(struct login *l, struct net_loop *loop, const struct mig_clust
 	/* One key folder may hold the machines of both sides, so listed servers come first. */
 	add_hosts(l, &cluster->zookeeper);
 	if (cluster->context != NULL && cluster->secrets != NULL)
-		return pk_err_set(err, PK_EINVAL, "name a context or a key folder, not both");
+		return pk_err_set(err, PK_EINVAL, "name a context or a key directory, not both");
 	if (cluster->context != NULL)
 		return use_context(l, loop, cluster->context, err);
 	if (cluster->secrets != NULL)

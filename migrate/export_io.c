@@ -191,7 +191,7 @@ static int prepare_folder(struct exporter *x, const char *folder, struct pk_err 
 	if (rc == 0)
 		rc = mig_files_list(x->folder, "log", &old, err);
 	if (rc == 0 && old.count > 0)
-		rc = mig_fail(err, PK_EEXIST, "Export into an empty folder.",
+		rc = mig_fail(err, PK_EEXIST, "Export into an empty directory.",
 			      "%s is there already; ZooKeeper would mix it with the new snapshot",
 			      old.items[0]);
 	pk_strs_release(&old);

@@ -49,7 +49,7 @@ int mig_files_list(const char *folder, const char *prefix, struct pk_strs *paths
 	char *inner = pk_asprintf("%s/version-2", folder);
 	const char *chosen = access(inner, F_OK) == 0 ? inner : folder;
 	DIR *dir = opendir(chosen);
-	int rc = dir == NULL ? pk_err_sys(err, errno, "read the folder %s", chosen) : 0;
+	int rc = dir == NULL ? pk_err_sys(err, errno, "read the directory %s", chosen) : 0;
 	size_t len = strlen(prefix);
 
 	for (const struct dirent *entry; dir != NULL && (entry = readdir(dir)) != NULL;) {
@@ -192,7 +192,7 @@ static int save_target(struct mig_ensemble *target, const char *parent, struct p
 	rc = mig_export(target, folder, false, &result, err);
 	if (rc == 0)
 		fprintf(stderr,
-			"The target's own data are saved in %s. An import of that folder brings "
+			"The target's own data are saved in %s. An import of that directory brings "
 			"them back.\n",
 			folder);
 	free(folder);
@@ -302,7 +302,7 @@ int mig_import(struct mig_ensemble *target, const struct mig_import *how, json_t
 	/* Without a snapshot, only logs that begin with the very first transaction are the whole tree. */
 	if (rc == 0 && l.snapshot == NULL && (logs.count == 0 || zxid_of(logs.items[0]) >> 32 > 1))
 		rc = mig_fail(err, PK_ENOENT,
-			      "Name ZooKeeper's dataDir, or the version-2 folder in it.",
+			      "Name ZooKeeper's dataDir, or the version-2 directory in it.",
 			      "%s holds no snapshot", how->folder);
 	if (rc == 0)
 		rc = read_files(&l, err);

@@ -106,7 +106,7 @@ static int write_folder(const struct mig_run *found, const json_t *copy, struct 
 	mig_audit(found, "done", "fetch the migration's state from the target");
 	fprintf(stderr,
 		"The migration %s goes on from the target's copy of its state. Do not use its "
-		"earlier folder again.\n",
+		"earlier directory again.\n",
 		found->state.record.id);
 	return 0;
 }

@@ -171,7 +171,7 @@ int mig_run_lock_file(const struct mig_run *run, const char *name, bool wait, st
 		return fd;
 	int rc = errno == EAGAIN || errno == EACCES
 			 ? pk_err_set(err, PK_EAGAIN, "another process holds %s", name)
-			 : pk_err_sys(err, errno, "lock the state folder");
+			 : pk_err_sys(err, errno, "lock the state directory");
 	close(fd);
 	return rc;
 }
@@ -345,7 +345,7 @@ static int make_folder(struct mig_run *run, const char *id, struct pk_err *err)
 	free(folder);
 	if (rc != 0)
 		return mig_fail(err, PK_EIO,
-				"Name a folder that you may write to with --state-dir.", "%s",
+				"Name a directory that you may write to with --state-dir.", "%s",
 				err->text);
 	int fd = mig_run_lock_file(run, "lock", true, err);
 	if (fd < 0)
@@ -389,7 +389,7 @@ int mig_run_reload(struct mig_run *run, struct pk_err *err)
 	int rc = run->saved != NULL ? mig_record_read(&run->state.record, run->saved, err)
 				    : err->code;
 	if (rc == 0 && strcmp(id, run->state.record.id) != 0)
-		rc = mig_fail(err, PK_EFOREIGN, "Give the folder that name again.",
+		rc = mig_fail(err, PK_EFOREIGN, "Give the directory that name again.",
 			      "it holds the migration '%s'", run->state.record.id);
 	if (rc != 0)
 		pk_err_wrap(err, "%s/%s", run->home, id);

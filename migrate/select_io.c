@@ -151,10 +151,10 @@ static int open_implied(struct mig_call *call, struct pk_err *err)
 		find(call, is_live, &live);
 	char *names = mig_list_join(&all);
 	if (all.count == 0)
-		rc = mig_fail(
-			err, PK_ENOENT,
-			"Begin one with `zk-migrate start`, or name its folder with --state-dir.",
-			"there is no migration in %s", call->run.home);
+		rc = mig_fail(err, PK_ENOENT,
+			      "Begin one with `zk-migrate start`, or name its directory with "
+			      "--state-dir.",
+			      "there is no migration in %s", call->run.home);
 	else if (all.count > 1 && live.count != 1)
 		rc = mig_fail(err, PK_EINVAL, "Name one with --migration-id.",
 			      "there are several migrations: %s", names);

@@ -29,7 +29,7 @@ static int wait_until(struct mig_run *run, condition_f *condition, const char *w
 	for (survey(run); !condition(run); survey(run)) {
 		if (mig_now_ms() > deadline_ms)
 			return mig_fail(err, PK_ETIMEDOUT,
-					"See sync.log in the migration's folder.",
+					"See sync.log in the migration's directory.",
 					"the sync process did not %s", what);
 		mig_sleep(run->loop, POLL_MS);
 	}
@@ -75,7 +75,7 @@ static int start_worker(struct mig_run *run, struct pk_err *err)
 		survey(run);
 	net_proc_free(worker);
 	if (exited)
-		return mig_fail(err, PK_EIO, "See sync.log in the migration's folder.",
+		return mig_fail(err, PK_EIO, "See sync.log in the migration's directory.",
 				"the sync process has ended at once");
 	return 0;
 }

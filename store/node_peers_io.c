@@ -323,7 +323,7 @@ static const char others_began[] =
 	"that server is new in the server lines, and has data of another cluster, which may have "
 	"begun while this server was away. This one keeps its data and does not serve, lest there "
 	"be two clusters. To go on with it, stop that server, move all in its dataDir but myid to "
-	"another folder (it is the only copy of what was written there), and start it again";
+	"another directory (it is the only copy of what was written there), and start it again";
 static const char others_might[] =
 	"the server lines name more new servers than members that this one's data knows, and "
 	"they could be a cluster without it: it goes on once so many of them are connected and "

@@ -268,7 +268,7 @@ static int check_group(const struct record *r, const char *mountpoint, struct pk
 		return 0;
 	return pk_err_set(err, PK_EINVAL,
 			  "tasks of other groups could enter its mount point %s: run chmod 700 on "
-			  "the folder above it",
+			  "the directory above it",
 			  mountpoint);
 }
 

@@ -19,22 +19,22 @@
 #include "container/takeover/inherited.h"
 
 static const char usage[] =
-	"Usage: paddock-container COMMAND FOLDER ...\n"
+	"Usage: paddock-container COMMAND DIR ...\n"
 	"\n"
 	"A part of paddock-agent, which starts it; see docs/guides/containers.md.\n"
 	"\n"
-	"  supervise FOLDER                 build a container, watch it, remove it\n"
-	"  clean FOLDER                     remove what a killed supervisor has left\n"
-	"  watch FOLDER                     watch a container of Apache Mesos's, remove it\n"
-	"  run FOLDER                       run one command in a container\n"
+	"  supervise DIR                 build a container, watch it, remove it\n"
+	"  clean DIR                     remove what a killed supervisor has left\n"
+	"  watch DIR                     watch a container of Apache Mesos's, remove it\n"
+	"  run DIR                       run one command in a container\n"
 	"  sweep CONTAINERS SOCKET          remove the agent's orphans from Docker\n"
 	"  repair-rules CONTAINERS          restore their firewall rules and links\n"
 	"  repair-names CONTAINERS          mount their resolv.conf again\n"
 	"  remove-bridge                    delete the unused bridge paddock0 and its rules\n"
 	"  prune STORE REGISTRY [IMAGE...]  remove all unused images but these\n"
-	"  volumes FOLDER                   list the agent's external volumes as JSON\n"
-	"  forget-volume FOLDER DRIVER NAME drop an external volume from that list\n"
-	"  remove-volume FOLDER DRIVER NAME PLUGINS MILLISECONDS\n"
+	"  volumes DIR                   list the agent's external volumes as JSON\n"
+	"  forget-volume DIR DRIVER NAME drop an external volume from that list\n"
+	"  remove-volume DIR DRIVER NAME PLUGINS MILLISECONDS\n"
 	"                                   have its plugin remove it too\n";
 
 static int attend(struct pk_arena *a, const char *dir, void (*serve)(struct record *),

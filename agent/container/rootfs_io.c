@@ -198,7 +198,7 @@ static void mount_overlay(struct builder *b, const Ct__Image *image)
 	check(b, chdir(record_path(b->r, ROOTFS_DIR)), "Enter", ROOTFS_DIR);
 	for (const char *const *dir = SYS_ARGV("upper", "work", "empty");
 	     *dir != NULL && b->rc == 0; dir++)
-		check(b, mkdir(*dir, 0755), "Make the root's folder", *dir);
+		check(b, mkdir(*dir, 0755), "Make the root's directory", *dir);
 	if (b->plan->user_namespace && b->rc == 0)
 		map_layers(b);
 	for (size_t i = image->n_layers, used = 0; i-- > 0 && b->rc == 0;) {
@@ -237,7 +237,7 @@ static void mount_root(struct builder *b, const Ct__Image *image)
 	/* Later steps use plain paths below these three directories, so they must not be links. */
 	for (const char *const *dir = SYS_ARGV("/proc", "/sys", "/dev"); *dir != NULL; dir++) {
 		if (b->rc == 0 && lstat(in_root(b, *dir), &st) == 0 && !S_ISDIR(st.st_mode))
-			b->rc = pk_err_set(b->err, PK_EINVAL, "The image's %s is not a folder",
+			b->rc = pk_err_set(b->err, PK_EINVAL, "The image's %s is not a directory",
 					   *dir);
 	}
 }
@@ -378,7 +378,7 @@ static void link_mtab(struct builder *b)
 	if (etc < 0)
 		return;
 	unlinkat(etc, "mtab", 0);
-	pk_ignore(symlinkat("/proc/mounts", etc, "mtab"), "the image has a folder of that name");
+	pk_ignore(symlinkat("/proc/mounts", etc, "mtab"), "the image has a directory of that name");
 	close(etc);
 }
 

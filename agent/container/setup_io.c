@@ -165,7 +165,7 @@ static int read_pull_flags(struct probe *p)
 	if (o->registry[0] == '/' || text_after(o->registry, "hdfs:") != NULL)
 		return pk_err_set(
 			p->err, PK_EINVAL,
-			"--docker_registry: folders of archives are not read; name a registry");
+			"--docker_registry: directories of archives are not read; name a registry");
 	if (o->docker_config != NULL &&
 	    ((pull->agent_logins = json_text(p, o->docker_config)) == NULL ||
 	     login_parse(p->a, pull->agent_logins, "", &unused, p->err) != 0))

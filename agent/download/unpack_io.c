@@ -46,7 +46,7 @@ static const char *follow(struct walk *w, const char *folders)
 
 		len = strcspn(folders, "/");
 		if (!step(&w->path, folders, len) && w->links == UNPACK_LINKS_INSIDE)
-			return "lies behind a link that leads out of the folder";
+			return "lies behind a link that leads out of the directory";
 		ssize_t target_len = w->path.len > above ? readlink(pk_buf_str(&w->path), target,
 								    sizeof(target) - 1)
 							 : -1;
@@ -78,7 +78,7 @@ char *unpack_path(const char *name, enum unpack_links links, struct pk_err *err)
 {
 	struct pk_buf cleaned = PK_BUF_INIT;
 	struct walk w = { .path = PK_BUF_INIT, .links = links };
-	const char *fault = clean(name, &cleaned) ? NULL : "leads out of the folder by '..'";
+	const char *fault = clean(name, &cleaned) ? NULL : "leads out of the directory by '..'";
 	const char *text = pk_buf_str(&cleaned), *last = strrchr(text, '/');
 	char *folders = pk_strndup(text, last != NULL ? (size_t)(last - text) : 0), *path = NULL;
 

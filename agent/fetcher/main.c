@@ -30,12 +30,12 @@ struct options {
 	PK_OPT_ROW(struct options, field, name, type, dflt, 0, most, "", "Options", help)
 /* clang-format off */
 static const struct pk_opt rows[] = {
-	ROW(sandbox, "sandbox", STRING, NULL, 4096, "Folder to fetch into. Without it the cache is only trimmed.")
+	ROW(sandbox, "sandbox", STRING, NULL, 4096, "Directory to fetch into. Without it the cache is only trimmed.")
 	ROW(user, "user", STRING, NULL, 256, "User to read and write as.")
 	ROW(id, "id", INT, "0", INT32_MAX, "User and group id to read and write as, in place of --user.")
-	ROW(home, "frameworks-home", STRING, NULL, 4096, "Folder of URIs that are relative paths.")
-	ROW(hadoop_home, "hadoop-home", STRING, NULL, 4096, "Folder whose bin/hadoop reads hdfs:// URIs.")
-	ROW(cache_dir, "cache-dir", STRING, NULL, 4096, "Folder of the cache.")
+	ROW(home, "frameworks-home", STRING, NULL, 4096, "Directory of URIs that are relative paths.")
+	ROW(hadoop_home, "hadoop-home", STRING, NULL, 4096, "Directory whose bin/hadoop reads hdfs:// URIs.")
+	ROW(cache_dir, "cache-dir", STRING, NULL, 4096, "Directory of the cache.")
 	ROW(cache_bytes, "cache-size", BYTES, "2GiB", INT64_MAX, "Size of the cache; 0 empties it.")
 	ROW(stall_ms, "stall-timeout", MS, "1m", INT32_MAX, "A download fails after so long without a byte.")
 };

@@ -286,7 +286,7 @@ static json_t *url_of(const char *word, struct pk_err *err)
 
 	/* A word with a colon may be a URL such as builtin:paddock, which the server judges. */
 	if (path == NULL && strchr(word, ':') == NULL) {
-		pk_err_set(err, PK_ESTATE, "%s: %s; a repository is a folder, a file or a URL",
+		pk_err_set(err, PK_ESTATE, "%s: %s; a repository is a directory, a file or a URL",
 			   word, strerror(errno));
 		return NULL;
 	}

@@ -144,7 +144,7 @@ static int32_t sweep_left(struct zks *z, const struct tag *own, const char *path
 
 static int said(struct pk_err *err)
 {
-	return pk_err_set(err, PK_EIO, "its folder on the server was not put in order");
+	return pk_err_set(err, PK_EIO, "its directory on the server was not put in order");
 }
 
 int bench_folder_begin(struct bench_folder *f, const char *program, const char *servers,

@@ -110,7 +110,7 @@ int test_prepare_faults(struct test *t)
 	if (t->is_zookeeper || r->tls == NULL)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "a test with faults needs a cluster of Paddock's machines, and "
-				  "its key folder: give "
+				  "its key directory: give "
 				  "--secrets, or run this as root on a control machine");
 	json_auto_t *status = node_status(r, t->health->servers[0].host);
 	if (status == NULL)

@@ -53,7 +53,7 @@ void cluster_copy_begin(struct cluster *c, struct pk_buf *told)
 	c->generations_behind++;
 	c->block = c->servers[0].ports[CLUSTER_CLIENT_PORT];
 	daemons_share_machine(c);
-	pk_buf_add_str(told, "this folder is a copy: its services start anew, and running tasks "
+	pk_buf_add_str(told, "this directory is a copy: its services start anew, and running tasks "
 			     "stay with the original\n");
 	for (size_t i = c->count; i < cluster_total(c); i++) {
 		memset(c->servers[i].ports, 0, sizeof(c->servers[i].ports));

@@ -213,7 +213,7 @@ static int check_stray(const struct cluster *c, size_t i, const char *old, struc
 	return pk_err_set(
 		err, PK_EFOREIGN,
 		"there are data in %s/server.%d/data, as server.%d/zoo.cfg says, and in this "
-		"folder's server.%d/data too: set dataDir there to the one that you mean",
+		"directory's server.%d/data too: set dataDir there to the one that you mean",
 		old, c->servers[i].id, c->servers[i].id, c->servers[i].id);
 }
 
@@ -230,7 +230,7 @@ static int check_outside(const struct cluster *c, size_t i, const char *old, str
 			rc = pk_err_set(
 				err, PK_EFOREIGN,
 				"this is a copy of %s, and %s=%s in its server.%d/zoo.cfg is "
-				"the original's: give the copy a folder of its own",
+				"the original's: give the copy a directory of its own",
 				old, keys[k], value, c->servers[i].id);
 		free(value);
 	}
@@ -340,9 +340,10 @@ static int settle_ports(struct cluster *c, const char *old, struct pk_buf *told,
 			taken, c->dir);
 	int rc = move_ports(c, err);
 	if (rc == 0)
-		pk_buf_printf(told,
-			      "port %d is taken: this folder's cluster now has ports of its own\n",
-			      taken);
+		pk_buf_printf(
+			told,
+			"port %d is taken: this directory's cluster now has ports of its own\n",
+			taken);
 	return rc;
 }
 

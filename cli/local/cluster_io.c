@@ -43,14 +43,14 @@ int cluster_dir(const char *dir, char **out, struct pk_err *err)
 	else if (home != NULL && *home == '/')
 		path = pk_asprintf("%s/.local/share/paddock/cluster", home);
 	else
-		return pk_err_set(err, PK_ENOENT, "no folder for the cluster: give --dir");
+		return pk_err_set(err, PK_ENOENT, "no directory for the cluster: give --dir");
 	if (*path != '/') {
 		char *here = getcwd(NULL, 0);
 		char *whole;
 
 		if (here == NULL) {
 			free(path);
-			return pk_err_sys(err, errno, "the current folder");
+			return pk_err_sys(err, errno, "the current directory");
 		}
 		whole = pk_asprintf("%s/%s", here, path);
 		free(here);
@@ -61,7 +61,7 @@ int cluster_dir(const char *dir, char **out, struct pk_err *err)
 		if ((unsigned char)*c < ' ') {
 			free(path);
 			return pk_err_set(err, PK_EINVAL,
-					  "the folder's name has a control character in it");
+					  "the directory's name has a control character in it");
 		}
 	}
 	*out = path;

@@ -100,7 +100,7 @@ static int write_config(const struct cluster *c, size_t i, const struct pk_strs 
 		"# Server %d of a local cluster, written once by `paddock up`: what you change "
 		"here "
 		"stays.\n"
-		"# Paths begin at the cluster's folder. By hand: cd there, then paddock-store "
+		"# Paths begin at the cluster's directory. By hand: cd there, then paddock-store "
 		"server.%d/zoo.cfg\n"
 		"tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
 		"dataDir=server.%d/data\ndatadir.autocreate=false\n"

@@ -193,7 +193,7 @@ static void change_mode(const char *path, mode_t add, mode_t remove)
 
 	if (stat(path, &st) == 0)
 		pk_ignore(chmod(path, (st.st_mode & ALLPERMS & ~remove) | add),
-			  "paddock up names a closed folder");
+			  "paddock up names a closed directory");
 }
 
 /* Lets other users pass through to their tasks' sandboxes, without listing the folders. The agent's flags may hold secrets. */

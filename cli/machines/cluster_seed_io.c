@@ -128,9 +128,10 @@ static void note_hardware(const struct newcomer *n)
 
 	json_object_foreach (value_at(n->fleet.newest->settings, "hardware"), key, value)
 		if (json_object_get(n->seed, key) == NULL)
-			cli_note("%s also has %s, which depends on the machine. Add that key if "
-				 "the new node needs it.",
-				 n->fleet.newest->name, key);
+			cli_note(
+				"%s also has %s, which depends on the machine. Add that setting if "
+				"the new node needs it.",
+				n->fleet.newest->name, key);
 }
 
 /* ---- the seed ---- */
@@ -188,10 +189,11 @@ static int check_agreement(const struct newcomer *n)
 		json_object_foreach (keys, key, unused)
 			if (m->settings != NULL && json_object_get(n->seed, key) == NULL &&
 			    !json_equal(json_object_get(sums, key), json_object_get(of_model, key)))
-				return pk_err_set(&n->r->err, PK_ESTATE,
-						  "%s and %s differ in %s; give that key here, or "
-						  "set it with paddock cluster settings",
-						  f->newest->name, m->name, key);
+				return pk_err_set(
+					&n->r->err, PK_ESTATE,
+					"%s and %s differ in %s; give that setting here, or "
+					"set it with paddock cluster settings",
+					f->newest->name, m->name, key);
 	}
 	return 0;
 }

@@ -145,7 +145,7 @@ static void warn_of_taken_names(const json_t *seeds)
 		cli_note("Warning: the cluster of the context %s has a node %s too, so zk-migrate "
 			 "cannot move it to this one. "
 			 "For such a move, write no disk yet: run this command again with a new "
-			 "folder, and put a new name before each address, as NAME@ADDRESS.",
+			 "directory, and put a new name before each address, as NAME@ADDRESS.",
 			 context, name);
 		free(context);
 		return;

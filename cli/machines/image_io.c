@@ -253,7 +253,7 @@ static int add_credentials(struct remote *r, json_t *seed)
 			 "programs "
 			 "as root. For a new cluster, begin with paddock cluster create DIR. "
 			 "paddock "
-			 "security enable closes a running one.");
+			 "security enable secures a running one.");
 	else if (seed_runs(seed, "store"))
 		secrets_save_context(r, seed_text(seed, "gateway.port"));
 	return 0;

@@ -262,7 +262,7 @@ static int make_folder(struct remote *r, const struct try_rack *rack)
 	if (rmdir(rack->dir) != 0 && errno != ENOENT)
 		return pk_err_set(&r->err, PK_EEXIST,
 				  "%s exists and holds no cluster of paddock image try; name a new "
-				  "folder with --dir",
+				  "directory with --dir",
 				  rack->dir);
 	return pk_dir_make(rack->dir, 0700, &r->err);
 }
@@ -412,7 +412,7 @@ static void tell_ready(struct remote *r, const struct try_rack *rack)
 	struct pk_buf password = PK_BUF_INIT;
 	char *context = context_current();
 
-	pk_ignore(secrets_load(r, SECRETS_PASSWORD, &password), "the folder is told too");
+	pk_ignore(secrets_load(r, SECRETS_PASSWORD, &password), "the directory is told too");
 	cli_say("The cluster is healthy, and you are logged in with the context %s.", context);
 	cli_say("  web pages      https://127.0.0.1:%u (user admin, first password %s)",
 		try_host_port(rack, 1, TRY_PORT_GATEWAY), pk_buf_str(&password));

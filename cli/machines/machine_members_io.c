@@ -73,7 +73,7 @@ static int find_controls(struct remote *r, struct pk_strs *hosts)
 		return pk_err_set(
 			&r->err, PK_EAUTH,
 			"run this as root on a control machine, or give --secrets with the "
-			"cluster's key folder");
+			"cluster's key directory");
 	return secrets_login(r) == 0 ? secrets_nodes(r, true, hosts) : r->err.code;
 }
 

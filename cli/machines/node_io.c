@@ -125,7 +125,7 @@ int node_names(struct remote *r, size_t first, struct pk_strs *out)
 		rc = secrets_nodes(r, false, out);
 	if (rc == 0 && out->count == 0)
 		rc = pk_err_set(&r->err, PK_EINVAL,
-				"name the nodes: the folder of --secrets lists none");
+				"name the nodes: the directory of --secrets lists none");
 	return rc;
 }
 
@@ -195,7 +195,7 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 		if (value_flag(status, "healthy") &&
 		    secrets_follow_address(r, doc_text(status, "name"),
 					   doc_text(status, "address")) != 0)
-			cli_note("Warning: the key folder keeps the old address of %s: %s",
+			cli_note("Warning: the key directory keeps the old address of %s: %s",
 				 doc_text(status, "name"), r->err.text);
 		recovery_key_save(r, nodes->items[i], status);
 		healthy += value_flag(status, "healthy");

@@ -118,7 +118,7 @@ static void tell_of_boot(const char *node, const json_t *status)
 	else
 		cli_say("saved; in effect after: paddock node reboot %s", node);
 	if (value_count(status, "settings.next_boot") > 0)
-		cli_say("Only these keys wait for that: %s",
+		cli_say("Only these settings wait for that: %s",
 			keys_at(status, "settings.next_boot").text);
 	if (value_flag(status, "settings.needs_administrator"))
 		cli_say("The node then goes back unless it is healthy and a command of paddock "

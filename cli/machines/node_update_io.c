@@ -261,7 +261,7 @@ static int check_quorum(struct update *u)
 			return pk_err_set(
 				&u->remote->err, PK_ESTATE,
 				"without %s, the named nodes are no quorum of the store: name all "
-				"control nodes, or accept a pause with paddock node update",
+				"control machines, or accept a pause with paddock node update",
 				u->nodes.items[node.index]);
 	return 0;
 }

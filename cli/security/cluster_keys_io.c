@@ -90,11 +90,12 @@ int secrets_require(struct remote *r, const char *name)
 {
 	if (secrets_has(r, name))
 		return 0;
-	return pk_err_set(&r->err, PK_EINVAL,
-			  "%s is not there: give --secrets with the folder of the cluster's first "
-			  "seed or, for "
-			  "machines with the package, run this as root on a control machine",
-			  path_of(r, name).text);
+	return pk_err_set(
+		&r->err, PK_EINVAL,
+		"%s is not there: give --secrets with the directory of the cluster's first "
+		"seed or, for "
+		"machines with the package, run this as root on a control machine",
+		path_of(r, name).text);
 }
 
 int secrets_load(struct remote *r, const char *name, struct pk_buf *out)
@@ -139,7 +140,7 @@ static void warn_of_other_context(struct remote *r)
 	    !trust_cert_is_signed_by(pk_buf_bytes(&admin), pk_buf_bytes(&ca)))
 		cli_note("Warning: this command acts on the cluster of ./" DEFAULT_FOLDER
 			 ", not on that of the context %s. For that cluster, add --secrets %s",
-			 c.name, context_folder() != NULL ? context_folder() : "FOLDER");
+			 c.name, context_folder() != NULL ? context_folder() : "DIR");
 	context_release(&c);
 	pk_buf_release(&admin);
 	pk_buf_release(&ca);
@@ -192,7 +193,7 @@ static int create(struct remote *r)
 	    secrets_store(r, "cluster.key", &key) != 0 || secrets_store(r, "ca.pem", &ca) != 0)
 		rc = r->err.code;
 	else
-		cli_note("A new cluster: its keys are in %s. Keep that folder safe.",
+		cli_note("A new cluster: its keys are in %s. Keep that directory safe.",
 			 path_of(r, "").text);
 	pk_buf_release(&ca);
 	pk_buf_release(&authority);
@@ -450,13 +451,14 @@ int secrets_enrol(struct remote *r, json_t *seed)
 	int rc = seed_resolve(seed, &r->err);
 
 	if (rc == 0 && seed_secure(seed) && !secrets_has(r, SECRETS_CLUSTER_ID))
-		rc = pk_err_set(&r->err, PK_EINVAL,
-				"security=true: give --secrets with a folder that paddock cluster "
-				"create has made");
+		rc = pk_err_set(
+			&r->err, PK_EINVAL,
+			"security=true: give --secrets with a directory that paddock cluster "
+			"create has made");
 	if (rc == 0 && value_at(seed, "security") != NULL && !seed_secure(seed) &&
 	    secrets_has(r, SECRETS_CLUSTER_ID))
 		rc = pk_err_set(&r->err, PK_EINVAL,
-				"security=false: %s is the folder of a secure cluster",
+				"security=false: %s is the directory of a secure cluster",
 				secrets_folder(r));
 	if (rc == 0)
 		rc = seed_text(seed, "join") != NULL ? secrets_require(r, "authority.pem")

@@ -38,7 +38,7 @@ static int require_empty(struct remote *r, const char *folder)
 		if (secrets_has(r, marks[i]))
 			return pk_err_set(
 				&r->err, PK_EEXIST,
-				"%s holds the keys of a cluster already; name a new folder",
+				"%s holds the keys of a cluster already; name a new directory",
 				folder);
 	return pk_dir_make(folder, 0700, &r->err);
 }
@@ -110,7 +110,8 @@ int cmd_cluster_create(struct remote *r)
 	json_auto_t *seeds = founders_plan(r);
 	int rc = seeds != NULL ? secure_folder_create(r, &password) : r->err.code;
 	if (rc == 0) {
-		cli_say("The keys of a new cluster are in %s. Keep that folder safe: it opens the "
+		cli_say("The keys of a new cluster are in %s. Keep that directory safe: it opens "
+			"the "
 			"cluster.",
 			folder);
 		cli_say("The first password of the user admin is %s", pk_buf_str(&password));

@@ -20,9 +20,9 @@
 #define SHOWN_MAX        4 /* examples in one finding */
 #define AT_ONCE_PER_HOST 2 /* more handshakes would starve the daemons of a small machine */
 #define CLOSE_ALL                                                                                  \
-	"paddock cluster init and paddock up --secure make a closed cluster, and paddock "         \
+	"paddock cluster init and paddock up --secure make a secure cluster, and paddock "         \
 	"security "                                                                                \
-	"enable closes running appliances."
+	"enable secures running appliances."
 
 /* One port of one daemon. */
 struct checked_port {

@@ -227,8 +227,9 @@ static int find_nodes(struct steps *s, size_t first)
 		return r->err.code;
 	return s->nodes.count > 0
 		       ? 0
-		       : pk_err_set(&r->err, PK_EINVAL,
-				    "name a control node: the folder of --secrets lists none");
+		       : pk_err_set(
+				 &r->err, PK_EINVAL,
+				 "name a control machine: the directory of --secrets lists none");
 }
 
 static int rotate(struct steps *s, const char *word)
@@ -260,7 +261,7 @@ static int rotate(struct steps *s, const char *word)
 		cli_say("Your own contexts%s are up to date. Other people run paddock login again, "
 			"and "
 			"get a new copy of any ca.pem or admin.pem.",
-			secrets_has(r, "admin.pem") ? " and key folder" : "");
+			secrets_has(r, "admin.pem") ? " and key directory" : "");
 	if (value_count(s->trust_document, "exposed") > 0)
 		cli_note("A removed control machine still knows the %s: run paddock security "
 			 "rotate %s",
@@ -331,7 +332,7 @@ static int check_nodes(struct steps *s)
 		members = value_count(status, "members");
 	}
 	if (json_object_size(controls) < members)
-		return pk_err_set(err, PK_EINVAL, "name all %zu control nodes", members);
+		return pk_err_set(err, PK_EINVAL, "name all %zu control machines", members);
 	return 0;
 }
 

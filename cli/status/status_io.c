@@ -167,7 +167,7 @@ static int no_cluster(const struct cli *cli, const struct place *p)
 		cli, CLI_NO_CLUSTER,
 		"there is no cluster in %s, and nobody answers at " PLACE_LOOPBACK
 		": start one with %s, log in with paddock login URL, or name servers with --server",
-		p->cluster.dir != NULL ? p->cluster.dir : "a folder of yours", p->up);
+		p->cluster.dir != NULL ? p->cluster.dir : "a directory of yours", p->up);
 }
 
 /* Servers that were named, and those that they name. */

@@ -23,8 +23,8 @@ struct options {
 
 /* clang-format off */
 static const struct pk_opt rows[] = {
-	PK_OPT_ROW(struct options, root, "root", STRING, NULL, 2, 2000, "folder", "Options",
-		   "Take this folder for the machine: all files are below it, all tools in its bin.")
+	PK_OPT_ROW(struct options, root, "root", STRING, NULL, 2, 2000, "DIR", "Options",
+		   "Take this directory for the machine: all files are below it, all tools in its bin.")
 	PK_OPT_ROW(struct options, ip, "ip", STRING, NULL, 1, 15, "", "Options",
 		   "The IPv4 address that the API and the daemons listen on; all when not set.")
 	PK_OPT_ROW(struct options, port, "port", INT, "7443", 1, 65535, "", "Options",

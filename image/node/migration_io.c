@@ -334,10 +334,11 @@ static bool accepts_logins(const json_t *seed)
 
 static void refuse_login(const struct node *n, struct net_http_req *r)
 {
-	char *text = pk_asprintf(
-		"a migration needs the key folder, because it gets the authority's key; to allow "
-		"it for a login, run `paddock node settings %s " BY_LOGIN "=true` as root there",
-		seed_text(n->seed, "name"));
+	char *text = pk_asprintf("a migration needs the key directory, because it gets the "
+				 "authority's key; to allow "
+				 "it for a login, run `paddock node settings %s " BY_LOGIN
+				 "=true` as root there",
+				 seed_text(n->seed, "name"));
 
 	api_say(r, 403, text);
 	free(text);

@@ -87,7 +87,7 @@ void placement_post_public(struct node *n, struct net_http_req *r)
 	const char *name = value_str(body, "name");
 
 	if (!seed_runs(n->seed, "store"))
-		api_say(r, 409, "this node is no control node");
+		api_say(r, 409, "this node is no control machine");
 	else if (!may_speak_for(n, r, name))
 		api_say(r, 403, "the machine's certificate is for another name");
 	else if (value_text(body, "address") != NULL &&
@@ -122,7 +122,7 @@ static void on_announced(void *owner, const struct net_http_answer *a, const str
 	struct placement *p = owner;
 
 	pk_ignore(err,
-		  "the next round tries again, and the health probes name a dead control node");
+		  "the next round tries again, and the health probes name a dead control machine");
 	p->round_failed |= a == NULL;
 	if (a != NULL && a->status != 200)
 		LOG_WARN("node.public_refused", "status=%u reason=\"%.*s\"", a->status,

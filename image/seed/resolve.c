@@ -175,11 +175,11 @@ static const char *contradiction(const json_t *seed)
 	if (!has(seed, "name"))
 		return "name is missing";
 	if (has(seed, "members") == has(seed, "join"))
-		return "want either members (the first control nodes) or join (running ones)";
+		return "want either members (the first control machines) or join (running ones)";
 	if (control && !has(seed, "address"))
-		return "a control node needs a lasting address: set address or net.eth0.address";
+		return "a control machine needs a lasting address: set address or net.eth0.address";
 	if (has(seed, "replace") && !(control && has(seed, "join")))
-		return "replace is for a control node with join";
+		return "replace is for a control machine with join";
 	if (seed_number(seed, "health.hold") >= seed_number(seed, "health.deadline"))
 		return "health.hold must be shorter than health.deadline";
 	if (seed_flag(seed, "public") && has(seed, "run.lb") && !seed_flag(seed, "run.lb"))
@@ -191,7 +191,7 @@ static const char *contradiction(const json_t *seed)
 	     member_number(seed, seed_text(seed, "floating.address")) > 0))
 		return "floating.address is a machine's own address: choose an unused one";
 	if (has(seed, "tls.authority") && !(control && seed_secure(seed)))
-		return "tls.authority is for a control node with security=true";
+		return "tls.authority is for a control machine with security=true";
 	return NULL;
 }
 
@@ -226,7 +226,7 @@ int seed_finish(json_t *seed, struct pk_err *err)
 	    (!has(seed, "cluster.id") ||
 	     (seed_runs(seed, "store") && has(seed, "members") && !has(seed, "tls.authority"))))
 		rc = pk_err_set(err, PK_EINVAL,
-				"security=true needs the keys of a folder that paddock cluster "
+				"security=true needs the keys of a directory that paddock cluster "
 				"create has made");
 	if (rc == 0 && seed_secure(seed))
 		rc = seed_refuse_passwords(seed, err);

@@ -47,9 +47,10 @@ static int refuse_unknown(const char *name, struct pk_err *err)
 		if (keys[i].pattern != NULL)
 			pk_nearest_try(&nearest, keys[i].pattern);
 	if (nearest.best != NULL)
-		return pk_err_set(err, PK_EINVAL, "unknown key %s; did you mean %s?", name,
+		return pk_err_set(err, PK_EINVAL, "unknown setting %s; did you mean %s?", name,
 				  nearest.best);
-	return pk_err_set(err, PK_EINVAL, "unknown key %s; paddock-node(8) lists the keys", name);
+	return pk_err_set(err, PK_EINVAL, "unknown setting %s; paddock-node(8) lists the settings",
+			  name);
 }
 
 static bool has_control(struct pk_bytes text)

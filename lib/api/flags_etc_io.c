@@ -33,7 +33,7 @@ static int folder_each(const char *folder, file_f *each, void *owner, struct pk_
 {
 	struct dirent **entries = NULL;
 	int count = scandir(folder, &entries, is_flag_file, alphasort);
-	int rc = count < 0 ? pk_err_sys(err, errno, "read the folder %s", folder) : 0;
+	int rc = count < 0 ? pk_err_sys(err, errno, "read the directory %s", folder) : 0;
 
 	for (int i = 0; i < count; i++) {
 		char *path = pk_asprintf("%s/%s", folder, entries[i]->d_name);
@@ -270,7 +270,7 @@ static const char *default_folder(const struct flags_reading *r)
 	pk_settings_note(
 		r->settings->notes,
 		"warn: the files in %s are not read, because %s has flags too: keep one of "
-		"the two folders",
+		"the two directories",
 		old, folder);
 	return folder;
 }

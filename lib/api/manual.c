@@ -143,7 +143,7 @@ static void write_syntax(const struct writer *w, const struct manual *m)
 	if (m->folder != NULL)
 		pk_buf_printf(&text,
 			      " The file %s/NAME sets it too; --flags_dir=DIR names another "
-			      "folder.",
+			      "directory.",
 			      m->folder);
 	for (const char *const *f = m->shell_files; f != NULL && *f != NULL; f++)
 		pk_buf_printf(&text, "%s /etc/default/%s%s",
@@ -197,7 +197,7 @@ void manual_write(const struct manual *m, enum manual_format format, struct pk_b
 		write_row(&w, &t->opts[i]);
 	}
 	write_heading(&w, "The program");
-	write_entry(&w, "--flags_dir=DIR", "The folder with a file for each flag; empty: none.");
+	write_entry(&w, "--flags_dir=DIR", "The directory with a file for each flag; empty: none.");
 	write_entry(&w, "--help", "Print the flags and exit.");
 	write_entry(&w, "--version", "Print the version and exit.");
 	write_others(&w, t, false);

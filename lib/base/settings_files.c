@@ -50,7 +50,7 @@ int pk_settings_folder(struct pk_settings *s, const char *path, struct pk_err *e
 	int count = scandir(path, &files, is_shown, alphasort), rc = 0;
 
 	if (count < 0)
-		return pk_err_sys(err, errno, "read the folder %s", path);
+		return pk_err_sys(err, errno, "read the directory %s", path);
 	for (int i = 0; i < count; i++) {
 		if (rc == 0)
 			rc = set_file(s, path, files[i]->d_name, err);
@@ -119,10 +119,11 @@ static int settle(struct pk_settings *s, const struct pk_opt *row, char **path, 
 	note_relative(s, row, meant);
 	if (is_there(*path)) {
 		if (!bare || doubt != NULL)
-			pk_settings_note(s->notes,
-					 "warn: %s: there is a file or folder with the whole name "
-					 "\"%s\", and it is used",
-					 row->name, *path);
+			pk_settings_note(
+				s->notes,
+				"warn: %s: there is a file or directory with the whole name "
+				"\"%s\", and it is used",
+				row->name, *path);
 		free(meant);
 		return 0;
 	}

@@ -282,11 +282,11 @@ const char *pk_text_path_doubt(const char *path)
 	if (isalpha((unsigned char)path[0]) && path[1] == ':')
 		return "that is a path of Windows";
 	if (path[0] == '~')
-		return "~ is not replaced here: write the folder out";
+		return "~ is not replaced here: write the directory out";
 	if (pk_text_unfilled(pk_bytes_str(path), true).len > 0)
 		return "a template's variable was not filled in";
 	if (strchr(path, '\\') != NULL)
-		return "folders are parted by /, not by a backslash";
+		return "directories are parted by /, not by a backslash";
 	if (strpbrk(path, "*?<>|\"") != NULL)
 		return "nothing replaces *, ? and the like here: write the name out";
 	for (; *path != '\0'; path++) {

@@ -379,7 +379,7 @@ const struct route master_routes[] = {
 	{ "/files/download", "GET", REALM_READONLY, 0, log_file_request,
 	  .help = "All of it; `?path=/master/log`.", .need = NEED_OPERATOR },
 	{ "/files/browse", "GET", REALM_READONLY, 0, log_file_request,
-	  .help = "A master has no folders to list.", .need = NEED_OPERATOR },
+	  .help = "A master has no directories to list.", .need = NEED_OPERATOR },
 	{ "/files/debug", "GET", REALM_READONLY, ROUTE_ACL, log_file_request,
 	  .help = "Where the log is.", .need = NEED_VIEWER },
 	{ "/registrar(1)/registry", "GET", REALM_READONLY, ROUTE_ADMIT, get_state,

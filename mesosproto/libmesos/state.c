@@ -107,7 +107,7 @@ static void on_replaced(void *owner, const struct zkc_result *r)
 static void on_created(void *owner, const struct zkc_result *r)
 {
 	if (r->err == ZK_ENONODE)
-		finish_with_error(owner, "create the folders above", ZK_ENOAUTH);
+		finish_with_error(owner, "create the directories above", ZK_ENOAUTH);
 	else
 		on_stored(owner, r);
 }

@@ -293,7 +293,7 @@ int64_t tails_survey(struct tails *t)
 
 	if (t->scan == 0 && work_dirs.gl_pathc == 0 && patterns != NULL && *patterns != '\0')
 		LOG_WARN("logs.no_agent",
-			 "agent_work_dir=\"%s\" note=\"there is no such folder yet\"", patterns);
+			 "agent_work_dir=\"%s\" note=\"there is no such directory yet\"", patterns);
 	if (state != t->catalogs_state || t->in->now_ms >= t->rescan_ms)
 		scan_tasks(t, &work_dirs);
 	t->catalogs_state = state;

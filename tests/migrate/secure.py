@@ -120,7 +120,7 @@ def stores_by_key_folders() -> None:
         desk.run("zk-migrate plan --source-context old --target-context old", 1, "one and the same")
         desk.run(f"zk-migrate plan --source-zk {old.ip} --target-context new", 1, "--source-context")
         old.run(f"paddock node settings {old.ip} security.migrate_by_login=false")
-        desk.run("zk-migrate plan --source-context old --target-context new", 1, "needs the key folder")
+        desk.run("zk-migrate plan --source-context old --target-context new", 1, "needs the key directory")
         (desk.home / "files.yaml").write_text(json.dumps({"migration": {
             side: {"zookeeper": f"{machine.ip}:2281", "tls": {"ca": f"{name}/ca.pem", "cert": f"{name}/admin.pem"}}
             for side, name, machine in (("source", "old", old), ("target", "new", new))}}))

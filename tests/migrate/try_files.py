@@ -89,7 +89,7 @@ def files_both_ways() -> None:
         on_a.stop()
         a.servers[0].kill()
         export = f"export --source-zk={b.hosts()} {a.servers[0].folder}/data"
-        desk.refused(export, "empty folder")
+        desk.refused(export, "empty directory")
         shutil.rmtree(f"{a.servers[0].folder}/data/version-2")
         subprocess.run([f"{BUILD}/paddock", "zk", "--server", b.hosts(), "create", "--ttl", "1h", "/brief"],
                        check=True, capture_output=True)

@@ -232,7 +232,7 @@ def learn_of_removal_while_starting(cluster: Cluster, control: Machine, removed:
 @scenario
 def joining() -> None:
     with new_cluster() as cluster:
-        cluster.paddock("cluster", "create", "secrets", status=1, says="name a new folder")
+        cluster.paddock("cluster", "create", "secrets", status=1, says="name a new directory")
         control, = cluster.found(1, "role=control")
         control.wait_healthy()
         log_in(cluster, control)
@@ -336,7 +336,7 @@ def enable() -> None:
         old_worker = keep(cluster, worker.root / "etc/paddock/node/identity.pem", "worker.pem")
         old_admin = keep(cluster, cluster.secrets / "admin.pem", "admin.pem")
 
-        cluster.paddock("security", "enable", controls[0].ip, status=2, says="name all 3 control nodes")
+        cluster.paddock("security", "enable", controls[0].ip, status=2, says="name all 3 control machines")
         cluster.interrupt("security", "enable", when=lambda: cluster.saved_trust(controls[1]))
         expect("the question about the machine that is off",
                ("Go on without these machines?" in cluster.decline("security", "enable"), cluster.trust()["mode"]),

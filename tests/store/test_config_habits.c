@@ -586,7 +586,7 @@ static void test_a_folder_with_an_odd_name_that_is_there_is_used(void **state)
 	assert_int_equal(mkdir(odd, 0700), 0);
 	assert_int_equal(load(f, odd), 0);
 	assert_string_equal(f->c.data_dir, odd);
-	noted(f, "warn: dataDir: there is a file or folder with the whole name");
+	noted(f, "warn: dataDir: there is a file or directory with the whole name");
 	assert_int_equal(rmdir(odd), 0);
 	assert_int_equal(load(f, odd), 0);
 	assert_true(strlen(f->c.data_dir) < strlen(odd));

@@ -187,7 +187,7 @@ static int check_in_volume(const struct record *r, const Ct__Mount *volume, cons
 	if (!text_set(volume->resolved) || !is_fixed(r->a, volume->resolved, rest))
 		return pk_err_set(
 			err, PK_EINVAL,
-			"it must exist in the volume at '%s', in folders that only root "
+			"it must exist in the volume at '%s', in directories that only root "
 			"can change, because the Docker Engine opens it as root and " NO_ROOT,
 			volume->target);
 	int fd = identity_open_in(r->state->user, volume->resolved, rest, 0, err);

@@ -33,7 +33,7 @@
 #define LAYERS_MAX         499        /* overlay stacks 500 */
 #define MANIFESTS_MAX      16         /* the most that are read when indexes are nested */
 
-static const char usage[] = "Usage: paddock-pull FOLDER | --inspect\n\n"
+static const char usage[] = "Usage: paddock-pull DIR | --inspect\n\n"
 			    "Pulls the image of a container, or describes one. A part of "
 			    "paddock-agent, which starts it;\n"
 			    "see docs/guides/containers.md.\n";

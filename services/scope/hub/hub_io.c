@@ -125,8 +125,9 @@ static int lock_work_dir(struct hub *h, struct pk_err *err)
 	const char *dir = h->options.work_dir;
 
 	if (dir == NULL)
-		return pk_err_set(err, PK_EINVAL,
-				  "--work_dir is required: name a folder for the past of the map");
+		return pk_err_set(
+			err, PK_EINVAL,
+			"--work_dir is required: name a directory for the past of the map");
 	if (pk_dir_make(dir, 0700, err) != 0)
 		return pk_err_wrap(err, "--work_dir");
 	h->lock = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -364,7 +364,7 @@ static void search(struct plugin_host *h, const char *folder, unsigned depth)
 
 		if (--h->entries_left == 0 ||
 		    (exists && S_ISDIR(st.st_mode) && depth == FOLDER_DEPTH_MAX))
-			complain(h, path, "--plugins_dir holds too many files or folders");
+			complain(h, path, "--plugins_dir holds too many files or directories");
 		else if (exists && S_ISDIR(st.st_mode))
 			search(h, path, depth + 1);
 		else if (exists && S_ISSOCK(st.st_mode) && suffix != NULL &&

@@ -87,7 +87,7 @@ def waiting_and_api() -> None:
         node.write("efi/seed/node.conf", b"nmae=n1\n")
         node.write("dev/tty0", b"")
         node.boot()
-        code = node.wait_logged(r"line 1: unknown key nmae; did you mean name[\s\S]*Code: (\S+)\n")[1]
+        code = node.wait_logged(r"line 1: unknown setting nmae; did you mean name[\s\S]*Code: (\S+)\n")[1]
         seed = node.seed(f"members={node.ip}")
         site.paddock("node", "adopt", node.api, seed, "--code", "AAAAA" * 4, status=3, says="--code")
         expect("the code on the screen", f"Code: {code}\n" in node.read("dev/tty0"), True)

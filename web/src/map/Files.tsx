@@ -78,9 +78,9 @@ export function Files({ node }: { node: string }) {
       {entries.length > rows && (
         <button onClick={() => setRows(rows * 2)}>Show more of the {number(entries.length)} entries</button>
       )}
-      {data?.entries.length === 0 && <p>This folder is empty.</p>}
+      {data?.entries.length === 0 && <p>This directory is empty.</p>}
       {data?.truncated && (
-        <p>The folder has more than these {number(entries.length)} entries. A terminal shows them all.</p>
+        <p>The directory has more than these {number(entries.length)} entries. A terminal shows them all.</p>
       )}
     </>
   );

@@ -54,7 +54,7 @@ function Folder({ place, parts }: { place: Place; parts: string[] }) {
   ];
   if (!data) return error ? <Note state="off">{error}</Note> : <Loading />;
   const rows = [...data].sort((a, b) => Number(isFolder(b)) - Number(isFolder(a)) || byName(a.path, b.path));
-  return <Table title="Files" rows={rows} rowKey={nameOf} columns={columns} empty="This folder is empty." />;
+  return <Table title="Files" rows={rows} rowKey={nameOf} columns={columns} empty="This directory is empty." />;
 }
 
 function Contents({ place, parts }: { place: Place; parts: string[] }) {
