@@ -113,12 +113,9 @@ void call_remove_watches(struct client *c, const char *path, int32_t type, then_
 /* Several at once; call_multi_send takes it. */
 struct call_multi;
 struct call_multi *call_multi_new(struct client *c);
-void call_multi_create(struct call_multi *m, const char *path, struct pk_bytes data, int32_t mode);
-void call_multi_delete(struct call_multi *m, const char *path, int32_t version);
 void call_multi_set(struct call_multi *m, const char *path, struct pk_bytes data, int32_t version);
 void call_multi_check(struct call_multi *m, const char *path, int32_t version);
 void call_multi_get(struct call_multi *m, const char *path);
-void call_multi_children(struct call_multi *m, const char *path);
 void call_multi_send(struct call_multi *m, then_f *then, int64_t arg);
 
 /* ---- between workload_io.c and workload_call.c ---- */

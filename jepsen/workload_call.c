@@ -409,18 +409,6 @@ static struct hist_part *multi_add(struct call_multi *m, int32_t op, const char 
 	return p;
 }
 
-void call_multi_create(struct call_multi *m, const char *path, struct pk_bytes data, int32_t mode)
-{
-	multi_add(m, ZK_OP_CREATE2, path, data)->mode = mode;
-	zkc_multi_create(m->multi, pk_bytes_str(path), data, zk_acls_open(), mode, 0);
-}
-
-void call_multi_delete(struct call_multi *m, const char *path, int32_t version)
-{
-	multi_add(m, ZK_OP_DELETE, path, PK_BYTES_NONE)->version = version;
-	zkc_multi_delete(m->multi, pk_bytes_str(path), version);
-}
-
 void call_multi_set(struct call_multi *m, const char *path, struct pk_bytes data, int32_t version)
 {
 	multi_add(m, ZK_OP_SET_DATA, path, data)->version = version;
@@ -438,13 +426,6 @@ void call_multi_get(struct call_multi *m, const char *path)
 	pk_ignore(multi_add(m, ZK_OP_GET_DATA, path, PK_BYTES_NONE), "nothing more to say of it");
 	m->reads = true;
 	zkc_multi_get(m->multi, pk_bytes_str(path));
-}
-
-void call_multi_children(struct call_multi *m, const char *path)
-{
-	pk_ignore(multi_add(m, ZK_OP_GET_CHILDREN, path, PK_BYTES_NONE), "as above");
-	m->reads = true;
-	zkc_multi_children(m->multi, pk_bytes_str(path));
 }
 
 void call_multi_send(struct call_multi *m, then_f *then, int64_t arg)

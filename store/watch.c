@@ -255,14 +255,6 @@ void watch_each(struct watch_table *t, watch_each_f *each, void *arg)
 			each(arg, pk_bytes(p->path, p->len), x->key.watcher, x->modes);
 }
 
-void watch_each_of(struct watcher *w, watch_each_f *each, void *arg)
-{
-	struct watch *x;
-
-	LIST_FOREACH (x, &w->watches, of_watcher)
-		each(arg, pk_bytes(x->key.path->path, x->key.path->len), w, x->modes);
-}
-
 void watch_check(struct watch_table *t)
 {
 	struct watch_path *p, *next;

@@ -74,7 +74,6 @@ uint64_t watch_path_count(const struct watch_table *t); /* paths */
 /* Every pair, by path in the order in which paths were first watched. */
 typedef void watch_each_f(void *arg, struct pk_bytes path, struct watcher *w, unsigned modes);
 void watch_each(struct watch_table *t, watch_each_f *each, void *arg);
-void watch_each_of(struct watcher *w, watch_each_f *each, void *arg);
 
 void watch_check(struct watch_table *t); /* asserts W1: tables and lists agree */
 

@@ -238,9 +238,6 @@ void zkc_add_watch(struct zkc *c, struct pk_bytes path, int32_t mode, struct zkc
  */
 void zkc_remove_watches(struct zkc *c, struct pk_bytes path, int32_t type, struct zkc_watch watch,
 			zkc_done_f *done, void *owner);
-/* Does the server have a watch of that type? ZK_OK or ZK_ENOWATCHER. */
-void zkc_check_watches(struct zkc *c, struct pk_bytes path, int32_t type, zkc_done_f *done,
-		       void *owner);
 
 /*
  * An identity for this and every later connection ("digest", "user:password"). A refused one ends

@@ -278,12 +278,6 @@ void zkc_remove_watches(struct zkc *c, struct pk_bytes path, int32_t type, struc
 	watches_request(c, ZK_OP_REMOVE_WATCHES, path, type, watch, done, owner);
 }
 
-void zkc_check_watches(struct zkc *c, struct pk_bytes path, int32_t type, zkc_done_f *done,
-		       void *owner)
-{
-	watches_request(c, ZK_OP_CHECK_WATCHES, path, type, ZKC_NO_WATCH, done, owner);
-}
-
 /* ---- multi ---- */
 
 struct zkc_multi {

@@ -71,14 +71,6 @@ enum pk_log_level pk_log_level_now(void)
 	return (enum pk_log_level)atomic_load_explicit(&level_now, memory_order_relaxed);
 }
 
-int pk_log_level_parse(const char *name)
-{
-	for (int i = 0; i < (int)PK_COUNT(level_names); i++)
-		if (strcmp(name, level_names[i]) == 0)
-			return i;
-	return -1;
-}
-
 /* Takes the backslashes out of a quoted value, in place. Returns what follows its closing quote. */
 static char *unquote(char *at, struct pk_bytes *value)
 {

@@ -26,8 +26,6 @@ void pk_log_setup(enum pk_log_level level, enum pk_log_format format);
 void pk_log_copy_to(int fd, bool quiet);
 void pk_log_set_level(enum pk_log_level level);
 enum pk_log_level pk_log_level_now(void);
-/* "error", "warn", "info" or "debug"; -1 for anything else. */
-int pk_log_level_parse(const char *name);
 #define PK_LOG_WAIT_MS 1000
 /* Lines that wait are written, if the reader takes them: for programs that run long, once in a while.
  */

@@ -34,8 +34,6 @@ struct metric {
 	int64_t total;
 	double value;
 	bool shown; /* gauges */
-	pk_gauge_f *call;
-	void *owner;
 	struct summary summary;
 	struct keyed *keys;
 	struct keyed *last; /* found under the very bytes that were asked for; NULL: none yet */
@@ -177,17 +175,6 @@ void pk_metrics_free(struct pk_metrics *m)
 	free(m);
 }
 
-size_t pk_metrics_count(const struct pk_metrics *m)
-{
-	return m->count;
-}
-
-const struct pk_metric_row *pk_metrics_row(const struct pk_metrics *m, size_t id)
-{
-	PK_ASSERT(id < m->count);
-	return &m->rows[id];
-}
-
 static struct metric *metric_of(const struct pk_metrics *m, size_t id, enum pk_metric_type a,
 				enum pk_metric_type b)
 {
@@ -207,7 +194,6 @@ void pk_gauge_set(struct pk_metrics *m, size_t id, double value)
 	struct metric *one = metric_of(m, id, PK_METRIC_GAUGE, PK_METRIC_GAUGE_REAL);
 
 	one->value = value;
-	one->call = NULL;
 	one->shown = true;
 }
 
@@ -215,17 +201,7 @@ void pk_gauge_hide(struct pk_metrics *m, size_t id)
 {
 	struct metric *one = metric_of(m, id, PK_METRIC_GAUGE, PK_METRIC_GAUGE_REAL);
 
-	one->call = NULL;
 	one->shown = false;
-}
-
-void pk_gauge_call(struct pk_metrics *m, size_t id, pk_gauge_f *call, void *owner)
-{
-	struct metric *one = metric_of(m, id, PK_METRIC_GAUGE, PK_METRIC_GAUGE_REAL);
-
-	one->call = call;
-	one->owner = owner;
-	one->shown = true;
 }
 
 void pk_summary_record(struct pk_metrics *m, size_t id, int64_t value)
@@ -336,7 +312,7 @@ static bool gauge_now(const struct metric *one, double *value)
 	if (!one->shown)
 		return false;
 	*value = one->value;
-	return one->call == NULL || one->call(one->owner, value);
+	return true;
 }
 
 /* ---- one by one ------------------------------------------------------------------------------------ */

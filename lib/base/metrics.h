@@ -53,16 +53,11 @@ struct pk_metrics;
 /* rows are borrowed for the registry's life; ids are indexes into them. */
 struct pk_metrics *pk_metrics_new(const struct pk_metric_row *rows, size_t count);
 void pk_metrics_free(struct pk_metrics *m); /* NULL is fine */
-size_t pk_metrics_count(const struct pk_metrics *m);
-const struct pk_metric_row *pk_metrics_row(const struct pk_metrics *m, size_t id);
 
 /* Updates. The type of the row must fit: asserted. */
 void pk_counter_add(struct pk_metrics *m, size_t id, int64_t delta); /* delta >= 0 */
 void pk_gauge_set(struct pk_metrics *m, size_t id, double value);
 void pk_gauge_hide(struct pk_metrics *m, size_t id);
-/* From now on the value is asked for when it is shown; a false result hides it that time. */
-typedef bool pk_gauge_f(void *owner, double *value);
-void pk_gauge_call(struct pk_metrics *m, size_t id, pk_gauge_f *call, void *owner);
 void pk_summary_record(struct pk_metrics *m, size_t id, int64_t value);
 void pk_counter_add_key(struct pk_metrics *m, size_t id, struct pk_bytes key, int64_t delta);
 void pk_gauge_set_key(struct pk_metrics *m, size_t id, struct pk_bytes key, double value);

@@ -157,8 +157,7 @@ enum { PK_CMD_RUN = 0, PK_CMD_HELP = 1, PK_CMD_VERSION = 2 };
  */
 PK_CHECKED int pk_cmd_parse(const struct pk_cmd *cmd, int argc, char *const *argv, void *to,
 			    struct pk_strs *args, struct pk_err *err);
-void pk_cmd_help(const struct pk_cmd *cmd, struct pk_buf *out);  /* the --help text */
-void pk_cmd_words(const struct pk_cmd *cmd, struct pk_buf *out); /* one "--name" per line */
+void pk_cmd_help(const struct pk_cmd *cmd, struct pk_buf *out); /* the --help text */
 
 #define PK_HELP_COLUMNS 80
 /* Append the words of text, with a line's end behind them, so that no line is wider than

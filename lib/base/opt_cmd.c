@@ -302,13 +302,3 @@ void pk_cmd_help(const struct pk_cmd *cmd, struct pk_buf *out)
 		pk_buf_add_str(out,
 			       "\nSIZE is 64KiB, 16MiB or 1GiB; a bare number counts bytes.\n");
 }
-
-void pk_cmd_words(const struct pk_cmd *cmd, struct pk_buf *out)
-{
-	for (size_t i = 0; i < cmd->opts_count; i++) {
-		if (cmd->opts[i].letter != 0)
-			pk_buf_printf(out, "-%c\n", cmd->opts[i].letter);
-		pk_buf_printf(out, "--%s\n", cmd->opts[i].name);
-	}
-	pk_buf_add_str(out, "--help\n--version\n");
-}

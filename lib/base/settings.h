@@ -1,6 +1,6 @@
 /*
- * base/settings.h - a program's configuration: a table of keys, and the files, the environment and
- * the flags that set them.
+ * base/settings.h - a program's configuration: a table of keys, and the files and the environment
+ * that set them.
  *
  * The rows are those of base/opt.h. Beside them a table names keys that are taken without effect or
  * refused, since the program stands in for another that knows them; other names of a row; and
@@ -87,19 +87,6 @@ PK_CHECKED int pk_settings_text(struct pk_settings *s, const char *source, struc
 /* Reads one variable such as "PADDOCK_TICKTIME=2000": the key in capitals, with _ for dots and
  * dashes. Returns 0 also for a variable that is not ours. */
 PK_CHECKED int pk_settings_env(struct pk_settings *s, const char *assignment, struct pk_err *err);
-
-/*
- * Reads the arguments of main: "--key=value", "--key" and "--no-key" for a BOOL. Others, and all
- * behind "--", go to *args. For programs whose every key is a flag; the rest have base/opt.h.
- */
-PK_CHECKED int pk_settings_flags(struct pk_settings *s, int argc, char *const *argv,
-				 struct pk_strs *args, struct pk_err *err);
-/*
- * Reads a folder with a file for each key, as /etc/mesos-master or a mounted ConfigMap: the file's
- * name is the key, its text the value; empty files "?key" and "?no-key" switch a BOOL. Hidden files
- * are passed over. Files are read in the order of the names.
- */
-PK_CHECKED int pk_settings_folder(struct pk_settings *s, const char *path, struct pk_err *err);
 
 /*
  * Checks the paths; call it after all keys are set. It checks the files that rows of unit "path"

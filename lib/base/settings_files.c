@@ -1,7 +1,6 @@
 /*
- * Settings and the disk: folders with a file for each key, and the paths that keys name.
+ * Settings and the disk: the paths that keys name.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -11,56 +10,6 @@
 #include "base/mem.h"
 #include "base/settings_impl.h"
 #include "base/text.h"
-
-#define VALUE_BYTES_MAX 65536
-
-/* ---- a file for each key --------------------------------------------------------------------- */
-
-static int is_shown(const struct dirent *e)
-{
-	return e->d_name[0] != '.';
-}
-
-static int set_file(struct pk_settings *s, const char *folder, const char *name, struct pk_err *err)
-{
-	char *path = pk_asprintf("%s/%s", folder, name);
-	struct pk_buf raw = PK_BUF_INIT, text = PK_BUF_INIT;
-	int rc;
-
-	if (strncmp(name, "?no-", 4) == 0) {
-		rc = pk_settings_set(s, path, name + 4, "false", err);
-	} else if (name[0] == '?') {
-		rc = pk_settings_set(s, path, name + 1, "true", err);
-	} else {
-		rc = pk_file_read(path, VALUE_BYTES_MAX, &raw, err);
-		if (rc == 0 && pk_text_decode(pk_buf_bytes(&raw), &text, NULL, err) != 0)
-			rc = pk_err_wrap(err, "%s", path);
-		if (rc == 0)
-			rc = pk_settings_set(s, path, name, pk_buf_str(&text), err);
-	}
-	pk_buf_release(&raw);
-	pk_buf_release(&text);
-	free(path);
-	return rc;
-}
-
-int pk_settings_folder(struct pk_settings *s, const char *path, struct pk_err *err)
-{
-	struct dirent **files = NULL;
-	int count = scandir(path, &files, is_shown, alphasort), rc = 0;
-
-	if (count < 0)
-		return pk_err_sys(err, errno, "read the directory %s", path);
-	for (int i = 0; i < count; i++) {
-		if (rc == 0)
-			rc = set_file(s, path, files[i]->d_name, err);
-		free(files[i]);
-	}
-	free(files);
-	return rc;
-}
-
-/* ---- paths ----------------------------------------------------------------------------------- */
 
 static bool is_there(const char *path)
 {

@@ -958,15 +958,3 @@ struct raft *raft_node_library(struct raft_node *n)
 {
 	return &n->raft;
 }
-
-int raft_node_message_check(struct pk_bytes data)
-{
-	struct raft_message m;
-	struct raft_msg_head head;
-	struct pk_err err = PK_ERR_INIT;
-
-	int rc = raft_msg_decode(&m, &head, data, &err);
-	if (rc == 0)
-		raft_msg_release(&m);
-	return rc;
-}

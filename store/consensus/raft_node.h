@@ -195,7 +195,4 @@ PK_CHECKED int raft_node_change(struct raft_node *n, uint64_t id, const char *ad
  */
 PK_CHECKED int raft_node_hand_over(struct raft_node *n, uint64_t to, struct pk_err *err);
 
-/* Decode only, for the fuzzer: 0 or PK_EPROTO. */
-int raft_node_message_check(struct pk_bytes data);
-
 #endif

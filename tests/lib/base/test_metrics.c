@@ -97,12 +97,6 @@ static void test_prometheus_text_has_quantiles_count_and_sum(void **state)
 		     "sizes_sum{key=\"k\"} 9.0\n");
 }
 
-static bool half(void *owner, double *value)
-{
-	*value = 0.5;
-	return *(bool *)owner;
-}
-
 static void find(void *owner, const char *name, struct pk_metric_value value)
 {
 	if (strcmp(name, "level") == 0)
@@ -112,16 +106,8 @@ static void find(void *owner, const char *name, struct pk_metric_value value)
 static void test_a_gauge_shows_only_while_it_has_a_value(void **state)
 {
 	struct pk_metrics *m = *state;
-	bool there = true;
 	double seen = -1;
 
-	pk_metrics_each(m, find, &seen);
-	assert_true(seen == -1);
-	pk_gauge_call(m, LEVEL, half, &there);
-	pk_metrics_each(m, find, &seen);
-	assert_true(seen == 0.5);
-	there = false;
-	seen = -1;
 	pk_metrics_each(m, find, &seen);
 	assert_true(seen == -1);
 	pk_gauge_set(m, LEVEL, 2);

@@ -390,24 +390,19 @@ static void test_a_bare_number_of_milliseconds_is_noted(void **state)
 	pk_buf_release(&notes);
 }
 
-static void test_help_and_words_show_every_option(void **state)
+static void test_help_shows_every_option(void **state)
 {
 	struct pk_buf help = PK_BUF_INIT;
-	struct pk_buf words = PK_BUF_INIT;
 
 	(void)state;
 	pk_cmd_help(&cmd, &help);
-	pk_cmd_words(&cmd, &words);
 	for (size_t i = 0; i < PK_COUNT(rows); i++) {
 		char flag[80];
 
 		snprintf(flag, sizeof(flag), "--%s", rows[i].name);
 		assert_non_null(strstr(pk_buf_str(&help), flag));
-		snprintf(flag, sizeof(flag), "--%s\n", rows[i].name);
-		assert_non_null(strstr(pk_buf_str(&words), flag));
 	}
 	pk_buf_release(&help);
-	pk_buf_release(&words);
 }
 
 int main(void)
@@ -425,7 +420,7 @@ int main(void)
 		T(test_letters_stand_alone_together_and_with_a_value),
 		T(test_help_and_version_are_told_apart),
 		T(test_an_unknown_option_suggests_the_nearest),
-		T(test_help_and_words_show_every_option),
+		T(test_help_shows_every_option),
 		T(test_help_is_no_wider_than_a_terminal),
 		T(test_a_bare_number_of_milliseconds_is_noted),
 	};

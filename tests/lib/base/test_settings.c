@@ -151,77 +151,6 @@ static void test_only_the_other_program_s_numbers_become_the_nearest(void **stat
 	assert_int_equal(f->t.wait_ms, 2000);
 }
 
-static int flags(struct fixture *f, struct pk_strs *args, const char *one, const char *two)
-{
-	char *argv[] = { (char *)(uintptr_t) "try", (char *)(uintptr_t)one, (char *)(uintptr_t)two,
-			 NULL };
-
-	return pk_settings_flags(&f->s, two != NULL ? 3 : 2, argv, args, &f->err);
-}
-
-static void test_every_key_is_a_flag(void **state)
-{
-	struct fixture *f = *state;
-	struct pk_strs args = PK_STRS_INIT;
-
-	assert_int_equal(flags(f, &args, "--quorum=3", "--loud"), 0);
-	assert_true(f->t.quorum == 3 && f->t.loud);
-	assert_int_equal(flags(f, &args, "--no-loud", "file"), 0);
-	assert_false(f->t.loud);
-	assert_int_equal(flags(f, &args, "--", "--loud"), 0);
-	assert_false(f->t.loud);
-	assert_int_equal(args.count, 2);
-	assert_string_equal(args.items[1], "--loud");
-	assert_int_equal(flags(f, &args, "--quorum", NULL), PK_EINVAL);
-	assert_string_equal(f->err.text, "--quorum wants a value: --quorum=...");
-	assert_int_equal(flags(f, &args, "--modules=x", NULL), PK_EINVAL);
-	assert_int_equal(flags(f, &args, "--nothing", NULL), 0);
-	noted(f, "warn: command line: unknown key nothing is ignored\n");
-	pk_strs_release(&args);
-}
-
-static void put(const char *dir, const char *name, const char *text)
-{
-	char path[200];
-	FILE *file;
-
-	snprintf(path, sizeof(path), "%s/%s", dir, name);
-	file = fopen(path, "w");
-	assert_non_null(file);
-	fputs(text, file);
-	assert_int_equal(fclose(file), 0);
-}
-
-static void test_a_folder_has_a_file_for_each_key(void **state)
-{
-	static const char *const names[] = { "quorum",  "work_dir", "?loud",
-					     ".hidden", "?no-loud", "modules" };
-	struct fixture *f = *state;
-	char dir[] = "/tmp/paddock-settings-XXXXXX", path[200];
-
-	assert_non_null(mkdtemp(dir));
-	put(dir, "quorum",
-	    "\xef\xbb\xbf"
-	    "2\r\n");
-	put(dir, "work_dir", "/var/lib/try\n");
-	put(dir, "?loud", "");
-	put(dir, ".hidden", "x");
-	assert_int_equal(pk_settings_folder(&f->s, dir, &f->err), 0);
-	assert_true(f->t.quorum == 2 && f->t.loud);
-	assert_string_equal(f->t.work_dir, "/var/lib/try");
-	noted(f, "");
-	put(dir, "?no-loud", "");
-	put(dir, "modules", "x");
-	assert_int_equal(pk_settings_folder(&f->s, dir, &f->err), PK_EINVAL);
-	assert_non_null(strstr(f->err.text, "/modules: modules=x is refused"));
-	assert_int_equal(pk_settings_folder(&f->s, "/nowhere", &f->err), PK_ENOENT);
-	for (size_t i = 0; i < PK_COUNT(names); i++) {
-		snprintf(path, sizeof(path), "%s/%s", dir, names[i]);
-		assert_int_equal(unlink(path), 0);
-	}
-	assert_int_equal(rmdir(dir), 0);
-}
-
 static void test_the_manual_has_a_section_a_group_and_the_ignored_keys_at_its_end(void **state)
 {
 	struct pk_buf out = PK_BUF_INIT;
@@ -254,8 +183,6 @@ int main(void)
 		T(test_each_source_sets_the_same_rows),
 		T(test_other_keys_are_ignored_refused_or_unknown),
 		T(test_only_the_other_program_s_numbers_become_the_nearest),
-		T(test_every_key_is_a_flag),
-		T(test_a_folder_has_a_file_for_each_key),
 		T(test_the_manual_has_a_section_a_group_and_the_ignored_keys_at_its_end),
 	};
 
