@@ -2,6 +2,7 @@
  * Which masters and which scheduler a command means: the second half of cli/remote_io.h.
  */
 #include "base/mem.h"
+#include "base/ports.h"
 #include "cli/gateway_io.h"
 #include "cli/local/daemons_io.h"
 #include "cli/local/local_io.h"
@@ -9,9 +10,8 @@
 #include "cli/remote_io.h"
 #include "framework/detect_io.h"
 
-#define SCHEDULER_PORT 8080
-#define SESSION_MS     10000
-#define POLL_MS        10
+#define SESSION_MS 10000
+#define POLL_MS    10
 
 static const char *named(const struct remote *r, const char *option, const char *variable)
 {
@@ -257,7 +257,7 @@ static int find_subscribed_scheduler(struct remote *r)
 		if (value_flag(f.at, "connected") &&
 		    value_is(f.at, "framework_info.name", "marathon") &&
 		    peer_parse(&r->schedulers.all[0], doc_text(f.at, "framework_info.webui_url"),
-			       SCHEDULER_PORT, false, NULL) == 0)
+			       USUAL_PORT_SCHEDULER, false, NULL) == 0)
 			r->schedulers.count = 1;
 	}
 	json_decref(answer);
@@ -271,7 +271,7 @@ static int find_subscribed_scheduler(struct remote *r)
 static int find_scheduler(struct remote *r)
 {
 	if (named_scheduler(r) != NULL)
-		return peers_parse(r, &r->schedulers, named_scheduler(r), SCHEDULER_PORT);
+		return peers_parse(r, &r->schedulers, named_scheduler(r), USUAL_PORT_SCHEDULER);
 	int rc = find_masters(r);
 	if (r->schedulers.count > 0)
 		return 0;

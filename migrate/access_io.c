@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "api/context_io.h"
+#include "base/ports.h"
 #include "migrate/ensemble_io.h"
 #include "trust/issue_io.h"
 
-#define NODE_PORT       7443
 #define NODE_NAME       "node.paddock"
 #define NODE_MS         30000  /* a change of the trust document may take 20 s */
 #define GATEWAY_MS      300000 /* it may verify a long audit trail */
@@ -78,9 +78,10 @@ static int call(struct net_loop *loop, struct mig_post post, const char *host, s
 int mig_node_call(struct net_loop *loop, struct net_tls *tls, const char *address,
 		  struct mig_request q, json_t **answer, struct pk_err *err)
 {
-	const struct mig_post post = {
-		.url.port = NODE_PORT, .tls = tls, .tls_name = NODE_NAME, .timeout_ms = NODE_MS
-	};
+	const struct mig_post post = { .url.port = USUAL_PORT_NODE,
+				       .tls = tls,
+				       .tls_name = NODE_NAME,
+				       .timeout_ms = NODE_MS };
 
 	return call(loop, post, address, q, answer, err);
 }

@@ -11,11 +11,12 @@
 #ifndef PK_ZKPROTO_CLIENT_IO_H
 #define PK_ZKPROTO_CLIENT_IO_H
 
+#include "base/ports.h"
 #include "net/loop.h"
 #include "net/tls.h"
 #include "zkproto/client.h"
 
-#define ZKC_IO_PORT_DEFAULT 2181
+#define ZKC_IO_PORT_DEFAULT USUAL_PORT_STORE
 #define ZKC_IO_HOST_BYTES   256
 #define ZKC_IO_PROBE_MS     2000 /* a probe for a read-write server takes this long at most */
 

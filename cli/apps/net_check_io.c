@@ -1,9 +1,9 @@
 /* paddock net check and paddock net vips, which ask the paddock-net of a node. */
 #include "base/mem.h"
+#include "base/ports.h"
 #include "cli/tasks/members_io.h"
 #include "cli/tasks/task_io.h"
 
-#define NET_PORT        5054
 /* The node waits this often at most: for three name servers, and for the connections. */
 #define WAITS_PER_CHECK 4
 
@@ -14,7 +14,7 @@ static int net_address(struct remote *r, const json_t *agent, struct peer *out)
 		return 0;
 	}
 	int rc = agent_address(r, agent, out);
-	out->port = NET_PORT;
+	out->port = USUAL_PORT_NETWORK;
 	return rc;
 }
 

@@ -8,11 +8,12 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "cli/local/cluster_secure_io.h"
 #include "cli/local/zoo_cfg.h"
 
 #define BLOCK_STEP     1000 /* between blocks of ports that are tried */
-#define BLOCK_FIRST    2181
+#define BLOCK_FIRST    USUAL_PORT_STORE
 #define BLOCK_SECOND   12181
 #define BLOCK_LAST     31181
 #define PORT_KIND_STEP 100 /* client ports at base, peer ports at base + 100, ... */

@@ -14,6 +14,7 @@
 
 #include "base/daemons.h"
 #include "base/opt.h"
+#include "base/ports.h"
 #include "cli/local/cluster_io.h"
 
 /* The table has the rows of base/daemons.tbl from the first of these up to, but without, the second. */
@@ -21,7 +22,7 @@
 #define DAEMON_KINDS      DAEMON_NODE
 
 #define DAEMON_HTTP_PORT   0 /* index of the port at which `probe` is asked */
-#define DAEMON_USUAL_BLOCK 2181
+#define DAEMON_USUAL_BLOCK USUAL_PORT_STORE
 #define DAEMON_PORT_OFFSET 420
 
 struct daemon_port {

@@ -4,9 +4,8 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/ports.h"
 #include "net/addr.h"
-
-#define PORT_DEFAULT 2181
 
 /* The value behind `key` at the start of a line; false when there is none. */
 static bool value_of(const char *text, const char *key, char *out, size_t room)
@@ -368,7 +367,7 @@ int health_parse_servers(struct health *h, const char *text, struct pk_err *err)
 		if (h->count == HEALTH_SERVERS_MAX)
 			rc = pk_err_set(err, PK_EINVAL, "more than %d servers", HEALTH_SERVERS_MAX);
 		else
-			rc = net_host_port_parse(one, PORT_DEFAULT, h->servers[h->count].host,
+			rc = net_host_port_parse(one, USUAL_PORT_STORE, h->servers[h->count].host,
 						 HEALTH_HOST_BYTES, &h->servers[h->count].port,
 						 err);
 		free(one);

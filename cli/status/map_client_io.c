@@ -4,10 +4,10 @@
 
 #include "api/stamp.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "cli/gateway_io.h"
 #include "cli/place_io.h"
 
-#define SCOPE_PORT      4040
 #define LABEL_BYTES_MAX 48
 
 static int find_apps(struct map_client *m)
@@ -17,13 +17,14 @@ static int find_apps(struct map_client *m)
 
 	m->apps = (struct peers){ .what = "app of the map", .count = 1 };
 	if (set->scope != NULL)
-		return peer_parse(&m->apps.all[0], set->scope, SCOPE_PORT, set->tls, &r->err) == 0
+		return peer_parse(&m->apps.all[0], set->scope, USUAL_PORT_SCOPE, set->tls,
+				  &r->err) == 0
 			       ? 0
 			       : pk_err_wrap(&r->err, "--scope");
 	int rc = gateway_find(r);
 
 	if (rc == PK_EFOREIGN && !place_names_folder(set->dir) && set->context == NULL) {
-		m->apps.all[0] = peer_local(SCOPE_PORT);
+		m->apps.all[0] = peer_local(USUAL_PORT_SCOPE);
 		if (remote_ask(r, &m->apps.all[0], &(struct request){ .target = "/health" },
 			       NULL) == 0)
 			return 0;
@@ -31,7 +32,7 @@ static int find_apps(struct map_client *m)
 			&r->err, PK_EFOREIGN,
 			"there is no local cluster, and no map at 127.0.0.1:%d: start both with "
 			"paddock up, log in with paddock login URL, or name an app with --scope",
-			SCOPE_PORT);
+			USUAL_PORT_SCOPE);
 	}
 	m->apps.count = rc == 0 ? r->gateways.count : 0;
 	for (size_t i = 0; i < m->apps.count; i++)

@@ -7,9 +7,10 @@
 #ifndef PK_SEED_TRUST_IO_H
 #define PK_SEED_TRUST_IO_H
 
+#include "base/ports.h"
 #include "net/tls.h"
 
-#define TRUST_API_PORT 7443
+#define TRUST_API_PORT USUAL_PORT_NODE
 #define TRUST_ADMIN    "admin.paddock"
 #define TRUST_NODE     "node.paddock"
 #define TRUST_CONTROL  "control.paddock" /* carried in addition to TRUST_NODE */

@@ -14,10 +14,11 @@
 #define PK_API_CONTEXT_IO_H
 
 #include "base/opt.h"
+#include "base/ports.h"
 
 #define CONTEXT_MACHINE_DIR  "/var/lib/paddock/security/admin" /* root's, on a control machine */
 #define CONTEXT_GATEWAY_NAME "gateway.paddock"                 /* in every gateway's certificate */
-#define CONTEXT_GATEWAY_PORT 9443
+#define CONTEXT_GATEWAY_PORT USUAL_PORT_GATEWAY
 
 struct context {                 /* owns all; zero is empty */
 	char *name;              /* NULL: it is a security directory, and is never saved */

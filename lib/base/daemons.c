@@ -8,7 +8,7 @@ const struct pk_daemon pk_daemons[DAEMON_ROWS] = {
 };
 
 const struct pk_port pk_ports[] = {
-#define PORT(id, ...) { DAEMON_##id, __VA_ARGS__ },
+#define PORT(id, name, ...) { DAEMON_##id, __VA_ARGS__ },
 #include "base/daemons.tbl"
 };
 const size_t pk_port_count = PK_COUNT(pk_ports);

@@ -5,12 +5,13 @@
 #define PK_TRUST_CLUSTER_H
 
 #include "base/err.h"
+#include "base/ports.h"
 #include "trust/kind.h"
 
 #define TRUST_GATEWAYS_MAX   16
 #define TRUST_NAME_BYTES     256
-#define TRUST_STORE_PORT     2181
-#define TRUST_STORE_TLS_PORT 2281
+#define TRUST_STORE_PORT     USUAL_PORT_STORE
+#define TRUST_STORE_TLS_PORT USUAL_PORT_STORE_TLS
 #define TRUST_REVOKED_MAX    100000
 
 /* A running cluster is closed in the order accept, prefer, enforce. All its daemons must have reached one

@@ -8,10 +8,11 @@
 #ifndef PK_FRAMEWORK_DETECT_IO_H
 #define PK_FRAMEWORK_DETECT_IO_H
 
+#include "base/ports.h"
 #include "mesosproto/libprocess.h"
 #include "net/loop.h"
 
-#define MASTER_PORT_DEFAULT   5050
+#define MASTER_PORT_DEFAULT   USUAL_PORT_MASTER
 #define MASTER_ELECTION_LABEL "json.info_" /* the name of a master's node, before its number */
 #define MASTER_HOST_BYTES     256
 #define DETECTOR_MASTERS_MAX  32

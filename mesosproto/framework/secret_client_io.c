@@ -14,12 +14,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/opt.h"
+#include "base/ports.h"
 #include "base/url.h"
 #include "framework/secret_directory_io.h"
 #include "net/backoff.h"
 #include "trust/trust_io.h"
 
-#define GATEWAY_PORT     9443
 #define REVIEW_MS        2000
 #define REVIEW_SOON_MS   10
 #define RECHECK_MS       2000  /* of a secret that Vault has refused */
@@ -324,7 +324,7 @@ static bool gateway_open(struct secret_client *c)
 						  gateway_count(c));
 	struct api_client_opts opts = { .tls_context = trust_client_tls(c->cfg.trust,
 									TRUST_KIND_GATEWAY),
-					.port_default = GATEWAY_PORT,
+					.port_default = USUAL_PORT_GATEWAY,
 					.connect_ms = limit_ms,
 					.conns_max = LANES + 1 };
 	struct pk_err err = PK_ERR_INIT;

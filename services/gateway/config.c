@@ -2,6 +2,7 @@
 
 #include "api/own_login_io.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "base/url.h"
 #include "recipes/election.h"
 
@@ -24,10 +25,6 @@ const struct pk_settings_table gateway_settings = {
 	.unknown = "paddock-gateway has no such flag; see --help",
 	.spellings = spellings,
 };
-
-#define DNS_HTTP_PORT 8123
-#define LB_HTTP_PORT  9090
-#define LOGS_PORT     5053
 
 static int read_addresses(const char *flag, const char *text, uint16_t usual_port,
 			  struct gateway_address *out, size_t *count, struct pk_err *err)
@@ -78,10 +75,12 @@ int gateway_config_settle(struct gateway_config *c, struct pk_err *err)
 		return pk_err_set(err, PK_EINVAL,
 				  "--pages_port must differ from --port; 0 turns it off");
 	if (settle_elections(c, err) != 0 ||
-	    read_addresses("--lb", c->lb, LB_HTTP_PORT, c->balancers, &c->lb_count, err) != 0 ||
+	    read_addresses("--lb", c->lb, USUAL_PORT_LB, c->balancers, &c->lb_count, err) != 0 ||
 	    read_addresses("--scope", c->scope, GATEWAY_SCOPE_PORT, c->maps, &c->scope_count,
 			   err) != 0 ||
-	    read_addresses("--logs", c->logs, LOGS_PORT, c->forwarders, &c->logs_count, err) != 0)
+	    read_addresses("--logs", c->logs, USUAL_PORT_LOGS, c->forwarders, &c->logs_count,
+			   err) != 0)
 		return err->code;
-	return read_addresses("--dns", c->dns, DNS_HTTP_PORT, c->dns_servers, &c->dns_count, err);
+	return read_addresses("--dns", c->dns, USUAL_PORT_DNS_HTTP, c->dns_servers, &c->dns_count,
+			      err);
 }

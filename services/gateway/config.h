@@ -2,11 +2,12 @@
 #ifndef PK_GATEWAY_CONFIG_H
 #define PK_GATEWAY_CONFIG_H
 
+#include "base/ports.h"
 #include "base/settings.h"
 
 #define GATEWAY_ADDRESSES_MAX 16
-#define GATEWAY_SCOPE_PORT    4040
-#define GATEWAY_NET_PORT      5054
+#define GATEWAY_SCOPE_PORT    USUAL_PORT_SCOPE
+#define GATEWAY_NET_PORT      USUAL_PORT_NETWORK
 #define GATEWAY_PAGES_PORT    9444
 
 struct gateway_address {

@@ -10,9 +10,10 @@
 #include <jansson.h>
 
 #include "base/bytes.h"
+#include "base/ports.h"
 
 #define DAEMON_LIST_DAEMONS_MAX 50000
-#define NODE_PORT               7443
+#define NODE_PORT               USUAL_PORT_NODE
 
 json_t *daemon_list_new(void); /* returns owned */
 /* Returns the daemon of that kind at that address, which is added if it is new. NULL: the address is

@@ -3,6 +3,7 @@
 #include "base/exposition.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "mesos/control_action_io.h"
 #include "mesos/keys.h"
 #include "mesos/provider_io.h"
@@ -11,7 +12,6 @@
 #include "trust/trust_io.h"
 
 #define SCHEDULER_NAME "marathon"
-#define SCHEDULER_PORT 8080
 
 struct api_client_opts mesos_client_opts(const struct mesos_cluster *c, unsigned trust_kind)
 {
@@ -66,7 +66,7 @@ static int open_scheduler(void *owner, size_t attempt, struct api_client *client
 	struct mesos_cluster *c = owner;
 	struct api_client_opts opts = mesos_client_opts(c, TRUST_KIND_SCHEDULER);
 
-	opts.port_default = SCHEDULER_PORT;
+	opts.port_default = USUAL_PORT_SCHEDULER;
 	if (c->scheduler_urls.count > 0)
 		return api_client_open(client, c->hub->loop,
 				       c->scheduler_urls.items[attempt % c->scheduler_urls.count],

@@ -2,11 +2,10 @@
 
 #include "base/encode.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "base/spelling.h"
 #include "base/text.h"
 #include "base/url.h"
-
-#define APP_PORT 4040
 
 static const struct pk_opt rows[] = {
 #define KEY(...) PK_OPT_ROW(struct probe_options, __VA_ARGS__)
@@ -37,7 +36,8 @@ static int add_app(struct app_addresses *apps, const char *text, struct pk_bytes
 		return pk_err_set(err, PK_EINVAL,
 				  "--app: '%.100s' is not an address such as http://10.0.0.5:4040",
 				  login_end != NULL ? login_end + 1 : text);
-	uint16_t port = url.port != 0 || url.http || url.https ? pk_url_port(&url) : APP_PORT;
+	uint16_t port = url.port != 0 || url.http || url.https ? pk_url_port(&url)
+							       : USUAL_PORT_SCOPE;
 	size_t prefix_bytes = strlen(url.path);
 
 	while (prefix_bytes > 0 && url.path[prefix_bytes - 1] == '/')
