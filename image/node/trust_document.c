@@ -316,7 +316,7 @@ int trust_document_step(json_t *doc, const json_t *change, struct pk_err *err)
 	if (is_mode == (mode == TRUST_MODE_ENFORCE))
 		return pk_err_set(
 			err, PK_ESTATE, "%s",
-			is_mode ? "the cluster is closed already"
+			is_mode ? "the cluster is secure already"
 				: "paddock security enable has yet to finish; run it again");
 	if (is_mode)
 		json_object_set_new(doc, "mode",

@@ -325,8 +325,8 @@ static void on_parent(void *owner, const struct zkc_result *r)
 	if (r->err == ZK_OK || r->err == ZK_ENODEEXISTS || r->err == ZK_ECONNECTIONLOSS)
 		list(e);
 	else if (r->err == ZK_ENONODE)
-		end(e,
-		    "a folder above the election cannot be created: check its ACL and the login");
+		end(e, "a directory above the election cannot be created: check its ACL and the "
+		       "login");
 	else
 		end(e, zk_error_name(r->err));
 }

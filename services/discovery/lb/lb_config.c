@@ -18,7 +18,7 @@ static const struct pk_settings_other others[] = {
 	{ "command", "", "HAProxy", "paddock-lb starts and reloads HAProxy itself; see --haproxy" },
 	{ "dont_bind_http_https", "false", "HAProxy", "use --http_port=0 --https_port=0" },
 	{ "group_https_by_vhost", "false", "HAProxy",
-	  "put the certificates in a folder of --ssl_certs: HAProxy chooses by SNI" },
+	  "put the certificates in a directory of --ssl_certs: HAProxy chooses by SNI" },
 };
 
 static const struct pk_spelling spellings[] = {

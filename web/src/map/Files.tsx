@@ -39,7 +39,7 @@ export function Files({ node }: { node: string }) {
     if (type === "link")
       return (
         <>
-          {download(name)} <span class="dim">→ {target}</span> {open("Open as a folder")}
+          {download(name)} <span class="dim">→ {target}</span> {open("Open as a directory")}
         </>
       );
     return type === "directory" ? open(`${name}/`) : type === "file" ? download(name) : name;

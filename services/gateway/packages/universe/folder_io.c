@@ -202,7 +202,7 @@ static int walk_folder(struct walk *w, int dir, const char *where, int depth, st
 		return pk_err_sys(err, errno, "list %s", where);
 	for (int i = 0; i < count; i++) {
 		if (rc == 0 && ++w->entries > FOLDER_ENTRIES_MAX)
-			rc = pk_err_set(err, PK_ELIMIT, "it has more than %d folders",
+			rc = pk_err_set(err, PK_ELIMIT, "it has more than %d directories",
 					FOLDER_ENTRIES_MAX);
 		if (rc == 0)
 			rc = walk_child(w, dir, where, entries[i]->d_name, depth + 1, err);

@@ -85,7 +85,7 @@ static int parse_tag(struct parser *p, struct pk_err *err)
 		return 0;
 	if (sign == '>' || sign == '=')
 		return pk_err_set(err, PK_EINVAL,
-				  sign == '>' ? "{{>FILE}} works only in a package's folder"
+				  sign == '>' ? "{{>FILE}} works only in a package's directory"
 					      : "other delimiters are not supported");
 	if (memchr("#^/&{", sign, 5) != NULL)
 		tag = pk_text_trim(pk_bytes(tag.data + 1, tag.len - 1));

@@ -112,7 +112,7 @@ static json_t *parse_document(struct pk_bytes text, struct pk_err *err)
 	json_error_t why = { 0 };
 
 	if (pk_bytes_starts(text, pk_bytes_str("PK\3\4"))) {
-		pk_err_set(err, PK_EINVAL, "it is a ZIP archive: unpack it, and add its folder");
+		pk_err_set(err, PK_EINVAL, "it is a ZIP archive: unpack it, and add its directory");
 		return NULL;
 	}
 	if (pk_text_unmark(&text, err) != 0)
