@@ -48,10 +48,10 @@ static void count(json_t *service, const char *member)
 	json_object_set_new(service, member, json_integer(value_int(service, member) + 1));
 }
 
-json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *agent_id)
+json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, const char *agent_id)
 {
 	json_auto_t *moving = frameworks_with(frameworks, DRAIN_MOVES_LABEL), *seen = json_object();
-	json_t *census = json_object();
+	json_t *counts = json_object();
 
 	DOC_EACH (task, tasks) {
 		const char *id = doc_text(task.at, "id"), *mark = strstr(id, INSTANCE_MARK);
@@ -65,7 +65,7 @@ json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *
 		for (char *at = name; (at = strchr(at, '_')) != NULL;)
 			*at = '/';
 		if (value_set_add(seen, instance)) {
-			json_t *service = value_ensure(census, name, json_object());
+			json_t *service = value_ensure(counts, name, json_object());
 
 			count(service, "all");
 			if (value_is(task.at, "slave_id", agent_id))
@@ -74,15 +74,15 @@ json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *
 		free(name);
 		free(instance);
 	}
-	return census;
+	return counts;
 }
 
-void drain_name_present(json_t *census, struct pk_buf *out)
+void drain_name_present(json_t *counts, struct pk_buf *out)
 {
 	const char *id;
 	json_t *service;
 
-	json_object_foreach (census, id, service)
+	json_object_foreach (counts, id, service)
 		if (value_int(service, "here") > 0)
 			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", id);
 }

@@ -17,16 +17,16 @@ enum drain_unreplaced { UNREPLACED_AUTO, UNREPLACED_KEEP, UNREPLACED_STOP }; /* 
 
 /* Returns the first framework of GET_FRAMEWORKS that has this label of mesosproto/drain.h, or NULL. */
 const json_t *drain_find_framework(const json_t *frameworks, const char *label);
-/* Appends the names of the runs of jobs on the agent, joined by commas. The arguments are those of drain_census. */
+/* Appends the names of the runs of jobs on the agent, joined by commas. The arguments are those of drain_count_instances. */
 void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *agent_id,
 		     struct pk_buf *out);
 /*
  * Returns owned: service id -> {"all": its live instances, "here": those on the agent}. `frameworks`
  * is the array of GET_FRAMEWORKS, and `tasks` that of /tasks.
  */
-json_t *drain_census(const json_t *frameworks, const json_t *tasks, const char *agent_id);
+json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, const char *agent_id);
 /* Appends the ids of the services that have instances on the agent, joined by commas. */
-void drain_name_present(json_t *census, struct pk_buf *out);
+void drain_name_present(json_t *counts, struct pk_buf *out);
 /* Appends the ids of the services that had instances on the agent before, and now have fewer
  * elsewhere than they had in all. */
 void drain_name_short(json_t *before, const json_t *now, struct pk_buf *out);

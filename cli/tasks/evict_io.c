@@ -11,7 +11,7 @@
 #include "mesosproto/drain.h"
 
 #define POLL_MS     100
-#define CENSUS_MS   2000 /* between two lists of all tasks */
+#define COUNT_MS    2000 /* between two lists of all tasks */
 #define RELAUNCH_MS 2000 /* for a service that stops a task before it launches the next */
 
 /* ---- kill ---- */
@@ -156,23 +156,23 @@ static int send_drain(struct remote *r, const json_t *agent, int64_t wait_ms, bo
 	return remote_master_call(r, "DRAIN_AGENT", fields, NULL);
 }
 
-/* Returns owned: drain_census. It only serves messages, so it is empty if the master refuses the lists. */
-static json_t *take_census(struct remote *r, const json_t *agent)
+/* Returns owned: drain_count_instances. It only serves messages, so it is empty if the master refuses the lists. */
+static json_t *count_instances(struct remote *r, const json_t *agent)
 {
 	json_auto_t *answer = NULL, *tasks = NULL;
 
 	if (remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer) != 0 ||
 	    task_list(r, &tasks) != 0)
 		return json_object();
-	return drain_census(value_at(answer, "get_frameworks.frameworks"), tasks,
-			    doc_text(agent, "id"));
+	return drain_count_instances(value_at(answer, "get_frameworks.frameworks"), tasks,
+				     doc_text(agent, "id"));
 }
 
-static void announce_moves(struct remote *r, json_t *census)
+static void announce_moves(struct remote *r, json_t *counts)
 {
 	struct pk_buf names = PK_BUF_INIT;
 
-	drain_name_present(census, &names);
+	drain_name_present(counts, &names);
 	if (names.len > 0)
 		cli_note(
 			"moving %s; a task whose replacement cannot start ends after %g s (--wait)",
@@ -188,7 +188,7 @@ static void report_unreplaced(struct remote *r, const json_t *agent, json_t *bef
 	drain_name_present(before, &names);
 	while (names.len > 0 && net_now_ms(r->loop) < until_ms) {
 		local_pause(r->loop, 2 * POLL_MS);
-		json_auto_t *now = take_census(r, agent);
+		json_auto_t *now = count_instances(r, agent);
 		pk_buf_clear(&names);
 		drain_name_short(before, now, &names);
 	}
@@ -203,10 +203,10 @@ static void refresh_names(struct remote *r, const json_t *agent, struct pk_buf *
 {
 	if (r->cli->set.drain_wait_ms == 0 || net_now_ms(r->loop) < *due_ms)
 		return;
-	json_auto_t *census = take_census(r, agent);
+	json_auto_t *counts = count_instances(r, agent);
 	pk_buf_clear(names);
-	drain_name_present(census, names);
-	*due_ms = names->len > 0 ? net_now_ms(r->loop) + CENSUS_MS : INT64_MAX;
+	drain_name_present(counts, names);
+	*due_ms = names->len > 0 ? net_now_ms(r->loop) + COUNT_MS : INT64_MAX;
 }
 
 /* Names the disconnected frameworks that hold the drain up. Says so only once. */
@@ -226,7 +226,7 @@ static void announce_absent(struct remote *r, const json_t *agent, int64_t *due_
 			"disconnected framework, or remove the framework with the master's "
 			"/teardown",
 			pk_buf_str(&names));
-	*due_ms = names.len > 0 ? INT64_MAX : net_now_ms(r->loop) + CENSUS_MS;
+	*due_ms = names.len > 0 ? INT64_MAX : net_now_ms(r->loop) + COUNT_MS;
 	pk_buf_release(&names);
 }
 
@@ -234,7 +234,7 @@ static void announce_absent(struct remote *r, const json_t *agent, int64_t *due_
 static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *names,
 			 const char **state)
 {
-	int64_t census_due_ms = 0, absent_due_ms = net_now_ms(r->loop) + CENSUS_MS;
+	int64_t count_due_ms = 0, absent_due_ms = net_now_ms(r->loop) + COUNT_MS;
 
 	for (;;) {
 		json_t *now = NULL;
@@ -251,7 +251,7 @@ static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *n
 			return 0;
 		task_release_detached(r,
 				      false); /* nobody else acknowledges the ends of their tasks */
-		refresh_names(r, agent, names, &census_due_ms);
+		refresh_names(r, agent, names, &count_due_ms);
 		if (empty)
 			announce_absent(r, agent, &absent_due_ms);
 		if (names->len > 0)
@@ -330,7 +330,7 @@ static int drain(struct remote *r, const json_t *agent, struct drain_watch *watc
 	const char *state = "";
 	struct pk_buf names = PK_BUF_INIT;
 	bool is_unreachable = value_flag(agent, "unreachable");
-	json_auto_t *before = watch->frameworks != NULL && !watch->keeps ? take_census(r, agent)
+	json_auto_t *before = watch->frameworks != NULL && !watch->keeps ? count_instances(r, agent)
 									 : NULL;
 	int rc = begin_drain(r, agent, watch);
 

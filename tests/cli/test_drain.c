@@ -2,7 +2,7 @@
 
 #include "cli/tasks/drain.h"
 
-static json_t *census_of(const char *const tasks[][4], size_t count)
+static json_t *counts_of(const char *const tasks[][4], size_t count)
 {
 	json_auto_t *frameworks = json_pack("[{s{s{ss} s{s[{ss}]}}} {s{s{ss}}}]", "framework_info",
 					    "id", "value", "new", "labels", "labels", "key",
@@ -14,7 +14,7 @@ static json_t *census_of(const char *const tasks[][4], size_t count)
 		json_array_append_new(list, json_pack("{ss ss ss ss}", "id", tasks[i][0],
 						      "framework_id", tasks[i][1], "slave_id",
 						      tasks[i][2], "state", tasks[i][3]));
-	return drain_census(frameworks, list, "here");
+	return drain_count_instances(frameworks, list, "here");
 }
 
 static void test_only_services_that_lost_an_instance_are_named(void **state)
@@ -34,8 +34,8 @@ static void test_only_services_that_lost_an_instance_are_named(void **state)
 		{ "db.instance-4._app.1", "new", "there", "TASK_RUNNING" },
 		{ "db.instance-9._app.1", "new", "there", "TASK_FAILED" },
 	};
-	json_auto_t *before = census_of(first, PK_COUNT(first)),
-		    *now = census_of(last, PK_COUNT(last));
+	json_auto_t *before = counts_of(first, PK_COUNT(first)),
+		    *now = counts_of(last, PK_COUNT(last));
 	struct pk_buf names = PK_BUF_INIT;
 
 	(void)state;

@@ -347,17 +347,17 @@ def listed(kind: str) -> list[web.Json]:
 
 @scenario
 def daemons_are_listed_with_their_ports() -> None:
-    def healthy_census() -> Optional[web.Json]:
+    def healthy_listing() -> Optional[web.Json]:
         answer: web.Json = get("/paddock/v1/daemons")
         return None if answer["problems"] else answer
-    census = wait_for("no problem", healthy_census, step=0.5)
-    expect("roles", [(d["kind"], d["role"]) for d in census["daemons"]],
+    listing = wait_for("no problem", healthy_listing, step=0.5)
+    expect("roles", [(d["kind"], d["role"]) for d in listing["daemons"]],
            [("store", "leader"), ("master", "leader"), ("master", "standby"), ("scheduler", "leader"), ("gateway", ""),
             ("agent", ""), ("dns", ""), ("lb", "")])
-    expect("versions", len({d["version"] for d in census["daemons"]} - {""}), 1)
+    expect("versions", len({d["version"] for d in listing["daemons"]} - {""}), 1)
     started = {number for d in c.daemons().values() for key, number in d.items()
                if key.endswith("port") and key not in ("peer_port", "election_port")}
-    expect("ports", {port["port"] for d in census["daemons"] for port in d["ports"]}, started)
+    expect("ports", {port["port"] for d in listing["daemons"] for port in d["ports"]}, started)
 
 
 @scenario
@@ -369,10 +369,10 @@ def daemons_in_trouble_are_named() -> None:
     machines = {"gone": {"name": "w7", "address": "127.0.0.1", "role": "worker", "port": c.port("lb.1")}}
     c.kill("lb.1", signal.SIGTERM)
     c.paddock("zk", "create", "/paddock/trust", json.dumps({"format": 1, "machines": machines}))
-    census = get("/paddock/v1/daemons")
-    expect("machines", [(m["name"], m["state"]) for m in census["machines"]], [("w7", "silent")])
-    expect("the balancer", [d["state"] for d in census["daemons"] if d["kind"] == "lb"], ["silent"])
-    expect("the machine is named", any("w7" in text for text in census["problems"]), True)
+    listing = get("/paddock/v1/daemons")
+    expect("machines", [(m["name"], m["state"]) for m in listing["machines"]], [("w7", "silent")])
+    expect("the balancer", [d["state"] for d in listing["daemons"] if d["kind"] == "lb"], ["silent"])
+    expect("the machine is named", any("w7" in text for text in listing["problems"]), True)
     c.paddock("zk", "rm", "/paddock/trust")
     c.up()
 
