@@ -1,9 +1,8 @@
 #include "node/members.h"
 
 #include "base/mem.h"
+#include "base/ports.h"
 #include "seed/form.h"
-
-#define ELECTION_PORT 3888 /* part of a server line, never opened */
 
 json_t *members_of_seed(const json_t *seed)
 {
@@ -69,7 +68,7 @@ void members_line(const json_t *seed, const char *number, const char *address, s
 {
 	pk_buf_printf(out, "server.%s=", number);
 	seed_add_endpoint(out, address, seed_text(seed, "peer.port"));
-	pk_buf_printf(out, ":%d", ELECTION_PORT);
+	pk_buf_printf(out, ":%d", USUAL_PORT_ELECTION);
 }
 
 enum admit_step members_admit(json_t *members, const char *number, const char *address,

@@ -8,7 +8,7 @@
 #define GATEWAY_ADDRESSES_MAX 16
 #define GATEWAY_SCOPE_PORT    USUAL_PORT_SCOPE
 #define GATEWAY_NET_PORT      USUAL_PORT_NETWORK
-#define GATEWAY_PAGES_PORT    9444
+#define GATEWAY_PAGES_PORT    USUAL_PORT_PAGES
 
 struct gateway_address {
 	char host[256];

@@ -7,10 +7,10 @@
 #include "base/base64.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "base/url.h"
 
-#define GATEWAY_PORT 9443
-#define CALL_MS      20000
+#define CALL_MS 20000
 
 /* One thing happens at a time: a read, a write to the gateway, or the writing of the files. */
 struct certificates {
@@ -215,7 +215,7 @@ static int open_gateway(struct certificates *c, struct pk_err *err)
 	size_t index = c->turn % gateway_count(c);
 	const struct api_client_opts opts = {
 		.tls_context = trust_client_tls(c->trust, TRUST_KIND_GATEWAY),
-		.port_default = GATEWAY_PORT,
+		.port_default = USUAL_PORT_GATEWAY,
 	};
 
 	return api_client_open(&c->gateway, c->loop,

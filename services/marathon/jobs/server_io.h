@@ -6,11 +6,12 @@
 #define PK_JOBS_SERVER_IO_H
 
 #include "auth/auth_io.h"
+#include "base/ports.h"
 #include "framework/rest_io.h"
 #include "framework/scheduler_driver_io.h"
 #include "jobs/jobs.h"
 
-#define JOBS_PORT 4400
+#define JOBS_PORT USUAL_PORT_JOBS
 
 struct jobs_server;
 
