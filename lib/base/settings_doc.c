@@ -80,7 +80,7 @@ static void refused(const struct pk_settings_table *t, struct pk_buf *out, const
 
 static void ignored(const struct pk_settings_table *t, struct pk_buf *out)
 {
-	bool begun = false;
+	bool begun = false, in_row = false;
 
 	for (size_t i = 0; i < t->others_count; i++) {
 		const struct pk_settings_other *o = &t->others[i];
@@ -91,8 +91,13 @@ static void ignored(const struct pk_settings_table *t, struct pk_buf *out)
 			pk_buf_add_str(
 				out, "\n## Taken without effect\n\n| key | why |\n| --- | --- |\n");
 		begun = true;
-		pk_buf_printf(out, "| `%s`", o->name);
+		pk_buf_printf(out, "%s `%s`", in_row ? "," : "|", o->name);
 		alias_names(t, out, o->name);
+		/* Neighbours with one reason share a row. */
+		in_row = i + 1 < t->others_count && o[1].fine == NULL &&
+			 strcmp(o[1].reason, o->reason) == 0;
+		if (in_row)
+			continue;
 		pk_buf_add_str(out, " | ");
 		cell(out, o->reason);
 		pk_buf_add_str(out, " |\n");

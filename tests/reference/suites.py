@@ -16,7 +16,7 @@ from lab.virtual import Server, chosen_disks, new_server
 DISKS = chosen_disks(debian_12=debian.DEBIAN_12, debian_13=debian.DEBIAN_13)
 SUITES = {"containers": "agent/container/check.py", "slack": "agent/slack.py",
           "resources": "agent/container/resources.py"}
-FILES = ("tests/lab", "tests/agent", "examples/apps", "docs/reference/containers.md", "VERSION")
+FILES = ("tests/lab", "tests/agent", "examples/apps", "VERSION")
 CHECKOUT = "/opt/checkout"
 SUITE_SECONDS = 3 * 3600
 

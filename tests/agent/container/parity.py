@@ -1,4 +1,4 @@
-"""The same definitions by both containerizers. The table of what they show is in docs/reference/containers.md."""
+"""The same definitions by both containerizers. docs/reference/containers.md names the two differences."""
 import base64
 import json
 import socket
@@ -11,14 +11,52 @@ from agent.container.images import layer
 from agent.container.isolation import HOG
 from agent.container.machine import CGROUPS_V2, HOST_ADDRESS, KINDS, OUTSIDE_ADDRESS, Agent, info, sh, shared
 from lab import web
-from lab.basics import ROOT, free_port, wait_for
+from lab.basics import free_port, wait_for
 from lab.prometheus import samples
-from lab.scenarios import Broken, expect, scenario
+from lab.scenarios import expect, scenario
 from lab.web import Json
 
 SERVER = "trap 'exit 0' TERM; httpd -h /www; while :; do sleep 600 & wait; done"
 CGROUP_FILES = ("memory.max", "cpu.max") if CGROUPS_V2 else ("memory/memory.limit_in_bytes", "cpu/cpu.cfs_quota_us")
 Table = dict[str, str]
+BY_MESOS = {
+    "entry point and command": "entry command",
+    "arguments of the task": "entry a  b",
+    "stop signal of the image": "USR1",
+    "user of the image, and its HOME": "33 33 44 /www",
+    "working directory": "/made/here",
+    "environment: image, task, secret": "image task secret",
+    "files after a layer's deletions": "/data/kept /data/opaque/-new /data/swap /data/é",
+    "sandbox": "/mnt/mesos/sandbox",
+    "working directory if the image has none": "/mnt/mesos/sandbox",
+    "the command's process id": "2",
+    "read-only host volume": "read refused",
+    "sandbox volume": "shared",
+    "secret volume": "secret",
+    "limits of 64 MB and 0.5 cpus": "67108864 50000",
+    "capabilities, seccomp mode": "00000000a80425fb 2",
+    "/proc/sys": "ro",
+    "`read-only`": "refused",
+    "`ulimit`": "70 90",
+    "`tmpfs`, `shm-size` in KiB": "1024 2048",
+    "`cap-drop`, `cap-add`, `no-new-privileges`": "0000000000000001 1",
+    "`hostname`, `dns`, `add-host`": "box nameserver 192.0.2.53 192.0.2.7 db",
+    "address in the task's status": "hello",
+    "published port on 127.0.0.1": "hello",
+    "published port on [::1]": "hello",
+    "published port on the host's address": "hello",
+    "another machine keeps its address": "True",
+    "published port from another container": "hello",
+    "published UDP port": "echo",
+    "command health check inside": "True",
+    "HTTP check inside": "200",
+    "CPU, memory and traffic are counted": "True",
+    "exit 3": "Command exited with status 3",
+    "out of memory": "REASON_CONTAINER_LIMITATION_MEMORY",
+    "no such program": "REASON_CONTAINER_LAUNCH_FAILED",
+    "no such image": "REASON_CONTAINER_LAUNCH_FAILED",
+}
+BY_DOCKER = BY_MESOS | {"working directory if the image has none": "/", "the command's process id": "1"}
 
 
 def secret(text: str) -> Json:
@@ -154,13 +192,12 @@ def parity() -> None:
     Path(shared().folder, "host").mkdir()
     Path(shared().folder, "host/file").write_text("read\n")
     parts: list[Callable[[str], Table]] = [as_the_image_says, defaults, parameters, published, ends]
-    table = "| | mesos | docker |\n|---|---|---|\n"
+    seen: list[Table] = [{}, {}]
     with ThreadPoolExecutor(2 * len(parts)) as pool:
-        for mesos, docker in [pool.map(part, KINDS) for part in parts]:
-            table += "".join(f"| {row} | `{seen}` | {'the same' if docker[row] == seen else f'`{docker[row]}`'} |\n"
-                             for row, seen in mesos.items())
-    if table not in Path(ROOT, "docs/reference/containers.md").read_text():
-        raise Broken(f"docs/reference/containers.md has another table than this one:\n{table}")
+        for results in [pool.map(part, KINDS) for part in parts]:
+            seen = [table | result for table, result in zip(seen, results)]
+    for kind, table, wanted in zip(KINDS, seen, (BY_MESOS, BY_DOCKER)):
+        expect(f"what {kind} shows", {row: str(value) for row, value in table.items()}, wanted)
 
 
 @scenario
