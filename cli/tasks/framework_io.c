@@ -22,8 +22,7 @@
 struct filter {
 	struct paddock_driver *driver;
 	int subscribed_fd, ended_fd; /* the printer makes these readable, once */
-	bool through_gateway;
-	struct pk_err failure; /* belongs to the printer until it is joined */
+	struct pk_err failure;       /* belongs to the printer until it is joined */
 
 	/* These belong to the reader. */
 	struct pk_buf line;
@@ -130,11 +129,6 @@ static int subscribe(struct filter *f, struct pk_bytes call, struct paddock_erro
 	if (paddock_send(f->driver, call.data, call.len, error) != 0)
 		return -1;
 	f->subscribe_sent = true;
-	json_auto_t *value = value_parse(call, NULL);
-	if (f->through_gateway &&
-	    value_real(value, "subscribe.framework_info.failover_timeout") <= 0)
-		cli_note("warning: a restart of the gateway will kill this framework's tasks; set "
-			 "failover_timeout in SUBSCRIBE, or name the masters with --master");
 	pk_ignore(await_readable(f, f->subscribed_fd), "the reader's loop notices the end too");
 	return 0;
 }
@@ -269,7 +263,6 @@ int cmd_framework(struct remote *r)
 	struct filter f = { .driver = open_driver(r) };
 	if (f.driver == NULL)
 		return r->err.code;
-	f.through_gateway = r->masters.current.prefix[0] != '\0';
 	if (!set->verbose)
 		pk_log_set_level(PK_LOG_WARN); /* the driver says why it has no master */
 	f.subscribed_fd = eventfd(0, EFD_CLOEXEC);

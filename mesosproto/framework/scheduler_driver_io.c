@@ -41,7 +41,7 @@ struct scheduler_driver {
 	unsigned silent_beats;
 	struct pk_backoff backoff;
 	unsigned status; /* of the answer to SUBSCRIBE */
-	bool paused;
+	bool paused, has_warned_of_gateway;
 
 	/* Only a steady driver has these. */
 	const struct scheduler_driver_steady *steady;
@@ -314,6 +314,18 @@ static void on_stream_done(void *owner, const struct net_http_answer *a, const s
 		fail(d, "the master ended the stream");
 }
 
+/* The master kills the tasks of such a framework as soon as its subscription ends. */
+static void warn_of_gateway(struct scheduler_driver *d, const Mesos__FrameworkInfo *info)
+{
+	if (d->prefix == NULL || *d->prefix == '\0' || info->failover_timeout > 0 ||
+	    d->has_warned_of_gateway)
+		return;
+	d->has_warned_of_gateway = true;
+	LOG_WARN("driver.no_failover",
+		 "note=\"a restart of the gateway will kill this framework's tasks: set "
+		 "failover_timeout, or name the masters\"");
+}
+
 static void subscribe(struct scheduler_driver *d)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_stream_done,
@@ -333,6 +345,8 @@ static void subscribe(struct scheduler_driver *d)
 		call.type = MESOS__SCHEDULER__CALL__TYPE__SUBSCRIBE;
 		call.framework_id = call.subscribe->framework_info->id;
 		message_encode(&call, &body);
+		if (d->steady != NULL)
+			warn_of_gateway(d, call.subscribe->framework_info);
 	}
 	d->records = (struct recordio){ .record_bytes_max = EVENT_BYTES_MAX };
 	post(d, &d->events,

@@ -64,6 +64,10 @@ def secure_cluster() -> None:
                                    "PRINCIPAL": alice[0], "SECRET": alice[1]})
         expect(f"the C example through the gateway: {done.stderr}", done.stdout, "finished: true\n")
 
+        with mock.patch.dict(os.environ, trusting), Driver(cluster.url("gateway.1") + "/mesos", *alice) as driver:
+            driver.call("SUBSCRIBE", framework_info={"name": "brief"})
+            wait_for("the library's warning about the gateway", lambda: "driver.no_failover" in log())
+
         with Filter("--name=script", env={**cluster.env, "PADDOCK_LOGIN": ":".join(alice)}) as script:
             script.send(launch_of(script.offer(), "task", "true"))
             script.update("task", "TASK_FINISHED")
