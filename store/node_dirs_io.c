@@ -412,7 +412,9 @@ int node_log_open(struct node *n, const char *log_dir, struct pk_err *err)
 	pk_summary_record(server_metrics(n->server), M_STARTUP_TXNS_LOADED,
 			  (int64_t)n->loaded.record_count);
 	if (n->loaded.torn_tail)
-		LOG_INFO("log.torn_tail", "dir=%s note=\"an unfinished last write was cut off\"",
+		LOG_WARN("log.torn_tail",
+			 "dir=%s note=\"the last write was cut off, as after a crash; if the disk "
+			 "damaged it instead, only other servers still have it\"",
 			 log_dir);
 	if (n->loaded.record_count == 0 && !n->loaded.has_manifest && needs_log(n))
 		return log_is_lost(n, log_dir, err);

@@ -208,6 +208,22 @@ def predecessor_still_holds_lock_and_port() -> None:
 
 
 @scenario
+def damaged_last_write_is_a_warning() -> None:
+    with Ensemble("ours", 1) as cluster:
+        cluster.start()
+        server = cluster.servers[0]
+        server.stop()
+        segment, = (path for path in Path(server.folder).rglob("*")
+                    if path.is_file() and path.read_bytes().startswith(b"pkr-log."))
+        content = bytearray(segment.read_bytes())
+        content[len(content.rstrip(b"\0")) - 1] ^= 0xff
+        segment.write_bytes(content)
+        server.start()
+        cluster.wait_ready()
+        expect("the line's level", logged(server, r"(\w+) +log.torn_tail"), ["warn"])
+
+
+@scenario
 def admin_and_metrics_ports_serve_ipv6() -> None:
     admin, metrics = free_port(), free_port()
     settings = {"admin.enableServer": "true", "admin.serverPort": admin, "metricsProvider.httpPort": metrics,
