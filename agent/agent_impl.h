@@ -243,6 +243,7 @@ struct ag_task *ag_task_add(struct ag_framework *f, struct ag_executor *x, uint6
 			    const Checkpoint__Task *saved);
 Mesos__TaskState ag_task_state(const struct ag_task *t);
 bool ag_task_live(const struct ag_task *t);
+bool ag_has_external_volume(const Mesos__ContainerInfo *info); /* NULL has none */
 /* Returns whether the task has ended, but its container still has its external volumes, GPUs or pinned CPUs. The master
  * must not learn of that end, or a scheduler would give them to another task. */
 bool ag_task_is_releasing(const struct ag_task *t);

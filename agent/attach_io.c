@@ -32,6 +32,7 @@ struct attachment {
 	struct net_websocket *websocket; /* if set, it has taken the place of request.http */
 
 	bool input, json_records, body_ended;
+	bool warns_when_slow; /* once, and not for a session, whose command is the client's own */
 	struct recordio records;
 	struct pk_buf packets; /* to be sent, each behind its type and 16-bit length */
 };
@@ -107,8 +108,14 @@ static void send_record(struct attachment *t, const Mesos__Agent__ProcessIO *io)
 	else
 		message_encode(io, &message);
 	recordio_add(&record, pk_buf_bytes(&message));
-	if (!net_http_write(t->request.http, pk_buf_bytes(&record)))
+	if (!net_http_write(t->request.http, pk_buf_bytes(&record))) {
 		net_watch_want(t->watch, 0);
+		if (t->warns_when_slow)
+			LOG_WARN("attach.slow_client",
+				 "container=%s note=\"the task's output waits for this client\"",
+				 t->id->value);
+		t->warns_when_slow = false;
+	}
 	pk_buf_release(&message);
 	pk_buf_release(&record);
 }
@@ -453,6 +460,7 @@ void attach_output(const struct call *c)
 {
 	struct attachment *t = attachment_new(c);
 
+	t->warns_when_slow = true;
 	if (!aim(t, c->body->attach_container_output->container_id, ACL_ATTACH_CONTAINER_OUTPUT))
 		attachment_free(t);
 }

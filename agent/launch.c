@@ -145,6 +145,20 @@ static struct ag_cause refusal(struct agent *a, const struct order *o, const str
 	return (struct ag_cause){ 0 };
 }
 
+/* Without both features, a framework is told that its task has ended when the agent is only cut off. */
+static void warn_of_unguarded_volume(struct agent *a, const Mesos__FrameworkInfo *framework,
+				     const Mesos__TaskInfo *task)
+{
+	if (!ag_has_external_volume(task->container) ||
+	    (framework->checkpoint &&
+	     field_capable(framework, MESOS__FRAMEWORK_INFO__CAPABILITY__TYPE__PARTITION_AWARE)))
+		return;
+	ag_note(a, PK_LOG_WARN, "volume.unguarded",
+		"task=\"%s\" note=\"its framework lacks checkpointing or PARTITION_AWARE, "
+		"so a replacement can write to the external volume while this task still does\"",
+		task->task_id->value);
+}
+
 /* Adds the order's tasks. Returns false if a task could not be saved. */
 static bool add_tasks(struct agent *a, const struct order *o, struct ag_framework *f,
 		      struct ag_executor *x)
@@ -166,6 +180,7 @@ static bool add_tasks(struct agent *a, const struct order *o, struct ag_framewor
 		if (saved.info->paddock_trace != NULL)
 			FIELD_SET(saved.info->paddock_trace, received_us, a->wall_ns / 1000);
 		struct ag_task *t = ag_task_add(f, x, ++a->serial, &saved);
+		warn_of_unguarded_volume(a, o->framework, saved.info);
 		durable = durable &&
 			  (x == NULL || MUTANT(agent_task_not_saved) || ag_save_task(a, t));
 	}

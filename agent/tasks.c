@@ -41,7 +41,7 @@ bool ag_task_live(const struct ag_task *t)
 	return !field_state_terminal(ag_task_state(t));
 }
 
-static bool has_external_volume(const Mesos__ContainerInfo *info)
+bool ag_has_external_volume(const Mesos__ContainerInfo *info)
 {
 	for (size_t i = 0; info != NULL && i < info->n_volumes; i++) {
 		const Mesos__Volume__Source *source = info->volumes[i]->source;
@@ -70,7 +70,8 @@ bool ag_task_is_releasing(const struct ag_task *t)
 	/* Only the command executor's container ends with its task. */
 	if (x == NULL || !x->saved->generated || x->saved->exited || ag_task_live(t))
 		return false;
-	return has_external_volume(t->saved->info->container) || has_own_processors(t->saved->info);
+	return ag_has_external_volume(t->saved->info->container) ||
+	       has_own_processors(t->saved->info);
 }
 
 Mesos__TaskState ag_task_told_state(const struct ag_task *t)

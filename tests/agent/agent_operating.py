@@ -163,6 +163,27 @@ def attach_after_restart() -> None:
 
 
 @scenario
+def attach_without_reading_is_a_warning() -> None:
+    with node() as n:
+        status = n.run(task("t", "read x; head -c 30000000 /dev/zero", container=TERMINAL))
+        container = status["container_status"]["container_id"]
+        with stream(n, "ATTACH_CONTAINER_OUTPUT", container_id=container):
+            send_input(n, container, typed(b"\n"))
+            wait_for("the warning", lambda: f"attach.slow_client container={container['value']}" in n.agent.log())
+        n.framework.wait_state("t", "TASK_FINISHED")
+
+
+@scenario
+def external_volume_without_partition_awareness_is_a_warning() -> None:
+    container = {"type": "MESOS", "volumes": [{"container_path": "data", "mode": "RW", "source": {
+        "type": "DOCKER_VOLUME", "docker_volume": {"driver": "absent", "name": "v"}}}]}
+    for capabilities, warns in (["MULTI_ROLE"], True), (["MULTI_ROLE", "PARTITION_AWARE"], False):
+        with node(capabilities=[{"type": name} for name in capabilities]) as n:
+            n.run(task("t", "true", container=container), "TASK_FAILED")
+            expect(f"the warning with {capabilities}", "volume.unguarded" in n.agent.log(), warns)
+
+
+@scenario
 def logins() -> None:
     closed = [{"principals": {"values": ["guest"]}, "users": {"type": "NONE"}}]
     acls = {action: closed for action in ("view_frameworks", "access_sandboxes", "kill_nested_containers")}
