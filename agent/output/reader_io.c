@@ -33,6 +33,7 @@ struct output_reader {
 	size_t taken;         /* bytes of the buffer that were returned */
 	struct output_position position;
 	int64_t lost_lines;
+	bool has_gap;
 };
 
 struct output_reader *output_reader_open(const struct output_stream *stream,
@@ -205,12 +206,15 @@ static int locate(struct output_reader *r, struct pk_err *err)
 
 	if (rc != 0)
 		return rc;
+	bool has_index = r->stream.index != NULL && output_index_totals(r->stream.index, &totals);
+
 	/* The executor's own files keep their ids, and two of them may well begin alike. */
-	if (exists || r->stream.index == NULL || !output_index_totals(r->stream.index, &totals)) {
+	if (exists || !has_index) {
 		count = list_files(r, 0, err);
 		rc = count <= 0 ? count : resume_in_copy(r, count, err);
 		if (rc != 0 || count == 0)
 			return rc;
+		r->has_gap |= r->end.fingerprint_bytes > 0 && !has_index;
 	}
 	if (exists)
 		return begin_file(r, &next, err);
@@ -364,6 +368,14 @@ int64_t output_reader_take_lost(struct output_reader *r)
 
 	r->lost_lines = 0;
 	return lines;
+}
+
+bool output_reader_take_gap(struct output_reader *r)
+{
+	bool has_gap = r->has_gap;
+
+	r->has_gap = false;
+	return has_gap;
 }
 
 /* Takes the mean length of a line from the bytes that follow the position. */

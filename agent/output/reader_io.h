@@ -52,6 +52,8 @@ struct output_position output_reader_position(const struct output_reader *r);
 int64_t output_reader_reopen_bytes(const struct output_reader *r);
 /* Returns how many lines were removed before they could be read, since the last call. It needs an index. */
 int64_t output_reader_take_lost(struct output_reader *r);
+/* Without an index: returns whether the content at the position has vanished, since the last call. */
+bool output_reader_take_gap(struct output_reader *r);
 
 /* Returns the number of lines after the position. Without an index it is an estimate from the bytes of the files. */
 int64_t output_lines_after(const struct output_stream *stream, const struct output_position *p);

@@ -205,6 +205,11 @@ static void read_lines(struct tail *t, bool with_rest)
 		add_line(t, &line);
 	t->has_rest = output_reader_has_rest(t->reader);
 	count_lost(t, output_reader_take_lost(t->reader));
+	if (output_reader_take_gap(t->reader))
+		LOG_WARN("logs.file_gap",
+			 "file=\"%s\" note=\"the line that was forwarded last is gone, so later "
+			 "ones may be too\"",
+			 t->path);
 
 	struct output_position reached = output_reader_position(t->reader);
 	if (reached.offset != t->position.offset || reached.lines != t->position.lines ||

@@ -285,6 +285,13 @@ def daemon_files_under_logrotate() -> None:
             "_index": "paddock-daemon-2026.01.31", "@timestamp": "2026-01-31T08:00:00.250Z", "node": "node-7",
             "component": "paddock-master", "level": "warn", "event": "agent.lost", "fields": {},
             "message": "agent.lost number=1"})
+        expect("a gap is reported although all files are kept", "logs.file_gap" in f.log(), False)
+        write(61, 70)
+        log.write_text("")
+        write(71, 80)
+        with forwarding(folder, flags) as f:
+            f.wait_metric("forwarded_lines_total", 10)
+        expect_in("the warning about the lines 61 to 70", "logs.file_gap", f.log())
 
 
 @scenario
