@@ -341,6 +341,9 @@ static int say_removed(const json_t *answer)
 	}
 	cli_say("%s is removed from the cluster, and its certificates are revoked.",
 		value_str(answer, "machine.name"));
+	if (!value_is(answer, "machine.role", "control"))
+		cli_note("If it runs but reaches no control machine, switch it off: its tasks "
+			 "would go on beside their replacements.");
 	if (!value_is(answer, "machine.role", "worker")) {
 		machine_say_quorum((size_t)value_int(answer, "controls"));
 		cli_say("It knew the cluster's keys. Replace them with paddock security rotate, or "

@@ -386,6 +386,10 @@ static int update_in_turn(struct update *u, size_t index)
 		return pk_err_wrap(err, "drain");
 	if (preview == NULL && u->remote->cli->set.unreplaced == UNREPLACED_KEEP)
 		return pk_err_set(err, PK_ESTATE, "%s is too old for --unreplaced=keep", node);
+	if (preview == NULL)
+		cli_note("%s is too old to say whether you had drained it. If so, drain it again "
+			 "after the update.",
+			 node);
 	note_held_members(node, preview);
 	if (ask_drain(u, node, DRAIN_UNREPLACED, NULL) != 0)
 		return pk_err_wrap(err, "drain");

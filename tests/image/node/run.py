@@ -224,6 +224,12 @@ def cluster_update() -> None:
         site.paddock("cluster", "update", site.bundle("3"), worker.api)
         site.paddock("agents", master, says="drained")
 
+        # The drain of a node of 0.2.0 prints no document.
+        (worker.root / "bin/paddock").unlink()
+        (worker.root / "bin/paddock").write_text(f'#!/bin/sh\n"{BUILD}/paddock" "$@" | sed "/^{{/d"\n')
+        (worker.root / "bin/paddock").chmod(0o755)
+        site.paddock("cluster", "update", site.bundle("4"), worker.api, says="drain it again")
+
 
 @scenario
 def flash() -> None:
