@@ -258,19 +258,34 @@ static void note_volumes(struct remote *r, const char *node)
 	pk_buf_release(&text);
 }
 
+/* Returns owned, or NULL. The member is asked at the port of the node that has named it. */
+static json_t *member_status(struct remote *r, const char *address, struct peer peer)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	json_t *status = NULL;
+
+	snprintf(peer.host, sizeof(peer.host), "%s", address);
+	if (node_ask_peer(r, &peer, (struct node_request){ .target = "/v1/status" }, &text) == 0)
+		status = value_parse(pk_buf_bytes(&text), NULL);
+	pk_buf_release(&text);
+	return status;
+}
+
 /* A reset leaves the machine among the store's members, where it counts as a failed one. */
 static void note_store(struct remote *r, const char *node)
 {
 	json_auto_t *status = node_status(r, node), *others = json_array();
 	const char *number;
 	json_t *member;
+	struct peer peer;
 
-	if (value_at(status, "store") == NULL)
+	if (value_at(status, "store") == NULL || node_find(r, node, &peer) != 0)
 		return;
 	json_object_foreach (value_at(status, "members"), number, member)
 		if (json_is_string(member) &&
 		    !value_is(status, "address", json_string_value(member)))
-			json_array_append_new(others, node_status(r, json_string_value(member)));
+			json_array_append_new(others,
+					      member_status(r, json_string_value(member), peer));
 	if (value_count(status, "members") <= 1)
 		cli_note("%s is the only control machine, so the reset erases the cluster's state.",
 			 node);
