@@ -53,9 +53,16 @@ static int64_t fingerprint(struct secrets *s)
 {
 	if (s->certificates_fingerprint == 0) {
 		uint64_t sum = 0;
+		size_t count = 0;
 
-		for (const struct document *d = table_first(s->table); d != NULL; d = table_next(d))
-			sum += short_name(d) != NULL ? (uint64_t)d->revision : 0;
+		for (const struct document *d = table_first(s->table); d != NULL;
+		     d = table_next(d)) {
+			if (short_name(d) == NULL)
+				continue;
+			sum += (uint64_t)d->revision;
+			count++;
+		}
+		s->has_too_many_certificates = count > CERTIFICATES_MAX;
 		s->certificates_fingerprint = (int64_t)(sum & FINGERPRINT_MASK) + 1;
 	}
 	return s->certificates_fingerprint;
@@ -99,7 +106,12 @@ static void note_unchosen(struct secrets *s, const struct request *q)
 
 const char *secrets_trouble(const struct secrets *s)
 {
-	return net_now_ms(s->loop) < s->unchosen_until_ms ? s->unchosen.text : NULL;
+	if (net_now_ms(s->loop) < s->unchosen_until_ms)
+		return s->unchosen.text;
+	return s->has_too_many_certificates ? "there are more secrets below " CERTIFICATES_DIRECTORY
+					      " than a balancer serves, so some sites have no "
+					      "HTTPS: remove those that you do not need"
+					    : NULL;
 }
 
 /* An empty list makes a balancer that is no longer chosen stop serving HTTPS, and empty its saved copy. */

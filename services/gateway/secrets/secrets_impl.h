@@ -56,6 +56,7 @@ struct secrets {
 	struct secrets_rules rules;
 	struct pk_err unchosen; /* see secrets_trouble */
 	int64_t unchosen_until_ms;
+	bool has_too_many_certificates; /* when certificates_fingerprint was computed */
 	bool closing;
 };
 

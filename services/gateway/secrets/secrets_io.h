@@ -20,7 +20,7 @@ struct secrets_rules {             /* copied; its pointers are borrowed for life
 /* Opens the tables "secrets" and "vault". Returns owned. Borrows `documents` for life. */
 struct secrets *secrets_open(struct net_loop *l, struct documents *documents,
 			     const struct secrets_rules *rules);
-/* Returns a sentence, borrowed, while a balancer lacks keys because the owner has chosen none; else NULL. */
+/* Returns a sentence, borrowed, while a balancer lacks keys because the owner has chosen none, or has too many; else NULL. */
 const char *secrets_trouble(const struct secrets *s);
 /* Call it after the port is closed, and before documents_close. NULL is allowed. */
 void secrets_close(struct secrets *s);

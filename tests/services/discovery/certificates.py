@@ -1,7 +1,10 @@
 """make certificates-check: the balancer's certificates from secrets, and from Pebble, an ACME server on loopback."""
 import base64
+import contextlib
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPSConnection
 from pathlib import Path
 
 from balancing import Site, add_agent, app
@@ -55,6 +58,30 @@ def from_secrets() -> None:
         c.paddock("secret", "rm", "certificates/blog")
         wait_for("the removal", lambda: served(https, "blog.example", blog) is None, PATIENCE_SECONDS, 0.2)
         wait_served(https, "shop.example", renewed)
+
+
+@scenario
+def too_many_are_reported() -> None:
+    with SecureCluster() as c:
+        url, balancer = c.url("gateway.1") + ROUTE, c.identity("lb.1")
+
+        def add(numbers: range) -> None:
+            with contextlib.closing(HTTPSConnection("127.0.0.1", c.port("gateway.1"), context=c.tls(c.admin))) as one:
+                for number in numbers:
+                    one.request("PUT", f"/secrets/v1/secret/default/certificates/{number}", '{"value": "x"}',
+                                {"Content-Type": "application/json"})
+                    answer = one.getresponse()
+                    expect(f"secret {number}: {answer.read()!r}", answer.status, 201)
+
+        def is_reported() -> bool:
+            c.request("GET", url, identity=balancer)
+            return "some sites have no HTTPS" in c.run("status").stdout
+
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(add, (range(first, 4000, 8) for first in range(8))))
+        expect("a report at the limit", is_reported(), False)
+        add(range(4000, 4001))
+        wait_for("paddock status to say so", is_reported)
 
 
 @scenario
