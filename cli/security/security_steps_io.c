@@ -9,11 +9,11 @@
 #include "cli/machines/machine_io.h"
 #include "cli/security/client_state.h"
 #include "cli/security/cluster_keys_impl.h"
-#include "cli/security/password_io.h"
 #include "cli/table.h"
 #include "seed/trust_io.h"
 
-#define STEP_MS 30000 /* a control machine gives up on its store after 20 s */
+#define ABSENT_PAUSE_MS 30000
+#define STEP_MS         30000 /* a control machine gives up on its store after 20 s */
 
 struct steps {
 	struct remote *remote;
@@ -381,14 +381,14 @@ static int begin_on(struct steps *s, const char *node)
 	return answer != NULL ? await(s, check_nodes) : r->err.code;
 }
 
-/* Asks only at a terminal. The next step cannot be undone, but a later run goes on from this one. */
-static int confirm_absent(struct steps *s)
+/* The next step cannot be undone. A script may have a terminal too, so a person gets a pause and no question. */
+static void warn_of_absent(struct steps *s)
 {
 	struct pk_strs seeded = PK_STRS_INIT;
-	struct pk_buf line = PK_BUF_INIT;
+	struct remote *r = s->remote;
 	size_t absent = 0;
 
-	pk_ignore(secrets_nodes(s->remote, false, &seeded), "this only adds a note");
+	pk_ignore(secrets_nodes(r, false, &seeded), "this only adds a note");
 	for (size_t i = 0; i < seeded.count; i++) {
 		if (lists_machine(s, "address", seeded.items[i]))
 			continue;
@@ -397,18 +397,15 @@ static int confirm_absent(struct steps *s)
 			 seeded.items[i]);
 		absent++;
 	}
-	bool agrees = absent == 0 || !isatty(STDIN_FILENO) ||
-		      (terminal_ask("Go on without these machines? [y/N] ", &line) &&
-		       strspn(pk_buf_str(&line), "yY") > 0);
-
-	net_loop_turn(s->remote->loop,
-		      false); /* the loop's clock stood still while the person typed */
 	pk_strs_release(&seeded);
-	pk_buf_release(&line);
-	return agrees ? 0
-		      : pk_err_set(
-				&s->remote->err, PK_ESTATE,
-				"not confirmed: start these machines, and run the command again");
+	if (absent == 0 || !isatty(STDIN_FILENO))
+		return;
+	cli_note("Going on in %d s. To keep such a machine, press Ctrl C, start it, and run the "
+		 "command again.",
+		 ABSENT_PAUSE_MS / 1000);
+	for (int64_t until_ms = net_now_ms(r->loop) + ABSENT_PAUSE_MS;
+	     net_now_ms(r->loop) < until_ms;)
+		node_pause(r);
 }
 
 static int check_administrator(struct steps *s)
@@ -431,9 +428,10 @@ static int close_ports(struct steps *s)
 		rc = begin_on(s, s->nodes.items[i]);
 	if (rc == 0)
 		rc = await(s, check_enrolled);
-	if (rc == 0 && value_is(s->trust_document, "mode", "accept") &&
-	    (rc = confirm_absent(s)) == 0)
+	if (rc == 0 && value_is(s->trust_document, "mode", "accept")) {
+		warn_of_absent(s);
 		rc = step(s, "mode", "all daemons connect to each other with TLS");
+	}
 	if (rc == 0 && value_is(s->trust_document, "mode", "prefer") &&
 	    (rc = await(s, check_enrolled)) == 0)
 		rc = step(s, "mode", "all daemons require certificates and logins");

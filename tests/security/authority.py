@@ -259,7 +259,7 @@ def joining() -> None:
         health = f"https://{control.ip}:5050/health"
         expect("before its removal", (status_as(node, f"{api(control)}/members"), status_as(agent, health)), (200, 200))
         worker.power_off()
-        cluster.paddock("cluster", "remove", worker.name)
+        cluster.paddock("cluster", "remove", worker.name, says="switch it off")
         expect("the node's API afterwards", status_as(node, f"{api(control)}/members") in (0, 403), True)
         cluster.wait("the master to refuse it", lambda: status_as(agent, health) == 0)
         cluster.paddock("image", "seed", "x.conf", "name=x", f"join={control.ip}", f"token={token}", status=4,
@@ -338,9 +338,8 @@ def enable() -> None:
 
         cluster.paddock("security", "enable", controls[0].ip, status=2, says="name all 3 control machines")
         cluster.interrupt("security", "enable", when=lambda: cluster.saved_trust(controls[1]))
-        expect("the question about the machine that is off",
-               ("Go on without these machines?" in cluster.decline("security", "enable"), cluster.trust()["mode"]),
-               (True, "accept"))
+        cluster.interrupt_at_terminal("security", "enable", says="press Ctrl C")
+        expect("the mode after the warning about the machine that is off", cluster.trust()["mode"], "accept")
         cluster.interrupt("security", "enable", when=lambda: cluster.saved_trust(worker).get("mode") == "prefer")
         expect("the machines before plain connections end", len(cluster.trust()["machines"]), 4)
         cluster.paddock("security", "enable", says="secure: 4 machines")

@@ -152,18 +152,19 @@ class Cluster(Site):
             finally:
                 child.kill()
 
-    def decline(self, *words: str) -> str:
-        """Runs paddock at a terminal, answers its question with no, and returns its standard error."""
+    def interrupt_at_terminal(self, *words: str, says: str) -> None:
+        """Runs paddock with a terminal as its input, and interrupts it when it has said that text."""
         keyboard, terminal = os.openpty()
-        os.write(keyboard, b"n\n")
-        with subprocess.Popen([f"{BUILD}/paddock", *words, "--timeout=60s"], cwd=self.folder, env=self.env, text=True,
-                              stdin=terminal, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                              preexec_fn=die_with_parent) as child:
-            self.wait(f"paddock {words}", lambda: child.poll() is not None)
-            said = child.communicate()[1]
-        os.close(keyboard)
-        os.close(terminal)
-        return said
+        said = self.folder / "said"
+        with said.open("w") as errors, subprocess.Popen(
+                [f"{BUILD}/paddock", *words, "--timeout=60s"], cwd=self.folder, env=self.env, stdin=terminal,
+                stdout=subprocess.DEVNULL, stderr=errors, preexec_fn=die_with_parent) as child:
+            try:
+                self.wait(f"paddock {words} to say {says!r}", lambda: says in said.read_text())
+            finally:
+                child.kill()
+                os.close(keyboard)
+                os.close(terminal)
 
     def saved_trust(self, machine: Machine) -> Any:
         with contextlib.suppress(FileNotFoundError):
