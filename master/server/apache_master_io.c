@@ -422,6 +422,11 @@ void apache_master_apply(struct apache_master *k, struct master *m)
 				  "error=\"%s\" note=\"set the missing parts again by hand\"",
 				  problems.items[i]);
 		LOG_INFO("stock.applied", "complete=%d", problems.count == 0);
+		if (k->whole.registry != NULL)
+			LOG_WARN("stock.age",
+				 "ms=%lld note=\"the copy is so old: repeat any later drain, and "
+				 "any later change of quotas, weights or maintenance\"",
+				 (long long)(net_now_ms(k->loop) - k->whole.read_ms));
 	}
 	pk_strs_release(&problems);
 	forget_apache(k);

@@ -137,6 +137,7 @@ def registry_of_an_apache_leader_is_copied() -> None:
         expect("settings", (weights, {q["role"]: q["limits"]["cpus"]["value"] for q in quotas}, schedule, status),
                ([{"role": "dev", "weight": 2}], {"dev": 5, "old": 3}, window(machines), {"down_machines": machines}))
         expect("afterwards", takeover(second), {"state": "applied", "complete": True, "problems": []})
+        expect_in("the warning about the latest changes", "stock.age ms=", first.log())
 
 
 @scenario
