@@ -214,7 +214,8 @@ def interrupted_and_back_and_again() -> None:
         m.agent.stop()
         shutil.rmtree(old.sandbox)
         said = m.check().stdout
-        for part in ("back: task new was started by Paddock", "back: task old has ended", f"the directory {old.sandbox}"):
+        for part in ("back: task new was started by Paddock", "back: task old has ended",
+                     f"the directory {old.sandbox}"):
             expect_in("the check", part, said)
 
         m.note_start()

@@ -78,5 +78,6 @@ def secure_cluster() -> None:
                 script.next("SUBSCRIBED")
                 script.call("TEARDOWN")
                 script.process.wait(READY_SECONDS)
-                expect(f"the warning at failover_timeout {timeout}", b"will kill" in script.process.communicate()[1], warns)
+                errors = script.process.communicate()[1]
+                expect(f"the warning at failover_timeout {timeout}", b"will kill" in errors, warns)
         expect("the status of a wrong login", cluster.run("framework", "--login=alice:wrong").returncode, 4)
