@@ -33,7 +33,9 @@ export function Repositories() {
     <Act label="Add" confirm="Add the repository" run={add}>
       <Field name="name" label="Name" />
       <Field name="uri" label="URL" />
-      <p class="dim">An http, https or file URL. A file URL names a document or a directory on the gateways' machines.</p>
+      <p class="dim">
+        An http, https or file URL. A file URL names a document or a directory on the gateways' machines.
+      </p>
     </Act>
   );
   return (
