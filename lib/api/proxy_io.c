@@ -5,6 +5,7 @@
 #include "api/router_io.h"
 #include "base/mem.h"
 #include "net/backoff.h"
+#include "net/http_body.h"
 #include "net/http_client.h"
 
 #define RETRY_LEAST_MS 10
@@ -91,9 +92,30 @@ static void on_client_close(void *owner, const char *reason)
 	forwarded_request_free(owner);
 }
 
+/* Returns whether the request's body goes on beside the answer. It is read only once the leader has accepted. */
+static bool is_two_way(const struct forwarded_request *p)
+{
+	return (p->routed->route->flags & ROUTE_STREAMED) != 0 &&
+	       net_http_announced_bytes(p->request) < 0;
+}
+
+static void on_client_bytes(void *owner, struct pk_bytes piece)
+{
+	struct forwarded_request *p = owner;
+
+	if (!net_http_call_write(p->call, piece))
+		net_http_pause_body(p->request);
+}
+
+static void on_leader_drain(void *owner)
+{
+	net_http_resume_body(((struct forwarded_request *)owner)->request);
+}
+
 static void on_head(void *owner, const struct net_http_answer *a)
 {
-	static const struct net_http_stream_ops ops = { .on_drain = on_client_drain,
+	static const struct net_http_stream_ops ops = { .on_bytes = on_client_bytes,
+							.on_drain = on_client_drain,
 							.on_close = on_client_close };
 	static const char *const passed[] = { "Allow",
 					      "Cache-Control",
@@ -118,7 +140,12 @@ static void on_head(void *owner, const struct net_http_answer *a)
 	pk_ignore(net_http_reply_header(p->request, PROXY_VIA, p->proxy->via, NULL),
 		  "it was sent as a field");
 	p->answering = true;
+	if (is_two_way(p) && a->status == 200)
+		net_http_take_body(p->request, &ops, p);
 	net_http_begin(p->request, a->status, net_http_answer_header(a, "Content-Type"), &ops, p);
+	/* No on_close comes for a client that has left earlier, and an event stream has no end. */
+	if (net_http_stream(p->request) == NULL)
+		net_http_abort(forwarded_request_free(p), "the client has left");
 }
 
 static void on_bytes(void *owner, struct pk_bytes piece)
@@ -135,8 +162,8 @@ static void on_done(void *owner, const struct net_http_answer *a, const struct p
 
 	if (a != NULL) {
 		net_http_end(forwarded_request_free(p));
-	} else if (!p->answering &&
-		   (err->code == PK_EIO || strcmp(net_http_method(p->request), "GET") == 0)) {
+	} else if (!p->answering && (err->code == PK_EIO || is_two_way(p) ||
+				     strcmp(net_http_method(p->request), "GET") == 0)) {
 		hang_up(p);
 		net_timer_start(p->timer, net_backoff_next(&p->backoff), 0);
 	} else {
@@ -148,7 +175,8 @@ static bool pass_on(struct forwarded_request *p, const char *leader)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_done,
 						      .on_head = on_head,
-						      .on_bytes = on_bytes };
+						      .on_bytes = on_bytes,
+						      .on_drain = on_leader_drain };
 	static const char *const passed[] = { "Accept", "Accept-Encoding", "Content-Type",
 					      "tracestate" };
 	struct net_http_field fields[4 + PK_COUNT(passed)] = { { PROXY_VIA, p->proxy->via } };
@@ -158,6 +186,8 @@ static bool pass_on(struct forwarded_request *p, const char *leader)
 				    .fields = fields,
 				    .field_count = 1,
 				    .body = net_http_body(r),
+				    .chunked = is_two_way(p),
+				    .more = is_two_way(p),
 				    .timeout_ms = ANSWER_MS };
 	char host[256], peer[NET_ADDR_TEXT_BYTES];
 	struct net_http_client_opts opts = { .host = host, .tls = p->proxy->leader.tls };

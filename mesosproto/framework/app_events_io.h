@@ -4,6 +4,10 @@
  *     connect ─► subscribed ─► event, event, ... ─► lost ─► a pause ─► connect to the next address
  *
  * The owner reads the whole state after `subscribed`, so that no change falls between the state and the events.
+ *
+ * An owner may name a feed, which is tried first. A scheduler that lacks it, or does not show it to this caller, is
+ * followed by /v2/events. With the cluster's certificates, reports travel on the feed's own connection. Without them a
+ * proxy may stand in between, which would hold such a request back.
  */
 #ifndef PK_FRAMEWORK_APP_EVENTS_IO_H
 #define PK_FRAMEWORK_APP_EVENTS_IO_H
@@ -13,13 +17,16 @@
 
 struct app_events;
 
-struct app_events_config { /* the strings are borrowed for life, except `query` */
+struct app_events_config { /* the strings are borrowed for life, except `query` and `feed` */
 	const char *urls;  /* of the schedulers, joined by commas; unused if the owner has `open` */
 	const char *credentials, *ca_file; /* may be NULL */
 	const char *login_hint;            /* the flag that gives the credentials */
 	struct trust *trust;               /* may be NULL */
 	const char *query; /* of /v2/events. With NULL no stream is opened, and no event comes */
-	size_t event_bytes_max; /* a longer event is cut */
+	const char *feed;  /* the target of a feed, or NULL */
+	bool reports;      /* the owner calls app_events_report */
+	bool feed_is_only_for_reports; /* the feed has no other advantage over /v2/events */
+	size_t event_bytes_max;        /* a longer event is cut */
 	int64_t retry_most_ms;
 };
 
@@ -41,6 +48,10 @@ void app_events_free(struct app_events *e); /* not from a callback; NULL is allo
 
 /* Returns the client for further calls to the same scheduler, or NULL between two attempts. */
 struct api_client *app_events_client(struct app_events *e);
+/* Returns whether the present stream is the feed. */
+bool app_events_has_feed(const struct app_events *e);
+/* Sends a report on the feed's connection. Returns false if the owner must post it to its route instead. */
+bool app_events_report(struct app_events *e, const char *kind, struct pk_bytes json);
 /* Returns whether such a call has succeeded. If it has not, this function calls app_events_fail. */
 bool app_events_succeeded(struct app_events *e, const struct net_http_answer *a,
 			  const struct pk_err *err);

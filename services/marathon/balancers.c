@@ -1,6 +1,7 @@
 #include "marathon/balancers.h"
 
 #include "marathon/followers.h"
+#include "marathon/routing.h"
 
 #define WORD_BITS 64
 #define WORDS_MAX (MARATHON_BALANCERS_MAX / WORD_BITS)
@@ -9,6 +10,7 @@
 struct drain {
 	LIST_ENTRY(drain) next;
 	struct instance *instance;
+	int64_t number;
 	size_t awaited_count, word_count;
 	uint64_t awaited[]; /* a bit for each number */
 };
@@ -18,7 +20,9 @@ struct balancers {
 	uint64_t numbers[WORDS_MAX]; /* a bit for each number in use */
 	uint64_t traced;
 	LIST_HEAD(, drain) drains;
+	int64_t drain_count; /* of all that have begun */
 	struct alarm overdue;
+	struct routing *routing;
 };
 
 static uint64_t bit_of(size_t number)
@@ -39,6 +43,16 @@ size_t balancers_count(const struct marathon *m)
 uint64_t balancers_traced(const struct marathon *m)
 {
 	return m->balancers->traced;
+}
+
+bool balancer_is_traced(const struct balancer *b)
+{
+	return b->number < WORD_BITS;
+}
+
+struct routing *balancers_routing(const struct marathon *m)
+{
+	return m->balancers->routing;
 }
 
 static struct balancer *find(const struct marathon *m, const char *name)
@@ -67,6 +81,7 @@ void balancers_drain(struct marathon *m, struct instance *i)
 	size_t words = WORDS_MAX;
 
 	balancers_end_drain(i);
+	routing_touch(m, i->service);
 	if (all->by_name == NULL)
 		return;
 	while (all->numbers[words - 1] == 0)
@@ -74,11 +89,17 @@ void balancers_drain(struct marathon *m, struct instance *i)
 	struct drain *d = pk_alloc(sizeof(*d) + words * sizeof(uint64_t));
 
 	d->instance = i;
+	d->number = ++all->drain_count;
 	d->awaited_count = balancers_count(m);
 	d->word_count = words;
 	memcpy(d->awaited, all->numbers, words * sizeof(uint64_t));
 	LIST_INSERT_HEAD(&all->drains, d, next);
 	i->drain = d;
+}
+
+int64_t balancers_drain_number(const struct instance *i)
+{
+	return i->drain->number;
 }
 
 void balancers_end_drain(struct instance *i)
@@ -101,6 +122,7 @@ void balancer_drained(struct marathon *m, const struct balancer *b, struct insta
 	if (--d->awaited_count > 0)
 		return;
 	balancers_end_drain(i);
+	routing_touch(m, i->service);
 	stop_review(m, i);
 }
 
@@ -160,7 +182,7 @@ bool marathon_balancer_attach(struct marathon *m, const char *name)
 	if (b == NULL)
 		return false;
 	b->streams++;
-	if (b->number < WORD_BITS)
+	if (balancer_is_traced(b))
 		m->balancers->traced |= bit_of(b->number);
 	return true;
 }
@@ -202,6 +224,7 @@ void balancers_init(struct marathon *m)
 {
 	m->balancers = pk_alloc(sizeof(*m->balancers));
 	m->balancers->overdue.ring = on_overdue;
+	m->balancers->routing = routing_new();
 }
 
 void balancers_release(struct marathon *m)
@@ -215,5 +238,6 @@ void balancers_release(struct marathon *m)
 		free(b->name);
 		free(b);
 	}
+	routing_free(m->balancers->routing);
 	free(m->balancers);
 }

@@ -25,6 +25,9 @@ const struct balancer *balancer_find(const struct marathon *m, const struct call
 				     const char *given);
 /* Returns a bit for each connected balancer whose number is below 64. A deployment's trace shows only these. */
 uint64_t balancers_traced(const struct marathon *m);
+bool balancer_is_traced(const struct balancer *b);
+/* Returns the state of the feed that balancers follow: see routing.h. */
+struct routing *balancers_routing(const struct marathon *m);
 /* Expects the balancers that the last leader knew to attach again within the drain timeout. */
 void balancers_expect(struct marathon *m, const json_t *names);
 
@@ -32,6 +35,8 @@ void balancers_expect(struct marathon *m, const json_t *names);
 void balancers_drain(struct marathon *m, struct instance *i);
 /* Notes the balancer's confirmation, and plans the kill if that was the last one. */
 void balancer_drained(struct marathon *m, const struct balancer *b, struct instance *i);
+/* Returns a number that tells the instance's present wait from its earlier waits under this leader. */
+int64_t balancers_drain_number(const struct instance *i);
 /* Ends the instance's wait, if it has one, and plans nothing. */
 void balancers_end_drain(struct instance *i);
 

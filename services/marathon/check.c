@@ -3,6 +3,7 @@
 #include "marathon/every_machine.h"
 #include "marathon/launch.h"
 #include "marathon/numbers.h"
+#include "marathon/routing.h"
 #include "marathon/slots.h"
 #include "marathon/volumes.h"
 
@@ -111,4 +112,5 @@ void marathon_check(struct marathon *m)
 		check_deployment(m, d, true);
 	TAILQ_FOREACH (d, &m->ended, next)
 		check_deployment(m, d, false);
+	routing_check(m); /* S13 */
 }

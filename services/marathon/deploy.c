@@ -15,6 +15,7 @@
 #include "marathon/network.h"
 #include "marathon/probation.h"
 #include "marathon/restore.h"
+#include "marathon/routing.h"
 #include "marathon/trace.h"
 #include "marathon/volume_sets.h"
 
@@ -149,8 +150,10 @@ static void run_step(struct marathon *m, struct deployment *d)
 void deploy_promote(struct marathon *m, struct change *c)
 {
 	c->promoted = true;
-	if (c->service != NULL)
+	if (c->service != NULL) {
 		network_touch(m, c->service);
+		routing_touch(m, c->service);
+	}
 	trace_promote(m, c->deployment);
 	pk_buf_release(&c->deployment->stored_changes);
 	record_deployment(m, c->deployment);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "marathon/event_log.h"
+#include "marathon/routing.h"
 #include "marathon/silence.h"
 
 #define FIRST_CHECK_MS 5000 /* at the latest, whatever the interval */
@@ -184,9 +185,11 @@ static void count_result(struct marathon *m, struct instance *i, size_t index, c
 		announce(m, "failed_health_check_event", i,
 			 json_pack("{so}", "healthCheck", spec_health_check(i->spec, index)));
 	}
-	if (state->passing != was_passing)
+	if (state->passing != was_passing) {
+		routing_touch(m, i->service);
 		announce(m, "health_status_changed_event", i,
 			 json_pack("{sb}", "alive", state->passing));
+	}
 	if (health_of(i) == before)
 		return;
 	if (health_of(i) != HEALTH_UNKNOWN)

@@ -7,6 +7,7 @@
 #include "marathon/numbers.h"
 #include "marathon/predecessors.h"
 #include "marathon/reserve_update.h"
+#include "marathon/routing.h"
 #include "marathon/slots.h"
 #include "marathon/trace.h"
 #include "marathon/unknown_volumes.h"
@@ -50,6 +51,7 @@ void instance_move(struct marathon *m, struct instance *i, json_t *place)
 {
 	release_place(m, i);
 	i->place = share_place(m, place);
+	routing_touch(m, i->service);
 	record_instance(m, i);
 }
 

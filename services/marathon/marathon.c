@@ -20,6 +20,7 @@
 #include "marathon/rebalance.h"
 #include "marathon/relocation/relocation.h"
 #include "marathon/resize.h"
+#include "marathon/routing.h"
 #include "marathon/shrink.h"
 #include "marathon/spread.h"
 #include "marathon/unknown_volumes.h"
@@ -179,6 +180,7 @@ void marathon_settle(struct marathon *m)
 			TAILQ_REMOVE(&m->dirty, s, next_dirty);
 			s->dirty = false;
 			network_touch(m, s);
+			routing_touch(m, s);
 			converge(m, s);
 		}
 	} while (advance(m));
@@ -191,10 +193,12 @@ int64_t marathon_step(struct marathon *m)
 	int64_t relocations_ms = relocations_step(m);
 	marathon_settle(m);
 	network_step(m);
+	routing_step(m);
 	while (alarms_next_ms(&m->alarms) <= m->now_ms) {
 		alarms_ring(&m->alarms, m->now_ms, m);
 		marathon_settle(m);
 		network_step(m);
+		routing_step(m);
 	}
 	record_remove_expired(m);
 	int64_t next_ms = least(offers_step(m), alarms_next_ms(&m->alarms));

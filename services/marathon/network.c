@@ -25,7 +25,11 @@ struct network_node {
 struct network_feed {
 	int64_t sequence, led_at;
 	TAILQ_HEAD(, service) touched;
-	json_t *update;  /* the part of the next update that is known already, or NULL */
+	json_t *update;   /* the part of the next update that is known already, or NULL */
+	json_t *deferred; /* set: the ids of touched services whose changes may wait */
+	json_t *views;    /* by a service's id: its record in the last update that had one */
+	bool is_urgent;
+	struct alarm deferred_due;
 	json_t *waiting; /* set: the UUIDs of instances whose kill may wait for nodes */
 	/* An instance keeps its first address, which on Docker's bridge is the agent's. This maps the ids of such
 	 * instances to the address of their newest status. */
@@ -97,12 +101,25 @@ void network_take_status(struct marathon *m, struct instance *i,
 	i->network.has_address = false;
 }
 
+/* Returns whether a name or a policy depends on the instance even while it gets no traffic. */
+static bool is_addressed(struct marathon *m, const struct instance *i)
+{
+	return i->spec->names != NULL || i->spec->numbered || network_has_own_address(m, i->spec);
+}
+
+static bool is_in_use(enum network_state state)
+{
+	return state == NETWORK_SERVING || state == NETWORK_UNCHECKED;
+}
+
 void network_forget_instance(struct marathon *m, struct instance *i)
 {
 	json_t *gone = i->network.state != NETWORK_ABSENT ? update_list(m, "goneInstances") : NULL;
 
-	if (gone != NULL)
+	if (gone != NULL) {
 		json_array_append_new(gone, json_string(instance_id(i).text));
+		m->network->is_urgent |= is_in_use(i->network.state) || is_addressed(m, i);
+	}
 	i->network.state = NETWORK_ABSENT;
 	json_object_del(m->network->addresses, instance_id(i).text);
 }
@@ -132,8 +149,17 @@ void network_forget_service(struct marathon *m, struct service *s)
 	if (deleted != NULL)
 		json_array_append_new(deleted, json_string(s->id));
 	tell_names(m, s, NULL);
+	m->network->is_urgent = true;
+	json_object_del(m->network->views, s->id);
 	if (s->network.touched)
 		TAILQ_REMOVE(&m->network->touched, s, network.next);
+}
+
+static bool is_told(const struct instance *i, enum network_state state)
+{
+	return state == i->network.state &&
+	       (state == NETWORK_ABSENT || (i->incarnation == i->network.incarnation &&
+					    i->network.has_address == (i->ip[0] != NULL)));
 }
 
 static void add_instance(struct marathon *m, struct instance *i)
@@ -143,9 +169,7 @@ static void add_instance(struct marathon *m, struct instance *i)
 
 	if (state == NETWORK_ABSENT)
 		network_forget_instance(m, i);
-	if (state == NETWORK_ABSENT ||
-	    (state == told->state && i->incarnation == told->incarnation &&
-	     told->has_address == (i->ip[0] != NULL)))
+	if (is_told(i, state))
 		return;
 	told->state = state;
 	told->incarnation = i->incarnation;
@@ -157,15 +181,24 @@ static void add_instance(struct marathon *m, struct instance *i)
 		json_array_append_new(instances, network_view_instance(m, i, address_of(m, i)));
 }
 
+static int64_t version_of(const struct service *s)
+{
+	return s->wanted != NULL ? s->wanted->version : most(s->network.version, 1);
+}
+
 static void add_service(struct marathon *m, struct service *s)
 {
-	int64_t version = s->wanted != NULL ? s->wanted->version : most(s->network.version, 1);
-	json_t *services = version != s->network.version ? update_list(m, "services") : NULL;
 	struct instance *i;
 
-	s->network.version = version;
-	if (services != NULL)
-		json_array_append_new(services, network_view_service(m, s));
+	if (version_of(s) != s->network.version) {
+		json_t *services = update_list(m, "services");
+		json_auto_t *view = services != NULL ? network_view_service(m, s) : NULL;
+
+		s->network.version = version_of(s);
+		json_array_append(services, view);
+		json_object_del(m->network->views, s->id);
+		json_object_set(m->network->views, s->id, view);
+	}
 	TAILQ_FOREACH (i, &s->instances, next)
 		add_instance(m, i);
 	tell_names(m, s,
@@ -184,7 +217,13 @@ static void publish(struct marathon *m, json_t *update)
 static void send_update(struct marathon *m)
 {
 	struct network_feed *f = m->network;
+	const char *id;
+	json_t *unused;
 
+	json_object_foreach (f->deferred, id, unused)
+		if (service_find(m, id) != NULL)
+			network_touch(m, service_find(m, id));
+	json_object_clear(f->deferred);
 	for (struct service *s; (s = TAILQ_FIRST(&f->touched)) != NULL;) {
 		TAILQ_REMOVE(&f->touched, s, network.next);
 		s->network.touched = false;
@@ -193,6 +232,57 @@ static void send_update(struct marathon *m)
 	if (f->update != NULL)
 		publish(m, f->update);
 	f->update = NULL;
+	f->is_urgent = false;
+	alarm_set(&m->alarms, &f->deferred_due, ALARM_NEVER);
+}
+
+static bool has_urgent_change(struct marathon *m, const struct service *s)
+{
+	json_auto_t *view = version_of(s) != s->network.version ? network_view_service(m, s) : NULL;
+	const struct instance *i;
+
+	if ((view != NULL && !json_equal(view, json_object_get(m->network->views, s->id))) ||
+	    s->network.names != NULL || (s->active != NULL && s->active->numbered))
+		return true;
+	TAILQ_FOREACH (i, &s->instances, next) {
+		enum network_state state = network_state_of(i, m->network->led_at);
+
+		if (!is_told(i, state) && (is_in_use(state) || is_in_use(i->network.state) ||
+					   state == NETWORK_LEAVING || is_addressed(m, i)))
+			return true;
+	}
+	return false;
+}
+
+/* Sets the touched services aside for a later update. Returns false if a change cannot wait. */
+static bool defer_update(struct marathon *m)
+{
+	struct network_feed *f = m->network;
+	int64_t delay_ms = followers_delay_ms(network_node_count(m));
+
+	if (delay_ms == 0 || f->is_urgent)
+		return false;
+	for (struct service *s; (s = TAILQ_FIRST(&f->touched)) != NULL;) {
+		if (has_urgent_change(m, s))
+			return false;
+		TAILQ_REMOVE(&f->touched, s, network.next);
+		s->network.touched = false;
+		value_set_add(f->deferred, s->id);
+	}
+	if (f->deferred_due.order == 0 && (f->update != NULL || json_object_size(f->deferred) > 0))
+		alarm_set(&m->alarms, &f->deferred_due, m->now_ms + delay_ms);
+	return true;
+}
+
+void network_hurry(struct marathon *m)
+{
+	m->network->is_urgent = true;
+}
+
+static void on_deferred_due(void *core, struct alarm *a)
+{
+	pk_ignore(a, "there is only one");
+	network_hurry(core);
 }
 
 static void on_agents_returned(void *core, struct alarm *a)
@@ -538,7 +628,8 @@ void network_step(struct marathon *m)
 {
 	struct network_feed *f = m->network;
 
-	send_update(m);
+	if (!defer_update(m))
+		send_update(m);
 	if ((f->must_review || f->lowest_count == 0) && json_object_size(f->waiting) > 0)
 		end_waits(m);
 	f->must_review = false;
@@ -549,6 +640,9 @@ void network_step(struct marathon *m)
 void network_init(struct marathon *m)
 {
 	m->network = pk_alloc(sizeof(*m->network));
+	m->network->deferred = json_object();
+	m->network->views = json_object();
+	m->network->deferred_due.ring = on_deferred_due;
 	m->network->waiting = json_object();
 	m->network->addresses = json_object();
 	m->network->busy = json_object();
@@ -572,6 +666,8 @@ void network_release(struct marathon *m)
 	nodes_free(m->network);
 	other_tasks_release(&m->network->others);
 	json_decref(m->network->update);
+	json_decref(m->network->deferred);
+	json_decref(m->network->views);
 	json_decref(m->network->waiting);
 	json_decref(m->network->addresses);
 	json_decref(m->network->busy);

@@ -5,9 +5,11 @@
  *     GET /v2/network                                       everything, as one update
  *     GET /v2/events?event_type=network_event&node=NAME     an update for each turn that changed something
  *     POST /v2/network/nodes/NAME                           {sequence, busy}: the node's report
+ *     POST /v2/network/events?node=NAME                     the updates, and the reports on the same connection
  *
  * An update is {sequence, framework, services, instances, deletedServices, goneInstances}. A reader applies
- * the last two lists first. The sequence grows with each update, also from one leader to the next.
+ * the last two lists first. The sequence grows with each update, also from one leader to the next. The start and
+ * the end of an instance that gets no traffic, and has no name and no address of its own, wait for followers_delay_ms.
  *
  *     service    {id, names, owner, policy, vips}; apps with the same owner may share a VIP
  *     instance   {id, name, service, state, mode, host, hostAddress, address, vips}
@@ -50,6 +52,8 @@ void network_forget_instance(struct marathon *m, struct instance *i);
 void network_forget_service(struct marathon *m, struct service *s);
 /* Sends the turn's update, and plans the kills that no node delays any longer. Call it at the end of a step. */
 void network_step(struct marathon *m);
+/* Lets the next step send the changes that wait. */
+void network_hurry(struct marathon *m);
 
 /* Makes the instance's kill wait for the nodes, if there are nodes and the instance has a VIP. */
 void network_drain(struct marathon *m, struct instance *i);

@@ -3,6 +3,7 @@
 #include "marathon/definition/entrances.h"
 #include "marathon/launch.h"
 #include "marathon/network.h"
+#include "marathon/routing.h"
 #include "marathon/shrink.h"
 #include "marathon/volumes.h"
 
@@ -115,6 +116,7 @@ void service_want(struct marathon *m, struct service *s, struct spec *spec)
 	}
 	autoscale_review(m, s);
 	network_touch(m, s);
+	routing_touch(m, s);
 	if (m->leads) { /* until then, records of versions and volumes are still being read */
 		specs_trim(m, s->id, m->options->versions_max);
 		volumes_claim(m, spec);
@@ -173,6 +175,7 @@ void service_free(struct marathon *m, struct service *s)
 	demand_set(m, s, NULL, 0, 0);
 	autoscale_stop(m, s);
 	network_forget_service(m, s);
+	routing_touch(m, s);
 	alarm_set(&m->alarms, &s->alarm, ALARM_NEVER);
 	spec_unref(m, s->wanted);
 	spec_unref(m, s->active);

@@ -6,6 +6,7 @@
 #include "marathon/measures.h"
 #include "marathon/network.h"
 #include "marathon/relocation/relocation.h"
+#include "marathon/routing.h"
 #include "marathon/spread.h"
 #include "marathon/stuck_volumes.h"
 #include "marathon/trace.h"
@@ -219,6 +220,7 @@ static void update_known(struct marathon *m, struct instance *i, size_t task,
 	i->is_current |= state == TASK(RUNNING);
 	read_addresses(i, status->container_status);
 	network_take_status(m, i, status->container_status);
+	routing_touch(m, i->service);
 	read_check(&i->tasks[task], status->check_status);
 	if (progress) {
 		trace_status(m, i, task, status);

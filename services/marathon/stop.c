@@ -5,6 +5,7 @@
  */
 #include "marathon/balancers.h"
 #include "marathon/network.h"
+#include "marathon/routing.h"
 #include "marathon/trace.h"
 #include "marathon/volumes.h"
 
@@ -52,6 +53,7 @@ void stop_kill(struct marathon *m, struct instance *i)
 		marathon_note(m, PK_LOG_WARN, "task.drain_timeout", "instance=%s",
 			      instance_id(i).text);
 		balancers_end_drain(i);
+		routing_touch(m, i->service);
 		network_drain_expired(m, i);
 	}
 	trace_instance(m, i);

@@ -53,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	services_release(&services);
 	json_t *known = json_object();
-	json_decref(versions_attach(apps, known, &cfg));
+	json_decref(versions_attach(apps, known, &cfg, false));
 	json_decref(known);
 	json_decref(apps);
 	pk_strs_release(&ips);

@@ -4,26 +4,26 @@
 
 #include "api/json_tree.h"
 #include "base/mem.h"
+#include "discovery/lb/app_mirror.h"
 #include "discovery/lb/versions.h"
 #include "framework/app_events_io.h"
 #include "mesosproto/answer_io.h"
 
-#define RETRY_MOST_MS   200
-#define GATHER_MS       20 /* events within this time share one request for the list */
-/* The list is also read without an event, to detect a connection that died silently. */
-#define RESYNC_MS       30000
-/* Bytes kept of each event. The only kind of event that is parsed is shorter. */
-#define LINE_BYTES_KEPT 8192
-#define LIST_VALUES_MAX 20000000 /* a task has 20 values or more */
+#define RETRY_MOST_MS 200
+#define GATHER_MS     20 /* events within this time share one request for the list */
+/* The list is also delivered without an event. Without the feed, reading it detects a connection that died silently. */
+#define RESYNC_MS     30000
 
 struct app_watch {
 	struct net_loop *loop;
 	struct app_watch_config cfg;
 	struct app_watch_owner out;
 	struct app_events *events;
+	char *feed_query;
 	struct net_timer *list_timer;
+	struct app_mirror mirror; /* is empty without the feed */
 	bool listing, stale;
-	bool takes_no_serving; /* this scheduler is Marathon, or an older version of ours */
+	bool takes_no_serving; /* this scheduler has no such route, or does not trace this balancer */
 	int64_t asked_ms;
 	/* The list that waits for versions, and the versions yet to be fetched. */
 	json_t *apps, *missing;
@@ -39,6 +39,7 @@ static void on_lost(void *owner, const char *reason, bool is_outage)
 
 	w->listing = w->stale = w->takes_no_serving = false;
 	net_timer_stop(w->list_timer);
+	app_mirror_release(&w->mirror);
 	if (is_outage)
 		w->out.lost(w->out.owner, reason);
 }
@@ -52,6 +53,8 @@ static void deliver(struct app_watch *w)
 	w->apps = NULL;
 	w->listing = false;
 	app_events_in_sync(w->events);
+	if (app_events_has_feed(w->events))
+		json_object_clear(w->leaving);
 	json_object_update(w->leaving, w->asked);
 	json_object_clear(w->asked);
 	net_timer_start(w->list_timer, w->stale ? MAX(GATHER_MS, took_ms) : RESYNC_MS, 0);
@@ -67,7 +70,8 @@ static void complete_list(struct app_watch *w)
 
 	if (json_object_size(w->missing) == 0) {
 		json_decref(w->missing);
-		w->missing = versions_attach(w->apps, w->versions, w->cfg.claims);
+		w->missing = versions_attach(w->apps, w->versions, w->cfg.claims,
+					     app_events_has_feed(w->events));
 	}
 	const char *target = json_string_value(
 		json_object_iter_value(json_object_iter(w->missing)));
@@ -102,7 +106,16 @@ static json_t *parse_list(struct pk_bytes text)
 	json_t *answer = NULL;
 	json_error_t why;
 
-	return json_tree_read(&answer, text, LIST_VALUES_MAX, 0, &why) == 0 ? answer : NULL;
+	return json_tree_read(&answer, text, APP_LIST_VALUES_MAX, 0, &why) == 0 ? answer : NULL;
+}
+
+/* Takes `apps`. */
+static void take_list(struct app_watch *w, json_t *apps)
+{
+	json_decref(w->apps);
+	w->apps = apps;
+	json_object_clear(w->missing);
+	complete_list(w);
 }
 
 static void on_list(void *owner, const struct net_http_answer *a, const struct pk_err *err)
@@ -119,10 +132,7 @@ static void on_list(void *owner, const struct net_http_answer *a, const struct p
 		app_events_fail(w->events, why.text, 0);
 		return;
 	}
-	json_decref(w->apps);
-	w->apps = json_incref(value_at(answer, "apps"));
-	json_object_clear(w->missing);
-	complete_list(w);
+	take_list(w, json_incref(value_at(answer, "apps")));
 }
 
 static void ask_list(void *owner)
@@ -135,10 +145,47 @@ static void ask_list(void *owner)
 	json_object_update(w->asked, w->announced);
 	json_object_clear(w->announced);
 	w->asked_ms = net_now_ms(w->loop);
+	if (app_events_has_feed(w->events)) {
+		json_decref(w->asked);
+		w->asked = app_mirror_unconfirmed(&w->mirror);
+		take_list(w, app_mirror_list(&w->mirror));
+		return;
+	}
 	api_client_call(
 		app_events_client(w->events),
 		(struct net_http_ask){ .target = "/v2/apps?embed=apps.tasks&embed=apps.readiness" },
 		MEDIA_JSON, &ops, w);
+}
+
+static void on_state(void *owner, const struct net_http_answer *a, const struct pk_err *err)
+{
+	struct app_watch *w = owner;
+
+	if (!app_events_succeeded(w->events, a, err) || a == NULL)
+		return;
+	if (!app_mirror_take_state(&w->mirror, a->body)) {
+		app_events_fail(w->events, "/v2/routing does not fit the updates of its feed", 0);
+		return;
+	}
+	w->takes_no_serving = !value_flag(w->mirror.state, "traced");
+	ask_list(w);
+}
+
+static void on_subscribed(void *owner)
+{
+	static const struct net_http_call_ops ops = { .on_done = on_state };
+	struct app_watch *w = owner;
+
+	if (!app_events_has_feed(w->events)) {
+		ask_list(w);
+		return;
+	}
+	char *target = pk_asprintf("/v2/routing%s", w->feed_query);
+
+	w->listing = true;
+	api_client_call(app_events_client(w->events), (struct net_http_ask){ .target = target },
+			MEDIA_JSON, &ops, w);
+	free(target);
 }
 
 /* Any event may have changed the list. The tasks of a deleted app are in no list: only events name them. */
@@ -147,7 +194,13 @@ static void on_event(void *owner, struct pk_bytes data)
 	static const char draining[] = "instance_draining_event";
 	struct app_watch *w = owner;
 
-	if (memmem(data.data, data.len, draining, strlen(draining)) != NULL) {
+	if (app_events_has_feed(w->events)) {
+		if (!app_mirror_take_update(&w->mirror, data)) {
+			app_events_fail(w->events, "an update of its feed is missing or malformed",
+					0);
+			return;
+		}
+	} else if (memmem(data.data, data.len, draining, strlen(draining)) != NULL) {
 		json_t *event = value_parse(data, NULL);
 
 		if (value_is(event, "eventType", draining))
@@ -168,11 +221,13 @@ void app_watch_leaving(const struct app_watch *w, json_t *task_ids)
 		json_array_append_new(task_ids, json_string(id));
 }
 
-/* A lost report is harmless: the next list names the tasks again if they still wait. */
+/* After a lost report the watch begins again, and the list then names the tasks that still wait. */
 static void on_reported(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
-	if (a == NULL)
-		app_events_fail(((struct app_watch *)owner)->events, err->text, 0);
+	struct app_watch *w = owner;
+
+	if (a == NULL || (a->status >= 500 && app_events_has_feed(w->events)))
+		pk_ignore(app_events_succeeded(w->events, a, err), "it has not");
 }
 
 static void on_serving_reported(void *owner, const struct net_http_answer *a,
@@ -181,7 +236,7 @@ static void on_serving_reported(void *owner, const struct net_http_answer *a,
 	struct app_watch *w = owner;
 
 	pk_ignore(err, "a lost report only leaves a step out of a trace");
-	w->takes_no_serving = a != NULL && a->status == 404;
+	w->takes_no_serving |= a != NULL && a->status == 404;
 }
 
 static const struct net_http_call_ops report_ops = { .on_done = on_reported },
@@ -197,10 +252,12 @@ static void report(struct app_watch *w, const char *what, const char *member, co
 	pk_json_object(&out, NULL);
 	value_write(&out, member, value);
 	pk_json_end(&out);
-	api_client_call(app_events_client(w->events),
-			(struct net_http_ask){
-				.method = "POST", .target = target, .body = pk_buf_bytes(&body) },
-			MEDIA_JSON, ops, w);
+	if (!app_events_report(w->events, what, pk_buf_bytes(&body)))
+		api_client_call(app_events_client(w->events),
+				(struct net_http_ask){ .method = "POST",
+						       .target = target,
+						       .body = pk_buf_bytes(&body) },
+				MEDIA_JSON, ops, w);
 	pk_buf_release(&body);
 	free(target);
 }
@@ -211,7 +268,12 @@ void app_watch_drained(struct app_watch *w, json_t *task_ids)
 		return;
 	for (size_t i = 0; i < json_array_size(task_ids); i++)
 		json_object_del(w->leaving, json_string_value(json_array_get(task_ids, i)));
-	report(w, "drained", "taskIds", task_ids, &report_ops);
+	json_auto_t *awaited = app_events_has_feed(w->events)
+				       ? app_mirror_confirm(&w->mirror, task_ids)
+				       : json_incref(task_ids);
+
+	if (json_array_size(awaited) > 0)
+		report(w, "drained", "taskIds", awaited, &report_ops);
 }
 
 void app_watch_serving(struct app_watch *w, const json_t *task_ids)
@@ -235,6 +297,8 @@ struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_confi
 		.loop = l,
 		.cfg = *cfg,
 		.out = *o,
+		.feed_query = cfg->balancer != NULL ? pk_asprintf("?balancer=%s", cfg->balancer)
+						    : pk_strdup(""),
 		.versions = json_object(),
 		.announced = json_object(),
 		.asked = json_object(),
@@ -244,6 +308,7 @@ struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_confi
 	char *query = cfg->balancer != NULL
 			      ? pk_asprintf("plan-format=light&balancer=%s", cfg->balancer)
 			      : pk_strdup("plan-format=light");
+	char *feed = pk_asprintf("/v2/routing/events%s", w->feed_query);
 	const struct app_events_config events = {
 		.urls = cfg->urls,
 		.credentials = cfg->credentials,
@@ -252,14 +317,17 @@ struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_confi
 						    : "--marathoncredentials",
 		.trust = cfg->trust,
 		.query = cfg->once ? NULL : query,
-		.event_bytes_max = LINE_BYTES_KEPT,
+		.feed = feed,
+		.reports = cfg->balancer != NULL,
+		.event_bytes_max = APP_MIRROR_EARLY_BYTES_MAX,
 		.retry_most_ms = RETRY_MOST_MS,
 	};
 
 	w->events = app_events_new(
-		l, &events, &(struct app_events_owner){ w, ask_list, on_event, on_lost, NULL },
+		l, &events, &(struct app_events_owner){ w, on_subscribed, on_event, on_lost, NULL },
 		err);
 	free(query);
+	free(feed);
 	if (w->events != NULL)
 		return w;
 	app_watch_free(w);
@@ -272,6 +340,8 @@ void app_watch_free(struct app_watch *w)
 		return;
 	app_events_free(w->events);
 	net_timer_free(w->list_timer);
+	app_mirror_release(&w->mirror);
+	free(w->feed_query);
 	json_decref(w->apps);
 	json_decref(w->missing);
 	json_decref(w->versions);

@@ -1,6 +1,8 @@
 /*
- * discovery/lb/app_watch_io.h - the scheduler's list of apps, read again whenever its event stream tells
- * of a change, with the earlier versions that its tasks run (versions.h). It works with Marathon too, which ignores the balancer's name and waits for no report.
+ * discovery/lb/app_watch_io.h - the scheduler's list of apps, with the earlier versions that its tasks run (versions.h).
+ *
+ * The list is kept by the updates of the routing feed (app_mirror.h). Where the scheduler offers no feed, the list is
+ * read again after each event. That also works with Marathon, which ignores the balancer's name and waits for no report.
  */
 #ifndef PK_DISCOVERY_APP_WATCH_IO_H
 #define PK_DISCOVERY_APP_WATCH_IO_H
@@ -36,7 +38,7 @@ struct app_watch *app_watch_new(struct net_loop *l, const struct app_watch_confi
 				const struct app_watch_owner *o, struct pk_err *err);
 void app_watch_free(struct app_watch *w); /* NULL is allowed */
 
-/* Appends the tasks that events have asked to be drained, and that the last list no longer serves. */
+/* Appends the tasks that the scheduler has asked to be drained, and that the last list no longer serves. */
 void app_watch_leaving(const struct app_watch *w, json_t *task_ids);
 /* Reports that these tasks (an array of ids) get no more traffic from here. */
 void app_watch_drained(struct app_watch *w, json_t *task_ids);

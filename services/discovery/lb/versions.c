@@ -78,13 +78,14 @@ static void attach_history(const struct lookup *l, json_t *app)
 	pk_strs_release(&versions);
 }
 
-json_t *versions_attach(json_t *apps, json_t *known, const struct lb_config *balancer)
+json_t *versions_attach(json_t *apps, json_t *known, const struct lb_config *balancer,
+			bool has_task_versions)
 {
 	const struct lookup l = { known, json_object(), json_object() };
 	json_t *app;
 	size_t i;
 
-	json_array_foreach (apps, i, app)
+	json_array_foreach (has_task_versions ? NULL : apps, i, app)
 		attach_task_versions(&l, app);
 	json_auto_t *contested = balancer != NULL ? claims_contested(apps, balancer) : NULL;
 	json_array_foreach (apps, i, app)

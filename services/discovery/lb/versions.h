@@ -16,9 +16,11 @@
 /*
  * Adds the two members to `apps` from `known`, which maps keys to the scheduler's answers (JSON null
  * where it has none). Returns owned: key -> request target, for the answers that are missing. Call it
- * again when they are in `known`. Without `balancer`, no history is needed.
+ * again when they are in `known`. Without `balancer`, no history is needed. The apps of
+ * app_mirror.h have their taskVersions already.
  */
-json_t *versions_attach(json_t *apps, json_t *known, const struct lb_config *balancer);
+json_t *versions_attach(json_t *apps, json_t *known, const struct lb_config *balancer,
+			bool has_task_versions);
 
 /* Returns the definition that the task runs; the app's own if the scheduler no longer has it. */
 const json_t *versions_definition(const json_t *app, const json_t *task);

@@ -124,6 +124,11 @@ bool network_has_vips(struct marathon *m, struct spec *spec)
 	return value_count(network_of(m, spec), "vips") > 0;
 }
 
+bool network_has_own_address(struct marathon *m, struct spec *spec)
+{
+	return value_is(network_of(m, spec), "mode", "container");
+}
+
 json_t *network_view_service(struct marathon *m, const struct service *s)
 {
 	const struct instance *last = TAILQ_FIRST(&s->instances);

@@ -10,6 +10,7 @@
 enum network_state network_state_of(const struct instance *i, int64_t led_at);
 /* Returns whether a port of this version has a label such as VIP_0. */
 bool network_has_vips(struct marathon *m, struct spec *spec);
+bool network_has_own_address(struct marathon *m, struct spec *spec);
 /* Both return owned. A deleted service without instances gives NULL. `address` may be NULL. */
 json_t *network_view_service(struct marathon *m, const struct service *s);
 json_t *network_view_instance(struct marathon *m, const struct instance *i, const char *address);

@@ -27,6 +27,8 @@ json_t *view_spec_value(const struct spec *s);
 void view_app(struct pk_json *j, const char *name, const struct marathon *m,
 	      const struct service *s, unsigned embed);
 void view_task(struct pk_json *j, const char *name, const struct instance *i);
+/* Writes the task without the times and results that change with each check, and with `unready` if it is. */
+void view_routed_task(struct pk_json *j, const struct instance *i);
 void view_readiness(struct pk_json *j, const struct service *s); /* readinessCheckResults */
 void view_local_volumes(struct pk_json *j, const struct instance *i);
 Mesos__TaskState view_task_state(const struct instance *i, size_t task);

@@ -59,7 +59,19 @@ Mesos__TaskState view_task_state(const struct instance *i, size_t task)
 									    : i->tasks[task].state;
 }
 
-static void write_health(struct pk_json *j, const struct instance *i)
+static void write_check_history(struct pk_json *j, const struct instance *i,
+				const struct check_state *c)
+{
+	pk_json_int(j, "consecutiveFailures", c->failures);
+	pk_json_str(j, "instanceId", instance_id(i).text);
+	stamp_write(j, "firstSuccess", c->first_success_at);
+	stamp_write(j, "lastSuccess", c->success_at);
+	stamp_write(j, "lastFailure", c->failure_at);
+	if (c->details != NULL)
+		value_write(j, "lastFailureCause", c->details);
+}
+
+static void write_health(struct pk_json *j, const struct instance *i, bool with_history)
 {
 	pk_json_array(j, "healthCheckResults");
 	for (const struct check_state *c = i->checks; c < i->checks + i->spec->health_count; c++) {
@@ -67,13 +79,8 @@ static void write_health(struct pk_json *j, const struct instance *i)
 			break;
 		pk_json_object(j, NULL);
 		pk_json_bool(j, "alive", c->passing);
-		pk_json_int(j, "consecutiveFailures", c->failures);
-		pk_json_str(j, "instanceId", instance_id(i).text);
-		stamp_write(j, "firstSuccess", c->first_success_at);
-		stamp_write(j, "lastSuccess", c->success_at);
-		stamp_write(j, "lastFailure", c->failure_at);
-		if (c->details != NULL)
-			value_write(j, "lastFailureCause", c->details);
+		if (with_history)
+			write_check_history(j, i, c);
 		pk_json_end(j);
 	}
 	pk_json_end(j);
@@ -147,7 +154,8 @@ static void write_canary(struct pk_json *j, const struct instance *i)
 		pk_json_int(j, "canaryPercent", value_int(definition, "rollout.canaryPercent"));
 }
 
-void view_task(struct pk_json *j, const char *name, const struct instance *i)
+static void open_task(struct pk_json *j, const char *name, const struct instance *i,
+		      bool with_history)
 {
 	pk_json_object(j, name);
 	pk_json_str(j, "id", instance_task_id(i, 0).text);
@@ -160,11 +168,33 @@ void view_task(struct pk_json *j, const char *name, const struct instance *i)
 	if (numbers_of(i) != NUMBER_NONE)
 		pk_json_int(j, "number", numbers_of(i));
 	write_location(j, i);
-	write_health(j, i);
+	write_health(j, i, with_history);
 	view_local_volumes(j, i);
 	write_canary(j, i);
+}
+
+void view_task(struct pk_json *j, const char *name, const struct instance *i)
+{
+	open_task(j, name, i, true);
 	if (i->tasks[0].check_result != NULL)
 		value_write(j, "checkResult", i->tasks[0].check_result);
+	pk_json_end(j);
+}
+
+static bool has_readiness(const struct instance *i)
+{
+	return i->phase == PHASE_RUNNING && (!i->ready || i->service->change != NULL);
+}
+
+void view_routed_task(struct pk_json *j, const struct instance *i)
+{
+	bool is_unready = instance_is_held_back(i);
+
+	for (size_t k = i->spec->health_count; k < json_array_size(i->spec->checks); k++)
+		is_unready |= !i->ready && !i->checks[k].passing;
+	open_task(j, NULL, i, false);
+	if (has_readiness(i) && is_unready)
+		pk_json_bool(j, "unready", true);
 	pk_json_end(j);
 }
 
@@ -186,7 +216,7 @@ void view_readiness(struct pk_json *j, const struct service *s)
 
 	pk_json_array(j, "readinessCheckResults");
 	TAILQ_FOREACH (i, &s->instances, next) {
-		if (i->phase != PHASE_RUNNING || (i->ready && s->change == NULL))
+		if (!has_readiness(i))
 			continue;
 		for (size_t k = i->spec->health_count; k < json_array_size(i->spec->checks); k++)
 			write_readiness(j, i,

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "framework/local_metrics_io.h"
 #include "marathon/api/api.h"
+#include "marathon/routing.h"
 #include "marathon/server/server_io.h"
 #include "mesosproto/libprocess.h"
 #include "net/pages.h"
@@ -58,14 +59,35 @@ static void ask_core(void *server, const struct request *q)
 	gatekeeper_serve(s->gatekeeper, q);
 }
 
-static void get_events(void *server, const struct request *q)
+static void follow(void *server, const struct request *q, enum stream_kind kind)
 {
 	mark_as_leaders(server, q->http);
 	/* Every stop of a task waits for the balancers and nodes, so a viewer must not pose as one. */
 	if (net_http_query(q->http, "node") != NULL && !request_demand(q, NEED_OPERATOR, "net"))
 		return;
 	if (net_http_query(q->http, "balancer") == NULL || request_demand(q, NEED_OPERATOR, "lb"))
-		stream_subscribe(server, q);
+		stream_subscribe(server, q, kind);
+}
+
+static void get_events(void *server, const struct request *q)
+{
+	follow(server, q, STREAM_EVENTS);
+}
+
+static void follow_routing(void *server, const struct request *q)
+{
+	struct rest_reply reply = { 0 };
+
+	if (routing_admits(q->caller, &reply))
+		follow(server, q, STREAM_ROUTING);
+	else
+		answer_body(q->http, reply.status, MEDIA_JSON, &reply.body);
+	rest_reply_release(&reply);
+}
+
+static void follow_network(void *server, const struct request *q)
+{
+	follow(server, q, STREAM_NETWORK);
 }
 
 static void abdicate(void *server, const struct request *q)

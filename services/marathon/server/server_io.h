@@ -2,7 +2,7 @@
  * marathon/server/server_io.h - the daemon around the core, and what its shells share.
  *
  *     server_io.c  start and end      leader_io.c  the core's effects, while it leads
- *     http_io.c    requests           stream_io.c  /v2/events
+ *     http_io.c    requests           stream_io.c  event streams
  */
 #ifndef PK_MARATHON_SERVER_IO_H
 #define PK_MARATHON_SERVER_IO_H
@@ -25,6 +25,9 @@
 #define MASTER_LOGIN_HINT                                                                          \
 	"the master wants a login from its --credentials: set --credential, or "                   \
 	"--mesos_authentication_principal and --mesos_authentication_secret_file"
+
+/* The streams of /v2/events, /v2/routing/events and /v2/network/events. */
+enum stream_kind { STREAM_EVENTS, STREAM_ROUTING, STREAM_NETWORK, STREAM_KINDS };
 
 struct server {                          /* set the options, and zero the rest */
 	struct marathon_options options; /* completed at the start: ports, hostname, user */
@@ -66,7 +69,7 @@ struct server {                          /* set the options, and zero the rest *
 	bool misses_master_events;
 	struct prober *prober;
 	LIST_HEAD(, agent_post) agent_posts;
-	LIST_HEAD(, subscriber) subscribers;
+	LIST_HEAD(, subscriber) subscribers[STREAM_KINDS];
 };
 
 extern const struct net_daemon_ops server_ops; /* their owner is a struct server */
@@ -83,7 +86,7 @@ void http_open_router(struct server *s);
 void http_request(void *server, struct net_http_req *r);
 void http_jobs_request(void *server, struct net_http_req *r);
 
-void stream_subscribe(struct server *s, const struct request *q);
+void stream_subscribe(struct server *s, const struct request *q, enum stream_kind kind);
 bool stream_wants(void *server, const char *type);
 bool stream_wants_full_plan(void *server, const char *type);
 void stream_publish(void *server, const char *type, json_t *event);

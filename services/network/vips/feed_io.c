@@ -53,25 +53,31 @@ static void on_reported(void *owner, const struct net_http_answer *a, const stru
 		send_report(f);
 }
 
-static void send_report(struct vip_feed *f)
+static void post_report(struct vip_feed *f, struct pk_bytes body)
 {
 	static const struct net_http_call_ops ops = { .on_done = on_reported };
+	char *target = pk_asprintf("/v2/network/nodes/%s", f->cfg.node);
+
+	f->reporting = true;
+	api_client_call(
+		app_events_client(f->events),
+		(struct net_http_ask){
+			.method = "POST", .target = target, .body = body, .timeout_ms = ANSWER_MS },
+		MEDIA_JSON, &ops, f);
+	free(target);
+}
+
+static void send_report(struct vip_feed *f)
+{
 	struct pk_buf body = PK_BUF_INIT;
 
 	if (!f->follows || f->reporting || f->report == NULL || json_equal(f->report, f->sent))
 		return;
 	json_decref(f->sent);
 	f->sent = json_incref(f->report);
-	f->reporting = true;
 	value_format(f->report, &body);
-	char *target = pk_asprintf("/v2/network/nodes/%s", f->cfg.node);
-	api_client_call(app_events_client(f->events),
-			(struct net_http_ask){ .method = "POST",
-					       .target = target,
-					       .body = pk_buf_bytes(&body),
-					       .timeout_ms = ANSWER_MS },
-			MEDIA_JSON, &ops, f);
-	free(target);
+	if (!app_events_report(f->events, "node", pk_buf_bytes(&body)))
+		post_report(f, pk_buf_bytes(&body));
 	pk_buf_release(&body);
 }
 
@@ -153,6 +159,7 @@ struct vip_feed *vip_feed_new(struct net_loop *l, const struct vip_feed_config *
 		.trouble.text = "no scheduler of --marathon has answered yet",
 	};
 	char *query = pk_asprintf("event_type=network_event&node=%s", cfg->node);
+	char *feed = pk_asprintf("/v2/network/events?node=%s", cfg->node);
 	const struct app_events_config events = {
 		.urls = cfg->urls,
 		.credentials = cfg->credentials,
@@ -160,6 +167,9 @@ struct vip_feed *vip_feed_new(struct net_loop *l, const struct vip_feed_config *
 		.login_hint = "--marathon_credentials",
 		.trust = cfg->trust,
 		.query = query,
+		.feed = feed,
+		.reports = true,
+		.feed_is_only_for_reports = true,
 		.event_bytes_max = PENDING_BYTES_MAX,
 		.retry_most_ms = RETRY_MOST_MS,
 	};
@@ -168,6 +178,7 @@ struct vip_feed *vip_feed_new(struct net_loop *l, const struct vip_feed_config *
 		l, &events, &(struct app_events_owner){ f, on_subscribed, on_event, on_lost, NULL },
 		err);
 	free(query);
+	free(feed);
 	if (f->events != NULL)
 		return f;
 	vip_feed_free(f);

@@ -182,9 +182,13 @@ static void on_services_in_force(void *owner, bool whole)
 	v->written = NULL;
 	write_names(v);
 	reach_follow(&v->reach, v->in_force);
-	report(v);
+	bool was_sweeping = v->sweeping;
+
 	if (!net_timer_active(v->sweep_timer))
 		begin_sweep(v);
+	/* A sweep that has just begun reports when it ends, and usually finds that nothing is busy. */
+	if (was_sweeping || !v->sweeping)
+		report(v);
 }
 
 static void on_directory_changed(void *owner)

@@ -243,7 +243,7 @@ static void test_versions_are_fetched_once_and_histories_only_for_rivals(void **
 	add_app(s, "/b", "2", 80, "");
 	add_app(s, "/c", "4", 81, "");
 	for (size_t asked = 1; asked > 0; requests += asked) {
-		json_auto_t *missing = versions_attach(s->apps, known, &s->cfg);
+		json_auto_t *missing = versions_attach(s->apps, known, &s->cfg, false);
 
 		asked = json_object_size(missing);
 		json_object_foreach (missing, key, target) {

@@ -6,6 +6,7 @@
 #define PK_TESTS_MARATHON_CORE_H
 
 #include "marathon/marathon.h"
+#include "marathon/routing.h"
 #include "tests/services/marathon/admission/gated.h"
 
 struct core {
@@ -13,8 +14,9 @@ struct core {
 	struct marathon_options options;
 	json_t *probes, *posts;
 	json_t *followed; /* the store as the standby knows it */
+	json_t *routing;  /* array: collects the routing feed's updates, if a test sets it */
 	unsigned starts, steps;
-	bool light_plans, network_events;
+	bool light_plans, network_events, lacks_routing_followers;
 };
 
 static struct marathon *core_of(struct world *w)
@@ -31,6 +33,9 @@ static bool core_wants_event(void *world, const char *type)
 
 	if (strcmp(type, MARATHON_NETWORK) == 0)
 		return ((const struct core *)w->core)->network_events;
+	if (strcmp(type, ROUTING_EVENT) ==
+	    0) /* marathon_check then finds a change that it misses */
+		return !((const struct core *)w->core)->lacks_routing_followers;
 	return w->watch == NULL; /* the simulation reads none */
 }
 
@@ -44,8 +49,13 @@ static bool core_wants_full_plan(void *world, const char *type)
 
 static void core_publish(void *world, const char *type, json_t *event)
 {
+	struct world *w = world;
+
 	PK_ASSERT(event != NULL);
-	json_array_append_new(((struct world *)world)->events, json_pack("{sO}", type, event));
+	if (strcmp(type, ROUTING_EVENT) == 0)
+		json_array_append(((struct core *)w->core)->routing, event);
+	else
+		json_array_append_new(w->events, json_pack("{sO}", type, event));
 }
 
 static void core_publish_plan(void *world, const char *type, json_t *event, const char *light,
@@ -175,6 +185,7 @@ static void core_free(struct world *w)
 	json_decref(c->probes);
 	json_decref(c->posts);
 	json_decref(c->followed);
+	json_decref(c->routing);
 	free(c);
 	w->core = NULL;
 }

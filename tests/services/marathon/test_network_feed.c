@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "framework/value_message.h"
+#include "marathon/followers.h"
 #include "marathon/network.h"
 #include "tests/services/marathon/core.h"
 
@@ -191,6 +192,46 @@ static void test_a_vip_keeps_its_age_through_new_versions(void **state)
 	world_release(&w);
 }
 
+/* Makes the request, and returns how many updates follow in that time. */
+static int64_t updates_after(struct world *w, const char *line, int64_t wait_ms)
+{
+	int64_t before = value_int(last_update(w, "sequence"), "sequence");
+
+	story_expect(w, line);
+	world_wait(w, wait_ms);
+	return value_int(last_update(w, "sequence"), "sequence") - before;
+}
+
+static void test_with_many_nodes_only_changes_of_traffic_are_sent_at_once(void **state)
+{
+	struct world w;
+	char name[16];
+
+	(void)state;
+	begin(&w, WITH_VIP);
+	for (int n = 0; n < 1000; n++) {
+		snprintf(name, sizeof(name), "n%d", n);
+		assert_true(marathon_node_attach(core_of(&w), name));
+	}
+	assert_int_equal(updates_after(&w, "PUT /v2/apps/web {\"cmd\": \"hang\"} -> 200",
+				       followers_delay_ms(1000) - 1000),
+			 0);
+	assert_int_equal(updates_after(&w, "GET /v2/apps -> 200", 2000), 1);
+	assert_string_equal(value_text(last_instance(&w), "state"), "unfit");
+	assert_int_equal(updates_after(&w, "DELETE /v2/apps/web?force=true -> 200", 250), 1);
+	assert_string_equal(value_text(last_instance(&w), "state"), "leaving");
+
+	/* A policy must know an address before its task has started. */
+	assert_true(updates_after(
+			    &w,
+			    "PUT /v2/apps/own {\"cmd\": \"sick\", \"healthChecks\": "
+			    "[{\"protocol\": \"COMMAND\", \"command\": {\"value\": \"x\"}}], "
+			    "\"networks\": [{\"mode\": \"container\", \"name\": \"dcos\"}]} -> 201",
+			    2000) > 0);
+	assert_string_equal(value_text(last_instance(&w), "service"), "/own");
+	world_release(&w);
+}
+
 /* `text` is an event of the master, in JSON with single quotes. */
 static void tell(struct world *w, const char *text)
 {
@@ -253,6 +294,7 @@ int main(void)
 		cmocka_unit_test(test_a_silent_node_delays_only_one_kill),
 		cmocka_unit_test(test_a_task_without_a_vip_waits_for_no_node),
 		cmocka_unit_test(test_a_task_that_fails_its_check_does_not_serve),
+		cmocka_unit_test(test_with_many_nodes_only_changes_of_traffic_are_sent_at_once),
 		cmocka_unit_test(test_a_vip_keeps_its_age_through_new_versions),
 	};
 
