@@ -17,3 +17,8 @@ discovery-servers: $(PROGRAMS)
 .PHONY: oldest-haproxy-check
 oldest-haproxy-check: $(PROGRAMS)
 	@$(PROVE) tests/services/discovery/oldest.py
+
+## make feeds-check   balancers and nodes follow schedulers of this version and of the last release; ONLY=released
+.PHONY: feeds-check
+feeds-check: $(PROGRAMS) $(O)/tests/security/issue
+	@$(PROVE) tests/services/discovery/feeds.py
