@@ -7,6 +7,7 @@
 import collections
 import contextlib
 import json
+import shutil
 import subprocess
 from pathlib import Path
 from typing import Iterator
@@ -16,7 +17,7 @@ from lab.machines import Site, call, new_site
 from lab.scenarios import Broken, expect
 
 RANGE, PREFIX = "10.208.0.0/12", 26
-MACHINES_OF_A_PROCESS = 2000    # each has seven connections
+MACHINES_OF_A_PROCESS = 2000    # each has up to seven connections
 COUNTERS = {"node": ("trust", "members"), "leases": ("leases",), "feeds": ("balancers", "vips"), "none": ()}
 WAIT_SECONDS = 900
 APP = {"id": "/web", "cmd": "exec sleep 600", "cpus": 0.1, "mem": 32, "labels": {"HAPROXY_GROUP": "external"},
@@ -24,10 +25,10 @@ APP = {"id": "/web", "cmd": "exec sleep 600", "cpus": 0.1, "mem": 32, "labels": 
 
 
 class Fleet:
-    def __init__(self, site: Site) -> None:
+    def __init__(self, site: Site, settings: str) -> None:
         self.control = site.add()
         self.control.install()
-        self.control.run(f"paddock cluster init network.overlay_prefix={PREFIX}")
+        self.control.run(f"paddock cluster init network.overlay_prefix={PREFIX} {settings}")
         self.token = self.control.run("paddock cluster token --role worker --quiet").strip()
         self.processes: list["subprocess.Popen[str]"] = []
         self.size = 0
@@ -67,11 +68,33 @@ class Fleet:
         self.control.run("paddock app deploy web.json")
 
     def restart_app(self) -> None:
-        """Replaces the app's task, whose end must wait for every balancer and node, and for no timeout."""
+        """Replaces the app's task, whose end must wait for every balancer and node, and for no timeout. Returns when
+        all of them know only the new task."""
         drained = self.order_all()["drained"]
         self.control.run("paddock app restart /web")
-        self.control.site.wait("the confirmations", lambda: self.order_all()["drained"] - drained >= self.size, 0.05)
+
+        def have_replaced() -> bool:
+            now = self.order_all()
+            return (now["drained"] - drained >= self.size
+                    and now["tasks of balancers"] == now["instances of nodes"] == self.size)
+
+        self.control.site.wait("all machines to replace the task", have_replaced, 0.05)
         expect("timeouts", self.control.run("journalctl -u paddock-marathon | grep -c drain_timeout || true"), "0\n")
+
+    def use_scheduler(self, released: Path) -> None:
+        """Restarts the scheduler as that released program, with the flags that it knows and workers of its version."""
+        drop_in = "/etc/systemd/system/paddock-marathon.service.d/zz-released.conf"
+        shutil.copy(released, self.control.root / "usr/local/bin")
+        self.control.run(f"mkdir -p $(dirname {drop_in}); cp -aT /run/paddock-node/marathon /run/released; "
+                         "/usr/local/bin/paddock-marathon --help >/tmp/help 2>&1; cd /run/released; "
+                         'for flag in *; do grep -qw -- "$flag" /tmp/help || rm "$flag"; done')
+        self.control.write(drop_in, "[Service]\nExecStart=\n"
+                                    "ExecStart=/usr/local/bin/paddock-marathon --flags_dir=/run/released\n")
+        self.order_all("play released")
+        self.control.run("systemctl daemon-reload; systemctl stop paddock-marathon")
+        self.control.site.wait("all to notice", lambda: not self.order_all().keys() & {"balancers", "vips"})
+        self.control.run("systemctl start paddock-marathon")
+        self.wait_in_sync()
 
     def cpu_seconds(self, *programs: str) -> float:
         """Returns the CPU time of these programs on the control machine."""
@@ -89,8 +112,8 @@ class Fleet:
 
 
 @contextlib.contextmanager
-def new_fleet() -> Iterator[Fleet]:
+def new_fleet(settings: str = "") -> Iterator[Fleet]:
     with new_site() as site:
         call("ip", "route", "replace", "local", "10.1.0.0/16", "dev", "lo")
-        with contextlib.closing(Fleet(site)) as fleet:
+        with contextlib.closing(Fleet(site, settings)) as fleet:
             yield fleet

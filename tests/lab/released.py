@@ -10,18 +10,23 @@ COMMITS = {"0.1.0": "92f947f8", "0.2.0": "4255f3c5"}  # A release adds its row, 
 FIRST, *_, LAST = COMMITS
 
 
-def build(*targets: str, release: str = FIRST) -> Path:
-    """Returns the release's build directory, after making the targets there."""
+def optimised(program: str) -> Path:
+    """Returns a program of the last release, compiled as it was released, for a benchmark."""
+    return build(f"build/{program}", release=LAST, level="-O2", first=f"build/{program}") / program
+
+
+def build(*targets: str, release: str = FIRST, level: str = "-O0", first: str = "all") -> Path:
+    """Returns the release's build directory, after making the targets there. A new directory gets `first` made."""
     inherited = ("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "O", "SAN")
     environment = {name: value for name, value in os.environ.items() if name not in inherited}
-    done = subprocess.run([f"{ROOT}/tests/store/upgrade/old", "-O0"], stdout=subprocess.PIPE, text=True,
-                          env={**environment, "RELEASED": COMMITS[release], "TARGETS": "all"})
+    done = subprocess.run([f"{ROOT}/tests/store/upgrade/old", level], stdout=subprocess.PIPE, text=True,
+                          env={**environment, "RELEASED": COMMITS[release], "TARGETS": first})
     if done.returncode != 0:
         sys.exit(done.returncode)
     directory = Path(done.stdout.strip())
     if targets:
         subprocess.run(["flock", directory, "make", "-s", "-C", directory.parent, *targets], check=True,
-                       env={**environment, "CFLAGS_OPT": "-O0", "WERROR": "", "DEB_BUILD_DIR": "build"})
+                       env={**environment, "CFLAGS_OPT": level, "WERROR": "", "DEB_BUILD_DIR": "build"})
     return directory
 
 

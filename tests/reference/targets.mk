@@ -9,7 +9,7 @@ reference-disasters reference-health: $(O)/jepsen-clock.so
 bench-idle:
 	@$(PROVE) tests/bench/idle.py
 
-## make bench-fleet  a control machine's CPU time with simulated workers, after make deb; SIZES=500,2000
+## make bench-fleet  a control machine's CPU time with simulated workers, after make deb; SIZES=500,2000 ONLY=released
 .PHONY: bench-fleet
 bench-fleet: $(O)/tests/reference/fleet
 	@$(PROVE) tests/bench/bench_fleet.py

@@ -24,8 +24,9 @@ import (
 	"time"
 )
 
-const (
-	nodePort       = "7443"
+const nodePort = "7443"
+
+var (
 	nodeConnect    = 3 * time.Second // includes the TLS handshake
 	daemonConnect  = 5 * time.Second
 	answerPatience = 15 * time.Second
