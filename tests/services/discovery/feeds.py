@@ -1,6 +1,5 @@
-"""make feeds-check: paddock-lb and paddock-net follow the scheduler of a secure cluster, also beside the last release."""
+"""make feeds-check: paddock-lb and paddock-net follow a secure cluster's scheduler, also beside the last release."""
 import contextlib
-import json
 import re
 import shutil
 import signal
@@ -94,8 +93,8 @@ class Stage:
         expect("tasks", len(ports), count)
         wait_for(f"the balancer to serve {ports}", lambda: ports == set(
             re.findall(r"  server \S+ \S+:(\d+)", self.get(self.lb, "/_haproxy_getconfig").text)))
-        wait_for(f"the node to serve {ports}", lambda: ports == set(re.findall(
-            r"127\.0\.0\.1:(\d+)", json.dumps([vip["backends"] for vip in self.get(self.net, "/v1/vips").json()["vips"]]))))
+        wait_for(f"the node to serve {ports}", lambda: ports == {
+            at.partition(":")[2] for vip in self.get(self.net, "/v1/vips").json()["vips"] for at in vip["backends"]})
 
     def live_through_an_app(self) -> None:
         self.deploy("web")

@@ -30,12 +30,13 @@ static struct marathon *core_of(struct world *w)
 static bool core_wants_event(void *world, const char *type)
 {
 	const struct world *w = world;
+	const struct core *c = w->core;
 
 	if (strcmp(type, MARATHON_NETWORK) == 0)
-		return ((const struct core *)w->core)->network_events;
-	if (strcmp(type, ROUTING_EVENT) ==
-	    0) /* marathon_check then finds a change that it misses */
-		return !((const struct core *)w->core)->lacks_routing_followers;
+		return c->network_events;
+	/* marathon_check then finds a change that the feed misses. A simulation pays for that under some leaders. */
+	if (strcmp(type, ROUTING_EVENT) == 0)
+		return !c->lacks_routing_followers && (w->watch == NULL || c->starts % 4 == 0);
 	return w->watch == NULL; /* the simulation reads none */
 }
 
