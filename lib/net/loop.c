@@ -394,6 +394,8 @@ void net_loop_free(struct net_loop *l)
 		return;
 	PK_ASSERT(l->magic == LOOP_MAGIC);
 	l->freeing = true;
+	heartbeat_free(l->heartbeat);
+	l->heartbeat = NULL;
 	/* Timers last: some belong to streams, which free their own. */
 	uv_walk(&l->uv, abandon_all_but_timers, l);
 	uv_walk(&l->uv, abandon, l);

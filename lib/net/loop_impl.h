@@ -45,7 +45,9 @@ struct net_loop {
 	struct net_defer_list defers;
 	struct net_dirty_list dirties;
 	struct net_hook_list hooks;
-	int64_t turn_began_us; /* 0: no callback yet in this turn */
+	_Atomic int64_t
+		turn_began_us; /* 0: no callback yet in this turn; the heartbeat's thread reads it */
+	struct heartbeat *heartbeat; /* NULL unless it is offered */
 	int64_t stall_max_us;
 	struct pk_buf spares[LOOP_SPARE_COUNT];
 	size_t spare_count;
@@ -77,6 +79,7 @@ void loop_buf_give(struct net_loop *l, struct pk_buf *b);
 /* Around every call that may start libuv's pool threads: they inherit a full signal mask. */
 void loop_pool_mask(sigset_t *old);
 void loop_pool_unmask(const sigset_t *old);
+void heartbeat_free(struct heartbeat *h); /* NULL is allowed */
 /* PK_EIO with ": " and libuv's text behind the message. */
 int net_err_uv(struct pk_err *err, int uv_code, const char *fmt, ...) PK_PRINTF(3, 4);
 

@@ -427,6 +427,9 @@ static void on_uv_read(uv_stream_t *uv, ssize_t n, const uv_buf_t *buf)
 	loop_enter(s->loop);
 	if (s->state == STREAM_CLOSED)
 		return;
+	if (n > 0 && s->listener != NULL && !s->has_read &&
+	    heartbeat_take(s, pk_bytes(buf->base, (size_t)n)))
+		return;
 	if (n > 0 && is_abandoned_hello(s, pk_bytes(buf->base, (size_t)n))) {
 		stream_ended(s);
 	} else if (n > 0) {

@@ -75,6 +75,8 @@ const char *dial_text(const struct dial *d); /* "connect host:port" */
 bool peer_name_settled(struct net_stream *s);
 void peer_name_cancel(struct net_stream *s);
 void stream_peer_named(struct net_stream *s);
+/* heartbeat.c. If an accepted stream's first bytes ask for heartbeats, closes the stream and returns true. */
+bool heartbeat_take(struct net_stream *s, struct pk_bytes first);
 void listener_unref(struct net_listener *n, bool stream); /* listen.c */
 
 #endif
