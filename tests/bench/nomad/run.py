@@ -2,10 +2,11 @@
 
 It needs root, and runs in namespaces of its own that have only loopback and only its processes. Both sides are judged
 from outside, by what their tasks do. A run with the default ROUNDS=3, SIDES=paddock,nomad and MODES=open,secure
-rewrites the table in tests/bench/RESULTS.md.
+rewrites the table in tests/bench/RESULTS.md. ROWS=frozen,many measures only those rows and the start.
 """
 import collections
 import contextlib
+import functools
 import itertools
 import os
 import signal
@@ -31,6 +32,7 @@ ROWS = {"start": "cold start until a task runs, s", "first byte": "from submitti
         "silent": "the leader's machine falls silent, the same, s",
         "frozen": "the leader's processes freeze, the same, s",
         "cpu": "idle CPU of all daemons, % of a core", "memory": "idle memory (PSS), MiB"}
+ASKED = os.environ.get("ROWS", ",".join(ROWS)).split(",")
 MANY, SERVICES = 100, 7
 IDLE_SECONDS = 10           # the window in which the idle cost is measured
 REST_PERCENT = 12           # of a core, in one second
@@ -95,6 +97,14 @@ def first_byte_ms(side: Side, port: int) -> float:
     return 1000 * took
 
 
+def many_seconds(side: Side) -> float:
+    begun = time.monotonic()
+    run_instances(side, "many", MANY)
+    took = time.monotonic() - begun
+    remove(side, "many")
+    return took
+
+
 @contextlib.contextmanager
 def failure(kind: str, leader: Leader) -> Iterator[None]:
     """Kills the leader, freezes it, or freezes it and drops the packets for its ports, as after a power cut."""
@@ -128,14 +138,13 @@ def measure(side: Side) -> dict[str, float]:
     figures = {"start": time.monotonic() - begun}
     remove(side, "first")
     settle(side)
-    figures["cpu"] = cpu_percent(IDLE_SECONDS)
-    figures["memory"] = sum_over_processes(pss_kib) / 1024
-    figures["first byte"] = statistics.median(first_byte_ms(side, FIRST_PORT + n) for n in range(SERVICES))
-    begun = time.monotonic()
-    run_instances(side, "many", MANY)
-    figures["many"] = time.monotonic() - begun
-    remove(side, "many")
-    return {**figures, **{kind: failover_seconds(side, kind) for kind in ("frozen", "silent", "killed")}}
+    steps: dict[str, Callable[[], float]] = {
+        "cpu": lambda: cpu_percent(IDLE_SECONDS),
+        "memory": lambda: sum_over_processes(pss_kib) / 1024,
+        "first byte": lambda: statistics.median(first_byte_ms(side, FIRST_PORT + n) for n in range(SERVICES)),
+        "many": lambda: many_seconds(side),
+        **{kind: functools.partial(failover_seconds, side, kind) for kind in ("frozen", "silent", "killed")}}
+    return {**figures, **{row: step() for row, step in steps.items() if row in ASKED}}
 
 
 def measure_new_cluster(name: str, mode: str) -> dict[str, float]:
@@ -179,15 +188,17 @@ def main() -> int:
         figures = collections.defaultdict(list)
         for _, name in itertools.product(range(int(os.environ.get("ROUNDS", 3))), names):
             got = measure_new_cluster(name, mode)
-            print(f"{name} {MODES[mode]}:", *(f"{row}: {shown(value)};" for row, value in got.items()), flush=True)
+            print(f"{name} {MODES[mode]}:", *(f"{row}: {shown(value)};" for row, value in got.items()),
+                  f"load: {os.getloadavg()[0]:.1f}", flush=True)
             for row, value in got.items():
                 figures[row, name].append(value)
         titles = [SIDES[name].title for name in names]
         lines += ["", f"| {MODES[mode]}: median (least–most) | {' | '.join(titles)} | ratio |",
                   "|---|" + "--:|" * (len(names) + 1),
-                  *(row_of(label, [figures[row, name] for name in names]) for row, label in ROWS.items())]
+                  *(row_of(label, [figures[row, name] for name in names])
+                    for row, label in ROWS.items() if row in got)]
     print("\n".join(lines))
-    if not {"ROUNDS", "SIDES", "MODES"} & set(os.environ):
+    if not {"ROUNDS", "SIDES", "MODES", "ROWS"} & set(os.environ):
         write_section("bench-nomad", lines)
     return 0
 
