@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/crypto.h"
+#include "net/heartbeat.h"
 #include "net/local_user.h"
 #include "net/tls_policy.h"
 #include "store/refusals.h"
@@ -286,7 +287,8 @@ static void on_close(void *owner, const char *reason)
 		tell_refused(c->clients, REFUSED_CERTIFICATE, c->text, detail);
 		free(detail);
 	}
-	c->clients->stats.handshakes_failed += c->conn == NULL;
+	c->clients->stats.handshakes_failed += c->conn == NULL &&
+					       strcmp(reason, NET_HEARTBEAT_REASON) != 0;
 	if (c->conn != NULL && net_stream_other_authority(c->stream) != 0)
 		server_conn_will_return(c->conn);
 	client_free(c);
@@ -568,6 +570,7 @@ struct clients *clients_new(struct net_loop *loop, const struct clients_config *
 {
 	struct clients *cs = pk_alloc(sizeof(*cs));
 
+	net_heartbeat_offer(loop);
 	cs->loop = loop;
 	cs->cfg = *cfg;
 	TAILQ_INIT(&cs->all);

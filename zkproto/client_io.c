@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "net/addr.h"
+#include "net/heartbeat.h"
 #include "net/liveness.h"
 #include "net/stream.h"
 #include "trust/trust_io.h"
@@ -16,6 +17,7 @@
 #define PROBE_MAGIC    0x5a4b5042u
 #define SILENT_DIAL_MS 50
 #define TLS_WARNING_MS 10000
+#define CONTROL_KINDS  (TRUST_KIND_MASTER | TRUST_KIND_SCHEDULER | TRUST_KIND_GATEWAY)
 
 struct server {
 	char host[ZKC_IO_HOST_BYTES];
@@ -30,8 +32,9 @@ struct conn {
 	uint32_t id;
 	struct server server;
 	struct net_stream *stream;
-	struct net_liveness *liveness; /* or NULL */
-	LIST_ENTRY(conn) link;         /* of io->conns */
+	struct net_liveness *liveness;         /* or NULL */
+	struct net_heartbeat_watch *heartbeat; /* or NULL */
+	LIST_ENTRY(conn) link;                 /* of io->conns */
 };
 
 /* One question "isro" to a server. */
@@ -48,7 +51,7 @@ struct zkc_io {
 	struct net_loop *loop;
 	struct net_tls *tls;
 	const struct trust *trust;
-	bool leaves_silent_server;
+	bool leaves_silent_server, leaves_frozen_server;
 	int64_t tls_warning_ms; /* when a refusal by TLS may be logged again */
 	struct net_timer *timer;
 	struct net_hook *hook;
@@ -88,12 +91,20 @@ static void abandon(struct net_stream *stream)
 	net_stream_close(stream, "client gone");
 }
 
+static void conn_stop_watching(struct conn *conn)
+{
+	net_liveness_free(conn->liveness);
+	net_heartbeat_watch_free(conn->heartbeat);
+	conn->liveness = NULL;
+	conn->heartbeat = NULL;
+}
+
 static void io_destroy(struct zkc_io *io)
 {
 	PK_ASSERT(io->inside == 0);
 	for (struct conn *conn = LIST_FIRST(&io->conns), *next; conn != NULL; conn = next) {
 		next = LIST_NEXT(conn, link);
-		net_liveness_free(conn->liveness);
+		conn_stop_watching(conn);
 		abandon(conn->stream);
 		free(conn);
 	}
@@ -131,14 +142,11 @@ static struct conn *conn_of(void *owner)
 }
 
 /* The stream stays open until the session has moved. A server that is back and sees it close would end the session after the close grace. */
-static void conn_on_silent(void *owner)
+static void conn_leave(struct conn *conn, const char *reason)
 {
-	static const char reason[] = "the server's machine is silent";
-	struct conn *conn = conn_of(owner);
 	struct zkc_io *io = conn->io;
 
-	net_liveness_free(conn->liveness);
-	conn->liveness = NULL;
+	conn_stop_watching(conn);
 	if (io->conn != conn)
 		return;
 	LOG_INFO("zkc.close", "reason=\"%s\"", reason);
@@ -149,6 +157,16 @@ static void conn_on_silent(void *owner)
 	io->timer_at_ms = INT64_MIN;
 	net_timer_start(io->timer, 0, 0);
 	io_leave(io);
+}
+
+static void conn_on_silent(void *owner)
+{
+	conn_leave(conn_of(owner), "the server's machine is silent");
+}
+
+static void conn_on_frozen(void *owner)
+{
+	conn_leave(conn_of(owner), "the server's heartbeat has stopped");
 }
 
 static void close_silent(struct zkc_io *io)
@@ -168,6 +186,8 @@ static void conn_on_open(void *owner)
 	io_enter(io);
 	if (io->leaves_silent_server)
 		conn->liveness = net_liveness_new(conn->stream, conn_on_silent, conn);
+	if (io->leaves_frozen_server && io->server_count > 1)
+		conn->heartbeat = net_heartbeat_watch_new(conn->stream, conn_on_frozen, conn);
 	zkc_on_open(io->client, conn->id, net_now_ms(io->loop));
 	io_leave(io);
 }
@@ -188,7 +208,7 @@ static void conn_on_close(void *owner, const char *reason)
 	struct zkc_io *io = conn->io;
 
 	io_enter(io);
-	net_liveness_free(conn->liveness);
+	conn_stop_watching(conn);
 	LIST_REMOVE(conn, link);
 	if (io->conn == conn)
 		io->conn = NULL;
@@ -486,6 +506,12 @@ int zkc_io_check_servers(const char *servers, struct pk_err *err)
 	return rc == 0 ? 0 : pk_err_wrap(err, "servers %s", servers);
 }
 
+/* A server has heartbeats for a few watchers only, so the daemons that run on every machine do not ask. */
+static bool is_control_daemon(const struct trust *trust)
+{
+	return trust != NULL && (trust_self(trust)->kind & CONTROL_KINDS) != 0;
+}
+
 struct zkc_io *zkc_io_new(struct net_loop *l, const struct zkc_io_config *cfg, struct pk_err *err)
 {
 	struct zkc_io *io = pk_alloc(sizeof(*io));
@@ -512,6 +538,7 @@ struct zkc_io *zkc_io_new(struct net_loop *l, const struct zkc_io_config *cfg, s
 						 : cfg->tls);
 	io->trust = cfg->trust;
 	io->leaves_silent_server = cfg->leaves_silent_server || cfg->trust != NULL;
+	io->leaves_frozen_server = cfg->leaves_silent_server || is_control_daemon(cfg->trust);
 	io->on_state = cfg->client.on_state;
 	io->owner = cfg->client.owner;
 	io->timer = net_timer_new(l, on_timer, io);

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "net/backoff.h"
+#include "net/heartbeat.h"
 #include "net/liveness.h"
 #include "net/stream.h"
 
@@ -23,6 +24,13 @@
 
 enum step { STEP_NONE, STEP_DIAL, STEP_CHALLENGE, STEP_POSTING, STEP_DEPOSE };
 
+/* What has caused a challenge. */
+enum sign { SIGN_CLOSED, SIGN_SILENT, SIGN_FROZEN };
+
+static const char *const sign_texts[] = { [SIGN_CLOSED] = "its process has ended",
+					  [SIGN_SILENT] = "its machine is silent",
+					  [SIGN_FROZEN] = "its process makes no progress" };
+
 /* One connection. It outlives its watch until the stream has closed. */
 struct line {
 	struct leader_watch *watch; /* NULL: the watch has dropped it */
@@ -40,9 +48,11 @@ struct leader_watch {
 	char host[HOST_BYTES];
 	uint16_t port;
 	struct line *line; /* or NULL */
+	struct net_heartbeat_watch
+		*heartbeat; /* or NULL; it outlasts lines that the leader closes */
 	struct pk_backoff backoff;
 	bool fast;
-	bool silent;    /* silence, and not a closed port, has caused the last challenge */
+	enum sign sign; /* of the last challenge */
 	bool reached;   /* a connection to this leader has opened */
 	int sign_dials; /* the dials that are left since the last orderly close */
 	char closed_ip[NET_ADDR_TEXT_BYTES]; /* the address that closed; a name may have others */
@@ -56,12 +66,38 @@ static void plan(struct leader_watch *w, enum step step, int64_t after_ms)
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
+static bool machine_is_silent(const struct leader_watch *w)
+{
+	return w->line != NULL && net_liveness_is_silent(w->line->liveness);
+}
+
+/* A silent machine also sends no heartbeat. The second sign must not begin the challenge again. */
+static void suspect(struct leader_watch *w, enum sign sign)
+{
+	if (w->next != STEP_DIAL)
+		return;
+	w->sign = sign;
+	plan(w, STEP_CHALLENGE, 0);
+}
+
 static void on_silent(void *owner)
 {
-	struct leader_watch *w = owner;
+	suspect(owner, SIGN_SILENT);
+}
 
-	w->silent = true;
-	plan(w, STEP_CHALLENGE, 0);
+static void on_heartbeat_missing(void *owner)
+{
+	suspect(owner, machine_is_silent(owner) ? SIGN_SILENT : SIGN_FROZEN);
+}
+
+static void watch_heartbeat(struct leader_watch *w)
+{
+	enum net_heartbeat_state state = net_heartbeat_watch_state(w->heartbeat);
+
+	if (state == NET_HEARTBEAT_ASKED || state == NET_HEARTBEAT_HEARD)
+		return;
+	net_heartbeat_watch_free(w->heartbeat);
+	w->heartbeat = net_heartbeat_watch_new(w->line->stream, on_heartbeat_missing, w);
 }
 
 static void on_open(void *owner)
@@ -70,8 +106,10 @@ static void on_open(void *owner)
 	struct leader_watch *w = line->watch;
 
 	line->opened = true;
-	if (w->fast)
+	if (w->fast) {
 		line->liveness = net_liveness_new(line->stream, on_silent, w);
+		watch_heartbeat(w);
+	}
 	if (!w->reached)
 		LOG_INFO("leader.watched", "host=%s port=%u", w->host, w->port);
 	w->reached = true;
@@ -100,7 +138,7 @@ static void plan_after(struct leader_watch *w, const struct line *line, const ch
 
 	if (w->sign_dials > 0 && !line->opened && strstr(reason, "connection refused") != NULL) {
 		w->sign_dials = 0;
-		w->silent = false;
+		w->sign = SIGN_CLOSED;
 		plan(w, STEP_CHALLENGE, w->fast ? 0 : GRACE_MS);
 		return;
 	}
@@ -155,7 +193,7 @@ static void dial(struct leader_watch *w)
 
 static int64_t answer_ms(const struct leader_watch *w)
 {
-	if (w->silent)
+	if (w->sign != SIGN_CLOSED)
 		return SILENT_ANSWER_MS;
 	return w->fast ? FAST_ANSWER_MS : ANSWER_MS;
 }
@@ -166,10 +204,10 @@ static void on_challenge(void *owner, enum election_challenge news)
 
 	if (news == ELECTION_DEPOSED)
 		LOG_WARN("leader.deposed", "host=%s port=%u reason=\"%s\"", w->host, w->port,
-			 w->silent ? "its machine is silent" : "its process has ended");
+			 sign_texts[w->sign]);
 	else if (news == ELECTION_SPARED)
 		LOG_INFO("leader.spared",
-			 "host=%s port=%u note=\"its port is closed or silent, but it has answered "
+			 "host=%s port=%u note=\"it seemed dead or frozen, but it has answered "
 			 "in the "
 			 "store, or has left by itself\"",
 			 w->host, w->port);
@@ -181,13 +219,18 @@ static void on_challenge(void *owner, enum election_challenge news)
 		plan(w, STEP_DIAL, DIAL_MOST_MS);
 }
 
+static bool is_back(struct leader_watch *w)
+{
+	if (w->sign == SIGN_FROZEN)
+		return net_heartbeat_watch_state(w->heartbeat) != NET_HEARTBEAT_MISSING;
+	return w->sign == SIGN_SILENT && !machine_is_silent(w);
+}
+
 static void on_timer(void *owner)
 {
 	struct leader_watch *w = owner;
 
-	bool is_back = w->silent && (w->line == NULL || !net_liveness_is_silent(w->line->liveness));
-
-	if (w->next == STEP_DIAL || is_back) {
+	if (w->next == STEP_DIAL || is_back(w)) {
 		w->next = STEP_DIAL;
 		dial(w);
 	} else if (w->next == STEP_CHALLENGE) {
@@ -203,6 +246,8 @@ static void on_timer(void *owner)
 void leader_watch_follow(struct leader_watch *w, const char *address)
 {
 	drop_line(w);
+	net_heartbeat_watch_free(w->heartbeat);
+	w->heartbeat = NULL;
 	net_timer_stop(w->timer);
 	w->next = STEP_NONE;
 	w->reached = false;
@@ -218,6 +263,7 @@ struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e, bo
 {
 	struct leader_watch *w = pk_alloc(sizeof(*w));
 
+	net_heartbeat_offer(l);
 	w->loop = l;
 	w->fast = fast;
 	w->election = e;

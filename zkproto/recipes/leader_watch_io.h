@@ -10,9 +10,9 @@
  * order. A proxy that stops gives both signs, so the standby then challenges the leader through the
  * store (election.h), and removes its node only if it does not answer. No session is ended.
  *
- * With `fast`, that challenge comes at once and is shorter, and the silence of the leader's kernel
- * (net/liveness.h) also leads to one. A busy or stopped process gives no sign at all, and keeps its
- * place for as long as its session.
+ * With `fast`, that challenge comes at once and is shorter. The silence of the leader's kernel
+ * (net/liveness.h) also leads to one, and so does the end of its heartbeat (net/heartbeat.h). A leader
+ * that is only busy, or that has never sent a heartbeat, keeps its place for as long as its session.
  */
 #ifndef PK_RECIPES_LEADER_WATCH_IO_H
 #define PK_RECIPES_LEADER_WATCH_IO_H
@@ -22,7 +22,8 @@
 
 struct leader_watch;
 
-/* Returns owned. The election is borrowed for life; free both in the same turn, the watch first. */
+/* Returns owned. The election is borrowed for life; free both in the same turn, the watch first. From now on the
+ * loop offers its heartbeat to the other candidates. */
 struct leader_watch *leader_watch_new(struct net_loop *l, struct election *e, bool fast);
 void leader_watch_free(struct leader_watch *w); /* NULL is allowed */
 

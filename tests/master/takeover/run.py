@@ -1,21 +1,25 @@
-"""make takeover-check: standbys depose a leader whose process has died, and no other leader.
+"""make takeover-check: standbys depose a leader whose process has died or is frozen, and no other leader.
 
 Sessions last ten minutes here, so a takeover that happens at all has not waited for one to expire. CI runs only the
 first scenario, because the others depend on time.
 """
 import contextlib
+import re
 import signal
 import socket
+import subprocess
 import sys
 
 from kazoo.client import KazooClient
 from kazoo.retry import KazooRetry
 
+from lab import released, web
 from lab.basics import READY_SECONDS, NeverHappened, wait_for
 from lab.cluster import Cluster
 from lab.daemon import Daemon
+from lab.marathon import Marathon
 from lab.scenarios import expect, run, scenario
-from pairs import has_taken_over, kill_with_the_stores_leader, pairs
+from pairs import Pairs, has_taken_over, kill_with_the_stores_leader, pairs, wait_until_accepted
 
 SESSION_MS = 600 * 1000
 PATIENCE_SECONDS = 120
@@ -53,24 +57,105 @@ def fast_failover_when_all_leaders_die() -> None:
     check_takeover(fast=True)
 
 
-def check_silent_leaders(fast: bool) -> None:
+def expect_no_takeover(standbys: list[Daemon]) -> None:
     """This check looks for a takeover that must not happen, so a wrong one could also come too late to be seen."""
-    with pairs(SESSION_MS, fast) as p:
+    with contextlib.suppress(NeverHappened):
+        wait_for("a takeover", lambda: any(map(has_taken_over, standbys)), SILENT_SECONDS)
+    expect("standbys that have taken over", [s.name for s in standbys if has_taken_over(s)], [])
+
+
+@scenario
+def silent_leaders_stay() -> None:
+    """Without --fast_failover, only the end of its session deposes a frozen leader."""
+    with pairs(SESSION_MS) as p:
         for standby in p.standbys:
             wait_until_watching(standby)
         for leader in p.leaders:
             leader.signal(signal.SIGSTOP)
         p.cluster.store.leader().kill()
         p.cluster.store.leader()
-        with contextlib.suppress(NeverHappened):
-            wait_for("a takeover", lambda: any(map(has_taken_over, p.standbys)), SILENT_SECONDS)
-        expect("standbys that have taken over", [s.name for s in p.standbys if has_taken_over(s)], [])
+        expect_no_takeover(p.standbys)
+
+
+def wait_until_heard(standby: Daemon, port: int) -> None:
+    """Waits until the standby has a connection to the port on which it has sent one byte and received some."""
+    def heard() -> bool:
+        assert standby.process is not None
+        table = subprocess.check_output(["ss", "-HOtnpi", f"dport = :{port}"], text=True)
+        return re.search(rf"pid={standby.process.pid},.* bytes_sent:1 .*bytes_received:", table) is not None
+    wait_for(f"{standby.name} to get a heartbeat from port {port}", heard)
+
+
+def freeze_with_a_store_server(p: Pairs) -> None:
+    """Stops the leaders, and the server of the store at which the standby scheduler stands for election."""
+    for leader, standby in zip(p.leaders, p.standbys):
+        wait_until_heard(standby, leader.port)
+    port = int(re.findall(r"zkc.state state=connected server=\S+:(\d+)", p.standbys[1].log())[0])
+    wait_until_heard(p.standbys[1], port)
+    next(server for server in p.cluster.store.servers if server.client_port == port).pause()
+    for leader in p.leaders:
+        leader.signal(signal.SIGSTOP)
+
+
+def weights_and_apps(master: Daemon, scheduler: Daemon) -> set[str]:
+    weights, apps = master.url + "/weights", scheduler.url + "/v2/apps"
+    wait_for("both to serve", lambda: web.status_of(weights) == web.status_of(apps) == 200, PATIENCE_SECONDS)
+    return ({weight["role"] for weight in web.request("GET", weights).json()} |
+            {app["id"] for app in web.request("GET", apps).json()["apps"]})
 
 
 @scenario
-def silent_leaders_stay() -> None:
-    check_silent_leaders(fast=False)
-    check_silent_leaders(fast=True)
+def frozen_leaders_are_replaced_and_write_nothing_afterwards() -> None:
+    def changes(name: str, master: Daemon, scheduler: Daemon) -> list[tuple[str, object]]:
+        return [(master.url + "/weights", [{"role": name, "weight": 2}]),
+                (f"{scheduler.url}/v2/apps/{name}", {"cmd": "true", "instances": 0})]
+
+    with pairs(SESSION_MS, fast=True) as p:
+        freeze_with_a_store_server(p)
+        waiting = {name: web.send("PUT", url, body)
+                   for name, (url, body) in zip(("stale", "/stale"), changes("stale", *p.leaders))}
+        for standby in p.standbys:
+            wait_for(f"{standby.name} to take over", lambda: has_taken_over(standby), PATIENCE_SECONDS)
+            wait_for("the reason", lambda: "its process makes no progress" in standby.log())
+        for url, body in changes("new", *p.standbys):
+            wait_for(f"PUT {url}", lambda: web.request("PUT", url, body).status in (200, 201))
+
+        for server in p.cluster.store.servers:
+            server.resume()
+        for leader in p.leaders:
+            leader.signal(signal.SIGCONT)
+        accepted = {"new", "/new"}
+        for name, connection in waiting.items():    # A scheduler that has stepped down may pass the request on.
+            with contextlib.closing(connection), contextlib.suppress(*web.FAILURES):
+                accepted |= {name} if connection.getresponse().status < 300 else set()
+        for leader, line in zip(p.leaders, ("master.step_down", "seat.lost")):
+            wait_for(f"{leader.name} to step down", lambda: line in leader.log())
+        known = weights_and_apps(*p.standbys)
+        expect("accepted changes that the new leaders lack", accepted - known, set())
+        for standby in p.standbys:
+            standby.kill()
+        expect("what the store holds", weights_and_apps(*p.leaders), known)
+
+
+@scenario
+def frozen_leaders_without_a_heartbeat_stay() -> None:
+    """The leaders are of a release that sends no heartbeat."""
+    flags = {"fast_failover": "true"}
+    old = released.build(release="0.2.0")
+    with Cluster(agents=0, master_flags=flags, store_settings={"maxSessionTimeout": SESSION_MS}) as cluster:
+        marathon = Marathon(cluster, flags=flags)
+        leaders = [cluster.masters[0], marathon.schedulers[0]]
+        for leader, timeout in zip(leaders, (f"{SESSION_MS}ms", SESSION_MS)):
+            leader.stop()
+            leader.command = [f"{old}/{leader.command[0]}", *leader.command[1:], f"--zk_session_timeout={timeout}"]
+            leader.start()
+        weights_and_apps(*leaders)
+        standbys = [cluster.add_master(flags), marathon.add_standby(flags)]
+        for leader, standby in zip(leaders, standbys):
+            wait_until_watching(standby)
+            wait_until_accepted(leader)
+            leader.signal(signal.SIGSTOP)
+        expect_no_takeover(standbys)
 
 
 def check_leader_behind_a_dead_proxy(fast: bool) -> None:
