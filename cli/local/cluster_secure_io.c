@@ -160,7 +160,7 @@ static void list_gateways(const struct cluster *c, struct trust_cluster *setting
 	}
 }
 
-int cluster_secure_update(const struct cluster *c, struct pk_err *err)
+int cluster_secure_update(const struct cluster *c, size_t wanted, struct pk_err *err)
 {
 	struct pk_buf text = PK_BUF_INIT;
 	struct trust_cluster settings = { 0 };
@@ -176,7 +176,8 @@ int cluster_secure_update(const struct cluster *c, struct pk_err *err)
 	for (size_t i = 0; rc == 0 && i < cluster_total(c); i++) {
 		char *name = name_of(&c->servers[i]);
 
-		rc = write_dir(c, name, kind_of(&c->servers[i]), &settings, err);
+		if (i < c->count || i == wanted || has(c, name))
+			rc = write_dir(c, name, kind_of(&c->servers[i]), &settings, err);
 		free(name);
 	}
 	pk_buf_release(&text);

@@ -20,9 +20,9 @@ PK_CHECKED int cluster_secure_write(const struct cluster *c, const char *name,
 				    const struct pk_buf *secret, struct pk_err *err);
 /* Makes the authority, the cluster key and the administrator's directory in c->dir. */
 PK_CHECKED int cluster_secure_found(const struct cluster *c, struct pk_err *err);
-/* Makes the directories that are missing, and gives all of them the gateways' present ports. Does nothing
- * unless the cluster is secure. */
-PK_CHECKED int cluster_secure_update(const struct cluster *c, struct pk_err *err);
+/* Makes the missing directories of the store's servers and of process `wanted`, and gives all directories the gateways'
+ * present ports. Does nothing unless the cluster is secure. */
+PK_CHECKED int cluster_secure_update(const struct cluster *c, size_t wanted, struct pk_err *err);
 /* Returns owned: the security directory of server or daemon i, relative to the cluster's folder. */
 char *cluster_secure_dir(const struct cluster *c, size_t i);
 /* Returns an owned client context with the administrator's certificate; NULL unless the cluster is secure. */

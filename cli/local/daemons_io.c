@@ -265,7 +265,7 @@ static int daemon_start(struct cluster *c, size_t i, const char *extra, struct r
 	if (rc == 0)
 		rc = ports_settle(c, s, &r->err);
 	if (rc == 0)
-		rc = cluster_secure_update(c, &r->err);
+		rc = cluster_secure_update(c, i, &r->err);
 	if (rc == 0)
 		rc = spawn(c, i, program, extra, r);
 	if (rc == 0)
@@ -433,11 +433,30 @@ static int settle_late_ports(struct cluster *c, struct remote *r)
 	return rc;
 }
 
+/* The first gateway of a secure cluster makes an RSA key, which takes as long as the start of all other daemons.
+ * Its flags name their ports. */
+static int start_gateway_first(struct cluster *c, struct remote *r, size_t *started)
+{
+	int rc = 0;
+
+	up_map_plan(c, r);
+	for (size_t i = c->count; rc == 0 && i < cluster_total(c); i++) {
+		if (c->servers[i].ports[DAEMON_HTTP_PORT] == 0)
+			rc = ports_settle(c, &c->servers[i], &r->err);
+	}
+	return rc == 0 ? kind_start(c, DAEMON_GATEWAY, r, started) : rc;
+}
+
 int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *started)
 {
+	bool gateway_first = cluster_is_secure(c) && daemons_port(c, DAEMON_GATEWAY) == 0;
 	int rc = settle_late_ports(c, r);
 
 	remote_use_security(r, c);
+	if (rc == 0 && gateway_first)
+		rc = start_gateway_first(c, r, started);
+	uint16_t dns_port = daemons_port(c, DAEMON_DNS), lb_port = daemons_port(c, DAEMON_LB);
+
 	/* These keep trying until they reach each other, so none has to wait for another to start. */
 	for (enum daemon_id k = DAEMON_FIRST_KIND; rc == 0 && k <= DAEMON_LB; k++)
 		rc = kind_start(c, k, r, started);
@@ -450,6 +469,11 @@ int daemons_up(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *
 			rc = daemons_up_kind(c, k, r, timeout_ms, started);
 		if (rc == 0 && k == DAEMON_AGENT)
 			retire_replaced_agents(c, r);
+		/* Another program may have taken one of the ports that the gateway was told. */
+		if (k == DAEMON_LB && gateway_first &&
+		    (daemons_port(c, DAEMON_DNS) != dns_port ||
+		     daemons_port(c, DAEMON_LB) != lb_port))
+			daemons_stop_kind(c, DAEMON_GATEWAY);
 	}
 	return rc;
 }

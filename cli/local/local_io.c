@@ -9,11 +9,13 @@
 #include "cli/local/cluster_secure_io.h"
 #include "cli/status/peek_io.h"
 
-#define POLL_MS       50
-#define ASK_MS        1000
-#define LOG_TAIL      1500
-#define MAKE_TRIES    5
-#define COUNT_DEFAULT 3
+#define POLL_MS          50
+#define ASK_MS           1000
+#define ELECTION_MS      2000
+#define ELECTION_POLL_MS 5
+#define LOG_TAIL         1500
+#define MAKE_TRIES       5
+#define COUNT_DEFAULT    3
 
 /* ---- waiting until it serves ---- */
 
@@ -110,10 +112,38 @@ void local_show_logs(const struct cluster *c, bool only_ended)
 
 /* ---- up ---- */
 
+/* Returns false too if the server closes the connection without an answer. */
+static bool is_starting(const struct cluster_server *s, struct net_loop *l)
+{
+	struct ask srvr = { .host = "127.0.0.1",
+			    .port = s->ports[CLUSTER_CLIENT_PORT],
+			    .word = "srvr" };
+	struct server_health health = { 0 };
+
+	ask_all(l, &srvr, 1, ASK_MS);
+	health_read_srvr(&health, pk_buf_str(&srvr.answer));
+	bool starting = !srvr.connected || (srvr.answer.len > 0 && !health.serving);
+
+	pk_buf_release(&srvr.answer);
+	return starting;
+}
+
+/* A round of local_wait costs each secure server four TLS handshakes, which delay the election. `srvr` needs none. */
+static void await_election(const struct cluster *c, struct net_loop *l)
+{
+	int64_t end_us = net_now_fresh_us() + ELECTION_MS * 1000;
+
+	for (size_t i = 0; i < c->count; i++) {
+		while (proc_alive(&c->servers[i].proc) && net_now_fresh_us() < end_us &&
+		       is_starting(&c->servers[i], l))
+			local_pause(l, ELECTION_POLL_MS);
+	}
+}
+
 int local_up(struct cluster *c, struct net_loop *l, const char *store, int64_t timeout_ms,
 	     size_t *started, struct pk_err *err)
 {
-	int rc = cluster_secure_update(c, err);
+	int rc = cluster_secure_update(c, 0, err);
 
 	*started = 0;
 	for (size_t i = 0; rc == 0 && i < c->count; i++) {
@@ -126,6 +156,8 @@ int local_up(struct cluster *c, struct net_loop *l, const char *store, int64_t t
 		if (rc == 0)
 			rc = cluster_save(c, err); /* each at once: nothing may run unknown */
 	}
+	if (rc == 0 && *started > 0 && cluster_is_secure(c))
+		await_election(c, l);
 	return rc == 0 ? local_wait(c, l, timeout_ms, false, err) : rc;
 }
 

@@ -2,11 +2,22 @@
 
 #include "cli/local/local_io.h"
 
+static bool is_wanted(const struct remote *r)
+{
+	return !r->cli->set.no_map && cli_variable("NO_PADDOCK_MAP") == NULL;
+}
+
+void up_map_plan(struct cluster *c, struct remote *r)
+{
+	if (is_wanted(r))
+		pk_ignore(daemons_add(c, DAEMON_SCOPE, 1, &r->err), "up_map_start reports it");
+}
+
 void up_map_start(struct cluster *c, struct remote *r, int64_t timeout_ms, size_t *started)
 {
 	uint16_t port_before = daemons_port(c, DAEMON_SCOPE);
 
-	if (r->cli->set.no_map || cli_variable("NO_PADDOCK_MAP") != NULL)
+	if (!is_wanted(r))
 		return;
 	int rc = daemons_add(c, DAEMON_SCOPE, 1, &r->err);
 

@@ -122,6 +122,17 @@ def word(c: SecureCluster, name: str, text: str, identity: Optional[str]) -> str
 
 
 @scenario
+def first_gateway_starts_early_and_knows_all_ports() -> None:
+    c = shared()
+    pids = {name: c.daemons()[name]["pid"] for name in ("gateway.1", "master.1")}
+    ticks = {name: int(read(f"/proc/{pid}/stat").rpartition(")")[2].split()[19]) for name, pid in pids.items()}
+    expect("the gateway has started before the masters", ticks["gateway.1"] <= ticks["master.1"], True)
+    flags = read(f"/proc/{pids['gateway.1']}/cmdline").split("\0")
+    for name in {"dns.1", "lb.1", "scope.1"} & set(c.daemons()):
+        expect_in("the gateway's flags", f"--{name[:-2]}=127.0.0.1:{c.port(name)}", " ".join(flags))
+
+
+@scenario
 def ports_speak_only_tls() -> None:
     c = shared()
     expect_in("what up says", f"https://127.0.0.1:{c.port('master.1')}", c.announcement)
