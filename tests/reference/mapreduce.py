@@ -81,13 +81,17 @@ def new_cluster() -> Iterator[Cluster]:
             raise
 
 
+def check_free_space(c: Cluster) -> None:
+    state, = c.ask(f"http://{min(c.members(f'{HDFS}/name'))}:9870/jmx?qry=Hadoop:*,name=NameNodeInfo")["beans"]
+    expect("the DataNodes' free space, in 100 MiB",
+           [node["remaining"] // (100 << 20) for node in json.loads(state["LiveNodes"]).values()], [9] * 3)
+
+
 def install_hdfs(c: Cluster) -> None:
     command = printed(c.install("hdfs", hadoop.SMALL_HDFS), r"From outside: paddock exec (.* fs) -put")
     c.controls[0].write("/root/words", "\n".join(WORDS))
     c.execute(f"{command} -put - /words <words")
-    state, = c.ask(f"http://{min(c.members(f'{HDFS}/name'))}:9870/jmx?qry=Hadoop:*,name=NameNodeInfo")["beans"]
-    expect("the DataNodes' free space, in 100 MiB",
-           [node["remaining"] // (100 << 20) for node in json.loads(state["LiveNodes"]).values()], [9] * 3)
+    c.eventually(lambda: check_free_space(c))  # A heartbeat during the write has 128 MiB less.
 
 
 def install_yarn(c: Cluster) -> str:
