@@ -23,7 +23,7 @@ member() {
 	echo "${label%-*}-$1.${PADDOCK_INSTANCE_NAME#*.}"
 }
 serves() { timeout 3 bash -c ": </dev/tcp/$(member "$1")/$PORT0" 2>/dev/null; }
-is_empty() { [ "$(timeout 3 bash -c "head -n 1 </dev/tcp/$(member "$1")/$PORT1" 2>/dev/null)" = empty ]; }
+is_empty() { [ "$(timeout 3 bash -c "head -n 1 </dev/tcp/$(member "$1")/$PORT2" 2>/dev/null)" = empty ]; }
 nodetool() { "${brief_java[@]}" org.apache.cassandra.tools.NodeTool -p "$PORT2" -u member -pwf /dev/stdin "$@" <<<"$jmx_login"; }
 
 # Cassandra refuses a replacement for a member that never got into the ring. Such a member joins as a new one.
@@ -34,10 +34,11 @@ replaces() {
 
 # Waits until this member may enter the ring; new members do so in the order of their numbers. Member 0 founds the ring
 # only when members 1 and 2 have said that they are empty, because silence may mean that they are away with their data.
+# They say it on the JMX port, because Cassandra logs an error for each such answer on the port between members.
 await_turn() {
 	local announcer=
 	if ((me == 1 || me == 2)) && [ "$PADDOCK_REPLACEMENT" = false ] && [ ! -d data/data ]; then
-		"${brief_java[@]}" Empty "$PORT1" &
+		"${brief_java[@]}" Empty "$PORT2" &
 		announcer=$!
 	fi
 	if ((me > 0)) && [ "$PADDOCK_REPLACEMENT" = false ]; then
