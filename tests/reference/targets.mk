@@ -9,6 +9,11 @@ reference-disasters reference-health: $(O)/jepsen-clock.so
 bench-idle:
 	@$(PROVE) tests/bench/idle.py
 
+## make bench-headline   the README's figures, on three machines that paddock cluster init has set up, after make deb; ROUNDS=3
+.PHONY: bench-headline
+bench-headline:
+	@$(PROVE) tests/bench/nomad/headline.py
+
 ## make bench-fleet  a control machine's CPU time with simulated workers, after make deb; SIZES=500,2000 ONLY=released
 .PHONY: bench-fleet
 bench-fleet: $(O)/tests/reference/fleet
