@@ -62,17 +62,17 @@ static void print_table(const json_t *all)
 
 	DOC_EACH (c, all) {
 		table_text(&t, value_flag(c.at, "current") ? "*" : "");
-		table_text(&t, doc_text(c.at, "name"));
-		table_text(&t, doc_text(c.at, "user"));
+		table_text(&t, value_str(c.at, "name"));
+		table_text(&t, value_str(c.at, "user"));
 		const char *first = json_string_value(
 			json_array_get(value_at(c.at, "gateways"), 0));
 		table_text(&t, first != NULL ? first : "");
-		table_text(&t, doc_text(c.at, "fingerprint"));
+		table_text(&t, value_str(c.at, "fingerprint"));
 	}
 	table_print(&t, "There is no context: paddock login URL saves one.");
 	DOC_EACH (c, all)
 		if (value_flag(c.at, "current") && !value_is(c.at, "name", "(machine)"))
-			gateway_warn_of_local_cluster(doc_text(c.at, "name"));
+			gateway_warn_of_local_cluster(value_str(c.at, "name"));
 }
 
 static bool exists(const char *name)

@@ -8,11 +8,6 @@
 /* 15 digits show 0.1 as 0.1, and a time in seconds to ten microseconds. */
 #define FORM (JSON_ENCODE_ANY | JSON_REAL_PRECISION(15))
 
-const char *doc_text(const json_t *doc, const char *path)
-{
-	return value_text_or(doc, path, "");
-}
-
 json_t *doc_last(const json_t *array)
 {
 	size_t count = json_array_size(array);
@@ -34,7 +29,7 @@ json_t *doc_index(const json_t *array, const char *path)
 	json_t *index = json_object();
 
 	DOC_EACH (element, array)
-		json_object_set(index, doc_text(element.at, path), element.at);
+		json_object_set(index, value_str(element.at, path), element.at);
 	return index;
 }
 
@@ -90,7 +85,7 @@ void doc_note_faults(const json_t *refusal)
 		struct pk_buf errors = PK_BUF_INIT;
 
 		doc_join(value_at(fault.at, "errors"), &errors);
-		cli_note("%s: %s", doc_text(fault.at, "path"), pk_buf_str(&errors));
+		cli_note("%s: %s", value_str(fault.at, "path"), pk_buf_str(&errors));
 		pk_buf_release(&errors);
 	}
 }

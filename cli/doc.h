@@ -8,7 +8,6 @@
 #include "api/value.h"
 #include "base/opt.h"
 
-const char *doc_text(const json_t *doc, const char *path); /* "" when it is absent */
 json_t *doc_last(const json_t *array);
 /* Returns the first element whose text at `path` is `text`. */
 json_t *doc_find(const json_t *array, const char *path, const char *text);

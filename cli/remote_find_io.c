@@ -256,7 +256,7 @@ static int find_subscribed_scheduler(struct remote *r)
 	DOC_EACH (f, value_at(answer, "get_frameworks.frameworks")) {
 		if (value_flag(f.at, "connected") &&
 		    value_is(f.at, "framework_info.name", "marathon") &&
-		    peer_parse(&r->schedulers.all[0], doc_text(f.at, "framework_info.webui_url"),
+		    peer_parse(&r->schedulers.all[0], value_str(f.at, "framework_info.webui_url"),
 			       USUAL_PORT_SCHEDULER, false, NULL) == 0)
 			r->schedulers.count = 1;
 	}
@@ -300,17 +300,17 @@ int remote_masters_of_scheduler(struct remote *r)
 		return 0;
 	/* A scheduler that has just started answers before it has found its master. */
 	while ((rc = remote_scheduler(r, &(struct request){ .target = "/v2/info" }, &info)) == 0 &&
-	       *doc_text(info, leader) == '\0' && net_now_fresh_us() < end_us) {
+	       *value_str(info, leader) == '\0' && net_now_fresh_us() < end_us) {
 		json_decref(info);
 		info = NULL;
 		local_pause(r->loop, POLL_MS);
 	}
-	if (rc == 0 && *doc_text(info, leader) == '\0')
+	if (rc == 0 && *value_str(info, leader) == '\0')
 		rc = pk_err_set(&r->err, PK_ETIMEDOUT,
 				"the scheduler is not connected to a master: see its log, and "
 				"check its --master");
 	if (rc == 0)
-		rc = peers_parse(r, &r->masters, doc_text(info, leader), MASTER_PORT_DEFAULT);
+		rc = peers_parse(r, &r->masters, value_str(info, leader), MASTER_PORT_DEFAULT);
 	json_decref(info);
 	return rc;
 }

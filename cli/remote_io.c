@@ -175,12 +175,12 @@ int remote_refused(struct remote *r, unsigned status, struct pk_bytes body)
 		   : status == 503                ? PK_ETIMEDOUT
 						  : PK_ESTATE;
 
-	if (*doc_text(doc, "message") != '\0')
-		body = pk_bytes_str(doc_text(doc, "message"));
-	else if (*doc_text(doc, "description") != '\0') /* DC/OS's form */
-		body = pk_bytes_str(doc_text(doc, "description"));
-	else if (*doc_text(doc, "error") != '\0') /* the map's form */
-		body = pk_bytes_str(doc_text(doc, "error"));
+	if (*value_str(doc, "message") != '\0')
+		body = pk_bytes_str(value_str(doc, "message"));
+	else if (*value_str(doc, "description") != '\0') /* DC/OS's form */
+		body = pk_bytes_str(value_str(doc, "description"));
+	else if (*value_str(doc, "error") != '\0') /* the map's form */
+		body = pk_bytes_str(value_str(doc, "error"));
 	pk_utf8_add_line(&said, pk_utf8_cut(pk_text_trim(body), REFUSAL_BYTES_MAX));
 	if (status == 401 && r->has_saved_token)
 		pk_err_set(&r->err, code,

@@ -51,7 +51,7 @@ size_t adopt_count(const json_t *servers, const char *program)
 	size_t count = 0;
 
 	DOC_EACH (server, servers)
-		count += strcmp(doc_text(server.at, "program"), program != NULL ? program : "") ==
+		count += strcmp(value_str(server.at, "program"), program != NULL ? program : "") ==
 			 0;
 	return count;
 }
@@ -63,7 +63,7 @@ static void add_resources(json_t *report, json_t *agent, const char *role, const
 	DOC_EACH (each, resources) {
 		if (value_at(each.at, "provider_id") != NULL)
 			adopt_remark(
-				report, ADOPT_REFUSED, doc_text(agent, "address"),
+				report, ADOPT_REFUSED, value_str(agent, "address"),
 				"The agent has resources of a resource provider (CSI), which "
 				"Paddock does not run. Move their data to MOUNT or PATH disks.");
 		if (value_text(each.at, "disk.persistence.id") == NULL)
@@ -71,9 +71,9 @@ static void add_resources(json_t *report, json_t *agent, const char *role, const
 		add_one(agent, "volumes");
 		json_array_append_new(value_at(report, "volumes"),
 				      json_pack("{ss ss ss ss sf}", "id",
-						doc_text(each.at, "disk.persistence.id"), "role",
-						role, "agent_id", doc_text(agent, "id"), "hostname",
-						doc_text(agent, "hostname"), "size_mb",
+						value_str(each.at, "disk.persistence.id"), "role",
+						role, "agent_id", value_str(agent, "id"),
+						"hostname", value_str(agent, "hostname"), "size_mb",
 						value_real(each.at, "scalar.value")));
 	}
 }
@@ -89,11 +89,11 @@ static const char *agent_state(const json_t *listed)
 
 static void add_agent(json_t *report, const json_t *listed)
 {
-	const char *at = strchr(doc_text(listed, "pid"), '@'), *role;
+	const char *at = strchr(value_str(listed, "pid"), '@'), *role;
 	json_t *resources;
-	json_t *agent = json_pack("{ss ss ss ss si si}", "id", doc_text(listed, "id"), "address",
+	json_t *agent = json_pack("{ss ss ss ss si si}", "id", value_str(listed, "id"), "address",
 				  at != NULL ? at + 1 : "", "hostname",
-				  doc_text(listed, "hostname"), "state", agent_state(listed),
+				  value_str(listed, "hostname"), "state", agent_state(listed),
 				  "tasks", 0, "volumes", 0);
 
 	json_object_foreach (value_at(listed, "reserved_resources_full"), role, resources)
@@ -111,15 +111,15 @@ void adopt_add_agents(json_t *report, const json_t *answer)
 	DOC_EACH (listed, value_at(answer, "slaves"))
 		add_agent(report, listed.at);
 	DOC_EACH (absent, value_at(answer, "recovered_slaves")) {
-		const char *id = value_text_or(absent.at, "id", doc_text(absent.at, "id.value"));
+		const char *id = value_text_or(absent.at, "id", value_str(absent.at, "id.value"));
 
 		if (json_object_get(by_id, id) != NULL)
 			continue;
 		json_array_append_new(value_at(report, "agents"),
 				      json_pack("{ss ss ss ss si si}", "id", id, "address", "",
-						"hostname", doc_text(absent.at, "hostname"),
+						"hostname", value_str(absent.at, "hostname"),
 						"state", "recovered", "tasks", 0, "volumes", 0));
-		adopt_remark(report, ADOPT_UNREAD, doc_text(absent.at, "hostname"),
+		adopt_remark(report, ADOPT_UNREAD, value_str(absent.at, "hostname"),
 			     "The agent has not registered with the present leader yet, so its "
 			     "tasks and volumes are unknown.");
 	}
@@ -157,14 +157,14 @@ static void judge_takeover(json_t *agent, const json_t *task)
 
 static void add_framework(json_t *report, const json_t *listed, const json_t *agents)
 {
-	const char *name = doc_text(listed, "name");
+	const char *name = value_str(listed, "name");
 	bool is_connected = value_flag(listed, "connected") || value_flag(listed, "active");
 	json_t *roles = json_incref(value_at(listed, "roles"));
 	json_t *framework = json_pack(
-		"{ss ss ss so ss ss sb sI}", "id", doc_text(listed, "id"), "name", name, "state",
+		"{ss ss ss so ss ss sb sI}", "id", value_str(listed, "id"), "name", name, "state",
 		is_connected ? "connected" : "disconnected", "roles",
 		roles != NULL ? roles : json_pack("[s]", value_text_or(listed, "role", "*")),
-		"principal", doc_text(listed, "principal"), "user", doc_text(listed, "user"),
+		"principal", value_str(listed, "principal"), "user", value_str(listed, "user"),
 		"checkpoint", value_flag(listed, "checkpoint"), "tasks",
 		(json_int_t)value_count(listed, "tasks"));
 
@@ -172,9 +172,9 @@ static void add_framework(json_t *report, const json_t *listed, const json_t *ag
 	if (doc_find(value_at(listed, "labels"), "key", DRAIN_MOVES_LABEL) != NULL)
 		json_object_set_new(framework, "program", json_string(ADOPT_PADDOCK));
 	DOC_EACH (task, value_at(listed, "tasks")) {
-		json_t *agent = json_object_get(agents, doc_text(task.at, "slave_id"));
+		json_t *agent = json_object_get(agents, value_str(task.at, "slave_id"));
 
-		add_one(value_at(report, "tasks"), doc_text(task.at, "state"));
+		add_one(value_at(report, "tasks"), value_str(task.at, "state"));
 		judge_container(report, name, value_at(task.at, "container"));
 		if (agent == NULL)
 			continue;
@@ -200,13 +200,13 @@ void adopt_add_frameworks(json_t *report, const json_t *answer)
 
 bool adopt_add_version(json_t *daemon, const json_t *answer)
 {
-	const char *ours = after(doc_text(answer, "build_user"), OUR_BUILD_USER);
+	const char *ours = after(value_str(answer, "build_user"), OUR_BUILD_USER);
 
 	if (value_text(answer, "version") == NULL)
 		return false;
 	json_object_set_new(daemon, "program", json_string(ours != NULL ? ADOPT_PADDOCK : "mesos"));
 	json_object_set_new(daemon, "version",
-			    json_string(ours != NULL ? ours : doc_text(answer, "version")));
+			    json_string(ours != NULL ? ours : value_str(answer, "version")));
 	return true;
 }
 
@@ -274,7 +274,7 @@ static void add_flag(json_t *table, const char *address, const char *name, const
 
 void adopt_add_flags(json_t *report, json_t *table, const json_t *daemon, const json_t *flags)
 {
-	const char *address = doc_text(daemon, "address"), *name;
+	const char *address = value_str(daemon, "address"), *name;
 	json_t *value;
 
 	json_object_foreach ((json_t *)flags, name, value) {
@@ -345,15 +345,15 @@ static void judge_idle_flags(json_t *report)
 static void judge_daemons(json_t *report, const json_t *daemons)
 {
 	DOC_EACH (daemon, daemons) {
-		const char *address = doc_text(daemon.at, "address");
+		const char *address = value_str(daemon.at, "address");
 
 		if (!value_is(daemon.at, "program", "mesos"))
 			continue;
-		if (after(doc_text(daemon.at, "version"), TRIED_VERSION) == NULL)
+		if (after(value_str(daemon.at, "version"), TRIED_VERSION) == NULL)
 			adopt_remark(report, ADOPT_DIFFERENT, address,
 				     "The daemon is Mesos %.40s. The move has been tried only with "
 				     "Mesos 1.12, so rehearse it first.",
-				     doc_text(daemon.at, "version"));
+				     value_str(daemon.at, "version"));
 		if (value_int(daemon.at, "tasks_with_gpus") +
 			    value_int(daemon.at, "docker_volumes") >
 		    0)
@@ -376,7 +376,7 @@ static void judge_store(json_t *report)
 		if (value_is(server.at, "program", "zookeeper") &&
 		    value_is(server.at, "mode", "standalone"))
 			adopt_remark(
-				report, ADOPT_DIFFERENT, doc_text(server.at, "address"),
+				report, ADOPT_DIFFERENT, value_str(server.at, "address"),
 				"Paddock's store cannot follow a standalone ZooKeeper. Leave out "
 				"steps 1 and 5, and give ZooKeeper's address for NEW_STORE. "
 				"Afterwards zk-migrate import can move its files.");
@@ -386,9 +386,9 @@ static bool is_imported(const json_t *report, const json_t *old)
 {
 	DOC_EACH (scheduler, value_at(report, "new_schedulers")) {
 		const json_t *done = json_object_get(value_at(scheduler.at, "imports"),
-						     doc_text(old, "kind"));
+						     value_str(old, "kind"));
 
-		if (value_is(done, "frameworkId", doc_text(old, "framework_id")))
+		if (value_is(done, "frameworkId", value_str(old, "framework_id")))
 			return true;
 	}
 	return false;
@@ -397,7 +397,7 @@ static bool is_imported(const json_t *report, const json_t *old)
 static const char *scheduler_state(const json_t *report, const json_t *old)
 {
 	const json_t *frameworks = value_at(report, "frameworks");
-	const json_t *framework = doc_find(frameworks, "id", doc_text(old, "framework_id"));
+	const json_t *framework = doc_find(frameworks, "id", value_str(old, "framework_id"));
 	bool runs = value_int(old, "candidates") > 0;
 
 	if (value_is(framework, "program", ADOPT_PADDOCK))
@@ -414,7 +414,7 @@ static const char *scheduler_state(const json_t *report, const json_t *old)
 
 static void judge_old_state(json_t *report, json_t *old)
 {
-	const char *path = doc_text(old, "path");
+	const char *path = value_str(old, "path");
 
 	json_object_set_new(old, "state", json_string(scheduler_state(report, old)));
 	if (value_is(old, "state", "imported") && value_int(old, "candidates") > 0)
@@ -440,14 +440,14 @@ static bool has_old_name(const json_t *framework)
 	static const char *const names[] = { "marathon", "metronome", "chronos" };
 
 	for (size_t i = 0; i < PK_COUNT(names); i++)
-		if (after(doc_text(framework, "name"), names[i]) != NULL)
+		if (after(value_str(framework, "name"), names[i]) != NULL)
 			return true;
 	return false;
 }
 
 static void judge_framework(json_t *report, json_t *framework)
 {
-	const char *id = doc_text(framework, "id");
+	const char *id = value_str(framework, "id");
 	const json_t *ours = doc_find(value_at(report, "new_schedulers"), "framework_id", id);
 	bool has_state = doc_find(value_at(report, "schedulers"), "framework_id", id) != NULL;
 
@@ -462,7 +462,7 @@ static void judge_framework(json_t *report, json_t *framework)
 	} else if (has_old_name(framework)) {
 		json_object_set_new(framework, "state_missing", json_true());
 		adopt_remark(
-			report, ADOPT_UNREAD, doc_text(framework, "name"),
+			report, ADOPT_UNREAD, value_str(framework, "name"),
 			"The stored state of this framework was not found. Name its place with "
 			"--scheduler=zk://HOST:PORT/PATH.");
 	}

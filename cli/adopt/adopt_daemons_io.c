@@ -36,7 +36,7 @@ static char *without_address(const char *failure, const char *address)
 
 static const char *note_failure(struct asking *k, json_t *daemon, const struct sweep_answer *a)
 {
-	const char *address = doc_text(daemon, "address");
+	const char *address = value_str(daemon, "address");
 
 	if (a->status == 0) {
 		char *failure = without_address(a->failure, address);
@@ -135,9 +135,9 @@ static void take_master_flags(struct asking *k, json_t *master, const json_t *fl
 
 	if (value_is(master, "program", "mesos")) {
 		json_object_set_new(master, "quorum",
-				    json_integer(atoi(doc_text(flags, "quorum"))));
+				    json_integer(atoi(value_str(flags, "quorum"))));
 		adopt_add_flags(k->report, k->flags, master, flags);
-	} else if (election_url_parse(&url, doc_text(flags, "zk"), &PK_ERR_INIT) == 0) {
+	} else if (election_url_parse(&url, value_str(flags, "zk"), &PK_ERR_INIT) == 0) {
 		json_object_set_new(master, "store", value_string(url.servers));
 		election_url_release(&url);
 	}
@@ -150,7 +150,7 @@ static void note_copy_problems(struct asking *k, const json_t *master, const jso
 
 	DOC_EACH (problem, value_at(takeover, "problems"))
 		adopt_remark(k->report, is_past ? ADOPT_DIFFERENT : ADOPT_UNREAD,
-			     doc_text(master, "address"),
+			     value_str(master, "address"),
 			     "Paddock's master %s of the Mesos leader: %s",
 			     is_past ? "took over without a complete copy" : "has no complete copy",
 			     json_is_string(problem.at) ? json_string_value(problem.at) : "");
@@ -182,12 +182,12 @@ static void take_metrics(struct asking *k, const json_t *leader, const json_t *m
 
 	if (frameworks > (double)value_count(k->lists->frameworks, "frameworks"))
 		adopt_remark(
-			k->report, ADOPT_UNREAD, doc_text(leader, "address"),
+			k->report, ADOPT_UNREAD, value_str(leader, "address"),
 			"The master counts %.0f frameworks, and lists only %zu. Give a --login "
 			"that its ACLs allow to view all frameworks, tasks and roles.",
 			frameworks, value_count(k->lists->frameworks, "frameworks"));
 	if (unreachable > 0)
-		adopt_remark(k->report, ADOPT_DIFFERENT, doc_text(leader, "address"),
+		adopt_remark(k->report, ADOPT_DIFFERENT, value_str(leader, "address"),
 			     "The master remembers unreachable agents (%.0f), which this report "
 			     "leaves out. Replace them too if they return.",
 			     unreachable);

@@ -150,7 +150,7 @@ static void plan_store(json_t *step, const json_t *report)
 				 "address of the machine that will run zk-migrate. "
 				 "NEW_STORE below stands for its addresses; give them to this "
 				 "command with --target-zk.");
-	char *source = pk_asprintf("--source-zk=%s", doc_text(report, "zk.servers"));
+	char *source = pk_asprintf("--source-zk=%s", value_str(report, "zk.servers"));
 	char *target = pk_asprintf("--target-zk=%s", hosts != NULL ? hosts : "NEW_STORE");
 	add_word(&sides, source);
 	add_word(&sides, target);
@@ -185,7 +185,7 @@ static void plan_hand_over(json_t *step, const json_t *report)
 	add_action(step, "End the migration, and check the result:");
 	add_command(step, "zk-migrate sync stop");
 	struct pk_buf url = PK_BUF_INIT;
-	add_new_url(&url, report, "--zk=", doc_text(report, "zk.path"));
+	add_new_url(&url, report, "--zk=", value_str(report, "zk.path"));
 	add_command(step, "paddock adopt%s", pk_buf_str(&url));
 	pk_buf_release(&url);
 }
@@ -194,7 +194,7 @@ static void plan_hand_over(json_t *step, const json_t *report)
 
 static void add_master_start(json_t *step, const json_t *report, bool stops_mesos)
 {
-	add_url_setting(step, report, "paddock-master", "MESOS_ZK=", doc_text(report, "zk.path"));
+	add_url_setting(step, report, "paddock-master", "MESOS_ZK=", value_str(report, "zk.path"));
 	if (stops_mesos)
 		add_command(step, "systemctl disable --now mesos-master");
 	add_command(step, "systemctl enable --now paddock-master");
@@ -237,7 +237,7 @@ static void plan_masters(json_t *step, const json_t *report)
 	if (adopt_count(masters, "mesos") == 0)
 		return;
 	if (ours == 0 && (spare = spare_master(masters)) != NULL) {
-		add_action(step, "Replace one standby. On %s:", doc_text(spare, "address"));
+		add_action(step, "Replace one standby. On %s:", value_str(spare, "address"));
 		add_master_start(step, report, true);
 	} else if (ours == 0) {
 		add_action(step, "Mesos needs all its masters for its quorum, so start the first "
@@ -252,7 +252,7 @@ static void plan_masters(json_t *step, const json_t *report)
 
 		if (master != spare && value_is(master, "program", "mesos"))
 			pk_buf_printf(&order, "%s%s", order.len > 0 ? ", then on " : "",
-				      doc_text(master, "address"));
+				      value_str(master, "address"));
 	}
 	add_action(step, "Replace the remaining Mesos masters. On %s:", pk_buf_str(&order));
 	add_master_start(step, report, true);
@@ -266,7 +266,7 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 {
 	static const char unit[] = "paddock-marathon";
 	const json_t *framework = doc_find(value_at(report, "frameworks"), "id",
-					   doc_text(old, "framework_id"));
+					   value_str(old, "framework_id"));
 	const char *path = value_text_or(old != NULL ? old : report, "new_path", "/UNUSED_PATH");
 	const json_t *roles = value_at(framework, "roles");
 
@@ -275,16 +275,16 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 		   "will listen:",
 		   old != NULL ? "a machine of that Marathon, whose settings it reads"
 			       : "any machine");
-	add_url_setting(step, report, unit, "MARATHON_MASTER=", doc_text(report, "zk.path"));
+	add_url_setting(step, report, unit, "MARATHON_MASTER=", value_str(report, "zk.path"));
 	add_url_setting(step, report, unit, "MARATHON_ZK=", path);
 	add_setting(step, unit, "MARATHON_HTTP_PORT", SCHEDULER_PORT);
 	add_setting(step, unit, "MARATHON_HTTP_ADDRESS", "ADDRESS");
 	if (old != NULL)
 		add_setting(step, unit, "MARATHON_AWAIT_IMPORT", "true");
-	if (*doc_text(framework, "user") != '\0')
-		add_setting(step, unit, "MARATHON_MESOS_USER", doc_text(framework, "user"));
+	if (*value_str(framework, "user") != '\0')
+		add_setting(step, unit, "MARATHON_MESOS_USER", value_str(framework, "user"));
 	if (framework != NULL && !value_is(framework, "name", "marathon"))
-		add_setting(step, unit, "MARATHON_FRAMEWORK_NAME", doc_text(framework, "name"));
+		add_setting(step, unit, "MARATHON_FRAMEWORK_NAME", value_str(framework, "name"));
 	if (json_array_size(roles) == 1 && !value_lists(roles, "*") &&
 	    json_is_string(json_array_get(roles, 0)))
 		add_setting(step, unit, "MARATHON_MESOS_ROLE",
@@ -294,22 +294,22 @@ static void add_scheduler_start(json_t *step, const json_t *report, const json_t
 
 static void add_import(json_t *step, const json_t *old)
 {
-	const char *kind = doc_text(old, "kind");
+	const char *kind = value_str(old, "kind");
 	struct pk_buf url = PK_BUF_INIT;
 
-	add_word(&url, doc_text(old, "url"));
+	add_word(&url, value_str(old, "url"));
 	if (value_int(old, "candidates") > 0) {
 		add_action(step,
 			   "Check the import of %s, and correct all problems except that the old "
 			   "scheduler runs:",
-			   doc_text(old, "path"));
+			   value_str(old, "path"));
 		add_command(step, "paddock import %s%s --marathon=ADDRESS:%s --dry-run", kind,
 			    pk_buf_str(&url), SCHEDULER_PORT);
 		add_action(step, "On every machine that runs this scheduler:");
 		add_command(step, "systemctl disable --now %s", kind);
 	}
-	add_action(step,
-		   "Import %s, and point its clients to the new scheduler:", doc_text(old, "path"));
+	add_action(step, "Import %s, and point its clients to the new scheduler:",
+		   value_str(old, "path"));
 	add_command(step, "paddock import %s%s --marathon=ADDRESS:%s", kind, pk_buf_str(&url),
 		    SCHEDULER_PORT);
 	pk_buf_release(&url);
@@ -380,11 +380,11 @@ static void plan_agents(json_t *step, const json_t *report)
 	if (next == NULL)
 		return;
 	add_action(step, "Replace one Mesos agent after the other, beginning with %s. On each:",
-		   doc_text(next, "address"));
+		   value_str(next, "address"));
 	add_command(step, "paddock-agent --paddock.checkWorkDir");
 	add_action(step, "If that check names no problem:");
 	add_url_setting(step, report, "paddock-agent",
-			"MESOS_MASTER=", doc_text(report, "zk.path"));
+			"MESOS_MASTER=", value_str(report, "zk.path"));
 	add_command(step, "systemctl disable --now mesos-slave");
 	add_command(step, "systemctl enable --now paddock-agent");
 }

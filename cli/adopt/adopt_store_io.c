@@ -124,7 +124,7 @@ static void read_stage(struct remote *r, struct net_tls *tls, const struct healt
 		json_object_set_new(value_at(report, "new_store"), "stage",
 				    json_string(zk_move_stage_name(q.stage)));
 	else
-		adopt_remark(report, ADOPT_UNREAD, doc_text(report, "new_store.hosts"),
+		adopt_remark(report, ADOPT_UNREAD, value_str(report, "new_store.hosts"),
 			     "The store did not tell whether it follows ZooKeeper.%s",
 			     q.is_denied ? " Run this command on a machine that is in its "
 					   "paddock.migrateFrom, or give the "
@@ -209,7 +209,7 @@ static int read_new_store(struct remote *r, struct net_tls *tls, const char *hos
 
 int adopt_read_stores(struct remote *r, json_t *report)
 {
-	const char *hosts = doc_text(report, "zk.servers");
+	const char *hosts = value_str(report, "zk.servers");
 	json_t *servers = value_at(report, "store");
 	struct health *h = pk_alloc(sizeof(*h));
 	struct cli options = *r->cli;

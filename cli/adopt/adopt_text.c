@@ -80,7 +80,7 @@ static void add_texts(struct table *t, const json_t *item, const char *members)
 		if (json_is_integer(value))
 			table_cell(t, "%lld", json_integer_value(value));
 		else
-			table_text(t, doc_text(item, names.items[i]));
+			table_text(t, value_str(item, names.items[i]));
 	}
 	pk_strs_release(&names);
 }
@@ -105,7 +105,7 @@ static void master_row(struct table *t, const json_t *master)
 {
 	add_texts(t, master, "address hostname program version");
 	table_text(t, value_flag(master, "leads") ? "leader" : "standby");
-	table_text(t, value_is(master, "takeover", "none") ? "" : doc_text(master, "takeover"));
+	table_text(t, value_is(master, "takeover", "none") ? "" : value_str(master, "takeover"));
 }
 
 static void agent_row(struct table *t, const json_t *agent)
@@ -201,7 +201,7 @@ static void add_remarks(struct page *p, const char *name, const char *title)
 	if (json_array_size(list) == 0)
 		add_line(p, 2, "nothing");
 	for (size_t i = 0; i < shown(p, json_array_size(list)); i++) {
-		add_line(p, 2, "- %s", doc_text(json_array_get(list, i), "text"));
+		add_line(p, 2, "- %s", value_str(json_array_get(list, i), "text"));
 		add_places(p, value_at(json_array_get(list, i), "where"));
 	}
 	add_omitted(p, json_array_size(list));
@@ -214,10 +214,10 @@ static void add_steps(struct page *p)
 	add_heading(p, "Steps");
 	DOC_EACH (step, value_at(p->report, "steps")) {
 		is_done = is_done && value_is(step.at, "state", "done");
-		add_line(p, 2, "%zu. %s [%s]: %s", step.index + 1, doc_text(step.at, "name"),
-			 doc_text(step.at, "state"), doc_text(step.at, "summary"));
+		add_line(p, 2, "%zu. %s [%s]: %s", step.index + 1, value_str(step.at, "name"),
+			 value_str(step.at, "state"), value_str(step.at, "summary"));
 		DOC_EACH (action, value_at(step.at, "actions")) {
-			add_line(p, 5, "%s", doc_text(action.at, "text"));
+			add_line(p, 5, "%s", value_str(action.at, "text"));
 			DOC_EACH (command, value_at(action.at, "commands"))
 				add_line(p, 9, "%s", json_string_value(command.at));
 		}

@@ -66,11 +66,11 @@ static int32_t read_candidates(struct zks *z, const char *folder, const char *la
 static void add_master(json_t *report, const char *text)
 {
 	json_auto_t *info = json_loads(text, 0, NULL);
-	const char *at = strchr(doc_text(info, "pid"), '@');
+	const char *at = strchr(value_str(info, "pid"), '@');
 	json_t *masters = value_at(report, "masters");
 
 	if (at == NULL) {
-		adopt_remark(report, ADOPT_UNREAD, doc_text(report, "zk.path"),
+		adopt_remark(report, ADOPT_UNREAD, value_str(report, "zk.path"),
 			     "A node of the election does not name a master.");
 	} else if (doc_find(masters, "address", at + 1) != NULL) {
 		/* A master that has restarted has two nodes until its old session ends. */
@@ -80,7 +80,7 @@ static void add_master(json_t *report, const char *text)
 			"old session has ended.");
 	} else {
 		json_array_append_new(masters, json_pack("{ss ss sb}", "address", at + 1,
-							 "hostname", doc_text(info, "hostname"),
+							 "hostname", value_str(info, "hostname"),
 							 "leads", json_array_size(masters) == 0));
 	}
 }
@@ -159,12 +159,12 @@ static void add_old_state(struct search *s, const char *path, enum legacy_kind k
 
 	/* A state that the search has found may also be named with --scheduler. */
 	if (id == NULL || doc_find(value_at(s->report, "schedulers"), "framework_id",
-				   doc_text(document, "frameworkId")) == NULL)
+				   value_str(document, "frameworkId")) == NULL)
 		json_array_append_new(
 			value_at(s->report, "schedulers"),
 			json_pack("{ss so so ss ss* so sI sO}", "kind", legacy_name(kind), "path",
 				  value_string(path), "url", value_string(url), "framework_id",
-				  doc_text(document, "frameworkId"), "storage_version",
+				  value_str(document, "frameworkId"), "storage_version",
 				  value_text(document, "storageVersion"), "counts",
 				  count_state(document, kind), "candidates",
 				  (json_int_t)json_array_size(candidates), "problems",
@@ -314,7 +314,7 @@ static void search_and_choose_paths(struct search *s)
 		return;
 	DOC_EACH (old, value_at(s->report, "schedulers"))
 		if (value_is(old.at, "kind", "marathon") &&
-		    !choose_new_path(s, old.at, doc_text(old.at, "path")))
+		    !choose_new_path(s, old.at, value_str(old.at, "path")))
 			return;
 }
 

@@ -28,7 +28,7 @@ static int ask_jobs(struct remote *r, const struct request *q, json_t **answer)
 
 	if (rc != 0)
 		return rc;
-	jobs.all[0].port = (uint16_t)atoi(doc_text(flags, "jobs_port"));
+	jobs.all[0].port = (uint16_t)atoi(value_str(flags, "jobs_port"));
 	if (jobs.all[0].port == 0)
 		return pk_err_set(&r->err, PK_ENOENT,
 				  "this scheduler runs no jobs: start it with --jobs_port");
@@ -75,9 +75,9 @@ static void print_report(const json_t *document, const json_t *answer)
 		pk_buf_printf(&line, "%s%s %lld", line.len > 0 ? ", " : "", what,
 			      json_integer_value(count));
 	if (value_at(document, "frameworkId") != NULL)
-		cli_say("Framework: %s", doc_text(document, "frameworkId"));
+		cli_say("Framework: %s", value_str(document, "frameworkId"));
 	if (value_at(document, "storageVersion") != NULL)
-		cli_say("Storage version: %s", doc_text(document, "storageVersion"));
+		cli_say("Storage version: %s", value_str(document, "storageVersion"));
 	if (line.len > 0)
 		cli_say("Found: %s", pk_buf_str(&line));
 	pk_buf_release(&line);
@@ -93,7 +93,7 @@ static void print_report(const json_t *document, const json_t *answer)
 	else
 		cli_say("This state was imported at %s. Nothing was changed. To import it anew, "
 			"start the scheduler with an unused path in --zk.",
-			doc_text(answer, "import.importedAt"));
+			value_str(answer, "import.importedAt"));
 }
 
 /* The scheduler had registered on its own before the import. That framework would stay for the failover timeout. */
@@ -142,7 +142,7 @@ static void refuse_for_running(json_t *answer, json_t *running)
 						   "%s, and now competes with the old one: "
 						   "stop one of the two at once. To move again, "
 						   "start the new one with an unused path in --zk",
-						   doc_text(answer, "import.importedAt")));
+						   value_str(answer, "import.importedAt")));
 	json_object_update_new(answer, json_pack("{ss ss so}", "outcome", "refused", "message",
 						 "Nothing was imported: see the problems.",
 						 "problems", problems));
@@ -163,7 +163,7 @@ static int send_in_steps(struct remote *r, const json_t *document, json_t **answ
 		cli_progress("Checked %lld of %lld", (long long)value_int(*answer, "checked"),
 			     (long long)value_int(*answer, "items"));
 		pk_buf_add_str(&query, "?check=");
-		pk_percent_encode(doc_text(*answer, "check"), PK_PERCENT_UNRESERVED, &query);
+		pk_percent_encode(value_str(*answer, "check"), PK_PERCENT_UNRESERVED, &query);
 		json_decref(*answer);
 		*answer = NULL;
 		rc = ask(r, OF_SERVICES, pk_buf_str(&query), empty, answer);
@@ -268,16 +268,16 @@ int cmd_import_status(struct remote *r)
 	}
 	json_object_foreach (imports, source, done)
 		cli_say("Imported from %s at %s: %s the framework %s.", source,
-			doc_text(done, "importedAt"),
+			value_str(done, "importedAt"),
 			value_flag(done, "tookFramework") ? "took over" : "only the jobs of",
-			doc_text(done, "frameworkId"));
+			value_str(done, "frameworkId"));
 	struct table t = table_new("kind id agent volumes");
 	DOC_EACH (stray, unknown) {
 		struct pk_buf volumes = PK_BUF_INIT;
 
-		table_text(&t, doc_text(stray.at, "kind"));
-		table_text(&t, doc_text(stray.at, "id"));
-		table_text(&t, doc_text(stray.at, "agentId"));
+		table_text(&t, value_str(stray.at, "kind"));
+		table_text(&t, value_str(stray.at, "id"));
+		table_text(&t, value_str(stray.at, "agentId"));
 		doc_join(value_at(stray.at, "volumes"), &volumes);
 		table_take(&t, &volumes);
 	}

@@ -203,14 +203,15 @@ int import_read_source(struct remote *r, const char *source, struct legacy *l, j
 static void add_tasks(json_t *to, const json_t *tasks, const json_t *agents)
 {
 	DOC_EACH (task, tasks) {
-		const char *pid = doc_text(json_object_get(agents, doc_text(task.at, "slave_id")),
-					   "pid");
+		const char *pid = value_str(json_object_get(agents, value_str(task.at, "slave_id")),
+					    "pid");
 		const char *at = strchr(pid, '@');
 
-		json_array_append_new(to, json_pack("{ss ss ss ss*}", "id", doc_text(task.at, "id"),
-						    "state", doc_text(task.at, "state"), "agentId",
-						    doc_text(task.at, "slave_id"), "agent",
-						    at != NULL ? at + 1 : NULL));
+		json_array_append_new(to,
+				      json_pack("{ss ss ss ss*}", "id", value_str(task.at, "id"),
+						"state", value_str(task.at, "state"), "agentId",
+						value_str(task.at, "slave_id"), "agent",
+						at != NULL ? at + 1 : NULL));
 	}
 }
 
@@ -222,8 +223,8 @@ static json_t *describe_framework(const json_t *f, const json_t *agents)
 	add_tasks(tasks, value_at(f, "tasks"), agents);
 	add_tasks(tasks, value_at(f, "unreachable_tasks"), agents);
 	return json_pack("{ss ss ss ss so so}", "state",
-			 is_connected ? "connected" : "disconnected", "name", doc_text(f, "name"),
-			 "principal", doc_text(f, "principal"), "user", doc_text(f, "user"),
+			 is_connected ? "connected" : "disconnected", "name", value_str(f, "name"),
+			 "principal", value_str(f, "principal"), "user", value_str(f, "user"),
 			 "roles",
 			 roles != NULL ? roles : json_pack("[s]", value_text_or(f, "role", "*")),
 			 "tasks", tasks);

@@ -52,7 +52,7 @@ static void open_slot(struct remote *r, struct slot *s)
 {
 	const struct api_client_opts opts = {
 		.tls_context = s->sweep->https ? r->tls : NULL,
-		.tls_name = s->by_name ? doc_text(s->daemon, "hostname") : NULL,
+		.tls_name = s->by_name ? value_str(s->daemon, "hostname") : NULL,
 		.authorization = s->sweep->authorization,
 		.body_bytes_max = s->sweep->body_bytes_max,
 		.connect_ms = r->timeout_ms,
@@ -65,7 +65,7 @@ static void open_slot(struct remote *r, struct slot *s)
 /* Leaves the slot free if the daemon has no usable address. */
 static void begin(struct remote *r, const struct sweep *sweep, json_t *daemon, struct slot *s)
 {
-	const char *address = doc_text(daemon, "address"), *name = doc_text(daemon, "hostname");
+	const char *address = value_str(daemon, "address"), *name = value_str(daemon, "hostname");
 	struct sweep_answer answer = { .target = sweep->target,
 				       .failure = "its address is malformed" };
 	struct peer peer;

@@ -94,7 +94,7 @@ static json_t *removals_of(const json_t *plan)
 			    value_is(action.at, "action", "StopPod"))
 				json_array_append_new(ids, json_string(value_text_or(
 								   action.at, "app",
-								   doc_text(action.at, "pod"))));
+								   value_str(action.at, "pod"))));
 		}
 	}
 	return ids;
@@ -119,7 +119,7 @@ static int check_group(struct remote *r, const json_t *group)
 
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
-	char *target = app_target("groups", doc_text(group, "id"), "?dryRun=true");
+	char *target = app_target("groups", value_str(group, "id"), "?dryRun=true");
 	rc = remote_scheduler(
 		r, &(struct request){ .method = "PUT", .target = target, .json = group }, &plan);
 	free(target);
@@ -217,7 +217,7 @@ static int preview(struct remote *r, const json_t *definition)
 			      : pk_err_set(&r->err, PK_ESTATE,
 					   "this scheduler cannot show a preview: upgrade it");
 	char *target = app_target(
-		kind_of(definition), doc_text(definition, "id"),
+		kind_of(definition), value_str(definition, "id"),
 		"?dryRun=true&definitions=true&partialUpdate=false&keepVolumes=true&force=true");
 	rc = remote_scheduler(
 		r, &(struct request){ .method = "PUT", .target = target, .json = definition },
@@ -235,7 +235,7 @@ static int preview(struct remote *r, const json_t *definition)
 
 int app_deploy(struct remote *r, json_t *definition, const char *done)
 {
-	const char *id = doc_text(definition, "id"), *kind = kind_of(definition);
+	const char *id = value_str(definition, "id"), *kind = kind_of(definition);
 	bool several = json_is_array(definition);
 
 	if (*id == '\0' && value_at(definition, "services") != NULL)
@@ -503,13 +503,13 @@ static int bring_back(struct remote *r, const json_t *app)
 {
 	json_auto_t *list = NULL;
 
-	if (app_get(r, doc_text(app, "id"), "/versions", &list) != 0)
+	if (app_get(r, value_str(app, "id"), "/versions", &list) != 0)
 		return r->err.code;
-	const char *version = version_before(value_at(list, "versions"), doc_text(app, "version"));
+	const char *version = version_before(value_at(list, "versions"), value_str(app, "version"));
 	if (version == NULL)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "%s has no earlier definition: deploy its file",
-				  doc_text(app, "id"));
+				  value_str(app, "id"));
 	return change_app(r, "PUT", "?", json_pack("{s:s}", "version", version), "is rolled back");
 }
 
@@ -525,7 +525,7 @@ static int go_back(struct remote *r, const json_t *app)
 		return change_app(r, "PUT", "?",
 				  json_pack("{s:o}", "version", value_string(args->items[1])),
 				  "is rolled back");
-	int rc = read_previous(r, false, doc_text(app, "version"), &previous);
+	int rc = read_previous(r, false, value_str(app, "version"), &previous);
 	json_object_set(previous, "instances", value_at(app, "instances"));
 	if (rc == 0)
 		rc = change_app(r, "PUT", "?partialUpdate=false&", json_incref(previous),
@@ -593,10 +593,10 @@ static int roll_back_pod(struct remote *r)
 		return r->err.code;
 	DOC_EACH (each, deployments)
 		if (args->count == 1 &&
-		    value_lists(value_at(each.at, "affectedPods"), doc_text(pod, "id")))
-			return undo_change(r, doc_text(each.at, "id"));
+		    value_lists(value_at(each.at, "affectedPods"), value_str(pod, "id")))
+			return undo_change(r, value_str(each.at, "id"));
 	rc = args->count > 1 ? read_version(r, true, args->items[1], &earlier)
-			     : read_previous(r, true, doc_text(pod, "version"), &earlier);
+			     : read_previous(r, true, value_str(pod, "version"), &earlier);
 	if (args->count == 1 && value_at(pod, "labels.PADDOCK_VOLUMES_KEPT") == NULL)
 		json_object_set(earlier, "scaling", value_at(pod, "scaling"));
 	return rc == 0 ? app_deploy(r, earlier, "is rolled back") : rc;

@@ -43,7 +43,7 @@ int app_for_each(struct remote *r, cli_remote_f *command)
 	int rc = apps == NULL ? command(r) : 0;
 
 	DOC_EACH (app, apps) {
-		*first = (char *)doc_text(app.at, "id");
+		*first = (char *)value_str(app.at, "id");
 		if (rc == 0 && value_at(app.at, "labels.PADDOCK_VOLUMES_KEPT") == NULL)
 			rc = command(r);
 		else

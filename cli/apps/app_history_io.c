@@ -30,12 +30,12 @@ static int read_history(struct remote *r, const char *version, json_t **answer)
 
 static void show_entry(const struct cli *c, const json_t *entry)
 {
-	cli_say("%s  by %s  %s%s%s", doc_text(entry, "version"),
-		value_text_or(entry, "author", "the scheduler"), doc_text(entry, "state"),
+	cli_say("%s  by %s  %s%s%s", value_str(entry, "version"),
+		value_text_or(entry, "author", "the scheduler"), value_str(entry, "state"),
 		value_flag(entry, "rollback") ? ", a rollback" : "",
 		value_flag(entry, "partial") ? ", a step before a migration" : "");
 	DOC_EACH (change, value_at(entry, "changes")) {
-		cli_say("  %s %s", doc_text(change.at, "id"), doc_text(change.at, "action"));
+		cli_say("  %s %s", value_str(change.at, "id"), value_str(change.at, "action"));
 		if (value_at(change.at, "from") != NULL)
 			app_show_difference(c, value_at(change.at, "from"),
 					    value_at(change.at, "to"));
@@ -66,7 +66,7 @@ int cmd_app_history(struct remote *r)
 		json_auto_t *details = NULL;
 
 		if (version == NULL && entry.index < DETAILED_MAX &&
-		    read_history(r, doc_text(entry.at, "version"), &details) != 0)
+		    read_history(r, value_str(entry.at, "version"), &details) != 0)
 			return r->err.code;
 		show_entry(r->cli, value_count(details, "history") > 0
 					   ? doc_last(value_at(details, "history"))
@@ -97,7 +97,8 @@ static int return_to(struct remote *r, const char *group, const char *version, b
 	cli_note("%s returns to its version %s", group, version);
 	if (apply_restore_jobs(r, group) != 0)
 		return pk_err_wrap(&r->err, "the services go back, but the jobs do not");
-	return app_follow(r, doc_text(answer, "deploymentId"), group, "is rolled back", NULL, NULL);
+	return app_follow(r, value_str(answer, "deploymentId"), group, "is rolled back", NULL,
+			  NULL);
 }
 
 int app_roll_back_group(struct remote *r)
@@ -110,7 +111,7 @@ int app_roll_back_group(struct remote *r)
 	free(target);
 	if (rc != 0 || read_history(r, NULL, &history) != 0)
 		return r->err.code;
-	const char *id = doc_text(group, "id");
+	const char *id = value_str(group, "id");
 
 	if (args->count > 1)
 		return return_to(r, id, args->items[1], r->cli->set.force_deploy);

@@ -42,20 +42,20 @@ int app_get(struct remote *r, const char *id, const char *rest, json_t **answer)
 
 void app_explain_wait(const json_t *entry, struct pk_buf *out)
 {
-	const char *explanation = doc_text(entry, "processedOffersSummary.explanation");
+	const char *explanation = value_str(entry, "processedOffersSummary.explanation");
 	size_t count = (size_t)value_int(entry, "count");
 
 	if (count == 0)
 		return;
-	pk_buf_printf(out, "%s%s: %s", doc_text(entry, "app.id"), doc_text(entry, "pod.id"),
+	pk_buf_printf(out, "%s%s: %s", value_str(entry, "app.id"), value_str(entry, "pod.id"),
 		      explanation);
 	if (*explanation != '\0')
 		return;
 	pk_buf_printf(out, "%zu instance%s waiting. ", count, plural(count));
 	DOC_EACH (step, value_at(entry, "processedOffersSummary.rejectSummaryLastOffers")) {
 		if (value_real(step.at, "declined") > 0)
-			pk_buf_printf(out, "%s: %.0f of %.0f offers. ", doc_text(step.at, "reason"),
-				      value_real(step.at, "declined"),
+			pk_buf_printf(out, "%s: %.0f of %.0f offers. ",
+				      value_str(step.at, "reason"), value_real(step.at, "declined"),
 				      value_real(step.at, "processed"));
 	}
 }
@@ -81,7 +81,7 @@ static void add_app(struct table *t, const json_t *app)
 	DOC_EACH (port, value_at(app, "container.portMappings"))
 		pk_buf_printf(&ports, "%s%.0f", ports.len > 0 ? "," : "",
 			      value_real(port.at, "servicePort"));
-	table_text(t, doc_text(app, "id"));
+	table_text(t, value_str(app, "id"));
 	table_text(t, app_state(app));
 	table_cell(t, "%.0f/%.0f", value_real(app, "tasksRunning"), value_real(app, "instances"));
 	if (value_count(app, "healthChecks") > 0)
@@ -91,7 +91,7 @@ static void add_app(struct table *t, const json_t *app)
 	table_cell(t, "%g", value_real(app, "cpus"));
 	table_text(t, amount_size(value_real(app, "mem")).text);
 	table_take(t, &ports);
-	table_cell(t, "%.50s", value_text_or(app, "container.docker.image", doc_text(app, "cmd")));
+	table_cell(t, "%.50s", value_text_or(app, "container.docker.image", value_str(app, "cmd")));
 }
 
 #define APP_HEADINGS "app state running healthy cpus mem ports runs"
@@ -104,7 +104,7 @@ int cmd_app_list(struct remote *r)
 	json_t *apps = value_at(answer, "apps");
 
 	for (size_t k = json_array_size(apps); r->cli->args.count > 0 && k-- > 0;)
-		if (!service_is_within(doc_text(json_array_get(apps, k), "id"),
+		if (!service_is_within(value_str(json_array_get(apps, k), "id"),
 				       r->cli->args.items[0]))
 			json_array_remove(apps, k);
 	if (rc == 0 && r->cli->set.json) {
@@ -129,16 +129,16 @@ static void print_autoscaling(struct remote *r, const char *id)
 		struct table t = table_new("autoscaled from to reason");
 
 		DOC_EACH (step, value_at(state, "steps")) {
-			table_text(&t, doc_text(step.at, "version"));
+			table_text(&t, value_str(step.at, "version"));
 			table_cell(&t, "%.0f", value_real(step.at, "from"));
 			table_cell(&t, "%.0f", value_real(step.at, "to"));
-			table_text(&t, doc_text(step.at, "reason"));
+			table_text(&t, value_str(step.at, "reason"));
 		}
 		putchar('\n');
 		table_print(&t, "autoscaling has made no step yet");
 		cli_say("autoscaling from %.0f to %.0f instances: %s",
 			value_real(state, "autoscale.min"), value_real(state, "autoscale.max"),
-			doc_text(state, "status"));
+			value_str(state, "status"));
 	}
 	json_decref(state);
 	free(target);
@@ -163,15 +163,15 @@ static void print_waiting(struct remote *r, const json_t *app)
 {
 	json_auto_t *deployment = deployment_of(r, app);
 	json_auto_t *queue = NULL;
-	const char *progress = doc_text(deployment, "explanation");
+	const char *progress = value_str(deployment, "explanation");
 	struct pk_buf why = PK_BUF_INIT;
 
 	if (*progress != '\0')
 		cli_say("deployment: %s", progress);
 	if (remote_scheduler(r, &(struct request){ .target = APP_QUEUE }, &queue) != 0)
 		return;
-	const json_t *entry = doc_find(value_at(queue, "queue"), "app.id", doc_text(app, "id"));
-	const char *reason = doc_text(entry, "processedOffersSummary.explanation");
+	const json_t *entry = doc_find(value_at(queue, "queue"), "app.id", value_str(app, "id"));
+	const char *reason = value_str(entry, "processedOffersSummary.explanation");
 
 	if (*reason == '\0' || strstr(progress, reason) == NULL)
 		app_explain_wait(entry, &why);
@@ -186,9 +186,9 @@ static void print_failure(const json_t *failure)
 	bool has_output = !value_is(failure, "state", "TASK_ERROR") &&
 			  !value_is(failure, "state", "TASK_DROPPED");
 
-	cli_say("last failure at %s: %s%s%s", doc_text(failure, "timestamp"),
-		doc_text(failure, "message"), has_output ? "; see paddock logs " : "",
-		has_output ? doc_text(failure, "taskId") : "");
+	cli_say("last failure at %s: %s%s%s", value_str(failure, "timestamp"),
+		value_str(failure, "message"), has_output ? "; see paddock logs " : "",
+		has_output ? value_str(failure, "taskId") : "");
 }
 
 /* The label /shop/db:5432 has the name shopdb, followed by the scheduler's usual name. */
@@ -249,7 +249,7 @@ static void print_app(struct remote *r, const json_t *app)
 	print_addresses(app);
 	app_print_member_fields(app);
 	if (value_at(app, "autoscale") != NULL)
-		print_autoscaling(r, doc_text(app, "id"));
+		print_autoscaling(r, value_str(app, "id"));
 	print_waiting(r, app);
 	if (value_at(app, "lastTaskFailure") != NULL)
 		print_failure(value_at(app, "lastTaskFailure"));
@@ -302,8 +302,8 @@ static int add_instances(struct remote *r, const json_t *app, const json_t *seen
 	int rc = failed != NULL && is_down ? add_task(r, failed, tasks) : 0;
 
 	DOC_EACH (instance, value_at(app, "tasks")) {
-		if (rc == 0 && json_object_get(seen, doc_text(instance.at, "id")) == NULL)
-			rc = add_task(r, doc_text(instance.at, "id"), tasks);
+		if (rc == 0 && json_object_get(seen, value_str(instance.at, "id")) == NULL)
+			rc = add_task(r, value_str(instance.at, "id"), tasks);
 	}
 	if (value_flag(app, "numbered"))
 		members_add_numbers(tasks, value_at(app, "tasks"));

@@ -23,11 +23,11 @@ static json_t *unready_tasks(struct remote *r, const json_t *app)
 
 	if (readiness_command(app) != NULL ||
 	    (value_flag(app, "numbered") && value_count(app, "readinessChecks") > 0))
-		pk_ignore(app_get(r, doc_text(app, "id"), "?embed=app.readiness", &answer),
+		pk_ignore(app_get(r, value_str(app, "id"), "?embed=app.readiness", &answer),
 			  "the table then shows only the health");
 	DOC_EACH (result, value_at(answer, "app.readinessCheckResults"))
 		if (!value_flag(result.at, "ready"))
-			value_set_add(ids, doc_text(result.at, "taskId"));
+			value_set_add(ids, value_str(result.at, "taskId"));
 	return ids;
 }
 
@@ -37,7 +37,7 @@ static const char *health_of(const json_t *task, const json_t *unready)
 		if (!value_flag(result.at, "alive"))
 			return "unhealthy";
 	}
-	if (json_object_get(unready, doc_text(task, "id")) != NULL)
+	if (json_object_get(unready, value_str(task, "id")) != NULL)
 		return "unready";
 	return value_count(task, "healthCheckResults") > 0 ? "healthy" : "";
 }
@@ -46,13 +46,13 @@ static void add_instance(struct table *t, const json_t *task, const json_t *unre
 {
 	struct pk_buf address = PK_BUF_INIT;
 
-	pk_buf_printf(&address, "%s%s", doc_text(task, "host"),
+	pk_buf_printf(&address, "%s%s", value_str(task, "host"),
 		      value_count(task, "ports") > 0 ? ":" : "");
 	doc_join(value_at(task, "ports"), &address);
-	table_text(t, doc_text(task, "id"));
-	table_text(t, task_state_word(doc_text(task, "state")).text);
+	table_text(t, value_str(task, "id"));
+	table_text(t, task_state_word(value_str(task, "state")).text);
 	table_text(t, health_of(task, unready));
-	table_text(t, doc_text(task, "version"));
+	table_text(t, value_str(task, "version"));
 	table_take(t, &address);
 }
 
@@ -103,8 +103,8 @@ void app_print_instances(struct remote *r, const json_t *app)
 static void print_names(const json_t *app)
 {
 	int size = (int)value_int(app, "instances");
-	json_auto_t *first = group_instance_name(doc_text(app, "id"), 0);
-	json_auto_t *last = group_instance_name(doc_text(app, "id"), size - 1);
+	json_auto_t *first = group_instance_name(value_str(app, "id"), 0);
+	json_auto_t *last = group_instance_name(value_str(app, "id"), size - 1);
 
 	if (size == 1)
 		cli_say("member: %s", json_string_value(first));
@@ -116,7 +116,7 @@ static void print_readiness_command(const json_t *command)
 {
 	struct pk_buf line = PK_BUF_INIT;
 
-	pk_buf_add_str(&line, doc_text(command, "value"));
+	pk_buf_add_str(&line, value_str(command, "value"));
 	DOC_EACH (word, value_at(command, "argv"))
 		pk_buf_printf(&line, "%s%s", line.len > 0 ? " " : "",
 			      json_is_string(word.at) ? json_string_value(word.at) : "");

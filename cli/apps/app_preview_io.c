@@ -56,7 +56,7 @@ static json_t *comparable(const json_t *definition)
 	json_object_del(copy, "version");
 	json_object_del(copy, "versionInfo");
 	DOC_EACH (file, value_at(holder, "files"))
-		json_object_set(files, doc_text(file.at, "path"),
+		json_object_set(files, value_str(file.at, "path"),
 				json_object_size(file.at) == 2 &&
 						value_at(file.at, "content") != NULL
 					? value_at(file.at, "content")
@@ -93,10 +93,11 @@ void app_show_difference(const struct cli *c, const json_t *from, const json_t *
 		    *fields = difference_of(before, after);
 
 	DOC_EACH (field, fields) {
-		mask_field(doc_text(field.at, "path"), value_at(field.at, "before"));
-		mask_field(doc_text(field.at, "path"), value_at(field.at, "after"));
-		const char *path = doc_text(field.at, "path"), *old = doc_text(field.at, "before"),
-			   *new = doc_text(field.at, "after");
+		mask_field(value_str(field.at, "path"), value_at(field.at, "before"));
+		mask_field(value_str(field.at, "path"), value_at(field.at, "after"));
+		const char *path = value_str(field.at, "path"),
+			   *old = value_str(field.at, "before"),
+			   *new = value_str(field.at, "after");
 		size_t shown = 0;
 
 		if (strchr(old, '\n') != NULL && strchr(new, '\n') != NULL) {
@@ -132,7 +133,7 @@ static void show_volumes(const json_t *from, const json_t *to)
 		   *key = is_pod ? "name" : "containerPath";
 
 	DOC_EACH (volume, value_at(to, list)) {
-		const char *name = doc_text(volume.at, key);
+		const char *name = value_str(volume.at, key);
 		int size = (int)value_int(volume.at, "persistent.size");
 
 		if (size > 0)
@@ -160,7 +161,7 @@ void app_show_preview(const struct cli *c, const json_t *preview)
 {
 	DOC_EACH (change, value_at(preview, "changes")) {
 		const json_t *from = value_at(change.at, "from"), *to = value_at(change.at, "to");
-		const char *id = doc_text(change.at, "id");
+		const char *id = value_str(change.at, "id");
 		bool stops_first = value_at(to, "upgradeStrategy") != NULL &&
 				   value_real(to, "upgradeStrategy.maximumOverCapacity") == 0;
 

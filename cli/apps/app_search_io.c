@@ -79,14 +79,14 @@ static void add_task(struct search *s, const struct peer *agent, json_t *task)
 {
 	static const char *const names[] = { "stdout", "stderr" };
 	const char *framework_id = value_text(s->scheduler, "frameworkId");
-	const json_t *known = json_object_get(s->seen, doc_text(task, "container"));
+	const json_t *known = json_object_get(s->seen, value_str(task, "container"));
 
 	/* In a secure cluster a job can have the same path as an app. */
 	if (framework_id != NULL && !value_is(task, "framework_id", framework_id))
 		return;
 	size_t first = known != NULL ? (size_t)json_integer_value(known) : s->count;
 	if (known == NULL) {
-		json_object_set_new(s->seen, doc_text(task, "container"),
+		json_object_set_new(s->seen, value_str(task, "container"),
 				    json_integer((json_int_t)first));
 		s->count += PK_COUNT(names);
 		s->streams = pk_realloc(s->streams, s->count * sizeof(*s->streams));
@@ -137,7 +137,7 @@ static int find_instances(struct search *s)
 	DOC_EACH (agent, agents) {
 		DOC_EACH (app, s->members)
 			if (rc == 0)
-				rc = ask_agent(s, agent.at, doc_text(app.at, "id"));
+				rc = ask_agent(s, agent.at, value_str(app.at, "id"));
 	}
 	return rc;
 }
@@ -157,7 +157,7 @@ static void read_page(struct search *s, struct stream *stream)
 	json_t *page = NULL;
 
 	pk_buf_printf(&target, "/output/lines?stream=%s", stream->name);
-	add_parameter(&target, "container", doc_text(stream->task, "container"));
+	add_parameter(&target, "container", value_str(stream->task, "container"));
 	add_parameter(&target, "since", s->since.text);
 	add_parameter(&target, "text", set->output_text);
 	add_parameter(&target, "from", value_text(stream->page, "next"));
@@ -168,7 +168,7 @@ static void read_page(struct search *s, struct stream *stream)
 	stream->is_closed = rc == PK_ENOENT || (rc == 0 && is_last && !stream->has_more);
 	if (rc != 0) {
 		if (rc != PK_ENOENT) /* else the sandbox was collected a moment ago */
-			report_gap(s, doc_text(stream->task, "task"), s->r->err.text);
+			report_gap(s, value_str(stream->task, "task"), s->r->err.text);
 		json_decref(page);
 		return;
 	}
@@ -186,7 +186,7 @@ static void print_line(const struct search *s, json_t *line)
 		doc_print_line(line);
 		return;
 	}
-	printf("%s  %s  ", doc_text(line, "time"), doc_text(line, "task"));
+	printf("%s  %s  ", value_str(line, "time"), value_str(line, "task"));
 	pk_ignore(fwrite(json_string_value(text), 1, json_string_length(text), stdout),
 		  "the caller looks at stdout");
 	putchar('\n');
@@ -198,8 +198,8 @@ static void show_next(struct search *s, struct stream *stream)
 	const json_t *found = next_line(stream);
 	const json_t *text = json_object_get(found, "line");
 	size_t most = (size_t)s->r->cli->set.lines;
-	json_t *line = json_pack("{s:s, s:s, s:s, s:o}", "time", doc_text(found, "time"), "task",
-				 doc_text(stream->task, "task"), "stream", stream->name, "line",
+	json_t *line = json_pack("{s:s, s:s, s:s, s:o}", "time", value_str(found, "time"), "task",
+				 value_str(stream->task, "task"), "stream", stream->name, "line",
 				 json_is_string(text) ? json_incref((json_t *)text)
 						      : json_string(""));
 
@@ -229,7 +229,7 @@ static const char *next_time(struct search *s, struct stream *stream)
 {
 	while (next_line(stream) == NULL && stream->has_more)
 		read_page(s, stream);
-	return next_line(stream) != NULL ? doc_text(next_line(stream), "time") : NULL;
+	return next_line(stream) != NULL ? value_str(next_line(stream), "time") : NULL;
 }
 
 /* Shows what all streams have at present. */

@@ -29,8 +29,8 @@ static struct amount amount_time(int64_t ms)
 /* Adds the beginning of the instance's UUID, behind the app's id if that is not the app that was asked for. */
 static void add_subject(struct table *t, const json_t *span, const char *app)
 {
-	const char *own = doc_text(span, "appId"),
-		   *uuid = strstr(doc_text(span, "instanceId"), UUID_MARK);
+	const char *own = value_str(span, "appId"),
+		   *uuid = strstr(value_str(span, "instanceId"), UUID_MARK);
 	bool is_other = *own != '\0' && strcmp(own + strspn(own, "/"), app + strspn(app, "/")) != 0;
 
 	table_cell(t, "%s%s%.*s", is_other ? own : "", is_other && uuid != NULL ? ":" : "",
@@ -67,9 +67,9 @@ static void print_spans(const json_t *trace, const char *app)
 		total_ms = MAX(total_ms,
 			       value_int(span.at, "startMs") + value_int(span.at, "durationMs"));
 	DOC_EACH (span, value_at(trace, "spans")) {
-		const char *error = doc_text(span.at, "error"), *note = doc_text(span.at, "note");
+		const char *error = value_str(span.at, "error"), *note = value_str(span.at, "note");
 
-		table_text(&t, doc_text(span.at, "name"));
+		table_text(&t, value_str(span.at, "name"));
 		add_subject(&t, span.at, app);
 		table_text(&t, amount_time(value_int(span.at, "startMs")).text);
 		table_text(&t, amount_time(value_int(span.at, "durationMs")).text);
@@ -82,22 +82,22 @@ static void print_spans(const json_t *trace, const char *app)
 static void print_trace(const json_t *trace, const char *app)
 {
 	const json_t *longest = doc_find(value_at(trace, "spans"), "spanId",
-					 doc_text(trace, "longestSpanId"));
-	const char *state = doc_text(trace, "state"), *host = doc_text(longest, "host");
+					 value_str(trace, "longestSpanId"));
+	const char *state = value_str(trace, "state"), *host = value_str(longest, "host");
 	bool is_running = strcmp(state, "running") == 0;
 	size_t omitted = (size_t)value_int(trace, "omittedSpans");
 
-	cli_say("Deployment %s %s %s %s.", doc_text(trace, "deploymentId"),
+	cli_say("Deployment %s %s %s %s.", value_str(trace, "deploymentId"),
 		is_running ? "has run" : state, is_running ? "for" : "after",
 		amount_time(value_int(trace, "durationMs")).text);
-	cli_say("It began at %s, and its trace id is %s.", doc_text(trace, "startedAt"),
-		doc_text(trace, "traceId"));
+	cli_say("It began at %s, and its trace id is %s.", value_str(trace, "startedAt"),
+		value_str(trace, "traceId"));
 	if (value_text(trace, "reason") != NULL)
-		cli_say("%s", doc_text(trace, "reason"));
+		cli_say("%s", value_str(trace, "reason"));
 	if (value_flag(trace, "partial"))
 		cli_say("Another scheduler led when it began, so its first steps are missing.");
 	if (longest != NULL)
-		cli_say("The longest step is %s: %s%s%s.", doc_text(longest, "name"),
+		cli_say("The longest step is %s: %s%s%s.", value_str(longest, "name"),
 			amount_time(value_int(longest, "durationMs")).text,
 			*host != '\0' ? " on " : "", host);
 	putchar('\n');
@@ -116,7 +116,7 @@ static int get_traces(struct remote *r, const char *app, json_t **answer)
 	free(target);
 	if (rc != PK_ENOENT)
 		return rc;
-	if (strncmp(doc_text(*answer, "message"), "App '", strlen("App '")) != 0)
+	if (strncmp(value_str(*answer, "message"), "App '", strlen("App '")) != 0)
 		return pk_err_set(&r->err, PK_ESTATE, "this scheduler keeps no traces: upgrade it");
 	return pk_err_set(&r->err, rc, "there is no app %s: see paddock app list", app);
 }

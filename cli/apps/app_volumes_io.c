@@ -49,13 +49,13 @@ int app_refuse_loss(struct remote *r, const json_t *ids)
 		return r->err.code;
 	json_array_extend(value_at(apps, "apps"), pods);
 	DOC_EACH (each, value_at(apps, "apps")) {
-		if (has_volumes(each.at) && is_within(doc_text(each.at, "id"), ids))
+		if (has_volumes(each.at) && is_within(value_str(each.at, "id"), ids))
 			return pk_err_set(
 				&r->err, PK_ESTATE,
 				"this would destroy the volumes of %s, because the scheduler "
 				"cannot "
 				"keep them: upgrade it, or remove that app by its name first",
-				doc_text(each.at, "id"));
+				value_str(each.at, "id"));
 	}
 	return 0;
 }
@@ -64,8 +64,8 @@ void app_note_kept(const json_t *answer)
 {
 	DOC_EACH (each, value_at(answer, "keptVolumes"))
 		cli_note("%s is stopped, and its volume %s on %s is kept",
-			 doc_text(each.at, "owner"), doc_text(each.at, "id"),
-			 doc_text(each.at, "host"));
+			 value_str(each.at, "owner"), value_str(each.at, "id"),
+			 value_str(each.at, "host"));
 	if (value_count(answer, "keptVolumes") > 0)
 		cli_note(
 			"To use a kept volume, deploy its app again, or name that app in the label "

@@ -111,7 +111,7 @@ static void note_service_output(struct remote *r, const json_t *service)
 	if (value_text(service, "ends.lastFailure.taskId") != NULL)
 		app_note_last_lines(r, value_text(service, "ends.lastFailure.taskId"));
 	else if (value_at(service, "ends") != NULL)
-		note_last_finished(r, doc_text(service, "id"));
+		note_last_finished(r, value_str(service, "id"));
 	else if (value_text(service, "unreadyTaskId") != NULL)
 		app_note_last_lines(r, value_text(service, "unreadyTaskId"));
 }
@@ -177,7 +177,7 @@ static void judge(struct progress *p, const struct cli_settings *set, const json
 							crash_timeout_ms(set, deployment));
 
 		if (stability > p->stability && (value_flag(service.at, "changed") ||
-						 is_among(doc_text(service.at, "id"), ids))) {
+						 is_among(value_str(service.at, "id"), ids))) {
 			p->stability = stability;
 			worst = service.at;
 		}
@@ -210,7 +210,7 @@ static bool is_new_explanation(struct progress *p, const char *why)
 
 static void show_deployment(struct progress *p, const json_t *deployment, int64_t now_ms)
 {
-	const char *why = doc_text(deployment, "explanation");
+	const char *why = value_str(deployment, "explanation");
 	int ready = (int)value_int(deployment, "progress.ready");
 	int wanted = (int)value_int(deployment, "progress.wanted");
 	int width = (int)strlen(BAR);
@@ -232,7 +232,7 @@ static void show_crashes(struct remote *r, struct progress *p)
 {
 	if (p->stability != RESTARTING)
 		return;
-	char *line = pk_asprintf("a task of %s has ended (%.200s)", doc_text(p->worst, "id"),
+	char *line = pk_asprintf("a task of %s has ended (%.200s)", value_str(p->worst, "id"),
 				 last_end(p->worst));
 
 	if (is_new_explanation(p, line)) {
@@ -244,7 +244,7 @@ static void show_crashes(struct remote *r, struct progress *p)
 
 static void show_uptime(const struct progress *p, const struct cli_settings *set)
 {
-	const char *id = doc_text(p->worst, "id");
+	const char *id = value_str(p->worst, "id");
 
 	cli_progress("[%s] %s has been up for %" PRId64 " of %" PRId64 " s", BAR, id,
 		     value_int(p->worst, "uptimeMs") / 1000, set->min_uptime_ms / 1000);
@@ -268,7 +268,7 @@ static bool awaits_only_started(const struct app_wait *w, const json_t *deployme
 		if (!value_flag(service.at, "changed") ||
 		    value_int(service.at, "ready") >= value_int(service.at, "wanted"))
 			continue;
-		if (!value_lists(w->started, doc_text(service.at, "id")) ||
+		if (!value_lists(w->started, value_str(service.at, "id")) ||
 		    value_int(service.at, "uptimeMs") < STARTED_MS)
 			return false;
 		awaits = true;
@@ -278,7 +278,7 @@ static bool awaits_only_started(const struct app_wait *w, const json_t *deployme
 
 static int conclude(struct remote *r, const struct progress *p, const json_t *deployment)
 {
-	const char *why = doc_text(deployment, "explanation");
+	const char *why = value_str(deployment, "explanation");
 	bool runs = value_is(deployment, "state", "running");
 	bool has_failed = value_is(deployment, "state", "failed");
 	bool is_down = value_is(deployment, "state", "succeeded") &&
@@ -294,10 +294,10 @@ static int conclude(struct remote *r, const struct progress *p, const json_t *de
 		return pk_err_set(&r->err, PK_ESTATE, "not done in time. %s", why);
 	if (p->stability == UNREADY)
 		return pk_err_set(&r->err, PK_ESTATE, "%s has started, but is no longer healthy",
-				  doc_text(p->worst, "id"));
+				  value_str(p->worst, "id"));
 	return pk_err_set(&r->err, PK_ESTATE,
 			  "%s does not stay up: %zu task%s ended, the last with: %.200s",
-			  doc_text(p->worst, "id"), ends, plural(ends), last_end(p->worst));
+			  value_str(p->worst, "id"), ends, plural(ends), last_end(p->worst));
 }
 
 int app_wait(struct remote *r, const struct app_wait *w, json_t **deployment)
@@ -352,7 +352,7 @@ static bool is_held_up(const json_t *deployment, const json_t *verdicts, const j
 	static const char *const words[] = { "failing", "unhealthy", "waiting", "stalled" };
 
 	DOC_EACH (verdict, verdicts) {
-		const char *id = doc_text(verdict.at, "id");
+		const char *id = value_str(verdict.at, "id");
 
 		if (!is_among(id, ids) || (!value_lists(value_at(deployment, "affectedApps"), id) &&
 					   !value_lists(value_at(deployment, "affectedPods"), id)))
@@ -373,7 +373,7 @@ bool app_corrects_failure(struct remote *r, const json_t *conflict, const json_t
 	    remote_scheduler(r, &(struct request){ .target = "/v2/verdicts" }, &verdicts) != 0)
 		return false;
 	DOC_EACH (each, value_at(conflict, "deployments"))
-		if (app_read_deployment(r, doc_text(each.at, "id"), &deployment) != 0 ||
+		if (app_read_deployment(r, value_str(each.at, "id"), &deployment) != 0 ||
 		    !value_is(deployment, "state", "running") ||
 		    !is_held_up(deployment, value_at(verdicts, "verdicts"), ids))
 			return false;

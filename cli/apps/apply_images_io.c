@@ -48,7 +48,7 @@ static int inspect(struct apply *a, const json_t *agents, const char *image, str
 		asked++;
 		unreached += a->remote->status == 424;
 		if (a->remote->status != 404 && a->remote->status != 501 && failed++ == 0)
-			pk_err_set(why, PK_ESTATE, "%s: %s", doc_text(agent.at, "hostname"),
+			pk_err_set(why, PK_ESTATE, "%s: %s", value_str(agent.at, "hostname"),
 				   a->remote->err.text);
 	}
 	if (unreached > 0 && unreached == failed)

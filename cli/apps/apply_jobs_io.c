@@ -28,7 +28,7 @@ static int ask(struct remote *r, const char *id, struct request q, json_t **answ
 static bool is_within(const json_t *job, const char *group)
 {
 	json_auto_t *prefix = release_job_id(group);
-	const char *id = doc_text(job, "id");
+	const char *id = value_str(job, "id");
 
 	return strstr(id, json_string_value(prefix)) == id && id[json_string_length(prefix)] == '.';
 }
@@ -64,20 +64,20 @@ int apply_check_job(struct remote *r, const json_t *job, json_t **answer)
 int apply_put_job(struct remote *r, const json_t *job)
 {
 	json_auto_t *replaced = NULL, *created = NULL;
-	int rc = ask(r, doc_text(job, "id"), (struct request){ .method = "PUT", .json = job },
+	int rc = ask(r, value_str(job, "id"), (struct request){ .method = "PUT", .json = job },
 		     &replaced);
 
 	if (rc == PK_ENOENT)
 		rc = remote_gateway(r, &(struct request){ .target = SCHEDULED_JOBS, .json = job },
 				    &created);
 	doc_note_faults(created != NULL ? created : replaced);
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the job %s", doc_text(job, "id"));
+	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the job %s", value_str(job, "id"));
 }
 
 static bool has_child(const json_t *jobs, const json_t *parent)
 {
 	DOC_EACH (job, jobs)
-		if (doc_find(value_at(job.at, "dependencies"), "id", doc_text(parent, "id")) !=
+		if (doc_find(value_at(job.at, "dependencies"), "id", value_str(parent, "id")) !=
 		    NULL)
 			return true;
 	return false;
@@ -91,7 +91,7 @@ static int remove_jobs(struct remote *r, json_t *jobs)
 
 		while (i > 0 && has_child(jobs, json_array_get(jobs, i)))
 			i--;
-		const char *id = doc_text(json_array_get(jobs, i), "id");
+		const char *id = value_str(json_array_get(jobs, i), "id");
 		if (ask(r, id,
 			(struct request){ .method = "DELETE",
 					  .target = "?stopCurrentJobRuns=true" },
@@ -108,11 +108,12 @@ int apply_set_jobs(struct remote *r, const char *group, const json_t *jobs)
 	int rc = apply_list_jobs(r, group, &present);
 
 	DOC_EACH (job, jobs)
-		if (rc == 0 && !json_equal(job.at, doc_find(present, "id", doc_text(job.at, "id"))))
+		if (rc == 0 &&
+		    !json_equal(job.at, doc_find(present, "id", value_str(job.at, "id"))))
 			rc = apply_put_job(r, job.at);
 	DOC_EACH (job, present)
 		if (value_is(job.at, "labels." RELEASE_LABEL, group) &&
-		    doc_find(jobs, "id", doc_text(job.at, "id")) == NULL)
+		    doc_find(jobs, "id", value_str(job.at, "id")) == NULL)
 			json_array_append(stale, job.at);
 	return rc == 0 ? remove_jobs(r, stale) : rc;
 }
@@ -128,7 +129,7 @@ static int follow_record(struct remote *r, const char *group, bool removes)
 		return r->status / 100 == 4 ? 0 : rc; /* there is no such group, or no such route */
 	if (value_count(answer, "release.jobs") == 0 && gateway_find(r) != 0)
 		return 0; /* without a gateway, no release has made a job */
-	return apply_set_jobs(r, doc_text(answer, "id"),
+	return apply_set_jobs(r, value_str(answer, "id"),
 			      removes ? NULL : value_at(answer, "release.jobs"));
 }
 
@@ -152,7 +153,7 @@ static int refresh(struct remote *r, const char *id, json_t **run)
 	if (ask(r, id, (struct request){ .target = JOB_EMBED_RUNS }, &job) != 0)
 		return r->err.code;
 	json_auto_t *runs = job_runs(job);
-	json_t *now = doc_find(runs, "id", doc_text(*run, "id"));
+	json_t *now = doc_find(runs, "id", value_str(*run, "id"));
 	if (now == NULL)
 		return pk_err_set(&r->err, PK_ESTATE, "the scheduler no longer knows the run of %s",
 				  id);
@@ -167,16 +168,16 @@ static int report_failure(struct remote *r, const char *id, const json_t *run)
 
 	if (task != NULL)
 		app_note_last_lines(r, json_is_string(task) ? json_string_value(task)
-							    : doc_text(task, "id"));
+							    : value_str(task, "id"));
 	if (run_has_ended(run))
 		return pk_err_set(&r->err, PK_ESTATE, "%s failed: %s", id,
-				  doc_text(run, "message"));
-	char *stop = pk_asprintf("/runs/%s/actions/stop", doc_text(run, "id"));
+				  value_str(run, "message"));
+	char *stop = pk_asprintf("/runs/%s/actions/stop", value_str(run, "id"));
 	int rc = ask(r, id, (struct request){ .method = "POST", .target = stop }, NULL);
 	free(stop);
 	return pk_err_set(&r->err, PK_ESTATE, "%s has not ended within --wait, and %s. %s", id,
 			  rc == 0 ? "is stopped" : "could not be stopped",
-			  doc_text(run, "message"));
+			  value_str(run, "message"));
 }
 
 int apply_run_job(struct remote *r, const char *id)
@@ -194,8 +195,8 @@ int apply_run_job(struct remote *r, const char *id)
 		rc = ask(r, id, (struct request){ .method = "POST", .target = "/runs" }, &run);
 	while (rc == 0 && !run_has_ended(run) &&
 	       (wait_ms == 0 || net_now_ms(r->loop) - begin_ms < wait_ms)) {
-		if (value_set_add(said, doc_text(run, "message")))
-			cli_note("%s: %s", id, doc_text(run, "message"));
+		if (value_set_add(said, value_str(run, "message")))
+			cli_note("%s: %s", id, value_str(run, "message"));
 		cli_progress("waiting for %s, %d s", id,
 			     (int)((net_now_ms(r->loop) - begin_ms) / 1000));
 		local_pause(r->loop, POLL_MS);

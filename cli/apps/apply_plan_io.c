@@ -69,7 +69,7 @@ static const char *earlier_machine(const struct apply *a)
 	DOC_EACH (app, value_at(a->before, "members")) {
 		const char *field, *relation, *host;
 
-		if (value_flag(json_object_get(a->release.members, doc_text(app.at, "id")),
+		if (value_flag(json_object_get(a->release.members, value_str(app.at, "id")),
 			       "pinned") &&
 		    json_unpack(doc_last(value_at(app.at, "constraints")), "[sss]", &field,
 				&relation, &host) == 0 &&
@@ -94,7 +94,7 @@ static int choose_machine(struct apply *a)
 		if (room > most && value_flag(agent.at, "active") &&
 		    !value_flag(agent.at, "deactivated")) {
 			most = room;
-			host = doc_text(agent.at, "agent_info.hostname");
+			host = value_str(agent.at, "agent_info.hostname");
 		}
 	}
 	if (host == NULL)
@@ -111,7 +111,7 @@ static int choose_machine(struct apply *a)
 static void note_fault(const json_t *member, const char *path, const json_t *fault)
 {
 	DOC_EACH (error, value_at(fault, "errors"))
-		cli_note("%s%s%s: %s", doc_text(member, "place"), member != NULL ? ": " : "", path,
+		cli_note("%s%s%s: %s", value_str(member, "place"), member != NULL ? ": " : "", path,
 			 json_is_string(error.at) ? json_string_value(error.at) : "");
 }
 
@@ -119,7 +119,7 @@ static void note_fault(const json_t *member, const char *path, const json_t *fau
 static void note_faults(const struct apply *a, const json_t *refusal)
 {
 	DOC_EACH (fault, value_at(refusal, "details")) {
-		const char *path = doc_text(fault.at, "path");
+		const char *path = value_str(fault.at, "path");
 		const json_t *list = strstr(path, "/apps(") == path   ? value_at(a->request, "apps")
 				     : strstr(path, "/pods(") == path ? value_at(a->request, "pods")
 								      : NULL;
@@ -129,7 +129,7 @@ static void note_faults(const struct apply *a, const json_t *refusal)
 									    NULL, 10))
 						   : NULL;
 
-		note_fault(json_object_get(a->release.members, doc_text(definition, "id")),
+		note_fault(json_object_get(a->release.members, value_str(definition, "id")),
 			   definition != NULL ? strchrnul(path + 1, '/') : path, fault.at);
 	}
 }
@@ -156,7 +156,7 @@ static int check_bound_ports(struct apply *a)
 				return pk_err_set(&a->remote->err, PK_ESTATE,
 						  "%s has a UDP port on one address: add "
 						  "--upgrade, or remove the address",
-						  doc_text(app.at, "id"));
+						  value_str(app.at, "id"));
 	return 0;
 }
 
@@ -168,7 +168,7 @@ static int check_directory(struct apply *a)
 
 	DOC_EACH (change, a->job_changes)
 		if (removed == NULL && value_at(change.at, "to") == NULL)
-			removed = doc_text(change.at, "id");
+			removed = value_str(change.at, "id");
 	if (removed == NULL || !value_flag(a->release.model, COMPOSE_UNNAMED) ||
 	    !json_is_string(earlier) || json_equal(earlier, a->release.directory))
 		return 0;
@@ -204,7 +204,7 @@ static int check_ownership(struct apply *a, const json_t *changes)
 			continue;
 		cli_note("%s was not made by paddock apply: add --force to make it a part of the "
 			 "project",
-			 doc_text(change.at, "id"));
+			 value_str(change.at, "id"));
 		if (!set->apply_dry_run)
 			rc = pk_err_set(&a->remote->err, PK_ESTATE, "nothing was changed");
 	}
@@ -218,7 +218,7 @@ static void add_job_change(struct apply *a, const json_t *from, const json_t *to
 	if (!json_equal(from, to))
 		json_array_append_new(a->job_changes,
 				      json_pack("{ss sO* sO*}", "id",
-						doc_text(to != NULL ? to : from, "id"), "from",
+						value_str(to != NULL ? to : from, "id"), "from",
 						from, "to", to));
 }
 
@@ -245,12 +245,12 @@ static int plan_jobs(struct apply *a, json_t *jobs)
 		else
 			return explain_denial(a);
 		DOC_EACH (fault, value_at(answer, "details"))
-			note_fault(member, doc_text(fault.at, "path"), fault.at);
+			note_fault(member, value_str(fault.at, "path"), fault.at);
 	}
 	DOC_EACH (job, jobs)
-		add_job_change(a, doc_find(a->jobs_before, "id", doc_text(job.at, "id")), job.at);
+		add_job_change(a, doc_find(a->jobs_before, "id", value_str(job.at, "id")), job.at);
 	DOC_EACH (job, a->jobs_before)
-		if (is_ours(a, job.at) && doc_find(jobs, "id", doc_text(job.at, "id")) == NULL)
+		if (is_ours(a, job.at) && doc_find(jobs, "id", value_str(job.at, "id")) == NULL)
 			add_job_change(a, job.at, NULL);
 	return refused;
 }
@@ -302,7 +302,8 @@ static json_t *ids_to_remove(const struct apply *a)
 	json_t *ids = json_array();
 
 	DOC_EACH (each, value_at(a->before, "members")) {
-		const json_t *member = json_object_get(a->release.members, doc_text(each.at, "id"));
+		const json_t *member = json_object_get(a->release.members,
+						       value_str(each.at, "id"));
 
 		if (is_ours(a, each.at) &&
 		    value_at(each.at, "labels.PADDOCK_VOLUMES_KEPT") == NULL &&

@@ -94,7 +94,7 @@ static int deploy(struct shipment *s, const json_t *request, bool force)
 	app_note_kept(answer);
 	if (rc != 0)
 		return rc;
-	rc = await(s, doc_text(answer, "deploymentId"), ids);
+	rc = await(s, value_str(answer, "deploymentId"), ids);
 	DOC_EACH (id, value_is(s->deployment, "state", "succeeded") ? ids : NULL)
 		value_set_add(s->deployed, json_string_value(id.at));
 	return rc;
@@ -119,7 +119,7 @@ static int await_earlier(struct shipment *s, const json_t *paths)
 		}
 		if (rc != 0 || !is_needed)
 			continue;
-		rc = await(s, doc_text(each.at, "id"), NULL);
+		rc = await(s, value_str(each.at, "id"), NULL);
 		if (!is_ours) /* go_back must not undo the changes of others */
 			json_object_clear(s->deployment);
 	}
@@ -134,8 +134,8 @@ static int deploy_needs(struct shipment *s, const char *path)
 
 	release_add_needs(&a->release, path, needs);
 	DOC_EACH (change, value_at(a->preview, "changes"))
-		changes |= json_object_get(needs, doc_text(change.at, "id")) != NULL &&
-			   json_object_get(s->deployed, doc_text(change.at, "id")) == NULL;
+		changes |= json_object_get(needs, value_str(change.at, "id")) != NULL &&
+			   json_object_get(s->deployed, value_str(change.at, "id")) == NULL;
 	if (changes) {
 		json_auto_t *request = release_render(&a->release, needs);
 
@@ -159,7 +159,7 @@ static int await_started(struct shipment *s)
 	if (deployment_state(s) != RELEASE_DEPLOYMENT_RUNNING)
 		return 0;
 	json_auto_t *running = json_incref(s->deployment);
-	int rc = await(s, doc_text(running, "id"), NULL);
+	int rc = await(s, value_str(running, "id"), NULL);
 
 	DOC_EACH (id, value_is(s->deployment, "state", "succeeded")
 			      ? value_at(running, "affectedApps")
@@ -180,8 +180,8 @@ static int run_once_jobs(struct shipment *s)
 		if (deploy_needs(s, path) != 0 ||
 		    apply_put_job(s->remote, value_at(member, "definition")) != 0)
 			return s->remote->err.code;
-		cli_note("running %s", doc_text(member, "definition.id"));
-		if (apply_run_job(s->remote, doc_text(member, "definition.id")) != 0)
+		cli_note("running %s", value_str(member, "definition.id"));
+		if (apply_run_job(s->remote, value_str(member, "definition.id")) != 0)
 			return s->remote->err.code;
 		s->has_migrated = true;
 		if (await_started(s) != 0)
@@ -239,7 +239,7 @@ static struct release_progress progress_of(const struct shipment *s)
 /* The rollback of a running deployment keeps the instances that still serve. */
 static int roll_back_running(struct shipment *s)
 {
-	char *target = app_target("deployments", doc_text(s->deployment, "id"),
+	char *target = app_target("deployments", value_str(s->deployment, "id"),
 				  "?keepVolumes=true&serving=true");
 	json_auto_t *answer = NULL;
 	int rc = remote_scheduler(
@@ -249,9 +249,9 @@ static int roll_back_running(struct shipment *s)
 	doc_note_faults(answer);
 	app_note_kept(answer);
 	if (rc != PK_ENOENT)
-		return rc == 0 ? await(s, doc_text(answer, "deploymentId"), NULL) : rc;
+		return rc == 0 ? await(s, value_str(answer, "deploymentId"), NULL) : rc;
 	DOC_EACH (change, value_at(s->plan->preview, "changes")) /* it has just ended */
-		value_set_add(s->deployed, doc_text(change.at, "id"));
+		value_set_add(s->deployed, value_str(change.at, "id"));
 	return 0;
 }
 
@@ -269,7 +269,7 @@ static json_t *inverse_request(const struct shipment *s)
 	json_object_set(request, "returnsTo", value_at(s->plan->before, "version"));
 	DOC_EACH (change, value_at(s->plan->preview, "changes")) {
 		json_t *from = value_at(change.at, "from");
-		const char *id = doc_text(change.at, "id");
+		const char *id = value_str(change.at, "id");
 		const char *list = value_at(from, "containers") != NULL ? "pods" : "apps";
 		enum release_inverse inverse = release_inverse_of((struct release_change){
 			.existed_before = from != NULL,

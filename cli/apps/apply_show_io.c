@@ -75,7 +75,7 @@ static void show_jobs(const struct apply *a)
 
 	DOC_EACH (change, a->job_changes) {
 		const json_t *from = value_at(change.at, "from"), *to = value_at(change.at, "to");
-		const char *id = doc_text(change.at, "id");
+		const char *id = value_str(change.at, "id");
 
 		if (to == NULL) {
 			cli_say("- the job %s is removed", id);
@@ -90,7 +90,7 @@ static void show_jobs(const struct apply *a)
 	json_object_foreach (a->release.members, path, member)
 		if (value_flag(member, "once"))
 			cli_say("  the job %s runs once, before the services that wait for it",
-				doc_text(member, "definition.id"));
+				value_str(member, "definition.id"));
 }
 
 static void print_json(const struct apply *a, json_t *verdict)
@@ -145,12 +145,12 @@ void apply_show_plan(struct apply *a)
 		cli_say("  the services that use a machine's paths or network run on %s",
 			json_string_value(a->release.machine));
 	if (json_is_false(value_at(verdict, "fits")))
-		cli_say("the release does not fit now: %s", doc_text(verdict, "reason"));
+		cli_say("the release does not fit now: %s", value_str(verdict, "reason"));
 	else if (c->set.apply_dry_run)
 		cli_say("%s: %s",
 			value_flag(verdict, "fits") ? "the release fits"
 						    : "it is not known whether the release fits",
-			doc_text(verdict, "reason"));
+			value_str(verdict, "reason"));
 	show_unchecked(a);
 }
 
@@ -173,7 +173,7 @@ static bool is_served(const json_t *app, const json_t *entries)
 			     !value_is(port.at, "protocol", "udp");
 
 		DOC_EACH (entry, entries)
-			lacks &= !value_is(entry.at, "app", doc_text(app, "id")) ||
+			lacks &= !value_is(entry.at, "app", value_str(app, "id")) ||
 				 value_int(entry.at, "port") != value_int(port.at, "servicePort") ||
 				 value_int(entry.at, "servers") == 0;
 		if (lacks)
@@ -193,14 +193,14 @@ static void await_balancer(struct remote *r, const json_t *app, int64_t end_ms, 
 		if (remote_gateway(r, &(struct request){ .target = "/balancer/v1/entries" },
 				   answer) != 0) {
 			cli_note("warning: no balancer confirms the ports of %s: %s",
-				 doc_text(app, "id"), r->err.text);
+				 value_str(app, "id"), r->err.text);
 			return;
 		}
 		if (net_now_ms(r->loop) >= end_ms &&
 		    !is_served(app, value_at(*answer, "entries"))) {
 			cli_note("warning: the balancer does not serve all ports of %s: see "
 				 "paddock app show",
-				 doc_text(app, "id"));
+				 value_str(app, "id"));
 			return;
 		}
 	}
@@ -215,10 +215,10 @@ static void show_hosts(const json_t *app, size_t index, const json_t *entries)
 		int port = (int)value_int(doc_find(entries, "host", hosts.items[i]), "port");
 
 		if (is_secure || port == 0 || port == 80)
-			cli_say("  %s  http%s://%s", doc_text(app, "id"), is_secure ? "s" : "",
+			cli_say("  %s  http%s://%s", value_str(app, "id"), is_secure ? "s" : "",
 				hosts.items[i]);
 		else
-			cli_say("  %s  http://%s:%d", doc_text(app, "id"), hosts.items[i], port);
+			cli_say("  %s  http://%s:%d", value_str(app, "id"), hosts.items[i], port);
 	}
 	pk_strs_release(&hosts);
 }
@@ -231,11 +231,11 @@ static void show_ports(const json_t *app, const char *machine, const json_t *ent
 		if (port_label(app, port.index, "VHOST", NULL) != NULL)
 			show_hosts(app, port.index, entries);
 		else if (value_flag(port.at, "publish"))
-			cli_say("  %s  %s:%d -> %d/%s", doc_text(app, "id"),
+			cli_say("  %s  %s:%d -> %d/%s", value_str(app, "id"),
 				port_label(app, port.index, "BIND_ADDR", machine),
 				(int)value_int(port.at, "servicePort"),
 				(int)value_int(port.at, "containerPort"),
-				doc_text(port.at, "protocol"));
+				value_str(port.at, "protocol"));
 	}
 }
 
@@ -249,12 +249,12 @@ void apply_show_addresses(struct apply *a)
 	if (apply_ask(a, (struct request){ .target = "" }, &now) != 0)
 		cli_note("warning: its addresses are not known: %s", r->err.text);
 	DOC_EACH (app, value_at(now, "members")) {
-		if (value_lists(value_at(now, "ended"), doc_text(app.at, "id"))) {
+		if (value_lists(value_at(now, "ended"), value_str(app.at, "id"))) {
 			cli_say("  %s  has ended with status 0; paddock app restart runs it again",
-				doc_text(app.at, "id"));
+				value_str(app.at, "id"));
 			continue;
 		}
-		if (json_object_get(a->release.members, doc_text(app.at, "id")) == NULL)
+		if (json_object_get(a->release.members, value_str(app.at, "id")) == NULL)
 			continue;
 		await_balancer(r, app.at, end_ms, &balancer);
 		show_ports(app.at, r->schedulers.current.host, value_at(balancer, "entries"));

@@ -14,15 +14,15 @@
 
 static void print_event(const struct cli *c, json_t *event)
 {
-	json_auto_t *task = json_pack("{ss}", "id", doc_text(event, "taskId"));
+	json_auto_t *task = json_pack("{ss}", "id", value_str(event, "taskId"));
 	struct short_id id = task_short_id(task);
 
 	if (c->set.json)
 		doc_print_line(json_incref(event));
 	else
-		cli_say("%.19sZ  %-7s  %s  %-8s  %s", doc_text(event, "time"),
-			value_flag(event, "warning") ? "warning" : "normal", doc_text(event, "id"),
-			id.text[0] != '\0' ? id.text : "-", doc_text(event, "text"));
+		cli_say("%.19sZ  %-7s  %s  %-8s  %s", value_str(event, "time"),
+			value_flag(event, "warning") ? "warning" : "normal", value_str(event, "id"),
+			id.text[0] != '\0' ? id.text : "-", value_str(event, "text"));
 }
 
 /* Prints the newest events after *cursor, and advances it. Returns their number, or a negative code. */

@@ -100,7 +100,7 @@ static json_t *job_of_file(const struct cli *c, struct pk_err *err)
 				       json_pack("{sf si si}", "cpus", 0.1, "mem", 128, "disk", 0));
 	if (job == NULL)
 		err->code = PK_ESTATE;
-	else if (*doc_text(job, "id") == '\0')
+	else if (*value_str(job, "id") == '\0')
 		pk_err_set(err, PK_ESTATE,
 			   "the definition has no \"id\": write one job in Metronome's form, as "
 			   "paddock job show JOB --json prints it");
@@ -115,7 +115,7 @@ static int replace(struct remote *r, const json_t *job, const char *version, jso
 	struct pk_buf target = PK_BUF_INIT;
 
 	pk_buf_add_str(&target, SCHEDULED_JOBS "/");
-	pk_percent_encode(doc_text(job, "id"), PK_PERCENT_UNRESERVED, &target);
+	pk_percent_encode(value_str(job, "id"), PK_PERCENT_UNRESERVED, &target);
 	if (version != NULL) {
 		pk_buf_add_str(&target, "?ifVersion=");
 		pk_percent_encode(version, PK_PERCENT_UNRESERVED, &target);
@@ -128,13 +128,13 @@ static int replace(struct remote *r, const json_t *job, const char *version, jso
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "%s was changed after this file was saved: start again from "
 				  "paddock job show --json, or remove \"version\" from the file",
-				  doc_text(job, "id"));
+				  value_str(job, "id"));
 	return rc;
 }
 
 static void report(const json_t *job, bool is_new)
 {
-	const char *id = doc_text(job, "id"), *done = is_new ? "added" : "replaced", *next = NULL;
+	const char *id = value_str(job, "id"), *done = is_new ? "added" : "replaced", *next = NULL;
 
 	DOC_EACH (schedule, value_at(job, "schedules")) {
 		const char *due = value_text(schedule.at, "nextRunAt");
@@ -174,7 +174,7 @@ int cmd_job_add(struct remote *r)
 	if (r->status == 409)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "the job %s exists already: add --replace to change it",
-				  doc_text(job, "id"));
+				  value_str(job, "id"));
 	if (rc == 0 && c->set.json)
 		doc_print(answer);
 	else if (rc == 0)

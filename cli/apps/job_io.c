@@ -58,8 +58,8 @@ static void add_run(json_t *runs, const json_t *run, const char *status)
 
 	if (status != NULL)
 		json_object_set_new(copy, "status", json_string(status));
-	while (at > 0 && strcmp(doc_text(json_array_get(runs, at - 1), "createdAt"),
-				doc_text(run, "createdAt")) < 0)
+	while (at > 0 && strcmp(value_str(json_array_get(runs, at - 1), "createdAt"),
+				value_str(run, "createdAt")) < 0)
 		at--;
 	json_array_insert_new(runs, at, copy);
 }
@@ -87,7 +87,7 @@ bool run_has_ended(const json_t *run)
 
 static bool run_is_meant(const json_t *run, const char *word)
 {
-	const char *id = doc_text(run, "id");
+	const char *id = value_str(run, "id");
 
 	if (word == NULL)
 		return !value_is(run, "status", "MISSED");
@@ -137,12 +137,12 @@ static const char *run_state(const json_t *run)
 	for (size_t i = 0; i < PK_COUNT(words); i++)
 		if (value_is(run, "status", words[i][0]))
 			return words[i][1];
-	return doc_text(run, "status");
+	return value_str(run, "status");
 }
 
 static int64_t time_at(const json_t *doc, const char *path)
 {
-	return stamp_parse(doc_text(doc, path));
+	return stamp_parse(value_str(doc, path));
 }
 
 /* Adds a cell with the time between two moments, which is empty if one of them is missing. */
@@ -164,11 +164,11 @@ static void print_runs(const json_t *job, size_t most)
 	DOC_EACH (run, runs) {
 		if (run.index == most)
 			break;
-		table_text(&t, doc_text(run.at, "id"));
+		table_text(&t, value_str(run.at, "id"));
 		table_text(&t, run_state(run.at));
 		add_span(&t, time_at(run.at, "createdAt"), net_wall_ms());
 		add_span(&t, time_at(run.at, "createdAt"), time_at(run.at, "finishedAt"));
-		table_text(&t, doc_text(run.at, "message"));
+		table_text(&t, value_str(run.at, "message"));
 	}
 	table_print(&t, "no runs; paddock job run JOB starts one");
 }
@@ -191,11 +191,11 @@ static void describe_triggers(const json_t *job, struct pk_buf *out)
 {
 	DOC_EACH (schedule, value_at(job, "schedules"))
 		pk_buf_printf(out, "%s%s %s%s", out->len > 0 ? "; " : "",
-			      doc_text(schedule.at, "cron"), doc_text(schedule.at, "timezone"),
+			      value_str(schedule.at, "cron"), value_str(schedule.at, "timezone"),
 			      value_flag(schedule.at, "enabled") ? "" : " (disabled)");
 	DOC_EACH (parent, value_at(job, "dependencies"))
 		pk_buf_printf(out, "%s%s", parent.index > 0 ? ", " : "after ",
-			      doc_text(parent.at, "id"));
+			      value_str(parent.at, "id"));
 	if (out->len == 0)
 		pk_buf_add_str(out, "on request");
 }
@@ -209,7 +209,7 @@ static void add_job(struct table *t, const json_t *job)
 	struct pk_buf when = PK_BUF_INIT;
 
 	describe_triggers(job, &when);
-	table_text(t, doc_text(job, "id"));
+	table_text(t, value_str(job, "id"));
 	table_text(t, failure_ms > success_ms ? "failed" : success_ms > 0 ? "succeeded" : "");
 	add_span(t, failure_ms > success_ms ? failure_ms : success_ms, net_wall_ms());
 	table_cell(t, "%zu", value_count(job, "activeRuns"));
@@ -258,9 +258,9 @@ static void print_job(const json_t *job)
 	add_job(&t, job);
 	table_print(&t, "");
 	putchar('\n');
-	if (*doc_text(job, "description") != '\0')
-		cli_say("%s", doc_text(job, "description"));
-	pk_buf_add_str(&command, doc_text(job, "run.cmd"));
+	if (*value_str(job, "description") != '\0')
+		cli_say("%s", value_str(job, "description"));
+	pk_buf_add_str(&command, value_str(job, "run.cmd"));
 	DOC_EACH (word, value_at(job, "run.args"))
 		pk_buf_printf(&command, "%s%s", word.index > 0 ? " " : "",
 			      json_is_string(word.at) ? json_string_value(word.at) : "");
@@ -311,7 +311,7 @@ int cmd_job_history(struct remote *r)
 
 static int stop_run(struct remote *r, const json_t *run)
 {
-	const char *id = doc_text(run, "id");
+	const char *id = value_str(run, "id");
 	char *rest = pk_asprintf("/runs/%s/actions/stop", id);
 	int rc = run_has_ended(run) ? PK_ENOENT : job_ask(r, "POST", rest, NULL);
 
@@ -347,7 +347,7 @@ int cmd_job_rm(struct remote *r)
 	int rc = job_ask(r, "DELETE", r->cli->set.job_force ? "?stopCurrentJobRuns=true" : "",
 			 &answer);
 
-	if (r->status == 409 && strstr(doc_text(answer, "message"), "stopCurrentJobRuns") != NULL)
+	if (r->status == 409 && strstr(value_str(answer, "message"), "stopCurrentJobRuns") != NULL)
 		return pk_err_set(&r->err, PK_ESTATE,
 				  "%s has a run that has not ended: wait for it, or add --force",
 				  job_name(r));

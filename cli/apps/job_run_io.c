@@ -94,15 +94,15 @@ static int show_rest(struct attempt *a, struct remote *r, const json_t *run)
 	    (value_at(run, "stdout") == NULL && value_at(run, "stderr") == NULL))
 		return rc;
 	cli_note("the sandbox cannot be read, so this is only the end of the output");
-	print_last_lines(doc_text(run, "stdout"), r->cli->set.lines, stdout);
-	print_last_lines(doc_text(run, "stderr"), r->cli->set.lines, stderr);
+	print_last_lines(value_str(run, "stdout"), r->cli->set.lines, stdout);
+	print_last_lines(value_str(run, "stderr"), r->cli->set.lines, stderr);
 	return 0;
 }
 
 /* Replaces *run by its present state. Only a run that has ended is looked up in the history, which is large. */
 static int refresh(struct remote *r, json_t **run)
 {
-	char *rest = pk_asprintf("/runs/%s", doc_text(*run, "id"));
+	char *rest = pk_asprintf("/runs/%s", value_str(*run, "id"));
 	json_t *now = NULL;
 	int rc = job_ask(r, "GET", rest, &now);
 
@@ -110,7 +110,7 @@ static int refresh(struct remote *r, json_t **run)
 	if (rc == PK_ENOENT) {
 		json_decref(now);
 		now = NULL;
-		rc = job_find_run(r, doc_text(*run, "id"), &now);
+		rc = job_find_run(r, value_str(*run, "id"), &now);
 	}
 	json_decref(rc == 0 ? *run : now);
 	if (rc == 0)
@@ -192,7 +192,7 @@ static int start_with_parameters(struct remote *r, json_t **run)
 					  "the job has no parameter %.*s: add it to run.parameters",
 					  (int)len, pair);
 	}
-	char *target = pk_asprintf(JOBS_PREFIX "/v1/jobs/%s/runs", doc_text(job, "id"));
+	char *target = pk_asprintf(JOBS_PREFIX "/v1/jobs/%s/runs", value_str(job, "id"));
 	int rc = remote_gateway(r, &(struct request){ .target = target, .json = body }, run);
 
 	free(target);
@@ -212,15 +212,15 @@ int cmd_job_run(struct remote *r)
 		if (r->cli->set.json)
 			doc_print_line(json_incref(run));
 		else
-			cli_say("%s", doc_text(run, "id"));
+			cli_say("%s", value_str(run, "id"));
 		return 0;
 	}
-	cli_note("run %s of %s has begun", doc_text(run, "id"), job);
+	cli_note("run %s of %s has begun", value_str(run, "id"), job);
 	rc = job_follow_run(r, &run, &(struct job_watch){ 0 });
 	if (rc == 0 && r->cli->set.json)
 		doc_print_line(json_incref(run));
 	if (rc == 0 && !value_is(run, "status", "SUCCESS"))
-		return pk_err_set(&r->err, PK_ESTATE, "run %s failed: %s", doc_text(run, "id"),
-				  doc_text(run, "message"));
+		return pk_err_set(&r->err, PK_ESTATE, "run %s failed: %s", value_str(run, "id"),
+				  value_str(run, "message"));
 	return rc;
 }

@@ -10,7 +10,7 @@
 static int net_address(struct remote *r, const json_t *agent, struct peer *out)
 {
 	if (r->masters.current.prefix[0] != '\0') {
-		*out = peer_below(&r->masters.current, "/network/", doc_text(agent, "id"));
+		*out = peer_below(&r->masters.current, "/network/", value_str(agent, "id"));
 		return 0;
 	}
 	int rc = agent_address(r, agent, out);
@@ -53,7 +53,7 @@ static int find_source(struct remote *r, const char *word, json_t **task)
 		*slash = '_';
 	DOC_EACH (each, tasks)
 		if (*task == NULL && value_is(each.at, "state", "TASK_RUNNING") &&
-		    strncmp(doc_text(each.at, "id"), prefix, strlen(prefix)) == 0)
+		    strncmp(value_str(each.at, "id"), prefix, strlen(prefix)) == 0)
 			*task = json_incref(each.at);
 	free(prefix);
 	if (rc != 0 || *task != NULL)
@@ -74,11 +74,11 @@ static void print_verdict(const json_t *verdict, const json_t *task, const json_
 
 	table_text(&t, "from");
 	table_text(&t, "ok");
-	table_cell(&t, "%s on %s", doc_text(task, "id"), agent_name(agent));
+	table_cell(&t, "%s on %s", value_str(task, "id"), agent_name(agent));
 	DOC_EACH (step, value_at(verdict, "steps")) {
-		table_text(&t, doc_text(step.at, "step"));
+		table_text(&t, value_str(step.at, "step"));
 		table_text(&t, value_flag(step.at, "ok") ? "ok" : "FAILED");
-		table_text(&t, doc_text(step.at, "text"));
+		table_text(&t, value_str(step.at, "text"));
 	}
 	table_print(&t, "");
 }
@@ -93,12 +93,13 @@ int cmd_net_check(struct remote *r)
 				  c->args.items[1]);
 	int rc = find_source(r, c->args.items[0], &task);
 	if (rc == 0)
-		rc = agent_by_id(r, doc_text(task, "slave_id"), &agent);
+		rc = agent_by_id(r, value_str(task, "slave_id"), &agent);
 	if (rc != 0)
 		return rc;
-	json_auto_t *question = json_pack(
-		"{ss so ss sI}", "task", doc_text(task, "id"), "to", value_string(c->args.items[1]),
-		"protocol", c->set.udp ? "udp" : "tcp", "waitMs", (json_int_t)c->set.net_wait_ms);
+	json_auto_t *question = json_pack("{ss so ss sI}", "task", value_str(task, "id"), "to",
+					  value_string(c->args.items[1]), "protocol",
+					  c->set.udp ? "udp" : "tcp", "waitMs",
+					  (json_int_t)c->set.net_wait_ms);
 	rc = ask_node(r, agent,
 		      &(struct request){ .target = "/v1/check",
 					 .json = question,
@@ -114,7 +115,7 @@ int cmd_net_check(struct remote *r)
 	return value_flag(verdict, "ok")
 		       ? 0
 		       : pk_err_set(&r->err, PK_ESTATE, "the way ends at the %.10s",
-				    doc_text(verdict, "endsAt"));
+				    value_str(verdict, "endsAt"));
 }
 
 static int find_node(struct remote *r, json_t **agent)
@@ -137,11 +138,11 @@ static void print_vips(const json_t *listing)
 	struct table t = table_new("vip address protocol app tasks");
 
 	DOC_EACH (vip, value_at(listing, "vips")) {
-		table_text(&t, doc_text(vip.at, "name"));
-		table_cell(&t, "%s:%d", doc_text(vip.at, "address"),
+		table_text(&t, value_str(vip.at, "name"));
+		table_cell(&t, "%s:%d", value_str(vip.at, "address"),
 			   (int)value_int(vip.at, "port"));
-		table_text(&t, doc_text(vip.at, "protocol"));
-		table_text(&t, doc_text(vip.at, "app"));
+		table_text(&t, value_str(vip.at, "protocol"));
+		table_text(&t, value_str(vip.at, "app"));
 		table_cell(&t, "%zu", value_count(vip.at, "backends"));
 	}
 	table_print(&t, "No app or pod has a VIP.");

@@ -43,7 +43,7 @@ static json_t *make_job(struct remote *r)
 	if (read_model(r, &model) != 0 || pk_random_secret(&serial, sizeof(serial), &r->err) != 0 ||
 	    remote_scheduler(r, &(struct request){ .target = "/v2/volumes" }, &volumes) != 0)
 		return NULL;
-	char *path = project_path("/", doc_text(model, "id"));
+	char *path = project_path("/", value_str(model, "id"));
 
 	for (char *dot = path; value_at(model, "run") != NULL && (dot = strchr(dot, '.')) != NULL;)
 		*dot = '/';
@@ -68,7 +68,7 @@ static int enter(struct remote *r, const json_t *run, const struct pk_strs *args
 					r->cli->set.interactive ? STDIN_FILENO : -1,
 					STDOUT_FILENO };
 	json_auto_t *task = NULL;
-	int rc = task_find_running(r, doc_text(doc_last(value_at(run, "tasks")), "id"), &task);
+	int rc = task_find_running(r, value_str(doc_last(value_at(run, "tasks")), "id"), &task);
 
 	return rc == 0 ? exec_run(r, task, &opts) : rc;
 }
@@ -82,13 +82,13 @@ static int run_once(struct remote *r, const struct pk_strs *args, const struct j
 		return r->err.code;
 	if (!run_has_ended(run))
 		return enter(r, run, args);
-	const char *words = strstr(doc_text(run, "message"), EXIT_WORDS);
+	const char *words = strstr(value_str(run, "message"), EXIT_WORDS);
 	int status = words != NULL ? (int)strtol(words + strlen(EXIT_WORDS), NULL, 10) : 0;
 
 	if (!watch->until_active && (value_is(run, "status", "SUCCESS") || status > 0))
 		return status;
 	return pk_err_set(&r->err, PK_ESTATE, "the command did not run to its end: %s",
-			  doc_text(run, "message"));
+			  value_str(run, "message"));
 }
 
 static void on_signal(void *owner, int signum)
@@ -111,7 +111,7 @@ static int define_and_run(struct remote *r, const json_t *job, const struct pk_s
 
 	if (job_ask(r, "DELETE", "?stopCurrentJobRuns=true", NULL) != 0)
 		cli_note("the command's job is left (%s): run paddock job rm --force %s",
-			 r->err.text, doc_text(job, "id"));
+			 r->err.text, value_str(job, "id"));
 	r->err = failure;
 	return rc;
 }
@@ -130,7 +130,7 @@ int cmd_app_run(struct remote *r)
 
 	if (job == NULL)
 		return r->err.code;
-	char *id = pk_strdup(doc_text(job, "id"));
+	char *id = pk_strdup(value_str(job, "id"));
 
 	of_job.args = (struct pk_strs){ &id, 1 };
 	r->cli = &of_job;

@@ -50,9 +50,9 @@ static int refuse_image(struct remote *r, const struct watch *w, const json_t *a
 			 "an image "
 			 "that they reach. An empty IMAGE runs the agents' own programs.",
 			 w->service);
-	return pk_err_set(&r->err, PK_ESTATE,
-			  "%s has no image: %.300s. The scheduler keeps trying; %s",
-			  doc_text(app, "id"), doc_text(app, "lastTaskFailure.message"), w->advice);
+	return pk_err_set(
+		&r->err, PK_ESTATE, "%s has no image: %.300s. The scheduler keeps trying; %s",
+		value_str(app, "id"), value_str(app, "lastTaskFailure.message"), w->advice);
 }
 
 static int watch_app(struct remote *r, struct watch *w, const char *id)
@@ -62,20 +62,20 @@ static int watch_app(struct remote *r, struct watch *w, const char *id)
 	if (app_get(r, id, "", &answer) != 0)
 		return 0; /* the deployment tells what became of it */
 	const json_t *failure = value_at(answer, "app.lastTaskFailure");
-	if (!value_is(failure, "version", doc_text(answer, "app.version")))
+	if (!value_is(failure, "version", value_str(answer, "app.version")))
 		return 0;
-	if (is_pull_failure(doc_text(failure, "message")))
+	if (is_pull_failure(value_str(failure, "message")))
 		return refuse_image(r, w, value_at(answer, "app"));
-	json_auto_t *when = json_sprintf("%s %s", doc_text(failure, "taskId"),
-					 doc_text(failure, "timestamp"));
+	json_auto_t *when = json_sprintf("%s %s", value_str(failure, "taskId"),
+					 value_str(failure, "timestamp"));
 	value_set_add(w->failed, json_string_value(when));
 	if (json_object_size(w->failed) < FAILURES_MAX)
 		return 0;
 	cli_progress_end();
-	app_note_last_lines(r, doc_text(failure, "taskId"));
+	app_note_last_lines(r, value_str(failure, "taskId"));
 	return pk_err_set(&r->err, PK_ESTATE,
 			  "the tasks of %s fail: %.200s. The scheduler keeps trying; %s", id,
-			  doc_text(failure, "message"), w->advice);
+			  value_str(failure, "message"), w->advice);
 }
 
 static int watch_apps(struct remote *r, void *owner)
@@ -106,11 +106,11 @@ static void note_firewall(struct remote *r, const json_t *ids)
 static int follow(struct remote *r, const json_t *answer, const char *done, const char *advice)
 {
 	json_auto_t *failed = json_object();
-	struct watch w = { value_at(answer, "appIds"), failed, doc_text(answer, "appId"), advice };
+	struct watch w = { value_at(answer, "appIds"), failed, value_str(answer, "appId"), advice };
 
 	note_firewall(r, w.ids);
-	int rc = app_follow(r, doc_text(answer, "marathonDeploymentId"), doc_text(answer, "appId"),
-			    done, watch_apps, &w);
+	int rc = app_follow(r, value_str(answer, "marathonDeploymentId"),
+			    value_str(answer, "appId"), done, watch_apps, &w);
 
 	DOC_EACH (id, r->cli->set.no_wait ? NULL : w.ids) {
 		json_auto_t *shown = NULL;
@@ -128,12 +128,12 @@ static int follow(struct remote *r, const json_t *answer, const char *done, cons
 static int report_dry_run(struct remote *r, const json_t *answer)
 {
 	const json_t *fits = value_at(answer, "fit.fits");
-	const char *reason = doc_text(answer, "fit.reason");
+	const char *reason = value_str(answer, "fit.reason");
 
 	doc_print(r->cli->set.json ? answer : value_at(answer, "marathonJson"));
 	DOC_EACH (secret, value_at(answer, "secrets"))
 		cli_note("the secret %s would be generated, unless it exists",
-			 doc_text(secret.at, "name"));
+			 value_str(secret.at, "name"));
 	if (json_is_false(fits))
 		return pk_err_set(&r->err, PK_ESTATE, "it does not fit the cluster now: %s",
 				  reason);
@@ -154,12 +154,12 @@ int cmd_package_install(struct remote *r)
 	int rc = package_ask(r, "/package/install", request, &answer);
 	if (rc != 0 || r->cli->set.package_dry_run)
 		return rc != 0 ? rc : report_dry_run(r, answer);
-	char *done = pk_asprintf("runs %s %s", doc_text(answer, "packageName"),
-				 doc_text(answer, "packageVersion"));
+	char *done = pk_asprintf("runs %s %s", value_str(answer, "packageName"),
+				 value_str(answer, "packageVersion"));
 	rc = follow(r, answer, done,
 		    "paddock package update --force changes options, and uninstall removes it");
 	if (rc == 0 && !r->cli->set.json)
-		package_say_lines(doc_text(answer, "postInstallNotes"));
+		package_say_lines(value_str(answer, "postInstallNotes"));
 	free(done);
 	return rc;
 }
@@ -174,7 +174,7 @@ static void print_side(const struct cli *c, const json_t *change, const char *si
 		return;
 	package_add_value(json_object_get(change, side), &line);
 	fputs(cli_colour(c, sign == '-' ? CLI_RED : CLI_GREEN), stdout);
-	cli_say("%c %s: %s", sign, doc_text(change, "path"), pk_buf_str(&line));
+	cli_say("%c %s: %s", sign, value_str(change, "path"), pk_buf_str(&line));
 	fputs(cli_colour(c, CLI_PLAIN), stdout);
 	pk_buf_release(&line);
 }
@@ -196,7 +196,7 @@ static int change(struct remote *r, json_t *request, const char *done)
 		print_side(r->cli, each.at, "after", '+');
 	}
 	if (rc == 0 && is_same && !set->json)
-		cli_say("%s is up to date", doc_text(preview, "appId"));
+		cli_say("%s is up to date", value_str(preview, "appId"));
 	if (rc != 0 || is_same || set->package_dry_run || (rc = confirm(r, "Deploy this?")) != 0)
 		return rc;
 	json_object_del(body, "dryRun");
@@ -251,11 +251,11 @@ int cmd_package_uninstall(struct remote *r)
 	DOC_EACH (each, value_at(answer, "results")) {
 		if (value_flag(each.at, "unfinished"))
 			rc = pk_err_set(&r->err, PK_ESTATE, "%s is only partly removed",
-					doc_text(each.at, "appId"));
+					value_str(each.at, "appId"));
 		if (set->json || value_flag(each.at, "unfinished"))
 			continue;
-		cli_say("%s is uninstalled", doc_text(each.at, "appId"));
-		package_say_lines(doc_text(each.at, "postUninstallNotes"));
+		cli_say("%s is uninstalled", value_str(each.at, "appId"));
+		package_say_lines(value_str(each.at, "postUninstallNotes"));
 	}
 	return rc;
 }

@@ -147,9 +147,9 @@ int cmd_package_search(struct remote *r)
 		return rc;
 	struct table t = table_new("name version description");
 	DOC_EACH (package, value_at(answer, "packages")) {
-		table_text(&t, doc_text(package.at, "name"));
-		table_text(&t, doc_text(package.at, "currentVersion"));
-		add_summary(&t, doc_text(package.at, "description"));
+		table_text(&t, value_str(package.at, "name"));
+		table_text(&t, value_str(package.at, "currentVersion"));
+		add_summary(&t, value_str(package.at, "description"));
 	}
 	table_print(&t, "no package matches; paddock package repo lists the repositories");
 	return 0;
@@ -175,7 +175,7 @@ static void print_options(const json_t *schema)
 		}
 		cli_say("  %s)", pk_buf_str(&line));
 		if (value_text(option, "description") != NULL)
-			cli_say("      %s", doc_text(option, "description"));
+			cli_say("      %s", value_str(option, "description"));
 		pk_buf_release(&line);
 	}
 }
@@ -188,13 +188,13 @@ static void print_package(const json_t *package, json_t *versions)
 
 	json_object_foreach (versions, version, ignored)
 		pk_buf_printf(&list, "%s%s", list.len > 0 ? ", " : "", version);
-	cli_say("%s %s", doc_text(package, "name"), doc_text(package, "version"));
-	package_say_lines(doc_text(package, "description"));
-	package_say_lines(doc_text(package, "preInstallNotes"));
+	cli_say("%s %s", value_str(package, "name"), value_str(package, "version"));
+	package_say_lines(value_str(package, "description"));
+	package_say_lines(value_str(package, "preInstallNotes"));
 	cli_say("%s", "");
 	cli_say("versions: %s", pk_buf_str(&list));
 	if (value_text(package, "website") != NULL)
-		cli_say("website: %s", doc_text(package, "website"));
+		cli_say("website: %s", value_str(package, "website"));
 	if (value_at(package, "config") != NULL)
 		cli_say("options, for --set NAME=VALUE:");
 	print_options(value_at(package, "config"));
@@ -211,7 +211,7 @@ int cmd_package_describe(struct remote *r)
 		doc_print(package);
 	if (rc != 0 || r->cli->set.json)
 		return rc;
-	json_auto_t *request = json_pack("{ss}", "packageName", doc_text(package, "name"));
+	json_auto_t *request = json_pack("{ss}", "packageName", value_str(package, "name"));
 	rc = remote_gateway(
 		r, &(struct request){ .target = "/package/list-versions", .json = request },
 		&versions);
@@ -259,15 +259,15 @@ int cmd_package_list(struct remote *r)
 		return rc;
 	struct table t = table_new("service package version state");
 	DOC_EACH (each, value_at(answer, "packages")) {
-		table_text(&t, doc_text(each.at, "appId"));
-		table_text(&t, doc_text(each.at, "packageInformation.packageDefinition.name"));
-		table_text(&t, doc_text(each.at, "packageInformation.packageDefinition.version"));
+		table_text(&t, value_str(each.at, "appId"));
+		table_text(&t, value_str(each.at, "packageInformation.packageDefinition.name"));
+		table_text(&t, value_str(each.at, "packageInformation.packageDefinition.version"));
 		add_state(&t, value_at(each.at, "apps"));
 	}
 	DOC_EACH (each, value_at(answer, "uninstalled")) {
-		table_text(&t, doc_text(each.at, "appId"));
-		table_text(&t, doc_text(each.at, "name"));
-		table_text(&t, doc_text(each.at, "version"));
+		table_text(&t, value_str(each.at, "appId"));
+		table_text(&t, value_str(each.at, "name"));
+		table_text(&t, value_str(each.at, "version"));
 		table_text(&t, value_is(each.at, "state", "kept")
 				       ? "uninstalled, volumes kept"
 				       : "partly uninstalled: run uninstall again");
@@ -305,13 +305,13 @@ static void print_repositories(const json_t *repositories)
 	struct table t = table_new("name url packages trouble");
 
 	DOC_EACH (each, repositories) {
-		table_text(&t, doc_text(each.at, "name"));
-		table_text(&t, doc_text(each.at, "uri"));
+		table_text(&t, value_str(each.at, "name"));
+		table_text(&t, value_str(each.at, "uri"));
 		if (value_at(each.at, "packages") != NULL)
 			table_cell(&t, "%lld", (long long)value_int(each.at, "packages"));
 		else
 			table_text(&t, "");
-		table_text(&t, value_text_or(each.at, "error", doc_text(each.at, "warning")));
+		table_text(&t, value_text_or(each.at, "error", value_str(each.at, "warning")));
 	}
 	table_print(&t, "no repositories; paddock package repo add paddock builtin:paddock brings "
 			"Paddock's own back");

@@ -16,8 +16,8 @@ static json_t *findings_of(struct tally *t, const json_t *package, const struct 
 		return json_pack("[{ss so}]", "level", "error", "message",
 				 value_string(fault->text));
 	json_t *findings = lint_package(package);
-	json_auto_t *version = json_sprintf("%s %s", doc_text(package, "name"),
-					    doc_text(package, "version"));
+	json_auto_t *version = json_sprintf("%s %s", value_str(package, "name"),
+					    value_str(package, "version"));
 
 	if (!value_set_add(t->versions, json_string_value(version)))
 		json_array_append_new(
@@ -54,9 +54,9 @@ int cmd_package_lint(const struct cli *c)
 		return cli_fail(c, CLI_FAILED, "%s", err.text);
 	size_t warnings = json_array_size(findings) - t.errors;
 	DOC_EACH (each, c->set.json ? NULL : findings)
-		cli_say("%s%s%s: %s: %s", doc_text(each.at, "folder"),
-			value_at(each.at, "file") != NULL ? "/" : "", doc_text(each.at, "file"),
-			doc_text(each.at, "level"), doc_text(each.at, "message"));
+		cli_say("%s%s%s: %s: %s", value_str(each.at, "folder"),
+			value_at(each.at, "file") != NULL ? "/" : "", value_str(each.at, "file"),
+			value_str(each.at, "level"), value_str(each.at, "message"));
 	if (c->set.json)
 		doc_print(findings);
 	else

@@ -27,17 +27,17 @@ static void print_run(const json_t *run)
 
 	DOC_EACH (service, value_at(run, "services")) {
 		DOC_EACH (move, value_at(service.at, "moves")) {
-			table_text(&t, doc_text(service.at, "id"));
-			table_text(&t, doc_text(move.at, "from"));
-			table_text(&t, doc_text(move.at, "to"));
-			table_text(&t, doc_text(move.at, "state"));
+			table_text(&t, value_str(service.at, "id"));
+			table_text(&t, value_str(move.at, "from"));
+			table_text(&t, value_str(move.at, "to"));
+			table_text(&t, value_str(move.at, "state"));
 		}
 	}
 	table_print(&t, "no instance can move to a better place");
 	DOC_EACH (service, value_at(run, "services")) {
 		if (value_at(service.at, "reason") != NULL)
-			printf("%s stays uneven: %s\n", doc_text(service.at, "id"),
-			       doc_text(service.at, "reason"));
+			printf("%s stays uneven: %s\n", value_str(service.at, "id"),
+			       value_str(service.at, "reason"));
 	}
 }
 

@@ -58,7 +58,7 @@ json_t *backup_state_groups(const json_t *state)
 /* Returns an owned array: the dependencies of the service, and those of the groups above it. */
 static json_t *dependencies_of(const json_t *groups, const json_t *service)
 {
-	const char *id = doc_text(service, "id");
+	const char *id = value_str(service, "id");
 	json_t *all = json_array();
 
 	json_array_extend(all, value_at(service, "dependencies"));
@@ -147,7 +147,7 @@ static bool is_used_within(json_t *services, const char *provider, const char *g
 
 static bool has_volumes_for(json_t *services, const json_t *service, const char *group)
 {
-	const char *id = doc_text(service, "id");
+	const char *id = value_str(service, "id");
 
 	return backup_service_volumes(service) > 0 &&
 	       (backup_id_is_within(id, group) ||

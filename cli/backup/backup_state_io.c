@@ -127,7 +127,7 @@ static int prefer_serving(struct remote *r, json_t *state, json_t *services)
 		return pk_err_wrap(&r->err, "reading deployments");
 	DOC_EACH (deployment, deployments) {
 		char *target = pk_asprintf("/marathon/v2/deployments/%s/changes?serving=true",
-					   doc_text(deployment.at, "id"));
+					   value_str(deployment.at, "id"));
 		json_auto_t *answer = NULL;
 		int rc = backup_send(r, "GET", target, NULL, &answer);
 
@@ -135,7 +135,7 @@ static int prefer_serving(struct remote *r, json_t *state, json_t *services)
 		if (rc != 0 && rc != PK_ENOENT) /* a deployment may have ended meanwhile */
 			return pk_err_wrap(&r->err, "reading deployments");
 		DOC_EACH (change, value_at(answer, "changes")) {
-			json_t *service = json_object_get(services, doc_text(change.at, "id"));
+			json_t *service = json_object_get(services, value_str(change.at, "id"));
 
 			if (service == NULL || value_at(change.at, "serving") == NULL)
 				continue;
@@ -169,9 +169,9 @@ static json_t *projects_of(const json_t *state, json_t *services)
 	const char *id;
 
 	json_object_foreach (services, id, service)
-		value_set_add(projects, doc_text(service, "labels." RELEASE_LABEL));
+		value_set_add(projects, value_str(service, "labels." RELEASE_LABEL));
 	DOC_EACH (job, value_at(state, "metronome"))
-		value_set_add(projects, doc_text(job.at, "labels." RELEASE_LABEL));
+		value_set_add(projects, value_str(job.at, "labels." RELEASE_LABEL));
 	return projects;
 }
 
@@ -243,7 +243,7 @@ int backup_send(struct remote *r, const char *method, const char *target, const 
 	int rc = remote_gateway(r, &q, &got);
 	const json_t *fault = json_array_get(value_at(got, "details"), 0);
 	const char *reason = json_string_value(json_array_get(value_at(fault, "errors"), 0));
-	const char *member = strchr(doc_text(fault, "path"), '/');
+	const char *member = strchr(value_str(fault, "path"), '/');
 
 	if (answer != NULL)
 		*answer = json_incref(got);
@@ -256,7 +256,7 @@ int backup_service_put(struct remote *r, const json_t *service, const char *quer
 {
 	bool is_pod = backup_service_is_pod(service);
 	json_auto_t *list = json_pack("[O]", service);
-	char *target = is_pod ? pk_asprintf("/marathon/v2/pods%s?%s", doc_text(service, "id"),
+	char *target = is_pod ? pk_asprintf("/marathon/v2/pods%s?%s", value_str(service, "id"),
 					    query)
 			      : pk_asprintf("/marathon/v2/apps?partialUpdate=false&%s", query);
 	int rc = backup_send(r, "PUT", target, is_pod ? service : list, NULL);

@@ -150,8 +150,8 @@ static json_t *fetch_state(struct remote *r, const char *node)
 		pk_err_set(&r->err, PK_ENOENT, "%s has no such daily backup; it has %s", node,
 			   text.len > 0 ? pk_buf_str(&text) : "none");
 	} else if (rc == 0 && fetch_file(r, node, day, &text) == 0) {
-		state = backup_open(pk_buf_bytes(&text), pk_bytes_str(doc_text(list, "passphrase")),
-				    &r->err);
+		state = backup_open(pk_buf_bytes(&text),
+				    pk_bytes_str(value_str(list, "passphrase")), &r->err);
 	}
 	pk_buf_release(&text);
 	return state;
@@ -169,7 +169,7 @@ int cmd_node_backup(struct remote *r)
 	if (rc == 0)
 		rc = backup_state_save(state, path, pk_buf_bytes(&passphrase), &r->err);
 	if (rc == 0)
-		cli_say("Saved the state as of %s to %s.", doc_text(state, "time"), path);
+		cli_say("Saved the state as of %s to %s.", value_str(state, "time"), path);
 	pk_buf_release(&passphrase);
 	return rc;
 }

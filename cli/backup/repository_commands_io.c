@@ -51,10 +51,10 @@ static void print_table(const json_t *backups)
 	DOC_EACH (each, backups) {
 		struct pk_buf lacking = PK_BUF_INIT;
 
-		table_text(&t, doc_text(each.at, "id"));
-		table_text(&t, doc_text(each.at, "time"));
+		table_text(&t, value_str(each.at, "id"));
+		table_text(&t, value_str(each.at, "time"));
 		table_text(&t, value_flag(each.at, "complete") ? "complete" : "partial");
-		table_text(&t, doc_text(each.at, "cluster"));
+		table_text(&t, value_str(each.at, "cluster"));
 		table_text(&t, value_at(each.at, "znodes") == NULL ? ""
 			       : value_flag(each.at, "znodes")     ? "yes"
 								   : "no");
@@ -127,7 +127,7 @@ static int borrow(struct reading *x, const char *id)
 		if (!pk_strs_has(&b->saved, id))
 			continue;
 		cli_note("The backup of %s lacks the volumes of %s, so those of %s are taken.",
-			 doc_text(x->state, "time"), id, doc_text(earlier, "time"));
+			 value_str(x->state, "time"), id, value_str(earlier, "time"));
 		restore_state_borrow(x->state, earlier, id);
 		break;
 	}
@@ -314,7 +314,7 @@ static int export_volume(struct reading *x)
 	while (rc == 0 && !pk_strs_has(&x->chosen->saved, id) && next_to_try(x, id) != NULL)
 		rc = load(x, next_to_try(x, id));
 	if (rc == 0 && pk_strs_has(&x->chosen->saved, id))
-		cli_note("exporting the data that %s had at %s", id, doc_text(x->state, "time"));
+		cli_note("exporting the data that %s had at %s", id, value_str(x->state, "time"));
 	free(id);
 	return rc == 0 ? write_archive(x, word) : rc;
 }

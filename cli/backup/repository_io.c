@@ -21,7 +21,7 @@
 
 static struct pk_bytes passphrase_of(const struct restic *x)
 {
-	return pk_bytes_str(doc_text(x->settings, "passphrase"));
+	return pk_bytes_str(value_str(x->settings, "passphrase"));
 }
 
 /* Returns an owned array that borrows the texts of `words`, and ends with NULL. */
@@ -57,7 +57,7 @@ static int read_id(const struct restic *x, json_t **id)
 
 int repository_open(const struct restic *x, bool is_new, json_t **id)
 {
-	const char *name = doc_text(x->settings, "repository"),
+	const char *name = value_str(x->settings, "repository"),
 		   *known = value_text(x->settings, "repositoryId");
 	struct pk_err *err = &x->r->err;
 
@@ -95,8 +95,8 @@ int repository_repair(const struct restic *x, bool *was_damaged)
 static json_t *saving_words(const json_t *state, const char *file, const char *tags)
 {
 	return json_pack("[s s s s s s s s s s++]", "backup", "--json", "--force", "--stdin",
-			 "--stdin-filename", file, "--host", doc_text(state, "cluster"), "--tag",
-			 tags, "," RUN_TAG, doc_text(state, "time"));
+			 "--stdin-filename", file, "--host", value_str(state, "cluster"), "--tag",
+			 tags, "," RUN_TAG, value_str(state, "time"));
 }
 
 static int save(const struct restic *x, const json_t *words, restic_stream_f *stream,
@@ -216,8 +216,8 @@ static void fill_catalog(const json_t *snapshots, struct backup_catalog *out)
 	DOC_EACH (each, snapshots) {
 		if (!has_tag(each.at, "complete") && !has_tag(each.at, "partial"))
 			continue;
-		struct backup_entry *b = backup_catalog_add(out, doc_text(each.at, "short_id"),
-							    doc_text(each.at, "hostname"),
+		struct backup_entry *b = backup_catalog_add(out, value_str(each.at, "short_id"),
+							    value_str(each.at, "hostname"),
 							    stamp_parse(run_of(each.at)));
 
 		b->is_complete = has_tag(each.at, "complete");
@@ -327,12 +327,12 @@ static void commit_deletions(const char *directory)
 /* restic must write a lock and an index before it deletes anything, so a directory keeps room for those in a file. */
 static void set_reserve(const struct restic *x, bool is_held)
 {
-	if (*doc_text(x->settings, "repository") != '/')
+	if (*value_str(x->settings, "repository") != '/')
 		return;
-	char *path = pk_asprintf("%s/paddock-reserve", doc_text(x->settings, "repository"));
+	char *path = pk_asprintf("%s/paddock-reserve", value_str(x->settings, "repository"));
 
 	pk_ignore(unlink(path), "it may not exist");
-	commit_deletions(doc_text(x->settings, "repository"));
+	commit_deletions(value_str(x->settings, "repository"));
 	int fd = is_held ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
 	if (fd >= 0) {
 		pk_ignore(posix_fallocate(fd, 0, RESERVE_BYTES), "a part of it helps too");
@@ -392,8 +392,8 @@ static int prune_full(const struct restic *x)
 
 	if (restic_run(x, only_delete, NULL) != 0)
 		return x->r->err.code;
-	if (*doc_text(x->settings, "repository") == '/')
-		commit_deletions(doc_text(x->settings, "repository"));
+	if (*value_str(x->settings, "repository") == '/')
+		commit_deletions(value_str(x->settings, "repository"));
 	return restic_run(x, RESTIC_ARGS("prune"), NULL) == 0 ? 0
 							      : restic_run(x, only_delete, NULL);
 }

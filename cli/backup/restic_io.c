@@ -141,8 +141,8 @@ static struct pk_strs environment_of(const json_t *settings)
 	for (char **each = environ; *each != NULL; each++)
 		if (strncmp(*each, "RESTIC_", 7) != 0 && strncmp(*each, "AWS_", 4) != 0)
 			pk_strs_add(&all, pk_bytes_str(*each));
-	add_variable(&all, "RESTIC_REPOSITORY", doc_text(settings, "repository"));
-	add_variable(&all, "RESTIC_PASSWORD", doc_text(settings, "passphrase"));
+	add_variable(&all, "RESTIC_REPOSITORY", value_str(settings, "repository"));
+	add_variable(&all, "RESTIC_PASSWORD", value_str(settings, "passphrase"));
 	for (const char *const *name = s3_variables; *name != NULL; name++)
 		add_variable(&all, *name, value_text(value_at(settings, "s3"), *name));
 	return all;
@@ -168,7 +168,7 @@ static int call_begin(const struct restic *x, const char *const *args, int input
 			    .errors = memfd_create("restic", MFD_CLOEXEC) };
 	if (c->output < 0 || c->errors < 0)
 		return pk_err_sys(err, errno, "memfd_create");
-	if (check_stop(x) != 0 || check_repository(doc_text(x->settings, "repository"), err) != 0)
+	if (check_stop(x) != 0 || check_repository(value_str(x->settings, "repository"), err) != 0)
 		return err->code;
 	struct pk_strs words = pk_strs_split("restic --no-cache --quiet", " "),
 		       variables = environment_of(x->settings);

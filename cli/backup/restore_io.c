@@ -23,7 +23,7 @@ static int put(struct remote *r, const char *method, const char *target, const j
 static const char *name_of(const json_t *definition)
 {
 	return value_text_or(definition, "id",
-			     value_text_or(definition, "name", doc_text(definition, "role")));
+			     value_text_or(definition, "name", value_str(definition, "role")));
 }
 
 /* A definition may be refused for the lack of a later one, so the refused ones are tried again while others succeed. */
@@ -136,7 +136,7 @@ static int put_metronome_job(struct remote *r, const json_t *job)
 	int rc = put(r, "POST", pk_buf_str(&target), job);
 	if (r->status == 409) {
 		pk_buf_add_u8(&target, '/');
-		pk_percent_encode(doc_text(job, "id"), PK_PERCENT_UNRESERVED, &target);
+		pk_percent_encode(value_str(job, "id"), PK_PERCENT_UNRESERVED, &target);
 		rc = put(r, "PUT", pk_buf_str(&target), job);
 	}
 	pk_buf_release(&target);
@@ -214,7 +214,7 @@ static void conclude(const struct restore *job)
 		pk_buf_printf(&summary, ", the volumes of %zu service%s", job->filled,
 			      plural(job->filled));
 	cli_say("Restored %s, and the users, as of %s%s.", pk_buf_str(&summary),
-		doc_text(job->state, "time"),
+		value_str(job->state, "time"),
 		job->refused > 0 ? ", except what is named above" : "");
 	cli_say("The passwords of the backup count now: run paddock login.%s",
 		value_at(job->state, "groups") != NULL
@@ -250,7 +250,7 @@ static int restore_all(struct restore *job)
 		return job->r->err.code;
 	if (job->r->cli->set.restore_dry_run) {
 		cli_say("Jobs, quotas, users and settings go back to %s.",
-			doc_text(job->state, "time"));
+			value_str(job->state, "time"));
 		return 0;
 	}
 	int rc = take_steps(job);

@@ -20,7 +20,7 @@ bool restore_covers(const struct pk_strs *only, const char *id)
 
 static const char *name_of(const json_t *definition)
 {
-	return value_text_or(definition, "id", doc_text(definition, "name"));
+	return value_text_or(definition, "id", value_str(definition, "name"));
 }
 
 /* The job "shop.report" lies in the group /shop. */
@@ -196,7 +196,7 @@ static bool has_data(const struct restore_facts *f, const json_t *service, const
 static enum restore_action action_for(const struct restore_facts *f, const json_t *service,
 				      const json_t *present)
 {
-	const char *id = doc_text(service, "id");
+	const char *id = value_str(service, "id");
 
 	return restore_action_of((struct restore_service){
 		.has_volumes = backup_service_volumes(service) > 0,
@@ -233,7 +233,7 @@ static void plan_secrets(struct restore_plan *p, const struct restore_facts *f)
 	json_object_foreach (value_at(f->backup, SECRETS), name, secret) {
 		const json_t *today = json_object_get(value_at(f->present, SECRETS), name);
 
-		if (today == NULL || value_is(today, "data", doc_text(secret, "data")))
+		if (today == NULL || value_is(today, "data", value_str(secret, "data")))
 			continue;
 		const json_t *user = first_user(is_store_login(name, today) ? all : staying, name);
 

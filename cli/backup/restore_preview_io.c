@@ -10,7 +10,7 @@ static void say_service(const struct restore *job, const struct service_step *st
 {
 	const char *earlier = json_string_value(
 		json_object_get(value_at(job->state, "earlier"), step->id));
-	const char *time = earlier != NULL ? earlier : doc_text(job->state, "time");
+	const char *time = earlier != NULL ? earlier : value_str(job->state, "time");
 	bool says_all = job->only.count > 0 || job->r->cli->set.restore_dry_run;
 
 	switch (step->action) {
@@ -65,8 +65,8 @@ static int check_machines(struct remote *r, const char *id)
 						  "Nothing was changed. "
 						  "If that machine is lost, run paddock cluster "
 						  "remove %s first",
-						  id, doc_text(volume, "node"),
-						  doc_text(volume, "node"));
+						  id, value_str(volume, "node"),
+						  value_str(volume, "node"));
 			loss_note_replace(r, volume);
 		}
 	}
@@ -103,8 +103,8 @@ int restore_preview(struct restore *job)
 			return job->r->err.code;
 	}
 	DOC_EACH (each, job->only.count > 0 ? value_at(job->state, "metronome") : NULL)
-		cli_say("The job %s gets its definition of %s.", doc_text(each.at, "id"),
-			doc_text(job->state, "time"));
+		cli_say("The job %s gets its definition of %s.", value_str(each.at, "id"),
+			value_str(job->state, "time"));
 	for (size_t i = 0; i < p->secret_count; i++)
 		say_secret(&p->secrets[i]);
 	return 0;

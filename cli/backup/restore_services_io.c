@@ -37,7 +37,7 @@ static bool scheduler_keeps_volumes(struct remote *r)
 
 static int remove_app(struct remote *r, const json_t *app)
 {
-	const char *id = doc_text(app, "id");
+	const char *id = value_str(app, "id");
 	bool has_volumes = backup_service_volumes(app) > 0;
 
 	if (has_volumes && !scheduler_keeps_volumes(r)) {
@@ -98,7 +98,7 @@ static int put_group(struct remote *r, const json_t *group)
 static int put_release(struct remote *r, const json_t *project)
 {
 	char *target = pk_asprintf("/marathon/v2/releases%s?" RESTORE_QUERY,
-				   doc_text(project, "id"));
+				   value_str(project, "id"));
 	int rc = backup_send(r, "PUT", target, project, NULL);
 
 	free(target);
@@ -124,7 +124,7 @@ static int put_ready(struct restore *job, const json_t *groups, json_t *left, js
 			json_array_append(ready, service);
 	}
 	DOC_EACH (each, ready)
-		json_object_del(left, doc_text(each.at, "id"));
+		json_object_del(left, value_str(each.at, "id"));
 	return restore_each(job, ready, put_service);
 }
 
@@ -155,7 +155,7 @@ static int give_up(struct restore *job, json_t *service)
 	return pk_err_set(&job->r->err, PK_ESTATE,
 			  "it got no machine within --wait; paddock app show %s says why. Then "
 			  "restore it again with --only",
-			  doc_text(service, "id"));
+			  value_str(service, "id"));
 }
 
 static int put_services(struct restore *job, const json_t *groups, json_t *left)
@@ -222,7 +222,7 @@ int restore_verify(struct restore *job, const char *name)
 
 	backup_state_describe(job->state, &summary);
 	cli_say("%s is whole. It has %s, and the users, as of %s.", name, pk_buf_str(&summary),
-		doc_text(job->state, "time"));
+		value_str(job->state, "time"));
 	pk_buf_release(&summary);
 	if (restore_try_services(job) != 0)
 		return job->r->err.code;

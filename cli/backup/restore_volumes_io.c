@@ -17,7 +17,7 @@
 
 static const json_t *snapshots_of(const struct restore *job, const json_t *service)
 {
-	return json_object_get(value_at(job->state, "volumes"), doc_text(service, "id"));
+	return json_object_get(value_at(job->state, "volumes"), value_str(service, "id"));
 }
 
 static void remove_behaviour(json_t *holder)
@@ -67,7 +67,7 @@ static json_t *placeholder_of(const json_t *service, size_t instances)
 
 int restore_volumes_begin(struct restore *job, json_t *service)
 {
-	const char *id = doc_text(service, "id");
+	const char *id = value_str(service, "id");
 	enum restore_action action = restore_plan_action(&job->plan, id);
 	json_auto_t *present = NULL, *instances = NULL;
 	struct remote *r = job->r;
@@ -147,7 +147,7 @@ int restore_volumes_fill(struct restore *job, json_t *service)
 {
 	json_auto_t *placeholder = NULL, *instances = NULL, *resting = NULL;
 	const json_t *snapshots = snapshots_of(job, service);
-	const char *id = doc_text(service, "id");
+	const char *id = value_str(service, "id");
 	struct remote *r = job->r;
 
 	if (service_read(r, id, &placeholder) != 0 || service_volumes_list(r, id, &instances) != 0)

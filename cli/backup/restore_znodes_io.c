@@ -141,7 +141,7 @@ static int write_as_client(struct restoration *job)
 {
 	zk_control_close(&job->store.control);
 	if (zk_import_text(&job->store.control.session,
-			   pk_bytes_str(doc_text(job->state, "znodes.export"))) != CLI_OK)
+			   pk_bytes_str(value_str(job->state, "znodes.export"))) != CLI_OK)
 		return pk_err_set(&job->r->err, PK_EIO, "the store did not take all of them");
 	cli_note("Warning: the store's epoch could not be raised. Restart the clients of the old "
 		 "cluster.");
@@ -151,7 +151,7 @@ static int write_as_client(struct restoration *job)
 static int write_plan(struct restoration *job)
 {
 	int64_t zxid = znode_plan_zxid(&job->saved,
-				       net_wall_ms() - stamp_parse(doc_text(job->state, "time")));
+				       net_wall_ms() - stamp_parse(value_str(job->state, "time")));
 	size_t next = 0;
 	int rc;
 
@@ -244,7 +244,7 @@ static int restore_path(struct restoration *job)
 	if (write_plan(job) != 0)
 		return pk_err_wrap(&job->r->err, "%s is not wholly restored; run it again",
 				   set->restore_path);
-	cli_say("Restored %s as of %s.", set->restore_path, doc_text(job->state, "time"));
+	cli_say("Restored %s as of %s.", set->restore_path, value_str(job->state, "time"));
 	return 0;
 }
 

@@ -45,7 +45,7 @@ static int run_in_task(struct scheduled_run *run, const json_t *listed, const ch
 	const struct exec_opts opts = { "exec", (char **)words, PK_COUNT(words), -1,
 					STDOUT_FILENO };
 	json_auto_t *task = NULL;
-	int status = task_find_running(run->r, doc_text(listed, "id"), &task);
+	int status = task_find_running(run->r, value_str(listed, "id"), &task);
 
 	if (status == 0)
 		status = exec_run_until(run->r, task, &opts, &run->restic.stop);
@@ -97,11 +97,11 @@ static int copy_prepared(struct scheduled_run *run, const json_t *app, const jso
 
 	if (rc != 0)
 		return pk_err_set(&r->err, rc, "%s", failure.text);
-	if (finished != 0 || service_read(r, doc_text(app, "id"), &later) != 0)
+	if (finished != 0 || service_read(r, value_str(app, "id"), &later) != 0)
 		return r->err.code;
 	json_auto_t *still = running_tasks(later);
 	DOC_EACH (task, tasks)
-		if (doc_find(still, "id", doc_text(task.at, "id")) == NULL)
+		if (doc_find(still, "id", value_str(task.at, "id")) == NULL)
 			return pk_err_set(&r->err, PK_ESTATE, "a task has ended during the copy");
 	return 0;
 }
@@ -110,7 +110,7 @@ static json_t *instance_of(const json_t *task, const json_t *instances)
 {
 	DOC_EACH (each, instances)
 		if (doc_find(value_at(task, "localVolumes"), "persistenceId",
-			     doc_text(service_volume_of(each.at), "id")) != NULL)
+			     value_str(service_volume_of(each.at), "id")) != NULL)
 			return each.at;
 	return NULL;
 }
@@ -177,14 +177,14 @@ static int copy_at_rest(struct scheduled_run *run, const char *id, json_t *saved
 	    service_read(r, id, &after) != 0)
 		return r->err.code;
 	if (backup_service_instances(before) > 0 ||
-	    !value_is(after, "version", doc_text(before, "version")))
+	    !value_is(after, "version", value_str(before, "version")))
 		return pk_err_set(&r->err, PK_ESTATE, "it was started or changed during the copy");
 	return 0;
 }
 
 static int copy_stopped(struct scheduled_run *run, const json_t *service, json_t *saved)
 {
-	const char *id = doc_text(service, "id");
+	const char *id = value_str(service, "id");
 	struct remote *r = run->r;
 
 	cli_note("stopping %s for a consistent copy", id);

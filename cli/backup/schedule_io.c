@@ -35,7 +35,7 @@ static void print_schedule(const json_t *status, const json_t *schedule)
 	const char *period;
 	json_t *count;
 
-	cli_say("repository  %s", doc_text(schedule, "repository"));
+	cli_say("repository  %s", value_str(schedule, "repository"));
 	cli_say("every       %s, next at %s", trouble_span(value_int(schedule, "everyMs")).text,
 		stamp_time(value_int(status, "nextAt")).text);
 	json_object_foreach (value_at(schedule, "keep"), period, count)
@@ -47,7 +47,7 @@ static void print_schedule(const json_t *status, const json_t *schedule)
 	cli_say("volumes     %s", text.len > 0 ? pk_buf_str(&text) : "none");
 	cli_say("znodes      %s", value_flag(schedule, "znodes") ? "yes" : "no");
 	if (value_flag(status, "running"))
-		cli_say("running     on %s, since %s", doc_text(status, "run.machine"),
+		cli_say("running     on %s, since %s", value_str(status, "run.machine"),
 			stamp_time(value_int(status, "run.beganAt")).text);
 	pk_buf_release(&text);
 }
@@ -62,7 +62,7 @@ static void print_services(const json_t *status)
 			cli_say("saved       %s at %s", id,
 				stamp_time(value_int(each, "goodAt")).text);
 		if (value_at(each, "error") != NULL)
-			cli_say("failed      %s: %s", id, doc_text(each, "error"));
+			cli_say("failed      %s: %s", id, value_str(each, "error"));
 	}
 }
 
@@ -73,8 +73,8 @@ static void print_status(const json_t *status)
 	else
 		cli_say("No backup leaves the cluster: paddock backups schedule sets that up.");
 	print_services(status);
-	if (*doc_text(status, "summary") != '\0')
-		cli_say("%s", doc_text(status, "summary"));
+	if (*value_str(status, "summary") != '\0')
+		cli_say("%s", value_str(status, "summary"));
 	DOC_EACH (problem, value_at(status, "problems"))
 		cli_say("%s", json_string_value(problem.at));
 }
@@ -206,7 +206,7 @@ static struct machine_name own_name(void)
  */
 static bool may_take_run(const json_t *status)
 {
-	const char *name = doc_text(status, "schedule.repository");
+	const char *name = value_str(status, "schedule.repository");
 	bool needs_config = value_at(status, "schedule.repositoryId") != NULL &&
 			    net_wall_ms() < value_int(status, "nextAt") + DEFER_MS;
 	char *path = pk_asprintf("%s%s", name, needs_config ? "/config" : "");
@@ -243,7 +243,7 @@ static int await_run(struct remote *r, int64_t last_number)
 			return r->err.code;
 		if (value_flag(status, "running")) {
 			cli_progress(
-				"%s has been saving for %s", doc_text(status, "run.machine"),
+				"%s has been saving for %s", value_str(status, "run.machine"),
 				trouble_span(
 					MAX(net_wall_ms() - value_int(status, "run.beganAt"), 0))
 					.text);
@@ -252,7 +252,7 @@ static int await_run(struct remote *r, int64_t last_number)
 			idle_ms += POLL_MS;
 		} else if (value_int(status, "goodAt") != value_int(status, "run.beganAt")) {
 			return pk_err_set(&r->err, PK_EIO, "on %s: %s",
-					  doc_text(status, "run.machine"),
+					  value_str(status, "run.machine"),
 					  value_text_or(status, "run.error",
 							"the machine did not finish it"));
 		} else {
@@ -289,7 +289,7 @@ int cmd_backups_cancel(struct remote *r)
 				cli_say("No backup is running. The schedule stays.");
 			return rc;
 		}
-		cli_progress("waiting for %s to end the backup", doc_text(status, "run.machine"));
+		cli_progress("waiting for %s to end the backup", value_str(status, "run.machine"));
 		local_pause(r->loop, POLL_MS);
 	}
 	return pk_err_set(
@@ -315,6 +315,6 @@ int cmd_backups_run(struct remote *r)
 	int rc = await_run(r, value_int(request, "number"));
 	cli_progress_end();
 	if (rc == 0)
-		cli_say("The backup is saved to %s.", doc_text(status, "schedule.repository"));
+		cli_say("The backup is saved to %s.", value_str(status, "schedule.repository"));
 	return rc;
 }

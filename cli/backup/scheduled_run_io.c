@@ -131,7 +131,7 @@ static int delete_earlier(struct scheduled_run *run, bool may_be_full)
 {
 	int rc = scheduled_run_report(run);
 
-	return rc == 0 ? repository_apply_retention(&run->restic, doc_text(run->state, "cluster"),
+	return rc == 0 ? repository_apply_retention(&run->restic, value_str(run->state, "cluster"),
 						    may_be_full)
 		       : rc;
 }
@@ -204,7 +204,7 @@ static int report_end(struct scheduled_run *run, int rc)
 		return pk_err_set(&run->r->err, PK_EIO, "%s", failure.text);
 	backup_state_describe(run->state, &summary);
 	cli_say("Saved %s, and the users, to %s.", pk_buf_str(&summary),
-		doc_text(run->restic.settings, "repository"));
+		value_str(run->restic.settings, "repository"));
 	pk_buf_release(&summary);
 	return reported;
 }

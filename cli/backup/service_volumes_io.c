@@ -29,7 +29,7 @@ int service_volumes_owners(struct remote *r, struct pk_strs *ids)
 
 	DOC_EACH (each, value_at(answer, "persistent"))
 		if (is_usable(each.at))
-			pk_strs_add(ids, pk_bytes_str(doc_text(each.at, "owner")));
+			pk_strs_add(ids, pk_bytes_str(value_str(each.at, "owner")));
 	return rc == PK_ENOENT ? 0 : rc; /* an older scheduler lacks the route */
 }
 
@@ -56,11 +56,11 @@ bool service_volume_exists(struct remote *r, const json_t *volume)
 	json_auto_t *agent = NULL, *list = NULL;
 	struct peer peer;
 
-	return agent_by_id(r, doc_text(volume, "agent_id"), &agent) == 0 &&
+	return agent_by_id(r, value_str(volume, "agent_id"), &agent) == 0 &&
 	       agent_address(r, agent, &peer) == 0 &&
 	       remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
 			  &list) == 0 &&
-	       doc_find(value_at(list, "volumes"), "id", doc_text(volume, "id")) != NULL;
+	       doc_find(value_at(list, "volumes"), "id", value_str(volume, "id")) != NULL;
 }
 
 int service_volumes_list(struct remote *r, const char *id, json_t **instances)
@@ -76,7 +76,7 @@ int service_volumes_list(struct remote *r, const char *id, json_t **instances)
 	DOC_EACH (each, value_at(answer, "persistent")) {
 		if (!value_is(each.at, "owner", id) || !is_usable(each.at))
 			continue;
-		json_t *volumes = value_ensure(by_instance, doc_text(each.at, "instance"),
+		json_t *volumes = value_ensure(by_instance, value_str(each.at, "instance"),
 					       json_object());
 
 		if (json_object_size(volumes) == 0)
@@ -84,12 +84,12 @@ int service_volumes_list(struct remote *r, const char *id, json_t **instances)
 					 value_int(each.at, value_at(each.at, "slot") != NULL
 								    ? "slot"
 								    : "number"));
-		json_object_set_new(volumes, doc_text(each.at, "path"),
-				    json_pack("{ss ss ss ss ss sO*}", "id", doc_text(each.at, "id"),
-					      "name", id, "agent_id", doc_text(each.at, "agentId"),
-					      "state", doc_text(each.at, "state"), "node",
-					      doc_text(each.at, "host"), "slot",
-					      value_at(each.at, "slot")));
+		json_object_set_new(
+			volumes, value_str(each.at, "path"),
+			json_pack("{ss ss ss ss ss sO*}", "id", value_str(each.at, "id"), "name",
+				  id, "agent_id", value_str(each.at, "agentId"), "state",
+				  value_str(each.at, "state"), "node", value_str(each.at, "host"),
+				  "slot", value_at(each.at, "slot")));
 	}
 	return 0;
 }
@@ -147,8 +147,8 @@ int service_scale(struct remote *r, const json_t *service, int64_t instances, bo
 	bool is_pod = backup_service_is_pod(service);
 	json_auto_t *update = is_pod ? json_deep_copy(service) : json_object();
 	char *target = pk_asprintf("/marathon/v2/%s%s?restore=true&force=%s&ifVersion=%s",
-				   is_pod ? "pods" : "apps", doc_text(service, "id"),
-				   force ? "true" : "false", doc_text(service, "version"));
+				   is_pod ? "pods" : "apps", value_str(service, "id"),
+				   force ? "true" : "false", value_str(service, "version"));
 
 	backup_service_set_instances(update, instances);
 	int rc = backup_send(r, "PUT", target, update, NULL);

@@ -100,7 +100,7 @@ static int read_server(struct cluster_server *s, const struct daemon_kind *kind,
 	if (id < 1 || id > 255)
 		return pk_err_set(err, PK_ECORRUPT, "server id %lld", (long long)id);
 	*s = (struct cluster_server){ .kind = kind, .id = (int)id };
-	snprintf(s->resources, sizeof(s->resources), "%s", doc_text(from, "resources"));
+	snprintf(s->resources, sizeof(s->resources), "%s", value_str(from, "resources"));
 	for (int k = 0; port_name(s, k) != NULL; k++) {
 		json_int_t port = value_int(from, port_name(s, k));
 
@@ -125,7 +125,7 @@ static int read_daemons(struct cluster *c, const json_t *root, struct pk_err *er
 	c->generation = (uint16_t)value_int(root, "generation");
 	c->generations_behind = (uint16_t)value_int(root, "generations_behind");
 	DOC_EACH (daemon, value_at(root, "daemons")) {
-		const struct daemon_kind *kind = daemon_kind_named(doc_text(daemon.at, "kind"));
+		const struct daemon_kind *kind = daemon_kind_named(value_str(daemon.at, "kind"));
 
 		if (kind == NULL || c->daemon_count == CLUSTER_DAEMONS_MAX)
 			return pk_err_set(err, PK_ECORRUPT,

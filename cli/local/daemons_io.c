@@ -410,7 +410,7 @@ static void retire_replaced_agents(const struct cluster *c, struct remote *r)
 		if (strcmp(agent_state(agent.at), "disconnected") != 0 ||
 		    json_object_get(active, agent_name(agent.at)) == NULL)
 			continue;
-		json_t *id = json_pack("{s:{s:s}}", "agent_id", "value", doc_text(agent.at, "id"));
+		json_t *id = json_pack("{s:{s:s}}", "agent_id", "value", value_str(agent.at, "id"));
 		pk_ignore(remote_master_call(r, "MARK_AGENT_GONE", id, NULL), "the same");
 	}
 	json_decref(agents);

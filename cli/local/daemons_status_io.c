@@ -77,13 +77,13 @@ void daemons_status_print(const json_t *status)
 	struct table t = table_new("daemon address is pid");
 
 	DOC_EACH (d, status) {
-		table_cell(&t, "%s.%.0f", doc_text(d.at, "kind"), value_real(d.at, "id"));
+		table_cell(&t, "%s.%.0f", value_str(d.at, "kind"), value_real(d.at, "id"));
 		if (value_at(d.at, "port") != NULL)
 			table_cell(&t, "%s://%s:%.0f", value_flag(d.at, "tls") ? "https" : "http",
-				   doc_text(d.at, "host"), value_real(d.at, "port"));
+				   value_str(d.at, "host"), value_real(d.at, "port"));
 		else
 			table_text(&t, "");
-		table_text(&t, doc_text(d.at, "state"));
+		table_text(&t, value_str(d.at, "state"));
 		if (value_real(d.at, "pid") > 0)
 			table_cell(&t, "%.0f", value_real(d.at, "pid"));
 		else

@@ -56,7 +56,7 @@ static int start_task(struct remote *r)
 		running = value_is(status, "state", "TASK_RUNNING");
 		if (rc == 0 && launch_over(l))
 			rc = pk_err_set(&r->err, PK_ESTATE, "the task ended: %s",
-					doc_text(status, "message"));
+					value_str(status, "message"));
 		json_decref(status);
 	}
 	launch_close(l, running);
@@ -70,7 +70,7 @@ static int find_running(struct remote *r, json_t **task)
 	int rc = task_find(r, TASK_ID, task);
 
 	if (rc == 0 && !value_is(*task, "state", "TASK_RUNNING"))
-		return pk_err_set(&r->err, PK_ESTATE, "the task is %s", doc_text(*task, "state"));
+		return pk_err_set(&r->err, PK_ESTATE, "the task is %s", value_str(*task, "state"));
 	return rc;
 }
 

@@ -32,13 +32,13 @@ static void explain(const json_t *plan)
 {
 	cli_say("%s becomes the only control machine. These do not answer, and are removed for "
 		"good:",
-		doc_text(plan, "name"));
+		value_str(plan, "name"));
 	DOC_EACH (machine, value_at(plan, "lost"))
-		cli_say("  %s at %s", doc_text(machine.at, "name"),
-			doc_text(machine.at, "address"));
+		cli_say("  %s at %s", value_str(machine.at, "name"),
+			value_str(machine.at, "address"));
 	cli_say("Changes that had not reached %s are lost, even if they were acknowledged: apps, "
 		"secrets, users and znodes.",
-		doc_text(plan, "name"));
+		value_str(plan, "name"));
 	cli_say("Volumes on the removed machines are given up. All other volumes stay.");
 	cli_say("Tasks that those lost changes had started are stopped, and paddock status then "
 		"names their volumes.");
@@ -70,7 +70,7 @@ static int say_result(const json_t *result)
 {
 	cli_say("The cluster is running again, with %s as its only control machine. Add two more "
 		"soon.",
-		doc_text(result, "name"));
+		value_str(result, "name"));
 	if (value_flag(result, "secure"))
 		cli_say("The removed machines are locked out, but knew the cluster's keys: run "
 			"paddock security rotate all.");
@@ -80,12 +80,12 @@ static int say_result(const json_t *result)
 	DOC_EACH (name, value_at(result, "unreached"))
 		cli_note("%s was not reached, and trusts the removed machines until it reaches %s.",
 			 json_is_string(name.at) ? json_string_value(name.at) : "",
-			 doc_text(result, "name"));
-	if (*doc_text(result, "agent_problem") == '\0')
+			 value_str(result, "name"));
+	if (*value_str(result, "agent_problem") == '\0')
 		return CLI_OK;
 	cli_note("The removed machines' agents were not marked as gone (%s), so services with "
 		 "volumes on them still wait.",
-		 doc_text(result, "agent_problem"));
+		 value_str(result, "agent_problem"));
 	return CLI_FAILED;
 }
 

@@ -157,15 +157,15 @@ static void add_row(struct table *t, const json_t *status)
 	static const char *const paths[] = { "name", "address", "role", "store" };
 
 	for (size_t i = 0; i < PK_COUNT(paths); i++)
-		table_text(t, doc_text(status, paths[i]));
+		table_text(t, value_str(status, paths[i]));
 	/* Only an appliance has slots. */
-	table_text(t, value_text_or(status, "slot.version", doc_text(status, "version")));
-	table_text(t, doc_text(status, "slot.state"));
-	if (value_flag(status, "healthy") && *doc_text(status, "verdict") != '\0')
-		table_cell(t, "healthy enough for updates, but %s", doc_text(status, "verdict"));
+	table_text(t, value_text_or(status, "slot.version", value_str(status, "version")));
+	table_text(t, value_str(status, "slot.state"));
+	if (value_flag(status, "healthy") && *value_str(status, "verdict") != '\0')
+		table_cell(t, "healthy enough for updates, but %s", value_str(status, "verdict"));
 	else
-		table_text(t,
-			   value_flag(status, "healthy") ? "healthy" : doc_text(status, "problem"));
+		table_text(t, value_flag(status, "healthy") ? "healthy"
+							    : value_str(status, "problem"));
 }
 
 /* The other slot stays empty from the failure of its version until the next update. */
@@ -178,7 +178,7 @@ static void note_fallback(const json_t *status)
 	if (last != NULL && value_at(status, "slot.other") == NULL)
 		cli_note("%s went back to %s, because %s failed or was damaged. paddock node "
 			 "update --force installs it again.",
-			 doc_text(status, "name"), doc_text(status, "slot.version"), last);
+			 value_str(status, "name"), value_str(status, "slot.version"), last);
 }
 
 static int show_statuses(struct remote *r, const struct pk_strs *nodes)
@@ -193,10 +193,10 @@ static int show_statuses(struct remote *r, const struct pk_strs *nodes)
 
 		answered += status != NULL;
 		if (value_flag(status, "healthy") &&
-		    secrets_follow_address(r, doc_text(status, "name"),
-					   doc_text(status, "address")) != 0)
+		    secrets_follow_address(r, value_str(status, "name"),
+					   value_str(status, "address")) != 0)
 			cli_note("Warning: the key directory keeps the old address of %s: %s",
-				 doc_text(status, "name"), r->err.text);
+				 value_str(status, "name"), r->err.text);
 		recovery_key_save(r, nodes->items[i], status);
 		healthy += value_flag(status, "healthy");
 		if (status == NULL)

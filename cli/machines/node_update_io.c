@@ -40,7 +40,7 @@ static int open_bundle(struct update *u, const char *path)
 		u->bundle_bytes = (size_t)size;
 		u->manifest = json_loadb(map, MANIFEST_BYTES, 0, NULL);
 	}
-	u->version = doc_text(u->manifest, "version");
+	u->version = value_str(u->manifest, "version");
 	return *u->version != '\0'
 		       ? 0
 		       : pk_err_set(&u->remote->err, PK_EINVAL, "%s is no update bundle", path);
@@ -107,11 +107,11 @@ static int judge(struct update *u, const char *node, const char *old_boot_id)
 		rc = pk_err_set(
 			err, PK_ESTATE,
 			"%s went back to %s: %s failed; see paddock node logs %s paddock-node",
-			node, doc_text(status, "slot.version"), u->version, node);
+			node, value_str(status, "slot.version"), u->version, node);
 	else if (!value_is(status, "slot.state", "good"))
 		rc = pk_err_set(err, PK_EAGAIN, "%s has %s on trial; %s", node, u->version,
 				value_flag(status, "healthy") ? "healthy"
-							      : doc_text(status, "problem"));
+							      : value_str(status, "problem"));
 	else
 		recovery_key_save(u->remote, node, status);
 	json_decref(status);
@@ -140,7 +140,7 @@ static int reboot_into(struct update *u, const char *node, const json_t *before)
 
 	if (rc != 0 || u->remote->cli->set.no_wait)
 		return rc;
-	return await_verdict(u, node, doc_text(before, "boot_id"));
+	return await_verdict(u, node, value_str(before, "boot_id"));
 }
 
 /* A node tells its two slots apart by their versions, so it cannot install the one that it runs. */
@@ -148,7 +148,7 @@ static int check_content(struct update *u, const char *node, const json_t *statu
 {
 	/* A cluster of vm and metal nodes is updated with one bundle for each variant. */
 	if (!value_is(status, "slot.version", u->version) ||
-	    strcmp(doc_text(status, "slot.variant"), doc_text(u->manifest, "variant")) != 0)
+	    strcmp(value_str(status, "slot.variant"), value_str(u->manifest, "variant")) != 0)
 		return 0;
 	enum rollout_content content = rollout_compare(status, u->manifest);
 
@@ -233,7 +233,7 @@ static int survey_once(struct update *u)
 		json_array_append_new(u->statuses, status);
 		if (!value_flag(status, "healthy"))
 			return pk_err_set(&u->remote->err, PK_ESTATE, "%s is not healthy: %s", node,
-					  doc_text(status, "problem"));
+					  value_str(status, "problem"));
 		if (!value_flag(status, "packaged") && !value_is(status, "slot.state", "good"))
 			return pk_err_set(&u->remote->err, PK_ESTATE, "%s is still on trial", node);
 	}

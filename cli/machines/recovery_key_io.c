@@ -46,7 +46,7 @@ void recovery_key_save(struct remote *r, const char *node, const json_t *status)
 
 	if (value_flag(status, "has_recovery_key") &&
 	    (secrets_require(r, "admin.pem") != 0 || node_ask(r, node, q, &key) != 0 ||
-	     store_once(r, doc_text(status, "name"), &key) != 0))
+	     store_once(r, value_str(status, "name"), &key) != 0))
 		cli_note("Warning: the recovery key of %s was not saved, and paddock node status "
 			 "tries again: %s",
 			 node, r->err.text);

@@ -42,20 +42,21 @@ static void print_records(const json_t *records, bool is_cut)
 	struct table t = table_new("time who from action result daemon object");
 
 	DOC_EACH (record, records) {
-		table_cell(&t, "%.19sZ", doc_text(record.at, "time"));
-		table_text(&t, doc_text(record.at, "who"));
-		table_text(&t, doc_text(record.at, "from"));
-		table_text(&t, doc_text(record.at, "action"));
+		table_cell(&t, "%.19sZ", value_str(record.at, "time"));
+		table_text(&t, value_str(record.at, "who"));
+		table_text(&t, value_str(record.at, "from"));
+		table_text(&t, value_str(record.at, "action"));
 		if (value_int(record.at, "status") != 0)
 			table_cell(&t, "%.0f", value_real(record.at, "status"));
 		else
 			table_text(&t, "unknown");
-		table_cell(&t, "%s@%s", doc_text(record.at, "daemon"), doc_text(record.at, "node"));
+		table_cell(&t, "%s@%s", value_str(record.at, "daemon"),
+			   value_str(record.at, "node"));
 		if (value_int(record.at, "count") > 0)
-			table_cell(&t, "%s: %.0f", doc_text(record.at, "object"),
+			table_cell(&t, "%s: %.0f", value_str(record.at, "object"),
 				   value_real(record.at, "count"));
 		else
-			table_shortened(&t, doc_text(record.at, "object"), OBJECT_BYTES);
+			table_shortened(&t, value_str(record.at, "object"), OBJECT_BYTES);
 	}
 	table_print(&t, "No record matches.");
 	if (is_cut)
@@ -97,10 +98,10 @@ static int search(struct remote *r)
 
 static void print_verdict(const json_t *result)
 {
-	const char *gateway = doc_text(result, "gateway");
+	const char *gateway = value_str(result, "gateway");
 
 	if (value_text(result, "error") != NULL) {
-		cli_say("%s: not checked: %s", gateway, doc_text(result, "error"));
+		cli_say("%s: not checked: %s", gateway, value_str(result, "error"));
 		return;
 	}
 	cli_say("%s: %.0f records in %.0f chains are intact", gateway,
@@ -109,8 +110,8 @@ static void print_verdict(const json_t *result)
 		cli_say("%s: %.0f new records are still being copied here", gateway,
 			value_real(result, "copying"));
 	DOC_EACH (p, value_at(result, "problems"))
-		cli_say("%s: audit/%s.jsonl: %s", gateway, doc_text(p.at, "chain"),
-			doc_text(p.at, "problem"));
+		cli_say("%s: audit/%s.jsonl: %s", gateway, value_str(p.at, "chain"),
+			value_str(p.at, "problem"));
 }
 
 static json_t *verify_at(struct remote *r, const struct peer *gateway)

@@ -183,7 +183,7 @@ static int ask_for_token(struct remote *r, const char *member, const char *secre
 	if (r->status == 401)
 		return pk_err_set(&r->err, PK_EAUTH, "%s", refusal);
 	if (rc == 0)
-		r->context.token = pk_strdup(doc_text(answer, "token"));
+		r->context.token = pk_strdup(value_str(answer, "token"));
 	return rc;
 }
 
@@ -286,7 +286,7 @@ static int log_in_by_browser(struct remote *r)
 			 "with:",
 			 id);
 		cli_note("  https://%s%s", pk_buf_str(&gateway),
-			 doc_text(provider, "config.start_flow_url"));
+			 value_str(provider, "config.start_flow_url"));
 		count++;
 	}
 	int rc = count > 0

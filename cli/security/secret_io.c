@@ -66,7 +66,7 @@ static int find_users(struct remote *r, enum secret_use least, bool with_jobs, j
 			if (secret_use_of(each.at, name_of(r)) >= least)
 				json_array_append_new(users,
 						      json_pack("{ss ss sO}", "kind", k->name, "id",
-								doc_text(each.at, k->id),
+								value_str(each.at, k->id),
 								"definition", each.at));
 	}
 	return 0;
@@ -75,8 +75,8 @@ static int find_users(struct remote *r, enum secret_use least, bool with_jobs, j
 static void add_users(const json_t *users, struct pk_buf *out)
 {
 	DOC_EACH (user, users)
-		pk_buf_printf(out, "%s%s %s", user.index > 0 ? ", " : "", doc_text(user.at, "kind"),
-			      doc_text(user.at, "id"));
+		pk_buf_printf(out, "%s%s %s", user.index > 0 ? ", " : "",
+			      value_str(user.at, "kind"), value_str(user.at, "id"));
 }
 
 /* Marathon's API cannot restart a pod, so a label of the pod is changed. */
@@ -86,7 +86,7 @@ static int restart(struct remote *r, const json_t *user)
 	char now[PK_TIME_TEXT_BYTES];
 
 	if (value_is(user, "kind", "app"))
-		return app_restart(r, doc_text(user, "id"));
+		return app_restart(r, value_str(user, "id"));
 	json_object_set_new(value_ensure(definition, "labels", json_object()), RESTARTED_LABEL,
 			    json_string(pk_time_text(net_wall_ms(), now)));
 	return app_deploy(r, definition, "is restarted");
@@ -275,10 +275,10 @@ int cmd_secret_list(struct remote *r)
 		return rc;
 	struct table t = table_new("name type changed by");
 	DOC_EACH (secret, value_at(answer, "secrets")) {
-		table_text(&t, doc_text(secret.at, "name"));
+		table_text(&t, value_str(secret.at, "name"));
 		table_text(&t, value_flag(secret.at, "binary") ? "binary" : "text");
-		table_text(&t, doc_text(secret.at, "updated"));
-		table_text(&t, doc_text(secret.at, "author"));
+		table_text(&t, value_str(secret.at, "updated"));
+		table_text(&t, value_str(secret.at, "author"));
 	}
 	table_print(&t, "no secrets; paddock secret set NAME makes one");
 	return 0;

@@ -15,7 +15,7 @@ static void show_rules(const json_t *settings)
 {
 	cli_say("refresh  every %d s", (int)value_int(settings, "refresh_s"));
 	DOC_EACH (rule, value_at(settings, "allow"))
-		cli_say("allow    %s=%s", doc_text(rule.at, "path"), doc_text(rule.at, "group"));
+		cli_say("allow    %s=%s", value_str(rule.at, "path"), value_str(rule.at, "group"));
 }
 
 static int show(struct remote *r)
@@ -28,18 +28,18 @@ static int show(struct remote *r)
 	if (r->cli->set.json) {
 		doc_print(vault);
 	} else {
-		cli_say("address  %s%s", doc_text(vault, "address"),
+		cli_say("address  %s%s", value_str(vault, "address"),
 			value_flag(vault, "own_ca") ? ", with its own certificate authority" : "");
 		if (value_at(vault, "namespace") != NULL)
-			cli_say("         in the namespace %s", doc_text(vault, "namespace"));
+			cli_say("         in the namespace %s", value_str(vault, "namespace"));
 		if (value_at(vault, "proxy") != NULL)
-			cli_say("proxy    %s", doc_text(vault, "proxy"));
-		cli_say("login    %s, %s", doc_text(vault, "login"),
+			cli_say("proxy    %s", value_str(vault, "proxy"));
+		cli_say("login    %s, %s", value_str(vault, "login"),
 			value_at(vault, "problem") != NULL ? "not working" : "accepted");
 		show_rules(vault);
 	}
 	if (value_at(vault, "problem") != NULL)
-		return pk_err_set(&r->err, PK_ESTATE, "%s", doc_text(vault, "problem"));
+		return pk_err_set(&r->err, PK_ESTATE, "%s", value_str(vault, "problem"));
 	return 0;
 }
 
@@ -166,16 +166,16 @@ static int show_aws(struct remote *r)
 	if (r->cli->set.json) {
 		doc_print(aws);
 	} else {
-		cli_say("region   %s, at %s", doc_text(aws, "region"), doc_text(aws, "address"));
+		cli_say("region   %s, at %s", value_str(aws, "region"), value_str(aws, "address"));
 		if (value_at(aws, "proxy") != NULL)
-			cli_say("proxy    %s", doc_text(aws, "proxy"));
-		cli_say("key      %s, %s", doc_text(aws, "access_key_id"),
+			cli_say("proxy    %s", value_str(aws, "proxy"));
+		cli_say("key      %s, %s", value_str(aws, "access_key_id"),
 			value_at(aws, "problem") != NULL ? "not working" : "accepted");
 		show_rules(aws);
 	}
 	return value_at(aws, "problem") == NULL
 		       ? 0
-		       : pk_err_set(&r->err, PK_ESTATE, "%s", doc_text(aws, "problem"));
+		       : pk_err_set(&r->err, PK_ESTATE, "%s", value_str(aws, "problem"));
 }
 
 static int set_up_aws(struct remote *r)

@@ -130,9 +130,9 @@ static void add_checked_port(struct check *c, const json_t *daemon, const json_t
 			     bool is_local)
 {
 	struct checked_port d = { .daemon = daemon,
-				  .kind = doc_text(daemon, "kind"),
-				  .name = doc_text(port, "name"),
-				  .host = doc_text(daemon, "host"),
+				  .kind = value_str(daemon, "kind"),
+				  .name = value_str(port, "name"),
+				  .host = value_str(daemon, "host"),
 				  .port = (uint16_t)value_int(port, "port") };
 	bool host_is_loopback = server_host_is_loopback(d.host);
 
@@ -163,7 +163,7 @@ static void fetch_routes(struct check *c, const struct checked_port *d)
 		return;
 	char *target = pk_asprintf("%s%s%s/openapi.json", prefix,
 				   value_text(d->daemon, "id") != NULL ? "/" : "",
-				   doc_text(d->daemon, "id"));
+				   value_str(d->daemon, "id"));
 	if (remote_gateway(c->remote, &(struct request){ .target = target }, &document) != 0)
 		note(c, d, "it does not list its routes, so only the usual ones were asked.");
 	json_object_set_new(c->routes, prefix, document != NULL ? document : json_object());
@@ -298,7 +298,7 @@ static void add_finding(struct check *c, const struct checked_port *d, const cha
 {
 	json_array_append_new(c->findings,
 			      json_pack("{ss ss ss si ss ss so ss}", "kind", d->kind, "node",
-					doc_text(d->daemon, "node"), "host", d->host, "port",
+					value_str(d->daemon, "node"), "host", d->host, "port",
 					d->port, "port_name", d->name, "finding", what, "examples",
 					examples, "cure", cure));
 }
@@ -352,8 +352,8 @@ static void judge_settings(struct check *c, const json_t *node)
 {
 	const struct checked_port d = { .daemon = node,
 					.kind = "node",
-					.name = doc_text(node, "node"),
-					.host = doc_text(node, "host"),
+					.name = value_str(node, "node"),
+					.host = value_str(node, "host"),
 					.port = daemon_list_main_port(node) };
 
 	if (value_count(node, "settings.differs") > 0)
@@ -394,10 +394,10 @@ static void print_finding(const json_t *f)
 				      json_string_value(example.at));
 	if (count > SHOWN_MAX)
 		pk_buf_printf(&examples, " and %zu more", count - SHOWN_MAX);
-	cli_say("%s %s:%d (%s) %s%s", doc_text(f, "kind"), doc_text(f, "host"),
-		(int)value_int(f, "port"), doc_text(f, "port_name"), doc_text(f, "finding"),
+	cli_say("%s %s:%d (%s) %s%s", value_str(f, "kind"), value_str(f, "host"),
+		(int)value_int(f, "port"), value_str(f, "port_name"), value_str(f, "finding"),
 		pk_buf_str(&examples));
-	cli_say("    cure: %s", doc_text(f, "cure"));
+	cli_say("    cure: %s", value_str(f, "cure"));
 	pk_buf_release(&examples);
 }
 
@@ -449,7 +449,7 @@ static int check_cluster(struct check *c)
 			json_array_append_new(
 				c->notes, json_sprintf("store %s: it names its other ports only if "
 						       "4lw.commands.whitelist has conf and envi.",
-						       doc_text(daemon.at, "host")));
+						       value_str(daemon.at, "host")));
 	}
 	for (size_t i = 0; i < c->checked_port_count; i++)
 		fetch_routes(c, &c->checked_ports[i]);

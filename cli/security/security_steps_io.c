@@ -323,7 +323,7 @@ static int check_nodes(struct steps *s)
 				node);
 		if (!value_flag(status, "healthy"))
 			return pk_err_set(err, PK_ESTATE, "%s is not healthy: %s", node,
-					  doc_text(status, "problem"));
+					  value_str(status, "problem"));
 		if (!value_flag(status, "packaged") && !value_is(status, "slot.state", "good"))
 			return pk_err_set(err, PK_ESTATE, "%s is still on trial", node);
 		expect_workers(s, status);

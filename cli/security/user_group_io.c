@@ -8,10 +8,10 @@ static void add_row(struct table *t, const json_t *group)
 
 	user_add_roles(value_at(group, "roles"), &roles);
 	doc_join(value_at(group, "members"), &members);
-	table_text(t, doc_text(group, "gid"));
+	table_text(t, value_str(group, "gid"));
 	table_take(t, &roles);
 	table_take(t, &members);
-	table_text(t, doc_text(group, "description"));
+	table_text(t, value_str(group, "description"));
 }
 
 static int list(struct remote *r)
@@ -25,7 +25,7 @@ static int list(struct remote *r)
 		json_t *members = value_ensure(group.at, "members", json_array());
 
 		DOC_EACH (user, value_at(users, "array"))
-			if (value_lists(value_at(user.at, "groups"), doc_text(group.at, "gid")))
+			if (value_lists(value_at(user.at, "groups"), value_str(group.at, "gid")))
 				json_array_append(members, value_at(user.at, "uid"));
 	}
 	if (r->cli->set.json) {

@@ -157,11 +157,11 @@ int cmd_user_list(struct remote *r)
 
 		user_add_roles(value_at(user.at, "roles"), &roles);
 		doc_join(value_at(user.at, "groups"), &groups);
-		table_text(&t, doc_text(user.at, "uid"));
+		table_text(&t, value_str(user.at, "uid"));
 		table_text(&t, login_of(user.at));
 		table_take(&t, &roles);
 		table_take(&t, &groups);
-		table_text(&t, doc_text(user.at, "description"));
+		table_text(&t, value_str(user.at, "description"));
 	}
 	table_print(&t, "There are no users.");
 	return CLI_OK;
@@ -181,11 +181,11 @@ static void say_user(const json_t *user)
 	const char *group;
 	json_t *roles;
 
-	cli_say("%-12s %s", "user", doc_text(user, "uid"));
-	pk_buf_add_str(&text, doc_text(user, "description"));
+	cli_say("%-12s %s", "user", value_str(user, "uid"));
+	pk_buf_add_str(&text, value_str(user, "description"));
 	say_line("description", &text, NULL);
 	cli_say("%-12s %s%s%s", "login", login_of(user),
-		value_flag(user, "is_remote") ? " at " : "", doc_text(user, "provider_id"));
+		value_flag(user, "is_remote") ? " at " : "", value_str(user, "provider_id"));
 	if (value_flag(user, "tokens_without_exp"))
 		cli_say("%-12s may lack the claim exp", "its tokens");
 	doc_join(value_at(user, "groups"), &text);
@@ -197,9 +197,9 @@ static void say_user(const json_t *user)
 		say_line("roles", &text, group);
 	}
 	DOC_EACH (permission, value_at(user, "permissions")) {
-		pk_buf_add_str(&text, doc_text(permission.at, "rid"));
+		pk_buf_add_str(&text, value_str(permission.at, "rid"));
 		DOC_EACH (action, value_at(permission.at, "actions"))
-			pk_buf_printf(&text, " %s", doc_text(action.at, "name"));
+			pk_buf_printf(&text, " %s", value_str(action.at, "name"));
 		say_line("permission", &text, value_text(permission.at, "gid"));
 	}
 	if (value_count(user, "roles") + value_count(user, "group_roles") +
@@ -323,7 +323,7 @@ int cmd_user_rm(struct remote *r)
 		cli_note("a member of a mapped group comes back at the next login: remove them at "
 			 "the "
 			 "provider %s too",
-			 doc_text(user, "provider_id"));
+			 value_str(user, "provider_id"));
 	return say_done(r, name, "is removed, and its logins have ended");
 }
 
@@ -360,7 +360,7 @@ int cmd_user_passwd(struct remote *r)
 		return pk_err_set(
 			&r->err, PK_EINVAL,
 			"you use a certificate: name the user, as in paddock user passwd admin");
-	const char *name = r->cli->args.count > 0 ? r->cli->args.items[0] : doc_text(me, "uid");
+	const char *name = r->cli->args.count > 0 ? r->cli->args.items[0] : value_str(me, "uid");
 	bool is_own = value_is(me, "uid", name);
 
 	if (read_new_login(r, body, name, is_own) != 0 ||

@@ -37,13 +37,13 @@ void report_store_health(const json_t *report, struct health *h)
 		const char *problem = json_string_value(
 			json_array_get(value_at(d.at, "problems"), 0));
 
-		snprintf(s->host, sizeof(s->host), "%s", doc_text(d.at, "host"));
+		snprintf(s->host, sizeof(s->host), "%s", value_str(d.at, "host"));
 		s->port = first_port(d.at);
-		s->answers = *doc_text(d.at, "srvr") != '\0';
-		health_read_srvr(s, doc_text(d.at, "srvr"));
-		health_read_mntr(s, doc_text(d.at, "mntr"));
+		s->answers = *value_str(d.at, "srvr") != '\0';
+		health_read_srvr(s, value_str(d.at, "srvr"));
+		health_read_mntr(s, value_str(d.at, "mntr"));
 		snprintf(s->disk_problem, sizeof(s->disk_problem), "%s",
-			 doc_text(d.at, "disk_problem"));
+			 value_str(d.at, "disk_problem"));
 		if (!s->serving && problem != NULL)
 			snprintf(s->error, sizeof(s->error), "%s", problem);
 	}
@@ -52,14 +52,14 @@ void report_store_health(const json_t *report, struct health *h)
 
 static const char *kind_of(const json_t *daemon)
 {
-	return value_is(daemon, "kind", "scheduler") ? "marathon" : doc_text(daemon, "kind");
+	return value_is(daemon, "kind", "scheduler") ? "marathon" : value_str(daemon, "kind");
 }
 
 /* Returns the word that a local cluster has for that state. */
 static const char *state_of(const json_t *daemon)
 {
 	if (!value_is(daemon, "state", "ok"))
-		return value_is(daemon, "state", "missing") ? "down" : doc_text(daemon, "state");
+		return value_is(daemon, "state", "missing") ? "down" : value_str(daemon, "state");
 	if (value_is(daemon, "role", "standby"))
 		return "standby";
 	if (value_is(daemon, "kind", "master"))
@@ -82,9 +82,9 @@ json_t *report_daemons(const json_t *report)
 			list,
 			json_pack("{s:s, s:I, s:s, s:n, s:s, s:i, s:s, s:s, s:s, s:O?}", "kind",
 				  kind_of(d.at), "id", id, "state", state_of(d.at), "pid", "host",
-				  doc_text(d.at, "host"), "port", first_port(d.at), "node",
-				  doc_text(d.at, "node"), "version", doc_text(d.at, "version"),
-				  "commit", doc_text(d.at, "commit"), "problems",
+				  value_str(d.at, "host"), "port", first_port(d.at), "node",
+				  value_str(d.at, "node"), "version", value_str(d.at, "version"),
+				  "commit", value_str(d.at, "commit"), "problems",
 				  value_at(d.at, "problems")));
 	}
 	return list;
@@ -96,12 +96,12 @@ json_t *report_builds(const json_t *report)
 
 	DOC_EACH (d, value_at(report, "daemons")) {
 		/* A store that answered only some questions has told its version, but not its commit. */
-		if (*doc_text(d.at, "version") == '\0' || value_is(d.at, "state", "silent"))
+		if (*value_str(d.at, "version") == '\0' || value_is(d.at, "state", "silent"))
 			continue;
 		char *name = value_text(d.at, "commit") != NULL
-				     ? pk_asprintf("%s (commit %s)", doc_text(d.at, "version"),
-						   doc_text(d.at, "commit"))
-				     : pk_strdup(doc_text(d.at, "version"));
+				     ? pk_asprintf("%s (commit %s)", value_str(d.at, "version"),
+						   value_str(d.at, "commit"))
+				     : pk_strdup(value_str(d.at, "version"));
 
 		if (json_object_get(builds, name) == NULL)
 			json_object_set_new(builds, name,
@@ -109,9 +109,9 @@ json_t *report_builds(const json_t *report)
 		json_t *build = json_object_get(builds, name);
 		json_object_set_new(build, "daemons",
 				    json_integer(value_int(build, "daemons") + 1));
-		if (!value_lists(value_at(build, "nodes"), doc_text(d.at, "node")))
+		if (!value_lists(value_at(build, "nodes"), value_str(d.at, "node")))
 			json_array_append_new(value_at(build, "nodes"),
-					      json_string(doc_text(d.at, "node")));
+					      json_string(value_str(d.at, "node")));
 		free(name);
 	}
 	return builds;
@@ -154,7 +154,7 @@ static void print_recommended(const json_t *report)
 			if (json_object_get(offers, setting) == NULL)
 				json_object_set_new(offers, setting,
 						    json_pack("{s:O, s:s, s:[]}", "benefit", value,
-							      "node", doc_text(d.at, "node"),
+							      "node", value_str(d.at, "node"),
 							      "others"));
 			else
 				json_array_append(
@@ -165,11 +165,11 @@ static void print_recommended(const json_t *report)
 		printf("\nNew clusters have these settings. Setting a key to any value ends its "
 		       "offer.\n");
 	json_object_foreach (offers, setting, value) {
-		cli_say("  %s", doc_text(value, "benefit"));
+		cli_say("  %s", value_str(value, "benefit"));
 		if (value_count(value, "others") > 0)
 			cli_say("    paddock cluster settings %s", setting);
 		else
-			cli_say("    paddock node settings %s %s", doc_text(value, "node"),
+			cli_say("    paddock node settings %s %s", value_str(value, "node"),
 				setting);
 	}
 }
@@ -180,17 +180,17 @@ void report_print(const json_t *report)
 	json_auto_t *daemons = report_daemons(report);
 
 	DOC_EACH (d, daemons) {
-		const char *host = doc_text(d.at, "host");
+		const char *host = value_str(d.at, "host");
 
-		table_text(&t, doc_text(d.at, "kind"));
-		table_text(&t, doc_text(d.at, "node"));
+		table_text(&t, value_str(d.at, "kind"));
+		table_text(&t, value_str(d.at, "node"));
 		if (value_int(d.at, "port") == 0)
 			table_text(&t, host);
 		else
 			table_cell(&t, strchr(host, ':') != NULL ? "[%s]:%.0f" : "%s:%.0f", host,
 				   value_real(d.at, "port"));
-		table_text(&t, doc_text(d.at, "state"));
-		table_text(&t, doc_text(d.at, "version"));
+		table_text(&t, value_str(d.at, "state"));
+		table_text(&t, value_str(d.at, "version"));
 	}
 	putchar('\n');
 	table_print(&t, "no other daemon is known");

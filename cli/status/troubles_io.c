@@ -150,7 +150,7 @@ static void add_consequences(struct table *t, const json_t *trouble)
 				      value_is(each.at, "kind", "link")    ? "a link from "
 				      : value_is(each.at, "kind", "agent") ? "agent "
 									   : "",
-				      doc_text(each.at, "name"));
+				      value_str(each.at, "name"));
 	if (count > CONSEQUENCES_SHOWN)
 		pk_buf_printf(&names, " and %lld more", (long long)count - CONSEQUENCES_SHOWN);
 	for (int column = 0; column < 3; column++)
@@ -164,8 +164,8 @@ void troubles_print(const struct cli *cli, const json_t *list)
 	int64_t count = value_int(list, "count");
 	int64_t unlisted = count - (int64_t)value_count(list, "troubles");
 
-	if (*doc_text(list, "backups") != '\0')
-		cli_say("%s", doc_text(list, "backups"));
+	if (*value_str(list, "backups") != '\0')
+		cli_say("%s", value_str(list, "backups"));
 	if (count == 0 && value_count(list, "pending") == 0)
 		return;
 	struct table t = table_new("is kind name why");
@@ -174,9 +174,9 @@ void troubles_print(const struct cli *cli, const json_t *list)
 		bool is_bad = value_is(each.at, "state", "bad");
 
 		table_text(&t, value_text_or(each.at, "word", is_bad ? "failed" : "warning"));
-		table_text(&t, doc_text(each.at, "kind"));
-		table_text(&t, doc_text(each.at, "name"));
-		table_text(&t, doc_text(each.at, "text"));
+		table_text(&t, value_str(each.at, "kind"));
+		table_text(&t, value_str(each.at, "name"));
+		table_text(&t, value_str(each.at, "text"));
 		add_consequences(&t, each.at);
 	}
 	printf("\n%s%lld thing%s a look, the worst first:%s\n", cli_colour(cli, CLI_BOLD),

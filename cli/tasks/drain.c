@@ -27,7 +27,7 @@ static json_t *frameworks_with(const json_t *frameworks, const char *label)
 
 	DOC_EACH (f, frameworks)
 		if (has_label(f.at, label))
-			value_set_add(ids, doc_text(f.at, "framework_info.id.value"));
+			value_set_add(ids, value_str(f.at, "framework_info.id.value"));
 	return ids;
 }
 
@@ -38,9 +38,9 @@ void drain_name_jobs(const json_t *frameworks, const json_t *tasks, const char *
 
 	DOC_EACH (task, tasks)
 		if (value_is(task.at, "slave_id", agent_id) && !task_has_ended(task.at) &&
-		    json_object_get(finishing, doc_text(task.at, "framework_id")) != NULL)
+		    json_object_get(finishing, value_str(task.at, "framework_id")) != NULL)
 			pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "",
-				      doc_text(task.at, "name"));
+				      value_str(task.at, "name"));
 }
 
 static void count(json_t *service, const char *member)
@@ -54,11 +54,11 @@ json_t *drain_count_instances(const json_t *frameworks, const json_t *tasks, con
 	json_t *counts = json_object();
 
 	DOC_EACH (task, tasks) {
-		const char *id = doc_text(task.at, "id"), *mark = strstr(id, INSTANCE_MARK);
+		const char *id = value_str(task.at, "id"), *mark = strstr(id, INSTANCE_MARK);
 
 		if (mark == NULL || task_has_ended(task.at) ||
 		    value_is(task.at, "state", "TASK_KILLING") ||
-		    json_object_get(moving, doc_text(task.at, "framework_id")) == NULL)
+		    json_object_get(moving, value_str(task.at, "framework_id")) == NULL)
 			continue;
 		char *instance = pk_strndup(id, (size_t)(strchrnul(mark + 1, '.') - id));
 		char *name = pk_asprintf("/%.*s", (int)(mark - id), id);
@@ -114,5 +114,5 @@ void drain_name_absent(const json_t *frameworks, const char *agent_id, struct pk
 	DOC_EACH (f, frameworks)
 		if (!value_flag(f.at, "connected") && has_ended_task_on(f.at, agent_id))
 			pk_buf_printf(out, "%s%s (%s)", out->len > 0 ? ", " : "",
-				      doc_text(f.at, "name"), doc_text(f.at, "id"));
+				      value_str(f.at, "name"), value_str(f.at, "id"));
 }

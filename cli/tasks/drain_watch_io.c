@@ -15,7 +15,7 @@ static int read_services(struct drain_watch *w)
 	json_auto_t *answer = NULL;
 
 	pk_buf_add_str(&target, AVAILABILITY_PATH "?agent=");
-	net_url_add(&target, doc_text(w->agent, "id"));
+	net_url_add(&target, value_str(w->agent, "id"));
 	int rc = remote_scheduler(w->r, &(struct request){ .target = pk_buf_str(&target) },
 				  &answer);
 
@@ -119,7 +119,7 @@ static int check_jobs(struct drain_watch *w, int64_t deadline_ms)
 	json_auto_t *tasks = NULL;
 	int rc = task_list(r, &tasks);
 
-	drain_name_jobs(w->frameworks, tasks, doc_text(w->agent, "id"), &names);
+	drain_name_jobs(w->frameworks, tasks, value_str(w->agent, "id"), &names);
 	if (names.len > 0)
 		rc = pk_err_set(&r->err, net_now_ms(r->loop) < deadline_ms ? PK_EAGAIN : PK_ESTATE,
 				"these jobs still run: %s", pk_buf_str(&names));

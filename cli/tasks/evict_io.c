@@ -34,8 +34,8 @@ static int find_victims(struct remote *r, json_t *victims)
 					  word);
 		if (task_has_ended(task))
 			return pk_err_set(&r->err, PK_ESTATE, "%s has already ended: %s",
-					  doc_text(task, "id"),
-					  task_state_word(doc_text(task, "state")).text);
+					  value_str(task, "id"),
+					  task_state_word(value_str(task, "state")).text);
 	}
 	return 0;
 }
@@ -49,8 +49,8 @@ static int await_end(struct remote *r, json_t **task)
 		if (task_agent_address(r, *task, &agent) != 0 ||
 		    remote_agent_call(r, &agent, "GET_HEALTH", NULL, NULL) == PK_ETIMEDOUT)
 			return pk_err_wrap(&r->err, "the kill of %s was asked for",
-					   doc_text(*task, "id"));
-		cli_progress("%s has its grace period to end", doc_text(*task, "id"));
+					   value_str(*task, "id"));
+		cli_progress("%s has its grace period to end", value_str(*task, "id"));
 		local_pause(r->loop, POLL_MS);
 	}
 	cli_progress_end();
@@ -70,9 +70,9 @@ int cmd_kill(struct remote *r)
 
 		rc = set->no_wait ? 0 : await_end(r, &task);
 		if (rc == 0 && !set->json)
-			cli_say("%s %s", doc_text(task, "id"),
+			cli_say("%s %s", value_str(task, "id"),
 				set->no_wait ? "is being killed"
-					     : task_state_word(doc_text(task, "state")).text);
+					     : task_state_word(value_str(task, "state")).text);
 		json_array_set_new(victims, i, task);
 	}
 	if (rc == 0 && set->json)
@@ -107,14 +107,14 @@ static int refuse_unreachable(struct remote *r, const json_t *agent)
 	return pk_err_set(&r->err, PK_ENOENT,
 			  "%s is unreachable. If it will never come back, give it up with paddock "
 			  "drain --gone %s",
-			  agent_name(agent), doc_text(agent, "id"));
+			  agent_name(agent), value_str(agent, "id"));
 }
 
 static bool is_unreachable_now(struct remote *r, const json_t *agent)
 {
 	json_auto_t *unreachable = agent_list_unreachable(r);
 
-	return doc_find(unreachable, "id", doc_text(agent, "id")) != NULL;
+	return doc_find(unreachable, "id", value_str(agent, "id")) != NULL;
 }
 
 static int send_undo(struct remote *r, const json_t *agent, json_t *fields)
@@ -126,13 +126,13 @@ static int send_undo(struct remote *r, const json_t *agent, json_t *fields)
 			&r->err, rc,
 			"%s is ending its tasks, which cannot be undone. Wait until it is "
 			"drained; paddock drain %s says what it waits for",
-			agent_name(agent), doc_text(agent, "id"));
+			agent_name(agent), value_str(agent, "id"));
 	return rc;
 }
 
 static json_t *agent_fields(const json_t *agent)
 {
-	return json_pack("{s:{s:s}}", "agent_id", "value", doc_text(agent, "id"));
+	return json_pack("{s:{s:s}}", "agent_id", "value", value_str(agent, "id"));
 }
 
 static int send_drain(struct remote *r, const json_t *agent, int64_t wait_ms, bool mark_gone)
@@ -165,7 +165,7 @@ static json_t *count_instances(struct remote *r, const json_t *agent)
 	    task_list(r, &tasks) != 0)
 		return json_object();
 	return drain_count_instances(value_at(answer, "get_frameworks.frameworks"), tasks,
-				     doc_text(agent, "id"));
+				     value_str(agent, "id"));
 }
 
 static void announce_moves(struct remote *r, json_t *counts)
@@ -219,7 +219,7 @@ static void announce_absent(struct remote *r, const json_t *agent, int64_t *due_
 		return;
 	pk_ignore(remote_master_list(r, "/frameworks", "frameworks", &frameworks),
 		  "the list only serves a message");
-	drain_name_absent(frameworks, doc_text(agent, "id"), &names);
+	drain_name_absent(frameworks, value_str(agent, "id"), &names);
 	if (names.len > 0)
 		cli_note(
 			"waiting for %s to acknowledge the ends of tasks. Start the scheduler of a "
@@ -238,7 +238,7 @@ static int await_drained(struct remote *r, const json_t *agent, struct pk_buf *n
 
 	for (;;) {
 		json_t *now = NULL;
-		int rc = agent_by_id(r, doc_text(agent, "id"), &now);
+		int rc = agent_by_id(r, value_str(agent, "id"), &now);
 		bool empty = value_real(now, "used_resources.mem") == 0;
 
 		*state = now != NULL ? agent_state(now) : "gone";
@@ -273,7 +273,7 @@ static int prepare_volumes(struct remote *r, json_t **agent, struct pk_buf *down
 
 	if (r->cli->set.move_volumes) {
 		if (volumes_move_off(r, *agent) != 0 ||
-		    agent_by_id(r, doc_text(*agent, "id"), &now) != 0)
+		    agent_by_id(r, value_str(*agent, "id"), &now) != 0)
 			return r->err.code;
 		json_decref(*agent);
 		*agent = now;
@@ -346,7 +346,7 @@ static int drain(struct remote *r, const json_t *agent, struct drain_watch *watc
 	}
 	if (rc == 0 && set->json)
 		doc_print_line(
-			json_pack("{s:s, s:s}", "id", doc_text(agent, "id"), "state", state));
+			json_pack("{s:s, s:s}", "id", value_str(agent, "id"), "state", state));
 	else if (rc == 0)
 		cli_say("%s is %s%s", agent_name(agent), state,
 			set->undo || set->gone ? "" : "; with --undo it takes tasks again");
@@ -390,7 +390,7 @@ int cmd_drain(struct remote *r)
 	if (rc == 0)
 		drain_watch_note_held(&watch);
 	if (rc == 0 && set->drain_dry_run && set->json)
-		doc_print_line(json_pack("{s:s, s:s, s:O*}", "id", doc_text(agent, "id"), "state",
+		doc_print_line(json_pack("{s:s, s:s, s:O*}", "id", value_str(agent, "id"), "state",
 					 agent_state(agent), "services", watch.services));
 	if (rc == 0 && set->drain_dry_run && down.len == 0)
 		cli_note("no task has a persistent volume on %s", agent_name(agent));

@@ -227,7 +227,7 @@ static int on_record(void *owner, struct pk_bytes record, struct pk_err *err)
 	json_t *io = value_parse(record, err);
 	bool errors = value_is(io, "data.type", "STDERR");
 	struct pk_buf *data = &s->gathered[errors];
-	int rc = io != NULL ? pk_base64_decode(pk_bytes_str(doc_text(io, "data.data")), data, err)
+	int rc = io != NULL ? pk_base64_decode(pk_bytes_str(value_str(io, "data.data")), data, err)
 			    : PK_EPROTO;
 
 	json_decref(io);
@@ -358,7 +358,7 @@ static int collect(struct session *s, const struct peer *agent)
 
 	if (rc == 0 && known == NULL)
 		rc = pk_err_set(&s->r->err, PK_ESTATE, "the command has no exit status: %s",
-				doc_text(answer, "wait_nested_container.message"));
+				value_str(answer, "wait_nested_container.message"));
 	if (rc == 0) {
 		pk_ignore(remote_agent_call(s->r, agent, "REMOVE_NESTED_CONTAINER",
 					    json_incref(fields), NULL),

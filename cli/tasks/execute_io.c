@@ -163,7 +163,7 @@ static int add_capabilities(json_t *framework, const struct cli_settings *set, s
 		launch_add_capability(framework, "PARTITION_AWARE");
 	each_word(set->capabilities, launch_add_capability, framework);
 	DOC_EACH (capability, value_at(framework, "capabilities")) {
-		const char *name = doc_text(capability.at, "type");
+		const char *name = value_str(capability.at, "type");
 
 		if (protobuf_c_enum_descriptor_get_value_by_name(
 			    &mesos__framework_info__capability__type__descriptor, name) == NULL)
@@ -179,7 +179,7 @@ static void print_submitted(const struct launch_spec *spec, const char *agent_id
 
 	DOC_EACH (task, spec->tasks)
 		pk_buf_printf(&ids, "%s%s", task.index > 0 ? ", " : "",
-			      doc_text(task.at, "task_id.value"));
+			      value_str(task.at, "task_id.value"));
 	cli_say(spec->group ? "Submitted task group with tasks [ %s ] to agent '%s'"
 			    : "Submitted task '%s' to agent '%s'",
 		pk_buf_str(&ids), agent_id);
@@ -188,14 +188,14 @@ static void print_submitted(const struct launch_spec *spec, const char *agent_id
 
 static void print_update(const json_t *status)
 {
-	cli_say("Received status update %s for task '%s'", doc_text(status, "state"),
-		doc_text(status, "task_id.value"));
+	cli_say("Received status update %s for task '%s'", value_str(status, "state"),
+		value_str(status, "task_id.value"));
 	if (value_at(status, "message") != NULL)
-		cli_say("  message: '%s'", doc_text(status, "message"));
+		cli_say("  message: '%s'", value_str(status, "message"));
 	if (value_at(status, "source") != NULL)
-		cli_say("  source: %s", doc_text(status, "source"));
+		cli_say("  source: %s", value_str(status, "source"));
 	if (value_at(status, "reason") != NULL)
-		cli_say("  reason: %s", doc_text(status, "reason"));
+		cli_say("  reason: %s", value_str(status, "reason"));
 	if (value_at(status, "healthy") != NULL)
 		cli_say("  healthy?: %d", value_flag(status, "healthy"));
 }
@@ -207,7 +207,7 @@ static void on_kill_due(void *launch)
 
 static bool is_failure(const json_t *status, bool kill_wanted)
 {
-	return task_state_is_final(doc_text(status, "state")) &&
+	return task_state_is_final(value_str(status, "state")) &&
 	       !value_is(status, "state", "TASK_FINISHED") &&
 	       !(kill_wanted && value_is(status, "state", "TASK_KILLED"));
 }

@@ -60,7 +60,7 @@ json_t *launch_wanted(const struct launch_spec *spec)
 
 	DOC_EACH (task, spec->tasks) {
 		DOC_EACH (r, value_at(task.at, "resources")) {
-			const char *name = doc_text(r.at, "name");
+			const char *name = value_str(r.at, "name");
 
 			json_object_set_new(sum, name,
 					    json_real(value_real(sum, name) +

@@ -44,7 +44,7 @@ struct launch {
 
 const char *launch_framework_id(const struct launch *l)
 {
-	return doc_text(l->spec.framework, "id.value");
+	return value_str(l->spec.framework, "id.value");
 }
 
 const char *launch_agent_id(const struct launch *l)
@@ -62,7 +62,7 @@ void launch_kill(struct launch *l)
 {
 	l->killing = true;
 	DOC_EACH (task, l->agent_id != NULL ? l->spec.tasks : NULL)
-		calls_kill(&l->calls, doc_text(task.at, "task_id.value"), l->agent_id);
+		calls_kill(&l->calls, value_str(task.at, "task_id.value"), l->agent_id);
 }
 
 static void reconcile(struct launch *l)
@@ -70,7 +70,8 @@ static void reconcile(struct launch *l)
 	DOC_EACH (task, l->spec.tasks)
 		calls_reconcile(
 			&l->calls,
-			&(struct calls_task){ doc_text(task.at, "task_id.value"), l->agent_id }, 1);
+			&(struct calls_task){ value_str(task.at, "task_id.value"), l->agent_id },
+			1);
 }
 
 /* ---- events ---- */

@@ -36,9 +36,9 @@ static int names_load(struct remote *r, struct names *n)
 /* Adds two cells: the framework and the agent of a task or an offer. */
 static void add_names(struct table *t, const struct names *n, const json_t *of)
 {
-	table_text(t, doc_text(json_object_get(n->frameworks, doc_text(of, "framework_id")),
-			       "framework_info.name"));
-	table_text(t, agent_name(json_object_get(n->agents, doc_text(of, "slave_id"))));
+	table_text(t, value_str(json_object_get(n->frameworks, value_str(of, "framework_id")),
+				"framework_info.name"));
+	table_text(t, agent_name(json_object_get(n->agents, value_str(of, "slave_id"))));
 }
 
 /* Adds three cells: cpus, mem and disk, each with "/total" where `totals` has it. */
@@ -108,8 +108,8 @@ static int load_tasks(struct remote *r, json_t **list)
 
 	DOC_EACH (task, all) {
 		if (task_is_within(task.at, part) ||
-		    strstr(doc_text(task.at, "id"), part) != NULL ||
-		    strstr(doc_text(task.at, "name"), part) != NULL)
+		    strstr(value_str(task.at, "id"), part) != NULL ||
+		    strstr(value_str(task.at, "name"), part) != NULL)
 			json_array_append(matches, task.at);
 	}
 	if (rc == 0 && json_array_size(matches) == 0)
@@ -124,12 +124,12 @@ static int load_tasks(struct remote *r, json_t **list)
 static void add_task(struct table *t, const json_t *task, const struct names *n)
 {
 	const json_t *healthy = value_at(doc_last(value_at(task, "statuses")), "healthy");
-	struct amount state = task_state_word(doc_text(task, "state"));
+	struct amount state = task_state_word(value_str(task, "state"));
 	struct amount age = amount_age((double)net_wall_ms() / 1000 - task_started_s(task));
 	struct short_id id = task_short_id(task);
 
-	table_text(t, *id.text != '\0' ? id.text : doc_text(task, "id"));
-	table_shortened(t, doc_text(task, "name"), NAME_SHOWN_MAX);
+	table_text(t, *id.text != '\0' ? id.text : value_str(task, "id"));
+	table_shortened(t, value_str(task, "name"), NAME_SHOWN_MAX);
 	table_text(t, json_is_false(healthy) && !task_has_ended(task) ? "unhealthy" : state.text);
 	table_text(t, task_started_s(task) > 0 ? age.text : "");
 	add_names(t, n, task);
@@ -207,12 +207,12 @@ static void add_agent(struct table *t, const json_t *agent, const struct names *
 	pk_ignore(n, "not loaded");
 	table_text(t, agent_name(agent));
 	if (value_at(agent, "port") != NULL)
-		table_cell(t, "%s:%.0f", doc_text(agent, "hostname"), value_real(agent, "port"));
+		table_cell(t, "%s:%.0f", value_str(agent, "hostname"), value_real(agent, "port"));
 	else
-		table_text(t, doc_text(agent, "hostname"));
+		table_text(t, value_str(agent, "hostname"));
 	table_text(t, agent_state(agent));
 	add_resources(t, value_at(agent, "used_resources"), value_at(agent, "resources"));
-	table_text(t, doc_text(agent, "id"));
+	table_text(t, value_str(agent, "id"));
 }
 
 int cmd_agents(struct remote *r)
@@ -258,12 +258,12 @@ static void add_framework(struct table *t, const json_t *framework, const struct
 	pk_ignore(n, "not loaded");
 	doc_join(value_at(framework, "roles"), &roles);
 	if (roles.len == 0)
-		pk_buf_add_str(&roles, doc_text(framework, "role"));
-	table_text(t, doc_text(framework, "name"));
+		pk_buf_add_str(&roles, value_str(framework, "role"));
+	table_text(t, value_str(framework, "name"));
 	table_text(t, framework_state(framework));
 	table_cell(t, "%zu", value_count(framework, "tasks"));
 	add_resources(t, value_at(framework, "used_resources"), NULL);
-	table_text(t, doc_text(framework, "id"));
+	table_text(t, value_str(framework, "id"));
 	table_take(t, &roles);
 }
 
@@ -294,9 +294,9 @@ static int load_offers(struct remote *r, json_t **list)
 static void add_offer(struct table *t, const json_t *offer, const struct names *n)
 {
 	add_names(t, n, offer);
-	table_text(t, doc_text(offer, "allocation_info.role"));
+	table_text(t, value_str(offer, "allocation_info.role"));
 	add_resources(t, value_at(offer, "resources"), NULL);
-	table_text(t, doc_text(offer, "id"));
+	table_text(t, value_str(offer, "id"));
 }
 
 int cmd_offers(struct remote *r)
@@ -322,7 +322,7 @@ static int load_roles(struct remote *r, json_t **list)
 static void add_role(struct table *t, const json_t *role, const struct names *n)
 {
 	pk_ignore(n, "not loaded");
-	table_text(t, doc_text(role, "name"));
+	table_text(t, value_str(role, "name"));
 	table_cell(t, "%g", value_real(role, "weight"));
 	table_cell(t, "%zu", value_count(role, "frameworks"));
 	add_resources(t, value_at(role, "quota.consumed"), value_at(role, "quota.limit"));

@@ -80,7 +80,7 @@ static const char *label_of(const json_t *task, const char *key)
 
 	DOC_EACH (label, value_at(task, "labels"))
 		if (value_is(label.at, "key", key))
-			value = doc_text(label.at, "value");
+			value = value_str(label.at, "value");
 	return value;
 }
 
@@ -115,12 +115,12 @@ void members_add_numbers(json_t *tasks, const json_t *listed)
 	json_auto_t *by_instance = json_object();
 
 	DOC_EACH (each, listed) {
-		const char *id = doc_text(each.at, "id");
+		const char *id = value_str(each.at, "id");
 
 		json_object_setn(by_instance, id, instance_len(id), each.at);
 	}
 	DOC_EACH (task, tasks) {
-		const char *id = doc_text(task.at, "id");
+		const char *id = value_str(task.at, "id");
 		const json_t *present = json_object_getn(by_instance, id, instance_len(id));
 		bool has_label = labelled_number(task.at) != MEMBER_NONE;
 
@@ -215,13 +215,14 @@ bool member_explain(const struct member *m, const json_t *app, const json_t *las
 	} else if (m->number >= size) {
 		pk_buf_printf(out, "the highest number of %s is %d", id, size - 1);
 	} else if (listed != NULL) {
-		pk_buf_printf(
-			out, "the scheduler has it as %s on %s, and the master does not list it",
-			task_state_word(doc_text(listed, "state")).text, doc_text(listed, "host"));
+		pk_buf_printf(out,
+			      "the scheduler has it as %s on %s, and the master does not list it",
+			      task_state_word(value_str(listed, "state")).text,
+			      value_str(listed, "host"));
 	} else {
 		if (last != NULL)
 			pk_buf_printf(out, "its last task has ended (%s), and ",
-				      task_state_word(doc_text(last, "state")).text);
+				      task_state_word(value_str(last, "state")).text);
 		pk_buf_add_str(out, "it waits for a launch");
 		return true;
 	}

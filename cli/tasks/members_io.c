@@ -102,7 +102,7 @@ static json_t *choose(struct remote *r, const json_t *tasks, const struct lookup
 	}
 	if (task_has_ended(task))
 		cli_note("%s is not running; its last task has ended (%s)", word,
-			 task_state_word(doc_text(task, "state")).text);
+			 task_state_word(value_str(task, "state")).text);
 	return task;
 }
 

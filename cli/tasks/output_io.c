@@ -18,12 +18,12 @@ static const char *const stream_names[] = { "stdout", "stderr" };
 int output_open(struct output *o, struct remote *r, const json_t *task)
 {
 	bool nested = value_at(task_container_id(task), "parent") != NULL;
-	const char *id = doc_text(task, "id");
+	const char *id = value_str(task, "id");
 
 	*o = (struct output){
 		.task_id = pk_strdup(id),
 		.sandbox = pk_asprintf("/frameworks/%s/executors/%s/runs/latest%s%s",
-				       doc_text(task, "framework_id"), task_executor_id(task),
+				       value_str(task, "framework_id"), task_executor_id(task),
 				       nested ? "/tasks/" : "", nested ? id : ""),
 	};
 	return task_agent_address(r, task, &o->agent);
@@ -50,7 +50,7 @@ static int read_piece(const struct output *o, struct remote *r, size_t stream, b
 	pk_buf_clear(&out->data);
 	out->file_size = json_integer_value(value_at(answer, "read_file.size"));
 	if (rc == 0)
-		rc = pk_base64_decode(pk_bytes_str(doc_text(answer, "read_file.data")), &out->data,
+		rc = pk_base64_decode(pk_bytes_str(value_str(answer, "read_file.data")), &out->data,
 				      &r->err);
 	json_decref(answer);
 	if (rc == PK_ENOENT)
@@ -260,7 +260,7 @@ static int viewer_find(struct viewer *v, int lines)
 	int rc = v->find(v->r, v->seen, tasks);
 
 	DOC_EACH (task, tasks) {
-		if (rc == 0 && json_object_get(v->seen, doc_text(task.at, "id")) == NULL)
+		if (rc == 0 && json_object_get(v->seen, value_str(task.at, "id")) == NULL)
 			rc = viewer_add(v, task.at, v->changing || json_array_size(tasks) > 1,
 					lines);
 		if (rc == PK_ENOENT && v->changing)

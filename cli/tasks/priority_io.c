@@ -53,7 +53,7 @@ static json_t *effective(const json_t *all, const char *role)
 	size_t longest = 0;
 
 	DOC_EACH (each, all) {
-		const char *name = doc_text(each.at, "role");
+		const char *name = value_str(each.at, "role");
 		size_t len = strlen(name);
 
 		if (len > longest && strncmp(role, name, len) == 0 &&
@@ -72,7 +72,7 @@ static void print_priorities(const json_t *list, bool with_origin)
 	struct table t = table_new(with_origin ? "role priority from" : "role priority");
 
 	DOC_EACH (each, list) {
-		table_text(&t, doc_text(each.at, "role"));
+		table_text(&t, value_str(each.at, "role"));
 		table_cell(&t, "%d", (int)value_int(each.at, "priority"));
 		if (with_origin)
 			table_text(&t, value_text_or(each.at, "from", "(default)"));

@@ -67,7 +67,7 @@ static void print_quotas(const json_t *quotas)
 	struct table t = table_new("role limit guarantee consumed");
 
 	DOC_EACH (quota, quotas) {
-		table_text(&t, doc_text(quota.at, "role"));
+		table_text(&t, value_str(quota.at, "role"));
 		for (size_t i = 0; i < PK_COUNT(columns); i++) {
 			struct pk_buf text = PK_BUF_INIT;
 

@@ -27,7 +27,7 @@ bool task_state_is_final(const char *state)
 
 bool task_has_ended(const json_t *task)
 {
-	return task_state_is_final(doc_text(task, "state"));
+	return task_state_is_final(value_str(task, "state"));
 }
 
 struct amount task_state_word(const char *state)
@@ -58,7 +58,7 @@ json_t *task_container_id(const json_t *task)
 
 const char *task_executor_id(const json_t *task)
 {
-	return doc_text(task, *doc_text(task, "executor_id") == '\0' ? "id" : "executor_id");
+	return value_str(task, *value_str(task, "executor_id") == '\0' ? "id" : "executor_id");
 }
 
 static bool begins_with_uuid(const char *text)
@@ -73,7 +73,7 @@ static bool begins_with_uuid(const char *text)
 
 struct short_id task_short_id(const json_t *task)
 {
-	const char *id = doc_text(task, "id");
+	const char *id = value_str(task, "id");
 	struct short_id s = { 0 };
 
 	for (const char *at = id; strlen(id) > TASK_ID_SHOWN_MAX && *at != '\0'; at++) {
@@ -92,7 +92,7 @@ struct short_id task_short_id(const json_t *task)
 /* Marathon names a task of /shop/db "shop_db.instance-UUID._app.1"; before version 1.8, "shop_db.UUID". */
 struct service_name task_service(const json_t *task)
 {
-	const char *id = doc_text(task, "id");
+	const char *id = value_str(task, "id");
 	struct service_name s = { "" };
 
 	for (const char *dot = id; (dot = strchr(dot, '.')) != NULL; dot++) {
@@ -117,7 +117,7 @@ struct service_name task_label(const json_t *task)
 	if (service.text[0] != '\0' && id.text[0] != '\0')
 		snprintf(label.text, sizeof(label.text), "%.255s@%s", service.text, id.text);
 	else
-		snprintf(label.text, sizeof(label.text), "%s", doc_text(task, "id"));
+		snprintf(label.text, sizeof(label.text), "%s", value_str(task, "id"));
 	return label;
 }
 
@@ -154,7 +154,7 @@ static int task_rank(const json_t *task, const char *word)
 		match = 3;
 	else if (value_is(task, "name", word) || task_is_of(task, word))
 		match = 2;
-	else if (strncmp(doc_text(task, "id"), word, strlen(word)) == 0 ||
+	else if (strncmp(value_str(task, "id"), word, strlen(word)) == 0 ||
 		 strcmp(task_short_id(task).text, word) == 0)
 		match = 1;
 	return match == 0 || *word == '\0' ? 0 : 2 * match + !task_has_ended(task);
@@ -169,7 +169,7 @@ json_t *task_pick(const json_t *tasks, const char *word, struct pk_err *err)
 	DOC_EACH (task, tasks) {
 		int rank = task_rank(task.at, word);
 
-		pk_nearest_try(&near, doc_text(task.at, "name"));
+		pk_nearest_try(&near, value_str(task.at, "name"));
 		if (rank == 0 || rank < best_rank)
 			continue;
 		rival = rank == best_rank && !task_has_ended(task.at) ? best : NULL;
@@ -180,7 +180,7 @@ json_t *task_pick(const json_t *tasks, const char *word, struct pk_err *err)
 	}
 	if (rival != NULL)
 		pk_err_set(err, PK_ENOENT, "%s means several tasks, such as %s and %s: give the id",
-			   word, doc_text(rival, "id"), doc_text(best, "id"));
+			   word, value_str(rival, "id"), value_str(best, "id"));
 	else if (best == NULL && near.best != NULL)
 		pk_err_set(err, PK_ENOENT, "there is no task %s: did you mean %s?", word,
 			   near.best);
@@ -225,7 +225,7 @@ bool task_word_has_match(const json_t *tasks, const char *word)
 
 const char *agent_name(const json_t *agent)
 {
-	return value_text_or(agent, "attributes.name", doc_text(agent, "hostname"));
+	return value_text_or(agent, "attributes.name", value_str(agent, "hostname"));
 }
 
 const char *agent_state(const json_t *agent)
@@ -241,8 +241,8 @@ const char *agent_state(const json_t *agent)
 
 static bool agent_is(const json_t *agent, const char *word)
 {
-	const char *dash = strrchr(doc_text(agent, "id"), '-');
-	char *address = pk_asprintf("%s:%.0f", doc_text(agent, "hostname"),
+	const char *dash = strrchr(value_str(agent, "id"), '-');
+	char *address = pk_asprintf("%s:%.0f", value_str(agent, "hostname"),
 				    value_real(agent, "port"));
 	bool is = value_is(agent, "id", word) || value_is(agent, "hostname", word) ||
 		  strcmp(agent_name(agent), word) == 0 || strcmp(address, word) == 0 ||
@@ -262,7 +262,7 @@ json_t *agent_pick(const json_t *agents, const char *word, struct pk_err *err)
 		if (found != NULL) {
 			pk_err_set(err, PK_ENOENT,
 				   "%s means several agents, such as %s and %s: give the id", word,
-				   doc_text(found, "id"), doc_text(agent.at, "id"));
+				   value_str(found, "id"), value_str(agent.at, "id"));
 			return NULL;
 		}
 		found = agent.at;
@@ -305,7 +305,7 @@ static void explain_quota(const json_t *wanted, const json_t *role, struct pk_st
 			add_line(lines,
 				 pk_asprintf("role %s: its quota limits %s to %s; %s are in use, "
 					     "the task asks for %s",
-					     doc_text(role, "name"), name,
+					     value_str(role, "name"), name,
 					     amount_of(name, json_number_value(limit)).text,
 					     amount_of(name, used).text,
 					     amount_of(name, want).text));
@@ -381,7 +381,7 @@ bool wait_explain(json_t *wanted, const char *role, const json_t *agents, const 
 	bool possible = count == 0;
 
 	DOC_EACH (each, roles) {
-		if (role_within(role, doc_text(each.at, "name")))
+		if (role_within(role, value_str(each.at, "name")))
 			explain_quota(wanted, each.at, lines);
 	}
 	DOC_EACH (agent, agents) {

@@ -26,7 +26,7 @@ static int choose_tasks(struct remote *r, json_t *chosen)
 		rc = task_find_among(r, all, r->cli->args.items[i], chosen);
 		if (rc == 0 && task_has_ended(doc_last(chosen)))
 			rc = pk_err_set(&r->err, PK_ESTATE, "%s has ended",
-					doc_text(doc_last(chosen), "id"));
+					value_str(doc_last(chosen), "id"));
 	}
 	json_decref(all);
 	return rc;
@@ -34,7 +34,7 @@ static int choose_tasks(struct remote *r, json_t *chosen)
 
 static char *sample_key(const char *agent_id, const json_t *of, const char *executor_id)
 {
-	return pk_asprintf("%s/%s/%s", agent_id, doc_text(of, "framework_id"), executor_id);
+	return pk_asprintf("%s/%s/%s", agent_id, value_str(of, "framework_id"), executor_id);
 }
 
 static void sample_agent(struct remote *r, const json_t *agent, json_t *sample)
@@ -46,7 +46,8 @@ static void sample_agent(struct remote *r, const json_t *agent, json_t *sample)
 	if (agent_address(r, agent, &peer) != 0 || remote_ask(r, &peer, &request, &executors) != 0)
 		cli_note("%s: %s", agent_name(agent), r->err.text);
 	DOC_EACH (e, executors) {
-		char *key = sample_key(doc_text(agent, "id"), e.at, doc_text(e.at, "executor_id"));
+		char *key = sample_key(value_str(agent, "id"), e.at,
+				       value_str(e.at, "executor_id"));
 
 		json_object_set(sample, key, value_at(e.at, "statistics"));
 		free(key);
@@ -60,7 +61,7 @@ static json_t *sample_all(struct remote *r, const json_t *tasks, const json_t *a
 	json_t *wanted = doc_index(tasks, "slave_id"), *sample = json_object();
 
 	DOC_EACH (agent, agents) {
-		if (json_object_get(wanted, doc_text(agent.at, "id")) != NULL)
+		if (json_object_get(wanted, value_str(agent.at, "id")) != NULL)
 			sample_agent(r, agent.at, sample);
 	}
 	json_decref(wanted);
@@ -84,13 +85,13 @@ static double cpus_between(const json_t *before, const json_t *after)
 
 static json_t *usage_of(const json_t *task, const json_t *first, const json_t *second)
 {
-	char *key = sample_key(doc_text(task, "slave_id"), task, task_executor_id(task));
+	char *key = sample_key(value_str(task, "slave_id"), task, task_executor_id(task));
 	json_t *before = json_object_get(first, key), *after = json_object_get(second, key);
 	double cpus = cpus_between(before, after);
 
 	free(key);
-	return json_pack("{s:s, s:s, s:o, s:O?, s:O?}", "id", doc_text(task, "id"), "slave_id",
-			 doc_text(task, "slave_id"), "cpus_used",
+	return json_pack("{s:s, s:s, s:o, s:O?, s:O?}", "id", value_str(task, "id"), "slave_id",
+			 value_str(task, "slave_id"), "cpus_used",
 			 cpus >= 0 ? json_real(cpus) : json_null(), "resources",
 			 value_at(task, "resources"), "statistics", after);
 }
@@ -112,7 +113,7 @@ static void print_usage(const json_t *list)
 		double spare_cpus = value_real(usage.at, "resources.cpus_revocable"),
 		       spare_mem = value_real(usage.at, "resources.mem_revocable");
 
-		table_text(&t, doc_text(usage.at, "id"));
+		table_text(&t, value_str(usage.at, "id"));
 		if (json_is_number(cpus))
 			table_cell(&t, "%.2f", json_number_value(cpus));
 		else

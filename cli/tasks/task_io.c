@@ -41,8 +41,8 @@ json_t *agent_list_unreachable(struct remote *r)
 		  "an ACL may hide the registry");
 	DOC_EACH (entry, value_at(registry, "unreachable.slaves"))
 		json_array_append_new(agents, json_pack("{s:s, s:s, s:b}", "id",
-							doc_text(entry.at, "id.value"), "hostname",
-							doc_text(entry.at, "paddock_hostname"),
+							value_str(entry.at, "id.value"), "hostname",
+							value_str(entry.at, "paddock_hostname"),
 							"unreachable", true));
 	return agents;
 }
@@ -106,9 +106,9 @@ int task_find_running(struct remote *r, const char *word, json_t **task)
 		return rc;
 	DOC_EACH (each, all) {
 		/* The instances of a numbered app have different names. */
-		bool is_of_app = strstr(doc_text(each.at, "id"), "._app.") != NULL;
+		bool is_of_app = strstr(value_str(each.at, "id"), "._app.") != NULL;
 
-		if ((!is_of_app && !value_is(each.at, "name", doc_text(first, "name"))) ||
+		if ((!is_of_app && !value_is(each.at, "name", value_str(first, "name"))) ||
 		    strcmp(task_service(each.at).text, task_service(first).text) != 0)
 			return pk_err_set(
 				&r->err, PK_ENOENT,
@@ -121,8 +121,8 @@ int task_find_running(struct remote *r, const char *word, json_t **task)
 	}
 	if (oldest == NULL)
 		return pk_err_set(&r->err, PK_ESTATE, "%s is not running: its state is %s",
-				  doc_text(first, "id"),
-				  task_state_word(doc_text(first, "state")).text);
+				  value_str(first, "id"),
+				  task_state_word(value_str(first, "state")).text);
 	if (json_array_size(all) > 1)
 		cli_note("using %s, one of %zu instances", member_label(oldest).text,
 			 json_array_size(all));
@@ -159,15 +159,15 @@ int agent_find(struct remote *r, const char *word, json_t **agent)
 int task_refresh(struct remote *r, json_t **task)
 {
 	json_t *tasks = NULL;
-	int rc = list_with(r, "/tasks?task_id=", doc_text(*task, "id"), "tasks", &tasks);
-	json_t *now = doc_find(tasks, "framework_id", doc_text(*task, "framework_id"));
+	int rc = list_with(r, "/tasks?task_id=", value_str(*task, "id"), "tasks", &tasks);
+	json_t *now = doc_find(tasks, "framework_id", value_str(*task, "framework_id"));
 
 	if (now != NULL) {
 		json_decref(*task);
 		*task = json_incref(now);
 	} else if (rc == 0) {
 		rc = pk_err_set(&r->err, PK_ENOENT, "the master no longer knows task %s",
-				doc_text(*task, "id"));
+				value_str(*task, "id"));
 	}
 	json_decref(tasks);
 	return rc;
@@ -191,21 +191,21 @@ int agent_address(struct remote *r, const json_t *agent, struct peer *out)
 	bool https = r->masters.current.https;
 
 	if (r->masters.current.prefix[0] != '\0') {
-		*out = peer_below(&r->masters.current, "/agent/", doc_text(agent, "id"));
+		*out = peer_below(&r->masters.current, "/agent/", value_str(agent, "id"));
 		return 0;
 	}
 	/* A certificate names the host; without TLS the address is the safer way there. */
-	if (peer_parse(out, doc_text(agent, https && !r->is_local_tls ? "hostname" : "pid"),
+	if (peer_parse(out, value_str(agent, https && !r->is_local_tls ? "hostname" : "pid"),
 		       (int)value_real(agent, "port"), https, &r->err) != 0)
 		return pk_err_set(&r->err, PK_EPROTO, "the master has no address for agent %s",
-				  doc_text(agent, "id"));
+				  value_str(agent, "id"));
 	return 0;
 }
 
 int task_agent_address(struct remote *r, const json_t *task, struct peer *out)
 {
 	json_t *agent = NULL;
-	int rc = agent_by_id(r, doc_text(task, "slave_id"), &agent);
+	int rc = agent_by_id(r, value_str(task, "slave_id"), &agent);
 
 	if (rc == 0)
 		rc = agent_address(r, agent, out);
@@ -230,14 +230,14 @@ static int post_form(struct remote *r, const char *target, const char *framework
 
 int task_kill(struct remote *r, const json_t *task)
 {
-	int rc = post_form(r, "/paddock/kill", doc_text(task, "framework_id"),
-			   doc_text(task, "id"));
+	int rc = post_form(r, "/paddock/kill", value_str(task, "framework_id"),
+			   value_str(task, "id"));
 
 	if (rc == PK_ENOENT)
 		return pk_err_set(&r->err, rc,
 				  "%s has just ended, or the master is Apache Mesos, where only a "
 				  "task's framework can kill it",
-				  doc_text(task, "id"));
+				  value_str(task, "id"));
 	return rc;
 }
 
@@ -258,7 +258,7 @@ void task_release_detached(struct remote *r, bool all)
 
 	pk_ignore(remote_master_call(r, "GET_FRAMEWORKS", NULL, &answer), "then there are none");
 	DOC_EACH (f, value_at(answer, "get_frameworks.frameworks")) {
-		const char *id = doc_text(f.at, "framework_info.id.value");
+		const char *id = value_str(f.at, "framework_info.id.value");
 
 		if (!value_is(f.at, "framework_info.name", TASK_DETACHED_FRAMEWORK))
 			continue;

@@ -127,10 +127,10 @@ struct run {
 static void note_status(struct run *run, json_t *status)
 {
 	json_decref(run->task);
-	run->task = json_pack("{s:s, s:s, s:s, s:s, s:s}", "id", doc_text(status, "task_id.value"),
+	run->task = json_pack("{s:s, s:s, s:s, s:s, s:s}", "id", value_str(status, "task_id.value"),
 			      "framework_id", launch_framework_id(run->launch), "slave_id",
-			      launch_agent_id(run->launch), "state", doc_text(status, "state"),
-			      "message", doc_text(status, "message"));
+			      launch_agent_id(run->launch), "state", value_str(status, "state"),
+			      "message", value_str(status, "message"));
 	json_decref(status);
 }
 
@@ -171,7 +171,7 @@ static int follow(struct run *run)
 /* Mesos reports a command's status only in the words of the message. */
 static int exit_status_of(const json_t *task)
 {
-	const char *exited = strstr(doc_text(task, "message"), EXITED);
+	const char *exited = strstr(value_str(task, "message"), EXITED);
 	long status = exited != NULL ? strtol(exited + strlen(EXITED), NULL, 10) : 0;
 
 	if (value_is(task, "state", "TASK_FINISHED") || value_is(task, "state", "TASK_RUNNING"))
@@ -189,11 +189,11 @@ static int report(const struct run *run)
 	else if (c->set.json)
 		output_print_result(run->task, status, run->gathered);
 	else if (status != CLI_OK)
-		cli_note("%s: %s %s: %s", c->command, doc_text(run->task, "id"),
-			 task_state_word(doc_text(run->task, "state")).text,
-			 doc_text(run->task, "message"));
+		cli_note("%s: %s %s: %s", c->command, value_str(run->task, "id"),
+			 task_state_word(value_str(run->task, "state")).text,
+			 value_str(run->task, "message"));
 	else if (c->set.detach)
-		cli_say("%s", doc_text(run->task, "id"));
+		cli_say("%s", value_str(run->task, "id"));
 	return status;
 }
 
@@ -201,7 +201,7 @@ static int report(const struct run *run)
 static bool lacks_local_user(const struct run *run)
 {
 	return run->r->cli->set.user == NULL && launch_over(run->launch) &&
-	       strstr(doc_text(run->task, "message"), "No such user '") != NULL;
+	       strstr(value_str(run->task, "message"), "No such user '") != NULL;
 }
 
 static int run_as_nobody(struct run *run)

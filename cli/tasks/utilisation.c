@@ -32,7 +32,7 @@ json_t *utilisation_of(const json_t *agents, const json_t *used)
 	json_t *list = json_array();
 
 	DOC_EACH (agent, agents) {
-		const char *id = doc_text(agent.at, "id");
+		const char *id = value_str(agent.at, "id");
 		json_t *row = json_pack("{s:s, s:s}", "id", id, "name", agent_name(agent.at));
 
 		for (size_t i = 0; i < PK_COUNT(resources); i++)
@@ -56,7 +56,7 @@ bool utilisation_has_revocable(const json_t *list)
 
 static void add_row(struct table *t, const json_t *row)
 {
-	table_text(t, doc_text(row, "name"));
+	table_text(t, value_str(row, "name"));
 	for (size_t i = 0; i < PK_COUNT(resources); i++) {
 		const char *name = resources[i];
 		const json_t *of = value_at(row, name);
@@ -102,15 +102,15 @@ struct table evictions_table(const json_t *evictions, const json_t *agents, doub
 	struct table t = table_new("evicted ago agent cause message");
 
 	DOC_EACH (e, value_at(evictions, "evictions")) {
-		const json_t *agent = doc_find(agents, "id", doc_text(e.at, "agent_id"));
+		const json_t *agent = doc_find(agents, "id", value_str(e.at, "agent_id"));
 
 		if (e.index == EVICTIONS_SHOWN)
 			break;
-		table_text(&t, doc_text(e.at, "task_id"));
+		table_text(&t, value_str(e.at, "task_id"));
 		table_text(&t, amount_age(now_s - value_real(e.at, "time")).text);
-		table_text(&t, agent != NULL ? agent_name(agent) : doc_text(e.at, "hostname"));
-		table_text(&t, doc_text(e.at, "cause"));
-		table_text(&t, doc_text(e.at, "message"));
+		table_text(&t, agent != NULL ? agent_name(agent) : value_str(e.at, "hostname"));
+		table_text(&t, value_str(e.at, "cause"));
+		table_text(&t, value_str(e.at, "message"));
 	}
 	return t;
 }
@@ -164,16 +164,16 @@ static void explain_place(const json_t *place, bool is_ours, struct pk_strs *lin
 	size_t victims = value_count(place, "victims");
 	struct pk_buf line = PK_BUF_INIT;
 
-	pk_buf_printf(&line, "%s keeps %s for ", doc_text(place, "hostname"),
-		      doc_text(place, "resources"));
+	pk_buf_printf(&line, "%s keeps %s for ", value_str(place, "hostname"),
+		      value_str(place, "resources"));
 	if (is_ours)
 		pk_buf_add_str(&line, "this task");
 	else
-		pk_buf_printf(&line, "the role %s", doc_text(place, "role"));
+		pk_buf_printf(&line, "the role %s", value_str(place, "role"));
 	DOC_EACH (victim, value_at(place, "victims")) {
 		if (victim.index < VICTIMS_SHOWN)
 			pk_buf_printf(&line, "%s %s", victim.index == 0 ? ", and is evicting" : ",",
-				      doc_text(victim.at, "task_id"));
+				      value_str(victim.at, "task_id"));
 	}
 	if (victims > VICTIMS_SHOWN)
 		pk_buf_printf(&line, " and %zu more", victims - VICTIMS_SHOWN);

@@ -56,7 +56,7 @@ static int find(struct remote *r, const char *word, bool takes_any, json_t **vol
 	json_t *found = volumes_pick(all, word, NULL, &r->err);
 
 	DOC_EACH (each, found == NULL ? all : NULL) {
-		const char *owner = doc_text(each.at, "owner");
+		const char *owner = value_str(each.at, "owner");
 
 		if (value_is(each.at, "kind", "persistent") && owner[0] == '/' &&
 		    strcmp(owner + (word[0] != '/'), word) == 0)
@@ -70,7 +70,7 @@ static int find(struct remote *r, const char *word, bool takes_any, json_t **vol
 	if (json_array_size(owned) > 1)
 		return pk_err_set(&r->err, PK_ENOENT,
 				  "%s has %zu volumes: name one of paddock volume list, such as %s",
-				  word, json_array_size(owned), doc_text(doc_last(owned), "name"));
+				  word, json_array_size(owned), value_str(doc_last(owned), "name"));
 	if (found == NULL && (found = doc_last(owned)) == NULL)
 		return r->err.code;
 	if (!value_is(found, "kind", "persistent"))
@@ -145,7 +145,7 @@ static int reach_agent(struct remote *r, const json_t *volume, bool unused, stru
 	int64_t until_ms = net_now_ms(r->loop) + r->timeout_ms;
 	json_auto_t *agent = NULL;
 
-	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
+	if (agent_by_id(r, value_str(volume, "agent_id"), &agent) != 0 ||
 	    agent_address(r, agent, peer) != 0)
 		return r->err.code;
 	for (;; local_pause(r->loop, POLL_MS)) {
@@ -161,7 +161,7 @@ static int reach_agent(struct remote *r, const json_t *volume, bool unused, stru
 						    agent_name(agent))
 				       : pk_err_wrap(&r->err, "the agent of %s", agent_name(agent));
 		if (!unused || net_now_ms(r->loop) >= until_ms ||
-		    !value_flag(doc_find(value_at(list, "volumes"), "id", doc_text(volume, "id")),
+		    !value_flag(doc_find(value_at(list, "volumes"), "id", value_str(volume, "id")),
 				"in_use"))
 			return 0;
 	}
@@ -177,10 +177,10 @@ static void call_begin(struct archive_call *x, const json_t *volume, bool import
 	    (x->rc = remote_connect(x->remote, &peer, &x->client)) != 0)
 		return;
 	pk_buf_printf(&target, "/paddock/volumes/archive?%sid=", replace ? "replace=true&" : "");
-	pk_percent_encode(doc_text(volume, "id"), PK_PERCENT_UNRESERVED, &target);
+	pk_percent_encode(value_str(volume, "id"), PK_PERCENT_UNRESERVED, &target);
 	if (value_text(volume, "role") != NULL) {
 		pk_buf_add_str(&target, "&role=");
-		pk_percent_encode(doc_text(volume, "role"), PK_PERCENT_UNRESERVED, &target);
+		pk_percent_encode(value_str(volume, "role"), PK_PERCENT_UNRESERVED, &target);
 	}
 	struct net_http_ask ask = { .method = import ? "PUT" : "GET",
 				    .target = pk_buf_str(&target),
@@ -189,7 +189,7 @@ static void call_begin(struct archive_call *x, const json_t *volume, bool import
 				    .timeout_ms = import ? INT32_MAX : SILENCE_MS,
 				    .silence_ms = import ? SILENCE_MS : 0 };
 
-	x->name = doc_text(volume, "name");
+	x->name = value_str(volume, "name");
 	x->remote->status = 0;
 	x->call = api_client_call(&x->client, ask, "application/x-tar", &ops, x);
 	pk_buf_release(&target);
@@ -339,7 +339,7 @@ static void report(const struct remote *r, const json_t *volume, const char *ver
 	if (r->cli->set.json)
 		doc_print(volume);
 	else
-		cli_say("%s %s %s %s", verb, doc_text(volume, "name"), preposition,
+		cli_say("%s %s %s %s", verb, value_str(volume, "name"), preposition,
 			strcmp(path, "-") == 0 ? "standard input" : path);
 }
 
@@ -356,7 +356,7 @@ int cmd_volume_export(struct remote *r)
 	if (value_is(volume, "state", "in use"))
 		cli_note("%s is in use, so its files may change while they are read. For a "
 			 "consistent copy of a database, stop the app first",
-			 doc_text(volume, "name"));
+			 value_str(volume, "name"));
 	if (strcmp(path, "-") == 0)
 		return volume_export(r, volume, STDOUT_FILENO);
 	if (export_to_file(r, volume, path) != 0)
@@ -378,9 +378,9 @@ int cmd_volume_import(struct remote *r)
 	if (rc == 0 && value_is(volume, "state", "in use"))
 		rc = pk_err_set(&r->err, PK_EEXIST,
 				"%s is in use: stop its app first, with paddock app scale %s 0",
-				doc_text(volume, "name"), value_text_or(volume, "owner", "APP"));
+				value_str(volume, "name"), value_text_or(volume, "owner", "APP"));
 	if (rc == 0 && r->cli->set.volume_replace && loss_note_replace(r, volume))
-		rc = loss_confirm(r, doc_text(volume, "name"));
+		rc = loss_confirm(r, value_str(volume, "name"));
 	if (rc == 0)
 		rc = volume_import(r, volume, fd, r->cli->set.volume_replace);
 	if (rc == 0)

@@ -59,15 +59,15 @@ int deleted_list(struct remote *r)
 	struct table t = table_new("name owner node size deleted expires key");
 
 	DOC_EACH (each, all) {
-		table_text(&t, doc_text(each.at, "name"));
-		table_text(&t, doc_text(each.at, "owner"));
-		table_text(&t, doc_text(each.at, "node"));
+		table_text(&t, value_str(each.at, "name"));
+		table_text(&t, value_str(each.at, "owner"));
+		table_text(&t, value_str(each.at, "node"));
 		table_text(&t, amount_size(value_real(each.at, "size_mb")).text);
 		table_text(&t,
 			   amount_age((now_ms - value_real(each.at, "deleted_ms")) / 1000).text);
 		table_text(&t,
 			   amount_age((value_real(each.at, "expires_ms") - now_ms) / 1000).text);
-		table_text(&t, doc_text(each.at, "key"));
+		table_text(&t, value_str(each.at, "key"));
 	}
 	table_print(&t, "there is no deleted volume");
 	return rc;
@@ -107,8 +107,8 @@ static int ask_agents(struct remote *r, const char *method, const char *path, co
 		struct peer peer;
 
 		pk_buf_printf(&target, "%s%ckey=", path, strchr(path, '?') != NULL ? '&' : '?');
-		net_url_add(&target, doc_text(each.at, "key"));
-		bool failed = agent_by_id(r, doc_text(each.at, "agent_id"), &agent) != 0 ||
+		net_url_add(&target, value_str(each.at, "key"));
+		bool failed = agent_by_id(r, value_str(each.at, "agent_id"), &agent) != 0 ||
 			      agent_address(r, agent, &peer) != 0 ||
 			      remote_ask(r, &peer,
 					 &(struct request){ .method = method,
@@ -117,7 +117,7 @@ static int ask_agents(struct remote *r, const char *method, const char *path, co
 
 		pk_buf_release(&target);
 		if (failed)
-			return pk_err_wrap(&r->err, "%s", doc_text(each.at, "name"));
+			return pk_err_wrap(&r->err, "%s", value_str(each.at, "name"));
 	}
 	return 0;
 }
@@ -127,7 +127,7 @@ static int report(const struct remote *r, const json_t *volumes, const char *don
 	if (r->cli->set.json)
 		doc_print(volumes);
 	DOC_EACH (each, r->cli->set.json ? NULL : volumes)
-		cli_say("%s %s", done, doc_text(each.at, "name"));
+		cli_say("%s %s", done, value_str(each.at, "name"));
 	return 0;
 }
 
@@ -142,7 +142,7 @@ int cmd_volume_purge(struct remote *r)
 
 		if (volume == NULL)
 			return r->err.code;
-		if (doc_find(chosen, "key", doc_text(volume, "key")) != volume)
+		if (doc_find(chosen, "key", value_str(volume, "key")) != volume)
 			json_array_append(chosen, volume);
 	}
 	return ask_agents(r, "DELETE", DELETED, chosen) == 0 ? report(r, chosen, "purged")
@@ -155,15 +155,16 @@ static int create_by_scheduler(struct remote *r, const json_t *volumes, const ch
 			       json_t **answer)
 {
 	const json_t *first = json_array_get(volumes, 0);
-	json_auto_t *body = json_pack(
-		"{so ss ss ss s[]}", "id", value_string(app), "role", doc_text(first, "role"),
-		"agentId", doc_text(first, "agent_id"), "host", doc_text(first, "node"), "volumes");
+	json_auto_t *body = json_pack("{so ss ss ss s[]}", "id", value_string(app), "role",
+				      value_str(first, "role"), "agentId",
+				      value_str(first, "agent_id"), "host",
+				      value_str(first, "node"), "volumes");
 
 	DOC_EACH (each, volumes)
 		json_array_append_new(
 			value_at(body, "volumes"),
-			json_pack("{ss ss sI sO*}", "id", doc_text(each.at, "id"), "path",
-				  doc_text(each.at, "resource.disk.volume.container_path"), "size",
+			json_pack("{ss ss sI sO*}", "id", value_str(each.at, "id"), "path",
+				  value_str(each.at, "resource.disk.volume.container_path"), "size",
 				  (json_int_t)value_real(each.at, "size_mb"), "root",
 				  value_at(each.at, "resource.disk.source.path.root")));
 	if (r->cli->set.volume_replace)
@@ -176,7 +177,7 @@ static int operate(struct remote *r, const char *type, const json_t *volume, con
 {
 	return remote_master_call(r, type,
 				  json_pack("{s{ss} s[O]}", "agent_id", "value",
-					    doc_text(volume, "agent_id"), member, resource),
+					    value_str(volume, "agent_id"), member, resource),
 				  NULL);
 }
 
@@ -204,22 +205,22 @@ static int await_return(struct remote *r, const json_t *volume)
 	json_auto_t *agent = NULL;
 	struct peer peer;
 
-	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
+	if (agent_by_id(r, value_str(volume, "agent_id"), &agent) != 0 ||
 	    agent_address(r, agent, &peer) != 0)
 		return r->err.code;
 	for (; net_now_ms(r->loop) < end_ms; local_pause(r->loop, POLL_MS)) {
 		json_auto_t *answer = NULL;
 
 		if (remote_ask(r, &peer, &(struct request){ .target = DELETED }, &answer) == 0 &&
-		    doc_find(value_at(answer, "volumes"), "key", doc_text(volume, "key")) == NULL)
+		    doc_find(value_at(answer, "volumes"), "key", value_str(volume, "key")) == NULL)
 			return 0;
-		cli_progress("waiting for the disk on %s", doc_text(volume, "node"));
+		cli_progress("waiting for the disk on %s", value_str(volume, "node"));
 	}
 	return pk_err_set(
 		&r->err, PK_ESTATE,
 		"%s is not back yet: it returns as soon as %s offers %s of disk to the role %s",
-		doc_text(volume, "name"), doc_text(volume, "node"),
-		amount_size(value_real(volume, "size_mb")).text, doc_text(volume, "role"));
+		value_str(volume, "name"), value_str(volume, "node"),
+		amount_size(value_real(volume, "size_mb")).text, value_str(volume, "role"));
 }
 
 static int undelete(struct remote *r, const json_t *volumes, const char *app)
@@ -238,7 +239,7 @@ static int undelete(struct remote *r, const json_t *volumes, const char *app)
 			volume_note_choice(answer);
 	} else if (app == NULL && r->status == 400) { /* only its own principal may create it */
 		pk_err_wrap(&r->err, "the data returns when its framework creates %s again",
-			    doc_text(first, "id"));
+			    value_str(first, "id"));
 	} else if (r->status / 100 == 4 && !value_flag(first, "undelete")) {
 		struct pk_err why = r->err;
 
@@ -270,17 +271,17 @@ static long long distance_ms(const json_t *a, const json_t *b)
 /* Fills `volumes` with the named one, and for each other volume of its instance the data of the nearest time. */
 static void add_instance(json_t *volumes, const json_t *all, json_t *named)
 {
-	json_auto_t *by_id = json_pack("{sO}", doc_text(named, "id"), named);
+	json_auto_t *by_id = json_pack("{sO}", value_str(named, "id"), named);
 	const char *id;
 	json_t *volume;
 
 	DOC_EACH (each, value_at(named, "instance") != NULL ? all : NULL) {
-		const json_t *rival = json_object_get(by_id, doc_text(each.at, "id"));
+		const json_t *rival = json_object_get(by_id, value_str(each.at, "id"));
 
-		if (value_is(each.at, "instance", doc_text(named, "instance")) &&
-		    value_is(each.at, "agent_id", doc_text(named, "agent_id")) &&
+		if (value_is(each.at, "instance", value_str(named, "instance")) &&
+		    value_is(each.at, "agent_id", value_str(named, "agent_id")) &&
 		    (rival == NULL || distance_ms(each.at, named) < distance_ms(rival, named)))
-			json_object_set(by_id, doc_text(each.at, "id"), each.at);
+			json_object_set(by_id, value_str(each.at, "id"), each.at);
 	}
 	json_object_foreach (by_id, id, volume)
 		json_array_append(volumes, volume);
@@ -293,8 +294,8 @@ static int undelete_in_place(struct remote *r, json_t *named)
 
 	if (volume_list_all(r, &present) != 0)
 		return r->err.code;
-	const json_t *volume = volumes_pick(present, doc_text(named, "id"),
-					    doc_text(named, "agent_id"), &PK_ERR_INIT);
+	const json_t *volume = volumes_pick(present, value_str(named, "id"),
+					    value_str(named, "agent_id"), &PK_ERR_INIT);
 
 	if (volume == NULL || value_is(volume, "state", "undeleting"))
 		return 1;
@@ -302,11 +303,11 @@ static int undelete_in_place(struct remote *r, json_t *named)
 		return pk_err_set(&r->err, PK_EINVAL,
 				  "%s still exists, so its data can only return there: leave out "
 				  "--app and --slot",
-				  doc_text(named, "name"));
+				  value_str(named, "name"));
 	if (ask_agents(r, "POST", UNDELETE "?replace=true", one) != 0)
 		return r->err.code;
 	cli_note("The data that the volume had is now the deleted volume %s.",
-		 doc_text(named, "key"));
+		 value_str(named, "key"));
 	return report(r, one, "undeleted");
 }
 
@@ -321,7 +322,7 @@ int cmd_volume_undelete(struct remote *r)
 	if (instance == NULL && app != NULL)
 		return pk_err_set(&r->err, PK_EINVAL, "--app is for the volumes of apps and pods");
 	if (instance != NULL && app == NULL)
-		app = doc_text(named, "owner");
+		app = value_str(named, "owner");
 	int rc = r->cli->set.volume_replace ? undelete_in_place(r, named) : 1;
 
 	if (rc != 1)

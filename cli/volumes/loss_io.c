@@ -14,21 +14,21 @@ static json_t *promise_of(struct remote *r, const json_t *volume)
 	struct pk_buf target = PK_BUF_INIT;
 	struct peer peer;
 
-	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
+	if (agent_by_id(r, value_str(volume, "agent_id"), &agent) != 0 ||
 	    agent_address(r, agent, &peer) != 0)
 		return NULL;
 	pk_buf_add_str(&target, "/paddock/volumes/persistent?undelete=");
-	pk_percent_encode(doc_text(volume, "id"), PK_PERCENT_UNRESERVED, &target);
+	pk_percent_encode(value_str(volume, "id"), PK_PERCENT_UNRESERVED, &target);
 	pk_ignore(remote_ask(r, &peer, &(struct request){ .target = pk_buf_str(&target) }, &answer),
 		  "nothing is promised then");
 	pk_buf_release(&target);
 	return json_incref(value_at(
-		doc_find(value_at(answer, "volumes"), "id", doc_text(volume, "id")), "undelete"));
+		doc_find(value_at(answer, "volumes"), "id", value_str(volume, "id")), "undelete"));
 }
 
 static bool note(struct remote *r, const json_t *volume, const char *verb, const char *command)
 {
-	const char *name = doc_text(volume, "name"),
+	const char *name = value_str(volume, "name"),
 		   *node = value_text_or(volume, "node", "its machine");
 	json_auto_t *promise = promise_of(r, volume);
 	const char *obstacle = value_text(promise, "obstacle");
@@ -76,8 +76,8 @@ bool loss_note_service(struct remote *r, const char *id)
 		  "Marathon has no such list");
 	volumes_add_owners(all, value_at(answer, "persistent"), NULL);
 	DOC_EACH (each, all) {
-		if (strcmp(doc_text(each.at, "owner") +
-				   (*id != '/' && *doc_text(each.at, "owner") == '/'),
+		if (strcmp(value_str(each.at, "owner") +
+				   (*id != '/' && *value_str(each.at, "owner") == '/'),
 			   id) != 0)
 			continue;
 		pk_ignore(remote_masters_of_scheduler(r),

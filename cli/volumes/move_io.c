@@ -36,12 +36,12 @@ static int list_moves(struct remote *r, json_t **answer)
 
 static void announce(const json_t *move)
 {
-	const char *app = doc_text(move, "appId"), *to = doc_text(move, "toHost");
+	const char *app = value_str(move, "appId"), *to = value_str(move, "toHost");
 
 	if (value_flag(move, "returning") && !has_ended(move))
-		cli_note("%s: going back to %s", app, doc_text(move, "fromHost"));
+		cli_note("%s: going back to %s", app, value_str(move, "fromHost"));
 	else if (value_is(move, "state", "copying"))
-		cli_note("%s: copying from %s to %s", app, doc_text(move, "fromHost"), to);
+		cli_note("%s: copying from %s to %s", app, value_str(move, "fromHost"), to);
 	else if (value_is(move, "state", "stopping"))
 		cli_note("%s: stopping", app);
 	else if (value_is(move, "state", "finishing"))
@@ -54,20 +54,20 @@ static void show_progress(const json_t *before, const json_t *move)
 {
 	int64_t total = 0, bytes = value_int(move, "bytes");
 
-	if (!value_is(before, "state", doc_text(move, "state")) ||
+	if (!value_is(before, "state", value_str(move, "state")) ||
 	    value_flag(before, "returning") != value_flag(move, "returning")) {
 		cli_progress_end();
 		announce(move);
 	}
-	if (!has_ended(move) && *doc_text(move, "message") != 0 &&
-	    !value_is(before, "message", doc_text(move, "message")) &&
+	if (!has_ended(move) && *value_str(move, "message") != 0 &&
+	    !value_is(before, "message", value_str(move, "message")) &&
 	    !value_is(move, "state", "finishing") && !value_flag(move, "returning")) {
 		cli_progress_end();
-		cli_note("%s: waiting: %s", doc_text(move, "appId"), doc_text(move, "message"));
+		cli_note("%s: waiting: %s", value_str(move, "appId"), value_str(move, "message"));
 	}
 	DOC_EACH (volume, value_at(move, "volumes"))
 		total += value_int(volume.at, "usedBytes");
-	cli_progress("%s: %lld of about %lld MiB copied", doc_text(move, "state"),
+	cli_progress("%s: %lld of about %lld MiB copied", value_str(move, "state"),
 		     (long long)(bytes >> 20), (long long)((total > bytes ? total : bytes) >> 20));
 }
 
@@ -86,7 +86,7 @@ static int follow(struct remote *r, json_t **move)
 					"the move goes on, and the same command follows it again");
 			continue;
 		}
-		json_t *now = doc_find(value_at(answer, "moves"), "id", doc_text(*move, "id"));
+		json_t *now = doc_find(value_at(answer, "moves"), "id", value_str(*move, "id"));
 
 		if (now == NULL)
 			return pk_err_set(
@@ -103,7 +103,7 @@ static int follow(struct remote *r, json_t **move)
 			return pk_err_set(&r->err, PK_ESTATE,
 					  "the volume has moved to %s, but the app is not healthy "
 					  "there: see paddock app show %s",
-					  doc_text(now, "toHost"), doc_text(now, "appId"));
+					  value_str(now, "toHost"), value_str(now, "appId"));
 	}
 	return 0;
 }
@@ -120,14 +120,14 @@ static json_t *volumes_on(const json_t *agent)
 /* The scheduler can release the original only while its agent makes offers, so a drain must not begin too early. */
 static void await_release(struct remote *r, const json_t *move)
 {
-	const char *id = doc_text(doc_last(value_at(move, "volumes")), "from");
+	const char *id = value_str(doc_last(value_at(move, "volumes")), "from");
 
 	for (int64_t until_ms = net_now_ms(r->loop) + RELEASE_MS; net_now_ms(r->loop) < until_ms;
 	     local_pause(r->loop, POLL_MS)) {
 		json_auto_t *agent = NULL, *list = NULL;
 		struct peer peer;
 
-		if (agent_by_id(r, doc_text(move, "fromAgentId"), &agent) != 0 ||
+		if (agent_by_id(r, value_str(move, "fromAgentId"), &agent) != 0 ||
 		    strcmp(agent_state(agent), "active") != 0 ||
 		    agent_address(r, agent, &peer) != 0 ||
 		    remote_ask(r, &peer,
@@ -138,7 +138,7 @@ static void await_release(struct remote *r, const json_t *move)
 			return;
 	}
 	cli_note("the outdated original stays on %s until that agent takes tasks again",
-		 doc_text(move, "fromHost"));
+		 value_str(move, "fromHost"));
 }
 
 /* Begins the move, or finds it under way. *move is owned. */
@@ -157,9 +157,9 @@ static int request_move(struct remote *r, const char *volume_id, const char *age
 /* The message ends with a command, which an error's text could cut off. */
 static int report_stranded(struct remote *r, const json_t *move)
 {
-	cli_note("%s", doc_text(move, "message"));
-	return pk_err_set(&r->err, PK_ESTATE, "%s has not returned to %s", doc_text(move, "appId"),
-			  doc_text(move, "fromHost"));
+	cli_note("%s", value_str(move, "message"));
+	return pk_err_set(&r->err, PK_ESTATE, "%s has not returned to %s", value_str(move, "appId"),
+			  value_str(move, "fromHost"));
 }
 
 static int await_move(struct remote *r, json_t **move)
@@ -175,12 +175,12 @@ static int await_move(struct remote *r, json_t **move)
 		return report_stranded(r, *move);
 	if (value_is(*move, "state", "failed"))
 		return pk_err_set(&r->err, PK_ESTATE, "%s was not moved from %s. %s",
-				  doc_text(*move, "appId"), doc_text(*move, "fromHost"),
-				  doc_text(*move, "message"));
+				  value_str(*move, "appId"), value_str(*move, "fromHost"),
+				  value_str(*move, "message"));
 	await_release(r, *move);
 	DOC_EACH (volume, r->cli->set.json ? NULL : value_at(*move, "volumes"))
-		cli_say("moved %s to %s; its volume is now %s", doc_text(*move, "appId"),
-			doc_text(*move, "toHost"), doc_text(volume.at, "to"));
+		cli_say("moved %s to %s; its volume is now %s", value_str(*move, "appId"),
+			value_str(*move, "toHost"), value_str(volume.at, "to"));
 	return 0;
 }
 
@@ -194,13 +194,13 @@ int volumes_move_off(struct remote *r, const json_t *agent)
 		return r->err.code;
 	DOC_EACH (each, volumes) {
 		json_auto_t *move = NULL;
-		int rc = request_move(r, doc_text(each.at, "id"), NULL, &move);
+		int rc = request_move(r, value_str(each.at, "id"), NULL, &move);
 
 		if (rc != 0 && r->status == 404 && !value_is(each.at, "state", "in use"))
 			cli_note("%s stays, because no app or pod has it",
-				 doc_text(each.at, "name"));
+				 value_str(each.at, "name"));
 		else if (rc != 0 ||
-			 (value_set_add(seen, doc_text(move, "id")) && await_move(r, &move) != 0))
+			 (value_set_add(seen, value_str(move, "id")) && await_move(r, &move) != 0))
 			return pk_err_wrap(&r->err, "%s was not drained", agent_name(agent));
 	}
 	return 0;
@@ -224,11 +224,11 @@ void volumes_name_users(struct remote *r, const json_t *agent, const json_t *cen
 			  "the volume's id names an owner too");
 	DOC_EACH (each, volumes) {
 		const char *owner = value_text_or(
-			doc_find(value_at(list, "volumes"), "id", doc_text(each.at, "id")), "owner",
-			"/");
+			doc_find(value_at(list, "volumes"), "id", value_str(each.at, "id")),
+			"owner", "/");
 
 		if (strcmp(owner, "/") == 0)
-			owner = value_text_or(each.at, "owner", doc_text(each.at, "name"));
+			owner = value_text_or(each.at, "owner", value_str(each.at, "name"));
 		bool waits = doc_find(value_at(queue, "queue"), "app.id", owner) != NULL ||
 			     doc_find(value_at(queue, "queue"), "pod.id", owner) != NULL;
 
@@ -265,8 +265,8 @@ static json_t *running_move(const json_t *moves, const char *word)
 			     (app[0] == '/' && strcmp(word, app + 1) == 0);
 
 		DOC_EACH (volume, value_at(move.at, "volumes"))
-			named |= names_volume(word, doc_text(volume.at, "from")) ||
-				 names_volume(word, doc_text(volume.at, "to"));
+			named |= names_volume(word, value_str(volume.at, "from")) ||
+				 names_volume(word, value_str(volume.at, "to"));
 		if (!named || has_ended(move.at))
 			continue;
 		if (found != NULL)
@@ -282,7 +282,7 @@ static int cancel(struct remote *r, const json_t *running, json_t **move)
 		return pk_err_set(&r->err, PK_ENOENT,
 				  "%s does not name exactly one move that is under way",
 				  r->cli->args.items[0]);
-	char *target = pk_asprintf(MOVES "?id=%s", doc_text(running, "id"));
+	char *target = pk_asprintf(MOVES "?id=%s", value_str(running, "id"));
 	int rc = remote_scheduler(r, &(struct request){ .method = "DELETE", .target = target },
 				  move);
 
@@ -294,7 +294,7 @@ static int cancel(struct remote *r, const json_t *running, json_t **move)
 	if (rc == 0 && !r->cli->set.json)
 		cli_say(has_ended(*move) ? "cancelled; %s stays on %s"
 					 : "cancelled; %s is returning to %s",
-			doc_text(running, "appId"), doc_text(running, "fromHost"));
+			value_str(running, "appId"), value_str(running, "fromHost"));
 	free(target);
 	return rc;
 }
@@ -324,14 +324,14 @@ static int move_volume(struct remote *r, const char *word, const json_t *running
 	if (remote_masters_of_scheduler(r) != 0 || agent_find(r, set->volume_to, &agent) != 0 ||
 	    (running == NULL && volume_find_of_instance(r, word, &volume) != 0))
 		return r->err.code;
-	if (value_is(running, "fromAgentId", doc_text(agent, "id")))
+	if (value_is(running, "fromAgentId", value_str(agent, "id")))
 		return cancel(r, running, move);
 	/* Once the app has the copy, that copy is what moves on to a third machine. */
 	bool moves_on = value_is(running, "state", "starting") &&
-			!value_is(running, "toAgentId", doc_text(agent, "id"));
+			!value_is(running, "toAgentId", value_str(agent, "id"));
 
-	if (value_is(volume, "agent_id", doc_text(agent, "id"))) {
-		cli_note("%s is on %s already", doc_text(volume, "name"), agent_name(agent));
+	if (value_is(volume, "agent_id", value_str(agent, "id"))) {
+		cli_note("%s is on %s already", value_str(volume, "name"), agent_name(agent));
 		*move = json_pack("{ss ss}", "state", "done", "toHost", agent_name(agent));
 		return 0;
 	}
@@ -340,12 +340,12 @@ static int move_volume(struct remote *r, const char *word, const json_t *running
 				  agent_name(agent), agent_state(agent));
 	if (request_move(r,
 			 value_text_or(doc_last(value_at(running, "volumes")),
-				       moves_on ? "to" : "from", doc_text(volume, "id")),
+				       moves_on ? "to" : "from", value_str(volume, "id")),
 			 value_text(agent, "id"), move) != 0)
 		return r->err.code;
 	if (set->no_wait && !set->json)
 		cli_say("%s is moving; the same command without --no-wait follows the move",
-			doc_text(*move, "appId"));
+			value_str(*move, "appId"));
 	return set->no_wait ? 0 : await_move(r, move);
 }
 

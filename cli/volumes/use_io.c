@@ -16,7 +16,7 @@ int volume_choose_data(struct remote *r, const char *target, json_t *body, json_
 
 void volume_note_choice(const json_t *answer)
 {
-	const char *app = doc_text(answer, "id");
+	const char *app = value_str(answer, "id");
 
 	if (value_at(answer, "setAside") != NULL)
 		cli_note("The volume that %s had is set aside. paddock volume use takes it back, "
@@ -35,10 +35,10 @@ int cmd_volume_use(struct remote *r)
 
 	if (volume_find(r, r->cli->args.items[0], &volume) != 0)
 		return r->err.code;
-	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0)
+	if (agent_by_id(r, value_str(volume, "agent_id"), &agent) != 0)
 		return pk_err_wrap(&r->err, "%s cannot be used until %s is back",
-				   doc_text(volume, "name"), doc_text(volume, "node"));
-	json_auto_t *body = json_pack("{ss so*}", "volume", doc_text(volume, "id"), "id",
+				   value_str(volume, "name"), value_str(volume, "node"));
+	json_auto_t *body = json_pack("{ss so*}", "volume", value_str(volume, "id"), "id",
 				      value_string(r->cli->set.volume_app));
 
 	if (volume_choose_data(r, "/v2/volumes/use", body, &answer) != 0)
@@ -47,7 +47,7 @@ int cmd_volume_use(struct remote *r)
 	if (r->cli->set.json)
 		doc_print(answer);
 	else
-		cli_say("gave %s to %s", doc_text(volume, "name"), doc_text(answer, "id"));
+		cli_say("gave %s to %s", value_str(volume, "name"), value_str(answer, "id"));
 	return 0;
 }
 
@@ -64,6 +64,6 @@ int cmd_volume_start_empty(struct remote *r)
 		doc_print(answer);
 	else
 		cli_say("%s may start with empty volumes; the former ones are set aside",
-			doc_text(answer, "id"));
+			value_str(answer, "id"));
 	return 0;
 }

@@ -58,7 +58,7 @@ static void ask_agent(struct remote *r, struct survey *s, const json_t *agent, j
 	if (r->status == 200 &&
 	    remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
 		       &usage) == 0)
-		json_object_set(s->usage, doc_text(agent, "id"), value_at(usage, "volumes"));
+		json_object_set(s->usage, value_str(agent, "id"), value_at(usage, "volumes"));
 }
 
 static void ask_scheduler(struct remote *r, struct survey *s, const json_t *frameworks,
@@ -106,7 +106,7 @@ static int survey_take(struct remote *r, struct survey *s)
 	volumes_add_of_tasks(external, value_at(tasks, "get_tasks.unreachable_tasks"));
 	DOC_EACH (agent, s->agents)
 		volumes_add_usage(s->volumes, agent.at,
-				  json_object_get(s->usage, doc_text(agent.at, "id")));
+				  json_object_get(s->usage, value_str(agent.at, "id")));
 	json_object_foreach (external, name, volume)
 		json_array_append(s->volumes, volume);
 	return 0;
@@ -139,14 +139,14 @@ static void print_volumes(const json_t *volumes)
 	struct table t = table_new(with_numbers ? HEADINGS " number" : HEADINGS);
 
 	DOC_EACH (each, volumes) {
-		table_text(&t, doc_text(each.at, "name"));
-		table_text(&t, value_text_or(each.at, "driver", doc_text(each.at, "kind")));
+		table_text(&t, value_str(each.at, "name"));
+		table_text(&t, value_text_or(each.at, "driver", value_str(each.at, "kind")));
 		table_text(&t, value_is(each.at, "state", "in use") ? "in-use"
 			       : value_is(each.at, "state", "set aside")
 				       ? "set-aside"
-				       : doc_text(each.at, "state"));
-		table_text(&t, doc_text(each.at, "owner"));
-		table_text(&t, doc_text(each.at, "node"));
+				       : value_str(each.at, "state"));
+		table_text(&t, value_str(each.at, "owner"));
+		table_text(&t, value_str(each.at, "node"));
 		table_text(&t, value_at(each.at, "size_mb") != NULL
 				       ? amount_size(value_real(each.at, "size_mb")).text
 				       : "");
@@ -165,7 +165,7 @@ static void print_volumes(const json_t *volumes)
 		if (value_at(each.at, "stuck") != NULL)
 			cli_note("%s is stuck: it may still be mounted on %s. See paddock volume "
 				 "release --help.",
-				 doc_text(each.at, "name"), doc_text(each.at, "stuck.host"));
+				 value_str(each.at, "name"), value_str(each.at, "stuck.host"));
 }
 
 int cmd_volume_list(struct remote *r)
@@ -200,13 +200,13 @@ static bool has_instance(const json_t *volume)
 
 static int check_external(struct remote *r, const struct survey *s, const json_t *volume)
 {
-	const char *name = doc_text(volume, "name");
+	const char *name = value_str(volume, "name");
 	const struct cli_settings *set = &r->cli->set;
 
 	if (value_at(volume, "stuck") != NULL)
 		return pk_err_set(&r->err, PK_EEXIST,
 				  "%s may still be mounted on %s: run paddock volume release first",
-				  name, doc_text(volume, "stuck.host"));
+				  name, value_str(volume, "stuck.host"));
 	if (value_is(volume, "state", "unused"))
 		return pk_err_set(&r->err, PK_EEXIST,
 				  "%s is still in the definition of an app: remove it there first",
@@ -230,7 +230,7 @@ static int check_external(struct remote *r, const struct survey *s, const json_t
 static int check_not_stray(struct remote *r, const json_t *volume)
 {
 	json_auto_t *import = NULL;
-	char *id = pk_asprintf("reservation:%s", doc_text(volume, "instance"));
+	char *id = pk_asprintf("reservation:%s", value_str(volume, "instance"));
 	int rc = 0;
 
 	if (remote_scheduler(r, &(struct request){ .target = "/v2/import" }, &import) == 0 &&
@@ -238,7 +238,7 @@ static int check_not_stray(struct remote *r, const json_t *volume)
 		rc = pk_err_set(&r->err, PK_EEXIST,
 				"%s was left alone by an import: paddock import confirm %s "
 				"destroys it",
-				doc_text(volume, "name"), id);
+				value_str(volume, "name"), id);
 	free(id);
 	return rc;
 }
@@ -254,11 +254,11 @@ static int check_not_moving(struct remote *r, const json_t *volume)
 		const char *side = value_is(move.at, "state", "starting") ? "from" : "to";
 
 		if (value_at(move.at, "endedAt") == NULL &&
-		    doc_find(value_at(move.at, "volumes"), side, doc_text(volume, "id")) != NULL)
+		    doc_find(value_at(move.at, "volumes"), side, value_str(volume, "id")) != NULL)
 			return pk_err_set(&r->err, PK_EEXIST,
 					  "a move still needs %s: wait for it, or run paddock "
 					  "volume move %s --cancel",
-					  doc_text(volume, "name"), doc_text(move.at, "appId"));
+					  value_str(volume, "name"), value_str(move.at, "appId"));
 	}
 	return 0;
 }
@@ -266,7 +266,7 @@ static int check_not_moving(struct remote *r, const json_t *volume)
 static int check_persistent(struct remote *r, const struct survey *s, const json_t *volume,
 			    const json_t *chosen)
 {
-	const char *name = doc_text(volume, "name");
+	const char *name = value_str(volume, "name");
 
 	if (r->cli->set.volume_forget)
 		return pk_err_set(&r->err, PK_EINVAL,
@@ -276,17 +276,17 @@ static int check_persistent(struct remote *r, const struct survey *s, const json
 				  name);
 	if (!has_instance(volume))
 		return 0;
-	if (!value_is(s->scheduler, "frameworkId", doc_text(volume, "framework_id")))
+	if (!value_is(s->scheduler, "frameworkId", value_str(volume, "framework_id")))
 		return pk_err_set(&r->err, PK_EEXIST,
 				  "%s belongs to the Marathon %s: name its address by --marathon",
-				  name, doc_text(volume, "framework_id"));
+				  name, value_str(volume, "framework_id"));
 	DOC_EACH (other, s->volumes) {
-		if (value_is(other.at, "instance", doc_text(volume, "instance")) &&
-		    doc_find(chosen, "id", doc_text(other.at, "id")) == NULL)
+		if (value_is(other.at, "instance", value_str(volume, "instance")) &&
+		    doc_find(chosen, "id", value_str(other.at, "id")) == NULL)
 			return pk_err_set(&r->err, PK_EEXIST,
 					  "%s can only be removed together with %s of the same "
 					  "instance: name both",
-					  name, doc_text(other.at, "name"));
+					  name, value_str(other.at, "name"));
 	}
 	return check_not_moving(r, volume) != 0 ? r->err.code : check_not_stray(r, volume);
 }
@@ -300,13 +300,13 @@ static int choose(struct remote *r, const struct survey *s, const json_t *node, 
 
 		if (volume == NULL)
 			return r->err.code;
-		if (doc_find(chosen, "id", doc_text(volume, "id")) == NULL)
+		if (doc_find(chosen, "id", value_str(volume, "id")) == NULL)
 			json_array_append(chosen, volume);
 	}
 	DOC_EACH (each, chosen) {
 		if (value_is(each.at, "state", "in use"))
 			return pk_err_set(&r->err, PK_EEXIST, "%s is in use: stop %s first",
-					  doc_text(each.at, "name"),
+					  value_str(each.at, "name"),
 					  value_text_or(each.at, "owner", "its task"));
 		if ((is_external(each.at) ? check_external(r, s, each.at)
 					  : check_persistent(r, s, each.at, chosen)) != 0)
@@ -328,8 +328,8 @@ static int remove_on_agent(struct remote *r, const json_t *volume, const json_t 
 	struct pk_buf target = PK_BUF_INIT;
 	struct peer peer;
 
-	add_encoded(&target, "/paddock/volumes?driver=", doc_text(volume, "driver"));
-	add_encoded(&target, "&name=", doc_text(volume, "name"));
+	add_encoded(&target, "/paddock/volumes?driver=", value_str(volume, "driver"));
+	add_encoded(&target, "&name=", value_str(volume, "name"));
 	if (r->cli->set.volume_forget)
 		pk_buf_add_str(&target, "&keep_data=true");
 	struct request q = { .method = "DELETE",
@@ -353,11 +353,11 @@ static int remove_external(struct remote *r, const struct survey *s, const json_
 
 	DOC_EACH (agent, s->agents) {
 		if ((agent.at == node ||
-		     value_lists(value_at(volume, "agents"), doc_text(agent.at, "id"))) &&
+		     value_lists(value_at(volume, "agents"), value_str(agent.at, "id"))) &&
 		    remove_on_agent(r, volume, agent.at) != 0)
 			return r->err.code;
 	}
-	add_encoded(&target, "/v2/volumes?name=", doc_text(volume, "name"));
+	add_encoded(&target, "/v2/volumes?name=", value_str(volume, "name"));
 	if (value_flag(volume, "recorded"))
 		rc = remote_scheduler(
 			r, &(struct request){ .method = "DELETE", .target = pk_buf_str(&target) },
@@ -370,7 +370,7 @@ static int wipe_task(struct remote *r, const json_t *app, const json_t *volume)
 {
 	DOC_EACH (task, value_at(app, "app.tasks")) {
 		if (doc_find(value_at(task.at, "localVolumes"), "persistenceId",
-			     doc_text(volume, "id")) == NULL)
+			     value_str(volume, "id")) == NULL)
 			continue;
 		if (value_is(task.at, "state", "TASK_STAGING") ||
 		    value_is(task.at, "state", "TASK_STARTING") ||
@@ -392,10 +392,10 @@ static int wipe_instance(struct remote *r, const json_t *volume)
 	json_auto_t *app = NULL;
 
 	pk_buf_add_str(&app_target, "/v2/apps");
-	pk_percent_encode(doc_text(volume, "owner"), PK_PERCENT_UNRESERVED "/", &app_target);
+	pk_percent_encode(value_str(volume, "owner"), PK_PERCENT_UNRESERVED "/", &app_target);
 	pk_buf_printf(&pod_target, "/v2/pods%s", pk_buf_str(&app_target) + strlen("/v2/apps"));
 	pk_buf_add_str(&app_target, "?embed=app.tasks");
-	add_encoded(&pod_target, "::instances/", doc_text(volume, "instance"));
+	add_encoded(&pod_target, "::instances/", value_str(volume, "instance"));
 	pk_buf_add_str(&pod_target, "?wipe=true");
 	int rc = remote_scheduler(r, &(struct request){ .target = pk_buf_str(&app_target) }, &app);
 
@@ -415,7 +415,7 @@ static int destroy(struct remote *r, const json_t *volume)
 {
 	return remote_master_call(r, "DESTROY_VOLUMES",
 				  json_pack("{s{ss} s[O]}", "agent_id", "value",
-					    doc_text(volume, "agent_id"), "volumes",
+					    value_str(volume, "agent_id"), "volumes",
 					    value_at(volume, "resource")),
 				  NULL);
 }
@@ -424,7 +424,7 @@ static int release_unknown(struct remote *r, const json_t *volume)
 {
 	struct pk_buf target = PK_BUF_INIT;
 
-	add_encoded(&target, "/v2/volumes/unknown?id=", doc_text(volume, "id"));
+	add_encoded(&target, "/v2/volumes/unknown?id=", value_str(volume, "id"));
 	int rc = remote_scheduler(
 		r, &(struct request){ .method = "DELETE", .target = pk_buf_str(&target) }, NULL);
 
@@ -438,7 +438,7 @@ static bool is_destroyed(struct remote *r, const json_t *volume)
 	json_auto_t *agent = NULL, *answer = NULL, *listed = json_array();
 	struct peer peer;
 
-	if (agent_by_id(r, doc_text(volume, "agent_id"), &agent) != 0 ||
+	if (agent_by_id(r, value_str(volume, "agent_id"), &agent) != 0 ||
 	    agent_address(r, agent, &peer) != 0 ||
 	    (remote_ask(r, &peer, &(struct request){ .target = "/paddock/volumes/persistent" },
 			&answer) != 0 &&
@@ -446,13 +446,13 @@ static bool is_destroyed(struct remote *r, const json_t *volume)
 		return false;
 	volumes_add_persistent(listed, agent, NULL);
 	json_array_extend(listed, value_at(answer, "volumes"));
-	return doc_find(listed, "id", doc_text(volume, "id")) == NULL;
+	return doc_find(listed, "id", value_str(volume, "id")) == NULL;
 }
 
 /* Returns 1 if the scheduler has given the volume up, but its agent cannot destroy it now. */
 static int remove_through_scheduler(struct remote *r, const struct survey *s, const json_t *volume)
 {
-	const json_t *agent = doc_find(s->agents, "id", doc_text(volume, "agent_id"));
+	const json_t *agent = doc_find(s->agents, "id", value_str(volume, "agent_id"));
 	bool makes_offers = agent != NULL && strcmp(agent_state(agent), "active") == 0;
 
 	if ((value_is(volume, "state", "unknown") ? release_unknown(r, volume)
@@ -468,13 +468,13 @@ static int remove_through_scheduler(struct remote *r, const struct survey *s, co
 		       ? 1
 		       : pk_err_set(&r->err, PK_ESTATE,
 				    "%s still has it: see paddock status and paddock volume list",
-				    doc_text(volume, "node"));
+				    value_str(volume, "node"));
 }
 
 static int remove_volume(struct remote *r, const struct survey *s, const json_t *volume,
 			 const json_t *node)
 {
-	const char *name = doc_text(volume, "name");
+	const char *name = value_str(volume, "name");
 	int rc = is_external(volume)    ? remove_external(r, s, volume, node)
 		 : has_instance(volume) ? remove_through_scheduler(r, s, volume)
 					: destroy(r, volume);
@@ -484,14 +484,14 @@ static int remove_volume(struct remote *r, const struct survey *s, const json_t 
 	if (rc > 0)
 		cli_note("%s is given up, but its data stays on %s until that agent takes tasks "
 			 "again",
-			 name, doc_text(volume, "node"));
+			 name, value_str(volume, "node"));
 	if (rc > 0 || r->cli->set.json)
 		return 0;
 	if (is_external(volume) || has_instance(volume))
 		printf("%s %s\n", r->cli->set.volume_forget ? "forgot" : "removed", name);
 	else
 		printf("removed %s; its disk stays reserved for the role %s\n", name,
-		       doc_text(volume, "role"));
+		       value_str(volume, "role"));
 	return 0;
 }
 
@@ -522,7 +522,7 @@ int cmd_volume_rm(struct remote *r)
 		rc = choose(r, &s, node, chosen);
 	DOC_EACH (each, rc == 0 ? chosen : NULL) {
 		if (rc == 0 && !is_external(each.at) && loss_note_volume(r, each.at))
-			rc = loss_confirm(r, doc_text(each.at, "name"));
+			rc = loss_confirm(r, value_str(each.at, "name"));
 	}
 	for (size_t i = 0; rc == 0 && i < json_array_size(chosen); i++)
 		rc = remove_volume(r, &s, json_array_get(chosen, i), node);

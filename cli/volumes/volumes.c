@@ -81,7 +81,7 @@ static json_t *persistent_volume(const json_t *agent, const char *role, json_t *
 		used                ? "in use"
 		: framework != NULL ? "unused"
 				    : "orphan",
-		"node", agent_name(agent), "agent_id", doc_text(agent, "id"), "size_mb",
+		"node", agent_name(agent), "agent_id", value_str(agent, "id"), "size_mb",
 		value_real(resource, "scalar.value"), "role", role, "resource", resource);
 
 	set_text(volume, "owner", value_text(framework, "name"));
@@ -109,18 +109,18 @@ void volumes_add_persistent(json_t *all, const json_t *agent, const json_t *fram
 /* The master hides the reservations of a role from a team's users, so a volume may be missing from the list. */
 static json_t *listed_volume(json_t *all, const json_t *agent, const json_t *usage)
 {
-	const char *id = doc_text(usage, "id"), *role = doc_text(usage, "role");
+	const char *id = value_str(usage, "id"), *role = value_str(usage, "role");
 
 	DOC_EACH (each, all) {
 		if (value_is(each.at, "id", id) &&
-		    value_is(each.at, "agent_id", doc_text(agent, "id")) &&
+		    value_is(each.at, "agent_id", value_str(agent, "id")) &&
 		    strcmp(value_text_or(each.at, "role", role), role) == 0)
 			return each.at;
 	}
 	json_t *volume = json_pack("{ss ss ss ss ss ss sf ss}", "kind", "persistent", "id", id,
 				   "name", id, "state",
 				   value_flag(usage, "in_use") ? "in use" : "unused", "node",
-				   agent_name(agent), "agent_id", doc_text(agent, "id"), "size_mb",
+				   agent_name(agent), "agent_id", value_str(agent, "id"), "size_mb",
 				   value_real(usage, "size_bytes") / (1 << 20), "role", role);
 
 	read_marathon_id(volume, id);
@@ -146,13 +146,13 @@ void volumes_add_owners(json_t *all, const json_t *list, const char *framework_i
 	json_auto_t *by_id = doc_index(all, "id");
 
 	DOC_EACH (each, list) {
-		const char *id = doc_text(each.at, "id");
+		const char *id = value_str(each.at, "id");
 		json_t *volume = json_object_get(by_id, id);
 
 		if (volume == NULL) {
 			volume = json_pack("{ss ss ss ss ss sf ss* sO*}", "kind", "persistent",
-					   "id", id, "name", id, "node", doc_text(each.at, "host"),
-					   "agent_id", doc_text(each.at, "agentId"), "size_mb",
+					   "id", id, "name", id, "node", value_str(each.at, "host"),
+					   "agent_id", value_str(each.at, "agentId"), "size_mb",
 					   value_real(each.at, "size"), "framework_id",
 					   framework_id, "type", value_at(each.at, "type"));
 			read_marathon_id(volume, id);
@@ -175,7 +175,7 @@ void volumes_add_deleted(json_t *all, const json_t *agent, const json_t *list)
 		if (value_text(resource, "disk.persistence.id") == NULL)
 			continue;
 		json_t *volume = persistent_volume(
-			agent, doc_text(doc_last(value_at(resource, "reservations")), "role"),
+			agent, value_str(doc_last(value_at(resource, "reservations")), "role"),
 			resource, NULL);
 
 		json_object_update(volume, each.at);
@@ -204,12 +204,12 @@ static void set_size(json_t *volume, long long gigabytes)
 void volumes_add_of_agent(json_t *external, const json_t *agent, const json_t *list)
 {
 	DOC_EACH (each, list) {
-		json_t *volume = external_volume(external, doc_text(each.at, "name"));
+		json_t *volume = external_volume(external, value_str(each.at, "name"));
 		bool in_use = value_flag(each.at, "in_use");
 		char *unit;
-		long long size = strtoll(doc_text(each.at, "size"), &unit, 10);
+		long long size = strtoll(value_str(each.at, "size"), &unit, 10);
 
-		if (!value_lists(value_at(volume, "agents"), doc_text(agent, "id")))
+		if (!value_lists(value_at(volume, "agents"), value_str(agent, "id")))
 			json_array_append(value_at(volume, "agents"), value_at(agent, "id"));
 		if (!in_use && (value_is(volume, "state", "in use") ||
 				value_int(each.at, "mounted_ms") < value_int(volume, "mounted_ms")))
@@ -227,7 +227,7 @@ void volumes_add_of_agent(json_t *external, const json_t *agent, const json_t *l
 void volumes_add_of_scheduler(json_t *external, const json_t *list)
 {
 	DOC_EACH (each, list) {
-		json_t *volume = external_volume(external, doc_text(each.at, "name"));
+		json_t *volume = external_volume(external, value_str(each.at, "name"));
 
 		json_object_set_new(volume, "recorded", json_true());
 		set_text(volume, "owner", value_text(each.at, "owner"));
@@ -237,7 +237,7 @@ void volumes_add_of_scheduler(json_t *external, const json_t *list)
 		if (value_is(volume, "state", "in use"))
 			continue;
 		set_text(volume, "state", value_text(each.at, "state"));
-		if (value_is(volume, "agent_id", doc_text(each.at, "agentId")))
+		if (value_is(volume, "agent_id", value_str(each.at, "agentId")))
 			continue;
 		set_text(volume, "node", value_text(each.at, "host"));
 		set_text(volume, "agent_id", value_text(each.at, "agentId"));

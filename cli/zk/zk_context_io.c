@@ -13,7 +13,7 @@ static void add_servers(const json_t *list, bool tls, struct pk_buf *out)
 	DOC_EACH (daemon, value_at(list, "daemons")) {
 		const json_t *ports = value_at(daemon.at, "ports");
 		const json_t *port = tls ? doc_find(ports, "name", "tls") : NULL;
-		const char *host = doc_text(daemon.at, "host");
+		const char *host = value_str(daemon.at, "host");
 
 		if (port == NULL)
 			port = doc_find(ports, "name", "client");

@@ -22,12 +22,12 @@ static void expect_step(const char *members, const char *name, const char *state
 	json_auto_t *report = report_of(members);
 	const json_t *step = doc_find(value_at(report, "steps"), "name", name);
 
-	assert_string_equal(doc_text(step, "state"), state);
+	assert_string_equal(value_str(step, "state"), state);
 	if (part == NULL)
 		assert_int_equal(value_count(step, "actions"), 0);
 	else
 		assert_non_null(strstr(
-			doc_text(json_array_get(value_at(step, "actions"), 0), "text"), part));
+			value_str(json_array_get(value_at(step, "actions"), 0), "text"), part));
 }
 
 #define STAGE(name) "{'new_store': {'hosts': 'new:2181', 'stage': '" name "'}}"

@@ -30,10 +30,10 @@ static void test_a_word_means_one_task(void **state)
 	add_task(tasks, "webhook.1", "webhook", "TASK_RUNNING", 3);
 	add_task(tasks, "job.b", "job", "TASK_FINISHED", 5);
 	add_task(tasks, "job.a", "job", "TASK_FINISHED", 4);
-	assert_string_equal(doc_text(task_pick(tasks, "web", &err), "id"), "web.1");
-	assert_string_equal(doc_text(task_pick(tasks, "web.2", &err), "id"), "web.2");
-	assert_string_equal(doc_text(task_pick(tasks, "webh", &err), "id"), "webhook.1");
-	assert_string_equal(doc_text(task_pick(tasks, "job", &err), "id"), "job.b");
+	assert_string_equal(value_str(task_pick(tasks, "web", &err), "id"), "web.1");
+	assert_string_equal(value_str(task_pick(tasks, "web.2", &err), "id"), "web.2");
+	assert_string_equal(value_str(task_pick(tasks, "webh", &err), "id"), "webhook.1");
+	assert_string_equal(value_str(task_pick(tasks, "job", &err), "id"), "job.b");
 	assert_null(task_pick(tasks, "", &err));
 	assert_null(task_pick(tasks, "we", &err));
 	assert_non_null(strstr(err.text, "several tasks, such as web.1 and webhook.1"));
@@ -104,7 +104,7 @@ static const char *picked(const json_t *tasks, const char *word, bool wants_outp
 	struct member m;
 
 	assert_true(member_parse(word, &m));
-	return doc_text(member_pick(tasks, &m, wants_output), "id");
+	return value_str(member_pick(tasks, &m, wants_output), "id");
 }
 
 static void test_the_scheduler_numbers_tasks_without_a_label(void **state)
