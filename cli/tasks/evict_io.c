@@ -278,8 +278,8 @@ static int prepare_volumes(struct remote *r, json_t **agent, struct pk_buf *down
 		json_decref(*agent);
 		*agent = now;
 	}
-	json_auto_t *census = take_census(r, *agent);
-	volumes_name_users(r, *agent, census, down);
+	json_auto_t *counts = count_instances(r, *agent);
+	volumes_name_users(r, *agent, counts, down);
 	if (down->len > 0 && r->cli->set.gone)
 		cli_note("these lose their volumes with the machine: %s", pk_buf_str(down));
 	else if (down->len > 0)

@@ -207,7 +207,7 @@ int volumes_move_off(struct remote *r, const json_t *agent)
 }
 
 /* Only the agent knows the present owner of a volume that another app has taken over. */
-void volumes_name_users(struct remote *r, const json_t *agent, const json_t *census,
+void volumes_name_users(struct remote *r, const json_t *agent, const json_t *instances,
 			struct pk_buf *out)
 {
 	json_auto_t *volumes = volumes_on(agent), *seen = json_object(), *list = NULL,
@@ -234,7 +234,7 @@ void volumes_name_users(struct remote *r, const json_t *agent, const json_t *cen
 
 		if (!(waits || value_is(each.at, "state", "in use")) || !value_set_add(seen, owner))
 			continue;
-		const json_t *counts = json_object_get(census, owner);
+		const json_t *counts = json_object_get(instances, owner);
 		int64_t elsewhere = value_int(counts, "all") - value_int(counts, "here");
 
 		pk_buf_printf(out, "%s%s", out->len > 0 ? ", " : "", owner);

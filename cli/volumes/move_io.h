@@ -9,8 +9,8 @@
 /* Moves the volumes of all apps and pods off the agent, one instance after the other, and stops at a failure. */
 PK_CHECKED int volumes_move_off(struct remote *r, const json_t *agent);
 /* Appends the owners of the agent's persistent volumes that tasks use or wait for, joined by commas. With
- * `census` (drain_census) it says which of them go on running elsewhere. */
-void volumes_name_users(struct remote *r, const json_t *agent, const json_t *census,
+ * `instances` (drain_count_instances) it says which of them go on running elsewhere. */
+void volumes_name_users(struct remote *r, const json_t *agent, const json_t *instances,
 			struct pk_buf *out);
 
 #endif
