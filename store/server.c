@@ -876,6 +876,10 @@ void server_tick(struct server *s)
 	join_tick(s);
 	while ((c = TAILQ_FIRST(&s->new_conns)) != NULL &&
 	       s->now_ms - c->since_ms > s->cfg.connect_wait_ms) {
+		if (c->asks_words) {
+			conn_close(c, true, "no further word came");
+			continue;
+		}
 		pk_counter_add(s->metrics, M_SESSIONLESS_CONNECTIONS_EXPIRED, 1);
 		conn_refuse(c, false, REFUSED_NOTHING_SAID, "waited_ms=%" PRId64,
 			    s->now_ms - c->since_ms);

@@ -1086,6 +1086,7 @@ void server_conn_word(struct conn *c)
 
 	if (c->state != CONN_NEW)
 		return;
+	c->asks_words = true;
 	c->since_ms = s->now_ms;
 	TAILQ_REMOVE(&s->new_conns, c, new_link);
 	TAILQ_INSERT_TAIL(&s->new_conns, c, new_link);

@@ -68,6 +68,7 @@ struct conn {
 	bool lists;          /* blocked until the list for its first request is ready */
 	TAILQ_ENTRY(conn) list_link;
 	bool touched;
+	bool asks_words;   /* a daemon keeps it for four-letter words, and wants no session */
 	bool read_only_ok; /* it asked for that */
 	bool read_only;    /* it was told so: it goes when a leader is found */
 	bool moved;        /* its session was opened again through another server */

@@ -217,6 +217,17 @@ def store_keeps_a_daemons_connection_for_words() -> None:
 
 
 @scenario
+def store_closes_an_idle_connection_for_words_without_a_warning() -> None:
+    with SecureCluster(masters=0, options=["--set=nio.sessionlessCnxnTimeout=4000"]) as c:
+        kept = connect(c, "server.1", c.admin)
+        kept.sendall(b"ruok+")
+        expect("all that comes", read_to_end(kept), b"imok\0")
+        expect("a warning", "no request for a session came" in c.log("server.1"), False)
+        read_to_end(connect(c, "server.1", c.admin))
+        wait_for("a warning of the silent client", lambda: "no request for a session came" in c.log("server.1"))
+
+
+@scenario
 def store_without_a_plain_port() -> None:
     with SecureCluster(masters=0, options=["--set=paddock.plainClients=false"]) as c:
         expect("a plain client", four_letters("127.0.0.1", c.port("server.1", "client_port"), "ruok\n", 60), "")
