@@ -322,16 +322,19 @@ static int ask_drain(struct update *u, const char *node, const char *news, json_
 	return rc;
 }
 
-static int check_apps(struct update *u, const char *node, const json_t *baseline)
+static int check_apps(struct update *u, const char *node, json_t *before)
 {
+	json_auto_t *baseline = availability_baseline(before);
 	struct pk_buf losses = PK_BUF_INIT;
 	json_auto_t *now = NULL;
 	int rc = ask_drain(u, node, NULL, &now);
+	json_t *services = value_at(now, "services");
 
-	if (rc == 0 && value_at(now, "services") == NULL)
+	if (rc == 0 && services == NULL)
 		rc = pk_err_set(&u->remote->err, PK_ESTATE,
 				"no scheduler tells which apps are healthy");
-	else if (availability_losses(baseline, value_at(now, "services"), true, &losses) > 0)
+	else if (availability_losses(baseline, services, true, &losses) > 0 ||
+		 availability_not_back(before, services, &losses) > 0)
 		rc = pk_err_set(&u->remote->err, PK_ESTATE, "%s", pk_buf_str(&losses));
 	pk_buf_release(&losses);
 	return rc;
@@ -342,13 +345,13 @@ static int await_apps(struct update *u, const char *node, const json_t *preview)
 {
 	struct remote *r = u->remote;
 	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.node_wait_ms;
-	json_auto_t *baseline = availability_baseline(value_at(preview, "services"));
+	json_t *before = value_at(preview, "services");
 	int rc;
 
-	if (json_object_size(baseline) == 0)
+	if (json_object_size(before) == 0)
 		return 0;
 	do
-		rc = check_apps(u, node, baseline);
+		rc = check_apps(u, node, before);
 	while (rc != 0 && node_wait_on(r, deadline_ms));
 	cli_progress_end();
 	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the update stops after %s", node);

@@ -75,6 +75,23 @@ size_t availability_losses(const json_t *baseline, json_t *services, bool settle
 	return count;
 }
 
+size_t availability_not_back(const json_t *before, json_t *services, struct pk_buf *out)
+{
+	size_t count = 0;
+	json_t *service;
+	const char *id;
+
+	json_object_foreach (services, id, service) {
+		int64_t away = count_of(json_object_get(before, id), "boundUp") -
+			       count_of(service, "boundUp");
+		int64_t lacking = count_of(service, "instances") - count_of(service, "healthy");
+
+		if (away > 0 && lacking > 0)
+			describe(count++, id, service, lacking, out);
+	}
+	return count;
+}
+
 /* Returns the service's entry, which begins anew at each new least number of open instances. */
 static json_t *note_progress(json_t *progress, const char *id, int64_t open_count, int64_t now_ms)
 {

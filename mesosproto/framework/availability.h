@@ -10,6 +10,7 @@
  *     changing    starting, settling or stopping
  *     moving      still on a draining agent, or on the agent that ?agent=ID names
  *     bound       the same, for a service with persistent volumes, which a drain cannot replace
+ *     boundUp     those of `bound` that are healthy and ready
  *     members     those of `moving` or `bound` that stop only while the app's other members are ready
  *
  * `held` says for which member such a stop waits. `reason` says what a service that lacks an instance waits for. `failing` is true just after a failure.
@@ -27,6 +28,9 @@ json_t *availability_baseline(json_t *services);
  * appends the first few with their reasons. With `settled`, only settled instances count. */
 size_t availability_losses(const json_t *baseline, json_t *services, bool settled,
 			   struct pk_buf *out);
+/* Does the same for the services that lack an instance which served on the agent before. Both documents are answers
+ * for that agent. A baseline misses such an instance if another one has recovered meanwhile. */
+size_t availability_not_back(const json_t *before, json_t *services, struct pk_buf *out);
 
 enum availability_verdict { AVAILABILITY_WHOLE, AVAILABILITY_WAITING, AVAILABILITY_STALLED };
 

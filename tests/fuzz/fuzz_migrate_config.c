@@ -60,6 +60,7 @@ static void try_availability(json_t *services)
 	struct pk_buf text = PK_BUF_INIT;
 
 	PK_ASSERT(availability_losses(baseline, services, false, &text) == 0);
+	PK_ASSERT(availability_not_back(services, services, &text) == 0);
 	PK_ASSERT(availability_follow(progress, baseline, services, 0, 1, &text) !=
 		  AVAILABILITY_STALLED);
 	pk_buf_release(&text);

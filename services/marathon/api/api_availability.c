@@ -7,7 +7,7 @@
 #define RECENT_MS 60000
 
 struct counts {
-	int serving, settled, changing, moving;
+	int serving, settled, changing, moving, moving_serving;
 	const struct instance *held; /* a moving member that the budget keeps running, or NULL */
 };
 
@@ -26,6 +26,7 @@ static struct counts count(const struct marathon *m, const struct service *s, co
 						       : i->moving_at != 0);
 
 		n.moving += moves;
+		n.moving_serving += moves && move_is_serving(i);
 		if (moves && !budget_allows(m, i, STOP_TO_DRAIN))
 			n.held = i;
 	}
@@ -78,6 +79,8 @@ static void write_service(const struct api_call *c, const struct service *s)
 	pk_json_int(c->j, "settled", n.settled);
 	pk_json_int(c->j, "changing", n.changing);
 	pk_json_int(c->j, spec_is_bound(s->active) ? "bound" : "moving", n.moving);
+	if (spec_is_bound(s->active))
+		pk_json_int(c->j, "boundUp", n.moving_serving);
 	pk_json_bool(c->j, "failing", has_just_failed(c->m, s));
 	if (s->active->numbered)
 		write_budget(c, s, &n);

@@ -40,6 +40,29 @@ static void test_a_service_needs_what_it_had_and_still_wants(void **state)
 	expect_losses(WEB(2, 0), WEB(2, 0), "");
 }
 
+static size_t not_back(int up_before, int instances, int healthy, int up)
+{
+	json_auto_t *before = json_pack("{s{si si si}}", "/db", "instances", 3, "healthy", 2,
+					"boundUp", up_before);
+	json_auto_t *now = json_pack("{s{si si si}}", "/db", "instances", instances, "healthy",
+				     healthy, "boundUp", up);
+	struct pk_buf out = PK_BUF_INIT;
+	size_t count = availability_not_back(before, now, &out);
+
+	assert_int_equal(out.len > 0, count);
+	pk_buf_release(&out);
+	return count;
+}
+
+static void test_a_recovered_member_does_not_make_up_for_the_drained_one(void **state)
+{
+	(void)state;
+	assert_int_equal(not_back(1, 3, 2, 0), 1);
+	assert_int_equal(not_back(1, 3, 2, 1), 0); /* Another member stays down. */
+	assert_int_equal(not_back(0, 3, 2, 0), 0); /* This one was down before. */
+	assert_int_equal(not_back(1, 2, 2, 0), 0); /* It was scaled away. */
+}
+
 static enum availability_verdict follow(json_t *progress, int64_t now_ms, struct counts web)
 {
 	json_auto_t *baseline = json_pack("{si}", "/web", 2), *services = services_with(web);
@@ -80,6 +103,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_service_needs_what_it_had_and_still_wants),
+		cmocka_unit_test(test_a_recovered_member_does_not_make_up_for_the_drained_one),
 		cmocka_unit_test(test_each_moved_instance_renews_the_wait),
 		cmocka_unit_test(test_a_slow_instance_gets_more_time_but_a_failing_one_does_not),
 	};

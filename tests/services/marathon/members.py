@@ -127,6 +127,9 @@ def drains_take_one_member() -> None:
         db.paddock(f"drain --dry-run {second}", 0, awaited)
         db.paddock(f"drain --allow-downtime --wait=2s {second}", 1, awaited, "takes tasks again", "--unreplaced=stop")
         expect("stops by the second drain", db.news(), [])
+        counts = [db.marathon.get(f"/v2/availability?agent={agent}")["services"]["/db"]["boundUp"]
+                  for agent in (agents[first], second)]
+        expect("the members that serve on the two agents", counts, [0, 1])
 
         db.paddock(f"drain --no-wait {second}")
         db.paddock(f"drain --undo {agents[first]}")
