@@ -87,9 +87,10 @@ class Database:
 
 
 def install(owner: ApplianceOwner, image: str) -> Database:
+    """An emulated member would need minutes for each start with the default quarter of a CPU."""
     owner.until("agents", says=r"(?s)(?=.*10\.77\.0\.1)(?=.*10\.77\.0\.2)(?=.*10\.77\.0\.3)")
     step(owner.run(f"paddock --timeout=20m package install postgres-ha --app-id {APP} --set service.image={image} "
-                   "--set service.mem=320 --set service.volume=512"))
+                   "--set service.cpus=1 --set service.mem=320 --set service.volume=512"))
     database = Database(owner)
     expect("the members' machines", len({task["host"] for task in database.find_members()}), 3)
     database.insist(f"CREATE TABLE IF NOT EXISTS rows AS SELECT generate_series(0, {FIRST_ROWS - 1}) AS number")
