@@ -50,12 +50,14 @@ enum { NODES = 4000, NODES_ON_A_LEAF = 20 };
 
 static void create_nodes(struct fix *f, int stride, const char *suffix)
 {
+	f->lazy = true; /* A check after each node would take quadratic time. */
 	for (int i = 0; i < NODES; i += stride) {
 		char *path = pk_asprintf("/n%04d%s", i, suffix);
 
 		assert_int_equal(create(f, path, "", 0), 0);
 		free(path);
 	}
+	tree_check(f->t);
 }
 
 static void test_changes_on_many_pages_gather_until_they_are_worth_their_writes(void **state)
