@@ -54,12 +54,15 @@ def restart_during_sets(cluster: Ensemble) -> dict[str, float]:
     def zxid() -> int:
         return int(words(cluster.leader(), "srvr")["Zxid"], 16)
 
+    def wait_for_zxid(wanted: int) -> None:
+        wait_for(f"zxid {wanted:#x}", lambda: zxid() >= wanted, 600)
+
     times = []
     for sets in KILLED_AFTER:
         last = zxid() + sets
         load = bench_start(cluster, "set", *TREE, "--keys", SPREAD_NODES, *MANY, "-t", "1h")
         try:
-            wait_for(f"{sets:,} sets", lambda wanted=last: zxid() >= wanted, 600)
+            wait_for_zxid(last)
             for server in cluster.servers:
                 server.kill()
         finally:
