@@ -178,6 +178,13 @@ static void close_silent(struct zkc_io *io)
 			net_stream_close(conn->stream, "the session has moved");
 }
 
+/* With one server there is no other to turn to. */
+static void conn_watch_heartbeat(struct conn *conn)
+{
+	if (conn->io->leaves_frozen_server && conn->io->server_count > 1 && conn->heartbeat == NULL)
+		conn->heartbeat = net_heartbeat_watch_new(conn->stream, conn_on_frozen, conn);
+}
+
 static void conn_on_open(void *owner)
 {
 	struct conn *conn = conn_of(owner);
@@ -186,8 +193,7 @@ static void conn_on_open(void *owner)
 	io_enter(io);
 	if (io->leaves_silent_server)
 		conn->liveness = net_liveness_new(conn->stream, conn_on_silent, conn);
-	if (io->leaves_frozen_server && io->server_count > 1)
-		conn->heartbeat = net_heartbeat_watch_new(conn->stream, conn_on_frozen, conn);
+	conn_watch_heartbeat(conn);
 	zkc_on_open(io->client, conn->id, net_now_ms(io->loop));
 	io_leave(io);
 }
@@ -402,6 +408,8 @@ static void follow_controls(struct zkc_io *io)
 	}
 	io->server_count = count;
 	zkc_set_server_count(io->client, count);
+	if (io->conn != NULL && io->conn->liveness != NULL) /* it is open */
+		conn_watch_heartbeat(io->conn);
 }
 
 static void on_turn(void *owner)

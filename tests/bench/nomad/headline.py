@@ -120,6 +120,9 @@ def failover_seconds(c: Cluster, kind: str) -> float:
     wait_for("a deployment", lambda: c.submit(kind, {"cmd": "true", "instances": 0}, next(survivors), ATTEMPT_SECONDS),
              60, 0.005)
     took = time.monotonic() - begun
+    for machine in c.machines[1:]:
+        expect(f"the scheduler of {machine.name} has waited for its session's timeout",
+               "nothing came from the server" in machine.run("journalctl -o cat -u paddock-marathon"), False)
     c.first.thaw()
     return took
 
