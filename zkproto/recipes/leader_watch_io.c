@@ -24,7 +24,7 @@
 
 enum step { STEP_NONE, STEP_DIAL, STEP_CHALLENGE, STEP_POSTING, STEP_DEPOSE };
 
-/* What has caused a challenge. */
+/* A sign is the observation that makes a standby challenge the leader. */
 enum sign { SIGN_CLOSED, SIGN_SILENT, SIGN_FROZEN };
 
 static const char *const sign_texts[] = { [SIGN_CLOSED] = "its process has ended",
