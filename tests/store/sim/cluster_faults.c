@@ -491,7 +491,8 @@ static bool all_well(struct run *r)
 	if (sim_leader(s) < 0 || sim_reconfiguring(s) || !sim_members_settled(s))
 		return false;
 	for (int i = 0; i < (int)sim_servers(s); i++)
-		if (sim_member(s, i) && (!sim_up(s, i) || sim_joining(s, i) || sim_ailing(s, i)))
+		if (sim_member(s, i) && (!sim_up(s, i) || server_raft(sim_server(s, i)) == NULL ||
+					 sim_joining(s, i) || sim_ailing(s, i)))
 			return false;
 	return true;
 }
