@@ -300,9 +300,9 @@ def replace_dead_worker(trial: Trial) -> None:
     trial.each(lambda w: gather(w, [worker]))
     only_copies = [w for w in trial.remaining() if hosts(w) == {worker.name}]
     c.destroy(worker)
-    for w in only_copies:
+    for w in trial.remaining():
         with w.exclusively():
-            w.acknowledged.clear()
+            w.acknowledged -= w.acknowledged if w in only_copies else w.unreplicated
     trial.each(check_takes_writes)
     c.administer(f"cluster remove {worker.name} --yes")
     c.add("worker")

@@ -174,9 +174,12 @@ class Kafka(QuorumPackage):
         """One topic's only replica is on the new member."""
         self.cluster.eventually(functools.partial(self.create_topic, "grown", replica_assignments={0: [MEMBERS]}))
         self.cluster.eventually(functools.partial(self.create_topic, "wide", replica_assignments={0: [MEMBERS, 0, 1]}))
-        for self.topic in ("grown", "wide"):
+        with self.exclusively():
+            self.topic = "grown"
+            self.unreplicated.add(self.cluster.answer_of(self.write_next))
+            self.topic = "wide"
             self.cluster.eventually(self.write_next)
-        self.topic = Kafka.topic
+            self.topic = Kafka.topic
 
     def check_members(self) -> None:
         with self.client(), self.open("KafkaAdminClient", self.password) as admin:
@@ -265,8 +268,7 @@ class Cassandra(QuorumPackage):
         self.cluster.eventually(functools.partial(self.create_table, "single", 1))
         with self.exclusively():
             self.table = "single.records"
-            for _ in range(50):
-                self.cluster.eventually(self.write_next)
+            self.unreplicated.update(self.cluster.answer_of(self.write_next) for _ in range(50))
             self.table = Cassandra.table
 
     def check_members(self) -> None:

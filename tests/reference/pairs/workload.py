@@ -50,6 +50,7 @@ class Workload:
         self.id = f"{self.group}/db"
         self.release = 1
         self.acknowledged: set[int] = set()
+        self.unreplicated: set[int] = set()  # records for which the client of a replicated row has asked for one copy
         self.cleanup = contextlib.ExitStack()
         self._numbers = itertools.count(1)
         self._writing = threading.RLock()
