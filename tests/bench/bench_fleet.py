@@ -88,10 +88,7 @@ def compare_with_release(size: int) -> list[str]:
         fleet.grow(size, "feeds")
         now = measure_replacements(fleet)
         print(now, flush=True)
-        # The release has other names for its followers, so it awaits the recorded ones until the timeout.
-        forgotten = time.monotonic() + DRAIN_SECONDS + 30
         fleet.use_scheduler(program)
-        time.sleep(max(0, forgotten - time.monotonic()))
         before = measure_replacements(fleet)
     return [f"| {size:,} machines | {released.LAST} | this version |", "|---|--:|--:|",
             *(f"| {name} | {before[name]:,.1f} | {now[name]:,.1f} |" for name in now)]

@@ -20,6 +20,8 @@ RANGE, PREFIX = "10.208.0.0/12", 26
 MACHINES_OF_A_PROCESS = 2000    # each has up to seven connections
 COUNTERS = {"node": ("trust", "members"), "leases": ("leases",), "feeds": ("balancers", "vips"), "none": ()}
 WAIT_SECONDS = 900
+ADMIN_KEYS = "/var/lib/paddock/security/admin"
+FOLLOWERS_ZNODE = "/marathon/services/records/all/385/f:framework"
 APP = {"id": "/web", "cmd": "exec sleep 600", "cpus": 0.1, "mem": 32, "labels": {"HAPROXY_GROUP": "external"},
        "portDefinitions": [{"port": 10080, "labels": {"VIP_0": "/web:80"}}]}
 
@@ -82,7 +84,8 @@ class Fleet:
         expect("timeouts", self.control.run("journalctl -u paddock-marathon | grep -c drain_timeout || true"), "0\n")
 
     def use_scheduler(self, released: Path) -> None:
-        """Restarts the scheduler as that released program, with the flags that it knows and workers of its version."""
+        """Restarts the scheduler as that released program, with the flags that it knows and workers of its version.
+        The release has other names for its followers, so this waits until it has given up on the recorded ones."""
         drop_in = "/etc/systemd/system/paddock-marathon.service.d/zz-released.conf"
         shutil.copy(released, self.control.root / "usr/local/bin")
         self.control.run(f"mkdir -p $(dirname {drop_in}); cp -aT /run/paddock-node/marathon /run/released; "
@@ -95,6 +98,13 @@ class Fleet:
         self.control.site.wait("all to notice", lambda: not self.order_all().keys() & {"balancers", "vips"})
         self.control.run("systemctl start paddock-marathon")
         self.wait_in_sync()
+        wait_for("the scheduler to record each follower once", self.records_each_follower_once, WAIT_SECONDS, 2)
+
+    def records_each_follower_once(self) -> bool:
+        text = self.control.run(f"paddock zk get {FOLLOWERS_ZNODE} --server {self.control.ip}:2281 --tls "
+                                f"--ca {ADMIN_KEYS}/ca.pem --cert {ADMIN_KEYS}/identity.pem")
+        record = json.loads(text[text.index("{"):])
+        return all(self.size <= len(record[kind]) <= self.size + 1 for kind in ("balancers", "networkNodes"))
 
     def cpu_seconds(self, *programs: str) -> float:
         """Returns the CPU time of these programs on the control machine."""
