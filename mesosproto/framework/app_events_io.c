@@ -22,7 +22,9 @@ struct app_events {
 	char *feed;   /* NULL without one */
 	bool has_feed, feed_is_refused;
 	struct net_http_call *reports; /* the stream's call, if its body takes reports */
+	bool awaits_head;
 	size_t attempt, failures;
+	size_t unanswered; /* subscriptions with an open body that timed out since app_events_in_sync */
 	struct pk_backoff backoff;
 	struct net_timer *connect_timer;
 	struct api_client client;
@@ -68,6 +70,7 @@ static void on_head(void *owner, const struct net_http_answer *a)
 {
 	struct app_events *e = owner;
 
+	e->awaits_head = false;
 	if (e->has_feed && refuses_feed(a)) {
 		api_client_close(&e->client);
 		e->reports = NULL;
@@ -90,7 +93,11 @@ static void on_bytes(void *owner, struct pk_bytes piece)
 
 static void on_done(void *owner, const struct net_http_answer *a, const struct pk_err *err)
 {
-	app_events_fail(owner, a == NULL ? err->text : "the scheduler ended its event stream", 0);
+	struct app_events *e = owner;
+
+	if (a == NULL && err->code == PK_ETIMEDOUT && e->awaits_head && e->reports != NULL)
+		e->unanswered++;
+	app_events_fail(e, a == NULL ? err->text : "the scheduler ended its event stream", 0);
 }
 
 static int open_url(struct app_events *e, size_t attempt, struct pk_err *err)
@@ -111,7 +118,9 @@ static void subscribe(struct app_events *e)
 	static const struct net_http_call_ops ops = { .on_head = on_head,
 						      .on_bytes = on_bytes,
 						      .on_done = on_done };
-	bool can_report = e->cfg.reports && trust_enforces(e->cfg.trust);
+	/* A scheduler of version 0.1.0 answers no request before its body has ended. */
+	bool is_held_back = e->unanswered > 0 && e->unanswered >= e->urls.count;
+	bool can_report = e->cfg.reports && trust_enforces(e->cfg.trust) && !is_held_back;
 
 	e->has_feed = e->feed != NULL && !e->feed_is_refused &&
 		      (can_report || !e->cfg.feed_is_only_for_reports);
@@ -125,6 +134,7 @@ static void subscribe(struct app_events *e)
 	struct net_http_call *call = api_client_call(&e->client, ask, EVENT_STREAM, &ops, e);
 
 	e->reports = is_two_way ? call : NULL;
+	e->awaits_head = true;
 }
 
 static void connect_next(void *owner)
@@ -170,7 +180,7 @@ bool app_events_report(struct app_events *e, const char *kind, struct pk_bytes j
 
 void app_events_in_sync(struct app_events *e)
 {
-	e->failures = 0;
+	e->failures = e->unanswered = 0;
 	pk_backoff_reset(&e->backoff);
 }
 
