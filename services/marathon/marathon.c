@@ -78,6 +78,7 @@ struct marathon *marathon_new(const struct marathon_options *options,
 	m->stale_roles = json_object();
 	m->silence.agents = json_object();
 	m->moves.notices = json_object();
+	m->moves.rescinded = json_object();
 	m->reconcile.ring = on_reconcile;
 	pk_rng_seed(&m->rng, seed);
 	TAILQ_INIT(&m->dirty);
@@ -131,6 +132,7 @@ void marathon_free(struct marathon *m)
 	json_decref(m->stale_roles);
 	json_decref(m->silence.agents);
 	json_decref(m->moves.notices);
+	json_decref(m->moves.rescinded);
 	json_decref(m->quotas.roles);
 	json_decref(m->quotas.holder);
 	json_decref(m->region);

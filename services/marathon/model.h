@@ -371,7 +371,8 @@ struct marathon {
 	} silence;
 
 	struct {
-		json_t *notices; /* agent id -> {offer, isDrain, startAt, endAt, waitMs} */
+		json_t *notices;   /* agent id -> {offer, isDrain, startAt, endAt, waitMs} */
+		json_t *rescinded; /* the set of agents whose notice the master may yet renew */
 		int64_t subscribed_at, complete_at;
 		struct alarm review;
 	} moves;

@@ -37,14 +37,13 @@ static int64_t next_start(const struct marathon *m)
 	return first;
 }
 
-/* Makes the instance's mark agree with the notices. */
-static void mark(struct marathon *m, struct instance *i)
+/* Makes the instance's mark agree with the notices. A missing notice counts only if `is_complete`. */
+static void mark(struct marathon *m, struct instance *i, bool is_complete)
 {
 	bool noticed = notice_of(m, i) != NULL;
 
 	i->rebalancing &= !noticed; /* the drain takes the move over */
-	if (i->rebalancing || noticed == (i->moving_at != 0) ||
-	    (!noticed && m->now_ms < m->moves.complete_at))
+	if (i->rebalancing || noticed == (i->moving_at != 0) || (!noticed && !is_complete))
 		return;
 	i->moving_at = noticed ? m->now_ms : 0;
 	marathon_note(m, PK_LOG_INFO, noticed ? "task.moving" : "task.stays", "instance=%s host=%s",
@@ -56,11 +55,14 @@ static void on_review(void *core, struct alarm *a)
 {
 	struct marathon *m = core;
 	int64_t next_at = next_start(m);
+	bool is_complete = m->now_ms >= m->moves.complete_at;
 
+	if (is_complete)
+		json_object_clear(m->moves.rescinded);
 	for (struct instance *i = m->instances; i != NULL; i = i->hh.next) {
 		if (i->goal != GOAL_RUN || i->phase == PHASE_IDLE)
 			continue;
-		mark(m, i);
+		mark(m, i, is_complete);
 		if (i->moving_at != 0) {
 			service_touch(m, i->service);
 			next_at = least(next_at, m->now_ms + REVIEW_MS);
@@ -108,6 +110,7 @@ static void drop_notice(struct marathon *m, const char *offer_id)
 
 	json_object_foreach (m->moves.notices, agent, notice) {
 		if (value_is(notice, "offer", offer_id)) {
+			value_set_add(m->moves.rescinded, agent);
 			json_object_del(m->moves.notices, agent);
 			plan_review(m, RENEW_MS);
 			return;
@@ -122,6 +125,19 @@ void move_event(struct marathon *m, const Mesos__Scheduler__Event *e)
 		take_notice(m, e->inverse_offers->inverse_offers[k]);
 	if (e->rescind_inverse_offer != NULL)
 		drop_notice(m, e->rescind_inverse_offer->inverse_offer_id->value);
+}
+
+void move_note_offer(struct marathon *m, const Mesos__Offer *offer)
+{
+	const char *agent = offer->agent_id->value;
+
+	if (offer->unavailability != NULL || json_object_del(m->moves.rescinded, agent) != 0)
+		return;
+	for (struct instance *i = m->instances; i != NULL; i = i->hh.next) {
+		if (i->moving_at != 0 && i->goal == GOAL_RUN && i->phase != PHASE_IDLE &&
+		    strcmp(instance_agent(i), agent) == 0)
+			mark(m, i, true);
+	}
 }
 
 void move_subscribed(struct marathon *m)

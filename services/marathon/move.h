@@ -19,6 +19,8 @@
 
 /* Takes note of inverse offers and their rescinding. Other events are ignored. */
 void move_event(struct marathon *m, const Mesos__Scheduler__Event *e);
+/* Calls off the moves from an agent that makes offers again, so that no replacement starts on that agent. */
+void move_note_offer(struct marathon *m, const Mesos__Offer *offer);
 /* Forgets all notices; the master repeats them to a new subscription. */
 void move_subscribed(struct marathon *m);
 /* Stops the moving instances of the service that may go now. */

@@ -5,6 +5,7 @@
 #include "marathon/import.h"
 #include "marathon/kept.h"
 #include "marathon/measures.h"
+#include "marathon/move.h"
 #include "marathon/numbers.h"
 #include "marathon/providers.h"
 #include "marathon/rebalance.h"
@@ -186,6 +187,7 @@ void offers_use(struct marathon *m, Mesos__Offer *const *offers, size_t count)
 					.arena = &arena,
 					.pool = pool_new(offers[k], &arena),
 					.place = constraint_place(offers[k]) };
+		move_note_offer(m, offers[k]);
 		rebalance_note_offer(m, offers[k]);
 		reserve_notice(m, &bids[k]);
 		reserve_release_unused(m, &bids[k]);

@@ -133,6 +133,24 @@ static void test_an_instance_waits_a_moment_for_the_offer_of_an_emptier_agent(vo
 	world_release(&w);
 }
 
+static void test_no_replacement_starts_on_the_agent_whose_drain_was_called_off(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin_on_first_agent(&w, WEB "\"instances\": 2} -> 201");
+	withhold_others(&w, true);
+	give_notice(&w, 0);
+	world_wait(&w, 2000);
+	world_send(&w, json_pack("{ss s{s{ss}}}", "type", "RESCIND_INVERSE_OFFER",
+				 "rescind_inverse_offer", "inverse_offer_id", "value", "notice"));
+	w.withheld[0] = false;
+	world_wait(&w, 5000);
+	assert_int_equal(alive_most, 0); /* the watch has seen no launch and no kill */
+	assert_int_equal(tasks_on(&w, 0), 2);
+	world_release(&w);
+}
+
 static void test_a_move_keeps_the_capacity_of_the_upgrade_strategy(void **state)
 {
 	static const struct {
@@ -314,6 +332,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_instances_spread_when_they_are_added_or_updated_one_by_one),
 		cmocka_unit_test(test_an_instance_waits_a_moment_for_the_offer_of_an_emptier_agent),
+		cmocka_unit_test(
+			test_no_replacement_starts_on_the_agent_whose_drain_was_called_off),
 		cmocka_unit_test(test_a_move_keeps_the_capacity_of_the_upgrade_strategy),
 		cmocka_unit_test(
 			test_a_task_without_a_replacement_ends_after_the_wait_also_under_a_new_leader),
