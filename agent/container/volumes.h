@@ -28,7 +28,8 @@ bool volumes_reach_host(const Ct__Plan *plan);
 
 /*
  * Gives what the agent made for a task to the user who will run it: the sandbox with its files, and
- * the writable volumes in sandboxes and persistent volumes. Paths of the host keep their owners.
+ * the writable volumes in sandboxes and persistent volumes. In an unshared persistent volume, the files
+ * of its former owner go along. Paths of the host keep their owners.
  * Without root's rights it does nothing. Changes the working directory while it runs.
  */
 void volumes_hand_over(const struct record *r, const struct identity *id);

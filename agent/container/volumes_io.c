@@ -49,6 +49,25 @@ static bool has_volume(const Ct__Limits *l, const Ct__Volume *v)
 	return false;
 }
 
+static bool starts_with_image_files(const Ct__Plan *plan, const char *volume)
+{
+	for (size_t i = 0; i < plan->n_mounts; i++) {
+		if (plan->mounts[i]->copy_bytes_max > 0 &&
+		    strcmp(plan->mounts[i]->within, volume) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns whether the files of the volume's owner pass to the user of a container that starts. They stay if another
+ * user may still need them, and where people expect the behaviour of Docker. */
+static bool files_follow_user(const Ct__Plan *plan, const Ct__Volume *v)
+{
+	return !plan->holds_tasks && !v->shared && !text_set(plan->docker_socket) &&
+	       text_after(v->container_path, SHARED_VOLUMES_DIR) == NULL &&
+	       !starts_with_image_files(plan, v->host_path);
+}
+
 int volumes_link(struct pk_arena *a, const Ct__Plan *plan, const Ct__Limits *before,
 		 const Ct__Limits *now, struct pk_err *err)
 {
@@ -66,8 +85,12 @@ int volumes_link(struct pk_arena *a, const Ct__Plan *plan, const Ct__Limits *bef
 
 		if (has_volume(before, v))
 			continue;
+		/* volumes_hand_over must still see the former owner. */
+		bool is_given_later = before == NULL && files_follow_user(plan, v);
+
 		/* Root writes anyway, and an image may have given the volume to its own user. */
-		if (!claimed && !v->read_only && stat(sandbox, &owner) == 0 && owner.st_uid != 0)
+		if (!claimed && !is_given_later && !v->read_only && stat(sandbox, &owner) == 0 &&
+		    owner.st_uid != 0)
 			pk_ignore(chown(v->host_path, owner.st_uid, owner.st_gid),
 				  "without root's rights it is ours, as the sandbox is");
 		rc = set_link(a, sandbox, v->container_path, v->host_path, err);
@@ -203,24 +226,27 @@ static void give(int dir, const char *path, const struct identity *id)
 		  "the task will tell what it cannot use");
 }
 
-static void give_sandbox(const char *sandbox, const struct identity *id)
+/* Gives away a directory of another user with its content. If `spares_others`, files of third users stay theirs. */
+static void give_tree(const char *dir, const struct identity *id, bool spares_others)
 {
-	char *roots[] = { (char *)sandbox, NULL };
+	char *roots[] = { (char *)dir, NULL };
 	struct stat top;
 
-	if (stat(sandbox, &top) != 0 || top.st_uid == id->uid)
+	if (stat(dir, &top) != 0 || top.st_uid == id->uid)
 		return;
 	FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_XDEV, NULL);
 
 	if (walk == NULL)
 		return;
 	/* A folder comes after its content, so the new owner cannot disturb the walk. A file with
-	 * several names and another owner might lie outside the sandbox as well. */
+	 * several names and another owner might lie outside the directory as well. */
 	for (FTSENT *e; (e = fts_read(walk)) != NULL;) {
 		const struct stat *st = e->fts_statp;
 
-		if (e->fts_info == FTS_DP || e->fts_info == FTS_SL ||
-		    (e->fts_info == FTS_F && (st->st_nlink == 1 || st->st_uid == top.st_uid)))
+		if (e->fts_info != FTS_DP && e->fts_info != FTS_SL && e->fts_info != FTS_F)
+			continue;
+		if (st->st_uid == top.st_uid ||
+		    (!spares_others && (e->fts_info != FTS_F || st->st_nlink == 1)))
 			give(AT_FDCWD, e->fts_accpath, id);
 	}
 	fts_close(walk);
@@ -252,19 +278,27 @@ static void give_external(const struct record *r, const char *mountpoint, const 
 		pk_ignore(chown(mountpoint, id->uid, id->gid), "some file systems have no owners");
 }
 
+static bool is_root(const Ct__Plan *plan, uid_t uid)
+{
+	return uid == 0 || uid == plan->first_id;
+}
+
 /* Returns whether a volume that started with the image's files belongs to one of the image's other users than root. */
 static bool has_image_owner(const Ct__Plan *plan, const char *volume)
 {
 	struct stat st;
 
-	for (size_t i = 0;
-	     i < plan->n_mounts && !identity_is_planned(plan) && !text_set(plan->image_user); i++) {
-		if (plan->mounts[i]->copy_bytes_max > 0 &&
-		    strcmp(plan->mounts[i]->within, volume) == 0)
-			return stat(volume, &st) == 0 && st.st_uid != 0 &&
-			       st.st_uid != plan->first_id;
-	}
-	return false;
+	return !identity_is_planned(plan) && !text_set(plan->image_user) &&
+	       starts_with_image_files(plan, volume) && stat(volume, &st) == 0 &&
+	       !is_root(plan, st.st_uid);
+}
+
+/* Root can use the files of any owner, so they stay as they are for it. */
+static void give_volume(const struct record *r, const Ct__Volume *v, const struct identity *id)
+{
+	if (files_follow_user(r->plan, v) && !is_root(r->plan, id->uid))
+		give_tree(arena_printf(r->a, "%s/.", v->host_path), id, true);
+	pk_ignore(chown(v->host_path, id->uid, id->gid), "the task will tell what it cannot use");
 }
 
 /* Returns whether the volume is shared, and another container has written to it or chosen its owner. */
@@ -292,13 +326,12 @@ void volumes_hand_over(const struct record *r, const struct identity *id)
 		if (!r->limits->volumes[i]->read_only &&
 		    !has_earlier_user(r, r->limits->volumes[i]) &&
 		    !has_image_owner(r->plan, r->limits->volumes[i]->host_path))
-			pk_ignore(chown(r->limits->volumes[i]->host_path, id->uid, id->gid),
-				  "the task will tell what it cannot use");
+			give_volume(r, r->limits->volumes[i], id);
 	}
 	int sandbox = sys_open_sandbox(r->plan->sandbox, &PK_ERR_INIT);
 
 	if (sandbox >= 0)
-		give_sandbox(arena_printf(r->a, "%s/.", sys_fd_path(r->a, sandbox)), id);
+		give_tree(arena_printf(r->a, "%s/.", sys_fd_path(r->a, sandbox)), id, false);
 	sys_close(sandbox);
 }
 

@@ -86,6 +86,7 @@ static Ct__Volume *volume_of(struct pk_arena *a, const char *work_dir, const Mes
 	v->host_path = pk_arena_text(a, pk_bytes_str(path));
 	v->container_path = r->disk->volume->container_path;
 	v->read_only = r->disk->volume->mode == MESOS__VOLUME__MODE__RO;
+	v->shared = r->shared != NULL;
 	v->quota_bytes = r->scalar != NULL ? megabytes(thousandths(r->scalar->value)) : 0;
 	free(path);
 	return v;

@@ -2,9 +2,12 @@
 import contextlib
 import functools
 import json
+import re
 import shlex
+import shutil
 import subprocess
 import sys
+from pathlib import Path
 from typing import Any, Iterator
 
 import psycopg2
@@ -12,6 +15,7 @@ import psycopg2
 from agent.container import images
 from lab import debian, machines, package_images
 from lab.basics import need
+from lab.images import layer
 from lab.machines import OWN_ADDRESS, Machine, new_site
 from lab.public_registry import public_registry
 from lab.scenarios import expect, run, scenario
@@ -156,6 +160,37 @@ def prometheus_answers_only_its_team() -> None:
             c.paddock(f"exec /blog/client -- {command}", "blog", status=28)
         c.paddock(f"package update {app} --yes --set 'service.allow=[\"/blog\"]'")
         c.machine.wait_says(f"paddock exec /blog/client -- {by_name}", '"job":"prometheus"')
+
+
+@scenario
+def moving_into_an_image_and_back_keeps_the_data() -> None:
+    """The machine's program writes with the id of the group, and the image has the user nobody."""
+    c, app = cluster(), "/shop/prometheus"
+    query = f"/service{app}/api/v1/query?query=up"
+    program = Path(shutil.copy("/usr/bin/prometheus", c.machine.root / "usr/local/bin"))
+    with installed("prometheus", "service.image=", "prometheus.interval=1s"):
+        written_at = re.findall(r'"value":\[([\d.]+)', c.machine.wait_says(gateway(c, "shop", query), '"value"'))[0]
+        for command in (f"update {app} --unset service.image", f"rollback {app}"):
+            c.paddock(f"package {command} --yes")
+            c.machine.wait_says(gateway(c, "shop", f"{query}&time={written_at}"), '"value"')
+    program.unlink()
+
+
+@scenario
+def moving_between_users_keeps_the_data() -> None:
+    """An app runs as the user that it or its image names, or else with the id of its group."""
+    c = cluster()
+    c.registry.push("with-user", layer([], "app", {}, uid=1000), User="app", Env=["PATH=/bin"])
+    volumes = [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]
+    script = ("cd $MESOS_SANDBOX/data && umask 077 && mkdir -p own && id -u >>own/starts && ln -f own/starts own/link "
+              "&& exec sleep 6000")
+    in_image = {"container": {"type": "MESOS", "volumes": volumes, "docker": {"image": "with-user"}}}
+    for fields in ({"user": "root"}, {"user": "daemon"}, in_image, {}, in_image, {"user": "daemon"}):
+        app = {"id": "/users", "cmd": script, "cpus": 0.01, "mem": 32,
+               "container": {"type": "MESOS", "volumes": volumes}, **fields}
+        c.machine.run(f"paddock --timeout 5m app deploy - <<<{shlex.quote(json.dumps(app))}")
+    c.machine.run("paddock exec /users -- cat data/own/starts", says=r"^0\n1\n1000\n\d{10}\n1000\n1\n$")
+    c.machine.run("paddock app rm /users --yes")
 
 
 @scenario
