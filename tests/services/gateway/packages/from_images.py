@@ -190,7 +190,7 @@ def moving_between_users_keeps_the_data() -> None:
                "container": {"type": "MESOS", "volumes": volumes}, **fields}
         c.machine.run(f"paddock --timeout 5m app deploy - <<<{shlex.quote(json.dumps(app))}")
     c.machine.run("paddock exec /users -- cat data/own/starts", says=r"^0\n1\n1000\n\d{10}\n1000\n1\n$")
-    c.machine.run("paddock app rm /users --yes")
+    c.machine.run("paddock app rm /users")
 
 
 @scenario
