@@ -173,8 +173,8 @@ def refuse_hadoop_3(c: ReferenceCluster, apps: dict[str, int]) -> None:
     """The official image's version ends on each kind of volume, and names the way back."""
     hadoop.push(c.registry)
     c.paddock(f"package update {HDFS} --yes --set service.image={hadoop.IMAGE} --no-wait", "shop")
-    for app in apps:
-        said = c.controls[0].wait_says(f"paddock logs {app} --lines 3", "has data of Hadoop 2")
+    for app, count in apps.items():  # The update stops at its first member, which is the highest.
+        said = c.controls[0].wait_says(f"paddock logs {app}-{count - 1} --lines 3", "has data of Hadoop 2")
     c.paddock("--timeout 10m " + printed(said, r"Run paddock (package rollback \S+)\. ") + " --yes", "shop")
     for app, count in apps.items():
         wait_whole(c, app, count)
