@@ -265,8 +265,9 @@ def selinux_labels() -> None:
     agent.restart(LD_PRELOAD=library, ASAN_OPTIONS="verify_asan_link_order=0:detect_leaks=0")
     for kind in KINDS:
         calls.write_text("")
-        name = agent.start("exec sleep 600", info(kind, m.image, parameters=labelled))
+        name = agent.start("echo started; exec sleep 600", info(kind, m.image, parameters=labelled))
         agent.running(name)
+        wait_for("the command to start", functools.partial(agent.output, name))
         said = calls.read_text()
         level, = set(re.findall(r"s0:c\d+,c\d+", said))
         contains("the calls", said, f"{data}/inner system_u:object_r:container_file_t:s0\n",
