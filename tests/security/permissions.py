@@ -304,6 +304,9 @@ def jenkins_with_the_default_role_outlives_its_master() -> None:
         c.kill("master.1", signal.SIGTERM)
         c.up()
         wait_for("a subscription at the next master", lambda: plugin.subscriptions > 1, PATIENCE_SECONDS)
+        # A call that is under way when the master stops gets 503, and its session ends anyway.
+        expect("other refusals", [refusal for refusal in plugin.refused if ": 503 " not in refusal], [])
+        plugin.refused.clear()
         plugin.start_agent("after", jar)
         expect("the offers, within the group's quota", plugin.offered_cpus, [1500, 1000])
         listed = w.admin.get(f"{w.admin.master}/tasks?framework_id={plugin.id}").json()["tasks"]
