@@ -185,7 +185,8 @@ def moving_between_users_keeps_the_data() -> None:
     script = ("cd $MESOS_SANDBOX/data && umask 077 && mkdir -p own && id -u >>own/starts && ln -f own/starts own/link "
               "&& exec sleep 6000")
     in_image = {"container": {"type": "MESOS", "volumes": volumes, "docker": {"image": "with-user"}}}
-    for fields in ({"user": "root"}, {"user": "daemon"}, in_image, {}, in_image, {"user": "daemon"}):
+    releases: list[Json] = [{"user": "root"}, {"user": "daemon"}, in_image, {}, in_image, {"user": "daemon"}]
+    for fields in releases:
         app = {"id": "/users", "cmd": script, "cpus": 0.01, "mem": 32,
                "container": {"type": "MESOS", "volumes": volumes}, **fields}
         c.machine.run(f"paddock --timeout 5m app deploy - <<<{shlex.quote(json.dumps(app))}")
