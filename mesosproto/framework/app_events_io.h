@@ -8,7 +8,7 @@
  * An owner may name a feed, which is tried first. A scheduler that lacks it, or does not show it to this caller, is
  * followed by /v2/events. With the cluster's certificates, reports travel on the feed's own connection. Without them a
  * proxy may stand in between, which would hold such a request back. If no scheduler answers such a request in time, the
- * next stream takes no reports either.
+ * next stream only delivers events, and the owner posts its reports.
  */
 #ifndef PK_FRAMEWORK_APP_EVENTS_IO_H
 #define PK_FRAMEWORK_APP_EVENTS_IO_H
