@@ -38,7 +38,7 @@ static void announce(const json_t *move)
 {
 	const char *app = value_str(move, "appId"), *to = value_str(move, "toHost");
 
-	if (value_flag(move, "returning") && !has_ended(move))
+	if (value_flag(move, "returning"))
 		cli_note("%s: going back to %s", app, value_str(move, "fromHost"));
 	else if (value_is(move, "state", "copying"))
 		cli_note("%s: copying from %s to %s", app, value_str(move, "fromHost"), to);
@@ -54,8 +54,9 @@ static void show_progress(const json_t *before, const json_t *move)
 {
 	int64_t total = 0, bytes = value_int(move, "bytes");
 
-	if (!value_is(before, "state", value_str(move, "state")) ||
-	    value_flag(before, "returning") != value_flag(move, "returning")) {
+	/* A rollback is announced once, also if it has begun and ended between two polls. */
+	if (value_flag(move, "returning") ? !value_flag(before, "returning")
+					  : !value_is(before, "state", value_str(move, "state"))) {
 		cli_progress_end();
 		announce(move);
 	}
