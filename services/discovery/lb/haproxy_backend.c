@@ -235,15 +235,25 @@ static void write_check_backends(const struct writer *w, const struct backend *b
 	}
 }
 
+/* Returns whether the server's line can have the check. The app's own HTTP check speaks HTTP/1.1. */
+static bool checks_in_place(const struct writer *w, const struct backend *b, const struct proxy *p,
+			    const json_t *check)
+{
+	if (check != NULL && proxy_flag(p, "HTTP2") && checks_http(b->proxy) &&
+	    !pk_outside_has(OUTSIDE_HAS_CHECK_PROTOCOL, w->in->cfg->haproxy_version))
+		return false;
+	return check == b->proxy->check || json_equal(check, b->proxy->check);
+}
+
 static void set_server_options(const struct writer *w, struct backend *b, const struct proxy *p,
 			       const struct instance *instance, uint32_t cookie)
 {
 	const json_t *check = proxy_check(p, instance->app);
-	bool usual = check == b->proxy->check || json_equal(check, b->proxy->check);
+	bool usual = checks_in_place(w, b, p, check);
 
 	proxy_set(p, "otherOptions", "%s%.0u%s", instance->weight != 0 ? " weight " : "",
 		  instance->weight, instance->draining ? " disabled" : "");
-	if (proxy_flag(p, "HTTP2")) /* the app's own HTTP check speaks HTTP/1.1 */
+	if (proxy_flag(p, "HTTP2"))
 		proxy_set(p, "otherOptions", "%s proto h2%s", proxy_get(p, "otherOptions"),
 			  check != NULL && usual && checks_http(b->proxy) ? " check-proto h1" : "");
 	if (w->in->cfg->send_timeout_ms > 0) /* HAProxy 2.6 ignores this in default-server */

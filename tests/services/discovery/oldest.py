@@ -9,6 +9,7 @@ import templates  # noqa: F401 (its scenarios)
 from balancing import Site
 from lab import debian
 from lab.cluster import Cluster
+from lab.namespaces import own_network
 from lab.scenarios import expect, run, scenario
 
 
@@ -21,7 +22,7 @@ def lb_names_what_its_haproxy_lacks() -> None:
 
 if __name__ == "__main__":
     root = debian.from_release(debian.DEBIAN_11, "haproxy", "libssl1.1")
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as folder, own_network():
         program, libraries = Path(folder, "haproxy"), next(root.rglob("libssl.so.1.1")).parent
         program.write_text(f'#!/bin/sh\nOPENSSL_CONF=/dev/null LD_LIBRARY_PATH={libraries} '
                            f'exec {root}/usr/sbin/haproxy "$@"\n')

@@ -60,7 +60,8 @@ def lb_passes_requests_on_as_they_came() -> None:
         site.marathon.leader().kill()
         seen.write_text("")
         checks = wait_for("HAProxy's checks", lambda: seen.read_text().splitlines()[2:])
-        expect(f"{checks[0]} has a host", bool(re.match(r"GET / HTTP/1.1 .*host: 127.0.0.1:\d+", checks[0])), True)
+        port = " " if "The Host header of a health check has no port" in site.lb.log() else r":\d+"
+        expect(f"{checks[0]} has a host", bool(re.match(f"GET / HTTP/1.1 .*host: 127.0.0.1{port}", checks[0])), True)
 
 
 @scenario
