@@ -25,6 +25,7 @@ MANUAL = printed(Path(ROOT, "docs/reference/ports.md").read_text(), r"(?m)^(sudo
 NETWORKS = {"host": {"mode": "host"}, "bridge": {"mode": "container/bridge"},
             "overlay": {"mode": "container", "name": "dcos"}}
 OUTSIDE_PORT = 8000
+STAYS = "systemd-resolved is active, and stays as it is"
 
 
 def prepare(machine: Machine) -> None:
@@ -64,7 +65,7 @@ def check_notices(cluster: ReferenceCluster) -> None:
     first, second = cluster.machines
     for words in "is active, and has Paddock's rules", "is active without.*\n.*cluster firewall":
         for machine, said in (first, first.run("paddock cluster init")), (second, second.join(first, "worker")):
-            expect(said, bool(re.search(f"{FIREWALL[machine.name]} {words}.*\nsystemd-resolved is active", said)), True)
+            expect(said, bool(re.search(f"{FIREWALL[machine.name]} {words}(.*\n)+{STAYS}", said)), True)
             machine.run("rm -f /etc/firewalld/policies/paddock-ports.xml /etc/ufw/applications.d/paddock")
 
 
