@@ -59,7 +59,7 @@ def remove_cgroups() -> bool:
 def in_namespaces(main: Callable[[], int]) -> int:
     """Runs this program again in new namespaces, and main() there."""
     if CGROUP_VARIABLE in os.environ:
-        sh(f"""set -e; mount -t tmpfs tmpfs /run; ip link set lo up; ip netns add outside
+        sh(f"""set -e; mount -t tmpfs -o mode=755 tmpfs /run; ip link set lo up; ip netns add outside
                ip link add uplink up type veth peer name uplink netns outside
                ip address add {HOST_ADDRESS}/24 dev uplink
                ip -n outside address add {OUTSIDE_ADDRESS}/24 dev uplink; ip -n outside link set uplink up""")
