@@ -114,7 +114,7 @@ def shop_comes_back() -> None:
     def check_shop() -> None:
         machine.wait_says(f"{psql} 'SELECT id FROM carts'", "^42\n")
         site.wait("the shop", lambda: visitor.works(machine.ip))
-        machine.run(f"paddock apply /root/shop --project {GROUP}", says="nothing changes")
+        apply(cluster, says="nothing changes")
         machine.run("paddock job run shop.example.cleanup", says="DELETE 0")
 
     with new_site() as site, ExitStack() as cleanup:
@@ -129,9 +129,9 @@ def shop_comes_back() -> None:
         check_shop()
 
         machine.run(f"mkdir -p /srv/backups; paddock backups schedule {repository} --volumes /{GROUP}")
-        machine.wait_says("paddock backups run --here", "the volumes of 1 service")
+        machine.wait_says("paddock backups run --here", "the volumes of 2 services")
         machine.run("paddock cluster leave --force --yes; paddock cluster init")
-        machine.run(f"paddock backups restore {repository}", says="the volumes of 1 service")
+        machine.run(f"paddock backups restore {repository}", says="the volumes of 2 services")
         check_shop()
         machine.run(f"paddock app rm --group {GROUP}")
         expect("jobs of the removed shop", "shop.example" in machine.run("paddock job list"), False)
