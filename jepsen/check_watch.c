@@ -752,7 +752,7 @@ static void judge_event(struct watching *w, const struct hwatch *e, uint32_t pro
 	struct watcher *s = &w->watchers[e->session];
 	const struct change *best = NULL;
 	const struct node *n = &c->nodes[e->path];
-	bool missed = false, away = false, firm = false, certain = false;
+	bool missed = false, away = false, certain = false;
 	struct told t;
 	uint32_t at;
 
@@ -770,8 +770,9 @@ static void judge_event(struct watching *w, const struct hwatch *e, uint32_t pro
 		const struct change *change = change_for(w, t.watches[i], e, &at);
 		if (change != NULL && (best == NULL || change->hi < best->hi)) {
 			best = change;
-			certain = change->sure && !was_excused(t.watches[i], at);
-			firm = certain && change->hi > t.watches[i]->must;
+			/* A change up to `must` may have happened before the watch was set. */
+			certain = change->sure && !was_excused(t.watches[i], at) &&
+				  change->hi > t.watches[i]->must;
 		}
 		missed |= missed_something(w, t.watches[i]) && one_shot(t.watches[i]);
 		away |= t.watches[i]->away;
@@ -786,7 +787,7 @@ static void judge_event(struct watching *w, const struct hwatch *e, uint32_t pro
 		c->report->events_judged++;
 		check_judged(c, CHECK_WATCH_ONCE);
 	}
-	if (best != NULL && firm && !away && !s->catching_up && !lenient) {
+	if (best != NULL && certain && !away && !s->catching_up && !lenient) {
 		check_judged(c, CHECK_WATCH_ORDER);
 		if (best->hi < s->last_told)
 			tell(w, e, process, CHECK_WATCH_ORDER,

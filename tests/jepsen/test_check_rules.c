@@ -620,6 +620,24 @@ static void watch_recursive(struct story *s, bool wrong)
 	gets(s, 2, "/a/x/y", "", Z(3));
 }
 
+/* ZooKeeper may set a watch before the zxid of its answer, so the second event fits either change. */
+static void watch_set_between_two_events(struct story *s, bool wrong)
+{
+	s->opts.peer = CHECK_ZOOKEEPER;
+	creates(s, 1, "/a", "0", Z(1));
+	watches(s, 2, ZK_OP_ADD_WATCH, "/", HIST_WATCH_RECURSIVE, "", Z(1));
+	sets(s, 1, "/a", "1", Z(2));
+	told(s, 2, ZK_EVENT_DATA_CHANGED, "/a");
+	watches(s, 2, ZK_OP_GET_DATA, "/a", HIST_WATCH_DATA, "1", Z(2));
+	sets(s, 1, "/a", "2", Z(3));
+	told(s, 2, ZK_EVENT_DATA_CHANGED, "/a");
+	gets(s, 2, "/a", "2", Z(3));
+	sets(s, 1, "/a", "3", Z(4));
+	if (!wrong)
+		told(s, 2, ZK_EVENT_DATA_CHANGED, "/a");
+	gets(s, 2, "/a", "3", Z(4));
+}
+
 /* From a server that has nothing yet (or through a library that hides zxids): from where on it
  * tells is not known. */
 static void watch_set_at_no_zxid(struct story *s, bool wrong)
@@ -1964,6 +1982,7 @@ static const struct {
 	{ "watch_once_for_nothing", CHECK_WATCH_ONCE, watch_once_for_nothing },
 	{ "watch_persistent", CHECK_WATCH_PERSISTENT, watch_persistent },
 	{ "watch_recursive", CHECK_WATCH_PERSISTENT, watch_recursive },
+	{ "watch_set_between_two_events", CHECK_WATCH_PERSISTENT, watch_set_between_two_events },
 	{ "watch_set_at_no_zxid", CHECK_WATCH_ONCE, watch_set_at_no_zxid },
 	{ "watch_spent_behind_a_reconnect", CHECK_WATCH_FIRST, watch_spent_behind_a_reconnect },
 	{ "lost_and_told", CHECK_READ_STATE, lost_and_told },
