@@ -87,7 +87,7 @@ def long_balancer_keeps_serving() -> None:
         old.stop()
         new = closing.enter_context(NewScheduler("marathon", "served", api_port, await_import="true"))
         until("the balancer to ask the empty scheduler", lambda: any(
-            "/v2/apps" in line and "5xx" in line and not line.endswith(" 0")
+            "/v2/routing" in line and "5xx" in line and not line.endswith(" 0")
             for line in web.request("GET", new.url + "/metrics/prometheus").text.splitlines()))
         new.run("marathon", write_znodes("/old-served", state.znodes()))
         expect("the health", [r["alive"] for r in new.tasks("/web")[0]["healthCheckResults"]], [True])
