@@ -111,7 +111,7 @@ class Grid:
                 continue
             print(f"      {operation.column}: {len(trial.remaining())} of {len(trial.workloads)} pairs hold, "
                   f"{time.monotonic() - begun:.0f} s", flush=True)
-            if trial.common_error:
+            if trial.common_error and trial.errors:
                 trial.cluster.site.report()
             if operation is not columns[-1]:
                 self._clear_up(trial, operation)
