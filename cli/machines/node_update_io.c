@@ -8,6 +8,7 @@
 #include "cli/machines/node_io.h"
 #include "cli/machines/recovery_key_io.h"
 #include "cli/machines/rollout.h"
+#include "cli/machines/update_apps_io.h"
 #include "cli/tasks/drain.h"
 #include "framework/availability.h"
 #include "seed/form.h"
@@ -22,7 +23,8 @@ struct update {
 	json_t *manifest;
 	const char *version;
 	struct pk_strs nodes;
-	json_t *statuses; /* in the order of nodes */
+	json_t *statuses;  /* in the order of nodes */
+	bool asks_cluster; /* which apps are healthy, because not all nodes can tell */
 };
 
 static int open_bundle(struct update *u, const char *path)
@@ -322,39 +324,52 @@ static int ask_drain(struct update *u, const char *node, const char *news, json_
 	return rc;
 }
 
-static int check_apps(struct update *u, const char *node, json_t *before)
+/* Sets *services to an owned document as in framework/availability.h. */
+static int read_apps(struct update *u, size_t index, json_t **services)
+{
+	json_auto_t *preview = NULL;
+
+	if (u->asks_cluster)
+		return update_apps_read(u->remote,
+					value_str(json_array_get(u->statuses, index), "address"),
+					services);
+	if (ask_drain(u, u->nodes.items[index], NULL, &preview) != 0)
+		return u->remote->err.code;
+	*services = json_incref(value_at(preview, "services"));
+	return *services != NULL ? 0
+				 : pk_err_set(&u->remote->err, PK_ESTATE,
+					      "no scheduler tells which apps are healthy");
+}
+
+static int check_apps(struct update *u, size_t index, json_t *before)
 {
 	json_auto_t *baseline = availability_baseline(before);
 	struct pk_buf losses = PK_BUF_INIT;
-	json_auto_t *now = NULL;
-	int rc = ask_drain(u, node, NULL, &now);
-	json_t *services = value_at(now, "services");
+	json_auto_t *services = NULL;
+	int rc = read_apps(u, index, &services);
 
-	if (rc == 0 && services == NULL)
-		rc = pk_err_set(&u->remote->err, PK_ESTATE,
-				"no scheduler tells which apps are healthy");
-	else if (availability_losses(baseline, services, true, &losses) > 0 ||
-		 availability_not_back(before, services, &losses) > 0)
+	if (rc == 0 && (availability_losses(baseline, services, true, &losses) > 0 ||
+			availability_not_back(before, services, &losses) > 0))
 		rc = pk_err_set(&u->remote->err, PK_ESTATE, "%s", pk_buf_str(&losses));
 	pk_buf_release(&losses);
 	return rc;
 }
 
 /* The next node may have the only other instance of an app, so each app must first be as healthy as it was. */
-static int await_apps(struct update *u, const char *node, const json_t *preview)
+static int await_apps(struct update *u, size_t index, json_t *before)
 {
 	struct remote *r = u->remote;
 	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.node_wait_ms;
-	json_t *before = value_at(preview, "services");
 	int rc;
 
 	if (json_object_size(before) == 0)
 		return 0;
 	do
-		rc = check_apps(u, node, before);
+		rc = check_apps(u, index, before);
 	while (rc != 0 && node_wait_on(r, deadline_ms));
 	cli_progress_end();
-	return rc == 0 ? 0 : pk_err_wrap(&r->err, "the update stops after %s", node);
+	return rc == 0 ? 0
+		       : pk_err_wrap(&r->err, "the update stops after %s", u->nodes.items[index]);
 }
 
 static bool is_out_of_service(const json_t *preview)
@@ -377,12 +392,18 @@ static int update_in_turn(struct update *u, size_t index)
 {
 	const char *node = u->nodes.items[index];
 	struct pk_err *err = &u->remote->err;
-	json_auto_t *preview = NULL;
+	json_auto_t *preview = NULL, *apps = NULL;
 
 	if (check_quorum(u) != 0 || install(u, node) != 0)
 		return err->code;
 	if (!value_flag(json_array_get(u->statuses, index), "agent"))
 		return reboot_if_safe(u, index);
+	if (u->asks_cluster && read_apps(u, index, &apps) != 0)
+		cli_note(
+			"%s: the update cannot wait for the apps, because versions before 0.3.0 "
+			"do not report them, and the cluster did not either (%s). To have it wait, "
+			"run paddock login or set PADDOCK_MASTER first.",
+			node, err->text);
 	cli_say("%s: draining", node);
 	/* A node of an earlier release ignores dry_run, and does the whole drain at once. */
 	if (ask_drain(u, node, DRAIN_DOWNTIME, &preview) != 0)
@@ -393,6 +414,11 @@ static int update_in_turn(struct update *u, size_t index)
 		cli_note("%s is too old to say whether you had drained it. If so, drain it again "
 			 "after the update.",
 			 node);
+	if (preview == NULL && !u->asks_cluster)
+		cli_note(
+			"%s: the update cannot wait for the apps, because an older control machine "
+			"answers for it. To have it wait, name that machine too.",
+			node);
 	note_held_members(node, preview);
 	if (ask_drain(u, node, DRAIN_UNREPLACED, NULL) != 0)
 		return pk_err_wrap(err, "drain");
@@ -404,7 +430,9 @@ static int update_in_turn(struct update *u, size_t index)
 		return rc;
 	}
 	rc = undrain(u, node, rc);
-	return rc == 0 ? await_apps(u, node, preview) : rc;
+	if (rc != 0)
+		return rc;
+	return await_apps(u, index, u->asks_cluster ? apps : value_at(preview, "services"));
 }
 
 static void report(const struct update *u)
@@ -433,6 +461,7 @@ int cmd_cluster_update(struct remote *r)
 	for (size_t i = 0; rc == 0 && i < u.nodes.count; i++)
 		rc = check_content(&u, u.nodes.items[i], json_array_get(u.statuses, i));
 	for (int next; rc == 0 && (next = rollout_next(u.statuses, u.version)) >= 0;) {
+		u.asks_cluster = !rollout_has_previews(u.statuses, u.manifest);
 		rc = update_in_turn(&u, (size_t)next);
 		if (rc == 0)
 			rc = survey(&u, SETTLE_MS);

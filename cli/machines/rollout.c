@@ -1,5 +1,9 @@
 #include "cli/machines/rollout.h"
 
+#include <string.h>
+
+#define FIRST_WITH_PREVIEWS "0.3.0"
+
 static int rank(const json_t *status)
 {
 	return (value_at(status, "store") != NULL) + value_is(status, "store", "leader");
@@ -39,6 +43,14 @@ int rollout_next(const json_t *statuses, const char *version)
 		index = (int)status.index;
 	}
 	return index;
+}
+
+bool rollout_has_previews(const json_t *statuses, const json_t *manifest)
+{
+	DOC_EACH (node, statuses)
+		if (strverscmp(value_str(node.at, "version"), FIRST_WITH_PREVIEWS) < 0)
+			return false;
+	return strverscmp(value_str(manifest, "paddock"), FIRST_WITH_PREVIEWS) >= 0;
 }
 
 bool rollout_keeps_quorum(const json_t *statuses, const json_t *node)

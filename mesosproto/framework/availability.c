@@ -15,6 +15,35 @@ static int64_t count_of(const json_t *object, const char *key)
 	return count < 0 ? 0 : MIN(count, INT32_MAX);
 }
 
+static void add_service(json_t *services, const char *id, int64_t instances, int64_t healthy)
+{
+	json_object_set_new(services, id,
+			    json_pack("{sI sI sI ss}", "instances", (json_int_t)instances,
+				      "healthy", (json_int_t)healthy, "settled",
+				      (json_int_t)healthy, "reason", "paddock app show says why"));
+}
+
+json_t *availability_from_lists(const json_t *apps, const json_t *pods)
+{
+	json_t *services = json_object(), *service, *instance;
+	size_t i, k;
+
+	json_array_foreach (apps, i, service)
+		add_service(services, value_str(service, "id"), count_of(service, "instances"),
+			    count_of(service, value_count(service, "healthChecks") > 0
+						      ? "tasksHealthy"
+						      : "tasksRunning"));
+	json_array_foreach (pods, i, service) {
+		int64_t stable = 0;
+
+		json_array_foreach (value_at(service, "instances"), k, instance)
+			stable += value_is(instance, "status", "STABLE");
+		add_service(services, value_str(service, "id"),
+			    count_of(value_at(service, "spec.scaling"), "instances"), stable);
+	}
+	return services;
+}
+
 json_t *availability_baseline(json_t *services)
 {
 	json_t *baseline = json_object(), *service;

@@ -22,6 +22,9 @@
 
 #define AVAILABILITY_PATH "/v2/availability"
 
+/* Returns owned: `services` with only instances, healthy, settled and reason, from the arrays of GET /v2/apps with
+ * their counts and of GET /v2/pods/::status. Schedulers before 0.3.0 tell no more. */
+json_t *availability_from_lists(const json_t *apps, const json_t *pods);
 /* Returns owned: id -> its healthy instances. Later states are compared with this baseline. */
 json_t *availability_baseline(json_t *services);
 /* Counts the services that have fewer healthy instances than in the baseline, although they still want as many, and

@@ -61,10 +61,29 @@ static void test_a_node_without_digests_does_not_run_a_newer_release(void **stat
 	assert_int_equal(rollout_compare(old, bundle), CONTENT_DIFFERS);
 }
 
+static bool has_previews(const char *first, const char *second, const char *bundle)
+{
+	json_auto_t *statuses = json_pack("[{ss} {ss}]", "version", first, "version", second);
+	json_auto_t *manifest = json_pack("{ss*}", "paddock", bundle);
+
+	return rollout_has_previews(statuses, manifest);
+}
+
+static void test_one_old_node_or_an_old_bundle_rules_out_previews(void **state)
+{
+	(void)state;
+	assert_true(has_previews("0.3.0", "0.10.0", "1.0.0"));
+	assert_false(has_previews("0.3.0", "0.2.0", "0.3.0"));
+	assert_false(has_previews("0.3.0", "0.3.0", "0.2.0"));
+	assert_false(
+		has_previews("0.3.0", "0.3.0", NULL)); /* A bundle of 0.1.0 names no version. */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_node_without_digests_does_not_run_a_newer_release),
+		cmocka_unit_test(test_one_old_node_or_an_old_bundle_rules_out_previews),
 		cmocka_unit_test(test_workers_go_first_and_the_leader_last),
 		cmocka_unit_test(test_only_other_healthy_members_count_and_each_once),
 		cmocka_unit_test(

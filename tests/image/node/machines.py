@@ -12,12 +12,13 @@ import uuid
 from pathlib import Path
 from typing import Any, Callable, Iterator, Optional, TypeVar
 
-from lab.basics import BUILD, die_with_parent, free_port, wait_for
+from lab.basics import BUILD, ROOT, die_with_parent, free_port, wait_for
 from lab.daemon import Daemon
 from lab.scenarios import Broken
 
 T = TypeVar("T")
 MANIFEST_BYTES = 4096
+VERSION = Path(ROOT, "VERSION").read_text().strip()
 PATIENCE_SECONDS = 240
 TOOLS = ("systemctl", "journalctl", "blkid", "mount", "umount", "paddock-slot")
 
@@ -57,8 +58,11 @@ class Machine:
         self.write("efi/seed/node.conf", self.seed(*keys).read_bytes())
         self.boot()
 
+    def program(self, name: str) -> str:
+        return f"{self.site.builds.get(self.read('slot/version'), BUILD)}/{name}"
+
     def configure(self) -> str:
-        return subprocess.run([f"{BUILD}/paddock-node", "configure", f"--root={self.root}"], check=True,
+        return subprocess.run([self.program("paddock-node"), "configure", f"--root={self.root}"], check=True,
                               stderr=subprocess.PIPE, text=True).stderr
 
     def start(self, unit: str) -> None:
@@ -74,7 +78,7 @@ class Machine:
         if drop_in.exists():
             command = drop_in.read_text().rpartition("ExecStart=")[2].split()
         if command and unit not in self.daemons and (unit == "node" or self.read("slot/version") != "broken"):
-            self.daemons[unit] = Daemon(unit, str(self.root), command, 0)
+            self.daemons[unit] = Daemon(unit, str(self.root), [self.program(Path(command[0]).name), *command[1:]], 0)
             self.daemons[unit].start()
 
     def choose_slot(self) -> None:
@@ -93,6 +97,9 @@ class Machine:
             shutil.rmtree(self.root / folder, ignore_errors=True)
         reset.unlink(missing_ok=True)
         self.choose_slot()
+        if self.site.builds:
+            (self.root / "bin/paddock").unlink()
+            (self.root / "bin/paddock").symlink_to(self.program("paddock"))
         self.write("proc/sys/kernel/random/boot_id", f"{uuid.uuid4()}\n".encode())
         self.configure()
         self.start("node")
@@ -140,6 +147,7 @@ class Site:
         self.folder = folder
         self.machines: list[Machine] = []
         self.reboots: list[Machine] = []
+        self.builds: dict[str, Path] = {}  # for each version of a slot that does not have today's programs
         self.env = {**os.environ, "PADDOCK_SECRETS": "secrets", "XDG_CONFIG_HOME": f"{folder}/config",
                     "XDG_DATA_HOME": f"{folder}/data"}
         self.api_port, self.store_port, self.master_port = free_port(), free_port(), free_port()
@@ -176,10 +184,11 @@ class Site:
             raise Broken(f"paddock {words}: status {child.returncode}, want {status} and {says!r}:\n{text}")
         return text
 
-    def bundle(self, version: str) -> Path:
+    def bundle(self, version: str, paddock: str = VERSION) -> Path:
         path = self.folder / f"{version}.bundle"
         root = os.urandom(3 << 20)
-        manifest = {"version": version, "parts": {"root": {"sha256": hashlib.sha256(root[-64:]).hexdigest()}}}
+        manifest = {"version": version, "paddock": paddock,
+                    "parts": {"root": {"sha256": hashlib.sha256(root[-64:]).hexdigest()}}}
         path.write_bytes(json.dumps(manifest).encode().ljust(MANIFEST_BYTES) + root)
         return path
 

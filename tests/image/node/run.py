@@ -228,7 +228,7 @@ def cluster_update() -> None:
         (worker.root / "bin/paddock").unlink()
         (worker.root / "bin/paddock").write_text(f'#!/bin/sh\n"{BUILD}/paddock" "$@" | sed "/^{{/d"\n')
         (worker.root / "bin/paddock").chmod(0o755)
-        site.paddock("cluster", "update", site.bundle("4"), worker.api, says="drain it again")
+        site.paddock("cluster", "update", site.bundle("4"), worker.api, says="drain it again.*\n.*cannot wait")
 
 
 @scenario

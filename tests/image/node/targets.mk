@@ -3,6 +3,11 @@
 node-check: $(PROGRAMS)
 	@$(PROVE) tests/image/node/run.py
 
+## make node-upgrade-check   paddock cluster update from the last release and back waits for the apps after each node
+.PHONY: node-upgrade-check
+node-upgrade-check: $(PROGRAMS)
+	@$(PROVE) tests/image/node/upgrade.py
+
 ## make placement-check   DNS on every node of an open cluster, and the balancer on public nodes or on all workers
 .PHONY: placement-check
 placement-check: $(PROGRAMS)
