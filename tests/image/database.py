@@ -3,9 +3,8 @@ import contextlib
 import json
 import re
 import sys
-import threading
 from pathlib import Path
-from typing import Any, Iterator, Optional
+from typing import Any, Optional
 
 import psycopg2
 
@@ -16,11 +15,11 @@ from lab.secure import basic
 from owner import ApplianceOwner, appliance_owner, step, wait_healthy  # it extends sys.path
 
 from machine import OUTSIDE, SECONDS, SLOWDOWN, Machine
+from records import WRITE_SECONDS, Records
 from releases import key, release
 
 APP, KEYS, FIRST_ROWS = "/shop/orders", "paddock-secrets", 1000
 REGISTRY_PORT = 5000
-WRITE_SECONDS = 5 * SLOWDOWN
 
 
 def boot(owner: ApplianceOwner, nodes: list[Machine], registry: Registry) -> None:
@@ -41,12 +40,12 @@ def boot(owner: ApplianceOwner, nodes: list[Machine], registry: Registry) -> Non
         node.shell("! command -v java && ! command -v postgres && [ ! -e /usr/lib/postgresql ]")
 
 
-class Database:
+class Database(Records):
     def __init__(self, owner: ApplianceOwner) -> None:
+        super().__init__("rows", range(FIRST_ROWS))
         self.owner = owner
         self.password = owner.until(f"secret get {APP[1:]}-password").strip()
         self.addresses: list[tuple[str, int]] = []
-        self.acknowledged = set(range(FIRST_ROWS))
 
     def find_members(self) -> list[Any]:
         tasks = json.loads(self.owner.run(f"paddock --timeout=2m app show {APP} --json"))["tasks"]
@@ -68,28 +67,23 @@ class Database:
     def insist(self, statement: str) -> Any:
         return self.owner.rack.machines[0].wait(statement, lambda: self.ask(statement), WRITE_SECONDS)[0]
 
-    @contextlib.contextmanager
-    def taking_writes(self) -> Iterator[None]:
-        def write() -> None:
-            number = max(self.acknowledged)
-            while not ended.wait(WRITE_SECONDS):
-                number += 1
-                if self.ask(f"INSERT INTO rows VALUES ({number})"):
-                    self.acknowledged.add(number)
+    def check_standbys(self) -> None:
+        self.find_members()
+        expect("the standbys", self.insist("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"), 2)
 
-        ended, writer = threading.Event(), threading.Thread(target=write)
-        writer.start()
-        try:
-            yield
-        finally:
-            ended.set()
-            writer.join()
+    def write(self, number: int) -> bool:
+        with contextlib.suppress(psycopg2.DatabaseError):  # A primary that has stepped down is read-only.
+            return bool(self.ask(f"INSERT INTO rows VALUES ({number})"))
+        return False
+
+    def stored(self) -> set[int]:
+        return set(self.insist("SELECT array_agg(number) FROM rows"))
 
 
-def install(owner: ApplianceOwner, image: str) -> Database:
+def install(owner: ApplianceOwner, options: str = "") -> Database:
     """An emulated member would need minutes for each start with the default quarter of a CPU."""
     owner.until("agents", says=r"(?s)(?=.*10\.77\.0\.1)(?=.*10\.77\.0\.2)(?=.*10\.77\.0\.3)")
-    step(owner.run(f"paddock --timeout=20m package install postgres-ha --app-id {APP} --set service.image={image} "
+    step(owner.run(f"paddock --timeout=20m package install postgres-ha --app-id {APP} {options} "
                    "--set service.cpus=1 --set service.mem=320 --set service.volume=512"))
     database = Database(owner)
     expect("the members' machines", len({task["host"] for task in database.find_members()}), 3)
@@ -123,12 +117,8 @@ def check(database: Database, workers: list[Machine], before: set[str]) -> None:
         expect(f"the boots of {node.name}", re.findall(r"paddock: version (\S+)", node.console()), ["1.0", "1.1"])
     expect("the machines whose tasks are new", {task["host"] for task in database.find_members()
                                                 if task["id"] not in before}, {worker.ip for worker in workers})
-    expect("the standbys", database.insist("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'"), 2)
-    stored = set(database.insist("SELECT array_agg(number) FROM rows"))
-    expect("acknowledged rows that are lost", database.acknowledged - stored, set())
-    during = len(database.acknowledged) - FIRST_ROWS
-    expect("writes were acknowledged during the update", during > 0, True)
-    step(f"all {FIRST_ROWS} earlier rows are there, and all {during} that were acknowledged during the update")
+    database.check_standbys()
+    database.check_none_is_lost()
 
 
 @scenario
@@ -139,7 +129,7 @@ def postgres_ha_keeps_its_rows() -> None:
         try:
             control, *workers = (owner.rack.add(image, firmware) for firmware in ("direct", "bios", "bios"))
             boot(owner, [control, *workers], registry)
-            database = install(owner, package_images.push(registry, "postgres-ha"))
+            database = install(owner, f"--set service.image={package_images.push(registry, 'postgres-ha')}")
             move_primary(owner, database, workers)
             before = {task["id"] for task in database.find_members()}
             update(owner, database, workers, bundle)

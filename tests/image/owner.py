@@ -30,6 +30,16 @@ class ApplianceOwner(Workstation):
         self.env |= self.rack.clock()
         return super().begin(line)
 
+    @contextlib.contextmanager
+    def using(self, build: Path) -> Iterator[None]:
+        """Runs the programs of another build directory."""
+        path = self.env["PATH"]
+        self.env["PATH"] = f"{build}:{path}"
+        try:
+            yield
+        finally:
+            self.env["PATH"] = path
+
     def paddock(self, words: str, status: int = 0, says: str = "") -> str:
         step(f"paddock {words}")
         return self.run(f"paddock --timeout=2m {words}", status, says)

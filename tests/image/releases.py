@@ -77,11 +77,11 @@ def release(version: str, arguments: str = EMULATED, failing: str = "", variant:
 
 
 @functools.cache
-def with_default_version(build: Path) -> Release:
-    """The image of the checkout that has this build directory, by its own builder."""
+def with_default_version(build: Path, *options: object) -> Release:
+    """The image of the checkout that has this build directory, by its own builder and with further options for it."""
     source, folder = Path(ROOT) if build == Path(BUILD) else build.parent, Path(tempfile.mkdtemp(dir=FOLDER))
     command(sys.executable, source / "image/builder/main.py", "build", "--quick", "--staged", build / "staged",
-            "--out", folder, f"--append={EMULATED}")
+            "--out", folder, f"--append={EMULATED}", *options)
     return Release(folder, (source / "VERSION").read_text().strip(), "vm")
 
 

@@ -38,6 +38,11 @@ image-update: image-staged
 image-postgres: image-staged
 	@ONLY=postgres-ha $(PROVE) tests/image/database.py
 
+## make image-upgrade    three appliances of the last release are updated under load; give it SLOWDOWN=3 and both cores
+.PHONY: image-upgrade
+image-upgrade: image-staged
+	@ONLY=upgrade-under-load $(PROVE) tests/image/upgrade.py
+
 ## make image-move     a secure appliance in use moves to another one by zk-migrate
 image-move: image-staged
 	@ONLY=between $(PROVE) tests/image/moves.py

@@ -13,6 +13,7 @@ import quorum_rows
 from cluster import TEAM
 from hdfs import Hdfs
 from lab import reference_apps as apps
+from lab.record_servers import ASK_DATABASE, HEADER, KEEP_RECORD, SERVER, WRITE_RECORD
 from lab.reference_clients import JobReceiver
 from lab.scenarios import Broken, expect
 from lab.web import Json
@@ -20,14 +21,6 @@ from projects import Project, RabbitMq, WordPress, shell
 from workload import BACKUPS, BROKEN_WAIT, CRASH, ERRORS, REQUEST_SECONDS, Address, Workload, fetch
 
 SIZE = {"cpus": 0.02, "mem": 32}
-# The script's name has a secret and the instance's number, so only the right instance with the right secret answers.
-SERVER = """mkdir -p www/cgi-bin && echo up >www/index.html && script=www/cgi-bin/$TOKEN$PADDOCK_INSTANCE &&
-printf '#!/bin/sh -e\\n%s\\n' "$HANDLER" >$script && chmod +x $script &&
-DATA=$PWD/data exec busybox httpd -f -h www -p """
-WRITE_RECORD = """[ -z "$QUERY_STRING" ] || echo | busybox dd of="$DATA/$QUERY_STRING" conv=fsync 2>/dev/null"""
-HEADER = "printf 'Content-Type: text/plain\\r\\n\\r\\n'"
-KEEP_RECORD = f'{WRITE_RECORD}\n{HEADER}; ls "$DATA"; echo end'
-ASK_DATABASE = f'{HEADER}; wget -qO- "db:8080/cgi-bin/$TOKEN?$QUERY_STRING"'
 ASK_WORKER = f'{WRITE_RECORD}\n{HEADER}; wget -qO- "worker:8080/cgi-bin/$TOKEN"'
 
 
