@@ -24,7 +24,7 @@ struct update {
 	const char *version;
 	struct pk_strs nodes;
 	json_t *statuses;  /* in the order of nodes */
-	bool asks_cluster; /* which apps are healthy, because not all nodes can tell */
+	bool asks_cluster; /* Not all nodes can tell which apps are healthy. */
 };
 
 static int open_bundle(struct update *u, const char *path)
