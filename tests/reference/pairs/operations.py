@@ -451,6 +451,8 @@ NO_SERVICE = {"zookeeper": "the client runs outside the cluster"}
 NO_INSTANCES = {**NO_SERVICE, "job": "a job has no lasting instances"}
 NO_VOLUME = {**NO_SERVICE, "job": "a job has no volume"}
 PINNED = {"kubernetes": "the option kubernetes.host ties it to one machine"}
+NOT_RELEASED = {"shared": "version 0.2.0 refuses a shared volume",
+                **dict.fromkeys(("kafka", "cassandra"), "version 0.2.0 has no such package")}
 
 # The columns share a cluster in this order.
 OPERATIONS = [
@@ -475,6 +477,5 @@ OPERATIONS = [
     Operation("restore-new", restore_on_new_machines, senseless_for=PINNED, stops_majority=True),
     Operation("recover", recover, leaves_lost_volumes=True, stops_majority=True),
     Operation("replace-worker", replace_dead_worker, senseless_for=PINNED, leaves_lost_volumes=True),
-    Operation("upgrade", upgrade, senseless_for={"shared": "version 0.2.0 refuses a shared volume"},
-              begins_on_last_release=True),
+    Operation("upgrade", upgrade, senseless_for=NOT_RELEASED, begins_on_last_release=True),
 ]
