@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from kube_host import Kubernetes
-from lab import web
+from lab import conda, web
 from lab.basics import BUILD, ROOT, need
 from lab.hosts import IMAGE, new_hosts
 from lab.scenarios import expect, run, scenario
@@ -163,4 +163,6 @@ def compose() -> None:
 
 
 if __name__ == "__main__":
+    for part in "client", "helm", "node", "server":  # The hosts' network reaches no repository.
+        conda.package(f"kubernetes-{part}")
     sys.exit(run("scope-helm"))
