@@ -15,6 +15,7 @@ from lab.web import Json
 from workload import REQUEST_SECONDS
 
 JOURNAL_PORT, NAME_PORT, BLOCKS_PORT = 8485, 8020, 9866
+FOR_WEBHDFS = "--add-opens=java.base/java.lang=ALL-UNNAMED"  # The last release does not give this flag to Java 17.
 
 
 class Hdfs(Package):
@@ -42,8 +43,8 @@ class Hdfs(Package):
             with tarfile.open(fileobj=io.BytesIO(java_images.jars(
                     "/opt/hadoop/jars", ":".join(hadoop.jars_of(*hadoop.HDFS))))) as tar:
                 tar.extractall(machine.root)
-            machine.write("/usr/local/bin/java",
-                          f'#!/bin/sh\nexec {java_images.JAVA_HOME}/bin/java {java_images.QUICK_JAVA} "$@"\n')
+            machine.write("/usr/local/bin/java", f'#!/bin/sh\nexec {java_images.JAVA_HOME}/bin/java '
+                                                 f'{java_images.QUICK_JAVA} {FOR_WEBHDFS} "$@"\n')
             (machine.root / "usr/local/bin/java").chmod(0o755)
             machine.disk.sync()
 
