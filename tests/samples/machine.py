@@ -2,6 +2,7 @@
 import base64
 import json
 import os
+import re
 import shutil
 import sys
 
@@ -35,7 +36,7 @@ def boot(host: Host) -> None:
     for name in ("usr/lib/paddock/appliance", "proc/cmdline"):
         host.write(name, "")
     host.write("proc/sys/kernel/random/boot_id", f"{DISK_UUID}\n")
-    host.add_tool("systemctl", '[ "$1" != show ] || echo running')
+    host.add_tool("systemctl", 'echo "$*" >> systemctl.log; [ "$1" != show ] || echo running')
     host.add_tool("paddock-slot", """echo '{"version": "1", "state": "good"}'""")
     host.run("paddock-node", "configure", f"--root={host.dir}")
 
@@ -46,7 +47,9 @@ def start_node(host: Host, ip: str = "127.0.0.1") -> None:
 
 
 def start_own_store(host: Host, config: str = "run/paddock-node/store/store.cfg") -> None:
-    host.wait("the store's settings", lambda: host.read(config))
+    """The node asks systemd for the store only when it has written all files of the store."""
+    host.wait("the node to start its store",
+              lambda: re.search(r"(?m)^(re)?start .*paddock-store", host.read("systemctl.log")))
     host.start("store", "paddock-store", host.dir / config)
 
 
