@@ -45,8 +45,13 @@ def expect_exit(process: "subprocess.Popen[bytes]") -> None:
     _may_exit.add(process)
 
 
+def forget_exits() -> dict["subprocess.Popen[bytes]", str]:
+    """Returns the watched processes that have ended, with their names. No later scenario fails because of them."""
+    return {process: _watched.pop(process) for process in list(_watched) if process.poll() is not None}
+
+
 def check_exits() -> None:
-    ended = {process: _watched.pop(process) for process in list(_watched) if process.poll() is not None}
+    ended = forget_exits()
     crashes = [(name, signal.strsignal(-p.returncode)) for p, name in ended.items() if -p.returncode in CRASHES]
     exits = [(name, f"status {p.returncode}") for p, name in ended.items() if p.returncode > 0 and p not in _may_exit]
     _may_exit.difference_update(ended)
@@ -70,7 +75,7 @@ def run(title: str) -> int:
         if only and not any(name.startswith(o) for o in only):
             continue
         count += 1
-        begin = time.monotonic()
+        begin, failed_before = time.monotonic(), failed
         try:
             f()
             check_exits()
@@ -87,5 +92,7 @@ def run(title: str) -> int:
             failed += 1
             print(f"FAIL  {name}", flush=True)
             traceback.print_exc()
+        if failed > failed_before:
+            forget_exits()
     print(f"{title}: {count} scenarios, {failed} failed")
     return 1 if failed or count == 0 else 0
