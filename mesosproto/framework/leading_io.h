@@ -15,7 +15,8 @@ void leadership_call(struct leadership *s, struct scheduler_driver *driver,
 		     const Mesos__Scheduler__Call *call);
 /*
  * Returns whether the core should get the event. If the event says that another scheduler has
- * subscribed, the leadership resigns.
+ * subscribed, the leadership resigns. The driver's `info` must return NULL from then on, because a
+ * further SUBSCRIBE would end the subscription of the successor.
  */
 bool leadership_accepts_event(struct leadership *s, const Mesos__Scheduler__Event *e);
 

@@ -336,8 +336,11 @@ static void subscribe(struct scheduler_driver *d)
 	struct pk_buf body = PK_BUF_INIT;
 	struct pk_arena a = { 0 };
 
-	if (d->steady == NULL)
-		member.framework_info = d->o.info(d->o.owner, &a);
+	if (d->steady == NULL && (member.framework_info = d->o.info(d->o.owner, &a)) == NULL) {
+		pk_arena_release(&a);
+		end_attempt(d);
+		return;
+	}
 	call.subscribe = d->steady != NULL ? d->steady->subscription(d->o.owner) : &member;
 	d->probing = call.subscribe == NULL;
 	if (!d->probing) {

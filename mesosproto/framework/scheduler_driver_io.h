@@ -55,7 +55,7 @@ struct scheduler_driver_config { /* copied */
 struct scheduler_driver_owner {
 	void *owner;
 	/* Called at every attempt to subscribe. Returns the FrameworkInfo in the arena, with its id
-	 * once it has one. */
+	 * once it has one, or NULL to leave this attempt out. */
 	Mesos__FrameworkInfo *(*info)(void *owner, struct pk_arena *a);
 	/* Receives every event, with the member that its type names. Borrowed. Only a steady driver
 	 * passes HEARTBEAT on. */

@@ -75,7 +75,9 @@ static struct secret_answer on_secret(void *owner, const struct secret_ask *ask)
 
 static Mesos__FrameworkInfo *on_info(void *owner, struct pk_arena *a)
 {
-	return jobs_framework_info(core_of(owner), a);
+	struct jobs_server *s = owner;
+
+	return leadership_is_held(s->leadership) ? jobs_framework_info(core_of(s), a) : NULL;
 }
 
 static void on_event(void *owner, const Mesos__Scheduler__Event *e)

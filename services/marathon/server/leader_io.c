@@ -68,7 +68,10 @@ struct secret_answer leader_secret(void *owner, const struct secret_ask *ask)
 
 static Mesos__FrameworkInfo *on_info(void *owner, struct pk_arena *a)
 {
-	return marathon_framework_info(leader_core(owner), a);
+	struct server *s = owner;
+
+	return leadership_is_held(s->leadership) ? marathon_framework_info(leader_core(s), a)
+						 : NULL;
 }
 
 static void on_mesos_event(void *owner, const Mesos__Scheduler__Event *e)

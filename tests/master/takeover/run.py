@@ -138,6 +138,26 @@ def frozen_leaders_are_replaced_and_write_nothing_afterwards() -> None:
 
 
 @scenario
+def deposed_scheduler_leaves_its_successor_subscribed() -> None:
+    """The store stands still, so the deposed scheduler needs its whole time limit to leave the election."""
+    with pairs(SESSION_MS, fast=True) as p:
+        old, new = p.leaders[1], p.standbys[1]
+        wait_for("the leader to subscribe", lambda: "driver.subscribed" in old.log())
+        wait_until_heard(new, old.port)
+        old.signal(signal.SIGSTOP)
+        wait_for("the standby to subscribe", lambda: "driver.subscribed" in new.log(), PATIENCE_SECONDS)
+        for server in p.cluster.store.servers:
+            server.pause()
+        old.signal(signal.SIGCONT)
+        wait_for("the master's error", lambda: "Framework failed over" in old.log())
+        with contextlib.suppress(NeverHappened):
+            wait_for("a lost subscription", lambda: "driver.lost" in new.log(), SILENT_SECONDS)
+        for server in p.cluster.store.servers:
+            server.resume()
+        expect("the successor's lost subscriptions", re.findall("driver.lost.*", new.log()), [])
+
+
+@scenario
 def frozen_leaders_without_a_heartbeat_stay() -> None:
     """The leaders are of a release that sends no heartbeat."""
     flags = {"fast_failover": "true"}
