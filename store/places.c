@@ -528,8 +528,11 @@ bool places_explain(const struct places *p, const struct server_set *list, struc
 	}
 	pk_buf_add_str(out, " note=\"the server lines name other members, and are not followed: ");
 	explain_why(p, list, out);
-	pk_buf_printf(out, "\" do=\"paddock zk reconfig%s%s", pk_buf_str(&add),
-		      add.len > 0 ? "'" : "");
+	pk_buf_add_str(out, "\" do=\"");
+	if (!places_wants(p))
+		pk_buf_add_str(out, "write the members in force into the server lines, unless "
+				    "that is done. Only to undo the last change of members: ");
+	pk_buf_printf(out, "paddock zk reconfig%s%s", pk_buf_str(&add), add.len > 0 ? "'" : "");
 	pk_buf_printf(out, "%s\"", pk_buf_str(&remove));
 	pk_buf_release(&add);
 	pk_buf_release(&remove);

@@ -341,7 +341,8 @@ static void test_edited_members_are_followed_when_all_want_them(void **state)
 	p = again(p, 1, FOUR, OLD_SERVERS "version=8");
 	joins_in(p, 4, FOUR, 2);
 	expect_correct(p, false, OLD_SERVERS "version=8", NULL);
-	expect_explained(p, OLD, "not newer than /zookeeper/config", add);
+	expect_explained(p, OLD, "not newer than /zookeeper/config\" do=\"write the members",
+			 "Only to undo the last change of members: paddock zk reconfig --add");
 	places_free(p);
 }
 
