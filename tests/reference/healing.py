@@ -36,6 +36,9 @@ def spread_beside_a_database(cluster: ReferenceCluster) -> None:
 
 
 def hide_tasks_from_the_leader(cluster: ReferenceCluster) -> None:
+    """The scheduler suspects its own network only if tasks on two machines are silent, so each machine needs one."""
+    cluster.paddock("cluster rebalance")
+    cluster.eventually(lambda: expect("tasks by machine", crowds(cluster, WEB), [1, 1, 1]))
     leader, before = leader_of(cluster), {task.id for task in cluster.tasks(WEB)}
     leader.run("nft 'add table inet hide; add chain inet hide out { type filter hook output priority 0; }; "
                f"add rule inet hide out ip daddr != {leader.ip} tcp dport 31000-32000 drop'")
@@ -47,11 +50,19 @@ def hide_tasks_from_the_leader(cluster: ReferenceCluster) -> None:
 
 
 def stall_the_leader(cluster: ReferenceCluster) -> None:
-    """The length of the stall is the fault: it is more than a takeover needs, and less than the session."""
-    leader = leader_of(cluster)
-    leader.run("systemctl kill -s STOP paddock-marathon; sleep 4; systemctl kill -s CONT paddock-marathon")
-    expect("the leader after a stall", leader_of(cluster).name, leader.name)
-    expect("a leader was deposed", "leader.deposed" in journals(cluster), False)
+    """A standby replaces the frozen leader, and stays the leader when the old one runs again."""
+    leader, before = leader_of(cluster), {task.id for task in cluster.tasks(WEB)}
+    subscribed = journals(cluster).count("driver.subscribed")
+    leader.run("systemctl kill -s STOP paddock-marathon")
+    cluster.eventually(lambda: expect("the subscriptions for apps and jobs",
+                                      journals(cluster).count("driver.subscribed"), subscribed + 2))
+    expect("the takeover has not waited for the session", "its process makes no progress" in journals(cluster), True)
+    cursor = leader.run("journalctl -n0 -q --show-cursor").split()[-1]
+    leader.run("systemctl kill -s CONT paddock-marathon")
+    leader.wait_says(f"journalctl --after-cursor='{cursor}' -u paddock-marathon", "seat.following")
+    cluster.check()
+    expect("the subscriptions afterwards", journals(cluster).count("driver.subscribed"), subscribed + 2)
+    expect("the tasks", {task.id for task in cluster.tasks(WEB)}, before)
 
 
 def cut_the_leaders_power(cluster: ReferenceCluster) -> Machine:
