@@ -45,6 +45,8 @@ def each_stopped_daemon() -> None:
         cluster.eventually(lambda: expect("the troubles of a healthy cluster", troubles(asked), []))
         cluster.paddock("status", says=r"The daemons run version \S+ \(commit \w+\)")
         cluster.paddock(f"node settings {machine.ip} logs.syslog=tcp://10.0.0.254:514 --no-trial")
+        machine.wait_says("systemctl is-active paddock-logs && ! pidof systemctl", "active")
+        machine.wait_says("systemctl list-jobs", "No jobs")
         for service, kind, unit in table_of_daemons():
             asked.wait_says("paddock cluster list", "")
             machine.run(f"systemctl stop {unit}")
