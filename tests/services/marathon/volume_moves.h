@@ -36,17 +36,20 @@ static void note_reservation(struct world *w, const json_t *accept)
 static void end_trial(struct world *w, json_t *accept, const char *error)
 {
 	json_t *operations = value_at(accept, "operations");
-	size_t last = json_array_size(operations) - 1;
-	const json_t *task = json_array_get(
-		value_at(json_array_get(operations, last), "launch.task_infos"), 0);
 
-	if (!value_is(task, "name", "move-check"))
-		return;
-	assert_null(volume_in(value_at(task, "resources")));
-	world_send(w, json_pack("{ss s{s{sO ss ss*}}}", "type", "UPDATE", "update", "status",
-				"task_id", value_at(task, "task_id"), "state",
-				error != NULL ? "TASK_FAILED" : "TASK_FINISHED", "message", error));
-	json_array_remove(operations, last);
+	for (size_t k = json_array_size(operations); k-- > 0;) {
+		const json_t *task = json_array_get(
+			value_at(json_array_get(operations, k), "launch.task_infos"), 0);
+
+		if (!value_is(task, "name", "move-check"))
+			continue;
+		assert_null(volume_in(value_at(task, "resources")));
+		world_send(w, json_pack("{ss s{s{sO ss ss*}}}", "type", "UPDATE", "update",
+					"status", "task_id", value_at(task, "task_id"), "state",
+					error != NULL ? "TASK_FAILED" : "TASK_FINISHED", "message",
+					error));
+		json_array_remove(operations, k);
+	}
 }
 
 static void list_agents(struct world *w)
