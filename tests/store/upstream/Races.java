@@ -38,6 +38,15 @@ public final class Races {
         }
     }
 
+    /** Returns a latch that opens when a client's listeners have heard of its connection. It is open for other objects. */
+    public static CountDownLatch connection(Object started) {
+        CountDownLatch heard = new CountDownLatch(started instanceof CuratorFramework ? 1 : 0);
+        if (started instanceof CuratorFramework client) {
+            client.getConnectionStateListenable().addListener((same, state) -> heard.countDown());
+        }
+        return heard;
+    }
+
     static void mend() throws CannotCompileException, NotFoundException {
         // The client must have its listener before it connects.
         replaceCalls("imps.TestEnabledSessionExpiredState", "setup", Map.of("start", "{}")).insertAfter("client.start();");
@@ -49,6 +58,13 @@ public final class Races {
         // The queue's cache must have dropped an item before the consumer reads that cache again.
         Patch.change(FRAMEWORK + "recipes.queue.TestDistributedQueue$4").getDeclaredMethod("processWithLockSafety")
             .insertAfter("paddock.Races.awaitCallbacks(val$client);");
+        // A producer's cache must show its last item before the producer compares that cache with the bound again.
+        replaceCalls("recipes.queue.TestBoundedDistributedQueue$4", "call",
+                     Map.of("put", "{ $proceed($$); paddock.Races.awaitCallbacks(client); }"));
+        // A counter must start after its client's event CONNECTED, which would make it report its value once more.
+        replaceCalls("recipes.shared.TestSharedCount$1", "call",
+                     Map.of("start", "{ java.util.concurrent.CountDownLatch heard = paddock.Races.connection($0); "
+                                         + "$proceed(); heard.await(); }"));
         // The second latch must have begun its reset before the first one gives up the leadership.
         replaceCalls("recipes.leader.TestLeaderLatch", "testResettingOfLeadershipAfterConcurrentLeadershipChange",
                      Map.of("reset", "paddock.Races.postponed = $0;",
