@@ -11,8 +11,9 @@
 /*
  * Who has room, and who should lead. Each voter tells the leader twice a tick how it is. A leader
  * whose own disk is low, whose commits take so long that it may take no more writes, or that is
- * about to stop, hands over to one that is better off and has the whole log. Writes are refused
- * when a majority could not keep them: then, and while there is nobody to hand over to.
+ * about to stop, hands over to one that is better off and has the whole log. So does a leader whose
+ * reconfig leaves another server as the only voter. Writes are refused when a majority could not
+ * keep them: then, and while there is nobody to hand over to.
  */
 
 #define HEALTH_FRESH_MS    3000      /* what a voter told counts so long */
@@ -95,6 +96,8 @@ static struct group look_around(const struct server *s)
 		g.low += health > 0 && (health & HEALTH_DISK_LOW) != 0;
 		g.reserved += health > 0 && (health & HEALTH_DISK_RESERVED) != 0;
 		g.silent += health < 0;
+		if (s->members.successor != 0 && members[i].id != s->members.successor)
+			continue;
 		if (!self && (health == 0 || health == HEALTH_DISK_RESERVED) &&
 		    raft_node_progress(s->raft, members[i].id, &match, &recent) && recent &&
 		    match > most) {
@@ -111,6 +114,8 @@ static const char *reason(const struct server *s)
 		return "stopping";
 	if (!has_room(s))
 		return "disk";
+	if (s->members.successor != 0)
+		return "reconfig";
 	return commits_waited_ms(s->commits, s->now_ms) >= WAIT_MOST_MS ? "commit" : NULL;
 }
 

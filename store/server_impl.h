@@ -172,7 +172,8 @@ struct server {
 		bool asked;
 		int64_t give_up_ms, again_ms;
 	} handover;
-	struct { /* the leader's way from one list of members to another */
+	struct {                    /* the leader's way from one list of members to another */
+		uint64_t successor; /* the server that must lead to finish the change, or 0 */
 		bool changing, finishing, failed;
 		/* Before votes are given or taken, those that count are asked whether they may use
 		 * theirs: who may says so, with the nonce of this change. */

@@ -156,14 +156,22 @@ static bool next_change(struct server *s, const struct server_set *want,
 }
 
 /*
- * Of two voters the leader cannot give its own vote away (G12), so it cannot leave one voter alone
- * behind: refused before anything is changed. The other one leads, or a third votes, first.
+ * Of two voters the leader cannot give its own vote away (G12). So if `want` has one voter, and that is
+ * another server, that server must lead and finish the change. Returns it once it votes, and otherwise 0.
  */
-static bool beyond_us(struct server *s, const struct server_set *want)
+static uint64_t last_voter(struct server *s, const struct server_set *want)
 {
-	const struct server_spec *mine = server_set_find(want, (int64_t)s->cfg.id);
+	struct raft_member have[RAFT_NODE_MEMBERS_MAX];
+	size_t count = raft_node_members(s->raft, have, PK_COUNT(have));
 
-	return (mine == NULL || mine->observer) && server_set_voters(want) == 1;
+	for (size_t i = 0; server_set_voters(want) == 1 && i < count; i++) {
+		const struct server_spec *spec = server_set_find(want, (int64_t)have[i].id);
+
+		if (spec != NULL && !spec->observer && have[i].id != s->cfg.id &&
+		    have[i].role == RAFT_NODE_VOTER)
+			return have[i].id;
+	}
+	return 0;
 }
 
 static void on_changed(void *owner, int rc, const struct pk_err *err)
@@ -233,7 +241,7 @@ void members_begin(struct server *s)
 {
 	s->members.changing = s->members.finishing = s->members.failed = false;
 	s->members.retry_at_ms = 0;
-	s->members.asked_for = 0;
+	s->members.asked_for = s->members.successor = 0;
 	s->members.give_up_ms = s->members.absent_since_ms = 0;
 }
 
@@ -447,6 +455,14 @@ static void step_towards(struct server *s, const struct tree_reconfig *r,
 	}
 }
 
+static void step_aside(struct server *s, uint64_t id)
+{
+	s->members.failed = is_blocked(s,
+				       &(struct raft_member){ .id = id, .role = RAFT_NODE_VOTER });
+	if (!s->members.failed && may_vote(s, id, id))
+		s->members.successor = id;
+}
+
 static void step_request(struct server *s, const struct tree_reconfig *r,
 			 const struct server_set *now)
 {
@@ -454,9 +470,12 @@ static void step_request(struct server *s, const struct tree_reconfig *r,
 
 	if (s->members.give_up_ms == 0)
 		s->members.give_up_ms = s->now_ms + GIVE_UP_MS;
+	s->members.successor = 0;
 	if (s->members.failed || s->now_ms > s->members.give_up_ms ||
-	    server_set_parse(&want, r->members, NULL) != 0 || beyond_us(s, &want))
+	    server_set_parse(&want, r->members, NULL) != 0)
 		step_back(s, r, now);
+	else if (last_voter(s, &want) != 0)
+		step_aside(s, last_voter(s, &want));
 	else
 		step_towards(s, r, now, &want);
 	server_set_release(&want);

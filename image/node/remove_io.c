@@ -222,6 +222,16 @@ static void step_agent(struct node *n)
 		     (struct net_http_ask){ .target = "/registrar(1)/registry" });
 }
 
+/* A leader of release 0.2.0 refuses to leave if one other server would remain. */
+static bool leads_store_of_two(const struct node *n, const json_t *machine)
+{
+	json_t *members = value_at(n->state, "members");
+
+	return json_object_size(members) == 2 && n->store_mode != NULL &&
+	       strcmp(n->store_mode, "follower") == 0 &&
+	       members_number(members, value_str(machine, "address")) != NULL;
+}
+
 static void step_store(struct node *n)
 {
 	struct removal *x = n->removal;
@@ -235,6 +245,12 @@ static void step_store(struct node *n)
 			finish(n, NULL);
 	} else if (net_now_ms(n->machine.loop) < x->deadline_ms) {
 		admit_remove(n, x->number);
+	} else if (leads_store_of_two(n, x->machine)) {
+		pk_err_set(
+			&err, PK_ESTATE,
+			"that machine's store server leads the only other one; hand the lead over "
+			"with systemctl restart paddock-store@store on it, and try again");
+		finish(n, &err);
 	} else {
 		pk_err_set(&err, PK_EAGAIN,
 			   "the store has not let go of server %s; try again when it has a quorum",
@@ -291,15 +307,6 @@ static bool refused_without_trust_document(const struct node *n, struct net_http
 	return !has_trust_document;
 }
 
-/* The store's leader cannot give its vote away if one other server would remain. */
-static bool leads_store_of_two(const struct node *n, const json_t *machine)
-{
-	json_t *members = value_at(n->state, "members");
-
-	return json_object_size(members) == 2 && strcmp(n->store_mode, "follower") == 0 &&
-	       members_number(members, value_str(machine, "address")) != NULL;
-}
-
 static void remove_id(struct node *n, struct net_http_req *r, const char *id, json_t *machine)
 {
 	if (machine == NULL)
@@ -310,10 +317,6 @@ static void remove_id(struct node *n, struct net_http_req *r, const char *id, js
 		api_say(r, 503,
 			"the store has no quorum, so the cluster cannot be "
 			"changed; " NODE_RECOVER_HINT);
-	else if (leads_store_of_two(n, machine))
-		api_say(r, 409,
-			"that machine's store server leads the only other one; hand the lead over "
-			"with systemctl restart paddock-store@store on it, and try again");
 	else if (n->removal != NULL || n->recovery != NULL)
 		api_say(r, 409, "another machine is being removed; try again after that");
 	else

@@ -1419,19 +1419,33 @@ static void test_no_leader_leaves_behind_one_that_may_not_vote_yet(void **state)
 	assert_int_equal(members(w), 2);
 }
 
-static void test_the_leader_of_two_voters_does_not_leave_one_alone(void **state)
+static void test_a_leader_hands_over_to_the_last_voter(void **state)
+{
+	struct world *w = *state;
+	int l = sim_leader(w->s), last = (l + 2) % 3;
+	char ids[32];
+
+	join(w, 0, l);
+	snprintf(ids, sizeof(ids), "%d,%d", l + 1, (l + 1) % 3 + 1);
+	sim_crash(w->s, last, true);
+	leave(w, ids);
+	sim_run(w->s, 1000);
+	expect(w, 0, "");
+	assert_int_equal(members(w), 3); /* nothing changes while the last voter is down */
+	sim_start(w->s, last);
+	sim_run(w->s, 3000);
+	expect(w, 0, "reconfig:0 ");
+	assert_int_equal(sim_leader(w->s), last);
+	assert_int_equal(members(w), 1);
+}
+
+static void test_a_leader_may_remain_alone(void **state)
 {
 	struct world *w = *state;
 	int l = sim_leader(w->s);
 	char ids[32];
 
 	join(w, 0, l);
-	snprintf(ids, sizeof(ids), "%d,%d", l + 1, (l + 1) % 3 + 1);
-	leave(w, ids);
-	sim_run(w->s, 2000);
-	expect(w, 0, "reconfig:-13 ");
-	settle(w);
-	assert_int_equal(members(w), 3); /* nothing was changed */
 	snprintf(ids, sizeof(ids), "%d,%d", (l + 1) % 3 + 1, (l + 2) % 3 + 1);
 	leave(w, ids);
 	sim_run(w->s, 2000);
@@ -1724,7 +1738,8 @@ int main(void)
 		T(test_no_vote_is_given_to_one_that_may_not_use_it_yet, setup_one_and_a_spare),
 		T(test_no_vote_is_taken_while_the_others_could_not_decide, setup_members),
 		T(test_no_leader_leaves_behind_one_that_may_not_vote_yet, setup_members),
-		T(test_the_leader_of_two_voters_does_not_leave_one_alone, setup_members),
+		T(test_a_leader_hands_over_to_the_last_voter, setup_members),
+		T(test_a_leader_may_remain_alone, setup_members),
 		T(test_a_wiped_server_comes_back_to_the_same_leader, setup_small),
 		T(test_who_joins_has_no_vote_while_its_log_is_behind_its_state, setup_small),
 		T(test_a_server_killed_when_it_had_just_begun_to_join_finds_the_others,
