@@ -13,6 +13,8 @@ import org.apache.curator.framework.CuratorFramework;
 /** Fixes the order of steps in those tests of Curator that leave it to the speed of threads. No assertion changes. */
 public final class Races {
     private static final String FRAMEWORK = "org.apache.curator.framework.";
+    private static final String START_CONNECTED =
+        "{ java.util.concurrent.CountDownLatch heard = paddock.Races.connection($0); $proceed(); heard.await(); }";
     public static Object postponed;
 
     private static CtMethod replaceCalls(String type, String name, Map<String, String> replacements)
@@ -62,9 +64,11 @@ public final class Races {
         replaceCalls("recipes.queue.TestBoundedDistributedQueue$4", "call",
                      Map.of("put", "{ $proceed($$); paddock.Races.awaitCallbacks(client); }"));
         // A counter must start after its client's event CONNECTED, which would make it report its value once more.
-        replaceCalls("recipes.shared.TestSharedCount$1", "call",
-                     Map.of("start", "{ java.util.concurrent.CountDownLatch heard = paddock.Races.connection($0); "
-                                         + "$proceed(); heard.await(); }"));
+        replaceCalls("recipes.shared.TestSharedCount$1", "call", Map.of("start", START_CONNECTED));
+        // The client must have read the list of servers before the test looks at its copy.
+        replaceCalls("imps.TestReconfiguration", "testBasicGetConfig",
+                     Map.of("start", START_CONNECTED,
+                            "getConnectionString", "{ paddock.Races.awaitCallbacks(client); $_ = $proceed(); }"));
         // The second latch must have begun its reset before the first one gives up the leadership.
         replaceCalls("recipes.leader.TestLeaderLatch", "testResettingOfLeadershipAfterConcurrentLeadershipChange",
                      Map.of("reset", "paddock.Races.postponed = $0;",
