@@ -5,6 +5,7 @@ In as many other runs the clients are paused until their sessions expire. J=4 st
 The results of a failed run are kept in build/false-alarms.
 """
 import collections
+import contextlib
 import json
 import os
 import random
@@ -45,13 +46,17 @@ def cut_power(store: Ensemble, disk: Disk, seconds: float) -> None:
     store.start()
 
 
+def signal_all(pids: list[str], number: signal.Signals) -> None:
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):  # A client may have finished its workload.
+            os.kill(int(pid), number)
+
+
 def pause_clients(command_pid: int) -> None:
     clients = Path(f"/proc/{command_pid}/task/{command_pid}/children").read_text().split()
-    for pid in clients:
-        os.kill(int(pid), signal.SIGSTOP)
+    signal_all(clients, signal.SIGSTOP)
     time.sleep(PAUSE_SECONDS)  # the length of the fault
-    for pid in clients:
-        os.kill(int(pid), signal.SIGCONT)
+    signal_all(clients, signal.SIGCONT)
 
 
 def run_once(store: Ensemble, disk: Disk, number: int) -> list[str] | None:
