@@ -1439,6 +1439,23 @@ static void test_a_leader_hands_over_to_the_last_voter(void **state)
 	assert_int_equal(members(w), 1);
 }
 
+static void test_one_reconfig_replaces_all_voters_by_a_new_one(void **state)
+{
+	struct world *w = *state;
+	char spec[80], line[100];
+
+	join(w, 0, sim_leader(w->s));
+	sim_place(w->s, 3);
+	sim_spec(3, false, spec, sizeof(spec));
+	snprintf(line, sizeof(line), "server.4=%s", spec);
+	client_reconfig(w->all[0].c, &(struct zk_reconfig_req){ .members = pk_bytes_str(line),
+								.config_id = -1 });
+	sim_run(w->s, 4000);
+	expect(w, 0, "reconfig:0 ");
+	assert_int_equal(sim_leader(w->s), 3);
+	assert_int_equal(members(w), 1);
+}
+
 static void test_a_leader_may_remain_alone(void **state)
 {
 	struct world *w = *state;
@@ -1739,6 +1756,7 @@ int main(void)
 		T(test_no_vote_is_taken_while_the_others_could_not_decide, setup_members),
 		T(test_no_leader_leaves_behind_one_that_may_not_vote_yet, setup_members),
 		T(test_a_leader_hands_over_to_the_last_voter, setup_members),
+		T(test_one_reconfig_replaces_all_voters_by_a_new_one, setup_members),
 		T(test_a_leader_may_remain_alone, setup_members),
 		T(test_a_wiped_server_comes_back_to_the_same_leader, setup_small),
 		T(test_who_joins_has_no_vote_while_its_log_is_behind_its_state, setup_small),
