@@ -5,7 +5,9 @@ import json
 import os
 import socket
 import ssl
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Callable, Iterator, Optional, TypeVar
 
@@ -43,6 +45,19 @@ def required() -> Iterator[None]:
 def pauses(first_seconds: float) -> Iterator[float]:
     """Yields pauses that grow to six times the first, so that a long wait takes little CPU from the cluster."""
     return (first_seconds * min(1 + count / 2, 6) for count in itertools.count())
+
+
+@contextlib.contextmanager
+def in_background(work: Callable[[threading.Event], None]) -> Iterator[None]:
+    """Runs `work` in a thread. At the end it sets the event, waits for the thread, and raises the error of `work`."""
+    over = threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        done = pool.submit(work, over)
+        try:
+            yield
+        finally:
+            over.set()
+    done.result()
 
 
 def trace(text: str) -> None:

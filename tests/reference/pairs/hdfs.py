@@ -99,9 +99,9 @@ class Hdfs(Package):
         if self._active:
             with contextlib.suppress(Broken):
                 return ask_one(self._active)
-        app, = (app for app in self.apps() if app["id"] == f"{self.id}/name")
+        tasks = [task for app in self.apps() if app["id"] == f"{self.id}/name" for task in app["tasks"]]
         errors = []
-        for address in (one["ipAddress"] for task in app["tasks"] for one in task.get("ipAddresses", [])):
+        for address in (one["ipAddress"] for task in tasks for one in task.get("ipAddresses", [])):
             try:
                 return ask_one(address)
             except Broken as error:

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Callable, Iterator, Optional
 
-from cluster import Cluster, Refused, required, trace
+from cluster import Cluster, Refused, in_background, required, trace
 from cures import cures_in
 from lab.basics import NeverHappened
 from lab.scenarios import Broken, expect
@@ -98,7 +98,7 @@ def follow_status(workload: Workload) -> None:
 @contextlib.contextmanager
 def keeping_majority(trial: Trial, workload: Workload) -> Iterator[None]:
     """Fails the workload's pair at the end if it has lacked its majority at any time."""
-    def watch() -> None:
+    def watch(over: threading.Event) -> None:
         is_last = False
         while not is_last and not losses:
             is_last = over.wait(WATCH_SECONDS)
@@ -109,13 +109,8 @@ def keeping_majority(trial: Trial, workload: Workload) -> Iterator[None]:
                 losses.append(error)
 
     losses: list[Exception] = []
-    over, thread = threading.Event(), threading.Thread(target=watch, daemon=True)
-    thread.start()
-    try:
+    with in_background(watch):
         yield
-    finally:
-        over.set()
-        thread.join()
     for loss in losses:
         trial.errors[workload] = Broken(f"a majority was down: {loss}\n{trial.errors.get(workload, '')}")
 

@@ -6,7 +6,7 @@ import subprocess
 import threading
 from typing import Any, Iterator, Optional
 
-from cluster import TEAM, Cluster, Refused, pauses, required
+from cluster import TEAM, Cluster, Refused, in_background, pauses, required
 from lab import web
 from lab.machines import Machine
 from lab.reference_clients import FAILURES
@@ -220,20 +220,15 @@ class Workload:
     @contextlib.contextmanager
     def in_use(self) -> Iterator[None]:
         """Writes records in the background, and less often in an operation that takes long."""
-        def keep_writing() -> None:
+        def keep_writing(over: threading.Event) -> None:
             for pause in pauses(self.pause_seconds):
                 if over.wait(pause):
                     return
                 with contextlib.suppress(*ERRORS):
                     self.write_next()
 
-        over, thread = threading.Event(), threading.Thread(target=keep_writing, daemon=True)
-        thread.start()
-        try:
+        with in_background(keep_writing):
             yield
-        finally:
-            over.set()
-            thread.join()
 
     def check_serves(self) -> None:
         """Waits until all instances run and take a record. No acknowledged record may be missing then."""
