@@ -85,7 +85,8 @@ def a_printed_failure_counts_with_any_status() -> None:
 def a_missing_need_fails_unless_allowed() -> None:
     with repository() as r:
         r.steps("commit", history=f"{PYTHON} -m lab.released", make="make -s absent", part="echo NOT RUN: a scenario",
-                conda=f"PATH=/absent {PYTHON} -c 'from lab import conda; conda.package(\"vault\")'")
+                conda=f"PATH=/absent PADDOCK_TEST_TOOLS=build/empty {PYTHON} -c "
+                      "'from lab import conda; conda.package(\"vault\")'")
         r.shell(".ci/run", 1, "NOT RUN: history\nNOT RUN: make\nNOT RUN: part\nNOT RUN: conda")
         r.shell("ALLOW_NOT_RUN=history,make,part .ci/run", 1)
         r.shell("ALLOW_NOT_RUN=history,make,part,conda .ci/run")
