@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "marathon/numbers.h"
 #include "marathon/slots.h"
 #include "tests/services/marathon/volume_world.h"
 
@@ -62,6 +63,14 @@ static int number_of(const Mesos__TaskInfo *task)
 
 static const struct volume *successor_of(struct world *w, const struct volume *original);
 
+/* A numbered app shrinks by one member at a time, and its surplus members must run meanwhile. */
+static int slots_in_use(const struct sim *s)
+{
+	const struct instance *any = s->w.m->instances;
+
+	return s->instances + (s->numbered && any != NULL ? numbers_surplus(any->service) : 0);
+}
+
 static void judge_launch(struct world *w, struct volume *v, const Mesos__TaskInfo *task)
 {
 	struct sim *s = (struct sim *)w;
@@ -72,7 +81,7 @@ static void judge_launch(struct world *w, struct volume *v, const Mesos__TaskInf
 	if (w->verbose)
 		printf("    launch %s on %s with data %d; expected %d %d %d\n", v->task,
 		       v->agent->id, v->data, s->expected[0], s->expected[1], s->expected[2]);
-	require(w, slot < s->instances && s->expected[slot] == v->data && !v->is_unfinished,
+	require(w, slot < slots_in_use(s) && s->expected[slot] == v->data && !v->is_unfinished,
 		v->data == 0 ? "rule 2: an instance that had data starts empty"
 			     : "rule 1: an instance starts on data that is not its own");
 	EACH_VOLUME(other, w)
@@ -216,11 +225,12 @@ static void start_empty(struct sim *s)
 	json_auto_t *list = get(s, "/v2/volumes");
 	json_t *item;
 	size_t k;
+	int slots = slots_in_use(s);
 
 	if (!post(s, "/v2/volumes/start-empty", json_pack("{ss}", "id", "db")))
 		return;
 	json_array_foreach (value_at(list, "persistent"), k, item)
-		if (value_is(item, "state", "lost") && value_int(item, "slot") < s->instances)
+		if (value_is(item, "state", "lost") && value_int(item, "slot") < slots)
 			s->expected[value_int(item, "slot")] = 0;
 	EACH_VOLUME(v, &s->w)
 	{
