@@ -21,11 +21,11 @@ class Repository:
         self.top = top
         self.env = {"PATH": "/usr/bin:/bin", "HOME": str(top), "O": BUILD}
         shutil.copytree(Path(ROOT, "tests/lab"), top / "tests/lab")
-        for script in (".ci/run", ".ci/suites", "tests/store/upgrade/old"):
+        for script in (".ci/run", ".ci/suites", ".ci/list-opened", "tests/store/upgrade/old"):
             (top / script).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(Path(ROOT, script), top / script)
         self.shell("git init -q")
-        self.commit({"Makefile": MAKEFILE, ".gitignore": "/build\n/.ci/results\n"})
+        self.commit({"Makefile": MAKEFILE, ".gitignore": "/build\n/.ci/results\n/.ci/opened\n"})
 
     def shell(self, command: str, status: int = 0, says: str = "") -> str:
         done = subprocess.run(["bash", "-c", command], cwd=self.top, env=self.env, text=True, stdout=subprocess.PIPE,
@@ -138,6 +138,23 @@ def the_long_tier_resumes() -> None:
         r.shell(".ci/suites lacking", says="^\n")
         r.commit({"store/tree.c": ""})
         r.shell(".ci/suites lacking", says="^store\n")
+
+
+@scenario
+def a_result_depends_on_the_scripts_that_its_step_opened() -> None:
+    with repository() as r:
+        r.commit({"tests/one.py": "import shared", "tests/two.py": "import shared; exit(1)", "tests/shared.py": "",
+                  ".ci/steps": "".join(f"long alone {name} part - any code {PYTHON} tests/{name}.py\n"
+                                       for name in ("one", "two"))})
+        r.shell(".ci/run long", 1, "FAILED: two")
+        r.commit({"tests/one.py": "import shared; pass"})
+        r.shell(".ci/run long", 1, r"FAILED at \w{8}, and unchanged since: two")
+        r.commit({"tests/two.py": "import shared"})
+        r.shell(".ci/suites lacking", says="^two\n")
+        for file in ("tests/shared.py", "tests/added.py", "store/tree.c"):
+            r.shell(".ci/run long && .ci/suites lacking", says="\n\n$")
+            r.commit({file: "pass"})
+            r.shell(".ci/suites lacking", says="^one two\n")
 
 
 @scenario
