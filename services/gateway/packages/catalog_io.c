@@ -208,6 +208,20 @@ bool catalog_is_ready(struct catalog *c, uint64_t ticket, const char *name, cons
 	return ready;
 }
 
+bool catalog_needs_unread(const struct catalog *c, const char *name, const char *version)
+{
+	bool has_unread = false;
+
+	for (size_t i = 0; i < c->count; i++) {
+		const struct source *s = c->sources[i];
+
+		if (name != NULL ? has_package(s, name, version) : s->repository != NULL)
+			return false;
+		has_unread |= is_untried(s);
+	}
+	return has_unread;
+}
+
 static json_t *trouble_of(const struct source *s)
 {
 	const char *skipped = s->repository != NULL ? repository_warning(s->repository) : NULL;

@@ -162,6 +162,11 @@ static void on_timer(void *owner)
 {
 	struct operation *op = owner;
 
+	if (op->ticket != 0 && ++op->catalog_waits < OPERATION_CATALOG_WAITS_MAX &&
+	    catalog_needs_unread(op->all->catalog, op->wanted_name, op->wanted_version)) {
+		net_timer_start(op->timer, OPERATION_CATALOG_WAIT_MS, 0);
+		return;
+	}
 	if (op->ticket != 0)
 		catalog_warn(op->all->catalog, op->wanted_name, op->wanted_version, op->warnings);
 	op->ticket = 0;

@@ -16,9 +16,10 @@
 #include "packages/catalog_io.h"
 #include "packages/packages_io.h"
 
-#define OPERATIONS_MAX            256
-#define OPERATION_BODY_BYTES_MAX  (256u << 10)
-#define OPERATION_CATALOG_WAIT_MS 10000 /* for a repository that this gateway has not read yet */
+#define OPERATIONS_MAX              256
+#define OPERATION_BODY_BYTES_MAX    (256u << 10)
+#define OPERATION_CATALOG_WAIT_MS   10000 /* for a repository that this gateway has not read yet */
+#define OPERATION_CATALOG_WAITS_MAX 32 /* while no other one can answer; longer than any download */
 
 struct operation;
 typedef void step_f(struct operation *op);
@@ -65,6 +66,7 @@ struct operation {
 	struct net_timer *timer;
 	struct upstream *upstream;
 	uint64_t ticket; /* not 0: it waits for the catalog */
+	unsigned catalog_waits;
 	const char *wanted_name, *wanted_version;
 };
 

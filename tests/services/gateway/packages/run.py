@@ -9,6 +9,7 @@ import shutil
 import signal
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -407,6 +408,38 @@ def bad_repository_blocks_no_other() -> None:
         says("the others", done.stdout, "postgres", "echo")
         says("the warning", done.stderr, "the repository web")
         c.package("repo", "rm", "web")
+
+
+class SlowServer(Server):
+    prompt = threading.Event()
+
+    def do_GET(self) -> None:
+        self.send_response(200)
+        self.end_headers()
+        while not self.prompt.wait(1):
+            self.wfile.write(b" ")
+        self.wfile.write(self.document)
+
+
+@scenario
+def package_of_a_slow_repository_is_awaited() -> None:
+    c = cluster()
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_port()), SlowServer) as server, \
+            ThreadPoolExecutor() as pool, contextlib.ExitStack() as ends:
+        pool.submit(server.serve_forever)
+        ends.callback(server.shutdown)
+        ends.callback(SlowServer.prompt.set)
+        SlowServer.prompt.set()
+        c.package("repo", "add", "slow", f"http://127.0.0.1:{server.server_address[1]}/")
+        SlowServer.prompt.clear()
+        c.kill("gateway.1")
+        c.up()
+        wait_for("the gateway", lambda: c.run("package", "describe", "echo").returncode == 0, SECONDS, 0.2)
+        described = pool.submit(c.post, "/package/describe", {"packageName": "remote"})
+        says("a search, which the others can answer", c.run("package", "search").stderr, "slow is still being read")
+        SlowServer.prompt.set()
+        expect(f"the answer: {described.result().text}", described.result().status, 200)
+        c.package("repo", "rm", "slow")
 
 
 @scenario
