@@ -116,12 +116,13 @@ class SecureCluster:
         FIXTURE_CHECKS.append(self.check_exits)
         return self
 
-    def __exit__(self, failure: Optional[type[BaseException]], *_: object) -> None:
+    def __exit__(self, _: object, failure: Optional[BaseException], __: object) -> None:
         with contextlib.closing(self):
-            for log in sorted(glob.glob(os.path.join(self.dir, "*/log"))) if failure is not None else []:
-                print(f"--- {log}", *(line[:300] for line in read(log).splitlines()[-6:]), sep="\n")
             if failure is None:
                 self.check_exits()
+            elif not isinstance(failure, SystemExit) or failure.code:
+                for log in sorted(glob.glob(os.path.join(self.dir, "*/log"))):
+                    print(f"--- {log}", *(line[:300] for line in read(log).splitlines()[-6:]), sep="\n")
 
     def close(self) -> None:
         self.watched.clear()
