@@ -86,6 +86,8 @@ bool spread_note_drop(struct marathon *m, const struct instance *i)
 	bool is_first = failures_of(m, instance_agent(i), ALL_SERVICES) == 0;
 	bool was_under_way = i->staged_at < value_int(last, "at");
 
+	if (MUTANT(full_agent_gets_work))
+		return false;
 	if (is_first)
 		marathon_note(m, PK_LOG_WARN, "agent.avoided",
 			      "host=%s reason=\"it could not launch a task\"", instance_host(i));
@@ -114,8 +116,7 @@ int64_t spread_rank(const struct marathon *m, const struct demand *d, const json
 	bool avoided = failures_of(m, agent, ALL_SERVICES) > 0 ||
 		       failures_of(m, agent, d->service->id) >= FAILURES_MIN;
 
-	return spread_crowd(d->crowds, place) +
-	       (avoided && !MUTANT(full_agent_gets_work) ? RANK_AVOIDED : 0);
+	return spread_crowd(d->crowds, place) + (avoided ? RANK_AVOIDED : 0);
 }
 
 static void prune(json_t *table, int64_t before)
