@@ -155,6 +155,9 @@ def a_result_depends_on_the_scripts_that_its_step_opened() -> None:
             r.shell(".ci/run long && .ci/suites lacking", says="\n\n$")
             r.commit({file: "pass"})
             r.shell(".ci/suites lacking", says="^one two\n")
+        r.shell(f"echo __pycache__ >>.git/info/exclude; {PYTHON} -m py_compile tests/shared.py && .ci/run long")
+        r.commit({"tests/shared.py": "pass  # Python has read only its bytecode."})
+        r.shell(".ci/suites lacking", says="^one two\n")
 
 
 @scenario
