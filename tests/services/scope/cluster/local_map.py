@@ -53,10 +53,10 @@ class LocalMap(SecureCluster):
         self.announcement = self.up(*["--secure"] * self.secure, "--servers=1", "--masters=1")
         return self
 
-    def __exit__(self, failure: Optional[type[BaseException]], *rest: object) -> None:
+    def __exit__(self, kind: object, failure: Optional[BaseException], trace: object) -> None:
         if failure is not None:
             print(self.run("map").stdout)
-        super().__exit__(failure, *rest)
+        super().__exit__(kind, failure, trace)
 
     def spawn(self, *args: str) -> "subprocess.Popen[str]":
         patience = ["--timeout=120s"] if args[0] in ("map", "flows", "run", "audit", "status") else []
