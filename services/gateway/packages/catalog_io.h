@@ -38,9 +38,10 @@ uint64_t catalog_ticket(struct catalog *c);
 /* Begins to read the repositories that are due. Returns whether a request from the moment `ticket` has nothing to wait
  * for. With a `name`, the repositories behind the first one that has the package are not looked at. */
 bool catalog_is_ready(struct catalog *c, uint64_t ticket, const char *name, const char *version);
-/* Returns whether only a repository that is still unread could have the package, or without a `name` any package. */
+/* Returns whether some repository is still unread, and none of the others has the package. With a NULL `name`, any
+ * repository that has been read counts as having it. */
 bool catalog_needs_unread(const struct catalog *c, const char *name, const char *version);
-/* Appends a sentence for each of the repositories of catalog_is_ready that is faulty or still unread. */
+/* Appends a sentence for each repository that is faulty or still unread, up to the first one with the package. */
 void catalog_warn(const struct catalog *c, const char *name, const char *version, json_t *warnings);
 
 /* Returns the first repository with the package, borrowed until the next turn; or NULL. `version` may be NULL. Sets

@@ -19,7 +19,8 @@
 #define OPERATIONS_MAX              256
 #define OPERATION_BODY_BYTES_MAX    (256u << 10)
 #define OPERATION_CATALOG_WAIT_MS   10000 /* for a repository that this gateway has not read yet */
-#define OPERATION_CATALOG_WAITS_MAX 32 /* while no other one can answer; longer than any download */
+/* A request repeats that wait while catalog_needs_unread holds. Together, the waits exceed LOAD_DOWNLOAD_MS. */
+#define OPERATION_CATALOG_WAITS_MAX 32
 
 struct operation;
 typedef void step_f(struct operation *op);
@@ -65,8 +66,8 @@ struct operation {
 	step_f *step;
 	struct net_timer *timer;
 	struct upstream *upstream;
-	uint64_t ticket; /* not 0: it waits for the catalog */
-	unsigned catalog_waits;
+	uint64_t ticket;        /* not 0: it waits for the catalog */
+	unsigned catalog_waits; /* counts up to OPERATION_CATALOG_WAITS_MAX */
 	const char *wanted_name, *wanted_version;
 };
 
