@@ -69,7 +69,7 @@ image-closing: image-staged
 image-mixed: image-staged
 	@ONLY=mixed $(PROVE) tests/image/secure.py
 
-## make image-faults  power cuts in first boots and updates; ROUNDS=30 SEED=1 FIRMWARE=bios
+## make image-arm64   an appliance for arm64 joins a cluster of amd64 machines; after tests/lib/deps arm64
 image-arm64: $(PROGRAMS) $(WEB_PACKAGES)
 	@$(FOR_ARM64) image-staged && ONLY=mixed-architectures $(PROVE) tests/image/arm64.py
 
@@ -78,9 +78,11 @@ image-arm64: $(PROGRAMS) $(WEB_PACKAGES)
 image-sealing:
 	@$(PROVE) tests/image/sealing.py
 
+## make image-encryption   disk keys in a TPM, encrypted further disks, and the overlay on WireGuard; ONLY=tpm
 image-encryption: image-staged
 	@ONLY=$(or $(ONLY),tpm$(comma)wireguard) $(PROVE) tests/image/encryption.py
 
+## make image-faults  power cuts in first boots and updates; ROUNDS=30 SEED=1 FIRMWARE=bios
 image-faults: image-staged
 	@ONLY=$(or $(ONLY),cut) ROUNDS=$(or $(ROUNDS),30) $(PROVE) tests/image/run.py
 
