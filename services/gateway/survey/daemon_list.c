@@ -271,6 +271,11 @@ void daemon_list_note_word(json_t *daemon, const char *word, struct pk_bytes ans
 	free(text);
 }
 
+void daemon_list_note_tls_port(json_t *store, uint16_t port)
+{
+	add_port(store, "tls", "zookeeper", port, NULL);
+}
+
 /* Flags are numbers in one report, and text in another. */
 static int64_t number_at(const json_t *report, const char *key)
 {

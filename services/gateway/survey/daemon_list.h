@@ -40,7 +40,10 @@ void daemon_list_add_machines(json_t *daemon_list,
 /* Takes version, role and ports from the store's answer to srvr, conf or envi. Those to srvr and mntr
  * are also kept as they are. */
 void daemon_list_note_word(json_t *daemon, const char *word, struct pk_bytes answer);
-/* Takes them from the JSON of the daemon's own report. A node's report adds its machine's daemons. */
+/* Adds the port at which a store server speaks TLS with the cluster's certificate. */
+void daemon_list_note_tls_port(json_t *store, uint16_t port);
+/* Takes version, role and ports from the JSON of the daemon's own report. A node's report adds its
+ * machine's daemons. */
 void daemon_list_note_report(json_t *daemon_list, json_t *daemon, const json_t *report);
 /* Takes version and commit from the value of PK_BUILD_FIELD (base/version.h), which may be NULL. */
 void daemon_list_note_build(json_t *daemon, const char *field);

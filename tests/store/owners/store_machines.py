@@ -45,6 +45,17 @@ def a_client_fills_the_store() -> None:
 
 
 @scenario
+def silent_server_keeps_its_tls_port() -> None:
+    """Commands must not turn to the usual port, which may show a company's certificate when the server is back."""
+    with new_site() as site:
+        one, = site.cluster(1)
+        one.run("pkill -STOP -x paddock-store")
+        one.run(f"PADDOCK_CONTEXT={ADMIN} paddock zk ls /", status=3, says=f"no session with {one.ip}:2281 ")
+        one.run("pkill -CONT -x paddock-store")
+        one.wait_says(f"PADDOCK_CONTEXT={ADMIN} paddock zk ls /", "zookeeper")
+
+
+@scenario
 def three_machines_replace_zookeeper() -> None:
     with new_site() as site:
         machines = [site.add() for _ in range(3)]
