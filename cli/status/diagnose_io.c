@@ -96,6 +96,9 @@ void diagnose(const struct cli *c, const struct health *h, struct net_loop *l, s
 				 h->servers[i].port,
 				 mistake != NULL ? mistake : state_of(&pairs[i]));
 	}
+	out->is_final = out->mistake;
+	for (size_t i = 0; i < h->count; i++)
+		out->is_final &= mistake_of(c, &pairs[i]) != NULL;
 	for (size_t i = 0; i < 2 * h->count; i++)
 		pk_buf_release(&asks[i].answer);
 	free(pairs);

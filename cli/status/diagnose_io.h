@@ -11,7 +11,8 @@
 #define DIAGNOSE_MS 1000 /* the longest that diagnose takes */
 
 struct diagnosis {
-	bool mistake;   /* waiting does not help: the options for TLS do not fit the port */
+	bool mistake;   /* the options for TLS do not fit a server, which `text` names */
+	bool is_final;  /* they fit no server, so waiting does not help */
 	char text[400]; /* one sentence */
 };
 

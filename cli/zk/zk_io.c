@@ -239,7 +239,7 @@ static int await_session(struct zks *z)
 
 	net_timer_start(end, c->set.timeout_ms, 0);
 	net_timer_start(patience, PATIENCE_MS, 0);
-	while (z->state == ZKC_CONNECTING && !z->timed_out && !z->interrupted && !d.mistake) {
+	while (z->state == ZKC_CONNECTING && !z->timed_out && !z->interrupted && !d.is_final) {
 		net_loop_turn(z->loop, true);
 		if (!z->impatient && !z->timed_out)
 			continue;

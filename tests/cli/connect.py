@@ -3,10 +3,11 @@ or do not."""
 import os
 import re
 import shutil
+import socket
 import subprocess
 import time
 
-from lib import BUILD, ENV, R, WAIT_S, check, expect, free_block, here, run, wait_until
+from lib import BUILD, ENV, PADDOCK, R, WAIT_S, check, expect, free_block, here, run, wait_until
 
 
 def test_one_tells_of_all(base: int) -> None:
@@ -20,17 +21,41 @@ def test_one_tells_of_all(base: int) -> None:
            out=R("127.0.0.1:1 +down"))
 
 
+def start_store(folder: str, plain: int, secure: int) -> "subprocess.Popen[bytes]":
+    with open(f"{folder}/{plain}.cfg", "w", encoding="utf-8") as f:
+        f.write(f"dataDir=data-{plain}\nclientPort={plain}\nclientPortAddress=127.0.0.1\nsecureClientPort={secure}\n"
+                "ssl.keyStore.location=certs/server.pem\nssl.trustStore.location=certs/ca.pem\n"
+                "admin.enableServer=false\n")
+    return subprocess.Popen([f"{os.path.abspath(BUILD)}/paddock-store", f"{plain}.cfg"], cwd=folder, env=ENV,
+                            stderr=subprocess.DEVNULL)
+
+
+def one_unfit_server_ends_no_wait(folder: str, unfit: int, options: list[str]) -> None:
+    """The other server starts only after the command has asked both why it gets no session."""
+    late = free_block()
+    with socket.create_server(("127.0.0.1", late)) as listener:
+        command = subprocess.Popen([PADDOCK, "zk", "ls", "-S", f"127.0.0.1:{unfit},127.0.0.1:{late}", "--timeout=60s",
+                                    *options], env=ENV, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        listener.settimeout(WAIT_S)
+        while True:
+            with listener.accept()[0] as connection:
+                if connection.recv(4) == b"srvr":
+                    break
+    server = start_store(folder, late + 1, late)
+    try:
+        said = command.communicate()[0]
+        check("one unfit server ends no wait for the others", said == b"zookeeper\n", said)
+    finally:
+        server.terminate()
+        server.wait(WAIT_S)
+
+
 def test_tls() -> None:
     folder, plain, secure = f"{here}/tls", free_block(), free_block() + 1
     os.mkdir(folder)
     shutil.copy("examples/make-certs.sh", folder)
     subprocess.run([f"{folder}/make-certs.sh"], check=True, stdout=subprocess.DEVNULL)
-    with open(f"{folder}/zoo.cfg", "w", encoding="utf-8") as f:
-        f.write(f"dataDir=data\nclientPort={plain}\nclientPortAddress=127.0.0.1\nsecureClientPort={secure}\n"
-                "ssl.keyStore.location=certs/server.pem\nssl.trustStore.location=certs/ca.pem\n"
-                "admin.enableServer=false\n")
-    server = subprocess.Popen([f"{os.path.abspath(BUILD)}/paddock-store", "zoo.cfg"], cwd=folder, env=ENV,
-                              stderr=subprocess.DEVNULL)
+    server = start_store(folder, plain, secure)
     ca, cert = ["--ca", f"{folder}/certs/ca.pem"], ["--cert", f"{folder}/certs/client.pem"]
     try:
         wait_until("it serves", lambda: run("status", "--server", f"127.0.0.1:{plain}").returncode == 0)
@@ -46,6 +71,7 @@ def test_tls() -> None:
             expect(f"zk: {name}", ["zk", "ls", "-S", f"127.0.0.1:{port}", *options], 3, err=R(say))
             check(f"zk: {name}: said soon", time.monotonic() - begin < 5)
             expect(f"status: {name}", ["status", "--server", f"127.0.0.1:{port}", *options], 3, out=R(say))
+        one_unfit_server_ends_no_wait(folder, plain, ["--tls", *ca, *cert])
     finally:
         server.terminate()
         server.wait(WAIT_S)
