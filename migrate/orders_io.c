@@ -131,7 +131,8 @@ int mig_resume(struct mig_run *run, const struct mig_order *order, struct pk_err
 }
 
 /* A follower without its stream drops its clients. In client mode, the copies of ephemeral nodes
- * go, and the target's first contender then leads beside the source's. */
+ * go, and the target's first contender then leads beside the source's. A stop that is in the record
+ * is no longer in question: the command only finishes it, perhaps while the follower shuts down. */
 static int check_clients_survive_stop(struct mig_run *run, struct pk_err *err)
 {
 	const struct mig_state *state = &run->state;
@@ -139,8 +140,10 @@ static int check_clients_survive_stop(struct mig_run *run, struct pk_err *err)
 	const char *election = state->survey.sync.election;
 	struct mig_clients clients;
 
+	if (state->record.sync_stopped)
+		return 0;
 	if (state->record.client_mode
-		    ? *election == '\0' || state->record.sync_stopped
+		    ? *election == '\0'
 		    : !mig_store_joined(state, follower) ||
 			      !mig_store_is(&state->survey.store[follower], ZK_MOVE_FOLLOWING))
 		return 0;

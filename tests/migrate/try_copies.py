@@ -1,6 +1,7 @@
 """Client mode says "done" only when the data are there, and no step of a runbook does harm."""
 import json
 import threading
+from pathlib import Path
 
 from kazoo.security import READ_ACL_UNSAFE
 
@@ -160,6 +161,19 @@ def stop_spares_a_followers_clients() -> None:
         on_a.stop()
         desk.do("sync stop")
         expect_words(desk.text(f"export --source-zk={b.hosts()} data"), "move its version-2 away")
+
+
+@scenario
+def stop_that_was_killed_is_finished() -> None:
+    with Desk() as desk:
+        a, b = desk.cluster(), desk.cluster()
+        desk.do(f"start {desk.between(a, b)}")
+        desk.do(HAND_OVER)
+        desk.client(a)
+        record, = Path(desk.folder).glob("state/*/state.json")
+        record.write_text(json.dumps({**json.loads(record.read_text()), "sync_stopped": True}))
+        expect_words(desk.text("sync stop"), "The sync has stopped. The target owns the tree.")
+        desk.client(b).create("/served-alone")
 
 
 @scenario
