@@ -28,6 +28,7 @@ struct net_heartbeat_watch {
 	enum net_heartbeat_state state;
 	struct line lines[1 + DIALS];
 	struct line *current; /* the line of the last beat, or else the first */
+	int64_t read_us;      /* when the last beat was read */
 	int misses;           /* waits or dials since the last beat */
 };
 
@@ -96,16 +97,6 @@ static bool line_read(struct line *line)
 	return false;
 }
 
-/* Returns the time since the last beat, or 0 if the kernel does not tell. */
-static int64_t line_quiet_ms(const struct line *line)
-{
-	struct tcp_info info = { 0 };
-	socklen_t len = sizeof(info);
-
-	pk_ignore(getsockopt(line->fd, IPPROTO_TCP, TCP_INFO, &info, &len), "see above");
-	return info.tcpi_last_data_recv;
-}
-
 /* ---- the watch ------------------------------------------------------------------------------- */
 
 static void keep_only(struct net_heartbeat_watch *w, struct line *kept)
@@ -135,15 +126,28 @@ static void read_beats(struct net_heartbeat_watch *w)
 	if (heard != NULL && w->state != NET_HEARTBEAT_MISSING) {
 		w->state = NET_HEARTBEAT_HEARD;
 		w->misses = 0;
+		w->read_us = net_now_fresh_us();
 		keep_only(w, heard);
 	} else if (heard != NULL || w->current->stream == NULL) {
 		end(w);
 	}
 }
 
+/* Returns the time since the last beat came. An emulated kernel may not tell; then it counts from the reading. */
+static int64_t quiet_ms(const struct net_heartbeat_watch *w)
+{
+	struct tcp_info info;
+	socklen_t len = sizeof(info);
+
+	if (getsockopt(w->current->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	    len >= offsetof(struct tcp_info, tcpi_last_ack_recv))
+		return info.tcpi_last_data_recv;
+	return (net_now_fresh_us() - w->read_us) / 1000;
+}
+
 static void await_next_beat(struct net_heartbeat_watch *w)
 {
-	int64_t left_ms = OVERDUE_MS - line_quiet_ms(w->current);
+	int64_t left_ms = OVERDUE_MS - quiet_ms(w);
 
 	if (left_ms > 0) {
 		net_timer_start(w->timer, left_ms, 0);
