@@ -80,8 +80,9 @@ struct ag_executor {
 	size_t completed_count;
 	void *stream; /* of a connected v1 executor */
 	bool connected;
-	bool recovered;               /* restored from a checkpoint, and not connected since */
-	bool excused;                 /* its deadline was put off after a pause of the agent */
+	bool recovered; /* restored from a checkpoint, and not connected since */
+	bool excused;   /* its deadline was put off after a pause of the agent */
+	bool overdue;   /* it is built in, and has missed its first deadline to subscribe again */
 	int64_t deadline_ms;          /* when its container will be destroyed */
 	const struct ag_cause *cause; /* why the agent destroys it, or NULL */
 	struct ag_usage usage;
@@ -194,7 +195,7 @@ struct ag_executor *ag_executor_add(struct agent *a, struct ag_framework *f, uin
 Mesos__ContainerID *ag_container_id(struct agent *a);
 struct agent_run ag_executor_run(struct agent *a, const struct ag_executor *x);
 bool ag_executor_builtin(const struct ag_executor *x);
-/* Returns whether the agent waits for the executor to subscribe again. */
+/* Returns whether the agent waits with its registration for the executor to subscribe again. */
 bool ag_executor_awaited(const struct ag_executor *x);
 /* Sets the deadline of an executor that must subscribe again, counted from now. */
 void ag_executor_await(struct agent *a, struct ag_executor *x);

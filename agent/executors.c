@@ -13,6 +13,8 @@
 /* Mesos's executors pause between two attempts for up to Mesos's reregistration timeout, which is at
  * most this long. */
 #define INHERITED_MS 15000
+/* A built-in executor always subscribes again, but a busy machine or its task's CPU limit can delay it. */
+#define OVERDUE_MS   60000
 
 static const struct ag_cause exited = { STATE(FAILED), REASON(EXECUTOR_TERMINATED),
 					"Executor terminated", NULL };
@@ -90,13 +92,18 @@ bool ag_executor_builtin(const struct ag_executor *x)
 
 bool ag_executor_awaited(const struct ag_executor *x)
 {
-	return x->recovered && x->saved->subscribed && !x->saved->stopping && !x->saved->exited;
+	return x->recovered && x->saved->subscribed && !x->saved->stopping && !x->saved->exited &&
+	       !x->overdue;
+}
+
+static int64_t reregistration_ms(const struct agent *a, const struct ag_executor *x)
+{
+	return a->cfg.reregister_timeout_ms + (x->saved->inherited ? INHERITED_MS : 0);
 }
 
 void ag_executor_await(struct agent *a, struct ag_executor *x)
 {
-	x->deadline_ms = a->now_ms + a->cfg.reregister_timeout_ms +
-			 (x->saved->inherited ? INHERITED_MS : 0);
+	x->deadline_ms = a->now_ms + reregistration_ms(a, x);
 }
 
 bool ag_executor_idle(const struct ag_executor *x)
@@ -306,8 +313,7 @@ static struct ag_cause exit_cause(struct agent *a, const struct ag_executor *x,
 		return timed_out(a, never_came, a->cfg.register_timeout_ms);
 	if (x->cause == &never_returned)
 		return timed_out(a, never_returned,
-				 a->cfg.reregister_timeout_ms +
-					 (x->saved->inherited ? INHERITED_MS : 0));
+				 reregistration_ms(a, x) + (x->overdue ? OVERDUE_MS : 0));
 	if (x->cause != NULL)
 		return *x->cause;
 	if (end->message != NULL)
@@ -377,6 +383,15 @@ static void excuse_own_pause(struct agent *a, struct ag_executor *x)
 	x->deadline_ms = a->now_ms + CATCH_UP_MS;
 }
 
+/* The agent registers without this executor, so that its other tasks do not become unreachable. */
+static void note_overdue(struct agent *a, struct ag_executor *x)
+{
+	ag_note(a, PK_LOG_WARN, "executor.overdue", "container=%s", x->saved->container_id->value);
+	x->overdue = true;
+	x->deadline_ms = a->now_ms + OVERDUE_MS;
+	ag_wake(a);
+}
+
 void ag_executors_step(struct agent *a)
 {
 	bool heartbeat = ag_due(a, a->heartbeat_ms);
@@ -391,6 +406,8 @@ void ag_executors_step(struct agent *a)
 			continue;
 		if (x->saved->stopping)
 			destroy(a, x, &exited);
+		else if (ag_executor_awaited(x) && ag_executor_builtin(x))
+			note_overdue(a, x);
 		else
 			destroy(a, x, x->saved->subscribed ? &never_returned : &never_came);
 	}

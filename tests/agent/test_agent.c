@@ -258,6 +258,38 @@ static void test_an_executor_that_does_not_return_is_destroyed(void **state)
 	expect_effects("*destroy *TASK_LOST*REREGISTRATION_TIMEOUT*");
 }
 
+/* The agent registers at the usual time, because its other tasks must not become unreachable. */
+static void restart_without_the_command_executor(void)
+{
+	fix_master_says(f, KIND(run_task), COMMAND);
+	assert_int_equal(call(SUBSCRIBE("")), 0);
+	assert_int_equal(fix_restart(f, RESOURCES), 0);
+	pk_buf_clear(&f->effects);
+	fix_elapse(f, 2000);
+	assert_null(strstr(pk_buf_str(&f->effects), "destroy"));
+	expect_effects("*ReregisterSlave*");
+	fix_master_says(f, KIND(slave_reregistered), REGISTERED);
+}
+
+static void test_a_slow_builtin_executor_keeps_its_task(void **state)
+{
+	f = *state;
+	restart_without_the_command_executor();
+	fix_elapse(f, 50000);
+	assert_int_equal(call(SUBSCRIBE("")), 0);
+	fix_elapse(f, 100000);
+	assert_null(strstr(pk_buf_str(&f->effects), "destroy"));
+}
+
+static void test_a_builtin_executor_that_hangs_is_destroyed(void **state)
+{
+	f = *state;
+	restart_without_the_command_executor();
+	fix_elapse(f, 60000);
+	container_exits(9);
+	expect_effects("*destroy *did not reregister within 62secs*");
+}
+
 /* Time passes, but the agent takes no step. */
 static void stand_still(int64_t ms)
 {
@@ -637,6 +669,8 @@ int main(void)
 		TEST(test_a_group_that_was_saved_in_part_does_not_run),
 		TEST(test_recovery_repeats_updates_and_kills),
 		TEST(test_an_executor_that_does_not_return_is_destroyed),
+		TEST(test_a_slow_builtin_executor_keeps_its_task),
+		TEST(test_a_builtin_executor_that_hangs_is_destroyed),
 		TEST(test_an_executor_may_still_return_after_a_pause_of_the_agent),
 		TEST(test_pauses_do_not_excuse_an_executor_for_ever),
 		TEST(test_a_master_that_is_silent_or_gone_is_dialled_anew),
