@@ -104,7 +104,19 @@ class Machine:
         self.configure()
         self.start("node")
 
+    def end_tools(self) -> None:
+        """Kills the programs that the node is running. A systemctl would otherwise ask the next boot for a restart."""
+        node = self.daemons["node"].process if "node" in self.daemons else None
+        if node is None or node.poll() is not None:
+            return
+        os.kill(node.pid, signal.SIGSTOP)
+        os.waitid(os.P_PID, node.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        for children in Path(f"/proc/{node.pid}/task").glob("*/children"):
+            for child in children.read_text().split():
+                os.kill(int(child), signal.SIGKILL)
+
     def power_off(self) -> None:
+        self.end_tools()
         while self.daemons:
             self.daemons.popitem()[1].kill()
         self.requests_done = self.read("requests").count("\n")
