@@ -131,8 +131,8 @@ int mig_resume(struct mig_run *run, const struct mig_order *order, struct pk_err
 }
 
 /* A follower without its stream drops its clients. In client mode, the copies of ephemeral nodes
- * go, and the target's first contender then leads beside the source's. A stop that is in the record
- * is no longer in question: the command only finishes it, perhaps while the follower shuts down. */
+ * go, and the target's first contender then leads beside the source's. A stop that is already
+ * recorded is not checked again, because the follower may be shutting down by then. */
 static int check_clients_survive_stop(struct mig_run *run, struct pk_err *err)
 {
 	const struct mig_state *state = &run->state;

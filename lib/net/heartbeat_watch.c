@@ -133,7 +133,8 @@ static void read_beats(struct net_heartbeat_watch *w)
 	}
 }
 
-/* Returns the time since the last beat came. An emulated kernel may not tell; then it counts from the reading. */
+/* Returns the time since the last beat came. Without TCP_INFO, as under qemu-user, it returns the
+ * time since that beat was read. */
 static int64_t quiet_ms(const struct net_heartbeat_watch *w)
 {
 	struct tcp_info info;

@@ -31,7 +31,7 @@ def start_store(folder: str, plain: int, secure: int) -> "subprocess.Popen[bytes
 
 
 def one_unfit_server_ends_no_wait(folder: str, unfit: int, options: list[str]) -> None:
-    """The other server starts only after the command has asked both why it gets no session."""
+    """The second server starts only after the command has found that its options do not fit the first."""
     late = free_block()
     with socket.create_server(("127.0.0.1", late)) as listener:
         command = subprocess.Popen([PADDOCK, "zk", "ls", "-S", f"127.0.0.1:{unfit},127.0.0.1:{late}", "--timeout=60s",

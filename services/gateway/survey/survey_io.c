@@ -165,7 +165,7 @@ static void ask_daemon(struct survey *s, json_t *daemon)
 	const struct pk_daemon *row = pk_daemon_of_kind(value_str(daemon, "kind"));
 	struct daemon_query q = daemon_query_of(s, daemon);
 
-	/* Commands need this port also if the server is silent now. */
+	/* Commands need a store server's TLS port, even if that server does not answer now. */
 	if (q.port != daemon_list_main_port(daemon))
 		daemon_list_note_tls_port(daemon, q.port);
 	for (size_t i = 0; row == &pk_daemons[DAEMON_STORE] && i < PK_COUNT(words); i++) {
