@@ -26,6 +26,7 @@ PAGE = {"Accept": "text/html,*/*"}
 HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
              "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ=="}
 BUFFERS_MIB = 64    # far more than the kernel holds for two connections
+SURVEY_ANSWER_S = 5
 
 
 def echo_app(app_id: str, name: str) -> web.Json:
@@ -358,6 +359,41 @@ def daemons_are_listed_with_their_ports() -> None:
     started = {number for d in c.daemons().values() for key, number in d.items()
                if key.endswith("port") and key not in ("peer_port", "election_port")}
     expect("ports", {port["port"] for d in listing["daemons"] for port in d["ports"]}, started)
+
+
+@contextlib.contextmanager
+def stopped(name: str) -> Iterator[None]:
+    pid = c.daemons()[name]["pid"]
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def connections_of_gateway(name: str) -> set[str]:
+    """Returns the gateway's ends of its connections to a daemon."""
+    ports = [number for key, number in c.daemons()[name].items() if key.endswith("port")]
+    rows = subprocess.check_output(["ss", "-Htnp", " or ".join(f"dport = :{port}" for port in ports)], text=True)
+    return {row.split()[3] for row in rows.splitlines() if f"pid={c.daemons()['gateway.1']['pid']}," in row}
+
+
+@scenario
+def daemons_are_not_blamed_for_a_stall_of_the_gateway() -> None:
+    def problems_after_stall(name: str) -> object:
+        earlier = connections_of_gateway(name)
+        with ThreadPoolExecutor() as pool:
+            with contextlib.ExitStack() as stall:
+                with stopped(name):
+                    listing = pool.submit(get, "/paddock/v1/daemons")
+                    wait_for(f"a question to {name}", lambda: connections_of_gateway(name) - earlier)
+                    stall.enter_context(stopped("gateway.1"))
+                time.sleep(SURVEY_ANSWER_S + 0.5)    # the length of the fault
+            return listing.result()["problems"]
+
+    for name in "dns.1", "server.1":
+        wait_for("no problem", lambda: not get("/paddock/v1/daemons")["problems"], step=0.5)
+        expect(f"the problems after a stall during a question to {name}", problems_after_stall(name), [])
 
 
 @scenario

@@ -6,6 +6,7 @@
 #include "api/value.h"
 #include "base/mem.h"
 #include "net/http_parser.h"
+#include "net/pulse.h"
 #include "net/tls_policy.h"
 
 #define HEAD_BYTES_MAX  (64u << 10)
@@ -19,7 +20,8 @@ struct pending {
 	void *subject;
 	struct net_stream *stream; /* NULL while it waits for its turn */
 	struct net_timer *timer;
-	int64_t begun_ms;
+	int64_t begun_ms, pulse_mark;
+	unsigned repeats;
 	struct http_parser *parser;
 	struct pk_buf body;
 	struct outcome outcome;
@@ -34,10 +36,12 @@ struct inquiries {
 	void *owner;
 	struct pendings waiting, running;
 	size_t running_count, at_once;
+	struct net_pulse *pulse;
 	json_t *heard; /* the set of hosts that have shown life; NULL: silent hosts get the whole timeout */
 	int64_t least_ms, slowest_ms;
 };
 
+static void begin_attempt(struct pending *p);
 static void begin_some(struct inquiries *s);
 
 static const char **text_of(struct daemon_query *q, size_t i)
@@ -47,7 +51,7 @@ static const char **text_of(struct daemon_query *q, size_t i)
 	return i < PK_COUNT(all) ? all[i] : NULL;
 }
 
-static void pending_free(struct pending *p)
+static void end_attempt(struct pending *p)
 {
 	static const struct net_stream_ops nobody;
 
@@ -55,11 +59,16 @@ static void pending_free(struct pending *p)
 		net_stream_bind(p->stream, &nobody, NULL);
 		net_stream_close(p->stream, "answered");
 	}
-	for (size_t i = 0; text_of(&p->daemon_query, i) != NULL; i++)
-		free((char *)(uintptr_t)*text_of(&p->daemon_query, i));
 	net_timer_free(p->timer);
 	http_parser_free(p->parser);
 	pk_buf_release(&p->body);
+}
+
+static void pending_free(struct pending *p)
+{
+	end_attempt(p);
+	for (size_t i = 0; text_of(&p->daemon_query, i) != NULL; i++)
+		free((char *)(uintptr_t)*text_of(&p->daemon_query, i));
 	free(p);
 }
 
@@ -88,6 +97,12 @@ static void finish(struct pending *p, const char *failure)
 {
 	struct inquiries *s = p->all;
 
+	if (failure != NULL && net_pulse_was_disturbed(s->pulse, p->pulse_mark, patience_ms(p)) &&
+	    p->repeats++ < NET_PULSE_REPEATS_MAX) {
+		end_attempt(p);
+		begin_attempt(p);
+		return;
+	}
 	p->outcome.daemon_query = &p->daemon_query;
 	p->outcome.failure = failure;
 	p->outcome.body = pk_buf_bytes(&p->body);
@@ -97,7 +112,10 @@ static void finish(struct pending *p, const char *failure)
 	s->running_count--;
 	pending_free(p);
 	begin_some(s);
-	if (inquiries_are_idle(s) && s->idle != NULL)
+	if (!inquiries_are_idle(s))
+		return;
+	net_pulse_stop(s->pulse);
+	if (s->idle != NULL)
 		s->idle(s->owner);
 }
 
@@ -202,28 +220,35 @@ static void on_open(void *owner)
 	pk_buf_release(&request);
 }
 
-static void begin_some(struct inquiries *s)
+static void begin_attempt(struct pending *p)
 {
 	static const struct net_stream_ops ops = {
 		.on_open = on_open, .on_bytes = on_bytes, .on_eof = on_eof, .on_close = on_close
 	};
+	struct inquiries *s = p->all;
+	const struct net_connect_opts to = { .host = p->daemon_query.host,
+					     .port = p->daemon_query.port,
+					     .tls = p->daemon_query.tls,
+					     .timeout_ms = s->timeout_ms };
+
+	p->outcome = (struct outcome){ 0 };
+	p->parser = p->daemon_query.word == NULL ? http_parser_new(false, HEAD_BYTES_MAX) : NULL;
+	p->timer = net_timer_new(s->loop, on_timeout, p);
+	p->begun_ms = net_now_ms(s->loop);
+	p->pulse_mark = net_pulse_begin(s->pulse);
+	net_timer_start(p->timer, s->heard != NULL ? s->least_ms : s->timeout_ms, 0);
+	p->stream = net_connect(s->loop, &to, &ops, p);
+}
+
+static void begin_some(struct inquiries *s)
+{
 	struct pending *p;
 
 	while (s->running_count < s->at_once && (p = TAILQ_FIRST(&s->waiting)) != NULL) {
-		const struct net_connect_opts to = { .host = p->daemon_query.host,
-						     .port = p->daemon_query.port,
-						     .tls = p->daemon_query.tls,
-						     .timeout_ms = s->timeout_ms };
-
 		TAILQ_REMOVE(&s->waiting, p, next);
 		TAILQ_INSERT_TAIL(&s->running, p, next);
 		s->running_count++;
-		p->parser = p->daemon_query.word == NULL ? http_parser_new(false, HEAD_BYTES_MAX)
-							 : NULL;
-		p->timer = net_timer_new(s->loop, on_timeout, p);
-		p->begun_ms = net_now_ms(s->loop);
-		net_timer_start(p->timer, s->heard != NULL ? s->least_ms : s->timeout_ms, 0);
-		p->stream = net_connect(s->loop, &to, &ops, p);
+		begin_attempt(p);
 	}
 }
 
@@ -269,7 +294,8 @@ struct inquiries *inquiries_new(struct net_loop *l, int64_t timeout_ms, net_call
 				 .timeout_ms = timeout_ms,
 				 .idle = idle,
 				 .owner = owner,
-				 .at_once = INQUIRIES_AT_ONCE };
+				 .at_once = INQUIRIES_AT_ONCE,
+				 .pulse = net_pulse_new(l) };
 	TAILQ_INIT(&s->waiting);
 	TAILQ_INIT(&s->running);
 	return s;
@@ -284,6 +310,7 @@ void inquiries_free(struct inquiries *s)
 	TAILQ_CONCAT(&s->running, &s->waiting, next);
 	TAILQ_FOREACH_SAFE (p, &s->running, next, next)
 		pending_free(p);
+	net_pulse_free(s->pulse);
 	json_decref(s->heard);
 	free(s);
 }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/version.h"
 #include "framework/detect_io.h"
+#include "net/pulse.h"
 #include "recipes/election.h"
 #include "recipes/leadership_io.h"
 #include "recipes/mirror.h"
@@ -45,6 +46,9 @@ struct survey {
 	size_t reads; /* of the store, under way */
 	bool has_members;
 	struct net_timer *step, *store_timeout;
+	struct net_pulse *pulse; /* runs with store_timeout */
+	int64_t pulse_mark;
+	unsigned store_repeats;
 	struct inquiries *inquiries;
 	char *fields;
 };
@@ -223,6 +227,12 @@ static void ask_new_daemons(struct survey *s)
 
 /* ---- reading the store ----------------------------------------------------------------------- */
 
+static void wait_for_store(struct survey *s)
+{
+	s->pulse_mark = net_pulse_begin(s->pulse);
+	net_timer_start(s->store_timeout, SURVEY_ANSWER_MS, 0);
+}
+
 static void read_done(struct survey *s)
 {
 	if (--s->reads == 0)
@@ -373,7 +383,7 @@ static void read_store_at(struct survey *s, const struct daemon_query *server)
 				    server->host, server->port);
 	struct pk_err err = PK_ERR_INIT;
 
-	net_timer_start(s->store_timeout, SURVEY_ANSWER_MS, 0);
+	wait_for_store(s);
 	if (read_store(s, &(struct zkc_io_config){ .servers = address, .tls = server->tls },
 		       &err) != 0)
 		daemon_list_problem(s->daemon_list, "The store cannot be read: %s.", err.text);
@@ -396,10 +406,8 @@ static bool add_control_machines(struct survey *s)
 	return s->has_members;
 }
 
-static void leave_store(void *owner)
+static void leave_store(struct survey *s)
 {
-	struct survey *s = owner;
-
 	if (s->store_step == STORE_FIND || s->reads > 0)
 		daemon_list_problem(
 			s->daemon_list,
@@ -409,10 +417,22 @@ static void leave_store(void *owner)
 		add_named_servers(s);
 	s->store_step = STORE_LEFT;
 	net_timer_stop(s->store_timeout);
+	net_pulse_stop(s->pulse);
 	source_leave(&s->masters);
 	source_leave(&s->schedulers);
 	ask_for_agents(s);
 	step_soon(s);
+}
+
+static void on_store_timeout(void *owner)
+{
+	struct survey *s = owner;
+
+	if (net_pulse_was_disturbed(s->pulse, s->pulse_mark, SURVEY_ANSWER_MS) &&
+	    s->store_repeats++ < NET_PULSE_REPEATS_MAX)
+		wait_for_store(s);
+	else
+		leave_store(s);
 }
 
 /* ---- the survey ------------------------------------------------------------------------------ */
@@ -449,7 +469,8 @@ struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg,
 		.schedulers = { .survey = s, .kind = "scheduler" },
 	};
 	s->step = net_timer_new(l, on_step, s);
-	s->store_timeout = net_timer_new(l, leave_store, s);
+	s->store_timeout = net_timer_new(l, on_store_timeout, s);
+	s->pulse = net_pulse_new(l);
 	s->inquiries = inquiries_new(l, SURVEY_ANSWER_MS, step_soon, s);
 	inquiries_skip_silent_hosts(s->inquiries, SURVEY_SILENT_HOST_MS);
 	s->fields = cfg->authorization != NULL
@@ -464,7 +485,7 @@ struct survey *survey_start(struct net_loop *l, const struct survey_config *cfg,
 		survey_free(s);
 		return NULL;
 	}
-	net_timer_start(s->store_timeout, SURVEY_ANSWER_MS, 0);
+	wait_for_store(s);
 	step_soon(s);
 	return s;
 }
@@ -485,6 +506,7 @@ void survey_free(struct survey *s)
 	source_release(&s->schedulers);
 	net_timer_free(s->step);
 	net_timer_free(s->store_timeout);
+	net_pulse_free(s->pulse);
 	net_tls_free(s->anonymous);
 	json_decref(s->daemon_list);
 	free(s->fields);
