@@ -14,6 +14,7 @@ SINGLE = "/shop/single"
 STEADY = {"/blog/web": 2, apps.NOTES: 2, apps.PACKAGE: 1, apps.DATABASE: 1, SINGLE: 1}  # nobody changes their instances
 DEPLOYED_INSTANCES = len(MACHINES)  # so that spreading leads to each machine, also to a full one
 NOTICE_SECONDS = 25    # for health checks to notice that a machine has gone or returned
+JUMP_SECONDS = 1       # by which a jump of a clock may differ from its recorded time
 DEPLOY_SECONDS = 45
 RECOVERY_SECONDS = 180
 JUDGED_PERCENT_MIN = 10  # of the requests from the first fault until the end of the last one is noticed
@@ -30,6 +31,14 @@ def is_unsettled(fault: Occurrence, begin: float, end: float) -> bool:
         fault.begun >= begin or fault.ended <= end)
 
 
+def is_open_during_jump(fault: Occurrence, request: Request) -> bool:
+    """Returns whether a clock jumps ahead during the request, which a busy HAProxy takes for a timeout."""
+    if fault.event.kind != "clock":
+        return False
+    jump = fault.begun if int(fault.event.detail) > 0 else fault.ended
+    return request.begun - JUMP_SECONDS <= jump <= request.ended + JUMP_SECONDS
+
+
 def excused_share(h: History, probe: Probe, request: Request) -> float:
     """Returns the probability with which faults may fail the request. It is 1 on a faulty machine, and on one that
     knows no task that it can reach. Elsewhere it is the share of the app's tasks that are on unsettled machines."""
@@ -39,7 +48,8 @@ def excused_share(h: History, probe: Probe, request: Request) -> float:
     away = {fault.event.machine for fault in faults
             if fault.event.kind in STOPPING or fault.event.machine == probe.machine
             and fault.event.kind == "kill" and fault.event.detail == probe.way == "dns"}
-    if probe.machine in unsettled | away:
+    if probe.machine in unsettled | away or probe.way == "lb" and any(
+            fault.event.machine == probe.machine and is_open_during_jump(fault, request) for fault in faults):
         return 1
     away |= {other for fault in faults for link in fault.event.links() if probe.machine in link
              for other in link if other != probe.machine}

@@ -38,6 +38,9 @@ def a_request_may_fail_only_without_a_reachable_task() -> None:
     expect("on a full disk", judged("90:disk:m1:70", "m4"), ["rule 1"])
     expect("cut off, with a task of its own", judged("50:partition:m1:70:isolated", "m1"), ["rule 1"])
     expect("cut off from all tasks", judged("50:partition:m1:70:isolated", "m2"), [])
+    for fault, rules in (("100:clock:m1:20:90", []), ("80:clock:m1:20:-3600", []), ("90:clock:m1:20:90", ["rule 1"]),
+                         ("100:clock:m1:20:-3600", ["rule 1"]), ("100:clock:m2:20:90", ["rule 1"])):
+        expect(f"with {fault}", judged(fault, "m2"), rules)
     for fault in ("95:power:m2:70", "50:loss:m2:70", "50:memory:m2:70", "95:firewall:m2:0", "50:hang:m2:70",
                   "50:slow:m2:70:10", "95:partition:m2:70:deaf"):
         expect(f"{fault}, with the task there", judged(fault, "m2"), [])
