@@ -1,9 +1,10 @@
-"""A wrong wall clock for the daemons of a packaged machine. It needs `make build/jepsen-clock.so`."""
+"""A wrong wall clock for a daemon, or for those of a packaged machine. It needs `make build/jepsen-clock.so`."""
 import contextlib
 import os
 import shutil
 import struct
-from typing import Iterator
+from pathlib import Path
+from typing import ContextManager, Iterator
 
 from lab.basics import BUILD
 from lab.machines import ASAN_OPTIONS, Machine
@@ -21,9 +22,20 @@ def prepare(machine: Machine) -> None:
                   f"{ASAN_OPTIONS}:verify_asan_link_order=0\n")
 
 
+def new_clock(path: Path) -> dict[str, str]:
+    """Returns the environment in which a program uses that clock."""
+    path.write_bytes(bytes(FILE_BYTES))
+    return {"LD_PRELOAD": f"{BUILD}/jepsen-clock.so", "PADDOCK_CLOCK": str(path),
+            "ASAN_OPTIONS": f"{os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"}
+
+
+def shifted(machine: Machine, seconds: int) -> ContextManager[None]:
+    return shifted_clock(machine.root / FILE[1:], seconds)
+
+
 @contextlib.contextmanager
-def shifted(machine: Machine, seconds: int) -> Iterator[None]:
-    with open(machine.root / FILE[1:], "r+b") as file:
+def shifted_clock(path: Path, seconds: int) -> Iterator[None]:
+    with open(path, "r+b") as file:
         os.pwrite(file.fileno(), struct.pack("<q", seconds * 10**9), WALL_OFFSET)
         try:
             yield

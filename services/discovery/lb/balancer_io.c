@@ -167,6 +167,11 @@ static void on_died(void *owner)
 	balancer_update(b, false);
 }
 
+static void on_needs_reload(void *owner)
+{
+	balancer_update(owner, true);
+}
+
 static void on_retry(void *owner)
 {
 	json_object_del(((struct balancer *)owner)->refused, HAPROXY_HTTPS_PART);
@@ -207,7 +212,8 @@ struct balancer *balancer_open(struct net_loop *l, const struct balancer_owner *
 		.forgive = net_timer_new(l, on_forgive, b),
 		.haproxy = haproxy_open(l, o->cfg,
 					&(struct haproxy_owner){ b, on_refused, on_applied,
-								 report_drained, on_died },
+								 report_drained, on_died,
+								 on_needs_reload },
 					err),
 	};
 	if (b->haproxy == NULL) {

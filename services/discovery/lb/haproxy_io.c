@@ -160,6 +160,14 @@ static void on_hung(void *owner)
 	pk_ignore(pk_pidfd_send_signal(h->pidfd, SIGKILL, NULL), "it may have ended");
 }
 
+static void on_clock_jumped(void *owner)
+{
+	const struct haproxy *h = owner;
+
+	LOG_WARN("lb.clock_jumped", "action=reload");
+	h->out.needs_reload(h->out.owner);
+}
+
 bool haproxy_is_silent(const struct haproxy *h)
 {
 	return watchdog_is_silent(h->watchdog);
@@ -168,9 +176,11 @@ bool haproxy_is_silent(const struct haproxy *h)
 /* Makes `pidfd` that of the running HAProxy; -1: none runs. The former one is not closed. */
 static void set_running(struct haproxy *h, int pidfd)
 {
+	const struct watchdog_owner owner = { h, on_hung, on_clock_jumped };
+
 	net_watch_free(h->end);
 	watchdog_free(h->watchdog);
-	h->watchdog = pidfd >= 0 ? watchdog_new(h->loop, h->folder, on_hung, h) : NULL;
+	h->watchdog = pidfd >= 0 ? watchdog_new(h->loop, h->folder, &owner) : NULL;
 	h->pidfd = pidfd;
 	h->end = pidfd >= 0 ? net_watch_new(h->loop, pidfd, on_end, h, NULL) : NULL;
 	net_timer_start(h->watch, WATCH_MS, WATCH_MS);

@@ -26,6 +26,8 @@ struct haproxy_owner {
 	void (*retired)(void *owner);                      /* haproxy_oldest has risen */
 	/* No HAProxy serves: apply the text again. */
 	void (*died)(void *owner);
+	/* HAProxy serves, but may run no more health checks: apply the text again. */
+	void (*needs_reload)(void *owner);
 };
 
 /* Locks cfg->work_dir, and borrows cfg for life. On failure it returns NULL and sets `err`. */

@@ -9,9 +9,10 @@ import signal
 import socket
 import ssl
 import subprocess
+from pathlib import Path
 from typing import Any, Optional
 
-from lab import web
+from lab import clocks, web
 from lab.basics import die_with_parent, free_port, need, task_ports, wait_for
 from lab.cluster import Cluster, processes_below
 from lab.marathon import Marathon
@@ -147,6 +148,24 @@ def lb_replaces_a_haproxy_that_hangs() -> None:
         wait_for("its end", lambda: "lb.haproxy_died" in site.lb.log(), 90, 0.3)
         site.lb.wait_ready()
         expect("the new HAProxy's answer", site.get("nobody").status, 503)
+
+
+@scenario
+def lb_reloads_after_a_jump_of_the_clock() -> None:
+    """A HAProxy that is busy during a jump of 30 days runs no more health checks."""
+    with Cluster(agents=0) as cluster:
+        site, clock = Site(cluster), Path(cluster.folder, "clock")
+        site.lb.stop()
+        site.lb.env = clocks.new_clock(clock)
+        site.lb.start()
+        site.lb.wait_ready()
+        site.wait_servers(0)
+        reloads = site.lb.log().count("lb.reloaded")
+        with clocks.shifted_clock(clock, 30 * 86400):
+            wait_for("a reload", lambda: site.lb.log().count("lb.reloaded") > reloads)
+            site.wait_servers(0)
+            expect("the new HAProxy's answer", site.get("nobody").status, 503)
+            expect("the reasons in the log", site.lb.log().count("lb.clock_jumped"), 1)
 
 
 @scenario
