@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import signal
 import socket
 import ssl
@@ -57,8 +58,12 @@ class Site:
     def page(self, path: str) -> str:
         return web.request("GET", self.lb.url + path).text
 
+    def count_servers(self) -> int:
+        """Leaves out the backends that only run a health check, as HAProxy 2.2 needs one for HTTP/2."""
+        return re.sub(r"(?m)^backend \S+_check\d+\n(  .*\n)*", "", self.page("/_haproxy_getconfig")).count("  server ")
+
     def wait_servers(self, count: int) -> None:
-        wait_for(f"{count} servers", lambda: self.page("/_haproxy_getconfig").count("  server ") == count)
+        wait_for(f"{count} servers", lambda: self.count_servers() == count)
         # The previous HAProxy shares the socket, and routes by its old configuration until it has handled its signal.
         holders = ["ss", "-Hltnp", f"sport = {self.http}"]
         wait_for("the old HAProxy to stop accepting", lambda: subprocess.check_output(holders).count(b"pid=") <= 1)

@@ -15,7 +15,7 @@ discovery-servers: $(PROGRAMS)
 
 ## make oldest-haproxy-check   the balancer with the HAProxy of Debian 11; ONLY=lb-labels
 .PHONY: oldest-haproxy-check
-oldest-haproxy-check: $(PROGRAMS)
+oldest-haproxy-check: $(PROGRAMS) $(O)/jepsen-clock.so
 	@$(PROVE) tests/services/discovery/oldest.py
 
 ## make feeds-check   balancers and nodes follow schedulers of this version and of the last release; ONLY=released
