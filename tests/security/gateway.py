@@ -26,7 +26,6 @@ PAGE = {"Accept": "text/html,*/*"}
 HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
              "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ=="}
 BUFFERS_MIB = 64    # far more than the kernel holds for two connections
-SURVEY_ANSWER_S = 5
 
 
 def echo_app(app_id: str, name: str) -> web.Json:
@@ -372,23 +371,27 @@ def stopped(name: str) -> Iterator[None]:
 
 
 def connections_of_gateway(name: str) -> set[str]:
-    """Returns the gateway's ends of its connections to a daemon."""
+    """Returns the gateway's ends of its established connections to a daemon."""
     ports = [number for key, number in c.daemons()[name].items() if key.endswith("port")]
     rows = subprocess.check_output(["ss", "-Htnp", " or ".join(f"dport = :{port}" for port in ports)], text=True)
-    return {row.split()[3] for row in rows.splitlines() if f"pid={c.daemons()['gateway.1']['pid']}," in row}
+    owner = f"pid={c.daemons()['gateway.1']['pid']},"
+    return {row.split()[3] for row in rows.splitlines() if row.startswith("ESTAB") and owner in row}
 
 
 @scenario
 def daemons_are_not_blamed_for_a_stall_of_the_gateway() -> None:
     def problems_after_stall(name: str) -> object:
-        earlier = connections_of_gateway(name)
+        earlier, sessions = connections_of_gateway(name), connections_of_gateway("server.1")
+        expect("the gateway is connected to the store", bool(sessions), True)
         with ThreadPoolExecutor() as pool:
             with contextlib.ExitStack() as stall:
                 with stopped(name):
                     listing = pool.submit(get, "/paddock/v1/daemons")
                     wait_for(f"a question to {name}", lambda: connections_of_gateway(name) - earlier)
                     stall.enter_context(stopped("gateway.1"))
-                time.sleep(SURVEY_ANSWER_S + 0.5)    # the length of the fault
+                # A session outlasts the survey's timeout, so that timeout has expired when the store ends it.
+                wait_for("the store to drop the gateway", lambda: not sessions & connections_of_gateway("server.1"),
+                         step=0.3)
             return listing.result()["problems"]
 
     for name in "dns.1", "server.1":
