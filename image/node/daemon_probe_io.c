@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/pulse.h"
 #include "net/tls_policy.h"
 #include "node/disks_io.h"
 #include "node/node_impl.h"
@@ -26,6 +27,10 @@ struct daemon_probe {
 	void *owner;
 	struct net_timer *start, *timeout;
 	char problem[PK_ERR_TEXT_BYTES];
+
+	struct net_pulse *pulse; /* a pause of paddock-node is no failure of a daemon */
+	int64_t pulse_mark;
+	unsigned repeats;
 
 	/* The connection is kept between rounds, because a TLS handshake is the main cost. */
 	struct net_http_client *client;
@@ -48,8 +53,17 @@ static int64_t now_ms(const struct daemon_probe *p)
 
 static void finish(struct daemon_probe *p, const char *problem)
 {
+	net_pulse_stop(p->pulse);
+	p->repeats = 0;
 	snprintf(p->problem, sizeof(p->problem), "%s", problem);
 	p->done(p->owner);
+}
+
+/* Returns true, and counts a repeat, if a request may have failed because this process stood still. */
+static bool repeats_after_stall(struct daemon_probe *p)
+{
+	return net_pulse_was_disturbed(p->pulse, p->pulse_mark, NODE_PROBE_MS) &&
+	       p->repeats++ < NET_PULSE_REPEATS_MAX;
 }
 
 static void disconnect(struct daemon_probe *p)
@@ -218,13 +232,23 @@ static void end_word(struct daemon_probe *p)
 		take_members(p, pk_buf_str(&p->answer));
 }
 
-static void give_up(void *owner)
+static void give_up(struct daemon_probe *p)
 {
-	struct daemon_probe *p = owner;
-
 	pk_buf_clear(&p->answer);
 	disconnect(p);
 	end_word(p);
+}
+
+static void on_word_timeout(void *owner)
+{
+	struct daemon_probe *p = owner;
+
+	if (repeats_after_stall(p)) {
+		disconnect(p);
+		ask_word(p, p->word);
+	} else {
+		give_up(p);
+	}
 }
 
 static void on_word_bytes(void *owner, struct pk_bytes in)
@@ -246,7 +270,7 @@ static void on_word_closed(void *owner, const char *reason)
 
 	(void)reason;
 	p->stream = NULL;
-	if (p->word != NULL && p->answer.len == 0 && p->is_reused)
+	if (p->word != NULL && p->answer.len == 0 && (p->is_reused || repeats_after_stall(p)))
 		ask_word(p, p->word);
 	else if (p->word != NULL)
 		end_word(p);
@@ -274,6 +298,7 @@ static void ask_word(struct daemon_probe *p, const char *word)
 	net_stream_write(p->stream, pk_bytes_str(word));
 	if (net_tls_is_active(tls))
 		net_stream_write(p->stream, pk_bytes_str(ZK_WORD_KEEP));
+	p->pulse_mark = net_pulse_begin(p->pulse);
 	net_timer_start(p->timeout, NODE_PROBE_MS, 0);
 }
 
@@ -311,18 +336,19 @@ static void on_http_done(void *owner, const struct net_http_answer *a, const str
 {
 	struct daemon_probe *p = owner;
 
-	p->timed_out = err != NULL && err->code == PK_ETIMEDOUT;
 	if (err == NULL) {
+		p->timed_out = false;
 		take_answer(p, a);
 		return;
 	}
-	/* The daemon may have closed the old connection, or moved to another port. */
-	bool tries_again = p->is_reused && !p->timed_out;
 	disconnect(p);
-	if (tries_again)
+	/* The daemon may have closed the old connection, or moved to another port. */
+	if ((p->is_reused && err->code != PK_ETIMEDOUT) || repeats_after_stall(p)) {
 		ask_path(p);
-	else
-		ask_systemd(p);
+		return;
+	}
+	p->timed_out = err->code == PK_ETIMEDOUT;
+	ask_systemd(p);
 }
 
 static void ask_path(struct daemon_probe *p)
@@ -344,6 +370,7 @@ static void ask_path(struct daemon_probe *p)
 		p->client = net_http_client_new(n->machine.loop, &opts);
 		p->connected_ms = now_ms(p);
 	}
+	p->pulse_mark = net_pulse_begin(p->pulse);
 	net_http_call(p->client,
 		      &(struct net_http_ask){ .target = d->health, .timeout_ms = NODE_PROBE_MS },
 		      &ops, p);
@@ -396,7 +423,8 @@ struct daemon_probe *daemon_probe_new(struct node *n, enum daemon_id id, net_cal
 		.node = n, .id = id, .done = done, .owner = owner, .unit_asked_ms = -RUNNING_UNIT_MS
 	};
 	p->start = net_timer_new(n->machine.loop, on_start, p);
-	p->timeout = net_timer_new(n->machine.loop, give_up, p);
+	p->timeout = net_timer_new(n->machine.loop, on_word_timeout, p);
+	p->pulse = net_pulse_new(n->machine.loop);
 	return p;
 }
 
@@ -404,6 +432,7 @@ void daemon_probe_free(struct daemon_probe *p)
 {
 	net_timer_free(p->start);
 	net_timer_free(p->timeout);
+	net_pulse_free(p->pulse);
 	disconnect(p);
 	pk_buf_release(&p->answer);
 	free(p);

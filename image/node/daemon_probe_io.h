@@ -1,7 +1,8 @@
 /*
  * node/daemon_probe_io.h - asks one daemon of this machine how it is, and systemd why it does not answer.
  *
- * The probe of the store also sets the node's store_mode and members.
+ * The probe of the store also sets the node's store_mode and members. A request that fails after this
+ * process stood still (net/pulse.h) is repeated.
  */
 #ifndef PK_NODE_DAEMON_PROBE_IO_H
 #define PK_NODE_DAEMON_PROBE_IO_H

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 
+import health  # noqa: F401 (it adds its scenarios)
 import settings  # noqa: F401 (it adds its scenarios)
 from lab.basics import BUILD, need
 from lab.collector import ZIPKIN, Sink
