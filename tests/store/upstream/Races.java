@@ -9,6 +9,7 @@ import javassist.CannotCompileException;
 import javassist.CtMethod;
 import javassist.NotFoundException;
 import org.apache.curator.framework.CuratorFramework;
+import org.awaitility.Awaitility;
 
 /** Fixes the order of steps in those tests of Curator that leave it to the speed of threads. No assertion changes. */
 public final class Races {
@@ -49,9 +50,21 @@ public final class Races {
         return heard;
     }
 
+    /** Throws if the znode stays for ten seconds, which is far below the default interval of the check for expiry. */
+    public static void awaitExpiry(CuratorFramework client, String path) {
+        Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> client.checkExists().forPath(path) == null);
+    }
+
     static void mend() throws CannotCompileException, NotFoundException {
         // The client must have its listener before it connects.
         replaceCalls("imps.TestEnabledSessionExpiredState", "setup", Map.of("start", "{}")).insertAfter("client.start();");
+        replaceCalls("recipes.cache.TestPathChildrenCache", "testParentContainerMissing",
+                     Map.of("start", "if (!($0 instanceof " + FRAMEWORK + "CuratorFramework)) $proceed($$);",
+                            "awaitLatch", "{ client.start(); $_ = $proceed($$); }"));
+        // The server must have written the deletion of an expired znode before the client looks for it.
+        for (String test : new String[] {"testBasic", "testBasicInBackground"}) {
+            replaceCalls("imps.TestTtlNodes", test, Map.of("sleep", "paddock.Races.awaitExpiry(client, \"/a/b/c\");"));
+        }
         // The holder of the lease must be counted before it wakes the thread that reads the count.
         replaceCalls("recipes.locks.TestInterProcessSemaphoreCluster$2", "call",
                      Map.of("release", "{}", "incrementAndGet", "{ $_ = $proceed(); val$acquiredSemaphore.release(); }"));
