@@ -228,10 +228,10 @@ struct bootstrap_answer bootstrap_answer(const struct bootstrap *f, const struct
 	for (size_t i = 0; i < count; i++)
 		others += members[i].role == RAFT_NODE_VOTER && members[i].id != to_id;
 	a.terms_needed = (uint8_t)needed_of(others);
-	/* The bootstrap entry alone is what any new server of this list would have. */
-	a.has_data = joining || raft_node_last_index(raft) > 1;
 	a.founded = true;
-	a.counted = to != NULL && to_life != 0 && to->life == to_life;
+	a.counted = !f->data && to != NULL && to_life != 0 && to->life == to_life;
+	/* The bootstrap entry alone is what any new server of this list would have. */
+	a.has_data = joining || (!a.counted && raft_node_last_index(raft) > 1);
 	a.term = raft_node_term(raft);
 	return a;
 }

@@ -15,7 +15,8 @@
  *
  * Who founds must not mistake a server that founded long ago and has heard nothing since for a new
  * one: each life of a server that asks has a number, a founder remembers the numbers it founded
- * with, and is new only to these.
+ * with, and is new only to these. It stays new to them when it has data, because they could have had
+ * that answer earlier in their life. Otherwise a founder that asks late would have no vote.
  *
  * What no server can tell: a majority that lost its disks from a majority that never started. So a
  * server whose disk is lost must be started again while one that has data is running.

@@ -456,3 +456,28 @@ def refused_a_client() -> None:
             with socket.create_connection((one.ip, 2888), 5) as s:
                 s.sendall(bytes_sent)
                 one.says(f"warn  peer\\.refused from=10\\.30\\.0\\.254 .*{reason}.*clients belong to the client port")
+
+
+@scenario
+def founder_that_reaches_the_others_late() -> None:
+    """The others counted it as new, so it may vote at once, even if they have data by now and one of them is gone."""
+    with Lan(3) as lan:
+        lan.lines("server.{n}=zoo{n}:2888:3888")
+        late, *others = lan.machines
+        late.hosts({"zoo1": late.ip})
+        late.start()
+        lan.start(2, 3)
+        for m in others:
+            m.says(r"node\.bootstrap voters=3 new=3")
+        client = client_of(*others)
+        client.create("/before", b"")
+        client.stop()
+        client.close()
+        gone, left = sorted(others, key=lambda m: m.mode() != "leader")
+        gone.stop()
+        late.hosts(lan.names())
+        lan.serve(late, left)
+        write(lan, "/after")
+        lan.start()
+        for m in lan.machines:
+            holds(m, "/before", "/after")
