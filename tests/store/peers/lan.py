@@ -154,6 +154,7 @@ class Lan:
             if m.process is not None:
                 m.process.kill()
                 m.process.wait()
+            command("ip", "link", "del", f"v{m.number}")  # the kernel removes a namespace's links only later
             command("ip", "netns", "del", m.network)
         command("ip", "link", "del", "br0")
         if not os.environ.get("KEEP"):
