@@ -55,6 +55,10 @@ public final class Races {
         Awaitility.await().atMost(10, TimeUnit.SECONDS).until(() -> client.checkExists().forPath(path) == null);
     }
 
+    public static void awaitNewSession(CuratorFramework client) {
+        Awaitility.await().forever().until(() -> client.getZookeeperClient().getZooKeeper().getState().isConnected());
+    }
+
     static void mend() throws CannotCompileException, NotFoundException {
         // The client must have its listener before it connects.
         replaceCalls("imps.TestEnabledSessionExpiredState", "setup", Map.of("start", "{}")).insertAfter("client.start();");
@@ -65,6 +69,9 @@ public final class Races {
         for (String test : new String[] {"testBasic", "testBasicInBackground"}) {
             replaceCalls("imps.TestTtlNodes", test, Map.of("sleep", "paddock.Races.awaitExpiry(client, \"/a/b/c\");"));
         }
+        // The client must have replaced its expired session before its only retry, which follows after 1 ms.
+        replaceCalls("recipes.locks.TestInterProcessMutex", "testPersistentLock",
+                     Map.of("injectSessionExpiration", "{ $proceed(); paddock.Races.awaitNewSession(client); }"));
         // The holder of the lease must be counted before it wakes the thread that reads the count.
         replaceCalls("recipes.locks.TestInterProcessSemaphoreCluster$2", "call",
                      Map.of("release", "{}", "incrementAndGet", "{ $_ = $proceed(); val$acquiredSemaphore.release(); }"));
