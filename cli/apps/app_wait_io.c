@@ -118,7 +118,8 @@ static void note_service_output(struct remote *r, const json_t *service)
 
 /* ---- judging the services ---- */
 
-enum stability { STABLE, YOUNG, UNREADY, RESTARTING, CRASHING }; /* from the best to the worst */
+/* From the best to the worst. ABSENT: no instance runs, and none has crashed or the scheduler has not heard of it yet. */
+enum stability { STABLE, YOUNG, ABSENT, UNREADY, RESTARTING, CRASHING };
 
 /* Returns 0 for no limit. A program may exit until its database is up, so by default only the scheduler gives up a
  * running deployment. */
@@ -150,6 +151,8 @@ static enum stability stability_of(const json_t *service, const struct cli_setti
 		return may_crash_again(service) ? YOUNG : STABLE;
 	if (value_at(service, "ends") == NULL && value_at(service, "unreadyTaskId") != NULL)
 		return UNREADY;
+	if (value_at(service, "ends") == NULL && value_at(service, "uptimeMs") == NULL)
+		return ABSENT;
 	if (value_at(service, "ends") == NULL)
 		return is_young ? YOUNG : STABLE;
 	if (timeout_ms > 0 && value_flag(service, "ends.current") &&
@@ -161,7 +164,8 @@ static enum stability stability_of(const json_t *service, const struct cli_setti
 
 struct progress {
 	int64_t ready, explain_ms;
-	json_t *said; /* the set of explanations that were printed, without their digits */
+	int64_t present_ms; /* when the deployment last ran, or its stability was not ABSENT */
+	json_t *said;       /* the set of explanations that were printed, without their digits */
 	enum stability stability;
 	json_t *worst; /* owned: the service with that stability, or NULL */
 };
@@ -246,17 +250,22 @@ static void show_uptime(const struct progress *p, const struct cli_settings *set
 {
 	const char *id = value_str(p->worst, "id");
 
-	cli_progress("[%s] %s has been up for %" PRId64 " of %" PRId64 " s", BAR, id,
-		     value_int(p->worst, "uptimeMs") / 1000, set->min_uptime_ms / 1000);
+	if (p->stability == ABSENT)
+		cli_progress("[%s] %s waits for an instance to run again", BAR, id);
+	else
+		cli_progress("[%s] %s has been up for %" PRId64 " of %" PRId64 " s", BAR, id,
+			     value_int(p->worst, "uptimeMs") / 1000, set->min_uptime_ms / 1000);
 }
 
 /* ---- the wait ---- */
 
 static bool awaits_uptime(const struct progress *p, const struct cli_settings *set,
-			  const json_t *deployment)
+			  const json_t *deployment, int64_t now_ms)
 {
+	int64_t timeout_ms = crash_timeout_ms(set, deployment);
+
 	return value_is(deployment, "state", "succeeded") && set->min_uptime_ms > 0 &&
-	       p->stability != STABLE &&
+	       p->stability != STABLE && (timeout_ms == 0 || now_ms - p->present_ms < timeout_ms) &&
 	       (p->stability != UNREADY || value_int(p->worst, "uptimeMs") < set->min_uptime_ms);
 }
 
@@ -282,7 +291,7 @@ static int conclude(struct remote *r, const struct progress *p, const json_t *de
 	bool runs = value_is(deployment, "state", "running");
 	bool has_failed = value_is(deployment, "state", "failed");
 	bool is_down = value_is(deployment, "state", "succeeded") &&
-		       r->cli->set.min_uptime_ms > 0 && p->stability >= UNREADY;
+		       r->cli->set.min_uptime_ms > 0 && p->stability >= ABSENT;
 	size_t ends = (size_t)value_int(p->worst, "ends.count");
 
 	if (!runs && !has_failed && !is_down)
@@ -292,6 +301,12 @@ static int conclude(struct remote *r, const struct progress *p, const json_t *de
 		return pk_err_set(&r->err, PK_ESTATE, "the deployment failed: %s", why);
 	if (runs && p->stability != CRASHING)
 		return pk_err_set(&r->err, PK_ESTATE, "not done in time. %s", why);
+	if (p->stability == ABSENT)
+		return pk_err_set(
+			&r->err, PK_ESTATE,
+			"%s has started, but none of its instances runs any more; paddock "
+			"events %s shows why",
+			value_str(p->worst, "id"), value_str(p->worst, "id"));
 	if (p->stability == UNREADY)
 		return pk_err_set(&r->err, PK_ESTATE, "%s has started, but is no longer healthy",
 				  value_str(p->worst, "id"));
@@ -304,7 +319,7 @@ int app_wait(struct remote *r, const struct app_wait *w, json_t **deployment)
 {
 	const struct cli_settings *set = &r->cli->set;
 	int64_t begin_ms = net_now_ms(r->loop);
-	struct progress p = { .ready = -1, .said = json_object() };
+	struct progress p = { .ready = -1, .present_ms = begin_ms, .said = json_object() };
 	int rc;
 
 	for (unsigned polls = 1; (rc = app_read_deployment(r, w->deployment, deployment)) == 0;
@@ -315,7 +330,10 @@ int app_wait(struct remote *r, const struct app_wait *w, json_t **deployment)
 		/* After a failure, the figures are those of the version that has come back. */
 		if (w->watch == NULL && !value_is(*deployment, "state", "failed"))
 			judge(&p, set, w->ids, *deployment);
-		if ((!runs && !awaits_uptime(&p, set, *deployment)) || p.stability == CRASHING ||
+		if (runs || p.stability != ABSENT)
+			p.present_ms = now_ms;
+		if ((!runs && !awaits_uptime(&p, set, *deployment, now_ms)) ||
+		    p.stability == CRASHING ||
 		    (set->deploy_wait_ms > 0 && now_ms - begin_ms >= set->deploy_wait_ms))
 			break;
 		if (runs && awaits_only_started(w, *deployment)) {

@@ -140,6 +140,21 @@ def a_crashing_version_is_not_deployed() -> None:
 
 
 @scenario
+def a_version_of_which_nothing_runs_is_not_deployed() -> None:
+    """A kill counts as no crash. The task takes its time to end, and the only agent has no room for a second."""
+    slow = app("/shop/gone", cmd=f"trap '' TERM; {SERVES}", constraints=[["hostname", "UNIQUE"]],
+               taskKillGracePeriodSeconds=20)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        deploy = pool.submit(alice, "app", "deploy", "--min-uptime=1h", "--crash-timeout=1s", "-", stdin=slow,
+                             status=1, err="/shop/gone has started, but none of its instances runs")
+        for words, text in (("events", b"deployment finished"), ("logs", b"up")):
+            wait_for(text.decode(), lambda: text in admin().start(words, "shop/gone").communicate()[0], step=0.2)
+        pool.submit(alice, "kill", "/shop/gone")
+        deploy.result()
+        alice("app", "delete", "shop/gone")
+
+
+@scenario
 def an_app_may_exit_until_its_database_is_up() -> None:
     late = f"[ $(date +%s) -ge {int(time.time()) + 35} ] && touch ready && exec sleep 600; {CRASHES}"
     alice("app", "deploy", "-", stdin=app("/shop/late", cmd=late, healthChecks=CHECKED), out="is deployed",
