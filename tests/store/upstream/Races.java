@@ -75,6 +75,9 @@ public final class Races {
         // The holder of the lease must be counted before it wakes the thread that reads the count.
         replaceCalls("recipes.locks.TestInterProcessSemaphoreCluster$2", "call",
                      Map.of("release", "{}", "incrementAndGet", "{ $_ = $proceed(); val$acquiredSemaphore.release(); }"));
+        // The same holds for the count of a latch's elections.
+        replaceCalls("recipes.leader.TestLeaderLatch$15", "isLeader",
+                     Map.of("countDown", "{}", "incrementAndGet", "{ $_ = $proceed(); val$leaderCounter.countDown(); }"));
         // All items must be in the queue before the first is due.
         replaceCalls("recipes.queue.TestDistributedDelayQueue", "testSimple", Map.of("nextInt", "$_ = 5000 + $proceed($$);"));
         // The queue's cache must have dropped an item before the consumer reads that cache again.
