@@ -105,11 +105,14 @@ class Disk:
         """Takes all free blocks but `leave_mib`. They are only allocated, so this costs no memory. Without `leave_mib`
         the disk stays full until free(), although journald deletes files when it meets a full disk."""
         self.sync()
-        self._allocate_the_rest()
-        if leave_mib:
-            os.truncate(self.filler, max(0, self.filler.stat().st_size - (leave_mib << 20)))
-        else:
+        if not leave_mib:
+            self._allocate_the_rest()
             self._reserve(os.statvfs(self.place).f_blocks)
+            return
+        space = os.statvfs(self.place)
+        with open(self.filler, "ab") as filler:
+            if (surplus := space.f_bavail * space.f_frsize - (leave_mib << 20)) > 0:
+                os.posix_fallocate(filler.fileno(), self.filler.stat().st_size, surplus)
 
     def free(self) -> None:
         self.filler.unlink(missing_ok=True)

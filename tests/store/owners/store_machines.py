@@ -12,7 +12,6 @@ from store_sessions import refused, session
 
 ADMIN = "/var/lib/paddock/security/admin"
 FREE_MIB = 640  # of which the store keeps 512 from its clients
-ITEMS_MIN = 20  # of half a MiB; many more fit
 
 
 @scenario
@@ -30,15 +29,9 @@ def a_client_fills_the_store() -> None:
 
             zk.create("/shop/queue", makepath=True)
             one.disk.fill(leave_mib=FREE_MIB)
-
-            def fills_the_rest() -> bool:
-                """fill() took all blocks for a moment, so the store may refuse the first writes for that reason."""
-                with refused("filling the disk", SystemZookeeperError):
-                    for _ in range(2 * FREE_MIB):
-                        zk.create("/shop/queue/item-", bytes(1 << 19), sequence=True)
-                return len(zk.get_children("/shop/queue")) > ITEMS_MIN
-
-            site.wait("the client to fill the disk", fills_the_rest)
+            with refused("filling the disk", SystemZookeeperError):
+                for _ in range(2 * FREE_MIB):
+                    zk.create("/shop/queue/item-", bytes(1 << 19), sequence=True)
             one.wait_says("paddock status || true", "/shop/queue has grown most")
             task = one.run("pgrep -xf 'sleep 4242'").strip()
             one.run(f"kill -9 {task}")
