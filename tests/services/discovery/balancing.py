@@ -32,8 +32,9 @@ def app(name: str, instances: int = 1, **labels: str) -> web.Json:
             "labels": {"HAPROXY_GROUP": "external", **{f"HAPROXY_0_{key}": value for key, value in labels.items()}}}
 
 
-def add_agent(cluster: Cluster) -> None:
-    cluster.add_agent({"resources": f"cpus:4;mem:4096;{task_ports()}", "attributes": f"name:a{len(cluster.agents)}"})
+def add_agent(cluster: Cluster, address: str = "127.0.0.1") -> None:
+    cluster.add_agent({"resources": f"cpus:4;mem:4096;{task_ports()}", "attributes": f"name:a{len(cluster.agents)}",
+                       "hostname": address})
 
 
 class Site:
@@ -209,9 +210,11 @@ def lb_killed_during_a_reload() -> None:
 
 @scenario
 def lb_no_request_fails() -> None:
+    """Each agent has its own address, as machines do. Only then does the balancer leave out a task that refuses
+    connections. Otherwise all retries of a request can go to the two tasks of the lost agent."""
     with Cluster(masters=2, agents=0) as cluster:
-        for _ in range(2):
-            add_agent(cluster)
+        for address in ("127.0.0.1", "127.0.0.2"):
+            add_agent(cluster, address)
         cluster.wait_for_agents()
         site, service = Site(cluster, schedulers=2), app("/web", 2)
         service["constraints"] = [["name", "GROUP_BY", "2"]]
@@ -234,6 +237,7 @@ def lb_no_request_fails() -> None:
             change(env={"VERSION": "3"})
             cluster.leader().kill()
             change(instances=3)
+            expect("tasks whose connections are watched", site.page("/_haproxy_getconfig").count("observe layer4"), 3)
             cluster.agents[0].kill()
             for pid in processes_below(f"{cluster.folder}/agent1"):
                 with contextlib.suppress(ProcessLookupError):

@@ -1,6 +1,6 @@
 """A service that tells who answered, and what was asked.
 
-It listens on $LISTEN, or else $PORT0. With $HEALTH_PATH, every other path that begins with /health is unknown.
+It listens at $HOST on $LISTEN, or else $PORT0. With $HEALTH_PATH, other paths that begin with /health are unknown.
 /drop gets no answer, and /hang none until the client leaves. The file $REQUESTS gets a line for each request.
 """
 import json
@@ -28,4 +28,4 @@ class Echo(socketserver.StreamRequestHandler):
 
 socketserver.ThreadingTCPServer.allow_reuse_address = True
 port = int(os.environ.get("LISTEN") or os.environ["PORT0"])
-socketserver.ThreadingTCPServer(("127.0.0.1", port), Echo).serve_forever()
+socketserver.ThreadingTCPServer((os.environ.get("HOST", "127.0.0.1"), port), Echo).serve_forever()
