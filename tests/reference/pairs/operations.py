@@ -331,6 +331,10 @@ def recover_to_one(trial: Trial) -> None:
     c = trial.cluster
     survivor, *first, last = c.controls
     trial.each(lambda w: gather(w, [survivor, *c.workers]))
+    for w in trial.remaining():
+        if hosts(w) & {machine.name for machine in (*first, last)}:  # It has more members than machines survive.
+            with w.exclusively():
+                w.acknowledged -= w.unreplicated
     for machine in first:
         c.destroy(machine)
         trial.each(lambda w: c.eventually(w.write_next))

@@ -235,4 +235,5 @@ class Workload:
         self.cluster.eventually(self.check_instances)
         self.cluster.eventually(self.write_next)
         if lost := self.cluster.answer_of(self.lost_records):
-            raise Broken(f"{len(lost)} of {len(self.acknowledged)} acknowledged records are lost: {lost[:10]}")
+            raise Broken(f"{len(lost)} of {len(self.acknowledged)} acknowledged records are lost, "
+                         f"{len(self.unreplicated.intersection(lost))} of which had only one copy: {lost[:10]}")
