@@ -176,6 +176,21 @@ def the_files_of_one_long_step_leave_the_other_results() -> None:
 
 
 @scenario
+def a_row_of_the_table_leaves_the_results_of_other_steps() -> None:
+    def table(preparation: str, **commands: str) -> dict[str, str]:
+        rows = [f"long alone {name} part - any code {command}\n" for name, command in commands.items()]
+        return {".ci/steps": "".join((f"both first tools - 9 any code {preparation}\n", *rows))}
+
+    with repository() as r:
+        r.commit(table("true", one="true", two="true"))
+        r.shell(".ci/run long")
+        r.commit(table("true", one="true", two="echo", three="true"))
+        r.shell(".ci/suites lacking", says="^two three\n")
+        r.commit(table("echo", one="true", two="true"))
+        r.shell(".ci/suites lacking", says="^one two\n")
+
+
+@scenario
 def repeat_prints_failure_rates() -> None:
     with repository() as r:
         r.suite("pass", "os.mkdir('build/once')")
