@@ -16,6 +16,7 @@ DEPLOYED_INSTANCES = len(MACHINES)  # so that spreading leads to each machine, a
 NOTICE_SECONDS = 25    # for health checks to notice that a machine has gone or returned
 JUMP_SECONDS = 1       # by which a jump of a clock may differ from its recorded time
 DEPLOY_SECONDS = 45
+DROPPED_APPS_MAX = 2   # for one full disk: the app that finds it, and one for which other offers come too late
 RECOVERY_SECONDS = 180
 JUDGED_PERCENT_MIN = 10  # of the requests from the first fault until the end of the last one is noticed
 QUIET_REPORTS_MIN = 2
@@ -118,6 +119,11 @@ def places_work_well(h: History) -> Iterator[str]:
         machines = sorted(life.machine for life in h.running(app, due, due))
         if spread is not None and (len(machines) < DEPLOYED_INSTANCES or len(set(machines)) < spread):
             yield f"after {DEPLOY_SECONDS} s, the {DEPLOYED_INSTANCES} instances of {app} ran on {machines}"
+    for fault in h.during(h.begun, h.ended, ("disk",)):
+        misplaced = [app for app, at in h.deployed.items()
+                     if app in h.dropped and fault.begun <= at <= fault.ended and machines_due(h, at) is not None]
+        if len(misplaced) > DROPPED_APPS_MAX:
+            yield f"{fault.event.machine} got launches of {len(misplaced)} new apps while its disk was full"
 
 
 def runs_once(h: History) -> Iterator[str]:

@@ -54,6 +54,7 @@ class History:
     reports: list[Report] = field(default_factory=list)
     job_runs: list[tuple[float, str]] = field(default_factory=list)
     deployed: dict[str, float] = field(default_factory=dict)  # the apps of acknowledged deployments, with the time
+    dropped: set[str] = field(default_factory=set)  # those of them whose last failure is a launch that was dropped
     healed: float = math.inf  # when the cluster was found whole after the last event
 
     def during(self, begin: float, end: float, kinds: tuple[str, ...] = FAULTS) -> list[Occurrence]:

@@ -23,11 +23,12 @@ class Mutant(NamedTuple):
     events: str  # {single} is the machine of the single instance
 
 
+DEPLOYMENTS = [f"{at}:deploy:m1:0" for at in range(5, 50, 6)]
 MUTANTS = {
     "silent_machine_healthy": Mutant(6, "gateway", "1:power:m4:60"),
     "vip_keeps_unreachable": Mutant(1, "net", "1:partition:m1:60:all"),
     "unseen_tasks_killed": Mutant(2, "marathon", "1:partition:m1:50:tasks"),
-    "full_agent_gets_work": Mutant(3, "marathon", "1:disk:m4:60 5:deploy:m1:0"),
+    "full_agent_gets_work": Mutant(3, "marathon", " ".join(("1:disk:m4:60", *DEPLOYMENTS))),
     "single_instance_replaced": Mutant(4, "marathon", "1:partition:{single}:60:isolated"),
 }
 

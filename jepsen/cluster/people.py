@@ -116,6 +116,12 @@ class People:
         if errors:
             raise Broken("\n".join(errors))
 
+    def note_dropped_launches(self) -> None:
+        """A dropped launch has no process that the observer could see."""
+        listed = self.cluster.api("/marathon/v2/apps?embed=apps.lastTaskFailure")["apps"]
+        self.history.dropped = {app["id"] for app in listed if app["id"] in self.history.deployed
+                                and app.get("lastTaskFailure", {}).get("state") == "TASK_DROPPED"}
+
     def check_acknowledged(self) -> None:
         defined = {app["id"] for app in self.cluster.api("/marathon/v2/apps")["apps"]}
         expect("acknowledged definitions that are lost", set(self.history.deployed) - defined, set())

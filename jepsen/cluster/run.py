@@ -102,6 +102,7 @@ def record(events: list[Event], cluster: ReferenceCluster, h: History) -> None:
     with observing(cluster, h, people.control):
         follow(events, cluster, people, h)
         recover(cluster, people)
+        people.note_dropped_launches()
         stay_quiet(cluster, people, h)
 
 

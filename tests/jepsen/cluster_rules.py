@@ -111,6 +111,16 @@ def a_deployment_spreads_beside_a_full_disk() -> None:
 
 
 @scenario
+def a_full_disk_gets_no_further_launches() -> None:
+    deployed = {"/a": 10, "/b": 20, "/c": 30}
+    lives = [life(app, machine, 32) for app in deployed for machine in ("m1", "m1", "m2", "m3")]
+    for events, dropped, rules in (("5:disk:m4:70", "/a /b", []), ("5:disk:m4:70", "/a /b /c", ["rule 3"]),
+                                   ("5:disk:m4:70 15:kill:m1:0:marathon", "/a /b /c", [])):
+        expect(f"{dropped} after {events}",
+               broken_rules(events, deployed=deployed, lives=lives, dropped={*dropped.split()}), rules)
+
+
+@scenario
 def nothing_single_runs_twice() -> None:
     for begun, rules in ((110, []), (80, ["rule 4"])):
         lives = [life(checker.SINGLE, "m1", ended=100), life(checker.SINGLE, "m2", begun)]
