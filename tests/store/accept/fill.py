@@ -9,14 +9,17 @@ one with many, and are restarted in turn, so that whatever else the machine does
            reach it
   written  amid the same writes to both, ROUNDS times
   quiet    some time after them, ROUNDS times
-NODES=1000000 FEW=10000 ROUNDS=7 SERVERS=1,3. Fails when a restart takes over 2 s, when with many nodes the median of
-the written or of the quiet ones is over 20 % above that with few (differences below SLACK_MS, 25 unless said, are noise
-of the machine), or when a node is missing or has another value afterwards.
+NODES=1000000 FEW=10000 ROUNDS=7 SERVERS=1,3. Fails when a restart takes over 2 s, when with many nodes the median CPU
+time of the written or of the quiet ones is over 20 % above that with few (differences below SLACK_MS, 25 unless said,
+are noise of the machine), or when a node is missing or has another value afterwards. The comparison uses CPU time,
+because other load on the machine multiplies every difference in elapsed time.
 """
 import os
 import statistics
 import sys
 import time
+from pathlib import Path
+from typing import NamedTuple
 
 from lab.basics import on_signals_exit, wait_for
 from lab.ensemble import Ensemble
@@ -31,13 +34,22 @@ SHARE = 1.2
 LOAD = ["-c", 16, "-p", 16, "-b", 100]
 
 
+class Restart(NamedTuple):
+    seconds: float  # until the last server serves
+    cpu_seconds: float  # of the server that has used most by then
+
+
+def cpu_seconds(pid: int) -> float:
+    return sum(int(stat.read_text().split()[0]) for stat in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
+
+
 def restart(cluster):
-    """Seconds until the last one serves."""
     for server in cluster.servers:
         server.kill()
     times = start_timed(cluster.servers)
+    cost = Restart(max(times.values()), max(cpu_seconds(server.process.pid) for server in cluster.servers))
     cluster.wait_ready()
-    return max(times.values())
+    return cost
 
 
 def fill(cluster, count):
@@ -69,18 +81,25 @@ def settled(cluster, before):
     wait_for("all states to be committed", quiet, 30, 0.1)
 
 
+def medians(title: str, few: list[float], many: list[float]) -> tuple[float, float]:
+    """Prints the times and the ratio of their medians."""
+    for count, times in ((FEW, few), (NODES, many)):
+        print(f"  {title}: {count} nodes median {statistics.median(times) * 1000:.0f} ms of",
+              *(f"{x * 1000:.0f}" for x in times))
+    a, b = statistics.median(few), statistics.median(many)
+    print(f"  {title}: {b / a:.2f} times as long with {NODES} nodes as with {FEW}", flush=True)
+    return a, b
+
+
 def report(kind, few, many):
     """The ratio of the medians, and what is wrong with it or with the longest."""
-    def text(times):
-        return f"median {statistics.median(times) * 1000:.0f} ms of " + " ".join(f"{x * 1000:.0f}" for x in times)
-    a, b = statistics.median(few), statistics.median(many)
-    print(f"  {kind}: {FEW} nodes {text(few)}\n  {kind}: {NODES} nodes {text(many)}\n"
-          f"  {kind}: {b / a:.2f} times as long with {NODES} nodes as with {FEW}", flush=True)
+    medians(kind, [x.seconds for x in few], [x.seconds for x in many])
+    a, b = medians(f"{kind}, CPU", [x.cpu_seconds for x in few], [x.cpu_seconds for x in many])
     wrong = []
-    if max(few + many) > LIMIT_S:
-        wrong.append(f"a restart took {max(few + many):.2f} s, over {LIMIT_S:.0f} s")
+    if (longest := max(x.seconds for x in few + many)) > LIMIT_S:
+        wrong.append(f"a restart took {longest:.2f} s, over {LIMIT_S:.0f} s")
     if kind != "filled" and b > a * SHARE and b - a > SLACK_MS / 1000:
-        wrong.append(f"{b / a:.2f} times as long, over {SHARE}")
+        wrong.append(f"{b / a:.2f} times the CPU time, over {SHARE}")
     return [f"{kind}: {x}" for x in wrong]
 
 
