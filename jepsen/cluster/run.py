@@ -1,7 +1,7 @@
 """make jepsen-cluster: the reference cluster under overlapping faults, while people work on it.
 
 SEED=1, or a range such as 1-20, chooses the schedules, and TIME=180 their seconds of faults.
-SCHEDULE= gives one as a run prints it.
+SCHEDULE= gives one as a run prints it. CORE=1 begins each schedule only when it can get a whole core.
 """
 import contextlib
 import os
@@ -17,7 +17,7 @@ import faults
 import report
 import schedule
 from history import History, Occurrence
-from lab.basics import NeverHappened, on_signals_exit
+from lab.basics import NeverHappened, on_signals_exit, wait_for
 from lab.reference import ReferenceCluster, reference_cluster
 from lab.scenarios import Broken
 from observer import observing
@@ -25,6 +25,8 @@ from people import People
 from schedule import Event
 
 SANITIZED_SLOWDOWN = 3
+CORE_SHARE_MIN = 0.9
+CORE_WAIT_SECONDS = 600
 
 
 def follow(events: list[Event], cluster: ReferenceCluster, people: People, h: History) -> None:
@@ -124,6 +126,23 @@ def run_one(name: str, events: list[Event]) -> bool:
     return not problems
 
 
+def gets_core() -> bool:
+    """Computes for a second, and returns whether other work has left it nearly all of that time."""
+    begun, used = time.monotonic(), time.process_time()
+    while time.monotonic() < begun + 1:
+        pass
+    return (time.process_time() - used) / (time.monotonic() - begun) >= CORE_SHARE_MIN
+
+
+def wait_for_core() -> None:
+    """Ends the test as not run if the machine stays busy, because the time limits of the rules assume a core."""
+    try:
+        wait_for("a free core", gets_core, CORE_WAIT_SECONDS, step=5)
+    except NeverHappened:
+        print("NOT RUN, because other work leaves the cluster less than a core", flush=True)
+        sys.exit(77)
+
+
 def schedules() -> dict[str, list[Event]]:
     if given := os.environ.get("SCHEDULE"):
         return {os.environ.get("PK_MUTANT") or "given": schedule.parse(given)}
@@ -139,7 +158,11 @@ def main() -> int:
     except ValueError as error:
         print(f"jepsen-cluster: {error}\n\n{__doc__}", file=sys.stderr)
         return 2
-    passed = sum(run_one(name, events) for name, events in chosen.items())
+    passed = 0
+    for name, events in chosen.items():
+        if os.environ.get("CORE"):
+            wait_for_core()
+        passed += run_one(name, events)
     print(f"jepsen-cluster: {passed} passed, {len(chosen) - passed} failed")
     return 0 if passed == len(chosen) > 0 else 1
 
