@@ -40,6 +40,22 @@ def is_open_during_jump(fault: Occurrence, request: Request) -> bool:
     return request.begun - JUMP_SECONDS <= jump <= request.ended + JUMP_SECONDS
 
 
+def keeps_name(h: History, app: str, begin: float, end: float) -> bool:
+    """Returns whether the master has had a running task of the app at each moment. A DNS server then knows the app's
+    name, whenever it was last informed. The master drops no task whose machine is lossy, or is away only briefly."""
+    absences = [(fault.begun + NOTICE_SECONDS, fault.ended + NOTICE_SECONDS, fault.event.machines())
+                for fault in h.during(begin - NOTICE_SECONDS, end, (*STOPPING, "partition"))
+                if fault.event.seconds >= NOTICE_SECONDS]
+    lives = [life for life in h.lives if life.app == app]
+    moments = {begin, *(since for since, _, _ in absences), *(life.last_seen for life in lives)}
+
+    def counts(life: Life, at: float) -> bool:
+        return life.begun <= at < life.last_seen and not any(
+            since <= at <= until and life.machine in machines for since, until, machines in absences)
+
+    return all(any(counts(life, at) for life in lives) for at in moments if begin <= at <= end)
+
+
 def excused_share(h: History, probe: Probe, request: Request) -> float:
     """Returns the probability with which faults may fail the request. It is 1 on a faulty machine, and on one that
     knows no task that it can reach. Elsewhere it is the share of the app's tasks that are on unsettled machines."""
@@ -58,6 +74,8 @@ def excused_share(h: History, probe: Probe, request: Request) -> float:
     while earlier := [fault.begun for fault in h.during(informed, informed + NOTICE_SECONDS) if
                       fault.begun - NOTICE_SECONDS < informed]:
         informed = min(earlier) - NOTICE_SECONDS
+    if probe.way == "dns" and keeps_name(h, probe.app, max(informed, h.begun), end):
+        return 0
     sound = sum(life.machine not in unsettled | away for life in h.running(probe.app, max(informed, h.begun), end))
     if sound == 0:
         return 1

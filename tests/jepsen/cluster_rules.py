@@ -48,6 +48,20 @@ def a_request_may_fail_only_without_a_reachable_task() -> None:
 
 
 @scenario
+def a_name_may_vanish_only_with_the_last_task() -> None:
+    def judged(events: str, *lives: Life) -> list[str]:
+        return broken_rules(events, lives=list(lives),
+                            probes=[Probe("dns", "m1", "/shop/web", [Request(1, "", 100, 101, "NXDOMAIN")])])
+
+    first = life("/shop/web", "m2", ended=60)
+    for fault, rules in (("50:loss:m2:70", ["rule 1"]), ("90:freeze:m2:20", ["rule 1"]), ("50:freeze:m2:70", []),
+                         ("50:partition:m2:70:isolated", []), ("50:loss:m1:70", [])):
+        expect(f"{fault}, with the only task on m2", judged(fault, life("/shop/web", "m2")), rules)
+    expect("a task was replaced in time", judged("40:loss:m4:70", first, life("/shop/web", "m3", 55)), ["rule 1"])
+    expect("a task was replaced late", judged("40:loss:m4:70", first, life("/shop/web", "m3", 65)), [])
+
+
+@scenario
 def a_faulty_machine_excuses_only_its_share() -> None:
     for way, failing, rules in (("lb", 5, []), ("lb", 9, ["rule 1"]), ("dns", 1, ["rule 1"])):
         requests = [Request(n, "", 100 + n / 2, 100 + n / 2, "503" if n % 10 < failing else "") for n in range(40)]
