@@ -218,7 +218,8 @@ def default_update() -> None:
     other_content = release(new.version, f"{EMULATED} loglevel=3").update
     with own_network(), administrator() as admin:
         command(*admin.env, build / "paddock", "cluster", "create", admin.rack.folder / "secrets")
-        node = start_released(admin, old, "role=both", "members=10.77.0.1", FEW_DAEMONS)
+        # An emulator on a busy host can need more than the default of ten minutes to start all secure daemons.
+        node = start_released(admin, old, "role=both", "members=10.77.0.1", FEW_DAEMONS, "health.deadline=30m")
         expect("the version before", admin.healthy(node)["slot"]["version"], "0.1.0")
         write_and_read([node], "/kept")
         admin.deploy(node, "sleeper")
