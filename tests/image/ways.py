@@ -219,7 +219,7 @@ def default_update() -> None:
     with own_network(), administrator() as admin:
         command(*admin.env, build / "paddock", "cluster", "create", admin.rack.folder / "secrets")
         # An emulator on a busy host can need more than the default of ten minutes to start all secure daemons.
-        node = start_released(admin, old, "role=both", "members=10.77.0.1", FEW_DAEMONS, "health.deadline=30m")
+        node = start_released(admin, old, "role=both", "members=10.77.0.1", FEW_DAEMONS, "health.deadline=25m")
         expect("the version before", admin.healthy(node)["slot"]["version"], "0.1.0")
         write_and_read([node], "/kept")
         admin.deploy(node, "sleeper")
