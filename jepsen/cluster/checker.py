@@ -41,8 +41,9 @@ def is_open_during_jump(fault: Occurrence, request: Request) -> bool:
 
 
 def keeps_name(h: History, app: str, begin: float, end: float) -> bool:
-    """Returns whether the master has had a running task of the app at each moment. A DNS server then knows the app's
-    name, whenever it was last informed. The master drops no task whose machine is lossy, or is away only briefly."""
+    """Returns whether the master knew a running task of the app at every moment from begin to end. If so, a DNS server
+    knows the app's name however old its data is. Packet loss or a brief absence does not make the master drop a task.
+    """
     absences = [(fault.begun + NOTICE_SECONDS, fault.ended + NOTICE_SECONDS, fault.event.machines())
                 for fault in h.during(begin - NOTICE_SECONDS, end, (*STOPPING, "partition"))
                 if fault.event.seconds >= NOTICE_SECONDS]
@@ -58,7 +59,8 @@ def keeps_name(h: History, app: str, begin: float, end: float) -> bool:
 
 def excused_share(h: History, probe: Probe, request: Request) -> float:
     """Returns the probability with which faults may fail the request. It is 1 on a faulty machine, and on one that
-    knows no task that it can reach. Elsewhere it is the share of the app's tasks that are on unsettled machines."""
+    knows no task that it can reach. Elsewhere it is the share of the app's tasks that are on unsettled machines.
+    A DNS query needs no reachable task while keeps_name() holds."""
     begin, end = request.begun - NOTICE_SECONDS, request.ended
     faults = h.during(begin, end)
     unsettled = {name for fault in faults if is_unsettled(fault, begin, end) for name in fault.event.machines()}

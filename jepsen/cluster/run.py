@@ -1,7 +1,7 @@
 """make jepsen-cluster: the reference cluster under overlapping faults, while people work on it.
 
 SEED=1, or a range such as 1-20, chooses the schedules, and TIME=180 their seconds of faults.
-SCHEDULE= gives one as a run prints it. CORE=1 begins each schedule only when it can get a whole core.
+SCHEDULE= gives one as a run prints it. With CORE=1, each schedule waits until a core is free.
 """
 import contextlib
 import os
