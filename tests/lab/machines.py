@@ -331,12 +331,26 @@ class Machine(Shell):
 
     def shut_down(self) -> None:
         """Lets the machine's systemd stop all units in their order."""
-        assert self.nspawn is not None
+        def is_off() -> bool:
+            assert self.nspawn is not None
+            self.resume_commands()
+            return self.nspawn.poll() is not None
+
         self.keep_journal()
         os.kill(self.init_pid, signal.SIGRTMIN + 4)  # as `systemctl poweroff`, which might not live to report success
-        self.nspawn.wait(PATIENCE_SECONDS)
+        self.site.wait(f"{self.name} to shut down", is_off, 0.1)
         self.disk.sync()
         self.power_off()
+
+    def resume_commands(self) -> None:
+        """systemd sends SIGSTOP to the last processes before it kills them, and nsenter then stops itself too.
+        Its child would stay a zombie, and the machine cannot end while it has one."""
+        prefix = f"nsenter\0--target={self.init_pid}\0".encode()
+        for thread in Path("/proc/self/task").iterdir():
+            with contextlib.suppress(OSError):  # The thread or its child may have ended.
+                for child in (thread / "children").read_text().split():
+                    if Path(f"/proc/{child}/cmdline").read_bytes().startswith(prefix):
+                        os.kill(int(child), signal.SIGCONT)
 
     def reboot(self) -> None:
         self.shut_down()

@@ -34,6 +34,20 @@ def reboots() -> None:
 
 
 @scenario
+def lab_ends_a_running_command() -> None:
+    with new_site() as site:
+        machine = site.add()
+        with subprocess.Popen(machine.command("echo begun; exec sleep infinity"), stdout=subprocess.PIPE) as command:
+            assert command.stdout is not None
+            try:
+                expect("the command's output", command.stdout.readline(), b"begun\n")
+                machine.shut_down()
+                site.wait("the command to end", lambda: command.poll() is not None)
+            finally:
+                command.kill()
+
+
+@scenario
 def task_leaves_the_balancer_first() -> None:
     with new_site() as site:
         control, = site.cluster(1)
