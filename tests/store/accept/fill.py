@@ -9,10 +9,12 @@ one with many, and are restarted in turn, so that whatever else the machine does
            reach it
   written  amid the same writes to both, ROUNDS times
   quiet    some time after them, ROUNDS times
-NODES=1000000 FEW=10000 ROUNDS=7 SERVERS=1,3. Fails when a restart takes over 2 s, when with many nodes the median CPU
-time of the written or of the quiet ones is over 20 % above that with few (differences below SLACK_MS, 25 unless said,
-are noise of the machine), or when a node is missing or has another value afterwards. The comparison uses CPU time,
-because other load on the machine multiplies every difference in elapsed time.
+NODES=1000000 FEW=10000 ROUNDS=7 SERVERS=1,3. The test fails in three cases:
+  - A restart takes over 2 s.
+  - With many nodes, the median CPU time of the written or the quiet restarts is over 20 % above that with few.
+    Differences below SLACK_MS (default 25) count as noise. The test compares CPU time, because other load on the
+    machine multiplies every difference in elapsed time.
+  - A node is missing afterwards, or has another value.
 """
 import os
 import statistics
