@@ -113,7 +113,7 @@ public final class Races {
         replaceCalls("recipes.shared.TestSharedCount$1", "call", Map.of("start", START_CONNECTED));
         replaceCalls("recipes.shared.TestSharedCount", "testDisconnectReconnectWithMultipleClients",
                      Map.of("start", START_CONNECTED));
-        // This test also counts the reports twice, so the report that follows RECONNECTED waits for the first count.
+        // The next test counts the reports twice. The report after RECONNECTED must wait until the first count.
         Patch.change(FRAMEWORK + "recipes.shared.TestSharedCount$5").getDeclaredMethod("stateChanged")
             .insertAfter("if ($2.name().equals(\"RECONNECTED\")) paddock.Races.REPORTS_COUNTED.await();");
         replaceCalls("recipes.shared.TestSharedCount", "testDisconnectReconnectEventDoesNotFireValueWatcher",
