@@ -191,6 +191,20 @@ def a_row_of_the_table_leaves_the_results_of_other_steps() -> None:
 
 
 @scenario
+def a_step_with_the_name_of_a_part_runs_alone() -> None:
+    with repository() as r:
+        r.commit({".ci/steps": "".join(f"long alone {name} image - any {name} echo {name} >>build/ran\n"
+                                       for name in ("image", "sealing"))})
+        r.shell(".ci/run long step:image")
+        r.shell(".ci/suites lacking", says="^sealing\n")
+        r.commit({"image/init.c": ""})
+        r.shell(".ci/suites affected HEAD~", says=r"\.ci/run long step:image\n")
+        r.shell(".ci/run long step:absent", 2, "has no step:absent here")
+        r.shell(".ci/run long image", says="whole part image. For only its step of that name, write step:image")
+        expect("the steps that ran", (r.top / "build/ran").read_text().split(), ["image", "image", "sealing"])
+
+
+@scenario
 def repeat_prints_failure_rates() -> None:
     with repository() as r:
         r.suite("pass", "os.mkdir('build/once')")
