@@ -2,7 +2,9 @@
 import compileall
 import contextlib
 import json
+import os
 import shutil
+import signal
 import socket
 import sys
 import tempfile
@@ -46,11 +48,20 @@ class Orders(Lab):
             work.mkdir()
             (work / "volumes").symlink_to(disk.place)
 
-    def install(self, *options: str) -> None:
+    def begin_install(self, *options: str) -> None:
         self.package("install", "postgres-ha", "--app-id", APP, "--set=service.constraints=[]", OWN_PROGRAMS,
                      "--no-wait", *options)
-        self.password = self.paddock("secret", "get", "shop/orders-password").strip()
+
+    def install(self, *options: str) -> None:
+        self.begin_install(*options)
         self.wait_whole()
+
+    def wait_whole(self) -> None:
+        self.password = self.paddock("secret", "get", "shop/orders-password").strip()
+        wait_for("three members", lambda: len(self.healthy()) == 3
+                 and not self.get(self.url("marathon.1") + "/v2/deployments"), SECONDS, 2)
+        wait_for("the standbys", lambda: self.sql("SELECT string_agg(sync_state, ' ' ORDER BY sync_state) "
+                                                  "FROM pg_stat_replication") == "async sync", SECONDS, 2)
 
     def try_sql(self, statement: str) -> Optional[list[Any]]:
         """Asks through the port of a healthy member, as the VIP would."""
@@ -71,17 +82,26 @@ class Orders(Lab):
         return [task for task in self.running_tasks(APP)
                 if any(result["alive"] for result in task.get("healthCheckResults", []))]
 
-    def wait_whole(self) -> None:
-        wait_for("three members", lambda: len(self.healthy()) == 3
-                 and not self.get(self.url("marathon.1") + "/v2/deployments"), SECONDS, 2)
-        wait_for("the standbys", lambda: self.sql("SELECT string_agg(sync_state, ' ' ORDER BY sync_state) "
-                                                  "FROM pg_stat_replication") == "async sync", SECONDS, 2)
-
     def backups(self, *args: str) -> str:
         return self.paddock("backups", *args, "--password-file=-", stdin="a long enough passphrase")
 
     def disk_of(self, port: int) -> Disk:
         return self.disks[(port - self.base_port - 700) // 100]
+
+    def volumes(self) -> list[Path]:
+        """Returns the directory of each member that has started."""
+        return [path for disk in self.disks for path in disk.place.glob("roles/*/*/member")]
+
+    def kill_writer_of(self, file: str, volumes: Optional[list[Path]] = None) -> Path:
+        """Kills the first task whose volume gets the file, and returns that volume."""
+        volume = wait_for(file, lambda: next((each for each in volumes or self.volumes() if (each / file).exists()),
+                                             None), SECONDS)
+        for descriptor in Path("/proc").glob("[0-9]*/fd/9"):
+            with contextlib.suppress(OSError):
+                if descriptor.samefile(volume):
+                    os.killpg(os.getpgid(int(descriptor.parts[2])), signal.SIGKILL)
+                    return volume
+        raise Broken(f"no task has {volume}")
 
 
 @contextlib.contextmanager
@@ -124,7 +144,6 @@ def back_up_during_writes(c: Orders, repository: str) -> None:
 
 def go_back(c: Orders, repository: str) -> None:
     c.backups("restore", repository, "--only", APP, "--yes")
-    c.password = c.paddock("secret", "get", "shop/orders-password").strip()
     c.wait_whole()
     expect("rows, and their different values", c.sql("SELECT ARRAY[count(*), count(DISTINCT n)] FROM rows"), [1000, 1])
 
@@ -199,6 +218,46 @@ def a_backup_replaces_a_new_installation() -> None:
         c.package("uninstall", APP, "--volumes", "--yes")
         c.install()
         go_back(c, repository)
+
+
+def interrupt_initdb(c: Orders) -> Path:
+    volume = c.kill_writer_of("pg/global/pg_control")
+    expect("initdb had finished", (volume / "pg/base/5").exists(), False)  # It makes the database "postgres" last.
+    return volume
+
+
+@scenario
+def an_interrupted_initdb_begins_again() -> None:
+    with orders(has_patroni_4=True) as c:
+        c.begin_install()
+        interrupt_initdb(c)
+        c.wait_whole()
+        c.sql(FILL)
+
+
+@scenario
+def an_update_ends_the_wait_of_the_first_revision() -> None:
+    """Patroni leaves the same state when the store's answer to its claim of the bootstrap is lost."""
+    with orders(has_patroni_4=False) as c:
+        c.begin_install("--package-version=1.0")
+        shutil.rmtree(interrupt_initdb(c) / "pg")
+        c.package("update", APP, "--package-version=1.1", "--force", "--no-wait")
+        c.wait_whole()
+        c.sql(FILL)
+
+
+@scenario
+def an_interrupted_copy_begins_again() -> None:
+    with orders(has_patroni_4=True) as c:
+        c.install()
+        c.sql("CREATE TABLE rows AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)")
+        volume = next(each for each in c.volumes() if (each / "pg/standby.signal").exists())
+        (volume / "pg").rename(volume / "lost")
+        c.kill_writer_of("pg/backup_label", [volume])
+        expect("the copy had finished", (volume / "pg/global/pg_control").exists(), False)
+        wait_for("the next copy", (volume / "pg/global/pg_control").exists, SECONDS, 1)
+        c.wait_whole()
+        expect("the rows", c.sql("SELECT count(*) FROM rows"), 100000)
 
 
 sys.exit(run("postgres-ha"))

@@ -13,6 +13,7 @@ import json
 import logging
 import os
 import re
+import shutil
 import signal
 import socket
 import socketserver
@@ -43,10 +44,12 @@ NAME = f"member{ENV['PADDOCK_INSTANCE']}"
 LEAST_MEMBERS = 3  # The real number is no variable, because a change of it would restart every member.
 REPLICATOR = {"username": "replicator", "password": ENV["MEMBER_PASSWORD"]}
 SCOPE = "patroni"  # Patroni keeps its state below this child of the service's znode.
+INITIALIZE = f"{SCOPE}/initialize"  # It is empty from the start of a bootstrap, and gets the system id at its end.
+UNFINISHED = VOLUME / "bootstrap-unfinished"  # The volume was empty at a time when no bootstrap had finished.
 ACCEPT = f"paddock exec {ENV['MARATHON_APP_ID']} -- ./postgres-ha accept"
 
 LOOP_SECONDS = 4  # of Patroni
-STALLED_SECONDS = 15  # of a recovery, or of an election
+STALLED_SECONDS = 15  # of a bootstrap, a copy, a recovery or an election
 RESTART_SECONDS = 60  # for new settings
 DISK_SECONDS = 20  # for one write
 STORE_SECONDS = 120  # without a connection; a new task then gets the store's present addresses
@@ -265,6 +268,11 @@ def expected_members(copies: list[Copy]) -> set[str]:
     return {f"member{number}" for number in range(count)}
 
 
+def all_have(copies: list[Copy], identity: str) -> bool:
+    """Returns whether every member has described a copy with this system id, which is "" for no data."""
+    return expected_members(copies) == {copy.name for copy in copies if copy.system_id == identity}
+
+
 class Store:
     """The gateway makes the service's znode. Its ACL guards all below it."""
 
@@ -307,6 +315,15 @@ class Store:
     def database(self) -> Json:
         """Returns the system_id and the members that the last primary has recorded, or nothing."""
         return dict(json.loads(self.read("database") or "{}"))
+
+    def cancel_bootstrap(self) -> bool:
+        """Lets the next Patroni run initdb. Returns whether a bootstrap had begun and not finished."""
+        with contextlib.suppress(NoNodeError):
+            value, stat = self.zk.get(f"{self.root}/{INITIALIZE}")
+            if not value:
+                self.zk.delete(f"{self.root}/{INITIALIZE}", stat.version)
+                return True
+        return False
 
     def forget_database(self) -> None:
         """Empties Patroni's scope as patronictl remove does, but in one step, and only while no member runs."""
@@ -387,11 +404,21 @@ class Member:
         self.leader: Optional[Json] = None
         self.has_accounts = self.has_settings = self.is_replaceable = self.has_caught_up = False
         self.primary_positions: collections.deque[str] = collections.deque(maxlen=LAG_STEPS)
+        self.remove_unfinished_database()
         self.began_empty = not system_id()
         OWN_SETTINGS["zookeeper"] = {"hosts": ENV["PADDOCK_STORE_RELAY"].split(",")}
         self.restart_at = self.served_at = 0.0
         self.written_at = time.monotonic()
-        self.recovery, self.election = Stopwatch(), Stopwatch()
+        self.bootstrap, self.copying, self.recovery, self.election = (Stopwatch() for _ in range(4))
+
+    def has_finished_database(self) -> bool:
+        return bool(own := system_id()) and own == self.store.read(INITIALIZE)
+
+    def remove_unfinished_database(self) -> None:
+        """No client has written to it, because Patroni stores the system id before it takes the primary's lock."""
+        if UNFINISHED.exists() and (VOLUME / "pg").exists() and not self.has_finished_database():
+            log.warning("The creation of the database was interrupted, so this member removes its unfinished files")
+            shutil.rmtree(VOLUME / "pg")
 
     # ---- each step raises Refusal until the member serves ----
 
@@ -400,7 +427,7 @@ class Member:
         own = system_id()
         self.store.publish(Copy(system_id=own))
         copies, known = self.store.copies(), self.store.database().get("system_id")
-        all_agree = expected_members(copies) == {copy.name for copy in copies if copy.system_id == own}
+        all_agree = all_have(copies, own)
         if not own and not all_agree:
             if not self.store.zk.exists(f"{self.store.root}/{SCOPE}"):
                 raise Refusal("it has no data, and waits for the other members")
@@ -409,6 +436,8 @@ class Member:
             if all_agree and NAME == "member0":
                 self.store.forget_database()
             raise Refusal("it has another database than the service had, and waits until all members have that one")
+        if not own and not self.store.read(INITIALIZE):
+            UNFINISHED.touch()
         self.patroni = subprocess.Popen([sys.executable, "-m", "patroni", write_settings()])
 
     def apply_settings(self, state: Json) -> None:
@@ -423,6 +452,18 @@ class Member:
             if state["state"] == "running":
                 ask_patroni("POST", "/restart", {"timeout": RESTART_SECONDS})
             self.restart_at = 0
+
+    def bootstrap_again_if_stalled(self, members: list[Json]) -> None:
+        """Patroni waits for ever for a bootstrap whose member was killed, or has missed the store's answer."""
+        is_idle = len(members) >= LEAST_MEMBERS and all(each["state"] == "stopped" for each in members)
+        if self.bootstrap.seconds(is_idle and not self.store.read(INITIALIZE)) < STALLED_SECONDS:
+            return
+        self.bootstrap = Stopwatch()
+        if self.store.cancel_bootstrap():
+            log.warning("No member continues the creation of the database, so it begins again")
+        elif self.patroni and "bootstrap" not in OWN_SETTINGS and all_have(self.store.copies(), ""):
+            log.warning("No member has data, so this one restarts with the permission to create the database")
+            self.patroni.terminate()
 
     def elect(self, state: Json) -> None:
         wal = state.get("xlog", {})
@@ -453,6 +494,13 @@ class Member:
             self.recovery = Stopwatch()
             ask_patroni("POST", "/reinitialize", {"force": True})
 
+    def copy_again_if_interrupted(self, state: Json) -> None:
+        """pg_basebackup writes pg_control last, and Patroni neither starts nor replaces a directory without it."""
+        if self.copying.seconds(state["state"] == "stopped" and not system_id()) > STALLED_SECONDS:
+            log.warning("The copy of the database is incomplete, so this member copies it again")
+            self.copying = Stopwatch()
+            ask_patroni("POST", "/reinitialize", {"force": False})
+
     def lead(self, state: Json, members: list[Json]) -> None:
         self.backup.resume()
         self.is_replaceable = any(each["sync_state"] == "sync" for each in state.get("replication", []))
@@ -473,6 +521,7 @@ class Member:
 
     def follow(self, state: Json, members: list[Json]) -> None:
         self.has_accounts, self.is_replaceable = False, True
+        self.copy_again_if_interrupted(state)
         if state["state"] == "running" and select("count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'"):
             self.recovery = Stopwatch()
             self.backup.limit()
@@ -494,7 +543,10 @@ class Member:
         self.postmaster = find_postmaster()
         state = ask_patroni("GET", "/patroni")
         self.apply_settings(state)
+        if UNFINISHED.exists() and self.has_finished_database():
+            UNFINISHED.unlink()
         if self.leader is None:
+            self.bootstrap_again_if_stalled(members)
             self.has_accounts = False
             return self.elect(state)
         self.election = Stopwatch()
