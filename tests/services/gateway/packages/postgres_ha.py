@@ -27,6 +27,7 @@ from package_lab import Lab, says
 
 need("/usr/bin/restic", "restic")
 APP, MODULES, SECONDS = "/shop/orders", "usr/lib/python3/dist-packages", 400
+SCOPE = "/dcos-service-shop__orders/patroni"
 PATRONI_4 = debian.from_debian_13("patroni")
 debian.archives("patroni")
 
@@ -92,16 +93,18 @@ class Orders(Lab):
         """Returns the directory of each member that has started."""
         return [path for disk in self.disks for path in disk.place.glob("roles/*/*/member")]
 
-    def kill_writer_of(self, file: str, volumes: Optional[list[Path]] = None) -> Path:
-        """Kills the first task whose volume gets the file, and returns that volume."""
-        volume = wait_for(file, lambda: next((each for each in volumes or self.volumes() if (each / file).exists()),
-                                             None), SECONDS)
-        for descriptor in Path("/proc").glob("[0-9]*/fd/9"):
-            with contextlib.suppress(OSError):
-                if descriptor.samefile(volume):
-                    os.killpg(os.getpgid(int(descriptor.parts[2])), signal.SIGKILL)
-                    return volume
-        raise Broken(f"no task has {volume}")
+    def first_with(self, file: str) -> Path:
+        """Waits until a member's directory has the file, and returns that directory."""
+        return wait_for(file, lambda: next((each for each in self.volumes() if (each / file).exists()), None), SECONDS)
+
+
+def signal_task(volume: Path, number: signal.Signals) -> None:
+    """Signals the process group of the task that has the member's directory."""
+    for descriptor in Path("/proc").glob("[0-9]*/fd/9"):
+        with contextlib.suppress(OSError):
+            if descriptor.samefile(volume):
+                return os.killpg(os.getpgid(int(descriptor.parts[2])), number)
+    raise Broken(f"no task has {volume}")
 
 
 @contextlib.contextmanager
@@ -157,7 +160,7 @@ def check_strangers_stay_out(c: Orders) -> None:
     stranger.start(SECONDS)
     with contextlib.ExitStack() as stack, contextlib.suppress(NoAuthError):
         stack.callback(stranger.stop)
-        stranger.get("/dcos-service-shop__orders/patroni/leader")
+        stranger.get(f"{SCOPE}/leader")
         raise Broken("a client without a login reads Patroni's lock")
 
 
@@ -195,7 +198,7 @@ def patroni_4_leaves_a_hung_disk_and_accepts_the_last_copy() -> None:
         c.wait_whole()
 
         name = c.sql("SELECT application_name FROM pg_stat_replication WHERE sync_state = 'async'")
-        member = json.loads(c.paddock("zk", "get", f"/dcos-service-shop__orders/patroni/members/{name}"))
+        member = json.loads(c.paddock("zk", "get", f"{SCOPE}/members/{name}"))
         survivor = c.disk_of(urlsplit(member["conn_url"]).port)
         c.paddock("app", "scale", APP, "0")
         for disk in set(c.disks) - {survivor}:
@@ -221,7 +224,8 @@ def a_backup_replaces_a_new_installation() -> None:
 
 
 def interrupt_initdb(c: Orders) -> Path:
-    volume = c.kill_writer_of("pg/global/pg_control")
+    volume = c.first_with("pg/global/pg_control")
+    signal_task(volume, signal.SIGKILL)
     expect("initdb had finished", (volume / "pg/base/5").exists(), False)  # It makes the database "postgres" last.
     return volume
 
@@ -236,8 +240,21 @@ def an_interrupted_initdb_begins_again() -> None:
 
 
 @scenario
+def a_claim_of_the_bootstrap_without_an_answer_is_repeated() -> None:
+    """Patroni then finds the znode at its second attempt."""
+    with orders(has_patroni_4=True) as c:
+        c.begin_install()
+        volume = c.first_with("patroni.yml")
+        signal_task(volume, signal.SIGSTOP)
+        for path in (SCOPE, f"{SCOPE}/initialize"):
+            c.paddock("zk", "create", path)
+        signal_task(volume, signal.SIGCONT)
+        c.wait_whole()
+        c.sql(FILL)
+
+
+@scenario
 def an_update_ends_the_wait_of_the_first_revision() -> None:
-    """Patroni leaves the same state when the store's answer to its claim of the bootstrap is lost."""
     with orders(has_patroni_4=False) as c:
         c.begin_install("--package-version=1.0")
         shutil.rmtree(interrupt_initdb(c) / "pg")
@@ -251,9 +268,10 @@ def an_interrupted_copy_begins_again() -> None:
     with orders(has_patroni_4=True) as c:
         c.install()
         c.sql("CREATE TABLE rows AS SELECT repeat('x', 1000) FROM generate_series(1, 100000)")
-        volume = next(each for each in c.volumes() if (each / "pg/standby.signal").exists())
+        volume = c.first_with("pg/standby.signal")
         (volume / "pg").rename(volume / "lost")
-        c.kill_writer_of("pg/backup_label", [volume])
+        wait_for("the copy", (volume / "pg/backup_label").exists, SECONDS)
+        signal_task(volume, signal.SIGKILL)
         expect("the copy had finished", (volume / "pg/global/pg_control").exists(), False)
         wait_for("the next copy", (volume / "pg/global/pg_control").exists, SECONDS, 1)
         c.wait_whole()

@@ -41,11 +41,12 @@ VOLUME = Path(f"/proc/{os.getpid()}/fd/9")  # Patroni closes the descriptors of 
 ADDRESS = ENV["LIBPROCESS_IP"]
 HOST = socket.gethostbyname(ENV["HOST"])
 NAME = f"member{ENV['PADDOCK_INSTANCE']}"
+IS_FIRST = NAME == "member0"  # Only this member runs initdb, so it knows whether a bootstrap still runs.
 LEAST_MEMBERS = 3  # The real number is no variable, because a change of it would restart every member.
 REPLICATOR = {"username": "replicator", "password": ENV["MEMBER_PASSWORD"]}
 SCOPE = "patroni"  # Patroni keeps its state below this child of the service's znode.
 INITIALIZE = f"{SCOPE}/initialize"  # It is empty from the start of a bootstrap, and gets the system id at its end.
-UNFINISHED = VOLUME / "bootstrap-unfinished"  # The volume was empty at a time when no bootstrap had finished.
+UNFINISHED = VOLUME / "bootstrap-unfinished"  # The database on this volume is from a bootstrap that has not finished.
 ACCEPT = f"paddock exec {ENV['MARATHON_APP_ID']} -- ./postgres-ha accept"
 
 LOOP_SECONDS = 4  # of Patroni
@@ -200,11 +201,17 @@ def find_postmaster() -> Optional[psutil.Process]:
 
 
 def system_id() -> str:
-    """Returns the identity that initdb has given to the database, which pg_control begins with; "" without data."""
+    """Returns the identity that initdb has given to the database, which pg_control begins with; "" without data.
+    The file is empty if the power failed before initdb or pg_basebackup synced it."""
     try:
-        return str(int.from_bytes((VOLUME / "pg/global/pg_control").read_bytes()[:8], sys.byteorder))
+        return str(int.from_bytes((VOLUME / "pg/global/pg_control").read_bytes()[:8], sys.byteorder) or "")
     except FileNotFoundError:
         return ""
+
+
+def has_no_database(state: Json) -> bool:
+    """Returns whether this member has no data, and its Patroni neither creates nor copies any."""
+    return state["state"] == "stopped" and not system_id()
 
 
 class Proxy:
@@ -268,11 +275,6 @@ def expected_members(copies: list[Copy]) -> set[str]:
     return {f"member{number}" for number in range(count)}
 
 
-def all_have(copies: list[Copy], identity: str) -> bool:
-    """Returns whether every member has described a copy with this system id, which is "" for no data."""
-    return expected_members(copies) == {copy.name for copy in copies if copy.system_id == identity}
-
-
 class Store:
     """The gateway makes the service's znode. Its ACL guards all below it."""
 
@@ -316,14 +318,12 @@ class Store:
         """Returns the system_id and the members that the last primary has recorded, or nothing."""
         return dict(json.loads(self.read("database") or "{}"))
 
-    def cancel_bootstrap(self) -> bool:
-        """Lets the next Patroni run initdb. Returns whether a bootstrap had begun and not finished."""
+    def cancel_bootstrap(self) -> None:
+        """Lets Patroni run initdb again, unless a bootstrap has finished."""
         with contextlib.suppress(NoNodeError):
             value, stat = self.zk.get(f"{self.root}/{INITIALIZE}")
             if not value:
                 self.zk.delete(f"{self.root}/{INITIALIZE}", stat.version)
-                return True
-        return False
 
     def forget_database(self) -> None:
         """Empties Patroni's scope as patronictl remove does, but in one step, and only while no member runs."""
@@ -427,17 +427,18 @@ class Member:
         own = system_id()
         self.store.publish(Copy(system_id=own))
         copies, known = self.store.copies(), self.store.database().get("system_id")
-        all_agree = all_have(copies, own)
-        if not own and not all_agree:
-            if not self.store.zk.exists(f"{self.store.root}/{SCOPE}"):
-                raise Refusal("it has no data, and waits for the other members")
+        all_agree = expected_members(copies) == {copy.name for copy in copies if copy.system_id == own}
+        if not own and self.store.read(INITIALIZE):
             OWN_SETTINGS.pop("bootstrap", None)  # Patroni can then only copy a primary.
+        elif not own:
+            if not (all_agree and IS_FIRST):
+                raise Refusal("it has no data, and waits for the other members")
+            self.store.cancel_bootstrap()
+            UNFINISHED.touch()
         if own and known and own != known:
-            if all_agree and NAME == "member0":
+            if all_agree and IS_FIRST:
                 self.store.forget_database()
             raise Refusal("it has another database than the service had, and waits until all members have that one")
-        if not own and not self.store.read(INITIALIZE):
-            UNFINISHED.touch()
         self.patroni = subprocess.Popen([sys.executable, "-m", "patroni", write_settings()])
 
     def apply_settings(self, state: Json) -> None:
@@ -453,16 +454,12 @@ class Member:
                 ask_patroni("POST", "/restart", {"timeout": RESTART_SECONDS})
             self.restart_at = 0
 
-    def bootstrap_again_if_stalled(self, members: list[Json]) -> None:
-        """Patroni waits for ever for a bootstrap whose member was killed, or has missed the store's answer."""
-        is_idle = len(members) >= LEAST_MEMBERS and all(each["state"] == "stopped" for each in members)
-        if self.bootstrap.seconds(is_idle and not self.store.read(INITIALIZE)) < STALLED_SECONDS:
-            return
-        self.bootstrap = Stopwatch()
-        if self.store.cancel_bootstrap():
-            log.warning("No member continues the creation of the database, so it begins again")
-        elif self.patroni and "bootstrap" not in OWN_SETTINGS and all_have(self.store.copies(), ""):
-            log.warning("No member has data, so this one restarts with the permission to create the database")
+    def bootstrap_again_if_stalled(self, state: Json) -> None:
+        """Patroni waits for ever for its own bootstrap if it has missed the store's answer to the claim."""
+        is_stalled = IS_FIRST and has_no_database(state) and not self.store.read(INITIALIZE)
+        if self.bootstrap.seconds(is_stalled) > STALLED_SECONDS and self.patroni:
+            log.warning("Patroni does not create the database, so this member restarts")
+            self.bootstrap = Stopwatch()
             self.patroni.terminate()
 
     def elect(self, state: Json) -> None:
@@ -496,7 +493,7 @@ class Member:
 
     def copy_again_if_interrupted(self, state: Json) -> None:
         """pg_basebackup writes pg_control last, and Patroni neither starts nor replaces a directory without it."""
-        if self.copying.seconds(state["state"] == "stopped" and not system_id()) > STALLED_SECONDS:
+        if self.copying.seconds(has_no_database(state)) > STALLED_SECONDS:
             log.warning("The copy of the database is incomplete, so this member copies it again")
             self.copying = Stopwatch()
             ask_patroni("POST", "/reinitialize", {"force": False})
@@ -546,7 +543,7 @@ class Member:
         if UNFINISHED.exists() and self.has_finished_database():
             UNFINISHED.unlink()
         if self.leader is None:
-            self.bootstrap_again_if_stalled(members)
+            self.bootstrap_again_if_stalled(state)
             self.has_accounts = False
             return self.elect(state)
         self.election = Stopwatch()
