@@ -39,7 +39,7 @@ from typing import Callable, Iterator, NoReturn, Optional, TypeVar
 from lab import debian
 from lab.basics import BUILD, ROOT, Missing, NeverHappened, die_with_parent, wait_for
 from lab.disks import Disk
-from lab.scenarios import Broken
+from lab.scenarios import Broken, expect
 
 T = TypeVar("T")
 PATIENCE_SECONDS = int(os.environ.get("PATIENCE", 300))
@@ -402,6 +402,12 @@ class Machine(Shell):
     def upgrade(self, package: Path) -> None:
         """Installs the package over the present one, and restarts all daemons by the command that it prints."""
         self.run(printed(self.install_over(package), r"(systemctl restart .*)"))
+
+    def check_dns_restarted_first(self) -> None:
+        """Checks that paddock-dns served again before the latest restart stopped the next daemons."""
+        serves = int(self.run("systemctl show -P ActiveEnterTimestampMonotonic paddock-dns"))
+        stops = self.run("systemctl show -P ActiveExitTimestampMonotonic paddock-lb paddock-node").split()
+        expect(f"daemons of {self.name} that stopped before that", [at for at in stops if int(at) < serves], [])
 
 
 class Site:

@@ -37,6 +37,7 @@ def serves(c: ReferenceCluster, machine: Machine) -> None:
 def restart_as_told(c: ReferenceCluster, machine: Machine, said: str) -> None:
     before = {task.id for task in tasks_on(machine)}
     machine.run(printed(said, r"(systemctl restart .*)"))
+    machine.check_dns_restarted_first()
     c.check()
     expect("tasks that the upgrade has ended", before - {task.id for task in tasks_on(machine)}, set())
 
@@ -126,6 +127,8 @@ def ansible_sets_up_extends_and_upgrades() -> None:
         play(site, controls, [worker], upgrade)
         expect("masters that were not restarted",
                [pid for machine, pid in zip(controls, masters) if machine.run("pidof paddock-master") == pid], [])
+        for machine in controls:
+            machine.check_dns_restarted_first()
         play(site, controls, [worker], upgrade, "health.hold=5s", "dns.ttl=7")
         worker.run(f"host -v -t A nap.marathon.mesos {worker.ip}", says=r"\s7\s+IN\s+A")
         expect("the tasks", [task.process for machine in site.machines for task in tasks_on(machine)], tasks)

@@ -31,6 +31,7 @@ def upgrade_from_the_last_release() -> None:
         cluster.check_secret_files()
         for machine, (_, restart_all) in zip(cluster.machines, steps):
             machine.run(restart_all)
+            machine.check_dns_restarted_first()
             machine.wait_says("paddock --version", version)
             wait_healthy(cluster)
             cluster.eventually(cluster.check_tasks)

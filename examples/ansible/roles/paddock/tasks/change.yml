@@ -16,9 +16,17 @@
     - name: Wait until all machines are healthy
       ansible.builtin.import_tasks: healthy.yml
 
-    - name: Restart the daemons, while the tasks go on
+    # Queries wait while it restarts, so it must not share a slow processor with the start of the other daemons.
+    - name: Restart the DNS server first
+      ansible.builtin.command: systemctl restart paddock-dns.service
+      when: "'paddock-dns.service' in paddock_outdated.stdout_lines"
+
+    - name: Restart the other daemons, while the tasks go on
       ansible.builtin.command:
-        argv: "{{ ['systemctl', 'restart'] + paddock_outdated.stdout_lines }}"
+        argv: "{{ ['systemctl', 'restart'] + others }}"
+      vars:
+        others: "{{ paddock_outdated.stdout_lines | reject('eq', 'paddock-dns.service') | list }}"
+      when: others | length > 0
 
     - name: Wait until all machines are healthy again
       ansible.builtin.import_tasks: healthy.yml
