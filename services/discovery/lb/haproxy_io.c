@@ -26,7 +26,9 @@
 #define OUTPUT_FILE      "haproxy.out"
 #define DEBIAN_PROGRAM   "/usr/sbin/haproxy" /* not in an ordinary user's PATH */
 #define OUTPUT_BYTES_MAX (16u << 20)
-#define WATCH_MS         50 /* between two looks, while a HAProxy is ending */
+#define WATCH_MS         50    /* between two looks, while a HAProxy is ending */
+#define RELEASE_MS       10000 /* for the HAProxy of a stopped paddock-lb to close its ports */
+#define RELEASE_RETRY_MS 200
 
 struct retiring {
 	STAILQ_ENTRY(retiring) next;
@@ -47,6 +49,8 @@ struct haproxy {
 	struct net_timer *watch;
 	struct watchdog *watchdog; /* of the running HAProxy, or NULL */
 	bool hands_over;
+	int64_t release_until_ms; /* 0: no HAProxy of a stopped paddock-lb was left at the start */
+	struct net_timer *again;
 
 	/* These are set while a text is applied. */
 	struct pk_bytes text;
@@ -121,21 +125,23 @@ static bool is_haproxy(int pid)
 	       memmem(line, sizeof(line), CONFIG_FILE, sizeof(CONFIG_FILE)) != NULL;
 }
 
-/* A paddock-lb that died during a reload has left two HAProxies that accept connections, and the pid
- * file names only one. The other would go on routing by its old configuration. */
-static void stop_all_but_recorded(const struct haproxy *h)
+/* Signals the folder's HAProxies that the pid file does not name, and returns whether there were any.
+ * The signal 0 only looks for them. */
+static bool signal_unrecorded(const struct haproxy *h, int number)
 {
 	int recorded = recorded_pid(h);
+	bool found = false;
 	DIR *all = opendir("/proc");
 
 	for (const struct dirent *e; all != NULL && (e = readdir(all)) != NULL;) {
 		int pid = (int)strtol(e->d_name, NULL, 10);
 
 		if (pid > 0 && pid != recorded && works_in_folder(h, pid) && is_haproxy(pid))
-			pk_ignore(kill(pid, SIGUSR1), "it may have ended");
+			found |= kill(pid, number) == 0;
 	}
 	if (all != NULL)
 		pk_ignore(closedir(all), "only read from");
+	return found;
 }
 
 static bool has_ended(int pidfd)
@@ -274,6 +280,18 @@ static void remove_file(const struct haproxy *h, const char *name)
 	free(path);
 }
 
+/* Returns whether HAProxy lacked a port that the HAProxy of a stopped paddock-lb may close soon. */
+static bool waits_for_release(const struct haproxy *h)
+{
+	if (h->number > 0 || net_now_ms(h->loop) >= h->release_until_ms)
+		return false;
+	char *output = read_file(h, OUTPUT_FILE);
+	bool lacks_port = strstr(output, "cannot bind") != NULL;
+
+	free(output);
+	return lacks_port;
+}
+
 static void on_started(void *owner, int64_t exit_status, int term_signal)
 {
 	struct haproxy *h = owner;
@@ -283,6 +301,11 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 	h->starting = NULL;
 	link_from_work_dir(h, PID_FILE);
 	link_from_work_dir(h, OUTPUT_FILE);
+	if (pidfd < 0 && waits_for_release(h)) {
+		LOG_INFO("lb.port_in_use", "action=retry");
+		net_timer_start(h->again, RELEASE_RETRY_MS, 0);
+		return;
+	}
 	if (pidfd < 0) {
 		report_alerts(h);
 		h->out.applied(h->out.owner, h->failure.code != 0
@@ -292,8 +315,10 @@ static void on_started(void *owner, int64_t exit_status, int term_signal)
 	}
 	retire(h);
 	set_running(h, pidfd);
+	/* A paddock-lb that died during a reload has left two HAProxies that accept connections, and the
+	 * pid file names only one. The other would go on routing by its old configuration. */
 	if (h->number == 0)
-		stop_all_but_recorded(h);
+		pk_ignore(signal_unrecorded(h, SIGUSR1), "there is usually none");
 	h->number++;
 	h->out.applied(h->out.owner, NULL);
 }
@@ -373,6 +398,13 @@ void haproxy_apply(struct haproxy *h, struct pk_bytes text, json_t *files)
 	net_work_run(h->loop, write_config, on_written, h);
 }
 
+static void on_again(void *owner)
+{
+	struct haproxy *h = owner;
+
+	haproxy_apply(h, h->text, h->files);
+}
+
 bool haproxy_has_run(const struct haproxy *h)
 {
 	return h->number > 0 || h->pidfd >= 0;
@@ -414,9 +446,12 @@ struct haproxy *haproxy_open(struct net_loop *l, const struct lb_config *cfg,
 			       .cfg = cfg,
 			       .out = *o,
 			       .folder = folder,
+			       .again = net_timer_new(l, on_again, h),
 			       .watch = net_timer_new(l, on_watch, h) };
 	STAILQ_INIT(&h->retiring);
 	set_running(h, find_running(h));
+	if (h->pidfd < 0 && signal_unrecorded(h, 0))
+		h->release_until_ms = net_now_ms(l) + RELEASE_MS;
 	return h;
 }
 
@@ -440,6 +475,7 @@ void haproxy_close(struct haproxy *h)
 	while (!STAILQ_EMPTY(&h->retiring))
 		forget_oldest(h);
 	watchdog_free(h->watchdog);
+	net_timer_free(h->again);
 	net_timer_free(h->watch);
 	close(h->folder);
 	free(h);

@@ -209,6 +209,24 @@ def lb_killed_during_a_reload() -> None:
 
 
 @scenario
+def lb_starts_before_the_old_haproxy_has_closed_its_ports() -> None:
+    with Cluster(agents=0) as cluster:
+        site = Site(cluster)
+        site.wait_servers(0)
+        old = int(Path(site.folder, "haproxy.pid").read_text())
+        os.kill(old, signal.SIGSTOP)
+        try:
+            site.lb.stop()
+            site.lb.start()
+            wait_for("a failed start of HAProxy", lambda: re.search(r"lb\.port_in_use|cannot bind", site.lb.log()))
+        finally:
+            os.kill(old, signal.SIGCONT)
+        site.lb.wait_ready()
+        site.wait_servers(0)
+        expect("the new HAProxy's answer", site.get("nobody").status, 503)
+
+
+@scenario
 def lb_no_request_fails() -> None:
     """Each agent has its own address, as machines do. Only then does the balancer leave out a task that refuses
     connections. Otherwise all retries of a request can go to the two tasks of the lost agent."""
