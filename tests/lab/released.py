@@ -35,7 +35,9 @@ def package(release: str = FIRST) -> Path:
     new_site(), because building needs a network."""
     if release == FIRST and (given := os.environ.get("RELEASED_PACKAGE")):
         return Path(given)
-    built = next(build(release=release).parent.glob("paddock_*.deb"), None)
+    directory = build(release=release)
+    built = next(directory.parent.glob("paddock_*.deb"), None)
+    subprocess.run(["flock", directory, "true"], check=True)  # Another suite may still be writing that file.
     return built or next(build("deb", release=release).parent.glob("paddock_*.deb"))
 
 
