@@ -403,11 +403,17 @@ class Machine(Shell):
         """Installs the package over the present one, and restarts all daemons by the command that it prints."""
         self.run(printed(self.install_over(package), r"(systemctl restart .*)"))
 
-    def check_dns_restarted_first(self) -> None:
-        """Checks that paddock-dns served again before the latest restart stopped the next daemons."""
-        serves = int(self.run("systemctl show -P ActiveEnterTimestampMonotonic paddock-dns"))
-        stops = self.run("systemctl show -P ActiveExitTimestampMonotonic paddock-lb paddock-node").split()
-        expect(f"daemons of {self.name} that stopped before that", [at for at in stops if int(at) < serves], [])
+    @contextlib.contextmanager
+    def dns_restarts_first(self) -> Iterator[None]:
+        """Checks that, within the block, paddock-dns serves again before the balancer or the node stops."""
+        def events() -> list[str]:
+            journal = self.run("journalctl --sync; journalctl --output=cat _PID=1")
+            return re.findall(r"(?m)^(?:Stopping|Started) paddock-(?:dns|lb|node)\b", journal)
+
+        earlier = len(events())
+        yield
+        expect(f"the first events of {self.name}", events()[earlier:][:2],
+               ["Stopping paddock-dns", "Started paddock-dns"])
 
 
 class Site:

@@ -36,8 +36,8 @@ def serves(c: ReferenceCluster, machine: Machine) -> None:
 
 def restart_as_told(c: ReferenceCluster, machine: Machine, said: str) -> None:
     before = {task.id for task in tasks_on(machine)}
-    machine.run(printed(said, r"(systemctl restart .*)"))
-    machine.check_dns_restarted_first()
+    with machine.dns_restarts_first():
+        machine.run(printed(said, r"(systemctl restart .*)"))
     c.check()
     expect("tasks that the upgrade has ended", before - {task.id for task in tasks_on(machine)}, set())
 
@@ -124,11 +124,10 @@ def ansible_sets_up_extends_and_upgrades() -> None:
         tasks = [task.process for machine in site.machines for task in tasks_on(machine)]
         masters = [machine.run("pidof paddock-master") for machine in controls]
         upgrade = site.repack("next", next_version)
-        play(site, controls, [worker], upgrade)
+        with first.dns_restarts_first():
+            play(site, controls, [worker], upgrade)
         expect("masters that were not restarted",
                [pid for machine, pid in zip(controls, masters) if machine.run("pidof paddock-master") == pid], [])
-        for machine in controls:
-            machine.check_dns_restarted_first()
         play(site, controls, [worker], upgrade, "health.hold=5s", "dns.ttl=7")
         worker.run(f"host -v -t A nap.marathon.mesos {worker.ip}", says=r"\s7\s+IN\s+A")
         expect("the tasks", [task.process for machine in site.machines for task in tasks_on(machine)], tasks)

@@ -30,8 +30,8 @@ def upgrade_from_the_last_release() -> None:
         wait_healthy(cluster)
         cluster.check_secret_files()
         for machine, (_, restart_all) in zip(cluster.machines, steps):
-            machine.run(restart_all)
-            machine.check_dns_restarted_first()
+            with machine.dns_restarts_first():
+                machine.run(restart_all)
             machine.wait_says("paddock --version", version)
             wait_healthy(cluster)
             cluster.eventually(cluster.check_tasks)
