@@ -193,18 +193,28 @@ int roles_follow_members(struct node *n, struct pk_err *err)
 	return rc;
 }
 
+static tool_done_f on_ready_for_units;
+
 static void start_units(struct node *n)
 {
 	unsigned running = running_set(n);
 	unsigned due = running & ~((unsigned)n->store_waits << DAEMON_STORE);
+	unsigned restarted = n->stale_daemons & due, dns = 1u << DAEMON_DNS;
 
+	/* Queries wait while paddock-dns restarts, so it must not share a slow processor with the start of the others. */
+	if ((restarted & dns) != 0 && restarted != dns) {
+		n->stale_daemons &= ~dns;
+		call_systemctl(n, ARGV("systemctl", "try-restart", pk_daemons[DAEMON_DNS].unit),
+			       on_ready_for_units);
+		return;
+	}
 	tell_units(n, "stop", "--no-block", n->stale_daemons & ~running, on_units_told);
-	tell_units(n, "restart", "--no-block", n->stale_daemons & due, on_units_told);
+	tell_units(n, "restart", "--no-block", restarted, on_units_told);
 	tell_units(n, "start", "--no-block", ~n->stale_daemons & due, on_units_told);
 	n->stale_daemons = 0;
 }
 
-static void on_reloaded(void *owner, bool ok, const char *output)
+static void on_ready_for_units(void *owner, bool ok, const char *output)
 {
 	on_units_told(owner, ok, output);
 	if (ok && !authority_is_removed(owner))
@@ -235,7 +245,7 @@ static void start_roles(struct node *n)
 	if (rc != 0)
 		start_failed(n, err.text);
 	else if (authority_secure(n) || n->stale_daemons != 0)
-		call_systemctl(n, ARGV("systemctl", "daemon-reload"), on_reloaded);
+		call_systemctl(n, ARGV("systemctl", "daemon-reload"), on_ready_for_units);
 	else
 		start_units(n);
 }

@@ -111,6 +111,19 @@ def trial_of_flags() -> None:
 
 
 @scenario
+def dns_restarts_before_the_others() -> None:
+    with new_site() as site:
+        node = site.add()
+        node.provision(f"members={node.ip}", "services=master", "run.dns=true", f"dns.port={free_port()}",
+                       f"dns.httpport={free_port()}")
+        node.wait_healthy()
+        earlier = node.read("requests")
+        site.paddock("node", "settings", node.api, "dns.ttl=7", "master.cluster=new", says="has kept the new settings")
+        expect("the restarts", re.findall(r".*restart.*", node.read("requests").removeprefix(earlier)),
+               ["try-restart paddock-dns", "restart --no-block paddock-master"])
+
+
+@scenario
 def trial_of_the_network() -> None:
     with new_site() as site:
         node = site.add()
