@@ -22,8 +22,9 @@ static void on_reboot_asked(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
 
-	n->rebooting = ok;
-	if (!ok)
+	/* systemctl names the cause of a failure. It prints nothing if the shutdown has already killed it. */
+	n->rebooting = ok || *output == '\0';
+	if (!n->rebooting)
 		LOG_ERROR("node.reboot_failed", "output=\"%s\"", output);
 }
 

@@ -72,9 +72,12 @@ static void on_blessed(void *owner, bool ok, const char *output)
 static void on_rejected(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
+	const char *problem = *n->problem != '\0'
+				      ? n->problem
+				      : "it was not healthy for health.hold before health.deadline";
 
 	LOG_ERROR("node.rejected", "version=%s problem=\"%s\"",
-		  value_text_or(n->slot, "version", ""), ok ? n->problem : output);
+		  value_text_or(n->slot, "version", ""), ok ? problem : output);
 	n->slot_busy = false;
 	node_reboot(n);
 }

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 import health  # noqa: F401 (it adds its scenarios)
 import settings  # noqa: F401 (it adds its scenarios)
@@ -195,6 +196,27 @@ def replace() -> None:
         heir.boot()
         heir.wait_healthy()
         site.paddock("zk", "get", "/kept", "--server", f"{heir.ip}:{site.store_port}", says="^before")
+
+
+@scenario
+def reboot_that_fails_or_kills_systemctl() -> None:
+    with new_site() as site:
+        node = site.add()
+        node.provision(f"members={node.ip}", "services=store")
+        node.wait_healthy()
+
+        def reboot_with(script: str) -> None:
+            (node.root / "bin/systemctl").unlink()
+            node.write("bin/systemctl", f'#!/bin/sh\n[ "$1" = reboot ] || exit 0\n{script}\n'.encode())
+            (node.root / "bin/systemctl").chmod(0o755)
+            site.paddock("node", "reboot", node.api, "--no-wait")
+
+        reboot_with("echo refused; exit 1")
+        node.wait_logged('node.reboot_failed output="refused')
+        node.write("pid", b"self")
+        reboot_with(f"printf $$ >{node.root}/pid; kill $$")
+        site.wait("the end of systemctl", lambda: not Path("/proc", node.read("pid")).exists())
+        expect("the node's state", node.status()["problem"], "rebooting")
 
 
 @scenario
