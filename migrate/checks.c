@@ -276,6 +276,17 @@ static bool source_answers(const struct mig_state *s, struct pk_buf *out)
 	return known;
 }
 
+/* A rollback detaches the source before it empties the target, whose link then never returns. A source that has
+ * lost its data is alone too, but it is behind the target. */
+static bool source_has_parted(const struct mig_state *s)
+{
+	const struct mig_health *health = s->survey.health;
+
+	return s->record.source_is_paddock &&
+	       mig_store_is(&s->survey.store[MIG_SOURCE], ZK_MOVE_ALONE) &&
+	       health[MIG_TARGET].zxid > 0 && health[MIG_SOURCE].zxid >= health[MIG_TARGET].zxid;
+}
+
 static bool source_owns(const struct mig_state *s, struct pk_buf *out)
 {
 	const struct mig_store *source = &s->survey.store[MIG_SOURCE],
@@ -288,7 +299,7 @@ static bool source_owns(const struct mig_state *s, struct pk_buf *out)
 			 mig_store_is(source, ZK_MOVE_ALONE)) &&
 			!source->status.handing_over;
 	if (s->record.handed_over_ms != 0 && mig_store_is(target, ZK_MOVE_FOLLOWING))
-		owns &= target->status.linked;
+		owns &= target->status.linked || source_has_parted(s);
 	pk_buf_printf(out, "the source %s the tree", owns ? "owns" : "is not known to own");
 	return owns;
 }

@@ -92,16 +92,40 @@ static void test_the_tasks_of_one_framework_do_not_make_up_for_another(void **st
 	assert_false(mig_tasks_stable(s));
 }
 
-static bool meets_baseline(const struct mig_state *s)
+static bool passes(const struct mig_state *s, unsigned occasion, const char *name)
 {
-	json_auto_t *checks = mig_checks(s, MIG_DONE(MIG_PHASE_HAND_OVER));
+	json_auto_t *checks = mig_checks(s, occasion);
 	json_t *check;
 	size_t i;
 
 	json_array_foreach (checks, i, check)
-		if (value_is(check, "name", "performance_baseline_met"))
+		if (value_is(check, "name", name))
 			return value_flag(check, "passed");
 	return false;
+}
+
+static bool meets_baseline(const struct mig_state *s)
+{
+	return passes(s, MIG_DONE(MIG_PHASE_HAND_OVER), "performance_baseline_met");
+}
+
+static void test_a_rollback_goes_on_after_it_has_detached_the_source(void **state)
+{
+	struct mig_state *s = *state;
+	struct mig_store *source = &s->survey.store[MIG_SOURCE];
+	unsigned before_erasing = MIG_BACK_AT(MIG_PHASE_SYNC);
+
+	s->record.source_is_paddock = true;
+	s->record.handed_over_ms = 1;
+	s->survey.store[MIG_TARGET] = (struct mig_store){ .known = true,
+							  .status.stage = ZK_MOVE_FOLLOWING };
+	s->survey.health[MIG_SOURCE].zxid = s->survey.health[MIG_TARGET].zxid = 100;
+	*source = (struct mig_store){ .known = true, .status.stage = ZK_MOVE_OWNER };
+	assert_false(passes(s, before_erasing, "source_owns"));
+	source->status.stage = ZK_MOVE_ALONE;
+	assert_true(passes(s, before_erasing, "source_owns"));
+	s->survey.health[MIG_SOURCE].zxid = 1; /* The source has lost its data. */
+	assert_false(passes(s, before_erasing, "source_owns"));
 }
 
 static void test_a_handshake_that_the_source_lacks_is_no_slowness(void **state)
@@ -160,6 +184,7 @@ int main(void)
 		TEST(test_finished_tasks_are_not_missed_but_drained_ones_are),
 		TEST(test_the_tasks_of_one_framework_do_not_make_up_for_another),
 		TEST(test_a_handshake_that_the_source_lacks_is_no_slowness),
+		TEST(test_a_rollback_goes_on_after_it_has_detached_the_source),
 		TEST(test_only_failures_during_the_phase_alert),
 		TEST(test_lists_and_force_never_waive_a_required_check),
 		TEST(test_a_record_of_a_later_format_is_left_alone),
