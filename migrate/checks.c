@@ -276,9 +276,9 @@ static bool source_answers(const struct mig_state *s, struct pk_buf *out)
 	return known;
 }
 
-/* A rollback detaches the source before it empties the target, whose link then never returns. A source that has
- * lost its data is alone too, but it is behind the target. */
-static bool source_has_parted(const struct mig_state *s)
+/* Returns whether a rollback has detached the source, after which the target cannot link again. A source that
+ * has lost its data is in the same stage, but its zxid is below the target's. */
+static bool source_is_detached(const struct mig_state *s)
 {
 	const struct mig_health *health = s->survey.health;
 
@@ -299,7 +299,7 @@ static bool source_owns(const struct mig_state *s, struct pk_buf *out)
 			 mig_store_is(source, ZK_MOVE_ALONE)) &&
 			!source->status.handing_over;
 	if (s->record.handed_over_ms != 0 && mig_store_is(target, ZK_MOVE_FOLLOWING))
-		owns &= target->status.linked || source_has_parted(s);
+		owns &= target->status.linked || source_is_detached(s);
 	pk_buf_printf(out, "the source %s the tree", owns ? "owns" : "is not known to own");
 	return owns;
 }

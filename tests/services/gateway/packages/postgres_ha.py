@@ -241,7 +241,7 @@ def an_interrupted_initdb_begins_again() -> None:
 
 @scenario
 def a_claim_of_the_bootstrap_without_an_answer_is_repeated() -> None:
-    """Patroni then finds the znode at its second attempt."""
+    """The test creates the znode, as if the store had applied Patroni's request and the answer were lost."""
     with orders(has_patroni_4=True) as c:
         c.begin_install()
         volume = c.first_with("patroni.yml")
