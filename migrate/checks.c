@@ -6,6 +6,7 @@
 #define BASELINE_FACTOR   2
 #define BASELINE_SLACK_US 50000
 #define LEADER_STABLE_MS  500
+#define FAILOVER_MS       60000 /* for agents and frameworks to register with a new leader */
 
 char *mig_move_name(const struct mig_record *record)
 {
@@ -433,16 +434,26 @@ static bool target_masters_stopped(const struct mig_state *s, struct pk_buf *out
 	return up == 0;
 }
 
+static bool master_leads(const struct mig_state *s, enum mig_side side, struct pk_buf *out)
+{
+	enum mig_side leading = s->survey.mesos.leader_side;
+
+	pk_buf_printf(out, "the leader is a master of the %s", mig_side_name(leading));
+	if (leading == side)
+		return true;
+	pk_buf_add_str(out, ", and ");
+	masters_stand(s, side, 1, out);
+	return false;
+}
+
 static bool target_master_leads(const struct mig_state *s, struct pk_buf *out)
 {
-	pk_buf_printf(out, "the leader is a master of the %s",
-		      mig_side_name(s->survey.mesos.leader_side));
-	return s->survey.mesos.leader_side == MIG_TARGET;
+	return master_leads(s, MIG_TARGET, out);
 }
 
 static bool source_master_leads(const struct mig_state *s, struct pk_buf *out)
 {
-	return !target_master_leads(s, out);
+	return master_leads(s, MIG_SOURCE, out);
 }
 
 static bool agents_reconnected(const struct mig_state *s, struct pk_buf *out)
@@ -631,7 +642,7 @@ static const struct check {
 	CHECK(source_answers, LEARNER, WAIVABLE, MIG_TURN),
 	CHECK(source_owns, LEARNER, REQUIRED, BACK_AT(0, 5)),
 	CHECK(target_masters_joined, MASTERS, WAIVABLE, DONE(2, 2)),
-	CHECK(target_master_leads, MASTERS, REQUIRED, DONE(3, 6)),
+	CHECK(target_master_leads, MASTERS, REQUIRED, DONE(3, 6) | MIG_ENDING),
 	CHECK(source_masters_joined, MASTERS, WAIVABLE, BACK_AT(0, 2)),
 	CHECK(source_master_leads, MASTERS, WAIVABLE, BACK_AT(0, 1)),
 	CHECK(one_stable_leader, MASTERS, WAIVABLE, BEFORE(2, 2) | DONE(2, 6) | BACK_AT(0, 5)),
@@ -713,4 +724,30 @@ const json_t *mig_checks_failed(const json_t *checks)
 		if (!value_flag(json_array_get(checks, i), "passed"))
 			return json_array_get(checks, i);
 	return NULL;
+}
+
+static bool source_has_standbys(const struct mig_record *r)
+{
+	return r->adopts && r->phases[MIG_PHASE_OLD_MASTERS].status == MIG_COMPLETED &&
+	       !r->rolling_back && !r->paused;
+}
+
+bool mig_source_standby_leads(const struct mig_state *state)
+{
+	return source_has_standbys(&state->record) && state->survey.mesos.known &&
+	       state->survey.mesos.leader_side == MIG_SOURCE;
+}
+
+bool mig_failover_explains(const struct mig_state *state, const json_t *failed)
+{
+	const struct mig_survey *s = &state->survey;
+	const struct check *check = table;
+
+	while (strcmp(check->name, value_str(failed, "name")) != 0) {
+		check++;
+		PK_ASSERT(check < table + PK_COUNT(table));
+	}
+	return check->scope >= MASTERS && source_has_standbys(&state->record) &&
+	       (!s->mesos.known || s->mesos.leader_side == MIG_SOURCE ||
+		s->wall_ms - state->record.leader_since_ms < FAILOVER_MS);
 }

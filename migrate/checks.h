@@ -21,12 +21,20 @@ struct mig_state {
 #define MIG_BACK_AT(phase) (1u << (16 + (phase)))
 #define MIG_TURN           (1u << 24) /* before the rollback of a hand-over is called off */
 #define MIG_PARTING        (1u << 25) /* before the target is emptied */
+#define MIG_ENDING         (1u << 26) /* before the source's standby masters lose their store */
 
 /* Runs the checks of these occasions, except those that migration.yaml leaves out or that
  * record.force waives. Returns owned. */
 json_t *mig_checks(const struct mig_state *state, unsigned occasions);
 /* Returns the first check that has not passed, borrowed, or NULL if all hold. */
 const json_t *mig_checks_failed(const json_t *checks);
+
+/* Returns whether a master of the source leads after phase 3. The masters of a secure source stay as
+ * standbys, so one of them can be elected whenever the target's leader restarts or loses its session. */
+bool mig_source_standby_leads(const struct mig_state *state);
+/* Returns whether a change of the leading master explains why this check has failed. That holds only
+ * while the source has standbys, from the loss of the leader until a minute after an election. */
+bool mig_failover_explains(const struct mig_state *state, const json_t *failed);
 
 /* Notes in the record what runs now. The checks of the next phase compare with that. */
 void mig_count_baseline(struct mig_state *state);

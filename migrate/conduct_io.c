@@ -277,6 +277,7 @@ static void end_retention(struct mig_run *run)
 	struct mig_record *record = &run->state.record;
 
 	if (mig_record_status(record) == MIG_COMPLETED && !record->sync_stopped &&
+	    !mig_source_standby_leads(&run->state) &&
 	    run->state.survey.wall_ms - record->handed_over_ms > run->state.config.retention_ms) {
 		record->sync_stopped = true;
 		mig_audit(run, "done", "end the way back after rollback_retention_hours");
@@ -318,16 +319,11 @@ static void mend_late_hand_over(struct mig_run *run)
 	mig_audit(run, "accepted", "an earlier order reached the %s late", mig_side_name(unwanted));
 }
 
-/* The masters of a secure source stay as standbys, so one of them leads if the target's leader restarts. */
 static int tend(struct mig_run *run, struct pk_err *err)
 {
-	const struct mig_record *r = &run->state.record;
-	const struct mig_mesos *mesos = &run->state.survey.mesos;
-
 	if (mig_sync_mode_of(run)->tend(run, err) != 0)
 		return err->code;
-	if (r->adopts && r->phases[MIG_PHASE_OLD_MASTERS].status == MIG_COMPLETED &&
-	    !r->rolling_back && !r->paused && mesos->known && mesos->leader_side == MIG_SOURCE)
+	if (mig_source_standby_leads(&run->state))
 		return mig_mesos_elect(run, MIG_TARGET, err);
 	return mig_secure_finish(run, err);
 }

@@ -3,6 +3,7 @@
 
 #include "migrate/floating_io.h"
 #include "migrate/inspect_io.h"
+#include "migrate/mesos_io.h"
 #include "migrate/preflight_io.h"
 #include "migrate/proofs_io.h"
 #include "migrate/replaced_io.h"
@@ -11,6 +12,8 @@
 
 #define LARGE_TREE_NODES  100000
 #define SETTINGS_FRESH_MS 600000
+#define FAILOVER_WAIT_MS  120000
+#define FAILOVER_POLL_MS  500
 
 /* `decide` runs under the lock, after a survey. If it refuses, the record stays as it was. */
 static int take_order(struct mig_run *run, const struct mig_order *order, const char *what,
@@ -39,27 +42,45 @@ static int carry_out(struct mig_run *run, const struct mig_order *order, const c
 }
 
 /* Requires the checks to pass. They are repeated up to sync.max_retries times, so that a brief
- * failure does not refuse the order. */
+ * failure does not refuse the order. Repetitions during a failover of the masters do not count. */
 static int require(struct mig_run *run, unsigned occasions, int64_t phase, struct pk_err *err)
 {
-	for (int retries = run->state.config.max_retries;; retries--) {
-		mig_prove(run, phase);
-		json_t *checks = mig_checks(&run->state, occasions);
-		const json_t *failed = mig_checks_failed(checks);
-		int rc = failed == NULL
-				 ? 0
-				 : mig_fail(err, PK_ESTATE,
-					    "Remove the cause; `zk-migrate validate` shows all "
-					    "checks.",
-					    "phase %" PRId64 " cannot begin: %s: %s", phase,
-					    value_str(failed, "name"), value_str(failed, "detail"));
+	const struct mig_state *state = &run->state;
+	int64_t failover_deadline_ms = mig_now_ms() + FAILOVER_WAIT_MS;
+	int retries = state->config.max_retries, rc = 0;
+	struct mig_progress progress = { 0 };
+	char what[32] = "the end";
 
-		json_decref(checks);
-		if (rc == 0 || retries == 0)
-			return rc;
-		mig_sleep(run->loop, run->state.config.retry_backoff_ms);
+	if (occasions != MIG_ENDING)
+		snprintf(what, sizeof(what), "phase %" PRId64, phase);
+	for (;;) {
+		mig_prove(run, phase);
+		json_auto_t *checks = mig_checks(state, occasions);
+		const json_t *failed = mig_checks_failed(checks);
+
+		if (failed == NULL)
+			break;
+		const char *name = value_str(failed, "name"), *detail = value_str(failed, "detail");
+		bool waits = mig_failover_explains(state, failed) &&
+			     mig_now_ms() < failover_deadline_ms;
+
+		if (!waits && retries-- == 0) {
+			rc = mig_fail(err, PK_ESTATE,
+				      "Remove the cause; `zk-migrate validate` shows all checks.",
+				      "%s cannot begin: %s: %s", what, name, detail);
+			break;
+		}
+		if (waits)
+			mig_progress_show(&progress, 0, 0, "%s waits: %s: %s", what, name, detail);
+		if (mig_source_standby_leads(state))
+			pk_ignore(
+				mig_mesos_elect(run, MIG_TARGET, &PK_ERR_INIT),
+				"the next repetition tries again, and the check names the leader");
+		mig_sleep(run->loop, waits ? FAILOVER_POLL_MS : state->config.retry_backoff_ms);
 		mig_survey(run);
 	}
+	mig_progress_end(&progress);
+	return rc;
 }
 
 static void enter(struct mig_state *state, const struct mig_order *order, int64_t phase)
@@ -184,6 +205,9 @@ static int decide_stop(struct mig_run *run, const struct mig_order *order, struc
 			"To finish the move, go on to `zk-migrate advance --phase=6 --confirm` "
 			"first. To give it up, roll back to phase 1, or add --force.",
 			"phase %" PRId64 " depends on the sync", record->phase);
+	if (!order->force && mig_source_standby_leads(&run->state) &&
+	    require(run, MIG_ENDING, MIG_PHASE_NONE, err) != 0)
+		return err->code;
 	if (!order->force && check_clients_survive_stop(run, err) != 0)
 		return err->code;
 	if (record->handed_over_ms != 0 && !record->rolling_back &&

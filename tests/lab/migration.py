@@ -3,6 +3,7 @@ import json
 import os
 import re
 import subprocess
+import tempfile
 from pathlib import Path
 from typing import Callable
 
@@ -54,6 +55,24 @@ class Workstation:
         if process.returncode != status or not re.search(says, output):
             raise Broken(f"{line}: status {process.returncode}, want {status} and {says!r}:\n{output}")
         return output
+
+    def run_and_mend(self, line: str, complaint: str, mend: Callable[[], object]) -> None:
+        """Calls `mend` when the command has printed the pattern `complaint`. The command must then succeed."""
+        with tempfile.NamedTemporaryFile("r", dir=self.home) as log:
+            def has_complained() -> bool:
+                return bool(re.search(complaint, Path(log.name).read_text()))
+
+            process = self.begin(f"{line} &> {log.name}")
+            try:
+                wait_for(f"{line} to print {complaint!r}", lambda: process.poll() is not None or has_complained(),
+                         PATIENCE_SECONDS)
+                mend()
+                process.wait(self.command_seconds)
+            finally:
+                process.kill()
+                process.communicate()
+            if process.returncode != 0 or not has_complained():
+                raise Broken(f"{line}: status {process.returncode}, want 0 and {complaint!r}:\n{log.read()}")
 
     def log_in(self, name: str, machine: Machine, password: str, user: str = "admin") -> None:
         (self.home / f"{name}.pem").write_text(machine.read(f"{ADMIN_DIRECTORY}/ca.pem"))

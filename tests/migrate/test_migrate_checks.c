@@ -128,6 +128,32 @@ static void test_a_rollback_goes_on_after_it_has_detached_the_source(void **stat
 	assert_false(passes(s, before_erasing, "source_owns"));
 }
 
+static void test_a_failover_explains_only_checks_of_masters_and_agents_for_a_minute(void **state)
+{
+	struct mig_state *s = *state;
+	struct mig_mesos *mesos = &s->survey.mesos;
+	json_auto_t *offers = document("{'name': 'offers_flowing'}");
+	json_auto_t *sync = document("{'name': 'sync_running'}");
+
+	s->record.leader_since_ms = s->survey.wall_ms = 100000;
+	assert_false(mig_failover_explains(s, offers)); /* The source has no standbys. */
+	s->record.adopts = true;
+	mesos->known = true;
+	mesos->leader_side = MIG_TARGET;
+	assert_true(mig_failover_explains(s, offers));
+	assert_false(mig_failover_explains(s, sync));
+	s->survey.wall_ms += 60000;
+	assert_false(mig_failover_explains(s, offers));
+	mesos->leader_side = MIG_SOURCE;
+	assert_true(mig_source_standby_leads(s));
+	assert_true(mig_failover_explains(s, offers));
+	mesos->known = false;
+	assert_false(mig_source_standby_leads(s));
+	assert_true(mig_failover_explains(s, offers));
+	s->record.rolling_back = true;
+	assert_false(mig_failover_explains(s, offers));
+}
+
 static void test_a_handshake_that_the_source_lacks_is_no_slowness(void **state)
 {
 	struct mig_state *s = *state;
@@ -185,6 +211,7 @@ int main(void)
 		TEST(test_the_tasks_of_one_framework_do_not_make_up_for_another),
 		TEST(test_a_handshake_that_the_source_lacks_is_no_slowness),
 		TEST(test_a_rollback_goes_on_after_it_has_detached_the_source),
+		TEST(test_a_failover_explains_only_checks_of_masters_and_agents_for_a_minute),
 		TEST(test_only_failures_during_the_phase_alert),
 		TEST(test_lists_and_force_never_waive_a_required_check),
 		TEST(test_a_record_of_a_later_format_is_left_alone),

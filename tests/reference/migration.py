@@ -44,6 +44,15 @@ class Move:
         cluster.paddock("audit verify")
         cluster.paddock("secret get shop/db-password", "shop", says=apps.SECRETS["shop/db-password"])
 
+    def control_new_masters(self, verb: str) -> None:
+        for machine in self.new[:MACHINES]:
+            machine.run(f"systemctl {verb} paddock-master")
+
+    def stop_new_masters(self) -> None:
+        """Returns when a standby of the source leads."""
+        self.control_new_masters("stop")
+        self.cluster.eventually(lambda: self.desk.run("zk-migrate validate", 1, "leader is a master of the source"))
+
     def check_undisturbed(self) -> None:
         self.cluster.expect_no_failed_request()
         expect("the client has its session", self.cluster.store.has_its_session(), True)
@@ -107,6 +116,27 @@ def moves() -> None:
         move.desk.run(manual("End")[0], 1, "would drop its 1 clients")
         move.point_clients_to(move.new)
         move.desk.run(manual("End")[0])
+        move.check_moved()
+
+
+@scenario
+def takes_the_leadership_back_from_a_standby() -> None:
+    with new_move() as move:
+        def run_without_new_masters(line: str) -> None:
+            move.stop_new_masters()
+            move.desk.run_and_mend(line, r"waits: .*master of the source.* masters 0 answer",
+                                   lambda: move.control_new_masters("start"))
+
+        for phase, line in enumerate(manual("Move"), 1):
+            if phase == 4:
+                move.stop_new_masters()
+                move.control_new_masters("start")
+            if phase == 5:
+                run_without_new_masters(line)
+            else:
+                move.desk.run(line)
+        move.point_clients_to(move.new)
+        run_without_new_masters(manual("End")[0])
         move.check_moved()
 
 
