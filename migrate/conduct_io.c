@@ -278,7 +278,8 @@ static void end_retention(struct mig_run *run)
 
 	if (mig_record_status(record) == MIG_COMPLETED && !record->sync_stopped &&
 	    !mig_source_standby_leads(&run->state) &&
-	    run->state.survey.wall_ms - record->handed_over_ms > run->state.config.retention_ms) {
+	    run->state.survey.wall_ms - record->handed_over_ms > run->state.config.retention_ms &&
+	    mig_secure_check_end(run, &PK_ERR_INIT) == 0) {
 		record->sync_stopped = true;
 		mig_audit(run, "done", "end the way back after rollback_retention_hours");
 	}

@@ -189,6 +189,26 @@ int mig_machines_run(struct mig_run *run, enum mig_daemons daemons, enum mig_awa
 	return rc < 0 ? rc : 0;
 }
 
+int mig_machines_check_health(struct mig_run *run, struct pk_err *err)
+{
+	json_t *machine;
+	size_t i;
+
+	json_array_foreach (mig_machines(run, MIG_TARGET), i, machine) {
+		json_auto_t *report = NULL;
+
+		if (call_target(run, machine, get_report, &report, err) == 200) {
+			const char *lack = lack_of(report, MIG_AWAIT_HEALTHY);
+
+			if (lack == NULL)
+				continue;
+			pk_err_set(err, PK_EAGAIN, "%s", lack);
+		}
+		return pk_err_wrap(err, "the machine %s", value_str(machine, "name"));
+	}
+	return 0;
+}
+
 int mig_machines_release(struct mig_run *run, enum mig_await await, struct pk_err *err)
 {
 	return mig_machines_order(run, "DELETE", "/v1/migration", json_object(), await, err) < 0

@@ -51,6 +51,8 @@ PK_CHECKED int mig_machines_order(struct mig_run *run, const char *method, const
 /* Lets the target's machines run exactly these daemons. */
 PK_CHECKED int mig_machines_run(struct mig_run *run, enum mig_daemons daemons, enum mig_await await,
 				struct pk_err *err);
+/* Asks each machine of the target once, and fails with the first that is unhealthy or does not answer. */
+PK_CHECKED int mig_machines_check_health(struct mig_run *run, struct pk_err *err);
 
 /* Ends their part in the migration: they run all daemons, and keep the identity that they have. */
 PK_CHECKED int mig_machines_release(struct mig_run *run, enum mig_await await, struct pk_err *err);

@@ -187,6 +187,30 @@ static int check_clients_survive_stop(struct mig_run *run, struct pk_err *err)
 		mig_side_name(follower), clients.count, clients.names);
 }
 
+/* The end cannot be rolled back, and it stops the source's daemons. Those of the target must work first. */
+static int await_target(struct mig_run *run, struct pk_err *err)
+{
+	struct mig_progress progress = { 0 };
+	struct pk_err trouble = PK_ERR_INIT;
+	int rc;
+
+	if (mig_source_standby_leads(&run->state) &&
+	    require(run, MIG_ENDING, MIG_PHASE_NONE, err) != 0)
+		return err->code;
+	int64_t deadline_ms = mig_now_ms() + FAILOVER_WAIT_MS;
+	while ((rc = mig_secure_check_end(run, &trouble)) != 0) {
+		mig_take_cure(&trouble);
+		if (mig_now_ms() >= deadline_ms)
+			break;
+		mig_progress_show(&progress, 0, 0, "the end waits: %s", trouble.text);
+		mig_sleep(run->loop, FAILOVER_POLL_MS);
+	}
+	mig_progress_end(&progress);
+	return rc == 0 ? 0
+		       : mig_fail(err, PK_ESTATE, "Remove the cause, or add --force.",
+				  "the end cannot begin: %s", trouble.text);
+}
+
 static int decide_stop(struct mig_run *run, const struct mig_order *order, struct pk_err *err)
 {
 	struct mig_record *record = &run->state.record;
@@ -205,10 +229,8 @@ static int decide_stop(struct mig_run *run, const struct mig_order *order, struc
 			"To finish the move, go on to `zk-migrate advance --phase=6 --confirm` "
 			"first. To give it up, roll back to phase 1, or add --force.",
 			"phase %" PRId64 " depends on the sync", record->phase);
-	if (!order->force && mig_source_standby_leads(&run->state) &&
-	    require(run, MIG_ENDING, MIG_PHASE_NONE, err) != 0)
-		return err->code;
-	if (!order->force && check_clients_survive_stop(run, err) != 0)
+	if (!order->force &&
+	    (await_target(run, err) != 0 || check_clients_survive_stop(run, err) != 0))
 		return err->code;
 	if (record->handed_over_ms != 0 && !record->rolling_back &&
 	    mig_floating_move(run, err) != 0 && !order->force)

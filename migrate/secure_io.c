@@ -182,6 +182,16 @@ static int retire_source(struct mig_run *run, struct pk_err *err)
 	return mig_mesos_mark_gone(run, MIG_SOURCE, err);
 }
 
+int mig_secure_check_end(struct mig_run *run, struct pk_err *err)
+{
+	const struct mig_record *record = &run->state.record;
+
+	if (!record->adopts || record->stage != MIG_STAGE_LINKED || record->handed_over_ms == 0 ||
+	    record->rolling_back || record->sync_stopped)
+		return 0;
+	return mig_machines_check_health(run, err);
+}
+
 int mig_secure_finish(struct mig_run *run, struct pk_err *err)
 {
 	struct mig_record *record = &run->state.record;

@@ -34,6 +34,8 @@ PK_CHECKED mig_act_f mig_secure_advance;
 PK_CHECKED mig_act_f mig_secure_withdraw;
 /* Makes the target the cluster that it was, once the sync is undone. */
 PK_CHECKED mig_act_f mig_secure_return;
+/* Fails if the end would stop the source's daemons while a machine of the target is unhealthy. */
+PK_CHECKED mig_act_f mig_secure_check_end;
 /* Gives the cluster to the target for good, once nothing flows back to the source. */
 PK_CHECKED mig_act_f mig_secure_finish;
 /* Takes the machines of a lost target out of the source. */

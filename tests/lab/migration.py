@@ -56,23 +56,23 @@ class Workstation:
             raise Broken(f"{line}: status {process.returncode}, want {status} and {says!r}:\n{output}")
         return output
 
-    def run_and_mend(self, line: str, complaint: str, mend: Callable[[], object]) -> None:
-        """Calls `mend` when the command has printed the pattern `complaint`. The command must then succeed."""
+    def run_and_mend(self, line: str, cures: dict[str, Callable[[], object]]) -> None:
+        """Waits in turn until the command prints each pattern, and calls its cure. The command must then succeed."""
         with tempfile.NamedTemporaryFile("r", dir=self.home) as log:
-            def has_complained() -> bool:
-                return bool(re.search(complaint, Path(log.name).read_text()))
-
+            output = Path(log.name).read_text
             process = self.begin(f"{line} &> {log.name}")
             try:
-                wait_for(f"{line} to print {complaint!r}", lambda: process.poll() is not None or has_complained(),
-                         PATIENCE_SECONDS)
-                mend()
-                process.wait(self.command_seconds)
+                for pattern, cure in cures.items():
+                    wait_for(f"{line} to print {pattern!r}",
+                             lambda: process.poll() is not None or re.search(pattern, output()), PATIENCE_SECONDS)
+                    if not re.search(pattern, output()):
+                        raise Broken(f"{line}: status {process.returncode}, want {pattern!r}:\n{output()}")
+                    cure()
+                if process.wait(self.command_seconds) != 0:
+                    raise Broken(f"{line}: status {process.returncode}:\n{output()}")
             finally:
                 process.kill()
                 process.communicate()
-            if process.returncode != 0 or not has_complained():
-                raise Broken(f"{line}: status {process.returncode}, want 0 and {complaint!r}:\n{log.read()}")
 
     def log_in(self, name: str, machine: Machine, password: str, user: str = "admin") -> None:
         (self.home / f"{name}.pem").write_text(machine.read(f"{ADMIN_DIRECTORY}/ca.pem"))

@@ -44,13 +44,13 @@ class Move:
         cluster.paddock("audit verify")
         cluster.paddock("secret get shop/db-password", "shop", says=apps.SECRETS["shop/db-password"])
 
-    def control_new_masters(self, verb: str) -> None:
+    def control_new(self, verb: str, daemon: str) -> None:
         for machine in self.new[:MACHINES]:
-            machine.run(f"systemctl {verb} paddock-master")
+            machine.run(f"systemctl {verb} paddock-{daemon}")
 
     def stop_new_masters(self) -> None:
         """Returns when a standby of the source leads."""
-        self.control_new_masters("stop")
+        self.control_new("stop", "master")
         self.cluster.eventually(lambda: self.desk.run("zk-migrate validate", 1, "leader is a master of the source"))
 
     def check_undisturbed(self) -> None:
@@ -120,23 +120,27 @@ def moves() -> None:
 
 
 @scenario
-def takes_the_leadership_back_from_a_standby() -> None:
+def waits_for_the_daemons_of_the_target() -> None:
     with new_move() as move:
-        def run_without_new_masters(line: str) -> None:
-            move.stop_new_masters()
-            move.desk.run_and_mend(line, r"waits: .*master of the source.* masters 0 answer",
-                                   lambda: move.control_new_masters("start"))
+        def start_while_linked(daemon: str) -> None:
+            expect("the sync has stopped", bool(move.desk.record().get("sync_stopped")), False)
+            move.control_new("start", daemon)
 
+        no_master = r"waits: .*master of the source.* masters 0 answer"
         for phase, line in enumerate(manual("Move"), 1):
-            if phase == 4:
+            if phase in (4, 5):
                 move.stop_new_masters()
-                move.control_new_masters("start")
+            if phase == 4:
+                move.control_new("start", "master")
             if phase == 5:
-                run_without_new_masters(line)
+                move.desk.run_and_mend(line, {no_master: lambda: start_while_linked("master")})
             else:
                 move.desk.run(line)
         move.point_clients_to(move.new)
-        run_without_new_masters(manual("End")[0])
+        move.control_new("stop", "marathon")
+        move.stop_new_masters()
+        move.desk.run_and_mend(manual("End")[0], {no_master: lambda: start_while_linked("master"),
+                                                  "waits: .*marathon": lambda: start_while_linked("marathon")})
         move.check_moved()
 
 
