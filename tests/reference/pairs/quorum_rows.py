@@ -201,7 +201,10 @@ class Kafka(QuorumPackage):
             partitions = [self.library.TopicPartition(topic, index) for topic in consumer.topics()
                           for index in consumer.partitions_for_topic(topic)]
             consumer.assign(partitions)
-            ends = consumer.end_offsets(partitions)
+            try:
+                ends = consumer.end_offsets(partitions)
+            except (KeyError, AttributeError) as error:  # kafka-python raises these if only some leaders answer.
+                raise Broken(f"a partition has no leader that answers: {error!r}") from error
             while any((consumer.position(one, 1000 * REQUEST_SECONDS) or 0) < end for one, end in ends.items()):
                 if not (batches := consumer.poll(1000 * REQUEST_SECONDS)):
                     raise Broken("the consumer gets no further record")
