@@ -160,11 +160,24 @@ def install_hadoop(machine: Machine) -> None:
     machine.disk.sync()
 
 
-def active_name_node(c: ReferenceCluster) -> Machine:
-    def find() -> list[Machine]:
-        return [machine for machine in c.running() if machine.succeeds(
-            f"curl -fs -m 5 '{machine.ip}:9870/jmx?qry=Hadoop:service=NameNode,name=NameNodeStatus' | grep active")]
-    return c.site.wait("an active NameNode", find, 1)[0]
+def active_name_nodes(c: ReferenceCluster) -> list[Machine]:
+    return [machine for machine in c.running() if machine.succeeds(
+        f"curl -fs -m 5 '{machine.ip}:9870/jmx?qry=Hadoop:service=NameNode,name=NameNodeStatus' | grep active")]
+
+
+def fail_over(c: ReferenceCluster) -> None:
+    """Kills the whole task of the active NameNode, and each of its restarts until the other NameNode is active.
+
+    The election begins when the session of the killed task expires. A task that has restarted by then could win it.
+    """
+    kill = "pkill -9 -f 'server[.]namenode[.]NameNode'"  # This also matches the task's shell.
+    first = c.site.wait("an active NameNode", lambda: active_name_nodes(c), 1)[0]
+    first.run(kill)
+
+    def has_successor() -> bool:
+        first.attempt(kill)
+        return any(machine is not first for machine in active_name_nodes(c))
+    c.site.wait("another active NameNode", has_successor, 1)
 
 
 def wait_printed(machine: Machine, text: str) -> None:
@@ -215,10 +228,8 @@ def spark_outlives_the_active_name_node() -> None:
                   "--conf spark.mesos.role=shop --conf spark.ui.enabled=false --executor-memory 512m job.py")
         home.run(f"({submit} write || :; echo the job has ended) >job.log 2>&1 &")
         wait_printed(home, "the second part has begun")
-        first = active_name_node(c)
-        first.run("pkill -9 -f 'server[.]namenode[.]NameNode'")
+        fail_over(c)
         wait_printed(home, "the sum is 499999500000\n")
-        expect("another NameNode has become active", active_name_node(c) is not first, True)
         report, = json.loads(home.run(f"{chronos}/jobs"))
         expect("the Chronos job's runs", (bool(report["successCount"]), report["errorCount"]), (True, 0))
         home.run(f"{chronos}/job/report -X DELETE")
