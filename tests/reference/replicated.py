@@ -166,9 +166,10 @@ def active_name_nodes(c: ReferenceCluster) -> list[Machine]:
 
 
 def fail_over(c: ReferenceCluster) -> None:
-    """Kills the whole task of the active NameNode, and each of its restarts until the other NameNode is active.
+    """Kills the task of the active NameNode again and again, until the standby has become active.
 
-    The election begins when the session of the killed task expires. A task that has restarted by then could win it.
+    The election begins only when the killed task's ZooKeeper session expires. After a single kill, the task could
+    restart in time to win that election.
     """
     kill = "pkill -9 -f 'server[.]namenode[.]NameNode'"  # This also matches the task's shell.
     first = c.site.wait("an active NameNode", lambda: active_name_nodes(c), 1)[0]
