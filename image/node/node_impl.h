@@ -114,6 +114,8 @@ bool config_learn(struct node *n, json_t *facts);
 /* ---- roles_io.c: the daemons' files and units ---- */
 
 bool node_runs(const struct node *n, enum daemon_id id);
+/* Takes over the restarts that the previous paddock-node of this boot did not get to. */
+void roles_open(struct node *n);
 /* Starts the daemons once the node knows its cluster, and stops them when it was removed from it. */
 void roles_tick(struct node *n);
 /* Writes the daemons' files from n->seed and n->state, for their next start. */

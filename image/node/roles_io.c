@@ -13,6 +13,9 @@
 
 #define ALL_DAEMONS ((1u << DAEMON_COUNT) - 1)
 
+/* It lists the services of n->stale_daemons, one on each line, for a paddock-node that finds their files unchanged. */
+#define STALE_FILE ETC_FLAGS_DIR "/stale"
+
 bool node_runs(const struct node *n, enum daemon_id id)
 {
 	return daemon_runs(id, n->seed, authority_secure(n)) && !migration_holds(n, id) &&
@@ -145,6 +148,34 @@ static int write_roles(struct node *n, unsigned *changed, struct pk_err *err)
 	return rc < 0 ? rc : 0;
 }
 
+static void save_stale(const struct node *n)
+{
+	struct pk_buf text = PK_BUF_INIT;
+
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		if (n->stale_daemons & 1u << id)
+			pk_buf_printf(&text, "%s\n", pk_daemons[id].service);
+	pk_ignore(text.len > 0 ? machine_write(&n->machine, STALE_FILE, pk_buf_bytes(&text),
+					       READ_ROOT, &PK_ERR_INIT)
+			       : machine_remove(&n->machine, STALE_FILE, &PK_ERR_INIT),
+		  "this process restarts them without the file");
+	pk_buf_release(&text);
+}
+
+static unsigned read_stale(const struct machine *m)
+{
+	struct pk_buf text = PK_BUF_INIT;
+	unsigned set = 0;
+
+	pk_ignore(machine_read(m, STALE_FILE, &text, &PK_ERR_INIT), "there is usually none");
+	struct pk_strs services = pk_strs_split(pk_buf_str(&text), "\n");
+	for (enum daemon_id id = 0; id < DAEMON_COUNT; id++)
+		set |= (unsigned)pk_strs_has(&services, pk_daemons[id].service) << id;
+	pk_strs_release(&services);
+	pk_buf_release(&text);
+	return set;
+}
+
 /* The next tick tries again. */
 static void start_failed(struct node *n, const char *reason)
 {
@@ -163,7 +194,8 @@ static void on_units_told(void *owner, bool ok, const char *output)
 {
 	struct node *n = owner;
 
-	n->systemctl_calls--;
+	if (--n->systemctl_calls == 0)
+		save_stale(n);
 	if (!ok)
 		start_failed(n, output);
 }
@@ -240,6 +272,7 @@ static void start_roles(struct node *n)
 		n->store_waits = authority_awaits_verdict(n);
 	int rc = write_roles(n, &changed, &err);
 	n->stale_daemons |= changed | (n->restart_roles ? running_set(n) : 0);
+	save_stale(n);
 	n->restart_roles = false;
 	n->roles_started = true;
 	if (rc != 0)
@@ -298,7 +331,16 @@ int roles_change_seed(struct node *n, const json_t *changes, struct pk_err *err)
 	if (machine_remove_others(&n->machine, json_array_get(before, DAEMON_COUNT),
 				  json_array_get(after, DAEMON_COUNT), err) != 0)
 		return err->code;
-	return write_roles(n, &changed, err);
+	/* After an upgrade, this may be the first writing of the new version's flags. */
+	int rc = write_roles(n, &changed, err);
+	n->stale_daemons |= changed;
+	save_stale(n);
+	return rc;
+}
+
+void roles_open(struct node *n)
+{
+	n->stale_daemons |= read_stale(&n->machine);
 }
 
 bool roles_end_tasks(struct machine *m, tool_done_f *done, void *owner)

@@ -89,6 +89,7 @@ static int start_configured(struct node *n, struct pk_err *err)
 	n->trial.hold_ms = seed_number(n->seed, "health.hold");
 	n->trial.deadline_ms = net_now_ms(n->machine.loop) +
 			       seed_number(n->seed, "health.deadline");
+	roles_open(n);
 	n->health = health_new(n);
 	n->placement = placement_new(n);
 	n->name_servers = name_servers_new(n);

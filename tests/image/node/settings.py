@@ -1,5 +1,7 @@
 """Checks of settings and their trial, names of nodes, and seeds from cloud-init and a URL. run.py runs them."""
 import base64
+import contextlib
+import fcntl
 import hashlib
 import http.server
 import json
@@ -9,7 +11,7 @@ import ssl
 import subprocess
 import threading
 from pathlib import Path
-from typing import Any
+from typing import Any, Iterator
 
 from lab import web
 from lab.basics import BUILD, ROOT, die_with_parent, free_port
@@ -19,6 +21,7 @@ from machines import Machine, new_site
 SAMPLES = Path(ROOT, "tests/fuzz/corpus/cloud_init")
 SAVED = "var/lib/paddock/node/node.conf"
 RECORD = "var/lib/paddock/node/settings.json"
+RESTART_DNS, RESTART_MASTER = "try-restart paddock-dns", "restart --no-block paddock-master"
 # A journal whose entries are the lines of a file, and whose cursors are their numbers.
 JOURNALCTL = r"""#!/bin/sh
 all="$*"
@@ -110,17 +113,71 @@ def trial_of_flags() -> None:
         expect("the flag after the crashes", node.read("etc/mesos-master/cluster"), "new\n")
 
 
-@scenario
-def dns_restarts_before_the_others() -> None:
+@contextlib.contextmanager
+def node_with_dns() -> Iterator[Machine]:
     with new_site() as site:
         node = site.add()
         node.provision(f"members={node.ip}", "services=master", "run.dns=true", f"dns.port={free_port()}",
                        f"dns.httpport={free_port()}")
         node.wait_healthy()
-        earlier = node.read("requests")
-        site.paddock("node", "settings", node.api, "dns.ttl=7", "master.cluster=new", says="has kept the new settings")
-        expect("the restarts", re.findall(r".*restart.*", node.read("requests").removeprefix(earlier)),
-               ["try-restart paddock-dns", "restart --no-block paddock-master"])
+        yield node
+
+
+@contextlib.contextmanager
+def expect_restarts(node: Machine, *orders: str) -> Iterator[None]:
+    """Checks what the node asks systemd to restart from now on. The master must be among it."""
+    earlier = node.read("requests")
+    yield
+    node.site.wait("the master's restart", lambda: RESTART_MASTER in node.read("requests").removeprefix(earlier))
+    expect("the restarts", re.findall(r".*restart.*", node.read("requests").removeprefix(earlier)), list(orders))
+
+
+@contextlib.contextmanager
+def restarts_held(node: Machine, *changes: str) -> Iterator[None]:
+    """Changes the settings. Until the block ends, the node has written the files but cannot restart a daemon."""
+    (node.root / "reloading").unlink()
+    with open(node.root / "reload.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        node.site.paddock("node", "settings", node.api, "--no-trial", *changes)
+        node.site.wait("the reload", (node.root / "reloading").exists)
+        yield
+
+
+def keep_settings(node: Machine, *changes: str) -> None:
+    node.site.paddock("node", "settings", node.api, *changes, says="has kept the new settings")
+
+
+def restart_node(node: Machine) -> None:
+    node.end_tools()
+    node.daemons.pop("node").kill()
+    node.start("node")
+
+
+@scenario
+def dns_restarts_before_the_others() -> None:
+    with node_with_dns() as node, expect_restarts(node, RESTART_DNS, RESTART_MASTER):
+        keep_settings(node, "dns.ttl=7", "master.cluster=new")
+
+
+@scenario
+def settings_restart_daemons_with_outdated_flags() -> None:
+    """An upgrade leaves such flags, and a change can arrive before the new paddock-node has replaced them."""
+    with node_with_dns() as node, expect_restarts(node, RESTART_DNS, RESTART_MASTER):
+        with restarts_held(node, "master.cluster=one"):
+            (node.root / "run/paddock-node/dns/httpport").unlink()
+            node.site.paddock("node", "settings", node.api, "--no-trial", "master.cluster=two")
+
+
+@scenario
+def pending_restarts_outlast_the_node() -> None:
+    with node_with_dns() as node:
+        with expect_restarts(node, RESTART_DNS, RESTART_MASTER), restarts_held(node, "dns.ttl=7", "master.cluster=one"):
+            restart_node(node)
+        keep_settings(node, "master.cluster=two")
+        with expect_restarts(node, RESTART_MASTER):  # Finished restarts are not repeated.
+            restart_node(node)
+            node.wait_healthy()
+            keep_settings(node, "master.cluster=three")
 
 
 @scenario
