@@ -20,6 +20,9 @@ from lab.scenarios import Broken
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
+LOOP_SET_STATUS64, LOOP_GET_STATUS64 = 0x4C04, 0x4C05
+LOOP_INFO64_BYTES, LOOP_SIZELIMIT_OFFSET = 232, 32
+SECTOR_BYTES = 512
 USUAL_RESERVED_BLOCKS = 4096
 HUNG_SECONDS_MIN = 0.5
 PROBE_SYNCS = 4
@@ -37,6 +40,16 @@ def write_limits(device: str, writes_per_second: int) -> list[tuple[Path, str, s
         if file.exists():
             return [(file, f"{device} wiops={writes_per_second}", f"{device} wiops=max")]
     raise Missing("a slow disk needs the cgroup controller io: run the test under systemd-run -p IOAccounting=yes")
+
+
+def shrink_loop_device(name: str) -> None:
+    """Shrinks the device to one unused sector, so that it writes no more to its file. A file system that was shut down
+    still has dirty metadata, and would write it over the work of the next mount."""
+    with open(f"/dev/{name}", "rb", buffering=0) as device:
+        info = bytearray(LOOP_INFO64_BYTES)
+        fcntl.ioctl(device, LOOP_GET_STATUS64, info)
+        struct.pack_into("Q", info, LOOP_SIZELIMIT_OFFSET, SECTOR_BYTES)
+        fcntl.ioctl(device, LOOP_SET_STATUS64, info)
 
 
 class Disk:
@@ -67,13 +80,13 @@ class Disk:
 
     def cut_power(self) -> None:
         """Drops all that was not synced. The file system then fails every call until it is mounted again."""
-        if not os.path.ismount(self.place):
-            raise RuntimeError(f"{self.place} is not mounted")
+        device = self._device_name()
         directory = os.open(self.place, os.O_RDONLY)
         try:
             fcntl.ioctl(directory, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
         finally:
             os.close(directory)
+        shrink_loop_device(device)
 
     def unmount(self) -> None:
         self.heal()
@@ -96,10 +109,12 @@ class Disk:
         device = os.stat(self.place).st_dev
         return f"{os.major(device)}:{os.minor(device)}"
 
+    def _device_name(self) -> str:
+        return Path(f"/sys/dev/block/{self._device()}").resolve().name
+
     def _reserve(self, blocks: int) -> None:
         """Sets the number of free blocks that ext4 gives to no file, not even to root's. Mounting resets it."""
-        name = Path(f"/sys/dev/block/{self._device()}").resolve().name
-        Path(f"/sys/fs/ext4/{name}/reserved_clusters").write_text(str(blocks))
+        Path(f"/sys/fs/ext4/{self._device_name()}/reserved_clusters").write_text(str(blocks))
 
     def fill(self, leave_mib: int = 0) -> None:
         """Takes all free blocks but `leave_mib`. They are only allocated, so this costs no memory. Without `leave_mib`

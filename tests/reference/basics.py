@@ -1,9 +1,25 @@
 """The whole reference cluster through ordinary work and the loss of a machine."""
+import os
 import sys
 
 from lab import reference_apps as apps
+from lab.disks import new_disk
 from lab.reference import reference_cluster
 from lab.scenarios import expect, run, scenario
+
+
+@scenario
+def disk_writes_nothing_after_its_power_cut() -> None:
+    """Other machines' mount namespaces can keep the old mount until long after the disk is in use again."""
+    with new_disk(mib=32) as disk:
+        with open(disk.place / "file", "wb") as file:
+            os.fsync(file.fileno())  # The journal has the file now, and the directory's block is dirty.
+        disk.cut_power()
+        image = disk.image.read_bytes()
+        disk.unmount()
+        expect("the image is unchanged", disk.image.read_bytes() == image, True)
+        disk.mount()
+        expect("the synced file exists", (disk.place / "file").exists(), True)
 
 
 @scenario
