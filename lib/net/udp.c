@@ -164,6 +164,12 @@ struct net_udp *net_udp_connect(struct net_loop *l, const struct net_addr *peer,
 	return udp_open(l, peer, false, receive, owner, err);
 }
 
+void net_udp_stop_reading(struct net_udp *u)
+{
+	PK_ASSERT(u->h.magic == UDP_MAGIC);
+	pk_ignore(uv_poll_stop(&u->uv), "it cannot fail");
+}
+
 void net_udp_close(struct net_udp *u)
 {
 	if (u != NULL)

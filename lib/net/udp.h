@@ -26,6 +26,8 @@ struct net_udp *net_udp_listen(struct net_loop *l, const struct net_addr *local,
 struct net_udp *net_udp_connect(struct net_loop *l, const struct net_addr *peer, net_udp_f *receive,
 				void *owner, struct pk_err *err);
 void net_udp_close(struct net_udp *u); /* no callback follows; NULL is allowed */
+/* Leaves further datagrams in the socket, for a process that inherits it. Replies can still be sent. */
+void net_udp_stop_reading(struct net_udp *u);
 
 void net_udp_send(struct net_udp *u, struct pk_bytes datagram); /* on a connected socket */
 void net_udp_reply(struct net_udp *u, const struct net_udp_path *path, struct pk_bytes datagram);

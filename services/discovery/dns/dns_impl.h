@@ -44,6 +44,8 @@ struct dns_server {
 
 /* dns_port_io.c. Serves DNS over UDP and TCP. Returns the port, or NULL with `err` set. */
 struct dns_port *dns_port_open(struct dns_server *s, const struct net_addr *at, struct pk_err *err);
+/* Takes no new queries, and stops the loop when the begun ones are answered, or after a second. */
+void dns_port_stop(struct dns_port *p);
 void dns_port_close(struct dns_port *p); /* when the loop has ended; NULL is allowed */
 
 /* dns_api_io.c: Mesos-DNS's HTTP API, /health and /metrics. */

@@ -9,6 +9,8 @@
 
 #define CONNS_MAX        2000
 #define IDLE_MS          30000
+#define STOP_MS          1000 /* during a restart, new queries wait in the kernel for that long at most */
+#define LINGER_MS        100
 #define QUEUED_BYTES_MAX (1u << 20)
 /* One address gets at most three quarters of the connections, and of the open questions, that the others leave. */
 #define HELD_PER_FREE    3
@@ -18,6 +20,7 @@ struct client {
 	LIST_ENTRY(client) link;
 	struct dns_port *port;
 	bool udp, has_place; /* among the connections */
+	bool has_asked;
 	struct net_udp_path path;
 	struct net_stream *stream; /* NULL once it is closed */
 	struct net_timer *idle;
@@ -25,6 +28,7 @@ struct client {
 	struct dns_trace trace;
 	char ip[NET_ADDR_TEXT_BYTES]; /* set when the client first takes a place */
 	size_t holders;               /* the connection, and each query that is unanswered */
+	size_t forwards;              /* those queries */
 };
 
 /* The places of one table, and who has them. */
@@ -38,6 +42,7 @@ struct dns_port {
 	struct dns_forwarder *forwarder;
 	struct net_udp *udp;
 	struct net_listener *tcp;
+	struct net_timer *stop; /* NULL until dns_port_stop */
 	LIST_HEAD(, client) clients;
 	struct pk_buf out;
 	struct places connections, questions;
@@ -81,9 +86,19 @@ static void client_let_go(struct client *c)
 	if (--c->holders > 0)
 		return;
 	LIST_REMOVE(c, link);
+	if (c->port->stop != NULL && LIST_EMPTY(&c->port->clients))
+		net_timer_start(c->port->stop, 0, 0);
 	net_timer_free(c->idle);
 	pk_buf_release(&c->received);
 	free(c);
+}
+
+/* A client asks again if its connection ends between two queries (RFC 7766, 6.2.4), but not before its first one. */
+static void client_close_if_done(struct client *c)
+{
+	if (c->port->stop != NULL && c->stream != NULL && !net_stream_is_closing(c->stream) &&
+	    c->has_asked && c->forwards == 0 && c->received.len == 0)
+		net_stream_close_flushed(c->stream, LINGER_MS, "the server stops");
 }
 
 static void client_reply(struct client *c, struct pk_bytes reply, bool forwarded)
@@ -104,6 +119,8 @@ static void on_forwarded(void *owner, struct pk_bytes reply)
 
 	places_give_back(&c->port->questions, c);
 	client_reply(c, reply, true);
+	c->forwards--;
+	client_close_if_done(c);
 	client_let_go(c);
 }
 
@@ -140,6 +157,7 @@ static void client_query(struct client *c, struct pk_bytes query)
 			break;
 		}
 		c->holders++;
+		c->forwards++;
 		dns_forward(p->forwarder, pk_buf_str(&p->out), query, c->udp, on_forwarded, c);
 		break;
 	case DNS_IGNORED:
@@ -166,9 +184,11 @@ static void on_bytes(void *owner, struct pk_bytes in)
 	in = pk_buf_bytes(&c->received);
 	while (!net_stream_is_closing(c->stream) && dns_frame_next(&in, &query)) {
 		net_timer_start(c->idle, IDLE_MS, 0);
+		c->has_asked = true;
 		client_query(c, query);
 	}
 	pk_buf_drop(&c->received, c->received.len - in.len);
+	client_close_if_done(c);
 }
 
 static void on_close(void *owner, const char *reason)
@@ -226,10 +246,32 @@ struct dns_port *dns_port_open(struct dns_server *s, const struct net_addr *at, 
 	return NULL;
 }
 
+static void on_stopped(void *owner)
+{
+	net_loop_stop(((struct dns_port *)owner)->server->loop);
+}
+
+void dns_port_stop(struct dns_port *p)
+{
+	struct client *c;
+
+	if (p->stop != NULL)
+		return;
+	net_udp_stop_reading(p->udp);
+	net_listener_close(p->tcp);
+	p->tcp = NULL;
+	p->stop = net_timer_new(p->server->loop, on_stopped, p);
+	net_timer_start(p->stop, LIST_EMPTY(&p->clients) ? 0 : STOP_MS, 0);
+	LIST_FOREACH (c, &p->clients, link)
+		client_close_if_done(c);
+}
+
 void dns_port_close(struct dns_port *p)
 {
 	if (p == NULL)
 		return;
+	net_timer_free(p->stop);
+	p->stop = NULL;
 	dns_forwarder_free(p->forwarder);
 	net_udp_close(p->udp);
 	net_listener_close(p->tcp);

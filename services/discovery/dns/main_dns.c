@@ -224,7 +224,12 @@ static int on_start(void *owner, struct net_loop *loop, struct pk_err *err)
 
 static void on_stop(void *owner)
 {
-	net_loop_stop(((struct dns_server *)owner)->loop);
+	const struct dns_server *s = owner;
+
+	if (s->port != NULL)
+		dns_port_stop(s->port);
+	else
+		net_loop_stop(s->loop);
 }
 
 /* Mesos-DNS's own flags take one dash. The words that replace them last as long as `memory`. */

@@ -1,10 +1,12 @@
 """paddock-dns, asked by dnspython."""
 import contextlib
+import errno
 import json
 import pathlib
 import socket
 import subprocess
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import dns.flags
@@ -152,6 +154,37 @@ def dns_passes_over_bad_resolvers() -> None:
         silent.setblocking(False)
         with contextlib.suppress(BlockingIOError):
             expect("a second question to the silent resolver", silent.recv(512), None)
+
+
+@scenario
+def dns_answers_begun_queries_when_it_stops() -> None:
+    def refuses_connections() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(address) == errno.ECONNREFUSED
+
+    def code_from(client: socket.socket) -> str:
+        receive: Any = dns.query.receive_tcp if client.type == socket.SOCK_STREAM else dns.query.receive_udp
+        return dns.rcode.to_text(receive(client)[0].rcode())
+
+    with Cluster(masters=0, agents=0) as cluster, contextlib.ExitStack() as sockets:
+        resolver, forwarded = (sockets.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(2))
+        resolver.bind(("127.0.0.1", 0))
+        names = NameServer(cluster, externalon="true", timeout=3600, resolvers=f"127.0.0.1:{resolver.getsockname()[1]}")
+        address = ("127.0.0.1", names.port)
+        late, _silent = (sockets.enter_context(socket.create_connection(address, 30)) for _ in range(2))
+        usual = dns.rcode.to_text(names.ask("ns1.mesos", tcp=True).rcode())  # It has now accepted both connections.
+        forwarded.settimeout(30)
+        resolver.settimeout(30)
+        dns.query.send_udp(forwarded, dns.message.make_query("a.test", "A"), address)
+        question, asker = resolver.recvfrom(512)
+
+        with ThreadPoolExecutor() as pool:
+            status = pool.submit(names.daemon.stop)
+            wait_for("the stop to begin", refuses_connections)
+            resolver.sendto(dns.message.make_response(dns.message.from_wire(question)).to_wire(), asker)
+            dns.query.send_tcp(late, dns.message.make_query("ns1.mesos", "A"))
+            expect("the answers", [code_from(forwarded), code_from(late)], ["NOERROR", usual])
+            expect("the exit status, although one client is silent", status.result(), 0)
 
 
 @scenario
