@@ -114,7 +114,7 @@ bool config_learn(struct node *n, json_t *facts);
 /* ---- roles_io.c: the daemons' files and units ---- */
 
 bool node_runs(const struct node *n, enum daemon_id id);
-/* Takes over the restarts that the previous paddock-node of this boot did not get to. */
+/* Reads which daemons the previous paddock-node of this boot still had to restart. */
 void roles_open(struct node *n);
 /* Starts the daemons once the node knows its cluster, and stops them when it was removed from it. */
 void roles_tick(struct node *n);

@@ -13,7 +13,7 @@
 
 #define ALL_DAEMONS ((1u << DAEMON_COUNT) - 1)
 
-/* It lists the services of n->stale_daemons, one on each line, for a paddock-node that finds their files unchanged. */
+/* This file keeps n->stale_daemons across a restart of paddock-node. Each line names one service. */
 #define STALE_FILE ETC_FLAGS_DIR "/stale"
 
 bool node_runs(const struct node *n, enum daemon_id id)

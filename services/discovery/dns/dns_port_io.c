@@ -28,7 +28,7 @@ struct client {
 	struct dns_trace trace;
 	char ip[NET_ADDR_TEXT_BYTES]; /* set when the client first takes a place */
 	size_t holders;               /* the connection, and each query that is unanswered */
-	size_t forwards;              /* those queries */
+	size_t forwards;              /* the queries that wait for a resolver */
 };
 
 /* The places of one table, and who has them. */
@@ -93,7 +93,7 @@ static void client_let_go(struct client *c)
 	free(c);
 }
 
-/* A client asks again if its connection ends between two queries (RFC 7766, 6.2.4), but not before its first one. */
+/* A connection stays open until its first query is answered. After that, a client must expect its end (RFC 7766). */
 static void client_close_if_done(struct client *c)
 {
 	if (c->port->stop != NULL && c->stream != NULL && !net_stream_is_closing(c->stream) &&

@@ -125,7 +125,7 @@ def node_with_dns() -> Iterator[Machine]:
 
 @contextlib.contextmanager
 def expect_restarts(node: Machine, *orders: str) -> Iterator[None]:
-    """Checks what the node asks systemd to restart from now on. The master must be among it."""
+    """Waits after the block for the master's restart, and checks all restart orders since the block began."""
     earlier = node.read("requests")
     yield
     node.site.wait("the master's restart", lambda: RESTART_MASTER in node.read("requests").removeprefix(earlier))
