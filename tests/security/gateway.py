@@ -26,6 +26,7 @@ PAGE = {"Accept": "text/html,*/*"}
 HANDSHAKE = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
              "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ=="}
 BUFFERS_MIB = 64    # far more than the kernel holds for two connections
+GATEWAY_SESSIONS = 3    # for the masters' election, the schedulers' elections and the documents
 
 
 def echo_app(app_id: str, name: str) -> web.Json:
@@ -378,11 +379,20 @@ def connections_of_gateway(name: str) -> set[str]:
     return {row.split()[3] for row in rows.splitlines() if row.startswith("ESTAB") and owner in row}
 
 
+def sessions_of_healthy_gateway() -> Optional[set[str]]:
+    """Returns the connections of the gateway's sessions, or None while one is missing or a survey finds a problem.
+    A survey has connections of its own, so it can succeed before the sessions are back."""
+    earlier = connections_of_gateway("server.1")
+    problems = get("/paddock/v1/daemons")["problems"]
+    sessions = earlier & connections_of_gateway("server.1")
+    return sessions if len(sessions) >= GATEWAY_SESSIONS and not problems else None
+
+
 @scenario
 def daemons_are_not_blamed_for_a_stall_of_the_gateway() -> None:
     def problems_after_stall(name: str) -> object:
-        earlier, sessions = connections_of_gateway(name), connections_of_gateway("server.1")
-        expect("the gateway is connected to the store", bool(sessions), True)
+        sessions = wait_for("the gateway's sessions, and no problem", sessions_of_healthy_gateway, step=0.5)
+        earlier = connections_of_gateway(name)
         with ThreadPoolExecutor() as pool:
             with contextlib.ExitStack() as stall:
                 with stopped(name):
@@ -395,7 +405,6 @@ def daemons_are_not_blamed_for_a_stall_of_the_gateway() -> None:
             return listing.result()["problems"]
 
     for name in "dns.1", "server.1":
-        wait_for("no problem", lambda: not get("/paddock/v1/daemons")["problems"], step=0.5)
         expect(f"the problems after a stall during a question to {name}", problems_after_stall(name), [])
 
 
