@@ -25,6 +25,15 @@ def write(lan: Lan, path: str) -> None:
     client.close()
 
 
+def wait_for_first_list(lan: Lan) -> None:
+    """The first leader writes /zookeeper/config a moment after it begins to serve. Until then a reconfig is refused,
+    and `conf` prints each server's own lines."""
+    client = client_of(lan.machines[0])
+    wait_for("the first leader's list of servers", lambda: client.get("/zookeeper/config")[0], 20)
+    client.stop()
+    client.close()
+
+
 def holds(machine: Machine, *paths: str) -> None:
     client = client_of(machine)
     client.sync("/")
@@ -42,6 +51,7 @@ def own_line(mine: str, others: str = "zoo{n}:2888:3888;2181", count: int = 3) -
                                for k in lan.machines))
         lan.start()
         write(lan, "/a")
+        wait_for_first_list(lan)
         want = {m.number: f"zoo{m.number}:2888:3888:participant;0.0.0.0:2181" for m in lan.machines}
         for life in (1, 2):
             for m in lan.machines:
@@ -315,8 +325,8 @@ def older_than_a_reconfig() -> None:
     """Lines that nobody has touched since do not bring back who was taken out."""
     with Lan(3) as lan:
         founded(lan, members([1, 2, 3]))
+        wait_for_first_list(lan)
         client = client_of(*lan.machines[:2])
-        wait_for("the first leader's list of servers", lambda: client.get("/zookeeper/config")[0], 20)
         client.reconfig(joining=None, leaving="3", new_members=None)
         client.stop()
         client.close()
@@ -386,8 +396,8 @@ def trust_by_address_taken_in() -> None:
         four.config(members([1, 2, 3, 4]))
         four.start()
         lan.machines[0].says(r"peer\.refused from=10\.30\.0\.4 ")
+        wait_for_first_list(lan)
         client = client_of(*lan.machines[:3])
-        wait_for("the first leader's list of servers", lambda: client.get("/zookeeper/config")[0], 20)
         client.reconfig(joining="server.4=zoo4:2888:3888:participant;2181", leaving=None, new_members=None)
         client.stop()
         client.close()
