@@ -8,13 +8,18 @@
 #include "api/context_io.h"
 #include "base/ports.h"
 #include "migrate/ensemble_io.h"
+#include "migrate/wait_io.h"
+#include "seed/registration.h"
 #include "trust/issue_io.h"
 
 #define NODE_NAME       "node.paddock"
 #define NODE_MS         30000  /* a change of the trust document may take 20 s */
 #define GATEWAY_MS      300000 /* it may verify a long audit trail */
+#define REGISTRATION_MS 15000  /* a node may need 10 s to learn that a member has left */
+#define POLL_MS         200
 #define IDENTITY_LIFE_S (INT64_C(365) * 86400)
 #define UPDATE_CURE     "Update Paddock on all machines of both clusters first."
+#define ABSENT_CURE     "Start it, or take it out with `paddock cluster remove`."
 
 /* ---- machines ---- */
 
@@ -145,6 +150,7 @@ struct login {                /* owns all */
 	struct net_tls *tls;  /* with an administrator's certificate */
 	struct pk_strs hosts; /* of control machines */
 	char *folder;         /* the key folder, or NULL */
+	const char *answered; /* the one of `hosts` that gave the last answer */
 };
 
 static void add_hosts(struct login *l, const struct pk_strs *endpoints)
@@ -282,7 +288,8 @@ static int log_in(struct login *l, struct net_loop *loop, const struct mig_clust
 
 /* ---- discovery ---- */
 
-static json_t *ask_controls(struct net_loop *loop, const struct login *l, const char *path,
+/* Returns the first answer, owned, and sets l->answered; or NULL. */
+static json_t *ask_controls(struct net_loop *loop, struct login *l, const char *path,
 			    struct pk_err *err)
 {
 	json_t *answer = NULL;
@@ -291,12 +298,51 @@ static json_t *ask_controls(struct net_loop *loop, const struct login *l, const 
 	for (size_t i = 0; i < l->hosts.count; i++)
 		if (mig_node_call(loop, l->tls, l->hosts.items[i],
 				  (struct mig_request){ "GET", path, NULL }, &answer, err) == 200 &&
-		    answer != NULL)
+		    answer != NULL) {
+			l->answered = l->hosts.items[i];
 			return answer;
+		}
 	mig_fail(err, PK_ESTATE,
 		 "zk-migrate must reach port 7443 of every machine, as an administrator.", "%s",
 		 err->text);
 	return NULL;
+}
+
+/* Returns the trust document as soon as it lists all members of the store, owned; or NULL. One machine gives both lists,
+ * because a removed machine still answers with its old members. */
+static json_t *await_registrations(struct net_loop *loop, struct login *l, struct pk_err *err)
+{
+	const struct mig_request members = { "GET", "/v1/machines", NULL };
+	int64_t deadline_ms = mig_now_ms() + REGISTRATION_MS;
+	struct mig_progress progress = { 0 };
+	json_t *complete = NULL;
+
+	for (;; mig_sleep(loop, POLL_MS)) {
+		json_auto_t *trust = ask_controls(loop, l, "/v1/trust", err), *answer = NULL;
+
+		if (trust == NULL ||
+		    mig_node_call(loop, l->tls, l->answered, members, &answer, err) != 200)
+			break;
+		json_auto_t *missing = registration_missing(value_at(answer, "members"),
+							    value_at(trust, "machines"));
+		const char *address = json_string_value(
+			json_object_iter_value(json_object_iter(missing)));
+
+		if (address == NULL) {
+			complete = json_incref(trust);
+			break;
+		}
+		if (mig_now_ms() >= deadline_ms) {
+			mig_fail(err, PK_ESTATE, ABSENT_CURE,
+				 "the control machine %s is a member of the store, but has not "
+				 "registered with the cluster",
+				 address);
+			break;
+		}
+		mig_progress_show(&progress, 0, 0, "waiting for %s to register", address);
+	}
+	mig_progress_end(&progress);
+	return complete;
 }
 
 static int ask_machines(struct net_loop *loop, const struct login *l, json_t *trust_document,
@@ -311,13 +357,9 @@ static int ask_machines(struct net_loop *loop, const struct login *l, json_t *tr
 					   &report, err);
 
 		if (status != 200)
-			return mig_fail(
-				err, PK_ESTATE,
-				status == 404
-					? UPDATE_CURE
-					: "Start it, or take it out with `paddock cluster remove`.",
-				"the machine %s cannot take part: %s", value_str(machine, "name"),
-				err->text);
+			return mig_fail(err, PK_ESTATE, status == 404 ? UPDATE_CURE : ABSENT_CURE,
+					"the machine %s cannot take part: %s",
+					value_str(machine, "name"), err->text);
 		json_array_append_new(reports, report);
 		const char *other = value_text_or(trust_document, "migration",
 						  value_text(report, "migration.name"));
@@ -331,12 +373,12 @@ static int ask_machines(struct net_loop *loop, const struct login *l, json_t *tr
 	return 0;
 }
 
-static int discover(struct mig_access *a, struct net_loop *loop, const struct login *l,
+static int discover(struct mig_access *a, struct net_loop *loop, struct login *l,
 		    struct pk_err *err)
 {
 	const struct trust_cert_request wish = { .kind = TRUST_KIND_ADMIN,
 						 .life_s = IDENTITY_LIFE_S };
-	json_auto_t *trust = ask_controls(loop, l, "/v1/trust", err), *machines = json_array();
+	json_auto_t *trust = await_registrations(loop, l, err), *machines = json_array();
 	json_auto_t *secrets = trust != NULL ? ask_controls(loop, l, "/v1/trust/secrets", err)
 					     : NULL;
 	const char *authority = value_str(trust, "authorities.current");

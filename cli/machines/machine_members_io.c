@@ -13,6 +13,7 @@
 #include "cli/table.h"
 #include "cli/volumes/loss_io.h"
 #include "seed/local_volumes_io.h"
+#include "seed/registration.h"
 #include "survey/clocks.h"
 #include "survey/daemon_query_io.h"
 
@@ -250,13 +251,16 @@ static json_t *describe(struct remote *r, const json_t *machine)
 									       value_str(status, "problem"))
 			      : value_flag(machine, "pending") ? "has not finished joining"
 							       : "does not answer";
+	/* A member that has not registered has only an address. */
+	const char *name = value_text_or(status, "name", value_str(machine, "address")),
+		   *role = value_text_or(status, "role", "control");
 
-	return json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:s?, s:b, s:s+}", "name",
-			 value_str(machine, "name"), "address", value_str(machine, "address"),
-			 "role", value_str(machine, "role"), "store", value_text(status, "store"),
-			 "version", value_text(status, "version"), "commit",
-			 value_text(status, "commit"), "healthy", *problem == '\0', "problem",
-			 clock != NULL ? "clock: " : "", problem);
+	return json_pack(
+		"{s:s, s:s, s:s, s:s?, s:s?, s:s?, s:b, s:s+}", "name",
+		value_text_or(machine, "name", name), "address", value_str(machine, "address"),
+		"role", value_text_or(machine, "role", role), "store", value_text(status, "store"),
+		"version", value_text(status, "version"), "commit", value_text(status, "commit"),
+		"healthy", *problem == '\0', "problem", clock != NULL ? "clock: " : "", problem);
 }
 
 static int by_name(const void *a, const void *b)
@@ -301,6 +305,41 @@ static void note_lost_majority(json_t *const *rows, size_t count)
 			 "run paddock cluster recover.");
 }
 
+/* Returns whether a control machine with a quorum no longer has this member. The machine that carries out a removal knows
+ * that some seconds before the others. */
+static bool has_left(struct remote *r, json_t *machines, const char *number, const char *address)
+{
+	const char *id;
+	json_t *machine;
+
+	json_object_foreach (machines, id, machine) {
+		if (value_is(machine, "role", "worker") || value_flag(machine, "is_silent"))
+			continue;
+		json_auto_t *status = node_status(r, value_str(machine, "address"));
+
+		if ((value_is(status, "store", "leader") ||
+		     value_is(status, "store", "follower")) &&
+		    !value_is(value_at(status, "members"), number, address))
+			return true;
+	}
+	return false;
+}
+
+/* Adds the members of the store that have not registered to `machines`. */
+static void add_unregistered(struct remote *r, json_t *members, json_t *machines)
+{
+	json_auto_t *missing = registration_missing(members, machines), *added = json_object();
+	const char *number;
+	json_t *address;
+
+	json_object_foreach (missing, number, address)
+		if (!has_left(r, machines, number, json_string_value(address)))
+			json_object_set_new(added, number, json_pack("{s:O}", "address", address));
+	if (json_object_size(added) > 0)
+		greet(r, added);
+	json_object_update(machines, added);
+}
+
 int cmd_cluster_list(struct remote *r)
 {
 	json_auto_t *answer = ask_as_admin(r, (struct node_request){ .target = "/v1/machines" },
@@ -312,6 +351,7 @@ int cmd_cluster_list(struct remote *r)
 	if (answer == NULL)
 		return r->err.code;
 	greet(r, value_at(answer, "machines"));
+	add_unregistered(r, value_at(answer, "members"), value_at(answer, "machines"));
 	json_t **rows = pk_alloc((value_count(answer, "machines") + 1) * sizeof(json_t *));
 	json_object_foreach (value_at(answer, "machines"), id, machine) {
 		rows[count] = describe(r, machine);

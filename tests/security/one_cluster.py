@@ -6,6 +6,8 @@ import sys
 
 from authority_lab import Cluster, Machine, new_cluster
 from lab.basics import BUILD, ROOT
+from lab.ensemble import Ensemble
+from lab.migration import Workstation
 from lab.scenarios import expect, run, scenario
 
 sys.path.append(f"{ROOT}/tests/store/owners")
@@ -166,13 +168,52 @@ def client_certificates_overlap() -> None:
         owner(cluster, use("shop"), "--ca FILE, as it is since the last paddock security rotate", 3)
 
 
+def boot_all_founders_but_the_last(cluster: Cluster, count: int) -> list[str]:
+    """Returns the settings of the last founder."""
+    founders = [cluster.add() for _ in range(count)]
+    keys = ["members=" + ",".join(machine.ip for machine in founders), *STORE]
+    for machine in founders[:-1]:
+        machine.provision(*keys)
+    cluster.wait_healthy()
+    return keys
+
+
+@scenario
+def late_founder_is_listed_and_awaited() -> None:
+    with new_cluster() as cluster, Ensemble("ours", 1) as source:
+        keys = boot_all_founders_but_the_last(cluster, 3)
+        late, desk = cluster.machines[2], Workstation(cluster.folder)
+
+        def boot() -> None:
+            late.provision(*keys)
+            late.wait_healthy()
+
+        source.start()
+        plan = f"zk-migrate plan --source-zk {source.hosts()} --target-secrets {cluster.secrets}"
+        owner(cluster, "cluster list", rf"(?s){late.ip} .*does not answer\nn1 .*healthy\nn2 .*healthy", 1)
+        desk.run(plan, 1, rf"(?s){late.ip} .*has not registered.*paddock cluster remove")
+        desk.run_and_mend(plan, {f"waiting for {late.ip}": boot})
+        owner(cluster, "cluster list", r"\nn3 .*healthy")
+
+
+@scenario
+def removed_founder_is_not_listed_by_a_node_with_old_members() -> None:
+    with new_cluster() as cluster:
+        boot_all_founders_but_the_last(cluster, 5)
+        first, *_, absent = cluster.machines
+        cluster.wait("the others to be listed", lambda: len(cluster.trust()["machines"]) == 4, 0.2)
+        first.daemons.pop("paddock-store@store").stop()
+        cluster.wait("the first node to miss its store", lambda: not first.status()["healthy"], 0.2)
+        wait_says(cluster, f"cluster remove {absent.ip}", "never booted")
+        expect("the first node's members", len(first.status()["members"]), 5)
+        owner(cluster, "cluster list", r"health\nn1 .*\nn2 .*\nn3 .*\nn4 .*\n$", 1)
+
+
 @scenario
 def absent_founder_and_second_cluster() -> None:
     with new_cluster() as cluster:
-        first, second, absent = (cluster.add() for _ in range(3))
-        for machine in (first, second):
-            machine.provision(f"members={first.ip},{second.ip},{absent.ip}", *STORE)
-        cluster.wait_healthy()
+        boot_all_founders_but_the_last(cluster, 3)
+        first, second, absent = cluster.machines
         owner(cluster, f"cluster remove {absent.ip}", "never booted")
         expect("the members", first.status()["members"], {"1": first.ip, "2": second.ip})
 

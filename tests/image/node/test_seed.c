@@ -5,6 +5,7 @@
 #include "node/members.h"
 #include "seed/packaged.h"
 #include "seed/recommended.h"
+#include "seed/registration.h"
 
 #define FOUNDER                                                                                    \
 	"name=n2\nnet.eth0.address=fd00::2/64,10.0.0.2/24\nmembers=10.0.0.1, 10.0.0.2\n"           \
@@ -235,6 +236,25 @@ static void test_only_a_gateway_with_a_login_port_may_bind_low_ports(void **stat
 	assert_non_null(strstr(file(with, path), "AmbientCapabilities=CAP_NET_BIND_SERVICE\n"));
 }
 
+static void test_a_member_without_a_control_machine_has_not_registered(void **state)
+{
+	json_auto_t *members = json_pack("{ss ss ss ss}", "1", "10.0.0.1", "2", "10.0.0.2", "3",
+					 "10.0.0.3", "4", "10.0.0.4");
+	json_auto_t *machines = json_pack("{s{ss ss si} s{ss ss si} s{ss ss}}", "same", "role",
+					  "both", "address", "10.0.0.1", "number", 1, "readdressed",
+					  "role", "control", "address", "10.0.9.2", "number", 2,
+					  "worker", "role", "worker", "address", "10.0.0.3");
+	json_auto_t *wanted = json_pack("{ss ss}", "3", "10.0.0.3", "4", "10.0.0.4");
+	json_auto_t *some = registration_missing(members, machines),
+		    *all = registration_missing(members, NULL),
+		    *none = registration_missing(NULL, machines);
+
+	(void)state;
+	assert_true(json_equal(some, wanted));
+	assert_true(json_equal(all, members));
+	assert_int_equal(json_object_size(none), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -249,6 +269,7 @@ int main(void)
 		cmocka_unit_test(test_daemons_get_members_and_their_own_flags),
 		cmocka_unit_test(test_a_closed_store_gets_no_key_and_no_password),
 		cmocka_unit_test(test_a_secure_cluster_notices_a_dead_agent_within_30_s),
+		cmocka_unit_test(test_a_member_without_a_control_machine_has_not_registered),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
