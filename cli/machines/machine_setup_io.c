@@ -319,6 +319,32 @@ static int finish_init(struct remote *r, const json_t *seed)
 	return rc;
 }
 
+static bool has_registered(struct remote *r)
+{
+	json_auto_t *trust = machine_ask_cluster(r, (struct node_request){ .target = "/v1/trust" });
+
+	r->err = PK_ERR_INIT;
+	return value_count(trust, "machines") > 0;
+}
+
+/* paddock-node may be healthy before it has reached the store and registered the machine, which later commands need. */
+static int await_registration(struct remote *r)
+{
+	int64_t deadline_ms = net_now_ms(r->loop) + r->cli->set.setup_wait_ms;
+	bool registered;
+
+	while (!(registered = has_registered(r)) && net_now_ms(r->loop) < deadline_ms) {
+		cli_progress("  registering this machine");
+		local_pause(r->loop, POLL_MS);
+	}
+	cli_progress_end();
+	return registered ? 0
+			  : pk_err_set(&r->err, PK_ETIMEDOUT,
+				       "paddock-node has not registered this machine in the store. "
+				       "journalctl -u paddock-node says more, and the same command "
+				       "goes on waiting");
+}
+
 static int found(struct remote *r, json_t *seed)
 {
 	if (value_is(seed, "role", "worker"))
@@ -345,8 +371,9 @@ int cmd_cluster_init(struct remote *r)
 			"this machine has joined the cluster of %s; paddock cluster leave "
 			"takes it out",
 			seed_text(seed, "join"));
-	return start_node(r, seed) == 0 && finish_init(r, seed) == 0 ? await_other_daemons(r)
-								     : r->err.code;
+	if (start_node(r, seed) != 0 || finish_init(r, seed) != 0 || await_registration(r) != 0)
+		return r->err.code;
+	return await_other_daemons(r);
 }
 
 /* ---- join ---- */

@@ -308,6 +308,18 @@ def interrupted() -> None:
         two.run("paddock cluster init", says="password")
 
 
+@scenario
+def commands_right_after_init() -> None:
+    """Whether paddock-node registers the machine before or after it is healthy differs from one start to the next."""
+    with new_site() as site:
+        one, = installed(site, 1)
+        for _ in range(10):
+            one.run(f"{SHELL}paddock cluster init >/dev/null; "
+                    f"curl -fsk --cert {ADMIN_KEYS}/identity.pem https://{one.ip}:7443/v1/trust; "
+                    "paddock cluster settings", says='"name":"m1"')
+            one.run("paddock cluster leave --yes --force")
+
+
 def next_version(tree: Path) -> None:
     control = tree / "DEBIAN/control"
     control.write_text(re.sub(r"(?m)^Version: .*", r"\g<0>+next", control.read_text()))
